@@ -72,6 +72,7 @@ var bounds = map[string][]string{
 		"server/service/diagnostics_service.cc:kMaxPendingBytes", "server/service/symbols.cc:kMaxAddresses"},
 	"timestamps being waited for": {"server/pdclient/tso_batcher.cc:kMaxQueued"},
 	// pd-server.
+	"calls that one client gives up before they are answered":              {"lib/rpc/connection.cc:kGivenUp"},
 	"messages of other members that wait to be looked at":                  {"pd/meta/replica/replica.h:max_waiting_bytes"},
 	"metadata calls under way":                                             {"pd/meta/replica/replica_calls.cc:kMaxWaiting"},
 	"one transaction":                                                      {"pd/meta/mvcc/checks.h:kMaxTxnOps"},

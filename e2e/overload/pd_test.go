@@ -50,6 +50,8 @@ func failureText(err error) string {
 		return "no answer in time"
 	case code == codes.ResourceExhausted:
 		return "busy: " + status.Convert(err).Message()
+	case code == codes.Unavailable && strings.Contains(err.Error(), "the connection is draining"):
+		return "busy: told twice to ask over another connection" // gRPC itself asks again only once.
 	default:
 		return "an unexpected error: " + err.Error()
 	}
@@ -60,23 +62,24 @@ func TestPD(t *testing.T) {
 	for _, kind := range []struct {
 		name string
 		from float64
+		part float64 // Of the cores, so that four times the peak is no more than the loader can offer.
 		make func(w *pdWorld) func(ctx context.Context) error
 	}{
-		{"Regions", 400, func(w *pdWorld) func(context.Context) error {
+		{"Regions", 400, 0.1, func(w *pdWorld) func(context.Context) error {
 			return func(ctx context.Context) error {
 				_, err := pdpb.NewPDClient(w.conn()).GetRegion(ctx, &pdpb.GetRegionRequest{Header: w.header, RegionKey: []byte("k")})
 				return err
 			}
 		}},
-		{"Puts", 200, func(w *pdWorld) func(context.Context) error {
+		{"Puts", 200, 0.6, func(w *pdWorld) func(context.Context) error {
 			return func(ctx context.Context) error {
 				_, err := etcdserverpb.NewKVClient(w.conn()).Put(ctx, &etcdserverpb.PutRequest{
 					Key: fmt.Appendf(nil, "overload/%d", w.next.Load()%1000), Value: make([]byte, 256)})
 				return err
 			}
 		}},
-		{"HTTP", 100, func(w *pdWorld) func(context.Context) error {
-			client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 64, MaxConnsPerHost: 64}}
+		{"HTTP", 100, 0.1, func(w *pdWorld) func(context.Context) error {
+			client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 1000, MaxConnsPerHost: 3000}}
 			w.t.Cleanup(client.CloseIdleConnections)
 			return func(ctx context.Context) error {
 				request, _ := http.NewRequestWithContext(ctx, "GET", "http://"+w.address+"/pd/api/v1/stores", nil)
@@ -89,7 +92,7 @@ func TestPD(t *testing.T) {
 				return err
 			}
 		}},
-		{"Timestamps", 400, func(w *pdWorld) func(context.Context) error {
+		{"Timestamps", 400, 0.1, func(w *pdWorld) func(context.Context) error {
 			return func(ctx context.Context) error {
 				stream, err := pdpb.NewPDClient(w.conn()).Tso(ctx)
 				if err != nil {
@@ -101,7 +104,7 @@ func TestPD(t *testing.T) {
 				return err
 			}
 		}},
-		{"Heartbeats", 400, func(w *pdWorld) func(context.Context) error {
+		{"Heartbeats", 400, 0.1, func(w *pdWorld) func(context.Context) error {
 			return func(ctx context.Context) error {
 				_, err := pdpb.NewPDClient(w.conn()).StoreHeartbeat(ctx, &pdpb.StoreHeartbeatRequest{Header: w.header,
 					Stats: &pdpb.StoreStats{StoreId: w.store.Id, Capacity: 1 << 40, Available: 1 << 39}})
@@ -111,7 +114,7 @@ func TestPD(t *testing.T) {
 	} {
 		t.Run(kind.name, func(t *testing.T) {
 			w := newPDWorld(t)
-			how, undo := share(*cores/10, w.c.PDs...)
+			how, undo := share(*cores*kind.part, w.c.PDs...)
 			defer undo()
 			t.Log(how)
 			w.world.overload([]loader{&calls{call: kind.make(w)}}, kind.from)

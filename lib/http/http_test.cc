@@ -5,6 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <semaphore>
 #include <thread>
 
 #include "lib/base/status.h"
@@ -95,6 +96,14 @@ class HttpTest : public ::testing::Test {
     router_.Handle("GET", "/never", [this](Request, Responder r) {
       held_ = std::make_unique<Responder>(std::move(r));
     });
+    router_.Handle("GET", "/pause", [this](Request, Responder r) {
+      paused_.release();
+      go_on_.acquire();
+      r.Send(Response::Text(200, ""));
+    });
+    router_.Handle("GET", "/count", [this](Request, Responder r) {
+      r.Send(Response::Text(200, fmt::format("{}", ++count_)));
+    });
     Start({});
   }
 
@@ -114,6 +123,8 @@ class HttpTest : public ::testing::Test {
   }
 
   std::unique_ptr<Responder> held_;
+  std::binary_semaphore paused_{0}, go_on_{0};
+  int count_ = 0;  // The server's.
   Router router_;
   std::unique_ptr<Server> server_;
   int port_ = 0;
@@ -195,6 +206,17 @@ TEST_F(HttpTest, WhoSaysNothingMakesRoom) {
   for (int i = 0; i < 8; ++i) silent.push_back(std::make_unique<Wire>(port_));
   EXPECT_EQ(Get("/hello").body, "hello");
   EXPECT_EQ(silent[0]->ReadAll(), "");  // Closed, or this would run into its time-out.
+}
+
+// Else a server that is behind would serve nobody but clients that have given up.
+TEST_F(HttpTest, WhoGaveUpWhileWaitingIsNotServed) {
+  Wire busy(port_);
+  busy.Say("GET /pause HTTP/1.1\r\n\r\n");
+  paused_.acquire();
+  for (int i = 0; i < 3; ++i) Wire(port_).Say("GET /count HTTP/1.1\r\n\r\n");
+  usleep(300'000);  // Longer than anybody may have waited who closes.
+  go_on_.release();
+  EXPECT_EQ(Get("/count").body, "1");
 }
 
 TEST_F(HttpTest, UnfinishedBodiesTogetherAreBounded) {

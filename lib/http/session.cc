@@ -11,6 +11,7 @@
 #include <boost/beast/http/string_body.hpp>
 #include <deque>
 
+#include "lib/base/socket.h"
 #include "lib/http/core.h"
 
 namespace tikv::http {
@@ -359,6 +360,9 @@ class Session final : public SessionBase,
   void ForgetBody() { core_->unfinished_bytes -= std::exchange(body_bytes_, 0); }
 
   void Serve() {
+    if (std::exchange(first_, false) &&
+        ClientGaveUp(beast::get_lowest_layer(stream_).socket().native_handle()))
+      return Close();
     SetWaiting(false);
     ForgetBody();
     beast::get_lowest_layer(stream_).expires_never();
@@ -448,6 +452,7 @@ class Session final : public SessionBase,
   std::shared_ptr<Exchange> self_;
   std::optional<std::list<SessionBase*>::iterator> waiting_at_;
   size_t body_bytes_ = 0;  // Of the request that is being read.
+  bool first_ = true;      // Request; later ones may have waited for the answers before.
   bool closed_ = false;
   bool keep_alive_ = false;
   bool http11_ = true;
@@ -461,7 +466,7 @@ class Session final : public SessionBase,
 
 void StartSession(std::shared_ptr<ServerCore> core, asio::ip::tcp::socket socket, std::string bytes,
                   std::string peer, bool tls) {
-  if (core->closing) return;
+  if (core->closing || ClientGaveUp(socket.native_handle())) return;
   if (core->sessions.size() >= core->options.max_connections) {
     if (core->waiting.empty()) return;
     core->waiting.front()->Close();

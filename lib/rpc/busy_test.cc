@@ -2,6 +2,9 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <thread>
+
+#include "lib/rpc/server_state.h"
 #include "lib/rpc/testing.h"
 #include "lib/rpc/testing_http2.h"
 
@@ -24,6 +27,10 @@ class BusyTest : public testing::Test {
       const auto began = steady_clock::now() + left - kTimeout;
       responder.Reply(began < worked_ ? "before the work" : "after the work");
     });
+    server_->RegisterUnary("/t.T/Long", [this](UnaryCall&, RawResponder responder) {
+      std::this_thread::sleep_for(2 * server_->state()->options.limits.max_lateness);
+      responder.Reply("done at last");
+    });
     server_->RegisterStream("/t.T/Greet", [](ServerStream stream, const CallContext&) {
       stream.Send("hello");
       return std::make_unique<FunctionHandler>();
@@ -40,17 +47,29 @@ class BusyTest : public testing::Test {
     EXPECT_EQ(send(fd_, bytes.data(), bytes.size(), MSG_NOSIGNAL),
               static_cast<ssize_t>(bytes.size()));
   }
+  static std::string Call(std::string_view path, uint32_t id) {
+    return Frame(kHeaders, kEndHeaders, id, Block(path)) +
+           Frame(kData, kEndStream, id, Message(""));
+  }
   static std::string Reset(uint32_t id) { return Frame(kReset, 0, id, Number(8, 4)); }
   // Reads up to a text.  False when it does not come.
   bool Hear(std::string_view text) {
     char buffer[4096];
-    while (heard_.find(text) == std::string::npos) {
+    size_t at;
+    while ((at = heard_.find(text)) == std::string::npos) {
       const ssize_t n = recv(fd_, buffer, sizeof(buffer), 0);
       if (n <= 0) return false;
       heard_.append(buffer, static_cast<size_t>(n));
     }
-    heard_.clear();
+    heard_.erase(0, at + text.size());
     return true;
+  }
+
+  // How often a text is in what was read and not heard yet.
+  size_t Heard(std::string_view text) const {
+    size_t times = 0, at = 0;
+    for (; (at = heard_.find(text, at)) != std::string::npos; at += text.size()) ++times;
+    return times;
   }
 
   steady_clock::time_point worked_;  // The loop's.
@@ -102,11 +121,37 @@ TEST_F(BusyTest, StreamsThatLastMakeRoomForMore) {
 TEST_F(BusyTest, ACallsTimeBeginsWhenItIsRead) {
   Serve({.loops = 1});
   const std::string timeout = Field("grpc-timeout", "5S");
-  Say(Frame(kHeaders, kEndHeaders, 1, Block("/t.T/Work")) +
-      Frame(kData, kEndStream, 1, Message("")) +
-      Frame(kHeaders, kEndHeaders, 3, Block("/t.T/Began", timeout)) +
+  Say(Call("/t.T/Work", 1) + Frame(kHeaders, kEndHeaders, 3, Block("/t.T/Began", timeout)) +
       Frame(kData, kEndStream, 3, Message("")));
   EXPECT_TRUE(Hear("after the work"));
+}
+
+TEST_F(BusyTest, ClientsSendAgainWhatWaitedLong) {
+  Serve({.loops = 1, .limits = {.max_lateness = std::chrono::milliseconds(1)}});
+  std::string calls;
+  uint32_t id = 1;
+  for (; calls.size() < 32 << 10; id += 2) calls += Call("/t.T/Long", id);  // Some reads full.
+  Say(calls);
+  EXPECT_FALSE(Hear("the end")) << "the server goes on";
+  EXPECT_EQ(Heard(Frame(kGoAway, 0, 0, "").substr(3)), 1u);
+  EXPECT_EQ(Heard("done at last"), server_->stats().requests) << "what was read is answered";
+  EXPECT_EQ(server_->stats().protocol_errors, 0u);
+  EXPECT_EQ(server_->stats().sent_away, 1u);
+  EXPECT_LT(server_->stats().requests, id / 2);
+}
+
+TEST_F(BusyTest, ClientsThatGiveUpMuchAreSentAway) {
+  for (const bool bounded : {false, true}) {
+    if (bounded) TearDown();
+    Serve({.loops = 1, .limits = {.max_lateness = std::chrono::hours(bounded ? 1 : 0)}});
+    std::string calls;
+    for (uint32_t id = 1; id < 1'000; id += 2) {
+      calls += Frame(kHeaders, kEndHeaders, id, Block("/t.T/Work")) + Reset(id);
+    }
+    Say(calls + Frame(kPing, 0, 0, "an echo!"));
+    EXPECT_TRUE(Hear(bounded ? Frame(kGoAway, 0, 0, "").substr(3) : "an echo!"));
+    EXPECT_EQ(server_->stats().sent_away, bounded ? 1u : 0u);
+  }
 }
 
 }  // namespace

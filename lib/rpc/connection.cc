@@ -31,6 +31,8 @@ constexpr size_t kLingerBytes = 1 << 20;
 constexpr size_t kLastWordsBytes = 64 << 10;
 // Of the usual bursts, what a peer gets that flooded us lately over another connection.
 constexpr double kSuspectShare = 0.01;
+// Calls that a client may give up, at once and per second, before it is sent away.
+constexpr uint64_t kGivenUp = 50;
 
 int64_t Nanos(std::chrono::milliseconds ms) { return std::chrono::nanoseconds(ms).count(); }
 
@@ -50,6 +52,7 @@ Connection::Connection(std::shared_ptr<ServerState> server, Loop* loop, int fd, 
       allowed_streams_(std::min(limits_.max_short_streams, limits_.max_concurrent_streams)),
       resets_(limits_.reset_burst, limits_.resets_per_second),
       controls_(limits_.control_burst, limits_.controls_per_second),
+      given_up_(kGivenUp, kGivenUp),
       created_ns_(loop->now_ns()),
       last_read_ns_(created_ns_),
       last_progress_ns_(created_ns_),
@@ -57,6 +60,7 @@ Connection::Connection(std::shared_ptr<ServerState> server, Loop* loop, int fd, 
   held_ = server_->flooders.Contains(peer_ip_, created_ns_);
   resets_.Start(created_ns_, held_ ? kSuspectShare : 1);
   controls_.Start(created_ns_, held_ ? kSuspectShare : 1);
+  given_up_.Start(created_ns_, 1);
 }
 
 Connection::~Connection() { CHECK(session_ == nullptr && calls_ == nullptr); }
@@ -107,6 +111,7 @@ bool Connection::ReadOnce() {
   if (unread > 0) loop_->LeaveWork();
   backlog_.OnRead(bytes.size(), unread, last_read_ns_);
   if (state_ == State::kSniffing) return Sniff(bytes);
+  if (ServesInVain() && server_->MaySendAway(last_read_ns_) && !SendAway()) return false;
   if (bytes.size() < kSmallRead) return Receive(bytes);
   const int64_t begin = Loop::SteadyNanos();
   const bool good = Receive(bytes);
@@ -363,6 +368,21 @@ void Connection::GoAway() {
   Close(CloseReason::kLimit);
 }
 
+bool Connection::ServesInVain() const {
+  const int64_t most_ns = Nanos(limits_.max_lateness);
+  return most_ns > 0 && !draining_ && (impatient_ || backlog_.LongestNs(last_read_ns_) > most_ns);
+}
+
+// What the client still waits for it sends again over a new connection, but not what it has given
+// up, which lies here unread and would cost as much.  False when this one has ended.
+bool Connection::SendAway() {
+  stats_.sent_away.fetch_add(1, std::memory_order_relaxed);
+  draining_ = true;
+  FinishDrain();
+  Flush();
+  return !over();
+}
+
 void Connection::BeginDrain() {
   if (state_ == State::kSniffing) return Close(CloseReason::kServerStopped);
   if (over() || draining_) return;
@@ -373,9 +393,7 @@ void Connection::BeginDrain() {
 
 void Connection::FinishDrain() {
   if (state_ != State::kOpen) return;
-  nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE,
-                        nghttp2_session_get_last_proc_stream_id(session_), NGHTTP2_NO_ERROR,
-                        nullptr, 0);
+  goaway_due_ = true;
   loop_->MarkDirty(this);
 }
 

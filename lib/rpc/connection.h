@@ -78,6 +78,8 @@ class Connection final : public EventSource, public Timer {
   bool SniffTls();
   void HandOver(std::string bytes, bool tls);
   bool ReadOnce();
+  bool ServesInVain() const;
+  bool SendAway();
   void FitReads(int64_t took_ns);
   bool OpenSession();
   bool Receive(std::string_view bytes);
@@ -113,6 +115,7 @@ class Connection final : public EventSource, public Timer {
   void OnStreamClosed(Call& call, uint32_t error_code);
   int ChargeControl();
   int ChargeReset();
+  int OnGivenUp();
 
   // request.cc
   void StartCall(Call& call);
@@ -168,6 +171,7 @@ class Connection final : public EventSource, public Timer {
   void RemoveOutput(size_t bytes);
   void TellDrained();
   bool GatherOutput(size_t enough);
+  void SubmitGoAway();
 
   void Link(Call* call);
   void Unlink(Call* call);
@@ -184,6 +188,7 @@ class Connection final : public EventSource, public Timer {
   bool dirty_ = false;
   bool want_write_ = false;  // Registered for EPOLLOUT.
   bool draining_ = false;
+  bool goaway_due_ = false;
   bool terminating_ = false;
   bool held_ = false;        // A suspect that is not read from yet.
   bool peek_later_ = false;  // TLS: the ClientHello is incomplete, look again soon.
@@ -215,6 +220,8 @@ class Connection final : public EventSource, public Timer {
   FrameTracker frames_;
   TokenBucket resets_;
   TokenBucket controls_;
+  TokenBucket given_up_;
+  bool impatient_ = false;  // Its client gave up more than that.
   size_t continuations_ = 0;
   ClosedStreams closed_streams_;
 

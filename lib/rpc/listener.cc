@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/base/socket.h"
 #include "lib/base/status.h"
 
 namespace tikv::rpc {
@@ -60,16 +61,6 @@ void Describe(const sockaddr_storage& from, std::string* peer, std::string* ip) 
     *peer = fmt::format("[{}]:{}", text, ntohs(v6.sin6_port));
   }
   *ip = text;
-}
-
-// Whether the client has closed its side and what it said has waited for long.  A server that is
-// behind would do nothing but answer such clients, and stay behind.
-bool GaveUp(int fd) {
-  constexpr uint32_t kLongMs = 250;
-  tcp_info info{};
-  socklen_t size = sizeof(info);
-  return getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
-         info.tcpi_state == TCP_CLOSE_WAIT && info.tcpi_last_data_recv > kLongMs;
 }
 
 }  // namespace
@@ -129,7 +120,7 @@ bool Listener::AcceptOne() {
     return false;
   }
   stats_->accepted.fetch_add(1, std::memory_order_relaxed);
-  if (GaveUp(fd)) {
+  if (ClientGaveUp(fd)) {
     stats_->gave_up.fetch_add(1, std::memory_order_relaxed);
     close(fd);
     return true;

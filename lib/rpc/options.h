@@ -31,6 +31,9 @@ struct ServerLimits {
   // Of those, the ones that are no older than two seconds.  Not below 100: clients open as many
   // before they know.
   uint32_t max_short_streams = UINT32_MAX;
+  // A client whose requests have waited for longer to be read, or that gives up more than 50 calls
+  // a second, has to connect anew, and sends again what it still wants.  0: never.
+  std::chrono::milliseconds max_lateness{0};
   uint32_t stream_window_bytes = 2 << 20;
   uint32_t connection_window_bytes = 4 << 20;
   size_t max_header_list_bytes = 16 << 10;
@@ -107,6 +110,7 @@ struct ServerStats {
   Counter bytes_out{0};
   Counter http_handed_over{0};
 
+  Counter sent_away{0};            // Had to connect anew: see max_lateness.
   Counter refused_connections{0};  // Over a connection limit.
   Counter evicted_idle{0};         // Oldest idle closed to make room.
   Counter unknown_protocol{0};

@@ -321,11 +321,19 @@ bool Connection::GatherOutput(size_t enough) {
   return true;
 }
 
+// Only when it leaves at once: calls that began meanwhile would be made, and lost, and made again.
+void Connection::SubmitGoAway() {
+  nghttp2_submit_goaway(session_, NGHTTP2_FLAG_NONE,
+                        nghttp2_session_get_last_proc_stream_id(session_), NGHTTP2_NO_ERROR,
+                        nullptr, 0);
+}
+
 void Connection::Flush() {
   TellCaughtUp();
   dirty_ = false;
   if (!fed_.empty()) loop_->MarkDirty(this);
   if (state_ != State::kOpen || !WriteLeftover() || state_ == State::kClosed) return;
+  if (std::exchange(goaway_due_, false)) SubmitGoAway();
   if (!GatherOutput(kTurnBytes)) return Close(CloseReason::kProtocol);
   const std::string& buffer = loop_->write_buffer();
   const bool more = buffer.size() >= kTurnBytes;

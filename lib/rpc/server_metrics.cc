@@ -31,6 +31,7 @@ constexpr Named kEvents[] = {
     {"accept_errors", &ServerStats::accept_errors, nullptr},
     {"gave_up", &ServerStats::gave_up, nullptr},
     {"http_handed_over", &ServerStats::http_handed_over, nullptr},
+    {"sent_away", &ServerStats::sent_away, nullptr},
     {"refused_connections", &ServerStats::refused_connections, nullptr},
     {"evicted_idle", &ServerStats::evicted_idle, nullptr},
     {"unknown_protocol", &ServerStats::unknown_protocol, nullptr},

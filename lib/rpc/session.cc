@@ -161,6 +161,11 @@ int Connection::ChargeReset() {
   return Terminate(NGHTTP2_ENHANCE_YOUR_CALM, stats_.reset_flood);
 }
 
+int Connection::OnGivenUp() {
+  if (!given_up_.Take(loop_->now_ns())) impatient_ = true;
+  return ChargeReset();
+}
+
 int Connection::OnBeginFrame(const nghttp2_frame_hd& header) {
   if (header.type == NGHTTP2_CONTINUATION) {
     if (++continuations_ <= limits_.max_continuation_frames) return 0;
@@ -270,11 +275,11 @@ int Connection::OnFrame(const nghttp2_frame& frame) {
     case NGHTTP2_RST_STREAM:
       if (call == nullptr) {
         closed_streams_.OnPeerReset(frame.hd.stream_id);
-        return ChargeReset();
+        return OnGivenUp();
       }
       call->peer_reset = true;
       // Who waited for an answer and wants no more of it is no flooder.
-      return call->headers_gone ? 0 : ChargeReset();
+      return call->headers_gone ? 0 : OnGivenUp();
     case NGHTTP2_PING:
     case NGHTTP2_SETTINGS:
       return (frame.hd.flags & NGHTTP2_FLAG_ACK) != 0 ? 0 : ChargeControl();

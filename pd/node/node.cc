@@ -276,6 +276,7 @@ void Node::Impl::RegisterServices() {
   options.thread_name = "pd-client-port";
   // What there is no time for waits with the clients, who give up on it, and not in the sockets.
   options.limits.max_short_streams = 100;
+  options.limits.max_lateness = std::chrono::milliseconds(60);
   options.limits.max_message_bytes = config.max_request_bytes.bytes + kMessageOverhead;
   client_server = std::make_unique<rpc::Server>(options);
   client_server_metrics.emplace(client_server.get(), "pd_rpc_server",
@@ -307,6 +308,7 @@ void Node::Impl::RegisterServices() {
 
   options.thread_name = "pd-peer-port";
   options.limits.max_short_streams = UINT32_MAX;
+  options.limits.max_lateness = {};
   options.loops = 1;
   options.limits.max_message_bytes = size_t{512} << 20;
   peer_server = std::make_unique<rpc::Server>(options);
