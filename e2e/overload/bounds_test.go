@@ -33,9 +33,10 @@ var bounds = map[string][]string{
 	// Every HTTP port.
 	"header; body": {"lib/http/server.h:max_header_bytes", "lib/http/server.h:max_body_bytes",
 		"server/node/node_serve.cc:max_body_bytes"},
-	"streamed answer that nobody reads": {"lib/http/server.h:max_pending_bytes"},
-	"unfinished bodies, together":       {"lib/http/server.h:max_unfinished_bytes"},
-	"JSON":                              {"pd/core/json.cc:kMaxDepth"},
+	"requests for one route that wait for their turn": {"lib/http/admission.h:kMany"},
+	"streamed answer that nobody reads":               {"lib/http/server.h:max_pending_bytes"},
+	"unfinished bodies, together":                     {"lib/http/server.h:max_unfinished_bytes"},
+	"JSON":                                            {"pd/core/json.cc:kMaxDepth"},
 	// Every server.
 	"log lines waiting for the disk": {"lib/log/output.h:kQueuedLines"},
 	// tikv-server.

@@ -2,6 +2,7 @@ package overload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -78,20 +79,11 @@ func TestPD(t *testing.T) {
 				return err
 			}
 		}},
-		{"HTTP", 100, 0.1, func(w *pdWorld) func(context.Context) error {
-			client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 1000, MaxConnsPerHost: 3000}}
-			w.t.Cleanup(client.CloseIdleConnections)
-			return func(ctx context.Context) error {
-				request, _ := http.NewRequestWithContext(ctx, "GET", "http://"+w.address+"/pd/api/v1/stores", nil)
-				answer, err := client.Do(request)
-				if err != nil {
-					return err
-				}
-				defer answer.Body.Close()
-				_, err = io.Copy(io.Discard, answer.Body)
-				return err
-			}
+		{"HTTPList", 40, 1, func(w *pdWorld) func(context.Context) error {
+			w.split(200)
+			return w.get("/pd/api/v1/regions")
 		}},
+		{"HTTPSmall", 400, 0.2, func(w *pdWorld) func(context.Context) error { return w.get("/pd/api/v1/stores") }},
 		{"Timestamps", 400, 0.1, func(w *pdWorld) func(context.Context) error {
 			return func(ctx context.Context) error {
 				stream, err := pdpb.NewPDClient(w.conn()).Tso(ctx)
@@ -133,6 +125,40 @@ type pdWorld struct {
 }
 
 func (w *pdWorld) conn() *grpc.ClientConn { return w.conns[w.next.Add(1)%uint64(len(w.conns))] }
+
+// get asks the REST API.
+func (w *pdWorld) get(path string) func(context.Context) error {
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 3000, MaxConnsPerHost: 3000}}
+	w.t.Cleanup(client.CloseIdleConnections)
+	return func(ctx context.Context) error {
+		request, _ := http.NewRequestWithContext(ctx, "GET", "http://"+w.address+path, nil)
+		answer, err := client.Do(request)
+		if err != nil {
+			return err
+		}
+		defer answer.Body.Close()
+		if _, err = io.Copy(io.Discard, answer.Body); err != nil || answer.StatusCode == http.StatusOK {
+			return err
+		}
+		if answer.Header.Get("Retry-After") != "" {
+			return status.Error(codes.ResourceExhausted, answer.Status)
+		}
+		return errors.New(answer.Status)
+	}
+}
+
+// split makes so many more regions.
+func (w *pdWorld) split(regions int) {
+	w.t.Helper()
+	request := &pdpb.SplitRegionsRequest{Header: w.header}
+	for i := range regions {
+		request.SplitKeys = append(request.SplitKeys, fmt.Appendf(nil, "row/%06d", i))
+	}
+	answer, err := pdpb.NewPDClient(w.conn()).SplitRegions(w.t.Context(), request)
+	if answer.GetFinishedPercentage() != 100 {
+		w.t.Fatalf("split: %v, %v", answer, err)
+	}
+}
 
 func newPDWorld(t *testing.T) *pdWorld {
 	t.Helper()

@@ -10,6 +10,7 @@
 #include <string>
 #include <unordered_set>
 
+#include "lib/http/admission.h"
 #include "lib/http/changed_files.h"
 #include "lib/http/server.h"
 
@@ -34,9 +35,13 @@ struct ServerCore {
   // On the I/O thread, as all that follows.
   std::unordered_set<SessionBase*> sessions;
   std::list<SessionBase*> waiting;  // Those whose client has yet to say all, the longest first.
+  AdmissionQueue admission;
   size_t unfinished_bytes = 0;
   bool closing = false;
 };
+
+// Lets a request for `target` wait for its turn; `decided` is told whether it is to be served.
+void AwaitTurn(ServerCore& core, std::string_view target, Callback<bool> decided);
 
 // Takes up TLS files that were replaced, if they can be used.
 void RefreshTls(ServerCore& core);

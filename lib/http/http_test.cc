@@ -5,11 +5,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <list>
 #include <semaphore>
 #include <thread>
 
 #include "lib/base/status.h"
 #include "lib/env/posix/clock.h"
+#include "lib/http/admission.h"
 #include "lib/http/client.h"
 #include "lib/http/server.h"
 
@@ -217,6 +219,32 @@ TEST_F(HttpTest, WhoGaveUpWhileWaitingIsNotServed) {
   usleep(300'000);  // Longer than anybody may have waited who closes.
   go_on_.release();
   EXPECT_EQ(Get("/count").body, "1");
+}
+
+TEST_F(HttpTest, AFloodIsRefusedAndItsNeighbourServed) {
+  Wire busy(port_);
+  busy.Say("GET /pause HTTP/1.1\r\n\r\n");
+  paused_.acquire();
+  std::list<Wire> flood;  // All are read at once; the first keeps the others waiting.
+  flood.emplace_back(port_).Say("GET /pause HTTP/1.1\r\n\r\n");
+  Wire neighbour(port_);
+  neighbour.Say("GET /hello HTTP/1.1\r\n\r\n");
+  for (size_t i = 0; i < AdmissionQueue::kMany + 10; ++i) {
+    flood.emplace_back(port_).Say(fmt::format("GET /files/{} HTTP/1.1\r\n\r\n", i));
+  }
+  go_on_.release();
+  paused_.acquire();
+  std::this_thread::sleep_for(AdmissionQueue::kLate);
+  go_on_.release();
+
+  EXPECT_TRUE(neighbour.ReadUntil("hello").starts_with("HTTP/1.1 200"));
+  EXPECT_TRUE(flood.back().ReadUntil("GET").starts_with("HTTP/1.1 200"));
+  Wire& oldest = *std::next(flood.begin());
+  const std::string refusal = oldest.ReadUntil("of this kind\n");
+  EXPECT_TRUE(refusal.starts_with("HTTP/1.1 503")) << refusal;
+  EXPECT_NE(refusal.find("Retry-After: 1"), std::string::npos);
+  oldest.Say("GET /hello HTTP/1.1\r\n\r\n");
+  EXPECT_TRUE(oldest.ReadUntil("hello").starts_with("HTTP/1.1 200")) << "the connection stays";
 }
 
 TEST_F(HttpTest, UnfinishedBodiesTogetherAreBounded) {

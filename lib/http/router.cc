@@ -102,6 +102,19 @@ const std::vector<Router::Entry>* Router::Match(const Node& node,
   return &node.rest_entries;
 }
 
+const std::vector<Router::Entry>* Router::Find(std::string_view path,
+                                               std::vector<std::string_view>* captured) const {
+  const auto* entries = Match(*root_, SplitPath(path), 0, captured);
+  if (entries != nullptr || path.size() <= 1 || !path.ends_with('/')) return entries;
+  return Match(*root_, SplitPath(path.substr(0, path.size() - 1)), 0, captured);
+}
+
+std::string_view Router::PatternOf(std::string_view target) const {
+  std::vector<std::string_view> captured;
+  const auto* entries = Find(target.substr(0, target.find('?')), &captured);
+  return entries == nullptr ? std::string_view() : entries->front().pattern;
+}
+
 namespace {
 
 // Tells that an answer is on its way, and passes it on.
@@ -165,12 +178,7 @@ void Router::Route(Request request, Responder responder) const {
 void Router::Dispatch(Request request, Responder responder) const {
   std::string path = request.path;
   std::vector<std::string_view> captured;
-  const auto* entries = Match(*root_, SplitPath(path), 0, &captured);
-  if (entries == nullptr && path.size() > 1 && path.ends_with('/')) {
-    captured.clear();
-    entries =
-        Match(*root_, SplitPath(std::string_view(path).substr(0, path.size() - 1)), 0, &captured);
-  }
+  const auto* entries = Find(path, &captured);
   if (entries == nullptr) {
     if (rest_) return rest_(std::move(request), std::move(responder));
     return responder.Send(Response::Text(404, "404 page not found\n"));

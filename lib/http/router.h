@@ -78,12 +78,16 @@ class Router {
 
   // Fills path, query and params and calls the handler.  REQUIRES: method and target are set.
   void Route(Request request, Responder responder) const;
+  // The pattern that a request's target matches, whatever its method; "" for none.
+  std::string_view PatternOf(std::string_view target) const;
 
  private:
   struct Node;
   struct Entry;
   const std::vector<Entry>* Match(const Node& node, const std::vector<std::string_view>& parts,
                                   size_t at, std::vector<std::string_view>* captured) const;
+  const std::vector<Entry>* Find(std::string_view path,
+                                 std::vector<std::string_view>* captured) const;
   void Dispatch(Request request, Responder responder) const;
 
   std::unique_ptr<Node> root_;

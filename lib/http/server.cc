@@ -22,6 +22,8 @@ using Error = boost::system::error_code;
 constexpr int kSecurityLevel = 2;
 // Out of file descriptors: try again a little later.
 constexpr std::chrono::milliseconds kAcceptRetry{100};
+// More than are served in a turn, or a flood would wait in the kernel, where nobody refuses it.
+constexpr int kAcceptsPerTurn = 64;
 
 // Accepts until the socket is closed.
 class Acceptor : public std::enable_shared_from_this<Acceptor> {
@@ -50,13 +52,21 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
       });
       return;
     }
-    Error failed;
-    tcp::endpoint from = socket.remote_endpoint(failed);
-    if (!failed) {
-      std::string peer = fmt::format("{}:{}", from.address().to_string(), from.port());
-      StartSession(core_, std::move(socket), {}, std::move(peer), core_->options.tls.enabled());
+    Start(std::move(socket));
+    for (int i = 1; i < kAcceptsPerTurn; ++i) {
+      tcp::socket next = socket_.accept(error);
+      if (error) break;
+      Start(std::move(next));
     }
     Accept();
+  }
+
+  void Start(tcp::socket socket) {
+    Error error;
+    const tcp::endpoint from = socket.remote_endpoint(error);
+    if (error) return;
+    std::string peer = fmt::format("{}:{}", from.address().to_string(), from.port());
+    StartSession(core_, std::move(socket), {}, std::move(peer), core_->options.tls.enabled());
   }
 
   std::shared_ptr<ServerCore> core_;
@@ -99,6 +109,9 @@ absl::StatusOr<tcp::acceptor> Bind(asio::io_context& io, const std::string& addr
   Error error;
   acceptor.open(endpoint.protocol(), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
+  if (!error) acceptor.non_blocking(true, error);
+  // Else accept() waits for the next client when one has left, non-blocking or not.
+  if (!error) acceptor.set_option(tcp::acceptor::enable_connection_aborted(true), error);
   if (!error) acceptor.bind(endpoint, error);
   if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
   if (error == asio::error::address_in_use) {
@@ -108,7 +121,22 @@ absl::StatusOr<tcp::acceptor> Bind(asio::io_context& io, const std::string& addr
   return acceptor;
 }
 
+// Between two handlers the sockets are read: it is in the queue that requests should wait, where
+// their age and number are known.
+void TakeTurns(ServerCore& core) {
+  asio::post(core.io, [&core] {
+    core.admission.AdmitOne(std::chrono::steady_clock::now());
+    if (!core.admission.empty()) TakeTurns(core);
+  });
+}
+
 }  // namespace
+
+void AwaitTurn(ServerCore& core, std::string_view target, Callback<bool> decided) {
+  if (core.admission.empty()) TakeTurns(core);
+  core.admission.Add(core.router->PatternOf(target), std::chrono::steady_clock::now(),
+                     std::move(decided));
+}
 
 void RefreshTls(ServerCore& core) {
   const int64_t now_ns =

@@ -302,7 +302,7 @@ class Session final : public SessionBase,
 
   void ReadBody() {
     if (SaysTwoLengths()) return Refuse(bhttp::error::bad_transfer_encoding);
-    if (parser_->is_done()) return Serve();
+    if (parser_->is_done()) return OnRequest();
     auto expect = parser_->get()[bhttp::field::expect];
     if (beast::iequals(expect, "100-continue")) {
       static constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
@@ -325,7 +325,7 @@ class Session final : public SessionBase,
     bhttp::async_read_some(
         stream_, buffer_, *parser_, [self = this->shared_from_this()](Error error, size_t n) {
           if (error) return self->Refuse(error);
-          if (self->parser_->is_done()) return self->Serve();
+          if (self->parser_->is_done()) return self->OnRequest();
           self->body_bytes_ += n;
           self->core_->unfinished_bytes += n;
           const size_t others = self->core_->unfinished_bytes - self->body_bytes_;
@@ -359,17 +359,31 @@ class Session final : public SessionBase,
   // It is the handler's now, or nobody's.
   void ForgetBody() { core_->unfinished_bytes -= std::exchange(body_bytes_, 0); }
 
-  void Serve() {
-    if (std::exchange(first_, false) &&
-        ClientGaveUp(beast::get_lowest_layer(stream_).socket().native_handle()))
-      return Close();
+  void OnRequest() {
     SetWaiting(false);
-    ForgetBody();
     beast::get_lowest_layer(stream_).expires_never();
-    auto& message = parser_->get();
+    const auto& message = parser_->get();
     keep_alive_ = message.keep_alive() && !core_->closing;
     http11_ = message.version() >= 11;
     head_request_ = message.method() == bhttp::verb::head;
+    AwaitTurn(*core_, View(message.target()),
+              [self = this->shared_from_this()](bool admitted) { self->OnTurn(admitted); });
+  }
+
+  void OnTurn(bool admitted) {
+    if (closed_) return;
+    ForgetBody();
+    const int fd = beast::get_lowest_layer(stream_).socket().native_handle();
+    if (std::exchange(first_, false) && ClientGaveUp(fd)) return Close();
+    if (admitted) return Serve();
+    parser_.reset();  // With the body: the connection may stay for long.
+    Response busy = Response::Text(503, "server is busy: too many requests of this kind\n");
+    busy.headers.emplace_back("Retry-After", "1");
+    SendWhole(std::move(busy));
+  }
+
+  void Serve() {
+    auto& message = parser_->get();
     Request request;
     request.method = View(message.method_string());
     request.target = View(message.target());
