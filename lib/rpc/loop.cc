@@ -18,6 +18,14 @@ constexpr uint32_t kSpinRetry = 64;
 
 thread_local const Loop* current_loop = nullptr;
 
+void Dispatch(const epoll_event* events, int count) {
+  const WakeLater together;  // The puts of a turn make one round of Raft, not the first of them.
+  for (int i = 0; i < count; ++i) {
+    auto* source = static_cast<EventSource*>(events[i].data.ptr);
+    if (source != nullptr) source->OnEvents(events[i].events);
+  }
+}
+
 }  // namespace
 
 int64_t Loop::SteadyNanos() {
@@ -33,7 +41,7 @@ Loop::Loop(std::string name, std::chrono::microseconds spin)
       epoll_fd_(epoll_create1(EPOLL_CLOEXEC)) {
   CHECK_GE(epoll_fd_, 0) << "epoll_create1: " << errno;
   read_buffer_.resize(kReadBufferBytes);
-  Watch(mailbox_->event_fd(), EPOLLIN, nullptr);
+  Watch(mailbox_->event_fd(), EPOLLIN | EPOLLET, nullptr);
   UpdateNow();
 }
 
@@ -105,10 +113,7 @@ void Loop::Run() {
     int n = Wait(events, kMaxEvents);
     UpdateNow();
     had_work_ = n > 0;
-    for (int i = 0; i < n; ++i) {
-      auto* source = static_cast<EventSource*>(events[i].data.ptr);
-      source == nullptr ? mailbox_->ClearEvent() : source->OnEvents(events[i].events);
-    }
+    Dispatch(events, n);
     TakeMail();
     timers_.Fire(now_ns_);
     FlushDirty();

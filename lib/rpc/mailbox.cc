@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "lib/base/check.h"
-#include "lib/rpc/wake_later.h"
 
 namespace tikv::rpc {
 
@@ -16,22 +15,13 @@ Mailbox::~Mailbox() { close(event_fd_); }
 
 void Mailbox::WakeLocked() {
   filled_.store(true, std::memory_order_release);
-  if (!asleep_.exchange(false, std::memory_order_relaxed)) return;
-  if (WakeLater* later = WakeLater::current_) {
-    later->sleepers_.push_back(shared_from_this());
-  } else {
-    Wake();
-  }
+  if (asleep_.load(std::memory_order_relaxed) && !WakeLater::Defer(this)) Wake();
 }
 
 void Mailbox::Wake() {
+  if (!asleep_.exchange(false, std::memory_order_relaxed)) return;
   uint64_t one = 1;
   [[maybe_unused]] ssize_t n = write(event_fd_, &one, sizeof(one));
-}
-
-WakeLater::~WakeLater() {
-  current_ = outer_;
-  for (const std::shared_ptr<Mailbox>& mailbox : sleepers_) mailbox->Wake();
 }
 
 void Mailbox::Post(Completion completion) {
@@ -54,11 +44,6 @@ bool Mailbox::PrepareSleep() {
   if (filled_.load(std::memory_order_relaxed)) return false;
   asleep_.store(true, std::memory_order_relaxed);
   return true;
-}
-
-void Mailbox::ClearEvent() {
-  uint64_t count;
-  [[maybe_unused]] ssize_t n = read(event_fd_, &count, sizeof(count));
 }
 
 void Mailbox::Take(std::vector<Completion>* completions, std::vector<Task>* tasks) {

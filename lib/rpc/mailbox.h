@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "lib/base/callback.h"
+#include "lib/env/wake_later.h"
 #include "lib/rpc/server.h"
 
 namespace tikv::rpc {
@@ -34,10 +35,10 @@ struct Completion {
 // Queue of completions and tasks of one loop.  Thread-safe; outlives the loop in the hands of calls
 // that are still referenced, and drops what comes after Close.  One wake-up per batch, none while
 // the loop is awake.
-class Mailbox : public std::enable_shared_from_this<Mailbox> {
+class Mailbox final : public Sleeper {
  public:
   Mailbox();  // CHECKs that the machine has an eventfd to give.
-  ~Mailbox();
+  ~Mailbox() override;
   Mailbox(const Mailbox&) = delete;
   Mailbox& operator=(const Mailbox&) = delete;
 
@@ -45,20 +46,18 @@ class Mailbox : public std::enable_shared_from_this<Mailbox> {
   // False, and `task` destroyed, after Close.
   bool Post(Task task);
 
-  // For the loop.
+  // For the loop.  Each wake-up is an edge of the descriptor, which need not be read.
   int event_fd() const { return event_fd_; }
   bool empty() const { return !filled_.load(std::memory_order_acquire); }
   // Before the loop blocks: false when there is something to do instead.
   bool PrepareSleep();
   void Awake() { asleep_.store(false, std::memory_order_relaxed); }
-  void ClearEvent();
   void Take(std::vector<Completion>* completions, std::vector<Task>* tasks);
   void Close();
 
  private:
-  friend class WakeLater;
   void WakeLocked();
-  void Wake();
+  void Wake() override;
 
   const int event_fd_;
   std::atomic<bool> filled_{false};

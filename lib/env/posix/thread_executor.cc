@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "lib/base/check.h"
+#include "lib/env/wake_later.h"
 
 namespace tikv {
 namespace {
@@ -24,7 +25,7 @@ void NameThisThread(const std::string& name) {
 
 }  // namespace
 
-class ThreadExecutor::Impl {
+class ThreadExecutor::Impl final : public Sleeper {
  public:
   Impl(Options options, Clock* clock)
       : options_(std::move(options)), clock_(clock), thread_([this] { Run(); }) {}
@@ -33,9 +34,11 @@ class ThreadExecutor::Impl {
     std::unique_lock lock(mutex_);
     if (stopped_ || queue_.size() >= bound) return false;
     queue_.push_back(std::move(task));
-    WakeUp(std::move(lock));
+    if (sleeping_ && !WakeLater::Defer(this)) WakeUp(std::move(lock));
     return true;
   }
+
+  void Wake() override { WakeUp(std::unique_lock(mutex_)); }
 
   bool TryPost(Task&& task) { return Post(std::move(task), options_.max_queued); }
 
@@ -172,7 +175,7 @@ class ThreadExecutor::Impl {
 };
 
 ThreadExecutor::ThreadExecutor(Options options, Clock* clock)
-    : impl_(std::make_unique<Impl>(std::move(options), clock)) {}
+    : impl_(std::make_shared<Impl>(std::move(options), clock)) {}
 ThreadExecutor::~ThreadExecutor() { Stop(); }
 void ThreadExecutor::Post(Task task) { impl_->Post(std::move(task), SIZE_MAX); }
 bool ThreadExecutor::TryPost(Task&& task) { return impl_->TryPost(std::move(task)); }

@@ -36,7 +36,7 @@ class ThreadExecutor final : public Executor {
 
  private:
   class Impl;
-  std::unique_ptr<Impl> impl_;
+  std::shared_ptr<Impl> impl_;
 };
 
 // A few threads for work that may block: disk reads, file copies, compaction requests.  Tasks run

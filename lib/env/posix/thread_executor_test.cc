@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "lib/env/posix/clock.h"
+#include "lib/env/wake_later.h"
 
 namespace tikv {
 namespace {
@@ -41,6 +42,34 @@ TEST_F(ThreadExecutorTest, RunsInOrderOnItsNamedThread) {
   EXPECT_TRUE(inside);
   EXPECT_FALSE(executor_.InThread());
   EXPECT_EQ(std::string(name.c_str()), "strand-under-te");
+}
+
+TEST(WakeLater, WakesOnceAtItsEnd) {
+  struct Counter : Sleeper {
+    void Wake() override { ++wakes; }
+    int wakes = 0;
+  };
+  const auto sleeper = std::make_shared<Counter>();
+  {
+    const WakeLater later;
+    for (int i = 0; i < 3; ++i) EXPECT_TRUE(WakeLater::Defer(sleeper.get()));
+    EXPECT_EQ(sleeper->wakes, 0);
+  }
+  EXPECT_EQ(sleeper->wakes, 1);
+  EXPECT_FALSE(WakeLater::Defer(sleeper.get()));
+}
+
+TEST_F(ThreadExecutorTest, AWakeUpThatIsPutOffIsNotLostAndHoldsNobodyElseUp) {
+  for (int i = 0; i < 200; ++i) {  // Asleep in some rounds, awake in others.
+    std::promise<void> done;
+    std::future<void> ran = done.get_future();
+    {
+      const WakeLater later;
+      executor_.Post([done = std::move(done)]() mutable { done.set_value(); });
+      if (i % 2 == 0) std::thread([&] { Drain(); }).join();
+    }
+    ran.wait();
+  }
 }
 
 TEST_F(ThreadExecutorTest, PostFromATaskRunsAfterWhatIsQueued) {

@@ -1,7 +1,7 @@
 // What RaftStore does for its Store.
 #include "lib/base/check.h"
 #include "lib/base/status.h"
-#include "lib/rpc/wake_later.h"
+#include "lib/env/wake_later.h"
 #include "server/raftstore/store/background.h"
 #include "server/raftstore/store/raft_store.h"
 
@@ -32,7 +32,7 @@ void RaftStore::SendSnapshot(raft_serverpb::RaftMessage message,
 void RaftStore::FlushMessages() { sender_.Flush(); }
 
 void RaftStore::AnswerTogether(absl::FunctionRef<void()> answers) {
-  const rpc::WakeLater together;
+  const WakeLater together;
   answers();
 }
 
