@@ -65,6 +65,7 @@ class LargePages final : public SysAllocator {
 void UseLargePages() {
   MallocExtension* const heap = MallocExtension::instance();
   heap->SetSystemAllocator(new LargePages(heap->GetSystemAllocator()));  // For good.
+  heap->SetMemoryReleaseRate(0);  // It would break up what the next memtable is about to take.
 }
 
 void StartHeapSampling() {

@@ -21,7 +21,8 @@ absl::StatusOr<std::string> HeapProfile();
 std::vector<std::pair<const char*, size_t>> AllocatorStats();
 
 // What the heap takes from the system once it is larger than that of an idle store comes in pages
-// of 2 MiB, where the machine allows it.  Call it once.
+// of 2 MiB, where the machine allows it; and it gives back only what it is asked for.  Call it
+// once.
 void UseLargePages();
 
 // What the allocator keeps for later goes back to the system.

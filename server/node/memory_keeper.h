@@ -4,12 +4,14 @@
 #include <cstddef>
 
 #include "lib/env/executor.h"
+#include "server/node/large_pages.h"
 
 namespace tikv::server {
 
 // Every second; what has lain free for five of them goes back to the system, so that a burst (an
-// attack, a scan, a backup) leaves no footprint, while memory in steady use is not given away.
-// Lives on `executor`, which must be stopped before it goes.
+// attack, a scan, a backup) leaves no footprint, while memory in steady use is not given away,
+// and kept in large pages.  Lives on `executor`, which it may block, and which must be stopped
+// before it goes.
 class MemoryKeeper {
  public:
   explicit MemoryKeeper(Executor* executor) : executor_(executor) {}
@@ -19,6 +21,7 @@ class MemoryKeeper {
   void Tick();
 
   Executor* executor_;
+  LargePageJoiner large_pages_;
   size_t least_ = 0;  // Free in every second so far of this round.
   int seconds_ = 0;
 };

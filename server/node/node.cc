@@ -349,6 +349,7 @@ void Node::Impl::Stop() {
   if (server_ != nullptr) server_->Stop();
   if (status_server_ != nullptr) status_server_->Stop();
   completions_.Stop();
+  memory_strand_.Stop();
   read_pool_.Stop();
   if (engine_ != nullptr) engine_->EndManualCompactions();
   compactions_.Stop();
