@@ -151,6 +151,10 @@ func (e *env) measureGroup(ctx context.Context, g group, marks []Mark) (results 
 			err = e.fill(ctx)
 			e.settle()
 		}
+		if err == nil && g.filled {
+			// Else the first line alone would pay for filling the block cache.
+			_, err = e.batched(ctx, "get", 128)
+		}
 		if err != nil {
 			return []Result{failure(g.lines[0].name, err)}
 		}

@@ -11,8 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/metapb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -150,12 +152,21 @@ func (w *pdWorld) get(path string) func(context.Context) error {
 // split makes so many more regions.
 func (w *pdWorld) split(regions int) {
 	w.t.Helper()
-	request := &pdpb.SplitRegionsRequest{Header: w.header}
+	ctx := w.t.Context()
+	r, err := findRoute(ctx, w.address)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	conn, err := dial(r.address)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer conn.Close()
+	request := &kvrpcpb.SplitRegionRequest{Context: r.context, IsRawKv: true}
 	for i := range regions {
 		request.SplitKeys = append(request.SplitKeys, fmt.Appendf(nil, "row/%06d", i))
 	}
-	answer, err := pdpb.NewPDClient(w.conn()).SplitRegions(w.t.Context(), request)
-	if answer.GetFinishedPercentage() != 100 {
+	if answer, err := tikvpb.NewTikvClient(conn).SplitRegion(ctx, request); len(answer.GetRegions()) <= regions {
 		w.t.Fatalf("split: %v, %v", answer, err)
 	}
 }
