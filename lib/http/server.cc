@@ -22,6 +22,8 @@ using Error = boost::system::error_code;
 constexpr int kSecurityLevel = 2;
 // Out of file descriptors: try again a little later.
 constexpr std::chrono::milliseconds kAcceptRetry{100};
+// Handlers run one after the other for so long, however much there is to accept and to read.
+constexpr std::chrono::milliseconds kTurn{1};
 // More than are served in a turn, or a flood would wait in the kernel, where nobody refuses it.
 constexpr int kAcceptsPerTurn = 64;
 
@@ -45,6 +47,7 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
  private:
   void OnAccept(Error error, tcp::socket socket) {
     if (!socket_.is_open()) return;
+    if (error == asio::error::connection_aborted) return Accept();
     if (error) {
       retry_.expires_after(kAcceptRetry);
       retry_.async_wait([self = shared_from_this()](Error e) {
@@ -121,11 +124,15 @@ absl::StatusOr<tcp::acceptor> Bind(asio::io_context& io, const std::string& addr
   return acceptor;
 }
 
-// Between two handlers the sockets are read: it is in the queue that requests should wait, where
+// Between two turns the sockets are read: it is in the queue that requests should wait, where
 // their age and number are known.
 void TakeTurns(ServerCore& core) {
   asio::post(core.io, [&core] {
-    core.admission.AdmitOne(std::chrono::steady_clock::now());
+    auto now = std::chrono::steady_clock::now();
+    for (const auto end = now + kTurn; now < end && !core.admission.empty();) {
+      core.admission.AdmitOne(now);
+      now = std::chrono::steady_clock::now();
+    }
     if (!core.admission.empty()) TakeTurns(core);
   });
 }

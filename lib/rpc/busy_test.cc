@@ -140,6 +140,18 @@ TEST_F(BusyTest, ClientsSendAgainWhatWaitedLong) {
   EXPECT_LT(server_->stats().requests, id / 2);
 }
 
+TEST_F(BusyTest, AResetWithoutAnErrorGivesNothingUp) {
+  Serve({.loops = 1, .limits = {.max_lateness = std::chrono::hours(1)}});
+  std::string calls;
+  for (uint32_t id = 1; id < 1'000; id += 2) {
+    calls +=
+        Frame(kHeaders, kEndHeaders, id, Block("/t.T/Work")) + Frame(kReset, 0, id, Number(0, 4));
+  }
+  Say(calls + Frame(kPing, 0, 0, "an echo!"));
+  EXPECT_TRUE(Hear("an echo!"));
+  EXPECT_EQ(server_->stats().sent_away, 0u);
+}
+
 TEST_F(BusyTest, ClientsThatGiveUpMuchAreSentAway) {
   for (const bool bounded : {false, true}) {
     if (bounded) TearDown();

@@ -370,7 +370,8 @@ void Connection::GoAway() {
 
 bool Connection::ServesInVain() const {
   const int64_t most_ns = Nanos(limits_.max_lateness);
-  return most_ns > 0 && !draining_ && (impatient_ || backlog_.LongestNs(last_read_ns_) > most_ns);
+  if (most_ns == 0 || draining_) return false;
+  return last_read_ns_ < impatient_until_ns_ || backlog_.LongestNs(last_read_ns_) > most_ns;
 }
 
 // What the client still waits for it sends again over a new connection, but not what it has given

@@ -115,7 +115,7 @@ class Connection final : public EventSource, public Timer {
   void OnStreamClosed(Call& call, uint32_t error_code);
   int ChargeControl();
   int ChargeReset();
-  int OnGivenUp();
+  int OnReset(uint32_t error_code);
 
   // request.cc
   void StartCall(Call& call);
@@ -221,7 +221,7 @@ class Connection final : public EventSource, public Timer {
   TokenBucket resets_;
   TokenBucket controls_;
   TokenBucket given_up_;
-  bool impatient_ = false;  // Its client gave up more than that.
+  int64_t impatient_until_ns_ = 0;  // Its client gave up more than that.
   size_t continuations_ = 0;
   ClosedStreams closed_streams_;
 

@@ -161,8 +161,12 @@ int Connection::ChargeReset() {
   return Terminate(NGHTTP2_ENHANCE_YOUR_CALM, stats_.reset_flood);
 }
 
-int Connection::OnGivenUp() {
-  if (!given_up_.Take(loop_->now_ns())) impatient_ = true;
+// gRPC in Go also resets, with NO_ERROR, every stream that the server has ended first.
+int Connection::OnReset(uint32_t error_code) {
+  constexpr int64_t kRememberedNs = 1'000'000'000;
+  if (error_code == NGHTTP2_CANCEL && !given_up_.Take(loop_->now_ns())) {
+    impatient_until_ns_ = loop_->now_ns() + kRememberedNs;
+  }
   return ChargeReset();
 }
 
@@ -275,11 +279,11 @@ int Connection::OnFrame(const nghttp2_frame& frame) {
     case NGHTTP2_RST_STREAM:
       if (call == nullptr) {
         closed_streams_.OnPeerReset(frame.hd.stream_id);
-        return OnGivenUp();
+        return OnReset(frame.rst_stream.error_code);
       }
       call->peer_reset = true;
       // Who waited for an answer and wants no more of it is no flooder.
-      return call->headers_gone ? 0 : OnGivenUp();
+      return call->headers_gone ? 0 : OnReset(frame.rst_stream.error_code);
     case NGHTTP2_PING:
     case NGHTTP2_SETTINGS:
       return (frame.hd.flags & NGHTTP2_FLAG_ACK) != 0 ? 0 : ChargeControl();

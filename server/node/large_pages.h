@@ -8,7 +8,8 @@ namespace tikv::server {
 // A large page falls apart when the heap gives back a piece of it, and that piece returns in small
 // pages: after some flushes no memtable lies in a large one.  This has the kernel join them again
 // where all are resident, so that memory does not grow by it.  Without effect before Linux 6.1.
-// Not thread-safe.
+// The kernel obeys even where large pages are switched off: see LargePagesAllowed.  Not
+// thread-safe.
 class LargePageJoiner {
  public:
   // For what the heap takes from now on.

@@ -10,7 +10,7 @@ namespace tikv::server {
 void MemoryKeeper::Start() {
   executor_->PostAfter(std::chrono::seconds(1), [this] {
     Tick();
-    large_pages_.Step();
+    if (large_pages_.has_value()) large_pages_->Step();
     Start();
   });
 }

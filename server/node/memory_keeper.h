@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 
 #include "lib/env/executor.h"
 #include "server/node/large_pages.h"
@@ -14,14 +15,16 @@ namespace tikv::server {
 // before it goes.
 class MemoryKeeper {
  public:
-  explicit MemoryKeeper(Executor* executor) : executor_(executor) {}
+  MemoryKeeper(Executor* executor, bool large_pages) : executor_(executor) {
+    if (large_pages) large_pages_.emplace();
+  }
   void Start();
 
  private:
   void Tick();
 
   Executor* executor_;
-  LargePageJoiner large_pages_;
+  std::optional<LargePageJoiner> large_pages_;
   size_t least_ = 0;  // Free in every second so far of this round.
   int seconds_ = 0;
 };

@@ -73,6 +73,12 @@ uint64_t MemoryLimitOf(const NodeConfig& config, FileSystem* files) {
   return wanted == 0 ? machine / 4 * 3 : std::min(wanted, machine);
 }
 
+bool LargePagesAllowed(FileSystem* files, const std::string& root) {
+  const std::string choice =
+      ReadShort(files, JoinPath(root, "sys/kernel/mm/transparent_hugepage/enabled"));
+  return !choice.empty() && choice.find("[never]") == std::string::npos;
+}
+
 OwnMemory::OwnMemory(FileSystem* files)
     : page_bytes_(static_cast<uint64_t>(sysconf(_SC_PAGESIZE))) {
   auto file = files->Open("/proc/self/statm", OpenOptions::Read());

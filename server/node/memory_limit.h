@@ -18,6 +18,9 @@ uint64_t MachineMemory(FileSystem* files, const std::string& root = "/");
 // What memory-usage-limit says, or else three quarters of the machine's; never more than there is.
 uint64_t MemoryLimitOf(const NodeConfig& config, FileSystem* files);
 
+// False where transparent huge pages are switched off, or unknown.
+bool LargePagesAllowed(FileSystem* files, const std::string& root = "/");
+
 // This process, as the system and its allocator see it.
 class OwnMemory final : public ProcessMemory {
  public:

@@ -47,6 +47,14 @@ TEST_F(MachineMemoryTest, KnowsTheFirstVersionInsideAContainer) {
   EXPECT_EQ(MachineMemory(&files_, root_), 8'000'000u);
 }
 
+TEST_F(MachineMemoryTest, HasLargePagesUnlessTheyAreSwitchedOff) {
+  EXPECT_FALSE(LargePagesAllowed(&files_, root_));
+  Put("sys/kernel/mm/transparent_hugepage/enabled", "always [madvise] never\n");
+  EXPECT_TRUE(LargePagesAllowed(&files_, root_));
+  Put("sys/kernel/mm/transparent_hugepage/enabled", "always madvise [never]\n");
+  EXPECT_FALSE(LargePagesAllowed(&files_, root_));
+}
+
 TEST(MemoryLimit, IsWhatIsAskedForOrThreeQuartersAndNeverMoreThanThereIs) {
   PosixFileSystem files;
   const uint64_t all = MachineMemory(&files);

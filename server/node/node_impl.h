@@ -128,7 +128,7 @@ class Node::Impl {
   ThreadExecutor snapshot_strand_{{.name = "snapshot_worker"}, &clock_};
   ThreadExecutor completions_{{.name = "grpc-batch"}, &clock_};
   ThreadExecutor memory_strand_{{.name = "memory-keeper"}, &clock_};
-  MemoryKeeper memory_{&memory_strand_};
+  MemoryKeeper memory_{&memory_strand_, LargePagesAllowed(&files_)};
   ThreadPool read_pool_{Measured({.name = "unified-read-po"}, &clock_, &metrics_)};
   ThreadPool background_{{.name = "background", .threads = 2}};
   // Which may take hours, and must not hold up what the regions need.
