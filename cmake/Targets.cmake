@@ -7,6 +7,7 @@ include(GoogleTest)
 
 # Precompiled headers: `std` (standard library, status) for all; `proto` adds protobuf and the
 # wire types that nearly everybody in server/ and pd/ includes.
+# A third argument `_test` takes their variant for tests.
 function(tikv_pch target kind)
   if(kind STREQUAL "none")
     return()
@@ -14,7 +15,21 @@ function(tikv_pch target kind)
   if(kind STREQUAL "")
     set(kind std)
   endif()
-  target_precompile_headers(${target} REUSE_FROM pch_${kind})
+  target_precompile_headers(${target} REUSE_FROM pch_${kind}${ARGN})
+endfunction()
+
+# Makes both variants of a kind from pch.cc of this folder.  The header stands in brackets: without
+# a path, so ccache shares it.
+function(tikv_add_pch kind header)
+  foreach(target IN ITEMS pch_${kind} pch_${kind}_test)
+    add_library(${target} STATIC pch.cc)
+    target_precompile_headers(${target} PRIVATE <${header}>)
+    target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR})
+    target_link_libraries(${target} PUBLIC ${ARGN})
+  endforeach()
+  target_precompile_headers(pch_${kind}_test PRIVATE <gmock/gmock.h> <gtest/gtest.h>)
+  target_link_libraries(pch_${kind}_test PUBLIC GTest::gmock)
+  target_compile_options(pch_${kind}_test PRIVATE -O0)
 endfunction()
 
 function(tikv_library)
@@ -45,12 +60,19 @@ add_custom_target(unit_tests)  # all of them, and no more than they need
 
 # SLOW "*Suite.Case:*Other*": left out under sanitizers, which make it up to ninety times slower;
 # the test's program runs it there all the same when started by hand.
+# A test's own code is not optimised, which would take far longer than it runs, unless it has SLOW
+# cases or says OPTIMIZE.
 function(tikv_test)
-  cmake_parse_arguments(A "" "NAME;PCH;TIMEOUT;SLOW" "SOURCES;DEPS;ARGS" ${ARGN})
+  cmake_parse_arguments(A "OPTIMIZE" "NAME;PCH;TIMEOUT;SLOW" "SOURCES;DEPS;ARGS" ${ARGN})
   add_executable(${A_NAME} ${A_SOURCES})
   target_include_directories(${A_NAME} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(${A_NAME} PRIVATE ${A_DEPS} GTest::gmock GTest::gtest GTest::gtest_main)
-  tikv_pch(${A_NAME} "${A_PCH}")
+  if((A_SLOW OR A_OPTIMIZE) AND CMAKE_BUILD_TYPE STREQUAL "Release")
+    tikv_pch(${A_NAME} "${A_PCH}")
+  else()
+    target_compile_options(${A_NAME} PRIVATE -O0)
+    tikv_pch(${A_NAME} "${A_PCH}" _test)
+  endif()
   set_target_properties(${A_NAME} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
   if(NOT A_TIMEOUT)
     set(A_TIMEOUT 300)

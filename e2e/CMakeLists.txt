@@ -170,3 +170,5 @@ add_subdirectory(interop/rpc)
 # These measure what a busy neighbour disturbs: deadlines of 100 ms, floods of connections.
 set_tests_properties(e2e_java e2e_java_v2 e2e_java_loaded e2e_pd_ha e2e_stop e2e_bad_rows
                      PROPERTIES RUN_SERIAL ON)
+# The longest begins first, or it would end alone.
+set_tests_properties(e2e_chaos PROPERTIES COST 600)

@@ -44,10 +44,7 @@ target_link_libraries(proto PUBLIC protobuf::libprotobuf)
 
 # The precompiled header of folders that use wire types (PCH proto).  The generated headers must
 # exist first, which linking `proto` sees to.
-add_library(pch_proto STATIC pch.cc)
-target_link_libraries(pch_proto PUBLIC proto)
-target_precompile_headers(pch_proto PRIVATE <proto/pch_proto.h>)
-target_include_directories(pch_proto PUBLIC ${CMAKE_SOURCE_DIR})
+tikv_add_pch(proto proto/pch_proto.h proto)
 
 tikv_test(NAME proto_test
   SOURCES proto_test.cc
