@@ -152,8 +152,7 @@ func (e *env) measureGroup(ctx context.Context, g group, marks []Mark) (results 
 			e.settle()
 		}
 		if err == nil && g.filled {
-			// Else the first line alone would pay for filling the block cache.
-			_, err = e.batched(ctx, "get", 128)
+			err = e.warm(ctx)
 		}
 		if err != nil {
 			return []Result{failure(g.lines[0].name, err)}

@@ -146,6 +146,14 @@ func (e *env) fill(ctx context.Context) error {
 	return err
 }
 
+// warm fills the block cache, for which else the first line alone would pay.
+func (e *env) warm(ctx context.Context) error {
+	defer func(seconds float64) { e.seconds = seconds }(e.seconds)
+	e.seconds = min(e.seconds, 3)
+	_, err := e.batched(ctx, "get", 128)
+	return err
+}
+
 // randomValue does not compress, so that bytes written are bytes.
 func randomValue(seed uint64) []byte {
 	random, value := rand.New(rand.NewPCG(seed, 7)), make([]byte, valueBytes)

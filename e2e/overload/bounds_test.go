@@ -73,8 +73,10 @@ var bounds = map[string][]string{
 		"server/service/diagnostics_service.cc:kMaxPendingBytes", "server/service/symbols.cc:kMaxAddresses"},
 	"timestamps being waited for": {"server/pdclient/tso_batcher.cc:kMaxQueued"},
 	// pd-server.
-	"calls that one client gives up before they are answered":              {"lib/rpc/connection.cc:kGivenUp"},
-	"messages of other members that wait to be looked at":                  {"pd/meta/replica/replica.h:max_waiting_bytes"},
+	"calls that one client gives up before they are answered": {"lib/rpc/connection.cc:kGivenUp"},
+	"messages of other members that wait to be looked at":     {"pd/meta/replica/replica.h:max_waiting_bytes"},
+	"changes under way, when the next has less time left than one and a half times what the last took": {
+		"pd/meta/replica/replica_calls.cc:kAlwaysBegun"},
 	"metadata calls under way":                                             {"pd/meta/replica/replica_calls.cc:kMaxWaiting"},
 	"one transaction":                                                      {"pd/meta/mvcc/checks.h:kMaxTxnOps"},
 	"watches per stream; of all streams":                                   {"pd/service/etcd/watch.cc:kMaxOfStream", "pd/service/etcd/context.h:kMaxWatches"},

@@ -93,6 +93,29 @@ TEST_F(ReplicatedStoreTest, TellsWhenWhatWasCompactedIsGone) {
   EXPECT_LT(left, 100);
 }
 
+TEST_F(ReplicatedStoreTest, OfManyChangesThoseAreRefusedThatWouldBeLate) {
+  Node* leader = Elect();
+  ASSERT_NE(leader, nullptr);
+  const auto refused = [&](int changes, Duration time_left) {
+    etcdserverpb::PutRequest put;
+    put.set_key("k");
+    int count = 0;
+    for (int i = 0; i < changes; ++i) {
+      leader->store->replica().Submit(
+          CommandType::kPut, put, 0,
+          [&](const absl::StatusOr<Response>& r) {
+            count += absl::IsResourceExhausted(r.status());
+          },
+          [time_left] { return time_left; });
+    }
+    sim_.RunFor(seconds(2));
+    return count;
+  };
+  EXPECT_EQ(refused(100, seconds(5)), 0);
+  EXPECT_GT(refused(100, Duration(1)), 90);
+  EXPECT_EQ(refused(1, Duration(1)), 0);
+}
+
 TEST_F(ReplicatedStoreTest, AChangeThatNobodyWaitsForIsNotMade) {
   Node* leader = Elect();
   ASSERT_NE(leader, nullptr);
@@ -106,7 +129,7 @@ TEST_F(ReplicatedStoreTest, AChangeThatNobodyWaitsForIsNotMade) {
         [&, wanted](const absl::StatusOr<Response>& response) {
           answers[wanted] = response.status().code();
         },
-        [wanted] { return wanted; });
+        [wanted] { return seconds(wanted ? 1 : 0); });
   }
   sim_.RunFor(seconds(1));
   EXPECT_EQ(answers[false], absl::StatusCode::kCancelled);

@@ -115,9 +115,11 @@ class Replica final : public TransportReceiver {
 
   // Replicates a command; on a follower through the leader.  With `leader_term` it is proposed
   // here in that term or refused; without, it is refused inline when too much waits already.
-  // CANCELLED when, its turn having come, it is no longer `wanted`.
+  // When its turn has come `time_left` is asked how long its client will wait.  Not at all:
+  // CANCELLED.  Less than changes take, while many are under way: "too many requests".
   void Submit(CommandType type, const google::protobuf::MessageLite& request, uint64_t leader_term,
-              Callback<absl::StatusOr<Response>> done, std::function<bool()> wanted = nullptr);
+              Callback<absl::StatusOr<Response>> done,
+              std::function<Duration()> time_left = nullptr);
   // OK once a read here sees everything that was answered before the call; inline when the lease
   // says so.
   void Linearize(Callback<absl::Status> done);
@@ -229,6 +231,7 @@ class Replica final : public TransportReceiver {
   absl::Status ServeTransfer(uint64_t to);
   absl::Status CheckMembership(MembershipOp op, const etcdserverpb::Member& member);
   absl::Status CheckQuorumWithout(uint64_t member);
+  absl::Status CheckInTime(Duration time_left) const;
   void Begin(uint64_t request_id, CallMethod method, std::string payload, uint64_t leader_term,
              Callback<absl::StatusOr<Response>> done);
   void BeginTransfer(uint64_t to, Callback<absl::Status> done);
@@ -278,7 +281,8 @@ class Replica final : public TransportReceiver {
   bool drive_posted_ = false;
   uint64_t ticks_ = 0;
   uint64_t leader_heard_tick_ = 0;
-  uint64_t term_limit_ = 0;  // Of what others say, until the next election could be over.
+  uint64_t term_limit_ = 0;       // Of what others say, until the next election could be over.
+  Duration last_change_took_{0};  // From its turn to its answer.
   std::map<uint64_t, Waiter> waiters_;                        // By request id.
   std::map<uint64_t, std::pair<uint64_t, uint64_t>> placed_;  // index -> term, request id.
   std::map<uint64_t, Call> calls_;

@@ -118,6 +118,7 @@ void Replica::Complete(uint64_t request_id, absl::StatusOr<Response> response) {
   auto waiter = waiters_.extract(request_id);
   if (waiter.empty()) return;  // Another member's, or it timed out.
   if (waiter.mapped().index != 0) placed_.erase(waiter.mapped().index);
+  if (response.ok()) last_change_took_ = Deadline() - waiter.mapped().deadline;
   std::move(waiter.mapped().done)(std::move(response));
 }
 

@@ -12,6 +12,8 @@ constexpr Duration kRequestTimeout = std::chrono::seconds(7);
 constexpr Duration kTransferTimeout = std::chrono::seconds(5);
 constexpr uint64_t kTicksPerReadIndex = 5;  // After which an unanswered one is asked again.
 constexpr size_t kMaxWaiting = 100'000;
+// So many changes are begun whatever the last one took: they tell when it is better again.
+constexpr size_t kAlwaysBegun = 8;
 // A follower this close to the end of the log counts as caught up.
 constexpr uint64_t kCaughtUpEntries = 100;
 
@@ -47,7 +49,7 @@ MonotonicTime Replica::Deadline() const { return deps_.clock->Now() + kRequestTi
 
 void Replica::Submit(CommandType type, const google::protobuf::MessageLite& request,
                      uint64_t leader_term, Callback<absl::StatusOr<Response>> done,
-                     std::function<bool()> wanted) {
+                     std::function<Duration()> time_left) {
   const uint64_t id = NextRequestId();
   std::string payload = EncodeCommand(id, type, request);
   // PD's own changes go on: they are small, and timestamps rest on them.
@@ -60,10 +62,19 @@ void Replica::Submit(CommandType type, const google::protobuf::MessageLite& requ
     };
   }
   deps_.strand->Post([this, id, leader_term, payload = std::move(payload), done = std::move(done),
-                      wanted = std::move(wanted)]() mutable {
-    if (wanted && !wanted()) return std::move(done)(absl::CancelledError("nobody waits for it"));
+                      time_left = std::move(time_left)]() mutable {
+    if (time_left) {
+      if (absl::Status late = CheckInTime(time_left()); !late.ok()) return std::move(done)(late);
+    }
     Begin(id, CallMethod::kPropose, std::move(payload), leader_term, std::move(done));
   });
+}
+
+// A change that is answered too late costs as much as any, and makes others late.
+absl::Status Replica::CheckInTime(Duration time_left) const {
+  if (time_left <= Duration::zero()) return absl::CancelledError("nobody waits for it");
+  const bool in_vain = waiters_.size() >= kAlwaysBegun && time_left < last_change_took_ * 3 / 2;
+  return in_vain ? ErrTooManyRequests() : absl::OkStatus();
 }
 
 void Replica::ChangeMembership(MembershipOp op, const etcdserverpb::Member& member,

@@ -50,7 +50,7 @@ struct Reply {
   void operator()(absl::StatusOr<Response> outcome) && { std::move(done)(std::move(outcome)); }
 
   Callback<absl::StatusOr<Response>> done;
-  std::function<bool()> wanted;  // Whether the client still waits; null: it is not known.
+  std::function<Duration()> time_left;  // Until the client gives up; null: it is not known.
 };
 
 // One unary method, on gRPC and on the JSON gateway.
@@ -74,7 +74,9 @@ void Serve(rpc::Server& server, http::Router& router, const std::string& grpc_pa
             [responder = std::move(responder)](absl::StatusOr<Response> response) mutable {
               responder.Finish(response);
             };
-        reply.wanted = [call] { return !call.cancelled(); };
+        reply.time_left = [call] {
+          return call.cancelled() ? Duration::zero() : call.time_left().value_or(Duration::max());
+        };
         method(request, std::move(reply));
       });
   if (http_path.empty()) return;
@@ -100,7 +102,7 @@ void ReadWhenReady(EtcdContext* context, bool serializable, Callback<absl::Statu
 template <class Response>
 void Submit(EtcdContext* context, meta::CommandType type,
             const google::protobuf::MessageLite& request, Reply<Response> reply) {
-  std::function<bool()> wanted = std::move(reply.wanted);
+  std::function<Duration()> time_left = std::move(reply.time_left);
   context->store->replica().Submit(
       type, request, 0,
       [context, reply = std::move(reply)](absl::StatusOr<meta::Response> response) mutable {
@@ -109,7 +111,7 @@ void Submit(EtcdContext* context, meta::CommandType type,
         context->store->FillHeader(typed.mutable_header());
         std::move(reply)(std::move(typed));
       },
-      std::move(wanted));
+      std::move(time_left));
 }
 
 // One file each.
