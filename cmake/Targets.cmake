@@ -18,11 +18,11 @@ function(tikv_pch target kind)
   target_precompile_headers(${target} REUSE_FROM pch_${kind}${ARGN})
 endfunction()
 
-# Makes both variants of a kind from pch.cc of this folder.  The header stands in brackets: without
+# Makes both variants of a kind from an empty source.  The header stands in brackets: without
 # a path, so ccache shares it.
-function(tikv_add_pch kind header)
+function(tikv_add_pch kind source header)
   foreach(target IN ITEMS pch_${kind} pch_${kind}_test)
-    add_library(${target} STATIC pch.cc)
+    add_library(${target} STATIC ${source})
     target_precompile_headers(${target} PRIVATE <${header}>)
     target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR})
     target_link_libraries(${target} PUBLIC ${ARGN})

@@ -44,7 +44,7 @@ target_link_libraries(proto PUBLIC protobuf::libprotobuf)
 
 # The precompiled header of folders that use wire types (PCH proto).  The generated headers must
 # exist first, which linking `proto` sees to.
-tikv_add_pch(proto proto/pch_proto.h proto)
+tikv_add_pch(proto pch.cc proto/pch_proto.h proto)
 
 tikv_test(NAME proto_test
   SOURCES proto_test.cc

@@ -1,5 +1,5 @@
 # The precompiled header that most targets reuse.
-tikv_add_pch(std lib/base/pch_std.h)
+tikv_add_pch(std pch.cc lib/base/pch_std.h)
 
 tikv_library(NAME lib_base
   SOURCES bytes.cc check.cc fmt_clang.cc memcomparable.cc status.cc version.cc
