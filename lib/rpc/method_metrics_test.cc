@@ -70,7 +70,7 @@ TEST_F(MethodMetricsTest, AStreamThatIsCancelledHasEnded) {
   EXPECT_TRUE(Shows("grpc_server_msg_received_total{" + name + "} 2"));
   EXPECT_FALSE(Shows("grpc_server_handling_seconds_count{" + name + "} 1"));
   stream->Cancel();
-  closed_.Get();
+  closed_.Get().IgnoreError();
   EXPECT_TRUE(Shows("grpc_server_handled_total{" + name + R"(,grpc_code="Canceled"} 1)"));
   EXPECT_TRUE(Shows("grpc_server_handling_seconds_count{" + name + "} 1"));
 }

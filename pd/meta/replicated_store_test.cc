@@ -96,6 +96,7 @@ TEST_F(ReplicatedStoreTest, TellsWhenWhatWasCompactedIsGone) {
 TEST_F(ReplicatedStoreTest, OfManyChangesThoseAreRefusedThatWouldBeLate) {
   Node* leader = Elect();
   ASSERT_NE(leader, nullptr);
+  sim_.RunFor(seconds(2));  // Members tell of themselves, which are changes too.
   const auto refused = [&](int changes, Duration time_left) {
     etcdserverpb::PutRequest put;
     put.set_key("k");
@@ -107,6 +108,13 @@ TEST_F(ReplicatedStoreTest, OfManyChangesThoseAreRefusedThatWouldBeLate) {
             count += absl::IsResourceExhausted(r.status());
           },
           [time_left] { return time_left; });
+    }
+    for (const auto& [id, node] : nodes_) {  // So that changes take time.
+      if (node.get() != leader) node->machine.Pause();
+    }
+    sim_.RunFor(std::chrono::milliseconds(100));
+    for (const auto& [id, node] : nodes_) {
+      if (node.get() != leader) node->machine.Resume();
     }
     sim_.RunFor(seconds(2));
     return count;
