@@ -12,6 +12,12 @@ endif()
 set(TIKV_SANITIZE "" CACHE STRING "Sanitizers to build with, as given to -fsanitize=")
 option(TIKV_FUZZ "Count edges and comparisons, so that libFuzzer's targets can be linked (clang)" OFF)
 
+# Our sources are short, and most of what one costs is the headers that it reads and the templates that
+# it instantiates.  So those of a target are compiled together, and what is local to a file must have
+# a name that no other file of its target uses.  The preset `debug` compiles them one by one.
+option(CMAKE_UNITY_BUILD "Compile the sources of a target together" ON)
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
+
 # For all: gRPC's target brings it, and a precompiled header is only used where flags agree.
 add_compile_options(-pthread)
 add_link_options(-pthread)
@@ -36,7 +42,8 @@ if(TIKV_SANITIZE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(-Wno-maybe-uninitialized -Wno-array-bounds -Wno-stringop-overflow -Wno-restrict)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  add_compile_options(-Wno-tsan -fdiagnostics-color=always)
+  # subobject-linkage: it takes sources that are compiled together for headers.
+  add_compile_options(-Wno-tsan -Wno-subobject-linkage -fdiagnostics-color=always)
 endif()
 
 # What fmt's and spdlog's own targets define; set for all, since a precompiled header is only used

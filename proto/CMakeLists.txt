@@ -28,6 +28,7 @@ endforeach()
 add_custom_target(proto_headers DEPENDS ${headers})  # without compiling them, for clang-tidy
 
 add_library(proto STATIC ${sources})
+set_target_properties(proto PROPERTIES UNITY_BUILD OFF)  # protoc gives all files the same local names
 target_compile_options(proto PRIVATE -w -g0 $<$<CONFIG:Debug>:-O1>)
 if(TIKV_SANITIZE)
   target_compile_options(proto PRIVATE -fno-sanitize=undefined)  # halves the time, nothing to find

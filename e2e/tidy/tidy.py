@@ -180,14 +180,25 @@ def check_listed(root, files):
             yield path, 1, "not listed in any CMakeLists.txt"
 
 
-def check_marked(root, files):
-    """Marks in a source that the simulator does not compile would never be reached."""
-    listed = "\n".join(read(root, f) for f in files if f == "e2e/sim/marks/CMakeLists.txt")
+def library_sources(root, files):
+    """(library, path) for each source of a tikv_library."""
     for path in files:
-        if not path.endswith(".cc") or path.startswith(("lib/sim/", "e2e/")) or path in listed:
+        if path.endswith("CMakeLists.txt"):
+            for name, rest in re.findall(r"tikv_library\(NAME (\w+)([^)]*)", read(root, path)):
+                for source in re.findall(r"\S+\.cc", rest):
+                    yield name, os.path.join(os.path.dirname(path), source)
+
+
+def check_marked(root, files):
+    """Marks in a library that the simulator does not compile would never be reached."""
+    marks = "e2e/sim/marks/CMakeLists.txt"
+    listed = re.findall(r"\w+", read(root, marks)) if marks in files else []
+    compiled = {path for name, path in library_sources(root, files) if name in listed}
+    for path in files:
+        if not path.endswith(".cc") or path.startswith(("lib/sim/", "e2e/")) or path in compiled:
             continue
         if '#include "lib/base/probe.h"' in read(root, path):
-            yield path, 1, "has marks: list it in e2e/sim/marks/CMakeLists.txt"
+            yield path, 1, f"has marks: list its library in {marks}"
 
 
 def findings(root):

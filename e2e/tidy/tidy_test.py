@@ -91,9 +91,11 @@ class TidyTest(unittest.TestCase):
         self.expect("lib/raft/a.cc", "// TO" + "DO: later\n", "unfinished")
 
     def test_marks_that_nothing_reaches(self):
-        marked = {"lib/raft/a.cc": '#include "lib/base/probe.h"\n'}
+        marked = {"lib/raft/a.cc": '#include "lib/base/probe.h"\n',
+                  "lib/raft/CMakeLists.txt": "tikv_library(NAME lib_raft SOURCES a.cc)",
+                  "e2e/sim/marks/CMakeLists.txt": "set(marked lib_raftlog)"}
         self.assertIn("has marks", self.found(marked)[0])
-        listed = {**marked, "e2e/sim/marks/CMakeLists.txt": "lib/raft/a.cc"}
+        listed = {**marked, "e2e/sim/marks/CMakeLists.txt": "set(marked lib_raft)"}
         self.assertEqual(self.found(listed), [])
 
     def test_unlisted(self):

@@ -1,5 +1,5 @@
 // Marks for the simulator in the product's code.  A server contains nothing of them: they are empty
-// unless TIKV_SIM is defined.  Sources with marks are compiled a second time, with them, for the
+// unless TIKV_SIM is defined.  Libraries with marks are compiled a second time, with them, for the
 // simulator; e2e/sim/marks lists them.
 //
 //   PROBE("apply: entries behind a snapshot");  // Some simulated run must come here.

@@ -63,9 +63,9 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
 }
 
 // A request under way, whatever its stream type.
-class Exchange {
+class RoundTrip {
  public:
-  virtual ~Exchange() = default;
+  virtual ~RoundTrip() = default;
   virtual void Cancel() = 0;
 };
 
@@ -74,14 +74,14 @@ struct Core {
   asio::io_context io{1};
   std::unique_ptr<asio::ssl::context> tls;
   absl::Status tls_status;
-  std::unordered_set<Exchange*> live;  // On the I/O thread.
-  bool closing = false;                // Likewise.
+  std::unordered_set<RoundTrip*> live;  // On the I/O thread.
+  bool closing = false;                 // Likewise.
 };
 
 // Resolve, connect, write, read: one method per step.  Its pending operation keeps it alive; one
 // timer covers all steps.
 template <class Stream>
-class Fetcher final : public Exchange, public std::enable_shared_from_this<Fetcher<Stream>> {
+class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetcher<Stream>> {
   static constexpr bool kTls = !std::is_same_v<Stream, beast::tcp_stream>;
 
  public:
@@ -286,7 +286,7 @@ Client::~Client() {
   if (!impl_->thread.joinable()) return;
   asio::post(impl_->core->io, [core = impl_->core] {
     core->closing = true;
-    for (Exchange* e : std::vector<Exchange*>(core->live.begin(), core->live.end())) e->Cancel();
+    for (RoundTrip* e : std::vector<RoundTrip*>(core->live.begin(), core->live.end())) e->Cancel();
   });
   impl_->work.reset();
   impl_->thread.join();

@@ -366,7 +366,7 @@ TEST_F(ChannelTest, TakenAddressIsNamed) {
   Server other({});
   absl::Status s = other.Listen(address_).status();
   EXPECT_TRUE(absl::IsAlreadyExists(s));
-  EXPECT_NE(Message(s).find(address_), std::string_view::npos);
+  EXPECT_NE(tikv::Message(s).find(address_), std::string_view::npos);
   EXPECT_TRUE(absl::IsInvalidArgument(other.Listen("nonsense").status()));
 }
 

@@ -187,10 +187,10 @@ class StreamCall final : public CancellableCall, public std::enable_shared_from_
 };
 
 // What the caller holds: dropping it cancels the stream.
-class StreamHandle final : public ClientStream {
+class StreamCallHandle final : public ClientStream {
  public:
-  explicit StreamHandle(std::shared_ptr<StreamCall> call) : call_(std::move(call)) {}
-  ~StreamHandle() override { call_->TryCancel(); }
+  explicit StreamCallHandle(std::shared_ptr<StreamCall> call) : call_(std::move(call)) {}
+  ~StreamCallHandle() override { call_->TryCancel(); }
 
   bool Send(std::string message) override { return call_->Send(std::move(message)); }
   void HalfClose() override { call_->HalfClose(); }
@@ -215,7 +215,7 @@ std::shared_ptr<ClientStream> StartStream(std::shared_ptr<ChannelState> state,
   } else {
     call->Start(path);
   }
-  return std::make_shared<StreamHandle>(call);
+  return std::make_shared<StreamCallHandle>(call);
 }
 
 }  // namespace tikv::rpc

@@ -34,8 +34,6 @@ constexpr double kSuspectShare = 0.01;
 // Calls that a client may give up, at once and per second, before it is sent away.
 constexpr uint64_t kGivenUp = 50;
 
-int64_t Nanos(std::chrono::milliseconds ms) { return std::chrono::nanoseconds(ms).count(); }
-
 }  // namespace
 
 Connection::Connection(std::shared_ptr<ServerState> server, Loop* loop, int fd, std::string peer,

@@ -11,17 +11,13 @@
 
 #include "lib/base/socket.h"
 #include "lib/base/status.h"
+#include "lib/rpc/resolver.h"
 
 namespace tikv::rpc {
 namespace {
 
 constexpr int kBacklog = 4096;
 constexpr int kAcceptsPerTurn = 64;
-
-struct HostPort {
-  std::string host;
-  std::string port;
-};
 
 absl::StatusOr<HostPort> Split(const std::string& address) {
   size_t colon = address.rfind(':');

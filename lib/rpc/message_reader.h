@@ -46,4 +46,10 @@ class MessageReader {
   std::string buffer_;
 };
 
+// Writes the five bytes that stand before a message.
+inline void FillPrefix(size_t message_bytes, char* prefix, bool compressed = false) {
+  prefix[0] = compressed ? 1 : 0;
+  for (int i = 0; i < 4; ++i) prefix[1 + i] = static_cast<char>(message_bytes >> (24 - 8 * i));
+}
+
 }  // namespace tikv::rpc

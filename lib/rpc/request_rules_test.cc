@@ -9,12 +9,12 @@
 namespace tikv::rpc {
 namespace {
 
-using Headers = std::vector<std::pair<std::string, std::string>>;
+using FieldList = std::vector<std::pair<std::string, std::string>>;
 
-const Headers kRequest = {{":method", "POST"}, {":scheme", "http"}, {":authority", "pd:2379"},
-                          {":path", "/s/M"},   {"te", "trailers"},  {"x-key", "value"}};
+const FieldList kRequest = {{":method", "POST"}, {":scheme", "http"}, {":authority", "pd:2379"},
+                            {":path", "/s/M"},   {"te", "trailers"},  {"x-key", "value"}};
 
-bool Accepts(const Headers& headers) {
+bool Accepts(const FieldList& headers) {
   RequestRules rules;
   for (const auto& [name, value] : headers) {
     if (!rules.OnHeader(name, value)) return false;
@@ -22,14 +22,14 @@ bool Accepts(const Headers& headers) {
   return rules.OnHeadersEnd();
 }
 
-Headers With(std::string name, std::string value) {
-  Headers headers = kRequest;
+FieldList With(std::string name, std::string value) {
+  FieldList headers = kRequest;
   headers.emplace_back(std::move(name), std::move(value));
   return headers;
 }
 
-Headers Without(std::string_view name) {
-  Headers headers = kRequest;
+FieldList Without(std::string_view name) {
+  FieldList headers = kRequest;
   std::erase_if(headers, [&](const auto& header) { return header.first == name; });
   return headers;
 }
@@ -41,7 +41,7 @@ TEST(RequestRulesTest, TakesWhatClientsSend) {
 }
 
 TEST(RequestRulesTest, AuthorityMayBeAnyText) {
-  Headers headers = kRequest;
+  FieldList headers = kRequest;
   headers[2].second = "http://127.0.0.1:2379";
   EXPECT_TRUE(Accepts(headers));
   headers[2].second = "a\nb";
@@ -55,7 +55,7 @@ TEST(RequestRulesTest, RefusesMalformedRequests) {
   EXPECT_FALSE(Accepts(With(":path", "/late")));
   EXPECT_FALSE(Accepts({{":method", "POST"}, {":method", "POST"}}));
   EXPECT_FALSE(Accepts({{":status", "200"}}));
-  for (auto [name, value] : Headers{{":path", ""}, {":scheme", ""}, {":method", "a b"}}) {
+  for (auto [name, value] : FieldList{{":path", ""}, {":scheme", ""}, {":method", "a b"}}) {
     EXPECT_FALSE(RequestRules().OnHeader(name, value)) << name;
   }
   EXPECT_FALSE(Accepts(With("X-Upper", "v")));

@@ -4,6 +4,7 @@
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/rpc/connection.h"
+#include "lib/rpc/header_field.h"
 #include "lib/rpc/server_state.h"
 #include "lib/rpc/wire.h"
 
@@ -15,13 +16,6 @@ constexpr size_t kTurnBytes = 512 << 10;
 
 constexpr std::string_view kCodes[] = {"0", "1",  "2",  "3",  "4",  "5",  "6",  "7", "8",
                                        "9", "10", "11", "12", "13", "14", "15", "16"};
-
-nghttp2_nv Field(std::string_view name, std::string_view value, uint8_t flags = 0) {
-  auto bytes = [](std::string_view s) {
-    return reinterpret_cast<uint8_t*>(const_cast<char*>(s.data()));
-  };
-  return {bytes(name), bytes(value), name.size(), value.size(), flags};
-}
 
 nghttp2_nv ConstantField(std::string_view name, std::string_view value) {
   return Field(name, value, NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE);
@@ -59,10 +53,6 @@ class Fields {
   std::vector<nghttp2_nv> fields_;
   std::deque<std::string> texts_;
 };
-
-void FillPrefix(size_t message_bytes, char* prefix) {
-  for (int i = 0; i < 4; ++i) prefix[1 + i] = static_cast<char>(message_bytes >> (24 - 8 * i));
-}
 
 }  // namespace
 
@@ -109,13 +99,11 @@ void Connection::HandleCompletion(Call& call, Completion completion) {
 
 void Connection::AddMessage(Call& call, std::string bytes, bool framed, bool compressed) {
   OutMessage message{.bytes = std::move(bytes), .raw = framed || call.raw_body};
-  message.prefix[0] = compressed ? 1 : 0;
   call.announce_gzip = call.announce_gzip || compressed;
   if (framed) {
-    message.bytes[0] = 0;
     FillPrefix(message.bytes.size() - MessageReader::kPrefixBytes, message.bytes.data());
   } else if (!call.raw_body) {
-    FillPrefix(message.bytes.size(), message.prefix);
+    FillPrefix(message.bytes.size(), message.prefix, compressed);
   }
   const size_t size = message.size();
   if (call.ended) {

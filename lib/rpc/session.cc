@@ -2,21 +2,17 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/rpc/connection.h"
+#include "lib/rpc/header_field.h"
 #include "lib/rpc/server_state.h"
 #include "lib/rpc/wire.h"
 
 namespace tikv::rpc {
 namespace {
 
-constexpr size_t kHeaderOverhead = 32;  // Per field, RFC 9113 section 6.5.2.
 // A header list this many times over the limit ends the connection, not only the call.
 constexpr size_t kHopelessHeaders = 4;
 // Frames that carry work earn room for the control frames that go with them.
 constexpr double kControlsPerFrame = 2;
-
-std::string_view View(const uint8_t* data, size_t size) {
-  return {reinterpret_cast<const char*>(data), size};
-}
 
 }  // namespace
 

@@ -14,8 +14,6 @@
 namespace tikv::rpc {
 namespace {
 
-int64_t Nanos(std::chrono::milliseconds ms) { return std::chrono::nanoseconds(ms).count(); }
-
 void SetSocketOptions(int fd, std::chrono::milliseconds patience) {
   const int one = 1;
   setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));

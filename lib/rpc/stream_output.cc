@@ -17,11 +17,6 @@ constexpr size_t kKeptBytes = 1 << 20;
 constexpr size_t kMaxPieces = 1000;
 constexpr size_t kPrefix = MessageReader::kPrefixBytes;
 
-void FillPrefix(size_t message_bytes, char* prefix) {
-  prefix[0] = 0;
-  for (int i = 0; i < 4; ++i) prefix[1 + i] = static_cast<char>(message_bytes >> (24 - 8 * i));
-}
-
 void Empty(std::string* buffer) {
   buffer->clear();
   if (buffer->capacity() > kKeptBytes) Free(buffer);

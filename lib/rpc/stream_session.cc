@@ -3,6 +3,7 @@
 #include <charconv>
 
 #include "lib/base/status.h"
+#include "lib/rpc/header_field.h"
 #include "lib/rpc/stream_client_state.h"
 #include "lib/rpc/stream_connection.h"
 #include "lib/rpc/wire.h"
@@ -11,20 +12,8 @@ namespace tikv::rpc {
 namespace {
 
 constexpr size_t kMaxHeaderBytes = 16 << 10;
-constexpr size_t kHeaderOverhead = 32;  // Per field, RFC 9113 section 6.5.2.
 constexpr size_t kMaxContinuations = 8;
 constexpr uint32_t kAnswerWindowBytes = 64 << 10;
-
-std::string_view View(const uint8_t* data, size_t size) {
-  return {reinterpret_cast<const char*>(data), size};
-}
-
-nghttp2_nv Field(std::string_view name, std::string_view value) {
-  auto bytes = [](std::string_view s) {
-    return reinterpret_cast<uint8_t*>(const_cast<char*>(s.data()));
-  };
-  return {bytes(name), bytes(value), name.size(), value.size(), NGHTTP2_NV_FLAG_NONE};
-}
 
 int ParseNumber(std::string_view text) {
   int n = -1;

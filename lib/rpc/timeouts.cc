@@ -15,8 +15,6 @@ constexpr size_t kStallBytes = 16 << 10;
 // Between the two GOAWAYs of a connection that is too old: requests on their way still get in.
 constexpr int64_t kAgeGraceNs = 200'000'000;
 
-int64_t Nanos(std::chrono::milliseconds ms) { return std::chrono::nanoseconds(ms).count(); }
-
 // Whether something that may last `timeout` (0: for ever) from `since` on is over; else notes when.
 bool Expired(int64_t now, int64_t since, std::chrono::milliseconds timeout, int64_t* next) {
   if (timeout.count() == 0) return false;

@@ -2,11 +2,15 @@
 // leaves nothing behind.  (A deadline that stays queued until it expires would pin its call.)
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
 
 namespace tikv::rpc {
+
+// A time-out in the unit of timers.
+inline int64_t Nanos(std::chrono::milliseconds ms) { return std::chrono::nanoseconds(ms).count(); }
 
 // Embedded in what it belongs to.  REQUIRES: cancelled before it is destroyed.
 class Timer {

@@ -102,15 +102,15 @@ TEST(GzipTest, InflatesInSteps) {
   EXPECT_TRUE(inflater.TakeOutput() == text);
 }
 
-std::string Framed(std::string_view message) {
+std::string WithPrefix(std::string_view message) {
   std::string out("\0\0\0\0", 4);
   out.push_back(static_cast<char>(message.size()));
   return out.append(message);
 }
 
 TEST(MessageReaderTest, AnyCutGivesTheSameMessages) {
-  const std::string input =
-      Framed("hello") + Framed("") + Framed("world!") + Framed(std::string(90, 'y'));
+  const std::string input = WithPrefix("hello") + WithPrefix("") + WithPrefix("world!") +
+                            WithPrefix(std::string(90, 'y'));
   for (size_t step = 1; step <= input.size(); ++step) {
     MessageReader reader;
     std::vector<std::string> got;
@@ -130,7 +130,7 @@ TEST(MessageReaderTest, AnyCutGivesTheSameMessages) {
 
 TEST(MessageReaderTest, StopsWhenToldAndRefusesTooLarge) {
   MessageReader reader;
-  std::string input = Framed("a") + Framed("b");
+  std::string input = WithPrefix("a") + WithPrefix("b");
   auto stop = [](std::string_view, std::string*, bool) { return false; };
   EXPECT_EQ(*reader.Feed(input, 10, stop), 6u);
   EXPECT_TRUE(absl::IsResourceExhausted(

@@ -12,7 +12,7 @@ std::string MicroTime(tikv::WallTime time) {
                           absl::UTCTimeZone());
 }
 
-int64_t Seconds(tikv::Duration d) {
+int64_t WholeSeconds(tikv::Duration d) {
   return std::chrono::duration_cast<std::chrono::seconds>(d).count();
 }
 
@@ -106,7 +106,7 @@ absl::Status Lease::Write(Json lease, const std::string& holder) {
   }
   spec["holderIdentity"] = holder;
   spec["renewTime"] = time;
-  spec["leaseDurationSeconds"] = holder.empty() ? 1 : Seconds(options_.duration);
+  spec["leaseDurationSeconds"] = holder.empty() ? 1 : WholeSeconds(options_.duration);
   const bool is_new = TextAt(lease, {"metadata", "resourceVersion"}).empty();
   absl::StatusOr<Json> written =
       is_new ? ports_.client->Create(kLeases, lease) : ports_.client->Replace(kLeases, lease);

@@ -13,7 +13,7 @@ using tikv::http::PercentEncode;
 
 constexpr tikv::Duration kSilence = std::chrono::minutes(3);  // Bookmarks come once a minute.
 constexpr tikv::Duration kTooShort = std::chrono::seconds(1);
-constexpr int kPageSize = 100;  // A pod takes some 40 kB while it is parsed.
+constexpr int kReflectorPageSize = 100;  // A pod takes some 40 kB while it is parsed.
 
 }  // namespace
 
@@ -80,7 +80,8 @@ class Reflector::Impl final : public tikv::http::ResponseReceiver {
 
   // Without a version: as fresh as a read from etcd, so that it never goes back in time.
   void GetPage(const std::string& next) {
-    Ask(Asked::kPage, Target(fmt::format("limit={}&continue={}", kPageSize, PercentEncode(next))));
+    Ask(Asked::kPage,
+        Target(fmt::format("limit={}&continue={}", kReflectorPageSize, PercentEncode(next))));
   }
 
   void Watch() {

@@ -10,7 +10,7 @@
 namespace tikv_operator::reconcile {
 namespace {
 
-constexpr char kStep[] = "ChangeConfig";
+constexpr char kChangeConfigStep[] = "ChangeConfig";
 constexpr char kLogLevel[] = "log.level";  // The only key that a member of PD changes for itself.
 
 // Whether the program would take it when it starts.  What it never takes would only break it.
@@ -122,7 +122,7 @@ void ChangeShared(Pass& pass, Group* group) {
                                 spec::PdAddress(pass.cluster)),
                     body});
   pass.Wait(absl::Seconds(1));
-  pass.Step(kStep, group->meta.name, "PD to take over its settings");
+  pass.Step(kChangeConfigStep, group->meta.name, "PD to take over its settings");
 }
 
 }  // namespace
@@ -156,7 +156,7 @@ void ChangeConfigs(Pass& pass) {
     instance->config.asked = instance->to_take_over->config;
     pass.Do(*instance->to_take_over);
     pass.Wait(absl::Seconds(1));
-    return pass.Step(kStep, instance->meta.name, "it to take over what has changed");
+    return pass.Step(kChangeConfigStep, instance->meta.name, "it to take over what has changed");
   }
 }
 

@@ -7,10 +7,10 @@
 namespace tikv_operator::reconcile {
 namespace {
 
-constexpr char kStep[] = "RemoveMember";
+constexpr char kRemoveMemberStep[] = "RemoveMember";
 
 // Why PD would suffer if the member left now.
-std::string WhyNot(const Pass& pass, const Member& member) {
+std::string WhyNotLeave(const Pass& pass, const Member& member) {
   const auto members = static_cast<int64_t>(pass.seen.pd->members.size());
   const int64_t others = std::count_if(
       pass.members.begin(), pass.members.end(),
@@ -31,21 +31,22 @@ std::string WhyNot(const Pass& pass, const Member& member) {
 void Leave(Pass& pass, Member* member) {
   const std::string& name = member->meta.name;
   if (member->pd == nullptr) return Retire(pass, member);
-  if (const std::string why = WhyNot(pass, *member); !why.empty()) {
+  if (const std::string why = WhyNotLeave(pass, *member); !why.empty()) {
     pass.Wait(absl::Seconds(5));
-    return pass.Step(kStep, name, why);
+    return pass.Step(kRemoveMemberStep, name, why);
   }
   pass.Disturb();
   const Member* successor = pass.Successor(*member);
   if (member->pd->leader && successor != nullptr) {
     pass.Do(PdCall{pdapi::TransferLeader{successor->meta.name}});
     pass.Wait(absl::Seconds(2));
-    return pass.Step(kStep, name, fmt::format("{} to lead instead", successor->meta.name));
+    return pass.Step(kRemoveMemberStep, name,
+                     fmt::format("{} to lead instead", successor->meta.name));
   }
   pass.Tell(*member, "RemovingMember", "PD goes on without it");
   pass.Do(PdCall{pdapi::RemoveMember{member->pd->id}});
   pass.Wait(absl::Seconds(2));
-  pass.Step(kStep, name, "PD to go on without it");
+  pass.Step(kRemoveMemberStep, name, "PD to go on without it");
 }
 
 }  // namespace

@@ -7,7 +7,7 @@
 namespace tikv_operator::reconcile {
 namespace {
 
-constexpr char kStep[] = "RemoveStore";
+constexpr char kRemoveStoreStep[] = "RemoveStore";
 constexpr double kSpaceReserve = 1.2;  // Of the space that its data takes elsewhere.
 
 std::string GiB(double bytes) { return fmt::format("{:.1f} GiB", bytes / (1 << 30)); }
@@ -64,8 +64,8 @@ bool LeadersAreAway(Pass& pass, Store* store) {
   const absl::Time deadline = eviction->since + pass.cluster.spec.evict_timeout;
   if (store->pd->leaders == 0 || pass.now >= deadline) return true;
   pass.Wait(absl::Seconds(2));
-  pass.Step(kStep, store->meta.name, fmt::format("{} leaders to move away", store->pd->leaders),
-            deadline);
+  pass.Step(kRemoveStoreStep, store->meta.name,
+            fmt::format("{} leaders to move away", store->pd->leaders), deadline);
   return false;
 }
 
@@ -76,8 +76,8 @@ void Watch(Pass& pass, Store* store) {
   const absl::Time end =
       removal.left_seconds > 0 ? pass.now + absl::Seconds(removal.left_seconds) : api::kNever;
   pass.Wait(absl::Seconds(5));
-  pass.Step(kStep, store->meta.name, fmt::format("{} regions to move away", store->pd->regions),
-            end);
+  pass.Step(kRemoveStoreStep, store->meta.name,
+            fmt::format("{} regions to move away", store->pd->regions), end);
 }
 
 void Leave(Pass& pass, Store* store) {
@@ -96,17 +96,17 @@ void Leave(Pass& pass, Store* store) {
   }
   if (store->pd->state == "Offline") return Watch(pass, store);
   std::string why = WhyNotNow(pass, *store);
-  if (!why.empty()) return pass.Step(kStep, name, why);
+  if (!why.empty()) return pass.Step(kRemoveStoreStep, name, why);
   why = WhyNotEnough(pass, *store);
   if (!why.empty()) {
     pass.Block("CannotRemoveStore", fmt::format("{}: {}", name, why));
-    return pass.Step(kStep, name, why);
+    return pass.Step(kRemoveStoreStep, name, why);
   }
   if (!LeadersAreAway(pass, store)) return;
   if (!store->status.removal) store->status.removal.emplace().since = pass.now;
   pass.Do(PdCall{pdapi::RemoveStore{store->pd->id}});
   pass.Wait(absl::Seconds(2));
-  pass.Step(kStep, name, "PD to move its regions away");
+  pass.Step(kRemoveStoreStep, name, "PD to move its regions away");
 }
 
 // It stays after all; what was begun is taken back.

@@ -8,11 +8,11 @@
 namespace tikv_operator::reconcile {
 namespace {
 
-constexpr char kStep[] = "RestartMember";
+constexpr char kRestartMemberStep[] = "RestartMember";
 
 // What does not run anyway, then followers, those that are not ready first.  The leader comes last:
 // it moves only once.
-Member* PickOutdated(Pass& pass) {
+Member* PickOutdatedMember(Pass& pass) {
   Member* next = nullptr;
   const auto rank = [](const Member& m) {
     return std::tuple(!m.broken(), m.pd != nullptr && m.pd->leader, m.ready(),
@@ -25,7 +25,7 @@ Member* PickOutdated(Pass& pass) {
   return next;
 }
 
-std::string WhyNot(const Pass& pass, const Member& member) {
+std::string WhyNotRestart(const Pass& pass, const Member& member) {
   const auto members = static_cast<int64_t>(pass.members.size());
   if (member.group->replicas() != members) {
     return fmt::format("PD to have {} members", member.group->replicas());
@@ -39,31 +39,32 @@ std::string WhyNot(const Pass& pass, const Member& member) {
 }  // namespace
 
 void RestartMembers(Pass& pass) {
-  Member* member = PickOutdated(pass);
+  Member* member = PickOutdatedMember(pass);
   if (member == nullptr) return;
   const std::string& name = member->meta.name;
   const api::Pod& pod = *member->pod;
   if (member->broken()) {
     pass.Tell(*member, "RestartingMember", "it does not run: " + pod.trouble);
     pass.Do(Delete{api::RefTo(pod), pod.meta.uid});
-    return pass.Step(kStep, name, "its new pod");
+    return pass.Step(kRestartMemberStep, name, "its new pod");
   }
   if (std::string why = pass.WhyNotMaintain(); !why.empty()) {
     return pass.Step(kWaitForWindow, name, std::move(why));
   }
-  if (const std::string why = WhyNot(pass, *member); !why.empty()) {
+  if (const std::string why = WhyNotRestart(pass, *member); !why.empty()) {
     pass.Wait(absl::Seconds(5));
-    return pass.Step(kStep, name, why);
+    return pass.Step(kRestartMemberStep, name, why);
   }
   const Member* successor = pass.Successor(*member);
   if (member->pd != nullptr && member->pd->leader && successor != nullptr) {
     pass.Do(PdCall{pdapi::TransferLeader{successor->meta.name}});
     pass.Wait(absl::Seconds(2));
-    return pass.Step(kStep, name, fmt::format("{} to lead instead", successor->meta.name));
+    return pass.Step(kRestartMemberStep, name,
+                     fmt::format("{} to lead instead", successor->meta.name));
   }
   pass.Tell(*member, "RestartingMember", member->WhyRestart());
   pass.TakeDown(*member);
-  pass.Step(kStep, name, "its new pod");
+  pass.Step(kRestartMemberStep, name, "its new pod");
 }
 
 }  // namespace tikv_operator::reconcile

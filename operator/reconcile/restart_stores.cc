@@ -8,7 +8,7 @@
 namespace tikv_operator::reconcile {
 namespace {
 
-constexpr char kStep[] = "RestartStore";
+constexpr char kRestartStoreStep[] = "RestartStore";
 constexpr char kTask[] = "tikv-rolling";  // As PD knows such work; by the name of the store.
 
 // A store that led much is given time to lead again before the next one is restarted: else the last
@@ -32,7 +32,7 @@ void Release(Pass& pass, Store* store) {
   const std::string& name = store->meta.name;
   if (!store->up() || !pass.Settled(*store)) {
     pass.Wait(absl::Seconds(3));
-    return pass.Step(kStep, name, "it to be up and ready");
+    return pass.Step(kRestartStoreStep, name, "it to be up and ready");
   }
   if (store->status.drain) return eviction.reset();  // Its leaders stay away for another reason.
   // Once: a time that moves along would be written down for ever.
@@ -40,16 +40,16 @@ void Release(Pass& pass, Store* store) {
   if (pass.seen.pd->evicting.contains(store->pd->id)) {
     pass.Do(PdCall{pdapi::StopEvicting{store->pd->id}});
     pass.Wait(absl::Seconds(2));
-    return pass.Step(kStep, name, "leaders to come back");
+    return pass.Step(kRestartStoreStep, name, "leaders to come back");
   }
   if (LeadersAreBack(pass, *store)) return eviction.reset();
   pass.Wait(absl::Seconds(5));
-  pass.Step(kStep, name, fmt::format("{} leaders to come back", eviction->leaders),
+  pass.Step(kRestartStoreStep, name, fmt::format("{} leaders to come back", eviction->leaders),
             eviction->released + kReturnTime);
 }
 
 // One whose restart has begun, then what does not run anyway, is not ready, or leads least.
-Store* PickOutdated(Pass& pass) {
+Store* PickOutdatedStore(Pass& pass) {
   Store* next = nullptr;
   const auto rank = [](const Store& s) {
     return std::tuple(!s.status.eviction, !s.broken(), s.ready(),
@@ -69,7 +69,7 @@ int64_t CountUp(const Pass& pass) {
 }
 
 // True once the leaders are away, for long enough, or have nowhere to go.
-bool LeadersAreAway(Pass& pass, Store* store) {
+bool LeadersAreEvicted(Pass& pass, Store* store) {
   if (store->pd == nullptr || CountUp(pass) < 2) return true;
   std::optional<api::Eviction>& eviction = store->status.eviction;
   if (!eviction) {
@@ -90,7 +90,8 @@ bool IsAnnounced(Pass& pass, const std::string& name) {
     pass.Do(PdCall{pdapi::BeginMaintenance{{kTask, name}}});
   } else if (task->type != kTask || task->id != name) {
     pass.Wait(absl::Seconds(5));
-    pass.Step(kStep, name, fmt::format("other maintenance, {} {}", task->type, task->id));
+    pass.Step(kRestartStoreStep, name,
+              fmt::format("other maintenance, {} {}", task->type, task->id));
     return false;
   }
   return true;
@@ -116,24 +117,25 @@ void Restart(Pass& pass, Store* store) {
   if (store->broken()) {
     pass.Tell(*store, "RestartingStore", "it does not run: " + pod.trouble);
     pass.Do(Delete{api::RefTo(pod), pod.meta.uid});
-    return pass.Step(kStep, name, "its new pod");
+    return pass.Step(kRestartStoreStep, name, "its new pod");
   }
   // What was begun within the window is brought to its end.
   std::string closed = store->status.eviction ? "" : pass.WhyNotMaintain();
   if (!closed.empty()) return pass.Step(kWaitForWindow, name, std::move(closed));
   if (const std::string why = pass.WhyNotDisturb(store); !why.empty()) {
     pass.Wait(absl::Seconds(5));
-    return pass.Step(kStep, name, why);
+    return pass.Step(kRestartStoreStep, name, why);
   }
   if (!IsAnnounced(pass, name)) return;
-  if (!LeadersAreAway(pass, store)) {
-    return pass.Step(kStep, name, fmt::format("{} leaders to move away", store->pd->leaders),
+  if (!LeadersAreEvicted(pass, store)) {
+    return pass.Step(kRestartStoreStep, name,
+                     fmt::format("{} leaders to move away", store->pd->leaders),
                      store->status.eviction->since + pass.cluster.spec.evict_timeout);
   }
   const int64_t regions = store->pd == nullptr ? 0 : store->pd->regions;
   const absl::Duration grace = absl::Seconds(std::max<int64_t>(30, regions / kRegionsPerSecond));
   pass.TakeDown(*store, grace);
-  pass.Step(kStep, name, "its new pod");
+  pass.Step(kRestartStoreStep, name, "its new pod");
 }
 
 }  // namespace
@@ -144,7 +146,7 @@ void RestartStores(Pass& pass) {
   EndMaintenance(pass);
   const bool pd_first = std::any_of(pass.members.begin(), pass.members.end(),
                                     [](const Member& member) { return member.outdated(); });
-  Store* store = PickOutdated(pass);
+  Store* store = PickOutdatedStore(pass);
   if (store == nullptr) return;
   // One whose restart has begun is brought to its end: PD waits for it.
   if (!pd_first || store->broken() || store->status.eviction) Restart(pass, store);

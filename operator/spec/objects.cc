@@ -32,7 +32,7 @@ Json GroupObject(const TikvCluster& cluster, const api::Resource& kind, std::str
   return out;
 }
 
-Json Port(const char* name, int port) {
+Json ServicePort(const char* name, int port) {
   return {{"name", name}, {"port", port}, {"targetPort", port}, {"protocol", "TCP"}};
 }
 
@@ -104,7 +104,7 @@ Json PdService(const TikvCluster& cluster) {
   Json out = Frame(api::kServices, cluster.meta.ns, PdServiceName(cluster),
                    GroupLabels(cluster, kPd, ""), OwnerOf(cluster));
   out["spec"] = {{"selector", Selector(cluster, kPd)},
-                 {"ports", Json::array({Port("client", kPdClientPort)})}};
+                 {"ports", Json::array({ServicePort("client", kPdClientPort)})}};
   return out;
 }
 
@@ -113,8 +113,9 @@ Json InstanceService(const TikvCluster& cluster, std::string_view component,
   const Labels labels = InstanceLabels(cluster, component, group, instance.name);
   Json out = Frame(api::kServices, cluster.meta.ns, instance.name, labels, instance);
   const Json ports =
-      component == kPd ? Json::array({Port("client", kPdClientPort), Port("peer", kPdPeerPort)})
-                       : Json::array({Port("tikv", kStorePort), Port("status", kStoreStatusPort)});
+      component == kPd
+          ? Json::array({ServicePort("client", kPdClientPort), ServicePort("peer", kPdPeerPort)})
+          : Json::array({ServicePort("tikv", kStorePort), ServicePort("status", kStoreStatusPort)});
   // Members and stores find each other before any of them is ready.
   out["spec"] = {{"selector", {{api::kInstanceLabel, instance.name}}},
                  {"ports", ports},

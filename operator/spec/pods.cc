@@ -24,7 +24,7 @@ struct Program {
   int grace_seconds;  // To move leaders away and to close the files.
 };
 
-Json Port(const char* name, int port) {
+Json ContainerPort(const char* name, int port) {
   return {{"name", name}, {"containerPort", port}, {"protocol", "TCP"}};
 }
 
@@ -164,7 +164,8 @@ Json PdPod(const PodInput& input, const std::vector<std::string>& founders,
                               "--peer-urls=" + url("0.0.0.0", kPdPeerPort),
                               "--advertise-peer-urls=" + url(host, kPdPeerPort),
                               Origin(input.cluster, founders, members)});
-  program.ports = Json::array({Port("client", kPdClientPort), Port("peer", kPdPeerPort)});
+  program.ports =
+      Json::array({ContainerPort("client", kPdClientPort), ContainerPort("peer", kPdPeerPort)});
   program.ready_path = "/pd/api/v2/readyz";
   program.live_path = "/pd/api/v2/livez";
   program.probe_port = kPdClientPort;
@@ -183,7 +184,8 @@ Json StorePod(const PodInput& input) {
                               "--pd-endpoints=" + PdAddress(input.cluster),
                               fmt::format("--data-dir={}/store", kDataDir),
                               fmt::format("--config={}/config.toml", kConfigDir)});
-  program.ports = Json::array({Port("tikv", kStorePort), Port("status", kStoreStatusPort)});
+  program.ports =
+      Json::array({ContainerPort("tikv", kStorePort), ContainerPort("status", kStoreStatusPort)});
   program.ready_path = "/ready";
   program.live_path = "/status";
   program.probe_port = kStoreStatusPort;

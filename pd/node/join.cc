@@ -7,7 +7,6 @@
 namespace tikv::pd {
 namespace {
 
-using etcdserverpb::Member;
 using etcdserverpb::MemberAddResponse;
 using etcdserverpb::MemberListResponse;
 using std::chrono::milliseconds;
@@ -20,7 +19,7 @@ constexpr int kJoinAttempts = 20;
 constexpr milliseconds kJoinRetry{500};
 
 // A member tells its client URLs when it first runs.
-bool HasStarted(const Member& member) { return member.clienturls_size() > 0; }
+bool HasStarted(const etcdserverpb::Member& member) { return member.clienturls_size() > 0; }
 
 bool SharesUrl(const google::protobuf::RepeatedPtrField<std::string>& a,
                const std::vector<std::string>& b) {
@@ -31,7 +30,7 @@ bool SharesUrl(const google::protobuf::RepeatedPtrField<std::string>& a,
 
 absl::Status CheckNotSeenBefore(const MemberListResponse& list, uint64_t id,
                                 const std::string& name) {
-  for (const Member& member : list.members()) {
+  for (const etcdserverpb::Member& member : list.members()) {
     if (member.id() == id && HasStarted(member)) {
       return FailedPrecondition(
           "member {} has started before and its data is missing; remove it from the cluster and "
@@ -46,13 +45,13 @@ absl::Status CheckNotSeenBefore(const MemberListResponse& list, uint64_t id,
 absl::StatusOr<uint64_t> FindOurselves(const MemberListResponse& list, const NodeConfig& config) {
   const std::vector<std::string> peers = SplitCommas(config.advertise_peer_urls);
   const std::vector<std::string> clients = SplitCommas(config.advertise_client_urls);
-  for (const Member& member : list.members()) {
+  for (const etcdserverpb::Member& member : list.members()) {
     if (member.name() == config.name && HasStarted(member)) {
       return FailedPrecondition("missing data or join a duplicated pd: the cluster has a member {}",
                                 config.name);
     }
   }
-  for (const Member& member : list.members()) {
+  for (const etcdserverpb::Member& member : list.members()) {
     if (!HasStarted(member)) {
       // Taken up by a start of ours that was cut short?
       if (SharesUrl(member.peerurls(), peers)) return member.id();
@@ -67,8 +66,9 @@ absl::StatusOr<uint64_t> FindOurselves(const MemberListResponse& list, const Nod
   return 0;
 }
 
-meta::Identity MakeIdentity(uint64_t id, const etcdserverpb::ResponseHeader& header,
-                            const google::protobuf::RepeatedPtrField<Member>& members) {
+meta::Identity MakeIdentity(
+    uint64_t id, const etcdserverpb::ResponseHeader& header,
+    const google::protobuf::RepeatedPtrField<etcdserverpb::Member>& members) {
   return {id, header.cluster_id(), {members.begin(), members.end()}};
 }
 
@@ -77,7 +77,7 @@ absl::StatusOr<meta::Identity> FirstIdentity(const NodeConfig& config) {
   ASSIGN_OR_RETURN(std::vector<InitialMember> initial, ParseInitialCluster(config.initial_cluster));
   meta::Identity identity;
   for (const InitialMember& first : initial) {
-    Member& member = identity.members.emplace_back();
+    etcdserverpb::Member& member = identity.members.emplace_back();
     member.set_id(meta::MemberIdOf(first.name, first.peer_urls, config.initial_cluster_token));
     member.set_name(first.name);
     for (const std::string& url : first.peer_urls) member.add_peerurls(url);
@@ -136,7 +136,7 @@ class Founding : public Search, public std::enable_shared_from_this<Founding> {
  private:
   void AskNext() {
     if (next_ == identity_.members.size()) return Finish(std::move(identity_));
-    const Member& member = identity_.members[next_++];
+    const etcdserverpb::Member& member = identity_.members[next_++];
     if (member.id() == identity_.member_id) return AskNext();
     Call<MemberListResponse>(member.peerurls(0), meta::kPeerMembersPath,
                              etcdserverpb::MemberListRequest(), kProbeTimeout,

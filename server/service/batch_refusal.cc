@@ -15,11 +15,11 @@ namespace {
 
 using google::protobuf::internal::WireFormatLite;
 using google::protobuf::io::CodedInputStream;
-using Request = tikvpb::BatchCommandsRequest;
+using tikvpb::BatchCommandsRequest;
 using Reply = tikvpb::BatchCommandsResponse;
 
-constexpr int kFirst = Request::Request::kRawGetFieldNumber;
-constexpr int kLast = Request::Request::kRawBatchScanFieldNumber;
+constexpr int kFirst = BatchCommandsRequest::Request::kRawGetFieldNumber;
+constexpr int kLast = BatchCommandsRequest::Request::kRawBatchScanFieldNumber;
 
 uint32_t BytesTag(int field) {
   return WireFormatLite::MakeTag(field, WireFormatLite::WIRETYPE_LENGTH_DELIMITED);
@@ -84,11 +84,11 @@ std::optional<std::string> RefuseBatch(std::string_view message, size_t most) {
   size_t requests = 0;
   std::vector<uint64_t> ids;
   while (const uint32_t tag = in.ReadTag()) {
-    if (tag == BytesTag(Request::kRequestsFieldNumber)) {
+    if (tag == BytesTag(BatchCommandsRequest::kRequestsFieldNumber)) {
       const int command = SkipRequest(&in);
       if (command == 0 || ++requests > most) return std::nullopt;
       out += ReplyTo(command);
-    } else if (tag == BytesTag(Request::kRequestIdsFieldNumber)) {
+    } else if (tag == BytesTag(BatchCommandsRequest::kRequestIdsFieldNumber)) {
       if (!ReadIds(&in, most, &ids)) return std::nullopt;
     } else if (!WireFormatLite::SkipField(&in, tag)) {
       return std::nullopt;

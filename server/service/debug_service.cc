@@ -23,7 +23,7 @@ absl::Status RequireKv(debugpb::DB db) {
   return tikv::InvalidArgument("only database KV can be asked for");
 }
 
-std::string Path(std::string_view name) { return fmt::format("/debugpb.Debug/{}", name); }
+std::string DebugPath(std::string_view name) { return fmt::format("/debugpb.Debug/{}", name); }
 
 // Runs `work` where it may block.
 template <class Response, class Work>
@@ -75,13 +75,13 @@ void DebugService::Register(rpc::Server* server) {
 
 void DebugService::RegisterData(rpc::Server* server) {
   rpc::Unary<debugpb::GetRequest, debugpb::GetResponse>(
-      *server, Path("Get"),
+      *server, DebugPath("Get"),
       [this](const debugpb::GetRequest& request, const rpc::CallContext&,
              rpc::Responder<debugpb::GetResponse> responder) {
         RunOn(deps_.background, std::move(responder), [this, request] { return Get(request); });
       });
   rpc::Unary<debugpb::CompactRequest, debugpb::CompactResponse>(
-      *server, Path("Compact"),
+      *server, DebugPath("Compact"),
       [this](const debugpb::CompactRequest& request, const rpc::CallContext&,
              rpc::Responder<debugpb::CompactResponse> responder) {
         RunOn(deps_.compactions, std::move(responder),
@@ -91,7 +91,7 @@ void DebugService::RegisterData(rpc::Server* server) {
               });
       });
   rpc::Unary<debugpb::GetRangePropertiesRequest, debugpb::GetRangePropertiesResponse>(
-      *server, Path("GetRangeProperties"),
+      *server, DebugPath("GetRangeProperties"),
       [this](const debugpb::GetRangePropertiesRequest& request, const rpc::CallContext&,
              rpc::Responder<debugpb::GetRangePropertiesResponse> responder) {
         RunOn(deps_.background, std::move(responder),
@@ -101,7 +101,7 @@ void DebugService::RegisterData(rpc::Server* server) {
 
 void DebugService::RegisterRegions(rpc::Server* server) {
   rpc::Unary<debugpb::RegionInfoRequest, debugpb::RegionInfoResponse>(
-      *server, Path("RegionInfo"),
+      *server, DebugPath("RegionInfo"),
       [this](const debugpb::RegionInfoRequest& request, const rpc::CallContext&,
              rpc::Responder<debugpb::RegionInfoResponse> responder) {
         Describe(request.region_id(), std::move(responder), [](auto responder, auto region) {
@@ -113,7 +113,7 @@ void DebugService::RegisterRegions(rpc::Server* server) {
         });
       });
   rpc::Unary<debugpb::RaftLogRequest, debugpb::RaftLogResponse>(
-      *server, Path("RaftLog"),
+      *server, DebugPath("RaftLog"),
       [this](const debugpb::RaftLogRequest& request, const rpc::CallContext&,
              rpc::Responder<debugpb::RaftLogResponse> responder) {
         if (!TakePlace(&responder)) return;
@@ -128,7 +128,7 @@ void DebugService::RegisterRegions(rpc::Server* server) {
             });
       });
   rpc::Unary<debugpb::GetAllRegionsInStoreRequest, debugpb::GetAllRegionsInStoreResponse>(
-      *server, Path("GetAllRegionsInStore"),
+      *server, DebugPath("GetAllRegionsInStore"),
       [this](const debugpb::GetAllRegionsInStoreRequest&, const rpc::CallContext&,
              rpc::Responder<debugpb::GetAllRegionsInStoreResponse> responder) {
         if (!TakePlace(&responder)) return;
@@ -144,7 +144,7 @@ void DebugService::RegisterRegions(rpc::Server* server) {
 
 void DebugService::RegisterRegionFigures(rpc::Server* server) {
   rpc::Unary<debugpb::RegionSizeRequest, debugpb::RegionSizeResponse>(
-      *server, Path("RegionSize"),
+      *server, DebugPath("RegionSize"),
       [this](const debugpb::RegionSizeRequest& request, const rpc::CallContext&,
              rpc::Responder<debugpb::RegionSizeResponse> responder) {
         Describe(request.region_id(), std::move(responder),
@@ -156,7 +156,7 @@ void DebugService::RegisterRegionFigures(rpc::Server* server) {
                  });
       });
   rpc::Unary<debugpb::GetRegionPropertiesRequest, debugpb::GetRegionPropertiesResponse>(
-      *server, Path("GetRegionProperties"),
+      *server, DebugPath("GetRegionProperties"),
       [this](const debugpb::GetRegionPropertiesRequest& request, const rpc::CallContext&,
              rpc::Responder<debugpb::GetRegionPropertiesResponse> responder) {
         Describe(request.region_id(), std::move(responder), [this](auto responder, auto region) {
@@ -168,7 +168,7 @@ void DebugService::RegisterRegionFigures(rpc::Server* server) {
 
 void DebugService::RegisterStore(rpc::Server* server) {
   rpc::Unary<debugpb::GetStoreInfoRequest, debugpb::GetStoreInfoResponse>(
-      *server, Path("GetStoreInfo"),
+      *server, DebugPath("GetStoreInfo"),
       [this](const debugpb::GetStoreInfoRequest&, const rpc::CallContext&,
              rpc::Responder<debugpb::GetStoreInfoResponse> responder) {
         debugpb::GetStoreInfoResponse response;
@@ -177,7 +177,7 @@ void DebugService::RegisterStore(rpc::Server* server) {
         responder.Reply(response);
       });
   rpc::Unary<debugpb::GetClusterInfoRequest, debugpb::GetClusterInfoResponse>(
-      *server, Path("GetClusterInfo"),
+      *server, DebugPath("GetClusterInfo"),
       [this](const debugpb::GetClusterInfoRequest&, const rpc::CallContext&,
              rpc::Responder<debugpb::GetClusterInfoResponse> responder) {
         debugpb::GetClusterInfoResponse response;
@@ -185,7 +185,7 @@ void DebugService::RegisterStore(rpc::Server* server) {
         responder.Reply(response);
       });
   rpc::Unary<debugpb::GetMetricsRequest, debugpb::GetMetricsResponse>(
-      *server, Path("GetMetrics"),
+      *server, DebugPath("GetMetrics"),
       [this](const debugpb::GetMetricsRequest&, const rpc::CallContext&,
              rpc::Responder<debugpb::GetMetricsResponse> responder) {
         RunOn(deps_.background, std::move(responder),

@@ -29,14 +29,14 @@ RegionError CheckSplitKeys(const kvrpcpb::SplitRegionRequest& request) {
       fmt::format("a split key of {} bytes, limit: {}", longest, kMaxKeyBytes));
 }
 
-std::string Path(std::string_view name) { return fmt::format("/tikvpb.Tikv/{}", name); }
+std::string TikvPath(std::string_view name) { return fmt::format("/tikvpb.Tikv/{}", name); }
 
 }  // namespace
 
 template <class Request, class Response>
 void TikvService::RegisterRaw(rpc::Server* server, std::string_view name, Method method) {
   rpc::Unary<Request, Response>(
-      *server, Path(name),
+      *server, TikvPath(name),
       [this, method](const Request& request, const rpc::CallContext& context,
                      rpc::Responder<Response> responder) {
         if (absl::Status s = deps_.gate->CheckCluster(request.context()); !s.ok()) {
@@ -74,7 +74,7 @@ void TikvService::RegisterRaw(rpc::Server* server, std::string_view name, Method
 template <class Request, class Response>
 void TikvService::RegisterTxn(rpc::Server* server, std::string_view name, Refusal refusal) {
   rpc::Unary<Request, Response>(
-      *server, Path(name),
+      *server, TikvPath(name),
       [this, refusal, name = std::string(name)](const Request& request, const rpc::CallContext&,
                                                 rpc::Responder<Response> responder) {
         deps_.observer->OnFailed(Method::kUnsupported);
@@ -135,7 +135,7 @@ void TikvService::Register(rpc::Server* server) {
   RegisterTxn<CommitRequest, CommitResponse>(server, "KvCommit", Refusal::kStatus);
   RegisterRegionCalls(server);
   rpc::Stream<tikvpb::BatchCommandsRequest, tikvpb::BatchCommandsResponse>(
-      *server, Path("BatchCommands"),
+      *server, TikvPath("BatchCommands"),
       [this](rpc::TypedStream<tikvpb::BatchCommandsResponse> stream, const rpc::CallContext&) {
         return std::make_unique<BatchStream>(std::move(stream), deps_);
       });
@@ -143,20 +143,20 @@ void TikvService::Register(rpc::Server* server) {
 
 void TikvService::RegisterRegionCalls(rpc::Server* server) {
   rpc::Unary<kvrpcpb::SplitRegionRequest, kvrpcpb::SplitRegionResponse>(
-      *server, Path("SplitRegion"),
+      *server, TikvPath("SplitRegion"),
       [this](const kvrpcpb::SplitRegionRequest& request, const rpc::CallContext&,
              rpc::Responder<kvrpcpb::SplitRegionResponse> responder) {
         SplitRegion(request, std::move(responder));
       });
   // Without transactions nothing has a safe time: 0 = unknown, which clients ignore.
   rpc::Unary<kvrpcpb::StoreSafeTSRequest, kvrpcpb::StoreSafeTSResponse>(
-      *server, Path("GetStoreSafeTS"),
+      *server, TikvPath("GetStoreSafeTS"),
       [](const kvrpcpb::StoreSafeTSRequest&, const rpc::CallContext&,
          rpc::Responder<kvrpcpb::StoreSafeTSResponse> responder) {
         responder.Reply(kvrpcpb::StoreSafeTSResponse());
       });
   rpc::Unary<kvrpcpb::CheckLeaderRequest, kvrpcpb::CheckLeaderResponse>(
-      *server, Path("CheckLeader"),
+      *server, TikvPath("CheckLeader"),
       [](const kvrpcpb::CheckLeaderRequest& request, const rpc::CallContext&,
          rpc::Responder<kvrpcpb::CheckLeaderResponse> responder) {
         kvrpcpb::CheckLeaderResponse response;
@@ -164,7 +164,7 @@ void TikvService::RegisterRegionCalls(rpc::Server* server) {
         responder.Reply(response);
       });
   rpc::Unary<kvrpcpb::GetHealthFeedbackRequest, kvrpcpb::GetHealthFeedbackResponse>(
-      *server, Path("GetHealthFeedback"),
+      *server, TikvPath("GetHealthFeedback"),
       [this](const kvrpcpb::GetHealthFeedbackRequest& request, const rpc::CallContext&,
              rpc::Responder<kvrpcpb::GetHealthFeedbackResponse> responder) {
         if (absl::Status s = deps_.gate->CheckCluster(request.context()); !s.ok()) {

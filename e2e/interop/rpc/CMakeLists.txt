@@ -6,6 +6,7 @@ foreach(name IN ITEMS testing orca)
     COMMAND ${PROTOC} -I ${CMAKE_CURRENT_SOURCE_DIR}/proto --cpp_out=${out} ${name}.proto
     DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/proto/${name}.proto
     VERBATIM)
+  set_source_files_properties(${out}/${name}.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endforeach()
 
 tikv_binary(NAME rpc-test-server

@@ -6,11 +6,11 @@
 namespace tikv::engine {
 namespace {
 
-constexpr uint64_t kMaxFile = 4ull << 30;
+constexpr uint64_t kMaxJournal = 4ull << 30;
 constexpr std::string_view kJournal = ".journal", kNote = ".note", kLock = "LOCK";
 
 // The copy's end, and its checksum.
-constexpr size_t kHeaderSize = 16;
+constexpr size_t kJournalHeaderSize = 16;
 uint64_t HeaderChecksum(uint64_t copy_end) { return ~copy_end * 0x9e3779b97f4a7c15ull; }
 
 // A sector that is written when the power goes may lose all that is in it.
@@ -71,14 +71,14 @@ absl::Status Journal::Load(absl::FunctionRef<void(std::string_view)> apply) {
   }
   if (number_ == 0) return absl::OkStatus();  // New.
   ASSIGN_OR_RETURN(const std::vector<ChangesFile> notes, LoadNotes(names));
-  ASSIGN_OR_RETURN(const std::string bytes, ReadFile(fs_, Path(kJournal), kMaxFile));
+  ASSIGN_OR_RETURN(const std::string bytes, ReadFile(fs_, Path(kJournal), kMaxJournal));
   std::string_view rest = bytes;
-  if (rest.size() < kHeaderSize ||
+  if (rest.size() < kJournalHeaderSize ||
       GetLittle64(rest.substr(8)) != HeaderChecksum(GetLittle64(rest))) {
     return DataLoss("{}: damaged header", Path(kJournal));
   }
   const uint64_t copy_end = GetLittle64(rest);
-  rest.remove_prefix(kHeaderSize);
+  rest.remove_prefix(kJournalHeaderSize);
   auto note = notes.begin();
   while (true) {
     uint64_t offset = bytes.size() - rest.size();
@@ -101,7 +101,7 @@ absl::Status Journal::BeginCopy() {
   auto file = fs_->Open(Path(".tmp"), OpenOptions::Replace());
   RETURN_IF_ERROR(Done(file.status()));
   file_ = *std::move(file);
-  end_ = kHeaderSize;
+  end_ = kJournalHeaderSize;
   synced_end_ = 0;
   return absl::OkStatus();
 }

@@ -11,7 +11,7 @@
 namespace tikv::raft::scripts {
 namespace {
 
-class Suite {
+class InteractionSuite {
  public:
   std::string Handle(const Step& step) {
     const absl::Status s = Run(step);
@@ -50,7 +50,7 @@ absl::Status Proposed(const absl::Status& s) {
              : s;
 }
 
-absl::Status Suite::Run(const Step& step) {
+absl::Status InteractionSuite::Run(const Step& step) {
   const std::string& c = step.command;
   if (c == "log-level") {
     if (!out_.SetLevel(step.args.at(0).key)) return InvalidArgument("unknown log level");
@@ -95,7 +95,7 @@ absl::Status Suite::Run(const Step& step) {
   return InvalidArgument("unknown command");
 }
 
-absl::Status Suite::AddNodes(const Step& step) {
+absl::Status InteractionSuite::AddNodes(const Step& step) {
   Config config;
   config.election_tick = 3;
   config.heartbeat_tick = 1;
@@ -144,7 +144,7 @@ absl::Status Suite::AddNodes(const Step& step) {
   return world_.AddNodes(First(step), config, start);
 }
 
-absl::Status Suite::ProposeConfChange(const Step& step) {
+absl::Status InteractionSuite::ProposeConfChange(const Step& step) {
   ASSIGN_OR_RETURN(const Changes changes, ParseChanges(step.input));
   RawNode& node = raft(First(step));
   eraftpb::Entry entry;
@@ -180,7 +180,7 @@ absl::Status Suite::ProposeConfChange(const Step& step) {
   return Proposed(s);
 }
 
-absl::Status Suite::Stabilize(const Step& step) {
+absl::Status InteractionSuite::Stabilize(const Step& step) {
   const int level = out_.level();
   const Arg* wanted = step.Find("log-level");
   if (wanted != nullptr && !out_.SetLevel(wanted->values.at(0))) {
@@ -191,7 +191,7 @@ absl::Status Suite::Stabilize(const Step& step) {
   return absl::OkStatus();
 }
 
-absl::Status Suite::DeliverMessages(const Step& step) {
+absl::Status InteractionSuite::DeliverMessages(const Step& step) {
   const Arg* type = step.Find("type");
   const std::string wanted = type == nullptr ? "" : type->values.at(0);
   size_t n = 0;
@@ -205,7 +205,8 @@ absl::Status Suite::DeliverMessages(const Step& step) {
   return absl::OkStatus();
 }
 
-absl::Status Suite::EachOf(const Step& step, const char* what, void (World::*process)(uint64_t)) {
+absl::Status InteractionSuite::EachOf(const Step& step, const char* what,
+                                      void (World::*process)(uint64_t)) {
   const std::vector<uint64_t> ids = step.Numbers();
   for (uint64_t id : ids) {
     if (ids.size() == 1) {
@@ -218,7 +219,7 @@ absl::Status Suite::EachOf(const Step& step, const char* what, void (World::*pro
   return absl::OkStatus();
 }
 
-void Suite::RaftLog(uint64_t id) {
+void InteractionSuite::RaftLog(uint64_t id) {
   MemoryStorage& storage = *world_.node(id).storage;
   const uint64_t first = storage.FirstIndex();
   const uint64_t last = storage.LastIndex();
@@ -231,7 +232,7 @@ void Suite::RaftLog(uint64_t id) {
   out_.Print(Describe(entries));
 }
 
-void Suite::RaftState() {
+void InteractionSuite::RaftState() {
   for (const auto& n : world_.nodes()) {
     const Status s = n->raft->GetStatus();
     bool voter = false;
@@ -243,13 +244,13 @@ void Suite::RaftState() {
   }
 }
 
-void Suite::PrintStatus(uint64_t id) {
+void InteractionSuite::PrintStatus(uint64_t id) {
   for (const PeerStatus& peer : raft(id).GetStatus().peers) {
     out_.Print(fmt::format("{}: {}\n", peer.id, PeerText(peer)));
   }
 }
 
-void Suite::SendSnapshot(uint64_t from, uint64_t to) {
+void InteractionSuite::SendSnapshot(uint64_t from, uint64_t to) {
   Letter letter;
   letter.to = to;
   letter.message.set_msg_type(eraftpb::MsgSnapshot);
@@ -264,7 +265,7 @@ void Suite::SendSnapshot(uint64_t from, uint64_t to) {
 }  // namespace
 
 absl::Status RunInteractionScript(const std::string& path) {
-  Suite suite;
+  InteractionSuite suite;
   return RunScript(path, [&suite](const Step& step) { return suite.Handle(step); });
 }
 

@@ -10,7 +10,7 @@
 namespace tikv::raft::scripts {
 namespace {
 
-class Suite {
+class MembershipSuite {
  public:
   std::string Handle(const Step& step) {
     const uint64_t last_index = steps_++;  // the scripts' log grows by one with every command
@@ -44,7 +44,7 @@ class Suite {
 }  // namespace
 
 absl::Status RunMembershipScript(const std::string& path) {
-  Suite suite;
+  MembershipSuite suite;
   return RunScript(path, [&suite](const Step& step) { return suite.Handle(step); });
 }
 

@@ -5,7 +5,7 @@
 namespace tikv::pd::meta {
 namespace {
 
-constexpr size_t kMaxPendingBytes = 4 << 20;
+constexpr size_t kMaxPendingChunkBytes = 4 << 20;
 
 // One transfer.  Chunks are read by one pool task at a time: the next one is posted when the
 // stream has taken what was sent.
@@ -69,7 +69,7 @@ class Sender final : public SnapshotTransfer, public std::enable_shared_from_thi
       std::lock_guard lock(mutex_);
       stream = stream_;
     }
-    while (stream != nullptr && stream->pending_bytes() < kMaxPendingBytes) {
+    while (stream != nullptr && stream->pending_bytes() < kMaxPendingChunkBytes) {
       absl::StatusOr<std::string> chunk = chunks->Next();
       if (!chunk.ok() || !stream->Send(*std::move(chunk))) return stream->Cancel();
       if (chunks->done()) return stream->HalfClose();
@@ -80,7 +80,7 @@ class Sender final : public SnapshotTransfer, public std::enable_shared_from_thi
       if (stopped_) return;
       chunks_ = std::move(chunks);
       // What was sent may have drained while we still counted as reading.
-      again = stream_ != nullptr && stream_->pending_bytes() < kMaxPendingBytes;
+      again = stream_ != nullptr && stream_->pending_bytes() < kMaxPendingChunkBytes;
     }
     if (again) Continue();
   }

@@ -74,9 +74,9 @@ void Load(Cluster* cluster, const pdpb::LoadGlobalConfigRequest& request,
 }
 
 // Sends changes from the revision asked for, or from the next one, as they happen.
-class WatchStream : public rpc::StreamHandler {
+class GlobalConfigWatch : public rpc::StreamHandler {
  public:
-  WatchStream(Cluster* cluster, rpc::ServerStream stream)
+  GlobalConfigWatch(Cluster* cluster, rpc::ServerStream stream)
       : cluster_(cluster), stream_(std::move(stream)) {}
 
   void OnMessage(std::string_view bytes) override {
@@ -139,7 +139,7 @@ void RegisterGlobalConfig(Cluster* cluster, const Forwarder* forwarder, rpc::Ser
       });
   LeaderStream(cluster, forwarder, server, "/pdpb.PD/WatchGlobalConfig",
                [cluster](rpc::ServerStream s) -> std::unique_ptr<rpc::StreamHandler> {
-                 return std::make_unique<WatchStream>(cluster, std::move(s));
+                 return std::make_unique<GlobalConfigWatch>(cluster, std::move(s));
                });
 }
 

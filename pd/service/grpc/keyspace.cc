@@ -6,7 +6,7 @@
 namespace tikv::pd {
 namespace {
 
-constexpr char kPath[] = "/keyspacepb.Keyspace/";
+constexpr char kKeyspacePath[] = "/keyspacepb.Keyspace/";
 
 void FillDefault(Cluster* cluster, keyspacepb::KeyspaceMeta* out) {
   const int64_t since = cluster->With([](ClusterState& s) { return s.bootstrap_time_s; });
@@ -35,9 +35,9 @@ bool Admit(Cluster* cluster, const Request& request, rpc::Responder<Response>* r
 }
 
 // Sends all keyspaces and stays open: there is never a change to tell.
-class WatchStream : public rpc::StreamHandler {
+class KeyspaceWatch : public rpc::StreamHandler {
  public:
-  WatchStream(Cluster* cluster, rpc::ServerStream stream)
+  KeyspaceWatch(Cluster* cluster, rpc::ServerStream stream)
       : cluster_(cluster), stream_(std::move(stream)) {}
   void OnMessage(std::string_view bytes) override {
     keyspacepb::WatchKeyspacesRequest request;
@@ -60,7 +60,7 @@ class WatchStream : public rpc::StreamHandler {
 }  // namespace
 
 void RegisterKeyspace(Cluster* cluster, const Forwarder* forwarder, rpc::Server* server) {
-  const std::string path = kPath;
+  const std::string path = kKeyspacePath;
   LeaderUnary<keyspacepb::LoadKeyspaceRequest, keyspacepb::LoadKeyspaceResponse>(
       cluster, forwarder, server, path + "LoadKeyspace",
       [cluster](const keyspacepb::LoadKeyspaceRequest& request, auto responder) {
@@ -95,7 +95,7 @@ void RegisterKeyspace(Cluster* cluster, const Forwarder* forwarder, rpc::Server*
       });
   LeaderStream(cluster, forwarder, server, path + "WatchKeyspaces",
                [cluster](rpc::ServerStream s) -> std::unique_ptr<rpc::StreamHandler> {
-                 return std::make_unique<WatchStream>(cluster, std::move(s));
+                 return std::make_unique<KeyspaceWatch>(cluster, std::move(s));
                });
 }
 

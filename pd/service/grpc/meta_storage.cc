@@ -7,11 +7,9 @@
 namespace tikv::pd {
 namespace {
 
-namespace pb = meta_storagepb;
+constexpr char kMetaStoragePath[] = "/meta_storagepb.MetaStorage/";
 
-constexpr char kPath[] = "/meta_storagepb.MetaStorage/";
-
-void Fill(const meta::KeyValue& kv, pb::KeyValue* out) {
+void Fill(const meta::KeyValue& kv, meta_storagepb::KeyValue* out) {
   out->set_key(kv.key);
   out->set_value(kv.value);
   out->set_create_revision(kv.create_revision);
@@ -20,7 +18,7 @@ void Fill(const meta::KeyValue& kv, pb::KeyValue* out) {
   out->set_lease(kv.lease);
 }
 
-void FillHeader(uint64_t cluster_id, int64_t revision, pb::ResponseHeader* out) {
+void FillHeader(uint64_t cluster_id, int64_t revision, meta_storagepb::ResponseHeader* out) {
   out->set_cluster_id(cluster_id);
   out->set_revision(revision);
 }
@@ -34,13 +32,13 @@ absl::Status CheckCluster(const Cluster& cluster, uint64_t id) {
 }
 
 // Sends the changes of a range as they happen.
-class WatchStream : public rpc::StreamHandler {
+class MetaStorageWatch : public rpc::StreamHandler {
  public:
-  WatchStream(Cluster* cluster, rpc::ServerStream stream)
+  MetaStorageWatch(Cluster* cluster, rpc::ServerStream stream)
       : cluster_(cluster), stream_(std::move(stream)) {}
 
   void OnMessage(std::string_view bytes) override {
-    pb::WatchRequest request;
+    meta_storagepb::WatchRequest request;
     absl::Status s = rpc::ParseMessage(bytes, "/meta_storagepb.MetaStorage/Watch", &request);
     if (s.ok()) s = CheckCluster(*cluster_, request.header().cluster_id());
     if (!s.ok()) return stream_.Finish(s);
@@ -58,17 +56,17 @@ class WatchStream : public rpc::StreamHandler {
 
  private:
   static void Send(const rpc::ServerStream& stream, uint64_t id, const meta::WatchBatch& batch) {
-    pb::WatchResponse r;
+    meta_storagepb::WatchResponse r;
     FillHeader(id, batch.revision, r.mutable_header());
     if (batch.compact_revision != 0) {
       r.set_compact_revision(batch.compact_revision);
-      r.mutable_header()->mutable_error()->set_type(pb::DATA_COMPACTED);
+      r.mutable_header()->mutable_error()->set_type(meta_storagepb::DATA_COMPACTED);
       r.mutable_header()->mutable_error()->set_message(
           "required watch revision is smaller than current compact/min revision");
     }
     for (const meta::Event& e : batch.events) {
-      pb::Event* out = r.add_events();
-      out->set_type(e.is_delete ? pb::Event::DELETE : pb::Event::PUT);
+      meta_storagepb::Event* out = r.add_events();
+      out->set_type(e.is_delete ? meta_storagepb::Event::DELETE : meta_storagepb::Event::PUT);
       Fill(e.kv, out->mutable_kv());
       if (e.has_prev) Fill(e.prev, out->mutable_prev_kv());
     }
@@ -107,8 +105,8 @@ void ReadThenCommit(
   store->Range(std::move(range), {}, std::move(commit));
 }
 
-void Get(Cluster* cluster, const pb::GetRequest& request,
-         rpc::Responder<pb::GetResponse> responder) {
+void Get(Cluster* cluster, const meta_storagepb::GetRequest& request,
+         rpc::Responder<meta_storagepb::GetResponse> responder) {
   meta::RangeOptions options;
   options.revision = request.revision();
   options.limit = request.limit();
@@ -116,7 +114,7 @@ void Get(Cluster* cluster, const pb::GetRequest& request,
                               [id = cluster->cluster_id(), responder = std::move(responder)](
                                   absl::StatusOr<meta::RangeResult> result) mutable {
                                 if (!result.ok()) return responder.Fail(result.status());
-                                pb::GetResponse r;
+                                meta_storagepb::GetResponse r;
                                 FillHeader(id, result->revision, r.mutable_header());
                                 r.set_count(result->count);
                                 r.set_more(result->more);
@@ -125,27 +123,29 @@ void Get(Cluster* cluster, const pb::GetRequest& request,
                               });
 }
 
-void Put(Cluster* cluster, const pb::PutRequest& request,
-         rpc::Responder<pb::PutResponse> responder) {
+void Put(Cluster* cluster, const meta_storagepb::PutRequest& request,
+         rpc::Responder<meta_storagepb::PutResponse> responder) {
   meta::Txn txn;
   txn.then = {meta::Op::Put(request.key(), request.value(), request.lease())};
-  ReadThenCommit<pb::PutResponse>(
+  ReadThenCommit<meta_storagepb::PutResponse>(
       cluster, meta::KeyRange::Single(request.key()), std::move(txn), std::move(responder),
-      [id = cluster->cluster_id(), prev = request.prev_kv()](
-          const meta::RangeResult& before, const meta::TxnResult& result, pb::PutResponse* r) {
+      [id = cluster->cluster_id(), prev = request.prev_kv()](const meta::RangeResult& before,
+                                                             const meta::TxnResult& result,
+                                                             meta_storagepb::PutResponse* r) {
         FillHeader(id, result.revision, r->mutable_header());
         if (prev && !before.kvs.empty()) Fill(before.kvs.front(), r->mutable_prev_kv());
       });
 }
 
-void Delete(Cluster* cluster, const pb::DeleteRequest& request,
-            rpc::Responder<pb::DeleteResponse> responder) {
+void Delete(Cluster* cluster, const meta_storagepb::DeleteRequest& request,
+            rpc::Responder<meta_storagepb::DeleteResponse> responder) {
   meta::Txn txn;
   txn.then = {meta::Op::DeleteRange(RangeOf(request.key(), request.range_end()))};
-  ReadThenCommit<pb::DeleteResponse>(
+  ReadThenCommit<meta_storagepb::DeleteResponse>(
       cluster, RangeOf(request.key(), request.range_end()), std::move(txn), std::move(responder),
-      [id = cluster->cluster_id(), prev = request.prev_kv()](
-          const meta::RangeResult& before, const meta::TxnResult& result, pb::DeleteResponse* r) {
+      [id = cluster->cluster_id(), prev = request.prev_kv()](const meta::RangeResult& before,
+                                                             const meta::TxnResult& result,
+                                                             meta_storagepb::DeleteResponse* r) {
         FillHeader(id, result.revision, r->mutable_header());
         r->set_deleted(result.deleted);
         if (!prev) return;
@@ -158,7 +158,7 @@ void Register(Cluster* cluster, const Forwarder* forwarder, rpc::Server* server,
               const std::string& name,
               void (*handle)(Cluster*, const Request&, rpc::Responder<Response>)) {
   LeaderUnary<Request, Response>(
-      cluster, forwarder, server, kPath + name,
+      cluster, forwarder, server, kMetaStoragePath + name,
       [cluster, handle](const Request& request, rpc::Responder<Response> responder) {
         if (absl::Status s = CheckCluster(*cluster, request.header().cluster_id()); !s.ok()) {
           return responder.Fail(s);
@@ -170,12 +170,15 @@ void Register(Cluster* cluster, const Forwarder* forwarder, rpc::Server* server,
 }  // namespace
 
 void RegisterMetaStorage(Cluster* cluster, const Forwarder* forwarder, rpc::Server* server) {
-  Register<pb::GetRequest, pb::GetResponse>(cluster, forwarder, server, "Get", Get);
-  Register<pb::PutRequest, pb::PutResponse>(cluster, forwarder, server, "Put", Put);
-  Register<pb::DeleteRequest, pb::DeleteResponse>(cluster, forwarder, server, "Delete", Delete);
-  LeaderStream(cluster, forwarder, server, std::string(kPath) + "Watch",
+  Register<meta_storagepb::GetRequest, meta_storagepb::GetResponse>(cluster, forwarder, server,
+                                                                    "Get", Get);
+  Register<meta_storagepb::PutRequest, meta_storagepb::PutResponse>(cluster, forwarder, server,
+                                                                    "Put", Put);
+  Register<meta_storagepb::DeleteRequest, meta_storagepb::DeleteResponse>(cluster, forwarder,
+                                                                          server, "Delete", Delete);
+  LeaderStream(cluster, forwarder, server, std::string(kMetaStoragePath) + "Watch",
                [cluster](rpc::ServerStream s) -> std::unique_ptr<rpc::StreamHandler> {
-                 return std::make_unique<WatchStream>(cluster, std::move(s));
+                 return std::make_unique<MetaStorageWatch>(cluster, std::move(s));
                });
 }
 

@@ -6,17 +6,15 @@
 namespace tikv::pd {
 namespace {
 
-namespace pb = resource_manager;
-
-constexpr char kPath[] = "/resource_manager.ResourceManager/";
+constexpr char kResourceManagerPath[] = "/resource_manager.ResourceManager/";
 // Where TiKV and TiDB read the groups, too.
 constexpr char kSettings[] = "resource_group/settings/";
 constexpr size_t kMaxNameBytes = 256;
 
-pb::ResourceGroup DefaultGroup() {
-  pb::ResourceGroup g;
+resource_manager::ResourceGroup DefaultGroup() {
+  resource_manager::ResourceGroup g;
   g.set_name("default");
-  g.set_mode(pb::RUMode);
+  g.set_mode(resource_manager::RUMode);
   g.set_priority(8);
   auto* settings = g.mutable_r_u_settings()->mutable_r_u()->mutable_settings();
   settings->set_fill_rate((uint64_t{1} << 31) - 1);
@@ -28,42 +26,42 @@ absl::Status NoSuchGroup(const std::string& name) {
   return Unknown("resource group not found, the group {} does not exist", name);
 }
 
-using Groups = absl::StatusOr<std::vector<pb::ResourceGroup>>;
+using Groups = absl::StatusOr<std::vector<resource_manager::ResourceGroup>>;
 
 // The stored groups within `range`, and the default one unless it has been changed.
 void Load(Cluster* cluster, meta::KeyRange range, Callback<Groups> done) {
   cluster->host().meta->Range(
       std::move(range), {}, [done = std::move(done)](absl::StatusOr<meta::RangeResult> r) mutable {
         if (!r.ok()) return std::move(done)(r.status());
-        std::vector<pb::ResourceGroup> groups;
+        std::vector<resource_manager::ResourceGroup> groups;
         for (const auto& kv : r->kvs) {
-          pb::ResourceGroup g;
+          resource_manager::ResourceGroup g;
           if (g.ParseFromString(kv.value)) groups.push_back(std::move(g));
         }
         std::move(done)(std::move(groups));
       });
 }
 
-void Get(Cluster* cluster, const pb::GetResourceGroupRequest& request,
-         rpc::Responder<pb::GetResourceGroupResponse> responder) {
+void Get(Cluster* cluster, const resource_manager::GetResourceGroupRequest& request,
+         rpc::Responder<resource_manager::GetResourceGroupResponse> responder) {
   const std::string name = request.resource_group_name();
   Load(cluster, meta::KeyRange::Single(kSettings + name),
        [name, responder = std::move(responder)](Groups groups) mutable {
          if (!groups.ok()) return responder.Fail(groups.status());
          if (groups->empty() && name == "default") groups->push_back(DefaultGroup());
          if (groups->empty()) return responder.Fail(NoSuchGroup(name));
-         pb::GetResourceGroupResponse r;
+         resource_manager::GetResourceGroupResponse r;
          *r.mutable_group() = groups->front();
          responder.Reply(r);
        });
 }
 
-void List(Cluster* cluster, const pb::ListResourceGroupsRequest&,
-          rpc::Responder<pb::ListResourceGroupsResponse> responder) {
+void List(Cluster* cluster, const resource_manager::ListResourceGroupsRequest&,
+          rpc::Responder<resource_manager::ListResourceGroupsResponse> responder) {
   Load(cluster, meta::KeyRange::Prefix(kSettings),
        [responder = std::move(responder)](Groups groups) mutable {
          if (!groups.ok()) return responder.Fail(groups.status());
-         pb::ListResourceGroupsResponse r;
+         resource_manager::ListResourceGroupsResponse r;
          bool has_default = false;
          for (auto& g : *groups) {
            has_default |= g.name() == "default";
@@ -87,7 +85,7 @@ void Commit(Cluster* cluster, meta::Txn txn, absl::Status otherwise,
   });
 }
 
-absl::Status CheckGroup(const pb::ResourceGroup& g) {
+absl::Status CheckGroup(const resource_manager::ResourceGroup& g) {
   if (g.name().empty() || g.name().size() > kMaxNameBytes ||
       g.name().find('/') != std::string::npos) {
     return Unknown("invalid group name, the length should be in [1,32]");
@@ -96,8 +94,8 @@ absl::Status CheckGroup(const pb::ResourceGroup& g) {
   return absl::OkStatus();
 }
 
-void Add(Cluster* cluster, const pb::PutResourceGroupRequest& request,
-         rpc::Responder<pb::PutResourceGroupResponse> responder) {
+void Add(Cluster* cluster, const resource_manager::PutResourceGroupRequest& request,
+         rpc::Responder<resource_manager::PutResourceGroupResponse> responder) {
   if (absl::Status s = CheckGroup(request.group()); !s.ok()) return responder.Fail(s);
   const std::string key = kSettings + request.group().name();
   meta::Txn txn;
@@ -108,8 +106,8 @@ void Add(Cluster* cluster, const pb::PutResourceGroupRequest& request,
          std::move(responder));
 }
 
-void Modify(Cluster* cluster, const pb::PutResourceGroupRequest& request,
-            rpc::Responder<pb::PutResourceGroupResponse> responder) {
+void Modify(Cluster* cluster, const resource_manager::PutResourceGroupRequest& request,
+            rpc::Responder<resource_manager::PutResourceGroupResponse> responder) {
   if (absl::Status s = CheckGroup(request.group()); !s.ok()) return responder.Fail(s);
   const std::string key = kSettings + request.group().name();
   meta::Txn txn;
@@ -118,8 +116,8 @@ void Modify(Cluster* cluster, const pb::PutResourceGroupRequest& request,
   Commit(cluster, std::move(txn), NoSuchGroup(request.group().name()), std::move(responder));
 }
 
-void Delete(Cluster* cluster, const pb::DeleteResourceGroupRequest& request,
-            rpc::Responder<pb::DeleteResourceGroupResponse> responder) {
+void Delete(Cluster* cluster, const resource_manager::DeleteResourceGroupRequest& request,
+            rpc::Responder<resource_manager::DeleteResourceGroupResponse> responder) {
   if (request.resource_group_name() == "default") {
     return responder.Fail(
         Unknown("[PD:resourcemanager:ErrDeleteReservedGroup]cannot delete reserved group"));
@@ -137,10 +135,11 @@ class TokenStream : public rpc::StreamHandler {
   explicit TokenStream(rpc::ServerStream stream) : stream_(std::move(stream)) {}
 
   void OnMessage(std::string_view bytes) override {
-    pb::TokenBucketsRequest request;
-    absl::Status s = rpc::ParseMessage(bytes, std::string(kPath) + "AcquireTokenBuckets", &request);
+    resource_manager::TokenBucketsRequest request;
+    absl::Status s = rpc::ParseMessage(
+        bytes, std::string(kResourceManagerPath) + "AcquireTokenBuckets", &request);
     if (!s.ok()) return stream_.Finish(s);
-    pb::TokenBucketsResponse r;
+    resource_manager::TokenBucketsResponse r;
     for (const auto& ask : request.requests()) {
       auto* grant = r.add_responses();
       grant->set_resource_group_name(ask.resource_group_name());
@@ -163,18 +162,21 @@ class TokenStream : public rpc::StreamHandler {
 }  // namespace
 
 void RegisterResourceManager(Cluster* cluster, const Forwarder* forwarder, rpc::Server* server) {
-  const std::string path = kPath;
-  LeaderCall<pb::ListResourceGroupsRequest, pb::ListResourceGroupsResponse>(
-      cluster, forwarder, server, path + "ListResourceGroups", List);
-  LeaderCall<pb::GetResourceGroupRequest, pb::GetResourceGroupResponse>(
+  const std::string path = kResourceManagerPath;
+  LeaderCall<resource_manager::ListResourceGroupsRequest,
+             resource_manager::ListResourceGroupsResponse>(cluster, forwarder, server,
+                                                           path + "ListResourceGroups", List);
+  LeaderCall<resource_manager::GetResourceGroupRequest, resource_manager::GetResourceGroupResponse>(
       cluster, forwarder, server, path + "GetResourceGroup", Get);
-  LeaderCall<pb::PutResourceGroupRequest, pb::PutResourceGroupResponse>(
+  LeaderCall<resource_manager::PutResourceGroupRequest, resource_manager::PutResourceGroupResponse>(
       cluster, forwarder, server, path + "AddResourceGroup", Add);
-  LeaderCall<pb::PutResourceGroupRequest, pb::PutResourceGroupResponse>(
+  LeaderCall<resource_manager::PutResourceGroupRequest, resource_manager::PutResourceGroupResponse>(
       cluster, forwarder, server, path + "ModifyResourceGroup", Modify);
-  LeaderCall<pb::DeleteResourceGroupRequest, pb::DeleteResourceGroupResponse>(
-      cluster, forwarder, server, path + "DeleteResourceGroup", Delete);
-  LeaderStream(cluster, forwarder, server, std::string(kPath) + "AcquireTokenBuckets",
+  LeaderCall<resource_manager::DeleteResourceGroupRequest,
+             resource_manager::DeleteResourceGroupResponse>(cluster, forwarder, server,
+                                                            path + "DeleteResourceGroup", Delete);
+  LeaderStream(cluster, forwarder, server,
+               std::string(kResourceManagerPath) + "AcquireTokenBuckets",
                [](rpc::ServerStream s) -> std::unique_ptr<rpc::StreamHandler> {
                  return std::make_unique<TokenStream>(std::move(s));
                });

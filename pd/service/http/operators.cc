@@ -35,7 +35,7 @@ Json ObjectJson(const Operator& op) {
           {"timeout", ""}};
 }
 
-void List(Api& api, const CallPtr& call) {
+void ListOperators(Api& api, const CallPtr& call) {
   uint32_t kinds = 0;
   for (const auto& [name, value] : call->request().query) {
     if (name == "kind") kinds |= KindByName(value);
@@ -212,7 +212,7 @@ const std::map<std::string, Reader>& Readers() {
   return *kReaders;
 }
 
-void Add(Api& api, const CallPtr& call) {
+void AddOperator(Api& api, const CallPtr& call) {
   auto body = call->Body();
   if (!body) return;
   if (!body->is_object()) return call->InputError("json: cannot unmarshal into map");
@@ -244,8 +244,8 @@ void Add(Api& api, const CallPtr& call) {
 
 void RegisterOperatorRoutes(Api& api) {
   const Served c = Served::kCluster;
-  api.Route("GET", "operators", c, List);
-  api.Route("POST", "operators", c, Add);
+  api.Route("GET", "operators", c, ListOperators);
+  api.Route("POST", "operators", c, AddOperator);
   api.Route("GET", "operators/records", c, Records);
   api.Route("GET", "operators/{id}", c, Get);
   api.Route("DELETE", "operators/{id}", c, Cancel);

@@ -59,14 +59,14 @@ absl::Status Put(const std::string& key, const Json& value, Json* config) {
   return absl::OkStatus();
 }
 
-void Show(Api& api, const CallPtr& call) {
+void ShowControllerConfig(Api& api, const CallPtr& call) {
   api.meta().Range(meta::KeyRange::Single(kKey), {},
                    [call](absl::StatusOr<meta::RangeResult> found) {
                      found.ok() ? call->Reply(Stored(found)) : call->Error(found.status());
                    });
 }
 
-void Set(Api& api, const CallPtr& call) {
+void SetControllerConfig(Api& api, const CallPtr& call) {
   auto body = call->Body(false);
   if (!body) return;
   if (!body->is_object()) return call->Message("json: cannot unmarshal into map", 400);
@@ -91,8 +91,8 @@ void Set(Api& api, const CallPtr& call) {
 
 void RegisterResourceManagerRoutes(Api& api) {
   const std::string path = "/resource-manager/api/v1/config/controller";
-  api.Route("GET", path, Served::kLeader, Show);
-  api.Route("POST", path, Served::kLeader, Set);
+  api.Route("GET", path, Served::kLeader, ShowControllerConfig);
+  api.Route("POST", path, Served::kLeader, SetControllerConfig);
 }
 
 }  // namespace tikv::pd

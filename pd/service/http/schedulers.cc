@@ -25,7 +25,7 @@ std::optional<int64_t> Delay(const CallPtr& call, const Json& body) {
   return static_cast<int64_t>(d.get<double>());
 }
 
-void List(Api& api, const CallPtr& call) {
+void ListSchedulers(Api& api, const CallPtr& call) {
   const std::string status = call->Query("status");
   const bool times = call->request().Query("timestamp").has_value();
   const int64_t now = api.cluster().NowMs();
@@ -55,7 +55,7 @@ absl::Status AddStore(ClusterState& s, SchedulerEntry* e, uint64_t store) {
   return absl::OkStatus();
 }
 
-void Add(Api& api, const CallPtr& call) {
+void AddScheduler(Api& api, const CallPtr& call) {
   auto body = call->Body();
   if (!body) return;
   if (!body->is_object()) return call->InputError("json: cannot unmarshal into map");
@@ -257,8 +257,8 @@ void PauseChecker(Api& api, const CallPtr& call) {
 
 void RegisterSchedulerRoutes(Api& api) {
   const Served c = Served::kCluster;
-  api.Route("GET", "schedulers", c, List);
-  api.Route("POST", "schedulers", c, Add);
+  api.Route("GET", "schedulers", c, ListSchedulers);
+  api.Route("POST", "schedulers", c, AddScheduler);
   api.Route("DELETE", "schedulers/{name}", c, Remove);
   api.Route("POST", "schedulers/{name}", c, Pause);
   api.Route("GET", "schedulers/diagnostic/{name}", c, Diagnostic);
