@@ -1,5 +1,5 @@
 tikv_library(NAME lib_http
-  SOURCES admission.cc client.cc message.cc router.cc server.cc session.cc
+  SOURCES admission.cc client.cc exchange.cc message.cc router.cc server.cc session.cc
   DEPS lib_base lib_env OpenSSL::SSL Threads::Threads)
 
 tikv_test(NAME lib_http_test

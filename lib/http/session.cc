@@ -1,8 +1,6 @@
 // One HTTP/1.1 connection: read a request, have it answered, write, again.
 #include <algorithm>
-#include <atomic>
 #include <boost/asio/buffer.hpp>
-#include <boost/asio/dispatch.hpp>
 #include <boost/asio/ssl/stream.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/tcp_stream.hpp>
@@ -13,6 +11,7 @@
 
 #include "lib/base/socket.h"
 #include "lib/http/core.h"
+#include "lib/http/exchange.h"
 
 namespace tikv::http {
 namespace {
@@ -27,88 +26,6 @@ constexpr size_t kPieceBytes = 128 << 10;
 constexpr size_t kReadBytes = 16 << 10;
 
 std::string_view View(beast::string_view s) { return {s.data(), s.size()}; }
-
-// What a responder may do to a connection that may be gone: the part of Session without its type.
-class Exchange {
- public:
-  virtual ~Exchange() = default;
-  // All on the I/O thread.
-  virtual void SendWhole(Response response) = 0;
-  virtual void SendHead(int status, Headers headers) = 0;
-  virtual void SendPiece(std::string piece) = 0;
-  virtual void EndBody() = 0;
-};
-
-// Counts what a body stream has queued; shared by its writer and the connection.
-struct StreamState {
-  std::atomic<size_t> pending{0};
-  std::atomic<bool> broken{false};
-};
-
-class StreamImpl final : public BodyStream {
- public:
-  StreamImpl(std::shared_ptr<ServerCore> core, std::weak_ptr<Exchange> exchange,
-             std::shared_ptr<StreamState> state)
-      : core_(std::move(core)), exchange_(std::move(exchange)), state_(std::move(state)) {}
-  ~StreamImpl() override { Finish(); }
-
-  bool Write(std::string piece) override {
-    if (finished_ || state_->broken) return false;
-    if (piece.empty()) return true;
-    size_t before = state_->pending.fetch_add(piece.size());
-    if (before > 0 && before + piece.size() > core_->options.max_pending_bytes) {
-      state_->broken = true;
-      return false;
-    }
-    Post([piece = std::move(piece)](Exchange& e) mutable { e.SendPiece(std::move(piece)); });
-    return true;
-  }
-  void Finish() override {
-    if (finished_.exchange(true)) return;
-    Post([](Exchange& e) { e.EndBody(); });
-  }
-  size_t pending_bytes() const override { return state_->pending; }
-
- private:
-  template <class Action>
-  void Post(Action action) {
-    asio::dispatch(core_->io, [exchange = exchange_, action = std::move(action)]() mutable {
-      if (auto e = exchange.lock()) action(*e);
-    });
-  }
-
-  std::shared_ptr<ServerCore> core_;
-  std::weak_ptr<Exchange> exchange_;
-  std::shared_ptr<StreamState> state_;
-  std::atomic<bool> finished_{false};
-};
-
-// Dispatches instead of posting: on the I/O thread a post would not keep its order with those of
-// other threads.
-class Sink final : public ResponseSink {
- public:
-  Sink(std::shared_ptr<ServerCore> core, std::weak_ptr<Exchange> exchange,
-       std::shared_ptr<StreamState> state)
-      : core_(std::move(core)), exchange_(std::move(exchange)), state_(std::move(state)) {}
-
-  void Send(Response response) override {
-    asio::dispatch(core_->io, [exchange = exchange_, response = std::move(response)]() mutable {
-      if (auto e = exchange.lock()) e->SendWhole(std::move(response));
-    });
-  }
-  std::shared_ptr<BodyStream> StartStream(int status, Headers headers) override {
-    asio::dispatch(core_->io,
-                   [exchange = exchange_, status, headers = std::move(headers)]() mutable {
-                     if (auto e = exchange.lock()) e->SendHead(status, std::move(headers));
-                   });
-    return std::make_shared<StreamImpl>(core_, exchange_, state_);
-  }
-
- private:
-  std::shared_ptr<ServerCore> core_;
-  std::weak_ptr<Exchange> exchange_;
-  std::shared_ptr<StreamState> state_;
-};
 
 void AppendHeader(std::string_view name, std::string_view value, std::string* out) {
   // A line break in a value would let its author write headers of their own.
@@ -394,8 +311,7 @@ class Session final : public SessionBase,
     request.peer = peer_;
     request.common_name = common_name_;
     self_ = this->shared_from_this();
-    core_->router->Route(std::move(request),
-                         Responder(std::make_shared<Sink>(core_, self_, state_)));
+    core_->router->Route(std::move(request), MakeResponder(core_, self_, state_));
   }
 
   void FinishHead(std::string* head) {
