@@ -146,10 +146,10 @@ func (e *env) fill(ctx context.Context) error {
 	return err
 }
 
-// warm fills the block cache, for which else the first line alone would pay.
+// warm fills the caches, for which else the first line alone would pay.
 func (e *env) warm(ctx context.Context) error {
 	defer func(seconds float64) { e.seconds = seconds }(e.seconds)
-	e.seconds = min(e.seconds, 3)
+	e.seconds = min(2*e.seconds, 10)
 	_, err := e.batched(ctx, "get", 128)
 	return err
 }

@@ -75,6 +75,7 @@ void ServerConfig::Visit(config::Visitor& v) {
 
 void StorageConfig::BlockCache::Visit(config::Visitor& v) {
   v.Field("capacity", capacity, kOnline);
+  v.Field("row-ratio", row_ratio, {.online = true, .min = 0, .max = 0.75});
 }
 
 void StorageConfig::Visit(config::Visitor& v) {

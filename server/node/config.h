@@ -66,7 +66,8 @@ struct StorageConfig {
   Size reserve_space = Size::GiB(5);       // 0: the disk is not watched.
   Size reserve_raft_space = Size::GiB(1);  // Where the raft log has a disk of its own.
   struct BlockCache {
-    Size capacity;  // 0: a fifth of the memory.
+    Size capacity;  // 0: a quarter of the memory.
+    double row_ratio = 0.25;
     void Visit(config::Visitor& v);
   } block_cache;
   void Visit(config::Visitor& v);

@@ -66,6 +66,8 @@ constexpr TickerName kTickers[] = {
     {"rocksdb.block.cache.index.miss", "tikv_engine_cache_efficiency", "block_cache_index_miss"},
     {"rocksdb.block.cache.filter.hit", "tikv_engine_cache_efficiency", "block_cache_filter_hit"},
     {"rocksdb.block.cache.filter.miss", "tikv_engine_cache_efficiency", "block_cache_filter_miss"},
+    {"rocksdb.row.cache.hit", "tikv_engine_cache_efficiency", "row_cache_hit"},
+    {"rocksdb.row.cache.miss", "tikv_engine_cache_efficiency", "row_cache_miss"},
     {"rocksdb.bloom.filter.useful", "tikv_engine_bloom_efficiency", "bloom_useful"},
     {"rocksdb.number.db.seek", "tikv_engine_locate", "number_db_seek"},
     {"rocksdb.number.db.seek.found", "tikv_engine_locate", "number_db_seek_found"},

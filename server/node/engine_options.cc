@@ -30,6 +30,7 @@ engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory) {
   out.dir = JoinPath(config.storage.data_dir, "db");
   const uint64_t cache = config.storage.block_cache.capacity.bytes;
   out.block_cache_bytes = cache != 0 ? std::min(cache, memory / 5 * 3) : memory / 4;
+  out.row_cache_ratio = config.storage.block_cache.row_ratio;
   out.background_threads = static_cast<int>(config.rocksdb.max_background_jobs);
   out.max_open_files = static_cast<int>(config.rocksdb.max_open_files);
   out.max_wal_bytes = config.rocksdb.max_total_wal_size.bytes;

@@ -84,7 +84,8 @@ TEST_F(LiveConfigTest, ChangesReachTheParts) {
     "raftstore": {"raft-log-gc-size-limit": "5MB", "max-peer-down-duration": "7s",
                   "split-region-check-tick-interval": "1s", "raft-entry-max-size": "2MB"},
     "server.snap-io-max-bytes-per-sec": "0", "server.concurrent-send-snap-limit": 3,
-    "storage.block-cache.capacity": "9MB", "rocksdb.rate-bytes-per-sec": "1MB",
+    "storage.block-cache.capacity": "9MB", "storage.block-cache.row-ratio": 0.5,
+    "rocksdb.rate-bytes-per-sec": "1MB",
     "rocksdb.writecf.write-buffer-size": "4MB", "rocksdb.max-background-jobs": 3})",
                           false)
                   .ok());
@@ -95,6 +96,7 @@ TEST_F(LiveConfigTest, ChangesReachTheParts) {
   EXPECT_EQ(raft.snapshot_bytes_per_second, 0u);
   EXPECT_EQ(raft.max_sending_snapshots, 3u);
   EXPECT_EQ(rocks.block_cache_bytes, uint64_t{9} << 20);
+  EXPECT_EQ(rocks.row_cache_ratio, 0.5);
   EXPECT_EQ(rocks.compaction_bytes_per_sec, uint64_t{1} << 20);
   EXPECT_EQ(rocks.background_threads, 3);
   EXPECT_EQ(rocks.cf[static_cast<size_t>(engine::Cf::kWrite)].write_buffer_bytes,

@@ -123,7 +123,7 @@ std::vector<std::string> Seeds() {
   hello += "\0"s + static_cast<char>(handshake.size()) + handshake;
   return {
       "\0\3\1\5\x20"s + message("hello", 0) + message("", 0) + message(std::string(600, 'x'), 1),
-      "\1" + rpc::Gzip(std::string(5000, 'z') + "and more"),
+      "\1" + rpc::Gzip(std::string(5000, 'z').append("and more")),
       "\1plain",
       "\2"
       "250m",

@@ -30,6 +30,7 @@ void Body::Reopen() {
   } else {
     RocksOptions options;
     options.dir = FilePath("db");
+    options.row_cache_ratio = 0.25;
     options.snapshot_patience = {};  // Tests hold them on the calling thread.
     auto engine = OpenRocksEngine(options);
     CHECK_OK(engine);

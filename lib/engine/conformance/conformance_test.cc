@@ -285,6 +285,27 @@ TEST_P(EngineTest, IngestShadowsWhatWasBefore) {
   EXPECT_TRUE(db_->IngestSst(Cf::kDefault, {}).ok());
 }
 
+TEST_P(EngineTest, OftenReadKeyShowsEveryKindOfChange) {
+  const auto expect = [&](std::string_view value) {
+    for (int i = 0; i < 20; ++i) ASSERT_EQ(Get("k"), value);
+  };
+  Put("k", "first");
+  expect("first");
+  ASSERT_TRUE(db_->IngestSst(Cf::kDefault, {MakeSst("1.sst", {{"k", "ingested"}})}).ok());
+  expect("ingested");
+  ASSERT_TRUE(db_->DeleteFilesInRange(Cf::kDefault, "a", "").ok());
+  expect("(none)");
+  Put("k", "second");
+  expect("second");
+  batch_.DeleteRange(Cf::kDefault, "a", "z");
+  Commit();
+  expect("(none)");
+  Put("k", "third");
+  expect("third");
+  Delete("k");
+  expect("(none)");
+}
+
 TEST_P(EngineTest, IngestRefusesWhatIsNoSst) {
   const std::string path = body_.FilePath("garbage.sst");
   ASSERT_TRUE(WriteFileAtomic(body_.fs(), path, std::string(100, 'g')).ok());

@@ -20,6 +20,7 @@
 #include "lib/engine/rocks/iterator.h"
 #include "lib/engine/rocks/options.h"
 #include "lib/engine/rocks/properties.h"
+#include "lib/engine/rocks/row_cache.h"
 #include "lib/engine/rocks/snapshot_tickets.h"
 #include "lib/engine/rocks/status.h"
 #include "lib/engine/rocks/wal_holes.h"
@@ -111,9 +112,7 @@ class RocksEngine final : public RocksKvEngine {
   absl::Status Open();
 
   absl::StatusOr<bool> Get(Cf cf, std::string_view key, PinnedValue* value,
-                           const ReadOptions& options) const override {
-    return RocksGet(db_.get(), Handle(cf), nullptr, key, value, options, activity_.get());
-  }
+                           const ReadOptions& options) const override;
   std::unique_ptr<Iterator> NewIterator(Cf cf, IteratorOptions options) const override {
     return NewRocksIterator(db_.get(), Handle(cf), nullptr, std::move(options), &activity_->seek);
   }
@@ -146,6 +145,7 @@ class RocksEngine final : public RocksKvEngine {
  private:
   rocksdb::ColumnFamilyHandle* Handle(Cf cf) const { return handles_[static_cast<size_t>(cf)]; }
   absl::Status CheckFamilies(const rocksdb::DBOptions& db_options) const;
+  void SizeCaches(const RocksOptions& options);
   // A key beyond every key of the range, where a bound is needed and the caller has none.
   absl::StatusOr<std::string> ActualEnd(Cf cf, std::string_view end) const;
   absl::StatusOr<RangeEstimate> EstimateFiles(Cf cf, const rocksdb::Range& range) const;
@@ -153,6 +153,7 @@ class RocksEngine final : public RocksKvEngine {
   RocksOptions options_;  // Written by Reconfigure only; what others read stays as at the start.
   const std::unique_ptr<rocksdb::Env> env_ = NewEnvThatSeesHoles();
   std::shared_ptr<rocksdb::Cache> cache_;
+  mutable RowCache row_cache_;
   std::shared_ptr<rocksdb::RateLimiter> rate_limiter_;
   std::shared_ptr<rocksdb::Statistics> statistics_;
   std::array<std::shared_ptr<FilterSwitch>, kCfCount> filters_;
@@ -205,6 +206,7 @@ absl::Status RocksEngine::Open() {
   rate_limiter_ = db_options.rate_limiter;
   statistics_ = db_options.statistics;
   cache_ = rocksdb::NewLRUCache(options_.block_cache_bytes);
+  SizeCaches(options_);
   RETURN_IF_ERROR(CreateFolder(options_.dir));
   RETURN_IF_ERROR(CheckFamilies(db_options));
 
@@ -235,10 +237,37 @@ absl::Status RocksEngine::Open() {
   return absl::OkStatus();
 }
 
+void RocksEngine::SizeCaches(const RocksOptions& options) {
+  const auto rows =
+      static_cast<size_t>(static_cast<double>(options.block_cache_bytes) * options.row_cache_ratio);
+  row_cache_.SetCapacity(rows);
+  cache_->SetCapacity(options.block_cache_bytes - rows);
+}
+
+absl::StatusOr<bool> RocksEngine::Get(Cf cf, std::string_view key, PinnedValue* value,
+                                      const ReadOptions& options) const {
+  const auto read = [&] {
+    return RocksGet(db_.get(), Handle(cf), nullptr, key, value, options, activity_.get());
+  };
+  if (cf != RowCache::kFamily || !row_cache_.enabled()) return read();
+  const RowCache::Version version = row_cache_.VersionOf(key);
+  if (row_cache_.Find(key, version, value)) {
+    statistics_->recordTick(rocksdb::ROW_CACHE_HIT, 1);
+    statistics_->recordTick(rocksdb::NUMBER_KEYS_READ, 1);
+    statistics_->recordTick(rocksdb::BYTES_READ, value->view().size());
+    return true;
+  }
+  statistics_->recordTick(rocksdb::ROW_CACHE_MISS, 1);
+  absl::StatusOr<bool> found = read();
+  if (found.value_or(false) && options.fill_cache) row_cache_.Offer(key, version, value->view());
+  return found;
+}
+
 absl::Status RocksEngine::Write(WriteBatch* batch, const WriteOptions& options) {
   rocksdb::WriteOptions write;
   write.sync = options.sync;
   write.disableWAL = options.disable_wal;
+  const RowCache::Change change(&row_cache_, *batch);
   LentBatch lent(batch->TakeRep());
   rocksdb::Status s;
   {
@@ -289,9 +318,11 @@ absl::Status RocksEngine::CompactRange(Cf cf, std::string_view begin, std::strin
   // Without this the last level, where dead values sit, would be left alone.
   compact.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
   const rocksdb::Slice first = ToSlice(begin), last = ToSlice(end);
-  return FromRocks(db_->CompactRange(compact, Handle(cf), begin.empty() ? nullptr : &first,
-                                     end.empty() ? nullptr : &last),
-                   "compact");
+  const rocksdb::Status s = db_->CompactRange(compact, Handle(cf), begin.empty() ? nullptr : &first,
+                                              end.empty() ? nullptr : &last);
+  // For what a filter dropped.  Only now: readers ignore that anyway, and this may take hours.
+  const RowCache::Change change(&row_cache_, cf);
+  return FromRocks(s, "compact");
 }
 
 absl::StatusOr<std::unique_ptr<SstWriter>> RocksEngine::NewSstWriter(Cf cf,
@@ -309,6 +340,7 @@ absl::Status RocksEngine::IngestSst(Cf cf, const std::vector<std::string>& paths
   rocksdb::IngestExternalFileOptions ingest;
   ingest.move_files = true;
   ingest.write_global_seqno = false;  // The file may be a hard link somebody else still reads.
+  const RowCache::Change change(&row_cache_, cf);
   RETURN_IF_ERROR(FromRocks(db_->IngestExternalFile(Handle(cf), paths, ingest), "ingest"));
   for (const std::string& path : paths) {
     // Gone already if it was linked, left over if it had to be copied.
@@ -357,9 +389,11 @@ absl::StatusOr<RangeEstimate> RocksEngine::Estimate(Cf cf, std::string_view begi
 }
 
 std::vector<EngineStat> RocksEngine::Stats() const {
-  std::vector<EngineStat> stats = {{"block-cache-usage", cache_->GetUsage()},
-                                   {"block-cache-pinned-usage", cache_->GetPinnedUsage()},
-                                   {"block-cache-capacity", cache_->GetCapacity()}};
+  const rocksdb::Cache& rows = row_cache_.rows();
+  std::vector<EngineStat> stats = {
+      {"block-cache-usage", cache_->GetUsage() + rows.GetUsage()},
+      {"block-cache-pinned-usage", cache_->GetPinnedUsage() + rows.GetPinnedUsage()},
+      {"block-cache-capacity", cache_->GetCapacity() + rows.GetCapacity()}};
   AddProperties(db_.get(), handles_, &stats);
   for (const auto& [ticker, name] : rocksdb::TickersNameMap) {
     stats.emplace_back(name, statistics_->getTickerCount(ticker));
@@ -385,7 +419,7 @@ absl::Status RocksEngine::Reconfigure(const RocksOptions& options) {
     }
     if (cf.write_buffer_bytes < 1 << 20) return InvalidArgument("a write buffer below 1MiB");
   }
-  cache_->SetCapacity(options.block_cache_bytes);
+  SizeCaches(options);
   rate_limiter_->SetBytesPerSecond(CompactionRate(options));
   // Each of these writes a file: only where something changes.
   const auto db_changes = ChangeableDbOptions(options);

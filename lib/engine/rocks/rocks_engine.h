@@ -27,7 +27,8 @@ struct RocksCfOptions {
 struct RocksOptions {
   std::string dir;                            // Created when missing.
   uint64_t block_cache_bytes = 256ull << 20;  // A bound, not a reservation; shared by all families.
-  int background_threads = 2;                 // Flushes and compactions together.
+  double row_cache_ratio = 0;  // The part of it that holds single rows instead (row_cache.h).
+  int background_threads = 2;  // Flushes and compactions together.
   int max_open_files = 4096;
   uint64_t max_wal_bytes = 1ull << 30;    // Flushes idle families beyond it.
   uint64_t compaction_bytes_per_sec = 0;  // 0: no limit.
@@ -41,7 +42,7 @@ struct RocksOptions {
 // What only this body can do.
 class RocksKvEngine : public KvEngine {
  public:
-  // Takes over, while running: cache size, background threads, open files, WAL bound, compaction
+  // Takes over, while running: cache sizes, background threads, open files, WAL bound, compaction
   // rate, and of the families all but the block size.  Calls must not overlap.  An error: what
   // RocksDB refused; what came before it is changed.
   virtual absl::Status Reconfigure(const RocksOptions& options) = 0;

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <map>
 #include <thread>
 
 #include "lib/base/status.h"
@@ -68,6 +69,32 @@ class RocksEngineTest : public ::testing::Test {
   RocksOptions options_;
   std::unique_ptr<RocksKvEngine> db_;
 };
+
+TEST_F(RocksEngineTest, CachedRowIsNeverOlderThanASnapshotBeforeIt) {
+  options_.row_cache_ratio = 0.25;
+  ASSERT_TRUE(Open().ok());
+  const auto read = [](const Reader& reader) {
+    std::string value = "0";
+    EXPECT_TRUE(reader.Get(Cf::kDefault, "k", &value).ok());
+    return std::stoi(value);
+  };
+  constexpr int kLast = 20'000;
+  std::jthread writer([&] {
+    WriteBatch batch;
+    for (int i = 1; i <= kLast; ++i) {
+      batch.Put(Cf::kDefault, "k", std::to_string(i));
+      EXPECT_TRUE(db_->Write(&batch).ok());
+      for (int again = 0; again < 6; ++again) EXPECT_EQ(read(*db_), i);
+    }
+  });
+  for (int seen = 0; seen < kLast;) {
+    seen = read(*db_->GetSnapshot());
+    ASSERT_GE(read(*db_), seen);
+  }
+  writer.join();
+  const std::vector<EngineStat> stats = db_->Stats();
+  EXPECT_GT(std::map(stats.begin(), stats.end()).at("rocksdb.row.cache.hit"), 0u);
+}
 
 TEST_F(RocksEngineTest, FolderInUseIsUnavailable) {
   ASSERT_TRUE(Open().ok());
