@@ -13,7 +13,8 @@ namespace {
 constexpr std::string_view kSuffix = ".raftlog";
 constexpr std::string_view kSparePrefix = "spare-";
 constexpr size_t kDigits = 16;
-constexpr uint64_t kWindow = 1 << 20;
+// Small enough to stay in a core's cache, and for the disk to read ahead while it is checked.
+constexpr uint64_t kWindow = 256 << 10;
 
 }  // namespace
 

@@ -33,7 +33,7 @@ absl::StatusOr<Segment> OpenSegment(FileSystem* fs, const std::string& dir, uint
 absl::Status CreateSegment(FileSystem* fs, const std::string& dir, const std::string& spare_path,
                            uint64_t size, Segment* segment);
 
-// Reads records through a window of about a megabyte, whatever the size of the file.
+// Reads records through a window of 256 KiB or one record, whatever the size of the file.
 class RecordReader {
  public:
   // `segment` must outlive the reader.
