@@ -75,8 +75,8 @@ void Node::Impl::StartMetrics() {
       .With({ReportedVersion(), "none"})
       .Set(1);
   memory_quota_.Set(static_cast<double>(memory_limit_));
-  metrics_.AddGauge("tikv_server_cpu_cores_quota", "Cores.")
-      .Set(static_cast<double>(sysconf(_SC_NPROCESSORS_ONLN)));
+  metrics_.AddGauge("tikv_server_cpu_cores_quota", "Cores that the process may use.")
+      .Set(MachineCores(&files_));
   worker_metrics_ = metrics_.AddCollector([this](metrics::Samples* samples) {
     CollectPool(background_, "background-worker", samples);
     CollectPool(read_pool_, "unified-read-pool", samples);

@@ -1,4 +1,4 @@
-#include "server/node/memory_limit.h"
+#include "server/node/machine_limits.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>
@@ -8,13 +8,13 @@
 namespace tikv::server {
 namespace {
 
-class MachineMemoryTest : public testing::Test {
+class MachineTest : public testing::Test {
  protected:
-  MachineMemoryTest() {
+  MachineTest() {
     std::string pattern = ::testing::TempDir() + "memory-XXXXXX";
     root_ = mkdtemp(pattern.data());
   }
-  ~MachineMemoryTest() override { EXPECT_TRUE(RemoveAll(&files_, root_).ok()); }
+  ~MachineTest() override { EXPECT_TRUE(RemoveAll(&files_, root_).ok()); }
 
   void Put(const std::string& path, std::string_view text) {
     const std::string whole = JoinPath(root_, path);
@@ -26,7 +26,7 @@ class MachineMemoryTest : public testing::Test {
   std::string root_;
 };
 
-TEST_F(MachineMemoryTest, WithoutGroupsIsTheMachines) {
+TEST_F(MachineTest, MemoryWithoutGroupsIsTheMachines) {
   const uint64_t all = MachineMemory(&files_, root_);
   EXPECT_GT(all, 0u);
   Put("proc/self/cgroup", "0::/\n");
@@ -34,20 +34,33 @@ TEST_F(MachineMemoryTest, WithoutGroupsIsTheMachines) {
   EXPECT_EQ(MachineMemory(&files_, root_), all);
 }
 
-TEST_F(MachineMemoryTest, IsWhatTheNarrowestGroupLeaves) {
+TEST_F(MachineTest, MemoryIsWhatTheNarrowestGroupLeaves) {
   Put("proc/self/cgroup", "0::/pod/store\n");
   Put("sys/fs/cgroup/pod/memory.max", "7000000\n");
   Put("sys/fs/cgroup/pod/store/memory.max", "9000000\n");
   EXPECT_EQ(MachineMemory(&files_, root_), 7'000'000u);
 }
 
-TEST_F(MachineMemoryTest, KnowsTheFirstVersionInsideAContainer) {
+TEST_F(MachineTest, KnowsTheFirstVersionInsideAContainer) {
   Put("proc/self/cgroup", "5:cpu,cpuacct:/kube/a\n4:memory:/kube/a\n0::/\n");
   Put("sys/fs/cgroup/memory/memory.limit_in_bytes", "8000000\n");
   EXPECT_EQ(MachineMemory(&files_, root_), 8'000'000u);
 }
 
-TEST_F(MachineMemoryTest, HasLargePagesUnlessTheyAreSwitchedOff) {
+TEST_F(MachineTest, CoresAreWhatQuotasOfEitherVersionLeave) {
+  const double all = MachineCores(&files_, root_);
+  Put("proc/self/cgroup", "5:cpuacct,cpu:/kube/a\n0::/pod/store\n");
+  Put("sys/fs/cgroup/pod/store/cpu.max", "max 100000\n");
+  Put("sys/fs/cgroup/cpu/cpu.cfs_quota_us", "-1\n");
+  Put("sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000\n");
+  EXPECT_EQ(MachineCores(&files_, root_), all);
+  Put("sys/fs/cgroup/pod/cpu.max", "50000 100000\n");
+  EXPECT_EQ(MachineCores(&files_, root_), 0.5);
+  Put("sys/fs/cgroup/cpu/cpu.cfs_quota_us", "25000\n");
+  EXPECT_EQ(MachineCores(&files_, root_), 0.25);
+}
+
+TEST_F(MachineTest, HasLargePagesUnlessTheyAreSwitchedOff) {
   EXPECT_FALSE(LargePagesAllowed(&files_, root_));
   Put("sys/kernel/mm/transparent_hugepage/enabled", "always [madvise] never\n");
   EXPECT_TRUE(LargePagesAllowed(&files_, root_));

@@ -1,10 +1,11 @@
-#include "server/node/memory_limit.h"
+#include "server/node/machine_limits.h"
 
 #include <unistd.h>
 
 #include <algorithm>
 #include <charconv>
 #include <string_view>
+#include <vector>
 
 #include "server/node/heap_profile.h"
 
@@ -40,31 +41,60 @@ uint64_t ReadLimit(FileSystem* files, const std::string& path) {
   return bytes > 0 ? bytes : UINT64_MAX;
 }
 
+// The folders of the control groups of either version by which `controller` may bound this process.
+std::vector<std::string> GroupFolders(FileSystem* files, const std::string& root,
+                                      const std::string& controller) {
+  std::vector<std::string> folders;
+  // "4:cpu,cpuacct:/a/b" in version 1 of control groups, "0::/a/b" in version 2.
+  const std::string groups = ReadShort(files, JoinPath(root, "proc/self/cgroup"));
+  for (std::string_view rest = groups; !rest.empty();) {
+    std::string_view group = Take(&rest, '\n');
+    Take(&group, ':');
+    std::string_view controllers = Take(&group, ':');
+    const bool second = controllers.empty();
+    bool bounds = second;
+    while (!controllers.empty()) bounds |= Take(&controllers, ',') == controller;
+    if (!bounds) continue;
+    const std::string mount =
+        JoinPath(root, second ? "sys/fs/cgroup" : "sys/fs/cgroup/" + controller);
+    // Each group bounds those inside.  A container may know its group by the host's name for it,
+    // and yet see nothing but that group, as the root: the way up ends there.
+    while (true) {
+      while (!group.empty() && group.back() == '/') group.remove_suffix(1);
+      folders.push_back(mount + std::string(group));
+      if (group.empty()) break;
+      group = group.substr(0, std::min(group.size() - 1, group.rfind('/')));
+    }
+  }
+  return folders;
+}
+
 }  // namespace
 
 uint64_t MachineMemory(FileSystem* files, const std::string& root) {
   uint64_t bytes =
       static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES)) * static_cast<uint64_t>(sysconf(_SC_PAGESIZE));
-  // "4:memory:/a/b" in version 1 of control groups, "0::/a/b" in version 2.
-  const std::string groups = ReadShort(files, JoinPath(root, "proc/self/cgroup"));
-  for (std::string_view rest = groups; !rest.empty();) {
-    std::string_view group = Take(&rest, '\n');
-    Take(&group, ':');
-    const std::string_view controllers = Take(&group, ':');
-    const bool second = controllers.empty();
-    if (!second && controllers != "memory") continue;
-    const std::string mount = JoinPath(root, second ? "sys/fs/cgroup" : "sys/fs/cgroup/memory");
-    const char* const name = second ? "/memory.max" : "/memory.limit_in_bytes";
-    // Each group bounds those inside.  A container may know its group by the host's name for it,
-    // and yet see nothing but that group, as the root: the way up ends there.
-    while (true) {
-      while (!group.empty() && group.back() == '/') group.remove_suffix(1);
-      bytes = std::min(bytes, ReadLimit(files, mount + std::string(group) + name));
-      if (group.empty()) break;
-      group = group.substr(0, std::min(group.size() - 1, group.rfind('/')));
-    }
+  for (const std::string& group : GroupFolders(files, root, "memory")) {
+    bytes = std::min({bytes, ReadLimit(files, group + "/memory.max"),
+                      ReadLimit(files, group + "/memory.limit_in_bytes")});
   }
   return bytes;
+}
+
+double MachineCores(FileSystem* files, const std::string& root) {
+  auto cores = static_cast<double>(sysconf(_SC_NPROCESSORS_ONLN));
+  const auto bound = [&](std::string_view quota, std::string_view period) {
+    if (Number(quota) == 0 || Number(period) == 0) return;  // "max", "-1" or no such file.
+    cores =
+        std::min(cores, static_cast<double>(Number(quota)) / static_cast<double>(Number(period)));
+  };
+  for (const std::string& group : GroupFolders(files, root, "cpu")) {
+    const std::string both = ReadShort(files, group + "/cpu.max");
+    bound(both, both.substr(both.find(' ') + 1));
+    bound(ReadShort(files, group + "/cpu.cfs_quota_us"),
+          ReadShort(files, group + "/cpu.cfs_period_us"));
+  }
+  return cores;
 }
 
 uint64_t MemoryLimitOf(const NodeConfig& config, FileSystem* files) {

@@ -1,4 +1,4 @@
-// How much memory this process may have, and what it has.
+// How much of the machine this process may have, and what it has.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +14,8 @@ namespace tikv::server {
 // The machine's memory, or what the control groups that this process is in (a container, a service)
 // leave it, if that is less.  Bytes.  Tests bring a `root` of their own.
 uint64_t MachineMemory(FileSystem* files, const std::string& root = "/");
+// The same of its cores, of which a group may leave a fraction.
+double MachineCores(FileSystem* files, const std::string& root = "/");
 
 // What memory-usage-limit says, or else three quarters of the machine's; never more than there is.
 uint64_t MemoryLimitOf(const NodeConfig& config, FileSystem* files);
