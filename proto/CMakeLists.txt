@@ -33,11 +33,11 @@ target_compile_options(proto PRIVATE -w -g0 $<$<CONFIG:Debug>:-O1>)
 if(TIKV_SANITIZE)
   target_compile_options(proto PRIVATE -fno-sanitize=undefined)  # halves the time, nothing to find
 endif()
-# What every request parses is worth -O2; the rest compiles in two thirds of the time without.
+# What every request parses is worth optimising; the rest compiles in one to two thirds of the time a level lower.
 foreach(name IN LISTS protos)
   if(NOT name MATCHES "^(eraftpb|errorpb|kvrpcpb|kvrpcpb_txn|metapb|raft_serverpb|tikvpb)$")
     set_source_files_properties(${out}/proto/${name}.pb.cc PROPERTIES
-      COMPILE_OPTIONS $<$<CONFIG:Release>:-O1>)
+      COMPILE_OPTIONS $<IF:$<CONFIG:Release>,-O1,-O0>)
   endif()
 endforeach()
 target_include_directories(proto SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
