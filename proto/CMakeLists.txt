@@ -37,7 +37,7 @@ endif()
 foreach(name IN LISTS protos)
   if(NOT name MATCHES "^(eraftpb|errorpb|kvrpcpb|kvrpcpb_txn|metapb|raft_serverpb|tikvpb)$")
     set_source_files_properties(${out}/proto/${name}.pb.cc PROPERTIES
-      COMPILE_OPTIONS $<IF:$<CONFIG:Release>,-O1,-O0>)
+      COMPILE_OPTIONS $<IF:$<CONFIG:Debug>,-O0,-O1>)
   endif()
 endforeach()
 target_include_directories(proto SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)

@@ -1,6 +1,8 @@
 tikv_library(NAME lib_config
   SOURCES bind.cc config.cc literal_json.cc literal_toml.cc toml_edit.cc units.cc
   DEPS lib_base)
+# Its macros are not for its neighbours.
+set_source_files_properties(literal_toml.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 tikv_test(NAME lib_config_test
   SOURCES command_line_test.cc config_test.cc toml_edit_test.cc units_test.cc

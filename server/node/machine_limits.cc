@@ -1,5 +1,6 @@
 #include "server/node/machine_limits.h"
 
+#include <sched.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -83,6 +84,7 @@ uint64_t MachineMemory(FileSystem* files, const std::string& root) {
 
 double MachineCores(FileSystem* files, const std::string& root) {
   auto cores = static_cast<double>(sysconf(_SC_NPROCESSORS_ONLN));
+  if (cpu_set_t own; sched_getaffinity(0, sizeof(own), &own) == 0) cores = CPU_COUNT(&own);
   const auto bound = [&](std::string_view quota, std::string_view period) {
     if (Number(quota) == 0 || Number(period) == 0) return;  // "max", "-1" or no such file.
     cores =

@@ -145,15 +145,14 @@ class RocksEngine final : public RocksKvEngine {
  private:
   rocksdb::ColumnFamilyHandle* Handle(Cf cf) const { return handles_[static_cast<size_t>(cf)]; }
   absl::Status CheckFamilies(const rocksdb::DBOptions& db_options) const;
-  void SizeCaches(const RocksOptions& options);
   // A key beyond every key of the range, where a bound is needed and the caller has none.
   absl::StatusOr<std::string> ActualEnd(Cf cf, std::string_view end) const;
   absl::StatusOr<RangeEstimate> EstimateFiles(Cf cf, const rocksdb::Range& range) const;
 
   RocksOptions options_;  // Written by Reconfigure only; what others read stays as at the start.
   const std::unique_ptr<rocksdb::Env> env_ = NewEnvThatSeesHoles();
-  std::shared_ptr<rocksdb::Cache> cache_;
-  mutable RowCache row_cache_;
+  const std::shared_ptr<rocksdb::Cache> cache_ = rocksdb::NewLRUCache(options_.block_cache_bytes);
+  mutable RowCache row_cache_{cache_.get()};
   std::shared_ptr<rocksdb::RateLimiter> rate_limiter_;
   std::shared_ptr<rocksdb::Statistics> statistics_;
   std::array<std::shared_ptr<FilterSwitch>, kCfCount> filters_;
@@ -205,8 +204,7 @@ absl::Status RocksEngine::Open() {
   db_options.listeners.push_back(activity_);
   rate_limiter_ = db_options.rate_limiter;
   statistics_ = db_options.statistics;
-  cache_ = rocksdb::NewLRUCache(options_.block_cache_bytes);
-  SizeCaches(options_);
+  row_cache_.SetCapacity(options_.block_cache_bytes, options_.row_cache_ratio);
   RETURN_IF_ERROR(CreateFolder(options_.dir));
   RETURN_IF_ERROR(CheckFamilies(db_options));
 
@@ -235,13 +233,6 @@ absl::Status RocksEngine::Open() {
     }
   }
   return absl::OkStatus();
-}
-
-void RocksEngine::SizeCaches(const RocksOptions& options) {
-  const auto rows =
-      static_cast<size_t>(static_cast<double>(options.block_cache_bytes) * options.row_cache_ratio);
-  row_cache_.SetCapacity(rows);
-  cache_->SetCapacity(options.block_cache_bytes - rows);
 }
 
 absl::StatusOr<bool> RocksEngine::Get(Cf cf, std::string_view key, PinnedValue* value,
@@ -302,6 +293,7 @@ absl::StatusOr<std::string> RocksEngine::ActualEnd(Cf cf, std::string_view end) 
 absl::Status RocksEngine::DeleteFilesInRange(Cf cf, std::string_view begin, std::string_view end) {
   ASSIGN_OR_RETURN(const std::string actual_end, ActualEnd(cf, end));
   if (snapshots_.WaitForAll(options_.snapshot_patience)) {
+    const RowCache::Change change(&row_cache_, cf);
     const rocksdb::Slice first = ToSlice(begin), last = ToSlice(actual_end);
     RETURN_IF_ERROR(FromRocks(rocksdb::DeleteFilesInRange(db_.get(), Handle(cf), &first, &last,
                                                           /*include_end=*/false),
@@ -393,7 +385,7 @@ std::vector<EngineStat> RocksEngine::Stats() const {
   std::vector<EngineStat> stats = {
       {"block-cache-usage", cache_->GetUsage() + rows.GetUsage()},
       {"block-cache-pinned-usage", cache_->GetPinnedUsage() + rows.GetPinnedUsage()},
-      {"block-cache-capacity", cache_->GetCapacity() + rows.GetCapacity()}};
+      {"block-cache-capacity", row_cache_.capacity()}};
   AddProperties(db_.get(), handles_, &stats);
   for (const auto& [ticker, name] : rocksdb::TickersNameMap) {
     stats.emplace_back(name, statistics_->getTickerCount(ticker));
@@ -419,7 +411,7 @@ absl::Status RocksEngine::Reconfigure(const RocksOptions& options) {
     }
     if (cf.write_buffer_bytes < 1 << 20) return InvalidArgument("a write buffer below 1MiB");
   }
-  SizeCaches(options);
+  row_cache_.SetCapacity(options.block_cache_bytes, options.row_cache_ratio);
   rate_limiter_->SetBytesPerSecond(CompactionRate(options));
   // Each of these writes a file: only where something changes.
   const auto db_changes = ChangeableDbOptions(options);

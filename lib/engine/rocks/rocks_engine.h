@@ -27,7 +27,7 @@ struct RocksCfOptions {
 struct RocksOptions {
   std::string dir;                            // Created when missing.
   uint64_t block_cache_bytes = 256ull << 20;  // A bound, not a reservation; shared by all families.
-  double row_cache_ratio = 0;  // The part of it that holds single rows instead (row_cache.h).
+  double row_cache_ratio = 0;  // The part of it that single rows may take (row_cache.h).
   int background_threads = 2;  // Flushes and compactions together.
   int max_open_files = 4096;
   uint64_t max_wal_bytes = 1ull << 30;    // Flushes idle families beyond it.

@@ -57,9 +57,17 @@ void RowCache::Change::Begin(std::atomic<Version>* version) {
   begun_.push_back(version);
 }
 
-void RowCache::SetCapacity(size_t bytes) {
-  rows_->SetCapacity(bytes);
-  enabled_ = bytes > 0;
+void RowCache::SetCapacity(size_t bytes, double ratio) {
+  rows_->SetCapacity(static_cast<size_t>(static_cast<double>(bytes) * ratio));
+  enabled_ = ratio > 0;
+  capacity_ = bytes;
+  LeaveRestToBlocks();
+}
+
+void RowCache::LeaveRestToBlocks() {
+  std::lock_guard lock(sizing_);
+  const size_t both = capacity_;
+  blocks_->SetCapacity(both - std::min(both, rows_->GetUsage()));
 }
 
 size_t RowCache::StripeOf(std::string_view key) {
@@ -87,14 +95,17 @@ bool RowCache::Find(std::string_view key, Version version, PinnedValue* value) {
 }
 
 void RowCache::Offer(std::string_view key, Version version, std::string_view value) {
-  thread_local unsigned offers = 0;
+  constexpr unsigned kOffersPerSizing = (1 << 20) / kMaxRowBytes * kOffersPerRow;
   const bool changing = version % kOneBegun != 0;
-  if (changing || key.size() + value.size() > kMaxRowBytes || ++offers % kOffersPerRow != 0) return;
+  if (changing || key.size() + value.size() > kMaxRowBytes) return;
+  const unsigned offer = ++offers_;
+  if (offer % kOffersPerRow != 0) return;
   const size_t size = sizeof(Row) + value.size();
   auto* row = new (::operator new(size)) Row{version, value.size()};
   std::ranges::copy(value, row->bytes());
   // A row that finds no room is deleted by the cache.
   rows_->Insert(ToSlice(key), row, size, DeleteRow).PermitUncheckedError();
+  if (offer % kOffersPerSizing == 0) LeaveRestToBlocks();
 }
 
 }  // namespace tikv::engine

@@ -7,6 +7,7 @@
 #include <array>
 #include <atomic>
 #include <memory>
+#include <mutex>
 #include <string_view>
 
 #include "lib/engine/engine.h"
@@ -48,8 +49,13 @@ class RowCache {
     absl::InlinedVector<std::atomic<Version>*, 64> begun_;
   };
 
-  // Holds nothing until it is given room.  Rows that were read least recently go first.
-  void SetCapacity(size_t bytes);
+  // Shares its memory with `blocks`, which must outlive it.  Holds nothing until it is given room.
+  explicit RowCache(rocksdb::Cache* blocks) : blocks_(blocks) {}
+
+  // Rows may take `ratio` of `bytes`, and then those read least recently go.  Blocks have what rows
+  // leave, give or take 1 MiB.
+  void SetCapacity(size_t bytes, double ratio);
+  size_t capacity() const { return capacity_; }  // Of both.
   bool enabled() const { return enabled_.load(std::memory_order_relaxed); }
   const rocksdb::Cache& rows() const { return *rows_; }
 
@@ -63,11 +69,16 @@ class RowCache {
  private:
   static constexpr size_t kStripes = 1 << 15;
   static size_t StripeOf(std::string_view key);
+  void LeaveRestToBlocks();
 
+  rocksdb::Cache* const blocks_;
+  std::mutex sizing_;  // So that the last to size the blocks has seen the last capacity.
+  std::atomic<size_t> capacity_{0};
   const std::shared_ptr<rocksdb::Cache> rows_ = rocksdb::NewLRUCache(0, /*num_shard_bits=*/4);
   std::atomic<bool> enabled_{false};
   std::atomic<Version> family_{0};  // Of changes to ranges.
   std::array<std::atomic<Version>, kStripes> stripes_{};
+  std::atomic<unsigned> offers_{0};
 };
 
 }  // namespace tikv::engine

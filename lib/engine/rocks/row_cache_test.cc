@@ -8,7 +8,7 @@ namespace {
 class RowCacheTest : public ::testing::Test {
  protected:
   RowCacheTest() {
-    cache_.SetCapacity(1 << 20);
+    cache_.SetCapacity(4 << 20, 0.25);
     put_.Put(Cf::kDefault, "k", "new");
   }
   void Keep(std::string_view key, RowCache::Version version, std::string_view value) {
@@ -23,7 +23,8 @@ class RowCacheTest : public ::testing::Test {
   }
   void Write(const WriteBatch& batch) { const RowCache::Change change(&cache_, batch); }
 
-  RowCache cache_;
+  const std::shared_ptr<rocksdb::Cache> blocks_ = rocksdb::NewLRUCache(0);
+  RowCache cache_{blocks_.get()};
   WriteBatch put_;
 };
 
@@ -74,8 +75,16 @@ TEST_F(RowCacheTest, MemoryIsBoundedAndWhatIsPinnedStays) {
   for (int i = 0; i < 5000; ++i) Keep(std::to_string(i), std::string(1000, 'x'));
   EXPECT_LE(cache_.rows().GetUsage(), 1u << 20);
   EXPECT_EQ(Find("0"), "(none)");
-  cache_.SetCapacity(0);
+  cache_.SetCapacity(4 << 20, 0);
   EXPECT_EQ(pinned.view(), "pinned");
+}
+
+TEST_F(RowCacheTest, BlocksHaveWhatRowsLeave) {
+  EXPECT_NEAR(blocks_->GetCapacity(), 4 << 20, 100'000);
+  for (int i = 0; i < 5000; ++i) Keep(std::to_string(i), std::string(1000, 'x'));
+  EXPECT_NEAR(blocks_->GetCapacity(), 3 << 20, 100'000);
+  cache_.SetCapacity(4 << 20, 0);
+  EXPECT_NEAR(blocks_->GetCapacity(), 4 << 20, 100'000);
 }
 
 }  // namespace
