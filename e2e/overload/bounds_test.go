@@ -85,7 +85,7 @@ var bounds = map[string][]string{
 	"recent events kept for watches; new ones that wait to be handed over": {"pd/meta/watch_hub.cc:kRecentBytes", "pd/meta/watch_hub.cc:kQueuedBytes"},
 	"unread changes: watches of MetaStorage; of the global configuration": {"pd/service/grpc/meta_storage.cc:kMaxPendingBytes",
 		"pd/service/grpc/global_config.cc:kMaxPendingBytes"},
-	"metadata's snapshots: being sent; being received": {"pd/meta/replica/snapshot_sender.cc:kMaxPendingBytes",
+	"metadata's snapshots: being sent; being received": {"pd/meta/replica/snapshot_sender.cc:kMaxPendingChunkBytes",
 		"pd/meta/replica/snapshot_receiver.cc:kMaxQueuedBytes"},
 	"unread region heartbeat answers":     {"pd/service/grpc/pd_streams.cc:kMaxPendingBytes"},
 	"unread answers to QueryRegion":       {"pd/service/grpc/pd_streams.cc:kMaxPendingBytes#2"},
