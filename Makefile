@@ -5,6 +5,8 @@ JOBS ?= $(shell nproc)
 SANITIZERS ?= asan
 DATA ?= data
 PREFIX ?= /usr/local
+# What `make test` fuzzes, one of each kind of input; it replays the corpora of all.
+CI_FUZZ = codec config http kv_service raft raftlog rpc_session snapshot
 
 .PHONY: bad-rows help run deps test-deps build unit e2e test sanitize sim mutants canary fuzz bench bench-report overload chaos power images k8s e2e-k8s e2e-k8s-smoke lint fmt install clean
 help:  ## this list
@@ -30,7 +32,7 @@ e2e: build test-deps  ## real servers against real clients
 	@tools=$$(e2e/setup/toolchains) && eval "$$tools" && ctest --preset $(BUILD) -L e2e -j 2
 
 test: build test-deps  ## every test that CI runs
-	@tools=$$(e2e/setup/toolchains) && eval "$$tools" && ctest --preset $(BUILD) -j 2 && e2e/sim/rarest build/$(BUILD) && $(MAKE) -s sanitize && FUZZ_SEED=1 $(MAKE) -s fuzz MINUTES=1
+	@tools=$$(e2e/setup/toolchains) && eval "$$tools" && ctest --preset $(BUILD) -j 2 && e2e/sim/rarest build/$(BUILD) && $(MAKE) -s sanitize && FUZZ_SEED=1 $(MAKE) -s fuzz MINUTES=1 TARGET="$(CI_FUZZ)"
 	@if e2e/k8s/possible; then $(MAKE) -s e2e-k8s-smoke; fi
 
 bad-rows: build test-deps  ## every row of bad inputs, VARIANTS=1000 each; wants a quiet machine
@@ -60,9 +62,9 @@ mutants: deps  ## does the simulator find bugs? how many SEEDS=200 each one buil
 canary: ARGS = "raft: votes for a shorter log"
 canary: mutants  ## that for one bug, which must be found
 
-fuzz: test-deps  ## libFuzzer under ASan+UBSan, MINUTES=10 for each target (TARGET=name: one)
+fuzz: test-deps  ## libFuzzer under ASan+UBSan, MINUTES=10 for each target (TARGET='name ...': those)
 	@mkdir -p build && cmake --preset asan >build/configure.log 2>&1 || { cat build/configure.log; exit 1; }
-	@cmake --build --preset asan --target $(if $(TARGET),fuzz_$(TARGET) fuzz_$(TARGET)_replay,fuzzers) -j $(JOBS)
+	@cmake --build --preset asan --target $(if $(TARGET),$(TARGET:%=fuzz_%) $(TARGET:%=fuzz_%_replay),fuzzers) -j $(JOBS)
 	@e2e/fuzz/run build/asan $(or $(MINUTES),10) $(TARGET)
 
 bench: deps  ## measure against the original's figures (ARGS=--help tells more)
