@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -62,6 +63,8 @@ type world struct {
 	streams []*stream
 	watched []*cluster.Process // Whose memory must stay below limit and 5 %.
 	limit   int64
+	// Asks a little for something else during the overload, and must be served; may be nil.
+	neighbour loader
 }
 
 func newWorld(t *testing.T, stores, connections int) *world {
@@ -140,7 +143,12 @@ func (w *world) overload(loaders []loader, from float64) {
 	for _, p := range w.watched {
 		memories = append(memories, watchMemory(p))
 	}
+	var beside sync.WaitGroup
+	if w.neighbour != nil {
+		beside.Go(func() { w.askBeside(length) })
+	}
 	over := offer(loaders, *factor*best, length)
+	beside.Wait()
 	after := offer(loaders, best/2, 8*time.Second)
 	reference := best
 	if *known == 0 {
@@ -211,5 +219,15 @@ func TestStore(t *testing.T) {
 				w.overload(w.loaders(kind.deck(w.route.context)), kind.from)
 			})
 		}
+	}
+}
+
+func (w *world) askBeside(length time.Duration) {
+	const rate = 20
+	asked := offer([]loader{w.neighbour}, rate, length)
+	share := asked.goodput() / rate
+	w.t.Logf("a neighbour: %.0f %% good, p99 %.0f ms; failures: %s", 100*share, asked.quantile(.99), asked.failures())
+	if share < 0.8 {
+		w.t.Error("the neighbour was not served")
 	}
 }

@@ -68,12 +68,7 @@ func TestPD(t *testing.T) {
 		part float64 // Of the cores, so that four times the peak is no more than the loader can offer.
 		make func(w *pdWorld) func(ctx context.Context) error
 	}{
-		{"Regions", 400, 0.1, func(w *pdWorld) func(context.Context) error {
-			return func(ctx context.Context) error {
-				_, err := pdpb.NewPDClient(w.conn()).GetRegion(ctx, &pdpb.GetRegionRequest{Header: w.header, RegionKey: []byte("k")})
-				return err
-			}
-		}},
+		{"Regions", 400, 0.1, func(w *pdWorld) func(context.Context) error { return w.getRegion }},
 		{"Puts", 200, 0.6, func(w *pdWorld) func(context.Context) error {
 			return func(ctx context.Context) error {
 				_, err := etcdserverpb.NewKVClient(w.conn()).Put(ctx, &etcdserverpb.PutRequest{
@@ -128,8 +123,14 @@ type pdWorld struct {
 
 func (w *pdWorld) conn() *grpc.ClientConn { return w.conns[w.next.Add(1)%uint64(len(w.conns))] }
 
-// get asks the REST API.
+func (w *pdWorld) getRegion(ctx context.Context) error {
+	_, err := pdpb.NewPDClient(w.conn()).GetRegion(ctx, &pdpb.GetRegionRequest{Header: w.header, RegionKey: []byte("k")})
+	return err
+}
+
+// get asks the REST API, whose floods must leave the cluster's own calls alone.
 func (w *pdWorld) get(path string) func(context.Context) error {
+	w.neighbour = &calls{call: w.getRegion}
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 3000, MaxConnsPerHost: 3000}}
 	w.t.Cleanup(client.CloseIdleConnections)
 	return func(ctx context.Context) error {
