@@ -49,30 +49,31 @@ function(tikv_e2e_cluster)
   set_tests_properties(e2e_${A_NAME} PROPERTIES FIXTURES_REQUIRED with_cluster)
 endfunction()
 
-# Left out are cases that begin with a transaction.  Some split regions and then ask the leader or a
-# follower that they knew, so PD leaves leaders where they are.
-set(TRANSACTIONAL "TestEqualsUnary|TestMetrics|TestDebug/ScanMvcc")
+# Cases about what is not built (README.md, "State").
+set(UNBUILT "TestFlush|TestPipelined|TestFlashback|TestSafeTS|TestFollowerRead|TestMerge|TestDebug/ScanMvcc")
+# Some cases split regions and then ask the leader or a follower that they knew, so PD leaves leaders
+# where they are.
 tikv_e2e_cluster(NAME kv_raw DIR conformance TIMEOUT 600 STORES 3
   PD_CONFIG "schedule.leader-schedule-limit = 0"
-  COMMAND go test -count=1 -p 1 -skip ${TRANSACTIONAL} ./kv/raw ./kv/batch ./kv/debug -better
+  COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/raw ./kv/batch ./kv/debug -better
           -pd=@PD)
 tikv_e2e_cluster(NAME kv_region DIR conformance TIMEOUT 600 STORES 3
-  COMMAND go test -count=1 -run "TestSplit|TestEpochNotMatchHelpsTheCache|TestTransferLeader"
-          -skip "TestSplit/(Keeps.*|EndOf.*)|TestTransferLeader/(Old.*|Keeps.*|WritesGoOn)"
-          ./kv/region -better -pd=@PD)
+  PD_CONFIG "schedule.leader-schedule-limit = 0"
+  COMMAND go test -count=1 -skip ${UNBUILT} ./kv/region -better -pd=@PD)
+tikv_e2e_cluster(NAME kv_txn DIR conformance TIMEOUT 600 STORES 3
+  PD_CONFIG "schedule.leader-schedule-limit = 0"
+  COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/txn ./kv/pessimistic ./kv/client -better -pd=@PD)
 tikv_e2e_cluster(NAME kv_raw_v1ttl DIR conformance TIMEOUT 600 STORES 1
   CONFIG "storage.enable-ttl = true"
-  COMMAND go test -count=1 -p 1 -skip ${TRANSACTIONAL} ./kv/raw ./kv/batch ./kv/debug -better
+  COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/raw ./kv/batch ./kv/debug -better
           -api=v1ttl -pd=@PD)
 tikv_e2e_cluster(NAME kv_raw_v2 DIR conformance TIMEOUT 600 STORES 1
   CONFIG "storage.enable-ttl = true\nstorage.api-version = 2"
-  COMMAND go test -count=1 -p 1 -skip ${TRANSACTIONAL} ./kv/raw ./kv/batch ./kv/debug -better
+  COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/raw ./kv/batch ./kv/debug -better
           -api=v2 -pd=@PD)
-# Without what needs transactions, the coprocessor or forwarding to another store.
 tikv_e2e_cluster(NAME kv_bad DIR conformance TIMEOUT 300 STORES 3
-  COMMAND go test -count=1 ./kv/bad -better -raw-witness -pd=@PD
-          -run "TestBrokenMessages|TestStrangeMessages|TestConnections|TestRaftStreams|TestPanickingStubs|TestSizes|TestMutations"
-          -skip "TestStrangeMessages/Empty/(KvCheck.*|KvResolve.*|KvTxn.*|KvBatch.*|Coprocessor)|TestStrangeMessages/(UnknownFields|Repeated.*|64MiB)|TestConnections/(500Idle|Forwarded.*)|TestSizes/(Scan.*|Sample.*|Wait.*|^Many.*|Ranges.*)|TestMutations/(None|Duplicated|10000|Many.*|Fewer.*)")
+  PD_CONFIG "schedule.leader-schedule-limit = 0"
+  COMMAND go test -count=1 ./kv/bad -better -pd=@PD)
 
 # Unmodified clients from their registries.
 tikv_e2e_cluster(NAME etcdctl DIR interop/etcdctl TIMEOUT 120 STORES 1 COMMAND ./run @PD)
@@ -120,6 +121,10 @@ tikv_e2e(NAME pd_faults DIR process TIMEOUT 300
 tikv_e2e(NAME chaos DIR . TIMEOUT 1200
   COMMAND go run ./process/chaos -bin ${E2E_BIN} -minutes 10 -seed ${SEED}
           -out ${CMAKE_BINARY_DIR}/chaos.html)
+tikv_e2e(NAME chaos_txn DIR . TIMEOUT 600
+  COMMAND go run ./process/chaos -bin ${E2E_BIN} -load txn -minutes 1 -seed ${SEED}
+          -out ${CMAKE_BINARY_DIR}/chaos-txn.html)
+tikv_e2e(NAME gc DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestGarbage . -bin=${E2E_BIN})
 tikv_e2e(NAME tls DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestTLS . -bin=${E2E_BIN})
 tikv_e2e(NAME config DIR process TIMEOUT 300
   COMMAND go test -count=1 -run TestConfig . -bin=${E2E_BIN})

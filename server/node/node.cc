@@ -97,10 +97,6 @@ void Node::Impl::StartMetrics() {
                       {{"name", "unified-read-po"}},
                       static_cast<double>(live_config_.Get()->readpool.unified.max_thread_count));
   });
-  // The scheduler of transactions has nothing to do here; dashboards and an alert look at these.
-  metrics_.AddGauge("tikv_scheduler_contex_total", "Commands under way in the scheduler.");
-  metrics_.AddGauge("tikv_scheduler_writing_bytes", "Bytes being written by the scheduler.");
-  metrics_.AddGauge("tikv_scheduler_running_commands", "Commands that run in the scheduler.");
 }
 
 absl::Status Node::Impl::StartLog() {
@@ -323,6 +319,7 @@ void Node::Impl::FollowConfig() {
     regions_->Reconfigure(RaftStoreConfigOf(config, memory));
     reporter_->SetInterval(config.raftstore.pd_store_heartbeat_tick_interval);
     ResizeReadPool(config);
+    ConfigureTransactions(config);
     if (ttl_checker_) ttl_checker_->SetInterval(config.storage.ttl_check_poll_interval);
     return absl::OkStatus();
   });
@@ -358,6 +355,7 @@ void Node::Impl::Stop() {
   raft_strand_.Stop();
   pd_strand_.Stop();
   if (worker_metrics_ != 0) metrics_.RemoveCollector(worker_metrics_);
+  if (txn_metrics_ != 0) metrics_.RemoveCollector(txn_metrics_);
   rpc_metrics_.reset();
   config_metrics_.reset();
   region_metrics_.reset();

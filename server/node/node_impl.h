@@ -24,6 +24,7 @@
 #include "lib/rpc/stream_client.h"
 #include "server/node/config_metrics.h"
 #include "server/node/cpu_profiler.h"
+#include "server/node/detector_client.h"
 #include "server/node/disk_inspector.h"
 #include "server/node/disk_watch.h"
 #include "server/node/engine_metrics.h"
@@ -45,11 +46,13 @@
 #include "server/pdclient/pd_client_grpc.h"
 #include "server/raftstore/store/raft_store.h"
 #include "server/service/call_recorder.h"
+#include "server/service/deadlock_service.h"
 #include "server/service/debug_service.h"
 #include "server/service/diagnostics_service.h"
 #include "server/service/health_service.h"
 #include "server/service/status_service.h"
 #include "server/service/tikv_service.h"
+#include "server/storage/gc/gc_worker.h"
 #include "server/storage/raw/ttl_filter.h"
 
 namespace tikv::server {
@@ -79,6 +82,9 @@ class Node::Impl {
 
   void StartMetrics();
   void InstallTtlFilter();
+  void StartStorage();
+  void StartTransactions();
+  void ConfigureTransactions(const NodeConfig& config);
   void RegisterGrpc();
   void RegisterStatus();
   std::vector<std::string> LogFiles() const;
@@ -155,8 +161,14 @@ class Node::Impl {
   // ---- services ----
   std::optional<HealthFeedbackSource> health_feedback_;
   std::optional<RequestGate> gate_;
+  std::optional<ReadScheduler> reads_;
   std::optional<RawStorage> raw_storage_;
   std::optional<RawCommands> raw_commands_;
+  std::optional<DetectorClient> detector_;
+  std::optional<TxnStorage> txn_storage_;
+  std::optional<TxnCommands> txn_commands_;
+  std::optional<GcWorker> gc_worker_;
+  DeadlockService deadlocks_{&clock_};
   std::optional<TikvService> tikv_service_;
   HealthService health_;
   std::optional<DebugService> debug_;
@@ -168,6 +180,7 @@ class Node::Impl {
   std::optional<RpcMetrics> rpc_metrics_;
   std::optional<ConfigMetrics> config_metrics_;
   uint64_t worker_metrics_ = 0;
+  uint64_t txn_metrics_ = 0;
   std::unique_ptr<http::Server> status_server_;
 };
 

@@ -71,8 +71,8 @@ void Node::Impl::AddLoad(pdpb::StoreStats* stats) {
   stats->set_keys_written(since(regions.keys_written));
   stats->set_slow_score(static_cast<uint64_t>(disk_inspector_.slow_score()));
   stats->set_is_busy(since(regions.refused) > 0);
-  stats->set_bytes_read(since(raw_storage_->flow().bytes()));
-  stats->set_keys_read(since(raw_storage_->flow().keys()));
+  stats->set_bytes_read(since(reads_->flow().bytes()));
+  stats->set_keys_read(since(reads_->flow().keys()));
   stats->set_sending_snap_count(static_cast<uint32_t>(regions.sending_snapshots));
   stats->set_receiving_snap_count(static_cast<uint32_t>(regions.receiving_snapshots));
   stats->set_applying_snap_count(static_cast<uint32_t>(regions.applying_snapshots));
@@ -82,11 +82,17 @@ void Node::Impl::AddLoad(pdpb::StoreStats* stats) {
     return since(sum);
   };
   pdpb::QueryStats* queries = stats->mutable_query_stats();
-  queries->set_get(served({Method::kRawGet, Method::kRawBatchGet, Method::kRawGetKeyTtl}));
-  queries->set_scan(served({Method::kRawScan, Method::kRawBatchScan, Method::kRawChecksum}));
+  queries->set_get(served({Method::kRawGet, Method::kRawBatchGet, Method::kRawGetKeyTtl,
+                           Method::kGet, Method::kBatchGet}));
+  queries->set_scan(
+      served({Method::kRawScan, Method::kRawBatchScan, Method::kRawChecksum, Method::kScan}));
   queries->set_put(served({Method::kRawPut, Method::kRawBatchPut, Method::kRawCompareAndSwap}));
   queries->set_delete_(served({Method::kRawDelete, Method::kRawBatchDelete}));
-  queries->set_deleterange(served({Method::kRawDeleteRange}));
+  queries->set_deleterange(served({Method::kRawDeleteRange, Method::kDeleteRange}));
+  queries->set_acquirepessimisticlock(served({Method::kPessimisticLock}));
+  queries->set_prewrite(served({Method::kPrewrite}));
+  queries->set_commit(served({Method::kCommit}));
+  queries->set_rollback(served({Method::kBatchRollback}));
 }
 
 }  // namespace tikv::server

@@ -8,6 +8,7 @@
 #include "lib/log/file_output.h"
 #include "server/node/heap_profile.h"
 #include "server/node/node_impl.h"
+#include "server/service/destroy_range.h"
 
 namespace tikv::server {
 
@@ -33,12 +34,7 @@ void LeaveRoom(uint64_t memory, rpc::ServerLimits* limits) {
 absl::Status Node::Impl::Serve() {
   health_feedback_.emplace(identity_.store, &clock_);
   gate_.emplace(identity_.cluster, identity_.api, &clock_);
-  RawLimits limits;
-  limits.max_result_bytes = std::min<uint64_t>(limits.max_result_bytes, memory_limit_ / 16);
-  raw_storage_.emplace(identity_.api, regions_.get(), &read_pool_, &clock_, limits);
-  raw_storage_->Heed(&memory_guard_);
-  raw_storage_->ObserveLatches([this](Duration wait) { service_metrics_.OnLatched(wait); });
-  raw_commands_.emplace(&*gate_, &*raw_storage_);
+  StartStorage();
   RegisterGrpc();
   RegisterStatus();
   if (const auto port = server_->Listen(config_.server.addr); !port.ok()) {
@@ -88,10 +84,13 @@ void Node::Impl::RegisterGrpc() {
   rpc_metrics_.emplace(server_.get(), &metrics_);
   config_metrics_.emplace(&live_config_, &metrics_);
 
-  const BatchDependencies deps{&*gate_, &*raw_commands_, &*health_feedback_, &service_metrics_,
-                               &calls_, &clock_,         &completions_,      &raft_strand_};
-  tikv_service_.emplace(deps, regions_.get(), regions_.get());
+  const BatchDependencies deps{
+      &*gate_, &*raw_commands_, &*txn_commands_, &*health_feedback_, &service_metrics_,
+      &calls_, &clock_,         &completions_,   &raft_strand_};
+  tikv_service_.emplace(deps, regions_.get());
   tikv_service_->Register(server_.get());
+  RegisterDestroyRange(server_.get(), &*gate_, engine_.get(), &background_);
+  deadlocks_.Register(server_.get());
   health_.Register(server_.get());
   debug_.emplace(DebugDependencies{engine_.get(), regions_.get(), &background_, &compactions_,
                                    identity_.store, identity_.cluster, identity_.api,

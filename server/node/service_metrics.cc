@@ -6,32 +6,6 @@ namespace tikv::server {
 
 using metrics::ExponentialBounds;
 
-namespace {
-
-// What the original calls the request that a command makes to the regions; "" = none.
-std::string_view EngineRequest(Method method) {
-  switch (method) {
-    case Method::kRawGet:
-    case Method::kRawBatchGet:
-    case Method::kRawScan:
-    case Method::kRawBatchScan:
-    case Method::kRawGetKeyTtl:
-    case Method::kRawChecksum:
-      return "snapshot";
-    case Method::kRawPut:
-    case Method::kRawBatchPut:
-    case Method::kRawDelete:
-    case Method::kRawBatchDelete:
-    case Method::kRawDeleteRange:
-    case Method::kRawCompareAndSwap:
-      return "write";
-    default:
-      return "";
-  }
-}
-
-}  // namespace
-
 ServiceMetrics::ServiceMetrics(metrics::Registry* registry)
     : batch_requests_(&registry->AddHistogram("tikv_server_grpc_req_batch_size",
                                               "Commands per received batch.",
@@ -53,7 +27,7 @@ ServiceMetrics::ServiceMetrics(metrics::Registry* registry)
     const std::string_view label = MethodLabel(static_cast<Method>(i));
     methods_[i].duration = &durations.With({label, "medium"});
     methods_[i].failed = &failures.With({label});
-    methods_[i].commands = &commands.With({label});
+    methods_[i].commands = &commands.With({kMethods[i].command});
   }
   AddEngineRequests(registry);
   AddScheduler(registry);
@@ -66,61 +40,57 @@ void ServiceMetrics::AddEngineRequests(metrics::Registry* registry) {
       "tikv_storage_engine_async_request_duration_seconds", "Time of reads and writes of regions.",
       {"type"}, ExponentialBounds(0.00001, 2, 32));
   for (size_t i = 0; i < kMethodCount; ++i) {
-    const std::string_view kind = EngineRequest(static_cast<Method>(i));
-    if (kind.empty()) continue;
+    if (kMethods[i].work == MethodWork::kNone) continue;
+    const std::string_view kind = kMethods[i].work == MethodWork::kRead ? "snapshot" : "write";
     methods_[i].engine_requests = &requests.With({kind, "all"});
     methods_[i].engine_duration = &durations.With({kind});
   }
 }
 
 void ServiceMetrics::AddScheduler(metrics::Registry* registry) {
-  constexpr std::string_view kType = "raw_compare_and_swap";
   const std::vector<double> bounds = ExponentialBounds(0.00001, 2, 26);
-  Handles& swap = methods_[static_cast<size_t>(Method::kRawCompareAndSwap)];
-  swap.scheduled_duration =
-      &registry
-           ->AddHistogramFamily("tikv_scheduler_command_duration_seconds",
-                                "Time of commands that take latches.", {"type"}, bounds)
-           .With({kType});
+  auto& durations =
+      registry->AddHistogramFamily("tikv_scheduler_command_duration_seconds",
+                                   "Time of commands that take latches.", {"type"}, bounds);
   auto& stages = registry->AddCounterFamily(
       "tikv_scheduler_stage_total", "Stages of commands that take latches.", {"type", "stage"});
-  swap.scheduled_begun = &stages.With({kType, "new"});
-  swap.scheduled_written = &stages.With({kType, "write_finish"});
-  scheduled_ = &registry
-                    ->AddCounterFamily("tikv_scheduler_commands_pri_total",
-                                       "Commands that take latches.", {"priority"})
-                    .With({"normal"});
-  latch_wait_ =
-      &registry
-           ->AddHistogramFamily("tikv_scheduler_latch_wait_duration_seconds",
-                                "Time that commands wait for their keys.", {"type"}, bounds)
-           .With({kType});
-  keys_written_ = &registry
-                       ->AddHistogramFamily("tikv_scheduler_kv_command_key_write",
+  auto& waits =
+      registry->AddHistogramFamily("tikv_scheduler_latch_wait_duration_seconds",
+                                   "Time that commands wait for their keys.", {"type"}, bounds);
+  auto& keys = registry->AddHistogramFamily("tikv_scheduler_kv_command_key_write",
                                             "Keys that commands with latches wrote.", {"type"},
-                                            ExponentialBounds(1, 2, 21))
-                       .With({kType});
+                                            ExponentialBounds(1, 2, 21));
+  for (size_t i = 0; i < kMethodCount; ++i) {
+    if (kMethods[i].work != MethodWork::kLatched) continue;
+    const std::string_view type = kMethods[i].command;
+    methods_[i].scheduled_duration = &durations.With({type});
+    methods_[i].scheduled_begun = &stages.With({type, "new"});
+    methods_[i].scheduled_written = &stages.With({type, "write_finish"});
+    methods_[i].latch_wait = &waits.With({type});
+    methods_[i].keys_written = &keys.With({type});
+  }
+  auto& priorities = registry->AddCounterFamily("tikv_scheduler_commands_pri_total",
+                                                "Commands that take latches.", {"priority"});
+  scheduled_ = &priorities.With({"normal"});
   auto& busy = registry->AddCounterFamily("tikv_scheduler_too_busy_total",
                                           "Commands that found no room.", {"type"});
-  busy.With({kType});
   busy_ = &busy.With({"batch_commands"});
 }
 
-void ServiceMetrics::OnLatched(Duration wait) {
-  latch_wait_->Observe(std::chrono::duration<double>(wait).count());
-}
-
-void ServiceMetrics::OnCall(Method method, Duration took, bool written) {
+void ServiceMetrics::OnCall(Method method, Duration took, const RequestTrace& stages) {
   Handles& handles = methods_[static_cast<size_t>(method)];
   const double seconds = std::chrono::duration<double>(took).count();
   handles.duration->Observe(seconds);
   handles.commands->Add();
   if (handles.scheduled_duration != nullptr) {
+    const bool written = stages.write.applied != MonotonicTime();
+    const Duration waited = std::max(stages.latched, stages.begin) - stages.begin;
     scheduled_->Add();
     handles.scheduled_begun->Add();
     if (written) handles.scheduled_written->Add();
     handles.scheduled_duration->Observe(seconds);
-    keys_written_->Observe(written ? 1 : 0);
+    handles.latch_wait->Observe(std::chrono::duration<double>(waited).count());
+    handles.keys_written->Observe(written ? static_cast<double>(stages.keys) : 0);
   }
   if (handles.engine_requests == nullptr) return;
   handles.engine_requests->Add();

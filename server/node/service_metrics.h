@@ -14,13 +14,11 @@ class ServiceMetrics : public CallObserver {
  public:
   explicit ServiceMetrics(metrics::Registry* registry);
 
-  void OnCall(Method method, Duration took, bool written) override;
+  void OnCall(Method method, Duration took, const RequestTrace& stages) override;
   void OnFailed(Method method) override;
   void OnBatchRequest(size_t commands) override;
   void OnBatchResponse(size_t replies, Duration waited) override;
   void OnBusy() override { busy_->Add(); }
-  // An atomic raw command has waited so long for its keys.
-  void OnLatched(Duration wait);
   // Commands served since the start.
   uint64_t Served(Method method) const {
     return methods_[static_cast<size_t>(method)].commands->value();
@@ -38,19 +36,19 @@ class ServiceMetrics : public CallObserver {
     metrics::Histogram* scheduled_duration = nullptr;
     metrics::Counter* scheduled_begun = nullptr;
     metrics::Counter* scheduled_written = nullptr;
+    metrics::Histogram* latch_wait = nullptr;
+    metrics::Histogram* keys_written = nullptr;
   };
 
   void AddEngineRequests(metrics::Registry* registry);
   void AddScheduler(metrics::Registry* registry);
 
   std::array<Handles, kMethodCount> methods_;
-  metrics::Histogram* latch_wait_ = nullptr;
   metrics::Counter* scheduled_ = nullptr;
   metrics::Counter* busy_;
   metrics::Histogram* batch_requests_;
   metrics::Histogram* batch_responses_;
   metrics::Histogram* batch_wait_;
-  metrics::Histogram* keys_written_ = nullptr;  // By commands that take latches.
 };
 
 }  // namespace tikv::server

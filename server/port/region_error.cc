@@ -80,6 +80,18 @@ RegionError RegionError::StaleCommand() {
   return e;
 }
 
+void RegionError::MarkUndetermined() {
+  if (error_ == nullptr || !error_->has_stale_command()) return;
+  error_->mutable_undetermined_result()->set_message(
+      "the region's leader changed during the write");
+}
+
+RegionError RegionError::MaxTimestampNotSynced(std::string message) {
+  RegionError e = FromMessage(std::move(message));
+  e.error_->mutable_max_timestamp_not_synced();
+  return e;
+}
+
 RegionError RegionError::StoreNotMatch(StoreId requested, StoreId actual) {
   RegionError e = FromMessage(
       fmt::format("to store id {}, mine {}: store not match", requested.value, actual.value));

@@ -36,6 +36,9 @@ class RegionError {
   // For `reply->set_allocated_region_error(error.Release())`; the caller owns it.
   errorpb::Error* Release() { return error_.release(); }
   RegionError Clone() const;
+  // Makes a StaleCommand say that its outcome is unknown.  Clients retry a plain one, and report a
+  // failure when they run out of time.
+  void MarkUndetermined();
 
   static RegionError FromMessage(std::string message);
   static RegionError NotLeader(RegionId region, const metapb::Peer* leader);  // May be null.
@@ -46,6 +49,7 @@ class RegionError {
   static RegionError ServerIsBusy(std::string reason, uint64_t backoff_ms = 0,
                                   uint32_t estimated_wait_ms = 0);
   static RegionError StaleCommand();
+  static RegionError MaxTimestampNotSynced(std::string message);
   static RegionError StoreNotMatch(StoreId requested, StoreId actual);
   static RegionError MismatchPeerId(PeerId requested, PeerId actual);
   static RegionError RaftEntryTooLarge(RegionId region, uint64_t size);

@@ -42,6 +42,13 @@ RegionError RegionView::KeyNotInRegion(std::string_view key) const {
   return RegionError::KeyNotInRegion(key, region_->id, region_->start, region_->end);
 }
 
+RegionError RegionView::CheckScan(std::string_view lower, std::string_view upper,
+                                  bool reverse) const {
+  if (!reverse) return Contains(lower) ? RegionError() : KeyNotInRegion(lower);
+  if (upper.empty() || upper == region_->end || Contains(upper)) return {};
+  return KeyNotInRegion(upper);
+}
+
 absl::StatusOr<bool> RegionView::Get(engine::Cf cf, std::string_view key,
                                      engine::PinnedValue* value,
                                      const engine::ReadOptions& options) const {

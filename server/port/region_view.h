@@ -28,6 +28,8 @@ struct RegionRange {
   // Turns false, for good, before anything about the region changes that a reader must not miss
   // (range, leadership, data deleted).
   mutable std::atomic<bool> current{true};
+  // Set by storage once it has a timestamp newer than every read that earlier leaders served.
+  mutable std::atomic<bool> max_ts_synced{false};
   // Where readers count what they took, for the region's heartbeat; null: nowhere.
   std::shared_ptr<ReadFlow> flow;
 };
@@ -47,10 +49,13 @@ class RegionView {
       : region_(std::move(region)), reader_(reader), snapshot_(std::move(snapshot)) {}
 
   const RegionRange& region() const { return *region_; }
+  const std::shared_ptr<const RegionRange>& shared_region() const { return region_; }
   // The term whose leader (or read index) granted the view; for WriteCommand::expected_term.
   uint64_t term() const { return region_->term; }
   bool Contains(std::string_view key) const;
   RegionError KeyNotInRegion(std::string_view key) const;
+  // A scan of [lower, upper) must begin in the region: a client that asks elsewhere has an old map.
+  RegionError CheckScan(std::string_view lower, std::string_view upper, bool reverse) const;
 
   void CountRead(uint64_t keys, uint64_t bytes) const {
     if (region_->flow != nullptr) region_->flow->Add(keys, bytes);

@@ -26,6 +26,8 @@ struct RequestTrace {
   // Bytes of answers that its client has yet to take; null: nobody counts them.
   const std::atomic<size_t>* unread = nullptr;
   WriteStages write;
+  size_t keys = 1;           // That it took latches for...
+  MonotonicTime latched;     // ...and when it had them.
   MonotonicTime read_begin;  // A thread took the read up, having the region's leave...
   MonotonicTime read_end;    // ...and had its result.
 };

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/bytes.h"
 #include "proto/tikvpb.pb.h"
 #include "server/port/region_error.h"
 
@@ -18,16 +19,20 @@ using google::protobuf::io::CodedInputStream;
 using tikvpb::BatchCommandsRequest;
 using Reply = tikvpb::BatchCommandsResponse;
 
-constexpr int kFirst = BatchCommandsRequest::Request::kRawGetFieldNumber;
-constexpr int kLast = BatchCommandsRequest::Request::kRawBatchScanFieldNumber;
+using Cmd = BatchCommandsRequest::Request;
+
+constexpr int kFirst = Cmd::kGet;
+constexpr int kLast = Cmd::kPessimisticLock;
+
+// Not what ends a transaction: others wait for its locks.
+bool IsRefusable(int field) {
+  return (field >= Cmd::kRawGet && field <= Cmd::kRawBatchScan) || field == Cmd::kGet ||
+         field == Cmd::kBatchGet || field == Cmd::kScan || field == Cmd::kPrewrite ||
+         field == Cmd::kPessimisticLock;
+}
 
 uint32_t BytesTag(int field) {
   return WireFormatLite::MakeTag(field, WireFormatLite::WIRETYPE_LENGTH_DELIMITED);
-}
-
-void PutVarint(std::string* out, uint64_t value) {
-  for (; value >= 0x80; value >>= 7) out->push_back(static_cast<char>(value | 0x80));
-  out->push_back(static_cast<char>(value));
 }
 
 void PutBytes(std::string* out, int field, std::string_view bytes) {
@@ -42,7 +47,7 @@ const std::string& ReplyTo(int command) {
     std::array<std::string, kLast - kFirst + 1> all;
     const std::string error =
         RegionError::ServerIsBusy("too many requests wait").proto().SerializeAsString();
-    std::string response;  // Every raw response has its region error there.
+    std::string response;  // Each of their responses has its region error there.
     PutBytes(&response, kvrpcpb::RawGetResponse::kRegionErrorFieldNumber, error);
     for (int field = kFirst; field <= kLast; ++field) {
       std::string reply;
@@ -54,14 +59,14 @@ const std::string& ReplyTo(int command) {
   return replies[static_cast<size_t>(command - kFirst)];
 }
 
-// The field of the one command that a request holds; 0: none, or not one of the raw API.
+// The field of the one command that a request holds; 0: none, or not one to refuse.
 int SkipRequest(CodedInputStream* in) {
   uint32_t size = 0;
   if (!in->ReadVarint32(&size)) return 0;
   const int begin = in->CurrentPosition();
   const int field = WireFormatLite::GetTagFieldNumber(in->ReadTag());
   const int rest = static_cast<int>(size) - (in->CurrentPosition() - begin);
-  return field >= kFirst && field <= kLast && rest >= 0 && in->Skip(rest) ? field : 0;
+  return IsRefusable(field) && rest >= 0 && in->Skip(rest) ? field : 0;
 }
 
 bool ReadIds(CodedInputStream* in, size_t most, std::vector<uint64_t>* ids) {

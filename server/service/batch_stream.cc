@@ -6,7 +6,6 @@
 
 #include "lib/base/status.h"
 #include "server/service/batch_refusal.h"
-#include "server/service/unsupported.h"
 
 namespace tikv::server {
 
@@ -61,7 +60,7 @@ void BatchStream::OnDrained() { replies_->OnDrained(); }
 void BatchStream::OnClosed(const absl::Status&) { replies_->Abandon(); }
 
 template <class Response, class Command, class Slot>
-absl::Status BatchStream::RunRaw(Method method, const Command& command, uint64_t id, Slot slot) {
+absl::Status BatchStream::Run(Method method, const Command& command, uint64_t id, Slot slot) {
   if (absl::Status s = deps_.gate->CheckCluster(command.context()); !s.ok()) return s;
   struct Call {
     CallTrace trace;
@@ -73,7 +72,7 @@ absl::Status BatchStream::RunRaw(Method method, const Command& command, uint64_t
   call->trace.stages.unread = &replies_->unread();
   replies_->SetPatience(command.context().max_execution_duration_ms());
   RequestTrace* stages = &call->trace.stages;
-  deps_.raw->Run(command, stages, [call = std::move(call), slot](Response response) {
+  RunCommand<Response>(deps_, command, stages, [call = std::move(call), slot](Response response) {
     Conclude(call->replies->deps(), call->trace, [&] { return call->replies->peer(); });
     const size_t bytes = response.ByteSizeLong();
     call->replies->Add(call->id, bytes, [&](Reply* reply) { *slot(reply) = std::move(response); });
@@ -81,15 +80,12 @@ absl::Status BatchStream::RunRaw(Method method, const Command& command, uint64_t
   return absl::OkStatus();
 }
 
-template <class Response, class Command, class Slot>
+template <class Command, class Slot>
 absl::Status BatchStream::Refuse(std::string_view name, const Command& command, uint64_t id,
                                  Slot slot) {
   if (absl::Status s = deps_.gate->CheckCluster(command.context()); !s.ok()) return s;
   deps_.observer->OnFailed(Method::kUnsupported);
-  replies_->Add(id, 0, [&](Reply* reply) {
-    const RawError error = deps_.gate->CheckTxn(name, command.context());
-    SetAbort(error ? error.AbortText() : NotSupportedText(name), slot(reply));
-  });
+  replies_->Add(id, 0, [&](Reply* reply) { SetKeyError(NotSupported(name), slot(reply)); });
   return absl::OkStatus();
 }
 
@@ -109,53 +105,52 @@ void BatchStream::RunHealthFeedback(uint64_t id) {
   });
 }
 
-// One line per command: its reply type, its field in the request and its field in the reply.
-#define RAW_COMMAND(Name, field, kMethod)                                \
-  case Request::k##Name:                                                 \
-    return RunRaw<kvrpcpb::Name##Response>(kMethod, request.field(), id, \
-                                           [](Reply* r) { return r->mutable_##field(); });
-#define REFUSED_COMMAND(Name, field, Type) \
-  case Request::k##Name:                   \
-    return Refuse<Type>(#Name, request.field(), id, [](Reply* r) { return r->mutable_##field(); });
+// One line per command: its name, and its field in the request and in the reply.
+#define SERVED_COMMAND(Name, field)                                           \
+  case Request::k##Name:                                                      \
+    return Run<kvrpcpb::Name##Response>(Method::k##Name, request.field(), id, \
+                                        [](Reply* r) { return r->mutable_##field(); });
+#define REFUSED_COMMAND(Name, field) \
+  case Request::k##Name:             \
+    return Refuse(#Name, request.field(), id, [](Reply* r) { return r->mutable_##field(); });
 
 absl::Status BatchStream::Dispatch(const Request& request, uint64_t id) {
   switch (request.cmd_case()) {
-    RAW_COMMAND(RawGet, rawget, Method::kRawGet)
-    RAW_COMMAND(RawBatchGet, rawbatchget, Method::kRawBatchGet)
-    RAW_COMMAND(RawPut, rawput, Method::kRawPut)
-    RAW_COMMAND(RawBatchPut, rawbatchput, Method::kRawBatchPut)
-    RAW_COMMAND(RawDelete, rawdelete, Method::kRawDelete)
-    RAW_COMMAND(RawBatchDelete, rawbatchdelete, Method::kRawBatchDelete)
-    RAW_COMMAND(RawScan, rawscan, Method::kRawScan)
-    RAW_COMMAND(RawDeleteRange, rawdeleterange, Method::kRawDeleteRange)
-    RAW_COMMAND(RawBatchScan, rawbatchscan, Method::kRawBatchScan)
-    RAW_COMMAND(RawCoprocessor, rawcoprocessor, Method::kRawCoprocessor)
-    REFUSED_COMMAND(Get, get, kvrpcpb::GetResponse)
-    REFUSED_COMMAND(Scan, scan, kvrpcpb::ScanResponse)
-    REFUSED_COMMAND(Prewrite, prewrite, kvrpcpb::PrewriteResponse)
-    REFUSED_COMMAND(Commit, commit, kvrpcpb::CommitResponse)
-    REFUSED_COMMAND(Cleanup, cleanup, kvrpcpb::CleanupResponse)
-    REFUSED_COMMAND(BatchGet, batchget, kvrpcpb::BatchGetResponse)
-    REFUSED_COMMAND(BatchRollback, batchrollback, kvrpcpb::BatchRollbackResponse)
-    REFUSED_COMMAND(ScanLock, scanlock, kvrpcpb::ScanLockResponse)
-    REFUSED_COMMAND(ResolveLock, resolvelock, kvrpcpb::ResolveLockResponse)
-    REFUSED_COMMAND(GC, gc, kvrpcpb::GCResponse)
-    REFUSED_COMMAND(DeleteRange, deleterange, kvrpcpb::DeleteRangeResponse)
-    REFUSED_COMMAND(Coprocessor, coprocessor, coprocessor::Response)
-    REFUSED_COMMAND(PessimisticLock, pessimisticlock, kvrpcpb::PessimisticLockResponse)
-    REFUSED_COMMAND(PessimisticRollback, pessimisticrollback, kvrpcpb::PessimisticRollbackResponse)
-    REFUSED_COMMAND(CheckTxnStatus, checktxnstatus, kvrpcpb::CheckTxnStatusResponse)
-    REFUSED_COMMAND(TxnHeartBeat, txnheartbeat, kvrpcpb::TxnHeartBeatResponse)
-    REFUSED_COMMAND(CheckSecondaryLocks, checksecondarylocks, kvrpcpb::CheckSecondaryLocksResponse)
-    REFUSED_COMMAND(FlashbackToVersion, flashbacktoversion, kvrpcpb::FlashbackToVersionResponse)
-    REFUSED_COMMAND(PrepareFlashbackToVersion, prepareflashbacktoversion,
-                    kvrpcpb::PrepareFlashbackToVersionResponse)
-    REFUSED_COMMAND(Flush, flush, kvrpcpb::FlushResponse)
-    REFUSED_COMMAND(BufferBatchGet, bufferbatchget, kvrpcpb::BufferBatchGetResponse)
-    REFUSED_COMMAND(BroadcastTxnStatus, broadcasttxnstatus, kvrpcpb::BroadcastTxnStatusResponse)
+    SERVED_COMMAND(RawGet, rawget)
+    SERVED_COMMAND(RawBatchGet, rawbatchget)
+    SERVED_COMMAND(RawPut, rawput)
+    SERVED_COMMAND(RawBatchPut, rawbatchput)
+    SERVED_COMMAND(RawDelete, rawdelete)
+    SERVED_COMMAND(RawBatchDelete, rawbatchdelete)
+    SERVED_COMMAND(RawScan, rawscan)
+    SERVED_COMMAND(RawDeleteRange, rawdeleterange)
+    SERVED_COMMAND(RawBatchScan, rawbatchscan)
+    SERVED_COMMAND(RawCoprocessor, rawcoprocessor)
+    SERVED_COMMAND(Get, get)
+    SERVED_COMMAND(Scan, scan)
+    SERVED_COMMAND(Prewrite, prewrite)
+    SERVED_COMMAND(Commit, commit)
+    SERVED_COMMAND(Cleanup, cleanup)
+    SERVED_COMMAND(BatchGet, batchget)
+    SERVED_COMMAND(BatchRollback, batchrollback)
+    SERVED_COMMAND(ScanLock, scanlock)
+    SERVED_COMMAND(ResolveLock, resolvelock)
+    REFUSED_COMMAND(GC, gc)
+    SERVED_COMMAND(DeleteRange, deleterange)
+    REFUSED_COMMAND(Coprocessor, coprocessor)
+    SERVED_COMMAND(PessimisticLock, pessimisticlock)
+    SERVED_COMMAND(PessimisticRollback, pessimisticrollback)
+    SERVED_COMMAND(CheckTxnStatus, checktxnstatus)
+    SERVED_COMMAND(TxnHeartBeat, txnheartbeat)
+    SERVED_COMMAND(CheckSecondaryLocks, checksecondarylocks)
+    REFUSED_COMMAND(FlashbackToVersion, flashbacktoversion)
+    REFUSED_COMMAND(PrepareFlashbackToVersion, prepareflashbacktoversion)
+    REFUSED_COMMAND(Flush, flush)
+    REFUSED_COMMAND(BufferBatchGet, bufferbatchget)
+    REFUSED_COMMAND(BroadcastTxnStatus, broadcasttxnstatus)
     case Request::kImport:
       replies_->Add(id, 0, [](Reply* reply) {
-        reply->mutable_import()->set_error(NotSupportedText("Import"));
+        SetKeyError(NotSupported("Import"), reply->mutable_import());
       });
       return absl::OkStatus();
     case Request::kGetHealthFeedback:
@@ -172,7 +167,7 @@ absl::Status BatchStream::Dispatch(const Request& request, uint64_t id) {
   return absl::OkStatus();
 }
 
-#undef RAW_COMMAND
+#undef SERVED_COMMAND
 #undef REFUSED_COMMAND
 
 }  // namespace tikv::server

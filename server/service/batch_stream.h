@@ -16,6 +16,7 @@
 #include "server/service/pace.h"
 #include "server/service/raw_commands.h"
 #include "server/service/request_gate.h"
+#include "server/service/txn_commands.h"
 #include "server/service/untaken.h"
 
 namespace tikv::server {
@@ -24,6 +25,7 @@ namespace tikv::server {
 struct BatchDependencies {
   const RequestGate* gate = nullptr;
   RawCommands* raw = nullptr;
+  TxnCommands* txn = nullptr;
   HealthFeedbackSource* health = nullptr;
   CallObserver* observer = nullptr;
   CallRecorder* recorder = nullptr;
@@ -36,13 +38,28 @@ struct BatchDependencies {
   Pace* pace = nullptr;  // TikvService fills it in.
 };
 
+// Hands a request to the API that it is of; as RawCommands::Run.
+template <class Response, class Request>
+void RunCommand(const BatchDependencies& deps, const Request& request, RequestTrace* trace,
+                Callback<Response> done) {
+  if constexpr (requires { PlanOf(request); }) {
+    deps.txn->Run(request, trace, std::move(done));
+  } else {
+    deps.raw->Run(request, trace, std::move(done));
+  }
+}
+
+inline KeyError NotSupported(std::string_view command) {
+  return Abort(command, "not supported by this store");
+}
+
 // Tells everybody who counts that a call has its answer.  `client()`: who asked, for records.
 template <class Client>
 void Conclude(const BatchDependencies& deps, const CallTrace& call, Client client) {
   const MonotonicTime end = deps.clock->Now();
   const Duration took = end - call.stages.begin;
   const WriteStages& write = call.stages.write;
-  deps.observer->OnCall(call.method, took, write.applied != MonotonicTime());
+  deps.observer->OnCall(call.method, took, call.stages);
   if (const Duration waited = call.Waited(end); waited > Duration(0)) {
     deps.pace->OnWaited(Pace::kWork, waited, end, write.persisted - write.logged);
   }
@@ -172,8 +189,8 @@ class BatchStream : public rpc::TypedStreamHandler<tikvpb::BatchCommandsRequest>
   // OK, or why the stream must end.
   absl::Status Dispatch(const Request& request, uint64_t id);
   template <class Response, class Command, class Slot>
-  absl::Status RunRaw(Method method, const Command& command, uint64_t id, Slot slot);
-  template <class Response, class Command, class Slot>
+  absl::Status Run(Method method, const Command& command, uint64_t id, Slot slot);
+  template <class Command, class Slot>
   absl::Status Refuse(std::string_view name, const Command& command, uint64_t id, Slot slot);
   void RunEmpty(const tikvpb::BatchCommandsEmptyRequest& command, uint64_t id);
   void RunHealthFeedback(uint64_t id);

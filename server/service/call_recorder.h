@@ -41,8 +41,10 @@ struct CallTrace {
   }
   // For a thread to read, or for a write to be through with all that it needs; 0: it need not wait.
   Duration Waited(MonotonicTime end) const {
-    if (stages.read_begin != MonotonicTime()) return stages.read_begin - stages.begin;
-    return stages.write.proposed != MonotonicTime() ? end - stages.begin : Duration(0);
+    // Who waits for a key waits for other clients, however much time the store has.
+    const MonotonicTime from = std::max(stages.begin, stages.latched);
+    if (stages.read_begin != MonotonicTime()) return stages.read_begin - from;
+    return stages.write.proposed != MonotonicTime() ? end - from : Duration(0);
   }
   std::string_view kept_key() const { return {key.data(), std::min(key_bytes, key.size())}; }
 
@@ -63,6 +65,8 @@ struct CallTrace {
       return request.start_key();
     } else if constexpr (requires { request.pairs(0).key(); }) {
       return request.pairs_size() > 0 ? request.pairs(0).key() : none;
+    } else if constexpr (requires { request.mutations(0); }) {
+      return request.mutations_size() > 0 ? request.mutations(0).key() : none;
     } else if constexpr (requires { request.keys(0); }) {
       return request.keys_size() > 0 ? request.keys(0) : none;
     } else if constexpr (requires { request.ranges(0).start_key(); }) {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "lib/env/clock.h"
+#include "server/port/request_header.h"
 
 namespace tikv::server {
 
@@ -24,43 +25,89 @@ enum class Method : uint8_t {
   kRawCompareAndSwap,
   kRawChecksum,
   kRawCoprocessor,
+  kGet,
+  kBatchGet,
+  kScan,
+  kPessimisticLock,
+  kPrewrite,
+  kTxnHeartBeat,
+  kCommit,
+  kBatchRollback,
+  kPessimisticRollback,
+  kCleanup,
+  kCheckTxnStatus,
+  kCheckSecondaryLocks,
+  kScanLock,
+  kResolveLock,
+  kDeleteRange,
+  kMvccGetByKey,
+  kMvccGetByStartTs,
   kSplitRegion,
   kCheckLeader,
   kGetHealthFeedback,
-  kUnsupported,  // Transactions and coprocessor.
+  kUnsupported,
   kCount,
 };
 
 inline constexpr size_t kMethodCount = static_cast<size_t>(Method::kCount);
 
-// The label `type` of tikv_grpc_msg_duration_seconds, as the original's dashboards expect it.
+// What a call asks of its region.
+enum class MethodWork : uint8_t { kNone, kRead, kWrite, kLatched };
+
+// The names are those that the original's dashboards expect as label `type`.
+struct MethodInfo {
+  std::string_view label;  // Of tikv_grpc_*.
+  MethodWork work;
+  std::string_view command = label;  // Of tikv_storage_* and tikv_scheduler_*.
+};
+
+// In the order of Method.
+inline constexpr std::array<MethodInfo, kMethodCount> kMethods = {{
+    {"raw_get", MethodWork::kRead},
+    {"raw_batch_get", MethodWork::kRead},
+    {"raw_put", MethodWork::kWrite},
+    {"raw_batch_put", MethodWork::kWrite},
+    {"raw_delete", MethodWork::kWrite},
+    {"raw_batch_delete", MethodWork::kWrite},
+    {"raw_delete_range", MethodWork::kWrite},
+    {"raw_scan", MethodWork::kRead},
+    {"raw_batch_scan", MethodWork::kRead},
+    {"raw_get_key_ttl", MethodWork::kRead},
+    {"raw_compare_and_swap", MethodWork::kLatched},
+    {"raw_checksum", MethodWork::kRead},
+    {"raw_coprocessor", MethodWork::kNone},
+    {"kv_get", MethodWork::kRead, "get"},
+    {"kv_batch_get", MethodWork::kRead, "batch_get"},
+    {"kv_scan", MethodWork::kRead, "scan"},
+    {"kv_pessimistic_lock", MethodWork::kLatched, "acquire_pessimistic_lock"},
+    {"kv_prewrite", MethodWork::kLatched, "prewrite"},
+    {"kv_txn_heart_beat", MethodWork::kLatched, "txn_heart_beat"},
+    {"kv_commit", MethodWork::kLatched, "commit"},
+    {"kv_batch_rollback", MethodWork::kLatched, "rollback"},
+    {"kv_pessimistic_rollback", MethodWork::kLatched, "pessimistic_rollback"},
+    {"kv_cleanup", MethodWork::kLatched, "cleanup"},
+    {"kv_check_txn_status", MethodWork::kLatched, "check_txn_status"},
+    {"kv_check_secondary_locks", MethodWork::kLatched, "check_secondary_locks"},
+    {"kv_scan_lock", MethodWork::kRead, "scan_lock"},
+    {"kv_resolve_lock", MethodWork::kLatched, "resolve_lock"},
+    {"kv_delete_range", MethodWork::kWrite, "delete_range"},
+    {"mvcc_get_by_key", MethodWork::kRead, "key_mvcc"},
+    {"mvcc_get_by_start_ts", MethodWork::kRead, "start_ts_mvcc"},
+    {"split_region", MethodWork::kNone},
+    {"check_leader", MethodWork::kNone},
+    {"get_health_feedback", MethodWork::kNone},
+    {"unsupported", MethodWork::kNone},
+}};
+
 constexpr std::string_view MethodLabel(Method method) {
-  constexpr std::array<std::string_view, kMethodCount> labels = {"raw_get",
-                                                                 "raw_batch_get",
-                                                                 "raw_put",
-                                                                 "raw_batch_put",
-                                                                 "raw_delete",
-                                                                 "raw_batch_delete",
-                                                                 "raw_delete_range",
-                                                                 "raw_scan",
-                                                                 "raw_batch_scan",
-                                                                 "raw_get_key_ttl",
-                                                                 "raw_compare_and_swap",
-                                                                 "raw_checksum",
-                                                                 "raw_coprocessor",
-                                                                 "split_region",
-                                                                 "check_leader",
-                                                                 "get_health_feedback",
-                                                                 "unsupported"};
-  return labels[static_cast<size_t>(method)];
+  return kMethods[static_cast<size_t>(method)].label;
 }
 
 // Where services count what they do.  Thread-safe, cheap: called once per request.
 class CallObserver {
  public:
   virtual ~CallObserver() = default;
-  // `written`: what it had to write was applied.
-  virtual void OnCall(Method method, Duration took, bool written) = 0;
+  virtual void OnCall(Method method, Duration took, const RequestTrace& stages) = 0;
   virtual void OnFailed(Method method) = 0;
   virtual void OnBatchRequest(size_t commands) = 0;
   // `waited`: from the first of the replies until they were sent.

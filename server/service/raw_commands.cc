@@ -9,7 +9,7 @@ namespace {
 // Region errors have their field; other errors go into the text field where the reply has one, and
 // else into the only pair's error.
 template <class Response>
-void SetError(RawError error, Response* response) {
+void SetError(StorageError error, Response* response) {
   if (error.is_region()) {
     response->set_allocated_region_error(error.region().Release());
   } else if constexpr (requires { response->set_error(std::string()); }) {
@@ -22,7 +22,7 @@ void SetError(RawError error, Response* response) {
 }
 
 template <class Response>
-void Fail(RawError error, Callback<Response> done) {
+void Fail(StorageError error, Callback<Response> done) {
   Response response;
   SetError(std::move(error), &response);
   std::move(done)(std::move(response));
@@ -30,15 +30,15 @@ void Fail(RawError error, Callback<Response> done) {
 
 // The first error of checks made in order.
 template <class... Checks>
-RawError FirstError(Checks... checks) {
-  RawError error;
+StorageError FirstError(Checks... checks) {
+  StorageError error;
   (void)((error = checks(), static_cast<bool>(error)) || ...);
   return error;
 }
 
 template <class Response>
-Callback<RawError> AnswerStatus(Callback<Response> done) {
-  return [done = std::move(done)](RawError error) mutable {
+Callback<StorageError> AnswerStatus(Callback<Response> done) {
+  return [done = std::move(done)](StorageError error) mutable {
     Response response;
     if (error) SetError(std::move(error), &response);
     std::move(done)(std::move(response));
@@ -75,22 +75,22 @@ std::vector<RawRange> RangesOf(
   return out;
 }
 
-RawError CheckKeys(const RequestGate& gate, std::string_view command,
-                   const google::protobuf::RepeatedPtrField<std::string>& keys) {
+StorageError CheckKeys(const RequestGate& gate, std::string_view command,
+                       const google::protobuf::RepeatedPtrField<std::string>& keys) {
   for (const std::string& key : keys) {
-    if (RawError e = gate.CheckRawKey(command, key)) return e;
+    if (StorageError e = gate.CheckRawKey(command, key)) return e;
   }
   return {};
 }
 
-RawError CheckRanges(const RequestGate& gate, std::string_view command,
-                     const google::protobuf::RepeatedPtrField<kvrpcpb::KeyRange>& ranges) {
+StorageError CheckRanges(const RequestGate& gate, std::string_view command,
+                         const google::protobuf::RepeatedPtrField<kvrpcpb::KeyRange>& ranges) {
   constexpr int kMaxRanges = 16'384;
   if (ranges.size() > kMaxRanges) {
-    return RawError::TooManyRanges(static_cast<size_t>(ranges.size()), kMaxRanges);
+    return StorageError::TooManyRanges(static_cast<size_t>(ranges.size()), kMaxRanges);
   }
   for (const kvrpcpb::KeyRange& range : ranges) {
-    if (RawError e = gate.CheckRawRange(command, range.start_key(), range.end_key())) return e;
+    if (StorageError e = gate.CheckRawRange(command, range.start_key(), range.end_key())) return e;
   }
   return {};
 }
@@ -100,9 +100,10 @@ std::vector<std::string_view> Views(const google::protobuf::RepeatedPtrField<std
 }
 
 // One ttl for all, one each, or (older clients) the single field.
-RawError TtlsOf(const kvrpcpb::RawBatchPutRequest& request, std::vector<RawPair>* pairs) {
+StorageError TtlsOf(const kvrpcpb::RawBatchPutRequest& request, std::vector<RawPair>* pairs) {
   const auto& ttls = request.ttls();
-  if (ttls.size() > 1 && ttls.size() != request.pairs_size()) return RawError::TtlCountMismatch();
+  if (ttls.size() > 1 && ttls.size() != request.pairs_size())
+    return StorageError::TtlCountMismatch();
   for (int i = 0; i < request.pairs_size(); ++i) {
     uint64_t ttl = request.ttl();
     if (ttls.size() == 1) ttl = ttls[0];
@@ -116,8 +117,8 @@ RawError TtlsOf(const kvrpcpb::RawBatchPutRequest& request, std::vector<RawPair>
 
 void RawCommands::Run(const kvrpcpb::RawGetRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawGetResponse> done) {
-  RawError error = FirstError([&] { return gate_->CheckRaw("RawGet", request.context()); },
-                              [&] { return gate_->CheckRawKey("RawGet", request.key()); });
+  StorageError error = FirstError([&] { return gate_->CheckRaw("RawGet", request.context()); },
+                                  [&] { return gate_->CheckRawKey("RawGet", request.key()); });
   if (error) return Fail(std::move(error), std::move(done));
   storage_->Get(gate_->Header(request.context(), trace), request.cf(), request.key(),
                 [done = std::move(done)](RawGetResult result) mutable {
@@ -136,8 +137,8 @@ void RawCommands::Run(const kvrpcpb::RawGetRequest& request, RequestTrace* trace
 void RawCommands::Run(const kvrpcpb::RawGetKeyTTLRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawGetKeyTTLResponse> done) {
   constexpr std::string_view kName = "RawGetKeyTTL";
-  RawError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                              [&] { return gate_->CheckRawKey(kName, request.key()); });
+  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
+                                  [&] { return gate_->CheckRawKey(kName, request.key()); });
   if (error) return Fail(std::move(error), std::move(done));
   storage_->GetTtl(gate_->Header(request.context(), trace), request.cf(), request.key(),
                    [done = std::move(done)](RawGetResult result) mutable {
@@ -156,8 +157,8 @@ void RawCommands::Run(const kvrpcpb::RawGetKeyTTLRequest& request, RequestTrace*
 void RawCommands::Run(const kvrpcpb::RawBatchGetRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawBatchGetResponse> done) {
   constexpr std::string_view kName = "RawBatchGet";
-  RawError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                              [&] { return CheckKeys(*gate_, kName, request.keys()); });
+  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
+                                  [&] { return CheckKeys(*gate_, kName, request.keys()); });
   if (error) return Fail(std::move(error), std::move(done));
   storage_->BatchGet(gate_->Header(request.context(), trace), request.cf(), Views(request.keys()),
                      AnswerPairs(std::move(done)));
@@ -165,8 +166,8 @@ void RawCommands::Run(const kvrpcpb::RawBatchGetRequest& request, RequestTrace* 
 
 void RawCommands::Run(const kvrpcpb::RawPutRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawPutResponse> done) {
-  RawError error = FirstError([&] { return gate_->CheckRaw("RawPut", request.context()); },
-                              [&] { return gate_->CheckRawKey("RawPut", request.key()); });
+  StorageError error = FirstError([&] { return gate_->CheckRaw("RawPut", request.context()); },
+                                  [&] { return gate_->CheckRawKey("RawPut", request.key()); });
   if (error) return Fail(std::move(error), std::move(done));
   storage_->Put(gate_->Header(request.context(), trace), request.cf(),
                 {{request.key(), request.value(), request.ttl()}}, request.for_cas(),
@@ -177,8 +178,8 @@ void RawCommands::Run(const kvrpcpb::RawBatchPutRequest& request, RequestTrace* 
                       Callback<kvrpcpb::RawBatchPutResponse> done) {
   constexpr std::string_view kName = "RawBatchPut";
   std::vector<RawPair> pairs;
-  RawError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                              [&] { return TtlsOf(request, &pairs); });
+  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
+                                  [&] { return TtlsOf(request, &pairs); });
   for (const RawPair& pair : pairs) {
     if (!error) error = gate_->CheckRawKey(kName, pair.key);
   }
@@ -189,8 +190,8 @@ void RawCommands::Run(const kvrpcpb::RawBatchPutRequest& request, RequestTrace* 
 
 void RawCommands::Run(const kvrpcpb::RawDeleteRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawDeleteResponse> done) {
-  RawError error = FirstError([&] { return gate_->CheckRaw("RawDelete", request.context()); },
-                              [&] { return gate_->CheckRawKey("RawDelete", request.key()); });
+  StorageError error = FirstError([&] { return gate_->CheckRaw("RawDelete", request.context()); },
+                                  [&] { return gate_->CheckRawKey("RawDelete", request.key()); });
   if (error) return Fail(std::move(error), std::move(done));
   storage_->Delete(gate_->Header(request.context(), trace), request.cf(), {request.key()},
                    request.for_cas(), AnswerStatus(std::move(done)));
@@ -199,8 +200,8 @@ void RawCommands::Run(const kvrpcpb::RawDeleteRequest& request, RequestTrace* tr
 void RawCommands::Run(const kvrpcpb::RawBatchDeleteRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawBatchDeleteResponse> done) {
   constexpr std::string_view kName = "RawBatchDelete";
-  RawError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                              [&] { return CheckKeys(*gate_, kName, request.keys()); });
+  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
+                                  [&] { return CheckKeys(*gate_, kName, request.keys()); });
   if (error) return Fail(std::move(error), std::move(done));
   storage_->Delete(gate_->Header(request.context(), trace), request.cf(), Views(request.keys()),
                    request.for_cas(), AnswerStatus(std::move(done)));
@@ -209,7 +210,7 @@ void RawCommands::Run(const kvrpcpb::RawBatchDeleteRequest& request, RequestTrac
 void RawCommands::Run(const kvrpcpb::RawDeleteRangeRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawDeleteRangeResponse> done) {
   constexpr std::string_view kName = "RawDeleteRange";
-  RawError error = FirstError(
+  StorageError error = FirstError(
       [&] { return gate_->CheckRaw(kName, request.context()); },
       [&] { return gate_->CheckRawRange(kName, request.start_key(), request.end_key()); });
   if (error) return Fail(std::move(error), std::move(done));
@@ -219,7 +220,7 @@ void RawCommands::Run(const kvrpcpb::RawDeleteRangeRequest& request, RequestTrac
 
 void RawCommands::Run(const kvrpcpb::RawScanRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawScanResponse> done) {
-  RawError error = FirstError(
+  StorageError error = FirstError(
       [&] { return gate_->CheckRaw("RawScan", request.context()); },
       [&] { return gate_->CheckRawRange("RawScan", request.start_key(), request.end_key()); });
   if (error) return Fail(std::move(error), std::move(done));
@@ -232,8 +233,8 @@ void RawCommands::Run(const kvrpcpb::RawScanRequest& request, RequestTrace* trac
 void RawCommands::Run(const kvrpcpb::RawBatchScanRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawBatchScanResponse> done) {
   constexpr std::string_view kName = "RawBatchScan";
-  RawError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                              [&] { return CheckRanges(*gate_, kName, request.ranges()); });
+  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
+                                  [&] { return CheckRanges(*gate_, kName, request.ranges()); });
   if (error) return Fail(std::move(error), std::move(done));
   storage_->BatchScan(
       gate_->Header(request.context(), trace), request.cf(), RangesOf(request.ranges()),
@@ -243,8 +244,8 @@ void RawCommands::Run(const kvrpcpb::RawBatchScanRequest& request, RequestTrace*
 void RawCommands::Run(const kvrpcpb::RawCASRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawCASResponse> done) {
   constexpr std::string_view kName = "RawCompareAndSwap";
-  RawError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                              [&] { return gate_->CheckRawKey(kName, request.key()); });
+  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
+                                  [&] { return gate_->CheckRawKey(kName, request.key()); });
   if (error) return Fail(std::move(error), std::move(done));
   RawSwap swap{request.key(),
                request.value(),
@@ -270,10 +271,10 @@ void RawCommands::Run(const kvrpcpb::RawChecksumRequest& request, RequestTrace* 
                       Callback<kvrpcpb::RawChecksumResponse> done) {
   constexpr std::string_view kName = "RawChecksum";
   if (request.algorithm() != kvrpcpb::Crc64_Xor) {
-    return Fail(RawError::UnknownChecksum(request.algorithm()), std::move(done));
+    return Fail(StorageError::UnknownChecksum(request.algorithm()), std::move(done));
   }
-  RawError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                              [&] { return CheckRanges(*gate_, kName, request.ranges()); });
+  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
+                                  [&] { return CheckRanges(*gate_, kName, request.ranges()); });
   if (error) return Fail(std::move(error), std::move(done));
   storage_->Checksum(gate_->Header(request.context(), trace), RangesOf(request.ranges()),
                      [done = std::move(done)](RawDigestResult result) mutable {

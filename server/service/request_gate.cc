@@ -16,6 +16,12 @@ bool IsRawKeyV2(std::string_view key) {
   return key.size() >= kKeyspacePrefixBytes && key.front() == kRawPrefix;
 }
 
+bool IsTxnKeyV2(std::string_view key) {
+  return key.size() >= kKeyspacePrefixBytes && key.front() == 'x';
+}
+
+bool IsTidbKey(std::string_view key) { return key.starts_with('m') || key.starts_with('t'); }
+
 std::string_view RequestVersionName(kvrpcpb::APIVersion version) {
   switch (version) {
     case kvrpcpb::V1:
@@ -39,7 +45,8 @@ absl::Status RequestGate::CheckCluster(const kvrpcpb::Context& context) const {
                                context.cluster_id(), cluster_.value);
 }
 
-RawError RequestGate::CheckRaw(std::string_view command, const kvrpcpb::Context& context) const {
+StorageError RequestGate::CheckRaw(std::string_view command,
+                                   const kvrpcpb::Context& context) const {
   const kvrpcpb::APIVersion asked = context.api_version();
   bool fits = false;
   switch (storage_) {
@@ -54,31 +61,43 @@ RawError RequestGate::CheckRaw(std::string_view command, const kvrpcpb::Context&
       break;
   }
   if (fits) return {};
-  return RawError::ApiVersionNotMatched(command, ApiVersionName(storage_),
-                                        RequestVersionName(asked));
+  return StorageError::ApiVersionNotMatched(command, ApiVersionName(storage_),
+                                            RequestVersionName(asked));
 }
 
-RawError RequestGate::CheckRawKey(std::string_view command, std::string_view key) const {
+StorageError RequestGate::CheckRawKey(std::string_view command, std::string_view key) const {
   if (storage_ != ApiVersion::kV2 || IsRawKeyV2(key)) return {};
-  return RawError::InvalidKeyMode(command, ApiVersionName(storage_), key);
+  return StorageError::InvalidKeyMode(command, ApiVersionName(storage_), key);
 }
 
-RawError RequestGate::CheckRawRange(std::string_view command, std::string_view start,
-                                    std::string_view end) const {
+StorageError RequestGate::CheckRawRange(std::string_view command, std::string_view start,
+                                        std::string_view end) const {
   if (storage_ != ApiVersion::kV2) return {};
   for (std::string_view bound : {start, end}) {
     if (IsRawKeyV2(bound) || bound == kRawEnd) continue;
-    return RawError::InvalidKeyMode(command, ApiVersionName(storage_), bound);
+    return StorageError::InvalidKeyMode(command, ApiVersionName(storage_), bound);
   }
   return {};
 }
 
-RawError RequestGate::CheckTxn(std::string_view command, const kvrpcpb::Context& context) const {
-  const bool v2 = storage_ == ApiVersion::kV2;
+StorageError RequestGate::CheckTxn(std::string_view command, const kvrpcpb::Context& context,
+                                   std::span<const std::string_view> keys) const {
   const kvrpcpb::APIVersion asked = context.api_version();
-  if (v2 ? asked == kvrpcpb::V2 : asked == kvrpcpb::V1) return {};
-  return RawError::ApiVersionNotMatched(command, ApiVersionName(storage_),
-                                        RequestVersionName(asked));
+  if (storage_ == ApiVersion::kV1 && asked == kvrpcpb::V1) return {};
+  if (storage_ != ApiVersion::kV2 || (asked != kvrpcpb::V1 && asked != kvrpcpb::V2)) {
+    return StorageError::ApiVersionNotMatched(command, ApiVersionName(storage_),
+                                              RequestVersionName(asked));
+  }
+  const auto wrong = std::ranges::find_if_not(keys, asked == kvrpcpb::V2 ? IsTxnKeyV2 : IsTidbKey);
+  if (wrong == keys.end()) return {};
+  return StorageError::InvalidKeyMode(command, ApiVersionName(storage_), *wrong);
+}
+
+StorageError RequestGate::CheckTxnRange(std::string_view command, std::string_view start,
+                                        std::string_view end) const {
+  const bool beside_raw = start >= kRawEnd || end <= std::string_view(&kRawPrefix, 1);
+  if (storage_ == ApiVersion::kV1 || (storage_ == ApiVersion::kV2 && beside_raw)) return {};
+  return StorageError::InvalidKeyMode(command, ApiVersionName(storage_), start);
 }
 
 RequestHeader RequestGate::Header(const kvrpcpb::Context& context, RequestTrace* trace) const {

@@ -4,7 +4,7 @@
 
 #include <absl/status/status.h>
 
-#include <initializer_list>
+#include <span>
 #include <string_view>
 
 #include "lib/base/strong_id.h"
@@ -12,7 +12,7 @@
 #include "proto/kvrpcpb.pb.h"
 #include "server/port/request_header.h"
 #include "server/storage/raw/raw_codec.h"
-#include "server/storage/raw/raw_error.h"
+#include "server/storage/scheduler/storage_error.h"
 
 namespace tikv::server {
 
@@ -28,13 +28,18 @@ class RequestGate {
   absl::Status CheckCluster(const kvrpcpb::Context& context) const;
 
   // For raw requests.  V1TTL stores are addressed as V1; V2 keys begin with 'r' and a keyspace.
-  RawError CheckRaw(std::string_view command, const kvrpcpb::Context& context) const;
-  RawError CheckRawKey(std::string_view command, std::string_view key) const;
+  StorageError CheckRaw(std::string_view command, const kvrpcpb::Context& context) const;
+  StorageError CheckRawKey(std::string_view command, std::string_view key) const;
   // Both ends of a range; in V2 neither may be open, and the end may be the first key after 'r'.
-  RawError CheckRawRange(std::string_view command, std::string_view start,
-                         std::string_view end) const;
-  // For transactional requests.
-  RawError CheckTxn(std::string_view command, const kvrpcpb::Context& context) const;
+  StorageError CheckRawRange(std::string_view command, std::string_view start,
+                             std::string_view end) const;
+  // For transactional requests.  V1TTL stores take none; V2 keys begin with 'x' and a keyspace, but
+  // for TiDB's ('m', 't'), which come as V1.
+  StorageError CheckTxn(std::string_view command, const kvrpcpb::Context& context,
+                        std::span<const std::string_view> keys) const;
+  // A range to be deleted must hold no raw keys, where the API version tells them apart.
+  StorageError CheckTxnRange(std::string_view command, std::string_view start,
+                             std::string_view end) const;
 
   // `trace` as in RequestHeader.
   RequestHeader Header(const kvrpcpb::Context& context, RequestTrace* trace = nullptr) const;

@@ -49,7 +49,7 @@ TEST(RequestGate, RawVersions) {
   EXPECT_FALSE(v1.CheckRaw("RawGet", Versioned(kvrpcpb::V1)));
   EXPECT_FALSE(ttl.CheckRaw("RawGet", Versioned(kvrpcpb::V1))) << "addressed as V1";
   EXPECT_FALSE(v2.CheckRaw("RawGet", Versioned(kvrpcpb::V2)));
-  const RawError error = v1.CheckRaw("RawGet", Versioned(kvrpcpb::V2));
+  const StorageError error = v1.CheckRaw("RawGet", Versioned(kvrpcpb::V2));
   EXPECT_THAT(error.text(), HasSubstr("Api version in request does not match with TiKV storage"));
   EXPECT_THAT(error.AbortText(), HasSubstr("ApiVersionNotMatched"));
   EXPECT_TRUE(v2.CheckRaw("RawGet", Versioned(kvrpcpb::V1)));
@@ -67,6 +67,22 @@ TEST(RequestGate, KeysOfV2NeedTheirPrefix) {
   const RequestGate v1(ClusterId(1), ApiVersion::kV1, &clock);
   EXPECT_FALSE(v1.CheckRawKey("RawGet", ""));
   EXPECT_FALSE(v1.CheckRawRange("RawScan", "", ""));
+}
+
+TEST(RequestGate, TransactionsStayClearOfRawData) {
+  FakeClock clock;
+  const RequestGate ttl(ClusterId(1), ApiVersion::kV1Ttl, &clock);
+  EXPECT_TRUE(ttl.CheckTxn("Get", Versioned(kvrpcpb::V1), {})) << "their records would expire";
+  const RequestGate v2(ClusterId(1), ApiVersion::kV2, &clock);
+  const auto takes = [&](kvrpcpb::APIVersion version, std::string_view key) {
+    return !v2.CheckTxn("Get", Versioned(version), {&key, 1});
+  };
+  EXPECT_TRUE(takes(kvrpcpb::V2, "x123a"));
+  EXPECT_TRUE(takes(kvrpcpb::V1, "table"));
+  EXPECT_FALSE(takes(kvrpcpb::V2, "r123a"));
+  EXPECT_FALSE(takes(kvrpcpb::V1, "x123a"));
+  EXPECT_FALSE(v2.CheckTxnRange("DeleteRange", "x123", "x124"));
+  EXPECT_TRUE(v2.CheckTxnRange("DeleteRange", "m", "u"));
 }
 
 TEST(RequestGate, HeaderTakesTheContext) {

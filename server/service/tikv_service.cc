@@ -9,7 +9,6 @@
 
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
-#include "server/service/unsupported.h"
 
 namespace tikv::server {
 namespace {
@@ -31,16 +30,21 @@ RegionError CheckSplitKeys(const kvrpcpb::SplitRegionRequest& request) {
 
 std::string TikvPath(std::string_view name) { return fmt::format("/tikvpb.Tikv/{}", name); }
 
+// A client that cannot reach a store may ask another to pass its calls on.
+absl::Status CheckNotForwarded(const rpc::CallContext& call) {
+  if (call.Find("tikv-forwarded-host").value_or("").empty()) return absl::OkStatus();
+  return Unimplemented("this store does not forward calls to others");
+}
+
 }  // namespace
 
 template <class Request, class Response>
-void TikvService::RegisterRaw(rpc::Server* server, std::string_view name, Method method) {
+void TikvService::Serve(rpc::Server* server, std::string_view name, Method method) {
   rpc::Unary<Request, Response>(
       *server, TikvPath(name),
       [this, method](const Request& request, const rpc::CallContext& context,
                      rpc::Responder<Response> responder) {
-        if (absl::Status s = deps_.gate->CheckCluster(request.context()); !s.ok()) {
-          deps_.observer->OnFailed(method);
+        if (absl::Status s = CheckCall(method, request.context(), context); !s.ok()) {
           return responder.Fail(std::move(s));
         }
         const MonotonicTime now = deps_.clock->Now();
@@ -61,45 +65,21 @@ void TikvService::RegisterRaw(rpc::Server* server, std::string_view name, Method
         stages->unread = &context.unread();
         if (const auto left = context.time_left()) stages->deadline = now + *left;
         CountUnary(true);
-        deps_.raw->Run(request, stages, [this, call = std::move(call)](Response response) mutable {
-          Conclude(deps_, call->trace, [&] { return call->responder.context().peer(); });
-          CountUnary(false);
-          call->responder.Reply(response);
-        });
+        RunCommand<Response>(
+            deps_, request, stages, [this, call = std::move(call)](Response response) mutable {
+              Conclude(deps_, call->trace, [&] { return call->responder.context().peer(); });
+              CountUnary(false);
+              call->responder.Reply(response);
+            });
       });
 }
 
-// Transactions are not served, but what a client's region cache learns from any request (region
-// errors, API version) is told as usual; only then comes the refusal.
-template <class Request, class Response>
-void TikvService::RegisterTxn(rpc::Server* server, std::string_view name, Refusal refusal) {
-  rpc::Unary<Request, Response>(
-      *server, TikvPath(name),
-      [this, refusal, name = std::string(name)](const Request& request, const rpc::CallContext&,
-                                                rpc::Responder<Response> responder) {
-        deps_.observer->OnFailed(Method::kUnsupported);
-        if (absl::Status s = deps_.gate->CheckCluster(request.context()); !s.ok()) {
-          return responder.Fail(std::move(s));
-        }
-        if (const RawError error = deps_.gate->CheckTxn(name, request.context()); error) {
-          Response response;
-          SetAbort(error.AbortText(), &response);
-          return responder.Reply(response);
-        }
-        engine_->AsyncRead(
-            deps_.gate->Header(request.context()),
-            [name, refusal, responder = std::move(responder)](ReadResult read) mutable {
-              Response response;
-              if (read.error) {
-                response.set_allocated_region_error(read.error.Release());
-              } else if (refusal == Refusal::kStatus) {
-                return responder.Fail(Unimplemented("{}", NotSupportedText(name)));
-              } else {
-                SetAbort(NotSupportedText(name), &response);
-              }
-              responder.Reply(response);
-            });
-      });
+absl::Status TikvService::CheckCall(Method method, const kvrpcpb::Context& request,
+                                    const rpc::CallContext& call) {
+  absl::Status status = deps_.gate->CheckCluster(request);
+  status.Update(CheckNotForwarded(call));
+  if (!status.ok()) deps_.observer->OnFailed(method);
+  return status;
 }
 
 void TikvService::CountUnary(bool more) {
@@ -108,36 +88,87 @@ void TikvService::CountUnary(bool more) {
 }
 
 void TikvService::Register(rpc::Server* server) {
-  using namespace kvrpcpb;  // NOLINT: a table of message names.
-  RegisterRaw<RawGetRequest, RawGetResponse>(server, "RawGet", Method::kRawGet);
-  RegisterRaw<RawBatchGetRequest, RawBatchGetResponse>(server, "RawBatchGet", Method::kRawBatchGet);
-  RegisterRaw<RawPutRequest, RawPutResponse>(server, "RawPut", Method::kRawPut);
-  RegisterRaw<RawBatchPutRequest, RawBatchPutResponse>(server, "RawBatchPut", Method::kRawBatchPut);
-  RegisterRaw<RawDeleteRequest, RawDeleteResponse>(server, "RawDelete", Method::kRawDelete);
-  RegisterRaw<RawBatchDeleteRequest, RawBatchDeleteResponse>(server, "RawBatchDelete",
-                                                             Method::kRawBatchDelete);
-  RegisterRaw<RawDeleteRangeRequest, RawDeleteRangeResponse>(server, "RawDeleteRange",
-                                                             Method::kRawDeleteRange);
-  RegisterRaw<RawScanRequest, RawScanResponse>(server, "RawScan", Method::kRawScan);
-  RegisterRaw<RawBatchScanRequest, RawBatchScanResponse>(server, "RawBatchScan",
-                                                         Method::kRawBatchScan);
-  RegisterRaw<RawGetKeyTTLRequest, RawGetKeyTTLResponse>(server, "RawGetKeyTTL",
-                                                         Method::kRawGetKeyTtl);
-  RegisterRaw<RawCASRequest, RawCASResponse>(server, "RawCompareAndSwap",
-                                             Method::kRawCompareAndSwap);
-  RegisterRaw<RawChecksumRequest, RawChecksumResponse>(server, "RawChecksum", Method::kRawChecksum);
-  RegisterRaw<RawCoprocessorRequest, RawCoprocessorResponse>(server, "RawCoprocessor",
-                                                             Method::kRawCoprocessor);
-  RegisterTxn<GetRequest, GetResponse>(server, "KvGet", Refusal::kInReply);
-  RegisterTxn<BatchGetRequest, BatchGetResponse>(server, "KvBatchGet", Refusal::kInReply);
-  RegisterTxn<ScanRequest, ScanResponse>(server, "KvScan", Refusal::kInReply);
-  RegisterTxn<PrewriteRequest, PrewriteResponse>(server, "KvPrewrite", Refusal::kStatus);
-  RegisterTxn<CommitRequest, CommitResponse>(server, "KvCommit", Refusal::kStatus);
+  RegisterRaw(server);
+  RegisterTxn(server);
+  RegisterCoprocessor(server);
   RegisterRegionCalls(server);
   rpc::Stream<tikvpb::BatchCommandsRequest, tikvpb::BatchCommandsResponse>(
       *server, TikvPath("BatchCommands"),
-      [this](rpc::TypedStream<tikvpb::BatchCommandsResponse> stream, const rpc::CallContext&) {
+      [this](rpc::TypedStream<tikvpb::BatchCommandsResponse> stream, const rpc::CallContext& call) {
+        if (absl::Status s = CheckNotForwarded(call); !s.ok()) stream.Finish(std::move(s));
         return std::make_unique<BatchStream>(std::move(stream), deps_);
+      });
+}
+
+void TikvService::RegisterRaw(rpc::Server* server) {
+  using namespace kvrpcpb;  // NOLINT: a table of message names.
+  Serve<RawGetRequest, RawGetResponse>(server, "RawGet", Method::kRawGet);
+  Serve<RawBatchGetRequest, RawBatchGetResponse>(server, "RawBatchGet", Method::kRawBatchGet);
+  Serve<RawPutRequest, RawPutResponse>(server, "RawPut", Method::kRawPut);
+  Serve<RawBatchPutRequest, RawBatchPutResponse>(server, "RawBatchPut", Method::kRawBatchPut);
+  Serve<RawDeleteRequest, RawDeleteResponse>(server, "RawDelete", Method::kRawDelete);
+  Serve<RawBatchDeleteRequest, RawBatchDeleteResponse>(server, "RawBatchDelete",
+                                                       Method::kRawBatchDelete);
+  Serve<RawDeleteRangeRequest, RawDeleteRangeResponse>(server, "RawDeleteRange",
+                                                       Method::kRawDeleteRange);
+  Serve<RawScanRequest, RawScanResponse>(server, "RawScan", Method::kRawScan);
+  Serve<RawBatchScanRequest, RawBatchScanResponse>(server, "RawBatchScan", Method::kRawBatchScan);
+  Serve<RawGetKeyTTLRequest, RawGetKeyTTLResponse>(server, "RawGetKeyTTL", Method::kRawGetKeyTtl);
+  Serve<RawCASRequest, RawCASResponse>(server, "RawCompareAndSwap", Method::kRawCompareAndSwap);
+  Serve<RawChecksumRequest, RawChecksumResponse>(server, "RawChecksum", Method::kRawChecksum);
+  Serve<RawCoprocessorRequest, RawCoprocessorResponse>(server, "RawCoprocessor",
+                                                       Method::kRawCoprocessor);
+}
+
+void TikvService::RegisterTxn(rpc::Server* server) {
+  using namespace kvrpcpb;  // NOLINT: a table of message names.
+  Serve<GetRequest, GetResponse>(server, "KvGet", Method::kGet);
+  Serve<BatchGetRequest, BatchGetResponse>(server, "KvBatchGet", Method::kBatchGet);
+  Serve<ScanRequest, ScanResponse>(server, "KvScan", Method::kScan);
+  Serve<PessimisticLockRequest, PessimisticLockResponse>(server, "KvPessimisticLock",
+                                                         Method::kPessimisticLock);
+  Serve<PrewriteRequest, PrewriteResponse>(server, "KvPrewrite", Method::kPrewrite);
+  Serve<TxnHeartBeatRequest, TxnHeartBeatResponse>(server, "KvTxnHeartBeat", Method::kTxnHeartBeat);
+  Serve<CommitRequest, CommitResponse>(server, "KvCommit", Method::kCommit);
+  Serve<BatchRollbackRequest, BatchRollbackResponse>(server, "KvBatchRollback",
+                                                     Method::kBatchRollback);
+  Serve<PessimisticRollbackRequest, PessimisticRollbackResponse>(server, "KVPessimisticRollback",
+                                                                 Method::kPessimisticRollback);
+  Serve<CleanupRequest, CleanupResponse>(server, "KvCleanup", Method::kCleanup);
+  Serve<CheckTxnStatusRequest, CheckTxnStatusResponse>(server, "KvCheckTxnStatus",
+                                                       Method::kCheckTxnStatus);
+  Serve<CheckSecondaryLocksRequest, CheckSecondaryLocksResponse>(server, "KvCheckSecondaryLocks",
+                                                                 Method::kCheckSecondaryLocks);
+  Serve<ScanLockRequest, ScanLockResponse>(server, "KvScanLock", Method::kScanLock);
+  Serve<ResolveLockRequest, ResolveLockResponse>(server, "KvResolveLock", Method::kResolveLock);
+  Serve<DeleteRangeRequest, DeleteRangeResponse>(server, "KvDeleteRange", Method::kDeleteRange);
+  Serve<MvccGetByKeyRequest, MvccGetByKeyResponse>(server, "MvccGetByKey", Method::kMvccGetByKey);
+  Serve<MvccGetByStartTsRequest, MvccGetByStartTsResponse>(server, "MvccGetByStartTs",
+                                                           Method::kMvccGetByStartTs);
+  rpc::Unary<GetLockWaitInfoRequest, GetLockWaitInfoResponse>(
+      *server, TikvPath("GetLockWaitInfo"),
+      [this](const GetLockWaitInfoRequest&, const rpc::CallContext&,
+             rpc::Responder<GetLockWaitInfoResponse> responder) {
+        deps_.txn->waits().List([responder = std::move(responder)](
+                                    std::vector<deadlock::WaitForEntry> entries) mutable {
+          GetLockWaitInfoResponse response;
+          for (deadlock::WaitForEntry& entry : entries) *response.add_entries() = std::move(entry);
+          responder.Reply(response);
+        });
+      });
+}
+
+// Refused in the reply, where its user sees it: a status would be retried as trouble of the
+// network.
+void TikvService::RegisterCoprocessor(rpc::Server* server) {
+  rpc::Unary<coprocessor::Request, coprocessor::Response>(
+      *server, TikvPath("Coprocessor"),
+      [this](const coprocessor::Request&, const rpc::CallContext&,
+             rpc::Responder<coprocessor::Response> responder) {
+        deps_.observer->OnFailed(Method::kUnsupported);
+        coprocessor::Response response;
+        SetKeyError(NotSupported("Coprocessor"), &response);
+        responder.Reply(response);
       });
 }
 
@@ -148,7 +179,7 @@ void TikvService::RegisterRegionCalls(rpc::Server* server) {
              rpc::Responder<kvrpcpb::SplitRegionResponse> responder) {
         SplitRegion(request, std::move(responder));
       });
-  // Without transactions nothing has a safe time: 0 = unknown, which clients ignore.
+  // No safe timestamps are kept: 0 = unknown, which clients ignore.
   rpc::Unary<kvrpcpb::StoreSafeTSRequest, kvrpcpb::StoreSafeTSResponse>(
       *server, TikvPath("GetStoreSafeTS"),
       [](const kvrpcpb::StoreSafeTSRequest&, const rpc::CallContext&,
@@ -198,7 +229,7 @@ void TikvService::SplitRegion(const kvrpcpb::SplitRegionRequest& request,
                       [this, start = deps_.clock->Now(),
                        responder = std::move(responder)](SplitResult result) mutable {
                         deps_.observer->OnCall(Method::kSplitRegion, deps_.clock->Now() - start,
-                                               !result.error);
+                                               {});
                         kvrpcpb::SplitRegionResponse response;
                         if (result.error) {
                           response.set_allocated_region_error(result.error.Release());

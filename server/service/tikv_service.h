@@ -6,7 +6,6 @@
 #include "lib/base/strong_id.h"
 #include "lib/rpc/server.h"
 #include "server/port/region_admin.h"
-#include "server/port/replicated_engine.h"
 #include "server/service/batch_stream.h"
 
 namespace tikv::server {
@@ -16,8 +15,7 @@ namespace tikv::server {
 class TikvService {
  public:
   // The ports must outlive the service.
-  TikvService(const BatchDependencies& deps, ReplicatedEngine* engine, RegionAdmin* admin)
-      : deps_(deps), engine_(engine), admin_(admin) {
+  TikvService(const BatchDependencies& deps, RegionAdmin* admin) : deps_(deps), admin_(admin) {
     deps_.pace = &pace_;
   }
 
@@ -26,22 +24,23 @@ class TikvService {
 
  private:
   template <class Request, class Response>
-  void RegisterRaw(rpc::Server* server, std::string_view name, Method method);
-  // How a transactional call is refused: an abort in an OK reply, or UNIMPLEMENTED.
-  enum class Refusal { kInReply, kStatus };
-  template <class Request, class Response>
-  void RegisterTxn(rpc::Server* server, std::string_view name, Refusal refusal);
+  void Serve(rpc::Server* server, std::string_view name, Method method);
+  void RegisterRaw(rpc::Server* server);
+  void RegisterTxn(rpc::Server* server);
+  void RegisterCoprocessor(rpc::Server* server);
   void RegisterRegionCalls(rpc::Server* server);
   void SplitRegion(const kvrpcpb::SplitRegionRequest& request,
                    rpc::Responder<kvrpcpb::SplitRegionResponse> responder);
 
+  // Why a call that came by itself fails as a whole.
+  absl::Status CheckCall(Method method, const kvrpcpb::Context& request,
+                         const rpc::CallContext& call);
   // Calls that come by themselves count as one stream.
   void CountUnary(bool more);
 
   Pace pace_;
   std::atomic<size_t> unary_calls_{0};  // Under way.
   BatchDependencies deps_;
-  ReplicatedEngine* const engine_;
   RegionAdmin* const admin_;
 };
 

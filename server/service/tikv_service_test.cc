@@ -16,7 +16,7 @@
 #include "lib/env/posix/thread_executor.h"
 #include "lib/rpc/channel.h"
 #include "server/service/health_service.h"
-#include "server/storage/raw/fake_replicated_engine.h"
+#include "server/storage/testing/fake_replicated_engine.h"
 
 namespace tikv::server {
 namespace {
@@ -26,7 +26,7 @@ using tikvpb::BatchCommandsResponse;
 
 class IgnoreCalls : public CallObserver {
  public:
-  void OnCall(Method, Duration, bool) override {}
+  void OnCall(Method, Duration, const RequestTrace&) override {}
   void OnFailed(Method) override {}
   void OnBatchRequest(size_t) override {}
   void OnBatchResponse(size_t, Duration) override {}
@@ -103,15 +103,18 @@ class TikvServiceTest : public testing::Test {
   ThreadExecutor completions_{{.name = "completions"}, &clock_};
   ThreadPool pool_{{.name = "pool"}};
   FakeReplicatedEngine engine_;
-  RawStorage storage_{ApiVersion::kV1, &engine_, &pool_, &clock_};
+  ReadScheduler reads_{&engine_, &pool_, &clock_};
+  RawStorage storage_{ApiVersion::kV1, &engine_, &reads_, &clock_};
   RequestGate gate_{ClusterId(7), ApiVersion::kV1, &clock_};
   RawCommands raw_{&gate_, &storage_};
+  TxnStorage transactions_{{&engine_, &reads_, &clock_, &completions_,
+                            [](auto done) { std::move(done)(uint64_t{1} << 40); }}};
+  TxnCommands txn_{&gate_, &transactions_, &clock_};
   HealthFeedbackSource feedback_{StoreId(3), &clock_};
   IgnoreCalls observer_;
   CallRecorder recorder_{&clock_, &completions_};
-  TikvService service_{{&gate_, &raw_, &feedback_, &observer_, &recorder_, &clock_, &completions_},
-                       &engine_,
-                       nullptr};
+  TikvService service_{
+      {&gate_, &raw_, &txn_, &feedback_, &observer_, &recorder_, &clock_, &completions_}, nullptr};
   HealthService health_;
   rpc::Server server_{rpc::ServerOptions{.loops = 1}};
   rpc::GrpcChannelPool channels_;
@@ -134,13 +137,11 @@ TEST_F(TikvServiceTest, UnaryPutAndGet) {
       absl::IsInvalidArgument(Call<kvrpcpb::RawGetResponse>("/tikvpb.Tikv/RawGet", get).status()));
 }
 
-TEST_F(TikvServiceTest, TransactionsAreRefusedCleanly) {
-  const auto read = Call<kvrpcpb::GetResponse>("/tikvpb.Tikv/KvGet", kvrpcpb::GetRequest());
-  ASSERT_TRUE(read.ok());
-  EXPECT_THAT(read->error().abort(), testing::HasSubstr("not supported"));
-  const auto write =
-      Call<kvrpcpb::PrewriteResponse>("/tikvpb.Tikv/KvPrewrite", kvrpcpb::PrewriteRequest());
-  EXPECT_TRUE(absl::IsUnimplemented(write.status()));
+TEST_F(TikvServiceTest, WhatIsNotBuiltIsRefusedByName) {
+  const auto reply =
+      Call<coprocessor::Response>("/tikvpb.Tikv/Coprocessor", coprocessor::Request());
+  ASSERT_TRUE(reply.ok());
+  EXPECT_THAT(reply->other_error(), testing::HasSubstr("Coprocessor: not supported"));
 }
 
 TEST_F(TikvServiceTest, BatchAnswersEveryId) {
@@ -151,7 +152,7 @@ TEST_F(TikvServiceTest, BatchAnswersEveryId) {
   message.add_requests()->mutable_empty()->set_test_id(42);
   message.add_requests();  // A command of a newer client.
   message.add_requests()->mutable_gc()->set_safe_point(1);
-  message.add_requests()->mutable_prewrite();
+  message.add_requests()->mutable_flush();
   for (uint64_t id : {10, 11, 12, 13, 14, 15, 99}) message.add_request_ids(id);
   ASSERT_TRUE(stream->Send(message.SerializeAsString()));
   replies_->Wait(6);
@@ -164,7 +165,7 @@ TEST_F(TikvServiceTest, BatchAnswersEveryId) {
   EXPECT_EQ(replies_->by_id[12].empty().test_id(), 42u);
   EXPECT_EQ(replies_->by_id[13].cmd_case(), BatchCommandsResponse::Response::CMD_NOT_SET);
   EXPECT_THAT(replies_->by_id[14].gc().error().abort(), testing::HasSubstr("not supported"));
-  EXPECT_EQ(replies_->by_id[15].prewrite().errors_size(), 1);
+  EXPECT_EQ(replies_->by_id[15].flush().errors_size(), 1);
   EXPECT_EQ(replies_->with_health, 1) << "at most once a second";
 }
 

@@ -1,1 +1,3 @@
-add_subdirectory(raw)
+foreach(folder IN ITEMS scheduler raw mvcc locks txn gc)
+  add_subdirectory(${folder})
+endforeach()

@@ -12,7 +12,7 @@
 #include "server/service/debug_service.h"
 #include "server/service/health_service.h"
 #include "server/service/tikv_service.h"
-#include "server/storage/raw/fake_replicated_engine.h"
+#include "server/storage/testing/fake_replicated_engine.h"
 
 namespace tikv::fuzz {
 namespace {
@@ -25,7 +25,7 @@ constexpr std::string_view kForeign = "\x01\x01";
 
 class IgnoreCalls : public CallObserver {
  public:
-  void OnCall(server::Method, Duration, bool) override {}
+  void OnCall(server::Method, Duration, const RequestTrace&) override {}
   void OnFailed(server::Method) override {}
   void OnBatchRequest(size_t) override {}
   void OnBatchResponse(size_t, Duration) override {}
@@ -83,6 +83,7 @@ class Node {
 
  private:
   explicit Node(ApiVersion api) : api_(api) {
+    transactions_.settings().max_lock_wait = std::chrono::milliseconds(1);
     service_.Register(&server_);
     debug_.Register(&server_);
     health_.Register(&server_);
@@ -97,20 +98,24 @@ class Node {
   ThreadPool pool_{{.name = "pool"}};
   FakeReplicatedEngine engine_;
   OneRegion admin_;
-  RawStorage storage_{api_, &engine_, &pool_, &clock_};
+  ReadScheduler reads_{&engine_, &pool_, &clock_};
+  RawStorage storage_{api_, &engine_, &reads_, &clock_};
   RequestGate gate_{ClusterId(7), api_, &clock_};
   RawCommands raw_{&gate_, &storage_};
+  TxnStorage transactions_{{&engine_, &reads_, &clock_, &completions_,
+                            [](auto done) { std::move(done)(uint64_t{1} << 40); }}};
+  TxnCommands txn_{&gate_, &transactions_, &clock_};
   HealthFeedbackSource feedback_{StoreId(3), &clock_};
   IgnoreCalls observer_;
   CallRecorder recorder_{&clock_, &completions_};
   TikvService service_{{.gate = &gate_,
                         .raw = &raw_,
+                        .txn = &txn_,
                         .health = &feedback_,
                         .observer = &observer_,
                         .recorder = &recorder_,
                         .clock = &clock_,
                         .completions = &completions_},
-                       &engine_,
                        &admin_};
   DebugService debug_{{.engine = &engine_.kv(),
                        .admin = &admin_,
@@ -208,6 +213,20 @@ std::vector<std::string> Seeds() {
   std::string all;  // One after the other.
   for (size_t i = 0; i < 6; ++i) all += out[i].substr(1);
   out.push_back(std::string(1, '\0') + all);
+  kvrpcpb::PrewriteRequest prewrite;
+  prewrite.add_mutations()->set_key("a");
+  prewrite.set_start_version(1);
+  kvrpcpb::ResolveLockRequest resolve;
+  resolve.set_start_version(1);
+  resolve.set_commit_version(2);
+  kvrpcpb::ScanRequest versions;
+  versions.set_version(3);
+  versions.set_limit(9);
+  add("/KvPrewrite", prewrite, 0);
+  add("/KvResolveLock", resolve, 0);
+  add("/KvScan", versions, 0);
+  const auto last = out.end();
+  out.push_back(last[-3] + last[-2].substr(1) + last[-1].substr(1));
   return out;
 }
 

@@ -20,9 +20,14 @@ const (
 	operationTimeout  = 10 * time.Second
 	lastChance        = time.Minute // For what must be readable.
 	maxCold           = 5000
+	probeName         = "probe"
+	innerKeys         = 1000
 )
 
 func groupKey(group int) string { return fmt.Sprintf("chaos/%02d/", group) }
+
+// innerKey is one of the places where a group may be split: above its registers, among the keys of transactions.
+func innerKey(group, n int) string { return fmt.Sprintf("%sx%03d", groupKey(group), n) }
 
 // load runs clients against registers and judges what they saw.
 type load struct {
@@ -56,8 +61,7 @@ func startLoad(client *raw.Client, record *recorder, seed int64, think time.Dura
 			l.workers.Add(1)
 			go worker.run(ctx)
 		}
-		l.workers.Add(1)
-		go l.probe(ctx, g)
+		l.workers.Go(func() { probe(ctx, record, g, client.Put) })
 	}
 	l.workers.Add(1)
 	go l.remember(ctx, rand.New(rand.NewSource(seed-1)))
@@ -108,15 +112,14 @@ func (l *load) recallAll() {
 }
 
 // probe writes to one key of the group all the time: its successes tell the longest gap.
-func (l *load) probe(ctx context.Context, group int) {
-	defer l.workers.Done()
-	key := []byte(groupKey(group) + "probe")
+func probe(ctx context.Context, record *recorder, group int, put func(ctx context.Context, key, value []byte) error) {
+	key := []byte(groupKey(group) + probeName)
 	for n := 0; ctx.Err() == nil; n++ {
 		op, cancel := context.WithTimeout(ctx, attemptTimeout)
-		err := l.client.Put(op, key, encode(n))
+		err := put(op, key, encode(n))
 		cancel()
 		if err == nil {
-			l.record.served(group)
+			record.served(group)
 		}
 		time.Sleep(20 * time.Millisecond)
 	}

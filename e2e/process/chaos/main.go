@@ -1,7 +1,8 @@
-// Chaos hurts real pd-server and tikv-server processes under a raw load and checks what the load saw:
+// Chaos hurts real pd-server and tikv-server processes under a load and checks what the load saw:
 // nothing acknowledged is lost, no read is stale, no timestamp goes back, and the cluster serves again.
 //
 //	chaos -minutes 10 -seed 7              faults by chance
+//	chaos -minutes 10 -load txn            the same under transactions
 //	chaos -scenario store-leader -rounds 20   one fault again and again, its figures against their marks
 //
 // It ends with one HTML page, and with exit code 1 if anything was violated.
@@ -9,6 +10,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand"
@@ -31,19 +33,23 @@ type run struct {
 	cluster *cluster.Cluster
 	network *network.Network
 	record  *recorder
-	load    *load
+	client  *raw.Client
+	load    *load    // Unless transactional.
+	txns    *txnLoad // If so.
 	clocks  *clocks
 	splits  int
 	results []result
 	hold    time.Duration
 	// patience is how long the cluster may take to be whole again.
-	patience time.Duration
+	patience      time.Duration
+	transactional bool
 }
 
 func main() {
 	bin := flag.String("bin", "build/release/bin", "folder of pd-server, tikv-server and libtikv_fault.so")
 	minutes := flag.Float64("minutes", 10, "how long")
 	seed := flag.Int64("seed", 0, "of the schedule; 0 draws one")
+	kind := flag.String("load", "raw", "raw, or txn for transactions (not with a scenario)")
 	scenario := flag.String("scenario", "", "instead of chaos: "+scenarioNames())
 	rounds := flag.Int("rounds", 10, "of the scenario")
 	stores := flag.Int("stores", 3, "number of stores at the beginning")
@@ -52,6 +58,9 @@ func main() {
 	patience := flag.Duration("patience", 2*time.Minute, "how long the cluster may take to be whole again; more where others take the processor")
 	out := flag.String("out", "chaos.html", "the page")
 	flag.Parse()
+	if *kind != "raw" && (*kind != "txn" || *scenario != "") {
+		fail(errors.New("-load is raw or, without a scenario, txn"))
+	}
 	logger, props, _ := log.InitLogger(&log.Config{Level: "fatal"}, zap.AddStacktrace(zap.FatalLevel))
 	log.ReplaceGlobals(logger, props)
 	if *seed == 0 {
@@ -62,12 +71,12 @@ func main() {
 	if err != nil {
 		fail(err)
 	}
-	r, err := start(*bin, dir, *stores, *seed, *think)
+	r, err := start(*bin, dir, *stores, *seed, *think, *patience, *kind == "txn")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "data and logs are in", dir)
 		fail(err)
 	}
-	r.hold, r.patience = *hold, *patience
+	r.hold = *hold
 	done := make(chan struct{})
 	var progress sync.WaitGroup
 	progress.Add(1)
@@ -103,12 +112,13 @@ func fail(err error) {
 }
 
 // start brings a cluster up, cuts it into regions and lets the load begin.
-func start(bin, dir string, stores int, seed int64, think time.Duration) (*run, error) {
+func start(bin, dir string, stores int, seed int64, think, patience time.Duration, transactional bool) (*run, error) {
 	bin, err := filepath.Abs(bin)
 	if err != nil {
 		return nil, err
 	}
-	r := &run{random: rand.New(rand.NewSource(seed)), network: network.New(seed), record: newRecorder()}
+	r := &run{random: rand.New(rand.NewSource(seed)), network: network.New(seed), record: newRecorder(),
+		patience: patience, transactional: transactional}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	r.cluster, err = cluster.Start(ctx, cluster.Options{Bin: bin, Dir: dir, PDs: 3, Stores: stores,
@@ -117,16 +127,20 @@ func start(bin, dir string, stores int, seed int64, think time.Duration) (*run, 
 		return nil, err
 	}
 	for group := 2; group < groups; group += 2 {
-		if err := r.cluster.Split(ctx, groupKey(group)); err != nil {
+		if err := r.cluster.Split(ctx, r.border(groupKey(group))); err != nil {
 			return nil, err
 		}
 	}
-	client, err := raw.New(r.cluster.PDAddrs(), attemptTimeout, r.record.met)
+	r.client, err = raw.New(r.cluster.PDAddrs(), attemptTimeout, r.record.met)
 	if err != nil {
 		return nil, err
 	}
-	r.load = startLoad(client, r.record, seed, think)
-	r.clocks = startClocks(client.PD(), r.record)
+	if !transactional {
+		r.load = startLoad(r.client, r.record, seed, think)
+	} else if r.txns, err = startTxnLoad(r.cluster.PDAddrs(), r.record, seed, think, patience); err != nil {
+		return nil, err
+	}
+	r.clocks = startClocks(r.client.PD(), r.record)
 	return r, r.awaitHealth(time.Minute)
 }
 
@@ -138,8 +152,12 @@ func (r *run) finish() {
 	}
 	r.record.loadEnds()
 	r.clocks.stop()
-	r.load.stop()
-	r.load.client.Close()
+	if r.transactional {
+		r.txns.stop()
+	} else {
+		r.load.stop()
+	}
+	r.client.Close()
 	if err := r.cluster.Stop(); err != nil {
 		r.record.violate("%v", err)
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"e2e/process/cluster"
+
+	"github.com/tikv/client-go/v2/util/codec"
 )
 
 // Moves change the cluster without harm to it, in between and together with faults.
@@ -17,7 +19,7 @@ func (r *run) transfer() error {
 		return err
 	}
 	to := stores[r.cluster.Stores[r.random.Intn(len(r.cluster.Stores))].Addrs[0]].ID
-	region, err := r.cluster.RegionAt(groupKey(r.random.Intn(groups)))
+	region, err := r.cluster.RegionAt(r.border(groupKey(r.random.Intn(groups))))
 	if err != nil {
 		return err
 	}
@@ -28,12 +30,14 @@ func (r *run) transfer() error {
 		fmt.Sprintf(`{"name":"transfer-leader","region_id":%d,"to_store_id":%d}`, region.ID, to), nil)
 }
 
-// split cuts the range of a group off, or in two: at its border or within keys nobody uses.
+// split cuts the range of a group off, or in two: at its border or at an inner key.
 func (r *run) split() error {
-	key := groupKey(r.random.Intn(groups))
+	group := r.random.Intn(groups)
+	key := groupKey(group)
 	if r.random.Intn(2) == 0 {
-		key += fmt.Sprintf("x%03d", r.random.Intn(1000))
+		key = innerKey(group, r.random.Intn(innerKeys))
 	}
+	key = r.border(key)
 	region, err := r.cluster.RegionAt(key)
 	if err != nil || region.StartKey == strings.ToUpper(fmt.Sprintf("%x", key)) || r.splits >= maxSplits {
 		return err
@@ -41,6 +45,14 @@ func (r *run) split() error {
 	r.splits++
 	return r.cluster.Admin("POST", "/pd/api/v1/operators",
 		fmt.Sprintf(`{"name":"split-region","region_id":%d,"policy":"usekey","keys":["%x"]}`, region.ID, key), nil)
+}
+
+// border is a key as regions spell it: memcomparable for transactions.
+func (r *run) border(key string) string {
+	if r.transactional {
+		return string(codec.EncodeBytes(nil, []byte(key)))
+	}
+	return key
 }
 
 // maxSplits bounds the regions of a run of hours.
@@ -146,7 +158,7 @@ func (r *run) health() error {
 		}
 	}
 	if group, since := r.record.silence(); since > time.Second {
-		region, _ := r.cluster.RegionAt(groupKey(group))
+		region, _ := r.cluster.RegionAt(r.border(groupKey(group)))
 		return fmt.Errorf("no write to group %d (region %d, PD takes store %d for its leader) for %s", group, region.ID,
 			region.Leader.StoreID, since.Round(time.Millisecond))
 	}

@@ -107,6 +107,9 @@ func (r *run) summary() bool {
 	p := r.page()
 	fmt.Printf("%s: %d operations, %d out of time, %d of unknown outcome, %d of %d histories undecided, %d faults\n",
 		p.Length, p.OK, p.NotDone, p.Unknown, p.Undecided, p.Histories, len(p.Events))
+	if r.transactional {
+		fmt.Println(r.txns.summary())
+	}
 	for _, f := range p.Faults {
 		fmt.Printf("  %-34s %3d  longest write gap %8s, median %8s; timestamps %8s\n", f.Kind, f.N, round(f.Writes), round(f.Median), round(f.Stamps))
 	}

@@ -43,9 +43,13 @@ func (w *worker) run(ctx context.Context) {
 		default:
 			w.scan(n%2 == 0)
 		}
-		if w.load.think > 0 {
-			time.Sleep(time.Duration(w.random.Int63n(int64(2 * w.load.think))))
-		}
+		rest(w.random, w.load.think)
+	}
+}
+
+func rest(random *rand.Rand, mean time.Duration) {
+	if mean > 0 {
+		time.Sleep(time.Duration(random.Int63n(int64(2 * mean))))
 	}
 }
 

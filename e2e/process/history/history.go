@@ -1,5 +1,5 @@
 // Package history records raw operations on single-writer registers and checks them for
-// linearizability with porcupine.
+// linearizability with porcupine (Log), and transactions for snapshot isolation (Ledger).
 //
 // One writer per key: a client that retries a put after a lost answer may write the value twice,
 // which only a single writer can do without disturbing another's value.  A write whose outcome is

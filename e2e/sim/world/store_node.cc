@@ -84,6 +84,9 @@ struct StoreNode::Process {
 
   std::optional<server::HealthFeedbackSource> health;
   std::optional<server::RequestGate> gate;
+  std::optional<server::ReadScheduler> reads;
+  std::optional<server::TxnStorage> txn_storage;
+  std::optional<server::TxnCommands> txn_commands;
   std::optional<server::RawStorage> raw_storage;
   std::optional<server::RawCommands> raw_commands;
   std::optional<server::TikvService> tikv_service;
@@ -171,13 +174,17 @@ absl::Status StoreNode::Process::Serve() {
 
   health.emplace(id, clock);
   gate.emplace(pd->cluster_id(), kApi, clock);
-  raw_storage.emplace(kApi, regions.get(), read_pool.get(), clock);
+  reads.emplace(regions.get(), read_pool.get(), clock);
+  txn_storage.emplace(server::TxnDependencies{regions.get(), &*reads, clock, completions.get(),
+                                              std::bind_front(&server::PdClient::Tso, &*pd)});
+  txn_commands.emplace(&*gate, &*txn_storage, clock);
+  raw_storage.emplace(kApi, regions.get(), &*reads, clock);
   raw_commands.emplace(&*gate, &*raw_storage);
   server = std::make_unique<rpc::Server>(rpc::ServerOptions());
-  const server::BatchDependencies deps{
-      &*gate,    &*raw_commands, &*health,          &service_metrics,
-      &recorder, clock,          completions.get(), raft_strand.get()};
-  tikv_service.emplace(deps, regions.get(), regions.get());
+  const server::BatchDependencies deps{&*gate,   &*raw_commands,    &*txn_commands,
+                                       &*health, &service_metrics,  &recorder,
+                                       clock,    completions.get(), raft_strand.get()};
+  tikv_service.emplace(deps, regions.get());
   tikv_service->Register(server.get());
   regions->RegisterServices(server.get());
   service.emplace(home, server.get());

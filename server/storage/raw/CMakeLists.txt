@@ -1,6 +1,6 @@
 tikv_library(NAME server_storage_raw
-  SOURCES checksum.cc latches.cc raw_codec.cc raw_error.cc raw_read.cc raw_storage.cc ttl_filter.cc
-  DEPS server_port server_codec lib_engine lib_env
+  SOURCES checksum.cc raw_codec.cc raw_read.cc raw_storage.cc ttl_filter.cc
+  DEPS server_storage_scheduler server_port server_codec lib_engine lib_env
   PCH proto)
 
 tikv_test(NAME server_storage_raw_test

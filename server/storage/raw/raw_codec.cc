@@ -12,7 +12,6 @@ namespace {
 constexpr uint8_t kExpiryFlag = 1;
 constexpr uint8_t kDeletedFlag = 2;
 constexpr size_t kExpiryBytes = 8;
-constexpr size_t kTimestampBytes = 8;
 
 // Splits the expiry off the end.
 bool TakeExpiry(std::string_view* bytes, uint64_t* expires_at) {

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "server/storage/raw/checksum.h"
-#include "server/storage/raw/latches.h"
 #include "server/storage/raw/raw_codec.h"
+#include "server/storage/scheduler/latches.h"
 
 namespace tikv::server {
 namespace {

@@ -1,7 +1,6 @@
 // How RawStorage reads out of a granted view.
-#include "server/storage/raw/raw_read.h"
-
 #include "server/codec/keys.h"
+#include "server/storage/raw/raw_storage.h"
 
 namespace tikv::server {
 namespace {
@@ -20,17 +19,6 @@ StoredRange StoredRangeOf(const RawCodec& codec, const RawRange& range, bool rev
   return out;
 }
 
-// The first bound of a scan must lie in the region: a client that asks elsewhere has an old map.
-RegionError CheckBounds(const RegionView& view, const StoredRange& range, bool reverse) {
-  if (!reverse) {
-    return view.Contains(range.lower) ? RegionError() : view.KeyNotInRegion(range.lower);
-  }
-  const RegionRange& region = view.region();
-  const bool at_end = range.upper == region.end;
-  if (range.upper.empty() || at_end || view.Contains(range.upper)) return {};
-  return view.KeyNotInRegion(range.upper);
-}
-
 }  // namespace
 
 RawGetResult RawStorage::GetFrom(const RegionView& view, engine::Cf cf, std::string_view key,
@@ -44,30 +32,30 @@ RawGetResult RawStorage::GetFrom(const RegionView& view, engine::Cf cf, std::str
   const absl::StatusOr<bool> found = view.Get(cf, key, &stored, options);
   if (!found.ok()) {
     result.error = options.cache_only && absl::IsUnavailable(found.status())
-                       ? RawError::CacheMiss()
-                       : RawError::Engine(found.status());
+                       ? StorageError::CacheMiss()
+                       : StorageError::Engine(found.status());
     return result;
   }
   if (!*found) return result;
   const absl::StatusOr<RawValue> value = codec_.Decode(stored.view());
   if (!value.ok()) {
-    result.error = RawError::Engine(value.status());
+    result.error = StorageError::Engine(value.status());
     return result;
   }
   const uint64_t now = codec_.ttl_enabled() ? NowSeconds() : 0;
   if (!value->VisibleAt(now)) return result;
   result.found = true;
   result.value = value->value;
-  CountRead(view, 1, key.size() + value->value.size());
+  reads_->CountRead(view, 1, key.size() + value->value.size());
   if (value->expires_at != 0) result.ttl_seconds = value->expires_at - now;
   return result;
 }
 
-RawError RawStorage::ScanInto(const RegionView& view, engine::Cf cf, const RawRange& range,
-                              const RawScanOptions& options, ReadTurn* turn, size_t* bytes,
-                              std::vector<std::pair<std::string, std::string>>* pairs) const {
+StorageError RawStorage::ScanInto(const RegionView& view, engine::Cf cf, const RawRange& range,
+                                  const RawScanOptions& options, ReadTurn* turn, size_t* bytes,
+                                  std::vector<std::pair<std::string, std::string>>* pairs) const {
   const StoredRange stored = StoredRangeOf(codec_, range, options.reverse);
-  if (RegionError e = CheckBounds(view, stored, options.reverse)) return e;
+  if (RegionError e = view.CheckScan(stored.lower, stored.upper, options.reverse)) return e;
   if (stored.empty || options.limit == 0) return {};
   const std::unique_ptr<engine::Iterator> it =
       view.NewIterator(cf, stored.lower, stored.upper, turn->options);
@@ -78,25 +66,26 @@ RawError RawStorage::ScanInto(const RegionView& view, engine::Cf cf, const RawRa
   for (options.reverse ? it->SeekToLast() : it->SeekToFirst(); it->Valid() && taken < options.limit;
        options.reverse ? it->Prev() : it->Next()) {
     if (turn->options.cache_only && ++visited > limits_.max_inline_visits) {
-      return RawError::CacheMiss();
+      return StorageError::CacheMiss();
     }
-    if (RegionError e = MayGoOn(turn, it->value().size())) return e;
+    if (RegionError e = reads_->MayGoOn(turn, it->value().size())) return e;
     const absl::StatusOr<RawValue> value = codec_.Decode(it->value());
-    if (!value.ok()) return RawError::Engine(value.status());
+    if (!value.ok()) return StorageError::Engine(value.status());
     if (!value->VisibleAt(now)) continue;
     std::optional<std::string> key = codec_.UserKey(StripDataPrefix(it->key()));
     if (!key.has_value()) continue;  // Not a raw key: transactions share V2's key space.
     *bytes += key->size() + (options.key_only ? 0 : value->value.size()) + kPairOverhead;
     if (*bytes > limits_.max_result_bytes) {
-      return RawError::ResultTooLarge(limits_.max_result_bytes);
+      return StorageError::ResultTooLarge(limits_.max_result_bytes);
     }
     pairs->emplace_back(*std::move(key),
                         options.key_only ? std::string() : std::string(value->value));
     ++taken;
   }
-  if (turn->options.cache_only && absl::IsUnavailable(it->status())) return RawError::CacheMiss();
-  if (!it->status().ok()) return RawError::Engine(it->status());
-  CountRead(view, taken, *bytes - before - taken * kPairOverhead);
+  if (turn->options.cache_only && absl::IsUnavailable(it->status()))
+    return StorageError::CacheMiss();
+  if (!it->status().ok()) return StorageError::Engine(it->status());
+  reads_->CountRead(view, taken, *bytes - before - taken * kPairOverhead);
   return {};
 }
 
@@ -106,21 +95,22 @@ RawDigestResult RawStorage::DigestOf(const RegionView& view, const std::vector<R
   const uint64_t now = NowSeconds();
   for (const RawRange& range : ranges) {
     const StoredRange stored = StoredRangeOf(codec_, range, false);
-    if (result.error = CheckBounds(view, stored, false); result.error) return result;
+    if (result.error = view.CheckScan(stored.lower, stored.upper, false); result.error)
+      return result;
     const std::unique_ptr<engine::Iterator> it =
         view.NewIterator(engine::Cf::kDefault, stored.lower, stored.upper, turn->options);
     for (it->SeekToFirst(); it->Valid(); it->Next()) {
-      if (result.error = MayGoOn(turn, it->value().size()); result.error) return result;
+      if (result.error = reads_->MayGoOn(turn, it->value().size()); result.error) return result;
       const absl::StatusOr<RawValue> value = codec_.Decode(it->value());
       if (!value.ok()) {
-        result.error = RawError::Engine(value.status());
+        result.error = StorageError::Engine(value.status());
         return result;
       }
       const std::optional<std::string> key = codec_.UserKey(StripDataPrefix(it->key()));
       if (value->VisibleAt(now) && key.has_value()) result.digest.Add(*key, it->value());
     }
     if (!it->status().ok()) {
-      result.error = RawError::Engine(it->status());
+      result.error = StorageError::Engine(it->status());
       return result;
     }
   }

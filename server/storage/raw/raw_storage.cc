@@ -1,18 +1,16 @@
 #include "server/storage/raw/raw_storage.h"
 
 #include <algorithm>
-#include <atomic>
 #include <memory>
 #include <optional>
 
 #include "proto/errorpb.pb.h"
-#include "server/storage/raw/raw_read.h"
 
 namespace tikv::server {
 namespace {
 
 template <class Result>
-Result Failed(RawError error) {
+Result Failed(StorageError error) {
   Result result;
   result.error = std::move(error);
   return result;
@@ -47,18 +45,19 @@ bool Overlap(std::vector<RawRange> ranges) {
 
 }  // namespace
 
-RawStorage::RawStorage(ApiVersion version, ReplicatedEngine* engine, TaskRunner* read_pool,
-                       Clock* clock, RawLimits limits)
-    : codec_(version), engine_(engine), read_pool_(read_pool), clock_(clock), limits_(limits) {}
+RawStorage::RawStorage(ApiVersion version, ReplicatedEngine* engine, ReadScheduler* reads,
+                       Clock* clock)
+    : codec_(version), engine_(engine), reads_(reads), clock_(clock), limits_(reads->limits()) {}
 
 void RawStorage::Get(const RequestHeader& header, std::string_view cf_name, std::string_view key,
                      Callback<RawGetResult> done) {
   engine::Cf cf;
   if (!FindCf(cf_name, &cf)) {
-    return std::move(done)(Failed<RawGetResult>(RawError::InvalidCf(cf_name)));
+    return std::move(done)(Failed<RawGetResult>(StorageError::InvalidCf(cf_name)));
   }
-  if (RawError e = CheckKey(key)) return std::move(done)(Failed<RawGetResult>(std::move(e)));
-  Read<RawGetResult>(
+  if (StorageError e = limits_.CheckKey(key))
+    return std::move(done)(Failed<RawGetResult>(std::move(e)));
+  reads_->Read<RawGetResult>(
       header, ReadMode::kDirect, true,
       [this, cf, stored = codec_.Key(key)](const RegionView& view, ReadTurn* turn) {
         return GetFrom(view, cf, stored, turn->options);
@@ -69,7 +68,7 @@ void RawStorage::Get(const RequestHeader& header, std::string_view cf_name, std:
 void RawStorage::GetTtl(const RequestHeader& header, std::string_view cf, std::string_view key,
                         Callback<RawGetResult> done) {
   if (!codec_.ttl_enabled()) {
-    return std::move(done)(Failed<RawGetResult>(RawError::TtlNotEnabled()));
+    return std::move(done)(Failed<RawGetResult>(StorageError::TtlNotEnabled()));
   }
   Get(header, cf, key, std::move(done));
 }
@@ -79,14 +78,15 @@ void RawStorage::BatchGet(const RequestHeader& header, std::string_view cf_name,
                           Callback<RawPairsResult> done) {
   engine::Cf cf;
   if (!FindCf(cf_name, &cf)) {
-    return std::move(done)(Failed<RawPairsResult>(RawError::InvalidCf(cf_name)));
+    return std::move(done)(Failed<RawPairsResult>(StorageError::InvalidCf(cf_name)));
   }
   for (std::string_view key : keys) {
-    if (RawError e = CheckKey(key)) return std::move(done)(Failed<RawPairsResult>(std::move(e)));
+    if (StorageError e = limits_.CheckKey(key))
+      return std::move(done)(Failed<RawPairsResult>(std::move(e)));
   }
   std::vector<std::string> owned(keys.begin(), keys.end());
   const bool small = owned.size() <= limits_.max_inline_keys;
-  Read<RawPairsResult>(
+  reads_->Read<RawPairsResult>(
       header, ReadMode::kSnapshot, small,
       [this, cf, keys = std::move(owned)](const RegionView& view, ReadTurn* turn) {
         RawPairsResult result;
@@ -94,13 +94,13 @@ void RawStorage::BatchGet(const RequestHeader& header, std::string_view cf_name,
         for (const std::string& key : keys) {
           RawGetResult got = GetFrom(view, cf, codec_.Key(key), turn->options);
           if (got.error) return Failed<RawPairsResult>(std::move(got.error));
-          if (RegionError e = MayGoOn(turn, got.value.size())) {
+          if (RegionError e = reads_->MayGoOn(turn, got.value.size())) {
             return Failed<RawPairsResult>(std::move(e));
           }
           if (!got.found) continue;
           bytes += key.size() + got.value.size() + kPairOverhead;
           if (bytes > limits_.max_result_bytes) {
-            return Failed<RawPairsResult>(RawError::ResultTooLarge(limits_.max_result_bytes));
+            return Failed<RawPairsResult>(StorageError::ResultTooLarge(limits_.max_result_bytes));
           }
           result.pairs.emplace_back(key, std::move(got.value));
         }
@@ -113,9 +113,9 @@ void RawStorage::Scan(const RequestHeader& header, std::string_view cf_name, Raw
                       const RawScanOptions& options, Callback<RawPairsResult> done) {
   engine::Cf cf;
   if (!FindCf(cf_name, &cf)) {
-    return std::move(done)(Failed<RawPairsResult>(RawError::InvalidCf(cf_name)));
+    return std::move(done)(Failed<RawPairsResult>(StorageError::InvalidCf(cf_name)));
   }
-  Read<RawPairsResult>(
+  reads_->Read<RawPairsResult>(
       header, ReadMode::kSnapshot, options.limit <= limits_.max_inline_scan,
       [this, cf, range = std::move(range), options](const RegionView& view, ReadTurn* turn) {
         RawPairsResult result;
@@ -131,12 +131,12 @@ void RawStorage::BatchScan(const RequestHeader& header, std::string_view cf_name
                            Callback<RawPairsResult> done) {
   engine::Cf cf;
   if (!FindCf(cf_name, &cf)) {
-    return std::move(done)(Failed<RawPairsResult>(RawError::InvalidCf(cf_name)));
+    return std::move(done)(Failed<RawPairsResult>(StorageError::InvalidCf(cf_name)));
   }
   if (!ArrangeRanges(options.reverse, &ranges)) {
-    return std::move(done)(Failed<RawPairsResult>(RawError::InvalidKeyRanges()));
+    return std::move(done)(Failed<RawPairsResult>(StorageError::InvalidKeyRanges()));
   }
-  Read<RawPairsResult>(
+  reads_->Read<RawPairsResult>(
       header, ReadMode::kSnapshot, false,
       [this, cf, ranges = std::move(ranges), options](const RegionView& view, ReadTurn* turn) {
         RawPairsResult result;
@@ -154,9 +154,9 @@ void RawStorage::Checksum(const RequestHeader& header, std::vector<RawRange> ran
                           Callback<RawDigestResult> done) {
   // In few bytes a client could have the same data read thousands of times.
   if (!ArrangeRanges(false, &ranges) || Overlap(ranges)) {
-    return std::move(done)(Failed<RawDigestResult>(RawError::InvalidKeyRanges()));
+    return std::move(done)(Failed<RawDigestResult>(StorageError::InvalidKeyRanges()));
   }
-  Read<RawDigestResult>(
+  reads_->Read<RawDigestResult>(
       header, ReadMode::kSnapshot, false,
       [this, ranges = std::move(ranges)](const RegionView& view, ReadTurn* turn) {
         return DigestOf(view, ranges, turn);
@@ -165,14 +165,14 @@ void RawStorage::Checksum(const RequestHeader& header, std::vector<RawRange> ran
 }
 
 void RawStorage::Put(const RequestHeader& header, std::string_view cf_name,
-                     const std::vector<RawPair>& pairs, bool atomic, Callback<RawError> done) {
+                     const std::vector<RawPair>& pairs, bool atomic, Callback<StorageError> done) {
   engine::Cf cf;
-  if (!FindCf(cf_name, &cf)) return std::move(done)(RawError::InvalidCf(cf_name));
+  if (!FindCf(cf_name, &cf)) return std::move(done)(StorageError::InvalidCf(cf_name));
   WriteCommand command;
   std::vector<std::string_view> keys;
   for (const RawPair& pair : pairs) {
-    if (RawError e = CheckKey(pair.key)) return std::move(done)(std::move(e));
-    if (RawError e = CheckTtl(pair.ttl_seconds)) return std::move(done)(std::move(e));
+    if (StorageError e = limits_.CheckKey(pair.key)) return std::move(done)(std::move(e));
+    if (StorageError e = CheckTtl(pair.ttl_seconds)) return std::move(done)(std::move(e));
     if (codec_.ttl_enabled()) {
       command.Put(cf, codec_.Key(pair.key), codec_.Value(pair.value, ExpiryOf(pair.ttl_seconds)));
     } else {
@@ -185,12 +185,12 @@ void RawStorage::Put(const RequestHeader& header, std::string_view cf_name,
 
 void RawStorage::Delete(const RequestHeader& header, std::string_view cf_name,
                         const std::vector<std::string_view>& keys, bool atomic,
-                        Callback<RawError> done) {
+                        Callback<StorageError> done) {
   engine::Cf cf;
-  if (!FindCf(cf_name, &cf)) return std::move(done)(RawError::InvalidCf(cf_name));
+  if (!FindCf(cf_name, &cf)) return std::move(done)(StorageError::InvalidCf(cf_name));
   WriteCommand command;
   for (std::string_view key : keys) {
-    if (RawError e = CheckKey(key)) return std::move(done)(std::move(e));
+    if (StorageError e = limits_.CheckKey(key)) return std::move(done)(std::move(e));
     command.Delete(cf, codec_.Key(key));
   }
   Write(header, std::move(command), keys, atomic, std::move(done));
@@ -198,11 +198,11 @@ void RawStorage::Delete(const RequestHeader& header, std::string_view cf_name,
 
 void RawStorage::DeleteRange(const RequestHeader& header, std::string_view cf_name,
                              std::string_view start, std::string_view end,
-                             Callback<RawError> done) {
+                             Callback<StorageError> done) {
   engine::Cf cf;
-  if (!FindCf(cf_name, &cf)) return std::move(done)(RawError::InvalidCf(cf_name));
+  if (!FindCf(cf_name, &cf)) return std::move(done)(StorageError::InvalidCf(cf_name));
   for (std::string_view key : {start, end}) {
-    if (RawError e = CheckKey(key)) return std::move(done)(std::move(e));
+    if (StorageError e = limits_.CheckKey(key)) return std::move(done)(std::move(e));
   }
   if (start >= end) {
     return std::move(done)(
@@ -215,9 +215,10 @@ void RawStorage::DeleteRange(const RequestHeader& header, std::string_view cf_na
 
 void RawStorage::Write(const RequestHeader& header, WriteCommand command,
                        const std::vector<std::string_view>& keys, bool atomic,
-                       Callback<RawError> done) {
-  if (command.empty()) return std::move(done)(RawError());
-  if (RegionError busy = CheckMemory(header, header.begin)) return std::move(done)(std::move(busy));
+                       Callback<StorageError> done) {
+  if (command.empty()) return std::move(done)(StorageError());
+  if (RegionError busy = reads_->CheckMemory(header, header.begin))
+    return std::move(done)(std::move(busy));
   if (!atomic) {
     engine_->AsyncWrite(header, std::move(command),
                         [trace = header.trace, done = std::move(done)](WriteResult result) mutable {
@@ -227,11 +228,9 @@ void RawStorage::Write(const RequestHeader& header, WriteCommand command,
     return;
   }
   // Shared with the branch that is refused: Acquire takes the callback only when it keeps it.
-  auto shared = std::make_shared<Callback<RawError>>(std::move(done));
-  const bool accepted =
-      latches_.Acquire(keys, [this, header, begin = clock_->Now(), command = std::move(command),
-                              shared](Latches::Guard guard) mutable {
-        on_latched_(clock_->Now() - begin);
+  auto shared = std::make_shared<Callback<StorageError>>(std::move(done));
+  const bool accepted = latches_.Acquire(
+      keys, [this, header, command = std::move(command), shared](Latches::Guard guard) mutable {
         engine_->AsyncWrite(header, std::move(command),
                             [trace = header.trace, shared = std::move(shared),
                              guard = std::move(guard)](WriteResult result) mutable {
@@ -251,36 +250,27 @@ void RawStorage::CompareAndSwap(const RequestHeader& given, std::string_view cf_
   header.replica_read = header.stale_read = false;
   engine::Cf cf;
   if (!FindCf(cf_name, &cf)) {
-    return std::move(done)(Failed<RawSwapResult>(RawError::InvalidCf(cf_name)));
+    return std::move(done)(Failed<RawSwapResult>(StorageError::InvalidCf(cf_name)));
   }
-  if (RawError e = CheckKey(swap.key)) return std::move(done)(Failed<RawSwapResult>(std::move(e)));
-  if (RawError e = CheckTtl(swap.ttl_seconds)) {
+  if (StorageError e = limits_.CheckKey(swap.key))
+    return std::move(done)(Failed<RawSwapResult>(std::move(e)));
+  if (StorageError e = CheckTtl(swap.ttl_seconds)) {
     return std::move(done)(Failed<RawSwapResult>(std::move(e)));
   }
   if (swap.expect_absent && !swap.expected.empty()) {
-    return std::move(done)(Failed<RawSwapResult>(RawError::ContradictorySwap()));
+    return std::move(done)(Failed<RawSwapResult>(StorageError::ContradictorySwap()));
   }
   // Before it waits for its key: many large ones may.
-  if (RegionError busy = CheckMemory(header, header.begin)) {
+  if (RegionError busy = reads_->CheckMemory(header, header.begin)) {
     return std::move(done)(Failed<RawSwapResult>(std::move(busy)));
   }
   const std::vector<std::string> latched = {swap.key};
   auto shared = std::make_shared<Callback<RawSwapResult>>(std::move(done));
-  // Whoever waited is granted the latch on the raft thread, where nothing may read the disk.
-  auto inside = std::make_shared<std::atomic<bool>>(true);
-  const bool accepted = latches_.Acquire(
-      {latched[0]}, [this, header, cf, begin = clock_->Now(), swap = std::move(swap), shared,
-                     inside](Latches::Guard guard) mutable {
-        on_latched_(clock_->Now() - begin);
-        if (*inside) {
-          return SwapLatched(header, cf, std::move(swap), std::move(guard), std::move(*shared));
-        }
-        read_pool_->Post(
-            [this, header, cf, swap = std::move(swap), guard = std::move(guard), shared]() mutable {
-              SwapLatched(header, cf, std::move(swap), std::move(guard), std::move(*shared));
-            });
-      });
-  *inside = false;
+  const bool accepted = latches_.Acquire({latched[0]}, [this, header, cf, swap = std::move(swap),
+                                                        shared](Latches::Guard guard) mutable {
+    if (header.trace != nullptr) header.trace->latched = clock_->Now();
+    SwapLatched(header, cf, std::move(swap), std::move(guard), std::move(*shared));
+  });
   if (!accepted) {
     std::move (*shared)(Failed<RawSwapResult>(RegionError::ServerIsBusy("scheduler is busy")));
   }
@@ -289,7 +279,7 @@ void RawStorage::CompareAndSwap(const RequestHeader& given, std::string_view cf_
 void RawStorage::SwapLatched(const RequestHeader& header, engine::Cf cf, RawSwap swap,
                              Latches::Guard guard, Callback<RawSwapResult> done) {
   struct Present {
-    RawError error;
+    StorageError error;
     RawGetResult got;
     uint64_t term = 0;
   };
@@ -301,16 +291,17 @@ void RawStorage::SwapLatched(const RequestHeader& header, engine::Cf cf, RawSwap
     present.term = view.term();
     return present;
   };
-  Read<Present>(header, ReadMode::kDirect, true, std::move(body),
-                [this, header, cf, swap = std::move(swap), guard = std::move(guard),
-                 done = std::move(done)](Present present) mutable {
-                  RawSwapResult result;
-                  result.error = std::move(present.error);
-                  result.previous_exists = present.got.found;
-                  result.previous = std::move(present.got.value);
-                  FinishSwap(header, cf, std::move(swap), std::move(result), present.term,
-                             std::move(guard), std::move(done));
-                });
+  const bool here = !guard.waited();
+  reads_->Read<Present>(header, ReadMode::kDirect, here, std::move(body),
+                        [this, header, cf, swap = std::move(swap), guard = std::move(guard),
+                         done = std::move(done)](Present present) mutable {
+                          RawSwapResult result;
+                          result.error = std::move(present.error);
+                          result.previous_exists = present.got.found;
+                          result.previous = std::move(present.got.value);
+                          FinishSwap(header, cf, std::move(swap), std::move(result), present.term,
+                                     std::move(guard), std::move(done));
+                        });
 }
 
 void RawStorage::FinishSwap(const RequestHeader& header, engine::Cf cf, RawSwap swap,
@@ -332,49 +323,25 @@ void RawStorage::FinishSwap(const RequestHeader& header, engine::Cf cf, RawSwap 
   } else {
     command.Put(cf, key, codec_.Value(swap.value, ExpiryOf(swap.ttl_seconds)));
   }
-  engine_->AsyncWrite(
-      header, std::move(command),
-      [trace = header.trace, result = std::move(result), guard = std::move(guard),
-       done = std::move(done)](WriteResult written) mutable {
-        Note(written, trace);
-        const bool unknown = written.error && written.error.proto().has_stale_command();
-        result.error = unknown ? RawError::OutcomeUnknown() : RawError(std::move(written.error));
-        result.swapped = !result.error;
-        guard.Release();
-        std::move(done)(std::move(result));
-      });
+  engine_->AsyncWrite(header, std::move(command),
+                      [trace = header.trace, result = std::move(result), guard = std::move(guard),
+                       done = std::move(done)](WriteResult written) mutable {
+                        Note(written, trace);
+                        const bool unknown =
+                            written.error && written.error.proto().has_stale_command();
+                        result.error = unknown ? StorageError::OutcomeUnknown()
+                                               : StorageError(std::move(written.error));
+                        result.swapped = !result.error;
+                        guard.Release();
+                        std::move(done)(std::move(result));
+                      });
 }
 
-RegionError RawStorage::CheckMemory(const RequestHeader& header, MonotonicTime now) const {
-  if (memory_ == nullptr) return {};
-  const bool counted = header.trace != nullptr && header.trace->unread != nullptr;
-  if (!memory_->Full(now, counted ? header.trace->unread->load(std::memory_order_relaxed) : 0)) {
-    return {};
-  }
-  return RegionError::ServerIsBusy("memory usage is near its limit");
-}
-
-RegionError RawStorage::MayGoOn(ReadTurn* turn, size_t bytes) const {
-  constexpr size_t kVisit = 256;  // What it costs beside its bytes.
-  constexpr size_t kCheckEvery = 1 << 20;
-  turn->spent += kVisit + bytes;
-  if (turn->spent < kCheckEvery) return {};
-  turn->spent = 0;
-  const MonotonicTime now = clock_->Now();
-  if (now >= turn->header->deadline) return RegionError::ServerIsBusy("deadline is exceeded");
-  return CheckMemory(*turn->header, now);
-}
-
-RawError RawStorage::CheckKey(std::string_view key) const {
-  if (key.size() <= limits_.max_key_bytes) return {};
-  return RawError::KeyTooLarge(key.size(), limits_.max_key_bytes);
-}
-
-RawError RawStorage::CheckTtl(uint64_t seconds) const {
+StorageError RawStorage::CheckTtl(uint64_t seconds) const {
   if (seconds == 0) return {};
-  if (!codec_.ttl_enabled()) return RawError::TtlNotEnabled();
+  if (!codec_.ttl_enabled()) return StorageError::TtlNotEnabled();
   const uint64_t most = static_cast<uint64_t>(INT64_MAX) - NowSeconds();
-  return seconds > most ? RawError::TtlTooLong(seconds) : RawError();
+  return seconds > most ? StorageError::TtlTooLong(seconds) : StorageError();
 }
 
 bool RawStorage::FindCf(std::string_view name, engine::Cf* cf) const {

@@ -10,8 +10,9 @@
 
 #include "proto/errorpb.pb.h"
 #include "server/codec/keys.h"
-#include "server/storage/raw/fake_replicated_engine.h"
 #include "server/storage/raw/ttl_filter.h"
+#include "server/storage/testing/fake_pool.h"
+#include "server/storage/testing/fake_replicated_engine.h"
 
 namespace tikv::server {
 namespace {
@@ -30,35 +31,11 @@ class FakeClock : public Clock {
   int64_t nanos_per_look = 0;
 };
 
-// Runs what is posted when told to.
-class FakePool : public TaskRunner {
- public:
-  void Post(Task task) override { tasks_.push_back(std::move(task)); }
-  bool TryPost(Task&& task) override {
-    if (full) return false;
-    tasks_.push_back(std::move(task));
-    return true;
-  }
-  int Drain() {
-    int ran = 0;
-    for (; !tasks_.empty(); ++ran) {
-      Task task = std::move(tasks_.front());
-      tasks_.pop_front();
-      std::move(task)();
-    }
-    return ran;
-  }
-  bool full = false;
-
- private:
-  std::deque<Task> tasks_;
-};
-
 // One store in one mode.  Keys of V2 tests carry the default keyspace's prefix.
 class Store {
  public:
   explicit Store(ApiVersion version = ApiVersion::kV1, std::string start = "", std::string end = "")
-      : engine(std::move(start), std::move(end)), raw(version, &engine, &pool, &clock) {}
+      : engine(std::move(start), std::move(end)), raw(version, &engine, &reads, &clock) {}
 
   template <class Result, class Call>
   Result Wait(Call call) {
@@ -72,14 +49,14 @@ class Store {
   RawGetResult Get(std::string_view key, std::string_view cf = "") {
     return Wait<RawGetResult>([&](auto done) { raw.Get({}, cf, key, std::move(done)); });
   }
-  RawError Put(std::string_view key, std::string_view value, uint64_t ttl = 0,
-               std::string_view cf = "") {
-    return Wait<RawError>([&](auto done) {
+  StorageError Put(std::string_view key, std::string_view value, uint64_t ttl = 0,
+                   std::string_view cf = "") {
+    return Wait<StorageError>([&](auto done) {
       raw.Put({}, cf, {{key, value, ttl}}, false, std::move(done));
     });
   }
-  RawError Delete(std::vector<std::string_view> keys) {
-    return Wait<RawError>([&](auto done) { raw.Delete({}, "", keys, false, std::move(done)); });
+  StorageError Delete(std::vector<std::string_view> keys) {
+    return Wait<StorageError>([&](auto done) { raw.Delete({}, "", keys, false, std::move(done)); });
   }
   RawPairsResult Scan(RawRange range, RawScanOptions options = {.limit = 100}) {
     return Wait<RawPairsResult>(
@@ -93,6 +70,7 @@ class Store {
   FakeClock clock;
   FakePool pool;
   FakeReplicatedEngine engine;
+  ReadScheduler reads{&engine, &pool, &clock};
   RawStorage raw;
 };
 
@@ -167,12 +145,12 @@ TEST_P(RawStorageTest, DeletesRange) {
   Store store(GetParam());
   for (const char* key : {"ra", "rb", "rc", "rd"}) EXPECT_FALSE(store.Put(key, "v"));
   const auto remove = [&](std::string_view start, std::string_view end) {
-    return store.Wait<RawError>(
+    return store.Wait<StorageError>(
         [&](auto done) { store.raw.DeleteRange({}, "", start, end, std::move(done)); });
   };
   EXPECT_FALSE(remove("rb", "rd"));
   EXPECT_THAT(Text(store.Scan({"ra", "rz"})), ElementsAre("ra=v", "rd=v"));
-  RawError refused = remove("rd", "ra");
+  StorageError refused = remove("rd", "ra");
   ASSERT_TRUE(refused.is_region());
   EXPECT_THAT(std::string(refused.region().message()), HasSubstr("invalid delete range"));
 }
@@ -230,7 +208,7 @@ TEST(RawStorage, AtomicPutWaitsForASwap) {
   store.raw.CompareAndSwap({}, "", {.key = "a", .value = "1", .expect_absent = true},
                            [](RawSwapResult) {});
   bool put = false;
-  store.raw.Put({}, "", {{"a", "2"}}, true, [&](RawError) { put = true; });
+  store.raw.Put({}, "", {{"a", "2"}}, true, [&](StorageError) { put = true; });
   store.engine.ApplyHeld();
   store.engine.ApplyHeld();
   EXPECT_TRUE(put);
@@ -271,16 +249,16 @@ TEST(RawStorage, WithoutMemoryNewWorkIsBusyAndWhatIsUnderWayGoesOn) {
   } memory;
   MemoryGuard guard(&memory, 800);
   Store store;
-  store.raw.Heed(&guard);
+  store.reads.Heed(&guard);
   store.clock.nanos_per_look = 2'000'000;
-  const auto put = [&](std::optional<RawError>* result) {
+  const auto put = [&](std::optional<StorageError>* result) {
     RequestHeader header;
     header.begin = store.clock.Now();
     store.raw.Put(header, "", {{"a", "1", 0}}, false,
-                  [result](RawError e) { *result = std::move(e); });
+                  [result](StorageError e) { *result = std::move(e); });
   };
   store.engine.hold_writes = true;
-  std::optional<RawError> under_way, refused, later;
+  std::optional<StorageError> under_way, refused, later;
   put(&under_way);
   memory.used = 800;
   put(&refused);
@@ -402,7 +380,7 @@ TEST(RawStorage, AScanOverManyExpiredValuesLeavesTheLoop) {
   for (int i = 0; i < 2000; ++i)
     pairs.push_back({keys.emplace_back(fmt::format("k{:04}", i)), "", 1});
   pairs.push_back({"z", "alive"});
-  ASSERT_FALSE(s.Wait<RawError>([&](auto done) { s.raw.Put({}, "", pairs, false, done); }));
+  ASSERT_FALSE(s.Wait<StorageError>([&](auto done) { s.raw.Put({}, "", pairs, false, done); }));
   s.clock.seconds += 10;
   RawPairsResult result;
   bool answered = false;
@@ -417,7 +395,8 @@ TEST(RawStorage, AScanOverManyExpiredValuesLeavesTheLoop) {
 
 TEST(RawStorage, SmallPairsCountForWhatTheyTake) {
   Store s;
-  RawStorage raw(ApiVersion::kV1, &s.engine, &s.pool, &s.clock, {.max_result_bytes = 1000});
+  ReadScheduler reads(&s.engine, &s.pool, &s.clock, {.max_result_bytes = 1000});
+  RawStorage raw(ApiVersion::kV1, &s.engine, &reads, &s.clock);
   for (char c = 'a'; c <= 'z'; ++c) s.Put(std::string(1, c), "");
   const auto scan = [&](uint32_t limit) {
     return s.Wait<RawPairsResult>([&](auto done) {

@@ -1,9 +1,9 @@
-//! client-rust's raw client, unmodified, against a cluster: `interop PD_ADDRESS[,PD_ADDRESS...] [v2]`.
+//! client-rust, unmodified, against a cluster: `interop PD_ADDRESS[,PD_ADDRESS...] [v2]`.
 //!
 //! Its scan (0.4.0) starts over at the first key when it reaches the end of the last region, so
 //! the cluster must have a region border behind "rust/": `with-cluster -split s`.
 
-use tikv_client::{Config, KvPair, RawClient, Result};
+use tikv_client::{Config, KvPair, RawClient, Result, TransactionClient, TransactionOptions};
 
 fn key(n: usize) -> String {
     format!("rust/{n:06}")
@@ -52,6 +52,26 @@ async fn compare_and_swap(client: &RawClient) -> Result<()> {
     Ok(())
 }
 
+async fn transactions(client: &TransactionClient) -> Result<()> {
+    let names = || "txn/".to_owned().."txn0".to_owned();
+    let mut written = 0;
+    for kind in [TransactionOptions::new_optimistic(), TransactionOptions::new_pessimistic()] {
+        for options in [kind.clone(), kind.clone().use_async_commit(), kind.try_one_pc()] {
+            let mut earlier = client.begin_optimistic().await?;
+            let mut txn = client.begin_with_options(options).await?;
+            assert_eq!(txn.scan(names(), 100).await?.count(), written);
+            txn.put(format!("txn/a{written}"), "short").await?;
+            txn.insert(format!("txn/b{written}"), vec![7u8; 1000]).await?;
+            txn.commit().await?;
+            assert_eq!(earlier.scan_reverse(names(), 100).await?.count(), written);
+            earlier.put(format!("txn/a{written}"), "late").await?;
+            assert!(earlier.commit().await.is_err());
+            written += 2;
+        }
+    }
+    Ok(())
+}
+
 #[tokio::main]
 async fn main() -> Result<()> {
     let addresses = std::env::args().nth(1).expect("usage: interop PD_ADDRESS[,PD_ADDRESS...]");
@@ -59,10 +79,16 @@ async fn main() -> Result<()> {
         Some("v2") => Config::default().with_default_keyspace(),
         _ => Config::default(),
     };
-    let client = RawClient::new_with_config(addresses.split(',').collect(), config).await?;
+    let client = RawClient::new_with_config(addresses.split(',').collect(), config.clone()).await?;
     points(&client).await?;
     batches_and_scans(&client).await?;
     compare_and_swap(&client).await?;
     println!("client-rust raw: 3 passed, 0 failed");
+    // Only there can both kinds of clients read all region boundaries.
+    if config.keyspace.is_some() {
+        let client = TransactionClient::new_with_config(addresses.split(',').collect(), config).await?;
+        transactions(&client).await?;
+        println!("client-rust transactions: passed in six modes");
+    }
     Ok(())
 }

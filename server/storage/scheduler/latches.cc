@@ -1,4 +1,4 @@
-#include "server/storage/raw/latches.h"
+#include "server/storage/scheduler/latches.h"
 
 #include <algorithm>
 #include <functional>
@@ -23,20 +23,21 @@ void Latches::Guard::Release() {
 bool Latches::Acquire(const std::vector<std::string_view>& keys, Callback<Guard>&& granted) {
   auto command = std::make_shared<Command>();
   for (std::string_view key : keys) {
-    command->slots.push_back(static_cast<uint32_t>(std::hash<std::string_view>()(key) % kSlots));
+    command->slots.push_back(std::hash<std::string_view>()(key));
   }
   std::sort(command->slots.begin(), command->slots.end());
   command->slots.erase(std::unique(command->slots.begin(), command->slots.end()),
                        command->slots.end());
 
   std::unique_lock lock(mutex_);
-  for (uint32_t slot : command->slots) {
-    if (!slots_[slot].empty()) ++command->missing;
+  for (size_t slot : command->slots) {
+    if (slots_.contains(slot)) ++command->missing;
   }
   if (command->missing > 0 && waiting_ >= max_waiting_) return false;
-  for (uint32_t slot : command->slots) slots_[slot].push_back(command);
+  for (size_t slot : command->slots) slots_[slot].push_back(command);
   if (command->missing > 0) {
     command->granted = std::move(granted);
+    command->waited = true;
     ++waiting_;
     return true;
   }
@@ -47,11 +48,12 @@ bool Latches::Acquire(const std::vector<std::string_view>& keys, Callback<Guard>
 
 void Latches::Release(Command* command) {
   std::unique_lock lock(mutex_);
-  for (uint32_t slot : command->slots) {
+  for (size_t slot : command->slots) {
     auto& queue = slots_[slot];
     queue.pop_front();
-    if (queue.empty()) continue;
-    if (--queue.front()->missing == 0) {
+    if (queue.empty()) {
+      slots_.erase(slot);
+    } else if (--queue.front()->missing == 0) {
       --waiting_;
       ready_.push_back(queue.front());
     }

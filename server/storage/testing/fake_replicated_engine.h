@@ -1,6 +1,7 @@
 // A ReplicatedEngine double: one region over the in-memory engine, no Raft.  For tests.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <memory>
 #include <string>
@@ -13,7 +14,8 @@
 
 namespace tikv::server {
 
-// Single-threaded.  Writes are applied at once, or, while `hold_writes`, when ApplyHeld is called.
+// Thread-safe while its settings stay the defaults.  Writes are applied at once, or, while
+// `hold_writes`, when ApplyHeld is called.
 class FakeReplicatedEngine : public ReplicatedEngine {
  public:
   explicit FakeReplicatedEngine(std::string start = "", std::string end = "")
@@ -30,7 +32,7 @@ class FakeReplicatedEngine : public ReplicatedEngine {
   bool hold_writes = false;   // Writes wait for ApplyHeld.
   bool loses_writes = false;  // They end without anybody knowing how.
   uint64_t write_term = 6;    // A command that expects another term is refused.
-  int writes = 0;
+  std::atomic<int> writes = 0;
   RequestHeader last_read;  // Of AsyncRead.
 
   bool TryLocalRead(const RequestHeader&, ReadMode mode, RegionView* view) override {
@@ -47,8 +49,8 @@ class FakeReplicatedEngine : public ReplicatedEngine {
   }
 
   void AsyncWrite(const RequestHeader&, WriteCommand command, Callback<WriteResult> done) override {
+    if (!hold_writes) return std::move(done)(Apply(command));
     held_.emplace_back(std::move(command), std::move(done));
-    if (!hold_writes) ApplyHeld();
   }
 
   void ApplyHeld() {

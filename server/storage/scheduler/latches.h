@@ -1,21 +1,22 @@
 // Latches: makes read-then-write commands on the same keys take turns within this store.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <deque>
+#include <list>
 #include <memory>
 #include <mutex>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "lib/base/callback.h"
 
 namespace tikv::server {
 
-// Keys share a fixed number of slots by hash; commands wait per slot in the order they came, and
-// take all their slots at once or in turn without deadlock (each queues in every slot under one
-// lock, so the order is the same everywhere).  Thread-safe.
+// A key's slot is its hash, and exists while it is asked for; commands wait per slot in the order
+// they came, and take all their slots at once or in turn without deadlock (each queues in every
+// slot under one lock, so the order is the same everywhere).  Thread-safe.
 class Latches {
  public:
   explicit Latches(size_t max_waiting = 50'000) : max_waiting_(max_waiting) {}
@@ -36,6 +37,9 @@ class Latches {
     Guard& operator=(Guard&& other) noexcept;
     ~Guard() { Release(); }
     void Release();
+    // Then it was granted on the thread of who released, often the raft thread, which must not
+    // read.
+    bool waited() const { return command_->waited; }
 
    private:
     friend class Latches;
@@ -50,11 +54,10 @@ class Latches {
   bool Acquire(const std::vector<std::string_view>& keys, Callback<Guard>&& granted);
 
  private:
-  static constexpr size_t kSlots = 2048;
-
   struct Command {
-    std::vector<uint32_t> slots;  // Ascending, distinct.
-    size_t missing = 0;           // Slots at whose head we do not stand yet.
+    std::vector<size_t> slots;  // Ascending, distinct.
+    size_t missing = 0;         // Slots at whose head we do not stand yet.
+    bool waited = false;
     Callback<Guard> granted;
   };
 
@@ -64,7 +67,7 @@ class Latches {
   const size_t max_waiting_;
   std::mutex mutex_;
   // Guarded by mutex_.
-  std::array<std::deque<std::shared_ptr<Command>>, kSlots> slots_;
+  std::unordered_map<size_t, std::list<std::shared_ptr<Command>>> slots_;
   std::deque<std::shared_ptr<Command>> ready_;
   bool running_ = false;  // Some thread empties ready_.
   size_t waiting_ = 0;

@@ -1,20 +1,105 @@
-// The read paths of RawStorage; included by its sources only.
+// ReadScheduler: on which thread a read of a region runs, and for how long.
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <memory>
 #include <utility>
 
-#include "server/storage/raw/raw_storage.h"
+#include "lib/env/clock.h"
+#include "lib/env/executor.h"
+#include "server/port/memory_guard.h"
+#include "server/port/replicated_engine.h"
+#include "server/storage/scheduler/storage_error.h"
 
 namespace tikv::server {
 
+// Bounds on single requests.
+struct StorageLimits {
+  size_t max_key_bytes = 8 << 10;
+  // A scan must return all it was asked for or fail, so its size needs a bound of its own.
+  size_t max_result_bytes = size_t{512} << 20;
+  // Of a read whose client does not say how long it waits.
+  Duration max_read_time = std::chrono::minutes(1);
+  // Above these a read goes to the pool, so that it does not hold up an event loop.
+  uint32_t max_inline_scan = 256;
+  size_t max_inline_visits = 1024;  // Expired values among them, which a scan passes over.
+  int64_t pool_threads = 2;
+  size_t max_inline_keys = 256;
+
+  StorageError CheckKey(std::string_view key) const;
+};
+
+// What a pair takes, in memory and in the reply, beside its bytes.
+inline constexpr size_t kPairOverhead = 128;
+
+// One read at its work.
+struct ReadTurn {
+  const RequestHeader* header = nullptr;
+  engine::ReadOptions options;
+  size_t spent = 0;  // See MayGoOn.
+};
+
+// Makes a Result, which has a StorageError `error`.  May run twice; the last result counts.
+template <class Result>
+using ReadBody = absl::AnyInvocable<Result(const RegionView&, ReadTurn*)>;
+
+// Thread-safe.  The ports must outlive this object and all callbacks.
+class ReadScheduler {
+ public:
+  ReadScheduler(ReplicatedEngine* engine, TaskRunner* read_pool, Clock* clock,
+                StorageLimits limits = {})
+      : engine_(engine), read_pool_(read_pool), clock_(clock), limits_(limits) {}
+
+  const StorageLimits& limits() const { return limits_; }
+  // What reads have given out since the start.
+  const ReadFlow& flow() const { return flow_; }
+  // While it says that memory is full, calls are refused: ServerIsBusy.  Before the first call.
+  void Heed(MemoryGuard* memory) { memory_ = memory; }
+
+  // Runs `body` inside the call when that is allowed, the region has a lease and the data is in
+  // memory; else on the pool.  `done` runs once, on any thread.
+  template <class Result>
+  void Read(const RequestHeader& header, ReadMode mode, bool inline_allowed, ReadBody<Result> body,
+            Callback<Result> done);
+
+  // Empty unless the process has no memory for more.
+  RegionError CheckMemory(const RequestHeader& header, MonotonicTime now) const;
+  // Asked after each value of so many bytes: an error once nobody waits for the result any more, or
+  // memory has run short.
+  RegionError MayGoOn(ReadTurn* turn, size_t bytes) const;
+  void CountRead(const RegionView& view, uint64_t keys, uint64_t bytes) {
+    flow_.Add(keys, bytes);
+    view.CountRead(keys, bytes);
+  }
+
+ private:
+  template <class Result>
+  void ReadOnPool(const RequestHeader& header, RegionView view, ReadBody<Result> body,
+                  Callback<Result> done);
+  template <class Result>
+  void ReadByQuorum(const RequestHeader& header, ReadBody<Result> body, Callback<Result> done);
+  Duration PoolWait() const {
+    return Duration(pool_waiting_ * pool_task_nanos_ / limits_.pool_threads);
+  }
+
+  ReplicatedEngine* const engine_;
+  TaskRunner* const read_pool_;
+  Clock* const clock_;
+  const StorageLimits limits_;
+  MemoryGuard* memory_ = nullptr;  // Null: there is no limit.
+  // Of the pool, to guess how long a read would wait.
+  std::atomic<int64_t> pool_waiting_{0};
+  std::atomic<int64_t> pool_task_nanos_{0};  // A moving mean.
+  ReadFlow flow_;
+};
+
 // Local reads first with `cache_only`: an event loop must not wait for the disk.
 template <class Result>
-void RawStorage::Read(const RequestHeader& header, ReadMode mode, bool inline_allowed,
-                      ReadBody<Result> body, Callback<Result> done) {
+void ReadScheduler::Read(const RequestHeader& header, ReadMode mode, bool inline_allowed,
+                         ReadBody<Result> body, Callback<Result> done) {
   if (RegionError busy = CheckMemory(header, header.begin)) {
     Result result;
     result.error = std::move(busy);
@@ -42,8 +127,8 @@ void RawStorage::Read(const RequestHeader& header, ReadMode mode, bool inline_al
 }
 
 template <class Result>
-void RawStorage::ReadByQuorum(const RequestHeader& header, ReadBody<Result> body,
-                              Callback<Result> done) {
+void ReadScheduler::ReadByQuorum(const RequestHeader& header, ReadBody<Result> body,
+                                 Callback<Result> done) {
   engine_->AsyncRead(header, [this, header, body = std::move(body),
                               done = std::move(done)](ReadResult granted) mutable {
     if (granted.error) {
@@ -56,8 +141,8 @@ void RawStorage::ReadByQuorum(const RequestHeader& header, ReadBody<Result> body
 }
 
 template <class Result>
-void RawStorage::ReadOnPool(const RequestHeader& header, RegionView view, ReadBody<Result> body,
-                            Callback<Result> done) {
+void ReadScheduler::ReadOnPool(const RequestHeader& header, RegionView view, ReadBody<Result> body,
+                               Callback<Result> done) {
   struct Job {
     RegionView view;
     ReadBody<Result> body;

@@ -1,0 +1,78 @@
+// What transactions keep of a key (Percolator, section 2.2), byte-compatible with TiKV's.  `key` is
+// memcomparable, timestamps behind it are inverted (timestamp.h).
+//
+//   family lock     key              LockRecord
+//   family write    key + commit_ts  WriteRecord; a rollback stands at its start_ts
+//   family default  key + start_ts   the value, unless it is short
+//
+//   LockRecord   type, primary (zig-zag varint length, bytes), varints start_ts and ttl_ms, tags
+//   WriteRecord  type, varint start_ts, tags
+//   tags         'v' length (1 byte) and short value    'R' overlapped rollback
+//                'f' for_update_ts, 't' txn_size, 'c' min_commit_ts (8 bytes, big endian)
+//                'a' async commit: varint count, secondaries as the primary
+// An unknown tag ends a record, so that later versions can add some.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tikv::server {
+
+// Values up to this size stand in the records themselves.
+inline constexpr size_t kMaxShortValue = 255;
+
+// What a transaction does to a key.
+enum class RecordType : char {
+  kPut = 'P',
+  kDelete = 'D',
+  kLock = 'L',         // Conflicts as a write does, and changes nothing.
+  kPessimistic = 'S',  // Of locks only: not prewritten yet.
+  kRollback = 'R',     // Of writes only.
+};
+
+constexpr bool ChangesValue(RecordType type) {
+  return type == RecordType::kPut || type == RecordType::kDelete;
+}
+
+// A transaction's hold on a key.  Keys in it are plain.
+struct LockRecord {
+  RecordType type = RecordType::kPut;
+  std::string primary;
+  uint64_t start_ts = 0;
+  uint64_t ttl_ms = 0;  // From start_ts on.
+  std::optional<std::string> short_value;
+  uint64_t for_update_ts = 0;  // 0: the transaction is optimistic.
+  uint64_t txn_size = 0;
+  uint64_t min_commit_ts = 0;
+  bool async_commit = false;
+  std::vector<std::string> secondaries;  // On the primary of an async commit.
+
+  bool pessimistic() const { return type == RecordType::kPessimistic; }
+  bool ExpiredAt(uint64_t ts) const;
+  bool operator==(const LockRecord&) const = default;
+
+  std::string Encode() const;
+  static std::optional<LockRecord> Decode(std::string_view bytes);  // nullopt: damaged.
+};
+
+// How a transaction ended on a key.
+struct WriteRecord {
+  RecordType type = RecordType::kPut;
+  uint64_t start_ts = 0;
+  std::optional<std::string> short_value;
+  // The transaction that began at this one's commit_ts was rolled back: both need this place.
+  bool overlapped_rollback = false;
+
+  // A later rollback on the key replaces this one, unless it is protected.
+  static WriteRecord Rollback(uint64_t start_ts, bool is_protected);
+  bool replaceable() const { return type == RecordType::kRollback && !short_value.has_value(); }
+  bool operator==(const WriteRecord&) const = default;
+
+  std::string Encode() const;
+  static std::optional<WriteRecord> Decode(std::string_view bytes);  // nullopt: damaged.
+};
+
+}  // namespace tikv::server

@@ -1,0 +1,44 @@
+#include "server/codec/records.h"
+
+#include <gtest/gtest.h>
+
+#include "lib/base/bytes.h"
+#include "server/codec/timestamp.h"
+
+namespace tikv::server {
+namespace {
+
+TEST(LockRecord, HasTheDocumentedBytes) {
+  const LockRecord lock{RecordType::kPut, "pk", 300, 5, "x", 1, 2, 3, true, {"s"}};
+  EXPECT_EQ(Hex(lock.Encode()),
+            "5004706BAC0205760178"
+            "660000000000000001740000000000000002630000000000000003"
+            "61010273");
+  EXPECT_EQ(LockRecord::Decode(lock.Encode() + "?later"), lock);
+}
+
+TEST(LockRecord, DamageIsTold) {
+  for (const char* hex :
+       {"", "52000101", "500470", "50000101760278", "500001016600", "5000010161FFFFFFFF0F"}) {
+    EXPECT_FALSE(LockRecord::Decode(*Unhex(hex))) << hex;
+  }
+}
+
+TEST(LockRecord, TheLongestLifeEndsOnlyAtTheEndOfTime) {
+  const LockRecord lock{.start_ts = uint64_t{1} << 58, .ttl_ms = UINT64_MAX};
+  EXPECT_FALSE(lock.ExpiredAt(0));
+  EXPECT_FALSE(lock.ExpiredAt(kMaxTimestamp - 1));
+  EXPECT_TRUE(lock.ExpiredAt(kMaxTimestamp));
+}
+
+TEST(WriteRecord, HasTheDocumentedBytes) {
+  EXPECT_EQ(Hex(WriteRecord::Rollback(7, true).Encode()), "5207760170");
+  const WriteRecord write{RecordType::kPut, 7, "", true};
+  EXPECT_EQ(Hex(write.Encode()), "5007760052");
+  EXPECT_EQ(WriteRecord::Decode(write.Encode()), write);
+  EXPECT_FALSE(WriteRecord::Decode("S\x07"));
+}
+
+}  // namespace
+
+}  // namespace tikv::server

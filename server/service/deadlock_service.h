@@ -1,0 +1,33 @@
+// deadlock.Deadlock: the cluster's wait-for graph.  Every store serves it; stores tell their waits
+// to the one that leads the first region.
+#pragma once
+
+#include <mutex>
+
+#include "lib/rpc/server.h"
+#include "server/storage/locks/wait_for_graph.h"
+
+namespace tikv::server {
+
+inline constexpr std::string_view kDetectPath = "/deadlock.Deadlock/Detect";
+
+// Thread-safe.  Must outlive the server it registers with, and `clock` it.
+class DeadlockService {
+ public:
+  explicit DeadlockService(Clock* clock) : clock_(clock) {}
+
+  void Register(rpc::Server* server);
+  // How long stores let a request wait at most.
+  void SetLongestWait(Duration wait);
+
+ private:
+  class Stream;
+
+  std::optional<deadlock::DeadlockResponse> Apply(const deadlock::DeadlockRequest& request);
+
+  Clock* const clock_;
+  std::mutex mutex_;
+  WaitForGraph graph_;  // Guarded by mutex_.
+};
+
+}  // namespace tikv::server

@@ -1,0 +1,55 @@
+#include "server/service/destroy_range.h"
+
+#include "lib/base/memcomparable.h"
+#include "lib/base/status.h"
+#include "lib/rpc/typed.h"
+#include "server/codec/keys.h"
+
+namespace tikv::server {
+namespace {
+
+using kvrpcpb::UnsafeDestroyRangeRequest;
+using kvrpcpb::UnsafeDestroyRangeResponse;
+
+absl::Status Destroy(const UnsafeDestroyRangeRequest& request, const RequestGate& gate,
+                     engine::KvEngine* engine) {
+  RETURN_IF_ERROR(gate.CheckCluster(request.context()));
+  const std::string& start = request.start_key();
+  const std::string& end = request.end_key();
+  if (start.empty() || start >= end)
+    return InvalidArgument("the range needs both bounds, in order");
+  if (const StorageError error = gate.CheckTxnRange("UnsafeDestroyRange", start, end)) {
+    return InvalidArgument("{}", error.AbortText());
+  }
+  // Values last: a record must not outlive its own.
+  for (const engine::Cf cf : {engine::Cf::kLock, engine::Cf::kWrite, engine::Cf::kDefault}) {
+    RETURN_IF_ERROR(engine->DeleteFilesInRange(cf, DataKey(EncodeMemcomparable(start)),
+                                               DataKey(EncodeMemcomparable(end))));
+  }
+  return engine->Sync();
+}
+
+}  // namespace
+
+void RegisterDestroyRange(rpc::Server* server, const RequestGate* gate, engine::KvEngine* engine,
+                          TaskRunner* background) {
+  using Responder = rpc::Responder<UnsafeDestroyRangeResponse>;
+  rpc::Unary<UnsafeDestroyRangeRequest, UnsafeDestroyRangeResponse>(
+      *server, "/tikvpb.Tikv/UnsafeDestroyRange",
+      [=](const UnsafeDestroyRangeRequest& request, const rpc::CallContext&, Responder responder) {
+        const auto answer = [responder = std::make_shared<Responder>(std::move(responder))](
+                                std::string_view error) {
+          UnsafeDestroyRangeResponse response;
+          response.set_error(std::string(error));
+          responder->Reply(response);
+        };
+        constexpr size_t kMaxRequestBytes = 32 << 10;
+        if (request.ByteSizeLong() > kMaxRequestBytes)
+          return answer("the bounds are longer than keys");
+        if (!background->TryPost([=] { answer(Message(Destroy(request, *gate, engine))); })) {
+          answer("gc worker is busy");
+        }
+      });
+}
+
+}  // namespace tikv::server

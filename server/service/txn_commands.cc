@@ -1,0 +1,24 @@
+#include "server/service/txn_commands.h"
+
+namespace tikv::server {
+
+void TxnCommands::Start(std::string_view name, const kvrpcpb::Context& context, RequestTrace* trace,
+                        std::unique_ptr<Command> command) {
+  const Plan& plan = command->plan();
+  StorageError error = gate_->CheckTxn(name, context, plan.keys);
+  // Reads of any range find only what transactions wrote, and collectors of garbage ask for all.
+  if (!error && plan.range && plan.access != Access::kRead) {
+    error = gate_->CheckTxnRange(name, plan.range->lower, plan.range->upper);
+  }
+  if (error) return command->Fail(std::move(error));
+  storage_->Run(gate_->Header(context, trace), std::move(command));
+}
+
+// Clients take the rest of what they measure for the network's.
+void TxnCommands::TellTime(const RequestTrace& trace, kvrpcpb::ExecDetailsV2* details) const {
+  const Duration took = clock_->Now() - trace.begin;
+  details->mutable_time_detail_v2()->set_total_rpc_wall_time_ns(
+      static_cast<uint64_t>(took.count()));
+}
+
+}  // namespace tikv::server

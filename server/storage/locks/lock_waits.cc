@@ -1,0 +1,101 @@
+#include "server/storage/locks/lock_waits.h"
+
+#include <farmhash.h>
+
+namespace tikv::server {
+namespace {
+
+deadlock::WaitForEntry EntryOf(const LockWaiter& waiter) {
+  deadlock::WaitForEntry entry;
+  entry.set_txn(waiter.start_ts);
+  entry.set_wait_for_txn(waiter.holder_ts);
+  entry.set_key(waiter.key);
+  entry.set_key_hash(
+      util::Fingerprint64(waiter.key));  // Clients find their keys by this very hash.
+  return entry;
+}
+
+}  // namespace
+
+void LockWaits::Wait(LockWaiter waiter) {
+  if (++count_ > kMaxWaiters) waiter.patience = Duration(0);
+  strand_->Post([this, waiter = std::move(waiter)]() mutable {
+    Place place{waiter.key, waiter.start_ts, ++serial_};
+    const auto it = queue_.emplace(std::move(place), Waiting{std::move(waiter)}).first;
+    EndAfter(it, it->second.waiter.patience);
+    Tell(deadlock::Detect, it->second);
+  });
+}
+
+void LockWaits::OnReleased(std::vector<ReleasedLock> locks, Duration wake_up_delay) {
+  if (count_ == 0 || locks.empty()) return;
+  strand_->Post([this, locks = std::move(locks), wake_up_delay] {
+    for (const ReleasedLock& lock : locks) Wake(lock, wake_up_delay);
+  });
+}
+
+void LockWaits::OnDeadlock(deadlock::DeadlockResponse found) {
+  strand_->Post([this, found = std::move(found)] {
+    const deadlock::WaitForEntry& entry = found.entry();
+    const auto last = queue_.upper_bound({entry.key(), entry.txn(), UINT64_MAX});
+    for (auto it = queue_.lower_bound({entry.key(), entry.txn(), 0}); it != last; ++it) {
+      if (it->second.released || it->second.waiter.holder_ts != entry.wait_for_txn()) continue;
+      kvrpcpb::Deadlock error;
+      error.set_lock_ts(entry.wait_for_txn());
+      error.set_lock_key(entry.key());
+      error.set_deadlock_key_hash(found.deadlock_key_hash());
+      error.set_deadlock_key(found.deadlock_key());
+      *error.mutable_wait_chain() = found.wait_chain();
+      return End(it, std::move(error));
+    }
+  });
+}
+
+void LockWaits::List(Callback<std::vector<deadlock::WaitForEntry>> done) {
+  strand_->Post([this, done = std::move(done)]() mutable {
+    std::vector<deadlock::WaitForEntry> entries;
+    entries.reserve(queue_.size());
+    for (const auto& [place, waiting] : queue_) entries.push_back(EntryOf(waiting.waiter));
+    std::move(done)(std::move(entries));
+  });
+}
+
+void LockWaits::Wake(const ReleasedLock& lock, Duration delay) {
+  const auto oldest = queue_.lower_bound({lock.key, 0, 0});
+  const auto last = queue_.upper_bound({lock.key, UINT64_MAX, UINT64_MAX});
+  if (oldest == last) return;
+  for (auto it = std::next(oldest); it != last; ++it) {
+    if (it->second.released) continue;
+    Tell(deadlock::CleanUpWaitFor, it->second);
+    it->second.released = lock;
+    EndAfter(it, delay);
+  }
+  End(oldest, lock);
+}
+
+void LockWaits::EndAfter(Queue::iterator it, Duration delay) {
+  strand_->Cancel(it->second.timer);
+  it->second.timer = strand_->PostAfter(delay, [this, it] {
+    const std::optional<ReleasedLock>& released = it->second.released;
+    End(it, released ? WaitEnd(*released) : WaitEnd());
+  });
+}
+
+void LockWaits::End(Queue::iterator it, WaitEnd end) {
+  Waiting waiting = std::move(it->second);
+  queue_.erase(it);
+  --count_;
+  strand_->Cancel(waiting.timer);
+  Tell(deadlock::CleanUpWaitFor, waiting);
+  std::move(waiting.waiter.done)(std::move(end));
+}
+
+void LockWaits::Tell(deadlock::DeadlockRequestType type, const Waiting& waiting) {
+  if (!waiting.waiter.holds_locks || waiting.released) return;
+  deadlock::DeadlockRequest request;
+  request.set_tp(type);
+  *request.mutable_entry() = EntryOf(waiting.waiter);
+  detector_(std::move(request));
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,140 @@
+#include "server/storage/mvcc/key_error.h"
+
+#include <fmt/core.h>
+
+#include "lib/base/bytes.h"
+
+namespace tikv::server {
+namespace {
+
+kvrpcpb::Op OpOf(RecordType type) {
+  switch (type) {
+    case RecordType::kPut:
+      return kvrpcpb::Put;
+    case RecordType::kDelete:
+      return kvrpcpb::Del;
+    case RecordType::kLock:
+      return kvrpcpb::Lock;
+    case RecordType::kPessimistic:
+      return kvrpcpb::PessimisticLock;
+    case RecordType::kRollback:
+      break;
+  }
+  return kvrpcpb::Rollback;
+}
+
+std::string Where(const TxnKey& key, uint64_t start_ts) {
+  return fmt::format("key {}, start_ts {}", Hex(key.plain), start_ts);
+}
+
+// What locks and versions have in common.
+template <class Record, class Message>
+void DescribeRecord(MvccReader* reader, const TxnKey& key, const Record& record, Message* message,
+                    kvrpcpb::MvccInfo* info) {
+  message->set_type(OpOf(record.type));
+  message->set_start_ts(record.start_ts);
+  message->set_short_value(record.short_value.value_or(""));
+  reader->GiveOut(message->short_value().size());
+  if (record.type != RecordType::kPut || record.short_value) return;
+  kvrpcpb::MvccValue* value = info->add_values();
+  value->set_start_ts(record.start_ts);
+  value->set_value(reader->Value(key, record));
+}
+
+}  // namespace
+
+kvrpcpb::LockInfo DescribeLock(const TxnKey& key, const LockRecord& lock) {
+  kvrpcpb::LockInfo info;
+  info.set_primary_lock(lock.primary);
+  info.set_lock_version(lock.start_ts);
+  info.set_key(key.plain);
+  info.set_lock_ttl(lock.ttl_ms);
+  info.set_txn_size(lock.txn_size);
+  info.set_lock_type(OpOf(lock.type));
+  info.set_lock_for_update_ts(lock.for_update_ts);
+  info.set_use_async_commit(lock.async_commit);
+  info.set_min_commit_ts(lock.min_commit_ts);
+  for (const std::string& secondary : lock.secondaries) info.add_secondaries(secondary);
+  return info;
+}
+
+kvrpcpb::MvccInfo DescribeKey(MvccReader* reader, const TxnKey& key) {
+  kvrpcpb::MvccInfo info;
+  if (const std::optional<LockRecord> lock = reader->Lock(key)) {
+    DescribeRecord(reader, key, *lock, info.mutable_lock(), &info);
+    info.mutable_lock()->set_primary(lock->primary);
+    info.mutable_lock()->set_ttl(lock->ttl_ms);
+    info.mutable_lock()->set_for_update_ts(lock->for_update_ts);
+    info.mutable_lock()->set_use_async_commit(lock->async_commit);
+  }
+  reader->WalkVersions(key, kMaxTimestamp, [&](const Version& version) {
+    kvrpcpb::MvccWrite* write = info.add_writes();
+    DescribeRecord(reader, key, version, write, &info);
+    write->set_commit_ts(version.commit_ts);
+    write->set_has_overlapped_rollback(version.overlapped_rollback);
+    return true;
+  });
+  return info;
+}
+
+KeyError Abort(std::string_view name, std::string_view text) {
+  KeyError error;
+  error.set_abort(fmt::format("{}: {}", name, text));
+  return error;
+}
+
+KeyError Abort(std::string_view name, const TxnKey& key, uint64_t start_ts) {
+  return Abort(name, Where(key, start_ts));
+}
+
+KeyError KeyIsLocked(const TxnKey& key, const LockRecord& lock) {
+  KeyError error;
+  *error.mutable_locked() = DescribeLock(key, lock);
+  return error;
+}
+
+KeyError WriteConflict(kvrpcpb::WriteConflict::Reason reason, const TxnKey& key, uint64_t start_ts,
+                       const std::string& primary, const Version& other) {
+  KeyError error;
+  error.set_retryable("WriteConflict: " + Where(key, start_ts));
+  kvrpcpb::WriteConflict* conflict = error.mutable_conflict();
+  conflict->set_reason(reason);
+  conflict->set_key(key.plain);
+  conflict->set_start_ts(start_ts);
+  conflict->set_primary(primary);
+  conflict->set_conflict_ts(other.start_ts);
+  conflict->set_conflict_commit_ts(other.commit_ts);
+  return error;
+}
+
+KeyError AlreadyExist(const TxnKey& key) {
+  KeyError error;
+  error.mutable_already_exist()->set_key(key.plain);
+  return error;
+}
+
+KeyError TxnNotFound(const TxnKey& primary, uint64_t start_ts) {
+  KeyError error;
+  error.mutable_txn_not_found()->set_start_ts(start_ts);
+  error.mutable_txn_not_found()->set_primary_key(primary.plain);
+  return error;
+}
+
+KeyError TxnLockNotFound(const TxnKey& key, uint64_t start_ts) {
+  KeyError error;
+  error.set_retryable("TxnLockNotFound: " + Where(key, start_ts));
+  error.mutable_txn_lock_not_found()->set_key(key.plain);
+  return error;
+}
+
+KeyError CommitTsExpired(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts) {
+  KeyError error;
+  kvrpcpb::CommitTsExpired* expired = error.mutable_commit_ts_expired();
+  expired->set_start_ts(lock.start_ts);
+  expired->set_attempted_commit_ts(commit_ts);
+  expired->set_key(key.plain);
+  expired->set_min_commit_ts(lock.min_commit_ts);
+  return error;
+}
+
+}  // namespace tikv::server

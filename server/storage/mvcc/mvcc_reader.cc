@@ -1,0 +1,186 @@
+#include "server/storage/mvcc/mvcc_reader.h"
+
+#include "lib/base/bytes.h"
+#include "lib/base/status.h"
+#include "server/codec/keys.h"
+
+namespace tikv::server {
+namespace {
+
+// So many steps cost about as much as a seek.
+constexpr int kStepsPerSeek = 8;
+
+// As Seek, and cheaper when the target is just ahead.
+void SeekNear(engine::Iterator* it, std::string_view target) {
+  for (int step = 0; step < kStepsPerSeek && it->Valid() && it->key() < target; ++step) {
+    it->Next();
+    if (!it->Valid() || it->key() >= target) return;
+  }
+  it->Seek(target);
+}
+
+// To the last key below `bound`.  REQUIRES: it stands at or above.
+void RetreatBelow(engine::Iterator* it, std::string_view bound) {
+  for (int step = 1; it->Valid() && it->key() >= bound; ++step) {
+    step == kStepsPerSeek ? it->SeekForPrev(bound) : it->Prev();
+  }
+}
+
+}  // namespace
+
+template <class Record>
+std::optional<Record> MvccReader::Decode(const TxnKey& key, std::string_view bytes) {
+  std::optional<Record> record = Record::Decode(bytes);
+  if (!record) Check(DataLoss("a record of key {} is damaged", Hex(key.plain)));
+  return record;
+}
+
+std::optional<LockRecord> MvccReader::Lock(const TxnKey& key) {
+  engine::PinnedValue bytes;
+  if (!Get(engine::Cf::kLock, key.encoded, &bytes)) return std::nullopt;
+  std::optional<LockRecord> lock = Decode<LockRecord>(key, bytes.view());
+  if (lock && lock->async_commit) Spend(lock->secondaries.size() * sizeof(std::string));
+  return lock;
+}
+
+std::optional<LockRecord> MvccReader::LockOf(const TxnKey& key, uint64_t start_ts) {
+  std::optional<LockRecord> lock = Lock(key);
+  if (lock && lock->start_ts != start_ts) lock.reset();
+  return lock;
+}
+
+void MvccReader::WalkVersions(const TxnKey& key, uint64_t ts,
+                              absl::FunctionRef<bool(Version&)> visit) {
+  if (failure_) return;
+  if (versions_ == nullptr) versions_ = NewIterator(engine::Cf::kWrite);
+  for (SeekNear(versions_.get(), DataKey(key.At(ts))); Visit(*versions_); versions_->Next()) {
+    const std::string_view found = StripDataPrefix(versions_->key());
+    if (!found.starts_with(key.encoded)) return;
+    if (found.size() != key.encoded.size() + kTimestampBytes) continue;  // A raw client's.
+    std::optional<WriteRecord> write = Decode<WriteRecord>(key, versions_->value());
+    if (!write) return;
+    Version version{*std::move(write), DecodeTimestamp(found)};
+    if (!visit(version)) return;
+  }
+}
+
+std::optional<Version> MvccReader::Newest(const TxnKey& key, uint64_t ts) {
+  std::optional<Version> newest;
+  WalkVersions(key, ts, [&](Version& version) {
+    newest = std::move(version);
+    return false;
+  });
+  return newest;
+}
+
+std::optional<Version> MvccReader::Visible(const TxnKey& key, uint64_t ts) {
+  std::optional<Version> put;
+  WalkVersions(key, ts, [&](Version& version) {
+    if (!ChangesValue(version.type)) return true;
+    if (version.type == RecordType::kPut) put = std::move(version);
+    return false;
+  });
+  return put;
+}
+
+std::optional<WriteRecord> MvccReader::WriteAt(const TxnKey& key, uint64_t commit_ts) {
+  engine::PinnedValue bytes;
+  if (!Get(engine::Cf::kWrite, key.At(commit_ts), &bytes)) return std::nullopt;
+  return Decode<WriteRecord>(key, bytes.view());
+}
+
+TxnHistory MvccReader::History(const TxnKey& key, uint64_t start_ts) {
+  TxnHistory history;
+  WalkVersions(key, kMaxTimestamp, [&](const Version& version) {
+    if (!history.newest) history.newest = version;
+    if (version.commit_ts == start_ts) {
+      history.rolled_back = version.type == RecordType::kRollback || version.overlapped_rollback;
+    } else if (version.start_ts == start_ts) {
+      history.commit_ts = version.commit_ts;
+    }
+    return version.commit_ts > start_ts && !history.ended();
+  });
+  return history;
+}
+
+void MvccReader::GiveOut(size_t bytes) {
+  if (failure_) return;
+  reads_->CountRead(*view_, 1, bytes);
+  given_bytes_ += bytes + kPairOverhead;
+  const size_t most = reads_->limits().max_result_bytes;
+  if (given_bytes_ > most) Fail(StorageError::ResultTooLarge(most));
+}
+
+void MvccReader::Fail(StorageError error) {
+  if (!failure_) failure_ = std::move(error);
+}
+
+bool MvccReader::Get(engine::Cf cf, std::string_view key, engine::PinnedValue* value) {
+  if (failure_) return false;
+  const absl::StatusOr<bool> found = view_->Get(cf, key, value, turn_->options);
+  Check(found.status());
+  return Spend(value->view().size()) && *found;
+}
+
+std::string MvccReader::LongValue(const TxnKey& key, uint64_t start_ts) {
+  engine::PinnedValue value;
+  if (Get(engine::Cf::kDefault, key.At(start_ts), &value)) return std::string(value.view());
+  Check(DataLoss("DefaultNotFound: key {} lacks its value of {}", Hex(key.plain), start_ts));
+  return {};
+}
+
+std::unique_ptr<engine::Iterator> MvccReader::NewIterator(engine::Cf cf) const {
+  return view_->NewIterator(cf, span_.lower, span_.upper, turn_->options);
+}
+
+bool MvccReader::Visit(const engine::Iterator& it) {
+  if (it.Valid()) return Spend(it.value().size());
+  Check(it.status());
+  return false;
+}
+
+bool MvccReader::Spend(size_t bytes) {
+  constexpr size_t kBytesPerVisit = 1024;
+  visits_ += 1 + bytes / kBytesPerVisit;
+  if (turn_->options.cache_only && visits_ > reads_->limits().max_inline_visits) {
+    Fail(StorageError::CacheMiss());
+  }
+  if (RegionError error = reads_->MayGoOn(turn_, bytes)) Fail(std::move(error));
+  return !failure_;
+}
+
+void MvccReader::Check(const absl::Status& status) {
+  if (status.ok()) return;
+  const bool miss = turn_->options.cache_only && absl::IsUnavailable(status);
+  Fail(miss ? StorageError::CacheMiss() : StorageError::Engine(status));
+}
+
+KeyCursor::KeyCursor(MvccReader* reader, engine::Cf cf, bool reverse)
+    : reader_(reader),
+      suffix_bytes_(cf == engine::Cf::kLock ? 0 : kTimestampBytes),
+      reverse_(reverse),
+      it_(reader->NewIterator(cf)) {
+  reverse_ ? it_->SeekToLast() : it_->SeekToFirst();
+  Settle();
+}
+
+void KeyCursor::Next() {
+  if (reverse_) {
+    RetreatBelow(it_.get(), DataKey(key()->encoded));
+  } else {
+    SeekNear(it_.get(), DataKey(key()->End()));
+  }
+  Settle();
+}
+
+void KeyCursor::Settle() {
+  for (key_.reset(); reader_->Visit(*it_); reverse_ ? it_->Prev() : it_->Next()) {
+    std::string_view rest = StripDataPrefix(it_->key());
+    const std::optional<std::string> plain = DecodeMemcomparable(&rest);
+    if (!plain || rest.size() != suffix_bytes_) continue;
+    key_.emplace(*plain);
+    return;
+  }
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,109 @@
+// MvccReader: the locks, versions and values of a region at one moment.
+#pragma once
+
+#include <absl/functional/function_ref.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "server/codec/records.h"
+#include "server/storage/mvcc/txn_key.h"
+#include "server/storage/scheduler/read_scheduler.h"
+
+namespace tikv::server {
+
+// A write record and where it stands.
+struct Version : WriteRecord {
+  uint64_t commit_ts = 0;
+};
+
+// What a key's versions say of one transaction.
+struct TxnHistory {
+  uint64_t commit_ts = 0;  // 0: not committed.
+  bool rolled_back = false;
+  std::optional<Version> newest;  // Of any transaction and type.
+
+  bool ended() const { return commit_ts != 0 || rolled_back; }
+};
+
+// The first failure (of the engine, a damaged record, a bound of the turn) sticks: from then on
+// nothing is found, and whoever made the reader must discard all that was concluded from it.  So
+// the rules of transactions need not speak of failures.  Not thread-safe.
+class MvccReader {
+ public:
+  // Only keys in `span` and in the region may be asked for.  The others must outlive the reader.
+  MvccReader(const RegionView* view, KeySpan span, ReadScheduler* reads, ReadTurn* turn)
+      : view_(view), span_(std::move(span)), reads_(reads), turn_(turn) {}
+
+  std::optional<LockRecord> Lock(const TxnKey& key);
+  // Nothing if it is another transaction's.
+  std::optional<LockRecord> LockOf(const TxnKey& key, uint64_t start_ts);
+
+  // From `ts` down, while `visit` says true; which must not walk versions itself.
+  void WalkVersions(const TxnKey& key, uint64_t ts, absl::FunctionRef<bool(Version&)> visit);
+  // The first of those.
+  std::optional<Version> Newest(const TxnKey& key, uint64_t ts = kMaxTimestamp);
+  // The put that a read at `ts` sees; nothing when the key does not exist then.
+  std::optional<Version> Visible(const TxnKey& key, uint64_t ts = kMaxTimestamp);
+  std::optional<WriteRecord> WriteAt(const TxnKey& key, uint64_t commit_ts);
+  TxnHistory History(const TxnKey& key, uint64_t start_ts);
+
+  // The value of a put's lock or version; counts as given out.
+  template <class Record>
+  std::string Value(const TxnKey& key, const Record& put) {
+    std::string value = put.short_value ? *put.short_value : LongValue(key, put.start_ts);
+    GiveOut(key.plain.size() + value.size());
+    return value;
+  }
+  // Counts so many bytes towards the bound on a result.
+  void GiveOut(size_t bytes);
+
+  const RegionView& view() const { return *view_; }
+  bool failed() const { return static_cast<bool>(failure_); }
+  void Fail(StorageError error);  // An empty one changes nothing.
+  StorageError TakeFailure() { return std::move(failure_); }
+
+ private:
+  friend class KeyCursor;
+
+  template <class Record>
+  std::optional<Record> Decode(const TxnKey& key, std::string_view bytes);
+  bool Get(engine::Cf cf, std::string_view key, engine::PinnedValue* value);
+  std::string LongValue(const TxnKey& key, uint64_t start_ts);
+  std::unique_ptr<engine::Iterator> NewIterator(engine::Cf cf) const;
+  // Whether it stands at an entry, and the turn has time for that.
+  bool Visit(const engine::Iterator& it);
+  bool Spend(size_t bytes);
+  void Check(const absl::Status& status);
+
+  const RegionView* const view_;
+  const KeySpan span_;
+  ReadScheduler* const reads_;
+  ReadTurn* const turn_;
+  std::unique_ptr<engine::Iterator> versions_;  // Made when needed.
+  size_t visits_ = 0;
+  size_t given_bytes_ = 0;
+  StorageError failure_;
+};
+
+// The keys in the reader's span that have a lock (family lock) or versions (family write), each
+// once.  Passes over what raw clients have put there.
+class KeyCursor {
+ public:
+  KeyCursor(MvccReader* reader, engine::Cf cf, bool reverse = false);
+
+  const TxnKey* key() const { return key_ ? &*key_ : nullptr; }  // Null at the end.
+  void Next();                                                   // REQUIRES: not at the end.
+
+ private:
+  void Settle();
+
+  MvccReader* const reader_;
+  const size_t suffix_bytes_;
+  const bool reverse_;
+  const std::unique_ptr<engine::Iterator> it_;
+  std::optional<TxnKey> key_;
+};
+
+}  // namespace tikv::server

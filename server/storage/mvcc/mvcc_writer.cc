@@ -1,0 +1,102 @@
+#include "server/storage/mvcc/mvcc_writer.h"
+
+#include <fmt/core.h>
+
+namespace tikv::server {
+
+template <class Record>
+void MvccWriter::DeleteValue(const TxnKey& key, const Record& record) {
+  if (record.type != RecordType::kPut || record.short_value) return;
+  changes_.command.Delete(engine::Cf::kDefault, key.At(record.start_ts));
+}
+
+Refusal MvccWriter::Commit(const TxnKey& key, uint64_t start_ts, uint64_t commit_ts) {
+  if (commit_ts <= start_ts) {
+    return Abort("InvalidTxnTso",
+                 fmt::format("commit_ts {} is not above start_ts {}", commit_ts, start_ts));
+  }
+  const std::optional<LockRecord> lock = reader_->LockOf(key, start_ts);
+  if (!lock) {
+    if (reader_->History(key, start_ts).commit_ts != 0) return {};
+    return TxnLockNotFound(key, start_ts);
+  }
+  if (lock->pessimistic()) {  // Of a statement that was given up: the commit did without the key.
+    Unlock(key, start_ts);
+    return {};
+  }
+  if (commit_ts < lock->min_commit_ts) return CommitTsExpired(key, *lock, commit_ts);
+  PutVersion(key, *lock, commit_ts);
+  Unlock(key, start_ts, commit_ts);
+  return {};
+}
+
+Refusal MvccWriter::Rollback(const TxnKey& key, uint64_t start_ts, bool protect) {
+  if (const std::optional<LockRecord> lock = reader_->LockOf(key, start_ts)) {
+    DeleteValue(key, *lock);
+    Unlock(key, start_ts);
+    // Newer records stop an optimistic transaction, but a pessimistic one locks over them.
+    protect |= lock->for_update_ts != 0 && lock->primary == key.plain;
+  } else {
+    const TxnHistory history = reader_->History(key, start_ts);
+    if (history.commit_ts != 0) return Abort("Committed", key, start_ts);
+  }
+  PutRollback(key, start_ts, protect);
+  return {};
+}
+
+void MvccWriter::PutRollback(const TxnKey& key, uint64_t start_ts, bool protect) {
+  std::optional<Version> last = reader_->Newest(key, start_ts);
+  if (last && last->commit_ts == start_ts) {
+    if (!protect || last->overlapped_rollback) return;
+    if (last->type != RecordType::kRollback) {
+      last->overlapped_rollback = true;
+      return Put(engine::Cf::kWrite, key.At(start_ts), last->Encode());
+    }
+    if (!last->replaceable()) return;
+  } else if (last && last->replaceable()) {
+    DeleteVersion(key, *last);  // Or readers of a contended key would step over thousands.
+  }
+  Put(engine::Cf::kWrite, key.At(start_ts), WriteRecord::Rollback(start_ts, protect).Encode());
+}
+
+void MvccWriter::PutLock(const TxnKey& key, const LockRecord& lock) {
+  Put(engine::Cf::kLock, key.encoded, lock.Encode());
+}
+
+void MvccWriter::Unlock(const TxnKey& key, uint64_t start_ts, uint64_t commit_ts) {
+  changes_.command.Delete(engine::Cf::kLock, key.encoded);
+  changes_.released.push_back({key.plain, start_ts, commit_ts});
+}
+
+void MvccWriter::PutValue(const TxnKey& key, std::string_view value, LockRecord* lock) {
+  if (value.size() > kMaxShortValue)
+    return Put(engine::Cf::kDefault, key.At(lock->start_ts), value);
+  lock->short_value = value;
+}
+
+void MvccWriter::PutVersion(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts) {
+  // A commit_ts that stores picked may be the start_ts of another, which must stay rolled back.
+  const std::optional<WriteRecord> there = reader_->WriteAt(key, commit_ts);
+  const bool overlaps = there && there->type == RecordType::kRollback;
+  const WriteRecord write{lock.type, lock.start_ts, lock.short_value, overlaps};
+  Put(engine::Cf::kWrite, key.At(commit_ts), write.Encode());
+}
+
+void MvccWriter::DeleteVersion(const TxnKey& key, const Version& version) {
+  changes_.command.Delete(engine::Cf::kWrite, key.At(version.commit_ts));
+  DeleteValue(key, version);
+}
+
+void MvccWriter::DeleteSpan(const KeySpan& span) {
+  for (const engine::Cf cf : engine::kDataCfs)
+    changes_.command.DeleteRange(cf, span.lower, span.upper);
+}
+
+// Bounded here already: each lock repeats the primary, so a small request can make gigabytes.
+void MvccWriter::Put(engine::Cf cf, std::string_view key, std::string_view value) {
+  const size_t bytes = byte_size() + key.size() + value.size();
+  if (bytes <= max_bytes_) return changes_.command.Put(cf, key, value);
+  reader_->Fail(RegionError::RaftEntryTooLarge(reader_->view().region().id, bytes));
+}
+
+}  // namespace tikv::server

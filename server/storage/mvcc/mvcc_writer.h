@@ -1,0 +1,65 @@
+// MvccWriter: the changes that one command makes to locks, versions and values.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/port/write_command.h"
+#include "server/storage/mvcc/key_error.h"
+#include "server/storage/mvcc/mvcc_reader.h"
+
+namespace tikv::server {
+
+// A lock that is gone once the changes are applied.
+struct ReleasedLock {
+  std::string key;  // Plain.
+  uint64_t start_ts = 0;
+  uint64_t commit_ts = 0;  // 0: it was not committed.
+};
+
+// To be applied together or not at all.
+struct MvccChanges {
+  WriteCommand command;
+  std::vector<ReleasedLock> released;
+};
+
+// The caller holds the latches of all keys.  The reader does not see what is written here, and
+// fails with RaftEntryTooLarge once that exceeds `max_bytes`.  Not thread-safe.
+class MvccWriter {
+ public:
+  MvccWriter(MvccReader* reader, size_t max_bytes) : reader_(reader), max_bytes_(max_bytes) {}
+
+  // The ends of a transaction on one key (Percolator, section 2.2); both may be repeated.
+  // TxnLockNotFound when it was rolled back or never came, CommitTsExpired when a reader has pushed
+  // it beyond `commit_ts`.
+  Refusal Commit(const TxnKey& key, uint64_t start_ts, uint64_t commit_ts);
+  // Leaves a record that stops a late prewrite.  `protect` where the fate of the transaction hangs
+  // on that record.  "Committed" when it is.
+  Refusal Rollback(const TxnKey& key, uint64_t start_ts, bool protect);
+
+  void PutLock(const TxnKey& key, const LockRecord& lock);
+  void Unlock(const TxnKey& key, uint64_t start_ts, uint64_t commit_ts = 0);
+  // Into the lock if it is short.
+  void PutValue(const TxnKey& key, std::string_view value, LockRecord* lock);
+  // What the lock intends becomes a version.
+  void PutVersion(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts);
+  void DeleteVersion(const TxnKey& key, const Version& version);
+  // REQUIRES: bounded and not empty.
+  void DeleteSpan(const KeySpan& span);
+
+  size_t byte_size() const { return changes_.command.byte_size(); }
+  MvccChanges TakeChanges() { return std::move(changes_); }
+
+ private:
+  void PutRollback(const TxnKey& key, uint64_t start_ts, bool protect);
+  template <class Record>
+  void DeleteValue(const TxnKey& key, const Record& record);
+  void Put(engine::Cf cf, std::string_view key, std::string_view value);
+
+  MvccReader* const reader_;
+  const size_t max_bytes_;
+  MvccChanges changes_;
+};
+
+}  // namespace tikv::server

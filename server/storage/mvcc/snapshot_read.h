@@ -1,0 +1,49 @@
+// SnapshotRead: what a transaction sees at its timestamp.
+#pragma once
+
+#include <absl/container/flat_hash_set.h>
+#include <absl/functional/function_ref.h>
+
+#include <optional>
+
+#include "server/storage/mvcc/key_error.h"
+#include "server/storage/mvcc/mvcc_reader.h"
+
+namespace tikv::server {
+
+// What a read wants to know.
+struct SnapshotOptions {
+  uint64_t ts = 0;
+  bool key_only = false;
+  bool need_commit_ts = false;
+};
+
+// Snapshot isolation: the newest version committed at or before the timestamp; a lock that may yet
+// commit there is an error, unless the client has found out what becomes of it.  Level RC ignores
+// locks; RCCheckTS wants nothing newer to exist.  Not thread-safe.
+class SnapshotRead {
+ public:
+  SnapshotRead(MvccReader* reader, const kvrpcpb::Context& context, SnapshotOptions options);
+
+  // Key and value, or only an error; nothing when the key does not exist.
+  std::optional<kvrpcpb::KvPair> Get(const TxnKey& key) { return Read(key, reader_->Lock(key)); }
+  // The same for all keys of the reader's span, while `take` says true.
+  void Scan(bool reverse, absl::FunctionRef<bool(kvrpcpb::KvPair)> take);
+
+ private:
+  std::optional<kvrpcpb::KvPair> Read(const TxnKey& key, const std::optional<LockRecord>& lock);
+  std::optional<kvrpcpb::KvPair> ReadLocked(const TxnKey& key, const LockRecord& lock);
+  bool Matters(const TxnKey& key, const LockRecord& lock) const;
+  template <class Record>
+  kvrpcpb::KvPair PairOf(const TxnKey& key, const Record& put);
+  kvrpcpb::KvPair Failed(KeyError error);
+
+  MvccReader* const reader_;
+  const SnapshotOptions options_;
+  const kvrpcpb::IsolationLevel level_;
+  // By start_ts: transactions that will not commit before the read, and those that have.
+  const absl::flat_hash_set<uint64_t> resolved_;
+  const absl::flat_hash_set<uint64_t> committed_;
+};
+
+}  // namespace tikv::server

@@ -1,0 +1,83 @@
+// Who meets a lock asks its primary what became of the transaction.  A dead one is rolled back; a
+// live one is made to commit after the caller's read, which then need not wait.
+#include "server/storage/txn/command.h"
+
+namespace tikv::server {
+namespace {
+
+using kvrpcpb::CheckTxnStatusRequest;
+using kvrpcpb::CheckTxnStatusResponse;
+
+Refusal CheckUnlocked(const CheckTxnStatusRequest& request, Scope* scope,
+                      CheckTxnStatusResponse* response) {
+  const TxnKey& key = scope->keys[0];
+  const TxnHistory history = scope->reader.History(key, request.lock_ts());
+  response->set_commit_version(history.commit_ts);
+  if (history.ended()) return {};
+  if (!request.rollback_if_not_exist()) return TxnNotFound(key, request.lock_ts());
+  // Until it prewrites, a pessimistic transaction may go on with another primary.
+  if (request.resolving_pessimistic_lock()) {
+    response->set_action(kvrpcpb::LockNotExistDoNothing);
+    return {};
+  }
+  response->set_action(kvrpcpb::LockNotExistRollback);
+  return scope->writer.Rollback(key, request.lock_ts(), /*protect=*/true);
+}
+
+Refusal Expire(const CheckTxnStatusRequest& request, const LockRecord& lock, Scope* scope,
+               CheckTxnStatusResponse* response) {
+  if (request.resolving_pessimistic_lock() && lock.pessimistic()) {
+    response->set_action(kvrpcpb::TTLExpirePessimisticRollback);
+    scope->writer.Unlock(scope->keys[0], lock.start_ts);
+    return {};
+  }
+  response->set_action(kvrpcpb::TTLExpireRollback);
+  return scope->writer.Rollback(scope->keys[0], lock.start_ts, /*protect=*/true);
+}
+
+// Whether the caller may read past the transaction.
+bool Push(const CheckTxnStatusRequest& request, Scope* scope, LockRecord* lock) {
+  const uint64_t caller = request.caller_start_ts();
+  if (caller == kMaxTimestamp) return true;
+  // Without a min_commit_ts its client would not know to try a later commit_ts.
+  if (caller == 0 || lock->min_commit_ts == 0) return false;
+  if (lock->min_commit_ts <= caller) {
+    lock->min_commit_ts = std::max(caller + 1, request.current_ts());
+    scope->writer.PutLock(scope->keys[0], *lock);
+  }
+  return true;
+}
+
+}  // namespace
+
+Plan PlanOf(const CheckTxnStatusRequest& request) {
+  return {.access = Access::kSettle,
+          .keys = {request.primary_key()},
+          .read_ts = std::max(Finite(request.caller_start_ts()), Finite(request.current_ts())),
+          .written_ts = request.lock_ts()};
+}
+
+Refusal Execute(const CheckTxnStatusRequest& request, Scope* scope,
+                CheckTxnStatusResponse* response) {
+  const TxnKey& key = scope->keys[0];
+  std::optional<LockRecord> lock = scope->reader.LockOf(key, request.lock_ts());
+  if (!lock) return CheckUnlocked(request, scope, response);
+  if (request.verify_is_primary() && lock->primary != key.plain) {
+    // A prewrite has named this key as its primary: the lock is left from an earlier statement.
+    if (lock->pessimistic() && !request.resolving_pessimistic_lock())
+      return CheckUnlocked(request, scope, response);
+    KeyError error;
+    *error.mutable_primary_mismatch()->mutable_lock_info() = DescribeLock(key, *lock);
+    return error;
+  }
+  // An async commit is decided by all its locks together: see CheckSecondaryLocks.
+  if (!lock->async_commit || request.force_sync_commit()) {
+    if (lock->ExpiredAt(request.current_ts())) return Expire(request, *lock, scope, response);
+    if (Push(request, scope, &*lock)) response->set_action(kvrpcpb::MinCommitTSPushed);
+  }
+  response->set_lock_ttl(std::max<uint64_t>(lock->ttl_ms, 1));  // 0 would say that it has ended.
+  *response->mutable_lock_info() = DescribeLock(key, *lock);
+  return {};
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,241 @@
+#include "server/storage/txn/command_task.h"
+
+#include <algorithm>
+
+#include "lib/base/status.h"
+
+namespace tikv::server {
+
+CommandTask::CommandTask(TxnStorage* storage, const RequestHeader& header,
+                         std::unique_ptr<Command> command)
+    : storage_(storage),
+      deps_(storage->deps_),
+      header_(header),
+      command_(std::move(command)),
+      plan_(command_->plan()),
+      keys_(plan_.keys.begin(), plan_.keys.end()) {
+  ++storage_->running_;
+  header_.replica_read = false;
+  if (plan_.access != Access::kRead) {
+    header_.stale_read = false;
+    header_.busy_threshold = Duration(0);
+  }
+  if (plan_.access == Access::kSettle) {
+    header_.disk_full_opt = std::max<uint8_t>(header_.disk_full_opt, kvrpcpb::AllowedOnAlmostFull);
+  }
+  if (plan_.sweep) sweep_from_.emplace();
+}
+
+CommandTask::~CommandTask() { --storage_->running_; }
+
+void CommandTask::Start() {
+  const uint64_t newest = std::max(Finite(plan_.read_ts), plan_.written_ts);
+  if (storage_->oracle_.Plausible(newest)) return Begin();
+  AskPd([this, newest](uint64_t now) {
+    storage_->oracle_.Plausible(newest) ? Begin()
+                                        : Fail(StorageError::FutureTimestamp(newest, now));
+  });
+}
+
+void CommandTask::Begin() {
+  storage_->barrier_.Raise(plan_.read_ts);
+  if (plan_.sweep) return FindKeys();
+  plan_.access == Access::kRead ? AwaitCommits() : LatchKeys();
+}
+
+void CommandTask::FindKeys() {
+  on_caller_ = false;
+  deps_.reads->Read<Outcome>(header_, ReadMode::kSnapshot, false,
+                             std::bind_front(&CommandTask::FindKeysIn, this),
+                             [self = shared_from_this()](Outcome found) {
+                               if (found.error) return self->Fail(std::move(found.error));
+                               self->keys_.empty() ? self->Proceed() : self->LatchKeys();
+                             });
+}
+
+CommandTask::Outcome CommandTask::FindKeysIn(const RegionView& view, ReadTurn* turn) {
+  MvccReader reader(&view, {.lower = *std::exchange(sweep_from_, std::nullopt)}, deps_.reads, turn);
+  keys_.clear();
+  size_t visits = 0;
+  size_t bytes = 0;
+  for (KeyCursor cursor(&reader, plan_.sweep->cf); cursor.key() != nullptr; cursor.Next()) {
+    const TxnKey& key = *cursor.key();
+    if (++visits > Sweep::kBatchVisits || bytes >= Sweep::kBatchBytes) {
+      sweep_from_ = key.encoded;
+      break;
+    }
+    if (!plan_.sweep->wants(&reader, key)) continue;
+    keys_.push_back(key);
+    bytes += key.encoded.size() + kMaxShortValue;
+  }
+  return {reader.TakeFailure()};
+}
+
+// Once is enough: who takes these keys afterwards commits above the read.
+void CommandTask::AwaitCommits() {
+  const ReadBarrier& barrier = storage_->barrier_;
+  const std::vector<std::string> held = plan_.range
+                                            ? barrier.Held(plan_.read_ts, header_.region, Span())
+                                            : barrier.Held(plan_.read_ts, keys_);
+  held.empty() ? Read() : Latch(KeysOf(held));
+}
+
+void CommandTask::LatchKeys() {
+  std::vector<std::string_view> encoded;
+  encoded.reserve(keys_.size());
+  for (const TxnKey& key : keys_) encoded.push_back(key.encoded);
+  Latch(encoded);
+}
+
+void CommandTask::Latch(const std::vector<std::string_view>& keys) {
+  const bool accepted =
+      storage_->latches_.Acquire(keys, [this, self = shared_from_this()](Latches::Guard guard) {
+        if (guard.waited()) on_caller_ = false;
+        if (header_.trace != nullptr) {
+          header_.trace->latched = deps_.clock->Now();
+          header_.trace->keys = keys_.size();
+        }
+        latches_ = std::move(guard);
+        if (plan_.access == Access::kRead) Release();
+        Read();
+      });
+  if (!accepted) Fail(RegionError::ServerIsBusy("scheduler is busy"));
+}
+
+void CommandTask::Read() {
+  const bool brief = !plan_.range && keys_.size() <= deps_.reads->limits().max_inline_keys;
+  deps_.reads->Read<Outcome>(header_, ReadMode::kSnapshot, on_caller_ && brief,
+                             std::bind_front(&CommandTask::RunOn, this),
+                             std::bind_front(&CommandTask::OnRun, shared_from_this()));
+}
+
+CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) {
+  for (const TxnKey& key : keys_) {
+    if (!view.Contains(key.encoded)) return {view.KeyNotInRegion(key.encoded)};
+  }
+  if (plan_.picks_commit_ts) {
+    if (!view.region().max_ts_synced) return {.unsynced = view.shared_region()};
+    hold_.emplace(&storage_->barrier_, header_.region, keys_);
+  }
+  const KeySpan span = Span();
+  MvccReader reader(&view, span, deps_.reads, turn);
+  MvccWriter writer(&reader, storage_->settings_.max_write_bytes);
+  Scope scope{reader, writer, keys_, span, hold_ ? hold_->max_ts() : 0, unfinished_};
+  Outcome outcome{.refusal = command_->Run(&scope), .changes = writer.TakeChanges()};
+  outcome.error = reader.TakeFailure();
+  outcome.changes.command.expected_term = view.term();
+  if (scope.needs_newer_ts) outcome.unsynced = view.shared_region();
+  unfinished_ = scope.unfinished;
+  return outcome;
+}
+
+void CommandTask::OnRun(Outcome outcome) {
+  if (outcome.error) return Fail(std::move(outcome.error));
+  if (outcome.unsynced != nullptr) return SyncMaxTs(std::move(outcome.unsynced));
+  if (!outcome.refusal) return Write(std::move(outcome.changes));
+  if (plan_.wait && outcome.refusal->has_locked()) return WaitForLock(*std::move(outcome.refusal));
+  Release();
+  command_->Refuse(*std::move(outcome.refusal));
+}
+
+void CommandTask::Write(MvccChanges changes) {
+  if (changes.command.empty()) return Proceed();
+  const size_t bytes = changes.command.byte_size();
+  storage_->writing_bytes_ += bytes;
+  auto written = [this, self = shared_from_this(), bytes,
+                  released = std::move(changes.released)](WriteResult result) mutable {
+    storage_->writing_bytes_ -= bytes;
+    if (header_.trace != nullptr) header_.trace->write = result.stages;
+    if (plan_.decides) result.error.MarkUndetermined();
+    if (result.error) return Fail(std::move(result.error));
+    storage_->waits_.OnReleased(std::move(released), storage_->settings_.wake_up_delay);
+    Proceed();
+  };
+  deps_.engine->AsyncWrite(header_, std::move(changes.command), std::move(written));
+}
+
+void CommandTask::Proceed() {
+  Release();
+  if (unfinished_) return LatchKeys();
+  sweep_from_ ? FindKeys() : command_->Finish();
+}
+
+// Earlier leaders served reads that this store has not seen; a timestamp from now is above them.
+void CommandTask::SyncMaxTs(std::shared_ptr<const RegionRange> region) {
+  constexpr int kMaxSyncs = 8;
+  if (++syncs_ > kMaxSyncs)
+    return Fail(RegionError::MaxTimestampNotSynced("a key is ahead of PD's time"));
+  Release();
+  AskPd([this, region = std::move(region)](uint64_t now) {
+    storage_->barrier_.Raise(now);
+    region->max_ts_synced = true;
+    LatchKeys();
+  });
+}
+
+void CommandTask::WaitForLock(KeyError locked) {
+  const WaitRule& rule = *plan_.wait;
+  const MonotonicTime now = deps_.clock->Now();
+  if (!wait_until_) {
+    const auto most =
+        std::chrono::ceil<std::chrono::milliseconds>(storage_->settings_.max_lock_wait.load());
+    const std::chrono::milliseconds asked(rule.timeout_ms);
+    wait_until_ = now + (rule.timeout_ms == 0 ? most : std::min(most, asked));
+  }
+  LockWaiter waiter{locked.locked().key(), rule.start_ts, locked.locked().lock_version(),
+                    rule.holds_locks, std::max(*wait_until_ - now, Duration(0))};
+  // Many may wait, and resolvers ask the primary for these.  Clear() would keep their memory.
+  google::protobuf::RepeatedPtrField<std::string>().Swap(
+      locked.mutable_locked()->mutable_secondaries());
+  waiter.done = std::bind_front(&CommandTask::OnWaited, shared_from_this(), std::move(locked));
+  on_caller_ = false;
+  const Latches::Guard until_queued =
+      std::move(latches_);  // From then on the task is the strand's.
+  storage_->waits_.Wait(std::move(waiter));
+}
+
+void CommandTask::OnWaited(KeyError locked, WaitEnd end) {
+  if (const auto* lock = std::get_if<ReleasedLock>(&end)) {
+    const WaitRule& rule = *plan_.wait;
+    if (rule.runs_again) return LatchKeys();
+    return command_->Refuse(
+        WriteConflict(kvrpcpb::WriteConflict::PessimisticRetry, TxnKey(lock->key), rule.start_ts,
+                      std::string(plan_.primary), {{.start_ts = lock->start_ts}, lock->commit_ts}));
+  }
+  if (auto* cycle = std::get_if<kvrpcpb::Deadlock>(&end)) {
+    KeyError error;
+    *error.mutable_deadlock() = std::move(*cycle);
+    return command_->Refuse(std::move(error));
+  }
+  command_->Refuse(std::move(locked));
+}
+
+void CommandTask::AskPd(Callback<uint64_t> then) {
+  on_caller_ = false;
+  storage_->oracle_.Fetch(
+      [self = shared_from_this(), then = std::move(then)](absl::StatusOr<uint64_t> now) mutable {
+        if (now.ok()) return std::move(then)(*now);
+        self->Fail(RegionError::MaxTimestampNotSynced(
+            fmt::format("the store needs a timestamp: {}", Message(now.status()))));
+      });
+}
+
+// No wider than need be: a seek steps over all that was deleted up to its bound.
+KeySpan CommandTask::Span() const {
+  if (plan_.range) return KeySpan::OfPlain(plan_.range->lower, plan_.range->upper);
+  if (keys_.empty()) return {};
+  const auto [first, last] = std::ranges::minmax_element(keys_, {}, &TxnKey::encoded);
+  return {first->encoded, last->End()};
+}
+
+void CommandTask::Release() {
+  hold_.reset();
+  latches_.Release();
+}
+
+void CommandTask::Fail(StorageError error) {
+  Release();
+  command_->Fail(std::move(error));
+}
+
+}  // namespace tikv::server

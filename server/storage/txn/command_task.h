@@ -1,0 +1,71 @@
+// CommandTask: the way of one command through the store.
+//
+//   Start    its timestamps are ones that PD has given out
+//   Begin    later commits lie above what it reads; a sweep finds its next keys
+//   Latch    a writer waits for its keys, a reader for the commits under way that it has to see
+//   Read     it runs on a snapshot
+//   Write    its changes are replicated, in the term of that snapshot or not at all
+//   Proceed  the next batch of a sweep, or the reply
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "server/storage/txn/txn_storage.h"
+
+namespace tikv::server {
+
+// Kept alive by the callback of the step that it waits for; one thread at a time.
+class CommandTask : public std::enable_shared_from_this<CommandTask> {
+ public:
+  CommandTask(TxnStorage* storage, const RequestHeader& header, std::unique_ptr<Command> command);
+  ~CommandTask();
+
+  void Start();
+
+ private:
+  // Of one look at the region.
+  struct Outcome {
+    StorageError error;
+    std::shared_ptr<const RegionRange> unsynced;  // It could not run, and can after SyncMaxTs.
+    Refusal refusal;
+    MvccChanges changes;
+  };
+
+  void Begin();
+  void FindKeys();
+  Outcome FindKeysIn(const RegionView& view, ReadTurn* turn);
+  void AwaitCommits();
+  void LatchKeys();
+  void Latch(const std::vector<std::string_view>& keys);
+  void Read();
+  Outcome RunOn(const RegionView& view, ReadTurn* turn);
+  void OnRun(Outcome outcome);
+  void Write(MvccChanges changes);
+  void Proceed();
+
+  void SyncMaxTs(std::shared_ptr<const RegionRange> region);
+  void WaitForLock(KeyError locked);
+  void OnWaited(KeyError locked, WaitEnd end);
+  void AskPd(Callback<uint64_t> then);
+  KeySpan Span() const;
+  void Release();
+  void Fail(StorageError error);
+
+  TxnStorage* const storage_;
+  const TxnDependencies& deps_;
+  RequestHeader header_;
+  const std::unique_ptr<Command> command_;
+  const Plan& plan_;
+  std::vector<TxnKey> keys_;
+  bool on_caller_ = true;                  // Other threads that it comes by must not read.
+  std::optional<std::string> sweep_from_;  // Encoded; nothing when no batch is left.
+  std::optional<Unfinished> unfinished_;
+  std::optional<MonotonicTime> wait_until_;
+  int syncs_ = 0;
+  Latches::Guard latches_;
+  std::optional<ReadBarrier::Hold> hold_;  // Ends before the latches do.
+};
+
+}  // namespace tikv::server

@@ -1,0 +1,21 @@
+// Drops all versions and locks of a range that no transaction uses any more.
+#include "server/storage/txn/command.h"
+
+namespace tikv::server {
+
+Plan PlanOf(const kvrpcpb::DeleteRangeRequest& request) {
+  return {.access = Access::kSettle, .range = KeyRange{request.start_key(), request.end_key()}};
+}
+
+Refusal Execute(const kvrpcpb::DeleteRangeRequest& request, Scope* scope,
+                kvrpcpb::DeleteRangeResponse*) {
+  if (request.start_key() >= request.end_key()) {
+    scope->reader.Fail(
+        RegionError::FromMessage("invalid delete range command: start_key >= end_key"));
+  } else if (!request.notify_only()) {
+    scope->writer.DeleteSpan(scope->span);
+  }
+  return {};
+}
+
+}  // namespace tikv::server

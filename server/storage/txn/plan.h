@@ -1,0 +1,102 @@
+// What a command of a transaction needs before it runs, and what it is given then.
+#pragma once
+
+#include <algorithm>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "server/storage/mvcc/mvcc_writer.h"
+
+namespace tikv::server {
+
+// A range of plain keys; "" = no bound.
+struct KeyRange {
+  std::string_view lower;
+  std::string_view upper;
+};
+
+// A command that finds its keys itself runs on a batch after the other, through the whole region.
+// They are latched only after they are found: it must look at each again.
+struct Sweep {
+  static constexpr size_t kBatchBytes = size_t{64} << 10;  // Written, roughly.
+  static constexpr size_t kBatchVisits = 4096;  // Keys looked at in one turn on the pool.
+
+  engine::Cf cf = engine::Cf::kLock;  // As for KeyCursor.
+  std::function<bool(MvccReader*, const TxnKey&)> wants;
+};
+
+// How a command waits when it is refused for a lock.
+struct WaitRule {
+  uint64_t start_ts = 0;
+
+  int64_t timeout_ms = 0;  // 0: as long as the store allows.
+  bool holds_locks = true;
+  bool runs_again = false;  // Once the lock is gone; else its client is told to retry.
+};
+
+// What a command does to its keys.
+enum class Access : uint8_t {
+  kRead,
+  kLock,    // Writes under their latches.
+  kSettle,  // The same, also on a disk that is almost full: it lets transactions end.
+};
+
+// Its views point into the request.
+struct Plan {
+  Access access = Access::kRead;
+  std::string_view primary;  // That its locks are to name.
+  // One of these three says where.
+  std::vector<std::string_view> keys;
+  std::optional<KeyRange> range;
+  std::optional<Sweep> sweep;
+  // What it finds must stay true up to this time: see ReadBarrier.
+  uint64_t read_ts = 0;
+  // The newest timestamp that it may leave in a record.
+  uint64_t written_ts = 0;
+  bool picks_commit_ts = false;
+  bool decides = picks_commit_ts;  // Its write may be what commits the transaction.
+  std::optional<WaitRule> wait;
+};
+
+// How far a sweep has come through the versions of its batch.
+struct Unfinished {
+  size_t key = 0;
+  uint64_t ts = 0;
+  std::optional<Version> last_change;  // The first put or delete that it has passed of that key.
+};
+
+// A command at its work.
+struct Scope {
+  MvccReader& reader;
+  MvccWriter& writer;
+  std::span<const TxnKey> keys;  // Of the plan, in its order, or one batch of the sweep.
+  const KeySpan& span;           // The plan's range.
+  uint64_t max_ts = 0;           // A commit_ts that it picks must lie above.
+  // While a sweep leaves this set, it runs on the same batch again and finds it here.
+  std::optional<Unfinished> unfinished;
+  bool needs_newer_ts = false;  // Set to run again, with a max_ts that is fresh from PD.
+};
+
+// The keys of a request's list of keys or of mutations.
+template <class List>
+std::vector<std::string_view> KeysOf(const List& list) {
+  std::vector<std::string_view> keys;
+  keys.reserve(list.size());
+  for (const auto& item : list) {
+    if constexpr (requires { item.key(); }) {
+      keys.push_back(item.key());
+    } else {
+      keys.push_back(item);
+    }
+  }
+  return keys;
+}
+
+// kMaxTimestamp is no point in time: 0.
+constexpr uint64_t Finite(uint64_t ts) { return ts == kMaxTimestamp ? 0 : ts; }
+
+}  // namespace tikv::server

@@ -1,0 +1,279 @@
+// The first phase (Percolator, section 2.2), for all keys of the request or for none:
+//   1. No other transaction may hold a key or have written it since this one could look.
+//   2. For async commit and 1PC a commit_ts is picked, above every read so far.  When that cannot
+//      be, the transaction falls back to two phases.
+//   3. The keys get values and locks; with 1PC versions instead of locks.
+// Clients send it again whenever a reply is lost, so it may meet what it has done itself.
+#include <absl/container/flat_hash_set.h>
+#include <fmt/core.h>
+
+#include "server/storage/txn/command.h"
+
+namespace tikv::server {
+namespace {
+
+using kvrpcpb::PrewriteRequest;
+using kvrpcpb::PrewriteResponse;
+
+// Everybody who meets the primary reads them all; clients keep to some hundreds.
+constexpr int kMaxSecondaries = 16'384;
+
+std::optional<RecordType> LockTypeOf(kvrpcpb::Op op) {
+  if (op == kvrpcpb::Put || op == kvrpcpb::Insert) return RecordType::kPut;
+  if (op == kvrpcpb::Del) return RecordType::kDelete;
+  if (op == kvrpcpb::Lock) return RecordType::kLock;
+  return std::nullopt;
+}
+
+Refusal CheckShape(const PrewriteRequest& request) {
+  const auto invalid = [](std::string_view text) { return Abort("InvalidRequest", text); };
+  const bool pessimistic = request.for_update_ts() != 0;
+  if (pessimistic && request.pessimistic_actions_size() != request.mutations_size()) {
+    return invalid("a pessimistic prewrite needs one action for each mutation");
+  }
+  if (request.secondaries_size() > kMaxSecondaries) {
+    return invalid(fmt::format("async commit of more than {} keys", kMaxSecondaries));
+  }
+  for (const auto& constraint : request.for_update_ts_constraints()) {
+    if (constraint.index() < static_cast<uint32_t>(request.mutations_size())) continue;
+    return invalid("a for_update_ts constraint names no mutation");
+  }
+  absl::flat_hash_set<std::string_view> seen;
+  for (const kvrpcpb::Mutation& mutation : request.mutations()) {
+    if (!seen.insert(mutation.key()).second) return invalid("a key is prewritten twice");
+    if (LockTypeOf(mutation.op())) continue;
+    if (mutation.op() != kvrpcpb::CheckNotExists) {
+      return invalid(fmt::format("op {} in a prewrite", static_cast<int>(mutation.op())));
+    }
+    if (pessimistic) return invalid("checkNotExists in a pessimistic prewrite");
+  }
+  return {};
+}
+
+// One mutation, and what its key looks like.
+struct Target {
+  const TxnKey& key;
+  const kvrpcpb::Mutation& mutation;
+  PrewriteRequest::PessimisticAction action;
+  std::optional<LockRecord> lock;  // Own, if step 1 is passed.
+  TxnHistory history;              // Empty under an own lock, which was given with regard to it.
+
+  bool locks() const { return mutation.op() != kvrpcpb::CheckNotExists; }
+  bool prewritten() const { return lock && !lock->pessimistic(); }
+};
+
+class Prewriter {
+ public:
+  Prewriter(const PrewriteRequest& request, Scope* scope, PrewriteResponse* response)
+      : request_(request), scope_(scope), response_(response) {}
+
+  Refusal Run() {
+    // Before any error: an acknowledgement that was lost must not turn into a failure.
+    if (const uint64_t committed = Load(); committed != 0) return Answer(committed);
+    if (IsRepeat()) return Answer(PickCommitTs());
+    if (Refusal refusal = Check(); refusal || response_->errors_size() > 0) return refusal;
+    const uint64_t commit_ts = PickCommitTs();
+    for (const Target& target : targets_) Write(target, commit_ts);
+    return Answer(commit_ts);
+  }
+
+ private:
+  // The commit_ts, if the transaction has one already.
+  uint64_t Load() {
+    targets_.reserve(scope_->keys.size());
+    for (int i = 0; i < request_.mutations_size(); ++i) {
+      const TxnKey& key = scope_->keys[i];
+      const auto action =
+          pessimistic_ ? request_.pessimistic_actions(i) : PrewriteRequest::DO_CONSTRAINT_CHECK;
+      targets_.push_back({key, request_.mutations(i), action, scope_->reader.Lock(key)});
+      Target& target = targets_.back();
+      if (target.lock && target.lock->start_ts == start_ts_) continue;
+      target.history = scope_->reader.History(key, start_ts_);
+      if (target.history.commit_ts != 0) return target.history.commit_ts;
+    }
+    return 0;
+  }
+
+  // Then keys that it only checks are not checked again: its locks may have committed it.
+  bool IsRepeat() const {
+    const auto done = [this](const Target& t) {
+      return t.prewritten() && t.lock->start_ts == start_ts_;
+    };
+    const auto due = [&](const Target& t) { return t.locks() && !done(t); };
+    return std::ranges::any_of(targets_, done) && std::ranges::none_of(targets_, due);
+  }
+
+  // Locks of others go into the reply, all of them, so that the client resolves them together.
+  Refusal Check() {
+    Refusal assertion;  // Last: it says that the client has a bug, and a conflict explains it.
+    for (const Target& target : targets_) {
+      Refusal refusal = target.lock ? CheckLock(target) : CheckVersions(target);
+      if (refusal && !refusal->has_locked()) return refusal;
+      if (refusal) {
+        scope_->reader.GiveOut(refusal->ByteSizeLong());
+        *response_->add_errors() = *std::move(refusal);
+      } else if (!assertion) {
+        assertion = CheckAssertion(target);
+      }
+    }
+    if (response_->errors_size() > 0) return {};
+    for (const auto& constraint : request_.for_update_ts_constraints()) {
+      const Target& target = targets_[constraint.index()];
+      if (!target.lock || target.prewritten()) continue;
+      if (target.lock->for_update_ts != constraint.expected_for_update_ts())
+        return LockLost(target);
+    }
+    return assertion;
+  }
+
+  Refusal CheckLock(const Target& target) {
+    const bool expected = target.action == PrewriteRequest::DO_PESSIMISTIC_CHECK;
+    if (target.lock->start_ts != start_ts_) {
+      if (expected) return LockLost(target);
+      KeyError locked = KeyIsLocked(target.key, *target.lock);
+      // To be resolved at once: no detector would see a deadlock of this wait.
+      if (pessimistic_) locked.mutable_locked()->set_lock_ttl(0);
+      return locked;
+    }
+    if (expected || target.prewritten()) return {};
+    if (!pessimistic_) return Abort("LockTypeNotMatch", target.key, start_ts_);
+    // Left by a statement that was given up, it vouches for nothing.
+    Target unlocked = target;
+    unlocked.history = scope_->reader.History(target.key, start_ts_);
+    return CheckVersions(unlocked);
+  }
+
+  Refusal CheckVersions(const Target& target) {
+    using Reason = kvrpcpb::WriteConflict;
+    const auto conflict = [&](Reason::Reason reason, const Version& other) {
+      return WriteConflict(reason, target.key, start_ts_, request_.primary_lock(), other);
+    };
+    const Version newest = target.history.newest.value_or(Version());
+    // A lock that has expired is as good as kept when nobody has used the chance.
+    if (target.action == PrewriteRequest::DO_PESSIMISTIC_CHECK && newest.commit_ts >= start_ts_) {
+      return LockLost(target);
+    }
+    if (target.history.rolled_back) {
+      return conflict(Reason::SelfRolledBack, {{.start_ts = start_ts_}, start_ts_});
+    }
+    if (target.action == PrewriteRequest::SKIP_PESSIMISTIC_CHECK) return {};
+    if (!pessimistic_ && request_.skip_constraint_check()) return {};
+    if (newest.commit_ts > start_ts_) {
+      return conflict(pessimistic_ ? Reason::LazyUniquenessCheck : Reason::Optimistic, newest);
+    }
+    const kvrpcpb::Op op = target.mutation.op();
+    const bool must_be_new = op == kvrpcpb::Insert || op == kvrpcpb::CheckNotExists;
+    if (must_be_new && scope_->reader.Visible(target.key)) return AlreadyExist(target.key);
+    return {};
+  }
+
+  Refusal CheckAssertion(const Target& target) {
+    const kvrpcpb::Assertion asserted = target.mutation.assertion();
+    const kvrpcpb::AssertionLevel level = request_.assertion_level();
+    if (asserted == kvrpcpb::None || level == kvrpcpb::Off || target.prewritten()) return {};
+    if (level == kvrpcpb::Fast && target.action != PrewriteRequest::DO_CONSTRAINT_CHECK) return {};
+    const std::optional<Version> put = scope_->reader.Visible(target.key);
+    if (put.has_value() == (asserted == kvrpcpb::Exist)) return {};
+    KeyError error;
+    kvrpcpb::AssertionFailed* failed = error.mutable_assertion_failed();
+    failed->set_start_ts(start_ts_);
+    failed->set_key(target.key.plain);
+    failed->set_assertion(asserted);
+    failed->set_existing_start_ts(put ? put->start_ts : 0);
+    failed->set_existing_commit_ts(put ? put->commit_ts : 0);
+    return error;
+  }
+
+  KeyError LockLost(const Target& target) const {
+    return Abort("PessimisticLockNotFound", target.key, start_ts_);
+  }
+
+  // 0: two phases.  A repeat says what the locks say, for others may have committed by them.
+  uint64_t PickCommitTs() const {
+    if (!request_.use_async_commit() && !request_.try_one_pc()) return 0;
+    uint64_t promised = 0;
+    const uint64_t least = std::max(scope_->max_ts + 1, request_.min_commit_ts());
+    bool locks_more = false;
+    for (const Target& target : targets_) {
+      if (!target.locks()) continue;
+      if (target.prewritten()) {
+        if (!target.lock->async_commit || request_.try_one_pc()) return 0;
+        promised = std::max(promised, target.lock->min_commit_ts);
+      } else {
+        locks_more = true;
+        // To count on from there would pass PD, and hide the commit from the next transaction.
+        scope_->needs_newer_ts |= least < LeastCommitTs(target);
+      }
+    }
+    // Nor may it say more than they do: a timestamp in no lock is unknown to those others.
+    if (!locks_more) return std::max(promised, start_ts_ + 1);
+    if (request_.max_commit_ts() != 0 && least > request_.max_commit_ts()) return 0;
+    return std::max(least, promised);
+  }
+
+  // Above the key's versions, and above readers who have pushed its lock.
+  static uint64_t LeastCommitTs(const Target& target) {
+    if (target.lock) return std::max(target.lock->for_update_ts + 1, target.lock->min_commit_ts);
+    return target.history.newest ? target.history.newest->commit_ts + 1 : 0;
+  }
+
+  void Write(const Target& target, uint64_t commit_ts) {
+    const std::optional<RecordType> type = LockTypeOf(target.mutation.op());
+    if (!type || target.prewritten() || scope_->reader.failed()) return;
+    const LockRecord before = target.lock.value_or(LockRecord());
+    LockRecord lock{
+        .type = *type,
+        .primary = request_.primary_lock(),
+        .start_ts = start_ts_,
+        .ttl_ms = std::max(request_.lock_ttl(), before.ttl_ms),
+        .for_update_ts = std::max(request_.for_update_ts(), before.for_update_ts),
+        .txn_size = request_.txn_size(),
+        .min_commit_ts = std::max({commit_ts, request_.min_commit_ts(), before.min_commit_ts}),
+        .async_commit = commit_ts != 0};
+    MvccWriter& writer = scope_->writer;
+    if (type == RecordType::kPut) writer.PutValue(target.key, target.mutation.value(), &lock);
+    if (commit_ts != 0 && request_.try_one_pc()) {
+      if (target.lock) writer.Unlock(target.key, start_ts_, commit_ts);
+      return writer.PutVersion(target.key, lock, commit_ts);
+    }
+    if (lock.async_commit && lock.primary == target.key.plain) {
+      lock.secondaries.assign(request_.secondaries().begin(), request_.secondaries().end());
+    }
+    writer.PutLock(target.key, lock);
+  }
+
+  Refusal Answer(uint64_t commit_ts) {
+    if (request_.try_one_pc()) {
+      response_->set_one_pc_commit_ts(commit_ts);
+    } else if (request_.use_async_commit()) {
+      response_->set_min_commit_ts(commit_ts);
+    }
+    return {};
+  }
+
+  const PrewriteRequest& request_;
+  Scope* const scope_;
+  PrewriteResponse* const response_;
+  const uint64_t start_ts_ = request_.start_version();
+  const bool pessimistic_ = request_.for_update_ts() != 0;
+  std::vector<Target> targets_;
+};
+
+}  // namespace
+
+Plan PlanOf(const PrewriteRequest& request) {
+  const uint64_t read_ts = std::max(request.start_version(), request.for_update_ts());
+  return {.access = Access::kLock,
+          .primary = request.primary_lock(),
+          .keys = KeysOf(request.mutations()),
+          .read_ts = read_ts,
+          .written_ts = std::max(read_ts, request.min_commit_ts()),
+          .picks_commit_ts = request.use_async_commit() || request.try_one_pc()};
+}
+
+Refusal Execute(const PrewriteRequest& request, Scope* scope, PrewriteResponse* response) {
+  if (Refusal refusal = CheckShape(request)) return refusal;
+  return Prewriter(request, scope, response).Run();
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,59 @@
+// Reads at a timestamp.
+#include "server/storage/mvcc/snapshot_read.h"
+#include "server/storage/txn/command.h"
+
+namespace tikv::server {
+
+Plan PlanOf(const kvrpcpb::GetRequest& request) {
+  return {.keys = {request.key()}, .read_ts = request.version()};
+}
+
+Refusal Execute(const kvrpcpb::GetRequest& request, Scope* scope, kvrpcpb::GetResponse* response) {
+  SnapshotRead read(&scope->reader, request.context(),
+                    {.ts = request.version(), .need_commit_ts = request.need_commit_ts()});
+  std::optional<kvrpcpb::KvPair> pair = read.Get(scope->keys[0]);
+  response->set_not_found(!pair);
+  if (!pair) return {};
+  if (pair->has_error()) return std::move(*pair->mutable_error());
+  response->set_value(std::move(*pair->mutable_value()));
+  response->set_commit_ts(pair->commit_ts());
+  return {};
+}
+
+Plan PlanOf(const kvrpcpb::BatchGetRequest& request) {
+  return {.keys = KeysOf(request.keys()), .read_ts = request.version()};
+}
+
+Refusal Execute(const kvrpcpb::BatchGetRequest& request, Scope* scope,
+                kvrpcpb::BatchGetResponse* response) {
+  SnapshotRead read(&scope->reader, request.context(),
+                    {.ts = request.version(), .need_commit_ts = request.need_commit_ts()});
+  for (const TxnKey& key : scope->keys) {
+    if (auto pair = read.Get(key)) *response->add_pairs() = *std::move(pair);
+  }
+  return {};
+}
+
+Plan PlanOf(const kvrpcpb::ScanRequest& request) {
+  KeyRange range{request.start_key(), request.end_key()};
+  if (request.reverse()) std::swap(range.lower, range.upper);
+  return {.range = range, .read_ts = request.version()};
+}
+
+Refusal Execute(const kvrpcpb::ScanRequest& request, Scope* scope,
+                kvrpcpb::ScanResponse* response) {
+  MvccReader& reader = scope->reader;
+  reader.Fail(reader.view().CheckScan(scope->span.lower, scope->span.upper, request.reverse()));
+  if (request.limit() == 0) return {};
+  SnapshotRead read(&reader, request.context(),
+                    {.ts = request.version(), .key_only = request.key_only()});
+  const uint64_t step = std::max<uint64_t>(request.sample_step(), 1);
+  uint64_t found = 0;
+  read.Scan(request.reverse(), [&](kvrpcpb::KvPair pair) {
+    if (pair.has_error() || found++ % step == 0) *response->add_pairs() = std::move(pair);
+    return static_cast<uint32_t>(response->pairs_size()) < request.limit();
+  });
+  return {};
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,64 @@
+// The ways to give locks up.
+#include "server/storage/txn/command.h"
+
+namespace tikv::server {
+namespace {
+
+// A lock that a later statement has taken again stays.
+bool IsGivenUp(const kvrpcpb::PessimisticRollbackRequest& request, MvccReader* reader,
+               const TxnKey& key) {
+  const std::optional<LockRecord> lock = reader->LockOf(key, request.start_version());
+  return lock && lock->pessimistic() && lock->for_update_ts <= request.for_update_ts();
+}
+
+}  // namespace
+
+Plan PlanOf(const kvrpcpb::BatchRollbackRequest& request) {
+  return {.access = Access::kSettle,
+          .keys = KeysOf(request.keys()),
+          .written_ts = request.start_version()};
+}
+
+Refusal Execute(const kvrpcpb::BatchRollbackRequest& request, Scope* scope,
+                kvrpcpb::BatchRollbackResponse*) {
+  for (const TxnKey& key : scope->keys) {
+    if (Refusal r = scope->writer.Rollback(key, request.start_version(), /*protect=*/false))
+      return r;
+  }
+  return {};
+}
+
+Plan PlanOf(const kvrpcpb::PessimisticRollbackRequest& request) {
+  Plan plan{.access = Access::kSettle, .keys = KeysOf(request.keys())};
+  if (plan.keys.empty()) plan.sweep = {.wants = std::bind_front(IsGivenUp, std::cref(request))};
+  return plan;
+}
+
+Refusal Execute(const kvrpcpb::PessimisticRollbackRequest& request, Scope* scope,
+                kvrpcpb::PessimisticRollbackResponse*) {
+  for (const TxnKey& key : scope->keys) {
+    if (IsGivenUp(request, &scope->reader, key)) scope->writer.Unlock(key, request.start_version());
+  }
+  return {};
+}
+
+Plan PlanOf(const kvrpcpb::CleanupRequest& request) {
+  return {
+      .access = Access::kSettle, .keys = {request.key()}, .written_ts = request.start_version()};
+}
+
+// What older clients ask of a primary instead of CheckTxnStatus.
+Refusal Execute(const kvrpcpb::CleanupRequest& request, Scope* scope,
+                kvrpcpb::CleanupResponse* response) {
+  const TxnKey& key = scope->keys[0];
+  if (const std::optional<LockRecord> lock = scope->reader.LockOf(key, request.start_version())) {
+    const bool alive = request.current_ts() != 0 && !lock->ExpiredAt(request.current_ts());
+    // An async commit may have been acknowledged: only its secondaries can tell.
+    if (alive || lock->async_commit) return KeyIsLocked(key, *lock);
+  }
+  response->set_commit_version(scope->reader.History(key, request.start_version()).commit_ts);
+  if (response->commit_version() != 0) return {};
+  return scope->writer.Rollback(key, request.start_version(), /*protect=*/true);
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,30 @@
+#include "server/storage/txn/txn_storage.h"
+
+#include "server/storage/txn/command_task.h"
+
+namespace tikv::server {
+
+TxnStorage::TxnStorage(TxnDependencies deps)
+    : deps_(std::move(deps)),
+      oracle_(deps_.timestamps, deps_.clock, deps_.strand),
+      waits_(deps_.strand, deps_.detector) {}
+
+void TxnStorage::Run(const RequestHeader& header, std::unique_ptr<Command> command) {
+  if (StorageError error = Admit(header, command->plan())) return command->Fail(std::move(error));
+  std::make_shared<CommandTask>(this, header, std::move(command))->Start();
+}
+
+StorageError TxnStorage::Admit(const RequestHeader& header, const Plan& plan) const {
+  if (plan.keys.size() > kMaxKeys) return StorageError::TooManyKeys(plan.keys.size(), kMaxKeys);
+  if (plan.access != Access::kRead) {
+    const size_t most = deps_.reads->limits().max_key_bytes;
+    if (plan.primary.size() > most) return StorageError::KeyTooLarge(plan.primary.size(), most);
+    for (const std::string_view key : plan.keys) {
+      const size_t bytes = MemcomparableSize(key.size());
+      if (bytes > most) return StorageError::KeyTooLarge(bytes, most);
+    }
+  }
+  return deps_.reads->CheckMemory(header, header.begin);
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,65 @@
+// TxnStorage: runs the commands of transactions over the replicated engine.
+#pragma once
+
+#include <atomic>
+#include <memory>
+
+#include "server/storage/locks/lock_waits.h"
+#include "server/storage/locks/read_barrier.h"
+#include "server/storage/scheduler/latches.h"
+#include "server/storage/scheduler/read_scheduler.h"
+#include "server/storage/txn/command.h"
+#include "server/storage/txn/timestamp_oracle.h"
+
+namespace tikv::server {
+
+// All must outlive the storage; threads are stopped before it goes.
+struct TxnDependencies {
+  ReplicatedEngine* engine = nullptr;
+  ReadScheduler* reads = nullptr;
+  Clock* clock = nullptr;
+  Executor* strand = nullptr;  // For those who wait for a lock or for PD.
+  TimestampSource timestamps;
+  LockWaits::Detector detector = [](const deadlock::DeadlockRequest&) {};
+};
+
+// May change at any time.
+struct TxnSettings {
+  std::atomic<size_t> max_write_bytes{size_t{8} << 20};  // Of one command.
+  std::atomic<Duration> max_lock_wait{std::chrono::seconds(1)};
+  std::atomic<Duration> wake_up_delay{std::chrono::milliseconds(20)};  // See LockWaits.
+};
+
+// Thread-safe.
+class TxnStorage {
+ public:
+  static constexpr size_t kMaxKeys = 131'072;  // Of one command.
+
+  explicit TxnStorage(TxnDependencies deps);
+
+  // The command ends inside the call or on any thread, the raft thread too.  Only leaders serve: a
+  // follower does not know of the commits that are under way.
+  void Run(const RequestHeader& header, std::unique_ptr<Command> command);
+
+  TxnSettings& settings() { return settings_; }
+  LockWaits& waits() { return waits_; }
+  // Commands under way, and the bytes of theirs that are being replicated.
+  size_t running() const { return running_; }
+  size_t writing_bytes() const { return writing_bytes_; }
+
+ private:
+  friend class CommandTask;
+
+  StorageError Admit(const RequestHeader& header, const Plan& plan) const;
+
+  const TxnDependencies deps_;
+  TxnSettings settings_;
+  std::atomic<size_t> running_{0};
+  std::atomic<size_t> writing_bytes_{0};
+  TimestampOracle oracle_;
+  ReadBarrier barrier_;
+  Latches latches_;
+  LockWaits waits_;
+};
+
+}  // namespace tikv::server

@@ -1,0 +1,303 @@
+// What the conformance suite cannot bring about from outside: races, lost leadership, a PD that is
+// away, garbage.
+#include "server/storage/txn/txn_storage.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "lib/sim/scheduler.h"
+#include "server/storage/testing/fake_replicated_engine.h"
+
+namespace tikv::server {
+namespace {
+
+using namespace kvrpcpb;  // NOLINT: every line names a message.
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+using testing::HasSubstr;
+
+PrewriteRequest Puts(uint64_t start_ts, const std::vector<std::string>& keys,
+                     const std::string& value = "v") {
+  PrewriteRequest request;
+  request.set_start_version(start_ts);
+  request.set_primary_lock(keys[0]);
+  for (const std::string& key : keys) {
+    Mutation* mutation = request.add_mutations();
+    mutation->set_op(value.empty() ? Del : Put);
+    mutation->set_key(key);
+    mutation->set_value(value);
+  }
+  return request;
+}
+
+PrewriteRequest OnePc(PrewriteRequest request) {
+  request.set_try_one_pc(true);
+  return request;
+}
+
+GetRequest GetAt(uint64_t ts, const std::string& key) {
+  GetRequest request;
+  request.set_version(ts);
+  request.set_key(key);
+  return request;
+}
+
+PessimisticLockRequest LockOf(uint64_t start_ts, const std::string& key) {
+  PessimisticLockRequest request;
+  request.set_start_version(start_ts);
+  request.set_for_update_ts(start_ts);
+  request.set_primary_lock(key);
+  request.set_wake_up_mode(WakeUpModeForceLock);
+  request.add_mutations()->set_op(PessimisticLock);
+  request.mutable_mutations(0)->set_key(key);
+  return request;
+}
+
+class TxnStorageTest : public testing::Test {
+ protected:
+  // The reply, once there is one.
+  template <class Response, class Request>
+  std::shared_ptr<std::optional<Response>> Send(const Request& request) {
+    auto reply = std::make_shared<std::optional<Response>>();
+    storage_.Run({.region = region_},
+                 NewCommand(request, Callback<Response>([reply](Response r) { *reply = r; })));
+    scheduler_.RunReady();
+    return reply;
+  }
+  template <class Response, class Request>
+  Response Call(const Request& request) {
+    return Send<Response>(request)->value();
+  }
+
+  CommitResponse Commit(uint64_t start_ts, uint64_t commit_ts, const std::string& key) {
+    CommitRequest request;
+    request.set_start_version(start_ts);
+    request.set_commit_version(commit_ts);
+    request.add_keys(key);
+    return Call<CommitResponse>(request);
+  }
+  void Write(uint64_t commit_ts, const std::string& key, const std::string& value) {
+    Call<PrewriteResponse>(Puts(commit_ts - 1, {key}, value));
+    ASSERT_FALSE(Commit(commit_ts - 1, commit_ts, key).has_error());
+  }
+  void Rollback(uint64_t start_ts, const std::string& key) {
+    BatchRollbackRequest request;
+    request.set_start_version(start_ts);
+    request.add_keys(key);
+    ASSERT_FALSE(Call<BatchRollbackResponse>(request).has_error());
+  }
+  CheckTxnStatusResponse Check(uint64_t start_ts, const std::string& key) {
+    CheckTxnStatusRequest request;
+    request.set_lock_ts(start_ts);
+    request.set_primary_key(key);
+    request.set_rollback_if_not_exist(true);
+    request.set_verify_is_primary(true);
+    return Call<CheckTxnStatusResponse>(request);
+  }
+  std::string Get(uint64_t ts, const std::string& key) {
+    return Call<GetResponse>(GetAt(ts, key)).value();
+  }
+  int Entries(engine::Cf cf) {
+    int count = 0;
+    const auto it = engine_.kv().NewIterator(cf, {});
+    for (it->SeekToFirst(); it->Valid(); it->Next()) ++count;
+    return count;
+  }
+
+  std::optional<uint64_t> pd_time_ = 1;  // Nothing: PD does not answer.
+  RegionId region_{7};
+  sim::Scheduler scheduler_;
+  sim::Machine machine_{&scheduler_, "store"};
+  std::unique_ptr<Executor> strand_ = machine_.NewStrand("all");
+  FakeReplicatedEngine engine_;
+  ReadScheduler reads_{&engine_, strand_.get(), machine_.clock(), {.max_result_bytes = 1 << 20}};
+  TxnStorage storage_{{&engine_, &reads_, machine_.clock(), strand_.get(), [this](auto done) {
+                         if (pd_time_) std::move(done)(*pd_time_);
+                       }}};
+};
+
+TEST_F(TxnStorageTest, ReadersWaitOnlyForACommitUnderWayThatTheyMustSee) {
+  engine_.hold_writes = true;
+  const auto written = Send<PrewriteResponse>(OnePc(Puts(10, {"a"})));
+  ScanRequest scan;
+  scan.set_version(20);
+  scan.set_limit(9);
+  const auto scanned = Send<ScanResponse>(scan);
+  const auto got = Send<GetResponse>(GetAt(20, "a"));
+  EXPECT_EQ(Get(10, "a"), "");
+  EXPECT_EQ(Get(20, "b"), "");
+  region_ = RegionId(8);
+  EXPECT_TRUE(*Send<ScanResponse>(scan)) << "not for another region";
+  engine_.ApplyHeld();
+  scheduler_.RunReady();
+  EXPECT_EQ(written->value().one_pc_commit_ts(), 11);
+  EXPECT_EQ(got->value().value(), "v");
+  EXPECT_EQ(scanned->value().pairs_size(), 1);
+  EXPECT_EQ(storage_.running(), 0);
+}
+
+TEST_F(TxnStorageTest, ANewLeaderCommitsAboveWhatOthersMayHaveRead) {
+  Get(5, "a");
+  pd_time_.reset();
+  const auto early = Send<PrewriteResponse>(OnePc(Puts(10, {"a"})));
+  scheduler_.RunFor(TimestampOracle::kPatience + seconds(1));
+  EXPECT_TRUE(early->value().region_error().has_max_timestamp_not_synced());
+  pd_time_ = 500;
+  EXPECT_EQ(Call<PrewriteResponse>(OnePc(Puts(10, {"a"}))).one_pc_commit_ts(), 501);
+}
+
+TEST_F(TxnStorageTest, NothingIsWrittenInAnotherTermThanItWasCheckedIn) {
+  engine_.write_term = 7;
+  EXPECT_TRUE(Call<PrewriteResponse>(Puts(10, {"a"})).region_error().has_not_leader());
+  EXPECT_EQ(Entries(engine::Cf::kLock), 0);
+}
+
+TEST_F(TxnStorageTest, ATimestampFromTheFutureCountsOnlyOncePdHasReachedIt) {
+  const uint64_t far = uint64_t{60'000} << 18;
+  EXPECT_THAT(Call<GetResponse>(GetAt(far, "a")).error().abort(), HasSubstr("ahead of PD"));
+  EXPECT_EQ(Call<PrewriteResponse>(OnePc(Puts(10, {"a"}))).one_pc_commit_ts(), 11);
+  pd_time_ = far;
+  EXPECT_EQ(Get(far, "a"), "v");
+}
+
+TEST_F(TxnStorageTest, ARepeatOfWhatCommittedSucceedsWhateverCameSince) {
+  PrewriteRequest request = OnePc(Puts(10, {"a", "b"}));
+  request.mutable_mutations(0)->set_op(CheckNotExists);
+  EXPECT_EQ(Call<PrewriteResponse>(request).one_pc_commit_ts(), 11);
+  Write(20, "a", "other");
+  Write(20, "b", "other");
+  EXPECT_EQ(Call<PrewriteResponse>(request).one_pc_commit_ts(), 11);
+}
+
+TEST_F(TxnStorageTest, SoDoesARepeatOfAnAsyncCommitThatHasAllItsLocks) {
+  PrewriteRequest request = Puts(10, {"a", "b"});
+  request.set_use_async_commit(true);
+  request.mutable_mutations(1)->set_op(CheckNotExists);
+  EXPECT_EQ(Call<PrewriteResponse>(request).min_commit_ts(), 11);
+  Call<PrewriteResponse>(Puts(20, {"b"}));
+  EXPECT_EQ(Call<PrewriteResponse>(request).min_commit_ts(), 11);
+}
+
+TEST_F(TxnStorageTest, ACommitThatAnotherLeaderDecidesIsToldAsUndetermined) {
+  Call<PrewriteResponse>(Puts(10, {"a"}));
+  engine_.loses_writes = true;
+  EXPECT_TRUE(Commit(10, 11, "a").region_error().has_undetermined_result());
+  EXPECT_TRUE(
+      Call<PrewriteResponse>(OnePc(Puts(20, {"b"}))).region_error().has_undetermined_result());
+  EXPECT_FALSE(Call<PrewriteResponse>(Puts(20, {"b"})).region_error().has_undetermined_result());
+}
+
+TEST_F(TxnStorageTest, UncheckedWritesOfOneKeyDoNotCountPastPd) {
+  pd_time_ = 30;
+  EXPECT_EQ(Call<PrewriteResponse>(OnePc(Puts(10, {"a"}))).one_pc_commit_ts(), 31);
+  PrewriteRequest blind = OnePc(Puts(20, {"a"}));
+  blind.set_for_update_ts(20);
+  blind.add_pessimistic_actions(PrewriteRequest::SKIP_PESSIMISTIC_CHECK);
+  EXPECT_TRUE(Call<PrewriteResponse>(blind).region_error().has_max_timestamp_not_synced());
+  pd_time_ = 31;
+  EXPECT_EQ(Call<PrewriteResponse>(blind).one_pc_commit_ts(), 32);
+}
+
+TEST_F(TxnStorageTest, ALeftOverLockOnThePrimaryDoesNotStopItsResolver) {
+  PessimisticLockRequest left = LockOf(10, "a");
+  left.set_primary_lock("earlier");
+  Call<PessimisticLockResponse>(left);
+  EXPECT_EQ(Check(10, "a").action(), LockNotExistRollback);
+  EXPECT_EQ(Entries(engine::Cf::kLock), 0);
+}
+
+TEST_F(TxnStorageTest, ACommitInThePlaceOfARollbackKeepsThat) {
+  Call<PrewriteResponse>(Puts(10, {"a"}));
+  EXPECT_EQ(Check(11, "a").action(), LockNotExistRollback);
+  Commit(10, 11, "a");
+  EXPECT_EQ(Get(11, "a"), "v");
+  EXPECT_EQ(Call<PrewriteResponse>(Puts(11, {"a"})).errors_size(), 1);
+}
+
+TEST_F(TxnStorageTest, ALiveLockWithoutTtlIsNotToldAsRolledBack) {
+  Call<PrewriteResponse>(Puts(10, {"a"}));
+  EXPECT_GT(Check(10, "a").lock_ttl(), 0);
+}
+
+TEST_F(TxnStorageTest, TheOldestWaiterGetsTheLockAndTheOtherWaitsOn) {
+  Call<PessimisticLockResponse>(LockOf(10, "a"));
+  const auto young = Send<PessimisticLockResponse>(LockOf(30, "a"));
+  const auto old = Send<PessimisticLockResponse>(LockOf(20, "a"));
+  Rollback(10, "a");
+  EXPECT_EQ(old->value().errors_size(), 0);
+  scheduler_.RunFor(milliseconds(990));
+  EXPECT_FALSE(*young);
+  scheduler_.RunFor(milliseconds(20));
+  EXPECT_EQ(young->value().errors(0).locked().lock_version(), 20);
+}
+
+TEST_F(TxnStorageTest, SmallRequestsMakeNoHugeWritesOrReplies) {
+  storage_.settings().max_write_bytes = 20'000;
+  PrewriteRequest request = Puts(10, {"a", "b", "c"});
+  request.set_primary_lock(std::string(8'000, 'p'));
+  EXPECT_TRUE(Call<PrewriteResponse>(request).region_error().has_raft_entry_too_large());
+  request.set_primary_lock(std::string(9'000, 'p'));
+  EXPECT_THAT(Call<PrewriteResponse>(request).errors(0).abort(), HasSubstr("KeyTooLarge"));
+  request = Puts(10, {"a"});
+  for (int i = 0; i < 20'000; ++i) request.add_secondaries();
+  EXPECT_THAT(Call<PrewriteResponse>(request).errors(0).abort(), HasSubstr("async commit of more"));
+  storage_.settings().max_write_bytes = 1 << 20;
+  Write(20, "a", std::string(400'000, 'v'));
+  BatchGetRequest many;
+  many.set_version(20);
+  for (int i = 0; i < 3; ++i) many.add_keys("a");
+  EXPECT_THAT(Call<BatchGetResponse>(many).error().abort(), HasSubstr("ResultTooLarge"));
+}
+
+TEST_F(TxnStorageTest, ScansPassOverManyVersionsAndOverRawKeys) {
+  for (uint64_t ts = 10; ts <= 300; ts += 10) {
+    for (const char* key : {"a", "b", "c"}) Write(ts, key, key + std::to_string(ts));
+  }
+  engine::WriteBatch raw;
+  for (const engine::Cf cf : engine::kDataCfs) raw.Put(cf, "zbb", "raw");
+  ASSERT_TRUE(engine_.kv().Write(&raw).ok());
+  for (const bool reverse : {false, true}) {
+    ScanRequest scan;
+    scan.set_version(155);
+    scan.set_limit(9);
+    scan.set_reverse(reverse);
+    const auto reply = Call<ScanResponse>(scan);
+    std::string values;
+    for (const KvPair& pair : reply.pairs()) values += pair.value();
+    EXPECT_EQ(values, reverse ? "c150b150a150" : "a150b150c150");
+  }
+}
+
+TEST_F(TxnStorageTest, GarbageGoesAndWhatTheSafePointSeesStays) {
+  const std::string large(300, 'x');
+  for (const uint64_t ts : {10, 20, 40}) Write(ts, "a", large + std::to_string(ts));
+  Rollback(25, "a");
+  Write(10, "b", large);
+  Write(20, "b", "");
+  GCRequest request;
+  request.set_safe_point(30);
+  Call<GCResponse>(request);
+  EXPECT_EQ(Get(30, "a"), large + "20");
+  EXPECT_EQ(Get(40, "a"), large + "40");
+  EXPECT_EQ(Entries(engine::Cf::kWrite), 2);
+  EXPECT_EQ(Entries(engine::Cf::kDefault), 2);
+}
+
+TEST_F(TxnStorageTest, ADeletedKeyIsNotBackBetweenTwoBatchesOfGarbage) {
+  const std::string key(7000, 'k');
+  for (uint64_t ts = 10; ts <= 300; ts += 10) Write(ts, key, ts < 300 ? "v" : "");
+  engine_.hold_writes = true;
+  GCRequest request;
+  request.set_safe_point(300);
+  int batches = 0;
+  for (const auto done = Send<GCResponse>(request); !*done; ++batches) {
+    engine_.ApplyHeld();
+    EXPECT_EQ(Get(300, key), "");
+  }
+  EXPECT_GT(batches, 2);
+  EXPECT_EQ(Entries(engine::Cf::kWrite), 0);
+}
+
+}  // namespace
+
+}  // namespace tikv::server
