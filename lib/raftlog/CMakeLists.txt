@@ -2,6 +2,6 @@
 tikv_library(NAME lib_raftlog
   SOURCES cleaning.cc format.cc log_batch.cc log_index.cc raft_log.cc reading.cc recovery.cc segment.cc tail_cache.cc
   DEPS lib_env absl::function_ref)
-tikv_test(NAME lib_raftlog_test
+tikv_test(NAME lib_raftlog_test SLOW "*ManyLivesUnderEveryFault"
   SOURCES crash_test.cc raft_log_test.cc
   DEPS lib_raftlog lib_env_posix lib_sim)

@@ -11,6 +11,6 @@ tikv_library(NAME operator_node
        lib_http lib_http_rest lib_log lib_metrics OpenSSL::SSL)
 tikv_binary(NAME tikv-operator SOURCES main.cc DEPS operator_node)
 
-tikv_test(NAME operator_node_test SLOW "*SurvivesItsDeathAtAnyWrite:*ADeadMachinesStoreIsReplaced"
+tikv_test(NAME operator_node_test SLOW "*SurvivesItsDeathAtAnyWrite:*ADeadMachinesStoreIsReplaced:*StaleCachesDoNoHarm:*NothingIsWrittenWhile*"
   SOURCES clusters_test.cc command_test.cc testing/world.cc ../reconcile/testing/fake_pd.cc
   DEPS operator_node operator_kube_fake lib_sim)

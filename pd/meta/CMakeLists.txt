@@ -8,7 +8,7 @@ tikv_library(NAME pd_meta PCH proto
           replica/snapshot_file.cc replica/snapshot_receiver.cc replica/snapshot_sender.cc
           replicated_store.cc replicated_store_members.cc storage.cc watch_hub.cc
   DEPS pd_meta_mvcc lib_env lib_raft lib_raftlog lib_rpc)
-tikv_test(NAME pd_meta_test PCH proto
+tikv_test(NAME pd_meta_test PCH proto SLOW "*TellsWhenWhatWasCompactedIsGone"
   SOURCES lessor_test.cc mvcc/state_machine_test.cc replica/peer_transport_test.cc replica/replica_files_test.cc
           replica/replica_peers_test.cc replicated_store_test.cc watch_hub_test.cc
   DEPS pd_meta lib_engine_mem lib_env_posix lib_rpc_sim lib_sim)

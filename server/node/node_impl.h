@@ -168,7 +168,7 @@ class Node::Impl {
   std::optional<TxnStorage> txn_storage_;
   std::optional<TxnCommands> txn_commands_;
   std::optional<GcWorker> gc_worker_;
-  DeadlockService deadlocks_{&clock_};
+  DeadlockService deadlocks_{&clock_, &metrics_};
   std::optional<TikvService> tikv_service_;
   HealthService health_;
   std::optional<DebugService> debug_;

@@ -18,7 +18,8 @@ void Node::Impl::StartStorage() {
 
 void Node::Impl::StartTransactions() {
   txn_storage_.emplace(TxnDependencies{
-      regions_.get(), &*reads_, &clock_, &completions_, std::bind_front(&PdClient::Tso, &*pd_),
+      regions_.get(), &*reads_, &clock_, &completions_, &metrics_,
+      std::bind_front(&PdClient::Tso, &*pd_),
       [this](const deadlock::DeadlockRequest& request) { detector_->Tell(request); }});
   detector_.emplace(&*pd_, &streams_, &clock_, &completions_,
                     std::bind_front(&LockWaits::OnDeadlock, &txn_storage_->waits()));
@@ -33,6 +34,8 @@ void Node::Impl::StartTransactions() {
       samples->AddGauge(name, "Commands of transactions under way.", {},
                         static_cast<double>(txn_storage_->running()));
     }
+    samples->AddGauge("tikv_concurrency_manager_max_ts", "Timestamp of the newest read.", {},
+                      static_cast<double>(txn_storage_->max_ts()));
     samples->AddGauge("tikv_scheduler_writing_bytes", "Bytes that they are writing.", {},
                       static_cast<double>(txn_storage_->writing_bytes()));
   });

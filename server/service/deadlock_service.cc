@@ -22,6 +22,12 @@ class DeadlockService::Stream : public rpc::TypedStreamHandler<deadlock::Deadloc
   const rpc::TypedStream<deadlock::DeadlockResponse> out_;
 };
 
+DeadlockService::DeadlockService(Clock* clock, metrics::Registry* registry)
+    : clock_(clock),
+      seconds_(registry->AddHistogram("tikv_lock_manager_detect_duration",
+                                      "Time of searches for a deadlock.",
+                                      metrics::ExponentialBounds(0.0001, 2, 20))) {}
+
 void DeadlockService::Register(rpc::Server* server) {
   rpc::Stream<deadlock::DeadlockRequest, deadlock::DeadlockResponse>(
       *server, std::string(kDetectPath),
@@ -40,7 +46,12 @@ void DeadlockService::SetLongestWait(Duration wait) {
 std::optional<deadlock::DeadlockResponse> DeadlockService::Apply(
     const deadlock::DeadlockRequest& request) {
   const std::lock_guard lock(mutex_);
-  return graph_.Apply(request, clock_->Now());
+  const MonotonicTime begin = clock_->Now();
+  std::optional<deadlock::DeadlockResponse> found = graph_.Apply(request, begin);
+  if (request.tp() == deadlock::Detect) {
+    seconds_.Observe(std::chrono::duration<double>(clock_->Now() - begin).count());
+  }
+  return found;
 }
 
 }  // namespace tikv::server

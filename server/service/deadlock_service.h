@@ -4,6 +4,7 @@
 
 #include <mutex>
 
+#include "lib/metrics/metrics.h"
 #include "lib/rpc/server.h"
 #include "server/storage/locks/wait_for_graph.h"
 
@@ -11,10 +12,10 @@ namespace tikv::server {
 
 inline constexpr std::string_view kDetectPath = "/deadlock.Deadlock/Detect";
 
-// Thread-safe.  Must outlive the server it registers with, and `clock` it.
+// Thread-safe.  Must outlive the server it registers with, and its arguments it.
 class DeadlockService {
  public:
-  explicit DeadlockService(Clock* clock) : clock_(clock) {}
+  DeadlockService(Clock* clock, metrics::Registry* registry);
 
   void Register(rpc::Server* server);
   // How long stores let a request wait at most.
@@ -26,6 +27,7 @@ class DeadlockService {
   std::optional<deadlock::DeadlockResponse> Apply(const deadlock::DeadlockRequest& request);
 
   Clock* const clock_;
+  metrics::Histogram& seconds_;
   std::mutex mutex_;
   WaitForGraph graph_;  // Guarded by mutex_.
 };

@@ -107,7 +107,8 @@ class TikvServiceTest : public testing::Test {
   RawStorage storage_{ApiVersion::kV1, &engine_, &reads_, &clock_};
   RequestGate gate_{ClusterId(7), ApiVersion::kV1, &clock_};
   RawCommands raw_{&gate_, &storage_};
-  TxnStorage transactions_{{&engine_, &reads_, &clock_, &completions_,
+  metrics::Registry metrics_;
+  TxnStorage transactions_{{&engine_, &reads_, &clock_, &completions_, &metrics_,
                             [](auto done) { std::move(done)(uint64_t{1} << 40); }}};
   TxnCommands txn_{&gate_, &transactions_, &clock_};
   HealthFeedbackSource feedback_{StoreId(3), &clock_};

@@ -102,7 +102,8 @@ class Node {
   RawStorage storage_{api_, &engine_, &reads_, &clock_};
   RequestGate gate_{ClusterId(7), api_, &clock_};
   RawCommands raw_{&gate_, &storage_};
-  TxnStorage transactions_{{&engine_, &reads_, &clock_, &completions_,
+  metrics::Registry metrics_;
+  TxnStorage transactions_{{&engine_, &reads_, &clock_, &completions_, &metrics_,
                             [](auto done) { std::move(done)(uint64_t{1} << 40); }}};
   TxnCommands txn_{&gate_, &transactions_, &clock_};
   HealthFeedbackSource feedback_{StoreId(3), &clock_};

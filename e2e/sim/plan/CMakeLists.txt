@@ -2,6 +2,6 @@ tikv_library(NAME e2e_sim_plan
   SOURCES draw.cc plan.cc shrink.cc text.cc validate.cc yaml.cc
   DEPS lib_config lib_env absl::strings yaml-cpp)
 
-tikv_test(NAME e2e_sim_plan_test SLOW "PlanText.ReadsBackWhatItPrints:DrawPlan.SeedsDifferAndSwarm"
+tikv_test(NAME e2e_sim_plan_test SLOW "PlanText.ReadsBackWhatItPrints:DrawPlan.SeedsDifferAndSwarm:Shrink.FindsTheCause"
   SOURCES plan_test.cc
   DEPS e2e_sim_plan)

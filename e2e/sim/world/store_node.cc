@@ -176,6 +176,7 @@ absl::Status StoreNode::Process::Serve() {
   gate.emplace(pd->cluster_id(), kApi, clock);
   reads.emplace(regions.get(), read_pool.get(), clock);
   txn_storage.emplace(server::TxnDependencies{regions.get(), &*reads, clock, completions.get(),
+                                              &registry,
                                               std::bind_front(&server::PdClient::Tso, &*pd)});
   txn_commands.emplace(&*gate, &*txn_storage, clock);
   raw_storage.emplace(kApi, regions.get(), &*reads, clock);

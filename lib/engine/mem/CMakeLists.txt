@@ -2,6 +2,6 @@
 tikv_library(NAME lib_engine_mem
   SOURCES changes_file.cc journal.cc mem_engine.cc store.cc versions.cc
   DEPS lib_engine lib_env absl::function_ref)
-tikv_test(NAME lib_engine_mem_test
+tikv_test(NAME lib_engine_mem_test SLOW "*EveryOperationIsASafePlaceToStop"
   SOURCES crash_test.cc mem_engine_test.cc
   DEPS lib_engine_mem lib_sim)

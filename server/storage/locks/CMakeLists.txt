@@ -2,7 +2,7 @@ find_library(FARMHASH libfarmhash.a REQUIRED)
 
 tikv_library(NAME server_storage_locks
   SOURCES lock_waits.cc read_barrier.cc wait_for_graph.cc
-  DEPS server_storage_mvcc lib_env proto ${FARMHASH}
+  DEPS server_storage_mvcc lib_env lib_metrics proto ${FARMHASH}
   PCH proto)
 
 tikv_test(NAME server_storage_locks_test

@@ -17,11 +17,32 @@ deadlock::WaitForEntry EntryOf(const LockWaiter& waiter) {
 
 }  // namespace
 
+LockWaits::LockWaits(Clock* clock, Executor* strand, Detector detector, metrics::Registry* registry)
+    : clock_(clock),
+      strand_(strand),
+      detector_(std::move(detector)),
+      tasks_(registry->AddCounterFamily("tikv_lock_manager_task_counter",
+                                        "Waits for locks, and wake-ups.", {"type"})),
+      deadlocks_(registry
+                     ->AddCounterFamily("tikv_lock_manager_error_counter",
+                                        "Waits that ended badly.", {"type"})
+                     .With({"deadlock"})),
+      waiters_(registry
+                   ->AddGaugeFamily("tikv_lock_wait_queue_entries_gauge_vec",
+                                    "Requests that wait for a lock.", {"type"})
+                   .With({"waiters"})),
+      seconds_(registry->AddHistogram("tikv_lock_manager_waiter_lifetime_duration",
+                                      "Time of waits for a lock.",
+                                      metrics::ExponentialBounds(0.00001, 2, 26))) {}
+
 void LockWaits::Wait(LockWaiter waiter) {
   if (++count_ > kMaxWaiters) waiter.patience = Duration(0);
   strand_->Post([this, waiter = std::move(waiter)]() mutable {
     Place place{waiter.key, waiter.start_ts, ++serial_};
-    const auto it = queue_.emplace(std::move(place), Waiting{std::move(waiter)}).first;
+    const auto it =
+        queue_.emplace(std::move(place), Waiting{std::move(waiter), clock_->Now()}).first;
+    waits_.Add();
+    waiters_.Set(static_cast<double>(queue_.size()));
     EndAfter(it, it->second.waiter.patience);
     Tell(deadlock::Detect, it->second);
   });
@@ -46,6 +67,7 @@ void LockWaits::OnDeadlock(deadlock::DeadlockResponse found) {
       error.set_deadlock_key_hash(found.deadlock_key_hash());
       error.set_deadlock_key(found.deadlock_key());
       *error.mutable_wait_chain() = found.wait_chain();
+      deadlocks_.Add();
       return End(it, std::move(error));
     }
   });
@@ -70,6 +92,7 @@ void LockWaits::Wake(const ReleasedLock& lock, Duration delay) {
     it->second.released = lock;
     EndAfter(it, delay);
   }
+  wake_ups_.Add();
   End(oldest, lock);
 }
 
@@ -85,6 +108,8 @@ void LockWaits::End(Queue::iterator it, WaitEnd end) {
   Waiting waiting = std::move(it->second);
   queue_.erase(it);
   --count_;
+  waiters_.Set(static_cast<double>(queue_.size()));
+  seconds_.Observe(std::chrono::duration<double>(clock_->Now() - waiting.since).count());
   strand_->Cancel(waiting.timer);
   Tell(deadlock::CleanUpWaitFor, waiting);
   std::move(waiting.waiter.done)(std::move(end));

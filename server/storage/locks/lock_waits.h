@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "lib/env/executor.h"
+#include "lib/metrics/metrics.h"
 #include "proto/deadlock.pb.h"
 #include "server/storage/mvcc/mvcc_writer.h"
 
@@ -37,8 +38,7 @@ class LockWaits {
   // Tells whoever has the cluster's WaitForGraph, or fails to; called on the strand.
   using Detector = std::function<void(deadlock::DeadlockRequest)>;
 
-  LockWaits(Executor* strand, Detector detector)
-      : strand_(strand), detector_(std::move(detector)) {}
+  LockWaits(Clock* clock, Executor* strand, Detector detector, metrics::Registry* registry);
 
   // Both under the key's latch, or a release could pass between seeing a lock and waiting for it.
   void Wait(LockWaiter waiter);
@@ -52,6 +52,7 @@ class LockWaits {
   using Place = std::tuple<std::string, uint64_t, uint64_t>;  // Key, start_ts, a serial number.
   struct Waiting {
     LockWaiter waiter;
+    MonotonicTime since;
     TimerId timer = TimerId::kNone;
     std::optional<ReleasedLock> released;  // Then it only lets an older one go first.
   };
@@ -62,12 +63,20 @@ class LockWaits {
   void End(Queue::iterator it, WaitEnd end);
   void Tell(deadlock::DeadlockRequestType type, const Waiting& waiting);
 
+  Clock* const clock_;
   Executor* const strand_;
   const Detector detector_;
   std::atomic<size_t> count_{0};  // Also of those on their way to the strand.
   // On the strand.
   Queue queue_;
   uint64_t serial_ = 0;
+
+  metrics::Family<metrics::Counter>& tasks_;
+  metrics::Counter& waits_ = tasks_.With({"wait_for"});
+  metrics::Counter& wake_ups_ = tasks_.With({"wake_up"});
+  metrics::Counter& deadlocks_;
+  metrics::Gauge& waiters_;
+  metrics::Histogram& seconds_;
 };
 
 }  // namespace tikv::server

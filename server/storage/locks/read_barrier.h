@@ -45,6 +45,7 @@ class ReadBarrier {
 
   // Later commits lie above `ts`; kMaxTimestamp does not count.
   void Raise(uint64_t ts);
+  uint64_t max_ts() const { return max_ts_; }
   // Held keys, encoded, whose commit a read at `ts` may have to see.
   std::vector<std::string> Held(uint64_t ts, std::span<const TxnKey> keys) const;
   // One key for each such commit.  That of another region, from which this one is split off, is

@@ -19,6 +19,7 @@ struct TxnDependencies {
   ReadScheduler* reads = nullptr;
   Clock* clock = nullptr;
   Executor* strand = nullptr;  // For those who wait for a lock or for PD.
+  metrics::Registry* metrics = nullptr;
   TimestampSource timestamps;
   LockWaits::Detector detector = [](const deadlock::DeadlockRequest&) {};
 };
@@ -43,6 +44,7 @@ class TxnStorage {
 
   TxnSettings& settings() { return settings_; }
   LockWaits& waits() { return waits_; }
+  uint64_t max_ts() const { return barrier_.max_ts(); }
   // Commands under way, and the bytes of theirs that are being replicated.
   size_t running() const { return running_; }
   size_t writing_bytes() const { return writing_bytes_; }

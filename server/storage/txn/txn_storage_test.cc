@@ -111,9 +111,11 @@ class TxnStorageTest : public testing::Test {
   std::unique_ptr<Executor> strand_ = machine_.NewStrand("all");
   FakeReplicatedEngine engine_;
   ReadScheduler reads_{&engine_, strand_.get(), machine_.clock(), {.max_result_bytes = 1 << 20}};
-  TxnStorage storage_{{&engine_, &reads_, machine_.clock(), strand_.get(), [this](auto done) {
-                         if (pd_time_) std::move(done)(*pd_time_);
-                       }}};
+  metrics::Registry metrics_;
+  TxnStorage storage_{
+      {&engine_, &reads_, machine_.clock(), strand_.get(), &metrics_, [this](auto done) {
+         if (pd_time_) std::move(done)(*pd_time_);
+       }}};
 };
 
 TEST_F(TxnStorageTest, ReadersWaitOnlyForACommitUnderWayThatTheyMustSee) {
