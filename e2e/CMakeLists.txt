@@ -24,7 +24,7 @@ set_tests_properties(e2e_tidy_rules PROPERTIES LABELS e2e TIMEOUT 60)
 
 tikv_e2e(NAME wire DIR wire TIMEOUT 300 COMMAND go test -count=1 ./...)
 tikv_e2e(NAME history DIR . TIMEOUT 300
-  COMMAND go test -count=1 ./process/history ./process/network ./process/chaos)
+  COMMAND go test -count=1 ./process/history ./process/network ./process/raw ./process/chaos)
 
 # Black-box suites that the originals pass: PD.
 # Left out are cases of what is not built: changes of placement rules and of region labels.

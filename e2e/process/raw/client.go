@@ -231,6 +231,7 @@ func (c *Client) once(ctx context.Context, key []byte, to where, do call) (again
 	header.Peer = peer
 	store, err := c.store(ctx, peer.StoreId)
 	if err != nil {
+		c.forget(r)
 		c.observe("PD: " + kindOf(err))
 		return true, fmt.Errorf("PD: %w", err)
 	}
