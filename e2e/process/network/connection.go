@@ -1,6 +1,7 @@
 package network
 
 import (
+	"bytes"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -104,10 +105,10 @@ func (c *connection) pump(from, to string, in, out *net.TCPConn) {
 
 // read queues what arrives; an end by reset ends the connection once the network lets it pass.
 func (c *connection) read(from, to string, in *net.TCPConn, chunks chan<- chunk) {
+	buffer := make([]byte, chunkBytes)
 	for {
-		data := make([]byte, chunkBytes)
-		size, err := in.Read(data)
-		next := chunk{data[:size], time.Now().Add(c.network.lateness(from, to))}
+		size, err := in.Read(buffer)
+		next := chunk{bytes.Clone(buffer[:size]), time.Now().Add(c.network.lateness(from, to))}
 		if err != nil {
 			next.data = nil
 		}
