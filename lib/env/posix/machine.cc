@@ -1,4 +1,4 @@
-#include "server/node/machine_limits.h"
+#include "lib/env/posix/machine.h"
 
 #include <sched.h>
 #include <unistd.h>
@@ -8,9 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "server/node/heap_profile.h"
-
-namespace tikv::server {
+namespace tikv {
 namespace {
 
 // Files of the kernel's have no size; these are short.
@@ -99,34 +97,10 @@ double MachineCores(FileSystem* files, const std::string& root) {
   return cores;
 }
 
-uint64_t MemoryLimitOf(const NodeConfig& config, FileSystem* files) {
-  const uint64_t machine = MachineMemory(files);
-  const uint64_t wanted = config.memory_usage_limit.bytes;
-  return wanted == 0 ? machine / 4 * 3 : std::min(wanted, machine);
-}
-
 bool LargePagesAllowed(FileSystem* files, const std::string& root) {
   const std::string choice =
       ReadShort(files, JoinPath(root, "sys/kernel/mm/transparent_hugepage/enabled"));
   return !choice.empty() && choice.find("[never]") == std::string::npos;
 }
 
-OwnMemory::OwnMemory(FileSystem* files)
-    : page_bytes_(static_cast<uint64_t>(sysconf(_SC_PAGESIZE))) {
-  auto file = files->Open("/proc/self/statm", OpenOptions::Read());
-  if (file.ok()) statm_ = *std::move(file);
-}
-
-// "all resident shared ...", in pages.
-uint64_t OwnMemory::Resident() {
-  char text[128];
-  const absl::StatusOr<size_t> n = statm_ == nullptr ? 0 : statm_->ReadAt(0, text, sizeof(text));
-  if (!n.ok()) return 0;
-  std::string_view figures(text, *n);
-  Take(&figures, ' ');
-  return Number(figures) * page_bytes_;
-}
-
-void OwnMemory::GiveBack(uint64_t bytes) { ReleaseFreeMemory(bytes); }
-
-}  // namespace tikv::server
+}  // namespace tikv

@@ -1,11 +1,11 @@
-#include "server/node/machine_limits.h"
+#include "lib/env/posix/machine.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>
 
 #include "lib/env/posix/file_system.h"
 
-namespace tikv::server {
+namespace tikv {
 namespace {
 
 class MachineTest : public testing::Test {
@@ -68,25 +68,5 @@ TEST_F(MachineTest, HasLargePagesUnlessTheyAreSwitchedOff) {
   EXPECT_FALSE(LargePagesAllowed(&files_, root_));
 }
 
-TEST(MemoryLimit, IsWhatIsAskedForOrThreeQuartersAndNeverMoreThanThereIs) {
-  PosixFileSystem files;
-  const uint64_t all = MachineMemory(&files);
-  NodeConfig config;
-  EXPECT_EQ(MemoryLimitOf(config, &files), all / 4 * 3);
-  config.memory_usage_limit = Size::MiB(256);
-  EXPECT_EQ(MemoryLimitOf(config, &files), uint64_t{256} << 20);
-  config.memory_usage_limit = Size{all + 1};
-  EXPECT_EQ(MemoryLimitOf(config, &files), all);
-}
-
-TEST(OwnMemoryTest, SeesWhatIsTaken) {
-  constexpr size_t kBytes = size_t{64} << 20;
-  PosixFileSystem files;
-  OwnMemory memory(&files);
-  const uint64_t before = memory.Resident();
-  const std::string taken(kBytes, 'x');
-  EXPECT_GE(memory.Resident(), before + kBytes / 2) << taken.back();
-}
-
 }  // namespace
-}  // namespace tikv::server
+}  // namespace tikv

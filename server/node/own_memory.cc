@@ -1,0 +1,39 @@
+#include "server/node/own_memory.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <charconv>
+#include <string_view>
+
+#include "lib/env/posix/machine.h"
+#include "server/node/heap_profile.h"
+
+namespace tikv::server {
+
+uint64_t MemoryLimitOf(const NodeConfig& config, FileSystem* files) {
+  const uint64_t machine = MachineMemory(files);
+  const uint64_t wanted = config.memory_usage_limit.bytes;
+  return wanted == 0 ? machine / 4 * 3 : std::min(wanted, machine);
+}
+
+OwnMemory::OwnMemory(FileSystem* files)
+    : page_bytes_(static_cast<uint64_t>(sysconf(_SC_PAGESIZE))) {
+  auto file = files->Open("/proc/self/statm", OpenOptions::Read());
+  if (file.ok()) statm_ = *std::move(file);
+}
+
+// "all resident shared ...", in pages.
+uint64_t OwnMemory::Resident() {
+  char text[128];
+  const absl::StatusOr<size_t> n = statm_ == nullptr ? 0 : statm_->ReadAt(0, text, sizeof(text));
+  if (!n.ok()) return 0;
+  const size_t second = std::string_view(text, *n).find(' ') + 1;
+  uint64_t pages = 0;
+  std::from_chars(text + second, text + *n, pages);
+  return pages * page_bytes_;
+}
+
+void OwnMemory::GiveBack(uint64_t bytes) { ReleaseFreeMemory(bytes); }
+
+}  // namespace tikv::server
