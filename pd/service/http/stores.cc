@@ -23,9 +23,18 @@ std::string ShownSize(uint64_t bytes) {
   return fmt::format("{:.4g}{}", value, kUnits[unit]);
 }
 
+// An object that outgrows its room copies all that it holds.
+Json ObjectWithRoom(size_t members) {
+  Json out = Json::object();
+  out.get_ref<Json::object_t&>().reserve(members);
+  return out;
+}
+
 // What is empty is left out.
 Json MetaJson(const metapb::Store& meta) {
-  Json out = {{"id", meta.id()}, {"address", meta.address()}};
+  Json out = ObjectWithRoom(16);
+  out["id"] = meta.id();
+  out["address"] = meta.address();
   auto text = [&](const char* name, const std::string& value) {
     if (!value.empty()) out[name] = value;
   };
@@ -55,17 +64,18 @@ Json StoreJson(const ClusterView& view, const StoreInfo& s) {
   store["state_name"] = s.StateName(view.now_ms, view.config.schedule().max_store_down_ms);
 
   const StoreRegions& held = view.regions.OfStore(s.id());
-  Json status = {{"capacity", ShownSize(s.stats.capacity())},
-                 {"available", ShownSize(s.stats.available())},
-                 {"used_size", ShownSize(s.stats.used_size())},
-                 {"leader_count", held.leaders.size()},
-                 {"leader_weight", s.leader_weight},
-                 {"leader_score", LeaderScore(view, s, 0)},
-                 {"leader_size", held.leader_size_mib},
-                 {"region_count", held.region_count()},
-                 {"region_weight", s.region_weight},
-                 {"region_score", RegionScore(view, s, 0)},
-                 {"region_size", held.region_size_mib}};
+  Json status = ObjectWithRoom(24);
+  status["capacity"] = ShownSize(s.stats.capacity());
+  status["available"] = ShownSize(s.stats.available());
+  status["used_size"] = ShownSize(s.stats.used_size());
+  status["leader_count"] = held.leaders.size();
+  status["leader_weight"] = s.leader_weight;
+  status["leader_score"] = LeaderScore(view, s, 0);
+  status["leader_size"] = held.leader_size_mib;
+  status["region_count"] = held.region_count();
+  status["region_weight"] = s.region_weight;
+  status["region_score"] = RegionScore(view, s, 0);
+  status["region_size"] = held.region_size_mib;
   auto optional = [&](const char* name, uint64_t n) {
     if (n > 0) status[name] = n;
   };
@@ -82,7 +92,10 @@ Json StoreJson(const ClusterView& view, const StoreInfo& s) {
   }
   status["last_heartbeat_ts"] = FormatTime(s.meta.last_heartbeat());
   status["uptime"] = FormatDuration(s.uptime_s() * 1'000'000'000);
-  return {{"store", store}, {"status", status}};
+  Json out = ObjectWithRoom(2);
+  out["store"] = std::move(store);
+  out["status"] = std::move(status);
+  return out;
 }
 
 namespace {
@@ -94,7 +107,10 @@ Json StoreList(Api& api, F fits) {
     for (const auto& [id, s] : state.stores.all()) {
       if (fits(s, view)) list.push_back(StoreJson(view, s));
     }
-    return Json{{"count", list.size()}, {"stores", list}};
+    Json out = ObjectWithRoom(2);
+    out["count"] = list.size();
+    out["stores"] = std::move(list);
+    return out;
   });
 }
 
