@@ -47,8 +47,8 @@ ADAPTERS = {
 
 # What only the adapters to the machine may do: a seed could not replay a core that did it.  Files
 # and folders, by how their paths begin.  The simulator is held to it as the product is.
-EDGES = ("lib/env/posix/", "lib/engine/conformance/", "lib/http/c", "lib/http/server.cc", "lib/log/logger.cc",
-         "lib/log/output.cc", "lib/metrics/process.cc", "lib/rpc/channel", "lib/rpc/client_unary.cc",
+EDGES = ("lib/env/posix/", "lib/engine/conformance/", "lib/http/c", "lib/http/deadline.h", "lib/http/server.cc",
+         "lib/log/logger.cc", "lib/log/output.cc", "lib/metrics/process.cc", "lib/rpc/channel", "lib/rpc/client_unary.cc",
          "lib/rpc/listener.cc", "lib/rpc/loop.", "lib/rpc/mailbox.cc", "lib/rpc/resolver.cc",
          "lib/rpc/server.cc", "lib/rpc/stream_c", "lib/rpc/transport.cc",
          "client/ctl/", "server/node/cpu_profiler.cc", "pd/node/join.cc", "lib/raft/scripts/", "e2e/",

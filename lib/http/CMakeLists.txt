@@ -1,9 +1,9 @@
 tikv_library(NAME lib_http
-  SOURCES admission.cc client.cc exchange.cc message.cc router.cc server.cc session.cc
+  SOURCES admission.cc client.cc exchange.cc message.cc rate_limit.cc router.cc server.cc session.cc
   DEPS lib_base lib_env OpenSSL::SSL Threads::Threads)
 
 tikv_test(NAME lib_http_test
-  SOURCES admission_test.cc http_test.cc mutation_test.cc
+  SOURCES admission_test.cc http_test.cc mutation_test.cc rate_limit_test.cc
   DEPS lib_http lib_env_posix)
 
 # Apart: only the operator needs cpprestsdk.

@@ -12,9 +12,15 @@
 
 #include "lib/http/admission.h"
 #include "lib/http/changed_files.h"
+#include "lib/http/rate_limit.h"
 #include "lib/http/server.h"
 
 namespace tikv::http {
+
+// Bound to its I/O context by type: asio's default executor is copied in and out of a box at each
+// step.
+using Socket =
+    boost::asio::basic_stream_socket<boost::asio::ip::tcp, boost::asio::io_context::executor_type>;
 
 // Seen by the server without regard to TLS.  All on the I/O thread.
 class SessionBase {
@@ -35,19 +41,21 @@ struct ServerCore {
   // On the I/O thread, as all that follows.
   std::unordered_set<SessionBase*> sessions;
   std::list<SessionBase*> waiting;  // Those whose client has yet to say all, the longest first.
+  RateLimit rate_limit{options.cores};
   AdmissionQueue admission;
   size_t unfinished_bytes = 0;
   bool closing = false;
 };
 
-// Lets a request for `target` wait for its turn; `decided` is told whether it is to be served.
+// Lets a request for `target` wait for its turn; `decided` is told, perhaps at once, whether it is
+// to be served.
 void AwaitTurn(ServerCore& core, std::string_view target, Callback<bool> decided);
 
 // Takes up TLS files that were replaced, if they can be used.
 void RefreshTls(ServerCore& core);
 
 // Begins to serve `socket`; `bytes` were read from it already.
-void StartSession(std::shared_ptr<ServerCore> core, boost::asio::ip::tcp::socket socket,
-                  std::string bytes, std::string peer, bool tls);
+void StartSession(std::shared_ptr<ServerCore> core, Socket socket, std::string bytes,
+                  std::string peer, bool tls);
 
 }  // namespace tikv::http

@@ -13,6 +13,7 @@
 #include "lib/env/posix/clock.h"
 #include "lib/http/admission.h"
 #include "lib/http/client.h"
+#include "lib/http/rate_limit.h"
 #include "lib/http/server.h"
 
 namespace tikv::http {
@@ -55,6 +56,11 @@ class Wire {
     return got;
   }
   std::string ReadAll() { return ReadUntil({}); }
+  // Waits for it; false when the peer says more, or stays.
+  bool IsClosed() {
+    char byte;
+    return recv(fd_, &byte, 1, 0) == 0;
+  }
   int Release() { return std::exchange(fd_, -1); }
   // Waits until one of them has something to read.
   static Wire& First(Wire& a, Wire& b) {
@@ -247,6 +253,28 @@ TEST_F(HttpTest, AFloodIsRefusedAndItsNeighbourServed) {
   EXPECT_TRUE(oldest.ReadUntil("hello").starts_with("HTTP/1.1 200")) << "the connection stays";
 }
 
+TEST_F(HttpTest, BeyondItsRateARouteIsSlowedAndThenRefused) {
+  Start({.cores = [] { return 40.0 / RateLimit::kPerSecondAndCore; }});
+  Wire patient(port_);
+  for (int i = 0; i < 45; ++i) {  // More than its burst of 40.
+    patient.Say("GET /hello HTTP/1.1\r\n\r\n");
+    EXPECT_TRUE(patient.ReadUntil("hello").starts_with("HTTP/1.1 200"));
+  }
+
+  patient.Say("GET /pause HTTP/1.1\r\n\r\n");
+  paused_.acquire();
+  std::list<Wire> flood;  // All are read at once.
+  for (int i = 0; i < 4 * RateLimit::kMayWait; ++i) {
+    flood.emplace_back(port_).Say("GET /hello HTTP/1.1\r\n\r\n");
+  }
+  go_on_.release();
+  std::map<std::string, int> answers;
+  for (Wire& wire : flood) ++answers[wire.ReadUntil("\r\n").substr(0, 12)];
+  EXPECT_EQ(answers.size(), 2u);
+  EXPECT_GT(answers["HTTP/1.1 200"], 0);
+  EXPECT_GT(answers["HTTP/1.1 503"], 0);
+}
+
 TEST_F(HttpTest, UnfinishedBodiesTogetherAreBounded) {
   Start({.max_unfinished_bytes = 1 << 20});
   Wire a(port_), b(port_);
@@ -261,7 +289,16 @@ TEST_F(HttpTest, TimesOutSlowHeaders) {
   Start({.header_timeout = std::chrono::seconds(1)});
   Wire wire(port_);
   wire.Say("GET /hel");
-  EXPECT_EQ(wire.ReadAll(), "");
+  EXPECT_TRUE(wire.IsClosed());
+}
+
+// The header's time-out, which is the earlier one, passes meanwhile and must not be the last.
+TEST_F(HttpTest, TimesOutWhoIsIdleAfterARequest) {
+  Start({.header_timeout = std::chrono::seconds(1), .idle_timeout = std::chrono::seconds(2)});
+  Wire wire(port_);
+  wire.Say("GET /hello HTTP/1.1\r\n\r\n");
+  EXPECT_TRUE(wire.ReadUntil("hello").starts_with("HTTP/1.1 200"));
+  EXPECT_TRUE(wire.IsClosed());
 }
 
 TEST_F(HttpTest, ClientErrors) {

@@ -17,6 +17,7 @@ namespace {
 namespace asio = boost::asio;
 using asio::ip::tcp;
 using Error = boost::system::error_code;
+using ListeningSocket = asio::basic_socket_acceptor<tcp, Socket::executor_type>;
 
 // No SHA-1 signatures, no RSA keys below 2048 bits.
 constexpr int kSecurityLevel = 2;
@@ -26,15 +27,17 @@ constexpr std::chrono::milliseconds kAcceptRetry{100};
 constexpr std::chrono::milliseconds kTurn{1};
 // More than are served in a turn, or a flood would wait in the kernel, where nobody refuses it.
 constexpr int kAcceptsPerTurn = 64;
+// Requests that wait for their route's rate go on together, with one wake-up.
+using HoldStep = std::chrono::duration<int64_t, std::centi>;
 
 // Accepts until the socket is closed.
 class Acceptor : public std::enable_shared_from_this<Acceptor> {
  public:
-  Acceptor(std::shared_ptr<ServerCore> core, tcp::acceptor socket)
+  Acceptor(std::shared_ptr<ServerCore> core, ListeningSocket socket)
       : core_(std::move(core)), socket_(std::move(socket)), retry_(core_->io) {}
 
   void Accept() {
-    socket_.async_accept([self = shared_from_this()](Error error, tcp::socket socket) {
+    socket_.async_accept([self = shared_from_this()](Error error, Socket socket) {
       self->OnAccept(error, std::move(socket));
     });
   }
@@ -45,7 +48,7 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
   }
 
  private:
-  void OnAccept(Error error, tcp::socket socket) {
+  void OnAccept(Error error, Socket socket) {
     if (!socket_.is_open()) return;
     if (error == asio::error::connection_aborted) return Accept();
     if (error) {
@@ -57,14 +60,14 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
     }
     Start(std::move(socket));
     for (int i = 1; i < kAcceptsPerTurn; ++i) {
-      tcp::socket next = socket_.accept(error);
+      Socket next = socket_.accept(error);
       if (error) break;
       Start(std::move(next));
     }
     Accept();
   }
 
-  void Start(tcp::socket socket) {
+  void Start(Socket socket) {
     Error error;
     const tcp::endpoint from = socket.remote_endpoint(error);
     if (error) return;
@@ -73,7 +76,7 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
   }
 
   std::shared_ptr<ServerCore> core_;
-  tcp::acceptor socket_;
+  ListeningSocket socket_;
   asio::steady_timer retry_;
 };
 
@@ -106,15 +109,15 @@ absl::StatusOr<tcp::endpoint> Resolve(asio::io_context& io, const std::string& a
   return found.begin()->endpoint();
 }
 
-absl::StatusOr<tcp::acceptor> Bind(asio::io_context& io, const std::string& address) {
+absl::StatusOr<ListeningSocket> Bind(asio::io_context& io, const std::string& address) {
   ASSIGN_OR_RETURN(tcp::endpoint endpoint, Resolve(io, address));
-  tcp::acceptor acceptor(io);
+  ListeningSocket acceptor(io);
   Error error;
   acceptor.open(endpoint.protocol(), error);
-  if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
+  if (!error) acceptor.set_option(ListeningSocket::reuse_address(true), error);
   if (!error) acceptor.non_blocking(true, error);
   // Else accept() waits for the next client when one has left, non-blocking or not.
-  if (!error) acceptor.set_option(tcp::acceptor::enable_connection_aborted(true), error);
+  if (!error) acceptor.set_option(ListeningSocket::enable_connection_aborted(true), error);
   if (!error) acceptor.bind(endpoint, error);
   if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
   if (error == asio::error::address_in_use) {
@@ -137,12 +140,23 @@ void TakeTurns(ServerCore& core) {
   });
 }
 
+void Enqueue(ServerCore& core, std::string_view route, Callback<bool> decided) {
+  if (core.admission.empty()) TakeTurns(core);
+  core.admission.Add(route, std::chrono::steady_clock::now(), std::move(decided));
+}
+
 }  // namespace
 
 void AwaitTurn(ServerCore& core, std::string_view target, Callback<bool> decided) {
-  if (core.admission.empty()) TakeTurns(core);
-  core.admission.Add(core.router->PatternOf(target), std::chrono::steady_clock::now(),
-                     std::move(decided));
+  const std::string_view route = core.router->PatternOf(target);
+  const auto now = std::chrono::steady_clock::now();
+  const std::optional<RateLimit::Time> turn = core.rate_limit.Reserve(route, now);
+  if (!turn) return std::move(decided)(false);
+  if (*turn == now) return Enqueue(core, route, std::move(decided));
+  auto timer = std::make_shared<asio::steady_timer>(core.io, std::chrono::ceil<HoldStep>(*turn));
+  timer->async_wait([&core, route, timer, decided = std::move(decided)](Error) mutable {
+    Enqueue(core, route, std::move(decided));
+  });
 }
 
 void RefreshTls(ServerCore& core) {
@@ -186,7 +200,7 @@ Server::~Server() { Stop(); }
 
 absl::StatusOr<int> Server::Listen(const std::string& address) {
   RETURN_IF_ERROR(impl_->tls_status);
-  ASSIGN_OR_RETURN(tcp::acceptor socket, Bind(impl_->core->io, address));
+  ASSIGN_OR_RETURN(ListeningSocket socket, Bind(impl_->core->io, address));
   int port = socket.local_endpoint().port();
   auto acceptor = std::make_shared<Acceptor>(impl_->core, std::move(socket));
   asio::post(impl_->core->io, [impl = impl_, acceptor] {
@@ -197,7 +211,7 @@ absl::StatusOr<int> Server::Listen(const std::string& address) {
 }
 
 void Server::Adopt(int fd, std::string bytes, std::string peer, bool tls) {
-  auto socket = std::make_shared<tcp::socket>(impl_->core->io);
+  auto socket = std::make_shared<Socket>(impl_->core->io);
   Error error;
   socket->assign(peer.starts_with('[') ? tcp::v6() : tcp::v4(), fd, error);
   if (error) {

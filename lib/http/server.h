@@ -11,6 +11,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -34,6 +35,8 @@ struct TlsFiles {
 struct ServerOptions {
   std::string thread_name = "http-server";
   TlsFiles tls;
+  // How many the process may use, which bounds how often a route is served (rate_limit.h).
+  std::function<double()> cores = [] { return 1.0; };
   size_t max_header_bytes = 8 << 10;     // Above: 431.
   size_t max_body_bytes = 16 << 20;      // Above: 413.
   size_t max_pending_bytes = 256 << 20;  // A streamed body whose peer does not read is cut.

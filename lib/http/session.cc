@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/ssl/stream.hpp>
+#include <boost/asio/write.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
-#include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http/parser.hpp>
 #include <boost/beast/http/read.hpp>
 #include <boost/beast/http/string_body.hpp>
@@ -11,6 +11,7 @@
 
 #include "lib/base/socket.h"
 #include "lib/http/core.h"
+#include "lib/http/deadline.h"
 #include "lib/http/exchange.h"
 
 namespace tikv::http {
@@ -55,13 +56,13 @@ std::string PeerCommonName(SSL* ssl) {
   return name;
 }
 
-// Stream: beast::tcp_stream, or TLS over it.  Keeps itself alive through its pending operations and
+// Stream: Socket, or TLS over it.  Keeps itself alive through its pending operations and
 // through `self_` while a handler works.
 template <class Stream>
 class Session final : public SessionBase,
                       public Exchange,
                       public std::enable_shared_from_this<Session<Stream>> {
-  static constexpr bool kTls = !std::is_same_v<Stream, beast::tcp_stream>;
+  static constexpr bool kTls = !std::is_same_v<Stream, Socket>;
 
  public:
   template <class... Args>
@@ -81,7 +82,7 @@ class Session final : public SessionBase,
     asio::buffer_copy(room, asio::buffer(bytes));
     buffer_.commit(bytes.size());
     if constexpr (kTls) {
-      Limit(core_->options.header_timeout);
+      deadline_.SetIn(core_->options.header_timeout);
       stream_.async_handshake(asio::ssl::stream_base::server,
                               [self = this->shared_from_this()](Error error) {
                                 if (error) return self->Close();
@@ -97,8 +98,9 @@ class Session final : public SessionBase,
     closed_ = true;
     SetWaiting(false);
     if (state_ != nullptr) state_->broken = true;
-    beast::get_lowest_layer(stream_).cancel();
-    beast::get_lowest_layer(stream_).close();
+    deadline_.Clear();
+    Error ignored;
+    socket().close(ignored);
     queue_.clear();
     self_ = nullptr;
   }
@@ -167,21 +169,23 @@ class Session final : public SessionBase,
     return allowed.empty() || std::ranges::find(allowed, common_name_) != allowed.end();
   }
 
-  void Limit(std::chrono::seconds timeout) {
-    beast::get_lowest_layer(stream_).expires_after(timeout);
-  }
+  Socket& socket() { return beast::get_lowest_layer(stream_); }
 
   // Nothing is due yet: wait for the first byte.
   void AwaitRequest() {
     if (closed_) return;
     SetWaiting(true);
     if (buffer_.size() > 0) return ReadHead();
-    Limit(core_->options.idle_timeout);
+    deadline_.SetIn(core_->options.idle_timeout);
+    Read(&Session::ReadHead);
+  }
+
+  void Read(void (Session::*then)()) {
     stream_.async_read_some(buffer_.prepare(kReadBytes),
-                            [self = this->shared_from_this()](Error error, size_t n) {
-                              if (error) return self->Close();
+                            [self = this->shared_from_this(), then](Error error, size_t n) {
+                              if (error || self->closed_) return self->Close();
                               self->buffer_.commit(n);
-                              self->ReadHead();
+                              (*self.*then)();
                             });
   }
 
@@ -200,11 +204,15 @@ class Session final : public SessionBase,
     parser_->body_limit(core_->options.max_body_bytes);
     state_ = std::make_shared<StreamState>();
     answering_ = body_ended_ = chunked_ = false;
-    Limit(core_->options.header_timeout);
-    bhttp::async_read_header(stream_, buffer_, *parser_,
-                             [self = this->shared_from_this()](Error error, size_t) {
-                               error ? self->Refuse(error) : self->ReadBody();
-                             });
+    deadline_.SetIn(core_->options.header_timeout);
+    ParseHead();
+  }
+
+  void ParseHead() {
+    Error error;
+    buffer_.consume(parser_->put(buffer_.data(), error));
+    if (error == bhttp::error::need_more) return Read(&Session::ParseHead);
+    error ? Refuse(error) : ReadBody();
   }
 
   // How long the body is must be said once, and in a way that every server in between reads alike.
@@ -233,7 +241,7 @@ class Session final : public SessionBase,
   }
 
   void ReadRest() {
-    Limit(core_->options.body_timeout);
+    deadline_.SetIn(core_->options.body_timeout);
     ReadMore();
   }
 
@@ -278,7 +286,7 @@ class Session final : public SessionBase,
 
   void OnRequest() {
     SetWaiting(false);
-    beast::get_lowest_layer(stream_).expires_never();
+    deadline_.Clear();
     const auto& message = parser_->get();
     keep_alive_ = message.keep_alive() && !core_->closing;
     http11_ = message.version() >= 11;
@@ -290,8 +298,7 @@ class Session final : public SessionBase,
   void OnTurn(bool admitted) {
     if (closed_) return;
     ForgetBody();
-    const int fd = beast::get_lowest_layer(stream_).socket().native_handle();
-    if (std::exchange(first_, false) && ClientGaveUp(fd)) return Close();
+    if (std::exchange(first_, false) && ClientGaveUp(socket().native_handle())) return Close();
     if (admitted) return Serve();
     parser_.reset();  // With the body: the connection may stay for long.
     Response busy = Response::Text(503, "server is busy: too many requests of this kind\n");
@@ -326,7 +333,7 @@ class Session final : public SessionBase,
 
   void WriteNext() {
     Piece& piece = queue_.front();
-    Limit(core_->options.write_timeout);
+    deadline_.SetIn(core_->options.write_timeout);
     size_t n = std::min(kPieceBytes, piece.bytes.size() - piece.sent);
     asio::async_write(stream_, asio::buffer(piece.bytes.data() + piece.sent, n),
                       [self = this->shared_from_this()](Error error, size_t written) {
@@ -343,7 +350,7 @@ class Session final : public SessionBase,
     state_->pending -= piece.counted;
     queue_.pop_front();
     if (!queue_.empty()) return WriteNext();
-    beast::get_lowest_layer(stream_).expires_never();
+    deadline_.Clear();
     if (body_ended_) FinishExchange();
   }
 
@@ -357,24 +364,24 @@ class Session final : public SessionBase,
   // Lets the peer read what was sent: a close with unread input would reset the connection.
   void Shutdown() {
     Error ignored;
-    beast::get_lowest_layer(stream_).socket().shutdown(asio::ip::tcp::socket::shutdown_send,
-                                                       ignored);
-    Limit(std::chrono::seconds(1));
+    socket().shutdown(Socket::shutdown_send, ignored);
+    deadline_.SetIn(std::chrono::seconds(1));
     Linger();
   }
 
   void Linger() {
     buffer_.clear();
-    beast::get_lowest_layer(stream_).async_read_some(
-        buffer_.prepare(kReadBytes), [self = this->shared_from_this()](Error error, size_t) {
-          error ? self->Close() : self->Linger();
-        });
+    socket().async_read_some(buffer_.prepare(kReadBytes),
+                             [self = this->shared_from_this()](Error error, size_t) {
+                               error ? self->Close() : self->Linger();
+                             });
   }
 
   std::shared_ptr<ServerCore> core_;
   const std::string peer_;
   std::string common_name_;
   Stream stream_;
+  Deadline deadline_{core_->io, [this] { this->shared_from_this()->Close(); }};
   beast::flat_buffer buffer_;
   std::optional<Parser> parser_;
   std::deque<Piece> queue_;
@@ -394,7 +401,7 @@ class Session final : public SessionBase,
 
 }  // namespace
 
-void StartSession(std::shared_ptr<ServerCore> core, asio::ip::tcp::socket socket, std::string bytes,
+void StartSession(std::shared_ptr<ServerCore> core, Socket socket, std::string bytes,
                   std::string peer, bool tls) {
   if (core->closing || ClientGaveUp(socket.native_handle())) return;
   if (core->sessions.size() >= core->options.max_connections) {
@@ -404,14 +411,14 @@ void StartSession(std::shared_ptr<ServerCore> core, asio::ip::tcp::socket socket
   Error ignored;
   socket.set_option(asio::ip::tcp::no_delay(true), ignored);
   if (!tls) {
-    std::make_shared<Session<beast::tcp_stream>>(core, std::move(peer), std::move(socket))
+    std::make_shared<Session<Socket>>(core, std::move(peer), std::move(socket))
         ->Start(std::move(bytes));
     return;
   }
   RefreshTls(*core);
   if (core->tls != nullptr) {
-    std::make_shared<Session<asio::ssl::stream<beast::tcp_stream>>>(
-        core, std::move(peer), beast::tcp_stream(std::move(socket)), *core->tls)
+    std::make_shared<Session<asio::ssl::stream<Socket>>>(core, std::move(peer), std::move(socket),
+                                                         *core->tls)
         ->Start(std::move(bytes));
   }
 }

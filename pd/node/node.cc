@@ -10,6 +10,7 @@
 #include "lib/engine/rocks/rocks_engine.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
+#include "lib/env/posix/machine.h"
 #include "lib/env/posix/room.h"
 #include "lib/env/posix/thread_executor.h"
 #include "lib/http/client.h"
@@ -299,6 +300,7 @@ void Node::Impl::RegisterServices() {
   http_services = RegisterHttpRoutes(http_context, &router);
   http::ServerOptions http_options;
   http_options.thread_name = "pd-http";
+  http_options.cores = [this] { return MachineCores(&fs); };
   http_options.tls = {config.security.cacert_path, config.security.cert_path,
                       config.security.key_path, config.security.cert_allowed_cn};
   http_server = std::make_unique<http::Server>(http_options, &router);

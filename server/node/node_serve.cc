@@ -147,6 +147,7 @@ void Node::Impl::RegisterStatus() {
   http::ServerOptions options;
   options.thread_name = "status-server";
   options.max_body_bytes = 1 << 20;
+  options.cores = [this] { return MachineCores(&files_); };
   options.tls.ca_path = config_.security.ca_path;
   options.tls.cert_path = config_.security.cert_path;
   options.tls.key_path = config_.security.key_path;

@@ -97,7 +97,7 @@ std::string Play(std::string_view early, std::string_view late) {
   auto core = std::make_shared<http::ServerCore>(options, status->router());
   int fds[2];
   CHECK_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
-  boost::asio::ip::tcp::socket socket(core->io);
+  http::Socket socket(core->io);
   socket.assign(boost::asio::ip::tcp::v4(), fds[1]);
   http::StartSession(core, std::move(socket), std::string(early), "peer:1", false);
   core->io.poll();
