@@ -12,6 +12,7 @@
 #include "lib/base/status.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
+#include "lib/env/posix/machine.h"
 #include "lib/env/posix/thread_executor.h"
 #include "lib/http/server.h"
 #include "lib/log/logger.h"
@@ -198,7 +199,8 @@ absl::Status Operator::Impl::Serve() {
     Response response = Response::Text(200, metrics.Text());
     r.Send(std::move(response));
   });
-  server = std::make_unique<tikv::http::Server>(tikv::http::ServerOptions{}, &router);
+  const tikv::http::ServerOptions bounds{.cores = [this] { return tikv::MachineCores(&fs); }};
+  server = std::make_unique<tikv::http::Server>(bounds, &router);
   return server->Listen(options.http_address).status();
 }
 
