@@ -13,7 +13,8 @@ namespace tikv::http {
 // touches no timer.  On the I/O thread only.
 class Deadline {
  public:
-  // `reached` is not called once this object is gone, and may destroy it.
+  // `reached` is the end: it is not set again after that.  It is not called once this object is
+  // gone, and may destroy it.
   Deadline(boost::asio::io_context& io, std::function<void()> reached)
       : timer_(io, kNever), reached_(std::make_shared<std::function<void()>>(std::move(reached))) {}
   Deadline(const Deadline&) = delete;

@@ -15,6 +15,7 @@
 #include "lib/http/client.h"
 #include "lib/http/rate_limit.h"
 #include "lib/http/server.h"
+#include "lib/http/testing/certificates.h"
 
 namespace tikv::http {
 namespace {
@@ -103,6 +104,7 @@ class HttpTest : public ::testing::Test {
     });
     router_.Handle("GET", "/never", [this](Request, Responder r) {
       held_ = std::make_unique<Responder>(std::move(r));
+      holding_.release();
     });
     router_.Handle("GET", "/pause", [this](Request, Responder r) {
       paused_.release();
@@ -131,8 +133,9 @@ class HttpTest : public ::testing::Test {
   }
 
   std::unique_ptr<Responder> held_;
-  std::binary_semaphore paused_{0}, go_on_{0};
+  std::binary_semaphore holding_{0}, paused_{0}, go_on_{0};
   int count_ = 0;  // The server's.
+  PosixClock clock_;
   Router router_;
   std::unique_ptr<Server> server_;
   int port_ = 0;
@@ -168,6 +171,26 @@ TEST_F(HttpTest, Refusals) {
   Wire garbage(port_);
   garbage.Say("\x16\x03\x01 garbage\r\n\r\n");
   EXPECT_TRUE(garbage.ReadAll().starts_with("HTTP/1.1 400 "));
+}
+
+// Whatever is read at a time ends within a field, so that the parser never has too much before it.
+TEST_F(HttpTest, AHeaderIsBoundedThoughItComesInPieces) {
+  Wire wire(port_);
+  wire.Say("GET /hello HTTP/1.1\r\nX");
+  for (int i = 0; i < 3; ++i) {
+    wire.Say(": " + std::string(3'000, 'a') + "\r\nX");
+    EXPECT_EQ(Get("/hello").body, "hello");  // By now it has read the piece.
+  }
+  EXPECT_TRUE(wire.ReadUntil("\r\n").starts_with("HTTP/1.1 431 "));
+}
+
+TEST_F(HttpTest, ChunkLinesAndTrailersAreBounded) {
+  for (const char* begin : {"1;", "0\r\nX: "}) {
+    Wire wire(port_);
+    wire.Say(fmt::format("POST /echo HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n{}{}", begin,
+                         std::string(100'000, 'a')));
+    EXPECT_TRUE(wire.ReadUntil("\r\n").starts_with("HTTP/1.1 400 ")) << begin;
+  }
 }
 
 TEST_F(HttpTest, KeepsConnectionsAlive) {
@@ -213,7 +236,7 @@ TEST_F(HttpTest, WhoSaysNothingMakesRoom) {
   std::vector<std::unique_ptr<Wire>> silent;
   for (int i = 0; i < 8; ++i) silent.push_back(std::make_unique<Wire>(port_));
   EXPECT_EQ(Get("/hello").body, "hello");
-  EXPECT_EQ(silent[0]->ReadAll(), "");  // Closed, or this would run into its time-out.
+  EXPECT_TRUE(silent[0]->IsClosed());
 }
 
 // Else a server that is behind would serve nobody but clients that have given up.
@@ -256,10 +279,12 @@ TEST_F(HttpTest, AFloodIsRefusedAndItsNeighbourServed) {
 TEST_F(HttpTest, BeyondItsRateARouteIsSlowedAndThenRefused) {
   Start({.cores = [] { return 40.0 / RateLimit::kPerSecondAndCore; }});
   Wire patient(port_);
+  const MonotonicTime begin = clock_.Now();
   for (int i = 0; i < 45; ++i) {  // More than its burst of 40.
     patient.Say("GET /hello HTTP/1.1\r\n\r\n");
     EXPECT_TRUE(patient.ReadUntil("hello").starts_with("HTTP/1.1 200"));
   }
+  EXPECT_GE(clock_.Now() - begin, std::chrono::milliseconds(100));
 
   patient.Say("GET /pause HTTP/1.1\r\n\r\n");
   paused_.acquire();
@@ -292,12 +317,26 @@ TEST_F(HttpTest, TimesOutSlowHeaders) {
   EXPECT_TRUE(wire.IsClosed());
 }
 
-// The header's time-out, which is the earlier one, passes meanwhile and must not be the last.
+// The header's time-out, which is the earlier one, passes meanwhile and is neither taken nor the
+// last.
 TEST_F(HttpTest, TimesOutWhoIsIdleAfterARequest) {
   Start({.header_timeout = std::chrono::seconds(1), .idle_timeout = std::chrono::seconds(2)});
   Wire wire(port_);
+  const MonotonicTime begin = clock_.Now();
   wire.Say("GET /hello HTTP/1.1\r\n\r\n");
   EXPECT_TRUE(wire.ReadUntil("hello").starts_with("HTTP/1.1 200"));
+  EXPECT_TRUE(wire.IsClosed());
+  EXPECT_GE(clock_.Now() - begin, std::chrono::seconds(2));
+}
+
+TEST_F(HttpTest, AHandlerHasNoTimeOut) {
+  Start({.header_timeout = std::chrono::seconds(1), .idle_timeout = std::chrono::seconds(1)});
+  Wire wire(port_);
+  wire.Say("GET /never HTTP/1.1\r\n\r\n");
+  holding_.acquire();
+  EXPECT_TRUE(Wire(port_).IsClosed());  // So much time has passed.
+  held_->Send(Response::Text(200, "at last"));
+  EXPECT_TRUE(wire.ReadUntil("at last").starts_with("HTTP/1.1 200"));
   EXPECT_TRUE(wire.IsClosed());
 }
 
@@ -321,6 +360,26 @@ TEST_F(HttpTest, StopEndsWaitingRequests) {
   EXPECT_EQ(wire.ReadAll(), "");
   if (held_) held_->Send(Response::Text(200, "too late"));
   EXPECT_TRUE(absl::IsUnavailable(client_.Fetch({.url = Url("/hello")}).status()));
+}
+
+// For the sanitizer to judge: TLS goes on with a write whose connection was closed meanwhile.
+TEST_F(HttpTest, StopAmidALongAnswerOverTls) {
+  TestCertificates files;
+  files.Replace("authority");
+  Router router;
+  router.Handle("GET", "/long", [this](Request, Responder r) {
+    r.Send(Response::Text(200, std::string(8 << 20, 'x')));
+    holding_.release();
+  });
+  Server server({.tls = {.cert_path = files.cert_path(), .key_path = files.key_path()}}, &router);
+  const absl::StatusOr<int> port = server.Listen("127.0.0.1:0");
+  ASSERT_TRUE(port.ok()) << port.status();
+  Client client({.ca_path = files.ca_path()});
+  client.FetchAsync({.url = fmt::format("https://127.0.0.1:{}/long", *port)},
+                    [this](const absl::StatusOr<Response>&) { go_on_.release(); });
+  ASSERT_TRUE(holding_.try_acquire_for(std::chrono::minutes(1)));
+  server.Stop();
+  go_on_.acquire();
 }
 
 TEST(RouterTest, TellsWhatWasAnswered) {

@@ -25,6 +25,9 @@ using Error = boost::system::error_code;
 // A write restarts its time-out at least this often.
 constexpr size_t kPieceBytes = 128 << 10;
 constexpr size_t kReadBytes = 16 << 10;
+// Of what is read and cannot be parsed yet.  Beast bounds neither a chunk's first line nor
+// trailers.
+constexpr size_t kMaxUnparsedBytes = 64 << 10;
 
 std::string_view View(beast::string_view s) { return {s.data(), s.size()}; }
 
@@ -78,6 +81,7 @@ class Session final : public SessionBase,
   }
 
   void Start(std::string bytes) {
+    buffer_.max_size(bytes.size() + core_->options.max_header_bytes + kMaxUnparsedBytes);
     auto room = buffer_.prepare(bytes.size());
     asio::buffer_copy(room, asio::buffer(bytes));
     buffer_.commit(bytes.size());
@@ -101,8 +105,7 @@ class Session final : public SessionBase,
     deadline_.Clear();
     Error ignored;
     socket().close(ignored);
-    queue_.clear();
-    self_ = nullptr;
+    self_ = nullptr;  // `queue_` stays: TLS may yet go on with a write that is under way.
   }
 
   // --- Exchange.
@@ -203,6 +206,7 @@ class Session final : public SessionBase,
     parser_->header_limit(static_cast<uint32_t>(core_->options.max_header_bytes));
     parser_->body_limit(core_->options.max_body_bytes);
     state_ = std::make_shared<StreamState>();
+    head_bytes_ = 0;
     answering_ = body_ended_ = chunked_ = false;
     deadline_.SetIn(core_->options.header_timeout);
     ParseHead();
@@ -210,8 +214,14 @@ class Session final : public SessionBase,
 
   void ParseHead() {
     Error error;
-    buffer_.consume(parser_->put(buffer_.data(), error));
-    if (error == bhttp::error::need_more) return Read(&Session::ParseHead);
+    const size_t parsed = parser_->put(buffer_.data(), error);
+    buffer_.consume(parsed);
+    head_bytes_ += parsed;  // Beast's own limit is only of what it is given at once.
+    const bool more = error == bhttp::error::need_more;
+    if (head_bytes_ + (more ? buffer_.size() : 0) > core_->options.max_header_bytes) {
+      return Refuse(bhttp::error::header_limit);
+    }
+    if (more) return Read(&Session::ParseHead);
     error ? Refuse(error) : ReadBody();
   }
 
@@ -388,8 +398,9 @@ class Session final : public SessionBase,
   std::shared_ptr<StreamState> state_;
   std::shared_ptr<Exchange> self_;
   std::optional<std::list<SessionBase*>::iterator> waiting_at_;
-  size_t body_bytes_ = 0;  // Of the request that is being read.
-  bool first_ = true;      // Request; later ones may have waited for the answers before.
+  size_t head_bytes_ = 0;  // Of the request that is being read, as the next.
+  size_t body_bytes_ = 0;
+  bool first_ = true;  // Request; later ones may have waited for the answers before.
   bool closed_ = false;
   bool keep_alive_ = false;
   bool http11_ = true;
