@@ -1,7 +1,6 @@
 #include "pd/node/metrics.h"
 
 #include <fmt/core.h>
-#include <unistd.h>
 
 #include "lib/env/clock.h"
 #include "pd/meta/replicated_store.h"
@@ -91,11 +90,6 @@ void MetaTimings::OnCommitted(bool ok, Duration took) {
 
 NodeMetrics::NodeMetrics(metrics::Registry* registry, meta::ReplicatedStore* store,
                          tso::Allocator* tso, Clock* clock) {
-  const auto pages = static_cast<double>(sysconf(_SC_PHYS_PAGES));
-  registry->AddGauge("pd_service_maxprocs", "Cores.")
-      .Set(static_cast<double>(sysconf(_SC_NPROCESSORS_ONLN)));
-  registry->AddGauge("pd_service_memory_quota_bytes", "Memory of the machine.")
-      .Set(pages * static_cast<double>(sysconf(_SC_PAGESIZE)));
   registry->AddCollector([store, tso, clock](metrics::Samples* out) {
     CollectStore(store, out);
     CollectTso(tso, clock, out);

@@ -250,6 +250,10 @@ absl::Status Node::Impl::CreateMember() {
   ports.files = file_strand.get();
   ports.pool = pool.get();
   metrics::AddProcessMetrics(&registry);
+  registry.AddGauge("pd_service_maxprocs", "Cores that the process may use.")
+      .Set(MachineCores(&fs));
+  registry.AddGauge("pd_service_memory_quota_bytes", "Memory that the process may use.")
+      .Set(static_cast<double>(MachineMemory(&fs)));
   ports.registry = &registry;
   ports.new_region_engine = OpenRegionEngine;
   ports.on_fatal = [this](const absl::Status& status) { OnFatal(status); };
