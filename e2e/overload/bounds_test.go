@@ -35,7 +35,7 @@ var bounds = map[string][]string{
 		"server/node/node_serve.cc:max_body_bytes"},
 	"requests for one route in a second, for each core of the CPU quota up to the first; those beyond it that wait": {
 		"lib/http/rate_limit.h:kPerSecondAndCore", "lib/http/rate_limit.h:kMayWait"},
-	"the first line of a chunk, or the trailers, beyond what a header may have": {"lib/http/session.cc:kMaxUnparsedBytes"},
+	"the first line of a chunk, or the trailers, beyond what a header may have": {"lib/http/bounded_parse.h:kMaxUnparsedBytes"},
 	"requests for one route that wait for their turn":                           {"lib/http/admission.h:kMany"},
 	"streamed answer that nobody reads":                                         {"lib/http/server.h:max_pending_bytes"},
 	"unfinished bodies, together":                                               {"lib/http/server.h:max_unfinished_bytes"},

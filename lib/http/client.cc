@@ -15,6 +15,7 @@
 
 #include "lib/base/await.h"
 #include "lib/base/status.h"
+#include "lib/http/bounded_parse.h"
 
 namespace tikv::http {
 namespace {
@@ -24,6 +25,8 @@ namespace beast = boost::beast;
 namespace bhttp = boost::beast::http;
 using asio::ip::tcp;
 using Error = boost::system::error_code;
+
+constexpr size_t kMaxHeadBytes = 8 << 10;  // Of an answer.
 
 struct Url {
   bool tls = false;
@@ -161,16 +164,31 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
   void Read() {
     parser_.body_limit(core_->options.max_body_bytes);
     if (message_.method() == bhttp::verb::head) parser_.skip(true);
-    bhttp::async_read(
-        stream_, buffer_, parser_, [self = this->shared_from_this()](Error error, size_t) {
-          if (error == bhttp::error::body_limit) {
-            return self->Finish(ResourceExhausted("{}: the body is larger than {} bytes",
-                                                  self->Origin(),
-                                                  self->core_->options.max_body_bytes));
-          }
-          if (error) return self->Fail("receive", error);
-          self->Deliver();
+    ReadHead();
+  }
+
+  void ReadHead() {
+    stream_.async_read_some(
+        buffer_.prepare(kReadBytes), [self = this->shared_from_this()](Error error, size_t n) {
+          self->buffer_.commit(n);
+          if (!error) error = ParseHead(self->parser_, self->buffer_, &self->head_room_);
+          if (error == bhttp::error::need_more) return self->ReadHead();
+          error || self->parser_.is_done() ? self->OnRead(error) : self->ReadBody();
         });
+  }
+
+  void ReadBody() {
+    bhttp::async_read(
+        stream_, buffer_, parser_,
+        [self = this->shared_from_this()](Error error, size_t) { self->OnRead(error); });
+  }
+
+  void OnRead(Error error) {
+    if (error == bhttp::error::body_limit) {
+      return Finish(ResourceExhausted("{}: the body is larger than {} bytes", Origin(),
+                                      core_->options.max_body_bytes));
+    }
+    error ? Fail("receive", error) : Deliver();
   }
 
   void Deliver() {
@@ -207,7 +225,8 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
   Callback<absl::StatusOr<Response>> done_;
   bhttp::request<bhttp::string_body> message_;
   bhttp::response_parser<bhttp::string_body> parser_;
-  beast::flat_buffer buffer_;
+  size_t head_room_ = kMaxHeadBytes;
+  beast::flat_buffer buffer_{kMaxHeadBytes + kMaxUnparsedBytes};
   tcp::resolver resolver_;
   asio::steady_timer timer_;
   Stream stream_;

@@ -74,6 +74,26 @@ class Wire {
   int fd_;
 };
 
+// A plain listening socket.
+class Door {
+ public:
+  Door() {
+    at_.sin_family = AF_INET;
+    at_.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof(at_);
+    EXPECT_EQ(bind(fd_, reinterpret_cast<sockaddr*>(&at_), size), 0);
+    EXPECT_EQ(listen(fd_, 1), 0);
+    getsockname(fd_, reinterpret_cast<sockaddr*>(&at_), &size);
+  }
+  ~Door() { close(fd_); }
+  int port() const { return ntohs(at_.sin_port); }
+  int Accept() { return accept(fd_, nullptr, nullptr); }
+
+ private:
+  const int fd_ = socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in at_{};
+};
+
 class HttpTest : public ::testing::Test {
  protected:
   void SetUp() override {
@@ -215,20 +235,12 @@ TEST_F(HttpTest, OldClientsGetUnchunkedStreams) {
 }
 
 TEST_F(HttpTest, AdoptsConnections) {
-  int listening = socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in at{};
-  at.sin_family = AF_INET;
-  at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof(at);
-  ASSERT_EQ(bind(listening, reinterpret_cast<sockaddr*>(&at), size), 0);
-  ASSERT_EQ(listen(listening, 1), 0);
-  getsockname(listening, reinterpret_cast<sockaddr*>(&at), &size);
-  Wire wire(ntohs(at.sin_port));
-  int accepted = accept(listening, nullptr, nullptr);
+  Door door;
+  Wire wire(door.port());
+  const int accepted = door.Accept();
   wire.Say("llo HTTP/1.1\r\n\r\n");
   server_->Adopt(accepted, "GET /he", "127.0.0.1:1");
   EXPECT_NE(wire.ReadUntil("hello").find("200 OK"), std::string::npos);
-  close(listening);
 }
 
 TEST_F(HttpTest, WhoSaysNothingMakesRoom) {
@@ -348,6 +360,24 @@ TEST_F(HttpTest, ClientErrors) {
   EXPECT_TRUE(absl::IsDeadlineExceeded(late.status())) << late.status();
   Client small({.max_body_bytes = 10});
   EXPECT_TRUE(absl::IsResourceExhausted(small.Fetch({.url = Url("/stream")}).status()));
+}
+
+TEST_F(HttpTest, TheClientTakesNoChunkLineWithoutEnd) {
+  Door door;
+  absl::Status status;
+  client_.FetchAsync({.url = fmt::format("http://127.0.0.1:{}/", door.port()),
+                      .timeout = std::chrono::seconds(30)},
+                     [&](const absl::StatusOr<Response>& r) {
+                       status = r.status();
+                       go_on_.release();
+                     });
+  const int fd = door.Accept();
+  const std::string answer =
+      "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;" + std::string(100'000, 'a');
+  (void)!send(fd, answer.data(), answer.size(), MSG_NOSIGNAL);  // It may hang up before the end.
+  go_on_.acquire();
+  close(fd);
+  EXPECT_TRUE(absl::IsUnavailable(status)) << status;
 }
 
 TEST_F(HttpTest, StopEndsWaitingRequests) {

@@ -10,6 +10,7 @@
 #include <deque>
 
 #include "lib/base/socket.h"
+#include "lib/http/bounded_parse.h"
 #include "lib/http/core.h"
 #include "lib/http/deadline.h"
 #include "lib/http/exchange.h"
@@ -24,10 +25,6 @@ using Error = boost::system::error_code;
 
 // A write restarts its time-out at least this often.
 constexpr size_t kPieceBytes = 128 << 10;
-constexpr size_t kReadBytes = 16 << 10;
-// Of what is read and cannot be parsed yet.  Beast bounds neither a chunk's first line nor
-// trailers.
-constexpr size_t kMaxUnparsedBytes = 64 << 10;
 
 std::string_view View(beast::string_view s) { return {s.data(), s.size()}; }
 
@@ -206,22 +203,15 @@ class Session final : public SessionBase,
     parser_->header_limit(static_cast<uint32_t>(core_->options.max_header_bytes));
     parser_->body_limit(core_->options.max_body_bytes);
     state_ = std::make_shared<StreamState>();
-    head_bytes_ = 0;
+    head_room_ = core_->options.max_header_bytes;
     answering_ = body_ended_ = chunked_ = false;
     deadline_.SetIn(core_->options.header_timeout);
-    ParseHead();
+    ReadMoreHead();
   }
 
-  void ParseHead() {
-    Error error;
-    const size_t parsed = parser_->put(buffer_.data(), error);
-    buffer_.consume(parsed);
-    head_bytes_ += parsed;  // Beast's own limit is only of what it is given at once.
-    const bool more = error == bhttp::error::need_more;
-    if (head_bytes_ + (more ? buffer_.size() : 0) > core_->options.max_header_bytes) {
-      return Refuse(bhttp::error::header_limit);
-    }
-    if (more) return Read(&Session::ParseHead);
+  void ReadMoreHead() {
+    const Error error = ParseHead(*parser_, buffer_, &head_room_);
+    if (error == bhttp::error::need_more) return Read(&Session::ReadMoreHead);
     error ? Refuse(error) : ReadBody();
   }
 
@@ -398,7 +388,7 @@ class Session final : public SessionBase,
   std::shared_ptr<StreamState> state_;
   std::shared_ptr<Exchange> self_;
   std::optional<std::list<SessionBase*>::iterator> waiting_at_;
-  size_t head_bytes_ = 0;  // Of the request that is being read, as the next.
+  size_t head_room_ = 0;  // Of the request that is being read, as the next.
   size_t body_bytes_ = 0;
   bool first_ = true;  // Request; later ones may have waited for the answers before.
   bool closed_ = false;
