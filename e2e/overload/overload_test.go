@@ -77,7 +77,7 @@ func newWorld(t *testing.T, stores, connections int) *world {
 	}
 	w := &world{t: t, c: c, route: r, watched: c.Stores, limit: storeMemory}
 	for range connections {
-		s, err := openStream(ctx, r.address, nil)
+		s, err := openStream(ctx, r.address)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -90,7 +90,7 @@ func newWorld(t *testing.T, stores, connections int) *world {
 func (w *world) loaders(d *deck) []loader {
 	var out []loader
 	for _, s := range w.streams {
-		s.make = d.draw
+		s.deck = d
 		out = append(out, s)
 	}
 	return out
@@ -102,17 +102,11 @@ func (w *world) fill(d *deck) {
 	t := newTally()
 	now := time.Now()
 	s := w.streams[0]
-	s.make = d.draw
+	s.deck = d
 	for n := 0; n < len(d.cards); n += 32 {
 		now = time.Now()
 		s.send(t, now, min(32, len(d.cards)-n))
-		for {
-			s.mu.Lock()
-			open := len(s.open)
-			s.mu.Unlock()
-			if open == 0 || time.Since(now) > 20*time.Second {
-				break
-			}
+		for s.waits() && time.Since(now) < 20*time.Second {
 			time.Sleep(time.Millisecond)
 		}
 	}

@@ -4,19 +4,14 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"io"
-	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/pingcap/kvproto/pkg/errorpb"
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
-	"google.golang.org/grpc/status"
 )
 
 type request = tikvpb.BatchCommandsRequest_Request
@@ -55,112 +50,6 @@ func findRoute(ctx context.Context, pdAddress string) (*route, error) {
 	}
 	return &route{store.GetStore().GetAddress(), &kvrpcpb.Context{RegionId: region.Region.Id,
 		RegionEpoch: region.Region.RegionEpoch, Peer: region.Leader, MaxExecutionDurationMs: 1000}}, nil
-}
-
-// stream is one BatchCommands stream on a connection of its own.
-type stream struct {
-	make   func() *request // The next request; requests may be shared.
-	client tikvpb.Tikv_BatchCommandsClient
-	conn   *grpc.ClientConn
-
-	nextID uint64
-	mu     sync.Mutex
-	open   map[uint64]sent
-	order  []uint64
-	broken atomic.Bool
-}
-
-type sent struct {
-	due   time.Time
-	tally *tally
-}
-
-func openStream(ctx context.Context, address string, make_ func() *request) (*stream, error) {
-	conn, err := dial(address)
-	if err != nil {
-		return nil, err
-	}
-	client, err := tikvpb.NewTikvClient(conn).BatchCommands(ctx)
-	if err != nil {
-		return nil, err
-	}
-	s := &stream{make: make_, client: client, conn: conn, open: map[uint64]sent{}}
-	go s.receive()
-	return s, nil
-}
-
-func (s *stream) send(t *tally, due time.Time, n int) {
-	s.expire()
-	const most = 128 // As client-go batches.
-	for n > 0 {
-		m := min(n, most)
-		n -= m
-		if s.broken.Load() {
-			t.answer(due, m, "the stream broke")
-			continue
-		}
-		message := &tikvpb.BatchCommandsRequest{}
-		s.mu.Lock()
-		for range m {
-			s.nextID++
-			message.RequestIds = append(message.RequestIds, s.nextID)
-			message.Requests = append(message.Requests, s.make())
-			s.open[s.nextID] = sent{due, t}
-			s.order = append(s.order, s.nextID)
-		}
-		s.mu.Unlock()
-		if err := s.client.Send(message); err != nil {
-			s.broken.Store(true)
-			s.mu.Lock()
-			for _, id := range message.RequestIds {
-				delete(s.open, id)
-			}
-			s.mu.Unlock()
-			t.answer(due, m, "the stream broke")
-		}
-	}
-}
-
-// expire gives up on what is older than a user waits.
-func (s *stream) expire() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	done := 0
-	for _, id := range s.order {
-		o, waits := s.open[id]
-		if waits && time.Since(o.due) < patience {
-			break
-		}
-		if waits {
-			delete(s.open, id)
-			o.tally.answer(o.due, 1, "no answer in time")
-		}
-		done++
-	}
-	s.order = append(s.order[:0], s.order[done:]...)
-}
-
-func (s *stream) receive() {
-	for {
-		message, err := s.client.Recv()
-		if err != nil {
-			s.broken.Store(true)
-			if err != io.EOF && status.Code(err) != codes.Canceled {
-				fmt.Println("  a stream broke:", err)
-			}
-			return
-		}
-		s.mu.Lock()
-		for i, id := range message.RequestIds {
-			o, ok := s.open[id]
-			if !ok {
-				continue
-			}
-			delete(s.open, id)
-			o.tally.answer(o.due, 1, failureOf(message.Responses[i]))
-		}
-		s.mu.Unlock()
-	}
 }
 
 // errorOf is the first error among pairs.
@@ -205,15 +94,23 @@ func failureOf(r *response) string {
 // requests of a kind, made once and sent again and again: the loader must cost little.
 type deck struct {
 	cards []*request
+	wire  [][]byte // The same, as fields of a BatchCommandsRequest.
 	next  atomic.Uint64
 }
 
-func (d *deck) draw() *request { return d.cards[d.next.Add(1)%uint64(len(d.cards))] }
+func (d *deck) turn() uint64 { return d.next.Add(1) % uint64(len(d.cards)) }
+
+func (d *deck) draw() *request { return d.cards[d.turn()] }
 
 func newDeck(size int, card func(i int) *request) *deck {
 	d := &deck{}
 	for i := range size {
 		d.cards = append(d.cards, card(i))
+		wire, err := (&tikvpb.BatchCommandsRequest{Requests: d.cards[i:]}).Marshal()
+		if err != nil {
+			panic(err)
+		}
+		d.wire = append(d.wire, wire)
 	}
 	return d
 }
