@@ -3,9 +3,9 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
 
+#include <algorithm>
 #include <array>
 #include <utility>
-#include <vector>
 
 #include "lib/base/bytes.h"
 #include "proto/tikvpb.pb.h"
@@ -69,14 +69,20 @@ int SkipRequest(CodedInputStream* in) {
   return IsRefusable(field) && rest >= 0 && in->Skip(rest) ? field : 0;
 }
 
-bool ReadIds(CodedInputStream* in, size_t most, std::vector<uint64_t>* ids) {
+// Appends the ids as they are, and counts them.
+bool ReadIds(CodedInputStream* in, size_t most, std::string* packed, size_t* ids) {
   uint32_t size = 0;
+  const void* bytes = nullptr;
+  int left = 0;
   if (!in->ReadVarint32(&size)) return false;
+  in->GetDirectBufferPointerInline(&bytes, &left);
+  if (size > static_cast<uint32_t>(left)) return false;
   const CodedInputStream::Limit limit = in->PushLimit(static_cast<int>(size));
-  while (in->BytesUntilLimit() > 0) {
-    if (ids->size() == most || !in->ReadVarint64(&ids->emplace_back())) return false;
+  for (uint64_t id = 0; in->BytesUntilLimit() > 0;) {
+    if (++*ids > most || !in->ReadVarint64(&id)) return false;
   }
   in->PopLimit(limit);
+  packed->append(static_cast<const char*>(bytes), size);
   return true;
 }
 
@@ -85,23 +91,23 @@ bool ReadIds(CodedInputStream* in, size_t most, std::vector<uint64_t>* ids) {
 std::optional<std::string> RefuseBatch(std::string_view message, size_t most) {
   CodedInputStream in(reinterpret_cast<const uint8_t*>(message.data()),
                       static_cast<int>(message.size()));
-  std::string out;
-  size_t requests = 0;
-  std::vector<uint64_t> ids;
+  constexpr size_t kUsualBytes = 8
+                                 << 10;  // Holds the refusal of the 128 that clients send at most.
+  std::string out, packed;
+  out.reserve(std::min(2 * message.size(), kUsualBytes));
+  size_t requests = 0, ids = 0;
   while (const uint32_t tag = in.ReadTag()) {
     if (tag == BytesTag(BatchCommandsRequest::kRequestsFieldNumber)) {
       const int command = SkipRequest(&in);
       if (command == 0 || ++requests > most) return std::nullopt;
       out += ReplyTo(command);
     } else if (tag == BytesTag(BatchCommandsRequest::kRequestIdsFieldNumber)) {
-      if (!ReadIds(&in, most, &ids)) return std::nullopt;
+      if (!ReadIds(&in, most, &packed, &ids)) return std::nullopt;
     } else if (!WireFormatLite::SkipField(&in, tag)) {
       return std::nullopt;
     }
   }
-  if (!in.ConsumedEntireMessage() || ids.size() != requests) return std::nullopt;
-  std::string packed;
-  for (const uint64_t id : ids) PutVarint(&packed, id);
+  if (!in.ConsumedEntireMessage() || ids != requests) return std::nullopt;
   PutBytes(&out, Reply::kRequestIdsFieldNumber, packed);
   return out;
 }

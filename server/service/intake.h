@@ -12,7 +12,9 @@ namespace tikv::server {
 
 // A server that reads more slowly than clients send does not notice: the rest waits with the
 // clients, until they give up.  So once messages wait to be read, it refuses nearly all until none
-// does, and from then on the share that it was seen to have no time for.  Thread-safe.
+// does, and from then on the share that it was seen to have no time for.  While it refuses nearly
+// all it is soon idle, so it takes a little less than it can before it comes to that again.
+// Thread-safe.
 class Intake {
  public:
   // Whether a message is worked on whose connection has had messages wait for so long.
@@ -42,18 +44,24 @@ class Intake {
   void Judge(Duration quiet) {
     const int64_t messages = std::max<int64_t>(messages_.exchange(0), 1),
                   taken = taken_.exchange(0);
-    const int64_t before = taken_before_.exchange(taken);
+    const int64_t able = std::max(taken, taken_before_.exchange(taken));  // If it was busy.
     const Duration mean(waited_.exchange(0) / messages);
     const bool was_late = late_.exchange(mean > kLate);
     const int64_t share = share_.load(std::memory_order_relaxed);
     if (quiet > kInterval) {
       share_.store(kAll, std::memory_order_relaxed);  // Whatever was before.
     } else if (mean < kCalm) {
+      offered_.store(messages, std::memory_order_relaxed);
       const int64_t affordable = kAll * able_.load(std::memory_order_relaxed) / messages;
       share_.store(std::clamp(std::max(affordable, share + share / 32), kLeast, kAll));
     } else if (late_ && was_late && share > kLeast) {  // A pause of the process is over by then.
-      able_.store(std::max(taken, before), std::memory_order_relaxed);
+      able_.store(able, std::memory_order_relaxed);
       share_.store(kLeast, std::memory_order_relaxed);
+    } else if (share < kAll && share > kLeast) {
+      able_.store(able, std::memory_order_relaxed);
+      const int64_t affordable = kAll * able / offered_.load(std::memory_order_relaxed);
+      const int64_t less = std::clamp(affordable - affordable / 10, share - share / 10, share);
+      share_.store(std::max(less, kLeast), std::memory_order_relaxed);
     }
   }
 
@@ -64,6 +72,7 @@ class Intake {
   std::atomic<int64_t> next_{0};
   std::atomic<bool> late_{false};
   std::atomic<int64_t> able_{INT32_MAX};  // Messages in an interval without a pause.
+  std::atomic<int64_t> offered_{1};       // Messages in the last interval in which none had waited.
   std::atomic<int64_t> share_{kAll};
   std::atomic<int64_t> sum_{0};
 };

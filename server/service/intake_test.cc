@@ -49,6 +49,12 @@ TEST_F(IntakeTest, DoesWhatItCanWhenFourTimesAsMuchComes) {
   EXPECT_LT(waiting_, 4 * kAble * 5) << "it keeps up with reading";
 }
 
+// Refusals leave it time for 84 in 100.
+TEST_F(IntakeTest, IsHardlyEverIdleWhileItRefuses) {
+  Offer(4 * kAble, 50);
+  EXPECT_GT(Offer(4 * kAble, 300), kAble * 300 * 80 / 100);
+}
+
 // Even to refuse takes all of its time: it must not end up with doing nothing else.
 TEST_F(IntakeTest, DoesSomethingWhateverComes) {
   int taken = 0;
