@@ -1,6 +1,7 @@
 package org.tikv.interop;
 
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -8,6 +9,7 @@ import java.util.Optional;
 import org.tikv.common.TiConfiguration;
 import org.tikv.common.TiSession;
 import org.tikv.common.exception.RawCASConflictException;
+import org.tikv.interop.Stalls.Span;
 import org.tikv.kvproto.Kvrpcpb.KvPair;
 import org.tikv.raw.RawKVClient;
 import org.tikv.shade.com.google.protobuf.ByteString;
@@ -17,6 +19,8 @@ import org.tikv.shade.com.google.protobuf.ByteString;
  * health check), against a cluster: {@code Main PD_ADDRESS[,PD_ADDRESS...] [v1|v2|loaded]}.
  */
 public final class Main {
+  private static final long DEADLINE_NANOS = 200_000_000;
+
   private static ByteString bytes(String s) {
     return ByteString.copyFromUtf8(s);
   }
@@ -68,29 +72,43 @@ public final class Main {
     check(client.get(key).equals(Optional.of(bytes("2"))), "set the right value");
   }
 
+  private static Span timed(Runnable call) {
+    long begin = System.nanoTime();
+    call.run();
+    return new Span(begin, System.nanoTime());
+  }
+
   /**
    * Many calls under the client's own deadlines. It repeats a call that missed its 200 ms, so time
-   * tells: `late` of 1000 may take longer, none may fail.
+   * tells, less that in which the machine stood still: `late` of 1000 may take longer, none may fail.
    */
-  private static void deadlines(RawKVClient client, int late) {
-    final int calls = 4000;
-    List<Long> took = new ArrayList<>();
-    for (int n = 0; n < calls / 2; n++) {
+  private static void deadlines(RawKVClient client, int late) throws InterruptedException {
+    final int count = 4000;
+    Stalls witness = new Stalls();
+    List<Span> calls = new ArrayList<>();
+    for (int n = 0; n < count / 2; n++) {
       ByteString key = bytes("java/deadline/" + n % 100);
-      long begin = System.nanoTime();
-      client.put(key, bytes("value " + n));
-      took.add(System.nanoTime() - begin);
-      begin = System.nanoTime();
-      check(client.get(key).equals(Optional.of(bytes("value " + n))), "read own write " + n);
-      took.add(System.nanoTime() - begin);
+      ByteString value = bytes("value " + n);
+      calls.add(timed(() -> client.put(key, value)));
+      calls.add(timed(() -> check(client.get(key).equals(Optional.of(value)), "read own write")));
     }
-    took.sort(null);
-    long missed = took.stream().filter(nanos -> nanos >= 200_000_000L).count();
+    List<Span> stalls = witness.stop();
+    calls.sort(Comparator.comparingLong(Span::nanos));
     System.out.printf(
-        "%d calls: p50 %.1f ms, p99 %.1f ms, longest %.1f ms, %d missed 200 ms%n",
-        calls, took.get(calls / 2) / 1e6, took.get(calls * 99 / 100) / 1e6,
-        took.get(calls - 1) / 1e6, missed);
-    check(missed * 1000 <= (long) late * calls, "deadlines of 200 ms were missed");
+        "%d calls: p50 %.1f ms, p99 %.1f ms, longest %.1f ms%n",
+        count, calls.get(count / 2).nanos() / 1e6, calls.get(count * 99 / 100).nanos() / 1e6,
+        calls.get(count - 1).nanos() / 1e6);
+    int missed = 0;
+    for (Span call : calls) {
+      if (call.nanos() >= DEADLINE_NANOS) {
+        long stalled = stalls.stream().mapToLong(call::overlap).sum();
+        System.out.printf(
+            "a call took %.0f ms, of which the machine stood still for %.0f%n",
+            call.nanos() / 1e6, stalled / 1e6);
+        missed += call.nanos() - stalled >= DEADLINE_NANOS ? 1 : 0;
+      }
+    }
+    check(missed * 1000 <= late * count, missed + " calls missed their 200 ms");
   }
 
   public static void main(String[] args) throws Exception {
