@@ -13,9 +13,9 @@ tikv_library(NAME lib_rpc_metrics
 
 tikv_test(NAME lib_rpc_test
   SOURCES backlog_test.cc busy_test.cc channel_test.cc linger_test.cc
-          listener_test.cc method_metrics_test.cc mutation_test.cc request_rules_test.cc
-          stream_client_test.cc stream_peers_test.cc tls_test.cc together_test.cc unfinished_test.cc
-          wire_test.cc
+          listener_test.cc method_metrics_test.cc mutation_test.cc read_size_test.cc
+          request_rules_test.cc stream_client_test.cc stream_peers_test.cc tls_test.cc
+          together_test.cc unfinished_test.cc wire_test.cc
   DEPS lib_rpc lib_rpc_metrics)
 
 add_subdirectory(sim)

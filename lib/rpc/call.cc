@@ -150,7 +150,7 @@ std::chrono::nanoseconds CallContext::behind() const {
   return std::chrono::nanoseconds(call_->connection->behind_ns());
 }
 void CallContext::LetGather(std::chrono::nanoseconds time) const {
-  if (call_->connection != nullptr) call_->connection->loop().Rest(time.count());
+  if (call_->connection != nullptr) call_->connection->loop().LetGather(time.count());
 }
 void CallContext::CountDecodeError() const {
   call_->server->stats.decode_errors.fetch_add(1, std::memory_order_relaxed);

@@ -15,14 +15,6 @@ namespace {
 constexpr std::string_view kPreface = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 constexpr int64_t kPeekAgainNs = 5'000'000;
 constexpr size_t kMaxPeekBytes = 16 << 10;
-// What a turn costs depends on frames more than on bytes, so as much is read at once as held so
-// many frames of the last read's kind.
-constexpr size_t kFramesPerRead = 256;
-constexpr size_t kSmallRead = 4 << 10;
-constexpr size_t kLargeRead = 128 << 10;
-constexpr size_t kLeastRead = 1 << 10;
-// What one read of a busy connection may cost its neighbours; the next ones are cut to fit.
-constexpr int64_t kReadNs = 200'000;
 // How late the first read from a peer is that has just flooded us over another connection.
 constexpr int64_t kSuspectDelayNs = 20'000'000;
 // How long, and for how many bytes, an ended connection waits for its peer to close.
@@ -45,8 +37,6 @@ Connection::Connection(std::shared_ptr<ServerState> server, Loop* loop, int fd, 
       transport_(fd),
       caller_(std::make_shared<Caller>(std::move(peer))),
       peer_ip_(std::move(peer_ip)),
-      read_bytes_(kSmallRead),
-      read_cap_(kLargeRead),
       allowed_streams_(std::min(limits_.max_short_streams, limits_.max_concurrent_streams)),
       resets_(limits_.reset_burst, limits_.resets_per_second),
       controls_(limits_.control_burst, limits_.controls_per_second),
@@ -85,7 +75,7 @@ void Connection::OnEvents(uint32_t events) {
 bool Connection::ReadOnce() {
   if (peek_later_ && !SniffTls()) return false;
   std::string& buffer = loop_->read_buffer();
-  const size_t most = std::min({read_bytes_, read_cap_, buffer.size()});
+  const size_t most = std::min(read_size_.bytes(), buffer.size());
   long n = transport_.Read(buffer.data(), most);
   if (n == Transport::kAgain) {
     UpdateInterest();
@@ -110,24 +100,16 @@ bool Connection::ReadOnce() {
   backlog_.OnRead(bytes.size(), unread, last_read_ns_);
   if (state_ == State::kSniffing) return Sniff(bytes);
   if (ServesInVain() && server_->MaySendAway(last_read_ns_) && !SendAway()) return false;
-  if (bytes.size() < kSmallRead) return Receive(bytes);
+  if (!read_size_.IsTimed(bytes.size())) return Receive(bytes);
   const int64_t begin = Loop::SteadyNanos();
   const bool good = Receive(bytes);
-  FitReads(Loop::SteadyNanos() - begin);
+  loop_->gathers() ? read_size_.IgnoreTime() : read_size_.OnTimed(Loop::SteadyNanos() - begin);
   return good;
 }
 
 int64_t Connection::behind_ns() const {
   const int64_t ready_ns = loop_->now_ns();  // When the loop saw this turn's sockets.
   return std::max(backlog_.LongestNs(ready_ns), Loop::SteadyNanos() - ready_ns);
-}
-
-void Connection::FitReads(int64_t took_ns) {
-  if (took_ns > kReadNs) {
-    read_cap_ = std::max(std::min(read_cap_, read_bytes_) / 2, kLeastRead);
-  } else if (took_ns < kReadNs / 4) {
-    read_cap_ = std::min(read_cap_ * 2, kLargeRead);
-  }
 }
 
 // Decides by ALPN, before the handshake, whose connection this is.
@@ -232,8 +214,7 @@ bool Connection::FeedFrames(std::string_view bytes) {
     bytes.remove_prefix(n);
     if (suspect != 0 && !IsOpen(suspect) && CheckClosedStream(suspect) != 0) return false;
   }
-  read_bytes_ =
-      frames == 0 ? kLargeRead : std::clamp(size / frames * kFramesPerRead, kSmallRead, kLargeRead);
+  read_size_.OnFrames(frames, size);
   return true;
 }
 

@@ -15,6 +15,7 @@
 #include "lib/rpc/fifo.h"
 #include "lib/rpc/frame_tracker.h"
 #include "lib/rpc/loop.h"
+#include "lib/rpc/read_size.h"
 #include "lib/rpc/token_bucket.h"
 #include "lib/rpc/transport.h"
 
@@ -80,7 +81,6 @@ class Connection final : public EventSource, public Timer {
   bool ReadOnce();
   bool ServesInVain() const;
   bool SendAway();
-  void FitReads(int64_t took_ns);
   bool OpenSession();
   bool Receive(std::string_view bytes);
   bool Feed(std::string_view bytes);
@@ -195,8 +195,7 @@ class Connection final : public EventSource, public Timer {
   size_t loop_index_ = 0;
   nghttp2_session* session_ = nullptr;
   std::string sniffed_;
-  size_t read_bytes_;     // Of the next read.
-  size_t read_cap_;       // What of that fits into the time of a turn.
+  ReadSize read_size_;
   std::string leftover_;  // Accepted from nghttp2, not yet by the socket.
   size_t leftover_at_ = 0;
   size_t discarded_bytes_ = 0;  // While lingering.

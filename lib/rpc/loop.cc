@@ -4,6 +4,9 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <span>
+
 #include "lib/base/check.h"
 #include "lib/rpc/connection.h"
 
@@ -18,11 +21,11 @@ constexpr uint32_t kSpinRetry = 64;
 
 thread_local const Loop* current_loop = nullptr;
 
-void Dispatch(const epoll_event* events, int count) {
+void Dispatch(std::span<const epoll_event> events) {
   const WakeLater together;  // The puts of a turn make one round of Raft, not the first of them.
-  for (int i = 0; i < count; ++i) {
-    auto* source = static_cast<EventSource*>(events[i].data.ptr);
-    if (source != nullptr) source->OnEvents(events[i].events);
+  for (const epoll_event& event : events) {
+    auto* source = static_cast<EventSource*>(event.data.ptr);
+    if (source != nullptr) source->OnEvents(event.events);
   }
 }
 
@@ -105,15 +108,17 @@ void Loop::MarkDirty(Connection* connection) {
 void Loop::Run() {
   epoll_event events[kMaxEvents];
   while (!stopping_) {
-    const int64_t rest_ns = std::exchange(rest_ns_, 0);
+    const int64_t gather_ns = std::exchange(gather_ns_, 0);
     // Not while there is more to read or to send: it is what comes next that may wait.
-    if (!std::exchange(work_left_, false) && dirty_.empty() && rest_ns > 0) {
-      std::this_thread::sleep_for(std::chrono::nanoseconds(rest_ns));
+    if (!std::exchange(work_left_, false) && dirty_.empty() && gather_ns > 0) {
+      std::this_thread::sleep_for(std::chrono::nanoseconds(now_ns_ + gather_ns - SteadyNanos()));
     }
     int n = Wait(events, kMaxEvents);
     UpdateNow();
     had_work_ = n > 0;
-    Dispatch(events, n);
+    // Who comes last in a crowded turn is refused, and epoll keeps the order of busy sockets.
+    if (gather_ns > 0 && n > 1) std::rotate(events, events + ++crowded_turns_ % n, events + n);
+    Dispatch({events, events + n});
     TakeMail();
     timers_.Fire(now_ns_);
     FlushDirty();

@@ -55,8 +55,10 @@ class Loop {
   void Retire(Connection* connection);
   // Has the connection flush at the end of this turn.
   void MarkDirty(Connection* connection);
-  // The next turn begins after so long, whatever comes meanwhile; unless one has work left already.
-  void Rest(int64_t ns) { rest_ns_ = ns; }
+  // The next turn begins so long after this one began, whatever comes meanwhile; unless there is
+  // work left already.
+  void LetGather(int64_t ns) { gather_ns_ = ns; }
+  bool gathers() const { return gather_ns_ > 0; }
   void LeaveWork() { work_left_ = true; }
 
  private:
@@ -75,7 +77,8 @@ class Loop {
   bool stopping_ = false;
 
   int64_t now_ns_ = 0;
-  int64_t rest_ns_ = 0;
+  int64_t gather_ns_ = 0;
+  int64_t crowded_turns_ = 0;
   bool work_left_ = false;
   bool had_work_ = false;
   int spin_credit_ = 0;  // Rises when polling found work in time, falls when it did not.

@@ -77,8 +77,8 @@ class CallContext {
   // How long messages of this connection have been waiting to be read, at least, since all had
   // been; on the loop only.  Zero in simulations.
   std::chrono::nanoseconds behind() const;
-  // The connection's loop looks at its sockets again only after so long: what comes meanwhile is
-  // then read and answered at once, which costs much less.  On the loop only.
+  // The connection's loop looks at its sockets again only so long after it last did: what comes
+  // meanwhile is then read and answered at once, which costs much less.  On the loop only.
   void LetGather(std::chrono::nanoseconds time) const;
   // Counts a message that does not parse.
   void CountDecodeError() const;

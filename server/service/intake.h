@@ -1,4 +1,4 @@
-// Intake: how much of what clients send a server works on when it has no time for all.
+// Intake: which of the messages that clients send a server works on when it has no time for all.
 #pragma once
 
 #include <algorithm>
@@ -11,10 +11,9 @@
 namespace tikv::server {
 
 // A server that reads more slowly than clients send does not notice: the rest waits with the
-// clients, until they give up.  So once messages wait to be read, it refuses nearly all until none
-// does, and from then on the share that it was seen to have no time for.  While it refuses nearly
-// all it is soon idle, so it takes a little less than it can before it comes to that again.
-// Thread-safe.
+// clients, until they give up.  So once messages keep waiting to be read, it works only on those
+// that have hardly waited.  It thus works for a moment, refuses what has come besides until nothing
+// is left, and begins anew: never idle, and never further behind than a socket shows.  Thread-safe.
 class Intake {
  public:
   // Whether a message is worked on whose connection has had messages wait for so long.
@@ -23,58 +22,43 @@ class Intake {
     messages_.fetch_add(1, std::memory_order_relaxed);
     int64_t next = next_.load(std::memory_order_relaxed);
     if (now.nanos >= next && next_.compare_exchange_strong(next, (now + kInterval).nanos)) {
-      Judge(now - MonotonicTime{next});
+      Judge(now - MonotonicTime{next}, now);
     }
-    const int64_t share = share_.load(std::memory_order_relaxed);
-    // Evenly spread: whenever the sum of shares reaches the next whole.
-    const int64_t sum = share == kAll ? 0 : sum_.fetch_add(share, std::memory_order_relaxed);
-    const bool takes = share == kAll || sum / kAll != (sum + share) / kAll;
-    if (takes) taken_.fetch_add(1, std::memory_order_relaxed);
-    return takes;
+    if (waited <= kFresh || now.nanos >= strict_until_.load(std::memory_order_relaxed)) return true;
+    return stale_.fetch_add(1, std::memory_order_relaxed) % kStalePerTaken == kStalePerTaken - 1;
   }
 
  private:
-  static constexpr int64_t kAll = 1 << 12, kLeast = kAll / 64;
   static constexpr Duration kInterval = std::chrono::milliseconds(100);
-  // Mean waits.  A process with a limit on its processors stands still for most of 100 ms at times.
+  // A mean wait.  A process with a limit on its processors stands still for most of 100 ms at
+  // times.
   static constexpr Duration kLate = std::chrono::milliseconds(100);
-  static constexpr Duration kCalm = std::chrono::milliseconds(25);
+  // Sockets have to hold what comes in this time, or it waits with the clients after all.
+  static constexpr Duration kFresh = std::chrono::milliseconds(25);
+  static constexpr Duration kStrict = std::chrono::seconds(1);  // After anything was too much.
+  // Even to refuse may take all the time.  Something is done then, too.
+  static constexpr int64_t kStalePerTaken = 64;
 
   // `quiet`: for how long after an interval nothing came.
-  void Judge(Duration quiet) {
-    const int64_t messages = std::max<int64_t>(messages_.exchange(0), 1),
-                  taken = taken_.exchange(0);
-    const int64_t able = std::max(taken, taken_before_.exchange(taken));  // If it was busy.
-    const Duration mean(waited_.exchange(0) / messages);
-    const bool was_late = late_.exchange(mean > kLate);
-    const int64_t share = share_.load(std::memory_order_relaxed);
-    if (quiet > kInterval) {
-      share_.store(kAll, std::memory_order_relaxed);  // Whatever was before.
-    } else if (mean < kCalm) {
-      offered_.store(messages, std::memory_order_relaxed);
-      const int64_t affordable = kAll * able_.load(std::memory_order_relaxed) / messages;
-      share_.store(std::clamp(std::max(affordable, share + share / 32), kLeast, kAll));
-    } else if (late_ && was_late && share > kLeast) {  // A pause of the process is over by then.
-      able_.store(able, std::memory_order_relaxed);
-      share_.store(kLeast, std::memory_order_relaxed);
-    } else if (share < kAll && share > kLeast) {
-      able_.store(able, std::memory_order_relaxed);
-      const int64_t affordable = kAll * able / offered_.load(std::memory_order_relaxed);
-      const int64_t less = std::clamp(affordable - affordable / 10, share - share / 10, share);
-      share_.store(std::max(less, kLeast), std::memory_order_relaxed);
+  void Judge(Duration quiet, MonotonicTime now) {
+    const int64_t messages = std::max<int64_t>(messages_.exchange(0), 1);
+    const int64_t stale = stale_.load(std::memory_order_relaxed);
+    const bool refuses = (stale - stale_judged_.exchange(stale)) * 16 > messages;
+    const bool late = Duration(waited_.exchange(0) / messages) > kLate && quiet <= kInterval;
+    const bool was_late = late_.exchange(late);  // A pause of the process is over by then.
+    if (quiet > kInterval) return;
+    if (refuses || (late && was_late)) {
+      strict_until_.store((now + kStrict).nanos, std::memory_order_relaxed);
     }
   }
 
-  std::atomic<int64_t> waited_{0};  // Since the last judgement, as `messages_` and `taken_`.
+  std::atomic<int64_t> waited_{0};  // Since the last judgement, as `messages_`.
   std::atomic<int64_t> messages_{0};
-  std::atomic<int64_t> taken_{0};
-  std::atomic<int64_t> taken_before_{0};  // In the interval before that.
+  std::atomic<int64_t> stale_{0};  // Messages that had waited while it was strict, ever.
+  std::atomic<int64_t> stale_judged_{0};
   std::atomic<int64_t> next_{0};
   std::atomic<bool> late_{false};
-  std::atomic<int64_t> able_{INT32_MAX};  // Messages in an interval without a pause.
-  std::atomic<int64_t> offered_{1};       // Messages in the last interval in which none had waited.
-  std::atomic<int64_t> share_{kAll};
-  std::atomic<int64_t> sum_{0};
+  std::atomic<int64_t> strict_until_{0};
 };
 
 }  // namespace tikv::server

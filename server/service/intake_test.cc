@@ -2,87 +2,95 @@
 
 #include <gtest/gtest.h>
 
+#include <deque>
+
 namespace tikv::server {
 namespace {
 
 using std::chrono::microseconds;
 using std::chrono::milliseconds;
+using std::chrono::seconds;
 
-// A server that can do so many messages in 100 ms, and refuse twenty for each of them.
+// A server that needs a millisecond for a message, and a twentieth of that to refuse it.  In a turn
+// it reads what its sockets hold; how long that has waited it knows only since they were empty.
 class IntakeTest : public testing::Test {
  protected:
-  static constexpr int kAble = 100;
+  static constexpr int kAble = 1'000;  // In a second.
+  static constexpr size_t kSocketsHold = 300;
 
-  // So many come in each of some 100 ms.  Returns how many were done within half a second.
-  int Offer(int messages, int intervals) {
+  // So many come in each second.  Returns how many were done within half a second.
+  int Offer(int rate, Duration length) {
+    const MonotonicTime end = now_ + length;
+    MonotonicTime next = now_, empty = now_;
     int good = 0;
-    for (int i = 0; i < intervals; ++i) {
-      waiting_ += messages;
-      for (double time = 1; time > 0 && waiting_ > 0; --waiting_) {
-        const Duration waited = milliseconds(100) * (waiting_ / messages);
-        const bool takes = intake_.Takes(waited, now_ + microseconds(int(100'000 * (1 - time))));
-        time -= takes ? 1.0 / kAble : 0.05 / kAble;
-        if (takes && waited < milliseconds(500)) ++good;
+    while (now_ < end) {
+      for (; next <= now_; next = next + Duration(seconds(1)) / rate) sent_.push_back(next);
+      const bool more = sent_.size() > kSocketsHold;
+      for (size_t left = std::min(sent_.size(), kSocketsHold); left > 0; --left) {
+        const bool takes = intake_.Takes(now_ - empty, now_);
+        now_ = now_ + microseconds(takes ? 1'000 : 50);
+        good += takes && now_ - sent_.front() < milliseconds(500) ? 1 : 0;
+        sent_.pop_front();
       }
-      now_ = now_ + milliseconds(100);
+      if (!more) empty = now_ = std::max(now_, next);
     }
     return good;
   }
 
   Intake intake_;
   MonotonicTime now_{1'000'000'000'000};
-  int waiting_ = 0;
+  std::deque<MonotonicTime> sent_;
 };
 
-TEST_F(IntakeTest, TakesAllThatItHasTimeFor) {
-  EXPECT_EQ(Offer(kAble * 9 / 10, 50), kAble * 9 / 10 * 50);
-}
+TEST_F(IntakeTest, TakesAllThatItHasTimeFor) { EXPECT_EQ(Offer(800, seconds(5)), 4'000); }
 
 TEST_F(IntakeTest, APauseRefusesNothing) {
-  Offer(10, 5);
-  EXPECT_TRUE(intake_.Takes(std::chrono::seconds(3), now_));
-  EXPECT_EQ(Offer(10, 50), 500);
+  Offer(100, seconds(1));
+  now_ = now_ + seconds(3);
+  for (int i = 0; i < 100; ++i) EXPECT_TRUE(intake_.Takes(seconds(3), now_));
+  Offer(100, seconds(1));
+  EXPECT_TRUE(intake_.Takes(milliseconds(80), now_));
 }
 
-TEST_F(IntakeTest, DoesWhatItCanWhenFourTimesAsMuchComes) {
-  EXPECT_GT(Offer(4 * kAble, 100), kAble * 100 * 7 / 10);
-  EXPECT_LT(waiting_, 4 * kAble * 5) << "it keeps up with reading";
+TEST_F(IntakeTest, ABurstRefusesNothing) {
+  Offer(100, seconds(1));
+  sent_.assign(150, now_);
+  EXPECT_EQ(Offer(100, seconds(1)), 250);
 }
 
-// Refusals leave it time for 84 in 100.
-TEST_F(IntakeTest, IsHardlyEverIdleWhileItRefuses) {
-  Offer(4 * kAble, 50);
-  EXPECT_GT(Offer(4 * kAble, 300), kAble * 300 * 80 / 100);
+// At four times as much, refusals leave it time for 84 in 100.
+TEST_F(IntakeTest, IsNeverIdleWhileItRefuses) {
+  for (const int rate : {kAble * 11 / 10, 2 * kAble, 4 * kAble}) {
+    Offer(rate, seconds(3));
+    const double possible = (kAble - rate * 0.05) / 0.95;
+    EXPECT_GT(Offer(rate, seconds(30)), 0.98 * possible * 30) << rate;
+    EXPECT_LT(sent_.size(), kSocketsHold) << "it keeps up with reading";
+  }
 }
 
-// Even to refuse takes all of its time: it must not end up with doing nothing else.
-TEST_F(IntakeTest, DoesSomethingWhateverComes) {
+TEST_F(IntakeTest, DoesSomethingWhenEvenToRefuseTakesAllOfItsTime) {
   int taken = 0;
   for (int i = 0; i < 10'000; ++i) {
     now_ = now_ + milliseconds(1);
-    taken += intake_.Takes(milliseconds(i < 1'000 ? 500 : 50), now_) ? 1 : 0;
+    taken += intake_.Takes(milliseconds(500), now_) && i >= 1'000 ? 1 : 0;
   }
-  EXPECT_GT(taken, 10'000 / 100);
-  const int before = taken;
-  for (int i = 0; i < 1'000; ++i) {
-    now_ = now_ + milliseconds(1);
-    taken += intake_.Takes(milliseconds(50), now_) ? 1 : 0;
-  }
-  EXPECT_GT(taken, before);
+  EXPECT_NEAR(taken, 9'000 / 64.0, 1);
 }
 
 TEST_F(IntakeTest, TakesAllAgainSoonAfter) {
-  Offer(4 * kAble, 50);
-  Offer(kAble / 2, 10);
-  EXPECT_EQ(Offer(kAble / 2, 10), kAble / 2 * 10);
+  Offer(4 * kAble, seconds(5));
+  Offer(kAble / 2, milliseconds(200));
+  EXPECT_EQ(Offer(kAble / 2, seconds(1)), kAble / 2);
+  sent_.assign(100, now_);
+  EXPECT_EQ(Offer(100, seconds(1)), 200) << "a burst, too";
 }
 
 TEST_F(IntakeTest, RefusesNobodyAfterAQuietTime) {
-  for (int i = 0; i < 20; ++i) {  // Wherever it is in its cycle when all fall silent.
-    Offer(4 * kAble, 30 + i);
-    waiting_ = 0;
-    now_ = now_ + std::chrono::seconds(1);
-    EXPECT_TRUE(intake_.Takes(Duration(0), now_));
+  for (int i = 0; i < 20; ++i) {  // Wherever it is in its interval when all fall silent.
+    Offer(4 * kAble, milliseconds(3'000 + 7 * i));
+    sent_.clear();
+    now_ = now_ + seconds(1);
+    EXPECT_TRUE(intake_.Takes(milliseconds(80), now_));
   }
 }
 

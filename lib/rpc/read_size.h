@@ -1,0 +1,46 @@
+// How much a connection reads in its turn.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+
+namespace tikv::rpc {
+
+// Much at once is cheap, but the connection's neighbours on the loop wait meanwhile.
+class ReadSize {
+ public:
+  // The most that the next read takes.
+  size_t bytes() const { return std::min(by_frames_, by_time_); }
+
+  // What a turn costs depends on frames more than on bytes, so as much is read at once as held so
+  // many frames of the last read's kind.
+  void OnFrames(size_t frames, size_t read) {
+    constexpr size_t kFrames = 256;
+    by_frames_ = frames == 0 ? kLarge : std::clamp(read / frames * kFrames, kSmall, kLarge);
+  }
+
+  // Whether a read of so many bytes is worth a look at the clock, for OnTimed.
+  bool IsTimed(size_t read) const { return read >= std::min(kSmall, by_time_); }
+
+  void OnTimed(int64_t took_ns) {
+    if (took_ns > kReadNs) {
+      by_time_ = std::max(bytes() / 2, kLeast);
+    } else if (took_ns < kReadNs / 4) {
+      by_time_ = std::min(by_time_ * 2, kLarge);
+    }
+  }
+
+  // The neighbours wait for the next turn anyway.
+  void IgnoreTime() { by_time_ = kLarge; }
+
+ private:
+  static constexpr size_t kLeast = 1 << 10, kSmall = 4 << 10, kLarge = 128 << 10;
+  // What one read of a busy connection may cost its neighbours; the next ones are cut to fit.
+  static constexpr int64_t kReadNs = 200'000;
+
+  size_t by_frames_ = kSmall;
+  size_t by_time_ = kLarge;
+};
+
+}  // namespace tikv::rpc
