@@ -28,11 +28,14 @@ absl::Status MessageReader::TakePrefix(std::string_view* chunk, size_t max_bytes
 }
 
 // Grows in steps but never beyond the message: the length is the peer's claim, so memory follows
-// what has really arrived.
+// what has really arrived.  The steps are counted back from that length, so that no more than a
+// third of the message is moved in all.
 void MessageReader::Append(std::string_view bytes) {
   size_t needed = buffer_.size() + bytes.size();
   if (needed > buffer_.capacity()) {
-    buffer_.reserve(std::min(length_, std::max(needed, buffer_.capacity() * 4)));
+    size_t room = length_;
+    while (room / 4 >= needed) room /= 4;
+    buffer_.reserve(room);
   }
   buffer_.append(bytes);
 }

@@ -128,6 +128,23 @@ TEST(MessageReaderTest, AnyCutGivesTheSameMessages) {
   }
 }
 
+// One just beyond a step of growth was moved whole once more, into twice its room.
+TEST(MessageReaderTest, ALargeMessageEndsInRoomOfItsSize) {
+  const std::string message((1 << 20) + 50, 'x');
+  const std::string input = WithPrefix(message);
+  MessageReader reader;
+  size_t room = 0;
+  for (size_t at = 0; at < input.size(); at += 16 << 10) {
+    auto taken = reader.Feed(std::string_view(input).substr(at, 16 << 10), message.size(),
+                             [&](std::string_view, std::string* owned, bool) {
+                               room = owned->capacity();
+                               return true;
+                             });
+    ASSERT_TRUE(taken.ok());
+  }
+  EXPECT_NEAR(room, message.size(), 64);
+}
+
 TEST(MessageReaderTest, StopsWhenToldAndRefusesTooLarge) {
   MessageReader reader;
   std::string input = WithPrefix("a") + WithPrefix("b");
