@@ -75,7 +75,9 @@ void Connection::OnEvents(uint32_t events) {
 bool Connection::ReadOnce() {
   if (peek_later_ && !SniffTls()) return false;
   std::string& buffer = loop_->read_buffer();
-  const size_t most = std::min(read_size_.bytes(), buffer.size());
+  // Under TLS a whole record: no event would tell of the rest of one.
+  const size_t most =
+      transport_.tls() ? buffer.size() : std::min(read_size_.bytes(), buffer.size());
   long n = transport_.Read(buffer.data(), most);
   if (n == Transport::kAgain) {
     UpdateInterest();
@@ -103,7 +105,7 @@ bool Connection::ReadOnce() {
   if (!read_size_.IsTimed(bytes.size())) return Receive(bytes);
   const int64_t begin = Loop::SteadyNanos();
   const bool good = Receive(bytes);
-  loop_->gathers() ? read_size_.IgnoreTime() : read_size_.OnTimed(Loop::SteadyNanos() - begin);
+  read_size_.OnTimed(Loop::SteadyNanos() - begin, loop_->crowded());
   return good;
 }
 

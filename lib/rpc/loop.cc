@@ -117,7 +117,7 @@ void Loop::Run() {
     UpdateNow();
     had_work_ = n > 0;
     // Who comes last in a crowded turn is refused, and epoll keeps the order of busy sockets.
-    if (gather_ns > 0 && n > 1) std::rotate(events, events + ++crowded_turns_ % n, events + n);
+    if (crowded() && n > 1) std::rotate(events, events + ++crowded_turns_ % n, events + n);
     Dispatch({events, events + n});
     TakeMail();
     timers_.Fire(now_ns_);

@@ -57,11 +57,17 @@ class Loop {
   void MarkDirty(Connection* connection);
   // The next turn begins so long after this one began, whatever comes meanwhile; unless there is
   // work left already.
-  void LetGather(int64_t ns) { gather_ns_ = ns; }
-  bool gathers() const { return gather_ns_ > 0; }
+  void LetGather(int64_t ns) {
+    gather_ns_ = ns;
+    crowded_until_ns_ = now_ns_ + kCrowdedNs;
+  }
+  // Whether it was lately asked to, by a handler that has too much to do.
+  bool crowded() const { return now_ns_ < crowded_until_ns_; }
   void LeaveWork() { work_left_ = true; }
 
  private:
+  static constexpr int64_t kCrowdedNs = 200'000'000;
+
   void Run();
   int Wait(epoll_event* events, int capacity);
   bool SpinPays();
@@ -78,6 +84,7 @@ class Loop {
 
   int64_t now_ns_ = 0;
   int64_t gather_ns_ = 0;
+  int64_t crowded_until_ns_ = 0;
   int64_t crowded_turns_ = 0;
   bool work_left_ = false;
   bool had_work_ = false;

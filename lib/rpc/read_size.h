@@ -23,21 +23,20 @@ class ReadSize {
   // Whether a read of so many bytes is worth a look at the clock, for OnTimed.
   bool IsTimed(size_t read) const { return read >= std::min(kSmall, by_time_); }
 
-  void OnTimed(int64_t took_ns) {
-    if (took_ns > kReadNs) {
+  // `crowded`: the loop has more to do than it can.  Small reads then cost everybody answers.
+  void OnTimed(int64_t took_ns, bool crowded) {
+    const int64_t most_ns = crowded ? kCrowdedReadNs : kReadNs;
+    if (took_ns > most_ns) {
       by_time_ = std::max(bytes() / 2, kLeast);
-    } else if (took_ns < kReadNs / 4) {
+    } else if (took_ns < most_ns / 4) {
       by_time_ = std::min(by_time_ * 2, kLarge);
     }
   }
 
-  // The neighbours wait for the next turn anyway.
-  void IgnoreTime() { by_time_ = kLarge; }
-
  private:
   static constexpr size_t kLeast = 1 << 10, kSmall = 4 << 10, kLarge = 128 << 10;
   // What one read of a busy connection may cost its neighbours; the next ones are cut to fit.
-  static constexpr int64_t kReadNs = 200'000;
+  static constexpr int64_t kReadNs = 200'000, kCrowdedReadNs = 4'000'000;
 
   size_t by_frames_ = kSmall;
   size_t by_time_ = kLarge;

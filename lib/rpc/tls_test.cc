@@ -88,6 +88,20 @@ TEST_F(TlsTest, BothSidesShowTheirCertificates) {
   EXPECT_GE(server_->stats().tls_errors, 2u);
 }
 
+// A read took 4 KiB of a record, and the rest lay in OpenSSL until the client sent something else.
+TEST_F(TlsTest, AMessageInOneLargeRecordIsAnswered) {
+  Replace("one");
+  Serve({});
+  Http2StreamClient client({.tls = files_, .keepalive_interval = std::chrono::hours(1)});
+  StreamLog log;
+  auto stream = client.Open(address_, "/t.T/EchoStream", {}, log.NewHandler());
+  std::vector<std::string> sent;
+  for (const size_t bytes : {1, 1, 15'000, 1, 8'000}) {
+    stream->Send(sent.emplace_back(bytes, 'x'));
+    ASSERT_EQ(log.WaitForMessages(sent.size()), sent);
+  }
+}
+
 // Connections are made anew all the time here, and each has the certificates of its time.
 TEST_F(TlsTest, ReplacedCertificatesAreTakenUp) {
   Replace("one");

@@ -103,8 +103,8 @@ TEST(GzipTest, InflatesInSteps) {
 }
 
 std::string WithPrefix(std::string_view message) {
-  std::string out("\0\0\0\0", 4);
-  out.push_back(static_cast<char>(message.size()));
+  std::string out(MessageReader::kPrefixBytes, '\0');
+  FillPrefix(message.size(), out.data());
   return out.append(message);
 }
 

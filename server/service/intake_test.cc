@@ -80,9 +80,18 @@ TEST_F(IntakeTest, DoesSomethingWhenEvenToRefuseTakesAllOfItsTime) {
 TEST_F(IntakeTest, TakesAllAgainSoonAfter) {
   Offer(4 * kAble, seconds(5));
   Offer(kAble / 2, milliseconds(200));
-  EXPECT_EQ(Offer(kAble / 2, seconds(1)), kAble / 2);
+  EXPECT_EQ(Offer(kAble / 2, seconds(2)), kAble);
   sent_.assign(100, now_);
   EXPECT_EQ(Offer(100, seconds(1)), 200) << "a burst, too";
+}
+
+TEST_F(IntakeTest, PausesOfTheProcessDoNotKeepItStrict) {
+  Offer(4 * kAble, seconds(5));
+  for (int i = 0; i < 20; ++i) {
+    Offer(20, milliseconds(500));
+    const bool takes = intake_.Takes(milliseconds(80), now_);
+    EXPECT_TRUE(takes || i < 4) << i;
+  }
 }
 
 TEST_F(IntakeTest, RefusesNobodyAfterAQuietTime) {

@@ -93,6 +93,10 @@ public final class Main {
       calls.add(timed(() -> check(client.get(key).equals(Optional.of(value)), "read own write")));
     }
     List<Span> stalls = witness.stop();
+    long whole = calls.get(count - 1).end() - calls.get(0).begin();
+    check(
+        stalls.stream().mapToLong(Span::nanos).sum() < whole / 2,
+        "the machine stood still for half of the time: deadlines tell nothing of the servers");
     calls.sort(Comparator.comparingLong(Span::nanos));
     System.out.printf(
         "%d calls: p50 %.1f ms, p99 %.1f ms, longest %.1f ms%n",
