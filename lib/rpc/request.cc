@@ -28,6 +28,12 @@ absl::Status UnknownPath(const ServerState& server, std::string_view path) {
   return Unimplemented("unknown service {}", service);
 }
 
+// A stream may rest there for as long as it likes.
+bool BetweenMessages(const Call& call) {
+  return call.handler != nullptr && call.reader.AtBoundary() && call.backlog.empty() &&
+         !call.inflating;
+}
+
 }  // namespace
 
 void Connection::StartCall(Call& call) {
@@ -138,11 +144,9 @@ void Connection::FeedStream(Call& call, std::string_view bytes) {
   if (call.discard || call.ended) return;
   if (*taken < bytes.size()) call.backlog.assign(bytes.substr(*taken));
   ReturnCredit(call);
-  if (!call.reader.AtBoundary() || !call.backlog.empty() || call.inflating) {
-    NoteIncomplete(call);
-  } else {
-    call.stall_since_ns = 0;
-  }
+  if (!BetweenMessages(call)) return NoteIncomplete(call);
+  call.stall_since_ns = 0;
+  Discharge(call);
 }
 
 // A complete message.  False: the call wants no more.
@@ -296,6 +300,7 @@ void Connection::StashRequests() {
     Call& call = *ref.get();
     call.unstable = false;
     if (call.connection == nullptr || call.discard || call.ended || call.dispatched) continue;
+    if (BetweenMessages(call)) continue;  // A later frame of the same read has finished it.
     if (call.has_request && call.request.data() != call.owned.data()) {
       call.owned.assign(call.request);
       call.request = call.owned;

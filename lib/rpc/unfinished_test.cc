@@ -112,6 +112,36 @@ TEST_F(UnfinishedTest, WhoReadsNothingGetsCreditForOneMessageOnly) {
   close(fd);
 }
 
+TEST_F(UnfinishedTest, AFinishedMessageTakesNoRoom) {
+  const int fd = Claim("/test/Sink", 2);
+  Say(fd, Frame(kData, 0, 1, "a"));
+  Credit(fd);
+  EXPECT_EQ(server_->stats().unfinished_bytes, 1u);
+  Say(fd, Frame(kData, 0, 1, "b"));
+  Credit(fd);
+  EXPECT_EQ(server_->stats().unfinished_bytes, 0u);
+  close(fd);
+}
+
+// A message that began and ended within one read left its stream to be given up as stalled.
+TEST_F(UnfinishedTest, AStreamMayRestAfterAMessageOfSeveralFrames) {
+  ServerOptions options{.loops = 1};
+  options.limits.body_stall_timeout = std::chrono::milliseconds(50);
+  Serve(options);
+  const int fd = ConnectTo(port_);
+  for (const std::string& frame : Opening()) Say(fd, frame);
+  Say(fd, Frame(kHeaders, kEndHeaders, 1, Block("/test/Sink")) +
+              Frame(kData, 0, 1, Number(2, 5) + "a") + Frame(kData, 0, 1, "b"));
+  Credit(fd);
+  const int stalling = Claim("/test/Size", 1);  // Its end tells that the time is over.
+  for (std::string head; (head = Read(stalling, 9)).size() == 9 && head[3] != kHeaders;) {
+    if (const size_t size = ToNumber(head.substr(0, 3)); size > 0) Read(stalling, size);
+  }
+  EXPECT_EQ(server_->stats().stall_timeouts, 1u);
+  close(stalling);
+  close(fd);
+}
+
 TEST_F(UnfinishedTest, AByteNowAndThenIsNoProgress) {
   ServerOptions options{.loops = 1};
   options.limits.output_stall_timeout = std::chrono::milliseconds(200);
