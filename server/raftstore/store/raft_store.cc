@@ -14,8 +14,9 @@ RegionError Closing() { return RegionError::FromMessage("TiKV is Closing"); }
 constexpr Duration kReadPatience = std::chrono::minutes(1);
 constexpr size_t kMessageBytes = 256;  // What a request costs beside its payload.
 // What comes during a round is the next one's: in a flood each would be longer than the one before,
-// and nobody is answered until its end.
+// nobody is answered until its end, and followers that hear nothing for so long elect another.
 constexpr int kMaxPerRound = 512;
+constexpr size_t kMaxBytesPerRound = 4 << 20;
 
 }  // namespace
 
@@ -178,8 +179,7 @@ void RaftStore::RegisterServices(rpc::Server* server) {
       return;
     }
     stats_.messages_received += messages.size();
-    Enter([this, bytes, messages = std::move(messages)]() mutable {
-      Leave(bytes);
+    Enter(bytes, [this, messages = std::move(messages)]() mutable {
       const MonotonicTime now = options_.clock->Now();
       for (auto& message : messages) store_.OnMessage(std::move(message), nullptr, now);
     });
@@ -212,9 +212,23 @@ void RaftStore::Leave(size_t bytes) {
 void RaftStore::Enter(Task task) {
   raft_->Post([this, task = std::move(task)]() mutable {
     std::move(task)();
-    ScheduleRound();
-    if (++entered_ >= kMaxPerRound) Round();
+    OnEntered(0);
   });
+}
+
+template <class Work>
+void RaftStore::Enter(size_t reserved, Work work) {
+  raft_->Post([this, reserved, work = std::move(work)]() mutable {
+    Leave(reserved);
+    work();
+    OnEntered(reserved);
+  });
+}
+
+void RaftStore::OnEntered(size_t bytes) {
+  ScheduleRound();
+  entered_bytes_ += bytes;
+  if (++entered_ >= kMaxPerRound || entered_bytes_ >= kMaxBytesPerRound) Round();
 }
 
 void RaftStore::ScheduleRound() {
@@ -227,6 +241,7 @@ void RaftStore::ScheduleRound() {
 void RaftStore::Round() {
   round_scheduled_ = false;
   entered_ = 0;
+  entered_bytes_ = 0;
   ++stats_.rounds;
   const MonotonicTime now = options_.clock->Now();
   moved_ = now.nanos;
@@ -275,8 +290,7 @@ void RaftStore::AsyncRead(const RequestHeader& header, Callback<ReadResult> done
   ++stats_.reads;
   if (header.replica_read) metrics_.follower_reads_asked.Add();
   if (header.stale_read) metrics_.stale_reads_asked.Add();
-  Enter([this, header = RequestHeader(header), done = std::move(done)]() mutable {
-    Leave(0);
+  Enter(0, [this, header = RequestHeader(header), done = std::move(done)]() mutable {
     const MonotonicTime now = options_.clock->Now();
     // Who does not say how long: an index that never comes must not be waited for until the end.
     header.deadline = std::min(header.deadline, now + kReadPatience);
@@ -300,9 +314,8 @@ void RaftStore::AsyncWrite(const RequestHeader& header, WriteCommand command,
   ++stats_.writes;
   stats_.bytes_written += bytes;
   stats_.keys_written += command.operations();
-  Enter([this, bytes, header = RequestHeader(header), command = std::move(command),
-         done = std::move(done)]() mutable {
-    Leave(bytes);
+  Enter(bytes, [this, header = RequestHeader(header), command = std::move(command),
+                done = std::move(done)]() mutable {
     const MonotonicTime now = options_.clock->Now();
     if (header.begin == MonotonicTime()) header.begin = now;
     metrics_.ObserveArrival(now - header.begin);
@@ -319,8 +332,7 @@ void RaftStore::SplitRegion(const RequestHeader& header, std::vector<std::string
   size_t bytes = 0;
   for (const std::string& key : keys) bytes += key.size();
   if (RegionError error = Admit(bytes)) return std::move(done)({std::move(error), {}});
-  Enter([this, bytes, header, keys = std::move(keys), done = std::move(done)]() mutable {
-    Leave(bytes);
+  Enter(bytes, [this, header, keys = std::move(keys), done = std::move(done)]() mutable {
     store_.SplitRegion(header, std::move(keys), std::move(done));
   });
 }

@@ -118,6 +118,9 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, private StoreOutp
   void Leave(size_t bytes);
   // Runs on the raft thread, and a round after all that is queued then, or much of it.
   void Enter(Task task);
+  template <class Work>
+  void Enter(size_t reserved, Work work);  // The same, after Admit or Reserve of so many bytes.
+  void OnEntered(size_t bytes);
   void ScheduleRound();
   void Round();
   void Tick();
@@ -154,7 +157,8 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, private StoreOutp
   std::shared_ptr<SnapshotReceiver> snapshot_receiver_;
   Store store_;  // Raft thread only, once started.
   bool round_scheduled_ = false;
-  int entered_ = 0;  // Since the last round.
+  int entered_ = 0;  // Since the last round; so their bytes.
+  size_t entered_bytes_ = 0;
   MonotonicTime round_asked_;
 
   std::atomic<size_t> queued_{0};

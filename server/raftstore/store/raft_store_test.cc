@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <array>
 #include <condition_variable>
 #include <cstdlib>
 
@@ -292,6 +293,26 @@ TEST_F(RaftStoreTest, DoesNotLetClientsWaitForAThreadThatStandsStill) {
   go_on.Take()(true);
   header_.begin = MonotonicTime();
   EXPECT_EQ(Put("k", "v"), "");
+}
+
+// One round for them all would be so long that followers elect another leader meanwhile.
+TEST_F(RaftStoreTest, WorksOffLargeWritesInShortRounds) {
+  ASSERT_EQ(Put("k", "v"), "");
+  Waiter<bool> queued;
+  first_->raft.Post([&] { queued.Get(); });
+  std::array<Waiter<uint64_t>, 16> rounds;
+  for (Waiter<uint64_t>& round : rounds) {
+    WriteCommand command;
+    command.Put(engine::Cf::kDefault, "k", std::string(1 << 20, 'v'));
+    first_->store->AsyncWrite(header_, std::move(command), [&](const WriteResult& result) {
+      EXPECT_FALSE(result.error);
+      round.Take()(first_->store->stats().rounds);
+    });
+  }
+  queued.Take()(true);
+  std::map<uint64_t, int> answers;
+  for (Waiter<uint64_t>& round : rounds) ++answers[round.Get()];
+  EXPECT_THAT(answers, testing::Each(testing::Pair(testing::_, testing::Le(4))));
 }
 
 TEST_F(RaftStoreTest, SplitsAndDescribes) {
