@@ -89,9 +89,9 @@ class Pace {
   void Judge(Duration took, MonotonicTime now) {
     // What is answered in the target time, on average: answers come in bursts, and pauses happen.
     const auto answered = static_cast<double>(answered_.exchange(0)) * (kTarget / 1.0 / took);
-    const size_t able = able_.load(std::memory_order_relaxed);
-    const size_t affordable = 1 + able - able / 4 + static_cast<size_t>(answered) / 4;
-    able_.store(affordable, std::memory_order_relaxed);
+    const double able = 0.75 * able_.load(std::memory_order_relaxed) + 0.25 * answered;
+    able_.store(able, std::memory_order_relaxed);
+    const size_t affordable = 2 + static_cast<size_t>(able);  // One at work, and the next one.
     bool late = false;
     for (Queue& queue : queues_) {
       if (queue.samples.load(std::memory_order_relaxed) < kSamples) continue;
@@ -120,7 +120,7 @@ class Pace {
   std::atomic<size_t> streams_{0};   // With something under way.
   std::atomic<size_t> answered_{0};  // Since the last judgement.
   std::atomic<int64_t> judged_{0};
-  std::atomic<size_t> able_{0};
+  std::atomic<double> able_{0};
   std::atomic<size_t> limit_{kMost};  // Of what may be under way, while it is strict.
   std::atomic<int64_t> strict_until_{0};
 };

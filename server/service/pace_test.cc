@@ -29,6 +29,17 @@ class PaceTest : public testing::Test {
     }
     return good;
   }
+  // Four times as many come as are answered.  Of the second half of 500 answers.
+  Duration LongestWaitInAFlood(int ms_each) {
+    Duration longest(0);
+    for (int ms = 0; ms < 500 * ms_each; ++ms, now_ = now_ + milliseconds(1)) {
+      if (ms % (ms_each / 4) == 0) Take(++next_stream_ % kStreams);
+      if (ms % ms_each != 0 || queue_.empty()) continue;
+      const Duration waited = Answer();
+      if (ms > 250 * ms_each) longest = std::max(longest, waited);
+    }
+    return longest;
+  }
   bool Take(int stream) {
     if (pace_.IsFull(in_flight_[stream], Duration(0), now_)) return false;
     pace_.OnUnderWay(in_flight_[stream], in_flight_[stream] + 1);
@@ -75,16 +86,13 @@ TEST_F(PaceTest, WhoAsksLittleIsServedInAFlood) {
   }
 }
 
-// Fifty a second, of which four times as many come: fewer may wait than there are streams.
+// Fewer may wait than there are streams.
 TEST_F(PaceTest, LargeRequestsWaitNoLongerThanSmallOnes) {
-  Duration longest(0);
-  for (int ms = 0; ms < 10'000; ++ms, now_ = now_ + milliseconds(1)) {
-    if (ms % 5 == 0) Take(++next_stream_ % kStreams);
-    if (ms % 20 != 0 || queue_.empty()) continue;
-    const Duration waited = Answer();
-    if (ms > 5'000) longest = std::max(longest, waited);
-  }
-  EXPECT_LT(longest, milliseconds(300));
+  EXPECT_LT(LongestWaitInAFlood(/*ms_each=*/20), milliseconds(300));
+}
+
+TEST_F(PaceTest, OfRequestsThatTakeAllTheTimeOnlyOneWaits) {
+  EXPECT_LE(LongestWaitInAFlood(/*ms_each=*/240), 2 * milliseconds(240));
 }
 
 TEST_F(PaceTest, ASlowDiskIsNoCrowd) {
