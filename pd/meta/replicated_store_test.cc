@@ -140,7 +140,7 @@ TEST_F(ReplicatedStoreTest, AChangeThatNobodyWaitsForIsNotMade) {
         [wanted] { return seconds(wanted ? 1 : 0); });
   }
   sim_.RunFor(seconds(1));
-  EXPECT_EQ(answers[false], absl::StatusCode::kCancelled);
+  EXPECT_EQ(answers[false], absl::StatusCode::kDeadlineExceeded);
   EXPECT_EQ(answers[true], absl::StatusCode::kOk);
   EXPECT_EQ(Value(leader, "unwanted"), "");
   EXPECT_EQ(Value(leader, "wanted"), "v");

@@ -72,7 +72,7 @@ void Replica::Submit(CommandType type, const google::protobuf::MessageLite& requ
 
 // A change that is answered too late costs as much as any, and makes others late.
 absl::Status Replica::CheckInTime(Duration time_left) const {
-  if (time_left <= Duration::zero()) return absl::CancelledError("nobody waits for it");
+  if (time_left <= Duration::zero()) return absl::DeadlineExceededError("nobody waits for it");
   const bool in_vain = waiters_.size() >= kAlwaysBegun && time_left < last_change_took_ * 3 / 2;
   return in_vain ? ErrTooManyRequests() : absl::OkStatus();
 }
