@@ -124,6 +124,26 @@ TEST_F(ReplicatedStoreTest, OfManyChangesThoseAreRefusedThatWouldBeLate) {
   EXPECT_EQ(refused(1, Duration(1)), 0);
 }
 
+TEST_F(ReplicatedStoreTest, ChangesThatAreGivenUpWhileOthersAreWrittenAreNotMade) {
+  Node* leader = Elect();
+  ASSERT_NE(leader, nullptr);
+  sim_.RunFor(seconds(2));  // Members tell of themselves, which are changes too.
+  const RecordedTimings& told = leader->timings;
+  const int writes = told.log_writes;
+  etcdserverpb::PutRequest put;
+  put.set_key("k");
+  int made = 0;
+  for (int i = 0; i < 800; ++i) {
+    leader->store->replica().Submit(
+        CommandType::kPut, put, 0,
+        [&](const absl::StatusOr<Response>& response) { made += response.ok(); },
+        [&] { return seconds(told.log_writes == writes ? 1 : 0); });
+  }
+  sim_.RunFor(seconds(2));
+  EXPECT_GT(made, 0);
+  EXPECT_LT(made, 100);
+}
+
 TEST_F(ReplicatedStoreTest, AChangeThatNobodyWaitsForIsNotMade) {
   Node* leader = Elect();
   ASSERT_NE(leader, nullptr);

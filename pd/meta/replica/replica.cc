@@ -288,6 +288,7 @@ void Replica::DriveSoon() {
 
 void Replica::Drive() {
   drive_posted_ = false;
+  submitted_ = 0;
   // Applying may call back into us; one loop takes it all.
   if (failed_ || std::exchange(driving_, true)) return;
   while (!failed_ && node_->HasReady()) {

@@ -279,6 +279,7 @@ class Replica final : public TransportReceiver {
   bool removed_self_ = false;
   bool driving_ = false;
   bool drive_posted_ = false;
+  size_t submitted_ = 0;  // Since the last Drive.
   uint64_t ticks_ = 0;
   uint64_t leader_heard_tick_ = 0;
   uint64_t term_limit_ = 0;       // Of what others say, until the next election could be over.

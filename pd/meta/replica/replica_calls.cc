@@ -14,6 +14,9 @@ constexpr uint64_t kTicksPerReadIndex = 5;  // After which an unanswered one is 
 constexpr size_t kMaxWaiting = 100'000;
 // So many changes are begun whatever the last one took: they tell when it is better again.
 constexpr size_t kAlwaysBegun = 8;
+// Of changes in one write of the log.  Those behind them can still be left out when their clients
+// give up meanwhile.
+constexpr size_t kMaxPerRound = 48;
 // A follower this close to the end of the log counts as caught up.
 constexpr uint64_t kCaughtUpEntries = 100;
 
@@ -67,6 +70,7 @@ void Replica::Submit(CommandType type, const google::protobuf::MessageLite& requ
       if (absl::Status late = CheckInTime(time_left()); !late.ok()) return std::move(done)(late);
     }
     Begin(id, CallMethod::kPropose, std::move(payload), leader_term, std::move(done));
+    if (++submitted_ >= kMaxPerRound) Drive();
   });
 }
 
