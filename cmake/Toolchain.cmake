@@ -18,6 +18,18 @@ option(TIKV_FUZZ "Count edges and comparisons, so that libFuzzer's targets can b
 option(CMAKE_UNITY_BUILD "Compile the sources of a target together" ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
+# What is slow to build and the same for every checkout is kept here; e2e/setup/cache-dir agrees.
+if(DEFINED ENV{TIKV_CACHE_DIR})
+  set(TIKV_CACHE_DIR $ENV{TIKV_CACHE_DIR})
+elseif(DEFINED ENV{XDG_CACHE_HOME})
+  set(TIKV_CACHE_DIR $ENV{XDG_CACHE_HOME}/tikv-cpp)
+else()
+  set(TIKV_CACHE_DIR $ENV{HOME}/.cache/tikv-cpp)
+endif()
+
+# Objects do not name the checkout's folder, so that ccache shares them between checkouts.
+add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
+
 # For all: gRPC's target brings it, and a precompiled header is only used where flags agree.
 add_compile_options(-pthread)
 add_link_options(-pthread)
