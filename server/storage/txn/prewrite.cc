@@ -28,7 +28,8 @@ std::optional<RecordType> LockTypeOf(kvrpcpb::Op op) {
 Refusal CheckShape(const PrewriteRequest& request) {
   const auto invalid = [](std::string_view text) { return Abort("InvalidRequest", text); };
   const bool pessimistic = request.for_update_ts() != 0;
-  if (pessimistic && request.pessimistic_actions_size() != request.mutations_size()) {
+  // client-rust sends the actions of the whole transaction with each batch of its mutations.
+  if (pessimistic && request.pessimistic_actions_size() < request.mutations_size()) {
     return invalid("a pessimistic prewrite needs one action for each mutation");
   }
   if (request.secondaries_size() > kMaxSecondaries) {

@@ -189,6 +189,17 @@ TEST_F(TxnStorageTest, ACommitThatAnotherLeaderDecidesIsToldAsUndetermined) {
   EXPECT_FALSE(Call<PrewriteResponse>(Puts(20, {"b"})).region_error().has_undetermined_result());
 }
 
+TEST_F(TxnStorageTest, SurplusPessimisticActionsAreIgnoredAndMissingOnesRefused) {
+  PrewriteRequest request = Puts(10, {"a", "b"});
+  request.set_for_update_ts(10);
+  request.add_pessimistic_actions(PrewriteRequest::SKIP_PESSIMISTIC_CHECK);
+  EXPECT_THAT(Call<PrewriteResponse>(request).errors(0).abort(), HasSubstr("one action"));
+  request.add_pessimistic_actions(PrewriteRequest::SKIP_PESSIMISTIC_CHECK);
+  request.add_pessimistic_actions(PrewriteRequest::DO_PESSIMISTIC_CHECK);
+  EXPECT_EQ(Call<PrewriteResponse>(request).errors_size(), 0);
+  EXPECT_EQ(Entries(engine::Cf::kLock), 2);
+}
+
 TEST_F(TxnStorageTest, UncheckedWritesOfOneKeyDoNotCountPastPd) {
   pd_time_ = 30;
   EXPECT_EQ(Call<PrewriteResponse>(OnePc(Puts(10, {"a"}))).one_pc_commit_ts(), 31);
