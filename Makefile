@@ -7,12 +7,21 @@ DATA ?= data
 PREFIX ?= /usr/local
 # What `make test` fuzzes, one of each kind of input; it replays the corpora of all.
 CI_FUZZ = codec config http kv_service raft raftlog rpc_session snapshot
+# What `make test-long` runs.
+PARTS ?= long-suites unit long-fuzz tsan no-unity
+PROGRAMS = tikv-server pd-server tikv-ctl
 
-.PHONY: bad-rows help run deps test-deps build unit e2e test sanitize sim mutants canary fuzz bench bench-report overload chaos power images k8s e2e-k8s e2e-k8s-smoke lint fmt install clean
+# $(call compile,PRESET,TARGETS)
+compile = mkdir -p build && { cmake --preset $(1) >build/configure-$(1).log 2>&1 || { cat build/configure-$(1).log; exit 1; }; } && \
+  cmake --build --preset $(1) -j $(JOBS) --target $(2)
+# Puts Go and Rust on the PATH.
+TOOLS = tools=$$(e2e/setup/toolchains) && eval "$$tools"
+
+.PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' $(MAKEFILE_LIST))
 help:  ## this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-run: build  ## start one PD and three stores on this machine (data in ./data, or DATA=folder)
+run: programs  ## start one PD and three stores on this machine (data in ./data, or DATA=folder)
 	@exec build/$(BUILD)/bin/tikv-ctl playground --data-dir $(DATA)
 
 deps:
@@ -21,72 +30,97 @@ deps:
 test-deps: deps
 	@e2e/setup/install-packages e2e/setup/test-deps.txt
 
+programs: deps  ## build tikv-server, pd-server and tikv-ctl
+	@$(call compile,$(BUILD),$(PROGRAMS))
+
 build: deps  ## build everything in release mode (BUILD=debug, asan or tsan for the others)
-	@mkdir -p build && cmake --preset $(BUILD) >build/configure.log 2>&1 || { cat build/configure.log; exit 1; }
-	@cmake --build --preset $(BUILD) -j $(JOBS)
+	@$(call compile,$(BUILD),all)
+
+test:  ## what CI runs: a short form of every kind of test
+	@e2e/phases test-deps e2e-programs e2e-while-compiling sanitize short-fuzz short-k8s
+
+test-long:  ## the long forms (PARTS='long-suites unit long-fuzz tsan no-unity', or some of them)
+	@e2e/phases $(PARTS)
 
 unit: build  ## the unit tests of that build
 	@ctest --preset $(BUILD) -L unit -j $(JOBS)
 
-e2e: build test-deps  ## real servers against real clients
-	@tools=$$(e2e/setup/toolchains) && eval "$$tools" && ctest --preset $(BUILD) -L e2e -j 2
+e2e-programs: deps
+	@$(call compile,$(BUILD),e2e_programs)
 
-test: build test-deps  ## every test that CI runs
-	@tools=$$(e2e/setup/toolchains) && eval "$$tools" && ctest --preset $(BUILD) -j 2 && e2e/sim/rarest build/$(BUILD) && $(MAKE) -s sanitize && FUZZ_SEED=1 $(MAKE) -s fuzz MINUTES=1 TARGET="$(CI_FUZZ)"
+e2e: e2e-programs test-deps  ## real servers against real clients, and the simulator
+	@$(TOOLS) && ctest --preset $(BUILD) -L '^(e2e|release)$$' -j 2 && e2e/sim/rarest build/$(BUILD)
+
+# Most suites wait more than they compute.  The idle scheduling class gives the compiler only what they leave.
+e2e-while-compiling:
+	@chrt --idle 0 $(MAKE) -s asan-programs >build/asan-programs.log 2>&1 & \
+	  $(MAKE) -s e2e; suites=$$?; wait $$! || { cat build/asan-programs.log; exit 1; }; exit $$suites
+
+asan-programs:
+	@$(call compile,asan,unit_tests $(CI_FUZZ:%=fuzz_%))
+
+short-fuzz:
+	@FUZZ_SEED=1 $(MAKE) -s fuzz FUZZ_SECONDS=10 TARGET="$(CI_FUZZ)"
+
+short-k8s:
 	@if e2e/k8s/possible; then $(MAKE) -s e2e-k8s-smoke; fi
 
-bad-rows: build test-deps  ## every row of bad inputs, VARIANTS=1000 each; wants a quiet machine
-	@tools=$$(e2e/setup/toolchains) && eval "$$tools" && cd e2e && \
+long-suites: e2e-programs test-deps
+	@$(TOOLS) && ctest --preset $(BUILD) -L '^long$$' -j 2
+
+long-fuzz:
+	@$(MAKE) -s fuzz MINUTES=1
+
+tsan:
+	@$(MAKE) -s sanitize SANITIZERS=tsan
+
+no-unity:
+	@$(MAKE) -s build BUILD=debug
+
+bad-rows: e2e-programs test-deps  ## every row of bad inputs, VARIANTS=1000 each; wants a quiet machine
+	@$(TOOLS) && cd e2e && \
 	  VARIANTS=$(or $(VARIANTS),1000) QUIET_US=$(or $(QUIET_US),500) go test -count=1 -timeout 10h -v ./badinput -bin=$(CURDIR)/build/$(BUILD)/bin
 
 sanitize: test-deps  ## the unit tests under ASan+UBSan (SANITIZERS='asan tsan': under TSan too)
-	@tools=$$(e2e/setup/toolchains) && eval "$$tools" && mkdir -p build && for preset in $(SANITIZERS); do \
-	  cmake --preset $$preset >build/configure.log 2>&1 || { cat build/configure.log; exit 1; }; \
-	  cmake --build --preset $$preset --target unit_tests -j $(JOBS) && \
-	  ctest --preset $$preset -L unit -j $(JOBS) || exit 1; done
+	@$(TOOLS) && for preset in $(SANITIZERS); do \
+	  $(call compile,$$preset,unit_tests) && ctest --preset $$preset -L unit -j $(JOBS) || exit 1; done
 
-power: build test-deps  ## cut the power of real servers CUTS=2000 times (SEED=n repeats the draws)
-	@tools=$$(e2e/setup/toolchains) && eval "$$tools" && e2e/power/run build/$(BUILD)/bin $(or $(CUTS),2000) $(or $(SEED),0)
+power: e2e-programs test-deps  ## cut the power of real servers CUTS=2000 times (SEED=n repeats the draws)
+	@$(TOOLS) && e2e/power/run build/$(BUILD)/bin $(or $(CUTS),2000) $(or $(SEED),0)
 
 sim: deps  ## the cluster in one thread, seed after seed until stopped (SEED=n: that one; SEED_FROM=n, MINUTES=n)
-	@mkdir -p build && cmake --preset $(BUILD) >build/configure.log 2>&1 || { cat build/configure.log; exit 1; }
-	@cmake --build --preset $(BUILD) -j $(JOBS) --target sim
+	@$(call compile,$(BUILD),sim)
 	@build/$(BUILD)/bin/sim --jobs $(JOBS) $(if $(SEED),--seed $(SEED)) $(if $(SEED_FROM),--from $(SEED_FROM)) \
 	  $(if $(MINUTES),--minutes $(MINUTES)) $(ARGS)
 
 mutants: deps  ## does the simulator find bugs? how many SEEDS=200 each one built in on purpose takes
-	@mkdir -p build && cmake --preset $(BUILD) >build/configure.log 2>&1 || { cat build/configure.log; exit 1; }
-	@cmake --build --preset $(BUILD) -j $(JOBS) --target sim-mutants
+	@$(call compile,$(BUILD),sim-mutants)
 	@build/$(BUILD)/bin/sim-mutants --jobs $(JOBS) --seeds $(or $(SEEDS),200) $(if $(MINUTES),--minutes $(MINUTES)) $(ARGS)
 
 canary: ARGS = "raft: votes for a shorter log"
 canary: mutants  ## that for one bug, which must be found
 
 fuzz: test-deps  ## libFuzzer under ASan+UBSan, MINUTES=10 for each target (TARGET='name ...': those)
-	@mkdir -p build && cmake --preset asan >build/configure.log 2>&1 || { cat build/configure.log; exit 1; }
-	@cmake --build --preset asan --target $(if $(TARGET),$(TARGET:%=fuzz_%) $(TARGET:%=fuzz_%_replay),fuzzers) -j $(JOBS)
-	@e2e/fuzz/run build/asan $(or $(MINUTES),10) $(TARGET)
+	@$(call compile,asan,$(if $(TARGET),$(TARGET:%=fuzz_%) $(TARGET:%=fuzz_%_replay),fuzzers))
+	@e2e/fuzz/run build/asan $(or $(FUZZ_SECONDS),$$(($(or $(MINUTES),10) * 60))) $(TARGET)
 
 bench: deps  ## measure against the original's figures (ARGS=--help tells more)
-	@mkdir -p build/bench && cmake --preset $(BUILD) >build/configure.log 2>&1 || { cat build/configure.log; exit 1; }
-	@cmake --build --preset $(BUILD) -j $(JOBS) --target tikv-server pd-server tikv-ctl
-	@tools=$$(e2e/setup/toolchains) && eval "$$tools" && go build -C e2e -o ../build/bench/bench ./bench && \
+	@$(call compile,$(BUILD),$(PROGRAMS))
+	@$(TOOLS) && go build -C e2e -o ../build/bench/bench ./bench && \
 	  build/bench/bench --bin build/$(BUILD)/bin $(ARGS)
 
 overload: deps  ## four times what servers can carry, MINUTES=5 of each kind of load
-	@mkdir -p build && cmake --preset $(BUILD) >build/configure.log 2>&1 || { cat build/configure.log; exit 1; }
-	@cmake --build --preset $(BUILD) -j $(JOBS) --target tikv-server pd-server
-	@tools=$$(e2e/setup/toolchains) && eval "$$tools" && cd e2e && \
+	@$(call compile,$(BUILD),tikv-server pd-server)
+	@$(TOOLS) && cd e2e && \
 	  go test -count=1 -timeout 10h -v -run 'TestStore|TestPD|TestSlowReaders' ./overload -minutes=$(or $(MINUTES),5) $(ARGS) -bin=$(CURDIR)/build/$(BUILD)/bin
 
 images: deps  ## OCI archives of the programs in build/images, for containerd, Docker and Podman
-	@mkdir -p build && cmake --preset $(BUILD) >build/configure.log 2>&1 || { cat build/configure.log; exit 1; }
-	@cmake --build --preset $(BUILD) -j $(JOBS) --target tikv-server pd-server tikv-ctl tikv-operator
+	@$(call compile,$(BUILD),$(PROGRAMS) tikv-operator)
 	@deploy/images --bin build/$(BUILD)/bin --out build/images
 
 # In namespaces of its own, which only root can make.
 OWN = -exec '$(strip $(if $(filter-out 0,$(shell id -u)),sudo) unshare --net --mount)'
-K8S = tools=$$(e2e/setup/toolchains) && eval "$$tools" && programs=$$(e2e/k8s/components/build) && cd e2e
+K8S = $(TOOLS) && programs=$$(e2e/k8s/components/build) && cd e2e
 
 k8s: images test-deps  ## a real Kubernetes of three nodes on this machine, with these images, until Ctrl-C
 	@$(K8S) && go run $(OWN) ./k8s/up -programs $$programs -dir $(CURDIR)/build/k8s \
@@ -100,13 +134,12 @@ e2e-k8s: images test-deps  ## that, and nodes that fail
 	  -images '$(CURDIR)/build/images/*.tar' $(ARGS)
 
 bench-report:  ## one page with plots of the newest figures (ARGS="FILE..." for others)
-	@tools=$$(e2e/setup/toolchains) && eval "$$tools" && go build -C e2e -o ../build/bench/bench ./bench && \
+	@$(TOOLS) && go build -C e2e -o ../build/bench/bench ./bench && \
 	  build/bench/bench report $(ARGS)
 
 chaos: deps  ## faults on real servers under load: MINUTES=10 SEED=n, or SCENARIO=name ROUNDS=n (ARGS=--help)
-	@mkdir -p build/chaos && cmake --preset $(BUILD) >build/configure.log 2>&1 || { cat build/configure.log; exit 1; }
-	@cmake --build --preset $(BUILD) -j $(JOBS) --target tikv-server pd-server tikv_fault
-	@tools=$$(e2e/setup/toolchains) && eval "$$tools" && go build -C e2e -o ../build/chaos/chaos ./process/chaos && \
+	@$(call compile,$(BUILD),tikv-server pd-server tikv_fault)
+	@$(TOOLS) && go build -C e2e -o ../build/chaos/chaos ./process/chaos && \
 	  build/chaos/chaos --bin build/$(BUILD)/bin --out build/chaos/chaos.html $(if $(MINUTES),--minutes $(MINUTES)) \
 	  $(if $(SEED),--seed $(SEED)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(if $(ROUNDS),--rounds $(ROUNDS)) $(ARGS)
 
@@ -116,7 +149,7 @@ lint: deps  ## formatting, the tree's rules, clang-tidy on what changed
 fmt:  ## format the C++ sources in place
 	@git ls-files '*.cc' '*.h' | xargs clang-format -i
 
-install: build  ## the programs and the C++ driver to PREFIX=/usr/local
+install: programs  ## the programs and the C++ driver to PREFIX=/usr/local
 	@cmake --install build/$(BUILD) --prefix $(PREFIX) >build/install.log || { cat build/install.log; exit 1; }
 	@echo "Installed to $(PREFIX)."
 

@@ -56,14 +56,17 @@ endfunction()
 
 # Unit tests run as one ctest entry per binary: starting a process per case costs more than the
 # cases.  TIMEOUT guards against a hang, it is not a speed limit.
-add_custom_target(unit_tests)  # all of them, and no more than they need
+add_custom_target(unit_tests)     # all of them, and no more than they need
+add_custom_target(release_tests)  # those with the label `release`
 
-# SLOW "*Suite.Case:*Other*": left out under sanitizers, which make it up to ninety times slower;
-# the test's program runs it there all the same when started by hand.
-# A test's own code is not optimised, which would take far longer than it runs, unless it has SLOW
-# cases or says OPTIMIZE.
+# `make test` compiles and runs most unit tests only under sanitizers.  These options add the label
+# `release`, with which it runs in the release build too:
+#   SLOW "*Suite.Case:*Other*"  cases that ctest leaves out under sanitizers, which make them up to ninety
+#                               times slower
+#   OPTIMIZE                    the test's own code is worth optimising; SLOW implies it
+#   RELEASE                     some cases need the release build's allocator
 function(tikv_test)
-  cmake_parse_arguments(A "OPTIMIZE" "NAME;PCH;TIMEOUT;SLOW" "SOURCES;DEPS;ARGS" ${ARGN})
+  cmake_parse_arguments(A "OPTIMIZE;RELEASE" "NAME;PCH;TIMEOUT;SLOW" "SOURCES;DEPS;ARGS" ${ARGN})
   add_executable(${A_NAME} ${A_SOURCES})
   target_include_directories(${A_NAME} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(${A_NAME} PRIVATE ${A_DEPS} GTest::gmock GTest::gtest GTest::gtest_main)
@@ -86,4 +89,8 @@ function(tikv_test)
   add_test(NAME ${A_NAME} COMMAND ${A_NAME} ${A_ARGS} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   set_tests_properties(${A_NAME} PROPERTIES TIMEOUT ${A_TIMEOUT} LABELS unit)
   add_dependencies(unit_tests ${A_NAME})
+  if(A_SLOW OR A_OPTIMIZE OR A_RELEASE)
+    set_property(TEST ${A_NAME} APPEND PROPERTY LABELS release)
+    add_dependencies(release_tests ${A_NAME})
+  endif()
 endfunction()

@@ -18,7 +18,7 @@ option(TIKV_FUZZ "Count edges and comparisons, so that libFuzzer's targets can b
 option(CMAKE_UNITY_BUILD "Compile the sources of a target together" ON)
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 0)
 
-# What is slow to build and the same for every checkout is kept here; e2e/setup/cache-dir agrees.
+# What is slow to build and the same for every checkout is kept here.
 if(DEFINED ENV{TIKV_CACHE_DIR})
   set(TIKV_CACHE_DIR $ENV{TIKV_CACHE_DIR})
 elseif(DEFINED ENV{XDG_CACHE_HOME})

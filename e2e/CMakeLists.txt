@@ -1,21 +1,29 @@
-# What needs more than one module: real servers, real clients.  Each suite is one ctest entry with
-# the label e2e; `ctest -L e2e` runs them all, `ctest -R e2e_kill` one.
-#
-# Two at a time at most (-j 2): each starts servers of its own on free ports.
+# What needs more than one module: real servers, real clients.  Each suite is one ctest entry that starts
+# servers of its own on free ports.  `make test` runs the entries e2e_NAME (label e2e); `make test-long` runs
+# the long forms, long_NAME (label long).  `ctest -R e2e_kill` runs one.
 set(E2E_BIN ${CMAKE_BINARY_DIR}/bin)
+
+# Everything that the suites start.
+add_custom_target(e2e_programs)
+add_dependencies(e2e_programs tikv-server pd-server tikv-ctl tikv-operator kubectl-tikv tikv_fault
+                 sim sim-mutants driver-test rpc-test-server rpc-test-client release_tests)
+
+# tikv_e2e(NAME kill [LONG] DIR process TIMEOUT 600 COMMAND go test ...)
+function(tikv_e2e)
+  cmake_parse_arguments(A "LONG" "NAME;DIR;TIMEOUT" "COMMAND" ${ARGN})
+  set(label e2e)
+  if(A_LONG)
+    set(label long)
+  endif()
+  add_test(NAME ${label}_${A_NAME} COMMAND ${A_COMMAND}
+           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/${A_DIR})
+  set_tests_properties(${label}_${A_NAME} PROPERTIES LABELS ${label} TIMEOUT ${A_TIMEOUT})
+endfunction()
 
 add_subdirectory(bench)
 add_subdirectory(shim)
 add_subdirectory(fuzz)
 add_subdirectory(sim)
-
-# tikv_e2e(NAME kill DIR process TIMEOUT 600 COMMAND go test ...)
-function(tikv_e2e)
-  cmake_parse_arguments(A "" "NAME;DIR;TIMEOUT" "COMMAND" ${ARGN})
-  add_test(NAME e2e_${A_NAME} COMMAND ${A_COMMAND}
-           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/${A_DIR})
-  set_tests_properties(e2e_${A_NAME} PROPERTIES LABELS e2e TIMEOUT ${A_TIMEOUT})
-endfunction()
 
 # The tree's own rules, and that they fire.
 add_test(NAME e2e_tidy_rules COMMAND python3 tidy_test.py
@@ -75,30 +83,7 @@ tikv_e2e_cluster(NAME kv_bad DIR conformance TIMEOUT 300 STORES 3
   PD_CONFIG "schedule.leader-schedule-limit = 0"
   COMMAND go test -count=1 ./kv/bad -better -pd=@PD)
 
-# Unmodified clients from their registries.
-tikv_e2e_cluster(NAME etcdctl DIR interop/etcdctl TIMEOUT 120 STORES 1 COMMAND ./run @PD)
-tikv_e2e_cluster(NAME ycsb DIR . TIMEOUT 600 STORES 3 COMMAND go run ./interop/ycsb -pd @PD)
-tikv_e2e_cluster(NAME rust DIR interop/rust TIMEOUT 1200 STORES 3 SPLIT s
-  COMMAND cargo run -q -- @PD)
-# README.md by copy and paste.  After e2e_rust: cargo's lock is held while it compiles, and most is
-# compiled then.
-tikv_e2e_cluster(NAME readme DIR interop/readme TIMEOUT 1200 STORES 1
-  COMMAND ./readme.py --pd @PD --build ${CMAKE_BINARY_DIR})
-tikv_e2e_cluster(NAME java DIR interop/java TIMEOUT 600 STORES 3 COMMAND ./run @PD v1)
-tikv_e2e_cluster(NAME java_loaded DIR interop/java TIMEOUT 600 STORES 3
-  COMMAND ./run @PD loaded ${E2E_BIN})
-# The same against API V2, with the keyspace that each client takes by default.
-set(V2 "storage.enable-ttl = true\nstorage.api-version = 2")
-tikv_e2e_cluster(NAME ycsb_v2 DIR . TIMEOUT 600 STORES 1 CONFIG "${V2}"
-  COMMAND go run ./interop/ycsb -v2 -pd @PD)
-tikv_e2e_cluster(NAME rust_v2 DIR interop/rust TIMEOUT 1200 STORES 1 SPLIT s CONFIG "${V2}"
-  COMMAND cargo run -q -- @PD v2)
-tikv_e2e_cluster(NAME java_v2 DIR interop/java TIMEOUT 600 STORES 1 CONFIG "${V2}"
-  COMMAND ./run @PD v2)
-
-set_tests_properties(e2e_rust e2e_rust_v2 e2e_readme PROPERTIES
-  ENVIRONMENT CARGO_TARGET_DIR=${CMAKE_BINARY_DIR}/cargo)
-set_tests_properties(e2e_rust_v2 e2e_readme PROPERTIES DEPENDS e2e_rust)
+add_subdirectory(interop)
 
 # The configuration guide.
 tikv_e2e(NAME guide DIR overload TIMEOUT 120
@@ -111,19 +96,22 @@ tikv_e2e(NAME memory DIR overload TIMEOUT 180
 set(SEED 20)
 # Killed processes under load, histories checked.
 tikv_e2e(NAME kill DIR process TIMEOUT 900
+  COMMAND go test -count=1 -v -run TestKill . -bin=${E2E_BIN} -seed=${SEED} -rounds=8)
+tikv_e2e(NAME kill LONG DIR process TIMEOUT 900
   COMMAND go test -count=1 -v -run TestKill . -bin=${E2E_BIN} -seed=${SEED})
 tikv_e2e(NAME stop DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestStop . -bin=${E2E_BIN})
 tikv_e2e(NAME kill_pd DIR process TIMEOUT 300
+  COMMAND go test -count=1 -v -run TestPDKill . -bin=${E2E_BIN} -seed=${SEED} -rounds=8)
+tikv_e2e(NAME kill_pd LONG DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run TestPDKill . -bin=${E2E_BIN} -seed=${SEED})
 tikv_e2e(NAME pd_faults DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run "TestPD(Members|Force|Quota|Full|Failed)|TestFaults" . -bin=${E2E_BIN})
-# Ten minutes of faults by chance.
-tikv_e2e(NAME chaos DIR . TIMEOUT 1200
-  COMMAND go run ./process/chaos -bin ${E2E_BIN} -minutes 10 -seed ${SEED}
-          -out ${CMAKE_BINARY_DIR}/chaos.html)
+# Random faults under raw and transactional load.
+set(CHAOS go run ./process/chaos -bin ${E2E_BIN} -seed ${SEED})
+tikv_e2e(NAME chaos DIR . TIMEOUT 600 COMMAND ${CHAOS} -minutes 1 -out ${CMAKE_BINARY_DIR}/chaos.html)
 tikv_e2e(NAME chaos_txn DIR . TIMEOUT 600
-  COMMAND go run ./process/chaos -bin ${E2E_BIN} -load txn -minutes 1 -seed ${SEED}
-          -out ${CMAKE_BINARY_DIR}/chaos-txn.html)
+  COMMAND ${CHAOS} -load txn -minutes 1 -out ${CMAKE_BINARY_DIR}/chaos-txn.html)
+tikv_e2e(NAME chaos LONG DIR . TIMEOUT 1200 COMMAND ${CHAOS} -minutes 10 -out ${CMAKE_BINARY_DIR}/chaos.html)
 tikv_e2e(NAME gc DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestGarbage . -bin=${E2E_BIN})
 tikv_e2e(NAME tls DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestTLS . -bin=${E2E_BIN})
 tikv_e2e(NAME config DIR process TIMEOUT 300
@@ -132,18 +120,17 @@ tikv_e2e(NAME config DIR process TIMEOUT 300
 tikv_e2e(NAME disk DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestFullDisk . -bin=${E2E_BIN})
 tikv_e2e(NAME playground DIR process TIMEOUT 300
   COMMAND go test -count=1 -run TestPlayground . -bin=${E2E_BIN})
-add_subdirectory(interop/driver)
 
 # tikv-ctl as typed, and the C++ driver while regions split, leaders move and stores die.
 tikv_e2e(NAME ctl DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run "TestCtl|TestDriver" . -bin=${E2E_BIN})
 
 # The power goes, and what was not synced with it.  `make power` does it for longer.
-tikv_e2e(NAME power_model DIR power TIMEOUT 60
-  COMMAND go test -count=1 -skip "TestPD|TestThree|TestOne|TestJoining|TestEvery|TestTeeth" .)
-tikv_e2e(NAME power DIR power TIMEOUT 900
-  COMMAND go test -count=1 -v -run "TestPD|TestThree|TestOne|TestJoining|TestEvery|TestTeeth" .
-          -bin=${E2E_BIN} -cuts=25 -seed=${SEED})
+set(POWER_CUTS "TestPD|TestThree|TestOne|TestJoining|TestEvery|TestTeeth")
+set(POWER go test -count=1 -v -run ${POWER_CUTS} . -bin=${E2E_BIN} -seed=${SEED})
+tikv_e2e(NAME power_model DIR power TIMEOUT 60 COMMAND go test -count=1 -skip ${POWER_CUTS} .)
+tikv_e2e(NAME power DIR power TIMEOUT 900 COMMAND ${POWER} -cuts=5)
+tikv_e2e(NAME power LONG DIR power TIMEOUT 900 COMMAND ${POWER} -cuts=25)
 
 # What the originals' dashboards and alerts ask for; slow log and traces.
 tikv_e2e(NAME dashboards DIR . TIMEOUT 400
@@ -155,9 +142,9 @@ tikv_e2e(NAME monitoring DIR . TIMEOUT 400
           -bin=${E2E_BIN})
 
 # Every row of the table of bad inputs.  `make bad-rows` sends more of each.
-tikv_e2e(NAME bad_rows DIR badinput TIMEOUT 900
-  COMMAND go test -count=1 -timeout 880s -v . -bin=${E2E_BIN})
-set_tests_properties(e2e_bad_rows PROPERTIES ENVIRONMENT "VARIANTS=100;SEED=${SEED}")
+set(BAD_ROWS go test -count=1 -timeout 880s -v . -bin=${E2E_BIN})
+tikv_e2e(NAME bad_rows DIR badinput TIMEOUT 900 COMMAND env VARIANTS=10 SEED=${SEED} ${BAD_ROWS})
+tikv_e2e(NAME bad_rows LONG DIR badinput TIMEOUT 900 COMMAND env VARIANTS=100 SEED=${SEED} ${BAD_ROWS})
 
 # The ways to run a cluster without Kubernetes: docs/compose.md, docs/systemd.md.
 tikv_e2e(NAME compose DIR . TIMEOUT 200 COMMAND go test -count=1 -v ./compose -bin=${E2E_BIN})
@@ -169,11 +156,7 @@ tikv_e2e(NAME bad_input DIR process TIMEOUT 300
           -run "TestBrokenConfig|TestPortTaken|TestFolderInUse|TestForeignFolder"
           . -bin=${E2E_BIN})
 
-# lib/rpc against foreign gRPC and HTTP/2 stacks, and under attack.
-add_subdirectory(interop/rpc)
-
 # These measure what a busy neighbour disturbs: deadlines of 100 ms, floods of connections.
-set_tests_properties(e2e_java e2e_java_v2 e2e_java_loaded e2e_pd_ha e2e_stop e2e_bad_rows
-                     PROPERTIES RUN_SERIAL ON)
+set_tests_properties(e2e_pd_ha e2e_stop e2e_bad_rows long_bad_rows PROPERTIES RUN_SERIAL ON)
 # The longest begins first, or it would end alone.
-set_tests_properties(e2e_chaos PROPERTIES COST 600)
+set_tests_properties(long_chaos PROPERTIES COST 600)

@@ -7,9 +7,11 @@ tikv_binary(NAME sim PCH proto
   DEPS e2e_sim_marks e2e_sim_runner)
 
 # A sample of seeds, the plans that are kept, and whether a seed is all that a run depends on.
-add_test(NAME e2e_sim_seeds COMMAND sim --from 1 --count 200 --no-shrink)
-add_test(NAME e2e_sim_beyond_tolerance
-         COMMAND sim --beyond-tolerance --from 1 --count 20 --no-shrink)
+add_test(NAME e2e_sim_seeds COMMAND sim --from 1 --count 30 --no-shrink)
+add_test(NAME e2e_sim_beyond_tolerance COMMAND sim --beyond-tolerance --from 1 --count 4 --no-shrink)
+add_test(NAME long_sim_seeds COMMAND sim --from 1 --count 200 --no-shrink)
+add_test(NAME long_sim_beyond_tolerance COMMAND sim --beyond-tolerance --from 1 --count 20 --no-shrink)
+set_tests_properties(long_sim_seeds long_sim_beyond_tolerance PROPERTIES LABELS long TIMEOUT 900 PROCESSORS 2)
 add_test(NAME e2e_sim_specs COMMAND sim --specs ${CMAKE_CURRENT_SOURCE_DIR}/specs --no-shrink)
 add_test(NAME e2e_sim_twice COMMAND sim --twice --from 1 --count 4)
 # Later seeds that found bugs; `git log --grep` tells which.

@@ -24,7 +24,7 @@ tikv_binary(NAME tikv-server
   SOURCES main.cc
   DEPS server_node)
 
-tikv_test(NAME server_node_test
+tikv_test(NAME server_node_test RELEASE
   SOURCES cpu_profiler_test.cc disk_watch_test.cc engine_metrics_test.cc heap_profile_test.cc identity_test.cc large_pages_test.cc live_config_test.cc own_memory_test.cc slow_score_test.cc
   DEPS server_node lib_engine_mem
   PCH proto)

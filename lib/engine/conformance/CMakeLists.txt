@@ -7,8 +7,8 @@ tikv_test(NAME lib_engine_conformance_test OPTIMIZE
 
 # The long run, on all cores: other seeds than those above.
 foreach(seed IN ITEMS 1000 2000)
-  add_test(NAME e2e_engine_differential_${seed}
+  add_test(NAME long_engine_differential_${seed}
     COMMAND lib_engine_conformance_test --gtest_filter=DifferentialTest.RocksAndMemAgree)
-  set_tests_properties(e2e_engine_differential_${seed} PROPERTIES LABELS e2e TIMEOUT 900
+  set_tests_properties(long_engine_differential_${seed} PROPERTIES LABELS long TIMEOUT 900
     ENVIRONMENT "TIKV_SEED=${seed};TIKV_DIFFERENTIAL_OPS=5000000")
 endforeach()
