@@ -80,8 +80,8 @@ func TestBrokenConfig(t *testing.T) {
 	cases := []struct{ name, program, toml, want string }{
 		{"NotTOML", "tikv-server", "server = = 1\n", ":1: "},
 		{"NotTOML", "pd-server", "name = \n", ":1: "},
-		{"WrongType", "tikv-server", "[server]\naddr = 5\n", `:2: server.addr = 5: expected a text`},
-		{"WrongType", "pd-server", "client-urls = 5\n", `:1: client-urls = 5: expected a text`},
+		{"WrongType", "tikv-server", "[server]\naddr = 5\n", `:2: server.addr = 5: expected a string`},
+		{"WrongType", "pd-server", "client-urls = 5\n", `:1: client-urls = 5: expected a string`},
 		{"WrongTypeOfScheduling", "pd-server", "[schedule]\nleader-schedule-limit = \"many\"\n", "cannot unmarshal string into field schedule.leader-schedule-limit of type uint64"},
 		{"OutOfRange", "tikv-server", "[raftstore]\nraft-log-gc-threshold = 0\n", `:2: raftstore.raft-log-gc-threshold = 0: expected at least 1`},
 		{"OutOfRange", "pd-server", "[replication]\nmax-replicas = 0\n", "max-replicas should be between 1 and 100"},

@@ -1,9 +1,9 @@
 tikv_library(NAME lib_config
-  SOURCES bind.cc config.cc literal_json.cc literal_toml.cc toml_edit.cc units.cc
+  SOURCES bind.cc config.cc key_reference.cc key_table.cc literal.cc literal_json.cc literal_toml.cc toml_edit.cc units.cc
   DEPS lib_base)
 # Its macros are not for its neighbours.
 set_source_files_properties(literal_toml.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 tikv_test(NAME lib_config_test
-  SOURCES command_line_test.cc config_test.cc toml_edit_test.cc units_test.cc
+  SOURCES command_line_test.cc config_test.cc key_table_test.cc toml_edit_test.cc units_test.cc
   DEPS lib_config)

@@ -1,8 +1,10 @@
 #include "lib/config/bind.h"
 
+#include <charconv>
 #include <cmath>
 #include <concepts>
 #include <limits>
+#include <optional>
 
 #include "lib/base/status.h"
 
@@ -58,31 +60,63 @@ Why Store(const Literal& from, double* to, const FieldOptions& options) {
   return {};
 }
 
-Why Store(const Literal& from, std::string* to, const FieldOptions& options) {
-  const auto* v = std::get_if<std::string>(&from.value);
-  if (v == nullptr) return "expected a text";
-  if (!options.one_of.empty()) {
-    std::string names;
-    for (const std::string_view name : options.one_of) {
-      if (name == *v) {
-        *to = *v;
-        return {};
-      }
-      names += fmt::format("{}\"{}\"", names.empty() ? "" : ", ", name);
-    }
-    return "expected one of " + names;
+Why StoreChoice(std::string_view given, std::string* to, const FieldOptions& options) {
+  std::string wanted = Lowercase(given);
+  for (const auto& [alias, name] : options.aliases) {
+    if (Lowercase(alias) == wanted) wanted = Lowercase(name);
   }
+  std::string names;
+  for (const std::string_view name : options.one_of) {
+    if (Lowercase(name) == wanted) {
+      *to = name;
+      return {};
+    }
+    names += fmt::format("{}\"{}\"", names.empty() ? "" : ", ", name);
+  }
+  return "expected one of " + names;
+}
+
+Why Store(const Literal& from, std::string* to, const FieldOptions& options) {
+  if (options.or_bool && std::holds_alternative<bool>(from.value)) {
+    *to = WriteToml(from);
+    return {};
+  }
+  const auto* v = std::get_if<std::string>(&from.value);
+  if (v == nullptr)
+    return options.or_bool ? "expected true, false or a string" : "expected a string";
+  if (!options.one_of.empty()) return StoreChoice(*v, to, options);
   *to = *v;
   return {};
 }
 
+// The whole of `text` as a number.
+template <class T>
+std::optional<T> NumberIn(std::string_view text) {
+  T value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return value;
+}
+
+// "45%" of `whole`.
+std::optional<Size> ParsePercentage(std::string_view text, uint64_t whole) {
+  const auto percent = NumberIn<double>(text.substr(0, text.find_last_not_of(" %") + 1));
+  if (!percent.has_value() || !(*percent > 0 && *percent <= 100)) return std::nullopt;
+  return Size{static_cast<uint64_t>(static_cast<double>(whole) / 100 * *percent)};
+}
+
 Why Store(const Literal& from, Size* to, const FieldOptions& options) {
   constexpr const char* kExpected = "expected a size such as \"96MiB\"";
+  const auto* text = std::get_if<std::string>(&from.value);
   Size size;
   if (const auto* integer = std::get_if<int64_t>(&from.value)) {
     if (*integer < 0) return "must not be negative";
     size.bytes = static_cast<uint64_t>(*integer);
-  } else if (const auto* text = std::get_if<std::string>(&from.value)) {
+  } else if (text != nullptr && options.percent_of > 0 && text->ends_with('%')) {
+    const std::optional<Size> part = ParsePercentage(*text, options.percent_of);
+    if (!part.has_value()) return "expected a percentage above 0% and up to 100%";
+    size = *part;
+  } else if (text != nullptr) {
     const auto parsed = ParseSize(*text);
     if (!parsed.ok()) return kExpected;
     size = *parsed;
@@ -127,11 +161,11 @@ Why Store(const Literal& from, std::vector<std::string>* to, const FieldOptions&
     return {};
   }
   const auto* list = std::get_if<List>(&from.value);
-  if (list == nullptr) return "expected a list of texts";
+  if (list == nullptr) return "expected an array of strings";
   std::vector<std::string> out;
   for (const Literal& element : *list) {
     const auto* item = std::get_if<std::string>(&element.value);
-    if (item == nullptr) return "expected a list of texts";
+    if (item == nullptr) return "expected an array of strings";
     out.push_back(*item);
   }
   *to = std::move(out);
@@ -140,15 +174,27 @@ Why Store(const Literal& from, std::vector<std::string>* to, const FieldOptions&
 
 Why Store(const Literal& from, std::map<std::string, std::string>* to, const FieldOptions&) {
   const auto* table = std::get_if<Table>(&from.value);
-  if (table == nullptr) return "expected a table of texts";
+  if (table == nullptr) return "expected a table of strings";
   std::map<std::string, std::string> out;
   for (const auto& [name, member] : *table) {
     const auto* text = std::get_if<std::string>(&member.value);
-    if (text == nullptr) return "expected a table of texts";
+    if (text == nullptr) return "expected a table of strings";
     out[name] = *text;
   }
   *to = std::move(out);
   return {};
+}
+
+// Tools send every value of an online change as a string: "77", "true".
+Literal Unquoted(const Literal& literal) {
+  const auto* text = std::get_if<std::string>(&literal.value);
+  if (text == nullptr) return literal;
+  if (const std::string word = Lowercase(*text); word == "true" || word == "false") {
+    return {word == "true"};
+  }
+  if (const auto integer = NumberIn<int64_t>(*text)) return {*integer};
+  if (const auto number = NumberIn<double>(*text)) return {*number};
+  return literal;
 }
 
 }  // namespace
@@ -156,11 +202,6 @@ Why Store(const Literal& from, std::map<std::string, std::string>* to, const Fie
 Binder::Binder(Table table, std::string source, bool online_only)
     : root_(std::move(table)), source_(std::move(source)), online_only_(online_only) {
   tables_.push_back(&root_);
-}
-
-std::string Binder::Place(int line) const {
-  if (source_.empty()) return {};
-  return line > 0 ? fmt::format("{}:{}: ", source_, line) : source_ + ": ";
 }
 
 std::string Binder::Path(std::string_view name) const {
@@ -171,19 +212,23 @@ std::string Binder::Path(std::string_view name) const {
 
 void Binder::Fail(std::string_view name, const Literal& literal, const std::string& why) {
   if (!status_.ok()) return;
-  status_ =
-      InvalidArgument("{}{} = {}: {}", Place(literal.line), Path(name), WriteJson(literal), why);
+  status_ = InvalidArgument("{}{} = {}: {}", Place(source_, literal.line), Path(name),
+                            WriteToml(literal), why);
 }
 
 void Binder::OnField(std::string_view name, FieldRef field, const FieldOptions& options) {
   const Literal* literal = Find(tables_.back(), name);
   if (literal == nullptr) return;
   taken_.insert(literal);
-  const Why why = std::visit([&](auto* to) { return Store(*literal, to, options); }, field);
+  const auto store = [&]<class T>(T* to) {
+    const bool unquote = std::is_arithmetic_v<T> && source_.empty();
+    return Store(unquote ? Unquoted(*literal) : *literal, to, options);
+  };
+  const Why why = std::visit(store, field);
   if (!why.empty()) return Fail(name, *literal, why);
   if (online_only_ && !options.online && fixed_.ok()) {
     fixed_ = InvalidArgument("{} = {}: cannot be changed while the program runs", Path(name),
-                             WriteJson(*literal));
+                             WriteToml(*literal));
   }
 }
 
@@ -217,7 +262,7 @@ void Binder::Unknown(const Table& table, const std::string& path,
                      std::vector<std::string>* out) const {
   for (const auto& [name, literal] : table) {
     if (!taken_.contains(&literal)) {
-      out->push_back(fmt::format("{}unknown key {}{}", Place(literal.line), path, name));
+      out->push_back(fmt::format("{}unknown key {}{}", Place(source_, literal.line), path, name));
     } else if (sections_.contains(&literal)) {
       Unknown(std::get<Table>(literal.value), path + name + ".", out);
     }
@@ -238,7 +283,10 @@ struct Show {
     return {static_cast<int64_t>(*v)};
   }
   Literal operator()(const double* v) { return {*v}; }
-  Literal operator()(const std::string* v) { return {*v}; }
+  Literal operator()(const std::string* v) {
+    if (field.or_bool && (*v == "true" || *v == "false")) return {*v == "true"};
+    return {*v};
+  }
   Literal operator()(const Size* v) { return {FormatSize(*v)}; }
   Literal operator()(const Duration* v) { return {FormatDuration(*v, dump.durations)}; }
   Literal operator()(const std::vector<std::string>* v) {
@@ -278,8 +326,10 @@ void Dumper::Leave() {
   names_.pop_back();
 }
 
-void Lister::OnField(std::string_view name, FieldRef, const FieldOptions& options) {
-  entries.push_back({prefix_ + std::string(name), options.online});
+void Lister::OnField(std::string_view name, FieldRef field, const FieldOptions& options) {
+  const Dumper::Options style{.durations = durations_};
+  const Literal value = std::visit(Show{style, options}, field);
+  entries.push_back({prefix_ + std::string(name), options.online, WriteToml(value)});
 }
 
 bool Lister::Enter(std::string_view name) {

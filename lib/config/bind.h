@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/config/key_table.h"
 #include "lib/config/literal.h"
 #include "lib/config/visitor.h"
 
@@ -31,7 +32,6 @@ class Binder : public Visitor {
   void Leave() override;
 
  private:
-  std::string Place(int line) const;  // "tikv.toml:3: "
   std::string Path(std::string_view name) const;
   void Fail(std::string_view name, const Literal& literal, const std::string& why);
   void Unknown(const Table& table, const std::string& path, std::vector<std::string>* out) const;
@@ -71,11 +71,9 @@ class Dumper : public Visitor {
 // Lists the fields visited by their dotted names.
 class Lister : public Visitor {
  public:
-  struct Entry {
-    std::string key;
-    bool online = false;
-  };
-  std::vector<Entry> entries;
+  explicit Lister(DurationStyle durations) : durations_(durations) {}
+
+  std::vector<KeyInfo> entries;
 
  protected:
   void OnField(std::string_view name, FieldRef field, const FieldOptions& options) override;
@@ -83,6 +81,7 @@ class Lister : public Visitor {
   void Leave() override;
 
  private:
+  DurationStyle durations_;
   std::string prefix_;
 };
 

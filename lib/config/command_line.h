@@ -17,17 +17,25 @@ struct CommandLineEnd {
   std::string text;
 };
 
-// The arguments in the order in which CLI11 takes them: the last one first.  It would read the one
-// after "--flag=" as that flag's value; with the empty value as an argument of its own it does not.
-inline std::vector<std::string> Arguments(int argc, char** argv) {
+// Whether `argument` is one of the long flags with a single dash, "-force-new-cluster".
+inline bool LacksADash(const CLI::App& app, const std::string& argument) {
+  const std::string name = argument.substr(0, argument.find('='));
+  return name.size() > 2 && name[0] == '-' && name[1] != '-' &&
+         app.get_option_no_throw("-" + name) != nullptr;
+}
+
+// The arguments as CLI11 takes them: the last one first, and without the forms that it misreads.
+// It would take the argument after "--flag=" for that flag's value, "-L=warn" for the level
+// "=warn", and "-force-new-cluster" for "-f orce-new-cluster".
+inline std::vector<std::string> Arguments(const CLI::App& app, int argc, char** argv) {
   std::vector<std::string> arguments;
   for (int i = 1; i < argc; ++i) {
-    std::string argument = argv[i];
-    const bool empty_value =
-        argument.starts_with("--") && argument.find('=') == argument.size() - 1;
-    if (empty_value) argument.pop_back();
-    arguments.push_back(std::move(argument));
-    if (empty_value) arguments.emplace_back();
+    const std::string argument = (LacksADash(app, argv[i]) ? "-" : "") + std::string(argv[i]);
+    const size_t equals = argument.find('=');
+    const bool split = argument.starts_with("--") ? equals == argument.size() - 1
+                                                  : argument[0] == '-' && equals == 2;
+    arguments.push_back(split ? argument.substr(0, equals) : argument);
+    if (split) arguments.push_back(argument.substr(equals + 1));
   }
   std::reverse(arguments.begin(), arguments.end());
   return arguments;
@@ -36,7 +44,7 @@ inline std::vector<std::string> Arguments(int argc, char** argv) {
 // Parses the arguments into what `app` binds; nullopt when they are good.
 inline std::optional<CommandLineEnd> Parse(CLI::App* app, int argc, char** argv) {
   try {
-    app->parse(Arguments(argc, argv));
+    app->parse(Arguments(*app, argc, argv));
   } catch (const CLI::ParseError& error) {
     std::ostringstream text;
     const int code = app->exit(error, text, text);
@@ -58,7 +66,7 @@ inline void Declare(CLI::App* app, CommonFlags* flags) {
   app->add_option("-C,--config", flags->config, "TOML configuration file");
   app->add_flag("--config-check", flags->config_check,
                 "Check the configuration file, unknown keys included, and exit");
-  app->add_option("-L,--log-level", flags->log_level, "debug, info, warn, error or fatal");
+  app->add_option("-L,--log-level,--log", flags->log_level, "debug, info, warn, error or fatal");
   app->add_option("-f,--log-file", flags->log_file, "Log file [standard error]");
 }
 

@@ -38,6 +38,19 @@ TEST(CommandLineTest, ValuesMayContainAndEndInEquals) {
   EXPECT_EQ(parsed->config, "c");
 }
 
+TEST(CommandLineTest, AShortFlagMayHaveAnEqualsSign) {
+  EXPECT_EQ(ParseWords({"-L=warn"})->log_level, "warn");
+  EXPECT_EQ(ParseWords({"-Lwarn"})->log_level, "warn");
+}
+
+TEST(CommandLineTest, ALongFlagMayHaveOneDash) {
+  const auto parsed = ParseWords({"-config-check", "-log-level=warn", "-fout.log"});
+  EXPECT_FALSE(parsed->end.has_value());
+  EXPECT_TRUE(parsed->config_check);
+  EXPECT_EQ(parsed->log_level, "warn");
+  EXPECT_EQ(parsed->log_file, "out.log");
+}
+
 TEST(CommandLineTest, AFlagWithoutAValueIsRefused) {
   const auto parsed = ParseWords({"--log-file"});
   ASSERT_TRUE(parsed->end.has_value());

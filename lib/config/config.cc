@@ -1,33 +1,13 @@
 #include "lib/config/config.h"
 
+#include <fmt/format.h>
+
 #include "lib/config/bind.h"
 #include "lib/config/literal.h"
 #include "lib/config/toml_edit.h"
 
 namespace tikv::config {
 namespace {
-
-constexpr int kMaxSections = 8;  // Around one key; keys come from anybody.
-
-// {"a.b": 1} becomes {"a": {"b": 1}}.  InvalidArgument when a name is both a value and a section.
-absl::Status Insert(std::string_view key, Literal literal, Table* table) {
-  std::string_view rest = key;
-  for (int depth = 0; depth <= kMaxSections; ++depth) {
-    const size_t dot = rest.find('.');
-    const std::string_view head = rest.substr(0, dot);
-    Literal* present = Find(table, head);
-    if (dot == std::string_view::npos) {
-      if (present != nullptr) return InvalidArgument("{} is given twice", key);
-      table->emplace_back(head, std::move(literal));
-      return absl::OkStatus();
-    }
-    if (present == nullptr) present = &table->emplace_back(head, Literal{Table{}}).literal;
-    table = std::get_if<Table>(&present->value);
-    if (table == nullptr) return InvalidArgument("{} is given twice", head);
-    rest.remove_prefix(dot + 1);
-  }
-  return InvalidArgument("too many dots in a key");
-}
 
 absl::Status FirstOf(const std::vector<std::string>& warnings) {
   return warnings.empty() ? absl::OkStatus() : InvalidArgument("{}", warnings.front());
@@ -36,7 +16,7 @@ absl::Status FirstOf(const std::vector<std::string>& warnings) {
 absl::StatusOr<Table> Nested(std::string_view json) {
   ASSIGN_OR_RETURN(Table flat, ParseJson(json));
   Table nested;
-  for (auto& [key, literal] : flat) RETURN_IF_ERROR(Insert(key, std::move(literal), &nested));
+  for (auto& [key, literal] : flat) RETURN_IF_ERROR(InsertDotted(key, std::move(literal), &nested));
   return nested;
 }
 
@@ -55,6 +35,22 @@ void Collect(const Table& named, Table* now, const std::string& path, std::vecto
   }
 }
 
+// Stores `table` into the fields.  With `keys` it is they that tell what is unknown.
+absl::StatusOr<Findings> BindAll(Table table, std::string_view source, bool online_only,
+                                 const KeyTable* keys, const internal::VisitFn& visit,
+                                 absl::Status* fixed) {
+  Findings findings;
+  if (keys != nullptr) {
+    ASSIGN_OR_RETURN(findings, keys->Review(source, &table));
+  }
+  Binder binder(std::move(table), std::string(source), online_only);
+  visit(&binder);
+  RETURN_IF_ERROR(binder.status());
+  if (keys == nullptr) findings.unknown = binder.UnknownKeys();
+  if (fixed != nullptr) *fixed = binder.fixed();
+  return findings;
+}
+
 Table Dump(Dumper::Options options, const internal::VisitFn& visit) {
   Dumper dumper(options);
   visit(&dumper);
@@ -66,29 +62,35 @@ Table Dump(Dumper::Options options, const internal::VisitFn& visit) {
 namespace internal {
 
 absl::StatusOr<std::vector<std::string>> Load(std::string_view text, std::string_view name,
-                                              bool strict, const VisitFn& visit) {
+                                              bool strict, const KeyTable* keys,
+                                              const VisitFn& visit) {
   ASSIGN_OR_RETURN(Table table, ParseToml(text, name));
-  Binder binder(std::move(table), std::string(name), /*online_only=*/false);
-  visit(&binder);
-  RETURN_IF_ERROR(binder.status());
-  std::vector<std::string> warnings = binder.UnknownKeys();
-  if (strict) RETURN_IF_ERROR(FirstOf(warnings));
+  ASSIGN_OR_RETURN(Findings findings,
+                   BindAll(std::move(table), name, /*online_only=*/false, keys, visit, nullptr));
+  std::vector<std::string> warnings = std::move(findings.unknown);
+  if (strict && !warnings.empty()) return InvalidArgument("{}", fmt::join(warnings, "\n"));
+  warnings.insert(warnings.end(), findings.no_effect.begin(), findings.no_effect.end());
   return warnings;
 }
 
-absl::Status Change(std::string_view json, bool online_only, const VisitFn& visit) {
+absl::StatusOr<std::vector<std::string>> Change(std::string_view json, bool online_only,
+                                                const KeyTable* keys, const VisitFn& visit) {
   ASSIGN_OR_RETURN(Table nested, Nested(json));
-  Binder binder(std::move(nested), "", online_only);
-  visit(&binder);
+  absl::Status fixed;
+  ASSIGN_OR_RETURN(Findings findings,
+                   BindAll(std::move(nested), "", online_only, keys, visit, &fixed));
   // What is wrong in itself comes first: who reads of a restart would restart for nothing.
-  RETURN_IF_ERROR(binder.status());
-  RETURN_IF_ERROR(FirstOf(binder.UnknownKeys()));
-  return binder.fixed();
+  RETURN_IF_ERROR(FirstOf(findings.unknown));
+  if (fixed.ok()) return std::move(findings.no_effect);
+  if (findings.no_effect.empty()) return fixed;
+  return InvalidArgument("{}; {}", Message(fixed), fmt::join(findings.no_effect, "; "));
 }
 
 absl::StatusOr<std::string> PutIntoToml(std::string_view text, std::string_view json,
-                                        DurationStyle durations, const VisitFn& visit) {
-  ASSIGN_OR_RETURN(const Table named, Nested(json));
+                                        DurationStyle durations, const KeyTable* keys,
+                                        const VisitFn& visit) {
+  ASSIGN_OR_RETURN(Table named, Nested(json));
+  if (keys != nullptr) RETURN_IF_ERROR(keys->Review("", &named).status());  // Today's spellings.
   Table now = Dump({.durations = durations, .for_json = false}, visit);
   std::vector<TomlEdit> edits;
   Collect(named, &now, "", &edits);
@@ -103,14 +105,11 @@ std::string ToJson(DurationStyle durations, const VisitFn& visit) {
   return WriteJson(Dump({.durations = durations, .for_json = true}, visit));
 }
 
-}  // namespace internal
-
-std::vector<KeyInfo> ListKeys(const internal::VisitFn& visit) {
-  Lister lister;
+std::vector<KeyInfo> ListKeys(DurationStyle durations, const VisitFn& visit) {
+  Lister lister(durations);
   visit(&lister);
-  std::vector<KeyInfo> out;
-  for (Lister::Entry& entry : lister.entries) out.push_back({std::move(entry.key), entry.online});
-  return out;
+  return std::move(lister.entries);
 }
 
+}  // namespace internal
 }  // namespace tikv::config

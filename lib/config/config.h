@@ -1,5 +1,6 @@
 // Reading, showing and changing a configuration declared as visitor.h describes.  C is such a
-// struct: it has Visit(Visitor&) and `absl::Status Validate() const`.
+// struct: it has Visit(Visitor&) and `absl::Status Validate() const`.  A server's also has
+// `static const KeyTable& Keys()`, by which files and changes are reviewed first (key_table.h).
 #pragma once
 
 #include <absl/status/status.h>
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "lib/base/status.h"
+#include "lib/config/key_table.h"
 #include "lib/config/units.h"
 #include "lib/config/visitor.h"
 
@@ -21,12 +23,22 @@ namespace tikv::config {
 namespace internal {
 using VisitFn = std::function<void(Visitor*)>;
 absl::StatusOr<std::vector<std::string>> Load(std::string_view text, std::string_view name,
-                                              bool strict, const VisitFn& visit);
-absl::Status Change(std::string_view json, bool online_only, const VisitFn& visit);
+                                              bool strict, const KeyTable* keys,
+                                              const VisitFn& visit);
+absl::StatusOr<std::vector<std::string>> Change(std::string_view json, bool online_only,
+                                                const KeyTable* keys, const VisitFn& visit);
 absl::StatusOr<std::string> PutIntoToml(std::string_view text, std::string_view json,
-                                        DurationStyle durations, const VisitFn& visit);
+                                        DurationStyle durations, const KeyTable* keys,
+                                        const VisitFn& visit);
 std::string ToToml(DurationStyle durations, const VisitFn& visit);
 std::string ToJson(DurationStyle durations, const VisitFn& visit);
+std::vector<KeyInfo> ListKeys(DurationStyle durations, const VisitFn& visit);
+
+template <class C>
+const KeyTable* KeysOf() {
+  if constexpr (requires { C::Keys(); }) return &C::Keys();
+  return nullptr;
+}
 
 template <class C>
 VisitFn VisitOf(C* config) {
@@ -40,14 +52,15 @@ VisitFn VisitOf(const C* config) {
 }  // namespace internal
 
 // Stores what the TOML text says into *config, whose other fields keep their values.  Returns one
-// warning per unknown key ("tikv.toml:3: unknown key raftstore.x").  InvalidArgument, with file,
-// line, key, value and what is expected, for text that is not TOML, wrong types, values out of
-// range, and unknown keys if `strict`; *config is then half changed.  Does not call Validate:
-// command-line flags come after the file.
+// warning per key that is unknown ("tikv.toml:3: unknown key raftstore.x") or has no effect.
+// InvalidArgument, with file, line, key, value and what is expected, for text that is not TOML,
+// wrong types, values that are out of range or unsafe, and unknown keys if `strict` (a line for
+// each); *config is then half changed.  Does not call Validate: command-line flags come after the
+// file.
 template <class C>
 absl::StatusOr<std::vector<std::string>> LoadToml(std::string_view text, std::string_view file_name,
                                                   bool strict, C* config) {
-  return internal::Load(text, file_name, strict, internal::VisitOf(config));
+  return internal::Load(text, file_name, strict, internal::KeysOf<C>(), internal::VisitOf(config));
 }
 
 // Text that LoadToml reads back.
@@ -63,14 +76,20 @@ std::string ToJson(const C& config, DurationStyle durations = DurationStyle::kTi
 }
 
 // Applies what POST /config carries, {"raftstore.raft-log-gc-threshold": 77} or the same nested:
-// all of it or, on an error, nothing.  InvalidArgument for unknown keys, wrong types, values out of
-// range, what Validate refuses and, if `online_only`, fields that cannot change while running.
+// all of it or, on an error, nothing.  Numbers and booleans may be given as strings.
+// InvalidArgument for unknown keys, wrong types, values that are out of range or unsafe, what
+// Validate refuses and, if `online_only`, fields that cannot change while running.  *no_effect gets
+// a sentence for each key that changes nothing.
 template <class C>
-absl::Status ChangeByJson(std::string_view json, bool online_only, C* config) {
+absl::Status ChangeByJson(std::string_view json, bool online_only, C* config,
+                          std::vector<std::string>* no_effect = nullptr) {
   C changed = *config;
-  RETURN_IF_ERROR(internal::Change(json, online_only, internal::VisitOf(&changed)));
+  ASSIGN_OR_RETURN(
+      std::vector<std::string> sentences,
+      internal::Change(json, online_only, internal::KeysOf<C>(), internal::VisitOf(&changed)));
   RETURN_IF_ERROR(changed.Validate());
   *config = std::move(changed);
+  if (no_effect != nullptr) *no_effect = std::move(sentences);
   return absl::OkStatus();
 }
 
@@ -80,19 +99,14 @@ template <class C>
 absl::StatusOr<std::string> PutIntoToml(std::string_view text, std::string_view json,
                                         const C& config,
                                         DurationStyle durations = DurationStyle::kTikv) {
-  return internal::PutIntoToml(text, json, durations, internal::VisitOf(&config));
+  return internal::PutIntoToml(text, json, durations, internal::KeysOf<C>(),
+                               internal::VisitOf(&config));
 }
 
-// One field by its dotted name.
-struct KeyInfo {
-  std::string key;
-  bool online = false;
-};
-std::vector<KeyInfo> ListKeys(const internal::VisitFn& visit);
-// All fields, in the order of declaration; for callers that accept names without their section.
+// All fields with their values, in the order of declaration.
 template <class C>
-std::vector<KeyInfo> ListKeys(const C& config) {
-  return ListKeys(internal::VisitOf(&config));
+std::vector<KeyInfo> ListKeys(const C& config, DurationStyle durations = DurationStyle::kTikv) {
+  return internal::ListKeys(durations, internal::VisitOf(&config));
 }
 
 // The configuration of a running program: read from any thread, changed by one at a time.
@@ -118,11 +132,11 @@ class Live {
 
   // As ChangeByJson; the observers have taken it over when it returns OK.  When one of them cannot,
   // those before it get the old configuration again, and its error is the answer.
-  absl::Status Change(std::string_view json) {
+  absl::Status Change(std::string_view json, std::vector<std::string>* no_effect = nullptr) {
     std::lock_guard change_lock(change_mutex_);
     const auto old = Get();
     C changed = *old;
-    RETURN_IF_ERROR(ChangeByJson(json, /*online_only=*/true, &changed));
+    RETURN_IF_ERROR(ChangeByJson(json, /*online_only=*/true, &changed, no_effect));
     auto next = std::make_shared<const C>(std::move(changed));
     for (size_t i = 0; i < observers_.size(); ++i) {
       const absl::Status status = observers_[i](*next);

@@ -23,7 +23,7 @@ struct RaftstoreConfig {
     v.Field("raft-log-gc-threshold", raft_log_gc_threshold,
             {.online = true, .min = 1, .max = 1000});
     v.Field("raft-base-tick-interval", raft_base_tick_interval, {.min = 1e6, .max = 60e9});
-    v.Field("region-split-size", region_split_size, {.online = true});
+    v.Field("region-split-size", region_split_size, {.online = true, .percent_of = 1000});
     v.Field("hibernate-regions", hibernate_regions);
   }
 };
@@ -43,7 +43,9 @@ struct LogConfig {
   FileConfig file;
 
   void Visit(Visitor& v) {
-    v.Field("level", level, {.online = true, .one_of = {"debug", "info", "warn"}});
+    v.Field(
+        "level", level,
+        {.online = true, .one_of = {"debug", "info", "warn"}, .aliases = {{"warning", "warn"}}});
     v.Section("file", file);
   }
 };
@@ -131,7 +133,9 @@ TEST(LoadTest, UnknownKeysAreWarningsOrErrors) {
   EXPECT_THAT(config.location_labels, ElementsAre("zone", "host"));
   EXPECT_THAT(config.labels, ElementsAre(Pair("a", "b")));
   const auto strict = LoadToml(text, "tikv.toml", true, &config);
-  EXPECT_EQ(Message(strict.status()), "tikv.toml:1: unknown key adr");
+  EXPECT_EQ(Message(strict.status()),
+            "tikv.toml:1: unknown key adr\ntikv.toml:6: unknown key log.levle\n"
+            "tikv.toml:7: unknown key rocksdb");
 }
 
 TEST(LoadTest, ErrorsNameFileLineKeyValueAndWhatIsExpected) {
@@ -151,14 +155,32 @@ TEST(LoadTest, ErrorsNameFileLineKeyValueAndWhatIsExpected) {
   EXPECT_EQ(Refused("[log]\nlevel = \"loud\""),
             "tikv.toml:2: log.level = \"loud\": expected one of \"debug\", \"info\", \"warn\"");
   EXPECT_EQ(Refused("ratio = -0.5"), "tikv.toml:1: ratio = -0.5: expected at least 0");
-  EXPECT_EQ(Refused("ratio = inf"), "tikv.toml:1: ratio = null: expected a finite number");
+  EXPECT_EQ(Refused("ratio = inf"), "tikv.toml:1: ratio = inf: expected a finite number");
   EXPECT_EQ(Refused("log = 1"), "tikv.toml:1: log = 1: expected a table");
-  EXPECT_EQ(Refused("addr = 1979-05-27"), "tikv.toml:1: addr = null: expected a text");
+  EXPECT_EQ(Refused("addr = 1979-05-27"), "tikv.toml:1: addr = null: expected a string");
   EXPECT_EQ(Refused("[log.file]\nmax-size = 4294967296"),
             "tikv.toml:2: log.file.max-size = 4294967296: too large");
   EXPECT_THAT(Refused("a = 1\nb ="), HasSubstr("tikv.toml:2: "));
   EXPECT_THAT(Refused("a = 1\n[=]"), HasSubstr("tikv.toml:2: "));
   EXPECT_THAT(Refused("a = 1\na = 2"), HasSubstr("tikv.toml:2: "));
+}
+
+TEST(LoadTest, EnumerationsMatchInAnyLetterCaseAndByAlias) {
+  for (const std::string level : {"WARN", "Warn", "warning", "WARNING"}) {
+    TestConfig config;
+    Load("log.level = '" + level + "'", &config);
+    EXPECT_EQ(config.log.level, "warn") << level;
+  }
+}
+
+TEST(LoadTest, SizesMayBePercentages) {
+  TestConfig config;
+  Load("raftstore.region-split-size = '45.5%'", &config);
+  EXPECT_EQ(config.raftstore.region_split_size.bytes, 455u);
+  for (const std::string bad : {"0%", "101%", "-5%", "nan%", "%", "half%"}) {
+    EXPECT_THAT(Refused("raftstore.region-split-size = '" + bad + "'"),
+                HasSubstr("expected a percentage"));
+  }
 }
 
 TEST(DumpTest, TomlIsReadBack) {
@@ -216,6 +238,14 @@ TEST(ChangeTest, DottedAndNestedNames) {
   EXPECT_EQ(config.log.level, "debug");
   EXPECT_EQ(Changed(R"({"raftstore.region-split-size": "1GiB"})", &config), "ok");
   EXPECT_EQ(config.raftstore.region_split_size, Size::GiB(1));
+}
+
+TEST(ChangeTest, NumbersMayBeStringsInRequestsButNotInFiles) {
+  TestConfig config;
+  EXPECT_EQ(Changed(R"({"raftstore.raft-log-gc-threshold": "77", "ratio": "2.5"})", &config), "ok");
+  EXPECT_EQ(config.raftstore.raft_log_gc_threshold, 77u);
+  EXPECT_EQ(config.ratio, 2.5);
+  EXPECT_EQ(Refused("ratio = '2.5'"), "tikv.toml:1: ratio = \"2.5\": expected a number");
 }
 
 TEST(ChangeTest, AllOrNothing) {

@@ -34,6 +34,20 @@ struct Member {
 // The member called `name`, null when there is none.
 Literal* Find(Table* table, std::string_view name);
 
+// Puts a value at a dotted key, making sections as needed.  InvalidArgument when the place is
+// taken.
+absl::Status InsertDotted(std::string_view key, Literal literal, Table* table);
+
+// "expected an integer" and the like when `given` is not of the type of `model`, else empty.  An
+// integer is a number too.
+std::string_view TypeMismatch(const Literal& given, const Literal& model);
+
+// How a message about a file begins, "tikv.toml:3: ".  Empty for a request, whose `source` is.
+std::string Place(std::string_view source, int line);
+
+// ASCII only: names and enumerations are compared in this form.
+std::string Lowercase(std::string_view text);
+
 // `name` is for messages.  InvalidArgument: "tikv.toml:3: ...".
 absl::StatusOr<Table> ParseToml(std::string_view text, std::string_view name);
 // InvalidArgument when it is not a JSON object, or nested too deep.
@@ -41,7 +55,7 @@ absl::StatusOr<Table> ParseJson(std::string_view text);
 
 std::string WriteToml(const Table& table);
 std::string WriteJson(const Table& table);
-// One value in TOML; REQUIRES: not a table.
+// One value in TOML, on one line.
 std::string WriteToml(const Literal& literal);
 // One value as JSON, for messages.
 std::string WriteJson(const Literal& literal);

@@ -79,11 +79,18 @@ std::string Scalar(const Literal& literal) {
   if (const auto* i = std::get_if<int64_t>(&literal.value)) return fmt::format("{}", *i);
   if (const auto* s = std::get_if<std::string>(&literal.value)) return Quote(*s);
   if (const auto* d = std::get_if<double>(&literal.value)) return fmt::format("{:#}", *d);
-  std::string out = "[";
+  std::string out;
   if (const auto* list = std::get_if<List>(&literal.value)) {
-    for (const Literal& element : *list) out += (out.size() > 1 ? ", " : "") + Scalar(element);
+    for (const Literal& element : *list) out += (out.empty() ? "" : ", ") + Scalar(element);
+    return "[" + out + "]";
   }
-  return out + "]";
+  if (const auto* table = std::get_if<Table>(&literal.value)) {
+    for (const auto& [name, member] : *table) {
+      out += (out.empty() ? "" : ", ") + Key(name) + " = " + Scalar(member);
+    }
+    return "{" + out + "}";
+  }
+  return "null";  // Only in messages: JSON's null, or a date.
 }
 
 // Scalars first: after a table's header every key would belong to that table.

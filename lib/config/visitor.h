@@ -24,6 +24,7 @@
 #include <map>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -37,7 +38,14 @@ struct FieldOptions {
   // Bounds, inclusive, of numbers; of sizes in bytes, of durations in nanoseconds.
   double min = -1e300;
   double max = 1e300;
-  std::vector<std::string_view> one_of = {};  // The only texts allowed.
+  // The only strings allowed.  They match in any letter case and are stored as spelled here.
+  std::vector<std::string_view> one_of = {};
+  // Other spellings of those, each with what it stands for: {{"on", "true"}}.
+  std::vector<std::pair<std::string_view, std::string_view>> aliases = {};
+  // A string that is a switch with further positions: "true" and "false" are read and shown as
+  // booleans.
+  bool or_bool = false;
+  uint64_t percent_of = 0;  // A size may be given as "45%" of so many bytes; 0: it may not.
   // PD's lists: one text with commas in JSON; files may hold either form.
   bool comma_list = false;
   bool hidden = false;  // Read, but not shown.
@@ -56,10 +64,11 @@ class Visitor {
   void Field(std::string_view name, T& value, const FieldOptions& options = {}) {
     OnField(name, FieldRef(&value), options);
   }
-  template <class S>
-  void Section(std::string_view name, S& section) {
+  // `context` is passed on to the section's Visit.
+  template <class S, class... Context>
+  void Section(std::string_view name, S& section, const Context&... context) {
     if (!Enter(name)) return;
-    section.Visit(*this);
+    section.Visit(*this, context...);
     Leave();
   }
 

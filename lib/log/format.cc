@@ -95,15 +95,7 @@ std::string_view FileName(const char* path) {
 
 constexpr std::string_view kTags[] = {"DEBUG", "INFO", "WARN", "ERROR", "FATAL"};
 
-}  // namespace
-
-void AppendText(std::string_view text, std::string* line) {
-  bool plain = !text.empty();
-  for (const char c : text) plain = plain && IsPlain(static_cast<unsigned char>(c));
-  if (plain) {
-    *line += text;
-    return;
-  }
+void AppendQuoted(std::string_view text, std::string* line) {
   *line += '"';
   while (!text.empty()) {
     const size_t n = Utf8Length(text);
@@ -117,51 +109,83 @@ void AppendText(std::string_view text, std::string* line) {
   *line += '"';
 }
 
-void Value::AppendTo(std::string* line) const {
-  struct Visitor {
-    std::string* line;
-    void operator()(bool v) { *line += v ? "true" : "false"; }
-    void operator()(int64_t v) { fmt::format_to(std::back_inserter(*line), "{}", v); }
-    void operator()(uint64_t v) { fmt::format_to(std::back_inserter(*line), "{}", v); }
-    void operator()(double v) { fmt::format_to(std::back_inserter(*line), "{}", v); }
-    void operator()(std::string_view v) { AppendText(v, line); }
-    void operator()(const std::string& v) { AppendText(v, line); }
-    void operator()(Duration v) {
-      const double nanos = static_cast<double>(v.count());
-      const double size = std::abs(nanos);
-      const auto [unit, name] = size < 1e3   ? std::pair(1.0, "ns")
-                                : size < 1e6 ? std::pair(1e3, "us")
-                                : size < 1e9 ? std::pair(1e6, "ms")
-                                             : std::pair(1e9, "s");
-      fmt::format_to(std::back_inserter(*line), "{:.6g}{}", nanos / unit, name);
-    }
-  };
-  std::visit(Visitor{line}, v_);
+std::string DurationText(Duration duration) {
+  const double nanos = static_cast<double>(duration.count());
+  const double size = std::abs(nanos);
+  const auto [unit, name] = size < 1e3   ? std::pair(1.0, "ns")
+                            : size < 1e6 ? std::pair(1e3, "us")
+                            : size < 1e9 ? std::pair(1e6, "ms")
+                                         : std::pair(1e9, "s");
+  return fmt::format("{:.6g}{}", nanos / unit, name);
 }
 
-void AppendField(const Field& field, std::string* line) {
-  *line += " [";
-  AppendText(field.key, line);
-  *line += '=';
-  field.value.AppendTo(line);
-  *line += ']';
-}
-
-std::string FormatHead(WallTime time, int utc_offset_minutes, Level level, Source source,
-                       std::string_view message) {
+std::string TimeText(WallTime time, int utc_offset_minutes) {
   const int64_t millis = time.millis() + int64_t{utc_offset_minutes} * 60'000;
   const int64_t days = (millis >= 0 ? millis : millis - 86'399'999) / 86'400'000;
   const int64_t rest = millis - days * 86'400'000;
   const CivilDay date = CivilFromDays(days);
-  std::string line =
-      fmt::format("[{:04}/{:02}/{:02} {:02}:{:02}:{:02}.{:03} {}{:02}:{:02}] [{}] [{}:{}] [",
-                  date.year, date.month, date.day, rest / 3'600'000, rest / 60'000 % 60,
-                  rest / 1000 % 60, rest % 1000, utc_offset_minutes < 0 ? '-' : '+',
-                  std::abs(utc_offset_minutes) / 60, std::abs(utc_offset_minutes) % 60,
-                  kTags[static_cast<int>(level)], FileName(source.file), source.line);
-  AppendText(message, &line);
-  line += ']';
+  return fmt::format("{:04}/{:02}/{:02} {:02}:{:02}:{:02}.{:03} {}{:02}:{:02}", date.year,
+                     date.month, date.day, rest / 3'600'000, rest / 60'000 % 60, rest / 1000 % 60,
+                     rest % 1000, utc_offset_minutes < 0 ? '-' : '+',
+                     std::abs(utc_offset_minutes) / 60, std::abs(utc_offset_minutes) % 60);
+}
+
+}  // namespace
+
+void AppendText(std::string_view text, std::string* line) {
+  bool plain = !text.empty();
+  for (const char c : text) plain = plain && IsPlain(static_cast<unsigned char>(c));
+  if (plain) {
+    *line += text;
+  } else {
+    AppendQuoted(text, line);
+  }
+}
+
+void Value::AppendTo(std::string* line, Style style) const {
+  struct Visitor {
+    std::string* line;
+    bool json;
+    void operator()(bool v) { *line += v ? "true" : "false"; }
+    void operator()(int64_t v) { fmt::format_to(std::back_inserter(*line), "{}", v); }
+    void operator()(uint64_t v) { fmt::format_to(std::back_inserter(*line), "{}", v); }
+    void operator()(double v) {
+      if (!std::isfinite(v)) return (*this)(fmt::format("{}", v));  // No number in JSON.
+      fmt::format_to(std::back_inserter(*line), "{}", v);
+    }
+    void operator()(std::string_view v) { json ? AppendQuoted(v, line) : AppendText(v, line); }
+    void operator()(const std::string& v) { (*this)(std::string_view(v)); }
+    void operator()(Duration v) { (*this)(DurationText(v)); }
+  };
+  std::visit(Visitor{line, style.json}, v_);
+}
+
+void AppendField(const Field& field, std::string* line, Style style) {
+  *line += style.json ? "," : " [";
+  Value(field.key).AppendTo(line, style);
+  *line += style.json ? ':' : '=';
+  field.value.AppendTo(line, style);
+  if (!style.json) *line += ']';
+}
+
+std::string FormatHead(WallTime time, int utc_offset_minutes, Level level, Source source,
+                       std::string_view message, Style style) {
+  const std::string_view tag = kTags[static_cast<int>(level)];
+  std::string line = style.json ? "{" : "";
+  if (style.timestamps) {
+    const std::string text = TimeText(time, utc_offset_minutes);
+    line += style.json ? R"("time":")" + text + R"(",)" : "[" + text + "] ";
+  }
+  line += style.json ? fmt::format(R"("level":"{}","caller":"{}:{}","message":)", tag,
+                                   FileName(source.file), source.line)
+                     : fmt::format("[{}] [{}:{}] [", tag, FileName(source.file), source.line);
+  Value(message).AppendTo(&line, style);
+  if (!style.json) line += ']';
   return line;
+}
+
+void FinishLine(std::string* line, Style style) {
+  if (style.json) *line += '}';
 }
 
 std::string_view LevelName(Level level) {

@@ -4,7 +4,10 @@
 //
 // Texts with anything but plain characters are quoted as JSON strings; control characters are
 // escaped and invalid UTF-8 becomes U+FFFD, so that a line stays one line of valid text whatever
-// came over the network.
+// came over the network.  The same line as JSON:
+//
+//   {"time":"2026/11/24 11:18:46.123 +00:00","level":"INFO","caller":"peer.cc:12",
+//    "message":"became leader","region_id":2,"term":7}
 #pragma once
 
 #include <fmt/core.h>
@@ -18,6 +21,12 @@
 #include "lib/log/level.h"
 
 namespace tikv::log {
+
+// How lines are written: log.format and log.enable-timestamp.
+struct Style {
+  bool json = false;
+  bool timestamps = true;
+};
 
 // The value of a field.  Text is referred to, not copied: a Value lives no longer than the call
 // that it is an argument of.
@@ -49,7 +58,7 @@ class Value {
   }
   Value(const T& v) : v_(std::string(v.ToString())) {}
 
-  void AppendTo(std::string* line) const;
+  void AppendTo(std::string* line, Style style = {}) const;
 
  private:
   std::variant<bool, int64_t, uint64_t, double, std::string_view, std::string, Duration> v_;
@@ -70,10 +79,12 @@ struct Source {
 // Appends `text` as it is if that is unambiguous, else quoted.
 void AppendText(std::string_view text, std::string* line);
 
-void AppendField(const Field& field, std::string* line);
+void AppendField(const Field& field, std::string* line, Style style = {});
 
 // The line up to its fields.  `utc_offset_minutes` is the local zone's.
 std::string FormatHead(WallTime time, int utc_offset_minutes, Level level, Source source,
-                       std::string_view message);
+                       std::string_view message, Style style = {});
+// After the last field.
+void FinishLine(std::string* line, Style style);
 
 }  // namespace tikv::log

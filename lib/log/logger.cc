@@ -1,5 +1,7 @@
 #include "lib/log/logger.h"
 
+#include <cstdio>
+#include <cstdlib>
 #include <ctime>
 
 #include "lib/base/check.h"
@@ -13,6 +15,8 @@ Logger* g_fatal_logger = nullptr;
 
 void LogFatal(const char* file, int line, const std::string& message) {
   g_fatal_logger->Write(Level::kFatal, {file, line}, message, {});
+  // CHECK would go on to print a line of plain text.
+  if (g_fatal_logger->style().json) std::abort();
 }
 
 int UtcOffsetMinutes(WallTime time) {
@@ -23,22 +27,23 @@ int UtcOffsetMinutes(WallTime time) {
 
 }  // namespace
 
-Logger::Logger(std::shared_ptr<Output> output, Clock* clock, Level level)
-    : core_(std::make_shared<Core>(std::move(output), clock, level)) {}
+Logger::Logger(std::shared_ptr<Output> output, Clock* clock, Level level, Style style)
+    : core_(std::make_shared<Core>(std::move(output), clock, level, style)) {}
 
 Logger Logger::With(std::initializer_list<Field> fields) const {
   Logger child = *this;
-  for (const Field& field : fields) AppendField(field, &child.fixed_fields_);
+  for (const Field& field : fields) AppendField(field, &child.fixed_fields_, style());
   return child;
 }
 
 void Logger::Write(Level level, Source source, std::string_view message,
                    std::initializer_list<Field> fields) const {
-  if (!Enabled(level)) return;
+  if (core_ == nullptr) return;
   const WallTime now = core_->clock->Wall();
-  std::string line = FormatHead(now, UtcOffsetMinutes(now), level, source, message);
-  for (const Field& field : fields) AppendField(field, &line);
+  std::string line = FormatHead(now, UtcOffsetMinutes(now), level, source, message, core_->style);
+  for (const Field& field : fields) AppendField(field, &line, core_->style);
   line += fixed_fields_;
+  FinishLine(&line, core_->style);
   if (level == Level::kFatal) {
     core_->output->WriteLast(line);
   } else {
@@ -58,6 +63,16 @@ void Logger::InstallFatalHook() const {
   if (core_ == nullptr) return;
   g_fatal_logger = new Logger(*this);
   SetFatalHook(&LogFatal);
+}
+
+void PrintToStderr(std::string_view program, std::string_view message, Style style) {
+  std::string line = fmt::format("{}: {}", program, message);
+  if (style.json) {
+    const WallTime now{std::chrono::system_clock::now().time_since_epoch() / Duration(1)};
+    line = FormatHead(now, UtcOffsetMinutes(now), Level::kError, {__FILE__, __LINE__}, line, style);
+    FinishLine(&line, style);
+  }
+  std::fprintf(stderr, "%s\n", line.c_str());
 }
 
 }  // namespace tikv::log

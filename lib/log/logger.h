@@ -22,7 +22,8 @@ class Logger {
  public:
   Logger() = default;
   // `clock` must outlive this logger and its copies.
-  Logger(std::shared_ptr<Output> output, Clock* clock, Level level = Level::kInfo);
+  Logger(std::shared_ptr<Output> output, Clock* clock, Level level = Level::kInfo,
+         Style style = {});
 
   // This logger with fields that every line ends with, such as the region.
   Logger With(std::initializer_list<Field> fields) const;
@@ -30,8 +31,11 @@ class Logger {
   bool Enabled(Level level) const {
     return core_ != nullptr && level >= core_->level.load(std::memory_order_relaxed);
   }
+  // Whatever the level is: the macros below ask Enabled first.
   void Write(Level level, Source source, std::string_view message,
              std::initializer_list<Field> fields) const;
+
+  Style style() const { return core_ == nullptr ? Style() : core_->style; }
 
   // At any time, for all copies.
   void SetLevel(Level level);
@@ -43,15 +47,21 @@ class Logger {
 
  private:
   struct Core {
-    Core(std::shared_ptr<Output> o, Clock* c, Level l) : output(std::move(o)), clock(c), level(l) {}
+    Core(std::shared_ptr<Output> o, Clock* c, Level l, Style s)
+        : output(std::move(o)), clock(c), style(s), level(l) {}
     const std::shared_ptr<Output> output;
     Clock* const clock;
+    const Style style;
     std::atomic<Level> level;
   };
 
   std::shared_ptr<Core> core_;
   std::string fixed_fields_;  // Formatted.
 };
+
+// One line straight to standard error, for what people must see even if there is no log, such as
+// why a start failed: "PROGRAM: MESSAGE", or an error in the log's form if that is JSON.
+void PrintToStderr(std::string_view program, std::string_view message, Style style);
 
 }  // namespace tikv::log
 
@@ -71,6 +81,9 @@ class Logger {
   TIKV_LOG(logger, ::tikv::log::Level::kWarn, message, __VA_ARGS__)
 #define LOG_ERROR(logger, message, ...) \
   TIKV_LOG(logger, ::tikv::log::Level::kError, message, __VA_ARGS__)
+// Written even at the levels error and fatal: about settings that do not do what they say.
+#define LOG_WARN_ALWAYS(logger, message, ...) \
+  (logger).Write(::tikv::log::Level::kWarn, {__FILE__, __LINE__}, message, {__VA_ARGS__})
 // Only logs: a line that somebody must act on.  Ending the process is CHECK's business.
 #define LOG_FATAL(logger, message, ...) \
   TIKV_LOG(logger, ::tikv::log::Level::kFatal, message, __VA_ARGS__)

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
+#include <cmath>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -79,6 +80,28 @@ TEST_F(LoggerTest, FixedFieldsNestAndComeLast) {
   LOG_INFO(child, "m", {"k", "v"});
   ASSERT_EQ(lines_.size(), 1u);
   EXPECT_THAT(lines_[0], HasSubstr("[m] [k=v] [region_id=1] [peer_id=2]"));
+}
+
+TEST_F(LoggerTest, SomeWarningsAreWrittenWhateverTheLevel) {
+  log_.SetLevel(Level::kFatal);
+  LOG_WARN_ALWAYS(log_, "shown");
+  ASSERT_EQ(lines_.size(), 1u);
+  EXPECT_THAT(lines_[0], HasSubstr("[WARN]"));
+}
+
+TEST_F(LoggerTest, LinesAsJson) {
+  const auto output = FunctionOutput([this](std::string_view line) { lines_.emplace_back(line); });
+  const Logger log(output, &clock_, Level::kInfo, {.json = true, .timestamps = false});
+  log.With({{"region_id", 2}})
+      .Write(
+          Level::kWarn, {"a/peer.cc", 12}, "slow",
+          {{"key", "a\"\n"}, {"took", std::chrono::seconds(1)}, {"ok", true}, {"rate", INFINITY}});
+  const Logger timed(output, &clock_, Level::kInfo, {.json = true});
+  LOG_INFO(timed, "hi");
+  ASSERT_EQ(lines_.size(), 2u);
+  EXPECT_EQ(lines_[0], R"({"level":"WARN","caller":"peer.cc:12","message":"slow","key":"a\"\n",)"
+                       R"("took":"1s","ok":true,"rate":"inf","region_id":2})");
+  EXPECT_THAT(lines_[1], StartsWith(R"({"time":"2026/11/2)"));
 }
 
 TEST_F(LoggerTest, TheDefaultLoggerIsSilent) {

@@ -134,12 +134,12 @@ void CoprocessorConfig::Visit(config::Visitor& v) {
 }
 
 void RocksCfConfig::Visit(config::Visitor& v) {
-  v.Field("write-buffer-size", write_buffer_size, {.online = true, .min = 1 << 20});
+  v.Field("write-buffer-size", write_buffer_size, {.online = true, .min = 64 << 10});
   v.Field("max-write-buffer-number", max_write_buffer_number,
           {.online = true, .min = 2, .max = 100});
   v.Field("block-size", block_size, {.min = 512, .max = 16 << 20});
-  v.Field("max-bytes-for-level-base", max_bytes_for_level_base, {.online = true, .min = 1 << 20});
-  v.Field("target-file-size-base", target_file_size_base, {.online = true, .min = 64 << 10});
+  v.Field("max-bytes-for-level-base", max_bytes_for_level_base, {.online = true, .min = 64 << 10});
+  v.Field("target-file-size-base", target_file_size_base, {.online = true, .min = 4 << 10});
   v.Field("level0-file-num-compaction-trigger", level0_file_num_compaction_trigger, kFiles);
   v.Field("level0-slowdown-writes-trigger", level0_slowdown_writes_trigger, kFiles);
   v.Field("level0-stop-writes-trigger", level0_stop_writes_trigger, kFiles);
@@ -148,7 +148,7 @@ void RocksCfConfig::Visit(config::Visitor& v) {
 
 void RocksConfig::Visit(config::Visitor& v) {
   v.Field("max-background-jobs", max_background_jobs, {.online = true, .min = 1, .max = 256});
-  v.Field("max-open-files", max_open_files, {.online = true, .min = 64, .max = 1 << 20});
+  v.Field("max-open-files", max_open_files, {.online = true, .min = 20, .max = 1 << 20});
   v.Field("max-total-wal-size", max_total_wal_size, {.online = true, .min = 1 << 20});
   v.Field("rate-bytes-per-sec", rate_bytes_per_sec, kOnline);
   v.Section("defaultcf", defaultcf);

@@ -23,8 +23,7 @@ inline sigset_t BlockSignals(std::initializer_list<int> wanted) {
 inline bool StopSignalPending() {
   sigset_t pending;
   sigpending(&pending);
-  return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1 ||
-         sigismember(&pending, SIGHUP) == 1;
+  return sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1;
 }
 
 }  // namespace tikv
