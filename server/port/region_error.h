@@ -36,8 +36,8 @@ class RegionError {
   // For `reply->set_allocated_region_error(error.Release())`; the caller owns it.
   errorpb::Error* Release() { return error_.release(); }
   RegionError Clone() const;
-  // Makes a StaleCommand say that its outcome is unknown.  Clients retry a plain one, and report a
-  // failure when they run out of time.
+  // Marks a StaleCommand as the answer to a write that may have committed a transaction.  The mark
+  // is for the service, which must not pass it on: see server/service/undetermined.h.
   void MarkUndetermined();
 
   static RegionError FromMessage(std::string message);

@@ -41,7 +41,9 @@ class ReplicatedEngine {
   virtual void AsyncRead(const RequestHeader& header, Callback<ReadResult> done) = 0;
 
   // Replicates and applies the command.  An error means that nothing was or will be written,
-  // except StaleCommand, after which the outcome is unknown (as in TiKV).
+  // except StaleCommand, after which the outcome is unknown.  A replica that loses leadership waits
+  // for the outcome; it answers StaleCommand only if it cannot learn it: it is cut off for longer
+  // than an election, receives a snapshot, is removed, or its store stops.
   // REQUIRES: the command is not empty.
   virtual void AsyncWrite(const RequestHeader& header, WriteCommand command,
                           Callback<WriteResult> done) = 0;

@@ -6,6 +6,7 @@
 
 #include "lib/base/status.h"
 #include "server/service/batch_refusal.h"
+#include "server/service/undetermined.h"
 
 namespace tikv::server {
 
@@ -74,6 +75,7 @@ absl::Status BatchStream::Run(Method method, const Command& command, uint64_t id
   RequestTrace* stages = &call->trace.stages;
   RunCommand<Response>(deps_, command, stages, [call = std::move(call), slot](Response response) {
     Conclude(call->replies->deps(), call->trace, [&] { return call->replies->peer(); });
+    if (IsUndetermined(response)) return call->replies->Add(call->id, 0, [](Reply*) {});
     const size_t bytes = response.ByteSizeLong();
     call->replies->Add(call->id, bytes, [&](Reply* reply) { *slot(reply) = std::move(response); });
   });

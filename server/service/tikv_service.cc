@@ -9,6 +9,7 @@
 
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
+#include "server/service/undetermined.h"
 
 namespace tikv::server {
 namespace {
@@ -69,6 +70,7 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
             deps_, request, stages, [this, call = std::move(call)](Response response) mutable {
               Conclude(deps_, call->trace, [&] { return call->responder.context().peer(); });
               CountUnary(false);
+              if (IsUndetermined(response)) return call->responder.Fail(UndeterminedStatus());
               call->responder.Reply(response);
             });
       });

@@ -170,6 +170,32 @@ TEST_F(TikvServiceTest, BatchAnswersEveryId) {
   EXPECT_EQ(replies_->with_health, 1) << "at most once a second";
 }
 
+TEST_F(TikvServiceTest, AWriteThatMayHaveCommittedFailsItsRpc) {
+  engine_.loses_writes = true;
+  kvrpcpb::PrewriteRequest prewrite;
+  prewrite.set_start_version(10);
+  prewrite.set_primary_lock("a");
+  prewrite.add_mutations()->set_key("a");
+  const auto call = [&] {
+    return Call<kvrpcpb::PrewriteResponse>("/tikvpb.Tikv/KvPrewrite", prewrite);
+  };
+  EXPECT_TRUE(call().value().region_error().has_stale_command()) << "two phases: safe to abort";
+  prewrite.set_use_async_commit(true);
+  EXPECT_TRUE(absl::IsUnavailable(call().status()));
+
+  auto stream = Open();
+  BatchCommandsRequest message;
+  *message.add_requests()->mutable_prewrite() = prewrite;
+  message.add_requests()->mutable_rawget()->set_key("absent");
+  for (uint64_t id : {1, 2}) message.add_request_ids(id);
+  ASSERT_TRUE(stream->Send(message.SerializeAsString()));
+  stream->HalfClose();
+  replies_->WaitClosed();
+  EXPECT_TRUE(replies_->status.ok());
+  EXPECT_EQ(replies_->by_id.at(1).cmd_case(), BatchCommandsResponse::Response::CMD_NOT_SET);
+  EXPECT_TRUE(replies_->by_id.at(2).rawget().not_found());
+}
+
 TEST_F(TikvServiceTest, HalfCloseWaitsForTheLastReply) {
   auto stream = Open();
   BatchCommandsRequest message;

@@ -92,6 +92,7 @@ void Peer::Step(const metapb::Peer& from, eraftpb::Message message) {
 void Peer::Tick(MonotonicTime now) {
   node_->SetStamp(static_cast<uint64_t>(now.nanos));
   node_->Tick();
+  TickUndecidedProposals();
   if (!reads_.empty()) {
     reads_.FailIf([now](const RequestHeader& header) {
       return now < header.deadline ? RegionError()
@@ -104,6 +105,13 @@ void Peer::Tick(MonotonicTime now) {
     }
   }
   RefreshLease();
+}
+
+// A former leader normally learns the outcome from its successor within one election.  One that is
+// cut off never does, and must not keep its clients and their latches waiting.
+void Peer::TickUndecidedProposals() {
+  undecided_ticks_ = IsLeader() || proposals_.empty() ? 0 : undecided_ticks_ + 1;
+  if (undecided_ticks_ > 2 * context_.config->election_ticks) proposals_.AbandonAll();
 }
 
 absl::Status Peer::TransferLeader(PeerId to) {
@@ -226,7 +234,6 @@ void Peer::OnRole(const raft::SoftState& state) {
   }
   last_active.clear();
   EndLease();
-  proposals_.FailAbove(node_->commit());
   std::vector<PendingWrite> writes = std::move(writes_);
   writes_.clear();
   for (PendingWrite& write : writes) {
@@ -269,7 +276,8 @@ absl::Status Peer::ApplyInto(std::vector<eraftpb::Entry> entries, engine::WriteB
       for (const auto& peer : change->region.peers()) known_peers_[peer.id()] = peer;
       stats.heartbeat_due = true;
     }
-    Proposal proposal = proposals_.TakeApplied(entry.term(), entry.index());
+    Proposal proposal =
+        proposals_.TakeApplied(entry.term(), entry.index(), [this] { return LeadershipLost(); });
     if (!proposal.waiters.empty()) {
       completions_.push_back({std::move(proposal), outcome.verdict, std::move(outcome.reason)});
     }
@@ -314,6 +322,7 @@ void Peer::BeginInstall(raft::Ready ready) {
   CHECK(!installing_);
   CHECK(ready.committed_entries.empty()) << "entries behind a snapshot that is not installed";
   EndLease();
+  proposals_.AbandonAll();  // A snapshot does not say which entries it covers.
   installing_ = true;
   install_ready_ = std::move(ready);
 }
@@ -327,7 +336,6 @@ std::vector<eraftpb::Message> Peer::InstallDone(metapb::Region region, ApplyStat
   install_ready_ = {};
   auto messages = node_->OnPersisted(std::move(ready.after_persist));
   node_->OnApplied(state.applied);
-  proposals_.TakeApplied(0, state.applied);  // Nobody here saw what became of them.
   ServeReads();
   return messages;
 }
@@ -338,7 +346,7 @@ void Peer::Retire() {
 
 void Peer::FailAll(absl::FunctionRef<RegionError()> error) {
   EndLease();
-  proposals_.FailAbove(0);
+  proposals_.AbandonAll();
   std::vector<PendingWrite> writes = std::move(writes_);
   writes_.clear();
   for (PendingWrite& write : writes) std::move(write.done)(WriteResult{error(), 0});

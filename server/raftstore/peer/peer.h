@@ -196,6 +196,8 @@ class Peer {
                     MonotonicTime begin, MonotonicTime proposed);
   void ObserveStages(const Proposal& proposal) const;
   RegionError ProposalError(const absl::Status& status) const;
+  RegionError LeadershipLost() const;
+  void TickUndecidedProposals();
   void OnRole(const raft::SoftState& state);
   bool MayApplyAhead(const raft::Ready& ready) const;
   bool CanLease() const;
@@ -214,6 +216,7 @@ class Peer {
 
   std::vector<PendingWrite> writes_;
   ProposalQueue proposals_;
+  int undecided_ticks_ = 0;  // For how long proposals have outlived this replica's leadership.
   ReadQueue reads_;
   std::vector<Completion> completions_;
 

@@ -130,7 +130,11 @@ RegionError Peer::ProposalError(const absl::Status& status) const {
     PROBE("peer: refuses a write, since too much is not committed yet");
     return RegionError::ServerIsBusy("raftstore is busy");
   }
-  // Not leader, or handing over: whoever leads next is not known here.
+  return LeadershipLost();
+}
+
+// A leader that is handing over, or was elected again, names nobody: the client asks PD.
+RegionError Peer::LeadershipLost() const {
   return RegionError::NotLeader(region_id(), IsLeader() ? nullptr : Leader());
 }
 

@@ -1,19 +1,24 @@
 #include "server/raftstore/peer/proposal_queue.h"
 
+#include <tuple>
+
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
 
 namespace tikv::server {
+namespace {
+
+void Fail(Proposal proposal, absl::FunctionRef<RegionError()> error) {
+  for (ProposalDone& done : proposal.waiters) {
+    std::move(done)(WriteResult{error(), 0, proposal.stages});
+  }
+}
+
+}  // namespace
 
 void ProposalQueue::Push(Proposal proposal) {
-  // A new leader may overwrite what an earlier term of this replica proposed.
-  while (!queue_.empty() && queue_.back().index >= proposal.index) {
-    CHECK_LT(queue_.back().term, proposal.term);
-    PROBE("peer: a proposal is overwritten");
-    Proposal overwritten = std::move(queue_.back());
-    queue_.pop_back();
-    Fail(std::move(overwritten));
-  }
+  CHECK(queue_.empty() || std::tie(queue_.back().term, queue_.back().index) <
+                              std::tie(proposal.term, proposal.index));
   queue_.push_back(std::move(proposal));
 }
 
@@ -25,40 +30,25 @@ void ProposalQueue::OnPersisted(MonotonicTime begin, MonotonicTime end) {
   }
 }
 
-Proposal ProposalQueue::TakeApplied(uint64_t term, uint64_t index) {
-  Proposal found;
-  while (!queue_.empty() && queue_.front().index <= index) {
-    Proposal first = std::move(queue_.front());
-    queue_.pop_front();
-    if (first.index == index &&
-        MUTANT("peer: another's entry answers for a proposal", first.term == term, true)) {
-      found = std::move(first);
-    } else {
-      Fail(std::move(first));
-    }
+Proposal ProposalQueue::TakeApplied(uint64_t term, uint64_t index,
+                                    absl::FunctionRef<RegionError()> superseded) {
+  while (!queue_.empty() && MUTANT("peer: another's entry answers for a proposal",
+                                   queue_.front().term < term, false)) {
+    PROBE("peer: a proposal is overwritten");
+    Fail(PopFront(), superseded);
   }
-  return found;
+  if (queue_.empty() || queue_.front().term > term || queue_.front().index != index) return {};
+  return PopFront();
 }
 
-void ProposalQueue::FailAbove(uint64_t commit) {
-  std::deque<Proposal> keep;
-  std::deque<Proposal> all = std::move(queue_);
-  queue_.clear();
-  for (Proposal& proposal : all) {
-    if (proposal.index <= commit ||
-        MUTANT("peer: another's entry answers for a proposal", false, true)) {
-      keep.push_back(std::move(proposal));
-    } else {
-      Fail(std::move(proposal));
-    }
-  }
-  queue_ = std::move(keep);
+void ProposalQueue::AbandonAll() {
+  while (!queue_.empty()) Fail(PopFront(), RegionError::StaleCommand);
 }
 
-void ProposalQueue::Fail(Proposal proposal) {
-  for (ProposalDone& done : proposal.waiters) {
-    std::move(done)(WriteResult{RegionError::StaleCommand(), 0, proposal.stages});
-  }
+Proposal ProposalQueue::PopFront() {
+  Proposal first = std::move(queue_.front());
+  queue_.pop_front();
+  return first;
 }
 
 }  // namespace tikv::server

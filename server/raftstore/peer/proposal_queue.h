@@ -24,28 +24,29 @@ struct Proposal {
   WriteStages stages;
 };
 
-// Positions grow.  Raft thread only.
+// Holds a proposal until its outcome is known.  Losing leadership does not decide it, and neither
+// does an overwrite of the local log: another replica may hold the entry and be elected (Raft
+// paper, figure 8).  Only applied entries do.  Raft thread only.
 class ProposalQueue {
  public:
+  // REQUIRES: (term, index) is above that of every proposal in the queue.
   void Push(Proposal proposal);
 
   // The log holds what has been pushed so far; its write began at `begin`.
   void OnPersisted(MonotonicTime begin, MonotonicTime end);
 
   // Takes the proposal of entry (term, index), which is being applied; without waiters if there is
-  // none.  Those before it, and those of another term at the same index, were overwritten: they get
-  // StaleCommand.
-  Proposal TakeApplied(uint64_t term, uint64_t index);
+  // none.  The remaining proposals of earlier terms can never commit now, and get `superseded()`.
+  Proposal TakeApplied(uint64_t term, uint64_t index, absl::FunctionRef<RegionError()> superseded);
 
-  // StaleCommand for everything above `commit`: another leader decides about it now.
-  void FailAbove(uint64_t commit);
+  // Answers all with StaleCommand: they may or may not commit, and this replica will not say which.
+  void AbandonAll();
 
   bool empty() const { return queue_.empty(); }
   size_t size() const { return queue_.size(); }
 
  private:
-  // Whoever waits does not learn whether the entry will be applied.
-  static void Fail(Proposal proposal);
+  Proposal PopFront();
 
   std::deque<Proposal> queue_;
 };

@@ -17,7 +17,8 @@ class ProposalQueueTest : public testing::Test {
     queue_.Push({.term = term, .index = index, .waiters = std::move(waiters)});
   }
   void Apply(uint64_t term, uint64_t index) {
-    Proposal applied = queue_.TakeApplied(term, index);
+    Proposal applied =
+        queue_.TakeApplied(term, index, [] { return RegionError::FromMessage("superseded"); });
     for (ProposalDone& done : applied.waiters) std::move(done)(WriteResult{});
   }
   ProposalQueue queue_;
@@ -34,24 +35,31 @@ TEST_F(ProposalQueueTest, AnswersInOrder) {
   EXPECT_TRUE(queue_.empty());
 }
 
-TEST_F(ProposalQueueTest, OverwrittenEntriesAreStale) {
+TEST_F(ProposalQueueTest, AnEntryOfALaterTermSupersedesAllThatAreLeft) {
   Push(6, 10, "a");
   Push(6, 11, "b");
-  Apply(7, 10);
-  EXPECT_EQ(log_, "a:stale command ");
-  Push(8, 11, "c");  // Leader again, in a later term, at an index proposed before.
-  EXPECT_EQ(log_, "a:stale command b:stale command ");
-  Apply(8, 11);
-  EXPECT_EQ(log_, "a:stale command b:stale command c:ok ");
+  Push(6, 12, "c");
+  Apply(6, 10);
+  Apply(7, 11);
+  EXPECT_EQ(log_, "a:ok b:superseded c:superseded ");
 }
 
-TEST_F(ProposalQueueTest, LosingLeadershipKeepsWhatIsCommitted) {
+// Figure 8 of the Raft paper: the leader of term 9 still has the entry that term 8 overwrote here.
+TEST_F(ProposalQueueTest, AnEntryThatWasOverwrittenLocallyMayStillCommit) {
+  Push(6, 11, "a");
+  Push(8, 11, "b");
+  EXPECT_EQ(log_, "");
+  Apply(6, 11);
+  EXPECT_EQ(log_, "a:ok ");
+  Apply(9, 12);
+  EXPECT_EQ(log_, "a:ok b:superseded ");
+}
+
+TEST_F(ProposalQueueTest, AbandonedProposalsAreStale) {
   Push(6, 10, "a");
-  Push(6, 11, "b");
-  queue_.FailAbove(10);
-  EXPECT_EQ(log_, "b:stale command ");
+  queue_.AbandonAll();
   Apply(6, 10);
-  EXPECT_EQ(log_, "b:stale command a:ok ");
+  EXPECT_EQ(log_, "a:stale command ");
 }
 
 }  // namespace

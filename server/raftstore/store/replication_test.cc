@@ -159,11 +159,49 @@ TEST(Replication, AnIsolatedLeaderCannotAnswerAndLosesItsProposals) {
   c.Tick(2);
   EXPECT_EQ(answer, "none");
   ASSERT_TRUE(c.Until([&] { return !c.at(old).store().FindPeer(RegionId(1))->IsLeader(); }));
+  EXPECT_EQ(answer, "none") << "stepping down does not decide a proposal";
+  ASSERT_TRUE(c.Until([&] { return answer != "none"; }));
   EXPECT_EQ(answer, "stale command");
   c.Heal();
   EXPECT_EQ(c.Put("k", "new"), "");
   c.Tick(5);
   EXPECT_EQ(c.Stored(old, "k"), "new");
+}
+
+// Writes "k" at a leader that gets no acknowledgement; the followers have the entry if
+// `replicated`. Heals the network once that leader has stepped down and another is elected.
+WriteResult WriteWhileTheLeaderFalls(TestCluster& c, bool replicated) {
+  const uint64_t old = c.Leader();
+  EXPECT_EQ(c.Put("k", "old"), "");
+  c.drop = [=](const raft_serverpb::RaftMessage& m) {
+    return m.to_peer().store_id() == old || (!replicated && m.from_peer().store_id() == old);
+  };
+  WriteCommand command;
+  command.Put(engine::Cf::kDefault, "k", "new");
+  auto result = std::make_shared<std::optional<WriteResult>>();
+  c.at(old).store().Write(c.Header(old), std::move(command),
+                          [result](WriteResult r) { *result = std::move(r); });
+  c.Settle();
+  c.Isolate(old);
+  const auto leads = [&](uint64_t s) { return c.at(s).store().FindPeer(RegionId(1))->IsLeader(); };
+  EXPECT_TRUE(c.Until([&] { return !leads(old) && (leads(1) || leads(2) || leads(3)); }));
+  c.Heal();
+  EXPECT_TRUE(c.Until([&] { return result->has_value(); }));
+  return std::move(*result).value();
+}
+
+TEST(Replication, AFormerLeaderReportsAWriteThatItsSuccessorCommitted) {
+  TestCluster c(3, 3);
+  EXPECT_FALSE(WriteWhileTheLeaderFalls(c, /*replicated=*/true).error);
+  EXPECT_EQ(c.Stored(c.Leader(), "k"), "new");
+}
+
+TEST(Replication, AFormerLeaderRefusesAWriteThatItsSuccessorOverwrote) {
+  TestCluster c(3, 3);
+  const WriteResult result = WriteWhileTheLeaderFalls(c, /*replicated=*/false);
+  ASSERT_TRUE(result.error);
+  EXPECT_TRUE(result.error.proto().has_not_leader()) << result.error.message();
+  EXPECT_EQ(c.Stored(c.Leader(), "k"), "old");
 }
 
 TEST(Reads, TheLeaderServesLocallyUnderItsLease) {

@@ -180,7 +180,7 @@ TEST_F(TxnStorageTest, SoDoesARepeatOfAnAsyncCommitThatHasAllItsLocks) {
   EXPECT_EQ(Call<PrewriteResponse>(request).min_commit_ts(), 11);
 }
 
-TEST_F(TxnStorageTest, ACommitThatAnotherLeaderDecidesIsToldAsUndetermined) {
+TEST_F(TxnStorageTest, OnlyWritesThatMayCommitATransactionAreMarkedUndetermined) {
   Call<PrewriteResponse>(Puts(10, {"a"}));
   engine_.loses_writes = true;
   EXPECT_TRUE(Commit(10, 11, "a").region_error().has_undetermined_result());
