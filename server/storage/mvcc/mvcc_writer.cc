@@ -34,8 +34,8 @@ Refusal MvccWriter::Rollback(const TxnKey& key, uint64_t start_ts, bool protect)
   if (const std::optional<LockRecord> lock = reader_->LockOf(key, start_ts)) {
     DeleteValue(key, *lock);
     Unlock(key, start_ts);
-    // Newer records stop an optimistic transaction, but a pessimistic one locks over them.
-    protect |= lock->for_update_ts != 0 && lock->primary == key.plain;
+    // The primary's record is the transaction's outcome, which resolvers must be able to find.
+    protect |= lock->primary == key.plain;
   } else {
     const TxnHistory history = reader_->History(key, start_ts);
     if (history.commit_ts != 0) return Abort("Committed", key, start_ts);

@@ -157,7 +157,12 @@ class Prewriter {
     if (target.history.rolled_back) {
       return conflict(Reason::SelfRolledBack, {{.start_ts = start_ts_}, start_ts_});
     }
-    if (target.action == PrewriteRequest::SKIP_PESSIMISTIC_CHECK) return {};
+    if (target.action == PrewriteRequest::SKIP_PESSIMISTIC_CHECK) {
+      if (request_.context().is_retry_request() && CommittedSinceLocking(target.key)) {
+        return LockLost(target);
+      }
+      return {};
+    }
     if (!pessimistic_ && request_.skip_constraint_check()) return {};
     if (newest.commit_ts > start_ts_) {
       return conflict(pessimistic_ ? Reason::LazyUniquenessCheck : Reason::Optimistic, newest);
@@ -166,6 +171,18 @@ class Prewriter {
     const bool must_be_new = op == kvrpcpb::Insert || op == kvrpcpb::CheckNotExists;
     if (must_be_new && scope_->reader.Visible(target.key)) return AlreadyExist(target.key);
     return {};
+  }
+
+  // A key that the transaction has not locked is guarded by one that it has, such as an index entry
+  // by its row.  A later commit means that the guard was lost; rollbacks need no lock.
+  bool CommittedSinceLocking(const TxnKey& key) const {
+    bool committed = false;
+    scope_->reader.WalkVersions(key, kMaxTimestamp, [&](const Version& version) {
+      if (version.commit_ts <= request_.for_update_ts()) return false;
+      committed = version.type != RecordType::kRollback;
+      return !committed;
+    });
+    return committed;
   }
 
   Refusal CheckAssertion(const Target& target) {

@@ -262,6 +262,20 @@ TEST_F(TxnStorageTest, SmallRequestsMakeNoHugeWritesOrReplies) {
   EXPECT_THAT(Call<BatchGetResponse>(many).error().abort(), HasSubstr("ResultTooLarge"));
 }
 
+TEST_F(TxnStorageTest, ARetriedPrewriteOfAnUnlockedKeyYieldsToCommitsButNotToRollbacks) {
+  Write(20, "a", "other");
+  for (const char* key : {"a", "b"}) Rollback(30, key);
+  const auto retry = [&](const std::string& key) {
+    PrewriteRequest request = Puts(10, {key});
+    request.mutable_context()->set_is_retry_request(true);
+    request.set_for_update_ts(10);
+    request.add_pessimistic_actions(PrewriteRequest::SKIP_PESSIMISTIC_CHECK);
+    return Call<PrewriteResponse>(request);
+  };
+  EXPECT_THAT(retry("a").errors(0).abort(), HasSubstr("PessimisticLockNotFound"));
+  EXPECT_EQ(retry("b").errors_size(), 0);
+}
+
 TEST_F(TxnStorageTest, ScansPassOverManyVersionsAndOverRawKeys) {
   for (uint64_t ts = 10; ts <= 300; ts += 10) {
     for (const char* key : {"a", "b", "c"}) Write(ts, key, key + std::to_string(ts));
