@@ -50,6 +50,10 @@ class Fields {
     if (!Tag('v')) return std::nullopt;
     return std::string(Bytes(Byte()));
   }
+  std::optional<LastChange> LastChangeHint() {
+    if (!rest_.starts_with('l')) return std::nullopt;
+    return LastChange{.commit_ts = Number('l'), .distance = Varint()};
+  }
 
  private:
   uint8_t Byte() {
@@ -119,6 +123,11 @@ std::string WriteRecord::Encode() const {
   PutVarint(&out, start_ts);
   PutShortValue(&out, short_value);
   if (overlapped_rollback) out.push_back('R');
+  if (last_change) {
+    out.push_back('l');
+    PutBig64(&out, last_change->commit_ts);
+    PutVarint(&out, last_change->distance);
+  }
   return out;
 }
 
@@ -127,7 +136,8 @@ std::optional<WriteRecord> WriteRecord::Decode(std::string_view bytes) {
   WriteRecord write{.type = in.Type(RecordType::kRollback),
                     .start_ts = in.Varint(),
                     .short_value = in.ShortValue(),
-                    .overlapped_rollback = in.Tag('R')};
+                    .overlapped_rollback = in.Tag('R'),
+                    .last_change = in.LastChangeHint()};
   if (!in.ok()) return std::nullopt;
   return write;
 }

@@ -10,6 +10,7 @@
 //   tags         'v' length (1 byte) and short value    'R' overlapped rollback
 //                'f' for_update_ts, 't' txn_size, 'c' min_commit_ts (8 bytes, big endian)
 //                'a' async commit: varint count, secondaries as the primary
+//                'l' last change: commit_ts (8 bytes, big endian), varint distance
 // An unknown tag ends a record, so that later versions can add some.
 #pragma once
 
@@ -58,6 +59,15 @@ struct LockRecord {
   static std::optional<LockRecord> Decode(std::string_view bytes);  // nullopt: damaged.
 };
 
+// Where the newest put or delete below a write record is, so that readers can skip the records in
+// between.  Only a hint: without it they step through them.
+struct LastChange {
+  uint64_t commit_ts = 0;  // 0: there is none.
+  uint64_t distance = 1;   // In records, when the hint was made; at least 1.
+
+  bool operator==(const LastChange&) const = default;
+};
+
 // How a transaction ended on a key.
 struct WriteRecord {
   RecordType type = RecordType::kPut;
@@ -65,6 +75,8 @@ struct WriteRecord {
   std::optional<std::string> short_value;
   // The transaction that began at this one's commit_ts was rolled back: both need this place.
   bool overlapped_rollback = false;
+  // Only on type kLock.  A rollback has none, because a commit may still land below it.
+  std::optional<LastChange> last_change;
 
   // A later rollback on the key replaces this one, unless it is protected.
   static WriteRecord Rollback(uint64_t start_ts, bool is_protected);

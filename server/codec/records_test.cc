@@ -39,6 +39,17 @@ TEST(WriteRecord, HasTheDocumentedBytes) {
   EXPECT_FALSE(WriteRecord::Decode("S\x07"));
 }
 
+// Stores that do not know the hint stop at its tag, so it must follow all fields that they know.
+TEST(WriteRecord, TheLastChangeComesLast) {
+  WriteRecord write{.type = RecordType::kLock, .start_ts = 7, .overlapped_rollback = true};
+  const std::string without = write.Encode();
+  EXPECT_EQ(WriteRecord::Decode(without + "?later"), write);
+  write.last_change = {.commit_ts = 5, .distance = 300};
+  EXPECT_EQ(Hex(write.Encode()), Hex(without) + "6C0000000000000005AC02");
+  EXPECT_EQ(WriteRecord::Decode(write.Encode()), write);
+  EXPECT_FALSE(WriteRecord::Decode(without + "l123"));
+}
+
 }  // namespace
 
 }  // namespace tikv::server

@@ -75,12 +75,37 @@ std::optional<Version> MvccReader::Newest(const TxnKey& key, uint64_t ts) {
 
 std::optional<Version> MvccReader::Visible(const TxnKey& key, uint64_t ts) {
   std::optional<Version> put;
-  WalkVersions(key, ts, [&](Version& version) {
-    if (!ChangesValue(version.type)) return true;
-    if (version.type == RecordType::kPut) put = std::move(version);
+  for (std::optional<uint64_t> from = ts; from;) {
+    WalkVersions(key, *std::exchange(from, std::nullopt), [&](Version& version) {
+      if (ChangesValue(version.type)) {
+        if (version.type == RecordType::kPut) put = std::move(version);
+        return false;
+      }
+      const std::optional<LastChange>& hint = version.last_change;
+      // A damaged hint must not lead in a circle.
+      if (!hint || hint->commit_ts >= version.commit_ts) return true;
+      if (hint->commit_ts != 0) from = hint->commit_ts;
+      return false;
+    });
+  }
+  return put;
+}
+
+LastChange MvccReader::LastChangeBelow(const TxnKey& key, uint64_t commit_ts) {
+  LastChange found;
+  uint64_t steps = 0;
+  WalkVersions(key, commit_ts - 1, [&](const Version& version) {
+    ++steps;
+    if (ChangesValue(version.type)) {
+      found = {version.commit_ts, steps};
+    } else if (version.last_change) {
+      found = {version.last_change->commit_ts, version.last_change->distance + steps};
+    } else {
+      return true;
+    }
     return false;
   });
-  return put;
+  return found;
 }
 
 std::optional<WriteRecord> MvccReader::WriteAt(const TxnKey& key, uint64_t commit_ts) {

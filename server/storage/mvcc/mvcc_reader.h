@@ -46,6 +46,8 @@ class MvccReader {
   std::optional<Version> Newest(const TxnKey& key, uint64_t ts = kMaxTimestamp);
   // The put that a read at `ts` sees; nothing when the key does not exist then.
   std::optional<Version> Visible(const TxnKey& key, uint64_t ts = kMaxTimestamp);
+  // The hint for a record that is to be written at `commit_ts`.  REQUIRES: commit_ts > 0.
+  LastChange LastChangeBelow(const TxnKey& key, uint64_t commit_ts);
   std::optional<WriteRecord> WriteAt(const TxnKey& key, uint64_t commit_ts);
   TxnHistory History(const TxnKey& key, uint64_t start_ts);
 

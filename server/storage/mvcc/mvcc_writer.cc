@@ -78,7 +78,9 @@ void MvccWriter::PutVersion(const TxnKey& key, const LockRecord& lock, uint64_t 
   // A commit_ts that stores picked may be the start_ts of another, which must stay rolled back.
   const std::optional<WriteRecord> there = reader_->WriteAt(key, commit_ts);
   const bool overlaps = there && there->type == RecordType::kRollback;
-  const WriteRecord write{lock.type, lock.start_ts, lock.short_value, overlaps};
+  WriteRecord write{lock.type, lock.start_ts, lock.short_value, overlaps};
+  // The lock has kept other writers out, and later ones commit above: the hint stays true.
+  if (lock.type == RecordType::kLock) write.last_change = reader_->LastChangeBelow(key, commit_ts);
   Put(engine::Cf::kWrite, key.At(commit_ts), write.Encode());
 }
 

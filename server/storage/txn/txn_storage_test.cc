@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/sim/scheduler.h"
+#include "server/codec/keys.h"
 #include "server/storage/testing/fake_replicated_engine.h"
 
 namespace tikv::server {
@@ -79,6 +80,18 @@ class TxnStorageTest : public testing::Test {
   void Write(uint64_t commit_ts, const std::string& key, const std::string& value) {
     Call<PrewriteResponse>(Puts(commit_ts - 1, {key}, value));
     ASSERT_FALSE(Commit(commit_ts - 1, commit_ts, key).has_error());
+  }
+  void WriteLockRecord(uint64_t commit_ts, const std::string& key) {
+    PrewriteRequest request = Puts(commit_ts - 1, {key});
+    request.mutable_mutations(0)->set_op(kvrpcpb::Lock);
+    Call<PrewriteResponse>(request);
+    ASSERT_FALSE(Commit(commit_ts - 1, commit_ts, key).has_error());
+  }
+  // Stores `bytes` as the key's write record at `commit_ts`.
+  void PlantRecord(uint64_t commit_ts, const std::string& key, const std::string& bytes) {
+    engine::WriteBatch batch;
+    batch.Put(engine::Cf::kWrite, DataKey(TxnKey(key).At(commit_ts)), bytes);
+    ASSERT_TRUE(engine_.kv().Write(&batch).ok());
   }
   void Rollback(uint64_t start_ts, const std::string& key) {
     BatchRollbackRequest request;
@@ -274,6 +287,35 @@ TEST_F(TxnStorageTest, ARetriedPrewriteOfAnUnlockedKeyYieldsToCommitsButNotToRol
   };
   EXPECT_THAT(retry("a").errors(0).abort(), HasSubstr("PessimisticLockNotFound"));
   EXPECT_EQ(retry("b").errors_size(), 0);
+}
+
+TEST_F(TxnStorageTest, ReadsSkipLockRecords) {
+  Write(10, "a", "v");
+  for (const char* key : {"a", "never written"}) {
+    // Written by a store that leaves no hints.
+    PlantRecord(20, key, WriteRecord{.type = RecordType::kLock, .start_ts = 19}.Encode());
+    Rollback(25, key);
+    for (const uint64_t ts : {30, 40, 50}) WriteLockRecord(ts, key);
+    for (const uint64_t ts : {20, 40}) PlantRecord(ts, key, "unreadable");
+  }
+  for (const uint64_t ts : {30, 50}) {
+    EXPECT_EQ(Get(ts, "a"), "v");
+    EXPECT_TRUE(Call<GetResponse>(GetAt(ts, "never written")).not_found());
+  }
+  EXPECT_TRUE(Call<GetResponse>(GetAt(40, "a")).has_error()) << "a read that visits it fails";
+}
+
+TEST_F(TxnStorageTest, ALockRecordMayPointAtADeleteThatWasCollected) {
+  Write(10, "a", "v");
+  Write(20, "a", "");
+  WriteLockRecord(40, "a");
+  GCRequest request;
+  request.set_safe_point(30);
+  Call<GCResponse>(request);
+  EXPECT_TRUE(Call<GetResponse>(GetAt(40, "a")).not_found());
+  Write(50, "a", "again");
+  WriteLockRecord(60, "a");
+  EXPECT_EQ(Get(60, "a"), "again");
 }
 
 TEST_F(TxnStorageTest, ScansPassOverManyVersionsAndOverRawKeys) {
