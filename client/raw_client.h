@@ -103,7 +103,7 @@ class RawClient {
   // The same pairs from the last to the first.
   absl::StatusOr<std::vector<KeyValue>> ReverseScan(std::string_view start, std::string_view end,
                                                     uint32_t limit, const RawOptions& o = {});
-  // Region by region: on an error a part may be gone.
+  // An empty `end` is the end of the key space.  Region by region: on an error a part may be gone.
   absl::Status DeleteRange(std::string_view start, std::string_view end, const RawOptions& o = {});
   absl::StatusOr<RawChecksum> Checksum(std::string_view start, std::string_view end,
                                        const RawOptions& o = {});

@@ -95,7 +95,8 @@ StorageError RequestGate::CheckTxn(std::string_view command, const kvrpcpb::Cont
 
 StorageError RequestGate::CheckTxnRange(std::string_view command, std::string_view start,
                                         std::string_view end) const {
-  const bool beside_raw = start >= kRawEnd || end <= std::string_view(&kRawPrefix, 1);
+  const bool beside_raw =
+      start >= kRawEnd || (!end.empty() && end <= std::string_view(&kRawPrefix, 1));
   if (storage_ == ApiVersion::kV1 || (storage_ == ApiVersion::kV2 && beside_raw)) return {};
   return StorageError::InvalidKeyMode(command, ApiVersionName(storage_), start);
 }

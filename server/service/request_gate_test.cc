@@ -83,6 +83,8 @@ TEST(RequestGate, TransactionsStayClearOfRawData) {
   EXPECT_FALSE(takes(kvrpcpb::V1, "x123a"));
   EXPECT_FALSE(v2.CheckTxnRange("DeleteRange", "x123", "x124"));
   EXPECT_TRUE(v2.CheckTxnRange("DeleteRange", "m", "u"));
+  EXPECT_TRUE(v2.CheckTxnRange("DeleteRange", "m", "")) << "an open end covers the raw keys";
+  EXPECT_FALSE(v2.CheckTxnRange("DeleteRange", "x123", ""));
 }
 
 TEST(RequestGate, HeaderTakesTheContext) {

@@ -125,6 +125,12 @@ TEST_F(DriverRanges, ChecksumsOfPartsMakeThatOfTheWhole) {
   EXPECT_EQ(whole->total_bytes, left->total_bytes + right->total_bytes);
 }
 
+TEST_F(DriverRanges, DeletesToTheEndOfTheKeySpace) {
+  ASSERT_TRUE(client->Put("\xff\xff", "last").ok());
+  ASSERT_TRUE(client->DeleteRange(pairs[10].first, "").ok());
+  EXPECT_EQ(client->Scan(start, "", 1000)->size(), 10u);
+}
+
 TEST_F(DriverRanges, DeletesARangeAndNothingElse) {
   ASSERT_TRUE(client->DeleteRange(pairs[10].first, pairs[90].first).ok());
   const auto left = *client->Scan(start, end, 1000);

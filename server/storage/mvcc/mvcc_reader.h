@@ -62,6 +62,7 @@ class MvccReader {
   void GiveOut(size_t bytes);
 
   const RegionView& view() const { return *view_; }
+  const StorageLimits& limits() const { return reads_->limits(); }
   bool failed() const { return static_cast<bool>(failure_); }
   void Fail(StorageError error);  // An empty one changes nothing.
   StorageError TakeFailure() { return std::move(failure_); }

@@ -45,7 +45,7 @@ class MvccWriter {
   // What the lock intends becomes a version.
   void PutVersion(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts);
   void DeleteVersion(const TxnKey& key, const Version& version);
-  // REQUIRES: bounded and not empty.
+  // REQUIRES: not empty, and with both bounds.
   void DeleteSpan(const KeySpan& span);
 
   size_t byte_size() const { return changes_.command.byte_size(); }

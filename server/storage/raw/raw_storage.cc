@@ -204,12 +204,13 @@ void RawStorage::DeleteRange(const RequestHeader& header, std::string_view cf_na
   for (std::string_view key : {start, end}) {
     if (StorageError e = limits_.CheckKey(key)) return std::move(done)(std::move(e));
   }
-  if (start >= end) {
+  if (!end.empty() && start >= end) {
     return std::move(done)(
         RegionError::FromMessage("invalid delete range command: start_key >= end_key"));
   }
   WriteCommand command;
-  command.DeleteRange(cf, codec_.Bound(start), codec_.Bound(end));
+  command.DeleteRange(cf, codec_.Bound(start),
+                      end.empty() ? limits_.EndOfKeys() : codec_.Bound(end));
   Write(header, std::move(command), {}, false, std::move(done));
 }
 

@@ -112,6 +112,7 @@ class RawStorage {
            bool atomic, Callback<StorageError> done);
   void Delete(const RequestHeader& header, std::string_view cf,
               const std::vector<std::string_view>& keys, bool atomic, Callback<StorageError> done);
+  // An empty `end` is the end of the key space, so only the last region takes it.
   void DeleteRange(const RequestHeader& header, std::string_view cf, std::string_view start,
                    std::string_view end, Callback<StorageError> done);
   // Writes if the key's present value is `expected` (or absent), and tells what was there.

@@ -150,6 +150,11 @@ TEST_P(RawStorageTest, DeletesRange) {
   };
   EXPECT_FALSE(remove("rb", "rd"));
   EXPECT_THAT(Text(store.Scan({"ra", "rz"})), ElementsAre("ra=v", "rd=v"));
+  if (GetParam() != ApiVersion::kV2) {  // Whose clients send the end of their keyspace.
+    EXPECT_FALSE(store.Put(std::string(store.reads.limits().max_key_bytes, '\xff'), "v"));
+    EXPECT_FALSE(remove("rd", ""));
+    EXPECT_THAT(Text(store.Scan({"", ""})), ElementsAre("ra=v"));
+  }
   StorageError refused = remove("rd", "ra");
   ASSERT_TRUE(refused.is_region());
   EXPECT_THAT(std::string(refused.region().message()), HasSubstr("invalid delete range"));

@@ -9,11 +9,13 @@ Plan PlanOf(const kvrpcpb::DeleteRangeRequest& request) {
 
 Refusal Execute(const kvrpcpb::DeleteRangeRequest& request, Scope* scope,
                 kvrpcpb::DeleteRangeResponse*) {
-  if (request.start_key() >= request.end_key()) {
+  KeySpan span = scope->span;
+  if (span.upper.empty()) span.upper = scope->reader.limits().EndOfKeys();
+  if (span.lower >= span.upper) {
     scope->reader.Fail(
         RegionError::FromMessage("invalid delete range command: start_key >= end_key"));
   } else if (!request.notify_only()) {
-    scope->writer.DeleteSpan(scope->span);
+    scope->writer.DeleteSpan(span);
   }
   return {};
 }

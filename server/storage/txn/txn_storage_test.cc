@@ -318,6 +318,17 @@ TEST_F(TxnStorageTest, ALockRecordMayPointAtADeleteThatWasCollected) {
   EXPECT_EQ(Get(60, "a"), "again");
 }
 
+TEST_F(TxnStorageTest, DeleteRangeWithoutAnEndDeletesToTheLastKey) {
+  for (const std::string& key : {std::string("a"), std::string("m"), std::string(7000, '\xff')}) {
+    Write(10, key, std::string(300, 'v'));
+  }
+  DeleteRangeRequest request;
+  request.set_start_key("m");
+  EXPECT_FALSE(Call<DeleteRangeResponse>(request).has_region_error());
+  EXPECT_EQ(Entries(engine::Cf::kWrite), 1);
+  EXPECT_EQ(Entries(engine::Cf::kDefault), 1);
+}
+
 TEST_F(TxnStorageTest, ScansPassOverManyVersionsAndOverRawKeys) {
   for (uint64_t ts = 10; ts <= 300; ts += 10) {
     for (const char* key : {"a", "b", "c"}) Write(ts, key, key + std::to_string(ts));
