@@ -18,6 +18,7 @@ class LeaderStream::Receiver : public rpc::ClientStreamHandler {
   void OnClosed(const absl::Status& status) override {
     if (auto owner = Current(); owner != nullptr) {
       owner->Cancel();
+      owner->owes_on_broken_ = false;
       owner->handler_->OnBroken(status);
       on_broken_(status);
     }
@@ -49,6 +50,7 @@ bool LeaderStream::Send(std::string message) {
 
 void LeaderStream::Open(rpc::Channel* channel, Executor* strand,
                         std::function<void(absl::Status)> on_broken) {
+  if (std::exchange(owes_on_broken_, true)) handler_->OnBroken(Unavailable("PD's leader changed"));
   open_ = true;
   rpc::CallOptions options;
   options.runner = strand;

@@ -52,10 +52,11 @@ struct PdChannelOptions {
 class PdStreamHandler {
  public:
   virtual ~PdStreamHandler() = default;
-  // A new stream stands; what earlier ones had under way is lost.
+  // A new stream stands.  Send may succeed on it a moment before this call.
   virtual void OnOpen() = 0;
   virtual void OnMessage(std::string_view message) = 0;
-  // The stream broke; another attempt follows by itself.
+  // The stream broke or is replaced, and what it had under way is lost.  Always comes before Send
+  // can reach the next stream, which is opened without being asked for.
   virtual void OnBroken(const absl::Status& reason) = 0;
 };
 

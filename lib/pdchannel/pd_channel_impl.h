@@ -47,7 +47,8 @@ class LeaderStream : public PdStream, public std::enable_shared_from_this<Leader
   std::mutex mutex_;
   std::shared_ptr<rpc::ClientStream> stream_;  // Guarded by mutex_.
   bool open_ = false;
-  uint64_t generation_ = 0;  // Tells events of the present stream from those of earlier ones.
+  bool owes_on_broken_ = false;  // The handler's last news is OnOpen.
+  uint64_t generation_ = 0;      // Tells events of the present stream from those of earlier ones.
 };
 
 // All methods on the strand, but for the getters.

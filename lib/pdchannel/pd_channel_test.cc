@@ -199,16 +199,20 @@ TEST_F(PdChannelTest, ClosingAnswersWhatWaits) {
 class Listener : public PdStreamHandler {
  public:
   Listener(Waiter<int>* opened, Waiter<uint64_t>* message) : opened_(opened), message_(message) {}
-  void OnOpen() override { opened_->Set(1); }
+  void OnOpen() override {
+    EXPECT_FALSE(std::exchange(stands_, true)) << "OnBroken comes between two streams";
+    opened_->Set(1);
+  }
   void OnMessage(std::string_view bytes) override {
     pdpb::RegionHeartbeatResponse reply;
     if (reply.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
       message_->Set(reply.region_id());
     }
   }
-  void OnBroken(const absl::Status&) override {}
+  void OnBroken(const absl::Status&) override { stands_ = false; }
 
  private:
+  bool stands_ = false;
   Waiter<int>* opened_;
   Waiter<uint64_t>* message_;
 };

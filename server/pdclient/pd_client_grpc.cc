@@ -222,8 +222,8 @@ void PdClientGrpc::Tso(Callback<absl::StatusOr<Timestamp>> done) {
   {
     std::lock_guard lock(mutex_);
     if (tso_ == nullptr) {
-      tso_ = std::make_shared<TsoBatcher>(channel_);
-      tso_->Start();
+      tso_ = std::make_shared<TsoBatcher>([channel = channel_] { return channel->cluster_id(); });
+      tso_->Start(std::bind_front(&pdchannel::PdChannel::OpenStream, channel_));
     }
     tso = tso_;
   }

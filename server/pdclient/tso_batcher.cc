@@ -14,21 +14,23 @@ class TsoBatcher::Handler : public pdchannel::PdStreamHandler {
  public:
   explicit Handler(std::weak_ptr<TsoBatcher> owner) : owner_(std::move(owner)) {}
   void OnOpen() override {
-    if (auto owner = owner_.lock()) owner->OnOpen();
+    if (auto owner = owner_.lock()) owner->SendNext();
   }
   void OnMessage(std::string_view message) override {
     if (auto owner = owner_.lock()) owner->OnMessage(message);
   }
-  void OnBroken(const absl::Status& reason) override {
-    if (auto owner = owner_.lock()) owner->OnBroken(reason);
+  void OnBroken(const absl::Status&) override {
+    if (auto owner = owner_.lock()) owner->OnBroken();
   }
 
  private:
   std::weak_ptr<TsoBatcher> owner_;
 };
 
-void TsoBatcher::Start() {
-  stream_ = channel_->OpenStream("/pdpb.PD/Tso", std::make_unique<Handler>(weak_from_this()));
+void TsoBatcher::Start(OpenStream open_stream) {
+  auto stream = open_stream("/pdpb.PD/Tso", std::make_unique<Handler>(weak_from_this()));
+  std::lock_guard lock(mutex_);
+  stream_ = std::move(stream);
 }
 
 void TsoBatcher::Get(Callback<absl::StatusOr<Timestamp>> done) {
@@ -47,7 +49,7 @@ void TsoBatcher::SendNext() {
   std::lock_guard lock(mutex_);
   if (!flying_.empty() || queued_.empty()) return;
   pdpb::TsoRequest request;
-  request.mutable_header()->set_cluster_id(channel_->cluster_id().value);
+  request.mutable_header()->set_cluster_id(cluster_id_().value);
   request.set_count(static_cast<uint32_t>(queued_.size()));
   if (stream_->Send(rpc::SerializeBytes(request))) flying_.swap(queued_);
 }
@@ -72,18 +74,9 @@ void TsoBatcher::OnMessage(std::string_view message) {
   SendNext();
 }
 
-void TsoBatcher::OnOpen() {
-  OnBroken(Unavailable("PD's leader changed"));
-  SendNext();
-}
-
-void TsoBatcher::OnBroken(const absl::Status& reason) {
-  Waiting lost;
-  {
-    std::lock_guard lock(mutex_);
-    lost.swap(flying_);
-  }
-  for (auto& done : lost) std::move(done)(Unavailable("{}", Message(reason)));
+void TsoBatcher::OnBroken() {
+  std::lock_guard lock(mutex_);
+  for (; !flying_.empty(); flying_.pop_back()) queued_.push_front(std::move(flying_.back()));
 }
 
 }  // namespace tikv::server
