@@ -45,6 +45,13 @@ void BatchReplies::SendRefusal(std::string message, Duration gather) {
   stream_.context().LetGather(gather);
 }
 
+void BatchReplies::AddHealthFeedback(uint64_t id) {
+  Add(id, 0, [this](Message::Response* reply) {
+    deps_.health->Fill(pending_.mutable_health_feedback());
+    *reply->mutable_gethealthfeedback()->mutable_health_feedback() = pending_.health_feedback();
+  });
+}
+
 void BatchReplies::SetInFlight(size_t requests) {
   deps_.pace->OnUnderWay(in_flight_, requests);
   in_flight_ = requests;
@@ -148,7 +155,7 @@ void BatchReplies::AttachHealth(Message* message) {
   const MonotonicTime now = deps_.clock->Now();
   if (now < next_health_) return;
   next_health_ = now + std::chrono::seconds(1);
-  deps_.health->Fill(message->mutable_health_feedback());
+  if (!message->has_health_feedback()) deps_.health->Fill(message->mutable_health_feedback());
 }
 
 }  // namespace tikv::server

@@ -101,12 +101,6 @@ void BatchStream::RunEmpty(const tikvpb::BatchCommandsEmptyRequest& command, uin
   deps_.completions->PostAfter(delay, std::move(answer));
 }
 
-void BatchStream::RunHealthFeedback(uint64_t id) {
-  replies_->Add(id, 0, [&](Reply* reply) {
-    deps_.health->Fill(reply->mutable_gethealthfeedback()->mutable_health_feedback());
-  });
-}
-
 // One line per command: its name, and its field in the request and in the reply.
 #define SERVED_COMMAND(Name, field)                                           \
   case Request::k##Name:                                                      \
@@ -156,7 +150,7 @@ absl::Status BatchStream::Dispatch(const Request& request, uint64_t id) {
       });
       return absl::OkStatus();
     case Request::kGetHealthFeedback:
-      RunHealthFeedback(id);
+      replies_->AddHealthFeedback(id);
       return absl::OkStatus();
     case Request::kEmpty:
       RunEmpty(request.empty(), id);

@@ -121,6 +121,9 @@ class BatchReplies : public std::enable_shared_from_this<BatchReplies> {
     }
   }
 
+  // Answers GetHealthFeedback, in its slot and on the enclosing message, where client-go looks.
+  void AddHealthFeedback(uint64_t id);
+
   const BatchDependencies& deps() const { return deps_; }
   // Bytes of replies that the client had yet to take when some were last sent.
   const std::atomic<size_t>& unread() const { return unread_; }
@@ -193,7 +196,6 @@ class BatchStream : public rpc::TypedStreamHandler<tikvpb::BatchCommandsRequest>
   template <class Command, class Slot>
   absl::Status Refuse(std::string_view name, const Command& command, uint64_t id, Slot slot);
   void RunEmpty(const tikvpb::BatchCommandsEmptyRequest& command, uint64_t id);
-  void RunHealthFeedback(uint64_t id);
 
   const BatchDependencies deps_;
   std::shared_ptr<BatchReplies> replies_;

@@ -196,6 +196,21 @@ TEST_F(TikvServiceTest, AWriteThatMayHaveCommittedFailsItsRpc) {
   EXPECT_TRUE(replies_->by_id.at(2).rawget().not_found());
 }
 
+TEST_F(TikvServiceTest, RequestedHealthFeedbackIsAlsoOnTheEnclosingMessage) {
+  auto stream = Open();
+  for (uint64_t id = 1; id <= 3; ++id) {
+    BatchCommandsRequest message;
+    message.add_requests()->mutable_gethealthfeedback();
+    message.add_request_ids(id);
+    ASSERT_TRUE(stream->Send(message.SerializeAsString()));
+    replies_->Wait(id);
+  }
+  stream->HalfClose();
+  replies_->WaitClosed();
+  EXPECT_EQ(replies_->with_health, 3);
+  EXPECT_EQ(replies_->by_id[3].gethealthfeedback().health_feedback().store_id(), 3u);
+}
+
 TEST_F(TikvServiceTest, HalfCloseWaitsForTheLastReply) {
   auto stream = Open();
   BatchCommandsRequest message;

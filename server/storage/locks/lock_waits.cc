@@ -12,6 +12,11 @@ deadlock::WaitForEntry EntryOf(const LockWaiter& waiter) {
   entry.set_key(waiter.key);
   entry.set_key_hash(
       util::Fingerprint64(waiter.key));  // Clients find their keys by this very hash.
+  // Tags are digests.  A huge one would make the entry too large for the detector.
+  constexpr size_t kMaxTagBytes = 4 << 10;
+  if (waiter.resource_group_tag.size() <= kMaxTagBytes) {
+    entry.set_resource_group_tag(std::string(waiter.resource_group_tag));
+  }
   return entry;
 }
 

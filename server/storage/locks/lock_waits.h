@@ -27,6 +27,8 @@ struct LockWaiter {
   uint64_t holder_ts = 0;
   bool holds_locks = true;  // Who holds none is in no cycle.
   Duration patience{0};
+  // The client's name for the statement, reported in wait chains.  Lives until `done` is called.
+  std::string_view resource_group_tag;
   Callback<WaitEnd> done;  // On the strand.
 };
 

@@ -182,8 +182,12 @@ void CommandTask::WaitForLock(KeyError locked) {
     const std::chrono::milliseconds asked(rule.timeout_ms);
     wait_until_ = now + (rule.timeout_ms == 0 ? most : std::min(most, asked));
   }
-  LockWaiter waiter{locked.locked().key(), rule.start_ts, locked.locked().lock_version(),
-                    rule.holds_locks, std::max(*wait_until_ - now, Duration(0))};
+  LockWaiter waiter{locked.locked().key(),
+                    rule.start_ts,
+                    locked.locked().lock_version(),
+                    rule.holds_locks,
+                    std::max(*wait_until_ - now, Duration(0)),
+                    rule.resource_group_tag};
   // Many may wait, and resolvers ask the primary for these.  Clear() would keep their memory.
   google::protobuf::RepeatedPtrField<std::string>().Swap(
       locked.mutable_locked()->mutable_secondaries());

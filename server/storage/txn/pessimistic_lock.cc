@@ -90,7 +90,7 @@ Plan PlanOf(const PessimisticLockRequest& request) {
                 {request.start_version(), request.for_update_ts(), request.min_commit_ts()})};
   if (request.wait_timeout() >= 0) {
     plan.wait = {request.start_version(), request.wait_timeout(), !request.is_first_lock(),
-                 Forces(request)};
+                 Forces(request), request.context().resource_group_tag()};
   }
   return plan;
 }

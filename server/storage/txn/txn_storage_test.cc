@@ -7,6 +7,7 @@
 
 #include "lib/sim/scheduler.h"
 #include "server/codec/keys.h"
+#include "server/storage/locks/wait_for_graph.h"
 #include "server/storage/testing/fake_replicated_engine.h"
 
 namespace tikv::server {
@@ -125,10 +126,15 @@ class TxnStorageTest : public testing::Test {
   FakeReplicatedEngine engine_;
   ReadScheduler reads_{&engine_, strand_.get(), machine_.clock(), {.max_result_bytes = 1 << 20}};
   metrics::Registry metrics_;
-  TxnStorage storage_{
-      {&engine_, &reads_, machine_.clock(), strand_.get(), &metrics_, [this](auto done) {
-         if (pd_time_) std::move(done)(*pd_time_);
-       }}};
+  WaitForGraph graph_;
+  TxnStorage storage_{{&engine_, &reads_, machine_.clock(), strand_.get(), &metrics_,
+                       [this](auto done) {
+                         if (pd_time_) std::move(done)(*pd_time_);
+                       },
+                       [this](const deadlock::DeadlockRequest& request) {
+                         if (auto found = graph_.Apply(request, machine_.clock()->Now()))
+                           storage_.waits().OnDeadlock(*found);
+                       }}};
 };
 
 TEST_F(TxnStorageTest, ReadersWaitOnlyForACommitUnderWayThatTheyMustSee) {
@@ -327,6 +333,22 @@ TEST_F(TxnStorageTest, DeleteRangeWithoutAnEndDeletesToTheLastKey) {
   EXPECT_FALSE(Call<DeleteRangeResponse>(request).has_region_error());
   EXPECT_EQ(Entries(engine::Cf::kWrite), 1);
   EXPECT_EQ(Entries(engine::Cf::kDefault), 1);
+}
+
+TEST_F(TxnStorageTest, AWaitChainCarriesTheTagsOfItsRequests) {
+  Call<PessimisticLockResponse>(LockOf(10, "a"));
+  Call<PessimisticLockResponse>(LockOf(20, "b"));
+  const auto wait = [&](uint64_t start_ts, const std::string& key) {
+    PessimisticLockRequest request = LockOf(start_ts, key);
+    request.mutable_context()->set_resource_group_tag("wants " + key);
+    return Send<PessimisticLockResponse>(request);
+  };
+  wait(10, "b");
+  const auto chain = wait(20, "a")->value().errors(0).deadlock().wait_chain();
+  ASSERT_EQ(chain.size(), 2);
+  EXPECT_EQ(chain[0].resource_group_tag(), "wants b");
+  EXPECT_EQ(chain[1].resource_group_tag(), "wants a");
+  scheduler_.RunFor(seconds(2));  // The other wait ends.
 }
 
 TEST_F(TxnStorageTest, ScansPassOverManyVersionsAndOverRawKeys) {
