@@ -26,6 +26,14 @@ TEST(Memcomparable, RoundTripsAndLeavesTheRest) {
   }
 }
 
+TEST(Keys, AVersionSuffixOfAnyLengthIsCutOff) {
+  const std::string encoded = EncodeMemcomparable("some key");
+  for (const size_t n : {0, 1, 8, 9}) {
+    EXPECT_EQ(WithoutVersionSuffix(encoded + std::string(n, '\xfa')), encoded);
+  }
+  EXPECT_EQ(WithoutVersionSuffix("a raw key of some length"), "a raw key of some length");
+}
+
 TEST(Memcomparable, KeepsOrder) {
   const std::string keys[] = {"",   std::string(1, '\0'), "a",         std::string("a\0", 2),
                               "ab", "abcdefgh",           "abcdefgh0", "b"};

@@ -2,6 +2,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
+#include "lib/base/memcomparable.h"
 
 namespace tikv::server {
 namespace {
@@ -30,6 +31,12 @@ std::string DataEndKey(std::string_view end) {
 std::string_view StripDataPrefix(std::string_view data_key) {
   CHECK(!data_key.empty() && data_key.front() == kDataPrefix) << Hex(data_key);
   return data_key.substr(1);
+}
+
+std::string_view WithoutVersionSuffix(std::string_view key) {
+  std::string_view suffix = key;
+  if (DecodeMemcomparable(&suffix).has_value()) key.remove_suffix(suffix.size());
+  return key;
 }
 
 std::string ApplyStateKey(RegionId region) { return LocalKey('\x02', region, '\x03'); }

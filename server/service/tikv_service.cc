@@ -9,6 +9,7 @@
 
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
+#include "server/codec/keys.h"
 #include "server/service/undetermined.h"
 
 namespace tikv::server {
@@ -223,7 +224,7 @@ void TikvService::SplitRegion(const kvrpcpb::SplitRegionRequest& request,
   const bool literal = request.is_raw_kv() && deps_.gate->storage_version() != ApiVersion::kV2;
   std::vector<std::string> keys;
   const auto add = [&](const std::string& key) {
-    keys.push_back(literal ? key : EncodeMemcomparable(key));
+    keys.push_back(literal ? std::string(WithoutVersionSuffix(key)) : EncodeMemcomparable(key));
   };
   for (const std::string& key : request.split_keys()) add(key);
   if (keys.empty() && !request.split_key().empty()) add(request.split_key());

@@ -151,8 +151,9 @@ void Store::ChangePeersByOrder(Peer* peer, const pdpb::RegionHeartbeatResponse& 
 
 void Store::SplitByOrder(Peer* peer, const pdpb::SplitRegion& order) {
   if (order.keys_size() > 0) {
-    return SplitRegion(OwnHeader(*peer), {order.keys().begin(), order.keys().end()},
-                       [](SplitResult) {});
+    std::vector<std::string> keys;
+    for (const std::string& key : order.keys()) keys.emplace_back(WithoutVersionSuffix(key));
+    return SplitRegion(OwnHeader(*peer), std::move(keys), [](SplitResult) {});
   }
   if (peer->stats.split_check_running) return;  // The order comes again.
   FindSplitKeys(peer, true);
