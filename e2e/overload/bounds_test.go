@@ -25,7 +25,7 @@ var bounds = map[string][]string{
 	"unread bytes per stream": {"lib/rpc/options.h:stream_window_bytes"},
 	"unfinished requests": {"lib/rpc/options.h:max_unfinished_bytes_per_connection",
 		"lib/rpc/options.h:max_unfinished_bytes"},
-	"unread answers per connection":       {"lib/rpc/options.h:max_output_bytes_per_connection"},
+	"unread answers per connection":       {"lib/rpc/options.h:max_output_bytes_per_connection", "lib/rpc/options.h:max_streams_with_own_output_budget"},
 	"unread answers over all connections": {"lib/rpc/options.h:max_output_bytes"},
 	"unread answers per stream":           {"lib/rpc/options.h:max_output_bytes_per_stream"},
 	"resets of calls without an answer; PINGs, SETTINGS and the like": {"lib/rpc/options.h:reset_burst", "lib/rpc/options.h:resets_per_second",

@@ -27,7 +27,7 @@ struct ServerState;
 struct Caller {
   explicit Caller(std::string address) : address(std::move(address)) {}
   std::string address;
-  std::atomic<size_t> unread{0};  // Bytes of answers that the connection holds for it.
+  std::atomic<size_t> unread{0};  // Connection::shared_output_bytes().
 };
 
 // What a path leads to.
@@ -186,6 +186,7 @@ class Call final : public Timer {
 
   // Response side.
   OutQueue out;
+  bool own_budget = false;    // `out` counts against this stream alone: see Connection::Overloaded.
   bool headers_sent = false;  // Submitted.
   bool announce_gzip = false;
   bool deferred = false;  // nghttp2 waits for more output.

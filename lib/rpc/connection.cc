@@ -293,7 +293,7 @@ void Connection::EndSession() {
   session_ = nullptr;
   unstable_.clear();
   fed_.clear();
-  parked_.Clear();
+  parked_.clear();
   drained_.clear();
   inflating_.Clear();
   grant_queue_.Clear();

@@ -134,7 +134,10 @@ class Connection final : public EventSource, public Timer {
   void StashRequests();
   void UnparkCalls();
   void Park(Call& call);
-  bool Overloaded() const;
+  bool Unpark(Call& call, bool shared_has_room);
+  bool Overloaded(const Call& call) const;
+  // Queued output, but for that of streams with a budget of their own.
+  size_t shared_output_bytes() const { return output_bytes_ - own_budget_bytes_; }
   void Charge(Call& call, size_t bytes);
   void Discharge(Call& call);
   void ReturnCredit(Call& call);
@@ -167,8 +170,8 @@ class Connection final : public EventSource, public Timer {
   long ProvideData(Call& call, size_t max_bytes, uint32_t* flags);
   int SendData(Call& call, const uint8_t* frame_header, size_t bytes);
   void DropOutput(Call& call);
-  void AddOutput(size_t bytes);
-  void RemoveOutput(size_t bytes);
+  void AddOutput(Call& call, size_t bytes);
+  void RemoveOutput(Call& call, size_t bytes);
   void TellDrained();
   bool GatherOutput(size_t enough);
   void SubmitGoAway();
@@ -205,13 +208,15 @@ class Connection final : public EventSource, public Timer {
   uint32_t allowed_streams_;
   std::vector<CallRef> unstable_;  // Unary requests that lie in the read buffer.
   std::vector<CallRef> fed_;       // Perhaps owed an OnCaughtUp.
-  Fifo<CallRef> parked_;
+  std::vector<CallRef> parked_;    // Oldest first.
   std::vector<CallRef> drained_;
   Fifo<CallRef> inflating_;
   Fifo<CallRef> grant_queue_;
   size_t granted_bytes_ = 0;
   size_t unfinished_bytes_ = 0;
   size_t output_bytes_ = 0;
+  size_t own_budget_bytes_ = 0;  // The part of it that calls with `own_budget` hold.
+  size_t own_budget_calls_ = 0;
   int64_t window_since_ns_ = 0;  // See TakesEnough.
   size_t window_held_ = 0;
   size_t window_taken_ = 0;

@@ -72,7 +72,7 @@ void Connection::OnInflated(Call& call, std::string message) {
     call.request = call.owned;
     call.has_request = true;
     if (!call.half_closed) return NoteIncomplete(call);
-    return Overloaded() ? Park(call) : RunUnary(call);
+    return Overloaded(call) ? Park(call) : RunUnary(call);
   }
   Discharge(call);
   call.message_compressed = true;

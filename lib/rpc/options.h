@@ -52,7 +52,10 @@ struct ServerLimits {
   // which the stream is cut (its handler ignores pending_bytes()).
   size_t max_output_bytes_per_connection = size_t{8} << 20;
   size_t max_output_bytes_per_stream = size_t{512} << 20;
-  // The same over all connections: above, requests wait on every connection that has any queued.
+  // So many streams of a connection, once they hold an eighth of the connection's bound, get that
+  // bound each for themselves, until their output is read.  Their output parks no other call.
+  size_t max_streams_with_own_output_budget = 4;
+  // Output over all connections: above, requests wait on every budget that has any queued.
   size_t max_output_bytes = size_t{512} << 20;
 
   size_t max_connections = 16384;

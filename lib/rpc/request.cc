@@ -98,7 +98,7 @@ void Connection::OnEndStream(Call& call) {
     stats_.bad_request.fetch_add(1, std::memory_order_relaxed);
     return RefuseRequest(call, Internal("the request ends within a message"));
   }
-  Overloaded() ? Park(call) : RunUnary(call);
+  Overloaded(call) ? Park(call) : RunUnary(call);
 }
 
 size_t Connection::MaxMessageBytes(const Call& call) const {
@@ -125,7 +125,7 @@ void Connection::FeedUnary(Call& call, std::string_view bytes) {
 }
 
 void Connection::FeedStream(Call& call, std::string_view bytes) {
-  if (!call.paused && !call.parked && call.backlog.empty() && Overloaded()) Park(call);
+  if (!call.paused && !call.parked && call.backlog.empty() && Overloaded(call)) Park(call);
   if (call.paused || call.parked || call.inflating || !call.backlog.empty()) {
     call.backlog.append(bytes);
     return NoteIncomplete(call);
@@ -227,14 +227,14 @@ void Connection::DeliverBacklog(Call& call) {
   call.delivering = true;
   while (call.backlog_at < call.backlog.size() && !call.paused && !call.inflating && !call.ended &&
          !call.discard) {
-    if (Overloaded()) {
+    if (Overloaded(call)) {
       Park(call);
       break;
     }
     absl::StatusOr<size_t> taken = call.reader.Feed(
         std::string_view(call.backlog).substr(call.backlog_at), MaxMessageBytes(call),
         [&](std::string_view message, std::string* owned, bool compressed) {
-          return PassMessage(call, message, owned, compressed) && !call.paused && !Overloaded();
+          return PassMessage(call, message, owned, compressed) && !call.paused && !Overloaded(call);
         });
     if (!taken.ok()) {
       RefuseRequest(call, taken.status());
@@ -261,9 +261,12 @@ void Connection::DeliverBacklog(Call& call) {
 
 // --- Waiting requests.
 
-bool Connection::Overloaded() const {
-  if (output_bytes_ > limits_.max_output_bytes_per_connection) return true;
-  return output_bytes_ > 0 &&
+// Whether the call's requests must wait for output to be read.  A stream with much output answers
+// for that itself and holds nobody else back; all other calls share one budget.
+bool Connection::Overloaded(const Call& call) const {
+  const size_t queued = call.own_budget ? call.out.bytes() : shared_output_bytes();
+  if (queued > limits_.max_output_bytes_per_connection) return true;
+  return queued > 0 &&
          stats_.output_bytes.load(std::memory_order_relaxed) > limits_.max_output_bytes;
 }
 
@@ -271,19 +274,33 @@ void Connection::Park(Call& call) {
   if (call.parked) return;
   call.parked = true;
   stats_.parked.fetch_add(1, std::memory_order_relaxed);
-  parked_.Push(CallRef(&call));
+  parked_.emplace_back(&call);
   NoteIncomplete(call);
 }
 
 void Connection::UnparkCalls() {
-  if (parked_.empty() || output_bytes_ > limits_.max_output_bytes_per_connection / 2) return;
-  while (!parked_.empty() && !Overloaded()) {
-    CallRef call = parked_.Pop();
-    if (call->connection != this) continue;
-    call->parked = false;
-    if (call->discard || call->ended) continue;
-    call->handler != nullptr ? DeliverBacklog(*call.get()) : RunUnary(*call.get());
+  const bool shared_has_room = shared_output_bytes() <= limits_.max_output_bytes_per_connection / 2;
+  if (parked_.empty() || (!shared_has_room && own_budget_calls_ == 0)) return;
+  std::vector<CallRef> left;
+  for (CallRef& call : std::exchange(parked_, {})) {
+    if (!Unpark(*call.get(), shared_has_room)) left.push_back(std::move(call));
   }
+  // Calls that were parked again meanwhile queue up behind those that had no turn.
+  for (CallRef& call : parked_) left.push_back(std::move(call));
+  parked_ = std::move(left);
+}
+
+// False when the call has to stay parked.
+bool Connection::Unpark(Call& call, bool shared_has_room) {
+  if (call.connection != this) return true;
+  const bool has_room = call.own_budget
+                            ? call.out.bytes() <= limits_.max_output_bytes_per_connection / 2
+                            : shared_has_room;
+  if (!has_room || Overloaded(call)) return false;
+  call.parked = false;
+  if (call.discard || call.ended) return true;
+  call.handler != nullptr ? DeliverBacklog(call) : RunUnary(call);
+  return true;
 }
 
 // --- Memory that requests hold from one read to the next.

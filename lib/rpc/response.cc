@@ -111,9 +111,9 @@ void Connection::AddMessage(Call& call, std::string bytes, bool framed, bool com
     return;
   }
   if (call.method != nullptr && call.method->observer != nullptr) call.method->observer->OnSent();
-  AddOutput(size);
   call.out.Push(std::move(message));
   call.out.AddBytes(size);
+  AddOutput(call, size);
   call.headers_sent ? Resume(call) : SubmitHeaders(call);
 }
 
@@ -249,7 +249,7 @@ int Connection::SendData(Call& call, const uint8_t* frame_header, size_t bytes) 
   if (buffer.size() >= kTurnBytes) return NGHTTP2_ERR_WOULDBLOCK;
   buffer.append(reinterpret_cast<const char*>(frame_header), kFrameHeaderBytes);
   call.out.Take(bytes, &buffer);
-  RemoveOutput(bytes);
+  RemoveOutput(call, bytes);
   window_taken_ += bytes;
   if (bytes > 0) last_progress_ns_ = loop_->now_ns();
   const bool empty = call.pending.fetch_sub(bytes, std::memory_order_relaxed) == bytes;
@@ -260,7 +260,8 @@ int Connection::SendData(Call& call, const uint8_t* frame_header, size_t bytes) 
   return 0;
 }
 
-void Connection::AddOutput(size_t bytes) {
+// REQUIRES: the bytes are in `call.out` already.
+void Connection::AddOutput(Call& call, size_t bytes) {
   if (output_bytes_ == 0) {
     window_since_ns_ = last_progress_ns_ = loop_->now_ns();
     window_held_ = window_taken_ = 0;
@@ -268,19 +269,35 @@ void Connection::AddOutput(size_t bytes) {
                  std::chrono::nanoseconds(limits_.output_stall_timeout).count());
   }
   output_bytes_ += bytes;
-  caller_->unread.store(output_bytes_, std::memory_order_relaxed);
+  if (call.own_budget) {
+    own_budget_bytes_ += bytes;
+  } else if (call.method != nullptr && call.method->stream &&
+             call.out.bytes() > limits_.max_output_bytes_per_connection / 8 &&
+             own_budget_calls_ < limits_.max_streams_with_own_output_budget) {
+    call.own_budget = true;
+    ++own_budget_calls_;
+    own_budget_bytes_ += call.out.bytes();
+  }
+  caller_->unread.store(shared_output_bytes(), std::memory_order_relaxed);
   stats_.output_bytes.fetch_add(bytes, std::memory_order_relaxed);
 }
 
-void Connection::RemoveOutput(size_t bytes) {
+// REQUIRES: the bytes have left `call.out` already.
+void Connection::RemoveOutput(Call& call, size_t bytes) {
   output_bytes_ -= bytes;
-  caller_->unread.store(output_bytes_, std::memory_order_relaxed);
+  if (call.own_budget) {
+    own_budget_bytes_ -= bytes;
+    call.own_budget = call.out.bytes() > 0;
+    if (!call.own_budget) --own_budget_calls_;
+  }
+  caller_->unread.store(shared_output_bytes(), std::memory_order_relaxed);
   stats_.output_bytes.fetch_sub(bytes, std::memory_order_relaxed);
 }
 
 void Connection::DropOutput(Call& call) {
-  RemoveOutput(call.out.bytes());
+  const size_t bytes = call.out.bytes();
   call.out.Clear();
+  RemoveOutput(call, bytes);
   call.pending.store(0, std::memory_order_relaxed);
 }
 

@@ -27,6 +27,9 @@ class UnfinishedTest : public testing::Test {
     server_->RegisterUnary("/test/Size", [](UnaryCall& call, RawResponder responder) {
       responder.Reply(std::to_string(call.request().size()));
     });
+    server_->RegisterUnary("/test/Large", [](UnaryCall&, RawResponder responder) {
+      responder.Reply(std::string(4 << 20, 'x'));
+    });
     server_->RegisterStream("/test/Sink", [](ServerStream, const CallContext&) {
       return std::make_unique<FunctionHandler>();
     });
@@ -46,6 +49,19 @@ class UnfinishedTest : public testing::Test {
     Say(fd, Frame(kHeaders, kEndHeaders, 1, Block(path)));
     Say(fd, Frame(kData, 0, 1, Number(0, 1) + Number(bytes, 4)));
     return fd;
+  }
+  static std::string Unary(uint32_t stream, std::string_view path) {
+    return Frame(kHeaders, kEndHeaders, stream, Block(path)) +
+           Frame(kData, kEndStream, stream, Message("request"));
+  }
+  // The payload of the next DATA frame of that stream; "" when none comes.
+  static std::string NextData(int fd, uint32_t stream) {
+    for (std::string head; (head = Read(fd, 9)).size() == 9;) {
+      const size_t size = ToNumber(head.substr(0, 3));
+      const std::string payload = size > 0 ? Read(fd, size) : "";
+      if (head[3] == kData && ToNumber(head.substr(5)) == stream) return payload;
+    }
+    return "";
   }
   static void Say(int fd, std::string_view bytes) {
     ASSERT_EQ(send(fd, bytes.data(), bytes.size(), MSG_NOSIGNAL),
@@ -95,7 +111,7 @@ TEST_F(UnfinishedTest, AClaimTakesNoRoomFromOthers) {
 TEST_F(UnfinishedTest, WhoReadsNothingGetsCreditForOneMessageOnly) {
   constexpr size_t kMessage = 1 << 20;
   const int fd = Claim("/test/Sink", kMessage);
-  Say(fd, Frame(kHeaders, kEndHeaders, 3, Block("/test/Flood")));
+  Say(fd, Unary(3, "/test/Large"));
   // The connection's own window is large enough for all that follows.
   size_t left = kWindow - 5, sent = 0;
   const std::string chunk(16 << 10, 'x');
@@ -109,6 +125,37 @@ TEST_F(UnfinishedTest, WhoReadsNothingGetsCreditForOneMessageOnly) {
   }
   EXPECT_GE(sent + left, kMessage);
   EXPECT_LT(sent, 2 * kMessage);
+  close(fd);
+}
+
+TEST_F(UnfinishedTest, AnUnreadStreamHoldsBackItselfAndNoOtherCall) {
+  const int fd = Claim("/test/Flood", 1);
+  Say(fd, Unary(3, "/test/Size"));
+  EXPECT_EQ(NextData(fd, 3), Message("7"));
+  EXPECT_EQ(server_->stats().parked, 1u);
+  // Once the client reads the stream, the request that waited there is taken.
+  Say(fd, Frame(kData, 0, 1, "a") + Frame(kWindowUpdate, 0, 0, Number(8 << 20, 4)) +
+              Frame(kWindowUpdate, 0, 1, Number(8 << 20, 4)));
+  do {
+    Credit(fd);
+  } while (server_->stats().output_bytes > 0);
+  Credit(fd);
+  EXPECT_EQ(server_->stats().unfinished_bytes, 0u);
+  close(fd);
+}
+
+TEST_F(UnfinishedTest, ManyUnreadStreamsHoldBackTheirConnection) {
+  const int fd = ConnectTo(port_);
+  for (const std::string& frame : Opening()) Say(fd, frame);
+  uint32_t stream = 1;
+  for (size_t i = 0; i <= ServerLimits().max_streams_with_own_output_budget; ++i, stream += 2) {
+    Say(fd, Frame(kHeaders, kEndHeaders, stream, Block("/test/Flood")));
+  }
+  Say(fd, Unary(stream, "/test/Size"));
+  Credit(fd);
+  EXPECT_EQ(server_->stats().parked, 1u);
+  Say(fd, Frame(kReset, 0, stream - 2, Number(8, 4)));  // The one on the shared budget.
+  EXPECT_EQ(NextData(fd, stream), Message("7"));
   close(fd);
 }
 
