@@ -108,7 +108,7 @@ func badKey(v *variant) error {
 		return says("RawGet", outcome(r.GetRegionError(), r.GetError()), err, "max key size exceeded")
 	case 1:
 		r, err := v.kv.RawBatchGet(v.ctx, &kvrpcpb.RawBatchGetRequest{Context: v.context(), Keys: [][]byte{[]byte("a000000"), key}})
-		if err != nil || len(r.Pairs) != 1 || !strings.Contains(r.Pairs[0].GetError().GetAbort(), "KeyTooLarge") {
+		if err != nil || len(r.Pairs) != 1 || string(r.Pairs[0].Key) != "a000000" { // The long key is just absent.
 			return fmt.Errorf("RawBatchGet of %d bytes: %.200v, %v", len(key), r, err)
 		}
 		return nil

@@ -45,11 +45,21 @@ Callback<StorageError> AnswerStatus(Callback<Response> done) {
   };
 }
 
+// client-go and client-java do not look at the error of a raw pair: they would take a failed read
+// for keys that are absent.  This is the one region error that all clients pass to their caller at
+// once.
+void AddFatalRegionError(const StorageError& cause, errorpb::Error* error) {
+  error->set_message(cause.AbortText());
+  error->mutable_raft_entry_too_large();
+}
+
 template <class Response>
 Callback<RawPairsResult> AnswerPairs(Callback<Response> done) {
   return [done = std::move(done)](RawPairsResult result) mutable {
     Response response;
     if (result.error) {
+      if (result.error.is_failed_read())
+        AddFatalRegionError(result.error, response.mutable_region_error());
       SetError(std::move(result.error), &response);
     } else {
       for (auto& [key, value] : result.pairs) {

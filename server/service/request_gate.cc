@@ -74,7 +74,7 @@ StorageError RequestGate::CheckRawRange(std::string_view command, std::string_vi
                                         std::string_view end) const {
   if (storage_ != ApiVersion::kV2) return {};
   for (std::string_view bound : {start, end}) {
-    if (IsRawKeyV2(bound) || bound == kRawEnd) continue;
+    if (bound.starts_with(kRawPrefix) || bound == kRawEnd) continue;
     return StorageError::InvalidKeyMode(command, ApiVersionName(storage_), bound);
   }
   return {};

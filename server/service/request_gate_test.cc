@@ -63,6 +63,7 @@ TEST(RequestGate, KeysOfV2NeedTheirPrefix) {
   EXPECT_TRUE(v2.CheckRawKey("RawGet", "r"));
   EXPECT_TRUE(v2.CheckRawKey("RawGet", "xabcd")) << "a transactional key";
   EXPECT_FALSE(v2.CheckRawRange("RawScan", key, "s")) << "the end of all raw keys";
+  EXPECT_FALSE(v2.CheckRawRange("RawScan", "r", "s")) << "all keyspaces";
   EXPECT_TRUE(v2.CheckRawRange("RawScan", key, "")) << "would show other APIs' keys";
   const RequestGate v1(ClusterId(1), ApiVersion::kV1, &clock);
   EXPECT_FALSE(v1.CheckRawKey("RawGet", ""));

@@ -211,6 +211,35 @@ TEST_F(TikvServiceTest, RequestedHealthFeedbackIsAlsoOnTheEnclosingMessage) {
   EXPECT_EQ(replies_->by_id[3].gethealthfeedback().health_feedback().store_id(), 3u);
 }
 
+TEST_F(TikvServiceTest, AFailedRawScanIsAlsoARegionError) {
+  ReadScheduler reads(&engine_, &pool_, &clock_, {.max_result_bytes = 1});
+  RawStorage storage(ApiVersion::kV1, &engine_, &reads, &clock_);
+  storage.Put({}, "", {{"a", "1"}}, false, [](StorageError) {});
+  kvrpcpb::RawScanRequest scan;
+  scan.set_limit(1);
+  kvrpcpb::RawScanResponse reply;  // Comes inside the call: the scan is short and in memory.
+  RawCommands(&gate_, &storage).Run(scan, nullptr, [&](kvrpcpb::RawScanResponse r) { reply = r; });
+  EXPECT_TRUE(reply.region_error().has_raft_entry_too_large());
+  EXPECT_THAT(reply.region_error().message(), testing::HasSubstr("ask for fewer pairs"));
+}
+
+TEST_F(TikvServiceTest, AClientWithoutAKeyspaceMayResolveLocksInAnyButNotReadThere) {
+  const RequestGate v2(ClusterId(7), ApiVersion::kV2, &clock_);
+  TxnCommands commands(&v2, &transactions_, &clock_);
+  RequestTrace trace;
+  kvrpcpb::CheckTxnStatusRequest check;
+  check.set_primary_key("x123a");
+  kvrpcpb::CheckTxnStatusResponse status;
+  commands.Run<kvrpcpb::CheckTxnStatusRequest, kvrpcpb::CheckTxnStatusResponse>(
+      check, &trace, [&](auto r) { status = r; });
+  EXPECT_TRUE(status.error().has_txn_not_found());
+  kvrpcpb::GetRequest get;
+  get.set_key("x123a");
+  kvrpcpb::GetResponse got;
+  commands.Run<kvrpcpb::GetRequest, kvrpcpb::GetResponse>(get, &trace, [&](auto r) { got = r; });
+  EXPECT_THAT(got.error().abort(), testing::HasSubstr("InvalidKeyMode"));
+}
+
 TEST_F(TikvServiceTest, HalfCloseWaitsForTheLastReply) {
   auto stream = Open();
   BatchCommandsRequest message;

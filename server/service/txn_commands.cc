@@ -5,7 +5,10 @@ namespace tikv::server {
 void TxnCommands::Start(std::string_view name, const kvrpcpb::Context& context, RequestTrace* trace,
                         std::unique_ptr<Command> command) {
   const Plan& plan = command->plan();
-  StorageError error = gate_->CheckTxn(name, context, plan.keys);
+  // A collector of garbage without a keyspace resolves the locks of all keyspaces.
+  const std::span<const std::string_view> keys = plan.keys;
+  StorageError error =
+      gate_->CheckTxn(name, context, plan.access == Access::kSettle ? keys.first(0) : keys);
   // Reads of any range find only what transactions wrote, and collectors of garbage ask for all.
   if (!error && plan.range && plan.access != Access::kRead) {
     error = gate_->CheckTxnRange(name, plan.range->lower, plan.range->upper);

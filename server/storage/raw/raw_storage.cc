@@ -80,10 +80,7 @@ void RawStorage::BatchGet(const RequestHeader& header, std::string_view cf_name,
   if (!FindCf(cf_name, &cf)) {
     return std::move(done)(Failed<RawPairsResult>(StorageError::InvalidCf(cf_name)));
   }
-  for (std::string_view key : keys) {
-    if (StorageError e = limits_.CheckKey(key))
-      return std::move(done)(Failed<RawPairsResult>(std::move(e)));
-  }
+  // A key that is too long is just absent: client-go would take an error for the absence of all.
   std::vector<std::string> owned(keys.begin(), keys.end());
   const bool small = owned.size() <= limits_.max_inline_keys;
   reads_->Read<RawPairsResult>(

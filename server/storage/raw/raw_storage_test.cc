@@ -173,6 +173,16 @@ TEST_P(RawStorageTest, ComparesAndSwaps) {
   EXPECT_FALSE(store.Get("ra").found);
 }
 
+TEST(RawStorage, AKeyThatIsTooLongDoesNotSpoilABatchGet) {
+  Store store;
+  EXPECT_FALSE(store.Put("a", "1"));
+  const std::string too_long(9'000, 'k');
+  const auto result = store.Wait<RawPairsResult>([&](auto done) {
+    store.raw.BatchGet({}, "", {"a", too_long}, std::move(done));
+  });
+  EXPECT_THAT(Text(result), ElementsAre("a=1"));
+}
+
 TEST(RawStorage, SwapIsRefusedWhenAnotherTermBegan) {
   Store store;
   store.engine.write_term = 7;

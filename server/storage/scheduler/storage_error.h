@@ -48,6 +48,8 @@ class StorageError {
 
   explicit operator bool() const { return is_region() || !text_.empty(); }
   bool is_cache_miss() const { return cache_miss_; }
+  // Whether a well-formed read could not be completed: ResultTooLarge or Engine.
+  bool is_failed_read() const { return name_ == "ResultTooLarge" || name_ == "Engine"; }
   bool is_region() const { return static_cast<bool>(region_); }
   RegionError& region() { return region_; }
   const std::string& text() const { return text_; }

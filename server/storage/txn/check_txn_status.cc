@@ -8,6 +8,12 @@ namespace {
 using kvrpcpb::CheckTxnStatusRequest;
 using kvrpcpb::CheckTxnStatusResponse;
 
+// A caller that wants the lock to count as expired sends the end of time, which for client-java is
+// the largest signed number.
+uint64_t CurrentTs(const CheckTxnStatusRequest& request) {
+  return request.current_ts() == uint64_t{INT64_MAX} ? kMaxTimestamp : request.current_ts();
+}
+
 Refusal CheckUnlocked(const CheckTxnStatusRequest& request, Scope* scope,
                       CheckTxnStatusResponse* response) {
   const TxnKey& key = scope->keys[0];
@@ -53,7 +59,7 @@ bool Push(const CheckTxnStatusRequest& request, Scope* scope, LockRecord* lock) 
 Plan PlanOf(const CheckTxnStatusRequest& request) {
   return {.access = Access::kSettle,
           .keys = {request.primary_key()},
-          .read_ts = std::max(Finite(request.caller_start_ts()), Finite(request.current_ts())),
+          .read_ts = std::max(Finite(request.caller_start_ts()), Finite(CurrentTs(request))),
           .written_ts = request.lock_ts()};
 }
 
@@ -72,7 +78,7 @@ Refusal Execute(const CheckTxnStatusRequest& request, Scope* scope,
   }
   // An async commit is decided by all its locks together: see CheckSecondaryLocks.
   if (!lock->async_commit || request.force_sync_commit()) {
-    if (lock->ExpiredAt(request.current_ts())) return Expire(request, *lock, scope, response);
+    if (lock->ExpiredAt(CurrentTs(request))) return Expire(request, *lock, scope, response);
     if (Push(request, scope, &*lock)) response->set_action(kvrpcpb::MinCommitTSPushed);
   }
   response->set_lock_ttl(std::max<uint64_t>(lock->ttl_ms, 1));  // 0 would say that it has ended.

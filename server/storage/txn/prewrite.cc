@@ -15,8 +15,8 @@ namespace {
 using kvrpcpb::PrewriteRequest;
 using kvrpcpb::PrewriteResponse;
 
-// Everybody who meets the primary reads them all; clients keep to some hundreds.
-constexpr int kMaxSecondaries = 16'384;
+// Of an async commit: everybody who meets the primary reads them all.
+constexpr int kMaxSecondaries = 131'072;
 
 std::optional<RecordType> LockTypeOf(kvrpcpb::Op op) {
   if (op == kvrpcpb::Put || op == kvrpcpb::Insert) return RecordType::kPut;
@@ -32,7 +32,8 @@ Refusal CheckShape(const PrewriteRequest& request) {
   if (pessimistic && request.pessimistic_actions_size() < request.mutations_size()) {
     return invalid("a pessimistic prewrite needs one action for each mutation");
   }
-  if (request.secondaries_size() > kMaxSecondaries) {
+  // client-rust lists the secondaries of every transaction, though only async commit stores them.
+  if (request.use_async_commit() && request.secondaries_size() > kMaxSecondaries) {
     return invalid(fmt::format("async commit of more than {} keys", kMaxSecondaries));
   }
   for (const auto& constraint : request.for_update_ts_constraints()) {

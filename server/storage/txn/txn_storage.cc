@@ -15,8 +15,10 @@ void TxnStorage::Run(const RequestHeader& header, std::unique_ptr<Command> comma
 }
 
 StorageError TxnStorage::Admit(const RequestHeader& header, const Plan& plan) const {
-  if (plan.keys.size() > kMaxKeys) return StorageError::TooManyKeys(plan.keys.size(), kMaxKeys);
-  if (plan.access != Access::kRead) {
+  const size_t max_keys = plan.access == Access::kLock ? kMaxLockedKeys : kMaxKeys;
+  if (plan.keys.size() > max_keys) return StorageError::TooManyKeys(plan.keys.size(), max_keys);
+  // Only for new locks: a transaction that failed on a long key must still be able to roll back.
+  if (plan.access == Access::kLock) {
     const size_t most = deps_.reads->limits().max_key_bytes;
     if (plan.primary.size() > most) return StorageError::KeyTooLarge(plan.primary.size(), most);
     for (const std::string_view key : plan.keys) {

@@ -34,7 +34,10 @@ struct TxnSettings {
 // Thread-safe.
 class TxnStorage {
  public:
-  static constexpr size_t kMaxKeys = 131'072;  // Of one command.
+  // Of one command.  client-rust reads and rolls back all its keys in a region with one request.
+  static constexpr size_t kMaxKeys = 1'048'576;
+  // Of one prewrite or pessimistic lock; about as many locks fit a Raft entry.
+  static constexpr size_t kMaxLockedKeys = 131'072;
 
   explicit TxnStorage(TxnDependencies deps);
 

@@ -271,7 +271,8 @@ TEST_F(TxnStorageTest, SmallRequestsMakeNoHugeWritesOrReplies) {
   request.set_primary_lock(std::string(9'000, 'p'));
   EXPECT_THAT(Call<PrewriteResponse>(request).errors(0).abort(), HasSubstr("KeyTooLarge"));
   request = Puts(10, {"a"});
-  for (int i = 0; i < 20'000; ++i) request.add_secondaries();
+  request.set_use_async_commit(true);
+  for (int i = 0; i < 140'000; ++i) request.add_secondaries();
   EXPECT_THAT(Call<PrewriteResponse>(request).errors(0).abort(), HasSubstr("async commit of more"));
   storage_.settings().max_write_bytes = 1 << 20;
   Write(20, "a", std::string(400'000, 'v'));
@@ -349,6 +350,43 @@ TEST_F(TxnStorageTest, AWaitChainCarriesTheTagsOfItsRequests) {
   EXPECT_EQ(chain[0].resource_group_tag(), "wants b");
   EXPECT_EQ(chain[1].resource_group_tag(), "wants a");
   scheduler_.RunFor(seconds(2));  // The other wait ends.
+}
+
+TEST_F(TxnStorageTest, TheSecondariesOfATwoPhaseCommitAreNotCounted) {
+  PrewriteRequest request = Puts(10, {"a"});
+  for (int i = 0; i < 140'000; ++i) request.add_secondaries();
+  EXPECT_EQ(Call<PrewriteResponse>(request).errors_size(), 0);
+}
+
+TEST_F(TxnStorageTest, ABatchGetTakesMoreKeysThanALock) {
+  BatchGetRequest get;
+  PessimisticLockRequest lock;
+  for (size_t i = 0; i <= TxnStorage::kMaxLockedKeys; ++i) {
+    get.add_keys("a");
+    lock.add_mutations();
+  }
+  EXPECT_FALSE(Call<BatchGetResponse>(get).has_error());
+  EXPECT_THAT(Call<PessimisticLockResponse>(lock).errors(0).abort(), HasSubstr("TooManyKeys"));
+}
+
+// Its secondaries could never be resolved otherwise.
+TEST_F(TxnStorageTest, APrimaryThatIsTooLongToLockCanBeRolledBack) {
+  const std::string primary(8'000, 'p');
+  PrewriteRequest secondary = Puts(10, {"a"});
+  secondary.set_primary_lock(primary);
+  ASSERT_EQ(Call<PrewriteResponse>(secondary).errors_size(), 0);
+  ASSERT_EQ(Call<PrewriteResponse>(Puts(10, {primary})).errors_size(), 1);
+  EXPECT_EQ(Check(10, primary).action(), LockNotExistRollback);
+  Rollback(10, primary);
+}
+
+TEST_F(TxnStorageTest, TheLargestSignedTimestampExpiresALock) {
+  Call<PrewriteResponse>(Puts(10, {"a"}));
+  CheckTxnStatusRequest request;
+  request.set_lock_ts(10);
+  request.set_primary_key("a");
+  request.set_current_ts(INT64_MAX);
+  EXPECT_EQ(Call<CheckTxnStatusResponse>(request).action(), TTLExpireRollback);
 }
 
 TEST_F(TxnStorageTest, ScansPassOverManyVersionsAndOverRawKeys) {
