@@ -61,8 +61,8 @@ class CallContext {
   std::string_view path() const;
   // "127.0.0.1:4711".
   std::string_view peer() const;
-  // Bytes of answers on the call's connection that its client has yet to take.  Valid as long as
-  // this handle or a responder of the call.
+  // Bytes of answers on the call's connection that its client has yet to take, without those of
+  // streams that have their own budget.  Valid as long as this handle or a responder of the call.
   const std::atomic<size_t>& unread() const;
   // The first value of `key` (lower case).  "-bin" values come decoded.
   std::optional<std::string_view> Find(std::string_view key) const;
