@@ -1,5 +1,6 @@
 #include "lib/config/key_table.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
