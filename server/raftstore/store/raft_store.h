@@ -22,6 +22,7 @@
 #include "server/port/replicated_engine.h"
 #include "server/raftstore/config.h"
 #include "server/raftstore/router/read_delegates.h"
+#include "server/raftstore/store/region_reporter.h"
 #include "server/raftstore/store/store.h"
 #include "server/raftstore/store/store_output.h"
 #include "server/raftstore/transport/raft_sender.h"
@@ -125,6 +126,7 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, private StoreOutp
   void Round();
   void Tick();
   void ListenToPd();
+  RegionReporter::Output ReporterOutput();
   void HandOverStep(MonotonicTime deadline, Callback<> done);
 
   // StoreOutput
@@ -155,7 +157,8 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, private StoreOutp
   RaftSender sender_;
   SnapshotSender snapshot_sender_;
   std::shared_ptr<SnapshotReceiver> snapshot_receiver_;
-  Store store_;  // Raft thread only, once started.
+  RegionReporter reporter_{ReporterOutput()};  // Raft thread only.
+  Store store_;                                // Raft thread only, once started.
   bool round_scheduled_ = false;
   int entered_ = 0;  // Since the last round; so their bytes.
   size_t entered_bytes_ = 0;

@@ -103,7 +103,7 @@ void RaftStore::ReportRegion(pdpb::RegionHeartbeatRequest heartbeat) {
     interval->set_start_timestamp(now - interval->end_timestamp());
     interval->set_end_timestamp(now);
   }
-  options_.pd->RegionHeartbeat(std::move(heartbeat));
+  reporter_.Heartbeat(std::move(heartbeat));
 }
 
 void RaftStore::AskSplitIds(metapb::Region region, uint32_t count, uint64_t token) {
@@ -114,12 +114,23 @@ void RaftStore::AskSplitIds(metapb::Region region, uint32_t count, uint64_t toke
 }
 
 void RaftStore::ReportSplit(std::vector<metapb::Region> regions) {
-  options_.pd->ReportBatchSplit(std::move(regions), [this](const absl::Status& status) {
-    // The heartbeats of the new regions say it again.
-    if (!status.ok()) {
-      LOG_WARN(options_.logger, "PD did not hear of a split", {"error", Message(status)});
-    }
-  });
+  reporter_.Split(std::move(regions));
+}
+
+RegionReporter::Output RaftStore::ReporterOutput() {
+  RegionReporter::Output output;
+  output.send_heartbeat = [this](pdpb::RegionHeartbeatRequest heartbeat) {
+    options_.pd->RegionHeartbeat(std::move(heartbeat));
+  };
+  output.send_split = [this](const std::vector<metapb::Region>& regions) {
+    options_.pd->ReportBatchSplit(regions, [this](const absl::Status& status) {
+      if (!status.ok()) {
+        LOG_WARN(options_.logger, "PD did not hear of a split", {"error", Message(status)});
+      }
+      Enter([this, status] { reporter_.OnSplitAnswered(status); });
+    });
+  };
+  return output;
 }
 
 void RaftStore::AskRegion(RegionId region) {

@@ -15,6 +15,7 @@
 #include "proto/pdpb.pb.h"
 #include "server/port/region_admin.h"
 #include "server/raftstore/peer/peer.h"
+#include "server/raftstore/store/early_messages.h"
 #include "server/raftstore/store/store_output.h"
 
 namespace tikv::server {
@@ -198,7 +199,7 @@ class Store : public RegionNeighbours {
   std::vector<std::unique_ptr<Peer>> graveyard_;  // Destroyed in this round.
   // Files of snapshots that came in this round, by region.
   std::unordered_map<uint64_t, std::shared_ptr<SnapshotFiles>> received_;
-  std::vector<raft_serverpb::RaftMessage> early_messages_;  // For regions that a split will create.
+  EarlyMessages early_messages_;
   std::vector<std::pair<std::string, std::string>> cleaning_;
 
   uint64_t next_token_ = 1;

@@ -144,11 +144,11 @@ void Store::FinishSplit(Peer* parent, const RegionSplit& split,
     if (leads && !restarted) raw->node().Campaign();
     MarkDirty(raw);
   }
-  if (leads) output_->ReportSplit(split.regions);
-  std::vector<raft_serverpb::RaftMessage> early = std::move(early_messages_);
-  early_messages_.clear();
-  for (raft_serverpb::RaftMessage& message : early) {
-    if (peers_.contains(message.region_id())) OnMessage(std::move(message), nullptr, now);
+  // Followers report too: whichever replica leads next must not send a heartbeat of one part
+  // before PD knows them all.
+  output_->ReportSplit(split.regions);
+  for (raft_serverpb::RaftMessage& message : early_messages_.Take(created)) {
+    OnMessage(std::move(message), nullptr, now);
   }
 }
 

@@ -25,7 +25,6 @@ bool MayStartReplica(const eraftpb::Message& message) {
          (message.msg_type() == MessageType::MsgHeartbeat && message.commit() == 0);
 }
 
-constexpr size_t kMaxEarlyMessages = 1024;
 // No group gets that far ahead of one of its members.  Whoever says so would use up the terms that
 // elections need: by jumps of this length, some 2^38 messages.
 constexpr uint64_t kMaxTermJump = uint64_t{1} << 24;
@@ -155,9 +154,9 @@ bool Store::MayCreate(const raft_serverpb::RaftMessage& message) {
   if (Backwards(message.start_key(), message.end_key())) return false;
   if (Overlapping(message.start_key(), message.end_key(), region) != nullptr) {
     // Most likely the child of a split that is still on its way here.
-    if (IsVote(message.message()) && early_messages_.size() < kMaxEarlyMessages) {
+    if (IsVote(message.message())) {
       PROBE("store: a vote for a child comes before the split");
-      early_messages_.push_back(message);
+      early_messages_.Add(message);
     }
     return false;
   }
@@ -174,18 +173,13 @@ size_t Store::Newcomers() const {
 // child would not know who leads, nor get anything, until the next heartbeat.
 void Store::KeepFirstAppend(const raft_serverpb::RaftMessage& message) {
   if (message.message().msg_type() != MessageType::MsgAppend ||
-      early_messages_.size() >= kMaxEarlyMessages) {
+      !early_messages_.HasFrom(message.region_id(), message.message().from())) {
     return;
   }
-  const bool asked =
-      std::any_of(early_messages_.begin(), early_messages_.end(), [&](const auto& m) {
-        return m.region_id() == message.region_id() &&
-               m.message().from() == message.message().from();
-      });
-  if (!asked) return;
-  early_messages_.push_back(message);
+  raft_serverpb::RaftMessage empty = message;
   // The answer to an empty one makes the leader send what is missing.
-  early_messages_.back().mutable_message()->clear_entries();
+  empty.mutable_message()->clear_entries();
+  early_messages_.Add(std::move(empty));
 }
 
 Peer* Store::MaybeCreatePeer(const raft_serverpb::RaftMessage& message, MonotonicTime now) {

@@ -76,6 +76,7 @@ class StoreOutput {
   virtual void ReportRegion(pdpb::RegionHeartbeatRequest heartbeat) = 0;
   // Ids for `keys.size()` new regions.  Answered by Store::OnSplitIds with the same token.
   virtual void AskSplitIds(metapb::Region region, uint32_t count, uint64_t token) = 0;
+  // Called on every replica that applies a split, before any heartbeat of its parts.
   virtual void ReportSplit(std::vector<metapb::Region> regions) = 0;
   // Whether a replica is still wanted.  Answered once, by Store::OnRegionInfo.
   virtual void AskRegion(RegionId region) = 0;

@@ -64,7 +64,7 @@ void Store::Tick(MonotonicTime now) {
   constexpr Duration kSnapshotLife = std::chrono::seconds(30);
   if (Due(now, &last_snapshot_drop_, kSnapshotLife)) {
     for (auto& [id, peer] : peers_) peer->storage().DropIdleSnapshot();
-    early_messages_.clear();
+    early_messages_.Expire();
   }
   if (context_.metrics != nullptr) {
     context_.metrics->ObserveSince(begin, &context_.metrics->process_tick);
