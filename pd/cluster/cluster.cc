@@ -70,7 +70,8 @@ ClusterView Cluster::View() {
             ExtendIds();
             return id.value_or(0);
           },
-          metrics_.get()};
+          metrics_.get(),
+          state_.api_v2() ? &state_.keyspaces : nullptr};
 }
 
 void Cluster::Bootstrap(const metapb::Store& store, const metapb::Region& region, Done done) {
@@ -130,6 +131,8 @@ void Cluster::Founded(const metapb::Cluster& cluster, const metapb::Store& first
                       const metapb::Region& region, int64_t now_s) {
   state_.meta = cluster;
   state_.bootstrap_time_s = now_s;
+  state_.keyspaces.SetBootstrapTime(now_s);
+  CreatePreallocatedKeyspaces();
   state_.stores.Load(first);
   auto info = std::make_shared<RegionInfo>();
   info->meta = region;
@@ -198,7 +201,8 @@ void Cluster::PutStore(const metapb::Store& store, Done done) {
   absl::Status refused;
   {
     std::lock_guard lock(mu_);
-    auto put = state_.stores.Put(store, state_.config.cluster_version(), NowMs());
+    auto put = state_.stores.Put(store, state_.config.cluster_version(), NowMs(),
+                                 state_.config.replication().label_rule());
     if (put.ok()) {
       RaiseClusterVersion();
       PersistStore(**put, std::move(done));

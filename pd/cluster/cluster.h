@@ -122,6 +122,19 @@ class Cluster : public meta::LeaderListener {
   void AskBatchSplit(const metapb::Region& region, uint32_t count,
                      Callback<absl::StatusOr<std::vector<pdpb::SplitID>>> done);
 
+  // A store has applied a split: replaces the region by its parts.  See RegionTable::PutSplit.
+  void ReportSplit(const std::vector<metapb::Region>& parts);
+
+  // --- Keyspaces -------------------------------------------------------------------------------
+  // A store uses API V2.  From now on regions are split at the bounds of keyspaces.
+  void NoteApiV2();
+  // Creates or changes one keyspace and persists the record that `change` returns.
+  void ChangeKeyspace(const std::function<absl::StatusOr<Keyspace>(KeyspaceTable&)>& change,
+                      Callback<absl::StatusOr<Keyspace>> done);
+  // True once regions start at all four bounds of the keyspace, and at once without API V2.  False
+  // after `timeout`, or when leadership ends.
+  void AwaitKeyspaceRegions(uint32_t id, Duration timeout, Callback<bool> done);
+
   // --- Operators -------------------------------------------------------------------------------
   // Builds under the lock, takes the operator up and sends its first order.
   absl::Status AddOperator(
@@ -137,6 +150,8 @@ class Cluster : public meta::LeaderListener {
   // Changes anything under the lock; `change` returns what is to be persisted.
   void Change(const std::function<absl::StatusOr<std::vector<meta::Op>>(ClusterState&)>& change,
               Done done);
+  // Logs sentences about settings that have no effect.
+  void Warn(const std::vector<std::string>& sentences) const;
   const Keys& keys() const { return *keys_; }  // REQUIRES: has served once.
 
  private:
@@ -157,6 +172,8 @@ class Cluster : public meta::LeaderListener {
   // Scheduling, on the executor.
   void Tick();
   void CheckRegions();
+  // Checks the next regions of the patrol; false at the end of the key space.
+  bool PatrolBatch();
   void RunSchedulers();
   void CheckStores();
   void TrackRemoval(const StoreInfo& store);  // REQUIRES: mu_ is held.
@@ -176,6 +193,8 @@ class Cluster : public meta::LeaderListener {
   void Founded(const metapb::Cluster& cluster, const metapb::Store& first,
                const metapb::Region& region, int64_t now_s);
   meta::Op ConfigOp() const;
+  meta::Op KeyspaceOp(const Keyspace& keyspace) const;
+  void CreatePreallocatedKeyspaces();
 
   const Host host_;
   std::unique_ptr<ClusterMetrics> metrics_;  // Null: nobody counts.
@@ -200,6 +219,7 @@ class Cluster : public meta::LeaderListener {
   // Of the executor only:
   std::string patrol_key_;
   MonotonicTime patrol_begin_;
+  int64_t next_patrol_ms_ = 0;
   int64_t next_store_check_ms_ = 0;
   int64_t next_flush_ms_ = 0;
 };

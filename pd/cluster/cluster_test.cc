@@ -476,5 +476,28 @@ TEST_F(ClusterTest, SplitIdsAreFreshAndEpochsAreChecked) {
   EXPECT_TRUE(absl::IsNotFound(ask(stale, 1).status()));
 }
 
+TEST_F(ClusterTest, KeyspacesAndTheApiVersionOutliveTheLeader) {
+  Bootstrap();
+  cluster_->NoteApiV2();
+  absl::StatusOr<Keyspace> created;
+  cluster_->ChangeKeyspace([](KeyspaceTable& table) { return table.Create("a", {}, 1); },
+                           [&](absl::StatusOr<Keyspace> made) { created = std::move(made); });
+  sim_.RunReady();
+  ASSERT_TRUE(created.ok()) << created.status();
+  cluster_->OnLoseLeadership(meta_.leader_term());
+  sim_.RunReady();
+  cluster_->OnBecomeLeader(meta_.leader_term());
+  sim_.RunReady();
+  EXPECT_TRUE(cluster_->With([](ClusterState& s) { return s.api_v2(); }));
+  EXPECT_EQ(cluster_->With([](ClusterState& s) { return s.keyspaces.ByName("a"); })->id(), 1u);
+
+  std::optional<bool> split;
+  cluster_->AwaitKeyspaceRegions(1, seconds(1), [&](bool done) { split = done; });
+  sim_.RunFor(milliseconds(900));
+  EXPECT_FALSE(split.has_value());
+  sim_.RunFor(milliseconds(200));
+  EXPECT_EQ(split, false) << "no store carries the split out";
+}
+
 }  // namespace
 }  // namespace tikv::pd

@@ -12,9 +12,7 @@ namespace {
 constexpr size_t kMaxServices = 10'000;
 
 absl::Status CheckId(const std::string& id) {
-  if (!id.empty() && id.size() <= 256 && id.find_first_of(std::string("/\0", 2)) == id.npos) {
-    return absl::OkStatus();
-  }
+  if (!id.empty() && id.size() <= 256) return absl::OkStatus();
   return InvalidArgument("[PD:common:ErrInvalidArgument]invalid argument for barrierID, value: {}",
                          id.substr(0, 64));
 }
@@ -64,7 +62,8 @@ absl::StatusOr<GcState::ServiceUpdate> GcState::UpdateService(const std::string&
   if (ttl_s <= 0) {
     changed = services_.erase(id) > 0;
   } else if (safe_point >= now.min.safe_point) {
-    if (!services_.contains(id) && services_.size() >= kMaxServices) {
+    const auto live = [&](const auto& service) { return service.second.expired_at_s >= now_s; };
+    if (!services_.contains(id) && std::ranges::count_if(services_, live) >= int{kMaxServices}) {
       return ResourceExhausted("too many service safe points");
     }
     services_[id] = {safe_point, Expiry(ttl_s, now_s)};
@@ -73,6 +72,16 @@ absl::StatusOr<GcState::ServiceUpdate> GcState::UpdateService(const std::string&
   ServiceUpdate out = Min(now_s);
   out.changed = changed;
   return out;
+}
+
+std::vector<std::string> GcState::DropExpiredServices(int64_t now_s) {
+  constexpr size_t kAtOnce = 16;
+  std::vector<std::string> dropped;
+  for (const auto& [id, point] : services_) {
+    if (point.expired_at_s < now_s && dropped.size() < kAtOnce) dropped.push_back(id);
+  }
+  for (const std::string& id : dropped) services_.erase(id);
+  return dropped;
 }
 
 absl::StatusOr<ServiceSafePoint> GcState::SetBarrier(Barrier kind, const std::string& id,

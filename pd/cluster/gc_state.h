@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace tikv::pd {
 
@@ -46,6 +47,9 @@ class GcState {
   // with a TTL that ends.
   absl::StatusOr<ServiceUpdate> UpdateService(const std::string& id, int64_t ttl_s,
                                               uint64_t safe_point, int64_t now_s);
+  // Forgets a few services that have expired and returns their ids.  Jobs register under a new id
+  // each, and one that crashes never withdraws it.
+  std::vector<std::string> DropExpiredServices(int64_t now_s);
   void RemoveService(const std::string& id) { services_.erase(id); }
   // The lowest that has not expired; gc_worker at 0 when there is none.
   ServiceUpdate Min(int64_t now_s) const;

@@ -11,7 +11,7 @@ TEST(GcState, BarriersHoldTheTransactionSafePoint) {
   using Barrier = GcState::Barrier;
   ASSERT_TRUE(gc.AdvanceTxn(100, 0).ok());
   EXPECT_FALSE(gc.SetBarrier(Barrier::kOfKeyspace, "late", 99, 10, 0).ok());
-  EXPECT_FALSE(gc.SetBarrier(Barrier::kOfKeyspace, "a/b", 200, 10, 0).ok());
+  EXPECT_FALSE(gc.SetBarrier(Barrier::kOfKeyspace, "", 200, 10, 0).ok());
   EXPECT_FALSE(gc.SetBarrier(Barrier::kOfKeyspace, "gc_worker", 200, 10, 0).ok());
   EXPECT_FALSE(gc.SetBarrier(Barrier::kOfKeyspace, "b", 200, 0, 0).ok());
   ASSERT_TRUE(gc.SetBarrier(Barrier::kOfKeyspace, "b", 200, 10, 0).ok());
@@ -44,6 +44,16 @@ TEST(GcState, SafePointsRiseAndServicesHoldThem) {
   EXPECT_FALSE(gc.AdvanceTxn(199, 0).ok());
   EXPECT_FALSE(gc.AdvanceGc(201).ok());
   EXPECT_EQ(*gc.AdvanceGc(200), 100u);
+}
+
+TEST(GcState, ExpiredServicesDoNotCountAgainstTheLimit) {
+  GcState gc;
+  for (int i = 0; i < 10'000; ++i) gc.LoadService(std::to_string(i), {1, /*expired_at_s=*/10});
+  EXPECT_FALSE(gc.UpdateService("backup/job", 10, 1, 5).ok());
+  EXPECT_TRUE(gc.UpdateService("backup/job", 10, 1, 11).ok());
+  while (!gc.DropExpiredServices(11).empty()) {
+  }
+  EXPECT_EQ(gc.services().size(), 1u);
 }
 
 }  // namespace

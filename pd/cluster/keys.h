@@ -32,6 +32,8 @@ class Keys {
   std::string TxnSafePoint() const { return root_ + "gc/txn_safe_point"; }
   std::string ServiceSafePoints() const { return root_ + "gc/safe_point/service/"; }
   std::string GlobalBarriers() const { return root_ + "gc/global_gc_barriers/"; }
+  std::string Keyspaces() const { return root_ + "keyspaces/meta/"; }
+  std::string Keyspace(uint32_t id) const;
   std::string Marker(const std::string& name) const { return root_ + "cluster/markers/" + name; }
 
  private:

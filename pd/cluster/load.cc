@@ -4,11 +4,12 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
-#include "lib/config/literal.h"
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
 #include "pd/cluster/cluster.h"
+#include "pd/core/config_file.h"
 #include "pd/core/json.h"
+#include "pd/schedule/scheduler_keys.h"
 
 namespace tikv::pd {
 namespace {
@@ -33,13 +34,6 @@ std::optional<ServiceSafePoint> ReadSafePoint(std::string_view text) {
   if (!json.ok() || !json->is_object()) return std::nullopt;
   return ServiceSafePoint{JsonMember(*json, "safe_point", uint64_t{0}),
                           JsonMember(*json, "expired_at", int64_t{0})};
-}
-
-// The sections of the configuration file that can change at run time count until they are first
-// changed then; what does not fit was warned about when the file was read.
-void LoadFile(const std::string& toml, Config* config) {
-  auto table = config::ParseToml(toml, "configuration file");
-  if (table.ok()) config->Load(config::WriteJson(*table)).IgnoreError();
 }
 
 std::string After(const std::string& key, const std::string& prefix) {
@@ -73,7 +67,7 @@ void Cluster::Load(uint64_t term) {
   std::lock_guard lock(mu_);
   if (host_.meta->leader_term() != term) return;
   wall_ahead_nanos_ = host_.clock->Wall().nanos - host_.clock->Now().nanos;
-  next_store_check_ms_ = next_flush_ms_ = 0;
+  next_store_check_ms_ = next_flush_ms_ = next_patrol_ms_ = 0;
   writer_.Recover();
   fresh.checker = ReplicaChecker(&state_.operators);
   state_ = std::move(fresh);
@@ -85,6 +79,7 @@ void Cluster::Load(uint64_t term) {
   term_ = term;
   bootstrapped_ = state_.bootstrapped;
   ExtendIds();
+  if (state_.bootstrapped) CreatePreallocatedKeyspaces();
   // Of this term only: leadership may go and come back before the first is due.
   host_.executor->PostAfter(kTick, [this, term] {
     if (term_ == term) Tick();
@@ -99,6 +94,11 @@ void Cluster::Trouble(const absl::Status& why) {
     trouble_ = text;
   }
   if (!why.ok() && host_.report) host_.report("leads but cannot serve", text);
+}
+
+void Cluster::Warn(const std::vector<std::string>& sentences) const {
+  if (!host_.warn) return;
+  for (const std::string& sentence : sentences) host_.warn(sentence);
 }
 
 void Cluster::Restore() {
@@ -145,12 +145,14 @@ void Cluster::FinishRestore(uint64_t term) {
   state_.config = fresh.config;
   state_.stores = std::move(fresh.stores);
   state_.schedulers = std::move(fresh.schedulers);
+  state_.keyspaces = std::move(fresh.keyspaces);
   state_.gc = std::move(fresh.gc);
   state_.external_ts = fresh.external_ts;
   state_.markers = std::move(fresh.markers);
   bootstrapped_ = state_.bootstrapped;
   writer_.Recover();
   ExtendIds();
+  if (state_.bootstrapped) CreatePreallocatedKeyspaces();
 }
 
 void Cluster::Unload(uint64_t term) {
@@ -188,7 +190,9 @@ absl::Status Cluster::LoadRecords(ClusterState* state, std::string* first_region
   ASSIGN_OR_RETURN(meta::RangeResult all,
                    host_.meta->RangeLocal(meta::KeyRange::Prefix(keys_->root())));
   std::map<std::string, std::string> schedulers;
-  LoadFile(host_.config_text, &state->config);
+  // pd-server does not start with a file that this refuses.
+  const FileConfig file = ReadFileConfig(host_.config_text, "file").value_or(FileConfig());
+  state->config = file.config;
   for (const meta::KeyValue& kv : all.kvs) {
     if (kv.key.starts_with(keys_->Regions())) {
       *first_region = kv.value;
@@ -208,6 +212,7 @@ absl::Status Cluster::LoadRecords(ClusterState* state, std::string* first_region
         Fraction(kv.value);
   }
   LoadSchedulers(state, schedulers);
+  Warn(file.OverriddenBy(state->config));
   return absl::OkStatus();
 }
 
@@ -218,11 +223,14 @@ absl::Status Cluster::LoadRecord(const meta::KeyValue& kv, ClusterState* state) 
     state->bootstrapped = true;
   } else if (kv.key == keys_->BootstrapTime()) {
     state->bootstrap_time_s = static_cast<int64_t>(Number(kv.value));
+    state->keyspaces.SetBootstrapTime(state->bootstrap_time_s);
   } else if (kv.key == keys_->AllocId()) {
     if (kv.value.size() != 8) return DataLoss("it is not 8 bytes long");
     state->ids.Reset(GetBig64(kv.value));
   } else if (kv.key == keys_->Config()) {
-    return state->config.Load(kv.value);
+    Config::Notes notes;
+    RETURN_IF_ERROR(state->config.Load(kv.value, &notes));
+    Warn(notes);
   } else if (kv.key == keys_->ExternalTimestamp()) {
     state->external_ts = Number(kv.value);
   } else if (kv.key == keys_->GcSafePoint()) {
@@ -241,6 +249,10 @@ absl::Status Cluster::LoadRecord(const meta::KeyValue& kv, ClusterState* state) 
     metapb::Store store;
     if (!store.ParseFromString(kv.value) || store.id() == 0) return bad;
     state->stores.Load(std::move(store));
+  } else if (kv.key.starts_with(keys_->Keyspaces())) {
+    Keyspace keyspace;
+    if (!keyspace.ParseFromString(kv.value) || keyspace.name().empty()) return bad;
+    state->keyspaces.Load(std::move(keyspace));
   } else if (kv.key.starts_with(keys_->Marker(""))) {
     state->markers.insert(After(kv.key, keys_->Marker("")));
   }
@@ -249,20 +261,21 @@ absl::Status Cluster::LoadRecord(const meta::KeyValue& kv, ClusterState* state) 
 
 void Cluster::LoadSchedulers(ClusterState* state,
                              const std::map<std::string, std::string>& configs) const {
-  std::vector<std::string> names;
+  std::vector<std::string> notes;
   for (const auto& entry : state->config.Section("schedule").at("schedulers-v2")) {
-    if (!entry.is_object() || JsonMember(entry, "disable", false)) continue;
-    const std::string type = JsonMember(entry, "type", std::string());
-    names.push_back((type == "hot-region" ? "balance-hot-region" : type) + "-scheduler");
-  }
-  for (const std::string& name : names) {
-    auto scheduler = NewScheduler(name);
-    if (scheduler == nullptr || state->FindScheduler(name) != nullptr) continue;
-    if (auto config = configs.find(name); config != configs.end()) {
+    auto scheduler = SchedulerOfEntry(entry, &notes);
+    if (scheduler == nullptr) continue;
+    // A file has one entry for each store of evict-leader and grant-leader.
+    if (SchedulerEntry* first = state->FindScheduler(scheduler->name())) {
+      for (const StoreId store : scheduler->Stores()) first->scheduler->AddStore(store);
+      continue;
+    }
+    if (auto config = configs.find(scheduler->name()); config != configs.end()) {
       scheduler->Load(ParseJson(config->second).value_or(Scheduler::Json()));
     }
     state->schedulers.push_back({std::move(scheduler)});
   }
+  Warn(notes);
 }
 
 void Cluster::ChangeSchedulers(const std::function<absl::Status(ClusterState&)>& change,

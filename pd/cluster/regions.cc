@@ -20,6 +20,7 @@ bool HasPeer(const RegionInfo& r, const metapb::Peer& leader) {
 
 // What a region of sane size never exceeds; bounds what one message can make us keep.
 constexpr int kMaxPeers = 256;
+constexpr uint32_t kMaxSplits = 10'000;  // Of one region at a time.
 
 }  // namespace
 
@@ -132,7 +133,6 @@ void Cluster::DropAllRegions() {
 
 void Cluster::AskBatchSplit(const metapb::Region& region, uint32_t count,
                             Callback<absl::StatusOr<std::vector<pdpb::SplitID>>> done) {
-  constexpr uint32_t kMaxSplits = 10'000;
   absl::Status refused;
   {
     std::lock_guard lock(mu_);
@@ -165,6 +165,19 @@ void Cluster::AskBatchSplit(const metapb::Region& region, uint32_t count,
              }
              std::move(done)(std::move(ids));
            });
+}
+
+void Cluster::ReportSplit(const std::vector<metapb::Region>& parts) {
+  const bool usable = std::ranges::all_of(parts, [](const metapb::Region& part) {
+    return part.id() != 0 && part.peers_size() > 0 && part.peers_size() <= kMaxPeers &&
+           (part.end_key().empty() || part.start_key() < part.end_key());
+  });
+  if (!usable || parts.size() > kMaxSplits + 1) return;
+  std::lock_guard lock(mu_);
+  const RegionTable::Split split = state_.regions.PutSplit(parts);
+  if (cache_ == nullptr) return;
+  for (const RegionPtr& part : split.added) cache_->Save(part);
+  for (const RegionPtr& gone : split.removed) cache_->Remove(gone->id());
 }
 
 absl::Status Cluster::AddOperator(

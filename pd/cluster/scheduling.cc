@@ -47,9 +47,21 @@ void Cluster::UpdatePrepared() {
 }
 
 void Cluster::CheckRegions() {
+  const int64_t now = NowMs();
+  const int64_t interval_ms = std::max<int64_t>(
+      1, With([](ClusterState& s) { return s.config.schedule().patrol_interval_ms; }));
+  // The batches that have become due since the last tick, but no region twice.
+  next_patrol_ms_ = std::clamp(next_patrol_ms_, now - kTickMs, now + interval_ms);
+  while (next_patrol_ms_ <= now) {
+    next_patrol_ms_ += interval_ms;
+    if (!PatrolBatch()) break;
+  }
+}
+
+bool Cluster::PatrolBatch() {
   constexpr int64_t kBatch = 128;
   std::lock_guard lock(mu_);
-  if (!state_.prepared) return;
+  if (!state_.prepared) return false;
   if (patrol_key_.empty()) patrol_begin_ = host_.clock->Now();
   const ClusterView view = View();
   auto regions = state_.regions.Scan(patrol_key_, "", kBatch);
@@ -60,6 +72,7 @@ void Cluster::CheckRegions() {
   if (metrics_ != nullptr && patrol_key_.empty()) {
     metrics_->SetPatrolTime(host_.clock->Now() - patrol_begin_);
   }
+  return !patrol_key_.empty();
 }
 
 void Cluster::RunSchedulers() {

@@ -11,6 +11,7 @@
 #include "pd/cluster/id_allocator.h"
 #include "pd/cluster/progress.h"
 #include "pd/core/config.h"
+#include "pd/core/keyspace.h"
 #include "pd/core/region_table.h"
 #include "pd/core/store.h"
 #include "pd/schedule/checker.h"
@@ -19,6 +20,9 @@
 #include "proto/metapb.pb.h"
 
 namespace tikv::pd {
+
+// Set for good once a store has said that it uses API V2.
+inline constexpr char kApiV2Marker[] = "api-v2";
 
 // A scheduler with when it runs next.
 struct SchedulerEntry {
@@ -38,6 +42,7 @@ struct ClusterState {
   Config config;
   StoreTable stores;
   RegionTable regions;
+  KeyspaceTable keyspaces;
   OperatorController operators;
   ReplicaChecker checker{&operators};
   std::vector<SchedulerEntry> schedulers;
@@ -46,10 +51,11 @@ struct ClusterState {
   RemovalProgress removals;
   std::map<uint64_t, uint64_t> min_resolved_ts;  // By store.
   uint64_t external_ts = 0;
-  std::set<std::string> markers;  // "snapshot-recovering", "pitr-restore-mode"
+  std::set<std::string> markers;  // "snapshot-recovering", "pitr-restore-mode", kApiV2Marker
   int64_t leader_since_ms = 0;
   bool prepared = false;  // Regions enough have been reported to schedule.
 
+  bool api_v2() const { return markers.contains(kApiV2Marker); }
   SchedulerEntry* FindScheduler(std::string_view name);
   // Two regions, or one that is fully replicated.
   bool Initialized() const;

@@ -4,7 +4,9 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
+#include "lib/config/literal.h"
 #include "pd/core/config_defaults.h"
+#include "pd/core/config_keys.h"
 #include "pd/core/duration.h"
 #include "pd/core/json.h"
 #include "pd/core/store.h"
@@ -15,6 +17,7 @@ namespace {
 using Json = Config::Json;
 
 constexpr std::string_view kFlatSections[] = {"schedule", "replication", "pd-server"};
+constexpr std::string_view kDisablePrefix = "schedule.disable-";
 
 const char* TypeName(const Json& v) {
   if (v.is_string()) return "string";
@@ -52,10 +55,11 @@ absl::StatusOr<Json> ConvertString(std::string_view section, std::string_view it
                                    const Json& current, const Json& value) {
   if (IsSwitch(current)) {
     if (value.is_boolean()) return Json(value.get<bool>() ? "true" : "false");
-    if (IsSwitch(value)) return value;
+    const Json word = value.is_string() ? Json(config::Lowercase(value.get<std::string>())) : value;
+    if (IsSwitch(word)) return word;
     return WrongType(value, section, item, "bool");
   }
-  if (item == "location-labels" && value.is_array()) {
+  if ((item == "location-labels" || item == "runtime-services") && value.is_array()) {
     std::string joined;
     for (const Json& label : value) {
       if (!label.is_string()) return WrongType(label, section, item, "string");
@@ -71,6 +75,12 @@ absl::StatusOr<Json> ConvertString(std::string_view section, std::string_view it
                              value.get_ref<const std::string&>().substr(0, 64));
     }
     return Json(FormatDuration(*nanos));
+  }
+  if (item == "leader-schedule-policy" || item == "replication-mode") {
+    std::string word = config::Lowercase(value.get<std::string>());
+    std::replace(word.begin(), word.end(), '_', '-');
+    return word.empty() ? Config::Defaults().at(std::string(section)).at(std::string(item))
+                        : Json(word);
   }
   return value;
 }
@@ -143,6 +153,9 @@ absl::Status CheckRanges(const Json& doc) {
   if (s.at("tolerant-size-ratio").get<double>() < 0) {
     return FailedPrecondition("tolerant-size-ratio should be non-negative");
   }
+  if (s.at("store-balance-rate").get<double>() < 0) {
+    return FailedPrecondition("store-balance-rate should be non-negative");
+  }
   if (low < 0 || low > 1) return FailedPrecondition("low-space-ratio should between 0 and 1");
   if (high < 0 || high > 1) return FailedPrecondition("high-space-ratio should between 0 and 1");
   if (low <= high) {
@@ -169,7 +182,7 @@ absl::Status CheckRanges(const Json& doc) {
     return FailedPrecondition("invalid replication mode: {}", mode.substr(0, 64));
   }
   if (!ValidLabelProperties(doc.at("label-property"))) {
-    return FailedPrecondition("label-property is invalid");
+    return FailedPrecondition("label-property is invalid: expected lists of key and value");
   }
   return absl::OkStatus();
 }
@@ -191,22 +204,85 @@ absl::Status SetItem(Json* doc, std::string_view section, const std::string& ite
   return absl::OkStatus();
 }
 
-struct Place {
-  std::string section, item;
-};
+// A key without its section is looked up in those that the original searches.
+std::string FullKey(const std::string& key) {
+  for (const std::string_view section : kFlatSections) {
+    std::string full = fmt::format("{}.{}", section, key);
+    if (ConfigKeys().Find(full) != nullptr) return full;
+  }
+  return key;
+}
 
-// Where a flat key lives.  "schedule.x" names its section; "x" is looked up.
-absl::StatusOr<Place> Locate(const Json& doc, const std::string& key) {
-  if (auto dot = key.find('.'); dot != key.npos) {
-    const std::string section = key.substr(0, dot);
-    if (doc.contains(section) && doc.at(section).is_object())
-      return Place{section, key.substr(dot + 1)};
+absl::Status NoSuchItem(const std::string& key) {
+  const size_t dot = key.find('.');
+  const bool in_section = dot != key.npos && Config::Defaults().contains(key.substr(0, dot));
+  std::string suggestion;
+  for (const char* section : {"", "schedule.", "replication."}) {
+    const std::string text = ConfigKeys().DescribeUnknown(section + key.substr(0, 128));
+    if (const size_t at = text.rfind("; did you mean "); at != text.npos) {
+      suggestion = text.substr(at);
+    }
+    if (!suggestion.empty() || dot != key.npos) break;
   }
-  for (std::string_view section : kFlatSections) {
-    if (doc.at(std::string(section)).contains(key)) return Place{std::string(section), key};
+  return InvalidArgument("config item {} not found{}", key.substr(in_section ? dot + 1 : 0, 128),
+                         suggestion);
+}
+
+// The file's list adds to the default schedulers; an entry of a default type takes its place.
+absl::StatusOr<Json> WithDefaultSchedulers(const Json& listed) {
+  const auto is_entry = [](const Json& entry) {
+    return entry.is_object() && entry.contains("type");
+  };
+  if (!listed.is_array() || !std::all_of(listed.begin(), listed.end(), is_entry)) {
+    return WrongType(listed, "schedule", "schedulers", "array of schedulers");
   }
-  if (key == "cluster-version") return Place{"", key};
-  return InvalidArgument("config item {} not found", key.substr(0, 128));
+  Json all = listed;
+  for (const Json& standard : Config::Defaults().at("schedule").at("schedulers-v2")) {
+    const auto same = [&](const Json& entry) { return entry.at("type") == standard.at("type"); };
+    if (std::none_of(listed.begin(), listed.end(), same)) all.push_back(standard);
+  }
+  return all;
+}
+
+// `value` of the older spelling `key`, as its stored key takes it.
+absl::StatusOr<Json> Respelled(const std::string& key, const Json& value) {
+  if (key == "schedule.schedulers") return WithDefaultSchedulers(value);
+  ASSIGN_OR_RETURN(const Json disabled, ConvertString("schedule", key, "false", value));
+  return Json(disabled == "false");
+}
+
+// A key with a rule that the document does not hold: a member's own, or one without effect.
+absl::Status ReviewOutsider(const std::string& key, const Json& value, Config::Notes* notes) {
+  const config::KeyRule::Kind kind = ConfigKeys().Find(key)->kind;
+  if (kind == config::KeyRule::Kind::kWorks || kind == config::KeyRule::Kind::kRenamed) {
+    return InvalidArgument(
+        "config item {} cannot be changed online: set it in the file and restart", key);
+  }
+  return ReviewChanges(ConfigKeys(), "", Json(), Json::object({{key, value}}), notes);
+}
+
+// `key` is dotted and names its section.
+absl::Status SetKey(Json* doc, const std::string& key, const Json& value, Config::Notes* notes) {
+  if (const std::string stored = Config::StoredKey(key); stored != key) {
+    ASSIGN_OR_RETURN(const Json respelled, Respelled(key, value));
+    return SetKey(doc, stored, respelled, notes);
+  }
+  if (key == "cluster-version") {
+    if (!value.is_string()) return WrongType(value, "config", key, "string");
+    ASSIGN_OR_RETURN(const Version version, Version::Parse(value.get<std::string>()));
+    (*doc)[key] = version.Text();
+    return absl::OkStatus();
+  }
+  const size_t dot = key.find('.');
+  const std::string section = key.substr(0, dot), item = dot == key.npos ? "" : key.substr(dot + 1);
+  if (key == "label-property.reject-leader") (*doc)[section].emplace(item, Json::array());
+  if (doc->contains(section) && doc->at(section).contains(item)) {
+    return SetItem(doc, section, item, value);
+  }
+  if (ConfigKeys().Find(key) == nullptr) return NoSuchItem(key);
+  if (section != "replication-mode") return ReviewOutsider(key, value, notes);
+  return SetItem(doc, section, "dr-auto-sync",
+                 Json::object({{key.substr(key.rfind('.') + 1), value}}));
 }
 
 absl::Status NotAnObject(const Json& items) {
@@ -237,7 +313,7 @@ ScheduleConfig TypedSchedule(const Json& s) {
   c.leader_schedule_limit = number("leader-schedule-limit");
   c.region_schedule_limit = number("region-schedule-limit");
   c.replica_schedule_limit = number("replica-schedule-limit");
-  c.max_waiting_operator = number("scheduler-max-waiting-operator");
+  c.hot_region_schedule_limit = number("hot-region-schedule-limit");
   c.max_merge_region_size = number("max-merge-region-size");
   c.max_store_down_ms = ms("max-store-down-time");
   c.max_store_preparing_ms = ms("max-store-preparing-time");
@@ -254,8 +330,10 @@ ScheduleConfig TypedSchedule(const Json& s) {
   c.joint_consensus = on("enable-joint-consensus");
   c.allow_split = on("enable-tikv-split-region");
   c.halted = on("halt-scheduling");
+  // As in the original, 0 stands for the default.
+  if (const double rate = ratio("store-balance-rate"); rate > 0) c.default_limit = {rate, rate};
   for (const auto& [store, limit] : s.at("store-limit").items()) {
-    StoreLimit& l = c.store_limit[std::stoull(store)];
+    StoreLimit& l = c.store_limit[std::stoull(store)] = c.default_limit;
     l.add_peer = limit.value("add-peer", l.add_peer);
     l.remove_peer = limit.value("remove-peer", l.remove_peer);
   }
@@ -280,12 +358,14 @@ Config::Config(const Config& other)
     : document_(std::make_unique<Json>(*other.document_)),
       temporary_(other.temporary_),
       schedule_(other.schedule_),
-      replication_(other.replication_) {}
+      replication_(other.replication_),
+      reject_leader_(other.reject_leader_) {}
 Config& Config::operator=(const Config& other) {
   *document_ = *other.document_;
   temporary_ = other.temporary_;
   schedule_ = other.schedule_;
   replication_ = other.replication_;
+  reject_leader_ = other.reject_leader_;
   return *this;
 }
 
@@ -301,7 +381,22 @@ Version Config::cluster_version() const {
   return Version::Parse(Section("cluster-version").get<std::string>()).value_or(Version{});
 }
 
-std::string Config::key_type() const { return Section("pd-server").at("key-type"); }
+int64_t Config::max_reset_ts_gap_ms() const {
+  const std::string gap = Section("pd-server").at("max-gap-reset-ts");
+  return ParseDuration(gap).value_or(0) / 1'000'000;
+}
+
+bool Config::blocks_safe_point_v1() const {
+  return Section("pd-server").at("block-safe-point-v1") == "true";
+}
+
+std::string Config::StoredKey(const std::string& key) {
+  if (key == "schedule.schedulers") return "schedule.schedulers-v2";
+  const config::KeyRule* rule = ConfigKeys().Find(key);
+  const bool inverse = key.starts_with(kDisablePrefix) && rule != nullptr &&
+                       rule->kind == config::KeyRule::Kind::kWorks;
+  return inverse ? "schedule.enable-" + key.substr(kDisablePrefix.size()) : key;
+}
 
 void Config::Refresh() {
   Json schedule = document_->at("schedule");
@@ -314,40 +409,50 @@ void Config::Refresh() {
   replication_.location_labels = SplitLabels(r.at("location-labels").get<std::string>());
   replication_.strictly_match_label = r.at("strictly-match-label") == "true";
   replication_.isolation_level = r.at("isolation-level").get<std::string>();
+  reject_leader_.clear();
+  for (const Json& label : document_->at("label-property").value("reject-leader", Json::array())) {
+    reject_leader_.emplace_back(label.at("key"), label.at("value"));
+  }
 }
 
-absl::Status Config::Update(const Json& items) {
+absl::Status Config::Commit(Json next, Notes* notes) {
+  RETURN_IF_ERROR(CheckRanges(next));
+  Notes unread;
+  RETURN_IF_ERROR(
+      ReviewChanges(ConfigKeys(), "", *document_, next, notes != nullptr ? notes : &unread));
+  if (notes != nullptr &&
+      next.at("schedule").at("schedulers-v2") != Section("schedule").at("schedulers-v2")) {
+    notes->push_back(
+        "the list of schedulers has no effect until PD's leader changes: use "
+        "/pd/api/v1/schedulers");
+  }
+  *document_ = std::move(next);
+  Refresh();
+  return absl::OkStatus();
+}
+
+absl::Status Config::Update(const Json& items, Notes* notes) {
   if (!items.is_object()) return NotAnObject(items);
   Json next = *document_;
+  Notes unread;
   for (const auto& [key, value] : items.items()) {
-    ASSIGN_OR_RETURN(Place place, Locate(next, key));
-    if (place.section.empty()) {
-      if (!value.is_string()) return WrongType(value, "config", key, "string");
-      ASSIGN_OR_RETURN(Version v, Version::Parse(value.get<std::string>()));
-      next["cluster-version"] = v.Text();
-      continue;
-    }
-    RETURN_IF_ERROR(SetItem(&next, place.section, place.item, value));
+    RETURN_IF_ERROR(SetKey(&next, FullKey(key), value, notes != nullptr ? notes : &unread));
   }
-  RETURN_IF_ERROR(CheckRanges(next));
-  *document_ = std::move(next);
-  Refresh();
-  return absl::OkStatus();
+  return Commit(std::move(next), notes);
 }
 
-absl::Status Config::UpdateSection(std::string_view section, const Json& items) {
+absl::Status Config::UpdateSection(std::string_view section, const Json& items, Notes* notes) {
   if (!items.is_object()) return NotAnObject(items);
   Json next = *document_;
+  Notes unread;
   for (const auto& [item, value] : items.items()) {
-    RETURN_IF_ERROR(SetItem(&next, section, item, value));
+    RETURN_IF_ERROR(SetKey(&next, fmt::format("{}.{}", section, item), value,
+                           notes != nullptr ? notes : &unread));
   }
-  RETURN_IF_ERROR(CheckRanges(next));
-  *document_ = std::move(next);
-  Refresh();
-  return absl::OkStatus();
+  return Commit(std::move(next), notes);
 }
 
-absl::Status Config::SetTemporary(const Json& items, int64_t until_ms) {
+absl::Status Config::SetTemporary(const Json& items, int64_t until_ms, Notes* notes) {
   if (!items.is_object()) return NotAnObject(items);
   std::vector<Temporary> fresh;
   Json checked = *document_;
@@ -358,6 +463,9 @@ absl::Status Config::SetTemporary(const Json& items, int64_t until_ms) {
     const std::string item = key.substr(key.find('.') + 1);
     RETURN_IF_ERROR(SetItem(&checked, "schedule", item, value));
     fresh.push_back({"schedule", item, checked.at("schedule").at(item).dump(), until_ms});
+  }
+  if (notes != nullptr && until_ms > 0) {
+    RETURN_IF_ERROR(ReviewChanges(ConfigKeys(), "", *document_, checked, notes));
   }
   for (Temporary& t : fresh) {
     std::erase_if(temporary_, [&](const Temporary& old) { return old.item == t.item; });
@@ -380,11 +488,13 @@ absl::Status Config::SetClusterVersion(std::string_view version) {
 }
 
 absl::Status Config::SetLabelProperty(const std::string& type, const std::string& action,
-                                      const std::string& key, const std::string& value) {
+                                      const std::string& key, const std::string& value,
+                                      Notes* notes) {
   if (type.size() + key.size() + value.size() > 1024) {
     return FailedPrecondition("label property is too long");
   }
-  Json& properties = (*document_)["label-property"];
+  Json next = *document_;
+  Json& properties = next["label-property"];
   const Json label = {{"key", key}, {"value", value}};
   if (action == "set") {
     Json& list = properties[type];
@@ -397,16 +507,12 @@ absl::Status Config::SetLabelProperty(const std::string& type, const std::string
   } else {
     return FailedPrecondition("unknown action {}", action.substr(0, 64));
   }
-  return absl::OkStatus();
+  return Commit(std::move(next), notes);
 }
 
 bool Config::RejectsLeader(const StoreInfo& store) const {
-  const Json& properties = Section("label-property");
-  auto list = properties.find("reject-leader");
-  if (list == properties.end()) return false;
-  return std::any_of(list->begin(), list->end(), [&](const Json& label) {
-    const std::string& value = label.at("value").get_ref<const std::string&>();
-    return !value.empty() && store.Label(label.at("key").get_ref<const std::string&>()) == value;
+  return std::ranges::any_of(reject_leader_, [&](const auto& label) {
+    return !label.second.empty() && store.Label(label.first) == label.second;
   });
 }
 
@@ -428,16 +534,16 @@ std::string Config::Serialize() const {
   return document_->dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
-absl::Status Config::Load(std::string_view text) {
+absl::Status Config::Load(std::string_view text, Notes* notes) {
   const absl::StatusOr<Json> stored = ParseJson(text);
   if (!stored.ok() || !stored->is_object()) {
     return DataLoss("the stored configuration is no JSON object");
   }
-  Json next = Defaults();
+  Json next = *document_;
   for (const auto& [section, defaults] : Defaults().items()) {
     auto it = stored->find(section);
     if (it == stored->end()) continue;
-    // What an older or newer release wrote in another shape keeps its default.
+    // What an older or newer release wrote in another shape is left out.
     if (section == "label-property" || section == "cluster-version") {
       const bool fits = section == "label-property" ? ValidLabelProperties(*it) : it->is_string();
       if (fits) next[section] = *it;
@@ -446,6 +552,16 @@ absl::Status Config::Load(std::string_view text) {
     if (!it->is_object()) continue;
     for (const auto& [item, value] : it->items()) {
       SetItem(&next, section, item, value).IgnoreError();
+    }
+  }
+  if (Json& mode = next["replication-mode"]["replication-mode"]; mode == "dr-auto-sync") {
+    mode = "majority";
+    if (notes != nullptr) {
+      notes->push_back(
+          "the stored replication-mode dr-auto-sync IS NOT IN FORCE and never was: it is not "
+          "built, "
+          "and writes are acknowledged by any majority of replicas; the cluster runs in mode "
+          "majority");
     }
   }
   RETURN_IF_ERROR(CheckRanges(next));

@@ -133,7 +133,7 @@ TEST(Config, KnowsItsDefaults) {
   EXPECT_EQ(c.schedule().max_store_down_ms, 30 * 60'000);
   EXPECT_TRUE(c.schedule().joint_consensus);
   EXPECT_EQ(c.replication().max_replicas, 3u);
-  EXPECT_EQ(c.key_type(), "table");
+  EXPECT_EQ(c.max_reset_ts_gap_ms(), 86'400'000);
 }
 
 TEST(Config, TakesValuesOfTheRightKind) {
@@ -250,6 +250,28 @@ TEST(JsonOfOthers, IsReadByType) {
   EXPECT_TRUE(JsonMember(json, "flag", false));
   EXPECT_FALSE(JsonMember(json, "list", false));
   EXPECT_EQ(JsonMember(Json::array({1}), "text", std::string("none")), "none") << "no object";
+}
+
+TEST(StoreTable, StrictLabelsMustMatchTheLocationLabels) {
+  const LabelRule rule{true, {"zone"}};
+  StoreTable table;
+  metapb::Store store;
+  store.set_id(1);
+  store.set_address("s1");
+  store.set_version("8.5.0");
+  EXPECT_FALSE(table.Put(store, {}, 1, rule).ok()) << "a label is missing";
+  EXPECT_EQ(table.Find(StoreId(1)), nullptr);
+  Label(&store, "zone", "z1");
+  Label(&store, "engine", "tiflash");
+  ASSERT_TRUE(table.Put(store, {}, 1, rule).ok());
+  EXPECT_FALSE(table.SetLabels(StoreId(1), {{"rack", "r1"}}, false, rule).ok());
+  EXPECT_FALSE(table.DeleteLabel(StoreId(1), "zone", rule).ok());
+  EXPECT_EQ(table.Find(StoreId(1))->meta.labels_size(), 2);
+  store.clear_labels();
+  EXPECT_TRUE(table.Put(store, {}, 1, rule).ok()) << "it keeps the labels that it has";
+  Label(&store, "rack", "r1");
+  EXPECT_FALSE(table.Put(store, {}, 1, rule).ok());
+  EXPECT_TRUE(table.Put(store, {}, 1, {false, {"zone"}}).ok());
 }
 
 }  // namespace

@@ -31,7 +31,7 @@ struct RegionInfo {
   uint64_t read_queries = 0, write_queries = 0;
   uint64_t cpu_usage = 0;
   uint64_t interval_start_s = 0, interval_end_s = 0;
-  bool reported = false;  // By a heartbeat to this leader, not loaded from the local cache.
+  bool reported = false;  // By a heartbeat to this leader, not from the cache or a split report.
 
   RegionId id() const { return RegionId(meta.id()); }
   std::string_view start() const { return meta.start_key(); }

@@ -131,6 +131,29 @@ RegionTable::Change RegionTable::Put(std::shared_ptr<RegionInfo> region) {
   return change;
 }
 
+RegionTable::Split RegionTable::PutSplit(const std::vector<metapb::Region>& parts) {
+  Split split;
+  // A part keeps the id of the old region: the last one, or the first.
+  RegionPtr parent = parts.empty() ? nullptr : ById(RegionId(parts.back().id()));
+  if (parent == nullptr && !parts.empty()) parent = ById(RegionId(parts.front().id()));
+  if (parent == nullptr) return split;
+  for (const metapb::Region& meta : parts) {
+    const RegionPtr known = ById(RegionId(meta.id()));
+    if (known && known->meta.region_epoch().version() >= meta.region_epoch().version()) continue;
+    auto part = std::make_shared<RegionInfo>();
+    part->meta = meta;
+    if (meta.id() == parent->meta.id()) part->term = parent->term;
+    if (!Check(*part).ok()) continue;
+    if (const auto* peer = part->PeerOn(StoreId(parent->leader.store_id()))) part->leader = *peer;
+    part->approximate_size_mib = std::max<uint64_t>(1, parent->approximate_size_mib / parts.size());
+    part->approximate_keys = parent->approximate_keys / parts.size();
+    split.added.push_back(part);
+    for (RegionPtr& gone : Put(std::move(part)).removed) split.removed.push_back(std::move(gone));
+  }
+  std::erase_if(split.removed, [&](const RegionPtr& gone) { return ById(gone->id()) != nullptr; });
+  return split;
+}
+
 RegionPtr RegionTable::Remove(RegionId id) {
   auto it = by_id_.find(id.value);
   if (it == by_id_.end()) return nullptr;

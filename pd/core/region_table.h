@@ -57,6 +57,15 @@ class RegionTable {
   absl::Status Check(const RegionInfo& region) const;
   // Stores it without checking.  Unknown sizes are taken over from the region's predecessor.
   Change Put(std::shared_ptr<RegionInfo> region);
+  // What a split report changed.
+  struct Split {
+    std::vector<RegionPtr> added, removed;
+  };
+  // Replaces a known region by the parts of its split in one step, so that no key is without a
+  // region.  Parts that are known already or stale are left out, and all when no part has the id of
+  // a known region.  The parts count as not reported; their leader is assumed to be on the store of
+  // the old region's, which campaigns first.
+  Split PutSplit(const std::vector<metapb::Region>& parts);
   // nullptr when it was not there.
   RegionPtr Remove(RegionId id);
   void Clear();

@@ -235,5 +235,34 @@ TEST(RegionTable, AgreesWithTheOracleUnderRandomChanges) {
   }
 }
 
+TEST(RegionTable, ASplitReportLeavesNoKeyWithoutARegion) {
+  RegionTable t;
+  auto parent = Make(1, "", "");
+  parent->leader = parent->meta.peers(1);
+  t.Put(parent);
+  const std::vector<metapb::Region> parts = {Make(2, "", "f", 3)->meta, Make(3, "f", "m", 3)->meta,
+                                             Make(1, "m", "", 3)->meta};
+  const RegionTable::Split split = t.PutSplit(parts);
+  EXPECT_EQ(Ids(split.added), (std::vector<uint64_t>{2, 3, 1}));
+  EXPECT_TRUE(split.removed.empty());
+  EXPECT_TRUE(t.Holes().empty());
+  EXPECT_EQ(t.ByKey("g")->leader.id(), 32u) << "on the store of the old leader";
+  EXPECT_EQ(t.reported(), 0u);
+
+  t.Put(Make(3, "f", "m", 3));
+  EXPECT_TRUE(t.PutSplit(parts).added.empty()) << "the report of another replica";
+  EXPECT_EQ(t.ByKey("g")->leader.id(), 31u);
+}
+
+TEST(RegionTable, ASplitReportFillsHolesButReplacesNothingNewer) {
+  RegionTable t;
+  t.Put(Make(1, "m", "", 3));
+  t.Put(Make(4, "", "c", 4));
+  t.PutSplit({Make(2, "", "f", 3)->meta, Make(3, "f", "m", 3)->meta, Make(1, "m", "", 3)->meta});
+  EXPECT_EQ(Ids(t.Scan("", "", 0)), (std::vector<uint64_t>{4, 3, 1}));
+  EXPECT_TRUE(t.PutSplit({Make(8, "", "f", 9)->meta, Make(9, "f", "", 9)->meta}).added.empty())
+      << "parts of a region that nobody has reported";
+}
+
 }  // namespace
 }  // namespace tikv::pd

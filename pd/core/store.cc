@@ -46,6 +46,28 @@ std::string_view StoreInfo::Label(std::string_view key) const {
   return {};
 }
 
+absl::Status LabelRule::Check(const metapb::Store& store) const {
+  if (!strict) return absl::OkStatus();
+  for (const std::string& key : keys) {
+    const auto is_it = [&](const auto& label) { return EqualIgnoringCase(label.key(), key); };
+    if (std::none_of(store.labels().begin(), store.labels().end(), is_it)) {
+      return FailedPrecondition(
+          "label configuration is incorrect: with strictly-match-label, a store needs the label {}",
+          key);
+    }
+  }
+  for (const auto& label : store.labels()) {
+    const auto is_it = [&](const std::string& key) { return EqualIgnoringCase(label.key(), key); };
+    if (label.key() != "engine" && std::ranges::none_of(keys, is_it)) {
+      return FailedPrecondition(
+          "label configuration is incorrect: with strictly-match-label, the label {} must be one "
+          "of location-labels",
+          label.key());
+    }
+  }
+  return absl::OkStatus();
+}
+
 void StoreInfo::KeepVolatile(const StoreInfo& old) {
   stats = old.stats;
   pause_leader_in = old.pause_leader_in;
@@ -146,7 +168,8 @@ absl::Status CheckSizes(const metapb::Store& store) {
 }  // namespace
 
 absl::StatusOr<const StoreInfo*> StoreTable::Put(const metapb::Store& store,
-                                                 const Version& cluster_version, int64_t now_ms) {
+                                                 const Version& cluster_version, int64_t now_ms,
+                                                 const LabelRule& rule) {
   if (store.id() == 0) return InvalidArgument("invalid put store {}", store.ShortDebugString());
   RETURN_IF_ERROR(CheckSizes(store));
   ASSIGN_OR_RETURN(Version version, Version::Parse(store.version()));
@@ -154,7 +177,8 @@ absl::StatusOr<const StoreInfo*> StoreTable::Put(const metapb::Store& store,
     return InvalidArgument("version should compatible with version  {}, got {}",
                            cluster_version.Text(), version.Text());
   }
-  if (const StoreInfo* known = Find(StoreId(store.id())); known != nullptr && known->removed()) {
+  const StoreInfo* known = Find(StoreId(store.id()));
+  if (known != nullptr && known->removed()) {
     return OutOfRange("store is tombstone");
   }
   for (const auto& [id, other] : stores_) {
@@ -165,6 +189,10 @@ absl::StatusOr<const StoreInfo*> StoreTable::Put(const metapb::Store& store,
                               store.ShortDebugString(), other.meta.ShortDebugString());
   }
   for (const auto& l : store.labels()) RETURN_IF_ERROR(CheckLabel(l.key(), l.value()));
+  // A known store keeps the labels that it does not name.
+  metapb::Store labelled = known != nullptr ? known->meta : metapb::Store();
+  for (const auto& l : store.labels()) MergeLabel(&labelled, l.key(), l.value());
+  RETURN_IF_ERROR(rule.Check(labelled));
 
   auto [it, fresh] = stores_.try_emplace(store.id());
   StoreInfo& s = it->second;
@@ -183,7 +211,7 @@ absl::StatusOr<const StoreInfo*> StoreTable::Put(const metapb::Store& store,
   s.meta.set_git_hash(store.git_hash());
   s.meta.set_deploy_path(store.deploy_path());
   s.meta.set_start_timestamp(store.start_timestamp());
-  for (const auto& l : store.labels()) MergeLabel(&s.meta, l.key(), l.value());
+  *s.meta.mutable_labels() = labelled.labels();
   return &s;
 }
 
@@ -259,24 +287,30 @@ absl::Status StoreTable::Serve(StoreId id) {
 }
 
 absl::Status StoreTable::SetLabels(StoreId id, const std::map<std::string, std::string>& labels,
-                                   bool replace) {
+                                   bool replace, const LabelRule& rule) {
   for (const auto& [key, value] : labels) RETURN_IF_ERROR(CheckLabel(key, value));
   StoreInfo* s = FindMutable(id);
   if (s == nullptr) {
     return NotFound("[PD:cluster:ErrInvalidStoreID]invalid store id {}, not found", id.value);
   }
-  if (replace) s->meta.clear_labels();
-  for (const auto& [key, value] : labels) MergeLabel(&s->meta, key, value);
+  metapb::Store changed = s->meta;
+  if (replace) changed.clear_labels();
+  for (const auto& [key, value] : labels) MergeLabel(&changed, key, value);
+  RETURN_IF_ERROR(rule.Check(changed));
+  s->meta = std::move(changed);
   return absl::OkStatus();
 }
 
-absl::Status StoreTable::DeleteLabel(StoreId id, const std::string& key) {
+absl::Status StoreTable::DeleteLabel(StoreId id, const std::string& key, const LabelRule& rule) {
   StoreInfo* s = FindMutable(id);
   if (s == nullptr) {
     return NotFound("[PD:cluster:ErrInvalidStoreID]invalid store id {}, not found", id.value);
   }
   if (s->Label(key).empty()) return NotFound("the label key {} does not exist", key);
-  MergeLabel(&s->meta, key, "");
+  metapb::Store changed = s->meta;
+  MergeLabel(&changed, key, "");
+  RETURN_IF_ERROR(rule.Check(changed));
+  s->meta = std::move(changed);
   return absl::OkStatus();
 }
 

@@ -59,15 +59,25 @@ struct StoreInfo {
   bool LowSpace(double low_space_ratio, size_t cluster_regions) const;
 };
 
+// replication.strictly-match-label: when `strict`, a store has a label for each of `keys` and no
+// other, except "engine".
+struct LabelRule {
+  bool strict = false;
+  std::vector<std::string> keys;
+
+  // FailedPrecondition names the label that is missing or not expected.
+  absl::Status Check(const metapb::Store& store) const;
+};
+
 // Every store by id.  The rules here decide, the caller persists the descriptor that comes out.
 // Not thread-safe; Cluster guards it.  Errors carry the original's texts, the codes say which
 // HTTP status fits: NotFound 404, OutOfRange 410 (already removed), FailedPrecondition 400.
 class StoreTable {
  public:
   // Registers or re-registers.  InvalidArgument for a bad record or version, FailedPrecondition
-  // "duplicated store address", OutOfRange for a tombstone.
+  // "duplicated store address" or for labels against `rule`, OutOfRange for a tombstone.
   absl::StatusOr<const StoreInfo*> Put(const metapb::Store& store, const Version& cluster_version,
-                                       int64_t now_ms);
+                                       int64_t now_ms, const LabelRule& rule = {});
   // Takes what was persisted.
   void Load(metapb::Store store);
   // Heartbeats that an earlier leader heard by a clock that was ahead were heard now: or else a
@@ -90,9 +100,9 @@ class StoreTable {
   // Forgets a tombstone.
   void Erase(StoreId id) { stores_.erase(id.value); }
 
-  absl::Status SetLabels(StoreId id, const std::map<std::string, std::string>& labels,
-                         bool replace);
-  absl::Status DeleteLabel(StoreId id, const std::string& key);
+  absl::Status SetLabels(StoreId id, const std::map<std::string, std::string>& labels, bool replace,
+                         const LabelRule& rule = {});
+  absl::Status DeleteLabel(StoreId id, const std::string& key, const LabelRule& rule = {});
   absl::Status SetWeight(StoreId id, double leader, double region);
 
   const StoreInfo* Find(StoreId id) const;

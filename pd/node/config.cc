@@ -1,5 +1,6 @@
 #include "pd/node/config.h"
 
+#include <absl/strings/numbers.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -8,6 +9,8 @@
 #include "lib/base/status.h"
 #include "lib/config/units.h"
 #include "lib/log/level.h"
+#include "pd/core/config_keys.h"
+#include "pd/core/keyspace.h"
 
 namespace tikv::pd {
 namespace {
@@ -46,7 +49,8 @@ void NodeConfig::Security::Visit(config::Visitor& v) {
   v.Field("cert-path", cert_path);
   v.Field("key-path", key_path);
   v.Field("cert-allowed-cn", cert_allowed_cn);
-  v.Field("redact-info-log", redact_info_log);
+  v.Field("redact-info-log", redact_info_log,
+          {.one_of = {"false", "true", "marker"}, .or_bool = true});
 }
 
 void NodeConfig::Log::File::Visit(config::Visitor& v) {
@@ -57,8 +61,16 @@ void NodeConfig::Log::File::Visit(config::Visitor& v) {
 }
 
 void NodeConfig::Log::Visit(config::Visitor& v) {
-  v.Field("level", level);
-  v.Field("format", format);
+  v.Field("level", level,
+          {.one_of = {"debug", "info", "warn", "error", "fatal"},
+           .aliases = {{"", "info"},
+                       {"trace", "debug"},
+                       {"warning", "warn"},
+                       {"critical", "fatal"},
+                       {"panic", "fatal"}}});
+  v.Field("format", format,
+          {.one_of = {"text", "json"}, .aliases = {{"", "text"}, {"console", "text"}}});
+  v.Field("disable-timestamp", disable_timestamp);
   v.Section("file", file);
 }
 
@@ -68,9 +80,14 @@ void NodeConfig::Metric::Visit(config::Visitor& v) {
   v.Field("address", address);
 }
 
-void NodeConfig::PdServer::Visit(config::Visitor& v) {
-  v.Field("max-gap-reset-ts", max_gap_reset_ts);
+void NodeConfig::Keyspaces::Visit(config::Visitor& v) {
+  v.Field("pre-alloc", pre_alloc);
+  v.Field("wait-region-split", wait_region_split);
+  v.Field("wait-region-split-timeout", wait_region_split_timeout);
+  v.Field("check-region-split-interval", check_region_split_interval, {.min = 1e6});
 }
+
+const config::KeyTable& NodeConfig::Keys() { return ConfigKeys(); }
 
 void NodeConfig::Visit(config::Visitor& v) {
   v.Field("name", name);
@@ -80,18 +97,20 @@ void NodeConfig::Visit(config::Visitor& v) {
   v.Field("advertise-client-urls", advertise_client_urls);
   v.Field("advertise-peer-urls", advertise_peer_urls);
   v.Field("initial-cluster", initial_cluster);
-  v.Field("initial-cluster-state", initial_cluster_state);
+  v.Field("initial-cluster-state", initial_cluster_state,
+          {.one_of = {"new", "existing"}, .aliases = {{"", "new"}}});
   v.Field("initial-cluster-token", initial_cluster_token);
   v.Field("join", join);
   v.Field("force-new-cluster", force_new_cluster);
-  v.Field("lease", lease, {.min = 1});
+  v.Field("lease", lease);
   v.Field("tso-save-interval", tso_save_interval, {.min = 1e8});
   v.Field("tso-update-physical-interval", tso_update_physical_interval, {.min = 1e6, .max = 1e10});
   v.Field("enable-local-tso", enable_local_tso, {.hidden = true});
   v.Field("quota-backend-bytes", quota_backend_bytes);
-  v.Field("auto-compaction-mode", auto_compaction_mode);
+  v.Field("auto-compaction-mode", auto_compaction_mode,
+          {.one_of = {"periodic", "revision"}, .aliases = {{"", "periodic"}}});
   v.Field("auto-compaction-retention", auto_compaction_retention);
-  v.Field("tick-interval", tick_interval, {.min = 1e7, .max = 1e9});
+  v.Field("tick-interval", tick_interval, {.min = 1e7, .max = 1e10});
   v.Field("election-interval", election_interval, {.min = 1e8, .max = 6e10});
   v.Field("enable-prevote", enable_prevote);
   v.Field("max-request-bytes", max_request_bytes);
@@ -100,7 +119,22 @@ void NodeConfig::Visit(config::Visitor& v) {
   v.Section("security", security);
   v.Section("log", log);
   v.Section("metric", metric);
-  v.Section("pd-server", pd_server);
+  v.Section("keyspace", keyspace);
+}
+
+absl::StatusOr<NodeConfig::Retention> NodeConfig::retention() const {
+  const bool by_revision = auto_compaction_mode == "revision";
+  int32_t number = 0;
+  if (absl::SimpleAtoi(auto_compaction_retention, &number) && number >= 0) {
+    constexpr int32_t kCentury = 100 * 365 * 24;
+    return by_revision ? Retention{{}, number}
+                       : Retention{std::chrono::hours(std::min(number, kCentury))};
+  }
+  // A duration, the default among them, keeps its meaning in either mode.
+  const absl::StatusOr<Duration> age = config::ParseDuration(auto_compaction_retention);
+  if (age.ok()) return Retention{*age};
+  return InvalidArgument("auto-compaction-retention: \"{}\": expected a duration or a number",
+                         auto_compaction_retention);
 }
 
 absl::Status NodeConfig::Validate() const {
@@ -130,9 +164,9 @@ absl::Status NodeConfig::Validate() const {
     return InvalidArgument("log.level: \"{}\": expected debug, info, warn, error or fatal",
                            log.level);
   }
-  if (auto_compaction_mode != "periodic" && auto_compaction_mode != "revision") {
-    return InvalidArgument("auto-compaction-mode: \"{}\": expected periodic or revision",
-                           auto_compaction_mode);
+  RETURN_IF_ERROR(retention().status());
+  for (const std::string& keyspace_name : keyspace.pre_alloc) {
+    RETURN_IF_ERROR(Annotate(CheckKeyspaceName(keyspace_name), "keyspace.pre-alloc"));
   }
   if (election_interval < tick_interval * 5) {
     return InvalidArgument("election-interval must be at least five times tick-interval");

@@ -1,5 +1,6 @@
 // The part of PD's configuration that holds for one process: names, addresses, files, timing.
-// [schedule], [replication] and [pd-server] are the cluster's (pd/core).
+// [schedule], [replication] and [pd-server] are the cluster's (pd/core).  Which keys work is in
+// pd/core/config_keys.cc; those without effect are here only because GET /config shows them.
 #pragma once
 
 #include <absl/status/status.h>
@@ -10,7 +11,10 @@
 #include <string>
 #include <vector>
 
+#include "lib/config/key_table.h"
 #include "lib/config/visitor.h"
+#include "lib/log/format.h"
+#include "pd/port/host.h"
 
 namespace tikv::pd {
 
@@ -48,13 +52,14 @@ struct NodeConfig {
     std::string cert_path;
     std::string key_path;
     std::vector<std::string> cert_allowed_cn;
-    bool redact_info_log = false;
+    std::string redact_info_log = "false";
     void Visit(config::Visitor& v);
   } security;
 
   struct Log {
     std::string level = "info";
     std::string format = "text";
+    bool disable_timestamp = false;
     struct File {
       std::string filename;
       uint64_t max_size = 300;  // MiB
@@ -62,6 +67,7 @@ struct NodeConfig {
       uint64_t max_backups = 10;
       void Visit(config::Visitor& v);
     } file;
+    tikv::log::Style style() const { return {format == "json", !disable_timestamp}; }
     void Visit(config::Visitor& v);
   } log;
 
@@ -72,11 +78,18 @@ struct NodeConfig {
     void Visit(config::Visitor& v);
   } metric;
 
-  struct PdServer {
-    Duration max_gap_reset_ts = std::chrono::hours(24);
+  struct Keyspaces : KeyspaceOptions {
     void Visit(config::Visitor& v);
-  } pd_server;
+  } keyspace;
 
+  // auto-compaction-retention as its mode reads it; the other member is 0.
+  struct Retention {
+    Duration age{};
+    int64_t revisions = 0;
+  };
+  absl::StatusOr<Retention> retention() const;
+
+  static const config::KeyTable& Keys();
   void Visit(config::Visitor& v);
   // InvalidArgument with one sentence.
   absl::Status Validate() const;

@@ -25,5 +25,16 @@ TEST(NodeConfig, SchemeAndCertificateMustAgree) {
   EXPECT_FALSE(secure.Validate().ok());
 }
 
+TEST(NodeConfig, RetentionIsReadByItsMode) {
+  NodeConfig node;
+  node.auto_compaction_retention = "2";
+  EXPECT_EQ(node.retention()->age, std::chrono::hours(2));
+  node.auto_compaction_mode = "revision";
+  EXPECT_EQ(node.retention()->revisions, 2);
+  EXPECT_EQ(node.retention()->age, Duration::zero());
+  node.auto_compaction_retention = "long";
+  EXPECT_FALSE(node.Validate().ok());
+}
+
 }  // namespace
 }  // namespace tikv::pd

@@ -236,7 +236,12 @@ class Joining : public Search, public std::enable_shared_from_this<Joining> {
 void FindIdentity(const NodeConfig& config, rpc::ChannelPool* channels, Executor* strand,
                   Callback<absl::StatusOr<meta::Identity>> done) {
   strand->Post([config, channels, strand, done = std::move(done)]() mutable {
-    if (config.join.empty()) {
+    if (config.join.empty() && config.initial_cluster_state == "existing") {
+      std::move(done)(FailedPrecondition(
+          "initial-cluster-state is \"existing\", but the data directory {} is empty; start with "
+          "--join to become a member of a running cluster",
+          config.data_dir));
+    } else if (config.join.empty()) {
       std::make_shared<Founding>(config, channels, strand, std::move(done))->Begin();
     } else {
       std::make_shared<Joining>(config, channels, strand, std::move(done))->Begin();

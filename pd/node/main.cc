@@ -4,7 +4,9 @@
 #include <cstdio>
 
 #include "lib/base/status.h"
+#include "lib/env/posix/open_files.h"
 #include "lib/env/posix/stop_signals.h"
+#include "lib/log/logger.h"
 #include "pd/node/node.h"
 #include "pd/node/options.h"
 
@@ -16,13 +18,17 @@ int main(int argc, char** argv) {
     std::fputs(command.text.c_str(), good ? stdout : stderr);
     return good ? 0 : 1;
   }
-  const sigset_t signals = tikv::BlockSignals({SIGTERM, SIGINT, SIGHUP});
+  tikv::RaiseOpenFilesLimit();
+  // Service managers and log rotation send these; PD has nothing to reload.
+  signal(SIGHUP, SIG_IGN);
+  signal(SIGUSR1, SIG_IGN);
+  const sigset_t signals = tikv::BlockSignals({SIGTERM, SIGINT});
+  const tikv::log::Style style = command.config.log.style();
   tikv::pd::Node node(std::move(command));
   if (absl::Status status = node.Start(&tikv::StopSignalPending); !status.ok()) {
     // Asked to stop before it had begun.
     if (absl::IsCancelled(status) && tikv::StopSignalPending()) return 0;
-    const std::string_view text = tikv::Message(status);
-    std::fprintf(stderr, "pd-server: %.*s\n", static_cast<int>(text.size()), text.data());
+    tikv::log::PrintToStderr("pd-server", tikv::Message(status), style);
     return 1;
   }
   int signal = 0;

@@ -61,10 +61,9 @@ absl::StatusOr<meta::StoreOptions> Member::Impl::StoreOptions() const {
   out.replica.election_ticks = static_cast<int>(config.election_interval / config.tick_interval);
   out.replica.quota_bytes = config.quota_backend_bytes.bytes;
   out.replica.keep_entries = options.keep_log_entries;
-  if (config.auto_compaction_mode == "periodic") {
-    ASSIGN_OR_RETURN(out.replica.compaction_retention,
-                     config::ParseDuration(config.auto_compaction_retention));
-  }
+  ASSIGN_OR_RETURN(const NodeConfig::Retention retention, config.retention());
+  out.replica.compaction_retention = retention.age;
+  out.replica.compaction_revisions = retention.revisions;
   return out;
 }
 
@@ -94,7 +93,6 @@ absl::Status Member::Impl::CreateStore() {
   tso::AllocatorOptions tso_options;
   tso_options.update_interval = options.config.tso_update_physical_interval;
   tso_options.oracle.window_ms = options.config.tso_save_interval / milliseconds(1);
-  tso_options.oracle.max_reset_gap_ms = options.config.pd_server.max_gap_reset_ts / milliseconds(1);
   tso = std::make_unique<tso::Allocator>(tso_options, ports.clock, ports.tso, store.get());
   metrics = std::make_unique<NodeMetrics>(ports.registry, store.get(), tso.get(), ports.clock);
   return absl::OkStatus();
@@ -115,7 +113,9 @@ void Member::Impl::CreateCluster() {
   host.own_version = options.own_version;
   host.start_time_seconds = ports.clock->Wall().seconds();
   host.seed = options.seed;
+  host.keyspace = options.config.keyspace;
   host.report = ports.report;
+  host.warn = ports.warn;
   cluster = Cluster::Open(host, ports.new_region_engine);
   store->SetServes([this] { return tso->IsServing() && cluster->serving(); });
 }

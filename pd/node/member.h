@@ -71,6 +71,7 @@ struct MemberPorts {
   std::function<void(const absl::Status&)> on_fatal;
   // Tells whoever runs the server of something to look at.  From any thread.
   std::function<void(std::string_view what, std::string_view why)> report;
+  std::function<void(std::string_view sentence)> warn;  // As Host::warn; may be empty.
 };
 
 // Not thread-safe; what it hands out is, as documented there.  Registered servers and the strands

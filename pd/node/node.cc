@@ -15,6 +15,7 @@
 #include "lib/env/posix/thread_executor.h"
 #include "lib/http/client.h"
 #include "lib/http/server.h"
+#include "lib/log/file_output.h"
 #include "lib/log/logger.h"
 #include "lib/metrics/metrics.h"
 #include "lib/metrics/process.h"
@@ -137,14 +138,16 @@ absl::Status Node::Impl::OpenLog() {
   std::shared_ptr<log::Output> output = log::StderrOutput();
   if (const std::string& path = config.log.file.filename; !path.empty()) {
     RETURN_IF_ERROR(fs.CreateDirs(DirName(path)));
-    ASSIGN_OR_RETURN(output, log::FileOutput(path, config.log.file.max_size << 20,
-                                             static_cast<int>(config.log.file.max_backups)));
+    const NodeConfig::Log::File& file = config.log.file;
+    ASSIGN_OR_RETURN(output, log::FileOutput({.path = path,
+                                              .max_size_bytes = file.max_size << 20,
+                                              .max_backups = static_cast<int>(file.max_backups),
+                                              .max_days = static_cast<int>(file.max_days)}));
   }
-  log = log::Logger(std::move(output), &clock, *log::ParseLevel(config.log.level));
+  log = log::Logger(std::move(output), &clock, *log::ParseLevel(config.log.level),
+                    config.log.style());
   log.InstallFatalHook();
-  for (const std::string& warning : command.warnings) {
-    LOG_WARN(log, "configuration", {"warning", warning});
-  }
+  for (const std::string& warning : command.warnings) LOG_WARN_ALWAYS(log, warning);
   LOG_INFO(log, "starting pd-server", {"version", OwnVersion()}, {"name", config.name},
            {"data_dir", config.data_dir});
   return absl::OkStatus();
@@ -157,7 +160,8 @@ absl::Status Node::Impl::AwaitDisk(absl::FunctionRef<bool()> interrupted) {
                      constexpr std::string_view kText = "the disk is full, waiting for room";
                      LOG_WARN(log, kText, {"folder", folder}, {"free_bytes", free});
                      if (!config.log.file.filename.empty()) {  // Perhaps on the same disk.
-                       fmt::print(stderr, "pd-server: {} (folder {})\n", kText, folder);
+                       log::PrintToStderr("pd-server", fmt::format("{} (folder {})", kText, folder),
+                                          log.style());
                      }
                    });
 }
@@ -260,6 +264,7 @@ absl::Status Node::Impl::CreateMember() {
   ports.report = [this](std::string_view what, std::string_view why) {
     LOG_ERROR(log, what, {"reason", std::string(why)});
   };
+  ports.warn = [this](std::string_view sentence) { LOG_WARN_ALWAYS(log, sentence); };
   ASSIGN_OR_RETURN(member,
                    Member::Create(std::move(options), std::move(ports), std::move(storage)));
   leadership_log = std::make_unique<LeadershipLog>(log);
@@ -343,7 +348,7 @@ void Node::Impl::OnFatal(const absl::Status& status) {
     reason += "; nothing that was acknowledged is lost: started again, it waits for room";
   }
   LOG_FATAL(log, "pd-server ends", {"reason", reason});
-  std::fprintf(stderr, "pd-server: %s\n", reason.c_str());
+  log::PrintToStderr("pd-server", reason, log.style());
   std::fflush(stderr);
   _exit(1);
 }

@@ -1,14 +1,14 @@
 #include "pd/node/options.h"
 
 #include <CLI/CLI.hpp>
-#include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
 #include "lib/config/command_line.h"
 #include "lib/config/config.h"
 #include "lib/config/literal.h"
 #include "lib/env/posix/file_system.h"
-#include "pd/core/config.h"
+#include "pd/core/config_file.h"
+#include "pd/node/reference.h"
 
 namespace tikv::pd {
 namespace {
@@ -16,7 +16,7 @@ namespace {
 // Flags as given; unset ones leave the configuration alone.
 struct Flags : config::CommonFlags {
   std::optional<std::string> name, data_dir, client_urls, advertise_client_urls, peer_urls,
-      advertise_peer_urls, initial_cluster, join, metrics_addr, cacert, cert, key;
+      advertise_peer_urls, initial_cluster, join, metrics_addr, cacert, cert, key, config_info;
   bool force_new_cluster = false;
 };
 
@@ -35,7 +35,9 @@ void Declare(CLI::App* app, Flags* flags) {
   app->add_option("--initial-cluster", flags->initial_cluster,
                   "First members: name=peer-url[,name=peer-url...] [this one alone]");
   app->add_option("--join", flags->join, "Client URLs of a cluster to join");
-  app->add_option("--metrics-addr", flags->metrics_addr, "Address of a Prometheus push gateway");
+  app->add_option("--metrics-addr", flags->metrics_addr, "No effect: metrics are not pushed");
+  app->add_option("--config-info", flags->config_info, "Print the reference of all keys and exit")
+      ->check(CLI::IsMember({"markdown"}));
   app->add_option("--cacert", flags->cacert, "PEM file with the trusted authorities");
   app->add_option("--cert", flags->cert, "PEM file with this member's certificate");
   app->add_option("--key", flags->key, "PEM file with its private key");
@@ -61,66 +63,18 @@ void ApplyFlags(const Flags& flags, NodeConfig* config) {
   config->force_new_cluster = config->force_new_cluster || flags.force_new_cluster;
 }
 
-// Sections that pd/core reads, or that belong to features this server has in another form.
-bool IsElsewhere(const std::string& warning) {
-  for (const char* section :
-       {"schedule", "replication", "pd-server", "label-property", "dashboard", "replication-mode",
-        "keyspace", "micro-service", "controller", "cluster-version", "security.encryption"}) {
-    if (warning.find(std::string(" ") + section + ".") != std::string::npos) return true;
-    if (warning.ends_with(std::string(" ") + section)) return true;
-  }
-  return false;
-}
-
-// `items` of one section, with the line in the error of the one that makes it wrong.
-absl::Status Update(const std::string& path, const std::string& section, const config::Table& items,
-                    Config* trial) {
-  const auto update = [&](size_t count) {
-    const config::Table first(items.begin(), items.begin() + static_cast<ptrdiff_t>(count));
-    return trial->UpdateSection(section,
-                                Config::Json::parse(config::WriteJson(first), nullptr, false));
-  };
-  const absl::Status status = update(items.size());
-  if (status.ok()) return status;
-  size_t count = 1;
-  while (update(count) != status) ++count;  // At the latest, all fail as before.
-  const config::Member& wrong = items[count - 1];
-  return Annotate(status,
-                  fmt::format("{}:{}: {}.{}", path, wrong.literal.line, section, wrong.name));
-}
-
-// The cluster's own sections, which Cluster takes from the text later, when an error could only be
-// ignored.
-absl::Status CheckClusterSections(const std::string& path, CommandLine* out) {
-  ASSIGN_OR_RETURN(const config::Table table, config::ParseToml(out->config_text, path));
-  Config trial;
-  for (const auto& [section, literal] : table) {
-    const auto* members = std::get_if<config::Table>(&literal.value);
-    const Config::Json& known = trial.Section(section);
-    if (members == nullptr || !known.is_object() || section == "label-property") continue;
-    config::Table items;
-    for (const config::Member& item : *members) {
-      if (known.contains(item.name)) {
-        items.push_back(item);
-      } else {
-        out->warnings.push_back(
-            fmt::format("{}:{}: unknown key {}.{}", path, item.literal.line, section, item.name));
-      }
-    }
-    RETURN_IF_ERROR(Update(path, section, items, &trial));
-  }
-  return absl::OkStatus();
-}
-
 absl::Status LoadFile(const std::string& path, bool strict, CommandLine* out) {
   PosixFileSystem fs;
   ASSIGN_OR_RETURN(out->config_text, ReadFile(&fs, path));
-  ASSIGN_OR_RETURN(out->warnings,
-                   config::LoadToml(out->config_text, path, /*strict=*/false, &out->config));
-  std::erase_if(out->warnings, IsElsewhere);
-  RETURN_IF_ERROR(CheckClusterSections(path, out));
-  if (strict && !out->warnings.empty()) return InvalidArgument("{}", out->warnings.front());
-  return absl::OkStatus();
+  NodeConfig& node = out->config;
+  ASSIGN_OR_RETURN(out->warnings, config::LoadToml(out->config_text, path, strict, &node));
+  // The original's default is six ticks as well, so that its tick alone can be given.
+  ASSIGN_OR_RETURN(config::Table table, config::ParseToml(out->config_text, path));
+  if (config::Find(&table, "election-interval") == nullptr) {
+    node.election_interval = std::max(node.election_interval, node.tick_interval * 6);
+  }
+  // The leader reads the cluster's sections later, when an error could only be ignored.
+  return ReadFileConfig(out->config_text, path).status();
 }
 
 CommandLine Ended(CommandLine::Action action, std::string text) {
@@ -128,6 +82,10 @@ CommandLine Ended(CommandLine::Action action, std::string text) {
   out.action = action;
   out.text = std::move(text);
   return out;
+}
+
+CommandLine Failed(const absl::Status& why) {
+  return Ended(CommandLine::Action::kFail, fmt::format("pd-server: {}\n", Message(why)));
 }
 
 }  // namespace
@@ -148,6 +106,10 @@ CommandLine ParseCommandLine(int argc, char** argv) {
                  fmt::format("TiKV for Kubernetes\nRelease Version: {}\nCompatible With: PD {}\n",
                              OwnVersion(), ReportedVersion()));
   }
+  if (flags.config_info) {
+    const absl::StatusOr<std::string> page = ConfigReference();
+    return page.ok() ? Ended(Action::kPrint, *page) : Failed(page.status());
+  }
   CommandLine out;
   absl::Status status = absl::OkStatus();
   if (!flags.config.value_or("").empty()) {
@@ -157,10 +119,16 @@ CommandLine ParseCommandLine(int argc, char** argv) {
     ApplyFlags(flags, &out.config);
     status = out.config.Validate();
   }
-  if (!status.ok()) {
-    return Ended(Action::kFail, fmt::format("pd-server: {}\n", Message(status)));
+  if (!status.ok()) return Failed(status);
+  if (!flags.metrics_addr.value_or("").empty()) {
+    out.warnings.push_back(fmt::format("--metrics-addr has no effect: {}",
+                                       NodeConfig::Keys().Find("metric.address")->text));
   }
-  if (flags.config_check) return Ended(Action::kPrint, "config check successful\n");
+  if (flags.config_check) {
+    std::string text;
+    for (const std::string& warning : out.warnings) text += fmt::format("warning: {}\n", warning);
+    return Ended(Action::kPrint, text + "config check successful\n");
+  }
   out.config.Complete();
   return out;
 }

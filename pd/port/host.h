@@ -1,10 +1,12 @@
 // What a running pd-server offers to the services plugged into it.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace tikv {
 class Clock;
@@ -24,6 +26,15 @@ class Tso;
 
 namespace tikv::pd {
 
+// The section [keyspace] of the configuration.
+struct KeyspaceOptions {
+  std::vector<std::string> pre_alloc;  // Names of keyspaces that the leader creates if missing.
+  // Whether the creation of a keyspace is answered only once it has regions of its own.
+  bool wait_region_split = true;
+  std::chrono::nanoseconds wait_region_split_timeout = std::chrono::seconds(30);
+  std::chrono::nanoseconds check_region_split_interval = std::chrono::milliseconds(50);
+};
+
 // Built by pd/node before any service; everything here outlives them all.  A service folder
 // exports one function or class that takes a Host and the server to register with:
 //   pd/service/grpc: registers pdpb.PD, Keyspace, MetaStorage, ... on the gRPC server
@@ -40,6 +51,7 @@ struct Host {
   metrics::Registry* metrics = nullptr;  // May be null.
   std::string data_dir;
   std::string config_text;  // The configuration file as read; "" without one.
+  KeyspaceOptions keyspace;
   // What this member runs with, as JSON: names, addresses, files, timing.
   std::string process_config = "{}";
   // What the services report to clients that gate features on it, and our own.
@@ -49,6 +61,8 @@ struct Host {
   uint64_t seed = 0;               // Of everything that this process draws.
   // Tells whoever runs the server of something to look at; may be empty.  From any thread.
   std::function<void(std::string_view what, std::string_view why)> report;
+  // The same for a setting that does not do what it says; shown whatever the log level.
+  std::function<void(std::string_view sentence)> warn;
 };
 
 }  // namespace tikv::pd

@@ -1,6 +1,6 @@
 tikv_library(NAME pd_schedule PCH proto
   SOURCES balance.cc builder.cc checker.cc controller.cc filter.cc hot.cc leaders.cc operator.cc
-    scheduler.cc step.cc
+    scheduler.cc scheduler_keys.cc step.cc
   DEPS pd_core lib_env)
 
 tikv_test(NAME pd_schedule_test PCH proto

@@ -28,7 +28,7 @@ RegionPtr Draw(const ClusterView& view, const RegionIdSet& set, F fits) {
 }
 
 bool Free(const RegionInfo& r, const OperatorController& running) {
-  return r.Healthy() && r.leader.id() != 0 && running.Running(r.id()) == nullptr &&
+  return r.reported && r.Healthy() && r.leader.id() != 0 && running.Running(r.id()) == nullptr &&
          !r.InJointState();
 }
 
@@ -116,6 +116,9 @@ namespace {
 absl::Status SetBatch(const nlohmann::ordered_json& items, int* batch) {
   if (!items.is_object() || items.empty()) return InvalidArgument("Config item is not found.");
   for (const auto& [key, value] : items.items()) {
+    if (key == "ranges") {
+      return InvalidArgument("ranges are not supported: leaders are balanced over all keys");
+    }
     if (key != "batch") return InvalidArgument("Config item is not found.");
     if (!value.is_number_integer() || value.get<double>() < 1 || value.get<double>() > 100) {
       return InvalidArgument("invalid batch size which should be an integer between 1 and 100");

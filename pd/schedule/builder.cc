@@ -76,8 +76,17 @@ bool OperatorBuilder::Removes(StoreId store) const {
                      [&](const PeerAt& r) { return r.store == store; });
 }
 
+bool OperatorBuilder::RejectsLeader(StoreId store) const {
+  const StoreInfo* s = view_.stores.Find(store);
+  return s != nullptr && view_.config.RejectsLeader(*s);
+}
+
 absl::Status OperatorBuilder::Prepare() {
   RETURN_IF_ERROR(error_);
+  if (RejectsLeader(leader_)) {
+    return FailedPrecondition("store {} may not lead: label-property reject-leader names its label",
+                              leader_.value);
+  }
   if (region_->leader.id() == 0) {
     return FailedPrecondition("region {} has no leader", region_->meta.id());
   }
@@ -131,6 +140,16 @@ absl::Status OperatorBuilder::HandOver() {
   return absl::OkStatus();
 }
 
+absl::Status OperatorBuilder::HandOverToNew(const std::vector<PeerAt>& voters) {
+  for (const PeerAt& voter : voters) {
+    if (RejectsLeader(voter.store)) continue;
+    op_.steps.push_back(TransferLeader{current_leader_, voter.store});
+    current_leader_ = voter.store;
+    return absl::OkStatus();
+  }
+  return NotFound("no peer of region {} can take the lead", region_->meta.id());
+}
+
 absl::Status OperatorBuilder::PlanJoint() {
   EnterJoint enter;
   for (const PeerAt& p : adds_) op_.steps.push_back(AddLearner{p});
@@ -144,10 +163,7 @@ absl::Status OperatorBuilder::PlanJoint() {
   // configurations count.
   const bool handed_over = leader_goes && HandOver().ok();
   op_.steps.push_back(enter);
-  if (leader_goes && !handed_over) {
-    op_.steps.push_back(TransferLeader{current_leader_, enter.promote.front().store});
-    current_leader_ = enter.promote.front().store;
-  }
+  if (leader_goes && !handed_over) RETURN_IF_ERROR(HandOverToNew(enter.promote));
   op_.steps.push_back(LeaveJoint{enter.promote, enter.demote});
   for (const PeerAt& p : removes_) op_.steps.push_back(RemovePeer{p});
   return absl::OkStatus();
@@ -160,13 +176,7 @@ absl::Status OperatorBuilder::PlanSimple() {
     op_.steps.push_back(PromoteLearner{p});
   }
   for (const PeerAt& p : removes_) {
-    if (p.store == current_leader_) {
-      if (absl::Status s = HandOver(); !s.ok()) {
-        if (adds_.empty()) return s;
-        op_.steps.push_back(TransferLeader{current_leader_, adds_.front().store});
-        current_leader_ = adds_.front().store;
-      }
-    }
+    if (p.store == current_leader_ && !HandOver().ok()) RETURN_IF_ERROR(HandOverToNew(adds_));
     op_.steps.push_back(RemovePeer{p});
   }
   return absl::OkStatus();

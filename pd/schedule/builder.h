@@ -28,8 +28,8 @@ class OperatorBuilder {
   OperatorBuilder& SetLeader(StoreId store);
 
   // FailedPrecondition when the region has no leader, a store has (or lacks) a peer, a store that
-  // is to have one is not there or leaves, no voter would be left, nobody can take the lead, or no
-  // peer id is at hand.
+  // is to have one is not there or leaves, no voter would be left, nobody can take the lead, the
+  // wanted leader's store rejects leaders, or no peer id is at hand.
   absl::StatusOr<Operator> Build(uint32_t kind, std::string brief);
 
  private:
@@ -41,6 +41,9 @@ class OperatorBuilder {
   absl::Status PlanSimple();
   // Moves the lead away before the leader's peer is touched.
   absl::Status HandOver();
+  // The same when no old voter can lead: to one of the new `voters`.
+  absl::Status HandOverToNew(const std::vector<PeerAt>& voters);
+  bool RejectsLeader(StoreId store) const;
   bool Removes(StoreId store) const;
 
   const ClusterView& view_;

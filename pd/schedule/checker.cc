@@ -57,6 +57,39 @@ std::optional<Operator> ReplicaChecker::Check(const ClusterView& view, RegionPtr
     if (Paused("joint-state", view.now_ms)) return std::nullopt;
     return LeaveJointState(view, *region);
   }
+  Result op = CheckKeyspaceBounds(view, *region);
+  if (!op) op = CheckReplicas(view, region);
+  if (!op) op = CheckLeader(view, region);
+  return op;
+}
+
+ReplicaChecker::Result ReplicaChecker::CheckKeyspaceBounds(const ClusterView& view,
+                                                           const RegionInfo& region) const {
+  constexpr size_t kMaxKeys = 256;
+  if (view.keyspaces == nullptr || !view.config.schedule().allow_split) return std::nullopt;
+  auto keys = view.keyspaces->BoundsInside(region.start(), region.end(), kMaxKeys);
+  if (keys.empty() || Paused("split", view.now_ms)) return std::nullopt;
+  Operator op = SplitAt(view, region, pdpb::USEKEY, std::move(keys), "keyspace-split-region", 0);
+  op.priority = OperatorPriority::kHigh;
+  return op;
+}
+
+// Elections know nothing of labels, so a leader can turn up on such a store at any time.
+ReplicaChecker::Result ReplicaChecker::CheckLeader(const ClusterView& view,
+                                                   const RegionPtr& region) const {
+  const StoreInfo* store = StoreOf(view, region->leader);
+  if (store == nullptr || !view.config.RejectsLeader(*store)) return std::nullopt;
+  if (AtLimit(view, "reject-leader-checker", kOpLeader, controller_->Count(kOpLeader),
+              view.config.schedule().leader_schedule_limit)) {
+    return std::nullopt;
+  }
+  const metapb::Peer* to = BestLeader(view, *region, nullptr);
+  if (to == nullptr) return std::nullopt;
+  return Optional(MoveLeader(view, region, StoreId(to->store_id()), "label-reject-leader", 0));
+}
+
+ReplicaChecker::Result ReplicaChecker::CheckReplicas(const ClusterView& view,
+                                                     const RegionPtr& region) const {
   if (Paused("replica", view.now_ms) || Paused("rule", view.now_ms)) return std::nullopt;
   if (AtLimit(view, "replica-checker", kOpReplica, controller_->Count(kOpReplica),
               view.config.schedule().replica_schedule_limit)) {
@@ -106,8 +139,12 @@ ReplicaChecker::Result ReplicaChecker::Replace(const ClusterView& view, const Re
     return Optional(
         b.RemovePeerOn(from).Build(kOpRegion, fmt::format("rm peer: store [{}]", from.value)));
   }
+  // With no other peer to take over, the new one has to lead.
+  const bool must_lead =
+      peer.id() == region->leader.id() && BestLeader(view, *region, nullptr) == nullptr;
   const StoreInfo* to = BestTarget(view, *region, from, [&](const StoreInfo& s) {
-    return controller_->HasLimit(view, s.id(), true, region->approximate_size_mib);
+    return !(must_lead && view.config.RejectsLeader(s)) &&
+           controller_->HasLimit(view, s.id(), true, region->approximate_size_mib);
   });
   if (to == nullptr) return std::nullopt;
   return Optional(MovePeer(view, region, from, to->id(), "replace-" + why + "-replica", kOpRegion));

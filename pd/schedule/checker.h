@@ -12,8 +12,9 @@
 namespace tikv::pd {
 
 // Looks at one region at a time; the first thing that is wrong makes the operator:
-// a joint configuration left behind, a stray learner, a peer that is down, a peer on a store that
-// is to be removed, too few peers, too many peers, a badly spread peer.
+// a joint configuration left behind, a bound of a keyspace inside the region, a stray learner, a
+// peer that is down, a peer on a store that is to be removed, too few peers, too many peers, a
+// badly spread peer, a leader on a store that rejects leaders.
 class ReplicaChecker {
  public:
   // `controller` must outlive the checker.
@@ -33,6 +34,9 @@ class ReplicaChecker {
   // Moves the peer elsewhere, or only removes it when there are peers enough.
   Result Replace(const ClusterView& view, const RegionPtr& region, const metapb::Peer& peer,
                  const std::string& why) const;
+  Result CheckKeyspaceBounds(const ClusterView& view, const RegionInfo& region) const;
+  Result CheckReplicas(const ClusterView& view, const RegionPtr& region) const;
+  Result CheckLeader(const ClusterView& view, const RegionPtr& region) const;
   Result CheckLearner(const ClusterView& view, const RegionPtr& region) const;
   Result CheckDown(const ClusterView& view, const RegionPtr& region) const;
   Result CheckOffline(const ClusterView& view, const RegionPtr& region) const;

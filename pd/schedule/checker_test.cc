@@ -138,5 +138,52 @@ TEST_F(World, AReplicaRatherStaysMissingThanSharesAnIsolatedZone) {
   EXPECT_EQ(StoresOf(1), (std::set<uint64_t>{11, 13, 14}));
 }
 
+TEST_F(World, RegionsAreSplitAtKeyspaceBoundsOnlyWithApiV2) {
+  auto whole = Region(1, {1, 2, 3});
+  whole->meta.clear_start_key();
+  whole->meta.clear_end_key();
+  const RegionPtr region = Put(whole);
+  ClusterView view = View();
+  EXPECT_FALSE(checker_.Check(view, region).has_value());
+  const KeyspaceTable keyspaces;
+  view.keyspaces = &keyspaces;
+  const auto op = checker_.Check(view, region);
+  ASSERT_TRUE(op.has_value());
+  const auto bounds = KeyspaceBounds(0);
+  EXPECT_EQ(std::get<SplitRegion>(op->steps.at(0)).keys,
+            std::vector<std::string>(bounds.begin(), bounds.end()));
+  EXPECT_FALSE(checker_.Check(view, Put(Region(2, {1, 2, 3}))).has_value());
+}
+
+TEST_F(World, AStoreThatRejectsLeadersGivesThemAwayAndGetsNone) {
+  AddStore(4, "far");
+  ASSERT_TRUE(config_.SetLabelProperty("reject-leader", "set", "zone", "far").ok());
+  const auto op = checker_.Check(View(), Put(Region(1, {4, 2, 3})));
+  ASSERT_TRUE(op.has_value());
+  ASSERT_TRUE(controller_.Add(View(), *op).ok());
+  Run(1);
+  const RegionPtr region = regions_.ById(RegionId(1));
+  EXPECT_NE(region->leader.store_id(), 4u);
+  EXPECT_FALSE(checker_.Check(View(), region).has_value());
+  EXPECT_FALSE(MoveLeader(View(), region, StoreId(4), "by hand", kOpAdmin).ok());
+  // The only replica of a region cannot move there, since it would have to lead.
+  for (const bool joint : {true, false}) {
+    ASSERT_TRUE(config_.Update({{"enable-joint-consensus", joint}}).ok());
+    EXPECT_FALSE(MovePeer(View(), Put(Region(2, {1})), StoreId(1), StoreId(4), "", kOpAdmin).ok());
+  }
+}
+
+TEST_F(World, TheOnlyReplicaLeavesForAStoreThatMayLead) {
+  AddStore(4, "far");
+  Put(Region(2, {2}));
+  Put(Region(3, {3}));
+  ASSERT_TRUE(config_.Update({{"max-replicas", 1}}).ok());
+  ASSERT_TRUE(config_.SetLabelProperty("reject-leader", "set", "zone", "far").ok());
+  ASSERT_TRUE(stores_.Remove(StoreId(1), false, 1).ok());
+  const auto op = checker_.Check(View(), Put(Region(1, {1})));
+  ASSERT_TRUE(op.has_value());
+  EXPECT_NE(std::get<AddLearner>(op->steps.at(0)).at.store, StoreId(4));
+}
+
 }  // namespace
 }  // namespace tikv::pd

@@ -220,6 +220,8 @@ bool OperatorController::OnHeartbeat(const ClusterView& view, const RegionInfo& 
     End(it, OperatorStatus::kTimeout, view.now_ms, "timeout");
     return false;
   }
+  // Without a heartbeat, its leader is a guess and the health of its peers unknown.
+  if (!region.reported) return false;
   // Who was sound when the operator was made may lag by now.
   if (CostsQuorum(step, region)) return false;
   op.last_sent_ms = view.now_ms;

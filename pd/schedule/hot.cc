@@ -10,8 +10,7 @@
 namespace tikv::pd {
 namespace {
 
-// As the original shows them; what steers the choice here is min-hot-byte-rate, the step ratio of
-// byte rates and the tolerances.
+// As the original shows them; scheduler_keys.cc says which of them work.
 constexpr char kDefaults[] = R"json({
   "min-hot-byte-rate": 100, "min-hot-key-rate": 10, "min-hot-query-rate": 10,
   "min-hot-cpu-rate": 10, "max-zombie-rounds": 3, "max-peer-number": 1000,
@@ -32,17 +31,20 @@ struct Traffic {
   double hottest_bytes_per_s = 0;
 };
 
-double Rate(const RegionInfo& r) {
+// `forbidden`: the traffic that does not count, "read", "write" or "none".
+double Rate(const RegionInfo& r, std::string_view forbidden) {
+  const uint64_t bytes =
+      (forbidden == "write" ? 0 : r.written_bytes) + (forbidden == "read" ? 0 : r.read_bytes);
   const uint64_t s = r.interval_s();
-  return s == 0 ? 0 : static_cast<double>(r.written_bytes + r.read_bytes) / s;
+  return s == 0 ? 0 : static_cast<double>(bytes) / s;
 }
 
-Traffic Measure(const ClusterView& view, const OperatorController& running,
-                const StoreInfo& store) {
+Traffic Measure(const ClusterView& view, const OperatorController& running, const StoreInfo& store,
+                std::string_view forbidden) {
   Traffic load{&store};
   for (uint64_t id : view.regions.OfStore(store.id()).leaders.ids()) {
     RegionPtr r = view.regions.ById(RegionId(id));
-    const double rate = Rate(*r);
+    const double rate = Rate(*r, forbidden);
     load.bytes_per_s += rate;
     const bool movable = r->Healthy() && !r->InJointState() && running.Running(r->id()) == nullptr;
     if (movable && rate > load.hottest_bytes_per_s) {
@@ -62,12 +64,14 @@ std::vector<Operator> BalanceHotRegion::Schedule(const ClusterView& view,
                                                  const OperatorController& running) {
   // Store by store over all leaders: too dear to do often, and heartbeats bring news once a
   // minute only.  The caller's growing interval takes care of that.
-  const size_t limit =
-      view.config.Section("schedule").at("hot-region-schedule-limit").get<size_t>();
+  const size_t limit = view.config.schedule().hot_region_schedule_limit;
   if (AtLimit(view, name(), kOpHotRegion, running.Count(kOpHotRegion), limit)) return {};
   std::vector<Traffic> loads;
+  const std::string forbidden = config_->at("forbid-rw-type");
   for (const auto& [id, s] : view.stores.all()) {
-    if (s.up() && !s.disconnected(view.now_ms)) loads.push_back(Measure(view, running, s));
+    if (s.up() && !s.disconnected(view.now_ms)) {
+      loads.push_back(Measure(view, running, s, forbidden));
+    }
   }
   if (loads.size() < 2) return {};
   auto most = std::max_element(loads.begin(), loads.end(), [](const Traffic& a, const Traffic& b) {
@@ -110,12 +114,20 @@ absl::Status BalanceHotRegion::Configure(const Json& items) {
                        value.get<double>() < 1e15) ||
                       (!it->is_number() && it->type() == value.type());
     if (!fits) return InvalidArgument("invalid value of {}", key);
+    if (key == "forbid-rw-type" && value != "none" && value != "read" && value != "write") {
+      return InvalidArgument("invalid forbid-rw-type: expected none, read or write");
+    }
     *it = value;
   }
   *config_ = std::move(next);
   return absl::OkStatus();
 }
 
-void BalanceHotRegion::Load(const Json& config) { Configure(config).IgnoreError(); }
+void BalanceHotRegion::Load(const Json& config) {
+  if (!config.is_object()) return;
+  for (const auto& [key, value] : config.items()) {
+    Configure(Json::object({{key, value}})).IgnoreError();
+  }
+}
 
 }  // namespace tikv::pd

@@ -38,6 +38,13 @@ std::vector<StoreId> StoresIn(const Json& config) {
   return out;
 }
 
+absl::StatusOr<int> EvictionBatch(const Json& batch) {
+  if (!batch.is_number() || batch.get<double>() < 1 || batch.get<double>() > 100) {
+    return InvalidArgument("invalid batch size which should be an integer between 1 and 100");
+  }
+  return static_cast<int>(batch.get<double>());
+}
+
 bool EraseStore(std::vector<StoreId>* stores, StoreId store) {
   return std::erase(*stores, store) > 0;
 }
@@ -85,20 +92,16 @@ Json EvictLeader::ConfigJson() const {
 }
 
 absl::Status EvictLeader::Configure(const Json& items) {
-  if (!items.is_object() || !items.contains("batch")) {
+  if (!items.is_object() || items.size() != 1 || !items.contains("batch")) {
     return InvalidArgument("Config item is not found.");
   }
-  const Json& batch = items["batch"];
-  if (!batch.is_number() || batch.get<double>() < 1 || batch.get<double>() > 100) {
-    return InvalidArgument("invalid batch size which should be an integer between 1 and 100");
-  }
-  batch_ = static_cast<int>(batch.get<double>());
+  ASSIGN_OR_RETURN(batch_, EvictionBatch(items["batch"]));
   return absl::OkStatus();
 }
 
 void EvictLeader::Load(const Json& config) {
   stores_ = StoresIn(config);
-  Configure(config).IgnoreError();
+  if (config.contains("batch")) batch_ = EvictionBatch(config["batch"]).value_or(batch_);
 }
 
 void EvictLeader::AddStore(StoreId store) { InsertStore(&stores_, store); }
@@ -168,13 +171,39 @@ std::vector<Operator> EvictSlowStore::Schedule(const ClusterView& view,
     evicted_ = StoreId();
     return {};
   }
-  return EvictLeaders(view, running, evicted_, 3, "evict-slow-store");
+  return EvictLeaders(view, running, evicted_, batch_, "evict-slow-store");
 }
 
 Json EvictSlowStore::ConfigJson() const {
   Json stores = Json::array();
   if (evicted_) stores.push_back(evicted_.value);
-  return {{"recovery-duration", recovery_s_}, {"evicted-stores", stores}, {"batch", 3}};
+  return {{"recovery-duration", recovery_s_}, {"evicted-stores", stores}, {"batch", batch_}};
+}
+
+absl::Status EvictSlowStore::Configure(const Json& items) {
+  if (!items.is_object() || items.empty()) return InvalidArgument("Config item is not found.");
+  int batch = batch_;
+  int64_t recovery_s = recovery_s_;
+  for (const auto& [key, value] : items.items()) {
+    if (key == "batch") {
+      ASSIGN_OR_RETURN(batch, EvictionBatch(value));
+    } else if (key != "recovery-duration") {
+      return InvalidArgument("Config item is not found.");
+    } else if (value.is_number() && value.get<double>() >= 0 && value.get<double>() < 1e9) {
+      recovery_s = static_cast<int64_t>(value.get<double>());
+    } else {
+      return InvalidArgument("invalid recovery-duration: expected seconds");
+    }
+  }
+  batch_ = batch;
+  recovery_s_ = recovery_s;
+  return absl::OkStatus();
+}
+
+void EvictSlowStore::Load(const Json& config) {
+  for (const char* key : {"batch", "recovery-duration"}) {
+    if (config.contains(key)) Configure(Json::object({{key, config[key]}})).IgnoreError();
+  }
 }
 
 std::vector<StoreId> EvictSlowStore::Stores() const {

@@ -133,12 +133,15 @@ class EvictSlowStore : public Scheduler {
   std::vector<Operator> Schedule(const ClusterView& view,
                                  const OperatorController& running) override;
   Json ConfigJson() const override;
+  absl::Status Configure(const Json& items) override;
+  void Load(const Json& config) override;
   std::vector<StoreId> Stores() const override;
 
  private:
   StoreId evicted_;
   int64_t recovered_since_ms_ = 0;
   int64_t recovery_s_ = 1800;
+  int batch_ = 3;
 };
 
 // Moves leaders about at random; for tests of a cluster's patience.

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "pd/schedule/scheduler_keys.h"
 #include "pd/schedule/testing/world.h"
 
 namespace tikv::pd {
@@ -122,6 +123,46 @@ TEST_F(World, NoLeadersAreGrantedToASilentStore) {
     stores_.FindMutable(StoreId(id))->meta.set_last_heartbeat(now_ms_ * 1'000'000);
   }
   EXPECT_EQ(grant.Schedule(View(), controller_).size(), 0u);
+}
+
+TEST_F(World, TheHotSchedulerHeedsForbiddenTrafficAndATemporaryLimit) {
+  for (uint64_t id = 1; id <= 3; ++id) {
+    auto region = Region(id, {1, 2, 3});
+    region->read_bytes = 1 << 20;
+    region->interval_end_s = 1;
+    Put(region);
+  }
+  BalanceHotRegion scheduler;
+  EXPECT_EQ(scheduler.Schedule(View(), controller_).size(), 1u);
+  ASSERT_TRUE(scheduler.Configure({{"forbid-rw-type", "read"}}).ok());
+  EXPECT_TRUE(scheduler.Schedule(View(), controller_).empty());
+  ASSERT_TRUE(scheduler.Configure({{"forbid-rw-type", "write"}}).ok());
+  EXPECT_EQ(scheduler.Schedule(View(), controller_).size(), 1u);
+  ASSERT_TRUE(config_.SetTemporary({{"schedule.hot-region-schedule-limit", 0}}, INT64_MAX).ok());
+  EXPECT_TRUE(scheduler.Schedule(View(), controller_).empty());
+}
+
+TEST(EvictSlowStore, KeepsItsSettings) {
+  EvictSlowStore first, second;
+  EXPECT_FALSE(first.Configure({{"batch", 5}, {"recovery-duration", -1}}).ok());
+  ASSERT_TRUE(first.Configure({{"recovery-duration", 60}}).ok());
+  second.Load(first.ConfigJson());
+  EXPECT_EQ(second.ConfigJson().at("recovery-duration"), 60);
+  EXPECT_EQ(second.ConfigJson().at("batch"), 3);
+}
+
+TEST(SchedulerOfEntry, TakesAStoreIdAndNotesWhatItIgnores) {
+  std::vector<std::string> notes;
+  const auto entry = [&](const char* json) {
+    return SchedulerOfEntry(Scheduler::Json::parse(json), &notes);
+  };
+  EXPECT_EQ(entry(R"({"type": "evict-leader", "args": ["7"]})")->Stores(),
+            std::vector<StoreId>{StoreId(7)});
+  EXPECT_EQ(entry(R"({"type": "balance-leader", "disable": true})"), nullptr);
+  EXPECT_TRUE(notes.empty());
+  EXPECT_NE(entry(R"({"type": "balance-leader", "args": ["a", "b"]})"), nullptr);
+  EXPECT_EQ(entry(R"({"type": "random-merge"})"), nullptr);
+  EXPECT_EQ(notes.size(), 2u);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "pd/core/config.h"
+#include "pd/core/keyspace.h"
 #include "pd/core/region_table.h"
 #include "pd/core/store.h"
 #include "pd/schedule/observer.h"
@@ -24,7 +25,8 @@ struct ClusterView {
   Random* random = nullptr;
   // A fresh peer id, or 0 when none can be had just now: then no operator is made this time.
   std::function<uint64_t()> new_id;
-  ScheduleObserver* observer = nullptr;  // Null: nobody.
+  ScheduleObserver* observer = nullptr;      // Null: nobody.
+  const KeyspaceTable* keyspaces = nullptr;  // Null unless the stores use API V2.
 };
 
 }  // namespace tikv::pd

@@ -137,12 +137,12 @@ void Allocator::Tick() {
   Enqueue({*bound, [this](absl::Status) { tick_save_queued_ = false; }});
 }
 
-void Allocator::Reset(uint64_t ts, bool force_larger, Callback<absl::Status> done) {
-  strand_->Post([this, ts, force_larger, done = std::move(done)]() mutable {
+void Allocator::Reset(uint64_t ts, int64_t max_gap_ms, Callback<absl::Status> done) {
+  strand_->Post([this, ts, max_gap_ms, done = std::move(done)]() mutable {
     absl::StatusOr<int64_t> bound = NotLeader();
     if (term_ != 0) {
       std::lock_guard lock(mutex_);
-      bound = oracle_.PrepareReset(ts, force_larger);
+      bound = oracle_.PrepareReset(ts, max_gap_ms);
     }
     if (!bound.ok()) return std::move(done)(bound.status());
     Enqueue({*bound, [this, ts, done = std::move(done)](absl::Status status) mutable {

@@ -41,7 +41,7 @@ class Allocator final : public Tso, public meta::LeaderListener {
   void Start();
 
   absl::StatusOr<Timestamp> Allocate(uint32_t count) override;
-  void Reset(uint64_t ts, bool force_larger, Callback<absl::Status> done) override;
+  void Reset(uint64_t ts, int64_t max_gap_ms, Callback<absl::Status> done) override;
   bool IsServing() const override;
 
   void OnBecomeLeader(uint64_t term) override;

@@ -61,7 +61,7 @@ TEST_F(AllocatorTest, NoResetBeyondWhatCanBeSaved) {
   allocator_.Start();
   sim_.RunReady();
   absl::Status answer;
-  allocator_.Reset(UINT64_MAX, /*force_larger=*/true, [&](absl::Status s) { answer = s; });
+  allocator_.Reset(UINT64_MAX, /*max_gap_ms=*/INT64_MAX, [&](absl::Status s) { answer = s; });
   sim_.RunReady();
   EXPECT_TRUE(absl::IsPermissionDenied(answer)) << answer;
 }

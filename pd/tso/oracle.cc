@@ -89,7 +89,7 @@ int64_t Oracle::MostAheadMs(uint32_t count) const {
   return options_.window_ms * (kLogicalBits + 1 - bits) / kLogicalBits;
 }
 
-absl::StatusOr<int64_t> Oracle::PrepareReset(uint64_t ts, bool force_larger) const {
+absl::StatusOr<int64_t> Oracle::PrepareReset(uint64_t ts, int64_t max_gap_ms) const {
   const Timestamp wanted = Timestamp::Decompose(ts);
   if (!serving_) return Unavailable("not leader: timestamps are not served yet");
   if (wanted <= current()) {
@@ -97,8 +97,7 @@ absl::StatusOr<int64_t> Oracle::PrepareReset(uint64_t ts, bool force_larger) con
         "[PD:tso:ErrResetUserTimestamp]reset user timestamp failed, the specified ts is smaller "
         "than now");
   }
-  if (wanted.physical > kMaxPhysicalMs ||
-      (!force_larger && wanted.physical - physical_ms_ >= options_.max_reset_gap_ms)) {
+  if (wanted.physical > kMaxPhysicalMs || wanted.physical - physical_ms_ >= max_gap_ms) {
     return PermissionDenied(
         "[PD:tso:ErrResetUserTimestamp]reset user timestamp failed, the specified ts is too larger "
         "than now");

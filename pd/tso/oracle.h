@@ -22,7 +22,6 @@ namespace tikv::pd::tso {
 // How far ahead a bound is saved, and how far a reset may jump.
 struct OracleOptions {
   int64_t window_ms = 3'000;  // How far ahead a bound is saved.
-  int64_t max_reset_gap_ms = 86'400'000;
 };
 
 // Not thread-safe.  Times are Unix milliseconds; the wall clock may jump either way.
@@ -51,7 +50,7 @@ class Oracle {
   absl::StatusOr<Timestamp> Generate(uint32_t count);
 
   // To move ahead to `ts`: the bound to save first, then Reset.  PermissionDenied as in Tso::Reset.
-  absl::StatusOr<int64_t> PrepareReset(uint64_t ts, bool force_larger) const;
+  absl::StatusOr<int64_t> PrepareReset(uint64_t ts, int64_t max_gap_ms) const;
   // REQUIRES: the bound from PrepareReset is saved.  Ignored when time has meanwhile passed `ts`.
   void Reset(uint64_t ts);
 

@@ -22,9 +22,8 @@ class Tso {
   virtual absl::StatusOr<Timestamp> Allocate(uint32_t count) = 0;
 
   // Moves ahead to at least `ts` (as a restore needs it).  PermissionDenied with "smaller" in its
-  // text when ts is behind, with "larger" when it is more than the configured gap (24 h) ahead and
-  // not `force_larger`.
-  virtual void Reset(uint64_t ts, bool force_larger, Callback<absl::Status> done) = 0;
+  // text when ts is behind, with "larger" when it is `max_gap_ms` or more ahead.
+  virtual void Reset(uint64_t ts, int64_t max_gap_ms, Callback<absl::Status> done) = 0;
 
   // Whether Allocate would succeed now.
   virtual bool IsServing() const = 0;

@@ -239,6 +239,7 @@ absl::Status Node::Impl::ConnectPd(const std::function<bool()>& interrupted) {
   pd_.emplace(&*pd_channel_, &clock_, [&durations](std::string_view type, Duration took) {
     durations.With({type}).Observe(std::chrono::duration<double>(took).count());
   });
+  if (config_.api() == ApiVersion::kV2) pd_->AnnounceApiV2();
   for (;;) {
     const absl::Status status = Await<absl::Status>(
         [&](auto done) { pd_channel_->WaitForLeader(seconds(2), std::move(done)); });

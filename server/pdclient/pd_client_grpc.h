@@ -22,6 +22,9 @@ class PdClientGrpc final : public PdClient {
   PdClientGrpc(pdchannel::PdChannel* channel, Clock* clock, PdRequestObserver observer = {});
   ~PdClientGrpc() override;
 
+  // Tells PD with every call that this store uses API V2.  REQUIRES: no call has been made yet.
+  void AnnounceApiV2() { api_v2_ = true; }
+
   ClusterId cluster_id() const override { return channel_->cluster_id(); }
 
   void IsBootstrapped(Callback<absl::StatusOr<bool>> done) override;
@@ -53,6 +56,7 @@ class PdClientGrpc final : public PdClient {
   pdchannel::PdChannel* const channel_;
   Clock* const clock_;
   const PdRequestObserver observer_;
+  bool api_v2_ = false;
   std::mutex mutex_;
   std::shared_ptr<pdchannel::PdStream> heartbeats_;  // Guarded by mutex_.
   std::shared_ptr<TsoBatcher> tso_;                  // Made by the first Tso(); guarded by mutex_.

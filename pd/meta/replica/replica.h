@@ -41,7 +41,9 @@ struct ReplicaOptions {
   int election_ticks = 10;
   int heartbeat_ticks = 2;
   uint64_t quota_bytes = uint64_t{8} << 30;
+  // History to keep, by age or else by number of revisions; both 0: all.
   Duration compaction_retention = std::chrono::hours(1);
+  int64_t compaction_revisions = 0;
   // Entries kept for members that lag behind, unless the log grows beyond `max_log_bytes`.
   uint64_t keep_entries = 5'000;
   uint64_t max_log_bytes = uint64_t{512} << 20;
@@ -248,6 +250,7 @@ class Replica final : public TransportReceiver {
   void PromoteCaughtUp();
   void CheckQuota();
   void CompactHistory();
+  int64_t CompactionTarget();  // The revision below which history may go now; 0: none.
   void TruncateLog();
   void SubmitOwn(CommandType type, const google::protobuf::MessageLite& request);
 

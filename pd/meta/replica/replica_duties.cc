@@ -76,7 +76,21 @@ void Replica::CompactHistory() {
   if (!history_pending_) {
     for (auto& done : std::exchange(awaiting_compaction_, {})) std::move(done)(absl::OkStatus());
   }
-  if (!leading() || options_.compaction_retention <= Duration::zero()) return;
+  if (!leading()) return;
+  const int64_t target = CompactionTarget();
+  if (target <= deps_.machine->compact_revision()) return;
+  etcdserverpb::CompactionRequest request;
+  request.set_revision(target);
+  SubmitOwn(CommandType::kCompaction, request);
+}
+
+int64_t Replica::CompactionTarget() {
+  if (const int64_t kept = options_.compaction_revisions; kept > 0) {
+    // In steps of a tenth, so that not every change is followed by a compaction.
+    const int64_t target = deps_.machine->revision() - kept;
+    return target - deps_.machine->compact_revision() > kept / 10 ? target : 0;
+  }
+  if (options_.compaction_retention <= Duration::zero()) return 0;
   const MonotonicTime now = deps_.clock->Now();
   if (revision_samples_.empty() ||
       now - revision_samples_.back().first >= options_.compaction_retention / 10) {
@@ -88,10 +102,7 @@ void Replica::CompactHistory() {
     target = revision_samples_.front().second;
     revision_samples_.pop_front();
   }
-  if (target <= deps_.machine->compact_revision()) return;
-  etcdserverpb::CompactionRequest request;
-  request.set_revision(target);
-  SubmitOwn(CommandType::kCompaction, request);
+  return target;
 }
 
 void Replica::TruncateLog() {

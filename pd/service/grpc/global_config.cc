@@ -39,7 +39,11 @@ void Store(Cluster* cluster, const pdpb::StoreGlobalConfigRequest& request,
 // By names: one item each, with an error where there is none.  Else all of the path.
 void Load(Cluster* cluster, const pdpb::LoadGlobalConfigRequest& request,
           rpc::Responder<pdpb::LoadGlobalConfigResponse> responder) {
-  auto path = PathOf(request.config_path());
+  // Resource controllers of older clients read their settings this way, and the original allows it.
+  const bool controller =
+      request.config_path() == "resource_group/controller" && request.names().empty();
+  auto path = controller ? absl::StatusOr<std::string>(request.config_path())
+                         : PathOf(request.config_path());
   if (!path.ok()) return responder.Fail(path.status());
   cluster->host().meta->Range(
       meta::KeyRange::Prefix(*path), {},

@@ -7,7 +7,7 @@
 
 namespace tikv::pd {
 
-// keyspacepb.Keyspace: the DEFAULT keyspace, which every cluster has; others are not created here.
+// keyspacepb.Keyspace: reads, watches and state changes.  Keyspaces are created over HTTP.
 void RegisterKeyspace(Cluster* cluster, const Forwarder* forwarder, rpc::Server* server);
 // meta_storagepb.MetaStorage: a thin view of the metadata store.
 void RegisterMetaStorage(Cluster* cluster, const Forwarder* forwarder, rpc::Server* server);

@@ -8,6 +8,14 @@
 #include "pd/service/grpc/pd_service.h"
 
 namespace tikv::pd {
+namespace {
+
+absl::Status CheckSafePointV1(const Config& config) {
+  if (!config.blocks_safe_point_v1()) return absl::OkStatus();
+  return InvalidArgument("this way of updating safe points is off: pd-server.block-safe-point-v1");
+}
+
+}  // namespace
 
 void PdService::RegisterGc(rpc::Server* server) {
   Unary(server, "GetGCSafePoint", kOrdinary, &PdService::GetGCSafePoint);
@@ -34,6 +42,7 @@ void PdService::UpdateGCSafePoint(const pdpb::UpdateGCSafePointRequest& request,
   auto r = std::make_shared<pdpb::UpdateGCSafePointResponse>();
   cluster_->Change(
       [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
+        RETURN_IF_ERROR(CheckSafePointV1(s.config));
         const uint64_t now = s.gc.UpdateGcSafePoint(request.safe_point());
         r->set_new_safe_point(now);
         return std::vector<meta::Op>{
@@ -52,6 +61,7 @@ void PdService::UpdateServiceGCSafePoint(const pdpb::UpdateServiceGCSafePointReq
   const std::string key = cluster_->keys().ServiceSafePoints() + request.service_id();
   cluster_->Change(
       [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
+        RETURN_IF_ERROR(CheckSafePointV1(s.config));
         ASSIGN_OR_RETURN(auto update, s.gc.UpdateService(request.service_id(), request.ttl(),
                                                          request.safe_point(), now_s));
         r->set_service_id(update.min_service);
@@ -59,14 +69,22 @@ void PdService::UpdateServiceGCSafePoint(const pdpb::UpdateServiceGCSafePointReq
                        ? update.min.expired_at_s
                        : update.min.expired_at_s - now_s);
         r->set_min_safe_point(update.min.safe_point);
-        if (!update.changed) return std::vector<meta::Op>();
+        std::vector<meta::Op> ops;
+        for (const std::string& id : s.gc.DropExpiredServices(now_s)) {
+          ops.push_back(meta::Op::Delete(cluster_->keys().ServiceSafePoints() + id));
+        }
+        if (!update.changed) return ops;
         auto it = s.gc.services().find(request.service_id());
-        if (it == s.gc.services().end()) return std::vector<meta::Op>{meta::Op::Delete(key)};
+        if (it == s.gc.services().end()) {
+          ops.push_back(meta::Op::Delete(key));
+          return ops;
+        }
         const nlohmann::json stored = {{"service_id", it->first},
                                        {"expired_at", it->second.expired_at_s},
                                        {"safe_point", it->second.safe_point}};
-        return std::vector<meta::Op>{meta::Op::Put(
-            key, stored.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace))};
+        ops.push_back(meta::Op::Put(
+            key, stored.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)));
+        return ops;
       },
       [r, reply = std::move(reply)](absl::Status s) mutable {
         if (s.ok()) return reply.Send(*r);

@@ -35,9 +35,10 @@ meta::Op Stored(const std::string& key, const std::string& id, const ServiceSafe
   return meta::Op::Put(key, json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
 }
 
-// DEFAULT and the null keyspace share the state; others are not made here.
-absl::Status CheckScope(const pdpb::KeyspaceScope& scope) {
-  if (scope.keyspace_id() == 0 || scope.keyspace_id() == kAllKeyspaces) return absl::OkStatus();
+// All keyspaces share the state of the null keyspace.
+absl::Status CheckScope(Cluster* cluster, const pdpb::KeyspaceScope& scope) {
+  const auto known = [&](ClusterState& s) { return s.keyspaces.ById(scope.keyspace_id()).ok(); };
+  if (scope.keyspace_id() == kAllKeyspaces || cluster->With(known)) return absl::OkStatus();
   return InvalidArgument("[PD:keyspace:ErrKeyspaceNotFound]keyspace does not exist");
 }
 
@@ -87,7 +88,9 @@ void PdService::RegisterBarriers(rpc::Server* server) {
 
 void PdService::GetGCState(const pdpb::GetGCStateRequest& request,
                            Reply<pdpb::GetGCStateResponse> reply) {
-  if (absl::Status s = CheckScope(request.keyspace_scope()); !s.ok()) return reply.Error(s);
+  if (absl::Status s = CheckScope(cluster_, request.keyspace_scope()); !s.ok()) {
+    return reply.Error(s);
+  }
   pdpb::GetGCStateResponse r;
   const int64_t now_s = cluster_->NowMs() / 1000;
   cluster_->With([&](ClusterState& s) { FillState(s.gc, now_s, r.mutable_gc_state()); });
@@ -109,7 +112,9 @@ void PdService::GetAllKeyspacesGCStates(const pdpb::GetAllKeyspacesGCStatesReque
 
 void PdService::SetGCBarrier(const pdpb::SetGCBarrierRequest& request,
                              Reply<pdpb::SetGCBarrierResponse> reply) {
-  if (absl::Status s = CheckScope(request.keyspace_scope()); !s.ok()) return reply.Error(s);
+  if (absl::Status s = CheckScope(cluster_, request.keyspace_scope()); !s.ok()) {
+    return reply.Error(s);
+  }
   Set(cluster_, GcState::Barrier::kOfKeyspace,
       cluster_->keys().ServiceSafePoints() + request.barrier_id(), request.barrier_id(),
       request.barrier_ts(), request.ttl_seconds(), std::move(reply));
@@ -117,7 +122,9 @@ void PdService::SetGCBarrier(const pdpb::SetGCBarrierRequest& request,
 
 void PdService::DeleteGCBarrier(const pdpb::DeleteGCBarrierRequest& request,
                                 Reply<pdpb::DeleteGCBarrierResponse> reply) {
-  if (absl::Status s = CheckScope(request.keyspace_scope()); !s.ok()) return reply.Error(s);
+  if (absl::Status s = CheckScope(cluster_, request.keyspace_scope()); !s.ok()) {
+    return reply.Error(s);
+  }
   Delete(cluster_, GcState::Barrier::kOfKeyspace,
          cluster_->keys().ServiceSafePoints() + request.barrier_id(), request.barrier_id(),
          std::move(reply));

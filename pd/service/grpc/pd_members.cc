@@ -43,7 +43,7 @@ void PdService::Register(rpc::Server* server) {
 
 void PdService::RegisterMembers(rpc::Server* server) {
   Unary(server, "GetMembers", kAnyMember, &PdService::GetMembers);
-  Unary(server, "GetClusterInfo", kLeader, &PdService::GetClusterInfo);
+  Unary(server, "GetClusterInfo", kAnyMember, &PdService::GetClusterInfo);
   Unary(server, "AllocID", kLeader | kClusterId, &PdService::AllocID);
   Unary(server, "GetMinTS", kLeader | kClusterId, &PdService::GetMinTS);
   Unary(server, "ReportMinResolvedTS", kOrdinary, &PdService::ReportMinResolvedTS);

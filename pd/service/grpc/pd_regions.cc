@@ -117,16 +117,15 @@ void PdService::AskBatchSplit(const pdpb::AskBatchSplitRequest& request,
 
 namespace {
 
-// What a split reports is told again by the heartbeats of its parts; only its shape is checked.
-template <class Regions>
-absl::Status CheckSplit(const Regions& regions) {
+absl::Status TakeSplit(Cluster* cluster, const std::vector<metapb::Region>& regions) {
   if (regions.size() < 2) return InvalidArgument("invalid split region");
-  for (int i = 1; i < regions.size(); ++i) {
+  for (size_t i = 1; i < regions.size(); ++i) {
     if (regions[i - 1].end_key() != regions[i].start_key() || regions[i].start_key().empty()) {
       return InvalidArgument("invalid split region: {} does not end where the next starts",
                              regions[i - 1].id());
     }
   }
+  cluster->ReportSplit(regions);
   return absl::OkStatus();
 }
 
@@ -134,15 +133,15 @@ absl::Status CheckSplit(const Regions& regions) {
 
 void PdService::ReportSplit(const pdpb::ReportSplitRequest& request,
                             Reply<pdpb::ReportSplitResponse> reply) {
-  google::protobuf::RepeatedPtrField<metapb::Region> both;
-  if (request.has_left()) *both.Add() = request.left();
-  if (request.has_right()) *both.Add() = request.right();
-  reply.Finish(CheckSplit(both));
+  std::vector<metapb::Region> both;
+  if (request.has_left()) both.push_back(request.left());
+  if (request.has_right()) both.push_back(request.right());
+  reply.Finish(TakeSplit(cluster_, both));
 }
 
 void PdService::ReportBatchSplit(const pdpb::ReportBatchSplitRequest& request,
                                  Reply<pdpb::ReportBatchSplitResponse> reply) {
-  reply.Finish(CheckSplit(request.regions()));
+  reply.Finish(TakeSplit(cluster_, {request.regions().begin(), request.regions().end()}));
 }
 
 void PdService::ScatterRegion(const pdpb::ScatterRegionRequest& request,

@@ -2,6 +2,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
+#include "lib/pdchannel/caller.h"
 #include "pd/service/grpc/pd_service.h"
 
 namespace tikv::pd {
@@ -23,6 +24,10 @@ void PdService::RegisterStores(rpc::Server* server) {
 }
 
 namespace {
+
+void NoteApiVersion(Cluster* cluster, const pdpb::RequestHeader& header) {
+  if (header.caller_component() == pdchannel::kApiV2Store) cluster->NoteApiV2();
+}
 
 absl::Status CheckBootstrap(const pdpb::BootstrapRequest& request) {
   const auto& region = request.region();
@@ -57,6 +62,7 @@ void PdService::Bootstrap(const pdpb::BootstrapRequest& request,
     return reply.HeaderError(pdpb::ALREADY_BOOTSTRAPPED, "cluster is already bootstrapped");
   }
   if (absl::Status s = CheckBootstrap(request); !s.ok()) return reply.Error(s);
+  NoteApiVersion(cluster_, request.header());
   cluster_->Bootstrap(
       request.store(), request.region(), [reply = std::move(reply)](absl::Status s) mutable {
         if (s.ok()) return reply.Send();
@@ -147,7 +153,10 @@ void PdService::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
   }
   pdpb::StoreHeartbeatResponse r;
   absl::Status s = cluster_->StoreHeartbeat(request, &r);
-  if (s.ok()) return SendRead(std::move(reply), std::move(r));
+  if (s.ok()) {
+    NoteApiVersion(cluster_, request.header());
+    return SendRead(std::move(reply), std::move(r));
+  }
   if (!absl::IsOutOfRange(s)) return reply.Error(s);
   // The store ends when it hears this.
   r = {};

@@ -99,11 +99,9 @@ void Add(Cluster* cluster, const resource_manager::PutResourceGroupRequest& requ
   if (absl::Status s = CheckGroup(request.group()); !s.ok()) return responder.Fail(s);
   const std::string key = kSettings + request.group().name();
   meta::Txn txn;
-  txn.when = {meta::Compare::Missing(key)};
+  // Replaces a group of that name, so that a client can repeat the call.
   txn.then = {meta::Op::Put(key, request.group().SerializeAsString())};
-  Commit(cluster, std::move(txn),
-         Unknown("resource group already exists, {}", request.group().name()),
-         std::move(responder));
+  Commit(cluster, std::move(txn), absl::OkStatus(), std::move(responder));
 }
 
 void Modify(Cluster* cluster, const resource_manager::PutResourceGroupRequest& request,

@@ -4,6 +4,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "lib/config/literal.h"
 #include "pd/service/http/api.h"
 #include "pd/tso/tso.h"
 
@@ -107,7 +108,10 @@ void ResetTs(Api& api, const CallPtr& call) {
     if (!it->is_boolean()) return call->Message("invalid force-use-larger value", 400);
     force = it->get<bool>();
   }
-  api.cluster().host().tso->Reset(ts, force, [call](absl::Status s) {
+  const int64_t max_gap_ms =
+      force ? INT64_MAX
+            : api.cluster().With([](ClusterState& s) { return s.config.max_reset_ts_gap_ms(); });
+  api.cluster().host().tso->Reset(ts, max_gap_ms, [call](absl::Status s) {
     if (s.ok()) return call->Message("Reset ts successfully.");
     call->Message(Message(s), absl::IsPermissionDenied(s) ? 403 : 500);
   });
@@ -170,7 +174,7 @@ void RefuseMiddleware(Api&, const CallPtr& call) {
 absl::Status CheckLogLevel(Api& api, const std::string& level) {
   static const std::set<std::string>* const kLevels =
       new std::set<std::string>{"debug", "info", "warn", "warning", "error", "fatal", "panic"};
-  if (!kLevels->contains(level)) {
+  if (!kLevels->contains(config::Lowercase(level))) {
     return InvalidArgument("log level {} is illegal", level.substr(0, 64));
   }
   if (api.context().set_log_level == nullptr) {
@@ -181,7 +185,7 @@ absl::Status CheckLogLevel(Api& api, const std::string& level) {
 
 absl::Status ChangeLogLevel(Api& api, const std::string& level) {
   RETURN_IF_ERROR(CheckLogLevel(api, level));
-  api.context().set_log_level(level);
+  api.context().set_log_level(config::Lowercase(level) == "panic" ? "fatal" : level);
   return absl::OkStatus();
 }
 

@@ -107,6 +107,10 @@ class Api {
   std::optional<metrics::ConcurrencyFamily> concurrency_;  // Where there are metrics.
 };
 
+// Answers a change of settings that succeeded with `text` and the notes on what has no effect,
+// which are logged too.
+void ReplyChanged(Api& api, const CallPtr& call, std::string text, const Config::Notes& notes);
+
 // Of this member.  InvalidArgument for an unknown level, Unimplemented where it cannot change.
 absl::Status CheckLogLevel(Api& api, const std::string& level);
 absl::Status ChangeLogLevel(Api& api, const std::string& level);
@@ -123,6 +127,7 @@ void RegisterConfigRoutes(Api& api);
 void RegisterRuleRoutes(Api& api);
 void RegisterAdminRoutes(Api& api);
 void RegisterProbeRoutes(Api& api);
+void RegisterKeyspaceRoutes(Api& api);
 void RegisterMaintenanceRoutes(Api& api);
 void RegisterResourceManagerRoutes(Api& api);
 

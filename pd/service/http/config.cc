@@ -18,8 +18,6 @@ constexpr char kOtherSections[] = R"({
                 "public-path-prefix": "/dashboard", "internal-proxy": false,
                 "enable-telemetry": false, "enable-experimental": false,
                 "disable-custom-prom-addr": false},
-  "keyspace": {"pre-alloc": null, "wait-region-split": true, "wait-region-split-timeout": "30s",
-               "check-region-split-interval": "50ms", "meta-service-groups": null},
   "micro-service": {"enable-scheduling-fallback": "true", "enable-tso-dynamic-switching": "false",
                     "enable-resource-manager-fallback": "true"}
 })";
@@ -89,22 +87,23 @@ void Set(Api& api, const CallPtr& call) {
     body->erase(it);
   }
   // All or nothing: the level changes once the rest is accepted.
-  const auto finish = [&api, call, log_level](const char* text, const absl::Status& s) {
+  const auto notes = std::make_shared<Config::Notes>();
+  const auto finish = [&api, call, log_level, notes](const char* text, const absl::Status& s) {
     if (!s.ok()) return call->Error(s);
     if (!log_level.empty()) ChangeLogLevel(api, log_level).IgnoreError();
-    call->Message(text);
+    ReplyChanged(api, call, text, *notes);
   };
   if (!log_level.empty() && body->empty()) return finish(kUpdated, absl::OkStatus());
   const std::string ttl_text = call->Query("ttlSecond");
   if (ttl_text.empty()) {
-    return api.cluster().ChangeConfig([&](Config& c) { return c.Update(*body); },
+    return api.cluster().ChangeConfig([&](Config& c) { return c.Update(*body, notes.get()); },
                                       [finish](absl::Status s) { finish(kUpdated, s); });
   }
   auto ttl = Ttl(call, ttl_text);
   if (!ttl) return;
   const int64_t until = *ttl == 0 ? 0 : api.cluster().NowMs() + *ttl * 1000;
   finish("The ttl config is updated.", api.cluster().With([&](ClusterState& state) {
-    return state.config.SetTemporary(*body, until);
+    return state.config.SetTemporary(*body, until, notes.get());
   }));
 }
 
@@ -115,12 +114,13 @@ void GetSection(Api& api, const CallPtr& call, const std::string& section) {
 void SetSection(Api& api, const CallPtr& call, const std::string& section) {
   auto body = call->Body();
   if (!body) return;
-  api.cluster().ChangeConfig([&](Config& c) { return c.UpdateSection(section, *body); },
-                             [call](absl::Status s) {
-                               if (s.ok()) return call->Message(kUpdated);
-                               absl::IsInvalidArgument(s) ? call->InputError(Message(s))
-                                                          : call->Error(s);
-                             });
+  const auto notes = std::make_shared<Config::Notes>();
+  api.cluster().ChangeConfig(
+      [&](Config& c) { return c.UpdateSection(section, *body, notes.get()); },
+      [&api, call, notes](absl::Status s) {
+        if (s.ok()) return ReplyChanged(api, call, kUpdated, *notes);
+        absl::IsInvalidArgument(s) ? call->InputError(Message(s)) : call->Error(s);
+      });
 }
 
 void SetVersion(Api& api, const CallPtr& call) {
@@ -150,12 +150,15 @@ void SetLabelProperty(Api& api, const CallPtr& call) {
     if (!it->is_string()) return call->InputError("json: cannot unmarshal into string");
     fields[name] = it->get<std::string>();
   }
+  const auto notes = std::make_shared<Config::Notes>();
   api.cluster().ChangeConfig(
       [&](Config& c) {
         return c.SetLabelProperty(fields["type"], fields["action"], fields["label-key"],
-                                  fields["label-value"]);
+                                  fields["label-value"], notes.get());
       },
-      call->Then(kUpdated));
+      [&api, call, notes](absl::Status s) {
+        s.ok() ? ReplyChanged(api, call, kUpdated, *notes) : call->Error(s);
+      });
 }
 
 void ReplicationStatus(Api& api, const CallPtr& call) {
@@ -167,6 +170,12 @@ void ReplicationStatus(Api& api, const CallPtr& call) {
 }
 
 }  // namespace
+
+void ReplyChanged(Api& api, const CallPtr& call, std::string text, const Config::Notes& notes) {
+  api.cluster().Warn(notes);
+  for (const std::string& note : notes) text += fmt::format(" Warning: {}.", note);
+  call->Message(text);
+}
 
 void RegisterConfigRoutes(Api& api) {
   const Served l = Served::kLeader;

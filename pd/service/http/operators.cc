@@ -153,6 +153,11 @@ absl::StatusOr<Build> ReadMoveRegion(const Arguments& a) {
     }
   }
   if (wanted.empty()) return InvalidArgument("invalid store ids to transfer region to");
+  const auto roles = a.body.find("peer_roles");
+  const auto is_voter = [](const Json& role) { return role == "voter"; };
+  if (roles != a.body.end() && !std::all_of(roles->begin(), roles->end(), is_voter)) {
+    return InvalidArgument("peer_roles other than voter are not supported");
+  }
   return Build([=](const ClusterView& v, const RegionPtr& r) {
     OperatorBuilder b(v, r, "admin-move-region");
     for (StoreId s : wanted) {

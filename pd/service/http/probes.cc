@@ -1,4 +1,4 @@
-// Readiness and liveness, keyspaces, and what version 2 of the API has besides.
+// Readiness and liveness, and what version 2 of the API has besides.
 #include "lib/base/status.h"
 #include "pd/meta/meta_store.h"
 #include "pd/service/http/api.h"
@@ -87,25 +87,6 @@ void Ready(Api& api, const CallPtr& call) {
   ready ? call->Plain("", 200) : call->Plain("no leader or not loaded", 500);
 }
 
-Json DefaultKeyspace(Api& api) {
-  const int64_t since = api.cluster().With([](ClusterState& s) { return s.bootstrap_time_s; });
-  return {{"id", 0},
-          {"name", "DEFAULT"},
-          {"state", "ENABLED"},
-          {"created_at", since},
-          {"state_changed_at", since},
-          {"config", Json::object()}};
-}
-
-void GetKeyspace(Api& api, const CallPtr& call, bool found) {
-  found ? call->Reply(DefaultKeyspace(api))
-        : call->Message("[PD:keyspace:ErrKeyspaceNotFound]keyspace does not exist", 500);
-}
-
-void Keyspaces(Api& api, const CallPtr& call) {
-  call->Reply({{"keyspaces", Json::array({DefaultKeyspace(api)})}, {"next_page_token", ""}});
-}
-
 // Timestamps come from PD itself.
 void NoKeyspaceGroups(Api&, const CallPtr& call) {
   call->Message("keyspace group manager is not initialized", 500);
@@ -133,13 +114,6 @@ void RegisterProbeRoutes(Api& api) {
     api.Route("GET", v2 + "livez/" + c.name, here,
               [c](Api& a, const CallPtr& call) { RunAll(a, call, {c}); });
   }
-  api.Route("GET", v2 + "keyspaces", Served::kCluster, Keyspaces);
-  api.Route("GET", v2 + "keyspaces/id/{id}", Served::kCluster, [](Api& a, const CallPtr& call) {
-    if (auto id = call->Id(call->Param("id"))) GetKeyspace(a, call, *id == 0);
-  });
-  api.Route("GET", v2 + "keyspaces/{name}", Served::kCluster, [](Api& a, const CallPtr& call) {
-    GetKeyspace(a, call, call->Param("name") == "DEFAULT");
-  });
   api.Route("GET", v2 + "tso/keyspace-groups", here, NoKeyspaceGroups);
   api.Route("POST", v2 + "tso/keyspace-groups", here, NoKeyspaceGroups);
   api.Route("GET", v2 + "tso/keyspace-groups/{id}", here, NoKeyspaceGroups);

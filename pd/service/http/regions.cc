@@ -120,6 +120,20 @@ void InRange(Api& api, const CallPtr& call) {
       api.cluster().With([&](ClusterState& s) { return s.regions.Scan(*start, *end, *limit); })));
 }
 
+void OfKeyspace(Api& api, const CallPtr& call) {
+  const auto id = call->Id(call->Param("id"));
+  const auto limit = id ? Limit(call) : std::nullopt;
+  if (!limit) return;
+  const auto regions =
+      api.cluster().With([&](ClusterState& s) -> absl::StatusOr<std::vector<RegionPtr>> {
+        ASSIGN_OR_RETURN(const Keyspace keyspace, s.keyspaces.ById(*id));
+        const auto bounds = KeyspaceBounds(keyspace.id());
+        return s.regions.BatchScan({{bounds[0], bounds[1]}, {bounds[2], bounds[3]}}, *limit, false);
+      });
+  if (!regions.ok()) return call->Message(Message(regions.status()), 400);
+  call->ReplyCompact(RegionsJson(*regions));
+}
+
 void Count(Api& api, const CallPtr& call) {
   const size_t n = api.cluster().With([](ClusterState& s) { return s.regions.size(); });
   call->ReplyCompact({{"count", n}, {"regions", nullptr}});
@@ -264,7 +278,7 @@ void RegisterRegionRoutes(Api& api) {
   api.Route("GET", "regions/key", c, InRange);
   api.Route("GET", "regions/count", c, Count);
   api.Route("GET", "regions/store/{id}", c, OfStore);
-  api.Route("GET", "regions/keyspace/id/{id}", c, InRange);
+  api.Route("GET", "regions/keyspace/id/{id}", c, OfKeyspace);
   api.Route("GET", "regions/sibling/{id}", c, Siblings);
   api.Route("GET", "regions/range-holes", c, Holes);
   for (const auto& [name, measure] : Tops()) {

@@ -21,6 +21,7 @@ class Services : public HttpServices {
     RegisterRuleRoutes(api_);
     RegisterAdminRoutes(api_);
     RegisterProbeRoutes(api_);
+    RegisterKeyspaceRoutes(api_);
     RegisterMaintenanceRoutes(api_);
     RegisterResourceManagerRoutes(api_);
     if (context.registry == nullptr) return;

@@ -3,6 +3,8 @@
 #include <cmath>
 
 #include "lib/base/status.h"
+#include "pd/core/config_keys.h"
+#include "pd/schedule/scheduler_keys.h"
 #include "pd/service/http/api.h"
 
 namespace tikv::pd {
@@ -195,6 +197,7 @@ void SetConfig(Api& api, const CallPtr& call) {
   if (!body) return;
   const bool per_store = api.cluster().With(
       [&](ClusterState& s) { return s.FindScheduler(name)->scheduler->PerStore(); });
+  const auto notes = std::make_shared<Config::Notes>();
   api.cluster().ChangeSchedulers(
       [&](ClusterState& s) -> absl::Status {
         SchedulerEntry* e = s.FindScheduler(name);
@@ -203,14 +206,23 @@ void SetConfig(Api& api, const CallPtr& call) {
         if (per_store && items.is_object() && items.contains("store_id")) {
           auto store = AsUint(items["store_id"]);
           if (!store) return InvalidArgument("please input a right store id");
+          if (items.contains("ranges")) {
+            return InvalidArgument("ranges are not supported: all leaders of the store would move");
+          }
           RETURN_IF_ERROR(AddStore(s, e, *store));
           items.erase("store_id");
           items.erase("name");
           if (items.empty()) return absl::OkStatus();
         }
-        return e->scheduler->Configure(items);
+        const Json before = e->scheduler->ConfigJson();
+        RETURN_IF_ERROR(e->scheduler->Configure(items));
+        return ReviewChanges(SchedulerKeys(), name + ".", before, e->scheduler->ConfigJson(),
+                             notes.get());
       },
-      call->Then(per_store ? kApplied : "Config is updated."));
+      [&api, call, notes, per_store](absl::Status s) {
+        if (!s.ok()) return call->Error(s);
+        ReplyChanged(api, call, per_store ? kApplied : "Config is updated.", *notes);
+      });
 }
 
 void DeleteConfig(Api& api, const CallPtr& call) {

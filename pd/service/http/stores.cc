@@ -216,7 +216,8 @@ void SetLabels(Api& api, const CallPtr& call) {
   api.cluster().ChangeStore(
       StoreId(*id),
       [id = *id, labels, replace](ClusterState& s) {
-        absl::Status status = s.stores.SetLabels(StoreId(id), labels, replace);
+        absl::Status status =
+            s.stores.SetLabels(StoreId(id), labels, replace, s.config.replication().label_rule());
         return absl::IsNotFound(status) ? Internal("{}", Message(status)) : status;
       },
       call->Then("The store's label is updated."));
@@ -231,7 +232,8 @@ void DeleteLabel(Api& api, const CallPtr& call) {
   api.cluster().ChangeStore(
       StoreId(*id),
       [id = *id, key](ClusterState& s) {
-        absl::Status status = s.stores.DeleteLabel(StoreId(id), key);
+        absl::Status status =
+            s.stores.DeleteLabel(StoreId(id), key, s.config.replication().label_rule());
         return absl::IsNotFound(status) ? Internal("{}", Message(status)) : status;
       },
       call->Then(fmt::format("The label {} is deleted for store {}.", key, *id)));
@@ -272,7 +274,8 @@ void SetWeight(Api& api, const CallPtr& call) {
 
 struct LimitRequest {
   double rate = 0;
-  std::string type;  // "" for both.
+  std::string type;                           // "" for both.
+  std::map<std::string, std::string> labels;  // That a store must have to be meant.
 };
 
 // nullopt after a 400.
@@ -286,7 +289,19 @@ std::optional<LimitRequest> ReadLimit(const CallPtr& call) {
   auto rate =
       Number(call, *body, "rate", "rate unset", "invalid rate which should be larger than 0");
   if (!rate) return std::nullopt;
-  LimitRequest out{*rate, ""};
+  if (!call->Query("ttlSecond").empty()) {
+    call->Message("ttlSecond is not supported for store limits", 400);
+    return std::nullopt;
+  }
+  LimitRequest out{*rate, "", {}};
+  if (auto labels = body->find("labels"); labels != body->end() && !labels->is_null()) {
+    const auto is_string = [](const Json& value) { return value.is_string(); };
+    if (!labels->is_object() || !std::all_of(labels->begin(), labels->end(), is_string)) {
+      call->Message("labels should be an object of strings", 400);
+      return std::nullopt;
+    }
+    for (const auto& [key, value] : labels->items()) out.labels[key] = value.get<std::string>();
+  }
   if (auto type = body->find("type"); type != body->end()) {
     if (type->is_string()) out.type = type->get<std::string>();
     if (out.type != "add-peer" && out.type != "remove-peer") {
@@ -317,10 +332,13 @@ void SetLimit(Api& api, const CallPtr& call) {
 void SetAllLimits(Api& api, const CallPtr& call) {
   auto limit = ReadLimit(call);
   if (!limit) return;
-  const auto ids = api.cluster().With([](ClusterState& s) {
+  const auto ids = api.cluster().With([&](ClusterState& s) {
     std::vector<StoreId> out;
     for (const auto& [id, store] : s.stores.all()) {
-      if (!store.removed()) out.push_back(store.id());
+      const auto has = [&store = store](const auto& label) {
+        return store.Label(label.first) == label.second;
+      };
+      if (!store.removed() && std::ranges::all_of(limit->labels, has)) out.push_back(store.id());
     }
     return out;
   });

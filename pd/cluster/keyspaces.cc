@@ -1,0 +1,61 @@
+// Keyspaces of a Cluster.
+#include <algorithm>
+
+#include "lib/base/status.h"
+#include "lib/env/clock.h"
+#include "lib/env/executor.h"
+#include "pd/cluster/cluster.h"
+
+namespace tikv::pd {
+
+void Cluster::NoteApiV2() {
+  std::lock_guard lock(mu_);
+  if (term_ == 0 || !state_.markers.insert(kApiV2Marker).second) return;
+  // Should the write fail, the marker is taken back, and the next store heartbeat sets it again.
+  writer_.Write(term_, {meta::Op::Put(keys_->Marker(kApiV2Marker), "true")}, nullptr);
+}
+
+meta::Op Cluster::KeyspaceOp(const Keyspace& keyspace) const {
+  return meta::Op::Put(keys_->Keyspace(keyspace.id()), keyspace.SerializeAsString());
+}
+
+void Cluster::CreatePreallocatedKeyspaces() {
+  for (const std::string& name : host_.keyspace.pre_alloc) {
+    const absl::StatusOr<Keyspace> created = state_.keyspaces.Create(name, {}, NowMs() / 1000);
+    if (created.ok()) {
+      writer_.Write(term_, {KeyspaceOp(*created)}, nullptr);
+    } else if (!absl::IsAlreadyExists(created.status()) && host_.report) {
+      host_.report("keyspace.pre-alloc: cannot create " + name, Message(created.status()));
+    }
+  }
+}
+
+void Cluster::ChangeKeyspace(const std::function<absl::StatusOr<Keyspace>(KeyspaceTable&)>& change,
+                             Callback<absl::StatusOr<Keyspace>> done) {
+  auto changed = std::make_shared<Keyspace>();
+  Change(
+      [&](ClusterState& state) -> absl::StatusOr<std::vector<meta::Op>> {
+        ASSIGN_OR_RETURN(*changed, change(state.keyspaces));
+        return std::vector<meta::Op>{KeyspaceOp(*changed)};
+      },
+      [changed, done = std::move(done)](absl::Status s) mutable {
+        s.ok() ? std::move(done)(std::move(*changed)) : std::move(done)(std::move(s));
+      });
+}
+
+void Cluster::AwaitKeyspaceRegions(uint32_t id, Duration timeout, Callback<bool> done) {
+  const bool split = With([id](ClusterState& s) {
+    return !s.api_v2() || std::ranges::all_of(KeyspaceBounds(id), [&](const std::string& bound) {
+      const RegionPtr region = s.regions.ByKey(bound);
+      return region != nullptr && region->start() == bound;
+    });
+  });
+  if (split || timeout <= Duration::zero() || !serving()) return std::move(done)(split);
+  const Duration pause = std::min(timeout, host_.keyspace.check_region_split_interval);
+  host_.executor->PostAfter(pause,
+                            [this, id, left = timeout - pause, done = std::move(done)]() mutable {
+                              AwaitKeyspaceRegions(id, left, std::move(done));
+                            });
+}
+
+}  // namespace tikv::pd

@@ -1,0 +1,56 @@
+#include "pd/core/keyspace.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "lib/base/bytes.h"
+
+namespace tikv::pd {
+namespace {
+
+TEST(KeyspaceBounds, AreTheEncodedPrefixes) {
+  const auto bounds = KeyspaceBounds(0x01FF);
+  EXPECT_EQ(Hex(bounds[0]), "720001FF00000000FB");
+  EXPECT_EQ(Hex(bounds[1]), "7200020000000000FB");
+  EXPECT_EQ(Hex(bounds[2]), "780001FF00000000FB");
+  EXPECT_EQ(Hex(bounds[3]), "7800020000000000FB");
+}
+
+TEST(KeyspaceTable, FindsTheBoundsInsideARange) {
+  KeyspaceTable table;
+  const auto first = KeyspaceBounds(0), second = KeyspaceBounds(1);
+  EXPECT_THAT(table.BoundsInside("", "", 10), testing::ElementsAreArray(first));
+  EXPECT_THAT(table.BoundsInside(first[0], first[1], 10), testing::IsEmpty());
+  EXPECT_THAT(table.BoundsInside("", "", 1), testing::ElementsAre(first[0]));
+  ASSERT_EQ(table.Create("a", {}, 1)->id(), 1u);
+  EXPECT_THAT(table.BoundsInside(first[1], first[2], 10), testing::ElementsAre(second[1]));
+}
+
+TEST(KeyspaceTable, RefusesBadNamesAndConfigurations) {
+  KeyspaceTable table;
+  for (const std::string name : {"", "DEFAULT", "a/b", "a b"}) {
+    EXPECT_FALSE(table.Create(name, {}, 1).ok()) << name;
+  }
+  EXPECT_FALSE(table.Create("a", {{"gc_management_type", "keyspace_level"}}, 1).ok());
+  EXPECT_FALSE(
+      table.Create("a", {{"k", std::string(KeyspaceTable::kMaxConfigBytes, 'v')}}, 1).ok());
+  ASSERT_TRUE(table.Create("a", {{"k", "v"}}, 1).ok());
+  EXPECT_TRUE(absl::IsAlreadyExists(table.Create("a", {}, 1).status()));
+  EXPECT_TRUE(table.Configure(1, {{"k", std::nullopt}})->config().empty());
+  EXPECT_EQ(table.From(0, 0).size(), 2u);
+}
+
+TEST(KeyspaceTable, StatesChangeInOrder) {
+  KeyspaceTable table;
+  ASSERT_TRUE(table.Create("a", {}, 1).ok());
+  EXPECT_FALSE(table.SetState(0, keyspacepb::DISABLED, 2).ok());
+  EXPECT_FALSE(table.SetState(1, keyspacepb::ARCHIVED, 2).ok());
+  EXPECT_EQ(table.SetState(1, keyspacepb::DISABLED, 3)->state_changed_at(), 3);
+  EXPECT_TRUE(table.SetState(1, keyspacepb::ARCHIVED, 4).ok());
+  EXPECT_FALSE(table.SetState(1, keyspacepb::ENABLED, 5).ok());
+  EXPECT_FALSE(table.Configure(1, {{"k", "v"}}).ok());
+  EXPECT_TRUE(absl::IsNotFound(table.SetState(2, keyspacepb::DISABLED, 5).status()));
+}
+
+}  // namespace
+}  // namespace tikv::pd

@@ -1,0 +1,66 @@
+#include "pd/node/reference.h"
+
+#include <absl/strings/str_replace.h>
+
+#include <nlohmann/json.hpp>
+
+#include "lib/base/status.h"
+#include "lib/config/config.h"
+#include "pd/core/config.h"
+#include "pd/core/config_keys.h"
+#include "pd/node/config.h"
+#include "pd/schedule/scheduler_keys.h"
+
+namespace tikv::pd {
+namespace {
+
+constexpr char kIntroduction[] = R"(# Configuration of pd-server
+
+This page is the output of `pd-server --config-info markdown`. [Configuration](configuration.md) has the general rules, memory and bounds.
+
+`pd-server --config FILE` reads TOML with the original PD's keys; flags (`pd-server --help`) win over the file. Every key works, is refused, or has no effect and is named in one warning at start-up. An unknown key is a warning too, and fails `--config-check`.
+
+`schedule`, `replication`, `pd-server`, `label-property` and `replication-mode` belong to the cluster. The file gives their first values, which PD stores when the first store registers. From then on, change them online; the leader warns about each value of its file that differs from the stored one.
+
+```sh
+curl -X POST http://127.0.0.1:2379/pd/api/v1/config -d '{"replication.max-replicas": 5}'
+```
+
+If an online change has no effect, the answer and the log say so. A cluster that stored `dr-auto-sync` under an earlier release runs in mode `majority`, as it always did, and its leader warns about it.
+)";
+
+constexpr char kSchedulersIntroduction[] = R"(
+## Settings of schedulers
+
+These are not in the file. Read and change them at `/pd/api/v1/scheduler-config/SCHEDULER/config`.
+)";
+
+std::vector<config::KeyInfo> AllKeys() {
+  std::vector<config::KeyInfo> keys = config::ListKeys(NodeConfig(), config::DurationStyle::kGo);
+  ListJsonKeys(ConfigKeys(), "", Config::Defaults(), &keys);
+  // The document does not show these.
+  keys.push_back({"label-property.reject-leader", true, "[]"});
+  keys.push_back({"schedule.schedulers", false, "[]"});
+  for (const std::string& key :
+       config::ExpandBraces(ConfigKeys().Find("schedule.disable-make-up-replica")->keys)) {
+    keys.push_back({key, true, "false"});
+  }
+  for (config::KeyInfo& info : keys) {
+    if (info.key == "log.level") info.online = true;
+    if (info.key == "schedule.schedulers-v2") {
+      info = {info.key, false, "balance-region, balance-leader, hot-region, evict-slow-store"};
+    }
+  }
+  return keys;
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> ConfigReference() {
+  ASSIGN_OR_RETURN(const std::string file, ConfigKeys().Reference(AllKeys()));
+  ASSIGN_OR_RETURN(const std::string schedulers, SchedulerKeys().Reference(SchedulerDefaults()));
+  return kIntroduction + file + kSchedulersIntroduction +
+         absl::StrReplaceAll(schedulers, {{"\n## ", "\n### "}});
+}
+
+}  // namespace tikv::pd

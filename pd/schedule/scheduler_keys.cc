@@ -1,0 +1,81 @@
+#include "pd/schedule/scheduler_keys.h"
+
+#include <absl/strings/numbers.h>
+#include <fmt/core.h>
+
+#include <nlohmann/json.hpp>
+
+#include "pd/core/config_keys.h"
+#include "pd/core/json.h"
+
+namespace tikv::pd {
+
+const config::KeyTable& SchedulerKeys() {
+  using config::NoEffect;
+  using config::Works;
+  static const auto* const kKeys = new config::KeyTable({
+      Works("{balance-leader,evict-leader,evict-slow-store}-scheduler.batch",
+            "leader transfers per round"),
+      Works("{evict-leader,grant-leader}-scheduler.store-id-ranges",
+            "the stores, always with all their keys; `store_id` adds one"),
+      Works("evict-slow-store-scheduler.recovery-duration",
+            "seconds that a store must be fast again before it gets leaders"),
+      Works("evict-slow-store-scheduler.evicted-stores", "the slow store; read only"),
+      Works("balance-hot-region-scheduler.min-hot-byte-rate",
+            "bytes per second below which a region is not hot; never less than 1024"),
+      Works("balance-hot-region-scheduler.src-tolerance-ratio",
+            "how much busier the source must be than the target would become"),
+      Works("balance-hot-region-scheduler.forbid-rw-type",
+            "`read` or `write`: do not count that traffic"),
+      config::Unsafe("balance-leader-scheduler.ranges", "leaders are balanced over all keys", {}),
+      NoEffect("balance-hot-region-scheduler.{min-hot-key-rate,min-hot-query-rate,min-hot-cpu-rate,"
+               "max-zombie-rounds,max-peer-number,byte-rate-rank-step-ratio,"
+               "key-rate-rank-step-ratio,query-rate-rank-step-ratio,count-rank-step-ratio,"
+               "great-dec-ratio,minor-dec-ratio,dst-tolerance-ratio,write-leader-priorities,"
+               "write-peer-priorities,read-priorities,strict-picking-store,enable-for-tiflash,"
+               "rank-formula-version,split-thresholds,history-sample-duration,"
+               "history-sample-interval}",
+               "the scheduler only moves the leader of the busiest region, by bytes per second"),
+  });
+  return *kKeys;
+}
+
+std::vector<config::KeyInfo> SchedulerDefaults() {
+  std::vector<std::string> names = DefaultSchedulers();
+  names.insert(names.end(), {"evict-leader-scheduler", "grant-leader-scheduler"});
+  std::vector<config::KeyInfo> keys;
+  for (const std::string& name : names) {
+    ListJsonKeys(SchedulerKeys(), name + ".", NewScheduler(name)->ConfigJson(), &keys);
+  }
+  return keys;
+}
+
+std::unique_ptr<Scheduler> SchedulerOfEntry(const Scheduler::Json& entry,
+                                            std::vector<std::string>* notes) {
+  if (JsonMember(entry, "disable", false)) return nullptr;
+  const std::string type = JsonMember(entry, "type", std::string());
+  auto scheduler =
+      NewScheduler((type == "hot-region" ? "balance-hot-region" : type) + "-scheduler");
+  if (scheduler == nullptr) {
+    notes->push_back(
+        fmt::format("the scheduler of type \"{}\" has no effect: {}", type.substr(0, 64),
+                    type == "label" ? "reject-leader is always enforced" : "it is not built"));
+    return nullptr;
+  }
+  const auto args = entry.find("args");
+  if (args == entry.end() || !args->is_array()) return scheduler;
+  size_t used = 0;
+  uint64_t store = 0;
+  if (scheduler->PerStore() && !args->empty() && args->front().is_string() &&
+      absl::SimpleAtoi(args->front().get<std::string>(), &store)) {
+    scheduler->AddStore(StoreId(store));
+    used = 1;
+  }
+  if (std::any_of(args->begin() + used, args->end(), [](const auto& arg) { return arg != ""; })) {
+    notes->push_back(fmt::format(
+        "args of the scheduler of type \"{}\" have no effect, except a store id", type));
+  }
+  return scheduler;
+}
+
+}  // namespace tikv::pd

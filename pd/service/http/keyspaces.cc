@@ -1,0 +1,150 @@
+// Keyspaces: /pd/api/v2/keyspaces.
+#include <absl/strings/ascii.h>
+
+#include "lib/base/status.h"
+#include "pd/service/http/api.h"
+
+namespace tikv::pd {
+namespace {
+
+Json KeyspaceJson(const Keyspace& keyspace) {
+  return {{"id", keyspace.id()},
+          {"name", keyspace.name()},
+          {"state", keyspacepb::KeyspaceState_Name(keyspace.state())},
+          {"created_at", keyspace.created_at()},
+          {"state_changed_at", keyspace.state_changed_at()},
+          {"config",
+           std::map<std::string, std::string>(keyspace.config().begin(), keyspace.config().end())}};
+}
+
+// The original answers every refusal of a well-formed request with 500.
+void ReplyKeyspace(const CallPtr& call, const absl::StatusOr<Keyspace>& keyspace) {
+  if (keyspace.ok()) return call->Reply(KeyspaceJson(*keyspace));
+  const bool unknown = absl::IsNotFound(keyspace.status());
+  call->Message(fmt::format("{}{}", unknown ? "[PD:keyspace:ErrKeyspaceNotFound]" : "",
+                            Message(keyspace.status())),
+                absl::IsUnavailable(keyspace.status()) ? 503 : 500);
+}
+
+// A string member of the body; nullopt after a 400.
+std::optional<std::string> KeyspaceText(const CallPtr& call, const Json& body, const char* name) {
+  const auto it = body.find(name);
+  if (it != body.end() && it->is_string()) return it->get<std::string>();
+  call->Message(fmt::format("expected an object with the string \"{}\"", name), 400);
+  return std::nullopt;
+}
+
+// The body's "config"; nullopt after a 400.
+std::optional<KeyspaceTable::ConfigChanges> KeyspaceConfig(const CallPtr& call, const Json& body) {
+  KeyspaceTable::ConfigChanges changes;
+  const auto config = body.find("config");
+  if (body.is_object() && (config == body.end() || config->is_null())) return changes;
+  const auto fits = [](const Json& value) { return value.is_string() || value.is_null(); };
+  if (!body.is_object() || !config->is_object() ||
+      !std::all_of(config->begin(), config->end(), fits)) {
+    call->Message("expected \"config\" to be an object of strings", 400);
+    return std::nullopt;
+  }
+  for (const auto& [key, value] : config->items()) {
+    changes[key] = value.is_null() ? std::nullopt : std::optional(value.get<std::string>());
+  }
+  return changes;
+}
+
+void ReplyOnceSplit(Cluster* cluster, const CallPtr& call, const Keyspace& keyspace) {
+  cluster->AwaitKeyspaceRegions(
+      keyspace.id(), cluster->host().keyspace.wait_region_split_timeout,
+      [call, keyspace](bool split) {
+        if (split) return ReplyKeyspace(call, keyspace);
+        call->Message(
+            "region split timeout: the keyspace was created, but has no regions of its own yet",
+            500);
+      });
+}
+
+void CreateKeyspace(Api& api, const CallPtr& call) {
+  const auto body = call->Body(false);
+  const auto name = body ? KeyspaceText(call, *body, "name") : std::nullopt;
+  const auto config = name ? KeyspaceConfig(call, *body) : std::nullopt;
+  if (!config) return;
+  Cluster* cluster = &api.cluster();
+  cluster->ChangeKeyspace(
+      [&](KeyspaceTable& table) { return table.Create(*name, *config, cluster->NowMs() / 1000); },
+      [cluster, call](absl::StatusOr<Keyspace> created) {
+        const bool wait = created.ok() && cluster->host().keyspace.wait_region_split;
+        wait ? ReplyOnceSplit(cluster, call, *created) : ReplyKeyspace(call, created);
+      });
+}
+
+void ConfigureKeyspace(Api& api, const CallPtr& call) {
+  const auto body = call->Body(false);
+  const auto changes = body ? KeyspaceConfig(call, *body) : std::nullopt;
+  if (!changes) return;
+  api.cluster().ChangeKeyspace(
+      [&](KeyspaceTable& table) -> absl::StatusOr<Keyspace> {
+        ASSIGN_OR_RETURN(const Keyspace keyspace, table.ByName(call->Param("name")));
+        return table.Configure(keyspace.id(), *changes);
+      },
+      [call](absl::StatusOr<Keyspace> changed) { ReplyKeyspace(call, changed); });
+}
+
+void SetKeyspaceState(Api& api, const CallPtr& call) {
+  const auto body = call->Body(false);
+  const auto text = body ? KeyspaceText(call, *body, "state") : std::nullopt;
+  if (!text) return;
+  keyspacepb::KeyspaceState state;
+  if (!keyspacepb::KeyspaceState_Parse(absl::AsciiStrToUpper(*text), &state)) {
+    return call->Message(fmt::format("unknown target state: {}", text->substr(0, 64)), 400);
+  }
+  api.cluster().ChangeKeyspace(
+      [&](KeyspaceTable& table) -> absl::StatusOr<Keyspace> {
+        ASSIGN_OR_RETURN(const Keyspace keyspace, table.ByName(call->Param("name")));
+        return table.SetState(keyspace.id(), state, api.cluster().NowMs() / 1000);
+      },
+      [call](absl::StatusOr<Keyspace> changed) { ReplyKeyspace(call, changed); });
+}
+
+void ListKeyspaces(Api& api, const CallPtr& call) {
+  const auto number = [&](const char* name) -> std::optional<uint64_t> {
+    return call->Query(name).empty() ? 0 : call->Id(call->Query(name));
+  };
+  const auto first = number("page_token");
+  const auto asked = first ? number("limit") : std::nullopt;
+  if (!asked) return;
+  constexpr uint64_t kAll = KeyspaceTable::kMaxKeyspaces;
+  const size_t limit = *asked == 0 ? kAll : std::min(*asked, kAll);
+  const std::vector<Keyspace> found = api.cluster().With([&](ClusterState& s) {
+    return s.keyspaces.From(static_cast<uint32_t>(std::min(*first, kAll)), limit + 1);
+  });
+  Json page = Json::array();
+  for (size_t i = 0; i < std::min(limit, found.size()); ++i) page.push_back(KeyspaceJson(found[i]));
+  call->Reply({{"keyspaces", std::move(page)},
+               {"next_page_token", found.size() > limit ? std::to_string(found.back().id()) : ""}});
+}
+
+void GetKeyspaceById(Api& api, const CallPtr& call) {
+  const auto id = call->Id(call->Param("id"));
+  if (!id) return;
+  ReplyKeyspace(call, api.cluster().With([&](ClusterState& s) { return s.keyspaces.ById(*id); }));
+}
+
+void GetKeyspaceByName(Api& api, const CallPtr& call) {
+  const std::string name = call->Param("name");
+  ReplyKeyspace(call,
+                api.cluster().With([&](ClusterState& s) { return s.keyspaces.ByName(name); }));
+}
+
+}  // namespace
+
+void RegisterKeyspaceRoutes(Api& api) {
+  const Served c = Served::kCluster;
+  const std::string path = "/pd/api/v2/keyspaces";
+  api.Route("GET", path, c, ListKeyspaces);
+  api.Route("POST", path, c, CreateKeyspace);
+  api.Route("GET", path + "/id/{id}", c, GetKeyspaceById);
+  api.Route("GET", path + "/{name}", c, GetKeyspaceByName);
+  api.Route("PATCH", path + "/{name}/config", c, ConfigureKeyspace);
+  api.Route("PUT", path + "/{name}/state", c, SetKeyspaceState);
+}
+
+}  // namespace tikv::pd
