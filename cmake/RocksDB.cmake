@@ -1,69 +1,80 @@
-# tikv_rocksdb: the RocksDB that we link.
+# tikv_rocksdb: RocksDB 9.10, compiled from the source package of Debian 13 into the user's cache.  Every
+# preset links this one library, so sanitizers test the version that ships.
 #
-# Debian compiles its package with assertions and with the hooks of RocksDB's own tests.  They are a third
-# of the CPU that a put takes there (`libs-bench`), and one of them ends the process when it opens on a full
-# disk.  So the release build compiles the package's source as its makers mean it to run: three minutes on
-# two cores, once.  Other builds take the package: tests under sanitizers may well have assertions.
-find_package(RocksDB CONFIG REQUIRED)
-add_library(tikv_rocksdb INTERFACE)
-
-set(version 7.8.3)  # of the headers too
-if(CMAKE_BUILD_TYPE STREQUAL "Release" AND RocksDB_VERSION VERSION_EQUAL version)
-  option(TIKV_ROCKSDB_PACKAGE "Link the RocksDB of Debian's package, which is slower, instead of compiling it" OFF)
-else()
-  set(TIKV_ROCKSDB_PACKAGE ON)
-endif()
+# Debian 12's RocksDB 7.8 cannot be used: after a cache miss or a read error it returns empty values and
+# incomplete scans with an OK status (lib/engine/rocks/README.md).  Debian's binaries also keep assertions,
+# which take a third of a put's CPU and abort the process on a full disk.
+set(version 9.10.0)
+set(sha256 fdccab16133c9d927a183c2648bcea8d956fb41eb1df2aacaa73eb0b95e43724)
+set(cache ${TIKV_CACHE_DIR}/rocksdb)
+set(source ${cache}/rocksdb-${version})
 if(TIKV_ROCKSDB_PACKAGE)
-  target_link_libraries(tikv_rocksdb INTERFACE RocksDB::rocksdb-shared)
-  return()
+  message(WARNING "TIKV_ROCKSDB_PACKAGE has no effect: Debian 12's RocksDB returns wrong results")
+  unset(TIKV_ROCKSDB_PACKAGE CACHE)
 endif()
 
-set(sha256 b85408a374770897332bf15e51620a5f35720dd416a4749e3899057f9cfaf84d)
+function(tikv_fetch_rocksdb)
+  file(LOCK ${cache} DIRECTORY GUARD FUNCTION)
+  if(EXISTS ${source})
+    return()
+  endif()
+  execute_process(COMMAND apt-get indextargets --format "$(REPO_URI)" "Created-By: Packages" "Codename: bookworm"
+                  OUTPUT_VARIABLE mirrors ERROR_QUIET)
+  string(REGEX MATCH "^http[^\n]*" apt_mirror "${mirrors}")  # what apt reaches, we reach
+  set(archive ${cache}/rocksdb_${version}.orig.tar.gz)
+  foreach(mirror IN ITEMS ${apt_mirror} http://deb.debian.org/debian/ "")
+    if(EXISTS ${archive})
+      file(SHA256 ${archive} actual)
+    endif()
+    if("${actual}" STREQUAL "${sha256}")
+      break()
+    elseif(mirror STREQUAL "")
+      message(FATAL_ERROR "RocksDB's source could not be downloaded (${status}).  Put the file from a Debian "
+                          "mirror (SHA-256 ${sha256}) at ${archive}")
+    endif()
+    message(STATUS "Downloading RocksDB ${version}")
+    file(DOWNLOAD ${mirror}pool/main/r/rocksdb/rocksdb_${version}.orig.tar.gz ${archive}
+         STATUS status INACTIVITY_TIMEOUT 60)
+  endforeach()
+  file(ARCHIVE_EXTRACT INPUT ${archive} DESTINATION ${cache}/unpacked)
+  file(RENAME ${cache}/unpacked/rocksdb-${version} ${source})
+  file(REMOVE_RECURSE ${cache}/unpacked ${archive})
+endfunction()
+tikv_fetch_rocksdb()
+
 set(settings
-  -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER}
+  -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_COMPILER=g++ -DCMAKE_C_COMPILER=gcc
   -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=20  # reads the same headers less often
-  -DUSE_RTTI=ON -DPORTABLE=ON -DFAIL_ON_WARNINGS=OFF -DROCKSDB_BUILD_SHARED=OFF
+  -DUSE_RTTI=ON -DPORTABLE=ON -DFAIL_ON_WARNINGS=OFF -DROCKSDB_BUILD_SHARED=OFF -DCCACHE_FOUND=OFF
   -DWITH_SNAPPY=ON -DWITH_LZ4=ON -DWITH_ZSTD=ON -DWITH_ZLIB=ON -DWITH_BZ2=ON -DWITH_GFLAGS=OFF -DWITH_LIBURING=OFF
   -DWITH_TESTS=OFF -DWITH_ALL_TESTS=OFF -DWITH_BENCHMARK_TOOLS=OFF -DWITH_CORE_TOOLS=OFF -DWITH_TOOLS=OFF
   -DWITH_TRACE_TOOLS=OFF)
-if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
-  list(APPEND settings -DFORCE_SSE42=ON)  # Hardware CRC32C.  RocksDB finds arm64's by itself.
-endif()
 set(flags "-O2 -DNDEBUG -w")
+if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
+  string(APPEND flags " -msse4.2 -mpclmul")  # Hardware CRC32C.  RocksDB finds arm64's by itself.
+endif()
 
-# The library is kept in the user's cache under a hash of all that it is made from.
-string(SHA256 key "${sha256};${settings};${flags};${CMAKE_CXX_COMPILER_VERSION};${CMAKE_SYSTEM_PROCESSOR}")
+# The library is kept under a hash of everything that it is made from.
+execute_process(COMMAND g++ -dumpfullversion OUTPUT_VARIABLE compiler)
+string(SHA256 key "${sha256};${settings};${flags};${compiler};${CMAKE_SYSTEM_PROCESSOR}")
 string(SUBSTRING ${key} 0 16 key)
-set(library ${TIKV_CACHE_DIR}/rocksdb/${key}/librocksdb.a)
+set(library ${cache}/${key}/librocksdb.a)
+add_library(tikv_rocksdb INTERFACE)
+target_include_directories(tikv_rocksdb SYSTEM INTERFACE ${source}/include)
 target_link_libraries(tikv_rocksdb INTERFACE ${library} snappy lz4 zstd bz2 ZLIB::ZLIB)
 if(EXISTS ${library})
   return()
 endif()
 
 include(ExternalProject)
-execute_process(COMMAND apt-get indextargets --format "$(REPO_URI)" "Created-By: Packages" "Codename: bookworm"
-                OUTPUT_VARIABLE mirrors ERROR_QUIET)
-string(REGEX MATCH "^http[^\n]*" mirror "${mirrors}")  # what apt reaches, we reach
-set(file pool/main/r/rocksdb/rocksdb_${version}.orig.tar.gz)
-set(urls http://deb.debian.org/debian/${file})
-if(mirror)
-  list(PREPEND urls ${mirror}${file})
-endif()
-
 cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
-set(folder ${CMAKE_BINARY_DIR}/rocksdb)
 string(MD5 builder ${CMAKE_BINARY_DIR})
 ExternalProject_Add(rocksdb
-  URL ${urls}
-  URL_HASH SHA256=${sha256}
-  DOWNLOAD_DIR ${TIKV_CACHE_DIR}/rocksdb
-  DOWNLOAD_EXTRACT_TIMESTAMP ON
-  PREFIX ${folder}
-  SOURCE_DIR ${folder}/source
-  BINARY_DIR ${folder}/build
+  PREFIX ${CMAKE_BINARY_DIR}/rocksdb-${key}
+  SOURCE_DIR ${source}
   # Neither the day nor the folder of the build is to be found in the programs.
   CONFIGURE_COMMAND ${CMAKE_COMMAND} -E env SOURCE_DATE_EPOCH=0 ${CMAKE_COMMAND} -G Ninja -S <SOURCE_DIR> -B <BINARY_DIR>
-    ${settings} "-DCMAKE_CXX_FLAGS_RELEASE=${flags} -ffile-prefix-map=${folder}=rocksdb"
+    ${settings} "-DCMAKE_CXX_FLAGS_RELEASE=${flags} -ffile-prefix-map=${source}=rocksdb -ffile-prefix-map=<BINARY_DIR>=rocksdb"
   BUILD_COMMAND ${CMAKE_COMMAND} -E env "NINJA_STATUS=[RocksDB %f/%t] "
     ${CMAKE_COMMAND} --build <BINARY_DIR> --target rocksdb --parallel ${cores}
   # Renamed into place, so that another checkout never links half a library.

@@ -10,7 +10,7 @@
 
 namespace tikv::engine {
 
-Body::Body(std::string kind) : kind_(std::move(kind)) {
+Body::Body(std::string kind, bool small_files) : kind_(std::move(kind)), small_files_(small_files) {
   std::string pattern = std::filesystem::temp_directory_path() / "engine-XXXXXX";
   dir_ = mkdtemp(pattern.data());
   if (kind_ == "mem") {
@@ -32,6 +32,14 @@ void Body::Reopen() {
     options.dir = FilePath("db");
     options.row_cache_ratio = 0.25;
     options.snapshot_patience = {};  // Tests hold them on the calling thread.
+    if (small_files_) {
+      options.max_open_files = 20;
+      options.block_cache_bytes = 256 << 10;
+      for (RocksCfOptions& cf : options.cf) {
+        cf.block_bytes = 256;
+        cf.target_file_bytes = 2 << 10;
+      }
+    }
     auto engine = OpenRocksEngine(options);
     CHECK_OK(engine);
     engine_ = *std::move(engine);

@@ -14,7 +14,8 @@ namespace tikv::engine {
 class Body {
  public:
   // "mem" (outlives nothing), "files" (the same, in a folder), "rocks".
-  explicit Body(std::string kind);
+  // `small_files`: RocksDB writes many small files, of which few are open and few blocks cached.
+  explicit Body(std::string kind, bool small_files = false);
   ~Body();
   Body(const Body&) = delete;
   Body& operator=(const Body&) = delete;
@@ -27,6 +28,7 @@ class Body {
 
  private:
   const std::string kind_;
+  const bool small_files_;
   PosixFileSystem fs_;
   std::string dir_;
   std::unique_ptr<KvEngine> engine_;

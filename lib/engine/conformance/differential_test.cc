@@ -160,7 +160,9 @@ class Differential {
     for (uint64_t n = random_.Between(1, 4); n > 0; --n, ++operations_) {
       const Cf cf = Family();
       const std::string key = Key();
-      const auto found_a = readers.rocks->Get(cf, key, &a), found_b = readers.mem->Get(cf, key, &b);
+      auto found_a = readers.rocks->Get(cf, key, &a, {.cache_only = true});
+      if (absl::IsUnavailable(found_a.status())) found_a = readers.rocks->Get(cf, key, &a);
+      const auto found_b = readers.mem->Get(cf, key, &b);
       Demand(found_a.status());
       Demand(found_b.status());
       if (!difference_.ok()) return;
@@ -173,6 +175,7 @@ class Differential {
 
   IteratorOptions Bounds() {
     IteratorOptions options;
+    options.cache_only = random_.OneIn(2);
     if (random_.OneIn(2)) options.lower = Key();
     if (random_.OneIn(2)) options.upper = Key() + '\xff';
     if (!options.upper.empty() && options.lower > options.upper) options.lower.clear();
@@ -181,6 +184,7 @@ class Differential {
 
   bool Agree(const Iterator& a, const Iterator& b, std::string_view move) {
     ++operations_;
+    if (!a.Valid() && absl::IsUnavailable(a.status())) return false;  // A cache miss, and said so.
     if (a.Valid() == b.Valid() && (!a.Valid() || (a.key() == b.key() && a.value() == b.value()))) {
       return true;
     }
@@ -203,7 +207,7 @@ class Differential {
     while (Agree(*a, *b, forward ? "scan" : "scan back") && a->Valid()) {
       for (Iterator* it : {a.get(), b.get()}) forward ? it->Next() : it->Prev();
     }
-    Demand(a->status());
+    if (!options.cache_only) Demand(a->status());
   }
 
   // Random moves of two iterators side by side.
@@ -241,7 +245,7 @@ class Differential {
   Random random_;
   uint64_t max_key_size_;
   Wrapper wrapper_;
-  Body rocks_{"rocks"};
+  Body rocks_{"rocks", /*small_files=*/true};
   Body mem_{"files"};
   std::vector<std::pair<std::shared_ptr<const Snapshot>, std::shared_ptr<const Snapshot>>>
       snapshots_;

@@ -3,5 +3,5 @@ tikv_library(NAME lib_engine_rocks
           status.cc wal_holes.cc
   DEPS lib_engine tikv_rocksdb absl::inlined_vector)
 tikv_test(NAME lib_engine_rocks_test
-  SOURCES rocks_engine_test.cc row_cache_test.cc
+  SOURCES assumptions_test.cc rocks_engine_test.cc row_cache_test.cc
   DEPS lib_engine_rocks lib_env_posix)

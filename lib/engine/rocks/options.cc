@@ -7,12 +7,22 @@
 #include <rocksdb/table.h>
 
 #include <algorithm>
+#include <bit>
 
 namespace tikv::engine {
 namespace {
 
 constexpr uint64_t kSlowPendingBytes = uint64_t{64} << 30;
 constexpr uint64_t kStopPendingBytes = uint64_t{256} << 30;
+
+// The first read after a range deletion fragments all range tombstones of the memtable anew, in
+// quadratic time if they overlap.  At this many the memtable is flushed.
+constexpr uint32_t kMaxRangeDeletionsInMemtable = 100;
+
+// For a cache that is split into at most 64 shards of equal capacity, none below `min_shard`.
+int ShardBits(uint64_t capacity, uint64_t min_shard) {
+  return std::bit_width(std::clamp<uint64_t>(capacity / min_shard, 1, 64)) - 1;
+}
 
 // Where RocksDB blocks its callers.
 int BlockingTrigger(const RocksCfOptions& options) {
@@ -83,12 +93,20 @@ OptionChanges ChangeableCfOptions(const RocksCfOptions& options) {
           {"disable_auto_compactions", options.disable_auto_compactions ? "true" : "false"}};
 }
 
+// A block larger than its shard is never cached, and a large file's filter takes megabytes.
+std::shared_ptr<rocksdb::Cache> NewBlockCache(const RocksOptions& options) {
+  return rocksdb::NewLRUCache(options.block_cache_bytes,
+                              ShardBits(options.block_cache_bytes, 16 << 20));
+}
+
 rocksdb::DBOptions ToDbOptions(const RocksOptions& options) {
   rocksdb::DBOptions db;
   db.create_if_missing = true;
   db.create_missing_column_families = true;
   db.max_background_jobs = options.background_threads;
   db.max_open_files = options.max_open_files;
+  // Each shard rounds its capacity up, so many shards would exceed a small limit.
+  db.table_cache_numshardbits = ShardBits(static_cast<uint64_t>(options.max_open_files), 256);
   db.max_total_wal_size = options.max_wal_bytes;
   // Steady write-back instead of bursts that would delay the raft log's fdatasync.
   db.bytes_per_sync = 1 << 20;
@@ -103,10 +121,9 @@ rocksdb::DBOptions ToDbOptions(const RocksOptions& options) {
   db.keep_log_file_num = 4;
   db.statistics = rocksdb::CreateDBStatistics();
   db.statistics->set_stats_level(rocksdb::StatsLevel::kExceptHistogramOrTimers);
-  // Also without a limit: it may be given one later.
-  db.rate_limiter.reset(rocksdb::NewGenericRateLimiter(CompactionRate(options), 100'000, 10,
-                                                       rocksdb::RateLimiter::Mode::kWritesOnly,
-                                                       /*auto_tuned=*/true));
+  // Also without a limit: it may be given one later.  Not auto-tuned, since the tuner keeps to the
+  // limit that it was created with and would undo that change.
+  db.rate_limiter.reset(rocksdb::NewGenericRateLimiter(CompactionRate(options)));
   return db;
 }
 
@@ -115,8 +132,8 @@ rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = block_cache;
   table.block_size = options.block_bytes;
-  table.checksum = rocksdb::kXXH3;  // Debian's build computes crc32c without the CPU's help.
-  table.format_version = 5;
+  table.checksum = rocksdb::kXXH3;
+  table.format_version = 5;  // Part of our on-disk format; RocksDB's default is newer.
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   // Behind a restart keys are read one by one, and with rows of 1 KB each is a cache miss.
   table.block_restart_interval = 4;
@@ -130,6 +147,7 @@ rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
   // Most keys that are read are in no memtable, and looking there costs as much as in a file.
   o.memtable_whole_key_filtering = true;
   o.memtable_prefix_bloom_size_ratio = 0.02;
+  o.memtable_max_range_deletions = kMaxRangeDeletionsInMemtable;
   o.max_write_buffer_number = options.max_write_buffers;
   o.compression_per_level = Compression(cf);
   o.level_compaction_dynamic_level_bytes = true;

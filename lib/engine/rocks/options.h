@@ -11,6 +11,7 @@
 
 namespace tikv::engine {
 
+std::shared_ptr<rocksdb::Cache> NewBlockCache(const RocksOptions& options);
 rocksdb::DBOptions ToDbOptions(const RocksOptions& options);
 rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
                                          const std::shared_ptr<rocksdb::Cache>& block_cache);

@@ -27,16 +27,16 @@ void AddCompression(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* handle, std::s
 // How often each reason held writes up, over all families.
 void AddStalls(rocksdb::DB* db, const Handles& handles, std::vector<EngineStat>* stats) {
   static constexpr std::pair<const char*, const char*> kReasons[] = {
-      {"io_stalls.level0_slowdown", "level0_file_limit_slowdown"},
-      {"io_stalls.level0_numfiles", "level0_file_limit_stop"},
-      {"io_stalls.slowdown_for_pending_compaction_bytes", "pending_compaction_bytes_slowdown"},
-      {"io_stalls.stop_for_pending_compaction_bytes", "pending_compaction_bytes_stop"},
-      {"io_stalls.memtable_slowdown", "memtable_count_limit_slowdown"},
-      {"io_stalls.memtable_compaction", "memtable_count_limit_stop"}};
+      {"l0-file-count-limit-delays", "level0_file_limit_slowdown"},
+      {"l0-file-count-limit-stops", "level0_file_limit_stop"},
+      {"pending-compaction-bytes-delays", "pending_compaction_bytes_slowdown"},
+      {"pending-compaction-bytes-stops", "pending_compaction_bytes_stop"},
+      {"memtable-limit-delays", "memtable_count_limit_slowdown"},
+      {"memtable-limit-stops", "memtable_count_limit_stop"}};
   std::map<std::string, uint64_t> sums;
   for (rocksdb::ColumnFamilyHandle* handle : handles) {
     std::map<std::string, std::string> values;
-    if (!db->GetMapProperty(handle, rocksdb::DB::Properties::kCFStats, &values)) continue;
+    if (!db->GetMapProperty(handle, rocksdb::DB::Properties::kCFWriteStallStats, &values)) continue;
     for (const auto& [key, reason] : kReasons) {
       const auto found = values.find(key);
       if (found != values.end()) sums[reason] += strtoull(found->second.c_str(), nullptr, 10);

@@ -1,6 +1,6 @@
 #include "lib/engine/rocks/rocks_engine.h"
 
-#include <rocksdb/cache.h>
+#include <rocksdb/advanced_cache.h>
 #include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
@@ -151,7 +151,7 @@ class RocksEngine final : public RocksKvEngine {
 
   RocksOptions options_;  // Written by Reconfigure only; what others read stays as at the start.
   const std::unique_ptr<rocksdb::Env> env_ = NewEnvThatSeesHoles();
-  const std::shared_ptr<rocksdb::Cache> cache_ = rocksdb::NewLRUCache(options_.block_cache_bytes);
+  const std::shared_ptr<rocksdb::Cache> cache_ = NewBlockCache(options_);
   mutable RowCache row_cache_{cache_.get()};
   std::shared_ptr<rocksdb::RateLimiter> rate_limiter_;
   std::shared_ptr<rocksdb::Statistics> statistics_;
@@ -292,6 +292,7 @@ absl::StatusOr<std::string> RocksEngine::ActualEnd(Cf cf, std::string_view end) 
 // stays for long the files stay too, until a compaction.
 absl::Status RocksEngine::DeleteFilesInRange(Cf cf, std::string_view begin, std::string_view end) {
   ASSIGN_OR_RETURN(const std::string actual_end, ActualEnd(cf, end));
+  if (begin >= actual_end) return absl::OkStatus();
   if (snapshots_.WaitForAll(options_.snapshot_patience)) {
     const RowCache::Change change(&row_cache_, cf);
     const rocksdb::Slice first = ToSlice(begin), last = ToSlice(actual_end);
@@ -299,9 +300,15 @@ absl::Status RocksEngine::DeleteFilesInRange(Cf cf, std::string_view begin, std:
                                                           /*include_end=*/false),
                               "delete files"));
   }
+  // No tombstone over an empty range: a file ingested there next would force a flush and land in
+  // level 0.
+  const auto left =
+      NewIterator(cf, {.lower = std::string(begin), .upper = actual_end, .fill_cache = false});
+  left->SeekToFirst();
+  if (!left->Valid()) return left->status();
   WriteBatch rest;
   rest.DeleteRange(cf, begin, actual_end);
-  return rest.empty() ? absl::OkStatus() : Write(&rest, {});
+  return Write(&rest, {});
 }
 
 absl::Status RocksEngine::CompactRange(Cf cf, std::string_view begin, std::string_view end) {
@@ -331,7 +338,6 @@ absl::Status RocksEngine::IngestSst(Cf cf, const std::vector<std::string>& paths
   if (paths.empty()) return absl::OkStatus();
   rocksdb::IngestExternalFileOptions ingest;
   ingest.move_files = true;
-  ingest.write_global_seqno = false;  // The file may be a hard link somebody else still reads.
   const RowCache::Change change(&row_cache_, cf);
   RETURN_IF_ERROR(FromRocks(db_->IngestExternalFile(Handle(cf), paths, ingest), "ingest"));
   for (const std::string& path : paths) {

@@ -17,7 +17,8 @@ struct Row {
   char* bytes() { return reinterpret_cast<char*>(this + 1); }
 };
 
-void DeleteRow(const rocksdb::Slice&, void* row) { ::operator delete(row); }
+void DeleteRow(void* row, rocksdb::MemoryAllocator*) { ::operator delete(row); }
+const rocksdb::Cache::CacheItemHelper kRowHelper(rocksdb::CacheEntryRole::kMisc, DeleteRow);
 
 struct PinnedRow {
   ~PinnedRow() { rows->Release(handle); }
@@ -104,7 +105,7 @@ void RowCache::Offer(std::string_view key, Version version, std::string_view val
   auto* row = new (::operator new(size)) Row{version, value.size()};
   std::ranges::copy(value, row->bytes());
   // A row that finds no room is deleted by the cache.
-  rows_->Insert(ToSlice(key), row, size, DeleteRow).PermitUncheckedError();
+  rows_->Insert(ToSlice(key), row, &kRowHelper, size).PermitUncheckedError();
   if (offer % kOffersPerSizing == 0) LeaveRestToBlocks();
 }
 

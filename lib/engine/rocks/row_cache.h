@@ -2,6 +2,7 @@
 #pragma once
 
 #include <absl/container/inlined_vector.h>
+#include <rocksdb/advanced_cache.h>
 #include <rocksdb/cache.h>
 
 #include <array>
