@@ -343,16 +343,6 @@ TEST_P(EngineTest, EstimatesSizesOfRanges) {
   EXPECT_EQ(db_->Estimate(Cf::kLock, "", "")->bytes, 0u);
 }
 
-TEST_P(EngineTest, SplitKeysCutBySize) {
-  const std::string value(96, 'v');
-  for (int i = 0; i < 1000; ++i) batch_.Put(Cf::kDefault, fmt::format("{:04}", i), value);
-  Commit();
-  EXPECT_EQ(*SplitKeys(*db_, Cf::kDefault, "", "", 40'000, 10), (Keys{"0400", "0800"}));
-  EXPECT_EQ(*SplitKeys(*db_, Cf::kDefault, "0100", "0400", 10'000, 1), (Keys{"0200"}));
-  EXPECT_EQ(*SplitKeys(*db_, Cf::kDefault, "", "", 200'000, 10), Keys{});
-  EXPECT_EQ(*SplitKeys(*db_, Cf::kLock, "", "", 1, 10), Keys{});
-}
-
 // Drops what begins with 'x'.
 class DropX final : public CompactionFilterFactory {
  public:

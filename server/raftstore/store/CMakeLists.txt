@@ -1,6 +1,6 @@
 tikv_library(NAME server_raftstore_store
-  SOURCES background.cc early_messages.cc initial_state.cc region_reporter.cc store.cc store_admin.cc
-    store_lifecycle.cc store_messages.cc store_recovery.cc store_round.cc store_ticks.cc
+  SOURCES background.cc early_messages.cc initial_state.cc region_reporter.cc split_check.cc store.cc
+    store_admin.cc store_lifecycle.cc store_messages.cc store_recovery.cc store_round.cc store_ticks.cc
   DEPS lib_base lib_engine lib_env lib_raft lib_raftlog proto server_codec server_port
        server_raftstore_apply server_raftstore_peer server_raftstore_router
        server_raftstore_snapshot
@@ -13,8 +13,8 @@ tikv_library(NAME server_raftstore
   PCH proto)
 
 tikv_test(NAME server_raftstore_store_test
-  SOURCES background_test.cc log_gc_test.cc membership_test.cc recovery_test.cc replication_test.cc
-    sizes_test.cc split_test.cc strangers_test.cc
+  SOURCES log_gc_test.cc membership_test.cc recovery_test.cc replication_test.cc
+    sizes_test.cc split_check_test.cc split_test.cc strangers_test.cc
   DEPS server_raftstore_store server_raftstore_testing
   PCH proto)
 

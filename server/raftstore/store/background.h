@@ -5,7 +5,6 @@
 
 #include <string>
 
-#include "server/raftstore/config.h"
 #include "server/raftstore/store/store_output.h"
 
 namespace tikv::engine {
@@ -25,12 +24,5 @@ absl::Status InstallSnapshot(engine::KvEngine* engine, const InstallTask& task,
 // User keys; "" = no bound.
 absl::Status DeleteUserData(engine::KvEngine* engine, const std::string& start,
                             const std::string& end, StoreMetrics* metrics = nullptr);
-
-SplitCheckResult RunSplitCheck(const engine::KvEngine& engine, const RaftStoreConfig& config,
-                               const SplitCheckTask& task);
-
-// Where a region may be cut so that `data_key` begins a part: without the timestamp that follows
-// the encoded keys of transactions, so that all versions of a key stay together.
-std::string SplitBoundary(std::string_view data_key);
 
 }  // namespace tikv::server

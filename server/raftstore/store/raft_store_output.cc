@@ -4,6 +4,7 @@
 #include "lib/env/wake_later.h"
 #include "server/raftstore/store/background.h"
 #include "server/raftstore/store/raft_store.h"
+#include "server/raftstore/store/split_check.h"
 
 namespace tikv::server {
 namespace {

@@ -11,6 +11,7 @@
 #include "server/raftstore/snapshot/chunks.h"
 #include "server/raftstore/store/background.h"
 #include "server/raftstore/store/initial_state.h"
+#include "server/raftstore/store/split_check.h"
 
 namespace tikv::server {
 namespace {

@@ -1,5 +1,6 @@
-#include "server/raftstore/store/background.h"
+#include "server/raftstore/store/split_check.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "lib/base/bytes.h"
@@ -56,6 +57,34 @@ TEST_F(SplitCheckTest, LargeOnesAreCutInside) {
   EXPECT_LE(result.split_keys.size(), config_.max_split_batch);
   EXPECT_TRUE(std::is_sorted(result.split_keys.begin(), result.split_keys.end()));
   for (const std::string& key : result.split_keys) EXPECT_TRUE(InRange(key, "k", "l"));
+}
+
+// Neither column family alone could be cut into such pieces.
+TEST_F(SplitCheckTest, KeysOfAllColumnFamiliesCount) {
+  config_.region_split_keys = 10;
+  config_.region_max_keys = 15;
+  engine::WriteBatch batch;
+  batch.Put(engine::Cf::kLock, DataKey("k000"), std::string(500, 'v'));
+  for (int i = 1; i < 40; ++i) batch.Put(engine::Cf::kWrite, DataKey(fmt::format("k{:03}", i)), "");
+  ASSERT_TRUE(engine_->Write(&batch).ok());
+  EXPECT_THAT(Check().split_keys, testing::ElementsAre("k010", "k020", "k030"));
+}
+
+TEST_F(SplitCheckTest, PiecesAreEqualAmongThousandsOfKeys) {
+  engine::WriteBatch batch;
+  for (int i = 0; i < 20'000; ++i) {
+    batch.Put(engine::Cf::kDefault, DataKey(fmt::format("k{:05}", i)), "v");
+  }
+  ASSERT_TRUE(engine_->Write(&batch).ok());
+  const SplitCheckResult result = Check(/*forced=*/true);
+  EXPECT_EQ(result.keys, 20'000u);
+  ASSERT_EQ(result.split_keys.size(), 1u);
+  EXPECT_NEAR(std::stoi(result.split_keys[0].substr(1)), 10'000, 200);
+}
+
+TEST_F(SplitCheckTest, OneKeyIsNotCutOffFromNothing) {
+  Fill(1);
+  EXPECT_TRUE(Check(/*forced=*/true).split_keys.empty());
 }
 
 TEST_F(SplitCheckTest, NothingToCut) { EXPECT_TRUE(Check(true).split_keys.empty()); }

@@ -1,0 +1,26 @@
+// Measures a region and finds the keys at which to split it.  Reads the engine: not for the raft
+// thread.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "server/raftstore/config.h"
+#include "server/raftstore/store/store_output.h"
+
+namespace tikv::engine {
+class KvEngine;
+}
+
+namespace tikv::server {
+
+// Estimates the region's size.  Only if that is too large, or the task is forced, are its column
+// families scanned; the result then has the true size, and split keys for pieces of equal size.
+SplitCheckResult RunSplitCheck(const engine::KvEngine& engine, const RaftStoreConfig& config,
+                               const SplitCheckTask& task);
+
+// Where a region may be cut so that `data_key` begins a part: without the timestamp that follows
+// the encoded keys of transactions, so that all versions of a key stay together.
+std::string SplitBoundary(std::string_view data_key);
+
+}  // namespace tikv::server
