@@ -136,6 +136,14 @@ class CompactionFilterFactory {
  public:
   virtual ~CompactionFilterFactory() = default;
   virtual std::unique_ptr<CompactionFilter> NewFilter() = 0;  // nullptr: filter nothing.
+  // From when on (Unix seconds) filters drop this value; 0: never.
+  virtual uint64_t ExpiresAt(std::string_view key, std::string_view value) const { return 0; }
+};
+
+// The keys from `begin` up to but not including `end`.
+struct KeyRange {
+  std::string begin;
+  std::string end;
 };
 
 // What a range holds, roughly.
@@ -190,12 +198,5 @@ class KvEngine : public Reader {
   // snapshots and iterators must be gone.  The destructor closes too.
   virtual absl::Status Close() = 0;
 };
-
-// Keys that cut the range into pieces of about `piece_bytes` (keys and values), ascending,
-// strictly inside the range, at most `max_keys`; none when the range is smaller.  Reads the range
-// up to the last cut: for a thread that may block.
-absl::StatusOr<std::vector<std::string>> SplitKeys(const Reader& reader, Cf cf,
-                                                   std::string_view begin, std::string_view end,
-                                                   uint64_t piece_bytes, size_t max_keys);
 
 }  // namespace tikv::engine

@@ -71,16 +71,19 @@ void WriteBatch::DeleteRange(Cf cf, std::string_view begin, std::string_view end
   AddHeader(kRangeDeletion, kCfRangeDeletion, cf);
   AddBytes(begin);
   AddBytes(end);
+  has_range_deletions_ = true;
 }
 
 void WriteBatch::Append(const WriteBatch& other) {
   rep_.append(other.rep_, kHeaderSize, std::string::npos);
   count_ += other.count_;
+  has_range_deletions_ |= other.has_range_deletions_;
 }
 
 void WriteBatch::Clear() {
   rep_.resize(kHeaderSize);
   count_ = 0;
+  has_range_deletions_ = false;
 }
 
 void WriteBatch::RollBackTo(Mark mark) {
@@ -128,6 +131,7 @@ void WriteBatch::ReturnRep(std::string rep) {
   rep_.resize(kHeaderSize);
   std::fill_n(rep_.begin(), kHeaderSize, '\0');
   count_ = 0;
+  has_range_deletions_ = false;
 }
 
 }  // namespace tikv::engine

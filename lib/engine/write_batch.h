@@ -29,6 +29,8 @@ class WriteBatch {
   bool empty() const { return count_ == 0; }
   uint32_t count() const { return count_; }
   size_t byte_size() const { return rep_.size(); }
+  // May stay true after RollBackTo.
+  bool has_range_deletions() const { return has_range_deletions_; }
 
   // A place to return to: `auto mark = b.Here(); ... b.RollBackTo(mark);` forgets what was added
   // since.
@@ -62,6 +64,7 @@ class WriteBatch {
 
   std::string rep_;
   uint32_t count_ = 0;
+  bool has_range_deletions_ = false;
 };
 
 }  // namespace tikv::engine

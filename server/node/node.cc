@@ -188,10 +188,11 @@ absl::Status Node::Impl::OpenData() {
     return ExplainOpen(s, "the configuration cannot be kept in the data folder");
   }
 
-  auto engine = engine::OpenRocksEngine(RocksOptionsOf(config_, memory_limit_));
+  engine::RocksOptions options = RocksOptionsOf(config_, memory_limit_);
+  if (config_.api() != ApiVersion::kV1) AddTtlFilter(&options);
+  auto engine = engine::OpenRocksEngine(options);
   if (!engine.ok()) return ExplainOpen(engine.status(), "the data cannot be opened");
   engine_ = *std::move(engine);
-  if (config_.api() != ApiVersion::kV1) InstallTtlFilter();
 
   const MonotonicTime begin = clock_.Now();
   raftlog::Options log_options = RaftLogOptionsOf(config_);
@@ -217,12 +218,13 @@ absl::Status Node::Impl::ExplainOpen(const absl::Status& status, std::string_vie
   return Annotate(status, what);
 }
 
-void Node::Impl::InstallTtlFilter() {
+void Node::Impl::AddTtlFilter(engine::RocksOptions* options) {
   ttl_filter_ = std::make_shared<TtlFilterFactory>(config_.api(), &clock_);
-  engine_->SetCompactionFilter(engine::Cf::kDefault, ttl_filter_);
-  if (config_.api() == ApiVersion::kV2) return;  // Has one family.
-  engine_->SetCompactionFilter(engine::Cf::kLock, ttl_filter_);
-  engine_->SetCompactionFilter(engine::Cf::kWrite, ttl_filter_);
+  for (const engine::Cf cf : engine::kDataCfs) {
+    // API V2 keeps raw data in the default column family only.
+    if (config_.api() == ApiVersion::kV2 && cf != engine::Cf::kDefault) continue;
+    options->filters[static_cast<size_t>(cf)] = ttl_filter_;
+  }
 }
 
 absl::Status Node::Impl::ConnectPd(const std::function<bool()>& interrupted) {
@@ -307,7 +309,21 @@ absl::Status Node::Impl::StartRegions() {
   }
   RETURN_IF_ERROR(regions_->Start());
   disk_inspector_.Start();
+  StartSpaceReclaimer();
   return absl::OkStatus();
+}
+
+void Node::Impl::StartSpaceReclaimer() {
+  space_reclaimer_.emplace(SpaceReclaimerDependencies{
+      .engine = engine_.get(),
+      .clock = &clock_,
+      .timers = &completions_,
+      .compactions = &compactions_,
+      .log = log_,
+      .interval = [] { return seconds(10); },
+      .has_room = [this] { return disk_usage_ != DiskUsage::kAlreadyFull; },
+      .on_shrunk = std::bind_front(&RaftStore::OnDataShrunk, regions_.get())});
+  space_reclaimer_->Start();
 }
 
 // From here on changes reach every part.

@@ -40,6 +40,7 @@
 #include "server/node/region_metrics.h"
 #include "server/node/rpc_metrics.h"
 #include "server/node/service_metrics.h"
+#include "server/node/space_reclaimer.h"
 #include "server/node/start_memory.h"
 #include "server/node/store_reporter.h"
 #include "server/node/transport_load.h"
@@ -82,7 +83,8 @@ class Node::Impl {
   absl::Status Serve();
 
   void StartMetrics();
-  void InstallTtlFilter();
+  void AddTtlFilter(engine::RocksOptions* options);
+  void StartSpaceReclaimer();
   void StartStorage();
   void StartTransactions();
   void ConfigureTransactions(const NodeConfig& config);
@@ -123,9 +125,9 @@ class Node::Impl {
   CallRecorder calls_;
   CpuProfiler profiler_;
   std::atomic<bool> stopping_{false};
-  bool serving_ = false;                       // The start has come to its end.
-  DiskUsage disk_usage_ = DiskUsage::kNormal;  // On background_, one measurement at a time.
-  std::array<uint64_t, 16> reported_{};        // See AddLoad; on the PD strand.
+  bool serving_ = false;                                   // The start has come to its end.
+  std::atomic<DiskUsage> disk_usage_{DiskUsage::kNormal};  // Written by MeasureDisk only.
+  std::array<uint64_t, 16> reported_{};                    // See AddLoad; on the PD strand.
   std::unique_ptr<FileLock> folder_lock_;
   std::shared_ptr<TtlFilterFactory> ttl_filter_;
 
@@ -158,6 +160,7 @@ class Node::Impl {
   std::optional<RegionMetrics> region_metrics_;
   std::optional<StoreReporter> reporter_;
   std::optional<TtlChecker> ttl_checker_;  // Where values may expire.
+  std::optional<SpaceReclaimer> space_reclaimer_;
 
   // ---- services ----
   std::optional<HealthFeedbackSource> health_feedback_;

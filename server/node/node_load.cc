@@ -44,7 +44,8 @@ void Node::Impl::MeasureDisk() {
   const DiskUsage usage = std::max(DiskUsageOf(available, reserve), RaftDiskUsage());
   if (usage != disk_usage_) {
     constexpr const char* kNames[] = {"normal", "almost full", "already full"};
-    LOG_WARN(log_, "the disk's state has changed", {"from", kNames[static_cast<int>(disk_usage_)]},
+    LOG_WARN(log_, "the disk's state has changed",
+             {"from", kNames[static_cast<int>(disk_usage_.load())]},
              {"to", kNames[static_cast<int>(usage)]}, {"available", available},
              {"reserve", reserve});
     disk_usage_ = usage;

@@ -42,6 +42,8 @@ struct RaftStoreConfig {
   uint64_t region_max_bytes = uint64_t{384} << 20;
   uint64_t region_split_keys = 2'560'000;
   uint64_t region_max_keys = 3'840'000;
+  // Bytes written to a region before it is measured again; 0: derived from its size.
+  uint64_t split_check_diff = 0;
   size_t max_split_batch = 10;
   std::chrono::milliseconds leader_missing_check{60'000};
 

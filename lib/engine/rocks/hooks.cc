@@ -28,13 +28,14 @@ void FilterSwitch::Set(std::shared_ptr<engine::CompactionFilterFactory> factory)
   factory_ = std::move(factory);
 }
 
+std::shared_ptr<engine::CompactionFilterFactory> FilterSwitch::Get() const {
+  std::lock_guard lock(mutex_);
+  return factory_;
+}
+
 std::unique_ptr<rocksdb::CompactionFilter> FilterSwitch::CreateCompactionFilter(
     const rocksdb::CompactionFilter::Context&) {
-  std::shared_ptr<engine::CompactionFilterFactory> factory;
-  {
-    std::lock_guard lock(mutex_);
-    factory = factory_;
-  }
+  const auto factory = Get();
   auto filter = factory == nullptr ? nullptr : factory->NewFilter();
   return filter == nullptr ? nullptr : std::make_unique<RocksFilter>(std::move(filter));
 }

@@ -17,12 +17,13 @@ namespace tikv::engine {
 class FilterSwitch final : public rocksdb::CompactionFilterFactory {
  public:
   void Set(std::shared_ptr<engine::CompactionFilterFactory> factory);
+  std::shared_ptr<engine::CompactionFilterFactory> Get() const;
   std::unique_ptr<rocksdb::CompactionFilter> CreateCompactionFilter(
       const rocksdb::CompactionFilter::Context& context) override;
   const char* Name() const override { return "tikv.FilterSwitch"; }
 
  private:
-  std::mutex mutex_;
+  mutable std::mutex mutex_;
   std::shared_ptr<engine::CompactionFilterFactory> factory_;
 };
 

@@ -9,6 +9,7 @@
 #include <rocksdb/statistics.h>
 #include <rocksdb/table_properties.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cmath>
 #include <optional>
@@ -20,6 +21,7 @@
 #include "lib/engine/rocks/iterator.h"
 #include "lib/engine/rocks/options.h"
 #include "lib/engine/rocks/properties.h"
+#include "lib/engine/rocks/reclaimer.h"
 #include "lib/engine/rocks/row_cache.h"
 #include "lib/engine/rocks/snapshot_tickets.h"
 #include "lib/engine/rocks/status.h"
@@ -105,7 +107,10 @@ class RocksSstWriter final : public SstWriter {
 class RocksEngine final : public RocksKvEngine {
  public:
   explicit RocksEngine(const RocksOptions& options) : options_(options) {
-    for (auto& filter : filters_) filter = std::make_shared<FilterSwitch>();
+    for (size_t i = 0; i < kCfCount; ++i) {
+      filters_[i] = std::make_shared<FilterSwitch>();
+      filters_[i]->Set(options.filters[i]);
+    }
   }
   ~RocksEngine() override { Close().IgnoreError(); }
 
@@ -140,6 +145,10 @@ class RocksEngine final : public RocksKvEngine {
   absl::Status Close() override;
   absl::Status Reconfigure(const RocksOptions& options) override;
   double WritePressure() const override;
+  absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now) override {
+    const auto is_set = [](const auto& filter) { return filter->Get() != nullptr; };
+    return reclaimer_->Step(now, /*expiring=*/std::ranges::any_of(filters_, is_set));
+  }
   void EndManualCompactions() override;
 
  private:
@@ -159,12 +168,14 @@ class RocksEngine final : public RocksKvEngine {
   std::shared_ptr<ErrorListener> errors_ = std::make_shared<ErrorListener>();
   std::shared_ptr<SealListener> seals_ = std::make_shared<SealListener>(errors_);
   std::shared_ptr<Activity> activity_ = std::make_shared<Activity>();
+  std::shared_ptr<GarbageIndex> garbage_ = std::make_shared<GarbageIndex>();
   // Files in level 0 of each family: a moving average, brought on whenever pressure is asked for.
   mutable std::array<std::atomic<double>, kCfCount> level0_{};
   mutable std::array<std::atomic<bool>, kCfCount> pressing_{};  // At the last look.
   mutable SnapshotTickets snapshots_;
   std::unique_ptr<rocksdb::DB> db_;
   Handles handles_{};
+  std::optional<Reclaimer> reclaimer_;
 };
 
 // A folder of somebody else, or of a version we do not know, is not ours to change.
@@ -202,6 +213,7 @@ absl::Status RocksEngine::Open() {
   db_options.listeners.push_back(errors_);
   db_options.listeners.push_back(seals_);
   db_options.listeners.push_back(activity_);
+  db_options.listeners.push_back(garbage_);
   rate_limiter_ = db_options.rate_limiter;
   statistics_ = db_options.statistics;
   row_cache_.SetCapacity(options_.block_cache_bytes, options_.row_cache_ratio);
@@ -213,6 +225,9 @@ absl::Status RocksEngine::Open() {
     const auto i = static_cast<size_t>(cf);
     auto cf_options = ToCfOptions(cf, options_.cf[i], cache_);
     cf_options.compaction_filter_factory = filters_[i];
+    if (cf != Cf::kRaft) {
+      cf_options.table_properties_collector_factories = {NewSpanCollectorFactory(filters_[i])};
+    }
     families.emplace_back(std::string(CfName(cf)), cf_options);
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
@@ -225,6 +240,7 @@ absl::Status RocksEngine::Open() {
   db_.reset(db);
   seals_->SetDb(db);
   std::copy(handles.begin(), handles.end(), handles_.begin());
+  reclaimer_.emplace(this, db, handles_, garbage_.get());
   for (Cf cf : kAllCfs) {
     // Batches name families by number.
     if (Handle(cf)->GetID() != static_cast<uint32_t>(cf)) {
@@ -259,6 +275,7 @@ absl::Status RocksEngine::Write(WriteBatch* batch, const WriteOptions& options) 
   write.sync = options.sync;
   write.disableWAL = options.disable_wal;
   const RowCache::Change change(&row_cache_, *batch);
+  const bool deletes_ranges = batch->has_range_deletions();
   LentBatch lent(batch->TakeRep());
   rocksdb::Status s;
   {
@@ -270,6 +287,7 @@ absl::Status RocksEngine::Write(WriteBatch* batch, const WriteOptions& options) 
     }
     s = db_->Write(write, &lent);
   }
+  if (deletes_ranges) reclaimer_->NoteRangeDeletion();
   batch->ReturnRep(lent.TakeBack());
   return s.ok() ? absl::OkStatus() : FromRocks(s, "write");
 }

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "lib/engine/engine.h"
 
@@ -35,11 +36,22 @@ struct RocksOptions {
   // How long DeleteFilesInRange waits for snapshots to go, before it only deletes the keys.
   std::chrono::milliseconds snapshot_patience{100};
   std::array<RocksCfOptions, kCfCount> cf;  // Indexed by Cf.
+  // As SetCompactionFilter, but in time for the files that opening writes.  Indexed by Cf.
+  std::array<std::shared_ptr<CompactionFilterFactory>, kCfCount> filters;
 
   RocksOptions();  // Fills `cf` with what suits each family.
 };
 
-// What only this body can do.
+// What one call of ReclaimSpace did.
+struct ReclaimStep {
+  bool compacted = false;
+  bool more = false;  // The pass has files left to look at.
+  bool idle = false;  // Nothing was written since the pass began.
+  // Where any flush or compaction may have removed data since the last call.
+  std::vector<KeyRange> changed;
+};
+
+// What only RocksDB can do.
 class RocksKvEngine : public KvEngine {
  public:
   // Takes over, while running: cache sizes, background threads, open files, WAL bound, compaction
@@ -50,6 +62,10 @@ class RocksKvEngine : public KvEngine {
   // should write.  At twice that RocksDB blocks whoever does, for as long as it takes: who must not
   // be blocked refuses others before.
   virtual double WritePressure() const = 0;
+  // Goes one step further in a pass that compacts ranges with much deleted or expired data, or
+  // begins the next pass (reclaimer.h).  `now` is in Unix seconds.  Blocks for as long as the
+  // compaction takes.  Calls must not overlap.
+  virtual absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now) = 0;
   // Calls of CompactRange under way return soon, with an error, and so do later ones: a process
   // that is to end need not wait for hours.
   virtual void EndManualCompactions() = 0;

@@ -164,8 +164,9 @@ class Peer {
     bool heartbeat_due = false;
     bool pending_reported = false;  // The last heartbeat named replicas that lack a snapshot.
     bool split_check_running = false;
-    bool dirty = false;    // In the store's list for this round.
-    bool doubted = false;  // Perhaps it was removed; the placement driver is to be asked.
+    bool size_stale = false;  // A compaction has removed data since it was measured.
+    bool dirty = false;       // In the store's list for this round.
+    bool doubted = false;     // Perhaps it was removed; the placement driver is to be asked.
     MonotonicTime last_question;
     uint64_t named_at = 0;  // The conf_ver at which it was a member, by the message that made it.
   };

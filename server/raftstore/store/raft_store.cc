@@ -133,6 +133,12 @@ void RaftStore::SetDiskUsage(DiskUsage usage) {
   Enter([this, usage] { store_.SetDiskUsage(usage); });
 }
 
+void RaftStore::OnDataShrunk(std::vector<engine::KeyRange> ranges) {
+  Enter([this, ranges = std::move(ranges)] {
+    for (const engine::KeyRange& range : ranges) store_.OnDataShrunk(range.begin, range.end);
+  });
+}
+
 void RaftStore::SetWritePressure(double share) {
   refused_share_ = static_cast<uint32_t>(std::clamp(share, 0.0, 1.0) * UINT32_MAX);
   metrics_.refused_writes.Set(std::clamp(share, 0.0, 1.0) * 10'000'000);

@@ -84,6 +84,8 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, private StoreOutp
   void SetDiskUsage(DiskUsage usage);
   // Which share of clients' writes is refused, 0 to 1.
   void SetWritePressure(double share);
+  // Has the regions in these ranges of data keys measured again soon.  Thread-safe.
+  void OnDataShrunk(std::vector<engine::KeyRange> ranges);
   // Raft, BatchRaft and Snapshot.  Before the server listens.
   void RegisterServices(rpc::Server* server);
   // Leaders go to other stores, also those that come later; `done` on the raft thread when none is

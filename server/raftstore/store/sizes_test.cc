@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include "server/codec/keys.h"
 #include "server/raftstore/testing/cluster.h"
 
 namespace tikv::server {
@@ -46,6 +47,15 @@ TEST_F(SizesTest, OfUnequalPartsAreMeasured) {
   for (const metapb::Region& part : parts) {
     EXPECT_TRUE(Reported(part.id(), part.end_key().empty() ? 10 : 90)) << part.ShortDebugString();
   }
+}
+
+TEST_F(SizesTest, FollowWhatCompactionsRemove) {
+  Fill(100);
+  ASSERT_TRUE(Reported(1, 100));
+  ASSERT_TRUE(
+      cluster_.at(1).engine().DeleteFilesInRange(engine::Cf::kDefault, DataKey(Key(10)), "").ok());
+  cluster_.at(1).store().OnDataShrunk(DataKey(Key(10)), DataKey(Key(100)));
+  EXPECT_TRUE(Reported(1, 10));
 }
 
 TEST_F(SizesTest, AreKnownAgainAfterARestart) {

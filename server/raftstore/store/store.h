@@ -45,6 +45,8 @@ class Store : public RegionNeighbours {
   void OnPdReconnected();
   // How full the disk here is; leaders move away from one that is not normal.
   void SetDiskUsage(DiskUsage usage) { disks_.SetOwn(usage); }
+  // Compactions may have removed data between these data keys: regions there are measured again.
+  void OnDataShrunk(std::string_view begin, std::string_view end);
   void Tick(MonotonicTime now);
   void Round(MonotonicTime now);
 

@@ -175,6 +175,9 @@ void Store::OnSplitChecked(const SplitCheckResult& result) {
     peer->stats.measured_at = MonotonicTime();
     return;
   }
+  // PD hears of a mass deletion at once; the next tick sends the heartbeat.
+  if (result.bytes < peer->stats.approximate_bytes / 2)
+    peer->stats.heartbeat_due = peer->IsLeader();
   peer->stats.approximate_bytes = result.bytes;
   peer->stats.approximate_keys = result.keys;
   if (context_.metrics != nullptr) {

@@ -206,17 +206,24 @@ bool Store::HasChanged(const Peer& peer) const {
   const auto exceeds = [](uint64_t written, uint64_t size, uint64_t full) {
     return written > std::clamp(size / 8, full / 128, full / 16);
   };
-  return exceeds(peer.applier().written_bytes() - known.measured_bytes, known.approximate_bytes,
-                 config.region_split_bytes) ||
+  const uint64_t written = peer.applier().written_bytes() - known.measured_bytes;
+  if (config.split_check_diff != 0) return written >= config.split_check_diff;
+  return exceeds(written, known.approximate_bytes, config.region_split_bytes) ||
          exceeds(peer.applier().written_keys() - known.measured_keys, known.approximate_keys,
                  config.region_split_keys);
 }
 
+void Store::OnDataShrunk(std::string_view begin, std::string_view end) {
+  for (auto it = ranges_.upper_bound(std::string(begin)); it != ranges_.end(); ++it) {
+    peers_.at(it->second)->stats.size_stale = true;
+    if (it->first >= end) break;
+  }
+}
+
 void Store::CheckSplits(MonotonicTime now) {
-  // What deleted ranges and compaction change, only time tells.
+  // Only time tells what compactions of overwritten values change.
   constexpr Duration kLongest = std::chrono::minutes(10);
-  // Regions that nobody writes to need not all be measured at once.
-  size_t quiet = 64 + peers_.size() / 32;
+  std::vector<Peer*> written, quiet;
   for (auto& [id, peer] : peers_) {
     Peer::Statistics& known = peer->stats;
     if (!peer->IsLeader()) {
@@ -225,15 +232,25 @@ void Store::CheckSplits(MonotonicTime now) {
       continue;
     }
     if (known.split_check_running || peer->installing()) continue;
-    if (!HasChanged(*peer)) {
-      const bool old = known.measured_at == MonotonicTime() || now - known.measured_at >= kLongest;
-      if (!old || quiet == 0) continue;
-      --quiet;
+    const bool old = known.measured_at == MonotonicTime() || now - known.measured_at >= kLongest;
+    if (HasChanged(*peer)) {
+      written.push_back(peer.get());
+    } else if (old || known.size_stale) {
+      quiet.push_back(peer.get());
     }
-    known.measured_at = now;
-    known.measured_bytes = peer->applier().written_bytes();
-    known.measured_keys = peer->applier().written_keys();
-    FindSplitKeys(peer.get(), false);
+  }
+  // Regions that nobody writes to need not all be measured at once; the oldest figures go first.
+  if (const size_t most = 64 + peers_.size() / 32; quiet.size() > most) {
+    std::ranges::stable_sort(quiet, {}, [](const Peer* peer) { return peer->stats.measured_at; });
+    quiet.resize(most);
+  }
+  written.insert(written.end(), quiet.begin(), quiet.end());
+  for (Peer* peer : written) {
+    peer->stats.measured_at = now;
+    peer->stats.measured_bytes = peer->applier().written_bytes();
+    peer->stats.measured_keys = peer->applier().written_keys();
+    peer->stats.size_stale = false;
+    FindSplitKeys(peer, false);
   }
 }
 

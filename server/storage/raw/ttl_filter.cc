@@ -11,11 +11,8 @@ class TtlFilterFactory::Filter : public engine::CompactionFilter {
   Filter(TtlFilterFactory* owner, uint64_t now) : owner_(owner), now_(now) {}
 
   bool ShouldDrop(std::string_view key, std::string_view value) override {
-    if (key.empty() || key.front() != kDataPrefix) return false;
-    const bool v2 = owner_->codec_.version() == ApiVersion::kV2;
-    if (v2 && (key.size() < 2 || key[1] != 'r')) return false;
-    const absl::StatusOr<RawValue> decoded = owner_->codec_.Decode(value);
-    if (!decoded.ok() || decoded->VisibleAt(now_)) return false;
+    const uint64_t expires_at = owner_->ExpiresAt(key, value);
+    if (expires_at == 0 || expires_at > now_) return false;
     owner_->dropped_.fetch_add(1, std::memory_order_relaxed);
     owner_->dropped_bytes_.fetch_add(key.size() + value.size(), std::memory_order_relaxed);
     return true;
@@ -25,6 +22,14 @@ class TtlFilterFactory::Filter : public engine::CompactionFilter {
   TtlFilterFactory* owner_;
   uint64_t now_;
 };
+
+uint64_t TtlFilterFactory::ExpiresAt(std::string_view key, std::string_view value) const {
+  if (key.empty() || key.front() != kDataPrefix) return 0;
+  if (codec_.version() == ApiVersion::kV2 && (key.size() < 2 || key[1] != 'r')) return 0;
+  const absl::StatusOr<RawValue> decoded = codec_.Decode(value);
+  if (!decoded.ok()) return 0;
+  return decoded->deleted ? 1 : decoded->expires_at;
+}
 
 std::unique_ptr<engine::CompactionFilter> TtlFilterFactory::NewFilter() {
   if (!codec_.ttl_enabled()) return nullptr;

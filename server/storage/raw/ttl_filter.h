@@ -18,6 +18,7 @@ class TtlFilterFactory : public engine::CompactionFilterFactory {
   TtlFilterFactory(ApiVersion version, Clock* clock) : codec_(version), clock_(clock) {}
 
   std::unique_ptr<engine::CompactionFilter> NewFilter() override;
+  uint64_t ExpiresAt(std::string_view key, std::string_view value) const override;
   // Pairs dropped so far (tikv_ttl_expire_kv_count_total).
   uint64_t dropped() const { return dropped_.load(std::memory_order_relaxed); }
   // Keys and values of those.

@@ -1,0 +1,202 @@
+#include "lib/engine/rocks/reclaimer.h"
+
+#include <rocksdb/perf_context.h>
+#include <rocksdb/perf_level.h>
+#include <rocksdb/sst_file_reader.h>
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+#include "lib/base/status.h"
+#include "lib/engine/rocks/iterator.h"
+#include "lib/engine/rocks/status.h"
+
+namespace tikv::engine {
+namespace {
+
+// A compaction may rewrite this many bytes for each that it gains.
+constexpr uint64_t kMaxRewriteRatio = 10;
+// Every scan pays for a dead entry however small it is, so removing one from a dense span counts as
+// this many bytes more.
+constexpr uint64_t kDeadEntryCost = 4 << 10;
+
+// Counts the tombstones that this thread's iterators step over.
+class TombstoneCounter {
+ public:
+  TombstoneCounter() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount); }
+  ~TombstoneCounter() { rocksdb::SetPerfLevel(level_); }
+  TombstoneCounter(const TombstoneCounter&) = delete;
+  TombstoneCounter& operator=(const TombstoneCounter&) = delete;
+
+  uint64_t count() const { return Total() - start_; }
+
+ private:
+  static uint64_t Total() { return rocksdb::get_perf_context()->internal_delete_skipped_count; }
+
+  const rocksdb::PerfLevel level_ = rocksdb::GetPerfLevel();
+  const uint64_t start_ = Total();
+};
+
+// Null if a compaction has deleted the file.
+absl::StatusOr<std::shared_ptr<const rocksdb::TableProperties>> ReadTableProperties(
+    const std::string& path) {
+  rocksdb::SstFileReader reader{rocksdb::Options()};
+  const rocksdb::Status s = reader.Open(path);
+  if (s.IsPathNotFound()) return nullptr;
+  RETURN_IF_ERROR(FromRocks(s, "read " + path));
+  return reader.GetTableProperties();
+}
+
+}  // namespace
+
+absl::StatusOr<ReclaimStep> Reclaimer::Step(uint64_t now, bool expiring) {
+  constexpr int kMaxFilesPerStep = 64;
+  if (pass_.empty()) RETURN_IF_ERROR(BeginPass(now, expiring));
+  ReclaimStep step;
+  for (int i = 0; i < kMaxFilesPerStep && !pass_.empty() && !step.compacted; ++i) {
+    const GarbageIndex::File file = std::move(pass_.back());
+    pass_.pop_back();
+    ASSIGN_OR_RETURN(step.compacted, ReclaimFile(file, now));
+  }
+  step.more = !pass_.empty();
+  step.idle = db_->GetLatestSequenceNumber() == sequence_;
+  step.changed = index_->TakeChangedRanges();
+  return step;
+}
+
+absl::Status Reclaimer::BeginPass(uint64_t now, bool expiring) {
+  if (!std::exchange(indexed_, true)) IndexExistingFiles();
+  const uint64_t sequence = db_->GetLatestSequenceNumber();
+  const bool idle = std::exchange(sequence_, sequence) == sequence;
+  if (!MemtablesHoldGarbage(expiring)) {
+    unflushed_since_.reset();
+  } else if (idle || now >= unflushed_since_.value_or(now) + kMaxFlushDelay) {
+    range_deleted_ = false;  // Before the flush, so that none is missed.
+    unflushed_since_.reset();
+    RETURN_IF_ERROR(engine_->Flush());  // All column families, which frees the write-ahead log too.
+  } else if (!unflushed_since_) {
+    unflushed_since_ = now;
+  }
+  pass_ = index_->Due(now);
+  return absl::OkStatus();
+}
+
+void Reclaimer::IndexExistingFiles() {
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db_->GetLiveFilesMetaData(&files);
+  for (const rocksdb::LiveFileMetaData& file : files) {
+    const std::optional<Cf> cf = CfByName(file.column_family_name);
+    CHECK(cf.has_value()) << "checked at open";
+    index_->AddExisting({file.directory + "/" + file.relative_filename, *cf});
+  }
+}
+
+bool Reclaimer::MemtablesHoldGarbage(bool expiring) const {
+  const std::string& counted = expiring ? rocksdb::DB::Properties::kNumEntriesActiveMemTable
+                                        : rocksdb::DB::Properties::kNumDeletesActiveMemTable;
+  return range_deleted_ ||
+         std::ranges::any_of(kDataCfs, [&](Cf cf) { return Property(cf, counted) > 0; });
+}
+
+absl::StatusOr<bool> Reclaimer::ReclaimFile(const GarbageIndex::File& file, uint64_t now) {
+  if (db_->GetOptions(Handle(file.cf)).disable_auto_compactions) return false;
+  ASSIGN_OR_RETURN(const auto properties, ReadTableProperties(file.path));
+  const std::vector<GarbageSpan> spans =
+      properties == nullptr ? std::vector<GarbageSpan>() : GarbageSpansOf(*properties);
+  index_->Update(file.path, spans, now);
+  if (spans.empty()) return false;
+  // A compaction would keep what an older snapshot can see: the file stays due.
+  const uint64_t snapshot = Property(file.cf, rocksdb::DB::Properties::kOldestSnapshotSequence);
+  if (snapshot != 0 && snapshot < properties->key_largest_seqno) return false;
+
+  uint64_t due = GarbageIndex::kNever;
+  std::vector<Candidate> candidates;
+  for (const GarbageSpan& span : spans) {
+    if (span.expires_at > now) {
+      due = std::min(due, span.expires_at);
+      continue;
+    }
+    ASSIGN_OR_RETURN(std::optional<Candidate> candidate, Measure(file.cf, span));
+    if (candidate) candidates.push_back(*std::move(candidate));
+  }
+  const std::vector<KeyRange> ranges = ChooseRanges(file.cf, candidates);
+  for (const KeyRange& range : ranges) {
+    RETURN_IF_ERROR(engine_->CompactRange(file.cf, range.begin, range.end));
+  }
+  index_->Update(file.path, spans, due);
+  return !ranges.empty();
+}
+
+// Nothing if the span is sparse among the live keys of all levels.
+absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::Measure(
+    Cf cf, const GarbageSpan& span) const {
+  if (span.kind == GarbageSpan::Kind::kTombstones) return MeasureTombstones(cf, span.range);
+  const uint64_t stored = FileBytes(cf, span.range.begin, span.range.end);
+  if (span.kind == GarbageSpan::Kind::kRangeTombstones) return Candidate{span.range, stored};
+  if (span.bytes * kMaxRewriteRatio < stored) return std::nullopt;
+  return Candidate{span.range, (span.bytes + span.entries * kDeadEntryCost) / 2};
+}
+
+// Scans the range as a client would, for as long as tombstones are frequent.
+absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::MeasureTombstones(
+    Cf cf, const KeyRange& range) const {
+  constexpr uint64_t kLeadingLiveKeys = 16;
+  const TombstoneCounter tombstones;
+  const auto it =
+      engine_->NewIterator(cf, {.lower = range.begin, .upper = range.end, .fill_cache = false});
+  Candidate dense{.range = {range.begin, ""}};
+  uint64_t dead = 0, live = 0;
+  for (it->SeekToFirst();; it->Next(), ++live) {
+    if (tombstones.count() > dead) {
+      dead = tombstones.count();
+      dense.range.end = it->Valid() ? it->key() : range.end;
+    }
+    if (!it->Valid() || live > kLeadingLiveKeys + dead * kMaxRewriteRatio) break;
+  }
+  RETURN_IF_ERROR(it->status());
+  if (dead == 0 || dead * kMaxRewriteRatio < live) return std::nullopt;
+  const uint64_t stored = FileBytes(cf, dense.range.begin, dense.range.end);
+  dense.gain = stored / (dead + live) * dead + dead * kDeadEntryCost;
+  return dense;
+}
+
+// `candidates` are ordered by their first key.
+std::vector<KeyRange> Reclaimer::ChooseRanges(Cf cf,
+                                              const std::vector<Candidate>& candidates) const {
+  const uint64_t file_bytes = db_->GetOptions(Handle(cf)).target_file_size_base;
+  std::vector<Candidate> joined;
+  for (const Candidate& next : candidates) {
+    // Candidates that are less than a file apart are rewritten together anyway.
+    if (joined.empty() || FileBytes(cf, joined.back().range.end, next.range.begin) > file_bytes) {
+      joined.push_back(next);
+      continue;
+    }
+    joined.back().range.end = std::max(joined.back().range.end, next.range.end);
+    joined.back().gain += next.gain;
+  }
+  // Even the smallest compaction rewrites whole files, in several levels.
+  const uint64_t overhead =
+      std::min(4 * file_bytes, Property(cf, rocksdb::DB::Properties::kLiveSstFilesSize));
+  std::vector<KeyRange> ranges;
+  for (Candidate& candidate : joined) {
+    const uint64_t cost = overhead + FileBytes(cf, candidate.range.begin, candidate.range.end);
+    if (candidate.gain * kMaxRewriteRatio >= cost) ranges.push_back(std::move(candidate.range));
+  }
+  return ranges;
+}
+
+uint64_t Reclaimer::FileBytes(Cf cf, std::string_view begin, std::string_view end) const {
+  if (begin >= end) return 0;
+  const rocksdb::Range range(ToSlice(begin), ToSlice(end));
+  uint64_t bytes = 0;
+  db_->GetApproximateSizes(Handle(cf), &range, 1, &bytes).PermitUncheckedError();
+  return bytes;
+}
+
+uint64_t Reclaimer::Property(Cf cf, const std::string& name) const {
+  uint64_t value = 0;
+  CHECK(db_->GetIntProperty(Handle(cf), name, &value)) << name;
+  return value;
+}
+
+}  // namespace tikv::engine

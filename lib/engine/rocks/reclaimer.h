@@ -1,0 +1,75 @@
+// Compacts away deleted and expired data.  Included by this folder only.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <atomic>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "lib/engine/rocks/garbage_index.h"
+#include "lib/engine/rocks/properties.h"
+#include "lib/engine/rocks/rocks_engine.h"
+
+namespace tikv::engine {
+
+// RocksDB compacts only when writes fill its levels, so an idle store would keep deleted data
+// forever.  Each pass of the reclaimer:
+//
+// 1. flushes memtables that hold garbage, if the store is idle or has held it for kMaxFlushDelay;
+// 2. looks at each file that is new or whose values have expired since (GarbageIndex);
+// 3. measures how much a compaction of each of its spans would free, and joins close spans;
+// 4. compacts the ranges where that is at least a tenth of what must be rewritten.
+//
+// So the work follows what was deleted, not what is stored.  Sparse garbage is left to RocksDB's
+// own compactions, whose output files are looked at in turn.
+//
+// Step must not be called concurrently; NoteRangeDeletion is thread-safe.
+class Reclaimer {
+ public:
+  static constexpr uint64_t kMaxFlushDelay = 120;  // Seconds.
+
+  // `db` and `index` must outlive this object.  `engine` is the one that `db` belongs to.
+  Reclaimer(KvEngine* engine, rocksdb::DB* db, const Handles& handles, GarbageIndex* index)
+      : engine_(engine), db_(db), handles_(handles), index_(index) {}
+
+  // RocksDB does not say whether a memtable holds range tombstones.
+  void NoteRangeDeletion() { range_deleted_.store(true, std::memory_order_relaxed); }
+
+  // See RocksKvEngine::ReclaimSpace.  `expiring`: whether values can expire.
+  absl::StatusOr<ReclaimStep> Step(uint64_t now, bool expiring);
+
+ private:
+  // A range, and what compacting it is worth, in bytes.
+  struct Candidate {
+    KeyRange range;
+    uint64_t gain = 0;
+  };
+
+  absl::Status BeginPass(uint64_t now, bool expiring);
+  void IndexExistingFiles();
+  bool MemtablesHoldGarbage(bool expiring) const;
+  // True if it compacted anything.
+  absl::StatusOr<bool> ReclaimFile(const GarbageIndex::File& file, uint64_t now);
+  absl::StatusOr<std::optional<Candidate>> Measure(Cf cf, const GarbageSpan& span) const;
+  absl::StatusOr<std::optional<Candidate>> MeasureTombstones(Cf cf, const KeyRange& range) const;
+  std::vector<KeyRange> ChooseRanges(Cf cf, const std::vector<Candidate>& candidates) const;
+
+  uint64_t FileBytes(Cf cf, std::string_view begin, std::string_view end) const;
+  uint64_t Property(Cf cf, const std::string& name) const;
+  rocksdb::ColumnFamilyHandle* Handle(Cf cf) const { return handles_[static_cast<size_t>(cf)]; }
+
+  KvEngine* const engine_;
+  rocksdb::DB* const db_;
+  const Handles handles_;
+  GarbageIndex* const index_;
+  std::atomic<bool> range_deleted_{false};  // Since the last flush of ours.
+
+  bool indexed_ = false;
+  std::vector<GarbageIndex::File> pass_;     // What is left of this pass.
+  uint64_t sequence_ = 0;                    // RocksDB's, when the last pass began.
+  std::optional<uint64_t> unflushed_since_;  // When garbage was first seen in memtables.
+};
+
+}  // namespace tikv::engine

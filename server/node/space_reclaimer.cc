@@ -1,0 +1,33 @@
+#include "server/node/space_reclaimer.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace tikv::server {
+
+void SpaceReclaimer::StepAfter(Duration pause) {
+  deps_.timers->PostAfter(pause,
+                          [this] { deps_.compactions->Post([this] { StepAfter(Step()); }); });
+}
+
+Duration SpaceReclaimer::Step() {
+  constexpr Duration kLongestRest = std::chrono::minutes(1);
+  if (!deps_.has_room()) return deps_.interval();
+  const MonotonicTime begin = deps_.clock->Now();
+  absl::StatusOr<engine::ReclaimStep> step =
+      deps_.engine->ReclaimSpace(static_cast<uint64_t>(deps_.clock->Wall().seconds()));
+  if (!step.ok()) {
+    // Unavailable: the store is stopping and has ended the compaction.
+    if (!absl::IsUnavailable(step.status())) {
+      LOG_WARN(deps_.log, "deleted data could not be compacted", {"error", step.status()});
+    }
+    return deps_.interval();
+  }
+  if (!step->changed.empty()) deps_.on_shrunk(std::move(step->changed));
+  const Duration rest = step->compacted && !step->idle
+                            ? std::min(2 * (deps_.clock->Now() - begin), kLongestRest)
+                            : Duration(0);
+  return step->more ? rest : std::max(rest, deps_.interval());
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,42 @@
+// SpaceReclaimer: runs the engine's passes that free deleted and expired data.
+#pragma once
+
+#include <functional>
+#include <vector>
+
+#include "lib/engine/rocks/rocks_engine.h"
+#include "lib/env/clock.h"
+#include "lib/env/executor.h"
+#include "lib/log/logger.h"
+
+namespace tikv::server {
+
+// All must outlive the reclaimer; both runners are stopped before it goes.
+struct SpaceReclaimerDependencies {
+  engine::RocksKvEngine* engine = nullptr;
+  Clock* clock = nullptr;
+  Executor* timers = nullptr;
+  TaskRunner* compactions = nullptr;  // May block for long.
+  log::Logger log;
+  // These run on `compactions`.
+  std::function<Duration()> interval;  // Between two passes.
+  std::function<bool()> has_room;      // Whether the disk can take a compaction's output.
+  std::function<void(std::vector<engine::KeyRange>)> on_shrunk;
+};
+
+// One step runs at a time.  On a store that takes writes, it rests twice as long as it compacted.
+class SpaceReclaimer {
+ public:
+  explicit SpaceReclaimer(SpaceReclaimerDependencies deps) : deps_(std::move(deps)) {}
+
+  void Start() { StepAfter(deps_.interval()); }
+
+ private:
+  void StepAfter(Duration pause);
+  // Returns the pause before the next step.
+  Duration Step();
+
+  SpaceReclaimerDependencies deps_;
+};
+
+}  // namespace tikv::server
