@@ -1,5 +1,5 @@
 tikv_library(NAME client_ctl
-  SOURCES bench_command.cc child.cc cluster_status.cc latency.cc playground.cc raw_command.cc trace_command.cc
+  SOURCES bench_command.cc child.cc cluster_status.cc compact_command.cc latency.cc playground.cc raw_command.cc trace_command.cc
   DEPS client lib_base lib_http)
 
 tikv_binary(NAME tikv-ctl
@@ -7,5 +7,5 @@ tikv_binary(NAME tikv-ctl
   DEPS client_ctl)
 
 tikv_test(NAME client_ctl_test
-  SOURCES cluster_status_test.cc latency_test.cc raw_command_test.cc restart_backoff_test.cc trace_command_test.cc
+  SOURCES cluster_status_test.cc compact_command_test.cc latency_test.cc raw_command_test.cc restart_backoff_test.cc trace_command_test.cc
   DEPS client_ctl)

@@ -99,6 +99,29 @@ absl::StatusOr<ClusterStatus> FetchClusterStatus(http::Client* client,
   return status;
 }
 
+absl::StatusOr<std::vector<RegionSize>> FetchRegionSizes(http::Client* client,
+                                                         const std::vector<std::string>& endpoints,
+                                                         std::string start,
+                                                         const std::string& end) {
+  constexpr std::chrono::seconds kPageTimeout{10};
+  std::vector<RegionSize> regions;
+  for (;;) {
+    const std::string path = fmt::format(
+        "/pd/api/v1/regions/key?format=hex&limit=1000&key={}&end_key={}", Hex(start), Hex(end));
+    ASSIGN_OR_RETURN(const json page, Get(client, endpoints, path, kPageTimeout));
+    std::string next;
+    for (const json& region : Sub(page, "regions")) {
+      const auto key = [&](const char* name) {
+        return Unhex(Field<std::string>(region, name, "")).value_or("");
+      };
+      regions.push_back({key("start_key"), Field<uint64_t>(region, "approximate_size", 0)});
+      next = key("end_key");
+    }
+    if (next <= start || (!end.empty() && next >= end)) return regions;
+    start = std::move(next);
+  }
+}
+
 std::string Align(const std::vector<std::vector<std::string>>& rows) {
   std::vector<size_t> widths;
   for (const auto& row : rows) {

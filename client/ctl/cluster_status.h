@@ -45,6 +45,17 @@ absl::StatusOr<ClusterStatus> FetchClusterStatus(
     http::Client* client, const std::vector<std::string>& endpoints,
     std::chrono::milliseconds timeout = std::chrono::milliseconds(3'000));
 
+// A region's first key and PD's estimate of its size.
+struct RegionSize {
+  std::string start;
+  uint64_t mib = 0;
+};
+
+// The regions that overlap [start, end), in order; "" as the end means no bound.
+absl::StatusOr<std::vector<RegionSize>> FetchRegionSizes(http::Client* client,
+                                                         const std::vector<std::string>& endpoints,
+                                                         std::string start, const std::string& end);
+
 // Columns: store, state, address, leaders, regions, size, capacity; then the members.
 std::string FormatTable(const ClusterStatus& status);
 std::string FormatJson(const ClusterStatus& status);

@@ -4,6 +4,7 @@
 
 #include "client/ctl/bench_command.h"
 #include "client/ctl/cluster_status.h"
+#include "client/ctl/compact_command.h"
 #include "client/ctl/playground.h"
 #include "client/ctl/raw_command.h"
 #include "client/ctl/trace_command.h"
@@ -24,6 +25,11 @@ struct Common {
   std::string ca, cert, key;
 
   bool json() const { return output == "json"; }
+  ApiVersion api() const {
+    return api_version == "v2"      ? ApiVersion::kV2
+           : api_version == "v1ttl" ? ApiVersion::kV1Ttl
+                                    : ApiVersion::kV1;
+  }
 
   std::vector<std::string> Endpoints() const {
     std::vector<std::string> all;
@@ -48,9 +54,7 @@ struct Common {
     ClientOptions options;
     options.pd_endpoints = Endpoints();
     options.connect_timeout = std::min(options.connect_timeout, kConnectLimit);
-    options.api_version = api_version == "v2"      ? ApiVersion::kV2
-                          : api_version == "v1ttl" ? ApiVersion::kV1Ttl
-                                                   : ApiVersion::kV1;
+    options.api_version = api();
     options.timeout = std::chrono::milliseconds(static_cast<int64_t>(timeout_seconds * 1000));
     options.ca_path = ca;
     options.cert_path = cert;
@@ -178,6 +182,40 @@ void AddCluster(CLI::App& app, Common* common, absl::Status* result) {
   });
 }
 
+absl::Status Compact(const Common& common, const CompactCommand& command) {
+  http::Client http(common.Http());
+  rpc::GrpcChannelPool channels(
+      {.tls = {.ca_path = common.ca, .cert_path = common.cert, .key_path = common.key}});
+  ASSIGN_OR_RETURN(const std::vector<CompactedStore> stores,
+                   RunCompact(&http, common.Urls(), &channels, command,
+                              [](std::string_view line) { fmt::print(stderr, "{}\n", line); }));
+  fmt::print("{}", FormatCompacted(stores, common.json()));
+  const auto failed = std::ranges::count_if(stores, [](auto& store) { return !store.status.ok(); });
+  if (failed == 0) return absl::OkStatus();
+  return Unavailable("{} of {} stores were not compacted", failed, stores.size());
+}
+
+void AddCompact(CLI::App& app, Common* common, absl::Status* result) {
+  auto c = std::make_shared<CompactCommand>();
+  CLI::App* cmd = app.add_subcommand("compact", "Free the space of deleted data now");
+  cmd->add_option("--store", c->store, "Only the store with this ID (default: all, one at a time)")
+      ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}).description(""));
+  cmd->add_option("--from", c->from, "First key of the range (default: no bound)");
+  cmd->add_option("--to", c->to, "End of the range, not included (default: no bound)");
+  cmd->add_flag("--txn", c->txn, "The keys are transactional, not raw");
+  cmd->add_flag("--hex", c->hex, "The keys are given in hex");
+  cmd->footer(
+      "Stores compact deleted and expired data by themselves; this command rewrites a whole range\n"
+      "at once.  Progress goes to standard error.  Sizes are estimates of uncompressed data.\n"
+      "Examples:\n"
+      "  tikv-ctl compact\n"
+      "  tikv-ctl compact --store 4 --from logs/2025 --to logs/2026");
+  cmd->callback([=] {
+    c->api = common->api();
+    *result = Compact(*common, *c);
+  });
+}
+
 void AddBench(CLI::App& app, Common* common, absl::Status* result) {
   auto o = std::make_shared<BenchOptions>();
   CLI::App* cmd = app.add_subcommand("bench", "Put load on the cluster and measure it");
@@ -265,6 +303,7 @@ int Main(int argc, char** argv) {
   AddPlayground(app, &common, &result);
   AddRaw(app, &common, &result);
   AddCluster(app, &common, &result);
+  AddCompact(app, &common, &result);
   AddBench(app, &common, &result);
   AddTrace(app, &common, &result);
   try {
