@@ -13,6 +13,9 @@ import (
 	"testing"
 
 	"e2e/process/cluster"
+
+	"github.com/pingcap/kvproto/pkg/pdpb"
+	"github.com/pingcap/kvproto/pkg/resource_manager"
 )
 
 func pdConfigFlag(t *testing.T, toml string) string {
@@ -178,6 +181,44 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 		for _, line := range strings.Split(strings.TrimSpace(pd.Read("pd.log")+pd.Read("stdout.log")), "\n") {
 			if !json.Valid([]byte(line)) {
 				t.Error(line)
+			}
+		}
+	})
+}
+
+func TestPDSettingsOverGRPC(t *testing.T) {
+	c := startWith(t, cluster.Options{PDs: 1, Stores: 1})
+	ctx, cancel := context.WithTimeout(context.Background(), pdTestLimit)
+	defer cancel()
+	conn, header := dialOnlyPD(t, c)
+	pd := pdpb.NewPDClient(conn)
+
+	t.Run("block-safe-point-v1", func(t *testing.T) {
+		request := &pdpb.UpdateServiceGCSafePointRequest{Header: header, ServiceId: []byte("backup/1"), TTL: 60, SafePoint: 5}
+		if _, err := pd.UpdateServiceGCSafePoint(ctx, request); err != nil {
+			t.Fatal(err)
+		}
+		pdAnswer[string](t, c, "POST", "v1/config", `{"block-safe-point-v1": "true"}`)
+		_, err := pd.UpdateServiceGCSafePoint(ctx, request)
+		wants(t, fmt.Sprint(err), "block-safe-point-v1")
+		reply, err := pd.UpdateGCSafePoint(ctx, &pdpb.UpdateGCSafePointRequest{Header: header, SafePoint: 5})
+		wants(t, fmt.Sprint(reply, err), "block-safe-point-v1")
+	})
+	t.Run("older clients load the controller's settings as global configuration", func(t *testing.T) {
+		if err := c.Admin("POST", "/resource-manager/api/v1/config/controller", `{"ltb-max-wait-duration": "7s"}`, nil); err != nil {
+			t.Fatal(err)
+		}
+		reply, err := pd.LoadGlobalConfig(ctx, &pdpb.LoadGlobalConfigRequest{ConfigPath: "resource_group/controller"})
+		if err != nil || len(reply.Items) != 1 {
+			t.Fatal(reply, err)
+		}
+		wants(t, string(reply.Items[0].Payload), "7s")
+	})
+	t.Run("adding a resource group can be repeated", func(t *testing.T) {
+		request := &resource_manager.PutResourceGroupRequest{Group: &resource_manager.ResourceGroup{Name: "g"}}
+		for range 2 {
+			if _, err := resource_manager.NewResourceManagerClient(conn).AddResourceGroup(ctx, request); err != nil {
+				t.Fatal(err)
 			}
 		}
 	})
