@@ -31,7 +31,7 @@ func startKeyspaces(t *testing.T, dir string) *keyspaces {
 	s := &keyspaces{rig: &rig{t: t}}
 	s.c = startCluster(t, dir, 1, 1, "storage.enable-ttl = true\nstorage.api-version = 2\n")
 	s.connect(s.c.Stores[0], s.c.PDs[0])
-	s.region, s.peer = s.regionOf(t.Context(), "r")
+	s.region, s.peer = s.regionOf(t.Context(), "r\x00\x00\x00a")
 	return s
 }
 
@@ -41,12 +41,12 @@ func (s *keyspaces) context() *kvrpcpb.Context {
 	return c
 }
 
-// split cuts the last region at keys that come in any order, some of them twice and with one that is a
+// split cuts the keyspace's last region at keys that come in any order, some of them twice and with one that is a
 // boundary already: what is left of them, in order, are the new boundaries.
 func (s *keyspaces) split(v *variant) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	key := func(split, i int) []byte { return fmt.Appendf(nil, "r\x00\x00\x01%08d/%02d", split, i) }
+	key := func(split, i int) []byte { return fmt.Appendf(nil, "r\x00\x00\x00%08d/%02d", split, i) }
 	s.splits++
 	want := [][]byte{s.region.StartKey}
 	var sent [][]byte

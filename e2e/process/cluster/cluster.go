@@ -177,6 +177,12 @@ func (c *Cluster) WaitReady(ctx context.Context) error {
 				return fmt.Errorf("%s is not ready: %w", p.Name, err)
 			}
 		}
+		// With API V2, PD first splits the region at the bounds of the default keyspace.
+		if strings.Contains(c.Opts.StoreConfig, "api-version = 2") {
+			if last, err := c.RegionAt("z"); err != nil || last.StartKey == "" {
+				return fmt.Errorf("the default keyspace has no regions of its own (%v)", err)
+			}
+		}
 		return c.replicated(replicas)
 	})
 }
