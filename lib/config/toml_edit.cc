@@ -114,6 +114,17 @@ std::optional<size_t> EndOf(const std::vector<Line>& lines, const std::string& s
   return last;
 }
 
+// The last line that sets a key of `section` by a dotted name from outside it, "log.level = ...".
+// TOML forbids a header for such a section.
+std::optional<size_t> DottedKeyOf(const std::vector<Line>& lines, const std::string& section) {
+  std::optional<size_t> last;
+  for (size_t i = 0; i < lines.size(); ++i) {
+    const bool outside = lines[i].section.size() < section.size();
+    if (outside && lines[i].key.starts_with(section + ".")) last = i;
+  }
+  return last;
+}
+
 void Set(const TomlEdit& edit, std::vector<Line>* lines) {
   for (Line& line : *lines) {
     if (line.key != edit.first || !line.complete) continue;
@@ -131,6 +142,12 @@ void Set(const TomlEdit& edit, std::vector<Line>* lines) {
     lines->insert(lines->begin(), line);
   } else if (end.has_value()) {
     lines->insert(lines->begin() + static_cast<std::ptrdiff_t>(*end) + 1, line);
+  } else if (const std::optional<size_t> sibling = DottedKeyOf(*lines, section)) {
+    // Before it: its value may go on for several lines.
+    const size_t outer = (*lines)[*sibling].section.size();
+    Line dotted = line;
+    dotted.text = edit.first.substr(outer == 0 ? 0 : outer + 1) + " = " + edit.second;
+    lines->insert(lines->begin() + static_cast<std::ptrdiff_t>(*sibling), dotted);
   } else {
     if (!lines->empty()) lines->push_back({});
     lines->push_back({"[" + section + "]", section, "", 0, 0, true});

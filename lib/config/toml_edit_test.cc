@@ -46,6 +46,13 @@ TEST(EditTomlTest, DottedAndQuotedKeysAreFound) {
             "[ \"log\" ]\n\"level\" = \"warn\"\n");
 }
 
+TEST(EditTomlTest, ASectionMadeOfDottedKeysGetsAnotherOne) {
+  EXPECT_EQ(Edited("log.format = 'text'\n[pd]\n", {{"log.level", "'warn'"}}),
+            "log.level = 'warn'\nlog.format = 'text'\n[pd]\n");
+  EXPECT_EQ(Edited("[log]\nfile.max-days = 1\n", {{"log.file.max-size", "2"}}),
+            "[log]\nfile.max-size = 2\nfile.max-days = 1\n");
+}
+
 TEST(EditTomlTest, StringsAndListsAreNotTakenForKeys) {
   const std::string text =
       "[a]\ntext = \"\"\"\n[log]\nlevel = \"x\"\n\"\"\"\nlist = [\n  \"level = 1\", # ]\n]\n";
