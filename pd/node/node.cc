@@ -20,6 +20,7 @@
 #include "lib/metrics/metrics.h"
 #include "lib/metrics/process.h"
 #include "lib/rpc/channel.h"
+#include "lib/rpc/library_log.h"
 #include "lib/rpc/method_metrics.h"
 #include "lib/rpc/server.h"
 #include "lib/rpc/server_metrics.h"
@@ -144,9 +145,12 @@ absl::Status Node::Impl::OpenLog() {
                                               .max_backups = static_cast<int>(file.max_backups),
                                               .max_days = static_cast<int>(file.max_days)}));
   }
-  log = log::Logger(std::move(output), &clock, *log::ParseLevel(config.log.level),
+  // Never destroyed: gRPC's threads may log while the process ends.
+  static PosixClock* const log_clock = new PosixClock;
+  log = log::Logger(std::move(output), log_clock, *log::ParseLevel(config.log.level),
                     config.log.style());
   log.InstallFatalHook();
+  rpc::SendLibraryLogTo(log);
   for (const std::string& warning : command.warnings) LOG_WARN_ALWAYS(log, warning);
   LOG_INFO(log, "starting pd-server", {"version", OwnVersion()}, {"name", config.name},
            {"data_dir", config.data_dir});

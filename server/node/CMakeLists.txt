@@ -1,11 +1,11 @@
 # Apart, for the fuzz target that needs nothing else.
 tikv_library(NAME server_node_config
-  SOURCES config.cc
+  SOURCES config.cc config_keys.cc config_limits.cc
   DEPS lib_config server_storage_raw
   PCH proto)
 
 tikv_library(NAME server_node
-  SOURCES config_metrics.cc cpu_profiler.cc detector_client.cc disk_inspector.cc disk_watch.cc engine_metrics.cc engine_options.cc heap_profile.cc identity.cc large_pages.cc live_config.cc memory_keeper.cc own_memory.cc node.cc node_load.cc node_serve.cc node_storage.cc
+  SOURCES config_metrics.cc config_service.cc cpu_profiler.cc detector_client.cc disk_inspector.cc disk_watch.cc engine_metrics.cc engine_options.cc heap_profile.cc identity.cc large_pages.cc live_config.cc memory_keeper.cc own_memory.cc node.cc node_load.cc node_serve.cc node_storage.cc
     options.cc pool_metrics.cc region_metrics.cc rpc_metrics.cc service_metrics.cc slow_score.cc start_memory.cc store_reporter.cc
     space_reclaimer.cc timed_files.cc transport_load.cc ttl_checker.cc
   DEPS server_node_config server_service server_raftstore server_pdclient server_storage_gc server_storage_raw server_port server_codec
@@ -25,6 +25,6 @@ tikv_binary(NAME tikv-server
   DEPS server_node)
 
 tikv_test(NAME server_node_test RELEASE
-  SOURCES cpu_profiler_test.cc disk_watch_test.cc engine_metrics_test.cc heap_profile_test.cc identity_test.cc large_pages_test.cc live_config_test.cc own_memory_test.cc slow_score_test.cc
+  SOURCES config_test.cc cpu_profiler_test.cc disk_watch_test.cc engine_metrics_test.cc heap_profile_test.cc identity_test.cc large_pages_test.cc live_config_test.cc own_memory_test.cc slow_score_test.cc
   DEPS server_node lib_engine_mem
   PCH proto)

@@ -1,5 +1,8 @@
 #include "server/node/config.h"
 
+#include <algorithm>
+#include <charconv>
+
 #include "lib/base/status.h"
 
 namespace tikv::server {
@@ -18,6 +21,49 @@ absl::Status CheckAddress(std::string_view key, const std::string& address) {
   }
   if (good) return absl::OkStatus();
   return InvalidArgument("{} = \"{}\": expected host:port", key, address);
+}
+
+// Others connect to it as it is written, so it must be exactly one host and one port.
+absl::Status CheckAdvertised(std::string_view key, const std::string& address,
+                             const std::string& listening) {
+  if (address.empty() || address == listening) return absl::OkStatus();
+  RETURN_IF_ERROR(CheckAddress(key, address));
+  const std::string host = address.substr(0, address.rfind(':'));
+  uint16_t port = 0;
+  std::from_chars(address.data() + host.size() + 1, address.data() + address.size(), port);
+  const bool ipv6 = host.starts_with('[') && host.ends_with(']');
+  if (port != 0 && host.find_first_of(ipv6 ? "/, \t" : "/, \t:[]") == std::string::npos) {
+    return absl::OkStatus();
+  }
+  return InvalidArgument("{} = \"{}\": expected host:port", key, address);
+}
+
+absl::Status CheckTiming(const RaftstoreSection& config) {
+  if (config.raft_heartbeat_ticks >= config.raft_election_timeout_ticks) {
+    return InvalidArgument(
+        "raftstore.raft-election-timeout-ticks must be greater than raft-heartbeat-ticks");
+  }
+  // A lease that is right for TiKV's tick of a second is lowered instead; see Effective.
+  const Duration tick = std::max<Duration>(config.raft_base_tick_interval, std::chrono::seconds(1));
+  if (config.raft_store_max_leader_lease <= tick * config.raft_election_timeout_ticks) {
+    return absl::OkStatus();
+  }
+  return InvalidArgument(
+      "raftstore.raft-store-max-leader-lease must not exceed the election timeout less a tick, {}",
+      config::FormatDuration(config.raft_base_tick_interval *
+                             (config.raft_election_timeout_ticks - 1)));
+}
+
+absl::Status CheckTls(const SecurityConfig& config) {
+  if (config.cert_path.empty() != config.key_path.empty()) {
+    return InvalidArgument("security.cert-path and key-path must be given together");
+  }
+  if (!config.cert_allowed_cn.empty() && (config.ca_path.empty() || config.cert_path.empty())) {
+    return InvalidArgument(
+        "security.cert-allowed-cn needs security.ca-path, cert-path and key-path: without them no "
+        "client's name can be checked");
+  }
+  return absl::OkStatus();
 }
 
 // RocksDB takes this for granted.
@@ -73,15 +119,16 @@ void ServerConfig::Visit(config::Visitor& v) {
   v.Field("labels", labels);
 }
 
-void StorageConfig::BlockCache::Visit(config::Visitor& v) {
-  v.Field("capacity", capacity, kOnline);
+void StorageConfig::BlockCache::Visit(config::Visitor& v, uint64_t machine_memory) {
+  v.Field("capacity", capacity, {.online = true, .percent_of = machine_memory});
   v.Field("row-ratio", row_ratio, {.online = true, .min = 0, .max = 0.75});
 }
 
-void StorageConfig::Visit(config::Visitor& v) {
+void StorageConfig::Visit(config::Visitor& v, uint64_t machine_memory) {
   v.Field("data-dir", data_dir);
   v.Field("api-version", api_version, {.min = 1, .max = 2});
   v.Field("enable-ttl", enable_ttl);
+  v.Field("max-key-size", max_key_size, {.min = 1, .max = 8 << 20});
   v.Field("ttl-check-poll-interval", ttl_check_poll_interval,
           {.online = true, .min = 1000 * kMilli});
   v.Field("scheduler-concurrency", scheduler_concurrency, {.min = 1});
@@ -89,7 +136,7 @@ void StorageConfig::Visit(config::Visitor& v) {
   v.Field("scheduler-pending-write-threshold", scheduler_pending_write_threshold, kOnline);
   v.Field("reserve-space", reserve_space);
   v.Field("reserve-raft-space", reserve_raft_space);
-  v.Section("block-cache", block_cache);
+  v.Section("block-cache", block_cache, machine_memory);
 }
 
 void PdConfig::Visit(config::Visitor& v) {
@@ -101,7 +148,8 @@ void PdConfig::Visit(config::Visitor& v) {
 void RaftstoreSection::Visit(config::Visitor& v) {
   v.Field("prevote", prevote);
   v.Field("capacity", capacity);
-  v.Field("raft-base-tick-interval", raft_base_tick_interval, {.min = kMilli});
+  v.Field("raft-base-tick-interval", raft_base_tick_interval,
+          {.min = kMilli, .max = 3'600'000 * kMilli});
   v.Field("raft-heartbeat-ticks", raft_heartbeat_ticks, {.min = 1});
   v.Field("raft-election-timeout-ticks", raft_election_timeout_ticks, {.min = 2, .max = 100'000});
   v.Field("raft-store-max-leader-lease", raft_store_max_leader_lease, kOnline);
@@ -127,10 +175,10 @@ void RaftstoreSection::Visit(config::Visitor& v) {
 void CoprocessorConfig::Visit(config::Visitor& v) {
   v.Field("split-region-on-table", split_region_on_table, kOnline);
   v.Field("batch-split-limit", batch_split_limit, {.online = true, .min = 1, .max = 1000});
-  v.Field("region-max-size", region_max_size, {.online = true, .min = 1});
+  v.Field("region-max-size", region_max_size, kOnline);
   v.Field("region-split-size", region_split_size, {.online = true, .min = 1});
-  v.Field("region-max-keys", region_max_keys, {.online = true, .min = 1});
-  v.Field("region-split-keys", region_split_keys, {.online = true, .min = 1});
+  v.Field("region-max-keys", region_max_keys, kOnline);
+  v.Field("region-split-keys", region_split_keys, kOnline);
 }
 
 void RocksCfConfig::Visit(config::Visitor& v) {
@@ -148,7 +196,7 @@ void RocksCfConfig::Visit(config::Visitor& v) {
 
 void RocksConfig::Visit(config::Visitor& v) {
   v.Field("max-background-jobs", max_background_jobs, {.online = true, .min = 1, .max = 256});
-  v.Field("max-open-files", max_open_files, {.online = true, .min = 20, .max = 1 << 20});
+  v.Field("max-open-files", max_open_files, {.online = true, .min = -1, .max = 1 << 20});
   v.Field("max-total-wal-size", max_total_wal_size, {.online = true, .min = 1 << 20});
   v.Field("rate-bytes-per-sec", rate_bytes_per_sec, kOnline);
   v.Section("defaultcf", defaultcf);
@@ -169,7 +217,10 @@ void SecurityConfig::Visit(config::Visitor& v) {
   v.Field("cert-path", cert_path);
   v.Field("key-path", key_path);
   v.Field("cert-allowed-cn", cert_allowed_cn);
-  v.Field("redact-info-log", redact_info_log);
+  v.Field("redact-info-log", redact_info_log,
+          {.one_of = {"false", "true", "marker"},
+           .aliases = {{"off", "false"}, {"on", "true"}},
+           .or_bool = true});
 }
 
 void ReadPoolConfig::Unified::Visit(config::Visitor& v) {
@@ -220,12 +271,14 @@ NodeConfig::NodeConfig() {
 }
 
 void NodeConfig::Visit(config::Visitor& v) {
-  v.Field("memory-usage-limit", memory_usage_limit, kOnline);
+  v.Field("memory-usage-limit", memory_usage_limit,
+          {.online = true, .percent_of = machine.memory_bytes});
+  v.Field("log-rotation-size", log_rotation_size, {.hidden = true});
   v.Field("slow-log-file", slow_log_file);
   v.Field("slow-log-threshold", slow_log_threshold, kOnline);
   v.Section("log", log);
   v.Section("server", server);
-  v.Section("storage", storage);
+  v.Section("storage", storage, machine.memory_bytes);
   v.Section("pd", pd);
   v.Section("raftstore", raftstore);
   v.Section("coprocessor", coprocessor);
@@ -246,6 +299,9 @@ absl::Status NodeConfig::Validate() const {
   if (!server.status_addr.empty()) {
     RETURN_IF_ERROR(CheckAddress("server.status-addr", server.status_addr));
   }
+  RETURN_IF_ERROR(CheckAdvertised("server.advertise-addr", server.advertise_addr, server.addr));
+  RETURN_IF_ERROR(CheckAdvertised("server.advertise-status-addr", server.advertise_status_addr,
+                                  server.status_addr));
   if (AnyHost(server.addr) && server.advertise_addr.empty()) {
     return InvalidArgument(
         "server.addr = \"{}\" cannot be told to clients: set server.advertise-addr", server.addr);
@@ -261,34 +317,27 @@ absl::Status NodeConfig::Validate() const {
     return InvalidArgument("storage.api-version = 2 needs storage.enable-ttl = true");
   }
   if (pd.endpoints.empty()) return InvalidArgument("pd.endpoints must name a PD");
-  if (raftstore.raft_heartbeat_ticks >= raftstore.raft_election_timeout_ticks) {
-    return InvalidArgument(
-        "raftstore.raft-election-timeout-ticks must be greater than raft-heartbeat-ticks");
+  RETURN_IF_ERROR(CheckTiming(raftstore));
+  if (rocksdb.max_open_files >= 0 && rocksdb.max_open_files < 20) {
+    return InvalidArgument("rocksdb.max-open-files = {}: expected -1, or at least 20",
+                           rocksdb.max_open_files);
   }
-  const Duration election =
-      raftstore.raft_base_tick_interval * (raftstore.raft_election_timeout_ticks - 1);
-  if (raftstore.raft_store_max_leader_lease > election) {
-    return InvalidArgument(
-        "raftstore.raft-store-max-leader-lease must not exceed the election timeout less a tick, "
-        "{}",
-        config::FormatDuration(election));
-  }
-  if (coprocessor.region_split_size > coprocessor.region_max_size) {
+  if (coprocessor.region_split_size > Effective().coprocessor.region_max_size) {
     return InvalidArgument("coprocessor.region-split-size must not exceed region-max-size");
   }
   RETURN_IF_ERROR(CheckTriggers("defaultcf", rocksdb.defaultcf));
   RETURN_IF_ERROR(CheckTriggers("lockcf", rocksdb.lockcf));
   RETURN_IF_ERROR(CheckTriggers("writecf", rocksdb.writecf));
   RETURN_IF_ERROR(CheckTriggers("raftcf", rocksdb.raftcf));
-  if (security.cert_path.empty() != security.key_path.empty()) {
-    return InvalidArgument("security.cert-path and key-path must be given together");
-  }
-  return absl::OkStatus();
+  return CheckTls(security);
 }
 
 void NodeConfig::Complete() {
   if (server.advertise_addr.empty()) server.advertise_addr = server.addr;
   if (server.advertise_status_addr.empty()) server.advertise_status_addr = server.status_addr;
+  if (log_rotation_size.bytes > 0 && log.file.max_size == LogConfig::File().max_size) {
+    log.file.max_size = std::max<uint64_t>(log_rotation_size.bytes >> 20, 1);
+  }
 }
 
 ApiVersion NodeConfig::api() const {

@@ -1,6 +1,6 @@
-// The configuration of tikv-server: TiKV's section and key names.  Keys of features that this store
-// lacks (transactions, quota...) are kept so that files and tools made for TiKV work; they change
-// nothing.  Defaults are TiKV's except for Raft timing, which is ten times faster.
+// The configuration of tikv-server, under TiKV's section and key names.  config_keys.cc says which
+// keys work; some that have no effect are fields all the same, because tools expect them in
+// GET /config.  Defaults are TiKV's except for Raft timing, which is ten times faster.
 #pragma once
 
 #include <absl/status/status.h>
@@ -12,11 +12,34 @@
 #include <vector>
 
 #include "lib/config/visitor.h"
+#include "lib/log/format.h"
 #include "server/storage/raw/raw_codec.h"
+
+namespace tikv::config {
+class KeyTable;
+}
 
 namespace tikv::server {
 
 using config::Size;
+
+// With a lower limit of open files the store does not start.
+inline constexpr uint64_t kMinOpenFiles = 256;
+
+// What the process is granted by the machine, or by its container.
+struct MachineLimits {
+  uint64_t memory_bytes = uint64_t{1} << 30;
+  uint64_t open_files = 1 << 20;
+};
+
+// How many file descriptors each of their large users may take.
+struct OpenFileShares {
+  uint64_t table_files, grpc_connections, status_connections;
+};
+
+// The largest parts of the store's memory limit that these may take.
+constexpr uint64_t MaxBlockCacheBytes(uint64_t memory) { return memory / 5 * 3; }
+constexpr uint64_t MaxMemtableBytes(uint64_t memory) { return memory / 32; }
 
 // [log] and [log.file].
 struct LogConfig {
@@ -31,6 +54,8 @@ struct LogConfig {
     void Visit(config::Visitor& v);
   } file;
   void Visit(config::Visitor& v);
+
+  log::Style style() const { return {.json = format == "json", .timestamps = enable_timestamp}; }
 };
 
 // [server].
@@ -59,6 +84,7 @@ struct StorageConfig {
   std::string data_dir = "./";
   uint32_t api_version = 1;
   bool enable_ttl = false;
+  uint64_t max_key_size = 8 << 10;
   Duration ttl_check_poll_interval = std::chrono::hours(12);
   uint64_t scheduler_concurrency = 2048;
   uint64_t scheduler_worker_pool_size = 2;
@@ -68,9 +94,9 @@ struct StorageConfig {
   struct BlockCache {
     Size capacity;  // 0: a quarter of the memory.
     double row_ratio = 0.25;
-    void Visit(config::Visitor& v);
+    void Visit(config::Visitor& v, uint64_t machine_memory);
   } block_cache;
-  void Visit(config::Visitor& v);
+  void Visit(config::Visitor& v, uint64_t machine_memory);
 };
 
 // [pd].
@@ -109,10 +135,11 @@ struct RaftstoreSection {
 struct CoprocessorConfig {
   bool split_region_on_table = false;
   uint64_t batch_split_limit = 10;
-  Size region_max_size = Size::MiB(384);
   Size region_split_size = Size::MiB(256);
-  uint64_t region_max_keys = 3'840'000;
-  uint64_t region_split_keys = 2'560'000;
+  // 0: follows from region_split_size; see NodeConfig::Effective.
+  Size region_max_size;
+  uint64_t region_max_keys = 0;
+  uint64_t region_split_keys = 0;
   void Visit(config::Visitor& v);
 };
 
@@ -133,7 +160,7 @@ struct RocksCfConfig {
 // [rocksdb].
 struct RocksConfig {
   uint32_t max_background_jobs = 2;
-  uint32_t max_open_files = 4096;
+  int32_t max_open_files = 4096;  // -1: as many as there is room for.
   Size max_total_wal_size = Size::GiB(1);
   Size rate_bytes_per_sec;
   RocksCfConfig defaultcf, lockcf, writecf, raftcf;
@@ -153,7 +180,7 @@ struct RaftEngineConfig {
 struct SecurityConfig {
   std::string ca_path, cert_path, key_path;
   std::vector<std::string> cert_allowed_cn;
-  bool redact_info_log = false;
+  std::string redact_info_log = "false";  // Or "true" or "marker".
   void Visit(config::Visitor& v);
 };
 
@@ -168,7 +195,7 @@ struct ReadPoolConfig {
   void Visit(config::Visitor& v);
 };
 
-// Sections of features to come.
+// [gc].
 struct GcConfig {
   double ratio_threshold = 1.1;
   uint64_t batch_keys = 512;
@@ -216,7 +243,9 @@ struct ResourceControlConfig {
 
 // All of it.
 struct NodeConfig {
+  MachineLimits machine;  // Not a key: set before any is read.
   Size memory_usage_limit;
+  Size log_rotation_size;                                 // An older form of log.file.max_size.
   std::string slow_log_file;                              // "": the log.
   Duration slow_log_threshold = std::chrono::seconds(1);  // 0: none is slow.
   LogConfig log;
@@ -238,11 +267,18 @@ struct NodeConfig {
 
   NodeConfig();  // Gives the lock and raft families their own sizes.
   void Visit(config::Visitor& v);
+  static const config::KeyTable& Keys();
   // What concerns several fields, in one sentence.
   absl::Status Validate() const;
-  // Fills what is left open: advertised addresses.
+  // Fills what is left open: advertised addresses, and what older keys stand for.
   void Complete();
 
+  // This configuration with the values that follow from others: limits of regions, a safe lease.
+  NodeConfig Effective() const;
+  // A sentence for each value that cannot be used as it is given.
+  std::vector<std::string> Adjustments() const;
+  uint64_t memory_limit() const;  // In bytes.
+  OpenFileShares open_file_shares() const;
   ApiVersion api() const;
 };
 

@@ -11,7 +11,7 @@ using std::chrono::milliseconds;
 
 engine::RocksCfOptions CfOptionsOf(const RocksCfConfig& config, uint64_t memory) {
   engine::RocksCfOptions out;
-  out.write_buffer_bytes = std::min(config.write_buffer_size.bytes, memory / 32);
+  out.write_buffer_bytes = std::min(config.write_buffer_size.bytes, MaxMemtableBytes(memory));
   out.max_write_buffers = static_cast<int>(config.max_write_buffer_number);
   out.block_bytes = config.block_size.bytes;
   out.level_base_bytes = config.max_bytes_for_level_base.bytes;
@@ -29,10 +29,10 @@ engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory) {
   engine::RocksOptions out;
   out.dir = JoinPath(config.storage.data_dir, "db");
   const uint64_t cache = config.storage.block_cache.capacity.bytes;
-  out.block_cache_bytes = cache != 0 ? std::min(cache, memory / 5 * 3) : memory / 4;
+  out.block_cache_bytes = cache != 0 ? std::min(cache, MaxBlockCacheBytes(memory)) : memory / 4;
   out.row_cache_ratio = config.storage.block_cache.row_ratio;
   out.background_threads = static_cast<int>(config.rocksdb.max_background_jobs);
-  out.max_open_files = static_cast<int>(config.rocksdb.max_open_files);
+  out.max_open_files = static_cast<int>(config.open_file_shares().table_files);
   out.max_wal_bytes = config.rocksdb.max_total_wal_size.bytes;
   out.compaction_bytes_per_sec = config.rocksdb.rate_bytes_per_sec.bytes;
   const auto set = [&](engine::Cf cf, const RocksCfConfig& from) {

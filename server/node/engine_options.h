@@ -8,8 +8,8 @@
 
 namespace tikv::server {
 
-// `memory`: the limit of the process (MemoryLimitOf).  Caches, memtables and queues are as large as
-// configured, but leave room for each other below it.
+// `memory`: the limit of the process (memory_limit()).  Caches, memtables and queues are as large
+// as configured, but leave room for each other below it.
 engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory);
 raftlog::Options RaftLogOptionsOf(const NodeConfig& config);
 RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory);

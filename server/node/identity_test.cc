@@ -152,7 +152,7 @@ TEST(NodeConfig, ValidatesWhatConcernsSeveralFields) {
   EXPECT_TRUE(v2.Validate().ok());
   EXPECT_EQ(v2.api(), ApiVersion::kV2);
   NodeConfig lease;
-  lease.raftstore.raft_store_max_leader_lease = std::chrono::seconds(2);
+  lease.raftstore.raft_store_max_leader_lease = std::chrono::seconds(20);
   EXPECT_THAT(std::string(Message(lease.Validate())), HasSubstr("election timeout"));
   NodeConfig any;
   any.server.addr = "0.0.0.0:20160";

@@ -52,7 +52,8 @@ TEST_F(LiveConfigTest, WithoutAFileLastTikvTomlIsChanged) {
 
 TEST_F(LiveConfigTest, AFileThatCannotBeWrittenIsToldAfterTheChange) {
   LiveConfig live(config_, JoinPath(dir_, "no/such/folder.toml"), &files_);
-  const absl::Status status = live.Change(R"({"raftstore.raft-log-gc-threshold": 77})", true);
+  const absl::Status status =
+      live.Change(R"({"raftstore.raft-log-gc-threshold": 77})", true).status();
   EXPECT_THAT(std::string(Message(status)), HasSubstr("config changed, but failed to persist"));
   EXPECT_EQ(live.Get()->raftstore.raft_log_gc_threshold, 77u);
 }
@@ -62,11 +63,34 @@ TEST_F(LiveConfigTest, RefusesWhatIsFixedOrDoesNotFit) {
   for (const char* change :
        {R"({"storage.data-dir": "x"})", R"({"raftstore.raft-base-tick-interval": "1s"})",
         R"({"server.labels": {}})", R"({"rocksdb.defaultcf.block-size": "1KB"})",
-        R"({"raftstore.raft-store-max-leader-lease": "9s"})",
+        R"({"raftstore.raft-store-max-leader-lease": "20s"})",
         R"({"rocksdb.writecf.level0-file-num-compaction-trigger": 21})",
-        R"({"coprocessor.region-split-size": "1GB"})", R"({"no-such-key": 1})"}) {
-    EXPECT_EQ(live.Change(change, true).code(), absl::StatusCode::kInvalidArgument) << change;
+        R"({"coprocessor.region-max-size": "1MB"})", R"({"no-such-key": 1})"}) {
+    EXPECT_EQ(live.Change(change, true).status().code(), absl::StatusCode::kInvalidArgument)
+        << change;
   }
+}
+
+TEST_F(LiveConfigTest, DerivedLimitsFollowAChange) {
+  LiveConfig live(config_, "", &files_);
+  ASSERT_TRUE(live.Change(R"({"coprocessor.region-split-size": "1GB"})", false).ok());
+  EXPECT_EQ(live.Get()->coprocessor.region_max_size, Size::MiB(1536));
+}
+
+TEST_F(LiveConfigTest, SaysWhatAChangeDoesNotDo) {
+  LiveConfig live(config_, "", &files_);
+  EXPECT_THAT(*live.Change(R"({"split.qps-threshold": 5})", false), HasSubstr("has no effect"));
+  EXPECT_THAT(*live.Change(R"({"memory-usage-limit": "1PB"})", false), HasSubstr("is lowered"));
+  EXPECT_EQ(*live.Change(R"({"log.level": "WARN"})", false), "");
+}
+
+TEST_F(LiveConfigTest, ReloadingNamesWhatNeedsARestart) {
+  const std::string path = JoinPath(dir_, "tikv.toml");
+  ASSERT_TRUE(WriteFileAtomic(&files_, path, "log-level = 'warn'\nstorage.max-key-size = 99").ok());
+  config_.Complete();
+  LiveConfig live(config_, path, &files_);
+  EXPECT_THAT(*live.Reload(), testing::StartsWith("storage.max-key-size = 99 is not in effect"));
+  EXPECT_EQ(live.Get()->log.level, "warn");
 }
 
 // What reaches the raftstore and RocksDB, by key.

@@ -1,39 +1,52 @@
 // tikv-server.
 #include <signal.h>
+#include <sysexits.h>
 
 #include <cstdio>
 
 #include "lib/base/status.h"
+#include "lib/env/posix/open_files.h"
 #include "lib/env/posix/stop_signals.h"
+#include "lib/log/logger.h"
 #include "server/node/node.h"
 #include "server/node/options.h"
 
 namespace {
 
-int Fail(const absl::Status& status) {
-  const std::string_view text = tikv::Message(status);
-  std::fprintf(stderr, "tikv-server: %.*s\n", static_cast<int>(text.size()), text.data());
-  return 1;
+// A code of its own tells supervisors that starting the store again is of no use.
+constexpr int kExitRemoved = EX_CONFIG;
+
+void ServeUntilStopped(const sigset_t& signals, tikv::server::Node* node) {
+  for (int signal = 0; signal != SIGTERM && signal != SIGINT;) {
+    sigwait(&signals, &signal);
+    if (signal == SIGHUP) node->ReloadConfig();
+    if (signal == SIGUSR1) node->LogStatistics();
+  }
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
   using tikv::server::CommandLine;
+  tikv::RaiseOpenFilesLimit();
   CommandLine command = tikv::server::ParseCommandLine(argc, argv);
   if (command.action != CommandLine::Action::kRun) {
     const bool good = command.action == CommandLine::Action::kPrint;
     std::fputs(command.text.c_str(), good ? stdout : stderr);
     return good ? 0 : 1;
   }
-  const sigset_t signals = tikv::BlockSignals({SIGTERM, SIGINT});
+  const auto fail = [style = command.config.log.style()](const absl::Status& status, int code) {
+    tikv::log::PrintToStderr("tikv-server", tikv::Message(status), style);
+    return code;
+  };
+  const sigset_t signals = tikv::BlockSignals({SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2});
   tikv::server::Node node(std::move(command), argc, argv);
   if (absl::Status status = node.Start(&tikv::StopSignalPending); !status.ok()) {
     // Asked to stop before it had begun.
-    return absl::IsCancelled(status) && tikv::StopSignalPending() ? 0 : Fail(status);
+    return absl::IsCancelled(status) && tikv::StopSignalPending() ? 0 : fail(status, 1);
   }
-  int signal = 0;
-  sigwait(&signals, &signal);
+  ServeUntilStopped(signals, &node);
   node.Stop();
-  return 0;
+  const absl::Status member = node.CheckNotRemoved();
+  return member.ok() ? 0 : fail(member, kExitRemoved);
 }

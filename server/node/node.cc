@@ -1,6 +1,7 @@
 #include "server/node/node.h"
 
 #include <fmt/format.h>
+#include <signal.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,6 +14,7 @@
 #include "lib/env/posix/room.h"
 #include "lib/log/file_output.h"
 #include "lib/metrics/process.h"
+#include "lib/rpc/library_log.h"
 #include "server/node/node_impl.h"
 
 namespace tikv::server {
@@ -31,11 +33,17 @@ absl::Status Node::Start(std::function<bool()> interrupted) {
 
 void Node::Stop() { impl_->Stop(); }
 
+void Node::ReloadConfig() { impl_->ReloadConfig(); }
+
+void Node::LogStatistics() { impl_->LogStatistics(); }
+
+absl::Status Node::CheckNotRemoved() const { return impl_->CheckNotRemoved(); }
+
 Node::Impl::Impl(CommandLine command, int argc, char** argv)
     : command_(std::move(command)),
-      config_(command_.config),
-      memory_limit_(MemoryLimitOf(config_, &files_)),
-      live_config_(config_, command_.config_path, &files_),
+      config_(command_.config.Effective()),
+      memory_limit_(config_.memory_limit()),
+      live_config_(command_.config, command_.config_path, &files_),
       clock_(),
       memory_quota_(metrics_.AddGauge("tikv_server_memory_quota_bytes",
                                       "What memory-usage-limit or the machine says.")),
@@ -48,6 +56,7 @@ Node::Impl::Impl(CommandLine command, int argc, char** argv)
 
 absl::Status Node::Impl::Start(std::function<bool()> interrupted) {
   RETURN_IF_ERROR(StartLog());
+  RETURN_IF_ERROR(CheckOpenFilesLimit());
   StartMetrics();
   RETURN_IF_ERROR(LockFolder());
   RETURN_IF_ERROR(AwaitDisk(interrupted));
@@ -104,15 +113,20 @@ absl::Status Node::Impl::StartLog() {
   if (!output.ok()) {
     return Annotate(output.status(), "the log file cannot be written, see --log-file");
   }
-  log_ = log::Logger(*std::move(output), &clock_,
-                     log::ParseLevel(config_.log.level).value_or(log::Level::kInfo));
+  // Never destroyed: gRPC's threads may log while the process ends.
+  static PosixClock* const log_clock = new PosixClock;
+  log_ = log::Logger(*std::move(output), log_clock,
+                     log::ParseLevel(config_.log.level).value_or(log::Level::kInfo),
+                     config_.log.style());
   log_.InstallFatalHook();
+  rpc::SendLibraryLogTo(log_);
+  live_config_.SetLog(log_);
   live_config_.Observe([log = log_](const NodeConfig& config) mutable {
     if (const auto level = log::ParseLevel(config.log.level)) log.SetLevel(*level);
     return absl::OkStatus();
   });
   LOG_INFO(log_, "Welcome to TiKV", {"version", ReportedVersion()});
-  for (const std::string& warning : command_.warnings) LOG_WARN(log_, warning);
+  for (const std::string& warning : command_.warnings) LOG_WARN_ALWAYS(log_, warning);
   return StartSlowLog();
 }
 
@@ -131,15 +145,24 @@ absl::Status Node::Impl::StartSlowLog() {
   if (!config_.slow_log_file.empty()) {
     auto output = OpenLog(config_.slow_log_file);
     if (!output.ok()) return Annotate(output.status(), "slow-log-file cannot be written");
-    slow = log::Logger(*std::move(output), &clock_, log::Level::kInfo);
+    slow = log::Logger(*std::move(output), &clock_, log::Level::kInfo, config_.log.style());
   }
-  calls_.SetRedaction(config_.security.redact_info_log);
+  calls_.SetRedaction(config_.security.redact_info_log == "true");
+  calls_.SetKeyMarkers(config_.security.redact_info_log == "marker");
   calls_.SetSlowLog(std::move(slow), config_.slow_log_threshold);
   live_config_.Observe([this](const NodeConfig& config) {
     calls_.SetThreshold(config.slow_log_threshold);
     return absl::OkStatus();
   });
   return absl::OkStatus();
+}
+
+absl::Status Node::Impl::CheckOpenFilesLimit() const {
+  if (config_.machine.open_files >= kMinOpenFiles) return absl::OkStatus();
+  return FailedPrecondition(
+      "the hard limit of open files is {}, and a store needs at least {}: raise it (ulimit -n, or "
+      "LimitNOFILE in a systemd unit)",
+      config_.machine.open_files, kMinOpenFiles);
 }
 
 absl::Status Node::Impl::LockFolder() {
@@ -173,14 +196,15 @@ absl::Status Node::Impl::AwaitDisk(const std::function<bool()>& interrupted) {
   constexpr uint64_t kRoom = 64 << 20;  // After a crash the engine writes out its journal.
   std::vector<std::string> folders = {config_.storage.data_dir};
   if (!config_.raft_engine.dir.empty()) folders.push_back(config_.raft_engine.dir);
-  return AwaitRoom(&files_, folders, kRoom, interrupted,
-                   [this](const std::string& folder, uint64_t free) {
-                     constexpr std::string_view kText = "the disk is full, waiting for room";
-                     LOG_WARN(log_, kText, {"folder", folder}, {"free_bytes", free});
-                     if (!config_.log.file.filename.empty()) {  // Which may stand on the same disk.
-                       fmt::print(stderr, "tikv-server: {} (folder {})\n", kText, folder);
-                     }
-                   });
+  return AwaitRoom(
+      &files_, folders, kRoom, interrupted, [this](const std::string& folder, uint64_t free) {
+        constexpr std::string_view kText = "the disk is full, waiting for room";
+        LOG_WARN(log_, kText, {"folder", folder}, {"free_bytes", free});
+        if (!config_.log.file.filename.empty()) {  // Which may stand on the same disk.
+          log::PrintToStderr("tikv-server", fmt::format("{} (folder {})", kText, folder),
+                             log_.style());
+        }
+      });
 }
 
 absl::Status Node::Impl::OpenData() {
@@ -300,7 +324,8 @@ absl::Status Node::Impl::StartRegions() {
   region_metrics_.emplace(&regions_->stats(), &metrics_);
   reporter_.emplace(ReporterDependencies{&*pd_, regions_.get(), engine_.get(), raft_log_.get(),
                                          &files_, &clock_, &pd_strand_, log_, &metrics_,
-                                         [this](pdpb::StoreStats* stats) { AddLoad(stats); }},
+                                         [this](pdpb::StoreStats* stats) { AddLoad(stats); },
+                                         [this] { OnRemoved(); }},
                     store_, config_.storage.data_dir, config_.raftstore.capacity.bytes,
                     config_.raftstore.pd_store_heartbeat_tick_interval);
   if (ttl_filter_ != nullptr) {
@@ -326,10 +351,39 @@ void Node::Impl::StartSpaceReclaimer() {
   space_reclaimer_->Start();
 }
 
+void Node::Impl::OnRemoved() {
+  if (removed_.exchange(true)) return;
+  LOG_ERROR(log_, Message(CheckNotRemoved()));
+  kill(getpid(), SIGTERM);  // The main thread waits for signals.
+}
+
+absl::Status Node::Impl::CheckNotRemoved() const {
+  if (!removed_) return absl::OkStatus();
+  return FailedPrecondition(
+      "store {} was removed from the cluster (Tombstone) and cannot serve again; to add a new "
+      "store here, start with an empty data folder instead of {}",
+      identity_.store.value, config_.storage.data_dir);
+}
+
+void Node::Impl::ReloadConfig() {
+  if (const auto reloaded = live_config_.Reload(); reloaded.ok()) {
+    LOG_INFO(log_, "configuration file reloaded");
+  } else {
+    LOG_WARN_ALWAYS(log_, "configuration not reloaded", {"error", reloaded.status()});
+  }
+}
+
+void Node::Impl::LogStatistics() {
+  std::string engine;
+  for (const auto& [name, value] : engine_->Stats()) engine += fmt::format("{}={} ", name, value);
+  LOG_INFO(log_, "statistics", {"resident_bytes", own_memory_.Resident()},
+           {"raft_log_bytes", raft_log_->Stats().disk_bytes}, {"engine", engine});
+}
+
 // From here on changes reach every part.
 void Node::Impl::FollowConfig() {
   live_config_.Observe([this](const NodeConfig& config) {
-    const uint64_t memory = MemoryLimitOf(config, &files_);
+    const uint64_t memory = config.memory_limit();
     memory_guard_.SetLimit(memory);
     memory_quota_.Set(static_cast<double>(memory));
     RETURN_IF_ERROR(engine_->Reconfigure(RocksOptionsOf(config, memory)));
@@ -337,11 +391,19 @@ void Node::Impl::FollowConfig() {
     reporter_->SetInterval(config.raftstore.pd_store_heartbeat_tick_interval);
     ResizeReadPool(config);
     ConfigureTransactions(config);
+    ConfigureQuota(config.quota);
     if (ttl_checker_) ttl_checker_->SetInterval(config.storage.ttl_check_poll_interval);
     return absl::OkStatus();
   });
   ResizeReadPool(config_);
   if (ttl_checker_) ttl_checker_->SetInterval(config_.storage.ttl_check_poll_interval);
+}
+
+void Node::Impl::ConfigureQuota(const QuotaConfig& config) {
+  quota_.SetLimits({.cpu_millis = config.foreground_cpu_time,
+                    .write_bytes = config.foreground_write_bandwidth.bytes,
+                    .read_bytes = config.foreground_read_bandwidth.bytes,
+                    .max_delay = config.max_delay_duration});
 }
 
 void Node::Impl::ResizeReadPool(const NodeConfig& config) {

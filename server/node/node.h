@@ -26,6 +26,13 @@ class Node {
   // closes.
   void Stop();
 
+  // What SIGHUP and SIGUSR1 ask for; the outcome goes to the log.  REQUIRES: the store serves.
+  void ReloadConfig();
+  void LogStatistics();
+
+  // A store that PD has removed from the cluster sends itself SIGTERM; this is then the reason.
+  absl::Status CheckNotRemoved() const;
+
  private:
   class Impl;
   std::unique_ptr<Impl> impl_;

@@ -66,6 +66,9 @@ class Node::Impl {
 
   absl::Status Start(std::function<bool()> interrupted);
   void Stop();
+  void ReloadConfig();
+  void LogStatistics();
+  absl::Status CheckNotRemoved() const;
 
  private:
   static constexpr const char* kServerThreads = "grpc-server";
@@ -74,6 +77,7 @@ class Node::Impl {
   absl::Status StartLog();
   absl::StatusOr<std::shared_ptr<log::Output>> OpenLog(const std::string& name) const;
   absl::Status StartSlowLog();
+  absl::Status CheckOpenFilesLimit() const;
   absl::Status LockFolder();
   absl::Status AwaitDisk(const std::function<bool()>& interrupted);
   absl::Status OpenData();
@@ -98,7 +102,9 @@ class Node::Impl {
   [[noreturn]] void EndWithoutRoom(const absl::Status& status);
   void AddLoad(pdpb::StoreStats* stats);
   bool RefuseStranger(http::Request& request, std::unique_ptr<http::Responder>& responder) const;
+  void OnRemoved();
   void FollowConfig();
+  void ConfigureQuota(const QuotaConfig& config);
   void ResizeReadPool(const NodeConfig& config);
   void ProfileCpu(int duration, int hertz, Callback<absl::StatusOr<std::string>> done);
   rpc::TlsFiles Tls() const;
@@ -123,8 +129,10 @@ class Node::Impl {
   metrics::Gauge& memory_quota_;
   ServiceMetrics service_metrics_;
   CallRecorder calls_;
+  Quota quota_;
   CpuProfiler profiler_;
   std::atomic<bool> stopping_{false};
+  std::atomic<bool> removed_{false};
   bool serving_ = false;                                   // The start has come to its end.
   std::atomic<DiskUsage> disk_usage_{DiskUsage::kNormal};  // Written by MeasureDisk only.
   std::array<uint64_t, 16> reported_{};                    // See AddLoad; on the PD strand.

@@ -23,7 +23,7 @@ void Node::Impl::EndWithoutRoom(const absl::Status& status) {
       "full disk, it waits for room",
       config_.storage.data_dir, Message(status));
   LOG_FATAL(log_, text, {"error", status});
-  if (!config_.log.file.filename.empty()) std::fprintf(stderr, "tikv-server: %s\n", text.c_str());
+  if (!config_.log.file.filename.empty()) log::PrintToStderr("tikv-server", text, log_.style());
   _exit(1);
 }
 

@@ -6,6 +6,7 @@
 
 #include "lib/base/status.h"
 #include "lib/log/file_output.h"
+#include "server/node/config_service.h"
 #include "server/node/heap_profile.h"
 #include "server/node/node_impl.h"
 #include "server/service/destroy_range.h"
@@ -35,6 +36,7 @@ absl::Status Node::Impl::Serve() {
   health_feedback_.emplace(identity_.store, &clock_);
   gate_.emplace(identity_.cluster, identity_.api, &clock_);
   StartStorage();
+  ConfigureQuota(config_.quota);
   RegisterGrpc();
   RegisterStatus();
   if (const auto port = server_->Listen(config_.server.addr); !port.ok()) {
@@ -76,6 +78,8 @@ void Node::Impl::RegisterGrpc() {
   options.limits.stream_window_bytes =
       static_cast<uint32_t>(config_.server.grpc_stream_initial_window_size.bytes);
   LeaveRoom(memory_limit_, &options.limits);
+  options.limits.max_connections = std::min<uint64_t>(options.limits.max_connections,
+                                                      config_.open_file_shares().grpc_connections);
   options.keepalive_interval =
       std::chrono::duration_cast<milliseconds>(config_.server.grpc_keepalive_time);
   options.keepalive_timeout =
@@ -84,18 +88,20 @@ void Node::Impl::RegisterGrpc() {
   rpc_metrics_.emplace(server_.get(), &metrics_);
   config_metrics_.emplace(&live_config_, &metrics_);
 
-  const BatchDependencies deps{
-      &*gate_, &*raw_commands_, &*txn_commands_, &*health_feedback_, &service_metrics_,
-      &calls_, &clock_,         &completions_,   &raft_strand_};
+  BatchDependencies deps{&*gate_,           &*raw_commands_, &*txn_commands_, &*health_feedback_,
+                         &service_metrics_, &calls_,         &clock_,         &completions_,
+                         &raft_strand_};
+  deps.quota = &quota_;
   tikv_service_.emplace(deps, regions_.get());
   tikv_service_->Register(server_.get());
   RegisterDestroyRange(server_.get(), &*gate_, engine_.get(), &background_);
-  deadlocks_.Register(server_.get());
+  deadlocks_.Register(server_.get(), config_.storage.max_key_size);
   health_.Register(server_.get());
   debug_.emplace(DebugDependencies{engine_.get(), regions_.get(), &background_, &compactions_,
                                    identity_.store, identity_.cluster, identity_.api,
                                    [this] { return metrics_.Text(); }});
   debug_->Register(server_.get());
+  RegisterModifyConfig(server_.get(), &live_config_, &background_);
   diagnostics_.emplace(&files_, &background_, LogFiles(), config_.storage.data_dir);
   diagnostics_->Register(server_.get());
   regions_->RegisterServices(server_.get());
@@ -147,6 +153,8 @@ void Node::Impl::RegisterStatus() {
   http::ServerOptions options;
   options.thread_name = "status-server";
   options.max_body_bytes = 1 << 20;
+  options.max_connections =
+      std::min<uint64_t>(options.max_connections, config_.open_file_shares().status_connections);
   options.cores = [this] { return MachineCores(&files_); };
   options.tls.ca_path = config_.security.ca_path;
   options.tls.cert_path = config_.security.cert_path;

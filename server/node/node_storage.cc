@@ -8,6 +8,7 @@ namespace tikv::server {
 
 void Node::Impl::StartStorage() {
   StorageLimits limits;
+  limits.max_key_bytes = config_.storage.max_key_size;
   limits.max_result_bytes = std::min<uint64_t>(limits.max_result_bytes, memory_limit_ / 16);
   reads_.emplace(regions_.get(), &read_pool_, &clock_, limits);
   reads_->Heed(&memory_guard_);

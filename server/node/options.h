@@ -19,7 +19,7 @@ struct CommandLine {
 
   NodeConfig config;
   std::string config_path;
-  std::vector<std::string> warnings;  // About the configuration file.
+  std::vector<std::string> warnings;  // About settings that do not do what they say.
 };
 
 // Defaults, then the file, then the flags.  Reads the file named by --config.

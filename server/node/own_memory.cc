@@ -2,20 +2,12 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <charconv>
 #include <string_view>
 
-#include "lib/env/posix/machine.h"
 #include "server/node/heap_profile.h"
 
 namespace tikv::server {
-
-uint64_t MemoryLimitOf(const NodeConfig& config, FileSystem* files) {
-  const uint64_t machine = MachineMemory(files);
-  const uint64_t wanted = config.memory_usage_limit.bytes;
-  return wanted == 0 ? machine / 4 * 3 : std::min(wanted, machine);
-}
 
 OwnMemory::OwnMemory(FileSystem* files)
     : page_bytes_(static_cast<uint64_t>(sysconf(_SC_PAGESIZE))) {

@@ -5,13 +5,9 @@
 #include <memory>
 
 #include "lib/env/file_system.h"
-#include "server/node/config.h"
 #include "server/port/memory_guard.h"
 
 namespace tikv::server {
-
-// What memory-usage-limit says, or else three quarters of the machine's; never more than there is.
-uint64_t MemoryLimitOf(const NodeConfig& config, FileSystem* files);
 
 // This process, as the system and its allocator see it.
 class OwnMemory final : public ProcessMemory {

@@ -4,6 +4,7 @@
 
 #include "lib/env/posix/file_system.h"
 #include "lib/env/posix/machine.h"
+#include "server/node/config.h"
 
 namespace tikv::server {
 namespace {
@@ -12,11 +13,12 @@ TEST(MemoryLimit, IsWhatIsAskedForOrThreeQuartersAndNeverMoreThanThereIs) {
   PosixFileSystem files;
   const uint64_t all = MachineMemory(&files);
   NodeConfig config;
-  EXPECT_EQ(MemoryLimitOf(config, &files), all / 4 * 3);
+  config.machine.memory_bytes = all;
+  EXPECT_EQ(config.memory_limit(), all / 4 * 3);
   config.memory_usage_limit = Size::MiB(256);
-  EXPECT_EQ(MemoryLimitOf(config, &files), uint64_t{256} << 20);
+  EXPECT_EQ(config.memory_limit(), uint64_t{256} << 20);
   config.memory_usage_limit = Size{all + 1};
-  EXPECT_EQ(MemoryLimitOf(config, &files), all);
+  EXPECT_EQ(config.memory_limit(), all);
 }
 
 TEST(OwnMemoryTest, SeesWhatIsTaken) {

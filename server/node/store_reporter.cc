@@ -12,6 +12,12 @@ namespace {
 
 constexpr Duration kRetry = std::chrono::seconds(1);
 
+// The code alone could also mean a cluster that is not bootstrapped.
+bool SaysTombstone(const absl::Status& status) {
+  return absl::IsFailedPrecondition(status) &&
+         Message(status).find("tombstone") != std::string_view::npos;
+}
+
 }  // namespace
 
 uint64_t UsedBytes(const engine::KvEngine& engine, const raftlog::RaftLog& raft_log) {
@@ -71,6 +77,7 @@ void StoreReporter::Register() {
   deps_.pd->PutStore(store_, [this](absl::Status status) {
     connected_ = status.ok();
     if (status.ok()) return Report();
+    if (SaysTombstone(status)) return deps_.on_removed();
     LOG_WARN(deps_.log, "PD does not take this store yet, trying again", {"error", status});
     Later(kRetry, &StoreReporter::Register);
   });
@@ -89,6 +96,10 @@ void StoreReporter::Send(size_t regions) {
   deps_.pd->StoreHeartbeat(
       Collect(regions), [this](absl::StatusOr<pdpb::StoreHeartbeatResponse> reply) {
         connected_ = reply.ok();
+        if (reply.ok() ? reply->state() == metapb::NodeState::Removed
+                       : SaysTombstone(reply.status())) {
+          return deps_.on_removed();
+        }
         if (!reply.ok() && !stopped_) {
           LOG_WARN(deps_.log, "a store heartbeat was not taken", {"error", reply.status()});
         }

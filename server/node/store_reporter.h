@@ -30,6 +30,8 @@ struct ReporterDependencies {
   metrics::Registry* metrics = nullptr;
   // Adds what this store has served since the last call.  On the strand.
   std::function<void(pdpb::StoreStats*)> add_load;
+  // PD says that this store is a tombstone; no report follows.  On the strand.
+  std::function<void()> on_removed;
 };
 
 // What the data takes: files and memtables of the engine, files of the Raft log.

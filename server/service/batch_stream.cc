@@ -72,8 +72,8 @@ absl::Status BatchStream::Run(Method method, const Command& command, uint64_t id
   call->trace.Describe(command);
   call->trace.stages.unread = &replies_->unread();
   replies_->SetPatience(command.context().max_execution_duration_ms());
-  RequestTrace* stages = &call->trace.stages;
-  RunCommand<Response>(deps_, command, stages, [call = std::move(call), slot](Response response) {
+  CallTrace* trace = &call->trace;
+  RunCommand<Response>(deps_, command, trace, [call = std::move(call), slot](Response response) {
     Conclude(call->replies->deps(), call->trace, [&] { return call->replies->peer(); });
     if (IsUndetermined(response)) return call->replies->Add(call->id, 0, [](Reply*) {});
     const size_t bytes = response.ByteSizeLong();

@@ -14,6 +14,7 @@
 #include "server/service/health_feedback.h"
 #include "server/service/method.h"
 #include "server/service/pace.h"
+#include "server/service/quota.h"
 #include "server/service/raw_commands.h"
 #include "server/service/request_gate.h"
 #include "server/service/txn_commands.h"
@@ -35,18 +36,50 @@ struct BatchDependencies {
   // Whose own completions leave once it is through with what it has queued: the raft thread, for
   // which a wake-up of another one costs more than the encoding.
   Executor* rounds = nullptr;
-  Pace* pace = nullptr;  // TikvService fills it in.
+  Pace* pace = nullptr;    // TikvService fills it in.
+  Quota* quota = nullptr;  // Null: none.
 };
+
+// `done`, but charged to the quota first and put off for as long as that says.  `call` must live
+// until `done` has run.
+template <class Response>
+Callback<Response> Throttled(const BatchDependencies& deps, size_t request_bytes, CallTrace* call,
+                             Callback<Response> done) {
+  return [quota = deps.quota, clock = deps.clock, timers = deps.completions, request_bytes, call,
+          done = std::move(done)](Response response) mutable {
+    const RequestTrace& stages = call->stages;
+    const bool read = kMethods[static_cast<size_t>(call->method)].work == MethodWork::kRead;
+    const bool wrote = stages.write.proposed != MonotonicTime();
+    call->throttled =
+        quota->Charge({.cpu = std::max(stages.read_end - stages.read_begin, Duration(0)),
+                       .write_bytes = wrote ? request_bytes : 0,
+                       .read_bytes = read ? response.ByteSizeLong() : 0},
+                      clock->Now());
+    if (call->throttled == Duration(0)) return std::move(done)(std::move(response));
+    timers->PostAfter(call->throttled,
+                      [done = std::move(done), response = std::move(response)]() mutable {
+                        std::move(done)(std::move(response));
+                      });
+  };
+}
 
 // Hands a request to the API that it is of; as RawCommands::Run.
 template <class Response, class Request>
-void RunCommand(const BatchDependencies& deps, const Request& request, RequestTrace* trace,
+void RunCommand(const BatchDependencies& deps, const Request& request, CallTrace* call,
                 Callback<Response> done) {
+  const bool limited = deps.quota != nullptr && deps.quota->enabled();
+  if (limited) done = Throttled(deps, request.ByteSizeLong(), call, std::move(done));
+  const MonotonicTime begin = call->stages.begin;
+  RequestTrace* trace = &call->stages;
   if constexpr (requires { PlanOf(request); }) {
     deps.txn->Run(request, trace, std::move(done));
   } else {
     deps.raw->Run(request, trace, std::move(done));
   }
+  if (!limited) return;
+  // The reply may have left already, so later requests wait for the time spent on this thread.
+  const MonotonicTime now = deps.clock->Now();
+  deps.quota->Charge({.cpu = now - begin}, now);
 }
 
 inline KeyError NotSupported(std::string_view command) {

@@ -95,6 +95,7 @@ void CallRecorder::Record(const CallTrace& call, MonotonicTime end, std::string_
   if (!redact_) {
     recorded.key = Hex(call.kept_key());
     if (call.key_bytes > CallTrace::kKeptKeyBytes) recorded.key += "...";
+    if (mark_keys_) recorded.key = "‹" + recorded.key + "›";
   }
   std::vector<Running> complete;
   {

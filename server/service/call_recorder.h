@@ -44,7 +44,7 @@ struct CallTrace {
     // Who waits for a key waits for other clients, however much time the store has.
     const MonotonicTime from = std::max(stages.begin, stages.latched);
     if (stages.read_begin != MonotonicTime()) return stages.read_begin - from;
-    return stages.write.proposed != MonotonicTime() ? end - from : Duration(0);
+    return stages.write.proposed != MonotonicTime() ? end - from - throttled : Duration(0);
   }
   std::string_view kept_key() const { return {key.data(), std::min(key_bytes, key.size())}; }
 
@@ -54,6 +54,7 @@ struct CallTrace {
   size_t key_bytes = 0;
   std::array<char, kKeptKeyBytes> key;
   RequestTrace stages;
+  Duration throttled{0};  // For how long a quota held the reply back.
 
  private:
   template <class Request>
@@ -126,6 +127,8 @@ class CallRecorder {
   void SetSlowLog(log::Logger log, Duration threshold);
   void SetThreshold(Duration threshold);
   void SetRedaction(bool redact) { redact_ = redact; }
+  // Keys stand between ‹ and ›, for tools that redact logs afterwards.
+  void SetKeyMarkers(bool mark) { mark_keys_ = mark; }
 
   bool Wants(Duration took) const { return took.count() >= least_.load(std::memory_order_relaxed); }
   void Record(const CallTrace& call, MonotonicTime end, std::string_view client);
@@ -152,6 +155,7 @@ class CallRecorder {
   Executor* const executor_;
   std::atomic<int64_t> least_{INT64_MAX};  // Nobody wants to know of calls faster than this.
   std::atomic<bool> redact_{false};
+  std::atomic<bool> mark_keys_{false};
 
   std::mutex mutex_;
   // Guarded by mutex_.

@@ -82,6 +82,10 @@ TEST_F(CallRecorderTest, LongKeysAreCutAndSecretOnesHidden) {
   recorder_.SetRedaction(true);
   Serve(Method::kRawPut, milliseconds(5), "secret");
   EXPECT_THAT(lines_.at(1), HasSubstr("[key=?]"));
+  recorder_.SetRedaction(false);
+  recorder_.SetKeyMarkers(true);
+  Serve(Method::kRawPut, milliseconds(5), "xx");
+  EXPECT_THAT(lines_.at(2), HasSubstr("‹7878›"));
 }
 
 TEST_F(CallRecorderTest, AFloodOfSlowRequestsIsNotAFloodOfLines) {

@@ -28,14 +28,14 @@ DeadlockService::DeadlockService(Clock* clock, metrics::Registry* registry)
                                       "Time of searches for a deadlock.",
                                       metrics::ExponentialBounds(0.0001, 2, 20))) {}
 
-void DeadlockService::Register(rpc::Server* server) {
+void DeadlockService::Register(rpc::Server* server, size_t max_key_bytes) {
   rpc::Stream<deadlock::DeadlockRequest, deadlock::DeadlockResponse>(
       *server, std::string(kDetectPath),
       [this](rpc::TypedStream<deadlock::DeadlockResponse> out, const rpc::CallContext&) {
         return std::make_unique<Stream>(this, std::move(out));
       });
-  constexpr size_t kMaxMessageBytes = 16 << 10;  // Holds one key.
-  server->LimitMessages(std::string(kDetectPath), kMaxMessageBytes);
+  // A message holds one key.
+  server->LimitMessages(std::string(kDetectPath), max_key_bytes + (8 << 10));
 }
 
 void DeadlockService::SetLongestWait(Duration wait) {

@@ -17,7 +17,7 @@ class DeadlockService {
  public:
   DeadlockService(Clock* clock, metrics::Registry* registry);
 
-  void Register(rpc::Server* server);
+  void Register(rpc::Server* server, size_t max_key_bytes = 8 << 10);
   // How long stores let a request wait at most.
   void SetLongestWait(Duration wait);
 

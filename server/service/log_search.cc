@@ -1,5 +1,6 @@
 #include "server/service/log_search.h"
 
+#include <fmt/core.h>
 #include <re2/re2.h>
 
 #include <algorithm>
@@ -76,6 +77,13 @@ std::optional<std::string_view> Bracketed(std::string_view* text) {
 }  // namespace
 
 std::optional<LogMessage> ParseLogLine(std::string_view line) {
+  // A line of JSON begins with the same two fields, and is its own message.
+  static const re2::RE2 kJsonHead(R"re(^\{"time":"([^"]*)","level":"([^"]*)")re");
+  if (std::string time, level;
+      line.starts_with('{') &&
+      re2::RE2::PartialMatch({line.data(), line.size()}, kJsonHead, &time, &level)) {
+    return ParseLogLine(fmt::format("[{}] [{}] {}", time, level, line));
+  }
   const auto time_text = Bracketed(&line);
   if (!time_text.has_value()) return std::nullopt;
   const auto level_text = Bracketed(&line);

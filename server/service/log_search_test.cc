@@ -25,6 +25,15 @@ TEST(ParseLogLineTest, TheUnifiedFormat) {
   }
 }
 
+TEST(ParseLogLineTest, Json) {
+  const std::string line = R"({"time":"2026/11/24 16:48:46.123 +05:30","level":"WARN","n":1})";
+  const auto message = ParseLogLine(line);
+  ASSERT_TRUE(message.has_value());
+  EXPECT_EQ(message->time(), 1795519126123);
+  EXPECT_EQ(message->level(), diagnosticspb::Warn);
+  EXPECT_EQ(message->message(), line);
+}
+
 class LogSearchTest : public ::testing::Test {
  protected:
   LogSearchTest() {

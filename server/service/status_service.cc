@@ -42,6 +42,10 @@ Response FromStatus(const absl::Status& status) {
   return Response::Text(HttpCode(status), std::string(Message(status)) + "\n");
 }
 
+Response FromText(const absl::StatusOr<std::string>& text) {
+  return text.ok() ? Response::Text(200, *text) : FromStatus(text.status());
+}
+
 std::optional<uint64_t> ParseNumber(std::string_view text) {
   uint64_t value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
@@ -125,13 +129,14 @@ void StatusService::RegisterConfig(http::Router* router) {
     if (!json::accept(request.body)) {
       return responder.Send(Response::Text(400, "failed to decode, error: not JSON\n"));
     }
-    const absl::Status status = deps_.config->Change(request.body, persist);
-    if (status.ok()) return responder.Send(Response::Text(200, ""));
+    const absl::StatusOr<std::string> remarks = deps_.config->Change(request.body, persist);
+    if (remarks.ok()) return responder.Send(FromText(remarks));
+    const absl::Status& status = remarks.status();
     responder.Send(Response::Text(absl::IsInvalidArgument(status) ? 400 : 500,
                                   fmt::format("failed to update, error: {}\n", Message(status))));
   });
   router->Handle("PUT", "/config/reload", [this](Request, Responder responder) {
-    responder.Send(FromStatus(deps_.config->Reload()));
+    responder.Send(FromText(deps_.config->Reload()));
   });
 }
 
@@ -235,7 +240,7 @@ Response StatusService::SetLogLevel(const Request& request) {
   }
   const std::string name = body[key].get<std::string>();
   const json change = {{"log.level", name}};
-  return FromStatus(deps_.config->Change(change.dump(), /*persist=*/false));
+  return FromText(deps_.config->Change(change.dump(), /*persist=*/false));
 }
 
 }  // namespace tikv::server

@@ -26,9 +26,10 @@ class ConfigAccess {
   virtual std::string Json() = 0;
   // `changes`: a JSON object of "section.key": value.  All are applied, or none and InvalidArgument
   // with the reason.  `persist`: also into the configuration file, where there is one.
-  virtual absl::Status Change(std::string_view changes, bool persist) = 0;
-  // Reads the configuration file again and applies what may change online.
-  virtual absl::Status Reload() = 0;
+  // Returns a line for each key that does not do what it says.
+  virtual absl::StatusOr<std::string> Change(std::string_view changes, bool persist) = 0;
+  // Reads the configuration file again and applies what may change online.  Returns as Change.
+  virtual absl::StatusOr<std::string> Reload() = 0;
 };
 
 // What StatusService shows; all must outlive it.

@@ -63,12 +63,13 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
         };
         auto call = std::make_unique<Call>(Call{CallTrace(method, now), std::move(responder)});
         call->trace.Describe(request);
-        RequestTrace* stages = &call->trace.stages;
+        CallTrace* trace = &call->trace;
+        RequestTrace* stages = &trace->stages;
         stages->unread = &context.unread();
         if (const auto left = context.time_left()) stages->deadline = now + *left;
         CountUnary(true);
         RunCommand<Response>(
-            deps_, request, stages, [this, call = std::move(call)](Response response) mutable {
+            deps_, request, trace, [this, call = std::move(call)](Response response) mutable {
               Conclude(deps_, call->trace, [&] { return call->responder.context().peer(); });
               CountUnary(false);
               if (IsUndetermined(response)) return call->responder.Fail(UndeterminedStatus());

@@ -20,10 +20,11 @@ using namespace tikv::server;
 class Config : public ConfigAccess {
  public:
   std::string Json() override { return "{}"; }
-  absl::Status Change(std::string_view changes, bool) override {
-    return changes.size() % 2 == 0 ? absl::OkStatus() : absl::InvalidArgumentError("odd");
+  absl::StatusOr<std::string> Change(std::string_view changes, bool) override {
+    if (changes.size() % 2 == 0) return std::string();
+    return absl::InvalidArgumentError("odd");
   }
-  absl::Status Reload() override { return absl::OkStatus(); }
+  absl::StatusOr<std::string> Reload() override { return std::string(); }
 };
 
 class NoRegions : public RegionAdmin {

@@ -1,0 +1,517 @@
+// What this store does with each of TiKV's configuration keys.  docs/configuration-store.md
+// is generated from this table: tikv-server --config-info markdown.
+#include "lib/config/key_table.h"
+#include "server/node/config.h"
+
+namespace tikv::server {
+namespace {
+
+using config::KeyRule;
+using config::NoEffect;
+using config::Renamed;
+using config::Unsafe;
+using config::Works;
+
+std::vector<KeyRule> WorkingKeys() {
+  return {
+      Works("memory-usage-limit",
+            "memory that the process may use, as a size or a percentage such as \"75%\"; 0: three "
+            "quarters of the machine's"),
+      Works("slow-log-threshold", "slower requests are logged with their stages; 0: none"),
+      Works("slow-log-file", "file for those lines; empty: the log"),
+      Works("log.level", "debug, info, warn, error or fatal"),
+      Works("log.format", "text, or json for one object per line"),
+      Works("log.enable-timestamp", "whether lines begin with the time"),
+      Works("log.file.filename", "empty: standard error"),
+      Works("log.file.max-size", "MiB at which the file is rotated"),
+      Works("log.file.max-days", "rotated files older than this are deleted; 0: no limit"),
+      Works("log.file.max-backups", "rotated files that are kept; 0: no limit"),
+      Works("log-rotation-size", "older form of `log.file.max-size`, as a size; 0: not used"),
+
+      Works("server.addr", "address on which clients and other stores are served"),
+      Works("server.advertise-addr",
+            "host:port that PD and clients are told; empty: `server.addr`"),
+      Works("server.status-addr",
+            "HTTP address for status, metrics and configuration; empty: none"),
+      Works("server.advertise-status-addr",
+            "host:port that PD is told; empty: `server.status-addr`"),
+      Works("server.grpc-concurrency", "event loops"),
+      Works("server.grpc-concurrent-stream", "concurrent calls per connection"),
+      Works("server.grpc-stream-initial-window-size", "unread bytes per stream"),
+      Works("server.grpc-keepalive-time", "a silent connection is pinged after this time"),
+      Works("server.grpc-keepalive-timeout",
+            "a connection that does not answer the ping is closed after this time"),
+      Works("server.concurrent-send-snap-limit", "snapshots being sent; more wait"),
+      Works("server.concurrent-recv-snap-limit",
+            "snapshots being received; more are refused and sent again"),
+      Works("server.snap-io-max-bytes-per-sec", "rate at which snapshots are sent; 0: no limit"),
+      Works("server.graceful-shutdown-timeout", "time to hand leaders over and drain calls"),
+      Works("server.labels", "the store's location, and whatever else placement looks at"),
+
+      Works("storage.data-dir", "folder for everything that the store keeps"),
+      Works("storage.api-version", "1 or 2; fixed by the first start"),
+      Works("storage.enable-ttl", "values may expire; required by API 2; fixed by the first start"),
+      Works("storage.max-key-size", "bytes; a longer key is refused with KeyTooLarge"),
+      Works("storage.ttl-check-poll-interval",
+            "how often expired values are removed from data that nothing rewrites"),
+      Works("storage.reserve-space",
+            "disk space that is kept free by refusing writes; 0: the disk is not watched"),
+      Works("storage.reserve-raft-space", "the same for a separate disk of the Raft log"),
+      Works("storage.block-cache.capacity",
+            "a size, or a percentage of the machine's memory; 0: a quarter of "
+            "`memory-usage-limit`; at most three fifths of it"),
+      Works("storage.block-cache.row-ratio",
+            "share of the cache, up to 0.75, for often read rows of up to 4 KiB, which serve "
+            "single gets at the leader; 0: none"),
+
+      Works("quota.foreground-cpu-time",
+            "thousandths of a core that requests may use on the event loops and in the read pool; "
+            "0: no limit"),
+      Works("quota.foreground-write-bandwidth", "bytes of write requests per second; 0: no limit"),
+      Works("quota.foreground-read-bandwidth", "bytes of replies to reads per second; 0: no limit"),
+      Works("quota.max-delay-duration",
+            "longest time for which a quota holds a reply back; 0: a minute"),
+
+      Works("pd.endpoints", "addresses of PD's members"),
+      Works("pd.retry-interval", "longest pause between attempts to reach PD"),
+
+      Works("raftstore.capacity", "disk size that PD is told; 0: the real one"),
+      Works("raftstore.raft-base-tick-interval", "unit of Raft's timeouts"),
+      Works("raftstore.raft-heartbeat-ticks", "ticks between a leader's heartbeats"),
+      Works("raftstore.raft-election-timeout-ticks",
+            "a follower campaigns after one to two times this many ticks of silence"),
+      Works("raftstore.raft-store-max-leader-lease",
+            "how long a leader serves reads without asking its followers; shortened, with a "
+            "warning, to stay below the election timeout"),
+      Works("raftstore.raft-entry-max-size", "a larger request is refused with RaftEntryTooLarge"),
+      Works("raftstore.raft-log-gc-tick-interval", "time between truncations of the Raft logs"),
+      Works("raftstore.raft-log-gc-threshold", "fewest entries that are worth a truncation"),
+      Works("raftstore.raft-log-gc-count-limit",
+            "entries that a slow replica may lack before it gets a snapshot"),
+      Works("raftstore.raft-log-gc-size-limit", "the same in bytes"),
+      Works("raftstore.split-region-check-tick-interval",
+            "time between checks of the regions' sizes"),
+      Works("raftstore.pd-heartbeat-tick-interval",
+            "time between heartbeats of an unchanged region"),
+      Works("raftstore.pd-store-heartbeat-tick-interval", "time between the store's heartbeats"),
+      Works("raftstore.max-peer-down-duration",
+            "a silent replica is reported as down after this time"),
+      Works("raftstore.peer-stale-state-check-interval",
+            "a replica without a leader asks PD after this time"),
+
+      Works("coprocessor.region-split-size", "size of the regions that a split makes"),
+      Works("coprocessor.region-max-size",
+            "a larger region is split; 0: one and a half times `region-split-size`"),
+      Works("coprocessor.region-split-keys",
+            "keys in the regions that a split makes; 0: 10,000 per MiB of `region-split-size`"),
+      Works("coprocessor.region-max-keys",
+            "a region with more keys is split; 0: one and a half times `region-split-keys`"),
+      Works("coprocessor.batch-split-limit", "most regions that one split makes"),
+
+      Works("rocksdb.max-background-jobs", "concurrent flushes and compactions"),
+      Works("rocksdb.max-open-files",
+            "table files kept open; -1: as many as the process's limit leaves"),
+      Works("rocksdb.max-total-wal-size", "beyond it idle column families are flushed"),
+      Works("rocksdb.rate-bytes-per-sec", "write rate of flushes and compactions; 0: no limit"),
+      Works("rocksdb.{default,lock,write,raft}cf.write-buffer-size",
+            "size of a memtable; at most 1/32 of `memory-usage-limit`"),
+      Works("rocksdb.{default,lock,write,raft}cf.max-write-buffer-number",
+            "memtables at which writes wait"),
+      Works("rocksdb.{default,lock,write,raft}cf.block-size", "unit of reading and caching"),
+      Works("rocksdb.{default,lock,write,raft}cf.max-bytes-for-level-base", "size of level 1"),
+      Works("rocksdb.{default,lock,write,raft}cf.target-file-size-base", "size of a table file"),
+      Works("rocksdb.{default,lock,write,raft}cf.level0-file-num-compaction-trigger",
+            "files in level 0 that start a compaction"),
+      Works("rocksdb.{default,lock,write,raft}cf.level0-slowdown-writes-trigger",
+            "files in level 0 that slow writes down"),
+      Works("rocksdb.{default,lock,write,raft}cf.level0-stop-writes-trigger",
+            "files in level 0 that stop writes"),
+      Works("rocksdb.{default,lock,write,raft}cf.disable-auto-compactions",
+            "RocksDB starts no compaction by itself"),
+
+      Works("raft-engine.dir", "folder of the Raft log; empty: `raft-engine` in the data folder"),
+      Works("raft-engine.target-file-size", "size of a segment of the log"),
+      Works("raft-engine.purge-threshold",
+            "size of the whole log; older entries go once they are applied, and a replica that "
+            "lacks them gets a snapshot"),
+
+      Works("pessimistic-txn.wait-for-lock-timeout",
+            "longest time that one request waits for a lock; clients then ask again"),
+      Works("pessimistic-txn.wake-up-delay-duration",
+            "when a lock is released, the oldest waiter is woken this long before the others"),
+
+      Works(
+          "security.ca-path",
+          "authority that must have signed the other side's certificate; empty: none is asked for"),
+      Works("security.cert-path", "this store's certificate; empty: no TLS"),
+      Works("security.key-path", "its private key"),
+      Works("security.cert-allowed-cn", "common names that are let in; empty: all"),
+      Works("security.redact-info-log",
+            "true: no user keys in logs and traces; \"marker\": they stand between ‹ and ›"),
+
+      Works("readpool.unified.max-thread-count", "threads for reads that miss the block cache"),
+      Works("readpool.unified.max-tasks-per-worker",
+            "waiting reads per thread; more are refused with ServerIsBusy"),
+  };
+}
+
+std::vector<KeyRule> UnsafeKeys() {
+  return {
+      Unsafe("security.encryption.data-encryption-method",
+             "this store has no encryption at rest and would write data in the clear; use an "
+             "encrypted disk",
+             {"plaintext"}),
+      Unsafe("security.cert-allowed-san",
+             "this store does not check subject alternative names; use security.cert-allowed-cn",
+             {"[]"}),
+      Unsafe("raftstore.consistency-check-interval",
+             "this store does not compare replicas with each other",
+             {"0s", "0ms", "0m", "0h", "0"}),
+      Unsafe("rocksdb.create-if-missing",
+             "this store always starts as a new one when its data folder is empty", {"true"}),
+  };
+}
+
+std::vector<KeyRule> OlderSpellings() {
+  return {
+      Renamed("log-level", "log.level"),
+      Renamed("log-file", "log.file.filename"),
+      Renamed("log-format", "log.format"),
+      Renamed("server.snap-max-write-bytes-per-sec", "server.snap-io-max-bytes-per-sec"),
+      Renamed("raftstore.region-max-size", "coprocessor.region-max-size"),
+      Renamed("raftstore.region-split-size", "coprocessor.region-split-size"),
+  };
+}
+
+constexpr char kNoCoprocessor[] = "there is no coprocessor";
+constexpr char kNoTitan[] = "Titan is not built in; all values are kept in RocksDB";
+constexpr char kNoRaftDb[] = "the Raft log is not kept in RocksDB; see [raft-engine]";
+constexpr char kFixedRocksOption[] = "the store chooses this RocksDB option itself";
+
+std::vector<KeyRule> IneffectiveProcessKeys() {
+  return {
+      NoEffect(
+          "{abort-on-panic,panic-when-unexpected-key-or-data}",
+          "a broken invariant always aborts the process, and bad data is an error of the request"),
+      NoEffect("enable-io-snoop", "disk I/O is not traced", {"false"}),
+      NoEffect("log-rotation-timespan", "logs are rotated by size", {"0s"}),
+      NoEffect("memory-usage-high-water", "requests are refused from 7/8 of memory-usage-limit on"),
+      NoEffect("memory.{enable-heap-profiling,profiling-sample-per-bytes,"
+               "enable-thread-exclusive-arena}",
+               "the allocator is tcmalloc, with fixed settings"),
+      NoEffect("metric.{job,interval,address}", "metrics are not pushed; scrape /metrics", {""}),
+      NoEffect("security.encryption.{data-key-rotation-period,enable-file-dictionary-log,"
+               "file-dictionary-rewrite-threshold,master-key,previous-master-key}",
+               "there is no encryption at rest"),
+      NoEffect("pd.{retry-max-count,retry-log-every,update-interval}",
+               "the store looks for PD's leader whenever it has lost it, and never gives up",
+               {"-1"}),
+      NoEffect("pd.enable-forwarding", "requests go to PD's leader directly", {"false"}),
+  };
+}
+
+std::vector<KeyRule> IneffectiveRequestKeys() {
+  return {
+      NoEffect("server.grpc-compression-type", "messages between stores are not compressed",
+               {"none"}),
+      NoEffect("server.{grpc-gzip-compression-level,grpc-min-message-size-to-compress}",
+               "the store does not compress what it sends"),
+      NoEffect("server.{grpc-memory-pool-quota,max-grpc-send-msg-len,"
+               "reject-messages-on-memory-ratio}",
+               "gRPC's buffers are bounded by shares of memory-usage-limit"),
+      NoEffect("server.{grpc-raft-conn-num,raft-client-grpc-send-msg-buffer,"
+               "raft-client-queue-size,raft-client-max-backoff,"
+               "raft-client-initial-reconnect-backoff,raft-msg-max-batch-size}",
+               "each other store is reached over one connection with fixed bounds"),
+      NoEffect("server.{status-thread-pool-size,background-thread-count,stats-concurrency}",
+               "these threads are fixed in number"),
+      NoEffect("server.{enable-request-batch,request-batch-enable-cross-command,"
+               "request-batch-wait-duration,heavy-load-threshold,heavy-load-wait-duration}",
+               "requests and replies that are ready together are always batched"),
+      NoEffect("server.{snap-max-total-size,snap-min-ingest-size}",
+               "snapshots are streamed from the engine and bounded by storage.reserve-space"),
+      NoEffect("server.forward-max-connections-per-address",
+               "calls are not forwarded to other stores"),
+      NoEffect("server.{simplify-metrics,health-feedback-interval,inspect-network-interval}",
+               "metrics and health feedback are not tunable"),
+      NoEffect("server.end-point-{recursion-limit,stream-channel-size,batch-row-limit,"
+               "stream-batch-row-limit,enable-batch-if-possible,request-max-handle-duration,"
+               "max-concurrency,max-bg-concurrency,perf-level,memory-quota,slow-log-threshold,"
+               "concurrency,stack-size,max-tasks}",
+               kNoCoprocessor),
+      NoEffect("coprocessor-v2.coprocessor-plugin-directory", kNoCoprocessor),
+      NoEffect("readpool.unified.{min-thread-count,stack-size,auto-adjust-pool-size,cpu-threshold}",
+               "the read pool is sized by max-thread-count alone"),
+      NoEffect("readpool.{storage,coprocessor}.use-unified-pool", "all reads use the unified pool",
+               {"true"}),
+      NoEffect("readpool.{storage,coprocessor}.{high-concurrency,normal-concurrency,"
+               "low-concurrency,max-tasks-per-worker-high,max-tasks-per-worker-normal,"
+               "max-tasks-per-worker-low,stack-size}",
+               "all reads use the unified pool"),
+      NoEffect("quota.{background-cpu-time,background-write-bandwidth,background-read-bandwidth,"
+               "background-iops-limit,enable-auto-tune}",
+               "there are no background requests", {"0", "0B", "0KiB", "false"}),
+      NoEffect("resource-control.enabled", "there are no resource groups", {"false"}),
+      NoEffect("resource-control.{priority-ctl-strategy,bg-cpu-throttle-threshold,"
+               "fg-cpu-throttle-threshold,bg-compaction-pressure-threshold,bg-write-io-ceiling,"
+               "bg-write-io-floor,enable-fair-scheduling,enable-read-admission-control,"
+               "enable-write-admission-control,historical-usage-window-mins,baseline-burst-pct,"
+               "admission-max-delayed-count}",
+               "there are no resource groups"),
+      NoEffect("resource-metering.{receiver-address,report-receiver-interval,"
+               "max-resource-groups,precision,enable-network-io-collection}",
+               "resource usage is not metered"),
+  };
+}
+
+std::vector<KeyRule> IneffectiveStorageKeys() {
+  return {
+      NoEffect("storage.engine", "all regions share one RocksDB", {"raft-kv"}),
+      NoEffect("storage.{scheduler-concurrency,scheduler-worker-pool-size,"
+               "scheduler-pending-write-threshold,memory-quota,txn-status-cache-capacity}",
+               "the transaction scheduler has fixed bounds and no threads of its own"),
+      NoEffect("storage.enable-async-apply-prewrite", "a prewrite is answered after it is applied",
+               {"false"}),
+      NoEffect("storage.background-error-recovery-window",
+               "an error of the engine stops the store"),
+      NoEffect("storage.block-cache.shared", "all column families share the cache", {"true"}),
+      NoEffect("storage.block-cache.{num-shard-bits,strict-capacity-limit,high-pri-pool-ratio,"
+               "low-pri-pool-ratio,memory-allocator}",
+               kFixedRocksOption),
+      NoEffect("storage.flow-control.enable",
+               "writes are always throttled when compaction is behind", {"true"}),
+      NoEffect("storage.flow-control.{soft-pending-compaction-bytes-limit,"
+               "hard-pending-compaction-bytes-limit,memtables-threshold,l0-files-threshold}",
+               "writes are throttled by the level0 triggers of the column families"),
+      NoEffect("storage.io-rate-limit.{max-bytes-per-sec,mode,strict}",
+               "disk I/O has no common limit; see rocksdb.rate-bytes-per-sec",
+               {"0", "0B", "0KiB", "0MB"}),
+      NoEffect("storage.io-rate-limit.{foreground-read,foreground-write,flush,"
+               "level-zero-compaction,compaction,replication,load-balance,gc,import,export,"
+               "other}-priority",
+               "disk I/O has no priorities"),
+      NoEffect("storage.max-ts.{max-drift,cache-sync-interval,action-on-invalid-update}",
+               "a timestamp ahead of PD's is always refused"),
+      NoEffect("pessimistic-txn.enabled", "pessimistic transactions are always served", {"true"}),
+      NoEffect("pessimistic-txn.{pipelined,in-memory,in-memory-peer-size-limit,"
+               "in-memory-instance-size-limit}",
+               "pessimistic locks are always replicated before the reply", {"false"}),
+      NoEffect("{storage.gc-ratio-threshold,gc.ratio-threshold,gc.batch-keys,"
+               "gc.max-write-bytes-per-sec,gc.num-threads}",
+               "garbage collection sweeps every region, one batch at a time"),
+      NoEffect("gc.{enable-compaction-filter,compaction-filter-skip-version-check}",
+               "garbage is collected through Raft, not by compaction", {"false"}),
+      NoEffect("gc.auto-compaction.{check-interval,tombstones-num-threshold,"
+               "tombstones-percent-threshold,redundant-rows-threshold,"
+               "redundant-rows-percent-threshold,bottommost-level-force,mvcc-read-aware-enabled,"
+               "mvcc-scan-threshold,mvcc-read-weight}",
+               "the store decides by itself when to compact deleted data"),
+      NoEffect("causal-ts.{renew-interval,renew-batch-min-size,renew-batch-max-size,"
+               "alloc-ahead-buffer}",
+               "raw values carry no timestamps from PD"),
+      NoEffect("in-memory-engine.{enable,capacity,evict-threshold,stop-load-threshold,"
+               "gc-run-interval,load-evict-interval,mvcc-amplification-threshold,"
+               "cross-check-interval}",
+               "there is no in-memory engine", {"false"}),
+  };
+}
+
+std::vector<KeyRule> IneffectiveRaftKeys() {
+  return {
+      NoEffect("raftstore.prevote", "pre-vote is always on", {"true"}),
+      NoEffect("raftstore.sync-log", "the Raft log is always synced", {"true"}),
+      NoEffect("raftstore.hibernate-regions", "regions do not hibernate", {"false"}),
+      NoEffect("raftstore.raftdb-path", kNoRaftDb, {""}),
+      NoEffect("raftstore.{store,apply}-{pool-size,max-batch-size,reschedule-duration,"
+               "low-priority-pool-size}",
+               "one thread drives and applies all regions"),
+      NoEffect("raftstore.{store-io-pool-size,store-io-notify-capacity,notify-capacity,"
+               "messages-per-tick,future-poll-size,local-read-batch-size,early-apply,"
+               "apply-yield-duration,apply-yield-write-size,cmd-batch,"
+               "cmd-batch-concurrent-ready-max-count,raft-write-size-limit,"
+               "raft-write-batch-size-hint,raft-write-wait-duration,adaptive-batch-enabled,"
+               "adaptive-high-qps-threshold,io-reschedule-concurrent-max-count,"
+               "io-reschedule-hotpot-duration,raft-msg-flush-interval,"
+               "max-apply-unpersisted-log-limit,min-pending-apply-region-count}",
+               "the Raft thread batches whatever is waiting, within fixed bounds"),
+      NoEffect("raftstore.{raft-min-election-timeout-ticks,raft-max-election-timeout-ticks,"
+               "raft-max-size-per-msg,raft-max-inflight-msgs,"
+               "raft-read-index-retry-interval-ticks,follower-read-max-log-gap,"
+               "raft-reject-transfer-leader-duration,leader-transfer-max-log-lag,"
+               "check-leader-lease-interval,renew-leader-lease-advance-duration,"
+               "allow-remove-leader,unreachable-backoff,check-long-uncommitted-interval,"
+               "long-uncommitted-base-threshold}",
+               "this parameter of Raft is fixed"),
+      NoEffect("raftstore.{raft-log-compact-sync-interval,raft-log-reserve-max-ticks,"
+               "raft_log_reserve_max_ticks,raft-engine-purge-interval,max-manual-flush-rate,"
+               "raft-entry-cache-life-time,max-entry-cache-warmup-duration,"
+               "evict-cache-on-memory-ratio}",
+               "the log is truncated by the raft-log-gc keys and raft-engine.purge-threshold"),
+      NoEffect("raftstore.{max-leader-missing-duration,abnormal-leader-missing-duration,"
+               "gc-peer-check-interval,clean-stale-peer-delay,clean-stale-ranges-tick,"
+               "region-worker-tick-interval,use-delete-range}",
+               "stale replicas are found by peer-stale-state-check-interval and removed at once"),
+      NoEffect("raftstore.{snap-mgr-gc-tick-interval,snap-gc-timeout,snap-wait-split-duration,"
+               "snap-apply-batch-size,snap-apply-copy-symlink,snap-generator-pool-size,"
+               "max-snapshot-file-raw-size}",
+               "snapshots are tuned by the snap keys of [server] only"),
+      NoEffect("raftstore.region-split-check-diff",
+               "the store decides by itself when to measure a region"),
+      NoEffect("raftstore.region-compact-{check-interval,check-step,min-tombstones,"
+               "tombstones-percent,min-redundant-rows,redundant-rows-percent}",
+               "the store decides by itself when to compact deleted data"),
+      NoEffect("raftstore.{lock-cf-compact-interval,lock-cf-compact-bytes-threshold,"
+               "periodic-full-compact-start-times,periodic-full-compact-start-max-cpu,"
+               "check-then-compact-force-bottommost-level,check-then-compact-top-n,"
+               "compaction-filter-enabled}",
+               "there are no scheduled compactions of whole column families"),
+      NoEffect("raftstore.{merge-max-log-gap,merge-check-tick-interval}", "regions are not merged"),
+      NoEffect("raftstore.right-derive-when-split",
+               "the last part of a split keeps the region's id", {"true"}),
+      NoEffect("raftstore.{disk-hang-timeout,inspect-interval,inspect-kvdb-interval,"
+               "inspect-network-interval,inspect-cpu-util-thd,slow-trend-unsensitive-cause,"
+               "slow-trend-unsensitive-result,slow-trend-network-io-factor}",
+               "slow disks are detected with fixed thresholds"),
+      NoEffect("raftstore.{report-region-flow-interval,perf-level,waterfall-metrics,dev-assert}",
+               "statistics and assertions are not tunable"),
+      NoEffect("raftstore.{request-voter-replicated-index-interval,"
+               "check-peers-availability-interval,check-request-snapshot-interval,"
+               "enable-v2-compatible-learner,enable-partitioned-raft-kv-compatible-learner}",
+               "there are no witnesses and no TiFlash learners", {"false"}),
+      NoEffect("raftstore.{reactive-memory-lock-tick-interval,reactive-memory-lock-timeout-tick}",
+               "there are no in-memory pessimistic locks"),
+      NoEffect("coprocessor.split-region-on-table", "regions are not split at TiDB's tables",
+               {"false"}),
+      NoEffect("coprocessor.{consistency-check-method,perf-level}",
+               "replicas are not compared with each other"),
+      NoEffect("{raftstore.report-region-buckets-tick-interval,coprocessor.enable-region-bucket,"
+               "coprocessor.region-bucket-size,"
+               "coprocessor.region-size-threshold-for-approximate,"
+               "coprocessor.prefer-approximate-bucket,"
+               "coprocessor.region-bucket-merge-size-ratio}",
+               "regions have no buckets", {"false"}),
+      NoEffect("split.{qps-threshold,byte-threshold,split-balance-score,split-contained-score,"
+               "detect-times,sample-num,sample-threshold,"
+               "grpc-thread-cpu-overload-threshold-ratio,"
+               "unified-read-pool-thread-cpu-overload-threshold-ratio,"
+               "region-cpu-overload-threshold-ratio,size-threshold,key-threshold}",
+               "regions are not split by load"),
+      NoEffect("raft-engine.enable", kNoRaftDb, {"true"}),
+      NoEffect("raft-engine.{recovery-mode,recovery-read-block-size,recovery-threads}",
+               "recovery drops a torn last write and refuses any other damage",
+               {"tolerate-tail-corruption"}),
+      NoEffect("raft-engine.{batch-compression-threshold,compression-level,bytes-per-sync,"
+               "format-version,memory-limit,enable-log-recycle,prefill-for-recycle,"
+               "prefill-limit,purge-rewrite-threshold,purge-rewrite-garbage-ratio,spill-dir}",
+               "the Raft log is this store's own implementation, without this option"),
+  };
+}
+
+// What [rocksdb] and [raftdb] have in common, and what their column families have.
+#define DB_OPTIONS                                                                            \
+  "{wal-recovery-mode,wal-ttl-seconds,wal-size-limit,wal-bytes-per-sync,bytes-per-sync,"      \
+  "max-background-flushes,max-sub-compactions,max-manifest-file-size,enable-statistics,"      \
+  "stats-dump-period,compaction-readahead-size,info-log-level,info-log-max-size,"             \
+  "info-log-roll-time,info-log-keep-log-file-num,info-log-dir,writable-file-max-buffer-size," \
+  "use-direct-io-for-flush-and-compaction,enable-pipelined-write,enable-unordered-write,"     \
+  "allow-concurrent-memtable-write,enable-snapshot-sequence-number-check}"
+#define CF_OPTIONS                                                                              \
+  "{disable-block-cache,cache-index-and-filter-blocks,pin-l0-filter-and-index-blocks,"          \
+  "use-bloom-filter,optimize-filters-for-hits,optimize-filters-for-memory,whole-key-filtering," \
+  "bloom-filter-bits-per-key,block-based-bloom-filter,ribbon-filter-above-level,"               \
+  "read-amp-bytes-per-bit,compression-per-level,bottommost-level-compression,"                  \
+  "bottommost-zstd-compression-dict-size,bottommost-zstd-compression-sample-size,"              \
+  "write-buffer-limit,min-write-buffer-number-to-merge,max-compaction-bytes,compaction-pri,"    \
+  "dynamic-level-bytes,num-levels,max-bytes-for-level-multiplier,compaction-style,"             \
+  "disable-write-stall,soft-pending-compaction-bytes-limit,"                                    \
+  "hard-pending-compaction-bytes-limit,force-consistency-checks,prop-size-index-distance,"      \
+  "prop-keys-index-distance,enable-doubly-skiplist,enable-compaction-guard,"                    \
+  "compaction-guard-min-output-file-size,compaction-guard-max-output-file-size,"                \
+  "prepopulate-block-cache,format-version,checksum,max-compactions,ttl,"                        \
+  "periodic-compaction-seconds}"
+
+std::vector<KeyRule> IneffectiveRocksKeys() {
+  return {
+      NoEffect("rocksdb.wal-dir", "RocksDB's write-ahead log stays in the data folder", {""}),
+      NoEffect("rocksdb." DB_OPTIONS, kFixedRocksOption),
+      NoEffect("rocksdb.{rate-limiter-refill-period,rate-limiter-mode,rate-limiter-auto-tuned,"
+               "auto-tuned,enable-multi-batch-write,write-buffer-limit,write-buffer-stall-ratio,"
+               "write-buffer-flush-oldest-first,track-and-verify-wals-in-manifest}",
+               kFixedRocksOption),
+      NoEffect("rocksdb.{default,lock,write,raft}cf." CF_OPTIONS, kFixedRocksOption),
+      NoEffect("rocksdb.{default,lock,write,raft}cf.block-cache-size",
+               "all column families share one cache; set storage.block-cache.capacity"),
+      NoEffect("{rocksdb,raftdb}.titan.{enabled,dirname,disable-gc,max-background-gc,"
+               "purge-obsolete-files-period}",
+               kNoTitan, {"false"}),
+      NoEffect("{rocksdb.default,rocksdb.lock,rocksdb.write,rocksdb.raft,"
+               "raftdb.default}cf.titan.{min-blob-size,blob-file-compression,zstd-dict-size,"
+               "shared-blob-cache,blob-cache-size,min-gc-batch-size,max-gc-batch-size,"
+               "discardable-ratio,merge-small-file-threshold,blob-run-mode,level-merge,"
+               "range-merge,max-sorted-runs,gc-merge-rewrite,sample-ratio}",
+               kNoTitan),
+      NoEffect("raftdb.{wal-dir,create-if-missing,max-background-jobs,max-open-files,"
+               "max-total-wal-size}",
+               kNoRaftDb),
+      NoEffect("raftdb." DB_OPTIONS, kNoRaftDb),
+      NoEffect("raftdb.defaultcf.{block-size,block-cache-size,write-buffer-size,"
+               "max-write-buffer-number,max-bytes-for-level-base,target-file-size-base,"
+               "level0-file-num-compaction-trigger,level0-slowdown-writes-trigger,"
+               "level0-stop-writes-trigger,disable-auto-compactions}",
+               kNoRaftDb),
+      NoEffect("raftdb.defaultcf." CF_OPTIONS, kNoRaftDb),
+  };
+}
+
+#undef DB_OPTIONS
+#undef CF_OPTIONS
+
+// Of services that this store does not offer; their calls are refused.
+std::vector<KeyRule> IneffectiveServiceKeys() {
+  return {
+      NoEffect("{raftstore.cleanup-import-sst-interval,import.num-threads,"
+               "import.stream-channel-window,import.import-mode-timeout,import.memory-use-ratio}",
+               "there is no import of table files"),
+      NoEffect("backup.{num-threads,batch-size,sst-max-size,enable-auto-tune,"
+               "auto-tune-remain-threads,auto-tune-refresh-interval,io-thread-size,"
+               "s3-multi-part-size,gcp-v2-enable,gcp_v2_enable,hadoop.home,hadoop.linux-user}",
+               "there is no backup service"),
+      NoEffect("log-backup.{enable,min-ts-interval,max-flush-interval,num-threads,gcp-v2-enable,"
+               "gcp_v2_enable,temp-path,file-size-limit,temp-file-memory-quota,"
+               "initial-scan-pending-memory-quota,initial-scan-rate-limit,"
+               "initial-scan-concurrency,s3-multi-part-size}",
+               "there is no log backup", {"false"}),
+      NoEffect("cdc.{min-ts-interval,hibernate-regions-compatible,incremental-scan-threads,"
+               "incremental-scan-concurrency,incremental-scan-concurrency-limit,"
+               "incremental-scan-speed-limit,incremental-fetch-speed-limit,"
+               "incremental-scan-ts-filter-ratio,tso-worker-threads,sink-memory-quota,"
+               "old-value-cache-memory-quota,old-value-cache-size}",
+               "there is no change data capture"),
+      NoEffect("resolved-ts.{enable,advance-ts-interval,scan-lock-pool-size,memory-quota,"
+               "incremental-scan-concurrency,memory-quota-active-check-interval,"
+               "memory-quota-exceeded-backoff-duration}",
+               "resolved timestamps are not tracked", {"false"}),
+      NoEffect("raftstore.pd-report-min-resolved-ts-interval",
+               "resolved timestamps are not tracked", {"0s"}),
+  };
+}
+
+std::vector<KeyRule> AllKeyRules() {
+  std::vector<KeyRule> all;
+  for (const std::vector<KeyRule>& part :
+       {WorkingKeys(), UnsafeKeys(), OlderSpellings(), IneffectiveProcessKeys(),
+        IneffectiveRequestKeys(), IneffectiveStorageKeys(), IneffectiveRaftKeys(),
+        IneffectiveRocksKeys(), IneffectiveServiceKeys()}) {
+    all.insert(all.end(), part.begin(), part.end());
+  }
+  return all;
+}
+
+}  // namespace
+
+const config::KeyTable& NodeConfig::Keys() {
+  static const config::KeyTable keys(AllKeyRules());
+  return keys;
+}
+
+}  // namespace tikv::server
