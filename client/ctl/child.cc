@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
+#include <sysexits.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -71,6 +72,10 @@ std::string Child::Reason() const {
   const std::string line = LastLine();
   if (!line.empty()) return line;
   return fmt::format("ended with code {}", WEXITSTATUS(wait_status_));
+}
+
+bool Child::removed() const {
+  return !running() && WIFEXITED(wait_status_) && WEXITSTATUS(wait_status_) == EX_CONFIG;
 }
 
 std::string Child::LastLine() const {

@@ -36,6 +36,8 @@ class Child {
   bool Reap();
   // "was killed by signal 9", or the last line that it wrote, or "ended with code 1".
   std::string Reason() const;
+  // It ended with the code by which a store says that it was removed from the cluster.
+  bool removed() const;
 
  private:
   std::string LastLine() const;

@@ -267,7 +267,10 @@ class Playground {
     const auto limit = Steady::now() + kStartLimit;
     while (!stopping_) {
       for (auto& [child, backoff] : servers_) {
-        if (child->Reap()) return Internal("{} did not start: {}", child->name(), child->Reason());
+        if (!child->Reap()) continue;
+        if (!child->removed())
+          return Internal("{} did not start: {}", child->name(), child->Reason());
+        Say(fmt::format("{} {}", child->name(), child->Reason()));
       }
       const auto status = Fetch();
       if (status.ok() && AllUp(*status)) return absl::OkStatus();
@@ -288,7 +291,9 @@ class Playground {
       up += s.state == "Up";
       leaders += s.leaders;
     }
-    return up >= options_.stores && leaders > 0;
+    const auto removed = std::count_if(servers_.begin(), servers_.end(),
+                                       [](const Server& s) { return s.child->removed(); });
+    return up + removed >= options_.stores && leaders > 0;
   }
 
   void PrintGuide() {
@@ -315,13 +320,14 @@ class Playground {
   void ReapAndRestart() {
     const auto now = Steady::now();
     for (auto& [child, backoff] : servers_) {
-      if (child->Reap()) {
+      const bool ended = child->Reap();
+      const bool restart = options_.restart && !child->removed();
+      if (ended) {
         const seconds wait = backoff.Ended(now);
-        Say(fmt::format(
-            "{} {}{}", child->name(), child->Reason(),
-            options_.restart ? fmt::format("; starting it again in {} s", wait.count()) : ""));
+        Say(fmt::format("{} {}{}", child->name(), child->Reason(),
+                        restart ? fmt::format("; starting it again in {} s", wait.count()) : ""));
       }
-      if (child->running() || !options_.restart || stopping_ || !backoff.Due(now)) continue;
+      if (child->running() || !restart || stopping_ || !backoff.Due(now)) continue;
       if (const absl::Status s = child->Start(); !s.ok()) Say(std::string(Message(s)));
       backoff.Started(now);
     }

@@ -80,7 +80,10 @@ func (r *run) replace(number int) error {
 			state, known := states[gone.Addrs[0]]
 			if !known || state.State == "Tombstone" {
 				r.cluster.Stores = others(r.cluster.Stores, gone)
-				return gone.Stop(30 * time.Second)
+				if err := gone.Stop(30 * time.Second); !gone.Removed() {
+					return err
+				}
+				return nil // It learned of its removal first.
 			}
 		}
 		time.Sleep(500 * time.Millisecond)

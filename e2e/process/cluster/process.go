@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -128,6 +129,12 @@ func (p *Process) Exit() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.err
+}
+
+// Removed tells whether the process ended as a store does that was removed from the cluster.
+func (p *Process) Removed() bool {
+	var exit *exec.ExitError
+	return errors.As(p.Exit(), &exit) && exit.ExitCode() == 78
 }
 
 // Direct is the address it listens on, past any network.
