@@ -161,6 +161,8 @@ void RaftstoreSection::Visit(config::Visitor& v) {
   v.Field("raft-log-gc-size-limit", raft_log_gc_size_limit, {.online = true, .min = 1});
   v.Field("split-region-check-tick-interval", split_region_check_tick_interval,
           {.online = true, .min = kMilli});
+  v.Field("region-split-check-diff", region_split_check_diff, {.online = true});
+  v.Field("region-compact-check-interval", region_compact_check_interval, {.online = true});
   v.Field("pd-heartbeat-tick-interval", pd_heartbeat_tick_interval,
           {.online = true, .min = kMilli});
   v.Field("pd-store-heartbeat-tick-interval", pd_store_heartbeat_tick_interval,

@@ -121,6 +121,8 @@ struct RaftstoreSection {
   uint64_t raft_log_gc_count_limit = 196'608;
   Size raft_log_gc_size_limit = Size::MiB(192);
   Duration split_region_check_tick_interval = std::chrono::seconds(10);
+  Size region_split_check_diff;  // 0: derived from the region's size.
+  Duration region_compact_check_interval = std::chrono::seconds(10);  // 0: never.
   Duration pd_heartbeat_tick_interval = std::chrono::minutes(1);
   Duration pd_store_heartbeat_tick_interval = std::chrono::seconds(10);
   Duration max_peer_down_duration = std::chrono::minutes(10);

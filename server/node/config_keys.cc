@@ -91,6 +91,10 @@ std::vector<KeyRule> WorkingKeys() {
       Works("raftstore.raft-log-gc-size-limit", "the same in bytes"),
       Works("raftstore.split-region-check-tick-interval",
             "time between checks of the regions' sizes"),
+      Works("raftstore.region-split-check-diff",
+            "bytes written to a region before its size is checked; 0: derived from its size"),
+      Works("raftstore.region-compact-check-interval",
+            "time between checks for deleted and expired data to compact; 0: never"),
       Works("raftstore.pd-heartbeat-tick-interval",
             "time between heartbeats of an unchanged region"),
       Works("raftstore.pd-store-heartbeat-tick-interval", "time between the store's heartbeats"),
@@ -305,7 +309,7 @@ std::vector<KeyRule> IneffectiveStorageKeys() {
                "tombstones-percent-threshold,redundant-rows-threshold,"
                "redundant-rows-percent-threshold,bottommost-level-force,mvcc-read-aware-enabled,"
                "mvcc-scan-threshold,mvcc-read-weight}",
-               "the store decides by itself when to compact deleted data"),
+               "the store decides by itself which ranges are worth compacting"),
       NoEffect("causal-ts.{renew-interval,renew-batch-min-size,renew-batch-max-size,"
                "alloc-ahead-buffer}",
                "raw values carry no timestamps from PD"),
@@ -355,9 +359,7 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
                "snap-apply-batch-size,snap-apply-copy-symlink,snap-generator-pool-size,"
                "max-snapshot-file-raw-size}",
                "snapshots are tuned by the snap keys of [server] only"),
-      NoEffect("raftstore.region-split-check-diff",
-               "the store decides by itself when to measure a region"),
-      NoEffect("raftstore.region-compact-{check-interval,check-step,min-tombstones,"
+      NoEffect("raftstore.region-compact-{check-step,min-tombstones,"
                "tombstones-percent,min-redundant-rows,redundant-rows-percent}",
                "the store decides by itself when to compact deleted data"),
       NoEffect("raftstore.{lock-cf-compact-interval,lock-cf-compact-bytes-threshold,"

@@ -67,6 +67,7 @@ RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory) {
   out.log_gc_size_limit = from.raft_log_gc_size_limit.bytes;
   out.max_log_bytes = config.raft_engine.purge_threshold.bytes;
   out.split_check_interval = duration_cast<milliseconds>(from.split_region_check_tick_interval);
+  out.split_check_diff = from.region_split_check_diff.bytes;
   out.region_split_bytes = config.coprocessor.region_split_size.bytes;
   out.region_max_bytes = config.coprocessor.region_max_size.bytes;
   out.region_split_keys = config.coprocessor.region_split_keys;

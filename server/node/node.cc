@@ -345,7 +345,7 @@ void Node::Impl::StartSpaceReclaimer() {
       .timers = &completions_,
       .compactions = &compactions_,
       .log = log_,
-      .interval = [] { return seconds(10); },
+      .interval = [this] { return live_config_.Get()->raftstore.region_compact_check_interval; },
       .has_room = [this] { return disk_usage_ != DiskUsage::kAlreadyFull; },
       .on_shrunk = std::bind_front(&RaftStore::OnDataShrunk, regions_.get())});
   space_reclaimer_->Start();

@@ -12,7 +12,7 @@ void SpaceReclaimer::StepAfter(Duration pause) {
 
 Duration SpaceReclaimer::Step() {
   constexpr Duration kLongestRest = std::chrono::minutes(1);
-  if (!deps_.has_room()) return deps_.interval();
+  if (deps_.interval() == Duration(0) || !deps_.has_room()) return std::chrono::seconds(1);
   const MonotonicTime begin = deps_.clock->Now();
   absl::StatusOr<engine::ReclaimStep> step =
       deps_.engine->ReclaimSpace(static_cast<uint64_t>(deps_.clock->Wall().seconds()));

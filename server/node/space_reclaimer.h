@@ -19,7 +19,7 @@ struct SpaceReclaimerDependencies {
   TaskRunner* compactions = nullptr;  // May block for long.
   log::Logger log;
   // These run on `compactions`.
-  std::function<Duration()> interval;  // Between two passes.
+  std::function<Duration()> interval;  // Between two passes; 0: none runs.
   std::function<bool()> has_room;      // Whether the disk can take a compaction's output.
   std::function<void(std::vector<engine::KeyRange>)> on_shrunk;
 };
