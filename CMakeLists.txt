@@ -14,3 +14,5 @@ foreach(folder IN ITEMS proto lib server pd client operator e2e)
     add_subdirectory(${folder})
   endif()
 endforeach()
+
+include(Packages)

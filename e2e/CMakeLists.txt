@@ -127,6 +127,10 @@ tikv_e2e(NAME disk DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestFul
 tikv_e2e(NAME playground DIR process TIMEOUT 300
   COMMAND go test -count=1 -run TestPlayground . -bin=${E2E_BIN})
 
+tikv_e2e(NAME packages DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestPackages . -bin=${E2E_BIN})
+tikv_e2e(NAME install LONG DIR process TIMEOUT 1800
+  COMMAND go test -count=1 -timeout 30m -run TestInstallFromClone . -bin=${E2E_BIN} -install-from-clone)
+
 # tikv-ctl as typed, and the C++ driver while regions split, leaders move and stores die.
 tikv_e2e(NAME ctl DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run "TestCtl|TestDriver" . -bin=${E2E_BIN})

@@ -1,4 +1,4 @@
-# `cmake --install`: the driver as a CMake package of its own, and the programs.
+# `cmake --install`: the driver as a CMake package of its own.
 #
 #   find_package(TikvClient REQUIRED)
 #   target_link_libraries(hello tikv::client)
@@ -15,5 +15,3 @@ install(FILES ${CMAKE_SOURCE_DIR}/client/raw_client.h DESTINATION ${headers}/cli
 install(FILES ${CMAKE_SOURCE_DIR}/lib/base/callback.h DESTINATION ${headers}/lib/base)
 install(EXPORT TikvClient NAMESPACE tikv:: DESTINATION ${package})
 install(FILES TikvClientConfig.cmake DESTINATION ${package})
-
-install(TARGETS tikv-server pd-server tikv-ctl)

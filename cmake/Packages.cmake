@@ -1,0 +1,34 @@
+# The component `programs`: the servers, tikv-ctl, systemd units and shell completion.  `make install` installs
+# it along with the C++ driver (client/package); `make package` makes a .deb and a tarball of it.
+include(GNUInstallDirs)
+set(programs tikv-server pd-server tikv-ctl)
+install(TARGETS ${programs} COMPONENT programs)
+install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/tikv-cpp COMPONENT programs)
+
+foreach(program IN LISTS programs)
+  install(FILES deploy/completion/tikv.sh RENAME ${program}
+          DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT programs)
+endforeach()
+
+# Without a folder, systemd looks for a program in both /usr/local/bin and /usr/bin.
+foreach(unit IN ITEMS pd-server.service tikv-server.service)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS deploy/systemd/${unit})
+  file(READ deploy/systemd/${unit} text)
+  string(REPLACE "=/usr/local/bin/" "=" text "${text}")
+  file(WRITE ${CMAKE_BINARY_DIR}/systemd/${unit} "${text}")
+  install(FILES ${CMAKE_BINARY_DIR}/systemd/${unit} DESTINATION lib/systemd/system COMPONENT programs)
+endforeach()
+
+set(CPACK_GENERATOR DEB TGZ)
+set(CPACK_PACKAGE_NAME tikv-cpp)
+set(CPACK_PACKAGE_FILE_NAME tikv-cpp-${PROJECT_VERSION}-debian12-${CMAKE_SYSTEM_PROCESSOR})
+set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Distributed transactional key-value store that speaks the TiKV protocol")
+set(CPACK_PACKAGE_DESCRIPTION "The store (tikv-server), the placement driver (pd-server) and tikv-ctl.")
+set(CPACK_PACKAGE_CONTACT "The tikv-cpp maintainers")
+set(CPACK_PACKAGE_DIRECTORY ${CMAKE_BINARY_DIR}/packages)
+set(CPACK_INSTALL_CMAKE_PROJECTS "${CMAKE_BINARY_DIR};${PROJECT_NAME};programs;/")
+set(CPACK_STRIP_FILES OFF)  # Profiles and crash reports name functions.
+set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
+set(CPACK_DEBIAN_PACKAGE_SECTION database)
+set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
+include(CPack)

@@ -1,0 +1,88 @@
+package process
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var installFromClone = flag.Bool("install-from-clone", false, "also run make install in a fresh clone")
+
+func mustRun(t *testing.T, dir string, argv ...string) string {
+	t.Helper()
+	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%v: %s", argv, out)
+	return string(out)
+}
+
+// checkInstalled runs a playground from the programs under prefix, and checks the files beside them.
+func checkInstalled(t *testing.T, prefix string) {
+	t.Helper()
+	built := *bin
+	*bin = filepath.Join(prefix, "bin")
+	defer func() { *bin = built }()
+
+	port := freePorts(t, 30)
+	p := runPlayground(t, t.TempDir(), port, "--stores", "1")
+	p.await(t, "^The cluster is up")
+	pd := fmt.Sprintf("--pd=127.0.0.1:%d", port)
+	mustRun(t, prefix, ctlPath(), pd, "raw", "put", "hello", "world")
+	require.Equal(t, "world\n", mustRun(t, prefix, ctlPath(), pd, "raw", "get", "hello"))
+	p.interrupt(t)
+
+	for _, server := range []string{"tikv-server", "pd-server"} {
+		unit, err := os.ReadFile(filepath.Join(prefix, "lib/systemd/system", server+".service"))
+		require.NoError(t, err)
+		require.Contains(t, string(unit), "ExecStart="+server+" ")
+	}
+	complete := func(words ...string) []string {
+		script := `. "share/bash-completion/completions/$1"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1))
+			_tikv_complete "bin/$1"; echo "${COMPREPLY[@]}"`
+		return strings.Fields(mustRun(t, prefix, append([]string{"bash", "-c", script, "bash"}, words...)...))
+	}
+	require.Equal(t, []string{"playground"}, complete("tikv-ctl", "pl"))
+	require.Equal(t, []string{"put"}, complete("tikv-ctl", "--pd", "x:1", "raw", "p"))
+	require.Equal(t, []string{"--timeout", "--ttl"}, complete("tikv-ctl", "raw", "put", "--t"))
+	require.Contains(t, complete("tikv-server", "--data"), "--data-dir")
+}
+
+func TestPackages(t *testing.T) {
+	packages := t.TempDir()
+	mustRun(t, filepath.Dir(*bin), "cpack", "-B", packages)
+	only := func(pattern string) string {
+		found, _ := filepath.Glob(filepath.Join(packages, pattern))
+		require.Len(t, found, 1, pattern)
+		return found[0]
+	}
+	t.Run("Deb", func(t *testing.T) {
+		root := t.TempDir()
+		require.Contains(t, mustRun(t, root, "dpkg-deb", "--field", only("*.deb"), "Depends"), "libgrpc")
+		mustRun(t, root, "dpkg-deb", "--extract", only("*.deb"), root)
+		checkInstalled(t, filepath.Join(root, "usr"))
+	})
+	t.Run("Tarball", func(t *testing.T) {
+		prefix := t.TempDir()
+		mustRun(t, prefix, "tar", "--extract", "--strip-components=1", "--file", only("*.tar.gz"))
+		checkInstalled(t, prefix)
+	})
+}
+
+func TestInstallFromClone(t *testing.T) {
+	if !*installFromClone {
+		t.Skip("needs -install-from-clone")
+	}
+	checkout := strings.TrimSpace(mustRun(t, ".", "git", "rev-parse", "--show-toplevel"))
+	clone, prefix := t.TempDir(), t.TempDir()
+	mustRun(t, clone, "git", "clone", "--quiet", "file://"+checkout, ".")
+	mustRun(t, clone, "make", "install", "PREFIX="+prefix)
+	require.NoError(t, os.RemoveAll(clone))
+	checkInstalled(t, prefix)
+}
