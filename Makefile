@@ -143,8 +143,8 @@ chaos: deps  ## faults on real servers under load: MINUTES=10 SEED=n, or SCENARI
 	  build/chaos/chaos --bin build/$(BUILD)/bin --out build/chaos/chaos.html $(if $(MINUTES),--minutes $(MINUTES)) \
 	  $(if $(SEED),--seed $(SEED)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(if $(ROUNDS),--rounds $(ROUNDS)) $(ARGS)
 
-lint: deps  ## formatting, the tree's rules, clang-tidy on what changed
-	@e2e/tidy/check
+lint: test-deps  ## formatting, the tree's rules, and each language's linters
+	@$(TOOLS) && e2e/tidy/check
 
 fmt:  ## format the C++ sources in place
 	@git ls-files '*.cc' '*.h' | xargs clang-format -i
@@ -152,6 +152,9 @@ fmt:  ## format the C++ sources in place
 install: programs  ## the programs and the C++ driver to PREFIX=/usr/local
 	@cmake --install build/$(BUILD) --prefix $(PREFIX) >build/install.log || { cat build/install.log; exit 1; }
 	@echo "Installed to $(PREFIX)."
+
+package: programs  ## a .deb and a tarball of the programs, in build/release/packages
+	@cd build/$(BUILD) && cpack
 
 clean:  ## remove what was built
 	@rm -rf build

@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""Runs the usual linters on the Go, Python and shell files that exempt.txt does not list.
+
+Go: gofmt, go vet, staticcheck.  Python: ruff, and mypy outside tests.  Shell: shellcheck.
+The linters are installed into the user's cache the first time.
+"""
+
+import os
+import subprocess
+import sys
+from collections import defaultdict
+from pathlib import Path
+
+from lint_common import CACHE, ROOT, tracked_files
+
+STATICCHECK = "v0.7.0"
+PYTHON_TOOLS = ["ruff==0.14.0", "mypy==1.18.2"]
+
+
+def language_of(path: Path) -> str | None:
+    if path.suffix:
+        return {".go": "go", ".py": "python", ".sh": "shell"}.get(path.suffix)
+    with (ROOT / path).open("rb") as file:
+        first = file.readline(100)
+    if not first.startswith(b"#!"):
+        return None
+    return "python" if b"python" in first else "shell"
+
+
+def succeeds(*command: str | Path) -> bool:
+    return subprocess.run(command, cwd=ROOT, check=False).returncode == 0
+
+
+def staticcheck() -> Path:
+    folder = CACHE / f"staticcheck-{STATICCHECK}"
+    if not (folder / "staticcheck").exists():
+        print("installing staticcheck ...", flush=True)
+        package = f"honnef.co/go/tools/cmd/staticcheck@{STATICCHECK}"
+        subprocess.run(["go", "install", package], env={**os.environ, "GOBIN": str(folder)}, check=True)
+    return folder / "staticcheck"
+
+
+def python_tools() -> Path:
+    folder = CACHE / "-".join(PYTHON_TOOLS).replace("==", "-")
+    if not (folder / "bin/mypy").exists():
+        print("installing ruff and mypy ...", flush=True)
+        subprocess.run([sys.executable, "-m", "venv", folder], check=True)
+        subprocess.run([folder / "bin/pip", "install", "-q", *PYTHON_TOOLS], check=True)
+    return folder / "bin"
+
+
+def go_findings(command: list[str], module: Path, exempt: set[Path]) -> list[str]:
+    """Go's linters take whole packages, so findings in exempt files are dropped afterwards."""
+    done = subprocess.run(command, cwd=ROOT / module, capture_output=True, text=True, check=False)
+    if done.returncode == 0:
+        return []
+    lines = [line for line in (done.stdout + done.stderr).splitlines() if not line.startswith(("#", "\t"))]
+    return [f"{module}: {line}" for line in lines if module / line.split(":")[0] not in exempt]
+
+
+def lint_go(files: list[Path], exempt: set[Path]) -> bool:
+    unformatted = subprocess.check_output(["gofmt", "-l", *files], cwd=ROOT, text=True)
+    findings = [f"{name}: run gofmt" for name in unformatted.split()]
+    packages: dict[Path, set[str]] = defaultdict(set)
+    for file in files:
+        module = next(folder for folder in file.parents if (ROOT / folder / "go.mod").exists())
+        packages[module].add(f"./{file.parent.relative_to(module)}")
+    for module, names in packages.items():
+        tags_file = ROOT / module / "build-tags"
+        tags = ["-tags", ",".join(tags_file.read_text().split())] if tags_file.exists() else []
+        for linter in (["go", "vet"], [str(staticcheck())]):
+            findings += go_findings([*linter, *tags, *sorted(names)], module, exempt)
+    for finding in findings:
+        print(finding)
+    return not findings
+
+
+def lint_python(files: list[Path]) -> bool:
+    tools = python_tools()
+    clean = succeeds(tools / "ruff", "check", "--quiet", "--no-cache", *files)
+    sources = [file for file in files if not file.stem.endswith("_test") and "interop" not in file.parts]
+    strict = ["--strict", "--no-error-summary", "--scripts-are-modules", f"--cache-dir={CACHE / 'mypy'}"]
+    return (not sources or succeeds(tools / "mypy", *strict, *sources)) and clean
+
+
+def main() -> int:
+    exempt = {Path(line) for line in (Path(__file__).parent / "exempt.txt").read_text().splitlines()}
+    files: dict[str | None, list[Path]] = defaultdict(list)
+    for path in tracked_files():
+        if path not in exempt and "corpus" not in path.parts:
+            files[language_of(path)].append(path)
+    results = [
+        not files["shell"] or succeeds("shellcheck", *files["shell"]),
+        not files["python"] or lint_python(files["python"]),
+        not files["go"] or lint_go(files["go"], exempt),
+    ]
+    return 0 if all(results) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
