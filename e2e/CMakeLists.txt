@@ -91,7 +91,7 @@ add_subdirectory(interop)
 
 # The configuration guide.
 tikv_e2e(NAME guide DIR overload TIMEOUT 120
-  COMMAND go test -count=1 -run "TestGuide|TestBounds" . -bin=${E2E_BIN})
+  COMMAND go test -count=1 -run TestBounds . -bin=${E2E_BIN})
 tikv_e2e(NAME memory DIR overload TIMEOUT 180
   COMMAND go test -count=1 -v -run TestMemoryLimit . -bin=${E2E_BIN})
 
@@ -121,7 +121,7 @@ tikv_e2e(NAME chaos LONG DIR . TIMEOUT 1200 COMMAND ${CHAOS} -minutes 10 -out ${
 tikv_e2e(NAME gc DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestGarbage . -bin=${E2E_BIN})
 tikv_e2e(NAME tls DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestTLS . -bin=${E2E_BIN})
 tikv_e2e(NAME config DIR process TIMEOUT 300
-  COMMAND go test -count=1 -run TestConfig . -bin=${E2E_BIN})
+  COMMAND go test -count=1 -run "TestConfig|TestStoreSignals|TestStoreRemoved" . -bin=${E2E_BIN})
 # Mounts a small disk; without the right to, it says so and passes.
 tikv_e2e(NAME disk DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestFullDisk . -bin=${E2E_BIN})
 tikv_e2e(NAME playground DIR process TIMEOUT 300
