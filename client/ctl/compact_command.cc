@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "client/ctl/raw_command.h"
 #include "client/driver/raw_codec.h"
 #include "lib/base/bytes.h"
 #include "lib/base/memcomparable.h"
