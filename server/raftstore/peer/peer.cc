@@ -111,7 +111,10 @@ void Peer::Tick(MonotonicTime now) {
 // cut off never does, and must not keep its clients and their latches waiting.
 void Peer::TickUndecidedProposals() {
   undecided_ticks_ = IsLeader() || proposals_.empty() ? 0 : undecided_ticks_ + 1;
-  if (undecided_ticks_ > 2 * context_.config->election_ticks) proposals_.AbandonAll();
+  const bool overdue = undecided_ticks_ > 2 * context_.config->election_ticks;
+  if (MUTANT("peer: another's entry answers for a proposal", overdue, false)) {
+    proposals_.AbandonAll();
+  }
 }
 
 absl::Status Peer::TransferLeader(PeerId to) {
