@@ -56,7 +56,11 @@ def main():
     parser.add_argument("languages", nargs="*")
     args = parser.parse_args()
     build = pathlib.Path(args.build).resolve()
-    env = dict(os.environ, CARGO_TARGET_DIR=str(build / "cargo"))
+    # The same settings as in ../install, so that Cargo compiles the client only once.
+    user_cache = os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache"
+    cache = os.environ.get("TIKV_CACHE_DIR") or f"{user_cache}/tikv-cpp"
+    env = dict(os.environ, CARGO_TARGET_DIR=f"{cache}/interop/cargo",
+               CARGO_PROFILE_DEV_DEBUG="false", CARGO_INCREMENTAL="0")
     found, failed = list(sections((ROOT / "README.md").read_text())), 0
     if [name for name, _ in found] != ["Go", "Java", "Python", "Rust", "C++"]:
         sys.exit(f"README.md has examples for {[name for name, _ in found]}")

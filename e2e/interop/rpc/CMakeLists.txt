@@ -33,3 +33,5 @@ set_tests_properties(e2e_rpc PROPERTIES RUN_SERIAL ON)
 tikv_e2e(NAME rpc_java DIR . TIMEOUT 600 COMMAND go test -count=1 -v . -run TestGrpcJava ${SERVER})
 tikv_e2e(NAME rpc_tonic DIR . TIMEOUT 900 COMMAND go test -count=1 -v . -run TestTonic ${SERVER})
 tikv_e2e(NAME rpc_core DIR . TIMEOUT 600 COMMAND go test -count=1 -v . -run TestGrpcCore ${SERVER})
+set_tests_properties(e2e_rpc_java e2e_rpc_tonic e2e_rpc_core PROPERTIES
+  ENVIRONMENT TIKV_CACHE_DIR=${TIKV_CACHE_DIR})

@@ -1,10 +1,7 @@
 package rpcinterop
 
 import (
-	"os"
 	"os/exec"
-	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 )
@@ -20,19 +17,11 @@ var javaCases = []string{
 }
 
 func TestGrpcJava(t *testing.T) {
+	java := install(t, "java")
 	s := startServer(t)
-	path := filepath.Join(t.TempDir(), "classpath")
-	maven := exec.Command("mvn", "-q", "-B", "dependency:build-classpath", "-Dmdep.outputFile="+path)
-	maven.Dir = "java"
-	if out, err := maven.CombinedOutput(); err != nil {
-		t.Fatalf("mvn: %v\n%s", err, out)
-	}
-	classpath, err := os.ReadFile(path)
-	must(t, err)
 	for _, name := range javaCases {
 		t.Run(name, func(t *testing.T) {
-			cmd := exec.Command("java", "-XX:TieredStopAtLevel=1", "-cp", strings.TrimSpace(string(classpath)),
-				"io.grpc.testing.integration.TestServiceClient", "--server_host=127.0.0.1",
+			cmd := exec.Command(java, "io.grpc.testing.integration.TestServiceClient", "--server_host=127.0.0.1",
 				"--server_port="+s.port, "--use_tls=false", "--test_case="+name,
 				"--soak_per_iteration_max_acceptable_latency_ms=10000", // A cold JVM on a busy machine.
 				`--service_config_json={"loadBalancingConfig":[{"test_backend_metrics_load_balancer":{}}]}`)
