@@ -1,13 +1,10 @@
+<!-- Only the dependencies; ../install compiles the sources. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>org.tikv.interop</groupId>
   <artifactId>interop</artifactId>
   <version>0</version>
-  <properties>
-    <maven.compiler.source>17</maven.compiler.source>
-    <maven.compiler.target>17</maven.compiler.target>
-    <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
-  </properties>
+  <packaging>pom</packaging>
   <dependencies>
     <dependency>
       <groupId>org.tikv</groupId>
