@@ -20,8 +20,7 @@ int main(int argc, char** argv) {
   }
   tikv::RaiseOpenFilesLimit();
   // Service managers and log rotation send these; PD has nothing to reload.
-  signal(SIGHUP, SIG_IGN);
-  signal(SIGUSR1, SIG_IGN);
+  for (const int ignored : {SIGHUP, SIGUSR1, SIGUSR2}) signal(ignored, SIG_IGN);
   const sigset_t signals = tikv::BlockSignals({SIGTERM, SIGINT});
   const tikv::log::Style style = command.config.log.style();
   tikv::pd::Node node(std::move(command));

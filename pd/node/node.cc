@@ -21,6 +21,7 @@
 #include "lib/metrics/process.h"
 #include "lib/rpc/channel.h"
 #include "lib/rpc/library_log.h"
+#include "lib/rpc/library_log.h"
 #include "lib/rpc/method_metrics.h"
 #include "lib/rpc/server.h"
 #include "lib/rpc/server_metrics.h"
@@ -150,6 +151,7 @@ absl::Status Node::Impl::OpenLog() {
   log = log::Logger(std::move(output), log_clock, *log::ParseLevel(config.log.level),
                     config.log.style());
   log.InstallFatalHook();
+  rpc::SendLibraryLogTo(log);
   rpc::SendLibraryLogTo(log);
   for (const std::string& warning : command.warnings) LOG_WARN_ALWAYS(log, warning);
   LOG_INFO(log, "starting pd-server", {"version", OwnVersion()}, {"name", config.name},

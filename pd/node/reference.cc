@@ -27,6 +27,10 @@ curl -X POST http://127.0.0.1:2379/pd/api/v1/config -d '{"replication.max-replic
 ```
 
 If an online change has no effect, the answer and the log say so. A cluster that stored `dr-auto-sync` under an earlier release runs in mode `majority`, as it always did, and its leader warns about it.
+
+With API V2, PD splits regions at the bounds of `DEFAULT`, of the keyspaces in `keyspace.pre-alloc` and of those created with `POST /pd/api/v2/keyspaces`. All keyspaces share one GC safe point.
+
+SIGTERM and SIGINT stop a member after it has handed leadership over. It ignores SIGHUP, SIGUSR1 and SIGUSR2, and raises its soft limit of open files to the hard one.
 )";
 
 constexpr char kSchedulersIntroduction[] = R"(
