@@ -151,8 +151,8 @@ TEST_F(OracleTest, ResetMovesAheadOnly) {
   Lead(kNow);
   Take();
   auto at = [](int64_t ms) { return Timestamp{ms, 0}.Compose(); };
-  EXPECT_TRUE(absl::IsPermissionDenied(oracle_.PrepareReset(at(kNow - 1), two_days).status()));
   const int64_t two_days = 2 * 86'400'000;
+  EXPECT_TRUE(absl::IsPermissionDenied(oracle_.PrepareReset(at(kNow - 1), two_days).status()));
   EXPECT_TRUE(
       absl::IsPermissionDenied(oracle_.PrepareReset(at(kNow + two_days), two_days / 2).status()));
   auto bound = oracle_.PrepareReset(at(kNow + two_days), INT64_MAX);
