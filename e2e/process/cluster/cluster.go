@@ -17,6 +17,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"e2e/process/network"
@@ -30,6 +31,8 @@ type Options struct {
 	Stores int
 	// StoreConfig and PDConfig are TOML texts for every store and member; "" for none.
 	StoreConfig, PDConfig string
+	// NoKeyspaceSplit: PD is of a release that does not split regions at the bounds of keyspaces.
+	NoKeyspaceSplit bool
 	// TLS on every port and connection; nil: plain text.
 	TLS *TLS
 	// Faults preloads libtikv_fault.so into every server, for Process.Fault.
@@ -178,7 +181,7 @@ func (c *Cluster) WaitReady(ctx context.Context) error {
 			}
 		}
 		// With API V2, PD first splits the region at the bounds of the default keyspace.
-		if strings.Contains(c.Opts.StoreConfig, "api-version = 2") {
+		if strings.Contains(c.Opts.StoreConfig, "api-version = 2") && !c.Opts.NoKeyspaceSplit {
 			if last, err := c.RegionAt("z"); err != nil || last.StartKey == "" {
 				return fmt.Errorf("the default keyspace has no regions of its own (%v)", err)
 			}
@@ -188,16 +191,8 @@ func (c *Cluster) WaitReady(ctx context.Context) error {
 }
 
 func (c *Cluster) replicated(replicas int) error {
-	var region struct {
-		Leader struct {
-			StoreID uint64 `json:"store_id"`
-		}
-		Peers []struct {
-			RoleName string `json:"role_name"`
-		}
-		PendingPeers []any `json:"pending_peers"`
-	}
-	if _, err := c.get("/pd/api/v1/region/key/x", &region); err != nil {
+	region, err := c.RegionAt("x")
+	if err != nil {
 		return err
 	}
 	voters := 0
@@ -288,9 +283,19 @@ func (c *Cluster) fetch(address, path string) (string, error) {
 type Region struct {
 	ID       uint64
 	StartKey string `json:"start_key"` // In upper case hex.
-	Leader   struct {
-		StoreID uint64 `json:"store_id"`
-	}
+	EndKey   string `json:"end_key"`
+	SizeMiB  int64  `json:"approximate_size"`
+	Keys     int64  `json:"approximate_keys"`
+
+	Leader       Peer
+	Peers        []Peer
+	PendingPeers []Peer `json:"pending_peers"`
+}
+
+// Peer is one replica of a region.
+type Peer struct {
+	StoreID  uint64 `json:"store_id"`
+	RoleName string `json:"role_name"`
 }
 
 // RegionAt asks PD for the region that holds key.
@@ -353,6 +358,18 @@ func (c *Cluster) Stop() error {
 	return errors.Join(errs...)
 }
 
+// StartStopped starts every server that does not run, and waits until the cluster is ready.
+func (c *Cluster) StartStopped(ctx context.Context) error {
+	for _, p := range append(append([]*Process{}, c.PDs...), c.Stores...) {
+		if !p.Running() {
+			if err := p.Start(); err != nil {
+				return err
+			}
+		}
+	}
+	return c.WaitReady(ctx)
+}
+
 // Kill ends all servers at once without warning.
 func (c *Cluster) Kill() {
 	for _, p := range append(append([]*Process{}, c.Stores...), c.PDs...) {
@@ -399,12 +416,18 @@ func (c *Cluster) reserve(p *Process, n int) error {
 	return os.MkdirAll(p.dir, 0o755)
 }
 
+// Ports are tried in a shuffled order, so that parallel tests in one process never get the same one.
+var (
+	portOrder  = rand.Perm(20_000)
+	portsTried atomic.Int64
+)
+
 // FreeAddr finds a loopback port that nobody uses.  It avoids the ports that connections are given:
 // one of them would be taken while a server is down between two runs.
 func FreeAddr() (string, error) {
 	var last error
 	for range 100 {
-		addr := fmt.Sprintf("127.0.0.1:%d", 10_000+rand.Intn(20_000))
+		addr := fmt.Sprintf("127.0.0.1:%d", 10_000+portOrder[int(portsTried.Add(1))%len(portOrder)])
 		l, err := net.Listen("tcp", addr)
 		if err == nil {
 			return addr, l.Close()

@@ -42,6 +42,18 @@ func (c *Cluster) Forget(p *Process) {
 // DataDir is where the process keeps its data.
 func (p *Process) DataDir() string { return filepath.Join(p.dir, "data") }
 
+// UseBinaries makes runs to come use the program of the same name in another folder.
+func (p *Process) UseBinaries(folder string) { p.bin = filepath.Join(folder, filepath.Base(p.bin)) }
+
+// EditConfig replaces a text in the configuration file of runs to come.
+func (p *Process) EditConfig(old, new string) error {
+	config := p.Read("config.toml")
+	if !strings.Contains(config, old) {
+		return fmt.Errorf("the configuration of %s has no %s", p.Name, old)
+	}
+	return writeFile(filepath.Join(p.dir, "config.toml"), strings.ReplaceAll(config, old, new))
+}
+
 // SetEnv adds variables ("NAME=value") to the environment of runs to come.
 func (p *Process) SetEnv(vars ...string) { p.env = append(p.env, vars...) }
 
