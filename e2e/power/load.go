@@ -87,6 +87,21 @@ func (c *clients) id(ctx context.Context) (uint64, error) {
 	}
 }
 
+// getEach reads raw keys one by one, and returns those that exist.
+func (c *clients) getEach(ctx context.Context, keys []string) (map[string]string, error) {
+	found := map[string]string{}
+	for _, key := range keys {
+		value, err := c.raw.Get(ctx, []byte(key))
+		if err != nil {
+			return nil, fmt.Errorf("get: %w", err)
+		}
+		if value != nil {
+			found[key] = string(value)
+		}
+	}
+	return found, nil
+}
+
 // readAll returns everything that the load has written.
 func (c *clients) readAll(ctx context.Context) (raw, etcd map[string]string, err error) {
 	raw, etcd = map[string]string{}, map[string]string{}
@@ -169,6 +184,22 @@ func (c *clients) load(ctx context.Context, l *ledger, writers int, seed int64) 
 	done.Wait()
 }
 
+// fill writes keys that nobody changes later, until enough says so.
+func (c *clients) fill(ctx context.Context, l *ledger, enough func() bool) error {
+	const batch = 20
+	w := &owner{ctx: ctx, clients: c, ledger: l, next: firstNumber()}
+	for n := 0; !enough(); n += batch {
+		var keys []string
+		for i := range batch {
+			keys = append(keys, fmt.Sprintf("%sfill/%06d", keyPrefix, n+i))
+		}
+		if err := w.write(keys, false); err != nil {
+			return fmt.Errorf("fill: %w", err)
+		}
+	}
+	return nil
+}
+
 // firstNumber numbers writes so that no number comes twice in a chain of runs.
 func firstNumber() int { return int(now() / 1000) }
 
@@ -192,7 +223,12 @@ func (w *owner) once(random *rand.Rand) bool {
 	for _, k := range random.Perm(keysPerWriter)[:count] {
 		picked = append(picked, fmt.Sprintf("%s%03d", w.name, k))
 	}
-	remove := random.Intn(8) == 0
+	return w.write(picked, random.Intn(8) == 0) == nil
+}
+
+// write puts or deletes keys in one call.
+func (w *owner) write(picked []string, remove bool) error {
+	count := len(picked)
 	w.next++
 	var keys, values [][]byte
 	for _, key := range picked {
@@ -212,10 +248,10 @@ func (w *owner) once(random *rand.Rand) bool {
 		err = raw.BatchPut(w.ctx, keys, values)
 	}
 	if err != nil {
-		return false
+		return err
 	}
 	for _, key := range picked {
 		w.ledger.end(w.ledger.raw, key)
 	}
-	return true
+	return nil
 }

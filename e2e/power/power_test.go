@@ -30,7 +30,7 @@ var (
 	seed  = flag.Int64("seed", 0, "of all draws; 0 draws one")
 	runs  = flag.Int("runs", 12, "recordings of one cluster; then the next begins with empty disks")
 	deaf  = flag.String("deaf", "", "regular expression of files whose syncs do not count, for TestTeeth")
-	table = flag.String("memtable", "1MB", "rocksdb.defaultcf.write-buffer-size")
+	table = flag.String("memtable", "64KiB", "rocksdb.defaultcf.write-buffer-size")
 	kept  = flag.String("kept", "", "disks that a failed test has kept, for TestReplay")
 	where = flag.String("dir", "", "folder for data, best in memory; default: /dev/shm if there is one")
 )
@@ -112,6 +112,10 @@ type plan struct {
 	everySync   bool
 }
 
+// fills tells whether a first recording goes on until the store has hundreds of table files.  That
+// would be too many syncs to cut at each, and TestTeeth does not need it.
+func (p plan) fills() bool { return p.stores > 0 && !p.everySync && *deaf == "" }
+
 const (
 	cutsPerRun   = 8 // States drawn from one recorded run.
 	againChance  = 0.3
@@ -128,6 +132,12 @@ func storm(t *testing.T, p plan) {
 		s.rig()
 	}
 	t.Logf("%d cuts in %s (%d during recovery), at stake: %s", s.done, time.Since(begin).Round(time.Second), s.again, counted(s.seen))
+	if p.stores > 0 {
+		t.Log(s.tables)
+	}
+	if err := s.tables.Check(); err != nil && p.fills() {
+		t.Error(err)
+	}
 }
 
 // folders of the servers' programs, and a new one for their data.
@@ -154,17 +164,18 @@ type stormer struct {
 	random      *rand.Rand
 	done, again int
 	seen        map[string]int
+	tables      cluster.TableCount
 }
 
 // rig is one cluster from its first start.
 func (s *stormer) rig() {
 	path, dir := folders(s.t)
 	r := newRig(s.t, path, dir, s.plan.pds, s.plan.stores, s.random.Int63())
-	r.c.Opts.StoreConfig = strings.Replace(r.c.Opts.StoreConfig, `"1MB"`, strconv.Quote(*table), 1)
+	r.c.Opts.StoreConfig = strings.Replace(r.c.Opts.StoreConfig, `"64KiB"`, strconv.Quote(*table), 1)
 	if s.seen == nil {
 		s.seen = map[string]int{}
 	}
-	r.seen = s.seen
+	r.seen, r.tables = s.seen, &s.tables
 	if *deaf != "" {
 		r.deaf = regexp.MustCompile(*deaf)
 	}
@@ -184,10 +195,11 @@ func (s *stormer) rig() {
 	}
 	for n := 1; ; n++ {
 		next := s.draw(r, run)
-		if s.plan.everySync || n >= *runs || s.done >= *cuts {
+		join := len(r.c.Stores) < s.plan.stores+s.plan.join
+		// However few cuts are wanted, some fall into a run in which a store joins.
+		if s.plan.everySync || n >= *runs || s.done >= *cuts && !(join && n == 1) {
 			break
 		}
-		join := len(r.c.Stores) < s.plan.stores+s.plan.join
 		run = s.must(r, next, func(run *recording) error { return s.busy(r, run, join) })
 	}
 }
@@ -201,6 +213,15 @@ func (s *stormer) busy(r *rig, run *recording, join bool) error {
 	defer c.close()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
+	if r.runs == 0 && s.plan.fills() {
+		filling, stop := context.WithTimeout(ctx, 2*time.Minute)
+		defer stop()
+		enough := func() bool { return len(r.c.Stores[0].TableFiles()) >= cluster.ManyTables*5/4 }
+		if err := c.fill(filling, run.ledger, enough); err != nil {
+			return err
+		}
+	}
+	filled := run.ledger.count()
 	seed, length := s.random.Int63(), time.Duration(200+s.random.Intn(1300))*time.Millisecond
 	if s.plan.everySync {
 		length = 100 * time.Millisecond // Each sync takes three cuts.
@@ -219,7 +240,7 @@ func (s *stormer) busy(r *rig, run *recording, join bool) error {
 	limited, stop := context.WithTimeout(ctx, time.Minute)
 	defer stop()
 	err = cluster.Poll(limited, "a successful write", func() error {
-		if run.ledger.count() == 0 {
+		if run.ledger.count() == filled {
 			return errors.New("none yet")
 		}
 		return nil
@@ -280,8 +301,11 @@ func (s *stormer) moments(run *recording) []int64 {
 		}
 		return out
 	}
-	for range cutsPerRun {
+	for range min(cutsPerRun, *cuts) {
 		out = append(out, run.moment(s.random))
+	}
+	if s.done == 0 && s.plan.fills() { // All table files are there.
+		out[0] = run.end
 	}
 	slices.Sort(out)
 	return out

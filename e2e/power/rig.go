@@ -19,7 +19,7 @@ import (
 )
 
 // Small files, short logs and early splits: whatever a cut can interrupt happens all the time.
-const storeConfig = `
+const storeConfig = cluster.SmallFiles + `
 log.level = "warn"
 [raftstore]
 raft-base-tick-interval = "20ms"
@@ -35,11 +35,6 @@ region-max-size = "400KB"
 region-split-size = "250KB"
 region-max-keys = 300
 region-split-keys = 200
-[rocksdb.defaultcf]
-write-buffer-size = "1MB"
-target-file-size-base = "64KB"
-level0-file-num-compaction-trigger = 2
-max-bytes-for-level-base = "1MB"
 [raft-engine]
 target-file-size = "1MB"
 `
@@ -60,8 +55,9 @@ type rig struct {
 	random  *rand.Rand
 	servers []*server
 	runs    int
-	seen    map[string]int // What was at stake, by kind of file.
-	deaf    *regexp.Regexp // Files whose syncs do not count; nil: all count.
+	seen    map[string]int      // What was at stake, by kind of file.
+	tables  *cluster.TableCount // Files created in recordings, and the most that a store restarted with.
+	deaf    *regexp.Regexp      // Files whose syncs do not count; nil: all count.
 }
 
 type server struct {
@@ -85,7 +81,7 @@ type recording struct {
 }
 
 func newRig(t *testing.T, bin, dir string, pds, stores int, seed int64) *rig {
-	r := &rig{t: t, dir: dir, random: rand.New(rand.NewSource(seed)), seen: map[string]int{}}
+	r := &rig{t: t, dir: dir, random: rand.New(rand.NewSource(seed)), seen: map[string]int{}, tables: &cluster.TableCount{}}
 	r.c = &cluster.Cluster{Opts: cluster.Options{Bin: bin, Dir: dir, StoreConfig: storeConfig, PDConfig: pdConfig,
 		PDs: pds, Stores: stores, Prepare: r.prepare}}
 	return r
@@ -128,6 +124,7 @@ func (r *rig) run(from state, body func(*recording) error) (*recording, error) {
 		if err := from.disks[i].Write(); err != nil {
 			return nil, err
 		}
+		r.tables.Peak = max(r.tables.Peak, len(s.p.TableFiles()))
 		r.record(s)
 	}
 	run.start = now()
@@ -155,10 +152,25 @@ func (r *rig) finish(run *recording, err error) (*recording, error) {
 		if r.deaf != nil {
 			records = deafen(records, r.deaf)
 		}
+		r.tables.Seen += tablesCreated(records)
 		run.journals = append(run.journals, records)
 		os.Remove(s.journal)
 	}
 	return run, err
+}
+
+// tablesCreated counts the table files in a recording, which has only files that were opened for writing.
+func tablesCreated(records []record) int {
+	paths := map[string]bool{}
+	for _, r := range records {
+		if r.kind != kOpen {
+			continue
+		}
+		if path, _, _ := strings.Cut(string(r.payload), "\x00"); strings.HasSuffix(path, ".sst") {
+			paths[path] = true
+		}
+	}
+	return len(paths)
 }
 
 // addStore lets one more store join within a run.
@@ -291,13 +303,25 @@ func (r *rig) verify(run *recording) (*clients, error) {
 }
 
 func (r *rig) check(ctx context.Context, c *clients, run *recording) error {
+	want, found := run.from.expect, Expect{}
+	some := map[string]Expected{}
+	for key, expected := range want.Raw { // In a random order.
+		if some[key] = expected; len(some) == 100 {
+			break
+		}
+	}
+	got, err := c.getEach(ctx, slices.Collect(maps.Keys(some))) // Before the scan opens every table file.
+	if err != nil {
+		return fmt.Errorf("it does not serve: %w %s", err, r.dead())
+	}
+	_, wrong := compare("get of key", some, got)
 	raw, etcd, err := c.readAll(ctx)
 	if err != nil {
 		return fmt.Errorf("it does not serve: %w %s", err, r.dead())
 	}
-	want, found := run.from.expect, Expect{}
-	var wrong, more []string
-	found.Raw, wrong = compare("key", want.Raw, raw)
+	var more []string
+	found.Raw, more = compare("key", want.Raw, raw)
+	wrong = append(wrong, more...)
 	found.Etcd, more = compare("PD's key", want.Etcd, etcd)
 	wrong = append(wrong, more...)
 	if found.Timestamp, err = c.timestamp(ctx); err != nil {

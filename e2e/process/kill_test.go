@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"e2e/process/cluster"
+	"e2e/process/dataset"
 
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/log"
 	"go.uber.org/zap"
 )
@@ -32,8 +34,9 @@ func TestMain(m *testing.M) {
 
 // TestKill kills a store, PD or everything at once, again and again, under load.  No acknowledged
 // write may be lost, no read may be stale, and the cluster must serve again after each restart.
+// The stores hold hundreds of table files, most of them closed after a restart.
 func TestKill(t *testing.T) {
-	c := start(t, 1, 3)
+	c := startWith(t, cluster.Options{PDs: 1, Stores: 3, StoreConfig: cluster.SmallFiles})
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for _, border := range []string{"register/1", "register/2/2"} { // Three regions, a group across two.
@@ -41,6 +44,17 @@ func TestKill(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	ballast, err := dataset.StartBallast(ctx, c, kvrpcpb.APIVersion_V1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		summary, err := ballast.Finish()
+		t.Log(summary)
+		if err != nil {
+			t.Error(err)
+		}
+	}()
 	killLoop(t, c, *rounds)
 }
 

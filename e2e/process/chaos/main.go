@@ -20,9 +20,11 @@ import (
 	"time"
 
 	"e2e/process/cluster"
+	"e2e/process/dataset"
 	"e2e/process/network"
 	"e2e/process/raw"
 
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/log"
 	"go.uber.org/zap"
 )
@@ -37,6 +39,8 @@ type run struct {
 	load    *load    // Unless transactional.
 	txns    *txnLoad // If so.
 	clocks  *clocks
+	ballast *dataset.Ballast // With small files.
+	tables  string           // Its summary.
 	splits  int
 	results []result
 	hold    time.Duration
@@ -56,6 +60,7 @@ func main() {
 	hold := flag.Duration("hold", 30*time.Second, "how long the scenario cut-store cuts the store off")
 	think := flag.Duration("think", 20*time.Millisecond, "mean pause of each client between operations")
 	patience := flag.Duration("patience", 2*time.Minute, "how long the cluster may take to be whole again; more where others take the processor")
+	smallFiles := flag.Bool("small-files", true, "tiny memtables, table files and caches, and enough data for hundreds of files (not with a scenario)")
 	out := flag.String("out", "chaos.html", "the page")
 	flag.Parse()
 	if *kind != "raw" && (*kind != "txn" || *scenario != "") {
@@ -71,7 +76,7 @@ func main() {
 	if err != nil {
 		fail(err)
 	}
-	r, err := start(*bin, dir, *stores, *seed, *think, *patience, *kind == "txn")
+	r, err := start(*bin, dir, *stores, *seed, *think, *patience, *kind == "txn", *smallFiles && *scenario == "")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "data and logs are in", dir)
 		fail(err)
@@ -112,7 +117,7 @@ func fail(err error) {
 }
 
 // start brings a cluster up, cuts it into regions and lets the load begin.
-func start(bin, dir string, stores int, seed int64, think, patience time.Duration, transactional bool) (*run, error) {
+func start(bin, dir string, stores int, seed int64, think, patience time.Duration, transactional, smallFiles bool) (*run, error) {
 	bin, err := filepath.Abs(bin)
 	if err != nil {
 		return nil, err
@@ -121,8 +126,11 @@ func start(bin, dir string, stores int, seed int64, think, patience time.Duratio
 		patience: patience, transactional: transactional}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
-	r.cluster, err = cluster.Start(ctx, cluster.Options{Bin: bin, Dir: dir, PDs: 3, Stores: stores,
-		Network: r.network, Faults: true})
+	options := cluster.Options{Bin: bin, Dir: dir, PDs: 3, Stores: stores, Network: r.network, Faults: true}
+	if smallFiles {
+		options.StoreConfig = cluster.SmallFiles
+	}
+	r.cluster, err = cluster.Start(ctx, options)
 	if err != nil {
 		return nil, err
 	}
@@ -130,6 +138,12 @@ func start(bin, dir string, stores int, seed int64, think, patience time.Duratio
 		if err := r.cluster.Split(ctx, r.border(groupKey(group))); err != nil {
 			return nil, err
 		}
+	}
+	if smallFiles {
+		if r.ballast, err = dataset.StartBallast(ctx, r.cluster, kvrpcpb.APIVersion_V1); err != nil {
+			return nil, err
+		}
+		r.record = newRecorder() // The run's time starts after the fill.
 	}
 	r.client, err = raw.New(r.cluster.PDAddrs(), attemptTimeout, r.record.met)
 	if err != nil {
@@ -156,6 +170,12 @@ func (r *run) finish() {
 		r.txns.stop()
 	} else {
 		r.load.stop()
+	}
+	if r.ballast != nil {
+		var err error
+		if r.tables, err = r.ballast.Finish(); err != nil {
+			r.record.violate("ballast: %v", err)
+		}
 	}
 	r.client.Close()
 	if err := r.cluster.Stop(); err != nil {

@@ -110,6 +110,9 @@ func (r *run) summary() bool {
 	if r.transactional {
 		fmt.Println(r.txns.summary())
 	}
+	if r.tables != "" {
+		fmt.Println(r.tables)
+	}
 	for _, f := range p.Faults {
 		fmt.Printf("  %-34s %3d  longest write gap %8s, median %8s; timestamps %8s\n", f.Kind, f.N, round(f.Writes), round(f.Median), round(f.Stamps))
 	}

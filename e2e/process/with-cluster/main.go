@@ -2,6 +2,8 @@
 // stops the cluster and returns the command's exit code.
 //
 //	with-cluster -bin build/release/bin -stores 3 -- go test ./kv/raw -pd=@PD
+//
+// With -small-files the command meets hundreds of table files and cold caches; see dataset.Ballast.
 package main
 
 import (
@@ -15,7 +17,9 @@ import (
 	"time"
 
 	"e2e/process/cluster"
+	"e2e/process/dataset"
 
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/tikv/client-go/v2/util/codec"
 )
 
@@ -27,11 +31,20 @@ func main() {
 	pdConfig := flag.String("pd-config", "", "TOML text for every PD member")
 	split := flag.String("split", "", "key to split the first region at, before the command")
 	keep := flag.String("keep", "", "folder for data and logs, kept; default: a temporary one, kept only on failure")
+	smallFiles := flag.Bool("small-files", false, "tiny memtables, table files and caches, and enough data for hundreds of files")
 	flag.Parse()
-	os.Exit(run(cluster.Options{Bin: *bin, PDs: *pds, Stores: *stores, StoreConfig: *config, PDConfig: *pdConfig}, *split, *keep))
+	dataset.SilenceClientLogs()
+	os.Exit(run(cluster.Options{Bin: *bin, PDs: *pds, Stores: *stores, StoreConfig: *config, PDConfig: *pdConfig}, *split, *keep, *smallFiles))
 }
 
-func run(o cluster.Options, split, keep string) int {
+func run(o cluster.Options, split, keep string, smallFiles bool) int {
+	api := kvrpcpb.APIVersion_V1
+	if strings.Contains(o.StoreConfig, "api-version = 2") {
+		api = kvrpcpb.APIVersion_V2
+	}
+	if smallFiles {
+		o.StoreConfig = cluster.SmallFiles + o.StoreConfig
+	}
 	var err error
 	if o.Bin, err = filepath.Abs(o.Bin); err != nil {
 		return fail(err)
@@ -46,16 +59,27 @@ func run(o cluster.Options, split, keep string) int {
 	c, err := cluster.Start(ctx, o)
 	defer c.Kill()
 	if err == nil && split != "" {
-		if strings.Contains(o.StoreConfig, "api-version = 2") {
+		if api == kvrpcpb.APIVersion_V2 {
 			// Region borders are encoded there, and a user's key begins with its keyspace.
 			split = string(codec.EncodeBytes(nil, []byte("r\x00\x00\x00"+split)))
 		}
 		err = c.Split(ctx, split)
 	}
+	var ballast *dataset.Ballast
+	if err == nil && smallFiles {
+		ballast, err = dataset.StartBallast(ctx, c, api)
+	}
 	if err != nil {
 		return fail(fmt.Errorf("%w; logs are in %s", err, o.Dir))
 	}
 	code := command(c.PDAddrs())
+	if ballast != nil {
+		summary, err := ballast.Finish()
+		fmt.Println("with-cluster:", summary)
+		if err != nil {
+			code = max(code, fail(err))
+		}
+	}
 	if err := c.Stop(); err != nil {
 		code = max(code, fail(err))
 	}
