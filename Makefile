@@ -42,6 +42,9 @@ test:  ## what CI runs: a short form of every kind of test
 test-long:  ## the long forms (PARTS='long-suites unit long-fuzz tsan no-unity', or some of them)
 	@e2e/phases $(PARTS)
 
+test-large: programs  ## 4 GiB in each of three stores through restarts, kills and deletes (ARGS='-size 128': MiB)
+	@$(TOOLS) && cd e2e/large && go test -count=1 -v -timeout 30m -bin=$(CURDIR)/build/$(BUILD)/bin $(ARGS)
+
 unit: build  ## the unit tests of that build
 	@ctest --preset $(BUILD) -L unit -j $(JOBS)
 
