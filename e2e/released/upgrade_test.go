@@ -1,0 +1,200 @@
+package released
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"e2e/process/cluster"
+	"e2e/process/dataset"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/stretchr/testify/require"
+	"github.com/tikv/client-go/v2/util/codec"
+)
+
+var oldBin = flag.String("old-bin", "", "folder of an older pd-server and tikv-server, for TestRollingUpgrade")
+
+// Short Raft logs make a store that was down for a few rounds catch up by snapshot.
+const upgradeStoreConfig = `raftstore.raft-log-gc-tick-interval = "200ms"
+raftstore.raft-log-gc-threshold = 10
+raftstore.raft-log-gc-count-limit = 20
+raftstore.pd-heartbeat-tick-interval = "1s"
+`
+
+// TestRollingUpgrade replaces the servers one at a time under load, PD first.  In between, old and
+// new servers take turns at leading, split regions and send each other snapshots.  One PD member and
+// one store also go back to the old version.  No request may fail.
+func TestRollingUpgrade(t *testing.T) {
+	if *oldBin == "" {
+		t.Skip("NOT TESTED: the rolling upgrade needs -old-bin=FOLDER with the binaries of an older release")
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Minute)
+	defer cancel()
+	older, newer := absolute(t, *oldBin), absolute(t, *bin)
+	c, err := cluster.Start(ctx, cluster.Options{Bin: older, Dir: scratch(t), PDs: 3, Stores: 3, NoKeyspaceSplit: true,
+		StoreConfig: StoreConfig(kvrpcpb.APIVersion_V2) + upgradeStoreConfig, PDConfig: "schedule.leader-schedule-limit = 0"})
+	defer c.Kill()
+	require.NoError(t, err)
+	u := startUpgrade(ctx, t, c)
+	defer u.stopLoad()
+
+	for _, servers := range [][]*cluster.Process{c.PDs, c.Stores} {
+		u.replace(servers[0], newer)
+		u.replace(servers[0], older)
+		for _, p := range servers {
+			u.replace(p, newer)
+		}
+	}
+	u.stopLoad()
+	require.NoError(t, context.Cause(u.ctx))
+	for _, p := range c.Stores {
+		require.NoError(t, c.LeadAll(ctx, p))
+		for _, table := range u.tables {
+			require.NoError(t, table.CheckGets(ctx, dataset.Span(0, table.Len())))
+			require.NoError(t, table.CheckScans(ctx, false))
+		}
+	}
+	for _, table := range u.tables {
+		t.Logf("%s: %d rows written", table.Name, table.Written.Load())
+		require.Zero(t, table.Retries.Load(), "failed %s writes", table.Name)
+	}
+	t.Logf("%d snapshots applied by restarted stores", u.snapshots)
+	require.Positive(t, u.snapshots)
+	require.NoError(t, c.Stop())
+}
+
+// upgrade is a cluster under a raw and a transactional load.
+type upgrade struct {
+	t         *testing.T
+	ctx       context.Context // Ends with the load's first error.
+	c         *cluster.Cluster
+	tables    []*dataset.Table
+	rounds    [2]atomic.Int64 // Of the load on each table.
+	splits    int
+	snapshots int
+	stopLoad  func()
+}
+
+const upgradeRows = 500
+
+func startUpgrade(ctx context.Context, t *testing.T, c *cluster.Cluster) *upgrade {
+	raw, err := dataset.NewRaw(c.PDAddrs(), kvrpcpb.APIVersion_V2)
+	require.NoError(t, err)
+	t.Cleanup(func() { raw.Close() })
+	txn, err := dataset.NewTxn(c.PDAddrs(), kvrpcpb.APIVersion_V2)
+	require.NoError(t, err)
+	t.Cleanup(func() { txn.Close() })
+
+	ctx, fail := context.WithCancelCause(ctx)
+	t.Cleanup(func() { fail(nil) })
+	sizes := func(random uint64) int { return int(random % 600) }
+	u := &upgrade{t: t, ctx: ctx, c: c, tables: []*dataset.Table{
+		dataset.NewTable("raw", raw, upgradeRows, sizes), dataset.NewTable("txn", txn, upgradeRows, sizes)}}
+	var stop atomic.Bool
+	var load sync.WaitGroup
+	for i, table := range u.tables {
+		load.Go(func() {
+			for ; !stop.Load() && ctx.Err() == nil; u.rounds[i].Add(1) {
+				if err := round(ctx, table); err != nil {
+					fail(err)
+				}
+				time.Sleep(20 * time.Millisecond)
+			}
+		})
+	}
+	u.stopLoad = func() { stop.Store(true); load.Wait() }
+	return u
+}
+
+// round writes in several ways and checks the result.  It leaves out compare-and-swap, whose result
+// is ambiguous when the client sends it again after a lost answer.
+func round(ctx context.Context, table *dataset.Table) error {
+	rows := rand.Perm(table.Len())
+	err := errors.Join(table.Put(ctx, rows[:20]), table.Delete(ctx, rows[20:23]))
+	if _, raw := table.Client.(*dataset.Raw); raw { // A transactional one could remove the locks of commits under way.
+		err = errors.Join(err, table.DeleteRange(ctx, rows[23], min(rows[23]+3, table.Len())))
+	}
+	err = errors.Join(err, table.CheckGets(ctx, rows[15:30]), table.CheckBatchGets(ctx, rows[:40]))
+	if rows[0]%10 == 0 {
+		err = errors.Join(err, table.CheckScans(ctx, rows[1]%2 == 0))
+	}
+	return err
+}
+
+func (u *upgrade) must(err error) {
+	u.t.Helper()
+	require.NoError(u.t, context.Cause(u.ctx), "the load")
+	require.NoError(u.t, err)
+}
+
+// progress waits for more rounds of both loads.
+func (u *upgrade) progress(rounds int64) {
+	u.t.Helper()
+	for i := range u.rounds {
+		goal := u.rounds[i].Load() + rounds
+		u.must(cluster.Poll(u.ctx, "the load", func() error {
+			if left := goal - u.rounds[i].Load(); left > 0 {
+				return fmt.Errorf("%d rounds left", left)
+			}
+			return nil
+		}))
+	}
+}
+
+// replace restarts a server with other binaries, then lets it and each of its peers lead.
+func (u *upgrade) replace(p *cluster.Process, bin string) {
+	u.t.Logf("%s gets %s", p.Name, bin)
+	u.must(p.Stop(time.Minute))
+	u.progress(60)
+	p.UseBinaries(bin)
+	u.must(u.c.StartStopped(u.ctx))
+	u.must(u.c.WaitReplicated(u.ctx, u.c.Stores))
+	if slices.Contains(u.c.PDs, p) {
+		for _, member := range u.c.PDs {
+			u.leadPD(member)
+			u.progress(5)
+		}
+		u.leadPD(p)
+	} else {
+		u.countSnapshots(p)
+		for _, store := range u.c.Stores {
+			u.must(u.c.LeadAll(u.ctx, store))
+			u.progress(5)
+		}
+		u.must(u.c.LeadAll(u.ctx, p))
+	}
+	u.split()
+	u.progress(5)
+}
+
+func (u *upgrade) countSnapshots(p *cluster.Process) {
+	applied, err := u.c.Metric(p, cluster.SnapshotsApplied)
+	u.must(err)
+	u.snapshots += int(applied)
+}
+
+func (u *upgrade) leadPD(p *cluster.Process) {
+	u.must(cluster.Poll(u.ctx, p.Name+" to lead", func() error {
+		err := CheckAnswer(u.c, "/pd/api/v1/leader", fmt.Appendf(nil, `{"name":%q}`, p.Name))
+		if err != nil {
+			err = errors.Join(err, u.c.Admin("POST", "/pd/api/v1/leader/transfer/"+p.Name, "", nil))
+		}
+		return err
+	}))
+}
+
+// split splits the two tables in turn.
+func (u *upgrade) split() {
+	u.splits++
+	keyspace := []string{"r\x00\x00\x00", "x\x00\x00\x00"}[u.splits%2]
+	key := append([]byte(keyspace), u.tables[u.splits%2].Key(u.splits*upgradeRows/11)...)
+	u.must(u.c.Split(u.ctx, string(codec.EncodeBytes(nil, key))))
+}

@@ -1,0 +1,162 @@
+// Write makes the samples of stored data that ../sample_test.go opens, one per API version.
+//
+//	go run ./released/write -bin FOLDER -commit d3736cc -out released/testdata/format-1
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"e2e/process/cluster"
+	"e2e/process/dataset"
+	"e2e/released"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+)
+
+func main() {
+	bin := flag.String("bin", "", "folder of the pd-server and tikv-server that write the samples")
+	commit := flag.String("commit", "", "the commit that they were built from")
+	out := flag.String("out", "", "folder for the archives; created")
+	flag.Parse()
+	if *bin == "" || *commit == "" || *out == "" {
+		flag.Usage()
+		os.Exit(2)
+	}
+	dataset.SilenceClientLogs()
+	for _, api := range []kvrpcpb.APIVersion{kvrpcpb.APIVersion_V1, kvrpcpb.APIVersion_V1TTL, kvrpcpb.APIVersion_V2} {
+		archive := filepath.Join(*out, strings.ToLower(api.String())+".tar.gz")
+		if err := writeSample(*bin, archive, released.Manifest{Commit: *commit, API: api}); err != nil {
+			fmt.Fprintf(os.Stderr, "%s: %v\n", archive, err)
+			os.Exit(1)
+		}
+		fmt.Println("wrote", archive)
+	}
+}
+
+// writer fills one cluster, and records in the manifest what it must hold.
+type writer struct {
+	released.Manifest
+	c   *cluster.Cluster
+	raw *dataset.Raw
+	txn *dataset.Txn // nil if the API version has no transactions.
+
+	walSizes map[string]int64 // By path; see markWALs.
+}
+
+// The Raft logs are truncated all the time at first.
+const storeConfig = `raft-engine.target-file-size = "1MiB"
+raftstore.raft-log-gc-tick-interval = "100ms"
+raftstore.raft-log-gc-threshold = 5
+raftstore.pd-heartbeat-tick-interval = "1s"
+`
+
+func writeSample(bin, archive string, manifest released.Manifest) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	defer cancel()
+	bin, err := filepath.Abs(bin)
+	if err != nil {
+		return err
+	}
+	// Servers store their data folder's path, so it must not tell anything about this machine.
+	dir, err := os.MkdirTemp("/tmp", "sample-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	c, err := cluster.Start(ctx, cluster.Options{Bin: bin, Dir: dir, PDs: 1, Stores: 3, NoKeyspaceSplit: true,
+		StoreConfig: released.StoreConfig(manifest.API) + storeConfig})
+	defer c.Kill()
+	if err != nil {
+		return err
+	}
+	w := &writer{Manifest: manifest, c: c}
+	defer w.disconnect()
+	for n, step := range []func(context.Context) error{
+		w.configurePD,
+		w.connect,
+		w.split(released.RawPrefix+"10", released.TxnPrefix, released.TxnPrefix+"10"),
+		w.writeBottomLevel,
+		w.collectGarbage,
+		w.writeLayer("level0"),
+		w.restart, // Flushes the memtables.
+		w.writeLayer("wal"),
+		w.leaveThirdStoreBehind,
+		w.markWALs,
+		w.writeLayer("raftlog"),
+		w.recordLocks,
+		w.writeEtcd,
+		w.killStores,
+		w.recordPD,
+	} {
+		if err := step(ctx); err != nil {
+			return fmt.Errorf("step %d: %w", n+1, err)
+		}
+	}
+	c.Kill()
+	return w.pack(archive)
+}
+
+func (w *writer) connect(context.Context) (err error) {
+	if w.raw, err = dataset.NewRaw(w.c.PDAddrs(), w.API); err != nil || w.API == kvrpcpb.APIVersion_V1TTL {
+		return err
+	}
+	if w.Txn == nil {
+		w.Txn = &released.Transactions{}
+	}
+	w.txn, err = dataset.NewTxn(w.c.PDAddrs(), w.API)
+	return err
+}
+
+func (w *writer) disconnect() {
+	if w.raw != nil {
+		w.raw.Close()
+	}
+	if w.txn != nil {
+		w.txn.Close()
+	}
+	w.raw, w.txn = nil, nil
+}
+
+// writeLayer writes every kind of record once more, and changes some older rows.
+func (w *writer) writeLayer(name string) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if err := w.writeRawLayer(ctx, name); err != nil || w.txn == nil {
+			return err
+		}
+		return w.writeTxnLayer(ctx, name)
+	}
+}
+
+// text is a value that names its key and its write.
+func text(key, write string, length int) *string {
+	value := strings.Repeat(key+"@"+write+" ", length/4+1)[:length]
+	return &value
+}
+
+// lengths has values on both sides of the limit for short values, and one larger than a block.
+var lengths = []int{30, 255, 256, 20_000}
+
+func (w *writer) pack(archive string) error {
+	manifest, err := json.MarshalIndent(w.Manifest, "", " ")
+	if err != nil {
+		return err
+	}
+	if err := os.WriteFile(filepath.Join(w.c.Opts.Dir, released.ManifestFile), manifest, 0o644); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(archive), 0o755); err != nil {
+		return err
+	}
+	names := []string{released.ManifestFile}
+	for _, p := range append(w.c.PDs, w.c.Stores...) {
+		names = append(names, p.Name+"/data")
+	}
+	return released.Pack(archive, w.c.Opts.Dir, names)
+}
