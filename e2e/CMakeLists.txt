@@ -32,7 +32,7 @@ set_tests_properties(e2e_tidy_rules PROPERTIES LABELS e2e TIMEOUT 60)
 
 tikv_e2e(NAME wire DIR wire TIMEOUT 300 COMMAND go test -count=1 ./...)
 tikv_e2e(NAME history DIR . TIMEOUT 300
-  COMMAND go test -count=1 ./process/history ./process/network ./process/raw ./process/chaos)
+  COMMAND go test -count=1 ./process/history ./process/network ./process/raw ./process/chaos ./process/dataset)
 
 # Black-box suites that the originals pass: PD.
 # Left out are cases of what is not built: changes of placement rules and of region labels.
@@ -48,12 +48,13 @@ add_test(NAME e2e_build_with_cluster COMMAND ${WITH_CLUSTER}
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/process)
 set_tests_properties(e2e_build_with_cluster PROPERTIES LABELS e2e FIXTURES_SETUP with_cluster)
 
+# SMALL_FILES: tiny memtables and caches, and hundreds of table files.
 function(tikv_e2e_cluster)
-  cmake_parse_arguments(A "" "NAME;DIR;TIMEOUT;STORES;CONFIG;PD_CONFIG;SPLIT" "COMMAND" ${ARGN})
+  cmake_parse_arguments(A "SMALL_FILES" "NAME;DIR;TIMEOUT;STORES;CONFIG;PD_CONFIG;SPLIT" "COMMAND" ${ARGN})
   tikv_e2e(NAME ${A_NAME} DIR ${A_DIR} TIMEOUT ${A_TIMEOUT}
     COMMAND ${CMAKE_BINARY_DIR}/with-cluster -bin ${E2E_BIN} -stores ${A_STORES}
             "-store-config=${A_CONFIG}" "-pd-config=${A_PD_CONFIG}" "-split=${A_SPLIT}"
-            -- ${A_COMMAND})
+            -small-files=${A_SMALL_FILES} -- ${A_COMMAND})
   set_tests_properties(e2e_${A_NAME} PROPERTIES FIXTURES_REQUIRED with_cluster)
 endfunction()
 
@@ -61,25 +62,25 @@ endfunction()
 set(UNBUILT "TestFlush|TestPipelined|TestFlashback|TestSafeTS|TestFollowerRead|TestMerge|TestDebug/ScanMvcc")
 # Some cases split regions and then ask the leader or a follower that they knew, so PD leaves leaders
 # where they are.
-tikv_e2e_cluster(NAME kv_raw DIR conformance TIMEOUT 600 STORES 3
+tikv_e2e_cluster(NAME kv_raw DIR conformance TIMEOUT 600 STORES 3 SMALL_FILES
   PD_CONFIG "schedule.leader-schedule-limit = 0"
   COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/raw ./kv/batch ./kv/debug -better
           -pd=@PD)
-tikv_e2e_cluster(NAME kv_region DIR conformance TIMEOUT 600 STORES 3
+tikv_e2e_cluster(NAME kv_region DIR conformance TIMEOUT 600 STORES 3 SMALL_FILES
   PD_CONFIG "schedule.leader-schedule-limit = 0"
   COMMAND go test -count=1 -skip ${UNBUILT} ./kv/region -better -pd=@PD)
-tikv_e2e_cluster(NAME kv_txn DIR conformance TIMEOUT 600 STORES 3
+tikv_e2e_cluster(NAME kv_txn DIR conformance TIMEOUT 600 STORES 3 SMALL_FILES
   PD_CONFIG "schedule.leader-schedule-limit = 0"
   COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/txn ./kv/pessimistic ./kv/client -better -pd=@PD)
-tikv_e2e_cluster(NAME kv_raw_v1ttl DIR conformance TIMEOUT 600 STORES 1
+tikv_e2e_cluster(NAME kv_raw_v1ttl DIR conformance TIMEOUT 600 STORES 1 SMALL_FILES
   CONFIG "storage.enable-ttl = true"
   COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/raw ./kv/batch ./kv/debug -better
           -api=v1ttl -pd=@PD)
-tikv_e2e_cluster(NAME kv_raw_v2 DIR conformance TIMEOUT 600 STORES 1
+tikv_e2e_cluster(NAME kv_raw_v2 DIR conformance TIMEOUT 600 STORES 1 SMALL_FILES
   CONFIG "storage.enable-ttl = true\nstorage.api-version = 2"
   COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/raw ./kv/batch ./kv/debug -better
           -api=v2 -pd=@PD)
-tikv_e2e_cluster(NAME kv_bad DIR conformance TIMEOUT 300 STORES 3
+tikv_e2e_cluster(NAME kv_bad DIR conformance TIMEOUT 300 STORES 3 SMALL_FILES
   PD_CONFIG "schedule.leader-schedule-limit = 0"
   COMMAND go test -count=1 ./kv/bad -better -pd=@PD)
 # Faults that stores once had.  Left out: a GC pass still reads regions that have no garbage.
@@ -119,6 +120,10 @@ tikv_e2e(NAME chaos_txn DIR . TIMEOUT 600
   COMMAND ${CHAOS} -load txn -minutes 1 -out ${CMAKE_BINARY_DIR}/chaos-txn.html)
 tikv_e2e(NAME chaos LONG DIR . TIMEOUT 1200 COMMAND ${CHAOS} -minutes 10 -out ${CMAKE_BINARY_DIR}/chaos.html)
 tikv_e2e(NAME gc DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestGarbage . -bin=${E2E_BIN})
+# Deleted data gives its space back; tikv-ctl compact.
+tikv_e2e(NAME space DIR process TIMEOUT 400 COMMAND go test -count=1 -v -run TestSpace . -bin=${E2E_BIN})
+# Data that released versions wrote.
+tikv_e2e(NAME released DIR released TIMEOUT 400 COMMAND go test -count=1 -v -parallel 4 . -bin=${E2E_BIN})
 tikv_e2e(NAME tls DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestTLS . -bin=${E2E_BIN})
 tikv_e2e(NAME config DIR process TIMEOUT 300
   COMMAND go test -count=1 -run "TestConfig|TestStoreSignals|TestStoreRemoved" . -bin=${E2E_BIN})
