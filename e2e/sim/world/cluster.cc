@@ -283,7 +283,8 @@ std::string Cluster::Unsettled() {
       if (voters != plan_.options.replicas || voters != peers) {
         return fmt::format("region {} has {} voters among {} replicas", id, voters, peers);
       }
-      if (region->leader.id() == 0) return fmt::format("region {} has no leader", id);
+      // Until its first heartbeat, the leader of a new region is only PD's guess.
+      if (!region->reported) return fmt::format("region {} has no leader", id);
       for (const metapb::Peer& peer : region->pending_peers) {
         const pd::StoreInfo* store = state.stores.Find(StoreId(peer.store_id()));
         if (store != nullptr && IsLost(store->meta.address())) continue;
