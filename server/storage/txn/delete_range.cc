@@ -1,4 +1,5 @@
 // Drops all versions and locks of a range that no transaction uses any more.
+#include "lib/base/memcomparable.h"
 #include "server/storage/txn/command.h"
 
 namespace tikv::server {
@@ -10,7 +11,7 @@ Plan PlanOf(const kvrpcpb::DeleteRangeRequest& request) {
 Refusal Execute(const kvrpcpb::DeleteRangeRequest& request, Scope* scope,
                 kvrpcpb::DeleteRangeResponse*) {
   KeySpan span = scope->span;
-  if (span.upper.empty()) span.upper = scope->reader.limits().EndOfKeys();
+  if (span.upper.empty()) span.upper = EncodeMemcomparable(scope->reader.limits().EndOfKeys());
   if (span.lower >= span.upper) {
     scope->reader.Fail(
         RegionError::FromMessage("invalid delete range command: start_key >= end_key"));
