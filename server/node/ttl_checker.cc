@@ -25,6 +25,7 @@ TtlChecker::TtlChecker(engine::KvEngine* engine, const RaftStoreStats* regions, 
 
 void TtlChecker::SetInterval(Duration interval) {
   timers_->Post([this, interval] {
+    if (interval == interval_) return;  // A change of another setting must not postpone it.
     interval_ = interval;
     interval_gauge_.Set(std::chrono::duration<double, std::milli>(interval).count());
     Wait();

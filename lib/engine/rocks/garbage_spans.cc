@@ -48,7 +48,7 @@ class SpanBuilder {
     if (span_.entries == 0) span_.range.begin = key;
     span_.range.end = key;
     span_.bytes += bytes;
-    expiries_.push_back(expires_at);
+    if (expires_at != 0) expiries_.emplace_back(expires_at, bytes);
     gap_ = 0;
     if (++span_.entries == max_entries_) Close();
   }
@@ -62,9 +62,7 @@ class SpanBuilder {
     if (span_.entries == 0) return;
     if (span_.entries >= kShortSpan || span_.bytes >= kShortSpanBytes ||
         ++short_spans_ <= kMaxShortSpans) {
-      const auto median = expiries_.begin() + static_cast<ptrdiff_t>(expiries_.size() / 2);
-      std::ranges::nth_element(expiries_, median);
-      span_.expires_at = *median;
+      span_.expires_at = WhenAQuarterHasExpired();
       span_.range.end.push_back('\0');
       EncodeSpan(span_, out_);
     }
@@ -73,6 +71,15 @@ class SpanBuilder {
   }
 
  private:
+  uint64_t WhenAQuarterHasExpired() {
+    std::ranges::sort(expiries_);
+    uint64_t expired = 0;
+    for (const auto& [expires_at, bytes] : expiries_) {
+      if ((expired += bytes) * 4 >= span_.bytes) return expires_at;
+    }
+    return 0;
+  }
+
   static constexpr uint64_t kMaxGap = 16;
   static constexpr uint64_t kShortSpan = 64, kShortSpanBytes = 256 << 10;
   static constexpr uint64_t kMaxShortSpans = 4;
@@ -80,7 +87,7 @@ class SpanBuilder {
   const uint64_t max_entries_;
   std::string* const out_;
   GarbageSpan span_;
-  std::vector<uint64_t> expiries_;
+  std::vector<std::pair<uint64_t, uint64_t>> expiries_;  // Time and bytes.
   uint64_t gap_ = 0;
   uint64_t short_spans_ = 0;
 };

@@ -27,7 +27,7 @@ struct GarbageSpan {
   KeyRange range;
   uint64_t entries = 0;
   uint64_t bytes = 0;       // Of their keys and values.
-  uint64_t expires_at = 0;  // Unix seconds at which half of them have expired; 0 for tombstones.
+  uint64_t expires_at = 0;  // Unix seconds; a quarter of the bytes has expired.  0 for tombstones.
 };
 
 // Records the spans of every file that RocksDB writes.  `filter` tells when values expire.

@@ -37,6 +37,20 @@ class TombstoneCounter {
   const uint64_t start_ = Total();
 };
 
+// What a scan has met.
+struct Census {
+  uint64_t dead = 0, live = 0, live_bytes = 0;
+
+  bool DenseByCount() const { return dead > 0 && dead * kMaxRewriteRatio >= live; }
+
+  // Of compacting the range, which takes `stored` bytes in files; 0 if its garbage is sparse.
+  uint64_t Gain(uint64_t stored) const {
+    const uint64_t dead_bytes = stored - std::min(stored, live_bytes);  // More, if compressed.
+    if (!DenseByCount()) return dead_bytes * kMaxRewriteRatio >= stored ? dead_bytes : 0;
+    return std::max(dead_bytes, stored / (dead + live) * dead) + dead * kDeadEntryCost;
+  }
+};
+
 // Null if a compaction has deleted the file.
 absl::StatusOr<std::shared_ptr<const rocksdb::TableProperties>> ReadTableProperties(
     const std::string& path) {
@@ -68,7 +82,10 @@ absl::Status Reclaimer::BeginPass(uint64_t now, bool expiring) {
   if (!std::exchange(indexed_, true)) IndexExistingFiles();
   const uint64_t sequence = db_->GetLatestSequenceNumber();
   const bool idle = std::exchange(sequence_, sequence) == sequence;
-  if (!MemtablesHoldGarbage(expiring)) {
+  // Without compactions, our flushes would pile up in level 0.
+  const bool may_flush = std::ranges::none_of(
+      kAllCfs, [&](Cf cf) { return db_->GetOptions(Handle(cf)).disable_auto_compactions; });
+  if (!may_flush || !MemtablesHoldGarbage(expiring)) {
     unflushed_since_.reset();
   } else if (idle || now >= unflushed_since_.value_or(now) + kMaxFlushDelay) {
     range_deleted_ = false;  // Before the flush, so that none is missed.
@@ -134,30 +151,38 @@ absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::Measure(
   const uint64_t stored = FileBytes(cf, span.range.begin, span.range.end);
   if (span.kind == GarbageSpan::Kind::kRangeTombstones) return Candidate{span.range, stored};
   if (span.bytes * kMaxRewriteRatio < stored) return std::nullopt;
-  return Candidate{span.range, (span.bytes + span.entries * kDeadEntryCost) / 2};
+  // Between a quarter and all of it has expired.  Counting less would keep files of large values.
+  return Candidate{span.range, span.bytes + span.entries * kDeadEntryCost / 4};
 }
 
-// Scans the range as a client would, for as long as tombstones are frequent.
+// Scans the range as a client would, for as long as a tenth of its entries or bytes are dead.
 absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::MeasureTombstones(
     Cf cf, const KeyRange& range) const {
-  constexpr uint64_t kLeadingLiveKeys = 16;
+  constexpr uint64_t kEntryOverhead = 16;  // What a file spends on an entry beside key and value.
   const TombstoneCounter tombstones;
   const auto it =
       engine_->NewIterator(cf, {.lower = range.begin, .upper = range.end, .fill_cache = false});
-  Candidate dense{.range = {range.begin, ""}};
-  uint64_t dead = 0, live = 0;
-  for (it->SeekToFirst();; it->Next(), ++live) {
-    if (tombstones.count() > dead) {
-      dead = tombstones.count();
-      dense.range.end = it->Valid() ? it->key() : range.end;
+  Census seen, upto_last_tombstone;
+  std::string end;
+  uint64_t next_check = 16;
+  for (it->SeekToFirst();; it->Next()) {
+    if (tombstones.count() > seen.dead) {
+      seen.dead = tombstones.count();
+      upto_last_tombstone = seen;
+      end = it->Valid() ? it->key() : range.end;
     }
-    if (!it->Valid() || live > kLeadingLiveKeys + dead * kMaxRewriteRatio) break;
+    if (!it->Valid()) break;
+    if (seen.live >= next_check && !seen.DenseByCount()) {
+      if (seen.Gain(FileBytes(cf, range.begin, it->key())) == 0) break;
+      next_check = 2 * seen.live;
+    }
+    ++seen.live;
+    seen.live_bytes += it->key().size() + it->value().size() + kEntryOverhead;
   }
   RETURN_IF_ERROR(it->status());
-  if (dead == 0 || dead * kMaxRewriteRatio < live) return std::nullopt;
-  const uint64_t stored = FileBytes(cf, dense.range.begin, dense.range.end);
-  dense.gain = stored / (dead + live) * dead + dead * kDeadEntryCost;
-  return dense;
+  const uint64_t gain = upto_last_tombstone.Gain(FileBytes(cf, range.begin, end));
+  if (gain == 0) return std::nullopt;
+  return Candidate{{range.begin, std::move(end)}, gain};
 }
 
 // `candidates` are ordered by their first key.
@@ -176,7 +201,7 @@ std::vector<KeyRange> Reclaimer::ChooseRanges(Cf cf,
   }
   // Even the smallest compaction rewrites whole files, in several levels.
   const uint64_t overhead =
-      std::min(4 * file_bytes, Property(cf, rocksdb::DB::Properties::kLiveSstFilesSize));
+      std::min(2 * file_bytes, Property(cf, rocksdb::DB::Properties::kLiveSstFilesSize));
   std::vector<KeyRange> ranges;
   for (Candidate& candidate : joined) {
     const uint64_t cost = overhead + FileBytes(cf, candidate.range.begin, candidate.range.end);

@@ -7,15 +7,16 @@ namespace {
 
 constexpr int kStored = 10'000;
 
-// The keys from kFirstExpiring on expire at time 1000.
+// The keys from kFirstExpiring on expire at time 1000, but for those with tiny values: at 2000.
 class ExpiringTail final : public CompactionFilterFactory {
  public:
   static constexpr int kFirstExpiring = 4'000;
 
   explicit ExpiringTail(const uint64_t* now) : now_(now) {}
 
-  uint64_t ExpiresAt(std::string_view key, std::string_view) const override {
-    return std::stoi(std::string(key.substr(1))) >= kFirstExpiring ? 1'000 : 0;
+  uint64_t ExpiresAt(std::string_view key, std::string_view value) const override {
+    if (std::stoi(std::string(key.substr(1))) < kFirstExpiring) return 0;
+    return value.size() < 10 ? 2'000 : 1'000;
   }
   std::unique_ptr<CompactionFilter> NewFilter() override { return std::make_unique<Filter>(this); }
 
@@ -52,6 +53,11 @@ class ReclaimerTest : public TableFilesFixture {
   // As on an idle store: the first pass still sees the last writes.
   void Settle() {
     for (int i = 0; i < 3; ++i) Pass();
+  }
+  static std::string Incompressible(int rows) {
+    std::string value;
+    for (int i = 0; i < rows; ++i) value += Value(i);
+    return value;
   }
   uint64_t Bytes() const { return Stat("live-sst-files-size/default"); }
   double ShareLeft() const { return static_cast<double>(Bytes()) / full_bytes_; }
@@ -106,6 +112,17 @@ TEST_F(ReclaimerTest, FindsADenseRangeAmongStrayDeletions) {
   DeleteEach(5'000, 6'000);
   Settle();
   EXPECT_LT(SkippedByAScan(), 10u);
+}
+
+TEST_F(ReclaimerTest, FreesLargeValuesAmongManySmallOnes) {
+  WriteBatch large;
+  for (int i = 0; i < kStored; i += 50) large.Put(kCf, Key(i), Incompressible(40));
+  Write(std::move(large));
+  ASSERT_TRUE(db_->CompactRange(kCf, "", "").ok());
+  ASSERT_GT(ShareLeft(), 1.7);
+  DeleteEach(0, kStored, 50);
+  Settle();
+  EXPECT_LT(ShareLeft(), 1.05);
 }
 
 TEST_F(ReclaimerTest, LeavesSparseDeletionsAlone) {
@@ -167,9 +184,10 @@ TEST_F(ReclaimerTest, RespectsDisabledCompactions) {
   DeleteRange(0, 8'000);
   Settle();
   EXPECT_EQ(compactions_, 0);
+  EXPECT_EQ(Stat("num-files-at-level0/default"), 0u);
   cf_options().disable_auto_compactions = false;
   ASSERT_TRUE(db_->Reconfigure(options_).ok());
-  Pass();
+  Settle();
   EXPECT_NEAR(ShareLeft(), 0.2, 0.03);
 }
 
@@ -185,6 +203,21 @@ TEST_F(ReclaimerTest, FreesValuesOnceTheyHaveExpired) {
   Settle();
   EXPECT_NEAR(ShareLeft(), 0.4, 0.03);
   EXPECT_EQ(Scan().keys.size(), size_t{ExpiringTail::kFirstExpiring});
+}
+
+TEST_F(ReclaimerTest, FreesLargeExpiredValuesAmongSmallOnesThatLiveLonger) {
+  options_.filters[static_cast<size_t>(kCf)] = std::make_shared<ExpiringTail>(&now_);
+  Open();
+  WriteBatch batch;
+  for (int i = 0; i < 1'000; ++i) {
+    batch.Put(kCf, Key(kStored + i), i % 4 == 0 ? Incompressible(40) : "tiny");
+  }
+  Write(std::move(batch));
+  Settle();
+  ASSERT_GT(ShareLeft(), 1.8);
+  now_ = 1'000;
+  Settle();
+  EXPECT_EQ(Scan({.lower = Key(kStored)}).keys.size(), 750u);
 }
 
 TEST(GarbageSpansOf, IgnoresAPropertyThatIsCutOff) {
