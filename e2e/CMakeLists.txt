@@ -58,7 +58,7 @@ function(tikv_e2e_cluster)
   set_tests_properties(e2e_${A_NAME} PROPERTIES FIXTURES_REQUIRED with_cluster)
 endfunction()
 
-# Cases about what is not built (README.md, "State").
+# Cases about what is not built (docs/compatibility.md).
 set(UNBUILT "TestFlush|TestPipelined|TestFlashback|TestSafeTS|TestFollowerRead|TestMerge|TestDebug/ScanMvcc")
 # Some cases split regions and then ask the leader or a follower that they knew, so PD leaves leaders
 # where they are.

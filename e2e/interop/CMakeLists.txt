@@ -25,7 +25,7 @@ string(JOIN "\n" SMALL_REGIONS
 tikv_e2e_cluster(NAME juicefs DIR juicefs TIMEOUT 900 STORES 3 CONFIG "${SMALL_REGIONS}"
   COMMAND ./run @PD -v)
 
-# The top-level README.md, by copy and paste.
+# The examples of docs/clients.md, by copy and paste.
 tikv_e2e_cluster(NAME readme DIR readme TIMEOUT 1200 STORES 1
   COMMAND ./readme.py --pd @PD --build ${CMAKE_BINARY_DIR})
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Does what README.md tells a newcomer, language by language, against a running cluster.
+"""Does what docs/clients.md tells a newcomer, language by language, against a running cluster.
 
     readme.py --pd ADDRESS --build build/release [LANGUAGE...]
 
-A section of "Connect a program" holds files (a line with the name in backquotes, then the block)
+Each section of that page holds files (a line with the name in backquotes, then the block)
 and `sh` blocks.  They are carried out in order in an empty folder; an `sh` block before the first
 file belongs to this repository.  Each example must print the line "world".
 """
@@ -21,10 +21,9 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 BLOCK = re.compile(r"(?:^`(?P<file>[^`]+)`:\n\n)?^```(?P<kind>\w+)\n(?P<text>.*?)^```$", re.M | re.S)
 
 
-def sections(readme):
+def sections(page):
     """Yields (language, [(file name or None, kind, text)])."""
-    chapter = readme.split("\n## Connect a program\n")[1].split("\n## ")[0]
-    for section in chapter.split("\n### ")[1:]:
+    for section in page.split("\n## ")[1:]:
         language, body = section.split("\n", 1)
         yield language, [m.group("file", "kind", "text") for m in BLOCK.finditer(body)]
 
@@ -61,9 +60,9 @@ def main():
     cache = os.environ.get("TIKV_CACHE_DIR") or f"{user_cache}/tikv-cpp"
     env = dict(os.environ, CARGO_TARGET_DIR=f"{cache}/interop/cargo",
                CARGO_PROFILE_DEV_DEBUG="false", CARGO_INCREMENTAL="0")
-    found, failed = list(sections((ROOT / "README.md").read_text())), 0
+    found, failed = list(sections((ROOT / "docs/clients.md").read_text())), 0
     if [name for name, _ in found] != ["Go", "Java", "Python", "Rust", "C++"]:
-        sys.exit(f"README.md has examples for {[name for name, _ in found]}")
+        sys.exit(f"docs/clients.md has examples for {[name for name, _ in found]}")
     for language, blocks in found:
         if args.languages and language not in args.languages:
             continue
