@@ -167,7 +167,9 @@ absl::Status StoreNode::Process::Serve() {
                                                 pd_strand.get(),
                                                 log,
                                                 &registry,
-                                                {}},
+                                                {},
+                                                // A removed store keeps running, the harder case.
+                                                [] {}},
                    store, kFolder, /*capacity=*/0,
                    node->options_.raftstore.store_heartbeat_interval);
   RETURN_IF_ERROR(regions->Start());
