@@ -84,7 +84,13 @@ var ofServers = []fault{
 		if err != nil {
 			return nil, err
 		}
-		if _, err := p.Fault("fail sync * EIO times=1"); err != nil {
+		// RocksDB probes each new file with a sync_file_range and ignores the result.  With small files
+		// that call would often take the one failure, and the store would rightly go on.
+		files := "*"
+		if r.ballast != nil {
+			files = "*.raftlog"
+		}
+		if _, err := p.Fault("fail sync %s EIO times=1", files); err != nil {
 			return nil, err
 		}
 		return func() error {
