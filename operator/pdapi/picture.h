@@ -56,6 +56,7 @@ struct Picture {
   std::map<uint64_t, int64_t> down_peers;  // By store: regions with a replica there that is down.
   int64_t max_replicas = 0;
   std::vector<std::string> location_labels;
+  bool strictly_match_label = false;
   std::optional<Maintenance> maintenance;
   absl::Duration max_store_down = absl::Minutes(30);  // A store away for longer is Down.
 };

@@ -60,10 +60,12 @@ struct ConfigAnswer {
   struct Replication {
     int64_t max_replicas = 0;
     std::string location_labels;
+    std::string strictly_match_label;
     template <class F>
     void Fields(F& f) {
       f("max-replicas", max_replicas);
       f("location-labels", location_labels);
+      f("strictly-match-label", strictly_match_label);
     }
   } replication;
   struct Schedule {
@@ -244,6 +246,7 @@ absl::Status ReadHealth(const Json& json, Picture* picture) {
 absl::Status ReadConfig(const Json& json, Picture* picture) {
   ASSIGN_OR_RETURN(const auto answer, api::FromJson<ConfigAnswer>(json, "config"));
   picture->max_replicas = answer.replication.max_replicas;
+  picture->strictly_match_label = answer.replication.strictly_match_label == "true";
   picture->max_store_down = answer.schedule.max_store_down;
   for (const absl::string_view label :
        absl::StrSplit(answer.replication.location_labels, ',', absl::SkipEmpty())) {

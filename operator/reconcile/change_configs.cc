@@ -102,20 +102,46 @@ void Compare(Pass& pass, Instance* instance) {
   }
 }
 
+// Takes out of `shared` what PD must not be sent, and returns what the user should know about it.
+std::string Withhold(const Pass& pass, const spec::Settings& given, spec::Settings* shared) {
+  // An older PD refuses this key, and a refused request is not repeated.
+  if (std::ranges::any_of(pass.members, [](const Member& m) { return m.outdated(); })) {
+    shared->erase("label-property.reject-leader");
+  }
+  std::string warning;
+  const auto strict = shared->find("replication.strictly-match-label");
+  if (strict != shared->end() && strict->second != false && !pass.cluster.spec.topology.empty()) {
+    shared->erase(strict);
+    warning =
+        "replication.strictly-match-label is ignored: the operator labels stores from "
+        "spec.topology after they have registered. ";
+  }
+  if (given.contains("schedule.schedulers")) {
+    warning += "schedule.schedulers only applies to a new cluster: use /pd/api/v1/schedulers. ";
+  }
+  if (!warning.empty()) warning.pop_back();
+  return warning;
+}
+
 // Settings that PD keeps for all of its members: it is told once.
 void ChangeShared(Pass& pass, Group* group) {
-  spec::Settings all = spec::ReadSettings(group->spec.instance.config);
-  const spec::Settings shared = spec::TakeSharedByPd(&all);
+  const spec::Settings given = spec::ReadSettings(group->spec.instance.config);
+  spec::Settings own = given;
+  spec::Settings shared = spec::TakeSharedByPd(&own);
+  const std::string warning = Withhold(pass, given, &shared);
   api::LiveConfig& config = group->status.config;
   Hear(pass, group->meta.name, &config);
-  if (shared.empty()) {
+  if (shared.empty() && warning.empty()) {
     config = {};  // PD keeps what it has.
     return;
   }
   const std::string body = api::Json(shared).dump();
-  const std::string wanted = spec::HashOf(body);
+  const std::string wanted = spec::HashOf(body + warning);
   if (config.taken == wanted) return Forgive(&config);
   if (config.refused == wanted) return pass.Block("ConfigRefused", config.why);
+  if (config.asked != wanted && !warning.empty()) {
+    pass.Do(Event{api::RefTo(pass.cluster), true, "SettingIgnored", warning});
+  }
   config.asked = wanted;
   pass.Do(Configure{group->meta.name, wanted,
                     fmt::format("{}://{}/pd/api/v1/config", spec::SchemeOf(pass.cluster),

@@ -315,6 +315,26 @@ TEST(Config, ChangesWithoutARestartWhereItCan) {
   EXPECT_EQ(Uids(world), before);
 }
 
+TEST(Config, ThatWouldLockOutNewStoresIsWithheld) {
+  World world(kThree);
+  ASSERT_TRUE(world.Settle());
+  const std::string before = Uids(world);
+  world.EditSpec(
+      R"({"pd": {"config": "replication.strictly-match-label = true\nschedule.leader-schedule-limit = 8"}})");
+  ASSERT_TRUE(world.Settle()) << world.Log();
+  EXPECT_EQ(world.told().at("basic-pd"), (api::Json{{"schedule.leader-schedule-limit", 8}}));
+  EXPECT_NE(world.Log().find("SettingIgnored"), std::string::npos) << world.Log();
+  EXPECT_EQ(Uids(world), before);
+
+  Observed seen = world.Look();
+  seen.pd->strictly_match_label = true;
+  const Plan plan = Reconcile(seen);
+  EXPECT_TRUE(std::ranges::any_of(plan.actions, [](const Action& action) {
+    const auto* post = std::get_if<Configure>(&action);
+    return post != nullptr && post->body == R"({"replication.strictly-match-label":"false"})";
+  }));
+}
+
 TEST(Config, ThatIsFaultyRestartsNothing) {
   World world(kThree);
   ASSERT_TRUE(world.Settle());

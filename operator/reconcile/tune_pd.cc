@@ -1,3 +1,5 @@
+#include <fmt/core.h>
+
 #include <algorithm>
 
 #include "operator/reconcile/steps.h"
@@ -11,6 +13,18 @@ void TuneReplication(Pass& pass) {
   const pdapi::Picture& pd = *pass.seen.pd;
   if (pd.max_replicas == pass.cluster.spec.max_replicas && pd.location_labels == labels) return;
   pass.Do(PdCall{pdapi::SetReplication{pass.cluster.spec.max_replicas, labels}});
+}
+
+// Stores are labeled below, once PD lists them, so PD must let them register without labels.
+void AdmitUnlabeledStores(Pass& pass) {
+  if (!pass.seen.pd->strictly_match_label || pass.cluster.spec.topology.empty()) return;
+  pass.Do(Configure{spec::PdGroupName(pass.cluster), "admit-unlabeled-stores",
+                    fmt::format("{}://{}/pd/api/v1/config", spec::SchemeOf(pass.cluster),
+                                spec::PdAddress(pass.cluster)),
+                    R"({"replication.strictly-match-label":"false"})"});
+  pass.Do(Event{api::RefTo(pass.cluster), true, "SettingOverridden",
+                "replication.strictly-match-label is turned off in PD: the operator labels stores "
+                "from spec.topology after they have registered"});
 }
 
 // Where the store's machine stands, as far as the machine tells.
@@ -33,6 +47,7 @@ std::map<std::string, std::string> PlaceOf(const Pass& pass, const Store& store)
 void TunePd(Pass& pass) {
   if (!pass.seen.pd) return;
   TuneReplication(pass);
+  AdmitUnlabeledStores(pass);
   for (const Store& store : pass.stores) {
     if (store.pd == nullptr || store.removed) continue;
     std::map<std::string, std::string> place = PlaceOf(pass, store);

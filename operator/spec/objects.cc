@@ -4,6 +4,7 @@
 #include "lib/config/literal.h"
 #include "lib/config/toml_edit.h"
 #include "operator/spec/revision.h"
+#include "operator/spec/settings.h"
 
 namespace tikv_operator::spec {
 namespace {
@@ -38,7 +39,8 @@ Json ServicePort(const char* name, int port) {
 
 // What the operator adds to a program's own configuration.
 std::vector<tikv::config::TomlEdit> Additions(const TikvCluster& cluster,
-                                              std::string_view component) {
+                                              std::string_view component,
+                                              const std::string& config) {
   const bool pd = component == kPd;
   std::vector<tikv::config::TomlEdit> out;
   if (pd) {
@@ -47,6 +49,12 @@ std::vector<tikv::config::TomlEdit> Additions(const TikvCluster& cluster,
     for (const api::TopologyLabel& label : cluster.spec.topology) labels.push_back(label.name);
     out = {{"replication.max-replicas", std::to_string(cluster.spec.max_replicas)},
            {"replication.location-labels", labels.dump()}};
+    // Stores are labeled after they have registered, which this key would prevent.
+    constexpr char kStrict[] = "replication.strictly-match-label";
+    const Settings given = ReadSettings(config);
+    if (!labels.empty() && given.contains(kStrict) && given.at(kStrict) != false) {
+      out.emplace_back(kStrict, "false");
+    }
   }
   if (cluster.spec.tls) {
     const auto file = [](const char* name) { return fmt::format("\"{}/{}\"", kTlsDir, name); };
@@ -136,7 +144,7 @@ absl::StatusOr<Json> ConfigMapObject(const TikvCluster& cluster, std::string_vie
                                      const std::string& group, const api::GroupSpec& spec) {
   std::string text = spec.instance.config;
   RETURN_IF_ERROR(tikv::config::ParseToml(text, group + " config").status());
-  if (const auto additions = Additions(cluster, component); !additions.empty()) {
+  if (const auto additions = Additions(cluster, component, text); !additions.empty()) {
     ASSIGN_OR_RETURN(text, tikv::config::EditToml(text, additions));
   }
   Json out = Frame(api::kConfigMaps, cluster.meta.ns, group + "-" + HashOf(text).substr(0, 8),

@@ -9,7 +9,8 @@ using api::Json;
 
 void Flatten(const Json& section, const std::string& prefix, Settings* out) {
   for (const auto& [name, value] : section.items()) {
-    if (value.is_object()) {
+    // PD takes the limits of all stores as one value.
+    if (value.is_object() && prefix + name != "schedule.store-limit") {
       Flatten(value, prefix + name + ".", out);
     } else {
       out->emplace(prefix + name, value);
@@ -31,7 +32,7 @@ bool IsSharedByPd(std::string_view key) {
        {"schedule.", "replication.", "pd-server.", "replication-mode."}) {
     if (key.starts_with(section)) return true;
   }
-  return false;
+  return key == "label-property.reject-leader";
 }
 
 Settings TakeSharedByPd(Settings* all) {
@@ -42,6 +43,7 @@ Settings TakeSharedByPd(Settings* all) {
   }
   out.erase("replication.max-replicas");
   out.erase("replication.location-labels");
+  out.erase("schedule.schedulers");  // PD only reads it from its file.
   return out;
 }
 

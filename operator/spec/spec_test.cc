@@ -78,6 +78,30 @@ TEST(Settings, OfPdAreItsOwnOrShared) {
   EXPECT_EQ(all, (Settings{{"lease", 3}}));
 }
 
+TEST(Settings, AreSharedInTheFormThatPdTakesOnline) {
+  Settings all = ReadSettings(
+      "label-property.reject-leader = [{key = 'zone', value = 'far'}]\n"
+      "schedule.schedulers = [{type = 'shuffle-leader'}]\n"
+      "schedule.store-limit.1.add-peer = 5");
+  EXPECT_EQ(KeysOf(TakeSharedByPd(&all)), "label-property.reject-leader, schedule.store-limit");
+  EXPECT_TRUE(all.empty());
+}
+
+TEST(Settings, StrictLabelsAreOffWhileTheOperatorLabelsStores) {
+  const auto file = [](const api::TikvCluster& cluster, const char* config) {
+    api::GroupSpec group;
+    group.instance.config = config;
+    return ReadSettings((*ConfigMapObject(cluster, kPd, "basic-pd", group))["data"]["config.toml"]);
+  };
+  constexpr char kKey[] = "replication.strictly-match-label";
+  constexpr char kStrict[] = "[replication]\nstrictly-match-label = true\n";
+  api::TikvCluster cluster = Basic();
+  EXPECT_FALSE(file(cluster, "").contains(kKey));
+  EXPECT_EQ(file(cluster, kStrict).at(kKey), false);
+  cluster.spec.topology.clear();
+  EXPECT_EQ(file(cluster, kStrict).at(kKey), true);
+}
+
 TEST(Groups, GetTheClustersImage) {
   api::TikvCluster cluster = Basic();
   EXPECT_EQ(PdGroupObject(cluster, 3)["spec"]["image"], "localhost/pd-server:0.1.0");
