@@ -129,8 +129,7 @@ void StorageConfig::Visit(config::Visitor& v, uint64_t machine_memory) {
   v.Field("api-version", api_version, {.min = 1, .max = 2});
   v.Field("enable-ttl", enable_ttl);
   v.Field("max-key-size", max_key_size, {.min = 1, .max = 8 << 20});
-  v.Field("ttl-check-poll-interval", ttl_check_poll_interval,
-          {.online = true, .min = 1000 * kMilli});
+  v.Field("ttl-check-poll-interval", ttl_check_poll_interval, kOnline);
   v.Field("scheduler-concurrency", scheduler_concurrency, {.min = 1});
   v.Field("scheduler-worker-pool-size", scheduler_worker_pool_size, {.online = true, .min = 1});
   v.Field("scheduler-pending-write-threshold", scheduler_pending_write_threshold, kOnline);
@@ -297,6 +296,10 @@ void NodeConfig::Visit(config::Visitor& v) {
 }
 
 absl::Status NodeConfig::Validate() const {
+  if (const Duration poll = storage.ttl_check_poll_interval;
+      poll != Duration::zero() && poll < std::chrono::seconds(1)) {
+    return InvalidArgument("storage.ttl-check-poll-interval must be at least 1s, or 0s for never");
+  }
   RETURN_IF_ERROR(CheckAddress("server.addr", server.addr));
   if (!server.status_addr.empty()) {
     RETURN_IF_ERROR(CheckAddress("server.status-addr", server.status_addr));

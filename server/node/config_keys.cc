@@ -53,7 +53,7 @@ std::vector<KeyRule> WorkingKeys() {
       Works("storage.enable-ttl", "values may expire; required by API 2; fixed by the first start"),
       Works("storage.max-key-size", "bytes; a longer key is refused with KeyTooLarge"),
       Works("storage.ttl-check-poll-interval",
-            "how often expired values are removed from data that nothing rewrites"),
+            "how often expired values are removed from data that nothing rewrites; `0s`: never"),
       Works("storage.reserve-space",
             "disk space that is kept free by refusing writes; 0: the disk is not watched"),
       Works("storage.reserve-raft-space", "the same for a separate disk of the Raft log"),

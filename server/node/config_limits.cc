@@ -64,7 +64,9 @@ std::vector<std::string> NodeConfig::Adjustments() const {
   };
   const auto check_size = [&](std::string_view key, Size given, uint64_t most,
                               std::string_view why) {
-    if (given.bytes > most) lowered(key, FormatSize(given), FormatSize(Size{most}), why);
+    // Percentages round differently from the limits.
+    if (given.bytes <= most + Size::MiB(1).bytes) return;
+    lowered(key, FormatSize(given), FormatSize(Size{most}), why);
   };
   check_size("memory-usage-limit", memory_usage_limit, machine.memory_bytes,
              "the machine or container has no more");

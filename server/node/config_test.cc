@@ -73,6 +73,18 @@ TEST(NodeConfigTest, ValuesThatDoNotFitTheMachineAreNamed) {
       testing::ElementsAre(testing::StartsWith("rocksdb.max-open-files = 4096 is lowered")));
 }
 
+TEST(NodeConfigTest, ARoundingErrorIsNoAdjustment) {
+  NodeConfig config = *ConfigFrom("");
+  config.memory_usage_limit = Size{config.machine.memory_bytes + 2};
+  EXPECT_THAT(config.Adjustments(), testing::IsEmpty());
+}
+
+TEST(NodeConfigTest, TheTtlCheckCanBeTurnedOff) {
+  EXPECT_EQ(RefusalOf("storage.ttl-check-poll-interval = '0s'"), "");
+  EXPECT_THAT(RefusalOf("storage.ttl-check-poll-interval = '5ms'"),
+              testing::HasSubstr("at least 1s"));
+}
+
 TEST(NodeConfigTest, FilesAndConnectionsStayWithinTheLimitOfOpenFiles) {
   for (const uint64_t limit : {kMinOpenFiles, uint64_t{1024}, uint64_t{20'000}}) {
     const auto config = ConfigFrom("rocksdb.max-open-files = -1", limit);

@@ -34,6 +34,7 @@ void TtlChecker::SetInterval(Duration interval) {
 
 void TtlChecker::Wait() {
   timers_->Cancel(timer_);
+  if (interval_ == Duration::zero()) return;
   timer_ = timers_->PostAfter(interval_, [this] {
     if (!rewriting_.exchange(true)) {
       background_->Post([this] {
