@@ -83,6 +83,11 @@ func TestPDSettingsOfTheOriginalPassTheCheck(t *testing.T) {
 		`log.format = "console"`:                                   "",
 		`auto-compaction-retention = "24"`:                         "",
 		`security.encryption.data-encryption-method = "plaintext"`: "",
+		`keyspace.pre-alloc = ["DEFAULT"]`:                         "",
+		`keyspace.meta-service-groups = { a = "b" }`:               "meta-service-groups has no effect",
+		`security.cacert-path = "ca.pem"`:                          "does not protect",
+		`schedule.schedulers = [{ type = "evict-leader", args = ["1"], disable = false }]`: "",
+		`schedule.schedulers = [{ type = "random-merge" }]`:                                "it is not built",
 		`lease = 3`: ":1: lease has no effect",
 		`schedule.scheduler-max-waiting-operator = 9`:                 "scheduler-max-waiting-operator has no effect",
 		`replication-mode.dr-auto-sync.wait-store-timeout = "10m"`:    "dr-auto-sync is not built",
@@ -100,11 +105,22 @@ func TestPDSettingsOfTheOriginalPassTheCheck(t *testing.T) {
 		"did you mean replication.max-replicas?")
 }
 
+func TestPDSettingsMisspelledSchedulersFailTheCheck(t *testing.T) {
+	for entry, want := range map[string]string{
+		`type = "balnce-leader"`:          `:2: schedule.schedulers: unknown type "balnce-leader"`,
+		"type = 'label'\ndisabled = true": ":3: schedule.schedulers: unknown key disabled",
+		"type = 'label'\ndisable = 'yes'": "expected true or false",
+	} {
+		wants(t, refused(t, "pd-server", "--config-check", pdConfigFlag(t, "[[schedule.schedulers]]\n"+entry)), want)
+	}
+}
+
 func TestPDSettingsThatCannotBeKeptStopTheStart(t *testing.T) {
 	for toml, want := range map[string]string{
 		`replication-mode.replication-mode = "dr-auto-sync"`:        "dr-auto-sync is not built",
 		`security.encryption.data-encryption-method = "aes128-ctr"`: "encryption at rest is not built",
 		`keyspace.pre-alloc = ["a b"]`:                              "illegal keyspace name",
+		`security.cert-allowed-cn = ["tidb"]`:                       "cert-allowed-cn needs",
 		`initial-cluster-state = "existing"`:                        "start with --join",
 	} {
 		wants(t, refused(t, "pd-server", append(pdArgs(t, t.TempDir()), pdConfigFlag(t, toml))...), want)
@@ -149,6 +165,57 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 		}
 		pdAnswer[string](t, c, "POST", "v1/config", `{"max-gap-reset-ts": "876000h"}`)
 		pdAnswer[string](t, c, "POST", "v1/admin/reset-ts", fmt.Sprintf(`{"tso": "%d"}`, uint64(4e12)<<18))
+	})
+	t.Run("a key without effect is named even if its value stays", func(t *testing.T) {
+		for _, body := range []string{`{"enable-placement-rules": "true"}`, `{"schedule.max-merge-region-size": 54}`} {
+			wants(t, pdAnswer[string](t, c, "POST", "v1/config", body), "has no effect")
+		}
+		section := pdAnswer[json.RawMessage](t, c, "GET", "v1/config/schedule", "")
+		if answer := pdAnswer[string](t, c, "POST", "v1/config/schedule", string(section)); answer != "The config is updated." {
+			t.Error(answer)
+		}
+		wants(t, string(pdAnswer[json.RawMessage](t, c, "GET", "v1/config", "")), "meta-service-groups")
+	})
+	t.Run("schedulers", func(t *testing.T) {
+		pdRefuses(t, c, "POST", "v1/config", `{"schedule.schedulers": [{"type": "shuffle-leader"}]}`, "cannot be changed online")
+		pdRefuses(t, c, "POST", "v1/config/schedule", `{"schedulers": []}`, "cannot be changed online")
+		region, err := c.RegionAt("a")
+		if err != nil {
+			t.Fatal(err)
+		}
+		store := region.Leader.StoreID
+		for _, name := range []string{"evict-leader", "grant-leader"} {
+			pdAnswer[string](t, c, "POST", "v1/schedulers", fmt.Sprintf(`{"name": "%s-scheduler", "store_id": %d}`, name, store))
+		}
+		for _, name := range []string{"evict-leader", "grant-leader", "evict-slow-store", "balance-leader", "balance-region", "balance-hot-region"} {
+			path := "v1/scheduler-config/" + name + "-scheduler/"
+			shown := pdAnswer[json.RawMessage](t, c, "GET", path+"list", "")
+			if answer := pdAnswer[string](t, c, "POST", path+"config", string(shown)); strings.Contains(answer, "Warning") {
+				t.Errorf("%s: %s", name, answer)
+			}
+		}
+		evict := "v1/scheduler-config/evict-leader-scheduler/"
+		pdAnswer[string](t, c, "POST", evict+"config", `{"name": "evict-leader-scheduler", "batch": 5}`)
+		if shown := pdAnswer[struct{ Batch int }](t, c, "GET", evict+"list", ""); shown.Batch != 5 {
+			t.Errorf("batch %d", shown.Batch)
+		}
+		pdRefuses(t, c, "POST", evict+"config", `{"store-id-ranges": {}}`, "cannot be changed")
+		pdRefuses(t, c, "POST", evict+"config", fmt.Sprintf(`{"store_id": %d, "ranges": ["a", "b"]}`, store), "all leaders")
+	})
+	t.Run("a store limit expires", func(t *testing.T) {
+		limit := func() map[string]float64 {
+			for _, only := range pdAnswer[map[string]map[string]float64](t, c, "GET", "v1/stores/limit", "") {
+				return only
+			}
+			return nil
+		}
+		pdAnswer[string](t, c, "POST", "v1/stores/limit?ttlSecond=3600", `{"rate": 77}`)
+		pdAnswer[string](t, c, "POST", "v1/stores/limit", `{"rate": 20, "type": "remove-peer"}`)
+		if now := limit(); now["add-peer"] != 77 || now["remove-peer"] != 77 {
+			t.Errorf("limit %v", now)
+		}
+		pdAnswer[string](t, c, "POST", "v1/stores/limit?ttlSecond=1", `{"rate": 77}`)
+		await(t, "the stored limit", func() bool { return limit()["add-peer"] == 15 && limit()["remove-peer"] == 20 })
 	})
 	t.Run("history is kept by revisions", func(t *testing.T) {
 		for range 20 {
@@ -267,6 +334,9 @@ func TestPDSettingsOfLabels(t *testing.T) {
 	})
 	transfer := fmt.Sprintf(`{"name": "transfer-leader", "region_id": %d, "to_store_id": %d}`, region.ID, far)
 	pdRefuses(t, c, "POST", "v1/operators", transfer, "reject-leader")
+
+	move := fmt.Sprintf(`{"name": "transfer-region", "region_id": %d, "to_store_ids": [%d], "peer_roles": ["learner"]}`, region.ID, far)
+	pdRefuses(t, c, "POST", "v1/operators", move, "the replica would vote")
 
 	pdAnswer[string](t, c, "POST", "v1/config", `{"strictly-match-label": "true"}`)
 	pdRefuses(t, c, "POST", label, `{"rack": "r1"}`, "must be one of location-labels")

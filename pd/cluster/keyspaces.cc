@@ -21,6 +21,7 @@ meta::Op Cluster::KeyspaceOp(const Keyspace& keyspace) const {
 
 void Cluster::CreatePreallocatedKeyspaces() {
   for (const std::string& name : host_.keyspace.pre_alloc) {
+    if (name == "DEFAULT") continue;  // Every cluster has it.
     const absl::StatusOr<Keyspace> created = state_.keyspaces.Create(name, {}, NowMs() / 1000);
     if (created.ok()) {
       writer_.Write(term_, {KeyspaceOp(*created)}, nullptr);

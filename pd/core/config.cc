@@ -1,5 +1,8 @@
 #include "pd/core/config.h"
 
+#include <absl/strings/numbers.h>
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
@@ -290,14 +293,14 @@ absl::Status NotAnObject(const Json& items) {
       "json: cannot unmarshal {} into Go value of type map[string]interface {{}}", TypeName(items));
 }
 
-std::vector<std::string> SplitLabels(const std::string& joined) {
-  std::vector<std::string> out;
-  for (size_t at = 0; at < joined.size();) {
-    const size_t comma = std::min(joined.find(',', at), joined.size());
-    if (comma > at) out.push_back(joined.substr(at, comma - at));
-    at = comma + 1;
+// The store of a temporary limit, "add-peer-7" or "remove-peer-7"; nullopt for other keys.
+std::optional<uint64_t> StoreOfLimitKey(const std::string& key) {
+  for (const std::string prefix : {"add-peer-", "remove-peer-"}) {
+    uint64_t store = 0;
+    if (key.starts_with(prefix) && absl::SimpleAtoi(key.substr(prefix.size()), &store))
+      return store;
   }
-  return out;
+  return std::nullopt;
 }
 
 ScheduleConfig TypedSchedule(const Json& s) {
@@ -404,9 +407,18 @@ void Config::Refresh() {
     if (t.section == "schedule") schedule[t.item] = Json::parse(t.value, nullptr, false);
   }
   schedule_ = TypedSchedule(schedule);
+  for (const Temporary& t : temporary_) {
+    const std::optional<uint64_t> store = StoreOfLimitKey(t.item);
+    if (!store) continue;
+    StoreLimit& limit =
+        schedule_.store_limit.try_emplace(*store, schedule_.default_limit).first->second;
+    (t.item.starts_with("add-") ? limit.add_peer : limit.remove_peer) =
+        Json::parse(t.value).get<double>();
+  }
   const Json& r = document_->at("replication");
   replication_.max_replicas = r.at("max-replicas").get<uint64_t>();
-  replication_.location_labels = SplitLabels(r.at("location-labels").get<std::string>());
+  replication_.location_labels =
+      absl::StrSplit(r.at("location-labels").get<std::string>(), ',', absl::SkipEmpty());
   replication_.strictly_match_label = r.at("strictly-match-label") == "true";
   replication_.isolation_level = r.at("isolation-level").get<std::string>();
   reject_leader_.clear();
@@ -457,6 +469,17 @@ absl::Status Config::SetTemporary(const Json& items, int64_t until_ms, Notes* no
   std::vector<Temporary> fresh;
   Json checked = *document_;
   for (const auto& [key, value] : items.items()) {
+    if (StoreOfLimitKey(key)) {
+      constexpr size_t kMaxTemporary = 10'000;
+      if (!value.is_number() || value.get<double>() < 0 || key.size() > 64) {
+        return InvalidArgument("{}: expected a rate of at least 0", key.substr(0, 64));
+      }
+      if (until_ms > 0 && temporary_.size() + fresh.size() >= kMaxTemporary) {
+        return InvalidArgument("more than {} temporary store limits", kMaxTemporary);
+      }
+      fresh.push_back({"store-limit", key, value.dump(), until_ms});
+      continue;
+    }
     const bool supported = std::any_of(std::begin(kTemporaryItems), std::end(kTemporaryItems),
                                        [&, key = key](const char* known) { return key == known; });
     if (!supported) return InvalidArgument("unsupported ttl config {}", key.substr(0, 128));
@@ -517,7 +540,8 @@ bool Config::RejectsLeader(const StoreInfo& store) const {
 }
 
 void Config::SetStoreLimit(StoreId store, std::string_view kind, double rate) {
-  StoreLimit l = schedule_.LimitOf(store);
+  // Not from schedule_, which includes temporary limits.
+  StoreLimit l = TypedSchedule(Section("schedule")).LimitOf(store);
   if (kind != "remove-peer") l.add_peer = rate;
   if (kind != "add-peer") l.remove_peer = rate;
   (*document_)["schedule"]["store-limit"][std::to_string(store.value)] = {

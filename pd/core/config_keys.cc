@@ -82,6 +82,7 @@ std::vector<KeyRule> MemberRules() {
       NoEffect("micro-service.{enable-scheduling-fallback,enable-tso-dynamic-switching,"
                "enable-resource-manager-fallback}",
                "PD does not run as microservices"),
+      NoEffect("keyspace.meta-service-groups", "PD itself keeps the metadata of all keyspaces"),
       NoEffect("metric.address", "metrics are not pushed; let Prometheus scrape /metrics", {""}),
       NoEffect("metric.{job,interval}", "metrics are not pushed; let Prometheus scrape /metrics"),
       NoEffect("log.{development,disable-caller}", "log lines have a fixed set of fields",

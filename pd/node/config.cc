@@ -141,6 +141,12 @@ absl::Status NodeConfig::Validate() const {
   if (security.cert_path.empty() != security.key_path.empty()) {
     return InvalidArgument("security: cert-path and key-path go together");
   }
+  if (!security.cert_allowed_cn.empty() &&
+      (security.cacert_path.empty() || security.cert_path.empty())) {
+    return InvalidArgument(
+        "security.cert-allowed-cn needs security.cacert-path, cert-path and key-path: without them "
+        "no client's name can be checked");
+  }
   // It becomes part of URLs, JSON and log lines.
   const bool printable =
       std::all_of(name.begin(), name.end(), [](unsigned char c) { return c > 0x20 && c < 0x7f; });
@@ -166,6 +172,7 @@ absl::Status NodeConfig::Validate() const {
   }
   RETURN_IF_ERROR(retention().status());
   for (const std::string& keyspace_name : keyspace.pre_alloc) {
+    if (keyspace_name == "DEFAULT") continue;  // Every cluster has it.
     RETURN_IF_ERROR(Annotate(CheckKeyspaceName(keyspace_name), "keyspace.pre-alloc"));
   }
   if (election_interval < tick_interval * 5) {

@@ -1,6 +1,8 @@
 #include "pd/node/options.h"
 
 #include <CLI/CLI.hpp>
+#include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
 #include "lib/config/command_line.h"
@@ -9,6 +11,7 @@
 #include "lib/env/posix/file_system.h"
 #include "pd/core/config_file.h"
 #include "pd/node/reference.h"
+#include "pd/schedule/scheduler_keys.h"
 
 namespace tikv::pd {
 namespace {
@@ -63,6 +66,61 @@ void ApplyFlags(const Flags& flags, NodeConfig* config) {
   config->force_new_cluster = config->force_new_cluster || flags.force_new_cluster;
 }
 
+// What is misspelled or of the wrong type in one member of a scheduler's entry; empty if nothing.
+std::string SchedulerMistake(const config::Member& member) {
+  // Those of the original, built here or not.
+  static const auto* const kTypes = new std::vector<std::string>(config::ExpandBraces(
+      "{balance-leader,balance-region,balance-hot-region,balance-range,balance-witness,"
+      "evict-leader,evict-slow-store,evict-slow-trend,evict-stopping-store,grant-leader,"
+      "grant-hot-region,hot-region,label,random-merge,scatter-range,shuffle-hot-region,"
+      "shuffle-leader,shuffle-region,split-bucket,transfer-witness-leader}"));
+  const auto& value = member.literal.value;
+  if (member.name == "type") {
+    const auto* type = std::get_if<std::string>(&value);
+    if (type != nullptr && std::ranges::count(*kTypes, *type) > 0) return "";
+    return "unknown type " + config::WriteToml(member.literal);
+  }
+  if (member.name == "disable") {
+    return std::holds_alternative<bool>(value) ? "" : "disable: expected true or false";
+  }
+  if (member.name == "args") {
+    const auto* args = std::get_if<config::List>(&value);
+    const auto is_string = [](const config::Literal& arg) {
+      return std::holds_alternative<std::string>(arg.value);
+    };
+    if (args != nullptr && std::ranges::all_of(*args, is_string)) return "";
+    return "args: expected an array of strings";
+  }
+  if (member.name == "args-payload") return "";
+  return fmt::format("unknown key {}; expected type, args or disable", member.name);
+}
+
+// Mistakes in the list `schedule.<name>` count as unknown keys do: errors if `strict`.
+absl::Status CheckSchedulers(config::Table* file, std::string_view name, const std::string& path,
+                             bool strict, std::vector<std::string>* warnings) {
+  config::Literal* section = config::Find(file, "schedule");
+  auto* schedule = section == nullptr ? nullptr : std::get_if<config::Table>(&section->value);
+  const config::Literal* list = schedule == nullptr ? nullptr : config::Find(schedule, name);
+  const auto* entries = list == nullptr ? nullptr : std::get_if<config::List>(&list->value);
+  if (entries == nullptr) return absl::OkStatus();
+  for (const config::Literal& entry : *entries) {
+    const auto* members = std::get_if<config::Table>(&entry.value);
+    if (members == nullptr) continue;
+    for (const config::Member& member : *members) {
+      const std::string mistake = SchedulerMistake(member);
+      if (mistake.empty()) continue;
+      warnings->push_back(fmt::format("{}schedule.{}: {}", config::Place(path, member.literal.line),
+                                      name, mistake));
+      if (strict) return InvalidArgument("{}", warnings->back());
+    }
+    // In a running cluster the leader logs these warnings.
+    if (strict) {
+      SchedulerOfEntry(Scheduler::Json::parse(config::WriteJson(entry), nullptr, false), warnings);
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status LoadFile(const std::string& path, bool strict, CommandLine* out) {
   PosixFileSystem fs;
   ASSIGN_OR_RETURN(out->config_text, ReadFile(&fs, path));
@@ -72,6 +130,9 @@ absl::Status LoadFile(const std::string& path, bool strict, CommandLine* out) {
   ASSIGN_OR_RETURN(config::Table table, config::ParseToml(out->config_text, path));
   if (config::Find(&table, "election-interval") == nullptr) {
     node.election_interval = std::max(node.election_interval, node.tick_interval * 6);
+  }
+  for (const char* name : {"schedulers", "schedulers-v2"}) {
+    RETURN_IF_ERROR(CheckSchedulers(&table, name, path, strict, &out->warnings));
   }
   // The leader reads the cluster's sections later, when an error could only be ignored.
   return ReadFileConfig(out->config_text, path).status();
@@ -123,6 +184,10 @@ CommandLine ParseCommandLine(int argc, char** argv) {
   if (!flags.metrics_addr.value_or("").empty()) {
     out.warnings.push_back(fmt::format("--metrics-addr has no effect: {}",
                                        NodeConfig::Keys().Find("metric.address")->text));
+  }
+  if (!out.config.security.cacert_path.empty() && out.config.security.cert_path.empty()) {
+    out.warnings.push_back(
+        "security.cacert-path does not protect this member's ports without security.cert-path");
   }
   if (flags.config_check) {
     std::string text;

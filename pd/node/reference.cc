@@ -26,7 +26,7 @@ This page is the output of `pd-server --config-info markdown`. [Configuration](c
 curl -X POST http://127.0.0.1:2379/pd/api/v1/config -d '{"replication.max-replicas": 5}'
 ```
 
-If an online change has no effect, the answer and the log say so. A cluster that stored `dr-auto-sync` under an earlier release runs in mode `majority`, as it always did, and its leader warns about it.
+If an online change has no effect, the answer and the log say so; for a request that only restates current settings, the log alone may. A cluster that stored `dr-auto-sync` under an earlier release runs in mode `majority`, as it always did, and its leader warns about it.
 
 With API V2, PD splits regions at the bounds of `DEFAULT`, of the keyspaces in `keyspace.pre-alloc` and of those created with `POST /pd/api/v2/keyspaces`. All keyspaces share one GC safe point.
 

@@ -1,8 +1,10 @@
 // The run-time configuration.
+#include <algorithm>
 #include <charconv>
 
 #include "lib/base/status.h"
 #include "lib/config/units.h"
+#include "pd/core/config_keys.h"
 #include "pd/meta/meta_store.h"
 #include "pd/service/http/api.h"
 
@@ -45,6 +47,7 @@ Json WholeConfig(Api& api, const Json& sections) {
   if (auto it = out.find("max-request-bytes"); it != out.end() && it->is_string()) {
     if (auto size = config::ParseSize(it->get<std::string>()); size.ok()) *it = size->bytes;
   }
+  out["keyspace"]["meta-service-groups"] = nullptr;
   out["enable-grpc-gateway"] = true;
   out["enable-local-tso"] = false;
   for (const auto& [name, value] : sections.items()) out[name] = value;
@@ -75,9 +78,40 @@ std::optional<int64_t> Ttl(const CallPtr& call, const std::string& text) {
   return std::nullopt;
 }
 
+// The file's spelling of the list would replace the schedulers that were added since.
+bool RefuseSchedulerList(const CallPtr& call, const Json& body) {
+  if (!body.contains("schedulers") && !body.contains("schedule.schedulers")) return false;
+  call->Message("config item schedulers cannot be changed online: use /pd/api/v1/schedulers", 400);
+  return true;
+}
+
+// Config notes only changed values.  This adds the other keys without effect that `body` names,
+// unless it is a section that a tool has read and posts back.  `section` is empty for flat keys.
+// Clients match on the plain answer to a request that merely restates settings, so then these
+// notes only go to the log.
+void NoteUnchangedKeys(Api& api, const std::string& section, const Json& body, bool changed,
+                       Config::Notes* notes) {
+  if (!section.empty() && body.size() * 2 > Config::Defaults().at(section).size()) return;
+  std::vector<std::string> prefixes = {section + "."};
+  if (section.empty()) prefixes = {"", "schedule.", "replication.", "pd-server."};
+  Config::Notes named;
+  for (const auto& [key, value] : body.items()) {
+    for (const std::string& prefix : prefixes) {
+      if (ConfigKeys().Find(prefix + key) == nullptr) continue;
+      ReviewChanges(ConfigKeys(), prefix, Json(), Json::object({{key, value}}), &named)
+          .IgnoreError();
+      break;
+    }
+  }
+  const bool restates = !changed && (!section.empty() || named.size() < body.size());
+  std::erase_if(named, [&](const auto& note) { return std::ranges::count(*notes, note) > 0; });
+  if (restates) return api.cluster().Warn(named);
+  notes->insert(notes->end(), named.begin(), named.end());
+}
+
 void Set(Api& api, const CallPtr& call) {
   auto body = call->Body(false);
-  if (!body) return;
+  if (!body || RefuseSchedulerList(call, *body)) return;
   // No part of the stored configuration, but of the original's.
   std::string log_level;
   if (auto it = body->find("log.level"); body->is_object() && it != body->end()) {
@@ -88,16 +122,25 @@ void Set(Api& api, const CallPtr& call) {
   }
   // All or nothing: the level changes once the rest is accepted.
   const auto notes = std::make_shared<Config::Notes>();
-  const auto finish = [&api, call, log_level, notes](const char* text, const absl::Status& s) {
+  const auto changed = std::make_shared<bool>(true);
+  const auto finish = [&api, call, log_level, notes, changed, items = *body](
+                          const char* text, const absl::Status& s) {
     if (!s.ok()) return call->Error(s);
+    NoteUnchangedKeys(api, "", items, *changed, notes.get());
     if (!log_level.empty()) ChangeLogLevel(api, log_level).IgnoreError();
     ReplyChanged(api, call, text, *notes);
   };
   if (!log_level.empty() && body->empty()) return finish(kUpdated, absl::OkStatus());
   const std::string ttl_text = call->Query("ttlSecond");
   if (ttl_text.empty()) {
-    return api.cluster().ChangeConfig([&](Config& c) { return c.Update(*body, notes.get()); },
-                                      [finish](absl::Status s) { finish(kUpdated, s); });
+    return api.cluster().ChangeConfig(
+        [&](Config& c) {
+          const Json before = c.document();
+          RETURN_IF_ERROR(c.Update(*body, notes.get()));
+          *changed = c.document() != before;
+          return absl::OkStatus();
+        },
+        [finish](absl::Status s) { finish(kUpdated, s); });
   }
   auto ttl = Ttl(call, ttl_text);
   if (!ttl) return;
@@ -113,12 +156,21 @@ void GetSection(Api& api, const CallPtr& call, const std::string& section) {
 
 void SetSection(Api& api, const CallPtr& call, const std::string& section) {
   auto body = call->Body();
-  if (!body) return;
+  if (!body || RefuseSchedulerList(call, *body)) return;
   const auto notes = std::make_shared<Config::Notes>();
+  const auto changed = std::make_shared<bool>(true);
   api.cluster().ChangeConfig(
-      [&](Config& c) { return c.UpdateSection(section, *body, notes.get()); },
-      [&api, call, notes](absl::Status s) {
-        if (s.ok()) return ReplyChanged(api, call, kUpdated, *notes);
+      [&](Config& c) {
+        const Json before = c.document();
+        RETURN_IF_ERROR(c.UpdateSection(section, *body, notes.get()));
+        *changed = c.document() != before;
+        return absl::OkStatus();
+      },
+      [&api, call, notes, changed, section, items = *body](absl::Status s) {
+        if (s.ok()) {
+          NoteUnchangedKeys(api, section, items, *changed, notes.get());
+          return ReplyChanged(api, call, kUpdated, *notes);
+        }
         absl::IsInvalidArgument(s) ? call->InputError(Message(s)) : call->Error(s);
       });
 }

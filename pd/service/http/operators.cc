@@ -154,9 +154,8 @@ absl::StatusOr<Build> ReadMoveRegion(const Arguments& a) {
   }
   if (wanted.empty()) return InvalidArgument("invalid store ids to transfer region to");
   const auto roles = a.body.find("peer_roles");
-  const auto is_voter = [](const Json& role) { return role == "voter"; };
-  if (roles != a.body.end() && !std::all_of(roles->begin(), roles->end(), is_voter)) {
-    return InvalidArgument("peer_roles other than voter are not supported");
+  if (roles != a.body.end() && std::count(roles->begin(), roles->end(), "learner") > 0) {
+    return InvalidArgument("learner in peer_roles is not supported: the replica would vote");
   }
   return Build([=](const ClusterView& v, const RegionPtr& r) {
     OperatorBuilder b(v, r, "admin-move-region");
@@ -242,7 +241,13 @@ void AddOperator(Api& api, const CallPtr& call) {
         op.priority = OperatorPriority::kUrgent;
         return op;
       });
-  s.ok() ? call->Message("The operator is created.") : call->Message(Message(s), 500);
+  if (!s.ok()) return call->Message(Message(s), 500);
+  Config::Notes notes;
+  const Json roles = body->value("peer_roles", Json());
+  if (std::any_of(roles.begin(), roles.end(), [](const Json& role) { return role != "voter"; })) {
+    notes.push_back("peer_roles has no effect: new replicas become voters, and any voter may lead");
+  }
+  ReplyChanged(api, call, "The operator is created.", notes);
 }
 
 }  // namespace

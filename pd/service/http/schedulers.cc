@@ -188,6 +188,48 @@ void GetConfig(Api& api, const CallPtr& call) {
   config ? call->Reply(*config) : NoRoute(call);
 }
 
+// Whether a list of start and end keys leaves out any key.
+bool LimitsKeys(const Json& ranges) {
+  return std::any_of(ranges.begin(), ranges.end(), [](const Json& key) { return key != ""; });
+}
+
+// `items` may be what GET showed, with the members that cannot be set.
+absl::Status ConfigureScheduler(ClusterState& s, SchedulerEntry* e, Json items,
+                                Config::Notes* notes) {
+  Scheduler& scheduler = *e->scheduler;
+  const Json shown = scheduler.ConfigJson();
+  if (!items.is_object() || (items.empty() && !shown.empty())) return scheduler.Configure(items);
+  const bool whole = items.size() * 2 > shown.size();
+  items.erase("name");
+  for (const char* key : {"store-id-ranges", "evicted-stores", "ranges"}) {
+    if (!shown.contains(key) || !items.contains(key)) continue;
+    // The order of members does not count.
+    if (nlohmann::json(items[key]) != nlohmann::json(shown[key])) {
+      return InvalidArgument("{} cannot be changed here", key);
+    }
+    items.erase(key);
+  }
+  std::optional<uint64_t> store;
+  if (scheduler.PerStore() && items.contains("store_id")) {
+    store = AsUint(items["store_id"]);
+    if (!store) return InvalidArgument("please input a right store id");
+    RETURN_IF_ERROR(s.stores.Get(StoreId(*store)).status());
+    items.erase("store_id");
+  }
+  if (scheduler.PerStore() && items.contains("ranges")) {
+    if (LimitsKeys(items["ranges"])) {
+      if (store)
+        return InvalidArgument("ranges are not supported: all leaders of the store would move");
+      notes->push_back("ranges has no effect: the scheduler acts on all keys of its stores");
+    }
+    items.erase("ranges");
+  }
+  if (!items.empty()) RETURN_IF_ERROR(scheduler.Configure(items));
+  if (store) RETURN_IF_ERROR(AddStore(s, e, *store));
+  return ReviewChanges(SchedulerKeys(), fmt::format("{}.", scheduler.name()),
+                       whole ? shown : Json(), items, notes);
+}
+
 void SetConfig(Api& api, const CallPtr& call) {
   const std::string name = call->Param("name");
   const bool known =
@@ -202,22 +244,7 @@ void SetConfig(Api& api, const CallPtr& call) {
       [&](ClusterState& s) -> absl::Status {
         SchedulerEntry* e = s.FindScheduler(name);
         if (e == nullptr) return NotFound("{}", kNotFound);
-        Json items = *body;
-        if (per_store && items.is_object() && items.contains("store_id")) {
-          auto store = AsUint(items["store_id"]);
-          if (!store) return InvalidArgument("please input a right store id");
-          if (items.contains("ranges")) {
-            return InvalidArgument("ranges are not supported: all leaders of the store would move");
-          }
-          RETURN_IF_ERROR(AddStore(s, e, *store));
-          items.erase("store_id");
-          items.erase("name");
-          if (items.empty()) return absl::OkStatus();
-        }
-        const Json before = e->scheduler->ConfigJson();
-        RETURN_IF_ERROR(e->scheduler->Configure(items));
-        return ReviewChanges(SchedulerKeys(), name + ".", before, e->scheduler->ConfigJson(),
-                             notes.get());
+        return ConfigureScheduler(s, e, *body, notes.get());
       },
       [&api, call, notes, per_store](absl::Status s) {
         if (!s.ok()) return call->Error(s);

@@ -1,4 +1,6 @@
 // Stores: lists, states, labels, weights, limits.
+#include <absl/strings/numbers.h>
+
 #include <array>
 #include <set>
 
@@ -276,6 +278,7 @@ struct LimitRequest {
   double rate = 0;
   std::string type;                           // "" for both.
   std::map<std::string, std::string> labels;  // That a store must have to be meant.
+  std::optional<int32_t> ttl_seconds;         // 0 drops a temporary limit.
 };
 
 // nullopt after a 400.
@@ -289,11 +292,13 @@ std::optional<LimitRequest> ReadLimit(const CallPtr& call) {
   auto rate =
       Number(call, *body, "rate", "rate unset", "invalid rate which should be larger than 0");
   if (!rate) return std::nullopt;
-  if (!call->Query("ttlSecond").empty()) {
-    call->Message("ttlSecond is not supported for store limits", 400);
-    return std::nullopt;
+  LimitRequest out{.rate = *rate};
+  if (const std::string ttl = call->Query("ttlSecond"); !ttl.empty()) {
+    if (!absl::SimpleAtoi(ttl, &out.ttl_seconds.emplace()) || *out.ttl_seconds < 0) {
+      call->Message(GoNumberError("Atoi", ttl), 400);
+      return std::nullopt;
+    }
   }
-  LimitRequest out{*rate, "", {}};
   if (auto labels = body->find("labels"); labels != body->end() && !labels->is_null()) {
     const auto is_string = [](const Json& value) { return value.is_string(); };
     if (!labels->is_object() || !std::all_of(labels->begin(), labels->end(), is_string)) {
@@ -312,11 +317,33 @@ std::optional<LimitRequest> ReadLimit(const CallPtr& call) {
   return out;
 }
 
+// Like all temporary settings, it lives in the leader's memory.
+void SetTemporaryLimit(Api& api, const CallPtr& call, const std::vector<StoreId>& stores,
+                       const LimitRequest& limit) {
+  const int64_t ttl_ms = int64_t{*limit.ttl_seconds} * 1000;
+  const int64_t until_ms = ttl_ms == 0 ? 0 : api.cluster().NowMs() + ttl_ms;
+  const absl::Status status = api.cluster().With([&](ClusterState& s) -> absl::Status {
+    Json items = Json::object();
+    for (const StoreId store : stores) {
+      if (absl::Status found = s.stores.Get(store).status(); !found.ok()) {
+        return Internal("{}", Message(found));
+      }
+      for (const char* type : {"add-peer", "remove-peer"}) {
+        if (!limit.type.empty() && limit.type != type) continue;
+        items[fmt::format("{}-{}", type, store.value)] = limit.rate;
+      }
+    }
+    return s.config.SetTemporary(items, until_ms);
+  });
+  status.ok() ? call->Message("The store's limit is updated.") : call->Error(status);
+}
+
 void SetLimit(Api& api, const CallPtr& call) {
   auto id = call->Id(call->Param("id"), true);
   if (!id) return;
   auto limit = ReadLimit(call);
   if (!limit) return;
+  if (limit->ttl_seconds) return SetTemporaryLimit(api, call, {StoreId(*id)}, *limit);
   api.cluster().ChangeStore(
       StoreId(*id),
       [id = *id, limit = *limit](ClusterState& s) -> absl::Status {
@@ -342,6 +369,7 @@ void SetAllLimits(Api& api, const CallPtr& call) {
     }
     return out;
   });
+  if (limit->ttl_seconds) return SetTemporaryLimit(api, call, ids, *limit);
   api.cluster().ChangeConfig(
       [&](Config& c) {
         for (StoreId id : ids) c.SetStoreLimit(id, limit->type, limit->rate);
