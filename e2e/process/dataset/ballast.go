@@ -51,6 +51,13 @@ func StartBallast(ctx context.Context, c *cluster.Cluster, api kvrpcpb.APIVersio
 	b := &Ballast{pdAddrs: c.PDAddrs(), api: api, table: table, tables: cluster.CountTables(c.Stores), cancel: cancel}
 	b.every(background, 10*time.Millisecond, b.read)
 	b.every(background, 100*time.Millisecond, b.rewrite)
+	err = cluster.Poll(ctx, "compactions to cut the ballast into small files", func() error {
+		return cluster.TableCount{Peak: len(c.Stores[0].TableFiles())}.Check()
+	})
+	if err != nil {
+		b.stop()
+		return nil, err
+	}
 	return b, nil
 }
 
@@ -85,11 +92,16 @@ func (b *Ballast) rewrite(ctx context.Context) {
 // Finish stops the background work and reads all rows from a cluster that is healthy again.  It
 // returns a summary, and an error if a read was wrong or the stores had too few table files.
 func (b *Ballast) Finish() (summary string, err error) {
+	count := b.stop()
+	err = errors.Join(b.wrong, b.readAll())
+	return fmt.Sprintf("%v; %d background reads checked", count, b.reads), errors.Join(err, count.Check())
+}
+
+func (b *Ballast) stop() cluster.TableCount {
 	b.cancel()
 	b.running.Wait()
-	err = errors.Join(b.wrong, b.table.Client.Close(), b.readAll())
-	count := b.tables()
-	return fmt.Sprintf("%v; %d background reads checked", count, b.reads), errors.Join(err, count.Check())
+	b.table.Client.Close()
+	return b.tables()
 }
 
 // readAll uses a new client, which does not avoid the stores that failed earlier.
