@@ -107,7 +107,7 @@ RawDigestResult RawStorage::DigestOf(const RegionView& view, const std::vector<R
         return result;
       }
       const std::optional<std::string> key = codec_.UserKey(StripDataPrefix(it->key()));
-      if (value->VisibleAt(now) && key.has_value()) result.digest.Add(*key, it->value());
+      if (value->VisibleAt(now) && key.has_value()) result.digest.Add(*key, value->value);
     }
     if (!it->status().ok()) {
       result.error = StorageError::Engine(it->status());

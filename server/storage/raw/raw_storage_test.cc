@@ -97,6 +97,20 @@ TEST_P(RawStorageTest, PutGetDelete) {
   EXPECT_FALSE(store.Get("ra").found);
 }
 
+TEST_P(RawStorageTest, ChecksumCoversTheValueAsClientsSeeIt) {
+  Store store(GetParam());
+  EXPECT_FALSE(store.Put("ra", "value"));
+  RawDigest expected;
+  expected.Add("ra", "value");
+  const RawDigest digest = store
+                               .Wait<RawDigestResult>([&](auto done) {
+                                 store.raw.Checksum({}, {{"ra", "rb"}}, std::move(done));
+                               })
+                               .digest;
+  EXPECT_EQ(digest.crc64_xor, expected.crc64_xor);
+  EXPECT_EQ(digest.bytes, expected.bytes);
+}
+
 TEST_P(RawStorageTest, ScansBothWays) {
   Store store(GetParam());
   for (const char* key : {"ra", "rb", "rc", "rd"}) EXPECT_FALSE(store.Put(key, key + 1));
