@@ -433,7 +433,7 @@ absl::Status RocksEngine::Reconfigure(const RocksOptions& options) {
     if (cf.level0_slowdown_trigger > cf.level0_stop_trigger) {
       return InvalidArgument("level 0: the trigger of slow writes exceeds that of none");
     }
-    if (cf.write_buffer_bytes < 1 << 20) return InvalidArgument("a write buffer below 1MiB");
+    if (cf.write_buffer_bytes < 64 << 10) return InvalidArgument("a write buffer below 64KiB");
   }
   row_cache_.SetCapacity(options.block_cache_bytes, options.row_cache_ratio);
   rate_limiter_->SetBytesPerSecond(CompactionRate(options));
