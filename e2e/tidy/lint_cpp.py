@@ -21,6 +21,8 @@ from lint_common import ROOT, tracked_files
 
 PASSED = Path(__file__).parent / "clang-tidy-passed.txt"
 BUILD = ROOT / "build/debug"  # This preset has a command for each source.
+# The analyzer's default budget per function, 225,000 nodes, is spent on the macros of every test.
+EXTRA_FLAGS = ["-Wthread-safety", "-Xclang", "-analyzer-config", "-Xclang", "max-nodes=30000"]
 
 
 def entry_of(path: Path) -> str:
@@ -61,7 +63,7 @@ def check(target: str, flags: list[str], files: list[Path]) -> bool:
     unit.parent.mkdir(exist_ok=True)
     unit.write_text("".join(f'#include "{ROOT / file}"\n' for file in files))
     own_files = "|".join(f"/{re.escape(str(file))}$" for file in files)
-    command = ["clang-tidy", "--quiet", f"--header-filter={own_files}", str(unit), "--", "-Wthread-safety", *flags]
+    command = ["clang-tidy", "--quiet", f"--header-filter={own_files}", str(unit), "--", *EXTRA_FLAGS, *flags]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     print(f"  {target}: {len(files)} files\n{done.stdout}", end="", flush=True)
     return done.returncode == 0

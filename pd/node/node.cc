@@ -21,7 +21,6 @@
 #include "lib/metrics/process.h"
 #include "lib/rpc/channel.h"
 #include "lib/rpc/library_log.h"
-#include "lib/rpc/library_log.h"
 #include "lib/rpc/method_metrics.h"
 #include "lib/rpc/server.h"
 #include "lib/rpc/server_metrics.h"
