@@ -118,6 +118,7 @@ func TestPDRegionsCoverEveryKeyDuringSplits(t *testing.T) {
 	defer cancel()
 	conn, header := dialOnlyPD(t, c)
 	covered := func() (int, error) {
+		//lint:ignore SA1019 Clients still call it.
 		reply, err := pdpb.NewPDClient(conn).ScanRegions(ctx, &pdpb.ScanRegionsRequest{Header: header})
 		if err != nil {
 			return 0, err
