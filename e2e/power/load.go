@@ -21,6 +21,7 @@ import (
 
 // clients of one run; they know nothing of the run before.
 type clients struct {
+	end   context.CancelFunc
 	raw   *rawkv.Client // nil without stores.
 	pd    pd.Client
 	etcd  *clientv3.Client
@@ -28,7 +29,11 @@ type clients struct {
 }
 
 func connect(ctx context.Context, pdAddrs string, stores bool) (*clients, error) {
-	c := &clients{}
+	// ctx bounds connecting only.  The PD client keeps its context, and finds no region once that has ended.
+	life, end := context.WithCancel(context.WithoutCancel(ctx))
+	defer context.AfterFunc(ctx, end)()
+	ctx = life
+	c := &clients{end: end}
 	addrs := strings.Split(pdAddrs, ",")
 	var err error
 	if stores {
@@ -53,6 +58,7 @@ func connect(ctx context.Context, pdAddrs string, stores bool) (*clients, error)
 }
 
 func (c *clients) close() {
+	defer c.end()
 	if c.raw != nil {
 		c.raw.Close()
 	} else if c.pd != nil {
