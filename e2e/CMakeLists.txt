@@ -158,7 +158,9 @@ tikv_e2e(NAME monitoring DIR . TIMEOUT 400
 
 # Every row of the table of bad inputs.  `make bad-rows` sends more of each.
 set(BAD_ROWS go test -count=1 -timeout 880s -v . -bin=${E2E_BIN})
-tikv_e2e(NAME bad_rows DIR badinput TIMEOUT 900 COMMAND env VARIANTS=10 SEED=${SEED} ${BAD_ROWS})
+# The short form leaves out the two cases that wait for the servers' timeouts.
+tikv_e2e(NAME bad_rows DIR badinput TIMEOUT 900
+  COMMAND env VARIANTS=10 SEED=${SEED} ${BAD_ROWS} -skip "TestSilentSnapshots|TestRows/07")
 tikv_e2e(NAME bad_rows LONG DIR badinput TIMEOUT 900 COMMAND env VARIANTS=100 SEED=${SEED} ${BAD_ROWS})
 
 # The ways to run a cluster without Kubernetes: docs/compose.md, docs/systemd.md.
