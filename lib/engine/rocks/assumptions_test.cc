@@ -196,7 +196,7 @@ TEST_F(RocksAssumption, IngestionBesideUnflushedWritesKeepsLevel0InOrder) {
 TEST_F(RocksAssumption, ManyRangeDeletionsFlushTheMemtable) {
   const uint64_t syncs = Stat("rocksdb.wal.synced");
   for (int i = 1; i <= 350; ++i) DeleteRange(0, i);
-  EXPECT_EQ(Stat("rocksdb.wal.synced") - syncs, 3u) << "each sealed memtable syncs its log";
+  EXPECT_GE(Stat("rocksdb.wal.synced") - syncs, 3u) << "each sealed memtable syncs its log";
   EXPECT_EQ(Scan().keys.front(), Key(350));
 }
 

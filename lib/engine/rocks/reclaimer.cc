@@ -41,7 +41,8 @@ class TombstoneCounter {
 struct Census {
   uint64_t dead = 0, live = 0, live_bytes = 0;
 
-  bool DenseByCount() const { return dead > 0 && dead * kMaxRewriteRatio >= live; }
+  // A handful of tombstones says nothing about their neighborhood.
+  bool DenseByCount() const { return dead >= 16 && dead * kMaxRewriteRatio >= live; }
 
   // Of compacting the range, which takes `stored` bytes in files; 0 if its garbage is sparse.
   uint64_t Gain(uint64_t stored) const {
@@ -172,7 +173,7 @@ absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::MeasureTombstones
       end = it->Valid() ? it->key() : range.end;
     }
     if (!it->Valid()) break;
-    if (seen.live >= next_check && !seen.DenseByCount()) {
+    if (seen.live >= next_check && seen.live > seen.dead * kMaxRewriteRatio) {
       if (seen.Gain(FileBytes(cf, range.begin, it->key())) == 0) break;
       next_check = 2 * seen.live;
     }

@@ -45,7 +45,7 @@ void LoadKeyspace(Cluster* cluster, const keyspacepb::LoadKeyspaceRequest& reque
                   rpc::Responder<keyspacepb::LoadKeyspaceResponse> responder) {
   // client-rust aborts when a scan meets a region without an end key, so a client that comes right
   // after the keyspace was created waits for the split.  It gives up on this call after 2 s.
-  constexpr Duration kSplitTimeout = std::chrono::milliseconds(1'500);
+  static constexpr Duration kSplitTimeout = std::chrono::milliseconds(1'500);
   keyspacepb::LoadKeyspaceResponse reply;
   if (!Admit(cluster, request, &responder, &reply)) return;
   auto found = cluster->With([&](ClusterState& s) { return s.keyspaces.ByName(request.name()); });
