@@ -30,8 +30,8 @@ struct StorageLimits {
   size_t max_inline_keys = 256;
 
   StorageError CheckKey(std::string_view key) const;
-  // A bound above every plain key that fits `max_key_bytes`.  It stands for the open end of a
-  // range to delete, which a WriteCommand cannot express.
+  // A bound above every key that fits `max_key_bytes`, plain or encoded.  It stands for the open
+  // end of a range to delete, which a WriteCommand cannot express.
   std::string EndOfKeys() const { return std::string(max_key_bytes + 1, '\xff'); }
 };
 

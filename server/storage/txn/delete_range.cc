@@ -1,5 +1,4 @@
 // Drops all versions and locks of a range that no transaction uses any more.
-#include "lib/base/memcomparable.h"
 #include "server/storage/txn/command.h"
 
 namespace tikv::server {
@@ -11,7 +10,7 @@ Plan PlanOf(const kvrpcpb::DeleteRangeRequest& request) {
 Refusal Execute(const kvrpcpb::DeleteRangeRequest& request, Scope* scope,
                 kvrpcpb::DeleteRangeResponse*) {
   KeySpan span = scope->span;
-  if (span.upper.empty()) span.upper = EncodeMemcomparable(scope->reader.limits().EndOfKeys());
+  if (span.upper.empty()) span.upper = scope->reader.limits().EndOfKeys();
   if (span.lower >= span.upper) {
     scope->reader.Fail(
         RegionError::FromMessage("invalid delete range command: start_key >= end_key"));

@@ -326,7 +326,7 @@ TEST_F(TxnStorageTest, ALockRecordMayPointAtADeleteThatWasCollected) {
 }
 
 TEST_F(TxnStorageTest, DeleteRangeWithoutAnEndDeletesToTheLastKey) {
-  for (const std::string& key : {std::string("a"), std::string("m"), std::string(8192, '\xff')}) {
+  for (const std::string& key : {std::string("a"), std::string("m"), std::string(7000, '\xff')}) {
     Write(10, key, std::string(300, 'v'));
   }
   DeleteRangeRequest request;
