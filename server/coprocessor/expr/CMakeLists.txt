@@ -1,0 +1,26 @@
+tikv_library(NAME server_coprocessor_expr
+  SOURCES
+    arithmetic.cc
+    call.cc
+    cast_json.cc
+    cast_number.cc
+    cast_time.cc
+    compare.cc
+    control.cc
+    date_arithmetic.cc
+    expression.cc
+    hash_functions.cc
+    json_functions.cc
+    logic.cc
+    math.cc
+    pattern.cc
+    signature.cc
+    string_functions.cc
+    time_functions.cc
+    vector_functions.cc
+  DEPS server_coprocessor_types absl::flat_hash_set)
+
+tikv_test(NAME server_coprocessor_expr_test
+  SOURCES
+    signature_test.cc
+  DEPS server_coprocessor_expr)

@@ -1,0 +1,1 @@
+#include "server/coprocessor/types/decimal.h"

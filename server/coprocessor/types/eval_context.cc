@@ -1,0 +1,63 @@
+#include "server/coprocessor/types/eval_context.h"
+
+#include "lib/base/bytes.h"
+#include "lib/base/check.h"
+
+namespace tikv::copr {
+
+std::nullopt_t EvalContext::DivisionByZero() {
+  const bool warn = session_.has_flag(Session::kDivisionByZeroAsWarning);
+  return Report(warn ? Level::kWarning : Level::kError, ErrorCode::kDivisionByZero, "Division by 0",
+                {});
+}
+
+char* EvalContext::Allocate(size_t bytes) {
+  char* memory = scratch_.Allocate(bytes);
+  Fits(0);
+  return memory;
+}
+
+std::string_view EvalContext::Keep(std::string_view bytes) {
+  const std::string_view copy = scratch_.Copy(bytes);
+  Fits(0);
+  return copy;
+}
+
+bool EvalContext::Fits(size_t bytes) {
+  if (bytes <= memory_limit_ && memory_used() <= memory_limit_ - bytes) return true;
+  Fail(ErrorCode::kOutOfResources,
+       "the query needs more than {} on one region (server.end-point-request-memory-limit)",
+       HumanBytes(memory_limit_));
+  return false;
+}
+
+bool EvalContext::Charge(size_t bytes) {
+  charged_ += bytes;
+  return Fits(0);
+}
+
+void EvalContext::Release(size_t bytes) {
+  CHECK_LE(bytes, charged_);
+  charged_ -= bytes;
+}
+
+EvalContext::Level EvalContext::TruncationLevel() const {
+  if (session_.has_flag(Session::kIgnoreTruncate)) return Level::kIgnore;
+  return session_.has_flag(Session::kTruncateAsWarning) ? Level::kWarning : Level::kError;
+}
+
+std::nullopt_t EvalContext::Report(Level level, ErrorCode code, fmt::string_view format,
+                                   fmt::format_args args) {
+  if (level == Level::kIgnore || failed()) return std::nullopt;
+  if (level == Level::kWarning && ++warning_count_ > session_.max_warnings) return std::nullopt;
+  constexpr size_t kMaxMessageBytes = 512;
+  SqlError error{code, fmt::vformat(format, args).substr(0, kMaxMessageBytes)};
+  if (level == Level::kError) {
+    error_ = std::move(error);
+  } else {
+    warnings_.push_back(std::move(error));
+  }
+  return std::nullopt;
+}
+
+}  // namespace tikv::copr

@@ -1,0 +1,41 @@
+// SqlError: an error or a warning as a SQL client sees it.
+#pragma once
+
+#include <string>
+
+namespace tikv::copr {
+
+// MySQL's and TiDB's error numbers, in order.
+enum class ErrorCode : int {
+  kOutOfResources = 1041,
+  kUnknown = 1105,
+  kRegexp = 1139,
+  kIncorrectArguments = 1210,
+  kNotSupportedYet = 1235,
+  kZlibCorrupt = 1259,
+  kWarnDataOutOfRange = 1264,
+  kDataTruncated = 1265,
+  kTruncatedWrongValue = 1292,
+  kInvalidCharacterString = 1300,
+  kAllowedPacketOverflowed = 1301,
+  kDivisionByZero = 1365,
+  kTruncatedWrongValueForField = 1366,
+  kDataTooLong = 1406,
+  kWrongValueForType = 1411,
+  kDateTimeFunctionOverflow = 1441,
+  kWrongValue = 1525,
+  kDataOutOfRange = 1690,
+  kInvalidLogarithm = 3020,
+  kInvalidJsonText = 3140,
+  kInvalidJsonPath = 3143,
+  kCannotConvertString = 3854,
+  kBadNumber = 8029,
+};
+
+// TiDB passes both fields on to its client.
+struct SqlError {
+  ErrorCode code = ErrorCode::kUnknown;
+  std::string message;
+};
+
+}  // namespace tikv::copr
