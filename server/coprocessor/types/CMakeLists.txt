@@ -1,13 +1,18 @@
 tikv_library(NAME server_coprocessor_types
   SOURCES
     arena.cc
+    calendar.cc
     collation.cc
     column.cc
     convert.cc
     date_time.cc
+    date_time_parse.cc
     decimal.cc
+    duration_parse.cc
     eval_context.cc
     field_type.cc
     float_vector.cc
     json.cc
-  DEPS lib_base lib_env absl::time)
+    time_convert.cc
+    time_text.cc
+  DEPS lib_base lib_env absl::strings absl::time)

@@ -87,6 +87,8 @@ class EvalContext {
 
   bool failed() const { return error_.has_value(); }
   const SqlError& error() const { return *error_; }  // REQUIRES: failed().
+  // For the few functions that turn an error in their argument into a value.
+  void ForgetError() { error_.reset(); }
   const std::vector<SqlError>& warnings() const { return warnings_; }
   uint64_t warning_count() const { return warning_count_; }
 

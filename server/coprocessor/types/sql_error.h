@@ -30,6 +30,8 @@ enum class ErrorCode : int {
   kInvalidJsonPath = 3143,
   kCannotConvertString = 3854,
   kBadNumber = 8029,
+  kIncorrectDateTimeValue = 8034,
+  kTimestampInDstTransition = 8179,
 };
 
 // TiDB passes both fields on to its client.
