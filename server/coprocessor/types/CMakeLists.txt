@@ -1,6 +1,7 @@
 tikv_library(NAME server_coprocessor_types
   SOURCES
     arena.cc
+    big_uint.cc
     calendar.cc
     collation.cc
     column.cc
@@ -8,11 +9,15 @@ tikv_library(NAME server_coprocessor_types
     date_time.cc
     date_time_parse.cc
     decimal.cc
+    decimal_codec.cc
+    decimal_text.cc
     duration_parse.cc
     eval_context.cc
     field_type.cc
     float_vector.cc
     json.cc
+    number_text.cc
     time_convert.cc
     time_text.cc
   DEPS lib_base lib_env absl::strings absl::time)
+  DEPS lib_base lib_env absl::time)

@@ -22,6 +22,7 @@ enum class ErrorCode : int {
   kTruncatedWrongValueForField = 1366,
   kDataTooLong = 1406,
   kWrongValueForType = 1411,
+  kScaleExceedsPrecision = 1427,
   kDateTimeFunctionOverflow = 1441,
   kWrongValue = 1525,
   kDataOutOfRange = 1690,
@@ -30,6 +31,8 @@ enum class ErrorCode : int {
   kInvalidJsonPath = 3143,
   kCannotConvertString = 3854,
   kBadNumber = 8029,
+  kCastAsSignedOverflow = 8030,
+  kCastNegativeAsUnsigned = 8031,
   kIncorrectDateTimeValue = 8034,
   kTimestampInDstTransition = 8179,
 };
