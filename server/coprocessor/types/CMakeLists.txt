@@ -20,4 +20,3 @@ tikv_library(NAME server_coprocessor_types
     time_convert.cc
     time_text.cc
   DEPS lib_base lib_env absl::strings absl::time)
-  DEPS lib_base lib_env absl::time)
