@@ -18,9 +18,11 @@ tikv_library(NAME server_coprocessor_expr
     string_functions.cc
     time_functions.cc
     vector_functions.cc
-  DEPS server_coprocessor_types absl::flat_hash_set)
+  DEPS server_coprocessor_types absl::flat_hash_set ZLIB::ZLIB)
 
 tikv_test(NAME server_coprocessor_expr_test
   SOURCES
+    ../types/decimal_test.cc
+    number_functions_test.cc
     signature_test.cc
   DEPS server_coprocessor_expr)

@@ -9,6 +9,10 @@
 namespace tikv::copr {
 namespace {
 
+// TiDB leaves the placeholders of these messages unfilled.
+constexpr std::string_view kBareTruncationMessage = "Data truncated for column '%s' at row %d";
+constexpr std::string_view kBareOverflowMessage = "%s value is out of range in '%s'";
+
 // The bytes of the first character.  A byte that starts no valid UTF-8 sequence is one character.
 size_t FirstCharacterBytes(std::string_view text) {
   const auto lead = static_cast<uint8_t>(text[0]);
@@ -68,12 +72,8 @@ std::string ShortestFixedText(Real value) {
 }
 
 void ReportRealOverflowsBigInt(EvalContext& context, double value) {
-  // TiDB prints an exponent from a million on.
-  char buffer[32];
-  const auto format =
-      std::abs(value) < 1e6 ? std::chars_format::fixed : std::chars_format::scientific;
-  const std::string_view text(buffer, std::to_chars(buffer, std::end(buffer), value, format).ptr);
-  context.Truncated(ErrorCode::kDataOutOfRange, "constant {} overflows bigint", text);
+  context.Truncated(ErrorCode::kDataOutOfRange, "constant {} overflows bigint",
+                    RealToMessageText(value));
 }
 
 // An overflow is an error of its own, but as a warning it repeats the one about the rest.
@@ -112,16 +112,20 @@ void ReportTruncatedValue(EvalContext& context, std::string_view kind, std::stri
                     FirstCharacters(text, 128));
 }
 
-// TiDB leaves the placeholders of these messages unfilled.
+std::nullopt_t FailWithLoss(EvalContext& context, Loss loss) {
+  return loss == Loss::kOverflow ? context.Fail(ErrorCode::kDataOutOfRange, kBareOverflowMessage)
+                                 : context.Fail(ErrorCode::kDataTruncated, kBareTruncationMessage);
+}
+
 void ReportLoss(EvalContext& context, Loss loss) {
   switch (loss) {
     case Loss::kNone:
       break;
     case Loss::kTruncated:
-      context.Truncated(ErrorCode::kDataTruncated, "Data truncated for column '%s' at row %d");
+      context.Truncated(ErrorCode::kDataTruncated, kBareTruncationMessage);
       break;
     case Loss::kOverflow:
-      context.Truncated(ErrorCode::kDataOutOfRange, "%s value is out of range in '%s'");
+      context.Truncated(ErrorCode::kDataOutOfRange, kBareOverflowMessage);
       break;
     case Loss::kDivisionByZero:
       context.DivisionByZero();
@@ -194,6 +198,14 @@ uint64_t RealToUint(EvalContext& context, double value) {
 std::string RealToString(double value) { return ShortestFixedText(value); }
 
 std::string FloatToString(float value) { return ShortestFixedText(value); }
+
+std::string RealToMessageText(double value) {
+  const double size = std::abs(value);
+  if (!std::isfinite(value) || size == 0 || (1e-4 <= size && size < 1e6))
+    return RealToString(value);
+  char text[32];
+  return {text, std::to_chars(text, std::end(text), value, std::chars_format::scientific).ptr};
+}
 
 Decimal FitDecimal(EvalContext& context, const Decimal& value, const FieldType& type) {
   Decimal result = value;

@@ -29,6 +29,8 @@ uint64_t RealToUint(EvalContext& context, double value);
 // The shortest digits that read back as the same value, without an exponent.
 std::string RealToString(double value);
 std::string FloatToString(float value);
+// The same digits, with an exponent if the value is very large or small.
+std::string RealToMessageText(double value);
 
 // The last step of every cast: fits a value to the length, scale and sign of the target type, and
 // reports what is lost.  FitString's result is a view of `text` or of the context's memory; it is
@@ -43,6 +45,8 @@ std::string_view TruncateString(EvalContext& context, std::string_view text, con
 void ReportTruncatedValue(EvalContext& context, std::string_view kind, std::string_view text);
 // Reports the loss of a Decimal operation, if any, as a truncation.
 void ReportLoss(EvalContext& context, Loss loss);
+// Fails the request, whatever the statement.  REQUIRES: `loss` is kTruncated or kOverflow.
+std::nullopt_t FailWithLoss(EvalContext& context, Loss loss);
 // Whether the statement fails on a truncation.
 bool TruncationIsError(const EvalContext& context);
 
