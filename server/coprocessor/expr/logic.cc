@@ -14,17 +14,17 @@ class ShortCircuit final : public Call {
   const Column& Eval(Batch& batch, Rows rows) override {
     Column& result = ResultFor(batch);
     const Column& left = arg(0).Eval(batch, rows);
-    open_.resize(rows.size());
+    undecided_.resize(rows.size());
     size_t count = 0;
     for (const uint16_t row : rows) {
       result.Set(row, int64_t{kDeciding});
-      open_[count] = row;
+      undecided_[count] = row;
       count += !Decides(left, row);
     }
     if (count == 0) return result;
-    const Rows open(open_.data(), count);
-    const Column& right = arg(1).Eval(batch, open);
-    for (const uint16_t row : open) {
+    const Rows undecided(undecided_.data(), count);
+    const Column& right = arg(1).Eval(batch, undecided);
+    for (const uint16_t row : undecided) {
       const bool decided = Decides(right, row);
       result.Set(row, int64_t{decided == kDeciding});
       if ((left.null(row) || right.null(row)) && !decided) result.SetNull(row);
@@ -37,7 +37,7 @@ class ShortCircuit final : public Call {
     return !column.null(row) && (column.get<int64_t>(row) != 0) == kDeciding;
   }
 
-  std::vector<uint16_t> open_;
+  std::vector<uint16_t> undecided_;
 };
 
 class NullTest final : public Call {
