@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "server/coprocessor/types/number_text.h"
 #include "server/coprocessor/types/time_parse.h"
 #include "server/coprocessor/types/time_text.h"
 
@@ -36,7 +37,7 @@ bool SeparatesFields(char c, size_t fields_before) {
 // No fields if the text is malformed.  Whatever the last byte is, it belongs to the last field
 // unless it continues a separator.
 FieldTexts SplitDateFields(std::string_view text) {
-  text = TrimTimeText(text);
+  text = TrimUnicodeSpace(text);
   FieldTexts fields;
   for (;;) {
     std::string_view rest = text;
@@ -195,9 +196,11 @@ class DateTimeReader {
     const int64_t minutes = DigitRunValue(zone.minutes).value_or(0);
     const int64_t offset = DigitRunValue(zone.hours).value_or(0) * 60 + minutes;
     const bool west = zone.sign == '-';
-    if (!has_seconds_ || minutes >= 60 || offset > 14 * 60 || (west && offset == 0)) {
-      return Incorrect();
+    if (!has_seconds_) {
+      return SqlError{ErrorCode::kTruncatedWrongValue,  // TiDB's own words.
+                      fmt::format("datetime%!(EXTRA types.PlainStr={:.512})", text_)};
     }
+    if (minutes >= 60 || offset > 14 * 60 || (west && offset == 0)) return Incorrect();
     const std::optional<int64_t> local = time.ToInstant(absl::UTCTimeZone());
     if (!local) return NoSuchTime(time);
     const int64_t instant = *local + (west ? offset : -offset) * 60 * kMicrosPerSecond;

@@ -1,6 +1,7 @@
 // The TIME half of time_parse.h.
 #include <algorithm>
 
+#include "server/coprocessor/types/number_text.h"
 #include "server/coprocessor/types/time_parse.h"
 #include "server/coprocessor/types/time_text.h"
 
@@ -117,7 +118,7 @@ int WrittenFsp(std::string_view text) {
 }  // namespace
 
 TimeResult<SqlDuration> ParseSqlDuration(EvalContext& context, std::string_view text, int fsp) {
-  const std::string_view trimmed = TrimTimeText(text);
+  const std::string_view trimmed = TrimUnicodeSpace(text);
   DurationReading reading = ReadDuration(trimmed, fsp);
   if (reading.exact) return *reading.value;
   if (StartsLikeDateTime(trimmed)) {

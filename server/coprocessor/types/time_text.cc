@@ -9,23 +9,6 @@
 namespace tikv::copr {
 namespace {
 
-bool IsSpaceCharacter(std::string_view bytes) {
-  if (bytes.size() == 1) return absl::ascii_isspace(static_cast<unsigned char>(bytes[0]));
-  if (bytes.size() == 2) return bytes == "\u0085" || bytes == "\u00a0";
-  return (bytes >= "\u2000" && bytes <= "\u200a") || bytes == "\u1680" || bytes == "\u2028" ||
-         bytes == "\u2029" || bytes == "\u202f" || bytes == "\u205f" || bytes == "\u3000";
-}
-
-// The size of the space character at one end of the text, or zero.
-size_t SpaceBytesAt(std::string_view text, bool front) {
-  if (text.empty()) return 0;
-  const bool ascii = static_cast<unsigned char>(front ? text.front() : text.back()) < 0x80;
-  for (size_t size = 1; size <= std::min<size_t>(text.size(), ascii ? 1 : 3); ++size) {
-    if (IsSpaceCharacter(text.substr(front ? 0 : text.size() - size, size))) return size;
-  }
-  return 0;
-}
-
 // In `shape`, '+' stands for either sign and '0' for any digit.
 bool EndsWithShape(std::string_view text, std::string_view shape) {
   if (text.size() < shape.size()) return false;
@@ -35,20 +18,6 @@ bool EndsWithShape(std::string_view text, std::string_view shape) {
 }
 
 }  // namespace
-
-std::string_view TrimTimeText(std::string_view text) {
-  while (const size_t size = SpaceBytesAt(text, true)) text.remove_prefix(size);
-  while (const size_t size = SpaceBytesAt(text, false)) text.remove_suffix(size);
-  return text;
-}
-
-std::string_view TakeDigitRun(std::string_view* text) {
-  size_t size = 0;
-  while (size < text->size() && (*text)[size] >= '0' && (*text)[size] <= '9') ++size;
-  const std::string_view digits = text->substr(0, size);
-  text->remove_prefix(size);
-  return digits;
-}
 
 std::optional<int64_t> DigitRunValue(std::string_view digits) {
   if (digits.empty()) return std::nullopt;

@@ -7,10 +7,6 @@
 
 namespace tikv::copr {
 
-// Without the white space at both ends, including that of Unicode.
-std::string_view TrimTimeText(std::string_view text);
-// Removes the decimal digits at the front of `text` and returns them.
-std::string_view TakeDigitRun(std::string_view* text);
 // nullopt unless `digits` is one or more digits whose value fits.
 std::optional<int64_t> DigitRunValue(std::string_view digits);
 // The digits after a point as microseconds, rounded half up to `fsp` digits.  Can be a whole
