@@ -14,11 +14,13 @@ tikv_library(NAME server_coprocessor_expr
     logic.cc
     math.cc
     pattern.cc
+    regexp.cc
+    regexp_functions.cc
     signature.cc
     string_functions.cc
     time_functions.cc
     vector_functions.cc
-  DEPS server_coprocessor_types absl::flat_hash_set ZLIB::ZLIB)
+  DEPS server_coprocessor_types absl::flat_hash_set ZLIB::ZLIB OpenSSL::Crypto re2)
 
 tikv_test(NAME server_coprocessor_expr_test
   SOURCES

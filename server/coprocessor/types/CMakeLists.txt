@@ -1,8 +1,12 @@
+add_subdirectory(tables)
+
 tikv_library(NAME server_coprocessor_types
   SOURCES
     arena.cc
     big_uint.cc
     calendar.cc
+    charset.cc
+    code_table.cc
     collation.cc
     column.cc
     convert.cc
@@ -16,7 +20,9 @@ tikv_library(NAME server_coprocessor_types
     field_type.cc
     float_vector.cc
     json.cc
+    like_pattern.cc
     number_text.cc
     time_convert.cc
     time_text.cc
-  DEPS lib_base lib_env absl::strings absl::time)
+    utf8.cc
+  DEPS lib_base lib_env absl::strings absl::time server_coprocessor_types_tables ZLIB::ZLIB)
