@@ -20,9 +20,15 @@ tikv_library(NAME server_coprocessor_types
     field_type.cc
     float_vector.cc
     json.cc
+    json_builder.cc
+    json_edit.cc
+    json_parse.cc
+    json_path.cc
+    json_print.cc
+    json_value.cc
     like_pattern.cc
     number_text.cc
     time_convert.cc
     time_text.cc
     utf8.cc
-  DEPS lib_base lib_env absl::strings absl::time server_coprocessor_types_tables ZLIB::ZLIB)
+  DEPS lib_base lib_env absl::flat_hash_set absl::strings absl::time server_coprocessor_types_tables ZLIB::ZLIB)

@@ -1,6 +1,7 @@
 // FloatVector: a value of TiDB's VECTOR type.
 #pragma once
 
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,13 @@ class FloatVector {
 
   // As stored in rows and sent in replies.
   std::string_view bytes() const { return bytes_; }
+  size_t size() const { return bytes_.size() / sizeof(float) - 1; }
+  // REQUIRES: i < size().
+  float operator[](size_t i) const {
+    float element;
+    std::memcpy(&element, bytes_.data() + sizeof element * (i + 1), sizeof element);
+    return element;
+  }
   // Element by element, then by length: negative, zero or positive.
   int Compare(FloatVector other) const;
   std::string ToString() const;

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "server/coprocessor/types/json_value.h"
+
 namespace tikv::copr {
 
 // A view of a well-formed document: its type code, then its body.  Trivially copyable; the default
@@ -20,10 +22,12 @@ class Json {
 
   // As stored in rows and sent in replies.
   std::string_view bytes() const { return bytes_; }
-  // In MySQL's order of JSON values: negative, zero or positive.
-  int Compare(Json other) const;
+  JsonValue root() const { return {static_cast<JsonType>(bytes_[0]), bytes_.substr(1)}; }
+  // In MySQL's order of JSON values: negative, zero or positive.  Equality is not transitive (see
+  // JsonValue::Compare), so sort with a heap or std::stable_sort, not with std::sort.
+  int Compare(Json other) const { return root().Compare(other.root()); }
   // Appends bytes that are equal exactly when GROUP BY takes the values as equal.
-  void AppendHashKey(std::string* out) const;
+  void AppendHashKey(std::string* out) const { root().AppendHashKey(out); }
   std::string ToString() const;
 
  private:
