@@ -5,10 +5,12 @@ go 1.26
 require (
 	github.com/anishathalye/porcupine v1.0.3
 	github.com/compose-spec/compose-go/v2 v2.10.1
+	github.com/go-sql-driver/mysql v1.7.1
 	github.com/grafana/grafana-foundation-sdk/go v0.0.22
 	github.com/opentracing/opentracing-go v1.2.0
 	github.com/pingcap/kvproto v0.0.0-20260408021215-335c5c64af53
 	github.com/pingcap/log v1.1.1-0.20221110025148-ca232912c9f3
+	github.com/pingcap/tipb v0.0.0-20260623093813-5f9928e91afe
 	github.com/stretchr/testify v1.11.1
 	github.com/tikv/client-go/v2 v2.0.8-0.20260423085316-fce9638195b3
 	github.com/tikv/pd/client v0.0.0-20260401072359-048f0d8f6f71
