@@ -35,10 +35,10 @@ tikv_e2e(NAME history DIR . TIMEOUT 300
   COMMAND go test -count=1 ./process/history ./process/network ./process/raw ./process/chaos ./process/dataset)
 
 # Black-box suites that the originals pass: PD.
-# Left out are cases of what is not built: changes of placement rules and of region labels.
+# Left out are cases of what is not built: changes of placement rules.
 foreach(package IN ITEMS handshake tso etcd region gc http ha bad)
   tikv_e2e(NAME pd_${package} DIR conformance TIMEOUT 600
-    COMMAND go test -count=1 -skip "TestPlacementRules|TestRegionLabels" ./pd/${package} -better
+    COMMAND go test -count=1 -skip "TestPlacementRules" ./pd/${package} -better
             -pd-bin=${E2E_BIN}/pd-server)
 endforeach()
 

@@ -71,7 +71,8 @@ ClusterView Cluster::View() {
             return id.value_or(0);
           },
           metrics_.get(),
-          state_.api_v2() ? &state_.keyspaces : nullptr};
+          state_.api_v2() ? &state_.keyspaces : nullptr,
+          &state_.labels};
 }
 
 void Cluster::Bootstrap(const metapb::Store& store, const metapb::Region& region, Done done) {

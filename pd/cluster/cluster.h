@@ -135,6 +135,12 @@ class Cluster : public meta::LeaderListener {
   // after `timeout`, or when leadership ends.
   void AwaitKeyspaceRegions(uint32_t id, Duration timeout, Callback<bool> done);
 
+  // --- Region labels ---------------------------------------------------------------------------
+  // See LabelTable::Patch. A patch of more than 64 rules takes several transactions, so a failover
+  // before the answer may keep only a part of it.
+  void PatchLabelRules(std::vector<RegionLabelRule> sets, const std::vector<std::string>& deletes,
+                       Done done);
+
   // --- Operators -------------------------------------------------------------------------------
   // Builds under the lock, takes the operator up and sends its first order.
   absl::Status AddOperator(
@@ -167,6 +173,7 @@ class Cluster : public meta::LeaderListener {
   void FinishRestore(uint64_t term);
   void Trouble(const absl::Status& why);
   void LoadSchedulers(ClusterState* state, const std::map<std::string, std::string>& configs) const;
+  void LoadLabelRules(const std::vector<meta::KeyValue>& records, ClusterState* state) const;
   void Unload(uint64_t term);
 
   // Scheduling, on the executor.
@@ -187,6 +194,8 @@ class Cluster : public meta::LeaderListener {
 
   // Under the lock.
   void PersistStore(const StoreInfo& store, Done done);
+  void PersistLabelRules(const std::vector<std::string>& ids, Done done);
+  void ExpireLabels();
   void RaiseClusterVersion();
   void ExtendIds();
   // The cluster exists from now on.  REQUIRES: mu_ is held.

@@ -34,6 +34,7 @@ class Keys {
   std::string GlobalBarriers() const { return root_ + "gc/global_gc_barriers/"; }
   std::string Keyspaces() const { return root_ + "keyspaces/meta/"; }
   std::string Keyspace(uint32_t id) const;
+  std::string LabelRules() const { return root_ + "region_label/"; }
   std::string Marker(const std::string& name) const { return root_ + "cluster/markers/" + name; }
 
  private:

@@ -79,6 +79,7 @@ void Cluster::Load(uint64_t term) {
   term_ = term;
   bootstrapped_ = state_.bootstrapped;
   ExtendIds();
+  ExpireLabels();
   if (state_.bootstrapped) CreatePreallocatedKeyspaces();
   // Of this term only: leadership may go and come back before the first is due.
   host_.executor->PostAfter(kTick, [this, term] {
@@ -146,6 +147,7 @@ void Cluster::FinishRestore(uint64_t term) {
   state_.stores = std::move(fresh.stores);
   state_.schedulers = std::move(fresh.schedulers);
   state_.keyspaces = std::move(fresh.keyspaces);
+  state_.labels = std::move(fresh.labels);
   state_.gc = std::move(fresh.gc);
   state_.external_ts = fresh.external_ts;
   state_.markers = std::move(fresh.markers);
@@ -212,6 +214,7 @@ absl::Status Cluster::LoadRecords(ClusterState* state, std::string* first_region
         Fraction(kv.value);
   }
   LoadSchedulers(state, schedulers);
+  LoadLabelRules(all.kvs, state);
   Warn(file.OverriddenBy(state->config));
   return absl::OkStatus();
 }

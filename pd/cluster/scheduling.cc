@@ -40,6 +40,7 @@ void Cluster::UpdatePrepared() {
   constexpr int64_t kPatienceMs = 5 * 60'000;
   std::lock_guard lock(mu_);
   state_.config.ExpireTemporary(NowMs());
+  ExpireLabels();
   if (state_.prepared) return;
   const RegionTable& r = state_.regions;
   const bool reported = r.reported() > 0 && r.reported() >= kEnough * r.size();

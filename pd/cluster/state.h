@@ -12,6 +12,7 @@
 #include "pd/cluster/progress.h"
 #include "pd/core/config.h"
 #include "pd/core/keyspace.h"
+#include "pd/core/label_table.h"
 #include "pd/core/region_table.h"
 #include "pd/core/store.h"
 #include "pd/schedule/checker.h"
@@ -43,6 +44,7 @@ struct ClusterState {
   StoreTable stores;
   RegionTable regions;
   KeyspaceTable keyspaces;
+  LabelTable labels;
   OperatorController operators;
   ReplicaChecker checker{&operators};
   std::vector<SchedulerEntry> schedulers;

@@ -29,6 +29,8 @@ namespace tikv::pd {
 // Thread-safe; never blocks, so that it may be used under a lock.
 class MetaWriter {
  public:
+  static constexpr size_t kMaxOpsPerWrite = 64;
+
   // Both must outlive the writer's last callback.  `on_failure`: called with the term of a change
   // that failed, before those who wait are told, on a thread of the store's.
   MetaWriter(meta::MetaStore* store, Executor* executor,
@@ -36,7 +38,7 @@ class MetaWriter {
   ~MetaWriter();
 
   // Refused ("not leader") unless this member still leads in `term`, and in any case when that is
-  // 0, no term.  At most 64 operations.
+  // 0, no term.  At most kMaxOpsPerWrite operations.
   // Never calls back inside the call.
   void Write(uint64_t term, std::vector<meta::Op> ops, Callback<absl::Status> done);
   // OK once all that was given before is durable: inside the call when nothing is under way.

@@ -22,7 +22,7 @@ RegionPtr Draw(const ClusterView& view, const RegionIdSet& set, F fits) {
   constexpr int kAttempts = 10;
   for (int i = 0; i < kAttempts && set.size() > 0; ++i) {
     RegionPtr r = view.regions.ById(RegionId(set.ids()[view.random->Uniform(set.size())]));
-    if (r != nullptr && fits(*r)) return r;
+    if (r != nullptr && !view.Pinned(*r) && fits(*r)) return r;
   }
   return nullptr;
 }

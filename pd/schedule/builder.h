@@ -64,6 +64,8 @@ absl::StatusOr<Operator> MovePeer(const ClusterView& view, RegionPtr region, Sto
 inline constexpr char kScatterRegion[] = "scatter-region";
 absl::StatusOr<Operator> ScatterLead(const ClusterView& view, const RegionPtr& region);
 Operator LeaveJointState(const ClusterView& view, const RegionInfo& region);
+// How many keys PD puts into one split operator of its own. Further keys take further operators.
+inline constexpr size_t kMaxKeysPerSplit = 256;
 Operator SplitAt(const ClusterView& view, const RegionInfo& region, pdpb::CheckPolicy policy,
                  std::vector<std::string> keys, std::string desc, uint32_t kind);
 

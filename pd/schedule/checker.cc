@@ -36,6 +36,14 @@ bool OwnsLearners(const StoreInfo* store) {
   return store != nullptr && !store->Label("engine").empty();
 }
 
+std::optional<Operator> SplitAtBounds(const ClusterView& view, const RegionInfo& region,
+                                      std::vector<std::string> keys, const char* desc) {
+  if (keys.empty() || !view.config.schedule().allow_split) return std::nullopt;
+  Operator op = SplitAt(view, region, pdpb::USEKEY, std::move(keys), desc, 0);
+  op.priority = OperatorPriority::kHigh;
+  return op;
+}
+
 }  // namespace
 
 bool ReplicaChecker::Known(const std::string& name) {
@@ -60,18 +68,24 @@ std::optional<Operator> ReplicaChecker::Check(const ClusterView& view, RegionPtr
   Result op = CheckKeyspaceBounds(view, *region);
   if (!op) op = CheckReplicas(view, region);
   if (!op) op = CheckLeader(view, region);
+  // Last, because a rule may name a key at which stores refuse to split: repairs must still run.
+  if (!op) op = CheckLabelBounds(view, *region);
   return op;
 }
 
 ReplicaChecker::Result ReplicaChecker::CheckKeyspaceBounds(const ClusterView& view,
                                                            const RegionInfo& region) const {
-  constexpr size_t kMaxKeys = 256;
-  if (view.keyspaces == nullptr || !view.config.schedule().allow_split) return std::nullopt;
-  auto keys = view.keyspaces->BoundsInside(region.start(), region.end(), kMaxKeys);
-  if (keys.empty() || Paused("split", view.now_ms)) return std::nullopt;
-  Operator op = SplitAt(view, region, pdpb::USEKEY, std::move(keys), "keyspace-split-region", 0);
-  op.priority = OperatorPriority::kHigh;
-  return op;
+  if (view.keyspaces == nullptr || Paused("split", view.now_ms)) return std::nullopt;
+  return SplitAtBounds(view, region,
+                       view.keyspaces->BoundsInside(region.start(), region.end(), kMaxKeysPerSplit),
+                       "keyspace-split-region");
+}
+
+ReplicaChecker::Result ReplicaChecker::CheckLabelBounds(const ClusterView& view,
+                                                        const RegionInfo& region) const {
+  if (view.labels == nullptr || Paused("split", view.now_ms)) return std::nullopt;
+  return SplitAtBounds(view, region, view.labels->BoundsInside(region, kMaxKeysPerSplit),
+                       "labeler-split-region");
 }
 
 // Elections know nothing of labels, so a leader can turn up on such a store at any time.

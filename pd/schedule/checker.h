@@ -14,7 +14,8 @@ namespace tikv::pd {
 // Looks at one region at a time; the first thing that is wrong makes the operator:
 // a joint configuration left behind, a bound of a keyspace inside the region, a stray learner, a
 // peer that is down, a peer on a store that is to be removed, too few peers, too many peers, a
-// badly spread peer, a leader on a store that rejects leaders.
+// badly spread peer, a leader on a store that rejects leaders, a label rule's boundary inside the
+// region.
 class ReplicaChecker {
  public:
   // `controller` must outlive the checker.
@@ -35,6 +36,7 @@ class ReplicaChecker {
   Result Replace(const ClusterView& view, const RegionPtr& region, const metapb::Peer& peer,
                  const std::string& why) const;
   Result CheckKeyspaceBounds(const ClusterView& view, const RegionInfo& region) const;
+  Result CheckLabelBounds(const ClusterView& view, const RegionInfo& region) const;
   Result CheckReplicas(const ClusterView& view, const RegionPtr& region) const;
   Result CheckLeader(const ClusterView& view, const RegionPtr& region) const;
   Result CheckLearner(const ClusterView& view, const RegionPtr& region) const;

@@ -185,5 +185,16 @@ TEST_F(World, TheOnlyReplicaLeavesForAStoreThatMayLead) {
   EXPECT_NE(std::get<AddLearner>(op->steps.at(0)).at.store, StoreId(4));
 }
 
+using LabelBoundsTest = World;
+
+TEST_F(LabelBoundsTest, SplitsAtRuleBoundariesAfterRepairs) {
+  labels_.Load({{"r", 0, {{"schedule", "deny"}}, {{"00001a", "00002"}}}});
+  EXPECT_EQ(checker_.Check(View(), Put(Region(1, {1, 2})))->desc, "make-up-replica");
+  const auto split = checker_.Check(View(), Put(Region(1, {1, 2, 3})));
+  ASSERT_TRUE(split.has_value());
+  EXPECT_EQ(std::get<SplitRegion>(split->steps[0]).keys, std::vector<std::string>{"00001a"});
+  EXPECT_FALSE(checker_.Check(View(), Put(Region(2, {1, 2, 3}))).has_value());
+}
+
 }  // namespace
 }  // namespace tikv::pd

@@ -47,7 +47,7 @@ Traffic Measure(const ClusterView& view, const OperatorController& running, cons
     const double rate = Rate(*r, forbidden);
     load.bytes_per_s += rate;
     const bool movable = r->Healthy() && !r->InJointState() && running.Running(r->id()) == nullptr;
-    if (movable && rate > load.hottest_bytes_per_s) {
+    if (movable && rate > load.hottest_bytes_per_s && !view.Pinned(*r)) {
       load.hottest = r;
       load.hottest_bytes_per_s = rate;
     }

@@ -165,5 +165,32 @@ TEST(SchedulerOfEntry, TakesAStoreIdAndNotesWhatItIgnores) {
   EXPECT_EQ(notes.size(), 2u);
 }
 
+using DenyLabelTest = World;
+
+TEST_F(DenyLabelTest, StopsBalancingButNotEviction) {
+  AddStore(4);
+  for (uint64_t id = 1; id <= 20; ++id) {
+    auto region = Region(id, {1, 2, 3});
+    region->written_bytes = 1 << 20;
+    region->interval_end_s = 10;
+    Put(region);
+  }
+  const auto finds_work = [&](const std::string& type) {
+    const auto scheduler = NewScheduler(type + "-scheduler");
+    scheduler->AddStore(StoreId(type == "evict-leader" ? 1 : 2));
+    bool found = false;
+    for (int i = 0; i < 50 && !found; ++i)
+      found = !scheduler->Schedule(View(), controller_).empty();
+    return found;
+  };
+  for (const char* type : {"balance-leader", "balance-region", "balance-hot-region", "grant-leader",
+                           "shuffle-leader", "evict-leader"}) {
+    EXPECT_TRUE(finds_work(type)) << type;
+    labels_.Load({{"r", 0, {{"schedule", "deny"}}, {{"", ""}}}});
+    EXPECT_EQ(finds_work(type), type == std::string("evict-leader")) << type;
+    labels_ = LabelTable();
+  }
+}
+
 }  // namespace
 }  // namespace tikv::pd

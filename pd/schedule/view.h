@@ -6,6 +6,7 @@
 
 #include "pd/core/config.h"
 #include "pd/core/keyspace.h"
+#include "pd/core/label_table.h"
 #include "pd/core/region_table.h"
 #include "pd/core/store.h"
 #include "pd/schedule/observer.h"
@@ -27,6 +28,12 @@ struct ClusterView {
   std::function<uint64_t()> new_id;
   ScheduleObserver* observer = nullptr;      // Null: nobody.
   const KeyspaceTable* keyspaces = nullptr;  // Null unless the stores use API V2.
+  const LabelTable* labels = nullptr;        // Null: there are no rules.
+
+  // Whether the label schedule=deny keeps balancing schedulers away from the region.
+  bool Pinned(const RegionInfo& region) const {
+    return labels != nullptr && labels->DeniesScheduling(region);
+  }
 };
 
 }  // namespace tikv::pd

@@ -66,7 +66,9 @@ class World : public ::testing::Test {
   }
 
   ClusterView View() {
-    return {regions_, stores_, config_, now_ms_, &random_, [this] { return ++last_id_; }};
+    ClusterView view{regions_, stores_, config_, now_ms_, &random_, [this] { return ++last_id_; }};
+    view.labels = &labels_;
+    return view;
   }
 
   // Carries out the orders that the controller gives for a region until there are none; the
@@ -134,6 +136,7 @@ class World : public ::testing::Test {
   int64_t now_ms_ = 1'000'000;
   RegionTable regions_;
   StoreTable stores_;
+  LabelTable labels_;
   Config config_;
   Random random_{1, "schedule-test"};
   uint64_t last_id_ = 1'000'000;

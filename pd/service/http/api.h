@@ -125,6 +125,7 @@ void RegisterSchedulerRoutes(Api& api);
 void RegisterOperatorRoutes(Api& api);
 void RegisterConfigRoutes(Api& api);
 void RegisterRuleRoutes(Api& api);
+void RegisterLabelRoutes(Api& api);
 void RegisterAdminRoutes(Api& api);
 void RegisterProbeRoutes(Api& api);
 void RegisterKeyspaceRoutes(Api& api);

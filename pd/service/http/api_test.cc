@@ -177,5 +177,33 @@ TEST_F(RoutesTest, ScattersSoManyRegionsAtOnce) {
   EXPECT_EQ(scatter(kMaxScattered + 1), 400);
 }
 
+TEST_F(RoutesTest, LabelRulesSurviveALeaderChangeAndThenExpire) {
+  Bootstrap();
+  const std::string base = "/pd/api/v1/config/region-label/";
+  Json patch = {{"sets", Json::array()}, {"deletes", nullptr}};
+  for (int i = 0; i < 200; ++i) {  // More than one transaction holds.
+    Json rule = Json::parse(R"({"labels": [{"key": "k", "value": "v"}], "rule_type": "key-range",
+                                "data": [{"start_key": "", "end_key": ""}]})");
+    rule["id"] = "schema/db/t" + std::to_string(i);
+    if (i > 0) rule["labels"][0]["ttl"] = "5s";
+    patch["sets"].push_back(rule);
+  }
+  ASSERT_EQ(Ask("PATCH", base + "rules", patch.dump()).status, 200);
+  Store(meta::KeyRoot(42) + "region_label/damaged", "{");
+  meta_.Lead(false);
+  sim_.RunFor(std::chrono::seconds(2));
+  meta_.Lead(true);
+  sim_.RunReady();
+  EXPECT_EQ(Json::parse(Ask("GET", base + "rules").body).size(), 200u);
+
+  sim_.RunFor(std::chrono::seconds(4));
+  EXPECT_EQ(Json::parse(Ask("GET", base + "rules").body).size(), 1u);
+  const auto records = meta::KeyRange::Prefix(meta::KeyRoot(42) + "region_label/schema");
+  EXPECT_EQ(meta_.RangeLocal(records, {})->kvs.size(), 1u);
+  EXPECT_EQ(Ask("GET", "/pd/api/v1/region/id/2/label/k").body, "\"v\"\n");
+  EXPECT_EQ(Ask("DELETE", base + "rule/schema%2Fdb%2Ft0").status, 200);
+  EXPECT_EQ(Ask("GET", base + "rules/ids", R"(["schema/db/t0"])").body, "[]\n");
+}
+
 }  // namespace
 }  // namespace tikv::pd

@@ -19,6 +19,7 @@ class Services : public HttpServices {
     RegisterOperatorRoutes(api_);
     RegisterConfigRoutes(api_);
     RegisterRuleRoutes(api_);
+    RegisterLabelRoutes(api_);
     RegisterAdminRoutes(api_);
     RegisterProbeRoutes(api_);
     RegisterKeyspaceRoutes(api_);

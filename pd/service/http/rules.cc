@@ -1,4 +1,4 @@
-// Placement rules and region labels: the default rule can be read, nothing can be changed.
+// Placement rules: the default rule can be read, nothing can be changed.
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "pd/service/http/api.h"
@@ -98,20 +98,6 @@ void OneBundle(Api& api, const CallPtr& call) {
                {"rules", nullptr}});
 }
 
-void NoLabels(Api&, const CallPtr& call) { call->Reply(Json::array()); }
-void NoLabelRule(Api&, const CallPtr& call) {
-  call->Message(
-      fmt::format("[PD:region:ErrRegionRuleNotFound]region label rule not found for id {}",
-                  call->Param("id").substr(0, 128)),
-      404);
-}
-void LabelsOfRegion(Api& api, const CallPtr& call) {
-  if (RegionOf(api, call) != nullptr) call->Reply(Json::array());
-}
-void RefuseLabels(Api&, const CallPtr& call) {
-  call->Message("region labels are not supported", 501);
-}
-
 }  // namespace
 
 void RegisterRuleRoutes(Api& api) {
@@ -137,13 +123,6 @@ void RegisterRuleRoutes(Api& api) {
       {"POST", "config/placement-rule/{group}"},
       {"DELETE", "config/placement-rule/{group}"}};
   for (const auto& [method, path] : changes) api.Route(method, path, c, Refuse);
-  api.Route("GET", "config/region-label/rules", c, NoLabels);
-  api.Route("GET", "config/region-label/rules/ids", c, NoLabels);
-  api.Route("GET", "config/region-label/rule/{id}", c, NoLabelRule);
-  api.Route("DELETE", "config/region-label/rule/{id}", c, NoLabelRule);
-  api.Route("POST", "config/region-label/rule", c, RefuseLabels);
-  api.Route("PATCH", "config/region-label/rules", c, RefuseLabels);
-  api.Route("GET", "region/id/{id}/labels", c, LabelsOfRegion);
 }
 
 }  // namespace tikv::pd
