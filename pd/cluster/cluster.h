@@ -18,6 +18,7 @@
 #include "pd/cluster/keys.h"
 #include "pd/cluster/metrics.h"
 #include "pd/cluster/region_cache.h"
+#include "pd/cluster/region_jobs.h"
 #include "pd/cluster/state.h"
 #include "pd/cluster/writer.h"
 #include "pd/meta/meta_store.h"
@@ -145,8 +146,12 @@ class Cluster : public meta::LeaderListener {
   // Builds under the lock, takes the operator up and sends its first order.
   absl::Status AddOperator(
       const std::function<absl::StatusOr<Operator>(const ClusterView&, ClusterState&)>& build);
-  // Spreads a region's lead: to the peer whose store leads least.  False for an unknown region.
-  bool Scatter(RegionId id);
+  // See Scatterer::Scatter. NotFound for an unknown region. The first order goes out with the next
+  // SendDueOrders.
+  absl::Status Scatter(RegionId id, const ScatterOptions& options);
+  // Sends the orders of new operators, and repeats old ones. Every tick does so too.
+  void SendDueOrders();
+  RegionJobs& jobs() { return jobs_; }
 
   // --- Settings --------------------------------------------------------------------------------
   // Changes the configuration and persists it.
@@ -186,7 +191,6 @@ class Cluster : public meta::LeaderListener {
   void TrackRemoval(const StoreInfo& store);  // REQUIRES: mu_ is held.
   void UpdatePrepared();
   void PauseLeaderMoves();
-  void SendDueOrders();
   void TryCheck(const ClusterView& view, const RegionPtr& region);
 
   // Answers a refusal, which what is being written may be the reason for.
@@ -209,6 +213,7 @@ class Cluster : public meta::LeaderListener {
   std::unique_ptr<ClusterMetrics> metrics_;  // Null: nobody counts.
   std::unique_ptr<RegionCache> cache_;
   MetaWriter writer_;
+  RegionJobs jobs_{this};
   std::unique_ptr<Keys> keys_;
   std::atomic<uint64_t> term_{0};  // Served in; 0: not serving.
   std::atomic<bool> bootstrapped_{false};

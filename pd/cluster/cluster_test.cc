@@ -441,8 +441,8 @@ TEST_F(ClusterTest, TheConfigurationFileCountsUntilChanged) {
 TEST_F(ClusterTest, CountsWhatReportsChangeAndWhatIsNotScattered) {
   Bootstrap();
   Settle();
-  EXPECT_TRUE(cluster_->Scatter(RegionId(2))) << "known, though it has but one replica";
-  EXPECT_FALSE(cluster_->Scatter(RegionId(99)));
+  EXPECT_TRUE(cluster_->Scatter(RegionId(2), {}).ok()) << "known, though it has but one replica";
+  EXPECT_TRUE(absl::IsNotFound(cluster_->Scatter(RegionId(99), {})));
   const std::string text = metrics_.Text();
   using testing::HasSubstr;
   EXPECT_THAT(text, HasSubstr(R"(pd_cluster_region_event{event="update_cache"} 30)"));
@@ -497,6 +497,48 @@ TEST_F(ClusterTest, KeyspacesAndTheApiVersionOutliveTheLeader) {
   EXPECT_FALSE(split.has_value());
   sim_.RunFor(milliseconds(200));
   EXPECT_EQ(split, false) << "no store carries the split out";
+}
+
+TEST_F(ClusterTest, SplitJobWaitsForTheNewRegionsOrItsDeadline) {
+  Bootstrap();
+  Settle();
+  std::optional<absl::StatusOr<SplitResult>> result;
+  const auto keep = [&](absl::StatusOr<SplitResult> r) { result = std::move(r); };
+  cluster_->jobs().Split({"t", "m", "t"}, 0, keep);
+  ASSERT_EQ(sink_->orders.size(), 1u);
+  EXPECT_THAT(sink_->orders[0].split_region().keys(), testing::ElementsAre("m", "t"));
+
+  // The store splits at the first key only.
+  region_.set_start_key("m");
+  region_.mutable_region_epoch()->set_version(2);
+  Settle();
+  EXPECT_FALSE(result.has_value());
+  sim_.RunFor(seconds(20));
+  ASSERT_TRUE(result.has_value() && result->ok());
+  EXPECT_EQ((*result)->percentage, 50u);
+  EXPECT_EQ((*result)->regions, std::vector<uint64_t>{2});
+
+  cluster_->jobs().Split(std::vector<std::string>(RegionJobs::kMaxSplitKeys + 1), 0, keep);
+  EXPECT_TRUE(absl::IsInvalidArgument(result->status()));
+  cluster_->jobs().Split({"x"}, 0, keep);
+  meta_.Lead(false);
+  sim_.RunFor(seconds(1));
+  EXPECT_TRUE(absl::IsUnavailable(result->status()));
+}
+
+TEST_F(ClusterTest, ScatterJobRetriesUntilTheRegionHasALeader) {
+  Bootstrap();
+  std::optional<ScatterResult> result;
+  const auto keep = [&](absl::StatusOr<ScatterResult> r) { result = *std::move(r); };
+  cluster_->jobs().Scatter({2, 99}, {}, 0, keep);
+  EXPECT_EQ(result->percentage, 0u);
+  result.reset();
+  cluster_->jobs().Scatter({2, 99}, {}, 3, keep);
+  EXPECT_FALSE(result.has_value());
+  Settle();
+  ASSERT_TRUE(result.has_value());
+  EXPECT_EQ(result->percentage, 50u);
+  EXPECT_TRUE(absl::IsNotFound(result->failures.at(99)));
 }
 
 }  // namespace

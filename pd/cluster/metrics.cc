@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "pd/schedule/builder.h"
 #include "pd/schedule/operator.h"
+#include "pd/schedule/scatter.h"
 
 namespace tikv::pd {
 namespace {
@@ -193,11 +193,14 @@ void ClusterMetrics::CountHotMove(const Operator& op) {
 
 void ClusterMetrics::CountScattered(const Operator& op) {
   CountScatter("success", "");
+  StoreId leader;  // Earlier transfers are only steps on the way.
   for (const Step& step : op.steps) {
-    if (const auto* move = std::get_if<TransferLeader>(&step)) {
-      scattered_.With({std::to_string(move->to.value), "true", "tikv"}).Add();
+    if (const auto* move = std::get_if<TransferLeader>(&step)) leader = move->to;
+    if (const auto* add = std::get_if<AddLearner>(&step)) {
+      scattered_.With({std::to_string(add->at.store.value), "false", "tikv"}).Add();
     }
   }
+  if (leader) scattered_.With({std::to_string(leader.value), "true", "tikv"}).Add();
 }
 
 void ClusterMetrics::OnLimit(std::string_view scheduler, uint32_t kind) {

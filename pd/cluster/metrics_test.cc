@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "pd/schedule/scatter.h"
 #include "pd/schedule/scheduler.h"
 #include "pd/schedule/testing/world.h"
 
@@ -89,14 +90,17 @@ TEST_F(ClusterMetricsTest, WhereHotRegionsGo) {
 }
 
 TEST_F(ClusterMetricsTest, WhereScatteringPutsLeaders) {
-  auto scatter = ScatterLead(View(), Put(Region(1, {1, 2})));
-  ASSERT_TRUE(scatter.ok());
-  ASSERT_TRUE(controller_.Add(View(), *std::move(scatter)).ok());
+  Scatterer scatterer;
+  ASSERT_FALSE(*scatterer.Scatter(View(), Put(Region(1, {1, 2})), {}, &controller_));
+  stores_.FindMutable(StoreId(3))->pause_leader_in = true;
+  ASSERT_TRUE(*scatterer.Scatter(View(), Put(Region(2, {1, 2})), {}, &controller_));
   const std::string text = registry_.Text();
   EXPECT_THAT(text, HasSubstr(R"(pd_schedule_scatter_operators_count{type="success",event=""} 1)"));
   EXPECT_THAT(
       text,
       HasSubstr(R"(pd_schedule_scatter_distribution{store="2",is_leader="true",engine="tikv"} 1)"));
+  EXPECT_THAT(text,
+              HasSubstr(R"(scatter_distribution{store="3",is_leader="false",engine="tikv"} 1)"));
 }
 
 }  // namespace

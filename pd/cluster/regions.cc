@@ -192,24 +192,21 @@ absl::Status Cluster::AddOperator(
   return absl::OkStatus();
 }
 
-bool Cluster::Scatter(RegionId id) {
-  bool known = false, needed = false;
-  const absl::Status s =
-      AddOperator([&](const ClusterView& view, ClusterState& state) -> absl::StatusOr<Operator> {
-        const RegionPtr region = state.regions.ById(id);
-        known = region != nullptr;
-        if (!known) return NotFound("region {} not found", id.value);
-        absl::StatusOr<Operator> op = ScatterLead(view, region);
-        needed = op.ok();
-        return op;
-      });
-  if (metrics_ != nullptr && !s.ok()) {
-    metrics_->CountScatter(!known   ? "skip"
-                           : needed ? "fail"
-                                    : "unnecessary",
-                           known ? "" : "no-region");
+absl::Status Cluster::Scatter(RegionId id, const ScatterOptions& options) {
+  std::lock_guard lock(mu_);
+  const RegionPtr region = state_.regions.ById(id);
+  if (region == nullptr) {
+    if (metrics_ != nullptr) metrics_->CountScatter("skip", "no-region");
+    return NotFound("[PD:region:ErrRegionNotFound]region {} not found", id.value);
   }
-  return known;
+  const auto added = state_.scatterer.Scatter(View(), region, options, &state_.operators);
+  if (metrics_ != nullptr && !added.value_or(false)) {
+    metrics_->CountScatter(added.ok() ? "unnecessary" : "fail", "");
+  }
+  if (added.ok()) return absl::OkStatus();
+  // TiDB and BR retry on this wording.
+  return FailedPrecondition("failed to create scatter region operator: {}",
+                            Message(added.status()));
 }
 
 void Cluster::SendDueOrders() {

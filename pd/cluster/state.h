@@ -17,6 +17,7 @@
 #include "pd/core/store.h"
 #include "pd/schedule/checker.h"
 #include "pd/schedule/controller.h"
+#include "pd/schedule/scatter.h"
 #include "pd/schedule/scheduler.h"
 #include "proto/metapb.pb.h"
 
@@ -47,6 +48,7 @@ struct ClusterState {
   LabelTable labels;
   OperatorController operators;
   ReplicaChecker checker{&operators};
+  Scatterer scatterer;
   std::vector<SchedulerEntry> schedulers;
   IdAllocator ids;
   GcState gc;

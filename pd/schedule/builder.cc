@@ -227,12 +227,6 @@ absl::StatusOr<Operator> MovePeer(const ClusterView& view, RegionPtr region, Sto
       kind | kOpRegion, fmt::format("mv peer: store [{}] to [{}]", from.value, to.value));
 }
 
-absl::StatusOr<Operator> ScatterLead(const ClusterView& view, const RegionPtr& region) {
-  const metapb::Peer* to = BestLeader(view, *region, nullptr);
-  if (to == nullptr) return FailedPrecondition("no operator is needed");
-  return MoveLeader(view, region, StoreId(to->store_id()), kScatterRegion, kOpAdmin);
-}
-
 Operator LeaveJointState(const ClusterView& view, const RegionInfo& region) {
   Operator op = Empty(view, region, "leave-joint-state");
   op.kind = kOpRegion;

@@ -60,9 +60,6 @@ absl::StatusOr<Operator> MoveLeader(const ClusterView& view, RegionPtr region, S
                                     std::string desc, uint32_t kind);
 absl::StatusOr<Operator> MovePeer(const ClusterView& view, RegionPtr region, StoreId from,
                                   StoreId to, std::string desc, uint32_t kind);
-// Hands the lead to the peer whose store leads least.
-inline constexpr char kScatterRegion[] = "scatter-region";
-absl::StatusOr<Operator> ScatterLead(const ClusterView& view, const RegionPtr& region);
 Operator LeaveJointState(const ClusterView& view, const RegionInfo& region);
 // How many keys PD puts into one split operator of its own. Further keys take further operators.
 inline constexpr size_t kMaxKeysPerSplit = 256;

@@ -108,12 +108,8 @@ double IsolationScore(const ClusterView& view, const StoreInfo& store,
   return sum;
 }
 
-namespace {
-
-// Whether the store differs from every other in a label no finer than the isolation level: where
-// that cannot be had, a replica rather stays missing.
-bool Isolated(const ClusterView& view, const StoreInfo& store,
-              const std::vector<const StoreInfo*>& others) {
+bool MeetsIsolationLevel(const ClusterView& view, const StoreInfo& store,
+                         const std::vector<const StoreInfo*>& others) {
   const auto& replication = view.config.replication();
   if (replication.isolation_level.empty()) return true;
   return std::all_of(others.begin(), others.end(), [&](const StoreInfo* other) {
@@ -125,8 +121,6 @@ bool Isolated(const ClusterView& view, const StoreInfo& store,
   });
 }
 
-}  // namespace
-
 const StoreInfo* BestTarget(const ClusterView& view, const RegionInfo& region, StoreId leaving,
                             const std::function<bool(const StoreInfo&)>& allowed) {
   const auto others = Others(view, region, leaving);
@@ -134,7 +128,7 @@ const StoreInfo* BestTarget(const ClusterView& view, const RegionInfo& region, S
   double best_isolation = 0, best_score = 0;
   for (const auto& [id, s] : view.stores.all()) {
     if (region.PeerOn(s.id()) != nullptr || RegionTargetObstacle(view, s) != nullptr) continue;
-    if (!Isolated(view, s, others) || (allowed && !allowed(s))) continue;
+    if (!MeetsIsolationLevel(view, s, others) || (allowed && !allowed(s))) continue;
     const double isolation = IsolationScore(view, s, others);
     const double score = RegionScore(view, s, 0);
     if (best == nullptr || isolation > best_isolation ||

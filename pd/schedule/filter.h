@@ -34,6 +34,9 @@ double IsolationScore(const std::vector<std::string>& labels, const StoreInfo& a
 // Sum over the pairs of `store` with each of `others`.
 double IsolationScore(const ClusterView& view, const StoreInfo& store,
                       const std::vector<const StoreInfo*>& others);
+// Whether the store differs from each of `others` in a label no finer than the isolation level.
+bool MeetsIsolationLevel(const ClusterView& view, const StoreInfo& store,
+                         const std::vector<const StoreInfo*>& others);
 
 // The store for a new peer of `region`: best isolated from the peers that stay, then with the
 // lowest region score.  `leaving`: the store whose peer goes, or 0.  nullptr when none may take it.

@@ -18,8 +18,8 @@ void PdService::RegisterRegions(rpc::Server* server) {
   Unary(server, "ReportBatchSplit", kOrdinary, &PdService::ReportBatchSplit);
   Unary(server, "ScatterRegion", kOrdinary, &PdService::ScatterRegion);
   Unary(server, "GetOperator", kOrdinary, &PdService::GetOperator);
-  Refuse(server, "SplitRegions");
-  Refuse(server, "SplitAndScatterRegions");
+  Unary(server, "SplitRegions", kOrdinary, &PdService::SplitRegions);
+  Unary(server, "SplitAndScatterRegions", kOrdinary, &PdService::SplitAndScatterRegions);
 }
 
 namespace {
@@ -144,27 +144,72 @@ void PdService::ReportBatchSplit(const pdpb::ReportBatchSplitRequest& request,
   reply.Finish(TakeSplit(cluster_, {request.regions().begin(), request.regions().end()}));
 }
 
+namespace {
+
+// `single`: the request has the older field region_id, whose failure is an error of the call.
+void SendScatterResult(const ScatterResult& result, bool single,
+                       Reply<pdpb::ScatterRegionResponse> reply) {
+  pdpb::ScatterRegionResponse response;
+  bool all_unknown = result.percentage == 0;
+  for (const auto& [id, why] : result.failures) {
+    response.add_failed_regions_id(id);
+    all_unknown = all_unknown && absl::IsNotFound(why);
+  }
+  if (!result.failures.empty() && (single || all_unknown)) {
+    const std::string_view why = Message(result.failures.begin()->second);
+    if (single && all_unknown) return reply.HeaderError(pdpb::REGION_NOT_FOUND, why);
+    return reply.Fail(Unknown("{}", why));
+  }
+  response.set_finished_percentage(result.percentage);
+  reply.Send(std::move(response));
+}
+
+}  // namespace
+
 void PdService::ScatterRegion(const pdpb::ScatterRegionRequest& request,
                               Reply<pdpb::ScatterRegionResponse> reply) {
-  pdpb::ScatterRegionResponse r;
-  if (static_cast<size_t>(request.regions_id_size()) > kMaxScattered) {
-    return reply.HeaderError(pdpb::UNKNOWN, "too many regions");
-  }
-  if (request.regions_id_size() == 0) {
-    if (!cluster_->Scatter(RegionId(request.region_id()))) {
-      return reply.HeaderError(pdpb::REGION_NOT_FOUND,
-                               fmt::format("region {} not found", request.region_id()));
-    }
-    r.set_finished_percentage(100);
-    return reply.Send(std::move(r));
-  }
-  for (uint64_t id : request.regions_id()) {
-    if (!cluster_->Scatter(RegionId(id))) r.add_failed_regions_id(id);
-  }
-  const int found = request.regions_id_size() - r.failed_regions_id_size();
-  if (found == 0) return reply.Fail(Unknown("[PD:region:ErrRegionNotFound]region %v not found"));
-  r.set_finished_percentage(100ULL * found / request.regions_id_size());
-  reply.Send(std::move(r));
+  std::vector<uint64_t> ids(request.regions_id().begin(), request.regions_id().end());
+  const bool single = ids.empty();
+  if (single) ids.push_back(request.region_id());
+  cluster_->jobs().Scatter(
+      std::move(ids), {request.group(), request.skip_store_limit()}, request.retry_limit(),
+      [single, reply = std::move(reply)](absl::StatusOr<ScatterResult> result) mutable {
+        if (!result.ok()) return reply.Error(result.status());
+        SendScatterResult(*result, single, std::move(reply));
+      });
+}
+
+void PdService::SplitRegions(const pdpb::SplitRegionsRequest& request,
+                             Reply<pdpb::SplitRegionsResponse> reply) {
+  cluster_->jobs().Split(
+      {request.split_keys().begin(), request.split_keys().end()}, request.retry_limit(),
+      [reply = std::move(reply)](absl::StatusOr<SplitResult> split) mutable {
+        if (!split.ok()) return reply.Error(split.status());
+        pdpb::SplitRegionsResponse response;
+        response.set_finished_percentage(split->percentage);
+        response.mutable_regions_id()->Add(split->regions.begin(), split->regions.end());
+        reply.Send(std::move(response));
+      });
+}
+
+void PdService::SplitAndScatterRegions(const pdpb::SplitAndScatterRegionsRequest& request,
+                                       Reply<pdpb::SplitAndScatterRegionsResponse> reply) {
+  auto scatter = [this, group = request.group(), retry_limit = request.retry_limit(),
+                  reply = std::move(reply)](absl::StatusOr<SplitResult> split) mutable {
+    if (!split.ok()) return reply.Error(split.status());
+    pdpb::SplitAndScatterRegionsResponse response;
+    response.set_split_finished_percentage(split->percentage);
+    response.mutable_regions_id()->Add(split->regions.begin(), split->regions.end());
+    cluster_->jobs().Scatter(
+        std::move(split->regions), {std::move(group)}, retry_limit,
+        [response, reply = std::move(reply)](absl::StatusOr<ScatterResult> result) mutable {
+          if (!result.ok()) return reply.Error(result.status());
+          response.set_scatter_finished_percentage(result->percentage);
+          reply.Send(std::move(response));
+        });
+  };
+  cluster_->jobs().Split({request.split_keys().begin(), request.split_keys().end()},
+                         request.retry_limit(), std::move(scatter));
 }
 
 void PdService::GetOperator(const pdpb::GetOperatorRequest& request,

@@ -96,6 +96,9 @@ class PdService {
   void ReportBatchSplit(const pdpb::ReportBatchSplitRequest&,
                         Reply<pdpb::ReportBatchSplitResponse>);
   void ScatterRegion(const pdpb::ScatterRegionRequest&, Reply<pdpb::ScatterRegionResponse>);
+  void SplitRegions(const pdpb::SplitRegionsRequest&, Reply<pdpb::SplitRegionsResponse>);
+  void SplitAndScatterRegions(const pdpb::SplitAndScatterRegionsRequest&,
+                              Reply<pdpb::SplitAndScatterRegionsResponse>);
   void GetOperator(const pdpb::GetOperatorRequest&, Reply<pdpb::GetOperatorResponse>);
 
   // Garbage collection.

@@ -5,6 +5,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "pd/core/duration.h"
+#include "pd/core/json.h"
 #include "pd/schedule/builder.h"
 #include "pd/service/http/api.h"
 
@@ -196,10 +197,6 @@ absl::StatusOr<Build> ReadSplit(const Arguments& a) {
   });
 }
 
-absl::StatusOr<Build> ReadScatter(const Arguments&) {
-  return Build([](const ClusterView& v, const RegionPtr& r) -> Built { return ScatterLead(v, r); });
-}
-
 using Reader = std::function<absl::StatusOr<Build>(const Arguments&)>;
 
 const std::map<std::string, Reader>& Readers() {
@@ -211,9 +208,18 @@ const std::map<std::string, Reader>& Readers() {
       {"add-learner", [](const Arguments& a) { return ReadAddPeer(a, true); }},
       {"remove-peer", ReadRemovePeer},
       {"split-region", ReadSplit},
-      {"scatter-region", ReadScatter},
   };
   return *kReaders;
+}
+
+void AddScatterOperator(Api& api, const CallPtr& call, const Json& body) {
+  const uint64_t id = Arguments{body}.Id("region_id");
+  if (id == 0) return call->Message("missing region id", 400);
+  const absl::Status s =
+      api.cluster().Scatter(RegionId(id), {JsonMember(body, "group", std::string())});
+  if (!s.ok()) return call->Message(Message(s), 500);
+  api.cluster().SendDueOrders();
+  call->Message("The operator is created.");
 }
 
 void AddOperator(Api& api, const CallPtr& call) {
@@ -224,6 +230,7 @@ void AddOperator(Api& api, const CallPtr& call) {
   if (name == body->end() || !name->is_string()) {
     return call->Message("missing operator name", 400);
   }
+  if (*name == "scatter-region") return AddScatterOperator(api, call, *body);
   auto reader = Readers().find(name->get<std::string>());
   if (reader == Readers().end()) return call->Message("unknown operator", 400);
   const Arguments arguments{*body};

@@ -1,6 +1,7 @@
 // Regions: what can be done with ranges of them.
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "pd/core/json.h"
 #include "pd/schedule/builder.h"
 #include "pd/service/http/api.h"
 #include "pd/service/http/shapes.h"
@@ -79,21 +80,41 @@ void AccelerateBatch(Api&, const CallPtr& call) {
   call->Plain(fmt::format("\"Accelerate regions scheduling in given ranges {}\"\n", ranges), 200);
 }
 
-void Scatter(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  const bool valid = body->is_object() && body->contains("regions_id") &&
-                     (*body)["regions_id"].is_array() && !(*body)["regions_id"].empty();
-  if (!valid) return call->Message("regions_id is invalid", 500);
-  const Json& ids = (*body)["regions_id"];
-  if (ids.size() > kMaxScattered) return call->Message("too many regions", 400);
-  size_t done = 0;
-  for (const Json& id : ids) {
-    auto n = AsUint(id);
-    if (!n) return call->Message("regions_id is invalid", 500);
-    done += api.cluster().Scatter(RegionId(*n)) ? 1 : 0;
+// The regions that the body names by id or by key range; nullopt after an error.
+std::optional<std::vector<uint64_t>> RegionsToScatter(Api& api, const CallPtr& call,
+                                                      const Json& body) {
+  std::vector<uint64_t> ids;
+  if (body.contains("start_key") && body.contains("end_key")) {
+    const auto range = BodyRange(call, body);
+    if (!range) return std::nullopt;
+    const auto regions = api.cluster().With([&](ClusterState& s) {
+      return s.regions.Scan(range->first, range->second, kMaxScattered + 1);
+    });
+    for (const RegionPtr& region : regions) ids.push_back(region->meta.id());
+    return ids;
   }
-  call->Reply({{"processed-percentage", 100 * done / ids.size()}});
+  const auto list = body.find("regions_id");
+  const auto is_id = [](const Json& id) { return AsUint(id).has_value(); };
+  if (list == body.end() || !list->is_array() || list->empty() ||
+      !std::all_of(list->begin(), list->end(), is_id)) {
+    call->Message("regions_id is invalid", 500);
+    return std::nullopt;
+  }
+  for (const Json& id : *list) ids.push_back(*AsUint(id));
+  return ids;
+}
+
+void Scatter(Api& api, const CallPtr& call) {
+  constexpr uint64_t kDefaultRetries = 5;
+  const auto body = call->Body();
+  auto ids = body ? RegionsToScatter(api, call, *body) : std::nullopt;
+  if (!ids) return;
+  api.cluster().jobs().Scatter(*std::move(ids), {JsonMember(*body, "group", std::string())},
+                               JsonMember(*body, "retry_limit", kDefaultRetries),
+                               [call](absl::StatusOr<ScatterResult> result) {
+                                 if (!result.ok()) return call->Error(result.status());
+                                 call->Reply({{"processed-percentage", result->percentage}});
+                               });
 }
 
 // Orders splits; the stores carry them out, which the region lists show.

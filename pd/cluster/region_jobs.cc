@@ -1,0 +1,134 @@
+#include "pd/cluster/region_jobs.h"
+
+#include <algorithm>
+
+#include "lib/base/status.h"
+#include "lib/env/executor.h"
+#include "pd/cluster/cluster.h"
+#include "pd/schedule/builder.h"
+
+namespace tikv::pd {
+
+struct RegionJobs::ScatterJob {
+  std::vector<uint64_t> pending;
+  ScatterOptions options;
+  uint64_t retries_left;
+  Callback<absl::StatusOr<ScatterResult>> done;
+  size_t total = pending.size();
+  std::chrono::milliseconds pause{100};
+  ScatterResult result;
+};
+
+struct RegionJobs::SplitJob {
+  std::vector<std::string> pending;  // Sorted.
+  int64_t deadline_ms;
+  Callback<absl::StatusOr<SplitResult>> done;
+  size_t total = pending.size();
+  SplitResult result;
+};
+
+namespace {
+
+// Moves the keys at which a region starts into `result`, and orders splits at the others.
+void AdvanceSplits(const ClusterView& view, OperatorController* operators,
+                   std::vector<std::string>* pending, SplitResult* result) {
+  std::map<RegionId, std::vector<std::string>> by_region;
+  std::vector<std::string> remaining;
+  for (std::string& key : *pending) {
+    const RegionPtr region = view.regions.ByKey(key);
+    const bool ready = region != nullptr && region->reported;
+    if (ready && region->start() == key) {
+      result->regions.push_back(region->meta.id());
+      continue;
+    }
+    if (ready && by_region[region->id()].size() < kMaxKeysPerSplit) {
+      by_region[region->id()].push_back(key);
+    }
+    remaining.push_back(std::move(key));
+  }
+  *pending = std::move(remaining);
+  for (auto& [id, keys] : by_region) {
+    Operator op = SplitAt(view, *view.regions.ById(id), pdpb::USEKEY, std::move(keys),
+                          "region-splitter", kOpAdmin);
+    op.priority = OperatorPriority::kHigh;
+    // Refused while an earlier operator of this job, or a repair, is still running.
+    operators->Add(view, std::move(op)).IgnoreError();
+  }
+}
+
+}  // namespace
+
+void RegionJobs::Scatter(std::vector<uint64_t> regions, ScatterOptions options,
+                         uint64_t retry_limit, Callback<absl::StatusOr<ScatterResult>> done) {
+  constexpr uint64_t kMaxRetries = 30;
+  if (regions.size() > kMaxScattered) return std::move(done)(InvalidArgument("too many regions"));
+  std::ranges::sort(regions);
+  regions.erase(std::unique(regions.begin(), regions.end()), regions.end());
+  RunScatter({std::move(regions), std::move(options), std::min(retry_limit, kMaxRetries),
+              std::move(done)});
+}
+
+void RegionJobs::RunScatter(ScatterJob job) {
+  constexpr std::chrono::milliseconds kMaxPause{1'000};
+  if (!cluster_->serving()) return std::move(job.done)(Unavailable("not leader"));
+  for (uint64_t id : std::exchange(job.pending, {})) {
+    job.result.failures.erase(id);
+    absl::Status status = cluster_->Scatter(RegionId(id), job.options);
+    if (status.ok()) continue;
+    if (!absl::IsNotFound(status)) job.pending.push_back(id);
+    job.result.failures[id] = std::move(status);
+  }
+  cluster_->SendDueOrders();
+  if (job.pending.empty() || job.retries_left == 0 || !ReserveWait()) {
+    const size_t scattered = job.total - job.result.failures.size();
+    if (job.total > 0) job.result.percentage = 100 * scattered / job.total;
+    return std::move(job.done)(std::move(job.result));
+  }
+  --job.retries_left;
+  const auto pause = std::exchange(job.pause, std::min(2 * job.pause, kMaxPause));
+  cluster_->host().executor->PostAfter(pause, [this, job = std::move(job)]() mutable {
+    --waiting_;
+    RunScatter(std::move(job));
+  });
+}
+
+void RegionJobs::Split(std::vector<std::string> keys, uint64_t retry_limit,
+                       Callback<absl::StatusOr<SplitResult>> done) {
+  constexpr int64_t kAttemptMs = 20'000;
+  constexpr uint64_t kMaxRetries = 5;
+  if (keys.size() > kMaxSplitKeys) {
+    return std::move(done)(InvalidArgument("more than {} split keys", kMaxSplitKeys));
+  }
+  if (!cluster_->With([](ClusterState& s) { return s.config.schedule().allow_split; })) {
+    return std::move(done)(FailedPrecondition("schedule.enable-tikv-split-region is false"));
+  }
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  const auto attempts = static_cast<int64_t>(1 + std::min(retry_limit, kMaxRetries));
+  RunSplit({std::move(keys), cluster_->NowMs() + attempts * kAttemptMs, std::move(done)});
+}
+
+void RegionJobs::RunSplit(SplitJob job) {
+  constexpr std::chrono::milliseconds kPollInterval{100};
+  if (!cluster_->serving()) return std::move(job.done)(Unavailable("not leader"));
+  cluster_->WithView([&](ClusterState& state, const ClusterView& view) {
+    AdvanceSplits(view, &state.operators, &job.pending, &job.result);
+  });
+  cluster_->SendDueOrders();
+  if (job.pending.empty() || cluster_->NowMs() >= job.deadline_ms || !ReserveWait()) {
+    if (job.total > 0) job.result.percentage = 100 * job.result.regions.size() / job.total;
+    return std::move(job.done)(std::move(job.result));
+  }
+  cluster_->host().executor->PostAfter(kPollInterval, [this, job = std::move(job)]() mutable {
+    --waiting_;
+    RunSplit(std::move(job));
+  });
+}
+
+bool RegionJobs::ReserveWait() {
+  if (++waiting_ <= kMaxWaitingJobs) return true;
+  --waiting_;
+  return false;
+}
+
+}  // namespace tikv::pd
