@@ -77,8 +77,8 @@ var bounds = map[string][]string{
 	"debug requests waiting for the Raft thread":      {"server/service/debug_service.cc:kPlaces"},
 	"concurrent traces; calls per trace": {"server/service/call_recorder.h:kMostTraces",
 		"server/service/call_recorder.h:kMostTraced"},
-	"log search; symbol lookup; delay of a batch response": {"server/service/log_search.cc:kMaxPatterns",
-		"server/service/diagnostics_service.cc:kMaxPendingBytes", "server/service/symbols.cc:kMaxAddresses"},
+	"log search; symbol lookup; delay of a batch response": {"lib/diagnostics/log_search.cc:kMaxPatterns",
+		"lib/diagnostics/diagnostics_service.cc:kMaxPendingBytes", "server/service/symbols.cc:kMaxAddresses"},
 	"pending timestamp requests": {"server/pdclient/tso_batcher.cc:kMaxQueued"},
 	// pd-server.
 	"calls that one client cancels before their response": {"lib/rpc/connection.cc:kGivenUp"},

@@ -24,7 +24,7 @@ RANKS = [
     ("lib/sim", 2),
     ("lib/raftlog", 3), ("lib/http", 3),
     ("lib/rpc", 4),
-    ("lib/pdchannel", 5),
+    ("lib/pdchannel", 5), ("lib/diagnostics", 5),
     ("server/codec", 6), ("server/port", 6), ("pd/core", 6), ("client", 12), ("operator", 12),
     ("server/pdclient", 7),
     ("server/raftstore", 8), ("server/storage", 8),

@@ -7,6 +7,8 @@
 #include <future>
 
 #include "lib/base/status.h"
+#include "lib/diagnostics/diagnostics_service.h"
+#include "lib/diagnostics/log_search.h"
 #include "lib/engine/rocks/rocks_engine.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
@@ -118,6 +120,8 @@ struct Node::Impl {
 
   std::unique_ptr<meta::Storage> storage;
   std::unique_ptr<ThreadPool> pool;
+  std::unique_ptr<ThreadPool> diagnostics_pool;  // Its own: a log search can take long.
+  std::optional<diagnostics::DiagnosticsService> diagnostics_service;
   std::unique_ptr<ThreadExecutor> meta_strand, watch_strand, tso_strand, core_strand, file_strand;
   std::unique_ptr<rpc::ChannelPool> channels;
   std::unique_ptr<http::Client> http_client;
@@ -297,6 +301,13 @@ void Node::Impl::RegisterServices() {
   client_server_metrics.emplace(client_server.get(), "pd_rpc_server",
                                 metrics::Labels{{"port", "client"}}, &registry);
   member->RegisterClientPort(client_server.get(), &router);
+  diagnostics_pool = std::make_unique<ThreadPool>(
+      ThreadPool::Options{.name = "pd-diagnose", .threads = 2, .max_queued = 64});
+  diagnostics_service.emplace(
+      &fs, diagnostics_pool.get(),
+      diagnostics::LogFiles(config.log.file.filename, config.log.file.max_backups),
+      config.data_dir);
+  diagnostics_service->Register(client_server.get());
   rpc::CountMethods(client_server.get(), &registry);
 
   http::ClientOptions client;
@@ -386,6 +397,7 @@ void Node::Impl::Stop() {
     if (strand != nullptr) strand->Stop();
   }
   if (pool != nullptr) pool->Stop();
+  if (diagnostics_pool != nullptr) diagnostics_pool->Stop();
 }
 
 Node::Node(CommandLine command) : impl_(std::make_unique<Impl>(std::move(command))) {}

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "lib/base/await.h"
+#include "lib/diagnostics/diagnostics_service.h"
 #include "lib/engine/rocks/rocks_engine.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
@@ -50,7 +51,6 @@
 #include "server/service/call_recorder.h"
 #include "server/service/deadlock_service.h"
 #include "server/service/debug_service.h"
-#include "server/service/diagnostics_service.h"
 #include "server/service/health_service.h"
 #include "server/service/status_service.h"
 #include "server/service/tikv_service.h"
@@ -94,7 +94,6 @@ class Node::Impl {
   void ConfigureTransactions(const NodeConfig& config);
   void RegisterGrpc();
   void RegisterStatus();
-  std::vector<std::string> LogFiles() const;
   void SampleLoad();
   void WatchDisk(Duration pause);
   void MeasureDisk();
@@ -184,7 +183,7 @@ class Node::Impl {
   std::optional<TikvService> tikv_service_;
   HealthService health_;
   std::optional<DebugService> debug_;
-  std::optional<DiagnosticsService> diagnostics_;
+  std::optional<diagnostics::DiagnosticsService> diagnostics_;
   std::optional<StatusService> status_service_;
   http::Router router_;
   std::optional<TransportLoad> transport_load_;

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "lib/base/status.h"
-#include "lib/log/file_output.h"
+#include "lib/diagnostics/log_search.h"
 #include "server/node/config_service.h"
 #include "server/node/heap_profile.h"
 #include "server/node/node_impl.h"
@@ -102,22 +102,12 @@ void Node::Impl::RegisterGrpc() {
                                    [this] { return metrics_.Text(); }});
   debug_->Register(server_.get());
   RegisterModifyConfig(server_.get(), &live_config_, &background_);
-  diagnostics_.emplace(&files_, &background_, LogFiles(), config_.storage.data_dir);
+  diagnostics_.emplace(
+      &files_, &background_,
+      diagnostics::LogFiles(config_.log.file.filename, config_.log.file.max_backups),
+      config_.storage.data_dir);
   diagnostics_->Register(server_.get());
   regions_->RegisterServices(server_.get());
-}
-
-// What log search looks through, oldest first.
-std::vector<std::string> Node::Impl::LogFiles() const {
-  constexpr int kMost = 100;
-  const LogConfig::File& file = config_.log.file;
-  std::vector<std::string> names;
-  if (file.filename.empty()) return names;
-  const int backups = file.max_backups == 0 ? kMost : static_cast<int>(file.max_backups);
-  for (int i = std::min(backups, kMost); i >= 0; --i) {
-    names.push_back(log::RotatedName(file.filename, i));
-  }
-  return names;
 }
 
 void Node::Impl::RegisterStatus() {

@@ -160,17 +160,4 @@ void RegisterKeyspace(Cluster* cluster, const Forwarder* forwarder, rpc::Server*
                });
 }
 
-void RegisterDiagnostics(rpc::Server* server) {
-  server->RegisterUnary("/diagnosticspb.Diagnostics/server_info",
-                        [](rpc::UnaryCall&, rpc::RawResponder responder) {
-                          responder.Fail(Unimplemented("server_info is not supported"));
-                        });
-  server->RegisterStream(
-      "/diagnosticspb.Diagnostics/search_log",
-      [](rpc::ServerStream s, const rpc::CallContext&) -> std::unique_ptr<rpc::StreamHandler> {
-        s.Finish(Unimplemented("search_log is not supported"));
-        return nullptr;
-      });
-}
-
 }  // namespace tikv::pd

@@ -16,8 +16,6 @@ void RegisterResourceManager(Cluster* cluster, const Forwarder* forwarder, rpc::
 // pdpb.PD's Store-, Load- and WatchGlobalConfig: settings below /global/config/ that programs
 // share.
 void RegisterGlobalConfig(Cluster* cluster, const Forwarder* forwarder, rpc::Server* server);
-// diagnosticspb.Diagnostics: Unimplemented, by name.
-void RegisterDiagnostics(rpc::Server* server);
 
 // A unary method that only the leader serves, or that is forwarded.
 template <class Request, class Response, class Handler>

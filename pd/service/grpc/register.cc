@@ -15,7 +15,6 @@ class Services : public GrpcServices {
     RegisterGlobalConfig(cluster, &forwarder_, server);
     RegisterMetaStorage(cluster, &forwarder_, server);
     RegisterResourceManager(cluster, &forwarder_, server);
-    RegisterDiagnostics(server);
   }
 
  private:

@@ -18,8 +18,8 @@ class GrpcServices {
   virtual ~GrpcServices() = default;
 };
 
-// Registers pdpb.PD (all but Tso), keyspacepb.Keyspace, meta_storagepb.MetaStorage,
-// resource_manager.ResourceManager and diagnosticspb.Diagnostics.  Before Server::Listen.
+// Registers pdpb.PD (all but Tso), keyspacepb.Keyspace, meta_storagepb.MetaStorage and
+// resource_manager.ResourceManager.  Before Server::Listen.
 // `channels` reaches the other members.  Cluster and channels must outlive the result.
 std::unique_ptr<GrpcServices> RegisterGrpcServices(Cluster* cluster, rpc::ChannelPool* channels,
                                                    rpc::Server* server);

@@ -1,4 +1,4 @@
-#include "server/service/log_search.h"
+#include "lib/diagnostics/log_search.h"
 
 #include <fmt/core.h>
 #include <re2/re2.h>
@@ -9,8 +9,9 @@
 #include <chrono>
 
 #include "lib/base/status.h"
+#include "lib/log/file_output.h"
 
-namespace tikv::server {
+namespace tikv::diagnostics {
 namespace {
 
 using diagnosticspb::LogLevel;
@@ -98,6 +99,15 @@ std::optional<LogMessage> ParseLogLine(std::string_view line) {
   return message;
 }
 
+std::vector<std::string> LogFiles(const std::string& path, uint64_t max_backups) {
+  constexpr uint64_t kMaxBackups = 100;
+  std::vector<std::string> paths;
+  if (path.empty()) return paths;
+  const uint64_t backups = max_backups == 0 ? kMaxBackups : std::min(max_backups, kMaxBackups);
+  for (int i = static_cast<int>(backups); i >= 0; --i) paths.push_back(log::RotatedName(path, i));
+  return paths;
+}
+
 LogSearch::LogSearch(const diagnosticspb::SearchLogRequest& request) : request_(request) {}
 LogSearch::LogSearch(LogSearch&&) noexcept = default;
 LogSearch::~LogSearch() = default;
@@ -158,14 +168,16 @@ absl::StatusOr<bool> LogSearch::SearchFile(FileSystem* files, const std::string&
 
 absl::Status LogSearch::Run(FileSystem* files, const std::vector<std::string>& paths,
                             const Emit& emit) {
+  const absl::Status cut_short = absl::AbortedError(
+      "the log search is incomplete: the client does not read the results fast enough");
   for (const std::string& path : paths) {
     const absl::StatusOr<bool> more = SearchFile(files, path, emit);
     if (absl::IsNotFound(more.status())) continue;
     RETURN_IF_ERROR(more.status());
-    if (!*more) return absl::OkStatus();
+    if (!*more) return cut_short;
   }
-  if (!found_.empty()) emit(std::exchange(found_, {}));
+  if (!found_.empty() && !emit(std::exchange(found_, {}))) return cut_short;
   return absl::OkStatus();
 }
 
-}  // namespace tikv::server
+}  // namespace tikv::diagnostics

@@ -1,4 +1,4 @@
-#include "server/service/log_search.h"
+#include "lib/diagnostics/log_search.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>
@@ -6,7 +6,7 @@
 #include "lib/base/status.h"
 #include "lib/env/posix/file_system.h"
 
-namespace tikv::server {
+namespace tikv::diagnostics {
 namespace {
 
 using diagnosticspb::SearchLogRequest;
@@ -92,15 +92,14 @@ TEST_F(LogSearchTest, AListenerThatLeavesEndsTheSearch) {
   auto search = LogSearch::Create({});
   ASSERT_TRUE(search.ok());
   int batches = 0;
-  ASSERT_TRUE(search
-                  ->Run(&files_, {JoinPath(dir_, "old")},
-                        [&](std::vector<diagnosticspb::LogMessage> messages) {
-                          EXPECT_EQ(messages.size(), LogSearch::kBatch);
-                          return ++batches < 2;
-                        })
-                  .ok());
+  const absl::Status status = search->Run(&files_, {JoinPath(dir_, "old")},
+                                          [&](std::vector<diagnosticspb::LogMessage> messages) {
+                                            EXPECT_EQ(messages.size(), LogSearch::kBatch);
+                                            return ++batches < 2;
+                                          });
+  EXPECT_TRUE(absl::IsAborted(status)) << "an incomplete result must not look complete";
   EXPECT_EQ(batches, 2);
 }
 
 }  // namespace
-}  // namespace tikv::server
+}  // namespace tikv::diagnostics

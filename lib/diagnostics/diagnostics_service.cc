@@ -1,4 +1,4 @@
-#include "server/service/diagnostics_service.h"
+#include "lib/diagnostics/diagnostics_service.h"
 
 #include <fmt/format.h>
 
@@ -14,9 +14,9 @@
 #include <utility>
 
 #include "lib/base/status.h"
-#include "server/service/log_search.h"
+#include "lib/diagnostics/log_search.h"
 
-namespace tikv::server {
+namespace tikv::diagnostics {
 namespace {
 
 using diagnosticspb::ServerInfoItem;
@@ -219,6 +219,11 @@ void DiagnosticsService::AddSystem(Response* out) const {
     }
     AddPair(key, value, item);
   }
+  // TiDB's inspection_result warns unless this is "never".
+  const std::string huge_pages = ReadProc(files_, "/sys/kernel/mm/transparent_hugepage/enabled");
+  if (huge_pages.empty()) return;
+  AddPair("transparent_hugepage_enabled", huge_pages.substr(0, huge_pages.find('\n')),
+          AddItem("system", "kernel", out));
 }
 
-}  // namespace tikv::server
+}  // namespace tikv::diagnostics

@@ -17,16 +17,21 @@ namespace re2 {
 class RE2;
 }
 
-namespace tikv::server {
+namespace tikv::diagnostics {
 
 // A line of the log format, "[2026/11/24 11:18:46.123 +00:00] [INFO] [peer.cc:12] [hi] ...": its
 // time, level, and what follows the level.  nullopt for anything else.
 std::optional<diagnosticspb::LogMessage> ParseLogLine(std::string_view line);
 
+// The paths of a log file and its rotated copies, oldest first, whether or not they exist. Covers
+// at most 100 copies, which is also the number for `max_backups` 0. Empty if `path` is.
+std::vector<std::string> LogFiles(const std::string& path, uint64_t max_backups);
+
 // One search.  Patterns are RE2's: their time is linear in the line, whoever sends them.
 class LogSearch {
  public:
-  // Called with up to kBatch messages; false ends the search (nobody listens any more).
+  // Called with up to kBatch messages. False means that the receiver cannot take them, which ends
+  // the search with Aborted.
   using Emit = std::function<bool(std::vector<diagnosticspb::LogMessage>)>;
   static constexpr size_t kBatch = 128;
 
@@ -50,4 +55,4 @@ class LogSearch {
   std::vector<diagnosticspb::LogMessage> found_;
 };
 
-}  // namespace tikv::server
+}  // namespace tikv::diagnostics

@@ -1,5 +1,5 @@
-// diagnostics: what machine this store runs on and what it logged, for the cluster's information
-// tables.
+// diagnosticspb.Diagnostics: the machine that this process runs on and what it has logged, for
+// TiDB's cluster tables.
 #pragma once
 
 #include <string>
@@ -10,7 +10,7 @@
 #include "lib/rpc/typed.h"
 #include "proto/diagnosticspb.pb.h"
 
-namespace tikv::server {
+namespace tikv::diagnostics {
 
 // Reads /proc and the log files when asked, on `background`.  The ports must outlive it, and it the
 // server it registers with.
@@ -40,4 +40,4 @@ class DiagnosticsService {
   const std::string data_dir_;
 };
 
-}  // namespace tikv::server
+}  // namespace tikv::diagnostics
