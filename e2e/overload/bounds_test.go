@@ -108,6 +108,7 @@ var bounds = map[string][]string{
 		"pd/core/label_rule.h:kMaxIdBytes", "pd/core/label_rule.h:kMaxLabels"},
 	"keys per SplitRegions request; split and scatter requests waiting; scatter groups": {"pd/cluster/region_jobs.h:kMaxSplitKeys",
 		"pd/cluster/region_jobs.h:kMaxWaitingJobs", "pd/schedule/scatter.h:kMaxGroups"},
+	"placement rule groups; their ids":        {"pd/service/http/rules.cc:kMaxRuleGroups", "pd/service/http/rules.cc:kMaxGroupIdBytes"},
 	"finished operators kept as history":      {"pd/schedule/controller.cc:kMaxRecords"},
 	"Raft messages queued for another member": {"pd/meta/replica/peer_transport.cc:kMaxPendingBytes"},
 	"Raft log": {"pd/meta/replica/replica.h:max_log_bytes"},

@@ -35,6 +35,7 @@ class Keys {
   std::string Keyspaces() const { return root_ + "keyspaces/meta/"; }
   std::string Keyspace(uint32_t id) const;
   std::string LabelRules() const { return root_ + "region_label/"; }
+  std::string RuleGroups() const { return root_ + "rule_group/"; }
   std::string Marker(const std::string& name) const { return root_ + "cluster/markers/" + name; }
 
  private:

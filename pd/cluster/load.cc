@@ -148,6 +148,7 @@ void Cluster::FinishRestore(uint64_t term) {
   state_.schedulers = std::move(fresh.schedulers);
   state_.keyspaces = std::move(fresh.keyspaces);
   state_.labels = std::move(fresh.labels);
+  state_.rule_groups = std::move(fresh.rule_groups);
   state_.gc = std::move(fresh.gc);
   state_.external_ts = fresh.external_ts;
   state_.markers = std::move(fresh.markers);
@@ -256,6 +257,10 @@ absl::Status Cluster::LoadRecord(const meta::KeyValue& kv, ClusterState* state) 
     Keyspace keyspace;
     if (!keyspace.ParseFromString(kv.value) || keyspace.name().empty()) return bad;
     state->keyspaces.Load(std::move(keyspace));
+  } else if (kv.key.starts_with(keys_->RuleGroups())) {
+    const auto json = ParseJson(kv.value).value_or(nullptr);
+    state->rule_groups[After(kv.key, keys_->RuleGroups())] = {JsonMember(json, "index", int64_t{0}),
+                                                              JsonMember(json, "override", false)};
   } else if (kv.key.starts_with(keys_->Marker(""))) {
     state->markers.insert(After(kv.key, keys_->Marker("")));
   }

@@ -36,6 +36,12 @@ struct SchedulerEntry {
   bool Paused(int64_t now_ms) const { return paused_until_ms > now_ms; }
 };
 
+// The settings of a group of placement rules. TiDB sets them up before it has any rule to add.
+struct RuleGroup {
+  int64_t index = 0;
+  bool overrides = false;
+};
+
 // Filled from the metadata store when leadership begins.  Guarded by Cluster's lock.
 struct ClusterState {
   bool bootstrapped = false;
@@ -46,6 +52,7 @@ struct ClusterState {
   RegionTable regions;
   KeyspaceTable keyspaces;
   LabelTable labels;
+  std::map<std::string, RuleGroup> rule_groups;  // By id.
   OperatorController operators;
   ReplicaChecker checker{&operators};
   Scatterer scatterer;

@@ -205,5 +205,55 @@ TEST_F(RoutesTest, LabelRulesSurviveALeaderChangeAndThenExpire) {
   EXPECT_EQ(Ask("GET", base + "rules/ids", R"(["schema/db/t0"])").body, "[]\n");
 }
 
+TEST_F(RoutesTest, PlacementRequestsSucceedOnlyIfTheyPlaceNothing) {
+  Bootstrap();
+  const auto post = [&](const std::string& path, const std::string& body) {
+    return Ask("POST", "/pd/api/v1/config/" + path, body).status;
+  };
+  EXPECT_EQ(post("placement-rule?partial=true", R"([{"group_id": "t1", "rules": null}])"), 200);
+  EXPECT_EQ(post("placement-rule?partial=true", R"([{"group_id": "t1", "rules": [{}]}])"), 501);
+  EXPECT_EQ(post("placement-rule?partial=true", R"([{"group_id": "pd"}])"), 501);
+  EXPECT_EQ(post("placement-rule", R"([{"group_id": "t1"}])"), 501);
+  EXPECT_EQ(post("rules/batch", R"([{"group_id": "tiflash", "id": "r", "action": "del"}])"), 200);
+  EXPECT_EQ(post("rules/batch", R"([{"group_id": "tiflash", "id": "r", "action": "add"}])"), 501);
+  EXPECT_EQ(Ask("DELETE", "/pd/api/v1/config/rule/pd/default").status, 501);
+
+  EXPECT_EQ(post("rule_group", "{}"), 400);
+  EXPECT_EQ(post("rule_group", R"({"id": "tiflash", "index": 120})"), 200);
+  meta_.Lead(false);
+  sim_.RunReady();
+  meta_.Lead(true);
+  sim_.RunReady();
+  const std::string group = "/pd/api/v1/config/rule_group/tiflash";
+  EXPECT_EQ(Json::parse(Ask("GET", group).body)["index"], 120);
+  EXPECT_EQ(Ask("DELETE", group).status, 200);
+  EXPECT_EQ(Ask("GET", group).status, 404);
+}
+
+TEST_F(RoutesTest, ListsAndSumsAllRegionsOfARange) {
+  Bootstrap();
+  for (uint64_t id = 100; id < 120; ++id) {
+    pdpb::RegionHeartbeatRequest report;
+    report.mutable_region()->set_id(id);
+    report.mutable_region()->set_start_key(std::to_string(id));
+    report.mutable_region()->set_end_key(std::to_string(id + 1));
+    report.mutable_leader()->set_id(id + 100);
+    report.mutable_leader()->set_store_id(1);
+    *report.mutable_region()->add_peers() = report.leader();
+    report.set_bytes_written(50);
+    report.mutable_interval()->set_end_timestamp(10);
+    ASSERT_EQ(cluster_->RegionHeartbeat(&report, nullptr).rejection, "");
+  }
+  const auto get = [&](const std::string& path) {
+    return Json::parse(Ask("GET", "/pd/api/v1/" + path).body);
+  };
+  EXPECT_EQ(get("regions/key?key=1")["count"], 16);
+  EXPECT_EQ(get("regions/key?key=1&limit=-1")["count"], 20);
+  Json stats = get("stats/region?use_hot&start_key=110&end_key=&engine=");
+  EXPECT_EQ(stats["store_leader_count"]["1"], 10);
+  EXPECT_EQ(stats["store_write_bytes"]["1"], 50);
+  EXPECT_EQ(stats["store_engine"]["1"], "tikv");
+}
+
 }  // namespace
 }  // namespace tikv::pd

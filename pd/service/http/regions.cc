@@ -113,6 +113,8 @@ void All(Api& api, const CallPtr& call) {
 void InRange(Api& api, const CallPtr& call) {
   auto limit = Limit(call);
   if (!limit) return;
+  // TiDB asks for all regions of a table with limit=-1.
+  if (call->Query("limit").starts_with('-')) limit = 0;
   auto start = Key(call, call->Query("key"));
   auto end = start ? Key(call, call->Query("end_key")) : std::nullopt;
   if (!end) return;

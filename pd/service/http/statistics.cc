@@ -8,44 +8,73 @@
 namespace tikv::pd {
 namespace {
 
+// Sums over the regions of a key range, by field of the response and then by store.
+using StoreSums = std::map<std::string_view, std::map<uint64_t, uint64_t>>;
+
+void AddSizes(const RegionInfo& r, uint64_t store, StoreSums* sums) {
+  const uint64_t leads = r.leader.store_id() == store ? 1 : 0;
+  (*sums)["store_leader_count"][store] += leads;
+  (*sums)["store_leader_size"][store] += leads * r.approximate_size_mib;
+  (*sums)["store_leader_keys"][store] += leads * r.approximate_keys;
+  (*sums)["store_peer_count"][store] += 1;
+  (*sums)["store_peer_size"][store] += r.approximate_size_mib;
+  (*sums)["store_peer_keys"][store] += r.approximate_keys;
+}
+
+// Per second. Every replica applies the writes, and heartbeats report only the leader's reads.
+void AddTraffic(const RegionInfo& r, uint64_t store, StoreSums* sums) {
+  const uint64_t seconds = r.interval_s();
+  if (seconds == 0) return;
+  (*sums)["store_write_bytes"][store] += r.written_bytes / seconds;
+  (*sums)["store_write_keys"][store] += r.written_keys / seconds;
+  (*sums)["store_write_query"][store] += r.write_queries / seconds;
+  if (r.leader.store_id() != store) return;
+  (*sums)["store_leader_read_bytes"][store] += r.read_bytes / seconds;
+  (*sums)["store_leader_read_keys"][store] += r.read_keys / seconds;
+  (*sums)["store_leader_read_query"][store] += r.read_queries / seconds;
+  (*sums)["store_peer_read_bytes"][store] += r.read_bytes / seconds;
+  (*sums)["store_peer_read_keys"][store] += r.read_keys / seconds;
+  (*sums)["store_peer_read_query"][store] += r.read_queries / seconds;
+}
+
+Json StoreEngines(Api& api) {
+  return api.cluster().With([](ClusterState& s) {
+    Json engines = Json::object();
+    for (const auto& [id, store] : s.stores.all()) {
+      const std::string engine(store.Label("engine"));
+      engines[std::to_string(id)] = engine.empty() ? "tikv" : engine;
+    }
+    return engines;
+  });
+}
+
+// `use_hot` adds the traffic and the stores' engines, for TiDB's SHOW TABLE DISTRIBUTIONS.
 void RangeStats(Api& api, const CallPtr& call) {
   const std::string start = call->Query("start_key"), end = call->Query("end_key");
+  const bool with_traffic = call->request().Query("use_hot").has_value();
   auto regions = api.cluster().With([&](ClusterState& s) { return s.regions.Scan(start, end, 0); });
-  struct Sum {
-    uint64_t leaders = 0, peers = 0, leader_size = 0, leader_keys = 0, size = 0, keys = 0;
-  };
-  std::map<uint64_t, Sum> stores;
+  StoreSums sums = {{"store_leader_count", {}}, {"store_leader_size", {}},
+                    {"store_leader_keys", {}},  {"store_peer_count", {}},
+                    {"store_peer_size", {}},    {"store_peer_keys", {}}};
   uint64_t empty = 0, size = 0, keys = 0;
   for (const RegionPtr& r : regions) {
     empty += r->approximate_size_mib <= 1 ? 1 : 0;
     size += r->approximate_size_mib;
     keys += r->approximate_keys;
     for (const auto& p : r->meta.peers()) {
-      Sum& s = stores[p.store_id()];
-      ++s.peers;
-      s.size += r->approximate_size_mib;
-      s.keys += r->approximate_keys;
-      if (p.id() != r->leader.id()) continue;
-      ++s.leaders;
-      s.leader_size += r->approximate_size_mib;
-      s.leader_keys += r->approximate_keys;
+      AddSizes(*r, p.store_id(), &sums);
+      if (with_traffic) AddTraffic(*r, p.store_id(), &sums);
     }
   }
   Json out = {{"count", regions.size()},
               {"empty_count", empty},
               {"storage_size", size},
               {"storage_keys", keys}};
-  auto per_store = [&](const char* name, uint64_t Sum::*field) {
-    Json j = Json::object();
-    for (const auto& [id, s] : stores) j[std::to_string(id)] = s.*field;
-    out[name] = j;
-  };
-  per_store("store_leader_count", &Sum::leaders);
-  per_store("store_peer_count", &Sum::peers);
-  per_store("store_leader_size", &Sum::leader_size);
-  per_store("store_leader_keys", &Sum::leader_keys);
-  per_store("store_peer_size", &Sum::size);
-  per_store("store_peer_keys", &Sum::keys);
+  for (const auto& [field, by_store] : sums) {
+    out[std::string(field)] = Json::object();
+    for (const auto& [id, sum] : by_store) out[std::string(field)][std::to_string(id)] = sum;
+  }
+  if (with_traffic) out["store_engine"] = StoreEngines(api);
   call->Reply(out);
 }
 
@@ -86,6 +115,7 @@ Json HotPeers(const ClusterState& state, const HotKind& kind, bool leaders_only)
       list.push_back({{"store_id", id},
                       {"region_id", r->meta.id()},
                       {"is_leader", r->leader.store_id() == id},
+                      {"hot_degree", 1},  // Only the last heartbeat is considered.
                       {"flow_bytes", rate},
                       {"flow_keys", (*r).*kind.keys / seconds},
                       {"flow_query", (*r).*kind.queries / seconds}});
