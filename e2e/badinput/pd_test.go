@@ -170,7 +170,7 @@ func badPutStore(v *variant) error {
 		s.Address, text = pick(v.Rand, "", strings.Repeat("a", 2000+v.Intn(5000))+":1"), "invalid put store"
 	case 7: // Texts of any size, beside the address.
 		long := strings.Repeat("x", 70_000+v.Intn(5000))
-		text = "a text of"
+		text = "a field has"
 		switch v.Intn(5) {
 		case 0:
 			s.StatusAddress = long
@@ -281,7 +281,7 @@ func (v *variant) badRegion() (*pdpb.RegionHeartbeatRequest, string) {
 		return r, "invalid request region"
 	case 8: // Led by somebody who is no peer.
 		r.Leader, epoch.ConfVer = &metapb.Peer{Id: 4_000_000 + uint64(v.n), StoreId: v.peer.StoreId}, epoch.ConfVer+1
-		return r, "is no peer"
+		return r, "is not a peer"
 	}
 	return r, "region is stale"
 }

@@ -183,7 +183,7 @@ func badContext(v *variant) error {
 	return nil
 }
 
-const endOfTime = "ends after the end of time"
+const endOfTime = "s is too large"
 
 func badPut(v *variant) error {
 	r := &kvrpcpb.RawPutRequest{Context: v.context(), Key: []byte("a000000"), Value: []byte("bad")}
@@ -214,7 +214,7 @@ func badSwap(v *variant) error {
 	text := ""
 	switch v.Intn(5) {
 	case 0: // It says that there was a value, and that there was none.
-		r.PreviousNotExist, text = true, "expects no value and a previous value at once"
+		r.PreviousNotExist, text = true, "cannot expect both a missing key and a previous value"
 	case 1:
 		return v.longPrevious(r)
 	case 2:
@@ -423,10 +423,10 @@ func badSplit(v *variant) error {
 		for i := range n {
 			r.SplitKeys = append(r.SplitKeys, fmt.Appendf(nil, "b%06d", i))
 		}
-		text = fmt.Sprintf("a split at %d keys, limit: 4096", n)
+		text = fmt.Sprintf("too many split keys: %d, limit: 4096", n)
 	case 5: // Longer than a key.
 		key := append([]byte("b"), noise(v.Rand, maxKeyBytes, 100<<10)...)
-		r.SplitKeys, text = [][]byte{key}, fmt.Sprintf("a split key of %d bytes, limit: %d", len(key), maxKeyBytes)
+		r.SplitKeys, text = [][]byte{key}, fmt.Sprintf("split key too long: %d bytes, limit: %d", len(key), maxKeyBytes)
 	}
 	reply, err := v.kv.SplitRegion(v.ctx, r)
 	return says(fmt.Sprintf("a split at %d keys", len(r.SplitKeys)), outcome(reply.GetRegionError(), ""), err, text)

@@ -129,7 +129,7 @@ func TestPortTaken(t *testing.T) {
 	c := start(t, 1, 1)
 	for _, flag := range []string{"--addr=", "--status-addr="} {
 		said := refused(t, "tikv-server", with(storeArgs(t, t.TempDir(), c.PDAddrs()), flag, taken)...)
-		wants(t, said, taken, "is taken by another program")
+		wants(t, said, taken, "is in use by another program")
 	}
 	for _, flag := range []string{"--client-urls=http://", "--peer-urls=http://"} {
 		said := refused(t, "pd-server", with(pdArgs(t, t.TempDir()), flag, taken)...)

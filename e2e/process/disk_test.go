@@ -95,7 +95,7 @@ func TestFullDisk(t *testing.T) {
 	if store.Running() {
 		t.Log("the store refused in time")
 		store.Kill()
-	} else if text := store.Read("stdout.log"); text != "" && !strings.Contains(text, "takes no more") {
+	} else if text := store.Read("stdout.log"); text != "" && !strings.Contains(text, "cannot write to data directory") {
 		t.Errorf("last words: %s", text)
 	}
 	if err := os.Remove(filler); err != nil {
@@ -106,7 +106,7 @@ func TestFullDisk(t *testing.T) {
 		t.Fatal(err)
 	}
 	await(t, "the store to wait for room", func() bool {
-		return strings.Contains(store.Read("tikv.log"), "waiting for room")
+		return strings.Contains(store.Read("tikv.log"), "waiting for free space")
 	})
 	if err := os.Remove(filler); err != nil {
 		t.Fatal(err)

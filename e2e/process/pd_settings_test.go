@@ -87,10 +87,10 @@ func TestPDSettingsOfTheOriginalPassTheCheck(t *testing.T) {
 		`keyspace.meta-service-groups = { a = "b" }`:               "meta-service-groups has no effect",
 		`security.cacert-path = "ca.pem"`:                          "does not protect",
 		`schedule.schedulers = [{ type = "evict-leader", args = ["1"], disable = false }]`: "",
-		`schedule.schedulers = [{ type = "random-merge" }]`:                                "it is not built",
+		`schedule.schedulers = [{ type = "random-merge" }]`:                                "it is not implemented",
 		`lease = 3`: ":1: lease has no effect",
 		`schedule.scheduler-max-waiting-operator = 9`:                 "scheduler-max-waiting-operator has no effect",
-		`replication-mode.dr-auto-sync.wait-store-timeout = "10m"`:    "dr-auto-sync is not built",
+		`replication-mode.dr-auto-sync.wait-store-timeout = "10m"`:    "dr-auto-sync is not implemented",
 		`dashboard = { enable-telemetry = true }`:                     "dashboard.enable-telemetry has no effect",
 		`controller.request-unit = { read-base-cost = 0.5, x = 1.0 }`: "controller.request-unit has no effect",
 	} {
@@ -117,10 +117,10 @@ func TestPDSettingsMisspelledSchedulersFailTheCheck(t *testing.T) {
 
 func TestPDSettingsThatCannotBeKeptStopTheStart(t *testing.T) {
 	for toml, want := range map[string]string{
-		`replication-mode.replication-mode = "dr-auto-sync"`:        "dr-auto-sync is not built",
-		`security.encryption.data-encryption-method = "aes128-ctr"`: "encryption at rest is not built",
+		`replication-mode.replication-mode = "dr-auto-sync"`:        "dr-auto-sync is not implemented",
+		`security.encryption.data-encryption-method = "aes128-ctr"`: "encryption at rest is not implemented",
 		`keyspace.pre-alloc = ["a b"]`:                              "illegal keyspace name",
-		`security.cert-allowed-cn = ["tidb"]`:                       "cert-allowed-cn needs",
+		`security.cert-allowed-cn = ["tidb"]`:                       "cert-allowed-cn requires",
 		`initial-cluster-state = "existing"`:                        "start with --join",
 	} {
 		wants(t, refused(t, "pd-server", append(pdArgs(t, t.TempDir()), pdConfigFlag(t, toml))...), want)
@@ -154,8 +154,8 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 		pdAnswer[any](t, c, "GET", "v1/config", "")
 	})
 	t.Run("online changes", func(t *testing.T) {
-		pdRefuses(t, c, "POST", "v1/config/replication-mode", `{"replication-mode": "dr-auto-sync"}`, "not built")
-		pdRefuses(t, c, "POST", "v1/config", `{"security.encryption.data-encryption-method": "aes128-ctr"}`, "not built")
+		pdRefuses(t, c, "POST", "v1/config/replication-mode", `{"replication-mode": "dr-auto-sync"}`, "not implemented")
+		pdRefuses(t, c, "POST", "v1/config", `{"security.encryption.data-encryption-method": "aes128-ctr"}`, "not implemented")
 		wants(t, pdAnswer[string](t, c, "POST", "v1/config", `{"merge-schedule-limit": 9}`), "has no effect")
 		awaitLog(t, "merge-schedule-limit has no effect")
 		hot := "v1/scheduler-config/balance-hot-region-scheduler/config"

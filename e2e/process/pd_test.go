@@ -303,7 +303,7 @@ func TestPDFullDisk(t *testing.T) {
 		if err := p.Start(); err != nil {
 			t.Fatal(err)
 		}
-		await(t, "the member to wait for room", func() bool { return strings.Contains(p.Read("pd.log"), "waiting for room") })
+		await(t, "the member to wait for room", func() bool { return strings.Contains(p.Read("pd.log"), "waiting for free space") })
 		os.Remove(ballast)
 	}, "No space left on device")
 }

@@ -213,7 +213,7 @@ raftstore.prevot = true
 		// A start that fails, and logs to standard error.
 		args := []string{"--config=" + filepath.Join(store.Dir(), "config.toml"), "--data-dir=" + os.DevNull}
 		out, _ := exec.Command(filepath.Join(*bin, "tikv-server"), args...).CombinedOutput()
-		wants(t, log+string(out), "has no effect", "the data folder cannot be made")
+		wants(t, log+string(out), "has no effect", "cannot create the data directory")
 		for line := range strings.Lines(log + store.Read("stdout.log") + string(out)) {
 			var parsed struct{ Time, Level, Message string }
 			if err := json.Unmarshal([]byte(line), &parsed); err != nil || parsed.Time == "" || parsed.Message == "" {

@@ -67,7 +67,7 @@ absl::StatusOr<std::string> KeyTable::Reference(const std::vector<KeyInfo>& fiel
     }
   }
   return PageSection(
-             "## Keys that work\n\n| key | default | online | what it does |\n|---|---|---|---|\n",
+             "## Supported keys\n\n| key | default | online | description |\n|---|---|---|---|\n",
              working) +
          PageSection(
              "## Refused settings\n\nAny other value stops the server from starting, and fails as "

@@ -169,7 +169,7 @@ absl::StatusOr<std::string> EditToml(std::string_view text, const std::vector<To
   std::string out;
   for (const Line& line : lines) out.append(line.text).push_back('\n');
   if (const auto parsed = ParseToml(out, "file"); !parsed.ok()) {
-    return FailedPrecondition("the file has a form that only a person can change ({})",
+    return FailedPrecondition("the file cannot be updated automatically; edit it by hand ({})",
                               Message(parsed.status()));
   }
   return out;

@@ -132,7 +132,7 @@ void DiagnosticsService::Search(const diagnosticspb::SearchLogRequest& request,
         });
     stream.Finish(std::move(status));
   });
-  if (!accepted) stream.Finish(ResourceExhausted("too many requests wait"));
+  if (!accepted) stream.Finish(ResourceExhausted("too many pending requests"));
 }
 
 void DiagnosticsService::Register(rpc::Server* server) {
@@ -151,7 +151,7 @@ void DiagnosticsService::Register(rpc::Server* server) {
         auto shared = std::make_shared<rpc::Responder<Response>>(std::move(responder));
         const bool accepted = background_->TryPost(
             [this, type = request.tp(), shared] { shared->Reply(Collect(type)); });
-        if (!accepted) shared->Fail(ResourceExhausted("too many requests wait"));
+        if (!accepted) shared->Fail(ResourceExhausted("too many pending requests"));
       });
 }
 

@@ -60,7 +60,7 @@ absl::StatusOr<Url> ParseUrl(std::string_view text) {
   url.host = authority;
   if (url.host.empty()) return InvalidArgument("URL {}: no host", text);
   if (url.target.find_first_of(" \r\n\t") != std::string::npos) {
-    return InvalidArgument("URL {}: blank in the path", text);
+    return InvalidArgument("URL {}: whitespace in the path", text);
   }
   return url;
 }

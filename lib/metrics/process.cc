@@ -70,7 +70,8 @@ void CollectProcess(double boot_time, Samples* samples) {
     samples->AddGauge(
         "process_resident_memory_bytes", "Resident memory.", {},
         static_cast<double>(stat.resident_pages) * static_cast<double>(sysconf(_SC_PAGESIZE)));
-    samples->AddGauge("process_start_time_seconds", "Start, in seconds since the epoch.", {},
+    samples->AddGauge("process_start_time_seconds",
+                      "Process start time, in seconds since the epoch.", {},
                       boot_time + static_cast<double>(stat.start_ticks) * TickSeconds());
   }
   double open_fds = 0;
@@ -94,13 +95,16 @@ void CollectThreads(Samples* samples) {
     samples->AddGauge("tikv_thread_cpu_seconds_total", "CPU time of each thread.", who,
                       static_cast<double>(stat.cpu_ticks) * TickSeconds());
     const std::string status = ReadProc(dir + "/status");
-    samples->AddGauge("tikv_thread_voluntary_context_switches", "Times it began to wait.", who,
+    samples->AddGauge("tikv_thread_voluntary_context_switches",
+                      "Voluntary context switches of each thread.", who,
                       static_cast<double>(ProcField(status, "voluntary_ctxt_switches")));
-    samples->AddGauge("tikv_thread_nonvoluntary_context_switches", "Times it was put aside.", who,
+    samples->AddGauge("tikv_thread_nonvoluntary_context_switches",
+                      "Involuntary context switches of each thread.", who,
                       static_cast<double>(ProcField(status, "nonvoluntary_ctxt_switches")));
     const std::string io = ReadProc(dir + "/io");
     for (const auto& [kind, key] : {std::pair("read", "read_bytes"), {"write", "write_bytes"}}) {
-      samples->AddGauge("tikv_threads_io_bytes_total", "What it had disks read and write.",
+      samples->AddGauge("tikv_threads_io_bytes_total",
+                        "Disk bytes read and written by each thread.",
                         {{"name", stat.name}, {"tid", tid}, {"io", kind}},
                         static_cast<double>(ProcField(io, key)));
     }
@@ -111,7 +115,7 @@ void CollectThreads(Samples* samples) {
   }
   const std::string io = ReadProc("/proc/self/io");
   for (const auto& [op, key] : {std::pair("read", "read_bytes"), {"write", "write_bytes"}}) {
-    samples->AddCounter("tikv_io_bytes", "Bytes that disks read and wrote.",
+    samples->AddCounter("tikv_io_bytes", "Disk bytes read and written.",
                         {{"type", "other"}, {"op", op}}, static_cast<double>(ProcField(io, key)));
   }
 }
@@ -197,7 +201,8 @@ double CpuUsage::Look(double now, double spent) {
 void AddThreadMetrics(Registry* registry) {
   registry->AddCollector(&CollectThreads);
   registry->AddCollector([usage = CpuUsage(UptimeSeconds(), CpuSeconds())](Samples* out) mutable {
-    out->AddGauge("tikv_storage_process_stat_cpu_usage", "Cores in use, over half a minute.", {},
+    out->AddGauge("tikv_storage_process_stat_cpu_usage",
+                  "CPU cores in use, averaged over 30 seconds.", {},
                   usage.Look(UptimeSeconds(), CpuSeconds()));
   });
 }

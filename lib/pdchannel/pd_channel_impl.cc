@@ -70,16 +70,17 @@ void PdChannel::Impl::Start(std::shared_ptr<PendingCall> call) {
 
 void PdChannel::Impl::Wait(std::shared_ptr<PendingCall> call) {
   if (waiting_.size() >= options_.max_waiting_calls) {
-    return call->Finish(ResourceExhausted("too many calls wait for PD's leader"));
+    return call->Finish(ResourceExhausted("too many calls are waiting for the PD leader"));
   }
   const Duration left = call->deadline - clock_->Now();
   if (left <= Duration::zero()) {
     return call->Finish(
-        DeadlineExceeded("PD did not serve in time; last: {}", Message(call->last_error)));
+        DeadlineExceeded("timed out waiting for PD; last error: {}", Message(call->last_error)));
   }
   call->timer = strand_->PostAfter(left, [this, self = shared_from_this(), call] {
     std::erase(waiting_, call);
-    call->Finish(DeadlineExceeded("PD did not serve in time; last: {}", Message(call->last_error)));
+    call->Finish(
+        DeadlineExceeded("timed out waiting for PD; last error: {}", Message(call->last_error)));
   });
   waiting_.push_back(std::move(call));
   if (!probing_) StartProbe();
@@ -89,8 +90,8 @@ void PdChannel::Impl::Send(std::shared_ptr<PendingCall> call) {
   if (call->path.empty()) return call->Finish(std::string());
   const Duration left = call->deadline - clock_->Now();
   if (left <= Duration::zero()) {
-    return call->Finish(DeadlineExceeded("PD did not serve {} in time; last: {}", call->path,
-                                         Message(call->last_error)));
+    return call->Finish(DeadlineExceeded("timed out waiting for PD to serve {}; last error: {}",
+                                         call->path, Message(call->last_error)));
   }
   rpc::CallOptions options;
   options.timeout = Millis(std::min(left, options_.attempt_timeout));

@@ -335,7 +335,7 @@ absl::Status Raft::StepInTerm(eraftpb::Message& m) {
     case eraftpb::MsgHeartbeatResponse:
       return StepLeader(m);
     default:
-      return InvalidArgument("raft: {} does not travel", MessageName(m.msg_type()));
+      return InvalidArgument("raft: {} is a local message type", MessageName(m.msg_type()));
   }
 }
 
@@ -350,7 +350,7 @@ absl::Status Raft::Propose(eraftpb::Message& m) {
     RAFT_TELL(config_.log, kInfo,
               "{:x} not forwarding to leader {:x} at term {}; dropping proposal", id(), leader_,
               term_);
-    return Unavailable("raft: not leader, {} is", leader_);
+    return Unavailable("raft: not leader, the leader is {}", leader_);
   }
   ForwardToLeader(m);
   return absl::OkStatus();

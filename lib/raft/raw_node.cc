@@ -58,26 +58,27 @@ bool HasNoTerm(eraftpb::MessageType type) {
 
 absl::Status Validate(const eraftpb::Message& m, const Raft& raft) {
   const eraftpb::MessageType type = m.msg_type();
-  if (!Travels(type)) return InvalidArgument("raft: {} does not travel", MessageName(type));
-  if (m.to() != raft.id()) return InvalidArgument("raft: a message for {}", m.to());
+  if (!Travels(type)) return InvalidArgument("raft: {} is a local message type", MessageName(type));
+  if (m.to() != raft.id())
+    return InvalidArgument("raft: message is addressed to another peer, {}", m.to());
   // A transfer request names its target as the sender, which may be this leader.
   if (m.from() == 0 || (m.from() == raft.id() && type != eraftpb::MsgTransferLeader)) {
-    return InvalidArgument("raft: a message from {}", m.from());
+    return InvalidArgument("raft: message has an invalid sender, {}", m.from());
   }
   if ((m.term() == 0) != HasNoTerm(type)) {
-    return InvalidArgument("raft: {} of term {}", MessageName(type), m.term());
+    return InvalidArgument("raft: {} has an invalid term, {}", MessageName(type), m.term());
   }
   // Where nobody forwards, whoever sends one is no replica, and what it holds nobody has checked.
   if (type == eraftpb::MsgPropose && raft.config().disable_proposal_forwarding) {
-    return InvalidArgument("raft: {} forwards a proposal", m.from());
+    return InvalidArgument("raft: {} forwarded a proposal, but forwarding is disabled", m.from());
   }
   const eraftpb::SnapshotMetadata& snapshot = m.snapshot().metadata();
   if (std::max({m.term(), m.index(), snapshot.index(), snapshot.term()}) > kMostPossible) {
-    return InvalidArgument("raft: {} of term {} for index {}", MessageName(type), m.term(),
-                           std::max(m.index(), snapshot.index()));
+    return InvalidArgument("raft: {} has term {} and index {}, which is out of range",
+                           MessageName(type), m.term(), std::max(m.index(), snapshot.index()));
   }
   if (IsResponse(type) && !raft.members().Has(m.from())) {
-    return NotFound("raft: {} from {}, which is no member", MessageName(type), m.from());
+    return NotFound("raft: {} from {}, which is not a member", MessageName(type), m.from());
   }
   return absl::OkStatus();
 }

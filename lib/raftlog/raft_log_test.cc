@@ -362,7 +362,7 @@ TEST_F(RaftLogTest, DamagedHeaderAndMissingFileAreRefused) {
   ASSERT_TRUE(fs_.Remove(JoinPath(options_.dir, SegmentName(2))).ok());
   const absl::Status s = TryOpen();
   EXPECT_EQ(s.code(), absl::StatusCode::kDataLoss);
-  EXPECT_NE(Message(s).find("misses segment file 0000000000000002.raftlog"),
+  EXPECT_NE(Message(s).find("is missing segment file 0000000000000002.raftlog"),
             std::string_view::npos);
 }
 

@@ -25,7 +25,7 @@ class Recovery {
       }
     }
     if (const auto group = out_.index.FindGap()) {
-      return DataLoss("raft log {} misses entries of group {} before {}", dir_, *group,
+      return DataLoss("raft log {} is missing entries of group {} before {}", dir_, *group,
                       out_.index.Find(*group)->first_index());
     }
     return std::move(out_);
@@ -41,7 +41,7 @@ class Recovery {
       if (!sequence) continue;
       // Each removal is durable before the next: only the front may be missing.
       if (last != 0 && *sequence != last + 1) {
-        return DataLoss("raft log {} misses segment file {}", dir_, SegmentName(last + 1));
+        return DataLoss("raft log {} is missing segment file {}", dir_, SegmentName(last + 1));
       }
       last = *sequence;
       ASSIGN_OR_RETURN(Segment segment, OpenSegment(fs_, dir_, *sequence));
@@ -58,7 +58,7 @@ class Recovery {
       ASSIGN_OR_RETURN(const auto record, reader->RecordAt(offset));
       if (!record) return offset;
       if (!out_.index.Apply(*record, segment.sequence, offset, LogIndex::Mode::kReplay)) {
-        return Damaged(segment, offset, "a record of unknown contents");
+        return Damaged(segment, offset, "cannot decode the record");
       }
       offset += AlignToSector(record->size());
     }
@@ -70,7 +70,7 @@ class Recovery {
     RecordReader reader(&segment);
     ASSIGN_OR_RETURN(const uint64_t offset, ReplayUntil(segment, &reader, end));
     if (offset == end) return absl::OkStatus();
-    return Damaged(segment, offset, fmt::format("its records should go on to {}", end));
+    return Damaged(segment, offset, fmt::format("records should continue up to offset {}", end));
   }
 
   absl::Status ReplayLast(Segment* segment) {

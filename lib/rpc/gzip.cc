@@ -43,7 +43,7 @@ absl::Status Inflater::Start() {
                              compressed_.size(), bound);
   }
   auto stream = std::make_unique<z_stream>();
-  if (inflateInit2(stream.get(), kGzipWindow) != Z_OK) return Internal("zlib does not start");
+  if (inflateInit2(stream.get(), kGzipWindow) != Z_OK) return Internal("cannot initialize zlib");
   stream_ = std::move(stream);
   stream_->next_in = Bytes(compressed_.data());
   stream_->avail_in = static_cast<uInt>(compressed_.size());

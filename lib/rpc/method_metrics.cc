@@ -41,10 +41,10 @@ Name NameOf(const std::string& path, bool unary) {
 
 struct Families {
   explicit Families(metrics::Registry* registry)
-      : started(registry->AddCounterFamily("grpc_server_started_total", "Calls that began.",
+      : started(registry->AddCounterFamily("grpc_server_started_total", "Calls started.",
                                            {"grpc_type", "grpc_service", "grpc_method"})),
         handled(
-            registry->AddCounterFamily("grpc_server_handled_total", "Calls that ended.",
+            registry->AddCounterFamily("grpc_server_handled_total", "Calls completed.",
                                        {"grpc_type", "grpc_service", "grpc_method", "grpc_code"})),
         received(registry->AddCounterFamily("grpc_server_msg_received_total",
                                             "Messages from clients.",
@@ -52,7 +52,7 @@ struct Families {
         sent(registry->AddCounterFamily("grpc_server_msg_sent_total", "Messages to clients.",
                                         {"grpc_type", "grpc_service", "grpc_method"})),
         seconds(registry->AddHistogramFamily(
-            "grpc_server_handling_seconds", "Time of calls.",
+            "grpc_server_handling_seconds", "Duration of calls.",
             {"grpc_type", "grpc_service", "grpc_method"},
             {0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10})) {}
 

@@ -45,7 +45,7 @@ void Connection::StartCall(Call& call) {
   if (call.method->observer != nullptr) call.method->observer->OnBegin();
   if (server_->abandoned.load(std::memory_order_relaxed) >= limits_.max_abandoned_calls) {
     stats_.abandoned_limit.fetch_add(1, std::memory_order_relaxed);
-    return RefuseRequest(call, Unavailable("too many cancelled calls are still at work"));
+    return RefuseRequest(call, Unavailable("too many cancelled calls are still running"));
   }
   if (call.deadline_ns != 0) loop_->timers().Set(&call, call.deadline_ns);
   if (call.accepts_gzip) call.compress_from = server_->options.compress_from_bytes;

@@ -17,11 +17,12 @@ constexpr Named kGauges[] = {
     {"connections", &ServerStats::connections, "Open connections."},
     {"streams", &ServerStats::streams, "Open streams."},
     {"calls", &ServerStats::calls, "Calls whose handler has not finished."},
-    {"unfinished_bytes", &ServerStats::unfinished_bytes, "Received, not yet given to a handler."},
-    {"output_bytes", &ServerStats::output_bytes, "Queued for clients."},
+    {"unfinished_bytes", &ServerStats::unfinished_bytes,
+     "Bytes received but not yet passed to a handler."},
+    {"output_bytes", &ServerStats::output_bytes, "Bytes queued for clients."},
 };
 constexpr Named kTotals[] = {
-    {"requests_total", &ServerStats::requests, "Calls that began."},
+    {"requests_total", &ServerStats::requests, "Calls started."},
     {"received_bytes_total", &ServerStats::bytes_in, "Bytes received."},
     {"sent_bytes_total", &ServerStats::bytes_out, "Bytes sent."},
 };
@@ -73,7 +74,7 @@ void Collect(const ServerStats& stats, const std::string& prefix, const metrics:
   for (const Named& n : kEvents) {
     metrics::Labels typed = labels;
     typed.emplace_back("type", n.name);
-    out->AddCounter(prefix + "events_total", "What happened to the gRPC server's connections.",
+    out->AddCounter(prefix + "events_total", "Connection events of the gRPC server.",
                     std::move(typed), value(n.field));
   }
 }

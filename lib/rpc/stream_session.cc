@@ -163,7 +163,7 @@ void StreamConnection::Receive(std::string_view bytes) {
       session_, reinterpret_cast<const uint8_t*>(bytes.data()), bytes.size());
   if (end_.has_value()) return;
   if (n < 0) {
-    return Finish(Unavailable("{}: the peer breaks HTTP/2: {}", address_,
+    return Finish(Unavailable("{}: HTTP/2 protocol error from the peer: {}", address_,
                               nghttp2_strerror(static_cast<int>(n))));
   }
   FlushLocked();
@@ -176,7 +176,7 @@ void StreamConnection::Receive(std::string_view bytes) {
 int StreamConnection::OnHeader(std::string_view name, std::string_view value) {
   header_bytes_ += name.size() + value.size() + kHeaderOverhead;
   if (header_bytes_ > 2 * kMaxHeaderBytes) {  // Headers and trailers.
-    Finish(ResourceExhausted("{}: the headers of the answer are too large", address_));
+    Finish(ResourceExhausted("{}: the response headers are too large", address_));
     return NGHTTP2_ERR_CALLBACK_FAILURE;
   }
   if (name == ":status") {
@@ -229,7 +229,7 @@ void StreamConnection::OnData(std::string_view bytes) {
       bytes, client_->options.max_answer_bytes,
       [&](std::string_view message, std::string* owned, bool compressed) {
         if (compressed) {
-          Finish(Internal("{}: a compressed answer, unasked for", address_));
+          Finish(Internal("{}: unexpected compressed response", address_));
           return false;
         }
         messages.push_back(owned != nullptr ? std::move(*owned) : std::string(message));
@@ -260,7 +260,7 @@ absl::Status StreamConnection::Outcome(uint32_t error_code) const {
   if (grpc_status_.has_value()) {
     const int code = *grpc_status_ >= 0 && *grpc_status_ <= 16 ? *grpc_status_ : 2;
     if (code == 0 && !reader_.AtBoundary()) {
-      return Internal("{}: the answer ends within a message", address_);
+      return Internal("{}: the response ends within a message", address_);
     }
     if (code == 0) return absl::OkStatus();
     return absl::Status(static_cast<absl::StatusCode>(code), grpc_message_);

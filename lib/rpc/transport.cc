@@ -170,7 +170,7 @@ long Transport::Handshake() {
   if (result == 1) {
     handshaken_ = true;
     if (tls_->Allows(ssl_)) return 0;
-    tls_error_ = "the peer is not one of those allowed, or does not speak HTTP/2";
+    tls_error_ = "the peer's certificate is not allowed, or the peer does not speak HTTP/2";
     return kTlsError;
   }
   int error = SSL_get_error(ssl_, result);

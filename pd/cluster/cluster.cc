@@ -32,7 +32,7 @@ std::unique_ptr<Cluster> Cluster::Open(const Host& host, const meta::EngineFacto
   if (engine.ok()) {
     cache = std::make_unique<RegionCache>(*std::move(engine));
   } else if (host.report) {
-    host.report("going on without the region cache", Message(engine.status()));
+    host.report("continuing without the region cache", Message(engine.status()));
   }
   auto cluster = std::make_unique<Cluster>(host, std::move(cache));
   host.meta->AddLeaderListener(cluster.get());

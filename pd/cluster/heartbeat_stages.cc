@@ -21,8 +21,8 @@ void HeartbeatStages::Collect(metrics::Samples* samples) const {
     const bool lock = stage == kLock;
     const std::string metric = lock ? "pd_core_acquire_regions_lock_wait_duration_seconds"
                                     : "pd_core_region_heartbeat_breakdown_handle_duration_seconds";
-    const char* help = lock ? "What region heartbeats wait for the lock of the cluster's state."
-                            : "What the stages of region heartbeats take.";
+    const char* help = lock ? "Time that region heartbeats wait for the cluster state lock."
+                            : "Duration of the stages of region heartbeats.";
     // The original has two labels for one thing.
     samples->AddCounter(metric + "_sum", help, {{lock ? "type" : "name", kNames[stage]}},
                         static_cast<double>(sums_[stage].nanos) / 1e9);

@@ -94,7 +94,7 @@ void Cluster::Trouble(const absl::Status& why) {
     if (trouble_ == text) return;
     trouble_ = text;
   }
-  if (!why.ok() && host_.report) host_.report("leads but cannot serve", text);
+  if (!why.ok() && host_.report) host_.report("elected leader, but cannot serve", text);
 }
 
 void Cluster::Warn(const std::vector<std::string>& sentences) const {
@@ -202,7 +202,7 @@ absl::Status Cluster::LoadRecords(ClusterState* state, std::string* first_region
     } else if (kv.key.starts_with(keys_->Schedulers())) {
       schedulers[After(kv.key, keys_->Schedulers())] = kv.value;
     } else if (absl::Status s = LoadRecord(kv, state); !s.ok()) {
-      return DataLoss("the record {} does not decode ({}): put it right with etcdctl", kv.key,
+      return DataLoss("cannot decode the record {} ({}): repair it with etcdctl", kv.key,
                       Message(s));
     }
   }
@@ -221,7 +221,7 @@ absl::Status Cluster::LoadRecords(ClusterState* state, std::string* first_region
 }
 
 absl::Status Cluster::LoadRecord(const meta::KeyValue& kv, ClusterState* state) const {
-  const absl::Status bad = DataLoss("it is no message of its type");
+  const absl::Status bad = DataLoss("not a valid message of the expected type");
   if (kv.key == keys_->Cluster()) {
     if (!state->meta.ParseFromString(kv.value)) return bad;
     state->bootstrapped = true;

@@ -51,7 +51,8 @@ std::string_view FilterName(std::string_view obstacle) {
 
 metrics::Counter& RegionEvents(metrics::Registry* registry, std::string_view event) {
   return registry
-      ->AddCounterFamily("pd_cluster_region_event", "What reports of regions changed.", {"event"})
+      ->AddCounterFamily("pd_cluster_region_event", "Changes caused by region heartbeats.",
+                         {"event"})
       .With({event});
 }
 
@@ -60,7 +61,7 @@ metrics::Counter& RegionEvents(metrics::Registry* registry, std::string_view eve
 metrics::ConcurrencyFamily ApiConcurrency(metrics::Registry* registry, std::string_view kind) {
   return {registry,
           "pd_server_api_concurrency",
-          "Calls at a time, the most since the last look.",
+          "Peak number of concurrent calls since the last scrape.",
           {{"kind", std::string(kind)}},
           "api"};
 }
@@ -68,63 +69,66 @@ metrics::ConcurrencyFamily ApiConcurrency(metrics::Registry* registry, std::stri
 ClusterMetrics::ClusterMetrics(metrics::Registry* registry)
     : stages(registry),
       heartbeats_(registry->AddCounterFamily("pd_scheduler_region_heartbeat",
-                                             "Region heartbeats and answers to them.",
+                                             "Region heartbeats and their responses.",
                                              {"address", "store", "type", "status"})),
       messages_(registry->AddCounterFamily("pd_hbstream_region_message",
                                            "Messages to stores on their heartbeat streams.",
                                            {"address", "store", "type", "status"})),
       region_seconds_(
           registry->AddHistogramFamily("pd_scheduler_handle_region_heartbeat_duration_seconds",
-                                       "Time of a region heartbeat, of one in eight.",
+                                       "Time to handle a region heartbeat, sampled one in eight.",
                                        {"address", "store"}, ExponentialBounds(0.0001, 2, 29))),
-      store_seconds_(registry->AddHistogramFamily(
-          "pd_scheduler_handle_store_heartbeat_duration_seconds", "Time of a store heartbeat.",
-          {"address", "store"}, ExponentialBounds(0.0001, 2, 29))),
-      scheduler_events_(registry->AddCounterFamily("pd_scheduler_event_count",
-                                                   "What schedulers did.", {"type", "name"})),
-      checker_events_(registry->AddCounterFamily("pd_checker_event_count", "What checkers did.",
+      store_seconds_(
+          registry->AddHistogramFamily("pd_scheduler_handle_store_heartbeat_duration_seconds",
+                                       "Time to handle a store heartbeat.", {"address", "store"},
+                                       ExponentialBounds(0.0001, 2, 29))),
+      scheduler_events_(registry->AddCounterFamily("pd_scheduler_event_count", "Scheduler events.",
+                                                   {"type", "name"})),
+      checker_events_(registry->AddCounterFamily("pd_checker_event_count", "Checker events.",
                                                  {"type", "name"})),
       patrol_(registry->AddGauge("pd_checker_patrol_regions_time",
-                                 "Seconds that a look at all regions took.")),
-      operators_(registry->AddCounterFamily("pd_schedule_operators_count",
-                                            "What became of operators.", {"type", "event"})),
+                                 "Duration of the last patrol of all regions, in seconds.")),
+      operators_(registry->AddCounterFamily("pd_schedule_operators_count", "Operators, by event.",
+                                            {"type", "event"})),
       operator_seconds_(registry->AddHistogramFamily(
-          "pd_schedule_finish_operators_duration_seconds", "Time of operators that succeeded.",
+          "pd_schedule_finish_operators_duration_seconds", "Duration of successful operators.",
           {"type"}, kOperatorSeconds)),
       step_seconds_(registry->AddHistogramFamily(
-          "pd_schedule_finish_operator_steps_duration_seconds", "Time of steps that succeeded.",
-          {"type"}, kOperatorSeconds)),
-      region_sizes_(registry->AddHistogramFamily("pd_schedule_operator_region_size",
-                                                 "MiB of the regions of operators.", {"type"},
-                                                 ExponentialBounds(1, 2, 20))),
+          "pd_schedule_finish_operator_steps_duration_seconds",
+          "Duration of successful operator steps.", {"type"}, kOperatorSeconds)),
+      region_sizes_(registry->AddHistogramFamily(
+          "pd_schedule_operator_region_size", "Size in MiB of the regions that operators act on.",
+          {"type"}, ExponentialBounds(1, 2, 20))),
       limited_(registry->AddCounterFamily("pd_schedule_operator_exceeded_store_limit",
                                           "Operators that had to wait for a store's limit.",
                                           {"desc"})),
-      directions_(registry->AddCounterFamily("pd_scheduler_balance_direction",
-                                             "Where balancing moves leaders and replicas.",
-                                             {"type", "store", "direction"})),
+      directions_(registry->AddCounterFamily(
+          "pd_scheduler_balance_direction",
+          "Balancing moves of leaders and replicas, by source and target.",
+          {"type", "store", "direction"})),
       regions_updated_(RegionEvents(registry, "update_cache")),
       regions_saved_(RegionEvents(registry, "update_kv")),
       scatters_(registry->AddCounterFamily("pd_schedule_scatter_operators_count",
-                                           "Regions to be scattered.", {"type", "event"})),
+                                           "Region scatter attempts.", {"type", "event"})),
       scattered_(registry->AddCounterFamily("pd_schedule_scatter_distribution",
-                                            "Where scattering put leaders.",
+                                            "Leaders placed by scattering, by store.",
                                             {"store", "is_leader", "engine"})),
       limits_(registry->AddCounterFamily("pd_schedule_operator_limit",
-                                         "Searches ended by the limit of operators.",
+                                         "Scheduling attempts stopped by an operator limit.",
                                          {"type", "name"})),
       sources_(registry->AddCounterFamily("pd_schedule_source_filter",
-                                          "Stores that could not give what was to be moved.",
+                                          "Stores filtered out as the source of a move.",
                                           {"scope", "type", "source"})),
       targets_(registry->AddCounterFamily("pd_schedule_target_filter",
-                                          "Stores that could not take what was to be moved.",
+                                          "Stores filtered out as the target of a move.",
                                           {"scope", "type", "target"})),
       tolerances_(registry->AddGaugeFamily("pd_scheduler_tolerant_resource",
-                                           "MiB by which stores may differ.", {"scheduler"})),
+                                           "Tolerated size difference between stores, in MiB.",
+                                           {"scheduler"})),
       hot_stores_(registry->AddCounterFamily(
-          "pd_scheduler_hot_region", "Stores looked at to move hot regions.", {"type", "store"})),
+          "pd_scheduler_hot_region", "Stores considered for hot region moves.", {"type", "store"})),
       hot_moves_(registry->AddCounterFamily("pd_scheduler_hot_region_direction",
-                                            "Where hot regions were moved.",
+                                            "Hot region moves, by store and direction.",
                                             {"type", "rw", "store", "direction", "dim"})) {}
 
 ClusterMetrics::OfStore& ClusterMetrics::Of(const StoreInfo& store) {

@@ -51,7 +51,7 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
     return out;
   }
   if (!HasPeer(*region, region->leader)) {
-    out.rejection = fmt::format("invalid request leader, {} is no peer of region {}",
+    out.rejection = fmt::format("invalid request leader, {} is not a peer of region {}",
                                 region->leader.ShortDebugString(), region->id().value);
     return out;
   }

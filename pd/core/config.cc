@@ -113,7 +113,7 @@ absl::Status CheckLocationLabels(std::string_view labels) {
     const std::string_view label = labels.substr(0, comma);
     const bool empty = label.empty() || comma + 1 == labels.size();
     if (empty || !CheckLabel(label, "").ok()) {
-      return FailedPrecondition("location-labels: \"{}\" is no name of a label",
+      return FailedPrecondition("location-labels: \"{}\" is not a valid label name",
                                 label.substr(0, 64));
     }
     labels = comma == labels.npos ? std::string_view() : labels.substr(comma + 1);
@@ -561,7 +561,7 @@ std::string Config::Serialize() const {
 absl::Status Config::Load(std::string_view text, Notes* notes) {
   const absl::StatusOr<Json> stored = ParseJson(text);
   if (!stored.ok() || !stored->is_object()) {
-    return DataLoss("the stored configuration is no JSON object");
+    return DataLoss("the stored configuration is not a JSON object");
   }
   Json next = *document_;
   for (const auto& [section, defaults] : Defaults().items()) {
@@ -583,9 +583,8 @@ absl::Status Config::Load(std::string_view text, Notes* notes) {
     if (notes != nullptr) {
       notes->push_back(
           "the stored replication-mode dr-auto-sync IS NOT IN FORCE and never was: it is not "
-          "built, "
-          "and writes are acknowledged by any majority of replicas; the cluster runs in mode "
-          "majority");
+          "implemented, and writes are acknowledged by any majority of replicas; the cluster runs "
+          "in mode majority");
     }
   }
   RETURN_IF_ERROR(CheckRanges(next));

@@ -48,7 +48,7 @@ TEST(FileConfig, ErrorsNameLineKeyAndWhatIsExpected) {
       {"schedule.halt-scheduling = 1", "f:1: schedule.halt-scheduling = 1: expected true or false"},
       {"replication.isolation-level = \"zone\"", "must be one of location-labels"},
       {"[[label-property.reject-leader]]\nkey = \"zone\"", "expected lists of key and value"},
-      {"replication-mode.replication-mode = \"DR_AUTO_SYNC\"", "dr-auto-sync is not built"},
+      {"replication-mode.replication-mode = \"DR_AUTO_SYNC\"", "dr-auto-sync is not implemented"},
       {"security.encryption.data-encryption-method = \"aes128-ctr\"", "encryption at rest"},
   };
   for (const auto& [toml, error] : cases) {
@@ -88,7 +88,7 @@ TEST(Config, NotesChangesWithoutEffect) {
 
 TEST(Config, RefusesWhatItCannotKeepOnline) {
   const std::pair<Config::Json, const char*> cases[] = {
-      {{{"replication-mode.replication-mode", "dr-auto-sync"}}, "dr-auto-sync is not built"},
+      {{{"replication-mode.replication-mode", "dr-auto-sync"}}, "dr-auto-sync is not implemented"},
       {{{"security.encryption.data-encryption-method", "aes256-ctr"}}, "encryption at rest"},
       {{{"keyspace.pre-alloc", "a"}}, "cannot be changed online"},
       {{{"max-replica", 5}}, "not found; did you mean replication.max-replicas?"},

@@ -14,7 +14,7 @@ absl::StatusOr<nlohmann::ordered_json> ParseJson(std::string_view text) {
   };
   Json json = Json::parse(text, shallow, false);
   if (deep) return OutOfRange("exceeded max depth");
-  if (json.is_discarded()) return InvalidArgument("it is no JSON");
+  if (json.is_discarded()) return InvalidArgument("invalid JSON");
   return json;
 }
 

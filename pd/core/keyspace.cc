@@ -50,7 +50,7 @@ absl::Status ChangeKeyspaceConfig(const KeyspaceTable::ConfigChanges& changes, K
   size_t bytes = 0;
   for (const auto& item : keyspace->config()) bytes += item.first.size() + item.second.size();
   if (bytes <= KeyspaceTable::kMaxConfigBytes) return absl::OkStatus();
-  return FailedPrecondition("the configuration of a keyspace may have {} bytes, not {}",
+  return FailedPrecondition("the configuration of a keyspace is limited to {} bytes, got {}",
                             KeyspaceTable::kMaxConfigBytes, bytes);
 }
 
@@ -70,7 +70,7 @@ absl::Status CheckKeyspaceName(std::string_view name) {
         name.substr(0, 64), kMaxLength);
   }
   if (name == kDefaultKeyspace) {
-    return FailedPrecondition("illegal keyspace name {}: every cluster has it already", name);
+    return FailedPrecondition("illegal keyspace name {}: the name is reserved", name);
   }
   return absl::OkStatus();
 }

@@ -154,7 +154,7 @@ absl::Status CheckSizes(const metapb::Store& store) {
   for (const std::string* text : {&store.address(), &store.peer_address(), &store.status_address(),
                                   &store.version(), &store.git_hash(), &store.deploy_path()}) {
     if (text->size() > kMaxText) {
-      return InvalidArgument("invalid put store {}: a text of {} bytes, limit: {}", store.id(),
+      return InvalidArgument("invalid put store {}: a field has {} bytes, limit: {}", store.id(),
                              text->size(), kMaxText);
     }
   }
@@ -221,8 +221,9 @@ absl::Status StoreTable::Heartbeat(const pdpb::StoreStats& stats, int64_t now_ms
   if (s->removed()) return OutOfRange("store is tombstone");
   // More used than there is room happens: the capacity can be configured.
   if (stats.capacity() < stats.available()) {
-    return InvalidArgument("store {}: capacity {}, but {} available", stats.store_id(),
-                           stats.capacity(), stats.available());
+    return InvalidArgument(
+        "store {} reports capacity {}, which is less than its available space {}", stats.store_id(),
+        stats.capacity(), stats.available());
   }
   s->stats = stats;
   s->meta.set_last_heartbeat(now_ms * 1'000'000);

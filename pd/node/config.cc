@@ -35,7 +35,7 @@ absl::Status CheckUrls(std::string_view what, std::string_view urls, bool tls) {
                              url);
     }
     if (url.starts_with("http://") && tls) {
-      return InvalidArgument("{}: \"{}\" has to begin with https:// when there is a certificate",
+      return InvalidArgument("{}: \"{}\" must begin with https:// when a certificate is configured",
                              what, url);
     }
   }
@@ -139,13 +139,13 @@ absl::StatusOr<NodeConfig::Retention> NodeConfig::retention() const {
 
 absl::Status NodeConfig::Validate() const {
   if (security.cert_path.empty() != security.key_path.empty()) {
-    return InvalidArgument("security: cert-path and key-path go together");
+    return InvalidArgument("security: cert-path and key-path must be given together");
   }
   if (!security.cert_allowed_cn.empty() &&
       (security.cacert_path.empty() || security.cert_path.empty())) {
     return InvalidArgument(
-        "security.cert-allowed-cn needs security.cacert-path, cert-path and key-path: without them "
-        "no client's name can be checked");
+        "security.cert-allowed-cn requires security.cacert-path, cert-path and key-path: client "
+        "names cannot be verified without them");
   }
   // It becomes part of URLs, JSON and log lines.
   const bool printable =
@@ -164,7 +164,7 @@ absl::Status NodeConfig::Validate() const {
     if (!optional || !urls->empty()) RETURN_IF_ERROR(CheckUrls(what, *urls, tls));
   }
   if (!join.empty() && !initial_cluster.empty()) {
-    return InvalidArgument("--join and --initial-cluster exclude each other");
+    return InvalidArgument("--join and --initial-cluster are mutually exclusive");
   }
   if (!log::ParseLevel(log.level)) {
     return InvalidArgument("log.level: \"{}\": expected debug, info, warn, error or fatal",

@@ -16,7 +16,7 @@ TEST(NodeConfig, SchemeAndCertificateMustAgree) {
   secure.security.cert_path = "cert.pem";
   EXPECT_FALSE(secure.Validate().ok()) << "a certificate without its key";
   secure.security.key_path = "key.pem";
-  EXPECT_NE(std::string(secure.Validate().message()).find("has to begin with https://"),
+  EXPECT_NE(std::string(secure.Validate().message()).find("must begin with https://"),
             std::string::npos);
   secure.client_urls = "https://127.0.0.1:2379";
   secure.peer_urls = "https://127.0.0.1:2380";

@@ -90,7 +90,7 @@ absl::StatusOr<meta::Identity> FirstIdentity(const NodeConfig& config) {
     }
   }
   if (identity.member_id == 0) {
-    return InvalidArgument("initial-cluster does not name this member, {}", config.name);
+    return InvalidArgument("initial-cluster does not include this member, {}", config.name);
   }
   identity.raft_cluster_id = meta::RaftClusterIdOf(identity.members);
   return identity;
@@ -158,8 +158,8 @@ class Founding : public Search, public std::enable_shared_from_this<Founding> {
   absl::Status CheckSameCluster(const MemberListResponse& list) const {
     if (list.header().cluster_id() == identity_.raft_cluster_id) return absl::OkStatus();
     return FailedPrecondition(
-        "member {} belongs to another cluster than the one that initial-cluster and "
-        "initial-cluster-token {} found; to become a member of that, start with --join",
+        "member {} belongs to another cluster than the one defined by initial-cluster and "
+        "initial-cluster-token {}; to join its cluster, start with --join",
         identity_.members[next_ - 1].name(), config_.initial_cluster_token);
   }
 
@@ -174,11 +174,11 @@ class Joining : public Search, public std::enable_shared_from_this<Joining> {
 
   void Begin() {
     urls_ = SplitCommas(config_.join);
-    if (urls_.empty()) return Finish(InvalidArgument("--join names no URL"));
+    if (urls_.empty()) return Finish(InvalidArgument("--join has no URL"));
     const std::vector<std::string> own = SplitCommas(config_.advertise_client_urls);
     for (const std::string& url : urls_) {
       if (std::find(own.begin(), own.end(), url) != own.end()) {
-        return Finish(InvalidArgument("--join names this member's own URL {}", url));
+        return Finish(InvalidArgument("--join points to this member's own URL {}", url));
       }
     }
     List();

@@ -13,7 +13,7 @@ void CollectStore(meta::ReplicatedStore* store, metrics::Samples* out) {
   const meta::ReplicaView& view = store->replica().view();
   out->AddGauge("etcd_server_has_leader", "Whether a leader is known.", {},
                 view.leader != 0 ? 1 : 0);
-  out->AddGauge("etcd_server_quota_backend_bytes", "The most that the metadata may take.", {},
+  out->AddGauge("etcd_server_quota_backend_bytes", "Metadata size quota in bytes.", {},
                 static_cast<double>(store->replica().options().quota_bytes));
   auto size = store->engine().Estimate(engine::Cf::kDefault, {}, {});
   const double bytes = size.ok() ? static_cast<double>(size->bytes) : 0;
@@ -36,12 +36,13 @@ void CollectTso(const tso::Allocator* tso, Clock* clock, metrics::Samples* out) 
     const auto physical = static_cast<double>(tso->Current().physical);
     out->AddGauge("pd_cluster_tso", "The latest timestamp.",
                   {{"type", "tso"}, {"group", "default"}}, physical);
-    out->AddGauge("pd_cluster_tso_gap_millionseconds", "The clock less the latest timestamp.",
-                  {{"group", "default"}}, static_cast<double>(clock->Wall().millis()) - physical);
+    out->AddGauge("pd_cluster_tso_gap_millionseconds",
+                  "Difference between the clock and the latest timestamp.", {{"group", "default"}},
+                  static_cast<double>(clock->Wall().millis()) - physical);
   }
   const tso::AllocatorStats& stats = tso->stats();
   auto event = [&](const char* type, const std::atomic<uint64_t>& n) {
-    out->AddCounter("pd_tso_events", "What happened to the timestamp oracle.",
+    out->AddCounter("pd_tso_events", "Timestamp oracle events.",
                     {{"type", type}, {"group", "default"}},
                     static_cast<double>(n.load(std::memory_order_relaxed)));
   };
@@ -58,7 +59,7 @@ void Observe(Duration took, metrics::Histogram* histogram) {
 metrics::Histogram& Commits(metrics::Registry* registry, std::string_view result) {
   return registry
       ->AddHistogramFamily("pd_txn_handle_txns_duration_seconds",
-                           "Time of PD's own changes of the metadata.", {"result"},
+                           "Duration of PD's own metadata transactions.", {"result"},
                            metrics::ExponentialBounds(0.001, 2, 17))
       .With({result});
 }
@@ -67,15 +68,15 @@ metrics::Histogram& Commits(metrics::Registry* registry, std::string_view result
 
 MetaTimings::MetaTimings(metrics::Registry* registry)
     : log_write_(registry->AddHistogram("etcd_disk_wal_fsync_duration_seconds",
-                                        "How long a synced write of the log took.",
+                                        "Duration of synced Raft log writes.",
                                         metrics::ExponentialBounds(0.001, 2, 14))),
       apply_(registry->AddHistogram("etcd_disk_backend_commit_duration_seconds",
-                                    "How long a command took to get into the metadata's engine.",
+                                    "Time to commit a command to the metadata engine.",
                                     metrics::ExponentialBounds(0.001, 2, 14))),
-      round_trips_(registry->AddHistogramFamily(
-          "etcd_network_peer_round_trip_time_seconds",
-          "Time of heartbeats of the metadata's leader and their answers.", {"To"},
-          metrics::ExponentialBounds(0.0001, 2, 16))),
+      round_trips_(
+          registry->AddHistogramFamily("etcd_network_peer_round_trip_time_seconds",
+                                       "Round-trip time of the metadata leader's heartbeats.",
+                                       {"To"}, metrics::ExponentialBounds(0.0001, 2, 16))),
       committed_(Commits(registry, "success")),
       refused_(Commits(registry, "failed")) {}
 

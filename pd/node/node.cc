@@ -69,10 +69,10 @@ class LeadershipLog : public meta::LeaderListener {
  public:
   explicit LeadershipLog(log::Logger log) : log_(std::move(log)) {}
   void OnBecomeLeader(uint64_t term) override {
-    LOG_INFO(log_, "this member leads", {"term", term});
+    LOG_INFO(log_, "this member became the leader", {"term", term});
   }
   void OnLoseLeadership(uint64_t term) override {
-    LOG_WARN(log_, "this member does not lead any more", {"term", term});
+    LOG_WARN(log_, "this member is no longer the leader", {"term", term});
   }
 
  private:
@@ -164,27 +164,27 @@ absl::Status Node::Impl::OpenLog() {
 
 absl::Status Node::Impl::AwaitDisk(absl::FunctionRef<bool()> interrupted) {
   constexpr uint64_t kRoom = 32 << 20;  // A segment of the log, and what was only in memory.
-  return AwaitRoom(&fs, {config.data_dir}, kRoom, interrupted,
-                   [this](const std::string& folder, uint64_t free) {
-                     constexpr std::string_view kText = "the disk is full, waiting for room";
-                     LOG_WARN(log, kText, {"folder", folder}, {"free_bytes", free});
-                     if (!config.log.file.filename.empty()) {  // Perhaps on the same disk.
-                       log::PrintToStderr("pd-server", fmt::format("{} (folder {})", kText, folder),
-                                          log.style());
-                     }
-                   });
+  return AwaitRoom(
+      &fs, {config.data_dir}, kRoom, interrupted, [this](const std::string& folder, uint64_t free) {
+        constexpr std::string_view kText = "the disk is full, waiting for free space";
+        LOG_WARN(log, kText, {"folder", folder}, {"free_bytes", free});
+        if (!config.log.file.filename.empty()) {  // Perhaps on the same disk.
+          log::PrintToStderr("pd-server", fmt::format("{} (directory {})", kText, folder),
+                             log.style());
+        }
+      });
 }
 
 absl::Status Node::Impl::LockDataDir() {
   RETURN_IF_ERROR(fs.CreateDirs(config.data_dir));
   if (fs.Exists(JoinPath(config.data_dir, "member"))) {
     return FailedPrecondition(
-        "the data directory {} belongs to the original PD, whose format this server does not read; "
-        "join it as a new member with an empty directory instead",
+        "the data directory {} belongs to upstream PD, whose format this server does not read; "
+        "join its cluster as a new member with an empty directory instead",
         config.data_dir);
   }
   if (fs.Exists(JoinPath(config.data_dir, "raft-engine"))) {
-    return FailedPrecondition("the data directory {} belongs to a store; give another --data-dir",
+    return FailedPrecondition("the data directory {} belongs to a store; use another --data-dir",
                               config.data_dir);
   }
   absl::StatusOr<std::unique_ptr<FileLock>> held = fs.Lock(JoinPath(config.data_dir, "LOCK"));
@@ -286,9 +286,9 @@ void Node::Impl::RegisterServices() {
   options.tls = Tls();
   options.on_tls_reload = [this](const absl::Status& s) {
     if (s.ok()) {
-      LOG_INFO(log, "replaced TLS files are in use");
+      LOG_INFO(log, "reloaded the TLS files");
     } else {
-      LOG_ERROR(log, "replaced TLS files cannot be used, the old ones stay",
+      LOG_ERROR(log, "cannot load the new TLS files, keeping the old ones",
                 {"error", std::string(Message(s))});
     }
   };
@@ -361,9 +361,10 @@ absl::Status Node::Impl::Listen() {
 void Node::Impl::OnFatal(const absl::Status& status) {
   std::string reason(Message(status));
   if (reason.find("No space left on device") != reason.npos) {
-    reason += "; nothing that was acknowledged is lost: started again, it waits for room";
+    reason +=
+        "; no acknowledged write is lost, and after a restart the member waits for free space";
   }
-  LOG_FATAL(log, "pd-server ends", {"reason", reason});
+  LOG_FATAL(log, "pd-server is exiting", {"reason", reason});
   log::PrintToStderr("pd-server", reason, log.style());
   std::fflush(stderr);
   _exit(1);

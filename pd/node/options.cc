@@ -26,26 +26,27 @@ struct Flags : config::CommonFlags {
 void Declare(CLI::App* app, Flags* flags) {
   config::Declare(app, flags);
   app->add_option("--name", flags->name, "Name of this member [pd-<host name>]");
-  app->add_option("--data-dir", flags->data_dir, "Folder of the data [default.<name>]");
+  app->add_option("--data-dir", flags->data_dir, "Data directory [default.<name>]");
   app->add_option("--client-urls", flags->client_urls,
-                  "URLs to serve clients on [http://127.0.0.1:2379]");
+                  "Listen URLs for clients [http://127.0.0.1:2379]");
   app->add_option("--advertise-client-urls", flags->advertise_client_urls,
-                  "URLs that clients use [--client-urls]");
+                  "URLs advertised to clients [--client-urls]");
   app->add_option("--peer-urls", flags->peer_urls,
-                  "URLs to serve other members on [http://127.0.0.1:2380]");
+                  "Listen URLs for other members [http://127.0.0.1:2380]");
   app->add_option("--advertise-peer-urls", flags->advertise_peer_urls,
-                  "URLs that other members use [--peer-urls]");
+                  "URLs advertised to other members [--peer-urls]");
   app->add_option("--initial-cluster", flags->initial_cluster,
-                  "First members: name=peer-url[,name=peer-url...] [this one alone]");
+                  "Initial members: name=peer-url[,name=peer-url...] [only this member]");
   app->add_option("--join", flags->join, "Client URLs of a cluster to join");
   app->add_option("--metrics-addr", flags->metrics_addr, "No effect: metrics are not pushed");
   app->add_option("--config-info", flags->config_info, "Print the reference of all keys and exit")
       ->check(CLI::IsMember({"markdown"}));
-  app->add_option("--cacert", flags->cacert, "PEM file with the trusted authorities");
+  app->add_option("--cacert", flags->cacert, "PEM file with the trusted CA certificates");
   app->add_option("--cert", flags->cert, "PEM file with this member's certificate");
-  app->add_option("--key", flags->key, "PEM file with its private key");
-  app->add_flag("--force-new-cluster", flags->force_new_cluster,
-                "Go on alone with this member's data after the majority was lost for good");
+  app->add_option("--key", flags->key, "PEM file with this member's private key");
+  app->add_flag(
+      "--force-new-cluster", flags->force_new_cluster,
+      "Restart as a single-member cluster after a majority of members is permanently lost");
 }
 
 void ApplyFlags(const Flags& flags, NodeConfig* config) {

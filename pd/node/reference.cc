@@ -16,25 +16,25 @@ namespace {
 
 constexpr char kIntroduction[] = R"(# Configuration of pd-server
 
-This page is the output of `pd-server --config-info markdown`. [Configuration](configuration.md) has the general rules, memory and bounds.
+This page is the output of `pd-server --config-info markdown`. [Configuration](configuration.md) has the general rules, and [Limits](limits.md) lists the fixed bounds.
 
-`pd-server --config FILE` reads TOML with the original PD's keys; flags (`pd-server --help`) win over the file. Every key works, is refused, or has no effect and is named in one warning at start-up. An unknown key is a warning too, and fails `--config-check`.
+`pd-server --config FILE` reads TOML with upstream PD's keys; flags (`pd-server --help`) override the file. Each key is either supported, refused, or accepted without effect and named in a warning at startup. An unknown key also causes a warning, and fails `--config-check`.
 
-`schedule`, `replication`, `pd-server`, `label-property` and `replication-mode` belong to the cluster. The file gives their first values, which PD stores when the first store registers. From then on, change them online; the leader warns about each value of its file that differs from the stored one.
+`schedule`, `replication`, `pd-server`, `label-property` and `replication-mode` are cluster-wide. The file gives their initial values, which PD stores when the first store registers. From then on, change them online; the leader warns about each value in its file that differs from the stored one.
 
 ```sh
 curl -X POST http://127.0.0.1:2379/pd/api/v1/config -d '{"replication.max-replicas": 5}'
 ```
 
-If an online change has no effect, the answer and the log say so; for a request that only restates current settings, the log alone may. A cluster that stored `dr-auto-sync` under an earlier release runs in mode `majority`, as it always did, and its leader warns about it.
+If an online change has no effect, the response and the log say so; if the request only repeats the current settings, the warning may appear only in the log. A cluster that stored `dr-auto-sync` under an earlier release runs in mode `majority`, as it always did, and its leader warns about it.
 
-With API V2, PD splits regions at the bounds of `DEFAULT`, of the keyspaces in `keyspace.pre-alloc` and of those created with `POST /pd/api/v2/keyspaces`. All keyspaces share one GC safe point.
+With API V2, PD splits regions at the boundaries of `DEFAULT`, of the keyspaces in `keyspace.pre-alloc` and of those created with `POST /pd/api/v2/keyspaces`. All keyspaces share one GC safe point.
 
-SIGTERM and SIGINT stop a member after it has handed leadership over. It ignores SIGHUP, SIGUSR1 and SIGUSR2, and raises its soft limit of open files to the hard one.
+SIGTERM and SIGINT stop a member after it has transferred leadership. A member ignores SIGHUP, SIGUSR1 and SIGUSR2, and raises its soft open file limit to the hard limit.
 )";
 
 constexpr char kSchedulersIntroduction[] = R"(
-## Settings of schedulers
+## Scheduler settings
 
 These are not in the file. Read and change them at `/pd/api/v1/scheduler-config/SCHEDULER/config`.
 )";

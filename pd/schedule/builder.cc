@@ -84,8 +84,8 @@ bool OperatorBuilder::RejectsLeader(StoreId store) const {
 absl::Status OperatorBuilder::Prepare() {
   RETURN_IF_ERROR(error_);
   if (RejectsLeader(leader_)) {
-    return FailedPrecondition("store {} may not lead: label-property reject-leader names its label",
-                              leader_.value);
+    return FailedPrecondition(
+        "store {} may not hold leaders: it matches label-property reject-leader", leader_.value);
   }
   if (region_->leader.id() == 0) {
     return FailedPrecondition("region {} has no leader", region_->meta.id());
@@ -96,7 +96,7 @@ absl::Status OperatorBuilder::Prepare() {
   for (auto* list : {&adds_, &learner_adds_}) {
     for (PeerAt& p : *list) {
       p.peer = PeerId(view_.new_id());
-      if (!p.peer) return FailedPrecondition("no peer id at hand");
+      if (!p.peer) return FailedPrecondition("no peer id is available");
     }
   }
   size_t voters = adds_.size() + promotes_.size();
@@ -121,7 +121,7 @@ absl::Status OperatorBuilder::CheckMajority() const {
     }
   }
   if (!takes_sound || sound > voters / 2) return absl::OkStatus();
-  return FailedPrecondition("region {} would be left with {} of {} voters that work",
+  return FailedPrecondition("region {} would be left with only {} of {} voters healthy",
                             region_->meta.id(), sound, voters);
 }
 
@@ -133,7 +133,7 @@ absl::Status OperatorBuilder::HandOver() {
         view_, *region_, [&](const metapb::Peer& p) { return !Removes(StoreId(p.store_id())); });
     to = heir == nullptr ? StoreId() : StoreId(heir->store_id());
   }
-  if (!to) return NotFound("no peer of region {} can take the lead", region_->meta.id());
+  if (!to) return NotFound("no peer of region {} can become the leader", region_->meta.id());
   op_.steps.push_back(TransferLeader{current_leader_, to});
   op_.kind |= kOpLeader;
   current_leader_ = to;
@@ -147,7 +147,7 @@ absl::Status OperatorBuilder::HandOverToNew(const std::vector<PeerAt>& voters) {
     current_leader_ = voter.store;
     return absl::OkStatus();
   }
-  return NotFound("no peer of region {} can take the lead", region_->meta.id());
+  return NotFound("no peer of region {} can become the leader", region_->meta.id());
 }
 
 absl::Status OperatorBuilder::PlanJoint() {

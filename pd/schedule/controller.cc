@@ -110,7 +110,7 @@ absl::Status OperatorController::CheckLimits(const ClusterView& view, const Oper
   }
   for (const PeerMove& m : Moves(op)) {
     if (!HasLimit(view, m.store, m.add, op.region_size_mib)) {
-      return FailedPrecondition("the {} limit of store {} is used up",
+      return FailedPrecondition("the {} limit of store {} is exhausted",
                                 m.add ? "add-peer" : "remove-peer", m.store.value);
     }
   }

@@ -15,18 +15,19 @@ const config::KeyTable& SchedulerKeys() {
   using config::Works;
   static const auto* const kKeys = new config::KeyTable({
       Works("{balance-leader,evict-leader,evict-slow-store}-scheduler.batch",
-            "leader transfers per round"),
+            "leader transfers per scheduler run"),
       Works("{evict-leader,grant-leader}-scheduler.store-id-ranges",
-            "the stores, always with all their keys; `store_id` adds one"),
+            "the affected stores, always with their whole key range; `store_id` adds a store"),
       Works("evict-slow-store-scheduler.recovery-duration",
-            "seconds that a store must be fast again before it gets leaders"),
-      Works("evict-slow-store-scheduler.evicted-stores", "the slow store; read only"),
+            "seconds that a slow store must be healthy again before it gets leaders back"),
+      Works("evict-slow-store-scheduler.evicted-stores",
+            "the store currently evicted as slow; read-only"),
       Works("balance-hot-region-scheduler.min-hot-byte-rate",
             "bytes per second below which a region is not hot; never less than 1024"),
       Works("balance-hot-region-scheduler.src-tolerance-ratio",
-            "how much busier the source must be than the target would become"),
+            "how much busier the source store must be than the target would be after the move"),
       Works("balance-hot-region-scheduler.forbid-rw-type",
-            "`read` or `write`: do not count that traffic"),
+            "`read` or `write`: ignore that kind of traffic"),
       config::Unsafe("balance-leader-scheduler.ranges", "leaders are balanced over all keys", {}),
       NoEffect("balance-hot-region-scheduler.{min-hot-key-rate,min-hot-query-rate,min-hot-cpu-rate,"
                "max-zombie-rounds,max-peer-number,byte-rate-rank-step-ratio,"
@@ -57,9 +58,9 @@ std::unique_ptr<Scheduler> SchedulerOfEntry(const Scheduler::Json& entry,
   auto scheduler =
       NewScheduler((type == "hot-region" ? "balance-hot-region" : type) + "-scheduler");
   if (scheduler == nullptr) {
-    notes->push_back(
-        fmt::format("the scheduler of type \"{}\" has no effect: {}", type.substr(0, 64),
-                    type == "label" ? "reject-leader is always enforced" : "it is not built"));
+    notes->push_back(fmt::format(
+        "the scheduler of type \"{}\" has no effect: {}", type.substr(0, 64),
+        type == "label" ? "reject-leader is always enforced" : "it is not implemented"));
     return nullptr;
   }
   const auto args = entry.find("args");

@@ -49,7 +49,8 @@ absl::Status CheckTiming(const RaftstoreSection& config) {
     return absl::OkStatus();
   }
   return InvalidArgument(
-      "raftstore.raft-store-max-leader-lease must not exceed the election timeout less a tick, {}",
+      "raftstore.raft-store-max-leader-lease must not exceed the election timeout minus one tick "
+      "({})",
       config::FormatDuration(config.raft_base_tick_interval *
                              (config.raft_election_timeout_ticks - 1)));
 }
@@ -60,8 +61,8 @@ absl::Status CheckTls(const SecurityConfig& config) {
   }
   if (!config.cert_allowed_cn.empty() && (config.ca_path.empty() || config.cert_path.empty())) {
     return InvalidArgument(
-        "security.cert-allowed-cn needs security.ca-path, cert-path and key-path: without them no "
-        "client's name can be checked");
+        "security.cert-allowed-cn requires security.ca-path, cert-path and key-path: client names "
+        "cannot be verified without them");
   }
   return absl::OkStatus();
 }
@@ -298,7 +299,8 @@ void NodeConfig::Visit(config::Visitor& v) {
 absl::Status NodeConfig::Validate() const {
   if (const Duration poll = storage.ttl_check_poll_interval;
       poll != Duration::zero() && poll < std::chrono::seconds(1)) {
-    return InvalidArgument("storage.ttl-check-poll-interval must be at least 1s, or 0s for never");
+    return InvalidArgument(
+        "storage.ttl-check-poll-interval must be at least 1s, or 0s to disable the check");
   }
   RETURN_IF_ERROR(CheckAddress("server.addr", server.addr));
   if (!server.status_addr.empty()) {
@@ -309,7 +311,8 @@ absl::Status NodeConfig::Validate() const {
                                   server.status_addr));
   if (AnyHost(server.addr) && server.advertise_addr.empty()) {
     return InvalidArgument(
-        "server.addr = \"{}\" cannot be told to clients: set server.advertise-addr", server.addr);
+        "server.addr = \"{}\" cannot be advertised to clients: set server.advertise-addr",
+        server.addr);
   }
   if (AnyHost(server.advertise_addr)) {
     return InvalidArgument(
@@ -321,7 +324,8 @@ absl::Status NodeConfig::Validate() const {
   if (storage.api_version == 2 && !storage.enable_ttl) {
     return InvalidArgument("storage.api-version = 2 needs storage.enable-ttl = true");
   }
-  if (pd.endpoints.empty()) return InvalidArgument("pd.endpoints must name a PD");
+  if (pd.endpoints.empty())
+    return InvalidArgument("pd.endpoints must list at least one PD address");
   RETURN_IF_ERROR(CheckTiming(raftstore));
   if (rocksdb.max_open_files >= 0 && rocksdb.max_open_files < 20) {
     return InvalidArgument("rocksdb.max-open-files = {}: expected -1, or at least 20",

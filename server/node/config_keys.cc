@@ -15,147 +15,171 @@ using config::Works;
 std::vector<KeyRule> WorkingKeys() {
   return {
       Works("memory-usage-limit",
-            "memory that the process may use, as a size or a percentage such as \"75%\"; 0: three "
-            "quarters of the machine's"),
-      Works("slow-log-threshold", "slower requests are logged with their stages; 0: none"),
-      Works("slow-log-file", "file for those lines; empty: the log"),
+            "memory limit of the process, as a size or a percentage such as \"75%\"; 0: 75% of the "
+            "machine's memory"),
+      Works("slow-log-threshold",
+            "requests slower than this are logged with the time of each stage; 0 disables the slow "
+            "log"),
+      Works("slow-log-file", "file for the slow log; empty: the main log"),
       Works("log.level", "debug, info, warn, error or fatal"),
       Works("log.format", "text, or json for one object per line"),
-      Works("log.enable-timestamp", "whether lines begin with the time"),
-      Works("log.file.filename", "empty: standard error"),
-      Works("log.file.max-size", "MiB at which the file is rotated"),
-      Works("log.file.max-days", "rotated files older than this are deleted; 0: no limit"),
-      Works("log.file.max-backups", "rotated files that are kept; 0: no limit"),
+      Works("log.enable-timestamp", "start each log line with a timestamp"),
+      Works("log.file.filename", "log file; empty: standard error"),
+      Works("log.file.max-size", "size in MiB at which the log file is rotated"),
+      Works("log.file.max-days", "days to keep rotated log files; 0: no limit"),
+      Works("log.file.max-backups", "number of rotated log files to keep; 0: no limit"),
       Works("log-rotation-size", "older form of `log.file.max-size`, as a size; 0: not used"),
 
-      Works("server.addr", "address on which clients and other stores are served"),
+      Works("server.addr", "listen address for clients and other stores"),
       Works("server.advertise-addr",
-            "host:port that PD and clients are told; empty: `server.addr`"),
+            "host:port advertised to PD and clients; empty: `server.addr`"),
       Works("server.status-addr",
-            "HTTP address for status, metrics and configuration; empty: none"),
+            "HTTP listen address for status, metrics and configuration; empty: disabled"),
       Works("server.advertise-status-addr",
-            "host:port that PD is told; empty: `server.status-addr`"),
-      Works("server.grpc-concurrency", "event loops"),
-      Works("server.grpc-concurrent-stream", "concurrent calls per connection"),
-      Works("server.grpc-stream-initial-window-size", "unread bytes per stream"),
-      Works("server.grpc-keepalive-time", "a silent connection is pinged after this time"),
+            "status host:port advertised to PD; empty: `server.status-addr`"),
+      Works("server.grpc-concurrency", "number of gRPC event loop threads"),
+      Works("server.grpc-concurrent-stream", "maximum concurrent calls per connection"),
+      Works("server.grpc-stream-initial-window-size", "HTTP/2 flow control window of each stream"),
+      Works("server.grpc-keepalive-time", "idle time after which a connection is pinged"),
       Works("server.grpc-keepalive-timeout",
             "a connection that does not answer the ping is closed after this time"),
-      Works("server.concurrent-send-snap-limit", "snapshots being sent; more wait"),
-      Works("server.concurrent-recv-snap-limit",
-            "snapshots being received; more are refused and sent again"),
-      Works("server.snap-io-max-bytes-per-sec", "rate at which snapshots are sent; 0: no limit"),
-      Works("server.graceful-shutdown-timeout", "time to hand leaders over and drain calls"),
-      Works("server.labels", "the store's location, and whatever else placement looks at"),
+      Works("server.concurrent-send-snap-limit",
+            "maximum snapshots sent at once; further ones are queued"),
+      Works(
+          "server.concurrent-recv-snap-limit",
+          "maximum snapshots received at once; further ones are rejected, and the sender retries"),
+      Works("server.snap-io-max-bytes-per-sec",
+            "bandwidth limit for sending snapshots; 0: no limit"),
+      Works("server.graceful-shutdown-timeout",
+            "time allowed at shutdown to transfer leaders and drain requests"),
+      Works("server.labels", "store labels, such as zone and host, that PD uses to place replicas"),
 
-      Works("storage.data-dir", "folder for everything that the store keeps"),
-      Works("storage.api-version", "1 or 2; fixed by the first start"),
-      Works("storage.enable-ttl", "values may expire; required by API 2; fixed by the first start"),
-      Works("storage.max-key-size", "bytes; a longer key is refused with KeyTooLarge"),
+      Works("storage.data-dir", "directory for all of the store's data"),
+      Works("storage.api-version", "1 or 2; cannot be changed after the first start"),
+      Works("storage.enable-ttl",
+            "allow raw values to have a TTL; required by API V2; cannot be changed after the first "
+            "start"),
+      Works("storage.max-key-size",
+            "maximum key size in bytes; longer keys are rejected with KeyTooLarge"),
       Works("storage.ttl-check-poll-interval",
-            "how often expired values are removed from data that nothing rewrites; `0s`: never"),
+            "how often expired values are purged from data that compaction does not otherwise "
+            "reach; `0s`: never"),
       Works("storage.reserve-space",
-            "disk space that is kept free by refusing writes; 0: the disk is not watched"),
-      Works("storage.reserve-raft-space", "the same for a separate disk of the Raft log"),
+            "disk space to keep free by rejecting writes; 0 disables the check"),
+      Works("storage.reserve-raft-space",
+            "like `storage.reserve-space`, for the Raft log's disk if it is a separate one"),
       Works("storage.block-cache.capacity",
-            "a size, or a percentage of the machine's memory; 0: a quarter of "
-            "`memory-usage-limit`; at most three fifths of it"),
+            "block cache size, or a percentage of the machine's memory; 0: 25% of "
+            "`memory-usage-limit`; capped at 60% of that limit"),
       Works("storage.block-cache.row-ratio",
-            "share of the cache, up to 0.75, for often read rows of up to 4 KiB, which serve "
-            "single gets at the leader; 0: none"),
+            "share of the block cache (up to 0.75) used as a row cache, which serves point reads "
+            "of hot rows of up to 4 KiB on the leader; 0 disables it"),
 
       Works("quota.foreground-cpu-time",
-            "thousandths of a core that requests may use on the event loops and in the read pool; "
-            "0: no limit"),
-      Works("quota.foreground-write-bandwidth", "bytes of write requests per second; 0: no limit"),
-      Works("quota.foreground-read-bandwidth", "bytes of replies to reads per second; 0: no limit"),
+            "CPU limit in millicores for requests on the event loops and in the read pool; 0: no "
+            "limit"),
+      Works("quota.foreground-write-bandwidth",
+            "limit on write request bytes per second; 0: no limit"),
+      Works("quota.foreground-read-bandwidth",
+            "limit on read response bytes per second; 0: no limit"),
       Works("quota.max-delay-duration",
-            "longest time for which a quota holds a reply back; 0: a minute"),
+            "maximum time that a quota may delay a response; 0: one minute"),
 
-      Works("pd.endpoints", "addresses of PD's members"),
-      Works("pd.retry-interval", "longest pause between attempts to reach PD"),
+      Works("pd.endpoints", "addresses of the PD members"),
+      Works("pd.retry-interval", "maximum delay between attempts to reach PD"),
 
-      Works("raftstore.capacity", "disk size that PD is told; 0: the real one"),
-      Works("raftstore.raft-base-tick-interval", "unit of Raft's timeouts"),
+      Works("raftstore.capacity", "disk capacity reported to PD; 0: the actual disk size"),
+      Works("raftstore.raft-base-tick-interval",
+            "length of a Raft tick, the unit of Raft timeouts"),
       Works("raftstore.raft-heartbeat-ticks", "ticks between a leader's heartbeats"),
       Works("raftstore.raft-election-timeout-ticks",
-            "a follower campaigns after one to two times this many ticks of silence"),
+            "a follower starts an election after one to two times this many ticks without hearing "
+            "from the leader"),
       Works("raftstore.raft-store-max-leader-lease",
-            "how long a leader serves reads without asking its followers; shortened, with a "
+            "how long a leader may serve reads without contacting its followers; lowered, with a "
             "warning, to stay below the election timeout"),
-      Works("raftstore.raft-entry-max-size", "a larger request is refused with RaftEntryTooLarge"),
-      Works("raftstore.raft-log-gc-tick-interval", "time between truncations of the Raft logs"),
-      Works("raftstore.raft-log-gc-threshold", "fewest entries that are worth a truncation"),
+      Works("raftstore.raft-entry-max-size",
+            "maximum size of a Raft entry; larger requests are rejected with RaftEntryTooLarge"),
+      Works("raftstore.raft-log-gc-tick-interval", "interval between Raft log truncations"),
+      Works("raftstore.raft-log-gc-threshold", "minimum number of entries to truncate at once"),
       Works("raftstore.raft-log-gc-count-limit",
-            "entries that a slow replica may lack before it gets a snapshot"),
-      Works("raftstore.raft-log-gc-size-limit", "the same in bytes"),
+            "number of entries that a replica may lag behind before it needs a snapshot"),
+      Works("raftstore.raft-log-gc-size-limit", "like `raft-log-gc-count-limit`, in bytes"),
       Works("raftstore.split-region-check-tick-interval",
-            "time between checks of the regions' sizes"),
+            "interval between checks for regions to split"),
       Works("raftstore.region-split-check-diff",
             "bytes written to a region before its size is checked; 0: derived from its size"),
       Works("raftstore.region-compact-check-interval",
-            "time between checks for deleted and expired data to compact; 0: never"),
+            "interval between checks for deleted and expired data to compact; 0: never"),
       Works("raftstore.pd-heartbeat-tick-interval",
-            "time between heartbeats of an unchanged region"),
-      Works("raftstore.pd-store-heartbeat-tick-interval", "time between the store's heartbeats"),
+            "interval between heartbeats to PD for an unchanged region"),
+      Works("raftstore.pd-store-heartbeat-tick-interval",
+            "interval between store heartbeats to PD"),
       Works("raftstore.max-peer-down-duration",
-            "a silent replica is reported as down after this time"),
+            "an unresponsive replica is reported as down after this time"),
       Works("raftstore.peer-stale-state-check-interval",
-            "a replica without a leader asks PD after this time"),
+            "a replica that has had no leader for this long asks PD whether it was removed"),
 
-      Works("coprocessor.region-split-size", "size of the regions that a split makes"),
+      Works("coprocessor.region-split-size", "target size of the regions created by a split"),
       Works("coprocessor.region-max-size",
-            "a larger region is split; 0: one and a half times `region-split-size`"),
+            "regions larger than this are split; 0: 1.5 times `region-split-size`"),
       Works("coprocessor.region-split-keys",
-            "keys in the regions that a split makes; 0: 10,000 per MiB of `region-split-size`"),
+            "target number of keys in the regions created by a split; 0: 10,000 per MiB of "
+            "`region-split-size`"),
       Works("coprocessor.region-max-keys",
-            "a region with more keys is split; 0: one and a half times `region-split-keys`"),
-      Works("coprocessor.batch-split-limit", "most regions that one split makes"),
+            "regions with more keys than this are split; 0: 1.5 times `region-split-keys`"),
+      Works("coprocessor.batch-split-limit", "maximum number of regions created by one split"),
 
-      Works("rocksdb.max-background-jobs", "concurrent flushes and compactions"),
+      Works("rocksdb.max-background-jobs", "maximum concurrent flushes and compactions"),
       Works("rocksdb.max-open-files",
-            "table files kept open; -1: as many as the process's limit leaves"),
-      Works("rocksdb.max-total-wal-size", "beyond it idle column families are flushed"),
-      Works("rocksdb.rate-bytes-per-sec", "write rate of flushes and compactions; 0: no limit"),
+            "maximum open SST files; -1: as many as the process's open file limit allows"),
+      Works("rocksdb.max-total-wal-size",
+            "total write-ahead log size above which idle column families are flushed"),
+      Works("rocksdb.rate-bytes-per-sec",
+            "write bandwidth limit for flushes and compactions; 0: no limit"),
       Works("rocksdb.{default,lock,write,raft}cf.write-buffer-size",
             "size of a memtable; at most 1/32 of `memory-usage-limit`"),
       Works("rocksdb.{default,lock,write,raft}cf.max-write-buffer-number",
-            "memtables at which writes wait"),
-      Works("rocksdb.{default,lock,write,raft}cf.block-size", "unit of reading and caching"),
-      Works("rocksdb.{default,lock,write,raft}cf.max-bytes-for-level-base", "size of level 1"),
-      Works("rocksdb.{default,lock,write,raft}cf.target-file-size-base", "size of a table file"),
+            "number of memtables at which writes stall"),
+      Works("rocksdb.{default,lock,write,raft}cf.block-size",
+            "size of an SST block, the unit of reading and caching"),
+      Works("rocksdb.{default,lock,write,raft}cf.max-bytes-for-level-base",
+            "target size of level 1"),
+      Works("rocksdb.{default,lock,write,raft}cf.target-file-size-base",
+            "target size of an SST file"),
       Works("rocksdb.{default,lock,write,raft}cf.level0-file-num-compaction-trigger",
-            "files in level 0 that start a compaction"),
+            "number of level 0 files that triggers a compaction"),
       Works("rocksdb.{default,lock,write,raft}cf.level0-slowdown-writes-trigger",
-            "files in level 0 that slow writes down"),
+            "number of level 0 files at which writes are slowed down"),
       Works("rocksdb.{default,lock,write,raft}cf.level0-stop-writes-trigger",
-            "files in level 0 that stop writes"),
+            "number of level 0 files at which writes are stopped"),
       Works("rocksdb.{default,lock,write,raft}cf.disable-auto-compactions",
-            "RocksDB starts no compaction by itself"),
+            "disable RocksDB's automatic compactions"),
 
-      Works("raft-engine.dir", "folder of the Raft log; empty: `raft-engine` in the data folder"),
-      Works("raft-engine.target-file-size", "size of a segment of the log"),
+      Works("raft-engine.dir",
+            "directory of the Raft log; empty: `raft-engine` in the data directory"),
+      Works("raft-engine.target-file-size", "size of a Raft log segment file"),
       Works("raft-engine.purge-threshold",
-            "size of the whole log; older entries go once they are applied, and a replica that "
-            "lacks them gets a snapshot"),
+            "total Raft log size above which old, applied entries are purged; a replica that still "
+            "needs them gets a snapshot"),
 
       Works("pessimistic-txn.wait-for-lock-timeout",
-            "longest time that one request waits for a lock; clients then ask again"),
+            "maximum time that one request waits for a lock before the client has to retry"),
       Works("pessimistic-txn.wake-up-delay-duration",
             "when a lock is released, the oldest waiter is woken this long before the others"),
 
-      Works(
-          "security.ca-path",
-          "authority that must have signed the other side's certificate; empty: none is asked for"),
+      Works("security.ca-path",
+            "CA certificate that peer certificates must be signed by; empty: no certificate is "
+            "requested"),
       Works("security.cert-path", "this store's certificate; empty: no TLS"),
-      Works("security.key-path", "its private key"),
-      Works("security.cert-allowed-cn", "common names that are let in; empty: all"),
+      Works("security.key-path", "private key of this store's certificate"),
+      Works("security.cert-allowed-cn", "certificate common names that may connect; empty: all"),
       Works("security.redact-info-log",
-            "true: no user keys in logs and traces; \"marker\": they stand between ‹ and ›"),
+            "true: omit user keys from logs and traces; \"marker\": wrap them in ‹ and ›"),
 
       Works("readpool.unified.max-thread-count", "threads for reads that miss the block cache"),
       Works("readpool.unified.max-tasks-per-worker",
-            "waiting reads per thread; more are refused with ServerIsBusy"),
+            "maximum queued reads per thread; further ones are rejected with ServerIsBusy"),
   };
 }
 
@@ -171,8 +195,8 @@ std::vector<KeyRule> UnsafeKeys() {
       Unsafe("raftstore.consistency-check-interval",
              "this store does not compare replicas with each other",
              {"0s", "0ms", "0m", "0h", "0"}),
-      Unsafe("rocksdb.create-if-missing",
-             "this store always starts as a new one when its data folder is empty", {"true"}),
+      Unsafe("rocksdb.create-if-missing", "an empty data directory always creates a new store",
+             {"true"}),
   };
 }
 
@@ -196,10 +220,11 @@ std::vector<KeyRule> IneffectiveProcessKeys() {
   return {
       NoEffect(
           "{abort-on-panic,panic-when-unexpected-key-or-data}",
-          "a broken invariant always aborts the process, and bad data is an error of the request"),
+          "a violated invariant always aborts the process, and bad data only fails the request"),
       NoEffect("enable-io-snoop", "disk I/O is not traced", {"false"}),
       NoEffect("log-rotation-timespan", "logs are rotated by size", {"0s"}),
-      NoEffect("memory-usage-high-water", "requests are refused from 7/8 of memory-usage-limit on"),
+      NoEffect("memory-usage-high-water",
+               "requests are rejected once memory use reaches 7/8 of memory-usage-limit"),
       NoEffect("memory.{enable-heap-profiling,profiling-sample-per-bytes,"
                "enable-thread-exclusive-arena}",
                "the allocator is tcmalloc, with fixed settings"),
@@ -208,7 +233,7 @@ std::vector<KeyRule> IneffectiveProcessKeys() {
                "file-dictionary-rewrite-threshold,master-key,previous-master-key}",
                "there is no encryption at rest"),
       NoEffect("pd.{retry-max-count,retry-log-every,update-interval}",
-               "the store looks for PD's leader whenever it has lost it, and never gives up",
+               "the store reconnects whenever it loses the PD leader, and retries indefinitely",
                {"-1"}),
       NoEffect("pd.enable-forwarding", "requests go to PD's leader directly", {"false"}),
   };
@@ -226,9 +251,9 @@ std::vector<KeyRule> IneffectiveRequestKeys() {
       NoEffect("server.{grpc-raft-conn-num,raft-client-grpc-send-msg-buffer,"
                "raft-client-queue-size,raft-client-max-backoff,"
                "raft-client-initial-reconnect-backoff,raft-msg-max-batch-size}",
-               "each other store is reached over one connection with fixed bounds"),
+               "there is one connection to each other store, with fixed limits"),
       NoEffect("server.{status-thread-pool-size,background-thread-count,stats-concurrency}",
-               "these threads are fixed in number"),
+               "these thread counts are fixed"),
       NoEffect("server.{enable-request-batch,request-batch-enable-cross-command,"
                "request-batch-wait-duration,heavy-load-threshold,heavy-load-wait-duration}",
                "requests and replies that are ready together are always batched"),
@@ -273,11 +298,11 @@ std::vector<KeyRule> IneffectiveStorageKeys() {
       NoEffect("storage.engine", "all regions share one RocksDB", {"raft-kv"}),
       NoEffect("storage.{scheduler-concurrency,scheduler-worker-pool-size,"
                "scheduler-pending-write-threshold,memory-quota,txn-status-cache-capacity}",
-               "the transaction scheduler has fixed bounds and no threads of its own"),
+               "the transaction scheduler has fixed limits and no dedicated threads"),
       NoEffect("storage.enable-async-apply-prewrite", "a prewrite is answered after it is applied",
                {"false"}),
       NoEffect("storage.background-error-recovery-window",
-               "an error of the engine stops the store"),
+               "a storage engine error stops the store"),
       NoEffect("storage.block-cache.shared", "all column families share the cache", {"true"}),
       NoEffect("storage.block-cache.{num-shard-bits,strict-capacity-limit,high-pri-pool-ratio,"
                "low-pri-pool-ratio,memory-allocator}",
@@ -288,7 +313,7 @@ std::vector<KeyRule> IneffectiveStorageKeys() {
                "hard-pending-compaction-bytes-limit,memtables-threshold,l0-files-threshold}",
                "writes are throttled by the level0 triggers of the column families"),
       NoEffect("storage.io-rate-limit.{max-bytes-per-sec,mode,strict}",
-               "disk I/O has no common limit; see rocksdb.rate-bytes-per-sec",
+               "there is no global disk I/O limit; see rocksdb.rate-bytes-per-sec",
                {"0", "0B", "0KiB", "0MB"}),
       NoEffect("storage.io-rate-limit.{foreground-read,foreground-write,flush,"
                "level-zero-compaction,compaction,replication,load-balance,gc,import,export,"
@@ -345,7 +370,7 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
                "check-leader-lease-interval,renew-leader-lease-advance-duration,"
                "allow-remove-leader,unreachable-backoff,check-long-uncommitted-interval,"
                "long-uncommitted-base-threshold}",
-               "this parameter of Raft is fixed"),
+               "this Raft parameter is fixed"),
       NoEffect("raftstore.{raft-log-compact-sync-interval,raft-log-reserve-max-ticks,"
                "raft_log_reserve_max_ticks,raft-engine-purge-interval,max-manual-flush-rate,"
                "raft-entry-cache-life-time,max-entry-cache-warmup-duration,"
@@ -400,7 +425,7 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
                "regions are not split by load"),
       NoEffect("raft-engine.enable", kNoRaftDb, {"true"}),
       NoEffect("raft-engine.{recovery-mode,recovery-read-block-size,recovery-threads}",
-               "recovery drops a torn last write and refuses any other damage",
+               "recovery drops a torn last write and fails on any other corruption",
                {"tolerate-tail-corruption"}),
       NoEffect("raft-engine.{batch-compression-threshold,compression-level,bytes-per-sync,"
                "format-version,memory-limit,enable-log-recycle,prefill-for-recycle,"
@@ -434,7 +459,8 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
 
 std::vector<KeyRule> IneffectiveRocksKeys() {
   return {
-      NoEffect("rocksdb.wal-dir", "RocksDB's write-ahead log stays in the data folder", {""}),
+      NoEffect("rocksdb.wal-dir", "RocksDB's write-ahead log is always in the data directory",
+               {""}),
       NoEffect("rocksdb." DB_OPTIONS, kFixedRocksOption),
       NoEffect("rocksdb.{rate-limiter-refill-period,rate-limiter-mode,rate-limiter-auto-tuned,"
                "auto-tuned,enable-multi-batch-write,write-buffer-limit,write-buffer-stall-ratio,"

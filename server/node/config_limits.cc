@@ -69,9 +69,9 @@ std::vector<std::string> NodeConfig::Adjustments() const {
     lowered(key, FormatSize(given), FormatSize(Size{most}), why);
   };
   check_size("memory-usage-limit", memory_usage_limit, machine.memory_bytes,
-             "the machine or container has no more");
+             "that is all the memory of the machine or container");
   check_size("storage.block-cache.capacity", storage.block_cache.capacity,
-             MaxBlockCacheBytes(memory_limit()), "three fifths of memory-usage-limit at most");
+             MaxBlockCacheBytes(memory_limit()), "the maximum is 60% of memory-usage-limit");
   for (const auto& [name, cf] : {std::pair("default", &rocksdb.defaultcf),
                                  {"lock", &rocksdb.lockcf},
                                  {"write", &rocksdb.writecf},
@@ -79,7 +79,7 @@ std::vector<std::string> NodeConfig::Adjustments() const {
     // The default shrinks with the memory as a matter of course.
     if (cf->write_buffer_size <= RocksCfConfig().write_buffer_size) continue;
     check_size(fmt::format("rocksdb.{}cf.write-buffer-size", name), cf->write_buffer_size,
-               MaxMemtableBytes(memory_limit()), "1/32 of memory-usage-limit at most");
+               MaxMemtableBytes(memory_limit()), "the maximum is 1/32 of memory-usage-limit");
   }
   if (const uint64_t files = open_file_shares().table_files;
       static_cast<int64_t>(files) < rocksdb.max_open_files) {
@@ -90,7 +90,8 @@ std::vector<std::string> NodeConfig::Adjustments() const {
     lowered("raftstore.raft-store-max-leader-lease",
             config::FormatDuration(raftstore.raft_store_max_leader_lease),
             config::FormatDuration(lease),
-            "it must end before an election can; raise raftstore.raft-base-tick-interval for more");
+            "the lease must expire before an election can start; raise "
+            "raftstore.raft-base-tick-interval to allow a longer one");
   }
   if (!security.ca_path.empty() && security.cert_path.empty()) {
     out.push_back(

@@ -34,7 +34,7 @@ void RegisterModifyConfig(rpc::Server* server, ConfigAccess* config, TaskRunner*
       [=](const ModifyTikvConfigRequest& request, const rpc::CallContext&, Responder responder) {
         auto shared = std::make_shared<Responder>(std::move(responder));
         if (!background->TryPost([=] { shared->Finish(ModifyConfig(request, config)); })) {
-          shared->Fail(ResourceExhausted("too many requests wait"));
+          shared->Fail(ResourceExhausted("too many pending requests"));
         }
       });
   server->LimitMessages(path, 16 << 10);

@@ -133,7 +133,7 @@ TEST(NodeConfigTest, PromisesThatTheStoreCannotKeepAreRefused) {
                            "raftstore.consistency-check-interval = '1h'"}) {
     EXPECT_THAT(RefusalOf(toml), testing::HasSubstr("is not supported")) << toml;
   }
-  EXPECT_THAT(RefusalOf("security.cert-allowed-cn = ['a']"), testing::HasSubstr("needs"));
+  EXPECT_THAT(RefusalOf("security.cert-allowed-cn = ['a']"), testing::HasSubstr("requires"));
 }
 
 }  // namespace

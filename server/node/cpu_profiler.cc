@@ -61,7 +61,7 @@ void CpuProfiler::SetTimer(int hertz) const {
 }
 
 absl::Status CpuProfiler::Start(int hertz) {
-  if (hertz_ != 0) return Unavailable("a CPU profile is being taken already");
+  if (hertz_ != 0) return Unavailable("a CPU profile is already in progress");
   samples_ = std::make_unique<Sample[]>(kSamples);
   taken_ = 0;
   hertz_ = hertz;

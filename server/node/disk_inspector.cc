@@ -15,7 +15,7 @@ metrics::Histogram& LogSeconds(metrics::Registry* registry, const char* name, co
 metrics::Histogram& Inspections(metrics::Registry* registry, const char* type) {
   return registry
       ->AddHistogramFamily("tikv_raftstore_inspect_duration_seconds",
-                           "What the slow score is made of.", {"type"},
+                           "Duration of the disk probes behind the slow score.", {"type"},
                            ExponentialBounds(0.00001, 2, 26))
       .With({type});
 }
@@ -27,39 +27,41 @@ DiskInspector::DiskInspector(Clock* clock, Executor* raft, Executor* timers,
     : clock_(clock),
       raft_(raft),
       timers_(timers),
-      score_gauge_(
-          registry->AddGaugeFamily("tikv_raftstore_slow_score", "1 (well) to 100.", {"type"})
-              .With({"raft"})),
+      score_gauge_(registry
+                       ->AddGaugeFamily("tikv_raftstore_slow_score",
+                                        "Slow score of the store, from 1 (healthy) to 100.",
+                                        {"type"})
+                       .With({"raft"})),
       wait_(Inspections(registry, "store_wait")),
       commit_(Inspections(registry, "store_commit")),
       write_(LogSeconds(registry, "raft_engine_write_leader_duration_seconds",
-                        "Time of writing a record to its file, without sync.")),
+                        "Time to write a Raft log record, excluding sync.")),
       allocate_(LogSeconds(registry, "raft_engine_allocate_log_duration_seconds",
-                           "Time of making room on disk for another file.")),
+                           "Time to preallocate a Raft log file.")),
       read_(LogSeconds(registry, "raft_engine_read_entry_duration_seconds",
-                       "Time of reading entries from disk.")),
+                       "Time to read Raft entries from disk.")),
       fetch_(registry->AddHistogram("tikv_raftstore_entry_fetches_task_duration_seconds",
-                                    "Time of reading entries from disk.",
+                                    "Time to read Raft entries from disk.",
                                     ExponentialBounds(0.0005, 2, 21))),
       fetch_io_(registry
                     ->AddHistogramFamily("tikv_raftstore_io_duration_seconds",
-                                         "Time of reads and writes by what they are for.",
+                                         "Duration of disk reads and writes, by purpose.",
                                          {"type", "reason"}, ExponentialBounds(0.00001, 2, 26))
                     .With({"read", "raft_fetch_log"})),
       rotate_(LogSeconds(registry, "raft_engine_rotate_log_duration_seconds",
-                         "Time of going on in another file.")),
+                         "Time to rotate to a new Raft log file.")),
       purge_(registry->AddHistogram("raft_engine_purge_duration_seconds",
-                                    "Time of giving up old files.",
+                                    "Time to purge old Raft log files.",
                                     ExponentialBounds(0.001, 1.8, 22))),
       rewritten_(registry
                      ->AddHistogramFamily("raft_engine_background_rewrite_bytes",
-                                          "Bytes moved out of old files together.", {"type"},
-                                          ExponentialBounds(256, 1.8, 22))
+                                          "Bytes rewritten from old Raft log files, per batch.",
+                                          {"type"}, ExponentialBounds(256, 1.8, 22))
                      .With({"append"})),
       seal_(LogSeconds(registry, "raft_engine_write_preprocess_duration_seconds",
-                       "Time of making a record ready to be written.")),
+                       "Time to encode a Raft log record.")),
       index_(LogSeconds(registry, "raft_engine_write_apply_duration_seconds",
-                        "Time of entering a record into the index.")) {
+                        "Time to add a Raft log record to the index.")) {
   score_gauge_.Set(score_.value());
 }
 

@@ -20,19 +20,20 @@ struct Name {
 };
 
 constexpr Name kPerFamily[] = {
-    {"live-sst-files-size", "tikv_engine_size_bytes", "Live files by family."},
+    {"live-sst-files-size", "tikv_engine_size_bytes", "Size of live files, by column family."},
     {"estimate-pending-compaction-bytes", "tikv_engine_pending_compaction_bytes",
-     "What compactions are behind."},
+     "Estimated bytes pending compaction."},
     {"num-immutable-mem-table", "tikv_engine_num_immutable_mem_table", "Memtables to flush."},
-    {"estimate-num-keys", "tikv_engine_estimate_num_keys", "Keys, about."},
+    {"estimate-num-keys", "tikv_engine_estimate_num_keys", "Estimated number of keys."},
 };
 
 // The same under the names of the original's flow control, by family only.
 constexpr Name kPressure[] = {
     {"num-files-at-level0", "tikv_scheduler_l0", "Files in level 0."},
-    {"level0-average", "tikv_scheduler_l0_avg", "Files in level 0 of late."},
+    {"level0-average", "tikv_scheduler_l0_avg", "Recent average number of files in level 0."},
     {"num-immutable-mem-table", "tikv_scheduler_memtable", "Memtables to flush."},
-    {"refuses-writes", "tikv_scheduler_throttle_cf", "Whether some writes are refused for it."},
+    {"refuses-writes", "tikv_scheduler_throttle_cf",
+     "Whether writes are throttled because of this column family."},
 };
 
 // RocksDB's counters under the names and types of the original's dashboards.
@@ -90,7 +91,7 @@ bool AddTicker(std::string_view name, double value, metrics::Samples* samples) {
   if (!name.starts_with("rocksdb.")) return false;
   for (const TickerName& known : kTickers) {
     if (known.ticker != name) continue;
-    samples->AddCounter(known.metric, "Of RocksDB, since the start.",
+    samples->AddCounter(known.metric, "RocksDB counter, cumulative since startup.",
                         {{"db", "kv"}, {"type", known.type}}, value);
   }
   if (name == "rocksdb.wal.synced") {
@@ -103,22 +104,23 @@ bool AddTicker(std::string_view name, double value, metrics::Samples* samples) {
 void AddRaftLog(const raftlog::LogStats& stats, metrics::Samples* samples) {
   samples->AddGauge("raft_engine_log_file_count", "Files of the Raft log.", {{"type", "append"}},
                     static_cast<double>(stats.segments));
-  samples->AddGauge("raft_engine_recycled_file_count", "Emptied files, to be used again.",
+  samples->AddGauge("raft_engine_recycled_file_count", "Recycled Raft log files ready for reuse.",
                     {{"type", "append"}}, static_cast<double>(stats.spare_segments));
-  samples->AddCounter("tikv_raft_entries_evict_bytes", "Entries that left the memory.", {},
-                      static_cast<double>(stats.evicted_bytes));
+  samples->AddCounter("tikv_raft_entries_evict_bytes", "Bytes of Raft entries evicted from memory.",
+                      {}, static_cast<double>(stats.evicted_bytes));
   samples->AddGauge("raft_engine_log_entry_count", "Entries in the Raft log.", {{"type", "append"}},
                     static_cast<double>(stats.entries));
-  samples->AddGauge("tikv_server_mem_trace_sum", "Memory by use.",
+  samples->AddGauge("tikv_server_mem_trace_sum", "Memory usage, by component.",
                     {{"name", "raftstore-raft_entries"}}, static_cast<double>(stats.cache_bytes));
-  samples->AddGauge("raft_engine_memory_usage", "Recent entries in memory.", {},
+  samples->AddGauge("raft_engine_memory_usage", "Memory used by cached Raft entries.", {},
                     static_cast<double>(stats.cache_bytes));
-  samples->AddCounter("tikv_raft_log_rewritten_bytes_total", "Moved out of old files.", {},
+  samples->AddCounter("tikv_raft_log_rewritten_bytes_total",
+                      "Bytes rewritten from old Raft log files.", {},
                       static_cast<double>(stats.rewritten_bytes));
-  samples->AddCounter("tikv_engine_flow_bytes", "Of RocksDB, since the start.",
+  samples->AddCounter("tikv_engine_flow_bytes", "RocksDB counter, cumulative since startup.",
                       {{"db", "raft"}, {"type", "wal_file_bytes"}},
                       static_cast<double>(stats.written_bytes));
-  samples->AddGauge("tikv_engine_size_bytes", "Live files by family.",
+  samples->AddGauge("tikv_engine_size_bytes", "Size of live files, by column family.",
                     {{"db", "raft"}, {"type", "default"}}, static_cast<double>(stats.disk_bytes));
   constexpr const char* kFetches = "tikv_raftstore_entry_fetches";
   samples->AddCounter(kFetches, "Entries read from the Raft log.", {{"type", "cache"}},
@@ -138,7 +140,8 @@ bool AddLevel(std::string_view stat, const std::string& cf, double value,
   if (files) {
     samples->AddGauge("tikv_engine_num_files_at_level", "Files by level.", labels, value);
   } else {
-    samples->AddGauge("tikv_engine_compression_ratio", "Bytes by bytes on disk.", labels,
+    samples->AddGauge("tikv_engine_compression_ratio",
+                      "Compression ratio: uncompressed bytes divided by bytes on disk.", labels,
                       value / 100);
   }
   return true;
@@ -154,7 +157,7 @@ void AddPressure(std::string_view stat, const std::string& cf, double value,
   // Dashboards divide by this, and expect a logarithm.
   constexpr double kScale = 10'000'000;
   samples->AddGauge("tikv_scheduler_pending_compaction_bytes",
-                    "Logarithm to base 2 of the bytes that compactions are behind.", {{"type", cf}},
+                    "Base 2 logarithm of the bytes pending compaction.", {{"type", cf}},
                     value < 1 ? 0 : std::log2(value) * kScale);
 }
 
@@ -165,7 +168,7 @@ void AddOne(std::string_view stat, const std::string& cf, double value, metrics:
       {"cur-size-all-mem-tables", "mem-tables-all"}, {"estimate-table-readers-mem", "readers-mem"}};
   for (const auto& [name, type] : kMemory) {
     if (name != stat) continue;
-    samples->AddGauge("tikv_engine_memory_bytes", "Memory by use.",
+    samples->AddGauge("tikv_engine_memory_bytes", "Memory usage, by component.",
                       {{"db", "kv"}, {"cf", cf}, {"type", type}}, value);
   }
   for (const Name& name : kPerFamily) {
@@ -193,26 +196,27 @@ bool AddActivity(std::string_view name, double value, metrics::Samples* samples)
   const std::string what(rest.substr(0, slash));
   const std::string cf(slash == std::string_view::npos ? "" : rest.substr(slash + 1));
   if (kind == "event") {
-    samples->AddCounter("tikv_engine_event_total", "What the engine did in the background.",
+    samples->AddCounter("tikv_engine_event_total", "Background events of the storage engine.",
                         {{"db", "kv"}, {"cf", cf}, {"type", what}}, value);
   } else if (kind == "reason") {
-    samples->AddCounter("tikv_engine_compaction_reason", "Why compactions ran.",
+    samples->AddCounter("tikv_engine_compaction_reason", "Compactions, by reason.",
                         {{"db", "kv"}, {"cf", cf}, {"reason", what}}, value);
   } else if (kind == "corrupt") {
     samples->AddCounter("tikv_engine_compaction_num_corrupt_keys",
                         "Keys that compactions could not read.", {{"db", "kv"}, {"cf", cf}}, value);
   } else if (kind == "flow") {
     const bool flush = what == "flush";
-    samples->AddGauge(flush ? "tikv_scheduler_flush_flow" : "tikv_scheduler_l0_flow",
-                      flush ? "Bytes that come into level 0 in a second."
-                            : "Bytes that leave level 0 in a second.",
-                      {{"cf", cf}}, value);
+    samples->AddGauge(
+        flush ? "tikv_scheduler_flush_flow" : "tikv_scheduler_l0_flow",
+        flush ? "Bytes entering level 0 per second." : "Bytes leaving level 0 per second.",
+        {{"cf", cf}}, value);
   } else if (kind == "stall") {
-    samples->AddGauge("tikv_engine_write_stall_reason", "Times that writes were held up.",
+    samples->AddGauge("tikv_engine_write_stall_reason", "Write stalls, by reason.",
                       {{"db", "kv"}, {"type", what}}, value);
   } else if (kind == "latency") {
     samples->AddGauge(LatencyMetric(what.substr(0, what.rfind('_'))),
-                      "The latest, of operations a sample.", {{"db", "kv"}, {"type", what}}, value);
+                      "Recent latency of sampled engine operations.",
+                      {{"db", "kv"}, {"type", what}}, value);
   } else {
     return false;
   }
@@ -245,12 +249,12 @@ void Collect(const engine::KvEngine& engine, Clock* clock, metrics::Samples* sam
     AddOne(stat, name.substr(slash + 1), static_cast<double>(value), samples);
   }
   for (const auto& [name, value] : whole) {
-    samples->AddGauge(name, "Of the whole engine.", {{"db", "kv"}}, value);
+    samples->AddGauge(name, "Current value for the whole storage engine.", {{"db", "kv"}}, value);
   }
   // One cache serves all families.
-  samples->AddGauge("tikv_engine_block_cache_size_bytes", "The block cache in use.",
+  samples->AddGauge("tikv_engine_block_cache_size_bytes", "Block cache usage in bytes.",
                     {{"db", "kv"}, {"cf", "all"}}, cache);
-  samples->AddGauge("tikv_engine_write_stall", "Families that refuse writes.",
+  samples->AddGauge("tikv_engine_write_stall", "Column families in which writes are stalled.",
                     {{"db", "kv"}, {"type", "write_stall_stop"}}, stopped);
 }
 

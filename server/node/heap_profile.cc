@@ -118,7 +118,7 @@ void ReleaseFreeMemory(size_t bytes) {
 void StartHeapSampling() {}
 
 absl::StatusOr<std::string> HeapProfile() {
-  return Unimplemented("this build's allocator takes no heap profiles");
+  return Unimplemented("this build's allocator does not support heap profiles");
 }
 
 std::vector<std::pair<const char*, size_t>> AllocatorStats() { return {}; }

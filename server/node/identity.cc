@@ -75,14 +75,14 @@ absl::Status CheckIdentity(const StoreIdentity& identity, ClusterId cluster, Api
                            const std::string& data_dir) {
   if (identity.cluster != cluster) {
     return FailedPrecondition(
-        "data folder {} belongs to cluster {}, but PD serves cluster {}: give another --data-dir, "
-        "or the PD of that cluster",
+        "data directory {} belongs to cluster {}, but PD serves cluster {}: use another "
+        "--data-dir, or connect to the PD of that cluster",
         data_dir, identity.cluster.value, cluster.value);
   }
   if (identity.api != api) {
     return FailedPrecondition(
-        "data folder {} was created with API {}, but the configuration asks for API {}: set "
-        "storage.api-version and storage.enable-ttl as they were, or start with an empty folder",
+        "data directory {} was created with API {}, but the configuration asks for API {}: restore "
+        "storage.api-version and storage.enable-ttl, or start with an empty directory",
         data_dir, ApiVersionName(identity.api), ApiVersionName(api));
   }
   return absl::OkStatus();

@@ -45,8 +45,9 @@ Node::Impl::Impl(CommandLine command, int argc, char** argv)
       memory_limit_(config_.memory_limit()),
       live_config_(command_.config, command_.config_path, &files_),
       clock_(),
-      memory_quota_(metrics_.AddGauge("tikv_server_memory_quota_bytes",
-                                      "What memory-usage-limit or the machine says.")),
+      memory_quota_(
+          metrics_.AddGauge("tikv_server_memory_quota_bytes",
+                            "Memory limit in bytes, from memory-usage-limit or the machine.")),
       service_metrics_(&metrics_),
       calls_(&clock_, &completions_),
       channels_({.tls = Tls()}),
@@ -80,7 +81,7 @@ void Node::Impl::StartMetrics() {
   UseLargePages();
   metrics::AddProcessMetrics(&metrics_);
   metrics::AddThreadMetrics(&metrics_);
-  metrics_.AddGaugeFamily("tikv_server_info", "This program.", {"version", "hash"})
+  metrics_.AddGaugeFamily("tikv_server_info", "Build information.", {"version", "hash"})
       .With({ReportedVersion(), "none"})
       .Set(1);
   memory_quota_.Set(static_cast<double>(memory_limit_));
@@ -90,19 +91,19 @@ void Node::Impl::StartMetrics() {
     CollectPool(background_, "background-worker", samples);
     CollectPool(read_pool_, "unified-read-pool", samples);
     for (const auto& [type, bytes] : AllocatorStats()) {
-      samples->AddGauge("tikv_allocator_stats", "Memory of the allocator.", {{"type", type}},
+      samples->AddGauge("tikv_allocator_stats", "Memory allocator statistics.", {{"type", type}},
                         static_cast<double>(bytes));
     }
     if (ttl_filter_ != nullptr) {
       samples->AddCounter("tikv_ttl_expire_kv_count_total", "Expired values dropped.", {},
                           static_cast<double>(ttl_filter_->dropped()));
-      samples->AddCounter("tikv_ttl_expire_kv_size_total", "Their bytes.", {},
+      samples->AddCounter("tikv_ttl_expire_kv_size_total", "Bytes of expired values dropped.", {},
                           static_cast<double>(ttl_filter_->dropped_bytes()));
     }
-    samples->AddGauge("tikv_unified_read_pool_running_tasks", "Reads that wait for a thread.",
+    samples->AddGauge("tikv_unified_read_pool_running_tasks", "Reads queued for the read pool.",
                       {{"name", "unified-read-po"}, {"priority", "low"}},
                       static_cast<double>(read_pool_.queued()));
-    samples->AddGauge("tikv_unified_read_pool_thread_count", "Threads at most.",
+    samples->AddGauge("tikv_unified_read_pool_thread_count", "Maximum number of read pool threads.",
                       {{"name", "unified-read-po"}},
                       static_cast<double>(live_config_.Get()->readpool.unified.max_thread_count));
   });
@@ -111,7 +112,7 @@ void Node::Impl::StartMetrics() {
 absl::Status Node::Impl::StartLog() {
   auto output = OpenLog(config_.log.file.filename);
   if (!output.ok()) {
-    return Annotate(output.status(), "the log file cannot be written, see --log-file");
+    return Annotate(output.status(), "cannot write the log file, see --log-file");
   }
   // Never destroyed: gRPC's threads may log while the process ends.
   static PosixClock* const log_clock = new PosixClock;
@@ -144,7 +145,7 @@ absl::Status Node::Impl::StartSlowLog() {
   log::Logger slow = log_;
   if (!config_.slow_log_file.empty()) {
     auto output = OpenLog(config_.slow_log_file);
-    if (!output.ok()) return Annotate(output.status(), "slow-log-file cannot be written");
+    if (!output.ok()) return Annotate(output.status(), "cannot write slow-log-file");
     slow = log::Logger(*std::move(output), &clock_, log::Level::kInfo, config_.log.style());
   }
   calls_.SetRedaction(config_.security.redact_info_log == "true");
@@ -168,20 +169,20 @@ absl::Status Node::Impl::CheckOpenFilesLimit() const {
 absl::Status Node::Impl::LockFolder() {
   const std::string& dir = config_.storage.data_dir;
   if (absl::Status s = files_.CreateDirs(dir); !s.ok()) {
-    return Annotate(s, "the data folder cannot be made, see --data-dir");
+    return Annotate(s, "cannot create the data directory, see --data-dir");
   }
   if (files_.Exists(JoinPath(dir, "region-meta"))) {
-    return FailedPrecondition("data folder {} belongs to a PD member; give another --data-dir",
+    return FailedPrecondition("data directory {} belongs to a PD member; use another --data-dir",
                               dir);
   }
   auto lock = files_.Lock(JoinPath(dir, "LOCK"));
   if (absl::IsUnavailable(lock.status())) {
     return FailedPrecondition(
-        "data folder {} is in use by another tikv-server: stop that one, or give another "
+        "data directory {} is in use by another tikv-server: stop that process, or use another "
         "--data-dir",
         dir);
   }
-  if (!lock.ok()) return Annotate(lock.status(), "the data folder cannot be used");
+  if (!lock.ok()) return Annotate(lock.status(), "cannot lock the data directory");
   folder_lock_ = *std::move(lock);
   return absl::OkStatus();
 }
@@ -191,17 +192,17 @@ absl::Status Node::Impl::AwaitDisk(const std::function<bool()>& interrupted) {
   if (absl::Status s = SnapshotReceiver::CleanFolder(
           &files_, RaftStoreConfigOf(config_, memory_limit_).snapshot_dir);
       !s.ok()) {
-    return ExplainOpen(s, "the folder of snapshots cannot be used");
+    return ExplainOpen(s, "cannot clean up the snapshot directory");
   }
   constexpr uint64_t kRoom = 64 << 20;  // After a crash the engine writes out its journal.
   std::vector<std::string> folders = {config_.storage.data_dir};
   if (!config_.raft_engine.dir.empty()) folders.push_back(config_.raft_engine.dir);
   return AwaitRoom(
       &files_, folders, kRoom, interrupted, [this](const std::string& folder, uint64_t free) {
-        constexpr std::string_view kText = "the disk is full, waiting for room";
+        constexpr std::string_view kText = "the disk is full, waiting for free space";
         LOG_WARN(log_, kText, {"folder", folder}, {"free_bytes", free});
         if (!config_.log.file.filename.empty()) {  // Which may stand on the same disk.
-          log::PrintToStderr("tikv-server", fmt::format("{} (folder {})", kText, folder),
+          log::PrintToStderr("tikv-server", fmt::format("{} (directory {})", kText, folder),
                              log_.style());
         }
       });
@@ -209,13 +210,13 @@ absl::Status Node::Impl::AwaitDisk(const std::function<bool()>& interrupted) {
 
 absl::Status Node::Impl::OpenData() {
   if (absl::Status s = live_config_.WriteLast(); !s.ok()) {
-    return ExplainOpen(s, "the configuration cannot be kept in the data folder");
+    return ExplainOpen(s, "cannot save the configuration in the data directory");
   }
 
   engine::RocksOptions options = RocksOptionsOf(config_, memory_limit_);
   if (config_.api() != ApiVersion::kV1) AddTtlFilter(&options);
   auto engine = engine::OpenRocksEngine(options);
-  if (!engine.ok()) return ExplainOpen(engine.status(), "the data cannot be opened");
+  if (!engine.ok()) return ExplainOpen(engine.status(), "cannot open the storage engine");
   engine_ = *std::move(engine);
 
   const MonotonicTime begin = clock_.Now();
@@ -224,7 +225,7 @@ absl::Status Node::Impl::OpenData() {
   log_options.clock = &clock_;
   auto raft_log =
       raftlog::RaftLog::Open(&log_files_, std::move(log_options), Random(EntropySeed(), "raftlog"));
-  if (!raft_log.ok()) return ExplainOpen(raft_log.status(), "the raft log cannot be opened");
+  if (!raft_log.ok()) return ExplainOpen(raft_log.status(), "cannot open the raft log");
   raft_log_ = *std::move(raft_log);
   LOG_INFO(log_, "raft log replayed", {"bytes", raft_log_->Stats().disk_bytes},
            {"took_us", (clock_.Now() - begin) / std::chrono::microseconds(1)});
@@ -235,8 +236,8 @@ absl::Status Node::Impl::OpenData() {
 absl::Status Node::Impl::ExplainOpen(const absl::Status& status, std::string_view what) const {
   if (absl::IsResourceExhausted(status)) {
     return ResourceExhausted(
-        "data folder {} cannot be opened: {}; free some space on its disk, or allow more open "
-        "files, and start again",
+        "data directory {} cannot be opened: {}; free some disk space or raise the open file "
+        "limit, then restart",
         config_.storage.data_dir, Message(status));
   }
   return Annotate(status, what);
@@ -255,12 +256,12 @@ absl::Status Node::Impl::ConnectPd(const std::function<bool()>& interrupted) {
   pdchannel::PdChannelOptions options;
   options.endpoints = config_.pd.endpoints;
   options.max_backoff = config_.pd.retry_interval;
-  auto& searches =
-      metrics_.AddCounterFamily("tikv_pd_reconnect_total", "Searches for PD's leader.", {"type"});
+  auto& searches = metrics_.AddCounterFamily("tikv_pd_reconnect_total",
+                                             "Attempts to find the PD leader.", {"type"});
   options.on_search = [&searches](std::string_view event) { searches.With({event}).Add(); };
   pd_channel_.emplace(std::move(options), &channels_, &pd_strand_, &clock_);
   auto& durations = metrics_.AddHistogramFamily(
-      "tikv_pd_request_duration_seconds", "Time of calls to PD.", {"type"},
+      "tikv_pd_request_duration_seconds", "Duration of requests to PD.", {"type"},
       {0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10});
   pd_.emplace(&*pd_channel_, &clock_, [&durations](std::string_view type, Duration took) {
     durations.With({type}).Observe(std::chrono::duration<double>(took).count());
@@ -295,7 +296,7 @@ absl::Status Node::Impl::Identify() {
   }
   const absl::Status begun = Await<absl::Status>(
       [this](auto done) { BootstrapCluster(engine_.get(), &*pd_, store_, std::move(done)); });
-  return Annotate(begun, "the cluster cannot be begun");
+  return Annotate(begun, "cluster bootstrap failed");
 }
 
 absl::Status Node::Impl::StartRegions() {
@@ -317,8 +318,8 @@ absl::Status Node::Impl::StartRegions() {
   // Nothing that this process says can be trusted from here on: no destructor may run.
   options.on_fatal = [this](const absl::Status& status) {
     if (absl::IsResourceExhausted(status)) EndWithoutRoom(status);
-    LOG_FATAL(log_, "the store cannot go on", {"error", status});
-    CHECK(false) << "the store cannot go on: " << Message(status);
+    LOG_FATAL(log_, "fatal store error", {"error", status});
+    CHECK(false) << "fatal store error: " << Message(status);
   };
   regions_ = std::make_unique<RaftStore>(std::move(options));
   region_metrics_.emplace(&regions_->stats(), &metrics_);
@@ -361,7 +362,7 @@ absl::Status Node::Impl::CheckNotRemoved() const {
   if (!removed_) return absl::OkStatus();
   return FailedPrecondition(
       "store {} was removed from the cluster (Tombstone) and cannot serve again; to add a new "
-      "store here, start with an empty data folder instead of {}",
+      "store here, start with an empty data directory instead of {}",
       identity_.store.value, config_.storage.data_dir);
 }
 

@@ -19,8 +19,8 @@ using std::chrono::seconds;
 // What is acknowledged is on disk; what is not will never be answered.
 void Node::Impl::EndWithoutRoom(const absl::Status& status) {
   const std::string text = fmt::format(
-      "data folder {} takes no more ({}), so this store stops; nothing is lost: started again on a "
-      "full disk, it waits for room",
+      "cannot write to data directory {} ({}), so this store is stopping; no data is lost, and if "
+      "the disk is still full after a restart, the store waits for free space",
       config_.storage.data_dir, Message(status));
   LOG_FATAL(log_, text, {"error", status});
   if (!config_.log.file.filename.empty()) log::PrintToStderr("tikv-server", text, log_.style());
@@ -44,10 +44,9 @@ void Node::Impl::MeasureDisk() {
   const DiskUsage usage = std::max(DiskUsageOf(available, reserve), RaftDiskUsage());
   if (usage != disk_usage_) {
     constexpr const char* kNames[] = {"normal", "almost full", "already full"};
-    LOG_WARN(log_, "the disk's state has changed",
-             {"from", kNames[static_cast<int>(disk_usage_.load())]},
-             {"to", kNames[static_cast<int>(usage)]}, {"available", available},
-             {"reserve", reserve});
+    LOG_WARN(
+        log_, "disk usage state changed", {"from", kNames[static_cast<int>(disk_usage_.load())]},
+        {"to", kNames[static_cast<int>(usage)]}, {"available", available}, {"reserve", reserve});
     disk_usage_ = usage;
     regions_->SetDiskUsage(usage);
   }

@@ -57,8 +57,9 @@ absl::Status Node::Impl::Serve() {
 absl::Status Node::Impl::ExplainListen(const absl::Status& status, const std::string& address,
                                        std::string_view flag) const {
   if (!absl::IsAlreadyExists(status)) return status;
-  return AlreadyExists("address {} is taken by another program: stop that one, or give another {}",
-                       address, flag);
+  return AlreadyExists(
+      "address {} is in use by another program: stop that program, or use another {}", address,
+      flag);
 }
 
 void Node::Impl::RegisterGrpc() {
@@ -68,9 +69,9 @@ void Node::Impl::RegisterGrpc() {
   options.tls = Tls();
   options.on_tls_reload = [this](const absl::Status& s) {
     if (s.ok()) {
-      LOG_INFO(log_, "replaced TLS files are in use");
+      LOG_INFO(log_, "reloaded the TLS files");
     } else {
-      LOG_ERROR(log_, "replaced TLS files cannot be used, the old ones stay", {"error", s});
+      LOG_ERROR(log_, "cannot load the new TLS files, keeping the old ones", {"error", s});
     }
   };
   options.limits.max_concurrent_streams =
@@ -129,7 +130,7 @@ void Node::Impl::RegisterStatus() {
   status_service_->Register(&router_);
   // Few patterns, and methods that have a handler: the labels stay few.
   metrics::Family<metrics::Histogram>& seconds = metrics_.AddHistogramFamily(
-      "tikv_status_server_request_duration_seconds", "Time of requests to the status address.",
+      "tikv_status_server_request_duration_seconds", "Duration of requests to the status server.",
       {"method", "path"}, metrics::ExponentialBounds(0.0001, 2, 24));
   router_.Observe(
       &clock_, [&seconds](const std::string& method, const std::string& path, Duration took) {

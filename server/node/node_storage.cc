@@ -32,12 +32,13 @@ void Node::Impl::StartTransactions() {
   if (identity_.api != ApiVersion::kV1Ttl) gc_worker_->Start();
   txn_metrics_ = metrics_.AddCollector([this](metrics::Samples* samples) {
     for (const char* name : {"tikv_scheduler_contex_total", "tikv_scheduler_running_commands"}) {
-      samples->AddGauge(name, "Commands of transactions under way.", {},
+      samples->AddGauge(name, "Transaction commands in progress.", {},
                         static_cast<double>(txn_storage_->running()));
     }
     samples->AddGauge("tikv_concurrency_manager_max_ts", "Timestamp of the newest read.", {},
                       static_cast<double>(txn_storage_->max_ts()));
-    samples->AddGauge("tikv_scheduler_writing_bytes", "Bytes that they are writing.", {},
+    samples->AddGauge("tikv_scheduler_writing_bytes",
+                      "Bytes being written by transaction commands.", {},
                       static_cast<double>(txn_storage_->writing_bytes()));
   });
 }

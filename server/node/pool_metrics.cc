@@ -24,18 +24,18 @@ ThreadPool::Options Measured(ThreadPool::Options options, Clock* clock,
   metrics::Histogram& waits = Seconds(registry, "tikv_yatp_pool_schedule_wait_duration",
                                       "Time that tasks wait for a thread.", options.name);
   metrics::Histogram& runs = Seconds(registry, "tikv_yatp_pool_schedule_exec_duration",
-                                     "Time that tasks take.", options.name);
+                                     "Task execution time.", options.name);
   // Tasks run through once they have begun: one turn is all of the work.
   const std::vector<double> bounds = metrics::ExponentialBounds(0.00001, 2, 20);
   metrics::Histogram& turns =
       registry
-          ->AddHistogramFamily("tikv_yatp_task_poll_duration", "Time of a task's turn.",
-                               {"name", "level"}, bounds)
+          ->AddHistogramFamily("tikv_yatp_task_poll_duration",
+                               "Duration of one time slice of a task.", {"name", "level"}, bounds)
           .With({options.name, "0"});
   metrics::Histogram& work =
       registry
-          ->AddHistogramFamily("tikv_yatp_task_exec_duration", "Time of a task's turns together.",
-                               {"name"}, bounds)
+          ->AddHistogramFamily("tikv_yatp_task_exec_duration",
+                               "Total duration of a task's time slices.", {"name"}, bounds)
           .With({options.name});
   options.clock = clock;
   options.on_done = [&waits, &runs, &turns, &work](Duration waited, Duration took) {
@@ -52,14 +52,14 @@ ThreadPool::Options Measured(ThreadPool::Options options, Clock* clock,
 void CollectPool(const ThreadPool& pool, const char* name, metrics::Samples* samples) {
   const auto queued = static_cast<double>(pool.queued());
   const auto handled = static_cast<double>(pool.handled());
-  samples->AddGauge("tikv_worker_pending_task_total", "Tasks that wait for a thread.",
+  samples->AddGauge("tikv_worker_pending_task_total", "Tasks waiting for a thread.",
                     {{"name", name}}, queued);
-  samples->AddCounter("tikv_worker_handled_task_total", "Tasks that are done.", {{"name", name}},
+  samples->AddCounter("tikv_worker_handled_task_total", "Completed tasks.", {{"name", name}},
                       handled);
-  samples->AddGauge("tikv_futurepool_pending_task_total", "Tasks that wait for a thread.",
+  samples->AddGauge("tikv_futurepool_pending_task_total", "Tasks waiting for a thread.",
                     {{"name", name}, {"priority", kPriority}}, queued);
-  samples->AddCounter("tikv_futurepool_handled_task_total", "Tasks that are done.",
-                      {{"name", name}}, handled);
+  samples->AddCounter("tikv_futurepool_handled_task_total", "Completed tasks.", {{"name", name}},
+                      handled);
 }
 
 }  // namespace tikv::server

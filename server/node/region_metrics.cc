@@ -24,35 +24,37 @@ double Value(const std::atomic<uint64_t>& counter) {
 
 // Reads that came are those that were served under the lease and those that were not.
 void CollectReads(const LocalReads& reads, metrics::Samples* samples) {
-  samples->AddCounter("tikv_raftstore_local_read_received_requests", "Reads that came.", {},
+  samples->AddCounter("tikv_raftstore_local_read_received_requests", "Read requests received.", {},
                       static_cast<double>(reads.executed->value() + reads.rejected->value()));
 }
 
 void Collect(const RaftStoreStats& stats, metrics::Samples* samples) {
   constexpr const char* kRegions = "tikv_raftstore_region_count";
-  samples->AddGauge(kRegions, "Regions here.", {{"type", "region"}}, Value(stats.regions));
-  samples->AddGauge(kRegions, "Regions here.", {{"type", "leader"}}, Value(stats.leaders));
+  samples->AddGauge(kRegions, "Regions on this store.", {{"type", "region"}}, Value(stats.regions));
+  samples->AddGauge(kRegions, "Regions on this store.", {{"type", "leader"}}, Value(stats.leaders));
   constexpr const char* kSleep = "tikv_raftstore_hibernated_peer_state";
-  samples->AddGauge(kSleep, "Regions by whether they tick.", {{"state", "awaken"}},
+  samples->AddGauge(kSleep, "Regions, by hibernation state.", {{"state", "awaken"}},
                     Value(stats.regions));
-  samples->AddGauge(kSleep, "Regions by whether they tick.", {{"state", "hibernated"}}, 0);
+  samples->AddGauge(kSleep, "Regions, by hibernation state.", {{"state", "hibernated"}}, 0);
   constexpr const char* kProposals = "tikv_raftstore_proposal_total";
   samples->AddCounter(kProposals, "Proposals.", {{"type", "normal"}}, Value(stats.writes));
   samples->AddCounter(kProposals, "Proposals.", {{"type", "read_index"}}, Value(stats.reads));
-  samples->AddCounter("tikv_raftstore_raft_ready_handled_total", "Rounds of the raft thread.",
-                      {{"type", "has_ready_region"}}, Value(stats.rounds));
+  samples->AddCounter("tikv_raftstore_raft_ready_handled_total",
+                      "Iterations of the Raft ready loop.", {{"type", "has_ready_region"}},
+                      Value(stats.rounds));
   samples->AddCounter("tikv_channel_full_total", "Requests refused by a full queue.",
                       {{"type", "raftstore"}}, Value(stats.refused));
   constexpr const char* kTraffic = "tikv_raftstore_snapshot_traffic_total";
-  samples->AddGauge(kTraffic, "Snapshots under way.", {{"type", "sending"}},
+  samples->AddGauge(kTraffic, "Snapshots in progress.", {{"type", "sending"}},
                     Value(stats.sending_snapshots));
-  samples->AddGauge(kTraffic, "Snapshots under way.", {{"type", "receiving"}},
+  samples->AddGauge(kTraffic, "Snapshots in progress.", {{"type", "receiving"}},
                     Value(stats.receiving_snapshots));
-  samples->AddGauge(kTraffic, "Snapshots under way.", {{"type", "applying"}},
+  samples->AddGauge(kTraffic, "Snapshots in progress.", {{"type", "applying"}},
                     Value(stats.applying_snapshots));
   samples->AddGauge("tikv_raftstore_snapshot_pending_applies", "Snapshots to be applied.", {},
                     Value(stats.applying_snapshots));
-  samples->AddCounter("tikv_server_raft_message_recv_total", "Messages of other stores.", {},
+  samples->AddCounter("tikv_server_raft_message_recv_total",
+                      "Raft messages received from other stores.", {},
                       Value(stats.messages_received));
 }
 

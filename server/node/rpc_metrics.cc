@@ -64,16 +64,18 @@ double Value(const rpc::ServerStats& stats, Field field) {
 
 void Collect(const rpc::ServerStats& stats, metrics::Samples* samples) {
   for (const Named& gauge : kGauges) {
-    samples->AddGauge("tikv_grpc_server_state", "What the gRPC server holds.",
+    samples->AddGauge("tikv_grpc_server_state",
+                      "Current connections, calls and buffers of the gRPC server.",
                       {{"type", gauge.name}}, Value(stats, gauge.field));
   }
   for (const Named& counter : kTraffic) {
-    samples->AddCounter("tikv_grpc_server_traffic_total", "What went through the gRPC server.",
-                        {{"type", counter.name}}, Value(stats, counter.field));
+    samples->AddCounter("tikv_grpc_server_traffic_total",
+                        "Requests and bytes handled by the gRPC server.", {{"type", counter.name}},
+                        Value(stats, counter.field));
   }
   for (const Named& counter : kRefusals) {
     samples->AddCounter("tikv_grpc_server_refused_total",
-                        "What the gRPC server's limits and checks refused.",
+                        "Rejections by the gRPC server's limits and checks.",
                         {{"reason", counter.name}}, Value(stats, counter.field));
   }
 }

@@ -17,7 +17,7 @@ ServiceMetrics::ServiceMetrics(metrics::Registry* registry)
                                           "Time from a message's first reply until it was sent.",
                                           ExponentialBounds(0.00005, 2, 22))) {
   auto& durations = registry->AddHistogramFamily(
-      "tikv_grpc_msg_duration_seconds", "Time from decoding a request to its answer.",
+      "tikv_grpc_msg_duration_seconds", "Time from decoding a request to responding.",
       {"type", "priority"}, ExponentialBounds(0.00005, 2, 22));
   auto& failures =
       registry->AddCounterFamily("tikv_grpc_msg_fail_total", "Refused calls.", {"type"});
@@ -35,9 +35,9 @@ ServiceMetrics::ServiceMetrics(metrics::Registry* registry)
 
 void ServiceMetrics::AddEngineRequests(metrics::Registry* registry) {
   auto& requests = registry->AddCounterFamily("tikv_storage_engine_async_request_total",
-                                              "Reads and writes of regions.", {"type", "status"});
+                                              "Region reads and writes.", {"type", "status"});
   auto& durations = registry->AddHistogramFamily(
-      "tikv_storage_engine_async_request_duration_seconds", "Time of reads and writes of regions.",
+      "tikv_storage_engine_async_request_duration_seconds", "Duration of region reads and writes.",
       {"type"}, ExponentialBounds(0.00001, 2, 32));
   for (size_t i = 0; i < kMethodCount; ++i) {
     if (kMethods[i].work == MethodWork::kNone) continue;
@@ -51,14 +51,14 @@ void ServiceMetrics::AddScheduler(metrics::Registry* registry) {
   const std::vector<double> bounds = ExponentialBounds(0.00001, 2, 26);
   auto& durations =
       registry->AddHistogramFamily("tikv_scheduler_command_duration_seconds",
-                                   "Time of commands that take latches.", {"type"}, bounds);
+                                   "Duration of commands that take latches.", {"type"}, bounds);
   auto& stages = registry->AddCounterFamily(
       "tikv_scheduler_stage_total", "Stages of commands that take latches.", {"type", "stage"});
   auto& waits =
       registry->AddHistogramFamily("tikv_scheduler_latch_wait_duration_seconds",
-                                   "Time that commands wait for their keys.", {"type"}, bounds);
+                                   "Time that commands wait for latches.", {"type"}, bounds);
   auto& keys = registry->AddHistogramFamily("tikv_scheduler_kv_command_key_write",
-                                            "Keys that commands with latches wrote.", {"type"},
+                                            "Keys written by commands that take latches.", {"type"},
                                             ExponentialBounds(1, 2, 21));
   for (size_t i = 0; i < kMethodCount; ++i) {
     if (kMethods[i].work != MethodWork::kLatched) continue;
@@ -72,8 +72,9 @@ void ServiceMetrics::AddScheduler(metrics::Registry* registry) {
   auto& priorities = registry->AddCounterFamily("tikv_scheduler_commands_pri_total",
                                                 "Commands that take latches.", {"priority"});
   scheduled_ = &priorities.With({"normal"});
-  auto& busy = registry->AddCounterFamily("tikv_scheduler_too_busy_total",
-                                          "Commands that found no room.", {"type"});
+  auto& busy =
+      registry->AddCounterFamily("tikv_scheduler_too_busy_total",
+                                 "Commands rejected because the scheduler was busy.", {"type"});
   busy_ = &busy.With({"batch_commands"});
 }
 

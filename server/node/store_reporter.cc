@@ -40,20 +40,21 @@ StoreReporter::StoreReporter(ReporterDependencies deps, metapb::Store store, std
       start_seconds_(deps_.clock->Wall().seconds()),
       last_report_seconds_(start_seconds_),
       last_load_(deps_.clock->Now()),
-      size_(deps_.metrics->AddGaugeFamily("tikv_store_size_bytes", "Disk of the data folder.",
-                                          {"type"})),
+      size_(deps_.metrics->AddGaugeFamily(
+          "tikv_store_size_bytes", "Size and usage of the data directory's disk.", {"type"})),
       heartbeats_sent_(deps_.metrics
                            ->AddCounterFamily("tikv_pd_heartbeat_message_total",
                                               "Messages on the heartbeat stream.", {"type"})
                            .With({"send"})),
       busy_(deps_.metrics
-                ->AddGaugeFamily("tikv_raftstore_process_busy",
-                                 "Whether requests were refused, before the last heartbeat.",
-                                 {"type"})
+                ->AddGaugeFamily(
+                    "tikv_raftstore_process_busy",
+                    "Whether the store rejected requests as busy before the last heartbeat.",
+                    {"type"})
                 .With({"raftstore_busy"})),
       write_flow_(deps_.metrics->AddGauge(
           "tikv_scheduler_write_flow",
-          "Bytes that clients wrote in a second, between the last two heartbeats.")) {}
+          "Bytes written by clients per second, between the last two heartbeats.")) {}
 
 void StoreReporter::Start() {
   deps_.strand->Post([this] { Register(); });
@@ -78,7 +79,7 @@ void StoreReporter::Register() {
     connected_ = status.ok();
     if (status.ok()) return Report();
     if (SaysTombstone(status)) return deps_.on_removed();
-    LOG_WARN(deps_.log, "PD does not take this store yet, trying again", {"error", status});
+    LOG_WARN(deps_.log, "cannot register this store with PD yet, trying again", {"error", status});
     Later(kRetry, &StoreReporter::Register);
   });
 }
@@ -101,7 +102,7 @@ void StoreReporter::Send(size_t regions) {
           return deps_.on_removed();
         }
         if (!reply.ok() && !stopped_) {
-          LOG_WARN(deps_.log, "a store heartbeat was not taken", {"error", reply.status()});
+          LOG_WARN(deps_.log, "store heartbeat failed", {"error", reply.status()});
         }
         Later(interval_, &StoreReporter::Report);
       });

@@ -14,13 +14,13 @@ TtlChecker::TtlChecker(engine::KvEngine* engine, const RaftStoreStats* regions, 
       background_(background),
       log_(std::move(log)),
       interval_gauge_(registry->AddGauge("tikv_ttl_checker_poll_interval",
-                                         "Milliseconds between two looks for expired values.")),
+                                         "Interval between TTL checks, in milliseconds.")),
       checked_regions_(registry->AddGauge("tikv_ttl_checker_processed_regions",
-                                          "Regions that the last look rewrote.")),
+                                          "Regions compacted by the last TTL check.")),
       actions_(registry->AddCounterFamily("tikv_ttl_checker_actions",
-                                          "Looks for expired values, by what they did.", {"type"})),
+                                          "TTL checks, by action taken.", {"type"})),
       seconds_(registry->AddHistogram("tikv_ttl_checker_compact_duration",
-                                      "Time of rewriting all data.",
+                                      "Duration of the TTL checker's compactions.",
                                       metrics::ExponentialBounds(0.00001, 2, 26))) {}
 
 void TtlChecker::SetInterval(Duration interval) {

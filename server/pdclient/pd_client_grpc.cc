@@ -50,7 +50,7 @@ Callback<absl::StatusOr<pdpb::GetRegionResponse>> TakeRegion(
     Callback<absl::StatusOr<PdRegion>> done) {
   return [done = std::move(done)](absl::StatusOr<pdpb::GetRegionResponse> reply) mutable {
     if (!reply.ok()) return std::move(done)(reply.status());
-    if (!reply->has_region()) return std::move(done)(NotFound("PD knows no such region"));
+    if (!reply->has_region()) return std::move(done)(NotFound("region not found in PD"));
     PdRegion out;
     out.region = std::move(*reply->mutable_region());
     if (reply->leader().id() != 0) out.leader = reply->leader();
@@ -106,7 +106,7 @@ void PdClientGrpc::AllocIds(uint32_t count, Callback<absl::StatusOr<std::vector<
         // The reply names the last id of the batch; an older PD ignores the count.
         const uint64_t given = std::max<uint64_t>(reply->count(), 1);
         if (given < count || reply->id() < given) {
-          return std::move(done)(Unknown("PD gave {} ids instead of {}", given, count));
+          return std::move(done)(Unknown("PD returned {} ids instead of {}", given, count));
         }
         std::vector<uint64_t> ids;
         for (uint64_t i = 0; i < count; ++i) ids.push_back(reply->id() - (count - 1) + i);
@@ -133,7 +133,8 @@ void PdClientGrpc::GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> 
           return std::move(done)(NotFound("{}", Message(reply.status())));
         }
         if (!reply.ok()) return std::move(done)(reply.status());
-        if (!reply->has_store()) return std::move(done)(NotFound("PD knows no store {}", id.value));
+        if (!reply->has_store())
+          return std::move(done)(NotFound("store {} not found in PD", id.value));
         std::move(done)(std::move(*reply->mutable_store()));
       });
 }

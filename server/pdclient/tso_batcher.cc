@@ -41,7 +41,7 @@ void TsoBatcher::Get(Callback<absl::StatusOr<Timestamp>> done) {
       done = nullptr;
     }
   }
-  if (done != nullptr) return std::move(done)(Unavailable("too many timestamp requests wait"));
+  if (done != nullptr) return std::move(done)(Unavailable("too many pending timestamp requests"));
   SendNext();
 }
 
@@ -63,7 +63,7 @@ void TsoBatcher::OnMessage(std::string_view message) {
     answered.swap(flying_);
   }
   if (!parsed.ok() || response.count() != answered.size()) {
-    for (auto& done : answered) std::move(done)(Unavailable("PD sent a wrong timestamp reply"));
+    for (auto& done : answered) std::move(done)(Unavailable("PD sent an invalid timestamp reply"));
   } else {
     // The reply carries the largest of the batch.
     const auto& last = response.timestamp();

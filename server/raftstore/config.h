@@ -1,4 +1,4 @@
-// What a store may be told about its regions; defaults as TiKV's, timing as design decision 10.
+// Settings of the raftstore.  Defaults are TiKV's, except for the faster Raft timing.
 #pragma once
 
 #include <chrono>

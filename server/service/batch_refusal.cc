@@ -46,7 +46,7 @@ const std::string& ReplyTo(int command) {
   static const auto replies = [] {
     std::array<std::string, kLast - kFirst + 1> all;
     const std::string error =
-        RegionError::ServerIsBusy("too many requests wait").proto().SerializeAsString();
+        RegionError::ServerIsBusy("too many pending requests").proto().SerializeAsString();
     std::string response;  // Each of their responses has its region error there.
     PutBytes(&response, kvrpcpb::RawGetResponse::kRegionErrorFieldNumber, error);
     for (int field = kFirst; field <= kLast; ++field) {

@@ -25,7 +25,7 @@ class DeadlockService::Stream : public rpc::TypedStreamHandler<deadlock::Deadloc
 DeadlockService::DeadlockService(Clock* clock, metrics::Registry* registry)
     : clock_(clock),
       seconds_(registry->AddHistogram("tikv_lock_manager_detect_duration",
-                                      "Time of searches for a deadlock.",
+                                      "Duration of deadlock detection.",
                                       metrics::ExponentialBounds(0.0001, 2, 20))) {}
 
 void DeadlockService::Register(rpc::Server* server, size_t max_key_bytes) {

@@ -13,14 +13,14 @@ namespace {
 
 absl::StatusOr<engine::Cf> FindCf(std::string_view name) {
   const std::optional<engine::Cf> cf = engine::CfByName(name);
-  if (!cf.has_value()) return tikv::InvalidArgument("no column family is named \"{}\"", name);
+  if (!cf.has_value()) return tikv::InvalidArgument("unknown column family \"{}\"", name);
   return *cf;
 }
 
 absl::Status RequireKv(debugpb::DB db) {
   if (db == debugpb::KV) return absl::OkStatus();
   // The raft log is no key-value store here; RaftLog reads it.
-  return tikv::InvalidArgument("only database KV can be asked for");
+  return tikv::InvalidArgument("only the KV database is supported");
 }
 
 std::string DebugPath(std::string_view name) { return fmt::format("/debugpb.Debug/{}", name); }
@@ -31,7 +31,7 @@ void RunOn(TaskRunner* runner, rpc::Responder<Response> responder, Work work) {
   auto shared = std::make_shared<rpc::Responder<Response>>(std::move(responder));
   const bool accepted =
       runner->TryPost([shared, work = std::move(work)]() mutable { shared->Finish(work()); });
-  if (!accepted) shared->Fail(ResourceExhausted("too many requests wait"));
+  if (!accepted) shared->Fail(ResourceExhausted("too many pending requests"));
 }
 
 void AddProperty(std::string name, uint64_t value, debugpb::GetRegionPropertiesResponse* out) {
@@ -49,7 +49,7 @@ bool DebugService::TakePlace(rpc::Responder<Response>* responder) {
   constexpr size_t kPlaces = 1024;
   if (waiting_.fetch_add(1) < kPlaces) return true;
   --waiting_;
-  responder->Fail(ResourceExhausted("too many requests wait"));
+  responder->Fail(ResourceExhausted("too many pending requests"));
   return false;
 }
 
@@ -209,7 +209,7 @@ absl::StatusOr<debugpb::GetResponse> DebugService::Get(const debugpb::GetRequest
   debugpb::GetResponse response;
   ASSIGN_OR_RETURN(const bool found,
                    deps_.engine->Get(cf, request.key(), response.mutable_value()));
-  if (!found) return tikv::NotFound("there is no such key in family {}", engine::CfName(cf));
+  if (!found) return tikv::NotFound("key not found in column family {}", engine::CfName(cf));
   return response;
 }
 

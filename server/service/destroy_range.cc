@@ -17,7 +17,7 @@ absl::Status Destroy(const UnsafeDestroyRangeRequest& request, const RequestGate
   const std::string& start = request.start_key();
   const std::string& end = request.end_key();
   if (start.empty() || start >= end)
-    return InvalidArgument("the range needs both bounds, in order");
+    return InvalidArgument("the range needs a start key and a greater end key");
   if (const StorageError error = gate.CheckTxnRange("UnsafeDestroyRange", start, end)) {
     return InvalidArgument("{}", error.AbortText());
   }
@@ -45,7 +45,7 @@ void RegisterDestroyRange(rpc::Server* server, const RequestGate* gate, engine::
         };
         constexpr size_t kMaxRequestBytes = 32 << 10;
         if (request.ByteSizeLong() > kMaxRequestBytes)
-          return answer("the bounds are longer than keys");
+          return answer("the start or end key is too long");
         if (!background->TryPost([=] { answer(Message(Destroy(request, *gate, engine))); })) {
           answer("gc worker is busy");
         }

@@ -181,7 +181,7 @@ void StatusService::RegisterProfiles(http::Router* router) {
         deps_.background->TryPost([shared, addresses = std::move(request.body)]() mutable {
           shared->Send(Response::Text(200, NameAddresses(addresses, FunctionName)));
         });
-    if (!accepted) shared->Send(Response::Text(503, "too much work in the background\n"));
+    if (!accepted) shared->Send(Response::Text(503, "too many background tasks\n"));
   });
   for (const char* gone : {"heap_list", "heap_activate", "heap_deactivate"}) {
     router->Handle("GET", fmt::format("/debug/pprof/{}", gone), [](Request, Responder responder) {
@@ -203,19 +203,20 @@ void StatusService::Trace(const Request& request, Responder responder) {
       if (MethodLabel(static_cast<Method>(i)) == *type) order.method = static_cast<Method>(i);
     }
     if (!order.method.has_value()) {
-      return responder.Send(Response::Text(400, "no such type of request, try raw_put\n"));
+      return responder.Send(Response::Text(400, "unknown request type, try raw_put\n"));
     }
   }
   auto shared = std::make_shared<Responder>(std::move(responder));
   const bool begun = deps_.recorder->Trace(order, [shared](std::vector<RecordedCall> calls) {
     shared->Send(Response::Json(200, ToJson(calls)));
   });
-  if (!begun) shared->Send(Response::Text(503, "too many traces are being taken\n"));
+  if (!begun) shared->Send(Response::Text(503, "too many traces in progress\n"));
 }
 
 void StatusService::Region(const Request& request, Responder responder) {
   const std::optional<uint64_t> id = ParseNumber(request.Param("id"));
-  if (!id.has_value()) return responder.Send(Response::Text(400, "a region id is a number\n"));
+  if (!id.has_value())
+    return responder.Send(Response::Text(400, "the region id must be a number\n"));
   deps_.admin->DescribeRegion(RegionId(*id), [responder = std::move(responder)](
                                                  absl::StatusOr<RegionDetails> region) mutable {
     if (!region.ok()) return responder.Send(FromStatus(region.status()));

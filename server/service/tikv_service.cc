@@ -21,13 +21,13 @@ RegionError CheckSplitKeys(const kvrpcpb::SplitRegionRequest& request) {
   constexpr int kMaxKeys = 4096;
   if (request.split_keys_size() > kMaxKeys) {
     return RegionError::FromMessage(
-        fmt::format("a split at {} keys, limit: {}", request.split_keys_size(), kMaxKeys));
+        fmt::format("too many split keys: {}, limit: {}", request.split_keys_size(), kMaxKeys));
   }
   size_t longest = request.split_key().size();
   for (const std::string& key : request.split_keys()) longest = std::max(longest, key.size());
   if (longest <= kMaxKeyBytes) return {};
   return RegionError::FromMessage(
-      fmt::format("a split key of {} bytes, limit: {}", longest, kMaxKeyBytes));
+      fmt::format("split key too long: {} bytes, limit: {}", longest, kMaxKeyBytes));
 }
 
 std::string TikvPath(std::string_view name) { return fmt::format("/tikvpb.Tikv/{}", name); }
@@ -54,7 +54,7 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
           deps_.observer->OnBusy();
           Response response;
           response.set_allocated_region_error(
-              RegionError::ServerIsBusy("too many requests wait").Release());
+              RegionError::ServerIsBusy("too many pending requests").Release());
           return responder.Reply(response);
         }
         struct Call {

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// The rows are those of the project's table of bad inputs.  Memory has ceilings; latency is printed
+// Row numbers refer to e2e/badinput/rows_test.go.  Memory has ceilings; latency is printed
 // only, because the machine is shared.
 
 const (

@@ -244,7 +244,7 @@ absl::Status RocksEngine::Open() {
   for (Cf cf : kAllCfs) {
     // Batches name families by number.
     if (Handle(cf)->GetID() != static_cast<uint32_t>(cf)) {
-      return FailedPrecondition("{} numbers column family '{}' {}, not {}", options_.dir,
+      return FailedPrecondition("{}: column family '{}' has id {}, expected {}", options_.dir,
                                 CfName(cf), Handle(cf)->GetID(), static_cast<int>(cf));
     }
   }
@@ -428,12 +428,13 @@ absl::Status RocksEngine::Reconfigure(const RocksOptions& options) {
   for (const RocksCfOptions& cf : options.cf) {
     // Assertions of RocksDB's, which would end the process.
     if (cf.level0_compaction_trigger > cf.level0_slowdown_trigger) {
-      return InvalidArgument("level 0: the compaction trigger exceeds that of slow writes");
+      return InvalidArgument("level 0: the compaction trigger exceeds the slowdown trigger");
     }
     if (cf.level0_slowdown_trigger > cf.level0_stop_trigger) {
-      return InvalidArgument("level 0: the trigger of slow writes exceeds that of none");
+      return InvalidArgument("level 0: the slowdown trigger exceeds the stop trigger");
     }
-    if (cf.write_buffer_bytes < 64 << 10) return InvalidArgument("a write buffer below 64KiB");
+    if (cf.write_buffer_bytes < 64 << 10)
+      return InvalidArgument("the write buffer must be at least 64KiB");
   }
   row_cache_.SetCapacity(options.block_cache_bytes, options.row_cache_ratio);
   rate_limiter_->SetBytesPerSecond(CompactionRate(options));

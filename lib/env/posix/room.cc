@@ -19,7 +19,7 @@ absl::Status AwaitRoom(FileSystem* fs, const std::vector<std::string>& folders, 
       if (!space.ok() || space->capacity < wanted || space->available >= wanted) break;
       if (pauses % kPausesPerTelling == 0) tell(folder, space->available);
       if (interrupted()) {
-        return Cancelled("stopped while waiting for room on the disk of {}", folder);
+        return Cancelled("stopped while waiting for free space on the disk of {}", folder);
       }
       std::this_thread::sleep_for(kPause);
     }

@@ -33,7 +33,7 @@ absl::Status ReadHistory(const engine::Reader& reader, int64_t from, int64_t to,
   int64_t current = 0;
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     std::optional<int64_t> revision = ParseHistoryKey(it->key());
-    if (!revision) return DataLoss("the metadata store's history does not parse");
+    if (!revision) return DataLoss("cannot parse the metadata store's history");
     if (*revision != current && !events.empty()) {
       if (!visit(std::move(events))) return absl::OkStatus();
       events.clear();

@@ -59,7 +59,7 @@ absl::Status DropVersions(const engine::Reader& reader, const std::string& key, 
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     std::optional<DataKeyParts> parts = ParseDataKey(it->key());
     std::optional<Record> record = DecodeRecord(it->value(), true);
-    if (!parts || !record) return DataLoss("the metadata store's data does not parse");
+    if (!parts || !record) return DataLoss("cannot parse the metadata store's data");
     if (parts->revision < revision || record->deleted()) batch->Delete(Cf::kDefault, it->key());
   }
   return it->status();
@@ -69,7 +69,7 @@ template <class Request>
 absl::StatusOr<Request> Parse(const Command& command) {
   Request request;
   if (!request.ParseFromString(command.payload)) {
-    return DataLoss("a metadata command of type {} does not parse", static_cast<int>(command.type));
+    return DataLoss("cannot parse a metadata command of type {}", static_cast<int>(command.type));
   }
   return request;
 }
@@ -91,7 +91,7 @@ absl::Status StateMachine::Load() {
   std::string conf;
   ASSIGN_OR_RETURN(bool found, engine_->Get(Cf::kDefault, StateKey(kConfState), &conf));
   if (found && !conf_state_.ParseFromString(conf)) {
-    return DataLoss("the metadata store's configuration does not parse");
+    return DataLoss("cannot parse the metadata store's configuration");
   }
   return LoadTables();
 }
@@ -101,7 +101,7 @@ absl::Status StateMachine::LoadTables() {
   RETURN_IF_ERROR(ForEach(*engine_, std::string(1, kMemberPrefix), [&](auto key, auto value) {
     etcdserverpb::Member member;
     if (!member.ParseFromArray(value.data(), static_cast<int>(value.size()))) {
-      return DataLoss("the record of member {:x} does not parse", id_of(key));
+      return DataLoss("cannot parse the record of member {:x}", id_of(key));
     }
     members_[id_of(key)] = std::move(member);
     return absl::OkStatus();
@@ -357,7 +357,7 @@ absl::StatusOr<bool> StateMachine::CompactSome(size_t max_entries) {
   int64_t reached = target;
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     std::optional<int64_t> revision = ParseHistoryKey(it->key());
-    if (!revision) return DataLoss("the metadata store's history does not parse");
+    if (!revision) return DataLoss("cannot parse the metadata store's history");
     // Whole revisions only: the mark below stands for all entries of one.
     if (seen++ >= max_entries && *revision > reached) break;
     reached = *revision;
@@ -388,7 +388,7 @@ absl::StatusOr<std::map<int64_t, int64_t>> ReadLeases(const engine::Reader& read
   std::map<int64_t, int64_t> leases;
   RETURN_IF_ERROR(ForEach(reader, std::string(1, kLeasePrefix), [&](auto key, auto value) {
     std::optional<uint64_t> ttl = GetVarint(&value);
-    if (!ttl || key.size() != 8) return DataLoss("the record of a lease does not parse");
+    if (!ttl || key.size() != 8) return DataLoss("cannot parse a lease record");
     leases[static_cast<int64_t>(GetBig64(key))] = static_cast<int64_t>(*ttl);
     return absl::OkStatus();
   }));

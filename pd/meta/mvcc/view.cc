@@ -11,7 +11,7 @@ using engine::Cf;
 // Old versions are skipped one by one this often before a seek is cheaper.
 constexpr int kStepsBeforeSeek = 6;
 
-absl::Status Corrupt() { return DataLoss("the metadata store holds a record that does not parse"); }
+absl::Status Corrupt() { return DataLoss("cannot parse a record in the metadata store"); }
 
 // Past every version of the key whose versions begin with `prefix`.
 std::string PastVersions(std::string_view prefix) {

@@ -21,7 +21,7 @@ std::string EncodeFrame(const Frame& frame) {
 }
 
 absl::StatusOr<Frame> DecodeFrame(std::string_view bytes) {
-  const absl::Status bad = InvalidArgument("a frame from another member does not parse");
+  const absl::Status bad = InvalidArgument("cannot parse a frame from another member");
   if (bytes.empty()) return bad;
   Frame frame;
   frame.type = static_cast<FrameType>(bytes[0]);

@@ -33,7 +33,7 @@ absl::Status LogStorage::Entries(uint64_t low, uint64_t high, uint64_t max_bytes
         parsed = parsed &&
                  out->emplace_back().ParseFromArray(data.data(), static_cast<int>(data.size()));
       }));
-  return parsed ? absl::OkStatus() : DataLoss("an entry of the metadata log does not parse");
+  return parsed ? absl::OkStatus() : DataLoss("cannot parse an entry of the metadata log");
 }
 
 absl::StatusOr<uint64_t> LogStorage::Term(uint64_t index) {

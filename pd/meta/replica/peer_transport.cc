@@ -152,8 +152,9 @@ absl::StatusOr<uint64_t> Admit(const rpc::CallContext& context, const PeerTransp
                                PeerTransport::Shared* shared) {
   const uint64_t cluster = FromHexId(context.Find(kClusterKey));
   if (cluster != options.cluster_id) {
-    return FailedPrecondition("cluster id mismatch: this member is of {:x}, the caller of {:x}",
-                              options.cluster_id, cluster);
+    return FailedPrecondition(
+        "cluster id mismatch: this member belongs to {:x}, the caller to {:x}", options.cluster_id,
+        cluster);
   }
   if (const uint64_t to = FromHexId(context.Find(kToKey)); to != options.member_id) {
     return FailedPrecondition("this is member {:x}, not {:x}", options.member_id, to);

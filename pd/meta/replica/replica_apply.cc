@@ -20,7 +20,7 @@ absl::StatusOr<MembershipEntry> DecodeMembership(std::string_view bytes) {
   MembershipEntry entry;
   if (bytes.size() < 9 ||
       !entry.member.ParseFromArray(bytes.data() + 9, static_cast<int>(bytes.size()) - 9)) {
-    return DataLoss("a membership change does not parse");
+    return DataLoss("cannot parse a membership change");
   }
   entry.request_id = GetBig64(bytes);
   entry.op = static_cast<MembershipOp>(bytes[8]);
@@ -88,7 +88,7 @@ void Replica::OnCommandApplied(const Command& command, Applied applied) {
 absl::Status Replica::ApplyMembershipEntry(const eraftpb::Entry& entry) {
   eraftpb::ConfChange change;
   if (!change.ParseFromString(entry.data())) {
-    return DataLoss("a membership change in the log does not parse");
+    return DataLoss("cannot parse a membership change in the log");
   }
   ASSIGN_OR_RETURN(MembershipEntry decoded, DecodeMembership(change.context()));
   ASSIGN_OR_RETURN(eraftpb::ConfState conf, node_->ApplyConfChange(change));

@@ -76,7 +76,8 @@ void Replica::Submit(CommandType type, const google::protobuf::MessageLite& requ
 
 // A change that is answered too late costs as much as any, and makes others late.
 absl::Status Replica::CheckInTime(Duration time_left) const {
-  if (time_left <= Duration::zero()) return absl::DeadlineExceededError("nobody waits for it");
+  if (time_left <= Duration::zero())
+    return absl::DeadlineExceededError("the request's deadline has already passed");
   const bool in_vain = waiters_.size() >= kAlwaysBegun && time_left < last_change_took_ * 3 / 2;
   return in_vain ? ErrTooManyRequests() : absl::OkStatus();
 }
@@ -355,7 +356,7 @@ void Replica::Resign(Callback<absl::Status> done) {
     if (failed_ || !node_->IsLeader()) return std::move(done)(ErrPdNotLeader());
     const uint64_t to = BestTransferee();
     if (to == 0) {
-      return std::move(done)(FailedPrecondition("no other member can take the leadership over"));
+      return std::move(done)(FailedPrecondition("no other member can take over the leadership"));
     }
     BeginTransfer(to, std::move(done));
   });

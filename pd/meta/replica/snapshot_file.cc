@@ -137,12 +137,12 @@ absl::StatusOr<InstalledSnapshot> FinishInstallation(FileSystem* fs, engine::KvE
   std::string value;
   ASSIGN_OR_RETURN(bool cut_short, engine->Get(Cf::kRaft, kInstalling, &value));
   if (cut_short) {
-    if (value.size() < 16) return DataLoss("the mark of a snapshot's installation is damaged");
+    if (value.size() < 16) return DataLoss("the marker of a snapshot being installed is damaged");
     RETURN_IF_ERROR(FillAndMark(fs, engine, value.substr(16), value.substr(0, 16)));
   }
   ASSIGN_OR_RETURN(bool found, engine->Get(Cf::kRaft, kInstalled, &value));
   if (!found) return InstalledSnapshot{};
-  if (value.size() != 16) return DataLoss("the mark of an installed snapshot is damaged");
+  if (value.size() != 16) return DataLoss("the marker of an installed snapshot is damaged");
   return InstalledSnapshot{GetBig64(value), GetBig64(std::string_view(value).substr(8))};
 }
 

@@ -50,7 +50,7 @@ class Writing : public std::enable_shared_from_this<Writing> {
 
   absl::Status Open(const std::string& message) {
     if (!message_.ParseFromString(message)) {
-      return InvalidArgument("the head of a snapshot does not parse");
+      return InvalidArgument("cannot parse the snapshot header");
     }
     RETURN_IF_ERROR(fs_->CreateDirs(dir_));
     // Never the file of one before, sent again because its answer was lost: that one may be being

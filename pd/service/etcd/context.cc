@@ -13,7 +13,7 @@ absl::StatusOr<std::string> MessageToJson(const google::protobuf::Message& messa
   options.preserve_proto_field_names = true;
   std::string json;
   auto status = google::protobuf::util::MessageToJsonString(message, &json, options);
-  if (!status.ok()) return Internal("the answer cannot be shown as JSON");
+  if (!status.ok()) return Internal("cannot encode the response as JSON");
   return json;
 }
 
@@ -22,7 +22,7 @@ absl::Status JsonToMessage(const std::string& json, google::protobuf::Message* m
   options.ignore_unknown_fields = true;
   auto status =
       google::protobuf::util::JsonStringToMessage(json.empty() ? "{}" : json, message, options);
-  if (!status.ok()) return InvalidArgument("the body is not the JSON of this request");
+  if (!status.ok()) return InvalidArgument("the body is not valid JSON for this request");
   return absl::OkStatus();
 }
 

@@ -160,13 +160,15 @@ void RegisterMaintenance(EtcdContext* context, rpc::Server& server, http::Router
   Serve<DowngradeRequest, DowngradeResponse>(
       server, router, "/etcdserverpb.Maintenance/Downgrade", {},
       [](const DowngradeRequest&, Reply<DowngradeResponse> reply) {
-        std::move(reply)(Unimplemented("this store has no older format to go back to"));
+        std::move(reply)(
+            Unimplemented("downgrade is not supported: there is no older storage format"));
       });
   server.RegisterStream(
       "/etcdserverpb.Maintenance/Snapshot",
       [](rpc::ServerStream stream, const rpc::CallContext&) -> std::unique_ptr<rpc::StreamHandler> {
         stream.Finish(
-            Unimplemented("this store is not a bbolt file; add a member to have a copy of it"));
+            Unimplemented("snapshots are not supported: the metadata is not a bbolt file; add a "
+                          "member to get another copy"));
         return nullptr;
       });
 }

@@ -61,7 +61,7 @@ absl::StatusOr<std::optional<std::string>> Forwarder::Target(
   for (const meta::Member& m : meta_->Members()) {
     if (Has(m, *host)) return std::optional<std::string>(std::string(WithoutSlash(*host)));
   }
-  return Unavailable("forwarded host {} is no member of this cluster", host->substr(0, 128));
+  return Unavailable("forwarded host {} is not a member of this cluster", host->substr(0, 128));
 }
 
 std::optional<std::string> Forwarder::LeaderForReads(const rpc::CallContext& context) const {

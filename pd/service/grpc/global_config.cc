@@ -104,7 +104,7 @@ class GlobalConfigWatch : public rpc::StreamHandler {
   static void Send(const rpc::ServerStream& stream, uint64_t id, const meta::WatchBatch& batch) {
     constexpr size_t kMaxPendingBytes = 64 << 20;
     if (stream.pending_bytes() > kMaxPendingBytes) {
-      return stream.Finish(ResourceExhausted("the watcher does not keep up"));
+      return stream.Finish(ResourceExhausted("the watcher is too slow"));
     }
     pdpb::WatchGlobalConfigResponse r;
     r.mutable_header()->set_cluster_id(id);

@@ -119,7 +119,7 @@ class KeyspaceWatch : public rpc::StreamHandler {
                    std::vector<Keyspace> keyspaces) {
     constexpr size_t kMaxPendingBytes = 4 << 20;
     if (stream.pending_bytes() > kMaxPendingBytes) {
-      return stream.Finish(ResourceExhausted("the watcher does not keep up"));
+      return stream.Finish(ResourceExhausted("the watcher is too slow"));
     }
     keyspacepb::WatchKeyspacesResponse reply;
     reply.mutable_header()->set_cluster_id(cluster_id);

@@ -73,7 +73,7 @@ class MetaStorageWatch : public rpc::StreamHandler {
     // Whoever does not read is cut off and watches again from where it was.
     constexpr size_t kMaxPendingBytes = 64 << 20;
     if (stream.pending_bytes() > kMaxPendingBytes) {
-      return stream.Finish(ResourceExhausted("the watcher does not keep up"));
+      return stream.Finish(ResourceExhausted("the watcher is too slow"));
     }
     stream.SendFramed(rpc::SerializeFramed(r));
     if (batch.compact_revision != 0) stream.Finish(absl::OkStatus());

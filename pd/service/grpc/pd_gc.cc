@@ -12,7 +12,7 @@ namespace {
 
 absl::Status CheckSafePointV1(const Config& config) {
   if (!config.blocks_safe_point_v1()) return absl::OkStatus();
-  return InvalidArgument("this way of updating safe points is off: pd-server.block-safe-point-v1");
+  return InvalidArgument("this safe point API is disabled by pd-server.block-safe-point-v1");
 }
 
 }  // namespace

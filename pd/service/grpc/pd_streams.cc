@@ -143,7 +143,7 @@ class QueryStream : public rpc::StreamHandler {
     constexpr int kMaxQueries = 100'000;
     const int asked = request_.keys_size() + request_.prev_keys_size() + request_.ids_size();
     if (asked <= kMaxQueries) return absl::OkStatus();
-    return InvalidArgument("{} regions asked for in one message; at most {} are answered", asked,
+    return InvalidArgument("{} regions requested in one message; the limit is {}", asked,
                            kMaxQueries);
   }
 

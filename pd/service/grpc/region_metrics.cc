@@ -7,26 +7,24 @@ std::vector<double> Bounds() { return metrics::ExponentialBounds(0.0005, 2, 13);
 
 RegionMetrics::Queries QueriesBy(metrics::Registry* registry, std::string_view count_type,
                                  std::string_view seconds_type) {
-  return {
-      registry->AddCounterFamily("pd_core_query_region_count", "Regions asked for.", {"type"})
-          .With({count_type}),
-      registry
-          ->AddHistogramFamily("pd_core_query_region_duration_seconds",
-                               "Time of looking up the regions of a message.", {"type"}, Bounds())
-          .With({seconds_type})};
+  return {registry->AddCounterFamily("pd_core_query_region_count", "Regions queried.", {"type"})
+              .With({count_type}),
+          registry
+              ->AddHistogramFamily("pd_core_query_region_duration_seconds",
+                                   "Time to look up the regions of a QueryRegion message.",
+                                   {"type"}, Bounds())
+              .With({seconds_type})};
 }
 
 }  // namespace
 
 RegionMetrics::RegionMetrics(metrics::Registry* registry)
     : query_seconds(registry->AddHistogram("pd_server_query_region_duration_seconds",
-                                           "Time of answering a message of QueryRegion.",
-                                           Bounds())),
+                                           "Time to answer a QueryRegion message.", Bounds())),
       by_key(QueriesBy(registry, "keys", "by-keys")),
       by_prev_key(QueriesBy(registry, "prev-keys", "by-prev-keys")),
       by_id(QueriesBy(registry, "ids", "by-ids")),
-      calls_(registry->AddCounterFamily("pd_server_region_request_cnt",
-                                        "Calls that ask for regions.",
+      calls_(registry->AddCounterFamily("pd_server_region_request_cnt", "Region lookup requests.",
                                         {"request", "caller_id", "caller_component", "event"})) {}
 
 }  // namespace tikv::pd

@@ -100,7 +100,7 @@ void CollectEvenFlow(const std::map<uint64_t, Flow>& flows, size_t stores, metri
 
 void CollectHotPeers(uint64_t store, const char* type, double peers, metrics::Samples* out) {
   const auto gauge = [&](const char* name, double value) {
-    out->AddGauge("pd_hotcache_status", "Peers of hot regions, and what makes them hot.",
+    out->AddGauge("pd_hotcache_status", "Hot peers and their load.",
                   {{"name", name}, {"store", fmt::format("store-{}", store)}, {"type", type}},
                   value);
   };
@@ -151,7 +151,7 @@ void CollectFlow(const ClusterState& s, metrics::Samples* out) {
 void CollectConfig(const ClusterState& s, metrics::Samples* out) {
   const ScheduleConfig& c = s.config.schedule();
   auto status = [&](const char* type, double value) {
-    out->AddGauge("pd_config_status", "The configuration in numbers.", {{"type", type}}, value);
+    out->AddGauge("pd_config_status", "Numeric configuration values.", {{"type", type}}, value);
   };
   status("max-replicas", static_cast<double>(s.config.replication().max_replicas));
   status("placement-rules-enabled", 1);
@@ -173,14 +173,14 @@ void CollectConfig(const ClusterState& s, metrics::Samples* out) {
   }
   out->AddGauge("pd_scheduling_allowance_status", "Whether PD may schedule.",
                 {{"kind", "halt-scheduling"}}, c.halted);
-  out->AddGauge("pd_cluster_metadata", "Who this is.",
+  out->AddGauge("pd_cluster_metadata", "Cluster identity.",
                 {{"type", "cluster" + std::to_string(s.meta.id())}}, 1);
   for (const auto& [id, store] : s.stores.all()) {
     if (store.removed()) continue;
     const StoreLimit limit = c.LimitOf(store.id());
     for (const auto& [type, rate] :
          {std::pair("add-peer", limit.add_peer), std::pair("remove-peer", limit.remove_peer)}) {
-      out->AddGauge("pd_cluster_store_limit", "Peers per minute.",
+      out->AddGauge("pd_cluster_store_limit", "Store limits, in peers per minute.",
                     {{"store", std::to_string(id)}, {"type", type}}, rate);
     }
     for (const std::string& label : s.config.replication().location_labels) {
@@ -213,7 +213,7 @@ void CollectIsolation(const ClusterState& s, metrics::Samples* out) {
     ++counts["none"];
   });
   for (const auto& [type, n] : counts) {
-    out->AddGauge("pd_regions_label_level", "Regions by how their replicas are spread.",
+    out->AddGauge("pd_regions_label_level", "Regions, by the isolation level of their replicas.",
                   {{"type", type}}, n);
   }
 }
@@ -225,7 +225,7 @@ void CollectRemovals(const ClusterState& s, metrics::Samples* out) {
     const Progress p = history.Now();
     const std::string number = std::to_string(id);
     auto gauge = [&](const char* name, double value) {
-      out->AddGauge(name, "How far a store that is being removed has been emptied.",
+      out->AddGauge(name, "Progress of moving data off a store that is being removed.",
                     {{"address", store->meta.address()}, {"store", number}, {"action", "removing"}},
                     value);
     };
@@ -260,8 +260,7 @@ void CollectRegions(const ClusterState& s, metrics::Samples* out) {
     leaders += r->leader.id() != 0;
   });
   auto status = [&](const char* type, double value) {
-    out->AddGauge("pd_regions_status", "Regions by what is wrong with them.", {{"type", type}},
-                  value);
+    out->AddGauge("pd_regions_status", "Regions, by health status.", {{"type", type}}, value);
   };
   status("miss-peer-region-count", miss);
   status("extra-peer-region-count", extra);
@@ -285,7 +284,7 @@ void CollectSchedulers(const ClusterState& s, const ClusterView& v, metrics::Sam
     if (e.scheduler->type() != "evict-slow-store") continue;
     for (StoreId store : e.scheduler->Stores()) {
       out->AddGauge("pd_scheduler_evicted_slow_store_status",
-                    "Stores that lead nothing because their disk is slow.",
+                    "Stores whose leaders were evicted because their disk is slow.",
                     {{"store", std::to_string(store.value)}, {"slow_type", "disk"}}, 1);
     }
   }
@@ -297,7 +296,7 @@ void CollectInfluence(const ClusterState& s, metrics::Samples* out) {
   for (const auto& [id, store] : s.stores.all()) {
     const Influence& under_way = s.operators.Of(store.id());
     const auto gauge = [&, id = id](const char* scheduler, const char* type, int64_t value) {
-      out->AddGauge("pd_scheduler_op_influence", "What operators under way will change.",
+      out->AddGauge("pd_scheduler_op_influence", "Expected effect of running operators.",
                     {{"scheduler", scheduler}, {"store", std::to_string(id)}, {"type", type}},
                     static_cast<double>(value));
     };
@@ -330,7 +329,7 @@ void CollectLeader(Cluster* cluster, metrics::Samples* out) {
     std::map<std::string, double> operators;
     for (const auto& [id, op] : s.operators.running()) ++operators[op.desc];
     for (const auto& [type, n] : operators) {
-      out->AddGauge("pd_schedule_operators_running", "Operators under way.", {{"type", type}}, n);
+      out->AddGauge("pd_schedule_operators_running", "Running operators.", {{"type", type}}, n);
     }
     CollectSchedulers(s, v, out);
     CollectInfluence(s, out);
@@ -342,7 +341,7 @@ void CollectLeader(Cluster* cluster, metrics::Samples* out) {
 void RegisterMetrics(Cluster* cluster, metrics::Registry* registry) {
   registry->AddCollector([cluster](metrics::Samples* out) {
     const bool leads = cluster->serving();
-    out->AddGauge("etcd_server_is_leader", "Whether this member leads.", {}, leads ? 1 : 0);
+    out->AddGauge("etcd_server_is_leader", "Whether this member is the leader.", {}, leads ? 1 : 0);
     out->AddGauge("service_member_role", "1: leader, 0: follower.", {{"service", "PD"}},
                   leads ? 1 : 0);
     out->AddGauge("pd_cluster_id", "The cluster's id.", {{"type", "cluster"}},

@@ -28,7 +28,7 @@ class Services : public HttpServices {
     if (context.registry == nullptr) return;
     RegisterMetrics(context.cluster, context.registry);
     metrics::Family<metrics::Histogram>& seconds = context.registry->AddHistogramFamily(
-        "pd_service_audit_handling_seconds", "Time of requests to the REST API.",
+        "pd_service_audit_handling_seconds", "Duration of REST API requests.",
         {"service", "method"}, {0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10});
     router->Observe(
         context.cluster->host().clock,

@@ -48,7 +48,7 @@ absl::Status Put(const std::string& key, const Json& value, Json* config) {
   const bool fits = it->is_number()   ? value.is_number() && value.get<double>() >= 0
                     : it->is_string() ? value.is_string() || value.is_boolean()
                                       : value.is_object();
-  if (!fits) return InvalidArgument("config item {}: a value of another type", key);
+  if (!fits) return InvalidArgument("config item {}: wrong value type", key);
   if (it->is_object()) {
     for (const auto& [name, inner] : value.items()) {
       RETURN_IF_ERROR(Put(std::string(kSection) + name, inner, config));

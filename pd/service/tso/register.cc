@@ -68,13 +68,13 @@ class Service : public TsoService {
   Service(const Host* host, rpc::ChannelPool* channels, metrics::Registry* registry)
       : host_(host), forwarder_(host->meta, channels) {
     metrics_.duration = &registry->AddHistogram("pd_server_handle_tso_duration_seconds",
-                                                "How long a request for timestamps took.",
+                                                "Duration of timestamp requests.",
                                                 metrics::ExponentialBounds(0.0005, 2, 13));
-    metrics_.batch = &registry->AddHistogram("pd_server_handle_tso_batch_size",
-                                             "How many timestamps a request asked for.",
-                                             metrics::ExponentialBounds(1, 2, 13));
+    metrics_.batch =
+        &registry->AddHistogram("pd_server_handle_tso_batch_size", "Timestamps per request.",
+                                metrics::ExponentialBounds(1, 2, 13));
     metrics_.forwarded = &registry->AddCounter("pd_server_tso_forward_stream_total",
-                                               "Streams that were passed on to another member.");
+                                               "Timestamp streams forwarded to another member.");
   }
 
   std::unique_ptr<rpc::StreamHandler> Open(rpc::ServerStream stream,

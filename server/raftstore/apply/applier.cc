@@ -35,7 +35,8 @@ absl::StatusOr<ApplyOutcome> Applier::Apply(const eraftpb::Entry& entry,
   const auto decide = [&]() -> absl::StatusOr<ApplyOutcome> {
     if (entry.entry_type() != eraftpb::EntryType::EntryNormal) {
       eraftpb::ConfChangeV2 change;
-      if (!change.ParseFromString(entry.data())) return InvalidArgument("it does not parse");
+      if (!change.ParseFromString(entry.data()))
+        return InvalidArgument("cannot parse the conf change");
       return ApplyAdmin(change.context(), batch);
     }
     ASSIGN_OR_RETURN(const EntryKind kind, KindOfEntry(entry.data()));
@@ -85,7 +86,7 @@ absl::StatusOr<ApplyOutcome> Applier::ApplyAdmin(std::string_view data, engine::
     case raft_cmdpb::AdminCmdType::CompactLog:
       return ApplyCompactLog(request.compact_log());
     default:
-      return DataLoss("admin command {} is not known here", static_cast<int>(request.cmd_type()));
+      return DataLoss("unknown admin command {}", static_cast<int>(request.cmd_type()));
   }
 }
 

@@ -29,7 +29,7 @@ std::string WriteEntryHead(uint64_t version) {
 }
 
 absl::StatusOr<WriteEntry> DecodeWriteEntry(std::string_view data) {
-  if (data.empty() || data.front() != kWriteTag) return InvalidArgument("no write entry");
+  if (data.empty() || data.front() != kWriteTag) return InvalidArgument("not a write entry");
   data.remove_prefix(1);
   const auto version = GetVarint(&data);
   if (!version.has_value()) return InvalidArgument("write entry without version");
@@ -47,13 +47,13 @@ std::string EncodeAdminEntry(uint64_t version, uint64_t conf_ver,
 
 absl::StatusOr<AdminEntry> DecodeAdminEntry(std::string_view data,
                                             raft_cmdpb::AdminRequest* request) {
-  if (data.empty() || data.front() != kAdminTag) return InvalidArgument("no admin entry");
+  if (data.empty() || data.front() != kAdminTag) return InvalidArgument("not an admin entry");
   data.remove_prefix(1);
   const auto version = GetVarint(&data);
   const auto conf_ver = version.has_value() ? GetVarint(&data) : std::nullopt;
   if (!conf_ver.has_value()) return InvalidArgument("admin entry without epoch");
   if (!request->ParseFromArray(data.data(), static_cast<int>(data.size()))) {
-    return InvalidArgument("admin entry does not parse");
+    return InvalidArgument("cannot parse the admin entry");
   }
   return AdminEntry{*version, *conf_ver};
 }

@@ -137,14 +137,15 @@ absl::StatusOr<metapb::Region> ChangePeers(const metapb::Region& region,
   std::set<uint64_t> stores;
   for (const ChangePeerRequest& change : changes) {
     if (change.peer().id() == 0 || !stores.insert(change.peer().store_id()).second) {
-      return InvalidArgument("two changes of store {}, or a peer without id",
+      return InvalidArgument("store {} is changed twice, or a peer has no id",
                              change.peer().store_id());
     }
     RETURN_IF_ERROR(ApplyOne(&next, change, joint));
   }
   // Raft would enter a joint state that the region does not show, and that nobody would leave.
   if (joint && !InJointState(next)) {
-    return InvalidArgument("several changes of region {}, none of a voter", region.id());
+    return InvalidArgument("a joint change of region {} must change at least one voter",
+                           region.id());
   }
   if (std::none_of(next.peers().begin(), next.peers().end(), IsVoter)) {
     return InvalidArgument("region {} would be left without voters", region.id());
@@ -207,14 +208,16 @@ absl::StatusOr<std::vector<metapb::Region>> SplitRegions(
   for (const raft_cmdpb::SplitRequest& part : request.requests()) {
     const bool inside = part.split_key() > start &&
                         (region.end_key().empty() || part.split_key() < region.end_key());
-    if (!inside) return InvalidArgument("split key {} does not fit", Hex(part.split_key()));
+    if (!inside)
+      return InvalidArgument("split key {} is out of order or outside the region",
+                             Hex(part.split_key()));
     if (part.new_region_id() == 0 || part.new_peer_ids_size() != region.peers_size()) {
       return InvalidArgument("split of region {} lacks ids", region.id());
     }
     const std::set<uint64_t> ids(part.new_peer_ids().begin(), part.new_peer_ids().end());
     if (ids.size() != static_cast<size_t>(region.peers_size()) || ids.contains(0) ||
         !regions.insert(part.new_region_id()).second) {
-      return InvalidArgument("split of region {} has an id twice", region.id());
+      return InvalidArgument("split of region {} has a duplicate id", region.id());
     }
     metapb::Region child = region;
     child.set_id(part.new_region_id());

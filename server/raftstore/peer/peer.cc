@@ -75,7 +75,7 @@ ReplicaState Peer::State() const {
 
 RegionError Peer::EpochNotMatch(uint64_t known_version) const {
   return RegionError::EpochNotMatch(
-      fmt::format("region {} has version {}, the request {}", region().id(),
+      fmt::format("region {} has version {}, but the request has {}", region().id(),
                   region().region_epoch().version(), known_version),
       context_.neighbours->Around(region(), known_version));
 }

@@ -57,7 +57,7 @@ RegionError Peer::CheckDisks(const RequestHeader& header, const WriteCommand& co
     if ((here ? disks.own() : disks.Of(peer.store_id())) > allowed) full.push_back(peer.store_id());
   }
   if (disks.own() <= allowed && static_cast<int>(full.size()) * 2 < voters) return {};
-  return RegionError::DiskFull(full, "writes are refused until there is room again");
+  return RegionError::DiskFull(full, "writes are rejected until disk space is freed");
 }
 
 void Peer::Write(const RequestHeader& header, WriteCommand command, Callback<WriteResult> done) {

@@ -96,7 +96,7 @@ SnapshotBuilder::~SnapshotBuilder() = default;
 
 absl::Status SnapshotBuilder::Add(std::string_view chunk) {
   if (complete_) return InvalidArgument("snapshot chunk after the last one");
-  if (chunk.size() < kHeadBytes) return InvalidArgument("snapshot chunk is cut off");
+  if (chunk.size() < kHeadBytes) return InvalidArgument("snapshot chunk is truncated");
   if (GetLittle64(chunk) != XXH3_64bits(chunk.data() + 8, chunk.size() - 8)) {
     return InvalidArgument("snapshot chunk {} has a wrong checksum", chunks_);
   }
@@ -104,7 +104,8 @@ absl::Status SnapshotBuilder::Add(std::string_view chunk) {
   chunk.remove_prefix(kHeadBytes);
   if (family == kLastFamily) return AddLast(chunk);
   if (family > static_cast<uint8_t>(engine::Cf::kWrite) || family < family_) {
-    return InvalidArgument("snapshot chunk of family {} after {}", family, family_);
+    return InvalidArgument("unexpected snapshot chunk of column family {} after {}", family,
+                           family_);
   }
   ++chunks_;
   return AddPairs(static_cast<engine::Cf>(family), chunk);
@@ -121,7 +122,8 @@ absl::Status SnapshotBuilder::AddPairs(engine::Cf cf, std::string_view pairs) {
 }
 
 absl::Status SnapshotBuilder::AddPair(engine::Cf cf, std::string_view key, std::string_view value) {
-  if (key < lower_ || key >= upper_) return InvalidArgument("snapshot key {} outside", Hex(key));
+  if (key < lower_ || key >= upper_)
+    return InvalidArgument("snapshot key {} is outside the region", Hex(key));
   if (static_cast<int>(cf) == family_ && key <= last_key_) {
     return InvalidArgument("snapshot key {} is not in order", Hex(key));
   }
@@ -158,8 +160,8 @@ absl::Status SnapshotBuilder::AddLast(std::string_view counts) {
   const auto keys = GetVarint(&counts);
   const auto chunks = keys.has_value() ? GetVarint(&counts) : std::nullopt;
   if (!chunks.has_value() || !counts.empty() || *keys != keys_ || *chunks != chunks_) {
-    return InvalidArgument("snapshot has {} keys in {} chunks, which its end contradicts", keys_,
-                           chunks_);
+    return InvalidArgument("snapshot has {} keys in {} chunks, which does not match its trailer",
+                           keys_, chunks_);
   }
   RETURN_IF_ERROR(CloseFile());
   complete_ = true;

@@ -67,7 +67,8 @@ void RaftStore::DeleteData(std::string start, std::string end) {
     Enter([this, start, end, status] {
       // Room may come back.  The range stays blocked meanwhile, so that nothing new is there then.
       if (absl::IsResourceExhausted(status)) {
-        LOG_WARN(options_.logger, "no room to delete the data of a removed region: trying again",
+        LOG_WARN(options_.logger,
+                 "not enough disk space to delete the data of a removed region, trying again",
                  {"error", Message(status)});
         raft_->PostAfter(kCleanPause, [this, start, end] { DeleteData(start, end); });
         return;
@@ -126,7 +127,7 @@ RegionReporter::Output RaftStore::ReporterOutput() {
   output.send_split = [this](const std::vector<metapb::Region>& regions) {
     options_.pd->ReportBatchSplit(regions, [this](const absl::Status& status) {
       if (!status.ok()) {
-        LOG_WARN(options_.logger, "PD did not hear of a split", {"error", Message(status)});
+        LOG_WARN(options_.logger, "cannot report a split to PD", {"error", Message(status)});
       }
       Enter([this, status] { reporter_.OnSplitAnswered(status); });
     });

@@ -172,7 +172,7 @@ TEST(Recovery, AnEngineThatWentBackIsRefused) {
   engine::WriteBatch batch;
   batch.Delete(engine::Cf::kRaft, kMilestoneKey);
   ASSERT_TRUE(c.at(1).engine().Write(&batch).ok());
-  EXPECT_THAT(std::string(StartAgain(&c).message()), testing::HasSubstr("lost what was durable"));
+  EXPECT_THAT(std::string(StartAgain(&c).message()), testing::HasSubstr("lost synced data"));
 }
 
 TEST(Recovery, ARegionOlderThanItsLogIsRefused) {
@@ -182,7 +182,7 @@ TEST(Recovery, ARegionOlderThanItsLogIsRefused) {
   const uint64_t last = c.at(1).log().LastIndex(1);
   batch.CompactTo(1, last + 10, *c.at(1).log().Term(1, last));
   ASSERT_TRUE(c.at(1).log().Append(&batch, true).ok());
-  EXPECT_THAT(std::string(StartAgain(&c).message()), testing::HasSubstr("lost what was durable"));
+  EXPECT_THAT(std::string(StartAgain(&c).message()), testing::HasSubstr("lost synced data"));
 }
 
 }  // namespace

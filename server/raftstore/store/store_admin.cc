@@ -75,7 +75,8 @@ void Store::OnSplitIds(uint64_t token, const absl::StatusOr<std::vector<pdpb::Sp
   splits_.erase(it);
   if (!ids.ok()) {
     return std::move(split.done)(
-        {RegionError::FromMessage(fmt::format("no ids for a split: {}", Message(ids.status()))),
+        {RegionError::FromMessage(
+             fmt::format("cannot allocate ids for a split: {}", Message(ids.status()))),
          {}});
   }
   ProposeSplit(split.header, std::move(split.keys), *ids, std::move(split.done));

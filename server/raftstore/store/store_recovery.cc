@@ -49,8 +49,8 @@ absl::Status Store::CheckMilestones() {
   const uint64_t known = number(context_.log->Get(kNoGroup, kMilestoneRecord).value_or(""));
   if (milestones_ >= known) return absl::OkStatus();
   return DataLoss(
-      "the engine has lost what was durable, milestones {} to {}: its disk is damaged, and another "
-      "store has to take the place of this one",
+      "the engine has lost synced data (sync sequence numbers {} to {}): the disk is damaged, and "
+      "this store must be replaced",
       milestones_ + 1, known);
 }
 
@@ -122,8 +122,8 @@ absl::StatusOr<ApplyState> Store::MendLog(const metapb::Region& region) {
   }
   if (context_.log->TruncatedIndex(region.id()) > apply->applied) {
     return DataLoss(
-        "region {} has applied {}, and the raft log begins after {}: the engine has "
-        "lost what was durable",
+        "region {} has applied index {}, but the raft log begins after {}: the engine has lost "
+        "synced data",
         region.id(), apply->applied, context_.log->TruncatedIndex(region.id()));
   }
   const auto truncated_term = context_.log->Term(region.id(), apply->truncated_index);
@@ -133,8 +133,8 @@ absl::StatusOr<ApplyState> Store::MendLog(const metapb::Region& region) {
   PROBE("store: starts with a log older than its region");
   // Only what comes with a snapshot, or is the very beginning, is in the engine before the log.
   if (apply->applied != apply->truncated_index) {
-    return DataLoss("the raft log of region {} ends at {}, before what is applied, {}", region.id(),
-                    context_.log->LastIndex(region.id()), apply->applied);
+    return DataLoss("the raft log of region {} ends at {}, before the applied index {}",
+                    region.id(), context_.log->LastIndex(region.id()), apply->applied);
   }
   ResetLog(RegionId(region.id()), PeerId(self->id()), context_.log->GetHardState(region.id()),
            *apply);

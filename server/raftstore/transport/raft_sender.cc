@@ -111,11 +111,11 @@ RaftSender::RaftSender(rpc::StreamClient* streams, StoreAddresses* addresses, Ex
       log_(std::move(log)),
       on_unreachable_(std::move(on_unreachable)),
       resolve_seconds_(registry->AddHistogram("tikv_server_address_resolve_duration_secs",
-                                              "Time of asking PD for a store's address.",
+                                              "Time to resolve a store's address through PD.",
                                               metrics::ExponentialBounds(0.0001, 2, 20))),
       wait_seconds_(registry
                         ->AddHistogramFamily("tikv_server_raft_message_duration_seconds",
-                                             "Time that messages between stores take.", {"type"},
+                                             "Latency of Raft messages between stores.", {"type"},
                                              metrics::ExponentialBounds(0.00001, 2, 26))
                         .With({"send_wait"})),
       full_(Flushes(registry, "full")),
@@ -206,7 +206,7 @@ void RaftSender::OnAddress(StoreId store, const std::shared_ptr<Connection>& con
   const Duration asked = clock_->Now() - connection->last_open;
   resolve_seconds_.Observe(std::chrono::duration<double>(asked).count());
   if (!address.ok()) {
-    LOG_WARN(log_, "no address of a store", {"store_id", store.value},
+    LOG_WARN(log_, "cannot resolve a store's address", {"store_id", store.value},
              {"error", Message(address.status())});
     connection->Drop();
     Lost(store, connection.get());

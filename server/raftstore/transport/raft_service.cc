@@ -82,7 +82,7 @@ class SnapshotHandler : public rpc::TypedStreamHandler<raft_serverpb::SnapshotCh
   void OnMessage(const raft_serverpb::SnapshotChunk& chunk) override {
     if (session_ != nullptr) return session_->Add(chunk.data());
     if (!chunk.has_message()) {
-      return stream_.Finish(InvalidArgument("a snapshot begins with its message"));
+      return stream_.Finish(InvalidArgument("a snapshot stream must begin with its Raft message"));
     }
     if (chunk.message().to_peer().store_id() != store_.value) {
       return stream_.Finish(StoreNotMatch(chunk.message(), store_));

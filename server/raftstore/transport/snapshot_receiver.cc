@@ -48,7 +48,8 @@ absl::StatusOr<std::shared_ptr<SnapshotReceiver::Session>> SnapshotReceiver::Beg
   if (refuse_) return Unavailable("the disk of this store is full");
   if (sessions_.fetch_add(1) >= max_sessions_) {
     --sessions_;
-    return ResourceExhausted("{} snapshots are being received", max_sessions_.load());
+    return ResourceExhausted("already receiving {} snapshots, which is the limit",
+                             max_sessions_.load());
   }
   const std::string dir =
       JoinPath(dir_, fmt::format("{}{}_{}", kPrefix, message.region_id(), next_.fetch_add(1)));
@@ -63,7 +64,9 @@ absl::StatusOr<std::shared_ptr<SnapshotReceiver::Session>> SnapshotReceiver::Beg
   // While the first pieces come: a whole region is not sent to be thrown away.
   precheck_(message, [session, disk = disk_](bool wanted) mutable {
     disk->Post([session = std::move(session), wanted] {
-      if (!wanted) session->Fail(Unavailable("the region's place is taken or being cleared"));
+      if (!wanted)
+        session->Fail(Unavailable(
+            "the snapshot's range overlaps another region or is still being cleaned up"));
     });
   });
   return session;

@@ -44,7 +44,8 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
     void OnDrained() override { transfer_->Pump(); }
     void OnClosed(const absl::Status& status) override {
       const bool lost = status.ok() && !transfer_->accepted_;
-      transfer_->Finish(lost ? Unavailable("the stream ended before all was sent") : status);
+      transfer_->Finish(lost ? Unavailable("the stream ended before the whole snapshot was sent")
+                             : status);
     }
 
    private:
@@ -54,7 +55,7 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
   void Open(const std::string& address) {
     raft_serverpb::RaftSnapshotData header;
     if (!header.ParseFromString(message_.message().snapshot().data())) {
-      return Finish(Internal("snapshot header does not parse"));
+      return Finish(Internal("cannot parse the snapshot header"));
     }
     reader_ = std::make_unique<SnapshotReader>(std::move(data_), header.region().start_key(),
                                                header.region().end_key());

@@ -4,15 +4,15 @@ namespace tikv::server {
 
 GcWorker::GcWorker(GcDependencies deps, metrics::Registry* registry)
     : deps_(std::move(deps)),
-      safe_point_gauge_(registry->AddGauge("tikv_gcworker_autogc_safe_point",
-                                           "Up to which timestamp garbage is collected.")),
-      sweeps_(registry
-                  ->AddCounterFamily("tikv_gcworker_gc_tasks_vec",
-                                     "Sweeps of a region for garbage.", {"task"})
-                  .With({"gc"})),
+      safe_point_gauge_(
+          registry->AddGauge("tikv_gcworker_autogc_safe_point", "GC safe point in use.")),
+      sweeps_(
+          registry
+              ->AddCounterFamily("tikv_gcworker_gc_tasks_vec", "GC runs over a region.", {"task"})
+              .With({"gc"})),
       failures_(registry
-                    ->AddCounterFamily("tikv_gcworker_gc_task_fail_vec", "Sweeps that ended early.",
-                                       {"task"})
+                    ->AddCounterFamily("tikv_gcworker_gc_task_fail_vec",
+                                       "GC runs that did not complete.", {"task"})
                     .With({"gc"})) {}
 
 template <class Result>
@@ -64,7 +64,7 @@ void GcWorker::OnSwept(kvrpcpb::GCResponse response) {
   sweeps_.Add();
   if (response.has_region_error() || response.has_error()) failures_.Add();
   if (response.has_error()) {
-    LOG_WARN(deps_.log, "a region's garbage cannot be collected",
+    LOG_WARN(deps_.log, "garbage collection of a region failed",
              {"error", response.error().abort()});
   }
   NextRegion();

@@ -27,17 +27,17 @@ LockWaits::LockWaits(Clock* clock, Executor* strand, Detector detector, metrics:
       strand_(strand),
       detector_(std::move(detector)),
       tasks_(registry->AddCounterFamily("tikv_lock_manager_task_counter",
-                                        "Waits for locks, and wake-ups.", {"type"})),
+                                        "Lock waits and wake-ups.", {"type"})),
       deadlocks_(registry
                      ->AddCounterFamily("tikv_lock_manager_error_counter",
-                                        "Waits that ended badly.", {"type"})
+                                        "Lock waits that failed.", {"type"})
                      .With({"deadlock"})),
       waiters_(registry
                    ->AddGaugeFamily("tikv_lock_wait_queue_entries_gauge_vec",
-                                    "Requests that wait for a lock.", {"type"})
+                                    "Requests waiting for a lock.", {"type"})
                    .With({"waiters"})),
       seconds_(registry->AddHistogram("tikv_lock_manager_waiter_lifetime_duration",
-                                      "Time of waits for a lock.",
+                                      "Duration of lock waits.",
                                       metrics::ExponentialBounds(0.00001, 2, 26))) {}
 
 void LockWaits::Wait(LockWaiter waiter) {

@@ -150,7 +150,7 @@ bool MvccReader::Get(engine::Cf cf, std::string_view key, engine::PinnedValue* v
 std::string MvccReader::LongValue(const TxnKey& key, uint64_t start_ts) {
   engine::PinnedValue value;
   if (Get(engine::Cf::kDefault, key.At(start_ts), &value)) return std::string(value.view());
-  Check(DataLoss("DefaultNotFound: key {} lacks its value of {}", Hex(key.plain), start_ts));
+  Check(DataLoss("DefaultNotFound: key {} has no value for start_ts {}", Hex(key.plain), start_ts));
   return {};
 }
 

@@ -16,11 +16,11 @@ StorageError StorageError::TtlNotEnabled() {
 }
 
 StorageError StorageError::TtlTooLong(uint64_t seconds) {
-  return {"TtlTooLong", fmt::format("a ttl of {} s ends after the end of time", seconds)};
+  return {"TtlTooLong", fmt::format("a ttl of {} s is too large", seconds)};
 }
 
 StorageError StorageError::TtlCountMismatch() {
-  return {"TtlLenNotEqualsToPairs", "the length of ttls must be 0, 1 or that of the pairs"};
+  return {"TtlLenNotEqualsToPairs", "the length of ttls must be 0, 1 or the number of pairs"};
 }
 
 StorageError StorageError::KeyTooLarge(size_t size, size_t limit) {
@@ -42,7 +42,7 @@ StorageError StorageError::TooManyKeys(size_t count, size_t limit) {
 
 StorageError StorageError::FutureTimestamp(uint64_t ts, uint64_t now) {
   return {"InvalidMaxTsUpdate",
-          fmt::format("timestamp {} lies ahead of PD's, which is {}", ts, now)};
+          fmt::format("timestamp {} is ahead of PD's current timestamp {}", ts, now)};
 }
 
 StorageError StorageError::UnknownChecksum(int algorithm) {
@@ -50,7 +50,8 @@ StorageError StorageError::UnknownChecksum(int algorithm) {
 }
 
 StorageError StorageError::ContradictorySwap() {
-  return {"ContradictorySwap", "the swap expects no value and a previous value at once"};
+  return {"ContradictorySwap",
+          "compare-and-swap cannot expect both a missing key and a previous value"};
 }
 
 StorageError StorageError::OutcomeUnknown() {

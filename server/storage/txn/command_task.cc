@@ -164,7 +164,7 @@ void CommandTask::Proceed() {
 void CommandTask::SyncMaxTs(std::shared_ptr<const RegionRange> region) {
   constexpr int kMaxSyncs = 8;
   if (++syncs_ > kMaxSyncs)
-    return Fail(RegionError::MaxTimestampNotSynced("a key is ahead of PD's time"));
+    return Fail(RegionError::MaxTimestampNotSynced("a key has a timestamp ahead of PD's"));
   Release();
   AskPd([this, region = std::move(region)](uint64_t now) {
     storage_->barrier_.Raise(now);
@@ -220,7 +220,7 @@ void CommandTask::AskPd(Callback<uint64_t> then) {
       [self = shared_from_this(), then = std::move(then)](absl::StatusOr<uint64_t> now) mutable {
         if (now.ok()) return std::move(then)(*now);
         self->Fail(RegionError::MaxTimestampNotSynced(
-            fmt::format("the store needs a timestamp: {}", Message(now.status()))));
+            fmt::format("cannot get a timestamp from PD: {}", Message(now.status()))));
       });
 }
 

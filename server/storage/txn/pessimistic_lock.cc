@@ -23,8 +23,8 @@ Refusal CheckShape(const PessimisticLockRequest& request) {
   }
   for (const kvrpcpb::Mutation& mutation : request.mutations()) {
     if (mutation.op() == kvrpcpb::PessimisticLock) continue;
-    return Abort("InvalidRequest",
-                 fmt::format("op {} in a pessimistic lock", static_cast<int>(mutation.op())));
+    return Abort("InvalidRequest", fmt::format("invalid op {} in a pessimistic lock",
+                                               static_cast<int>(mutation.op())));
   }
   return {};
 }

@@ -38,16 +38,16 @@ Refusal CheckShape(const PrewriteRequest& request) {
   }
   for (const auto& constraint : request.for_update_ts_constraints()) {
     if (constraint.index() < static_cast<uint32_t>(request.mutations_size())) continue;
-    return invalid("a for_update_ts constraint names no mutation");
+    return invalid("a for_update_ts constraint refers to a mutation that does not exist");
   }
   absl::flat_hash_set<std::string_view> seen;
   for (const kvrpcpb::Mutation& mutation : request.mutations()) {
     if (!seen.insert(mutation.key()).second) return invalid("a key is prewritten twice");
     if (LockTypeOf(mutation.op())) continue;
     if (mutation.op() != kvrpcpb::CheckNotExists) {
-      return invalid(fmt::format("op {} in a prewrite", static_cast<int>(mutation.op())));
+      return invalid(fmt::format("invalid op {} in a prewrite", static_cast<int>(mutation.op())));
     }
-    if (pessimistic) return invalid("checkNotExists in a pessimistic prewrite");
+    if (pessimistic) return invalid("checkNotExists is not allowed in a pessimistic prewrite");
   }
   return {};
 }

@@ -68,7 +68,8 @@ Plan PlanOf(const kvrpcpb::ResolveLockRequest& request) {
 Refusal Execute(const kvrpcpb::ResolveLockRequest& request, Scope* scope,
                 kvrpcpb::ResolveLockResponse*) {
   if (request.keys().empty()) return ResolveFound(FatesOf(request), scope);
-  if (request.start_version() == 0) return Abort("InvalidTxnTso", "keys without a start_version");
+  if (request.start_version() == 0)
+    return Abort("InvalidTxnTso", "resolving specific keys requires a start_version");
   for (const TxnKey& key : scope->keys) {
     Refusal refusal =
         Resolve(&scope->writer, key, request.start_version(), request.commit_version());
