@@ -1,8 +1,8 @@
-# The spec of the TikvCluster; `kubectl explain tikvcluster.spec` tells all of it.
+# The spec of the TikvCluster; `kubectl explain tikvcluster.spec` documents every field.
 cluster:
   # Empty: the chart's appVersion.
   version: ""
-  # Where the images are, as image.registry of the operator's chart.
+  # Image registry, like image.registry in the operator's chart.
   registry: localhost
   pd:
     replicas: 3
@@ -13,8 +13,8 @@ cluster:
       storage: {size: 100Gi}
 
 metrics:
-  # For the Prometheus operator, with the labels that TiKV's own dashboards select by.  Not needed where
-  # the operator's chart has clusterPodMonitor.
+  # A PodMonitor for the Prometheus operator, with the labels that TiKV's own dashboards select by.  Not
+  # needed if clusterPodMonitor is enabled in the operator's chart.
   podMonitor: {enabled: false, interval: 15s, labels: {}, k8sCluster: ""}
 
 commonLabels: {}

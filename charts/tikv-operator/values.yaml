@@ -1,21 +1,21 @@
-# Two, of which one works and the other takes over.
+# One replica is active; the others are on standby.
 replicas: 2
 
 image:
-  # What the names of images begin with: localhost/tikv-operator:0.1.0.  New clusters take their images
-  # from here, too, unless they name others (with crds.create; the chart tikv-cluster names its own).
+  # Prefix of image names, as in localhost/tikv-operator:0.1.0.  With crds.create, it is also the default
+  # registry of new clusters.  The tikv-cluster chart sets its own.
   registry: localhost
   # Empty: the chart's appVersion.
   tag: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Only clusters in these namespaces; empty: in all.  With a list the operator gets rights there and
-# nowhere else, and does not see nodes: stores then carry no labels of zones and hosts, and when
-# `kubectl drain` takes a store away, its leaders have not moved before.
+# Namespaces to manage; empty: all.  With a list, the operator gets permissions only in those namespaces
+# and cannot see nodes.  Stores then get no zone and host labels, and their leaders are not moved away
+# before `kubectl drain` evicts them.
 watchNamespaces: []
 
-# Installed and upgraded with the chart; `helm uninstall` leaves them, and the clusters, in place.
+# Install and upgrade the CRDs with the chart.  `helm uninstall` leaves them, and the clusters, in place.
 crds:
   create: true
 
@@ -32,18 +32,18 @@ serviceAccount:
 
 rbac:
   create: true
-  # Lets those with the usual roles (admin, edit, view) do the same with clusters.
+  # Extend the built-in admin, edit and view roles to TiKV resources.
   aggregate: true
 
 metrics:
   service: {enabled: true, annotations: {}}
-  # For the Prometheus operator.
+  # A PodMonitor for the operator itself (requires the Prometheus operator).
   podMonitor: {enabled: false, interval: 30s, labels: {}, relabelings: []}
-  # The same for all clusters: PD and stores of each, with the labels that dashboards select by.
+  # A PodMonitor for the PD members and stores of all clusters, with the labels that dashboards select by.
   clusterPodMonitor: {enabled: false, interval: 15s, labels: {}}
-  # Alerts about clusters and the operator; each names its page in docs/runbooks.
+  # Alerts about clusters and the operator; each names its runbook in docs/runbooks.
   prometheusRule: {enabled: false, labels: {}}
-  # A ConfigMap of each dashboard, for Grafana's sidecar.
+  # A ConfigMap for each dashboard, for Grafana's sidecar.
   dashboards: {enabled: false, labels: {grafana_dashboard: "1"}, annotations: {grafana_folder: TiKV}}
 
 podDisruptionBudget: {enabled: true}
@@ -59,7 +59,7 @@ priorityClassName: ""
 nodeSelector: {}
 tolerations: []
 affinity: {}
-# Empty: the replicas on two nodes, if there are two.
+# Empty: spread the replicas across nodes where possible.
 topologySpreadConstraints: []
 extraArgs: []
 extraEnv: []

@@ -139,9 +139,8 @@ class Bench {
              "\n";
     }
     std::string text = fmt::format(
-        "{} by {} clients: {} operations in {:.1f} s, {:.0f}/s\n"
-        "latency p50 {}, p99 {}, p99.9 {}\n"
-        "this loader used {:.2f} us of CPU per operation\n",
+        "{} by {} clients: {} operations in {:.1f} s, {:.0f}/s\nlatency p50 {}, p99 {}, p99.9 "
+        "{}\nthis client used {:.2f} us of CPU per operation\n",
         options_.operation, options_.clients, all.count(), elapsed, rate,
         Micros(all.Percentile(.5)), Micros(all.Percentile(.99)), Micros(all.Percentile(.999)),
         cpu_us);
@@ -168,7 +167,8 @@ absl::StatusOr<std::string> RunBench(RawClient* client, const BenchOptions& opti
     return InvalidArgument("--clients and --keys must be at least 1");
   }
   if (options.operation != "put" && options.operation != "get" && options.operation != "mixed") {
-    return InvalidArgument("\"{}\" is no operation: put, get or mixed", options.operation);
+    return InvalidArgument("unknown operation \"{}\": expected put, get or mixed",
+                           options.operation);
   }
   return Bench(client, options).Run();
 }

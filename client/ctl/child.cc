@@ -71,7 +71,7 @@ std::string Child::Reason() const {
     return fmt::format("was killed by signal {}", WTERMSIG(wait_status_));
   const std::string line = LastLine();
   if (!line.empty()) return line;
-  return fmt::format("ended with code {}", WEXITSTATUS(wait_status_));
+  return fmt::format("exited with code {}", WEXITSTATUS(wait_status_));
 }
 
 bool Child::removed() const {

@@ -18,7 +18,7 @@ absl::StatusOr<json> Get(http::Client* client, const std::vector<std::string>& e
     if (response.ok() && response->status == 200) {
       json body = json::parse(response->body, nullptr, /*allow_exceptions=*/false);
       if (!body.is_discarded()) return body;
-      errors += fmt::format("; {}{} answered something that is no JSON", endpoint, path);
+      errors += fmt::format("; {}{} returned invalid JSON", endpoint, path);
     } else if (response.ok()) {
       errors += fmt::format("; {}{} answered {} {}", endpoint, path, response->status,
                             response->body.substr(0, 200));

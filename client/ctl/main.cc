@@ -61,16 +61,16 @@ struct Common {
     options.key_path = key;
     auto client = RawClient::Connect(std::move(options));
     if (client.ok() || absl::IsInvalidArgument(client.status())) return client;
-    return Unavailable("no PD at {} serves; is the cluster running, and is --pd right?  ({})", pd,
-                       Message(client.status()));
+    return Unavailable("no PD at {} is serving; is the cluster running, and is --pd right?  ({})",
+                       pd, Message(client.status()));
   }
 
   http::ClientOptions Http() const { return {.ca_path = ca, .cert_path = cert, .key_path = key}; }
 };
 
 constexpr const char* kCommonFooter =
-    "--pd, -o json, --timeout and the other options of tikv-ctl may stand here too; see\n"
-    "tikv-ctl --help.";
+    "--pd, -o json, --timeout and the other global options are accepted here too; see\ntikv-ctl "
+    "--help.";
 
 absl::Status Print(const absl::StatusOr<std::string>& text) {
   if (text.ok()) fmt::print("{}", *text);
@@ -93,11 +93,11 @@ void AddPlayground(CLI::App& app, Common*, absl::Status* result) {
   cmd->add_option("--stores", options->stores, "Number of stores")
       ->check(CLI::Range(1, 64))
       ->capture_default_str();
-  cmd->add_option("--data-dir", options->data_dir, "Folder for data and logs")
+  cmd->add_option("--data-dir", options->data_dir, "Directory for data and logs")
       ->capture_default_str();
   cmd->add_option("--pd-port", options->pd_port,
-                  "Client port of the first PD member; its peer port is the next one, and the next "
-                  "member's ports follow")
+                  "Client port of the first PD member; its peer port and the other members' ports "
+                  "follow consecutively")
       ->check(CLI::Range(1, 65000))
       ->capture_default_str();
   cmd->add_option("--store-port", options->store_port, "Port of the first store")
@@ -112,12 +112,11 @@ void AddPlayground(CLI::App& app, Common*, absl::Status* result) {
       ->check(CLI::ExistingFile);
   cmd->add_flag_callback(
       "--no-restart", [=] { options->restart = false; },
-      "Leave a server down that ended or was killed");
+      "Do not restart servers that exit or are killed");
   cmd->footer(
-      "Examples:\n"
-      "  tikv-ctl playground\n"
-      "  tikv-ctl playground --pd 3 --stores 5 --data-dir /tmp/cluster --pd-port 3379\n"
-      "Ctrl-C stops it; the data stays, and the same command continues with it.");
+      "Examples:\n  tikv-ctl playground\n  tikv-ctl playground --pd 3 --stores 5 --data-dir "
+      "/tmp/cluster --pd-port 3379\nCtrl-C stops the cluster and keeps its data; run the same "
+      "command again to resume.");
   cmd->callback([=] { *result = RunPlayground(*options); });
 }
 
@@ -152,21 +151,21 @@ void AddRaw(CLI::App& app, Common* common, absl::Status* result) {
   CLI::App* put = verb("put", "Set a key to a value");
   put->add_option("key", c->key)->required();
   put->add_option("value", c->value)->required();
-  put->add_option("--ttl", *ttl, "Seconds to live; 0: for ever")
+  put->add_option("--ttl", *ttl, "Time to live in seconds; 0: no expiry")
       ->check(CLI::Range(int64_t{0}, int64_t{1} << 40));
   CLI::App* del = verb("delete", "Delete a key");
   del->add_option("key", c->key)->required();
   CLI::App* scan = verb("scan", "Print the keys and values of a range, in order");
-  scan->add_option("start", c->key, "First key; empty for the first of all");
-  scan->add_option("end", c->end, "Where to stop, not included; empty for the end");
-  scan->add_option("--limit", c->limit, "At most so many")->capture_default_str();
-  scan->add_flag("--reverse", c->reverse, "From the end of the range to its start");
-  scan->add_flag("--keys-only", c->options.key_only, "Without the values");
-  CLI::App* cas = verb("cas", "Set a key to a value if it holds another one now");
+  scan->add_option("start", c->key, "Start key; empty: from the first key");
+  scan->add_option("end", c->end, "End key, exclusive; empty: to the last key");
+  scan->add_option("--limit", c->limit, "Maximum number of keys")->capture_default_str();
+  scan->add_flag("--reverse", c->reverse, "Scan in descending order");
+  scan->add_flag("--keys-only", c->options.key_only, "Print keys without values");
+  CLI::App* cas = verb("cas", "Compare and swap: set a key only if it has the expected value");
   cas->add_option("key", c->key)->required();
   cas->add_option("value", c->value)->required();
-  auto* expected = cas->add_option("--expect", c->expected, "The value it must hold");
-  auto* absent = cas->add_flag("--absent", c->expect_absent, "It must not exist");
+  auto* expected = cas->add_option("--expect", c->expected, "Expected current value");
+  auto* absent = cas->add_flag("--absent", c->expect_absent, "Expect the key not to exist");
   expected->excludes(absent);
   cas->require_option(1, 0);
 }
@@ -201,15 +200,14 @@ void AddCompact(CLI::App& app, Common* common, absl::Status* result) {
   cmd->add_option("--store", c->store, "Only the store with this ID (default: all, one at a time)")
       ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}).description(""));
   cmd->add_option("--from", c->from, "First key of the range (default: no bound)");
-  cmd->add_option("--to", c->to, "End of the range, not included (default: no bound)");
+  cmd->add_option("--to", c->to, "End of the range, exclusive (default: no bound)");
   cmd->add_flag("--txn", c->txn, "The keys are transactional, not raw");
   cmd->add_flag("--hex", c->hex, "The keys are given in hex");
   cmd->footer(
-      "Stores compact deleted and expired data by themselves; this command rewrites a whole range\n"
-      "at once.  Progress goes to standard error.  Sizes are estimates of uncompressed data.\n"
-      "Examples:\n"
-      "  tikv-ctl compact\n"
-      "  tikv-ctl compact --store 4 --from logs/2025 --to logs/2026");
+      "Stores compact deleted and expired data automatically; this command rewrites a whole "
+      "range\nimmediately.  Progress goes to standard error.  Sizes are estimates of uncompressed "
+      "data.\nExamples:\n  tikv-ctl compact\n  tikv-ctl compact --store 4 --from logs/2025 --to "
+      "logs/2026");
   cmd->callback([=] {
     c->api = common->api();
     *result = Compact(*common, *c);
@@ -220,16 +218,16 @@ void AddBench(CLI::App& app, Common* common, absl::Status* result) {
   auto o = std::make_shared<BenchOptions>();
   CLI::App* cmd = app.add_subcommand("bench", "Put load on the cluster and measure it");
   cmd->add_option("operation", o->operation, "put, get or mixed")->capture_default_str();
-  cmd->add_option("--clients", o->clients, "Requests under way at a time")
+  cmd->add_option("--clients", o->clients, "Number of concurrent requests")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
   cmd->add_option("--keys", o->keys, "Number of keys")
       ->check(CLI::Range(uint64_t{1}, uint64_t{1} << 40))
       ->capture_default_str();
-  cmd->add_option("--value-size", o->value_bytes, "Bytes of a value")
+  cmd->add_option("--value-size", o->value_bytes, "Value size in bytes")
       ->check(CLI::Range(0, 4 << 20))
       ->capture_default_str();
-  cmd->add_option("--seconds", o->seconds, "How long")
+  cmd->add_option("--seconds", o->seconds, "Duration in seconds")
       ->check(CLI::Range(0.1, 1e6))
       ->capture_default_str();
   cmd->footer(kCommonFooter);
@@ -244,22 +242,24 @@ void AddTrace(CLI::App& app, Common* common, absl::Status* result) {
   auto c = std::make_shared<TraceCommand>();
   auto slower_ms = std::make_shared<double>(0);
   auto seconds = std::make_shared<int>(10);
-  CLI::App* cmd = app.add_subcommand("trace", "Show where the time of the next requests goes");
-  cmd->add_option("--count", c->count, "Requests of each store")
+  CLI::App* cmd =
+      app.add_subcommand("trace", "Trace upcoming requests and show the time spent in each stage");
+  cmd->add_option("--count", c->count, "Number of requests to trace per store")
       ->check(CLI::Range(1, 10'000))
       ->capture_default_str();
-  cmd->add_option("--type", c->type, "Only such requests: raw_get, raw_put, raw_scan, ...");
-  cmd->add_option("--slower", *slower_ms, "Only requests that take so many milliseconds")
+  cmd->add_option("--type", c->type,
+                  "Trace only this request type: raw_get, raw_put, raw_scan, ...");
+  cmd->add_option("--slower", *slower_ms,
+                  "Trace only requests that take at least this many milliseconds")
       ->check(CLI::Range(0.0, 3'600'000.0));
-  cmd->add_option("--seconds", *seconds, "How long to wait for them")
+  cmd->add_option("--seconds", *seconds, "Seconds to wait for matching requests")
       ->check(CLI::Range(1, 600))
       ->capture_default_str();
   cmd->footer(
-      "Times are in microseconds.  Reads: wait for a thread, read, reply.  Writes: queue until "
-      "the\n"
-      "raft thread proposes them, propose until the log is written, log (this store's disk),\n"
-      "replicate (the others), apply, reply.\n"
-      "Example: tikv-ctl trace --type raw_put --slower 5 --seconds 30");
+      "Times are in microseconds.  Read stages: wait (for a thread), read, reply.  Write stages: "
+      "queue\n(for the Raft thread), propose (until the log write starts), log (this store's "
+      "disk),\nreplicate (to the other replicas), apply, reply.\nExample: tikv-ctl trace --type "
+      "raw_put --slower 5 --seconds 30");
   cmd->callback([=] {
     c->json = common->json();
     c->slower_than = std::chrono::microseconds(static_cast<int64_t>(*slower_ms * 1000));
@@ -274,16 +274,14 @@ void AddTrace(CLI::App& app, Common* common, absl::Status* result) {
 int Main(int argc, char** argv) {
   Common common;
   absl::Status result;
-  CLI::App app("tikv-ctl: run, read, write, watch and load a TiKV cluster", "tikv-ctl");
+  CLI::App app("tikv-ctl: run, query, inspect and benchmark a TiKV cluster", "tikv-ctl");
   app.set_version_flag("-V,--version", "tikv-ctl " TIKV_VERSION);
   app.require_subcommand(1);
   app.footer(
-      "Examples:\n"
-      "  tikv-ctl playground                   a cluster on this machine\n"
-      "  tikv-ctl raw put hello world\n"
-      "  tikv-ctl --pd 10.0.0.1:2379 cluster   stores and PD members\n"
-      "  tikv-ctl bench mixed --seconds 30\n"
-      "Exit codes: 0 done; 1 failed, absent or not swapped; 2 wrong usage.");
+      "Examples:\n  tikv-ctl playground                   a cluster on this machine\n  tikv-ctl "
+      "raw put hello world\n  tikv-ctl --pd 10.0.0.1:2379 cluster   stores and PD members\n  "
+      "tikv-ctl bench mixed --seconds 30\nExit codes: 0 success; 1 failure, key not found or not "
+      "swapped; 2 usage error.");
   app.fallthrough();  // --pd may stand after the command too.
   app.add_option("-u,--pd", common.pd, "PD endpoints, comma separated")
       ->envname("TIKV_CTL_PD")
@@ -291,10 +289,11 @@ int Main(int argc, char** argv) {
   app.add_option("-o,--output", common.output, "text or json")
       ->check(CLI::IsMember({"text", "json"}))
       ->capture_default_str();
-  app.add_option("--api-version", common.api_version, "The stores' mode: v1, v1ttl or v2")
+  app.add_option("--api-version", common.api_version, "API version of the stores: v1, v1ttl or v2")
       ->check(CLI::IsMember({"v1", "v1ttl", "v2"}))
       ->capture_default_str();
-  app.add_option("--timeout", common.timeout_seconds, "Seconds for a call")->capture_default_str();
+  app.add_option("--timeout", common.timeout_seconds, "Timeout of each call, in seconds")
+      ->capture_default_str();
   app.add_option("--cacert", common.ca, "CA certificate (PEM); turns TLS on")
       ->envname("TIKV_CTL_CACERT");
   app.add_option("--cert", common.cert, "Client certificate (PEM)")->envname("TIKV_CTL_CERT");

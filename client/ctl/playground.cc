@@ -46,7 +46,7 @@ absl::Status MakeFolders(const std::string& path) {
     at = path.find('/', at + 1);
     const std::string part = path.substr(0, at);
     if (::mkdir(part.c_str(), 0755) != 0 && errno != EEXIST) {
-      return ErrnoStatus(errno, "cannot create the folder", part);
+      return ErrnoStatus(errno, "cannot create the directory", part);
     }
   }
   return absl::OkStatus();
@@ -79,13 +79,13 @@ int CountData(const std::string& dir, std::string_view prefix) {
 
 absl::Status CheckDisk(const std::string& dir) {
   struct statvfs fs {};
-  if (::statvfs(dir.c_str(), &fs) != 0) return ErrnoStatus(errno, "cannot look at", dir);
+  if (::statvfs(dir.c_str(), &fs) != 0)
+    return ErrnoStatus(errno, "cannot check the free space of", dir);
   const uint64_t free = static_cast<uint64_t>(fs.f_bavail) * fs.f_frsize;
   if (free >= kNeededBytes) return absl::OkStatus();
   return ResourceExhausted(
       "The disk under {} is full: {} are free and {} are needed; free some space, or choose "
-      "another "
-      "folder with --data-dir.",
+      "another directory with --data-dir.",
       dir, HumanBytes(free), HumanBytes(kNeededBytes));
 }
 
@@ -138,8 +138,8 @@ class Playground {
     const bool bound = options_.pds > 1 && CountData(options_.data_dir, "pd-") > 0;
     if (bound && before != 0 && before != options_.pd_port) {
       return FailedPrecondition(
-          "The PD members in {} know each other by their ports: continue the cluster with "
-          "--pd-port {}, or choose another folder with --data-dir.",
+          "The PD members in {} were created with other ports: resume the cluster with --pd-port "
+          "{}, or choose another directory with --data-dir.",
           options_.data_dir, before);
     }
     const std::string now = fmt::format("{}\n", options_.pd_port);
@@ -157,7 +157,7 @@ class Playground {
     if ((pds == 0 || pds == options_.pds) && stores <= options_.stores) return absl::OkStatus();
     return FailedPrecondition(
         "The cluster in {} has {} PD and {} stores: continue it with --pd {} --stores {}, or "
-        "choose another folder with --data-dir.",
+        "choose another directory with --data-dir.",
         options_.data_dir, pds, stores, pds, stores);
   }
 
@@ -186,8 +186,8 @@ class Playground {
     if (lock_ < 0) return ErrnoStatus(errno, "cannot write", path);
     if (::flock(lock_, LOCK_EX | LOCK_NB) == 0) return absl::OkStatus();
     return FailedPrecondition(
-        "The folder {} is in use by another playground: stop that one, or choose another folder "
-        "with --data-dir.",
+        "The directory {} is in use by another playground: stop that one, or choose another "
+        "directory with --data-dir.",
         options_.data_dir);
   }
 
@@ -362,7 +362,7 @@ class Playground {
     const bool stores = StopSome("store-", limit);
     const bool members = StopSome("pd-", limit);
     if (stores && members) {
-      Say(fmt::format("Stopped.  The data is in {}; the same command continues with it.",
+      Say(fmt::format("Stopped.  The data is in {}; run the same command again to resume.",
                       options_.data_dir));
     } else {
       Say("Some servers did not stop in time and were killed; the data is safe.");

@@ -74,7 +74,7 @@ absl::Status ParseTrace(const std::string& store, const std::string& body,
       calls->push_back(std::move(call));
     }
   } catch (const json::exception& e) {
-    return InvalidArgument("store {} answered with a strange trace: {}", store, e.what());
+    return InvalidArgument("store {} returned an invalid trace: {}", store, e.what());
   }
   return absl::OkStatus();
 }
@@ -131,7 +131,7 @@ std::string FormatTrace(const std::vector<TracedCall>& calls, bool as_json) {
     }
     return out.dump(2) + "\n";
   }
-  if (calls.empty()) return "no such request came\n";
+  if (calls.empty()) return "no matching request arrived\n";
   std::vector<std::vector<std::string>> rows;
   rows.push_back({"STORE", "TYPE", "REGION", "TOTAL us"});
   for (const std::string& name : StageNames()) rows[0].push_back(name);

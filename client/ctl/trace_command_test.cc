@@ -20,7 +20,7 @@ TEST(TraceCommandTest, ShowsWhatAStoreAnswers) {
     EXPECT_THAT(table, HasSubstr(part));
   }
   EXPECT_THAT(FormatTrace(calls, true), HasSubstr("\"log\": 500"));
-  EXPECT_EQ(FormatTrace({}, false), "no such request came\n");
+  EXPECT_EQ(FormatTrace({}, false), "no matching request arrived\n");
 }
 
 TEST(TraceCommandTest, RefusesOtherAnswers) {

@@ -11,7 +11,7 @@ const std::string kAfterAll(16, '\xff');
 
 absl::StatusOr<PdRegion> ToRegion(pdpb::GetRegionResponse response) {
   if (!response.has_region() || response.region().id() == 0) {
-    return NotFound("PD knows no region for this key now");
+    return NotFound("PD currently has no region for this key");
   }
   return PdRegion{std::move(*response.mutable_region()), std::move(*response.mutable_leader())};
 }

@@ -17,7 +17,7 @@ var refusedClusters = []struct{ metadata, spec, why string }{
 	{"name: new", "pd: {replicas: 1000001}", "should be less than or equal to 9"},
 	{"name: new", "tikv: [{name: tikv, replicas: -1}]", "should be greater than or equal to 0"},
 	{"name: new", "tikv: [{name: tikv, replicas: 1000000}]", "should be less than or equal to 1000"},
-	{"name: new", "tikv: [{name: pd}]", "that is how the group of PD's members is called"},
+	{"name: new", "tikv: [{name: pd}]", "the name pd is reserved"},
 	{"name: new", "tikv: [{name: a}, {name: a}]", "Duplicate value"},
 	{"name: new", "tikv: [{name: tikv, storage: {size: -1Gi}}]", "should match"},
 	{"name: new", "pd: {config: '" + strings.Repeat("#", 70000) + "'}", "Too long"},
@@ -28,15 +28,15 @@ var refusedClusters = []struct{ metadata, spec, why string }{
 	{"name: " + strings.Repeat("n", 31), "", "the name is longer than 30 characters"},
 	{"name: " + strings.Repeat("n", 300), "", "metadata.name"},
 	{"name: still", "tikv: [{name: tikv, storage: {size: 10Gi, className: fast}}]", "a disk cannot shrink"},
-	{"name: still", "tikv: [{name: tikv, storage: {size: 20Gi, className: slow}}]", "the class of disks cannot change"},
-	{"name: still", "tls: {secretName: keys}", "a cluster has certificates from its beginning or never"},
+	{"name: still", "tikv: [{name: tikv, storage: {size: 20Gi, className: slow}}]", "the storage class cannot change"},
+	{"name: still", "tls: {secretName: keys}", "TLS cannot be enabled or disabled"},
 }
 
 // Of a cluster that has data.
 var refusedCommands = []struct{ command, why string }{
 	{"scale pdgroup/basic-pd --replicas=2", "choose an odd number"},
 	{"scale pdgroup/basic-pd --replicas=0", "should be greater than or equal to 1"},
-	{"patch tikvgroup/basic-tikv --type=merge --patch={\"spec\":{\"cluster\":\"still\"}}", "a group stays with its cluster"},
+	{"patch tikvgroup/basic-tikv --type=merge --patch={\"spec\":{\"cluster\":\"still\"}}", "a group cannot move to another cluster"},
 	{"delete tikvcluster/basic", "set spec.deletionPolicy"},
 	{"delete tikvcluster/basic --cascade=foreground", "set spec.deletionPolicy"},
 	{"delete tikvclusters --all", "set spec.deletionPolicy"},

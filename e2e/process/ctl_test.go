@@ -125,8 +125,8 @@ func TestCtlOfADownCluster(t *testing.T) {
 		}
 	}
 	nobody := "127.0.0.1:1"
-	says(5*time.Second, "no PD at 127.0.0.1:1 serves", "--pd", nobody, "raw", "get", "x")
-	says(5*time.Second, "no PD at 127.0.0.1:1 serves", "--pd", nobody, "bench")
+	says(5*time.Second, "no PD at 127.0.0.1:1 is serving", "--pd", nobody, "raw", "get", "x")
+	says(5*time.Second, "no PD at 127.0.0.1:1 is serving", "--pd", nobody, "bench")
 	says(5*time.Second, "no PD member answers", "--pd", nobody, "cluster")
 
 	c := start(t, 1, 1)

@@ -265,7 +265,7 @@ func TestPlaygroundLarge(t *testing.T) {
 	}
 
 	said := sentence(t, runPlayground(t, dir, freePorts(t, 30), many...))
-	if !strings.Contains(said, fmt.Sprintf("continue the cluster with --pd-port %d", port)) {
+	if !strings.Contains(said, fmt.Sprintf("resume the cluster with --pd-port %d", port)) {
 		t.Fatal(said)
 	}
 

@@ -23,7 +23,7 @@ void Reader::Read(const Json& json, const std::string& path, int64_t& value) {
 }
 
 void Reader::Read(const Json& json, const std::string& path, uint64_t& value) {
-  if (!json.is_number_unsigned()) return Fail(path, "a whole number, not below 0");
+  if (!json.is_number_unsigned()) return Fail(path, "a non-negative whole number");
   value = json.get<uint64_t>();
 }
 

@@ -131,7 +131,7 @@ std::unique_ptr<tikv::http::ResponseStream> Client::Stream(
 absl::StatusOr<Json> Client::Call(RestRequest request) {
   ASSIGN_OR_RETURN(const std::string body, Body(std::move(request)));
   Json json = Json::parse(body, nullptr, false);
-  if (json.is_discarded()) return tikv::Unavailable("the API server's answer is no JSON");
+  if (json.is_discarded()) return tikv::Unavailable("the API server's response is not JSON");
   return json;
 }
 

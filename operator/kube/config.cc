@@ -43,9 +43,10 @@ Pem ReadPem(const YAML::Node& node, const std::string& key, const std::string& f
 absl::Status ReadUser(const YAML::Node& user, const std::string& folder, Config* config) {
   if (user["exec"] || user["auth-provider"]) {
     return tikv::Unimplemented(
-        "the user's token comes from another program: give one that has a token or a certificate");
+        "credential plugins are not supported: use a kubeconfig user with a token or a "
+        "certificate");
   }
-  if (user["username"]) return tikv::Unimplemented("API servers take no passwords any more");
+  if (user["username"]) return tikv::Unimplemented("API servers no longer accept passwords");
   config->server.cert = ReadPem(user, "client-certificate", folder);
   config->server.key = ReadPem(user, "client-key", folder);
   config->token = Text(user, "token");

@@ -36,7 +36,7 @@ struct Metrics {
 
 Counter& Result(Registry* registry, const std::string& name, const char* result) {
   return registry
-      ->AddCounterFamily("controller_runtime_reconcile_total", "Passes by how they ended.",
+      ->AddCounterFamily("controller_runtime_reconcile_total", "Reconciliations, by result.",
                          {"controller", "result"})
       .With({name, result});
 }
@@ -45,28 +45,30 @@ Metrics::Metrics(Registry* r, const std::string& name)
     : succeeded(Result(r, name, "success")),
       failed(Result(r, name, "error")),
       asked_again(Result(r, name, "requeue_after")),
-      errors(r->AddCounterFamily("controller_runtime_reconcile_errors_total", "Passes that failed.",
-                                 {"controller"})
+      errors(r->AddCounterFamily("controller_runtime_reconcile_errors_total",
+                                 "Reconciliations that failed.", {"controller"})
                  .With({name})),
       thrown(r->AddCounterFamily("controller_runtime_reconcile_panics_total",
-                                 "Passes that ended by an exception.", {"controller"})
+                                 "Reconciliations that threw an exception.", {"controller"})
                  .With({name})),
-      adds(Count(r, "workqueue_adds_total", "Keys that were added.", name)),
-      retries(Count(r, "workqueue_retries_total", "Keys that were added after a failure.", name)),
-      depth(r->AddGaugeFamily("workqueue_depth", "Keys that wait.", {"name", "controller"})
+      adds(Count(r, "workqueue_adds_total", "Keys added to the work queue.", name)),
+      retries(Count(r, "workqueue_retries_total", "Keys requeued after a failure.", name)),
+      depth(r->AddGaugeFamily("workqueue_depth", "Keys in the work queue.", {"name", "controller"})
                 .With({name, name})),
-      active(r->AddGaugeFamily("controller_runtime_active_workers", "Passes under way.",
+      active(r->AddGaugeFamily("controller_runtime_active_workers", "Reconciliations in progress.",
                                {"controller"})
                  .With({name})),
       reconcile_time(r->AddHistogramFamily(
-                          "controller_runtime_reconcile_time_seconds", "How long passes took.",
-                          {"controller"},
+                          "controller_runtime_reconcile_time_seconds",
+                          "Duration of reconciliations.", {"controller"},
                           {.005, .01, .025, .05, .1,   .15, .2,   .25, .3,  .35, .4,  .45, .5,  .6,
                            .7,   .8,  .9,   1.0, 1.25, 1.5, 1.75, 2.0, 2.5, 3.0, 3.5, 4.0, 4.5, 5,
                            6,    7,   8,    9,   10,   15,  20,   25,  30,  40,  50,  60})
                          .With({name})),
-      queue_time(Times(r, "workqueue_queue_duration_seconds", "How long keys waited.", name)),
-      work_time(Times(r, "workqueue_work_duration_seconds", "How long passes took.", name)) {}
+      queue_time(Times(r, "workqueue_queue_duration_seconds",
+                       "Time that keys wait in the work queue.", name)),
+      work_time(Times(r, "workqueue_work_duration_seconds", "Duration of reconciliations.", name)) {
+}
 
 }  // namespace
 
@@ -81,7 +83,7 @@ struct Controller::State : std::enable_shared_from_this<State> {
         collector(ports.metrics->AddCollector([this](tikv::metrics::Samples* s) { ShowAges(s); })) {
     ports.metrics
         ->AddGaugeFamily("controller_runtime_max_concurrent_reconciles",
-                         "How many passes there may be at a time.", {"controller"})
+                         "Maximum number of concurrent reconciliations.", {"controller"})
         .With({name})
         .Set(max);
   }
@@ -123,7 +125,7 @@ struct Controller::State : std::enable_shared_from_this<State> {
       return work(key);
     } catch (const std::exception& e) {
       metrics.thrown.Add();
-      return {tikv::Internal("the pass threw: {}", e.what()), std::nullopt};
+      return {tikv::Internal("reconciliation threw an exception: {}", e.what()), std::nullopt};
     }
   }
 
@@ -139,7 +141,7 @@ struct Controller::State : std::enable_shared_from_this<State> {
       if (outcome.again) queue.AddAt(key, now + *outcome.again);
       (outcome.again ? metrics.asked_again : metrics.succeeded).Add();
     } else {
-      LOG_WARN(ports.log, "pass failed", {"key", key}, {"why", outcome.status});
+      LOG_WARN(ports.log, "reconciliation failed", {"key", key}, {"why", outcome.status});
       queue.Retry(key, now, RetryAfter(outcome.status).value_or(tikv::Duration(0)));
       metrics.failed.Add();
       metrics.errors.Add();
@@ -165,9 +167,9 @@ struct Controller::State : std::enable_shared_from_this<State> {
     }
     const tikv::metrics::Labels labels{{"name", name}, {"controller", name}};
     samples->AddGauge("workqueue_unfinished_work_seconds",
-                      "How long the passes under way have taken, in sum.", labels, sum);
+                      "Total running time of the reconciliations in progress.", labels, sum);
     samples->AddGauge("workqueue_longest_running_processor_seconds",
-                      "How long the oldest pass under way has taken.", labels, longest);
+                      "Running time of the oldest reconciliation in progress.", labels, longest);
   }
 
   const ControllerPorts ports;

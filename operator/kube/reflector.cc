@@ -44,7 +44,7 @@ class Reflector::Impl final : public tikv::http::ResponseReceiver {
     if (asked_ == Asked::kPage || answer_.status != 200) {
       answer_.body.append(piece);
     } else if (!lines_.Feed(piece, [this](std::string_view line) { OnEvent(line); })) {
-      verdict_ = tikv::Unavailable("an event without an end");
+      verdict_ = tikv::Unavailable("unterminated watch event");
     }
     if (!verdict_.ok()) Ended(verdict_);
   }
@@ -107,7 +107,7 @@ class Reflector::Impl final : public tikv::http::ResponseReceiver {
     silence_ = ports_.strand->PostAfter(left, [this] {
       const tikv::Duration silent = ports_.clock->Now() - heard_at_;
       if (silent < kSilence) return WatchSilence(kSilence - silent);
-      Ended(tikv::Unavailable("the connection is dead: nothing came for {} s",
+      Ended(tikv::Unavailable("the connection is dead: nothing received for {} s",
                               std::chrono::duration_cast<std::chrono::seconds>(silent).count()));
     });
   }
@@ -127,7 +127,7 @@ class Reflector::Impl final : public tikv::http::ResponseReceiver {
     const std::string type = TextAt(event, {"type"});
     const Json* object = Find(event, {"object"});
     if (object == nullptr) {
-      verdict_ = tikv::Unavailable("a watch sent what is no event");
+      verdict_ = tikv::Unavailable("a watch sent an invalid event");
       return;
     }
     if (type == "ERROR") {

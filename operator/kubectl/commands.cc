@@ -103,15 +103,15 @@ absl::StatusOr<std::string> Commands::Decommission(const std::string& instance) 
                    Find(instance, {&api::kTikvStores, &api::kPDMembers}));
   RETURN_IF_ERROR(Annotate(ref, reconcile::kLeaveAnnotation, "true"));
   return fmt::format(
-      "{} leaves; `kubectl tikv status` shows how far it is, "
-      "`kubectl tikv cancel {}` has it stay\n",
+      "decommissioning {}; follow it with `kubectl tikv status`, or undo it with `kubectl tikv "
+      "cancel {}`\n",
       instance, instance);
 }
 
 absl::StatusOr<std::string> Commands::Evict(const std::string& store) {
   ASSIGN_OR_RETURN(const kube::ObjectRef ref, Find(store, {&api::kTikvStores}));
   RETURN_IF_ERROR(Annotate(ref, reconcile::kEvictAnnotation, "true"));
-  return fmt::format("leaders move off {}; `kubectl tikv cancel {}` lets them come back\n", store,
+  return fmt::format("evicting leaders from {}; undo it with `kubectl tikv cancel {}`\n", store,
                      store);
 }
 
@@ -120,7 +120,7 @@ absl::StatusOr<std::string> Commands::Cancel(const std::string& instance) {
                    Find(instance, {&api::kTikvStores, &api::kPDMembers}));
   RETURN_IF_ERROR(Annotate(ref, reconcile::kLeaveAnnotation, nullptr));
   RETURN_IF_ERROR(Annotate(ref, reconcile::kEvictAnnotation, nullptr));
-  return fmt::format("{} stays and serves\n", instance);
+  return fmt::format("cancelled any decommission or eviction of {}\n", instance);
 }
 
 absl::StatusOr<std::string> Commands::Restart(const std::string& name, absl::Time now) {
@@ -130,14 +130,14 @@ absl::StatusOr<std::string> Commands::Restart(const std::string& name, absl::Tim
   const Json patch{
       {"metadata", {{"annotations", {{reconcile::kRestartAnnotation, api::FormatTime(now)}}}}}};
   RETURN_IF_ERROR(client_->Merge(ref, patch).status());
-  return fmt::format("{} restarts, one instance at a time\n", ref.ToString());
+  return fmt::format("restarting {}, one instance at a time\n", ref.ToString());
 }
 
 absl::StatusOr<std::string> Commands::SetPaused(const std::string& given, bool paused) {
   ASSIGN_OR_RETURN(const std::string cluster, NameOf(given));
   const Json patch{{"spec", {{"paused", paused}}}};
   RETURN_IF_ERROR(client_->Merge({&api::kTikvClusters, ns_, cluster}, patch).status());
-  return fmt::format("{} {}\n", cluster, paused ? "is left as it is" : "is looked after again");
+  return fmt::format("{} {}\n", cluster, paused ? "is paused" : "is resumed");
 }
 
 absl::StatusOr<std::string> Commands::Logs(const std::string& name, int lines) {

@@ -53,7 +53,7 @@ TEST_F(CommandsTest, StatusSaysWhatIsWaitedFor) {
   ASSERT_TRUE(text.ok()) << text.status();
   for (const char* part :
        {"default/basic: not ready, version 0.1.0", "stores 2/3",
-        "now: RemoveStore basic-tikv-2, waits for 7 regions to move away since 30s",
+        "now: RemoveStore basic-tikv-2, waiting for: 7 regions to move away (started 30s ago)",
         "leaving, 40 % of its data moved, 5m left"}) {
     EXPECT_NE(text->find(part), std::string::npos) << part << "\n" << *text;
   }

@@ -36,29 +36,29 @@ void Add(CLI::App* app, Request* request, const char* verb, const char* help, co
 }
 
 void AddCommands(CLI::App* app, Request* r) {
-  constexpr char kCluster[] = "TikvCluster [the only one]";
-  constexpr char kInstance[] = "Store or member of PD, as `status` names it";
-  Add(app, r, "status", "Show how a cluster is, and what the operator waits for", kCluster, false,
-      [r](Commands* c, absl::Time now) { return c->Status(r->name, now); });
-  Add(app, r, "stores", "Show its stores alone", kCluster, false,
+  constexpr char kCluster[] = "TikvCluster [the only one in the namespace]";
+  constexpr char kInstance[] = "Store or PD member, as named by `status`";
+  Add(app, r, "status", "Show a cluster's state and what the operator is waiting for", kCluster,
+      false, [r](Commands* c, absl::Time now) { return c->Status(r->name, now); });
+  Add(app, r, "stores", "Show only the cluster's stores", kCluster, false,
       [r](Commands* c, absl::Time) { return c->Stores(r->name); });
-  Add(app, r, "decommission", "Have a store's data moved away, and another one take its place",
-      kInstance, true, [r](Commands* c, absl::Time) { return c->Decommission(r->name); });
-  Add(app, r, "evict", "Keep leaders off a store, as before work on its machine",
-      "Store, as `status` names it", true,
+  Add(app, r, "decommission", "Replace a store or PD member, moving its data away first", kInstance,
+      true, [r](Commands* c, absl::Time) { return c->Decommission(r->name); });
+  Add(app, r, "evict", "Keep leaders off a store, for example before node maintenance",
+      "Store, as named by `status`", true,
       [r](Commands* c, absl::Time) { return c->Evict(r->name); });
-  Add(app, r, "cancel", "Take a decommission or an eviction back", kInstance, true,
+  Add(app, r, "cancel", "Cancel a decommission or an eviction", kInstance, true,
       [r](Commands* c, absl::Time) { return c->Cancel(r->name); });
-  Add(app, r, "restart", "Restart one at a time, without failed requests",
-      "Cluster, group, store or member of PD", true,
+  Add(app, r, "restart", "Do a rolling restart, without failing requests",
+      "Cluster, group, store or PD member", true,
       [r](Commands* c, absl::Time now) { return c->Restart(r->name, now); });
-  Add(app, r, "pause", "Have the operator leave a cluster as it is", kCluster, false,
+  Add(app, r, "pause", "Pause the operator's management of a cluster", kCluster, false,
       [r](Commands* c, absl::Time) { return c->SetPaused(r->name, true); });
-  Add(app, r, "resume", "Have it looked after again", kCluster, false,
+  Add(app, r, "resume", "Resume the operator's management of a cluster", kCluster, false,
       [r](Commands* c, absl::Time) { return c->SetPaused(r->name, false); });
-  Add(app, r, "logs", "Show the last lines of logs", "Cluster, store or member of PD", true,
+  Add(app, r, "logs", "Show the last lines of logs", "Cluster, store or PD member", true,
       [r](Commands* c, absl::Time) { return c->Logs(r->name, r->lines); });
-  Add(app, r, "debug", "Print all there is to know, as JSON, for who helps you", kCluster, false,
+  Add(app, r, "debug", "Print a support bundle as JSON", kCluster, false,
       [r](Commands* c, absl::Time) { return c->Debug(r->name); });
 }
 
@@ -76,7 +76,7 @@ Result Run(Request* request) {
 }
 
 int Main(int argc, char** argv) {
-  CLI::App app{"kubectl tikv: look at TiKV clusters and tell their operator what you want",
+  CLI::App app{"kubectl tikv: inspect and manage the TiKV clusters that tikv-operator runs",
                "kubectl tikv"};
   Request request;
   app.set_help_flag("-h,--help", "Print this text and exit");
@@ -88,10 +88,10 @@ int Main(int argc, char** argv) {
       "  kubectl tikv debug basic >bundle.json");
   app.fallthrough();
   app.require_subcommand(1);
-  app.add_option("-n,--namespace", request.ns, "Namespace [that of the context]");
+  app.add_option("-n,--namespace", request.ns, "Namespace [the context's namespace]");
   app.add_option("--kubeconfig", request.connection.kubeconfig, "[~/.kube/config]")
       ->envname("KUBECONFIG");
-  app.add_option("--context", request.connection.context, "Context within it [the current one]");
+  app.add_option("--context", request.connection.context, "Kubeconfig context [the current one]");
   app.add_option("--home", request.home)->envname("HOME")->group("");
   AddCommands(&app, &request);
   if (const auto end = tikv::config::Parse(&app, argc, argv)) {

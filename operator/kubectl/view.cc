@@ -67,7 +67,7 @@ std::string NoteOn(const View& view, const api::TikvStore& store) {
     }
     return note;
   }
-  if (store.spec.offline) return "to leave: " + store.spec.offline_reason;
+  if (store.spec.offline) return "to be removed: " + store.spec.offline_reason;
   if (store.status.drain) return "leaders are kept off it";
   return NoteOn(view, store.meta.name, store.status.conditions);
 }
@@ -114,9 +114,9 @@ std::string CurrentStep(const View& view, absl::Time now) {
   const api::CurrentStep& step = *view.cluster.status.current_step;
   const std::string limit = step.deadline == api::kNever
                                 ? ""
-                                : fmt::format(", for {} more at most", Age(step.deadline - now));
-  return fmt::format("now: {} {}, waits for {} since {}{}\n", step.name, step.target, step.waiting,
-                     Age(now - step.since), limit);
+                                : fmt::format(", at most {} left", Age(step.deadline - now));
+  return fmt::format("now: {} {}, waiting for: {} (started {} ago{})\n", step.name, step.target,
+                     step.waiting, Age(now - step.since), limit);
 }
 
 }  // namespace
@@ -136,7 +136,7 @@ std::string Format(const View& view, absl::Time now) {
   const api::ClusterStatus& status = view.cluster.status;
   const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
   const bool is_ready = ready != nullptr && ready->status == "True";
-  return fmt::format("{}/{}: {}, version {}, PD {}, stores {}, for clients {}\n",
+  return fmt::format("{}/{}: {}, version {}, PD {}, stores {}, PD address {}\n",
                      view.cluster.meta.ns, view.cluster.meta.name, is_ready ? "ready" : "not ready",
                      status.version.empty() ? "(none yet)" : status.version, status.pd.shown,
                      status.stores.shown, status.pd_address) +

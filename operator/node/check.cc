@@ -65,8 +65,8 @@ std::string WhyNot(kube::Client* client, const std::string& ns, const Right& rig
 
 Finding CheckRight(kube::Client* client, const std::string& ns, const Right& right) {
   Finding finding{
-      fmt::format("rights to {}{}{}{}{}", right.resource->plural, *right.subresource ? "/" : "",
-                  right.subresource, ns.empty() ? "" : " in ", ns),
+      fmt::format("permissions for {}{}{}{}{}", right.resource->plural,
+                  *right.subresource ? "/" : "", right.subresource, ns.empty() ? "" : " in ", ns),
       ""};
   for (const char* verb : right.verbs) {
     const std::string why = WhyNot(client, ns, right, verb);

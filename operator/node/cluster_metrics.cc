@@ -31,18 +31,18 @@ void AddClusterSamples(const reconcile::Observed& seen, tikv::metrics::Samples* 
     samples->AddGauge("tikv_cluster_stores", "Stores by state.", with({{"state", state}}), count);
   }
   for (const auto& [state, count] : CountStates(seen.pd_members)) {
-    samples->AddGauge("tikv_cluster_pd_members", "Members of PD by state.",
-                      with({{"state", state}}), count);
+    samples->AddGauge("tikv_cluster_pd_members", "PD members by state.", with({{"state", state}}),
+                      count);
   }
   if (const auto& step = cluster.status.current_step) {
-    samples->AddGauge("tikv_cluster_step_seconds", "How long the step under way has taken.",
+    samples->AddGauge("tikv_cluster_step_seconds", "Running time of the current step.",
                       with({{"step", step->name}, {"target", step->target}}),
                       absl::ToDoubleSeconds(seen.now - step->since));
   }
   for (const api::TikvStore& store : seen.stores) {
     if (!store.status.removal) continue;
     samples->AddGauge("tikv_cluster_store_removed_ratio",
-                      "How much of a leaving store's data has moved to others.",
+                      "Share of a leaving store's data that has moved to other stores.",
                       with({{"store", store.meta.name}}),
                       static_cast<double>(store.status.removal->percent) / 100);
   }

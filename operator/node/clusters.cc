@@ -143,7 +143,7 @@ void Clusters::LookAtPd(Memory* memory, reconcile::Observed* seen) const {
     return;
   }
   if (seen->pods.empty()) {
-    seen->pd_error = "it does not run";
+    seen->pd_error = "no pod is running";
     return;
   }
   memory->pd_address = AddressOfPd(*seen);

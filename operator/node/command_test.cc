@@ -54,7 +54,7 @@ TEST(CheckTest, NamesEachMissingRight) {
   };
   const std::string text = ToText(Check(&cluster.client, {}, "default"));
   EXPECT_NE(text.find("ok      API server v1.34.4\n"), std::string::npos) << text;
-  EXPECT_NE(text.find("missing rights to pods: may not delete\n"), std::string::npos) << text;
+  EXPECT_NE(text.find("missing permissions for pods: may not delete\n"), std::string::npos) << text;
   EXPECT_EQ(text.find("missing"), text.rfind("missing")) << text;
 }
 

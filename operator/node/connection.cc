@@ -11,7 +11,7 @@ absl::StatusOr<kube::Config> FindCluster(const Options& options, tikv::FileSyste
   absl::StatusOr<kube::Config> config =
       kube::InClusterConfig(fs, options.service_host, options.service_port);
   if (absl::IsFailedPrecondition(config.status())) {
-    return tikv::FailedPrecondition("this is no pod: name a file by --kubeconfig or $KUBECONFIG");
+    return tikv::FailedPrecondition("not running in a pod: set --kubeconfig or $KUBECONFIG");
   }
   return config;
 }

@@ -35,9 +35,9 @@ absl::Status CheckCredentials(const Credentials& credentials) {
   const Owned<EVP_PKEY> key = ReadKey(credentials.key);
   const bool match = cert && key && X509_check_private_key(cert.get(), key.get()) == 1;
   ERR_clear_error();
-  if (!ca) return tikv::InvalidArgument("ca.crt is no certificate");
-  if (!cert) return tikv::InvalidArgument("tls.crt is no certificate");
-  if (!key) return tikv::InvalidArgument("tls.key is no private key without a password");
+  if (!ca) return tikv::InvalidArgument("ca.crt is not a certificate");
+  if (!cert) return tikv::InvalidArgument("tls.crt is not a certificate");
+  if (!key) return tikv::InvalidArgument("tls.key is not an unencrypted private key");
   if (!match) return tikv::InvalidArgument("tls.key does not belong to tls.crt");
   return absl::OkStatus();
 }

@@ -186,7 +186,7 @@ Response Operator::Impl::Readiness() {
   if (Synced()) return Response::Text(200, "ok\n");
   absl::Status why;
   for (const auto& [ns, scope] : scopes) why.Update(scope.cache->failing());
-  return Response::Text(503, fmt::format("the first lists are not complete{}{}\n",
+  return Response::Text(503, fmt::format("the initial lists are not complete{}{}\n",
                                          why.ok() ? "" : ": ", tikv::Message(why)));
 }
 

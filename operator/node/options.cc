@@ -8,22 +8,19 @@ namespace tikv_operator::node {
 namespace {
 
 constexpr char kFooter[] =
-    "In a pod it needs no options: it finds the API server and its own token by itself.\n"
-    "Elsewhere it reads a kubeconfig, as kubectl does.\n"
-    "Examples:\n"
-    "  tikv-operator                              run, for all namespaces\n"
-    "  tikv-operator --namespaces kv              run, for one\n"
-    "  tikv-operator check --kubeconfig ~/.kube/config\n"
-    "  tikv-operator crds | kubectl apply --server-side -f -\n"
-    "It serves /metrics, /healthz and /readyz.  SIGTERM ends it: what is under way is finished\n"
-    "first, and another replica takes over within seconds.";
+    "In a pod no options are needed: the operator uses the in-cluster configuration.\nElsewhere it "
+    "reads a kubeconfig, as kubectl does.\nExamples:\n  tikv-operator                              "
+    "run, for all namespaces\n  tikv-operator --namespaces kv              run, for one\n  "
+    "tikv-operator check --kubeconfig ~/.kube/config\n  tikv-operator crds | kubectl apply "
+    "--server-side -f -\nIt serves /metrics, /healthz and /readyz.  On SIGTERM it finishes the "
+    "work in progress and\nexits, and another replica takes over within seconds.";
 
 void DeclareConnection(CLI::App* app, Options* options) {
-  app->add_option("--kubeconfig", options->kubeconfig, "File that says how to reach the cluster")
+  app->add_option("--kubeconfig", options->kubeconfig, "Path of the kubeconfig file")
       ->envname("KUBECONFIG");
-  app->add_option("--context", options->context, "Context within it [the current one]");
+  app->add_option("--context", options->context, "Kubeconfig context [the current one]");
   app->add_option("-n,--namespaces", options->namespaces,
-                  "Look after clusters in these namespaces only: a,b [all]")
+                  "Manage clusters in these namespaces only: a,b [all]")
       ->delimiter(',');
   // Hidden: only ever from the environment.
   app->add_option("--service-host", options->service_host)
@@ -36,16 +33,15 @@ void DeclareConnection(CLI::App* app, Options* options) {
 }
 
 void DeclareRunning(CLI::App* app, Options* options, std::string* level) {
-  app->add_option("--http-addr", options->http_address, "Where to serve metrics and probes")
+  app->add_option("--http-addr", options->http_address, "Listen address for metrics and probes")
       ->capture_default_str();
-  app->add_option("--workers", options->workers, "Clusters that are worked on at a time")
+  app->add_option("--workers", options->workers, "Number of clusters reconciled concurrently")
       ->check(CLI::Range(1, 64))
       ->capture_default_str();
   app->add_flag("--elect,!--no-elect", options->elect,
-                "Of several replicas only one works: the one that holds the lease [on]");
-  app->add_flag(
-      "--allow-privileged-pods", options->allow_privileged_pods,
-      "Whoever may write a TikvCluster may ask for host paths, host networks and the like");
+                "Use leader election, so that only one replica is active [on]");
+  app->add_flag("--allow-privileged-pods", options->allow_privileged_pods,
+                "Allow TikvClusters to ask for host paths, host networking and other privileges");
   app->add_option("-L,--log-level", *level, "debug, info, warn or error")->capture_default_str();
 }
 
@@ -72,8 +68,8 @@ Options ParseOptions(int argc, char** argv) {
   app.require_subcommand(0, 1);
   DeclareConnection(&app, &options);
   DeclareRunning(&app, &options, &level);
-  app.add_subcommand("run", "Run the operator; also without a command");
-  app.add_subcommand("check", "Say whether the operator could run: connection, rights, definitions")
+  app.add_subcommand("run", "Run the operator (the default command)");
+  app.add_subcommand("check", "Check the connection, permissions and CRDs that the operator needs")
       ->callback([&] { options.action = Action::kCheck; });
   app.add_subcommand("crds", "Print the custom resource definitions")->callback([&] {
     options.action = Action::kDefinitions;
@@ -82,7 +78,8 @@ Options ParseOptions(int argc, char** argv) {
     return Ended(end->asked ? Action::kPrint : Action::kFail, std::move(end->text));
   }
   const std::optional<tikv::log::Level> parsed = tikv::log::ParseLevel(level);
-  if (!parsed) return Ended(Action::kFail, fmt::format("tikv-operator: no log level {}\n", level));
+  if (!parsed)
+    return Ended(Action::kFail, fmt::format("tikv-operator: unknown log level {}\n", level));
   options.log_level = *parsed;
   return options;
 }

@@ -61,7 +61,7 @@ Request ToRequest(const EndMaintenance& c) {
 // The answer of the first endpoint that gives one.
 absl::StatusOr<Response> Send(tikv::http::Client* http, const std::vector<std::string>& endpoints,
                               const Request& request) {
-  absl::Status last = tikv::InvalidArgument("no address of PD");
+  absl::Status last = tikv::InvalidArgument("no PD address");
   for (const std::string& endpoint : endpoints) {
     tikv::http::ClientRequest out;
     out.method = request.method;

@@ -84,7 +84,7 @@ void Compare(Pass& pass, Instance* instance) {
   }
   std::optional<spec::Settings> from = SettingsIn(pass, running), to = SettingsIn(pass, wanted);
   if (!from || !to) {
-    instance->needs_restart = "what it runs with is not known any more";
+    instance->needs_restart = "its running configuration is no longer known";
     return;
   }
   if (pd) {
@@ -148,7 +148,7 @@ void ChangeShared(Pass& pass, Group* group) {
                                 spec::PdAddress(pass.cluster)),
                     body});
   pass.Wait(absl::Seconds(1));
-  pass.Step(kChangeConfigStep, group->meta.name, "PD to take over its settings");
+  pass.Step(kChangeConfigStep, group->meta.name, "PD to apply its settings");
 }
 
 }  // namespace
@@ -163,7 +163,7 @@ void CompareConfigs(Pass& pass) {
     if (instance->config.process != process) instance->config = {};
     const bool news = Hear(pass, instance->meta.name, &instance->config);
     if (news && instance->config.why.empty()) {
-      pass.Tell(*instance, "ConfigChanged", "it has its new configuration, without a restart");
+      pass.Tell(*instance, "ConfigChanged", "applied the new configuration without a restart");
     }
     Compare(pass, instance);
   }
@@ -182,7 +182,7 @@ void ChangeConfigs(Pass& pass) {
     instance->config.asked = instance->to_take_over->config;
     pass.Do(*instance->to_take_over);
     pass.Wait(absl::Seconds(1));
-    return pass.Step(kChangeConfigStep, instance->meta.name, "it to take over what has changed");
+    return pass.Step(kChangeConfigStep, instance->meta.name, "the changes to be applied");
   }
 }
 

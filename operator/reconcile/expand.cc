@@ -23,7 +23,7 @@ absl::Status CheckGroup(const Pass& pass, std::string_view component, const std:
   if (name.size() > kMaxGroupName) {
     return tikv::InvalidArgument("{} is longer than {} characters", name, kMaxGroupName);
   }
-  if (group.replicas < 0) return tikv::InvalidArgument("{}: replicas below 0", name);
+  if (group.replicas < 0) return tikv::InvalidArgument("{}: replicas must not be negative", name);
   api::GroupSpec spec;
   spec.instance = group.instance;
   RETURN_IF_ERROR(spec::ConfigMapObject(pass.cluster, component, name, spec).status());
@@ -37,15 +37,16 @@ absl::Status CheckUpgrade(const std::string& from, const std::string& to) {
   if (!old.ok() || !wanted.ok()) return absl::OkStatus();
   if (!wanted->CompatibleWith(*old)) {
     return tikv::InvalidArgument(
-        "version {} may not understand the data of {}, which has run here: "
-        "choose that or a later one",
+        "cannot downgrade to version {}, which may not read the data written by {}: choose that "
+        "version or a later one",
         to, from);
   }
   const uint64_t steps =
       wanted->major == old->major ? wanted->minor - old->minor : wanted->major - old->major;
   if (steps <= 1) return absl::OkStatus();
-  return tikv::InvalidArgument("from version {} to {} in one step: upgrade to those between first",
-                               from, to);
+  return tikv::InvalidArgument(
+      "cannot upgrade from version {} to {} in one step: upgrade to the versions in between first",
+      from, to);
 }
 
 absl::Status Check(const Pass& pass) {
@@ -54,7 +55,7 @@ absl::Status Check(const Pass& pass) {
   RETURN_IF_ERROR(CheckUpgrade(pass.cluster.status.version, spec.version));
   if (spec.pd.replicas < 1) return tikv::InvalidArgument("PD needs at least one member");
   RETURN_IF_ERROR(CheckPdReplicas(spec.pd.replicas));
-  if (spec.max_replicas < 1) return tikv::InvalidArgument("spec.maxReplicas is below 1");
+  if (spec.max_replicas < 1) return tikv::InvalidArgument("spec.maxReplicas must be at least 1");
   RETURN_IF_ERROR(CheckGroup(pass, spec::kPd, spec::PdGroupName(pass.cluster), spec.pd));
   std::set<std::string> names;
   for (const api::StoreGroupTemplate& group : spec.tikv) {

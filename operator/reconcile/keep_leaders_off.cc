@@ -55,7 +55,8 @@ void MovePdLeader(Pass& pass) {
   if (leader == pass.members.end() || !pass.IsCordoned(*leader)) return;
   const Member* successor = pass.Successor(*leader);
   if (successor == nullptr || pass.IsCordoned(*successor)) return;
-  pass.Tell(*leader, "MovingLeadersAway", fmt::format("{} leads PD instead", successor->meta.name));
+  pass.Tell(*leader, "MovingLeadersAway",
+            fmt::format("transferring PD leadership to {}", successor->meta.name));
   pass.Do(PdCall{pdapi::TransferLeader{successor->meta.name}});
 }
 

@@ -15,15 +15,16 @@ std::string WhyNotLeave(const Pass& pass, const Member& member) {
   const int64_t others = std::count_if(
       pass.members.begin(), pass.members.end(),
       [&](const Member& m) { return &m != &member && m.healthy() && pass.Settled(m); });
-  if (others == 0) return "no other member works";
+  if (others == 0) return "no other member is healthy";
   // All must work while one that works leaves; to be rid of a broken one, a majority is enough.
   const int64_t needed = member.healthy() ? members - 1 : members / 2 + 1;
-  if (others < needed) return fmt::format("{} other members work, {} are needed", others, needed);
+  if (others < needed)
+    return fmt::format("{} other members are healthy, {} are needed", others, needed);
 
   const int64_t staying = std::count_if(pass.members.begin(), pass.members.end(),
                                         [](const Member& m) { return !m.leaving(); });
   if (member.healthy() && member.group != nullptr && staying < member.group->replicas()) {
-    return "another member has to take its place first";
+    return "a replacement member has to join first";
   }
   return "";
 }
@@ -41,12 +42,12 @@ void Leave(Pass& pass, Member* member) {
     pass.Do(PdCall{pdapi::TransferLeader{successor->meta.name}});
     pass.Wait(absl::Seconds(2));
     return pass.Step(kRemoveMemberStep, name,
-                     fmt::format("{} to lead instead", successor->meta.name));
+                     fmt::format("{} to become the leader", successor->meta.name));
   }
-  pass.Tell(*member, "RemovingMember", "PD goes on without it");
+  pass.Tell(*member, "RemovingMember", "removing the member from PD");
   pass.Do(PdCall{pdapi::RemoveMember{member->pd->id}});
   pass.Wait(absl::Seconds(2));
-  pass.Step(kRemoveMemberStep, name, "PD to go on without it");
+  pass.Step(kRemoveMemberStep, name, "PD to remove the member");
 }
 
 }  // namespace

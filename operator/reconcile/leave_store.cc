@@ -26,7 +26,8 @@ std::string WhyNotEnough(const Pass& pass, const Store& leaving) {
   }
   const int64_t replicas = pass.cluster.spec.max_replicas;
   if (up < replicas) {
-    return fmt::format("{} other stores are up, {} replicas need as many", up, replicas);
+    return fmt::format("only {} other stores are up, but each region needs {} replicas", up,
+                       replicas);
   }
   const double needed = static_cast<double>(leaving.pd->used_bytes) * kSpaceReserve;
   if (static_cast<double>(space) < needed) {
@@ -55,7 +56,7 @@ bool LeadersAreAway(Pass& pass, Store* store) {
   if (!eviction) {
     eviction = api::Eviction{.since = pass.now, .leaders = store->pd->leaders};
     pass.Tell(*store, "RemovingStore",
-              fmt::format("its {} regions move to other stores", store->pd->regions));
+              fmt::format("moving its {} regions to other stores", store->pd->regions));
   }
   if (!pass.seen.pd->evicting.contains(store->pd->id)) {
     pass.Do(PdCall{pdapi::EvictLeaders{store->pd->id}});
@@ -85,14 +86,15 @@ void Leave(Pass& pass, Store* store) {
   if (store->removed) {
     const bool evicting = store->pd != nullptr && pass.seen.pd->evicting.contains(store->pd->id);
     if (evicting) pass.Do(PdCall{pdapi::StopEvicting{store->pd->id}});
-    if (store->pod == nullptr) pass.Tell(*store, "StoreRemoved", "its data is on other stores");
+    if (store->pod == nullptr)
+      pass.Tell(*store, "StoreRemoved", "its data has moved to other stores");
     return Retire(pass, store);
   }
   if (store->pd == nullptr) {
     // It never served: nothing to move.  One that PD knew and does not know now is another matter.
     if (store->status.id.empty()) return Retire(pass, store);
-    return pass.Block("StoreUnknown", fmt::format("PD does not know {}, store {}, any more", name,
-                                                  store->status.id));
+    return pass.Block("StoreUnknown",
+                      fmt::format("PD no longer knows {} (store {})", name, store->status.id));
   }
   if (store->pd->state == "Offline") return Watch(pass, store);
   std::string why = WhyNotNow(pass, *store);
@@ -113,7 +115,7 @@ void Leave(Pass& pass, Store* store) {
 void Stay(Pass& pass, Store* store) {
   if (!store->status.removal || store->pd == nullptr) return;
   if (store->pd->state == "Offline") {
-    pass.Tell(*store, "KeepingStore", "it stays after all");
+    pass.Tell(*store, "KeepingStore", "the removal was cancelled");
     pass.Do(PdCall{pdapi::KeepStore{store->pd->id}});
     pass.Wait(absl::Seconds(2));
   } else {

@@ -76,8 +76,8 @@ bool Instance::outdated() const {
 }
 
 std::string Instance::WhyRestart() const {
-  return needs_restart.empty() ? "it takes over what has changed"
-                               : "it takes over its configuration: " + needs_restart;
+  return needs_restart.empty() ? "restarting to apply changes"
+                               : "restarting to apply its configuration: " + needs_restart;
 }
 
 Pass::Pass(const Observed& observed)
@@ -244,10 +244,10 @@ const Member* Pass::Successor(const Member& leader) const {
 
 std::string Pass::WhyNotDisturb(const Instance* target) const {
   if (!seen.pd) return "PD does not answer: " + seen.pd_error;
-  if (disturbed_) return "another instance is being dealt with";
+  if (disturbed_) return "another instance is being restarted or removed";
   for (const pdapi::Member& member : seen.pd->members) {
     if (!member.healthy && (target == nullptr || member.name != target->meta.name)) {
-      return fmt::format("PD's member {} is not healthy",
+      return fmt::format("PD member {} is not healthy",
                          member.name.empty() ? member.peer_url : member.name);
     }
   }
@@ -293,8 +293,8 @@ void Pass::TakeDown(const Instance& target, std::optional<absl::Duration> grace)
 std::string Pass::WhyNotMaintain() const {
   const absl::Time opens = spec::NextOpening(cluster.spec.maintenance_windows, now);
   if (opens <= now) return "";
-  if (opens == absl::InfiniteFuture()) return "a maintenance window, of which none ever opens";
-  return "the maintenance window of " + api::FormatTime(opens);
+  if (opens == absl::InfiniteFuture()) return "a maintenance window, but none of them ever opens";
+  return "the maintenance window at " + api::FormatTime(opens);
 }
 
 bool Pass::Stamp(const api::Meta& there, api::Json* wanted) {

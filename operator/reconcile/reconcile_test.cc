@@ -305,7 +305,7 @@ TEST(Reconcile, NamesTheCauseOfATrouble) {
               seen.claims[4].phase = "Pending";
               seen.claims[4].storage_class = "none-such";
             },
-            "PodInTrouble", "storage class none-such is not there yet"},
+            "PodInTrouble", "storage class none-such is not bound yet"},
            {"PD answers garbage",
             [](Observed& seen) {
               seen.pd.reset();
@@ -331,10 +331,10 @@ TEST(Reconcile, NamesTheCauseOfATrouble) {
             [](Observed& seen) { seen.failure = "Apply Pod default/x: exceeded quota"; },
             "ActionFailed", "exceeded quota"},
            {"the operator's clock is behind", [](Observed& seen) { seen.now -= absl::Hours(1); },
-            "ClockSkew", "a minute apart"},
+            "ClockSkew", "by more than a minute"},
            {"the operator's clock is ahead",
             [](Observed& seen) { seen.pd->taken = seen.now += absl::Hours(1); }, "ClockSkew",
-            "a minute apart"},
+            "by more than a minute"},
        }) {
     SCOPED_TRACE(t.name);
     Observed seen = Settled();

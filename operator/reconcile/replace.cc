@@ -19,7 +19,7 @@ bool LostDisk(const Instance& instance) {
 void ReplaceForLostDisk(Pass& pass, Instance* instance) {
   instance->spec.offline = true;
   instance->spec.offline_reason = api::kDataLost;
-  pass.Tell(*instance, "DataLost", "its disk is gone; another instance takes its place", true);
+  pass.Tell(*instance, "DataLost", "its volume is lost; replacing the instance", true);
 }
 
 void ReplaceLostMembers(Pass& pass) {
@@ -35,9 +35,10 @@ void ReplaceLostMembers(Pass& pass) {
       ReplaceForLostDisk(pass, &member);
     } else {
       // An empty PD would begin another cluster, to which none of the data belongs.
-      pass.Block("PdDataLost", fmt::format("the disk of {} is gone and no other member works: "
-                                           "restore the disk",
-                                           member.meta.name));
+      pass.Block(
+          "PdDataLost",
+          fmt::format("the volume of {} is lost and no other member is healthy: restore the volume",
+                      member.meta.name));
     }
   }
 }
@@ -59,16 +60,18 @@ void ReplaceDeadStore(Pass& pass) {
     if (store.spec.offline_reason == api::kDead) return;
     if (!IsDead(pass, store) || store.leaving()) continue;
     if (dead != nullptr) {
-      return pass.Block("SeveralStoresDown",
-                        fmt::format("{} and {} are down for long: none of them is replaced",
-                                    dead->meta.name, store.meta.name));
+      return pass.Block(
+          "SeveralStoresDown",
+          fmt::format(
+              "{} and {} have both been down for a long time, so neither is replaced automatically",
+              dead->meta.name, store.meta.name));
     }
     dead = &store;
   }
   if (dead == nullptr) return;
   dead->spec.offline = true;
   dead->spec.offline_reason = api::kDead;
-  pass.Tell(*dead, "StoreDead", "it was away for too long; another store takes its place", true);
+  pass.Tell(*dead, "StoreDead", "it has been down for too long; replacing the store", true);
 }
 
 void HeedAnnotation(Instance* instance) {
@@ -100,7 +103,7 @@ void HeedPd(Pass& pass, Member* member) {
   if (any_leaving) return;
   member->spec.offline = true;
   member->spec.offline_reason = api::kAtPd;
-  pass.Tell(*member, "RemovedAtPd", "PD goes on without it; another member takes its place", true);
+  pass.Tell(*member, "RemovedAtPd", "it was removed from PD; replacing the member", true);
 }
 
 // People may remove a store at PD, too, or take that back.

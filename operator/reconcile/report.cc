@@ -36,7 +36,7 @@ Finding IsReady(const Instance& instance, bool serves, const std::string& state)
   if (instance.pod == nullptr) return {false, "NoPod", ""};
   if (!instance.pod->trouble.empty()) return {false, "PodInTrouble", instance.pod->trouble};
   if (!instance.ready()) return {false, "PodNotReady", ""};
-  if (!serves) return {false, "NotServing", "PD calls it " + state};
+  if (!serves) return {false, "NotServing", "its state in PD is " + state};
   return {true, "Serving", ""};
 }
 
@@ -114,9 +114,10 @@ api::InstanceCounts Count(const Pass& pass, std::string_view component) {
 std::string TroubleOf(const Instance& instance) {
   const api::Claim* claim = instance.claim;
   if (claim == nullptr || claim->phase != "Pending") return instance.pod->trouble;
-  return fmt::format(
-      "its disk {} of {} storage class {} is not there yet; {}", claim->meta.name, claim->requested,
-      claim->storage_class.empty() ? "the default" : claim->storage_class, instance.pod->trouble);
+  return fmt::format("its volume claim {} for {} of storage class {} is not bound yet; {}",
+                     claim->meta.name, claim->requested,
+                     claim->storage_class.empty() ? "(default)" : claim->storage_class,
+                     instance.pod->trouble);
 }
 
 // Deadlines and the order of events are wrong then.
@@ -166,7 +167,7 @@ Finding IsDegraded(Pass& pass) {
   }
   if (ClocksDiffer(pass)) {
     return {true, "ClockSkew",
-            "the operator's clock and those of the cluster are more than a minute apart"};
+            "the operator's clock differs from the cluster's by more than a minute"};
   }
   return {false, "Healthy", ""};
 }
@@ -183,7 +184,7 @@ Finding IsAvailable(const Pass& pass) {
   if (up == 0) return {false, "NoStores", "no store is up"};
   const int64_t tolerated = (pass.cluster.spec.max_replicas - 1) / 2;
   if (away > tolerated) {
-    return {false, "StoresAway", fmt::format("{} stores are away", away)};
+    return {false, "StoresAway", fmt::format("{} stores are unavailable", away)};
   }
   return {true, "Serving", ""};
 }
@@ -198,7 +199,7 @@ Finding IsProgressing(const Pass& pass) {
   if (pass.cluster.spec.paused) return {false, "Paused", "spec.paused is true"};
   if (!pass.step) return {false, "Done", ""};
   return {true, pass.step->name,
-          fmt::format("{} waits for {}", pass.step->target, pass.step->waiting)};
+          fmt::format("{} is waiting for: {}", pass.step->target, pass.step->waiting)};
 }
 
 bool AllAsWanted(const Pass& pass) {
@@ -240,8 +241,8 @@ void ReportCluster(Pass& pass) {
     const Finding& why = blocked.yes ? blocked : progressing;
     ready.reason = why.yes ? why.reason : "InstancesNotReady";
     ready.message = why.yes ? why.message
-                            : fmt::format("{} members of PD and {} stores are ready",
-                                          status.pd.shown, status.stores.shown);
+                            : fmt::format("{} PD members and {} stores are ready", status.pd.shown,
+                                          status.stores.shown);
   } else {
     status.version = pass.cluster.spec.version;
   }

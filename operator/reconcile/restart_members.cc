@@ -44,7 +44,7 @@ void RestartMembers(Pass& pass) {
   const std::string& name = member->meta.name;
   const api::Pod& pod = *member->pod;
   if (member->broken()) {
-    pass.Tell(*member, "RestartingMember", "it does not run: " + pod.trouble);
+    pass.Tell(*member, "RestartingMember", "its pod is not running: " + pod.trouble);
     pass.Do(Delete{api::RefTo(pod), pod.meta.uid});
     return pass.Step(kRestartMemberStep, name, "its new pod");
   }
@@ -60,7 +60,7 @@ void RestartMembers(Pass& pass) {
     pass.Do(PdCall{pdapi::TransferLeader{successor->meta.name}});
     pass.Wait(absl::Seconds(2));
     return pass.Step(kRestartMemberStep, name,
-                     fmt::format("{} to lead instead", successor->meta.name));
+                     fmt::format("{} to become the leader", successor->meta.name));
   }
   pass.Tell(*member, "RestartingMember", member->WhyRestart());
   pass.TakeDown(*member);

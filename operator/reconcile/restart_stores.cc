@@ -32,7 +32,7 @@ void Release(Pass& pass, Store* store) {
   const std::string& name = store->meta.name;
   if (!store->up() || !pass.Settled(*store)) {
     pass.Wait(absl::Seconds(3));
-    return pass.Step(kRestartStoreStep, name, "it to be up and ready");
+    return pass.Step(kRestartStoreStep, name, "the store to be up and ready");
   }
   if (store->status.drain) return eviction.reset();  // Its leaders stay away for another reason.
   // Once: a time that moves along would be written down for ever.
@@ -115,7 +115,7 @@ void Restart(Pass& pass, Store* store) {
   const std::string& name = store->meta.name;
   const api::Pod& pod = *store->pod;
   if (store->broken()) {
-    pass.Tell(*store, "RestartingStore", "it does not run: " + pod.trouble);
+    pass.Tell(*store, "RestartingStore", "its pod is not running: " + pod.trouble);
     pass.Do(Delete{api::RefTo(pod), pod.meta.uid});
     return pass.Step(kRestartStoreStep, name, "its new pod");
   }

@@ -36,7 +36,7 @@ void Retire(Pass& pass, Instance* instance) {
     const bool stuck = pod->meta.being_deleted() && MachineGone(pass, *pod);
     if (stuck) pass.Do(Delete{api::RefTo(*pod), pod->meta.uid, absl::ZeroDuration()});
     if (!pod->meta.being_deleted()) pass.Do(Delete{api::RefTo(*pod), pod->meta.uid});
-    return pass.Step("Retire", instance->meta.name, "its pod to end");
+    return pass.Step("Retire", instance->meta.name, "its pod to terminate");
   }
   if (instance->claim != nullptr) RetireClaim(pass, *instance);
   const api::Ref ref{std::string(instance->kind->kind), instance->meta.ns, instance->meta.name};

@@ -30,7 +30,7 @@ void Found(Pass& pass, Group* group) {
                                    [&](const Member& member) { return member.meta.name == name; });
     if (!there) pass.Create(group, name, founders);
   }
-  pass.Step("FoundCluster", group->meta.name, "PD's first members to elect a leader");
+  pass.Step("FoundCluster", group->meta.name, "the initial PD members to elect a leader");
 }
 
 // True when one that was to leave stays instead.
@@ -58,7 +58,7 @@ void Add(Pass& pass, Group* group) {
   if (!pass.seen.pd) return;
   const std::vector<std::string> leftover = pass.Leftover(*group);
   leftover.empty() ? pass.Create(group) : pass.Create(group, leftover.front());
-  pass.Step("AddMember", group->meta.name, "the new member to be made");
+  pass.Step("AddMember", group->meta.name, "the new member to be created");
 }
 
 // The least useful member; the leader only when it is alone.
@@ -77,7 +77,8 @@ Member* PickLeaving(Pass& pass) {
 absl::Status CheckPdReplicas(int64_t replicas) {
   if (replicas % 2 != 0) return absl::OkStatus();
   return tikv::InvalidArgument(
-      "PD cannot have {} members: they would bear no more failures than {}; choose an odd number",
+      "PD cannot have {} members: they would tolerate no more failures than {}; choose an odd "
+      "number",
       replicas, replicas - 1);
 }
 

@@ -20,14 +20,14 @@ bool TearDown(Pass& pass) {
                                     [](const Store& s) { return !s.status.id.empty(); });
   if (has_data && pass.cluster.spec.deletion_policy != "Delete") {
     pass.Block("DeletionRefused",
-               "it has data: it is deleted once spec.deletionPolicy is \"Delete\"");
+               "the cluster has data: set spec.deletionPolicy to \"Delete\" to delete it");
     return false;
   }
   for (Instance* instance : pass.Instances()) instance->gone = true;
   for (const api::Pod& pod : pass.seen.pods) {
     if (!pod.meta.being_deleted()) pass.Do(Delete{api::RefTo(pod), pod.meta.uid});
   }
-  pass.Step("DeleteCluster", pass.cluster.meta.name, "its pods to end");
+  pass.Step("DeleteCluster", pass.cluster.meta.name, "its pods to terminate");
   if (!pass.seen.pods.empty()) return true;  // Disks are not taken from under them.
   DeleteClaims(pass);
   for (const Instance* instance : pass.Instances()) {

@@ -1,7 +1,7 @@
 {{- if .Values.deletionGuard.enabled }}
 {{- $name := printf "%s-deletion" (include "operator.name" .) }}
-# A finalizer alone would come too late: Kubernetes never takes a deletion back, and begins with the
-# pods when a namespace goes, or with --cascade=foreground.
+# A finalizer alone would come too late: a deletion cannot be undone, and Kubernetes deletes the pods
+# first when a namespace is deleted or with --cascade=foreground.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -14,7 +14,7 @@ spec:
       - {apiGroups: [tikv.org], apiVersions: ["*"], resources: [tikvclusters], operations: [DELETE]}
   validations:
     - expression: oldObject.?status.?clusterID.orValue('') == '' || oldObject.spec.deletionPolicy == 'Delete'
-      message: 'it has data: set spec.deletionPolicy to "Delete" first'
+      message: 'the cluster has data: set spec.deletionPolicy to "Delete" first'
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

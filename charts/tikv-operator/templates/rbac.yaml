@@ -16,7 +16,7 @@ metadata:
 {{- $subject := dict "kind" "ServiceAccount" "name" (include "operator.account" .) "namespace" .Release.Namespace }}
 {{- $subjects := list $subject | toYaml }}
 ---
-# Which of the replicas works.
+# Leader election.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -38,7 +38,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-lea
 subjects: {{- $subjects | nindent 2 }}
 {{- if not .Values.watchNamespaces }}
 ---
-# Where nodes stand, and whether they are being emptied.
+# Topology labels of nodes, and whether they are cordoned.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -59,7 +59,7 @@ subjects: {{- $subjects | nindent 2 }}
 {{- range $scopes }}
 {{- $kind := ternary "Role" "ClusterRole" (ne . "") }}
 ---
-# Clusters and what they are made of.
+# Clusters and the resources that they own.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $kind }}
 metadata:
@@ -79,7 +79,7 @@ rules:
     resources: [pods, configmaps, services, persistentvolumeclaims]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
-  # The certificates that clusters name.
+  # TLS secrets that clusters refer to.
   - {apiGroups: [""], resources: [secrets], verbs: [get]}
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]

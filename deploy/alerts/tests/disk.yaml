@@ -15,7 +15,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'The disk of ill has 5% left. Soon the store refuses writes.'
+              summary: 'The disk of ill has 5% free. The store will soon reject writes.'
               runbook: docs/runbooks/TikvDiskAlmostFull.md
   - name: TikvDiskFillsUp
     interval: 1m
@@ -33,7 +33,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, type: available, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'The disk of ill will be full within three days if it goes on like this.'
+              summary: 'The disk of ill will be full within three days at the current rate.'
               runbook: docs/runbooks/TikvDiskFillsUp.md
   - name: TikvDiskSlow
     interval: 1m
@@ -50,7 +50,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'One of 100 durable writes of ill takes 398ms or more.'
+              summary: 'The p99 latency of synced writes on ill is 398ms.'
               runbook: docs/runbooks/TikvDiskSlow.md
   - name: TikvWritesStopped
     interval: 1m
@@ -64,7 +64,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'The engine of ill takes no writes: flushes or compactions are too far behind.'
+              summary: 'Writes are stalled on ill: flushes or compactions are too far behind.'
               runbook: docs/runbooks/TikvWritesStopped.md
   - name: TikvCompactionBehind
     interval: 1m
@@ -78,5 +78,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'ill has 100GiB to compact. Scans become slow, then writes.'
+              summary: 'ill has 100GiB pending compaction. Scans will slow down, then writes.'
               runbook: docs/runbooks/TikvCompactionBehind.md

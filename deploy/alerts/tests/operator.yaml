@@ -13,7 +13,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: 'No replica of tikv-operator works. Clusters serve, but nobody repairs, scales or upgrades them.'
+              summary: 'No tikv-operator replica is active. Clusters keep serving, but are not repaired, scaled or upgraded.'
               runbook: docs/runbooks/TikvOperatorAway.md
   - name: TikvOperatorAway, pods and all
     interval: 1m
@@ -26,7 +26,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: 'No replica of tikv-operator works. Clusters serve, but nobody repairs, scales or upgrades them.'
+              summary: 'No tikv-operator replica is active. Clusters keep serving, but are not repaired, scaled or upgraded.'
               runbook: docs/runbooks/TikvOperatorAway.md
   - name: No operator is missed where there was none
     interval: 1m
@@ -46,7 +46,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, controller: tikvcluster}
             exp_annotations:
-              summary: 'Passes over clusters fail again and again.'
+              summary: 'Cluster reconciliation is failing repeatedly.'
               runbook: docs/runbooks/TikvOperatorFails.md
   - name: TikvOperatorStuck
     interval: 1m
@@ -60,7 +60,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, name: tikvcluster}
             exp_annotations:
-              summary: 'A pass over a cluster has not ended for three minutes.'
+              summary: 'A cluster reconciliation has been running for three minutes.'
               runbook: docs/runbooks/TikvOperatorStuck.md
   - name: TikvClusterNotReady
     interval: 1m
@@ -77,7 +77,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, type: Ready, namespace: kv, cluster: a}
             exp_annotations:
-              summary: 'Cluster kv/a is not as it should be.'
+              summary: 'Cluster kv/a is not ready.'
               runbook: docs/runbooks/TikvClusterNotReady.md
   - name: TikvClusterStepLong
     interval: 1m

@@ -16,7 +16,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, tidb_cluster: a}
             exp_annotations:
-              summary: 'PD has no leader: no timestamps, no routes for new clients, nothing is moved.'
+              summary: 'PD has no leader: no timestamps, no routing for new clients and no scheduling.'
               runbook: docs/runbooks/PdNoLeader.md
   - name: PdMemberAway
     interval: 1m
@@ -31,7 +31,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: pd, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'ill does not answer. When more than half of the members are away, PD stands still.'
+              summary: 'ill is not responding. PD stops serving if it loses a majority of its members.'
               runbook: docs/runbooks/PdMemberAway.md
   - name: PdLeaderChangesOften
     interval: 1m
@@ -47,7 +47,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
-              summary: 'PD changes its leader again and again. Each time clients wait for timestamps.'
+              summary: 'The PD leader is changing frequently. Each change delays timestamps for clients.'
               runbook: docs/runbooks/PdLeaderChangesOften.md
   - name: PdDiskSlow
     interval: 1m
@@ -64,7 +64,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'One of 100 durable writes of ill takes 1.99s or more. PD may lose its leader over it.'
+              summary: 'The p99 latency of synced writes on ill is 1.99s. PD may lose its leader.'
               runbook: docs/runbooks/PdDiskSlow.md
   - name: PdTimestampsSlow
     interval: 1m
@@ -81,7 +81,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
-              summary: 'One of 100 batches of timestamps takes 199ms or more.'
+              summary: 'The p99 latency of timestamp batches is 199ms.'
               runbook: docs/runbooks/PdTimestampsSlow.md
   - name: PdClockBehind
     interval: 1m
@@ -112,7 +112,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'The metadata of ill takes 90% of its quota. At the quota PD takes no more writes.'
+              summary: 'The metadata of ill uses 90% of its quota. PD rejects writes once the quota is reached.'
               runbook: docs/runbooks/PdMetadataFull.md
   - name: PdSchedulingHalted
     interval: 1m
@@ -126,7 +126,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
-              summary: 'PD has been told to move nothing. Lost replicas are not made anew.'
+              summary: 'PD scheduling is halted. Lost replicas are not being replaced.'
               runbook: docs/runbooks/PdSchedulingHalted.md
   - name: PdStoreNotEmptied
     interval: 1m
@@ -140,5 +140,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, action: removing, tidb_cluster: a, address: 'kv-4:20160', store: '4'}
             exp_annotations:
-              summary: 'Nothing leaves store 4 (kv-4:20160), which is to go.'
+              summary: 'The removal of store 4 (kv-4:20160) is making no progress.'
               runbook: docs/runbooks/PdStoreNotEmptied.md

@@ -29,7 +29,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
-              summary: 'Regions that have lacked replicas for long: 7. PD should have made new ones by now.'
+              summary: 'Regions that have been missing replicas for a long time: 7. PD should have replaced them by now.'
               runbook: docs/runbooks/TikvReplicasMissing.md
   - name: TikvReplicasBehind
     interval: 1m
@@ -43,7 +43,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
-              summary: 'Regions with replicas that do not catch up: 5. These do not count when others are lost.'
+              summary: 'Regions with lagging replicas: 5. A lagging replica does not protect against the loss of another.'
               runbook: docs/runbooks/TikvReplicasBehind.md
   - name: TikvRaftThreadFull
     interval: 1m
@@ -58,5 +58,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'The raft thread of ill uses 95% of its core: the store takes no more writes than now.'
+              summary: 'The Raft thread of ill uses 95% of a core: the store is at its write throughput limit.'
               runbook: docs/runbooks/TikvRaftThreadFull.md

@@ -13,7 +13,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
-              summary: 'Stores that PD does not hear from: 1. The others serve their regions; one more loss may take regions away.'
+              summary: 'Stores that PD does not hear from: 1. Other stores serve their regions, but one more failure may make regions unavailable.'
               runbook: docs/runbooks/TikvStoreAway.md
   - name: TikvRestartsOften
     interval: 1m
@@ -42,7 +42,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'ill refuses 10 requests a second, for too much to do.'
+              summary: 'ill is overloaded and rejects 10 requests per second.'
               runbook: docs/runbooks/TikvTooBusy.md
   - name: TikvReadsSlow
     interval: 1m
@@ -62,7 +62,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'One of 100 reads of ill takes 1.99s or more.'
+              summary: 'The p99 read latency of ill is 1.99s.'
               runbook: docs/runbooks/TikvReadsSlow.md
   - name: TikvWritesSlow
     interval: 1m
@@ -79,7 +79,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'One of 100 writes of ill takes 1.99s or more.'
+              summary: 'The p99 write latency of ill is 1.99s.'
               runbook: docs/runbooks/TikvWritesSlow.md
   - name: TikvCpuFull
     interval: 1m
@@ -95,7 +95,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'ill uses 100% of its cores: requests queue.'
+              summary: 'ill uses 100% of its CPU: requests are queuing.'
               runbook: docs/runbooks/TikvCpuFull.md
   - name: TikvMemoryFull
     interval: 1m
@@ -111,5 +111,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'ill uses 98% of its memory limit, and refuses work to stay below.'
+              summary: 'ill uses 98% of its memory limit, and rejects requests to stay below it.'
               runbook: docs/runbooks/TikvMemoryFull.md

@@ -75,7 +75,7 @@ rules:
     verbs: ["get","list","watch"]
 ---
 # Source: tikv-operator/templates/rbac.yaml
-# Which of the replicas works.
+# Leader election.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -95,7 +95,7 @@ rules:
   - {apiGroups: [""], resources: [events], verbs: [create, patch]}
 ---
 # Source: tikv-operator/templates/rbac.yaml
-# Clusters and what they are made of.
+# Clusters and the resources that they own.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -120,7 +120,7 @@ rules:
     resources: [pods, configmaps, services, persistentvolumeclaims]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
-  # The certificates that clusters name.
+  # TLS secrets that clusters refer to.
   - {apiGroups: [""], resources: [secrets], verbs: [get]}
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
@@ -128,7 +128,7 @@ rules:
   - {apiGroups: ["", events.k8s.io], resources: [events], verbs: [create, patch]}
 ---
 # Source: tikv-operator/templates/rbac.yaml
-# Clusters and what they are made of.
+# Clusters and the resources that they own.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -153,7 +153,7 @@ rules:
     resources: [pods, configmaps, services, persistentvolumeclaims]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
-  # The certificates that clusters name.
+  # TLS secrets that clusters refer to.
   - {apiGroups: [""], resources: [secrets], verbs: [get]}
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
@@ -386,8 +386,8 @@ spec:
         - {targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
 ---
 # Source: tikv-operator/templates/deletion.yaml
-# A finalizer alone would come too late: Kubernetes never takes a deletion back, and begins with the
-# pods when a namespace goes, or with --cascade=foreground.
+# A finalizer alone would come too late: a deletion cannot be undone, and Kubernetes deletes the pods
+# first when a namespace is deleted or with --cascade=foreground.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -407,7 +407,7 @@ spec:
       - {apiGroups: [tikv.org], apiVersions: ["*"], resources: [tikvclusters], operations: [DELETE]}
   validations:
     - expression: oldObject.?status.?clusterID.orValue('') == '' || oldObject.spec.deletionPolicy == 'Delete'
-      message: 'it has data: set spec.deletionPolicy to "Delete" first'
+      message: 'the cluster has data: set spec.deletionPolicy to "Delete" first'
       reason: Forbidden
 ---
 # Source: tikv-operator/templates/deletion.yaml

@@ -36,7 +36,7 @@ metadata:
     helm.sh/chart: tikv-operator-0.1.0
 ---
 # Source: tikv-operator/templates/rbac.yaml
-# Where nodes stand, and whether they are being emptied.
+# Topology labels of nodes, and whether they are cordoned.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -53,7 +53,7 @@ rules:
   - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch]}
 ---
 # Source: tikv-operator/templates/rbac.yaml
-# Clusters and what they are made of.
+# Clusters and the resources that they own.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -77,7 +77,7 @@ rules:
     resources: [pods, configmaps, services, persistentvolumeclaims]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
-  # The certificates that clusters name.
+  # TLS secrets that clusters refer to.
   - {apiGroups: [""], resources: [secrets], verbs: [get]}
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
@@ -162,7 +162,7 @@ subjects:
     namespace: here
 ---
 # Source: tikv-operator/templates/rbac.yaml
-# Which of the replicas works.
+# Leader election.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -294,8 +294,8 @@ spec:
             capabilities: {drop: [ALL]}
 ---
 # Source: tikv-operator/templates/deletion.yaml
-# A finalizer alone would come too late: Kubernetes never takes a deletion back, and begins with the
-# pods when a namespace goes, or with --cascade=foreground.
+# A finalizer alone would come too late: a deletion cannot be undone, and Kubernetes deletes the pods
+# first when a namespace is deleted or with --cascade=foreground.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -315,7 +315,7 @@ spec:
       - {apiGroups: [tikv.org], apiVersions: ["*"], resources: [tikvclusters], operations: [DELETE]}
   validations:
     - expression: oldObject.?status.?clusterID.orValue('') == '' || oldObject.spec.deletionPolicy == 'Delete'
-      message: 'it has data: set spec.deletionPolicy to "Delete" first'
+      message: 'the cluster has data: set spec.deletionPolicy to "Delete" first'
       reason: Forbidden
 ---
 # Source: tikv-operator/templates/deletion.yaml

@@ -6,7 +6,7 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: 'The disk of {{ $labels.instance }} has {{ humanizePercentage $value }} left. Soon the store refuses writes.'
+          summary: 'The disk of {{ $labels.instance }} has {{ humanizePercentage $value }} free. The store will soon reject writes.'
           runbook: docs/runbooks/TikvDiskAlmostFull.md
       - alert: TikvDiskFillsUp
         expr: >-
@@ -15,7 +15,7 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: 'The disk of {{ $labels.instance }} will be full within three days if it goes on like this.'
+          summary: 'The disk of {{ $labels.instance }} will be full within three days at the current rate.'
           runbook: docs/runbooks/TikvDiskFillsUp.md
       - alert: TikvDiskSlow
         expr: >-
@@ -24,19 +24,19 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'One of 100 durable writes of {{ $labels.instance }} takes {{ humanizeDuration $value }} or more.'
+          summary: 'The p99 latency of synced writes on {{ $labels.instance }} is {{ humanizeDuration $value }}.'
           runbook: docs/runbooks/TikvDiskSlow.md
       - alert: TikvWritesStopped
         expr: max by (tidb_cluster, instance) (tikv_engine_write_stall{type="write_stall_stop"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'The engine of {{ $labels.instance }} takes no writes: flushes or compactions are too far behind.'
+          summary: 'Writes are stalled on {{ $labels.instance }}: flushes or compactions are too far behind.'
           runbook: docs/runbooks/TikvWritesStopped.md
       - alert: TikvCompactionBehind
         expr: sum by (tidb_cluster, instance) (tikv_engine_pending_compaction_bytes) > 64 * 2^30
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has {{ humanize1024 $value }}B to compact. Scans become slow, then writes.'
+          summary: '{{ $labels.instance }} has {{ humanize1024 $value }}B pending compaction. Scans will slow down, then writes.'
           runbook: docs/runbooks/TikvCompactionBehind.md

@@ -9,21 +9,21 @@ groups:
         for: 3m
         labels: {severity: warning}
         annotations:
-          summary: 'No replica of tikv-operator works. Clusters serve, but nobody repairs, scales or upgrades them.'
+          summary: 'No tikv-operator replica is active. Clusters keep serving, but are not repaired, scaled or upgraded.'
           runbook: docs/runbooks/TikvOperatorAway.md
       - alert: TikvOperatorFails
         expr: sum by (controller) (rate(controller_runtime_reconcile_errors_total[10m])) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'Passes over clusters fail again and again.'
+          summary: 'Cluster reconciliation is failing repeatedly.'
           runbook: docs/runbooks/TikvOperatorFails.md
       - alert: TikvOperatorStuck
         expr: max by (name) (workqueue_longest_running_processor_seconds{name=~"tikv.*"}) > 180
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: 'A pass over a cluster has not ended for three minutes.'
+          summary: 'A cluster reconciliation has been running for three minutes.'
           runbook: docs/runbooks/TikvOperatorStuck.md
       - alert: TikvClusterNotReady
         # One that only waits for its maintenance window is well.
@@ -33,7 +33,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: 'Cluster {{ $labels.namespace }}/{{ $labels.cluster }} is not as it should be.'
+          summary: 'Cluster {{ $labels.namespace }}/{{ $labels.cluster }} is not ready.'
           runbook: docs/runbooks/TikvClusterNotReady.md
       - alert: TikvClusterStepLong
         expr: max by (namespace, cluster, step, target) (tikv_cluster_step_seconds{step!="AwaitWindow"}) > 2 * 3600

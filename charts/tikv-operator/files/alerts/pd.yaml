@@ -8,20 +8,20 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'PD has no leader: no timestamps, no routes for new clients, nothing is moved.'
+          summary: 'PD has no leader: no timestamps, no routing for new clients and no scheduling.'
           runbook: docs/runbooks/PdNoLeader.md
       - alert: PdMemberAway
         expr: up{job=~".*pd"} == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} does not answer. When more than half of the members are away, PD stands still.'
+          summary: '{{ $labels.instance }} is not responding. PD stops serving if it loses a majority of its members.'
           runbook: docs/runbooks/PdMemberAway.md
       - alert: PdLeaderChangesOften
         expr: sum by (tidb_cluster) (changes(service_member_role{service="PD"}[30m])) > 6
         labels: {severity: warning}
         annotations:
-          summary: 'PD changes its leader again and again. Each time clients wait for timestamps.'
+          summary: 'The PD leader is changing frequently. Each change delays timestamps for clients.'
           runbook: docs/runbooks/PdLeaderChangesOften.md
       - alert: PdDiskSlow
         expr: >-
@@ -30,7 +30,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'One of 100 durable writes of {{ $labels.instance }} takes {{ humanizeDuration $value }} or more. PD may lose its leader over it.'
+          summary: 'The p99 latency of synced writes on {{ $labels.instance }} is {{ humanizeDuration $value }}. PD may lose its leader.'
           runbook: docs/runbooks/PdDiskSlow.md
       - alert: PdTimestampsSlow
         expr: >-
@@ -39,7 +39,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: 'One of 100 batches of timestamps takes {{ humanizeDuration $value }} or more.'
+          summary: 'The p99 latency of timestamp batches is {{ humanizeDuration $value }}.'
           runbook: docs/runbooks/PdTimestampsSlow.md
       - alert: PdClockBehind
         expr: sum by (tidb_cluster) (increase(pd_tso_events{type="system_time_slow"}[10m])) > 0
@@ -53,19 +53,19 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The metadata of {{ $labels.instance }} takes {{ humanizePercentage $value }} of its quota. At the quota PD takes no more writes.'
+          summary: 'The metadata of {{ $labels.instance }} uses {{ humanizePercentage $value }} of its quota. PD rejects writes once the quota is reached.'
           runbook: docs/runbooks/PdMetadataFull.md
       - alert: PdSchedulingHalted
         expr: max by (tidb_cluster) (pd_scheduling_allowance_status{kind="halt-scheduling"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: 'PD has been told to move nothing. Lost replicas are not made anew.'
+          summary: 'PD scheduling is halted. Lost replicas are not being replaced.'
           runbook: docs/runbooks/PdSchedulingHalted.md
       - alert: PdStoreNotEmptied
         expr: delta(pd_cluster_progress{action="removing"}[1h]) == 0 and pd_cluster_progress{action="removing"} < 1
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'Nothing leaves store {{ $labels.store }} ({{ $labels.address }}), which is to go.'
+          summary: 'The removal of store {{ $labels.store }} ({{ $labels.address }}) is making no progress.'
           runbook: docs/runbooks/PdStoreNotEmptied.md

@@ -13,19 +13,19 @@ groups:
         for: 45m
         labels: {severity: warning}
         annotations:
-          summary: 'Regions that have lacked replicas for long: {{ $value }}. PD should have made new ones by now.'
+          summary: 'Regions that have been missing replicas for a long time: {{ $value }}. PD should have replaced them by now.'
           runbook: docs/runbooks/TikvReplicasMissing.md
       - alert: TikvReplicasBehind
         expr: sum by (tidb_cluster) (pd_regions_status{type="pending-peer-region-count"}) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: 'Regions with replicas that do not catch up: {{ $value }}. These do not count when others are lost.'
+          summary: 'Regions with lagging replicas: {{ $value }}. A lagging replica does not protect against the loss of another.'
           runbook: docs/runbooks/TikvReplicasBehind.md
       - alert: TikvRaftThreadFull
         expr: sum by (tidb_cluster, instance) (rate(tikv_thread_cpu_seconds_total{name=~"raftstore.*|rs_.*"}[5m])) > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The raft thread of {{ $labels.instance }} uses {{ humanizePercentage $value }} of its core: the store takes no more writes than now.'
+          summary: 'The Raft thread of {{ $labels.instance }} uses {{ humanizePercentage $value }} of a core: the store is at its write throughput limit.'
           runbook: docs/runbooks/TikvRaftThreadFull.md

@@ -6,7 +6,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: 'Stores that PD does not hear from: {{ $value }}. The others serve their regions; one more loss may take regions away.'
+          summary: 'Stores that PD does not hear from: {{ $value }}. Other stores serve their regions, but one more failure may make regions unavailable.'
           runbook: docs/runbooks/TikvStoreAway.md
       - alert: TikvRestartsOften
         expr: changes(process_start_time_seconds{job=~".*(tikv|pd)"}[30m]) > 2
@@ -19,7 +19,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} refuses {{ printf "%.0f" $value }} requests a second, for too much to do.'
+          summary: '{{ $labels.instance }} is overloaded and rejects {{ printf "%.0f" $value }} requests per second.'
           runbook: docs/runbooks/TikvTooBusy.md
       - alert: TikvReadsSlow
         expr: >-
@@ -28,7 +28,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'One of 100 reads of {{ $labels.instance }} takes {{ humanizeDuration $value }} or more.'
+          summary: 'The p99 read latency of {{ $labels.instance }} is {{ humanizeDuration $value }}.'
           runbook: docs/runbooks/TikvReadsSlow.md
       - alert: TikvWritesSlow
         expr: >-
@@ -37,19 +37,19 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'One of 100 writes of {{ $labels.instance }} takes {{ humanizeDuration $value }} or more.'
+          summary: 'The p99 write latency of {{ $labels.instance }} is {{ humanizeDuration $value }}.'
           runbook: docs/runbooks/TikvWritesSlow.md
       - alert: TikvCpuFull
         expr: rate(process_cpu_seconds_total[5m]) / tikv_server_cpu_cores_quota > 0.9
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} uses {{ humanizePercentage $value }} of its cores: requests queue.'
+          summary: '{{ $labels.instance }} uses {{ humanizePercentage $value }} of its CPU: requests are queuing.'
           runbook: docs/runbooks/TikvCpuFull.md
       - alert: TikvMemoryFull
         expr: process_resident_memory_bytes / tikv_server_memory_quota_bytes > 0.95
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} uses {{ humanizePercentage $value }} of its memory limit, and refuses work to stay below.'
+          summary: '{{ $labels.instance }} uses {{ humanizePercentage $value }} of its memory limit, and rejects requests to stay below it.'
           runbook: docs/runbooks/TikvMemoryFull.md

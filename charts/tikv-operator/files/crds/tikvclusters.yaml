@@ -29,7 +29,7 @@ spec:
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       schema:
         openAPIV3Schema:
-          description: A TiKV cluster. Give it a version and it runs.
+          description: A TiKV cluster. Only spec.version is required.
           x-kubernetes-validations:
             - {rule: size(self.metadata.name) <= 30, message: the name is longer than 30 characters}
           type: object
@@ -39,47 +39,47 @@ spec:
             kind: {type: string}
             metadata: {type: object}
             spec:
-              description: What is wanted.
+              description: Desired state of the cluster.
               type: object
               required: [version]
               x-kubernetes-validations:
-                - {rule: has(self.tls) == has(oldSelf.tls), message: a cluster has certificates from its beginning or never}
+                - {rule: has(self.tls) == has(oldSelf.tls), message: TLS cannot be enabled or disabled after the cluster is created}
               properties:
                 version:
-                  description: Tag of the images of PD and TiKV. A change upgrades them one by one, PD first.
+                  description: Image tag for PD and TiKV. Changing it starts a rolling upgrade, PD first.
                   type: string
                   minLength: 1
                   maxLength: 128
                 registry:
-                  description: Where the images pd-server and tikv-server are.
+                  description: Registry of the pd-server and tikv-server images.
                   type: string
                   default: localhost
                   maxLength: 256
                 paused:
-                  description: Whether the operator leaves the cluster alone. It goes on serving.
+                  description: If true, the operator makes no changes to the cluster. The cluster keeps serving.
                   type: boolean
                   default: false
                 deletionPolicy:
-                  description: 'Whether the cluster may be deleted while it has data: "Refuse" keeps it running until this is "Delete".'
+                  description: Whether the cluster may be deleted while it has data. With "Refuse" it keeps running until this is set to "Delete".
                   type: string
                   enum: [Refuse, Delete]
                   default: Refuse
                 claimRetention:
-                  description: What becomes of disks that are not needed any more.
+                  description: What happens to PersistentVolumeClaims that are no longer needed.
                   type: object
                   default: {}
                   properties:
-                    whenScaled: {type: string, enum: [Delete, Retain], default: Delete, description: 'When an instance has left, its data being elsewhere.'}
-                    whenDeleted: {type: string, enum: [Delete, Retain], default: Retain, description: 'When the cluster is deleted. A new cluster of the same name continues with disks that were kept.'}
+                    whenScaled: {type: string, enum: [Delete, Retain], default: Delete, description: 'Applies when an instance is removed, after its data has moved elsewhere.'}
+                    whenDeleted: {type: string, enum: [Delete, Retain], default: Retain, description: Applies when the cluster is deleted. A new cluster with the same name reuses retained volumes.}
                 maxReplicas:
-                  description: How many stores have each piece of data. Odd numbers make sense.
+                  description: Number of replicas of each region. An odd number is recommended.
                   type: integer
                   format: int64
                   minimum: 1
                   maximum: 9
                   default: 3
                 topology:
-                  description: By which labels of nodes replicas are spread, the widest first.
+                  description: Node labels by which replicas are spread, from the widest failure domain to the narrowest.
                   type: array
                   maxItems: 8
                   x-kubernetes-list-type: map
@@ -91,32 +91,32 @@ spec:
                     type: object
                     required: [name, nodeLabel]
                     properties:
-                      name: {type: string, maxLength: 63, description: Name of the label of stores.}
-                      nodeLabel: {type: string, maxLength: 317, description: The label of nodes whose value it gets.}
+                      name: {type: string, maxLength: 63, description: Name of the store label.}
+                      nodeLabel: {type: string, maxLength: 317, description: Node label that supplies the value.}
                 evictTimeout:
-                  description: How long a store may take to hand over its leaders before it is restarted or removed.
+                  description: Maximum time to wait for a store's leaders to move away before it is restarted or removed.
                   type: string
                   default: 10m
                   pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$'
                 failover:
-                  description: When a store that does not come back is replaced.
+                  description: Automatic replacement of stores that stay down.
                   type: object
                   default: {}
                   properties:
-                    enabled: {type: boolean, default: true, description: Whether it is replaced at all.}
+                    enabled: {type: boolean, default: true, description: Whether such stores are replaced.}
                     after:
-                      description: How long after PD has called it down, which it does after half an hour.
+                      description: Time to wait after PD marks the store Down, which by default takes 30 minutes.
                       type: string
                       default: 5m
                       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$'
                 tls:
-                  description: Certificates for all connections, between the cluster's programs and with clients. None are needed without it. It is there from the beginning or never.
+                  description: Enables TLS for all connections, both within the cluster and from clients. Cannot be added or removed after the cluster is created.
                   type: object
                   required: [secretName]
                   properties:
-                    secretName: {type: string, minLength: 1, maxLength: 253, description: 'The secret with ca.crt, tls.crt and tls.key, as cert-manager writes them. Programs take new ones up by themselves.'}
+                    secretName: {type: string, minLength: 1, maxLength: 253, description: 'Secret with ca.crt, tls.crt and tls.key, as written by cert-manager. Renewed certificates are reloaded automatically.'}
                 maintenanceWindows:
-                  description: When instances may be restarted for what has changed. Always, if there are none. What does not run is mended at any time.
+                  description: Times at which instances may be restarted to apply changes. If empty, restarts can happen at any time. Broken instances are always repaired immediately.
                   type: array
                   maxItems: 16
                   items:
@@ -124,51 +124,51 @@ spec:
                     required: [start]
                     properties:
                       days:
-                        description: Days of the week, in UTC. Every day, if there are none.
+                        description: Days of the week, in UTC. If empty, every day.
                         type: array
                         maxItems: 7
                         items: {type: string, enum: [Mon, Tue, Wed, Thu, Fri, Sat, Sun]}
-                      start: {type: string, pattern: '^([01][0-9]|2[0-3]):[0-5][0-9]$', description: 'When it opens, in UTC: "22:30".'}
+                      start: {type: string, pattern: '^([01][0-9]|2[0-3]):[0-5][0-9]$', description: 'Start time in UTC, such as "22:30".'}
                       length:
-                        description: How long it is open.
+                        description: Length of the window.
                         type: string
                         default: 1h
                         pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$'
                 pd:
-                  description: The members of PD.
+                  description: The PD members.
                   type: object
                   default: {}
                   properties:
                     replicas:
-                      description: How many there are, an odd number.
+                      description: Number of PD members. Must be odd.
                       type: integer
                       format: int64
                       minimum: 1
                       maximum: 9
                       default: 3
                       x-kubernetes-validations:
-                        - {rule: self % 2 == 1, message: 'choose an odd number: with one member more, PD survives no more failures'}
+                        - {rule: self % 2 == 1, message: 'choose an odd number: an even number of PD members tolerates no more failures than one fewer'}
                     image: &image
                       description: 'Image with its tag. Default: the cluster''s registry and version.'
                       type: string
                       maxLength: 512
                     config: &config
-                      description: Configuration in TOML, as in the program's own file. A change is taken over while running where the program can do that; else the instances restart one by one. Comments and order do not count.
+                      description: Contents of the server's TOML configuration file. Changes are applied online where possible, and otherwise by a rolling restart. Changes to comments and key order are ignored.
                       type: string
                       maxLength: 65536
                     resources: &resources
                       description: Requests and limits of the container, as in any pod.
                       type: object
                       properties:
-                        requests: {type: object, description: What is reserved., additionalProperties: {x-kubernetes-int-or-string: true}}
-                        limits: {type: object, description: What must not be exceeded., additionalProperties: {x-kubernetes-int-or-string: true}}
+                        requests: {type: object, description: Resource requests., additionalProperties: {x-kubernetes-int-or-string: true}}
+                        limits: {type: object, description: Resource limits., additionalProperties: {x-kubernetes-int-or-string: true}}
                     storage: &storage
-                      description: The disk of each instance.
+                      description: The persistent volume of each instance.
                       type: object
                       default: {}
                       properties:
                         size:
-                          description: Its size. It can grow, if its class allows that, but not shrink.
+                          description: Volume size. It can grow if the storage class allows expansion, but cannot shrink.
                           type: string
                           default: 10Gi
                           maxLength: 32
@@ -177,17 +177,17 @@ spec:
                             - rule: quantity(self).compareTo(quantity(oldSelf)) >= 0
                               message: a disk cannot shrink
                         className:
-                          description: 'Its storage class. Default: the default class.'
+                          description: Storage class name. If unset, the default storage class is used.
                           type: string
                           maxLength: 253
                           x-kubernetes-validations:
-                            - {rule: self == oldSelf, message: the class of disks cannot change}
+                            - {rule: self == oldSelf, message: the storage class cannot change}
                     podTemplate: &podTemplate
-                      description: Metadata and spec of a pod that are laid over what the operator makes, such as a nodeSelector, tolerations or more containers.
+                      description: Pod metadata and spec to merge into the generated pods, such as a nodeSelector, tolerations or extra containers.
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                 tikv:
-                  description: Groups of stores. One, called "tikv", is enough.
+                  description: Groups of stores. Most clusters need only the default group, "tikv".
                   type: array
                   maxItems: 32
                   x-kubernetes-list-type: map
@@ -204,9 +204,9 @@ spec:
                         maxLength: 20
                         pattern: '^[a-z]([a-z0-9-]*[a-z0-9])?$'
                         x-kubernetes-validations:
-                          - {rule: self != 'pd', message: that is how the group of PD's members is called}
+                          - {rule: self != 'pd', message: the name pd is reserved for the group of PD members}
                       replicas:
-                        description: How many stores there are. The group can be scaled by itself, too; the last change wins.
+                        description: Number of stores. The TiKVGroup can also be scaled directly; the last change wins.
                         type: integer
                         format: int64
                         minimum: 0
@@ -218,38 +218,38 @@ spec:
                       storage: *storage
                       podTemplate: *podTemplate
             status:
-              description: What there is. Written by the operator.
+              description: Observed state. Written by the operator.
               type: object
               properties:
-                clusterID: {type: string, description: PD's name for the cluster.}
-                pdAddress: {type: string, description: Where clients connect.}
-                version: {type: string, description: What all instances run.}
+                clusterID: {type: string, description: Cluster ID assigned by PD.}
+                pdAddress: {type: string, description: PD address for clients.}
+                version: {type: string, description: Version that all instances are running.}
                 pd:
-                  description: The members of PD.
+                  description: The PD members.
                   type: object
                   properties:
-                    ready: {type: integer, format: int64, description: How many serve.}
-                    total: {type: integer, format: int64, description: How many are wanted.}
-                    shown: {type: string, description: 'Both, for tables.'}
+                    ready: {type: integer, format: int64, description: Number of ready instances.}
+                    total: {type: integer, format: int64, description: Desired number of instances.}
+                    shown: {type: string, description: 'Ready and desired counts, for display.'}
                 stores:
                   description: The stores.
                   type: object
                   properties:
-                    ready: {type: integer, format: int64, description: How many serve.}
-                    total: {type: integer, format: int64, description: How many are wanted.}
-                    shown: {type: string, description: 'Both, for tables.'}
+                    ready: {type: integer, format: int64, description: Number of ready instances.}
+                    total: {type: integer, format: int64, description: Desired number of instances.}
+                    shown: {type: string, description: 'Ready and desired counts, for display.'}
                 currentStep:
-                  description: What is being done just now.
+                  description: The step that the operator is currently performing.
                   type: object
                   properties:
-                    name: {type: string, description: What it is.}
-                    target: {type: string, description: The object it is done to.}
-                    waitingFor: {type: string, description: What it waits for.}
-                    since: {type: string, format: date-time, description: When it began.}
-                    deadline: {type: string, format: date-time, description: When it goes on regardless.}
-                observedGeneration: {type: integer, format: int64, description: The version of the spec that the status is about.}
+                    name: {type: string, description: Name of the step.}
+                    target: {type: string, description: Object that the step acts on.}
+                    waitingFor: {type: string, description: What the step is waiting for.}
+                    since: {type: string, format: date-time, description: When the step started.}
+                    deadline: {type: string, format: date-time, description: When the operator stops waiting and proceeds anyway.}
+                observedGeneration: {type: integer, format: int64, description: Generation of the spec that this status reflects.}
                 conditions:
-                  description: What holds now, since when and why.
+                  description: Current conditions.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
@@ -258,8 +258,8 @@ spec:
                     required: [type, status]
                     properties:
                       type: {type: string, description: Name of the condition.}
-                      status: {type: string, enum: ["True", "False", "Unknown"], description: Whether it holds.}
-                      reason: {type: string, description: 'Why, in one word for programs.'}
-                      message: {type: string, description: 'Why, for people.'}
-                      observedGeneration: {type: integer, format: int64, description: The version of the spec that this is about.}
+                      status: {type: string, enum: ["True", "False", "Unknown"], description: Status of the condition.}
+                      reason: {type: string, description: Machine-readable reason.}
+                      message: {type: string, description: Human-readable explanation.}
+                      observedGeneration: {type: integer, format: int64, description: Generation of the spec that this condition reflects.}
                       lastTransitionTime: {type: string, format: date-time, description: When the status last changed.}

@@ -33,7 +33,7 @@ spec:
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       schema:
         openAPIV3Schema:
-          description: Stores of one form.
+          description: A group of identically configured stores.
           type: object
           required: [spec]
           properties:
@@ -41,18 +41,18 @@ spec:
             kind: {type: string}
             metadata: {type: object}
             spec:
-              description: What is wanted. The operator writes it from the TikvCluster, but for the replicas.
+              description: Desired state. The operator derives it from the TikvCluster; only replicas may be changed directly.
               type: object
               required: [cluster]
               properties:
                 cluster:
-                  description: The TikvCluster.
+                  description: Name of the owning TikvCluster.
                   type: string
                   maxLength: 63
                   x-kubernetes-validations:
-                    - {rule: self == oldSelf, message: a group stays with its cluster}
+                    - {rule: self == oldSelf, message: a group cannot move to another cluster}
                 replicas:
-                  description: How many instances there are.
+                  description: Number of instances.
                   type: integer
                   format: int64
                   minimum: 0
@@ -63,22 +63,22 @@ spec:
                   type: string
                   maxLength: 512
                 config:
-                  description: Configuration in TOML, as in the program's own file. A change is taken over while running where the program can do that; else the instances restart one by one. Comments and order do not count.
+                  description: Contents of the server's TOML configuration file. Changes are applied online where possible, and otherwise by a rolling restart. Changes to comments and key order are ignored.
                   type: string
                   maxLength: 65536
                 resources:
                   description: Requests and limits of the container, as in any pod.
                   type: object
                   properties:
-                    requests: {type: object, description: What is reserved., additionalProperties: {x-kubernetes-int-or-string: true}}
-                    limits: {type: object, description: What must not be exceeded., additionalProperties: {x-kubernetes-int-or-string: true}}
+                    requests: {type: object, description: Resource requests., additionalProperties: {x-kubernetes-int-or-string: true}}
+                    limits: {type: object, description: Resource limits., additionalProperties: {x-kubernetes-int-or-string: true}}
                 storage:
-                  description: The disk of each instance.
+                  description: The persistent volume of each instance.
                   type: object
                   default: {}
                   properties:
                     size:
-                      description: Its size. It can grow, if its class allows that, but not shrink.
+                      description: Volume size. It can grow if the storage class allows expansion, but cannot shrink.
                       type: string
                       default: 10Gi
                       maxLength: 32
@@ -87,33 +87,33 @@ spec:
                         - rule: quantity(self).compareTo(quantity(oldSelf)) >= 0
                           message: a disk cannot shrink
                     className:
-                      description: 'Its storage class. Default: the default class.'
+                      description: Storage class name. If unset, the default storage class is used.
                       type: string
                       maxLength: 253
                       x-kubernetes-validations:
-                        - {rule: self == oldSelf, message: the class of disks cannot change}
+                        - {rule: self == oldSelf, message: the storage class cannot change}
                 podTemplate:
-                  description: Metadata and spec of a pod that are laid over what the operator makes, such as a nodeSelector, tolerations or more containers.
+                  description: Pod metadata and spec to merge into the generated pods, such as a nodeSelector, tolerations or extra containers.
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
             status:
-              description: What there is. Written by the operator.
+              description: Observed state. Written by the operator.
               type: object
               properties:
-                replicas: {type: integer, format: int64, description: How many instances there are that stay.}
-                readyReplicas: {type: integer, format: int64, description: How many of them serve.}
-                updatedReplicas: {type: integer, format: int64, description: How many of them run as the spec says.}
-                leavingReplicas: {type: integer, format: int64, description: How many others are about to leave.}
-                lastOrdinal: {type: integer, format: int64, description: The highest number that an instance has had in its name.}
-                selector: {type: string, description: What selects the pods.}
-                leader: {type: string, description: The member that leads. PD only.}
+                replicas: {type: integer, format: int64, description: 'Number of instances, excluding those being removed.'}
+                readyReplicas: {type: integer, format: int64, description: Number of ready instances.}
+                updatedReplicas: {type: integer, format: int64, description: Number of instances that match the current spec.}
+                leavingReplicas: {type: integer, format: int64, description: Number of instances being removed.}
+                lastOrdinal: {type: integer, format: int64, description: Highest ordinal used in an instance name so far.}
+                selector: {type: string, description: Label selector for the pods.}
+                leader: {type: string, description: Name of the leader. PD only.}
                 config:
-                  description: Settings that the members share, as far as PD was told of them. PD only.
+                  description: Cluster-wide settings that have been applied to PD. PD only.
                   type: object
                   properties:
-                    process: {type: string, description: 'Who was told: uid of the pod and number of its restarts.'}
-                    asked: {type: string, description: What it is being told just now.}
-                    taken: {type: string, description: What it took over last.}
-                    refused: {type: string, description: What it did not take over.}
-                    why: {type: string, description: 'Why it did not, in its own words.'}
-                observedGeneration: {type: integer, format: int64, description: The version of the spec that the status is about.}
+                    process: {type: string, description: 'The process that was configured: pod UID and restart count.'}
+                    asked: {type: string, description: Configuration that is currently being applied.}
+                    taken: {type: string, description: Configuration that was last applied.}
+                    refused: {type: string, description: Configuration that was rejected.}
+                    why: {type: string, description: The server's reason for rejecting it.}
+                observedGeneration: {type: integer, format: int64, description: Generation of the spec that this status reflects.}

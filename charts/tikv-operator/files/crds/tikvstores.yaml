@@ -32,7 +32,7 @@ spec:
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       schema:
         openAPIV3Schema:
-          description: A store. Delete it and its data moves to others first.
+          description: A TiKV store. Deleting it first moves its data to other stores.
           type: object
           required: [spec]
           properties:
@@ -40,65 +40,65 @@ spec:
             kind: {type: string}
             metadata: {type: object}
             spec:
-              description: What is wanted. Written by the operator.
+              description: Desired state. Written by the operator.
               type: object
               required: [cluster, group]
               properties:
                 cluster:
-                  description: The TikvCluster.
+                  description: Name of the owning TikvCluster.
                   type: string
                   maxLength: 63
                   x-kubernetes-validations:
-                    - {rule: self == oldSelf, message: an instance stays with its cluster}
+                    - {rule: self == oldSelf, message: an instance cannot move to another cluster}
                 group:
-                  description: The group that it is made after.
+                  description: Name of the owning group.
                   type: string
                   maxLength: 63
                   x-kubernetes-validations:
-                    - {rule: self == oldSelf, message: an instance stays with its group}
-                offline: {type: boolean, default: false, description: 'Whether it is to leave. To have it leave, annotate it with tikv.org/leave=true or delete it.'}
-                offlineReason: {type: string, maxLength: 63, description: Why it is to leave.}
+                    - {rule: self == oldSelf, message: an instance cannot move to another group}
+                offline: {type: boolean, default: false, description: 'Whether the instance is being removed. To remove it, annotate it with tikv.org/leave=true or delete it.'}
+                offlineReason: {type: string, maxLength: 63, description: Why the instance is being removed.}
             status:
-              description: What there is. Written by the operator.
+              description: Observed state. Written by the operator.
               type: object
               properties:
-                id: {type: string, description: PD's name for it.}
-                state: {type: string, description: 'What it does, in PD''s words.'}
-                claimUID: {type: string, description: Of the disk that its data is on.}
+                id: {type: string, description: ID assigned by PD.}
+                state: {type: string, description: State as reported by PD.}
+                claimUID: {type: string, description: UID of the PersistentVolumeClaim that holds the data.}
                 config:
-                  description: Configuration that it was told of while running.
+                  description: State of online configuration changes.
                   type: object
                   properties:
-                    process: {type: string, description: 'Who was told: uid of the pod and number of its restarts.'}
-                    asked: {type: string, description: What it is being told just now.}
-                    taken: {type: string, description: What it took over last.}
-                    refused: {type: string, description: What it did not take over.}
-                    why: {type: string, description: 'Why it did not, in its own words.'}
-                address: {type: string, description: Where clients and other stores find it.}
-                leaders: {type: integer, format: int64, description: How many regions it leads.}
-                regions: {type: integer, format: int64, description: How many regions it has a replica of.}
+                    process: {type: string, description: 'The process that was configured: pod UID and restart count.'}
+                    asked: {type: string, description: Configuration that is currently being applied.}
+                    taken: {type: string, description: Configuration that was last applied.}
+                    refused: {type: string, description: Configuration that was rejected.}
+                    why: {type: string, description: The server's reason for rejecting it.}
+                address: {type: string, description: Address for clients and other stores.}
+                leaders: {type: integer, format: int64, description: Number of regions that the store leads.}
+                regions: {type: integer, format: int64, description: Number of regions with a replica on the store.}
                 eviction:
-                  description: Its leaders are being moved away, before it is restarted or removed.
+                  description: Present while leaders are evicted before a restart or removal.
                   type: object
                   properties:
-                    since: {type: string, format: date-time, description: When that began.}
-                    leaders: {type: integer, format: int64, description: How many it had then.}
-                    released: {type: string, format: date-time, description: Since when they may come back.}
+                    since: {type: string, format: date-time, description: Start time.}
+                    leaders: {type: integer, format: int64, description: Number of leaders when the eviction started.}
+                    released: {type: string, format: date-time, description: When leaders were allowed to return.}
                 drain:
-                  description: Leaders are kept off it because its node is cordoned, or by request.
+                  description: Present while leaders are kept off the store, because its node is cordoned or on request.
                   type: object
                   properties:
-                    node: {type: string, description: 'The node; "*" by request.'}
-                    since: {type: string, format: date-time, description: When that began.}
+                    node: {type: string, description: 'The cordoned node, or "*" if the eviction was requested.'}
+                    since: {type: string, format: date-time, description: Start time.}
                 removal:
-                  description: Its data moves to other stores.
+                  description: Present while the store's data is moving to other stores.
                   type: object
                   properties:
-                    since: {type: string, format: date-time, description: When that began.}
-                    percent: {type: integer, format: int64, description: How much of it has moved.}
-                    leftSeconds: {type: integer, format: int64, description: How long it may still take; 0 while that is not known.}
+                    since: {type: string, format: date-time, description: Start time.}
+                    percent: {type: integer, format: int64, description: Percentage of the data that has moved.}
+                    leftSeconds: {type: integer, format: int64, description: Estimated seconds remaining; 0 if unknown.}
                 conditions:
-                  description: What holds now, since when and why.
+                  description: Current conditions.
                   type: array
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
@@ -107,8 +107,8 @@ spec:
                     required: [type, status]
                     properties:
                       type: {type: string, description: Name of the condition.}
-                      status: {type: string, enum: ["True", "False", "Unknown"], description: Whether it holds.}
-                      reason: {type: string, description: 'Why, in one word for programs.'}
-                      message: {type: string, description: 'Why, for people.'}
-                      observedGeneration: {type: integer, format: int64, description: The version of the spec that this is about.}
+                      status: {type: string, enum: ["True", "False", "Unknown"], description: Status of the condition.}
+                      reason: {type: string, description: Machine-readable reason.}
+                      message: {type: string, description: Human-readable explanation.}
+                      observedGeneration: {type: integer, format: int64, description: Generation of the spec that this condition reflects.}
                       lastTransitionTime: {type: string, format: date-time, description: When the status last changed.}
