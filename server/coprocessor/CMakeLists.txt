@@ -1,2 +1,8 @@
-add_subdirectory(types)
-add_subdirectory(expr)
+foreach(folder IN ITEMS types codec expr exec analyze)
+  add_subdirectory(${folder})
+endforeach()
+
+tikv_library(NAME server_coprocessor
+  SOURCES endpoint.cc range_scanner.cc region_task.cc request_metrics.cc
+  DEPS server_coprocessor_analyze server_coprocessor_exec server_storage_txn lib_metrics
+  PCH proto)

@@ -211,7 +211,6 @@ std::vector<KeyRule> OlderSpellings() {
   };
 }
 
-constexpr char kNoCoprocessor[] = "there is no coprocessor";
 constexpr char kNoTitan[] = "Titan is not built in; all values are kept in RocksDB";
 constexpr char kNoRaftDb[] = "the Raft log is not kept in RocksDB; see [raft-engine]";
 constexpr char kFixedRocksOption[] = "the store chooses this RocksDB option itself";
@@ -267,8 +266,9 @@ std::vector<KeyRule> IneffectiveRequestKeys() {
                "stream-batch-row-limit,enable-batch-if-possible,request-max-handle-duration,"
                "max-concurrency,max-bg-concurrency,perf-level,memory-quota,slow-log-threshold,"
                "concurrency,stack-size,max-tasks}",
-               kNoCoprocessor),
-      NoEffect("coprocessor-v2.coprocessor-plugin-directory", kNoCoprocessor),
+               "the coprocessor sizes its batches itself and has fixed limits; see docs/sql.md"),
+      NoEffect("coprocessor-v2.coprocessor-plugin-directory",
+               "coprocessor plugins are not supported"),
       NoEffect("readpool.unified.{min-thread-count,stack-size,auto-adjust-pool-size,cpu-threshold}",
                "the read pool is sized by max-thread-count alone"),
       NoEffect("readpool.{storage,coprocessor}.use-unified-pool", "all reads use the unified pool",

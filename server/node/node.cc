@@ -410,6 +410,7 @@ void Node::Impl::ConfigureQuota(const QuotaConfig& config) {
 void Node::Impl::ResizeReadPool(const NodeConfig& config) {
   const ReadPoolConfig::Unified& pool = config.readpool.unified;
   read_pool_.Resize(pool.max_thread_count, pool.max_thread_count * pool.max_tasks_per_worker);
+  if (coprocessor_) coprocessor_->SetThreads(pool.max_thread_count);
 }
 
 void Node::Impl::Stop() {
@@ -428,6 +429,7 @@ void Node::Impl::Stop() {
   completions_.Stop();
   memory_strand_.Stop();
   read_pool_.Stop();
+  if (coprocessor_) coprocessor_->DropSuspended();
   if (engine_ != nullptr) engine_->EndManualCompactions();
   compactions_.Stop();
   background_.Stop();

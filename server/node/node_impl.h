@@ -178,6 +178,7 @@ class Node::Impl {
   std::optional<DetectorClient> detector_;
   std::optional<TxnStorage> txn_storage_;
   std::optional<TxnCommands> txn_commands_;
+  std::optional<copr::Endpoint> coprocessor_;
   std::optional<GcWorker> gc_worker_;
   DeadlockService deadlocks_{&clock_, &metrics_};
   std::optional<TikvService> tikv_service_;

@@ -93,6 +93,7 @@ void Node::Impl::RegisterGrpc() {
                          &service_metrics_, &calls_,         &clock_,         &completions_,
                          &raft_strand_};
   deps.quota = &quota_;
+  deps.coprocessor = &*coprocessor_;
   tikv_service_.emplace(deps, regions_.get());
   tikv_service_->Register(server_.get());
   RegisterDestroyRange(server_.get(), &*gate_, engine_.get(), &background_);

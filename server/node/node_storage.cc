@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "lib/env/posix/clock.h"
 #include "server/node/node_impl.h"
 
 namespace tikv::server {
@@ -15,6 +16,9 @@ void Node::Impl::StartStorage() {
   raw_storage_.emplace(identity_.api, regions_.get(), &*reads_, &clock_);
   raw_commands_.emplace(&*gate_, &*raw_storage_);
   StartTransactions();
+  coprocessor_.emplace(copr::EndpointDependencies{&*txn_storage_, &*reads_, &read_pool_, &clock_,
+                                                  &metrics_, EntropySeed()});
+  coprocessor_->SetThreads(config_.readpool.unified.max_thread_count);
 }
 
 void Node::Impl::StartTransactions() {

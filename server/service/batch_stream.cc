@@ -21,6 +21,16 @@ constexpr std::chrono::milliseconds kRefuseTogether(10);
 
 }  // namespace
 
+void RunCoprocessor(const BatchDependencies& deps, const coprocessor::Request& request,
+                    RequestTrace* trace, Callback<coprocessor::Response> done) {
+  if (const StorageError error = deps.gate->CheckTxn("Coprocessor", request.context(), {})) {
+    coprocessor::Response response;
+    response.set_other_error(error.AbortText());
+    return std::move(done)(std::move(response));
+  }
+  deps.coprocessor->Run(deps.gate->Header(request.context(), trace), request, std::move(done));
+}
+
 BatchStream::BatchStream(rpc::TypedStream<tikvpb::BatchCommandsResponse> stream,
                          const BatchDependencies& deps)
     : deps_(deps), replies_(std::make_shared<BatchReplies>(std::move(stream), deps)) {}
@@ -133,7 +143,6 @@ absl::Status BatchStream::Dispatch(const Request& request, uint64_t id) {
     SERVED_COMMAND(ResolveLock, resolvelock)
     REFUSED_COMMAND(GC, gc)
     SERVED_COMMAND(DeleteRange, deleterange)
-    REFUSED_COMMAND(Coprocessor, coprocessor)
     SERVED_COMMAND(PessimisticLock, pessimisticlock)
     SERVED_COMMAND(PessimisticRollback, pessimisticrollback)
     SERVED_COMMAND(CheckTxnStatus, checktxnstatus)
@@ -144,6 +153,9 @@ absl::Status BatchStream::Dispatch(const Request& request, uint64_t id) {
     REFUSED_COMMAND(Flush, flush)
     REFUSED_COMMAND(BufferBatchGet, bufferbatchget)
     REFUSED_COMMAND(BroadcastTxnStatus, broadcasttxnstatus)
+    case Request::kCoprocessor:
+      return Run<coprocessor::Response>(Method::kCoprocessor, request.coprocessor(), id,
+                                        [](Reply* r) { return r->mutable_coprocessor(); });
     case Request::kImport:
       replies_->Add(id, 0, [](Reply* reply) {
         SetKeyError(NotSupported("Import"), reply->mutable_import());

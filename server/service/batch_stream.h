@@ -10,6 +10,7 @@
 #include "lib/env/executor.h"
 #include "lib/rpc/typed.h"
 #include "proto/tikvpb.pb.h"
+#include "server/coprocessor/endpoint.h"
 #include "server/service/call_recorder.h"
 #include "server/service/health_feedback.h"
 #include "server/service/method.h"
@@ -38,7 +39,12 @@ struct BatchDependencies {
   Executor* rounds = nullptr;
   Pace* pace = nullptr;    // TikvService fills it in.
   Quota* quota = nullptr;  // Null: none.
+  copr::Endpoint* coprocessor = nullptr;
 };
+
+// Checks the request's API version and passes it to the coprocessor.
+void RunCoprocessor(const BatchDependencies& deps, const coprocessor::Request& request,
+                    RequestTrace* trace, Callback<coprocessor::Response> done);
 
 // `done`, but charged to the quota first and put off for as long as that says.  `call` must live
 // until `done` has run.
@@ -73,6 +79,8 @@ void RunCommand(const BatchDependencies& deps, const Request& request, CallTrace
   RequestTrace* trace = &call->stages;
   if constexpr (requires { PlanOf(request); }) {
     deps.txn->Run(request, trace, std::move(done));
+  } else if constexpr (std::is_same_v<Request, coprocessor::Request>) {
+    RunCoprocessor(deps, request, trace, std::move(done));
   } else {
     deps.raw->Run(request, trace, std::move(done));
   }

@@ -72,6 +72,8 @@ struct CallTrace {
       return request.keys_size() > 0 ? request.keys(0) : none;
     } else if constexpr (requires { request.ranges(0).start_key(); }) {
       return request.ranges_size() > 0 ? request.ranges(0).start_key() : none;
+    } else if constexpr (requires { request.ranges(0).start(); }) {
+      return request.ranges_size() > 0 ? request.ranges(0).start() : none;
     } else {
       return none;
     }

@@ -94,7 +94,7 @@ void TikvService::CountUnary(bool more) {
 void TikvService::Register(rpc::Server* server) {
   RegisterRaw(server);
   RegisterTxn(server);
-  RegisterCoprocessor(server);
+  Serve<coprocessor::Request, coprocessor::Response>(server, "Coprocessor", Method::kCoprocessor);
   RegisterRegionCalls(server);
   rpc::Stream<tikvpb::BatchCommandsRequest, tikvpb::BatchCommandsResponse>(
       *server, TikvPath("BatchCommands"),
@@ -159,20 +159,6 @@ void TikvService::RegisterTxn(rpc::Server* server) {
           for (deadlock::WaitForEntry& entry : entries) *response.add_entries() = std::move(entry);
           responder.Reply(response);
         });
-      });
-}
-
-// Refused in the reply, where its user sees it: a status would be retried as trouble of the
-// network.
-void TikvService::RegisterCoprocessor(rpc::Server* server) {
-  rpc::Unary<coprocessor::Request, coprocessor::Response>(
-      *server, TikvPath("Coprocessor"),
-      [this](const coprocessor::Request&, const rpc::CallContext&,
-             rpc::Responder<coprocessor::Response> responder) {
-        deps_.observer->OnFailed(Method::kUnsupported);
-        coprocessor::Response response;
-        SetKeyError(NotSupported("Coprocessor"), &response);
-        responder.Reply(response);
       });
 }
 

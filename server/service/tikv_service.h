@@ -27,7 +27,6 @@ class TikvService {
   void Serve(rpc::Server* server, std::string_view name, Method method);
   void RegisterRaw(rpc::Server* server);
   void RegisterTxn(rpc::Server* server);
-  void RegisterCoprocessor(rpc::Server* server);
   void RegisterRegionCalls(rpc::Server* server);
   void SplitRegion(const kvrpcpb::SplitRegionRequest& request,
                    rpc::Responder<kvrpcpb::SplitRegionResponse> responder);

@@ -111,11 +111,20 @@ class TikvServiceTest : public testing::Test {
   TxnStorage transactions_{{&engine_, &reads_, &clock_, &completions_, &metrics_,
                             [](auto done) { std::move(done)(uint64_t{1} << 40); }}};
   TxnCommands txn_{&gate_, &transactions_, &clock_};
+  copr::Endpoint coprocessor_{{&transactions_, &reads_, &pool_, &clock_, &metrics_}};
   HealthFeedbackSource feedback_{StoreId(3), &clock_};
   IgnoreCalls observer_;
   CallRecorder recorder_{&clock_, &completions_};
-  TikvService service_{
-      {&gate_, &raw_, &txn_, &feedback_, &observer_, &recorder_, &clock_, &completions_}, nullptr};
+  TikvService service_{{.gate = &gate_,
+                        .raw = &raw_,
+                        .txn = &txn_,
+                        .health = &feedback_,
+                        .observer = &observer_,
+                        .recorder = &recorder_,
+                        .clock = &clock_,
+                        .completions = &completions_,
+                        .coprocessor = &coprocessor_},
+                       nullptr};
   HealthService health_;
   rpc::Server server_{rpc::ServerOptions{.loops = 1}};
   rpc::GrpcChannelPool channels_;
@@ -138,11 +147,11 @@ TEST_F(TikvServiceTest, UnaryPutAndGet) {
       absl::IsInvalidArgument(Call<kvrpcpb::RawGetResponse>("/tikvpb.Tikv/RawGet", get).status()));
 }
 
-TEST_F(TikvServiceTest, WhatIsNotBuiltIsRefusedByName) {
+TEST_F(TikvServiceTest, CoprocessorNamesAnUnknownRequestType) {
   const auto reply =
       Call<coprocessor::Response>("/tikvpb.Tikv/Coprocessor", coprocessor::Request());
   ASSERT_TRUE(reply.ok());
-  EXPECT_THAT(reply->other_error(), testing::HasSubstr("Coprocessor: not supported"));
+  EXPECT_THAT(reply->other_error(), testing::HasSubstr("unsupported request type 0"));
 }
 
 TEST_F(TikvServiceTest, BatchAnswersEveryId) {

@@ -106,6 +106,7 @@ class Node {
   TxnStorage transactions_{{&engine_, &reads_, &clock_, &completions_, &metrics_,
                             [](auto done) { std::move(done)(uint64_t{1} << 40); }}};
   TxnCommands txn_{&gate_, &transactions_, &clock_};
+  copr::Endpoint coprocessor_{{&transactions_, &reads_, &pool_, &clock_, &metrics_}};
   HealthFeedbackSource feedback_{StoreId(3), &clock_};
   IgnoreCalls observer_;
   CallRecorder recorder_{&clock_, &completions_};
@@ -116,7 +117,8 @@ class Node {
                         .observer = &observer_,
                         .recorder = &recorder_,
                         .clock = &clock_,
-                        .completions = &completions_},
+                        .completions = &completions_,
+                        .coprocessor = &coprocessor_},
                        &admin_};
   DebugService debug_{{.engine = &engine_.kv(),
                        .admin = &admin_,

@@ -73,6 +73,31 @@ class HybridText final : public Expression {
   Column text_{EvalType::kString};
 };
 
+class HybridNumber final : public Expression {
+ public:
+  HybridNumber(ExpressionPtr text, FieldType type)
+      : Expression(std::move(type), EvalType::kInt), text_(std::move(text)) {}
+
+  const Column& Eval(Batch& batch, Rows rows) override {
+    const Column& texts = text_->Eval(batch, rows);
+    numbers_.Reserve(batch.size);
+    for (const uint16_t row : rows) {
+      if (texts.null(row)) {
+        numbers_.SetNull(row);
+      } else {
+        numbers_.Set(row,
+                     static_cast<int64_t>(type().HybridValue(texts.get<std::string_view>(row))));
+      }
+    }
+    return numbers_;
+  }
+  std::string Describe() const override { return text_->Describe(); }
+
+ private:
+  const ExpressionPtr text_;
+  Column numbers_{EvalType::kInt};
+};
+
 }  // namespace
 
 ExpressionPtr MakeColumnRef(size_t index, FieldType type) {
@@ -87,6 +112,11 @@ ExpressionPtr MakeConstant(const Column& value, FieldType type) {
 ExpressionPtr MakeHybridText(EvalContext* context, ExpressionPtr number) {
   CHECK(number->type().is_hybrid() && number->eval_type() == EvalType::kInt);
   return std::make_unique<HybridText>(context, std::move(number));
+}
+
+ExpressionPtr MakeHybridNumber(ExpressionPtr text, FieldType type) {
+  CHECK(type.is_hybrid() && text->eval_type() == EvalType::kString);
+  return std::make_unique<HybridNumber>(std::move(text), std::move(type));
 }
 
 }  // namespace tikv::copr

@@ -41,5 +41,7 @@ ExpressionPtr MakeColumnRef(size_t index, FieldType type);
 ExpressionPtr MakeConstant(const Column& value, FieldType type);
 // An ENUM, SET or BIT value as a string.  REQUIRES: number->type().is_hybrid(), held as kInt.
 ExpressionPtr MakeHybridText(EvalContext* context, ExpressionPtr number);
+// The reverse.  Text that names no member is 0.  REQUIRES: type.is_hybrid(); `text` is a kString.
+ExpressionPtr MakeHybridNumber(ExpressionPtr text, FieldType type);
 
 }  // namespace tikv::copr

@@ -26,7 +26,7 @@ std::string_view EvalContext::Keep(std::string_view bytes) {
 bool EvalContext::Fits(size_t bytes) {
   if (bytes <= memory_limit_ && memory_used() <= memory_limit_ - bytes) return true;
   Fail(ErrorCode::kOutOfResources,
-       "the query needs more than {} on one region (server.end-point-request-memory-limit)",
+       "the query needs more than {} of memory for one region, which is this store's limit",
        HumanBytes(memory_limit_));
   return false;
 }

@@ -99,6 +99,9 @@ class EvalContext {
   std::string_view Keep(std::string_view bytes);
   // Whether so much more memory is within the limit.  If not, fails the request.
   bool Fits(size_t bytes);
+  // How many rows a batch may have, so that the columns of a large plan fit too.
+  size_t batch_rows() const { return batch_rows_; }
+  void set_batch_rows(size_t rows) { batch_rows_ = rows; }
   void StartBatch() { scratch_.Reset(); }
 
   // Accounts for memory that outlives a batch.  Returns false, and fails the request, if that takes
@@ -120,6 +123,7 @@ class EvalContext {
   Random random_;
   const size_t memory_limit_;
   size_t charged_ = 0;
+  size_t batch_rows_ = 1;
   Arena scratch_;
   std::optional<SqlError> error_;
   std::vector<SqlError> warnings_;

@@ -60,4 +60,24 @@ std::string FieldType::HybridText(uint64_t value) const {
   return text;
 }
 
+uint64_t FieldType::HybridValue(std::string_view text) const {
+  CHECK(is_hybrid());
+  const auto number_of = [&](std::string_view name) -> size_t {
+    const auto found = std::ranges::find(members, name);
+    return found == members.end() ? 0 : found - members.begin() + 1;
+  };
+  if (type == SqlType::kEnum) return number_of(text);
+  uint64_t value = 0;
+  if (type == SqlType::kBit) {
+    for (const char byte : text) value = value << 8 | static_cast<uint8_t>(byte);
+    return value;
+  }
+  for (size_t names = 0; !text.empty() && names < 64; ++names) {
+    const std::string_view name = text.substr(0, text.find(','));
+    if (const size_t bit = number_of(name) - 1; bit < 64) value |= uint64_t{1} << bit;
+    text.remove_prefix(std::min(text.size(), name.size() + 1));
+  }
+  return value;
+}
+
 }  // namespace tikv::copr

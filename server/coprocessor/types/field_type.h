@@ -82,6 +82,8 @@ struct FieldType {
   EvalType storage_type() const;
   // The text of an ENUM or SET value, or the bytes of a BIT value.  REQUIRES: is_hybrid().
   std::string HybridText(uint64_t value) const;
+  // The reverse.  What names no member counts as 0.
+  uint64_t HybridValue(std::string_view text) const;
 
   SqlType type = SqlType::kBigInt;
   uint32_t flags = 0;

@@ -1,0 +1,182 @@
+#include "server/coprocessor/endpoint.h"
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+#include "server/coprocessor/region_task.h"
+
+namespace tikv::copr {
+namespace {
+
+using server::RegionError;
+using server::StorageError;
+
+// Each holds a snapshot and its partial result.
+constexpr size_t kMaxSuspended = 1024;
+constexpr int kMaxBatchedTasks = 256;
+
+// Gets a task its snapshot.  Storage first waits for the commits that the read has to see.
+class SnapshotCommand final : public server::Command {
+ public:
+  SnapshotCommand(std::unique_ptr<RegionTask> task, server::KeyRange range,
+                  Callback<std::unique_ptr<RegionTask>> suspend)
+      : task_(std::move(task)),
+        plan_{.range = range, .read_ts = task_->spec().request->start_ts()},
+        suspend_(std::move(suspend)) {}
+
+  const server::Plan& plan() const override { return plan_; }
+  server::Refusal Run(server::Scope* scope) override {
+    task_->SetSnapshot(scope->reader.view());
+    return {};
+  }
+  // A range is always read on the pool, which is therefore where this runs.
+  void Finish() override {
+    if (task_->RunSlice()) std::move(suspend_)(std::move(task_));
+  }
+  void Refuse(server::KeyError) override { CHECK(false) << "Run refuses nothing"; }
+  void Fail(StorageError error) override { task_->Fail(std::move(error)); }
+
+ private:
+  std::unique_ptr<RegionTask> task_;
+  const server::Plan plan_;
+  Callback<std::unique_ptr<RegionTask>> suspend_;
+};
+
+coprocessor::StoreBatchTaskResponse AsBatched(uint64_t task_id, coprocessor::Response response) {
+  coprocessor::StoreBatchTaskResponse batched;
+  batched.set_task_id(task_id);
+  batched.set_data(std::move(*response.mutable_data()));
+  batched.set_other_error(response.other_error());
+  batched.set_allocated_region_error(response.release_region_error());
+  batched.set_allocated_locked(response.release_locked());
+  batched.set_allocated_exec_details_v2(response.release_exec_details_v2());
+  return batched;
+}
+
+}  // namespace
+
+// One call: the request's own region, then those of its batched tasks, one after the other.
+struct Endpoint::Call {
+  server::RequestHeader header;
+  coprocessor::Request request;
+  Callback<coprocessor::Response> done;
+  coprocessor::Response response;
+  size_t reply_bytes = 0;
+};
+
+Endpoint::Endpoint(EndpointDependencies deps)
+    : deps_(deps),
+      metrics_(std::make_unique<RequestMetrics>(deps.metrics)),
+      next_seed_(deps.random_seed) {}
+
+Endpoint::~Endpoint() = default;
+
+void Endpoint::Run(const server::RequestHeader& header, coprocessor::Request request,
+                   Callback<coprocessor::Response> done) {
+  auto call = std::make_shared<Call>(Call{header, std::move(request), std::move(done)});
+  RunRegion(call, header, call->request.ranges(), [this, call](coprocessor::Response response) {
+    call->reply_bytes = response.data().size();
+    call->response = std::move(response);
+    RunBatchedTasks(call);
+  });
+}
+
+// TiDB sends a task again, on its own, if the reply leaves it out.
+void Endpoint::RunBatchedTasks(std::shared_ptr<Call> call) {
+  const int next = call->response.batch_responses_size();
+  if (next == std::min(call->request.tasks_size(), kMaxBatchedTasks) ||
+      call->response.has_region_error() ||
+      call->reply_bytes > deps_.reads->limits().max_result_bytes / 4) {
+    return std::move(call->done)(std::move(call->response));
+  }
+  const coprocessor::StoreBatchTask& task = call->request.tasks(next);
+  server::RequestHeader header = call->header;
+  header.region = RegionId(task.region_id());
+  header.peer = PeerId(task.peer().id());
+  header.store = StoreId(task.peer().store_id());
+  header.conf_ver = task.region_epoch().conf_ver();
+  header.version = task.region_epoch().version();
+  header.term = 0;
+  header.begin = deps_.clock->Now();
+  header.trace = nullptr;
+  RunRegion(call, header, task.ranges(),
+            [this, call, id = task.task_id()](coprocessor::Response response) {
+              call->reply_bytes += response.data().size();
+              *call->response.add_batch_responses() = AsBatched(id, std::move(response));
+              RunBatchedTasks(call);
+            });
+}
+
+void Endpoint::RunRegion(std::shared_ptr<Call> call, const server::RequestHeader& header,
+                         const google::protobuf::RepeatedPtrField<coprocessor::KeyRange>& ranges,
+                         Callback<coprocessor::Response> done) {
+  RegionTask::Spec spec{
+      .request = &call->request,
+      .header = header,
+      .options = {deps_.clock, next_seed_++, deps_.reads->limits().max_result_bytes},
+      .reads = deps_.reads,
+      .metrics = metrics_.get(),
+      .done = std::move(done)};
+  // The reply to a batched task has no field that says where a page ends.
+  if (&ranges == &call->request.ranges()) spec.options.page_rows = call->request.paging_size();
+  server::KeyRange covered;
+  for (const coprocessor::KeyRange& range : ranges) {
+    const std::string_view start = range.start();
+    const std::string_view end = range.end();
+    if (!end.empty() && start >= end) continue;
+    const bool first = spec.ranges.empty();
+    if (first || start < covered.lower) covered.lower = start;
+    if (first || end.empty() || (!covered.upper.empty() && end > covered.upper))
+      covered.upper = end;
+    spec.ranges.push_back({start, end});
+  }
+  spec.span = server::KeySpan::OfPlain(covered.lower, covered.upper);
+  deps_.storage->Run(header, std::make_unique<SnapshotCommand>(
+                                 std::make_unique<RegionTask>(std::move(spec)), covered,
+                                 std::bind_front(&Endpoint::Suspend, this)));
+}
+
+void Endpoint::SetThreads(size_t threads) {
+  const std::lock_guard lock(mutex_);
+  threads_ = std::max<size_t>(threads, 1);
+}
+
+void Endpoint::DropSuspended() {
+  const std::lock_guard lock(mutex_);
+  suspended_.clear();
+}
+
+void Endpoint::Suspend(std::unique_ptr<RegionTask> task) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (suspended_.size() < kMaxSuspended) {
+      suspended_.push_back(std::move(task));
+      if (resuming_ >= threads_) return;
+      ++resuming_;
+    }
+  }
+  if (task != nullptr)
+    return task->Fail(RegionError::ServerIsBusy("too many long coprocessor requests"));
+  deps_.read_pool->Post([this] { ResumeOne(); });
+}
+
+// Round robin.  It posts itself again rather than loop, to let the pool's other reads go first.
+void Endpoint::ResumeOne() {
+  std::unique_lock lock(mutex_);
+  if (!suspended_.empty()) {
+    std::unique_ptr<RegionTask> task = std::move(suspended_.front());
+    suspended_.pop_front();
+    lock.unlock();
+    if (!task->RunSlice()) task.reset();
+    lock.lock();
+    if (task != nullptr) suspended_.push_back(std::move(task));
+  }
+  if (suspended_.empty() || resuming_ > threads_) {
+    --resuming_;
+    return;
+  }
+  lock.unlock();
+  deps_.read_pool->Post([this] { ResumeOne(); });
+}
+
+}  // namespace tikv::copr
