@@ -24,12 +24,16 @@ tikv_library(NAME server_coprocessor_expr
 
 tikv_test(NAME server_coprocessor_expr_test
   SOURCES
+    ../types/date_time_test.cc
     ../types/decimal_test.cc
     ../types/json_test.cc
+    cast_time_test.cc
     compare_test.cc
     control_test.cc
+    date_arithmetic_test.cc
     json_functions_test.cc
     number_functions_test.cc
     signature_test.cc
+    time_functions_test.cc
     vector_functions_test.cc
   DEPS server_coprocessor_expr)

@@ -19,6 +19,7 @@ tikv_library(NAME server_coprocessor_types
     eval_context.cc
     field_type.cc
     float_vector.cc
+    interval.cc
     json.cc
     json_builder.cc
     json_edit.cc
@@ -29,6 +30,7 @@ tikv_library(NAME server_coprocessor_types
     like_pattern.cc
     number_text.cc
     time_convert.cc
+    time_format.cc
     time_text.cc
     utf8.cc
   DEPS lib_base lib_env absl::flat_hash_set absl::strings absl::time server_coprocessor_types_tables ZLIB::ZLIB)
