@@ -59,7 +59,7 @@ function(tikv_e2e_cluster)
 endfunction()
 
 # Cases about what is not built (docs/compatibility.md).
-set(UNBUILT "TestFlush|TestPipelined|TestFlashback|TestSafeTS|TestFollowerRead|TestMerge|TestDebug/ScanMvcc")
+set(UNBUILT "TestFlashback|TestSafeTS|TestFollowerRead|TestMerge|TestDebug/ScanMvcc")
 # Some cases split regions and then ask the leader or a follower that they knew, so PD leaves leaders
 # where they are.
 tikv_e2e_cluster(NAME kv_raw DIR conformance TIMEOUT 600 STORES 3 SMALL_FILES
@@ -120,6 +120,8 @@ tikv_e2e(NAME chaos_txn DIR . TIMEOUT 600
   COMMAND ${CHAOS} -load txn -minutes 1 -out ${CMAKE_BINARY_DIR}/chaos-txn.html)
 tikv_e2e(NAME chaos LONG DIR . TIMEOUT 1200 COMMAND ${CHAOS} -minutes 10 -out ${CMAKE_BINARY_DIR}/chaos.html)
 tikv_e2e(NAME gc DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestGarbage . -bin=${E2E_BIN})
+tikv_e2e(NAME shared_locks DIR process TIMEOUT 120
+  COMMAND go test -count=1 -run TestSharedLocks . -bin=${E2E_BIN})
 # Deleted data gives its space back; tikv-ctl compact.
 tikv_e2e(NAME space DIR process TIMEOUT 400 COMMAND go test -count=1 -v -run TestSpace . -bin=${E2E_BIN})
 # Data that released versions wrote.

@@ -1,11 +1,15 @@
 #include "server/codec/records.h"
 
+#include <algorithm>
+
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "server/codec/timestamp.h"
 
 namespace tikv::server {
 namespace {
+
+constexpr uint8_t kShrinkOnlyFlag = 1;
 
 void PutKey(std::string* out, std::string_view key) {
   PutVarint(out, key.size() * 2);
@@ -45,7 +49,9 @@ class Fields {
     const std::string_view bytes = Tag(tag) ? Bytes(8) : std::string_view();
     return bytes.empty() ? 0 : GetBig64(bytes);
   }
-  std::string Key() { return std::string(Bytes(Varint() / 2)); }
+  std::string_view Framed() { return Bytes(Varint() / 2); }
+  std::string Key() { return std::string(Framed()); }
+  uint8_t Flags(char tag) { return Tag(tag) ? Byte() : 0; }
   std::optional<std::string> ShortValue() {
     if (!Tag('v')) return std::nullopt;
     return std::string(Bytes(Byte()));
@@ -71,13 +77,67 @@ class Fields {
   bool ok_ = true;
 };
 
+std::string EncodeSharedLock(const LockRecord& lock) {
+  CHECK(!lock.holders.empty());
+  std::string out(1, static_cast<char>(RecordType::kShared));
+  if (lock.shrink_only) out.append({'i', static_cast<char>(kShrinkOnlyFlag)});
+  out.push_back('h');
+  PutVarint(&out, lock.holders.size());
+  for (const LockRecord& holder : lock.holders) PutKey(&out, holder.Encode());
+  return out;
+}
+
+std::optional<LockRecord> DecodeSingleLock(Fields in) {
+  LockRecord lock{.type = in.Type(RecordType::kPessimistic),
+                  .primary = in.Key(),
+                  .start_ts = in.Varint(),
+                  .ttl_ms = in.Varint(),
+                  .short_value = in.ShortValue(),
+                  .for_update_ts = in.Number('f'),
+                  .txn_size = in.Number('t'),
+                  .min_commit_ts = in.Number('c'),
+                  .async_commit = in.Tag('a')};
+  for (uint64_t left = lock.async_commit ? in.Varint() : 0; left > 0 && in.ok(); --left) {
+    lock.secondaries.push_back(in.Key());
+  }
+  lock.generation = in.Number('g');
+  if (!in.ok()) return std::nullopt;
+  return lock;
+}
+
+// `in` stands behind the type.
+std::optional<LockRecord> DecodeSharedLock(Fields in) {
+  LockRecord lock{.type = RecordType::kShared};
+  lock.shrink_only = (in.Flags('i') & kShrinkOnlyFlag) != 0;
+  for (uint64_t left = in.Tag('h') ? in.Varint() : 0; left > 0; --left) {
+    std::optional<LockRecord> holder = DecodeSingleLock(Fields(in.Framed()));
+    if (!holder || ChangesValue(holder->type)) return std::nullopt;
+    holder->shared = true;
+    lock.holders.push_back(*std::move(holder));
+  }
+  if (!in.ok() || lock.holders.empty()) return std::nullopt;
+  return lock;
+}
+
 }  // namespace
+
+std::span<const LockRecord> LockRecord::PerTransaction() const {
+  if (type == RecordType::kShared) return holders;
+  return {this, 1};
+}
+
+const LockRecord* LockRecord::HeldBy(uint64_t txn_start_ts) const {
+  const std::span<const LockRecord> locks = PerTransaction();
+  const auto it = std::ranges::find(locks, txn_start_ts, &LockRecord::start_ts);
+  return it == locks.end() ? nullptr : &*it;
+}
 
 bool LockRecord::ExpiredAt(uint64_t ts) const {
   return ts == kMaxTimestamp || (ts > start_ts && PhysicalMs(ts) - PhysicalMs(start_ts) > ttl_ms);
 }
 
 std::string LockRecord::Encode() const {
+  if (type == RecordType::kShared) return EncodeSharedLock(*this);
   std::string out(1, static_cast<char>(type));
   PutKey(&out, primary);
   PutVarint(&out, start_ts);
@@ -91,25 +151,14 @@ std::string LockRecord::Encode() const {
     PutVarint(&out, secondaries.size());
     for (const std::string& key : secondaries) PutKey(&out, key);
   }
+  PutNumber(&out, 'g', generation);
   return out;
 }
 
 std::optional<LockRecord> LockRecord::Decode(std::string_view bytes) {
   Fields in(bytes);
-  LockRecord lock{.type = in.Type(RecordType::kPessimistic),
-                  .primary = in.Key(),
-                  .start_ts = in.Varint(),
-                  .ttl_ms = in.Varint(),
-                  .short_value = in.ShortValue(),
-                  .for_update_ts = in.Number('f'),
-                  .txn_size = in.Number('t'),
-                  .min_commit_ts = in.Number('c'),
-                  .async_commit = in.Tag('a')};
-  for (uint64_t left = lock.async_commit ? in.Varint() : 0; left > 0 && in.ok(); --left) {
-    lock.secondaries.push_back(in.Key());
-  }
-  if (!in.ok()) return std::nullopt;
-  return lock;
+  const bool is_shared = in.Tag(static_cast<char>(RecordType::kShared));
+  return is_shared ? DecodeSharedLock(in) : DecodeSingleLock(in);
 }
 
 WriteRecord WriteRecord::Rollback(uint64_t start_ts, bool is_protected) {

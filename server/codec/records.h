@@ -6,16 +6,21 @@
 //   family default  key + start_ts   the value, unless it is short
 //
 //   LockRecord   type, primary (zig-zag varint length, bytes), varints start_ts and ttl_ms, tags
+//   shared lock  'H', optionally 'i' and a byte of flags (1: shrink only), 'h', varint count, and
+//                each holder's LockRecord, framed like a primary
 //   WriteRecord  type, varint start_ts, tags
 //   tags         'v' length (1 byte) and short value    'R' overlapped rollback
 //                'f' for_update_ts, 't' txn_size, 'c' min_commit_ts (8 bytes, big endian)
 //                'a' async commit: varint count, secondaries as the primary
 //                'l' last change: commit_ts (8 bytes, big endian), varint distance
-// An unknown tag ends a record, so that later versions can add some.
+//                'g' generation (8 bytes, big endian)
+// An unknown tag ends a record, so that later versions can add some.  Shared locks and generations
+// belong to format version 2 (docs/upgrading.md).
 #pragma once
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +36,7 @@ enum class RecordType : char {
   kDelete = 'D',
   kLock = 'L',         // Conflicts as a write does, and changes nothing.
   kPessimistic = 'S',  // Of locks only: not prewritten yet.
+  kShared = 'H',       // Of locks only: a list of holders.
   kRollback = 'R',     // Of writes only.
 };
 
@@ -38,7 +44,8 @@ constexpr bool ChangesValue(RecordType type) {
   return type == RecordType::kPut || type == RecordType::kDelete;
 }
 
-// A transaction's hold on a key.  Keys in it are plain.
+// A transaction's hold on a key.  Keys in it are plain.  A record of type kShared belongs to no
+// transaction and uses only `holders` and `shrink_only`.
 struct LockRecord {
   RecordType type = RecordType::kPut;
   std::string primary;
@@ -50,6 +57,16 @@ struct LockRecord {
   uint64_t min_commit_ts = 0;
   bool async_commit = false;
   std::vector<std::string> secondaries;  // On the primary of an async commit.
+  uint64_t generation = 0;  // Of the flush that wrote it; 0: the transaction is not pipelined.
+
+  std::vector<LockRecord> holders;  // Of type kPessimistic or kLock; oldest first, never empty.
+  bool shrink_only = false;         // A writer has waited for the key, so no holder may join.
+  bool shared = false;              // This is one of the `holders` of a record.  Not stored.
+
+  // The locks of individual transactions: the holders of a shared lock, or else this one.
+  std::span<const LockRecord> PerTransaction() const;
+  // The one among those that belongs to transaction `txn_start_ts`, or null.
+  const LockRecord* HeldBy(uint64_t txn_start_ts) const;
 
   bool pessimistic() const { return type == RecordType::kPessimistic; }
   bool ExpiredAt(uint64_t ts) const;

@@ -17,6 +17,35 @@ TEST(LockRecord, HasTheDocumentedBytes) {
   EXPECT_EQ(LockRecord::Decode(lock.Encode() + "?later"), lock);
 }
 
+// Stores of format version 1 stop at the tag, so it must follow all fields that they know.
+TEST(LockRecord, TheGenerationComesLast) {
+  LockRecord lock{RecordType::kPut, "pk", 300, 5, "x", 1, 2, 3, true, {"s"}};
+  const std::string without = lock.Encode();
+  lock.generation = 9;
+  EXPECT_EQ(Hex(lock.Encode()), Hex(without) + "670000000000000009");
+  EXPECT_EQ(LockRecord::Decode(lock.Encode()), lock);
+}
+
+TEST(LockRecord, ASharedLockHasTheDocumentedBytes) {
+  LockRecord lock{.type = RecordType::kShared};
+  lock.holders = {
+      {.type = RecordType::kLock, .primary = "a", .start_ts = 7, .shared = true},
+      {.type = RecordType::kPessimistic, .primary = "b", .start_ts = 8, .shared = true}};
+  EXPECT_EQ(Hex(lock.Encode()), "4868020A4C026107000A5302620800");
+  lock.shrink_only = true;
+  EXPECT_EQ(Hex(lock.Encode()), "48690168020A4C026107000A5302620800");
+  EXPECT_EQ(LockRecord::Decode(lock.Encode() + "?later"), lock);
+  EXPECT_EQ(lock.HeldBy(8), &lock.holders[1]);
+  EXPECT_EQ(lock.HeldBy(0), nullptr);
+}
+
+TEST(LockRecord, ADamagedSharedLockDoesNotDecode) {
+  for (const char* hex : {"48", "4869", "486800", "4868020A4C02610700", "4868010A5002610700",
+                          "486801104868010A4C026107", "4868FFFFFFFF0F"}) {
+    EXPECT_FALSE(LockRecord::Decode(*Unhex(hex))) << hex;
+  }
+}
+
 TEST(LockRecord, DamageIsTold) {
   for (const char* hex :
        {"", "52000101", "500470", "50000101760278", "500001016600", "5000010161FFFFFFFF0F"}) {

@@ -287,6 +287,7 @@ absl::Status Node::Impl::Identify() {
   store_.set_address(config_.server.advertise_addr);
   store_.set_status_address(config_.server.advertise_status_addr);
   store_.set_version(std::string(ReportedVersion()));
+  AnnounceFormatVersion(&store_);
   store_.set_start_timestamp(clock_.Wall().seconds());
   store_.set_deploy_path(config_.storage.data_dir);
   for (const auto& [key, value] : config_.server.labels) {

@@ -25,7 +25,8 @@ void Node::Impl::StartTransactions() {
   txn_storage_.emplace(TxnDependencies{
       regions_.get(), &*reads_, &clock_, &completions_, &metrics_,
       std::bind_front(&PdClient::Tso, &*pd_),
-      [this](const deadlock::DeadlockRequest& request) { detector_->Tell(request); }});
+      [this](const deadlock::DeadlockRequest& request) { detector_->Tell(request); },
+      std::bind_front(&PdClient::GetAllStores, &*pd_)});
   detector_.emplace(&*pd_, &streams_, &clock_, &completions_,
                     std::bind_front(&LockWaits::OnDeadlock, &txn_storage_->waits()));
   txn_commands_.emplace(&*gate_, &*txn_storage_, &clock_);

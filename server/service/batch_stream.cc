@@ -150,12 +150,15 @@ absl::Status BatchStream::Dispatch(const Request& request, uint64_t id) {
     SERVED_COMMAND(CheckSecondaryLocks, checksecondarylocks)
     REFUSED_COMMAND(FlashbackToVersion, flashbacktoversion)
     REFUSED_COMMAND(PrepareFlashbackToVersion, prepareflashbacktoversion)
-    REFUSED_COMMAND(Flush, flush)
-    REFUSED_COMMAND(BufferBatchGet, bufferbatchget)
-    REFUSED_COMMAND(BroadcastTxnStatus, broadcasttxnstatus)
     case Request::kCoprocessor:
       return Run<coprocessor::Response>(Method::kCoprocessor, request.coprocessor(), id,
                                         [](Reply* r) { return r->mutable_coprocessor(); });
+      SERVED_COMMAND(Flush, flush)
+      SERVED_COMMAND(BufferBatchGet, bufferbatchget)
+    case Request::kBroadcastTxnStatus:  // Only acknowledged: see TikvService::RegisterTxn.
+      RETURN_IF_ERROR(deps_.gate->CheckCluster(request.broadcasttxnstatus().context()));
+      replies_->Add(id, 0, [](Reply* reply) { reply->mutable_broadcasttxnstatus(); });
+      return absl::OkStatus();
     case Request::kImport:
       replies_->Add(id, 0, [](Reply* reply) {
         SetKeyError(NotSupported("Import"), reply->mutable_import());

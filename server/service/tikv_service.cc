@@ -132,6 +132,9 @@ void TikvService::RegisterTxn(rpc::Server* server) {
   Serve<PessimisticLockRequest, PessimisticLockResponse>(server, "KvPessimisticLock",
                                                          Method::kPessimisticLock);
   Serve<PrewriteRequest, PrewriteResponse>(server, "KvPrewrite", Method::kPrewrite);
+  Serve<FlushRequest, FlushResponse>(server, "KvFlush", Method::kFlush);
+  Serve<BufferBatchGetRequest, BufferBatchGetResponse>(server, "KvBufferBatchGet",
+                                                       Method::kBufferBatchGet);
   Serve<TxnHeartBeatRequest, TxnHeartBeatResponse>(server, "KvTxnHeartBeat", Method::kTxnHeartBeat);
   Serve<CommitRequest, CommitResponse>(server, "KvCommit", Method::kCommit);
   Serve<BatchRollbackRequest, BatchRollbackResponse>(server, "KvBatchRollback",
@@ -149,6 +152,17 @@ void TikvService::RegisterTxn(rpc::Server* server) {
   Serve<MvccGetByKeyRequest, MvccGetByKeyResponse>(server, "MvccGetByKey", Method::kMvccGetByKey);
   Serve<MvccGetByStartTsRequest, MvccGetByStartTsResponse>(server, "MvccGetByStartTs",
                                                            Method::kMvccGetByStartTs);
+  // A hint that lets resolved timestamps pass a pipelined transaction.  This store keeps none, and
+  // the primary lock alone decides a transaction's outcome, so there is nothing to record.
+  rpc::Unary<BroadcastTxnStatusRequest, BroadcastTxnStatusResponse>(
+      *server, TikvPath("BroadcastTxnStatus"),
+      [this](const BroadcastTxnStatusRequest& request, const rpc::CallContext&,
+             rpc::Responder<BroadcastTxnStatusResponse> responder) {
+        if (absl::Status s = deps_.gate->CheckCluster(request.context()); !s.ok()) {
+          return responder.Fail(std::move(s));
+        }
+        responder.Reply(BroadcastTxnStatusResponse());
+      });
   rpc::Unary<GetLockWaitInfoRequest, GetLockWaitInfoResponse>(
       *server, TikvPath("GetLockWaitInfo"),
       [this](const GetLockWaitInfoRequest&, const rpc::CallContext&,

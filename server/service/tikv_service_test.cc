@@ -163,19 +163,21 @@ TEST_F(TikvServiceTest, BatchAnswersEveryId) {
   message.add_requests();  // A command of a newer client.
   message.add_requests()->mutable_gc()->set_safe_point(1);
   message.add_requests()->mutable_flush();
-  for (uint64_t id : {10, 11, 12, 13, 14, 15, 99}) message.add_request_ids(id);
+  message.add_requests()->mutable_broadcasttxnstatus();
+  for (uint64_t id : {10, 11, 12, 13, 14, 15, 16, 99}) message.add_request_ids(id);
   ASSERT_TRUE(stream->Send(message.SerializeAsString()));
-  replies_->Wait(6);
+  replies_->Wait(7);
   stream->HalfClose();
   replies_->WaitClosed();
   EXPECT_TRUE(replies_->status.ok()) << replies_->status.ToString();
-  ASSERT_EQ(replies_->by_id.size(), 6u) << "an id without a request is not answered";
+  ASSERT_EQ(replies_->by_id.size(), 7u) << "an id without a request is not answered";
   EXPECT_TRUE(replies_->by_id[10].has_rawput());
   EXPECT_TRUE(replies_->by_id[11].rawget().not_found());
   EXPECT_EQ(replies_->by_id[12].empty().test_id(), 42u);
   EXPECT_EQ(replies_->by_id[13].cmd_case(), BatchCommandsResponse::Response::CMD_NOT_SET);
   EXPECT_THAT(replies_->by_id[14].gc().error().abort(), testing::HasSubstr("not supported"));
   EXPECT_EQ(replies_->by_id[15].flush().errors_size(), 1);
+  EXPECT_TRUE(replies_->by_id[16].has_broadcasttxnstatus());
   EXPECT_EQ(replies_->with_health, 1) << "at most once a second";
 }
 

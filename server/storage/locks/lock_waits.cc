@@ -2,13 +2,15 @@
 
 #include <farmhash.h>
 
+#include <algorithm>
+
 namespace tikv::server {
 namespace {
 
-deadlock::WaitForEntry EntryOf(const LockWaiter& waiter) {
+deadlock::WaitForEntry EntryOf(const LockWaiter& waiter, uint64_t holder_ts) {
   deadlock::WaitForEntry entry;
   entry.set_txn(waiter.start_ts);
-  entry.set_wait_for_txn(waiter.holder_ts);
+  entry.set_wait_for_txn(holder_ts);
   entry.set_key(waiter.key);
   entry.set_key_hash(
       util::Fingerprint64(waiter.key));  // Clients find their keys by this very hash.
@@ -56,7 +58,9 @@ void LockWaits::Wait(LockWaiter waiter) {
 void LockWaits::OnReleased(std::vector<ReleasedLock> locks, Duration wake_up_delay) {
   if (count_ == 0 || locks.empty()) return;
   strand_->Post([this, locks = std::move(locks), wake_up_delay] {
-    for (const ReleasedLock& lock : locks) Wake(lock, wake_up_delay);
+    for (const ReleasedLock& lock : locks) {
+      lock.others_remain ? DropHolder(lock) : Wake(lock, wake_up_delay);
+    }
   });
 }
 
@@ -65,7 +69,10 @@ void LockWaits::OnDeadlock(deadlock::DeadlockResponse found) {
     const deadlock::WaitForEntry& entry = found.entry();
     const auto last = queue_.upper_bound({entry.key(), entry.txn(), UINT64_MAX});
     for (auto it = queue_.lower_bound({entry.key(), entry.txn(), 0}); it != last; ++it) {
-      if (it->second.released || it->second.waiter.holder_ts != entry.wait_for_txn()) continue;
+      if (it->second.released ||
+          std::ranges::count(it->second.waiter.holders, entry.wait_for_txn()) == 0) {
+        continue;
+      }
       kvrpcpb::Deadlock error;
       error.set_lock_ts(entry.wait_for_txn());
       error.set_lock_key(entry.key());
@@ -82,7 +89,11 @@ void LockWaits::List(Callback<std::vector<deadlock::WaitForEntry>> done) {
   strand_->Post([this, done = std::move(done)]() mutable {
     std::vector<deadlock::WaitForEntry> entries;
     entries.reserve(queue_.size());
-    for (const auto& [place, waiting] : queue_) entries.push_back(EntryOf(waiting.waiter));
+    for (const auto& [place, waiting] : queue_) {
+      for (const uint64_t holder_ts : waiting.waiter.holders) {
+        entries.push_back(EntryOf(waiting.waiter, holder_ts));
+      }
+    }
     std::move(done)(std::move(entries));
   });
 }
@@ -99,6 +110,19 @@ void LockWaits::Wake(const ReleasedLock& lock, Duration delay) {
   }
   wake_ups_.Add();
   End(oldest, lock);
+}
+
+void LockWaits::DropHolder(const ReleasedLock& lock) {
+  const auto last = queue_.upper_bound({lock.key, UINT64_MAX, UINT64_MAX});
+  for (auto next = queue_.lower_bound({lock.key, 0, 0}); next != last;) {
+    const auto it = next++;
+    std::vector<uint64_t>& holders = it->second.waiter.holders;
+    if (it->second.released || std::erase(holders, lock.start_ts) == 0) continue;
+    Tell(deadlock::CleanUpWaitFor, it->second, lock.start_ts);
+    if (!holders.empty()) continue;
+    wake_ups_.Add();
+    End(it, lock);
+  }
 }
 
 void LockWaits::EndAfter(Queue::iterator it, Duration delay) {
@@ -121,10 +145,15 @@ void LockWaits::End(Queue::iterator it, WaitEnd end) {
 }
 
 void LockWaits::Tell(deadlock::DeadlockRequestType type, const Waiting& waiting) {
+  for (const uint64_t holder_ts : waiting.waiter.holders) Tell(type, waiting, holder_ts);
+}
+
+void LockWaits::Tell(deadlock::DeadlockRequestType type, const Waiting& waiting,
+                     uint64_t holder_ts) {
   if (!waiting.waiter.holds_locks || waiting.released) return;
   deadlock::DeadlockRequest request;
   request.set_tp(type);
-  *request.mutable_entry() = EntryOf(waiting.waiter);
+  *request.mutable_entry() = EntryOf(waiting.waiter, holder_ts);
   detector_(std::move(request));
 }
 

@@ -24,8 +24,8 @@ using WaitEnd = std::variant<std::monostate, ReleasedLock, kvrpcpb::Deadlock>;
 struct LockWaiter {
   std::string key;  // Plain.
   uint64_t start_ts = 0;
-  uint64_t holder_ts = 0;
-  bool holds_locks = true;  // Who holds none is in no cycle.
+  std::vector<uint64_t> holders;  // By start_ts; several if the lock is shared.
+  bool holds_locks = true;        // Who holds none is in no cycle.
   Duration patience{0};
   // The client's name for the statement, reported in wait chains.  Lives until `done` is called.
   std::string_view resource_group_tag;
@@ -33,7 +33,9 @@ struct LockWaiter {
 };
 
 // When a lock goes, the oldest transaction that waits for it is woken at once, and the others a
-// little later, so that it wins.  Thread-safe; lives on `strand`, which is stopped before it goes.
+// little later, so that it wins.  While a shared lock only loses holders, a waiter is woken once
+// all those that it waits for have left.  Thread-safe; lives on `strand`, which is stopped before
+// it goes.
 class LockWaits {
  public:
   static constexpr size_t kMaxWaiters = 50'000;  // Beyond, the time of a wait is over at once.
@@ -61,9 +63,11 @@ class LockWaits {
   using Queue = std::map<Place, Waiting>;
 
   void Wake(const ReleasedLock& lock, Duration delay);
+  void DropHolder(const ReleasedLock& lock);
   void EndAfter(Queue::iterator it, Duration delay);
   void End(Queue::iterator it, WaitEnd end);
   void Tell(deadlock::DeadlockRequestType type, const Waiting& waiting);
+  void Tell(deadlock::DeadlockRequestType type, const Waiting& waiting, uint64_t holder_ts);
 
   Clock* const clock_;
   Executor* const strand_;

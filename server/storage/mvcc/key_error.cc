@@ -17,6 +17,8 @@ kvrpcpb::Op OpOf(RecordType type) {
       return kvrpcpb::Lock;
     case RecordType::kPessimistic:
       return kvrpcpb::PessimisticLock;
+    case RecordType::kShared:
+      return kvrpcpb::SharedLock;
     case RecordType::kRollback:
       break;
   }
@@ -55,17 +57,22 @@ kvrpcpb::LockInfo DescribeLock(const TxnKey& key, const LockRecord& lock) {
   info.set_use_async_commit(lock.async_commit);
   info.set_min_commit_ts(lock.min_commit_ts);
   for (const std::string& secondary : lock.secondaries) info.add_secondaries(secondary);
+  for (const LockRecord& holder : lock.holders) {
+    *info.add_shared_lock_infos() = DescribeLock(key, holder);
+  }
   return info;
 }
 
 kvrpcpb::MvccInfo DescribeKey(MvccReader* reader, const TxnKey& key) {
   kvrpcpb::MvccInfo info;
   if (const std::optional<LockRecord> lock = reader->Lock(key)) {
-    DescribeRecord(reader, key, *lock, info.mutable_lock(), &info);
-    info.mutable_lock()->set_primary(lock->primary);
-    info.mutable_lock()->set_ttl(lock->ttl_ms);
-    info.mutable_lock()->set_for_update_ts(lock->for_update_ts);
-    info.mutable_lock()->set_use_async_commit(lock->async_commit);
+    const LockRecord& oldest = lock->PerTransaction().front();  // The message has room for one.
+    DescribeRecord(reader, key, oldest, info.mutable_lock(), &info);
+    info.mutable_lock()->set_type(OpOf(lock->type));
+    info.mutable_lock()->set_primary(oldest.primary);
+    info.mutable_lock()->set_ttl(oldest.ttl_ms);
+    info.mutable_lock()->set_for_update_ts(oldest.for_update_ts);
+    info.mutable_lock()->set_use_async_commit(oldest.async_commit);
   }
   reader->WalkVersions(key, kMaxTimestamp, [&](const Version& version) {
     kvrpcpb::MvccWrite* write = info.add_writes();
@@ -89,7 +96,20 @@ KeyError Abort(std::string_view name, const TxnKey& key, uint64_t start_ts) {
 
 KeyError KeyIsLocked(const TxnKey& key, const LockRecord& lock) {
   KeyError error;
-  *error.mutable_locked() = DescribeLock(key, lock);
+  if (lock.type != RecordType::kShared) {
+    *error.mutable_locked() = DescribeLock(key, lock);
+    return error;
+  }
+  // Every request that waits keeps this error, and has an edge to each holder in it.
+  constexpr int kMaxHolders = 32;
+  constexpr size_t kMaxBytes = 16 << 10;
+  kvrpcpb::LockInfo* info = error.mutable_locked();
+  *info = DescribeLock(key, {.type = RecordType::kShared});
+  size_t bytes = 0;
+  for (const LockRecord& holder : lock.holders) {
+    bytes += (*info->add_shared_lock_infos() = DescribeLock(key, holder)).ByteSizeLong();
+    if (info->shared_lock_infos_size() == kMaxHolders || bytes >= kMaxBytes) break;
+  }
   return error;
 }
 
@@ -110,6 +130,21 @@ KeyError WriteConflict(kvrpcpb::WriteConflict::Reason reason, const TxnKey& key,
 KeyError AlreadyExist(const TxnKey& key) {
   KeyError error;
   error.mutable_already_exist()->set_key(key.plain);
+  return error;
+}
+
+Refusal VerifyAssertion(MvccReader* reader, const TxnKey& key, uint64_t start_ts,
+                        kvrpcpb::Assertion asserted) {
+  if (asserted == kvrpcpb::None) return {};
+  const std::optional<Version> put = reader->Visible(key);
+  if (put.has_value() == (asserted == kvrpcpb::Exist)) return {};
+  KeyError error;
+  kvrpcpb::AssertionFailed* failed = error.mutable_assertion_failed();
+  failed->set_start_ts(start_ts);
+  failed->set_key(key.plain);
+  failed->set_assertion(asserted);
+  failed->set_existing_start_ts(put ? put->start_ts : 0);
+  failed->set_existing_commit_ts(put ? put->commit_ts : 0);
   return error;
 }
 

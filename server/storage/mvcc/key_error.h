@@ -15,6 +15,7 @@ using KeyError = kvrpcpb::KeyError;
 // Of a step of a transaction; empty when it is taken.
 using Refusal = std::optional<KeyError>;
 
+// A shared lock has only its key, its type and its holders in `shared_lock_infos`.
 kvrpcpb::LockInfo DescribeLock(const TxnKey& key, const LockRecord& lock);
 // All that is kept of a key, newest first.
 kvrpcpb::MvccInfo DescribeKey(MvccReader* reader, const TxnKey& key);
@@ -22,11 +23,15 @@ kvrpcpb::MvccInfo DescribeKey(MvccReader* reader, const TxnKey& key);
 // Ends the transaction.  Clients look for the original's `name` of the case in the text.
 KeyError Abort(std::string_view name, std::string_view text);
 KeyError Abort(std::string_view name, const TxnKey& key, uint64_t start_ts);
+// Names only the oldest holders of a crowded shared lock; a retry meets the rest.
 KeyError KeyIsLocked(const TxnKey& key, const LockRecord& lock);
 // `other` came between the transaction of `start_ts` and the key.
 KeyError WriteConflict(kvrpcpb::WriteConflict::Reason reason, const TxnKey& key, uint64_t start_ts,
                        const std::string& primary, const Version& other);
 KeyError AlreadyExist(const TxnKey& key);
+// An error if the key's newest value contradicts what the mutation asserts about its existence.
+Refusal VerifyAssertion(MvccReader* reader, const TxnKey& key, uint64_t start_ts,
+                        kvrpcpb::Assertion asserted);
 KeyError TxnNotFound(const TxnKey& primary, uint64_t start_ts);
 KeyError TxnLockNotFound(const TxnKey& key, uint64_t start_ts);
 KeyError CommitTsExpired(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts);

@@ -40,12 +40,18 @@ std::optional<LockRecord> MvccReader::Lock(const TxnKey& key) {
   if (!Get(engine::Cf::kLock, key.encoded, &bytes)) return std::nullopt;
   std::optional<LockRecord> lock = Decode<LockRecord>(key, bytes.view());
   if (lock && lock->async_commit) Spend(lock->secondaries.size() * sizeof(std::string));
+  if (lock && lock->type == RecordType::kShared) {
+    Spend(lock->holders.size() * sizeof(LockRecord));
+    shared_lock_bytes_ += bytes.view().size();
+  }
   return lock;
 }
 
 std::optional<LockRecord> MvccReader::LockOf(const TxnKey& key, uint64_t start_ts) {
   std::optional<LockRecord> lock = Lock(key);
-  if (lock && lock->start_ts != start_ts) lock.reset();
+  const LockRecord* own = lock ? lock->HeldBy(start_ts) : nullptr;
+  if (own == nullptr) return std::nullopt;
+  if (own->shared) return *own;
   return lock;
 }
 

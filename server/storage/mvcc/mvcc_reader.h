@@ -37,7 +37,7 @@ class MvccReader {
       : view_(view), span_(std::move(span)), reads_(reads), turn_(turn) {}
 
   std::optional<LockRecord> Lock(const TxnKey& key);
-  // Nothing if it is another transaction's.
+  // The transaction's own lock, which may be its part of a shared lock.
   std::optional<LockRecord> LockOf(const TxnKey& key, uint64_t start_ts);
 
   // From `ts` down, while `visit` says true; which must not walk versions itself.
@@ -63,6 +63,8 @@ class MvccReader {
 
   const RegionView& view() const { return *view_; }
   const StorageLimits& limits() const { return reads_->limits(); }
+  // The total size of the shared locks read so far.  Changing one rewrites all of it.
+  size_t shared_lock_bytes() const { return shared_lock_bytes_; }
   bool failed() const { return static_cast<bool>(failure_); }
   void Fail(StorageError error);  // An empty one changes nothing.
   StorageError TakeFailure() { return std::move(failure_); }
@@ -87,6 +89,7 @@ class MvccReader {
   std::unique_ptr<engine::Iterator> versions_;  // Made when needed.
   size_t visits_ = 0;
   size_t given_bytes_ = 0;
+  size_t shared_lock_bytes_ = 0;
   StorageError failure_;
 };
 

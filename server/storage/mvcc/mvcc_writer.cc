@@ -2,6 +2,10 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
+#include "lib/base/check.h"
+
 namespace tikv::server {
 
 template <class Record>
@@ -21,21 +25,23 @@ Refusal MvccWriter::Commit(const TxnKey& key, uint64_t start_ts, uint64_t commit
     return TxnLockNotFound(key, start_ts);
   }
   if (lock->pessimistic()) {  // Of a statement that was given up: the commit did without the key.
-    Unlock(key, start_ts);
+    Unlock(key, *lock);
     return {};
   }
   if (commit_ts < lock->min_commit_ts) return CommitTsExpired(key, *lock, commit_ts);
   PutVersion(key, *lock, commit_ts);
-  Unlock(key, start_ts, commit_ts);
+  Unlock(key, *lock, commit_ts);
   return {};
 }
 
 Refusal MvccWriter::Rollback(const TxnKey& key, uint64_t start_ts, bool protect) {
   if (const std::optional<LockRecord> lock = reader_->LockOf(key, start_ts)) {
     DeleteValue(key, *lock);
-    Unlock(key, start_ts);
+    Unlock(key, *lock);
     // The primary's record is the transaction's outcome, which resolvers must be able to find.
     protect |= lock->primary == key.plain;
+    // A pipelined transaction may flush the key again, and must learn that it was rolled back.
+    protect |= lock->generation != 0;
   } else {
     const TxnHistory history = reader_->History(key, start_ts);
     if (history.commit_ts != 0) return Abort("Committed", key, start_ts);
@@ -60,12 +66,56 @@ void MvccWriter::PutRollback(const TxnKey& key, uint64_t start_ts, bool protect)
 }
 
 void MvccWriter::PutLock(const TxnKey& key, const LockRecord& lock) {
-  Put(engine::Cf::kLock, key.encoded, lock.Encode());
+  if (!lock.shared) return Put(engine::Cf::kLock, key.encoded, lock.Encode());
+  std::vector<LockRecord>& holders = SharedLock(key).holders;
+  const auto place = std::ranges::lower_bound(holders, lock.start_ts, {}, &LockRecord::start_ts);
+  if (place != holders.end() && place->start_ts == lock.start_ts) {
+    *place = lock;
+  } else {
+    holders.insert(place, lock);
+  }
 }
 
-void MvccWriter::Unlock(const TxnKey& key, uint64_t start_ts, uint64_t commit_ts) {
-  changes_.command.Delete(engine::Cf::kLock, key.encoded);
-  changes_.released.push_back({key.plain, start_ts, commit_ts});
+void MvccWriter::Unlock(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts) {
+  bool others_remain = false;
+  if (lock.shared) {
+    std::vector<LockRecord>& holders = SharedLock(key).holders;
+    std::erase_if(holders, [&](const LockRecord& h) { return h.start_ts == lock.start_ts; });
+    others_remain = !holders.empty();
+  } else {
+    changes_.command.Delete(engine::Cf::kLock, key.encoded);
+  }
+  changes_.released.push_back({key.plain, lock.start_ts, commit_ts, others_remain});
+}
+
+void MvccWriter::ReplaceLock(const TxnKey& key, const LockRecord& earlier, const LockRecord& lock) {
+  if (lock.type != RecordType::kPut || lock.short_value) DeleteValue(key, earlier);
+  PutLock(key, lock);
+}
+
+LockRecord& MvccWriter::SharedLock(const TxnKey& key) {
+  const auto [it, is_new] = shared_locks_.try_emplace(key.encoded);
+  if (is_new) {
+    it->second = reader_->Lock(key).value_or(LockRecord{.type = RecordType::kShared});
+    CHECK(it->second.type == RecordType::kShared) << "a shared lock over an exclusive one";
+  }
+  return it->second;
+}
+
+MvccChanges MvccWriter::TakeChanges() {
+  for (const auto& [key, lock] : std::exchange(shared_locks_, {})) {
+    if (lock.holders.empty()) {
+      changes_.command.Delete(engine::Cf::kLock, key);
+    } else {
+      Put(engine::Cf::kLock, key, lock.Encode());
+    }
+  }
+  return std::move(changes_);
+}
+
+void MvccWriter::Discard() {
+  changes_ = {};
+  shared_locks_.clear();
 }
 
 void MvccWriter::PutValue(const TxnKey& key, std::string_view value, LockRecord* lock) {

@@ -1,6 +1,7 @@
 // MvccWriter: the changes that one command makes to locks, versions and values.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -15,7 +16,8 @@ namespace tikv::server {
 struct ReleasedLock {
   std::string key;  // Plain.
   uint64_t start_ts = 0;
-  uint64_t commit_ts = 0;  // 0: it was not committed.
+  uint64_t commit_ts = 0;      // 0: it was not committed.
+  bool others_remain = false;  // The lock was shared, and other transactions still hold it.
 };
 
 // To be applied together or not at all.
@@ -38,10 +40,15 @@ class MvccWriter {
   // on that record.  "Committed" when it is.
   Refusal Rollback(const TxnKey& key, uint64_t start_ts, bool protect);
 
+  // A lock that is `shared` joins or leaves the key's other holders; any other is the whole record.
+  // One command must not do both to a key.
   void PutLock(const TxnKey& key, const LockRecord& lock);
-  void Unlock(const TxnKey& key, uint64_t start_ts, uint64_t commit_ts = 0);
+  void Unlock(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts = 0);
   // Into the lock if it is short.
   void PutValue(const TxnKey& key, std::string_view value, LockRecord* lock);
+  // Replaces the transaction's `earlier` lock, and drops that lock's value unless it is
+  // overwritten.
+  void ReplaceLock(const TxnKey& key, const LockRecord& earlier, const LockRecord& lock);
   // What the lock intends becomes a version.
   void PutVersion(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts);
   void DeleteVersion(const TxnKey& key, const Version& version);
@@ -49,9 +56,13 @@ class MvccWriter {
   void DeleteSpan(const KeySpan& span);
 
   size_t byte_size() const { return changes_.command.byte_size(); }
-  MvccChanges TakeChanges() { return std::move(changes_); }
+  MvccChanges TakeChanges();
+  // Forgets all changes so far.
+  void Discard();
 
  private:
+  // The key's shared lock as this command has left it; without holders if there is none.
+  LockRecord& SharedLock(const TxnKey& key);
   void PutRollback(const TxnKey& key, uint64_t start_ts, bool protect);
   template <class Record>
   void DeleteValue(const TxnKey& key, const Record& record);
@@ -60,6 +71,8 @@ class MvccWriter {
   MvccReader* const reader_;
   const size_t max_bytes_;
   MvccChanges changes_;
+  // By encoded key.  Written once, at the end, because a command may change many holders of one.
+  std::map<std::string, LockRecord> shared_locks_;
 };
 
 }  // namespace tikv::server

@@ -34,7 +34,7 @@ Refusal Expire(const CheckTxnStatusRequest& request, const LockRecord& lock, Sco
                CheckTxnStatusResponse* response) {
   if (request.resolving_pessimistic_lock() && lock.pessimistic()) {
     response->set_action(kvrpcpb::TTLExpirePessimisticRollback);
-    scope->writer.Unlock(scope->keys[0], lock.start_ts);
+    scope->writer.Unlock(scope->keys[0], lock);
     return {};
   }
   response->set_action(kvrpcpb::TTLExpireRollback);

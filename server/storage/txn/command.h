@@ -21,6 +21,8 @@ TIKV_COMMAND(BatchGet);             // read.cc
 TIKV_COMMAND(Scan);                 // read.cc
 TIKV_COMMAND(PessimisticLock);      // pessimistic_lock.cc
 TIKV_COMMAND(Prewrite);             // prewrite.cc
+TIKV_COMMAND(Flush);                // flush.cc
+TIKV_COMMAND(BufferBatchGet);       // flush.cc
 TIKV_COMMAND(TxnHeartBeat);         // heart_beat.cc
 TIKV_COMMAND(Commit);               // commit.cc
 TIKV_COMMAND(BatchRollback);        // rollback.cc

@@ -5,6 +5,19 @@
 #include "lib/base/status.h"
 
 namespace tikv::server {
+namespace {
+
+std::vector<uint64_t> HoldersOf(const kvrpcpb::LockInfo& lock) {
+  if (lock.shared_lock_infos().empty()) return {lock.lock_version()};
+  std::vector<uint64_t> holders;
+  holders.reserve(lock.shared_lock_infos_size());
+  for (const kvrpcpb::LockInfo& holder : lock.shared_lock_infos()) {
+    holders.push_back(holder.lock_version());
+  }
+  return holders;
+}
+
+}  // namespace
 
 CommandTask::CommandTask(TxnStorage* storage, const RequestHeader& header,
                          std::unique_ptr<Command> command)
@@ -29,6 +42,18 @@ CommandTask::CommandTask(TxnStorage* storage, const RequestHeader& header,
 CommandTask::~CommandTask() { --storage_->running_; }
 
 void CommandTask::Start() {
+  if (!plan_.needs_new_format || storage_->format_gate_.IsOpen()) return CheckTimestamps();
+  on_caller_ = false;
+  storage_->format_gate_.Check([self = shared_from_this()](const absl::Status& status) {
+    if (status.ok()) return self->CheckTimestamps();
+    if (absl::IsFailedPrecondition(status)) {
+      return self->command_->Refuse(Abort("UpgradeIncomplete", Message(status)));
+    }
+    self->Fail(RegionError::ServerIsBusy(std::string(Message(status))));
+  });
+}
+
+void CommandTask::CheckTimestamps() {
   const uint64_t newest = std::max(Finite(plan_.read_ts), plan_.written_ts);
   if (storage_->oracle_.Plausible(newest)) return Begin();
   AskPd([this, newest](uint64_t now) {
@@ -60,7 +85,8 @@ CommandTask::Outcome CommandTask::FindKeysIn(const RegionView& view, ReadTurn* t
   size_t bytes = 0;
   for (KeyCursor cursor(&reader, plan_.sweep->cf); cursor.key() != nullptr; cursor.Next()) {
     const TxnKey& key = *cursor.key();
-    if (++visits > Sweep::kBatchVisits || bytes >= Sweep::kBatchBytes) {
+    if (++visits > Sweep::kBatchVisits ||
+        bytes + reader.shared_lock_bytes() >= Sweep::kBatchBytes) {
       sweep_from_ = key.encoded;
       break;
     }
@@ -156,6 +182,7 @@ void CommandTask::Write(MvccChanges changes) {
 
 void CommandTask::Proceed() {
   Release();
+  on_caller_ = false;
   if (unfinished_) return LatchKeys();
   sweep_from_ ? FindKeys() : command_->Finish();
 }
@@ -184,7 +211,7 @@ void CommandTask::WaitForLock(KeyError locked) {
   }
   LockWaiter waiter{locked.locked().key(),
                     rule.start_ts,
-                    locked.locked().lock_version(),
+                    HoldersOf(locked.locked()),
                     rule.holds_locks,
                     std::max(*wait_until_ - now, Duration(0)),
                     rule.resource_group_tag};

@@ -1,6 +1,6 @@
 // CommandTask: the way of one command through the store.
 //
-//   Start    its timestamps are ones that PD has given out
+//   Start    every store can read what it writes, and PD has given out its timestamps
 //   Begin    later commits lie above what it reads; a sweep finds its next keys
 //   Latch    a writer waits for its keys, a reader for the commits under way that it has to see
 //   Read     it runs on a snapshot
@@ -33,6 +33,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
     MvccChanges changes;
   };
 
+  void CheckTimestamps();
   void Begin();
   void FindKeys();
   Outcome FindKeysIn(const RegionView& view, ReadTurn* turn);

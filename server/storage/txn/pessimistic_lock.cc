@@ -1,5 +1,8 @@
 // Locks keys while the transaction still runs, so that its prewrite meets no conflict.  Such locks
 // stop writers, not readers.
+//
+// Several transactions can hold a key in share mode.  Once a writer waits for them, the lock
+// becomes shrink-only and admits no new holders, so that the writer gets its turn.
 #include <fmt/core.h>
 
 #include "server/storage/txn/command.h"
@@ -14,6 +17,15 @@ bool Forces(const PessimisticLockRequest& request) {
   return request.wake_up_mode() == kvrpcpb::WakeUpModeForceLock;
 }
 
+// Of one shared lock, which is rewritten whenever a holder comes or goes.
+constexpr size_t kMaxHolders = 1024;
+constexpr size_t kMaxHolderKeyBytes = size_t{256} << 10;  // The key and a primary for each holder.
+
+bool InShareMode(const PessimisticLockRequest& request) {
+  return !request.mutations().empty() &&
+         request.mutations(0).op() == kvrpcpb::SharedPessimisticLock;
+}
+
 Refusal CheckShape(const PessimisticLockRequest& request) {
   if (Forces(request) && request.mutations_size() > 1) {
     return Abort("InvalidRequest", "multiple keys cannot be locked by force in one request");
@@ -22,20 +34,63 @@ Refusal CheckShape(const PessimisticLockRequest& request) {
     return Abort("LockIfExistsFailed", "lock_only_if_exists needs return_values");
   }
   for (const kvrpcpb::Mutation& mutation : request.mutations()) {
-    if (mutation.op() == kvrpcpb::PessimisticLock) continue;
-    return Abort("InvalidRequest", fmt::format("invalid op {} in a pessimistic lock",
-                                               static_cast<int>(mutation.op())));
+    const bool shared = mutation.op() == kvrpcpb::SharedPessimisticLock;
+    if (!shared && mutation.op() != kvrpcpb::PessimisticLock) {
+      return Abort("InvalidRequest", fmt::format("invalid op {} in a pessimistic lock",
+                                                 static_cast<int>(mutation.op())));
+    }
+    if (shared != InShareMode(request)) {
+      return Abort("InvalidRequest", "shared and exclusive locks in one request");
+    }
+    if (shared && mutation.key() == request.primary_lock()) {
+      return Abort("InvalidRequest", "the primary key cannot be locked in share mode");
+    }
   }
   return {};
 }
 
-void TakeLock(const PessimisticLockRequest& request, const TxnKey& key,
-              const std::optional<LockRecord>& held, uint64_t for_update_ts, MvccWriter* writer) {
-  if (held && held->for_update_ts >= for_update_ts) return;
-  LockRecord lock = held.value_or(
-      LockRecord{.type = RecordType::kPessimistic, .start_ts = request.start_version()});
+bool AdmitsHolder(const PessimisticLockRequest& request, const TxnKey& key,
+                  const LockRecord& lock) {
+  size_t bytes = key.plain.size() + request.primary_lock().size();
+  for (const LockRecord& holder : lock.holders) bytes += key.plain.size() + holder.primary.size();
+  return !lock.shrink_only && lock.holders.size() < kMaxHolders && bytes <= kMaxHolderKeyBytes;
+}
+
+// KeyIsLocked if other transactions are in the way.  The only holder of a shared lock may make it
+// exclusive.
+Refusal CheckOtherHolders(const PessimisticLockRequest& request, const TxnKey& key,
+                          const LockRecord& lock) {
+  const uint64_t start_ts = request.start_version();
+  const bool holds = lock.HeldBy(start_ts) != nullptr;
+  if (lock.type != RecordType::kShared) return holds ? Refusal() : KeyIsLocked(key, lock);
+  if (InShareMode(request) && (holds || AdmitsHolder(request, key, lock))) return {};
+  LockRecord others = lock;
+  std::erase_if(others.holders, [&](const LockRecord& h) { return h.start_ts == start_ts; });
+  return others.holders.empty() ? Refusal() : KeyIsLocked(key, others);
+}
+
+// If an exclusive request is about to wait for a shared lock that still admits holders, replaces
+// its changes by one that makes the lock shrink-only, and returns true.
+bool StopNewHolders(const PessimisticLockRequest& request, const TxnKey& key, Scope* scope) {
+  if (InShareMode(request) || request.wait_timeout() < 0) return false;
+  std::optional<LockRecord> lock = scope->reader.Lock(key);
+  if (!lock || lock->shrink_only) return false;
+  lock->shrink_only = true;
+  scope->writer.Discard();
+  scope->writer.PutLock(key, *lock);
+  return true;
+}
+
+void TakeLock(const PessimisticLockRequest& request, const TxnKey& key, const LockRecord* held,
+              uint64_t for_update_ts, MvccWriter* writer) {
+  // An exclusive lock that the transaction already has is never weakened.
+  const bool shared = InShareMode(request) && (held == nullptr || held->shared);
+  if (held != nullptr && held->for_update_ts >= for_update_ts && held->shared == shared) return;
+  LockRecord lock{.type = RecordType::kPessimistic, .start_ts = request.start_version()};
+  if (held != nullptr) lock = *held;
+  lock.shared = shared;
   lock.primary = request.primary_lock();
-  lock.for_update_ts = for_update_ts;
+  lock.for_update_ts = std::max(lock.for_update_ts, for_update_ts);
   lock.ttl_ms = std::max(lock.ttl_ms, request.lock_ttl());
   lock.min_commit_ts = std::max(lock.min_commit_ts, request.min_commit_ts());
   writer->PutLock(key, lock);
@@ -45,8 +100,9 @@ Refusal LockKey(const PessimisticLockRequest& request, int index, Scope* scope,
                 kvrpcpb::PessimisticLockKeyResult* result) {
   const TxnKey& key = scope->keys[index];
   const uint64_t start_ts = request.start_version();
-  const std::optional<LockRecord> held = scope->reader.Lock(key);
-  if (held && held->start_ts != start_ts) return KeyIsLocked(key, *held);
+  const std::optional<LockRecord> lock = scope->reader.Lock(key);
+  if (Refusal refusal = lock ? CheckOtherHolders(request, key, *lock) : Refusal()) return refusal;
+  const LockRecord* held = lock ? lock->HeldBy(start_ts) : nullptr;
   if (held && !held->pessimistic()) return Abort("LockTypeNotMatch", key, start_ts);
   const TxnHistory history = scope->reader.History(key, start_ts);
   if (history.ended()) {
@@ -87,7 +143,8 @@ Plan PlanOf(const PessimisticLockRequest& request) {
             .keys = KeysOf(request.mutations()),
             .read_ts = request.for_update_ts(),
             .written_ts = std::max(
-                {request.start_version(), request.for_update_ts(), request.min_commit_ts()})};
+                {request.start_version(), request.for_update_ts(), request.min_commit_ts()}),
+            .needs_new_format = InShareMode(request)};
   if (request.wait_timeout() >= 0) {
     plan.wait = {request.start_version(), request.wait_timeout(), !request.is_first_lock(),
                  Forces(request), request.context().resource_group_tag()};
@@ -98,9 +155,17 @@ Plan PlanOf(const PessimisticLockRequest& request) {
 Refusal Execute(const PessimisticLockRequest& request, Scope* scope,
                 kvrpcpb::PessimisticLockResponse* response) {
   if (Refusal refusal = CheckShape(request)) return refusal;
+  const bool has_stopped_holders = std::exchange(scope->unfinished, std::nullopt).has_value();
   for (int i = 0; i < request.mutations_size() && !scope->reader.failed(); ++i) {
     kvrpcpb::PessimisticLockKeyResult result;
-    if (Refusal refusal = LockKey(request, i, scope, &result)) return refusal;
+    if (Refusal refusal = LockKey(request, i, scope, &result)) {
+      const bool meets_shared = refusal->locked().lock_type() == kvrpcpb::SharedLock;
+      if (!meets_shared || has_stopped_holders || !StopNewHolders(request, scope->keys[i], scope)) {
+        return refusal;
+      }
+      scope->unfinished.emplace();  // A refusal writes nothing, so the next run does the waiting.
+      return {};
+    }
     if (Forces(request)) {
       *response->add_results() = std::move(result);
     } else if (request.return_values() || request.check_existence()) {

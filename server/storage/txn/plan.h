@@ -61,6 +61,8 @@ struct Plan {
   bool picks_commit_ts = false;
   bool decides = picks_commit_ts;  // Its write may be what commits the transaction.
   std::optional<WaitRule> wait;
+  bool needs_new_format =
+      false;  // It writes records that older stores cannot read: see FormatGate.
 };
 
 // How far a sweep has come through the versions of its batch.
@@ -77,7 +79,8 @@ struct Scope {
   std::span<const TxnKey> keys;  // Of the plan, in its order, or one batch of the sweep.
   const KeySpan& span;           // The plan's range.
   uint64_t max_ts = 0;           // A commit_ts that it picks must lie above.
-  // While a sweep leaves this set, it runs on the same batch again and finds it here.
+  // While a command leaves this set, its changes are written, and it runs on the same keys again
+  // and finds it here.
   std::optional<Unfinished> unfinished;
   bool needs_newer_ts = false;  // Set to run again, with a max_ts that is fresh from PD.
 };

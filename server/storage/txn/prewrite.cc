@@ -21,7 +21,7 @@ constexpr int kMaxSecondaries = 131'072;
 std::optional<RecordType> LockTypeOf(kvrpcpb::Op op) {
   if (op == kvrpcpb::Put || op == kvrpcpb::Insert) return RecordType::kPut;
   if (op == kvrpcpb::Del) return RecordType::kDelete;
-  if (op == kvrpcpb::Lock) return RecordType::kLock;
+  if (op == kvrpcpb::Lock || op == kvrpcpb::SharedLock) return RecordType::kLock;
   return std::nullopt;
 }
 
@@ -43,6 +43,9 @@ Refusal CheckShape(const PrewriteRequest& request) {
   absl::flat_hash_set<std::string_view> seen;
   for (const kvrpcpb::Mutation& mutation : request.mutations()) {
     if (!seen.insert(mutation.key()).second) return invalid("a key is prewritten twice");
+    if (mutation.op() == kvrpcpb::SharedLock && mutation.key() == request.primary_lock()) {
+      return invalid("the primary key cannot be locked in share mode");
+    }
     if (LockTypeOf(mutation.op())) continue;
     if (mutation.op() != kvrpcpb::CheckNotExists) {
       return invalid(fmt::format("invalid op {} in a prewrite", static_cast<int>(mutation.op())));
@@ -87,19 +90,27 @@ class Prewriter {
       const TxnKey& key = scope_->keys[i];
       const auto action =
           pessimistic_ ? request_.pessimistic_actions(i) : PrewriteRequest::DO_CONSTRAINT_CHECK;
-      targets_.push_back({key, request_.mutations(i), action, scope_->reader.Lock(key)});
+      targets_.push_back({key, request_.mutations(i), action, RelevantLock(key)});
       Target& target = targets_.back();
-      if (target.lock && target.lock->start_ts == start_ts_) continue;
+      if (target.lock && target.lock->HeldBy(start_ts_) != nullptr) continue;
       target.history = scope_->reader.History(key, start_ts_);
       if (target.history.commit_ts != 0) return target.history.commit_ts;
     }
     return 0;
   }
 
+  // The key's lock; of a shared lock that the transaction holds, only its own part.
+  std::optional<LockRecord> RelevantLock(const TxnKey& key) const {
+    std::optional<LockRecord> lock = scope_->reader.Lock(key);
+    const LockRecord* own = lock ? lock->HeldBy(start_ts_) : nullptr;
+    if (own != nullptr && own->shared) return *own;
+    return lock;
+  }
+
   // Then keys that it only checks are not checked again: its locks may have committed it.
   bool IsRepeat() const {
     const auto done = [this](const Target& t) {
-      return t.prewritten() && t.lock->start_ts == start_ts_;
+      return t.prewritten() && t.lock->HeldBy(start_ts_) != nullptr;
     };
     const auto due = [&](const Target& t) { return t.locks() && !done(t); };
     return std::ranges::any_of(targets_, done) && std::ranges::none_of(targets_, due);
@@ -130,12 +141,15 @@ class Prewriter {
 
   Refusal CheckLock(const Target& target) {
     const bool expected = target.action == PrewriteRequest::DO_PESSIMISTIC_CHECK;
-    if (target.lock->start_ts != start_ts_) {
+    if (target.lock->HeldBy(start_ts_) == nullptr) {
       if (expected) return LockLost(target);
       KeyError locked = KeyIsLocked(target.key, *target.lock);
       // To be resolved at once: no detector would see a deadlock of this wait.
       if (pessimistic_) locked.mutable_locked()->set_lock_ttl(0);
       return locked;
+    }
+    if (target.lock->shared && target.mutation.op() != kvrpcpb::SharedLock) {
+      return Abort("LockTypeNotMatch", target.key, start_ts_);
     }
     if (expected || target.prewritten()) return {};
     if (!pessimistic_) return Abort("LockTypeNotMatch", target.key, start_ts_);
@@ -187,20 +201,10 @@ class Prewriter {
   }
 
   Refusal CheckAssertion(const Target& target) {
-    const kvrpcpb::Assertion asserted = target.mutation.assertion();
     const kvrpcpb::AssertionLevel level = request_.assertion_level();
-    if (asserted == kvrpcpb::None || level == kvrpcpb::Off || target.prewritten()) return {};
+    if (level == kvrpcpb::Off || target.prewritten()) return {};
     if (level == kvrpcpb::Fast && target.action != PrewriteRequest::DO_CONSTRAINT_CHECK) return {};
-    const std::optional<Version> put = scope_->reader.Visible(target.key);
-    if (put.has_value() == (asserted == kvrpcpb::Exist)) return {};
-    KeyError error;
-    kvrpcpb::AssertionFailed* failed = error.mutable_assertion_failed();
-    failed->set_start_ts(start_ts_);
-    failed->set_key(target.key.plain);
-    failed->set_assertion(asserted);
-    failed->set_existing_start_ts(put ? put->start_ts : 0);
-    failed->set_existing_commit_ts(put ? put->commit_ts : 0);
-    return error;
+    return VerifyAssertion(&scope_->reader, target.key, start_ts_, target.mutation.assertion());
   }
 
   KeyError LockLost(const Target& target) const {
@@ -215,6 +219,8 @@ class Prewriter {
     bool locks_more = false;
     for (const Target& target : targets_) {
       if (!target.locks()) continue;
+      // Two holders of a shared lock could be given the same commit_ts.
+      if (target.lock && target.lock->shared) return 0;
       if (target.prewritten()) {
         if (!target.lock->async_commit || request_.try_one_pc()) return 0;
         promised = std::max(promised, target.lock->min_commit_ts);
@@ -248,11 +254,12 @@ class Prewriter {
         .for_update_ts = std::max(request_.for_update_ts(), before.for_update_ts),
         .txn_size = request_.txn_size(),
         .min_commit_ts = std::max({commit_ts, request_.min_commit_ts(), before.min_commit_ts}),
-        .async_commit = commit_ts != 0};
+        .async_commit = commit_ts != 0,
+        .shared = before.shared};
     MvccWriter& writer = scope_->writer;
     if (type == RecordType::kPut) writer.PutValue(target.key, target.mutation.value(), &lock);
     if (commit_ts != 0 && request_.try_one_pc()) {
-      if (target.lock) writer.Unlock(target.key, start_ts_, commit_ts);
+      if (target.lock) writer.Unlock(target.key, *target.lock, commit_ts);
       return writer.PutVersion(target.key, lock, commit_ts);
     }
     if (lock.async_commit && lock.primary == target.key.plain) {

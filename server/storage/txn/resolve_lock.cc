@@ -24,9 +24,12 @@ Refusal Resolve(MvccWriter* writer, const TxnKey& key, uint64_t start_ts, uint64
 Refusal ResolveFound(const Fates& fates, Scope* scope) {
   for (const TxnKey& key : scope->keys) {
     const std::optional<LockRecord> lock = scope->reader.Lock(key);
-    const auto fate = lock ? fates.find(lock->start_ts) : fates.end();
-    if (fate == fates.end()) continue;
-    if (Refusal r = Resolve(&scope->writer, key, fate->first, fate->second)) return r;
+    if (!lock) continue;
+    for (const LockRecord& held : lock->PerTransaction()) {
+      const auto fate = fates.find(held.start_ts);
+      if (fate == fates.end()) continue;
+      if (Refusal r = Resolve(&scope->writer, key, fate->first, fate->second)) return r;
+    }
   }
   return {};
 }
@@ -41,8 +44,10 @@ Plan PlanOf(const kvrpcpb::ScanLockRequest& request) {
 Refusal Execute(const kvrpcpb::ScanLockRequest& request, Scope* scope,
                 kvrpcpb::ScanLockResponse* response) {
   for (KeyCursor keys(&scope->reader, engine::Cf::kLock); keys.key() != nullptr; keys.Next()) {
-    const std::optional<LockRecord> lock = scope->reader.Lock(*keys.key());
-    if (!lock || lock->start_ts > request.max_version()) continue;
+    std::optional<LockRecord> lock = scope->reader.Lock(*keys.key());
+    const auto too_new = [&](const LockRecord& l) { return l.start_ts > request.max_version(); };
+    if (!lock || std::ranges::all_of(lock->PerTransaction(), too_new)) continue;
+    std::erase_if(lock->holders, too_new);
     scope->reader.GiveOut(
         (*response->add_locks() = DescribeLock(*keys.key(), *lock)).ByteSizeLong());
     if (static_cast<uint32_t>(response->locks_size()) == request.limit()) break;
@@ -60,7 +65,8 @@ Plan PlanOf(const kvrpcpb::ResolveLockRequest& request) {
   }
   plan.sweep = {.wants = [fates = FatesOf(request)](MvccReader* reader, const TxnKey& key) {
     const std::optional<LockRecord> lock = reader->Lock(key);
-    return lock && fates.contains(lock->start_ts);
+    const auto has_fate = [&](const LockRecord& held) { return fates.contains(held.start_ts); };
+    return lock && std::ranges::any_of(lock->PerTransaction(), has_fate);
   }};
   return plan;
 }

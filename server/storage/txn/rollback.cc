@@ -5,10 +5,11 @@ namespace tikv::server {
 namespace {
 
 // A lock that a later statement has taken again stays.
-bool IsGivenUp(const kvrpcpb::PessimisticRollbackRequest& request, MvccReader* reader,
-               const TxnKey& key) {
-  const std::optional<LockRecord> lock = reader->LockOf(key, request.start_version());
-  return lock && lock->pessimistic() && lock->for_update_ts <= request.for_update_ts();
+std::optional<LockRecord> GivenUpLock(const kvrpcpb::PessimisticRollbackRequest& request,
+                                      MvccReader* reader, const TxnKey& key) {
+  std::optional<LockRecord> lock = reader->LockOf(key, request.start_version());
+  if (lock && (!lock->pessimistic() || lock->for_update_ts > request.for_update_ts())) lock.reset();
+  return lock;
 }
 
 }  // namespace
@@ -30,14 +31,18 @@ Refusal Execute(const kvrpcpb::BatchRollbackRequest& request, Scope* scope,
 
 Plan PlanOf(const kvrpcpb::PessimisticRollbackRequest& request) {
   Plan plan{.access = Access::kSettle, .keys = KeysOf(request.keys())};
-  if (plan.keys.empty()) plan.sweep = {.wants = std::bind_front(IsGivenUp, std::cref(request))};
+  if (!plan.keys.empty()) return plan;
+  plan.sweep = {.wants = [&request](MvccReader* reader, const TxnKey& key) {
+    return GivenUpLock(request, reader, key).has_value();
+  }};
   return plan;
 }
 
 Refusal Execute(const kvrpcpb::PessimisticRollbackRequest& request, Scope* scope,
                 kvrpcpb::PessimisticRollbackResponse*) {
   for (const TxnKey& key : scope->keys) {
-    if (IsGivenUp(request, &scope->reader, key)) scope->writer.Unlock(key, request.start_version());
+    if (const auto lock = GivenUpLock(request, &scope->reader, key))
+      scope->writer.Unlock(key, *lock);
   }
   return {};
 }

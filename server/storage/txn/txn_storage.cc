@@ -7,6 +7,7 @@ namespace tikv::server {
 TxnStorage::TxnStorage(TxnDependencies deps)
     : deps_(std::move(deps)),
       oracle_(deps_.timestamps, deps_.clock, deps_.strand),
+      format_gate_(deps_.stores, deps_.clock, deps_.strand),
       waits_(deps_.clock, deps_.strand, deps_.detector, deps_.metrics) {}
 
 void TxnStorage::Run(const RequestHeader& header, std::unique_ptr<Command> command) {

@@ -9,6 +9,7 @@
 #include "server/storage/scheduler/latches.h"
 #include "server/storage/scheduler/read_scheduler.h"
 #include "server/storage/txn/command.h"
+#include "server/storage/txn/format_gate.h"
 #include "server/storage/txn/timestamp_oracle.h"
 
 namespace tikv::server {
@@ -22,6 +23,10 @@ struct TxnDependencies {
   metrics::Registry* metrics = nullptr;
   TimestampSource timestamps;
   LockWaits::Detector detector = [](const deadlock::DeadlockRequest&) {};
+  // The default suits a store that has no others around it.
+  StoreListSource stores = [](Callback<absl::StatusOr<StoreList>> done) {
+    std::move(done)(StoreList());
+  };
 };
 
 // May change at any time.
@@ -62,6 +67,7 @@ class TxnStorage {
   std::atomic<size_t> running_{0};
   std::atomic<size_t> writing_bytes_{0};
   TimestampOracle oracle_;
+  FormatGate format_gate_;
   ReadBarrier barrier_;
   Latches latches_;
   LockWaits waits_;

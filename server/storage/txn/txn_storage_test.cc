@@ -2,140 +2,10 @@
 // away, garbage.
 #include "server/storage/txn/txn_storage.h"
 
-#include <gmock/gmock.h>
-#include <gtest/gtest.h>
+#include "server/storage/testing/txn_storage_fixture.h"
 
-#include "lib/sim/scheduler.h"
-#include "server/codec/keys.h"
-#include "server/storage/locks/wait_for_graph.h"
-#include "server/storage/testing/fake_replicated_engine.h"
-
-namespace tikv::server {
+namespace tikv::server::txn_testing {
 namespace {
-
-using namespace kvrpcpb;  // NOLINT: every line names a message.
-using std::chrono::milliseconds;
-using std::chrono::seconds;
-using testing::HasSubstr;
-
-PrewriteRequest Puts(uint64_t start_ts, const std::vector<std::string>& keys,
-                     const std::string& value = "v") {
-  PrewriteRequest request;
-  request.set_start_version(start_ts);
-  request.set_primary_lock(keys[0]);
-  for (const std::string& key : keys) {
-    Mutation* mutation = request.add_mutations();
-    mutation->set_op(value.empty() ? Del : Put);
-    mutation->set_key(key);
-    mutation->set_value(value);
-  }
-  return request;
-}
-
-PrewriteRequest OnePc(PrewriteRequest request) {
-  request.set_try_one_pc(true);
-  return request;
-}
-
-GetRequest GetAt(uint64_t ts, const std::string& key) {
-  GetRequest request;
-  request.set_version(ts);
-  request.set_key(key);
-  return request;
-}
-
-PessimisticLockRequest LockOf(uint64_t start_ts, const std::string& key) {
-  PessimisticLockRequest request;
-  request.set_start_version(start_ts);
-  request.set_for_update_ts(start_ts);
-  request.set_primary_lock(key);
-  request.set_wake_up_mode(WakeUpModeForceLock);
-  request.add_mutations()->set_op(PessimisticLock);
-  request.mutable_mutations(0)->set_key(key);
-  return request;
-}
-
-class TxnStorageTest : public testing::Test {
- protected:
-  // The reply, once there is one.
-  template <class Response, class Request>
-  std::shared_ptr<std::optional<Response>> Send(const Request& request) {
-    auto reply = std::make_shared<std::optional<Response>>();
-    storage_.Run({.region = region_},
-                 NewCommand(request, Callback<Response>([reply](Response r) { *reply = r; })));
-    scheduler_.RunReady();
-    return reply;
-  }
-  template <class Response, class Request>
-  Response Call(const Request& request) {
-    return Send<Response>(request)->value();
-  }
-
-  CommitResponse Commit(uint64_t start_ts, uint64_t commit_ts, const std::string& key) {
-    CommitRequest request;
-    request.set_start_version(start_ts);
-    request.set_commit_version(commit_ts);
-    request.add_keys(key);
-    return Call<CommitResponse>(request);
-  }
-  void Write(uint64_t commit_ts, const std::string& key, const std::string& value) {
-    Call<PrewriteResponse>(Puts(commit_ts - 1, {key}, value));
-    ASSERT_FALSE(Commit(commit_ts - 1, commit_ts, key).has_error());
-  }
-  void WriteLockRecord(uint64_t commit_ts, const std::string& key) {
-    PrewriteRequest request = Puts(commit_ts - 1, {key});
-    request.mutable_mutations(0)->set_op(kvrpcpb::Lock);
-    Call<PrewriteResponse>(request);
-    ASSERT_FALSE(Commit(commit_ts - 1, commit_ts, key).has_error());
-  }
-  // Stores `bytes` as the key's write record at `commit_ts`.
-  void PlantRecord(uint64_t commit_ts, const std::string& key, const std::string& bytes) {
-    engine::WriteBatch batch;
-    batch.Put(engine::Cf::kWrite, DataKey(TxnKey(key).At(commit_ts)), bytes);
-    ASSERT_TRUE(engine_.kv().Write(&batch).ok());
-  }
-  void Rollback(uint64_t start_ts, const std::string& key) {
-    BatchRollbackRequest request;
-    request.set_start_version(start_ts);
-    request.add_keys(key);
-    ASSERT_FALSE(Call<BatchRollbackResponse>(request).has_error());
-  }
-  CheckTxnStatusResponse Check(uint64_t start_ts, const std::string& key) {
-    CheckTxnStatusRequest request;
-    request.set_lock_ts(start_ts);
-    request.set_primary_key(key);
-    request.set_rollback_if_not_exist(true);
-    request.set_verify_is_primary(true);
-    return Call<CheckTxnStatusResponse>(request);
-  }
-  std::string Get(uint64_t ts, const std::string& key) {
-    return Call<GetResponse>(GetAt(ts, key)).value();
-  }
-  int Entries(engine::Cf cf) {
-    int count = 0;
-    const auto it = engine_.kv().NewIterator(cf, {});
-    for (it->SeekToFirst(); it->Valid(); it->Next()) ++count;
-    return count;
-  }
-
-  std::optional<uint64_t> pd_time_ = 1;  // Nothing: PD does not answer.
-  RegionId region_{7};
-  sim::Scheduler scheduler_;
-  sim::Machine machine_{&scheduler_, "store"};
-  std::unique_ptr<Executor> strand_ = machine_.NewStrand("all");
-  FakeReplicatedEngine engine_;
-  ReadScheduler reads_{&engine_, strand_.get(), machine_.clock(), {.max_result_bytes = 1 << 20}};
-  metrics::Registry metrics_;
-  WaitForGraph graph_;
-  TxnStorage storage_{{&engine_, &reads_, machine_.clock(), strand_.get(), &metrics_,
-                       [this](auto done) {
-                         if (pd_time_) std::move(done)(*pd_time_);
-                       },
-                       [this](const deadlock::DeadlockRequest& request) {
-                         if (auto found = graph_.Apply(request, machine_.clock()->Now()))
-                           storage_.waits().OnDeadlock(*found);
-                       }}};
-};
 
 TEST_F(TxnStorageTest, ReadersWaitOnlyForACommitUnderWayThatTheyMustSee) {
   engine_.hold_writes = true;
@@ -440,4 +310,4 @@ TEST_F(TxnStorageTest, ADeletedKeyIsNotBackBetweenTwoBatchesOfGarbage) {
 
 }  // namespace
 
-}  // namespace tikv::server
+}  // namespace tikv::server::txn_testing
