@@ -60,6 +60,7 @@ func groups() []group {
 		{pds: 1, stores: 1, lines: []line{{"idle/store", idleStore}, {"idle/pd", idlePD}}},
 		loads(1),
 		loads(3),
+		sqlLines(),
 		{lines: []line{
 			{"start/empty", startEmpty},
 			{"start/stopped-1gb", func(ctx context.Context, e *env) (Values, error) { return restart(ctx, e, false) }},
@@ -193,6 +194,8 @@ func failure(line string, err error) Result {
 // shown are the values of a printed line, in order; others are in the file only.
 var shown = []struct{ key, format string }{
 	{"cpu_us_per_op", "%.1f us CPU"}, {"pd_cpu_us_per_op", "PD %.2f"}, {"client_cpu_us_per_op", "client %.1f"},
+	{"cpu_ns_per_row", "%.0f ns a row"}, {"times_the_cpu", "%.1f times the CPU"}, {"more_rss_mb", "%+.0f MB"},
+	{"times_the_p99", "%.1f times the p99 without the scan"},
 	{"ops_per_second", "%.0f/s"}, {"p50_us", "p50 %.0f"}, {"p99_us", "p99 %.0f"}, {"p999_us", "p99.9 %.0f us"},
 	{"per_second_and_core", "%.0f/s and core"}, {"seconds", "%.3f s"}, {"mb_per_second", "%.0f MB/s"},
 	{"of_a_read", "%.2f times as long as reading the files"}, {"data_mb", "%.0f MB of values"}, {"gap_seconds", "gap %.3f s"},

@@ -63,6 +63,8 @@ type env struct {
 
 	cluster *cluster.Cluster // of the group that runs
 	line    string           // that runs
+
+	salesCluster *cluster.Cluster // into which the table of the SQL lines was loaded
 }
 
 func (e *env) bin(name string) string { return filepath.Join(e.binDir, name) }
