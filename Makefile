@@ -6,7 +6,7 @@ SANITIZERS ?= asan
 DATA ?= data
 PREFIX ?= /usr/local
 # What `make test` fuzzes, one of each kind of input; it replays the corpora of all.
-CI_FUZZ = codec config http kv_service raft raftlog rpc_session snapshot
+CI_FUZZ = codec config http kv_service plan raft raftlog rpc_session snapshot
 # What `make test-long` runs.
 PARTS ?= long-suites unit long-fuzz tsan no-unity
 PROGRAMS = tikv-server pd-server tikv-ctl

@@ -71,7 +71,7 @@ tikv_e2e_cluster(NAME kv_region DIR conformance TIMEOUT 600 STORES 3 SMALL_FILES
   COMMAND go test -count=1 -skip ${UNBUILT} ./kv/region -better -pd=@PD)
 tikv_e2e_cluster(NAME kv_txn DIR conformance TIMEOUT 600 STORES 3 SMALL_FILES
   PD_CONFIG "schedule.leader-schedule-limit = 0"
-  COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/txn ./kv/pessimistic ./kv/client -better -pd=@PD)
+  COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/txn ./kv/pessimistic ./kv/client ./kv/copr -better -pd=@PD)
 tikv_e2e_cluster(NAME kv_raw_v1ttl DIR conformance TIMEOUT 600 STORES 1 SMALL_FILES
   CONFIG "storage.enable-ttl = true"
   COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/raw ./kv/batch ./kv/debug -better

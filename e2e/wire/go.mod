@@ -4,6 +4,7 @@ go 1.26
 
 require (
 	github.com/pingcap/kvproto v0.0.0-20260408021215-335c5c64af53
+	github.com/pingcap/tipb v0.0.0-20260623093813-5f9928e91afe
 	go.etcd.io/etcd/server/v3 v3.5.15
 	google.golang.org/grpc v1.80.0
 	google.golang.org/protobuf v1.36.11

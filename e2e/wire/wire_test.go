@@ -18,6 +18,7 @@ import (
 	_ "github.com/pingcap/kvproto/pkg/meta_storagepb"
 	_ "github.com/pingcap/kvproto/pkg/raft_cmdpb"
 	_ "github.com/pingcap/kvproto/pkg/tikvpb"
+	_ "github.com/pingcap/tipb/go-tipb"
 	_ "go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	_ "go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	_ "google.golang.org/grpc/health/grpc_health_v1"
@@ -34,8 +35,13 @@ var partial = map[protoreflect.FullName]bool{
 	"authpb":       true,
 	"encryptionpb": true,
 	"import_sstpb": true,
+	"tipb":         true,
 	"tracepb":      true,
 }
+
+// Plans are only read and never passed on, so their messages and enums may leave out what a store
+// does not use.
+const plans = "tipb"
 
 // Services that proto/ leaves out of a package it otherwise declares whole.
 var leftOut = map[protoreflect.FullName]bool{
@@ -130,7 +136,7 @@ func (c *checker) message(ours protoreflect.MessageDescriptor) {
 	}
 	for i := range theirs.Fields().Len() {
 		b := theirs.Fields().Get(i)
-		if ours.Fields().ByNumber(b.Number()) == nil {
+		if ours.Fields().ByNumber(b.Number()) == nil && ours.ParentFile().Package() != plans {
 			c.Errorf("%s: missing field %s", ours.FullName(), fieldText(b))
 		}
 	}
@@ -148,7 +154,7 @@ func (c *checker) enums(all protoreflect.EnumDescriptors) {
 			c.Error(err)
 			continue
 		}
-		if ours.Values().Len() != theirs.Values().Len() {
+		if ours.Values().Len() != theirs.Values().Len() && ours.ParentFile().Package() != plans {
 			c.Errorf("%s: %d values, the reference has %d", ours.FullName(), ours.Values().Len(), theirs.Values().Len())
 		}
 		for j := range ours.Values().Len() {
@@ -188,7 +194,7 @@ func (c *checker) service(ours protoreflect.ServiceDescriptor) {
 func TestDeclaredTypesEqualTheReference(t *testing.T) {
 	c := &checker{T: t}
 	declared(t).RangeFiles(func(file protoreflect.FileDescriptor) bool {
-		if file.Syntax() != protoreflect.Proto3 {
+		if file.Syntax() != protoreflect.Proto3 && file.Package() != plans {
 			t.Errorf("%s: not proto3", file.Path())
 		}
 		for i := range file.Messages().Len() {

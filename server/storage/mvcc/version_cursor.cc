@@ -168,7 +168,8 @@ std::string_view VersionCursor::LongValue() {
   reverse_ ? values_->SeekForPrev(target) : values_->Seek(target);
   if (values_->Valid() && values_->key() == target) return values_->value();
   absl::Status status = values_->status();
-  status.Update(DataLoss("DefaultNotFound: key {} lacks its value of {}", Hex(key()), start_ts_));
+  status.Update(
+      DataLoss("DefaultNotFound: key {} has no value for start_ts {}", Hex(key()), start_ts_));
   reader_->Fail(StorageError::Engine(status));
   return {};
 }
