@@ -24,6 +24,7 @@ tikv_library(NAME server_coprocessor_expr
 
 tikv_test(NAME server_coprocessor_expr_test
   SOURCES
+    ../types/collation_test.cc
     ../types/date_time_test.cc
     ../types/decimal_test.cc
     ../types/json_test.cc
@@ -34,6 +35,7 @@ tikv_test(NAME server_coprocessor_expr_test
     json_functions_test.cc
     number_functions_test.cc
     signature_test.cc
+    string_functions_test.cc
     time_functions_test.cc
     vector_functions_test.cc
   DEPS server_coprocessor_expr)

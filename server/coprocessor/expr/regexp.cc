@@ -1,5 +1,6 @@
 #include "server/coprocessor/expr/regexp.h"
 
+#include <absl/strings/ascii.h>
 #include <absl/strings/str_replace.h>
 #include <re2/re2.h>
 
@@ -67,6 +68,9 @@ size_t RegexpTokenSize(std::string_view pattern, bool in_class) {
   if (pattern.starts_with("\\Q") && !in_class) {
     return std::min(pattern.find("\\E"), pattern.size() - 2) + 2;
   }
+  if (pattern.starts_with("\\p{") || pattern.starts_with("\\P{")) {
+    if (const size_t end = pattern.find('}'); end != pattern.npos) return end + 1;
+  }
   if (pattern[0] == '\\') return std::min<size_t>(2, pattern.size());
   if (in_class && pattern.starts_with("[:")) {
     constexpr size_t kLongestPosixClass = sizeof "[:^xdigit:]";
@@ -77,8 +81,43 @@ size_t RegexpTokenSize(std::string_view pattern, bool in_class) {
   return pattern.starts_with("[^]") ? 3 : pattern.starts_with("[]") ? 2 : 1;
 }
 
-// Appends the pattern in RE2's syntax, which differs from Go's in two points: it lacks (?<name>...)
-// and it has \C.
+// The name that RE2 has for what Go calls \p{name}.  Go ignores case and knows long names.
+std::string Re2ClassName(std::string_view name) {
+  constexpr std::string_view kShortNames =
+      " other=C control=Cc cntrl=Cc format=Cf privateuse=Co surrogate=Cs letter=L"
+      " lowercaseletter=Ll modifierletter=Lm otherletter=Lo titlecaseletter=Lt uppercaseletter=Lu"
+      " mark=M combiningmark=M spacingmark=Mc enclosingmark=Me nonspacingmark=Mn number=N"
+      " decimalnumber=Nd digit=Nd letternumber=Nl othernumber=No punctuation=P punct=P"
+      " connectorpunctuation=Pc dashpunctuation=Pd closepunctuation=Pe finalpunctuation=Pf"
+      " initialpunctuation=Pi otherpunctuation=Po openpunctuation=Ps symbol=S currencysymbol=Sc"
+      " modifiersymbol=Sk mathsymbol=Sm othersymbol=So separator=Z lineseparator=Zl"
+      " paragraphseparator=Zp spaceseparator=Zs signwriting=SignWriting ";
+  std::string key;
+  for (const char c : name) {
+    if (c != '_' && c != '-' && c != ' ') key += absl::ascii_tolower(c);
+  }
+  if (const size_t at = kShortNames.find(" " + key + "="); at != kShortNames.npos) {
+    const std::string_view rest = kShortNames.substr(at + key.size() + 2);
+    return std::string(rest.substr(0, rest.find(' ')));
+  }
+  if (key.empty() || name.find('_') != name.npos) return std::string(name);  // As in Old_Italic.
+  key[0] = absl::ascii_toupper(key[0]);
+  return key;
+}
+
+// Translates \p{...} or \P{...}.
+std::string Re2UnicodeClass(std::string_view token, bool in_class) {
+  const std::string_view name = token.substr(3, token.size() - 4);
+  const bool caret = name.starts_with('^');
+  const bool negated = caret != (token[1] == 'P');
+  const std::string re2_name = Re2ClassName(name.substr(caret));
+  if (re2_name != "Ascii") return fmt::format("\\{}{{{}{}}}", token[1], caret ? "^" : "", re2_name);
+  const std::string posix = negated ? "[:^ascii:]" : "[:ascii:]";
+  return in_class ? posix : "[" + posix + "]";
+}
+
+// Appends the pattern in RE2's syntax, which lacks (?<name>...), has \C, and is strict about the
+// names of Unicode classes.
 bool AppendRe2Syntax(EvalContext& context, std::string_view pattern, std::string* out) {
   bool in_class = false;
   size_t unicode_classes = 0;
@@ -93,12 +132,13 @@ bool AppendRe2Syntax(EvalContext& context, std::string_view pattern, std::string
       FailRegexpSyntax(context, RE2::ErrorBadEscape, token);
       return false;
     }
-    if ((token == "\\p" || token == "\\P") && ++unicode_classes > Regexp::kMaxUnicodeClasses) {
+    const bool unicode_class = token.starts_with("\\p") || token.starts_with("\\P");
+    if (unicode_class && ++unicode_classes > Regexp::kMaxUnicodeClasses) {
       FailRegexp(context, "Too many Unicode classes in the pattern");
       return false;
     }
+    out->append(unicode_class && token.size() > 2 ? Re2UnicodeClass(token, in_class) : token);
     in_class = in_class ? token != "]" : token[0] == '[';
-    out->append(token);
     pattern.remove_prefix(token.size());
   }
   return true;

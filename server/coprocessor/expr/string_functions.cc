@@ -181,14 +181,12 @@ MaybeText ReverseBytes(const Call& call, View text) {
 MaybeText ReverseCharacters(const Call& call, View text) {
   const MaybeText valid = Repaired(call, text);
   if (!valid) return std::nullopt;
-  const MaybeText reversed = Build(call, valid->size(), [&](char* out) {
+  return Build(call, valid->size(), [&](char* out) {
     for (View rest = *valid; !rest.empty();) {
       const View character = utf8::TakeUnchecked(&rest);
       Put(character, out + rest.size());
     }
   });
-  // TiDB reverses in place, and so loses what repairing has added to the length.
-  return reversed ? MaybeText(reversed->substr(0, text.size())) : std::nullopt;
 }
 
 MaybeText Space(const Call& call, int64_t count) {
