@@ -141,6 +141,7 @@ func (p probe) inTiDB(table string, from, to int) string {
 type expressionDiffer struct {
 	*differ
 	expressions, rows, errors, ambiguous, skipped int
+	confirmed                                     func(statement string, o outcome) // If not nil, sees each outcome of the store that is right.
 }
 
 // isPushedDown asks EXPLAIN whether each of the two statements evaluates where it should.
@@ -216,6 +217,9 @@ func (d *expressionDiffer) judge(p probe, from, to int, want outcome) *finding {
 		aspect = ""
 	}
 	if aspect == "" {
+		if d.confirmed != nil {
+			d.confirmed(p.inStore("t", from, to), got)
+		}
 		d.rows += to - from
 		if want.code != 0 {
 			d.errors++

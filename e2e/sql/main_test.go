@@ -3,9 +3,11 @@ package sql
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
@@ -27,7 +29,7 @@ const startTimeout = 5 * time.Minute
 func program(t *testing.T, variable string) string {
 	path := os.Getenv(variable)
 	if path == "" {
-		fmt.Fprintf(os.Stderr, "*** SKIPPED %s: set %s to the path of that program ***\n", t.Name(), variable)
+		fmt.Fprintf(os.Stderr, "*** SKIPPED %s: set %s to its path ***\n", t.Name(), variable)
 		t.SkipNow()
 	}
 	return path
@@ -98,8 +100,8 @@ func (b *testbed) failOnCrash() {
 	})
 }
 
-func (b *testbed) startTiDB(name, config string) *tidb.Server {
-	options := tidb.Options{Program: program(b.t, "TIDB_SERVER"), Dir: filepath.Join(b.dir, name), Config: config}
+func (b *testbed) startTiDB(name, config string, env ...string) *tidb.Server {
+	options := tidb.Options{Program: program(b.t, "TIDB_SERVER"), Dir: filepath.Join(b.dir, name), Config: config, Env: env}
 	if b.cluster != nil {
 		options.PD = b.cluster.PDAddrs()
 	}
@@ -122,8 +124,20 @@ func (b *testbed) connect(addr string, statements ...string) *tidb.Session {
 // check is like the function check, and also tells of a store's crash.
 func (b *testbed) check(err error) {
 	b.t.Helper()
-	if cause := context.Cause(b.ctx); err != nil && cause != nil {
-		b.t.Fatalf("%v\n%v", err, cause)
+	if err != nil {
+		b.t.Fatal(errors.Join(err, b.crash()))
 	}
-	check(b.t, err)
+}
+
+// crash is what failOnCrash has seen, if anything.
+func (b *testbed) crash() error { return context.Cause(b.ctx) }
+
+// runProgram returns the output of a program that must succeed.
+func (b *testbed) runProgram(path string, args ...string) string {
+	b.t.Helper()
+	output, err := exec.CommandContext(b.ctx, path, args...).CombinedOutput()
+	if err != nil {
+		b.check(fmt.Errorf("%s %v: %w\n%s", path, args, err, output))
+	}
+	return string(output)
 }

@@ -33,10 +33,11 @@ func TestQueries(t *testing.T) {
 	for range *queryRounds {
 		for _, q := range d.queries(r) {
 			d.set(randomSettings(r, r.Intn(2) == 0))
-			_, pushed := d.compareQuery(q)
-			if compared[q.kind] += 0; pushed {
-				compared[q.kind]++
+			n := compared[q.kind]
+			if _, pushed := d.compareQuery(q); pushed {
+				n++
 			}
+			compared[q.kind] = n
 		}
 	}
 	fmt.Println("queries compared:", compared)
@@ -56,7 +57,9 @@ func (d *differ) compareQuery(q query) (*outcome, bool) {
 	}
 	want, got := d.run(q.reference), d.run(q.inStore)
 	aspect := difference(want, got, q.inexact)
-	if aspect == "" || want.panicked() {
+	if want.panicked() {
+		return nil, true
+	} else if aspect == "" {
 		return &got, true
 	}
 	for len(want.rows) > 0 && len(got.rows) > 0 && slices.Equal(want.rows[0], got.rows[0]) {
@@ -159,7 +162,7 @@ func (d *differ) tableQueries(r *rand.Rand, c *random.Column) []query {
 	add("filter", "Selection", "select n from ROWS where COLUMN")
 	add("top n", "TopN", fmt.Sprintf("select n, COLUMN from ROWS order by COLUMN%s, n limit %d", direction, 1+r.Intn(60)))
 	add("limit", "Limit", fmt.Sprintf("select n, COLUMN from ROWS order by id%s limit %d", direction, 1+r.Intn(60)))
-	add("projection", "Projection", "select n, json_extract(json_array(COLUMN), '$[0]') from ROWS")
+	add("projection", "Projection", "select n, json_length(json_array(COLUMN, str_1b, json_1b)), json_valid(COLUMN) from ROWS")
 
 	// TiDB decodes the rows of point reads itself.
 	var ids []string
@@ -175,10 +178,11 @@ func (d *differ) tableQueries(r *rand.Rand, c *random.Column) []query {
 func indexQueries(r *rand.Rand, table string, c *random.Column) []query {
 	var list []query
 	add := func(kind, operator, text string) {
-		with := func(index string) string {
-			return strings.NewReplacer("COLUMN", c.Name, "TABLE", table+" use index ("+index+")").Replace(text)
+		with := func(index, hint string) string {
+			return strings.NewReplacer("COLUMN", c.Name, "HINT", hint, "TABLE", table+" use index ("+index+")").Replace(text)
 		}
-		list = append(list, query{kind: kind, operator: operator, inStore: with("k_" + c.Name), reference: with(""), column: c})
+		list = append(list, query{kind: kind, operator: operator, column: c,
+			inStore: with("k_"+c.Name, "agg_to_cop()"), reference: with("", "")})
 	}
 	handle := map[string]string{"by_int": "id", "by_common": "word, id"}[table]
 	if handle == "" {
@@ -187,7 +191,7 @@ func indexQueries(r *rand.Rand, table string, c *random.Column) []query {
 	add("index scan", "IndexFullScan", "select "+handle+", COLUMN from TABLE")
 	add("index lookup", "IndexRangeScan", "select n, COLUMN from TABLE where COLUMN is not null and COLUMN "+
 		[]string{"<", ">=", "="}[r.Intn(3)]+" (select COLUMN from t where id = "+fmt.Sprint(2*r.Intn(10))+")")
-	add("stream aggregation", "StreamAgg", "select /*+ stream_agg() agg_to_cop() */ count(*), count(COLUMN) from TABLE group by COLUMN")
+	add("stream aggregation", "StreamAgg", "select /*+ stream_agg() HINT */ count(*), count(COLUMN) from TABLE group by COLUMN")
 	add("index order", "Limit", fmt.Sprintf("select COLUMN <=> (select max(COLUMN) from t) from TABLE order by COLUMN desc limit %d", 1+r.Intn(30)))
 	return list
 }

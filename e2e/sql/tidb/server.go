@@ -17,6 +17,7 @@ type Options struct {
 	Dir     string // Logs and temporary files; created.
 	PD      string // PD's addresses; "" for TiDB's built-in store.
 	Config  string // TOML; "" for the default settings.
+	Env     []string
 }
 
 // Server is a running tidb-server.
@@ -54,7 +55,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 		args = append(args, "--config="+path)
 	}
 	s := &Server{cluster.Command(filepath.Base(o.Dir), o.Dir, o.Program, args...), addr}
-	s.SetEnv("TMPDIR=" + filepath.Join(o.Dir, "temp"))
+	s.SetEnv(append(o.Env, "TMPDIR="+filepath.Join(o.Dir, "temp"))...)
 	if err := s.Start(); err != nil {
 		return nil, err
 	}
