@@ -45,6 +45,9 @@ test-long:  ## the long forms (PARTS='long-suites unit long-fuzz tsan no-unity',
 test-large: programs  ## 4 GiB in each of three stores through restarts, kills and deletes (ARGS='-size 128': MiB)
 	@$(TOOLS) && cd e2e/large && go test -count=1 -v -timeout 30m -bin=$(CURDIR)/build/$(BUILD)/bin $(ARGS)
 
+test-sql: programs  ## SQL through the tidb-server at TIDB_SERVER=path (e2e/sql/README.md has the ARGS)
+	@$(TOOLS) && cd e2e/sql && go test -count=1 -v -timeout 10h -bin=$(CURDIR)/build/$(BUILD)/bin $(ARGS)
+
 unit: build  ## the unit tests of that build
 	@ctest --preset $(BUILD) -L unit -j $(JOBS)
 
