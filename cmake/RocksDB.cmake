@@ -44,7 +44,7 @@ tikv_fetch_rocksdb()
 
 set(settings
   -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_COMPILER=g++ -DCMAKE_C_COMPILER=gcc
-  -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=20  # reads the same headers less often
+  -DCMAKE_UNITY_BUILD=ON -DCMAKE_UNITY_BUILD_BATCH_SIZE=40  # reads the same headers less often
   -DUSE_RTTI=ON -DPORTABLE=ON -DFAIL_ON_WARNINGS=OFF -DROCKSDB_BUILD_SHARED=OFF -DCCACHE_FOUND=OFF
   -DWITH_SNAPPY=ON -DWITH_LZ4=ON -DWITH_ZSTD=ON -DWITH_ZLIB=ON -DWITH_BZ2=ON -DWITH_GFLAGS=OFF -DWITH_LIBURING=OFF
   -DWITH_TESTS=OFF -DWITH_ALL_TESTS=OFF -DWITH_BENCHMARK_TOOLS=OFF -DWITH_CORE_TOOLS=OFF -DWITH_TOOLS=OFF
@@ -56,7 +56,8 @@ endif()
 
 # The library is kept under a hash of everything that it is made from.
 execute_process(COMMAND g++ -dumpfullversion OUTPUT_VARIABLE compiler)
-string(SHA256 key "${sha256};${settings};${flags};${compiler};${CMAKE_SYSTEM_PROCESSOR}")
+file(SHA256 ${CMAKE_CURRENT_LIST_DIR}/RocksDBSources.cmake selection)
+string(SHA256 key "${sha256};${selection};${settings};${flags};${compiler};${CMAKE_SYSTEM_PROCESSOR}")
 string(SUBSTRING ${key} 0 16 key)
 set(library ${cache}/${key}/librocksdb.a)
 add_library(tikv_rocksdb INTERFACE)
@@ -74,6 +75,7 @@ ExternalProject_Add(rocksdb
   SOURCE_DIR ${source}
   # Neither the day nor the folder of the build is to be found in the programs.
   CONFIGURE_COMMAND ${CMAKE_COMMAND} -E env SOURCE_DATE_EPOCH=0 ${CMAKE_COMMAND} -G Ninja -S <SOURCE_DIR> -B <BINARY_DIR>
+    -DCMAKE_PROJECT_INCLUDE=${CMAKE_CURRENT_LIST_DIR}/RocksDBSources.cmake
     ${settings} "-DCMAKE_CXX_FLAGS_RELEASE=${flags} -ffile-prefix-map=${source}=rocksdb -ffile-prefix-map=<BINARY_DIR>=rocksdb"
   BUILD_COMMAND ${CMAKE_COMMAND} -E env "NINJA_STATUS=[RocksDB %f/%t] "
     ${CMAKE_COMMAND} --build <BINARY_DIR> --target rocksdb --parallel ${cores}

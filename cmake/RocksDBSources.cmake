@@ -1,0 +1,45 @@
+# Included into RocksDB's own build by RocksDB.cmake, to shorten it: leaves out the tools and the optional
+# layers, and does not optimise what the store links but runs rarely or never.
+function(tikv_trim_rocksdb)
+  set(unused
+    tools/ test_util/testutil test_util/transaction db/c.cc db/repair db/experimental
+    table/sst_file_dumper table/adaptive
+    "utilities/(agg_merge|backup|blob_db|cache_dump|checkpoint|debug|env_mirror|fault_injection)"
+    "utilities/(leveldb|memory|option_change|persistent_cache|simulator_cache)"
+    "utilities/transactions/(lock|optimistic|pessimistic|snapshot|transaction_|write_)")
+  set(rare
+    utilities/ trace_replay/trace_ table/cuckoo/ table/plain/
+    "options/(cf_|db_|configurable|customizable|options_)"
+    "cache/(clock|compressed_secondary|secondary|tiered|charged)"
+    "memtable/(hash_|vectorrep|wbwi)"
+    "db/blob/blob_(file_builder|file_reader|file_cache|log|source)"
+    "db/db_impl/(compacted|db_impl_follower|db_impl_open|db_impl_readonly|db_impl_secondary)"
+    "db/(forward_iterator|import_column|db_info_dumper|db_filesnapshot|transaction_log|wal_manager)"
+    "db/compaction/compaction_(picker_fifo|picker_universal|service)"
+    "env/(env_chroot|env_encryption|file_system_tracer|fs_on_demand|fs_remap|mock_env)")
+
+  get_target_property(sources rocksdb SOURCES)
+  foreach(pattern IN LISTS unused)
+    list(FILTER sources EXCLUDE REGEX "^${pattern}")
+  endforeach()
+  set(hot ${sources})
+  foreach(pattern IN LISTS rare)
+    list(FILTER hot EXCLUDE REGEX "^${pattern}")
+  endforeach()
+  list(REMOVE_ITEM sources ${hot})
+  # The core needs one file of the transaction layer, which refers to a method that only a TransactionDB reaches.
+  list(APPEND hot utilities/transactions/snapshot_checker.cc)
+  file(CONFIGURE OUTPUT no_transactions.cc CONTENT [[
+#include "utilities/transactions/write_prepared_txn_db.h"
+bool rocksdb::WritePreparedTxnDB::GetCommitEntry(uint64_t, CommitEntry64b*, CommitEntry*) const { abort(); }
+]])
+  list(APPEND sources ${CMAKE_BINARY_DIR}/no_transactions.cc)
+
+  # An object library's files come first in the archive, so the linker keeps its optimised copies of inline
+  # functions.
+  add_library(rocksdb_hot OBJECT ${hot})
+  target_link_libraries(rocksdb_hot PRIVATE ${THIRDPARTY_LIBS})
+  set_target_properties(rocksdb PROPERTIES SOURCES "$<TARGET_OBJECTS:rocksdb_hot>;${sources}")
+  target_compile_options(rocksdb PRIVATE -O0)
+endfunction()
+cmake_language(DEFER CALL tikv_trim_rocksdb)
