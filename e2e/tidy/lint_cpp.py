@@ -1,0 +1,96 @@
+#!/usr/bin/env python3
+"""Runs clang-tidy on every C++ file that has changed since it last passed.
+
+A file has passed if clang-tidy-passed.txt lists its content's hash.  Each run updates that list; commit
+it with your change, and CI has nothing left to check.  The changed files of one CMake target are checked as
+one translation unit, because parsing their headers takes most of the time.
+"""
+
+import hashlib
+import json
+import os
+import re
+import shlex
+import subprocess
+import sys
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from pathlib import Path
+
+from lint_common import ROOT, tracked_files
+
+PASSED = Path(__file__).parent / "clang-tidy-passed.txt"
+BUILD = ROOT / "build/debug"  # This preset has a command for each source.
+# The analyzer's default budget per function, 225,000 nodes, is spent on the macros of every test.
+EXTRA_FLAGS = ["-Wthread-safety", "-Xclang", "-analyzer-config", "-Xclang", "max-nodes=30000"]
+
+
+def entry_of(path: Path) -> str:
+    return f"{path} {hashlib.sha256((ROOT / path).read_bytes()).hexdigest()[:12]}"
+
+
+def compile_commands() -> dict[Path, tuple[str, list[str]]]:
+    """For each source, its target and the flags that matter to a parser."""
+    subprocess.run(["cmake", "--preset", "debug"], cwd=ROOT, stdout=subprocess.DEVNULL, check=True)
+    subprocess.run(["cmake", "--build", BUILD, "--target", "proto_headers"], stdout=subprocess.DEVNULL, check=True)
+    commands = {}
+    for entry in json.loads((BUILD / "compile_commands.json").read_text()):
+        target = re.search(r"CMakeFiles/([^/]+)\.dir/[^ ]*\.o ", entry["command"])
+        if target is None:
+            continue
+        words = shlex.split(entry["command"].replace("-isystem ", "-isystem"))
+        flags = [word for word in words if word.startswith(("-D", "-U", "-I", "-isystem", "-std="))]
+        # In place of gcc's precompiled header, which clang cannot read.
+        header = "proto/pch_proto.h" if "pch_proto" in entry["command"] else "lib/base/pch_std.h"
+        if "cmake_pch" in entry["command"]:
+            flags += ["-include", header]
+        commands[Path(os.path.relpath(entry["file"], ROOT))] = (target[1], flags)
+    return commands
+
+
+def source_for(path: Path, sources: list[Path]) -> Path:
+    """The source whose flags a file is parsed with: itself, or the nearest that is no test."""
+    if path in sources:
+        return path
+    folders = [path.parent, *path.parent.parents]
+    nearest = next(near for folder in folders if (near := [s for s in sources if s.is_relative_to(folder)]))
+    return min(nearest, key=lambda s: (s.stem != path.stem, s.stem.endswith("_test"), len(s.parts), s))
+
+
+def check(target: str, flags: list[str], files: list[Path]) -> bool:
+    # Clang's analyzer follows included sources only from a file with such a name.
+    unit = ROOT / "build/tidy" / f"UnifiedSource-{target}.cc"
+    unit.parent.mkdir(exist_ok=True)
+    unit.write_text("".join(f'#include "{ROOT / file}"\n' for file in files))
+    own_files = "|".join(f"/{re.escape(str(file))}$" for file in files)
+    command = ["clang-tidy", "--quiet", f"--header-filter={own_files}", str(unit), "--", *EXTRA_FLAGS, *flags]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    print(f"  {target}: {len(files)} files\n{done.stdout}", end="", flush=True)
+    return done.returncode == 0
+
+
+def main() -> int:
+    entries = {path: entry_of(path) for path in sorted(tracked_files()) if path.suffix in (".cc", ".h")}
+    passed = set(PASSED.read_text().splitlines())
+    changed = [path for path, entry in entries.items() if entry not in passed]
+    if not changed:
+        return 0
+    commands = compile_commands()
+    groups: dict[str, list[Path]] = defaultdict(list)
+    flags_of = {}
+    for path in changed:
+        target, flags_of_source = commands[source_for(path, list(commands))]
+        groups[target].append(path)
+        flags_of[target] = flags_of_source
+    open_files = set(changed)
+    with ThreadPoolExecutor(int(os.environ.get("JOBS") or os.cpu_count() or 1)) as pool:
+        checks = {pool.submit(check, target, flags_of[target], files): files for target, files in groups.items()}
+        for done in as_completed(checks):
+            if done.result():
+                open_files -= set(checks[done])
+                PASSED.write_text("".join(f"{entry}\n" for path, entry in entries.items() if path not in open_files))
+    return 1 if open_files else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
