@@ -16,12 +16,14 @@ compile = mkdir -p build && { cmake --preset $(1) >build/configure-$(1).log 2>&1
   cmake --build --preset $(1) -j $(JOBS) --target $(2)
 # Puts Go and Rust on the PATH.
 TOOLS = tools=$$(e2e/setup/toolchains) && eval "$$tools"
+# ctest, without the entries that passed on this machine with the same inputs.
+RUN_TESTS = PYTHONDONTWRITEBYTECODE=1 e2e/tidy/run_tests.py
 
 .PHONY: $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' $(MAKEFILE_LIST))
-help:  ## this list
+help:  ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-run: programs  ## start one PD and three stores on this machine (data in ./data, or DATA=folder)
+run: programs  ## start one PD and three stores on this machine (data in ./data, or DATA=dir)
 	@exec build/$(BUILD)/bin/tikv-ctl playground --data-dir $(DATA)
 
 deps:
@@ -36,26 +38,26 @@ programs: deps  ## build tikv-server, pd-server and tikv-ctl
 build: deps  ## build everything in release mode (BUILD=debug, asan or tsan for the others)
 	@$(call compile,$(BUILD),all)
 
-test:  ## what CI runs: a short form of every kind of test
+test:  ## what CI runs: a short version of every test suite
 	@e2e/phases test-deps e2e-programs e2e-while-compiling sanitize short-fuzz short-k8s
 
-test-long:  ## the long forms (PARTS='long-suites unit long-fuzz tsan no-unity', or some of them)
+test-long:  ## the full-length suites (select with PARTS='long-suites unit long-fuzz tsan no-unity')
 	@e2e/phases $(PARTS)
 
-test-large: programs  ## 4 GiB in each of three stores through restarts, kills and deletes (ARGS='-size 128': MiB)
+test-large: programs  ## test restarts, kills and deletes with 4 GiB per store (ARGS='-size 128' sets MiB)
 	@$(TOOLS) && cd e2e/large && go test -count=1 -v -timeout 30m -bin=$(CURDIR)/build/$(BUILD)/bin $(ARGS)
 
 test-sql: programs  ## SQL through the tidb-server at TIDB_SERVER=path (e2e/sql/README.md has the ARGS)
 	@$(TOOLS) && cd e2e/sql && go test -count=1 -v -timeout 10h -bin=$(CURDIR)/build/$(BUILD)/bin $(ARGS)
 
-unit: build  ## the unit tests of that build
+unit: build  ## run the unit tests
 	@ctest --preset $(BUILD) -L unit -j $(JOBS)
 
 e2e-programs: deps
 	@$(call compile,$(BUILD),e2e_programs)
 
 e2e: e2e-programs test-deps  ## real servers against real clients, and the simulator
-	@$(TOOLS) && ctest --preset $(BUILD) -L '^(e2e|release)$$' -j 2 && e2e/sim/rarest build/$(BUILD)
+	@$(TOOLS) && $(RUN_TESTS) $(BUILD) '^(e2e|release)$$' -j 2 && e2e/sim/rarest build/$(BUILD)
 
 # Most suites wait more than they compute.  The idle scheduling class gives the compiler only what they leave.
 e2e-while-compiling:
@@ -83,39 +85,39 @@ tsan:
 no-unity:
 	@$(MAKE) -s build BUILD=debug
 
-bad-rows: e2e-programs test-deps  ## every row of bad inputs, VARIANTS=1000 each; wants a quiet machine
+bad-rows: e2e-programs test-deps  ## send VARIANTS=1000 variants of each bad input; needs an idle machine
 	@$(TOOLS) && cd e2e && \
 	  VARIANTS=$(or $(VARIANTS),1000) QUIET_US=$(or $(QUIET_US),500) go test -count=1 -timeout 10h -v ./badinput -bin=$(CURDIR)/build/$(BUILD)/bin
 
 sanitize: test-deps  ## the unit tests under ASan+UBSan (SANITIZERS='asan tsan': under TSan too)
 	@$(TOOLS) && for preset in $(SANITIZERS); do \
-	  $(call compile,$$preset,unit_tests) && ctest --preset $$preset -L unit -j $(JOBS) || exit 1; done
+	  $(call compile,$$preset,unit_tests) && $(RUN_TESTS) $$preset unit -j $(JOBS) || exit 1; done
 
-power: e2e-programs test-deps  ## cut the power of real servers CUTS=2000 times (SEED=n repeats the draws)
+power: e2e-programs test-deps  ## simulate CUTS=2000 power failures on real servers (SEED=n reproduces a run)
 	@$(TOOLS) && e2e/power/run build/$(BUILD)/bin $(or $(CUTS),2000) $(or $(SEED),0)
 
-sim: deps  ## the cluster in one thread, seed after seed until stopped (SEED=n: that one; SEED_FROM=n, MINUTES=n)
+sim: deps  ## run the deterministic simulator until stopped (SEED=n, SEED_FROM=n, MINUTES=n)
 	@$(call compile,$(BUILD),sim)
 	@build/$(BUILD)/bin/sim --jobs $(JOBS) $(if $(SEED),--seed $(SEED)) $(if $(SEED_FROM),--from $(SEED_FROM)) \
 	  $(if $(MINUTES),--minutes $(MINUTES)) $(ARGS)
 
-mutants: deps  ## does the simulator find bugs? how many SEEDS=200 each one built in on purpose takes
+mutants: deps  ## measure how many of SEEDS=200 seeds the simulator needs to find each injected bug
 	@$(call compile,$(BUILD),sim-mutants)
 	@build/$(BUILD)/bin/sim-mutants --jobs $(JOBS) --seeds $(or $(SEEDS),200) $(if $(MINUTES),--minutes $(MINUTES)) $(ARGS)
 
 canary: ARGS = "raft: votes for a shorter log"
-canary: mutants  ## that for one bug, which must be found
+canary: mutants  ## check that the simulator finds one injected bug
 
 fuzz: test-deps  ## libFuzzer under ASan+UBSan, MINUTES=10 for each target (TARGET='name ...': those)
 	@$(call compile,asan,$(if $(TARGET),$(TARGET:%=fuzz_%) $(TARGET:%=fuzz_%_replay),fuzzers))
 	@e2e/fuzz/run build/asan $(or $(FUZZ_SECONDS),$$(($(or $(MINUTES),10) * 60))) $(TARGET)
 
-bench: deps  ## measure against the original's figures (ARGS=--help tells more)
+bench: deps  ## benchmark against TiKV's figures (ARGS=--help for options)
 	@$(call compile,$(BUILD),$(PROGRAMS))
 	@$(TOOLS) && go build -C e2e -o ../build/bench/bench ./bench && \
 	  build/bench/bench --bin build/$(BUILD)/bin $(ARGS)
 
-overload: deps  ## four times what servers can carry, MINUTES=5 of each kind of load
+overload: deps  ## run servers at four times their capacity, MINUTES=5 per workload
 	@$(call compile,$(BUILD),tikv-server pd-server)
 	@$(TOOLS) && cd e2e && \
 	  go test -count=1 -timeout 10h -v -run 'TestStore|TestPD|TestSlowReaders' ./overload -minutes=$(or $(MINUTES),5) $(ARGS) -bin=$(CURDIR)/build/$(BUILD)/bin
@@ -128,18 +130,18 @@ images: deps  ## OCI archives of the programs in build/images, for containerd, D
 OWN = -exec '$(strip $(if $(filter-out 0,$(shell id -u)),sudo) unshare --net --mount)'
 K8S = $(TOOLS) && programs=$$(e2e/k8s/components/build) && cd e2e
 
-k8s: images test-deps  ## a real Kubernetes of three nodes on this machine, with these images, until Ctrl-C
+k8s: images test-deps  ## run a local three-node Kubernetes with these images until Ctrl-C
 	@$(K8S) && go run $(OWN) ./k8s/up -programs $$programs -dir $(CURDIR)/build/k8s \
 	  -images '$(CURDIR)/build/images/*.tar' $(ARGS)
 
 e2e-k8s-smoke: TESTS = -run 'Charts|Smoke'
-e2e-k8s-smoke: e2e-k8s  ## README.md's way to a cluster on Kubernetes; scaled, restarted and deleted there
+e2e-k8s-smoke: e2e-k8s  ## follow the README's Kubernetes steps, then scale, restart and delete the cluster
 
-e2e-k8s: images test-deps  ## that, and nodes that fail
+e2e-k8s: images test-deps  ## e2e-k8s-smoke plus node failures
 	@$(K8S) && go test $(OWN) -count=1 -v -timeout 90m $(TESTS) ./k8s -programs $$programs \
 	  -images '$(CURDIR)/build/images/*.tar' $(ARGS)
 
-bench-report:  ## one page with plots of the newest figures (ARGS="FILE..." for others)
+bench-report:  ## plot the latest benchmark results (ARGS="FILE..." for others)
 	@$(TOOLS) && go build -C e2e -o ../build/bench/bench ./bench && \
 	  build/bench/bench report $(ARGS)
 
@@ -149,7 +151,7 @@ chaos: deps  ## faults on real servers under load: MINUTES=10 SEED=n, or SCENARI
 	  build/chaos/chaos --bin build/$(BUILD)/bin --out build/chaos/chaos.html $(if $(MINUTES),--minutes $(MINUTES)) \
 	  $(if $(SEED),--seed $(SEED)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(if $(ROUNDS),--rounds $(ROUNDS)) $(ARGS)
 
-lint: test-deps  ## formatting, the tree's rules, and each language's linters
+lint: test-deps  ## check formatting and repository rules, and run the linters
 	@$(TOOLS) && e2e/tidy/check
 
 fmt:  ## format the C++ sources in place
@@ -162,5 +164,5 @@ install: programs  ## the programs and the C++ driver to PREFIX=/usr/local
 package: programs  ## a .deb and a tarball of the programs, in build/release/packages
 	@cd build/$(BUILD) && cpack
 
-clean:  ## remove what was built
+clean:  ## remove build output
 	@rm -rf build
