@@ -26,14 +26,10 @@ void BigUint::Trim(int bound) {
 }
 
 int BigUint::Digits() const {
-  if (size_ > 1) {
-    BigUint rest = *this;
-    rest.DivideBy(kUint64PowersOfTen.back());
-    return kMaxUint64Exponent + rest.Digits();
-  }
-  // 1233 / 4096 is just below log10(2).
-  const int estimate = static_cast<int>(std::bit_width(limbs_[0])) * 1233 >> 12;
-  return estimate + (limbs_[0] >= kUint64PowersOfTen[estimate]);
+  if (size_ <= 1) return Uint64Digits(limbs_[0]);
+  BigUint rest = *this;
+  rest.DivideBy(kUint64PowersOfTen.back());
+  return kMaxUint64Exponent + rest.Digits();
 }
 
 int BigUint::Compare(const BigUint& other) const {

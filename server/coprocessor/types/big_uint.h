@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <cstdint>
 #include <span>
 
@@ -17,6 +18,13 @@ inline constexpr auto kUint64PowersOfTen = [] {
   return powers;
 }();
 
+// The number of decimal digits; zero has none.
+inline int Uint64Digits(uint64_t value) {
+  // 1233 / 4096 is just below log10(2).
+  const int estimate = static_cast<int>(std::bit_width(value)) * 1233 >> 12;
+  return estimate + (value >= kUint64PowersOfTen[estimate]);
+}
+
 // Holds at least 190 digits, without allocating.  A result that does not fit stops the process.
 class BigUint {
  public:
@@ -27,7 +35,7 @@ class BigUint {
 
   bool is_zero() const { return size_ == 0; }
   uint64_t limb(int index) const { return limbs_[index]; }
-  // The number of decimal digits; zero has none.
+  // Like Uint64Digits.
   int Digits() const;
   // Negative, zero or positive.
   int Compare(const BigUint& other) const;

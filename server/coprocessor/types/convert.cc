@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "server/coprocessor/types/number_text.h"
+#include "server/coprocessor/types/utf8.h"
 
 namespace tikv::copr {
 namespace {
@@ -13,37 +14,13 @@ namespace {
 constexpr std::string_view kBareTruncationMessage = "Data truncated for column '%s' at row %d";
 constexpr std::string_view kBareOverflowMessage = "%s value is out of range in '%s'";
 
-// The bytes of the first character.  A byte that starts no valid UTF-8 sequence is one character.
-size_t FirstCharacterBytes(std::string_view text) {
-  const auto lead = static_cast<uint8_t>(text[0]);
-  const size_t length = lead < 0xc2 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : lead < 0xf5 ? 4 : 1;
-  if (length > text.size()) return 1;
-  for (size_t i = 1; i < length; ++i) {
-    if ((text[i] & 0xc0) != 0x80) return 1;
-  }
-  return length;
-}
-
-std::string_view FirstCharacters(std::string_view text, size_t count) {
-  size_t bytes = 0;
-  for (; count > 0 && bytes < text.size(); --count)
-    bytes += FirstCharacterBytes(text.substr(bytes));
-  return text.substr(0, bytes);
-}
-
-size_t CountCharactersOf(std::string_view text) {
-  size_t count = 0;
-  for (; !text.empty(); ++count) text.remove_prefix(FirstCharacterBytes(text));
-  return count;
-}
-
 // The longest prefix of at most `limit` bytes that ends with a valid character.
 std::string_view WholeCharactersWithin(std::string_view text, size_t limit) {
   size_t end = 0;
   for (size_t at = 0; at < limit;) {
-    const size_t bytes = FirstCharacterBytes(text.substr(at, limit - at));
-    if (bytes > 1 || static_cast<uint8_t>(text[at]) < 0x80) end = at + bytes;
-    at += bytes;
+    const utf8::Character character = utf8::Decode(text.substr(at, limit - at));
+    at += character.size;
+    if (character.valid()) end = at;
   }
   return text.substr(0, end);
 }
@@ -109,7 +86,7 @@ bool TruncationIsError(const EvalContext& context) {
 
 void ReportTruncatedValue(EvalContext& context, std::string_view kind, std::string_view text) {
   context.Truncated(ErrorCode::kTruncatedWrongValue, "Truncated incorrect {} value: '{}'", kind,
-                    FirstCharacters(text, 128));
+                    utf8::Prefix(text, 128));
 }
 
 std::nullopt_t FailWithLoss(EvalContext& context, Loss loss) {
@@ -237,10 +214,10 @@ std::string_view TruncateString(EvalContext& context, std::string_view text,
   const bool in_bytes = is_blob || type.charset == Charset::kBinary;
   const std::string_view kept = type.charset == Charset::kBinary ? text.substr(0, limit)
                                 : is_blob ? WholeCharactersWithin(text, limit)
-                                          : FirstCharacters(text, limit);
+                                          : utf8::Prefix(text, limit);
   if (kept.size() == text.size()) return text;
 
-  const size_t length = in_bytes ? text.size() : CountCharactersOf(text);
+  const size_t length = in_bytes ? text.size() : utf8::CountCharacters(text);
   const bool may_drop_space =
       (type.type == SqlType::kChar || type.type == SqlType::kVarchar) && !type.is_binary_string();
   if (!may_drop_space || text.find_first_not_of(" \t\n\r", kept.size()) != text.npos) {

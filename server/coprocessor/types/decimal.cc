@@ -72,7 +72,8 @@ BigUint Decimal::MagnitudeAt(int scale) const {
 }
 
 int Decimal::IntegerDigits() const {
-  return std::max(MagnitudeAt(exponent_).Digits() - exponent_, 0);
+  const int digits = fits_64_bits() ? Uint64Digits(limbs_[0]) : MagnitudeAt(exponent_).Digits();
+  return std::max(digits - exponent_, 0);
 }
 
 int Decimal::Width(int integer_digits) const {
@@ -133,7 +134,7 @@ Checked<Decimal> Decimal::AddSigned(const Decimal& other, bool other_negative) c
   sum.exponent_ = exponent;
   sum.scale_ = std::max(scale_, other.scale_);
   sum.result_scale_ = std::max(result_scale_, other.result_scale_);
-  sum.min_width_ = (min_width_ | other.min_width_) != 0 ? kGroupDigits : 0;
+  sum.min_width_ = Groups(std::max(min_width_, other.min_width_)) * kGroupDigits;
   sum.negative_ = a > b ? negative_ : other_negative;
   return result;
 }

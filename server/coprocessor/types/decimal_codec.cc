@@ -6,6 +6,7 @@
 // then the first bit of every number, so that the bytes sort as the values do.
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "server/coprocessor/types/big_uint.h"
 #include "server/coprocessor/types/decimal.h"
@@ -18,10 +19,15 @@ constexpr uint32_t kDigitGroupBase = 1'000'000'000;
 
 size_t StoredDigitBytes(unsigned digits) { return digits / 9 * 4 + kBytesForDigits[digits % 9]; }
 
-// Reads the groups of a stored decimal into a uint64_t or a BigUint.
+uint32_t LoadBigEndianGroup(const uint8_t* bytes) {
+  return uint32_t{bytes[0]} << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3];
+}
+
+// Reads the groups of a stored decimal into a Uint128 or a BigUint.
 template <class Magnitude>
 class StoredDigitReader {
  public:
+  // `bytes` are the digits, which follow the precision and the scale in memory.
   explicit StoredDigitReader(const char* bytes)
       : next_(reinterpret_cast<const uint8_t*>(bytes)), negative_(*next_ < 0x80) {}
 
@@ -41,11 +47,15 @@ class StoredDigitReader {
   unsigned width() const { return width_; }
 
  private:
-  uint32_t ReadGroup(unsigned digits) {
-    const uint8_t mask = negative_ ? 0xff : 0;
-    uint32_t group = *next_++ ^ mask ^ sign_bit_;
-    sign_bit_ = 0;
-    for (int i = 1; i < kBytesForDigits[digits]; ++i) group = group << 8 | (*next_++ ^ mask);
+  [[gnu::always_inline]] uint32_t ReadGroup(unsigned digits) {
+    const unsigned bytes = kBytesForDigits[digits];
+    next_ += bytes;
+    // Four bytes that end with the group, so that the length needs no loop.
+    uint32_t group = next_[-1];
+    if (bytes > 1) group = LoadBigEndianGroup(next_ - 4);
+    if (negative_) group = ~group;
+    const unsigned unused_bits = 32 - 8 * bytes;
+    group = ((group << unused_bits) ^ std::exchange(sign_bit_, 0)) >> unused_bits;
     const uint64_t base = kUint64PowersOfTen[digits];
     valid_ &= group < base;
     if constexpr (std::is_same_v<Magnitude, BigUint>) {
@@ -58,7 +68,7 @@ class StoredDigitReader {
 
   const uint8_t* next_;
   const bool negative_;
-  uint8_t sign_bit_ = 0x80;
+  uint32_t sign_bit_ = uint32_t{1} << 31;
   bool valid_ = true;
   unsigned width_ = 0;
   Magnitude magnitude_{};
@@ -105,10 +115,11 @@ std::optional<Decimal> Decimal::Decode(std::string_view* in) {
   if (in->size() < size) return std::nullopt;
 
   Decimal value;
-  if (precision <= kMaxUint64Exponent) {
-    StoredDigitReader<uint64_t> reader(in->data() + 2);
+  if (precision <= 2 * kMaxUint64Exponent) {
+    StoredDigitReader<Uint128> reader(in->data() + 2);
     if (!reader.Read(integer_digits, scale)) return std::nullopt;
-    value.limbs_[0] = reader.magnitude();
+    value.limbs_[0] = static_cast<uint64_t>(reader.magnitude());
+    value.limbs_[1] = static_cast<uint64_t>(reader.magnitude() >> 64);
     value.exponent_ = value.scale_ = value.result_scale_ = scale;
     value.negative_ = reader.negative();
     value.min_width_ = reader.width();
