@@ -2,7 +2,8 @@
 set(protos
   # stores and clients
   coprocessor deadlock debugpb diagnosticspb disaggregated disk_usage encryptionpb eraftpb errorpb
-  import_sstpb kvrpcpb kvrpcpb_txn metapb mpp raft_cmdpb raft_serverpb tikvpb tipb tracepb
+  import_sstpb import_sstpb_service kvrpcpb kvrpcpb_txn metapb mpp raft_cmdpb raft_serverpb tikvpb
+  tipb tracepb
   # the placement driver
   keyspacepb meta_storagepb pdpb replication_modepb resource_manager
   # etcd v3

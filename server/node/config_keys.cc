@@ -497,9 +497,14 @@ std::vector<KeyRule> IneffectiveRocksKeys() {
 // Of services that this store does not offer; their calls are refused.
 std::vector<KeyRule> IneffectiveServiceKeys() {
   return {
-      NoEffect("{raftstore.cleanup-import-sst-interval,import.num-threads,"
-               "import.stream-channel-window,import.import-mode-timeout,import.memory-use-ratio}",
-               "there is no import of table files"),
+      NoEffect("raftstore.cleanup-import-sst-interval",
+               "staged import files are removed after ingestion, or after 30 minutes without use"),
+      NoEffect("import.num-threads", "imports use up to four threads"),
+      NoEffect("import.stream-channel-window",
+               "an import stream is paused when 256 KiB are queued"),
+      NoEffect("import.import-mode-timeout",
+               "import mode changes no settings, and always ends after ten minutes"),
+      NoEffect("import.memory-use-ratio", "log backups cannot be restored"),
       NoEffect("backup.{num-threads,batch-size,sst-max-size,enable-auto-tune,"
                "auto-tune-remain-threads,auto-tune-refresh-interval,io-thread-size,"
                "s3-multi-part-size,gcp-v2-enable,gcp_v2_enable,hadoop.home,hadoop.linux-user}",

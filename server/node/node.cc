@@ -194,6 +194,9 @@ absl::Status Node::Impl::AwaitDisk(const std::function<bool()>& interrupted) {
       !s.ok()) {
     return ExplainOpen(s, "cannot clean up the snapshot directory");
   }
+  if (absl::Status s = RemoveAll(&files_, ImportDir()); !s.ok()) {
+    return ExplainOpen(s, "cannot clean up the import directory");
+  }
   constexpr uint64_t kRoom = 64 << 20;  // After a crash the engine writes out its journal.
   std::vector<std::string> folders = {config_.storage.data_dir};
   if (!config_.raft_engine.dir.empty()) folders.push_back(config_.raft_engine.dir);
@@ -429,6 +432,7 @@ void Node::Impl::Stop() {
   if (status_server_ != nullptr) status_server_->Stop();
   completions_.Stop();
   memory_strand_.Stop();
+  import_pool_.Stop();
   read_pool_.Stop();
   if (coprocessor_) coprocessor_->DropSuspended();
   if (engine_ != nullptr) engine_->EndManualCompactions();

@@ -24,6 +24,8 @@
 #include "lib/raftlog/raft_log.h"
 #include "lib/rpc/server.h"
 #include "lib/rpc/stream_client.h"
+#include "server/importer/importer.h"
+#include "server/importer/peer_cleaner.h"
 #include "server/node/config_metrics.h"
 #include "server/node/cpu_profiler.h"
 #include "server/node/detector_client.h"
@@ -93,6 +95,8 @@ class Node::Impl {
   void StartTransactions();
   void ConfigureTransactions(const NodeConfig& config);
   void RegisterGrpc();
+  void RegisterImport();
+  std::string ImportDir() const;
   void RegisterStatus();
   void SampleLoad();
   void WatchDisk(Duration pause);
@@ -147,6 +151,7 @@ class Node::Impl {
   MemoryKeeper memory_{&memory_strand_, LargePagesAllowed(&files_)};
   ThreadPool read_pool_{Measured({.name = "unified-read-po"}, &clock_, &metrics_)};
   ThreadPool background_{{.name = "background", .threads = 2}};
+  ThreadPool import_pool_{{.name = "sst-importer", .threads = 4}};
   // Which may take hours, and must not hold up what the regions need.
   ThreadPool compactions_{{.name = "compactions", .threads = 1}};
 
@@ -180,6 +185,9 @@ class Node::Impl {
   std::optional<TxnCommands> txn_commands_;
   std::optional<copr::Endpoint> coprocessor_;
   std::optional<GcWorker> gc_worker_;
+  std::optional<StagingArea> staging_;
+  std::optional<PeerCleaner> peer_cleaner_;
+  std::optional<Importer> importer_;
   DeadlockService deadlocks_{&clock_, &metrics_};
   std::optional<TikvService> tikv_service_;
   HealthService health_;

@@ -38,6 +38,7 @@ absl::Status Node::Impl::Serve() {
   StartStorage();
   ConfigureQuota(config_.quota);
   RegisterGrpc();
+  RegisterImport();
   RegisterStatus();
   if (const auto port = server_->Listen(config_.server.addr); !port.ok()) {
     return ExplainListen(port.status(), config_.server.addr, "--addr");

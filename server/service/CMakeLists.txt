@@ -1,7 +1,7 @@
 tikv_library(NAME server_service
   SOURCES batch_refusal.cc batch_replies.cc batch_stream.cc call_recorder.cc quota.cc raw_commands.cc request_gate.cc tikv_service.cc debug_service.cc
-    health_service.cc status_service.cc symbols.cc deadlock_service.cc destroy_range.cc txn_commands.cc
-  DEPS server_coprocessor server_storage_raw server_storage_txn server_port server_codec lib_rpc lib_http lib_log lib_metrics lib_engine lib_env proto
+    health_service.cc import_service.cc status_service.cc symbols.cc deadlock_service.cc destroy_range.cc txn_commands.cc
+  DEPS server_coprocessor server_importer server_storage_raw server_storage_txn server_port server_codec lib_rpc lib_http lib_log lib_metrics lib_engine lib_env proto
     absl::symbolize
   PCH proto)
 

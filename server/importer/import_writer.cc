@@ -1,0 +1,134 @@
+#include "server/importer/import_writer.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/bytes.h"
+#include "lib/base/memcomparable.h"
+#include "lib/base/status.h"
+#include "server/codec/records.h"
+#include "server/codec/timestamp.h"
+#include "server/importer/chunk.h"
+#include "server/storage/scheduler/storage_error.h"
+
+namespace tikv::server {
+namespace {
+
+constexpr size_t kUuidBytes = 16;
+
+absl::Status BadInput(const StorageError& error) {
+  return InvalidArgument("{}", error.AbortText());
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> StagedName(const import_sstpb::SSTMeta& meta) {
+  if (meta.uuid().size() != kUuidBytes) {
+    return InvalidArgument("the file's uuid has {} bytes instead of {}", meta.uuid().size(),
+                           kUuidBytes);
+  }
+  if (meta.region_id() == 0 || !meta.has_region_epoch()) {
+    return InvalidArgument("the file's meta needs a region id and a region epoch");
+  }
+  return fmt::format("{}_{}_{}_{}.import", Hex(meta.uuid()), meta.region_id(),
+                     meta.region_epoch().conf_ver(), meta.region_epoch().version());
+}
+
+absl::Status ImportWriter::Add(const import_sstpb::WriteBatch& batch) {
+  const uint64_t ts = batch.commit_ts();
+  if (ts == 0 || ts == kMaxTimestamp) return InvalidArgument("invalid commit_ts {}", ts);
+  meta_.set_cf_name(std::string(engine::CfName(engine::Cf::kWrite)));
+  std::string key;
+  for (const import_sstpb::Pair& pair : batch.pairs()) {
+    key.clear();
+    AppendMemcomparable(&key, pair.key());
+    AppendTimestamp(&key, ts);
+
+    const bool put = pair.op() == import_sstpb::Pair::Put;
+    const bool long_value = put && pair.value().size() > kMaxShortValue;
+    WriteRecord write;
+    write.type = put ? RecordType::kPut : RecordType::kDelete;
+    write.start_ts = ts;
+    if (put && !long_value) write.short_value = pair.value();
+    const std::string record = write.Encode();
+
+    size_t bytes = key.size() + record.size() + kChangeOverhead;
+    if (long_value) bytes += key.size() + pair.value().size() + kChangeOverhead;
+    RETURN_IF_ERROR(BeginPair(pair, key, bytes));
+    if (long_value) AppendChange(&chunk_, engine::Cf::kDefault, key, pair.value());
+    AppendChange(&chunk_, engine::Cf::kWrite, key, record);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ImportWriter::Add(const import_sstpb::RawWriteBatch& batch, WallTime now) {
+  const RawCodec codec(options_.api);
+  uint64_t expires_at = 0;
+  if (batch.ttl() != 0) {
+    if (!codec.ttl_enabled()) return BadInput(StorageError::TtlNotEnabled());
+    const auto seconds = static_cast<uint64_t>(std::max<int64_t>(now.seconds(), 0));
+    if (batch.ttl() > INT64_MAX - seconds) return BadInput(StorageError::TtlTooLong(batch.ttl()));
+    expires_at = seconds + batch.ttl();
+  }
+  meta_.set_cf_name(std::string(engine::CfName(engine::Cf::kDefault)));
+  for (const import_sstpb::Pair& pair : batch.pairs()) {
+    const std::string key = codec.Key(pair.key());
+    std::optional<std::string> value;
+    if (pair.op() == import_sstpb::Pair::Put) value = codec.Value(pair.value(), expires_at);
+    RETURN_IF_ERROR(
+        BeginPair(pair, key, key.size() + (value ? value->size() : 0) + kChangeOverhead));
+    AppendChange(&chunk_, engine::Cf::kDefault, key, value);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::optional<import_sstpb::SSTMeta>> ImportWriter::Finish() {
+  std::optional<import_sstpb::SSTMeta> result;
+  if (pairs_ > 0) {
+    RETURN_IF_ERROR(FlushChunk());
+    RETURN_IF_ERROR(file_->Seal(std::move(keys_)));
+    meta_.set_length(staged_bytes_);
+    meta_.set_total_kvs(pairs_);
+    meta_.set_total_bytes(pair_bytes_);
+    result = std::move(meta_);
+  }
+  file_.reset();
+  return result;
+}
+
+absl::Status ImportWriter::BeginPair(const import_sstpb::Pair& pair, const std::string& stored_key,
+                                     size_t bytes) {
+  if (!import_sstpb::Pair::OP_IsValid(pair.op())) {
+    return InvalidArgument("unknown operation {}", static_cast<int>(pair.op()));
+  }
+  if (pair.key().size() > options_.max_key_bytes) {
+    return BadInput(StorageError::KeyTooLarge(pair.key().size(), options_.max_key_bytes));
+  }
+  if (bytes > options_.max_entry_bytes) {
+    return InvalidArgument("a pair of {} bytes exceeds raftstore.raft-entry-max-size ({})", bytes,
+                           options_.max_entry_bytes);
+  }
+  if (pairs_ > 0 && stored_key <= keys_.last) {
+    return InvalidArgument("keys must be in strictly ascending order, but pair {} is not",
+                           pairs_ + 1);
+  }
+  if (chunk_entry_bytes_ + bytes > std::min(options_.chunk_bytes, options_.max_entry_bytes)) {
+    RETURN_IF_ERROR(FlushChunk());
+  }
+  chunk_entry_bytes_ += bytes;
+  if (pairs_++ == 0) keys_.first = stored_key;
+  keys_.last = stored_key;
+  pair_bytes_ += pair.key().size() + pair.value().size();
+  return absl::OkStatus();
+}
+
+absl::Status ImportWriter::FlushChunk() {
+  if (chunk_.empty()) return absl::OkStatus();
+  RETURN_IF_ERROR(file_->Append(chunk_));
+  staged_bytes_ += chunk_.size();
+  chunk_.clear();
+  chunk_entry_bytes_ = 0;
+  return absl::OkStatus();
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,181 @@
+#include "server/importer/ingest_task.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "lib/base/status.h"
+#include "proto/errorpb.pb.h"
+#include "server/codec/keys.h"
+#include "server/importer/chunk.h"
+#include "server/importer/import_writer.h"
+
+namespace tikv::server {
+namespace {
+
+RegionError MustBeWrittenAgain(const absl::Status& reason) {
+  auto error = std::make_unique<errorpb::Error>();
+  error->set_message(std::string(Message(reason)));
+  error->mutable_stale_command();
+  return RegionError(std::move(error));
+}
+
+// The current state of region `id` according to an EpochNotMatch, or null.
+const metapb::Region* CurrentRegion(const RegionError& error, RegionId id) {
+  for (const metapb::Region& region : error.proto().epoch_not_match().current_regions()) {
+    if (region.id() == id.value) return &region;
+  }
+  return nullptr;
+}
+
+// One step runs at a time, always on the pool.
+class IngestTask : public std::enable_shared_from_this<IngestTask> {
+ public:
+  IngestTask(IngestJob job, StagingArea* staging, ReplicatedEngine* engine, TaskRunner* pool,
+             Callback<IngestOutcome> done)
+      : job_(std::move(job)),
+        staging_(staging),
+        engine_(engine),
+        pool_(pool),
+        done_(std::move(done)) {}
+
+  void Start() {
+    engine_->AsyncRead(job_.header, [self = shared_from_this()](ReadResult read) {
+      self->pool_->Post([self, read = std::move(read)]() mutable { self->Begin(std::move(read)); });
+    });
+  }
+
+ private:
+  void Begin(ReadResult read) {
+    if (RegionError error = NameFiles()) return Finish(std::move(error), false);
+    if (read.error) return Fail(std::move(read.error));
+    for (const import_sstpb::SSTMeta& meta : job_.files) {
+      const uint64_t version = meta.region_epoch().version();
+      if (version == read.view.region().version) continue;
+      return Finish(RegionError::EpochNotMatch(
+                        fmt::format("region {} has version {}, but the file was written for {}",
+                                    meta.region_id(), read.view.region().version, version),
+                        {}),
+                    IsStale(read.view.region().version));
+    }
+    for (const std::string& name : names_) {
+      if (RegionError error = OpenFile(name, read.view)) return Fail(std::move(error));
+    }
+    WriteNextChunk();
+  }
+
+  RegionError NameFiles() {
+    for (const import_sstpb::SSTMeta& meta : job_.files) {
+      absl::StatusOr<std::string> name = StagedName(meta);
+      if (!name.ok()) return RegionError::FromMessage(std::string(Message(name.status())));
+      if (meta.region_id() != job_.header.region.value) {
+        return RegionError::FromMessage(
+            fmt::format("import file {} is not for region {}", *name, job_.header.region.value));
+      }
+      // Clients of TiKV may name a file once per column family.
+      if (std::ranges::find(names_, *name) == names_.end()) names_.push_back(*std::move(name));
+    }
+    return {};
+  }
+
+  RegionError OpenFile(const std::string& name, const RegionView& view) {
+    auto file = staging_->Open(name);
+    if (absl::IsUnavailable(file.status())) {
+      return RegionError::ServerIsBusy(std::string(Message(file.status())));
+    }
+    if (!file.ok()) return MustBeWrittenAgain(file.status());
+    for (const std::string* key : {&(*file)->keys().first, &(*file)->keys().last}) {
+      if (!view.Contains(*key)) return view.KeyNotInRegion(*key);
+    }
+    files_.push_back(*std::move(file));
+    return {};
+  }
+
+  void WriteNextChunk() {
+    for (; current_ < files_.size(); ++current_) {
+      const auto chunk = files_[current_]->Peek();
+      if (!chunk.ok()) return Finish(MustBeWrittenAgain(chunk.status()), true);
+      if (!chunk->has_value()) continue;
+      absl::StatusOr<WriteCommand> command = DecodeChunk(**chunk);
+      if (!command.ok()) return Finish(MustBeWrittenAgain(command.status()), true);
+      if (RegionError error = job_.interruption()) return Fail(std::move(error));
+      next_key_ = command->first_key();
+      return engine_->AsyncWrite(
+          job_.header, *std::move(command), [self = shared_from_this()](WriteResult result) {
+            self->pool_->Post([self, error = std::move(result.error)]() mutable {
+              self->OnWritten(std::move(error));
+            });
+          });
+    }
+    Finish({}, true);
+  }
+
+  void OnWritten(RegionError error) {
+    if (!error) {
+      files_[current_]->Consume();
+    } else if (!FollowSplit(error)) {
+      return Fail(std::move(error));
+    }
+    WriteNextChunk();
+  }
+
+  // A large import makes its own region split.  The rightmost part keeps the region's id and
+  // usually contains all the keys that remain, so there is no need to start over.
+  bool FollowSplit(const RegionError& error) {
+    const metapb::Region* region = CurrentRegion(error, job_.header.region);
+    if (region == nullptr || region->region_epoch().version() <= job_.header.version) return false;
+    const auto inside = [region](std::string_view key) {
+      return InRange(key, region->start_key(), region->end_key());
+    };
+    for (size_t i = current_; i < files_.size(); ++i) {
+      const StagedKeys& keys = files_[i]->keys();
+      if (!inside(i == current_ ? next_key_ : keys.first) || !inside(keys.last)) return false;
+    }
+    job_.header.version = region->region_epoch().version();
+    job_.header.conf_ver = region->region_epoch().conf_ver();
+    return true;
+  }
+
+  bool IsStale(uint64_t region_version) const {
+    return std::ranges::all_of(job_.files, [region_version](const import_sstpb::SSTMeta& meta) {
+      return meta.region_epoch().version() < region_version;
+    });
+  }
+
+  // Keeps the files for a retry, unless the error shows that none can succeed.
+  void Fail(RegionError error) {
+    const metapb::Region* region = CurrentRegion(error, job_.header.region);
+    const bool hopeless = error.proto().has_key_not_in_region() ||
+                          error.proto().has_raft_entry_too_large() ||
+                          (region != nullptr && IsStale(region->region_epoch().version()));
+    Finish(std::move(error), hopeless);
+  }
+
+  void Finish(RegionError error, bool discard_files) {
+    IngestOutcome outcome{std::move(error), {}};
+    if (discard_files) outcome.obsolete_files = std::move(names_);
+    for (const std::string& name : outcome.obsolete_files) staging_->RemoveByPrefix(name);
+    files_.clear();  // Before the answer, or an immediate retry would find them in use.
+    std::move(done_)(std::move(outcome));
+  }
+
+  IngestJob job_;
+  StagingArea* const staging_;
+  ReplicatedEngine* const engine_;
+  TaskRunner* const pool_;
+  Callback<IngestOutcome> done_;
+
+  std::vector<std::string> names_;
+  std::vector<std::unique_ptr<StagingArea::Handle>> files_;  // Parallel to `names_`.
+  size_t current_ = 0;                                       // Index of the file being replayed.
+  std::string next_key_;  // The first key of the chunk being written.
+};
+
+}  // namespace
+
+void RunIngest(IngestJob job, StagingArea* staging, ReplicatedEngine* engine, TaskRunner* pool,
+               Callback<IngestOutcome> done) {
+  std::make_shared<IngestTask>(std::move(job), staging, engine, pool, std::move(done))->Start();
+}
+
+}  // namespace tikv::server

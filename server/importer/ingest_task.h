@@ -1,0 +1,42 @@
+// Ingestion: the leader replays staged files as ordinary Raft writes, one chunk at a time.
+//
+// It is not atomic, but it can be repeated: a file always yields the same keys, timestamps and
+// values.  A retry on the same store continues after the last chunk known to be applied; a retry on
+// a new leader replays that store's copy from the start.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <vector>
+
+#include "lib/base/callback.h"
+#include "lib/env/executor.h"
+#include "proto/import_sstpb.pb.h"
+#include "server/importer/staging_area.h"
+#include "server/port/replicated_engine.h"
+
+namespace tikv::server {
+
+// One Ingest or MultiIngest request.
+struct IngestJob {
+  RequestHeader header;
+  std::vector<import_sstpb::SSTMeta> files;
+  // Asked before each chunk; an error ends the job.
+  std::function<RegionError()> interruption;
+};
+
+// How an IngestJob ended.
+struct IngestOutcome {
+  RegionError error;  // Empty: all files are applied.
+  // Files that were ingested or never can be.  They are gone from this store, and the other
+  // replicas can remove their copies.
+  std::vector<std::string> obsolete_files;
+};
+
+// Nothing is written unless this store leads the region, all files were staged for the region's
+// current version, and all their keys are inside it.  A missing or damaged file is StaleCommand,
+// which makes clients write it again; a file in use is ServerIsBusy.  `done` runs on `pool`.
+void RunIngest(IngestJob job, StagingArea* staging, ReplicatedEngine* engine, TaskRunner* pool,
+               Callback<IngestOutcome> done);
+
+}  // namespace tikv::server
