@@ -133,6 +133,14 @@ func (s *sample) checkLocks() {
 		refusals := reply.(*kvrpcpb.PrewriteResponse).Errors
 		s.True(len(refusals) == 1 && refusals[0].Conflict != nil, "prewrite of %s after its rollback: %v", key, refusals)
 	}
+	// The stored generation makes the store ignore these; the reads that follow would see them.
+	for _, lock := range s.Txn.Flushed {
+		key := []byte(lock.Key)
+		reply, err := Send(s.ctx, s.txn.KV, key, tikvrpc.CmdFlush, &kvrpcpb.FlushRequest{PrimaryKey: []byte(lock.Primary),
+			Mutations: []*kvrpcpb.Mutation{{Key: key, Value: []byte("late")}}, StartTs: lock.StartTS, Generation: 1})
+		s.NoError(err)
+		s.Empty(reply.(*kvrpcpb.FlushResponse).Errors, "delayed flush of %s", key)
+	}
 }
 
 // at is what a snapshot must see.

@@ -69,7 +69,14 @@ func ScanLocks(ctx context.Context, client *txnkv.Client) (locks []Lock, err err
 			return nil, errors.New(found.Error.String())
 		}
 		for _, info := range found.Locks {
-			locks = append(locks, lockOf(info))
+			if info.LockType != kvrpcpb.Op_SharedLock {
+				locks = append(locks, lockOf(info))
+			}
+			for _, holder := range info.SharedLockInfos {
+				lock := lockOf(holder)
+				lock.Shared = true
+				locks = append(locks, lock)
+			}
 		}
 		place, err := client.GetRegionCache().LocateKey(tikv.NewBackofferWithVars(ctx, 20_000, nil), from)
 		if err != nil {

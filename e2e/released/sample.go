@@ -45,6 +45,8 @@ type Transactions struct {
 	Locks    []Lock
 	// Rollbacks are transactions that can no longer prewrite their key.
 	Rollbacks []Rollback
+	// Flushed are those of the Locks that a pipelined transaction wrote in its second flush.
+	Flushed []Lock
 }
 
 // Version is a committed write.
@@ -60,6 +62,7 @@ type Lock struct {
 	StartTS, ForUpdateTS, MinCommitTS uint64
 	TTL                               uint64
 	AsyncCommit                       bool
+	Shared                            bool // One of the holders of a shared lock.
 	Secondaries                       []string
 }
 

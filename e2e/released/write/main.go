@@ -1,6 +1,6 @@
 // Write makes the samples of stored data that ../sample_test.go opens, one per API version.
 //
-//	go run ./released/write -bin FOLDER -commit d3736cc -out released/testdata/format-1
+//	go run ./released/write -bin FOLDER -commit d3736cc -format 1 -out released/testdata/format-1
 package main
 
 import (
@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,8 @@ func main() {
 	bin := flag.String("bin", "", "folder of the pd-server and tikv-server that write the samples")
 	commit := flag.String("commit", "", "the commit that they were built from")
 	out := flag.String("out", "", "folder for the archives; created")
+	format := flag.Int("format", 2, "their format version, which decides the kinds of records")
+	apis := flag.String("apis", "v1,v1ttl,v2", "the API versions to write samples of")
 	flag.Parse()
 	if *bin == "" || *commit == "" || *out == "" {
 		flag.Usage()
@@ -31,8 +34,12 @@ func main() {
 	}
 	dataset.SilenceClientLogs()
 	for _, api := range []kvrpcpb.APIVersion{kvrpcpb.APIVersion_V1, kvrpcpb.APIVersion_V1TTL, kvrpcpb.APIVersion_V2} {
-		archive := filepath.Join(*out, strings.ToLower(api.String())+".tar.gz")
-		if err := writeSample(*bin, archive, released.Manifest{Commit: *commit, API: api}); err != nil {
+		name := strings.ToLower(api.String())
+		if !slices.Contains(strings.Split(*apis, ","), name) {
+			continue
+		}
+		archive := filepath.Join(*out, name+".tar.gz")
+		if err := writeSample(*bin, archive, *format, released.Manifest{Commit: *commit, API: api}); err != nil {
 			fmt.Fprintf(os.Stderr, "%s: %v\n", archive, err)
 			os.Exit(1)
 		}
@@ -47,6 +54,7 @@ type writer struct {
 	raw *dataset.Raw
 	txn *dataset.Txn // nil if the API version has no transactions.
 
+	format   int
 	walSizes map[string]int64 // By path; see markWALs.
 }
 
@@ -57,7 +65,7 @@ raftstore.raft-log-gc-threshold = 5
 raftstore.pd-heartbeat-tick-interval = "1s"
 `
 
-func writeSample(bin, archive string, manifest released.Manifest) error {
+func writeSample(bin, archive string, format int, manifest released.Manifest) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	bin, err := filepath.Abs(bin)
@@ -76,7 +84,7 @@ func writeSample(bin, archive string, manifest released.Manifest) error {
 	if err != nil {
 		return err
 	}
-	w := &writer{Manifest: manifest, c: c}
+	w := &writer{Manifest: manifest, c: c, format: format}
 	defer w.disconnect()
 	for n, step := range []func(context.Context) error{
 		w.configurePD,

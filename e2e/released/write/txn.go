@@ -65,6 +65,7 @@ func (w *writer) writeTxnLayer(ctx context.Context, layer string) error {
 		w.commit(ctx, map[string]*string{older(0) + "0": nil, older(1) + "3": nil}),
 		w.deleteTxnRange(ctx, older(2)+"1", older(2)+"3"),
 		w.abandonTransactions(ctx, layer),
+		w.abandonFormat2Transactions(ctx, layer),
 		w.awaitCommits(ctx))
 }
 
