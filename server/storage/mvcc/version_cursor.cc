@@ -5,7 +5,6 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "server/codec/keys.h"
-#include "server/codec/write_view.h"
 
 namespace tikv::server {
 namespace {
@@ -61,7 +60,9 @@ bool VersionCursor::Next() {
   return !reader_->failed();
 }
 
-std::string_view VersionCursor::value() { return short_value_ ? *short_value_ : LongValue(); }
+std::string_view VersionCursor::value() {
+  return write_.short_value ? *write_.short_value : LongValue();
+}
 
 bool VersionCursor::Load() {
   valid_ = writes_->Valid();
@@ -121,8 +122,8 @@ void VersionCursor::ReadBackward() {
       has_newer_version_ = true;
     } else if (!TakeChange(commit_ts)) {
       plain_history = false;
-    } else if (short_value_) {
-      short_value_ = value_copy_.assign(*short_value_);
+    } else if (write_.short_value) {
+      write_.short_value = value_copy_.assign(*write_.short_value);
     }
     seek ? writes_->SeekForPrev(prefix()) : writes_->Prev();
     Load();
@@ -131,11 +132,8 @@ void VersionCursor::ReadBackward() {
 }
 
 bool VersionCursor::TakeChange(uint64_t commit_ts) {
-  const std::optional<WriteView> write = WriteView::OfChange(writes_->value());
-  if (!write) return false;
-  commit_ts_ = write->type == RecordType::kPut ? commit_ts : 0;
-  start_ts_ = write->start_ts;
-  short_value_ = write->short_value;
+  if (!write_.ReadChange(writes_->value())) return false;
+  commit_ts_ = write_.type == RecordType::kPut ? commit_ts : 0;
   return true;
 }
 
@@ -147,14 +145,14 @@ void VersionCursor::ReadBySeeking() {
   std::optional<Version> put = reader_->Visible(txn_key, ts_);
   commit_ts_ = put ? put->commit_ts : 0;
   if (!put) return;
-  start_ts_ = put->start_ts;
-  short_value_.reset();
-  if (put->short_value) short_value_ = value_copy_ = *std::move(put->short_value);
+  write_.start_ts = put->start_ts;
+  write_.short_value.reset();
+  if (put->short_value) write_.short_value = value_copy_ = *std::move(put->short_value);
 }
 
 std::string_view VersionCursor::LongValue() {
   value_copy_.assign(prefix());
-  AppendTimestamp(&value_copy_, start_ts_);
+  AppendTimestamp(&value_copy_, write_.start_ts);
   const std::string_view target = value_copy_;
   if (values_ == nullptr) {
     values_ = reader_->view().NewIterator(engine::Cf::kDefault, span_.lower, span_.upper, options_);
@@ -168,8 +166,8 @@ std::string_view VersionCursor::LongValue() {
   reverse_ ? values_->SeekForPrev(target) : values_->Seek(target);
   if (values_->Valid() && values_->key() == target) return values_->value();
   absl::Status status = values_->status();
-  status.Update(
-      DataLoss("DefaultNotFound: key {} has no value for start_ts {}", Hex(key()), start_ts_));
+  status.Update(DataLoss("DefaultNotFound: key {} has no value for start_ts {}", Hex(key()),
+                         write_.start_ts));
   reader_->Fail(StorageError::Engine(status));
   return {};
 }

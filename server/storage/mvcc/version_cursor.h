@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "server/codec/write_view.h"
 #include "server/storage/mvcc/mvcc_reader.h"
 
 namespace tikv::server {
@@ -64,8 +65,7 @@ class VersionCursor {
 
   // Its visible version.
   uint64_t commit_ts_ = 0;
-  uint64_t start_ts_ = 0;
-  std::optional<std::string_view> short_value_;
+  WriteView write_;
   std::string value_copy_;
   bool has_newer_version_ = false;
 };
