@@ -21,7 +21,7 @@ RequestMetrics::RequestMetrics(metrics::Registry* registry)
                                          {"reason"})),
       reply_bytes_(registry->AddCounter("tikv_coprocessor_response_bytes",
                                         "Bytes of coprocessor results.")) {
-  const std::vector<double> seconds = metrics::ExponentialBounds(0.00001, 2, 24);
+  const std::vector<double> seconds = metrics::ExponentialBounds(0.00001, 2, 26);
   auto& total = registry->AddHistogramFamily(
       "tikv_coprocessor_request_duration_seconds",
       "Time from a coprocessor request's arrival to its reply.", {"req"}, seconds);
@@ -33,7 +33,7 @@ RequestMetrics::RequestMetrics(metrics::Registry* registry)
                                                {"req", "type"}, seconds);
   auto& rows = registry->AddHistogramFamily("tikv_coprocessor_scan_keys",
                                             "Rows that a coprocessor request read.",
-                                            {"req", "kind"}, metrics::ExponentialBounds(1, 2, 24));
+                                            {"req", "kind"}, metrics::ExponentialBounds(1, 2, 20));
   size_t i = 0;
   for (const std::string_view type : {"select", "analyze_table", "checksum_table"}) {
     by_type_[i++] = {&total.With({type}), &busy.With({type}), &waiting.With({type, "all"}),
