@@ -4,6 +4,8 @@ BUILD ?= release
 JOBS ?= $(shell nproc)
 SANITIZERS ?= asan
 DATA ?= data
+# `make run` starts this too.
+TIDB_SERVER ?= $(shell command -v tidb-server)
 PREFIX ?= /usr/local
 # What `make test` fuzzes, one of each kind of input; it replays the corpora of all.
 CI_FUZZ = codec config http kv_service plan raft raftlog rpc_session snapshot
@@ -24,7 +26,7 @@ help:  ## show this list
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 run: programs  ## start one PD and three stores on this machine (data in ./data, or DATA=dir)
-	@exec build/$(BUILD)/bin/tikv-ctl playground --data-dir $(DATA)
+	@exec build/$(BUILD)/bin/tikv-ctl playground --data-dir $(DATA) $(if $(TIDB_SERVER),--tidb $(TIDB_SERVER))
 
 deps:
 	@e2e/setup/install-packages deps.txt

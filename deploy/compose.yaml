@@ -1,4 +1,4 @@
-# Three members of PD, three stores, Prometheus and Grafana on one machine.  How to use it: docs/compose.md.
+# Three members of PD, three stores, TiDB, Prometheus and Grafana on one machine.  How to use it: docs/compose.md.
 name: tikv
 
 x-server: &server
@@ -44,6 +44,14 @@ services:
     <<: *store
     command: [--config=/etc/tikv.toml, --advertise-addr=tikv-3:20160, --advertise-status-addr=tikv-3:20180]
     volumes: [tikv-3:/data]
+
+  # mysql -h 127.0.0.1 -P 4000 -u root
+  tidb:
+    <<: *server
+    image: pingcap/tidb:${TIDB_VERSION:-v8.5.3}
+    command: [--store=tikv, "--path=pd-1:2379,pd-2:2379,pd-3:2379", --advertise-address=tidb]
+    depends_on: [tikv-1, tikv-2, tikv-3]
+    ports: [127.0.0.1:4000:4000]
 
   # docker compose run --rm ctl cluster
   ctl:

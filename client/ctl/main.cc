@@ -110,6 +110,14 @@ void AddPlayground(CLI::App& app, Common*, absl::Status* result) {
       ->check(CLI::ExistingFile);
   cmd->add_option("--pd-config", options->pd_config, "TOML file for every PD member")
       ->check(CLI::ExistingFile);
+  cmd->add_option("--tidb", options->tidb, "Path of a tidb-server to run on the cluster, for SQL")
+      ->check(CLI::ExistingFile);
+  cmd->add_option("--tidb-port", options->tidb_port, "TiDB's port for MySQL clients")
+      ->check(CLI::Range(1, 65535))
+      ->capture_default_str();
+  cmd->add_option("--tidb-status-port", options->tidb_status_port, "TiDB's status port")
+      ->check(CLI::Range(1, 65535))
+      ->capture_default_str();
   cmd->add_flag_callback(
       "--no-restart", [=] { options->restart = false; },
       "Do not restart servers that exit or are killed");

@@ -32,6 +32,7 @@ constexpr uint64_t kNeededBytes = uint64_t{1}
                                   << 30;  // Logs preallocate; less soon stops the stores.
 constexpr seconds kStopLimit{8};          // Of the promised 10.
 constexpr seconds kStartLimit{60};
+constexpr seconds kTidbStartLimit{300};              // Its first start creates the system tables.
 constexpr std::chrono::milliseconds kAskLimit{500};  // Ctrl-C waits for it.
 
 std::string OwnFolder() {
@@ -52,15 +53,29 @@ absl::Status MakeFolders(const std::string& path) {
   return absl::OkStatus();
 }
 
+sockaddr_in Loopback(int port) {
+  sockaddr_in address{};
+  address.sin_family = AF_INET;
+  address.sin_port = htons(static_cast<uint16_t>(port));
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  return address;
+}
+
+bool Accepts(int port) {
+  const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (fd < 0) return false;
+  sockaddr_in address = Loopback(port);
+  const bool connected = ::connect(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0;
+  ::close(fd);
+  return connected;
+}
+
 absl::Status CheckPort(int port, std::string_view flag) {
   const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return ErrnoStatus(errno, "cannot open a socket");
   const int on = 1;
   ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_port = htons(static_cast<uint16_t>(port));
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  sockaddr_in address = Loopback(port);
   const int error =
       ::bind(fd, reinterpret_cast<sockaddr*>(&address), sizeof address) == 0 ? 0 : errno;
   ::close(fd);
@@ -108,6 +123,7 @@ class Playground {
       server.backoff.Started(Steady::now());
     }
     RETURN_IF_ERROR(WaitUntilServing());
+    if (!stopping_ && !options_.tidb.empty()) RETURN_IF_ERROR(StartTidb());
     if (!stopping_) {
       PrintGuide();
       Watch();
@@ -177,7 +193,9 @@ class Playground {
       RETURN_IF_ERROR(take(options_.store_port + i, "--store-port"));
       RETURN_IF_ERROR(take(options_.status_port + i, "--status-port"));
     }
-    return absl::OkStatus();
+    if (options_.tidb.empty()) return absl::OkStatus();
+    RETURN_IF_ERROR(take(options_.tidb_port, "--tidb-port"));
+    return take(options_.tidb_status_port, "--tidb-status-port");
   }
 
   absl::Status LockFolder() {
@@ -240,6 +258,30 @@ class Playground {
     }
   }
 
+  // TiDB listens on all addresses by default, and its root user has no password.
+  absl::Status StartTidb() {
+    Say("Starting TiDB ...");
+    const std::string dir = options_.data_dir + "/tidb";
+    Add("tidb", dir,
+        {options_.tidb, "--store=tikv", "--path=" + Endpoints(), "--host=127.0.0.1",
+         "--status-host=127.0.0.1", "--advertise-address=127.0.0.1",
+         "--socket=", fmt::format("-P={}", options_.tidb_port),
+         fmt::format("--status={}", options_.tidb_status_port), "--temp-dir=" + dir + "/tmp",
+         "--log-slow-query=" + dir + "/slow.log"});
+    Server& tidb = servers_.back();
+    RETURN_IF_ERROR(tidb.child->Start());
+    tidb.backoff.Started(Steady::now());
+    const auto limit = Steady::now() + kTidbStartLimit;
+    for (; !stopping_ && !Accepts(options_.tidb_port); Pause()) {
+      if (tidb.child->Reap()) return Internal("TiDB did not start: {}", tidb.child->Reason());
+      if (Steady::now() > limit) {
+        return DeadlineExceeded("TiDB did not come up within {} s; its log is {}/output.log.",
+                                kTidbStartLimit.count(), dir);
+      }
+    }
+    return absl::OkStatus();
+  }
+
   void Add(const std::string& name, const std::string& dir, std::vector<std::string> argv) {
     // A folder that cannot be made shows when the child's output is opened.
     MakeFolders(dir).IgnoreError();
@@ -297,15 +339,20 @@ class Playground {
   }
 
   void PrintGuide() {
+    const std::string sql =
+        options_.tidb.empty() ? ""
+                              : fmt::format("  SQL              mysql -h 127.0.0.1 -P {} -u root\n",
+                                            options_.tidb_port);
     fmt::print(
         "The cluster is up.\n\n"
         "  PD endpoint      {0}   (for TiKV clients in any language)\n"
         "  try it           {1}/tikv-ctl --pd {0} raw put hello world\n"
         "                   {1}/tikv-ctl --pd {0} raw get hello\n"
+        "{4}"
         "  metrics          http://127.0.0.1:{2}/metrics\n"
         "  logs             {3}/*/*.log\n"
         "  stop             Ctrl-C; the data stays\n\n",
-        Endpoints(), OwnFolder(), options_.status_port, options_.data_dir);
+        Endpoints(), OwnFolder(), options_.status_port, options_.data_dir, sql);
     std::fflush(stdout);
   }
 
@@ -355,10 +402,11 @@ class Playground {
     std::fflush(stdout);
   }
 
-  // Stores first: they hand their leaders over and need PD for it.
+  // Each kind needs the next while it stops: TiDB gives up its locks, and stores their leaders.
   absl::Status StopAll() {
     Say("Stopping ...");
     const auto limit = Steady::now() + kStopLimit;
+    StopSome("tidb", limit - kStopLimit / 2);  // It holds no data, so a kill does no harm.
     const bool stores = StopSome("store-", limit);
     const bool members = StopSome("pd-", limit);
     if (stores && members) {
@@ -406,7 +454,7 @@ class Playground {
     std::unique_ptr<Child> child;
     RestartBackoff backoff = {};
   };
-  std::vector<Server> servers_;  // PD members, then stores.
+  std::vector<Server> servers_;  // PD members, then stores, then TiDB.
   std::string shown_;
   int shown_lines_ = 0;
 };

@@ -19,6 +19,10 @@ struct PlaygroundOptions {
   int status_port = 20180;
   // TOML files for every store or member; "" for none.
   std::string store_config, pd_config;
+  // The path of a tidb-server to run on the cluster; "" for none.
+  std::string tidb;
+  int tidb_port = 4000;
+  int tidb_status_port = 10080;
   // Start a server again that ended by itself or was killed.
   bool restart = true;
 };
