@@ -110,7 +110,7 @@ tikv_e2e(NAME kill_pd DIR process TIMEOUT 300
 tikv_e2e(NAME kill_pd LONG DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run TestPDKill . -bin=${E2E_BIN} -seed=${SEED})
 tikv_e2e(NAME pd_settings DIR process TIMEOUT 300
-  COMMAND go test -count=1 -run "TestPD(Settings|Regions)" . -bin=${E2E_BIN})
+  COMMAND go test -count=1 -run "TestPD(Settings|Regions|Diagnostics)" . -bin=${E2E_BIN})
 tikv_e2e(NAME pd_faults DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run "TestPD(Members|Force|Quota|Full|Failed)|TestFaults" . -bin=${E2E_BIN})
 # Random faults under raw and transactional load.

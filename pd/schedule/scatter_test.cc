@@ -72,7 +72,11 @@ TEST_F(ScatterTest, GroupsAreIndependentAndExpire) {
   ScatterNewRegions(1);
   EXPECT_FALSE(*Scatter(Put(Region(2, {2, 1, 3})), {"other"}));
   now_ms_ += Scatterer::kGroupTtlMs + 1;
-  for (uint64_t id : {1, 2, 3, 4}) AddStore(id);
+  for (uint64_t id : {1, 2, 3, 4}) {
+    pdpb::StoreStats stats = stores_.Find(StoreId(id))->stats;
+    stats.set_store_id(id);
+    ASSERT_TRUE(stores_.Heartbeat(stats, now_ms_).ok());
+  }
   EXPECT_FALSE(*Scatter(Put(Region(3, {3, 1, 2}))));
   EXPECT_TRUE(*Scatter(Put(Region(4, {1, 2, 3}))));
   EXPECT_FALSE(*Scatter(regions_.ById(RegionId(4)))) << "it is being scattered already";
