@@ -1,4 +1,5 @@
 #include "lib/base/status.h"
+#include "pd/core/resource_controller.h"
 #include "pd/meta/meta_store.h"
 #include "pd/service/grpc/other_services.h"
 #include "pd/service/grpc/pd_service.h"
@@ -105,8 +106,8 @@ void ReadThenCommit(
   store->Range(std::move(range), {}, std::move(commit));
 }
 
-void Get(Cluster* cluster, const meta_storagepb::GetRequest& request,
-         rpc::Responder<meta_storagepb::GetResponse> responder) {
+void ReadRange(Cluster* cluster, const meta_storagepb::GetRequest& request,
+               rpc::Responder<meta_storagepb::GetResponse> responder) {
   meta::RangeOptions options;
   options.revision = request.revision();
   options.limit = request.limit();
@@ -121,6 +122,20 @@ void Get(Cluster* cluster, const meta_storagepb::GetRequest& request,
                                 for (const auto& kv : result->kvs) Fill(kv, r.add_kvs());
                                 responder.Reply(r);
                               });
+}
+
+// TiDB expects the controller's settings to exist and warns otherwise, so the first reader stores
+// the defaults. If that fails, for example on a full disk, the read still works.
+void Get(Cluster* cluster, const meta_storagepb::GetRequest& request,
+         rpc::Responder<meta_storagepb::GetResponse> responder) {
+  if (request.key() != kControllerKey) return ReadRange(cluster, request, std::move(responder));
+  meta::Txn txn;
+  txn.when = {meta::Compare::Missing(kControllerKey)};
+  txn.then = {meta::Op::Put(kControllerKey, kControllerDefaults)};
+  cluster->host().meta->Commit(std::move(txn), [cluster, request, responder = std::move(responder)](
+                                                   absl::StatusOr<meta::TxnResult>) mutable {
+    ReadRange(cluster, request, std::move(responder));
+  });
 }
 
 void Put(Cluster* cluster, const meta_storagepb::PutRequest& request,

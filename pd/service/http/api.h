@@ -132,7 +132,4 @@ void RegisterKeyspaceRoutes(Api& api);
 void RegisterMaintenanceRoutes(Api& api);
 void RegisterResourceManagerRoutes(Api& api);
 
-// How clients are to count resource units, unless that was changed.
-extern const char kControllerDefaults[];
-
 }  // namespace tikv::pd

@@ -5,6 +5,7 @@
 #include "lib/base/status.h"
 #include "lib/config/units.h"
 #include "pd/core/config_keys.h"
+#include "pd/core/resource_controller.h"
 #include "pd/meta/meta_store.h"
 #include "pd/service/http/api.h"
 

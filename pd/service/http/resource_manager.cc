@@ -1,34 +1,13 @@
 // The settings that clients' resource controllers work with.
 #include "lib/base/status.h"
 #include "pd/core/json.h"
+#include "pd/core/resource_controller.h"
 #include "pd/meta/meta_store.h"
 #include "pd/service/http/api.h"
 
 namespace tikv::pd {
 
-// Costs in request units: a fixed part per request and per batch, and per byte and CPU time.
-const char kControllerDefaults[] = R"({
-  "degraded-mode-wait-duration": "0s",
-  "ltb-max-wait-duration": "30s",
-  "ltb-token-rpc-max-delay": "1s",
-  "request-unit": {
-    "read-base-cost": 0.125,
-    "read-per-batch-base-cost": 0.5,
-    "read-cost-per-byte": 0.0000152587890625,
-    "write-base-cost": 1,
-    "write-per-batch-base-cost": 1,
-    "write-cost-per-byte": 0.0009765625,
-    "read-cpu-ms-cost": 0.3333333333333333
-  },
-  "enable-controller-trace-log": "false",
-  "push-metrics-address": "",
-  "push-metrics-interval": "0s"
-})";
-
 namespace {
-
-// Where TiDB and TiKV read and watch them, too.
-constexpr char kKey[] = "resource_group/controller";
 
 Json Stored(const absl::StatusOr<meta::RangeResult>& found) {
   Json config = Json::parse(kControllerDefaults);
@@ -60,7 +39,7 @@ absl::Status Put(const std::string& key, const Json& value, Json* config) {
 }
 
 void ShowControllerConfig(Api& api, const CallPtr& call) {
-  api.meta().Range(meta::KeyRange::Single(kKey), {},
+  api.meta().Range(meta::KeyRange::Single(kControllerKey), {},
                    [call](absl::StatusOr<meta::RangeResult> found) {
                      found.ok() ? call->Reply(Stored(found)) : call->Error(found.status());
                    });
@@ -70,7 +49,7 @@ void SetControllerConfig(Api& api, const CallPtr& call) {
   auto body = call->Body(false);
   if (!body) return;
   if (!body->is_object()) return call->Message("json: cannot unmarshal into map", 400);
-  api.meta().Range(meta::KeyRange::Single(kKey), {},
+  api.meta().Range(meta::KeyRange::Single(kControllerKey), {},
                    [&api, call, items = *std::move(body)](absl::StatusOr<meta::RangeResult> found) {
                      if (!found.ok()) return call->Error(found.status());
                      Json config = Stored(found);
@@ -79,7 +58,7 @@ void SetControllerConfig(Api& api, const CallPtr& call) {
                          return call->Error(s);
                      }
                      meta::Txn txn;
-                     txn.then = {meta::Op::Put(kKey, Dump(config, false))};
+                     txn.then = {meta::Op::Put(kControllerKey, Dump(config, false))};
                      api.meta().Commit(
                          std::move(txn), [call](absl::StatusOr<meta::TxnResult> result) {
                            result.ok() ? call->Message("Success!") : call->Error(result.status());

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"testing"
 
 	"e2e/process/cluster"
 
 	"github.com/pingcap/kvproto/pkg/diagnosticspb"
+	"github.com/pingcap/kvproto/pkg/meta_storagepb"
 	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/tikv/client-go/v2/util/codec"
 )
@@ -96,4 +98,23 @@ func TestPDDiagnostics(t *testing.T) {
 		}
 		return len(found.GetMessages()) == 1
 	})
+}
+
+func TestPDSettingsOfResourceControllersExist(t *testing.T) {
+	c := start(t, 1, 1)
+	ctx, cancel := context.WithTimeout(context.Background(), pdTestLimit)
+	defer cancel()
+	conn, _ := dialOnlyPD(t, c)
+	expect := func(want string) {
+		t.Helper()
+		reply, err := meta_storagepb.NewMetaStorageClient(conn).Get(ctx, &meta_storagepb.GetRequest{Key: []byte("resource_group/controller")})
+		if err != nil || len(reply.Kvs) != 1 || !strings.Contains(string(reply.Kvs[0].Value), want) {
+			t.Fatalf("want settings with %s, got %v, %v", want, reply, err)
+		}
+	}
+	expect(`"30s"`)
+	if err := c.Admin("POST", "/resource-manager/api/v1/config/controller", `{"ltb-max-wait-duration": "7s"}`, nil); err != nil {
+		t.Fatal(err)
+	}
+	expect(`"7s"`)
 }
