@@ -59,7 +59,8 @@ class CastStringAsJson final : public RowCall {
 
   JsonValue Convert(JsonBuilder& builder, std::string_view text) const {
     const FieldType& from = arg_type(0);
-    if (from.is_binary_string()) {
+    // Not is_binary_string: in a plan, CAST(... AS BINARY) has the collation of the connection.
+    if (from.charset == Charset::kBinary && !from.is_hybrid()) {
       const bool fixed_length = from.type == SqlType::kChar && from.length > 0;
       return builder.Opaque(from.type, text, fixed_length ? from.length : text.size());
     }
@@ -125,32 +126,48 @@ std::optional<std::string> RoundNumberText(std::string_view text) {
     std::fill(carry_stops + 1, digits.end(), '0');
     if (digits[0] == '0') digits.erase(0, 1);
   }
-  return (negative ? "-" : "") + digits;
+  return (negative ? "-" : "") + (digits.empty() ? "0" : digits);
+}
+
+// Saturates and reports it if `text` is not just an integer of that type.
+int64_t ReadWholeInteger(EvalContext& context, std::string_view text, bool is_signed) {
+  const IntegerPrefix integer = ReadIntegerPrefix(text);
+  const bool fits_unsigned = !integer.overflowed && (!integer.negative || integer.magnitude == 0);
+  if (integer.text == text && (is_signed ? integer.fits_signed() : fits_unsigned)) {
+    return integer.bits();
+  }
+  context.Truncated(ErrorCode::kDataOutOfRange, "{} value is out of range in '{}'",
+                    is_signed ? "BIGINT" : "BIGINT UNSIGNED", text.substr(text.starts_with('+')));
+  return is_signed ? INT64_MIN : integer.negative ? 0 : -1;
 }
 
 // Unlike a SQL string, a JSON string is read as a real number and rounded.  Whether it is read as
 // signed depends on its first character, not on the target type.
 int64_t JsonStringToInt(EvalContext& context, std::string_view text) {
   const bool is_signed = text.size() > 1 && text[0] == '-';
-  const auto overflow = [&](std::string_view shown, bool as_signed) {
-    context.Truncated(ErrorCode::kDataOutOfRange, "{} value is out of range in '{}'",
-                      as_signed ? "BIGINT" : "BIGINT UNSIGNED", shown);
-  };
   text = TrimUnicodeSpace(text);
   const std::string_view number = RealPrefix(text);
-  if (text.empty() || number != text) JsonStringToReal(context, text);
-  const std::optional<std::string> rounded = RoundNumberText(number);
-  if (!rounded) {
-    overflow(text, true);
-    return is_signed ? INT64_MIN : text[0] == '-' ? 0 : -1;
+  if (text.empty() || number != text) {
+    // What follows the number is reported as for a real number, but its size is not.
+    if (ReadDouble(number).loss == Loss::kNone) {
+      JsonStringToReal(context, text);
+    } else {
+      ReportTruncatedValue(context, "DOUBLE", text);
+    }
   }
-  const IntegerPrefix integer = ReadIntegerPrefix(*rounded);
-  if (is_signed ? integer.fits_signed()
-                : !integer.overflowed && (!integer.negative || integer.magnitude == 0)) {
-    return integer.bits();
+  if (context.failed()) {
+    // TiDB then skips the rounding, and prefers the error that this leads to.
+    const SqlError error = context.error();
+    context.ForgetError();
+    if (!number.empty()) ReadWholeInteger(context, number, is_signed);
+    context.Fail(error.code, "{}", error.message);
+    return 0;
   }
-  overflow(*rounded, is_signed);
-  return is_signed ? INT64_MIN : integer.negative ? 0 : -1;
+  if (const std::optional<std::string> rounded = RoundNumberText(number)) {
+    return ReadWholeInteger(context, *rounded, is_signed);
+  }
+  context.Truncated(ErrorCode::kDataOutOfRange, "BIGINT value is out of range in '{}'", text);
+  return is_signed ? INT64_MIN : text[0] == '-' ? 0 : -1;
 }
 
 std::optional<int64_t> CastJsonAsInt(const Call& call, Json document) {

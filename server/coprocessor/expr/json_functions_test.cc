@@ -152,6 +152,10 @@ TEST(JsonCasts, ConvertAsTiDBDoes) {
        Value(noon, {.type = SqlType::kDateTime}),
        R"("2024-02-29 12:00:00.250000")"},
       {"DurationAsJson", {}, Value(SqlDuration{-1000}, time), R"("-00:00:00.000001")"},
+      {"StringAsJson", parse,
+       Value(std::string_view("1"),
+             {.type = SqlType::kVarString, .collation = Collation::Find(-46)}),
+       R"("base64:type253:MQ==")"},
       {"JsonAsJson", {}, Doc("{}"), "{}"},
       {"JsonAsString", {.length = 3}, Doc("[1,2]"), "[1, warning 1406"},
       {"JsonAsInt", {}, Doc("2.5"), "2"},
@@ -160,6 +164,7 @@ TEST(JsonCasts, ConvertAsTiDBDoes) {
       {"JsonAsInt", {}, Doc("9223372036854775808"), "9223372036854775807 warning 1690"},
       {"JsonAsInt", {}, Doc(R"("-99.5x")"), "-100 warning 1292"},
       {"JsonAsInt", {}, Doc(R"("25e-1")"), "3"},
+      {"JsonAsInt", {}, Doc(R"("-1e999x")"), "-9223372036854775808 warning 1292 warning 1690"},
       {"JsonAsInt", {}, Doc(R"(" -1")"), "0 warning 1690"},
       {"JsonAsInt", {}, Doc(R"("")"), "0 warning 1292"},
       {"JsonAsInt", UnsignedType(), Doc(R"("1e30")"), "18446744073709551615 warning 1690"},
@@ -174,6 +179,10 @@ TEST(JsonCasts, ConvertAsTiDBDoes) {
   for (const auto& c : cases) {
     EXPECT_EQ(Evaluate(fmt::format("Cast{}", c.name), c.type, {c.arg}), c.expected) << c.name;
   }
+  const Session insert{.flags = Session::kInInsert};
+  EXPECT_EQ(Evaluate("CastJsonAsInt", {}, {Doc(R"("1x")")}, insert), "error 1292");
+  EXPECT_EQ(Evaluate("CastJsonAsInt", {}, {Doc(R"("1.5x")")}, insert), "error 1690");
+  EXPECT_EQ(Evaluate("CastJsonAsInt", UnsignedType(), {Doc("-1")}, insert), "error 1690");
 }
 
 }  // namespace
