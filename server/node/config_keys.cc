@@ -129,6 +129,9 @@ std::vector<KeyRule> WorkingKeys() {
       Works("coprocessor.region-max-keys",
             "regions with more keys than this are split; 0: 1.5 times `region-split-keys`"),
       Works("coprocessor.batch-split-limit", "maximum number of regions created by one split"),
+      Works("coprocessor.split-region-on-table",
+            "split regions where a TiDB table begins, whatever their size; TiDB already does this "
+            "for new tables by default"),
 
       Works("rocksdb.max-background-jobs", "maximum concurrent flushes and compactions"),
       Works("rocksdb.max-open-files",
@@ -407,8 +410,6 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
                "there are no witnesses and no TiFlash learners", {"false"}),
       NoEffect("raftstore.{reactive-memory-lock-tick-interval,reactive-memory-lock-timeout-tick}",
                "there are no in-memory pessimistic locks"),
-      NoEffect("coprocessor.split-region-on-table", "regions are not split at TiDB's tables",
-               {"false"}),
       NoEffect("coprocessor.{consistency-check-method,perf-level}",
                "replicas are not compared with each other"),
       NoEffect("{raftstore.report-region-buckets-tick-interval,coprocessor.enable-region-bucket,"

@@ -73,6 +73,7 @@ RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory) {
   out.region_split_keys = config.coprocessor.region_split_keys;
   out.region_max_keys = config.coprocessor.region_max_keys;
   out.max_split_batch = config.coprocessor.batch_split_limit;
+  out.split_on_table = config.coprocessor.split_region_on_table;
   out.leader_missing_check = duration_cast<milliseconds>(from.peer_stale_state_check_interval);
   out.region_heartbeat_interval = duration_cast<milliseconds>(from.pd_heartbeat_tick_interval);
   out.store_heartbeat_interval = duration_cast<milliseconds>(from.pd_store_heartbeat_tick_interval);

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <vector>
 
+#include "lib/base/bytes.h"
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "lib/engine/engine.h"
@@ -120,6 +122,34 @@ std::vector<std::string> ChooseSplitKeys(const KeySampler& sampler, uint64_t pie
   return keys;
 }
 
+// The first keys of up to `limit` TiDB tables that begin inside the region and have committed data
+// in it.  Takes one seek per table.
+std::vector<std::string> FindTableBorders(const engine::KvEngine& engine,
+                                          const engine::KeyRange& range, size_t limit) {
+  constexpr size_t kTablePrefixBytes = 9;  // 't' and the table id.
+  // With the data prefix, and the marker that the encoding inserts after eight bytes.
+  constexpr size_t kStoredPrefixBytes = kTablePrefixBytes + 2;
+  const std::string lower = std::max(range.begin, DataKey("t"));
+  const std::string upper = std::min(range.end, DataKey("u"));
+  if (lower >= upper) return {};
+
+  std::vector<std::string> borders;
+  const auto it =
+      engine.NewIterator(engine::Cf::kWrite, {.lower = lower, .upper = upper, .fill_cache = false});
+  for (it->SeekToFirst(); it->Valid() && borders.size() < limit;) {
+    std::string_view encoded = StripDataPrefix(it->key());
+    const std::optional<std::string> key = DecodeMemcomparable(&encoded);
+    if (!key.has_value() || key->size() < kTablePrefixBytes) {
+      it->Next();
+      continue;
+    }
+    std::string border = EncodeMemcomparable(key->substr(0, kTablePrefixBytes));
+    if (DataKey(border) > range.begin) borders.push_back(std::move(border));
+    it->Seek(PrefixEnd(it->key().substr(0, kStoredPrefixBytes)));
+  }
+  return borders;
+}
+
 }  // namespace
 
 std::string SplitBoundary(std::string_view data_key) {
@@ -138,8 +168,11 @@ SplitCheckResult RunSplitCheck(const engine::KvEngine& engine, const RaftStoreCo
   const engine::KeyRange range{DataKey(task.start), DataEndKey(task.end)};
   absl::StatusOr<RangeEstimate> size = EstimateRegion(engine, range);
   if (!size.ok()) return result;
+  if (config.split_on_table && !task.forced) {
+    result.split_keys = FindTableBorders(engine, range, config.max_split_batch);
+  }
   // Estimates count overwritten and deleted entries too, such as every lock there ever was.
-  if (PiecesFor(*size, config, task.forced) > 1) {
+  if (result.split_keys.empty() && PiecesFor(*size, config, task.forced) > 1) {
     KeySampler sampler(config);
     if (!SampleRegion(engine, range, &sampler).ok()) return result;
     size = sampler.total();

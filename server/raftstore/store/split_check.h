@@ -16,6 +16,8 @@ namespace tikv::server {
 
 // Estimates the region's size.  Only if that is too large, or the task is forced, are its column
 // families scanned; the result then has the true size, and split keys for pieces of equal size.
+// With `split_on_table`, a region that spans several tables is first split between them; the next
+// check of each part looks at its size.
 SplitCheckResult RunSplitCheck(const engine::KvEngine& engine, const RaftStoreConfig& config,
                                const SplitCheckTask& task);
 

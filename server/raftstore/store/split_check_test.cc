@@ -87,6 +87,35 @@ TEST_F(SplitCheckTest, OneKeyIsNotCutOffFromNothing) {
   EXPECT_TRUE(Check(/*forced=*/true).split_keys.empty());
 }
 
+TEST_F(SplitCheckTest, SplitsBetweenTablesOnlyWhenEnabled) {
+  const auto table = [](uint64_t id, std::string_view rest = "") {
+    std::string key = "t";
+    PutBig64(&key, id);
+    return EncodeMemcomparable(key.append(rest));
+  };
+  engine::WriteBatch batch;
+  for (std::string key : {EncodeMemcomparable("meta"), table(5, "_i"), table(5, "_r"),
+                          table(255, "_r"), table(256, "_r"), EncodeMemcomparable("two"),
+                          std::string("twenty raw bytes here"), EncodeMemcomparable("u12345678")}) {
+    AppendTimestamp(&key, 42);
+    batch.Put(engine::Cf::kWrite, DataKey(key), "record");
+  }
+  ASSERT_TRUE(engine_->Write(&batch).ok());
+  const auto borders = [this](const std::string& start, const std::string& end) {
+    return RunSplitCheck(*engine_, config_, {RegionId(1), 1, start, end, false}).split_keys;
+  };
+  EXPECT_TRUE(borders("", "").empty());
+
+  config_.split_on_table = true;
+  EXPECT_THAT(borders("", ""), testing::ElementsAre(table(5), table(255), table(256)));
+  EXPECT_THAT(borders(table(5, "_r"), table(256)), testing::ElementsAre(table(255)));
+  EXPECT_TRUE(borders(table(5), table(255)).empty());
+  EXPECT_TRUE(borders(table(256), "").empty());
+  EXPECT_TRUE(borders("", "n").empty());
+  config_.max_split_batch = 1;
+  EXPECT_THAT(borders("", ""), testing::ElementsAre(table(5)));
+}
+
 TEST_F(SplitCheckTest, NothingToCut) { EXPECT_TRUE(Check(true).split_keys.empty()); }
 
 }  // namespace
