@@ -36,10 +36,13 @@ void Importer::Ingest(RequestHeader header, std::vector<import_sstpb::SSTMeta> f
     return std::move(done)(RegionError::ServerIsBusy("too many files are being ingested"));
   }
   header.replica_read = header.stale_read = false;
-  const auto interruption = [this, cancelled = std::move(cancelled)] {
-    return cancelled() ? RegionError::ServerIsBusy("the call was cancelled") : CheckNotSuspended();
+  const auto interruption = [this, deadline = header.deadline, cancelled = std::move(cancelled)] {
+    if (cancelled()) return RegionError::ServerIsBusy("the call was cancelled");
+    if (deps_.clock->Now() >= deadline) return RegionError::ServerIsBusy("deadline is exceeded");
+    return CheckNotSuspended();
   };
-  RunIngest({header, std::move(files), interruption}, deps_.staging, deps_.engine, deps_.pool,
+  RunIngest({header, std::move(files), interruption},
+            {deps_.staging, deps_.engine, deps_.pool, deps_.timers},
             [this, region = header.region, done = std::move(done)](IngestOutcome outcome) mutable {
               --running_ingests_;
               if (!outcome.obsolete_files.empty()) {

@@ -1,6 +1,7 @@
 #include "server/importer/ingest_task.h"
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -12,6 +13,9 @@
 
 namespace tikv::server {
 namespace {
+
+constexpr Duration kBusyPause = std::chrono::milliseconds(100);
+constexpr int kMaxBusyRetries = 300;
 
 RegionError MustBeWrittenAgain(const absl::Status& reason) {
   auto error = std::make_unique<errorpb::Error>();
@@ -31,17 +35,13 @@ const metapb::Region* CurrentRegion(const RegionError& error, RegionId id) {
 // One step runs at a time, always on the pool.
 class IngestTask : public std::enable_shared_from_this<IngestTask> {
  public:
-  IngestTask(IngestJob job, StagingArea* staging, ReplicatedEngine* engine, TaskRunner* pool,
-             Callback<IngestOutcome> done)
-      : job_(std::move(job)),
-        staging_(staging),
-        engine_(engine),
-        pool_(pool),
-        done_(std::move(done)) {}
+  IngestTask(IngestJob job, IngestPorts ports, Callback<IngestOutcome> done)
+      : job_(std::move(job)), ports_(ports), done_(std::move(done)) {}
 
   void Start() {
-    engine_->AsyncRead(job_.header, [self = shared_from_this()](ReadResult read) {
-      self->pool_->Post([self, read = std::move(read)]() mutable { self->Begin(std::move(read)); });
+    ports_.engine->AsyncRead(job_.header, [self = shared_from_this()](ReadResult read) {
+      self->ports_.pool->Post(
+          [self, read = std::move(read)]() mutable { self->Begin(std::move(read)); });
     });
   }
 
@@ -79,7 +79,7 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
   }
 
   RegionError OpenFile(const std::string& name, const RegionView& view) {
-    auto file = staging_->Open(name);
+    auto file = ports_.staging->Open(name);
     if (absl::IsUnavailable(file.status())) {
       return RegionError::ServerIsBusy(std::string(Message(file.status())));
     }
@@ -100,9 +100,9 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
       if (!command.ok()) return Finish(MustBeWrittenAgain(command.status()), true);
       if (RegionError error = job_.interruption()) return Fail(std::move(error));
       next_key_ = command->first_key();
-      return engine_->AsyncWrite(
+      return ports_.engine->AsyncWrite(
           job_.header, *std::move(command), [self = shared_from_this()](WriteResult result) {
-            self->pool_->Post([self, error = std::move(result.error)]() mutable {
+            self->ports_.pool->Post([self, error = std::move(result.error)]() mutable {
               self->OnWritten(std::move(error));
             });
           });
@@ -113,10 +113,22 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
   void OnWritten(RegionError error) {
     if (!error) {
       files_[current_]->Consume();
+      busy_retries_ = 0;
+    } else if (error.proto().has_server_is_busy() && ++busy_retries_ <= kMaxBusyRetries) {
+      return RetryLater();
     } else if (!FollowSplit(error)) {
       return Fail(std::move(error));
     }
     WriteNextChunk();
+  }
+
+  // While compaction is behind, the store rejects a share of all writes.  Passing each rejection on
+  // would use up the client's retries long before the end of a large file.
+  void RetryLater() {
+    ports_.timers->PostAfter(kBusyPause, [self = shared_from_this()]() mutable {
+      TaskRunner* pool = self->ports_.pool;
+      pool->Post([self = std::move(self)] { self->WriteNextChunk(); });
+    });
   }
 
   // A large import makes its own region split.  The rightmost part keeps the region's id and
@@ -154,28 +166,26 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
   void Finish(RegionError error, bool discard_files) {
     IngestOutcome outcome{std::move(error), {}};
     if (discard_files) outcome.obsolete_files = std::move(names_);
-    for (const std::string& name : outcome.obsolete_files) staging_->RemoveByPrefix(name);
+    for (const std::string& name : outcome.obsolete_files) ports_.staging->RemoveByPrefix(name);
     files_.clear();  // Before the answer, or an immediate retry would find them in use.
     std::move(done_)(std::move(outcome));
   }
 
   IngestJob job_;
-  StagingArea* const staging_;
-  ReplicatedEngine* const engine_;
-  TaskRunner* const pool_;
+  const IngestPorts ports_;
   Callback<IngestOutcome> done_;
 
   std::vector<std::string> names_;
   std::vector<std::unique_ptr<StagingArea::Handle>> files_;  // Parallel to `names_`.
   size_t current_ = 0;                                       // Index of the file being replayed.
   std::string next_key_;  // The first key of the chunk being written.
+  int busy_retries_ = 0;  // Of that chunk.
 };
 
 }  // namespace
 
-void RunIngest(IngestJob job, StagingArea* staging, ReplicatedEngine* engine, TaskRunner* pool,
-               Callback<IngestOutcome> done) {
-  std::make_shared<IngestTask>(std::move(job), staging, engine, pool, std::move(done))->Start();
+void RunIngest(IngestJob job, IngestPorts ports, Callback<IngestOutcome> done) {
+  std::make_shared<IngestTask>(std::move(job), ports, std::move(done))->Start();
 }
 
 }  // namespace tikv::server

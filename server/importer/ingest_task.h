@@ -25,6 +25,14 @@ struct IngestJob {
   std::function<RegionError()> interruption;
 };
 
+// What a job runs on.  All of them must outlive it.
+struct IngestPorts {
+  StagingArea* staging = nullptr;
+  ReplicatedEngine* engine = nullptr;
+  TaskRunner* pool = nullptr;  // Its tasks block on the disk.
+  Executor* timers = nullptr;
+};
+
 // How an IngestJob ended.
 struct IngestOutcome {
   RegionError error;  // Empty: all files are applied.
@@ -35,8 +43,8 @@ struct IngestOutcome {
 
 // Nothing is written unless this store leads the region, all files were staged for the region's
 // current version, and all their keys are inside it.  A missing or damaged file is StaleCommand,
-// which makes clients write it again; a file in use is ServerIsBusy.  `done` runs on `pool`.
-void RunIngest(IngestJob job, StagingArea* staging, ReplicatedEngine* engine, TaskRunner* pool,
-               Callback<IngestOutcome> done);
+// which makes clients write it again; a file in use is ServerIsBusy.  A chunk that the store is too
+// busy to take is retried for about 30 seconds.  `done` runs on the pool.
+void RunIngest(IngestJob job, IngestPorts ports, Callback<IngestOutcome> done);
 
 }  // namespace tikv::server
