@@ -122,6 +122,8 @@ tikv_e2e(NAME chaos LONG DIR . TIMEOUT 1200 COMMAND ${CHAOS} -minutes 10 -out ${
 tikv_e2e(NAME gc DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestGarbage . -bin=${E2E_BIN})
 tikv_e2e(NAME shared_locks DIR process TIMEOUT 120
   COMMAND go test -count=1 -run TestSharedLocks . -bin=${E2E_BIN})
+tikv_e2e(NAME import DIR process TIMEOUT 180
+  COMMAND go test -count=1 -run "TestImport|TestSplitRegionOnTable" . -bin=${E2E_BIN})
 # Deleted data gives its space back; tikv-ctl compact.
 tikv_e2e(NAME space DIR process TIMEOUT 400 COMMAND go test -count=1 -v -run TestSpace . -bin=${E2E_BIN})
 # Data that released versions wrote.

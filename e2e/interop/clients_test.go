@@ -99,11 +99,14 @@ func TestRaw(t *testing.T) {
 	t.Run("rust", func(t *testing.T) { rust(t).run(t, "raw", c.PDAddrs(), "v1") })
 	t.Run("python", func(t *testing.T) { python(t).run(t, "raw", c.PDAddrs(), "v1") })
 	t.Run("java", func(t *testing.T) { java(t).run(t, "raw", c.PDAddrs(), "v1") })
+	t.Run("java/ingest", func(t *testing.T) { java(t).run(t, "raw-ingest", c.PDAddrs(), "v1") })
 }
 
 func TestTransactions(t *testing.T) {
 	rust, python, java := rust(t), python(t), java(t)
-	w := newWorkload(t, start(t, 3, ""), "v1")
+	c := start(t, 3, "")
+	t.Run("java/ingest", func(t *testing.T) { java.run(t, "txn-ingest", c.PDAddrs(), "v1") })
+	w := newWorkload(t, c, "v1")
 	w.run(t, "rust", rust, "optimistic", "optimistic-async", "optimistic-1pc",
 		"pessimistic", "pessimistic-async", "pessimistic-1pc")
 	w.run(t, "python", python, "optimistic", "pessimistic")

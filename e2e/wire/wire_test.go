@@ -43,9 +43,17 @@ var partial = map[protoreflect.FullName]bool{
 // does not use.
 const plans = "tipb"
 
-// Services that proto/ leaves out of a package it otherwise declares whole.
+// Services and methods that proto/ leaves out of a package or service it otherwise declares whole.
 var leftOut = map[protoreflect.FullName]bool{
 	"tikvpb.VersionedKv": true, // stores of another architecture
+
+	// Restoring backups and importing SST files are not built.
+	"import_sstpb.ImportSST.Apply":                 true,
+	"import_sstpb.ImportSST.BatchDownload":         true,
+	"import_sstpb.ImportSST.Compact":               true,
+	"import_sstpb.ImportSST.Download":              true,
+	"import_sstpb.ImportSST.SetDownloadSpeedLimit": true,
+	"import_sstpb.ImportSST.Upload":                true,
 }
 
 // What we declare, compiled by protoc from TIKV_PROTO_DIR (default: proto/ of this tree).
@@ -184,7 +192,7 @@ func (c *checker) service(ours protoreflect.ServiceDescriptor) {
 		}
 	}
 	for i := range theirs.Methods().Len() {
-		if b := theirs.Methods().Get(i); ours.Methods().ByName(b.Name()) == nil {
+		if b := theirs.Methods().Get(i); ours.Methods().ByName(b.Name()) == nil && !leftOut[b.FullName()] {
 			c.Errorf("missing %s", methodText(b))
 		}
 	}

@@ -3,3 +3,8 @@ tikv_library(NAME server_importer
     staging_area.cc
   DEPS server_storage_raw server_pdclient server_port server_codec lib_rpc lib_env proto ZLIB::ZLIB
   PCH proto)
+
+tikv_test(NAME server_importer_test
+  SOURCES duplicate_scanner_test.cc importer_test.cc staging_area_test.cc
+  DEPS server_importer lib_engine_mem lib_env_posix lib_sim
+  PCH proto)

@@ -10,6 +10,7 @@ import org.tikv.shade.com.google.protobuf.ByteString;
  * <pre>
  * Main raw PD_ADDRESS v1|v2
  * Main transactions PD_ADDRESS v1 optimistic|pessimistic PREFIX
+ * Main raw-ingest|txn-ingest PD_ADDRESS v1|v2
  * Main deadlines PD_ADDRESS v1 LATE_CALLS_PER_1000
  * </pre>
  */
@@ -28,7 +29,7 @@ public final class Main {
 
   private static TiConfiguration configure(String test, String pd, String api) {
     TiConfiguration conf =
-        test.equals("transactions")
+        test.equals("transactions") || test.equals("txn-ingest")
             ? TiConfiguration.createDefault(pd)
             : TiConfiguration.createRawDefault(pd);
     conf.setEnableAtomicForCAS(true);
@@ -54,6 +55,8 @@ public final class Main {
       switch (args[0]) {
         case "raw" -> Raw.run(session.createRawClient());
         case "transactions" -> new Workload(session, args[3], args[4]).run();
+        case "raw-ingest" -> Ingest.raw(session);
+        case "txn-ingest" -> Ingest.transactional(session);
         case "deadlines" -> Deadlines.run(session.createRawClient(), Integer.parseInt(args[3]));
         default -> throw new IllegalArgumentException("unknown test " + args[0]);
       }
