@@ -145,7 +145,10 @@ class Prewriter {
       if (expected) return LockLost(target);
       KeyError locked = KeyIsLocked(target.key, *target.lock);
       // To be resolved at once: no detector would see a deadlock of this wait.
-      if (pessimistic_) locked.mutable_locked()->set_lock_ttl(0);
+      if (!pessimistic_) return locked;
+      locked.mutable_locked()->set_lock_ttl(0);
+      for (auto& holder : *locked.mutable_locked()->mutable_shared_lock_infos())
+        holder.set_lock_ttl(0);
       return locked;
     }
     if (target.lock->shared && target.mutation.op() != kvrpcpb::SharedLock) {

@@ -52,6 +52,18 @@ class SharedLockTest : public TxnStorageTest {
   }
 };
 
+TEST_F(SharedLockTest, APessimisticPrewriteDoesNotWaitForHolders) {
+  PessimisticLockRequest holder = SharedLockOf(10, "k");
+  holder.set_lock_ttl(3000);
+  Call<PessimisticLockResponse>(holder);
+  PrewriteRequest request = Puts(11, {"k"});
+  request.set_for_update_ts(11);
+  request.add_pessimistic_actions(PrewriteRequest::SKIP_PESSIMISTIC_CHECK);
+  const auto response = Call<PrewriteResponse>(request);
+  ASSERT_EQ(response.errors_size(), 1);
+  EXPECT_EQ(response.errors(0).locked().shared_lock_infos(0).lock_ttl(), 0u);
+}
+
 TEST_F(SharedLockTest, HoldersCommitInAnyOrderAndNeverBlockReaders) {
   Write(5, "k", "v");
   for (const uint64_t start_ts : {12, 10, 11, 10}) Share(start_ts);
