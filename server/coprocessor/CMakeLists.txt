@@ -8,6 +8,6 @@ tikv_library(NAME server_coprocessor
   PCH proto)
 
 tikv_test(NAME server_coprocessor_test
-  SOURCES analyze/sketches_test.cc endpoint_test.cc exec/query_test.cc
+  SOURCES analyze/analyze_test.cc analyze/sketches_test.cc endpoint_test.cc exec/query_test.cc
   DEPS server_coprocessor lib_engine_mem lib_env_posix lib_sim
   PCH proto)

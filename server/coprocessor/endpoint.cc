@@ -14,6 +14,7 @@ using server::StorageError;
 // Each holds a snapshot and its partial result.
 constexpr size_t kMaxSuspended = 1024;
 constexpr int kMaxBatchedTasks = 256;
+constexpr size_t kMaxReplyBytes = size_t{1} << 30;
 
 // Gets a task its snapshot.  Storage first waits for the commits that the read has to see.
 class SnapshotCommand final : public server::Command {
@@ -110,10 +111,11 @@ void Endpoint::RunBatchedTasks(std::shared_ptr<Call> call) {
 void Endpoint::RunRegion(std::shared_ptr<Call> call, const server::RequestHeader& header,
                          const google::protobuf::RepeatedPtrField<coprocessor::KeyRange>& ranges,
                          Callback<coprocessor::Response> done) {
+  const size_t memory = deps_.reads->limits().max_result_bytes;
   RegionTask::Spec spec{
       .request = &call->request,
       .header = header,
-      .options = {deps_.clock, next_seed_++, deps_.reads->limits().max_result_bytes},
+      .options = {deps_.clock, next_seed_++, memory, std::min(4 * memory, kMaxReplyBytes)},
       .reads = deps_.reads,
       .metrics = metrics_.get(),
       .done = std::move(done)};

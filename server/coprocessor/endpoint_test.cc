@@ -224,9 +224,15 @@ TEST_F(EndpointTest, AShortRequestOvertakesLongOnes) {
 TEST_F(EndpointTest, StopsAtItsDeadline) {
   Fill(6000);
   Call(Query(count_, 0, 1));
-  Send(Query(count_, 0, 6000), {.deadline = clock.Now() + std::chrono::milliseconds(3)});
+  coprocessor::Request request = Query(Plan({}, {0}), 0, 6000);
+  Send(request, {.deadline = clock.Now() + std::chrono::milliseconds(4)});
   pool.Drain();
   EXPECT_EQ(replies_.back().region_error().server_is_busy().reason(), "deadline is exceeded");
+
+  request.set_paging_size(50'000);
+  Send(request, {.deadline = clock.Now() + std::chrono::milliseconds(4)});
+  pool.Drain();
+  EXPECT_TRUE(replies_.back().has_range());
 }
 
 TEST_F(EndpointTest, AnswersEachBatchedTaskOnItsOwn) {

@@ -42,6 +42,7 @@ bool RegionTask::Prepare() {
   started_ = slice_started_;
   server::RequestHeader& header = spec_.header;
   header.deadline = std::min(header.deadline, *started_ + spec_.reads->limits().max_read_time);
+  spec_.options.deadline = header.deadline;
   HandlerOr handler = MakeHandler(*spec_.request, spec_.options);
   if (!handler.ok()) {
     Refuse("bad_request", Message(handler.status()));
@@ -85,11 +86,17 @@ bool RegionTask::Scan(MonotonicTime now) {
     const MonotonicTime scanned = clock_->Now();
     scan_time_ += scanned - begin;
     if (!records.empty()) handler_->Consume(records);
-    page_full = handler_->page_full();
+    page_full = handler_->page_full() || PageIsDue(scanned);
     if (!page_full && scanned - now >= kSlice && !scanner_->stopped()) return true;
   }
   Finish();
   return false;
+}
+
+// A slow query then makes progress page by page, where a missed deadline would start it again.
+bool RegionTask::PageIsDue(MonotonicTime now) const {
+  return spec_.options.page_rows > 0 && spec_.request->tp() == kQueryRequest &&
+         now - *started_ > spec_.header.deadline - now;
 }
 
 void RegionTask::Finish() {

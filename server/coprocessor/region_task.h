@@ -39,6 +39,7 @@ class RegionTask {
   bool Prepare();
   bool Scan(MonotonicTime now);
   server::RegionError CheckRanges() const;
+  bool PageIsDue(MonotonicTime now) const;
   void Finish();
   void ReportConflict(const server::KeyError& conflict);
   void Refuse(std::string_view reason, std::string_view message);

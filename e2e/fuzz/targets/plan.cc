@@ -130,7 +130,8 @@ class PlanGenerator {
 
 void RunPlan(size_t kind, std::string_view plan, std::span<const copr::Record> records) {
   sim::ManualClock clock;
-  const copr::HandlerOptions options{.clock = &clock, .memory_limit = 8 << 20};
+  const copr::HandlerOptions options{
+      .clock = &clock, .memory_limit = 8 << 20, .reply_limit = 8 << 20};
   const auto make = kind == 0   ? copr::MakeQueryHandler
                     : kind == 1 ? copr::MakeAnalyzeHandler
                                 : copr::MakeChecksumHandler;

@@ -26,11 +26,24 @@ size_t SampleBytes(const tipb::RowSample& sample) {
   return bytes;
 }
 
+// TiDB compares samples with the bytes of its query ranges, which have a decimal at its column's
+// precision.
+void AppendSample(const Column& column, size_t row, const FieldType& type, std::string* out) {
+  const bool has_precision = type.length >= 1 && type.length <= Decimal::kMaxPrecision &&
+                             type.scale >= 0 &&
+                             type.scale <= std::min(type.length, Decimal::kMaxScale);
+  if (column.type() != EvalType::kDecimal || column.null(row) || !has_precision) {
+    return AppendDatum(column, row, type, absl::UTCTimeZone(), out);
+  }
+  out->push_back(static_cast<char>(DatumFlag::kDecimal));
+  column.get<Decimal>(row).Encode(type.length, type.scale, out);
+}
+
 class RowSampler final : public Handler {
  public:
   RowSampler(const tipb::AnalyzeColumnsReq& request, std::vector<ScanColumn> columns,
              std::vector<ColumnSummary> summaries, const HandlerOptions& options)
-      : context_({}, options.clock, options.random_seed, options.memory_limit),
+      : context_({}, options.clock, options.random_seed, options.reply_limit),
         schema_(SchemaOf(columns)),
         batch_(std::make_unique<TableDecoder>(
                    std::move(columns),
@@ -82,7 +95,7 @@ class RowSampler final : public Handler {
     for (size_t i = 0; i < schema_.size() && context_.Fits(bytes); ++i) {
       const Column& column = batch_.column(i);
       datums_[i].clear();
-      AppendDatum(column, row, schema_[i], absl::UTCTimeZone(), &datums_[i]);
+      AppendSample(column, row, schema_[i], &datums_[i]);
       sort_keys_[i] = datums_[i];
       if (column.type() == EvalType::kString && !column.null(row)) {
         const std::string_view key =

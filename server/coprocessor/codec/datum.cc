@@ -14,6 +14,11 @@ uint64_t ToZigZag(int64_t value) {
   return static_cast<uint64_t>(value) << 1 ^ static_cast<uint64_t>(value >> 63);
 }
 
+// A YEAR column has the unsigned flag, but is stored signed.
+bool IsStoredUnsigned(const FieldType& type) {
+  return type.is_hybrid() || (type.is_unsigned() && type.type != SqlType::kYear);
+}
+
 bool SkipBytes(std::string_view* in, uint64_t count) {
   if (in->size() < count) return false;
   in->remove_prefix(count);
@@ -90,13 +95,13 @@ struct DatumWriter {
   }
 
   void Write(int64_t value) const {
-    const bool is_unsigned = type.is_unsigned() || type.is_hybrid();
+    const bool is_unsigned = IsStoredUnsigned(type);
     is_unsigned ? Varint(DatumFlag::kUvarint, value) : Varint(DatumFlag::kVarint, ToZigZag(value));
   }
   void Write(double value) const {
     const auto bits = std::bit_cast<uint64_t>(value);
     Flag(DatumFlag::kFloat);
-    PutBig64(out, value >= 0 ? bits | kSignBit : ~bits);
+    PutBig64(out, (bits & kSignBit) == 0 ? bits | kSignBit : ~bits);
   }
   void Write(const Decimal& value) const {
     Flag(DatumFlag::kDecimal);
@@ -184,9 +189,7 @@ bool ValueDecoder::FromDatum(std::string_view datum, Column* out, size_t row) co
 
 bool ValueDecoder::FromCell(std::string_view cell, Column* out, size_t row) const {
   const bool is_signed =
-      storage_ == EvalType::kDuration ||
-      (storage_ == EvalType::kInt &&
-       (type_->type == SqlType::kYear || !(type_->is_unsigned() || type_->is_hybrid())));
+      storage_ == EvalType::kDuration || (storage_ == EvalType::kInt && !IsStoredUnsigned(*type_));
   if (!is_signed && storage_ != EvalType::kInt && storage_ != EvalType::kDateTime) {
     return SetBody(cell, out, row);
   }

@@ -97,6 +97,7 @@ class Aggregation final : public BatchExecutor {
 
   void Update(Rows rows) {
     for (const auto& aggregate : aggregates_) {
+      context().CheckDeadline();
       if (context().failed()) return;
       aggregate->Grow(groups_);
       aggregate->Update(rows, group_of_.data());
@@ -119,9 +120,7 @@ class Aggregation final : public BatchExecutor {
 
 ExecutorOr MakeAggregation(const tipb::Aggregation& plan, bool sorted, const Schema& input,
                            ExpressionBuilder* builder) {
-  if (plan.agg_func_size() > kMaxColumns) {
-    return InvalidArgument("{} aggregates; the limit is {}", plan.agg_func_size(), kMaxColumns);
-  }
+  RETURN_IF_ERROR(CheckListSize(plan.agg_func_size()));
   std::vector<std::unique_ptr<Aggregate>> aggregates;
   for (const tipb::Expr& function : plan.agg_func()) {
     RETURN_IF_ERROR(BuildAggregates(function, input, builder, &aggregates));
@@ -131,7 +130,8 @@ ExecutorOr MakeAggregation(const tipb::Aggregation& plan, bool sorted, const Sch
   for (const auto& aggregate : aggregates) schema.push_back(aggregate->type());
   for (const ExpressionPtr& key : keys) schema.push_back(key->type());
   return std::make_unique<Aggregation>(builder->context(), std::move(schema), sorted,
-                                       GroupKeys(std::move(keys)), std::move(aggregates));
+                                       GroupKeys(builder->context(), std::move(keys)),
+                                       std::move(aggregates));
 }
 
 }  // namespace tikv::copr

@@ -135,9 +135,7 @@ absl::StatusOr<ExpressionPtr> ExpressionBuilder::BuildColumn(const tipb::Expr& e
 
 absl::StatusOr<std::vector<ExpressionPtr>> ExpressionBuilder::BuildColumns(
     const Repeated<tipb::Expr>& exprs, const Schema& input) {
-  if (exprs.size() > kMaxColumns) {
-    return InvalidArgument("a list of {} expressions; the limit is {}", exprs.size(), kMaxColumns);
-  }
+  RETURN_IF_ERROR(CheckListSize(exprs.size()));
   std::vector<ExpressionPtr> columns;
   for (const tipb::Expr& expr : exprs) {
     ASSIGN_OR_RETURN(columns.emplace_back(), BuildColumn(expr, input));

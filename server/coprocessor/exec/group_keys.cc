@@ -38,11 +38,12 @@ struct KeyWriter {
 
 absl::StatusOr<GroupKeys> GroupKeys::Build(const Repeated<tipb::ByItem>& items, const Schema& input,
                                            ExpressionBuilder* builder) {
+  RETURN_IF_ERROR(CheckListSize(items.size()));
   std::vector<ExpressionPtr> expressions;
   for (const tipb::ByItem& item : items) {
     ASSIGN_OR_RETURN(expressions.emplace_back(), builder->BuildColumn(item.expr(), input));
   }
-  return GroupKeys(std::move(expressions));
+  return GroupKeys(builder->context(), std::move(expressions));
 }
 
 void GroupKeys::Eval(Batch& batch) {
@@ -54,12 +55,16 @@ void GroupKeys::Eval(Batch& batch) {
 
 std::string_view GroupKeys::KeyAt(size_t row) {
   key_.clear();
-  for (size_t i = 0; i < values_.size(); ++i) {
+  for (size_t i = 0; i < values_.size() && !context_->failed(); ++i) {
     const Column& column = *values_[i];
     key_.push_back(static_cast<char>(column.null(row)));
     if (column.null(row)) continue;
     const KeyWriter writer{type(i), &key_, &buffer_};
     VisitType(column.type(), [&]<class T>(T) { writer.Write(column.get<T>(row)); });
+    if (constexpr size_t kLongKey = 4096; key_.size() > kLongKey) {
+      context_->Fits(2 * key_.size());  // StartsGroup keeps a copy.
+      context_->CheckDeadline();
+    }
   }
   return key_;
 }

@@ -14,7 +14,9 @@ namespace tikv::copr {
 struct HandlerOptions {
   Clock* clock = nullptr;  // Must outlive the handler.
   uint64_t random_seed = 0;
-  size_t memory_limit = size_t{512} << 20;  // Of the plan, its state and its reply together.
+  size_t memory_limit = size_t{512} << 20;  // Of the plan and its state.
+  size_t reply_limit = size_t{1} << 30;     // A reply without pages may hold a whole region.
+  MonotonicTime deadline = MonotonicTime::Max();
   uint64_t page_rows =
       0;  // The client takes partial results of about so many rows.  0: it does not.
 };

@@ -79,7 +79,7 @@ ExecutorOr MakeLimit(const tipb::Limit& plan, const Schema& input, ExpressionBui
   if (!plan.truncate_key_expr().empty()) {
     ASSIGN_OR_RETURN(auto prefix, builder->BuildColumns(plan.truncate_key_expr(), input));
     return std::make_unique<LimitWithTies>(context, input, plan.limit(),
-                                           GroupKeys(std::move(prefix)));
+                                           GroupKeys(context, std::move(prefix)));
   }
   return std::make_unique<Limit>(context, input, plan.limit());
 }

@@ -97,6 +97,11 @@ absl::Status ParsePlan(std::string_view bytes, size_t memory_limit,
   return InvalidArgument("the plan is malformed or nested more than {} levels deep", kMaxPlanDepth);
 }
 
+absl::Status CheckListSize(int size) {
+  if (size <= kMaxColumns) return absl::OkStatus();
+  return InvalidArgument("a list of {} columns or expressions; the limit is {}", size, kMaxColumns);
+}
+
 absl::StatusOr<Session> SessionOf(const tipb::DAGRequest& request) {
   Session session{.flags = request.flags()};
   if (request.has_sql_mode()) session.sql_mode = request.sql_mode();
@@ -130,9 +135,7 @@ absl::StatusOr<FieldType> FieldTypeOf(const tipb::FieldType& type) {
 }
 
 absl::StatusOr<std::vector<ScanColumn>> ScanColumnsOf(const Repeated<tipb::ColumnInfo>& columns) {
-  if (columns.size() > kMaxColumns) {
-    return InvalidArgument("a scan of {} columns; the limit is {}", columns.size(), kMaxColumns);
-  }
+  RETURN_IF_ERROR(CheckListSize(columns.size()));
   std::vector<ScanColumn> result;
   result.reserve(columns.size());
   for (const tipb::ColumnInfo& column : columns) {

@@ -23,6 +23,8 @@ using Schema = std::vector<FieldType>;
 // Fails if the message is malformed, is nested too deeply, or would need more than `memory_limit`.
 absl::Status ParsePlan(std::string_view bytes, size_t memory_limit,
                        google::protobuf::Message* plan);
+// Fails if a list of columns or expressions is longer than kMaxColumns.
+absl::Status CheckListSize(int size);
 // Fails for an unknown time zone.
 absl::StatusOr<Session> SessionOf(const tipb::DAGRequest& request);
 absl::StatusOr<std::vector<ScanColumn>> ScanColumnsOf(const Repeated<tipb::ColumnInfo>& columns);

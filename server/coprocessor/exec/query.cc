@@ -27,7 +27,10 @@ class QueryHandler final : public Handler {
  public:
   QueryHandler(const Session& session, const HandlerOptions& options)
       : context_(session, options.clock, options.random_seed, options.memory_limit),
-        page_rows_(options.page_rows) {}
+        page_rows_(options.page_rows),
+        reply_limit_(options.reply_limit) {
+    context_.set_deadline(options.deadline);
+  }
 
   absl::Status Build(const tipb::DAGRequest& plan);
 
@@ -46,6 +49,7 @@ class QueryHandler final : public Handler {
 
   EvalContext context_;
   const uint64_t page_rows_;
+  const size_t reply_limit_;
   ScanOptions scan_options_;
   std::optional<ScanBatch> batch_;
   std::vector<std::unique_ptr<BatchExecutor>> executors_;
@@ -159,8 +163,9 @@ absl::Status QueryHandler::BuildWriter(const tipb::DAGRequest& plan) {
     columns = &channels[0].output_offsets();
     chunks = output->mutable_chunks();
   }
-  ASSIGN_OR_RETURN(writer_, ResultWriter::Make(executors_.back()->schema(), *columns,
-                                               response_.encode_type(), &context_, chunks));
+  ASSIGN_OR_RETURN(
+      writer_, ResultWriter::Make(executors_.back()->schema(), *columns, response_.encode_type(),
+                                  reply_limit_, &context_, chunks));
   executors_.back()->Connect(writer_.get(), summaries_ > 0);
   return absl::OkStatus();
 }
@@ -185,10 +190,10 @@ bool QueryHandler::done() const {
          std::ranges::any_of(executors_, [](const auto& e) { return e->rows_wanted() == 0; });
 }
 
-// A page also ends when groups or TopN rows fill the memory, which leaves the rest of it for
-// sending them.
+// A page also ends when groups or TopN rows take much of the memory.
 bool QueryHandler::page_full() const {
-  return page_rows_ > 0 && (writer_->rows() >= page_rows_ || writer_->bytes() >= kMaxPageBytes ||
+  return page_rows_ > 0 && (writer_->rows() >= page_rows_ ||
+                            writer_->bytes() >= std::min(kMaxPageBytes, reply_limit_ / 4) ||
                             context_.memory_used() > context_.memory_limit() / 4);
 }
 

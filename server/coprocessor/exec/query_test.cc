@@ -193,8 +193,14 @@ TEST_F(QueryTest, LimitsNesting) {
   EXPECT_THAT(negated(1001), HasSubstr("more than 1000 levels"));
 }
 
+TEST_F(QueryTest, StopsWithinABatchAtItsDeadline) {
+  InsertFiveRows();
+  options_.deadline = clock_.Now();
+  EXPECT_EQ(Run(Plan({Where(Function("Length", {Ref(2)}))}, {0})), "error 3024");
+}
+
 TEST_F(QueryTest, LimitsMemory) {
-  options_.memory_limit = 256 << 10;
+  options_.memory_limit = options_.reply_limit = 256 << 10;
   for (int i = 0; i < 3000; ++i) Insert(i, std::to_string(i) + std::string(100, 'x'));
   const auto run = [&](const tipb::DAGRequest& plan) {
     return RunInBatchesOf(64, plan.SerializeAsString());
@@ -209,6 +215,11 @@ TEST_F(QueryTest, LimitsMemory) {
       "error 1041");
   EXPECT_THAT(run(Plan({Where(Function("InInt", std::vector(3000, Number(1))))}, {0})),
               StartsWith("refused"));
+
+  std::string long_key = "tp: TypeStreamAgg aggregation {";
+  for (int i = 0; i < 100; ++i) long_key += " group_by " + Ref(2);
+  pairs_[0].second = RowValue(0, std::string(5000, 'x'));
+  EXPECT_EQ(run(Plan({long_key + "}", "tp: TypeLimit limit {limit: 1}"}, {})), "error 1041");
 
   // What is not kept costs nothing, and a client that takes pages gets the groups in several.
   EXPECT_EQ(run(Plan({Top(1, 1)}, {0})), "2999");

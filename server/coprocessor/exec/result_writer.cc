@@ -1,5 +1,6 @@
 #include "server/coprocessor/exec/result_writer.h"
 
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "server/coprocessor/codec/chunk.h"
 
@@ -29,10 +30,9 @@ size_t EncodedSize(const Column& column, Rows rows, const FieldType& type) {
 
 absl::StatusOr<std::unique_ptr<ResultWriter>> ResultWriter::Make(
     const Schema& input, const google::protobuf::RepeatedField<uint32_t>& columns,
-    tipb::EncodeType encoding, EvalContext* context, Repeated<tipb::Chunk>* chunks) {
-  if (columns.size() > kMaxColumns) {
-    return InvalidArgument("{} output columns; the limit is {}", columns.size(), kMaxColumns);
-  }
+    tipb::EncodeType encoding, size_t max_bytes, EvalContext* context,
+    Repeated<tipb::Chunk>* chunks) {
+  RETURN_IF_ERROR(CheckListSize(columns.size()));
   for (const uint32_t column : columns) {
     if (column >= input.size())
       return InvalidArgument("output column {} of {}", column, input.size());
@@ -40,6 +40,7 @@ absl::StatusOr<std::unique_ptr<ResultWriter>> ResultWriter::Make(
   std::unique_ptr<ResultWriter> writer(new ResultWriter(context, input));
   writer->columns_.assign(columns.begin(), columns.end());
   writer->encoding_ = encoding;
+  writer->max_bytes_ = max_bytes;
   writer->chunks_ = chunks;
   return writer;
 }
@@ -51,7 +52,12 @@ void ResultWriter::Push(Batch& batch) {
   for (const uint32_t column : columns_) {
     values.push_back(&batch.column(column));
     size += EncodedSize(*values.back(), rows, schema()[column]);
-    if (context().failed() || !context().Fits(size)) return;
+    if (bytes_ + size > max_bytes_) {
+      context().Fail(ErrorCode::kOutOfResources,
+                     "the result for one region is larger than {}, which is this store's limit",
+                     HumanBytes(max_bytes_));
+    }
+    if (context().failed()) return;
   }
   std::string* out = chunks_->Add()->mutable_rows_data();
   out->reserve(size);
@@ -66,9 +72,8 @@ void ResultWriter::Push(Batch& batch) {
     }
   }
   constexpr size_t kBytesPerChunk = 96;
-  context().Charge(kBytesPerChunk + out->capacity());
   rows_ += rows.size();
-  bytes_ += out->size();
+  bytes_ += kBytesPerChunk + out->capacity();
 }
 
 }  // namespace tikv::copr

@@ -7,13 +7,14 @@
 
 namespace tikv::copr {
 
-// Appends one chunk per batch, and charges the request for it.
+// Appends one chunk per batch, and fails the request if they exceed its limit.
 class ResultWriter final : public BatchExecutor {
  public:
   // `columns` are the positions in `input` to send.  `chunks` must outlive the writer.
   static absl::StatusOr<std::unique_ptr<ResultWriter>> Make(
       const Schema& input, const google::protobuf::RepeatedField<uint32_t>& columns,
-      tipb::EncodeType encoding, EvalContext* context, Repeated<tipb::Chunk>* chunks);
+      tipb::EncodeType encoding, size_t max_bytes, EvalContext* context,
+      Repeated<tipb::Chunk>* chunks);
 
   void Push(Batch& batch) override;
   uint64_t rows() const { return rows_; }
@@ -27,6 +28,7 @@ class ResultWriter final : public BatchExecutor {
   Repeated<tipb::Chunk>* chunks_ = nullptr;
   uint64_t rows_ = 0;
   size_t bytes_ = 0;
+  size_t max_bytes_ = 0;
 };
 
 }  // namespace tikv::copr

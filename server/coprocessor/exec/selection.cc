@@ -2,6 +2,7 @@
 #include "lib/base/status.h"
 #include "server/coprocessor/exec/batch_executor.h"
 #include "server/coprocessor/types/convert.h"
+#include "server/coprocessor/types/number_text.h"
 
 namespace tikv::copr {
 namespace {
@@ -13,6 +14,7 @@ class Selection final : public BatchExecutor {
 
   void Push(Batch& batch) override {
     for (const ExpressionPtr& condition : conditions_) {
+      context().CheckDeadline();
       if (batch.selected.empty() || context().failed()) break;
       const Column& values = condition->Eval(batch, batch.selected);
       VisitType(values.type(), [&]<class T>(T) {
@@ -38,7 +40,11 @@ class Selection final : public BatchExecutor {
     constexpr std::string_view kIntegerZero{"\x09\0\0\0\0\0\0\0\0", 9};
     return value.Compare(Json::FromValid(kIntegerZero)) != 0;
   }
-  bool IsTrue(std::string_view value) const { return StringToReal(context(), value) != 0; }
+  bool IsTrue(std::string_view value) const {
+    // Unlike in a CAST, a blank string warns here.
+    if (TrimUnicodeSpace(value).empty()) ReportTruncatedValue(context(), "DOUBLE", "");
+    return StringToReal(context(), value) != 0;
+  }
 
   const std::vector<ExpressionPtr> conditions_;
 };

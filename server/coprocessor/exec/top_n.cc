@@ -31,6 +31,7 @@ class TopN final : public BatchExecutor {
 
   void Push(Batch& batch) override {
     if (limit_ == 0) return;
+    context().CheckDeadline();
     for (SortKey& key : keys_) key.values = &key.expression->Eval(batch, batch.selected);
     const bool partitioned = partition_.size() > 0;
     if (partitioned) {
@@ -112,6 +113,7 @@ class TopN final : public BatchExecutor {
 }  // namespace
 
 ExecutorOr MakeTopN(const tipb::TopN& plan, const Schema& input, ExpressionBuilder* builder) {
+  RETURN_IF_ERROR(CheckListSize(plan.order_by_size()));
   std::vector<SortKey> keys;
   for (const tipb::ByItem& item : plan.order_by()) {
     ASSIGN_OR_RETURN(ExpressionPtr expression, builder->BuildColumn(item.expr(), input));

@@ -29,8 +29,11 @@ const Column& RowCall::Eval(Batch& batch, Rows rows) {
   columns_.resize(arg_count());
   for (size_t i = 0; i < columns_.size(); ++i) columns_[i] = &arg(i).Eval(batch, rows);
   Column& result = ResultFor(batch);
-  const EvalContext& request = context();
+  constexpr size_t kRowsPerCheck = 64;
+  EvalContext& request = context();
+  size_t done = 0;
   for (const uint16_t row : rows) {
+    if (++done % kRowsPerCheck == 0) request.CheckDeadline();
     request.failed() ? result.SetNull(row) : Compute(ArgValues(columns_, row), result, row);
   }
   return result;

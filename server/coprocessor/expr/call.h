@@ -37,8 +37,9 @@ class Call : public Expression {
   std::string Describe() const override;
 
  protected:
-  // The result column, with room for the batch.
+  // The result column, with room for the batch.  Also checks the deadline.
   Column& ResultFor(const Batch& batch) {
+    context_->CheckDeadline();
     result_.Reserve(batch.size);
     return result_;
   }

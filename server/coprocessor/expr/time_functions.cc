@@ -169,7 +169,10 @@ class ForgivingCall : public Call {
     const ErrorCode code = context().error().code;
     for (const uint16_t row : rows) result.SetNull(row);
     // A corrupt row or an exhausted limit says nothing about the argument's value.
-    if (code == ErrorCode::kUnknown || code == ErrorCode::kOutOfResources) return result;
+    if (code == ErrorCode::kUnknown || code == ErrorCode::kOutOfResources ||
+        code == ErrorCode::kQueryTimeout) {
+      return result;
+    }
     context().ForgetError();
     if (rows.size() == 1) {
       Forgive(code, result, rows[0]);

@@ -11,6 +11,11 @@ std::nullopt_t EvalContext::DivisionByZero() {
                 {});
 }
 
+void EvalContext::CheckDeadline() {
+  if (clock_->Now() < deadline_) return;
+  Fail(ErrorCode::kQueryTimeout, "the query ran out of time on one region");
+}
+
 char* EvalContext::Allocate(size_t bytes) {
   char* memory = scratch_.Allocate(bytes);
   Fits(0);

@@ -92,6 +92,10 @@ class EvalContext {
   const std::vector<SqlError>& warnings() const { return warnings_; }
   uint64_t warning_count() const { return warning_count_; }
 
+  // Fails the request once its deadline has passed.  Loops that the input can make long call this.
+  void CheckDeadline();
+  void set_deadline(MonotonicTime deadline) { deadline_ = deadline; }
+
   // Memory for results that are strings, JSON or vectors.  It lasts until the next batch.  Going
   // over the memory limit fails the request, but these calls still succeed, so check sizes that the
   // input controls with Fits first.
@@ -122,6 +126,7 @@ class EvalContext {
   Clock* const clock_;
   Random random_;
   const size_t memory_limit_;
+  MonotonicTime deadline_ = MonotonicTime::Max();
   size_t charged_ = 0;
   size_t batch_rows_ = 1;
   Arena scratch_;

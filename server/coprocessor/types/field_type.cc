@@ -9,7 +9,7 @@ namespace tikv::copr {
 
 bool FieldType::is_binary_string() const {
   return storage_type() == EvalType::kString && type != SqlType::kNull &&
-         collation->charset() == Charset::kBinary;
+         charset == Charset::kBinary;
 }
 
 EvalType FieldType::storage_type() const {

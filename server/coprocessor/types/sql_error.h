@@ -28,6 +28,7 @@ enum class ErrorCode : int {
   kDeprecatedSyntax = 1681,
   kDataOutOfRange = 1690,
   kInvalidLogarithm = 3020,
+  kQueryTimeout = 3024,
   kInvalidJsonText = 3140,
   kInvalidJsonPath = 3143,
   kJsonPathSelectsMany = 3149,
