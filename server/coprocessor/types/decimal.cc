@@ -109,34 +109,44 @@ Checked<Decimal> Decimal::Subtract(const Decimal& other) const {
   return AddSigned(other, !other.negative_);
 }
 
+Loss Decimal::Accumulate(const Decimal& other) {
+  if (AddSmall(other, other.negative_, this)) return Loss::kNone;
+  const Checked<Decimal> sum = AddLarge(other, other.negative_);
+  *this = sum.value;
+  return sum.loss;
+}
+
 Checked<Decimal> Decimal::AddSigned(const Decimal& other, bool other_negative) const {
-  if (!fits_128_bits() || !other.fits_128_bits()) return AddLarge(other, other_negative);
+  Checked<Decimal> sum;
+  if (!AddSmall(other, other_negative, &sum.value)) sum = AddLarge(other, other_negative);
+  return sum;
+}
+
+bool Decimal::AddSmall(const Decimal& other, bool other_negative, Decimal* sum) const {
+  if (!fits_128_bits() || !other.fits_128_bits()) return false;
   const uint8_t exponent = std::max(exponent_, other.exponent_);
   const uint64_t high_bits = limbs_[1] | other.limbs_[1];
   Uint128 a = Uint128{limbs_[1]} << 64 | limbs_[0];
   Uint128 b = Uint128{other.limbs_[1]} << 64 | other.limbs_[0];
   if (exponent_ == other.exponent_) {
-    if (high_bits >> 63 != 0) return AddLarge(other, other_negative);
+    if (high_bits >> 63 != 0) return false;
   } else {
-    if (high_bits != 0 || !CanAlignExponents(exponent_, other.exponent_)) {
-      return AddLarge(other, other_negative);
-    }
+    if (high_bits != 0 || !CanAlignExponents(exponent_, other.exponent_)) return false;
     a = AlignExponent(limbs_[0], exponent_, exponent);
     b = AlignExponent(other.limbs_[0], other.exponent_, exponent);
   }
   const bool same_sign = negative_ == other_negative;
-  if (!same_sign && a == b) return AddLarge(other, other_negative);
+  if (!same_sign && a == b) return false;
   const Uint128 magnitude = same_sign ? a + b : a > b ? a - b : b - a;
-  Checked<Decimal> result;
-  Decimal& sum = result.value;
-  sum.limbs_[0] = static_cast<uint64_t>(magnitude);
-  sum.limbs_[1] = static_cast<uint64_t>(magnitude >> 64);
-  sum.exponent_ = exponent;
-  sum.scale_ = std::max(scale_, other.scale_);
-  sum.result_scale_ = std::max(result_scale_, other.result_scale_);
-  sum.min_width_ = Groups(std::max(min_width_, other.min_width_)) * kGroupDigits;
-  sum.negative_ = a > b ? negative_ : other_negative;
-  return result;
+  sum->limbs_[0] = static_cast<uint64_t>(magnitude);
+  sum->limbs_[1] = static_cast<uint64_t>(magnitude >> 64);
+  sum->exponent_ = exponent;
+  sum->scale_ = std::max(scale_, other.scale_);
+  sum->result_scale_ = std::max(result_scale_, other.result_scale_);
+  sum->min_width_ = Groups(std::max(min_width_, other.min_width_)) * kGroupDigits;
+  sum->negative_ = a > b ? negative_ : other_negative;
+  sum->underflowed_ = false;
+  return true;
 }
 
 Checked<Decimal> Decimal::AddLarge(const Decimal& other, bool other_negative) const {
@@ -296,6 +306,13 @@ Checked<Decimal> Decimal::Round(int scale, Rounding rounding) const {
   Decimal result = FromMagnitude(magnitude, scale, negative);
   result.min_width_ = width;
   return {result, loss};
+}
+
+Decimal Decimal::WithDeclaredScale(int scale) const {
+  if (scale > scale_) return Round(scale).value;
+  Decimal result = *this;
+  if (scale >= 0) result.result_scale_ = scale;
+  return result;
 }
 
 Checked<uint64_t> Decimal::IntegerMagnitude() const {

@@ -79,6 +79,8 @@ class Decimal {
   int Compare(const Decimal& other) const;
 
   Checked<Decimal> Add(const Decimal& other) const;
+  // Add without the copy, for running sums.
+  Loss Accumulate(const Decimal& other);
   Checked<Decimal> Subtract(const Decimal& other) const;
   Checked<Decimal> Multiply(const Decimal& other) const;
   // The result's result_scale() is `scale_increment` more than this one's.
@@ -90,6 +92,10 @@ class Decimal {
   Decimal Negate() const;
   // `scale` may be any int.
   Checked<Decimal> Round(int scale, Rounding rounding = Rounding::kHalfUp) const;
+
+  // This value as a literal whose type declares `scale`.  The stored form lacks result_scale(),
+  // which is below scale() if TiDB has folded a division into the literal.
+  Decimal WithDeclaredScale(int scale) const;
 
   // These two truncate.
   Checked<int64_t> ToInt() const;
@@ -125,6 +131,8 @@ class Decimal {
 
   // These add `other` as if its sign were `other_negative`.
   Checked<Decimal> AddSigned(const Decimal& other, bool other_negative) const;
+  // False if that takes more than 128 bits, or the operands cancel.  `sum` is zero or this object.
+  bool AddSmall(const Decimal& other, bool other_negative, Decimal* sum) const;
   Checked<Decimal> AddLarge(const Decimal& other, bool other_negative) const;
   Checked<Decimal> MultiplyLarge(const Decimal& other) const;
 

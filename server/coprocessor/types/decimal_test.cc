@@ -139,6 +139,11 @@ TEST(DecimalTest, QuotientKeepsMoreDigitsThanItShows) {
   EXPECT_EQ(third.ToResultString(), "0.3333");
   EXPECT_EQ(third.ToDouble(), 0.3333);
   EXPECT_EQ(third.Multiply(DecimalOf("3")).value.ToResultString(), "1.0000");
+  const Decimal literal = DecimalOf(third.ToString());
+  EXPECT_EQ(literal.WithDeclaredScale(4).ToResultString(), "0.3333");
+  EXPECT_EQ(literal.WithDeclaredScale(4).Compare(third), 0);
+  EXPECT_EQ(literal.WithDeclaredScale(-1).ToResultString(), "0.333333333");
+  EXPECT_EQ(literal.WithDeclaredScale(10).ToString(), "0.3333333330");
 }
 
 TEST(DecimalTest, TinyProductIsNegativeZero) {
@@ -222,7 +227,8 @@ TEST(DecimalTest, OperationsAndFormsAgreeOnRandomValues) {
     const Decimal a = RandomDecimal(random, digits, digits / 2);
     const Decimal b = RandomDecimal(random, digits, digits / 2);
     SCOPED_TRACE(a.ToString() + " " + b.ToString());
-    const Decimal same = a.Add(b).value.Subtract(b).value;
+    Decimal same = a.Subtract(b).value;
+    ASSERT_EQ(same.Accumulate(b), Loss::kNone);
     std::string key, same_key, bytes, other_bytes;
     a.AppendHashKey(&key);
     same.AppendHashKey(&same_key);
