@@ -1,6 +1,7 @@
 // Mathematical functions.  The transcendental ones come from the C library, as MySQL's do, so their
 // last digits can differ from TiDB's.
 #include <absl/strings/ascii.h>
+#include <absl/strings/escaping.h>
 #include <zlib.h>
 
 #include <charconv>
@@ -121,25 +122,33 @@ std::optional<int64_t> Crc32OfString(const Call&, std::string_view bytes) {
   return crc32_z(0, reinterpret_cast<const Bytef*>(bytes.data()), bytes.size());
 }
 
-// CONV.  A negative base means that the number on that side is signed.
-std::optional<std::string_view> ConvertBase(const Call& call, std::string_view text, int64_t from,
-                                            int64_t to) {
-  for (const int64_t base : {from, to}) {
-    if (base < -36 || base > 36 || std::abs(base) < 2) return std::nullopt;
-  }
+// The 64 bits of the number at the start of `text`.  It is signed if `from` is negative.
+uint64_t ReadInBase(const Call& call, std::string_view text, int64_t from) {
   text = TrimUnicodeSpace(text);
   const bool negative = TakeNumberSign(&text);
   uint64_t value = 0;
   const std::from_chars_result read = std::from_chars(text.data(), text.data() + text.size(), value,
                                                       static_cast<int>(std::abs(from)));
   if (read.ec == std::errc::result_out_of_range) {
-    return call.context().Fail(ErrorCode::kDataOutOfRange,
-                               "BIGINT UNSIGNED value is out of range in '{}'",
-                               std::string_view(text.data(), read.ptr));
+    call.context().Fail(ErrorCode::kDataOutOfRange, "BIGINT UNSIGNED value is out of range in '{}'",
+                        std::string_view(text.data(), read.ptr));
   }
   if (from < 0) value = std::min(value, uint64_t{INT64_MAX} + negative);
-  if (negative) value = -value;
+  return negative ? -value : value;
+}
 
+// CONV.  A negative base means that the number on that side is signed.
+std::optional<std::string_view> ConvertBase(const Call& call, std::string_view text, int64_t from,
+                                            int64_t to) {
+  for (const int64_t base : {from, to}) {
+    if (base < -36 || base > 36 || std::abs(base) < 2) return std::nullopt;
+  }
+  // A literal such as 0x41 is a number already.  In a plan it is an unsigned binary string.
+  const bool is_hex_literal = call.arg(0).constant() != nullptr && call.arg_type(0).is_unsigned() &&
+                              call.arg_type(0).is_binary_string();
+  const uint64_t value = is_hex_literal
+                             ? ReadInBase(call, absl::BytesToHexString(std::string(text)), 16)
+                             : ReadInBase(call, text, from);
   char digits[65];
   const int base = static_cast<int>(std::abs(to));
   char* const end =

@@ -96,6 +96,13 @@ TEST(NumberFunctionsTest, Math) {
   });
 }
 
+TEST(NumberFunctionsTest, ConvReadsAHexLiteralAsANumber) {
+  FieldType type = TextType(-63);
+  type.flags = FieldType::kUnsigned;
+  const std::vector<TestArg> args = {Value(std::string_view("A"), type), Int(16), Int(10)};
+  EXPECT_EQ(EvaluateOnce(*FindSignature("Conv"), TextType(), args, {}, /*as_literals=*/true), "65");
+}
+
 TEST(NumberFunctionsTest, Logic) {
   ExpectNumberCases({
       {"LogicalAnd", {Null(), Int(0)}, "0"},
@@ -183,6 +190,13 @@ TEST(NumberFunctionsTest, Casts) {
   });
 }
 
+TEST(NumberFunctionsTest, CastToBinaryPadsWhateverTheCollation) {
+  FieldType type = StringTarget(2, SqlType::kChar);
+  type.charset = Charset::kBinary;
+  EXPECT_EQ(Evaluate("CastStringAsString", type, {Text("a")}), std::string("a\0", 2));
+  EXPECT_EQ(Evaluate("CastStringAsString", type, {Text("ab ")}), "ab warning 1406");
+}
+
 TEST(NumberFunctionsTest, StrictStatementsFailInsteadOfWarning) {
   ExpectNumberCases(
       {
@@ -195,7 +209,7 @@ TEST(NumberFunctionsTest, StrictStatementsFailInsteadOfWarning) {
       {.flags = Session::kInInsert});
 }
 
-// The sanitizer builds are the judges of this test, apart from the check that a call ends normally.
+// Meant mainly for the sanitizer builds, which also catch overflows and bad casts.
 TEST(NumberFunctionsTest, SurviveExtremeValuesAndTypes) {
   const std::vector<TestArg> extremes[] = {
       {Int(INT64_MIN), Int(-1), Uint(UINT64_MAX), Int(0)},

@@ -218,8 +218,8 @@ std::string_view TruncateString(EvalContext& context, std::string_view text,
   if (kept.size() == text.size()) return text;
 
   const size_t length = in_bytes ? text.size() : utf8::CountCharacters(text);
-  const bool may_drop_space =
-      (type.type == SqlType::kChar || type.type == SqlType::kVarchar) && !type.is_binary_string();
+  const bool may_drop_space = (type.type == SqlType::kChar || type.type == SqlType::kVarchar) &&
+                              type.charset != Charset::kBinary;
   if (!may_drop_space || text.find_first_not_of(" \t\n\r", kept.size()) != text.npos) {
     context.Truncated(ErrorCode::kDataTooLong, "Data Too Long, field len {}, data len {}", limit,
                       length);
@@ -233,7 +233,10 @@ std::string_view TruncateString(EvalContext& context, std::string_view text,
 std::optional<std::string_view> FitString(EvalContext& context, std::string_view text,
                                           const FieldType& type) {
   text = TruncateString(context, text, type);
-  if (type.type != SqlType::kChar || std::ssize(text) >= type.length || !type.is_binary_string()) {
+  // The collation of a cast in a plan is derived from its argument, so only the charset says
+  // BINARY.
+  if (type.type != SqlType::kChar || std::ssize(text) >= type.length ||
+      type.charset != Charset::kBinary) {
     return text;
   }
   const auto length = static_cast<size_t>(type.length);
