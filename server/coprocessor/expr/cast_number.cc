@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "server/coprocessor/expr/families.h"
+#include "server/coprocessor/expr/from_binary.h"
 #include "server/coprocessor/types/convert.h"
 #include "server/coprocessor/types/number_text.h"
 
@@ -163,9 +164,18 @@ std::optional<Decimal> CastStringAsDecimal(const Call& call, std::string_view te
   return FitDecimal(call.context(), StringToDecimal(call.context(), text), call.type());
 }
 
-std::optional<std::string_view> CastStringAsString(const Call& call, std::string_view text) {
-  return FitString(call.context(), text, call.type());
-}
+class CastStringAsString final : public RowCall {
+ public:
+  explicit CastStringAsString(CallSpec spec) : RowCall(std::move(spec)) {
+    MarkAsCastOperand(arg(0));
+  }
+
+ private:
+  void Compute(ArgValues args, Column& result, size_t row) override {
+    if (args.null(0)) return result.SetNull(row);
+    result.Set(row, FitString(context(), args.get<std::string_view>(0), type()));
+  }
+};
 
 }  // namespace
 
@@ -186,7 +196,7 @@ Signatures NumberCastSignatures() {
       Scalar("CastStringAsInt", CastStringAsInt),
       Scalar("CastStringAsReal", CastStringAsReal),
       Scalar("CastStringAsDecimal", CastStringAsDecimal),
-      Scalar("CastStringAsString", CastStringAsString),
+      Custom<CastStringAsString>("CastStringAsString", EvalType::kString, {{EvalType::kString}}),
   };
 }
 

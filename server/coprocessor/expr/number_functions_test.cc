@@ -197,6 +197,21 @@ TEST(NumberFunctionsTest, CastToBinaryPadsWhateverTheCollation) {
   EXPECT_EQ(Evaluate("CastStringAsString", type, {Text("ab ")}), "ab warning 1406");
 }
 
+TEST(NumberFunctionsTest, CastOfInvalidBytesToTextWarns) {
+  sim::ManualClock clock;
+  EvalContext context({}, &clock, 1, 1 << 20);
+  ExpressionPtr expression = MakeColumnRef(0, TextType(-63));
+  for (const std::string_view name : {"FromBinary", "CastStringAsString"}) {
+    std::vector<ExpressionPtr> args;
+    args.push_back(std::move(expression));
+    expression = MakeCall(&context, *FindSignature(name), TextType(), std::move(args));
+  }
+  TestBatch batch({Text("\xff", -63)});
+  EXPECT_TRUE(expression->Eval(batch, batch.selected).null(0));
+  EXPECT_FALSE(context.failed());
+  EXPECT_EQ(context.warning_count(), 1U);
+}
+
 TEST(NumberFunctionsTest, StrictStatementsFailInsteadOfWarning) {
   ExpectNumberCases(
       {
