@@ -168,11 +168,7 @@ class ForgivingCall : public Call {
     }
     const ErrorCode code = context().error().code;
     for (const uint16_t row : rows) result.SetNull(row);
-    // A corrupt row or an exhausted limit says nothing about the argument's value.
-    if (code == ErrorCode::kUnknown || code == ErrorCode::kOutOfResources ||
-        code == ErrorCode::kQueryTimeout) {
-      return result;
-    }
+    if (!IsAboutAValue(context().error())) return result;
     context().ForgetError();
     if (rows.size() == 1) {
       Forgive(code, result, rows[0]);
@@ -188,6 +184,13 @@ class ForgivingCall : public Call {
   virtual void Compute(const Column& input, Column& result, size_t row) const = 0;
   // May replace the NULL at a row whose argument failed.
   virtual void Forgive(ErrorCode code, Column& result, size_t row) const {}
+
+ private:
+  // A corrupt row or an exhausted limit must still fail the request.
+  static bool IsAboutAValue(const SqlError& error) {
+    if (error.code == ErrorCode::kUnknown) return IsDateSyntaxError(error);
+    return error.code != ErrorCode::kOutOfResources && error.code != ErrorCode::kQueryTimeout;
+  }
 };
 
 template <int (SqlDuration::*kField)() const>

@@ -195,22 +195,33 @@ class TimeTextBatch final : public Batch {
   Column texts_{EvalType::kString};
 };
 
-TEST(TimeFunctions, HourIsNullOnlyWhereItsArgumentFails) {
+// The results of function(cast(text)) in an UPDATE, or the error.
+std::string AfterStrictCast(std::string_view function, std::string_view cast,
+                            const std::vector<std::string_view>& texts) {
   sim::ManualClock clock;
   EvalContext context({.flags = Session::kInUpdateOrDelete}, &clock, 1, 1 << 20);
-  const auto call = [&](std::string_view name, FieldType type, ExpressionPtr arg) {
+  ExpressionPtr call = MakeColumnRef(0, TextType());
+  for (const std::string_view name : {cast, function}) {
     std::vector<ExpressionPtr> args;
-    args.push_back(std::move(arg));
-    return MakeCall(&context, *FindSignature(name), std::move(type), std::move(args));
-  };
-  const ExpressionPtr hour =
-      call("Hour", {}, call("CastStringAsDuration", DurationType(6), MakeColumnRef(0, TextType())));
-  TimeTextBatch batch({"7:00", "noon", "9:00"});
-  const Column& hours = hour->Eval(batch, batch.selected);
-  ASSERT_FALSE(context.failed());
-  ASSERT_TRUE(!hours.null(0) && hours.null(1) && !hours.null(2));
-  EXPECT_EQ(hours.get<int64_t>(0), 7);
-  EXPECT_EQ(hours.get<int64_t>(2), 9);
+    args.push_back(std::move(call));
+    call = MakeCall(&context, *FindSignature(name), {}, std::move(args));
+  }
+  TimeTextBatch batch(texts);
+  const Column& results = call->Eval(batch, batch.selected);
+  if (context.failed()) return context.error().message;
+  std::string outcome;
+  for (const uint16_t row : batch.selected) {
+    outcome += results.null(row) ? "NULL;" : fmt::format("{};", results.get<int64_t>(row));
+  }
+  return outcome;
+}
+
+TEST(TimeFunctions, SomeSurviveAnArgumentThatFails) {
+  EXPECT_EQ(AfterStrictCast("Hour", "CastStringAsDuration", {"7:00", "noon", "9:00"}), "7;NULL;9;");
+  EXPECT_EQ(AfterStrictCast("UnixTimestampInt", "CastStringAsTime", {"noon", "700102x", "700102"}),
+            "0;NULL;86400;");
+  EXPECT_EQ(AfterStrictCast("TimeToSec", "CastStringAsDuration", {"noon"}),
+            "Truncated incorrect time value: 'noon'");
 }
 
 // Evaluate checks that columns and literals agree, and the sanitizers check the arithmetic.

@@ -12,6 +12,8 @@ namespace tikv::copr {
 namespace {
 
 constexpr size_t kDateTimeFields = 6;
+// TiDB passes on these messages of Go's library.
+constexpr std::string_view kMalformedDigits = "expected integer";
 constexpr std::string_view kMalformedFieldPrefix = "strconv.Atoi: parsing ";
 
 // The text of year, month, day, hour, minute and second.  Further fields are only counted.
@@ -162,7 +164,7 @@ class DateTimeReader {
         WarnOfIgnoredText();
       } else if (!well_formed) {
         const bool sign = digits.ends_with('+') || digits.ends_with('-');
-        return sign ? Incorrect() : SqlError{ErrorCode::kUnknown, "expected integer"};
+        return sign ? Incorrect() : SqlError{ErrorCode::kUnknown, std::string(kMalformedDigits)};
       }
       return std::nullopt;
     }
@@ -242,6 +244,10 @@ TimeResult<DateTime> ParseNumericDateTime(const Session& session, std::string_vi
 
 bool IsMalformedField(const SqlError& error) {
   return error.message.starts_with(kMalformedFieldPrefix);
+}
+
+bool IsDateSyntaxError(const SqlError& error) {
+  return error.message == kMalformedDigits || IsMalformedField(error);
 }
 
 bool IsDateOnly(std::string_view text) {

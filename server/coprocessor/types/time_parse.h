@@ -18,6 +18,8 @@ TimeResult<DateTime> ParseNumericDateTime(const Session& session, std::string_vi
                                           SqlType type, int fsp);
 // Whether ParseDateTime failed because a field is not a number or has too many digits.
 bool IsMalformedField(const SqlError& error);
+// Whether this is one of the errors of ParseDateTime that have no code of their own.
+bool IsDateSyntaxError(const SqlError& error);
 // Whether the text has the form of a date without a time of day.
 bool IsDateOnly(std::string_view text);
 
