@@ -78,7 +78,7 @@ func TestRecord(t *testing.T) {
 func (rec *recorder) recordExpressions(r *rand.Rand) {
 	generator := random.NewGenerator(rec.families, rec.table, rec.families.Templates)
 	for _, signature := range random.Signatures(rec.families.Templates) {
-		for kept, attempt := 0, 0; kept < recordedExpressions && attempt < 20; attempt++ {
+		for kept, attempt := 0, 0; kept < recordedExpressions && attempt < 10 && rec.report.findings[signature] == nil; attempt++ {
 			p := probe{generator.Generate(r, signature, 0), valueForm, randomSettings(r, true)}
 			if kept == recordedExpressions-1 {
 				p.form = insertForm

@@ -1,10 +1,12 @@
 package sql
 
 import (
+	"errors"
 	"fmt"
 	"os/exec"
 	"strings"
 	"testing"
+	"time"
 
 	"e2e/sql/tidb"
 )
@@ -13,6 +15,8 @@ import (
 func TestSmoke(t *testing.T) {
 	program(t, "TIDB_SERVER")
 	b := newTestbed(t)
+	// TiDB retries a DDL statement for ever if the cluster lacks something that it needs.
+	defer time.AfterFunc(3*startTimeout, func() { b.cancel(errors.New("a statement hangs")) }).Stop()
 	b.startCluster(3, false)
 	servers := []*tidb.Server{b.startTiDB("tidb-1", ""), b.startTiDB("tidb-2", "")}
 	first, second := b.connect(servers[0].Addr), b.connect(servers[1].Addr)
