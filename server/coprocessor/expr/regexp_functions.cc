@@ -143,8 +143,9 @@ class RegexpReplaceCall final : public RegexpCall {
     while (regexp_.Next(std::max<int64_t>(occurrence, 1))) {
       if (last_group > regexp_.group_count()) {
         // TiDB wraps this error in itself.
-        FailRegexp(context(),
-                   "[expression:1139]Got error 'Substitution number is out of range' from regexp");
+        context().Fail(ErrorCode::kRegexp,
+                       "Got error '[expression:1139]Got error '{}' from regexp' from regexp",
+                       "Substitution number is out of range");
         return;
       }
       const size_t start = whole.size() - text->size() + regexp_.match_offset();

@@ -206,6 +206,15 @@ TEST_F(StringRequest, RegexpReplaceStaysWithinTheMemoryLimit) {
   EXPECT_EQ(context_.error().code, ErrorCode::kOutOfResources);
 }
 
+TEST_F(StringRequest, RegexpReplaceReportsAMissingGroupInFull) {
+  std::vector<ExpressionPtr> args;
+  for (const char* arg : {"a", "a", "\\1"})
+    args.push_back(MakeConstant(*Text(arg)->constant(), TextType()));
+  EvalOneRow(*MakeCall(&context_, *FindSignature("RegexpReplaceSig"), TextType(), std::move(args)));
+  ASSERT_TRUE(context_.failed());
+  EXPECT_TRUE(context_.error().message.ends_with("out of range' from regexp' from regexp"));
+}
+
 TEST_F(StringRequest, RegexpGivesUpOnASlowBatch) {
   Regexp regexp(&context_, false);
   regexp.StartBatch();
