@@ -90,6 +90,10 @@ tikv_e2e_cluster(NAME kv_reported DIR conformance TIMEOUT 600 STORES 1
 
 add_subdirectory(interop)
 
+# Coprocessor requests recorded from a real TiDB.  `make test-sql` runs the tests that need TiDB itself.
+tikv_e2e(NAME sql_replay DIR sql/recording TIMEOUT 300 COMMAND go test -count=1 . -bin=${E2E_BIN})
+tikv_e2e(NAME sql_tools DIR sql TIMEOUT 120 COMMAND go test -count=1 -run "TestFamilies|TestCompare" . ./suite)
+
 # The configuration guide.
 tikv_e2e(NAME guide DIR overload TIMEOUT 120
   COMMAND go test -count=1 -run TestBounds . -bin=${E2E_BIN})

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/pingcap/tipb/go-tipb"
+
 	"e2e/sql/random"
 	"e2e/sql/relay"
 	"e2e/sql/tidb"
@@ -19,6 +21,8 @@ var (
 	seed  = flag.Int64("seed", 1, "seed of the table and of the expressions")
 	texts = flag.Bool("texts", false, "also compare the texts of errors, and the codes and texts of warnings")
 )
+
+const unknownError = 1105
 
 // differ runs statements with and without push-down, in a database of its own.
 type differ struct {
@@ -118,6 +122,10 @@ func (d *differ) run(statement string) outcome {
 	for _, e := range o.exchanges {
 		for _, feature := range relay.Features(e.Request) {
 			d.reached[feature] = true
+		}
+		// TiDB shows most of the codes that a store sends as 1105, so take the code from the reply.
+		if reply := new(tipb.SelectResponse); o.code == unknownError && reply.Unmarshal(e.Response.Data) == nil && reply.Error != nil {
+			o.code = uint16(reply.Error.Code)
 		}
 	}
 	return o

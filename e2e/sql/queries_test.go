@@ -154,7 +154,7 @@ func (d *differ) tableQueries(r *rand.Rand, c *random.Column) []query {
 	add("count", "StreamAgg", "select /*+ stream_agg() HINT */ count(COLUMN), count(*) from ROWS")
 	add("group by", "HashAgg", "select /*+ hash_agg() HINT */ min(n), count(*) from ROWS group by COLUMN")
 	add("group by two", "HashAgg", "select /*+ hash_agg() HINT */ min(n), count(*) from ROWS group by COLUMN, n % 2")
-	add("first", "HashAgg", "select /*+ hash_agg() HINT */ n, COLUMN, count(*) from ROWS group by n, COLUMN")
+	add("first", "HashAgg", "select /*+ hash_agg() HINT */ n, any_value(COLUMN), count(*) from ROWS group by n")
 	add("min and max", "HashAgg", "select /*+ hash_agg() HINT */ min(COLUMN), max(COLUMN) from ROWS group by n div 7")
 	add("sum and avg", "HashAgg", "select /*+ hash_agg() HINT */ sum(COLUMN), avg(COLUMN) from ROWS group by n div 3")
 	add("bits", "HashAgg", "select /*+ hash_agg() HINT */ bit_and(COLUMN), bit_or(COLUMN), bit_xor(COLUMN) from ROWS group by n div 3")
