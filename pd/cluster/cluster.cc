@@ -309,7 +309,7 @@ void Cluster::ChangeConfig(const std::function<absl::Status(Config&)>& change, D
       [&](ClusterState& state) -> absl::StatusOr<std::vector<meta::Op>> {
         Config before = state.config;
         if (absl::Status s = change(state.config); !s.ok()) {
-          state.config = std::move(before);
+          state.config = before;
           return s;
         }
         std::vector<meta::Op> ops = {ConfigOp()};

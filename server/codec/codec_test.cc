@@ -43,8 +43,9 @@ TEST(Memcomparable, KeepsOrder) {
 }
 
 TEST(Memcomparable, RefusesDamage) {
-  for (std::string bad : {std::string(), std::string("12345678"), std::string("12345678\x01"),
-                          std::string("1234567x\xFE"), std::string("12345678\xFF")}) {
+  for (const std::string& bad :
+       {std::string(), std::string("12345678"), std::string("12345678\x01"),
+        std::string("1234567x\xFE"), std::string("12345678\xFF")}) {
     std::string_view in = bad;
     EXPECT_FALSE(DecodeMemcomparable(&in).has_value()) << Hex(bad);
     EXPECT_EQ(in, bad);

@@ -149,16 +149,15 @@ void Endpoint::DropSuspended() {
 }
 
 void Endpoint::Suspend(std::unique_ptr<RegionTask> task) {
-  {
-    const std::lock_guard lock(mutex_);
-    if (suspended_.size() < kMaxSuspended) {
-      suspended_.push_back(std::move(task));
-      if (resuming_ >= threads_) return;
-      ++resuming_;
-    }
-  }
-  if (task != nullptr)
+  std::unique_lock lock(mutex_);
+  if (suspended_.size() >= kMaxSuspended) {
+    lock.unlock();
     return task->Fail(RegionError::ServerIsBusy("too many long coprocessor requests"));
+  }
+  suspended_.push_back(std::move(task));
+  if (resuming_ >= threads_) return;
+  ++resuming_;
+  lock.unlock();
   deps_.read_pool->Post([this] { ResumeOne(); });
 }
 

@@ -12,7 +12,7 @@ using config::Renamed;
 using config::Unsafe;
 using config::Works;
 
-std::vector<KeyRule> WorkingKeys() {
+std::vector<KeyRule> WorkingProcessKeys() {
   return {
       Works("memory-usage-limit",
             "memory limit of the process, as a size or a percentage such as \"75%\"; 0: 75% of the "
@@ -87,7 +87,11 @@ std::vector<KeyRule> WorkingKeys() {
 
       Works("pd.endpoints", "addresses of the PD members"),
       Works("pd.retry-interval", "maximum delay between attempts to reach PD"),
+  };
+}
 
+std::vector<KeyRule> WorkingRegionKeys() {
+  return {
       Works("raftstore.capacity", "disk capacity reported to PD; 0: the actual disk size"),
       Works("raftstore.raft-base-tick-interval",
             "length of a Raft tick, the unit of Raft timeouts"),
@@ -533,9 +537,9 @@ std::vector<KeyRule> IneffectiveServiceKeys() {
 std::vector<KeyRule> AllKeyRules() {
   std::vector<KeyRule> all;
   for (const std::vector<KeyRule>& part :
-       {WorkingKeys(), UnsafeKeys(), OlderSpellings(), IneffectiveProcessKeys(),
-        IneffectiveRequestKeys(), IneffectiveStorageKeys(), IneffectiveRaftKeys(),
-        IneffectiveRocksKeys(), IneffectiveServiceKeys()}) {
+       {WorkingProcessKeys(), WorkingRegionKeys(), UnsafeKeys(), OlderSpellings(),
+        IneffectiveProcessKeys(), IneffectiveRequestKeys(), IneffectiveStorageKeys(),
+        IneffectiveRaftKeys(), IneffectiveRocksKeys(), IneffectiveServiceKeys()}) {
     all.insert(all.end(), part.begin(), part.end());
   }
   return all;

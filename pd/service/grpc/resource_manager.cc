@@ -44,7 +44,7 @@ void Load(Cluster* cluster, meta::KeyRange range, Callback<Groups> done) {
 
 void Get(Cluster* cluster, const resource_manager::GetResourceGroupRequest& request,
          rpc::Responder<resource_manager::GetResourceGroupResponse> responder) {
-  const std::string name = request.resource_group_name();
+  const std::string& name = request.resource_group_name();
   Load(cluster, meta::KeyRange::Single(kSettings + name),
        [name, responder = std::move(responder)](Groups groups) mutable {
          if (!groups.ok()) return responder.Fail(groups.status());

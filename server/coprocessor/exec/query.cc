@@ -79,7 +79,7 @@ absl::Status QueryHandler::Build(const tipb::DAGRequest& plan) {
                      BuildStep(plan.executors(i), &builder));
     for (const FieldType& type : executor->schema()) {
       size_t bytes = sizeof(type);
-      for (const std::string& member : type.members) bytes += sizeof(member) + member.size();
+      for (const std::string& member : type.members) bytes += sizeof(std::string) + member.size();
       if (!context_.Charge(2 * bytes)) return ResourceExhausted("{}", context_.error().message);
     }
     columns += executor->schema().size();
