@@ -90,9 +90,7 @@ class Sum final : public FoldingAggregate<T> {
     return true;
   }
   static bool Add(Decimal* sum, const Decimal& value) {
-    const Checked<Decimal> result = sum->Add(value);
-    *sum = result.value;
-    return result.loss != Loss::kOverflow;
+    return sum->Accumulate(value) != Loss::kOverflow;
   }
   bool Add(int64_t* sum, int64_t value) const {
     if (!this->args_[0]->type().is_unsigned()) return !__builtin_add_overflow(*sum, value, sum);

@@ -83,8 +83,10 @@ std::optional<Column> DecodeLiteral(tipb::ExprType kind, std::string_view bytes,
     case tipb::String:
     case tipb::Bytes:
       return ConstantOf(bytes);
-    case tipb::MysqlDecimal:
-      return ConstantOf(Decimal::Decode(&bytes));
+    case tipb::MysqlDecimal: {
+      const std::optional<Decimal> value = Decimal::Decode(&bytes);
+      return value ? ConstantOf(value->WithDeclaredScale(type.scale)) : std::nullopt;
+    }
     case tipb::MysqlJson:
       return ConstantOf(Json::Decode(&bytes));
     case tipb::TiDBVectorFloat32:

@@ -4,6 +4,7 @@
 
 #include "lib/base/check.h"
 #include "server/coprocessor/expr/families.h"
+#include "server/coprocessor/expr/from_binary.h"
 
 namespace tikv::copr {
 
@@ -73,6 +74,7 @@ ExpressionPtr MakeCall(EvalContext* context, const Signature& signature, FieldTy
       return nullptr;
     }
   }
+  if (signature.name == "CastStringAsString") MarkAsCastOperand(*args[0]);
   ExpressionPtr call = signature.make(
       {context, signature.name, std::move(type), signature.result, std::move(args), in_union},
       signature.function);
