@@ -92,7 +92,7 @@ IntervalReading ReadCompoundInterval(std::string_view text, const IntervalUnit& 
   IntervalReading reading;
   std::string_view rest = TrimUnicodeSpace(text);
   const bool negative = rest.starts_with('-');
-  std::array<std::string_view, kMicrosecond + 1> runs;
+  std::array<std::string_view, IntervalUnit::kMicrosecond + 1> runs;
   int count = 0;
   for (size_t next; (next = rest.find_first_of("0123456789")) != std::string_view::npos;) {
     if (count > unit.last - unit.first) {
@@ -103,7 +103,7 @@ IntervalReading ReadCompoundInterval(std::string_view text, const IntervalUnit& 
     runs[count++] = TakeDigitRun(&rest);
   }
 
-  std::array<int64_t, kMicrosecond + 1> amounts = {};
+  std::array<int64_t, IntervalUnit::kMicrosecond + 1> amounts = {};
   bool ok = true;
   for (int i = 0, field = unit.last + 1 - count; i < count; ++i, ++field) {
     amounts[field] = SaturatedAmount(runs[i], negative, &ok);
