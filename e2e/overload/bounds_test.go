@@ -43,9 +43,12 @@ var bounds = map[string][]string{
 	// Every server.
 	"log lines waiting for the disk": {"lib/log/output.h:kQueuedLines"},
 	// tikv-server.
-	"BatchCommands: commands in one message":       {"server/service/batch_stream.cc:kMaxCommands"},
-	"BatchCommands: requests in flight per stream": {"server/service/pace.h:kMost"},
-	"BatchCommands: unread responses per stream":   {"server/service/batch_stream.h:kMaxUnsentBytes"},
+	"holders of a shared lock; their keys and primary keys": {"server/storage/txn/pessimistic_lock.cc:kMaxHolders",
+		"server/storage/txn/pessimistic_lock.cc:kMaxHolderKeyBytes"},
+	"requests waiting for PD's list of format versions": {"server/storage/txn/format_gate.h:kMaxWaiters"},
+	"BatchCommands: commands in one message":            {"server/service/batch_stream.cc:kMaxCommands"},
+	"BatchCommands: requests in flight per stream":      {"server/service/pace.h:kMost"},
+	"BatchCommands: unread responses per stream":        {"server/service/batch_stream.h:kMaxUnsentBytes"},
 	"requests and messages waiting for the Raft thread": {"server/raftstore/config.h:max_inbox_messages",
 		"server/raftstore/config.h:max_inbox_bytes"},
 	"proposals per region; uncommitted bytes per region": {"server/raftstore/config.h:max_proposals_per_region",
