@@ -115,7 +115,7 @@ class LiteralSet {
   }
   size_t InsertKey(std::string_view key) {
     texts_.insert({keys_.Copy(key).data(), key.size()});
-    return 2 * sizeof key + key.size();
+    return 2 * sizeof(std::string) + key.size();
   }
   bool HasKey(uint64_t key) const { return numbers_.contains(key); }
   bool HasKey(std::string_view key) const { return texts_.contains({key.data(), key.size()}); }
