@@ -15,10 +15,12 @@ const std::vector<RpcMethod>& Methods() {
   return *methods;
 }
 
-// Watches go on for as long as anybody listens.
+// Watches go on for as long as anybody listens.  Splits wait longer than a call here for a store to
+// carry them out, and there is none.
 bool MayWait(const RpcMethod& method) {
   return method.path.find("/Watch") != std::string::npos ||
-         method.path.ends_with("AcquireTokenBuckets");
+         method.path.ends_with("AcquireTokenBuckets") || method.path.ends_with("/SplitRegions") ||
+         method.path.ends_with("/SplitAndScatterRegions");
 }
 
 uint64_t NextId(PdWorld* pd) {
