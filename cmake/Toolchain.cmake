@@ -79,5 +79,7 @@ if(CCACHE)
     add_compile_options(-fpch-preprocess)
   else()
     add_compile_options("SHELL:-Xclang -fno-pch-timestamp")
+    # CMake would also pass the header's own path, which ccache does not make relative.
+    set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
   endif()
 endif()
