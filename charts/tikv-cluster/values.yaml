@@ -11,6 +11,8 @@ cluster:
     - name: tikv
       replicas: 3
       storage: {size: 100Gi}
+  # For SQL:
+  # tidb: {image: "pingcap/tidb:TAG", replicas: 2}
 
 metrics:
   # A PodMonitor for the Prometheus operator, with the labels that TiKV's own dashboards select by.  Not

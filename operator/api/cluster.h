@@ -30,6 +30,27 @@ struct StoreGroupTemplate : GroupTemplate {
   friend bool operator==(const StoreGroupTemplate&, const StoreGroupTemplate&) = default;
 };
 
+// TiDB servers, which keep no data of their own.
+struct TidbSpec {
+  int64_t replicas = 2;
+  std::string image;  // Required: TiDB is not part of this project.
+  std::string config;
+  RawJson resources, pod;
+
+  Template AsTemplate() const {
+    return {.image = image, .config = config, .resources = resources, .pod = pod};
+  }
+  template <class F>
+  void Fields(F& f) {
+    f("replicas", replicas);
+    f("image", image);
+    f("config", config);
+    f("resources", resources);
+    f("podTemplate", pod);
+  }
+  friend bool operator==(const TidbSpec&, const TidbSpec&) = default;
+};
+
 // What becomes of the disks: "Delete" or "Retain".
 struct ClaimRetention {
   std::string when_scaled = "Delete";   // Of an instance that has left, its data being elsewhere.
@@ -111,6 +132,7 @@ struct ClusterSpec {
   std::vector<MaintenanceWindow> maintenance_windows;  // None: always.
   GroupTemplate pd;
   std::vector<StoreGroupTemplate> tikv;  // Empty: one group, "tikv", of three.
+  std::optional<TidbSpec> tidb;
 
   template <class F>
   void Fields(F& f) {
@@ -127,6 +149,7 @@ struct ClusterSpec {
     f("maintenanceWindows", maintenance_windows);
     f("pd", pd);
     f("tikv", tikv);
+    f("tidb", tidb);
   }
   friend bool operator==(const ClusterSpec&, const ClusterSpec&) = default;
 };
@@ -169,6 +192,8 @@ struct ClusterStatus {
   std::string pd_address;  // For clients: "basic-pd.default.svc:2379"
   std::string version;     // That all instances run.
   InstanceCounts pd, stores;
+  std::optional<InstanceCounts> tidb;  // With spec.tidb, like the next.
+  std::string tidb_address;
   std::optional<CurrentStep> current_step;
   int64_t observed_generation = 0;
   std::vector<Condition> conditions;  // Ready, Available, Progressing, Degraded, Blocked.
@@ -180,6 +205,8 @@ struct ClusterStatus {
     f("version", version);
     f("pd", pd);
     f("stores", stores);
+    f("tidb", tidb);
+    f("tidbAddress", tidb_address);
     f("currentStep", current_step);
     f("observedGeneration", observed_generation);
     f("conditions", conditions);

@@ -21,6 +21,8 @@ struct Pod {
   int64_t restarts = 0;
   std::string trouble;  // Why it does not run: "ImagePullBackOff: ...", "Unschedulable: ...".
 
+  // Evicted by its node, for example.  It never runs again.
+  bool ended() const { return phase == "Failed" || phase == "Succeeded"; }
   static absl::StatusOr<Pod> Parse(const Json& object);
 };
 

@@ -20,7 +20,7 @@ constexpr char kClusterLabel[] = "tikv.org/cluster";    // Name of the TikvClust
 constexpr char kGroupLabel[] = "tikv.org/group";        // Name of the PDGroup or TiKVGroup.
 constexpr char kInstanceLabel[] = "tikv.org/instance";  // Name of the PDMember or TikvStore.
 constexpr char kTlsLabel[] = "tikv.org/tls";  // Of pods that answer only who has a certificate.
-constexpr char kComponentLabel[] = "app.kubernetes.io/component";  // "pd" or "tikv".
+constexpr char kComponentLabel[] = "app.kubernetes.io/component";  // "pd", "tikv" or "tidb".
 
 // Hash of the object as the operator last wanted it: what has it need not be written again.
 constexpr char kAppliedAnnotation[] = "tikv.org/applied";

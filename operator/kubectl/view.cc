@@ -82,6 +82,12 @@ std::string Members(const View& view) {
   return Table(rows);
 }
 
+std::string TidbServers(const View& view) {
+  const api::ClusterStatus& status = view.cluster.status;
+  if (!status.tidb) return "";
+  return fmt::format("\nTiDB {}, address {}\n", status.tidb->shown, status.tidb_address);
+}
+
 std::string Events(const View& view, absl::Time now) {
   if (view.events.empty()) return "";
   std::vector<View::Event> sorted = view.events;
@@ -141,7 +147,7 @@ std::string Format(const View& view, absl::Time now) {
                      status.version.empty() ? "(none yet)" : status.version, status.pd.shown,
                      status.stores.shown, status.pd_address) +
          CurrentStep(view, now) + Conditions(view) + "\n" + Members(view) + "\n" +
-         FormatStores(view) + Events(view, now);
+         FormatStores(view) + TidbServers(view) + Events(view, now);
 }
 
 }  // namespace tikv_operator::kubectl

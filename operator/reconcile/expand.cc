@@ -65,7 +65,7 @@ absl::Status Check(const Pass& pass) {
     const std::string name = spec::StoreGroupName(pass.cluster, group.name);
     RETURN_IF_ERROR(CheckGroup(pass, spec::kTikv, name, group));
   }
-  return absl::OkStatus();
+  return CheckTidb(pass);
 }
 
 int64_t ReplicasOf(const Group* group, const api::GroupTemplate& wanted) {
@@ -112,6 +112,7 @@ void ExpandCluster(Pass& pass) {
   } else {
     EnsureGroups(pass);
   }
+  pass.spec_refused = !pass.block_reason.empty();
   pass.DoFirst();
 }
 

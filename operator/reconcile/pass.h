@@ -163,6 +163,7 @@ class Pass {
   std::vector<Store> stores;
   std::optional<api::CurrentStep> step;
   std::string block_reason, block_message;
+  bool spec_refused = false;  // The groups do not follow the TikvCluster.
 
  private:
   void PutStatuses();

@@ -110,6 +110,27 @@ api::InstanceCounts Count(const Pass& pass, std::string_view component) {
   return out;
 }
 
+std::vector<const api::Pod*> TidbPods(const Pass& pass) {
+  std::vector<const api::Pod*> pods;
+  for (const api::Pod& pod : pass.seen.pods) {
+    const bool is_tidb = pod.meta.Label(api::kComponentLabel) == spec::kTidb;
+    if (is_tidb && !pod.meta.being_deleted()) pods.push_back(&pod);
+  }
+  return pods;
+}
+
+void ReportTidb(Pass& pass) {
+  api::ClusterStatus& status = pass.cluster.status;
+  status.tidb.reset();
+  status.tidb_address.clear();
+  if (!pass.cluster.spec.tidb) return;
+  const int64_t ready = std::ranges::count_if(TidbPods(pass), &api::Pod::ready);
+  const int64_t total = pass.cluster.spec.tidb->replicas;
+  status.tidb = {ready, total, fmt::format("{}/{}", ready, total)};
+  status.tidb_address = fmt::format(
+      "{}:{}", spec::HostOf(pass.cluster, spec::TidbGroupName(pass.cluster)), spec::kTidbPort);
+}
+
 // Why an instance does not run, with what a pod does not know: which disk is missing.
 std::string TroubleOf(const Instance& instance) {
   const api::Claim* claim = instance.claim;
@@ -165,6 +186,11 @@ Finding IsDegraded(Pass& pass) {
       return {true, "StoreDown", store.meta.name + " is down"};
     }
   }
+  for (const api::Pod* pod : TidbPods(pass)) {
+    if (!pod->ready && !pod->trouble.empty()) {
+      return {true, "PodInTrouble", pod->meta.name + ": " + pod->trouble};
+    }
+  }
   if (ClocksDiffer(pass)) {
     return {true, "ClockSkew",
             "the operator's clock differs from the cluster's by more than a minute"};
@@ -209,7 +235,8 @@ bool AllAsWanted(const Pass& pass) {
     all = all && status.ready == group.replicas() && status.updated == status.ready &&
           status.leaving == 0;
   }
-  return all;
+  const std::optional<api::InstanceCounts>& tidb = pass.cluster.status.tidb;
+  return all && (!tidb || tidb->ready == tidb->total);
 }
 
 // People who do not look at conditions see events.
@@ -243,6 +270,7 @@ void ReportCluster(Pass& pass) {
     ready.message = why.yes ? why.message
                             : fmt::format("{} PD members and {} stores are ready", status.pd.shown,
                                           status.stores.shown);
+    if (!why.yes && status.tidb) ready.message += ", and " + status.tidb->shown + " TiDB servers";
   } else {
     status.version = pass.cluster.spec.version;
   }
@@ -261,6 +289,7 @@ void ReportCluster(Pass& pass) {
 void ReportStatus(Pass& pass) {
   ReportInstances(pass);
   ReportGroups(pass);
+  ReportTidb(pass);
   ReportCluster(pass);
 }
 

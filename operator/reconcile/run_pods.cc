@@ -6,6 +6,7 @@
 #include "operator/reconcile/steps.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/pods.h"
+#include "operator/spec/tidb.h"
 
 namespace tikv_operator::reconcile {
 namespace {
@@ -26,6 +27,11 @@ void EnsureConfig(Pass& pass, Group* group) {
 // what it should have.
 void DropOldConfigs(Pass& pass) {
   const std::vector<Instance*> instances = pass.Instances();
+  std::string of_tidb;
+  if (pass.cluster.spec.tidb) {
+    const absl::StatusOr<api::Json> map = spec::TidbConfigMap(pass.cluster);
+    if (map.ok()) of_tidb = (*map)["metadata"]["name"];
+  }
   for (const api::ConfigMap& map : pass.seen.config_maps) {
     const auto is_current = [&](const Group& g) { return g.config_map == map.meta.name; };
     const auto uses = [&](const api::Pod& pod) {
@@ -37,7 +43,7 @@ void DropOldConfigs(Pass& pass) {
     const bool needed = std::any_of(pass.groups.begin(), pass.groups.end(), is_current) ||
                         std::any_of(pass.seen.pods.begin(), pass.seen.pods.end(), uses) ||
                         std::any_of(instances.begin(), instances.end(), was_told) ||
-                        map.meta.being_deleted();
+                        map.meta.name == of_tidb || map.meta.being_deleted();
     if (!needed) pass.Do(Delete{api::RefTo(map), map.meta.uid});
   }
 }
@@ -62,9 +68,7 @@ bool NeedsPod(Pass& pass, Instance* instance) {
     return false;
   }
   if (const api::Pod* pod = instance->pod) {
-    // Evicted by its node, say: it never runs again.
-    const bool ended = pod->phase == "Failed" || pod->phase == "Succeeded";
-    if (ended && !pod->meta.being_deleted()) {
+    if (pod->ended() && !pod->meta.being_deleted()) {
       pass.Do(Delete{api::RefTo(*pod), pod->meta.uid});
     }
     return false;

@@ -45,6 +45,11 @@ void CompareConfigs(Pass& pass);
 void RestartMembers(Pass& pass);
 void RestartStores(Pass& pass);
 
+// Starts, replaces and removes the TiDB servers.  They are replaced after the stores.
+void RunTidb(Pass& pass);
+// Whether spec.tidb, if there is one, can be carried out.
+absl::Status CheckTidb(const Pass& pass);
+
 // PD's settings for replicas, and where its stores stand.
 void TunePd(Pass& pass);
 

@@ -12,6 +12,8 @@ std::string StoreGroupName(const api::TikvCluster& cluster, std::string_view gro
   return fmt::format("{}-{}", cluster.meta.name, group);
 }
 
+std::string TidbGroupName(const api::TikvCluster& cluster) { return cluster.meta.name + "-tidb"; }
+
 std::string InstanceName(const std::string& group, int64_t ordinal) {
   return fmt::format("{}-{}", group, ordinal);
 }

@@ -9,16 +9,18 @@
 
 namespace tikv_operator::spec {
 
-constexpr char kPd[] = "pd";      // Value of kComponentLabel.
-constexpr char kTikv[] = "tikv";  // And of the other component.
+// Values of kComponentLabel.
+constexpr char kPd[] = "pd", kTikv[] = "tikv", kTidb[] = "tidb";
 
 constexpr int kPdClientPort = 2379, kPdPeerPort = 2380;
 constexpr int kStorePort = 20160, kStoreStatusPort = 20180;
+constexpr int kTidbPort = 4000, kTidbStatusPort = 10080;
 
 using Labels = std::map<std::string, std::string>;
 
 std::string PdGroupName(const api::TikvCluster& cluster);                             // basic-pd
 std::string StoreGroupName(const api::TikvCluster& cluster, std::string_view group);  // basic-tikv
+std::string TidbGroupName(const api::TikvCluster& cluster);                           // basic-tidb
 std::string InstanceName(const std::string& group, int64_t ordinal);                  // basic-pd-0
 // The number at the end of an instance's name; -1 when there is none.
 int64_t OrdinalOf(std::string_view instance);

@@ -33,10 +33,6 @@ Json GroupObject(const TikvCluster& cluster, const api::Resource& kind, std::str
   return out;
 }
 
-Json ServicePort(const char* name, int port) {
-  return {{"name", name}, {"port", port}, {"targetPort", port}, {"protocol", "TCP"}};
-}
-
 // What the operator adds to a program's own configuration.
 std::vector<tikv::config::TomlEdit> Additions(const TikvCluster& cluster,
                                               std::string_view component,
@@ -57,10 +53,9 @@ std::vector<tikv::config::TomlEdit> Additions(const TikvCluster& cluster,
     }
   }
   if (cluster.spec.tls) {
-    const auto file = [](const char* name) { return fmt::format("\"{}/{}\"", kTlsDir, name); };
-    out.emplace_back(pd ? "security.cacert-path" : "security.ca-path", file("ca.crt"));
-    out.emplace_back("security.cert-path", file("tls.crt"));
-    out.emplace_back("security.key-path", file("tls.key"));
+    out.emplace_back(pd ? "security.cacert-path" : "security.ca-path", TlsFile("ca.crt"));
+    out.emplace_back("security.cert-path", TlsFile("tls.crt"));
+    out.emplace_back("security.key-path", TlsFile("tls.key"));
   }
   return out;
 }
@@ -86,6 +81,12 @@ Json Frame(const api::Resource& kind, const std::string& ns, const std::string& 
 api::Owner OwnerOf(const TikvCluster& cluster) {
   return {std::string(TikvCluster::kResource.kind), cluster.meta.name, cluster.meta.uid};
 }
+
+Json ServicePort(const char* name, int port) {
+  return {{"name", name}, {"port", port}, {"targetPort", port}, {"protocol", "TCP"}};
+}
+
+std::string TlsFile(std::string_view name) { return fmt::format("\"{}/{}\"", kTlsDir, name); }
 
 Json PdGroupObject(const TikvCluster& cluster, int64_t replicas) {
   return GroupObject(cluster, api::kPDGroups, kPd, PdGroupName(cluster), cluster.spec.pd, replicas);
@@ -147,6 +148,11 @@ absl::StatusOr<Json> ConfigMapObject(const TikvCluster& cluster, std::string_vie
   if (const auto additions = Additions(cluster, component, text); !additions.empty()) {
     ASSIGN_OR_RETURN(text, tikv::config::EditToml(text, additions));
   }
+  return ConfigMapWith(cluster, component, group, text);
+}
+
+Json ConfigMapWith(const TikvCluster& cluster, std::string_view component, const std::string& group,
+                   const std::string& text) {
   Json out = Frame(api::kConfigMaps, cluster.meta.ns, group + "-" + HashOf(text).substr(0, 8),
                    GroupLabels(cluster, component, group), OwnerOf(cluster));
   out["data"] = {{"config.toml", text}};

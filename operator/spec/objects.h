@@ -44,6 +44,11 @@ api::Json Budget(const api::TikvCluster& cluster, std::string_view component,
 absl::StatusOr<api::Json> ConfigMapObject(const api::TikvCluster& cluster,
                                           std::string_view component, const std::string& group,
                                           const api::GroupSpec& spec);
+// The same with exactly that text.
+api::Json ConfigMapWith(const api::TikvCluster& cluster, std::string_view component,
+                        const std::string& group, const std::string& text);
+// The path of a file in kTlsDir, as a TOML string.
+std::string TlsFile(std::string_view name);
 
 // An instance's disk.  Nobody owns it, so that it outlives the cluster unless told otherwise.
 api::Json ClaimObject(const api::TikvCluster& cluster, std::string_view component,
@@ -54,5 +59,6 @@ api::Json ClaimObject(const api::TikvCluster& cluster, std::string_view componen
 api::Json Frame(const api::Resource& kind, const std::string& ns, const std::string& name,
                 const Labels& labels, const api::Owner& owner);
 api::Owner OwnerOf(const api::TikvCluster& cluster);
+api::Json ServicePort(const char* name, int port);
 
 }  // namespace tikv_operator::spec

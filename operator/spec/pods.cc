@@ -22,6 +22,7 @@ struct Program {
   std::string ready_path, live_path;
   int probe_port;
   int grace_seconds;  // To move leaders away and to close the files.
+  bool stateless = false;
 };
 
 Json ContainerPort(const char* name, int port) {
@@ -87,7 +88,7 @@ Json Pod(const PodInput& input, const Program& program) {
   const std::string& name = input.instance.name;
   Json out = Frame(api::kPods, input.cluster.meta.ns, name,
                    InstanceLabels(input.cluster, program.component, input.group_name, name),
-                   input.instance);
+                   program.stateless ? OwnerOf(input.cluster) : input.instance);
   out["spec"] = {
       {"hostname", name},
       {"containers", Json::array({Container(input, program)})},
@@ -106,6 +107,10 @@ Json Pod(const PodInput& input, const Program& program) {
       {"terminationGracePeriodSeconds", program.grace_seconds},
       {"automountServiceAccountToken", false},
       {"enableServiceLinks", false}};
+  if (program.stateless) {
+    out["spec"]["volumes"].erase(0);
+    out["spec"]["containers"][0]["volumeMounts"].erase(0);
+  }
   if (input.cluster.spec.tls) {
     out["spec"]["volumes"].push_back(
         {{"name", "tls"}, {"secret", {{"secretName", input.cluster.spec.tls->secret_name}}}});
@@ -191,6 +196,27 @@ Json StorePod(const PodInput& input) {
   program.probe_port = kStoreStatusPort;
   program.grace_seconds = 60;
   return Pod(input, program);
+}
+
+Json TidbPod(const api::TikvCluster& cluster, const std::string& name,
+             const std::string& config_map, const std::string& revision) {
+  Program program;
+  program.component = kTidb;
+  program.args = Json::array(
+      {"--store=tikv", "--path=" + PdAddress(cluster), "--host=0.0.0.0",
+       fmt::format("-P={}", kTidbPort), "--status-host=0.0.0.0",
+       fmt::format("--status={}", kTidbStatusPort), "--advertise-address=" + HostOf(cluster, name),
+       fmt::format("--config={}/config.toml", kConfigDir), "--config-strict"});
+  // Not "status", which the charts' PodMonitors scrape as a store's.
+  program.ports = Json::array(
+      {ContainerPort("mysql", kTidbPort), ContainerPort("tidb-status", kTidbStatusPort)});
+  program.ready_path = program.live_path = "/status";
+  program.probe_port = cluster.spec.tls ? kTidbPort : kTidbStatusPort;
+  program.grace_seconds = 60;
+  program.stateless = true;
+  const api::GroupSpec group{.instance = cluster.spec.tidb->AsTemplate()};
+  return Pod({cluster, group, TidbGroupName(cluster), {.name = name}, config_map, revision},
+             program);
 }
 
 }  // namespace tikv_operator::spec

@@ -1,4 +1,4 @@
-// The pods of PD's members and of stores.
+// The pods of PD's members, stores and TiDB servers.
 #pragma once
 
 #include <string>
@@ -29,5 +29,9 @@ api::Json PdPod(const PodInput& input, const std::vector<std::string>& founders,
                 const std::vector<std::string>& members);
 
 api::Json StorePod(const PodInput& input);
+
+// It has no volume, and the cluster owns it.  REQUIRES: cluster.spec.tidb.
+api::Json TidbPod(const api::TikvCluster& cluster, const std::string& name,
+                  const std::string& config_map, const std::string& revision);
 
 }  // namespace tikv_operator::spec

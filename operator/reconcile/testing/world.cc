@@ -208,7 +208,8 @@ void World::RunPod(Json* pod) {
     meta["annotations"]["ending"] = "true";
     return;
   }
-  if (Find("PersistentVolumeClaim", "data-" + name) == nullptr) return;
+  const bool needs_disk = meta["labels"][api::kComponentLabel] != "tidb";
+  if (needs_disk && Find("PersistentVolumeClaim", "data-" + name) == nullptr) return;
   Json& status = (*pod)["status"];
   const std::string image = (*pod)["spec"]["containers"][0]["image"];
   if (image.find("missing") != std::string::npos) {

@@ -26,6 +26,7 @@ spec:
         - {name: Step, type: string, jsonPath: '.status.currentStep.name'}
         - {name: Waiting, type: string, jsonPath: '.status.currentStep.waitingFor', priority: 1}
         - {name: Address, type: string, jsonPath: '.status.pdAddress', priority: 1}
+        - {name: TiDB, type: string, jsonPath: '.status.tidb.shown', priority: 1}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       schema:
         openAPIV3Schema:
@@ -217,6 +218,16 @@ spec:
                       resources: *resources
                       storage: *storage
                       podTemplate: *podTemplate
+                tidb:
+                  description: TiDB servers, behind the service <cluster>-tidb on port 4000. If unset, there are none.
+                  type: object
+                  required: [image]
+                  properties:
+                    replicas: {type: integer, format: int64, minimum: 0, maximum: 100, default: 2, description: Number of TiDB servers.}
+                    image: {type: string, minLength: 1, maxLength: 512, description: 'Image with its tag, whose entrypoint is tidb-server.'}
+                    config: {type: string, maxLength: 65536, description: Contents of TiDB's TOML configuration file. Any change replaces the pods.}
+                    resources: *resources
+                    podTemplate: *podTemplate
             status:
               description: Observed state. Written by the operator.
               type: object
@@ -238,6 +249,14 @@ spec:
                     ready: {type: integer, format: int64, description: Number of ready instances.}
                     total: {type: integer, format: int64, description: Desired number of instances.}
                     shown: {type: string, description: 'Ready and desired counts, for display.'}
+                tidb:
+                  description: The TiDB servers.
+                  type: object
+                  properties:
+                    ready: {type: integer, format: int64, description: Number of ready instances.}
+                    total: {type: integer, format: int64, description: Desired number of instances.}
+                    shown: {type: string, description: 'Ready and desired counts, for display.'}
+                tidbAddress: {type: string, description: Address for SQL clients.}
                 currentStep:
                   description: The step that the operator is currently performing.
                   type: object

@@ -1,0 +1,138 @@
+package k8s
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"e2e/process/cluster"
+	"e2e/sql/tidb"
+)
+
+const tidbAddress = "basic-tidb.default.svc.cluster.local:4000"
+
+// TestTiDB runs spec.tidb on a cluster with TLS, with an image of the program at TIDB_SERVER.
+func TestTiDB(t *testing.T) {
+	program := os.Getenv("TIDB_SERVER")
+	if program == "" {
+		fmt.Fprintf(os.Stderr, "*** SKIPPED %s: set TIDB_SERVER to its path ***\n", t.Name())
+		t.SkipNow()
+	}
+	k := startKubernetes(t, 25*time.Minute)
+	k.loadTiDBImage(program)
+	install, _, _ := strings.Cut(readme(t, "Run it on Kubernetes")[0], "\n\n")
+	k.sh(install)
+	authority, err := cluster.NewTLS(t.TempDir(), "application")
+	k.check(err)
+	k.secret(authority)
+	k.sh(strings.Replace(threeMembers, "spec:\n",
+		"spec:\n  tls: {secretName: basic-tls}\n  tidb: {image: 'localhost/tidb-server:0.1.0'}\n", 1))
+
+	// Such a table gets its ids from one TiDB server, which the other has to reach.
+	k.until("TiDB's service", func() error { _, err := k.sql("select 1"); return err })
+	k.mustSQL("create table test.t (id int primary key auto_increment) auto_id_cache = 1")
+	k.expectSQL("2", "select count(distinct instance) from information_schema.cluster_statements_summary")
+	stop := k.insertRows()
+
+	// Neither mistake costs a server.
+	before := k.mustPods()
+	k.sh(edit(`{"tidb": {"config": "no-such-key = 1"}}`))
+	k.complains("Degraded", "basic-tidb-2")
+	k.sh(edit(`{"tidb": {"config": "port = 3306"}}`))
+	k.complains("Blocked", "remove port")
+	for name, uid := range before {
+		if k.mustPods()[name] != uid {
+			t.Errorf("%s was replaced", name)
+		}
+	}
+
+	k.sh(edit(`{"tidb": {"config": "token-limit = 77"}, "tikv": [{"name": "tikv", "resources": {"requests": {"cpu": "10m"}}}]}`))
+	k.until("TiDB's new configuration", func() error {
+		var maps struct{ Items []struct{ Data map[string]string } }
+		err := k.Get("/api/v1/namespaces/default/configmaps?labelSelector=app.kubernetes.io/component%3Dtidb", &maps)
+		if err == nil && (len(maps.Items) != 1 || !strings.Contains(maps.Items[0].Data["config.toml"], "token-limit")) {
+			err = fmt.Errorf("in use: %v", maps.Items)
+		}
+		return err
+	})
+	k.stores(3)
+	k.expectSQL("2", "select count(*) from information_schema.cluster_config where `key` = 'token-limit' and value = '77'")
+	order := k.sh("kubectl get pods -l tikv.org/cluster=basic --sort-by=.metadata.creationTimestamp -o name")
+	if strings.LastIndex(order, "basic-tikv") > strings.Index(order, "basic-tidb") {
+		t.Errorf("TiDB was not replaced after the stores:\n%s", order)
+	}
+	k.expectSQL(fmt.Sprint(stop()), "select count(*) from test.t")
+
+	k.sh(edit(`{"tidb": null}`))
+	k.sh("kubectl wait pods,services -l app.kubernetes.io/component=tidb --for=delete --timeout=3m")
+	k.stores(3)
+}
+
+func (k *kubernetes) check(err error) {
+	k.Helper()
+	if err != nil {
+		k.Fatal(err)
+	}
+}
+
+func (k *kubernetes) loadTiDBImage(program string) {
+	dir := k.TempDir()
+	k.check(os.Symlink(program, filepath.Join(dir, "tidb-server")))
+	const dockerfile = "FROM scratch\nCOPY rootfs/ /\nENTRYPOINT [\"/usr/bin/tidb-server\"]\n"
+	k.check(os.WriteFile(filepath.Join(dir, "tidb-server.Dockerfile"), []byte(dockerfile), 0o644))
+	k.sh(fmt.Sprintf("deploy/images --version 0.1.0 --bin %[1]q --dockerfiles %[1]q --out %[1]q/out", dir))
+	k.check(k.Load(k.ctx, filepath.Join(dir, "out/tidb-server.tar")))
+}
+
+// sql runs a statement on a new connection through the service.
+func (k *kubernetes) sql(statement string) ([]tidb.Row, error) {
+	ctx, cancel := context.WithTimeout(k.ctx, 2*time.Minute)
+	defer cancel()
+	session, err := tidb.Connect(ctx, tidbAddress)
+	if err != nil {
+		return nil, err
+	}
+	defer session.Close()
+	return session.Query(statement)
+}
+
+func (k *kubernetes) mustSQL(statement string) []tidb.Row {
+	k.Helper()
+	rows, err := k.sql(statement)
+	k.check(err)
+	return rows
+}
+
+// expectSQL waits until a query returns that single value.
+func (k *kubernetes) expectSQL(want, query string) {
+	k.Helper()
+	k.until(query, func() error {
+		if got := k.mustSQL(query)[0][0]; got != want {
+			return fmt.Errorf("got %s, want %s", got, want)
+		}
+		return nil
+	})
+}
+
+// insertRows inserts until the returned function is called, which tells how many.  None may fail.
+func (k *kubernetes) insertRows() func() int {
+	ctx, cancel := context.WithCancel(k.ctx)
+	rows, ended := 0, make(chan struct{})
+	go func() {
+		defer close(ended)
+		for ticks := time.Tick(200 * time.Millisecond); ctx.Err() == nil; <-ticks {
+			if _, err := k.sql("insert into test.t values ()"); err != nil {
+				k.Errorf("insert: %v", err)
+			} else {
+				rows++
+			}
+		}
+	}()
+	stop := func() int { cancel(); <-ended; return rows }
+	k.Cleanup(func() { stop() })
+	return stop
+}

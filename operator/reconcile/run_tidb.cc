@@ -1,0 +1,183 @@
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <set>
+#include <tuple>
+
+#include "lib/base/status.h"
+#include "operator/reconcile/steps.h"
+#include "operator/spec/objects.h"
+#include "operator/spec/pods.h"
+#include "operator/spec/revision.h"
+#include "operator/spec/tidb.h"
+
+namespace tikv_operator::reconcile {
+namespace {
+
+constexpr char kRestartTidbStep[] = "RestartTidb";
+
+bool IsTidb(const api::Meta& meta) { return meta.Label(api::kComponentLabel) == spec::kTidb; }
+
+template <class T>
+void DeleteTidbObjects(Pass& pass, const std::vector<T>& objects) {
+  for (const T& object : objects) {
+    if (!IsTidb(object.meta) || object.meta.being_deleted()) continue;
+    pass.Do(Delete{api::RefTo(object), object.meta.uid});
+  }
+}
+
+// Why pods of a new TiDB version may not start yet; empty if they may.
+std::string WhyStoresComeFirst(Pass& pass) {
+  if (pass.spec_refused) return "a valid spec";
+  // The groups show a new spec only from the next pass on.
+  if (pass.seen.cluster.status.observed_generation != pass.cluster.meta.generation) {
+    return "the stores";
+  }
+  for (const Instance* instance : pass.Instances()) {
+    if (instance->outdated()) return instance->meta.name + " to restart first";
+  }
+  return pass.WhyNotDisturb(nullptr);
+}
+
+// Brings the pods to spec.tidb like a Deployment with a surge of one.  The operator does this
+// itself because each pod needs a service, and must wait for the stores.
+class TidbRollout {
+ public:
+  TidbRollout(Pass& pass, std::string config_map)
+      : pass_(pass),
+        group_(spec::TidbGroupName(pass.cluster)),
+        replicas_(pass.cluster.spec.tidb->replicas),
+        config_map_(std::move(config_map)),
+        revision_(spec::RevisionOf(pass.cluster.spec.tidb->AsTemplate(),
+                                   pass.cluster.meta.Annotation(kRestartAnnotation))) {
+    for (const api::Pod& pod : pass.seen.pods) {
+      if (!IsTidb(pod.meta)) continue;
+      names_.insert(pod.meta.name);
+      if (!pod.meta.being_deleted()) pods_.push_back(&pod);
+    }
+  }
+
+  void Run() {
+    DeleteIf([this](const api::Pod& pod) {
+      return pod.ended() || (IsOutdated(pod) && !pod.ready && !pod.trouble.empty());
+    });
+    bool may_surge = false, may_create = true;
+    if (const auto old =
+            std::ranges::find_if(pods_, [this](auto* pod) { return IsOutdated(*pod); });
+        old != pods_.end()) {
+      const std::string closed = pass_.WhyNotMaintain(), stores = WhyStoresComeFirst(pass_);
+      may_create = stores.empty();
+      may_surge = may_create && closed.empty();
+      pass_.Wait(absl::Seconds(5));
+      pass_.Step(closed.empty() ? kRestartTidbStep : kWaitForWindow, (*old)->meta.name,
+                 !closed.empty()   ? closed
+                 : !stores.empty() ? stores
+                                   : "its replacement to be ready");
+    }
+    if (may_surge) DeleteIf([this](const api::Pod& pod) { return IsOutdated(pod) && !pod.ready; });
+    DeleteSurplus();
+    const std::vector<std::string> added =
+        may_create ? NewNames(replicas_ + (may_surge ? 1 : 0)) : std::vector<std::string>();
+    EnsureServices();
+    for (const std::string& name : added) {
+      pass_.Do(Apply{spec::TidbPod(pass_.cluster, name, config_map_, revision_)});
+    }
+  }
+
+ private:
+  bool IsOutdated(const api::Pod& pod) const {
+    return pod.meta.Annotation(spec::kRevisionAnnotation) != revision_ ||
+           pod.meta.Annotation(spec::kConfigAnnotation) != config_map_;
+  }
+  int64_t CountCurrent() const {
+    return std::ranges::count_if(pods_, [this](auto* pod) { return !IsOutdated(*pod); });
+  }
+
+  template <class F>
+  void DeleteIf(F should_go) {
+    std::erase_if(pods_, [&](const api::Pod* pod) {
+      if (!should_go(*pod)) return false;
+      pass_.Do(Delete{api::RefTo(*pod), pod->meta.uid});
+      return true;
+    });
+  }
+
+  // An outdated pod goes only if enough others are ready.
+  void DeleteSurplus() {
+    std::ranges::sort(pods_, {}, [](const api::Pod* pod) {
+      return std::tuple(pod->ready, -spec::OrdinalOf(pod->meta.name));
+    });
+    int64_t current = CountCurrent();
+    DeleteIf([&](const api::Pod& pod) { return !IsOutdated(pod) && current-- > replicas_; });
+    int64_t ready = std::ranges::count_if(pods_, &api::Pod::ready);
+    DeleteIf(
+        [&](const api::Pod& pod) { return IsOutdated(pod) && pod.ready && ready-- > replicas_; });
+  }
+
+  // Names for the pods that are missing, up to `limit` pods in all.  TiDB exits without a store.
+  std::vector<std::string> NewNames(int64_t limit) {
+    std::vector<std::string> added;
+    if (std::ranges::none_of(pass_.stores, &Store::up)) return added;
+    const int64_t missing = std::min(replicas_ - CountCurrent(), limit - std::ssize(pods_));
+    for (int64_t ordinal = 0; std::ssize(added) < missing; ++ordinal) {
+      std::string name = spec::InstanceName(group_, ordinal);
+      if (names_.insert(name).second) added.push_back(std::move(name));
+    }
+    return added;
+  }
+
+  // A name that the next rollout will use keeps its address, which others may have cached.
+  void EnsureServices() {
+    for (const std::string& name : names_) {
+      pass_.Ensure(spec::TidbPeerService(pass_.cluster, name), pass_.seen.services);
+    }
+    for (const api::Service& service : pass_.seen.services) {
+      const std::string& name = service.meta.Label(api::kInstanceLabel);
+      const bool unused = IsTidb(service.meta) && !name.empty() && !names_.contains(name) &&
+                          spec::OrdinalOf(name) > 2 * replicas_ && !service.meta.being_deleted();
+      if (unused) pass_.Do(Delete{api::RefTo(service), service.meta.uid});
+    }
+  }
+
+  Pass& pass_;
+  const std::string group_;
+  const int64_t replicas_;
+  const std::string config_map_, revision_;
+  std::vector<const api::Pod*> pods_;  // That stay.
+  std::set<std::string> names_;        // Of all pods, also those that are terminating.
+};
+
+}  // namespace
+
+absl::Status CheckTidb(const Pass& pass) {
+  const std::optional<api::TidbSpec>& tidb = pass.cluster.spec.tidb;
+  if (!tidb) return absl::OkStatus();
+  if (tidb->image.empty()) return tikv::InvalidArgument("spec.tidb.image is missing");
+  if (tidb->replicas < 0) return tikv::InvalidArgument("spec.tidb.replicas must not be negative");
+  const std::string name = spec::TidbGroupName(pass.cluster);
+  if (std::ranges::count(pass.cluster.spec.tikv, spec::kTidb, &api::StoreGroupTemplate::name) > 0 ||
+      std::ranges::any_of(pass.stores, [&](const Store& s) { return s.spec.group == name; })) {
+    return tikv::InvalidArgument("spec.tidb needs the name {}, which a group of stores has", name);
+  }
+  RETURN_IF_ERROR(spec::TidbConfigMap(pass.cluster).status());
+  return pass.CheckTemplate(name, tidb->AsTemplate());
+}
+
+void RunTidb(Pass& pass) {
+  if (!pass.cluster.spec.tidb) {
+    DeleteTidbObjects(pass, pass.seen.pods);
+    DeleteTidbObjects(pass, pass.seen.services);
+    DeleteTidbObjects(pass, pass.seen.budgets);
+    return;
+  }
+  if (!CheckTidb(pass).ok()) return;  // ExpandCluster has reported it.
+  api::Json config_map = *spec::TidbConfigMap(pass.cluster);
+  TidbRollout rollout(pass, config_map["metadata"]["name"]);
+  pass.Ensure(std::move(config_map), pass.seen.config_maps);
+  pass.Ensure(spec::TidbService(pass.cluster), pass.seen.services);
+  const int64_t min_available = std::max<int64_t>(pass.cluster.spec.tidb->replicas - 1, 0);
+  pass.Ensure(spec::Budget(pass.cluster, spec::kTidb, min_available), pass.seen.budgets);
+  rollout.Run();
+}
+
+}  // namespace tikv_operator::reconcile

@@ -1,0 +1,72 @@
+#include "operator/spec/tidb.h"
+
+#include "lib/base/status.h"
+#include "lib/config/literal.h"
+#include "lib/config/toml_edit.h"
+#include "operator/spec/objects.h"
+#include "operator/spec/settings.h"
+
+namespace tikv_operator::spec {
+namespace {
+
+// TiDB's flags take precedence over these keys.
+constexpr const char* kTidbKeysOfFlags[] = {"host",
+                                            "port",
+                                            "advertise-address",
+                                            "store",
+                                            "path",
+                                            "status.status-host",
+                                            "status.status-port"};
+
+constexpr std::pair<const char*, const char*> kTidbDefaults[] = {
+    // Only /tmp is writable.
+    {"log.slow-query-file", "'/tmp/tidb-slow.log'"},
+    // Accepts connections until the service has stopped sending them.
+    {"graceful-wait-before-shutdown", "5"},
+};
+
+}  // namespace
+
+api::Json TidbService(const api::TikvCluster& cluster) {
+  api::Json out = Frame(api::kServices, cluster.meta.ns, TidbGroupName(cluster),
+                        GroupLabels(cluster, kTidb, ""), OwnerOf(cluster));
+  out["spec"] = {{"selector", Selector(cluster, kTidb)},
+                 {"ports", api::Json::array({ServicePort("mysql", kTidbPort)})}};
+  return out;
+}
+
+api::Json TidbPeerService(const api::TikvCluster& cluster, const std::string& name) {
+  api::Json out =
+      Frame(api::kServices, cluster.meta.ns, name,
+            InstanceLabels(cluster, kTidb, TidbGroupName(cluster), name), OwnerOf(cluster));
+  out["spec"] = {{"selector", {{api::kInstanceLabel, name}}},
+                 {"ports", api::Json::array({ServicePort("mysql", kTidbPort),
+                                             ServicePort("tidb-status", kTidbStatusPort)})},
+                 {"publishNotReadyAddresses", true}};
+  return out;
+}
+
+absl::StatusOr<api::Json> TidbConfigMap(const api::TikvCluster& cluster) {
+  const std::string group = TidbGroupName(cluster);
+  const std::string& config = cluster.spec.tidb->config;
+  RETURN_IF_ERROR(tikv::config::ParseToml(config, group + " config").status());
+  const Settings given = ReadSettings(config);
+  for (const char* key : kTidbKeysOfFlags) {
+    if (given.contains(key)) {
+      return tikv::InvalidArgument("{} config: remove {}, which the operator sets", group, key);
+    }
+  }
+  std::vector<tikv::config::TomlEdit> additions;
+  for (const auto& [key, value] : kTidbDefaults) {
+    if (!given.contains(key)) additions.emplace_back(key, value);
+  }
+  if (cluster.spec.tls) {
+    additions.emplace_back("security.cluster-ssl-ca", TlsFile("ca.crt"));
+    additions.emplace_back("security.cluster-ssl-cert", TlsFile("tls.crt"));
+    additions.emplace_back("security.cluster-ssl-key", TlsFile("tls.key"));
+  }
+  ASSIGN_OR_RETURN(const std::string text, tikv::config::EditToml(config, additions));
+  return ConfigMapWith(cluster, kTidb, group, text);
+}
+
+}  // namespace tikv_operator::spec
