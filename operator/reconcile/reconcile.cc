@@ -30,10 +30,10 @@ std::string WhyNotOurPd(const Observed& seen) {
 }
 
 using Step = void (*)(Pass&);
-constexpr Step kSteps[] = {ExpandCluster,  LearnFromPd,    ReplaceLost,   KeepLeadersOff, GuardPods,
-                           ScalePd,        ScaleStores,    LetMembersGo,  LetStoresGo,    RunPods,
-                           CompareConfigs, RestartMembers, RestartStores, TunePd,         RunTidb,
-                           ChangeConfigs,  GrowDisks};
+constexpr Step kSteps[] = {
+    ExpandCluster, LearnFromPd,  ReplaceLost,   KeepLeadersOff, GuardPods,      ScalePd,
+    ScaleStores,   LetMembersGo, LetStoresGo,   RunPods,        CompareConfigs, RestartMembers,
+    RestartStores, TunePd,       ChangeConfigs, GrowDisks,      RunTidb};
 
 }  // namespace
 

@@ -235,8 +235,7 @@ bool AllAsWanted(const Pass& pass) {
     all = all && status.ready == group.replicas() && status.updated == status.ready &&
           status.leaving == 0;
   }
-  const std::optional<api::InstanceCounts>& tidb = pass.cluster.status.tidb;
-  return all && (!tidb || tidb->ready == tidb->total);
+  return all;
 }
 
 // People who do not look at conditions see events.
@@ -262,8 +261,11 @@ void ReportCluster(Pass& pass) {
   TellIfNew(pass, "Degraded", degraded);
   // What this pass makes of a changed spec shows in the next: until then nothing says it is done.
   const bool is_news = pass.seen.cluster.status.observed_generation != meta.generation;
-  const bool rests = !pass.step && pass.block_reason.empty() && !is_news;
-  Finding ready{AllAsWanted(pass) && rests, "AsWanted", ""};
+  const bool storage_done = AllAsWanted(pass) && pass.block_reason.empty() && !is_news;
+  // Whatever becomes of TiDB: this is what refuses a downgrade.
+  if (storage_done) status.version = pass.cluster.spec.version;
+  const bool tidb_done = !status.tidb || status.tidb->ready == status.tidb->total;
+  Finding ready{storage_done && tidb_done && !pass.step, "AsWanted", ""};
   if (!ready.yes) {
     const Finding& why = blocked.yes ? blocked : progressing;
     ready.reason = why.yes ? why.reason : "InstancesNotReady";
@@ -271,8 +273,6 @@ void ReportCluster(Pass& pass) {
                             : fmt::format("{} PD members and {} stores are ready", status.pd.shown,
                                           status.stores.shown);
     if (!why.yes && status.tidb) ready.message += ", and " + status.tidb->shown + " TiDB servers";
-  } else {
-    status.version = pass.cluster.spec.version;
   }
   const auto set = [&](std::string_view type, Finding finding) {
     SetCondition(pass, meta, type, std::move(finding), &status.conditions);

@@ -26,7 +26,7 @@ void DeleteTidbObjects(Pass& pass, const std::vector<T>& objects) {
   }
 }
 
-// Why pods of a new TiDB version may not start yet; empty if they may.
+// Why working pods may not be replaced yet; empty if they may.
 std::string WhyStoresComeFirst(Pass& pass) {
   if (pass.spec_refused) return "a valid spec";
   // The groups show a new spec only from the next pass on.
@@ -34,7 +34,7 @@ std::string WhyStoresComeFirst(Pass& pass) {
     return "the stores";
   }
   for (const Instance* instance : pass.Instances()) {
-    if (instance->outdated()) return instance->meta.name + " to restart first";
+    if (instance->outdated() || instance->to_take_over) return instance->meta.name + " to go first";
   }
   return pass.WhyNotDisturb(nullptr);
 }
@@ -58,26 +58,13 @@ class TidbRollout {
   }
 
   void Run() {
-    DeleteIf([this](const api::Pod& pod) {
-      return pod.ended() || (IsOutdated(pod) && !pod.ready && !pod.trouble.empty());
-    });
-    bool may_surge = false, may_create = true;
-    if (const auto old =
-            std::ranges::find_if(pods_, [this](auto* pod) { return IsOutdated(*pod); });
-        old != pods_.end()) {
-      const std::string closed = pass_.WhyNotMaintain(), stores = WhyStoresComeFirst(pass_);
-      may_create = stores.empty();
-      may_surge = may_create && closed.empty();
-      pass_.Wait(absl::Seconds(5));
-      pass_.Step(closed.empty() ? kRestartTidbStep : kWaitForWindow, (*old)->meta.name,
-                 !closed.empty()   ? closed
-                 : !stores.empty() ? stores
-                                   : "its replacement to be ready");
-    }
-    if (may_surge) DeleteIf([this](const api::Pod& pod) { return IsOutdated(pod) && !pod.ready; });
+    DeleteIf([](const api::Pod& pod) { return pod.ended(); });
     DeleteSurplus();
-    const std::vector<std::string> added =
-        may_create ? NewNames(replicas_ + (may_surge ? 1 : 0)) : std::vector<std::string>();
+    const bool outdated = CountCurrent() < std::ssize(pods_);
+    const bool surge = outdated && MaySurge();
+    const std::vector<std::string> added = outdated && pass_.spec_refused
+                                               ? std::vector<std::string>()
+                                               : NewNames(replicas_ + (surge ? 1 : 0));
     EnsureServices();
     for (const std::string& name : added) {
       pass_.Do(Apply{spec::TidbPod(pass_.cluster, name, config_map_, revision_)});
@@ -102,16 +89,28 @@ class TidbRollout {
     });
   }
 
-  // An outdated pod goes only if enough others are ready.
+  // Also reports the step.  Without a ready pod there is nothing to wait for.
+  bool MaySurge() {
+    const bool serves = std::ranges::any_of(pods_, &api::Pod::ready);
+    const std::string closed = serves ? pass_.WhyNotMaintain() : "";
+    const std::string why = !serves || !closed.empty() ? closed : WhyStoresComeFirst(pass_);
+    pass_.Wait(absl::Seconds(5));
+    pass_.Step(closed.empty() ? kRestartTidbStep : kWaitForWindow, group_,
+               why.empty() ? "a new pod to be ready" : why);
+    return why.empty();
+  }
+
+  // An outdated pod may be the only kind that works, so it stays until a current one is ready in
+  // its place, even if it is not ready itself.
   void DeleteSurplus() {
     std::ranges::sort(pods_, {}, [](const api::Pod* pod) {
       return std::tuple(pod->ready, -spec::OrdinalOf(pod->meta.name));
     });
     int64_t current = CountCurrent();
     DeleteIf([&](const api::Pod& pod) { return !IsOutdated(pod) && current-- > replicas_; });
-    int64_t ready = std::ranges::count_if(pods_, &api::Pod::ready);
-    DeleteIf(
-        [&](const api::Pod& pod) { return IsOutdated(pod) && pod.ready && ready-- > replicas_; });
+    int64_t usable = std::ranges::count_if(
+        pods_, [this](const api::Pod* pod) { return IsOutdated(*pod) || pod->ready; });
+    DeleteIf([&](const api::Pod& pod) { return IsOutdated(pod) && usable-- > replicas_; });
   }
 
   // Names for the pods that are missing, up to `limit` pods in all.  TiDB exits without a store.

@@ -45,19 +45,19 @@ void CompareConfigs(Pass& pass);
 void RestartMembers(Pass& pass);
 void RestartStores(Pass& pass);
 
-// Starts, replaces and removes the TiDB servers.  They are replaced after the stores.
-void RunTidb(Pass& pass);
-// Whether spec.tidb, if there is one, can be carried out.
-absl::Status CheckTidb(const Pass& pass);
-
 // PD's settings for replicas, and where its stores stand.
 void TunePd(Pass& pass);
 
 // Has running programs take configuration over, as far as they can.  Late: they may not answer.
 void ChangeConfigs(Pass& pass);
 
-// Gives disks the size that is wanted, if it is larger.  Last: classes of disks may refuse it.
+// Gives disks the size that is wanted, if it is larger.  Late: classes of disks may refuse it.
 void GrowDisks(Pass& pass);
+
+// Starts, replaces and removes the TiDB servers.  They are replaced after the stores.
+void RunTidb(Pass& pass);
+// Whether spec.tidb, if there is one, can be carried out.
+absl::Status CheckTidb(const Pass& pass);
 
 // Conditions, counts, the current step.
 void ReportStatus(Pass& pass);

@@ -68,6 +68,22 @@ TEST_F(Tidb, KeepsServingWhenTheImageIsMissing) {
   EXPECT_EQ(world_.Condition("Ready"), "True: AsWanted");
 }
 
+TEST_F(Tidb, KeepsAnOldPodThatIsBrieflyUnreadyWhileNoNewOneWorks) {
+  Apply(R"({"tidb": {"image": "missing"}})");
+  world_.PowerOff("basic-tidb-0");
+  ASSERT_TRUE(world_.Settle());
+  world_.PowerOn("basic-tidb-0");
+  ASSERT_TRUE(world_.Settle());
+  EXPECT_THAT(Images(), testing::ElementsAre("tidb:1", "tidb:1"));
+  Apply(R"({"tidb": {"image": "tidb:2"}})");
+  EXPECT_THAT(Images(), testing::ElementsAre("tidb:2", "tidb:2"));
+}
+
+TEST_F(Tidb, DoesNotHideThatTheStoresAreUpgraded) {
+  Apply(R"({"version": "2", "tidb": {"image": "missing"}})");
+  EXPECT_EQ(world_.Look().cluster.status.version, "2");
+}
+
 TEST_F(Tidb, KeepsServingWhenTheSpecIsRefused) {
   for (const char* spec : {R"({"tidb": {"image": "tidb:2", "config": "port = 3306"}})",
                            R"({"tidb": {"config": "not toml"}})",
@@ -80,7 +96,8 @@ TEST_F(Tidb, KeepsServingWhenTheSpecIsRefused) {
 }
 
 TEST_F(Tidb, WaitsForTheWindowButReplacesWhatIsLost) {
-  Apply(R"({"maintenanceWindows": [{"start": "03:00"}], "tidb": {"image": "tidb:2"}})");
+  Apply(R"({"maintenanceWindows": [{"start": "03:00"}], "version": "2",
+            "tidb": {"image": "tidb:2"}})");
   EXPECT_EQ(world_.Condition("Progressing"), "True: AwaitWindow");
   EXPECT_THAT(Images(), testing::ElementsAre("tidb:1", "tidb:1"));
   world_.KillPod("basic-tidb-0");
