@@ -46,4 +46,10 @@ std::optional<std::string> DecodeMemcomparable(std::string_view* in) {
   return std::nullopt;
 }
 
+std::string_view WithoutVersionSuffix(std::string_view key) {
+  std::string_view suffix = key;
+  if (DecodeMemcomparable(&suffix).has_value()) key.remove_suffix(suffix.size());
+  return key;
+}
+
 }  // namespace tikv

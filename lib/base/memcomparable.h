@@ -20,4 +20,8 @@ constexpr size_t MemcomparableSize(size_t bytes) { return (bytes / 8 + 1) * 9; }
 // is cut off or padded wrongly.
 std::optional<std::string> DecodeMemcomparable(std::string_view* in);
 
+// A key that begins with a whole memcomparable key, cut after that; any other key as it is. Regions
+// may end only at such keys: a boundary among the versions of one key would hide them.
+std::string_view WithoutVersionSuffix(std::string_view key);
+
 }  // namespace tikv

@@ -6,6 +6,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "lib/base/memcomparable.h"
 #include "lib/engine/mem/mem_engine.h"
 #include "lib/sim/scheduler.h"
 #include "pd/cluster/testing/fake_meta_store.h"
@@ -497,6 +498,23 @@ TEST_F(ClusterTest, KeyspacesAndTheApiVersionOutliveTheLeader) {
   EXPECT_FALSE(split.has_value());
   sim_.RunFor(milliseconds(200));
   EXPECT_EQ(split, false) << "no store carries the split out";
+}
+
+TEST_F(ClusterTest, SplitJobReportsTheRegionsAsTheyAreInTheEnd) {
+  Bootstrap();
+  Settle();
+  std::optional<absl::StatusOr<SplitResult>> result;
+  const std::string key = EncodeMemcomparable("m");
+  cluster_->jobs().Split({"", key + "version!"}, 0, [&](auto r) { result = std::move(r); });
+  EXPECT_THAT(sink_->orders.at(0).split_region().keys(), testing::ElementsAre(key));
+  region_.set_start_key(key);
+  region_.mutable_region_epoch()->set_version(2);
+  Settle();
+  sim_.RunFor(seconds(20));
+  // The left part has not reported, and the id now belongs to the right one.
+  ASSERT_TRUE(result.has_value() && result->ok());
+  EXPECT_EQ((*result)->percentage, 50u);
+  EXPECT_EQ((*result)->regions, std::vector<uint64_t>{2});
 }
 
 TEST_F(ClusterTest, SplitJobWaitsForTheNewRegionsOrItsDeadline) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "lib/env/executor.h"
 #include "pd/cluster/cluster.h"
@@ -20,33 +21,30 @@ struct RegionJobs::ScatterJob {
 };
 
 struct RegionJobs::SplitJob {
-  std::vector<std::string> pending;  // Sorted.
+  std::vector<std::string> keys;  // Sorted.
   int64_t deadline_ms;
   Callback<absl::StatusOr<SplitResult>> done;
-  size_t total = pending.size();
-  SplitResult result;
 };
 
 namespace {
 
-// Moves the keys at which a region starts into `result`, and orders splits at the others.
-void AdvanceSplits(const ClusterView& view, OperatorController* operators,
-                   std::vector<std::string>* pending, SplitResult* result) {
+// Returns the regions that start at one of the keys, and orders splits at the other keys.  Every
+// attempt looks at all keys, because a split gives the region's id to its last part.
+SplitResult AdvanceSplits(const ClusterView& view, OperatorController* operators,
+                          const std::vector<std::string>& split_keys) {
+  SplitResult result;
   std::map<RegionId, std::vector<std::string>> by_region;
-  std::vector<std::string> remaining;
-  for (std::string& key : *pending) {
+  for (const std::string& key : split_keys) {
     const RegionPtr region = view.regions.ByKey(key);
     const bool ready = region != nullptr && region->reported;
     if (ready && region->start() == key) {
-      result->regions.push_back(region->meta.id());
+      result.regions.push_back(region->meta.id());
       continue;
     }
     if (ready && by_region[region->id()].size() < kMaxKeysPerSplit) {
       by_region[region->id()].push_back(key);
     }
-    remaining.push_back(std::move(key));
   }
-  *pending = std::move(remaining);
   for (auto& [id, keys] : by_region) {
     Operator op = SplitAt(view, *view.regions.ById(id), pdpb::USEKEY, std::move(keys),
                           "region-splitter", kOpAdmin);
@@ -54,6 +52,8 @@ void AdvanceSplits(const ClusterView& view, OperatorController* operators,
     // Refused while an earlier operator of this job, or a repair, is still running.
     operators->Add(view, std::move(op)).IgnoreError();
   }
+  if (!split_keys.empty()) result.percentage = 100 * result.regions.size() / split_keys.size();
+  return result;
 }
 
 }  // namespace
@@ -102,6 +102,7 @@ void RegionJobs::Split(std::vector<std::string> keys, uint64_t retry_limit,
   if (!cluster_->With([](ClusterState& s) { return s.config.schedule().allow_split; })) {
     return std::move(done)(FailedPrecondition("schedule.enable-tikv-split-region is false"));
   }
+  for (std::string& key : keys) key.resize(WithoutVersionSuffix(key).size());  // As stores do.
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   const auto attempts = static_cast<int64_t>(1 + std::min(retry_limit, kMaxRetries));
@@ -111,13 +112,13 @@ void RegionJobs::Split(std::vector<std::string> keys, uint64_t retry_limit,
 void RegionJobs::RunSplit(SplitJob job) {
   constexpr std::chrono::milliseconds kPollInterval{100};
   if (!cluster_->serving()) return std::move(job.done)(Unavailable("not leader"));
+  SplitResult result;
   cluster_->WithView([&](ClusterState& state, const ClusterView& view) {
-    AdvanceSplits(view, &state.operators, &job.pending, &job.result);
+    result = AdvanceSplits(view, &state.operators, job.keys);
   });
   cluster_->SendDueOrders();
-  if (job.pending.empty() || cluster_->NowMs() >= job.deadline_ms || !ReserveWait()) {
-    if (job.total > 0) job.result.percentage = 100 * job.result.regions.size() / job.total;
-    return std::move(job.done)(std::move(job.result));
+  if (result.percentage == 100 || cluster_->NowMs() >= job.deadline_ms || !ReserveWait()) {
+    return std::move(job.done)(std::move(result));
   }
   cluster_->host().executor->PostAfter(kPollInterval, [this, job = std::move(job)]() mutable {
     --waiting_;

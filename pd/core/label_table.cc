@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 
 namespace tikv::pd {
@@ -208,7 +209,8 @@ std::vector<std::string> LabelTable::BoundsInside(const RegionInfo& region, size
   std::vector<std::string> keys;
   for (auto it = bounds_.upper_bound(region.start());
        it != bounds_.end() && keys.size() < limit && region.Contains(it->first); ++it) {
-    keys.push_back(it->first);
+    // Stores never split between the versions of a key.
+    if (WithoutVersionSuffix(it->first) == it->first) keys.push_back(it->first);
   }
   return keys;
 }

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "lib/base/memcomparable.h"
 #include "pd/schedule/testing/world.h"
 
 namespace tikv::pd {
@@ -194,6 +195,12 @@ TEST_F(LabelBoundsTest, SplitsAtRuleBoundariesAfterRepairs) {
   ASSERT_TRUE(split.has_value());
   EXPECT_EQ(std::get<SplitRegion>(split->steps[0]).keys, std::vector<std::string>{"00001a"});
   EXPECT_FALSE(checker_.Check(View(), Put(Region(2, {1, 2, 3}))).has_value());
+}
+
+TEST_F(LabelBoundsTest, DoesNotSplitBetweenTheVersionsOfAKey) {
+  const std::string version = EncodeMemcomparable("00001a") + "version!";
+  labels_.Load({{"r", 0, {{"schedule", "deny"}}, {{version, "00002"}}}});
+  EXPECT_FALSE(checker_.Check(View(), Put(Region(1, {1, 2, 3}))).has_value());
 }
 
 }  // namespace

@@ -33,12 +33,6 @@ std::string_view StripDataPrefix(std::string_view data_key) {
   return data_key.substr(1);
 }
 
-std::string_view WithoutVersionSuffix(std::string_view key) {
-  std::string_view suffix = key;
-  if (DecodeMemcomparable(&suffix).has_value()) key.remove_suffix(suffix.size());
-  return key;
-}
-
 std::string ApplyStateKey(RegionId region) { return LocalKey('\x02', region, '\x03'); }
 std::string SnapshotRaftStateKey(RegionId region) { return LocalKey('\x02', region, '\x04'); }
 std::string RegionStateKey(RegionId region) { return LocalKey('\x03', region, '\x01'); }

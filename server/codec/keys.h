@@ -30,10 +30,6 @@ std::string DataEndKey(std::string_view end);
 // REQUIRES: begins with the data prefix.
 std::string_view StripDataPrefix(std::string_view data_key);
 
-// A key that begins with a whole memcomparable key, cut after that; any other key as it is. Regions
-// may end only at such keys: a boundary among the versions of one key would hide them.
-std::string_view WithoutVersionSuffix(std::string_view key);
-
 // Whether start <= key < end, where an empty end means no bound.
 constexpr bool InRange(std::string_view key, std::string_view start, std::string_view end) {
   return key >= start && (end.empty() || key < end);

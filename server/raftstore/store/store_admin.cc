@@ -1,6 +1,7 @@
 // Store's splits, and the orders of the placement driver.
 #include <algorithm>
 
+#include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "server/codec/keys.h"
 #include "server/raftstore/store/liveness.h"
