@@ -4,6 +4,7 @@
 
 #include "lib/base/bytes.h"
 #include "server/codec/timestamp.h"
+#include "server/codec/write_view.h"
 
 namespace tikv::server {
 namespace {
@@ -66,6 +67,17 @@ TEST(WriteRecord, HasTheDocumentedBytes) {
   EXPECT_EQ(Hex(write.Encode()), "5007760052");
   EXPECT_EQ(WriteRecord::Decode(write.Encode()), write);
   EXPECT_FALSE(WriteRecord::Decode("S\x07"));
+}
+
+TEST(WriteView, ReadsTimestampsOfEveryLength) {
+  for (uint64_t ts = 0x5a3c96e1d2b4870f; ts > 0; ts >>= 1) {
+    const std::string bytes = WriteRecord{RecordType::kPut, ts, "a short value"}.Encode();
+    WriteView view;
+    ASSERT_TRUE(view.ReadChange(bytes));
+    EXPECT_EQ(view.start_ts, ts);
+    EXPECT_EQ(view.short_value, "a short value");
+    EXPECT_FALSE(view.ReadChange(bytes.substr(0, bytes.size() - 1)));
+  }
 }
 
 // Stores that do not know the hint stop at its tag, so it must follow all fields that they know.

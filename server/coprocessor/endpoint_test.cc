@@ -97,7 +97,11 @@ TEST(RangeScanner, SeesWhatGetsSee) {
     context.add_committed_locks(41);
     if (random.OneIn(5))
       context.set_isolation_level(random.OneIn(2) ? kvrpcpb::RC : kvrpcpb::RCCheckTS);
-    const ScanOptions options{random.OneIn(2), random.OneIn(2)};
+    const ScanOptions options{
+        .reverse = random.OneIn(2), .single_keys = random.OneIn(2), .keys_only = random.OneIn(4)};
+    const auto text = [&](std::string_view key, std::string_view value) {
+      return std::string(key).append(options.keys_only ? "" : value);
+    };
     server::RegionView view;
     const server::RequestHeader header;
     server::ReadTurn turn{&header};
@@ -118,7 +122,8 @@ TEST(RangeScanner, SeesWhatGetsSee) {
     server::SnapshotRead read(&reader, context, {.ts = 50});
     for (const int64_t id : ids) {
       const std::optional<kvrpcpb::KvPair> pair = read.Get(TxnKey(RowKey(id)));
-      if (pair) expected.push_back(pair->has_error() ? "conflict" : pair->key() + pair->value());
+      if (pair)
+        expected.push_back(pair->has_error() ? "conflict" : text(pair->key(), pair->value()));
       if (pair && pair->has_error()) break;
     }
 
@@ -129,7 +134,7 @@ TEST(RangeScanner, SeesWhatGetsSee) {
       const std::span<const Record> records = scanner.Next(most);
       ASSERT_LE(records.size(), most) << "seed " << seed;
       for (const Record& record : records) {
-        actual.push_back(std::string(record.key).append(record.value));
+        actual.push_back(text(record.key, record.value));
         ASSERT_TRUE(scanner.stopped() || (record.key < scanner.position()) != options.reverse);
       }
     }

@@ -112,7 +112,7 @@ std::optional<std::string> RangeScanner::ReadVersions() {
     if (newest_only && cursor_->has_newer_version()) {
       Take(read_->Get(TxnKey(cursor_->key())));
     } else if (cursor_->exists()) {
-      Add(cursor_->key(), cursor_->value(), cursor_->commit_ts());
+      Add(cursor_->key(), options_.keys_only ? "" : cursor_->value(), cursor_->commit_ts());
     }
     if (full() || conflict_) border = Past(cursor_->key());
   }
@@ -165,7 +165,11 @@ void RangeScanner::Take(std::optional<kvrpcpb::KvPair> pair) {
 }
 
 void RangeScanner::Add(std::string_view key, std::string_view value, uint64_t commit_ts) {
-  records_.push_back({memory_.Copy(key), memory_.Copy(value), commit_ts});
+  // Field by field, since a Record built on the stack is read back before its stores complete.
+  Record& record = records_.emplace_back();
+  record.key = memory_.Copy(key);
+  if (!value.empty()) record.value = memory_.Copy(value);
+  record.commit_ts = commit_ts;
   batch_bytes_ += key.size() + value.size();
 }
 

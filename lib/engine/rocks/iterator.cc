@@ -1,6 +1,9 @@
 #include "lib/engine/rocks/iterator.h"
 
+#include <rocksdb/perf_level.h>
+
 #include <optional>
+#include <utility>
 
 #include "lib/base/status.h"
 #include "lib/engine/rocks/activity.h"
@@ -10,6 +13,12 @@ namespace tikv::engine {
 namespace {
 
 constexpr uint64_t kMostSkipped = 4096;
+
+// By default RocksDB counts every step of every thread.  Code that needs the counts turns them on.
+void TurnOffPerfCountsOnFirstRead() {
+  thread_local bool done = false;
+  if (!std::exchange(done, true)) rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
+}
 
 rocksdb::ReadTier Tier(bool cache_only) {
   return cache_only ? rocksdb::kBlockCacheTier : rocksdb::kReadAllTier;
@@ -71,6 +80,7 @@ class RocksIterator final : public Iterator {
 absl::StatusOr<bool> RocksGet(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
                               const rocksdb::Snapshot* snapshot, std::string_view key,
                               PinnedValue* value, const ReadOptions& options, Activity* activity) {
+  TurnOffPerfCountsOnFirstRead();
   const SampledTimer timer(&activity->get);
   std::optional<SampledDisk> disk;
   if (timer.timed()) disk.emplace(activity);
@@ -93,6 +103,7 @@ absl::StatusOr<bool> RocksGet(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
 std::unique_ptr<Iterator> NewRocksIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
                                            const rocksdb::Snapshot* snapshot,
                                            IteratorOptions options, Recent* seeks) {
+  TurnOffPerfCountsOnFirstRead();
   return std::make_unique<RocksIterator>(db, cf, snapshot, std::move(options), seeks);
 }
 

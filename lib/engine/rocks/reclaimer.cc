@@ -20,7 +20,8 @@ constexpr uint64_t kMaxRewriteRatio = 10;
 // this many bytes more.
 constexpr uint64_t kDeadEntryCost = 4 << 10;
 
-// Counts the tombstones that this thread's iterators step over.
+// Counts the tombstones that this thread's iterators step over.  Create it after the iterator,
+// since a thread's first one turns counting off.
 class TombstoneCounter {
  public:
   TombstoneCounter() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount); }
@@ -160,9 +161,9 @@ absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::Measure(
 absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::MeasureTombstones(
     Cf cf, const KeyRange& range) const {
   constexpr uint64_t kEntryOverhead = 16;  // What a file spends on an entry beside key and value.
-  const TombstoneCounter tombstones;
   const auto it =
       engine_->NewIterator(cf, {.lower = range.begin, .upper = range.end, .fill_cache = false});
+  const TombstoneCounter tombstones;
   Census seen, upto_last_tombstone;
   std::string end;
   uint64_t next_check = 16;

@@ -50,12 +50,14 @@ class RowSampler final : public Handler {
                    std::vector<int64_t>(request.primary_column_ids().begin(),
                                         request.primary_column_ids().end()),
                    &context_),
-               schema_),
+               schema_, &context_),
         summaries_(std::move(summaries)),
         sample_size_(std::max<int64_t>(request.sample_size(), 0)),
         sample_rate_(request.sample_rate()),
         datums_(schema_.size()),
-        sort_keys_(schema_.size()) {}
+        sort_keys_(schema_.size()) {
+    context_.set_deadline(options.deadline);
+  }
 
   size_t NextBatchRows() override {
     constexpr size_t kValuesPerBatch = 4096;
@@ -117,6 +119,7 @@ class RowSampler final : public Handler {
       summary->bytes += static_cast<int64_t>(datums_[column].size()) - 1;
       buffer_ += sort_keys_[column];
     }
+    context_.CountWork(buffer_.size());
     context_.Release(summary->distinct.size() * FmSketch::kBytesPerHash);
     summary->distinct.Add(buffer_);
     context_.Charge(summary->distinct.size() * FmSketch::kBytesPerHash);

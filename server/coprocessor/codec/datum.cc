@@ -236,12 +236,11 @@ bool ValueDecoder::SetBody(std::string_view body, Column* out, size_t row) const
       return true;
     }
     case EvalType::kDecimal: {
-      if (!SetDecoded<Decimal>(body, out, row)) return false;
+      Decimal& value = *out->Emplace<Decimal>(row);
+      if (!Decimal::DecodeInto(&body, &value)) return false;
       // Old versions of TiDB stored more digits than the column has.
-      const Decimal& value = out->get<Decimal>(row);
-      if (type_->scale >= 0 && value.scale() > type_->scale) {
-        out->Set(row, value.Round(type_->scale).value);
-      }
+      if (type_->scale >= 0 && value.scale() > type_->scale)
+        value = value.Round(type_->scale).value;
       return true;
     }
     case EvalType::kJson:

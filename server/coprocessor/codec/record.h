@@ -47,6 +47,9 @@ struct ScanColumn {
   static constexpr int64_t kPhysicalTableId = -3;
   static constexpr int64_t kCommitTs = -5;
 
+  // In a table scan, whether the row's value is not needed for it.
+  bool outside_row() const { return is_int_handle || id == kPhysicalTableId || id == kCommitTs; }
+
   int64_t id = 0;
   FieldType type;
   bool is_int_handle = false;

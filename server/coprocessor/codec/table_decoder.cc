@@ -26,8 +26,7 @@ void TableDecoder::Reset(std::span<const Record> records) {
 void TableDecoder::Decode(size_t column, Rows rows, Column* out) {
   Source& source = sources_[column];
   const ValueDecoder decoder(&source.type, context_);
-  const bool in_key = source.is_int_handle || source.id == ScanColumn::kPhysicalTableId ||
-                      source.id == ScanColumn::kCommitTs;
+  const bool in_key = source.outside_row();
   const auto decode = [&](size_t row) {
     if (in_key) return DecodeKeyColumn(source, row, out);
     return records_[row].value.starts_with(RowV2::kVersion)

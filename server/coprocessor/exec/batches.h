@@ -24,8 +24,9 @@ inline Schema SchemaOf(const std::vector<ScanColumn>& columns) {
 // Records of a scan.  A column is decoded when it is first used, for the rows still selected.
 class ScanBatch final : public Batch {
  public:
-  ScanBatch(std::unique_ptr<RecordDecoder> decoder, const Schema& schema)
-      : decoder_(std::move(decoder)) {
+  ScanBatch(std::unique_ptr<RecordDecoder> decoder, const Schema& schema,
+            const EvalContext* context)
+      : decoder_(std::move(decoder)), context_(context) {
     for (const FieldType& type : schema) columns_.emplace_back(type.storage_type());
   }
 
@@ -36,15 +37,17 @@ class ScanBatch final : public Batch {
   }
   const Column& column(size_t index) override {
     if (!decoded_[index]) {
-      decoded_[index] = true;
       columns_[index].Reserve(size);
       decoder_->Decode(index, selected, &columns_[index]);
+      // After an error a decoder gives only NULLs, and the error may yet be forgotten.
+      decoded_[index] = !context_->failed();
     }
     return columns_[index];
   }
 
  private:
   const std::unique_ptr<RecordDecoder> decoder_;
+  const EvalContext* const context_;
   std::vector<Column> columns_;
   std::vector<bool> decoded_;
 };

@@ -26,6 +26,7 @@ struct ScanOptions {
   bool reverse = false;
   bool single_keys = false;  // A range from a key to its successor holds only that key.
   bool needs_commit_ts = false;
+  bool keys_only = false;  // Records may come without their values.
 };
 
 // Takes records in key order and makes the reply's data.  Pure: no I/O and no threads.

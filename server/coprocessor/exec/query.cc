@@ -106,16 +106,18 @@ absl::Status QueryHandler::BuildScan(const tipb::Executor& plan) {
   if (table) {
     // A prefix of a common handle is a range of many keys.
     scan_options_ = {rows.desc(), rows.primary_column_ids().empty(),
-                     std::ranges::count(columns, ScanColumn::kCommitTs, &ScanColumn::id) > 0};
+                     std::ranges::count(columns, ScanColumn::kCommitTs, &ScanColumn::id) > 0,
+                     std::ranges::all_of(columns, &ScanColumn::outside_row)};
     const std::vector<int64_t> key(rows.primary_column_ids().begin(),
                                    rows.primary_column_ids().end());
     if (key.size() > kMaxColumns) return InvalidArgument("a primary key of {} columns", key.size());
-    batch_.emplace(std::make_unique<TableDecoder>(std::move(columns), key, &context_), schema);
+    batch_.emplace(std::make_unique<TableDecoder>(std::move(columns), key, &context_), schema,
+                   &context_);
   } else {
     scan_options_ = {index.desc(), index.unique()};
     batch_.emplace(std::make_unique<IndexDecoder>(std::move(columns),
                                                   index.primary_column_ids_size(), &context_),
-                   schema);
+                   schema, &context_);
   }
   if (context_.failed()) return InvalidArgument("{}", context_.error().message);
   executors_.push_back(std::make_unique<Scan>(&context_, std::move(schema)));

@@ -199,6 +199,21 @@ TEST_F(QueryTest, StopsWithinABatchAtItsDeadline) {
   EXPECT_EQ(Run(Plan({Where(Function("Length", {Ref(2)}))}, {0})), "error 3024");
 }
 
+TEST_F(QueryTest, AForgivenErrorAffectsOnlyItsRow) {
+  Insert(INT64_MAX, "a");
+  Insert(1, "b");
+  const auto hour_is_null = [](const std::string& duration) {
+    return Where(Function("IntIsNull", {Function("Hour", {duration})}));
+  };
+  const std::string sum =
+      Function("PlusInt", {Function("PlusInt", {Ref(1), Number(1)}), Function("Length", {Ref(2)})});
+  EXPECT_EQ(Run(Plan({hour_is_null(Function("CastIntAsDuration", {sum}, 11))}, {0, 2})), "0 a");
+
+  const std::string bad_pattern = "{tp: String val: '('}";
+  const std::string found = Function("RegexpSubstrSig", {Ref(2), bad_pattern}, 253);
+  EXPECT_EQ(Run(Plan({hour_is_null(Function("CastStringAsDuration", {found}, 11))}, {0})), "0 1");
+}
+
 TEST_F(QueryTest, LimitsMemory) {
   options_.memory_limit = options_.reply_limit = 256 << 10;
   for (int i = 0; i < 3000; ++i) Insert(i, std::to_string(i) + std::string(100, 'x'));

@@ -189,7 +189,8 @@ class JsonContains final : public JsonPathCall {
   }
 
   bool Contains(JsonValue whole, JsonValue part) {
-    if (++steps_ > kMaxJsonSearchSteps) return false;
+    context().CountWork(1);
+    if (++steps_ > kMaxJsonSearchSteps || context().failed()) return false;
     if (!whole.is_container()) return whole.Compare(part) == 0;
     if (whole.type() == part.type()) {
       for (size_t i = 0; i < part.size(); ++i) {
@@ -198,7 +199,7 @@ class JsonContains final : public JsonPathCall {
       }
       return true;
     }
-    for (size_t i = 0; whole.is_array() && i < whole.size(); ++i) {
+    for (size_t i = 0; whole.is_array() && i < whole.size() && !context().failed(); ++i) {
       if (Contains(whole[i], part)) return true;
     }
     return false;

@@ -20,13 +20,15 @@ class LikeCall final : public Call {
     const Column& patterns = arg(1).Eval(batch, rows);
     const Column& escapes = arg(2).Eval(batch, rows);
     Column& result = ResultFor(batch);
-    const EvalContext& request = context();
+    EvalContext& request = context();
     for (const uint16_t row : rows) {
       if (request.failed() || texts.null(row) || !(fixed_ || Prepare(patterns, escapes, row))) {
         result.SetNull(row);
         continue;
       }
-      const std::optional<bool> matches = pattern_.Matches(texts.get<std::string_view>(row));
+      const std::string_view text = texts.get<std::string_view>(row);
+      const std::optional<bool> matches = pattern_.Matches(text);
+      request.CountWork(text.size());
       if (!matches)
         context().Fail(ErrorCode::kOutOfResources, "the LIKE pattern takes too long to match");
       result.Set<int64_t>(row, int64_t{matches.value_or(false)});

@@ -9,6 +9,11 @@
 namespace tikv::copr {
 namespace {
 
+// Not kRegexp, which functions like HOUR turn into NULL.
+void FailRegexpLimit(EvalContext& context, std::string_view reason) {
+  context.Fail(ErrorCode::kOutOfResources, "Got error '{}' from regexp", reason);
+}
+
 // The words that Go has for RE2's errors.
 std::string_view RegexpErrorText(RE2::ErrorCode code) {
   switch (code) {
@@ -134,7 +139,7 @@ bool AppendRe2Syntax(EvalContext& context, std::string_view pattern, std::string
     }
     const bool unicode_class = token.starts_with("\\p") || token.starts_with("\\P");
     if (unicode_class && ++unicode_classes > Regexp::kMaxUnicodeClasses) {
-      FailRegexp(context, "Too many Unicode classes in the pattern");
+      FailRegexpLimit(context, "Too many Unicode classes in the pattern");
       return false;
     }
     out->append(unicode_class && token.size() > 2 ? Re2UnicodeClass(token, in_class) : token);
@@ -166,7 +171,7 @@ bool Regexp::Compile(std::string_view pattern, std::string_view match_type) {
   } else if (!source) {
     FailRegexp(context_, "Invalid match type");
   } else if (pattern.size() > kMaxPatternBytes || match_type.size() > kMaxPatternBytes) {
-    FailRegexp(context_, "The pattern is too long");
+    FailRegexpLimit(context_, "The pattern is too long");
   } else {
     pattern_ = pattern;
     match_type_ = match_type;
@@ -208,8 +213,9 @@ bool Regexp::Spend(uint64_t cost) {
   cost_since_clock_ += cost;
   if (cost_since_clock_ < kCostPerClockRead) return true;
   cost_since_clock_ = 0;
-  if (context_.clock().CoarseNow() <= deadline_) return true;
-  FailRegexp(context_, "Timeout exceeded in regular expression match");
+  context_.CheckDeadline();
+  if (context_.clock().CoarseNow() <= deadline_) return !context_.failed();
+  FailRegexpLimit(context_, "Timeout exceeded in regular expression match");
   return false;
 }
 
@@ -248,7 +254,7 @@ void Regexp::Search(std::string_view text, int last_group) {
 bool Regexp::FindFrom(size_t position) {
   const uint64_t cost = uint64_t{searched_.size() - position + 1} * compiled_->ProgramSize();
   if (cost > kMaxSearchCost) {
-    FailRegexp(context_, "The pattern is too complex for a text of this length");
+    FailRegexpLimit(context_, "The pattern is too complex for a text of this length");
     return false;
   }
   re2::StringPiece found[kMaxGroup + 1];

@@ -31,8 +31,7 @@ class RegexpCall : public Call {
     const bool fixed =
         arg(1).constant() != nullptr &&
         (arg_count() <= match_type_index_ || arg(match_type_index_).constant() != nullptr);
-    if (fixed) Compile(ArgValues(columns_, 0));
-    fixed_ = fixed;
+    if (fixed) fixed_ = Compile(ArgValues(columns_, 0));
     for (const uint16_t row : rows) {
       const ArgValues args(columns_, row);
       if (!context().failed() && !args.any_null()) Compute(args, result, row);

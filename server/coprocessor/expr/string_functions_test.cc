@@ -2,6 +2,7 @@
 #include "server/coprocessor/expr/from_binary.h"
 #include "server/coprocessor/expr/regexp.h"
 #include "server/coprocessor/expr/testing.h"
+#include "server/coprocessor/types/json_text.h"
 
 namespace tikv::copr::string_functions_test {
 
@@ -188,10 +189,10 @@ TEST(PatternFunctions, RegexpSearchAndReplace) {
 TEST(PatternFunctions, RegexpLimits) {
   std::string classes;
   for (size_t i = 0; i <= Regexp::kMaxUnicodeClasses; ++i) classes += "\\pZ";
-  Expect("error 1139", "RegexpLikeSig", {"a", Text(classes)});
-  Expect("error 1139", "RegexpLikeSig",
+  Expect("error 1041", "RegexpLikeSig", {"a", Text(classes)});
+  Expect("error 1041", "RegexpLikeSig",
          {"a", Text(std::string(Regexp::kMaxPatternBytes + 1, 'a'))});
-  Expect("error 1139", "RegexpLikeSig",
+  Expect("error 1041", "RegexpLikeSig",
          {Text(std::string(1 << 20, 'a')), "[ab]{1000}[ac]{1000}[ad]{1000}"});
 }
 
@@ -226,6 +227,31 @@ TEST_F(StringRequest, RegexpGivesUpOnASlowBatch) {
   ASSERT_TRUE(context_.failed());
   EXPECT_EQ(context_.error().message,
             "Got error 'Timeout exceeded in regular expression match' from regexp");
+}
+
+TEST_F(StringRequest, LongWorkOnOneRowStopsAtTheDeadline) {
+  const TestArg text = Text(std::string(1 << 20, 'a'));
+  std::string array = "[0";
+  for (int i = 0; i < 100'000; ++i) array += ",0";
+  const auto parse = [&](const std::string& document) {
+    JsonBuilder builder(context_);
+    return Value(builder.Finish(ParseJson(builder, document)).value(), {.type = SqlType::kJson});
+  };
+  const TestArg json = parse(array + "]"), one = parse("1");
+  context_.set_deadline(clock_.Now());
+  for (const auto& [name, given] :
+       std::map<std::string, std::vector<TestArg>>{{"LikeSig", {text, Text("%_b"), Int(0)}},
+                                                   {"RegexpLikeSig", {text, Text("a.*b")}},
+                                                   {"JsonExtractSig", {json, Text("$[*].x")}},
+                                                   {"JsonContainsSig", {json, one}}}) {
+    std::vector<ExpressionPtr> args;
+    for (const TestArg& arg : given) args.push_back(MakeConstant(*arg->constant(), arg->type()));
+    const FieldType type{.type = name == "JsonExtractSig" ? SqlType::kJson : SqlType::kBigInt};
+    EvalOneRow(*MakeCall(&context_, *FindSignature(name), type, std::move(args)));
+    ASSERT_TRUE(context_.failed()) << name;
+    EXPECT_EQ(context_.error().code, ErrorCode::kQueryTimeout) << name;
+    context_.ForgetError();
+  }
 }
 
 TEST_F(StringRequest, RegexpErrorsQuoteThePattern) {

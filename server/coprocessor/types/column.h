@@ -47,6 +47,12 @@ class Column {
   void Set(size_t row, const std::optional<T>& value) {
     value ? Set(row, *value) : SetNull(row);
   }
+  // Sets a default value, for the caller to fill in.
+  template <class T>
+  T* Emplace(size_t row) {
+    nulls_[row] = false;
+    return std::construct_at(reinterpret_cast<T*>(values_.get()) + row);
+  }
   // Copies the values at `rows`.  REQUIRES: from.type() == type().
   void Copy(const Column& from, Rows rows);
 

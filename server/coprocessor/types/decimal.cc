@@ -23,7 +23,12 @@ Uint128 AlignExponent(uint64_t magnitude, int from, int to) {
 
 static_assert(sizeof(Decimal) == 40);
 
-Decimal Decimal::FromInt(int64_t value) { return FromScaled(value, 0); }
+Decimal Decimal::FromInt(int64_t value) {
+  const auto bits = static_cast<uint64_t>(value);
+  Decimal result = FromUint(value < 0 ? -bits : bits);
+  result.negative_ = value < 0;
+  return result;
+}
 
 Decimal Decimal::FromUint(uint64_t value) {
   Decimal result;
@@ -32,12 +37,11 @@ Decimal Decimal::FromUint(uint64_t value) {
   return result;
 }
 
-Decimal Decimal::FromScaled(int64_t unscaled, int scale) {
+Decimal Decimal::FromScaled(int64_t unscaled, int scale, int width) {
   CHECK(0 <= scale && scale <= kMaxScale);
-  const auto bits = static_cast<uint64_t>(unscaled);
-  Decimal result = FromUint(unscaled < 0 ? -bits : bits);
-  result.negative_ = unscaled < 0;
+  Decimal result = FromInt(unscaled);
   result.exponent_ = result.scale_ = result.result_scale_ = scale;
+  result.min_width_ = std::max(width, result.IntegerDigits());
   return result;
 }
 

@@ -46,8 +46,9 @@ class Decimal {
 
   static Decimal FromInt(int64_t value);
   static Decimal FromUint(uint64_t value);
-  // unscaled / 10^scale.  REQUIRES: 0 <= scale <= kMaxScale.
-  static Decimal FromScaled(int64_t unscaled, int scale);
+  // unscaled / 10^scale, as if parsed from a text with at least `width` digits before the point.
+  // REQUIRES: 0 <= scale <= kMaxScale.
+  static Decimal FromScaled(int64_t unscaled, int scale, int width = 0);
   static Checked<Decimal> FromDouble(double value);
   // Reads the longest prefix that is a number, with an optional exponent.
   static Checked<Decimal> Parse(std::string_view text);
@@ -57,6 +58,8 @@ class Decimal {
   // Reads the stored form (precision, scale, then MySQL's binary digits) from the front of `in`
   // and shortens it.  nullopt if it is malformed.
   static std::optional<Decimal> Decode(std::string_view* in);
+  // The same without a copy.  After a failure, *out is meaningless.
+  static bool DecodeInto(std::string_view* in, Decimal* out);
   // Appends the stored form with the value's own precision and scale.
   void Encode(std::string* out) const;
   // The same with a column's; the value is rounded or saturated to fit.

@@ -23,7 +23,7 @@ uint32_t LoadBigEndianGroup(const uint8_t* bytes) {
   return uint32_t{bytes[0]} << 24 | bytes[1] << 16 | bytes[2] << 8 | bytes[3];
 }
 
-// Reads the groups of a stored decimal into a Uint128 or a BigUint.
+// Reads the groups of a stored decimal into an unsigned integer or a BigUint.
 template <class Magnitude>
 class StoredDigitReader {
  public:
@@ -106,33 +106,43 @@ static_assert(sizeof(ChunkDecimal) == Decimal::kChunkBytes);
 }  // namespace
 
 std::optional<Decimal> Decimal::Decode(std::string_view* in) {
-  if (in->size() < 3) return std::nullopt;
+  Decimal value;
+  return DecodeInto(in, &value) ? std::optional(value) : std::nullopt;
+}
+
+bool Decimal::DecodeInto(std::string_view* in, Decimal* out) {
+  if (in->size() < 3) return false;
   const int precision = static_cast<uint8_t>((*in)[0]);
   const int scale = static_cast<uint8_t>((*in)[1]);
-  if (precision == 0 || scale > precision) return std::nullopt;
+  if (precision == 0 || scale > precision) return false;
   const int integer_digits = precision - scale;
   const size_t size = 2 + StoredDigitBytes(integer_digits) + StoredDigitBytes(scale);
-  if (in->size() < size) return std::nullopt;
+  if (in->size() < size) return false;
 
-  Decimal value;
-  if (precision <= 2 * kMaxUint64Exponent) {
-    StoredDigitReader<Uint128> reader(in->data() + 2);
-    if (!reader.Read(integer_digits, scale)) return std::nullopt;
+  Decimal& value = *out = Decimal();
+  const auto read_small = [&]<class T>(StoredDigitReader<T> reader) {
+    if (!reader.Read(integer_digits, scale)) return false;
     value.limbs_[0] = static_cast<uint64_t>(reader.magnitude());
-    value.limbs_[1] = static_cast<uint64_t>(reader.magnitude() >> 64);
+    value.limbs_[1] = static_cast<uint64_t>(Uint128{reader.magnitude()} >> 64);
     value.exponent_ = value.scale_ = value.result_scale_ = scale;
     value.negative_ = reader.negative();
     value.min_width_ = reader.width();
+    return true;
+  };
+  if (precision <= kMaxUint64Exponent) {
+    if (!read_small(StoredDigitReader<uint64_t>(in->data() + 2))) return false;
+  } else if (precision <= 2 * kMaxUint64Exponent) {
+    if (!read_small(StoredDigitReader<Uint128>(in->data() + 2))) return false;
   } else {
-    if (Groups(integer_digits) + Groups(scale) > kMaxGroups) return std::nullopt;
+    if (Groups(integer_digits) + Groups(scale) > kMaxGroups) return false;
     StoredDigitReader<BigUint> reader(in->data() + 2);
-    if (!reader.Read(integer_digits, scale)) return std::nullopt;
+    if (!reader.Read(integer_digits, scale)) return false;
     value = FromMagnitude(reader.magnitude(), scale, reader.negative());
     value.min_width_ = reader.width();
   }
   if (scale == 0 && value.min_width_ == 0) value.negative_ = false;
   in->remove_prefix(size);
-  return value;
+  return true;
 }
 
 void Decimal::Encode(std::string* out) const {

@@ -146,6 +146,11 @@ TEST(DecimalTest, QuotientKeepsMoreDigitsThanItShows) {
   EXPECT_EQ(literal.WithDeclaredScale(10).ToString(), "0.3333333330");
 }
 
+TEST(DecimalTest, ProductKeepsItsFractionIfTheDigitsOfItsFactorsLeaveRoom) {
+  const Decimal product = Decimal::FromScaled(-262162901, 2).Multiply(Decimal::Max(65, 0)).value;
+  EXPECT_TRUE(product.ToString().ends_with("7378370.99")) << product.ToString();
+}
+
 TEST(DecimalTest, TinyProductIsNegativeZero) {
   const Decimal product = DecimalOf("-1e-25").Multiply(DecimalOf("1e-25")).value;
   EXPECT_EQ(product.ToString(), "-0." + ZeroDigits(31));

@@ -12,6 +12,7 @@ std::nullopt_t EvalContext::DivisionByZero() {
 }
 
 void EvalContext::CheckDeadline() {
+  unchecked_work_ = 0;
   if (clock_->Now() < deadline_) return;
   Fail(ErrorCode::kQueryTimeout, "the query ran out of time on one region");
 }

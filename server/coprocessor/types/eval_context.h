@@ -94,6 +94,10 @@ class EvalContext {
 
   // Fails the request once its deadline has passed.  Loops that the input can make long call this.
   void CheckDeadline();
+  // For inner loops: calls CheckDeadline once so many steps or bytes have added up.
+  void CountWork(size_t work) {
+    if ((unchecked_work_ += work) >= 1 << 16) CheckDeadline();
+  }
   void set_deadline(MonotonicTime deadline) { deadline_ = deadline; }
 
   // Memory for results that are strings, JSON or vectors.  It lasts until the next batch.  Going
@@ -127,6 +131,7 @@ class EvalContext {
   Random random_;
   const size_t memory_limit_;
   MonotonicTime deadline_ = MonotonicTime::Max();
+  size_t unchecked_work_ = 0;
   size_t charged_ = 0;
   size_t batch_rows_ = 1;
   Arena scratch_;

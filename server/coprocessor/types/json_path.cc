@@ -176,6 +176,7 @@ class JsonPathSearch {
       } else if (visited_.empty() || IsFirstVisit(state)) {
         found->push_back(state.value);
       }
+      context.CountWork(1);
       if (steps_ > kMaxJsonSearchSteps) FailJsonSearchTooLong(context);
       context.Fits((pending_.size() + visited_.size() + found->size()) * sizeof(State));
     }

@@ -124,10 +124,14 @@ int64_t DateTimeToInt(DateTime time) {
 }
 
 Decimal DateTimeToDecimal(DateTime time) {
-  const Decimal whole = Decimal::FromInt(DateTimeToInt(time));
+  if (time.is_zero()) return Decimal::FromInt(0);
+  const int width = time.type() == SqlType::kDate ? 8 : 14;
   const int fsp = time.fsp();
-  if (fsp == 0 || time.is_zero()) return whole;
-  return whole.Add(Decimal::FromScaled(time.microsecond() / MicrosPerDigit(fsp), fsp)).value;
+  if (fsp == 0) return Decimal::FromScaled(DateTimeToInt(time), 0, width);
+  // Up to 20 digits, which do not fit an integer.
+  return Decimal::Parse(fmt::format("{:0{}}.{:0{}}", DateTimeToInt(time), width,
+                                    time.microsecond() / MicrosPerDigit(fsp), fsp))
+      .value;
 }
 
 int64_t DurationToInt(SqlDuration duration) {
@@ -139,7 +143,7 @@ int64_t DurationToInt(SqlDuration duration) {
 Decimal DurationToDecimal(SqlDuration duration, int fsp) {
   const int64_t fraction = duration.nanos / 1000 % kMicrosPerSecond;
   const int64_t micros = DurationToInt(duration) * kMicrosPerSecond + fraction;
-  return Decimal::FromScaled(micros / MicrosPerDigit(fsp), fsp);
+  return Decimal::FromScaled(micros / MicrosPerDigit(fsp), fsp, /*width=*/6);
 }
 
 SqlDuration DateTimeToDuration(DateTime time, int fsp) {

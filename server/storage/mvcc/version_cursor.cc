@@ -90,7 +90,7 @@ bool VersionCursor::EnterKey() {
 }
 
 void VersionCursor::LeaveKeyForward() {
-  for (int step = 0; InKey(); ++step) {
+  for (int step = 0; std::exchange(at_visible_version_, false) || InKey(); ++step) {
     step == kStepsBeforeSeeking ? writes_->Seek(DataKey(TxnKey(key()).End())) : writes_->Next();
     Load();
   }
@@ -101,7 +101,8 @@ void VersionCursor::ReadForward() {
   for (int step = 0; step < kStepsBeforeSeeking && AtVersion(); ++step) {
     const uint64_t commit_ts = TimestampAtEnd(entry_);
     if (commit_ts <= ts_) {
-      if (TakeChange(commit_ts)) return;
+      at_visible_version_ = TakeChange(commit_ts);
+      if (at_visible_version_) return;
       break;
     }
     has_newer_version_ = true;

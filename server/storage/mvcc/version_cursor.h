@@ -56,6 +56,7 @@ class VersionCursor {
   // Where `writes_` is.
   bool valid_ = false;
   std::string_view entry_;
+  bool at_visible_version_ = false;  // Saves comparing keys.
 
   // The current key, as a data key and decoded.  The strings only grow.
   std::string prefix_;
