@@ -59,7 +59,7 @@ func (d *differ) compareQuery(q query) (*outcome, bool) {
 	aspect := difference(want, got, q.inexact)
 	if want.panicked() {
 		return nil, true
-	} else if aspect == "" {
+	} else if aspect == "" || difference(d.runRowByRow(q.reference), got, q.inexact) == "" {
 		return &got, true
 	}
 	for len(want.rows) > 0 && len(got.rows) > 0 && slices.Equal(want.rows[0], got.rows[0]) {

@@ -23,7 +23,11 @@ var (
 	suiteKeep  = flag.String("suite-keep", "none", "outcomes on our cluster to keep from earlier runs: none, passed or all")
 )
 
-const requiredShare = 0.999
+const (
+	requiredShare = 0.999
+	// Scripts leave their tables and regions behind, which slow down the later ones.
+	statementsPerCluster = 3000
+)
 
 // Of the statements in TiDB's own suite that give the recorded result on its built-in store, nearly
 // all do on our cluster.
@@ -91,20 +95,24 @@ func runScripts(t *testing.T, s *suite.Suite, store string, names []string) {
 	}
 }
 
-// runUntilStopped starts fresh servers, and gives them up after a script that ended early.
+// runUntilStopped starts fresh servers, and gives them up after a script that ended early, or many statements.
 func runUntilStopped(t *testing.T, s *suite.Suite, store string, queue <-chan string) {
 	b := newTestbed(t)
 	if store == "cluster" {
 		b.startCluster(1, false)
 	}
-	server := b.startTiDB("tidb", s.Config, "TZ=Asia/Shanghai")
+	// On a cluster, TiDB enables features by its version, which a build from source lacks.
+	server := b.startTiDB("tidb", "server-version = '8.0.11-TiDB-v9.0.0'\n"+s.Config, "TZ=Asia/Shanghai")
 	if b.cluster != nil {
 		b.failOnCrash()
 	}
+	// The suite's configuration never starts this job, whose DDL events would pile up and be read every second.
+	b.connect(server.Addr, "set global tidb_enable_auto_analyze = off").Close()
 	go func() {
 		<-b.ctx.Done()
 		server.Kill()
 	}()
+	left := statementsPerCluster
 	for name := range queue {
 		began := time.Now()
 		result, err := s.Run(name, server.Addr)
@@ -120,7 +128,7 @@ func runUntilStopped(t *testing.T, s *suite.Suite, store string, queue <-chan st
 		saveOutcome(t, store, name, result)
 		fmt.Printf("%s %s: %d of %d right, %.0f s %s\n", store, name, rightStatements(result), len(result.Statements),
 			time.Since(began).Seconds(), result.Stopped)
-		if result.Stopped != "" {
+		if left -= len(result.Statements); result.Stopped != "" || left <= 0 {
 			return
 		}
 	}
