@@ -41,7 +41,7 @@ build: deps  ## build everything in release mode (BUILD=debug, asan or tsan for 
 	@$(call compile,$(BUILD),all)
 
 test:  ## what CI runs: a short version of every test suite
-	@e2e/phases test-deps e2e-programs e2e-while-compiling sanitize short-fuzz short-k8s
+	@e2e/phases test-deps e2e-programs e2e-while-compiling k8s-beside-sanitizers
 
 test-long:  ## the full-length suites (select with PARTS='long-suites unit long-fuzz tsan no-unity')
 	@e2e/phases $(PARTS)
@@ -59,12 +59,17 @@ e2e-programs: deps
 	@$(call compile,$(BUILD),e2e_programs)
 
 e2e: e2e-programs test-deps  ## real servers against real clients, and the simulator
-	@$(TOOLS) && $(RUN_TESTS) $(BUILD) '^(e2e|release)$$' -j 2 && e2e/sim/rarest build/$(BUILD)
+	@$(TOOLS) && $(RUN_TESTS) $(BUILD) '^(e2e|release)$$' -j 3 && e2e/sim/rarest build/$(BUILD)
 
 # Most suites wait more than they compute.  The idle scheduling class gives the compiler only what they leave.
 e2e-while-compiling:
 	@chrt --idle 0 $(MAKE) -s asan-programs >build/asan-programs.log 2>&1 & \
 	  $(MAKE) -s e2e; suites=$$?; wait $$! || { cat build/asan-programs.log; exit 1; }; exit $$suites
+
+# Kubernetes, too, waits for most of the time.
+k8s-beside-sanitizers:
+	@nice e2e/phases sanitize short-fuzz >build/sanitizers.log 2>&1 & \
+	  e2e/phases short-k8s; k8s=$$?; wait $$!; sanitizers=$$?; cat build/sanitizers.log; exit $$((k8s | sanitizers))
 
 asan-programs:
 	@$(call compile,asan,unit_tests $(CI_FUZZ:%=fuzz_%))

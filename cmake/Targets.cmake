@@ -1,7 +1,8 @@
-# tikv_library(NAME lib_raft SOURCES a.cc b.cc DEPS lib_base absl::status [PCH proto|none])
+# tikv_library(NAME lib_raft SOURCES a.cc b.cc DEPS lib_base absl::status [PCH proto|none] [COLD])
 # tikv_test(NAME lib_raft_test SOURCES a_test.cc DEPS lib_raft)   one test binary per folder
 # tikv_binary(NAME tikv-server SOURCES main.cc DEPS server_node)
 #
+# COLD marks code that is not on the path of a request for data.  It is optimised less, and builds faster.
 # Target names are folder paths with '_' for '/'.  Each target lists its sources and dependencies.
 include(GoogleTest)
 
@@ -18,30 +19,34 @@ function(tikv_pch target kind)
   target_precompile_headers(${target} REUSE_FROM pch_${kind}${ARGN})
 endfunction()
 
-# Makes both variants of a kind from an empty source.  The header stands in brackets: without
-# a path, so ccache shares it.
+# Makes one from an empty source.  The header stands in brackets: without a path, so ccache shares it.
+function(tikv_add_one_pch target source header)
+  add_library(${target} STATIC ${source})
+  target_precompile_headers(${target} PRIVATE <${header}>)
+  target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR})
+  target_link_libraries(${target} PUBLIC ${ARGN})
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+    set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/pch-checksum)
+  endif()
+endfunction()
+
+# Makes both variants of a kind.
 function(tikv_add_pch kind source header)
-  foreach(target IN ITEMS pch_${kind} pch_${kind}_test)
-    add_library(${target} STATIC ${source})
-    target_precompile_headers(${target} PRIVATE <${header}>)
-    target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR})
-    target_link_libraries(${target} PUBLIC ${ARGN})
-    if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-      set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/pch-checksum)
-    endif()
-  endforeach()
+  tikv_add_one_pch(pch_${kind} ${source} ${header} ${ARGN})
+  tikv_add_one_pch(pch_${kind}_test ${source} ${header} ${ARGN})
   target_precompile_headers(pch_${kind}_test PRIVATE <gmock/gmock.h> <gtest/gtest.h>)
   target_link_libraries(pch_${kind}_test PUBLIC GTest::gmock)
   target_compile_options(pch_${kind}_test PRIVATE -O0)
 endfunction()
 
 function(tikv_library)
-  cmake_parse_arguments(A "" "NAME;PCH" "SOURCES;DEPS" ${ARGN})
+  cmake_parse_arguments(A "COLD" "NAME;PCH" "SOURCES;DEPS" ${ARGN})
   if(A_SOURCES)
     add_library(${A_NAME} STATIC ${A_SOURCES})
     target_include_directories(${A_NAME} PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}>)
     target_link_libraries(${A_NAME} PUBLIC ${A_DEPS})
     tikv_pch(${A_NAME} "${A_PCH}")
+    target_compile_options(${A_NAME} PRIVATE $<$<AND:$<BOOL:${A_COLD}>,$<CONFIG:Release>>:-O1>)
   else()
     add_library(${A_NAME} INTERFACE)
     target_include_directories(${A_NAME} INTERFACE $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}>)
@@ -50,11 +55,12 @@ function(tikv_library)
 endfunction()
 
 function(tikv_binary)
-  cmake_parse_arguments(A "" "NAME;PCH" "SOURCES;DEPS" ${ARGN})
+  cmake_parse_arguments(A "COLD" "NAME;PCH" "SOURCES;DEPS" ${ARGN})
   add_executable(${A_NAME} ${A_SOURCES})
   target_include_directories(${A_NAME} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(${A_NAME} PRIVATE ${A_DEPS})
   tikv_pch(${A_NAME} "${A_PCH}")
+  target_compile_options(${A_NAME} PRIVATE $<$<AND:$<BOOL:${A_COLD}>,$<CONFIG:Release>>:-O1>)
 endfunction()
 
 # Unit tests run as one ctest entry per binary: starting a process per case costs more than the
@@ -74,6 +80,7 @@ function(tikv_test)
   target_include_directories(${A_NAME} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(${A_NAME} PRIVATE ${A_DEPS} GTest::gmock GTest::gtest GTest::gtest_main)
   if((A_SLOW OR A_OPTIMIZE) AND CMAKE_BUILD_TYPE STREQUAL "Release")
+    target_compile_options(${A_NAME} PRIVATE -O1)
     tikv_pch(${A_NAME} "${A_PCH}")
   else()
     target_compile_options(${A_NAME} PRIVATE -O0)

@@ -34,6 +34,8 @@ add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}/=)
 add_compile_options(-pthread)
 add_link_options(-pthread)
 
+add_compile_options(-fsigned-char)  # arm64 then handles bytes as the tested x86-64 does.
+
 # Release keeps CHECK; NDEBUG only removes assert() of the standard library and of dependencies.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g1")
@@ -45,7 +47,12 @@ if(TIKV_SANITIZE)
   add_compile_definitions(_GLIBCXX_ASSERTIONS)  # indices inside a capacity, empty optionals
 endif()
 if(TIKV_FUZZ)
-  add_compile_options(-fsanitize=fuzzer-no-link)
+  # ccache sees only the list's name, so that has a hash and no path.
+  set(source ${CMAKE_CURRENT_LIST_DIR}/sanitizer-ignorelist.txt)
+  file(MD5 ${source} hash)
+  configure_file(${source} ignorelist-${hash}.txt COPYONLY)
+  add_compile_options(-fsanitize=fuzzer-no-link -fsanitize-address-outline-instrumentation
+    -fsanitize-ignorelist=ignorelist-${hash}.txt -fsanitize-coverage-ignorelist=ignorelist-${hash}.txt)
 endif()
 add_compile_options(-Wall -Wextra -Wno-unused-parameter -Wno-missing-field-initializers
                     -fno-semantic-interposition)

@@ -30,16 +30,17 @@ add_custom_target(proto_headers DEPENDS ${headers})  # without compiling them, f
 
 add_library(proto STATIC ${sources})
 set_target_properties(proto PROPERTIES UNITY_BUILD OFF)  # protoc gives all files the same local names
-target_compile_options(proto PRIVATE -w -g0 $<$<CONFIG:Debug>:-O1>)
-if(TIKV_SANITIZE)
-  target_compile_options(proto PRIVATE -fno-sanitize=undefined)  # halves the time, nothing to find
-endif()
-# What every request parses is worth optimising; the rest compiles in one to two thirds of the time a level lower.
-foreach(name IN LISTS protos)
-  if(NOT name MATCHES "^(eraftpb|errorpb|kvrpcpb|kvrpcpb_txn|metapb|raft_serverpb|tikvpb)$")
-    set_source_files_properties(${out}/proto/${name}.pb.cc PROPERTIES
-      COMPILE_OPTIONS $<IF:$<CONFIG:Debug>,-O0,-O1>)
+tikv_add_one_pch(pch_protobuf pch.cc proto/pch_protobuf.h protobuf::libprotobuf)
+tikv_pch(proto protobuf)
+foreach(target IN ITEMS proto pch_protobuf)
+  target_compile_options(${target} PRIVATE -w -g0 $<$<CONFIG:Release>:-O1>)
+  if(TIKV_SANITIZE)
+    target_compile_options(${target} PRIVATE -fno-sanitize=undefined)  # halves the time, nothing to find
   endif()
+endforeach()
+# What every request parses is worth optimising further.
+foreach(name IN ITEMS eraftpb errorpb kvrpcpb kvrpcpb_txn metapb raft_serverpb tikvpb)
+  set_source_files_properties(${out}/proto/${name}.pb.cc PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
 endforeach()
 target_include_directories(proto SYSTEM PUBLIC $<BUILD_INTERFACE:${out}>)
 target_link_libraries(proto PUBLIC protobuf::libprotobuf)

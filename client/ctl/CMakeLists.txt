@@ -1,8 +1,8 @@
-tikv_library(NAME client_ctl
+tikv_library(NAME client_ctl COLD
   SOURCES bench_command.cc child.cc cluster_status.cc compact_command.cc latency.cc playground.cc raw_command.cc trace_command.cc
   DEPS client lib_base lib_http)
 
-tikv_binary(NAME tikv-ctl
+tikv_binary(NAME tikv-ctl COLD
   SOURCES main.cc
   DEPS client_ctl)
 

@@ -2,7 +2,7 @@ foreach(folder IN ITEMS plan checkers invariants marks loads pd world runner mut
   add_subdirectory(${folder})
 endforeach()
 
-tikv_binary(NAME sim PCH proto
+tikv_binary(NAME sim COLD PCH proto
   SOURCES main.cc
   DEPS e2e_sim_marks e2e_sim_runner)
 

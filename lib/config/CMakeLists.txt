@@ -1,4 +1,4 @@
-tikv_library(NAME lib_config
+tikv_library(NAME lib_config COLD
   SOURCES bind.cc config.cc key_reference.cc key_table.cc literal.cc literal_json.cc literal_toml.cc toml_edit.cc units.cc
   DEPS lib_base)
 # Its macros are not for its neighbours.

@@ -1,4 +1,4 @@
-tikv_library(NAME lib_diagnostics
+tikv_library(NAME lib_diagnostics COLD
   SOURCES diagnostics_service.cc log_search.cc
   DEPS lib_rpc lib_env lib_log proto re2
   PCH proto)

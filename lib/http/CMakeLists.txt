@@ -1,4 +1,4 @@
-tikv_library(NAME lib_http
+tikv_library(NAME lib_http COLD
   SOURCES admission.cc client.cc exchange.cc message.cc rate_limit.cc router.cc server.cc session.cc
   DEPS lib_base lib_env OpenSSL::SSL Threads::Threads)
 
@@ -7,7 +7,7 @@ tikv_test(NAME lib_http_test
   DEPS lib_http lib_env_posix)
 
 # Apart: only the operator needs cpprestsdk.
-tikv_library(NAME lib_http_rest
+tikv_library(NAME lib_http_rest COLD
   SOURCES rest_client.cc
   DEPS lib_http cpprestsdk::cpprest OpenSSL::SSL Threads::Threads)
 tikv_test(NAME lib_http_rest_test

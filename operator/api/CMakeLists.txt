@@ -1,4 +1,4 @@
-tikv_library(NAME operator_api
+tikv_library(NAME operator_api COLD
   SOURCES cluster.cc core.cc fields.cc group.cc meta.cc quantity.cc resource.cc
   DEPS lib_base absl::time absl::strings)
 

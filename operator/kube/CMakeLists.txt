@@ -1,9 +1,9 @@
-tikv_library(NAME operator_kube
+tikv_library(NAME operator_kube COLD
   SOURCES client.cc config.cc controller.cc events.cc lease.cc object.cc reflector.cc status.cc
           token.cc work_queue.cc
   DEPS operator_api lib_base lib_env lib_http lib_log lib_metrics absl::strings absl::time
        yaml-cpp)
-tikv_library(NAME operator_kube_fake
+tikv_library(NAME operator_kube_fake COLD
   SOURCES fake/api_server.cc fake/apply.cc fake/object_store.cc
   DEPS operator_kube)
 tikv_test(NAME operator_kube_test

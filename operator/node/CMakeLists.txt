@@ -5,11 +5,11 @@ add_custom_command(OUTPUT ${embedded}
           -P ${CMAKE_CURRENT_SOURCE_DIR}/embed.cmake
   DEPENDS ${definitions} embed.cmake VERBATIM)
 
-tikv_library(NAME operator_node
+tikv_library(NAME operator_node COLD
   SOURCES cache.cc check.cc cluster_metrics.cc clusters.cc connection.cc credentials.cc operator.cc options.cc ${embedded}
   DEPS operator_kube operator_pdapi operator_reconcile operator_spec lib_config lib_env_posix
        lib_http lib_http_rest lib_log lib_metrics OpenSSL::SSL)
-tikv_binary(NAME tikv-operator SOURCES main.cc DEPS operator_node)
+tikv_binary(NAME tikv-operator COLD SOURCES main.cc DEPS operator_node)
 
 tikv_test(NAME operator_node_test SLOW "*SurvivesItsDeathAtAnyWrite:*ADeadMachinesStoreIsReplaced:*StaleCachesDoNoHarm:*NothingIsWrittenWhile*"
   SOURCES clusters_test.cc command_test.cc testing/world.cc ../reconcile/testing/fake_pd.cc

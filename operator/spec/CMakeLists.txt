@@ -1,4 +1,4 @@
-tikv_library(NAME operator_spec
+tikv_library(NAME operator_spec COLD
   SOURCES names.cc objects.cc overlay.cc pods.cc privileges.cc revision.cc settings.cc tidb.cc windows.cc
   DEPS operator_api lib_config)
 

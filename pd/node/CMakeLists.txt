@@ -1,5 +1,5 @@
 # Apart, for the fuzz target that needs nothing else.
-tikv_library(NAME pd_node_config PCH proto
+tikv_library(NAME pd_node_config COLD PCH proto
   SOURCES config.cc
   DEPS pd_core lib_config lib_log proto)
 # Apart, for the simulation: no thread, socket or clock.

@@ -1,5 +1,5 @@
 # Apart, for the fuzz target that needs nothing else.
-tikv_library(NAME server_node_config
+tikv_library(NAME server_node_config COLD
   SOURCES config.cc config_keys.cc config_limits.cc
   DEPS lib_config server_storage_raw
   PCH proto)

@@ -1,5 +1,5 @@
 # The C++ driver against real stores, in each of their three modes.
-tikv_binary(NAME driver-test
+tikv_binary(NAME driver-test COLD
   SOURCES driver_test.cc
   DEPS client GTest::gtest GTest::gmock)
 

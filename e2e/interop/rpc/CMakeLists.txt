@@ -9,12 +9,12 @@ foreach(name IN ITEMS testing orca)
   set_source_files_properties(${out}/${name}.pb.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 endforeach()
 
-tikv_binary(NAME rpc-test-server
+tikv_binary(NAME rpc-test-server COLD
   SOURCES server/main.cc server/test_service.cc ${out}/testing.pb.cc ${out}/orca.pb.cc
   DEPS lib_rpc lib_http lib_env_posix)
 target_include_directories(rpc-test-server PRIVATE ${out})
 # The other way round: a stream of ours to servers of others (stream_client_test.go).
-tikv_binary(NAME rpc-test-client
+tikv_binary(NAME rpc-test-client COLD
   SOURCES client/main.cc ${out}/testing.pb.cc
   DEPS lib_rpc)
 target_include_directories(rpc-test-client PRIVATE ${out})

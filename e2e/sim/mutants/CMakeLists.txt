@@ -1,4 +1,4 @@
-tikv_binary(NAME sim-mutants PCH proto
+tikv_binary(NAME sim-mutants COLD PCH proto
   SOURCES main.cc
   DEPS e2e_sim_marks e2e_sim_plan e2e_sim_runner lib_sim)
 

@@ -1,4 +1,4 @@
-tikv_library(NAME e2e_sim_plan
+tikv_library(NAME e2e_sim_plan COLD
   SOURCES draw.cc plan.cc shrink.cc text.cc validate.cc yaml.cc
   DEPS lib_config lib_env absl::strings yaml-cpp)
 

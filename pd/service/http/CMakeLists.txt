@@ -1,4 +1,4 @@
-tikv_library(NAME pd_service_http PCH proto
+tikv_library(NAME pd_service_http COLD PCH proto
   SOURCES admin.cc api.cc config.cc keyspaces.cc labels.cc maintenance.cc members.cc metrics.cc operators.cc probes.cc
     region_actions.cc regions.cc register.cc resource_manager.cc rules.cc schedulers.cc statistics.cc stores.cc
   DEPS pd_cluster pd_tso lib_config lib_http lib_metrics)
