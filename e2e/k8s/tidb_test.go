@@ -52,7 +52,9 @@ func TestTiDB(t *testing.T) {
 
 	k.sh(edit(`{"tidb": {"config": "token-limit = 77"}, "tikv": [{"name": "tikv", "resources": {"requests": {"cpu": "10m"}}}]}`))
 	k.until("TiDB's new configuration", func() error {
-		var maps struct{ Items []struct{ Data map[string]string } }
+		var maps struct {
+			Items []struct{ Data map[string]string }
+		}
 		err := k.Get("/api/v1/namespaces/default/configmaps?labelSelector=app.kubernetes.io/component%3Dtidb", &maps)
 		if err == nil && (len(maps.Items) != 1 || !strings.Contains(maps.Items[0].Data["config.toml"], "token-limit")) {
 			err = fmt.Errorf("in use: %v", maps.Items)

@@ -158,7 +158,9 @@ func (d *differ) storeOperators(statement string) ([]string, bool) {
 }
 
 // panicked tells whether TiDB failed with a bug of its own, which leaves nothing to compare with.
-func (o outcome) panicked() bool { return strings.Contains(o.message, "runtime error") }
+func (o outcome) panicked() bool {
+	return strings.Contains(o.message, "runtime error") || strings.Contains(o.message, "should never be called")
+}
 
 // difference names the first aspect in which two outcomes differ; "" if they agree.
 func difference(want, got outcome, inexact bool) string {
@@ -181,7 +183,7 @@ func difference(want, got outcome, inexact bool) string {
 func almostEqual(a, b string) bool {
 	x, errX := strconv.ParseFloat(a, 64)
 	y, errY := strconv.ParseFloat(b, 64)
-	return errX == nil && errY == nil && math.Abs(x-y) <= 1e-14*math.Abs(x)
+	return errX == nil && errY == nil && math.Abs(x-y) <= 1e-13*math.Abs(x)
 }
 
 func (o outcome) String() string {

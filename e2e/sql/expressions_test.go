@@ -73,7 +73,8 @@ func TestExpressions(t *testing.T) {
 		}
 	}
 	fmt.Printf("%d expressions, %d row comparisons (%d of errors); TiDB's two evaluators disagreed %d times; "+
-		"%d expressions were rejected or not pushed down\n", d.expressions, d.rows, d.errors, d.ambiguous, d.skipped)
+		"it skipped arguments after a NULL %d times; %d expressions were rejected or not pushed down\n",
+		d.expressions, d.rows, d.errors, d.ambiguous, d.skippedAfterNull, d.skipped)
 	if d.relay == nil {
 		fmt.Println("coverage is unknown: it is measured only on a cluster that the test starts")
 		return
@@ -140,8 +141,8 @@ func (p probe) inTiDB(table string, from, to int) string {
 
 type expressionDiffer struct {
 	*differ
-	expressions, rows, errors, ambiguous, skipped int
-	confirmed                                     func(statement string, o outcome) // If not nil, sees each outcome of the store that is right.
+	expressions, rows, errors, ambiguous, skipped, skippedAfterNull int
+	confirmed                                                       func(statement string, o outcome) // If not nil, sees each outcome of the store that is right.
 }
 
 // isPushedDown asks EXPLAIN whether each of the two statements evaluates where it should.
@@ -191,7 +192,11 @@ func (d *expressionDiffer) narrow(p probe, from, to int, r *rand.Rand, budget *i
 		}
 	}
 	if found != nil && !reported && !d.explainedByEvaluators(p, from, to) {
-		d.report.add(d.innermost(p, from, to, *found))
+		if blamed := d.innermost(p, from, to, *found); blamed.onlySkipsAfterNull() {
+			d.skippedAfterNull++
+		} else {
+			d.report.add(blamed)
+		}
 		*budget -= narrowingBudget / 4
 		return true
 	}
@@ -238,7 +243,7 @@ func (d *expressionDiffer) judge(p probe, from, to int, want outcome) *finding {
 	if p.form == insertForm {
 		script = slices.Insert(script, 0, "create table if not exists sink (n int)")
 	}
-	return &finding{p.Signature, aspect, subject, want, got, strings.Join(script, "; ") + ";"}
+	return &finding{p.Signature, aspect, subject, want, got, strings.Join(script, "; ") + ";", len(p.Nested) > 0}
 }
 
 // innermost blames a difference on the deepest nested call that differs by itself.

@@ -65,7 +65,7 @@ func (d *differ) compareQuery(q query) (*outcome, bool) {
 	for len(want.rows) > 0 && len(got.rows) > 0 && slices.Equal(want.rows[0], got.rows[0]) {
 		want.rows, got.rows = want.rows[1:], got.rows[1:]
 	}
-	d.report.add(finding{q.kind, aspect, q.column.Type + ", " + q.inStore, want, got, d.settings + "; " + q.reference + ";"})
+	d.report.add(finding{q.kind, aspect, q.column.Type + ", " + q.inStore, want, got, d.settings + "; " + q.reference + ";", false})
 	return nil, true
 }
 

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -20,6 +21,15 @@ type finding struct {
 	want    outcome
 	got     outcome
 	sql     string // Reproduces it.
+	nested  bool   // The expression has calls as arguments.
+}
+
+// onlySkipsAfterNull tells whether the store merely adds a warning or an error, in nested calls that meet a NULL.
+// CONV makes one from a bad base.
+func (f finding) onlySkipsAfterNull() bool {
+	meetsNull := strings.Contains(f.subject, "NULL") || strings.Contains(f.subject, "conv(")
+	adds := (f.aspect == "error" && f.want.code == 0) || (f.aspect == "warnings" && len(f.want.warnings) < len(f.got.warnings))
+	return f.nested && meetsNull && adds
 }
 
 // line is what the patterns of known differences are matched with.

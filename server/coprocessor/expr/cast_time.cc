@@ -65,7 +65,9 @@ std::optional<DateTime> CastTimeAsTime(const Call& call, DateTime value) {
 
 // TiDB neither rounds here nor drops the time of day from a DATE.
 std::optional<DateTime> CastDurationAsTime(const Call& call, SqlDuration value) {
-  return DurationToDateTime(call.context(), value, call.type().fsp(), call.type().type);
+  const std::optional<DateTime> time =
+      DurationToDateTime(call.context(), value, kMaxFsp, call.type().type);
+  return time ? RoundDateTime(call.context(), *time, call.type().fsp()) : std::nullopt;
 }
 
 std::optional<SqlDuration> CastIntAsDuration(const Call& call, int64_t number) {

@@ -181,6 +181,7 @@ TEST(TimeCast, YearsAndToday) {
       {"CastIntAsTime", DateTimeType(0), {Value(int64_t{2024}, year)}, "2024-00-00 00:00:00"},
       {"CastDurationAsInt", year, {TimeOfDay("10:00:00")}, "2023"},
       {"CastDurationAsTime", DateTimeType(0), {TimeOfDay("-01:00:00")}, "2023-11-13 23:00:00"},
+      {"CastDurationAsTime", DateTimeType(0), {TimeOfDay("-00:00:00.5")}, "2023-11-14 00:00:00"},
       {"CastDurationAsTime", DateType(), {TimeOfDay("25:00:00")}, "2023-11-16", "Asia/Tokyo"},
   });
 }
