@@ -35,11 +35,20 @@ bool rocksdb::WritePreparedTxnDB::GetCommitEntry(uint64_t, CommitEntry64b*, Comm
 ]])
   list(APPEND sources ${CMAKE_BINARY_DIR}/no_transactions.cc)
 
+  # What a scan runs for every key is a small unit of its own, in which the compiler inlines more.
+  set(per_key db/arena_wrapped_db_iter.cc db/db_iter.cc table/merging_iterator.cc util/comparator.cc
+              table/block_based/block.cc table/block_based/block_based_table_iterator.cc)
+  list(REMOVE_ITEM hot ${per_key})
+  add_library(rocksdb_per_key OBJECT ${per_key})
+  target_link_libraries(rocksdb_per_key PRIVATE ${THIRDPARTY_LIBS})
+  target_compile_options(rocksdb_per_key PRIVATE -O3 --param=inline-unit-growth=200)
+
   # An object library's files come first in the archive, so the linker keeps its optimised copies of inline
   # functions.
   add_library(rocksdb_hot OBJECT ${hot})
   target_link_libraries(rocksdb_hot PRIVATE ${THIRDPARTY_LIBS})
-  set_target_properties(rocksdb PROPERTIES SOURCES "$<TARGET_OBJECTS:rocksdb_hot>;${sources}")
+  set_target_properties(rocksdb PROPERTIES SOURCES
+    "$<TARGET_OBJECTS:rocksdb_per_key>;$<TARGET_OBJECTS:rocksdb_hot>;${sources}")
   target_compile_options(rocksdb PRIVATE -O0)
 endfunction()
 cmake_language(DEFER CALL tikv_trim_rocksdb)
