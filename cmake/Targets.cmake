@@ -8,7 +8,7 @@ include(GoogleTest)
 
 # Precompiled headers: `std` (standard library, status) for all; `proto` adds protobuf and the
 # wire types that nearly everybody in server/ and pd/ includes.
-# A third argument `_test` takes their variant for tests.
+# A third argument, `_test` or `_cold`, selects a variant.
 function(tikv_pch target kind)
   if(kind STREQUAL "none")
     return()
@@ -17,6 +17,16 @@ function(tikv_pch target kind)
     set(kind std)
   endif()
   target_precompile_headers(${target} REUSE_FROM pch_${kind}${ARGN})
+endfunction()
+
+# Chooses the optimisation level and a header that was precompiled with it; gcc crashes on another.
+function(tikv_optimize target kind cold)
+  if(cold AND CMAKE_BUILD_TYPE STREQUAL "Release")
+    target_compile_options(${target} PRIVATE -O1)
+    tikv_pch(${target} "${kind}" _cold)
+  else()
+    tikv_pch(${target} "${kind}")
+  endif()
 endfunction()
 
 # Makes one from an empty source.  The header stands in brackets: without a path, so ccache shares it.
@@ -30,9 +40,13 @@ function(tikv_add_one_pch target source header)
   endif()
 endfunction()
 
-# Makes both variants of a kind.
+# Makes all variants of a kind.
 function(tikv_add_pch kind source header)
   tikv_add_one_pch(pch_${kind} ${source} ${header} ${ARGN})
+  if(CMAKE_BUILD_TYPE STREQUAL "Release")
+    tikv_add_one_pch(pch_${kind}_cold ${source} ${header} ${ARGN})
+    target_compile_options(pch_${kind}_cold PRIVATE -O1)
+  endif()
   tikv_add_one_pch(pch_${kind}_test ${source} ${header} ${ARGN})
   target_precompile_headers(pch_${kind}_test PRIVATE <gmock/gmock.h> <gtest/gtest.h>)
   target_link_libraries(pch_${kind}_test PUBLIC GTest::gmock)
@@ -45,8 +59,7 @@ function(tikv_library)
     add_library(${A_NAME} STATIC ${A_SOURCES})
     target_include_directories(${A_NAME} PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}>)
     target_link_libraries(${A_NAME} PUBLIC ${A_DEPS})
-    tikv_pch(${A_NAME} "${A_PCH}")
-    target_compile_options(${A_NAME} PRIVATE $<$<AND:$<BOOL:${A_COLD}>,$<CONFIG:Release>>:-O1>)
+    tikv_optimize(${A_NAME} "${A_PCH}" ${A_COLD})
   else()
     add_library(${A_NAME} INTERFACE)
     target_include_directories(${A_NAME} INTERFACE $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}>)
@@ -59,8 +72,7 @@ function(tikv_binary)
   add_executable(${A_NAME} ${A_SOURCES})
   target_include_directories(${A_NAME} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(${A_NAME} PRIVATE ${A_DEPS})
-  tikv_pch(${A_NAME} "${A_PCH}")
-  target_compile_options(${A_NAME} PRIVATE $<$<AND:$<BOOL:${A_COLD}>,$<CONFIG:Release>>:-O1>)
+  tikv_optimize(${A_NAME} "${A_PCH}" ${A_COLD})
 endfunction()
 
 # Unit tests run as one ctest entry per binary: starting a process per case costs more than the
@@ -80,8 +92,7 @@ function(tikv_test)
   target_include_directories(${A_NAME} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(${A_NAME} PRIVATE ${A_DEPS} GTest::gmock GTest::gtest GTest::gtest_main)
   if((A_SLOW OR A_OPTIMIZE) AND CMAKE_BUILD_TYPE STREQUAL "Release")
-    target_compile_options(${A_NAME} PRIVATE -O1)
-    tikv_pch(${A_NAME} "${A_PCH}")
+    tikv_optimize(${A_NAME} "${A_PCH}" TRUE)
   else()
     target_compile_options(${A_NAME} PRIVATE -O0)
     tikv_pch(${A_NAME} "${A_PCH}" _test)
