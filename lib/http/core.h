@@ -56,6 +56,6 @@ void RefreshTls(ServerCore& core);
 
 // Begins to serve `socket`; `bytes` were read from it already.
 void StartSession(std::shared_ptr<ServerCore> core, Socket socket, std::string bytes,
-                  std::string peer, bool tls);
+                  std::string peer, bool tls, std::shared_ptr<SSL> session = nullptr);
 
 }  // namespace tikv::http

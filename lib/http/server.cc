@@ -210,7 +210,8 @@ absl::StatusOr<int> Server::Listen(const std::string& address) {
   return port;
 }
 
-void Server::Adopt(int fd, std::string bytes, std::string peer, bool tls) {
+void Server::Adopt(int fd, std::string bytes, std::string peer, bool tls,
+                   std::shared_ptr<SSL> session) {
   auto socket = std::make_shared<Socket>(impl_->core->io);
   Error error;
   socket->assign(peer.starts_with('[') ? tcp::v6() : tcp::v4(), fd, error);
@@ -218,10 +219,12 @@ void Server::Adopt(int fd, std::string bytes, std::string peer, bool tls) {
     close(fd);
     return;
   }
-  asio::post(impl_->core->io, [core = impl_->core, socket, bytes = std::move(bytes),
-                               peer = std::move(peer), tls]() mutable {
-    StartSession(core, std::move(*socket), std::move(bytes), std::move(peer), tls);
-  });
+  asio::post(impl_->core->io,
+             [core = impl_->core, socket, bytes = std::move(bytes), peer = std::move(peer), tls,
+              session = std::move(session)]() mutable {
+               StartSession(core, std::move(*socket), std::move(bytes), std::move(peer), tls,
+                            std::move(session));
+             });
 }
 
 // Closes everything and lets the thread run out of work: what it still runs are the cancellations.

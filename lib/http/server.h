@@ -18,6 +18,8 @@
 
 #include "lib/http/router.h"
 
+struct ssl_st;
+
 namespace tikv::http {
 
 // PEM files; with a CA file clients must present a certificate that it signed and, when
@@ -60,7 +62,9 @@ class Server {
   // Starts serving on "host:port"; returns the port.  AlreadyExists when it is taken.
   absl::StatusOr<int> Listen(const std::string& address);
   // Serves a connected socket, which it owns from now on, after the `bytes` read from it so far.
-  void Adopt(int fd, std::string bytes, std::string peer, bool tls = false);
+  // With `tls`, it does the handshake unless `session` has.
+  void Adopt(int fd, std::string bytes, std::string peer, bool tls = false,
+             std::shared_ptr<ssl_st> session = nullptr);
   // Closes all connections and joins the thread.  Responders still held do nothing from here on.
   void Stop();
 

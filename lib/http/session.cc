@@ -10,6 +10,7 @@
 #include <deque>
 
 #include "lib/base/socket.h"
+#include "lib/http/adopted_tls.h"
 #include "lib/http/bounded_parse.h"
 #include "lib/http/core.h"
 #include "lib/http/deadline.h"
@@ -62,8 +63,6 @@ template <class Stream>
 class Session final : public SessionBase,
                       public Exchange,
                       public std::enable_shared_from_this<Session<Stream>> {
-  static constexpr bool kTls = !std::is_same_v<Stream, Socket>;
-
  public:
   template <class... Args>
   Session(std::shared_ptr<ServerCore> core, std::string peer, Args&&... args)
@@ -82,13 +81,13 @@ class Session final : public SessionBase,
     auto room = buffer_.prepare(bytes.size());
     asio::buffer_copy(room, asio::buffer(bytes));
     buffer_.commit(bytes.size());
-    if constexpr (kTls) {
+    if constexpr (std::is_same_v<Stream, AdoptedTls>) {
+      AfterHandshake();
+    } else if constexpr (!std::is_same_v<Stream, Socket>) {
       deadline_.SetIn(core_->options.header_timeout);
       stream_.async_handshake(asio::ssl::stream_base::server,
                               [self = this->shared_from_this()](Error error) {
-                                if (error) return self->Close();
-                                self->common_name_ = PeerCommonName(self->stream_.native_handle());
-                                self->PeerAllowed() ? self->AwaitRequest() : self->Close();
+                                error ? self->Close() : self->AfterHandshake();
                               });
     } else {
       AwaitRequest();
@@ -167,6 +166,11 @@ class Session final : public SessionBase,
   bool PeerAllowed() const {
     const std::vector<std::string>& allowed = core_->options.tls.allowed_names;
     return allowed.empty() || std::ranges::find(allowed, common_name_) != allowed.end();
+  }
+
+  void AfterHandshake() {
+    common_name_ = PeerCommonName(stream_.native_handle());
+    PeerAllowed() ? AwaitRequest() : Close();
   }
 
   Socket& socket() { return beast::get_lowest_layer(stream_); }
@@ -403,7 +407,7 @@ class Session final : public SessionBase,
 }  // namespace
 
 void StartSession(std::shared_ptr<ServerCore> core, Socket socket, std::string bytes,
-                  std::string peer, bool tls) {
+                  std::string peer, bool tls, std::shared_ptr<SSL> session) {
   if (core->closing || ClientGaveUp(socket.native_handle())) return;
   if (core->sessions.size() >= core->options.max_connections) {
     if (core->waiting.empty()) return;
@@ -411,6 +415,12 @@ void StartSession(std::shared_ptr<ServerCore> core, Socket socket, std::string b
   }
   Error ignored;
   socket.set_option(asio::ip::tcp::no_delay(true), ignored);
+  if (session != nullptr) {
+    std::make_shared<Session<AdoptedTls>>(core, std::move(peer), std::move(socket),
+                                          std::move(session))
+        ->Start(std::move(bytes));
+    return;
+  }
   if (!tls) {
     std::make_shared<Session<Socket>>(core, std::move(peer), std::move(socket))
         ->Start(std::move(bytes));

@@ -114,7 +114,7 @@ int64_t Connection::behind_ns() const {
   return std::max(backlog_.LongestNs(ready_ns), Loop::SteadyNanos() - ready_ns);
 }
 
-// Decides by ALPN, before the handshake, whose connection this is.
+// Hands over a connection that cannot be gRPC by its ALPN offer, or starts the handshake.
 bool Connection::SniffTls() {
   char hello[kMaxPeekBytes];
   long n = transport_.Peek(hello, sizeof(hello));
@@ -123,14 +123,8 @@ bool Connection::SniffTls() {
     Close(CloseReason::kPeer);
     return false;
   }
-  // gRPC clients offer h2 and nothing else; programs that also (or only) speak HTTP/1.1 are after
-  // the REST side.
   const std::string_view bytes(hello, static_cast<size_t>(n));
-  AlpnOffer grpc = ClientHelloOffers(bytes, "h2");
-  if (grpc == AlpnOffer::kYes && ClientHelloOffers(bytes, "http/1.1") == AlpnOffer::kYes) {
-    grpc = AlpnOffer::kNo;
-  }
-  switch (grpc) {
+  switch (ClientHelloOffers(bytes, "h2")) {
     case AlpnOffer::kNo:
       HandOver({}, true);
       return false;
@@ -141,7 +135,10 @@ bool Connection::SniffTls() {
       return false;
     case AlpnOffer::kYes:
       peek_later_ = false;
-      transport_.StartTls(server_->tls->Current(loop_->now_ns()));
+      // Most clients that offer both want HTTP, and must be told to speak HTTP/1.1.  But TiDB's
+      // etcd client offers both too, and speaks gRPC whatever it is told.  The first bytes decide.
+      transport_.StartTls(server_->tls->Current(loop_->now_ns()),
+                          ClientHelloOffers(bytes, "http/1.1") == AlpnOffer::kYes);
       return true;
   }
   return false;
@@ -151,7 +148,7 @@ bool Connection::Sniff(std::string_view bytes) {
   sniffed_.append(bytes);
   size_t n = std::min(sniffed_.size(), kPreface.size());
   if (sniffed_.compare(0, n, kPreface, 0, n) != 0) {
-    HandOver(std::move(sniffed_), false);
+    HandOver(std::move(sniffed_), transport_.tls());
     return false;
   }
   if (n < kPreface.size()) return true;
@@ -175,7 +172,8 @@ void Connection::HandOver(std::string bytes, bool tls) {
   }
   stats_.http_handed_over.fetch_add(1, std::memory_order_relaxed);
   loop_->Unwatch(transport_.fd());
-  HandedOver given{transport_.Release(), std::move(bytes), caller_->address, tls};
+  HandedOver given{transport_.Release(), std::move(bytes), caller_->address, tls,
+                   transport_.ReleaseSession()};
   Close(CloseReason::kDone);
   server_->http_handler(std::move(given));
 }

@@ -26,6 +26,8 @@
 #include "lib/rpc/metadata.h"
 #include "lib/rpc/options.h"
 
+struct ssl_st;
+
 namespace tikv::rpc {
 
 class Call;  // One call on its connection; internal, as the next.
@@ -198,7 +200,9 @@ struct HandedOver {
   int fd = -1;
   std::string bytes;
   std::string peer;
-  bool tls = false;  // `bytes` is empty and the TLS handshake has not begun.
+  bool tls = false;
+  // With `tls`: the open session, which decrypted `bytes`.  Null if the handshake has not begun.
+  std::shared_ptr<ssl_st> session;
 };
 
 // See the top of the file.  Registration is for before Listen; everything else is thread-safe.
@@ -215,8 +219,8 @@ class Server {
   // Refuses larger messages of this method by their length alone: RESOURCE_EXHAUSTED.  For what is
   // never that large, so that nobody can keep a loop busy with it.  REQUIRES: it is registered.
   void LimitMessages(std::string_view path, size_t max_bytes);
-  // Takes connections that do not start with HTTP/2's preface (under TLS: those whose client does
-  // not offer h2 alone).  Called on a loop thread.  Without it they are closed.
+  // Takes connections that do not start with HTTP/2's preface, or whose client does not
+  // offer h2 under TLS.  Called on a loop thread.  Without it they are closed.
   void SetHttpHandler(std::function<void(HandedOver)> handler);
 
   // Starts serving on "host:port" ("[::1]:0", port 0: any); returns the port.  May be called for

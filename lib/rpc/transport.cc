@@ -16,6 +16,7 @@ namespace {
 
 constexpr unsigned char kAlpnH2[] = "\x02h2";
 constexpr unsigned kAlpnH2Bytes = 3;
+constexpr unsigned char kAlpnHttp1[] = "\x08http/1.1";
 
 std::string TlsErrorText() {
   char text[256] = "unknown";
@@ -25,11 +26,13 @@ std::string TlsErrorText() {
   return text;
 }
 
-// Only HTTP/2: connections that offer http/1.1 have been handed over before the handshake.
-int SelectAlpn(SSL*, const unsigned char** out, unsigned char* out_size, const unsigned char* in,
-               unsigned in_size, void*) {
+// A session's application data is the protocol to select, with its length first.  Null: h2.
+int SelectAlpn(SSL* ssl, const unsigned char** out, unsigned char* out_size,
+               const unsigned char* in, unsigned in_size, void*) {
   unsigned char* chosen = nullptr;
-  if (SSL_select_next_proto(&chosen, out_size, kAlpnH2, kAlpnH2Bytes, in, in_size) !=
+  const auto* wanted = static_cast<const unsigned char*>(SSL_get_app_data(ssl));
+  if (wanted == nullptr) wanted = kAlpnH2;
+  if (SSL_select_next_proto(&chosen, out_size, wanted, 1U + wanted[0], in, in_size) !=
       OPENSSL_NPN_NEGOTIATED) {
     return SSL_TLSEXT_ERR_ALERT_FATAL;
   }
@@ -150,9 +153,11 @@ Transport::~Transport() {
   if (fd_ >= 0) close(fd_);
 }
 
-void Transport::StartTls(std::shared_ptr<TlsContext> context) {
+void Transport::StartTls(std::shared_ptr<TlsContext> context, bool select_http1) {
   tls_ = std::move(context);
   ssl_ = tls_->NewSession(fd_);
+  if (ssl_ != nullptr && select_http1)
+    SSL_set_app_data(ssl_, const_cast<unsigned char*>(kAlpnHttp1));
 }
 
 void Transport::StartClientTls(std::shared_ptr<TlsContext> context, const std::string& host) {
@@ -161,6 +166,12 @@ void Transport::StartClientTls(std::shared_ptr<TlsContext> context, const std::s
 }
 
 int Transport::Release() { return std::exchange(fd_, -1); }
+
+std::shared_ptr<SSL> Transport::ReleaseSession() {
+  if (ssl_ == nullptr) return nullptr;
+  handshaken_ = false;
+  return {std::exchange(ssl_, nullptr), SSL_free};
+}
 
 bool Transport::HasBuffered() const { return ssl_ != nullptr && SSL_pending(ssl_) > 0; }
 

@@ -49,8 +49,8 @@ class Transport {
   Transport(const Transport&) = delete;
   Transport& operator=(const Transport&) = delete;
 
-  // From here on TLS.  The handshake happens in Read.
-  void StartTls(std::shared_ptr<TlsContext> context);
+  // From here on TLS.  The handshake happens in Read.  ALPN selects h2, or http/1.1 if told so.
+  void StartTls(std::shared_ptr<TlsContext> context, bool select_http1 = false);
   // The same as a client of `host`.
   void StartClientTls(std::shared_ptr<TlsContext> context, const std::string& host);
   // Whether bytes may be written: always without TLS.
@@ -81,7 +81,8 @@ class Transport {
   bool HasBuffered() const;
 
   int fd() const { return fd_; }
-  int Release();  // Gives the socket away.
+  int Release();                          // Gives the socket away.
+  std::shared_ptr<SSL> ReleaseSession();  // And its TLS session; null if there is none.
 
  private:
   long Handshake();

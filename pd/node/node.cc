@@ -330,7 +330,7 @@ void Node::Impl::RegisterServices() {
                       config.security.key_path, config.security.cert_allowed_cn};
   http_server = std::make_unique<http::Server>(http_options, &router);
   client_server->SetHttpHandler([this](rpc::HandedOver h) {
-    http_server->Adopt(h.fd, std::move(h.bytes), std::move(h.peer), h.tls);
+    http_server->Adopt(h.fd, std::move(h.bytes), std::move(h.peer), h.tls, std::move(h.session));
   });
 
   options.thread_name = "pd-peer-port";

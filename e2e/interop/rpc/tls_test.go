@@ -1,6 +1,7 @@
 package rpcinterop
 
 import (
+	"bytes"
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -44,7 +45,7 @@ func certificate(t *testing.T) (certPath, keyPath string, pool *x509.CertPool) {
 	return certPath, keyPath, pool
 }
 
-// One TLS port serves gRPC and HTTP/1.1, told apart by ALPN.
+// One TLS port serves gRPC and HTTP/1.1.
 func TestTLS(t *testing.T) {
 	cert, key, pool := certificate(t)
 	s := startServer(t, "--cert="+cert, "--key="+key)
@@ -59,12 +60,24 @@ func TestTLS(t *testing.T) {
 			t.Errorf("sent %d, got %d bytes", size, len(reply))
 		}
 	}
-	client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}}}
-	response, err := client.Get("https://" + s.addr() + "/stats")
+	// TiDB's etcd client offers both protocols, and so do most HTTP clients.
+	both, err := grpc.NewClient(s.addr(), grpc.WithDefaultCallOptions(grpc.ForceCodec(rawCodec{})),
+		grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{RootCAs: pool, NextProtos: []string{"h2", "http/1.1"}})))
 	must(t, err)
-	defer response.Body.Close()
-	if body, _ := io.ReadAll(response.Body); response.StatusCode != 200 || len(body) == 0 {
-		t.Errorf("HTTP: %s", response.Status)
+	defer both.Close()
+	must(t, both.Invoke(context.Background(), "/raw.Test/Echo", &[]byte{1}, new([]byte)))
+	for _, offersH2 := range []bool{false, true} {
+		client := http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, ForceAttemptHTTP2: offersH2}}
+		for _, size := range []int{0, 3 << 20, 1} {
+			request, err := http.NewRequest("GET", "https://"+s.addr()+"/stats", bytes.NewReader(make([]byte, size)))
+			must(t, err)
+			response, err := client.Do(request)
+			must(t, err)
+			if body, _ := io.ReadAll(response.Body); response.StatusCode != 200 || len(body) == 0 {
+				t.Errorf("HTTP: %s", response.Status)
+			}
+			response.Body.Close()
+		}
 	}
 	// Plain text on a TLS port is closed, and so is an old TLS version.
 	plain, err := net.Dial("tcp", s.addr())

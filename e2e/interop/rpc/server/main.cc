@@ -87,7 +87,8 @@ int Run(int argc, char** argv) {
   });
   if (with_http)
     server.SetHttpHandler([&http](rpc::HandedOver given) {
-      http.Adopt(given.fd, std::move(given.bytes), std::move(given.peer), given.tls);
+      http.Adopt(given.fd, std::move(given.bytes), std::move(given.peer), given.tls,
+                 std::move(given.session));
     });
   absl::StatusOr<int> port = server.Listen(address);
   if (!port.ok()) {
