@@ -43,6 +43,9 @@ class Adapters : public testing::Test {
         std::make_unique<GrpcStores>(std::vector<rpc::ChannelPool*>{&pool_}, &timers_, &clock_);
   }
 
+  // Its handlers use members that are destroyed before it.
+  void TearDown() override { server_.Stop(); }
+
   void OnMessage(const rpc::ServerStream& stream, std::string_view bytes) {
     tikvpb::BatchCommandsRequest request;
     ASSERT_TRUE(request.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())));

@@ -226,12 +226,18 @@ TEST(StreamPeersTest, Mutations) {
                            Frame(kPing, 0, 0, Number(7, 8)) + Headers(Answer(), false) +
                            Frame(kData, 0, 1, Message("one") + Message("two")) +
                            Headers(Field("grpc-status", "0"), true);
-  std::string bytes;
-  Peer peer([&](int fd) { Peer::Say(fd, bytes); }, false);
+  std::mutex mutex;
+  std::string script;  // Guarded by mutex.
+  Peer peer(
+      [&](int fd) {
+        const std::lock_guard lock(mutex);
+        Peer::Say(fd, script);
+      },
+      false);
   Http2StreamClient client({.connect_timeout = milliseconds(500)});
   for (uint32_t seed = 0; seed < 1'000; ++seed) {
     std::minstd_rand random(seed + 1);
-    bytes = good;
+    std::string bytes = good;
     for (uint32_t i = random() % 8 + 1; i > 0; --i) {
       const size_t at = random() % bytes.size();
       switch (random() % 4) {
@@ -248,6 +254,10 @@ TEST(StreamPeersTest, Mutations) {
           bytes.insert(at, bytes.substr(at, random() % 32));
       }
       if (bytes.empty()) bytes = good;
+    }
+    {
+      const std::lock_guard lock(mutex);
+      script = std::move(bytes);
     }
     StreamLog log;
     auto stream = client.Open(peer.address(), "/t.T/M", {}, log.NewHandler());
