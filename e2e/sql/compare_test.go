@@ -183,7 +183,7 @@ func difference(want, got outcome, inexact bool) string {
 func almostEqual(a, b string) bool {
 	x, errX := strconv.ParseFloat(a, 64)
 	y, errY := strconv.ParseFloat(b, 64)
-	return errX == nil && errY == nil && math.Abs(x-y) <= 1e-13*math.Abs(x)
+	return errX == nil && errY == nil && math.Abs(x-y) <= 1e-14*math.Abs(x)
 }
 
 func (o outcome) String() string {
