@@ -315,7 +315,7 @@ class Playground {
         Say(fmt::format("{} {}", child->name(), child->Reason()));
       }
       const auto status = Fetch();
-      if (status.ok() && AllUp(*status)) return absl::OkStatus();
+      if (status.ok() && AllUp(*status) && StoresReady()) return absl::OkStatus();
       if (Steady::now() > limit) {
         return DeadlineExceeded(
             "The cluster did not come up within {} s; the servers' logs are in {}/*/*.log.",
@@ -336,6 +336,18 @@ class Playground {
     const auto removed = std::count_if(servers_.begin(), servers_.end(),
                                        [](const Server& s) { return s.child->removed(); });
     return up + removed >= options_.stores && leaders > 0;
+  }
+
+  // After a restart PD remembers the stores as Up, whether or not they have started.
+  bool StoresReady() {
+    for (int i = 0; i < options_.stores; ++i) {
+      if (servers_[options_.pds + i].child->removed()) continue;
+      const auto response =
+          http_.Fetch({.url = fmt::format("http://127.0.0.1:{}/ready", options_.status_port + i),
+                       .timeout = kAskLimit});
+      if (!response.ok() || response->status != 200) return false;
+    }
+    return true;
   }
 
   void PrintGuide() {

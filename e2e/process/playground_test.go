@@ -187,6 +187,9 @@ func sentence(t *testing.T, p *playground) string {
 	t.Helper()
 	for line := range p.lines {
 		p.output.WriteString(line + "\n")
+		if strings.HasPrefix(line, "The cluster is up") {
+			t.Fatalf("want a refusal:\n%s", p.output.String())
+		}
 	}
 	if err := p.cmd.Wait(); err == nil {
 		t.Fatalf("want an exit code:\n%s", p.output.String())
@@ -235,6 +238,34 @@ func TestPlaygroundForeignData(t *testing.T) {
 	}
 	said := sentence(t, runPlayground(t, first, freePorts(t, 30), "--stores", "1"))
 	if !strings.Contains(said, "store-1 did not start") || !strings.Contains(said, "belongs to cluster") {
+		t.Fatal(said)
+	}
+}
+
+// After a restart PD still lists a store as Up. The playground must wait for the store itself.
+func TestPlaygroundWaitsForASlowStore(t *testing.T) {
+	dir, port := t.TempDir(), freePorts(t, 30)
+	p := runPlayground(t, dir, port, "--stores", "1")
+	p.await(t, "^The cluster is up")
+	p.interrupt(t)
+
+	// The store blocks while it opens its configuration.
+	config := filepath.Join(t.TempDir(), "tikv.toml")
+	if err := syscall.Mkfifo(config, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p = runPlayground(t, dir, port, "--stores", "1", "--store-config", config)
+	p.await(t, "^Starting")
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		if out, _ := ctl(t, "--pd", p.pd(), "cluster"); strings.Contains(out, " Up ") {
+			break
+		} else if time.Now().After(deadline) {
+			t.Fatal(out)
+		}
+	}
+	time.Sleep(time.Second) // Two of the playground's polls, each a chance to be fooled.
+	killStore(t, dir)
+	if said := sentence(t, p); !strings.Contains(said, "store-1 did not start") {
 		t.Fatal(said)
 	}
 }
