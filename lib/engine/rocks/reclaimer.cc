@@ -207,9 +207,23 @@ std::vector<KeyRange> Reclaimer::ChooseRanges(Cf cf,
   std::vector<KeyRange> ranges;
   for (Candidate& candidate : joined) {
     const uint64_t cost = overhead + FileBytes(cf, candidate.range.begin, candidate.range.end);
-    if (candidate.gain * kMaxRewriteRatio >= cost) ranges.push_back(std::move(candidate.range));
+    const uint64_t budget = candidate.gain * kMaxRewriteRatio;
+    // The files may be far smaller than usual: earlier passes leave such remnants.
+    if (budget >= cost || budget >= OverlappingFileBytes(cf, candidate.range)) {
+      ranges.push_back(std::move(candidate.range));
+    }
   }
   return ranges;
+}
+
+// The whole size of the files that overlap `range`; the maximum if one cannot be read.
+uint64_t Reclaimer::OverlappingFileBytes(Cf cf, const KeyRange& range) const {
+  const rocksdb::Range keys(ToSlice(range.begin), ToSlice(range.end));
+  rocksdb::TablePropertiesCollection files;
+  if (!db_->GetPropertiesOfTablesInRange(Handle(cf), &keys, 1, &files).ok()) return UINT64_MAX;
+  uint64_t bytes = 0;
+  for (const auto& [path, properties] : files) bytes += properties->data_size;
+  return bytes;
 }
 
 uint64_t Reclaimer::FileBytes(Cf cf, std::string_view begin, std::string_view end) const {

@@ -56,6 +56,7 @@ class Reclaimer {
   absl::StatusOr<std::optional<Candidate>> MeasureTombstones(Cf cf, const KeyRange& range) const;
   std::vector<KeyRange> ChooseRanges(Cf cf, const std::vector<Candidate>& candidates) const;
 
+  uint64_t OverlappingFileBytes(Cf cf, const KeyRange& range) const;
   uint64_t FileBytes(Cf cf, std::string_view begin, std::string_view end) const;
   uint64_t Property(Cf cf, const std::string& name) const;
   rocksdb::ColumnFamilyHandle* Handle(Cf cf) const { return handles_[static_cast<size_t>(cf)]; }

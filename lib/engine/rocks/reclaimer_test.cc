@@ -220,6 +220,17 @@ TEST_F(ReclaimerTest, FreesLargeExpiredValuesAmongSmallOnesThatLiveLonger) {
   EXPECT_EQ(Scan({.lower = Key(kStored)}).keys.size(), 750u);
 }
 
+TEST_F(ReclaimerTest, FreesASmallFileThatHasExpired) {
+  options_.filters[static_cast<size_t>(kCf)] = std::make_shared<ExpiringTail>(&now_);
+  Open();
+  PutRange(kStored, kStored + 1);
+  Settle();
+  ASSERT_EQ(Scan({.lower = Key(kStored)}).keys.size(), 1u);
+  now_ = 1'000;
+  Settle();
+  EXPECT_EQ(Scan({.lower = Key(kStored)}).keys.size(), 0u);
+}
+
 TEST(GarbageSpansOf, IgnoresAPropertyThatIsCutOff) {
   const std::string whole("\1\1a\1b\5\6\0", 8);
   for (size_t size = 0; size <= whole.size(); ++size) {
