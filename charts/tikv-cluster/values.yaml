@@ -4,13 +4,23 @@ cluster:
   version: ""
   # Image registry, like image.registry in the operator's chart.
   registry: localhost
+  # `helm install` gives PD and the stores the resources shown below, unless their values set resources,
+  # memory-usage-limit or block-cache.  `helm upgrade` keeps what a release has.  `helm template`, which Argo CD
+  # uses, cannot tell a new cluster from a running one and adds none: set them yourself there.
   pd:
     replicas: 3
     storage: {size: 10Gi}
+    # resources: {requests: {cpu: 100m, memory: 256Mi}, limits: {memory: 1Gi}}
   tikv:
     - name: tikv
       replicas: 3
       storage: {size: 100Gi}
+      # resources: {requests: {cpu: 250m, memory: 1Gi}, limits: {memory: 2Gi}}
+  # TLS with certificates that the operator issues; only when the cluster is created:
+  # tls: {}
+  # For a private registry and for OpenShift; both also apply to the pod of `helm test`:
+  # imagePullSecrets: [{name: registry}]
+  # arbitraryUID: true
   # For SQL:
   # tidb: {image: "pingcap/tidb:TAG", replicas: 2}
 

@@ -10,6 +10,10 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
+# Set no user or group on the operator's pods, so that the platform can assign them (OpenShift).
+# Clusters have a field of the same name.
+arbitraryUID: false
+
 # Namespaces to manage; empty: all.  With a list, the operator gets permissions only in those namespaces
 # and cannot see nodes.  Stores then get no zone and host labels, and their leaders are not moved away
 # before `kubectl drain` evicts them.
@@ -48,8 +52,9 @@ metrics:
 
 podDisruptionBudget: {enabled: true}
 
-# The API server refuses to delete clusters that have data, and their namespaces, until their
-# deletionPolicy is "Delete".
+# The API server refuses to delete clusters that have data, their namespaces and their
+# PersistentVolumeClaims, until their deletionPolicy is "Delete".  To delete one claim anyway, annotate it
+# with tikv.org/allow-deletion=true.
 deletionGuard: {enabled: true}
 
 commonLabels: {}

@@ -1,6 +1,7 @@
 package k8s
 
 import (
+	"encoding/json"
 	"flag"
 	"maps"
 	"os"
@@ -15,7 +16,7 @@ import (
 var (
 	programs = flag.String("programs", "", "folder that k8s/components/build prints")
 	images   = flag.String("images", "", "pattern of the OCI archives that every node gets")
-	update   = flag.Bool("update", false, "write testdata/*.yaml anew")
+	update   = flag.Bool("update", false, "rewrite testdata/*.yaml and the cluster chart's list of fields")
 )
 
 const charts = "../../charts/"
@@ -33,6 +34,31 @@ func helm(t *testing.T, args ...string) string {
 	return string(out)
 }
 
+// The cluster chart's schema lists the fields of the CRD, because Helm would only warn about an unknown one.
+// This test comes first, so that the others see what -update writes.
+func TestChartsKnowTheFields(t *testing.T) {
+	var crd struct {
+		Spec struct {
+			Versions []struct {
+				Schema struct {
+					Root openAPISchema `yaml:"openAPIV3Schema"`
+				}
+			}
+		}
+	}
+	if err := yaml.Unmarshal([]byte(fileText(t, charts+"tikv-operator/files/crds/tikvclusters.yaml")), &crd); err != nil {
+		t.Fatal(err)
+	}
+	fields := crd.Spec.Versions[0].Schema.Root.Properties["spec"].fieldNames()
+	generated, err := json.MarshalIndent(map[string]any{"fields": fields}, "  ", "  ")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const path, marker = charts + "tikv-cluster/values.schema.json", `  "definitions": `
+	written, _, _ := strings.Cut(fileText(t, path), marker)
+	matchGolden(t, path, written+marker+string(generated)+"\n}\n")
+}
+
 func TestChartsAreClean(t *testing.T) {
 	for _, chart := range []string{"tikv-operator", "tikv-cluster"} {
 		helm(t, "lint", "--strict", charts+chart)
@@ -44,28 +70,16 @@ func TestChartsRender(t *testing.T) {
 	cases := map[string][]string{
 		"operator": {"tikv-operator", "--set=crds.create=false"},
 		"operator-all": {"tikv-operator", "--set=crds.create=false,watchNamespaces={a,b},metrics.podMonitor.enabled=true",
-			"--set=metrics.clusterPodMonitor.enabled=true",
+			"--set=metrics.clusterPodMonitor.enabled=true,arbitraryUID=true",
 			"--set=priorityClassName=high,imagePullSecrets[0].name=key,extraEnv[0].name=A,extraEnv[0].value=b"},
 		"cluster":              {"tikv-cluster", "--set=metrics.podMonitor.enabled=true"},
+		"cluster-issued":       {"tikv-cluster", "--set=metrics.podMonitor.enabled=true", "--set-json=cluster.tls={}"},
 		"cluster-certificates": {"tikv-cluster", "--set=metrics.podMonitor.enabled=true,cluster.tls.secretName=keys"},
 	}
 	for name, args := range cases {
 		t.Run(name, func(t *testing.T) {
 			args := append([]string{"template", "release", charts + args[0], "--namespace=here", "--kube-version=1.34.0"}, args[1:]...)
-			got, golden := helm(t, args...), filepath.Join("testdata", name+".yaml")
-			if *update {
-				if err := os.WriteFile(golden, []byte(got), 0o644); err != nil {
-					t.Fatal(err)
-				}
-				return
-			}
-			want, err := os.ReadFile(golden)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if got != string(want) {
-				t.Errorf("%s differs; look at it with -update and git diff", golden)
-			}
+			matchGolden(t, filepath.Join("testdata", name+".yaml"), helm(t, args...))
 		})
 	}
 }
@@ -126,10 +140,62 @@ func TestChartsRefuseUnknownValues(t *testing.T) {
 	if *programs == "" {
 		t.Skip("without -programs there is no helm")
 	}
-	for _, chart := range []string{"tikv-operator", "tikv-cluster"} {
-		out, err := exec.Command(filepath.Join(*programs, "helm"), "template", charts+chart, "--kube-version=1.34.0", "--set=replica=1").CombinedOutput()
-		if err == nil {
-			t.Errorf("%s takes a value that it does not know:\n%s", chart, out)
+	for _, one := range []struct{ chart, setting, key string }{
+		{"tikv-operator", "replica=1", "replica"},
+		{"tikv-cluster", "replica=1", "replica"},
+		{"tikv-cluster", "cluster.pasued=true", "pasued"},
+		{"tikv-cluster", "cluster.pd.storage.storageClassName=fast", "storageClassName"},
+		{"tikv-cluster", "cluster.tikv[0].name=a,cluster.tikv[0].resources.limit.memory=1Gi", "limit"},
+	} {
+		out, err := exec.Command(filepath.Join(*programs, "helm"), "template", charts+one.chart, "--kube-version=1.34.0",
+			"--set="+one.setting).CombinedOutput()
+		if err == nil || !strings.Contains(string(out), one.key) {
+			t.Errorf("%s does not refuse %s:\n%s", one.chart, one.setting, out)
 		}
 	}
+	// Free-form parts stay open.
+	helm(t, "template", charts+"tikv-cluster", "--kube-version=1.34.0",
+		"--set=cluster.pd.podTemplate.spec.nodeSelector.disk=ssd,cluster.pd.resources.limits.hugepages-2Mi=2Mi")
+}
+
+type openAPISchema struct {
+	Properties map[string]openAPISchema
+	Items      *openAPISchema
+	Open       bool `yaml:"x-kubernetes-preserve-unknown-fields"`
+}
+
+// fieldNames is a JSON schema that accepts the same keys, with any values.
+func (s openAPISchema) fieldNames() map[string]any {
+	if s.Items != nil {
+		return map[string]any{"items": s.Items.fieldNames()}
+	}
+	if s.Open || len(s.Properties) == 0 {
+		return map[string]any{}
+	}
+	properties := map[string]any{}
+	for name, property := range s.Properties {
+		properties[name] = property.fieldNames()
+	}
+	return map[string]any{"additionalProperties": false, "properties": properties}
+}
+
+// matchGolden compares a file with the text that it should have, or rewrites it with -update.
+func matchGolden(t *testing.T, path, text string) {
+	t.Helper()
+	if *update {
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if fileText(t, path) != text {
+		t.Errorf("%s differs; look at it with -update and git diff", path)
+	}
+}
+
+func fileText(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }

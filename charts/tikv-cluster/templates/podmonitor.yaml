@@ -11,17 +11,18 @@ metadata:
 spec:
   selector:
     matchLabels: {tikv.org/cluster: {{ $.Release.Name }}}
+    matchExpressions: [{key: app.kubernetes.io/component, operator: NotIn, values: [preflight]}]
   podMetricsEndpoints:
     {{- range $component, $port := dict "pd" "client" "tikv" "status" }}
     - port: {{ $port }}
       interval: {{ $.Values.metrics.podMonitor.interval }}
-      {{- with $.Values.cluster.tls }}
+      {{- with include "cluster.clientSecret" $ }}
       scheme: https
       tlsConfig:
         serverName: {{ $.Release.Name }}-pd.{{ $.Release.Namespace }}.svc
-        ca: {secret: {name: {{ .secretName }}, key: ca.crt}}
-        cert: {secret: {name: {{ .secretName }}, key: tls.crt}}
-        keySecret: {name: {{ .secretName }}, key: tls.key}
+        ca: {secret: {name: {{ . }}, key: ca.crt}}
+        cert: {secret: {name: {{ . }}, key: tls.crt}}
+        keySecret: {name: {{ . }}, key: tls.key}
       {{- end }}
       relabelings:
         - {targetLabel: k8s_cluster, replacement: {{ $.Values.metrics.podMonitor.k8sCluster | quote }}}

@@ -31,8 +31,10 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{/* What "restricted" of the Pod Security Standards asks for. */}}
 {{- define "operator.podSecurity" -}}
 runAsNonRoot: true
+{{- if not .Values.arbitraryUID }}
 runAsUser: 65532
 runAsGroup: 65532
+{{- end }}
 seccompProfile: {type: RuntimeDefault}
 {{- end }}
 

@@ -33,7 +33,40 @@ spec:
       messageExpression: >-
         'TikvCluster ' + params.metadata.name + ' has data: set its spec.deletionPolicy to "Delete" first'
       reason: Forbidden
-{{- range $policy := list $name (printf "%s-of-namespaces" $name) }}
+---
+# The deletion of a claim cannot be undone either: its volume goes as soon as the pod restarts.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ $name }}-of-claims
+  labels: {{- include "operator.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Ignore  # Without the definition of TikvClusters, claims can still be deleted.
+  paramKind: {apiVersion: tikv.org/v1alpha2, kind: TikvCluster}
+  matchConstraints:
+    objectSelector:
+      matchLabels: {app.kubernetes.io/managed-by: tikv-operator}
+    resourceRules:
+      - {apiGroups: [""], apiVersions: ["*"], resources: [persistentvolumeclaims], operations: [DELETE]}
+  variables:
+    - name: guarded
+      expression: >-
+        oldObject.metadata.labels[?'tikv.org/cluster'].orValue('') == params.metadata.name &&
+        params.?status.?clusterID.orValue('') != '' && params.spec.deletionPolicy != 'Delete'
+    - name: exempt
+      expression: >-
+        request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "operator.account" . }}' ||
+        oldObject.?status.?phase.orValue('') != 'Bound' ||
+        oldObject.metadata.?annotations[?'tikv.org/retired'].hasValue() ||
+        oldObject.metadata.?annotations[?'tikv.org/allow-deletion'].orValue('') == 'true'
+  validations:
+    - expression: "!variables.guarded || variables.exempt"
+      messageExpression: >-
+        'this claim holds data of TikvCluster ' + params.metadata.name +
+        ': remove its instance with `kubectl tikv decommission`, or, to give up the data, first run `kubectl annotate -n ' +
+        oldObject.metadata.namespace + ' pvc/' + oldObject.metadata.name + ' tikv.org/allow-deletion=true`'
+      reason: Forbidden
+{{- range $policy := list $name (printf "%s-of-namespaces" $name) (printf "%s-of-claims" $name) }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

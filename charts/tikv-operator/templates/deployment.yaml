@@ -49,7 +49,6 @@ spec:
           image: {{ include "operator.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args:
-            - --http-addr=0.0.0.0:8080
             - --log-level={{ .Values.logLevel }}
             {{- with .Values.watchNamespaces }}
             - --namespaces={{ join "," . }}

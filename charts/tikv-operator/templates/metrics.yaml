@@ -10,6 +10,7 @@ metadata:
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector: {{- include "operator.selector" $ | nindent 4 }}
   ports:
     - {name: http, port: 8080, targetPort: http}
@@ -50,6 +51,7 @@ spec:
   selector:
     matchExpressions:
       - {key: tikv.org/cluster, operator: Exists}
+      - {key: app.kubernetes.io/component, operator: NotIn, values: [preflight]}
       - {key: tikv.org/tls, operator: DoesNotExist}  # Those want a certificate, each cluster another one.
   podMetricsEndpoints:
     {{- range $port := list "client" "status" }}

@@ -79,8 +79,8 @@ rules:
     resources: [pods, configmaps, services, persistentvolumeclaims]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
-  # TLS secrets that clusters refer to.
-  - {apiGroups: [""], resources: [secrets], verbs: [get]}
+  # TLS secrets that clusters refer to, and those that the operator issues.
+  - {apiGroups: [""], resources: [secrets], verbs: [get, create, patch, delete]}
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]

@@ -16,6 +16,7 @@ metadata:
 spec:
   selector:
     matchLabels: {tikv.org/cluster: release}
+    matchExpressions: [{key: app.kubernetes.io/component, operator: NotIn, values: [preflight]}]
   podMetricsEndpoints:
     - port: client
       interval: 15s
@@ -89,11 +90,14 @@ metadata:
     helm.sh/chart: tikv-cluster-0.1.0
   annotations:
     helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-delete-policy: before-hook-creation  # `helm test --logs` needs the finished pod.
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
-  securityContext: {runAsNonRoot: true, runAsUser: 65532, seccompProfile: {type: RuntimeDefault}}
+  securityContext:
+    runAsNonRoot: true
+    runAsUser: 65532
+    seccompProfile: {type: RuntimeDefault}
   initContainers:
     - name: write
       args: [raw, put, helm-test, works]

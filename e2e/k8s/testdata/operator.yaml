@@ -77,8 +77,8 @@ rules:
     resources: [pods, configmaps, services, persistentvolumeclaims]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
-  # TLS secrets that clusters refer to.
-  - {apiGroups: [""], resources: [secrets], verbs: [get]}
+  # TLS secrets that clusters refer to, and those that the operator issues.
+  - {apiGroups: [""], resources: [secrets], verbs: [get, create, patch, delete]}
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
@@ -216,6 +216,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     helm.sh/chart: tikv-operator-0.1.0
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
@@ -272,7 +273,6 @@ spec:
           image: localhost/tikv-operator:0.1.0
           imagePullPolicy: IfNotPresent
           args:
-            - --http-addr=0.0.0.0:8080
             - --log-level=info
           ports:
             - {name: http, containerPort: 8080}
@@ -344,6 +344,47 @@ spec:
       reason: Forbidden
 ---
 # Source: tikv-operator/templates/deletion.yaml
+# The deletion of a claim cannot be undone either: its volume goes as soon as the pod restarts.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: release-tikv-operator-deletion-of-claims
+  labels:
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/instance: release
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: tikv-operator-0.1.0
+spec:
+  failurePolicy: Ignore  # Without the definition of TikvClusters, claims can still be deleted.
+  paramKind: {apiVersion: tikv.org/v1alpha2, kind: TikvCluster}
+  matchConstraints:
+    objectSelector:
+      matchLabels: {app.kubernetes.io/managed-by: tikv-operator}
+    resourceRules:
+      - {apiGroups: [""], apiVersions: ["*"], resources: [persistentvolumeclaims], operations: [DELETE]}
+  variables:
+    - name: guarded
+      expression: >-
+        oldObject.metadata.labels[?'tikv.org/cluster'].orValue('') == params.metadata.name &&
+        params.?status.?clusterID.orValue('') != '' && params.spec.deletionPolicy != 'Delete'
+    - name: exempt
+      expression: >-
+        request.userInfo.username == 'system:serviceaccount:here:release-tikv-operator' ||
+        oldObject.?status.?phase.orValue('') != 'Bound' ||
+        oldObject.metadata.?annotations[?'tikv.org/retired'].hasValue() ||
+        oldObject.metadata.?annotations[?'tikv.org/allow-deletion'].orValue('') == 'true'
+  validations:
+    - expression: "!variables.guarded || variables.exempt"
+      messageExpression: >-
+        'this claim holds data of TikvCluster ' + params.metadata.name +
+        ': remove its instance with `kubectl tikv decommission`, or, to give up the data, first run `kubectl annotate -n ' +
+        oldObject.metadata.namespace + ' pvc/' + oldObject.metadata.name + ' tikv.org/allow-deletion=true`'
+      reason: Forbidden
+---
+# Source: tikv-operator/templates/deletion.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
@@ -378,6 +419,24 @@ spec:
   validationActions: [Deny]
   paramRef: {selector: {}, parameterNotFoundAction: Allow}  # All clusters in the namespace.
 ---
+# Source: tikv-operator/templates/deletion.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: release-tikv-operator-deletion-of-claims
+  labels:
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/instance: release
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: tikv-operator-0.1.0
+spec:
+  policyName: release-tikv-operator-deletion-of-claims
+  validationActions: [Deny]
+  paramRef: {selector: {}, parameterNotFoundAction: Allow}  # All clusters in the namespace.
+---
 # Source: tikv-operator/templates/tests/check.yaml
 apiVersion: v1
 kind: Pod
@@ -385,16 +444,16 @@ metadata:
   name: release-tikv-operator-check
   namespace: here
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
     app.kubernetes.io/component: test
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator-check
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: 0.1.0
     helm.sh/chart: tikv-operator-0.1.0
   annotations:
     helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-delete-policy: before-hook-creation  # `helm test --logs` needs the finished pod.
 spec:
   restartPolicy: Never
   serviceAccountName: release-tikv-operator

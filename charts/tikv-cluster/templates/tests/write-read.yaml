@@ -2,7 +2,7 @@
 image: {{ .Values.cluster.registry }}/tikv-ctl:{{ include "cluster.version" . }}
 env:
   - {name: TIKV_CTL_PD, value: "{{ .Release.Name }}-pd.{{ .Release.Namespace }}.svc:2379"}
-  {{- if .Values.cluster.tls }}
+  {{- if include "cluster.clientSecret" . }}
   - {name: TIKV_CTL_CACERT, value: /tls/ca.crt}
   - {name: TIKV_CTL_CERT, value: /tls/tls.crt}
   - {name: TIKV_CTL_KEY, value: /tls/tls.key}
@@ -18,11 +18,19 @@ metadata:
   labels: {{- include "cluster.labels" . | nindent 4 | replace "component: cluster" "component: test" }}
   annotations:
     helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-delete-policy: before-hook-creation  # `helm test --logs` needs the finished pod.
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
-  securityContext: {runAsNonRoot: true, runAsUser: 65532, seccompProfile: {type: RuntimeDefault}}
+  securityContext:
+    runAsNonRoot: true
+    {{- if not .Values.cluster.arbitraryUID }}
+    runAsUser: 65532
+    {{- end }}
+    seccompProfile: {type: RuntimeDefault}
+  {{- with .Values.cluster.imagePullSecrets }}
+  imagePullSecrets: {{- toYaml . | nindent 4 }}
+  {{- end }}
   initContainers:
     - name: write
       args: [raw, put, helm-test, works]
@@ -31,6 +39,6 @@ spec:
     - name: read
       args: [raw, get, helm-test]
       {{- include "cluster.try" . | nindent 6 }}
-  {{- with .Values.cluster.tls }}
-  volumes: [{name: tls, secret: {secretName: {{ .secretName }}}}]
+  {{- with include "cluster.clientSecret" . }}
+  volumes: [{name: tls, secret: {secretName: {{ . }}}}]
   {{- end }}

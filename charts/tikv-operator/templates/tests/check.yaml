@@ -3,10 +3,12 @@ kind: Pod
 metadata:
   name: {{ include "operator.name" . }}-check
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "operator.labels" . | nindent 4 | replace "component: operator" "component: test" }}
+  {{- /* Under another name, so that the operator's service and disruption budget do not select it. */}}
+  {{- $own := dict "app.kubernetes.io/name" (printf "%s-check" .Chart.Name) "app.kubernetes.io/component" "test" }}
+  labels: {{- include "operator.labels" . | fromYaml | merge $own | toYaml | nindent 4 }}
   annotations:
     helm.sh/hook: test
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-delete-policy: before-hook-creation  # `helm test --logs` needs the finished pod.
 spec:
   restartPolicy: Never
   serviceAccountName: {{ include "operator.account" . }}

@@ -1,0 +1,122 @@
+---
+# Source: tikv-cluster/templates/podmonitor.yaml
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: release
+  namespace: here
+  labels:
+    app.kubernetes.io/name: tikv-cluster
+    app.kubernetes.io/instance: release
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: cluster
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: tikv-cluster-0.1.0
+spec:
+  selector:
+    matchLabels: {tikv.org/cluster: release}
+    matchExpressions: [{key: app.kubernetes.io/component, operator: NotIn, values: [preflight]}]
+  podMetricsEndpoints:
+    - port: client
+      interval: 15s
+      scheme: https
+      tlsConfig:
+        serverName: release-pd.here.svc
+        ca: {secret: {name: release-client, key: ca.crt}}
+        cert: {secret: {name: release-client, key: tls.crt}}
+        keySecret: {name: release-client, key: tls.key}
+      relabelings:
+        - {targetLabel: k8s_cluster, replacement: ""}
+        - {targetLabel: tidb_cluster, replacement: here-release}
+        - {targetLabel: job, replacement: here-release-pd}
+        - {targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+    - port: status
+      interval: 15s
+      scheme: https
+      tlsConfig:
+        serverName: release-pd.here.svc
+        ca: {secret: {name: release-client, key: ca.crt}}
+        cert: {secret: {name: release-client, key: tls.crt}}
+        keySecret: {name: release-client, key: tls.key}
+      relabelings:
+        - {targetLabel: k8s_cluster, replacement: ""}
+        - {targetLabel: tidb_cluster, replacement: here-release}
+        - {targetLabel: job, replacement: here-release-tikv}
+        - {targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+---
+# Source: tikv-cluster/templates/cluster.yaml
+apiVersion: tikv.org/v1alpha2
+kind: TikvCluster
+metadata:
+  name: release
+  namespace: here
+  labels:
+    app.kubernetes.io/name: tikv-cluster
+    app.kubernetes.io/instance: release
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: cluster
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: tikv-cluster-0.1.0
+spec:
+  pd:
+    replicas: 3
+    storage:
+      size: 10Gi
+  registry: localhost
+  tikv:
+  - name: tikv
+    replicas: 3
+    storage:
+      size: 100Gi
+  tls: {}
+  version: 0.1.0
+---
+# Source: tikv-cluster/templates/tests/write-read.yaml
+apiVersion: v1
+kind: Pod
+metadata:
+  name: release-write-read
+  namespace: here
+  labels:
+    app.kubernetes.io/name: tikv-cluster
+    app.kubernetes.io/instance: release
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/component: test
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/managed-by: Helm
+    helm.sh/chart: tikv-cluster-0.1.0
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-delete-policy: before-hook-creation  # `helm test --logs` needs the finished pod.
+spec:
+  restartPolicy: Never
+  automountServiceAccountToken: false
+  securityContext:
+    runAsNonRoot: true
+    runAsUser: 65532
+    seccompProfile: {type: RuntimeDefault}
+  initContainers:
+    - name: write
+      args: [raw, put, helm-test, works]
+      image: localhost/tikv-ctl:0.1.0
+      env:
+        - {name: TIKV_CTL_PD, value: "release-pd.here.svc:2379"}
+        - {name: TIKV_CTL_CACERT, value: /tls/ca.crt}
+        - {name: TIKV_CTL_CERT, value: /tls/tls.crt}
+        - {name: TIKV_CTL_KEY, value: /tls/tls.key}
+      volumeMounts: [{name: tls, mountPath: /tls, readOnly: true}]
+      securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+  containers:
+    - name: read
+      args: [raw, get, helm-test]
+      image: localhost/tikv-ctl:0.1.0
+      env:
+        - {name: TIKV_CTL_PD, value: "release-pd.here.svc:2379"}
+        - {name: TIKV_CTL_CACERT, value: /tls/ca.crt}
+        - {name: TIKV_CTL_CERT, value: /tls/tls.crt}
+        - {name: TIKV_CTL_KEY, value: /tls/tls.key}
+      volumeMounts: [{name: tls, mountPath: /tls, readOnly: true}]
+      securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+  volumes: [{name: tls, secret: {secretName: release-client}}]
