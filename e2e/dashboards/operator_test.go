@@ -25,6 +25,8 @@ const kubernetes = `{
   "status": {
     "conditions": [
       {"type": "Ready", "status": "False", "reason": "Removing", "message": "-", "lastTransitionTime": "2026-01-01T00:00:00Z"},
+      {"type": "Degraded", "status": "False", "reason": "Healthy", "message": "-", "lastTransitionTime": "2026-01-01T00:00:00Z"},
+      {"type": "ReplicasColocated", "status": "False", "reason": "Spread", "message": "-", "lastTransitionTime": "2026-01-01T00:00:00Z"},
       {"type": "Available", "status": "True", "reason": "Serving", "message": "-", "lastTransitionTime": "2026-01-01T00:00:00Z"}],
     "currentStep": {"name": "RemoveStore", "target": "basic-tikv-3", "since": "2026-01-01T00:00:00Z"}}},
 "tikvstores": {

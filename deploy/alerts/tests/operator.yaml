@@ -79,6 +79,45 @@ tests:
             exp_annotations:
               summary: 'Cluster kv/a is not ready.'
               runbook: docs/runbooks/TikvClusterNotReady.md
+  - name: TikvClusterNeedsAttention
+    interval: 1m
+    input_series:
+      - {series: 'tikv_cluster_condition{type="Ready", namespace="kv", cluster="a"}', values: 1x40}
+      - {series: 'tikv_cluster_condition{type="Degraded", namespace="kv", cluster="a"}', values: 0x9 1x30}
+      - {series: 'tikv_cluster_condition{type="Blocked", namespace="kv", cluster="a"}', values: 0x40}
+      - {series: 'tikv_cluster_condition{type="Ready", namespace="kv", cluster="b"}', values: 0x40}
+      - {series: 'tikv_cluster_condition{type="Blocked", namespace="kv", cluster="b"}', values: 1x40}
+      - {series: 'tikv_cluster_condition{type="Ready", namespace="kv", cluster="c"}', values: 0x40}
+      - {series: 'tikv_cluster_condition{type="Blocked", namespace="kv", cluster="c"}', values: 0x9 1x30}
+      - {series: 'tikv_cluster_step_seconds{namespace="kv", cluster="c", step="AwaitWindow", target="c"}', values: 0+60x40}
+    alert_rule_test:
+      - {alertname: TikvClusterNeedsAttention, eval_time: 24m}
+      - alertname: TikvClusterNeedsAttention
+        eval_time: 26m
+        exp_alerts:
+          - exp_labels: {severity: warning, type: Degraded, namespace: kv, cluster: a}
+            exp_annotations:
+              summary: 'Cluster kv/a is Degraded.'
+              runbook: docs/runbooks/TikvClusterNeedsAttention.md
+          - exp_labels: {severity: warning, type: Blocked, namespace: kv, cluster: c}
+            exp_annotations:
+              summary: 'Cluster kv/c is Blocked.'
+              runbook: docs/runbooks/TikvClusterNeedsAttention.md
+  - name: TikvReplicasColocated
+    interval: 1m
+    input_series:
+      - {series: 'tikv_cluster_condition{type="ReplicasColocated", namespace="kv", cluster="a"}', values: 0x9 1x50}
+      - {series: 'tikv_cluster_condition{type="ReplicasColocated", namespace="kv", cluster="b"}', values: 1x20 0x40}
+      - {series: 'tikv_cluster_condition{type="Ready", namespace="kv", cluster="b"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: TikvReplicasColocated, eval_time: 39m}
+      - alertname: TikvReplicasColocated
+        eval_time: 41m
+        exp_alerts:
+          - exp_labels: {severity: warning, type: ReplicasColocated, namespace: kv, cluster: a}
+            exp_annotations:
+              summary: 'Cluster kv/a has a majority of replicas on one host or in one zone.'
+              runbook: docs/runbooks/TikvReplicasColocated.md
   - name: TikvClusterStepLong
     interval: 1m
     input_series:

@@ -35,6 +35,25 @@ groups:
         annotations:
           summary: 'Cluster {{ $labels.namespace }}/{{ $labels.cluster }} is not ready.'
           runbook: docs/runbooks/TikvClusterNotReady.md
+      - alert: TikvClusterNeedsAttention
+        # Only what TikvClusterNotReady does not report.
+        expr: >-
+          tikv_cluster_condition{type=~"Degraded|Blocked"} == 1
+          unless on (namespace, cluster) (
+            tikv_cluster_condition{type="Ready"} == 0
+            unless on (namespace, cluster) tikv_cluster_step_seconds{step="AwaitWindow"})
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Cluster {{ $labels.namespace }}/{{ $labels.cluster }} is {{ $labels.type }}.'
+          runbook: docs/runbooks/TikvClusterNeedsAttention.md
+      - alert: TikvReplicasColocated
+        expr: tikv_cluster_condition{type="ReplicasColocated"} == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Cluster {{ $labels.namespace }}/{{ $labels.cluster }} has a majority of replicas on one host or in one zone.'
+          runbook: docs/runbooks/TikvReplicasColocated.md
       - alert: TikvClusterStepLong
         expr: max by (namespace, cluster, step, target) (tikv_cluster_step_seconds{step!="AwaitWindow"}) > 2 * 3600
         labels: {severity: warning}
