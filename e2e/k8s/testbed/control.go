@@ -33,9 +33,9 @@ func (c *Cluster) certificates(context.Context) error {
 		return err
 	}
 	// The same once more, with all names that it is called by.
-	if _, _, err := c.pki.SignFor(pkix.Name{CommonName: "kube-apiserver"}, ControlIP, serviceIP, "127.0.0.1",
+	if _, _, err := c.pki.SignFor(pkix.Name{CommonName: "kube-apiserver"}, ControlIP, c.primary().api, "127.0.0.1",
 		"localhost", "kubernetes", "kubernetes.default", "kubernetes.default.svc",
-		"kubernetes.default.svc.cluster.local"); err != nil {
+		"kubernetes.default.svc."+c.Opts.Domain); err != nil {
 		return err
 	}
 	for _, client := range clients {
@@ -116,12 +116,13 @@ func (c *Cluster) etcdProcess() *cluster.Process {
 
 func (c *Cluster) apiserverProcess() *cluster.Process {
 	return c.daemon("kube-apiserver",
-		"--etcd-servers=http://127.0.0.1:2379", "--advertise-address="+ControlIP, "--secure-port=6443",
-		"--service-cluster-ip-range="+serviceCIDR, "--allow-privileged=true",
+		"--etcd-servers=http://127.0.0.1:2379", "--advertise-address="+c.primary().control, "--secure-port=6443",
+		"--service-cluster-ip-range="+c.perFamily(func(a addresses) string { return a.services }),
+		"--allow-privileged=true",
 		"--authorization-mode=Node,RBAC", "--enable-admission-plugins=NodeRestriction",
 		"--client-ca-file="+c.pki.CA, "--cert-dir="+c.scratchOf("kube-apiserver"),
 		"--tls-cert-file="+c.cert("kube-apiserver"), "--tls-private-key-file="+c.key("kube-apiserver"),
-		"--service-account-issuer=https://kubernetes.default.svc.cluster.local",
+		"--service-account-issuer=https://kubernetes.default.svc."+c.Opts.Domain,
 		"--service-account-key-file="+c.cert("service-accounts"),
 		"--service-account-signing-key-file="+c.key("service-accounts"),
 		"--kubelet-client-certificate="+c.cert("kube-apiserver-kubelet-client"),

@@ -13,17 +13,8 @@ import (
 	"syscall"
 )
 
-// Addresses, all inside of the program's own network.
-const (
-	ControlIP   = "10.90.0.1" // Of the API server and of this program.
-	serviceCIDR = "10.96.0.0/16"
-	serviceIP   = "10.96.0.1" // Of the API server.
-	dnsIP       = "10.96.0.10"
-	podCIDR     = "10.244.0.0/16"
-)
-
 // ownNamespaces makes sure that nothing of the machine is touched, and lets names resolve by the
-// cluster's name service.
+// cluster's name service, or by the one outside it.
 func (c *Cluster) ownNamespaces(context.Context) error {
 	for _, kind := range []string{"net", "mnt"} {
 		own, _ := os.Readlink("/proc/self/ns/" + kind)
@@ -40,7 +31,10 @@ func (c *Cluster) ownNamespaces(context.Context) error {
 	if err := c.mount("tmpfs", "/run", "tmpfs", 0); err != nil {
 		return err
 	}
-	text := "nameserver " + dnsIP + "\nsearch default.svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n"
+	text := fmt.Sprintf("nameserver %s\nsearch default.svc.%s svc.%[2]s %[2]s\noptions ndots:5\n", c.DNS(), c.Opts.Domain)
+	if c.Opts.ExternalDomain != "" {
+		text = "nameserver " + outsideDNS + "\n"
+	}
 	if strings.HasPrefix(resolv, "/run/") {
 		return writeFile(resolv, text)
 	}
@@ -83,28 +77,43 @@ func writeFile(path, text string) error {
 
 // network is a bridge with the control plane on it; nodes are plugged in one by one.
 func (c *Cluster) network(context.Context) error {
-	if err := os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0o644); err != nil {
-		return err
+	settings := map[string]string{"ipv4/ip_forward": "1"}
+	if c.Opts.IPFamily != IPv4 {
+		settings["ipv6/conf/all/forwarding"] = "1"
+		settings["ipv6/conf/default/accept_dad"] = "0" // New addresses work at once.
 	}
-	return ip("link set lo up", "link add br0 type bridge", "addr add "+ControlIP+"/24 dev br0", "link set br0 up")
+	for name, value := range settings {
+		if err := os.WriteFile("/proc/sys/net/"+name, []byte(value), 0o644); err != nil {
+			return err
+		}
+	}
+	commands := []string{"link set lo up", "link add br0 type bridge", "link set br0 up"}
+	for _, family := range c.wiredFamilies() {
+		commands = append(commands, "addr add "+family.control+family.prefix+" dev br0")
+	}
+	return ip(commands...)
 }
 
 // plug gives a node its network namespace, its cable and the ways to the others' pods.
 func (c *Cluster) plug(n *Node) error {
 	own := "-n " + n.Name + " "
-	err := ip("netns add "+n.Name,
-		"link add "+n.cable()+" type veth peer name eth0 netns "+n.Name,
-		"link set "+n.cable()+" master br0 up",
-		own+"link set lo up", own+"addr add "+n.IP+"/24 dev eth0", own+"link set eth0 up",
-		own+"route add default via "+ControlIP,
-		"route add "+n.PodCIDR+" via "+n.IP)
-	if err != nil {
-		return err
+	commands := []string{"netns add " + n.Name,
+		"link add " + n.cable() + " type veth peer name eth0 netns " + n.Name,
+		"link set " + n.cable() + " master br0 up", own + "link set lo up", own + "link set eth0 up"}
+	for _, family := range c.wiredFamilies() {
+		address := family.node(n.number)
+		add := own + "addr add " + address + family.prefix + " dev eth0"
+		if family == addressesV6 {
+			add += " nodad"
+		}
+		commands = append(commands, add, own+"route add default via "+family.control,
+			"route add "+family.nodePods(n.number)+" via "+address)
+		if n.number == 1 { // Its kube-proxy serves the control plane, and the tests.
+			commands = append(commands, "route add "+family.services+" via "+address,
+				"route add "+family.balancers+" via "+address)
+		}
 	}
-	if n.number == 1 { // Its kube-proxy serves the control plane, and the tests.
-		err = ip("route add " + serviceCIDR + " via " + n.IP)
-	}
-	return err
+	return ip(commands...)
 }
 
 // cable is the name of the bridge's end of it.

@@ -24,7 +24,7 @@ var config embed.FS
 // Node is a machine of the cluster: namespaces of its own, and in them containerd, kubelet and
 // kube-proxy.
 type Node struct {
-	Name, IP, PodCIDR string
+	Name, IP, PodCIDR string // The addresses are of the primary family.
 	Dir               string // what it has on disk
 	Cgroup            string
 	Cluster           *Cluster
@@ -50,7 +50,7 @@ func (c *Cluster) startNodes(context.Context) error {
 // AddNode starts machine number n (from 1).
 func (c *Cluster) AddNode(number int) (*Node, error) {
 	name := fmt.Sprintf("node-%d", number)
-	n := &Node{Name: name, IP: fmt.Sprintf("10.90.0.%d", 10+number), PodCIDR: fmt.Sprintf("10.244.%d.0/24", number),
+	n := &Node{Name: name, IP: c.primary().node(number), PodCIDR: c.primary().nodePods(number),
 		Dir: filepath.Join(c.Opts.Dir, name), Cgroup: c.cgroup + "/" + name, Cluster: c, number: number}
 	if err := c.identity(n.User(), "system:nodes", name, n.IP); err != nil {
 		return nil, err
@@ -68,15 +68,11 @@ func (c *Cluster) AddNode(number int) (*Node, error) {
 // User is the name by which the API server knows the node.
 func (n *Node) User() string { return "system:node:" + n.Name }
 
-// Zone is the failure domain that the node's label names.
+// Zone is the failure domain that the node's label names, unless Options.NoZones is set.
 func (n *Node) Zone() string { return fmt.Sprintf("zone-%d", n.number) }
 
 // PKI is the path of a file that the templates name.
 func (c *Cluster) PKI(file string) string { return filepath.Join(c.Opts.Dir, "pki", file) }
-
-// DNS and AllPods are addresses for the templates.
-func (c *Cluster) DNS() string     { return dnsIP }
-func (c *Cluster) AllPods() string { return podCIDR }
 
 // configure writes the files of config/node into the node's folder.
 func (n *Node) configure() error {

@@ -12,6 +12,7 @@ package testbed
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -22,6 +23,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"e2e/process/cluster"
@@ -33,6 +35,16 @@ type Options struct {
 	Dir      string // data and logs; created; on a disk that can carry an overlayfs
 	Nodes    int
 	Images   []string // OCI archives that every node gets
+
+	// The zero values describe an ordinary IPv4 cluster.
+	NoZones         bool     // Nodes have no zone label.
+	Domain          string   // The cluster's DNS domain; default: cluster.local.
+	IPFamily        IPFamily // Of nodes, pods and services.
+	PrivateRegistry bool     // Nodes must pull Images from Registry, with a password.
+	AssignUIDs      bool     // Pods run as AssignedUID and may ask for no other user, as on OpenShift.
+	// LoadBalancer services get addresses, and their external-dns host names under this domain resolve.
+	// This program then acts as an outside client: it resolves those names, but not the cluster's.
+	ExternalDomain string
 }
 
 // Cluster is a running Kubernetes.
@@ -40,23 +52,29 @@ type Cluster struct {
 	Opts  Options
 	Nodes []*Node
 
-	pki          *cluster.TLS
-	cgroup       string // below each controller's root
-	mounted      []string
-	etcd         *cluster.Process
-	apiserver    *cluster.Process
-	controllers  []*cluster.Process // controller manager, scheduler
-	client       *http.Client
-	stopDisks    context.CancelFunc
-	disksStopped chan struct{}
+	pki         *cluster.TLS
+	cgroup      string // below each controller's root
+	mounted     []string
+	etcd        *cluster.Process
+	apiserver   *cluster.Process
+	controllers []*cluster.Process // controller manager, scheduler
+	client      *http.Client
+	running     context.Context // Ends with Stop, and with it the goroutines of `helpers`.
+	stop        context.CancelFunc
+	helpers     sync.WaitGroup
 }
 
 // Start boots the cluster and waits until every node is Ready, names resolve and pods can be made.
 func Start(ctx context.Context, o Options) (*Cluster, error) {
+	o.Domain, o.IPFamily = cmp.Or(o.Domain, "cluster.local"), cmp.Or(o.IPFamily, IPv4)
 	c := &Cluster{Opts: o}
+	c.running, c.stop = context.WithCancel(context.Background())
+	if len(c.families()) == 0 {
+		return c, fmt.Errorf("unknown IP family %q: use %s, %s or %s", o.IPFamily, IPv4, IPv6, DualStack)
+	}
 	steps := []func(context.Context) error{
 		c.ownNamespaces, c.certificates, c.network, c.controlPlane, c.startNodes, c.nodesReady, c.addons,
-		func(ctx context.Context) error { return c.Load(ctx, o.Images...) },
+		c.provideImages, c.provideLoadBalancers, c.assignUIDs,
 	}
 	for _, step := range steps {
 		if err := step(ctx); err != nil {
@@ -68,10 +86,8 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 
 // Stop ends everything, at once.
 func (c *Cluster) Stop() error {
-	if c.stopDisks != nil {
-		c.stopDisks()
-		<-c.disksStopped
-	}
+	c.stop()
+	c.helpers.Wait()
 	var errs []error
 	for _, n := range c.Nodes {
 		errs = append(errs, n.PowerOff())
@@ -118,6 +134,9 @@ func (c *Cluster) call(method, path string, body, into any) error {
 		return err
 	}
 	request.Header.Set("Content-Type", "application/json")
+	if method == "PATCH" {
+		request.Header.Set("Content-Type", "application/merge-patch+json")
+	}
 	reply, err := c.client.Do(request)
 	if err != nil {
 		return err
@@ -197,12 +216,7 @@ func (c *Cluster) addons(ctx context.Context) error {
 			return err
 		}
 	}
-	disks, cancel := context.WithCancel(context.Background())
-	c.stopDisks, c.disksStopped = cancel, make(chan struct{})
-	go func() {
-		defer close(c.disksStopped)
-		c.provideDisks(disks)
-	}()
+	c.provideDisks()
 	_, err := c.Run(ctx, "", "kubectl", "-n", "kube-system", "rollout", "status", "deployment/coredns",
 		"--timeout="+until(ctx).String())
 	return err

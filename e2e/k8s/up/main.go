@@ -21,12 +21,21 @@ import (
 )
 
 func main() {
-	programs := flag.String("programs", "", "folder that k8s/components/build prints")
-	dir := flag.String("dir", "", "folder for data and logs, removed at the end; default: a temporary one")
-	nodes := flag.Int("nodes", 3, "number of nodes")
+	var o testbed.Options
+	flag.StringVar(&o.Programs, "programs", "", "folder that k8s/components/build prints")
+	flag.StringVar(&o.Dir, "dir", "", "folder for data and logs, removed at the end; default: a temporary one")
+	flag.IntVar(&o.Nodes, "nodes", 3, "number of nodes")
 	images := flag.String("images", "", "pattern of the OCI archives that every node gets")
+	flag.BoolVar(&o.NoZones, "no-zones", false, "give nodes no zone label")
+	flag.StringVar(&o.Domain, "domain", "cluster.local", "the cluster's DNS domain")
+	flag.StringVar((*string)(&o.IPFamily), "ip-family", string(testbed.IPv4), "ipv4, ipv6 or dual")
+	flag.BoolVar(&o.PrivateRegistry, "private-registry", false, fmt.Sprintf("serve the images at %s to user %s with password %s",
+		testbed.Registry, testbed.RegistryUser, testbed.RegistryPassword))
+	flag.BoolVar(&o.AssignUIDs, "assign-uids", false, "assign user ids to pods and refuse fixed ones, as OpenShift does")
+	flag.StringVar(&o.ExternalDomain, "external-domain", "",
+		"provide load balancers with host names under this domain; the cluster's own names then resolve only in pods")
 	flag.Parse()
-	if err := run(testbed.Options{Programs: *programs, Dir: *dir, Nodes: *nodes}, *images); err != nil {
+	if err := run(o, *images); err != nil {
 		fmt.Fprintln(os.Stderr, "up:", err)
 		os.Exit(1)
 	}

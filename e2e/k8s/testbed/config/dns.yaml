@@ -23,7 +23,7 @@ data:
     .:53 {
       errors
       ready
-      kubernetes cluster.local in-addr.arpa ip6.arpa {
+      kubernetes {{.Opts.Domain}} in-addr.arpa ip6.arpa {
         pods insecure
         ttl 30
       }
@@ -57,6 +57,6 @@ apiVersion: v1
 kind: Service
 metadata: {name: kube-dns, namespace: kube-system}
 spec:
-  clusterIP: {{.DNS}}
+  clusterIP: "{{.DNS}}"
   selector: {k8s-app: kube-dns}
   ports: [{name: dns, port: 53, protocol: UDP}, {name: dns-tcp, port: 53, protocol: TCP}]

@@ -26,6 +26,11 @@ show kernel/keys/root_maxbytes 25000000
 for setting in ipv4/ip_forward ipv4/conf/all/route_localnet bridge/bridge-nf-call-iptables; do
   echo 1 >/proc/sys/net/$setting
 done
+{{- if ne .Cluster.Opts.IPFamily "ipv4"}}
+echo 1 >/proc/sys/net/ipv6/conf/all/forwarding
+echo 1 >/proc/sys/net/bridge/bridge-nf-call-ip6tables
+echo 0 >/proc/sys/net/ipv6/conf/default/accept_dad
+{{- end}}
 
 # keep NAME COMMAND...: runs it, and again whenever it ends, as a node's service manager would.
 keep() {
@@ -34,13 +39,15 @@ keep() {
   while :; do "$@" >>"$dir/log/$name.log" 2>&1 </dev/null || sleep 0.2; done &
 }
 
-keep containerd containerd --config "$dir/containerd.toml"
+# It trusts the private registry.
+keep containerd env SSL_CERT_FILE={{.Cluster.PKI "ca.pem"}} containerd --config "$dir/containerd.toml"
 until ctr version >/dev/null 2>&1; do sleep 0.05; done
 for image in "$programs"/images/*.tar; do
   ctr -n k8s.io images import --digests=false "$image" >>"$dir/log/images.log" 2>&1
 done
 keep kubelet "$programs/kubelet" --config="$dir/kubelet.yaml" --root-dir=/var/lib/kubelet \
   --cert-dir=/var/lib/kubelet/pki --kubeconfig="{{.Cluster.PKI .User}}.kubeconfig" \
-  --hostname-override={{.Name}} --node-ip={{.IP}} --node-labels=topology.kubernetes.io/zone={{.Zone}}
+  --hostname-override={{.Name}} --node-ip={{.IPs}}
+{{- if not .Cluster.Opts.NoZones}} --node-labels=topology.kubernetes.io/zone={{.Zone}}{{end}}
 keep kube-proxy "$programs/kube-proxy" --config="$dir/kube-proxy.yaml"
 while :; do wait -n || true; done

@@ -8,8 +8,8 @@ authorization: {mode: Webhook}
 tlsCertFile: "{{.Cluster.PKI .User}}.pem"
 tlsPrivateKeyFile: "{{.Cluster.PKI .User}}-key.pem"
 containerRuntimeEndpoint: unix:///run/containerd/containerd.sock
-clusterDNS: [{{.Cluster.DNS}}]
-clusterDomain: cluster.local
+clusterDNS: ["{{.Cluster.PodDNS}}"]
+clusterDomain: {{.Cluster.Opts.Domain}}
 resolvConf: {{.Dir}}/resolv.conf
 volumePluginDir: /var/lib/kubelet/volume-plugins
 cgroupDriver: cgroupfs
