@@ -23,7 +23,7 @@ type kubernetes struct {
 	ctx context.Context
 }
 
-func startKubernetes(t *testing.T, limit time.Duration) *kubernetes {
+func startKubernetes(t *testing.T, limit time.Duration, changes ...func(*testbed.Options)) *kubernetes {
 	t.Helper()
 	archives, err := filepath.Glob(*images)
 	if err != nil || len(archives) == 0 || *programs == "" {
@@ -35,7 +35,11 @@ func startKubernetes(t *testing.T, limit time.Duration) *kubernetes {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	begin := time.Now()
-	c, err := testbed.Start(ctx, testbed.Options{Programs: *programs, Dir: dir, Nodes: 3, Images: archives})
+	options := testbed.Options{Programs: *programs, Dir: dir, Nodes: 3, Images: archives}
+	for _, change := range changes {
+		change(&options)
+	}
+	c, err := testbed.Start(ctx, options)
 	k := &kubernetes{t, c, ctx}
 	t.Cleanup(func() {
 		cancel()
@@ -54,7 +58,7 @@ func startKubernetes(t *testing.T, limit time.Duration) *kubernetes {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("three nodes with our images after %s", time.Since(begin).Round(time.Millisecond))
+	t.Logf("%d nodes with our images after %s", options.Nodes, time.Since(begin).Round(time.Millisecond))
 	return k
 }
 
