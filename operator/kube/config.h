@@ -3,10 +3,12 @@
 
 #include <absl/status/statusor.h>
 
+#include <optional>
 #include <string>
 
 #include "lib/env/file_system.h"
 #include "lib/http/rest_client.h"
+#include "operator/kube/exec_plugin.h"
 
 namespace tikv_operator::kube {
 
@@ -16,6 +18,8 @@ struct Config {
   std::string token;       // Sent as it is...
   std::string token_path;  // ...or read from here, again and again: projected tokens expire.
   std::string ns;          // Ours; "default" when nobody says.
+  std::optional<ExecPlugin> exec;     // Set only if there is no token or client certificate.
+  tikv::http::Headers impersonation;  // Impersonate-User and its companions.
 };
 
 // As every pod finds it: the address from the environment, the rest in files.  `host` and `port`
@@ -23,9 +27,17 @@ struct Config {
 absl::StatusOr<Config> InClusterConfig(tikv::FileSystem* fs, std::string_view host,
                                        std::string_view port);
 
-// From a kubeconfig file, as kubectl reads it; an empty `context` means its current one.  Tokens
-// that come from another program (exec) and passwords are Unimplemented.
+// From a kubeconfig file, as kubectl reads it; an empty `context` means its current one. Relative
+// paths are relative to the file. A setting of the chosen context that we cannot honour is
+// Unimplemented: auth-provider, passwords, proxies other than http:// without a password, and
+// impersonating several groups.
 absl::StatusOr<Config> KubeConfig(tikv::FileSystem* fs, const std::string& path,
                                   const std::string& context);
+
+// The same from a colon-separated list of files, as in $KUBECONFIG. Missing files are skipped. The
+// first file to set current-context, or to define a context, cluster or user of some name, wins.
+// FailedPrecondition when none of the files exists.
+absl::StatusOr<Config> MergedKubeConfig(tikv::FileSystem* fs, const std::string& paths,
+                                        const std::string& context);
 
 }  // namespace tikv_operator::kube

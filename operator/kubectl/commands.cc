@@ -12,6 +12,23 @@ namespace {
 using api::Json;
 using kube::TextAt;
 
+constexpr char kRecoverPdAnnotation[] = "tikv.org/force-new-cluster";
+
+std::string ComponentOf(const Json& pod) {
+  return TextAt(pod, {"metadata", "labels", api::kComponentLabel});
+}
+
+bool SpecFlag(const Json& object, const char* name) {
+  const Json* flag = kube::Find(object, {"spec", name});
+  return flag != nullptr && *flag == true;
+}
+
+// The kubelet's routine events about preflight containers would crowd out the cluster's own.
+bool IsPreflightRoutine(const Json& event) {
+  return TextAt(event, {"type"}) == "Normal" &&
+         TextAt(event, {"involvedObject", "fieldPath"}) == "spec.containers{preflight}";
+}
+
 absl::Time TimeAt(const Json& object, const char* name) {
   absl::Time time = api::kNever;
   std::string error;
@@ -56,6 +73,12 @@ absl::StatusOr<std::vector<Json>> Commands::Objects(const api::Resource& kind,
   return client_->List(kind, ns_, fmt::format("{}={}", api::kClusterLabel, cluster));
 }
 
+absl::StatusOr<std::vector<Json>> Commands::InstancePods(const std::string& cluster) {
+  ASSIGN_OR_RETURN(std::vector<Json> pods, Objects(api::kPods, cluster));
+  std::erase_if(pods, [](const Json& pod) { return ComponentOf(pod) == "preflight"; });
+  return pods;
+}
+
 absl::StatusOr<kube::ObjectRef> Commands::Find(const std::string& name,
                                                std::initializer_list<const api::Resource*> kinds) {
   std::string tried;
@@ -76,9 +99,10 @@ absl::StatusOr<std::string> Commands::Status(const std::string& given, absl::Tim
   ASSIGN_OR_RETURN(view.cluster, api::TikvCluster::Parse(object));
   RETURN_IF_ERROR(ParseAll(Objects(api::kPDMembers, cluster), &view.members));
   RETURN_IF_ERROR(ParseAll(Objects(api::kTikvStores, cluster), &view.stores));
-  RETURN_IF_ERROR(ParseAll(Objects(api::kPods, cluster), &view.pods));
+  RETURN_IF_ERROR(ParseAll(InstancePods(cluster), &view.pods));
   ASSIGN_OR_RETURN(const auto events, client_->List(kube::kEvents, ns_, ""));
   for (const Json& event : events) {
+    if (IsPreflightRoutine(event)) continue;
     const std::string about = TextAt(event, {"involvedObject", "name"});
     if (about == cluster || about.starts_with(cluster + "-")) view.events.push_back(ToEvent(event));
   }
@@ -89,7 +113,7 @@ absl::StatusOr<std::string> Commands::Stores(const std::string& given) {
   ASSIGN_OR_RETURN(const std::string cluster, NameOf(given));
   View view;
   RETURN_IF_ERROR(ParseAll(Objects(api::kTikvStores, cluster), &view.stores));
-  RETURN_IF_ERROR(ParseAll(Objects(api::kPods, cluster), &view.pods));
+  RETURN_IF_ERROR(ParseAll(InstancePods(cluster), &view.pods));
   return FormatStores(view);
 }
 
@@ -140,21 +164,71 @@ absl::StatusOr<std::string> Commands::SetPaused(const std::string& given, bool p
   return fmt::format("{} {}\n", cluster, paused ? "is paused" : "is resumed");
 }
 
-absl::StatusOr<std::string> Commands::Logs(const std::string& name, int lines) {
-  std::vector<std::string> pods;
-  ASSIGN_OR_RETURN(const auto of_cluster, Objects(api::kPods, name));
-  for (const Json& pod : of_cluster) pods.push_back(TextAt(pod, {"metadata", "name"}));
-  if (pods.empty()) pods.push_back(name);
+absl::StatusOr<std::string> Commands::SetStopped(const std::string& given, bool stopped) {
+  ASSIGN_OR_RETURN(const std::string cluster, NameOf(given));
+  const Json patch{{"spec", {{"stopped", stopped}}}};
+  ASSIGN_OR_RETURN(const Json object, client_->Merge({&api::kTikvClusters, ns_, cluster}, patch));
+  // The API server silently drops fields that the installed definition does not know.
+  if (stopped && !SpecFlag(object, "stopped")) {
+    return tikv::FailedPrecondition("this operator has no spec.stopped: upgrade it and its CRDs");
+  }
+  if (SpecFlag(object, "paused")) {
+    return fmt::format("{0} is paused; it will {1} after `kubectl tikv resume {0}`\n", cluster,
+                       stopped ? "stop" : "start");
+  }
+  if (!stopped) return fmt::format("starting {}; follow it with `kubectl tikv status`\n", cluster);
+  return fmt::format(
+      "stopping {0} and keeping its volumes; undo it with `kubectl tikv start {0}`\n", cluster);
+}
+
+absl::StatusOr<std::string> Commands::RecoverPd(const std::string& member, bool confirmed,
+                                                absl::Time now) {
+  ASSIGN_OR_RETURN(const kube::ObjectRef ref, Find(member, {&api::kPDMembers}));
+  if (!confirmed) {
+    return tikv::FailedPrecondition(
+        "recover-pd retires all other PD members, keeping their volumes, and restarts {0} as the "
+        "only member.\nThe latest metadata may be lost: whatever had not reached {0}.\nUse it only "
+        "if PD has lost its quorum for good. Nothing was changed; add --yes to proceed.",
+        member);
+  }
+  RETURN_IF_ERROR(Annotate(ref, kRecoverPdAnnotation, api::FormatTime(now)));
+  return fmt::format("restarting {} as the only PD member; follow it with `kubectl tikv status`\n",
+                     member);
+}
+
+absl::StatusOr<std::string> Commands::LogOf(const Json& pod, const LogOptions& options) {
+  const std::string path =
+      kube::ObjectPath({&api::kPods, ns_, TextAt(pod, {"metadata", "name"})}, "log");
+  std::string container = options.container;
+  // Other applications use the component label too, without naming a container after it.
+  if (container.empty() && kube::Find(pod, {"metadata", "labels", api::kClusterLabel}) != nullptr) {
+    container = ComponentOf(pod);
+  }
+  return client_->GetText(fmt::format("{}?tailLines={}&container={}{}", path, options.lines,
+                                      tikv::http::PercentEncode(container),
+                                      options.previous ? "&previous=true" : ""));
+}
+
+std::string Commands::LogsOf(const std::vector<Json>& pods, const LogOptions& options) {
   std::string out;
-  for (const std::string& pod : pods) {
-    const std::string path = kube::ObjectPath({&api::kPods, ns_, pod}, "log");
-    const absl::StatusOr<std::string> text =
-        client_->GetText(fmt::format("{}?tailLines={}", path, lines));
-    if (!text.ok() && pods.size() == 1) return text;
-    out += pods.size() == 1 ? "" : fmt::format("==> {} <==\n", pod);
+  for (const Json& pod : pods) {
+    const absl::StatusOr<std::string> text = LogOf(pod, options);
+    out += fmt::format("==> {} <==\n", TextAt(pod, {"metadata", "name"}));
     out += text.ok() ? *text : fmt::format("({})\n", tikv::Message(text.status()));
   }
   return out;
+}
+
+absl::StatusOr<std::string> Commands::Logs(const std::string& name, const LogOptions& options) {
+  ASSIGN_OR_RETURN(const std::vector<Json> pods, InstancePods(name));
+  if (pods.size() > 1) return LogsOf(pods, options);
+  if (pods.size() == 1) return LogOf(pods.front(), options);
+  const absl::StatusOr<Json> pod = client_->Get({&api::kPods, ns_, name});
+  if (absl::IsNotFound(pod.status())) {
+    return tikv::NotFound("namespace {} has no pod of a cluster or instance called {}", ns_, name);
+  }
+  RETURN_IF_ERROR(pod.status());
+  return LogOf(*pod, options);
 }
 
 Json Commands::AskPd(const std::string& cluster) {
@@ -181,8 +255,8 @@ absl::StatusOr<std::string> Commands::Debug(const std::string& given) {
   ASSIGN_OR_RETURN(auto events, client_->List(kube::kEvents, ns_, ""));
   bundle["events"] = std::move(events);
   bundle["pd"] = AskPd(cluster);
-  constexpr int kLines = 1000;
-  ASSIGN_OR_RETURN(bundle["logs"], Logs(cluster, kLines));
+  ASSIGN_OR_RETURN(const std::vector<Json> pods, InstancePods(cluster));
+  bundle["logs"] = LogsOf(pods, {.lines = 1000});
   return bundle.dump(1, ' ', false, Json::error_handler_t::replace) + "\n";
 }
 

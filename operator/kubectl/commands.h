@@ -11,6 +11,13 @@
 
 namespace tikv_operator::kubectl {
 
+// Which part of a pod's logs to show.
+struct LogOptions {
+  int lines = 100;
+  std::string container;  // Empty: the one named after the pod's component, never a sidecar.
+  bool previous = false;  // The log from before the container's last restart.
+};
+
 // Not thread-safe.  Errors are sentences for people.
 class Commands {
  public:
@@ -30,8 +37,13 @@ class Commands {
   // Of a whole cluster, a group or one instance: one at a time, without failed requests.
   absl::StatusOr<std::string> Restart(const std::string& name, absl::Time now);
   absl::StatusOr<std::string> SetPaused(const std::string& cluster, bool paused);
+  // Stops all pods and keeps the volumes, or starts the pods again.
+  absl::StatusOr<std::string> SetStopped(const std::string& cluster, bool stopped);
+  // Asks the operator to make `member` the only member of PD. Unless `confirmed`, changes nothing
+  // and returns FailedPrecondition with an explanation.
+  absl::StatusOr<std::string> RecoverPd(const std::string& member, bool confirmed, absl::Time now);
   // The last lines of an instance's log, or of all instances of a cluster.
-  absl::StatusOr<std::string> Logs(const std::string& name, int lines);
+  absl::StatusOr<std::string> Logs(const std::string& name, const LogOptions& options);
   // Every object that has to do with the cluster, what PD says, events and logs: to be sent to who
   // helps.
   absl::StatusOr<std::string> Debug(const std::string& cluster);
@@ -44,6 +56,11 @@ class Commands {
   api::Json AskPd(const std::string& cluster);
   absl::StatusOr<std::vector<api::Json>> Objects(const api::Resource& kind,
                                                  const std::string& cluster);
+  // The cluster's pods, without the operator's short-lived preflight pods.
+  absl::StatusOr<std::vector<api::Json>> InstancePods(const std::string& cluster);
+  absl::StatusOr<std::string> LogOf(const api::Json& pod, const LogOptions& options);
+  // Each log under a heading; one that cannot be read is replaced by the reason.
+  std::string LogsOf(const std::vector<api::Json>& pods, const LogOptions& options);
   // The first of the kinds that has an object of this name.
   absl::StatusOr<kube::ObjectRef> Find(const std::string& name,
                                        std::initializer_list<const api::Resource*> kinds);

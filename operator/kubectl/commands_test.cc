@@ -89,5 +89,76 @@ TEST_F(CommandsTest, BundlesWhatThereIsThoughPdCannotBeReached) {
   EXPECT_TRUE(bundle["pd"]["stores"].is_string()) << "why it cannot be reached";
 }
 
+TEST_F(CommandsTest, BundlesAClusterWithoutPods) {
+  const auto text = commands_.Debug("basic");
+  ASSERT_TRUE(text.ok()) << text.status();
+  EXPECT_EQ(Json::parse(*text)["logs"], "");
+  EXPECT_TRUE(absl::IsNotFound(commands_.Logs("basic", {}).status()));
+}
+
+TEST_F(CommandsTest, LogsNameTheContainerAndSkipPreflightPods) {
+  for (const std::string component : {"pd", "preflight", "tikv"}) {
+    Put(api::kPods, "basic-" + component + "-0",
+        {{"metadata", {{"labels", {{api::kComponentLabel, component}}}}}});
+  }
+  // Each log is the query that asked for it.
+  cluster_.server.behaviour().before = [](const tikv::http::RestRequest& request)
+      -> std::optional<absl::StatusOr<tikv::http::Response>> {
+    const size_t at = request.target.find("/log?");
+    if (at == std::string::npos) return std::nullopt;
+    return tikv::http::Response::Text(200, request.target.substr(at + 5) + "\n");
+  };
+  const std::string all =
+      "==> basic-pd-0 <==\ntailLines=1000&container=pd\n"
+      "==> basic-tikv-0 <==\ntailLines=1000&container=tikv\n";
+  EXPECT_EQ(commands_.Logs("basic", {.lines = 1000}).value_or(""), all);
+  EXPECT_EQ(Json::parse(commands_.Debug("basic").value_or("{}"))["logs"], all);
+  EXPECT_EQ(commands_.Logs("basic-tikv-0", {}).value_or(""), "tailLines=100&container=tikv\n");
+  EXPECT_EQ(commands_.Logs("basic-pd-0", {.container = "mesh", .previous = true}).value_or(""),
+            "tailLines=100&container=mesh&previous=true\n");
+}
+
+TEST_F(CommandsTest, StopsAndStarts) {
+  const auto stopped = [&] {
+    Json object = *cluster_.server.objects().Find(TestCluster::Ref(api::kTikvClusters, "basic"));
+    return Json(object["spec"]["stopped"]);
+  };
+  ASSERT_TRUE(commands_.SetStopped("", true).ok());
+  EXPECT_EQ(stopped(), true);
+  ASSERT_TRUE(commands_.SetPaused("", true).ok());
+  EXPECT_EQ(commands_.SetStopped("basic", false).value_or(""),
+            "basic is paused; it will start after `kubectl tikv resume basic`\n");
+  EXPECT_EQ(stopped(), false);
+
+  // An older definition drops the field.
+  cluster_.server.behaviour().before = [](const tikv::http::RestRequest&) {
+    return absl::StatusOr<tikv::http::Response>(tikv::http::Response::Json(200, R"({"spec":{}})"));
+  };
+  EXPECT_TRUE(absl::IsFailedPrecondition(commands_.SetStopped("basic", true).status()));
+}
+
+TEST_F(CommandsTest, RecoversPdOnlyWhenConfirmed) {
+  constexpr char kKey[] = "tikv.org/force-new-cluster";
+  Put(api::kPDMembers, "basic-pd-0", Json::object());
+  const absl::Status asked = commands_.RecoverPd("basic-pd-0", false, kNow).status();
+  EXPECT_NE(asked.message().find("metadata may be lost"), std::string::npos) << asked;
+  EXPECT_EQ(Annotation(api::kPDMembers, "basic-pd-0", kKey), "");
+  EXPECT_TRUE(absl::IsNotFound(commands_.RecoverPd("basic-tikv-2", true, kNow).status()));
+  ASSERT_TRUE(commands_.RecoverPd("basic-pd-0", true, kNow).ok());
+  EXPECT_EQ(Annotation(api::kPDMembers, "basic-pd-0", kKey), api::FormatTime(kNow));
+}
+
+TEST_F(CommandsTest, StatusShowsTrueConditionsOfAnyType) {
+  const Json conditions = Json::parse(R"([
+      {"type": "Available", "status": "True", "reason": "Serving"},
+      {"type": "Blocked", "status": "False", "reason": "Free"},
+      {"type": "ReplicasColocated", "status": "True", "reason": "Host", "message": "on node-1"}])");
+  Put(api::kTikvClusters, "other", {{"status", {{"conditions", conditions}}}});
+  const std::string text = commands_.Status("other", kNow).value_or("");
+  EXPECT_NE(text.find("ReplicasColocated: Host, on node-1\n"), std::string::npos) << text;
+  EXPECT_EQ(text.find("Available"), std::string::npos) << text;
+  EXPECT_EQ(text.find("Blocked"), std::string::npos) << text;
+}
+
 }  // namespace
 }  // namespace tikv_operator::kubectl

@@ -21,18 +21,17 @@ struct Request {
   node::Options connection;
   std::string ns, home;
   std::string name;
-  int lines = 100;
+  LogOptions logs;
+  bool confirmed = false;
   Command command;
 };
 
-void Add(CLI::App* app, Request* request, const char* verb, const char* help, const char* of,
-         bool required, Command command) {
+CLI::App* Add(CLI::App* app, Request* request, const char* verb, const char* help, const char* of,
+              bool required, Command command) {
   CLI::App* sub = app->add_subcommand(verb, help);
   sub->add_option("name", request->name, of)->required(required);
-  if (std::string_view(verb) == "logs") {
-    sub->add_option("--lines", request->lines, "Of each")->capture_default_str();
-  }
   sub->callback([request, command = std::move(command)] { request->command = command; });
+  return sub;
 }
 
 void AddCommands(CLI::App* app, Request* r) {
@@ -56,8 +55,19 @@ void AddCommands(CLI::App* app, Request* r) {
       [r](Commands* c, absl::Time) { return c->SetPaused(r->name, true); });
   Add(app, r, "resume", "Resume the operator's management of a cluster", kCluster, false,
       [r](Commands* c, absl::Time) { return c->SetPaused(r->name, false); });
-  Add(app, r, "logs", "Show the last lines of logs", "Cluster, store or PD member", true,
-      [r](Commands* c, absl::Time) { return c->Logs(r->name, r->lines); });
+  Add(app, r, "stop", "Stop all pods of a cluster and keep its volumes", kCluster, false,
+      [r](Commands* c, absl::Time) { return c->SetStopped(r->name, true); });
+  Add(app, r, "start", "Start a stopped cluster", kCluster, false,
+      [r](Commands* c, absl::Time) { return c->SetStopped(r->name, false); });
+  Add(app, r, "recover-pd", "Rebuild PD from one member after it has lost its quorum for good",
+      "The surviving PD member, as named by `status`", true,
+      [r](Commands* c, absl::Time now) { return c->RecoverPd(r->name, r->confirmed, now); })
+      ->add_flag("--yes", r->confirmed, "Do it; without this flag it only explains the effects");
+  CLI::App* logs = Add(app, r, "logs", "Show the last lines of logs", "Cluster, store or PD member",
+                       true, [r](Commands* c, absl::Time) { return c->Logs(r->name, r->logs); });
+  logs->add_option("--lines", r->logs.lines, "Lines per pod")->capture_default_str();
+  logs->add_option("-c,--container", r->logs.container, "Container [pd, tikv or tidb]");
+  logs->add_flag("-p,--previous", r->logs.previous, "Show the log from before the last restart");
   Add(app, r, "debug", "Print a support bundle as JSON", kCluster, false,
       [r](Commands* c, absl::Time) { return c->Debug(r->name); });
 }
@@ -66,8 +76,8 @@ Result Run(Request* request) {
   tikv::PosixFileSystem fs;
   tikv::PosixClock clock;
   tikv::metrics::Registry metrics;
-  std::string& file = request->connection.kubeconfig;
-  if (file.empty() && !request->home.empty()) file = request->home + "/.kube/config";
+  std::string& files = request->connection.kubeconfig_list;
+  if (files.empty() && !request->home.empty()) files = request->home + "/.kube/config";
   ASSIGN_OR_RETURN(const kube::Config config, node::FindCluster(request->connection, &fs));
   ASSIGN_OR_RETURN(const node::Connection connection,
                    node::Connect(config, std::chrono::seconds(30), &fs, &clock, &metrics));
@@ -89,9 +99,18 @@ int Main(int argc, char** argv) {
   app.fallthrough();
   app.require_subcommand(1);
   app.add_option("-n,--namespace", request.ns, "Namespace [the context's namespace]");
-  app.add_option("--kubeconfig", request.connection.kubeconfig, "[~/.kube/config]")
-      ->envname("KUBECONFIG");
+  app.add_option("--kubeconfig", request.connection.kubeconfig,
+                 "Kubeconfig file [the files in $KUBECONFIG, merged, or ~/.kube/config]");
   app.add_option("--context", request.connection.context, "Kubeconfig context [the current one]");
+  // Hidden: these come from the environment.
+  node::Options& connection = request.connection;
+  app.add_option("--kubeconfig-list", connection.kubeconfig_list)->envname("KUBECONFIG")->group("");
+  app.add_option("--service-host", connection.service_host)
+      ->envname("KUBERNETES_SERVICE_HOST")
+      ->group("");
+  app.add_option("--service-port", connection.service_port)
+      ->envname("KUBERNETES_SERVICE_PORT")
+      ->group("");
   app.add_option("--home", request.home)->envname("HOME")->group("");
   AddCommands(&app, &request);
   if (const auto end = tikv::config::Parse(&app, argc, argv)) {

@@ -21,7 +21,7 @@ struct Connection {
   std::unique_ptr<kube::Client> client;
 };
 
-// From the kubeconfig that the options name, else as a pod.
+// From --kubeconfig, else from the files in $KUBECONFIG, else (if there are none) as a pod.
 absl::StatusOr<kube::Config> FindCluster(const Options& options, tikv::FileSystem* fs);
 
 // `timeout`: of a call on whose connection nothing moves.  The ports must outlive the connection.

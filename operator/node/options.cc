@@ -16,13 +16,14 @@ constexpr char kFooter[] =
     "work in progress and\nexits, and another replica takes over within seconds.";
 
 void DeclareConnection(CLI::App* app, Options* options) {
-  app->add_option("--kubeconfig", options->kubeconfig, "Path of the kubeconfig file")
-      ->envname("KUBECONFIG");
+  app->add_option("--kubeconfig", options->kubeconfig,
+                  "Kubeconfig file [the files in $KUBECONFIG, merged]");
   app->add_option("--context", options->context, "Kubeconfig context [the current one]");
   app->add_option("-n,--namespaces", options->namespaces,
                   "Manage clusters in these namespaces only: a,b [all]")
       ->delimiter(',');
   // Hidden: only ever from the environment.
+  app->add_option("--kubeconfig-list", options->kubeconfig_list)->envname("KUBECONFIG")->group("");
   app->add_option("--service-host", options->service_host)
       ->envname("KUBERNETES_SERVICE_HOST")
       ->group("");

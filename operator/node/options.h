@@ -20,10 +20,11 @@ struct Options {
   Action action = Action::kRun;
   std::string text;
 
-  std::string kubeconfig;               // Empty: as a pod.
-  std::string context;                  // Within it; empty: the current one.
+  std::string kubeconfig;               // One file, which must exist.
+  std::string kubeconfig_list;          // $KUBECONFIG, used without `kubeconfig`.
+  std::string context;                  // Of the kubeconfig; empty: the current one.
   std::vector<std::string> namespaces;  // That it looks at; none: all.
-  std::string http_address = "0.0.0.0:8080";
+  std::string http_address = "[::]:8080";
   bool elect = true;  // Work only while holding the lease.
   int workers = 4;
   bool allow_privileged_pods = false;  // In podTemplate.
