@@ -320,7 +320,10 @@ absl::StatusOr<Config> KubeConfig(tikv::FileSystem* fs, const std::string& path,
 absl::StatusOr<Config> MergedKubeConfig(tikv::FileSystem* fs, const std::string& paths,
                                         const std::string& context) {
   std::vector<std::string> files = absl::StrSplit(paths, ':', absl::SkipEmpty());
-  std::erase_if(files, [fs](const std::string& file) { return !fs->Exists(file); });
+  // A file that we may not read is an error: skipping it could select another identity.
+  std::erase_if(files, [fs](const std::string& file) {
+    return absl::IsNotFound(fs->Open(file, tikv::OpenOptions::Read()).status());
+  });
   if (files.empty()) return tikv::FailedPrecondition("there is no kubeconfig at {}", paths);
   return ReadFiles(fs, files, context);
 }

@@ -21,6 +21,20 @@ std::string WithoutBrackets(std::string url) {
   return url.erase(left + 3, 1);
 }
 
+void AdaptIpv6Addresses(http::RestClientOptions* options) {
+  if (options->proxy_url.empty()) {
+    options->base_url = WithoutBrackets(options->base_url);
+    return;
+  }
+  options->proxy_url = WithoutBrackets(options->proxy_url);
+  // CONNECT needs the server's brackets, but its certificate names the address without them.
+  const size_t left = options->base_url.find("://[");
+  const size_t right = options->base_url.find(']', left);
+  if (right != std::string::npos && options->server_name.empty()) {
+    options->server_name = options->base_url.substr(left + 4, right - left - 4);
+  }
+}
+
 // One credential and the connections that use it.
 struct Login {
   ExecCredential credential;
@@ -96,9 +110,7 @@ class Transport final : public http::RestClient {
     if (login_ != nullptr && login_->credential.cert == next->credential.cert) {
       next->client = login_->client;
     } else {
-      // Through a proxy the server's host is not resolved here, and CONNECT needs the brackets.
-      std::string& first_hop = options.proxy_url.empty() ? options.base_url : options.proxy_url;
-      first_hop = WithoutBrackets(first_hop);
+      AdaptIpv6Addresses(&options);
       ASSIGN_OR_RETURN(next->client, http::NewRestClient(std::move(options)));
     }
     login_ = next;
