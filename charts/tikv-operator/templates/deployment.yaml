@@ -49,6 +49,7 @@ spec:
           image: {{ include "operator.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args:
+            - --http-addr=[::]:8080  # IPv4 too.
             - --log-level={{ .Values.logLevel }}
             {{- with .Values.watchNamespaces }}
             - --namespaces={{ join "," . }}

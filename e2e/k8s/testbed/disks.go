@@ -154,8 +154,7 @@ func (c *Cluster) RestoreVolume(ctx context.Context, saved *VolumeCopy) error {
 	if err := copyFolder(ctx, saved.Dir, c.diskFolder(saved.node, name)); err != nil {
 		return err
 	}
-	// Kubernetes binds at once only if the volume exists before the claim; otherwise at its next periodic pass.
-	old.Metadata.UID = ""
+	old.Metadata.UID = "" // The volume is reserved for the claim by name alone.
 	if err := c.createVolume(saved.node, name, old); err != nil {
 		return err
 	}

@@ -273,6 +273,7 @@ spec:
           image: localhost/tikv-operator:0.1.0
           imagePullPolicy: IfNotPresent
           args:
+            - --http-addr=[::]:8080  # IPv4 too.
             - --log-level=info
           ports:
             - {name: http, containerPort: 8080}
