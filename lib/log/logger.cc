@@ -5,6 +5,7 @@
 #include <ctime>
 
 #include "lib/base/check.h"
+#include "lib/log/stderr_backlog.h"
 
 namespace tikv::log {
 namespace {
@@ -72,6 +73,7 @@ void PrintToStderr(std::string_view program, std::string_view message, Style sty
     line = FormatHead(now, UtcOffsetMinutes(now), Level::kError, {__FILE__, __LINE__}, line, style);
     FinishLine(&line, style);
   }
+  AwaitStderrBacklog();  // The reason for an exit is to be the last line.
   std::fprintf(stderr, "%s\n", line.c_str());
 }
 

@@ -5,12 +5,14 @@
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 
+#include <atomic>
 #include <chrono>
 #include <filesystem>
 #include <thread>
 
 #include "lib/base/status.h"
 #include "lib/log/file_output.h"
+#include "lib/log/stderr_backlog.h"
 
 namespace tikv::log {
 namespace {
@@ -52,6 +54,31 @@ class SpdlogOutput : public Output {
   std::shared_ptr<spdlog::async_logger> logger_;
 };
 
+// Lines on their way to standard error. Those that a full queue dropped stay counted.
+std::atomic<int64_t> g_stderr_backlog{0};
+
+class CountingStderrSink : public spdlog::sinks::stderr_sink_mt {
+ public:
+  void log(const spdlog::details::log_msg& message) override {
+    spdlog::sinks::stderr_sink_mt::log(message);
+    --g_stderr_backlog;
+  }
+};
+
+class CountingStderrOutput : public SpdlogOutput {
+ public:
+  explicit CountingStderrOutput(size_t queued_lines)
+      : SpdlogOutput(std::make_shared<CountingStderrSink>(), queued_lines) {}
+  void Write(std::string line) override {
+    ++g_stderr_backlog;
+    SpdlogOutput::Write(std::move(line));
+  }
+  void WriteLast(std::string_view line) override {
+    ++g_stderr_backlog;
+    SpdlogOutput::WriteLast(line);
+  }
+};
+
 constexpr int kMostBackups = 1000;
 
 void DeleteOld(const std::string& path, int backups, std::chrono::hours age) {
@@ -77,8 +104,13 @@ class CallingOutput : public Output {
 }  // namespace
 
 std::shared_ptr<Output> StderrOutput(size_t queued_lines) {
-  return std::make_shared<SpdlogOutput>(std::make_shared<spdlog::sinks::stderr_sink_mt>(),
-                                        queued_lines);
+  return std::make_shared<CountingStderrOutput>(queued_lines);
+}
+
+void AwaitStderrBacklog() {
+  for (int ms = 0; ms < 1'000 && g_stderr_backlog > 0; ++ms) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
 }
 
 absl::StatusOr<std::shared_ptr<Output>> FileOutput(const std::string& path, uint64_t max_size_bytes,
