@@ -216,8 +216,6 @@ void Cluster::PutStore(const metapb::Store& store, Done done) {
 
 absl::Status Cluster::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
                                      pdpb::StoreHeartbeatResponse* reply) {
-  // Rarely enough not to burden the metadata store, often enough to date a silent store.
-  constexpr int64_t kPersistEveryMs = 5 * 60'000;
   const MonotonicTime begin = host_.clock->Now();
   std::lock_guard lock(mu_);
   const int64_t now = NowMs();
@@ -225,7 +223,7 @@ absl::Status Cluster::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
   StoreInfo* s = state_.stores.FindMutable(StoreId(request.stats().store_id()));
   auto stream = streams_.find(request.stats().store_id());
   if (stream != streams_.end() && stream->second == nullptr) streams_.erase(stream);  // It lives.
-  if (now - s->persisted_heartbeat_ms > kPersistEveryMs) {
+  if (now - s->persisted_heartbeat_ms > kPersistHeartbeatMs) {
     s->persisted_heartbeat_ms = now;
     PersistStore(*s, nullptr);
   }

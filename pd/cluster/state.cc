@@ -17,4 +17,9 @@ bool ClusterState::Initialized() const {
          static_cast<uint64_t>(only->meta.peers_size()) >= config.replication().max_replicas;
 }
 
+const RegionHealth& ClusterState::Health(int64_t now_ms) {
+  return health_cache.Get(regions, stores, config.replication().location_labels, now_ms,
+                          leader_since_ms);
+}
+
 }  // namespace tikv::pd

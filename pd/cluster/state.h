@@ -13,6 +13,7 @@
 #include "pd/core/config.h"
 #include "pd/core/keyspace.h"
 #include "pd/core/label_table.h"
+#include "pd/core/region_health.h"
 #include "pd/core/region_table.h"
 #include "pd/core/store.h"
 #include "pd/schedule/checker.h"
@@ -50,6 +51,7 @@ struct ClusterState {
   Config config;
   StoreTable stores;
   RegionTable regions;
+  RegionHealthCache health_cache;
   KeyspaceTable keyspaces;
   LabelTable labels;
   std::map<std::string, RuleGroup> rule_groups;  // By id.
@@ -70,6 +72,8 @@ struct ClusterState {
   SchedulerEntry* FindScheduler(std::string_view name);
   // Two regions, or one that is fully replicated.
   bool Initialized() const;
+  // At most a second old.
+  const RegionHealth& Health(int64_t now_ms);
 };
 
 }  // namespace tikv::pd

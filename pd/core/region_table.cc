@@ -126,6 +126,7 @@ RegionTable::Change RegionTable::Put(std::shared_ptr<RegionInfo> region) {
     change.removed.push_back(std::move(old));
   }
   Index(*region, +1);
+  voter_sets_.Add(*region);
   by_key_.insert(region);
   by_id_[region->meta.id()] = std::move(region);
   return change;
@@ -161,6 +162,7 @@ RegionPtr RegionTable::Remove(RegionId id) {
   by_id_.erase(it);
   by_key_.erase(by_key_.find(gone->start()));
   Index(*gone, -1);
+  voter_sets_.Remove(*gone);
   return gone;
 }
 
@@ -168,13 +170,19 @@ void RegionTable::Clear() {
   by_key_.clear();
   by_id_.clear();
   by_store_.clear();
+  voter_sets_.Clear();
   total_size_mib_ = 0;
   reported_ = 0;
 }
 
 void RegionTable::Reindex(const RegionInfo& before, const RegionInfo& after) {
-  const bool same_members = SamePeers(before, after) && before.leader.id() == after.leader.id() &&
-                            SamePending(before, after);
+  const bool same_peers = SamePeers(before, after);
+  if (!same_peers) {
+    voter_sets_.Remove(before);
+    voter_sets_.Add(after);
+  }
+  const bool same_members =
+      same_peers && before.leader.id() == after.leader.id() && SamePending(before, after);
   if (same_members && before.approximate_size_mib == after.approximate_size_mib &&
       before.reported == after.reported) {
     return;

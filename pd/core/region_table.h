@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "pd/core/region.h"
+#include "pd/core/voter_sets.h"
 
 namespace tikv::pd {
 
@@ -90,6 +91,7 @@ class RegionTable {
   size_t reported() const { return reported_; }
   // An empty entry for a store without regions.
   const StoreRegions& OfStore(StoreId store) const;
+  const VoterSets& voter_sets() const { return voter_sets_; }
   template <class F>
   void ForEach(F f) const {
     for (const RegionPtr& r : by_key_) f(r);
@@ -116,6 +118,7 @@ class RegionTable {
   Ordered by_key_;
   absl::flat_hash_map<uint64_t, RegionPtr> by_id_;
   absl::flat_hash_map<uint64_t, std::unique_ptr<StoreRegions>> by_store_;
+  VoterSets voter_sets_;
   uint64_t total_size_mib_ = 0;
   size_t reported_ = 0;
 };

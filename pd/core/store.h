@@ -28,6 +28,10 @@ struct StoreLimit {
 inline constexpr int64_t kDisconnectedMs = 20'000;    // no target for new work
 inline constexpr int64_t kUnhealthyMs = 10 * 60'000;  // no target for anything
 
+// A store's heartbeat is saved this often: rarely enough not to burden the metadata store, often
+// enough to date a silent store.
+inline constexpr int64_t kPersistHeartbeatMs = 5 * 60'000;
+
 // One store: descriptor, last statistics, settings made through the admin API.
 struct StoreInfo {
   metapb::Store meta;

@@ -122,6 +122,45 @@ TEST_F(World, ReplicasSpreadOverZones) {
   EXPECT_FALSE(after.contains(11) && after.contains(12));
 }
 
+// The parameter has the zones of four stores; "" is a missing label.
+class SharedHostTest : public World,
+                       public ::testing::WithParamInterface<std::vector<std::string>> {
+ protected:
+  void AddStoreOn(uint64_t id, const std::string& host) {
+    metapb::StoreLabel* label = AddStore(id, GetParam()[id - 11])->meta.add_labels();
+    label->set_key("host");
+    label->set_value(host);
+  }
+};
+
+TEST_P(SharedHostTest, AReplicaMovesOnceAStoreOnAFreeHostExists) {
+  ASSERT_TRUE(config_.Update({{"location-labels", "zone,host"}}).ok());
+  for (uint64_t id : {1, 2, 3}) stores_.Erase(StoreId(id));
+  AddStoreOn(11, "a");
+  AddStoreOn(12, "a");
+  AddStoreOn(13, "b");
+  Put(Region(1, {11, 12, 13}));
+  EXPECT_FALSE(checker_.Check(View(), regions_.ById(RegionId(1))).has_value());
+  AddStoreOn(14, "c");
+  auto op = checker_.Check(View(), regions_.ById(RegionId(1)));
+  ASSERT_TRUE(op.has_value());
+  ASSERT_TRUE(controller_.Add(View(), *op).ok());
+  Run(1);
+  const std::set<uint64_t> after = StoresOf(1);
+  EXPECT_EQ(after.size(), 3u);
+  EXPECT_TRUE(after.contains(13) && after.contains(14));
+  EXPECT_FALSE(checker_.Check(View(), regions_.ById(RegionId(1))).has_value());
+}
+
+INSTANTIATE_TEST_SUITE_P(Zones, SharedHostTest,
+                         ::testing::ValuesIn(std::vector<std::vector<std::string>>{
+                             {"", "", "", ""},
+                             {"z1", "z1", "z1", "z1"},
+                             {"z1", "z1", "z2", "z3"},
+                             {"z1", "z1", "z2", "z2"},
+                             {"z1", "z1", "z2", ""},
+                             {"z1", "", "z1", "z1"}}));
+
 TEST_F(World, AReplicaRatherStaysMissingThanSharesAnIsolatedZone) {
   ASSERT_TRUE(config_.Update({{"location-labels", "zone,host"}}).ok());
   ASSERT_TRUE(config_.Update({{"isolation-level", "zone"}}).ok());

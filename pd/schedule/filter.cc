@@ -94,7 +94,14 @@ bool AtLimit(const ClusterView& view, std::string_view scheduler, uint32_t kind,
 double IsolationScore(const std::vector<std::string>& labels, const StoreInfo& a,
                       const StoreInfo& b) {
   for (size_t i = 0; i < labels.size(); ++i) {
-    if (a.Label(labels[i]) != b.Label(labels[i])) return std::pow(100.0, labels.size() - 1 - i);
+    const std::string_view of_a = a.Label(labels[i]), of_b = b.Label(labels[i]);
+    if (of_a == of_b) continue;
+    // Two stores on one host are not apart just because one of them lacks its zone.
+    const std::string_view finest = a.Label(labels.back());
+    if ((of_a.empty() || of_b.empty()) && !finest.empty() && finest == b.Label(labels.back())) {
+      continue;
+    }
+    return std::pow(100.0, labels.size() - 1 - i);
   }
   return 0;
 }

@@ -276,6 +276,17 @@ void CollectRegions(const ClusterState& s, metrics::Samples* out) {
                 {{"type", "leader_count"}, {"engine", "tikv"}, {"store", ""}}, leaders);
 }
 
+void CollectRegionHealth(const RegionHealth& health, metrics::Samples* out) {
+  out->AddGauge("pd_regions_without_quorum",
+                "Regions without a majority of voters on stores that send heartbeats.", {},
+                static_cast<double>(health.without_quorum));
+  for (const auto& [label, regions] : health.colocated_by_label) {
+    out->AddGauge("pd_regions_colocated",
+                  "Regions with a majority of voters on stores that share a value of this label.",
+                  {{"label", label}}, static_cast<double>(regions));
+  }
+}
+
 void CollectSchedulers(const ClusterState& s, const ClusterView& v, metrics::Samples* out) {
   for (const SchedulerEntry& e : s.schedulers) {
     out->AddGauge("pd_scheduler_status", "Whether a scheduler may run.",
@@ -326,6 +337,7 @@ void CollectLeader(Cluster* cluster, metrics::Samples* out) {
     CollectConfig(s, out);
     CollectIsolation(s, out);
     CollectRegions(s, out);
+    CollectRegionHealth(s.Health(v.now_ms), out);
     std::map<std::string, double> operators;
     for (const auto& [id, op] : s.operators.running()) ++operators[op.desc];
     for (const auto& [type, n] : operators) {

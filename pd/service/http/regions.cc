@@ -270,6 +270,19 @@ void Holes(Api& api, const CallPtr& call) {
   call->Reply(out);
 }
 
+void HealthOfRegions(Api& api, const CallPtr& call) {
+  const int64_t now_ms = api.cluster().NowMs();
+  const RegionHealth health = api.cluster().With([&](ClusterState& s) { return s.Health(now_ms); });
+  Json colocated = Json::array();
+  for (const RegionHealth::Colocated& entry : health.colocated) {
+    colocated.push_back(
+        {{"label", entry.label}, {"value", entry.value}, {"regions", entry.regions}});
+  }
+  call->Reply({{"regions", health.regions},
+               {"without_quorum", health.without_quorum},
+               {"colocated", std::move(colocated)}});
+}
+
 }  // namespace
 
 void RegisterRegionRoutes(Api& api) {
@@ -283,6 +296,7 @@ void RegisterRegionRoutes(Api& api) {
   api.Route("GET", "regions/keyspace/id/{id}", c, OfKeyspace);
   api.Route("GET", "regions/sibling/{id}", c, Siblings);
   api.Route("GET", "regions/range-holes", c, Holes);
+  api.Route("GET", "/pd/api/v2/regions/health", Served::kLeader, HealthOfRegions);
   for (const auto& [name, measure] : Tops()) {
     api.Route("GET", "regions/" + name, c,
               [measure = measure](Api& a, const CallPtr& call) { Top(a, call, measure); });
