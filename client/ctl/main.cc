@@ -1,5 +1,6 @@
 // tikv-ctl: one command line for people.
 #include <CLI/CLI.hpp>
+#include <algorithm>
 #include <cstdio>
 
 #include "client/ctl/bench_command.h"
@@ -67,6 +68,22 @@ struct Common {
 
   http::ClientOptions Http() const { return {.ca_path = ca, .cert_path = cert, .key_path = key}; }
 };
+
+// A server that refuses a TLS handshake just closes the connection, so the error alone does not
+// point at certificates. Returns advice to append to it, or "".
+std::string_view TlsHint(const Common& common, const absl::Status& error) {
+  constexpr std::string_view kSigns[] = {
+      "Socket closed",        "andshake",      "reset by peer",    "Broken pipe", "End of file",
+      "Endpoint read failed", "end of stream", "stream truncated", "alert"};
+  const auto shows = [&](std::string_view sign) { return Message(error).find(sign) != sign.npos; };
+  if (!absl::IsUnavailable(error) || std::ranges::none_of(kSigns, shows)) return "";
+  if (common.ca.empty()) return "; if the cluster uses TLS, pass --cacert, --cert and --key";
+  if (common.cert.empty()) {
+    return "; the TLS handshake may need a client certificate: pass --cert and --key";
+  }
+  return "; the TLS handshake may have been refused: check that the certificates come from the "
+         "cluster's CA, have not expired, and have a common name that the server allows";
+}
 
 constexpr const char* kCommonFooter =
     "--pd, -o json, --timeout and the other global options are accepted here too; see\ntikv-ctl "
@@ -326,7 +343,9 @@ int Main(int argc, char** argv) {
     return app.exit(error) == 0 ? 0 : kUsageExit;
   }
   if (result.ok()) return 0;
-  if (!Message(result).empty()) fmt::print(stderr, "tikv-ctl: {}\n", Message(result));
+  if (!Message(result).empty()) {
+    fmt::print(stderr, "tikv-ctl: {}{}\n", Message(result), TlsHint(common, result));
+  }
   return 1;
 }
 
