@@ -114,7 +114,7 @@ tikv_e2e(NAME kill_pd DIR process TIMEOUT 300
 tikv_e2e(NAME kill_pd LONG DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run TestPDKill . -bin=${E2E_BIN} -seed=${SEED})
 tikv_e2e(NAME pd_settings DIR process TIMEOUT 300
-  COMMAND go test -count=1 -run "TestPD(Settings|Regions|Diagnostics)" . -bin=${E2E_BIN})
+  COMMAND go test -count=1 -run "TestPD(Settings|Region|Diagnostics)" . -bin=${E2E_BIN})
 tikv_e2e(NAME pd_faults DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run "TestPD(Members|Force|Quota|Full|Failed)|TestFaults" . -bin=${E2E_BIN})
 # Random faults under raw and transactional load.
@@ -133,6 +133,10 @@ tikv_e2e(NAME space DIR process TIMEOUT 400 COMMAND go test -count=1 -v -run Tes
 # Data that released versions wrote.
 tikv_e2e(NAME released DIR released TIMEOUT 400 COMMAND go test -count=1 -v -parallel 4 . -bin=${E2E_BIN})
 tikv_e2e(NAME tls DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestTLS . -bin=${E2E_BIN})
+tikv_e2e(NAME identity DIR process TIMEOUT 300
+  COMMAND go test -count=1 -run "TestIdentity|TestAddressesIPv6" . -bin=${E2E_BIN})
+tikv_e2e(NAME addresses LONG DIR process TIMEOUT 300
+  COMMAND go test -count=1 -run TestAddresses . -bin=${E2E_BIN})
 tikv_e2e(NAME config DIR process TIMEOUT 300
   COMMAND go test -count=1 -run "TestConfig|TestStoreSignals|TestStoreRemoved" . -bin=${E2E_BIN})
 # Mounts a small disk; without the right to, it says so and passes.

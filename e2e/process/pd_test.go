@@ -184,7 +184,6 @@ func TestPDForceNewCluster(t *testing.T) {
 	if n := strings.Count(out, "force/"); err != nil || n != 20 {
 		t.Fatalf("%d of 20 keys: %v", n, err)
 	}
-	// The flag left in place must not undo what came after.
 	joined, err := c.NewPD("pd-4", "--join=http://"+survivor.Addrs[0])
 	if err == nil {
 		err = joined.Start()

@@ -84,6 +84,10 @@ func ourTools(t *testing.T, c *cluster.Cluster, certificates *cluster.TLS) {
 		{with[:2], "raw get ctl", 1, "no PD at"},
 		{with[:4], "raw get ctl", 1, "no PD at"},
 		{with[:2], "cluster", 1, "no PD member answers"},
+		{with[:2], "raw get ctl", 1, "if the cluster uses TLS"},
+		{with[:2], "cluster", 1, "if the cluster uses TLS"},
+		{with[:4], "raw get ctl", 1, "client certificate"},
+		{with[:4], "cluster", 1, "client certificate"},
 	} {
 		out, code := asked(t, append(strings.Fields(try.args), try.flags...)...)
 		if code != try.code || !strings.Contains(out, try.want) {

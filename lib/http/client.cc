@@ -10,12 +10,14 @@
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/tcp_stream.hpp>
 #include <boost/beast/http.hpp>
+#include <optional>
 #include <thread>
 #include <unordered_set>
 
 #include "lib/base/await.h"
 #include "lib/base/status.h"
 #include "lib/http/bounded_parse.h"
+#include "lib/http/changed_files.h"
 
 namespace tikv::http {
 namespace {
@@ -76,7 +78,8 @@ struct Core {
   ClientOptions options;
   asio::io_context io{1};
   std::unique_ptr<asio::ssl::context> tls;
-  absl::Status tls_status;
+  absl::Status tls_status;  // Of the last attempt to load `tls`.
+  std::optional<ChangedFiles> tls_files;
   std::unordered_set<RoundTrip*> live;  // On the I/O thread.
   bool closing = false;                 // Likewise.
 };
@@ -122,7 +125,10 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
   void Cancel() override { Finish(Cancelled("the HTTP client is being closed")); }
 
  private:
-  std::string Origin() const { return fmt::format("{}:{}", url_.host, url_.port); }
+  std::string Origin() const {
+    const bool ipv6 = url_.host.find(':') != std::string::npos;
+    return fmt::format("{}:{}", ipv6 ? "[" + url_.host + "]" : url_.host, url_.port);
+  }
 
   void Fill(ClientRequest request) {
     message_.version(11);
@@ -279,6 +285,19 @@ void LoadTls(Core* core) {
   core->tls = std::move(context);
 }
 
+// Loads the files at the first use, which takes a while, and again when they were replaced. If the
+// new ones are unusable, the old ones stay.
+void RefreshClientTls(Core* core) {
+  const ClientOptions& options = core->options;
+  if (!core->tls_files) {
+    core->tls_files.emplace(
+        std::vector<std::string>{options.ca_path, options.cert_path, options.key_path});
+    return LoadTls(core);
+  }
+  const std::chrono::nanoseconds now = std::chrono::steady_clock::now().time_since_epoch();
+  if (core->tls_files->Check(now.count())) LoadTls(core);
+}
+
 }  // namespace
 
 struct Client::Impl {
@@ -323,8 +342,8 @@ void Client::FetchAsync(ClientRequest request, Callback<absl::StatusOr<Response>
           ->Start();
       return;
     }
-    if (core->tls == nullptr && core->tls_status.ok()) LoadTls(core.get());  // Takes a while.
-    if (!core->tls_status.ok()) {
+    RefreshClientTls(core.get());
+    if (core->tls == nullptr) {
       std::move(done)(core->tls_status);
     } else {
       std::make_shared<Fetcher<asio::ssl::stream<beast::tcp_stream>>>(

@@ -13,7 +13,7 @@
 
 namespace tikv::http {
 
-// What all requests of a client share.
+// What all requests of a client share. Replaced files are picked up within a second.
 struct ClientOptions {
   std::string ca_path;  // https: whom to trust; empty: the system's store.
   std::string cert_path;

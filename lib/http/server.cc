@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/ip/v6_only.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <thread>
@@ -71,7 +72,9 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
     Error error;
     const tcp::endpoint from = socket.remote_endpoint(error);
     if (error) return;
-    std::string peer = fmt::format("{}:{}", from.address().to_string(), from.port());
+    const std::string ip = from.address().to_string();
+    std::string peer =
+        fmt::format("{}:{}", from.address().is_v6() ? "[" + ip + "]" : ip, from.port());
     StartSession(core_, std::move(socket), {}, std::move(peer), core_->options.tls.enabled());
   }
 
@@ -114,7 +117,12 @@ absl::StatusOr<ListeningSocket> Bind(asio::io_context& io, const std::string& ad
   ListeningSocket acceptor(io);
   Error error;
   acceptor.open(endpoint.protocol(), error);
+  if (error == asio::error::address_family_not_supported && endpoint.address().is_unspecified()) {
+    endpoint = tcp::endpoint(tcp::v4(), endpoint.port());  // "[::]" on a kernel without IPv6.
+    acceptor.open(endpoint.protocol(), error);
+  }
   if (!error) acceptor.set_option(ListeningSocket::reuse_address(true), error);
+  if (!error && endpoint.address().is_v6()) acceptor.set_option(asio::ip::v6_only(false), error);
   if (!error) acceptor.non_blocking(true, error);
   // Else accept() waits for the next client when one has left, non-blocking or not.
   if (!error) acceptor.set_option(ListeningSocket::enable_connection_aborted(true), error);

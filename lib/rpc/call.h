@@ -36,6 +36,7 @@ struct Method {
   StreamFactory stream{};                      // else this is.
   size_t max_message_bytes = SIZE_MAX;         // Beside the server's own limit.
   std::unique_ptr<MethodObserver> observer{};  // May be null.
+  std::vector<std::string> member_names{};     // Who may call it; empty: everybody.
 };
 
 // Request metadata in one allocation; views stay valid once the headers are complete.

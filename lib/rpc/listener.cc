@@ -29,11 +29,23 @@ absl::StatusOr<HostPort> Split(const std::string& address) {
   return result;
 }
 
+// False on a kernel that was built or booted without IPv6.
+bool KernelHasIpv6() {
+  const int fd = socket(AF_INET6, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (fd < 0) return errno != EAFNOSUPPORT;
+  close(fd);
+  return true;
+}
+
 absl::StatusOr<int> OpenSocket(const addrinfo& info, const std::string& address) {
   int fd = socket(info.ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (fd < 0) return ErrnoStatus(errno, "socket", address);
   int one = 1;
   setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
+  if (info.ai_family == AF_INET6) {
+    int off = 0;  // "[::]" takes both families, whatever net.ipv6.bindv6only says.
+    setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
+  }
   const char* step = "bind";
   if (bind(fd, info.ai_addr, info.ai_addrlen) == 0) {
     step = "listen on";
@@ -63,6 +75,7 @@ void Describe(const sockaddr_storage& from, std::string* peer, std::string* ip) 
 
 absl::StatusOr<int> ListenOn(const std::string& address) {
   ASSIGN_OR_RETURN(HostPort where, Split(address));
+  if (where.host == "::" && !KernelHasIpv6()) where.host = "0.0.0.0";
   addrinfo hints{};
   hints.ai_family = AF_UNSPEC;
   hints.ai_socktype = SOCK_STREAM;

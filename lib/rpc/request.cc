@@ -7,6 +7,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/rpc/connection.h"
+#include "lib/rpc/members_only.h"
 #include "lib/rpc/server_state.h"
 
 namespace tikv::rpc {
@@ -43,6 +44,10 @@ void Connection::StartCall(Call& call) {
     return RefuseRequest(call, UnknownPath(*server_, call.path));
   }
   if (call.method->observer != nullptr) call.method->observer->OnBegin();
+  if (const auto& members = call.method->member_names; !members.empty()) {
+    absl::Status allowed = CheckMember(members, transport_.PeerCommonName(), call.path);
+    if (!allowed.ok()) return RefuseRequest(call, std::move(allowed));
+  }
   if (server_->abandoned.load(std::memory_order_relaxed) >= limits_.max_abandoned_calls) {
     stats_.abandoned_limit.fetch_add(1, std::memory_order_relaxed);
     return RefuseRequest(call, Unavailable("too many cancelled calls are still running"));

@@ -66,6 +66,22 @@ absl::Status UseAuthority(SSL_CTX* context, const TlsFiles& files) {
   return InvalidArgument("CA certificate {}: {}", files.ca_path, TlsErrorText());
 }
 
+std::string CommonNameOfPeer(SSL* ssl) {
+  X509* peer = SSL_get1_peer_certificate(ssl);
+  if (peer == nullptr) return "";
+  std::string name;
+  X509_NAME* subject = X509_get_subject_name(peer);
+  int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (at >= 0) {
+    // With its length: a NUL inside must not cut the name short.
+    const ASN1_STRING* value = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at));
+    name.assign(reinterpret_cast<const char*>(ASN1_STRING_get0_data(value)),
+                static_cast<size_t>(ASN1_STRING_length(value)));
+  }
+  X509_free(peer);
+  return name;
+}
+
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<TlsContext>> TlsContext::Load(const TlsFiles& files) {
@@ -130,18 +146,7 @@ bool TlsContext::Allows(SSL* ssl) const {
     return size + 1 == kAlpnH2Bytes && std::equal(chosen, chosen + size, kAlpnH2 + 1);
   }
   if (allowed_names_.empty()) return true;
-  X509* peer = SSL_get1_peer_certificate(ssl);
-  if (peer == nullptr) return false;
-  std::string name;
-  X509_NAME* subject = X509_get_subject_name(peer);
-  int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  if (at >= 0) {
-    // With its length: a NUL inside must not cut the name short.
-    const ASN1_STRING* value = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at));
-    name.assign(reinterpret_cast<const char*>(ASN1_STRING_get0_data(value)),
-                static_cast<size_t>(ASN1_STRING_length(value)));
-  }
-  X509_free(peer);
+  const std::string name = CommonNameOfPeer(ssl);
   return std::find(allowed_names_.begin(), allowed_names_.end(), name) != allowed_names_.end();
 }
 
@@ -164,6 +169,8 @@ void Transport::StartClientTls(std::shared_ptr<TlsContext> context, const std::s
   tls_ = std::move(context);
   ssl_ = tls_->NewClientSession(fd_, host);
 }
+
+std::string Transport::PeerCommonName() const { return handshaken_ ? CommonNameOfPeer(ssl_) : ""; }
 
 int Transport::Release() { return std::exchange(fd_, -1); }
 

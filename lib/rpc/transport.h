@@ -55,6 +55,8 @@ class Transport {
   void StartClientTls(std::shared_ptr<TlsContext> context, const std::string& host);
   // Whether bytes may be written: always without TLS.
   bool handshaken() const { return tls_ == nullptr || handshaken_; }
+  // Of the peer's verified certificate; "" without one.
+  std::string PeerCommonName() const;
   // Why the handshake failed.
   const std::string& tls_error() const { return tls_error_; }
 

@@ -29,7 +29,8 @@ std::vector<KeyRule> MemberRules() {
             "distinguishes clusters that are bootstrapped at the same time"),
       Works("join", "client URLs of a running cluster to join"),
       Works("force-new-cluster",
-            "restart as a single-member cluster after a majority of members is permanently lost"),
+            "restart as a single-member cluster after a majority of members is permanently lost; "
+            "acts only at the first start that has it"),
       Works("tso-save-interval", "how far ahead of the clock timestamps are reserved on disk"),
       Works("tso-update-physical-interval", "how often the physical part of timestamps advances"),
       Works("quota-backend-bytes", "metadata size above which puts fail with NOSPACE"),
@@ -47,6 +48,8 @@ std::vector<KeyRule> MemberRules() {
       Works("security.cert-path", "this member's certificate; empty: no TLS"),
       Works("security.key-path", "private key of this member's certificate"),
       Works("security.cert-allowed-cn", "common names that may connect; empty: all"),
+      Works("security.member-cn",
+            "common names that may use the peer port, join, and act as a store; empty: all"),
       Works("log.level",
             "`debug`, `info`, `warn`, `error` or `fatal`; an online change lasts until the leader "
             "restarts"),

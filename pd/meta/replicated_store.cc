@@ -256,6 +256,7 @@ void ReplicatedStore::OnLeaderChanged(uint64_t) { Introduce(); }
 
 // Seconds in the upper half, randomness in the lower: unique enough among clusters, and rising.
 void ReplicatedStore::ChooseClusterId(uint64_t term) {
+  if (!AcceptClusterId(0)) return;
   const auto seconds = static_cast<uint64_t>(deps_.clock->Wall().seconds());
   std::string value;
   PutBig64(&value, (seconds << 32) | (random_.Next() & 0xffffffff));
@@ -274,11 +275,29 @@ void ReplicatedStore::ChooseClusterId(uint64_t term) {
                    });
 }
 
+uint64_t ReadClusterId(const StateMachine& machine) {
+  const StateMachine::ReadView view = machine.TakeSnapshot();
+  uint64_t id = 0;
+  const absl::Status read =
+      View(*view.snapshot, view.revision)
+          .Scan(KeyRange::Single(std::string(kClusterIdKey)), false, [&](const KeyValue& kv) {
+            if (kv.value.size() == 8) id = GetBig64(kv.value);
+            return true;
+          });
+  return read.ok() ? id : 0;
+}
+
 void ReplicatedStore::LoadClusterId() {
-  absl::StatusOr<RangeResult> found =
-      RangeLocal(KeyRange::Single(std::string(kClusterIdKey)), RangeOptions{});
-  if (!found.ok() || found->kvs.empty() || found->kvs[0].value.size() != 8) return;
-  cluster_id_.store(GetBig64(found->kvs[0].value), std::memory_order_release);
+  const uint64_t id = ReadClusterId(machine());
+  if (id == 0 || (cluster_id() == 0 && !AcceptClusterId(id))) return;
+  cluster_id_.store(id, std::memory_order_release);
+}
+
+bool ReplicatedStore::AcceptClusterId(uint64_t id) {
+  const absl::Status status =
+      deps_.check_cluster_id ? deps_.check_cluster_id(id) : absl::OkStatus();
+  if (!status.ok()) deps_.on_fatal(status);
+  return status.ok();
 }
 
 void ReplicatedStore::OnApplied(const std::vector<Event>& events) {

@@ -39,7 +39,13 @@ struct StoreDeps {
   raft::Observer* observer = nullptr;  // Null: nobody looks.
   // The process should end: the disk failed, or this member was removed.  On the strand.
   std::function<void(const absl::Status&)> on_fatal;
+  // Sees the cluster's id once it is known, and 0 before a new one is chosen. An error is fatal.
+  // May be empty.
+  std::function<absl::Status(uint64_t id)> check_cluster_id;
 };
+
+// PD's cluster id; 0 before the first leader has chosen it and this member has applied that.
+uint64_t ReadClusterId(const StateMachine& machine);
 
 // Everything passed in outlives the object; both strands are stopped before it is destroyed.
 class ReplicatedStore final : public MetaStore, private ReplicaEvents {
@@ -100,6 +106,7 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
 
   // On the strand.
   void LoadClusterId();
+  bool AcceptClusterId(uint64_t id);
   void ChooseClusterId(uint64_t term);
   void Announce(uint64_t term);
   void OnTimer();

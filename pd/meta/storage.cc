@@ -44,6 +44,10 @@ Storage::~Storage() {
   if (log_ != nullptr) log_->Close().IgnoreError();
 }
 
+bool Storage::Exists(FileSystem* fs, const std::string& data_dir) {
+  return fs->Exists(JoinPath(data_dir, "meta/log"));
+}
+
 std::string Storage::snapshot_dir() const { return JoinPath(dir_, "snap"); }
 
 absl::StatusOr<std::unique_ptr<Storage>> Storage::Open(FileSystem* fs, const std::string& data_dir,

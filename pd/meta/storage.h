@@ -45,6 +45,8 @@ class Storage {
                                                        const EngineFactory& new_engine,
                                                        uint64_t seed, StorageOptions options = {});
   ~Storage();
+  // Whether Open was ever called on this data directory.
+  static bool Exists(FileSystem* fs, const std::string& data_dir);
 
   const std::optional<Identity>& identity() const { return identity_; }
   // The first start.  `bootstrap`: one of the first members of a new cluster, whose list it is;

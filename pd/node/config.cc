@@ -49,6 +49,7 @@ void NodeConfig::Security::Visit(config::Visitor& v) {
   v.Field("cert-path", cert_path);
   v.Field("key-path", key_path);
   v.Field("cert-allowed-cn", cert_allowed_cn);
+  v.Field("member-cn", member_cn);
   v.Field("redact-info-log", redact_info_log,
           {.one_of = {"false", "true", "marker"}, .or_bool = true});
 }
@@ -146,6 +147,14 @@ absl::Status NodeConfig::Validate() const {
     return InvalidArgument(
         "security.cert-allowed-cn requires security.cacert-path, cert-path and key-path: client "
         "names cannot be verified without them");
+  }
+  if (!security.member_cn.empty() && (security.cacert_path.empty() || security.cert_path.empty())) {
+    return InvalidArgument(
+        "security.member-cn requires security.cacert-path, cert-path and key-path: member names "
+        "cannot be verified without them");
+  }
+  if (std::ranges::count(security.member_cn, std::string()) > 0) {
+    return InvalidArgument("security.member-cn must not contain an empty name");
   }
   // It becomes part of URLs, JSON and log lines.
   const bool printable =

@@ -52,6 +52,7 @@ struct NodeConfig {
     std::string cert_path;
     std::string key_path;
     std::vector<std::string> cert_allowed_cn;
+    std::vector<std::string> member_cn;
     std::string redact_info_log = "false";
     void Visit(config::Visitor& v);
   } security;

@@ -25,10 +25,11 @@ int main(int argc, char** argv) {
   const tikv::log::Style style = command.config.log.style();
   tikv::pd::Node node(std::move(command));
   if (absl::Status status = node.Start(&tikv::StopSignalPending); !status.ok()) {
+    node.Stop();  // It logs, and the reason is to be the last line.
     // Asked to stop before it had begun.
     if (absl::IsCancelled(status) && tikv::StopSignalPending()) return 0;
     tikv::log::PrintToStderr("pd-server", tikv::Message(status), style);
-    return 1;
+    return tikv::config::ExitCodeOf(status);
   }
   int signal = 0;
   sigwait(&signals, &signal);

@@ -5,6 +5,7 @@
 #include "lib/env/clock.h"
 #include "lib/http/router.h"
 #include "lib/metrics/metrics.h"
+#include "lib/rpc/members_only.h"
 #include "lib/rpc/typed.h"
 #include "pd/cluster/cluster.h"
 #include "pd/meta/replica/peer_transport.h"
@@ -20,6 +21,15 @@
 namespace tikv::pd {
 
 using std::chrono::milliseconds;
+
+namespace {
+
+// The methods of pdpb.PD that only stores call. AllocID is not among them: tools use it too.
+constexpr const char* kStoreMethods[] = {
+    "Bootstrap", "PutStore",      "StoreHeartbeat", "RegionHeartbeat",  "ReportBuckets",
+    "AskSplit",  "AskBatchSplit", "ReportSplit",    "ReportBatchSplit", "ReportMinResolvedTS"};
+
+}  // namespace
 
 // Declared in the order in which the parts are made; what is destroyed later may be used by what
 // is destroyed earlier.
@@ -85,6 +95,7 @@ absl::Status Member::Impl::CreateStore() {
   deps.timings = &timings;
   deps.observer = ports.observer;
   deps.on_fatal = ports.on_fatal;
+  deps.check_cluster_id = ports.check_cluster_id;
   ASSIGN_OR_RETURN(meta::StoreOptions store_options, StoreOptions());
   ASSIGN_OR_RETURN(store, meta::ReplicatedStore::Create(std::move(store_options), std::move(deps),
                                                         options.seed));
@@ -134,7 +145,9 @@ absl::StatusOr<std::unique_ptr<Member>> Member::Create(MemberOptions options, Me
 
 void Member::RegisterClientPort(rpc::Server* server, http::Router* router) {
   const MemberPorts& ports = impl_->ports;
+  const std::vector<std::string>& member_names = impl_->options.config.security.member_cn;
   etcd::EtcdOptions etcd_options;
+  etcd_options.member_names = member_names;
   etcd_options.store = impl_->store.get();
   etcd_options.strand = ports.meta;
   etcd_options.watch_strand = ports.watch;
@@ -144,6 +157,9 @@ void Member::RegisterClientPort(rpc::Server* server, http::Router* router) {
   impl_->grpc_services = RegisterGrpcServices(impl_->cluster.get(), ports.channels, server);
   impl_->tso_service = RegisterTsoService(&impl_->host, ports.channels, ports.registry, server);
   RegisterHealth(server);
+  for (const char* method : kStoreMethods) {
+    rpc::RestrictToMembers(server, fmt::format("/pdpb.PD/{}", method), member_names);
+  }
 }
 
 void Member::RegisterPeerPort(rpc::Server* server) {
@@ -159,6 +175,7 @@ void Member::RegisterPeerPort(rpc::Server* server) {
         store->FillHeader(response.mutable_header());
         responder.Reply(response);
       });
+  rpc::RestrictToMembers(server, "/", impl_->options.config.security.member_cn);
 }
 
 void Member::Start() {

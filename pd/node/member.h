@@ -69,6 +69,7 @@ struct MemberPorts {
   meta::EngineFactory new_region_engine;
   // The process should end: the disk failed, or this member was removed.  On the strand `meta`.
   std::function<void(const absl::Status&)> on_fatal;
+  std::function<absl::Status(uint64_t id)> check_cluster_id;  // As in meta::StoreDeps.
   // Tells whoever runs the server of something to look at.  From any thread.
   std::function<void(std::string_view what, std::string_view why)> report;
   std::function<void(std::string_view sentence)> warn;  // As Host::warn; may be empty.

@@ -23,10 +23,12 @@
 #include "lib/metrics/process.h"
 #include "lib/rpc/channel.h"
 #include "lib/rpc/library_log.h"
+#include "lib/rpc/members_only.h"
 #include "lib/rpc/method_metrics.h"
 #include "lib/rpc/server.h"
 #include "lib/rpc/server_metrics.h"
 #include "pd/meta/replicated_store.h"
+#include "pd/node/force_guard.h"
 #include "pd/node/join.h"
 #include "pd/node/member.h"
 #include "pd/service/http/register.h"
@@ -96,6 +98,8 @@ struct Node::Impl {
       : command(std::move(c)), config(command.config), seed(EntropySeed()) {}
 
   absl::Status OpenLog();
+  absl::Status CheckIdentity(const config::DataIdentity& found) const;
+  absl::Status CheckClusterId(uint64_t id) const;
   absl::Status LockDataDir();
   absl::Status AwaitDisk(absl::FunctionRef<bool()> interrupted);
   absl::Status OpenStorage();
@@ -124,6 +128,7 @@ struct Node::Impl {
   std::optional<diagnostics::DiagnosticsService> diagnostics_service;
   std::unique_ptr<ThreadExecutor> meta_strand, watch_strand, tso_strand, core_strand, file_strand;
   std::unique_ptr<rpc::ChannelPool> channels;
+  std::optional<ForceGuard> force_guard;  // Until the peer port is served.
   std::unique_ptr<http::Client> http_client;
   std::unique_ptr<LeadershipLog> leadership_log;
   std::unique_ptr<Member> member;
@@ -136,7 +141,7 @@ struct Node::Impl {
 
 rpc::TlsFiles Node::Impl::Tls() const {
   return {config.security.cacert_path, config.security.cert_path, config.security.key_path,
-          config.security.cert_allowed_cn};
+          rpc::AdmittedNames(config.security.cert_allowed_cn, config.security.member_cn)};
 }
 
 absl::Status Node::Impl::OpenLog() {
@@ -175,7 +180,19 @@ absl::Status Node::Impl::AwaitDisk(absl::FunctionRef<bool()> interrupted) {
       });
 }
 
+absl::Status Node::Impl::CheckIdentity(const config::DataIdentity& found) const {
+  return config::CheckDataIdentity(command.expected, found, "member", config.data_dir);
+}
+
+// A member that stopped right after its first start learns its cluster's id only later. It must
+// not learn another than the expected one, nor choose a new one (`id` 0).
+absl::Status Node::Impl::CheckClusterId(uint64_t id) const {
+  if (command.expected.cluster_id == 0) return absl::OkStatus();
+  return CheckIdentity({.cluster_id = id});
+}
+
 absl::Status Node::Impl::LockDataDir() {
+  if (!meta::Storage::Exists(&fs, config.data_dir)) RETURN_IF_ERROR(CheckIdentity({}));
   RETURN_IF_ERROR(fs.CreateDirs(config.data_dir));
   if (fs.Exists(JoinPath(config.data_dir, "member"))) {
     return FailedPrecondition(
@@ -209,9 +226,12 @@ absl::Status Node::Impl::OpenStorage() {
   channels = std::make_unique<rpc::GrpcChannelPool>(options);
   file_strand = std::make_unique<ThreadExecutor>(Named("pd-files"), &clock);
   ASSIGN_OR_RETURN(storage, meta::Storage::Open(&fs, config.data_dir, OpenEngine, seed));
-  if (storage->identity()) {
-    return config.force_new_cluster ? storage->ForceNewCluster() : absl::OkStatus();
-  }
+  RETURN_IF_ERROR(CheckIdentity({meta::ReadClusterId(*storage->machine()),
+                                 storage->identity() ? storage->identity()->member_id : 0}));
+  force_guard.emplace(config, &fs, file_strand.get(), channels.get(), Tls());
+  ASSIGN_OR_RETURN(const std::string warning, force_guard->Apply(storage.get()));
+  if (!warning.empty()) LOG_WARN_ALWAYS(log, warning);
+  if (storage->identity()) return absl::OkStatus();
   auto found = std::make_shared<std::promise<absl::StatusOr<meta::Identity>>>();
   FindIdentity(config, channels.get(), file_strand.get(),
                [found](absl::StatusOr<meta::Identity> i) { found->set_value(std::move(i)); });
@@ -270,6 +290,7 @@ absl::Status Node::Impl::CreateMember() {
   ports.registry = &registry;
   ports.new_region_engine = OpenRegionEngine;
   ports.on_fatal = [this](const absl::Status& status) { OnFatal(status); };
+  ports.check_cluster_id = [this](uint64_t id) { return CheckClusterId(id); };
   ports.report = [this](std::string_view what, std::string_view why) {
     LOG_ERROR(log, what, {"reason", std::string(why)});
   };
@@ -327,7 +348,7 @@ void Node::Impl::RegisterServices() {
   http_options.thread_name = "pd-http";
   http_options.cores = [this] { return MachineCores(&fs); };
   http_options.tls = {config.security.cacert_path, config.security.cert_path,
-                      config.security.key_path, config.security.cert_allowed_cn};
+                      config.security.key_path, Tls().allowed_names};
   http_server = std::make_unique<http::Server>(http_options, &router);
   client_server->SetHttpHandler([this](rpc::HandedOver h) {
     http_server->Adopt(h.fd, std::move(h.bytes), std::move(h.peer), h.tls, std::move(h.session));
@@ -345,6 +366,7 @@ void Node::Impl::RegisterServices() {
 }
 
 absl::Status Node::Impl::Listen() {
+  force_guard.reset();
   for (const std::string& url : SplitCommas(config.peer_urls)) {
     RETURN_IF_ERROR(peer_server->Listen(HostPort(url)).status());
   }
@@ -367,7 +389,7 @@ void Node::Impl::OnFatal(const absl::Status& status) {
   LOG_FATAL(log, "pd-server is exiting", {"reason", reason});
   log::PrintToStderr("pd-server", reason, log.style());
   std::fflush(stderr);
-  _exit(1);
+  _exit(config::ExitCodeOf(status));
 }
 
 void Node::Impl::HandOver() {

@@ -8,6 +8,7 @@
 #include "lib/config/command_line.h"
 #include "lib/config/config.h"
 #include "lib/config/literal.h"
+#include "lib/env/posix/environment.h"
 #include "lib/env/posix/file_system.h"
 #include "pd/core/config_file.h"
 #include "pd/node/reference.h"
@@ -195,6 +196,10 @@ CommandLine ParseCommandLine(int argc, char** argv) {
     for (const std::string& warning : out.warnings) text += fmt::format("warning: {}\n", warning);
     return Ended(Action::kPrint, text + "config check successful\n");
   }
+  const absl::StatusOr<config::DataIdentity> expected = config::ExpectedIdentity(
+      EnvironmentVariable, "PD_EXPECTED_CLUSTER_ID", "PD_EXPECTED_MEMBER_ID");
+  if (!expected.ok()) return Failed(expected.status());
+  out.expected = *expected;
   out.config.Complete();
   return out;
 }

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/config/expected_identity.h"
 #include "pd/node/config.h"
 
 namespace tikv::pd {
@@ -14,6 +15,7 @@ struct CommandLine {
   Action action = Action::kRun;
   std::string text;  // What kPrint and kFail print before the program ends.
 
+  config::DataIdentity expected;  // From PD_EXPECTED_CLUSTER_ID and PD_EXPECTED_MEMBER_ID.
   NodeConfig config;
   std::string config_text;            // The file named by --config.
   std::vector<std::string> warnings;  // About it.

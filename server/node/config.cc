@@ -64,6 +64,14 @@ absl::Status CheckTls(const SecurityConfig& config) {
         "security.cert-allowed-cn requires security.ca-path, cert-path and key-path: client names "
         "cannot be verified without them");
   }
+  if (!config.member_cn.empty() && (config.ca_path.empty() || config.cert_path.empty())) {
+    return InvalidArgument(
+        "security.member-cn requires security.ca-path, cert-path and key-path: member names "
+        "cannot be verified without them");
+  }
+  if (std::ranges::count(config.member_cn, std::string()) > 0) {
+    return InvalidArgument("security.member-cn must not contain an empty name");
+  }
   return absl::OkStatus();
 }
 
@@ -104,6 +112,7 @@ void LogConfig::Visit(config::Visitor& v) {
 void ServerConfig::Visit(config::Visitor& v) {
   v.Field("addr", addr);
   v.Field("advertise-addr", advertise_addr);
+  v.Field("advertise-peer-addr", advertise_peer_addr);
   v.Field("status-addr", status_addr);
   v.Field("advertise-status-addr", advertise_status_addr);
   v.Field("grpc-concurrency", grpc_concurrency, {.min = 1, .max = 64});
@@ -219,6 +228,7 @@ void SecurityConfig::Visit(config::Visitor& v) {
   v.Field("cert-path", cert_path);
   v.Field("key-path", key_path);
   v.Field("cert-allowed-cn", cert_allowed_cn);
+  v.Field("member-cn", member_cn);
   v.Field("redact-info-log", redact_info_log,
           {.one_of = {"false", "true", "marker"},
            .aliases = {{"off", "false"}, {"on", "true"}},
@@ -319,6 +329,12 @@ absl::Status NodeConfig::Validate() const {
         "server.advertise-addr = \"{}\": expected an address that clients can "
         "reach",
         server.advertise_addr);
+  }
+  RETURN_IF_ERROR(CheckAdvertised("server.advertise-peer-addr", server.advertise_peer_addr, ""));
+  if (AnyHost(server.advertise_peer_addr)) {
+    return InvalidArgument(
+        "server.advertise-peer-addr = \"{}\": expected an address that other stores can reach",
+        server.advertise_peer_addr);
   }
   if (storage.data_dir.empty()) return InvalidArgument("storage.data-dir must not be empty");
   if (storage.api_version == 2 && !storage.enable_ttl) {

@@ -62,6 +62,7 @@ struct LogConfig {
 struct ServerConfig {
   std::string addr = "127.0.0.1:20160";
   std::string advertise_addr;
+  std::string advertise_peer_addr;  // Empty: other stores use advertise_addr too.
   std::string status_addr = "127.0.0.1:20180";
   std::string advertise_status_addr;
   uint64_t grpc_concurrency = 2;  // Event loops.
@@ -182,6 +183,7 @@ struct RaftEngineConfig {
 struct SecurityConfig {
   std::string ca_path, cert_path, key_path;
   std::vector<std::string> cert_allowed_cn;
+  std::vector<std::string> member_cn;
   std::string redact_info_log = "false";  // Or "true" or "marker".
   void Visit(config::Visitor& v);
 };

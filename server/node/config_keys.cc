@@ -33,6 +33,8 @@ std::vector<KeyRule> WorkingProcessKeys() {
       Works("server.addr", "listen address for clients and other stores"),
       Works("server.advertise-addr",
             "host:port advertised to PD and clients; empty: `server.addr`"),
+      Works("server.advertise-peer-addr",
+            "host:port at which other stores reach `server.addr`; empty: `server.advertise-addr`"),
       Works("server.status-addr",
             "HTTP listen address for status, metrics and configuration; empty: disabled"),
       Works("server.advertise-status-addr",
@@ -181,6 +183,8 @@ std::vector<KeyRule> WorkingRegionKeys() {
       Works("security.cert-path", "this store's certificate; empty: no TLS"),
       Works("security.key-path", "private key of this store's certificate"),
       Works("security.cert-allowed-cn", "certificate common names that may connect; empty: all"),
+      Works("security.member-cn",
+            "certificate common names that may send Raft messages and snapshots; empty: all"),
       Works("security.redact-info-log",
             "true: omit user keys from logs and traces; \"marker\": wrap them in ‹ and ›"),
 

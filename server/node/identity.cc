@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "lib/base/status.h"
+#include "lib/engine/rocks/peek.h"
 #include "proto/raft_serverpb.pb.h"
 #include "server/codec/keys.h"
 
@@ -146,6 +147,14 @@ class Bootstrap : public std::enable_shared_from_this<Bootstrap> {
 };
 
 }  // namespace
+
+absl::StatusOr<config::DataIdentity> PeekIdentity(const std::string& engine_dir) {
+  ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                   engine::PeekWriteOnceKey(engine_dir, engine::Cf::kRaft, kStoreIdentKey));
+  if (!bytes) return config::DataIdentity();
+  ASSIGN_OR_RETURN(const StoreIdentity identity, ParseIdentity(*bytes));
+  return config::DataIdentity{identity.cluster.value, identity.store.value};
+}
 
 void LoadOrCreateIdentity(engine::KvEngine* engine, PdClient* pd, ApiVersion api,
                           const std::string& data_dir,

@@ -7,6 +7,7 @@
 
 #include "lib/base/callback.h"
 #include "lib/base/strong_id.h"
+#include "lib/config/expected_identity.h"
 #include "lib/engine/engine.h"
 #include "proto/metapb.pb.h"
 #include "server/pdclient/pd_client.h"
@@ -20,6 +21,10 @@ struct StoreIdentity {
   StoreId store;
   ApiVersion api = ApiVersion::kV1;
 };
+
+// The identity in the engine directory of a store that is not running; empty when it has none.
+// Changes no file.
+absl::StatusOr<config::DataIdentity> PeekIdentity(const std::string& engine_dir);
 
 // Reads the folder's identity, or takes a new id from PD and writes it.  FailedPrecondition, in
 // one sentence, when the folder belongs to another cluster or was created in another mode.

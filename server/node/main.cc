@@ -42,8 +42,10 @@ int main(int argc, char** argv) {
   const sigset_t signals = tikv::BlockSignals({SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2});
   tikv::server::Node node(std::move(command), argc, argv);
   if (absl::Status status = node.Start(&tikv::StopSignalPending); !status.ok()) {
+    node.Stop();  // It logs, and the reason is to be the last line.
     // Asked to stop before it had begun.
-    return absl::IsCancelled(status) && tikv::StopSignalPending() ? 0 : fail(status, 1);
+    if (absl::IsCancelled(status) && tikv::StopSignalPending()) return 0;
+    return fail(status, tikv::config::ExitCodeOf(status));
   }
   ServeUntilStopped(signals, &node);
   node.Stop();

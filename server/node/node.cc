@@ -58,6 +58,7 @@ Node::Impl::Impl(CommandLine command, int argc, char** argv)
 absl::Status Node::Impl::Start(std::function<bool()> interrupted) {
   RETURN_IF_ERROR(StartLog());
   RETURN_IF_ERROR(CheckOpenFilesLimit());
+  RETURN_IF_ERROR(CheckExpectedIdentity());
   StartMetrics();
   RETURN_IF_ERROR(LockFolder());
   RETURN_IF_ERROR(AwaitDisk(interrupted));
@@ -164,6 +165,14 @@ absl::Status Node::Impl::CheckOpenFilesLimit() const {
       "the hard limit of open files is {}, and a store needs at least {}: raise it (ulimit -n, or "
       "LimitNOFILE in a systemd unit)",
       config_.machine.open_files, kMinOpenFiles);
+}
+
+// Runs before anything is created or cleaned up in a directory that may be another store's.
+absl::Status Node::Impl::CheckExpectedIdentity() const {
+  if (command_.expected.empty()) return absl::OkStatus();
+  const auto found = PeekIdentity(RocksOptionsOf(config_, memory_limit_).dir);
+  if (!found.ok()) return ExplainOpen(found.status(), "cannot read the store's identity");
+  return config::CheckDataIdentity(command_.expected, *found, "store", config_.storage.data_dir);
 }
 
 absl::Status Node::Impl::LockFolder() {
@@ -288,6 +297,7 @@ absl::Status Node::Impl::Identify() {
                    }));
   store_.set_id(identity_.store.value);
   store_.set_address(config_.server.advertise_addr);
+  store_.set_peer_address(config_.server.advertise_peer_addr);
   store_.set_status_address(config_.server.advertise_status_addr);
   store_.set_version(std::string(ReportedVersion()));
   AnnounceFormatVersion(&store_);

@@ -80,6 +80,7 @@ class Node::Impl {
   absl::StatusOr<std::shared_ptr<log::Output>> OpenLog(const std::string& name) const;
   absl::Status StartSlowLog();
   absl::Status CheckOpenFilesLimit() const;
+  absl::Status CheckExpectedIdentity() const;
   absl::Status LockFolder();
   absl::Status AwaitDisk(const std::function<bool()>& interrupted);
   absl::Status OpenData();

@@ -6,6 +6,7 @@
 
 #include "lib/base/status.h"
 #include "lib/diagnostics/log_search.h"
+#include "lib/rpc/members_only.h"
 #include "server/node/config_service.h"
 #include "server/node/heap_profile.h"
 #include "server/node/node_impl.h"
@@ -17,6 +18,9 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 namespace {
+
+constexpr std::string_view kStoreToStoreMethods[] = {"/tikvpb.Tikv/Raft", "/tikvpb.Tikv/BatchRaft",
+                                                     "/tikvpb.Tikv/Snapshot", kDetectPath};
 
 // What is being received is nobody's work yet, and what is answered no more: only their amounts can
 // be bounded.
@@ -111,6 +115,9 @@ void Node::Impl::RegisterGrpc() {
       config_.storage.data_dir);
   diagnostics_->Register(server_.get());
   regions_->RegisterServices(server_.get());
+  for (const std::string_view path : kStoreToStoreMethods) {
+    rpc::RestrictToMembers(server_.get(), path, config_.security.member_cn);
+  }
 }
 
 void Node::Impl::RegisterStatus() {
@@ -158,7 +165,7 @@ void Node::Impl::RegisterStatus() {
 // Whose name is not on the list may only look at what monitoring needs.
 bool Node::Impl::RefuseStranger(http::Request& request,
                                 std::unique_ptr<http::Responder>& responder) const {
-  const auto& allowed = config_.security.cert_allowed_cn;
+  const std::vector<std::string> allowed = Tls().allowed_names;
   if (std::find(allowed.begin(), allowed.end(), request.common_name) != allowed.end()) return false;
   if (request.method == "GET") {
     for (const char* open : {"/metrics", "/status", "/config", "/debug/pprof/profile"}) {
@@ -171,7 +178,7 @@ bool Node::Impl::RefuseStranger(http::Request& request,
 
 rpc::TlsFiles Node::Impl::Tls() const {
   return {config_.security.ca_path, config_.security.cert_path, config_.security.key_path,
-          config_.security.cert_allowed_cn};
+          rpc::AdmittedNames(config_.security.cert_allowed_cn, config_.security.member_cn)};
 }
 
 void Node::Impl::ProfileCpu(int duration, int hertz, Callback<absl::StatusOr<std::string>> done) {

@@ -8,6 +8,7 @@
 #include "lib/base/status.h"
 #include "lib/config/command_line.h"
 #include "lib/config/config.h"
+#include "lib/env/posix/environment.h"
 #include "lib/env/posix/file_system.h"
 #include "lib/env/posix/machine.h"
 #include "lib/env/posix/open_files.h"
@@ -17,7 +18,8 @@ namespace {
 
 // Flags as given; unset ones leave the configuration alone.
 struct Flags : config::CommonFlags {
-  std::optional<std::string> addr, advertise_addr, status_addr, advertise_status_addr;
+  std::optional<std::string> addr, advertise_addr, advertise_peer_addr, status_addr,
+      advertise_status_addr;
   std::optional<std::string> data_dir, capacity, pd, labels, config_info, metrics_addr;
   bool print_sample_config = false;
 };
@@ -32,6 +34,8 @@ void Declare(CLI::App* app, Flags* flags) {
                   "Listen address for clients and other stores, host:port");
   app->add_option("--advertise-addr", flags->advertise_addr,
                   "Address advertised to clients and other stores [--addr]");
+  app->add_option("--advertise-peer-addr", flags->advertise_peer_addr,
+                  "Address advertised to other stores only [--advertise-addr]");
   app->add_option("--status-addr", flags->status_addr, "Address of the HTTP status server");
   app->add_option("--advertise-status-addr", flags->advertise_status_addr,
                   "Status address advertised to PD [--status-addr]");
@@ -70,6 +74,7 @@ absl::Status ApplyFlags(const Flags& flags, NodeConfig* config) {
   }
   Take(flags.addr, &config->server.addr);
   Take(flags.advertise_addr, &config->server.advertise_addr);
+  Take(flags.advertise_peer_addr, &config->server.advertise_peer_addr);
   Take(flags.status_addr, &config->server.status_addr);
   Take(flags.advertise_status_addr, &config->server.advertise_status_addr);
   Take(flags.data_dir, &config->storage.data_dir);
@@ -174,6 +179,10 @@ CommandLine ParseCommandLine(int argc, char** argv) {
     for (const std::string& warning : out.warnings) text += "warning: " + warning + "\n";
     return Ended(Action::kPrint, text + "the configuration is valid\n");
   }
+  const absl::StatusOr<config::DataIdentity> expected = config::ExpectedIdentity(
+      EnvironmentVariable, "TIKV_EXPECTED_CLUSTER_ID", "TIKV_EXPECTED_STORE_ID");
+  if (!expected.ok()) return Ended(Action::kFail, std::string(Message(expected.status())) + "\n");
+  out.expected = *expected;
   out.config.Complete();
   return out;
 }

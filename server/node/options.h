@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/config/expected_identity.h"
 #include "server/node/config.h"
 
 namespace tikv::server {
@@ -17,6 +18,7 @@ struct CommandLine {
   Action action = Action::kRun;
   std::string text;  // What kPrint and kFail print before the program ends.
 
+  config::DataIdentity expected;  // From TIKV_EXPECTED_CLUSTER_ID and TIKV_EXPECTED_STORE_ID.
   NodeConfig config;
   std::string config_path;
   std::vector<std::string> warnings;  // About settings that do not do what they say.

@@ -139,6 +139,9 @@ func (c *Cluster) AddStore(n int) (*Process, error) {
 		if tls.AllowedCN != "" {
 			config += fmt.Sprintf("cert-allowed-cn = [%q]\n", tls.AllowedCN)
 		}
+		if tls.MemberCN != "" {
+			config += fmt.Sprintf("member-cn = [%q]\n", tls.MemberCN)
+		}
 	}
 	if err := p.configure(config); err != nil {
 		return nil, err

@@ -19,8 +19,8 @@ func (c *Cluster) NewPD(name string, flags ...string) (*Process, error) {
 		return nil, err
 	}
 	p.args = append([]string{"--name=" + p.Name, "--data-dir=" + p.DataDir(),
-		"--client-urls=http://" + p.listens[0], "--advertise-client-urls=http://" + p.Addrs[0],
-		"--peer-urls=http://" + p.listens[1], "--advertise-peer-urls=http://" + p.Addrs[1],
+		"--client-urls=" + c.scheme() + p.listens[0], "--advertise-client-urls=" + c.scheme() + p.Addrs[0],
+		"--peer-urls=" + c.scheme() + p.listens[1], "--advertise-peer-urls=" + c.scheme() + p.Addrs[1],
 		"--log-file=" + filepath.Join(p.dir, "pd.log")}, flags...)
 	if err := p.configure(c.Opts.PDConfig); err != nil {
 		return nil, err
@@ -86,7 +86,7 @@ func (c *Cluster) Admin(method, path, body string, into any) error {
 	last := errors.New("no PD member runs")
 	for _, p := range c.PDs {
 		if p.Running() && !p.paused.Load() {
-			if last = Call(method, p.listens[0], path, body, into); last == nil {
+			if last = call(c.Opts.TLS, method, p.listens[0], path, body, into); last == nil {
 				return nil
 			}
 		}
@@ -96,11 +96,18 @@ func (c *Cluster) Admin(method, path, body string, into any) error {
 
 // Call sends one request to a server's HTTP port and decodes a JSON answer; into may be nil.
 func Call(method, address, path, body string, into any) error {
-	request, err := http.NewRequest(method, "http://"+address+path, strings.NewReader(body))
+	return call(nil, method, address, path, body, into)
+}
+
+func call(tls *TLS, method, address, path, body string, into any) error {
+	scheme, client := "http://", http.Client{Timeout: 10 * time.Second}
+	if tls != nil {
+		scheme, client.Transport = "https://", tls.Transport()
+	}
+	request, err := http.NewRequest(method, scheme+address+path, strings.NewReader(body))
 	if err != nil {
 		return err
 	}
-	client := http.Client{Timeout: 10 * time.Second}
 	reply, err := client.Do(request)
 	if err != nil {
 		return err

@@ -20,6 +20,7 @@ import (
 type TLS struct {
 	CA, Cert, Key string
 	AllowedCN     string // "" lets every name in
+	MemberCN      string // the stores' security.member-cn; "" for none
 
 	dir       string
 	authority *x509.Certificate
@@ -38,6 +39,10 @@ func NewTLS(dir, commonName string) (*TLS, error) {
 	authority.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature
 	der, err := x509.CreateCertificate(rand.Reader, authority, authority, &signer.PublicKey, signer)
 	if err != nil {
+		return nil, err
+	}
+	// Only the parsed form has the key identifier, by which authorities of one name are told apart.
+	if authority, err = x509.ParseCertificate(der); err != nil {
 		return nil, err
 	}
 	t := &TLS{CA: filepath.Join(dir, "ca.pem"), dir: dir, authority: authority, signer: signer}

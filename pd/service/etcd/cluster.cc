@@ -117,7 +117,8 @@ void RegisterCluster(EtcdContext* context, rpc::Server& server, http::Router& ro
       server, router, "/etcdserverpb.Cluster/MemberAdd", "/v3/cluster/member/add",
       [context](const MemberAddRequest& request, Reply<MemberAddResponse> reply) {
         Add(context, request, std::move(reply));
-      });
+      },
+      context->member_names);
   Serve<MemberRemoveRequest, MemberRemoveResponse>(
       server, router, "/etcdserverpb.Cluster/MemberRemove", "/v3/cluster/member/remove",
       [context](const MemberRemoveRequest& request, Reply<MemberRemoveResponse> reply) {
@@ -127,12 +128,14 @@ void RegisterCluster(EtcdContext* context, rpc::Server& server, http::Router& ro
       server, router, "/etcdserverpb.Cluster/MemberUpdate", "/v3/cluster/member/update",
       [context](const MemberUpdateRequest& request, Reply<MemberUpdateResponse> reply) {
         Update(context, request, std::move(reply));
-      });
+      },
+      context->member_names);
   Serve<MemberPromoteRequest, MemberPromoteResponse>(
       server, router, "/etcdserverpb.Cluster/MemberPromote", "/v3/cluster/member/promote",
       [context](const MemberPromoteRequest& request, Reply<MemberPromoteResponse> reply) {
         Change(context, MembershipOp::kPromote, request.id(), std::move(reply));
-      });
+      },
+      context->member_names);
 }
 
 }  // namespace tikv::pd::etcd

@@ -34,6 +34,9 @@ http::Response JsonError(const absl::Status& status) {
     case absl::StatusCode::kOutOfRange:
       http = 400;
       break;
+    case absl::StatusCode::kPermissionDenied:
+      http = 403;
+      break;
     case absl::StatusCode::kNotFound:
       http = 404;
       break;

@@ -8,11 +8,13 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <vector>
 
 #include "lib/base/callback.h"
 #include "lib/env/executor.h"
 #include "lib/env/random.h"
 #include "lib/http/router.h"
+#include "lib/rpc/members_only.h"
 #include "lib/rpc/typed.h"
 #include "pd/meta/bound.h"
 #include "pd/meta/replicated_store.h"
@@ -27,7 +29,8 @@ struct EtcdContext {
   meta::ReplicatedStore* store = nullptr;
   Executor* strand = nullptr;  // The replica's, on which nothing may read.
   TaskRunner* pool = nullptr;
-  std::string version;  // Of etcd, as reported to clients: "3.5.15".
+  std::string version;                    // Of etcd, as reported to clients: "3.5.15".
+  std::vector<std::string> member_names;  // security.member-cn.
   std::mutex random_mutex;
   std::unique_ptr<Random> random;
   std::atomic<bool> defragmenting{false};
@@ -62,10 +65,11 @@ absl::Status JsonToMessage(const std::string& json, google::protobuf::Message* m
 // The gateway's body for an error, and its HTTP status.
 http::Response JsonError(const absl::Status& status);
 
-// Registers a method; `http_path` may be empty.
+// Registers a method; `http_path` may be empty. With `member_names`, only those may call it.
 template <class Request, class Response>
 void Serve(rpc::Server& server, http::Router& router, const std::string& grpc_path,
-           const std::string& http_path, Method<Request, Response> method) {
+           const std::string& http_path, Method<Request, Response> method,
+           const std::vector<std::string>& member_names = {}) {
   rpc::Unary<Request, Response>(
       server, grpc_path,
       [method](const Request& request, const rpc::CallContext& call,
@@ -79,19 +83,26 @@ void Serve(rpc::Server& server, http::Router& router, const std::string& grpc_pa
         };
         method(request, std::move(reply));
       });
+  if (!member_names.empty()) rpc::RestrictToMembers(&server, grpc_path, member_names);
   if (http_path.empty()) return;
-  router.Handle("POST", http_path, [method](http::Request request, http::Responder responder) {
-    Request message;
-    if (absl::Status bad = JsonToMessage(request.body, &message); !bad.ok()) {
-      return responder.Send(JsonError(bad));
-    }
-    method(message, [responder = std::make_shared<http::Responder>(std::move(responder))](
-                        absl::StatusOr<Response> response) {
-      absl::StatusOr<std::string> json =
-          response.ok() ? MessageToJson(*response) : response.status();
-      responder->Send(json.ok() ? http::Response::Json(200, *json) : JsonError(json.status()));
-    });
-  });
+  router.Handle(
+      "POST", http_path,
+      [method, member_names, http_path](http::Request request, http::Responder responder) {
+        if (absl::Status s = rpc::CheckMember(member_names, request.common_name, http_path);
+            !s.ok()) {
+          return responder.Send(JsonError(s));
+        }
+        Request message;
+        if (absl::Status bad = JsonToMessage(request.body, &message); !bad.ok()) {
+          return responder.Send(JsonError(bad));
+        }
+        method(message, [responder = std::make_shared<http::Responder>(std::move(responder))](
+                            absl::StatusOr<Response> response) {
+          absl::StatusOr<std::string> json =
+              response.ok() ? MessageToJson(*response) : response.status();
+          responder->Send(json.ok() ? http::Response::Json(200, *json) : JsonError(json.status()));
+        });
+      });
 }
 
 // Runs `read` once reads here are up to date: on the caller's thread when that is so already, else

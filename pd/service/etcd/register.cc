@@ -37,6 +37,7 @@ std::unique_ptr<EtcdServices> RegisterEtcdServices(const EtcdOptions& options, r
   context->strand = options.strand;
   context->pool = options.pool;
   context->version = options.version;
+  context->member_names = options.member_names;
   context->random = std::make_unique<Random>(options.seed, "etcd-ids");
   RegisterKv(context, *server, *router);
   RegisterWatch(context, *server, options.watch_strand);

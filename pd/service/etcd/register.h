@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "lib/env/executor.h"
 
@@ -32,6 +33,8 @@ struct EtcdOptions {
   TaskRunner* pool = nullptr;
   std::string version = "3.5.15";  // Of etcd, as clients see it.
   uint64_t seed = 0;
+  // The common names that may add, update and promote members; empty: everybody.
+  std::vector<std::string> member_names;
 };
 
 // Before the servers start.

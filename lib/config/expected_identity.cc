@@ -1,0 +1,76 @@
+#include "lib/config/expected_identity.h"
+
+#include <absl/strings/cord.h>
+#include <sysexits.h>
+
+#include <charconv>
+
+#include "lib/base/status.h"
+
+namespace tikv::config {
+namespace {
+
+// Payloads that mark a status.
+constexpr char kNoIdentity[] = "tikv/no-identity";
+constexpr char kOtherIdentity[] = "tikv/other-identity";
+
+absl::StatusOr<uint64_t> ParseExpectedId(const char* variable, const std::string& text) {
+  uint64_t id = 0;
+  if (text.empty()) return id;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
+  if (error == std::errc() && end == text.data() + text.size() && id != 0) return id;
+  return InvalidArgument("{}=\"{}\": expected a positive decimal id", variable, text);
+}
+
+std::string DescribeIdentity(const DataIdentity& identity, std::string_view kind) {
+  const std::string server = identity.server_id == 0
+                                 ? fmt::format("a {}", kind)
+                                 : fmt::format("{} {}", kind, identity.server_id);
+  if (identity.cluster_id == 0) return server;
+  return fmt::format("{} of cluster {}", server, identity.cluster_id);
+}
+
+absl::Status WithMark(absl::Status status, const char* mark) {
+  status.SetPayload(mark, absl::Cord());
+  return status;
+}
+
+}  // namespace
+
+absl::StatusOr<DataIdentity> ExpectedIdentity(std::string (*lookup)(const char*),
+                                              const char* cluster_variable,
+                                              const char* server_variable) {
+  DataIdentity identity;
+  ASSIGN_OR_RETURN(identity.cluster_id,
+                   ParseExpectedId(cluster_variable, lookup(cluster_variable)));
+  ASSIGN_OR_RETURN(identity.server_id, ParseExpectedId(server_variable, lookup(server_variable)));
+  return identity;
+}
+
+absl::Status CheckDataIdentity(const DataIdentity& expected, const DataIdentity& found,
+                               std::string_view kind, const std::string& data_dir) {
+  if (expected.empty()) return absl::OkStatus();
+  if (found.empty()) {
+    return WithMark(FailedPrecondition("data directory {} has no identity, but should hold the "
+                                       "data of {}: restore its disk, or replace the {}",
+                                       data_dir, DescribeIdentity(expected, kind), kind),
+                    kNoIdentity);
+  }
+  const auto differ = [](uint64_t a, uint64_t b) { return a != 0 && b != 0 && a != b; };
+  if (differ(expected.cluster_id, found.cluster_id) ||
+      differ(expected.server_id, found.server_id)) {
+    return WithMark(FailedPrecondition("data directory {} belongs to {}, but should hold the data "
+                                       "of {}: attach the right disk",
+                                       data_dir, DescribeIdentity(found, kind),
+                                       DescribeIdentity(expected, kind)),
+                    kOtherIdentity);
+  }
+  return absl::OkStatus();
+}
+
+int ExitCodeOf(const absl::Status& status) {
+  if (status.GetPayload(kNoIdentity)) return EX_NOINPUT;
+  return status.GetPayload(kOtherIdentity) ? EX_DATAERR : 1;
+}
+
+}  // namespace tikv::config

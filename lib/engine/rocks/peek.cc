@@ -1,0 +1,65 @@
+#include "lib/engine/rocks/peek.h"
+
+#include <rocksdb/db.h>
+#include <rocksdb/wal_filter.h>
+
+#include <algorithm>
+#include <memory>
+#include <vector>
+
+#include "lib/base/status.h"
+#include "lib/engine/rocks/status.h"
+
+namespace tikv::engine {
+namespace {
+
+class SkipWal : public rocksdb::WalFilter {
+ public:
+  WalProcessingOption LogRecordFound(unsigned long long, const std::string&,
+                                     const rocksdb::WriteBatch&, rocksdb::WriteBatch*,
+                                     bool*) override {
+    return WalProcessingOption::kStopReplay;
+  }
+  const char* Name() const override { return "SkipWal"; }
+};
+
+absl::StatusOr<std::optional<std::string>> GetReadOnly(const std::string& dir,
+                                                       const std::string& family,
+                                                       std::string_view key,
+                                                       rocksdb::WalFilter* filter) {
+  rocksdb::DBOptions options;
+  options.wal_filter = filter;
+  options.max_open_files = 20;  // By default every table file would be opened.
+  options.skip_stats_update_on_db_open = true;
+  std::vector<rocksdb::ColumnFamilyDescriptor> families(1);  // The default one is required.
+  if (family != families[0].name) families.emplace_back(family, rocksdb::ColumnFamilyOptions());
+  std::vector<rocksdb::ColumnFamilyHandle*> handles;
+  rocksdb::DB* opened = nullptr;
+  RETURN_IF_ERROR(FromRocks(rocksdb::DB::OpenForReadOnly(options, dir, families, &handles, &opened),
+                            "open " + dir));
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  std::string value;
+  const rocksdb::Status found = db->Get({}, handles.back(), {key.data(), key.size()}, &value);
+  for (rocksdb::ColumnFamilyHandle* handle : handles) delete handle;
+  if (found.IsNotFound()) return std::nullopt;
+  RETURN_IF_ERROR(FromRocks(found, "read " + dir));
+  return value;
+}
+
+}  // namespace
+
+absl::StatusOr<std::optional<std::string>> PeekWriteOnceKey(const std::string& dir, Cf cf,
+                                                            std::string_view key) {
+  std::vector<std::string> names;
+  const rocksdb::Status listed = rocksdb::DB::ListColumnFamilies({}, dir, &names);
+  if (listed.IsPathNotFound() || listed.IsNotFound()) return std::nullopt;
+  RETURN_IF_ERROR(FromRocks(listed, "open " + dir));
+  const std::string family(CfName(cf));
+  if (std::ranges::count(names, family) == 0) return std::nullopt;
+  SkipWal skip;
+  absl::StatusOr<std::optional<std::string>> flushed = GetReadOnly(dir, family, key, &skip);
+  if (flushed.ok() && flushed->has_value()) return flushed;
+  return GetReadOnly(dir, family, key, nullptr);
+}
+
+}  // namespace tikv::engine

@@ -1,0 +1,40 @@
+#include "lib/rpc/members_only.h"
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+#include "lib/base/status.h"
+#include "lib/rpc/server_state.h"
+
+namespace tikv::rpc {
+
+void RestrictToMembers(Server* server, std::string_view path,
+                       const std::vector<std::string>& member_names) {
+  bool found = false;
+  for (auto& [name, method] : server->state()->methods) {
+    if (path.ends_with('/') ? !name.starts_with(path) : name != path) continue;
+    method.member_names = member_names;
+    found = true;
+  }
+  CHECK(found) << "no method is registered at " << path;
+}
+
+absl::Status CheckMember(const std::vector<std::string>& member_names, std::string_view common_name,
+                         std::string_view method) {
+  if (member_names.empty() || std::ranges::count(member_names, common_name) > 0) {
+    return absl::OkStatus();
+  }
+  return absl::PermissionDeniedError(fmt::format(
+      "only cluster members may call {}: the certificate's common name \"{}\" is not in "
+      "security.member-cn",
+      method, common_name.substr(0, 64)));
+}
+
+std::vector<std::string> AdmittedNames(std::vector<std::string> allowed_names,
+                                       const std::vector<std::string>& member_names) {
+  if (allowed_names.empty()) return allowed_names;
+  allowed_names.insert(allowed_names.end(), member_names.begin(), member_names.end());
+  return allowed_names;
+}
+
+}  // namespace tikv::rpc

@@ -1,0 +1,30 @@
+// Methods that only the cluster's own servers may call, told apart from clients by the common name
+// of their certificate (security.member-cn).
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tikv::rpc {
+
+class Server;
+
+// Refuses calls of the registered methods whose path is `path`, or begins with it if it ends in a
+// slash, before their messages are read; see CheckMember. Call it before Server::Listen.
+// REQUIRES: there is such a method.
+void RestrictToMembers(Server* server, std::string_view path,
+                       const std::vector<std::string>& member_names);
+
+// PermissionDenied unless `member_names` is empty or has `common_name`.
+absl::Status CheckMember(const std::vector<std::string>& member_names, std::string_view common_name,
+                         std::string_view method);
+
+// The names that may connect at all: members need not be listed twice. Empty, which admits
+// everybody, when `allowed_names` is.
+std::vector<std::string> AdmittedNames(std::vector<std::string> allowed_names,
+                                       const std::vector<std::string>& member_names);
+
+}  // namespace tikv::rpc

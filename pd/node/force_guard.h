@@ -1,0 +1,55 @@
+// Makes force-new-cluster safe to leave set.
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <memory>
+#include <string>
+
+#include "lib/env/executor.h"
+#include "lib/env/file_system.h"
+#include "lib/rpc/channel.h"
+#include "lib/rpc/server.h"
+#include "pd/meta/storage.h"
+#include "pd/node/config.h"
+
+namespace tikv::pd {
+
+// Forcing a member whose cluster lives on splits the cluster in two. Two rules prevent it:
+//  1. The setting acts only at the first start that has it. That start leaves a marker file in the
+//     data directory, which the next start without the setting removes.
+//  2. Even then the member first asks the others, and does not force when they make a quorum with
+//     it, when one of them has dropped it, or when one is about to force too.
+// Not thread-safe; used while the member starts.
+class ForceGuard {
+ public:
+  // The arguments must outlive this object.
+  ForceGuard(const NodeConfig& config, FileSystem* fs, Executor* timers, rpc::ChannelPool* channels,
+             rpc::TlsFiles tls);
+
+  // Forces a new cluster if the configuration asks for it and the rules allow it. Returns a warning
+  // for the log, "" without the setting. Call it before an empty `storage` is initialized. May
+  // block for seconds, and listens on the peer URLs from then until this object is destroyed.
+  absl::StatusOr<std::string> Apply(meta::Storage* storage);
+
+ private:
+  // Why not to force; `reason` is "" when nothing speaks against it.
+  struct Objection {
+    std::string reason;
+    bool cluster_lives = false;
+  };
+
+  absl::Status AnswerPeers(const meta::Identity& self);
+  Objection AskPeers(meta::Storage* storage) const;
+  absl::Status Mark() const;
+
+  const NodeConfig& config_;
+  FileSystem* const fs_;
+  Executor* const timers_;
+  rpc::ChannelPool* const channels_;
+  const rpc::TlsFiles tls_;
+  const std::string marker_;
+  std::unique_ptr<rpc::Server> server_;
+};
+
+}  // namespace tikv::pd
