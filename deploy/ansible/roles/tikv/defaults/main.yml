@@ -1,0 +1,22 @@
+---
+# The inventory must set:
+#   tikv_package  the .deb file on the control node, the same for all hosts
+#   tikv_address  the DNS name or IPv4 address at which clients and other hosts reach a host
+
+tikv_listen_address: 0.0.0.0
+
+# The contents of pd.toml and tikv.toml as nested mappings, without addresses, data folders and TLS files.
+tikv_pd_config: {}
+tikv_store_config: {}
+
+# The labels of a host's store, such as {zone: a}.
+tikv_labels: {}
+
+# PEM files on the control node.  Set all three for mutual TLS.
+tikv_tls_ca: ""
+tikv_tls_cert: ""
+tikv_tls_key: ""
+
+# How long to wait, at least: for health, readiness or leader eviction; and for a store's data to move away.
+tikv_wait_seconds: 300
+tikv_drain_seconds: 86400
