@@ -175,9 +175,10 @@ tikv_e2e(NAME bad_rows DIR badinput TIMEOUT 900
   COMMAND env VARIANTS=10 SEED=${SEED} ${BAD_ROWS} -skip "TestSilentSnapshots|TestRows/07")
 tikv_e2e(NAME bad_rows LONG DIR badinput TIMEOUT 900 COMMAND env VARIANTS=100 SEED=${SEED} ${BAD_ROWS})
 
-# The ways to run a cluster without Kubernetes: docs/compose.md, docs/systemd.md.
+# The ways to run a cluster without Kubernetes: docs/compose.md, docs/systemd.md, docs/ansible.md.
 tikv_e2e(NAME compose DIR . TIMEOUT 200 COMMAND go test -count=1 -v ./compose -bin=${E2E_BIN})
 tikv_e2e(NAME systemd DIR systemd TIMEOUT 400 COMMAND ./guide.py --bin ${E2E_BIN})
+tikv_e2e(NAME ansible LONG DIR ansible TIMEOUT 1800 COMMAND go test -count=1 -v -timeout 29m . -bin=${E2E_BIN})
 
 # What users and strangers get wrong: configuration, folders, ports.
 tikv_e2e(NAME bad_input DIR process TIMEOUT 300
