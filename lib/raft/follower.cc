@@ -105,16 +105,18 @@ void Raft::OnHeartbeat(const eraftpb::Message& m) {
   if (const auto round = DecodeRound(m.context())) {
     seen_round_ = std::max(seen_round_, round->round);
   }
+  eraftpb::Message answer = To(m.from(), eraftpb::MsgHeartbeatResponse);
+  answer.set_context(m.context());
   if (m.commit() > log_.last_index()) {
     // The leader counts on entries that this replica acknowledged and does not have.
     RAFT_TELL(config_.log, kError,
               "{:x} is told of commit {} by {:x}, but its log ends at {}: entries were lost", id(),
               m.commit(), m.from(), log_.last_index());
+    answer.set_reject(true);
+    answer.set_reject_hint(log_.last_index());
   } else {
     log_.CommitTo(m.commit());
   }
-  eraftpb::Message answer = To(m.from(), eraftpb::MsgHeartbeatResponse);
-  answer.set_context(m.context());
   Send(std::move(answer));
   if (log_.Unreadable()) {
     PROBE("raft: asks for a snapshot since its log is damaged");

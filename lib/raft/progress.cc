@@ -96,6 +96,17 @@ bool Progress::Decrease(uint64_t rejected, uint64_t hint) {
   return true;
 }
 
+bool Progress::Rewind(uint64_t last, uint64_t round, uint64_t current_round) {
+  if (round <= rewound_round || last >= match) return false;
+  rewound_round = current_round;
+  match = 0;  // Not `last`: the end of that log may be an earlier leader's.
+  if (state != ReplicationState::kSnapshot) {
+    BecomeProbe();
+    next = last + 1;
+  }
+  return true;
+}
+
 PeerStatus Progress::ToStatus() const {
   PeerStatus s;
   s.id = id;

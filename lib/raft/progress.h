@@ -31,6 +31,10 @@ struct Progress {
   // The append after `rejected` did not fit; `hint` is where the peer suggests to try.  False when
   // the answer is an old one.
   bool Decrease(uint64_t rejected, uint64_t hint);
+  // The peer answered heartbeat round `round` that its log ends at `last`, before what it has
+  // acknowledged. Forgets `match` and probes from there. False when the answer is stale: heartbeats
+  // up to `current_round` were sent with the old `match`, so their answers are ignored from now on.
+  bool Rewind(uint64_t last, uint64_t round, uint64_t current_round);
   // Whether telling the peer of `commit` could move its commit index.
   bool CanBumpCommit(uint64_t commit) const {
     return commit > sent_commit && sent_commit < next - 1;
@@ -48,6 +52,7 @@ struct Progress {
   uint64_t pending_snapshot = 0;  // index of the snapshot on its way
   uint64_t acked_round = 0;       // newest heartbeat round answered
   uint64_t acked_stamp = 0;       // newest stamp among those
+  uint64_t rewound_round = 0;     // the leader's round at the last Rewind
   ReplicationState state = ReplicationState::kProbe;
   bool flow_paused = false;
   int withheld_rounds = 0;  // of heartbeats, for which it gets no entries: see Raft::MendLogOf

@@ -124,6 +124,84 @@ TEST(RawNode, ManyAnswersAtOncePromptOneAppend) {
   EXPECT_EQ(appends_after_answers(), 1) << "it may have been lost";
 }
 
+// Replica 3 acknowledges "a" and "b", and restarts from a copy of its disk that has only "a".
+void RestoreOlderCopy(Cluster* c) {
+  c->Elect(1);
+  ASSERT_TRUE(c->node(1).Propose("a").ok());
+  c->Settle();
+  Replica& r = c->at(3);
+  const ReplicaStorage copy = *r.storage;
+  const uint64_t applied = r.applied_index;
+  ASSERT_TRUE(c->node(1).Propose("b").ok());
+  c->Settle();
+  ASSERT_EQ(r.state, "ab");
+  c->Crash(3);
+  *r.storage = copy;
+  r.applied_index = applied;
+  r.state = "a";
+  c->Restart(3);
+}
+
+uint64_t MatchOfThird(Cluster* c) { return c->node(1).GetStatus().peers.at(2).match; }
+
+TEST(RawNode, AFollowerThatLostEntriesCatchesUpInAnIdleGroup) {
+  for (const bool compacted : {false, true}) {
+    SCOPED_TRACE(compacted);
+    Cluster c(3, 1);
+    RestoreOlderCopy(&c);
+    const uint64_t term = c.node(1).term();
+    if (compacted) c.Compact(1, c.at(1).applied_index);
+    c.TickAll(6);
+    EXPECT_EQ(c.at(3).state, "ab");
+    c.isolated() = {2};
+    ASSERT_TRUE(c.node(1).Propose("c").ok());
+    c.Settle();
+    EXPECT_EQ(c.at(3).state, "abc");
+    EXPECT_EQ(c.node(1).term(), term);
+  }
+}
+
+TEST(RawNode, StaleReportsOfLostEntriesAreIgnored) {
+  Cluster c(3, 1);
+  RestoreOlderCopy(&c);
+  const uint64_t commit = c.node(1).commit();
+  std::vector<eraftpb::Message> reports;
+  c.filter = [&](const eraftpb::Message& m) {
+    const bool report = m.msg_type() == eraftpb::MsgHeartbeatResponse && m.reject();
+    if (report) reports.push_back(m);
+    return report;
+  };
+  c.TickAll(6);
+  ASSERT_GE(reports.size(), 2u);
+  ASSERT_TRUE(c.node(1).Step(reports[0]).ok());
+  EXPECT_EQ(MatchOfThird(&c), 0u);
+  EXPECT_EQ(c.node(1).commit(), commit);
+  c.TickAll(6);
+  ASSERT_EQ(MatchOfThird(&c), commit);
+
+  reports.push_back(reports[0]);
+  reports.back().clear_context();
+  for (const eraftpb::Message& report : reports) {
+    ASSERT_TRUE(c.node(1).Step(report).ok());
+    c.node(1).CheckInvariants();
+    EXPECT_EQ(MatchOfThird(&c), commit);
+  }
+}
+
+TEST(RawNode, AnAcknowledgementFromBeforeTheLossOnlyDelaysTheRepair) {
+  Cluster c(3, 1);
+  RestoreOlderCopy(&c);
+  c.filter = [](const eraftpb::Message& m) { return m.msg_type() == eraftpb::MsgAppend; };
+  c.TickAll(3);
+  ASSERT_EQ(MatchOfThird(&c), 0u);
+  eraftpb::Message late = From(3, 1, eraftpb::MsgAppendResponse, c.node(1).term());
+  late.set_index(c.node(1).last_index());
+  ASSERT_TRUE(c.node(1).Step(late).ok());
+  c.filter = nullptr;
+  c.TickAll(6);
+  EXPECT_EQ(c.at(3).state, "ab");
+}
+
 // All of them have acknowledged entry 3, and then one cannot read what it has.
 TEST(RawNode, WhoeverCannotReadItsLogGetsASnapshot) {
   for (const uint64_t who : {3, 1}) {

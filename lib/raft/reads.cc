@@ -56,6 +56,10 @@ void Raft::OnHeartbeatResponse(Progress& peer, const eraftpb::Message& m) {
     peer.acked_stamp = std::max(
         peer.acked_stamp, MUTANT("raft: the lease counts from the answer", echo->stamp, stamp_));
   }
+  if (known && m.reject() && peer.Rewind(m.reject_hint(), echo->round, lead()->round)) {
+    RAFT_TELL(config_.log, kWarn, "{:x} replicates to {:x} again, which lost the entries after {}",
+              id(), peer.id, m.reject_hint());
+  }
   // An append to one that lags unsticks a stream whose messages were all lost; to one that is
   // probed and lags not, it gives the chance to say so.  Once for each heartbeat: who was cut off
   // answers all that came meanwhile at once, and a probe is as large as a message may be.

@@ -85,6 +85,10 @@ void Peer::Step(const metapb::Peer& from, eraftpb::Message message) {
     if (known_peers_.size() > 16) known_peers_.clear();
     known_peers_[from.id()] = from;
   }
+  // The sender has lost entries: PD should learn now that it is pending.
+  if (message.msg_type() == eraftpb::MsgHeartbeatResponse && message.reject() && IsLeader()) {
+    stats.heartbeat_due = true;
+  }
   // Messages that do not fit (a peer that is not ours, a stale answer) are as good as lost.
   node_->Step(std::move(message)).IgnoreError();
 }
@@ -195,6 +199,15 @@ std::optional<raft_serverpb::RaftMessage> Peer::Wrap(eraftpb::Message message) {
   out.set_disk_usage(static_cast<disk_usage::DiskUsage>(context_.disks->own()));
   if (const Reluctance r = context_.disks->own_reluctance()) out.set_extra_ctx(MarkOf(r));
   using eraftpb::MessageType;
+  if (message.msg_type() == MessageType::MsgHeartbeat) {
+    // A silent peer's store may have been restored from a copy that predates the replica. Only a
+    // heartbeat without a commit index creates it again. (A leader's leader_seen is its last tick.)
+    const Duration patience = context_.config->tick_interval * context_.config->election_ticks;
+    const auto heard = last_active.find(to->id());
+    if (heard != last_active.end() && stats.leader_seen - heard->second > patience) {
+      message.set_commit(0);
+    }
+  }
   const bool may_create =
       message.msg_type() == MessageType::MsgRequestVote ||
       message.msg_type() == MessageType::MsgRequestPreVote ||
