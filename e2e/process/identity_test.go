@@ -129,7 +129,65 @@ func TestIdentityOfAMemberThatNeverLed(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	// A start that fails at its peer port has written the member id, but has not run Raft.
 	exitsWith(t, 1, nil, "pd-server", with(pdArgs(t, dir), "--peer-urls=", "http://127.0.0.1:none")...)
-	wants(t, exitsWith(t, 66, []string{"PD_EXPECTED_CLUSTER_ID=7"}, "pd-server", pdArgs(t, dir)...), "no identity")
+	wants(t, exitsWith(t, 1, []string{"PD_EXPECTED_CLUSTER_ID=7"}, "pd-server", pdArgs(t, dir)...), "no cluster id")
+}
+
+// TestIdentityOfDamagedData checks that only a directory without any data gives exit code 66, which
+// tells the operator to replace the server, and that a refused start deletes nothing.
+func TestIdentityOfDamagedData(t *testing.T) {
+	c := start(t, 1, 1)
+	clusterID := pdAnswer[struct{ ID uint64 }](t, c, "GET", "v1/cluster", "").ID
+	c.Kill()
+	env := []string{fmt.Sprint("TIKV_EXPECTED_CLUSTER_ID=", clusterID), fmt.Sprint("PD_EXPECTED_CLUSTER_ID=", clusterID)}
+	run := func(code int, env []string, program, dir string) string {
+		if program == "pd-server" {
+			return exitsWith(t, code, env, program, pdArgs(t, dir)...)
+		}
+		return exitsWith(t, code, env, program, storeArgs(t, dir, c.PDAddrs())...)
+	}
+	for _, row := range []struct {
+		program    string
+		from       *cluster.Process
+		lost, kept string
+		env        []string
+	}{
+		{"tikv-server", c.Stores[0], "db/CURRENT", "db/*.log", env},
+		{"tikv-server", c.Stores[0], "db/CURRENT", "db/*.log", nil},
+		{"tikv-server", c.Stores[0], "db/MANIFEST-*", "db/*.log", env},
+		{"tikv-server", c.Stores[0], "db", "raft-engine/*", env},
+		{"tikv-server", c.PDs[0], "LOCK", "meta/db/*", env},
+		{"pd-server", c.PDs[0], "meta/db/CURRENT", "meta/db/*.log", env},
+		{"pd-server", c.PDs[0], "meta/db/MANIFEST-*", "meta/db/*.log", env},
+		{"pd-server", c.PDs[0], "meta/db", "region-meta/*", env},
+		{"pd-server", c.PDs[0], "meta/log", "meta/db/*", env},
+		{"pd-server", c.PDs[0], "meta/log/*", "meta/db/*", env},
+		{"pd-server", c.Stores[0], "LOCK", "db/*", env},
+	} {
+		dir := filepath.Join(t.TempDir(), "data")
+		succeed(t, exec.Command("cp", "-a", "--sparse=always", row.from.DataDir(), dir).Run())
+		lost, _ := filepath.Glob(filepath.Join(dir, row.lost))
+		kept, _ := filepath.Glob(filepath.Join(dir, row.kept))
+		if len(lost) == 0 || len(kept) == 0 {
+			t.Fatalf("%s has no %s or no %s", row.from.Name, row.lost, row.kept)
+		}
+		for _, path := range lost {
+			succeed(t, os.RemoveAll(path))
+		}
+		t.Logf("without %s: %s", row.lost, run(1, row.env, row.program, dir))
+		for _, path := range kept {
+			_, err := os.Stat(path)
+			succeed(t, err)
+		}
+		succeed(t, os.RemoveAll(dir))
+	}
+
+	blank := t.TempDir()
+	for _, folder := range []string{"lost+found/1", "db"} {
+		succeed(t, os.MkdirAll(filepath.Join(blank, folder), 0o700))
+	}
+	succeed(t, os.WriteFile(filepath.Join(blank, "LOCK"), nil, 0o600))
+	run(66, env, "tikv-server", blank)
+	run(66, env, "pd-server", blank)
 }
 
 func testContext(t *testing.T) context.Context {

@@ -6,6 +6,7 @@
 #include <charconv>
 
 #include "lib/base/status.h"
+#include "lib/env/file_system.h"
 
 namespace tikv::config {
 namespace {
@@ -64,6 +65,24 @@ absl::Status CheckDataIdentity(const DataIdentity& expected, const DataIdentity&
                                        data_dir, DescribeIdentity(found, kind),
                                        DescribeIdentity(expected, kind)),
                     kOtherIdentity);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckNoData(FileSystem* fs, const std::string& dir, DataIn where,
+                         std::string_view log_file) {
+  const absl::StatusOr<std::vector<std::string>> names = fs->List(dir);
+  if (!names.ok()) return absl::IsNotFound(names.status()) ? absl::OkStatus() : names.status();
+  for (const std::string& name : *names) {
+    const std::string path = JoinPath(dir, name);
+    if (name == "lost+found" || name.starts_with('.') || log_file.starts_with(path + "/")) continue;
+    const absl::StatusOr<std::vector<std::string>> inside = fs->List(path);
+    const bool is_file = absl::IsInternal(inside.status()) && !fs->Exists(path + "/.");
+    if (is_file ? where == DataIn::kSubfolders : inside.ok() && inside->empty()) continue;
+    return DataLoss(
+        "{} holds data, but the server's identity is missing: the directory is damaged or belongs "
+        "to another kind of server",
+        path);
   }
   return absl::OkStatus();
 }

@@ -9,6 +9,10 @@
 #include <string>
 #include <string_view>
 
+namespace tikv {
+class FileSystem;
+}
+
 namespace tikv::config {
 
 // Whose data a directory holds. 0 means unknown, or in an expectation, any.
@@ -29,6 +33,15 @@ absl::StatusOr<DataIdentity> ExpectedIdentity(std::string (*lookup)(const char*)
 // Errors are one sentence with both identities. `kind` is "store" or "member".
 absl::Status CheckDataIdentity(const DataIdentity& expected, const DataIdentity& found,
                                std::string_view kind, const std::string& data_dir);
+
+// Where a directory keeps data. Files at the top of a data directory are only locks and settings.
+enum class DataIn { kSubfolders, kAnyEntry };
+
+// Call it before reporting that there is no identity: whoever sees exit code 66 may discard the
+// disk. An error unless `dir` is missing or has no data. Empty folders, lost+found, hidden names
+// and the folder of `log_file` do not count.
+absl::Status CheckNoData(FileSystem* fs, const std::string& dir, DataIn where,
+                         std::string_view log_file);
 
 // The exit code for a server that fails with `status`. For errors of CheckDataIdentity it is 66
 // (EX_NOINPUT) when there was no identity and 65 (EX_DATAERR) when there was another; else 1.

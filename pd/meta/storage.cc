@@ -56,6 +56,14 @@ absl::StatusOr<std::unique_ptr<Storage>> Storage::Open(FileSystem* fs, const std
   std::unique_ptr<Storage> storage(new Storage(fs, JoinPath(data_dir, "meta")));
   RETURN_IF_ERROR(fs->CreateDirs(storage->dir_));
   RETURN_IF_ERROR(storage->OpenLog(options, seed));
+  if (options.must_exist) {
+    const auto files = fs->List(JoinPath(storage->dir_, "db"));
+    if (!files.ok() && !absl::IsNotFound(files.status())) return files.status();
+    if (!storage->identity_ || !files.ok() || files->empty()) {
+      return DataLoss("{} is damaged: {} is missing", storage->dir_,
+                      storage->identity_ ? "the database" : "the member's identity");
+    }
+  }
   RETURN_IF_ERROR(storage->OpenEngine(new_engine));
   return storage;
 }

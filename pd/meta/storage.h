@@ -28,11 +28,13 @@ struct Identity {
 using EngineFactory =
     std::function<absl::StatusOr<std::unique_ptr<engine::KvEngine>>(const std::string& dir)>;
 
-// How much of the disk the Raft log takes.
+// How much of the disk the Raft log takes, and what Open may find.
 struct StorageOptions {
   uint64_t segment_bytes = 16 << 20;  // Files of the log are laid out in this size,
   uint32_t max_segments = 8;          // and so many of them filled before old ones are cleaned.
   uint64_t cache_bytes = 8 << 20;     // Of the log's end, in memory.
+  // Makes a missing identity or engine DataLoss, instead of a reason to start afresh.
+  bool must_exist = false;
 };
 
 // The layout below the data directory: meta/log (Raft log), meta/db (engine), meta/snap (received

@@ -188,11 +188,18 @@ absl::Status Node::Impl::CheckIdentity(const config::DataIdentity& found) const 
 // not learn another than the expected one, nor choose a new one (`id` 0).
 absl::Status Node::Impl::CheckClusterId(uint64_t id) const {
   if (command.expected.cluster_id == 0) return absl::OkStatus();
-  return CheckIdentity({.cluster_id = id});
+  if (id != 0) return CheckIdentity({.cluster_id = id});
+  return FailedPrecondition(
+      "data directory {} has no cluster id, but should hold the data of cluster {}",
+      config.data_dir, command.expected.cluster_id);
 }
 
 absl::Status Node::Impl::LockDataDir() {
-  if (!meta::Storage::Exists(&fs, config.data_dir)) RETURN_IF_ERROR(CheckIdentity({}));
+  if (!command.expected.empty() && !meta::Storage::Exists(&fs, config.data_dir)) {
+    RETURN_IF_ERROR(config::CheckNoData(&fs, config.data_dir, config::DataIn::kSubfolders,
+                                        config.log.file.filename));
+    return CheckIdentity({});
+  }
   RETURN_IF_ERROR(fs.CreateDirs(config.data_dir));
   if (fs.Exists(JoinPath(config.data_dir, "member"))) {
     return FailedPrecondition(
@@ -225,7 +232,8 @@ absl::Status Node::Impl::OpenStorage() {
   options.keepalive_timeout = milliseconds(2'000);
   channels = std::make_unique<rpc::GrpcChannelPool>(options);
   file_strand = std::make_unique<ThreadExecutor>(Named("pd-files"), &clock);
-  ASSIGN_OR_RETURN(storage, meta::Storage::Open(&fs, config.data_dir, OpenEngine, seed));
+  ASSIGN_OR_RETURN(storage, meta::Storage::Open(&fs, config.data_dir, OpenEngine, seed,
+                                                {.must_exist = !command.expected.empty()}));
   RETURN_IF_ERROR(CheckIdentity({meta::ReadClusterId(*storage->machine()),
                                  storage->identity() ? storage->identity()->member_id : 0}));
   force_guard.emplace(config, &fs, file_strand.get(), channels.get(), Tls());

@@ -172,6 +172,14 @@ absl::Status Node::Impl::CheckExpectedIdentity() const {
   if (command_.expected.empty()) return absl::OkStatus();
   const auto found = PeekIdentity(RocksOptionsOf(config_, memory_limit_).dir);
   if (!found.ok()) return ExplainOpen(found.status(), "cannot read the store's identity");
+  if (found->empty()) {
+    PosixFileSystem fs;
+    const std::string& log_file = config_.log.file.filename;
+    RETURN_IF_ERROR(
+        config::CheckNoData(&fs, config_.storage.data_dir, config::DataIn::kSubfolders, log_file));
+    RETURN_IF_ERROR(config::CheckNoData(&fs, RaftLogOptionsOf(config_).dir,
+                                        config::DataIn::kAnyEntry, log_file));
+  }
   return config::CheckDataIdentity(command_.expected, *found, "store", config_.storage.data_dir);
 }
 

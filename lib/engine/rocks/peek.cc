@@ -48,11 +48,28 @@ absl::StatusOr<std::optional<std::string>> GetReadOnly(const std::string& dir,
 
 }  // namespace
 
+absl::Status CheckNoDatabaseFiles(const std::string& dir) {
+  std::vector<std::string> names;
+  const rocksdb::Status listed = rocksdb::Env::Default()->GetChildren(dir, &names);
+  if (listed.IsPathNotFound() || listed.IsNotFound()) return absl::OkStatus();
+  RETURN_IF_ERROR(FromRocks(listed, "list " + dir));
+  for (const std::string& name : names) {
+    if (name.ends_with(".sst") || name.ends_with(".log")) {
+      return DataLoss("{} is damaged: it holds {}, but its CURRENT or MANIFEST file is missing",
+                      dir, name);
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::optional<std::string>> PeekWriteOnceKey(const std::string& dir, Cf cf,
                                                             std::string_view key) {
   std::vector<std::string> names;
   const rocksdb::Status listed = rocksdb::DB::ListColumnFamilies({}, dir, &names);
-  if (listed.IsPathNotFound() || listed.IsNotFound()) return std::nullopt;
+  if (listed.IsPathNotFound() || listed.IsNotFound()) {
+    RETURN_IF_ERROR(CheckNoDatabaseFiles(dir));
+    return std::nullopt;
+  }
   RETURN_IF_ERROR(FromRocks(listed, "open " + dir));
   const std::string family(CfName(cf));
   if (std::ranges::count(names, family) == 0) return std::nullopt;

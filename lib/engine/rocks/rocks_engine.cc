@@ -20,6 +20,7 @@
 #include "lib/engine/rocks/hooks.h"
 #include "lib/engine/rocks/iterator.h"
 #include "lib/engine/rocks/options.h"
+#include "lib/engine/rocks/peek.h"
 #include "lib/engine/rocks/properties.h"
 #include "lib/engine/rocks/reclaimer.h"
 #include "lib/engine/rocks/row_cache.h"
@@ -181,7 +182,7 @@ class RocksEngine final : public RocksKvEngine {
 // A folder of somebody else, or of a version we do not know, is not ours to change.
 absl::Status RocksEngine::CheckFamilies(const rocksdb::DBOptions& db_options) const {
   if (!rocksdb::Env::Default()->FileExists(options_.dir + "/CURRENT").ok()) {
-    return absl::OkStatus();  // New.
+    return CheckNoDatabaseFiles(options_.dir);  // A new database would delete them.
   }
   std::vector<std::string> names;
   RETURN_IF_ERROR(FromRocks(rocksdb::DB::ListColumnFamilies(db_options, options_.dir, &names),
