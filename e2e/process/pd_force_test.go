@@ -1,6 +1,8 @@
 package process
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -97,4 +99,42 @@ func TestPDForceOnAHealthyCluster(t *testing.T) {
 			wants(t, p.Read("pd.log"), "which is a quorum")
 		}
 	}
+}
+
+// TestPDForceBesideMembersThatRefuse starts a member with the flag and with certificates that keep
+// it from asking the others, who are running.
+func TestPDForceBesideMembersThatRefuse(t *testing.T) {
+	own, err := cluster.NewTLS(t.TempDir(), "pd")
+	succeed(t, err)
+	foreign, err := cluster.NewTLS(t.TempDir(), "pd")
+	succeed(t, err)
+	c := startWith(t, cluster.Options{PDs: 3, TLS: own,
+		PDConfig: "[security]\ncert-allowed-cn = ['app']\nmember-cn = ['pd']\n"})
+	signed := func(name string) tlsCaller {
+		cert, key, err := own.Sign(name)
+		succeed(t, err)
+		return tlsCaller{own.CA, cert, key}
+	}
+	p := c.PDs[0]
+	p.AddFlags("--force-new-cluster")
+	restartWith := func(who tlsCaller) {
+		p.Kill()
+		for _, name := range []string{"pd.log", "data/force-new-cluster.done"} {
+			succeed(t, os.RemoveAll(filepath.Join(p.Dir(), name)))
+		}
+		for flag, path := range map[string]string{"--cacert=": who.ca, "--cert=": who.cert, "--key=": who.key} {
+			p.DropFlags(flag)
+			p.AddFlags(flag + path)
+		}
+		succeed(t, p.Start())
+		await(t, "the decision", func() bool { return strings.Contains(p.Read("pd.log"), "remove the setting") })
+	}
+	for _, who := range []tlsCaller{signed("app"), signed("stranger"),
+		{own.CA, foreign.Cert, foreign.Key}, {foreign.CA, own.Cert, own.Key}} {
+		restartWith(who)
+		wants(t, p.Read("pd.log"), "IGNORED", "is running but cannot be asked")
+	}
+	c.Kill()
+	restartWith(tlsCaller{own.CA, own.Cert, own.Key})
+	wants(t, p.Read("pd.log"), "the only one of its cluster")
 }

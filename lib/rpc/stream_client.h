@@ -62,6 +62,9 @@ class StreamClient {
   }
 };
 
+// Whether a stream ended because the TLS handshake with a listening peer failed on either side.
+bool IsTlsFailure(const absl::Status& status);
+
 // Every stream has a connection of its own, so that none waits behind another one's bytes.
 //
 // The calling thread serialises and writes; the client's thread ("grpc-raft") connects, reads

@@ -12,6 +12,12 @@
 #include "lib/rpc/stream_client_state.h"
 
 namespace tikv::rpc {
+
+constexpr std::string_view kTlsFailure = ": TLS: ";
+
+bool IsTlsFailure(const absl::Status& status) {
+  return absl::IsUnavailable(status) && Message(status).find(kTlsFailure) != std::string_view::npos;
+}
 namespace {
 
 void SetSocketOptions(int fd, std::chrono::milliseconds patience) {
@@ -184,7 +190,12 @@ void StreamConnection::ReadSome() {
     const long n = transport_->Read(buffer.data(), buffer.size());
     if (n == Transport::kAgain) return UpdateInterest();
     if (n == Transport::kTlsError) {
-      return Finish(Unavailable("{}: TLS: {}", address_, transport_->tls_error()));
+      return Finish(Unavailable("{}{}{}", address_, kTlsFailure, transport_->tls_error()));
+    }
+    // In TLS 1.3 the server checks our certificate only after our side of the handshake is done.
+    if (n < 0 && client_->secure() && transport_->handshaken() && !settled_) {
+      return Finish(Unavailable("{}{}the peer closed the connection after the handshake", address_,
+                                kTlsFailure));
     }
     if (n < 0) return Finish(Unavailable("{}: the connection was closed", address_));
     last_read_ns_ = client_->loop.now_ns();

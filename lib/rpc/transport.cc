@@ -194,6 +194,12 @@ long Transport::Handshake() {
   int error = SSL_get_error(ssl_, result);
   read_wants_write_ = error == SSL_ERROR_WANT_WRITE;
   if (error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE) return kAgain;
+  const bool cut_off = error != SSL_ERROR_SSL ||
+                       ERR_GET_REASON(ERR_peek_error()) == SSL_R_UNEXPECTED_EOF_WHILE_READING;
+  if (cut_off && !SSL_is_server(ssl_)) {  // As by a proxy that has no server behind it.
+    ERR_clear_error();
+    return kClosed;
+  }
   const long verified = SSL_get_verify_result(ssl_);
   tls_error_ = verified == X509_V_OK ? TlsErrorText() : X509_verify_cert_error_string(verified);
   ERR_clear_error();

@@ -5,6 +5,7 @@
 #include "lib/base/await.h"
 #include "lib/base/status.h"
 #include "lib/rpc/members_only.h"
+#include "lib/rpc/stream_client.h"
 #include "lib/rpc/typed.h"
 #include "pd/meta/replica/peer_transport.h"
 
@@ -21,19 +22,43 @@ constexpr std::chrono::milliseconds kAskTimeout{1'500};
 // Sent in place of a revision by a member that is itself deciding whether to force.
 constexpr int64_t kAboutToForce = -1;
 
-// The member list of `peer`; nullopt when it does not answer, or somebody else has its URL.
-std::optional<PeerView> AskPeer(rpc::ChannelPool* channels, const etcdserverpb::Member& peer,
-                                uint64_t raft_cluster_id) {
+// Hands over the one message of a stream, or its error.
+class SingleAnswer : public rpc::ClientStreamHandler {
+ public:
+  explicit SingleAnswer(Callback<absl::StatusOr<std::string>> done) : done_(std::move(done)) {}
+  void OnMessage(std::string_view message) override { bytes_ = message; }
+  void OnClosed(const absl::Status& status) override {
+    status.ok() ? std::move(done_)(std::move(bytes_)) : std::move(done_)(status);
+  }
+
+ private:
+  Callback<absl::StatusOr<std::string>> done_;
+  std::string bytes_;
+};
+
+// The member list of `peer`. PermissionDenied when it runs but refuses to talk; Unavailable when it
+// does not answer, or somebody else has its URL. (gRPC's channels hide why a connection failed.)
+absl::StatusOr<PeerView> AskPeer(rpc::StreamClient* client, const etcdserverpb::Member& peer,
+                                 uint64_t raft_cluster_id) {
+  absl::Status failure = Unavailable("no answer");
   for (const std::string& url : peer.peerurls()) {
-    const absl::StatusOr<std::string> bytes =
-        channels->Get(url)->UnaryAndWait(meta::kPeerMembersPath, "", {.timeout = kAskTimeout});
+    std::shared_ptr<rpc::OutgoingStream> stream;
+    const auto bytes = Await<absl::StatusOr<std::string>>([&](auto done) {
+      stream = client->Open(url, meta::kPeerMembersPath, {.timeout = kAskTimeout},
+                            std::make_unique<SingleAnswer>(std::move(done)));
+      stream->Send("");
+      stream->HalfClose();
+    });
     PeerView view;
     if (bytes.ok() && view.ParseFromString(*bytes) && view.header().member_id() == peer.id() &&
         view.header().cluster_id() == raft_cluster_id) {
       return view;
     }
+    if (absl::IsPermissionDenied(bytes.status()) || rpc::IsTlsFailure(bytes.status())) {
+      failure = absl::PermissionDeniedError(bytes.status().message());
+    }
   }
-  return std::nullopt;
+  return failure;
 }
 
 // A member that has not received any state yet lists nobody.
@@ -52,11 +77,10 @@ std::vector<etcdserverpb::Member> KnownMembers(meta::Storage* storage) {
 }  // namespace
 
 ForceGuard::ForceGuard(const NodeConfig& config, FileSystem* fs, Executor* timers,
-                       rpc::ChannelPool* channels, rpc::TlsFiles tls)
+                       rpc::TlsFiles tls)
     : config_(config),
       fs_(fs),
       timers_(timers),
-      channels_(channels),
       tls_(std::move(tls)),
       marker_(JoinPath(config.data_dir, "force-new-cluster.done")) {}
 
@@ -119,13 +143,19 @@ absl::Status ForceGuard::AnswerPeers(const meta::Identity& self) {
 
 ForceGuard::Objection ForceGuard::AskPeers(meta::Storage* storage) const {
   const meta::Identity& self = *storage->identity();
+  rpc::Http2StreamClient client({.tls = tls_, .thread_name = "pd-force-ask"});
   size_t voters = 0, reachable = 0, answers = 0;
   std::string rival;
   for (const etcdserverpb::Member& member : KnownMembers(storage)) {
     voters += !member.islearner();
     if (member.id() != self.member_id) {
-      const std::optional<PeerView> view = AskPeer(channels_, member, self.raft_cluster_id);
-      if (!view) continue;
+      const absl::StatusOr<PeerView> view = AskPeer(&client, member, self.raft_cluster_id);
+      if (absl::IsPermissionDenied(view.status())) {
+        return {fmt::format("member {} is running but cannot be asked ({})", member.name(),
+                            Message(view.status())),
+                true};
+      }
+      if (!view.ok()) continue;
       if (HasDropped(*view, self.member_id)) {
         return {fmt::format("member {} continues the cluster without this one", member.name()),
                 true};

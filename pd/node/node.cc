@@ -236,7 +236,7 @@ absl::Status Node::Impl::OpenStorage() {
                                                 {.must_exist = !command.expected.empty()}));
   RETURN_IF_ERROR(CheckIdentity({meta::ReadClusterId(*storage->machine()),
                                  storage->identity() ? storage->identity()->member_id : 0}));
-  force_guard.emplace(config, &fs, file_strand.get(), channels.get(), Tls());
+  force_guard.emplace(config, &fs, file_strand.get(), Tls());
   ASSIGN_OR_RETURN(const std::string warning, force_guard->Apply(storage.get()));
   if (!warning.empty()) LOG_WARN_ALWAYS(log, warning);
   if (storage->identity()) return absl::OkStatus();
