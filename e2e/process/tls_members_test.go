@@ -2,6 +2,7 @@ package process
 
 import (
 	"context"
+	"encoding/base64"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 
 	"e2e/process/cluster"
 
+	"github.com/pingcap/kvproto/pkg/meta_storagepb"
 	"github.com/tikv/client-go/v2/config"
 	"github.com/tikv/client-go/v2/rawkv"
 	"go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -32,10 +34,15 @@ func (who tlsCaller) transport() *http.Transport {
 // call sends an empty message to any kind of gRPC method and returns how the call ended.
 func (who tlsCaller) call(t *testing.T, address, method string) error {
 	t.Helper()
+	return who.send(t, address, method, &etcdserverpb.StatusRequest{})
+}
+
+func (who tlsCaller) send(t *testing.T, address, method string, request any) error {
+	t.Helper()
 	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(credentials.NewTLS(who.transport().TLSClientConfig)))
 	succeed(t, err)
 	defer conn.Close()
-	return conn.Invoke(testContext(t), method, &etcdserverpb.StatusRequest{}, &etcdserverpb.AuthEnableRequest{})
+	return conn.Invoke(testContext(t), method, request, &etcdserverpb.AuthEnableRequest{})
 }
 
 // http returns the status code and the body, or the error, as text.
@@ -106,12 +113,62 @@ func TestTLSMembers(t *testing.T) {
 	}
 	checkOnlyMembersJoin(t, c, member, app)
 
-	// The membership is not among the etcd keys: deleting all of them leaves it as it was.
-	wants(t, app.http("POST", pd.Addrs[0], "/v3/kv/deleterange", `{"key": "AA==", "range_end": "AA=="}`), "status 200")
-	wants(t, app.http("POST", pd.Addrs[0], "/v3/cluster/member/list", "{}"), "pd-1", "pd-2", "pd-joins")
+	checkProtectedKeys(t, c, member, app)
 
 	for _, program := range []string{"tikv-server", "pd-server"} {
 		wants(t, refused(t, program, "--config-check", pdConfigFlag(t, "security.member-cn = ['a']")), "member-cn requires")
+	}
+}
+
+// checkProtectedKeys tries every way to write PD's own keys, on the leader and on a follower.
+func checkProtectedKeys(t *testing.T, c *cluster.Cluster, member, app tlsCaller) {
+	root := fmt.Sprintf("/pd/%d/", pdAnswer[struct{ ID uint64 }](t, c, "GET", "v1/cluster", "").ID)
+	encode := func(key string) string { return base64.StdEncoding.EncodeToString([]byte(key)) }
+	for _, pd := range c.PDs[:2] {
+		post := func(who tlsCaller, verb, format string, args ...any) string {
+			return who.http("POST", pd.Addrs[0], "/v3/kv/"+verb, fmt.Sprintf(format, args...))
+		}
+		for _, key := range []string{"/pd/cluster_id", root + "alloc_id", root + "timestamp", root + "raft", root + "raft/s/1"} {
+			one := fmt.Sprintf(`{"key": %q}`, encode(key))
+			wants(t, post(app, "put", "%s", one), "status 403", "member-cn")
+			wants(t, post(app, "deleterange", "%s", one), "status 403")
+			wants(t, post(app, "txn", `{"failure": [{"request_txn": {"success": [{"request_put": %s}]}}]}`, one), "status 403")
+			wants(t, post(app, "range", "%s", one), "status 200")
+		}
+		for from, to := range map[string]string{"\x00": "\x00", "/pd/": "/pd0", root + "raft/s/": root + "raft/s0"} {
+			wants(t, post(app, "deleterange", `{"key": %q, "range_end": %q}`, encode(from), encode(to)), "status 403")
+		}
+		for _, key := range []string{"/tidb/ddl/x", "/pd/cluster_id2", root + "raft0", root + "gc/x"} {
+			wants(t, post(app, "put", `{"key": %q}`, encode(key)), "status 200")
+		}
+		wants(t, post(member, "deleterange", `{"key": %q}`, encode(root+"raft/none")), "status 200")
+
+		key := []byte(root + "raft/none")
+		put, del := &etcdserverpb.PutRequest{Key: key}, &etcdserverpb.DeleteRangeRequest{Key: key}
+		op := &etcdserverpb.RequestOp{Request: &etcdserverpb.RequestOp_RequestDeleteRange{RequestDeleteRange: del}}
+		// Lock's and Election's requests have the wire form of these: a key, or a message with one.
+		leaderKey, err := (&etcdserverpb.PutRequest{Value: key}).Marshal()
+		succeed(t, err)
+		for method, request := range map[string]any{
+			"/etcdserverpb.KV/Put":               put,
+			"/etcdserverpb.KV/DeleteRange":       del,
+			"/etcdserverpb.KV/Txn":               &etcdserverpb.TxnRequest{Success: []*etcdserverpb.RequestOp{op}},
+			"/meta_storagepb.MetaStorage/Put":    &meta_storagepb.PutRequest{Key: key},
+			"/meta_storagepb.MetaStorage/Delete": &meta_storagepb.DeleteRequest{Key: key},
+			"/v3lockpb.Lock/Lock":                put,
+			"/v3lockpb.Lock/Unlock":              put,
+			"/v3electionpb.Election/Campaign":    put,
+			"/v3electionpb.Election/Proclaim":    &etcdserverpb.PutRequest{Key: leaderKey},
+			"/v3electionpb.Election/Resign":      &etcdserverpb.PutRequest{Key: leaderKey},
+		} {
+			if err := app.send(t, pd.Addrs[0], method, request); status.Code(err) != codes.PermissionDenied {
+				t.Errorf("%s from a client: %v", method, err)
+			}
+			if err := member.send(t, pd.Addrs[0], method, request); status.Code(err) == codes.PermissionDenied {
+				t.Errorf("%s from a member: %v", method, err)
+			}
+		}
+		succeed(t, app.send(t, pd.Addrs[0], "/etcdserverpb.KV/Put", &etcdserverpb.PutRequest{Key: []byte("/tidb/x")}))
 	}
 }
 

@@ -13,6 +13,7 @@
 #include "lib/rpc/gzip.h"
 #include "lib/rpc/loop.h"
 #include "lib/rpc/mailbox.h"
+#include "lib/rpc/members_only.h"
 #include "lib/rpc/message_reader.h"
 #include "lib/rpc/method_observer.h"
 #include "lib/rpc/request_rules.h"
@@ -37,6 +38,7 @@ struct Method {
   size_t max_message_bytes = SIZE_MAX;         // Beside the server's own limit.
   std::unique_ptr<MethodObserver> observer{};  // May be null.
   std::vector<std::string> member_names{};     // Who may call it; empty: everybody.
+  RequestCheck check_others{};                 // If set, it decides about unary calls of others.
 };
 
 // Request metadata in one allocation; views stay valid once the headers are complete.
@@ -163,6 +165,7 @@ class Call final : public Timer {
   bool half_close_told = false;  // ... and the handler knows.
   bool has_request = false;      // Unary: request is complete but for END_STREAM.
   bool dispatched = false;       // Unary: the handler has been called.
+  bool needs_check = false;      // Unary: Method::check_others applies.
   bool paused = false;
   bool delivering = false;  // The handler is being given messages, further up the stack.
   bool unstable = false;    // In the connection's list of the same name.

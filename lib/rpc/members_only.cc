@@ -19,6 +19,15 @@ void RestrictToMembers(Server* server, std::string_view path,
   CHECK(found) << "no method is registered at " << path;
 }
 
+void CheckRequestsOfOthers(Server* server, const std::string& path,
+                           const std::vector<std::string>& member_names, RequestCheck check) {
+  auto& methods = server->state()->methods;
+  const auto found = methods.find(path);
+  CHECK(found != methods.end() && found->second.unary) << "no unary method at " << path;
+  found->second.member_names = member_names;
+  found->second.check_others = std::move(check);
+}
+
 absl::Status CheckMember(const std::vector<std::string>& member_names, std::string_view common_name,
                          std::string_view method) {
   if (member_names.empty() || std::ranges::count(member_names, common_name) > 0) {

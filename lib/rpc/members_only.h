@@ -4,6 +4,7 @@
 
 #include <absl/status/status.h>
 
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,6 +18,14 @@ class Server;
 // REQUIRES: there is such a method.
 void RestrictToMembers(Server* server, std::string_view path,
                        const std::vector<std::string>& member_names);
+
+// Judges a serialized request. Runs on the server's loops, so it must be thread-safe.
+using RequestCheck = std::function<absl::Status(std::string_view request)>;
+
+// Lets callers other than members use the unary method `path` only with requests that pass `check`.
+// Call it before Server::Listen. REQUIRES: there is such a method.
+void CheckRequestsOfOthers(Server* server, const std::string& path,
+                           const std::vector<std::string>& member_names, RequestCheck check);
 
 // PermissionDenied unless `member_names` is empty or has `common_name`.
 absl::Status CheckMember(const std::vector<std::string>& member_names, std::string_view common_name,

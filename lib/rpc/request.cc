@@ -46,7 +46,8 @@ void Connection::StartCall(Call& call) {
   if (call.method->observer != nullptr) call.method->observer->OnBegin();
   if (const auto& members = call.method->member_names; !members.empty()) {
     absl::Status allowed = CheckMember(members, transport_.PeerCommonName(), call.path);
-    if (!allowed.ok()) return RefuseRequest(call, std::move(allowed));
+    call.needs_check = !allowed.ok() && call.method->check_others != nullptr;
+    if (!allowed.ok() && !call.needs_check) return RefuseRequest(call, std::move(allowed));
   }
   if (server_->abandoned.load(std::memory_order_relaxed) >= limits_.max_abandoned_calls) {
     stats_.abandoned_limit.fetch_add(1, std::memory_order_relaxed);
@@ -211,7 +212,13 @@ void Connection::RunUnary(Call& call) {
   call.dispatched = true;
   const bool owned = !call.owned.empty() && call.request.data() == call.owned.data();
   UnaryCall unary(CallRef(&call), call.request, owned ? &call.owned : nullptr);
-  call.method->unary(unary, RawResponder(CallRef(&call)));
+  absl::Status allowed =
+      call.needs_check ? call.method->check_others(call.request) : absl::OkStatus();
+  if (allowed.ok()) {
+    call.method->unary(unary, RawResponder(CallRef(&call)));
+  } else {
+    RawResponder(CallRef(&call)).Fail(std::move(allowed));
+  }
   call.request = {};
   Free(&call.owned);
 }

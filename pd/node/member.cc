@@ -13,6 +13,7 @@
 #include "pd/node/health.h"
 #include "pd/node/metrics.h"
 #include "pd/port/host.h"
+#include "pd/service/etcd/protected_keys.h"
 #include "pd/service/etcd/register.h"
 #include "pd/service/grpc/register.h"
 #include "pd/service/tso/register.h"
@@ -157,6 +158,7 @@ void Member::RegisterClientPort(rpc::Server* server, http::Router* router) {
   impl_->grpc_services = RegisterGrpcServices(impl_->cluster.get(), ports.channels, server);
   impl_->tso_service = RegisterTsoService(&impl_->host, ports.channels, ports.registry, server);
   RegisterHealth(server);
+  etcd::ProtectKeys(impl_->store.get(), member_names, server);
   for (const char* method : kStoreMethods) {
     rpc::RestrictToMembers(server, fmt::format("/pdpb.PD/{}", method), member_names);
   }

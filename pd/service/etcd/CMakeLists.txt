@@ -1,6 +1,6 @@
 tikv_library(NAME pd_service_etcd PCH proto
   SOURCES acquire.cc auth.cc cluster.cc context.cc election.cc kv.cc lease.cc lock.cc
-          maintenance.cc register.cc watch.cc
+          maintenance.cc protected_keys.cc register.cc watch.cc
   DEPS pd_meta lib_rpc lib_http proto)
 tikv_test(NAME pd_service_etcd_test PCH proto
   SOURCES watch_test.cc

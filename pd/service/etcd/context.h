@@ -66,10 +66,12 @@ absl::Status JsonToMessage(const std::string& json, google::protobuf::Message* m
 http::Response JsonError(const absl::Status& status);
 
 // Registers a method; `http_path` may be empty. With `member_names`, only those may call it.
+// `check_http` may refuse a request on the gateway, given the caller's common name.
 template <class Request, class Response>
 void Serve(rpc::Server& server, http::Router& router, const std::string& grpc_path,
            const std::string& http_path, Method<Request, Response> method,
-           const std::vector<std::string>& member_names = {}) {
+           const std::vector<std::string>& member_names = {},
+           std::function<absl::Status(const Request&, std::string_view)> check_http = {}) {
   rpc::Unary<Request, Response>(
       server, grpc_path,
       [method](const Request& request, const rpc::CallContext& call,
@@ -87,7 +89,8 @@ void Serve(rpc::Server& server, http::Router& router, const std::string& grpc_pa
   if (http_path.empty()) return;
   router.Handle(
       "POST", http_path,
-      [method, member_names, http_path](http::Request request, http::Responder responder) {
+      [method, member_names, check_http, http_path](http::Request request,
+                                                    http::Responder responder) {
         if (absl::Status s = rpc::CheckMember(member_names, request.common_name, http_path);
             !s.ok()) {
           return responder.Send(JsonError(s));
@@ -95,6 +98,11 @@ void Serve(rpc::Server& server, http::Router& router, const std::string& grpc_pa
         Request message;
         if (absl::Status bad = JsonToMessage(request.body, &message); !bad.ok()) {
           return responder.Send(JsonError(bad));
+        }
+        if (absl::Status s =
+                check_http ? check_http(message, request.common_name) : absl::OkStatus();
+            !s.ok()) {
+          return responder.Send(JsonError(s));
         }
         method(message, [responder = std::make_shared<http::Responder>(std::move(responder))](
                             absl::StatusOr<Response> response) {

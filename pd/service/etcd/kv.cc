@@ -6,6 +6,7 @@
 #include "pd/meta/mvcc/txn.h"
 #include "pd/meta/mvcc/view.h"
 #include "pd/service/etcd/context.h"
+#include "pd/service/etcd/protected_keys.h"
 
 namespace tikv::pd::etcd {
 namespace {
@@ -44,6 +45,11 @@ bool IsSerializable(const TxnRequest& request) {
 }  // namespace
 
 void RegisterKv(EtcdContext* context, rpc::Server& server, http::Router& router) {
+  // For the gateway; ProtectKeys covers gRPC.
+  const auto check_write = [context](const auto& request, std::string_view common_name) {
+    if (rpc::CheckMember(context->member_names, common_name, "").ok()) return absl::OkStatus();
+    return CheckClientWrite(context->store->cluster_id(), request);
+  };
   Serve<RangeRequest, RangeResponse>(
       server, router, "/etcdserverpb.KV/Range", "/v3/kv/range",
       [context](const RangeRequest& request, Reply<RangeResponse> reply) {
@@ -54,19 +60,20 @@ void RegisterKv(EtcdContext* context, rpc::Server& server, http::Router& router)
                         std::move(reply)(ReadRange(context, request));
                       });
       });
-  Serve<PutRequest, PutResponse>(server, router, "/etcdserverpb.KV/Put", "/v3/kv/put",
-                                 [context](const PutRequest& request, Reply<PutResponse> reply) {
-                                   if (absl::Status bad = meta::CheckPut(request); !bad.ok())
-                                     return std::move(reply)(bad);
-                                   Submit<PutResponse>(context, CommandType::kPut, request,
-                                                       std::move(reply));
-                                 });
+  Serve<PutRequest, PutResponse>(
+      server, router, "/etcdserverpb.KV/Put", "/v3/kv/put",
+      [context](const PutRequest& request, Reply<PutResponse> reply) {
+        if (absl::Status bad = meta::CheckPut(request); !bad.ok()) return std::move(reply)(bad);
+        Submit<PutResponse>(context, CommandType::kPut, request, std::move(reply));
+      },
+      {}, check_write);
   Serve<DeleteRangeRequest, DeleteRangeResponse>(
       server, router, "/etcdserverpb.KV/DeleteRange", "/v3/kv/deleterange",
       [context](const DeleteRangeRequest& request, Reply<DeleteRangeResponse> reply) {
         if (absl::Status bad = meta::CheckDelete(request); !bad.ok()) return std::move(reply)(bad);
         Submit<DeleteRangeResponse>(context, CommandType::kDeleteRange, request, std::move(reply));
-      });
+      },
+      {}, check_write);
   Serve<TxnRequest, TxnResponse>(
       server, router, "/etcdserverpb.KV/Txn", "/v3/kv/txn",
       [context](const TxnRequest& request, Reply<TxnResponse> reply) {
@@ -79,7 +86,8 @@ void RegisterKv(EtcdContext* context, rpc::Server& server, http::Router& router)
                         if (!ready.ok()) return std::move(reply)(ready);
                         std::move(reply)(ReadTxn(context, request));
                       });
-      });
+      },
+      {}, check_write);
   Serve<CompactionRequest, CompactionResponse>(
       server, router, "/etcdserverpb.KV/Compact", "/v3/kv/compaction",
       [context](const CompactionRequest& request, Reply<CompactionResponse> reply) {

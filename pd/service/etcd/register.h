@@ -33,7 +33,8 @@ struct EtcdOptions {
   TaskRunner* pool = nullptr;
   std::string version = "3.5.15";  // Of etcd, as clients see it.
   uint64_t seed = 0;
-  // The common names that may add, update and promote members; empty: everybody.
+  // The common names that may add, update and promote members and write protected keys; empty:
+  // everybody.
   std::vector<std::string> member_names;
 };
 
