@@ -132,7 +132,12 @@ tikv_e2e(NAME import DIR process TIMEOUT 180
 tikv_e2e(NAME space DIR process TIMEOUT 400 COMMAND go test -count=1 -v -run TestSpace . -bin=${E2E_BIN})
 # Data that released versions wrote.
 tikv_e2e(NAME released DIR released TIMEOUT 400 COMMAND go test -count=1 -v -parallel 4 . -bin=${E2E_BIN})
-tikv_e2e(NAME tls DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestTLS . -bin=${E2E_BIN})
+tikv_e2e(NAME tls DIR process TIMEOUT 300
+  COMMAND go test -count=1 -run TestTLS -skip TestTLSRotation . -bin=${E2E_BIN})
+tikv_e2e(NAME tls_rotation LONG DIR process TIMEOUT 300
+  COMMAND go test -count=1 -run TestTLSRotation . -bin=${E2E_BIN})
+tikv_e2e(NAME older_copy LONG DIR process TIMEOUT 300
+  COMMAND go test -count=1 -run TestOlderCopy . -bin=${E2E_BIN})
 tikv_e2e(NAME identity DIR process TIMEOUT 300
   COMMAND go test -count=1 -run "TestIdentity|TestAddressesIPv6" . -bin=${E2E_BIN})
 tikv_e2e(NAME addresses LONG DIR process TIMEOUT 300
