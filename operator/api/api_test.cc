@@ -69,6 +69,22 @@ TEST(Fields, GoRound) {
   EXPECT_EQ(*FromJson<ClusterSpec>(ToJson(spec), "spec"), spec);
 }
 
+TEST(Spec, KeepsEmptyValuesThatHaveDefaults) {
+  ClusterSpec spec = TikvCluster::Parse(Json::parse(kClusterJson))->spec;
+  spec.topology.clear();
+  spec.registry.clear();
+  spec.tls.emplace();
+  spec.pd.instance.pod.text = R"({"spec":{"hostname":null}})";
+  EXPECT_EQ(ParseSpec(SerializeSpec(spec)), spec);
+  EXPECT_EQ(ParseSpec("{"), std::nullopt);
+}
+
+TEST(Node, CountsAsCordonedWhenAnAutoscalerIsAboutToDrainIt) {
+  const auto node = Node::Parse(Json::parse(R"({"metadata": {}, "spec": {"taints":
+      [{"key": "ToBeDeletedByClusterAutoscaler", "effect": "NoSchedule"}]}})"));
+  EXPECT_TRUE(node->cordoned);
+}
+
 TEST(Pod, TellsWhyItDoesNotRun) {
   const char* const kMeta = R"("metadata": {"name": "p", "namespace": "default"})";
   struct Case {
@@ -85,6 +101,16 @@ TEST(Pod, TellsWhyItDoesNotRun) {
           Case{R"({"containerStatuses": [{"state": {"waiting":
                     {"reason": "ImagePullBackOff", "message": "no such image"}}}]})",
                "ImagePullBackOff: no such image"},
+          Case{R"({"containerStatuses": [{"name": "pd", "state": {"waiting":
+                    {"reason": "CrashLoopBackOff"}}, "lastState": {"terminated":
+                    {"exitCode": 1, "reason": "Error", "message": "starting\nbad key\n"}}}]})",
+               "container pd exited with code 1 (Error): starting | bad key"},
+          Case{R"({"containerStatuses": [{"name": "pd", "state": {"terminated":
+                    {"exitCode": 137, "reason": "OOMKilled"}}}]})",
+               "container pd exited with code 137 (OOMKilled)"},
+          Case{R"({"initContainerStatuses": [{"state": {"terminated": {"exitCode": 0}}},
+                                             {"state": {"waiting": {"reason": "ErrImagePull"}}}]})",
+               "Init:ErrImagePull"},
           Case{R"({"conditions": [{"type": "PodScheduled", "status": "False",
                                     "reason": "Unschedulable", "message": "0/3 nodes"}]})",
                "Unschedulable: 0/3 nodes"},

@@ -10,4 +10,41 @@ absl::StatusOr<TikvCluster> TikvCluster::Parse(const Json& object) {
   return cluster;
 }
 
+absl::Status Tls::CheckLifetimes() const {
+  if (lifetime < absl::Hours(6))
+    return tikv::InvalidArgument("spec.tls.lifetime must be at least 6h");
+  if (ca_lifetime >= 3 * lifetime) return absl::OkStatus();
+  return tikv::InvalidArgument("spec.tls.caLifetime must be at least three times the lifetime");
+}
+
+std::string SerializeSpec(const ClusterSpec& spec) {
+  Json json = ToJson(spec);
+  // Empty values are not written, and these would be read back as their defaults.
+  json["registry"] = spec.registry;
+  if (spec.topology.empty()) json["topology"] = Json::array();
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+std::optional<ClusterSpec> ParseSpec(const std::string& text) {
+  absl::StatusOr<ClusterSpec> spec =
+      FromJson<ClusterSpec>(Json::parse(text, nullptr, false), "spec");
+  if (!spec.ok() || spec->tikv.empty()) return std::nullopt;
+  return *std::move(spec);
+}
+
+TikvCluster WithAcceptedSpec(TikvCluster cluster) {
+  std::optional<ClusterSpec> accepted = ParseSpec(cluster.status.rollout.accepted);
+  if (!accepted) return cluster;
+  const ClusterSpec& wanted = cluster.spec;
+  accepted->paused = wanted.paused;
+  accepted->stopped = wanted.stopped;
+  accepted->deletion_policy = wanted.deletion_policy;
+  accepted->claim_retention = wanted.claim_retention;
+  accepted->evict_timeout = wanted.evict_timeout;
+  accepted->failover = wanted.failover;
+  accepted->maintenance_windows = wanted.maintenance_windows;
+  cluster.spec = *std::move(accepted);
+  return cluster;
+}
+
 }  // namespace tikv_operator::api

@@ -81,24 +81,65 @@ struct TopologyLabel {
 struct Failover {
   bool enabled = true;
   absl::Duration after = absl::Minutes(5);  // Past the time after which PD calls it down.
+  bool repair_colocation = true;            // Replace instances that share a host or zone.
 
   template <class F>
   void Fields(F& f) {
     f("enabled", enabled);
     f("after", after);
+    f("repairColocation", repair_colocation);
   }
   friend bool operator==(const Failover&, const Failover&) = default;
 };
 
 // Certificates for all connections of a cluster, between its programs and with clients.
 struct Tls {
-  std::string secret_name;  // With ca.crt, tls.crt and tls.key, as cert-manager writes them.
+  // With ca.crt, tls.crt and tls.key, as cert-manager writes them.  If empty, the operator issues
+  // the certificates according to the other fields.
+  std::string secret_name;
+  std::vector<std::string> clients;  // Each gets a certificate of its own.
+  absl::Duration lifetime = absl::Hours(90 * 24);
+  absl::Duration ca_lifetime = absl::Hours(3650 * 24);
+
+  // InvalidArgument if they leave too little time for a renewed secret to reach the pods.
+  absl::Status CheckLifetimes() const;
 
   template <class F>
   void Fields(F& f) {
     f("secretName", secret_name);
+    f("clients", clients);
+    f("lifetime", lifetime);
+    f("caLifetime", ca_lifetime);
   }
   friend bool operator==(const Tls&, const Tls&) = default;
+};
+
+// How clients outside Kubernetes reach each instance: as <instance>.<domain>.
+struct ExternalAccess {
+  std::string domain;
+  std::string service_type = "LoadBalancer";
+  std::map<std::string, std::string> annotations;  // Of the services.
+  std::vector<std::string> source_ranges;
+
+  template <class F>
+  void Fields(F& f) {
+    f("domain", domain);
+    f("serviceType", service_type);
+    f("annotations", annotations);
+    f("sourceRanges", source_ranges);
+  }
+  friend bool operator==(const ExternalAccess&, const ExternalAccess&) = default;
+};
+
+// A secret in the cluster's namespace.
+struct SecretReference {
+  std::string name;
+
+  template <class F>
+  void Fields(F& f) {
+    f("name", name);
+  }
+  friend bool operator==(const SecretReference&, const SecretReference&) = default;
 };
 
 // A time of the week in which instances may be restarted for what has changed.
@@ -120,7 +161,9 @@ struct MaintenanceWindow {
 struct ClusterSpec {
   std::string version;  // Tag of the images.
   std::string registry = "localhost";
+  std::vector<SecretReference> image_pull_secrets;
   bool paused = false;
+  bool stopped = false;                    // No pods; the volumes stay.
   std::string deletion_policy = "Refuse";  // "Delete": also while there is data.
   ClaimRetention claim_retention;
   int64_t max_replicas = 3;  // Of each piece of data.
@@ -129,6 +172,10 @@ struct ClusterSpec {
   absl::Duration evict_timeout = absl::Minutes(10);  // For moving leaders off a store.
   Failover failover;
   std::optional<Tls> tls;
+  std::string cluster_domain;    // Of Kubernetes' DNS; if set, advertised names include it.
+  std::string ip_family_policy;  // Of the services.
+  std::optional<ExternalAccess> external_access;
+  bool arbitrary_uid = false;  // The platform chooses the pods' user and groups.
   std::vector<MaintenanceWindow> maintenance_windows;  // None: always.
   GroupTemplate pd;
   std::vector<StoreGroupTemplate> tikv;  // Empty: one group, "tikv", of three.
@@ -138,7 +185,9 @@ struct ClusterSpec {
   void Fields(F& f) {
     f("version", version);
     f("registry", registry);
+    f("imagePullSecrets", image_pull_secrets);
     f("paused", paused);
+    f("stopped", stopped);
     f("deletionPolicy", deletion_policy);
     f("claimRetention", claim_retention);
     f("maxReplicas", max_replicas);
@@ -146,6 +195,10 @@ struct ClusterSpec {
     f("evictTimeout", evict_timeout);
     f("failover", failover);
     f("tls", tls);
+    f("clusterDomain", cluster_domain);
+    f("ipFamilyPolicy", ip_family_policy);
+    f("externalAccess", external_access);
+    f("arbitraryUID", arbitrary_uid);
     f("maintenanceWindows", maintenance_windows);
     f("pd", pd);
     f("tikv", tikv);
@@ -186,22 +239,57 @@ struct InstanceCounts {
   friend bool operator==(const InstanceCounts&, const InstanceCounts&) = default;
 };
 
+// Which spec the pods are made from.  Specs are stored as SerializeSpec writes them.
+struct Rollout {
+  std::string accepted;  // The latest spec that passed its checks.
+  std::string previous;  // The spec to roll back to, until `accepted` has proved itself.
+  std::string failed;    // A hash of the change that was rolled back.
+  std::string why;       // And the reason.
+
+  template <class F>
+  void Fields(F& f) {
+    f("accepted", accepted);
+    f("previous", previous);
+    f("failed", failed);
+    f("why", why);
+  }
+  friend bool operator==(const Rollout&, const Rollout&) = default;
+};
+
+// The latest attempt to move an instance out of a crowded host or zone.
+struct ColocationRepair {
+  std::string node_label;          // The replacement needs a value of it that no other has.
+  absl::Time not_before = kNever;  // When the next attempt may start.
+
+  template <class F>
+  void Fields(F& f) {
+    f("nodeLabel", node_label);
+    f("notBefore", not_before);
+  }
+  friend bool operator==(const ColocationRepair&, const ColocationRepair&) = default;
+};
+
 // A cluster as it is.
 struct ClusterStatus {
   std::string cluster_id;  // PD's.  Once it is there, an empty PD never begins another cluster.
   std::string pd_address;  // For clients: "basic-pd.default.svc:2379"
-  std::string version;     // That all instances run.
+  std::string external_address;  // The same with spec.externalAccess.
+  std::string version;           // That all instances run.
   InstanceCounts pd, stores;
   std::optional<InstanceCounts> tidb;  // With spec.tidb, like the next.
   std::string tidb_address;
   std::optional<CurrentStep> current_step;
   int64_t observed_generation = 0;
-  std::vector<Condition> conditions;  // Ready, Available, Progressing, Degraded, Blocked.
+  Rollout rollout;
+  ColocationRepair colocation_repair;
+  // Ready, Available, Progressing, Degraded, Blocked, ReplicasColocated.
+  std::vector<Condition> conditions;
 
   template <class F>
   void Fields(F& f) {
     f("clusterID", cluster_id);
     f("pdAddress", pd_address);
+    f("externalAddress", external_address);
     f("version", version);
     f("pd", pd);
     f("stores", stores);
@@ -209,6 +297,8 @@ struct ClusterStatus {
     f("tidbAddress", tidb_address);
     f("currentStep", current_step);
     f("observedGeneration", observed_generation);
+    f("rollout", rollout);
+    f("colocationRepair", colocation_repair);
     f("conditions", conditions);
   }
   friend bool operator==(const ClusterStatus&, const ClusterStatus&) = default;
@@ -222,5 +312,13 @@ struct TikvCluster {
   ClusterStatus status;
   static absl::StatusOr<TikvCluster> Parse(const Json& object);
 };
+
+std::string SerializeSpec(const ClusterSpec& spec);
+// nullopt for an empty or damaged text.
+std::optional<ClusterSpec> ParseSpec(const std::string& text);
+
+// `cluster` with the spec that is in effect: status.rollout.accepted, if there is one.  Fields that
+// only govern what the operator may do, such as `paused`, always come from the user's spec.
+TikvCluster WithAcceptedSpec(TikvCluster cluster);
 
 }  // namespace tikv_operator::api

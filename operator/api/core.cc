@@ -1,5 +1,7 @@
 #include "operator/api/core.h"
 
+#include <algorithm>
+
 #include "lib/base/status.h"
 
 namespace tikv_operator::api {
@@ -32,19 +34,22 @@ class Picker {
 
 struct ContainerState {
   std::string reason, message;
+  int64_t exit_code = 0;
   template <class F>
   void Fields(F& f) {
     f("reason", reason);
     f("message", message);
+    f("exitCode", exit_code);
   }
 };
 
 struct ContainerStates {
-  std::optional<ContainerState> waiting, running;
+  std::optional<ContainerState> waiting, running, terminated;
   template <class F>
   void Fields(F& f) {
     f("waiting", waiting);
     f("running", running);
+    f("terminated", terminated);
   }
 };
 
@@ -52,13 +57,26 @@ struct ContainerStatus {
   std::string name;
   bool ready = false;
   int64_t restarts = 0;
-  ContainerStates state;
+  ContainerStates state, last_state;
   template <class F>
   void Fields(F& f) {
     f("name", name);
     f("ready", ready);
     f("restartCount", restarts);
     f("state", state);
+    f("lastState", last_state);
+  }
+
+  // Null while it runs, and before it has.
+  const ContainerState* LastExit() const {
+    if (state.terminated) return &*state.terminated;
+    return !state.running && last_state.terminated ? &*last_state.terminated : nullptr;
+  }
+  // Runtimes differ in how they report a command that does not exist.
+  bool HasImage() const {
+    if (!state.waiting) return state.running || state.terminated;
+    const std::string& reason = state.waiting->reason;
+    return reason == "RunContainerError" || reason == "CreateContainerError";
   }
 };
 
@@ -66,21 +84,56 @@ std::string Shown(const std::string& reason, const std::string& message) {
   return message.empty() ? reason : reason + ": " + message;
 }
 
-// Why the first container that waits does so; while it is just being made, that is no trouble.
-std::string TroubleOf(const std::vector<ContainerStatus>& containers,
-                      const std::vector<Condition>& conditions) {
-  const Condition* scheduled = FindCondition(conditions, "PodScheduled");
-  if (scheduled != nullptr && scheduled->status == "False") {
-    return Shown(scheduled->reason, scheduled->message);
+// The last lines of a container's output, on one line.
+std::string LastWords(std::string_view output) {
+  constexpr size_t kMaxBytes = 500;
+  output = output.substr(0, output.find_last_not_of("\r\n ") + 1);
+  if (output.size() > kMaxBytes) {
+    output.remove_prefix(output.size() - kMaxBytes);
+    if (const size_t line = output.find('\n'); line != output.npos) output.remove_prefix(line + 1);
+    while (!output.empty() && (output.front() & 0xc0) == 0x80) output.remove_prefix(1);  // UTF-8.
   }
+  std::string out;
+  for (const char c : output) out += c == '\n' ? std::string(" | ") : std::string(1, c);
+  return out;
+}
+
+// Empty while it runs or is being created, and when it has ended well.
+std::string TroubleOf(const ContainerStatus& container) {
+  const std::string waiting = container.state.waiting ? container.state.waiting->reason : "";
+  if (waiting == "ContainerCreating" || waiting == "PodInitializing") return "";
+  const ContainerState* exit = container.LastExit();
+  const bool crashed = exit != nullptr &&
+                       (waiting == "CrashLoopBackOff" || (waiting.empty() && exit->exit_code != 0));
+  if (!crashed) return waiting.empty() ? "" : Shown(waiting, container.state.waiting->message);
+  return Shown(fmt::format("container {} exited with code {} ({})", container.name, exit->exit_code,
+                           exit->reason),
+               LastWords(exit->message));
+}
+
+// Why the first container that does not run fails to.
+std::string TroubleOf(const Meta& pod, const std::vector<ContainerStatus>& init_containers,
+                      const std::vector<ContainerStatus>& containers) {
+  for (const ContainerStatus& c : init_containers) {
+    if (const std::string trouble = TroubleOf(c); !trouble.empty()) return "Init:" + trouble;
+  }
+  const bool preflight = pod.Label(kComponentLabel) == kPreflight;
   for (const ContainerStatus& c : containers) {
-    if (!c.state.waiting || c.state.waiting->reason.empty()) continue;
-    const ContainerState& waiting = *c.state.waiting;
-    if (waiting.reason == "ContainerCreating" || waiting.reason == "PodInitializing") continue;
-    return Shown(waiting.reason, waiting.message);
+    if (preflight && c.name != kPreflight && c.HasImage()) continue;  // It is not meant to run.
+    if (pod.being_deleted() && c.state.terminated) continue;
+    if (std::string trouble = TroubleOf(c); !trouble.empty()) return trouble;
   }
   return "";
 }
+
+struct Taint {
+  std::string key, effect;
+  template <class F>
+  void Fields(F& f) {
+    f("key", key);
+    f("effect", effect);
+  }
+};
 
 struct Port {
   std::string name;
@@ -98,11 +151,15 @@ absl::StatusOr<Pod> Pod::Parse(const Json& object) {
   Pod out;
   ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
   std::vector<Condition> conditions;
-  std::vector<ContainerStatus> containers;
+  std::vector<ContainerStatus> init_containers, containers;
+  std::string reason, message;
   Picker pick(object);
   pick.Take("spec", "nodeName", out.node)
       .Take("status", "phase", out.phase)
       .Take("status", "conditions", conditions)
+      .Take("status", "reason", reason)
+      .Take("status", "message", message)
+      .Take("status", "initContainerStatuses", init_containers)
       .Take("status", "containerStatuses", containers);
   RETURN_IF_ERROR(pick.status());
   if (const Condition* ready = FindCondition(conditions, "Ready")) {
@@ -114,8 +171,19 @@ absl::StatusOr<Pod> Pod::Parse(const Json& object) {
     out.runs = c.state.running.has_value();
     out.serves = c.ready;
     out.restarts = c.restarts;
+    if (const ContainerState* exit = c.LastExit()) out.exit_code = exit->exit_code;
   }
-  out.trouble = TroubleOf(containers, conditions);
+  out.images_present =
+      !containers.empty() && std::ranges::all_of(containers, &ContainerStatus::HasImage);
+  const Condition* scheduled = FindCondition(conditions, "PodScheduled");
+  out.unschedulable = scheduled != nullptr && scheduled->status == "False";
+  if (out.unschedulable) {
+    out.trouble = Shown(scheduled->reason, scheduled->message);
+  } else if (out.phase == "Failed" && !reason.empty()) {
+    out.trouble = Shown(reason, message);  // Its node evicted or rejected it.
+  } else {
+    out.trouble = TroubleOf(out.meta, init_containers, containers);
+  }
   return out;
 }
 
@@ -129,6 +197,9 @@ absl::StatusOr<Claim> Claim::Parse(const Json& object) {
       .Take("spec", "storageClassName", out.storage_class)
       .Take("spec", "volumeName", out.volume);
   RETURN_IF_ERROR(pick.status());
+  for (const char* source : {"spec/dataSource", "spec/dataSourceRef", "spec/selector"}) {
+    out.has_source |= !At(object, source).is_null();
+  }
   return out;
 }
 
@@ -146,12 +217,15 @@ absl::StatusOr<Service> Service::Parse(const Json& object) {
   Service out;
   ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
   std::vector<Port> ports;
+  std::vector<std::string> families;
   Picker pick(object);
   pick.Take("spec", "selector", out.spec.selector)
       .Take("spec", "ports", ports)
+      .Take("spec", "ipFamilies", families)
       .Take("spec", "publishNotReadyAddresses", out.spec.unready);
   RETURN_IF_ERROR(pick.status());
   for (const Port& port : ports) out.spec.ports[port.name] = port.port;
+  out.ipv6 = std::ranges::count(families, "IPv6") > 0;
   return out;
 }
 
@@ -169,9 +243,19 @@ absl::StatusOr<Node> Node::Parse(const Json& object) {
   Node out;
   ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
   std::vector<Condition> conditions;
+  std::vector<Taint> taints;
   Picker pick(object);
-  pick.Take("spec", "unschedulable", out.cordoned).Take("status", "conditions", conditions);
+  pick.Take("spec", "unschedulable", out.cordoned)
+      .Take("spec", "taints", taints)
+      .Take("status", "conditions", conditions);
   RETURN_IF_ERROR(pick.status());
+  for (const Taint& taint : taints) {
+    if (taint.effect != "PreferNoSchedule") out.taints.push_back(taint.key);
+    // Autoscalers announce a drain this way.
+    out.cordoned |=
+        taint.key == "ToBeDeletedByClusterAutoscaler" || taint.key == "karpenter.sh/disrupted";
+  }
+  std::ranges::sort(out.taints);
   const Condition* ready = FindCondition(conditions, "Ready");
   out.ready = ready != nullptr && ready->status == "True";
   return out;

@@ -19,7 +19,10 @@ struct Pod {
   // Of its own container, "pd" or "tikv", whatever those do that people add.
   bool runs = false, serves = false;
   int64_t restarts = 0;
+  std::optional<int64_t> exit_code;  // Of its last run, while it does not run.
   std::string trouble;  // Why it does not run: "ImagePullBackOff: ...", "Unschedulable: ...".
+  bool unschedulable = false;
+  bool images_present = false;  // The node has created all of its containers, or tried to.
 
   // Evicted by its node, for example.  It never runs again.
   bool ended() const { return phase == "Failed" || phase == "Succeeded"; }
@@ -33,6 +36,7 @@ struct Claim {
   std::string phase;                // Pending, Bound, Lost.
   std::string requested, capacity;  // "10Gi"
   std::string storage_class, volume;
+  bool has_source = false;  // It is to be filled from a snapshot, or bound to an existing volume.
 
   static absl::StatusOr<Claim> Parse(const Json& object);
 };
@@ -59,6 +63,7 @@ struct Service {
     bool unready = false;                  // Leads to pods that are not ready, too.
     friend bool operator==(const Spec&, const Spec&) = default;
   } spec;
+  bool ipv6 = false;  // Kubernetes gave it such an address.
 
   static absl::StatusOr<Service> Parse(const Json& object);
 };
@@ -81,7 +86,8 @@ struct Node {
   static constexpr const Resource& kResource = kNodes;
   Meta meta;
   bool ready = false;
-  bool cordoned = false;  // About to be drained, or just not to get new pods.
+  bool cordoned = false;            // About to be drained, or just not to get new pods.
+  std::vector<std::string> taints;  // Keys of those that keep pods away; sorted.
 
   static absl::StatusOr<Node> Parse(const Json& object);
 };

@@ -59,6 +59,12 @@ class Comparison {
     Compare(n["items"], path + "[]", item);
   }
   template <class T>
+  void Compare(const YAML::Node& n, const std::string& path, std::map<std::string, T>&) {
+    Type(n, path, "object");
+    T item{};
+    Compare(n["additionalProperties"], path + "{}", item);
+  }
+  template <class T>
   void Compare(const YAML::Node& n, const std::string& path, std::optional<T>&) {
     T value{};
     Compare(n, path, value);

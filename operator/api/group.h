@@ -122,9 +122,13 @@ struct TiKVGroup {
 //   AtPd       somebody told PD to remove it
 //   Dead       its store was away for too long
 //   DataLost   its disk is gone
-// All but the last may yet stay, as long as PD has not removed it.
+//   Colocated  it shares a host or zone with too many others
+//   VolumeDeleted  its claim is being deleted, and lasts only as long as its pod
+//   Superseded     another PD member was forced to go on alone
+// All but the last two may yet stay, as long as PD has not removed it.
 constexpr char kScaled[] = "Scaled", kRequested[] = "Requested", kAtPd[] = "AtPd", kDead[] = "Dead",
-               kDataLost[] = "DataLost";
+               kDataLost[] = "DataLost", kColocated[] = "Colocated",
+               kVolumeDeleted[] = "VolumeDeleted", kSuperseded[] = "Superseded";
 
 // What is wanted of an instance, be it a member or a store.
 struct InstanceSpec {
@@ -158,15 +162,19 @@ struct MemberSpec : InstanceSpec {
 struct InstanceStatus {
   std::string id;         // PD's; a text, since programs lose digits of large numbers.
   std::string state;      // For people; a store's is PD's word: Up, Disconnected, Down, Offline.
-  std::string claim_uid;  // Of the disk with its data: another one is empty.
+  std::string claim_uid;  // Of the claim on which its data was last seen.
+  bool without_default_requests = false;  // No node had room for them.
+  bool may_colocate = false;              // No node had room for it apart from the others.
   LiveConfig config;
-  std::vector<Condition> conditions;  // Ready, ConfigSynced.
+  std::vector<Condition> conditions;  // Ready, ConfigSynced, VolumeSynced.
 
   template <class F>
   void Fields(F& f) {
     f("id", id);
     f("state", state);
     f("claimUID", claim_uid);
+    f("withoutDefaultRequests", without_default_requests);
+    f("mayColocate", may_colocate);
     f("config", config);
     f("conditions", conditions);
   }
@@ -176,11 +184,13 @@ struct InstanceStatus {
 // A member of PD as it is.
 struct MemberStatus : InstanceStatus {
   bool leader = false;
+  std::string recovered;  // The last request for a forced new cluster that was dealt with.
 
   template <class F>
   void Fields(F& f) {
     InstanceStatus::Fields(f);
     f("leader", leader);
+    f("recovered", recovered);
   }
   friend bool operator==(const MemberStatus&, const MemberStatus&) = default;
 };

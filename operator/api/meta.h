@@ -22,6 +22,9 @@ constexpr char kInstanceLabel[] = "tikv.org/instance";  // Name of the PDMember 
 constexpr char kTlsLabel[] = "tikv.org/tls";  // Of pods that answer only who has a certificate.
 constexpr char kComponentLabel[] = "app.kubernetes.io/component";  // "pd", "tikv" or "tidb".
 
+// The component, and the name of the container, of pods that only test a change.
+constexpr char kPreflight[] = "preflight";
+
 // Hash of the object as the operator last wanted it: what has it need not be written again.
 constexpr char kAppliedAnnotation[] = "tikv.org/applied";
 

@@ -65,6 +65,16 @@ absl::StatusOr<Json> Client::Create(const Resource& resource, const Json& object
                .body = ToText(object)});
 }
 
+absl::Status Client::DryRun(const Resource& resource, const Json& object) {
+  const std::string path = CollectionPath(resource, TextAt(object, {"metadata", "namespace"}));
+  const absl::Status status = Call({.method = "POST",
+                                    .target = Ours(path) + "&dryRun=All&fieldValidation=Strict",
+                                    .body = ToText(object)})
+                                  .status();
+  // The name is checked last, after validation and admission.
+  return absl::IsAlreadyExists(status) ? absl::OkStatus() : status;
+}
+
 absl::StatusOr<Json> Client::Replace(const Resource& resource, const Json& object) {
   return Call({.method = "PUT",
                .target = Ours(ObjectPath(RefOf(resource, object))),

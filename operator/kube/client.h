@@ -37,6 +37,8 @@ class Client {
   absl::StatusOr<std::vector<Json>> List(const Resource& resource, const std::string& ns,
                                          const std::string& label_selector);
   absl::StatusOr<Json> Create(const Resource& resource, const Json& object);
+  // Whether the server would create it, were its name free.  Changes nothing.
+  absl::Status DryRun(const Resource& resource, const Json& object);
   // The whole object; Aborted when it was changed since the version that it carries.
   absl::StatusOr<Json> Replace(const Resource& resource, const Json& object);
   // Server-side apply: makes the fields in `object` ours and as they are there, creates it when

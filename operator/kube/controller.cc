@@ -142,7 +142,10 @@ struct Controller::State : std::enable_shared_from_this<State> {
       (outcome.again ? metrics.asked_again : metrics.succeeded).Add();
     } else {
       LOG_WARN(ports.log, "reconciliation failed", {"key", key}, {"why", outcome.status});
-      queue.Retry(key, now, RetryAfter(outcome.status).value_or(tikv::Duration(0)));
+      const std::optional<tikv::Duration> pause = RetryAfter(outcome.status);
+      queue.Retry(key, now, pause.value_or(tikv::Duration(0)));
+      if (outcome.again)
+        queue.AddAt(key, now + std::max(*outcome.again, pause.value_or(*outcome.again)));
       metrics.failed.Add();
       metrics.errors.Add();
       metrics.retries.Add();

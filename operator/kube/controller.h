@@ -15,7 +15,8 @@
 
 namespace tikv_operator::kube {
 
-// How a pass over one key ended.  An error: again after a pause that grows.
+// How a pass over one key ended.  After an error it is retried with a growing backoff, which
+// `again` limits.
 struct Outcome {
   absl::Status status;
   std::optional<tikv::Duration> again;  // Look again after this long at the latest.

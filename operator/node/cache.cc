@@ -23,7 +23,8 @@ std::string ByLabel(const T& object) {
 
 // Kubelets report every few minutes; only these are decided by.
 bool SameNode(const api::Node& a, const api::Node& b) {
-  return a.ready == b.ready && a.cordoned == b.cordoned && a.meta.labels == b.meta.labels;
+  return a.ready == b.ready && a.cordoned == b.cordoned && a.taints == b.taints &&
+         a.meta.labels == b.meta.labels;
 }
 
 }  // namespace

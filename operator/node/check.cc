@@ -18,15 +18,15 @@ struct Right {
 std::vector<Right> Needed() {
   std::vector<Right> rights = {
       {&api::kTikvClusters, "", {"get", "list", "watch", "patch"}},
-      {&api::kDisruptionBudgets, "", {"list", "watch", "patch", "create", "delete"}},
+      {&api::kDisruptionBudgets, "", {"get", "list", "watch", "patch", "create", "delete"}},
       {&api::kPods, "eviction", {"create"}},
-      {&api::kSecrets, "", {"get"}},  // Of clusters with certificates.
+      {&api::kSecrets, "", {"get", "create", "patch", "delete"}},  // Of clusters with certificates.
       {&kube::kEvents, "", {"create", "patch"}},
   };
   for (const api::Resource* own :
        {&api::kPDGroups, &api::kTiKVGroups, &api::kPDMembers, &api::kTikvStores, &api::kPods,
         &api::kClaims, &api::kConfigMaps, &api::kServices}) {
-    rights.push_back({own, "", {"list", "watch", "create", "patch", "delete"}});
+    rights.push_back({own, "", {"get", "list", "watch", "create", "patch", "delete"}});
   }
   for (const api::Resource* own : {&api::kTikvClusters, &api::kPDGroups, &api::kTiKVGroups,
                                    &api::kPDMembers, &api::kTikvStores}) {

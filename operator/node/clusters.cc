@@ -1,9 +1,13 @@
 #include "operator/node/clusters.h"
 
-#include <absl/strings/escaping.h>
+#include <algorithm>
 
 #include "lib/base/status.h"
+#include "operator/node/certificates.h"
+#include "operator/node/ownership.h"
+#include "operator/node/quota.h"
 #include "operator/spec/names.h"
+#include "operator/spec/revision.h"
 
 namespace tikv_operator::node {
 namespace {
@@ -45,6 +49,17 @@ bool OnlyHasToBeTriedAgain(const absl::Status& status) {
   return absl::IsAborted(status) || absl::IsResourceExhausted(status);
 }
 
+bool IsRejection(const absl::Status& status) {
+  return absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status);
+}
+
+// Changes with all that decides which certificates a cluster needs.
+std::string EditsOf(const api::TikvCluster& cluster) {
+  return spec::HashOf(fmt::format("{}/{}/{}/{}", cluster.meta.uid, cluster.meta.generation,
+                                  cluster.meta.Annotation(kRenewAnnotation),
+                                  cluster.status.rollout.accepted));
+}
+
 }  // namespace
 
 std::string AddressOfPd(const reconcile::Observed& seen) {
@@ -70,26 +85,41 @@ kube::Outcome Clusters::Pass(const std::string& cluster) {
   if (IsNothing(seen)) return Forget(cluster);
   Memory& memory = MemoryOf(cluster);
   LookAtPd(&memory, &seen);
-  seen.failure = std::exchange(memory.failure, "");
+  seen.failures = std::exchange(memory.failures, {});
   seen.configured = std::exchange(memory.configured, {});
   seen.allow_privileged_pods = ports_.allow_privileged_pods;
   // Short interruptions mend themselves; rights and definitions do not.
   const absl::Status blind = ports_.cache->failing();
-  if (seen.failure.empty() && (absl::IsPermissionDenied(blind) || absl::IsNotFound(blind))) {
-    seen.failure = fmt::format("cannot watch {}", tikv::Message(blind));
+  if (absl::IsPermissionDenied(blind) || absl::IsNotFound(blind)) {
+    seen.failures.push_back(
+        {"", reconcile::kActionFailed, fmt::format("cannot watch {}", tikv::Message(blind))});
   }
   const reconcile::Plan plan = reconcile::Reconcile(seen);
-  for (const reconcile::Action& action : plan.actions) {
-    if (!ports_.may_write()) return {absl::OkStatus(), std::chrono::seconds(1)};
-    const absl::Status status = Carry(seen.cluster, action, &memory);
-    if (status.ok()) continue;
-    if (!OnlyHasToBeTriedAgain(status)) {
-      memory.failure = fmt::format("{}: {}", reconcile::Describe(action), tikv::Message(status));
-    }
-    return {tikv::Annotate(status, reconcile::Describe(action)), std::nullopt};
+  kube::Outcome outcome;
+  if (plan.again) outcome.again = absl::ToChronoNanoseconds(*plan.again);
+  for (const reconcile::Task& task : plan.tasks) {
+    const absl::Status status = Carry(seen.cluster, task, &memory);
+    if (absl::IsCancelled(status)) return {absl::OkStatus(), std::chrono::seconds(1)};
+    outcome.status.Update(status);
+    if (!status.ok() && task.required) break;
   }
-  if (!plan.again) return {};
-  return {absl::OkStatus(), absl::ToChronoNanoseconds(*plan.again)};
+  return outcome;
+}
+
+absl::Status Clusters::Carry(const api::TikvCluster& owner, const reconcile::Task& task,
+                             Memory* memory) {
+  for (const reconcile::Action& action : task.actions) {
+    if (!ports_.may_write()) return absl::CancelledError("this replica no longer leads");
+    const absl::Status status = Carry(owner, action, memory);
+    if (status.ok()) continue;
+    absl::Status failed = tikv::Annotate(status, reconcile::Describe(action));
+    if (!OnlyHasToBeTriedAgain(status)) {
+      memory->failures.push_back({task.subject, reconcile::FailureReason(action, status),
+                                  std::string(tikv::Message(failed))});
+    }
+    return failed;
+  }
+  return absl::OkStatus();
 }
 
 kube::Outcome Clusters::Forget(const std::string& cluster) {
@@ -98,48 +128,41 @@ kube::Outcome Clusters::Forget(const std::string& cluster) {
   return {};
 }
 
-absl::StatusOr<Credentials> Clusters::ReadSecret(const api::TikvCluster& cluster) const {
-  const std::string& name = cluster.spec.tls->secret_name;
-  ASSIGN_OR_RETURN(const api::Json secret,
-                   ports_.client->Get({&api::kSecrets, cluster.meta.ns, name}));
-  Credentials out;
-  for (const auto& [file, text] : {std::pair("ca.crt", &out.ca), std::pair("tls.crt", &out.cert),
-                                   std::pair("tls.key", &out.key)}) {
-    if (!absl::Base64Unescape(kube::TextAt(secret, {"data", file}), text) || text->empty()) {
-      return tikv::NotFound("secret {} has no {}", name, file);
-    }
+void Clusters::RefreshCertificates(const reconcile::Observed& seen, Memory* memory) const {
+  if (!seen.cluster.spec.tls) {
+    memory->tls_error.clear();
+    return;
   }
-  RETURN_IF_ERROR(tikv::Annotate(CheckCredentials(out), fmt::format("secret {}", name)));
-  return out;
+  // A pod that is not ready may be waiting for its secret.
+  const bool well =
+      memory->tls_error.empty() && memory->pd && std::ranges::all_of(seen.pods, &api::Pod::ready);
+  const tikv::MonotonicTime now = ports_.clock->Now();
+  const bool fresh = now - memory->read_at < (well ? kSecretLasts : kMissingSecretLasts);
+  if ((fresh && memory->read_for == EditsOf(seen.cluster)) || !ports_.may_write()) return;
+  memory->read_at = now;
+  memory->read_for = EditsOf(seen.cluster);
+  ClusterCertificates read = LoadCertificates(ports_.client, seen.cluster, seen.now);
+  memory->tls_error = tikv::Message(read.problem);
+  // Without new credentials, the old ones are good for a while yet.
+  if (!read.in_use || memory->credentials == read.in_use) return;
+  memory->secure_pd = ports_.secure_pds(*read.in_use);
+  memory->credentials = std::move(read.in_use);
 }
 
-absl::StatusOr<PdPort*> Clusters::Reach(const api::TikvCluster& cluster, Memory* memory) const {
+absl::StatusOr<PdPort*> Clusters::Reach(const api::TikvCluster& cluster,
+                                        const Memory& memory) const {
   if (!cluster.spec.tls) return ports_.pd;
-  const tikv::MonotonicTime now = ports_.clock->Now();
-  const tikv::Duration lasts = memory->secure_pd ? kSecretLasts : kMissingSecretLasts;
-  if (memory->read_at != tikv::MonotonicTime() && now - memory->read_at < lasts) {
-    if (memory->secure_pd) return memory->secure_pd.get();
-    return tikv::NotFound("{}", memory->tls_error);
-  }
-  memory->read_at = now;
-  absl::StatusOr<Credentials> read = ReadSecret(cluster);
-  if (!read.ok()) {
-    memory->tls_error = tikv::Message(read.status());
-    // What was read before is good for a while yet.
-    if (memory->secure_pd) return memory->secure_pd.get();
-    return read.status();
-  }
-  if (memory->credentials != *read) {
-    memory->secure_pd = ports_.secure_pds(*read);
-    memory->credentials = *std::move(read);
-  }
-  return memory->secure_pd.get();
+  if (memory.secure_pd) return memory.secure_pd.get();
+  return tikv::NotFound("{}", memory.tls_error);
 }
 
 void Clusters::LookAtPd(Memory* memory, reconcile::Observed* seen) const {
-  const absl::StatusOr<PdPort*> port = Reach(seen->cluster, memory);
+  RefreshCertificates(*seen, memory);
+  seen->tls_error = memory->tls_error;
+  if (memory->credentials) seen->ca = spec::HashOf(memory->credentials->ca);
+  const absl::StatusOr<PdPort*> port = Reach(seen->cluster, *memory);
   if (!port.ok()) {
-    seen->tls_error = seen->pd_error = tikv::Message(port.status());
+    seen->pd_error = tikv::Message(port.status());
     return;
   }
   if (seen->pods.empty()) {
@@ -153,11 +176,7 @@ void Clusters::LookAtPd(Memory* memory, reconcile::Observed* seen) const {
     memory->looked_at = now;
     memory->pd_error = picture.ok() ? "" : std::string(tikv::Message(picture.status()));
     memory->pd.reset();
-    if (picture.ok()) {
-      memory->pd = *std::move(picture);
-    } else {
-      memory->read_at = tikv::MonotonicTime();  // It may have other certificates by now.
-    }
+    if (picture.ok()) memory->pd = *std::move(picture);
   }
   seen->pd = memory->pd;
   seen->pd_error = memory->pd_error;
@@ -176,10 +195,16 @@ absl::Status Clusters::Carry(const api::TikvCluster& owner, const reconcile::Act
   LOG_DEBUG(ports_.log, "action", {"cluster", cluster}, {"what", reconcile::Describe(action)});
   kube::Client& client = *ports_.client;
   return std::visit(
-      Overloaded{[&](const reconcile::Apply& apply) -> absl::Status {
-                   const api::Ref ref = api::RefTo(apply.object);
-                   ASSIGN_OR_RETURN(const kube::ObjectRef object, Resolve(ref));
-                   return Wrote(cluster, ref, client.Apply(*object.resource, apply.object));
+      Overloaded{[&](const reconcile::Apply& apply) { return Apply(cluster, apply); },
+                 [&](const reconcile::DryRun& dry_run) { return DryRun(dry_run); },
+                 [&](const reconcile::Probe& probe) {
+                   return ports_.pd->Probe(probe.address, probe.connect);
+                 },
+                 [&](const reconcile::Patch& patch) -> absl::Status {
+                   ASSIGN_OR_RETURN(const kube::ObjectRef object, Resolve(patch.ref));
+                   api::Json body = patch.patch;
+                   body["metadata"]["uid"] = patch.uid;
+                   return OkIfGone(Wrote(cluster, patch.ref, client.Merge(object, body)));
                  },
                  [&](const reconcile::PutStatus& put) -> absl::Status {
                    ASSIGN_OR_RETURN(const kube::ObjectRef object, Resolve(put.ref));
@@ -197,11 +222,11 @@ absl::Status Clusters::Carry(const api::TikvCluster& owner, const reconcile::Act
                  [&](const reconcile::Delete& del) { return Delete(cluster, del); },
                  [&](const reconcile::PdCall& call) -> absl::Status {
                    memory->pd.reset();  // What it said is no longer so.
-                   ASSIGN_OR_RETURN(PdPort* const port, Reach(owner, memory));
+                   ASSIGN_OR_RETURN(PdPort* const port, Reach(owner, *memory));
                    return port->Do(memory->pd_address, call.call);
                  },
                  [&](const reconcile::Configure& ask) -> absl::Status {
-                   ASSIGN_OR_RETURN(PdPort* const port, Reach(owner, memory));
+                   ASSIGN_OR_RETURN(PdPort* const port, Reach(owner, *memory));
                    ASSIGN_OR_RETURN(std::string refusal, port->Post(ask.url, ask.body));
                    memory->configured.push_back({ask.who, ask.config, std::move(refusal)});
                    return absl::OkStatus();
@@ -213,6 +238,36 @@ absl::Status Clusters::Carry(const api::TikvCluster& owner, const reconcile::Act
                    return absl::OkStatus();
                  }},
       action);
+}
+
+absl::Status Clusters::Apply(const std::string& cluster, const reconcile::Apply& apply) {
+  const api::Ref ref = api::RefTo(apply.object);
+  ASSIGN_OR_RETURN(const kube::ObjectRef object, Resolve(ref));
+  // The cache holds only our own objects, so it cannot tell that a name is taken.
+  if (kube::TextAt(apply.object, {"metadata", "uid"}).empty()) {
+    const absl::StatusOr<api::Json> there = ports_.client->Get(object);
+    RETURN_IF_ERROR(there.ok() ? CheckOwnership(*there, apply.object) : OkIfGone(there.status()));
+  }
+  absl::StatusOr<api::Json> made = ports_.client->Apply(*object.resource, apply.object);
+  if (IsRejection(made.status()) && !apply.fallback.is_null()) {
+    absl::StatusOr<api::Json> second = ports_.client->Apply(*object.resource, apply.fallback);
+    if (second.ok()) made = std::move(second);
+  }
+  return Wrote(cluster, ref, made);
+}
+
+absl::Status Clusters::DryRun(const reconcile::DryRun& dry_run) {
+  ASSIGN_OR_RETURN(const kube::ObjectRef object, Resolve(api::RefTo(dry_run.object)));
+  const auto attempt = [&](const api::Json& wanted) {
+    absl::Status status = ports_.client->DryRun(*object.resource, wanted);
+    if (!IsQuotaRefusal(status)) return status;
+    const api::Json old = ports_.client->Get(object).value_or(api::Json());
+    return FitsQuotaAsReplacement(tikv::Message(status), old) ? absl::OkStatus() : status;
+  };
+  const absl::Status status = attempt(dry_run.object);
+  const bool second =
+      IsRejection(status) && !dry_run.fallback.is_null() && attempt(dry_run.fallback).ok();
+  return second ? absl::OkStatus() : status;
 }
 
 absl::Status Clusters::Delete(const std::string& cluster, const reconcile::Delete& del) {

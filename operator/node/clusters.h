@@ -11,7 +11,7 @@
 #include "operator/kube/controller.h"
 #include "operator/kube/events.h"
 #include "operator/node/cache.h"
-#include "operator/node/credentials.h"
+#include "operator/node/x509.h"
 
 namespace tikv_operator::node {
 
@@ -24,6 +24,8 @@ class PdPort {
   virtual absl::Status Do(const std::string& address, const pdapi::Call& call) = 0;
   // Posts JSON; what the program says when it refuses, "" when it does not.
   virtual absl::StatusOr<std::string> Post(const std::string& url, const std::string& body) = 0;
+  // See reconcile::Probe.
+  virtual absl::Status Probe(const std::string& address, bool connect) = 0;
 };
 
 // Where PD is asked: at its service, which leads to ready pods only; when there are none, though a
@@ -59,21 +61,26 @@ class Clusters {
     std::optional<pdapi::Picture> pd;
     std::string pd_error;
     tikv::MonotonicTime looked_at;
-    std::string failure;  // Of the last pass.
+    std::vector<reconcile::Failure> failures;  // Of the last pass.
     std::vector<reconcile::Configured> configured;
     std::optional<Credentials> credentials;
     std::unique_ptr<PdPort> secure_pd;  // With those.
-    tikv::MonotonicTime read_at;        // When the secret was.
-    std::string tls_error;              // What was wrong with it.
+    tikv::MonotonicTime read_at;        // When the secrets were.
+    std::string read_for;               // The version of the TikvCluster at that time.
+    std::string tls_error;              // What was wrong with them.
   };
   Memory& MemoryOf(const std::string& cluster);
   kube::Outcome Forget(const std::string& cluster);
+  void RefreshCertificates(const reconcile::Observed& seen, Memory* memory) const;
   // The way to the cluster's PD and stores; what the secret lacks when there is none.
-  absl::StatusOr<PdPort*> Reach(const api::TikvCluster& cluster, Memory* memory) const;
-  absl::StatusOr<Credentials> ReadSecret(const api::TikvCluster& cluster) const;
+  absl::StatusOr<PdPort*> Reach(const api::TikvCluster& cluster, const Memory& memory) const;
   void LookAtPd(Memory* memory, reconcile::Observed* seen) const;
+  // Ends at the first action that fails, and notes that in `memory`.
+  absl::Status Carry(const api::TikvCluster& owner, const reconcile::Task& task, Memory* memory);
   absl::Status Carry(const api::TikvCluster& owner, const reconcile::Action& action,
                      Memory* memory);
+  absl::Status Apply(const std::string& cluster, const reconcile::Apply& apply);
+  absl::Status DryRun(const reconcile::DryRun& dry_run);
   absl::Status Delete(const std::string& cluster, const reconcile::Delete& del);
   absl::Status Wrote(const std::string& cluster, const api::Ref& ref,
                      const absl::StatusOr<api::Json>& object);

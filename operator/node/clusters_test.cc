@@ -7,6 +7,7 @@
 #include <fstream>
 
 #include "lib/http/testing/certificates.h"
+#include "operator/node/quota.h"
 #include "operator/node/testing/world.h"
 
 namespace tikv_operator::node {
@@ -143,6 +144,81 @@ TEST(ClustersTest, SaysNothingOfAnApiServerThatIsBusy) {
   ASSERT_READY(world, minutes(10));
   EXPECT_GT(asked, 30);
   EXPECT_FALSE(told);
+}
+
+TEST(ClustersTest, LeavesForeignObjectsAlone) {
+  World world;
+  const api::Json foreign = {{"kind", "Service"},
+                             {"metadata", {{"name", "basic-pd"}, {"namespace", "default"}}},
+                             {"spec", {{"selector", {{"app", "old"}}}}}};
+  world.Apply(foreign);
+  world.StartOperator();
+  world.ApplyCluster({});
+  world.RunFor(minutes(1));
+  EXPECT_NE(world.Describe().find("NameTaken"), std::string::npos) << world.Describe();
+  EXPECT_EQ((*world.Get(api::kServices, "basic-pd"))["spec"], foreign["spec"]);
+  EXPECT_EQ(world.Count(api::kPods), 0);
+  world.Delete(api::kServices, "basic-pd");
+  ASSERT_READY(world, minutes(2));
+}
+
+// Has the API server refuse the writes whose request has `word` in its path or body.
+void Refuse(World& world, const std::string& word) {
+  world.server().behaviour().before =
+      [word, next = world.server().behaviour().before](const tikv::http::RestRequest& request)
+      -> std::optional<absl::StatusOr<tikv::http::Response>> {
+    const bool refuses = request.method != "GET" &&
+                         request.target.find("/status") == std::string::npos &&
+                         (request.target + request.body).find(word) != std::string::npos;
+    if (refuses) return tikv::http::Response::Json(403, R"({"message": "forbidden"})");
+    return next(request);
+  };
+}
+
+TEST(ClustersTest, GoesOnAfterAFailedAction) {
+  World world;
+  Refuse(world, "/poddisruptionbudgets");
+  world.StartOperator();
+  world.ApplyCluster({});
+  ASSERT_TRUE(world.RunUntil([&] { return world.Count(api::kPods) == 4; }, minutes(2)));
+  EXPECT_NE(world.Describe().find("ActionFailed"), std::string::npos) << world.Describe();
+}
+
+TEST(ClustersTest, DropsItsDefaultRequestsWhereALimitRangeRefusesThem) {
+  World world;
+  Refuse(world, "512Mi");
+  world.StartOperator();
+  world.ApplyCluster({});
+  ASSERT_READY(world, minutes(2));
+  world.ApplyCluster({{"version", "0.2.0"}});
+  ASSERT_READY(world, minutes(10));
+}
+
+TEST(Quota, HasRoomForAReplacementUnlessItIsOverdrawn) {
+  const std::string refusal = "exceeded quota: few, requested: limits.memory=1Gi,pods=1, used: ";
+  const std::string limits = ", limited: limits.memory=4Gi,pods=4";
+  const std::string full = refusal + "limits.memory=4096Mi,pods=4" + limits;
+  const auto pod = [](const char* memory) {
+    api::Json out;
+    out["spec"]["containers"][0]["resources"]["limits"]["memory"] = memory;
+    return out;
+  };
+  EXPECT_TRUE(FitsQuotaAsReplacement(full, nullptr));
+  EXPECT_TRUE(FitsQuotaAsReplacement(full, pod("1Gi")));
+  EXPECT_FALSE(FitsQuotaAsReplacement(full, pod("512Mi")));
+  EXPECT_FALSE(FitsQuotaAsReplacement(refusal + "limits.memory=4Gi,pods=5" + limits, pod("1Gi")));
+}
+
+TEST(ClustersTest, IssuesItsOwnCertificates) {
+  World world;
+  world.StartOperator();
+  world.ApplyCluster({{"tls", api::Json::object()}});
+  ASSERT_READY(world, minutes(2));
+  world.RunFor(minutes(1));
+  const int before = world.server().writes();
+  world.RunFor(minutes(11));
+  EXPECT_EQ(world.server().writes(), before);
+  EXPECT_EQ(world.Count(api::kSecrets), 3);
 }
 
 // Its service leads to ready pods only.

@@ -31,6 +31,9 @@ class HttpPds final : public PdPort {
   absl::StatusOr<std::string> Post(const std::string& url, const std::string& body) override {
     return pdapi::Post(&http_, url, body);
   }
+  absl::Status Probe(const std::string& address, bool connect) override {
+    return pdapi::Probe(&http_, address, connect);
+  }
 
  private:
   tikv::Clock* const clock_;

@@ -105,6 +105,7 @@ class Look {
     RETURN_IF_ERROR(
         GetIfThere(fmt::format("scheduler-config/{}/list", kEvictLeaders), ReadEvicting));
     RETURN_IF_ERROR(Get({"GET", "maintenance", nullptr, 404, "v2"}, ReadMaintenance));
+    RETURN_IF_ERROR(Get({"GET", "regions/health", nullptr, 404, "v2"}, ReadRegionHealth));
     RETURN_IF_ERROR(TakeTroubles());
     return std::move(picture_);
   }
@@ -177,6 +178,18 @@ absl::StatusOr<std::string> Post(tikv::http::Client* http, const std::string& ur
   if (response.status > 500) return tikv::Unavailable("{}: {}", response.status, response.body);
   const std::string said = response.body.substr(0, response.body.find('\n')).substr(0, kShown);
   return said.empty() ? fmt::format("status {}", response.status) : said;
+}
+
+absl::Status Probe(tikv::http::Client* http, const std::string& address, bool connect) {
+  const absl::Status status =
+      http->Fetch({.url = "http://" + address + "/", .timeout = std::chrono::seconds(2)}).status();
+  const auto failed_to = [&](std::string_view step) {
+    return tikv::Message(status).find(fmt::format(": {}: ", step)) != std::string_view::npos;
+  };
+  if (failed_to("resolve")) return status;
+  // Any later error is fine: the server may speak only gRPC or TLS.
+  return connect && (failed_to("connect") || absl::IsDeadlineExceeded(status)) ? status
+                                                                               : absl::OkStatus();
 }
 
 }  // namespace tikv_operator::pdapi

@@ -35,4 +35,7 @@ class Client {
 absl::StatusOr<std::string> Post(tikv::http::Client* http, const std::string& url,
                                  const std::string& body);
 
+// Whether the host in "host:port" resolves and, with `connect`, whether something listens there.
+absl::Status Probe(tikv::http::Client* http, const std::string& address, bool connect);
+
 }  // namespace tikv_operator::pdapi

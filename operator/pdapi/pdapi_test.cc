@@ -114,6 +114,26 @@ TEST_F(PdApi, SeesStores) {
   EXPECT_EQ(picture->removals.at(5).left_seconds, 90);
 }
 
+TEST_F(PdApi, SeesTheHealthOfRegionsIfPdReportsIt) {
+  pd_.Answer("GET stores?state=0&state=1&state=2", R"({"stores": []})");
+  pd_.Answer("GET regions/check/down-peer", "{}");
+  const Client client(&http_, {pd_.url()});
+  EXPECT_FALSE(client.Look(absl::Now())->health.has_value());
+  pd_.Answer("GET v2/regions/health", R"({"regions": 9, "without_quorum": 2,
+      "colocated": [{"label": "host", "value": "a", "regions": 4}]})");
+  const RegionHealth health = client.Look(absl::Now())->health.value_or(RegionHealth());
+  EXPECT_EQ(health.without_quorum, 2);
+  ASSERT_EQ(health.colocated.size(), 1u);
+  EXPECT_EQ(health.colocated[0].value, "a");
+}
+
+TEST_F(PdApi, ProbesTellANameThatResolvesFromAPortThatListens) {
+  EXPECT_EQ(Probe(&http_, pd_.url().substr(7), true), absl::OkStatus());
+  EXPECT_EQ(Probe(&http_, "127.0.0.1:1", false), absl::OkStatus());
+  EXPECT_FALSE(Probe(&http_, "127.0.0.1:1", true).ok());
+  EXPECT_FALSE(Probe(&http_, "empty..label:1", false).ok());  // Refused without a DNS query.
+}
+
 TEST_F(PdApi, SaysWhyThereIsNoPicture) {
   pd_.Answer("GET members", R"({"header": {"cluster_id": 1}, "members": []})");
   EXPECT_TRUE(absl::IsUnavailable(client_.Look(absl::Now()).status()));

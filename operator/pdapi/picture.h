@@ -45,6 +45,19 @@ struct Maintenance {
   std::string type, id;
 };
 
+// Regions with a majority of their voters on stores that share a label's value.
+struct ColocatedRegions {
+  std::string label, value;
+  int64_t regions = 0;
+};
+
+// What PD knows about the regions' replicas.
+struct RegionHealth {
+  int64_t regions = 0;
+  int64_t without_quorum = 0;
+  std::vector<ColocatedRegions> colocated;  // Largest first.
+};
+
 // All of it at one time.
 struct Picture {
   absl::Time taken;
@@ -54,6 +67,7 @@ struct Picture {
   std::set<uint64_t> evicting;  // Stores that leaders are being moved off.
   std::map<uint64_t, Progress> removals;
   std::map<uint64_t, int64_t> down_peers;  // By store: regions with a replica there that is down.
+  std::optional<RegionHealth> health;      // Older PDs do not report it.
   int64_t max_replicas = 0;
   std::vector<std::string> location_labels;
   bool strictly_match_label = false;

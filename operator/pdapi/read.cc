@@ -182,6 +182,26 @@ struct TaskAnswer {
   }
 };
 
+struct ColocatedAnswer : ColocatedRegions {
+  template <class F>
+  void Fields(F& f) {
+    f("label", label);
+    f("value", value);
+    f("regions", regions);
+  }
+};
+
+struct RegionHealthAnswer {
+  int64_t regions = 0, without_quorum = 0;
+  std::vector<ColocatedAnswer> colocated;
+  template <class F>
+  void Fields(F& f) {
+    f("regions", regions);
+    f("without_quorum", without_quorum);
+    f("colocated", colocated);
+  }
+};
+
 struct ProgressAnswer {
   double done = 0, left_seconds = 0;
   template <class F>
@@ -287,6 +307,13 @@ absl::Status ReadMaintenance(const Json& json, Picture* picture) {
   reader("tasks", tasks);
   if (status.ok() && !tasks.empty()) picture->maintenance = tasks.front().task;
   return status;
+}
+
+absl::Status ReadRegionHealth(const Json& json, Picture* picture) {
+  ASSIGN_OR_RETURN(const auto answer, api::FromJson<RegionHealthAnswer>(json, "health"));
+  picture->health = {
+      answer.regions, answer.without_quorum, {answer.colocated.begin(), answer.colocated.end()}};
+  return absl::OkStatus();
 }
 
 absl::Status ReadProgress(const Json& json, uint64_t store, Picture* picture) {

@@ -17,7 +17,8 @@ absl::Status ReadConfig(const api::Json& json, Picture* picture);     // config
 absl::Status ReadStores(const api::Json& json, Picture* picture);     // stores
 absl::Status ReadEvicting(const api::Json& json, Picture* picture);   // That scheduler's settings.
 absl::Status ReadDownPeers(const api::Json& json, Picture* picture);  // regions/check/down-peer
-absl::Status ReadMaintenance(const api::Json& json, Picture* picture);  // v2: maintenance
+absl::Status ReadMaintenance(const api::Json& json, Picture* picture);   // v2: maintenance
+absl::Status ReadRegionHealth(const api::Json& json, Picture* picture);  // v2: regions/health
 absl::Status ReadProgress(const api::Json& json, uint64_t store, Picture* picture);
 
 }  // namespace tikv_operator::pdapi

@@ -97,6 +97,9 @@ void Compare(Pass& pass, Instance* instance) {
     instance->needs_restart = change.dropped + " goes back to its default";
   } else if (pd && !change.changed.empty() && !only_log_level) {
     instance->needs_restart = "PD reads " + spec::KeysOf(change.changed) + " when it starts";
+  } else if (!change.changed.empty() && instance->broken()) {
+    instance->needs_restart =
+        "it cannot take " + spec::KeysOf(change.changed) + " while it is down";
   } else if (!change.changed.empty()) {
     instance->to_take_over = (pd ? ToMember : ToStore)(pass, *instance, wanted, change.changed);
   }
@@ -166,6 +169,11 @@ void CompareConfigs(Pass& pass) {
       pass.Tell(*instance, "ConfigChanged", "applied the new configuration without a restart");
     }
     Compare(pass, instance);
+    const std::string& secret = pod->meta.Annotation(spec::kTlsSecretAnnotation);
+    if (!secret.empty() && pass.cluster.spec.tls && !pass.spec_refused &&
+        secret != spec::TlsSecretName(pass.cluster, instance->component)) {
+      instance->needs_restart = "its certificate is in another secret";
+    }
   }
 }
 
@@ -180,6 +188,7 @@ void ChangeConfigs(Pass& pass) {
     instance->config.process =
         fmt::format("{}/{}", instance->pod->meta.uid, instance->pod->restarts);
     instance->config.asked = instance->to_take_over->config;
+    pass.BeginTask();
     pass.Do(*instance->to_take_over);
     pass.Wait(absl::Seconds(1));
     return pass.Step(kChangeConfigStep, instance->meta.name, "the changes to be applied");

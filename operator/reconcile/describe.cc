@@ -8,6 +8,9 @@ namespace {
 // One overload per action.
 struct Describer {
   std::string operator()(const Apply& a) const { return Of("Apply", api::RefTo(a.object)); }
+  std::string operator()(const DryRun& a) const { return Of("DryRun", api::RefTo(a.object)); }
+  std::string operator()(const Patch& a) const { return Of("Patch", a.ref); }
+  std::string operator()(const Probe& a) const { return "Probe " + a.address; }
   std::string operator()(const PutStatus& a) const { return Of("PutStatus", a.ref); }
   std::string operator()(const SetFinalizers& a) const { return Of("SetFinalizers", a.ref); }
   std::string operator()(const Delete& a) const { return Of(a.evict ? "Evict" : "Delete", a.ref); }
@@ -25,6 +28,16 @@ struct Describer {
 };
 
 }  // namespace
+
+const char* FailureReason(const Action& action, const absl::Status& error) {
+  if (std::holds_alternative<Probe>(action)) return kUnreachable;
+  if (absl::IsAlreadyExists(error)) return kNameTaken;
+  const auto* apply = std::get_if<Apply>(&action);
+  const bool pod = std::holds_alternative<DryRun>(action) ||
+                   (apply != nullptr && api::RefTo(apply->object).kind == api::kPods.kind);
+  const bool rejected = absl::IsInvalidArgument(error) || absl::IsPermissionDenied(error);
+  return pod && rejected ? kPodRejected : kActionFailed;
+}
 
 std::string Describe(const Action& action) { return std::visit(Describer(), action); }
 

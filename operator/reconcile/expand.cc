@@ -1,10 +1,6 @@
-#include <fmt/core.h>
-
 #include <algorithm>
 #include <set>
 
-#include "lib/base/status.h"
-#include "lib/base/version.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/objects.h"
 
@@ -15,59 +11,6 @@ namespace {
 // the same, the group may be scaled by itself.
 constexpr char kReplicasAnnotation[] = "tikv.org/cluster-replicas";
 
-// Pods are named <cluster>-<group>-<number>, which must fit a DNS label.
-constexpr size_t kMaxGroupName = 52;
-
-absl::Status CheckGroup(const Pass& pass, std::string_view component, const std::string& name,
-                        const api::GroupTemplate& group) {
-  if (name.size() > kMaxGroupName) {
-    return tikv::InvalidArgument("{} is longer than {} characters", name, kMaxGroupName);
-  }
-  if (group.replicas < 0) return tikv::InvalidArgument("{}: replicas must not be negative", name);
-  api::GroupSpec spec;
-  spec.instance = group.instance;
-  RETURN_IF_ERROR(spec::ConfigMapObject(pass.cluster, component, name, spec).status());
-  return pass.CheckTemplate(name, group.instance);
-}
-
-// Programs understand the data and the messages of the minor version before theirs.  Until all
-// instances have been upgraded that can be taken back.
-absl::Status CheckUpgrade(const std::string& from, const std::string& to) {
-  const auto old = tikv::Version::Parse(from), wanted = tikv::Version::Parse(to);
-  if (!old.ok() || !wanted.ok()) return absl::OkStatus();
-  if (!wanted->CompatibleWith(*old)) {
-    return tikv::InvalidArgument(
-        "cannot downgrade to version {}, which may not read the data written by {}: choose that "
-        "version or a later one",
-        to, from);
-  }
-  const uint64_t steps =
-      wanted->major == old->major ? wanted->minor - old->minor : wanted->major - old->major;
-  if (steps <= 1) return absl::OkStatus();
-  return tikv::InvalidArgument(
-      "cannot upgrade from version {} to {} in one step: upgrade to the versions in between first",
-      from, to);
-}
-
-absl::Status Check(const Pass& pass) {
-  const api::ClusterSpec& spec = pass.cluster.spec;
-  if (spec.version.empty()) return tikv::InvalidArgument("spec.version is missing");
-  RETURN_IF_ERROR(CheckUpgrade(pass.cluster.status.version, spec.version));
-  if (spec.pd.replicas < 1) return tikv::InvalidArgument("PD needs at least one member");
-  RETURN_IF_ERROR(CheckPdReplicas(spec.pd.replicas));
-  if (spec.max_replicas < 1) return tikv::InvalidArgument("spec.maxReplicas must be at least 1");
-  RETURN_IF_ERROR(CheckGroup(pass, spec::kPd, spec::PdGroupName(pass.cluster), spec.pd));
-  std::set<std::string> names;
-  for (const api::StoreGroupTemplate& group : spec.tikv) {
-    if (group.name == spec::kPd || !names.insert(group.name).second) {
-      return tikv::InvalidArgument("spec.tikv: the name {} is taken", group.name);
-    }
-    const std::string name = spec::StoreGroupName(pass.cluster, group.name);
-    RETURN_IF_ERROR(CheckGroup(pass, spec::kTikv, name, group));
-  }
-  return CheckTidb(pass);
-}
-
 int64_t ReplicasOf(const Group* group, const api::GroupTemplate& wanted) {
   const bool taken = group != nullptr &&
                      group->meta.Annotation(kReplicasAnnotation) == std::to_string(wanted.replicas);
@@ -76,8 +19,15 @@ int64_t ReplicasOf(const Group* group, const api::GroupTemplate& wanted) {
 
 void EnsureGroup(Pass& pass, const api::GroupTemplate& wanted, api::Json object) {
   object["metadata"]["annotations"][kReplicasAnnotation] = std::to_string(wanted.replicas);
-  object["kind"] == api::kPDGroups.kind ? pass.Ensure(std::move(object), pass.seen.pd_groups)
-                                        : pass.Ensure(std::move(object), pass.seen.kv_groups);
+  const bool pd = object["kind"] == api::kPDGroups.kind;
+  const Group* there = pass.FindGroup(object["metadata"]["name"].get<std::string>());
+  const api::Template instance =
+      spec::TemplateOf(pass.cluster, pd ? spec::kPd : spec::kTikv, wanted);
+  pass.groups_stale |= there == nullptr || there->spec.instance != instance ||
+                       there->spec.replicas != object["spec"]["replicas"];
+  pass.BeginTask();
+  pd ? pass.Ensure(std::move(object), pass.seen.pd_groups)
+     : pass.Ensure(std::move(object), pass.seen.kv_groups);
 }
 
 void EnsureGroups(Pass& pass) {
@@ -96,6 +46,7 @@ void EnsureGroups(Pass& pass) {
     const bool used = std::any_of(pass.stores.begin(), pass.stores.end(),
                                   [&](const Store& s) { return s.spec.group == group.meta.name; });
     if (!group.dropped || used || group.meta.being_deleted()) continue;
+    pass.BeginTask();
     pass.Do(
         Delete{{std::string(group.kind->kind), group.meta.ns, group.meta.name}, group.meta.uid});
   }
@@ -104,15 +55,16 @@ void EnsureGroups(Pass& pass) {
 }  // namespace
 
 void ExpandCluster(Pass& pass) {
-  pass.Ensure(spec::PdService(pass.cluster), pass.seen.services);
-  if (const absl::Status status = Check(pass); !status.ok()) {
-    pass.Block("ConfigurationInvalid", std::string(tikv::Message(status)));
-  } else if (!pass.seen.tls_error.empty()) {
-    pass.Block("CertificatesMissing", pass.seen.tls_error);
-  } else {
-    EnsureGroups(pass);
+  // The first spec is accepted without a preflight, since nothing runs or it runs already.
+  std::string& accepted = pass.cluster.status.rollout.accepted;
+  if (!api::ParseSpec(accepted)) {
+    pass.spec_refused = !CheckSpec(pass, pass.cluster).ok() || !pass.seen.tls_error.empty();
+    accepted = pass.spec_refused ? "" : api::SerializeSpec(pass.cluster.spec);
   }
-  pass.spec_refused = !pass.block_reason.empty();
+  const api::Json service = spec::PdService(pass.cluster);
+  pass.Ensure(service, pass.seen.services);
+  EnsureExternalService(pass, service, nullptr);
+  if (!pass.spec_refused) EnsureGroups(pass);
   pass.DoFirst();
 }
 

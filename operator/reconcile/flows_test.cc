@@ -119,6 +119,27 @@ std::vector<Flow> AllFlows() {
        "basic-pd-0 basic-pd-2 basic-pd-3", kStores012},
       {"DiskOfAStoreLost", kThree, [](World& w) { w.LoseDisk("basic-tikv-1"); }, kMembers012,
        "basic-tikv-0 basic-tikv-2 basic-tikv-3"},
+      {"DiskOfAStoreWiped", kThree, [](World& w) { w.WipeDisk("basic-tikv-1"); }, kMembers012,
+       "basic-tikv-0 basic-tikv-2 basic-tikv-3"},
+      {"ClaimOfTheOnlyMemberDeleted", kOneMember,
+       [](World& w) { w.Delete("PersistentVolumeClaim", "data-basic-pd-0"); }, "basic-pd-1",
+       kStores012},
+      {"UpgradeRolledBackAndMended", kOneMember,
+       [](World& w) {
+         w.EditSpec(R"({"version": "crashing"})");
+         w.Run(40);
+         w.EditSpec(R"({"version": "2"})");
+       },
+       "basic-pd-0", kStores012},
+      {"QuorumOfPdLostAndForced", kThree,
+       [](World& w) {
+         w.LoseDisk("basic-pd-0");
+         w.LoseDisk("basic-pd-1");
+         w.Run(4);
+         w.Edit("PDMember", "basic-pd-2",
+                R"({"metadata": {"annotations": {"tikv.org/force-new-cluster": "now"}}})");
+       },
+       "basic-pd-2 basic-pd-3 basic-pd-4", kStores012},
       {"MachineOfAStoreLost", kThree,
        [](World& w) {
          w.PowerOff("basic-tikv-0");
@@ -234,17 +255,13 @@ TEST(Upgrade, SkipsNoMinorVersionAndGoesNotBack) {
   }
   // An upgrade that fails may be taken back.
   for (const char* version : {"1.4.0", "1.5.0", "missing", "1.5.1", "2.0.0", "nightly"}) {
-    EXPECT_EQ(blocked_by(version), "False: NothingToSeeTo") << version;
+    EXPECT_EQ(blocked_by(version),
+              version == std::string("missing") ? "True: ChangeRefused" : "False: NothingToSeeTo")
+        << version;
   }
   world.EditSpec(R"({"version": "2.1.0"})");
   ASSERT_TRUE(world.Settle());
   EXPECT_EQ(world.Condition("Ready"), "True: AsWanted");
-}
-
-std::string Uids(World& world) {
-  std::string out;
-  for (const api::Pod& pod : world.Look().pods) out += pod.meta.uid + " ";
-  return out;
 }
 
 TEST(Leaders, KeepOffAStoreForAsLongAsPeopleWant) {
@@ -274,7 +291,7 @@ TEST(Leaders, ComeBackWhenACordonedNodeIsNotEmptied) {
   for (api::Node& n : seen.nodes) n.cordoned = n.meta.name == node;
   const auto calls = [&seen] {
     std::string out;
-    for (const Action& action : Reconcile(seen).actions) {
+    for (const Action& action : ActionsOf(seen)) {
       if (std::holds_alternative<PdCall>(action)) out += Describe(action);
     }
     return out;
@@ -292,12 +309,12 @@ TEST(Leaders, ComeBackWhenACordonedNodeIsNotEmptied) {
 TEST(Config, ChangesWithoutARestartWhereItCan) {
   World world(kThree);
   ASSERT_TRUE(world.Settle());
-  const std::string before = Uids(world);
+  const std::string before = world.PodUids();
   world.EditSpec(R"({"pd": {"config": "log.level = 'debug'\n[schedule]\nleader-schedule-limit = 8"},
                      "tikv": [{"config": "[log]\nlevel = 'debug'"}]})");
   ASSERT_TRUE(world.Settle()) << world.Log();
   EXPECT_EQ(world.Condition("Ready"), "True: AsWanted");
-  EXPECT_EQ(Uids(world), before);
+  EXPECT_EQ(world.PodUids(), before);
   const api::Json debug = {{"log.level", "debug"}};
   EXPECT_EQ(world.told(),
             (std::map<std::string, api::Json>{{"basic-pd", {{"schedule.leader-schedule-limit", 8}}},
@@ -312,24 +329,23 @@ TEST(Config, ChangesWithoutARestartWhereItCan) {
   world.CrashContainer("basic-tikv-1");
   ASSERT_TRUE(world.Settle());
   EXPECT_EQ(world.told().at("basic-tikv-1"), debug);
-  EXPECT_EQ(Uids(world), before);
+  EXPECT_EQ(world.PodUids(), before);
 }
 
 TEST(Config, ThatWouldLockOutNewStoresIsWithheld) {
   World world(kThree);
   ASSERT_TRUE(world.Settle());
-  const std::string before = Uids(world);
+  const std::string before = world.PodUids();
   world.EditSpec(
       R"({"pd": {"config": "replication.strictly-match-label = true\nschedule.leader-schedule-limit = 8"}})");
   ASSERT_TRUE(world.Settle()) << world.Log();
   EXPECT_EQ(world.told().at("basic-pd"), (api::Json{{"schedule.leader-schedule-limit", 8}}));
   EXPECT_NE(world.Log().find("SettingIgnored"), std::string::npos) << world.Log();
-  EXPECT_EQ(Uids(world), before);
+  EXPECT_EQ(world.PodUids(), before);
 
   Observed seen = world.Look();
   seen.pd->strictly_match_label = true;
-  const Plan plan = Reconcile(seen);
-  EXPECT_TRUE(std::ranges::any_of(plan.actions, [](const Action& action) {
+  EXPECT_TRUE(std::ranges::any_of(ActionsOf(seen), [](const Action& action) {
     const auto* post = std::get_if<Configure>(&action);
     return post != nullptr && post->body == R"({"replication.strictly-match-label":"false"})";
   }));
@@ -338,7 +354,7 @@ TEST(Config, ThatWouldLockOutNewStoresIsWithheld) {
 TEST(Config, ThatIsFaultyRestartsNothing) {
   World world(kThree);
   ASSERT_TRUE(world.Settle());
-  const std::string before = Uids(world);
+  const std::string before = world.PodUids();
   world.EditSpec(R"({"tikv": [{"config": "no-such-key = 1"}]})");
   ASSERT_TRUE(world.Settle());
   EXPECT_EQ(world.Condition("Blocked"), "True: ConfigRefused");
@@ -346,7 +362,7 @@ TEST(Config, ThatIsFaultyRestartsNothing) {
   ASSERT_TRUE(world.Settle());
   EXPECT_EQ(world.Condition("Blocked"), "False: NothingToSeeTo");
   EXPECT_EQ(world.Condition("Ready"), "True: AsWanted");
-  EXPECT_EQ(Uids(world), before);
+  EXPECT_EQ(world.PodUids(), before);
 }
 
 // Of two members none can be spared.
@@ -378,21 +394,25 @@ TEST(Sidecars, ThatCrashTakeNothingDown) {
   World world(with("log:1"));
   ASSERT_TRUE(world.Settle());
   ASSERT_EQ(world.Condition("Ready"), "True: AsWanted");
-  const std::string before = Uids(world);
+  const std::string before = world.PodUids();
   world.FailSidecars("log:1");
   ASSERT_TRUE(world.Settle());
   EXPECT_EQ(world.Condition("Degraded"), "True: PodInTrouble");
-  EXPECT_EQ(Uids(world), before);
+  EXPECT_EQ(world.PodUids(), before);
   world.EditSpec(with("log:2"));
   ASSERT_TRUE(world.Settle()) << world.Log();
   EXPECT_EQ(world.Condition("Ready"), "True: AsWanted");
   EXPECT_THAT(world.complaints(), IsEmpty()) << world.Log();
 
-  // A change that does harm stops at the first instance.
+  // A change that does harm stops at the first instance, and is rolled back.
   world.FailSidecars("log:3");
   world.EditSpec(with("log:3"));
   ASSERT_TRUE(world.Settle()) << world.Log();
   EXPECT_EQ(world.ReadyPods(), "basic-pd-0 basic-pd-1 " + std::string(kStores012));
+  world.Skip(absl::Minutes(2));
+  ASSERT_TRUE(world.Settle()) << world.Log();
+  EXPECT_EQ(world.Condition("Blocked"), "True: ChangeRolledBack");
+  EXPECT_EQ(world.ReadyPods(), std::string(kMembers012) + " " + kStores012);
   world.EditSpec(with("log:4"));
   ASSERT_TRUE(world.Settle()) << world.Log();
   EXPECT_EQ(world.Condition("Ready"), "True: AsWanted");
@@ -441,6 +461,8 @@ TEST(ScaleIn, SaysWhyItCannotBe) {
   world.EditSpec(R"({"maxReplicas": 1})");
   ASSERT_TRUE(world.Settle());
   EXPECT_EQ(world.Instances("TikvStore"), "basic-tikv-0 basic-tikv-1");
+  // A single replica's leader has nowhere to go.
+  EXPECT_THAT(world.Log(200), testing::Not(testing::HasSubstr("EvictLeaders")));
   EXPECT_EQ(world.Condition("Blocked"), "False: NothingToSeeTo");
 }
 

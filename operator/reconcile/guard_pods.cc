@@ -8,7 +8,8 @@ namespace {
 
 // A store that is about to be evicted is to have no leaders by then.
 bool MustStay(const Pass& pass, const Store& store) {
-  return pass.IsDraining(store) && store.up() && store.pd->leaders > 0;
+  return pass.IsDraining(store) && store.up() && store.pd->leaders > 0 &&
+         pass.cluster.spec.max_replicas > 1;
 }
 
 // Of PD's members none may be spared while there are two, as between one and three: a majority is
@@ -20,13 +21,18 @@ int64_t MembersToStay(int64_t members) {
 }  // namespace
 
 // One pod of each component may be away.  A lone one may, too: else its node could not be drained.
+// None may while the data of one would end with it.
 void GuardPods(Pass& pass) {
   const int64_t stores = std::count_if(pass.stores.begin(), pass.stores.end(),
                                        [](const Store& s) { return !s.removed; });
-  const bool none = stores > 1 && std::any_of(pass.stores.begin(), pass.stores.end(),
-                                              [&](const Store& s) { return MustStay(pass, s); });
-  pass.Ensure(spec::Budget(pass.cluster, spec::kPd, MembersToStay(std::ssize(pass.members))),
+  const bool none = std::ranges::any_of(pass.stores, [&](const Store& s) {
+    return (stores > 1 && MustStay(pass, s)) || (s.volume_doomed() && !s.removed);
+  });
+  const int64_t members = std::ssize(pass.members);
+  const bool doomed = std::ranges::any_of(pass.members, &Member::volume_doomed);
+  pass.Ensure(spec::Budget(pass.cluster, spec::kPd, doomed ? members : MembersToStay(members)),
               pass.seen.budgets);
+  pass.BeginTask();
   pass.Ensure(
       spec::Budget(pass.cluster, spec::kTikv, none ? stores : std::max<int64_t>(stores - 1, 0)),
       pass.seen.budgets);

@@ -71,6 +71,7 @@ void KeepLeadersOff(Pass& pass) {
       store.status.drain.reset();  // It loses its leaders for good.
       continue;
     }
+    pass.BeginTask();
     const std::string why = WhyKeptFree(pass, store);
     if (!why.empty()) {
       Drain(pass, &store, why);

@@ -8,7 +8,7 @@ namespace {
 void LearnMember(Member* member) {
   api::MemberStatus& status = member->status;
   status.leader = member->pd != nullptr && member->pd->leader;
-  if (member->healthy()) status.id = std::to_string(member->pd->id);
+  if (member->healthy()) member->id = status.id = std::to_string(member->pd->id);
   if (member->leaving()) {
     status.state = "Leaving";
   } else if (status.id.empty()) {
@@ -21,7 +21,7 @@ void LearnMember(Member* member) {
 void LearnStore(Pass& pass, Store* store) {
   if (store->pd == nullptr) return;
   api::StoreStatus& status = store->status;
-  status.id = std::to_string(store->pd->id);
+  store->id = status.id = std::to_string(store->pd->id);
   status.state = store->pd->state;
   status.address = store->pd->address;
   status.leaders = store->pd->leaders;

@@ -21,8 +21,9 @@ std::string WhyNotLeave(const Pass& pass, const Member& member) {
   if (others < needed)
     return fmt::format("{} other members are healthy, {} are needed", others, needed);
 
-  const int64_t staying = std::count_if(pass.members.begin(), pass.members.end(),
-                                        [](const Member& m) { return !m.leaving(); });
+  const int64_t staying =
+      std::count_if(pass.members.begin(), pass.members.end(),
+                    [](const Member& m) { return !m.leaving() && m.healthy(); });
   if (member.healthy() && member.group != nullptr && staying < member.group->replicas()) {
     return "a replacement member has to join first";
   }

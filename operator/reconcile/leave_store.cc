@@ -39,6 +39,7 @@ std::string WhyNotEnough(const Pass& pass, const Store& leaving) {
 
 // What else is going on that it has to wait for.
 std::string WhyNotNow(const Pass& pass, const Store& leaving) {
+  if (leaving.group != nullptr && leaving.group->created > 0) return "its replacement";
   for (const Store& store : pass.stores) {
     if (&store == &leaving || store.removed) continue;
     // A store that is down anyway takes nothing away by leaving; the other may even wait for that.
@@ -51,7 +52,8 @@ std::string WhyNotNow(const Pass& pass, const Store& leaving) {
 
 // True once no requests go to the store any more, or for long enough.
 bool LeadersAreAway(Pass& pass, Store* store) {
-  if (!store->up()) return true;  // It leads nothing.
+  // It leads nothing, or its regions have no other replica to lead them.
+  if (!store->up() || pass.cluster.spec.max_replicas == 1) return true;
   std::optional<api::Eviction>& eviction = store->status.eviction;
   if (!eviction) {
     eviction = api::Eviction{.since = pass.now, .leaders = store->pd->leaders};
@@ -127,7 +129,10 @@ void Stay(Pass& pass, Store* store) {
 
 void LetStoresGo(Pass& pass) {
   if (!pass.seen.pd) return;
-  for (Store& store : pass.stores) store.leaving() ? Leave(pass, &store) : Stay(pass, &store);
+  for (Store& store : pass.stores) {
+    pass.BeginTask();
+    store.leaving() ? Leave(pass, &store) : Stay(pass, &store);
+  }
 }
 
 }  // namespace tikv_operator::reconcile

@@ -6,6 +6,7 @@
 
 #include "lib/base/status.h"
 #include "operator/spec/objects.h"
+#include "operator/spec/overlay.h"
 #include "operator/spec/pods.h"
 #include "operator/spec/privileges.h"
 #include "operator/spec/revision.h"
@@ -16,13 +17,6 @@ namespace {
 
 // A pod that has been ready for less may fail yet.
 constexpr absl::Duration kSettleTime = absl::Seconds(5);
-
-template <class T>
-const T* Find(const std::vector<T>& objects, const std::string& name) {
-  const auto it = std::find_if(objects.begin(), objects.end(),
-                               [&](const T& object) { return object.meta.name == name; });
-  return it == objects.end() ? nullptr : &*it;
-}
 
 template <class T>
 Group ToGroup(const T& object, std::string_view component) {
@@ -47,9 +41,8 @@ const pdapi::Member* FindMember(const Pass& pass, const std::string& name) {
 // By its id; until that is known by its address, which no store had before.
 const pdapi::Store* FindStore(const Pass& pass, const Store& store) {
   if (!pass.seen.pd) return nullptr;
-  const std::string address = spec::StoreAddress(pass.cluster, store.meta.name);
   for (const pdapi::Store& known : pass.seen.pd->stores) {
-    const bool same = store.status.id.empty() ? known.address == address
+    const bool same = store.status.id.empty() ? known.address.starts_with(store.meta.name + ".")
                                               : std::to_string(known.id) == store.status.id;
     if (same) return &known;
   }
@@ -70,8 +63,25 @@ SetFinalizers Release(const api::Ref& ref, const api::Meta& meta) {
   return {ref, meta.uid, meta.resource_version, std::move(others)};
 }
 
+const api::Service* FindPdService(const Observed& seen) {
+  return FindByName(seen.services, spec::PdServiceName(seen.cluster));
+}
+
+bool Instance::volume_empty() const {
+  return pod != nullptr && pod->exit_code == spec::kExitNoData && !template_unproven;
+}
+
+bool Instance::volume_foreign() const {
+  return pod != nullptr && pod->exit_code == spec::kExitForeignData && !template_unproven;
+}
+
+bool Instance::volume_doomed() const {
+  return claim != nullptr && claim->meta.being_deleted() && pod != nullptr &&
+         !pod->meta.being_deleted() && !pod->node.empty() && !volume_empty() && !volume_foreign();
+}
+
 bool Instance::outdated() const {
-  return pod != nullptr && group != nullptr && group->refusal.empty() &&
+  return pod != nullptr && group != nullptr && group->refusal.empty() && !volume_doomed() &&
          (pod->meta.Annotation(spec::kRevisionAnnotation) != revision || !needs_restart.empty());
 }
 
@@ -83,7 +93,8 @@ std::string Instance::WhyRestart() const {
 Pass::Pass(const Observed& observed)
     : seen(observed),
       now(absl::FromUnixSeconds(absl::ToUnixSeconds(observed.now))),
-      cluster(observed.cluster) {
+      cluster(api::WithAcceptedSpec(observed.cluster)),
+      failures(observed.failures) {
   for (const api::PDGroup& group : seen.pd_groups) groups.push_back(ToGroup(group, spec::kPd));
   for (const api::TiKVGroup& group : seen.kv_groups) groups.push_back(ToGroup(group, spec::kTikv));
   for (Group& group : groups) {
@@ -96,16 +107,24 @@ Pass::Pass(const Observed& observed)
     instance->meta = object.meta;
     instance->spec = object.spec;
     instance->status = object.status;
+    instance->id = object.status.id;
+    instance->may_colocate = object.status.may_colocate;
+    instance->without_default_requests = object.status.without_default_requests;
     instance->claim_uid = object.status.claim_uid;
     instance->config = object.status.config;
     instance->group = FindGroup(object.spec.group);
-    instance->pod = Find(seen.pods, object.meta.name);
-    instance->claim = Find(seen.claims, spec::ClaimName(object.meta.name));
+    instance->pod = FindByName(seen.pods, object.meta.name);
+    instance->claim = FindByName(seen.claims, spec::ClaimName(object.meta.name));
     if (instance->group == nullptr) return;
     const std::string restarts = cluster.meta.Annotation(kRestartAnnotation) + "/" +
                                  instance->group->meta.Annotation(kRestartAnnotation) + "/" +
                                  object.meta.Annotation(kRestartAnnotation);
-    instance->revision = spec::RevisionOf(instance->group->spec.instance, restarts);
+    instance->revision = spec::RevisionOf(cluster.spec, instance->group->spec.instance, restarts);
+    if (instance->pod == nullptr || instance->claim == nullptr) return;
+    const bool changing =
+        !cluster.status.rollout.previous.empty() ||
+        instance->pod->meta.Annotation(spec::kRevisionAnnotation) != instance->revision;
+    instance->template_unproven = changing && instance->claim->meta.uid == instance->claim_uid;
   };
   for (const api::PDMember& object : seen.pd_members) {
     Member& member = members.emplace_back();
@@ -132,6 +151,19 @@ std::vector<Instance*> Pass::Instances() {
   for (Member& member : members) out.push_back(&member);
   for (Store& store : stores) out.push_back(&store);
   return out;
+}
+
+std::vector<const Instance*> Pass::Instances() const {
+  const std::vector<Instance*> all = const_cast<Pass*>(this)->Instances();
+  return {all.begin(), all.end()};
+}
+
+std::optional<Failure> Pass::TakeFailure(const std::string& subject) {
+  const auto it = std::ranges::find(failures, subject, &Failure::subject);
+  if (it == failures.end()) return std::nullopt;
+  Failure failure = std::move(*it);
+  failures.erase(it);
+  return failure;
 }
 
 Group* Pass::FindGroup(std::string_view name) {
@@ -170,6 +202,7 @@ void Pass::Create(Group* group) {
 
 void Pass::Create(Group* group, const std::string& name, const std::vector<std::string>& founders) {
   ++group->created;
+  BeginTask();
   const api::InstanceSpec wanted{.cluster = cluster.meta.name, .group = group->meta.name};
   const api::Resource& kind = group->component == spec::kPd ? api::kPDMembers : api::kTikvStores;
   Ensure(spec::InstanceObject(cluster, kind, name, wanted, founders),
@@ -186,7 +219,10 @@ void Pass::Tell(const Instance& about, std::string reason, std::string message, 
 absl::Status Pass::CheckTemplate(const std::string& group, const api::Template& instance) const {
   if (instance.pod.text.empty()) return absl::OkStatus();
   const api::Json pod = api::Json::parse(instance.pod.text, nullptr, false);
-  if (!pod.is_object()) return tikv::InvalidArgument("{}: podTemplate is not an object", group);
+  RETURN_IF_ERROR(tikv::Annotate(spec::CheckPodOverlay(pod), group + ": podTemplate"));
+  if (instance.pod.text.find("force-new-cluster") != std::string::npos) {
+    return tikv::InvalidArgument("{}: podTemplate must not set force-new-cluster", group);
+  }
   const std::string privilege = spec::PrivilegeIn(pod);
   if (privilege.empty() || seen.allow_privileged_pods) return absl::OkStatus();
   return tikv::InvalidArgument(
@@ -244,6 +280,7 @@ const Member* Pass::Successor(const Member& leader) const {
 
 std::string Pass::WhyNotDisturb(const Instance* target) const {
   if (!seen.pd) return "PD does not answer: " + seen.pd_error;
+  if (groups_stale) return "the groups to follow the spec";
   if (disturbed_) return "another instance is being restarted or removed";
   for (const pdapi::Member& member : seen.pd->members) {
     if (!member.healthy && (target == nullptr || member.name != target->meta.name)) {
@@ -282,7 +319,7 @@ std::string Pass::WhyNotDisturb(const Instance* target) const {
 }
 
 void Pass::TakeDown(const Instance& target, std::optional<absl::Duration> grace) {
-  // The disruption budget takes those for away that are only hampered, and would never let go.
+  // The budget counts pods with an unready sidecar as unavailable, and would never allow it.
   const std::vector<Instance*> all = Instances();
   const bool evict = std::none_of(all.begin(), all.end(), [&](const Instance* i) {
     return i->component == target.component && i->hampered();
@@ -313,6 +350,8 @@ void Pass::PutStatuses() {
   };
   const auto keep = [](auto& instance) {
     instance.status.claim_uid = instance.claim_uid;
+    instance.status.may_colocate = instance.may_colocate;
+    instance.status.without_default_requests = instance.without_default_requests;
     instance.status.config = instance.config;
   };
   std::for_each(members.begin(), members.end(), keep);
@@ -350,12 +389,13 @@ void Pass::ApplySpecs() {
 }
 
 Plan Pass::Finish() {
-  std::vector<Action> decided = std::move(actions_);
-  actions_ = std::move(first_);
+  std::vector<Task> decided = std::exchange(tasks_, std::move(first_));
+  tasks_.push_back({.required = true});
   PutStatuses();
   ApplySpecs();
-  std::move(decided.begin(), decided.end(), std::back_inserter(actions_));
-  return {std::move(actions_), again_};
+  std::ranges::move(decided, std::back_inserter(tasks_));
+  std::erase_if(tasks_, [](const Task& task) { return task.actions.empty(); });
+  return {std::move(tasks_), again_};
 }
 
 }  // namespace tikv_operator::reconcile

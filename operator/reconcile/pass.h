@@ -6,6 +6,7 @@
 #include <absl/status/status.h>
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,6 +26,9 @@ constexpr char kEvictAnnotation[] = "tikv.org/evict-leaders";
 constexpr char kOnRequest[] = "*";  // In place of the node in such a store's api::Drain.
 // On disks that were kept when their instance left: their data is out of date for good.
 constexpr char kRetiredAnnotation[] = "tikv.org/retired";
+
+// "true" on the TikvCluster: changes are accepted without a preflight pod.
+constexpr char kSkipPreflightAnnotation[] = "tikv.org/skip-preflight";
 
 // Name of the step while a restart waits for a maintenance window: for days, with nothing amiss.
 constexpr char kWaitForWindow[] = "AwaitWindow";
@@ -54,8 +58,11 @@ struct Instance {
   const Group* group = nullptr;  // Null when somebody deleted it.
   const api::Pod* pod = nullptr;
   const api::Claim* claim = nullptr;
-  std::string claim_uid;  // Of the disk that its data was written to.
-  std::string revision;   // That its pod should have.
+  std::string id;         // PD's; empty until it has joined.
+  std::string claim_uid;  // Of the claim on which its data was last seen.
+  bool may_colocate = false, without_default_requests = false;
+  bool template_unproven = false;  // Its pod may fail because of an edit.
+  std::string revision;            // That its pod should have.
   api::LiveConfig config;
   std::string needs_restart;              // For its configuration, and why.
   std::optional<Configure> to_take_over;  // Configuration that it may take without one.
@@ -63,6 +70,12 @@ struct Instance {
 
   bool leaving() const { return spec.offline || meta.being_deleted(); }
   bool ready() const { return pod != nullptr && pod->ready && !pod->meta.being_deleted(); }
+  // The server has looked at its volume and found nothing, or the data of another instance.  Not
+  // while an edit may be to blame, such as another mount path.
+  bool volume_empty() const;
+  bool volume_foreign() const;
+  // Its claim is being deleted, so its data ends with its pod.
+  bool volume_doomed() const;
   // Its pod is not what it should be.
   bool outdated() const;
   // Why it is restarted, for people.
@@ -82,6 +95,7 @@ struct Member : Instance {
   std::vector<std::string> founders;
   api::MemberStatus status;
   const pdapi::Member* pd = nullptr;  // Null while PD does not know it.
+  std::string force_new_cluster;      // The request that its next pod carries out.
 
   bool healthy() const { return pd != nullptr && pd->healthy; }
 };
@@ -99,23 +113,39 @@ struct Store : Instance {
 // Lets an object that the operator held end; finalizers of others stay.
 SetFinalizers Release(const api::Ref& ref, const api::Meta& meta);
 
+// Null if the cluster has no such service of its own.
+const api::Service* FindPdService(const Observed& seen);
+
+// Null if there is none.
+template <class T>
+const T* FindByName(const std::vector<T>& objects, const std::string& name) {
+  const auto it = std::find_if(objects.begin(), objects.end(),
+                               [&](const T& object) { return object.meta.name == name; });
+  return it == objects.end() ? nullptr : &*it;
+}
+
 // Not thread-safe; lives as long as one call of Reconcile.
 class Pass {
  public:
   explicit Pass(const Observed& observed);  // Which must outlive the pass.
 
   std::vector<Instance*> Instances();
+  std::vector<const Instance*> Instances() const;
   Group* FindGroup(std::string_view name);
   // Names of instances of which only the disk is left: an earlier cluster of this name had them, or
   // somebody took the object away by force.  Made anew they go on with their data.
   std::vector<std::string> Leftover(const Group& group) const;
 
-  void Do(Action action) { actions_.push_back(std::move(action)); }
+  // What is done from here on does not depend on what was done before.
+  void BeginTask(std::string subject = "") { tasks_.push_back({.subject = std::move(subject)}); }
+  void Do(Action action) { tasks_.back().actions.push_back(std::move(action)); }
+  // The failure of that task in the last pass, which the caller then has to report.
+  std::optional<Failure> TakeFailure(const std::string& subject);
   // Comes before all that may fail: the next pass sees it in the conditions and does not repeat it.
-  void Announce(Event event) { first_.insert(first_.begin(), std::move(event)); }
-  // The object as it is to be, unless it is so already.
+  void Announce(Event event) { first_.insert(first_.begin(), Task{{std::move(event)}}); }
+  // The object as it is to be; false if it is so already.
   template <class T>
-  void Ensure(api::Json wanted, const std::vector<T>& there);
+  bool Ensure(api::Json wanted, const std::vector<T>& there);
   // A new instance of the group, under a name that none had before.
   void Create(Group* group);
   void Create(Group* group, const std::string& name, const std::vector<std::string>& founders = {});
@@ -144,26 +174,30 @@ class Pass {
   std::string WhyNotDisturb(const Instance* target) const;
   // Why nothing may be restarted just to take over what has changed; empty when it may.
   std::string WhyNotMaintain() const;
-  // Has it make room for a new pod.  REQUIRES: nothing speaks against it, see WhyNotDisturb.
+  // Evicts or deletes its pod.  REQUIRES: nothing speaks against it, see WhyNotDisturb.
   void TakeDown(const Instance& target, std::optional<absl::Duration> grace = std::nullopt);
   // Something is done in this pass that nothing else may come upon.
   void Disturb() { disturbed_ = true; }
 
   // What was said by Do until now comes before all else.
-  void DoFirst() { std::swap(first_, actions_); }
+  void DoFirst() { first_ = std::exchange(tasks_, {Task()}); }
   // Status before the rest: it records what the others are about to do, should the operator end in
   // between.
   Plan Finish();
 
   const Observed& seen;
-  const absl::Time now;  // In whole seconds, as it is written down.
-  api::TikvCluster cluster;
+  const absl::Time now;      // In whole seconds, as it is written down.
+  api::TikvCluster cluster;  // With the accepted spec; the user's is in seen.cluster.
   std::vector<Group> groups;
   std::vector<Member> members;
   std::vector<Store> stores;
   std::optional<api::CurrentStep> step;
   std::string block_reason, block_message;
-  bool spec_refused = false;  // The groups do not follow the TikvCluster.
+  std::vector<Failure> failures;  // That no step has taken.
+  bool spec_refused = false;      // No spec has been accepted: the groups stay as they are.
+  bool groups_stale = false;      // They show the accepted spec only from the next pass on.
+  bool recovering_pd = false;     // No member may join.
+  std::set<std::string> preflight_configs;  // Config maps that are needed for that.
 
  private:
   void PutStatuses();
@@ -171,23 +205,22 @@ class Pass {
   // Notes in `wanted` what it is; true when the object `there` has the same note.
   static bool Stamp(const api::Meta& there, api::Json* wanted);
 
-  std::vector<Action> first_, actions_;
+  std::vector<Task> first_, tasks_{1};
   absl::Duration again_ = absl::Seconds(15);
   bool disturbed_ = false;
 };
 
 template <class T>
-void Pass::Ensure(api::Json wanted, const std::vector<T>& there) {
-  const std::string name = wanted["metadata"]["name"];
-  for (const T& object : there) {
-    if (object.meta.name != name) continue;
+bool Pass::Ensure(api::Json wanted, const std::vector<T>& there) {
+  const T* object = FindByName(there, wanted["metadata"]["name"]);
+  bool same = false;
+  if (object != nullptr) {
     const absl::StatusOr<T> parsed = T::Parse(wanted);
-    const bool same = parsed.ok() && parsed->spec == object.spec;
-    if (Stamp(object.meta, &wanted) && same) return;
-    return Do(Apply{std::move(wanted)});
+    same = parsed.ok() && parsed->spec == object->spec;
   }
-  Stamp(api::Meta(), &wanted);
+  if (Stamp(object != nullptr ? object->meta : api::Meta(), &wanted) && same) return false;
   Do(Apply{std::move(wanted)});
+  return true;
 }
 
 }  // namespace tikv_operator::reconcile

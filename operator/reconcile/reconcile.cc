@@ -14,7 +14,7 @@ Plan LetGo(const Observed& seen) {
   const auto release = [&plan](const auto& objects) {
     for (const auto& object : objects) {
       if (!object.meta.HasFinalizer(spec::kDataFinalizer)) continue;
-      plan.actions.push_back(Release(api::RefTo(object), object.meta));
+      plan.tasks.push_back({{Release(api::RefTo(object), object.meta)}});
     }
   };
   release(seen.pd_members);
@@ -22,18 +22,37 @@ Plan LetGo(const Observed& seen) {
   return plan;
 }
 
+Plan Only(Action action) { return {{Task{{std::move(action)}}}, std::nullopt}; }
+
 // Deciding by what another cluster's PD says would take all stores for removed.
 std::string WhyNotOurPd(const Observed& seen) {
+  if (!seen.pd) return "";
+  if (FindPdService(seen) == nullptr) return "its service does not belong to this cluster";
   const std::string& ours = seen.cluster.status.cluster_id;
-  if (!seen.pd || ours.empty() || ours == std::to_string(seen.pd->cluster_id)) return "";
+  if (ours.empty() || ours == std::to_string(seen.pd->cluster_id)) return "";
   return fmt::format("it answers as cluster {}, not {}", seen.pd->cluster_id, ours);
 }
 
 using Step = void (*)(Pass&);
-constexpr Step kSteps[] = {
-    ExpandCluster, LearnFromPd,  ReplaceLost,   KeepLeadersOff, GuardPods,      ScalePd,
-    ScaleStores,   LetMembersGo, LetStoresGo,   RunPods,        CompareConfigs, RestartMembers,
-    RestartStores, TunePd,       ChangeConfigs, GrowDisks,      RunTidb};
+
+void RunSteps(Pass& pass, std::initializer_list<Step> steps) {
+  for (const Step step : steps) {
+    pass.BeginTask();
+    step(pass);
+  }
+}
+
+void Converge(Pass& pass) {
+  RunSteps(pass, {ExpandCluster, AcceptSpec});
+  if (pass.cluster.spec.stopped) return RunSteps(pass, {StopPods, MaintainVolumes});
+  // Pods would join whichever PD is behind a foreign service of that name.
+  if (FindPdService(pass.seen) == nullptr) return;
+  RunSteps(pass, {LearnFromPd,      RecoverPd,      ReplaceLostVolumes, ReplaceLost,
+                  RepairColocation, KeepLeadersOff, GuardPods,          ScalePd,
+                  ScaleStores,      LetMembersGo,   LetStoresGo,        RunPods,
+                  CompareConfigs,   WatchRollout,   RestartMembers,     RestartStores,
+                  TunePd,           ChangeConfigs,  MaintainVolumes,    RunTidb});
+}
 
 }  // namespace
 
@@ -49,19 +68,19 @@ Plan Reconcile(const Observed& seen) {
   const bool empty = seen.pods.empty() && seen.pd_members.empty() && seen.stores.empty();
   if (meta.being_deleted() && empty) {
     if (!meta.HasFinalizer(spec::kDataFinalizer)) return {};
-    return {{Release(api::RefTo(seen.cluster), meta)}, std::nullopt};
+    return Only(Release(api::RefTo(seen.cluster), meta));
   }
   if (!meta.being_deleted() && !meta.HasFinalizer(spec::kDataFinalizer)) {
     SetFinalizers hold = Release(api::RefTo(seen.cluster), meta);
     hold.finalizers.push_back(spec::kDataFinalizer);
-    return {{std::move(hold)}, std::nullopt};
+    return Only(std::move(hold));
   }
 
   Pass pass(seen);
   if (seen.cluster.spec.paused) {
     LearnFromPd(pass);
   } else if (!meta.being_deleted() || !TearDown(pass)) {
-    for (const Step step : kSteps) step(pass);
+    Converge(pass);
   }
   ReportStatus(pass);
   return pass.Finish();

@@ -2,6 +2,7 @@
 // kept from one call to the next, so that the operator may stop after any action and start anew.
 #pragma once
 
+#include <absl/status/status.h>
 #include <absl/time/time.h>
 
 #include <optional>
@@ -20,6 +21,15 @@ struct Configured {
   std::string who, config;  // As asked.
   std::string refusal;      // In the program's words; empty: it runs with it now.
 };
+
+// A task of the last pass that failed.  What only has to be tried again (409, 429) does not count.
+struct Failure {
+  std::string subject;  // The task's.
+  std::string reason;   // For the condition Blocked; one of the following.
+  std::string message;
+};
+constexpr char kActionFailed[] = "ActionFailed", kNameTaken[] = "NameTaken",
+               kUnreachable[] = "NameUnreachable", kPodRejected[] = "PodRejected";
 
 // What is known now.  All objects carry the label kClusterLabel with the cluster's name, but for
 // the cluster itself and the nodes.  REQUIRES: no older than what the last pass wrote; else two
@@ -41,18 +51,39 @@ struct Observed {
   std::optional<pdapi::Picture> pd;  // Taken after the last PdCall.
   std::string pd_error;              // Why PD was not reached.
   std::string tls_error;             // What is wrong with the cluster's certificates.
+  std::string ca;  // A hash of the CAs that the pods are to trust; empty if not known.
   std::vector<Configured> configured;
   bool allow_privileged_pods = false;  // Who runs the operator lets people ask for such.
-  // The action that failed in the last pass, and why; empty: none did.  What only has to be tried
-  // again (409, 429) does not count.
-  std::string failure;
+  std::vector<Failure> failures;
 };
 
 // Server-side apply of a whole object, forced: members that it had and has no more are removed.
 // With metadata.uid it is only for that very object, which must not be created anew (409: look
-// again).
+// again).  Without it, an object of that name that is not this cluster's is left alone
+// (kNameTaken).
 struct Apply {
   api::Json object;
+  api::Json fallback;  // If not null, it is tried when the API server rejects `object`.
+};
+
+// Fails unless the API server would create the object in the place of the one of its name.
+struct DryRun {
+  api::Json object;
+  api::Json fallback;  // As in Apply.
+};
+
+// A JSON merge patch for that very object.
+struct Patch {
+  api::Ref ref;
+  std::string uid;
+  api::Json patch;
+};
+
+// Fails (kUnreachable) unless the host in "host:port" resolves and, with `connect`, accepts
+// connections.
+struct Probe {
+  std::string address;
+  bool connect = false;
 };
 
 // Puts `status` in the place of all of the object's status, by the status subresource; if `uid` is
@@ -101,15 +132,26 @@ struct Event {
   std::string message;
 };
 
-using Action = std::variant<Apply, PutStatus, SetFinalizers, Delete, PdCall, Configure, Event>;
+using Action = std::variant<Apply, DryRun, Patch, Probe, PutStatus, SetFinalizers, Delete, PdCall,
+                            Configure, Event>;
+
+// Actions that depend on each other: the first that fails ends the task.
+struct Task {
+  std::vector<Action> actions;
+  std::string subject;    // By which the next pass recognizes its failure; may be empty.
+  bool required = false;  // It records what later tasks do: its failure ends the pass.
+};
 
 // What to do now.
 struct Plan {
-  std::vector<Action> actions;          // In this order; the first that fails ends the pass.
+  std::vector<Task> tasks;              // In this order.
   std::optional<absl::Duration> again;  // Look again after this long at the latest.
 };
 
 Plan Reconcile(const Observed& observed);
+
+// The reason for a Failure of `action` with that error.
+const char* FailureReason(const Action& action, const absl::Status& error);
 
 // "Apply Pod default/basic-tikv-0", for logs.
 std::string Describe(const Action& action);

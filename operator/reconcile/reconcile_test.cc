@@ -22,12 +22,13 @@ const Observed& Settled() {
   return *kSettled;
 }
 
-// What is done, but for reports.
+// What is done, but for reports and dry runs.
 std::vector<std::string> Done(const Observed& seen) {
   std::vector<std::string> out;
-  for (const Action& action : Reconcile(seen).actions) {
-    const bool report =
-        std::holds_alternative<Event>(action) || std::holds_alternative<PutStatus>(action);
+  for (const Action& action : ActionsOf(seen)) {
+    const bool report = std::holds_alternative<Event>(action) ||
+                        std::holds_alternative<PutStatus>(action) ||
+                        std::holds_alternative<DryRun>(action);
     if (!report) out.push_back(Describe(action));
   }
   return out;
@@ -102,6 +103,7 @@ const std::vector<Case>& Repairs() {
          seen.pd->stores[2].state = "Tombstone";
          seen.pods.back().meta.deleted = seen.now;
          seen.nodes.clear();
+         for (size_t i = 0; i < 3; ++i) seen.pd->stores[i].labels["host"] = seen.pods[3 + i].node;
        },
        {"Apply TikvStore default/basic-tikv-2", "Apply PodDisruptionBudget default/basic-tikv",
         "Apply TikvStore default/basic-tikv-3"}},
@@ -127,7 +129,7 @@ const std::vector<Case>& Restarts() {
       {"it does not wait for what hangs until it is restarted",
        [](Observed& seen) {
          OutdateAll(seen);
-         seen.pods[1].ready = false;
+         seen.pods[1].ready = seen.pods[1].serves = false;
          seen.pd->members[1].healthy = false;
        },
        {"Evict Pod default/basic-pd-1"}},
@@ -177,7 +179,7 @@ const std::vector<Case>& Restarts() {
        [](Observed& seen) {
          OutdateAll(seen);
          seen.pd.reset();
-         seen.pods[1].ready = false;
+         seen.pods[1].ready = seen.pods[1].runs = seen.pods[1].serves = false;
          seen.pods[1].trouble = "CrashLoopBackOff";
        },
        {"Delete Pod default/basic-pd-1"}},
@@ -211,7 +213,7 @@ const std::vector<Case>& Restarts() {
        [](Observed& seen) {
          OutdateAll(seen);
          seen.cluster.spec.maintenance_windows = {{.days = {"never"}, .start = "12:00"}};
-         seen.pods[1].ready = false;
+         seen.pods[1].ready = seen.pods[1].runs = seen.pods[1].serves = false;
          seen.pods[1].trouble = "CrashLoopBackOff";
        },
        {"Delete Pod default/basic-pd-1"}},
@@ -221,7 +223,7 @@ const std::vector<Case>& Restarts() {
 
 // What is under way, as people and alerts see it.
 std::string StepOf(const Observed& seen) {
-  for (const Action& action : Reconcile(seen).actions) {
+  for (const Action& action : ActionsOf(seen)) {
     const auto* put = std::get_if<PutStatus>(&action);
     if (put == nullptr || put->ref.kind != "TikvCluster") continue;
     return put->status.value("/currentStep/name"_json_pointer, "");
@@ -254,7 +256,7 @@ TEST(Reconcile, TellsWaitingForAWindowFromWork) {
 
 // The first warning that people get.
 std::string Warning(const Observed& seen) {
-  for (const Action& action : Reconcile(seen).actions) {
+  for (const Action& action : ActionsOf(seen)) {
     const auto* event = std::get_if<Event>(&action);
     if (event != nullptr && event->warning) return event->reason + ": " + event->message;
   }
@@ -274,6 +276,11 @@ TEST(Reconcile, TakesNoFaultySpec) {
            {R"({})", "spec.version is missing"},
            {R"({"version": "1", "pd": {"replicas": 0}})", "PD needs at least one member"},
            {R"({"version": "1", "pd": {"replicas": 4}})", "PD cannot have 4 members"},
+           {R"({"version": "1", "pd": {"replicas": 9}})", "PD cannot have more than 7 members"},
+           {R"({"version": "1", "pd": {"config": "force-new-cluster = true"}})", "recover-pd"},
+           {R"({"version": "1", "pd": {"storage": {"size": "500m"}}})", "not a usable size"},
+           {R"({"version": "1", "pd": {"podTemplate": {"nodeSelector": {}}}})", "under spec"},
+           {R"({"version": "1", "tls": {"lifetime": "1m"}})", "at least 6h"},
            {R"({"version": "1", "pd": {"config": "[a"}})", "basic-pd config:1"},
            {R"({"version": "1", "tikv": [{"name": "a"}, {"name": "a"}]})", "the name a is taken"},
            {R"({"version": "1", "tikv": [{"name": "pd"}]})", "the name pd is taken"},
@@ -328,8 +335,12 @@ TEST(Reconcile, NamesTheCauseOfATrouble) {
             [](Observed& seen) { seen.pd_groups[0].spec.replicas = 2; }, "ConfigurationInvalid",
             "PD cannot have 2 members"},
            {"an exceeded quota, a right that was withdrawn",
-            [](Observed& seen) { seen.failure = "Apply Pod default/x: exceeded quota"; },
+            [](Observed& seen) {
+              seen.failures = {{"", kActionFailed, "Apply Pod default/x: exceeded quota"}};
+            },
             "ActionFailed", "exceeded quota"},
+           {"regions without a quorum", [](Observed& seen) { seen.pd->health->without_quorum = 5; },
+            "QuorumLost", "5 of 12 regions"},
            {"the operator's clock is behind", [](Observed& seen) { seen.now -= absl::Hours(1); },
             "ClockSkew", "by more than a minute"},
            {"the operator's clock is ahead",
@@ -341,9 +352,50 @@ TEST(Reconcile, NamesTheCauseOfATrouble) {
     EXPECT_EQ(Warning(seen), "");
     t.change(seen);
     EXPECT_THAT(Warning(seen), testing::AllOf(testing::StartsWith(t.reason), HasSubstr(t.message)));
-    EXPECT_TRUE(std::holds_alternative<Event>(Reconcile(seen).actions.front()))
+    EXPECT_TRUE(std::holds_alternative<Event>(ActionsOf(seen).front()))
         << "what fails before it would have it never be said";
   }
+}
+
+std::string ConditionOf(const Observed& seen, const std::string& type) {
+  api::ClusterStatus status = seen.cluster.status;
+  for (const Action& action : ActionsOf(seen)) {
+    const auto* put = std::get_if<PutStatus>(&action);
+    if (put == nullptr || put->ref.kind != "TikvCluster") continue;
+    status = *api::FromJson<api::ClusterStatus>(put->status, "status");
+  }
+  const api::Condition* condition = api::FindCondition(status.conditions, type);
+  return condition->status + ": " + condition->reason;
+}
+
+TEST(Reconcile, AsksAboutRegionsRatherThanStores) {
+  Observed seen = Settled();
+  seen.pd->stores[0].state = seen.pd->stores[1].state = "Disconnected";
+  EXPECT_EQ(ConditionOf(seen, "Available"), "True: Serving");
+  seen.pd->health->without_quorum = 1;
+  EXPECT_EQ(ConditionOf(seen, "Available"), "False: QuorumLost");
+  seen.pd->health.reset();  // An older PD.
+  EXPECT_EQ(ConditionOf(seen, "Available"), "False: StoresAway");
+  EXPECT_EQ(ConditionOf(seen, "Degraded"), "True: StoresAway");
+
+  seen = Settled();
+  EXPECT_EQ(ConditionOf(seen, "ReplicasColocated"), "False: NoneFound");
+  seen.pd->health->colocated = {{"zone", "z1", 7}};
+  EXPECT_EQ(ConditionOf(seen, "ReplicasColocated"), "True: Regions");
+}
+
+// The first release had no accepted spec, and gave this cluster's pods these revisions.
+TEST(Reconcile, TakesOverTheClustersOfTheFirstRelease) {
+  Observed seen = Settled();
+  seen.cluster.status.rollout = {};
+  for (api::Pod& pod : seen.pods) {
+    const bool pd = pod.meta.Label(api::kComponentLabel) == "pd";
+    pod.meta.annotations["tikv.org/revision"] = pd ? "c5864131bc2fc0e1" : "839e4f39b36aaaff";
+  }
+  seen.claims[0].meta.annotations.clear();
+  seen.claims[0].meta.labels["app.kubernetes.io/instance"] = "basic";
+  EXPECT_THAT(Done(seen),
+              testing::ElementsAre("Patch PersistentVolumeClaim default/data-basic-pd-0"));
 }
 
 // The data of a store must fit on the others.

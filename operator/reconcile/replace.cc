@@ -7,46 +7,15 @@
 namespace tikv_operator::reconcile {
 namespace {
 
-// The disk with its data is gone, or about to go and not in use any more.
-bool LostDisk(const Instance& instance) {
-  if (instance.claim_uid.empty()) return false;  // It had none yet.
-  if (instance.claim != nullptr && instance.claim->phase == "Lost") return true;
-  if (instance.pod != nullptr) return false;
-  return instance.claim == nullptr || instance.claim->meta.uid != instance.claim_uid ||
-         instance.claim->meta.being_deleted();
-}
-
-void ReplaceForLostDisk(Pass& pass, Instance* instance) {
-  instance->spec.offline = true;
-  instance->spec.offline_reason = api::kDataLost;
-  pass.Tell(*instance, "DataLost", "its volume is lost; replacing the instance", true);
-}
-
-void ReplaceLostMembers(Pass& pass) {
-  for (Member& member : pass.members) {
-    if (member.leaving() || !LostDisk(member)) continue;
-    if (pass.cluster.status.cluster_id.empty()) {
-      member.claim_uid.clear();  // There was nothing on it yet.
-      continue;
-    }
-    const bool others = std::any_of(pass.members.begin(), pass.members.end(),
-                                    [&](const Member& m) { return &m != &member && m.healthy(); });
-    if (others) {
-      ReplaceForLostDisk(pass, &member);
-    } else {
-      // An empty PD would begin another cluster, to which none of the data belongs.
-      pass.Block(
-          "PdDataLost",
-          fmt::format("the volume of {} is lost and no other member is healthy: restore the volume",
-                      member.meta.name));
-    }
-  }
-}
-
 bool IsDead(const Pass& pass, const Store& store) {
   if (store.pd == nullptr || store.pd->state != "Down") return false;
-  const absl::Time down =
+  absl::Time down =
       absl::FromUnixSeconds(store.pd->last_heartbeat_s) + pass.seen.pd->max_store_down;
+  // After the whole cluster was stopped, PD calls every store down until it has started.
+  for (const Member& member : pass.members) {
+    const bool leads = member.pd != nullptr && member.pd->leader;
+    if (leads && member.pod != nullptr) down = std::max(down, member.pod->meta.created);
+  }
   return pass.now >= down + pass.cluster.spec.failover.after;
 }
 
@@ -125,11 +94,9 @@ void HeedPd(Pass& pass, Store* store) {
 
 void ReplaceLost(Pass& pass) {
   for (Instance* instance : pass.Instances()) HeedAnnotation(instance);
-  ReplaceLostMembers(pass);
   for (Member& member : pass.members) HeedPd(pass, &member);
   for (Store& store : pass.stores) {
     HeedPd(pass, &store);
-    if (!store.leaving() && LostDisk(store)) ReplaceForLostDisk(pass, &store);
     // It came back before its data was given up.
     if (store.spec.offline_reason == api::kDead && store.up() && !store.status.removal) {
       store.spec.offline = false;

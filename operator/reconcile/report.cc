@@ -2,16 +2,12 @@
 
 #include <algorithm>
 
+#include "operator/api/quantity.h"
+#include "operator/reconcile/health.h"
 #include "operator/reconcile/steps.h"
 
 namespace tikv_operator::reconcile {
 namespace {
-
-// What a condition says, without its bookkeeping.
-struct Finding {
-  bool yes = false;
-  std::string reason, message;
-};
 
 void SetCondition(const Pass& pass, const api::Meta& meta, std::string_view type, Finding finding,
                   std::vector<api::Condition>* conditions) {
@@ -49,21 +45,60 @@ Finding IsConfigSynced(const Instance& instance) {
   return {true, instance.config.taken.empty() ? "FromItsStart" : "ChangedWhileRunning", ""};
 }
 
+// Whether its claim has the size and class of its group.
+Finding IsVolumeSynced(const Instance& instance) {
+  const api::Claim* claim = instance.claim;
+  if (claim == nullptr || instance.group == nullptr) return {false, "NoClaim", ""};
+  if (claim->phase != "Bound") return {false, "NotBound", ""};
+  const api::Storage& wanted = instance.group->spec.instance.storage;
+  if (!wanted.class_name.empty() && wanted.class_name != claim->storage_class) {
+    return {false, "OtherClass",
+            fmt::format("a volume cannot leave its class, {}: decommission the instance to move it",
+                        claim->storage_class)};
+  }
+  const auto size = api::ParseQuantity(wanted.size);
+  if (api::ParseQuantity(claim->requested) > size) {
+    return {false, "LargerThanSpec",
+            fmt::format("a volume cannot shrink from {}: decommission the instance to replace it",
+                        claim->requested)};
+  }
+  if (api::ParseQuantity(claim->capacity) < size) {
+    return {false, "Growing", fmt::format("it has {} of {}", claim->capacity, wanted.size)};
+  }
+  return {true, "AsWanted", ""};
+}
+
+void ReportInstance(Pass& pass, const Instance& instance, bool serves,
+                    api::InstanceStatus* status) {
+  if (pass.cluster.spec.stopped && instance.pod == nullptr) status->state = "Stopped";
+  const auto set = [&](std::string_view type, Finding finding) {
+    SetCondition(pass, instance.meta, type, std::move(finding), &status->conditions);
+  };
+  set("Ready", IsReady(instance, serves, status->state));
+  set("ConfigSynced", IsConfigSynced(instance));
+  const Finding volume = IsVolumeSynced(instance);
+  const api::Condition* before = api::FindCondition(status->conditions, "VolumeSynced");
+  const bool stays = volume.reason == "OtherClass" || volume.reason == "LargerThanSpec";
+  if (stays && (before == nullptr || before->reason != volume.reason)) {
+    pass.Announce({api::RefTo(pass.cluster), true, "VolumeNotChanged",
+                   instance.meta.name + ": " + volume.message});
+  }
+  set("VolumeSynced", volume);
+}
+
 void ReportInstances(Pass& pass) {
   for (Member& member : pass.members) {
+    if (!pass.seen.pd && (member.pod == nullptr || !(member.pod->ready || member.pod->serves))) {
+      member.status.leader = false;
+      if (member.status.state == "Healthy") member.status.state = "Unhealthy";
+    }
     // What PD said last holds while PD is away: its members are not all broken for that.
     const bool serves = pass.seen.pd ? member.healthy() : member.status.state == "Healthy";
-    SetCondition(pass, member.meta, "Ready", IsReady(member, serves, member.status.state),
-                 &member.status.conditions);
-    SetCondition(pass, member.meta, "ConfigSynced", IsConfigSynced(member),
-                 &member.status.conditions);
+    ReportInstance(pass, member, serves, &member.status);
   }
   for (Store& store : pass.stores) {
     if (store.status.state.empty()) store.status.state = "Pending";
-    SetCondition(pass, store.meta, "Ready",
-                 IsReady(store, store.status.state == "Up", store.status.state),
-                 &store.status.conditions);
-    SetCondition(pass, store.meta, "ConfigSynced", IsConfigSynced(store), &store.status.conditions);
+    ReportInstance(pass, store, store.status.state == "Up", &store.status);
   }
 }
 
@@ -92,7 +127,8 @@ void ReportGroups(Pass& pass) {
     pd ? CountInto(pass.members, &group) : CountInto(pass.stores, &group);
     group.status.selector = fmt::format("{}={}", api::kGroupLabel, group.meta.name);
     group.status.observed_generation = group.meta.generation;
-    if (!pd || !pass.seen.pd) continue;
+    if (!pd) continue;
+    group.status.leader.clear();
     for (const Member& member : pass.members) {
       if (member.status.leader) group.status.leader = member.meta.name;
     }
@@ -110,15 +146,6 @@ api::InstanceCounts Count(const Pass& pass, std::string_view component) {
   return out;
 }
 
-std::vector<const api::Pod*> TidbPods(const Pass& pass) {
-  std::vector<const api::Pod*> pods;
-  for (const api::Pod& pod : pass.seen.pods) {
-    const bool is_tidb = pod.meta.Label(api::kComponentLabel) == spec::kTidb;
-    if (is_tidb && !pod.meta.being_deleted()) pods.push_back(&pod);
-  }
-  return pods;
-}
-
 void ReportTidb(Pass& pass) {
   api::ClusterStatus& status = pass.cluster.status;
   status.tidb.reset();
@@ -131,93 +158,9 @@ void ReportTidb(Pass& pass) {
       "{}:{}", spec::HostOf(pass.cluster, spec::TidbGroupName(pass.cluster)), spec::kTidbPort);
 }
 
-// Why an instance does not run, with what a pod does not know: which disk is missing.
-std::string TroubleOf(const Instance& instance) {
-  const api::Claim* claim = instance.claim;
-  if (claim == nullptr || claim->phase != "Pending") return instance.pod->trouble;
-  return fmt::format("its volume claim {} for {} of storage class {} is not bound yet; {}",
-                     claim->meta.name, claim->requested,
-                     claim->storage_class.empty() ? "(default)" : claim->storage_class,
-                     instance.pod->trouble);
-}
-
-// Deadlines and the order of events are wrong then.
-bool ClocksDiffer(const Pass& pass) {
-  constexpr absl::Duration kTolerated = absl::Minutes(1);
-  for (const api::Pod& pod : pass.seen.pods) {
-    const absl::Time last = std::max(pod.meta.created, pod.ready_since);
-    if (last > pass.seen.now + kTolerated) return true;
-  }
-  if (!pass.seen.pd) return false;
-  for (const pdapi::Store& store : pass.seen.pd->stores) {
-    // PD calls it up for what it said within the last half minute.
-    const absl::Time last = absl::FromUnixSeconds(store.last_heartbeat_s);
-    const bool up = store.state == "Up" && store.last_heartbeat_s > 0;
-    if (up && last + kTolerated < pass.seen.pd->taken) return true;
-  }
-  return false;
-}
-
-// For longer than a restart takes.
-bool IsDown(const Pass& pass, const Member& member) {
-  constexpr absl::Duration kRestartTime = absl::Minutes(5);
-  const api::Condition* ready = api::FindCondition(member.status.conditions, "Ready");
-  return !member.status.id.empty() && !member.healthy() && ready->status == "False" &&
-         pass.now >= ready->last_transition + kRestartTime;
-}
-
-// What is amiss by itself, not by what the operator is doing.
-Finding IsDegraded(Pass& pass) {
-  for (const Instance* instance : pass.Instances()) {
-    if (instance->in_trouble()) {
-      return {true, "PodInTrouble", instance->meta.name + ": " + TroubleOf(*instance)};
-    }
-  }
-  if (!pass.seen.pd && !pass.cluster.status.cluster_id.empty()) {
-    return {true, "PdUnreachable", pass.seen.pd_error};
-  }
-  for (const Member& member : pass.members) {
-    if (pass.seen.pd && IsDown(pass, member)) {
-      return {true, "MemberDown", member.meta.name + " is down"};
-    }
-  }
-  for (const Store& store : pass.stores) {
-    if (store.pd != nullptr && store.pd->state == "Down") {
-      return {true, "StoreDown", store.meta.name + " is down"};
-    }
-  }
-  for (const api::Pod* pod : TidbPods(pass)) {
-    if (!pod->ready && !pod->trouble.empty()) {
-      return {true, "PodInTrouble", pod->meta.name + ": " + pod->trouble};
-    }
-  }
-  if (ClocksDiffer(pass)) {
-    return {true, "ClockSkew",
-            "the operator's clock differs from the cluster's by more than a minute"};
-  }
-  return {false, "Healthy", ""};
-}
-
-// Every piece of data has a majority of its replicas up.
-Finding IsAvailable(const Pass& pass) {
-  if (!pass.seen.pd) return {false, "PdUnreachable", pass.seen.pd_error};
-  int64_t up = 0, away = 0;
-  for (const Store& store : pass.stores) {
-    if (store.pd == nullptr || store.removed) continue;
-    const bool serves = store.up() || (store.pd->state == "Offline" && store.ready());
-    ++(serves ? up : away);
-  }
-  if (up == 0) return {false, "NoStores", "no store is up"};
-  const int64_t tolerated = (pass.cluster.spec.max_replicas - 1) / 2;
-  if (away > tolerated) {
-    return {false, "StoresAway", fmt::format("{} stores are unavailable", away)};
-  }
-  return {true, "Serving", ""};
-}
-
 Finding IsBlocked(const Pass& pass) {
   if (!pass.block_reason.empty()) return {true, pass.block_reason, pass.block_message};
-  if (!pass.seen.failure.empty()) return {true, "ActionFailed", pass.seen.failure};
+  if (!pass.failures.empty()) return {true, pass.failures[0].reason, pass.failures[0].message};
   return {false, "NothingToSeeTo", ""};
 }
 
@@ -241,7 +184,10 @@ bool AllAsWanted(const Pass& pass) {
 // People who do not look at conditions see events.
 void TellIfNew(Pass& pass, std::string_view type, const Finding& finding) {
   const api::Condition* before = api::FindCondition(pass.seen.cluster.status.conditions, type);
-  if (!finding.yes || (before != nullptr && before->reason == finding.reason)) return;
+  const bool told = before != nullptr && before->reason == finding.reason &&
+                    (before->observed_generation == pass.cluster.meta.generation ||
+                     before->message == finding.message);
+  if (!finding.yes || told) return;
   pass.Announce({api::RefTo(pass.cluster), true, finding.reason, finding.message});
 }
 
@@ -251,6 +197,12 @@ void ReportCluster(Pass& pass) {
   status.pd = Count(pass, spec::kPd);
   status.stores = Count(pass, spec::kTikv);
   status.pd_address = spec::PdAddress(pass.cluster);
+  status.external_address.clear();
+  if (pass.cluster.spec.external_access) {
+    status.external_address =
+        fmt::format("{}:{}", spec::AdvertisedHost(pass.cluster, spec::PdServiceName(pass.cluster)),
+                    spec::kPdClientPort);
+  }
   status.current_step = pass.step;
   status.observed_generation = meta.generation;
 
@@ -259,14 +211,17 @@ void ReportCluster(Pass& pass) {
   const Finding degraded = IsDegraded(pass);
   TellIfNew(pass, "Blocked", blocked);
   TellIfNew(pass, "Degraded", degraded);
-  // What this pass makes of a changed spec shows in the next: until then nothing says it is done.
-  const bool is_news = pass.seen.cluster.status.observed_generation != meta.generation;
-  const bool storage_done = AllAsWanted(pass) && pass.block_reason.empty() && !is_news;
+  const Finding colocated = AreReplicasColocated(pass);
+  const bool storage_done = AllAsWanted(pass) && !pass.groups_stale && !pass.spec_refused;
   // Whatever becomes of TiDB: this is what refuses a downgrade.
-  if (storage_done) status.version = pass.cluster.spec.version;
+  if (storage_done && !pass.cluster.spec.paused) status.version = pass.cluster.spec.version;
   const bool tidb_done = !status.tidb || status.tidb->ready == status.tidb->total;
-  Finding ready{storage_done && tidb_done && !pass.step, "AsWanted", ""};
-  if (!ready.yes) {
+  const bool accepted = pass.cluster.spec == pass.seen.cluster.spec;
+  Finding ready{storage_done && tidb_done && accepted && pass.block_reason.empty() && !pass.step,
+                "AsWanted", ""};
+  if (pass.cluster.spec.stopped) {
+    ready = {false, pass.step ? "Stopping" : "Stopped", "spec.stopped is true"};
+  } else if (!ready.yes) {
     const Finding& why = blocked.yes ? blocked : progressing;
     ready.reason = why.yes ? why.reason : "InstancesNotReady";
     ready.message = why.yes ? why.message
@@ -282,6 +237,7 @@ void ReportCluster(Pass& pass) {
   set("Progressing", progressing);
   set("Degraded", degraded);
   set("Blocked", blocked);
+  set("ReplicasColocated", colocated);
 }
 
 }  // namespace

@@ -36,6 +36,12 @@ std::string WhyNotRestart(const Pass& pass, const Member& member) {
   return pass.WhyNotDisturb(&member);
 }
 
+// Nobody depends on it, and waiting for PD would never end.
+bool HangsWithoutPd(const Pass& pass, const Member& member) {
+  return !pass.seen.pd && !member.pod->serves && !member.pod->ready &&
+         pass.now >= std::max(member.pod->meta.created, member.pod->ready_since) + absl::Minutes(2);
+}
+
 }  // namespace
 
 void RestartMembers(Pass& pass) {
@@ -43,18 +49,19 @@ void RestartMembers(Pass& pass) {
   if (member == nullptr) return;
   const std::string& name = member->meta.name;
   const api::Pod& pod = *member->pod;
-  if (member->broken()) {
-    pass.Tell(*member, "RestartingMember", "its pod is not running: " + pod.trouble);
+  if (member->broken() || HangsWithoutPd(pass, *member)) {
+    pass.Tell(*member, "RestartingMember", "its pod does not serve. " + pod.trouble);
     pass.Do(Delete{api::RefTo(pod), pod.meta.uid});
     return pass.Step(kRestartMemberStep, name, "its new pod");
   }
-  if (std::string why = pass.WhyNotMaintain(); !why.empty()) {
+  if (std::string why = pass.WhyNotMaintain(); !why.empty() && member->ready()) {
     return pass.Step(kWaitForWindow, name, std::move(why));
   }
   if (const std::string why = WhyNotRestart(pass, *member); !why.empty()) {
     pass.Wait(absl::Seconds(5));
     return pass.Step(kRestartMemberStep, name, why);
   }
+  pass.Do(DryRunSuccessor(pass, *member));
   const Member* successor = pass.Successor(*member);
   if (member->pd != nullptr && member->pd->leader && successor != nullptr) {
     pass.Do(PdCall{pdapi::TransferLeader{successor->meta.name}});

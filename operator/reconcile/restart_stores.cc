@@ -11,8 +11,8 @@ namespace {
 constexpr char kRestartStoreStep[] = "RestartStore";
 constexpr char kTask[] = "tikv-rolling";  // As PD knows such work; by the name of the store.
 
-// A store that led much is given time to lead again before the next one is restarted: else the last
-// one to be restarted would lead everything.
+// A store with many leaders gets time to regain them before the next restart.  Otherwise the last
+// store to be restarted would lead every region.
 constexpr int64_t kManyLeaders = 200;
 constexpr absl::Duration kReturnTime = absl::Seconds(400);
 
@@ -25,7 +25,7 @@ bool LeadersAreBack(const Pass& pass, const Store& store) {
          pass.now >= eviction.released + kReturnTime;
 }
 
-// Ends what was done to a store that runs again as it should.
+// Ends the leader eviction of a store that has been restarted.
 void Release(Pass& pass, Store* store) {
   std::optional<api::Eviction>& eviction = store->status.eviction;
   if (!eviction || store->leaving() || store->outdated()) return;
@@ -35,7 +35,7 @@ void Release(Pass& pass, Store* store) {
     return pass.Step(kRestartStoreStep, name, "the store to be up and ready");
   }
   if (store->status.drain) return eviction.reset();  // Its leaders stay away for another reason.
-  // Once: a time that moves along would be written down for ever.
+  // Set only once, or every pass would write the status.
   if (eviction->released == api::kNever) eviction->released = pass.now;
   if (pass.seen.pd->evicting.contains(store->pd->id)) {
     pass.Do(PdCall{pdapi::StopEvicting{store->pd->id}});
@@ -70,7 +70,7 @@ int64_t CountUp(const Pass& pass) {
 
 // True once the leaders are away, for long enough, or have nowhere to go.
 bool LeadersAreEvicted(Pass& pass, Store* store) {
-  if (store->pd == nullptr || CountUp(pass) < 2) return true;
+  if (store->pd == nullptr || CountUp(pass) < 2 || pass.cluster.spec.max_replicas == 1) return true;
   std::optional<api::Eviction>& eviction = store->status.eviction;
   if (!eviction) {
     eviction = api::Eviction{.since = pass.now, .leaders = store->pd->leaders};
@@ -83,7 +83,7 @@ bool LeadersAreEvicted(Pass& pass, Store* store) {
   return store->pd->leaders == 0 || pass.now >= eviction->since + pass.cluster.spec.evict_timeout;
 }
 
-// False while somebody else works on the stores.
+// Takes PD's maintenance lock; false while somebody else holds it.
 bool IsAnnounced(Pass& pass, const std::string& name) {
   const std::optional<pdapi::Maintenance>& task = pass.seen.pd->maintenance;
   if (!task) {
@@ -97,7 +97,7 @@ bool IsAnnounced(Pass& pass, const std::string& name) {
   return true;
 }
 
-// Ends what was announced, be it by an operator that is no more, once the store is back or gone.
+// Releases this cluster's maintenance lock once its store is back or gone.
 void EndMaintenance(Pass& pass) {
   const std::optional<pdapi::Maintenance>& task = pass.seen.pd->maintenance;
   const bool ours =
@@ -120,12 +120,13 @@ void Restart(Pass& pass, Store* store) {
     return pass.Step(kRestartStoreStep, name, "its new pod");
   }
   // What was begun within the window is brought to its end.
-  std::string closed = store->status.eviction ? "" : pass.WhyNotMaintain();
+  std::string closed = store->status.eviction || !store->ready() ? "" : pass.WhyNotMaintain();
   if (!closed.empty()) return pass.Step(kWaitForWindow, name, std::move(closed));
   if (const std::string why = pass.WhyNotDisturb(store); !why.empty()) {
     pass.Wait(absl::Seconds(5));
     return pass.Step(kRestartStoreStep, name, why);
   }
+  pass.Do(DryRunSuccessor(pass, *store));
   if (!IsAnnounced(pass, name)) return;
   if (!LeadersAreEvicted(pass, store)) {
     return pass.Step(kRestartStoreStep, name,
@@ -144,6 +145,7 @@ void RestartStores(Pass& pass) {
   if (!pass.seen.pd) return;
   for (Store& store : pass.stores) Release(pass, &store);
   EndMaintenance(pass);
+  pass.BeginTask();
   const bool pd_first = std::any_of(pass.members.begin(), pass.members.end(),
                                     [](const Member& member) { return member.outdated(); });
   Store* store = PickOutdatedStore(pass);

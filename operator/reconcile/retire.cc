@@ -9,24 +9,22 @@ namespace {
 // On a machine that is gone nobody confirms that the pod has ended.
 bool MachineGone(const Pass& pass, const api::Pod& pod) {
   if (pass.seen.nodes.empty()) return false;  // The operator may not see them.
-  const auto node = std::find_if(pass.seen.nodes.begin(), pass.seen.nodes.end(),
-                                 [&](const api::Node& n) { return n.meta.name == pod.node; });
-  return node == pass.seen.nodes.end() || !node->ready;
+  const api::Node* node = FindByName(pass.seen.nodes, pod.node);
+  return node == nullptr || !node->ready;
 }
 
+// Only a claim whose data is known to be elsewhere, or to be nothing, is deleted.
 void RetireClaim(Pass& pass, const Instance& instance) {
   const api::Claim& claim = *instance.claim;
-  const bool keep = pass.cluster.spec.claim_retention.when_scaled == "Retain";
-  if (!keep) {
-    if (claim.meta.being_deleted()) return;
-    return pass.Do(Delete{api::RefTo(claim), claim.meta.uid});
-  }
+  if (claim.meta.being_deleted()) return;
+  const bool unknown = !instance.id.empty() && claim.meta.uid != instance.claim_uid;
+  const bool keep = pass.cluster.spec.claim_retention.when_scaled == "Retain" || unknown ||
+                    instance.spec.offline_reason == api::kSuperseded;
+  if (!keep) return pass.Do(Delete{api::RefTo(claim), claim.meta.uid});
   if (!claim.meta.Annotation(kRetiredAnnotation).empty()) return;
-  api::Json object = spec::ClaimObject(pass.cluster, instance.component, instance.spec.group,
-                                       {claim.requested, claim.storage_class}, instance.meta.name);
-  object["metadata"]["uid"] = claim.meta.uid;
-  object["metadata"]["annotations"][kRetiredAnnotation] = "true";
-  pass.Do(Apply{std::move(object)});
+  pass.Do(Patch{api::RefTo(claim),
+                claim.meta.uid,
+                {{"metadata", {{"annotations", {{kRetiredAnnotation, "true"}}}}}}});
 }
 
 }  // namespace

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/status.h"
+#include "operator/reconcile/placement.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/pods.h"
@@ -16,10 +17,12 @@ void EnsureConfig(Pass& pass, Group* group) {
   absl::StatusOr<api::Json> object =
       spec::ConfigMapObject(pass.cluster, group->component, group->meta.name, group->spec);
   if (!object.ok()) {
-    return pass.Block("ConfigurationInvalid", std::string(tikv::Message(object.status())));
+    group->refusal = tikv::Message(object.status());
+    return pass.Block("ConfigurationInvalid", group->refusal);
   }
   group->config_map = (*object)["metadata"]["name"];
   group->config = (*object)["data"]["config.toml"];
+  pass.BeginTask();
   pass.Ensure(*std::move(object), pass.seen.config_maps);
 }
 
@@ -43,23 +46,43 @@ void DropOldConfigs(Pass& pass) {
     const bool needed = std::any_of(pass.groups.begin(), pass.groups.end(), is_current) ||
                         std::any_of(pass.seen.pods.begin(), pass.seen.pods.end(), uses) ||
                         std::any_of(instances.begin(), instances.end(), was_told) ||
+                        pass.preflight_configs.contains(map.meta.name) ||
                         map.meta.name == of_tidb || map.meta.being_deleted();
-    if (!needed) pass.Do(Delete{api::RefTo(map), map.meta.uid});
+    if (needed) continue;
+    pass.BeginTask();
+    pass.Do(Delete{api::RefTo(map), map.meta.uid});
   }
 }
 
-// True when the instance has its disk, whose uid is then known: with another one it would be empty.
-bool HasDisk(Pass& pass, Instance* instance) {
-  const std::string& name = instance->meta.name;
+void DeletePod(Pass& pass, const api::Pod& pod) {
+  if (!pod.meta.being_deleted()) pass.Do(Delete{api::RefTo(pod), pod.meta.uid});
+}
+
+// A claim that was never bound holds nothing, so a corrected size or class can replace it.
+bool IsObsolete(const Instance& instance) {
+  const api::Claim& claim = *instance.claim;
+  const bool unused = claim.phase == "Pending" && claim.volume.empty() && !claim.has_source &&
+                      instance.id.empty() && !claim.meta.being_deleted();
+  if (!unused) return false;
+  const api::Storage& wanted = instance.group->spec.instance.storage;
+  const std::string& asked = claim.meta.Annotation(spec::kStorageAnnotation);
+  if (!asked.empty()) return asked != spec::StorageText(wanted);
+  return !wanted.class_name.empty() && wanted.class_name != claim.storage_class;
+}
+
+// True when the instance has a claim to start on.  The server itself checks whose data is there.
+bool HasClaim(Pass& pass, Instance* instance) {
   if (instance->claim == nullptr) {
     if (!instance->claim_uid.empty()) return false;
     pass.Do(Apply{spec::ClaimObject(pass.cluster, instance->component, instance->spec.group,
-                                    instance->group->spec.instance.storage, name)});
+                                    instance->group->spec.instance.storage, instance->meta.name)});
     return false;
   }
   if (instance->claim->meta.being_deleted()) return false;
-  if (instance->claim_uid.empty()) instance->claim_uid = instance->claim->meta.uid;
-  return instance->claim_uid == instance->claim->meta.uid;
+  if (instance->id.empty() || instance->claim_uid.empty()) {
+    instance->claim_uid = instance->claim->meta.uid;
+  }
+  return true;
 }
 
 // True when a new pod may be made.
@@ -67,56 +90,111 @@ bool NeedsPod(Pass& pass, Instance* instance) {
   if (instance->gone || instance->group == nullptr || instance->group->config_map.empty()) {
     return false;
   }
-  if (const api::Pod* pod = instance->pod) {
-    if (pod->ended() && !pod->meta.being_deleted()) {
-      pass.Do(Delete{api::RefTo(*pod), pod->meta.uid});
-    }
+  const api::Pod* pod = instance->pod;
+  const api::Claim* claim = instance->claim;
+  if (claim != nullptr && IsObsolete(*instance)) {
+    instance->claim_uid.clear();
+    if (pod != nullptr) DeletePod(pass, *pod);
+    pass.Do(Delete{api::RefTo(*claim), claim->meta.uid});
     return false;
   }
-  return HasDisk(pass, instance);
+  if (pod == nullptr) return HasClaim(pass, instance);
+  if (instance->volume_doomed()) return false;  // Even a pod that has ended keeps the claim.
+  const bool holds_useless_claim = claim != nullptr && claim->meta.being_deleted();
+  if (pod->ended() || holds_useless_claim || RelaxPlacement(pass, instance)) DeletePod(pass, *pod);
+  return false;
 }
 
 api::Owner OwnerOf(const Instance& instance) {
   return {std::string(instance.kind->kind), instance.meta.name, instance.meta.uid};
 }
 
-spec::PodInput InputOf(const Pass& pass, const Instance& instance) {
-  return {pass.cluster,      instance.group->spec,       instance.group->meta.name,
-          OwnerOf(instance), instance.group->config_map, instance.revision};
-}
+api::Json PodOf(const Pass& pass, const Instance& instance) {
+  spec::PodInput input{pass.cluster,      instance.group->spec,       instance.group->meta.name,
+                       OwnerOf(instance), instance.group->config_map, instance.revision};
+  input.id = instance.id;
+  input.ipv6 = FindPdService(pass.seen)->ipv6;
+  input.default_requests = !instance.without_default_requests;
+  Place(pass, instance, &input);
+  if (instance.component != spec::kPd) return spec::StorePod(input);
 
-void RunMember(Pass& pass, Member* member) {
-  const bool out = member->leaving() && pass.seen.pd && member->pd == nullptr;
-  if (out || !NeedsPod(pass, member)) return;
-  // One that was healthy before does not found anything any more, whatever became of its disk.
-  const bool founding = member->status.id.empty();
+  const auto& member = static_cast<const Member&>(instance);
+  input.force_new_cluster = member.force_new_cluster;
   std::vector<std::string> others;
   for (const Member& other : pass.members) {
-    if (&other != member && !other.status.id.empty()) others.push_back(other.meta.name);
+    if (&other != &member && !other.id.empty()) others.push_back(other.meta.name);
   }
-  if (others.empty()) others.push_back(member->meta.name);
-  const std::vector<std::string> founders =
-      founding ? member->founders : std::vector<std::string>();
-  pass.Do(Apply{spec::PdPod(InputOf(pass, *member), founders, others)});
+  if (others.empty()) others.push_back(member.meta.name);
+  // One that was healthy before does not found anything any more, whatever became of its disk.
+  return spec::PdPod(input, member.id.empty() ? member.founders : std::vector<std::string>(),
+                     others);
 }
 
-void RunStore(Pass& pass, Store* store) {
-  const bool nothing_to_move = store->leaving() && (store->status.id.empty() || store->removed);
-  if (nothing_to_move || !NeedsPod(pass, store)) return;
-  pass.Do(Apply{spec::StorePod(InputOf(pass, *store))});
+// Clients are sent to a new instance as soon as it runs, so its name must resolve by then.
+void AwaitDns(Pass& pass, const Instance& instance) {
+  constexpr absl::Duration kPropagationTime = absl::Minutes(3);
+  const std::string& name = instance.meta.name;
+  const std::string host = spec::AdvertisedHost(pass.cluster, name);
+  if (!instance.id.empty() || host == spec::HostOf(pass.cluster, name)) return;
+  const int port = instance.component == spec::kPd ? spec::kPdClientPort : spec::kStorePort;
+  pass.Do(Probe{fmt::format("{}:{}", host, port)});
+  const std::optional<Failure> failure = pass.TakeFailure(name);
+  if (!failure) return;
+  if (failure->reason != kUnreachable || pass.now >= instance.meta.created + kPropagationTime) {
+    pass.Block(failure->reason, failure->message);
+  }
+  pass.Wait(absl::Seconds(5));
+  pass.Step("AwaitDns", name, host + " to resolve");
+}
+
+// From then on a container that restarts on a blank disk stops, rather than begin anew.
+void TellIds(Pass& pass, const Instance& instance) {
+  const api::Pod* pod = instance.pod;
+  if (pod == nullptr || pod->meta.being_deleted() || instance.id.empty() ||
+      pod->meta.Annotation(spec::kIdAnnotation) == instance.id) {
+    return;
+  }
+  const api::Json ids = {{spec::kClusterIdAnnotation, pass.cluster.status.cluster_id},
+                         {spec::kIdAnnotation, instance.id}};
+  pass.BeginTask();
+  pass.Do(Patch{api::RefTo(*pod), pod->meta.uid, {{"metadata", {{"annotations", ids}}}}});
+}
+
+void Run(Pass& pass, Instance* instance, bool wanted) {
+  if (instance->gone) return;
+  const std::string& name = instance->meta.name;
+  const api::Json service = spec::InstanceService(pass.cluster, instance->component,
+                                                  instance->spec.group, OwnerOf(*instance));
+  TellIds(pass, *instance);
+  EnsureExternalService(pass, service, instance->pod);
+  pass.BeginTask();
+  pass.Ensure(service, pass.seen.services);
+  // A new instance waits for its service, whose name may be taken.
+  if (FindByName(pass.seen.services, name) == nullptr && instance->id.empty()) return;
+  pass.BeginTask(name);
+  if (!wanted || !NeedsPod(pass, instance)) return;
+  AwaitDns(pass, *instance);
+  const api::Json pod = PodOf(pass, *instance);
+  pass.Do(Apply{pod, spec::WithoutDefaultRequests(pod)});
 }
 
 }  // namespace
 
+DryRun DryRunSuccessor(const Pass& pass, const Instance& instance) {
+  const api::Json pod = PodOf(pass, instance);
+  return {pod, spec::WithoutDefaultRequests(pod)};
+}
+
 void RunPods(Pass& pass) {
   for (Group& group : pass.groups) EnsureConfig(pass, &group);
-  for (const Instance* i : pass.Instances()) {
-    if (i->gone) continue;
-    pass.Ensure(spec::InstanceService(pass.cluster, i->component, i->spec.group, OwnerOf(*i)),
-                pass.seen.services);
+  for (Member& member : pass.members) {
+    const bool out = member.leaving() && pass.seen.pd && member.pd == nullptr;
+    Run(pass, &member, !out && member.spec.offline_reason != api::kSuperseded);
   }
-  for (Member& member : pass.members) RunMember(pass, &member);
-  for (Store& store : pass.stores) RunStore(pass, &store);
+  for (Store& store : pass.stores) {
+    const bool nothing_to_move = store.leaving() && (store.id.empty() || store.removed);
+    Run(pass, &store, !nothing_to_move);
+  }
   DropOldConfigs(pass);
 }
 

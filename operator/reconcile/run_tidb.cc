@@ -29,10 +29,6 @@ void DeleteTidbObjects(Pass& pass, const std::vector<T>& objects) {
 // Why working pods may not be replaced yet; empty if they may.
 std::string WhyStoresComeFirst(Pass& pass) {
   if (pass.spec_refused) return "a valid spec";
-  // The groups show a new spec only from the next pass on.
-  if (pass.seen.cluster.status.observed_generation != pass.cluster.meta.generation) {
-    return "the stores";
-  }
   for (const Instance* instance : pass.Instances()) {
     if (instance->outdated() || instance->to_take_over) return instance->meta.name + " to go first";
   }
@@ -48,7 +44,7 @@ class TidbRollout {
         group_(spec::TidbGroupName(pass.cluster)),
         replicas_(pass.cluster.spec.tidb->replicas),
         config_map_(std::move(config_map)),
-        revision_(spec::RevisionOf(pass.cluster.spec.tidb->AsTemplate(),
+        revision_(spec::RevisionOf(pass.cluster.spec, pass.cluster.spec.tidb->AsTemplate(),
                                    pass.cluster.meta.Annotation(kRestartAnnotation))) {
     for (const api::Pod& pod : pass.seen.pods) {
       if (!IsTidb(pod.meta)) continue;
@@ -67,13 +63,24 @@ class TidbRollout {
                                                : NewNames(replicas_ + (surge ? 1 : 0));
     EnsureServices();
     for (const std::string& name : added) {
-      pass_.Do(Apply{spec::TidbPod(pass_.cluster, name, config_map_, revision_)});
+      api::Json pod = spec::TidbPod(pass_.cluster, name, config_map_, revision_);
+      if (!pass_.seen.ca.empty())
+        pod["metadata"]["annotations"][spec::kCaAnnotation] = pass_.seen.ca;
+      pass_.BeginTask();
+      pass_.Do(Apply{pod, spec::WithoutDefaultRequests(pod)});
     }
   }
 
  private:
   bool IsOutdated(const api::Pod& pod) const {
-    return pod.meta.Annotation(spec::kRevisionAnnotation) != revision_ ||
+    const std::string& secret = pod.meta.Annotation(spec::kTlsSecretAnnotation);
+    const bool other_secret = !secret.empty() && pass_.cluster.spec.tls &&
+                              secret != spec::TlsSecretName(pass_.cluster, spec::kTidb);
+    // TiDB reloads its certificate, but reads the CAs only when it starts.
+    const std::string& ca = pod.meta.Annotation(spec::kCaAnnotation);
+    const bool other_ca = !ca.empty() && !pass_.seen.ca.empty() && ca != pass_.seen.ca;
+    return other_secret || other_ca ||
+           pod.meta.Annotation(spec::kRevisionAnnotation) != revision_ ||
            pod.meta.Annotation(spec::kConfigAnnotation) != config_map_;
   }
   int64_t CountCurrent() const {
@@ -148,17 +155,17 @@ class TidbRollout {
 
 }  // namespace
 
-absl::Status CheckTidb(const Pass& pass) {
-  const std::optional<api::TidbSpec>& tidb = pass.cluster.spec.tidb;
+absl::Status CheckTidb(const Pass& pass, const api::TikvCluster& cluster) {
+  const std::optional<api::TidbSpec>& tidb = cluster.spec.tidb;
   if (!tidb) return absl::OkStatus();
   if (tidb->image.empty()) return tikv::InvalidArgument("spec.tidb.image is missing");
   if (tidb->replicas < 0) return tikv::InvalidArgument("spec.tidb.replicas must not be negative");
   const std::string name = spec::TidbGroupName(pass.cluster);
-  if (std::ranges::count(pass.cluster.spec.tikv, spec::kTidb, &api::StoreGroupTemplate::name) > 0 ||
+  if (std::ranges::count(cluster.spec.tikv, spec::kTidb, &api::StoreGroupTemplate::name) > 0 ||
       std::ranges::any_of(pass.stores, [&](const Store& s) { return s.spec.group == name; })) {
     return tikv::InvalidArgument("spec.tidb needs the name {}, which a group of stores has", name);
   }
-  RETURN_IF_ERROR(spec::TidbConfigMap(pass.cluster).status());
+  RETURN_IF_ERROR(spec::TidbConfigMap(cluster).status());
   return pass.CheckTemplate(name, tidb->AsTemplate());
 }
 
@@ -169,13 +176,16 @@ void RunTidb(Pass& pass) {
     DeleteTidbObjects(pass, pass.seen.budgets);
     return;
   }
-  if (!CheckTidb(pass).ok()) return;  // ExpandCluster has reported it.
+  if (!CheckTidb(pass, pass.cluster).ok()) return;  // AcceptSpec has reported it.
   api::Json config_map = *spec::TidbConfigMap(pass.cluster);
   TidbRollout rollout(pass, config_map["metadata"]["name"]);
   pass.Ensure(std::move(config_map), pass.seen.config_maps);
+  pass.BeginTask();
   pass.Ensure(spec::TidbService(pass.cluster), pass.seen.services);
   const int64_t min_available = std::max<int64_t>(pass.cluster.spec.tidb->replicas - 1, 0);
+  pass.BeginTask();
   pass.Ensure(spec::Budget(pass.cluster, spec::kTidb, min_available), pass.seen.budgets);
+  pass.BeginTask();
   rollout.Run();
 }
 

@@ -23,7 +23,20 @@ std::vector<std::string> Founders(const Pass& pass, const Group& group) {
   return names;
 }
 
+// A new PD would begin a cluster to which the data on these volumes does not belong.
+bool OnlyStoresAreLeft(const Pass& pass, const Group& pd) {
+  if (!pass.members.empty() || !pass.Leftover(pd).empty()) return false;
+  return std::ranges::any_of(pass.groups, [&](const Group& group) {
+    return group.component == spec::kTikv && !pass.Leftover(group).empty();
+  });
+}
+
 void Found(Pass& pass, Group* group) {
+  if (OnlyStoresAreLeft(pass, *group)) {
+    return pass.Block("PdDataLost",
+                      "an earlier cluster of this name left the claims of its stores, but none of "
+                      "PD: restore PD's claims, or delete those of the stores to start empty");
+  }
   const std::vector<std::string> founders = Founders(pass, *group);
   for (const std::string& name : founders) {
     const bool there = std::any_of(pass.members.begin(), pass.members.end(),
@@ -52,6 +65,7 @@ void Add(Pass& pass, Group* group) {
     // Each member more raises the quorum: it must be there before the next one comes.
     const bool works = member.healthy() && (member.leaving() || pass.Settled(member));
     if (works) continue;
+    pass.Wait(absl::Seconds(3));
     return pass.Step("AddMember", group->meta.name,
                      fmt::format("{} to be healthy", member.meta.name));
   }
@@ -75,6 +89,10 @@ Member* PickLeaving(Pass& pass) {
 }  // namespace
 
 absl::Status CheckPdReplicas(int64_t replicas) {
+  constexpr int64_t kMaxMembers = 7;  // PD's own limit.
+  if (replicas > kMaxMembers) {
+    return tikv::InvalidArgument("PD cannot have more than {} members", kMaxMembers);
+  }
   if (replicas % 2 != 0) return absl::OkStatus();
   return tikv::InvalidArgument(
       "PD cannot have {} members: they would tolerate no more failures than {}; choose an odd "
@@ -84,14 +102,17 @@ absl::Status CheckPdReplicas(int64_t replicas) {
 
 void ScalePd(Pass& pass) {
   Group* group = pass.FindGroup(spec::PdGroupName(pass.cluster));
-  if (group == nullptr) return;
+  if (group == nullptr || pass.recovering_pd) return;
   // A group that was scaled to nothing by itself keeps its last member: it holds the cluster's
   // state.
   const int64_t wanted = std::max<int64_t>(group->replicas(), 1);
   if (const absl::Status status = CheckPdReplicas(wanted); !status.ok()) {
     return pass.Block("ConfigurationInvalid", std::string(tikv::Message(status)));
   }
-  if (pass.cluster.status.cluster_id.empty()) return Found(pass, group);
+  if (pass.cluster.status.cluster_id.empty()) {
+    if (!pass.groups_stale) Found(pass, group);
+    return;
+  }
   int64_t staying = 0;
   bool any_leaving = false;
   for (const Member& member : pass.members) {

@@ -6,16 +6,32 @@
 
 namespace tikv_operator::reconcile {
 
-// TikvCluster -> PDGroup, TiKVGroups, services.  A faulty spec is reported and
-// changes nothing.
+// The accepted spec -> PDGroup, TiKVGroups, PD's services.
 void ExpandCluster(Pass& pass);
+
+// Accepts the user's spec once it has passed all checks.  A refused spec changes nothing.
+void AcceptSpec(Pass& pass);
+// The checks that need no pod.
+absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster);
+// Goes back to the previous spec if the first pod that is made from a new one fails.
+void WatchRollout(Pass& pass);
+
+// spec.stopped: ends TiDB's pods, then the stores', then PD's.
+void StopPods(Pass& pass);
 
 // Writes down what PD says: ids, states, who leads.
 void LearnFromPd(Pass& pass);
 
-// Has others take the place of what people want away (by annotation or at PD), and of what does not
-// come back: its disk is gone, or PD gave it up.
+// On request, has one member go on alone after PD has lost its quorum.
+void RecoverPd(Pass& pass);
+
+// Replaces instances whose data is gone or about to go, and takes up restored volumes.
+void ReplaceLostVolumes(Pass& pass);
+// Has others take the place of what people want away (by annotation or at PD), and of what PD gave
+// up.
 void ReplaceLost(Pass& pass);
+// Replaces an instance that shares a host or zone with too many others, if a free one exists.
+void RepairColocation(Pass& pass);
 
 // Moves leaders off stores whose nodes are about to be emptied, and where people ask for it.
 void KeepLeadersOff(Pass& pass);
@@ -36,6 +52,11 @@ void LetStoresGo(Pass& pass);
 
 // Gives each instance its configuration, disk and pod.
 void RunPods(Pass& pass);
+// The pod that the instance would get now, as a precondition of what the task does next.
+DryRun DryRunSuccessor(const Pass& pass, const Instance& instance);
+// Gives `service` its counterpart for clients outside Kubernetes, or takes that away.  `pod` is the
+// instance's, and may be null.
+void EnsureExternalService(Pass& pass, const api::Json& service, const api::Pod* pod);
 
 // Finds out which instances have another configuration than they should, and whether that takes a
 // restart.
@@ -51,13 +72,13 @@ void TunePd(Pass& pass);
 // Has running programs take configuration over, as far as they can.  Late: they may not answer.
 void ChangeConfigs(Pass& pass);
 
-// Gives disks the size that is wanted, if it is larger.  Late: classes of disks may refuse it.
-void GrowDisks(Pass& pass);
+// Guards claims against pruning, and grows them to the size that is wanted.
+void MaintainVolumes(Pass& pass);
 
 // Starts, replaces and removes the TiDB servers.  They are replaced after the stores.
 void RunTidb(Pass& pass);
 // Whether spec.tidb, if there is one, can be carried out.
-absl::Status CheckTidb(const Pass& pass);
+absl::Status CheckTidb(const Pass& pass, const api::TikvCluster& cluster);
 
 // Conditions, counts, the current step.
 void ReportStatus(Pass& pass);

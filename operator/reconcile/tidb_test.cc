@@ -62,6 +62,12 @@ TEST_F(Tidb, RollsAfterTheStoresWithoutLosingCapacity) {
 TEST_F(Tidb, KeepsServingWhenTheImageIsMissing) {
   Apply(R"({"tidb": {"image": "missing"}})");
   EXPECT_THAT(Images(), testing::ElementsAre("tidb:1", "tidb:1"));
+  EXPECT_EQ(world_.Condition("Blocked"), "True: ChangeRefused");
+  world_.KillPod("basic-tidb-0");
+  ASSERT_TRUE(world_.Settle());
+  EXPECT_THAT(Images(), testing::ElementsAre("tidb:1", "tidb:1"));
+  Apply(R"({"tidb": {"image": "crashing"}})");
+  EXPECT_THAT(Images(), testing::ElementsAre("tidb:1", "tidb:1"));
   EXPECT_EQ(world_.Condition("Degraded"), "True: PodInTrouble");
   Apply(R"({"tidb": {"image": "tidb:1"}})");
   EXPECT_EQ(world_.Find("Pod", "basic-tidb-2"), nullptr);
@@ -69,7 +75,7 @@ TEST_F(Tidb, KeepsServingWhenTheImageIsMissing) {
 }
 
 TEST_F(Tidb, KeepsAnOldPodThatIsBrieflyUnreadyWhileNoNewOneWorks) {
-  Apply(R"({"tidb": {"image": "missing"}})");
+  Apply(R"({"tidb": {"image": "crashing"}})");
   world_.PowerOff("basic-tidb-0");
   ASSERT_TRUE(world_.Settle());
   world_.PowerOn("basic-tidb-0");
@@ -80,7 +86,7 @@ TEST_F(Tidb, KeepsAnOldPodThatIsBrieflyUnreadyWhileNoNewOneWorks) {
 }
 
 TEST_F(Tidb, DoesNotHideThatTheStoresAreUpgraded) {
-  Apply(R"({"version": "2", "tidb": {"image": "missing"}})");
+  Apply(R"({"version": "2", "tidb": {"image": "crashing"}})");
   EXPECT_EQ(world_.Look().cluster.status.version, "2");
 }
 
@@ -114,6 +120,16 @@ TEST_F(Tidb, ScalesAndLeavesNothingBehind) {
   for (const char* kind : {"Pod", "Service", "ConfigMap", "PodDisruptionBudget"}) {
     EXPECT_THAT(world_.Instances(kind), testing::Not(testing::HasSubstr("tidb"))) << kind;
   }
+  EXPECT_EQ(world_.Condition("Ready"), "True: AsWanted");
+}
+
+TEST_F(Tidb, IsRestartedForANewCa) {
+  world_.ca = "first";
+  Apply(R"({"tidb": {"image": "tidb:2"}})");
+  const std::string before = world_.PodUids();
+  world_.ca = "second";
+  ASSERT_TRUE(world_.Settle());
+  EXPECT_NE(world_.PodUids(), before);
   EXPECT_EQ(world_.Condition("Ready"), "True: AsWanted");
 }
 

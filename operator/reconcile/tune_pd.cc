@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "operator/reconcile/placement.h"
 #include "operator/reconcile/steps.h"
 
 namespace tikv_operator::reconcile {
@@ -30,13 +31,8 @@ void AdmitUnlabeledStores(Pass& pass) {
 // Where the store's machine stands, as far as the machine tells.
 std::map<std::string, std::string> PlaceOf(const Pass& pass, const Store& store) {
   std::map<std::string, std::string> out;
-  if (store.pod == nullptr) return out;
-  const auto node =
-      std::find_if(pass.seen.nodes.begin(), pass.seen.nodes.end(),
-                   [&](const api::Node& n) { return n.meta.name == store.pod->node; });
-  if (node == pass.seen.nodes.end()) return out;
   for (const api::TopologyLabel& label : pass.cluster.spec.topology) {
-    const std::string& value = node->meta.Label(label.node_label);
+    const std::string value = DomainOf(pass, store, label.node_label);
     if (!value.empty()) out[label.name] = value;
   }
   return out;
@@ -47,6 +43,7 @@ std::map<std::string, std::string> PlaceOf(const Pass& pass, const Store& store)
 void TunePd(Pass& pass) {
   if (!pass.seen.pd) return;
   TuneReplication(pass);
+  pass.BeginTask();
   AdmitUnlabeledStores(pass);
   for (const Store& store : pass.stores) {
     if (store.pd == nullptr || store.removed) continue;
@@ -55,7 +52,9 @@ void TunePd(Pass& pass) {
       const auto it = store.pd->labels.find(label.first);
       return it != store.pd->labels.end() && it->second == label.second;
     });
-    if (!known) pass.Do(PdCall{pdapi::SetLabels{store.pd->id, std::move(place)}});
+    if (known) continue;
+    pass.BeginTask();
+    pass.Do(PdCall{pdapi::SetLabels{store.pd->id, std::move(place)}});
   }
 }
 

@@ -1,5 +1,5 @@
 tikv_library(NAME operator_spec COLD
-  SOURCES names.cc objects.cc overlay.cc pods.cc privileges.cc revision.cc settings.cc tidb.cc windows.cc
+  SOURCES names.cc node_selection.cc objects.cc overlay.cc pods.cc preflight.cc privileges.cc revision.cc settings.cc tidb.cc windows.cc
   DEPS operator_api lib_config)
 
 tikv_test(NAME operator_spec_test

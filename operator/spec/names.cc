@@ -41,8 +41,24 @@ std::string HostOf(const api::TikvCluster& cluster, const std::string& instance)
   return fmt::format("{}.{}.svc", instance, cluster.meta.ns);
 }
 
+std::string AdvertisedHost(const api::TikvCluster& cluster, const std::string& instance) {
+  const api::ClusterSpec& spec = cluster.spec;
+  if (spec.external_access) return instance + "." + spec.external_access->domain;
+  const std::string host = HostOf(cluster, instance);
+  return spec.cluster_domain.empty() ? host : host + "." + spec.cluster_domain;
+}
+
 std::string StoreAddress(const api::TikvCluster& cluster, const std::string& instance) {
-  return fmt::format("{}:{}", HostOf(cluster, instance), kStorePort);
+  return fmt::format("{}:{}", AdvertisedHost(cluster, instance), kStorePort);
+}
+
+bool OperatorIssuesCertificates(const api::TikvCluster& cluster) {
+  return cluster.spec.tls && cluster.spec.tls->secret_name.empty();
+}
+
+std::string TlsSecretName(const api::TikvCluster& cluster, std::string_view component) {
+  if (!OperatorIssuesCertificates(cluster)) return cluster.spec.tls->secret_name;
+  return cluster.meta.name + (component == kTidb ? "-tls-tidb" : "-tls");
 }
 
 Labels Selector(const api::TikvCluster& cluster, std::string_view component) {

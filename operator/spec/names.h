@@ -37,8 +37,16 @@ std::string SchemeOf(const api::TikvCluster& cluster);
 std::string PdAddress(const api::TikvCluster& cluster);
 // "basic-pd-0.default.svc": the service of that instance alone.
 std::string HostOf(const api::TikvCluster& cluster, const std::string& instance);
+// The name that clients are told: HostOf, with spec.clusterDomain or in spec.externalAccess.domain.
+std::string AdvertisedHost(const api::TikvCluster& cluster, const std::string& instance);
 // As PD knows it: "basic-tikv-0.default.svc:20160"
 std::string StoreAddress(const api::TikvCluster& cluster, const std::string& instance);
+
+bool OperatorIssuesCertificates(const api::TikvCluster& cluster);
+// The secret with the certificate of a component's pods.  REQUIRES: cluster.spec.tls.
+std::string TlsSecretName(const api::TikvCluster& cluster, std::string_view component);
+// The Common Name in the certificates that the operator issues to PD members and stores.
+constexpr char kMemberCommonName[] = "tikv-member";
 
 // What selects all pods of a component, and what objects carry besides.
 Labels Selector(const api::TikvCluster& cluster, std::string_view component);

@@ -1,5 +1,7 @@
 #include "operator/spec/objects.h"
 
+#include <absl/strings/str_join.h>
+
 #include "lib/base/status.h"
 #include "lib/config/literal.h"
 #include "lib/config/toml_edit.h"
@@ -22,11 +24,7 @@ Json GroupObject(const TikvCluster& cluster, const api::Resource& kind, std::str
   api::GroupSpec spec;
   spec.cluster = cluster.meta.name;
   spec.replicas = replicas;
-  spec.instance = wanted.instance;
-  if (spec.instance.image.empty()) {
-    spec.instance.image =
-        fmt::format("{}/{}-server:{}", cluster.spec.registry, component, cluster.spec.version);
-  }
+  spec.instance = TemplateOf(cluster, component, wanted);
   Json out =
       Frame(kind, cluster.meta.ns, name, GroupLabels(cluster, component, ""), OwnerOf(cluster));
   out["spec"] = api::ToJson(spec);
@@ -51,11 +49,17 @@ std::vector<tikv::config::TomlEdit> Additions(const TikvCluster& cluster,
     if (!labels.empty() && given.contains(kStrict) && given.at(kStrict) != false) {
       out.emplace_back(kStrict, "false");
     }
+    // A new spec with this key is refused, but an earlier operator may have passed it on.
+    constexpr char kForce[] = "force-new-cluster";
+    if (given.contains(kForce) && given.at(kForce) != false) out.emplace_back(kForce, "false");
   }
   if (cluster.spec.tls) {
     out.emplace_back(pd ? "security.cacert-path" : "security.ca-path", TlsFile("ca.crt"));
     out.emplace_back("security.cert-path", TlsFile("tls.crt"));
     out.emplace_back("security.key-path", TlsFile("tls.key"));
+  }
+  if (OperatorIssuesCertificates(cluster)) {
+    out.emplace_back("security.member-cn", Json::array({kMemberCommonName}).dump());
   }
   return out;
 }
@@ -88,6 +92,16 @@ Json ServicePort(const char* name, int port) {
 
 std::string TlsFile(std::string_view name) { return fmt::format("\"{}/{}\"", kTlsDir, name); }
 
+api::Template TemplateOf(const TikvCluster& cluster, std::string_view component,
+                         const api::GroupTemplate& group) {
+  api::Template out = group.instance;
+  if (out.image.empty()) {
+    out.image =
+        fmt::format("{}/{}-server:{}", cluster.spec.registry, component, cluster.spec.version);
+  }
+  return out;
+}
+
 Json PdGroupObject(const TikvCluster& cluster, int64_t replicas) {
   return GroupObject(cluster, api::kPDGroups, kPd, PdGroupName(cluster), cluster.spec.pd, replicas);
 }
@@ -109,27 +123,47 @@ Json InstanceObject(const TikvCluster& cluster, const api::Resource& kind, const
   return out;
 }
 
-Json PdService(const TikvCluster& cluster) {
-  Json out = Frame(api::kServices, cluster.meta.ns, PdServiceName(cluster),
-                   GroupLabels(cluster, kPd, ""), OwnerOf(cluster));
-  out["spec"] = {{"selector", Selector(cluster, kPd)},
-                 {"ports", Json::array({ServicePort("client", kPdClientPort)})}};
+Json ServiceObject(const TikvCluster& cluster, const std::string& name, const Labels& labels,
+                   const api::Owner& owner, Json spec) {
+  Json out = Frame(api::kServices, cluster.meta.ns, name, labels, owner);
+  if (!cluster.spec.ip_family_policy.empty())
+    spec["ipFamilyPolicy"] = cluster.spec.ip_family_policy;
+  out["spec"] = std::move(spec);
   return out;
+}
+
+Json PdService(const TikvCluster& cluster) {
+  return ServiceObject(cluster, PdServiceName(cluster), GroupLabels(cluster, kPd, ""),
+                       OwnerOf(cluster),
+                       {{"selector", Selector(cluster, kPd)},
+                        {"ports", Json::array({ServicePort("client", kPdClientPort)})}});
 }
 
 Json InstanceService(const TikvCluster& cluster, std::string_view component,
                      const std::string& group, const api::Owner& instance) {
   const Labels labels = InstanceLabels(cluster, component, group, instance.name);
-  Json out = Frame(api::kServices, cluster.meta.ns, instance.name, labels, instance);
   const Json ports =
       component == kPd
           ? Json::array({ServicePort("client", kPdClientPort), ServicePort("peer", kPdPeerPort)})
           : Json::array({ServicePort("tikv", kStorePort), ServicePort("status", kStoreStatusPort)});
   // Members and stores find each other before any of them is ready.
-  out["spec"] = {{"selector", {{api::kInstanceLabel, instance.name}}},
-                 {"ports", ports},
-                 {"publishNotReadyAddresses", true}};
-  return out;
+  return ServiceObject(cluster, instance.name, labels, instance,
+                       {{"selector", {{api::kInstanceLabel, instance.name}}},
+                        {"ports", ports},
+                        {"publishNotReadyAddresses", true}});
+}
+
+Json ExternalService(Json service, const api::ExternalAccess& access,
+                     const std::set<std::string>& hosts) {
+  Json& meta = service["metadata"];
+  meta["name"] = meta["name"].get<std::string>() + kExternalSuffix;
+  meta["annotations"] = access.annotations;
+  meta["annotations"]["external-dns.alpha.kubernetes.io/hostname"] = absl::StrJoin(hosts, ",");
+  Json& spec = service["spec"];
+  spec["type"] = access.service_type;
+  spec["ports"] = Json::array({spec["ports"][0]});
+  if (!access.source_ranges.empty()) spec["loadBalancerSourceRanges"] = access.source_ranges;
+  return service;
 }
 
 Json Budget(const TikvCluster& cluster, std::string_view component, int64_t min_available) {
@@ -160,10 +194,25 @@ Json ConfigMapWith(const TikvCluster& cluster, std::string_view component, const
   return out;
 }
 
+std::string StorageText(const api::Storage& storage) {
+  return storage.size + "/" + storage.class_name;
+}
+
+const Labels& PruneGuards() {
+  static const auto* const kGuards =
+      new Labels{{"argocd.argoproj.io/sync-options", "Prune=false,Delete=false"},
+                 {"argocd.argoproj.io/compare-options", "IgnoreExtraneous"},
+                 {"kustomize.toolkit.fluxcd.io/prune", "disabled"}};
+  return *kGuards;
+}
+
 Json ClaimObject(const TikvCluster& cluster, std::string_view component, const std::string& group,
                  const api::Storage& storage, const std::string& instance) {
   Json out = Frame(api::kClaims, cluster.meta.ns, ClaimName(instance),
                    InstanceLabels(cluster, component, group, instance), {});
+  out["metadata"]["labels"].erase(kAppInstanceLabel);
+  out["metadata"]["annotations"] = PruneGuards();
+  out["metadata"]["annotations"][kStorageAnnotation] = StorageText(storage);
   out["spec"] = {{"accessModes", Json::array({"ReadWriteOnce"})},
                  {"resources", {{"requests", {{"storage", storage.size}}}}}};
   if (!storage.class_name.empty()) out["spec"]["storageClassName"] = storage.class_name;

@@ -4,6 +4,7 @@
 
 #include <absl/status/statusor.h>
 
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -17,6 +18,10 @@ constexpr char kTlsDir[] = "/etc/tikv-tls";
 
 // While it is there, the object stays though somebody deleted it: its data is moved away first.
 constexpr char kDataFinalizer[] = "tikv.org/data";
+
+// The group's template, with the cluster's image if it names none.
+api::Template TemplateOf(const api::TikvCluster& cluster, std::string_view component,
+                         const api::GroupTemplate& group);
 
 api::Json PdGroupObject(const api::TikvCluster& cluster, int64_t replicas);
 api::Json StoreGroupObject(const api::TikvCluster& cluster, const api::StoreGroupTemplate& group,
@@ -33,6 +38,14 @@ api::Json PdService(const api::TikvCluster& cluster);
 // longer.
 api::Json InstanceService(const api::TikvCluster& cluster, std::string_view component,
                           const std::string& group, const api::Owner& instance);
+
+// `service` for clients outside Kubernetes: only the client port, under the DNS names `hosts`.
+api::Json ExternalService(api::Json service, const api::ExternalAccess& access,
+                          const std::set<std::string>& hosts);
+constexpr char kExternalSuffix[] = "-external";  // Of its name.
+// Any service of the cluster.
+api::Json ServiceObject(const api::TikvCluster& cluster, const std::string& name,
+                        const Labels& labels, const api::Owner& owner, api::Json spec);
 
 // Lets nodes be drained only as long as `min_available` pods of the component stay.
 api::Json Budget(const api::TikvCluster& cluster, std::string_view component,
@@ -54,6 +67,14 @@ std::string TlsFile(std::string_view name);
 api::Json ClaimObject(const api::TikvCluster& cluster, std::string_view component,
                       const std::string& group, const api::Storage& storage,
                       const std::string& instance);
+
+// Annotation of claims: the size and class that they were created with, as StorageText gives them.
+constexpr char kStorageAnnotation[] = "tikv.org/storage";
+std::string StorageText(const api::Storage& storage);
+// Annotations that keep Argo CD and Flux from pruning a claim.
+const Labels& PruneGuards();
+// Argo CD takes whatever has this label for part of the application of that name.
+constexpr char kAppInstanceLabel[] = "app.kubernetes.io/instance";
 
 // The beginning of any object; `owner` may be empty.
 api::Json Frame(const api::Resource& kind, const std::string& ns, const std::string& name,

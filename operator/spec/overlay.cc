@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lib/base/status.h"
+
 namespace tikv_operator::spec {
 namespace {
 
@@ -34,7 +36,80 @@ Json OverlayList(Json base, const Json& patch) {
   return base;
 }
 
+// Each of `names` that `object` has must be of `type`.
+absl::Status CheckTypes(const Json& object, std::initializer_list<const char*> names,
+                        Json::value_t type) {
+  for (const char* name : names) {
+    if (!object.contains(name) || object[name].type() == type) continue;
+    return tikv::InvalidArgument("{} must be {}", name,
+                                 type == Json::value_t::array ? "a list" : "an object");
+  }
+  return absl::OkStatus();
+}
+
+// The lists `names` of `object` must consist of objects with a name.
+absl::Status CheckNamedLists(const Json& object, std::initializer_list<const char*> names) {
+  RETURN_IF_ERROR(CheckTypes(object, names, Json::value_t::array));
+  for (const char* name : names) {
+    for (const Json& item : object.value(name, Json::array())) {
+      if (item.is_object() && item.contains("name") && item["name"].is_string()) continue;
+      return tikv::InvalidArgument("each item of {} needs a name", name);
+    }
+  }
+  return absl::OkStatus();
+}
+
+// A null removes what the operator has set, which is fine for all but a few fields.
+Json WithoutNulls(Json json) {
+  if (json.is_object()) {
+    std::erase_if(json.get_ref<Json::object_t&>(),
+                  [](const auto& m) { return m.second.is_null(); });
+  }
+  if (!json.is_structured()) return json;
+  for (Json& child : json) child = WithoutNulls(std::move(child));
+  return json;
+}
+
+absl::Status CheckContainerOverlay(const Json& container) {
+  RETURN_IF_ERROR(CheckTypes(container, {"args", "volumeMounts"}, Json::value_t::array));
+  for (const Json& mount : container.value("volumeMounts", Json::array())) {
+    if (!mount.is_object()) return tikv::InvalidArgument("volumeMounts must consist of objects");
+  }
+  RETURN_IF_ERROR(CheckTypes(container, {"resources"}, Json::value_t::object));
+  return CheckTypes(container.value("resources", Json::object()), {"requests", "limits"},
+                    Json::value_t::object);
+}
+
 }  // namespace
+
+absl::Status CheckPodOverlay(const Json& patch) {
+  if (!patch.is_object()) return tikv::InvalidArgument("it must be an object");
+  for (const auto& [name, value] : patch.items()) {
+    if (name == "metadata" || name == "spec") continue;
+    if ((name == "kind" && value == "Pod") || (name == "apiVersion" && value == "v1")) continue;
+    return tikv::InvalidArgument("it takes only metadata and spec: move {} under spec", name);
+  }
+  RETURN_IF_ERROR(CheckTypes(patch, {"metadata", "spec"}, Json::value_t::object));
+  for (const char* name : {"name", "namespace", "uid", "ownerReferences"}) {
+    if (patch.contains("metadata") && patch["metadata"].contains(name)) {
+      return tikv::InvalidArgument("remove metadata.{}, which the operator sets", name);
+    }
+  }
+  RETURN_IF_ERROR(CheckTypes(patch.value("spec", Json::object()), {"containers", "volumes"},
+                             Json::value_t::array));
+  const Json given = WithoutNulls(patch);
+  RETURN_IF_ERROR(CheckTypes(given.value("metadata", Json::object()), {"labels", "annotations"},
+                             Json::value_t::object));
+  const Json spec = given.value("spec", Json::object());
+  RETURN_IF_ERROR(CheckTypes(spec, {"affinity"}, Json::value_t::object));
+  RETURN_IF_ERROR(CheckNamedLists(spec, {"containers", "initContainers", "volumes"}));
+  for (const char* kind : {"containers", "initContainers"}) {
+    for (const Json& container : spec.value(kind, Json::array())) {
+      RETURN_IF_ERROR(CheckContainerOverlay(container));
+    }
+  }
+  return absl::OkStatus();
+}
 
 Json Overlay(Json base, const Json& patch) {
   if (base.is_array() && patch.is_array()) return OverlayList(std::move(base), patch);

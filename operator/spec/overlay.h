@@ -10,4 +10,9 @@ namespace tikv_operator::spec {
 // values are replaced.
 api::Json Overlay(api::Json base, const api::Json& patch);
 
+// InvalidArgument if `patch` does not have the shape of a pod template in the parts that the
+// operator goes on to edit, or would turn the pod into another object.  The API server checks the
+// rest.
+absl::Status CheckPodOverlay(const api::Json& patch);
+
 }  // namespace tikv_operator::spec

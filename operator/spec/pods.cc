@@ -2,6 +2,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 #include "operator/spec/objects.h"
 #include "operator/spec/overlay.h"
 
@@ -22,6 +24,9 @@ struct Program {
   std::string ready_path, live_path;
   int probe_port;
   int grace_seconds;  // To move leaders away and to close the files.
+  const char* default_cpu;
+  const char* default_memory;
+  Json env = Json::array();
   bool stateless = false;
 };
 
@@ -50,38 +55,116 @@ Json Container(const PodInput& input, const Program& program) {
               {"startupProbe", probe(program.live_path, 1, kStartSeconds)},
               {"readinessProbe", probe(program.ready_path, 2, 2)},
               {"livenessProbe", probe(program.live_path, 10, 6)},
-              {"volumeMounts", Json::array({{{"name", "data"}, {"mountPath", kDataDir}},
-                                            {{"name", "config"}, {"mountPath", kConfigDir}},
-                                            {{"name", "tmp"}, {"mountPath", "/tmp"}}})},
+              {"terminationMessagePolicy", "FallbackToLogsOnError"},
               {"securityContext",
                {{"allowPrivilegeEscalation", false},
-                {"readOnlyRootFilesystem", true},
+                {"readOnlyRootFilesystem", !program.stateless},
                 {"capabilities", {{"drop", Json::array({"ALL"})}}}}}};
   if (const std::string& resources = input.group.instance.resources.text; !resources.empty()) {
     out["resources"] = Json::parse(resources, nullptr, false);
   }
+  if (!program.env.empty()) out["env"] = program.env;
   return out;
 }
 
-// Spread over zones and hosts as far as there are any.
-Json Spread(const api::TikvCluster& cluster, std::string_view component) {
-  Json out = Json::array();
-  for (const api::TopologyLabel& label : cluster.spec.topology) {
-    out.push_back({{"maxSkew", 1},
-                   {"topologyKey", label.node_label},
-                   {"whenUnsatisfiable", "ScheduleAnyway"},
-                   {"labelSelector", {{"matchLabels", Selector(cluster, component)}}}});
+void Mount(Json volume, Json mount, Json* spec) {
+  mount["name"] = volume["name"];
+  (*spec)["volumes"].push_back(std::move(volume));
+  (*spec)["containers"][0]["volumeMounts"].push_back(std::move(mount));
+}
+
+void AddVolumes(const PodInput& input, const Program& program, Json* spec) {
+  if (!program.stateless) {
+    Mount({{"name", "data"},
+           {"persistentVolumeClaim", {{"claimName", ClaimName(input.instance.name)}}}},
+          {{"mountPath", kDataDir}}, spec);
   }
+  Mount({{"name", "config"}, {"configMap", {{"name", input.config_map}}}},
+        {{"mountPath", kConfigDir}}, spec);
+  // An emptyDir stops `kubectl drain`, so only pod templates that use it still get one.
+  if (input.group.instance.pod.text.find(R"("name":"tmp")") != std::string::npos) {
+    Mount({{"name", "tmp"}, {"emptyDir", Json::object()}}, {{"mountPath", "/tmp"}}, spec);
+  } else if (!program.stateless) {
+    (*spec)["containers"][0]["volumeMounts"].push_back(
+        {{"name", "data"}, {"mountPath", "/tmp"}, {"subPath", "tmp"}});
+  }
+  if (input.cluster.spec.tls) {
+    Mount({{"name", "tls"},
+           {"secret", {{"secretName", TlsSecretName(input.cluster, program.component)}}}},
+          {{"mountPath", kTlsDir}, {"readOnly", true}}, spec);
+  }
+}
+
+// Spread constraints bind only the new pod.  Required anti-affinity would also keep later pods
+// away, even where there is no other room.
+void AddPlacement(const PodInput& input, std::string_view component, Json* spec) {
+  Json peers = {{"matchLabels", Selector(input.cluster, component)}};
+  if (!input.leaving.empty()) {
+    peers["matchExpressions"] = Json::array(
+        {{{"key", api::kInstanceLabel}, {"operator", "NotIn"}, {"values", input.leaving}}});
+  }
+  for (const Spread& spread : input.spread) {
+    Json constraint = {{"maxSkew", 1},
+                       {"topologyKey", spread.node_label},
+                       {"whenUnsatisfiable", spread.required ? "DoNotSchedule" : "ScheduleAnyway"},
+                       {"nodeTaintsPolicy", "Honor"},
+                       {"labelSelector", peers}};
+    if (spread.required && spread.min_domains > 0) constraint["minDomains"] = spread.min_domains;
+    (*spec)["topologySpreadConstraints"].push_back(std::move(constraint));
+  }
+  // The scheduler ignores all soft constraints on a node that lacks the label of any one.
+  const Json term = {{"topologyKey", kHostnameLabel}, {"labelSelector", peers}};
+  (*spec)["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"] =
+      Json::array({{{"weight", 100}, {"podAffinityTerm", term}}});
+}
+
+Json SecurityContext(const api::ClusterSpec& cluster) {
+  Json out = {{"runAsNonRoot", true},
+              {"fsGroupChangePolicy", "OnRootMismatch"},
+              {"seccompProfile", {{"type", "RuntimeDefault"}}}};
+  if (!cluster.arbitrary_uid) out["runAsUser"] = out["runAsGroup"] = out["fsGroup"] = kUser;
   return out;
 }
 
-// So that `kubectl exec` needs no more words for tikv-ctl than without certificates.
-Json ConnectionOfCtl(const api::TikvCluster& cluster) {
-  const std::string dir(kTlsDir);
-  return Json::array({{{"name", "TIKV_CTL_PD"}, {"value", PdAddress(cluster)}},
-                      {{"name", "TIKV_CTL_CACERT"}, {"value", dir + "/ca.crt"}},
-                      {{"name", "TIKV_CTL_CERT"}, {"value", dir + "/tls.crt"}},
-                      {{"name", "TIKV_CTL_KEY"}, {"value", dir + "/tls.key"}}});
+// Without requests a pod is the first to be evicted.  A limit alone is its own request.
+void AddDefaultRequests(const Program& program, Json* pod) {
+  Json& resources = (*pod)["spec"]["containers"][0]["resources"];
+  std::string added;
+  for (const auto& [name, value] :
+       {std::pair("cpu", program.default_cpu), std::pair("memory", program.default_memory)}) {
+    const bool limited = resources.contains("limits") && resources["limits"].contains(name);
+    if (limited || resources["requests"].contains(name)) continue;
+    resources["requests"][name] = value;
+    added += fmt::format("{},", name);
+  }
+  if (!added.empty()) (*pod)["metadata"]["annotations"][kDefaultRequestsAnnotation] = added;
+}
+
+// After the user's overlay: by these the operator knows its pods again.
+void AddIdentity(const PodInput& input, const Program& program, Json* metadata) {
+  const api::TikvCluster& cluster = input.cluster;
+  const std::string& name = input.instance.name;
+  Json& annotations = (*metadata)["annotations"];
+  annotations[kRevisionAnnotation] = input.revision;
+  annotations[kConfigAnnotation] = input.config_map;
+  if (!input.id.empty()) {
+    annotations[kClusterIdAnnotation] = cluster.status.cluster_id;
+    annotations[kIdAnnotation] = input.id;
+  }
+  if (cluster.spec.external_access && !program.stateless) {
+    annotations[kExternalHostAnnotation] = AdvertisedHost(cluster, name);
+  }
+  if (std::ranges::any_of(input.spread, &Spread::required)) {
+    annotations[kRequiredSpreadAnnotation] = "true";
+  }
+  if (!input.force_new_cluster.empty()) annotations[kForceAnnotation] = input.force_new_cluster;
+  for (const auto& [label, value] :
+       InstanceLabels(cluster, program.component, input.group_name, name)) {
+    (*metadata)["labels"][label] = value;
+  }
+  if (!cluster.spec.tls) return;
+  annotations[kTlsSecretAnnotation] = TlsSecretName(cluster, program.component);
+  (*metadata)["labels"][api::kTlsLabel] = "true";
 }
 
 Json Pod(const PodInput& input, const Program& program) {
@@ -89,49 +172,56 @@ Json Pod(const PodInput& input, const Program& program) {
   Json out = Frame(api::kPods, input.cluster.meta.ns, name,
                    InstanceLabels(input.cluster, program.component, input.group_name, name),
                    program.stateless ? OwnerOf(input.cluster) : input.instance);
-  out["spec"] = {
-      {"hostname", name},
-      {"containers", Json::array({Container(input, program)})},
-      {"volumes",
-       Json::array({{{"name", "data"}, {"persistentVolumeClaim", {{"claimName", ClaimName(name)}}}},
-                    {{"name", "config"}, {"configMap", {{"name", input.config_map}}}},
-                    {{"name", "tmp"}, {"emptyDir", Json::object()}}})},
-      {"securityContext",
-       {{"runAsNonRoot", true},
-        {"runAsUser", kUser},
-        {"runAsGroup", kUser},
-        {"fsGroup", kUser},
-        {"fsGroupChangePolicy", "OnRootMismatch"},
-        {"seccompProfile", {{"type", "RuntimeDefault"}}}}},
-      {"topologySpreadConstraints", Spread(input.cluster, program.component)},
-      {"terminationGracePeriodSeconds", program.grace_seconds},
-      {"automountServiceAccountToken", false},
-      {"enableServiceLinks", false}};
-  if (program.stateless) {
-    out["spec"]["volumes"].erase(0);
-    out["spec"]["containers"][0]["volumeMounts"].erase(0);
-  }
-  if (input.cluster.spec.tls) {
-    out["spec"]["volumes"].push_back(
-        {{"name", "tls"}, {"secret", {{"secretName", input.cluster.spec.tls->secret_name}}}});
-    out["spec"]["containers"][0]["volumeMounts"].push_back(
-        {{"name", "tls"}, {"mountPath", kTlsDir}, {"readOnly", true}});
-    if (program.component == kPd) {
-      out["spec"]["containers"][0]["env"] = ConnectionOfCtl(input.cluster);
-    }
+  // The autoscaler leaves pods of unknown controllers alone.  Disruption budgets still apply.
+  out["metadata"]["annotations"]["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "true";
+  Json& spec = out["spec"];
+  spec = {{"hostname", name},
+          {"containers", Json::array({Container(input, program)})},
+          {"securityContext", SecurityContext(input.cluster.spec)},
+          {"terminationGracePeriodSeconds", program.grace_seconds},
+          {"automountServiceAccountToken", false},
+          {"enableServiceLinks", false}};
+  AddVolumes(input, program, &spec);
+  AddPlacement(input, program.component, &spec);
+  for (const api::SecretReference& secret : input.cluster.spec.image_pull_secrets) {
+    spec["imagePullSecrets"].push_back({{"name", secret.name}});
   }
   if (!input.group.instance.pod.text.empty()) {
     out = Overlay(std::move(out), Json::parse(input.group.instance.pod.text, nullptr, false));
   }
-  // Last: by these the operator knows its pods again.
-  out["metadata"]["annotations"][kRevisionAnnotation] = input.revision;
-  out["metadata"]["annotations"][kConfigAnnotation] = input.config_map;
-  for (const auto& [label, value] :
-       InstanceLabels(input.cluster, program.component, input.group_name, name)) {
-    out["metadata"]["labels"][label] = value;
-  }
-  if (input.cluster.spec.tls) out["metadata"]["labels"][api::kTlsLabel] = "true";
+  if (input.default_requests) AddDefaultRequests(program, &out);
+  AddIdentity(input, program, &out["metadata"]);
   return out;
+}
+
+void SetEnv(const char* name, const std::string& value, Program* program) {
+  program->env.push_back({{"name", name}, {"value", value}});
+}
+
+// Variables rather than flags, which older images would refuse.  They come from annotations because
+// the IDs are known only after the first pod has been created.
+void ExpectIds(const char* of_cluster, const char* own, Program* program) {
+  const auto from = [&](const char* name, const char* annotation) {
+    const std::string path = fmt::format("metadata.annotations['{}']", annotation);
+    program->env.push_back({{"name", name}, {"valueFrom", {{"fieldRef", {{"fieldPath", path}}}}}});
+  };
+  from(of_cluster, kClusterIdAnnotation);
+  from(own, kIdAnnotation);
+}
+
+// So that `kubectl exec` needs no more words for tikv-ctl than without certificates.
+void ConnectCtl(const api::TikvCluster& cluster, Program* program) {
+  const std::string dir(kTlsDir);
+  SetEnv("TIKV_CTL_PD", PdAddress(cluster), program);
+  SetEnv("TIKV_CTL_CACERT", dir + "/ca.crt", program);
+  SetEnv("TIKV_CTL_CERT", dir + "/tls.crt", program);
+  SetEnv("TIKV_CTL_KEY", dir + "/tls.key", program);
+}
+
+// "[::]" covers both families, but older images and kernels without IPv6 may refuse it.
+std::string AnyAddress(const PodInput& input) {
+  const bool dual = input.cluster.spec.ip_family_policy.ends_with("DualStack");
+  return input.ipv6 || dual ? "[::]" : "0.0.0.0";
 }
 
 std::string Url(const api::TikvCluster& cluster, const std::string& host, int port) {
@@ -162,19 +252,25 @@ Json PdPod(const PodInput& input, const std::vector<std::string>& founders,
   const std::string host = HostOf(input.cluster, name);
   Program program;
   program.component = kPd;
-  program.args = Json::array({"--name=" + name, fmt::format("--data-dir={}/pd", kDataDir),
-                              fmt::format("--config={}/config.toml", kConfigDir),
-                              "--client-urls=" + url("0.0.0.0", kPdClientPort),
-                              "--advertise-client-urls=" + url(host, kPdClientPort),
-                              "--peer-urls=" + url("0.0.0.0", kPdPeerPort),
-                              "--advertise-peer-urls=" + url(host, kPdPeerPort),
-                              Origin(input.cluster, founders, members)});
+  program.args = Json::array(
+      {"--name=" + name, fmt::format("--data-dir={}/pd", kDataDir),
+       fmt::format("--config={}/config.toml", kConfigDir),
+       "--client-urls=" + url(AnyAddress(input), kPdClientPort),
+       "--advertise-client-urls=" + url(AdvertisedHost(input.cluster, name), kPdClientPort),
+       "--peer-urls=" + url(AnyAddress(input), kPdPeerPort),
+       "--advertise-peer-urls=" + url(host, kPdPeerPort),
+       Origin(input.cluster, founders, members)});
+  if (!input.force_new_cluster.empty()) program.args.push_back("--force-new-cluster");
   program.ports =
       Json::array({ContainerPort("client", kPdClientPort), ContainerPort("peer", kPdPeerPort)});
   program.ready_path = "/pd/api/v2/readyz";
   program.live_path = "/pd/api/v2/livez";
   program.probe_port = kPdClientPort;
   program.grace_seconds = 30;
+  program.default_cpu = "50m";
+  program.default_memory = "128Mi";
+  if (input.cluster.spec.tls) ConnectCtl(input.cluster, &program);
+  ExpectIds("PD_EXPECTED_CLUSTER_ID", "PD_EXPECTED_MEMBER_ID", &program);
   return Pod(input, program);
 }
 
@@ -182,19 +278,25 @@ Json StorePod(const PodInput& input) {
   const std::string host = HostOf(input.cluster, input.instance.name);
   Program program;
   program.component = kTikv;
-  program.args = Json::array({fmt::format("--addr=0.0.0.0:{}", kStorePort),
-                              fmt::format("--advertise-addr={}:{}", host, kStorePort),
-                              fmt::format("--status-addr=0.0.0.0:{}", kStoreStatusPort),
-                              fmt::format("--advertise-status-addr={}:{}", host, kStoreStatusPort),
-                              "--pd-endpoints=" + PdAddress(input.cluster),
-                              fmt::format("--data-dir={}/store", kDataDir),
-                              fmt::format("--config={}/config.toml", kConfigDir)});
+  program.args = Json::array(
+      {fmt::format("--addr={}:{}", AnyAddress(input), kStorePort),
+       "--advertise-addr=" + StoreAddress(input.cluster, input.instance.name),
+       fmt::format("--status-addr={}:{}", AnyAddress(input), kStoreStatusPort),
+       fmt::format("--advertise-status-addr={}:{}", host, kStoreStatusPort),
+       "--pd-endpoints=" + PdAddress(input.cluster), fmt::format("--data-dir={}/store", kDataDir),
+       fmt::format("--config={}/config.toml", kConfigDir)});
+  if (input.cluster.spec.external_access) {
+    program.args.push_back(fmt::format("--advertise-peer-addr={}:{}", host, kStorePort));
+  }
   program.ports =
       Json::array({ContainerPort("tikv", kStorePort), ContainerPort("status", kStoreStatusPort)});
   program.ready_path = "/ready";
   program.live_path = "/status";
   program.probe_port = kStoreStatusPort;
   program.grace_seconds = 60;
+  program.default_cpu = "100m";
+  program.default_memory = "512Mi";
+  ExpectIds("TIKV_EXPECTED_CLUSTER_ID", "TIKV_EXPECTED_STORE_ID", &program);
   return Pod(input, program);
 }
 
@@ -213,10 +315,27 @@ Json TidbPod(const api::TikvCluster& cluster, const std::string& name,
   program.ready_path = program.live_path = "/status";
   program.probe_port = cluster.spec.tls ? kTidbPort : kTidbStatusPort;
   program.grace_seconds = 60;
+  program.default_cpu = "100m";
+  program.default_memory = "512Mi";
   program.stateless = true;
   const api::GroupSpec group{.instance = cluster.spec.tidb->AsTemplate()};
-  return Pod({cluster, group, TidbGroupName(cluster), {.name = name}, config_map, revision},
-             program);
+  PodInput input{cluster, group, TidbGroupName(cluster), {.name = name}, config_map, revision};
+  for (const api::TopologyLabel& label : cluster.spec.topology) {
+    input.spread.push_back({label.node_label});
+  }
+  return Pod(input, program);
+}
+
+Json WithoutDefaultRequests(Json pod) {
+  Json& annotations = pod["metadata"]["annotations"];
+  if (!annotations.contains(kDefaultRequestsAnnotation)) return nullptr;
+  const std::string added = annotations[kDefaultRequestsAnnotation].dump();
+  annotations.erase(kDefaultRequestsAnnotation);
+  Json& requests = pod["spec"]["containers"][0]["resources"]["requests"];
+  for (const char* name : {"cpu", "memory"}) {
+    if (added.find(name) != std::string::npos && requests.is_object()) requests.erase(name);
+  }
+  return pod;
 }
 
 }  // namespace tikv_operator::spec

@@ -13,6 +13,34 @@ constexpr char kRevisionAnnotation[] = "tikv.org/revision";
 // And the config map they use.
 constexpr char kConfigAnnotation[] = "tikv.org/config";
 
+// The IDs that its volume must hold.  The server gets them whenever its container starts.
+constexpr char kClusterIdAnnotation[] = "tikv.org/cluster-id", kIdAnnotation[] = "tikv.org/id";
+// The secret with its certificate.
+constexpr char kTlsSecretAnnotation[] = "tikv.org/tls-secret";
+// The name that it advertises, if that is in spec.externalAccess.domain.
+constexpr char kExternalHostAnnotation[] = "tikv.org/external-host";
+// The requests that the operator filled in: "cpu,memory,".
+constexpr char kDefaultRequestsAnnotation[] = "tikv.org/default-requests";
+// A hash of the CAs that it was started with.
+constexpr char kCaAnnotation[] = "tikv.org/ca";
+// Set if it may only be scheduled apart from the others.
+constexpr char kRequiredSpreadAnnotation[] = "tikv.org/required-spread";
+// On a PDMember, with a new value: it is to go on without the others.  Its pod has the same value
+// while it runs with --force-new-cluster.
+constexpr char kForceAnnotation[] = "tikv.org/force-new-cluster";
+
+// Exit codes of a server whose volume does not hold the IDs that its pod expects.
+constexpr int64_t kExitForeignData = 65, kExitNoData = 66;
+
+constexpr char kHostnameLabel[] = "kubernetes.io/hostname";
+
+// How the pods of a component are spread over the values of one node label.
+struct Spread {
+  std::string node_label;
+  bool required = false;
+  int64_t min_domains = 0;  // While fewer are in use, the pod must go to an unused one.
+};
+
 // What a pod is made from.  The referenced values must outlive the call.
 struct PodInput {
   const api::TikvCluster& cluster;
@@ -21,6 +49,12 @@ struct PodInput {
   api::Owner instance;  // The PDMember or TikvStore, by whose name the pod goes.
   std::string config_map;
   std::string revision;
+  std::vector<Spread> spread;
+  std::vector<std::string> leaving;  // Instances that do not count for `spread`.
+  std::string id;                    // That its volume must hold; empty for a new instance.
+  bool ipv6 = false;
+  bool default_requests = true;
+  std::string force_new_cluster;  // See kForceAnnotation.
 };
 
 // `founders` begin a cluster together, this one among them.  Without them the member joins the one
@@ -33,5 +67,9 @@ api::Json StorePod(const PodInput& input);
 // It has no volume, and the cluster owns it.  REQUIRES: cluster.spec.tidb.
 api::Json TidbPod(const api::TikvCluster& cluster, const std::string& name,
                   const std::string& config_map, const std::string& revision);
+
+// `pod` without the requests that the operator filled in, for namespaces whose LimitRange rejects
+// them.  Null if there are none.
+api::Json WithoutDefaultRequests(api::Json pod);
 
 }  // namespace tikv_operator::spec

@@ -10,11 +10,20 @@ std::string HashOf(std::string_view text) {
   return fmt::format("{:016x}", hash);
 }
 
-std::string RevisionOf(const api::Template& instance, std::string_view restarts) {
-  const api::Json asked = {{"image", instance.image},
-                           {"resources", instance.resources.text},
-                           {"pod", instance.pod.text},
-                           {"restarts", restarts}};
+std::string RevisionOf(const api::ClusterSpec& cluster, const api::Template& instance,
+                       std::string_view restarts) {
+  api::Json asked = {{"image", instance.image},
+                     {"resources", instance.resources.text},
+                     {"pod", instance.pod.text},
+                     {"restarts", restarts}};
+  // Only if set, so that pods from before these fields existed keep their revision.
+  for (const api::SecretReference& secret : cluster.image_pull_secrets) {
+    asked["imagePullSecrets"].push_back(secret.name);
+  }
+  if (cluster.arbitrary_uid) asked["arbitraryUID"] = true;
+  if (!cluster.cluster_domain.empty()) asked["clusterDomain"] = cluster.cluster_domain;
+  if (cluster.external_access) asked["externalDomain"] = cluster.external_access->domain;
+  if (cluster.ip_family_policy.ends_with("DualStack")) asked["dualStack"] = true;
   return HashOf(asked.dump());
 }
 

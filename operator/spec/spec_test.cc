@@ -2,9 +2,11 @@
 #include <gtest/gtest.h>
 
 #include "lib/base/status.h"
+#include "operator/spec/node_selection.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/overlay.h"
 #include "operator/spec/pods.h"
+#include "operator/spec/preflight.h"
 #include "operator/spec/privileges.h"
 #include "operator/spec/revision.h"
 #include "operator/spec/settings.h"
@@ -52,10 +54,10 @@ TEST(Revision, ChangesOnlyWithWhatMatters) {
   api::Template b = a;
   b.config = "log.level = 'debug'";  // Compared by itself.
   b.storage.size = "20Gi";           // Grows while the pod runs.
-  EXPECT_EQ(RevisionOf(a, ""), RevisionOf(b, ""));
-  EXPECT_NE(RevisionOf(a, ""), RevisionOf(a, "2026-08-11"));
+  EXPECT_EQ(RevisionOf({}, a, ""), RevisionOf({}, b, ""));
+  EXPECT_NE(RevisionOf({}, a, ""), RevisionOf({}, a, "2026-08-11"));
   b.image = "tikv:2";
-  EXPECT_NE(RevisionOf(a, ""), RevisionOf(b, ""));
+  EXPECT_NE(RevisionOf({}, a, ""), RevisionOf({}, b, ""));
   EXPECT_EQ(HashOf(""), "cbf29ce484222325");  // Of FNV-1a; pods bear such values for years.
 }
 
@@ -157,6 +159,74 @@ TEST(Pod, TakesPeoplesWishesButKeepsWhatItIsKnownBy) {
   EXPECT_EQ(pod["metadata"]["labels"]["team"], "a");
   EXPECT_EQ(pod["metadata"]["labels"]["tikv.org/cluster"], "basic");
   EXPECT_EQ(pod["metadata"]["annotations"]["tikv.org/revision"], "r1");
+}
+
+TEST(Pod, HasDefaultRequestsOnlyWhereTheUserSetsNothing) {
+  const api::TikvCluster cluster = Basic();
+  api::GroupSpec group;
+  group.instance.resources.text = R"({"limits": {"memory": "1Gi"}})";
+  const Json pod = StorePod(Input(cluster, group));
+  EXPECT_EQ(pod["spec"]["containers"][0]["resources"]["requests"], (Json{{"cpu", "100m"}}));
+  const Json plain = WithoutDefaultRequests(pod);
+  EXPECT_TRUE(plain["spec"]["containers"][0]["resources"]["requests"].empty());
+  EXPECT_TRUE(WithoutDefaultRequests(plain).is_null());
+}
+
+// Local storage would stop `kubectl drain`.
+TEST(Pod, HasAnEmptyDirOnlyIfItsTemplateUsesIt) {
+  const api::TikvCluster cluster = Basic();
+  api::GroupSpec group;
+  EXPECT_THAT(StorePod(Input(cluster, group)).dump(), testing::Not(HasSubstr("emptyDir")));
+  group.instance.pod.text =
+      R"({"spec":{"containers":[{"name":"log","volumeMounts":[{"name":"tmp"}]}]}})";
+  EXPECT_THAT(StorePod(Input(cluster, group)).dump(), HasSubstr("emptyDir"));
+}
+
+TEST(PreflightPod, HasNoEffects) {
+  const api::TikvCluster cluster = Basic();
+  api::GroupSpec group;
+  group.instance.resources.text = R"({"requests": {"cpu": 2}, "limits": {"memory": "4Gi"}})";
+  const Json running = StorePod(Input(cluster, group));
+  group.instance.resources.text = R"({"requests": {"cpu": 1}, "limits": {"memory": "5Gi"}})";
+  group.instance.pod.text = R"({"spec": {"initContainers": [{"name": "format", "image": "mkfs",
+      "volumeMounts": [{"name": "data", "mountPath": "/data"}]}]}})";
+  const Json pod = WithExtraRequestsOnly(
+      PreflightPod(cluster, "p", StorePod(Input(cluster, group)), "claim"), running);
+  EXPECT_THAT(pod.dump(), testing::Not(HasSubstr(R"("name":"data")")));
+  EXPECT_EQ(pod["metadata"]["labels"][api::kComponentLabel], "preflight");
+  EXPECT_FALSE(pod["metadata"]["labels"].contains(api::kInstanceLabel));
+  const Json& containers = pod["spec"]["containers"];
+  EXPECT_EQ(containers[0]["args"].back(), "--config-check");
+  EXPECT_EQ(containers[0]["resources"], Json::parse(R"({"limits": {"memory": "5Gi"},
+      "requests": {"cpu": "0m", "memory": "1073741824"}})"));
+  EXPECT_EQ(containers[1]["image"], "mkfs");
+  EXPECT_EQ(containers[1]["command"][0], "/preflight-only-pulls-this-image");
+}
+
+TEST(MaySpreadTo, FollowsSelectorsAndRequiredAffinity) {
+  const Labels ssd = {{"disk", "ssd"}}, none;
+  const auto affinity = [](const char* expression) {
+    Json pod;
+    pod["spec"]["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+       ["nodeSelectorTerms"][0]["matchExpressions"][0] = Json::parse(expression);
+    return api::RawJson{pod.dump()};
+  };
+  for (const api::RawJson& wants_ssd :
+       {api::RawJson{R"({"spec": {"nodeSelector": {"disk": "ssd"}}})"},
+        affinity(R"({"key": "disk", "operator": "In", "values": ["ssd"]})"),
+        affinity(R"({"key": "disk", "operator": "Exists"})")}) {
+    EXPECT_TRUE(MaySpreadTo(wants_ssd, ssd)) << wants_ssd.text;
+    EXPECT_FALSE(MaySpreadTo(wants_ssd, none)) << wants_ssd.text;
+  }
+  EXPECT_TRUE(MaySpreadTo({}, none));
+  EXPECT_FALSE(MaySpreadTo({R"({"spec": {"topologySpreadConstraints": []}})"}, ssd));
+}
+
+TEST(ConfigMap, NeverForcesANewCluster) {
+  api::GroupSpec group;
+  group.instance.config = "force-new-cluster = true";
+  const Json map = *ConfigMapObject(Basic(), kPd, "basic-pd", group);
+  EXPECT_EQ(ReadSettings(map["data"]["config.toml"]).at("force-new-cluster"), false);
 }
 
 TEST(PrivilegeIn, FindsWhatBaselineForbids) {

@@ -19,7 +19,7 @@ constexpr const char* kTidbKeysOfFlags[] = {"host",
                                             "status.status-port"};
 
 constexpr std::pair<const char*, const char*> kTidbDefaults[] = {
-    // Only /tmp is writable.
+    // The working directory is not writable.
     {"log.slow-query-file", "'/tmp/tidb-slow.log'"},
     // Accepts connections until the service has stopped sending them.
     {"graceful-wait-before-shutdown", "5"},
@@ -28,22 +28,19 @@ constexpr std::pair<const char*, const char*> kTidbDefaults[] = {
 }  // namespace
 
 api::Json TidbService(const api::TikvCluster& cluster) {
-  api::Json out = Frame(api::kServices, cluster.meta.ns, TidbGroupName(cluster),
-                        GroupLabels(cluster, kTidb, ""), OwnerOf(cluster));
-  out["spec"] = {{"selector", Selector(cluster, kTidb)},
-                 {"ports", api::Json::array({ServicePort("mysql", kTidbPort)})}};
-  return out;
+  return ServiceObject(cluster, TidbGroupName(cluster), GroupLabels(cluster, kTidb, ""),
+                       OwnerOf(cluster),
+                       {{"selector", Selector(cluster, kTidb)},
+                        {"ports", api::Json::array({ServicePort("mysql", kTidbPort)})}});
 }
 
 api::Json TidbPeerService(const api::TikvCluster& cluster, const std::string& name) {
-  api::Json out =
-      Frame(api::kServices, cluster.meta.ns, name,
-            InstanceLabels(cluster, kTidb, TidbGroupName(cluster), name), OwnerOf(cluster));
-  out["spec"] = {{"selector", {{api::kInstanceLabel, name}}},
-                 {"ports", api::Json::array({ServicePort("mysql", kTidbPort),
-                                             ServicePort("tidb-status", kTidbStatusPort)})},
-                 {"publishNotReadyAddresses", true}};
-  return out;
+  return ServiceObject(cluster, name, InstanceLabels(cluster, kTidb, TidbGroupName(cluster), name),
+                       OwnerOf(cluster),
+                       {{"selector", {{api::kInstanceLabel, name}}},
+                        {"ports", api::Json::array({ServicePort("mysql", kTidbPort),
+                                                    ServicePort("tidb-status", kTidbStatusPort)})},
+                        {"publishNotReadyAddresses", true}});
 }
 
 absl::StatusOr<api::Json> TidbConfigMap(const api::TikvCluster& cluster) {

@@ -172,6 +172,7 @@ Response ApiServer::Create(const Call& call) {
   if (store_.Find(ref) != nullptr) {
     return Refuse(409, "AlreadyExists", fmt::format("{} already exists", ref.ToString()));
   }
+  if (!call.Query("dryRun").empty()) return Show(object);
   return Show(store_.Put(*call.ref.resource, std::move(object)));
 }
 

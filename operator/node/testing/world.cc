@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <set>
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
@@ -76,6 +77,7 @@ struct World::PdDoor final : PdPort {
     if (!world->alive_) return tikv::Unavailable("the operator is dead");
     return std::string();
   }
+  absl::Status Probe(const std::string&, bool) override { return absl::OkStatus(); }
   World* const world;
 };
 
@@ -290,20 +292,32 @@ std::string World::DiskOf(const Json& pod) const {
              : "";
 }
 
-// The scheduler spreads pods by their number alone.
-std::string World::PickNode() const {
-  std::map<std::string, int> pods;
+// The scheduler spreads a component's pods over zones, and all pods by their number.
+std::string World::PickNode(const Json& pod) const {
+  const auto component = [](const Json& p) {
+    return TextAt(p, {"metadata", "labels", api::kComponentLabel});
+  };
+  const auto zone = [this](const std::string& name) {
+    const Json* node = server_.objects().Find(RefTo(api::kNodes, name));
+    return node == nullptr ? ""
+                           : TextAt(*node, {"metadata", "labels", "topology.kubernetes.io/zone"});
+  };
+  std::set<std::tuple<int, int, std::string>> ranked;
   for (const Json* node : server_.objects().List(api::kNodes, "")) {
     const Json* cordoned = kube::Find(*node, {"spec", "unschedulable"});
-    const bool usable = IsTrue(*node, "Ready") && (cordoned == nullptr || *cordoned != true);
-    if (usable) pods[TextAt(*node, {"metadata", "name"})] = 0;
+    if (!IsTrue(*node, "Ready") || (cordoned != nullptr && *cordoned == true)) continue;
+    const std::string name = TextAt(*node, {"metadata", "name"});
+    int peers = 0, pods = 0;
+    for (const Json* other : server_.objects().List(api::kPods, "")) {
+      const std::string at = TextAt(*other, {"spec", "nodeName"});
+      pods += at == name ? 1 : 0;
+      peers += component(*other) == component(pod) && zone(at) == zone(name) && !off_.contains(at)
+                   ? 1
+                   : 0;
+    }
+    ranked.emplace(peers, pods, name);
   }
-  for (const Json* pod : server_.objects().List(api::kPods, "")) {
-    const auto it = pods.find(TextAt(*pod, {"spec", "nodeName"}));
-    if (it != pods.end()) ++it->second;
-  }
-  const auto best = std::ranges::min_element(pods, {}, [](const auto& p) { return p.second; });
-  return best == pods.end() ? "" : best->first;
+  return ranked.empty() ? "" : std::get<2>(*ranked.begin());
 }
 
 void World::RunPod(const Json& pod) {
@@ -319,9 +333,11 @@ void World::RunPod(const Json& pod) {
     return;
   }
   Json next = pod;
+  const bool preflight =
+      TextAt(pod, {"metadata", "labels", api::kComponentLabel}) == api::kPreflight;
   if (node.empty()) {
-    if (DiskOf(pod).empty()) return;
-    next["spec"]["nodeName"] = PickNode();
+    if (!preflight && DiskOf(pod).empty()) return;
+    next["spec"]["nodeName"] = PickNode(pod);
     next["status"]["phase"] = "Pending";
     started_[uid] = now;
   } else if (now - started_[uid] >= kStart) {
@@ -329,6 +345,10 @@ void World::RunPod(const Json& pod) {
     if (image.find("none-such") != std::string::npos) {
       next["status"]["containerStatuses"] = Json::array(
           {{{"state", {{"waiting", {{"reason", "ImagePullBackOff"}}}}}, {"restartCount", 0}}});
+    } else if (preflight) {
+      next["status"]["phase"] = "Succeeded";
+      next["status"]["containerStatuses"] = Json::array(
+          {{{"name", api::kPreflight}, {"state", {{"terminated", {{"exitCode", 0}}}}}}});
     } else {
       next["status"]["phase"] = "Running";
     }

@@ -71,7 +71,7 @@ class World {
   void BindClaims();
   void RunPod(const api::Json& pod);
   void ShowReady(const api::Json& pod);
-  std::string PickNode() const;
+  std::string PickNode(const api::Json& pod) const;
   std::string DiskOf(const api::Json& pod) const;
   bool IsServing(const api::Json& pod) const;
   std::vector<reconcile::Process> Running(std::string_view component) const;

@@ -1,5 +1,7 @@
 #include "operator/reconcile/testing/fake_kube.h"
 
+#include "lib/base/status.h"
+#include "operator/api/quantity.h"
 #include "operator/spec/names.h"
 
 namespace tikv_operator::reconcile {
@@ -21,7 +23,63 @@ bool Selects(const Json& selector, const Json& pod) {
 
 std::string Uid(const Json& object) { return object["metadata"].value("uid", ""); }
 
+absl::Status ValidateContainer(const Json& container) {
+  const Json image = container.value("image", Json());
+  if (!image.is_string()) return tikv::InvalidArgument("image: Required value");
+  if (!container.value("args", Json::array()).is_array()) return tikv::InvalidArgument("args");
+  const Json resources = container.value("resources", Json::object()).flatten();
+  std::map<std::string, double> amounts;
+  for (const auto& item : resources.items()) {
+    const Json& value = item.value();
+    if (value.is_null()) continue;
+    const auto amount =
+        api::ParseQuantity(value.is_string() ? value.get<std::string>() : value.dump());
+    if (!amount) return tikv::InvalidArgument("{}: quantities must match", item.key());
+    amounts[item.key()] = *amount;
+  }
+  const bool above =
+      amounts.contains("/limits/memory") && amounts["/requests/memory"] > amounts["/limits/memory"];
+  return above ? tikv::InvalidArgument("the request exceeds the limit") : absl::OkStatus();
+}
+
+absl::Status ValidatePod(const Json& pod) {
+  RETURN_IF_ERROR(api::Pod::Parse(pod).status());
+  const Json& spec = pod["spec"];
+  if (spec.contains("nodeSelecter")) return tikv::InvalidArgument("unknown field nodeSelecter");
+  for (const Json& constraint : spec.value("topologySpreadConstraints", Json::array())) {
+    const bool bad = !constraint.is_object() ||
+                     constraint.value("topologyKey", Json()).dump().find(' ') != std::string::npos;
+    if (bad) return tikv::InvalidArgument("topologyKey: Invalid value");
+  }
+  for (const char* kind : {"containers", "initContainers"}) {
+    for (const Json& container : spec.value(kind, Json::array())) {
+      RETURN_IF_ERROR(ValidateContainer(container));
+    }
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
+
+absl::Status FakeKube::Admit(const Json& object) const {
+  if (object["kind"] == "Service" &&
+      object["spec"].value("ipFamilyPolicy", "") == "RequireDualStack") {
+    return tikv::InvalidArgument("this cluster is not configured for dual-stack services");
+  }
+  if (object["kind"] != "Pod") return absl::OkStatus();
+  return quota_exceeded ? absl::PermissionDeniedError("exceeded quota") : ValidatePod(object);
+}
+
+absl::Status FakeKube::Do(const Patch& action) {
+  Json* there = Find(action.ref);
+  if (there == nullptr || Uid(*there) != action.uid) return absl::OkStatus();
+  if (action.patch.contains("spec") && (*there)["spec"].value("storageClassName", "") == "fixed") {
+    return absl::PermissionDeniedError("the storage class must support resize");
+  }
+  there->merge_patch(action.patch);
+  Touch(there);
+  return absl::OkStatus();
+}
 
 Json* FakeKube::Find(const api::Ref& ref) {
   const auto it = objects_.find(ref);
@@ -57,16 +115,18 @@ void FakeKube::Edit(const api::Ref& ref, const Json& merge_patch) {
   Touch(object);
 }
 
-bool FakeKube::Do(const Apply& action) {
+absl::Status FakeKube::Do(const Apply& action) {
+  RETURN_IF_ERROR(Admit(action.object));
   const api::Ref ref = api::RefTo(action.object);
   Json* there = Find(ref);
   const std::string uid = Uid(action.object);
   if (there == nullptr) {
-    if (!uid.empty()) return false;
+    if (!uid.empty()) return tikv::Aborted("it is gone");
     Create(action.object);
-    return true;
+    return absl::OkStatus();
   }
-  if (!uid.empty() && uid != Uid(*there)) return false;
+  if (!uid.empty() && uid != Uid(*there)) return tikv::Aborted("it is another one");
+  if (!(*there)["metadata"].contains("labels")) return tikv::AlreadyExists("it is not ours");
   Json next = action.object;
   for (const char* kept : {"uid", "generation", "creationTimestamp", "deletionTimestamp"}) {
     if ((*there)["metadata"].contains(kept)) next["metadata"][kept] = (*there)["metadata"][kept];
@@ -78,7 +138,7 @@ bool FakeKube::Do(const Apply& action) {
   if (there->contains("status")) next["status"] = (*there)["status"];
   *there = std::move(next);
   Touch(there);
-  return true;
+  return absl::OkStatus();
 }
 
 bool FakeKube::Do(const PutStatus& action) {

@@ -15,8 +15,13 @@ class FakeKube {
  public:
   absl::Time now;
 
-  // False when the API server would refuse.
-  bool Do(const Apply& action);
+  bool quota_exceeded = false;  // No pod can be created.
+
+  // As the API server would answer.
+  absl::Status Do(const Apply& action);
+  absl::Status Do(const DryRun& action) const { return Admit(action.object); }
+  absl::Status Do(const Patch& action);
+  // False when it would refuse.
   bool Do(const PutStatus& action);
   bool Do(const SetFinalizers& action);
   bool Do(const Delete& action);
@@ -29,17 +34,22 @@ class FakeKube {
   // Null when there is none.
   api::Json* Find(const api::Ref& ref);
   std::vector<api::Json*> List(std::string_view kind);
+  // Those that the operator watches.
   template <class T>
   std::vector<T> Parse() {
     std::vector<T> out;
-    for (const api::Json* object : List(T::kResource.kind))
-      out.push_back(T::Parse(*object).value());
+    for (const api::Json* object : List(T::kResource.kind)) {
+      T parsed = T::Parse(*object).value();
+      const bool ours = parsed.meta.Label(api::kManagedBy) == api::kOperatorName;
+      if (ours || T::kResource.kind == api::kTikvClusters.kind) out.push_back(std::move(parsed));
+    }
     return out;
   }
   // Takes the object away for good, and what it owned.
   void Remove(const api::Ref& ref);
 
  private:
+  absl::Status Admit(const api::Json& object) const;
   void Touch(api::Json* object);
   void Finish(const api::Ref& ref);
   bool MayEvict(const api::Json& pod);

@@ -32,6 +32,17 @@ bool FakePd::Needs(const std::string& disk) const {
   return member || store;
 }
 
+std::string FakePd::IdOn(const std::string& disk) const {
+  if (used_disks_.contains(disk)) return std::to_string(used_disks_.at(disk));
+  const auto store = std::ranges::find(stores_, disk, &Store::disk);
+  return store == stores_.end() ? "" : std::to_string(store->seen.id);
+}
+
+// Some region has its replicas on the stores that are away, as far as there are any.
+bool FakePd::RegionsHaveQuorum() const {
+  return std::ssize(StoresAway()) <= (max_replicas_ - 1) / 2;
+}
+
 std::set<std::string> FakePd::StoresAway() const {
   std::set<std::string> out;
   for (const Store& store : stores_) {
@@ -75,9 +86,15 @@ void FakePd::RunMember(const Process& process) {
     if (it == members_.end()) return;  // It tries again.
   }
   if (it->disk.empty()) it->disk = process.disk;
-  used_disks_.insert(process.disk);
+  used_disks_.emplace(process.disk, it->seen.id);
   // An empty disk under a known name: PD refuses to start.
   it->seen.healthy = it->disk == process.disk;
+  if (!it->seen.healthy || std::ranges::count(process.args, "--force-new-cluster") == 0) return;
+  const bool joined =
+      std::ranges::any_of(members_, [&](const Member& m) { return m.seen.id > forced_at_; });
+  if (forced_at_ != 0 && joined) complaints.push_back(process.instance + " split the cluster");
+  forced_at_ = last_id_;
+  members_ = {*it};
 }
 
 void FakePd::RunStore(const Process& process, absl::Time now) {
@@ -96,6 +113,7 @@ void FakePd::RunStore(const Process& process, absl::Time now) {
   }
   if (it->seen.state == "Tombstone") return;
   it->running = true;
+  it->seen.address = Flag(process, "--advertise-addr");
   if (!HasQuorum()) return;
   it->seen.last_heartbeat_s = absl::ToUnixSeconds(now);
   if (it->seen.state != "Offline") it->seen.state = "Up";
@@ -105,7 +123,7 @@ void FakePd::MoveRegions() {
   const auto up = std::count_if(stores_.begin(), stores_.end(),
                                 [](const Store& store) { return store.seen.state == "Up"; });
   for (Store& store : stores_) {
-    if (store.seen.state != "Offline" || up < max_replicas_) continue;
+    if (store.seen.state != "Offline" || up < max_replicas_ || !RegionsHaveQuorum()) continue;
     store.seen.regions = std::max<int64_t>(store.seen.regions - kMovedAtOnce, 0);
     if (store.seen.regions == 0) store.seen.state = "Tombstone";
   }
@@ -190,6 +208,7 @@ std::optional<pdapi::Picture> FakePd::Look(absl::Time now) const {
   for (const Member& member : members_) out.members.push_back(member.seen);
   for (const Store& store : stores_) out.stores.push_back(store.seen);
   out.evicting = evicting_;
+  out.health = pdapi::RegionHealth{kRegions, RegionsHaveQuorum() ? 0 : 1};
   out.maintenance = maintenance_;
   out.max_replicas = max_replicas_;
   out.location_labels = labels_;

@@ -31,6 +31,8 @@ class FakePd {
   bool HasQuorum() const;
   // A disk that must not be lost now.
   bool Needs(const std::string& disk) const;
+  // The ID of the member or store that has written to the disk; empty if none has.
+  std::string IdOn(const std::string& disk) const;
   // Serving stores that are away just now.
   std::set<std::string> StoresAway() const;
 
@@ -50,16 +52,18 @@ class FakePd {
   void RunMember(const Process& process);
   void Found(const Process& process, const std::string& founders);
   void RunStore(const Process& process, absl::Time now);
+  bool RegionsHaveQuorum() const;
   void MoveRegions();
   void MoveLeaders();
   Store* Find(uint64_t id);
 
   std::vector<Member> members_;
-  std::set<std::string> used_disks_;  // What a member has written to founds nothing any more.
+  // With their IDs.  What a member has written to founds nothing any more.
+  std::map<std::string, uint64_t> used_disks_;
   std::vector<Store> stores_;
   std::set<uint64_t> evicting_;
   std::optional<pdapi::Maintenance> maintenance_;
-  uint64_t last_id_ = 0;
+  uint64_t last_id_ = 0, forced_at_ = 0;
   int64_t max_replicas_ = 3;
   std::vector<std::string> labels_ = {"zone", "host"};
 };

@@ -4,6 +4,10 @@
 
 #include <algorithm>
 
+#include "lib/base/status.h"
+#include "operator/spec/objects.h"
+#include "operator/spec/pods.h"
+
 namespace tikv_operator::reconcile {
 namespace {
 
@@ -14,6 +18,12 @@ constexpr int kQuietPasses = 8, kMostPasses = 3000;
 
 std::string NameOf(const Json& object) { return object["metadata"]["name"]; }
 std::string MachineOf(const std::string& instance) { return "machine-of-" + instance; }
+
+std::string ComponentOf(const Json& pod) { return pod["metadata"]["labels"][api::kComponentLabel]; }
+bool Has(const Json& json, const char* word) { return json.dump().find(word) != std::string::npos; }
+Json Exit(int64_t code, const char* message) {
+  return {{"exitCode", code}, {"reason", code == 0 ? "Completed" : "Error"}, {"message", message}};
+}
 
 void SetCondition(Json* object, const std::string& type, bool yes, absl::Time now) {
   Json& conditions = (*object)["status"]["conditions"];
@@ -29,6 +39,14 @@ void SetCondition(Json* object, const std::string& type, bool yes, absl::Time no
 }
 
 }  // namespace
+
+std::vector<Action> ActionsOf(const Observed& seen) {
+  std::vector<Action> all;
+  for (const Task& task : Reconcile(seen).tasks) {
+    all.insert(all.end(), task.actions.begin(), task.actions.end());
+  }
+  return all;
+}
 
 World::World(const std::string& spec) {
   kube_.now = now_;
@@ -61,11 +79,30 @@ void World::LoseDisk(const std::string& name) {
 }
 
 void World::CrashContainer(const std::string& instance) {
-  Json& status = (*Find("Pod", instance))["status"]["containerStatuses"];
-  const int restarts = status.is_null() ? 0 : status[0]["restartCount"].get<int>();
-  const Json component = (*Find("Pod", instance))["metadata"]["labels"][api::kComponentLabel];
-  status = Json::array({{{"name", component}, {"restartCount", restarts + 1}}});
+  Json& restarts = (*Find("Pod", instance))["status"]["containerStatuses"][0]["restartCount"];
+  restarts = restarts.get<int>() + 1;
   told_.erase(instance);
+}
+
+// Empty without a claim that is bound.
+std::string World::DiskOf(const std::string& instance) {
+  const Json* claim = Find("PersistentVolumeClaim", "data-" + instance);
+  if (claim == nullptr || claim->value("/status/phase"_json_pointer, "") != "Bound") return "";
+  return claim->value("disk", (*claim)["metadata"]["uid"].get<std::string>());
+}
+
+void World::RestoreDisk(const std::string& instance, const std::string& copy) {
+  const std::string group = instance.substr(0, instance.rfind('-'));
+  Json claim =
+      spec::ClaimObject(Look().cluster, group == "basic-pd" ? "pd" : "tikv", group, {}, instance);
+  claim["metadata"].erase("annotations");
+  if (!copy.empty()) claim["disk"] = copy;
+  kube_.Create(std::move(claim));
+}
+
+void World::WipeDisk(const std::string& instance) {
+  excused_.insert(instance);
+  (*Find("PersistentVolumeClaim", "data-" + instance))["disk"] = "blank-" + instance;
 }
 
 void World::DrainNode(const std::string& instance) {
@@ -112,6 +149,20 @@ std::string World::Condition(const std::string& type) {
   return "";
 }
 
+std::string World::Message(const std::string& type) {
+  const api::TikvCluster cluster = kube_.Parse<api::TikvCluster>().at(0);
+  const api::Condition* condition = api::FindCondition(cluster.status.conditions, type);
+  return condition == nullptr ? "" : condition->message;
+}
+
+std::string World::PodUids() {
+  std::string out;
+  for (const Json* pod : kube_.List("Pod")) {
+    if (ComponentOf(*pod) != api::kPreflight) out += (*pod)["metadata"]["uid"].dump();
+  }
+  return out;
+}
+
 Observed World::Look() {
   Observed out;
   out.now = now_;
@@ -125,7 +176,9 @@ Observed World::Look() {
   out.config_maps = kube_.Parse<api::ConfigMap>();
   out.services = kube_.Parse<api::Service>();
   out.budgets = kube_.Parse<api::DisruptionBudget>();
+  out.nodes = scheduler_.Nodes();
   for (const api::Pod& pod : out.pods) {
+    if (scheduler_.in_use()) break;
     api::Node node;
     node.meta.name = pod.node.empty() ? MachineOf(pod.meta.name) : pod.node;
     node.cordoned = cordoned_.contains(node.meta.name);
@@ -136,13 +189,14 @@ Observed World::Look() {
   }
   out.pd = pd_.Look(now_);
   if (!out.pd) out.pd_error = "no quorum";
-  out.failure = failure_;
+  out.ca = ca;
+  out.failures = failures_;
   out.configured = configured_;
   return out;
 }
 
 // As programs do: the address of a server is fixed, and no text is a number.
-bool World::Carry(const Configure& action) {
+void World::Carry(const Configure& action) {
   const Json body = Json::parse(action.body);
   const bool fixed = body.contains("server.addr"), faulty = body.contains("no-such-key");
   const std::string refusal =
@@ -150,50 +204,115 @@ bool World::Carry(const Configure& action) {
   if (refusal.empty() && body.is_object()) told_[action.who].update(body);
   if (refusal.empty() && !body.is_object()) told_[action.who] = body;
   configured_.push_back({action.who, action.config, refusal});
-  return true;
 }
 
-bool World::Carry(const Action& action) {
-  if (const auto* a = std::get_if<Configure>(&action)) return Carry(*a);
+absl::Status World::Carry(const Action& action) {
+  const auto unless = [](bool done) { return done ? absl::OkStatus() : tikv::Aborted("refused"); };
+  if (const auto* a = std::get_if<Configure>(&action)) Carry(*a);
   if (const auto* a = std::get_if<Apply>(&action)) return kube_.Do(*a);
-  if (const auto* a = std::get_if<PutStatus>(&action)) return kube_.Do(*a);
-  if (const auto* a = std::get_if<SetFinalizers>(&action)) return kube_.Do(*a);
-  if (const auto* a = std::get_if<PdCall>(&action)) return pd_.Do(a->call);
+  if (const auto* a = std::get_if<DryRun>(&action)) return kube_.Do(*a);
+  if (const auto* a = std::get_if<Patch>(&action)) return kube_.Do(*a);
+  if (const auto* a = std::get_if<PutStatus>(&action)) return unless(kube_.Do(*a));
+  if (const auto* a = std::get_if<SetFinalizers>(&action)) return unless(kube_.Do(*a));
+  if (const auto* a = std::get_if<PdCall>(&action)) return unless(pd_.Do(a->call));
+  if (const auto* a = std::get_if<Probe>(&action); a != nullptr && Has(a->address, "typo")) {
+    return tikv::Unavailable("host not found");
+  }
   const auto* a = std::get_if<reconcile::Delete>(&action);
-  if (a == nullptr) return true;  // An event.
-  const Json* object = kube_.Find(a->ref);
-  const bool needed = object != nullptr && pd_.Needs((*object)["metadata"]["uid"]);
-  if (needed && !tearing_down_) Complain("deleted a disk with data, " + a->ref.name);
-  return kube_.Do(*a);
+  if (a == nullptr) return absl::OkStatus();
+  // Deleting a pod finishes off its claim, if that is being deleted.
+  const std::string instance =
+      a->ref.kind == "Pod" ? a->ref.name : a->ref.name.substr(a->ref.name.find('-') + 1);
+  const Json* claim = Find("PersistentVolumeClaim", "data-" + instance);
+  const bool ends = claim != nullptr &&
+                    (a->ref.kind == "PersistentVolumeClaim" ||
+                     (a->ref.kind == "Pod" && (*claim)["metadata"].contains("deletionTimestamp")));
+  const std::string disk = DiskOf(instance);
+  if (ends && !disk.empty() && pd_.Needs(disk) && !tearing_down_ && !excused_.contains(instance)) {
+    Complain("deleted a disk with data, " + a->ref.name);
+  }
+  return unless(kube_.Do(*a));
 }
 
 bool World::Pass() {
   const Plan plan = Reconcile(Look());
   bool changed = false;
-  failure_.clear();
+  failures_.clear();
   configured_.clear();
-  for (const Action& action : plan.actions) {
-    const bool done = Carry(action);
-    log_.push_back(Describe(action) + (done ? "" : " (refused)"));
-    if (std::holds_alternative<Event>(action)) continue;
-    changed = true;
-    if (!done) {
-      if (std::holds_alternative<Apply>(action)) failure_ = Describe(action);
-      break;
-    }
-    ++actions_;
-    if (crash_always_ || actions_ == crash_at_) {
+  for (const Task& task : plan.tasks) {
+    for (const Action& action : task.actions) {
+      const absl::Status status = Carry(action);
+      log_.push_back(Describe(action) + (status.ok() ? "" : " (refused)"));
+      changed |= absl::IsAborted(status);  // It will work soon.
+      if (!status.ok() && !absl::IsAborted(status)) {
+        failures_.push_back({task.subject, FailureReason(action, status),
+                             fmt::format("{}: {}", Describe(action), tikv::Message(status))});
+      }
+      if (!status.ok() && task.required) return changed;
+      if (!status.ok()) break;
+      const bool writes = !std::holds_alternative<Event>(action) &&
+                          !std::holds_alternative<DryRun>(action) &&
+                          !std::holds_alternative<Probe>(action);
+      if (!writes) continue;
+      changed = true;
+      if (++actions_ != crash_at_ && !crash_always_) continue;
       // Answers are lost with it; but who dies before every single one never learns anything.
       if (!crash_always_) configured_.clear();
-      break;
+      return true;
     }
   }
   return changed;
 }
 
 bool World::Runs(const Json& pod) {
-  return pod.contains("status") && pod["status"].value("phase", "") == "Running" &&
+  return pod.contains("/status/containerStatuses/0/state/running"_json_pointer) &&
          !pod["metadata"].contains("deletionTimestamp") && !off_.contains(NameOf(pod));
+}
+
+// How the pod's own container ends; null if it runs.
+Json World::ExitOf(const Json& pod) {
+  const Json& container = pod["spec"]["containers"][0];
+  const Json* config = Find("ConfigMap", pod["metadata"]["annotations"][spec::kConfigAnnotation]);
+  if (config == nullptr) return Exit(1, "no configuration");
+  if (ComponentOf(pod) == api::kPreflight) {
+    return Has((*config)["data"], "capacty") ? Exit(1, "unknown key capacty") : Exit(0, "valid");
+  }
+  if (Has(container["image"], "crashing") || Has((*config)["data"], "api-version = 2"))
+    return Exit(1, "boom");
+  const std::string expected = pod["metadata"]["annotations"].value(spec::kIdAnnotation, "");
+  const bool elsewhere = Has(container["volumeMounts"], "elsewhere");
+  const std::string found = expected.empty() || elsewhere ? "" : pd_.IdOn(DiskOf(NameOf(pod)));
+  if (found == expected) return nullptr;
+  return found.empty() ? Exit(spec::kExitNoData, "boom, no data")
+                       : Exit(spec::kExitForeignData, "the data of another");
+}
+
+void World::StartContainers(Json* pod) {
+  const bool preflight = ComponentOf(*pod) == api::kPreflight;
+  Json& status = (*pod)["status"];
+  const int restarts = status.value("/containerStatuses/0/restartCount"_json_pointer, 0);
+  Json all = Json::array();
+  for (const Json& container : (*pod)["spec"]["containers"]) {
+    Json one = {{"name", container["name"]}, {"restartCount", all.empty() ? restarts : 0}};
+    Json exit = all.empty() ? ExitOf(*pod) : Json();
+    if (!all.empty() && (preflight || container["image"] == failing_sidecar_)) exit = Exit(128, "");
+    if (Has(container["image"], "missing")) {
+      one["state"]["waiting"]["reason"] = "ImagePullBackOff";
+    } else if (exit.is_null()) {
+      one["state"]["running"] = Json::object();
+    } else if (preflight) {
+      one["state"]["terminated"] = exit;
+    } else {
+      one["state"]["waiting"]["reason"] = "CrashLoopBackOff";
+      one["lastState"]["terminated"] = exit;
+      one["restartCount"] = std::min(restarts + 1, 3);
+    }
+    all.push_back(std::move(one));
+  }
+  status["phase"] = all[0]["state"].value("/waiting/reason"_json_pointer, "") == "ImagePullBackOff"
+                        ? "Pending"
+                        : "Running";
+  status["containerStatuses"] = std::move(all);
 }
 
 // What a machine does with its pod.
@@ -208,39 +327,37 @@ void World::RunPod(Json* pod) {
     meta["annotations"]["ending"] = "true";
     return;
   }
-  const bool needs_disk = meta["labels"][api::kComponentLabel] != "tidb";
-  if (needs_disk && Find("PersistentVolumeClaim", "data-" + name) == nullptr) return;
+  if ((*pod)["spec"].contains("nodeName")) return StartContainers(pod);
+  const std::string disk = DiskOf(name), machine = MachineOf(name);
+  absl::StatusOr<std::string> node = cordoned_.contains(machine) ? "another-" + machine : machine;
+  if (scheduler_.in_use()) node = scheduler_.Pick(*pod, disk, kube_.List("Pod"));
+  if (disk.empty() && Has((*pod)["spec"]["volumes"], R"("name":"data")"))
+    node = tikv::NotFound("unbound claim");
+  if (!FitsAnyNode(*pod)) node = tikv::NotFound("no node fits");
   Json& status = (*pod)["status"];
-  const std::string image = (*pod)["spec"]["containers"][0]["image"];
-  if (image.find("missing") != std::string::npos) {
-    const Json waiting = {{"waiting", {{"reason", "ImagePullBackOff"}}}};
-    status["containerStatuses"] = Json::array({{{"state", waiting}}});
-  } else {
-    status["phase"] = (*pod)["spec"].contains("nodeName") ? "Running" : "Pending";
+  status = {{"phase", "Pending"}};
+  if (node.ok()) {
+    (*pod)["spec"]["nodeName"] = *node;
+    return;
   }
-  if ((*pod)["spec"].contains("nodeName")) return;
-  const std::string machine = MachineOf(name);
-  (*pod)["spec"]["nodeName"] = cordoned_.contains(machine) ? "another-" + machine : machine;
+  status["conditions"] = Json::array({{{"type", "PodScheduled"},
+                                       {"status", "False"},
+                                       {"reason", "Unschedulable"},
+                                       {"message", tikv::Message(node.status())}}});
 }
 
 void World::ReportPod(Json* pod) {
   const std::set<std::string> away = pd_.StoresAway();
   bool ready = Runs(*pod) && pd_.HasQuorum() && !away.contains(NameOf(*pod));
-  if ((*pod)["metadata"]["labels"][api::kComponentLabel] == "pd" && ready) {
+  if (ComponentOf(*pod) == "pd" && ready) {
     const auto picture = pd_.Look(now_);
     ready = std::any_of(picture->members.begin(), picture->members.end(),
                         [&](const auto& m) { return m.name == NameOf(*pod) && m.healthy; });
   }
   if (ready) excused_.erase(NameOf(*pod));
-  const Json& containers = (*pod)["spec"]["containers"];
-  if (containers.size() > 1) {
-    const bool fails = containers[1]["image"] == failing_sidecar_;
-    const Json own = {{"name", containers[0]["name"]},
-                      {"ready", ready},
-                      {"state", {{"running", Json::object()}}}};
-    const Json added = {{"name", "added"}, {"state", {{"waiting", {{"reason", "Crashes"}}}}}};
-    (*pod)["status"]["containerStatuses"] = fails ? Json::array({own, added}) : Json::array({own});
-    ready = ready && !fails;
+  if (Json& status = (*pod)["status"]; status.contains("containerStatuses")) {
+    status["containerStatuses"][0]["ready"] = ready;
+    for (const Json& one : status["containerStatuses"]) ready &= one["state"].contains("running");
   }
   SetCondition(pod, "Ready", ready, now_);
 }
@@ -248,7 +365,13 @@ void World::ReportPod(Json* pod) {
 void World::Tick() {
   now_ += kTick;
   kube_.now = now_;
-  for (Json* claim : kube_.List("PersistentVolumeClaim")) (*claim)["status"]["phase"] = "Bound";
+  for (Json* claim : kube_.List("PersistentVolumeClaim")) {
+    const Json& spec = (*claim)["spec"];
+    (*claim)["status"] =
+        spec.value("storageClassName", "") == "standrad"
+            ? Json{{"phase", "Pending"}}
+            : Json{{"phase", "Bound"}, {"capacity", spec["resources"]["requests"]}};
+  }
   for (Json* pod : kube_.List("Pod")) RunPod(pod);
   // An operator that is there prepares for it meanwhile; without one stores do what they can.
   for (const auto& [node, since] : cordoned_) {
@@ -258,9 +381,8 @@ void World::Tick() {
   for (const Json* pod : kube_.List("Pod")) {
     if (!Runs(*pod)) continue;
     const std::string name = NameOf(*pod);
-    const Json* claim = Find("PersistentVolumeClaim", "data-" + name);
-    if (claim == nullptr) continue;
-    Process process{name, (*claim)["metadata"]["uid"], (*pod)["spec"]["containers"][0]["args"]};
+    if (DiskOf(name).empty()) continue;
+    Process process{name, DiskOf(name), (*pod)["spec"]["containers"][0]["args"]};
     const bool pd = (*pod)["metadata"]["labels"][api::kComponentLabel] == "pd";
     (pd ? members : stores).push_back(std::move(process));
   }
@@ -269,10 +391,9 @@ void World::Tick() {
   Watch();
 }
 
-std::string World::Log() const {
-  constexpr size_t kShown = 60;
+std::string World::Log(size_t lines) const {
   std::string out;
-  for (size_t i = log_.size() - std::min(log_.size(), kShown); i < log_.size(); ++i) {
+  for (size_t i = log_.size() - std::min(log_.size(), lines); i < log_.size(); ++i) {
     out += log_[i] + "\n";
   }
   return out;
@@ -287,7 +408,7 @@ void World::Watch() {
   const Json* cluster = Find("TikvCluster", "basic");
   tearing_down_ = cluster == nullptr || (*cluster)["metadata"].contains("deletionTimestamp");
   const std::set<std::string> away = pd_.StoresAway();
-  if (tearing_down_) {
+  if (tearing_down_ || (*cluster)["spec"].value("stopped", false)) {
     away_ = away;
     founded_ = false;
     return;

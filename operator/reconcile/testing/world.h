@@ -9,9 +9,15 @@
 
 #include "operator/reconcile/testing/fake_kube.h"
 #include "operator/reconcile/testing/fake_pd.h"
+#include "operator/reconcile/testing/fake_scheduler.h"
 
 namespace tikv_operator::reconcile {
 
+// Words in a spec make things fail.  An image with "missing" cannot be pulled, and one with
+// "crashing" passes --config-check but does not run.  A configuration with "capacty" fails the
+// check, and one with "api-version = 2" passes it but does not run.  Hosts with "typo" do not
+// resolve. The storage class "fixed" cannot grow, and "standrad" does not exist.
+//
 // Not thread-safe.  A copy goes its own way.
 class World {
  public:
@@ -46,6 +52,11 @@ class World {
   // As `kubectl drain` does it: no new pods, and those that are there are evicted once they may.
   void DrainNode(const std::string& instance);
   void Uncordon() { cordoned_.clear(); }
+  // A claim made from a copy of what `from` has now, or an empty one.
+  std::string CopyDisk(const std::string& from) { return DiskOf(from); }
+  void RestoreDisk(const std::string& instance, const std::string& copy);
+  // The claim stays, as when a machine comes back with a blank local disk.
+  void WipeDisk(const std::string& instance);
   void PowerOff(const std::string& instance);
   void PowerOn(const std::string& instance);
 
@@ -60,19 +71,33 @@ class World {
   // What running programs were told: by instance, or PD's group.
   const std::map<std::string, api::Json>& told() const { return told_; }
   FakePd& pd() { return pd_; }
+  FakeKube& kube() { return kube_; }
+  // Without any nodes there, each pod gets a machine and a zone of its own.
+  FakeScheduler& scheduler() { return scheduler_; }
+  std::string NodeOf(const std::string& pod) {
+    return (*Find("Pod", pod))["spec"].value("nodeName", "");
+  }
+  // Of the pods of instances and TiDB servers.
+  std::string PodUids();
+  std::string Message(const std::string& type);  // Of that condition.
 
   // What the operator sees now.
   Observed Look();
 
+  std::string ca;  // As in Observed.
+
   int actions() const { return actions_; }
-  std::string Log() const;  // What the operator did last.
+  std::string Log(size_t lines = 60) const;  // What the operator did last.
   const std::vector<std::string>& complaints() const { return pd_.complaints; }
 
  private:
   // True when something was changed.
   bool Pass();
-  bool Carry(const Action& action);
-  bool Carry(const Configure& action);
+  absl::Status Carry(const Action& action);
+  void Carry(const Configure& action);
+  std::string DiskOf(const std::string& instance);
+  api::Json ExitOf(const api::Json& pod);
+  void StartContainers(api::Json* pod);
   void Tick();
   void RunPod(api::Json* pod);
   void ReportPod(api::Json* pod);
@@ -86,6 +111,7 @@ class World {
   absl::Time now_ = absl::FromUnixSeconds(1'800'000'000);
   FakeKube kube_;
   FakePd pd_;
+  FakeScheduler scheduler_;
   std::set<std::string> excused_;               // Instances that an accident took down.
   std::set<std::string> off_;                   // Machines without power.
   std::map<std::string, absl::Time> cordoned_;  // Since when.
@@ -93,10 +119,13 @@ class World {
   bool founded_ = false, tearing_down_ = false;
   int actions_ = 0;
   std::string failing_sidecar_ = "none";
-  std::string failure_;
+  std::vector<Failure> failures_;
   std::vector<Configured> configured_;
   std::map<std::string, api::Json> told_;
   std::vector<std::string> log_;
 };
+
+// Of all tasks that Reconcile gives, in order.
+std::vector<Action> ActionsOf(const Observed& seen);
 
 }  // namespace tikv_operator::reconcile

@@ -68,7 +68,9 @@ spec:
               properties:
                 id: {type: string, description: ID assigned by PD.}
                 state: {type: string, description: State as reported by PD.}
-                claimUID: {type: string, description: UID of the PersistentVolumeClaim that holds the data.}
+                claimUID: {type: string, description: UID of the PersistentVolumeClaim on which the data was last seen.}
+                withoutDefaultRequests: {type: boolean, description: Whether its pod lacks the default requests because no node had room for them.}
+                mayColocate: {type: boolean, description: Whether the instance may share a node because no other had room.}
                 config:
                   description: State of online configuration changes.
                   type: object
@@ -79,6 +81,7 @@ spec:
                     refused: {type: string, description: Configuration that was rejected.}
                     why: {type: string, description: The server's reason for rejecting it.}
                 leader: {type: boolean, description: Whether this member is the leader.}
+                recovered: {type: string, description: The last value of the annotation tikv.org/force-new-cluster that was acted on.}
                 conditions:
                   description: Current conditions.
                   type: array

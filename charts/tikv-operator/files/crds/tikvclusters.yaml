@@ -33,6 +33,9 @@ spec:
           description: A TiKV cluster. Only spec.version is required.
           x-kubernetes-validations:
             - {rule: size(self.metadata.name) <= 30, message: the name is longer than 30 characters}
+            - rule: oldSelf.hasValue() || self.metadata.name.matches('^[a-z][-a-z0-9]*$')
+              optionalOldSelf: true
+              message: the name must start with a letter and have no dots, because services are named after it
           type: object
           required: [spec]
           properties:
@@ -45,6 +48,10 @@ spec:
               required: [version]
               x-kubernetes-validations:
                 - {rule: has(self.tls) == has(oldSelf.tls), message: TLS cannot be enabled or disabled after the cluster is created}
+                - rule: >-
+                    !has(self.externalAccess) || has(self.tls) || self.externalAccess.serviceType == 'ClusterIP' ||
+                    has(self.externalAccess.sourceRanges) || has(self.externalAccess.annotations)
+                  message: 'without TLS, a public load balancer would open the database to anybody: set externalAccess.sourceRanges, or annotations for an internal one'
               properties:
                 version:
                   description: Image tag for PD and TiKV. Changing it starts a rolling upgrade, PD first.
@@ -56,6 +63,19 @@ spec:
                   type: string
                   default: localhost
                   maxLength: 256
+                imagePullSecrets:
+                  description: Secrets with the credentials of a private registry.
+                  type: array
+                  maxItems: 16
+                  items:
+                    type: object
+                    required: [name]
+                    properties:
+                      name: {type: string, minLength: 1, maxLength: 253, description: Name of the secret.}
+                stopped:
+                  description: If true, the operator removes all pods and keeps the volumes.
+                  type: boolean
+                  default: false
                 paused:
                   description: If true, the operator makes no changes to the cluster. The cluster keeps serving.
                   type: boolean
@@ -105,6 +125,7 @@ spec:
                   default: {}
                   properties:
                     enabled: {type: boolean, default: true, description: Whether such stores are replaced.}
+                    repairColocation: {type: boolean, default: true, description: 'Whether an instance is replaced when one host or zone holds a majority of the replicas and a free one exists.'}
                     after:
                       description: Time to wait after PD marks the store Down, which by default takes 30 minutes.
                       type: string
@@ -113,9 +134,53 @@ spec:
                 tls:
                   description: Enables TLS for all connections, both within the cluster and from clients. Cannot be added or removed after the cluster is created.
                   type: object
-                  required: [secretName]
+                  x-kubernetes-validations:
+                    - {rule: has(self.secretName) == has(oldSelf.secretName), message: secretName cannot be added or removed after the cluster is created}
+                    - {rule: '!has(self.secretName) || !(has(self.clients) || has(self.lifetime) || has(self.caLifetime))', message: 'clients, lifetime and caLifetime apply only without secretName'}
                   properties:
-                    secretName: {type: string, minLength: 1, maxLength: 253, description: 'Secret with ca.crt, tls.crt and tls.key, as written by cert-manager. Renewed certificates are reloaded automatically.'}
+                    secretName: {type: string, minLength: 1, maxLength: 253, description: 'Secret with ca.crt, tls.crt and tls.key, as written by cert-manager. If unset, the operator issues and renews the certificates. Renewed certificates are reloaded automatically.'}
+                    clients:
+                      description: Names of clients that get their own certificate, in the secret <cluster>-client-<name>.
+                      type: array
+                      maxItems: 64
+                      x-kubernetes-list-type: set
+                      items: {type: string, maxLength: 40, pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$'}
+                    lifetime:
+                      description: 'Lifetime of the certificates that the operator issues. Default: 2160h (90 days).'
+                      type: string
+                      pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$'
+                    caLifetime:
+                      description: 'Lifetime of the operator''s CA for this cluster. Default: 87600h (10 years).'
+                      type: string
+                      pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$'
+                clusterDomain:
+                  description: DNS domain of the Kubernetes cluster, such as cluster.local. If set, instances advertise fully qualified names.
+                  type: string
+                  maxLength: 128
+                  pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+                ipFamilyPolicy:
+                  description: IP family policy of all services. IPv6-only clusters need no setting.
+                  type: string
+                  enum: [SingleStack, PreferDualStack, RequireDualStack]
+                externalAccess:
+                  description: Gives each PD member and store a service for clients outside Kubernetes.
+                  type: object
+                  required: [domain]
+                  x-kubernetes-validations:
+                    - {rule: self.serviceType == 'LoadBalancer' || !has(self.sourceRanges), message: sourceRanges applies only to load balancers}
+                  properties:
+                    domain:
+                      description: Instances advertise <instance>.<domain>. These names must also resolve inside Kubernetes.
+                      type: string
+                      maxLength: 180
+                      pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'
+                    serviceType: {type: string, enum: [LoadBalancer, ClusterIP], default: LoadBalancer, description: Type of these services.}
+                    annotations: {type: object, additionalProperties: {type: string}, description: 'Annotations of these services, for example to ask for an internal load balancer.'}
+                    sourceRanges: {type: array, maxItems: 64, items: {type: string, maxLength: 64}, description: 'Client addresses that the load balancers admit, in CIDR notation. They must include the pods and nodes, which use these names too.'}
+                arbitraryUID:
+                  description: If true, pods have no fixed user or group ID, as OpenShift requires.
+                  type: boolean
+                  default: false
                 maintenanceWindows:
                   description: Times at which instances may be restarted to apply changes. If empty, restarts can happen at any time. Broken instances are always repaired immediately.
                   type: array
@@ -157,32 +222,28 @@ spec:
                       description: Contents of the server's TOML configuration file. Changes are applied online where possible, and otherwise by a rolling restart. Changes to comments and key order are ignored.
                       type: string
                       maxLength: 65536
+                      x-kubernetes-preserve-unknown-fields: true  # So that a map is refused for its type.
                     resources: &resources
                       description: Requests and limits of the container, as in any pod.
                       type: object
                       properties:
-                        requests: {type: object, description: Resource requests., additionalProperties: {x-kubernetes-int-or-string: true}}
-                        limits: {type: object, description: Resource limits., additionalProperties: {x-kubernetes-int-or-string: true}}
+                        requests: {type: object, description: Resource requests., additionalProperties: {x-kubernetes-preserve-unknown-fields: true, pattern: '^[+]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$'}}
+                        limits: {type: object, description: Resource limits., additionalProperties: {x-kubernetes-preserve-unknown-fields: true, pattern: '^[+]?([0-9]+(\.[0-9]*)?|\.[0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$'}}
                     storage: &storage
                       description: The persistent volume of each instance.
                       type: object
                       default: {}
                       properties:
                         size:
-                          description: Volume size. It can grow if the storage class allows expansion, but cannot shrink.
+                          description: Volume size. Existing volumes grow if their storage class allows expansion. A smaller size applies only to new instances.
                           type: string
                           default: 10Gi
                           maxLength: 32
                           pattern: '^[0-9]+(\.[0-9]+)?([KMGTPE]i?|m|k)?$'
-                          x-kubernetes-validations:
-                            - rule: quantity(self).compareTo(quantity(oldSelf)) >= 0
-                              message: a disk cannot shrink
                         className:
-                          description: Storage class name. If unset, the default storage class is used.
+                          description: Storage class of new instances. If unset, the default storage class is used.
                           type: string
                           maxLength: 253
-                          x-kubernetes-validations:
-                            - {rule: self == oldSelf, message: the storage class cannot change}
                     podTemplate: &podTemplate
                       description: Pod metadata and spec to merge into the generated pods, such as a nodeSelector, tolerations or extra containers.
                       type: object
@@ -234,6 +295,7 @@ spec:
               properties:
                 clusterID: {type: string, description: Cluster ID assigned by PD.}
                 pdAddress: {type: string, description: PD address for clients.}
+                externalAddress: {type: string, description: PD address for clients outside Kubernetes.}
                 version: {type: string, description: Version that all instances are running.}
                 pd:
                   description: The PD members.
@@ -267,6 +329,20 @@ spec:
                     since: {type: string, format: date-time, description: When the step started.}
                     deadline: {type: string, format: date-time, description: When the operator stops waiting and proceeds anyway.}
                 observedGeneration: {type: integer, format: int64, description: Generation of the spec that this status reflects.}
+                rollout:
+                  description: The spec that pods are created from, which lags behind while a change is checked or refused.
+                  type: object
+                  properties:
+                    accepted: {type: string, description: 'The latest spec that passed its checks, as JSON.'}
+                    previous: {type: string, description: 'The spec to roll back to if the first new pod fails, as JSON.'}
+                    failed: {type: string, description: Hash of the change that was rolled back.}
+                    why: {type: string, description: Why it was rolled back.}
+                colocationRepair:
+                  description: The latest attempt to move an instance out of a crowded host or zone.
+                  type: object
+                  properties:
+                    nodeLabel: {type: string, description: Node label of that kind of failure domain.}
+                    notBefore: {type: string, format: date-time, description: When the next attempt may start.}
                 conditions:
                   description: Current conditions.
                   type: array

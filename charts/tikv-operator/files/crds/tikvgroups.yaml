@@ -70,28 +70,23 @@ spec:
                   description: Requests and limits of the container, as in any pod.
                   type: object
                   properties:
-                    requests: {type: object, description: Resource requests., additionalProperties: {x-kubernetes-int-or-string: true}}
-                    limits: {type: object, description: Resource limits., additionalProperties: {x-kubernetes-int-or-string: true}}
+                    requests: {type: object, description: Resource requests., additionalProperties: {x-kubernetes-preserve-unknown-fields: true}}
+                    limits: {type: object, description: Resource limits., additionalProperties: {x-kubernetes-preserve-unknown-fields: true}}
                 storage:
                   description: The persistent volume of each instance.
                   type: object
                   default: {}
                   properties:
                     size:
-                      description: Volume size. It can grow if the storage class allows expansion, but cannot shrink.
+                      description: Volume size. Existing volumes grow if their storage class allows expansion. A smaller size applies only to new instances.
                       type: string
                       default: 10Gi
                       maxLength: 32
                       pattern: '^[0-9]+(\.[0-9]+)?([KMGTPE]i?|m|k)?$'
-                      x-kubernetes-validations:
-                        - rule: quantity(self).compareTo(quantity(oldSelf)) >= 0
-                          message: a disk cannot shrink
                     className:
-                      description: Storage class name. If unset, the default storage class is used.
+                      description: Storage class of new instances. If unset, the default storage class is used.
                       type: string
                       maxLength: 253
-                      x-kubernetes-validations:
-                        - {rule: self == oldSelf, message: the storage class cannot change}
                 podTemplate:
                   description: Pod metadata and spec to merge into the generated pods, such as a nodeSelector, tolerations or extra containers.
                   type: object

@@ -64,7 +64,9 @@ spec:
               properties:
                 id: {type: string, description: ID assigned by PD.}
                 state: {type: string, description: State as reported by PD.}
-                claimUID: {type: string, description: UID of the PersistentVolumeClaim that holds the data.}
+                claimUID: {type: string, description: UID of the PersistentVolumeClaim on which the data was last seen.}
+                withoutDefaultRequests: {type: boolean, description: Whether its pod lacks the default requests because no node had room for them.}
+                mayColocate: {type: boolean, description: Whether the instance may share a node because no other had room.}
                 config:
                   description: State of online configuration changes.
                   type: object

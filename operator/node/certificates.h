@@ -1,0 +1,32 @@
+// A cluster's TLS secrets: reading the user's, or issuing and renewing the operator's own.
+//
+// The operator's are <cluster>-ca, <cluster>-tls for PD members and stores, <cluster>-tls-tidb,
+// <cluster>-client and <cluster>-client-<name>.  A certificate or CA is renewed after two thirds of
+// its lifetime.  A new CA is first only added to every ca.crt, and signs once that has had time to
+// reach the pods and the clients.
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <optional>
+
+#include "operator/api/cluster.h"
+#include "operator/kube/client.h"
+#include "operator/node/x509.h"
+
+namespace tikv_operator::node {
+
+// On a TikvCluster, with a new value: its certificates are renewed at once, but not its CA.
+constexpr char kRenewAnnotation[] = "tikv.org/renew-certificates";
+
+// The result of reading the secrets.
+struct ClusterCertificates {
+  std::optional<Credentials> in_use;  // What the pods and the operator use.
+  absl::Status problem;               // Why the user's spec cannot be carried out.
+};
+
+// Writes the operator's own secrets if they are missing or due.  REQUIRES: cluster.spec.tls.
+ClusterCertificates LoadCertificates(kube::Client* client, const api::TikvCluster& cluster,
+                                     absl::Time now);
+
+}  // namespace tikv_operator::node

@@ -1,0 +1,88 @@
+#include <set>
+
+#include "lib/base/status.h"
+#include "lib/base/version.h"
+#include "operator/api/quantity.h"
+#include "operator/reconcile/steps.h"
+#include "operator/spec/objects.h"
+#include "operator/spec/settings.h"
+
+namespace tikv_operator::reconcile {
+namespace {
+
+// Pods are named <cluster>-<group>-<number>, which must fit a DNS label.
+constexpr size_t kMaxGroupName = 52;
+
+constexpr double kMinVolumeBytes = 32 << 20;  // A server's empty files take more.
+
+absl::Status CheckGroup(const Pass& pass, const api::TikvCluster& cluster,
+                        std::string_view component, const std::string& name,
+                        const api::GroupTemplate& group) {
+  if (name.size() > kMaxGroupName) {
+    return tikv::InvalidArgument("{} is longer than {} characters", name, kMaxGroupName);
+  }
+  if (group.replicas < 0) return tikv::InvalidArgument("{}: replicas must not be negative", name);
+  const std::string& size = group.instance.storage.size;
+  if (api::ParseQuantity(size).value_or(0) < kMinVolumeBytes) {
+    return tikv::InvalidArgument("{}: storage.size {} is not a usable size, such as 10Gi", name,
+                                 size);
+  }
+  api::GroupSpec spec;
+  spec.instance = group.instance;
+  RETURN_IF_ERROR(spec::ConfigMapObject(cluster, component, name, spec).status());
+  return pass.CheckTemplate(name, group.instance);
+}
+
+// Programs understand the data and the messages of the minor version before theirs.  Until all
+// instances have been upgraded that can be taken back.
+absl::Status CheckUpgrade(const std::string& from, const std::string& to) {
+  const auto old = tikv::Version::Parse(from), wanted = tikv::Version::Parse(to);
+  if (!old.ok() || !wanted.ok()) return absl::OkStatus();
+  if (!wanted->CompatibleWith(*old)) {
+    return tikv::InvalidArgument(
+        "cannot downgrade to version {}, which may not read the data written by {}: choose that "
+        "version or a later one",
+        to, from);
+  }
+  const uint64_t steps =
+      wanted->major == old->major ? wanted->minor - old->minor : wanted->major - old->major;
+  if (steps <= 1) return absl::OkStatus();
+  return tikv::InvalidArgument(
+      "cannot upgrade from version {} to {} in one step: upgrade to the versions in between first",
+      from, to);
+}
+
+// Every member that starts with this key begins a cluster of its own.
+absl::Status CheckNotForced(const std::string& pd_config) {
+  const spec::Settings given = spec::ReadSettings(pd_config);
+  const auto force = given.find("force-new-cluster");
+  if (force == given.end() || force->second == false) return absl::OkStatus();
+  return tikv::InvalidArgument(
+      "spec.pd.config must not set force-new-cluster: run `kubectl tikv recover-pd MEMBER`, which "
+      "acts once");
+}
+
+}  // namespace
+
+absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
+  const api::ClusterSpec& spec = cluster.spec;
+  if (spec.version.empty()) return tikv::InvalidArgument("spec.version is missing");
+  RETURN_IF_ERROR(CheckUpgrade(cluster.status.version, spec.version));
+  if (spec.pd.replicas < 1) return tikv::InvalidArgument("PD needs at least one member");
+  RETURN_IF_ERROR(CheckPdReplicas(spec.pd.replicas));
+  if (spec.max_replicas < 1) return tikv::InvalidArgument("spec.maxReplicas must be at least 1");
+  if (spec.tls) RETURN_IF_ERROR(spec.tls->CheckLifetimes());
+  RETURN_IF_ERROR(CheckGroup(pass, cluster, spec::kPd, spec::PdGroupName(cluster), spec.pd));
+  RETURN_IF_ERROR(CheckNotForced(spec.pd.instance.config));
+  std::set<std::string> names;
+  for (const api::StoreGroupTemplate& group : spec.tikv) {
+    if (group.name == spec::kPd || !names.insert(group.name).second) {
+      return tikv::InvalidArgument("spec.tikv: the name {} is taken", group.name);
+    }
+    const std::string name = spec::StoreGroupName(cluster, group.name);
+    RETURN_IF_ERROR(CheckGroup(pass, cluster, spec::kTikv, name, group));
+  }
+  return CheckTidb(pass, cluster);
+}
+
+}  // namespace tikv_operator::reconcile

@@ -1,0 +1,146 @@
+#include "operator/reconcile/health.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "operator/reconcile/placement.h"
+
+namespace tikv_operator::reconcile {
+namespace {
+
+// Why an instance does not run, with what a pod does not know: which disk is missing.
+std::string TroubleOf(const Instance& instance) {
+  const api::Claim* claim = instance.claim;
+  if (claim == nullptr || claim->phase != "Pending") return instance.pod->trouble;
+  return fmt::format("its volume claim {} for {} of storage class {} is not bound yet; {}",
+                     claim->meta.name, claim->requested,
+                     claim->storage_class.empty() ? "(default)" : claim->storage_class,
+                     instance.pod->trouble);
+}
+
+// Deadlines and the order of events are wrong then.
+bool ClocksDiffer(const Pass& pass) {
+  constexpr absl::Duration kTolerated = absl::Minutes(1);
+  for (const api::Pod& pod : pass.seen.pods) {
+    const absl::Time last = std::max(pod.meta.created, pod.ready_since);
+    if (last > pass.seen.now + kTolerated) return true;
+  }
+  if (!pass.seen.pd) return false;
+  for (const pdapi::Store& store : pass.seen.pd->stores) {
+    // PD calls it up for what it said within the last half minute.
+    const absl::Time last = absl::FromUnixSeconds(store.last_heartbeat_s);
+    const bool up = store.state == "Up" && store.last_heartbeat_s > 0;
+    if (up && last + kTolerated < pass.seen.pd->taken) return true;
+  }
+  return false;
+}
+
+// For longer than a restart takes.
+bool IsDown(const Pass& pass, const Member& member) {
+  constexpr absl::Duration kRestartTime = absl::Minutes(5);
+  const api::Condition* ready = api::FindCondition(member.status.conditions, "Ready");
+  return !member.status.id.empty() && !member.healthy() && ready->status == "False" &&
+         pass.now >= ready->last_transition + kRestartTime;
+}
+
+}  // namespace
+
+Finding IsDegraded(const Pass& pass) {
+  for (const Instance* instance : pass.Instances()) {
+    if (instance->volume_doomed() && !instance->gone) {
+      return {
+          true, "VolumeBeingDeleted",
+          fmt::format("claim {} is being deleted: keep its pod until the operator has moved its "
+                      "data, or set the reclaim policy of volume {} to Retain",
+                      instance->claim->meta.name, instance->claim->volume)};
+    }
+  }
+  if (pass.cluster.spec.stopped) return {false, "Stopped", ""};
+  if (Finding available = IsAvailable(pass);
+      available.reason == "QuorumLost" || available.reason == "StoresAway") {
+    available.yes = true;
+    return available;
+  }
+  for (const Instance* instance : pass.Instances()) {
+    if (instance->in_trouble()) {
+      return {true, "PodInTrouble", instance->meta.name + ": " + TroubleOf(*instance)};
+    }
+  }
+  if (!pass.seen.pd && !pass.cluster.status.cluster_id.empty()) {
+    return {true, "PdUnreachable", pass.seen.pd_error};
+  }
+  for (const Member& member : pass.members) {
+    if (pass.seen.pd && IsDown(pass, member)) {
+      return {true, "MemberDown", member.meta.name + " is down"};
+    }
+  }
+  for (const Store& store : pass.stores) {
+    if (store.pd != nullptr && store.pd->state == "Down") {
+      return {true, "StoreDown", store.meta.name + " is down"};
+    }
+  }
+  for (const api::Pod* pod : TidbPods(pass)) {
+    if (!pod->ready && !pod->trouble.empty()) {
+      return {true, "PodInTrouble", pod->meta.name + ": " + pod->trouble};
+    }
+  }
+  if (const std::optional<Colocation> found = FindColocation(pass);
+      found && !found->movable.empty()) {
+    return {true, "ReplicasColocated", found->message};
+  }
+  if (ClocksDiffer(pass)) {
+    return {true, "ClockSkew",
+            "the operator's clock differs from the cluster's by more than a minute"};
+  }
+  return {false, "Healthy", ""};
+}
+
+Finding IsAvailable(const Pass& pass) {
+  if (pass.cluster.spec.stopped) return {false, "Stopped", "spec.stopped is true"};
+  if (!pass.seen.pd) return {false, "PdUnreachable", pass.seen.pd_error};
+  int64_t up = 0, away = 0;
+  for (const Store& store : pass.stores) {
+    if (store.pd == nullptr || store.removed) continue;
+    const bool serves = store.up() || (store.pd->state == "Offline" && store.ready());
+    ++(serves ? up : away);
+  }
+  const std::optional<pdapi::RegionHealth>& health = pass.seen.pd->health;
+  if (health && health->without_quorum > 0) {
+    return {false, "QuorumLost",
+            fmt::format("{} of {} regions have lost the majority of their replicas",
+                        health->without_quorum, health->regions)};
+  }
+  if (up == 0) return {false, "NoStores", "no store is up"};
+  // An older PD does not count regions.
+  if (!health && away > (pass.cluster.spec.max_replicas - 1) / 2) {
+    return {false, "StoresAway", fmt::format("{} stores are unavailable", away)};
+  }
+  return {true, "Serving", ""};
+}
+
+Finding AreReplicasColocated(const Pass& pass) {
+  if (const std::optional<Colocation> found = FindColocation(pass)) {
+    return {true, found->component == spec::kPd ? "PdMembers" : "Stores", found->message};
+  }
+  if (pass.seen.pd && pass.seen.pd->health && pass.cluster.spec.max_replicas >= 3) {
+    if (const auto& all = pass.seen.pd->health->colocated; !all.empty()) {
+      const pdapi::ColocatedRegions& shared = all.front();
+      return {true, "Regions",
+              fmt::format("{} {} holds the majority of {} regions", shared.label, shared.value,
+                          shared.regions)};
+    }
+  }
+  return {false, "NoneFound", ""};
+}
+
+std::vector<const api::Pod*> TidbPods(const Pass& pass) {
+  std::vector<const api::Pod*> pods;
+  for (const api::Pod& pod : pass.seen.pods) {
+    const bool is_tidb = pod.meta.Label(api::kComponentLabel) == spec::kTidb;
+    if (is_tidb && !pod.meta.being_deleted()) pods.push_back(&pod);
+  }
+  return pods;
+}
+
+}  // namespace tikv_operator::reconcile

@@ -1,0 +1,27 @@
+// The conditions that tell how a cluster is, as opposed to what the operator does.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "operator/reconcile/pass.h"
+
+namespace tikv_operator::reconcile {
+
+// What a condition says, without its bookkeeping.
+struct Finding {
+  bool yes = false;
+  std::string reason, message;
+};
+
+// Every region has a majority of its replicas up.
+Finding IsAvailable(const Pass& pass);
+// Something is amiss that the operator did not cause.  REQUIRES: the members' conditions are set.
+Finding IsDegraded(const Pass& pass);
+// One host or zone holds the majority of a region, or of PD's members.
+Finding AreReplicasColocated(const Pass& pass);
+
+// Those that are not terminating.
+std::vector<const api::Pod*> TidbPods(const Pass& pass);
+
+}  // namespace tikv_operator::reconcile

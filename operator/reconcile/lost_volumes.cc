@@ -1,0 +1,120 @@
+#include <fmt/core.h>
+
+#include <algorithm>
+
+#include "operator/reconcile/steps.h"
+
+namespace tikv_operator::reconcile {
+namespace {
+
+// A claim with another UID is not lost: it may be a restored copy, which the server finds out.
+bool LostVolume(const Instance& instance) {
+  if (instance.claim_uid.empty()) return false;  // It had none yet.
+  if (instance.claim != nullptr && instance.claim->phase == "Lost") return true;
+  if (instance.pod != nullptr) {
+    // Older images cannot say that a volume is empty.  They only keep crashing.
+    const bool crashes_on_new_claim =
+        instance.claim != nullptr && instance.claim->meta.uid != instance.claim_uid &&
+        instance.pod->restarts >= 3 && instance.pod->exit_code && !instance.volume_foreign();
+    return instance.volume_empty() || crashes_on_new_claim;
+  }
+  return instance.claim == nullptr || instance.claim->meta.being_deleted();
+}
+
+void Replace(Pass& pass, Instance* instance, const char* reason, std::string message) {
+  instance->spec.offline = true;
+  instance->spec.offline_reason = reason;
+  pass.Tell(*instance, reason, std::move(message), true);
+}
+
+void ReplaceForLostVolume(Pass& pass, Instance* instance) {
+  Replace(pass, instance, api::kDataLost, "its volume is lost; replacing the instance");
+}
+
+void ReplaceForDoomedVolume(Pass& pass, Instance* instance) {
+  Replace(pass, instance, api::kVolumeDeleted,
+          "its claim is being deleted; moving its data to a new instance");
+}
+
+// A server that is ready has found its IDs on the volume.
+bool ServesFromItsClaim(const Instance& instance) {
+  return instance.ready() && instance.claim != nullptr && !instance.claim->meta.being_deleted() &&
+         !LostVolume(instance);
+}
+
+void CheckIdentity(Pass& pass, Instance* instance) {
+  if (instance->volume_foreign()) {
+    pass.Block("WrongVolume", fmt::format("{}: {}", instance->meta.name, instance->pod->trouble));
+  }
+  if (!ServesFromItsClaim(*instance) || instance->claim_uid == instance->claim->meta.uid) return;
+  instance->claim_uid = instance->claim->meta.uid;
+  pass.Tell(*instance, "VolumeRestored", "it runs on a new claim that holds its data");
+}
+
+void CheckMember(Pass& pass, Member* member) {
+  // One that is leaving still counts towards the quorum.
+  if (member->leaving() && (pass.seen.pd || member->spec.offline_reason == api::kSuperseded))
+    return;
+  if (member->volume_doomed()) {
+    // One at a time: PD takes only so many members.
+    if (std::ranges::none_of(pass.members, &Member::leaving)) ReplaceForDoomedVolume(pass, member);
+    return;
+  }
+  if (!LostVolume(*member)) return;
+  if (pass.cluster.status.cluster_id.empty()) {
+    member->claim_uid.clear();  // There was nothing on it yet.
+    return;
+  }
+  const bool others = std::ranges::any_of(
+      pass.members, [&](const Member& m) { return &m != member && m.healthy(); });
+  if (others) return ReplaceForLostVolume(pass, member);
+  // An empty PD would begin another cluster, to which none of the data belongs.
+  pass.Block("PdDataLost",
+             fmt::format("the volume of {} is lost and PD has no quorum: restore the volume{}",
+                         member->meta.name,
+                         pass.members.size() > 1
+                             ? ", or run `kubectl tikv recover-pd` on a member that has its data"
+                             : ""));
+}
+
+void CheckStore(Pass& pass, Store* store) {
+  if (store->spec.offline_reason == api::kDataLost && !store->removed) {
+    if (ServesFromItsClaim(*store)) {
+      store->spec.offline = false;
+      store->spec.offline_reason.clear();
+    }
+  } else if (!store->leaving() && LostVolume(*store)) {
+    ReplaceForLostVolume(pass, store);
+  } else if (!store->leaving() && store->volume_doomed()) {
+    ReplaceForDoomedVolume(pass, store);
+  }
+}
+
+// Regions without a quorum cannot move, so replacing the stores would never finish.
+void ReportLostQuorum(Pass& pass) {
+  if (!pass.seen.pd) return;
+  std::string names;
+  int64_t lost = 0;
+  for (const Store& store : pass.stores) {
+    if (store.removed || store.id.empty() || !LostVolume(store)) continue;
+    names += (lost++ == 0 ? "" : ", ") + store.meta.name;
+  }
+  const std::optional<pdapi::RegionHealth>& health = pass.seen.pd->health;
+  const bool majority = lost > (pass.cluster.spec.max_replicas - 1) / 2;
+  if (!majority || (health && health->without_quorum == 0)) return;
+  pass.Block("DataLost", fmt::format("regions have lost their quorum with the volumes of {}: "
+                                     "restore the claims of these stores from copies",
+                                     names));
+}
+
+}  // namespace
+
+void ReplaceLostVolumes(Pass& pass) {
+  if (pass.groups_stale && !pass.cluster.status.rollout.failed.empty()) return;  // Rolling back.
+  for (Instance* instance : pass.Instances()) CheckIdentity(pass, instance);
+  for (Member& member : pass.members) CheckMember(pass, &member);
+  for (Store& store : pass.stores) CheckStore(pass, &store);
+  ReportLostQuorum(pass);
+}
+
+}  // namespace tikv_operator::reconcile

@@ -1,0 +1,157 @@
+#include "operator/reconcile/placement.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <map>
+
+#include "operator/spec/node_selection.h"
+
+namespace tikv_operator::reconcile {
+namespace {
+
+// Instances by domain.  Those that leave do not count, and neither does `except`.
+std::map<std::string, int64_t> CountDomains(const Pass& pass, std::string_view component,
+                                            const std::string& node_label,
+                                            const Instance* except = nullptr) {
+  std::map<std::string, int64_t> counts;
+  for (const Instance* instance : pass.Instances()) {
+    if (instance->component != component || instance->leaving() || instance == except) continue;
+    ++counts[DomainOf(pass, *instance, node_label)];
+  }
+  return counts;
+}
+
+// As far as the operator can tell; the scheduler has the last word.
+bool CouldRunOn(const Pass& pass, const Instance& instance, const api::Node& node) {
+  const api::Node* own = FindByName(pass.seen.nodes, instance.pod->node);
+  const bool tolerated = own != nullptr && std::ranges::includes(own->taints, node.taints);
+  return node.ready && !node.cordoned && tolerated && instance.group != nullptr &&
+         instance.group->refusal.empty() &&
+         spec::MaySpreadTo(instance.group->spec.instance.pod, node.meta.labels);
+}
+
+std::optional<Colocation> ColocationBy(const Pass& pass, std::string_view component,
+                                       const api::TopologyLabel& label) {
+  const auto counts = CountDomains(pass, component, label.node_label);
+  int64_t instances = 0;
+  for (const auto& [domain, count] : counts) instances += count;
+  const bool pd = component == spec::kPd;
+  const int64_t replicas = pd ? instances : pass.cluster.spec.max_replicas;
+  if (replicas < 3 || instances < replicas || counts.contains("")) return std::nullopt;
+
+  Colocation out{component, label.node_label};
+  int64_t room = 0, fullest = 0;  // Room for replicas if no domain is to have a majority.
+  for (const auto& [domain, count] : counts) {
+    room += std::min(count, replicas / 2);
+    if (count <= fullest) continue;
+    fullest = count;
+    out.domain = domain;
+  }
+  if (room >= replicas) return std::nullopt;
+  absl::Time newest = api::kNever;
+  for (const Instance* instance : pass.Instances()) {
+    if (instance->component != component || instance->leaving() ||
+        instance->meta.created < newest ||
+        DomainOf(pass, *instance, label.node_label) != out.domain) {
+      continue;
+    }
+    const bool movable = std::ranges::any_of(pass.seen.nodes, [&](const api::Node& node) {
+      const std::string& domain = node.meta.Label(label.node_label);
+      return !domain.empty() && !counts.contains(domain) && CouldRunOn(pass, *instance, node);
+    });
+    if (!movable) continue;
+    out.movable = instance->meta.name;
+    newest = instance->meta.created;
+  }
+  out.message =
+      fmt::format("{} {} has {} of {} {}, so {} cannot survive its loss", label.name, out.domain,
+                  fullest, instances, pd ? "PD members" : "stores", pd ? "PD" : "some regions");
+  return out;
+}
+
+// A volume from an earlier cluster ties the instance to its node too.
+bool IsFreeToMove(const Instance& instance) {
+  return instance.id.empty() && !instance.may_colocate &&
+         (instance.claim == nullptr || instance.claim->meta.created >= instance.meta.created);
+}
+
+}  // namespace
+
+std::string DomainOf(const Pass& pass, const Instance& instance, const std::string& node_label) {
+  if (instance.pod == nullptr) return "";
+  if (const api::Node* node = FindByName(pass.seen.nodes, instance.pod->node)) {
+    return node->meta.Label(node_label);
+  }
+  // An operator that is confined to namespaces sees no nodes.
+  return pass.seen.nodes.empty() && node_label == spec::kHostnameLabel ? instance.pod->node : "";
+}
+
+std::vector<Colocation> FindColocations(const Pass& pass) {
+  std::vector<Colocation> all;
+  for (const char* component : {spec::kTikv, spec::kPd}) {
+    for (const api::TopologyLabel& label : pass.cluster.spec.topology) {
+      if (auto found = ColocationBy(pass, component, label)) all.push_back(*std::move(found));
+    }
+  }
+  return all;
+}
+
+std::optional<Colocation> FindColocation(const Pass& pass) {
+  const std::vector<Colocation> all = FindColocations(pass);
+  if (all.empty()) return std::nullopt;
+  const auto avoidable =
+      std::ranges::find_if(all, [](const Colocation& one) { return !one.movable.empty(); });
+  return avoidable != all.end() ? *avoidable : all.front();
+}
+
+void Place(const Pass& pass, const Instance& instance, spec::PodInput* input) {
+  const Instance* repaired = nullptr;
+  for (const Instance* other : pass.Instances()) {
+    if (other->component != instance.component || !other->leaving()) continue;
+    input->leaving.push_back(other->meta.name);
+    if (other->spec.offline_reason == api::kColocated) repaired = other;
+  }
+  for (const api::TopologyLabel& label : pass.cluster.spec.topology) {
+    const int64_t labeled = std::ranges::count_if(pass.seen.nodes, [&](const api::Node& node) {
+      return !node.meta.Label(label.node_label).empty();
+    });
+    if (labeled == 0 && !pass.seen.nodes.empty()) continue;
+    // A required constraint rules out the nodes that lack its label.
+    const bool everywhere = label.node_label == spec::kHostnameLabel ||
+                            (labeled > 0 && labeled == std::ssize(pass.seen.nodes));
+    const bool repairs =
+        repaired != nullptr && pass.cluster.status.colocation_repair.node_label == label.node_label;
+    spec::Spread spread{label.node_label, (everywhere || repairs) && IsFreeToMove(instance)};
+    if (repairs) {
+      auto used = CountDomains(pass, instance.component, label.node_label, &instance);
+      used.erase("");
+      spread.min_domains = std::ssize(used) + 1;
+    }
+    input->spread.push_back(std::move(spread));
+  }
+}
+
+bool RelaxPlacement(Pass& pass, Instance* instance) {
+  const api::Pod& pod = *instance->pod;
+  // An instance with data is missed while it waits.
+  const absl::Duration patience = instance->id.empty() ? kSchedulingTime : kSchedulingTime / 4;
+  if (!pod.unschedulable || pass.now < pod.meta.created + patience || instance->leaving())
+    return false;
+  const auto because = [&](const char* words, const char* annotation) {
+    return pod.trouble.find(words) != std::string::npos && !pod.meta.Annotation(annotation).empty();
+  };
+  if (because("Insufficient", spec::kDefaultRequestsAnnotation)) {
+    if (!std::exchange(instance->without_default_requests, true)) {
+      pass.Tell(*instance, "NoDefaultRequests", "no node has room for the default requests", true);
+    }
+    return true;
+  }
+  if (!because("topology spread", spec::kRequiredSpreadAnnotation)) return false;
+  if (!std::exchange(instance->may_colocate, true)) {
+    pass.Tell(*instance, "SharingNode", "no node has room for it apart from the others", true);
+  }
+  return true;
+}
+
+}  // namespace tikv_operator::reconcile

@@ -1,0 +1,39 @@
+// Where instances run: which failure domains they share, and where a new pod may go.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "operator/reconcile/pass.h"
+#include "operator/spec/pods.h"
+
+namespace tikv_operator::reconcile {
+
+// How long a new instance waits for a node apart from the others.
+constexpr absl::Duration kSchedulingTime = absl::Minutes(1);
+
+// The value of that label on the instance's node; empty if it is not known.
+std::string DomainOf(const Pass& pass, const Instance& instance, const std::string& node_label);
+
+// The instances of a component are on too few hosts or zones to keep a majority out of each.
+struct Colocation {
+  std::string_view component;
+  std::string node_label, domain;  // The fullest one.
+  std::string message;
+  std::string movable;  // The newest instance there that could run in an unused domain, if any.
+};
+// One for each component and topology label that has the problem; stores first, widest first.
+std::vector<Colocation> FindColocations(const Pass& pass);
+// The one to report.
+std::optional<Colocation> FindColocation(const Pass& pass);
+
+// Sets the spread of the instance's next pod.  It is required only of a new instance, because a
+// volume may tie the others to their nodes.
+void Place(const Pass& pass, const Instance& instance, spec::PodInput* input);
+
+// If no node has room for the instance's pod, gives up what only the operator asked for: a node
+// apart from the others, or default requests.  True if the pod must be replaced for that.
+bool RelaxPlacement(Pass& pass, Instance* instance);
+
+}  // namespace tikv_operator::reconcile

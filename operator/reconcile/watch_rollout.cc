@@ -1,0 +1,114 @@
+#include <fmt/core.h>
+
+#include "operator/reconcile/drafts.h"
+#include "operator/reconcile/steps.h"
+#include "operator/spec/pods.h"
+
+namespace tikv_operator::reconcile {
+namespace {
+
+// `previous`, but with the sizes of `accepted`: going back on those would move data for nothing.
+api::ClusterSpec RolledBack(const api::ClusterSpec& accepted, const api::ClusterSpec& previous) {
+  const auto resized = [](api::GroupTemplate group, const api::GroupTemplate& sizes) {
+    group.replicas = sizes.replicas;
+    group.instance.storage = sizes.instance.storage;
+    return group;
+  };
+  api::ClusterSpec out = previous;
+  out.max_replicas = accepted.max_replicas;
+  out.pd = resized(previous.pd, accepted.pd);
+  out.tikv = accepted.tikv;
+  for (api::StoreGroupTemplate& group : out.tikv) {
+    const auto old = std::ranges::find(previous.tikv, group.name, &api::StoreGroupTemplate::name);
+    if (old != previous.tikv.end()) group.instance = resized(*old, group).instance;
+  }
+  if (!out.tidb || !accepted.tidb) out.tidb = accepted.tidb;
+  if (out.tidb) out.tidb->replicas = accepted.tidb->replicas;
+  if (out.tls && accepted.tls) out.tls->clients = accepted.tls->clients;
+  return out;
+}
+
+bool HasNewPod(const Instance& instance) {
+  return instance.pod != nullptr && !instance.pod->meta.being_deleted() && !instance.outdated() &&
+         instance.pod->meta.Annotation(spec::kConfigAnnotation) == instance.group->config_map;
+}
+
+// Why the change must be blamed for the instance's being down; empty if it may yet come up.
+std::string WhyFailed(const Pass& pass, const Instance& instance) {
+  if (instance.pod == nullptr) {
+    const auto failure =
+        std::ranges::find(pass.seen.failures, instance.meta.name, &Failure::subject);
+    const bool rejected = failure != pass.seen.failures.end() && failure->reason == kPodRejected;
+    return rejected ? failure->message : "";
+  }
+  const api::Pod& pod = *instance.pod;
+  if (!HasNewPod(instance) || pod.ready || instance.volume_empty() || instance.volume_foreign()) {
+    return "";
+  }
+  const absl::Duration age = pass.now - pod.meta.created;
+  if (instance.in_trouble()) return pod.restarts >= 2 || age >= absl::Minutes(2) ? pod.trouble : "";
+  // A store with much data reads its log first.
+  const bool loading = pod.runs && instance.component == spec::kTikv;
+  return age >= absl::Minutes(loading ? 15 : 5) ? "it has not become ready" : "";
+}
+
+// How a change has fared in one group.
+struct Trial {
+  bool proven = false;  // A new pod serves.
+  bool pending = false;
+  std::string failure;
+};
+
+Trial TrialIn(const Pass& pass, const Group& group) {
+  Trial trial;
+  for (const Instance* instance : pass.Instances()) {
+    if (instance->group != &group || instance->id.empty() || instance->leaving()) continue;
+    const bool is_new = HasNewPod(*instance);
+    trial.proven |= is_new && pass.Settled(*instance);
+    trial.pending |= is_new || instance->outdated() || instance->to_take_over ||
+                     instance->pod == nullptr || instance->pod->meta.being_deleted();
+    if (const std::string why = WhyFailed(pass, *instance); !why.empty()) {
+      trial.failure = fmt::format("{} failed with the change: {}", instance->meta.name, why);
+    }
+  }
+  return trial;
+}
+
+const api::Json& ImageOf(const Draft& draft) { return draft.pod["spec"]["containers"][0]["image"]; }
+
+}  // namespace
+
+void WatchRollout(Pass& pass) {
+  api::Rollout& rollout = pass.cluster.status.rollout;
+  if (rollout.previous.empty() || pass.groups_stale) return;
+  const std::optional<api::ClusterSpec> previous = api::ParseSpec(rollout.previous);
+  if (!previous) return rollout.previous.clear();
+  const Drafts before = DraftsOf(pass.cluster, *previous);
+  const Drafts after = DraftsOf(pass.cluster, pass.cluster.spec);
+  bool pending = false;
+  std::string failure;
+  for (const Group& group : pass.groups) {
+    const auto from = before.find(group.meta.name), to = after.find(group.meta.name);
+    // The annotations name all that makes the operator replace a pod.
+    const bool affected =
+        from != before.end() && to != after.end() &&
+        from->second.pod["metadata"]["annotations"] != to->second.pod["metadata"]["annotations"];
+    if (!affected) continue;
+    const Trial trial = TrialIn(pass, group);
+    if (!trial.proven) {
+      pending |= trial.pending;
+      if (failure.empty()) failure = trial.failure;
+    } else if (group.component == spec::kTikv && ImageOf(from->second) != ImageOf(to->second)) {
+      return rollout.previous.clear();  // Stores that have served are not downgraded.
+    }
+  }
+  if (!failure.empty()) {
+    rollout.failed = FingerprintOf(pass.cluster, after);
+    rollout.why = failure + ". Correct the spec, or run `kubectl tikv restart` to try it again";
+    rollout.accepted = api::SerializeSpec(RolledBack(pass.cluster.spec, *previous));
+    pass.groups_stale = true;
+  }
+  if (!failure.empty() || !pending) rollout.previous.clear();
+}
+
+}  // namespace tikv_operator::reconcile
