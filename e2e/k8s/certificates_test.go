@@ -20,8 +20,7 @@ import (
 // what it waits for while there are no certificates, and takes up renewed ones.
 func TestCertificates(t *testing.T) {
 	k := startKubernetes(t, 20*time.Minute)
-	install, _, _ := strings.Cut(readme(t, "Run it on Kubernetes")[0], "\n\n")
-	k.sh(install)
+	k.installOperator()
 	apply, wait, _ := strings.Cut(threeMembers, "kubectl wait")
 	k.sh(strings.Replace(apply, "spec:\n", "spec:\n  tls: {secretName: basic-tls}\n", 1))
 	k.complains("Blocked", "basic-tls")

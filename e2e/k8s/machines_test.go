@@ -14,7 +14,7 @@ import (
 // have to wait, but nothing fails.  A machine that does not come back is made up for.
 func TestMachines(t *testing.T) {
 	k := startKubernetes(t, 25*time.Minute)
-	k.sh(readme(t, "Run it on Kubernetes")[0])
+	k.installOperator()
 	k.sh(threeMembers)
 	node := k.nodeWithoutDNS()
 	load := startLoad(t, pdAddress, 30*time.Second)
@@ -67,6 +67,13 @@ func TestMachines(t *testing.T) {
 	load.progress(t)
 	k.usePlugin()
 	k.sh("kubectl tikv decommission " + member) // As docs/runbooks/PdMemberAway.md says.
+	k.stores(3)
+	load.progress(t)
+
+	t.Logf("%s: back after all", node.Name)
+	k.sh("kubectl wait tikvcluster/basic --for=condition=ReplicasColocated --timeout=1m")
+	k.check(node.PowerOn())
+	k.awaitApart("tikv")
 	k.stores(3)
 	load.progress(t)
 	load.stop(t)

@@ -32,7 +32,7 @@ kubectl wait tikvcluster/basic --for=condition=Ready --timeout=5m`
 // second for each answer must not notice.
 func TestOperations(t *testing.T) {
 	k := startKubernetes(t, time.Duration(15+3**rounds)*time.Minute)
-	k.sh(readme(t, "Run it on Kubernetes")[0])
+	k.installOperator()
 	k.sh(threeMembers)
 	k.restOperator(time.Minute)
 	watched := k.watchSafety()

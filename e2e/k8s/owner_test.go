@@ -18,7 +18,7 @@ import (
 func TestOwner(t *testing.T) {
 	k := startKubernetes(t, 30*time.Minute)
 	k.usePlugin()
-	k.sh(readme(t, "Run it on Kubernetes")[0])
+	k.installOperator()
 	k.sh(threeMembers)
 	watched := k.watchSafety()
 	load := startLoad(t, pdAddress, 30*time.Second)
@@ -154,7 +154,7 @@ func (k *kubernetes) upgrade() {
 
 func (k *kubernetes) drain() {
 	node := k.nodeWithoutDNS().Name
-	k.sh("kubectl drain " + node + " --ignore-daemonsets --delete-emptydir-data --timeout=5m")
+	k.sh("kubectl drain " + node + " --timeout=5m")
 	k.sh("kubectl uncordon " + node)
 	k.stores(3)
 }
@@ -223,7 +223,7 @@ func (k *kubernetes) loseDisk() {
 	k.sh(edit(`{"failover": {"after": "5s"}, "pd": {"config": "[schedule]\nmax-store-down-time = \"1m\""}}`))
 	k.stores(3)
 	store := k.storeNames()[0]
-	k.sh(fmt.Sprintf("kubectl delete pvc data-%[1]s --wait=false; kubectl delete pod %[1]s", store))
+	k.sh(deleteClaims(store) + "; kubectl delete pod " + store)
 	k.replaced(store)
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A new cluster, or a change of the one called "still", whose disks have 20 GiB of class "fast".
+// A new cluster, or a change of the one called "still".
 func tikvCluster(metadata, spec string) string {
 	return fmt.Sprintf("{apiVersion: tikv.org/v1alpha2, kind: TikvCluster, metadata: {%s}, spec: {version: 0.1.0, %s}}", metadata, spec)
 }
@@ -27,8 +27,12 @@ var refusedClusters = []struct{ metadata, spec, why string }{
 	{"name: new, labels: {mood: 🙂}", "", "metadata.labels"},
 	{"name: " + strings.Repeat("n", 31), "", "the name is longer than 30 characters"},
 	{"name: " + strings.Repeat("n", 300), "", "metadata.name"},
-	{"name: still", "tikv: [{name: tikv, storage: {size: 10Gi, className: fast}}]", "a disk cannot shrink"},
-	{"name: still", "tikv: [{name: tikv, storage: {size: 20Gi, className: slow}}]", "the storage class cannot change"},
+	{"name: kv.prod", "", "have no dots"},
+	{"name: new", "pd: {resources: {limits: {memory: 4GB}}}", "should match"},
+	{"name: new", "pd: {config: {lease: 3}}", "must be of type string"},
+	{"name: new", "externalAccess: {domain: 'a,b'}", "should match"},
+	{"name: new", "externalAccess: {domain: kv.example}", "open the database to anybody"},
+	{"name: new", "tls: {secretName: keys, clients: [app]}", "only without secretName"},
 	{"name: still", "tls: {secretName: keys}", "TLS cannot be enabled or disabled"},
 }
 
@@ -40,12 +44,13 @@ var refusedCommands = []struct{ command, why string }{
 	{"delete tikvcluster/basic", "set spec.deletionPolicy"},
 	{"delete tikvcluster/basic --cascade=foreground", "set spec.deletionPolicy"},
 	{"delete tikvclusters --all", "set spec.deletionPolicy"},
+	{"delete pvc -l tikv.org/cluster=basic", "tikv.org/allow-deletion"},
 }
 
 // refuses asks the API server for what it must not do.
 func (k *kubernetes) refuses() {
 	k.Helper()
-	still := tikvCluster("name: still", "paused: true, tikv: [{name: tikv, storage: {size: 20Gi, className: fast}}]")
+	still := tikvCluster("name: still", "paused: true, pd: {resources: {requests: {cpu: 0.5}}}")
 	k.sh("kubectl apply -f - <<END\n" + still + "\nEND")
 	for _, one := range refusedClusters {
 		k.refused("apply -f -", tikvCluster(one.metadata, one.spec), one.why)

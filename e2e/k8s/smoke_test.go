@@ -112,6 +112,13 @@ func readme(t *testing.T, chapter string) []string {
 	return blocks
 }
 
+// installOperator runs README.md's first command.
+func (k *kubernetes) installOperator() {
+	k.Helper()
+	install, _, _ := strings.Cut(readme(k.T, "Run it on Kubernetes")[0], "\n\n")
+	k.sh(install)
+}
+
 // TestSmoke goes README.md's way to a cluster, word for word, and then does what its owner will do.
 func TestSmoke(t *testing.T) {
 	k := startKubernetes(t, 15*time.Minute)

@@ -24,8 +24,7 @@ func TestTiDB(t *testing.T) {
 	}
 	k := startKubernetes(t, 25*time.Minute)
 	k.loadTiDBImage(program)
-	install, _, _ := strings.Cut(readme(t, "Run it on Kubernetes")[0], "\n\n")
-	k.sh(install)
+	k.installOperator()
 	authority, err := cluster.NewTLS(t.TempDir(), "application")
 	k.check(err)
 	k.secret(authority)
@@ -41,7 +40,7 @@ func TestTiDB(t *testing.T) {
 	// Neither mistake costs a server.
 	before := k.mustPods()
 	k.sh(edit(`{"tidb": {"config": "no-such-key = 1"}}`))
-	k.complains("Degraded", "basic-tidb-2")
+	k.complains("Blocked", "no-such-key")
 	k.sh(edit(`{"tidb": {"config": "port = 3306"}}`))
 	k.complains("Blocked", "remove port")
 	for name, uid := range before {
@@ -84,7 +83,7 @@ func (k *kubernetes) check(err error) {
 func (k *kubernetes) loadTiDBImage(program string) {
 	dir := k.TempDir()
 	k.check(os.Symlink(program, filepath.Join(dir, "tidb-server")))
-	const dockerfile = "FROM scratch\nCOPY rootfs/ /\nENTRYPOINT [\"/usr/bin/tidb-server\"]\n"
+	const dockerfile = "FROM scratch\nCOPY rootfs/ /\nCOPY --chown=65532:65532 data /tmp\nENTRYPOINT [\"/usr/bin/tidb-server\"]\n"
 	k.check(os.WriteFile(filepath.Join(dir, "tidb-server.Dockerfile"), []byte(dockerfile), 0o644))
 	k.sh(fmt.Sprintf("deploy/images --version 0.1.0 --bin %[1]q --dockerfiles %[1]q --out %[1]q/out", dir))
 	k.check(k.Load(k.ctx, filepath.Join(dir, "out/tidb-server.tar")))
