@@ -65,6 +65,8 @@ const RegionHealth& RegionHealthCache::Get(const RegionTable& regions, const Sto
 void RegionHealthCache::Compute(const VoterSets& voters, const Inputs& inputs) {
   health_ = {};
   for (const auto& [set, regions] : voters.counts()) {
+    const uint64_t count = set.incoming.size();
+    health_.fewest_voters = health_.regions == 0 ? count : std::min(health_.fewest_voters, count);
     health_.regions += regions;
     const bool quorum = HasLiveMajority(set.incoming, inputs.live_stores) &&
                         (set.outgoing.empty() || HasLiveMajority(set.outgoing, inputs.live_stores));

@@ -26,6 +26,8 @@ struct RegionHealth {
   uint64_t regions = 0;
   // Regions without a majority of voters on stores that send heartbeats.
   uint64_t without_quorum = 0;
+  // Of any region; 0 without regions. Below max-replicas, replicas are still being added.
+  uint64_t fewest_voters = 0;
   std::vector<Colocated> colocated;  // The largest entries, in descending order.
   // For every location label, the regions that are colocated on any of its values.
   std::map<std::string, uint64_t> colocated_by_label;

@@ -62,6 +62,7 @@ TEST_F(RegionHealthTest, OnlyVotersOnStoresThatSendHeartbeatsMakeAQuorum) {
   PutRegion(3, {1, 2});
   Meta(1).set_state(metapb::Offline);
   EXPECT_EQ(After().without_quorum, 0u);
+  EXPECT_EQ(After().fewest_voters, 2u);
   SilentFor(2, 30'000);
   EXPECT_EQ(After().without_quorum, 1u);
   Meta(3).set_state(metapb::Tombstone);

@@ -280,6 +280,7 @@ void HealthOfRegions(Api& api, const CallPtr& call) {
   }
   call->Reply({{"regions", health.regions},
                {"without_quorum", health.without_quorum},
+               {"fewest_voters", health.fewest_voters},
                {"colocated", std::move(colocated)}});
 }
 
