@@ -107,7 +107,8 @@ func (k *kubernetes) watchSafety() func() {
 	go func() {
 		defer close(ended)
 		for {
-			if err := look(); err != nil {
+			// The API server asks for patience while it loads a changed CRD.
+			if err := look(); err != nil && !strings.Contains(err.Error(), "(re)initializing") {
 				k.Errorf("looking at the pods: %v", err)
 			}
 			select {

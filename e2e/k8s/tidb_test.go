@@ -40,7 +40,7 @@ func TestTiDB(t *testing.T) {
 	// Neither mistake costs a server.
 	before := k.mustPods()
 	k.sh(edit(`{"tidb": {"config": "no-such-key = 1"}}`))
-	k.complains("Blocked", "no-such-key")
+	k.complains("Blocked", "failed with the change: container tidb exited")
 	k.sh(edit(`{"tidb": {"config": "port = 3306"}}`))
 	k.complains("Blocked", "remove port")
 	for name, uid := range before {

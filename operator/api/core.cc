@@ -88,11 +88,13 @@ std::string Shown(const std::string& reason, const std::string& message) {
 std::string LastWords(std::string_view output) {
   constexpr size_t kMaxBytes = 500;
   output = output.substr(0, output.find_last_not_of("\r\n ") + 1);
-  if (output.size() > kMaxBytes) {
-    output.remove_prefix(output.size() - kMaxBytes);
-    if (const size_t line = output.find('\n'); line != output.npos) output.remove_prefix(line + 1);
-    while (!output.empty() && (output.front() & 0xc0) == 0x80) output.remove_prefix(1);  // UTF-8.
+  while (output.size() > kMaxBytes && output.find('\n') != output.npos) {
+    output.remove_prefix(output.find('\n') + 1);
   }
+  // A single long line, such as one with a stack trace, says most at its start.
+  size_t end = std::min(output.size(), kMaxBytes);
+  while (end > 0 && end < output.size() && (output[end] & 0xc0) == 0x80) --end;  // UTF-8.
+  output = output.substr(0, end);
   std::string out;
   for (const char c : output) out += c == '\n' ? std::string(" | ") : std::string(1, c);
   return out;

@@ -75,7 +75,7 @@ absl::StatusOr<std::vector<Json>> Commands::Objects(const api::Resource& kind,
 
 absl::StatusOr<std::vector<Json>> Commands::InstancePods(const std::string& cluster) {
   ASSIGN_OR_RETURN(std::vector<Json> pods, Objects(api::kPods, cluster));
-  std::erase_if(pods, [](const Json& pod) { return ComponentOf(pod) == "preflight"; });
+  std::erase_if(pods, [](const Json& pod) { return ComponentOf(pod) == api::kPreflight; });
   return pods;
 }
 

@@ -56,6 +56,7 @@ struct RegionHealth {
   int64_t regions = 0;
   int64_t without_quorum = 0;
   std::vector<ColocatedRegions> colocated;  // Largest first.
+  int64_t fewest_voters = 0;                // Of any region.
 };
 
 // All of it at one time.

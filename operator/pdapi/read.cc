@@ -192,13 +192,14 @@ struct ColocatedAnswer : ColocatedRegions {
 };
 
 struct RegionHealthAnswer {
-  int64_t regions = 0, without_quorum = 0;
+  int64_t regions = 0, without_quorum = 0, fewest_voters = 0;
   std::vector<ColocatedAnswer> colocated;
   template <class F>
   void Fields(F& f) {
     f("regions", regions);
     f("without_quorum", without_quorum);
     f("colocated", colocated);
+    f("fewest_voters", fewest_voters);
   }
 };
 
@@ -311,8 +312,10 @@ absl::Status ReadMaintenance(const Json& json, Picture* picture) {
 
 absl::Status ReadRegionHealth(const Json& json, Picture* picture) {
   ASSIGN_OR_RETURN(const auto answer, api::FromJson<RegionHealthAnswer>(json, "health"));
-  picture->health = {
-      answer.regions, answer.without_quorum, {answer.colocated.begin(), answer.colocated.end()}};
+  picture->health = {answer.regions,
+                     answer.without_quorum,
+                     {answer.colocated.begin(), answer.colocated.end()},
+                     answer.fewest_voters};
   return absl::OkStatus();
 }
 

@@ -278,6 +278,12 @@ const Member* Pass::Successor(const Member& leader) const {
   return found;
 }
 
+bool Pass::IsReplicating() const {
+  if (!seen.pd || !seen.pd->health || seen.pd->health->fewest_voters == 0) return false;
+  const int64_t up = std::ranges::count_if(stores, &Store::up);
+  return seen.pd->health->fewest_voters < std::min(up, cluster.spec.max_replicas);
+}
+
 std::string Pass::WhyNotDisturb(const Instance* target) const {
   if (!seen.pd) return "PD does not answer: " + seen.pd_error;
   if (groups_stale) return "the groups to follow the spec";
@@ -305,6 +311,9 @@ std::string Pass::WhyNotDisturb(const Instance* target) const {
     if (store.status.eviction || IsDraining(store)) {
       return "leaders are kept off " + store.meta.name;
     }
+  }
+  if (IsReplicating() && (target == nullptr || target->component != spec::kPd)) {
+    return "regions to get their missing replicas";
   }
   for (const auto& down : seen.pd->down_peers) {
     const auto is_target = [&](const Store& s) {

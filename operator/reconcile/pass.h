@@ -170,6 +170,8 @@ class Pass {
   bool IsDraining(const Store& store) const;
   // The member that is to lead PD instead, for long if possible; null when none can.
   const Member* Successor(const Member& leader) const;
+  // Some regions have fewer replicas than the stores that are up could hold.
+  bool IsReplicating() const;
   // Why nothing but `target` may be taken down now; empty when it may.
   std::string WhyNotDisturb(const Instance* target) const;
   // Why nothing may be restarted just to take over what has changed; empty when it may.

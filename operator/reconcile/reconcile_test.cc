@@ -187,6 +187,12 @@ const std::vector<Case>& Restarts() {
       {"a store's restart is announced, and begins with its leaders",
        [](Observed& seen) { seen.stores[0].meta.annotations["tikv.org/restarted-at"] = "now"; },
        {"PD: BeginMaintenance basic-tikv-0", "PD: EvictLeaders 4"}},
+      {"it waits for regions that lack a replica",
+       [](Observed& seen) {
+         seen.stores[0].meta.annotations["tikv.org/restarted-at"] = "now";
+         seen.pd->health->fewest_voters = 2;
+       },
+       {}},
       {"it waits for other maintenance",
        [](Observed& seen) {
          seen.stores[0].meta.annotations["tikv.org/restarted-at"] = "now";
@@ -379,6 +385,8 @@ TEST(Reconcile, AsksAboutRegionsRatherThanStores) {
   EXPECT_EQ(ConditionOf(seen, "Degraded"), "True: StoresAway");
 
   seen = Settled();
+  seen.pd->health->fewest_voters = 2;
+  EXPECT_EQ(ConditionOf(seen, "Ready"), "False: Replicate");
   EXPECT_EQ(ConditionOf(seen, "ReplicasColocated"), "False: NoneFound");
   seen.pd->health->colocated = {{"zone", "z1", 7}};
   EXPECT_EQ(ConditionOf(seen, "ReplicasColocated"), "True: Regions");

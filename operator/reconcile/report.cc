@@ -243,6 +243,10 @@ void ReportCluster(Pass& pass) {
 }  // namespace
 
 void ReportStatus(Pass& pass) {
+  if (pass.IsReplicating()) {
+    pass.Wait(absl::Seconds(2));
+    pass.Step("Replicate", pass.cluster.meta.name, "regions to get their missing replicas");
+  }
   ReportInstances(pass);
   ReportGroups(pass);
   ReportTidb(pass);

@@ -88,8 +88,8 @@ std::vector<Slip> AllSlips() {
          }) {
       add("/podTemplate", json(pod));
     }
-    if (group == "/tidb") continue;
     add("/image", "crashing", kRolledBack);
+    if (group == "/tidb") continue;
     add("/storage", json(R"({"size": "500m"})"));
     add("/storage", json(R"({"size": "1Gi", "className": "standrad"})"), kHarmless);
   }

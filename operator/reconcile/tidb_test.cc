@@ -68,14 +68,15 @@ TEST_F(Tidb, KeepsServingWhenTheImageIsMissing) {
   EXPECT_THAT(Images(), testing::ElementsAre("tidb:1", "tidb:1"));
   Apply(R"({"tidb": {"image": "crashing"}})");
   EXPECT_THAT(Images(), testing::ElementsAre("tidb:1", "tidb:1"));
-  EXPECT_EQ(world_.Condition("Degraded"), "True: PodInTrouble");
+  EXPECT_EQ(world_.Condition("Blocked"), "True: ChangeRolledBack");
   Apply(R"({"tidb": {"image": "tidb:1"}})");
   EXPECT_EQ(world_.Find("Pod", "basic-tidb-2"), nullptr);
   EXPECT_EQ(world_.Condition("Ready"), "True: AsWanted");
 }
 
 TEST_F(Tidb, KeepsAnOldPodThatIsBrieflyUnreadyWhileNoNewOneWorks) {
-  Apply(R"({"tidb": {"image": "crashing"}})");
+  Apply(R"({"version": "2", "tidb": {"image": "crashing"}})");  // Upgraded stores rule out a
+                                                                // rollback.
   world_.PowerOff("basic-tidb-0");
   ASSERT_TRUE(world_.Settle());
   world_.PowerOn("basic-tidb-0");

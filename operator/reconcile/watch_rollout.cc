@@ -1,8 +1,10 @@
 #include <fmt/core.h>
 
 #include "operator/reconcile/drafts.h"
+#include "operator/reconcile/health.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/pods.h"
+#include "operator/spec/revision.h"
 
 namespace tikv_operator::reconcile {
 namespace {
@@ -74,6 +76,30 @@ Trial TrialIn(const Pass& pass, const Group& group) {
   return trial;
 }
 
+Trial TrialOfTidb(const Pass& pass, const Draft& draft) {
+  const api::ClusterSpec& wanted = pass.cluster.spec;
+  const std::string revision = spec::RevisionOf(wanted, wanted.tidb->AsTemplate(),
+                                                pass.cluster.meta.Annotation(kRestartAnnotation));
+  Trial trial{.pending = wanted.tidb->replicas > 0};
+  for (const api::Pod* pod : TidbPods(pass)) {
+    const bool is_new =
+        pod->meta.Annotation(spec::kRevisionAnnotation) == revision &&
+        draft.config_map["metadata"]["name"] == pod->meta.Annotation(spec::kConfigAnnotation);
+    trial.proven |= is_new && pod->ready;
+    if (is_new && pod->exit_code && pod->restarts >= 2) {
+      trial.failure = fmt::format("{} failed with the change: {}", pod->meta.name, pod->trouble);
+    }
+  }
+  return trial.proven ? Trial() : trial;
+}
+
+// The annotations name all that makes the operator replace a pod.
+bool IsAffected(const std::string& group, const Drafts& before, const Drafts& after) {
+  return before.contains(group) && after.contains(group) &&
+         before.at(group).pod["metadata"]["annotations"] !=
+             after.at(group).pod["metadata"]["annotations"];
+}
+
 const api::Json& ImageOf(const Draft& draft) { return draft.pod["spec"]["containers"][0]["image"]; }
 
 }  // namespace
@@ -88,24 +114,33 @@ void WatchRollout(Pass& pass) {
   bool pending = false;
   std::string failure;
   for (const Group& group : pass.groups) {
-    const auto from = before.find(group.meta.name), to = after.find(group.meta.name);
-    // The annotations name all that makes the operator replace a pod.
-    const bool affected =
-        from != before.end() && to != after.end() &&
-        from->second.pod["metadata"]["annotations"] != to->second.pod["metadata"]["annotations"];
-    if (!affected) continue;
+    const std::string& name = group.meta.name;
+    if (!IsAffected(name, before, after)) continue;
     const Trial trial = TrialIn(pass, group);
     if (!trial.proven) {
       pending |= trial.pending;
       if (failure.empty()) failure = trial.failure;
-    } else if (group.component == spec::kTikv && ImageOf(from->second) != ImageOf(to->second)) {
+    } else if (group.component == spec::kTikv &&
+               ImageOf(before.at(name)) != ImageOf(after.at(name))) {
       return rollout.previous.clear();  // Stores that have served are not downgraded.
     }
+  }
+  api::ClusterSpec rolled_back = RolledBack(pass.cluster.spec, *previous);
+  const std::string tidb = spec::TidbGroupName(pass.cluster);
+  if (failure.empty() && pass.cluster.spec.tidb && IsAffected(tidb, before, after)) {
+    const Trial trial = TrialOfTidb(pass, after.at(tidb));
+    pending |= trial.pending;
+    failure = trial.failure;
+    // PD and the stores keep their part of the change.
+    std::optional<api::TidbSpec> old = std::move(rolled_back.tidb);
+    rolled_back = pass.cluster.spec;
+    rolled_back.tidb = std::move(old);
+    if (rolled_back == pass.cluster.spec) failure.clear();
   }
   if (!failure.empty()) {
     rollout.failed = FingerprintOf(pass.cluster, after);
     rollout.why = failure + ". Correct the spec, or run `kubectl tikv restart` to try it again";
-    rollout.accepted = api::SerializeSpec(RolledBack(pass.cluster.spec, *previous));
+    rollout.accepted = api::SerializeSpec(rolled_back);
     pass.groups_stale = true;
   }
   if (!failure.empty() || !pending) rollout.previous.clear();
