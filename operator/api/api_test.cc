@@ -146,6 +146,16 @@ TEST(Service, IsComparedByWhatTheOperatorWrites) {
   EXPECT_NE(Service::Parse(wanted)->spec, Service::Parse(served)->spec);
 }
 
+TEST(Claim, IsPrunableWithoutItsGuardsOrWithTheApplicationsLabel) {
+  Json claim = {{"metadata", {{"labels", {{kClusterLabel, "basic"}, {"team", "a"}}}}}};
+  EXPECT_TRUE(Claim::Parse(claim)->prunable);
+  claim["metadata"]["annotations"] = PruneGuards();
+  EXPECT_FALSE(Claim::Parse(claim)->prunable);
+  EXPECT_EQ(Claim::Parse(claim)->meta.labels.size(), 1u) << "the cache keeps only what is read";
+  claim["metadata"]["labels"][kAppInstanceLabel] = "basic";
+  EXPECT_TRUE(Claim::Parse(claim)->prunable);
+}
+
 TEST(Quantity, HasUnits) {
   EXPECT_EQ(ParseQuantity("10Gi"), 10.0 * (1 << 30));
   EXPECT_EQ(ParseQuantity("1.5k"), 1500);

@@ -152,6 +152,7 @@ struct Port {
 absl::StatusOr<Pod> Pod::Parse(const Json& object) {
   Pod out;
   ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
+  out.meta.Trim();
   std::vector<Condition> conditions;
   std::vector<ContainerStatus> init_containers, containers;
   std::string reason, message;
@@ -189,9 +190,22 @@ absl::StatusOr<Pod> Pod::Parse(const Json& object) {
   return out;
 }
 
+const std::map<std::string, std::string>& PruneGuards() {
+  static const auto* const kGuards = new std::map<std::string, std::string>{
+      {"argocd.argoproj.io/sync-options", "Prune=false,Delete=false"},
+      {"argocd.argoproj.io/compare-options", "IgnoreExtraneous"},
+      {"kustomize.toolkit.fluxcd.io/prune", "disabled"}};
+  return *kGuards;
+}
+
 absl::StatusOr<Claim> Claim::Parse(const Json& object) {
   Claim out;
   ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
+  out.prunable = out.meta.labels.contains(kAppInstanceLabel) ||
+                 !std::ranges::all_of(PruneGuards(), [&](const auto& guard) {
+                   return out.meta.annotations.contains(guard.first);
+                 });
+  out.meta.Trim();
   Picker pick(object);
   pick.Take("status", "phase", out.phase)
       .Take("spec/resources/requests", "storage", out.requested)
@@ -208,6 +222,7 @@ absl::StatusOr<Claim> Claim::Parse(const Json& object) {
 absl::StatusOr<ConfigMap> ConfigMap::Parse(const Json& object) {
   ConfigMap out;
   ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
+  out.meta.Trim();
   absl::Status status;
   Reader reader(object, "ConfigMap", &status);
   reader("data", out.spec.data);
@@ -218,6 +233,7 @@ absl::StatusOr<ConfigMap> ConfigMap::Parse(const Json& object) {
 absl::StatusOr<Service> Service::Parse(const Json& object) {
   Service out;
   ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
+  out.meta.Trim();
   std::vector<Port> ports;
   std::vector<std::string> families;
   Picker pick(object);
@@ -234,6 +250,7 @@ absl::StatusOr<Service> Service::Parse(const Json& object) {
 absl::StatusOr<DisruptionBudget> DisruptionBudget::Parse(const Json& object) {
   DisruptionBudget out;
   ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
+  out.meta.Trim();
   Picker pick(object);
   pick.Take("spec", "minAvailable", out.spec.min_available)
       .Take("spec/selector", "matchLabels", out.spec.selector);

@@ -29,6 +29,11 @@ struct Pod {
   static absl::StatusOr<Pod> Parse(const Json& object);
 };
 
+// Annotations that keep Argo CD and Flux from pruning a claim.
+const std::map<std::string, std::string>& PruneGuards();
+// Argo CD takes whatever has this label for part of the application of that name.
+constexpr char kAppInstanceLabel[] = "app.kubernetes.io/instance";
+
 // The disk of an instance.
 struct Claim {
   static constexpr const Resource& kResource = kClaims;
@@ -37,6 +42,7 @@ struct Claim {
   std::string requested, capacity;  // "10Gi"
   std::string storage_class, volume;
   bool has_source = false;  // It is to be filled from a snapshot, or bound to an existing volume.
+  bool prunable = false;    // It has kAppInstanceLabel, or lacks one of the PruneGuards.
 
   static absl::StatusOr<Claim> Parse(const Json& object);
 };

@@ -10,6 +10,7 @@ template <class T>
 absl::StatusOr<T> ParseCustom(const Json& object) {
   T out;
   ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
+  out.meta.Trim();
   absl::Status status;
   Reader reader(object, std::string(T::kResource.kind), &status);
   reader("spec", out.spec);

@@ -61,6 +61,14 @@ absl::StatusOr<Meta> Meta::Parse(const Json& object) {
   return std::move(raw.meta);
 }
 
+void Meta::Trim() {
+  const auto unread = [](const auto& entry) {
+    return !entry.first.starts_with("tikv.org/") && entry.first != kComponentLabel;
+  };
+  std::erase_if(labels, unread);
+  std::erase_if(annotations, unread);
+}
+
 bool Meta::HasFinalizer(std::string_view finalizer) const {
   return std::find(finalizers.begin(), finalizers.end(), finalizer) != finalizers.end();
 }

@@ -50,6 +50,10 @@ struct Meta {
   // From an object's "metadata".  InvalidArgument when that is not what Kubernetes sends.
   static absl::StatusOr<Meta> Parse(const Json& object);
 
+  // Drops the labels and annotations that the operator does not read, which would otherwise take
+  // most of its memory: all but the component and those under tikv.org.
+  void Trim();
+
   bool being_deleted() const { return deleted != kNever; }
   bool HasFinalizer(std::string_view finalizer) const;
   // Empty when there is none.

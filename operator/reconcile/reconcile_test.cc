@@ -400,8 +400,7 @@ TEST(Reconcile, TakesOverTheClustersOfTheFirstRelease) {
     const bool pd = pod.meta.Label(api::kComponentLabel) == "pd";
     pod.meta.annotations["tikv.org/revision"] = pd ? "c5864131bc2fc0e1" : "839e4f39b36aaaff";
   }
-  seen.claims[0].meta.annotations.clear();
-  seen.claims[0].meta.labels["app.kubernetes.io/instance"] = "basic";
+  seen.claims[0].prunable = true;
   EXPECT_THAT(Done(seen),
               testing::ElementsAre("Patch PersistentVolumeClaim default/data-basic-pd-0"));
 }

@@ -1,20 +1,14 @@
 #include "operator/api/quantity.h"
 #include "operator/reconcile/steps.h"
-#include "operator/spec/objects.h"
 
 namespace tikv_operator::reconcile {
 namespace {
 
 // Claims from earlier releases or from a restore lack what ClaimObject gives.
 void GuardAgainstPruning(Pass& pass, const api::Claim& claim) {
-  api::Json metadata;
-  if (claim.meta.labels.contains(spec::kAppInstanceLabel)) {
-    metadata["labels"][spec::kAppInstanceLabel] = nullptr;
-  }
-  for (const auto& [name, value] : spec::PruneGuards()) {
-    if (!claim.meta.annotations.contains(name)) metadata["annotations"][name] = value;
-  }
-  if (metadata.is_null()) return;
+  if (!claim.prunable) return;
+  api::Json metadata = {{"annotations", api::PruneGuards()}};
+  metadata["labels"][api::kAppInstanceLabel] = nullptr;
   pass.BeginTask();
   pass.Do(Patch{api::RefTo(claim), claim.meta.uid, {{"metadata", std::move(metadata)}}});
 }

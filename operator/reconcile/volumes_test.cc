@@ -45,7 +45,7 @@ TEST_F(Volumes, RestoredFromCopiesAreTakenUp) {
   EXPECT_EQ(world_.Instances("PDMember"), "basic-pd-0");
   const Observed seen = world_.Look();
   EXPECT_EQ(seen.stores[0].status.claim_uid, seen.claims[1].meta.uid);
-  EXPECT_EQ(seen.claims[1].meta.Annotation("kustomize.toolkit.fluxcd.io/prune"), "disabled");
+  EXPECT_FALSE(seen.claims[1].prunable);
 }
 
 TEST_F(Volumes, ThatTookTheQuorumWithThemCanBeRestoredLater) {

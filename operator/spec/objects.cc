@@ -5,6 +5,7 @@
 #include "lib/base/status.h"
 #include "lib/config/literal.h"
 #include "lib/config/toml_edit.h"
+#include "operator/api/core.h"
 #include "operator/spec/revision.h"
 #include "operator/spec/settings.h"
 
@@ -198,20 +199,12 @@ std::string StorageText(const api::Storage& storage) {
   return storage.size + "/" + storage.class_name;
 }
 
-const Labels& PruneGuards() {
-  static const auto* const kGuards =
-      new Labels{{"argocd.argoproj.io/sync-options", "Prune=false,Delete=false"},
-                 {"argocd.argoproj.io/compare-options", "IgnoreExtraneous"},
-                 {"kustomize.toolkit.fluxcd.io/prune", "disabled"}};
-  return *kGuards;
-}
-
 Json ClaimObject(const TikvCluster& cluster, std::string_view component, const std::string& group,
                  const api::Storage& storage, const std::string& instance) {
   Json out = Frame(api::kClaims, cluster.meta.ns, ClaimName(instance),
                    InstanceLabels(cluster, component, group, instance), {});
-  out["metadata"]["labels"].erase(kAppInstanceLabel);
-  out["metadata"]["annotations"] = PruneGuards();
+  out["metadata"]["labels"].erase(api::kAppInstanceLabel);
+  out["metadata"]["annotations"] = api::PruneGuards();
   out["metadata"]["annotations"][kStorageAnnotation] = StorageText(storage);
   out["spec"] = {{"accessModes", Json::array({"ReadWriteOnce"})},
                  {"resources", {{"requests", {{"storage", storage.size}}}}}};

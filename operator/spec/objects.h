@@ -71,10 +71,6 @@ api::Json ClaimObject(const api::TikvCluster& cluster, std::string_view componen
 // Annotation of claims: the size and class that they were created with, as StorageText gives them.
 constexpr char kStorageAnnotation[] = "tikv.org/storage";
 std::string StorageText(const api::Storage& storage);
-// Annotations that keep Argo CD and Flux from pruning a claim.
-const Labels& PruneGuards();
-// Argo CD takes whatever has this label for part of the application of that name.
-constexpr char kAppInstanceLabel[] = "app.kubernetes.io/instance";
 
 // The beginning of any object; `owner` may be empty.
 api::Json Frame(const api::Resource& kind, const std::string& ns, const std::string& name,

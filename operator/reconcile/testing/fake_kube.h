@@ -40,7 +40,7 @@ class FakeKube {
     std::vector<T> out;
     for (const api::Json* object : List(T::kResource.kind)) {
       T parsed = T::Parse(*object).value();
-      const bool ours = parsed.meta.Label(api::kManagedBy) == api::kOperatorName;
+      const bool ours = api::Meta::Parse(*object)->Label(api::kManagedBy) == api::kOperatorName;
       if (ours || T::kResource.kind == api::kTikvClusters.kind) out.push_back(std::move(parsed));
     }
     return out;
