@@ -15,8 +15,8 @@ constexpr size_t kMostBytes = 64 << 10;  // What kubectl apply and etcd take wit
 // Walks a struct beside its schema and notes where they differ.
 class Comparison {
  public:
-  Comparison(YAML::Node schema, std::string path, std::vector<std::string>* differences)
-      : schema_(std::move(schema)), path_(std::move(path)), differences_(differences) {}
+  Comparison(const YAML::Node& schema, std::string path, std::vector<std::string>* differences)
+      : schema_(schema), path_(std::move(path)), differences_(differences) {}
 
   template <class T>
   void operator()(const char* name, T& value) {
