@@ -237,7 +237,7 @@ func (k *kubernetes) upgradeChart() {
 // drift takes the operator away, and things that it had made.
 func (k *kubernetes) drift() {
 	const scale = "kubectl scale deployment/tikv-operator --namespace tikv-operator --replicas="
-	k.sh(scale + "0; kubectl wait pods --namespace tikv-operator --all --for=delete --timeout=1m")
+	k.sh(scale + "0; kubectl wait pods --namespace tikv-operator --field-selector=status.phase=Running --for=delete --timeout=1m")
 	k.sh("kubectl delete pdb,configmap -l tikv.org/cluster=basic")
 	k.sh(scale + "2")
 	k.until("what was deleted", func() error {
