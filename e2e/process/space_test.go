@@ -159,7 +159,9 @@ func newSpaceStore(t *testing.T, kind spaceCase, stores int, compactCheckInterva
 	}
 	s.NoError(s.table.Put(ctx, dataset.Span(0, spaceDeleted)))
 	s.flush()
-	full := s.regionIs(func(r cluster.Region) bool { return r.SizeMiB >= 8 && r.Keys >= spaceDeleted*8/10 })
+	// A store measures a small region again only after 2 MiB of writes, and what it then finds in
+	// memtables is a rough estimate.  Half is still far above what awaitCleanup accepts.
+	full := s.regionIs(func(r cluster.Region) bool { return r.SizeMiB >= 5 && r.Keys >= spaceDeleted/2 })
 	s.await("the rows on disk and at PD", func() error {
 		if kind.expiring && time.Now().After(expiry) {
 			t.Log("the machine is so slow that rows expired during the setup")
