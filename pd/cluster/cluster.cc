@@ -223,7 +223,10 @@ absl::Status Cluster::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
   StoreInfo* s = state_.stores.FindMutable(StoreId(request.stats().store_id()));
   auto stream = streams_.find(request.stats().store_id());
   if (stream != streams_.end() && stream->second == nullptr) streams_.erase(stream);  // It lives.
-  if (now - s->persisted_heartbeat_ms > kPersistHeartbeatMs) {
+  // The next leader starts from the saved time, which must not make a living store look down.
+  const int64_t save_every_ms =
+      std::min(kPersistHeartbeatMs, state_.config.schedule().max_store_down_ms / 3);
+  if (now - s->persisted_heartbeat_ms > save_every_ms) {
     s->persisted_heartbeat_ms = now;
     PersistStore(*s, nullptr);
   }

@@ -365,6 +365,24 @@ TEST_F(ClusterTest, ANewLeaderGoesOnWithWhatWasDurable) {
   });
 }
 
+TEST_F(ClusterTest, ANewLeaderDoesNotTakeALivingStoreForDown) {
+  Bootstrap();
+  const auto shorten = [](Config& c) { return c.Update({{"max-store-down-time", "1m"}}); };
+  ASSERT_TRUE(Ask([&](auto done) { cluster_->ChangeConfig(shorten, std::move(done)); }).ok());
+  for (int beat = 0; beat < 20; ++beat) {
+    Beat(1);
+    sim_.RunFor(seconds(10));
+  }
+  meta_.Lead(false);
+  sim_.RunReady();
+  meta_.Lead(true);
+  sim_.RunReady();
+  const int64_t silent_ms = cluster_->WithView([](ClusterState& s, const ClusterView& view) {
+    return s.stores.Find(StoreId(1))->silent_ms(view.now_ms);
+  });
+  EXPECT_LT(silent_ms, 60'000);
+}
+
 TEST_F(ClusterTest, AStoreWhoseStreamBrokeTakesNoLeaders) {
   Bootstrap();
   Settle();
