@@ -9,12 +9,11 @@ import (
 	"time"
 )
 
-// footprint is what the operator's replicas have needed since they started, all together.
+// footprint is what the operator's replicas have needed since they started.
 type footprint struct {
-	mostKiB  int     // Memory, of the replica that has most.
-	seconds  float64 // Of processor time.
-	writes   int     // Requests to the API server that change something; renewed leases among them.
-	replicas int
+	mostKiB int         // Memory, of the replica that has most.
+	ticks   map[int]int // Hundredths of a second of CPU time, by process id.
+	writes  int         // Requests of all replicas to the API server that change something; renewed leases among them.
 }
 
 var apiCalls = regexp.MustCompile(`(?m)^rest_client_requests_total\{.*method="(PUT|POST|PATCH|DELETE)".*\} (\d+)`)
@@ -25,25 +24,30 @@ func (k *kubernetes) restOperator(d time.Duration) {
 	before := k.operatorFootprint()
 	time.Sleep(d) // Nothing is waited for: a rate takes time.
 	after := k.operatorFootprint()
-	k.Logf("the operator at rest: %d replicas, at most %.1f MiB, together %.1f millicores and %.1f writes a minute", after.replicas,
-		float64(after.mostKiB)/1024, (after.seconds-before.seconds)/d.Seconds()*1000, float64(after.writes-before.writes)/d.Minutes())
+	var millicores []float64
+	for pid, ticks := range after.ticks {
+		millicores = append(millicores, float64(ticks-before.ticks[pid])*10/d.Seconds())
+	}
+	k.Logf("the operator at rest: at most %.1f MiB, %.1f millicores by replica, %.1f writes a minute",
+		float64(after.mostKiB)/1024, millicores, float64(after.writes-before.writes)/d.Minutes())
 }
 
 func (k *kubernetes) operatorFootprint() (all footprint) {
 	k.Helper()
 	const look = `for p in $(pgrep -x tikv-operator); do
-	  echo $(awk '/^VmRSS/ {print $2}' /proc/$p/status) $(awk '{print $14 + $15}' /proc/$p/stat); done`
+	  echo $(awk '/^VmRSS/ {print $2}' /proc/$p/status) $(awk '{print $14 + $15}' /proc/$p/stat) $p; done`
+	all.ticks = map[int]int{}
 	for _, node := range k.Nodes {
 		out, err := node.Command(k.ctx, "bash", "-c", look).Output()
 		if err != nil {
 			k.Fatal(err)
 		}
-		for _, one := range regexp.MustCompile(`(\d+) (\d+)`).FindAllSubmatch(out, -1) {
+		for _, one := range regexp.MustCompile(`(\d+) (\d+) (\d+)`).FindAllSubmatch(out, -1) {
 			memory, _ := strconv.Atoi(string(one[1]))
 			ticks, _ := strconv.Atoi(string(one[2]))
 			all.mostKiB = max(all.mostKiB, memory)
-			all.seconds += float64(ticks) / 100
-			all.replicas++
+			pid, _ := strconv.Atoi(string(one[3]))
+			all.ticks[pid] = ticks
 		}
 	}
 	for _, address := range k.operatorAddresses() {

@@ -114,12 +114,14 @@ func (k *kubernetes) changeConfig() {
 	}
 }
 
+// mustPods leaves out the short-lived pods that check a change.
 func (k *kubernetes) mustPods() map[string]string {
 	k.Helper()
 	pods, err := k.pods()
 	if err != nil {
 		k.Fatal(err)
 	}
+	maps.DeleteFunc(pods, func(name, _ string) bool { return strings.Contains(name, "-preflight-") })
 	return pods
 }
 
