@@ -6,7 +6,7 @@
 
 #include "lib/env/clock.h"
 #include "lib/metrics/metrics.h"
-#include "proto/kvrpcpb.pb.h"
+#include "proto/kvrpcpb_txn.pb.h"
 
 namespace tikv::copr {
 
