@@ -1,0 +1,42 @@
+// Reads at one timestamp.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/txn/context.h"
+
+namespace tikv::client {
+
+using ValueCallback = Callback<absl::StatusOr<std::optional<std::string>>>;
+using PairsCallback = Callback<absl::StatusOr<std::vector<KeyValue>>>;
+
+// A read that meets a lock asks the lock's primary key what became of its transaction.  It finishes
+// or rolls back a transaction that is decided or expired, and reads past a live one after pushing
+// its commit timestamp above the snapshot's.  Where it cannot push (async commit), it waits, for at
+// most the client's timeout (then kLockWaitTimeout).
+//
+// Keys are the user's, without a keyspace prefix.  Calls may overlap, and may outlive the object.
+class AsyncSnapshot {
+ public:
+  // REQUIRES: PD has handed out `timestamp` or a later one.  Reads in the future do not repeat.
+  AsyncSnapshot(TxnContext* context, uint64_t timestamp);
+
+  uint64_t timestamp() const;
+
+  // nullopt: no such key.
+  void Get(const std::string& key, ValueCallback done);
+  // The keys that exist, in key order, each once.
+  void BatchGet(const std::vector<std::string>& keys, PairsCallback done);
+  // The first `limit` pairs of the range in its direction; fewer only if there are no more.
+  void Scan(const ScanOptions& range, uint32_t limit, PairsCallback done);
+
+  struct State;
+
+ private:
+  std::shared_ptr<State> state_;
+};
+
+}  // namespace tikv::client
