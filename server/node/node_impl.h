@@ -28,7 +28,6 @@
 #include "server/importer/peer_cleaner.h"
 #include "server/node/config_metrics.h"
 #include "server/node/cpu_profiler.h"
-#include "server/node/detector_client.h"
 #include "server/node/disk_inspector.h"
 #include "server/node/disk_watch.h"
 #include "server/node/engine_metrics.h"
@@ -46,17 +45,16 @@
 #include "server/node/space_reclaimer.h"
 #include "server/node/start_memory.h"
 #include "server/node/store_reporter.h"
+#include "server/node/transactions.h"
 #include "server/node/transport_load.h"
 #include "server/node/ttl_checker.h"
 #include "server/pdclient/pd_client_grpc.h"
 #include "server/raftstore/store/raft_store.h"
 #include "server/service/call_recorder.h"
-#include "server/service/deadlock_service.h"
 #include "server/service/debug_service.h"
 #include "server/service/health_service.h"
 #include "server/service/status_service.h"
 #include "server/service/tikv_service.h"
-#include "server/storage/gc/gc_worker.h"
 #include "server/storage/raw/ttl_filter.h"
 
 namespace tikv::server {
@@ -181,15 +179,11 @@ class Node::Impl {
   std::optional<ReadScheduler> reads_;
   std::optional<RawStorage> raw_storage_;
   std::optional<RawCommands> raw_commands_;
-  std::optional<DetectorClient> detector_;
-  std::optional<TxnStorage> txn_storage_;
-  std::optional<TxnCommands> txn_commands_;
+  std::optional<Transactions> transactions_;
   std::optional<copr::Endpoint> coprocessor_;
-  std::optional<GcWorker> gc_worker_;
   std::optional<StagingArea> staging_;
   std::optional<PeerCleaner> peer_cleaner_;
   std::optional<Importer> importer_;
-  DeadlockService deadlocks_{&clock_, &metrics_};
   std::optional<TikvService> tikv_service_;
   HealthService health_;
   std::optional<DebugService> debug_;

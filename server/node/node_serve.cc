@@ -94,15 +94,21 @@ void Node::Impl::RegisterGrpc() {
   rpc_metrics_.emplace(server_.get(), &metrics_);
   config_metrics_.emplace(&live_config_, &metrics_);
 
-  BatchDependencies deps{&*gate_,           &*raw_commands_, &*txn_commands_, &*health_feedback_,
-                         &service_metrics_, &calls_,         &clock_,         &completions_,
+  BatchDependencies deps{&*gate_,
+                         &*raw_commands_,
+                         &transactions_->commands,
+                         &*health_feedback_,
+                         &service_metrics_,
+                         &calls_,
+                         &clock_,
+                         &completions_,
                          &raft_strand_};
   deps.quota = &quota_;
   deps.coprocessor = &*coprocessor_;
   tikv_service_.emplace(deps, regions_.get());
   tikv_service_->Register(server_.get());
   RegisterDestroyRange(server_.get(), &*gate_, engine_.get(), &background_);
-  deadlocks_.Register(server_.get(), config_.storage.max_key_size);
+  transactions_->deadlocks.Register(server_.get(), config_.storage.max_key_size);
   health_.Register(server_.get());
   debug_.emplace(DebugDependencies{engine_.get(), regions_.get(), &background_, &compactions_,
                                    identity_.store, identity_.cluster, identity_.api,

@@ -1,0 +1,26 @@
+#include "server/node/transactions.h"
+
+#include <functional>
+
+namespace tikv::server {
+
+Transactions::Transactions(const TransactionsDependencies& deps)
+    : storage(TxnDependencies{
+          deps.regions, deps.reads, deps.clock, deps.strand, deps.metrics,
+          std::bind_front(&PdClient::Tso, deps.pd),
+          [this](const deadlock::DeadlockRequest& request) { detector.Tell(request); },
+          std::bind_front(&PdClient::GetAllStores, deps.pd)}),
+      detector(deps.pd, deps.streams, deps.clock, deps.strand,
+               std::bind_front(&LockWaits::OnDeadlock, &storage.waits())),
+      deadlocks(deps.clock, deps.metrics),
+      commands(deps.gate, &storage, deps.clock),
+      gc_worker(GcDependencies{&storage, deps.regions, deps.clock, deps.strand,
+                               std::bind_front(&PdClient::GetGcSafePoint, deps.pd), deps.log},
+                deps.metrics) {}
+
+void Transactions::SetMaxLockWait(Duration wait) {
+  storage.settings().max_lock_wait = wait;
+  deadlocks.SetLongestWait(wait);
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,41 @@
+// Transactions: the transactional half of a store, assembled.  The server and the simulator both
+// use it, so that they run the same wiring.
+#pragma once
+
+#include "lib/log/logger.h"
+#include "server/node/detector_client.h"
+#include "server/raftstore/store/raft_store.h"
+#include "server/service/deadlock_service.h"
+#include "server/service/txn_commands.h"
+#include "server/storage/gc/gc_worker.h"
+
+namespace tikv::server {
+
+// All must outlive the Transactions, and `strand` is stopped before they are destroyed.
+struct TransactionsDependencies {
+  RaftStore* regions = nullptr;
+  ReadScheduler* reads = nullptr;
+  const RequestGate* gate = nullptr;
+  PdClient* pd = nullptr;
+  rpc::StreamClient* streams = nullptr;  // To the store that detects deadlocks.
+  Clock* clock = nullptr;
+  Executor* strand = nullptr;  // For lock waits, GC and calls to PD.
+  metrics::Registry* metrics = nullptr;
+  log::Logger log;
+};
+
+// Owns the parts and connects them.  The GC worker waits for its Start().
+struct Transactions {
+  explicit Transactions(const TransactionsDependencies& deps);
+
+  // How long a request may wait for a lock.  Thread-safe.
+  void SetMaxLockWait(Duration wait);
+
+  TxnStorage storage;
+  DetectorClient detector;
+  DeadlockService deadlocks;
+  TxnCommands commands;
+  GcWorker gc_worker;
+};
+
+}  // namespace tikv::server
