@@ -62,6 +62,7 @@ struct LockRecord {
   std::vector<LockRecord> holders;  // Of type kPessimistic or kLock; oldest first, never empty.
   bool shrink_only = false;         // A writer has waited for the key, so no holder may join.
   bool shared = false;              // This is one of the `holders` of a record.  Not stored.
+  bool in_memory = false;  // Read from the leader's memory, not from the engine.  Not stored.
 
   // The locks of individual transactions: the holders of a shared lock, or else this one.
   std::span<const LockRecord> PerTransaction() const;

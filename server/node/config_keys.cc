@@ -175,7 +175,11 @@ std::vector<KeyRule> WorkingRegionKeys() {
       Works("pessimistic-txn.wait-for-lock-timeout",
             "maximum time that one request waits for a lock before the client has to retry"),
       Works("pessimistic-txn.wake-up-delay-duration",
-            "when a lock is released, the oldest waiter is woken this long before the others"),
+            "when a lock is released, only the oldest waiter is woken; the next one follows after "
+            "this long unless the key is locked again"),
+      Works("pessimistic-txn.{in-memory,pipelined}",
+            "while both are true, a pessimistic lock is granted from the leader's memory and "
+            "replicated only if it is held for 500 ms or the leader is transferred"),
 
       Works("security.ca-path",
             "CA certificate that peer certificates must be signed by; empty: no certificate is "
@@ -333,9 +337,8 @@ std::vector<KeyRule> IneffectiveStorageKeys() {
       NoEffect("storage.max-ts.{max-drift,cache-sync-interval,action-on-invalid-update}",
                "a timestamp ahead of PD's is always refused"),
       NoEffect("pessimistic-txn.enabled", "pessimistic transactions are always served", {"true"}),
-      NoEffect("pessimistic-txn.{pipelined,in-memory,in-memory-peer-size-limit,"
-               "in-memory-instance-size-limit}",
-               "pessimistic locks are always replicated before the reply", {"false"}),
+      NoEffect("pessimistic-txn.{in-memory-peer-size-limit,in-memory-instance-size-limit}",
+               "a store keeps at most 16 MiB of pessimistic locks in memory"),
       NoEffect("{storage.gc-ratio-threshold,gc.ratio-threshold,gc.batch-keys,"
                "gc.max-write-bytes-per-sec,gc.num-threads}",
                "garbage collection sweeps every region, one batch at a time"),
@@ -417,7 +420,7 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
                "enable-v2-compatible-learner,enable-partitioned-raft-kv-compatible-learner}",
                "there are no witnesses and no TiFlash learners", {"false"}),
       NoEffect("raftstore.{reactive-memory-lock-tick-interval,reactive-memory-lock-timeout-tick}",
-               "there are no in-memory pessimistic locks"),
+               "in-memory pessimistic locks are resumed a second after a failed leader transfer"),
       NoEffect("coprocessor.{consistency-check-method,perf-level}",
                "replicas are not compared with each other"),
       NoEffect("{raftstore.report-region-buckets-tick-interval,coprocessor.enable-region-bucket,"

@@ -44,6 +44,7 @@ void Node::Impl::ConfigureTransactions(const NodeConfig& config) {
   settings.max_write_bytes = config.raftstore.raft_entry_max_size.bytes;
   settings.wake_up_delay = config.pessimistic_txn.wake_up_delay_duration;
   transactions_->SetMaxLockWait(config.pessimistic_txn.wait_for_lock_timeout);
+  settings.memory_locks = config.pessimistic_txn.pipelined && config.pessimistic_txn.in_memory;
 }
 
 }  // namespace tikv::server

@@ -2,6 +2,8 @@
 // implements it; storage and service use it; neither includes the other.
 #pragma once
 
+#include <functional>
+
 #include "lib/base/callback.h"
 #include "server/port/region_error.h"
 #include "server/port/region_view.h"
@@ -22,6 +24,10 @@ struct WriteResult {
   uint64_t index = 0;
   WriteStages stages;
 };
+
+// Whether a leader may hand its region over: false while the region has state that only this store
+// knows.  Called on the raft thread.
+using HandoverCheck = std::function<bool(const RegionRange&)>;
 
 // Thread-safe.  Every callback is called exactly once, inline (on refusal) or on the raft thread,
 // which must not be held up: answer or post.  Queues are bounded; beyond the bound the answer is
@@ -47,6 +53,10 @@ class ReplicatedEngine {
   // REQUIRES: the command is not empty.
   virtual void AsyncWrite(const RequestHeader& header, WriteCommand command,
                           Callback<WriteResult> done) = 0;
+
+  // A leader transfer then waits until `check` agrees, but no longer than half an election timeout.
+  // It is called again at every tick.
+  virtual void SetHandoverCheck(HandoverCheck check) = 0;
 };
 
 }  // namespace tikv::server

@@ -97,6 +97,7 @@ void Peer::Tick(MonotonicTime now) {
   node_->SetStamp(static_cast<uint64_t>(now.nanos));
   node_->Tick();
   TickUndecidedProposals();
+  TickDeferredTransfer();
   if (!reads_.empty()) {
     reads_.FailIf([now](const RequestHeader& header) {
       return now < header.deadline ? RegionError()
@@ -121,6 +122,21 @@ void Peer::TickUndecidedProposals() {
   }
 }
 
+bool Peer::MayHandOver() const {
+  const HandoverCheck* check = context_.handover_check;
+  if (check == nullptr || !*check || deferred_ticks_ >= context_.config->election_ticks / 2)
+    return true;
+  return (*check)(*NewRange());
+}
+
+void Peer::TickDeferredTransfer() {
+  if (deferred_transfer_ != PeerId()) {
+    ++deferred_ticks_;
+    TransferLeader(std::exchange(deferred_transfer_, PeerId())).IgnoreError();
+  }
+  if (deferred_transfer_ == PeerId()) deferred_ticks_ = 0;
+}
+
 absl::Status Peer::TransferLeader(PeerId to) {
   if (!IsLeader()) return FailedPrecondition("peer {} is not leader", id_.value);
   if (to == id_) return absl::OkStatus();
@@ -132,6 +148,8 @@ absl::Status Peer::TransferLeader(PeerId to) {
         peer.match + context_.config->max_transfer_lag < status.last_index) {
       return FailedPrecondition("peer {} is too far behind", to.value);
     }
+    deferred_transfer_ = MayHandOver() ? PeerId() : to;
+    if (deferred_transfer_ == to) return absl::OkStatus();
     node_->TransferLeader(to.value);
     transfer_to_ = to.value;
     if (context_.metrics != nullptr) context_.metrics->CountAdmin("transfer_leader", "all");

@@ -54,8 +54,9 @@ struct PeerContext {
   RegionNeighbours* neighbours = nullptr;
   const DiskTable* disks = nullptr;  // Set by the store, as are its neighbours.
   raft::EventLog* events = nullptr;
-  StoreMetrics* metrics = nullptr;      // May be null.
-  ReplicaObserver* observer = nullptr;  // Null: nobody looks.
+  StoreMetrics* metrics = nullptr;                // May be null.
+  ReplicaObserver* observer = nullptr;            // Null: nobody looks.
+  const HandoverCheck* handover_check = nullptr;  // Null or empty: transfers never wait.
 };
 
 // Raft, the state machine, and the requests that wait for either.  Owns no thread; all calls come
@@ -100,6 +101,7 @@ class Peer {
   void ProposeAdmin(const raft_cmdpb::AdminRequest& request, ProposalDone done);
   // ChangePeer and ChangePeerV2; validated first.
   void ProposePeers(const raft_cmdpb::AdminRequest& request, ProposalDone done);
+  // May begin a few ticks later: see HandoverCheck.
   absl::Status TransferLeader(PeerId to);
   // Leader: proposes to forget entries that every replica has, or too many.
   void MaybeCompactLog();
@@ -199,6 +201,8 @@ class Peer {
   RegionError ProposalError(const absl::Status& status) const;
   RegionError LeadershipLost() const;
   void TickUndecidedProposals();
+  bool MayHandOver() const;
+  void TickDeferredTransfer();
   void OnRole(const raft::SoftState& state);
   bool MayApplyAhead(const raft::Ready& ready) const;
   bool CanLease() const;
@@ -225,6 +229,8 @@ class Peer {
   std::shared_ptr<const RegionRange> range_;             // For views by read index.
   std::deque<std::pair<uint64_t, uint64_t>> log_sizes_;  // Applied index, bytes written by then.
   uint64_t transfer_to_ = 0;  // Whom the last transfer of leadership was for, until one leads.
+  PeerId deferred_transfer_;  // Waits for the HandoverCheck.
+  int deferred_ticks_ = 0;
   const std::shared_ptr<ReadFlow> read_flow_ = std::make_shared<ReadFlow>();
   bool applies_ahead_ = false;
   uint64_t announced_ = 0;  // What messages may have told others is committed.

@@ -100,7 +100,8 @@ RaftStore::RaftStore(RaftStoreOptions options)
                          .delegates = &delegates_,
                          .events = events_.get(),
                          .metrics = &metrics_,
-                         .observer = options_.observer},
+                         .observer = options_.observer,
+                         .handover_check = &handover_check_},
              this) {}
 
 RaftStore::~RaftStore() { store_.FailEverything(&Closing); }
@@ -331,6 +332,10 @@ void RaftStore::AsyncWrite(const RequestHeader& header, WriteCommand command,
     }
     store_.Write(header, std::move(command), std::move(done));
   });
+}
+
+void RaftStore::SetHandoverCheck(HandoverCheck check) {
+  Enter([this, check = std::move(check)]() mutable { handover_check_ = std::move(check); });
 }
 
 void RaftStore::SplitRegion(const RequestHeader& header, std::vector<std::string> keys,

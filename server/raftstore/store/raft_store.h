@@ -100,6 +100,7 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, private StoreOutp
   void AsyncRead(const RequestHeader& header, Callback<ReadResult> done) override;
   void AsyncWrite(const RequestHeader& header, WriteCommand command,
                   Callback<WriteResult> done) override;
+  void SetHandoverCheck(HandoverCheck check) override;
   // RegionAdmin
   void SplitRegion(const RequestHeader& header, std::vector<std::string> keys,
                    Callback<SplitResult> done) override;
@@ -160,7 +161,8 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, private StoreOutp
   SnapshotSender snapshot_sender_;
   std::shared_ptr<SnapshotReceiver> snapshot_receiver_;
   RegionReporter reporter_{ReporterOutput()};  // Raft thread only.
-  Store store_;                                // Raft thread only, once started.
+  HandoverCheck handover_check_;
+  Store store_;  // Raft thread only, once started.
   bool round_scheduled_ = false;
   int entered_ = 0;  // Since the last round; so their bytes.
   size_t entered_bytes_ = 0;

@@ -281,6 +281,26 @@ TEST(Leadership, TransferMovesIt) {
   EXPECT_NE(c.PutAt(old, header, "k", "v").find("not leader"), std::string::npos);
 }
 
+TEST(Leadership, TransferWaitsForTheHandoverCheckButNotForever) {
+  for (const bool agrees : {true, false}) {
+    TestCluster c(3, 3);
+    bool ready = false;
+    c.handover_check = [&](const RegionRange& region) { return ready && region.id == RegionId(1); };
+    const uint64_t old = c.Leader();
+    const uint64_t next = old % 3 + 1;
+    c.Tick(5);
+    pdpb::RegionHeartbeatResponse order;
+    order.set_region_id(1);
+    order.mutable_transfer_leader()->mutable_peer()->set_id(100 + next);
+    c.at(old).store().OnPdOrder(order);
+    c.Tick(2);
+    EXPECT_EQ(c.Leader(), old);
+    ready = agrees;
+    c.Tick(agrees ? 1 : 5);
+    EXPECT_EQ(c.Leader(), next);
+  }
+}
+
 TEST(Leadership, NotToAStoreThatIsDown) {
   TestCluster c(3, 3);
   const uint64_t leader = c.Leader();

@@ -47,6 +47,7 @@ void TestStore::Start() {
   context.log = log_.get();
   context.random = random_.get();
   context.delegates = delegates_.get();
+  context.handover_check = &cluster_->handover_check;
   if (cluster_->observe) context.observer = cluster_->observe(id_.value);
   store_ = std::make_unique<Store>(context, this);
   CHECK_OK(store_->Recover(cluster_->now));

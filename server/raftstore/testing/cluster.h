@@ -108,6 +108,7 @@ class TestCluster {
 
   // Who looks at a store that starts from now on.
   std::function<ReplicaObserver*(uint64_t store)> observe;
+  HandoverCheck handover_check;  // Of all stores.
 
   RaftStoreConfig config;
   MonotonicTime now{1'000'000'000'000};

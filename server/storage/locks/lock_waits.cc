@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
+
 namespace tikv::server {
 namespace {
 
@@ -44,22 +46,16 @@ LockWaits::LockWaits(Clock* clock, Executor* strand, Detector detector, metrics:
 
 void LockWaits::Wait(LockWaiter waiter) {
   if (++count_ > kMaxWaiters) waiter.patience = Duration(0);
-  strand_->Post([this, waiter = std::move(waiter)]() mutable {
-    Place place{waiter.key, waiter.start_ts, ++serial_};
-    const auto it =
-        queue_.emplace(std::move(place), Waiting{std::move(waiter), clock_->Now()}).first;
-    waits_.Add();
-    waiters_.Set(static_cast<double>(queue_.size()));
-    EndAfter(it, it->second.waiter.patience);
-    Tell(deadlock::Detect, it->second);
-  });
+  strand_->Post([this, waiter = std::move(waiter)]() mutable { Enqueue(std::move(waiter)); });
 }
 
 void LockWaits::OnReleased(std::vector<ReleasedLock> locks, Duration wake_up_delay) {
   if (count_ == 0 || locks.empty()) return;
   strand_->Post([this, locks = std::move(locks), wake_up_delay] {
     for (const ReleasedLock& lock : locks) {
-      lock.others_remain ? DropHolder(lock) : Wake(lock, wake_up_delay);
+      const auto queue = queues_.find(lock.key);
+      if (queue == queues_.end()) continue;
+      lock.others_remain ? DropHolder(queue, lock) : HandOn(queue, lock, wake_up_delay);
     }
   });
 }
@@ -67,12 +63,12 @@ void LockWaits::OnReleased(std::vector<ReleasedLock> locks, Duration wake_up_del
 void LockWaits::OnDeadlock(deadlock::DeadlockResponse found) {
   strand_->Post([this, found = std::move(found)] {
     const deadlock::WaitForEntry& entry = found.entry();
-    const auto last = queue_.upper_bound({entry.key(), entry.txn(), UINT64_MAX});
-    for (auto it = queue_.lower_bound({entry.key(), entry.txn(), 0}); it != last; ++it) {
-      if (it->second.released ||
-          std::ranges::count(it->second.waiter.holders, entry.wait_for_txn()) == 0) {
-        continue;
-      }
+    const auto queue = queues_.find(entry.key());
+    if (queue == queues_.end()) return;
+    Waiters& waiters = queue->second.waiters;
+    for (auto it = waiters.lower_bound({entry.txn(), 0});
+         it != waiters.end() && it->first.first == entry.txn(); ++it) {
+      if (std::ranges::count(it->second.waiter.holders, entry.wait_for_txn()) == 0) continue;
       kvrpcpb::Deadlock error;
       error.set_lock_ts(entry.wait_for_txn());
       error.set_lock_key(entry.key());
@@ -80,7 +76,7 @@ void LockWaits::OnDeadlock(deadlock::DeadlockResponse found) {
       error.set_deadlock_key(found.deadlock_key());
       *error.mutable_wait_chain() = found.wait_chain();
       deadlocks_.Add();
-      return End(it, std::move(error));
+      return End(queue, it, std::move(error));
     }
   });
 }
@@ -88,72 +84,121 @@ void LockWaits::OnDeadlock(deadlock::DeadlockResponse found) {
 void LockWaits::List(Callback<std::vector<deadlock::WaitForEntry>> done) {
   strand_->Post([this, done = std::move(done)]() mutable {
     std::vector<deadlock::WaitForEntry> entries;
-    entries.reserve(queue_.size());
-    for (const auto& [place, waiting] : queue_) {
-      for (const uint64_t holder_ts : waiting.waiter.holders) {
-        entries.push_back(EntryOf(waiting.waiter, holder_ts));
+    for (const auto& [key, queue] : queues_) {
+      for (const auto& [place, waiting] : queue.waiters) {
+        const LockWaiter& waiter = waiting.waiter;
+        for (const uint64_t holder : waiter.holders) entries.push_back(EntryOf(waiter, holder));
+        if (!waiter.holders.empty()) continue;
+        entries.push_back(
+            EntryOf(waiter, queue.holder != 0 ? queue.holder : queue.released.start_ts));
       }
     }
     std::move(done)(std::move(entries));
   });
 }
 
-void LockWaits::Wake(const ReleasedLock& lock, Duration delay) {
-  const auto oldest = queue_.lower_bound({lock.key, 0, 0});
-  const auto last = queue_.upper_bound({lock.key, UINT64_MAX, UINT64_MAX});
-  if (oldest == last) return;
-  for (auto it = std::next(oldest); it != last; ++it) {
-    if (it->second.released) continue;
-    Tell(deadlock::CleanUpWaitFor, it->second);
-    it->second.released = lock;
-    EndAfter(it, delay);
-  }
-  wake_ups_.Add();
-  End(oldest, lock);
-}
-
-void LockWaits::DropHolder(const ReleasedLock& lock) {
-  const auto last = queue_.upper_bound({lock.key, UINT64_MAX, UINT64_MAX});
-  for (auto next = queue_.lower_bound({lock.key, 0, 0}); next != last;) {
-    const auto it = next++;
-    std::vector<uint64_t>& holders = it->second.waiter.holders;
-    if (it->second.released || std::erase(holders, lock.start_ts) == 0) continue;
-    Tell(deadlock::CleanUpWaitFor, it->second, lock.start_ts);
-    if (!holders.empty()) continue;
-    wake_ups_.Add();
-    End(it, lock);
-  }
-}
-
-void LockWaits::EndAfter(Queue::iterator it, Duration delay) {
-  strand_->Cancel(it->second.timer);
-  it->second.timer = strand_->PostAfter(delay, [this, it] {
-    const std::optional<ReleasedLock>& released = it->second.released;
-    End(it, released ? WaitEnd(*released) : WaitEnd());
+void LockWaits::Enqueue(LockWaiter arrived) {
+  CHECK(!arrived.holders.empty()) << "a wait for nobody";
+  const auto queue = queues_.try_emplace(arrived.key).first;
+  const std::pair place(arrived.start_ts, ++serial_);
+  const auto it =
+      queue->second.waiters.emplace(place, Waiting{std::move(arrived), clock_->Now()}).first;
+  const LockWaiter& waiter = it->second.waiter;
+  ++queue->second.with_holders;
+  if (!waiter.shared) queue->second.holder = waiter.holders.front();
+  waits_.Add();
+  waiters_.Set(static_cast<double>(count_));
+  it->second.timer = strand_->PostAfter(waiter.patience, [this, queue, it] {
+    End(queue, it, it->second.changed_hands ? WaitEnd(LockChangedHands()) : WaitEnd());
   });
+  for (const uint64_t holder : waiter.holders) Tell(deadlock::Detect, waiter, holder);
 }
 
-void LockWaits::End(Queue::iterator it, WaitEnd end) {
+void LockWaits::HandOn(Queues::iterator queue, const ReleasedLock& lock, Duration delay) {
+  Queue& q = queue->second;
+  // From the youngest: those that came since the last release are usually there.
+  for (auto it = q.waiters.rbegin(); q.with_holders > 0; ++it) {
+    it->second.changed_hands = true;
+    ClearHolders(&q, &it->second.waiter);
+  }
+  q.released = lock;
+  q.holder = 0;
+  if (q.waiters.size() > 1) ReviewAfter(queue, delay, 1);
+  Wake(queue, {q.waiters.begin()}, lock);
+}
+
+void LockWaits::DropHolder(Queues::iterator queue, const ReleasedLock& lock) {
+  std::vector<Waiters::iterator> free;
+  Waiters& waiters = queue->second.waiters;
+  for (auto it = waiters.begin(); it != waiters.end(); ++it) {
+    LockWaiter& waiter = it->second.waiter;
+    if (std::erase(waiter.holders, lock.start_ts) == 0) continue;
+    Tell(deadlock::CleanUpWaitFor, waiter, lock.start_ts);
+    if (!waiter.holders.empty()) continue;
+    --queue->second.with_holders;
+    free.push_back(it);
+  }
+  Wake(queue, free, lock);
+}
+
+void LockWaits::ReviewAfter(Queues::iterator queue, Duration delay, size_t wake_count) {
+  strand_->Cancel(queue->second.timer);
+  queue->second.timer = strand_->PostAfter(delay, [=, this] { Review(queue, delay, wake_count); });
+}
+
+// The key has not been released for a while.  Twice as many are woken each time, in case their
+// clients do not come back.
+void LockWaits::Review(Queues::iterator queue, Duration delay, size_t wake_count) {
+  Queue& q = queue->second;
+  std::vector<Waiters::iterator> woken;
+  for (auto it = q.waiters.begin(); it != q.waiters.end(); ++it) {
+    LockWaiter& waiter = it->second.waiter;
+    if (!waiter.holders.empty()) continue;
+    if (q.holder != 0 && q.holder != waiter.start_ts) {
+      waiter.holders = {q.holder};
+      ++q.with_holders;
+      Tell(deadlock::Detect, waiter, q.holder);
+    } else if (q.holder != 0 || waiter.shared || woken.size() < wake_count) {
+      woken.push_back(it);
+    }
+  }
+  if (q.with_holders + woken.size() < q.waiters.size()) ReviewAfter(queue, delay, 2 * wake_count);
+  Wake(queue, woken, ReleasedLock(q.released));
+}
+
+void LockWaits::ClearHolders(Queue* queue, LockWaiter* waiter) {
+  if (waiter->holders.empty()) return;
+  for (const uint64_t holder : waiter->holders) Tell(deadlock::CleanUpWaitFor, *waiter, holder);
+  waiter->holders.clear();
+  --queue->with_holders;
+}
+
+void LockWaits::Wake(Queues::iterator queue, const std::vector<Waiters::iterator>& waiters,
+                     const ReleasedLock& lock) {
+  wake_ups_.Add(waiters.size());
+  for (const Waiters::iterator it : waiters) End(queue, it, lock);
+}
+
+void LockWaits::End(Queues::iterator queue, Waiters::iterator it, WaitEnd end) {
   Waiting waiting = std::move(it->second);
-  queue_.erase(it);
-  --count_;
-  waiters_.Set(static_cast<double>(queue_.size()));
+  ClearHolders(&queue->second, &waiting.waiter);
+  queue->second.waiters.erase(it);
+  if (queue->second.waiters.empty()) {
+    strand_->Cancel(queue->second.timer);
+    queues_.erase(queue);
+  }
+  waiters_.Set(static_cast<double>(--count_));
   seconds_.Observe(std::chrono::duration<double>(clock_->Now() - waiting.since).count());
   strand_->Cancel(waiting.timer);
-  Tell(deadlock::CleanUpWaitFor, waiting);
   std::move(waiting.waiter.done)(std::move(end));
 }
 
-void LockWaits::Tell(deadlock::DeadlockRequestType type, const Waiting& waiting) {
-  for (const uint64_t holder_ts : waiting.waiter.holders) Tell(type, waiting, holder_ts);
-}
-
-void LockWaits::Tell(deadlock::DeadlockRequestType type, const Waiting& waiting,
+void LockWaits::Tell(deadlock::DeadlockRequestType type, const LockWaiter& waiter,
                      uint64_t holder_ts) {
-  if (!waiting.waiter.holds_locks || waiting.released) return;
+  if (!waiter.holds_locks) return;
   deadlock::DeadlockRequest request;
   request.set_tp(type);
-  *request.mutable_entry() = EntryOf(waiting.waiter, holder_ts);
+  *request.mutable_entry() = EntryOf(waiter, holder_ts);
   detector_(std::move(request));
 }
 

@@ -6,7 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <tuple>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -17,8 +17,11 @@
 
 namespace tikv::server {
 
-// How a wait ended: its time was over, the lock went, or it never would.
-using WaitEnd = std::variant<std::monostate, ReleasedLock, kvrpcpb::Deadlock>;
+// The wait has timed out, but the lock that it began with is gone: the request must look again.
+struct LockChangedHands {};
+
+// How a wait ended: it timed out, the lock was released, or it never would be.
+using WaitEnd = std::variant<std::monostate, LockChangedHands, ReleasedLock, kvrpcpb::Deadlock>;
 
 // One request that waits.
 struct LockWaiter {
@@ -26,16 +29,20 @@ struct LockWaiter {
   uint64_t start_ts = 0;
   std::vector<uint64_t> holders;  // By start_ts; several if the lock is shared.
   bool holds_locks = true;        // Who holds none is in no cycle.
+  bool shared = false;            // It asks for a shared lock or waits for one.
   Duration patience{0};
   // The client's name for the statement, reported in wait chains.  Lives until `done` is called.
   std::string_view resource_group_tag;
   Callback<WaitEnd> done;  // On the strand.
 };
 
-// When a lock goes, the oldest transaction that waits for it is woken at once, and the others a
-// little later, so that it wins.  While a shared lock only loses holders, a waiter is woken once
-// all those that it waits for have left.  Thread-safe; lives on `strand`, which is stopped before
-// it goes.
+// A released lock wakes only the oldest transaction that waits for it, so a hot key costs the same
+// per commit however many wait.  The others stay queued, with no edge in the wait-for graph.  If
+// the key is not released again within the wake-up delay, they either learn its new holder from a
+// request that has met it, or more of them are woken to find out.  While a shared lock only loses
+// holders, a waiter is woken once all those that it waits for have left.
+//
+// Thread-safe; lives on `strand`, which is stopped before it is destroyed.
 class LockWaits {
  public:
   static constexpr size_t kMaxWaiters = 50'000;  // Beyond, the time of a wait is over at once.
@@ -53,28 +60,42 @@ class LockWaits {
   void List(Callback<std::vector<deadlock::WaitForEntry>> done);
 
  private:
-  using Place = std::tuple<std::string, uint64_t, uint64_t>;  // Key, start_ts, a serial number.
   struct Waiting {
-    LockWaiter waiter;
+    LockWaiter waiter;  // Without holders from a release until the new holder is known.
     MonotonicTime since;
     TimerId timer = TimerId::kNone;
-    std::optional<ReleasedLock> released;  // Then it only lets an older one go first.
+    bool changed_hands = false;
   };
-  using Queue = std::map<Place, Waiting>;
+  using Waiters =
+      std::map<std::pair<uint64_t, uint64_t>, Waiting>;  // By start_ts and a serial number.
+  // Of one key; never empty.
+  struct Queue {
+    Waiters waiters;
+    size_t with_holders = 0;  // How many of them have any.
+    ReleasedLock released;    // The last one.
+    uint64_t holder = 0;      // Of an exclusive lock that a request has met since then.
+    TimerId timer = TimerId::kNone;
+  };
+  using Queues = std::map<std::string, Queue>;
 
-  void Wake(const ReleasedLock& lock, Duration delay);
-  void DropHolder(const ReleasedLock& lock);
-  void EndAfter(Queue::iterator it, Duration delay);
-  void End(Queue::iterator it, WaitEnd end);
-  void Tell(deadlock::DeadlockRequestType type, const Waiting& waiting);
-  void Tell(deadlock::DeadlockRequestType type, const Waiting& waiting, uint64_t holder_ts);
+  void Enqueue(LockWaiter waiter);
+  void HandOn(Queues::iterator queue, const ReleasedLock& lock, Duration delay);
+  void DropHolder(Queues::iterator queue, const ReleasedLock& lock);
+  void ReviewAfter(Queues::iterator queue, Duration delay, size_t wake_count);
+  void Review(Queues::iterator queue, Duration delay, size_t wake_count);
+  void ClearHolders(Queue* queue, LockWaiter* waiter);
+  // Both erase the queue with its last waiter.
+  void Wake(Queues::iterator queue, const std::vector<Waiters::iterator>& waiters,
+            const ReleasedLock& lock);
+  void End(Queues::iterator queue, Waiters::iterator it, WaitEnd end);
+  void Tell(deadlock::DeadlockRequestType type, const LockWaiter& waiter, uint64_t holder_ts);
 
   Clock* const clock_;
   Executor* const strand_;
   const Detector detector_;
   std::atomic<size_t> count_{0};  // Also of those on their way to the strand.
   // On the strand.
-  Queue queue_;
+  Queues queues_;
   uint64_t serial_ = 0;
 
   metrics::Family<metrics::Counter>& tasks_;

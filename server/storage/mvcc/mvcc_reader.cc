@@ -1,5 +1,7 @@
 #include "server/storage/mvcc/mvcc_reader.h"
 
+#include <algorithm>
+
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "server/codec/keys.h"
@@ -36,6 +38,29 @@ std::optional<Record> MvccReader::Decode(const TxnKey& key, std::string_view byt
 }
 
 std::optional<LockRecord> MvccReader::Lock(const TxnKey& key) {
+  std::optional<LockRecord> lock = StoredLock(key);
+  if (lock || memory_locks_ == nullptr) return lock;
+  lock = memory_locks_->Find(key, view_->region());
+  if (!lock || !IsUntouchedSince(key, *lock) || failed()) return std::nullopt;
+  lock->in_memory = true;
+  return lock;
+}
+
+// Whether the key is as the lock would have kept it: nobody has committed it since, and the lock's
+// transaction has not ended here.
+bool MvccReader::IsUntouchedSince(const TxnKey& key, const LockRecord& lock) {
+  bool untouched = true;
+  WalkVersions(key, kMaxTimestamp, [&](const Version& version) {
+    const bool rollback = version.type == RecordType::kRollback;
+    const bool ends_it = version.start_ts == lock.start_ts ||
+                         (version.commit_ts == lock.start_ts && version.overlapped_rollback);
+    untouched = !ends_it && (rollback || version.commit_ts <= lock.for_update_ts);
+    return untouched && version.commit_ts > lock.start_ts;
+  });
+  return untouched;
+}
+
+std::optional<LockRecord> MvccReader::StoredLock(const TxnKey& key) {
   engine::PinnedValue bytes;
   if (!Get(engine::Cf::kLock, key.encoded, &bytes)) return std::nullopt;
   std::optional<LockRecord> lock = Decode<LockRecord>(key, bytes.view());
@@ -193,23 +218,40 @@ KeyCursor::KeyCursor(MvccReader* reader, engine::Cf cf, bool reverse)
       it_(reader->NewIterator(cf)) {
   reverse_ ? it_->SeekToLast() : it_->SeekToFirst();
   Settle();
+  if (cf == engine::Cf::kLock && !reverse && reader->memory_locks_ != nullptr) {
+    in_memory_ = reader->memory_locks_->KeysIn(reader->span_, reader->view_->region());
+    std::ranges::reverse(in_memory_);
+  }
+}
+
+const TxnKey* KeyCursor::key() const {
+  if (reader_->failed()) return nullptr;
+  if (!in_memory_.empty() && (!stored_ || in_memory_.back().encoded <= stored_->encoded))
+    return &in_memory_.back();
+  return stored_ ? &*stored_ : nullptr;
 }
 
 void KeyCursor::Next() {
+  if (!in_memory_.empty() && key() == &in_memory_.back()) {
+    const bool also_stored = stored_ && stored_->encoded == in_memory_.back().encoded;
+    in_memory_.pop_back();
+    if (!also_stored) return;
+  }
+  if (!stored_) return;
   if (reverse_) {
-    RetreatBelow(it_.get(), DataKey(key()->encoded));
+    RetreatBelow(it_.get(), DataKey(stored_->encoded));
   } else {
-    SeekNear(it_.get(), DataKey(key()->End()));
+    SeekNear(it_.get(), DataKey(stored_->End()));
   }
   Settle();
 }
 
 void KeyCursor::Settle() {
-  for (key_.reset(); reader_->Visit(*it_); reverse_ ? it_->Prev() : it_->Next()) {
+  for (stored_.reset(); reader_->Visit(*it_); reverse_ ? it_->Prev() : it_->Next()) {
     std::string_view rest = StripDataPrefix(it_->key());
     const std::optional<std::string> plain = DecodeMemcomparable(&rest);
     if (!plain || rest.size() != suffix_bytes_) continue;
-    key_.emplace(*plain);
+    stored_.emplace(*plain);
     return;
   }
 }

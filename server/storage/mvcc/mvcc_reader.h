@@ -6,8 +6,10 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "server/codec/records.h"
+#include "server/storage/mvcc/memory_locks.h"
 #include "server/storage/mvcc/txn_key.h"
 #include "server/storage/scheduler/read_scheduler.h"
 
@@ -33,10 +35,21 @@ struct TxnHistory {
 class MvccReader {
  public:
   // Only keys in `span` and in the region may be asked for.  The others must outlive the reader.
-  MvccReader(const RegionView* view, KeySpan span, ReadScheduler* reads, ReadTurn* turn)
-      : view_(view), span_(std::move(span)), reads_(reads), turn_(turn) {}
+  // Without `memory_locks` it sees stored locks only, which is enough to read values.
+  MvccReader(const RegionView* view, KeySpan span, ReadScheduler* reads, ReadTurn* turn,
+             const MemoryLocks* memory_locks = nullptr)
+      : view_(view),
+        span_(std::move(span)),
+        reads_(reads),
+        turn_(turn),
+        memory_locks_(memory_locks) {}
 
+  // A reader of a part of the span that sees stored locks only.  Its failure is its own.
+  MvccReader Narrow(KeySpan span) const { return {view_, std::move(span), reads_, turn_}; }
+
+  // The stored lock, or else a valid one in memory.
   std::optional<LockRecord> Lock(const TxnKey& key);
+  std::optional<LockRecord> StoredLock(const TxnKey& key);
   // The transaction's own lock, which may be its part of a shared lock.
   std::optional<LockRecord> LockOf(const TxnKey& key, uint64_t start_ts);
 
@@ -60,8 +73,12 @@ class MvccReader {
   }
   // Counts so many bytes towards the bound on a result.
   void GiveOut(size_t bytes);
+  // Counts a visit to a record against the turn's time.  False once the reader has failed.
+  bool Spend(size_t bytes);
 
   const RegionView& view() const { return *view_; }
+  const KeySpan& span() const { return span_; }
+  const engine::ReadOptions& options() const { return turn_->options; }
   const StorageLimits& limits() const { return reads_->limits(); }
   // The total size of the shared locks read so far.  Changing one rewrites all of it.
   size_t shared_lock_bytes() const { return shared_lock_bytes_; }
@@ -74,18 +91,19 @@ class MvccReader {
 
   template <class Record>
   std::optional<Record> Decode(const TxnKey& key, std::string_view bytes);
+  bool IsUntouchedSince(const TxnKey& key, const LockRecord& lock);
   bool Get(engine::Cf cf, std::string_view key, engine::PinnedValue* value);
   std::string LongValue(const TxnKey& key, uint64_t start_ts);
   std::unique_ptr<engine::Iterator> NewIterator(engine::Cf cf) const;
   // Whether it stands at an entry, and the turn has time for that.
   bool Visit(const engine::Iterator& it);
-  bool Spend(size_t bytes);
   void Check(const absl::Status& status);
 
   const RegionView* const view_;
   const KeySpan span_;
   ReadScheduler* const reads_;
   ReadTurn* const turn_;
+  const MemoryLocks* const memory_locks_;
   std::unique_ptr<engine::Iterator> versions_;  // Made when needed.
   size_t visits_ = 0;
   size_t given_bytes_ = 0;
@@ -94,13 +112,14 @@ class MvccReader {
 };
 
 // The keys in the reader's span that have a lock (family lock) or versions (family write), each
-// once.  Passes over what raw clients have put there.
+// once.  Passes over what raw clients have put there.  A forward cursor includes the keys of locks
+// in memory, even of invalid ones.
 class KeyCursor {
  public:
   KeyCursor(MvccReader* reader, engine::Cf cf, bool reverse = false);
 
-  const TxnKey* key() const { return key_ ? &*key_ : nullptr; }  // Null at the end.
-  void Next();                                                   // REQUIRES: not at the end.
+  const TxnKey* key() const;  // Null at the end.
+  void Next();                // REQUIRES: not at the end.
 
  private:
   void Settle();
@@ -109,7 +128,8 @@ class KeyCursor {
   const size_t suffix_bytes_;
   const bool reverse_;
   const std::unique_ptr<engine::Iterator> it_;
-  std::optional<TxnKey> key_;
+  std::optional<TxnKey> stored_;   // Where `it_` is.
+  std::vector<TxnKey> in_memory_;  // Those still ahead, the next one last.
 };
 
 }  // namespace tikv::server

@@ -66,6 +66,7 @@ void MvccWriter::PutRollback(const TxnKey& key, uint64_t start_ts, bool protect)
 }
 
 void MvccWriter::PutLock(const TxnKey& key, const LockRecord& lock) {
+  if (lock.in_memory) changes_.left_memory.push_back(key.encoded);
   if (!lock.shared) return Put(engine::Cf::kLock, key.encoded, lock.Encode());
   std::vector<LockRecord>& holders = SharedLock(key).holders;
   const auto place = std::ranges::lower_bound(holders, lock.start_ts, {}, &LockRecord::start_ts);
@@ -76,12 +77,25 @@ void MvccWriter::PutLock(const TxnKey& key, const LockRecord& lock) {
   }
 }
 
+void MvccWriter::PutMemoryLock(const TxnKey& key, const LockRecord& lock) {
+  CHECK(lock.pessimistic() && !lock.shared) << "only exclusive pessimistic locks stay in memory";
+  PutLock(key, lock);
+  if (!reader_->failed()) changes_.may_stay_in_memory.push_back({key, lock});
+}
+
+void MvccWriter::ReplicateMemoryLock(const TxnKey& key) {
+  const std::optional<LockRecord> lock = reader_->Lock(key);
+  lock && lock->in_memory ? PutLock(key, *lock) : changes_.left_memory.push_back(key.encoded);
+}
+
 void MvccWriter::Unlock(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts) {
   bool others_remain = false;
   if (lock.shared) {
     std::vector<LockRecord>& holders = SharedLock(key).holders;
     std::erase_if(holders, [&](const LockRecord& h) { return h.start_ts == lock.start_ts; });
     others_remain = !holders.empty();
+  } else if (lock.in_memory) {
+    changes_.left_memory.push_back(key.encoded);
   } else {
     changes_.command.Delete(engine::Cf::kLock, key.encoded);
   }
@@ -142,6 +156,7 @@ void MvccWriter::DeleteVersion(const TxnKey& key, const Version& version) {
 void MvccWriter::DeleteSpan(const KeySpan& span) {
   for (const engine::Cf cf : engine::kDataCfs)
     changes_.command.DeleteRange(cf, span.lower, span.upper);
+  changes_.deleted = span;
 }
 
 // Bounded here already: each lock repeats the primary, so a small request can make gigabytes.

@@ -24,6 +24,11 @@ struct ReleasedLock {
 struct MvccChanges {
   WriteCommand command;
   std::vector<ReleasedLock> released;
+  // If the command has no other operations, these may go into MemoryLocks in its place.
+  std::vector<MemoryLock> may_stay_in_memory;
+  // What MemoryLocks must forget once the command is applied: encoded keys, and a deleted span.
+  std::vector<std::string> left_memory;
+  std::optional<KeySpan> deleted;
 };
 
 // The caller holds the latches of all keys.  The reader does not see what is written here, and
@@ -44,6 +49,11 @@ class MvccWriter {
   // One command must not do both to a key.
   void PutLock(const TxnKey& key, const LockRecord& lock);
   void Unlock(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts = 0);
+  // As PutLock, but the lock need not be replicated.
+  // REQUIRES: it is an exclusive pessimistic lock, and the key has no stored lock.
+  void PutMemoryLock(const TxnKey& key, const LockRecord& lock);
+  // Stores the key's lock if it is in memory and still valid.
+  void ReplicateMemoryLock(const TxnKey& key);
   // Into the lock if it is short.
   void PutValue(const TxnKey& key, std::string_view value, LockRecord* lock);
   // Replaces the transaction's `earlier` lock, and drops that lock's value unless it is

@@ -32,6 +32,7 @@ class FakeReplicatedEngine : public ReplicatedEngine {
   bool hold_writes = false;   // Writes wait for ApplyHeld.
   bool loses_writes = false;  // They end without anybody knowing how.
   uint64_t write_term = 6;    // A command that expects another term is refused.
+  std::atomic<int> reads = 0;
   std::atomic<int> writes = 0;
   RequestHeader last_read;  // Of AsyncRead.
 
@@ -53,6 +54,19 @@ class FakeReplicatedEngine : public ReplicatedEngine {
     held_.emplace_back(std::move(command), std::move(done));
   }
 
+  void SetHandoverCheck(HandoverCheck check) override { handover_check_ = std::move(check); }
+  bool MayHandOver() { return handover_check_(*region_); }
+
+  // As after an election that this store has won.
+  void NextTerm() {
+    auto region = std::make_shared<RegionRange>();
+    region->id = region_->id;
+    region->start = region_->start;
+    region->end = region_->end;
+    region->term = ++write_term;
+    region_ = std::move(region);
+  }
+
   void ApplyHeld() {
     while (!held_.empty()) {
       auto [command, done] = std::move(held_.front());
@@ -65,6 +79,7 @@ class FakeReplicatedEngine : public ReplicatedEngine {
 
  private:
   RegionView MakeView(ReadMode mode) {
+    ++reads;
     if (mode == ReadMode::kDirect) return RegionView(region_, engine_.get(), nullptr);
     auto snapshot = engine_->GetSnapshot();
     const engine::Reader* reader = snapshot.get();
@@ -88,6 +103,7 @@ class FakeReplicatedEngine : public ReplicatedEngine {
     return result;
   }
 
+  HandoverCheck handover_check_;
   PosixFileSystem files_;
   std::unique_ptr<engine::KvEngine> engine_;
   std::shared_ptr<const RegionRange> region_;

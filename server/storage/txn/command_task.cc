@@ -79,7 +79,8 @@ void CommandTask::FindKeys() {
 }
 
 CommandTask::Outcome CommandTask::FindKeysIn(const RegionView& view, ReadTurn* turn) {
-  MvccReader reader(&view, {.lower = *std::exchange(sweep_from_, std::nullopt)}, deps_.reads, turn);
+  MvccReader reader(&view, {.lower = *std::exchange(sweep_from_, std::nullopt)}, deps_.reads, turn,
+                    &storage_->memory_locks_);
   keys_.clear();
   size_t visits = 0;
   size_t bytes = 0;
@@ -144,7 +145,7 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
     hold_.emplace(&storage_->barrier_, header_.region, keys_);
   }
   const KeySpan span = Span();
-  MvccReader reader(&view, span, deps_.reads, turn);
+  MvccReader reader(&view, span, deps_.reads, turn, &storage_->memory_locks_);
   MvccWriter writer(&reader, storage_->settings_.max_write_bytes);
   Scope scope{reader, writer, keys_, span, hold_ ? hold_->max_ts() : 0, unfinished_};
   Outcome outcome{.refusal = command_->Run(&scope), .changes = writer.TakeChanges()};
@@ -165,19 +166,39 @@ void CommandTask::OnRun(Outcome outcome) {
 }
 
 void CommandTask::Write(MvccChanges changes) {
-  if (changes.command.empty()) return Proceed();
-  const size_t bytes = changes.command.byte_size();
+  if (KeepInMemory(changes)) return Proceed();
+  if (changes.command.empty()) return OnApplied(std::move(changes));
+  WriteCommand command = std::move(changes.command);
+  const size_t bytes = command.byte_size();
   storage_->writing_bytes_ += bytes;
-  auto written = [this, self = shared_from_this(), bytes,
-                  released = std::move(changes.released)](WriteResult result) mutable {
+  changes_ = std::move(changes);
+  auto written = [this, self = shared_from_this(), bytes](WriteResult result) mutable {
     storage_->writing_bytes_ -= bytes;
     if (header_.trace != nullptr) header_.trace->write = result.stages;
     if (plan_.decides) result.error.MarkUndetermined();
     if (result.error) return Fail(std::move(result.error));
-    storage_->waits_.OnReleased(std::move(released), storage_->settings_.wake_up_delay);
-    Proceed();
+    OnApplied(std::move(changes_));
   };
-  deps_.engine->AsyncWrite(header_, std::move(changes.command), std::move(written));
+  deps_.engine->AsyncWrite(header_, std::move(command), std::move(written));
+}
+
+bool CommandTask::KeepInMemory(const MvccChanges& changes) {
+  const std::vector<MemoryLock>& locks = changes.may_stay_in_memory;
+  if (locks.empty() || locks.size() != changes.command.operations() ||
+      !storage_->settings_.memory_locks)
+    return false;
+  if (!storage_->memory_locks_.Add(header_, changes.command.expected_term, locks,
+                                   deps_.clock->Now()))
+    return false;
+  storage_->lock_replicator_.Arm();
+  return true;
+}
+
+void CommandTask::OnApplied(MvccChanges changes) {
+  storage_->memory_locks_.Remove(changes.left_memory);
+  if (changes.deleted) storage_->memory_locks_.Remove(*changes.deleted);
+  storage_->waits_.OnReleased(std::move(changes.released), storage_->settings_.wake_up_delay);
+  Proceed();
 }
 
 void CommandTask::Proceed() {
@@ -213,6 +234,7 @@ void CommandTask::WaitForLock(KeyError locked) {
                     rule.start_ts,
                     HoldersOf(locked.locked()),
                     rule.holds_locks,
+                    rule.shares || locked.locked().lock_type() == kvrpcpb::SharedLock,
                     std::max(*wait_until_ - now, Duration(0)),
                     rule.resource_group_tag};
   // Many may wait, and resolvers ask the primary for these.  Clear() would keep their memory.
@@ -226,6 +248,7 @@ void CommandTask::WaitForLock(KeyError locked) {
 }
 
 void CommandTask::OnWaited(KeyError locked, WaitEnd end) {
+  if (std::holds_alternative<LockChangedHands>(end)) return LatchKeys();
   if (const auto* lock = std::get_if<ReleasedLock>(&end)) {
     const WaitRule& rule = *plan_.wait;
     if (rule.runs_again) return LatchKeys();

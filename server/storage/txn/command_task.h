@@ -44,6 +44,8 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   Outcome RunOn(const RegionView& view, ReadTurn* turn);
   void OnRun(Outcome outcome);
   void Write(MvccChanges changes);
+  bool KeepInMemory(const MvccChanges& changes);
+  void OnApplied(MvccChanges changes);
   void Proceed();
 
   void SyncMaxTs(std::shared_ptr<const RegionRange> region);
@@ -63,6 +65,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   bool on_caller_ = true;                  // Other threads that it comes by must not read.
   std::optional<std::string> sweep_from_;  // Encoded; nothing when no batch is left.
   std::optional<Unfinished> unfinished_;
+  MvccChanges changes_;  // While they are being replicated.
   std::optional<MonotonicTime> wait_until_;
   int syncs_ = 0;
   Latches::Guard latches_;

@@ -81,8 +81,11 @@ bool StopNewHolders(const PessimisticLockRequest& request, const TxnKey& key, Sc
   return true;
 }
 
-void TakeLock(const PessimisticLockRequest& request, const TxnKey& key, const LockRecord* held,
-              uint64_t for_update_ts, MvccWriter* writer) {
+// `current` is the key's lock, which may be shared with other transactions.
+void TakeLock(const PessimisticLockRequest& request, const TxnKey& key,
+              const std::optional<LockRecord>& current, uint64_t for_update_ts,
+              MvccWriter* writer) {
+  const LockRecord* held = current ? current->HeldBy(request.start_version()) : nullptr;
   // An exclusive lock that the transaction already has is never weakened.
   const bool shared = InShareMode(request) && (held == nullptr || held->shared);
   if (held != nullptr && held->for_update_ts >= for_update_ts && held->shared == shared) return;
@@ -93,7 +96,8 @@ void TakeLock(const PessimisticLockRequest& request, const TxnKey& key, const Lo
   lock.for_update_ts = std::max(lock.for_update_ts, for_update_ts);
   lock.ttl_ms = std::max(lock.ttl_ms, request.lock_ttl());
   lock.min_commit_ts = std::max(lock.min_commit_ts, request.min_commit_ts());
-  writer->PutLock(key, lock);
+  const bool stored = current && !current->in_memory;
+  shared || stored ? writer->PutLock(key, lock) : writer->PutMemoryLock(key, lock);
 }
 
 Refusal LockKey(const PessimisticLockRequest& request, int index, Scope* scope,
@@ -125,7 +129,7 @@ Refusal LockKey(const PessimisticLockRequest& request, int index, Scope* scope,
   }
   if (unfit) return put ? Refusal(AlreadyExist(key)) : Refusal();
 
-  TakeLock(request, key, held, std::max(request.for_update_ts(), newest_ts), &scope->writer);
+  TakeLock(request, key, lock, std::max(request.for_update_ts(), newest_ts), &scope->writer);
   result->set_existence(put.has_value());
   if (put && wants_value) result->set_value(scope->reader.Value(key, *put));
   if (conflicts) {
@@ -146,8 +150,9 @@ Plan PlanOf(const PessimisticLockRequest& request) {
                 {request.start_version(), request.for_update_ts(), request.min_commit_ts()}),
             .needs_new_format = InShareMode(request)};
   if (request.wait_timeout() >= 0) {
-    plan.wait = {request.start_version(), request.wait_timeout(), !request.is_first_lock(),
-                 Forces(request), request.context().resource_group_tag()};
+    plan.wait = {request.start_version(),  request.wait_timeout(),
+                 !request.is_first_lock(), Forces(request),
+                 InShareMode(request),     request.context().resource_group_tag()};
   }
   return plan;
 }

@@ -36,6 +36,7 @@ struct WaitRule {
   int64_t timeout_ms = 0;  // 0: as long as the store allows.
   bool holds_locks = true;
   bool runs_again = false;  // Once the lock is gone; else its client is told to retry.
+  bool shares = false;      // It asks for a shared lock.
   std::string_view resource_group_tag;
 };
 

@@ -258,7 +258,8 @@ class Prewriter {
         .txn_size = request_.txn_size(),
         .min_commit_ts = std::max({commit_ts, request_.min_commit_ts(), before.min_commit_ts}),
         .async_commit = commit_ts != 0,
-        .shared = before.shared};
+        .shared = before.shared,
+        .in_memory = before.in_memory};
     MvccWriter& writer = scope_->writer;
     if (type == RecordType::kPut) writer.PutValue(target.key, target.mutation.value(), &lock);
     if (commit_ts != 0 && request_.try_one_pc()) {

@@ -8,7 +8,12 @@ TxnStorage::TxnStorage(TxnDependencies deps)
     : deps_(std::move(deps)),
       oracle_(deps_.timestamps, deps_.clock, deps_.strand),
       format_gate_(deps_.stores, deps_.clock, deps_.strand),
-      waits_(deps_.clock, deps_.strand, deps_.detector, deps_.metrics) {}
+      waits_(deps_.clock, deps_.strand, deps_.detector, deps_.metrics),
+      lock_replicator_(this, &memory_locks_, deps_.clock, deps_.strand) {
+  deps_.engine->SetHandoverCheck([this](const RegionRange& region) {
+    return memory_locks_.Drain(region, deps_.clock->Now());
+  });
+}
 
 void TxnStorage::Run(const RequestHeader& header, std::unique_ptr<Command> command) {
   if (StorageError error = Admit(header, command->plan())) return command->Fail(std::move(error));

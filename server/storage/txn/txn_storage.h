@@ -10,6 +10,7 @@
 #include "server/storage/scheduler/read_scheduler.h"
 #include "server/storage/txn/command.h"
 #include "server/storage/txn/format_gate.h"
+#include "server/storage/txn/lock_replicator.h"
 #include "server/storage/txn/timestamp_oracle.h"
 
 namespace tikv::server {
@@ -34,6 +35,7 @@ struct TxnSettings {
   std::atomic<size_t> max_write_bytes{size_t{8} << 20};  // Of one command.
   std::atomic<Duration> max_lock_wait{std::chrono::seconds(1)};
   std::atomic<Duration> wake_up_delay{std::chrono::milliseconds(20)};  // See LockWaits.
+  std::atomic<bool> memory_locks{true};                                // See MemoryLocks.
 };
 
 // Thread-safe.
@@ -71,6 +73,8 @@ class TxnStorage {
   ReadBarrier barrier_;
   Latches latches_;
   LockWaits waits_;
+  MemoryLocks memory_locks_;
+  LockReplicator lock_replicator_;
 };
 
 }  // namespace tikv::server

@@ -1,0 +1,78 @@
+#include "server/storage/testing/txn_storage_fixture.h"
+
+namespace tikv::server::txn_testing {
+namespace {
+
+class LockWaitsTest : public TxnStorageTest {
+ protected:
+  using Reply = std::shared_ptr<std::optional<PessimisticLockResponse>>;
+
+  // Transaction 10 holds the key, and 11, 12, ... wait for it.
+  std::vector<Reply> Queue(int waiters, PessimisticLockWakeUpMode mode) {
+    Call<PessimisticLockResponse>(LockOf(10, "hot"));
+    std::vector<Reply> replies;
+    replies.reserve(waiters);
+    for (int i = 0; i < waiters; ++i) {
+      PessimisticLockRequest request = LockOf(11 + i, "hot");
+      request.set_wake_up_mode(mode);
+      request.set_for_update_ts(500);
+      replies.push_back(Send<PessimisticLockResponse>(request));
+    }
+    return replies;
+  }
+  static int64_t Answered(const std::vector<Reply>& replies) {
+    return std::ranges::count_if(replies, [](const Reply& reply) { return reply->has_value(); });
+  }
+};
+
+TEST_F(LockWaitsTest, EachReleaseRunsOneWaiter) {
+  const std::vector<Reply> replies = Queue(100, WakeUpModeForceLock);
+  const int reads = engine_.reads;
+  for (int i = 0; i < 100; ++i) {
+    Rollback(10 + i, "hot");
+    ASSERT_EQ(replies[i]->value().errors_size(), 0);
+    scheduler_.RunFor(milliseconds(4));
+    ASSERT_EQ(Answered(replies), i + 1);
+  }
+  EXPECT_EQ(engine_.reads - reads, 200) << "one rollback and one lock each";
+}
+
+TEST_F(LockWaitsTest, ASlowHolderCostsOneMoreRun) {
+  const std::vector<Reply> replies = Queue(100, WakeUpModeForceLock);
+  const int reads = engine_.reads;
+  Rollback(10, "hot");
+  scheduler_.RunFor(milliseconds(300));
+  EXPECT_EQ(Answered(replies), 1);
+  EXPECT_EQ(engine_.reads - reads, 3);
+}
+
+TEST_F(LockWaitsTest, AllAreWokenSoonIfNobodyTakesTheKey) {
+  const std::vector<Reply> replies = Queue(100, WakeUpModeNormal);
+  Rollback(10, "hot");
+  EXPECT_EQ(Answered(replies), 1);
+  scheduler_.RunFor(milliseconds(200));
+  for (const Reply& reply : replies) EXPECT_TRUE(reply->value().errors(0).has_conflict());
+}
+
+TEST_F(LockWaitsTest, ADeadlockWithTheNextHolderIsFound) {
+  Call<PessimisticLockResponse>(LockOf(13, "other"));
+  const std::vector<Reply> replies = Queue(3, WakeUpModeForceLock);
+  Rollback(10, "hot");
+  const Reply holder = Send<PessimisticLockResponse>(LockOf(11, "other"));
+  scheduler_.RunFor(milliseconds(100));
+  EXPECT_TRUE(replies[2]->value().errors(0).has_deadlock());
+  EXPECT_FALSE(*holder);
+}
+
+TEST_F(LockWaitsTest, NoDeadlockIsFoundWithTheFormerHolder) {
+  Call<PessimisticLockResponse>(LockOf(13, "other"));
+  const std::vector<Reply> replies = Queue(3, WakeUpModeForceLock);
+  Rollback(10, "hot");
+  const Reply former = Send<PessimisticLockResponse>(LockOf(10, "other"));
+  scheduler_.RunFor(seconds(2));
+  EXPECT_EQ(former->value().errors(0).locked().lock_version(), 13);
+  EXPECT_EQ(replies[2]->value().errors(0).locked().lock_version(), 11) << "the present holder";
+}
+
+}  // namespace
+}  // namespace tikv::server::txn_testing
