@@ -1,5 +1,7 @@
 #include "server/storage/mvcc/snapshot_read.h"
 
+#include <algorithm>
+
 namespace tikv::server {
 
 SnapshotRead::SnapshotRead(MvccReader* reader, const kvrpcpb::Context& context,
@@ -10,21 +12,74 @@ SnapshotRead::SnapshotRead(MvccReader* reader, const kvrpcpb::Context& context,
       resolved_(context.resolved_locks().begin(), context.resolved_locks().end()),
       committed_(context.committed_locks().begin(), context.committed_locks().end()) {}
 
-void SnapshotRead::Scan(bool reverse, absl::FunctionRef<bool(kvrpcpb::KvPair)> take) {
-  KeyCursor locked(reader_, engine::Cf::kLock, reverse);
-  KeyCursor written(reader_, engine::Cf::kWrite, reverse);
-  const auto is_next = [reverse](const TxnKey* key, const TxnKey* other) {
-    if (key == nullptr || other == nullptr) return key != nullptr;
-    return reverse ? key->plain >= other->plain : key->plain <= other->plain;
-  };
-  while (locked.key() != nullptr || written.key() != nullptr) {
-    const bool has_lock = is_next(locked.key(), written.key());
-    const bool has_versions = is_next(written.key(), locked.key());
-    auto pair = has_lock ? Get(*locked.key()) : Read(*written.key(), std::nullopt);
-    if (pair && !take(*std::move(pair))) return;
-    if (has_lock) locked.Next();
-    if (has_versions) written.Next();
+// Every commit leaves a tombstone in the lock family, and an iterator steps over all of them until
+// it finds a lock.  So the rows are read first, and locks are looked for only as far as the rows
+// reach.
+void SnapshotRead::Scan(bool reverse, uint64_t wanted,
+                        absl::FunctionRef<bool(kvrpcpb::KvPair&)> take) {
+  constexpr uint64_t kMaxWindowRows = 1024;
+  KeySpan rest = reader_->span();
+  VersionCursor cursor(reader_, rest, reader_->options(), options_.ts, reverse);
+  std::vector<kvrpcpb::KvPair> rows;
+  for (bool more = true; more;) {
+    rows.clear();
+    more = ReadRows(&cursor, std::clamp<uint64_t>(wanted, 1, kMaxWindowRows), &rows);
+    wanted -= std::min<uint64_t>(wanted, rows.size());
+    KeySpan window = rest;
+    if (more && reverse) rest.upper = window.lower = TxnKey(cursor.key()).encoded;
+    if (more && !reverse) rest.lower = window.upper = TxnKey(cursor.key()).End();
+    more &= MergeLocks(std::move(window), reverse, rows, take);
   }
+}
+
+// Reads without regard to locks.  False if the cursor has reached its end.
+bool SnapshotRead::ReadRows(VersionCursor* cursor, size_t count,
+                            std::vector<kvrpcpb::KvPair>* rows) {
+  rows->reserve(count);
+  while (rows->size() < count) {
+    if (!cursor->Next()) return false;
+    const std::string_view key = cursor->key();
+    std::string_view value;
+    if (level_ == kvrpcpb::RCCheckTS && cursor->has_newer_version()) {
+      if (auto conflict = Read(TxnKey(key), std::nullopt))
+        rows->emplace_back(*std::move(conflict)).set_key(std::string(key));
+    } else if (cursor->exists()) {
+      if (!options_.key_only) value = cursor->value();
+      reader_->GiveOut(key.size() + value.size());
+      kvrpcpb::KvPair& pair = rows->emplace_back();
+      pair.set_key(key.data(), key.size());
+      pair.set_value(value.data(), value.size());
+    }
+    if (!reader_->Spend(value.size())) return false;
+  }
+  return true;
+}
+
+// Passes the rows to `take`, but for a key with a lock that matters, what the lock says.
+bool SnapshotRead::MergeLocks(KeySpan window, bool reverse, std::span<kvrpcpb::KvPair> rows,
+                              absl::FunctionRef<bool(kvrpcpb::KvPair&)> take) {
+  MvccReader locks = reader_->Narrow(std::move(window));
+  auto row = rows.begin();
+  bool more = !reader_->failed();
+  const auto take_rows_before = [&](const TxnKey* key) {
+    for (; more && row != rows.end(); ++row) {
+      if (key != nullptr && (reverse ? row->key() <= key->plain : row->key() >= key->plain)) break;
+      if (row->has_error()) row->clear_key();  // It was set only for this merge.
+      more = take(*row);
+    }
+  };
+  for (KeyCursor cursor(&locks, engine::Cf::kLock, reverse); more && cursor.key() != nullptr;
+       cursor.Next()) {
+    const TxnKey& key = *cursor.key();
+    take_rows_before(&key);
+    const std::optional<LockRecord> lock = locks.StoredLock(key);
+    if (!more || !lock || !Matters(key, *lock)) continue;
+    if (row != rows.end() && row->key() == key.plain) ++row;
+    if (auto pair = ReadLocked(key, *lock)) more = take(*pair) && !reader_->failed();
+  }
+  reader_->Fail(locks.TakeFailure());
+  take_rows_before(nullptr);
+  return more && !reader_->failed();
 }
 
 template <class Record>

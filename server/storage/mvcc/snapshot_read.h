@@ -5,9 +5,11 @@
 #include <absl/functional/function_ref.h>
 
 #include <optional>
+#include <vector>
 
 #include "server/storage/mvcc/key_error.h"
 #include "server/storage/mvcc/mvcc_reader.h"
+#include "server/storage/mvcc/version_cursor.h"
 
 namespace tikv::server {
 
@@ -26,11 +28,17 @@ class SnapshotRead {
   SnapshotRead(MvccReader* reader, const kvrpcpb::Context& context, SnapshotOptions options);
 
   // Key and value, or only an error; nothing when the key does not exist.
-  std::optional<kvrpcpb::KvPair> Get(const TxnKey& key) { return Read(key, reader_->Lock(key)); }
-  // The same for all keys of the reader's span, while `take` says true.
-  void Scan(bool reverse, absl::FunctionRef<bool(kvrpcpb::KvPair)> take);
+  std::optional<kvrpcpb::KvPair> Get(const TxnKey& key) {
+    return Read(key, reader_->StoredLock(key));
+  }
+  // The same for all keys of the reader's span, while `take` says true.  It is expected to take
+  // `wanted` pairs.
+  void Scan(bool reverse, uint64_t wanted, absl::FunctionRef<bool(kvrpcpb::KvPair&)> take);
 
  private:
+  bool ReadRows(VersionCursor* cursor, size_t count, std::vector<kvrpcpb::KvPair>* rows);
+  bool MergeLocks(KeySpan window, bool reverse, std::span<kvrpcpb::KvPair> rows,
+                  absl::FunctionRef<bool(kvrpcpb::KvPair&)> take);
   std::optional<kvrpcpb::KvPair> Read(const TxnKey& key, const std::optional<LockRecord>& lock);
   std::optional<kvrpcpb::KvPair> ReadLocked(const TxnKey& key, const LockRecord& lock);
   bool Matters(const TxnKey& key, const LockRecord& lock) const;

@@ -6,6 +6,6 @@ tikv_library(NAME server_storage_txn
   PCH proto)
 
 tikv_test(NAME server_storage_txn_test
-  SOURCES flush_test.cc format_gate_test.cc lock_waits_test.cc memory_locks_test.cc shared_lock_test.cc txn_storage_test.cc
+  SOURCES flush_test.cc format_gate_test.cc lock_waits_test.cc memory_locks_test.cc scan_test.cc shared_lock_test.cc txn_storage_test.cc
   DEPS server_storage_txn lib_engine_mem lib_env_posix lib_sim
   PCH proto)

@@ -49,7 +49,7 @@ Refusal Execute(const kvrpcpb::ScanRequest& request, Scope* scope,
                     {.ts = request.version(), .key_only = request.key_only()});
   const uint64_t step = std::max<uint64_t>(request.sample_step(), 1);
   uint64_t found = 0;
-  read.Scan(request.reverse(), [&](kvrpcpb::KvPair pair) {
+  read.Scan(request.reverse(), (request.limit() - 1) * step + 1, [&](kvrpcpb::KvPair& pair) {
     if (pair.has_error() || found++ % step == 0) *response->add_pairs() = std::move(pair);
     return static_cast<uint32_t>(response->pairs_size()) < request.limit();
   });
