@@ -32,7 +32,7 @@ RANKS = [
     ("server/coprocessor/exec", 8.4), ("server/coprocessor/analyze", 8.5), ("server/coprocessor", 8.6),
     ("server/importer", 8.6),
     ("server/service", 9), ("server/node", 10),
-    ("pd/schedule", 7), ("pd/meta", 7), ("pd/tso", 8), ("pd/service", 9), ("pd/node", 10),
+    ("pd/schedule", 7), ("pd/meta", 7), ("pd/tso", 8), ("pd/gc", 8.5), ("pd/service", 9), ("pd/node", 10),
     ("e2e", 20),
 ]
 PROGRAMS = ("server", "pd", "client", "operator")

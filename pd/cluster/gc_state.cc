@@ -47,6 +47,8 @@ GcState::ServiceUpdate GcState::Min(int64_t now_s) const {
   }
   // Before gc_worker has ever reported, nothing may be collected.
   if (!services_.contains(kGcWorker)) out = {kGcWorker, {0}};
+  // A service must not be told that older data is safe when a run is about to collect it.
+  if (out.min.safe_point < txn_safe_point_) out = {kGcWorker, {txn_safe_point_}};
   return out;
 }
 
@@ -117,6 +119,18 @@ std::optional<ServiceSafePoint> GcState::DeleteBarrier(Barrier kind, const std::
   const ServiceSafePoint gone = it->second;
   barriers.erase(it);
   return gone;
+}
+
+std::map<std::string, uint64_t> GcState::BarriersOfAllKeyspaces(int64_t now_s) const {
+  std::map<std::string, uint64_t> out;
+  for (const auto& [id, point] : global_) {
+    if (point.expired_at_s >= now_s) out["BarrierID: " + id] = point.safe_point;
+  }
+  const auto backup = services_.find(kNativeBr);
+  if (backup != services_.end() && backup->second.expired_at_s >= now_s) {
+    out[std::string("ServiceID: ") + kNativeBr] = backup->second.safe_point;
+  }
+  return out;
 }
 
 absl::StatusOr<GcState::TxnAdvance> GcState::AdvanceTxn(

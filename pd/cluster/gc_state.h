@@ -14,13 +14,31 @@
 
 namespace tikv::pd {
 
+// The id of the safe points that all keyspaces without their own share.
+inline constexpr uint32_t kNullKeyspace = std::numeric_limits<uint32_t>::max();
+
 // Somebody who needs data from `safe_point` on, until it expires.
 struct ServiceSafePoint {
   uint64_t safe_point = 0;
   int64_t expired_at_s = std::numeric_limits<int64_t>::max();
 };
 
-// The safe points of the whole cluster.  Pure; the owner persists what changed.  Not thread-safe.
+// How far built-in garbage collection (pd/gc) has come with one scope.  Not persisted.
+struct GcRun {
+  enum class Phase { kIdle, kAdvancing, kWaiting, kResolving };
+
+  Phase phase = Phase::kIdle;
+  uint64_t requested = 0;  // The target of the next run, if somebody has asked for one.
+  uint64_t target = 0;     // Of the current run; lowered to what the barriers allow.
+  bool on_request = false;
+  std::optional<int64_t> started_ms;
+  int64_t waiting_since_ms = 0;
+  std::string blocker;  // What kept the latest run from its target.
+  std::string error;    // Of the latest run that has ended.
+};
+
+// The safe points of one scope (gc_scope.h).  Pure; the owner persists what changed.  Not
+// thread-safe.
 // Invariant: gc_safe_point <= txn_safe_point, and neither goes back.
 class GcState {
  public:
@@ -30,6 +48,10 @@ class GcState {
   uint64_t gc_safe_point() const { return gc_safe_point_; }
   uint64_t txn_safe_point() const { return txn_safe_point_; }
   const std::map<std::string, ServiceSafePoint>& services() const { return services_; }
+
+  // Of a keyspace that does not follow gc.lifetime.
+  std::optional<int64_t> lifetime_ms() const { return lifetime_ms_; }
+  void set_lifetime_ms(std::optional<int64_t> ms) { lifetime_ms_ = ms; }
 
   void Load(uint64_t gc_safe_point, uint64_t txn_safe_point);
   void LoadService(const std::string& id, ServiceSafePoint point) { services_[id] = point; }
@@ -51,7 +73,7 @@ class GcState {
   // each, and one that crashes never withdraws it.
   std::vector<std::string> DropExpiredServices(int64_t now_s);
   void RemoveService(const std::string& id) { services_.erase(id); }
-  // The lowest that has not expired; gc_worker at 0 when there is none.
+  // The lowest that has not expired, and no lower than the transaction safe point.
   ServiceUpdate Min(int64_t now_s) const;
 
   // Barriers hold the transaction safe point back as services do, whose entries they share; global
@@ -63,6 +85,9 @@ class GcState {
   absl::StatusOr<ServiceSafePoint> SetBarrier(Barrier kind, const std::string& id, uint64_t ts,
                                               int64_t ttl_s, int64_t now_s);
   std::optional<ServiceSafePoint> DeleteBarrier(Barrier kind, const std::string& id);
+
+  // The live global barriers and BR's service safe point, in the form of AdvanceTxn's `others`.
+  std::map<std::string, uint64_t> BarriersOfAllKeyspaces(int64_t now_s) const;
 
   struct TxnAdvance {
     uint64_t old_point = 0, new_point = 0;
@@ -80,6 +105,7 @@ class GcState {
   uint64_t txn_safe_point_ = 0;
   std::map<std::string, ServiceSafePoint> services_;
   std::map<std::string, ServiceSafePoint> global_;
+  std::optional<int64_t> lifetime_ms_;
 };
 
 }  // namespace tikv::pd

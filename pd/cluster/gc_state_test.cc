@@ -46,6 +46,15 @@ TEST(GcState, SafePointsRiseAndServicesHoldThem) {
   EXPECT_EQ(*gc.AdvanceGc(200), 100u);
 }
 
+TEST(GcState, AServiceBehindTheTransactionSafePointIsNotTaken) {
+  GcState gc;
+  ASSERT_TRUE(gc.AdvanceTxn(100, 0).ok());
+  const auto update = gc.UpdateService("backup", 1000, 99, 0);
+  EXPECT_FALSE(update->changed);
+  EXPECT_EQ(update->min.safe_point, 100u);
+  EXPECT_TRUE(gc.UpdateService("backup", 1000, 100, 0)->changed);
+}
+
 TEST(GcState, ExpiredServicesDoNotCountAgainstTheLimit) {
   GcState gc;
   for (int i = 0; i < 10'000; ++i) gc.LoadService(std::to_string(i), {1, /*expired_at_s=*/10});

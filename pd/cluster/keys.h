@@ -10,6 +10,13 @@ namespace tikv::pd {
 // Every key by what it holds.  A value; thread-safe.
 class Keys {
  public:
+  // The kinds of records of a keyspace with its own safe points.
+  static constexpr char kGcSafePoint[] = "gc_safe_point";
+  static constexpr char kTxnSafePoint[] = "txn_safe_point";
+  static constexpr char kBarriers[] =
+      "service_safe_point";  // Followed by "/" and the barrier's id.
+  static constexpr char kLifetimeMs[] = "gc_lifetime_ms";
+
   explicit Keys(std::string root) : root_(std::move(root)) {}
 
   const std::string& root() const { return root_; }
@@ -34,6 +41,8 @@ class Keys {
   std::string GlobalBarriers() const { return root_ + "gc/global_gc_barriers/"; }
   std::string Keyspaces() const { return root_ + "keyspaces/meta/"; }
   std::string Keyspace(uint32_t id) const;
+  std::string KeyspaceRecords() const { return root_ + "keyspaces/"; }
+  std::string KeyspaceGc(const char* kind, uint32_t id) const;
   std::string LabelRules() const { return root_ + "region_label/"; }
   std::string RuleGroups() const { return root_ + "rule_group/"; }
   std::string Marker(const std::string& name) const { return root_ + "cluster/markers/" + name; }

@@ -5,6 +5,7 @@
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
 #include "pd/cluster/cluster.h"
+#include "pd/core/gc_config.h"
 
 namespace tikv::pd {
 
@@ -37,6 +38,7 @@ void Cluster::ChangeKeyspace(const std::function<absl::StatusOr<Keyspace>(Keyspa
   Change(
       [&](ClusterState& state) -> absl::StatusOr<std::vector<meta::Op>> {
         ASSIGN_OR_RETURN(*changed, change(state.keyspaces));
+        if (HasOwnSafePoints(*changed)) state.keyspace_gc.try_emplace(changed->id());
         return std::vector<meta::Op>{KeyspaceOp(*changed)};
       },
       [changed, done = std::move(done)](absl::Status s) mutable {

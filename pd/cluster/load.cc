@@ -1,4 +1,6 @@
 // How a Cluster begins and ends to serve.
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 #include <charconv>
 
@@ -8,6 +10,7 @@
 #include "lib/env/executor.h"
 #include "pd/cluster/cluster.h"
 #include "pd/core/config_file.h"
+#include "pd/core/gc_config.h"
 #include "pd/core/json.h"
 #include "pd/schedule/scheduler_keys.h"
 
@@ -38,6 +41,24 @@ std::optional<ServiceSafePoint> ReadSafePoint(std::string_view text) {
 
 std::string After(const std::string& key, const std::string& prefix) {
   return key.substr(prefix.size());
+}
+
+// `path` is KIND/KEYSPACE or KIND/KEYSPACE/BARRIER.  Other records of keyspaces are skipped.
+void LoadKeyspaceGc(const std::string& path, const std::string& value, ClusterState* state) {
+  const std::vector<std::string> parts = absl::StrSplit(path, absl::MaxSplits('/', 2));
+  if (parts.size() < 2) return;
+  const auto scope = state->keyspace_gc.find(static_cast<uint32_t>(Number(parts[1])));
+  if (scope == state->keyspace_gc.end()) return;
+  GcState& gc = scope->second;
+  if (parts[0] == Keys::kGcSafePoint) {
+    gc.Load(Number(value), gc.txn_safe_point());
+  } else if (parts[0] == Keys::kTxnSafePoint) {
+    gc.Load(gc.gc_safe_point(), Number(value));
+  } else if (parts[0] == Keys::kLifetimeMs) {
+    gc.set_lifetime_ms(static_cast<int64_t>(std::min<uint64_t>(Number(value), INT64_MAX)));
+  } else if (parts[0] == Keys::kBarriers && parts.size() == 3) {
+    if (auto point = ReadSafePoint(value)) gc.LoadService(parts[2], *point);
+  }
 }
 
 }  // namespace
@@ -150,6 +171,7 @@ void Cluster::FinishRestore(uint64_t term) {
   state_.labels = std::move(fresh.labels);
   state_.rule_groups = std::move(fresh.rule_groups);
   state_.gc = std::move(fresh.gc);
+  state_.keyspace_gc = std::move(fresh.keyspace_gc);
   state_.external_ts = fresh.external_ts;
   state_.markers = std::move(fresh.markers);
   bootstrapped_ = state_.bootstrapped;
@@ -206,8 +228,11 @@ absl::Status Cluster::LoadRecords(ClusterState* state, std::string* first_region
                       Message(s));
     }
   }
-  // These belong to stores, which stand behind them.
+  // These belong to keyspaces and stores, which may stand behind them.
   for (const meta::KeyValue& kv : all.kvs) {
+    if (kv.key.starts_with(keys_->KeyspaceRecords())) {
+      LoadKeyspaceGc(After(kv.key, keys_->KeyspaceRecords()), kv.value, state);
+    }
     if (!kv.key.starts_with(keys_->Weights())) continue;
     StoreInfo* s = state->stores.FindMutable(StoreId(Number(After(kv.key, keys_->Weights()))));
     if (s == nullptr) continue;
@@ -256,6 +281,7 @@ absl::Status Cluster::LoadRecord(const meta::KeyValue& kv, ClusterState* state) 
   } else if (kv.key.starts_with(keys_->Keyspaces())) {
     Keyspace keyspace;
     if (!keyspace.ParseFromString(kv.value) || keyspace.name().empty()) return bad;
+    if (HasOwnSafePoints(keyspace)) state->keyspace_gc.try_emplace(keyspace.id());
     state->keyspaces.Load(std::move(keyspace));
   } else if (kv.key.starts_with(keys_->RuleGroups())) {
     const auto json = ParseJson(kv.value).value_or(nullptr);

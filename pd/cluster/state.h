@@ -60,7 +60,9 @@ struct ClusterState {
   Scatterer scatterer;
   std::vector<SchedulerEntry> schedulers;
   IdAllocator ids;
-  GcState gc;
+  GcState gc;                               // The unified scope, with the global barriers.
+  std::map<uint32_t, GcState> keyspace_gc;  // Has every keyspace with keyspace-level GC.
+  std::map<uint32_t, GcRun> gc_runs;        // By scope.
   RemovalProgress removals;
   std::map<uint64_t, uint64_t> min_resolved_ts;  // By store.
   uint64_t external_ts = 0;

@@ -11,6 +11,7 @@
 #include "pd/core/config_defaults.h"
 #include "pd/core/config_keys.h"
 #include "pd/core/duration.h"
+#include "pd/core/gc_config.h"
 #include "pd/core/json.h"
 #include "pd/core/store.h"
 
@@ -44,7 +45,7 @@ bool IsDuration(std::string_view item, const Json& v) {
   auto ends = [&](std::string_view e) {
     return item.size() >= e.size() && item.substr(item.size() - e.size()) == e;
   };
-  return ends("-interval") || ends("-time") || ends("-timeout") || ends("-reset-ts");
+  return ends("-interval") || ends("time") || ends("-timeout") || ends("-reset-ts");
 }
 
 // A float where an unsigned integer is wanted is a wrong type, unless it is whole.
@@ -187,7 +188,7 @@ absl::Status CheckRanges(const Json& doc) {
   if (!ValidLabelProperties(doc.at("label-property"))) {
     return FailedPrecondition("label-property is invalid: expected lists of key and value");
   }
-  return absl::OkStatus();
+  return GcConfig::Of(doc.at("gc")).Check();
 }
 
 absl::Status SetItem(Json* doc, std::string_view section, const std::string& item,
@@ -587,6 +588,8 @@ absl::Status Config::Load(std::string_view text, Notes* notes) {
           "in mode majority");
     }
   }
+  // The file's lifetime may be below the stored minimum.
+  if (!GcConfig::Of(next["gc"]).Check().ok()) next["gc"]["lifetime"] = "";
   RETURN_IF_ERROR(CheckRanges(next));
   *document_ = std::move(next);
   Refresh();

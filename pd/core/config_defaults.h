@@ -85,6 +85,12 @@ inline constexpr char kDefaultConfig[] = R"json({
     "gc-tuner-threshold": 0.6,
     "block-safe-point-v1": "false"
   },
+  "gc": {
+    "lifetime": "",
+    "min-lifetime": "10m0s",
+    "run-interval": "10m0s",
+    "client-wait-time": "1m40s"
+  },
   "cluster-version": "0.0.0",
   "label-property": {},
   "replication-mode": {

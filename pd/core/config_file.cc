@@ -46,7 +46,7 @@ std::string_view ExpectedFor(const std::string& key) {
     return "true or false";
   }
   if (model.is_string()) {
-    const bool duration = ParseDuration(model.get<std::string>()).has_value();
+    const bool duration = key == "gc.lifetime" || ParseDuration(model.get<std::string>());
     return duration ? "a duration such as \"30m\"" : "a string";
   }
   if (model.is_number()) return model.is_number_float() ? "a number" : "an integer of at least 0";

@@ -168,6 +168,14 @@ std::vector<KeyRule> ClusterRules() {
       Works("pd-server.max-gap-reset-ts", "how far ahead `admin/reset-ts` may move timestamps"),
       Works("pd-server.block-safe-point-v1",
             "refuse UpdateGCSafePoint and UpdateServiceGCSafePoint"),
+      Works("gc.lifetime",
+            "how long old versions stay readable before PD [collects "
+            "them](deleting-data.md#garbage-collection); empty or `0s`: off"),
+      Works("gc.min-lifetime", "the shortest lifetime that PD accepts; lower it only for tests"),
+      Works("gc.run-interval", "time between the starts of two runs; at most the lifetime"),
+      Works("gc.client-wait-time",
+            "how long a run waits for clients to learn of a new safe point; client-go needs up to "
+            "100 s"),
       Works("cluster-version", "raised by PD to the lowest version of all stores"),
 
       Unsafe("replication-mode.replication-mode",

@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "lib/base/status.h"
+#include "pd/core/gc_config.h"
 
 namespace tikv::pd {
 namespace {
@@ -36,11 +37,6 @@ bool MayChangeState(keyspacepb::KeyspaceState from, keyspacepb::KeyspaceState to
 
 absl::Status ChangeKeyspaceConfig(const KeyspaceTable::ConfigChanges& changes, Keyspace* keyspace) {
   for (const auto& [key, value] : changes) {
-    if (key == "gc_management_type" && value == "keyspace_level") {
-      return FailedPrecondition(
-          "gc_management_type keyspace_level is not supported: all keyspaces share one GC safe "
-          "point");
-    }
     if (value) {
       (*keyspace->mutable_config())[key] = *value;
     } else {
@@ -133,6 +129,10 @@ absl::StatusOr<Keyspace> KeyspaceTable::Configure(uint32_t id, const ConfigChang
                               keyspacepb::KeyspaceState_Name(keyspace.state()));
   }
   RETURN_IF_ERROR(ChangeKeyspaceConfig(changes, &keyspace));
+  // Its versions may already have been collected up to the other safe point.
+  if (HasOwnSafePoints(keyspace) != HasOwnSafePoints(by_id_.at(id))) {
+    return FailedPrecondition("gc_management_type can be chosen only when a keyspace is created");
+  }
   return by_id_[id] = std::move(keyspace);
 }
 

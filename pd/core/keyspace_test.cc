@@ -31,13 +31,22 @@ TEST(KeyspaceTable, RefusesBadNamesAndConfigurations) {
   for (const std::string name : {"", "DEFAULT", "a/b", "a b"}) {
     EXPECT_FALSE(table.Create(name, {}, 1).ok()) << name;
   }
-  EXPECT_FALSE(table.Create("a", {{"gc_management_type", "keyspace_level"}}, 1).ok());
+
   EXPECT_FALSE(
       table.Create("a", {{"k", std::string(KeyspaceTable::kMaxConfigBytes, 'v')}}, 1).ok());
   ASSERT_TRUE(table.Create("a", {{"k", "v"}}, 1).ok());
   EXPECT_TRUE(absl::IsAlreadyExists(table.Create("a", {}, 1).status()));
   EXPECT_TRUE(table.Configure(1, {{"k", std::nullopt}})->config().empty());
   EXPECT_EQ(table.From(0, 0).size(), 2u);
+}
+
+TEST(KeyspaceTable, TheKindOfGcIsFixedAtCreation) {
+  KeyspaceTable table;
+  ASSERT_TRUE(table.Create("own", {{"gc_management_type", "keyspace_level"}}, 1).ok());
+  ASSERT_TRUE(table.Create("unified", {}, 1).ok());
+  EXPECT_FALSE(table.Configure(1, {{"gc_management_type", std::nullopt}}).ok());
+  EXPECT_FALSE(table.Configure(2, {{"gc_management_type", "keyspace_level"}}).ok());
+  EXPECT_TRUE(table.Configure(2, {{"gc_management_type", "unified"}}).ok());
 }
 
 TEST(KeyspaceTable, StatesChangeInOrder) {

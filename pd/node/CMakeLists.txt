@@ -5,7 +5,7 @@ tikv_library(NAME pd_node_config COLD PCH proto
 # Apart, for the simulation: no thread, socket or clock.
 tikv_library(NAME pd_node_member PCH proto
   SOURCES health.cc join.cc member.cc metrics.cc
-  DEPS pd_node_config pd_cluster pd_meta pd_tso pd_port pd_service_etcd pd_service_tso
+  DEPS pd_node_config pd_cluster pd_gc pd_meta pd_tso pd_port pd_service_etcd pd_service_tso
        pd_service_grpc lib_config lib_http lib_metrics lib_rpc proto)
 tikv_library(NAME pd_node PCH proto
   SOURCES force_guard.cc node.cc options.cc reference.cc

@@ -8,6 +8,7 @@
 #include "lib/rpc/members_only.h"
 #include "lib/rpc/typed.h"
 #include "pd/cluster/cluster.h"
+#include "pd/gc/collector.h"
 #include "pd/meta/replica/peer_transport.h"
 #include "pd/meta/replicated_store.h"
 #include "pd/node/health.h"
@@ -55,6 +56,7 @@ struct Member::Impl {
   std::unique_ptr<NodeMetrics> metrics;
   Host host;
   std::unique_ptr<Cluster> cluster;
+  std::unique_ptr<GarbageCollector> collector;
   std::unique_ptr<etcd::EtcdServices> etcd_services;
   std::unique_ptr<TsoService> tso_service;
   std::unique_ptr<GrpcServices> grpc_services;
@@ -129,6 +131,8 @@ void Member::Impl::CreateCluster() {
   host.report = ports.report;
   host.warn = ports.warn;
   cluster = Cluster::Open(host, ports.new_region_engine);
+  collector = std::make_unique<GarbageCollector>(cluster.get(), ports.channels);
+  store->AddLeaderListener(collector.get());
   store->SetServes([this] { return tso->IsServing() && cluster->serving(); });
 }
 

@@ -56,7 +56,7 @@ struct MemberOptions {
 struct MemberPorts {
   Clock* clock = nullptr;
   FileSystem* fs = nullptr;
-  rpc::ChannelPool* channels = nullptr;  // To the other members.
+  rpc::ChannelPool* channels = nullptr;  // To the other members, and to stores.
   Executor* meta = nullptr;              // Strands: metadata and leadership,
   Executor* watch = nullptr;             // watches,
   Executor* tso = nullptr;               // timestamps' bound,

@@ -1,10 +1,9 @@
 // pdpb.PD: garbage collection.
-#include <charconv>
 #include <limits>
-#include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
-#include "pd/meta/meta_store.h"
+#include "pd/cluster/gc_scope.h"
+#include "pd/cluster/tidb_keys.h"
 #include "pd/service/grpc/pd_service.h"
 
 namespace tikv::pd {
@@ -33,7 +32,7 @@ void PdService::RegisterGc(rpc::Server* server) {
 void PdService::GetGCSafePoint(const pdpb::GetGCSafePointRequest&,
                                Reply<pdpb::GetGCSafePointResponse> reply) {
   pdpb::GetGCSafePointResponse r;
-  r.set_safe_point(cluster_->With([](ClusterState& s) { return s.gc.gc_safe_point(); }));
+  r.set_safe_point(cluster_->With([](ClusterState& s) { return SingleGcSafePoint(s); }));
   SendRead(std::move(reply), std::move(r));
 }
 
@@ -79,11 +78,7 @@ void PdService::UpdateServiceGCSafePoint(const pdpb::UpdateServiceGCSafePointReq
           ops.push_back(meta::Op::Delete(key));
           return ops;
         }
-        const nlohmann::json stored = {{"service_id", it->first},
-                                       {"expired_at", it->second.expired_at_s},
-                                       {"safe_point", it->second.safe_point}};
-        ops.push_back(meta::Op::Put(
-            key, stored.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace)));
+        ops.push_back(ServiceSafePointOp(key, it->first, it->second));
         return ops;
       },
       [r, reply = std::move(reply)](absl::Status s) mutable {
@@ -95,36 +90,25 @@ void PdService::UpdateServiceGCSafePoint(const pdpb::UpdateServiceGCSafePointReq
 void PdService::AdvanceTxnSafePoint(const pdpb::AdvanceTxnSafePointRequest& request,
                                     Reply<pdpb::AdvanceTxnSafePointResponse> reply) {
   auto r = std::make_shared<pdpb::AdvanceTxnSafePointResponse>();
-  const auto sql = OldestTransactions();
+  const uint32_t keyspace = request.keyspace_scope().keyspace_id();
+  const bool own =
+      cluster_->With([&](ClusterState& s) { return s.keyspace_gc.contains(keyspace); });
+  const auto sql = OldestTidbTransactions(cluster_->host().meta, own ? keyspace : kNullKeyspace);
   if (!sql.ok()) return reply.Fail(sql.status());
   cluster_->Change(
-      [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
+      [&](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
+        ASSIGN_OR_RETURN(const GcScope scope, GcScope::Of(&s, cluster_->keys(), keyspace));
+        GcScope::Ops ops;
         ASSIGN_OR_RETURN(auto advance,
-                         s.gc.AdvanceTxn(request.target(), cluster_->NowMs() / 1000, *sql));
+                         scope.AdvanceTxn(request.target(), cluster_->NowMs() / 1000, *sql, &ops));
         r->set_old_txn_safe_point(advance.old_point);
         r->set_new_txn_safe_point(advance.new_point);
         r->set_blocker_description(advance.blocker);
-        return std::vector<meta::Op>{
-            meta::Op::Put(cluster_->keys().TxnSafePoint(), std::to_string(advance.new_point))};
+        return ops;
       },
       [r, reply = std::move(reply)](absl::Status s) mutable {
         s.ok() ? reply.Send(*r) : reply.Error(s);
       });
-}
-
-// TiDB servers tell under these keys from when on they need data.
-absl::StatusOr<std::map<std::string, uint64_t>> PdService::OldestTransactions() const {
-  constexpr std::string_view kPrefix = "/tidb/server/minstartts/";
-  ASSIGN_OR_RETURN(meta::RangeResult found,
-                   cluster_->host().meta->RangeLocal(meta::KeyRange::Prefix(std::string(kPrefix))));
-  std::map<std::string, uint64_t> out;
-  for (const meta::KeyValue& kv : found.kvs) {
-    uint64_t ts = 0;
-    const char* end = kv.value.data() + kv.value.size();
-    if (std::from_chars(kv.value.data(), end, ts).ptr != end || ts == 0) continue;
-    out["TiDBMinStartTS: " + kv.key.substr(kPrefix.size())] = ts;
-  }
-  return out;
 }
 
 void PdService::AdvanceGCSafePoint(const pdpb::AdvanceGCSafePointRequest& request,
@@ -132,11 +116,13 @@ void PdService::AdvanceGCSafePoint(const pdpb::AdvanceGCSafePointRequest& reques
   auto r = std::make_shared<pdpb::AdvanceGCSafePointResponse>();
   cluster_->Change(
       [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
-        ASSIGN_OR_RETURN(uint64_t old, s.gc.AdvanceGc(request.target()));
+        ASSIGN_OR_RETURN(const GcScope scope,
+                         GcScope::Of(&s, cluster_->keys(), request.keyspace_scope().keyspace_id()));
+        GcScope::Ops ops;
+        ASSIGN_OR_RETURN(uint64_t old, scope.AdvanceGc(request.target(), &ops));
         r->set_old_gc_safe_point(old);
         r->set_new_gc_safe_point(request.target());
-        return std::vector<meta::Op>{
-            meta::Op::Put(cluster_->keys().GcSafePoint(), std::to_string(request.target()))};
+        return ops;
       },
       [r, reply = std::move(reply)](absl::Status s) mutable {
         s.ok() ? reply.Send(*r) : reply.Error(s);

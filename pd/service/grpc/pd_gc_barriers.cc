@@ -1,15 +1,13 @@
 // pdpb.PD: the state of garbage collection and the barriers that hold it back.
 #include <limits>
-#include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
+#include "pd/cluster/gc_scope.h"
 #include "pd/service/grpc/pd_service.h"
 
 namespace tikv::pd {
 namespace {
 
-// One state for all keyspaces: the null keyspace's.
-constexpr uint32_t kAllKeyspaces = std::numeric_limits<uint32_t>::max();
 constexpr int64_t kForever = std::numeric_limits<int64_t>::max();
 
 template <class Info>
@@ -19,8 +17,10 @@ void Fill(const std::string& id, const ServiceSafePoint& point, int64_t now_s, I
   out->set_ttl_seconds(point.expired_at_s == kForever ? kForever : point.expired_at_s - now_s);
 }
 
-void FillState(const GcState& gc, int64_t now_s, pdpb::GCState* out) {
-  out->mutable_keyspace_scope()->set_keyspace_id(kAllKeyspaces);
+void FillState(const GcScope& scope, int64_t now_s, pdpb::GCState* out) {
+  const GcState& gc = scope.state();
+  out->mutable_keyspace_scope()->set_keyspace_id(scope.id());
+  out->set_is_keyspace_level_gc(!scope.unified());
   out->set_txn_safe_point(gc.txn_safe_point());
   out->set_gc_safe_point(gc.gc_safe_point());
   for (const auto& [id, point] : gc.services()) {
@@ -29,29 +29,18 @@ void FillState(const GcState& gc, int64_t now_s, pdpb::GCState* out) {
   }
 }
 
-meta::Op Stored(const std::string& key, const std::string& id, const ServiceSafePoint& point) {
-  const nlohmann::json json = {
-      {"service_id", id}, {"expired_at", point.expired_at_s}, {"safe_point", point.safe_point}};
-  return meta::Op::Put(key, json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
-}
-
-// All keyspaces share the state of the null keyspace.
-absl::Status CheckScope(Cluster* cluster, const pdpb::KeyspaceScope& scope) {
-  const auto known = [&](ClusterState& s) { return s.keyspaces.ById(scope.keyspace_id()).ok(); };
-  if (scope.keyspace_id() == kAllKeyspaces || cluster->With(known)) return absl::OkStatus();
-  return InvalidArgument("[PD:keyspace:ErrKeyspaceNotFound]keyspace does not exist");
-}
-
 template <class Response>
-void Set(Cluster* cluster, GcState::Barrier kind, const std::string& key, const std::string& id,
+void Set(Cluster* cluster, GcState::Barrier kind, uint32_t keyspace, const std::string& id,
          uint64_t ts, int64_t ttl_s, Reply<Response> reply) {
   const int64_t now_s = cluster->NowMs() / 1000;
   auto r = std::make_shared<Response>();
   cluster->Change(
       [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
-        ASSIGN_OR_RETURN(auto point, s.gc.SetBarrier(kind, id, ts, ttl_s, now_s));
+        ASSIGN_OR_RETURN(const GcScope scope, GcScope::Of(&s, cluster->keys(), keyspace));
+        GcScope::Ops ops;
+        ASSIGN_OR_RETURN(auto point, scope.SetBarrier(kind, id, ts, ttl_s, now_s, &ops));
         Fill(id, point, now_s, r->mutable_new_barrier_info());
-        return std::vector<meta::Op>{Stored(key, id, point)};
+        return ops;
       },
       [r, reply = std::move(reply)](absl::Status s) mutable {
         s.ok() ? reply.Send(*r) : reply.Error(s);
@@ -59,16 +48,17 @@ void Set(Cluster* cluster, GcState::Barrier kind, const std::string& key, const 
 }
 
 template <class Response>
-void Delete(Cluster* cluster, GcState::Barrier kind, const std::string& key, const std::string& id,
+void Delete(Cluster* cluster, GcState::Barrier kind, uint32_t keyspace, const std::string& id,
             Reply<Response> reply) {
   const int64_t now_s = cluster->NowMs() / 1000;
   auto r = std::make_shared<Response>();
   cluster->Change(
       [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
-        auto gone = s.gc.DeleteBarrier(kind, id);
-        if (!gone) return std::vector<meta::Op>();
-        Fill(id, *gone, now_s, r->mutable_deleted_barrier_info());
-        return std::vector<meta::Op>{meta::Op::Delete(key)};
+        ASSIGN_OR_RETURN(const GcScope scope, GcScope::Of(&s, cluster->keys(), keyspace));
+        GcScope::Ops ops;
+        const auto gone = scope.DeleteBarrier(kind, id, &ops);
+        if (gone) Fill(id, *gone, now_s, r->mutable_deleted_barrier_info());
+        return ops;
       },
       [r, reply = std::move(reply)](absl::Status s) mutable {
         s.ok() ? reply.Send(*r) : reply.Error(s);
@@ -88,12 +78,15 @@ void PdService::RegisterBarriers(rpc::Server* server) {
 
 void PdService::GetGCState(const pdpb::GetGCStateRequest& request,
                            Reply<pdpb::GetGCStateResponse> reply) {
-  if (absl::Status s = CheckScope(cluster_, request.keyspace_scope()); !s.ok()) {
-    return reply.Error(s);
-  }
   pdpb::GetGCStateResponse r;
   const int64_t now_s = cluster_->NowMs() / 1000;
-  cluster_->With([&](ClusterState& s) { FillState(s.gc, now_s, r.mutable_gc_state()); });
+  const absl::Status found = cluster_->With([&](ClusterState& s) -> absl::Status {
+    ASSIGN_OR_RETURN(const GcScope scope,
+                     GcScope::Of(&s, cluster_->keys(), request.keyspace_scope().keyspace_id()));
+    FillState(scope, now_s, r.mutable_gc_state());
+    return absl::OkStatus();
+  });
+  if (!found.ok()) return reply.Error(found);
   SendRead(std::move(reply), std::move(r));
 }
 
@@ -102,7 +95,9 @@ void PdService::GetAllKeyspacesGCStates(const pdpb::GetAllKeyspacesGCStatesReque
   pdpb::GetAllKeyspacesGCStatesResponse r;
   const int64_t now_s = cluster_->NowMs() / 1000;
   cluster_->With([&](ClusterState& s) {
-    FillState(s.gc, now_s, r.add_gc_states());
+    for (const GcScope& scope : GcScope::All(&s, cluster_->keys())) {
+      FillState(scope, now_s, r.add_gc_states());
+    }
     for (const auto& [id, point] : s.gc.global_barriers()) {
       if (point.expired_at_s >= now_s) Fill(id, point, now_s, r.add_global_gc_barriers());
     }
@@ -112,34 +107,25 @@ void PdService::GetAllKeyspacesGCStates(const pdpb::GetAllKeyspacesGCStatesReque
 
 void PdService::SetGCBarrier(const pdpb::SetGCBarrierRequest& request,
                              Reply<pdpb::SetGCBarrierResponse> reply) {
-  if (absl::Status s = CheckScope(cluster_, request.keyspace_scope()); !s.ok()) {
-    return reply.Error(s);
-  }
-  Set(cluster_, GcState::Barrier::kOfKeyspace,
-      cluster_->keys().ServiceSafePoints() + request.barrier_id(), request.barrier_id(),
-      request.barrier_ts(), request.ttl_seconds(), std::move(reply));
+  Set(cluster_, GcState::Barrier::kOfKeyspace, request.keyspace_scope().keyspace_id(),
+      request.barrier_id(), request.barrier_ts(), request.ttl_seconds(), std::move(reply));
 }
 
 void PdService::DeleteGCBarrier(const pdpb::DeleteGCBarrierRequest& request,
                                 Reply<pdpb::DeleteGCBarrierResponse> reply) {
-  if (absl::Status s = CheckScope(cluster_, request.keyspace_scope()); !s.ok()) {
-    return reply.Error(s);
-  }
-  Delete(cluster_, GcState::Barrier::kOfKeyspace,
-         cluster_->keys().ServiceSafePoints() + request.barrier_id(), request.barrier_id(),
-         std::move(reply));
+  Delete(cluster_, GcState::Barrier::kOfKeyspace, request.keyspace_scope().keyspace_id(),
+         request.barrier_id(), std::move(reply));
 }
 
 void PdService::SetGlobalGCBarrier(const pdpb::SetGlobalGCBarrierRequest& request,
                                    Reply<pdpb::SetGlobalGCBarrierResponse> reply) {
-  Set(cluster_, GcState::Barrier::kGlobal, cluster_->keys().GlobalBarriers() + request.barrier_id(),
-      request.barrier_id(), request.barrier_ts(), request.ttl_seconds(), std::move(reply));
+  Set(cluster_, GcState::Barrier::kGlobal, kNullKeyspace, request.barrier_id(),
+      request.barrier_ts(), request.ttl_seconds(), std::move(reply));
 }
 
 void PdService::DeleteGlobalGCBarrier(const pdpb::DeleteGlobalGCBarrierRequest& request,
                                       Reply<pdpb::DeleteGlobalGCBarrierResponse> reply) {
-  Delete(cluster_, GcState::Barrier::kGlobal,
-         cluster_->keys().GlobalBarriers() + request.barrier_id(), request.barrier_id(),
+  Delete(cluster_, GcState::Barrier::kGlobal, kNullKeyspace, request.barrier_id(),
          std::move(reply));
 }
 

@@ -113,7 +113,6 @@ class PdService {
   void AdvanceGCSafePoint(const pdpb::AdvanceGCSafePointRequest&,
                           Reply<pdpb::AdvanceGCSafePointResponse>);
 
-  absl::StatusOr<std::map<std::string, uint64_t>> OldestTransactions() const;
   void SetGCBarrier(const pdpb::SetGCBarrierRequest&, Reply<pdpb::SetGCBarrierResponse>);
   void DeleteGCBarrier(const pdpb::DeleteGCBarrierRequest&, Reply<pdpb::DeleteGCBarrierResponse>);
   void SetGlobalGCBarrier(const pdpb::SetGlobalGCBarrierRequest&,

@@ -127,6 +127,7 @@ void RegisterConfigRoutes(Api& api);
 void RegisterRuleRoutes(Api& api);
 void RegisterLabelRoutes(Api& api);
 void RegisterAdminRoutes(Api& api);
+void RegisterGcRoutes(Api& api);
 void RegisterProbeRoutes(Api& api);
 void RegisterKeyspaceRoutes(Api& api);
 void RegisterMaintenanceRoutes(Api& api);

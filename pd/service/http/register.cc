@@ -21,6 +21,7 @@ class Services : public HttpServices {
     RegisterRuleRoutes(api_);
     RegisterLabelRoutes(api_);
     RegisterAdminRoutes(api_);
+    RegisterGcRoutes(api_);
     RegisterProbeRoutes(api_);
     RegisterKeyspaceRoutes(api_);
     RegisterMaintenanceRoutes(api_);

@@ -1,0 +1,213 @@
+#include "pd/gc/collector.h"
+
+#include <algorithm>
+
+#include "lib/base/bytes.h"
+#include "lib/base/status.h"
+#include "lib/metrics/metrics.h"
+#include "pd/cluster/tidb_keys.h"
+#include "pd/gc/lock_resolver.h"
+#include "pd/gc/policy.h"
+#include "pd/tso/tso.h"
+
+namespace tikv::pd {
+namespace {
+
+using Phase = GcRun::Phase;
+
+GcConfig GcConfigOf(const ClusterState& s) { return GcConfig::Of(s.config.Section("gc")); }
+
+absl::StatusOr<RegionRoute> RouteOf(const ClusterState& s, const std::string& key) {
+  const RegionPtr region = s.regions.ByKey(key);
+  if (region == nullptr) return Unavailable("no region is known at key {}", Hex(key.substr(0, 64)));
+  const StoreInfo* store = s.stores.Find(StoreId(region->leader.store_id()));
+  if (store == nullptr) return Unavailable("region {} has no known leader", region->meta.id());
+  return RegionRoute{region, store->meta.address()};
+}
+
+// How far the lifetime lets the safe points go at `now`.
+uint64_t LifetimeLimit(const GcScope& scope, const GcConfig& config, uint64_t now) {
+  const int64_t lifetime_ms = LifetimeMs(scope, config);
+  return lifetime_ms == 0 ? 0 : TimestampBefore(now, lifetime_ms);
+}
+
+}  // namespace
+
+GarbageCollector::GarbageCollector(Cluster* cluster, rpc::ChannelPool* channels)
+    : cluster_(cluster), channels_(channels) {
+  metrics::Registry* registry = cluster->host().metrics;
+  if (registry == nullptr) return;
+  resolved_locks_ = &registry->AddCounter("pd_gc_resolved_locks_total",
+                                          "Locks that garbage collection has resolved.");
+  metrics::Family<metrics::Counter>& runs = registry->AddCounterFamily(
+      "pd_gc_runs_total", "Runs of built-in garbage collection.", {"result"});
+  completed_runs_ = &runs.With({"ok"});
+  failed_runs_ = &runs.With({"error"});
+}
+
+GarbageCollector::~GarbageCollector() = default;
+
+void GarbageCollector::OnBecomeLeader(uint64_t term) {
+  cluster_->host().executor->Post([this, term] {
+    StopResolver();
+    term_ = term;
+    Tick(term);
+  });
+}
+
+Callback<absl::Status> GarbageCollector::Then(void (GarbageCollector::*step)(uint32_t,
+                                                                             const absl::Status&),
+                                              uint32_t scope) {
+  return [this, step, scope, term = term_](absl::Status status) {
+    cluster_->host().executor->Post([this, step, scope, term, status = std::move(status)] {
+      if (cluster_->host().meta->leader_term() == term) (this->*step)(scope, status);
+    });
+  };
+}
+
+void GarbageCollector::Tick(uint64_t term) {
+  constexpr std::chrono::milliseconds kInterval{250};
+  if (term != term_) return;
+  if (cluster_->host().meta->leader_term() != term) return StopResolver();
+  cluster_->host().executor->PostAfter(kInterval, [this, term] { Tick(term); });
+  if (!cluster_->bootstrapped() || !cluster_->host().tso->IsServing()) return;
+  StartDueRuns();
+  ResolveNextScope();
+}
+
+void GarbageCollector::StartDueRuns() {
+  constexpr size_t kMaxStartsPerTick = 16;
+  const int64_t now_ms = cluster_->NowMs();
+  std::vector<uint32_t> due;
+  cluster_->With([&](ClusterState& s) {
+    const GcConfig config = GcConfigOf(s);
+    for (const GcScope& scope : GcScope::All(&s, cluster_->keys())) {
+      if (due.size() == kMaxStartsPerTick || !IsRunDue(scope, config, now_ms)) continue;
+      GcRun& run = scope.run();
+      run = {.phase = Phase::kAdvancing,
+             .target = run.requested,
+             .on_request = run.requested != 0,
+             .started_ms = now_ms,
+             .error = run.error};
+      due.push_back(scope.id());
+    }
+  });
+  for (const uint32_t scope : due) AdvanceTxnSafePoint(scope);
+}
+
+void GarbageCollector::AdvanceTxnSafePoint(uint32_t id) {
+  const absl::StatusOr<std::string> tidb = FindTidbMark(cluster_, id);
+  if (!tidb.ok()) return EndRun(id, tidb.status());
+  if (!tidb->empty()) {
+    return cluster_->With([&](ClusterState& s) {
+      s.gc_runs[id].phase = Phase::kIdle;
+      s.gc_runs[id].error.clear();
+    });
+  }
+  cluster_->Change(
+      [&, transactions = OldestTidbTransactions(cluster_->host().meta, id),
+       now = cluster_->host().tso->Allocate(1)](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
+        RETURN_IF_ERROR(transactions.status());
+        RETURN_IF_ERROR(now.status());
+        ASSIGN_OR_RETURN(const GcScope scope, GcScope::Of(&s, cluster_->keys(), id));
+        GcRun& run = scope.run();
+        if (!run.on_request) run.target = LifetimeLimit(scope, GcConfigOf(s), now->Compose());
+        GcScope::Ops ops;
+        // A client may have advanced it further; the lifetime still limits the GC safe point.
+        if (run.target <= scope.state().txn_safe_point()) return ops;
+        ASSIGN_OR_RETURN(
+            GcState::TxnAdvance advance,
+            scope.AdvanceTxn(run.target, cluster_->NowMs() / 1000, *transactions, &ops));
+        run.target = advance.new_point;
+        run.blocker = std::move(advance.blocker);
+        return ops;
+      },
+      Then(&GarbageCollector::OnTxnSafePoint, id));
+}
+
+// The wait begins only now that the safe point is durable, and so visible to clients.
+void GarbageCollector::OnTxnSafePoint(uint32_t id, const absl::Status& status) {
+  const int64_t now_ms = cluster_->NowMs();
+  const bool waits = status.ok() && cluster_->With([&](ClusterState& s) {
+    const absl::StatusOr<GcScope> scope = GcScope::Of(&s, cluster_->keys(), id);
+    if (!scope.ok() || scope->run().target <= scope->state().gc_safe_point()) return false;
+    scope->run().phase = Phase::kWaiting;
+    scope->run().waiting_since_ms = now_ms;
+    return true;
+  });
+  if (!waits) EndRun(id, status);
+}
+
+void GarbageCollector::ResolveNextScope() {
+  if (resolver_ != nullptr) return;
+  const int64_t now_ms = cluster_->NowMs();
+  LockResolverPorts ports{cluster_->host().executor, channels_, cluster_->cluster_id()};
+  ports.locate = [cluster = cluster_](const std::string& key) {
+    return cluster->With([&](ClusterState& s) { return RouteOf(s, key); });
+  };
+  ports.on_resolved = [counter = resolved_locks_](size_t locks) {
+    if (counter != nullptr) counter->Add(locks);
+  };
+  uint32_t id = 0;
+  cluster_->With([&](ClusterState& s) {
+    GcRun* oldest = nullptr;
+    for (auto& [scope, run] : s.gc_runs) {
+      if (run.phase != Phase::kWaiting) continue;
+      if (oldest != nullptr && oldest->waiting_since_ms <= run.waiting_since_ms) continue;
+      oldest = &run;
+      id = scope;
+    }
+    if (oldest == nullptr || now_ms - oldest->waiting_since_ms < GcConfigOf(s).client_wait_ms) {
+      return;
+    }
+    oldest->phase = Phase::kResolving;
+    resolver_ = std::make_shared<LockResolver>(std::move(ports), TransactionalRanges(s, id),
+                                               oldest->target);
+  });
+  if (resolver_ == nullptr) return;
+  resolver_->Start([this, id, term = term_](absl::Status status) {
+    resolver_ = nullptr;
+    if (cluster_->host().meta->leader_term() != term) return;
+    status.ok() ? AdvanceGcSafePoint(id) : EndRun(id, Annotate(status, "cannot resolve locks"));
+    ResolveNextScope();
+  });
+}
+
+void GarbageCollector::AdvanceGcSafePoint(uint32_t id) {
+  cluster_->Change(
+      [&,
+       now = cluster_->host().tso->Allocate(1)](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
+        RETURN_IF_ERROR(now.status());
+        ASSIGN_OR_RETURN(const GcScope scope, GcScope::Of(&s, cluster_->keys(), id));
+        uint64_t target = scope.run().target;
+        // Whoever raised the lifetime or turned it off during the run wants to keep the data.
+        if (!scope.run().on_request) {
+          target = std::min(target, LifetimeLimit(scope, GcConfigOf(s), now->Compose()));
+        }
+        GcScope::Ops ops;
+        if (target > scope.state().gc_safe_point()) {
+          RETURN_IF_ERROR(scope.AdvanceGc(target, &ops).status());
+        }
+        return ops;
+      },
+      Then(&GarbageCollector::EndRun, id));
+}
+
+void GarbageCollector::EndRun(uint32_t id, const absl::Status& status) {
+  cluster_->With([&](ClusterState& s) {
+    s.gc_runs[id].phase = Phase::kIdle;
+    s.gc_runs[id].error = Message(status);
+  });
+  if (completed_runs_ != nullptr) (status.ok() ? completed_runs_ : failed_runs_)->Add();
+  if (status.ok() || !cluster_->host().report) return;
+  cluster_->host().report(id == kNullKeyspace
+                              ? "garbage collection failed"
+                              : fmt::format("garbage collection of keyspace {} failed", id),
+                          Message(status));
+}
+
+void GarbageCollector::StopResolver() {
+  if (resolver_ != nullptr) std::exchange(resolver_, nullptr)->Stop();
+}
+
+}  // namespace tikv::pd

@@ -1,0 +1,240 @@
+#include "pd/gc/lock_resolver.h"
+
+#include <algorithm>
+#include <chrono>
+
+#include "lib/base/check.h"
+#include "lib/base/memcomparable.h"
+#include "lib/base/status.h"
+#include "lib/rpc/typed.h"
+
+namespace tikv::pd {
+namespace {
+
+constexpr std::chrono::seconds kStoreTimeout{20};
+// Between two pages.  It keeps a run over many idle regions from waking them all at once.
+constexpr std::chrono::milliseconds kPagePause{2};
+
+absl::Status KeyErrorStatus(const kvrpcpb::KeyError& error) {
+  const std::string text = error.abort().empty() ? error.ShortDebugString() : error.abort();
+  return Aborted("{}", text.substr(0, 256));
+}
+
+template <class Response>
+absl::Status StatusOfResponse(const absl::StatusOr<Response>& response) {
+  if (!response.ok()) return response.status();
+  if (response->has_region_error()) return Unavailable("{}", response->region_error().message());
+  if constexpr (requires { response->errors(); }) {
+    return response->errors().empty() ? absl::OkStatus() : KeyErrorStatus(response->errors(0));
+  } else {
+    return response->has_error() ? KeyErrorStatus(response->error()) : absl::OkStatus();
+  }
+}
+
+}  // namespace
+
+LockResolver::LockResolver(LockResolverPorts ports, std::vector<KeyRange> ranges,
+                           uint64_t safe_point)
+    : ports_(std::move(ports)), ranges_(std::move(ranges)), safe_point_(safe_point) {
+  CHECK_GT(safe_point, 0u);
+}
+
+void LockResolver::Start(Callback<absl::Status> done) {
+  done_ = std::move(done);
+  After(Duration(0), &LockResolver::BeginRange);
+}
+
+template <class Response, class Request>
+void LockResolver::Call(const RegionRoute& route, const char* method, Request request,
+                        std::function<void(const Response&)> then) {
+  kvrpcpb::Context* context = request.mutable_context();
+  context->set_cluster_id(ports_.cluster_id);
+  context->set_region_id(route.region->meta.id());
+  *context->mutable_region_epoch() = route.region->meta.region_epoch();
+  *context->mutable_peer() = route.region->leader;
+  context->set_not_fill_cache(true);
+  context->set_request_source("internal_gc");
+  rpc::CallUnary<Response>(
+      *ports_.channels->Get(route.address), fmt::format("/tikvpb.Tikv/{}", method), request,
+      {.timeout = kStoreTimeout, .runner = ports_.executor},
+      [self = shared_from_this(), route, method,
+       then = std::move(then)](absl::StatusOr<Response> response) {
+        if (self->done_ == nullptr) return;
+        const absl::Status status = StatusOfResponse(response);
+        if (status.ok()) return then(*response);
+        self->Retry(Annotate(status, fmt::format("{} in region {} at {}", method,
+                                                 route.region->meta.id(), route.address)));
+      });
+}
+
+void LockResolver::BeginRange() {
+  if (range_ == ranges_.size()) return std::exchange(done_, nullptr)(absl::OkStatus());
+  from_ = ranges_[range_].first;
+  at_ = from_.empty() ? "" : EncodeMemcomparable(from_);
+  Scan();
+}
+
+void LockResolver::Scan() {
+  absl::StatusOr<RegionRoute> route = ports_.locate(at_);
+  if (!route.ok()) return Retry(route.status());
+  page_ = {.route = *std::move(route)};
+  // The page may have failed because it was too large.
+  const uint32_t limit = std::max<uint32_t>(kPageLocks >> failures_, 1);
+  kvrpcpb::ScanLockRequest request;
+  request.set_max_version(safe_point_ - 1);  // A transaction at the safe point may go on.
+  request.set_start_key(from_);
+  request.set_end_key(ranges_[range_].second);
+  request.set_limit(limit);
+  Call<kvrpcpb::ScanLockResponse>(
+      page_.route, "KvScanLock", std::move(request),
+      [this, limit](const kvrpcpb::ScanLockResponse& response) { OnScanned(response, limit); });
+}
+
+void LockResolver::OnScanned(const kvrpcpb::ScanLockResponse& response, uint32_t limit) {
+  const auto add = [this](const std::string& key, const kvrpcpb::LockInfo& lock) {
+    ++page_.locks;
+    if (lock.lock_type() == kvrpcpb::PessimisticLock) {
+      page_.pessimistic[lock.lock_version()].push_back(key);
+    } else {
+      page_.undecided.try_emplace(lock.lock_version(), lock.primary_lock());
+    }
+  };
+  for (const kvrpcpb::LockInfo& lock : response.locks()) {
+    if (lock.shared_lock_infos().empty()) add(lock.key(), lock);
+    for (const kvrpcpb::LockInfo& holder : lock.shared_lock_infos()) add(lock.key(), holder);
+  }
+  if (static_cast<uint32_t>(response.locks_size()) >= limit) {
+    page_.next_key = response.locks().rbegin()->key() + '\0';
+  }
+  NextStep();
+}
+
+void LockResolver::NextStep() {
+  if (!page_.pessimistic.empty()) return Unlock();
+  if (!page_.undecided.empty()) return CheckPrimary(/*force_sync_commit=*/false);
+  page_.decided.empty() ? FinishPage() : Resolve();
+}
+
+void LockResolver::Unlock() {
+  auto txn = page_.pessimistic.extract(page_.pessimistic.begin());
+  kvrpcpb::PessimisticRollbackRequest request;
+  request.set_start_version(txn.key());
+  request.set_for_update_ts(UINT64_MAX);
+  for (std::string& key : txn.mapped()) request.add_keys(std::move(key));
+  Call<kvrpcpb::PessimisticRollbackResponse>(page_.route, "KVPessimisticRollback",
+                                             std::move(request),
+                                             [this](const auto&) { NextStep(); });
+}
+
+void LockResolver::CheckPrimary(bool force_sync_commit) {
+  const auto& [start_ts, primary] = *page_.undecided.begin();
+  const absl::StatusOr<RegionRoute> route = ports_.locate(EncodeMemcomparable(primary));
+  if (!route.ok()) return Retry(route.status());
+  kvrpcpb::CheckTxnStatusRequest request;
+  request.set_primary_key(primary);
+  request.set_lock_ts(start_ts);
+  request.set_current_ts(UINT64_MAX);  // The lock has expired, whatever its TTL.
+  request.set_rollback_if_not_exist(true);
+  request.set_verify_is_primary(true);
+  request.set_force_sync_commit(force_sync_commit);
+  Call<kvrpcpb::CheckTxnStatusResponse>(
+      *route, "KvCheckTxnStatus", std::move(request),
+      [this, force_sync_commit](const kvrpcpb::CheckTxnStatusResponse& response) {
+        OnPrimary(response, force_sync_commit);
+      });
+}
+
+void LockResolver::OnPrimary(const kvrpcpb::CheckTxnStatusResponse& response,
+                             bool force_sync_commit) {
+  if (response.lock_ttl() == 0) return Decide(response.commit_version());
+  const kvrpcpb::LockInfo& lock = response.lock_info();
+  if (force_sync_commit || !lock.use_async_commit()) {
+    return Retry(Internal("the primary lock of transaction {} was not rolled back",
+                          page_.undecided.begin()->first));
+  }
+  async_.unchecked.assign(lock.secondaries().begin(), lock.secondaries().end());
+  std::ranges::sort(async_.unchecked, std::greater());
+  async_.commit_ts = lock.min_commit_ts();
+  CheckSecondaries();
+}
+
+void LockResolver::CheckSecondaries() {
+  std::vector<std::string>& keys = async_.unchecked;
+  if (keys.empty()) return Decide(async_.commit_ts);
+  const absl::StatusOr<RegionRoute> route = ports_.locate(EncodeMemcomparable(keys.back()));
+  if (!route.ok()) return Retry(route.status());
+  kvrpcpb::CheckSecondaryLocksRequest request;
+  request.set_start_version(page_.undecided.begin()->first);
+  do {
+    request.add_keys(std::move(keys.back()));
+    keys.pop_back();
+  } while (!keys.empty() && request.keys_size() < int{kPageLocks} &&
+           route->region->Contains(EncodeMemcomparable(keys.back())));
+  const int count = request.keys_size();
+  Call<kvrpcpb::CheckSecondaryLocksResponse>(
+      *route, "KvCheckSecondaryLocks", std::move(request),
+      [this, count](const kvrpcpb::CheckSecondaryLocksResponse& response) {
+        OnSecondaries(response, count);
+      });
+}
+
+void LockResolver::OnSecondaries(const kvrpcpb::CheckSecondaryLocksResponse& response, int keys) {
+  // A key without its lock was committed, or is rolled back now.
+  if (response.locks_size() < keys) return Decide(response.commit_ts());
+  for (const kvrpcpb::LockInfo& lock : response.locks()) {
+    // The transaction fell back to two phases, so its primary alone decides.
+    if (!lock.use_async_commit()) return CheckPrimary(/*force_sync_commit=*/true);
+    async_.commit_ts = std::max(async_.commit_ts, lock.min_commit_ts());
+  }
+  CheckSecondaries();
+}
+
+void LockResolver::Decide(uint64_t commit_ts) {
+  page_.decided[page_.undecided.begin()->first] = commit_ts;
+  page_.undecided.erase(page_.undecided.begin());
+  async_ = {};
+  NextStep();
+}
+
+// With the epoch of the scan, so that it fails if a split has moved some of the locks away.
+void LockResolver::Resolve() {
+  kvrpcpb::ResolveLockRequest request;
+  for (const auto& [start_ts, commit_ts] : page_.decided) {
+    kvrpcpb::TxnInfo* txn = request.add_txn_infos();
+    txn->set_txn(start_ts);
+    txn->set_status(commit_ts);
+  }
+  Call<kvrpcpb::ResolveLockResponse>(page_.route, "KvResolveLock", std::move(request),
+                                     [this](const auto&) { FinishPage(); });
+}
+
+void LockResolver::FinishPage() {
+  failures_ = 0;
+  if (page_.locks > 0) ports_.on_resolved(page_.locks);
+  if (page_.next_key.empty()) {
+    at_ = page_.route.region->end();
+  } else {
+    from_ = page_.next_key;
+    at_ = EncodeMemcomparable(from_);
+  }
+  const std::string& end = ranges_[range_].second;
+  if (!at_.empty() && (end.empty() || at_ < EncodeMemcomparable(end))) {
+    return After(kPagePause, &LockResolver::Scan);
+  }
+  ++range_;
+  After(kPagePause, &LockResolver::BeginRange);
+}
+
+void LockResolver::Retry(const absl::Status& why) {
+  constexpr std::chrono::milliseconds kFirstPause{50}, kLongestPause{3'000};
+  if (++failures_ == kMaxFailures) return std::exchange(done_, nullptr)(why);
+  After(std::min(kFirstPause * (1 << failures_), kLongestPause), &LockResolver::Scan);
+}
+
+void LockResolver::After(Duration pause, void (LockResolver::*step)()) {
+  ports_.executor->PostAfter(pause, [self = shared_from_this(), step] {
+    if (self->done_ != nullptr) ((*self).*step)();
+  });
+}
+
+}  // namespace tikv::pd

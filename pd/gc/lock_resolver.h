@@ -1,0 +1,113 @@
+// LockResolver: ends every transaction that began before a safe point and still holds a lock.
+//
+// Versions may be collected only afterwards: a lock's fate is recorded in a version of its primary
+// key.  For each page of locks in each region:
+//
+//   Scan       ScanLock
+//   Unlock     PessimisticRollback.  These locks hold no data and may name an outdated primary.
+//   Check      CheckTxnStatus on each primary, which rolls back a transaction that is undecided;
+//              for an async commit, CheckSecondaryLocks on all its other keys instead
+//   Resolve    ResolveLock for all of these transactions in the whole region
+//
+// Every step can be repeated, so after any failure it pauses and scans the page again, with what PD
+// knows of regions and leaders by then.  One call is in flight at a time.
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "lib/env/executor.h"
+#include "lib/rpc/channel.h"
+#include "pd/core/region_table.h"
+#include "proto/kvrpcpb_txn.pb.h"
+
+namespace tikv::pd {
+
+// A region and the address of its leader.
+struct RegionRoute {
+  RegionPtr region;
+  std::string address;
+};
+
+// The pointers must outlive the resolver's calls.
+struct LockResolverPorts {
+  Executor* executor = nullptr;
+  rpc::ChannelPool* channels = nullptr;
+  uint64_t cluster_id = 0;
+  std::function<absl::StatusOr<RegionRoute>(const std::string& encoded_key)> locate;
+  std::function<void(size_t locks)> on_resolved;
+};
+
+// Not thread-safe: use it on the executor.  Its calls and timers keep it alive.
+class LockResolver : public std::enable_shared_from_this<LockResolver> {
+ public:
+  static constexpr uint32_t kPageLocks = 256;
+  // Failures in a row after which it gives up.  The pauses between them add up to half a minute.
+  static constexpr int kMaxFailures = 15;
+
+  // `ranges` are of plain keys.  REQUIRES: safe_point > 0.
+  LockResolver(LockResolverPorts ports, std::vector<KeyRange> ranges, uint64_t safe_point);
+
+  // `done` runs on the executor, never inside the call.  OK: the ranges had no older lock left when
+  // they were last scanned.
+  void Start(Callback<absl::Status> done);
+  // Sends nothing more, and drops `done`.
+  void Stop() { done_ = nullptr; }
+
+ private:
+  // What is left to do for one page.  Transactions are named by their start_ts.
+  struct Page {
+    RegionRoute route;
+    std::string next_key;  // Plain; "" if the region has no more locks.
+    size_t locks = 0;
+    std::map<uint64_t, std::vector<std::string>> pessimistic;  // Their keys.
+    std::map<uint64_t, std::string> undecided;                 // Their primary keys.
+    std::map<uint64_t, uint64_t> decided;                      // Their commit_ts; 0: rolled back.
+  };
+  // Of the first undecided transaction.
+  struct AsyncCommit {
+    std::vector<std::string> unchecked;  // Secondary keys, in descending order.
+    uint64_t commit_ts = 0;              // If all keys turn out to be prewritten.
+  };
+
+  void BeginRange();
+  void Scan();
+  void OnScanned(const kvrpcpb::ScanLockResponse& response, uint32_t limit);
+  void NextStep();
+  void Unlock();
+  void CheckPrimary(bool force_sync_commit);
+  void OnPrimary(const kvrpcpb::CheckTxnStatusResponse& response, bool force_sync_commit);
+  void CheckSecondaries();
+  void OnSecondaries(const kvrpcpb::CheckSecondaryLocksResponse& response, int keys);
+  void Decide(uint64_t commit_ts);
+  void Resolve();
+  void FinishPage();
+
+  // Runs `then` on a response without errors, and else Retry.
+  template <class Response, class Request>
+  void Call(const RegionRoute& route, const char* method, Request request,
+            std::function<void(const Response&)> then);
+  void Retry(const absl::Status& why);
+  void After(Duration pause, void (LockResolver::*step)());
+
+  const LockResolverPorts ports_;
+  const std::vector<KeyRange> ranges_;
+  const uint64_t safe_point_;
+  Callback<absl::Status> done_;  // Null once it has ended.
+  size_t range_ = 0;
+  // Raw clients split regions at keys that cannot be decoded, so there are two positions.  A store
+  // limits a scan to the region.  Invariant: the encoding of from_ is at most at_.
+  std::string at_;    // Encoded: finds the region.
+  std::string from_;  // Plain: where its scan starts.
+  int failures_ = 0;
+  Page page_;
+  AsyncCommit async_;
+};
+
+}  // namespace tikv::pd

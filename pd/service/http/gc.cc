@@ -1,0 +1,293 @@
+// Built-in garbage collection: its status, lifetimes, runs on request, and barriers.
+#include <absl/strings/numbers.h>
+#include <absl/time/time.h>
+
+#include "lib/base/status.h"
+#include "pd/core/duration.h"
+#include "pd/gc/policy.h"
+#include "pd/service/http/api.h"
+#include "pd/tso/tso.h"
+
+namespace tikv::pd {
+namespace {
+
+constexpr int64_t kNanosPerMs = 1'000'000;
+
+// Null for 0, and for what is too far away to be a date.
+Json DateOfMs(int64_t ms) {
+  return ms <= 0 || ms > INT64_MAX / kNanosPerMs ? Json() : Json(FormatTime(ms * kNanosPerMs));
+}
+
+Json DateOfTimestamp(uint64_t ts) { return DateOfMs(tso::Timestamp::Decompose(ts).physical); }
+
+Json BarrierJson(const std::string& id, const ServiceSafePoint& point) {
+  return {{"id", id},
+          {"ts", point.safe_point},
+          {"time", DateOfTimestamp(point.safe_point)},
+          {"expires", DateOfMs(std::min(point.expired_at_s, INT64_MAX / 1000) * 1000)}};
+}
+
+Json BarriersJson(const std::map<std::string, ServiceSafePoint>& barriers, int64_t now_s) {
+  Json list = Json::array();
+  for (const auto& [id, point] : barriers) {
+    if (id != GcState::kGcWorker && point.expired_at_s >= now_s) {
+      list.push_back(BarrierJson(id, point));
+    }
+  }
+  return list;
+}
+
+const char* PhaseName(const GcRun& run) {
+  switch (run.phase) {
+    case GcRun::Phase::kIdle:
+      return run.requested != 0 ? "starting" : "idle";
+    case GcRun::Phase::kAdvancing:
+      return "starting";
+    case GcRun::Phase::kWaiting:
+      return "waiting-for-clients";
+    case GcRun::Phase::kResolving:
+      break;
+  }
+  return "resolving-locks";
+}
+
+Json ScopeJson(const ClusterState& s, const GcScope& scope, const GcConfig& config, int64_t now_s) {
+  const GcState& state = scope.state();
+  const GcRun& run = scope.run();
+  const int64_t lifetime_ms = std::min(LifetimeMs(scope, config), INT64_MAX / kNanosPerMs);
+  return {{"keyspace", s.keyspaces.ById(scope.id()).value_or(Keyspace()).name()},
+          {"keyspace_id", scope.id()},
+          {"run_by", lifetime_ms > 0 ? "pd" : "nobody"},
+          {"tidb_key", ""},
+          {"lifetime", FormatDuration(lifetime_ms * kNanosPerMs)},
+          {"txn_safe_point", state.txn_safe_point()},
+          {"txn_safe_point_time", DateOfTimestamp(state.txn_safe_point())},
+          {"gc_safe_point", state.gc_safe_point()},
+          {"gc_safe_point_time", DateOfTimestamp(state.gc_safe_point())},
+          {"phase", PhaseName(run)},
+          {"last_run", DateOfMs(run.started_ms.value_or(0))},
+          {"blocked_by", run.blocker},
+          {"error", run.error},
+          {"barriers", BarriersJson(state.services(), now_s)}};
+}
+
+void GetGcStatus(Api& api, const CallPtr& call) {
+  Cluster& cluster = api.cluster();
+  const int64_t now_s = cluster.NowMs() / 1000;
+  Json status = cluster.With([&](ClusterState& s) -> Json {
+    const GcConfig config = GcConfig::Of(s.config.Section("gc"));
+    Json scopes = Json::array();
+    for (const GcScope& scope : GcScope::All(&s, cluster.keys())) {
+      scopes.push_back(ScopeJson(s, scope, config, now_s));
+    }
+    return {{"config", s.config.Section("gc")},
+            {"scopes", std::move(scopes)},
+            {"global_barriers", BarriersJson(s.gc.global_barriers(), now_s)}};
+  });
+  for (Json& scope : status["scopes"]) {
+    const auto mark = FindTidbMark(&cluster, scope["keyspace_id"].get<uint32_t>());
+    if (!mark.ok()) return call->Error(mark.status());
+    if (mark->empty()) continue;
+    scope["run_by"] = "tidb";
+    scope["tidb_key"] = *mark;
+  }
+  call->Reply(std::move(status));
+}
+
+// The fields of a request.  All are strings, since JSON numbers cannot hold every timestamp.
+using GcFields = std::map<std::string, std::string>;
+
+// nullopt after a 400.
+std::optional<GcFields> ReadGcFields(const CallPtr& call, GcFields known) {
+  const std::optional<Json> body = call->Body(false);
+  if (!body) return std::nullopt;
+  if (!body->is_object()) {
+    call->Message("expected a JSON object", 400);
+    return std::nullopt;
+  }
+  for (const auto& [name, value] : body->items()) {
+    if (!known.contains(name) || !value.is_string()) {
+      call->Message(fmt::format("field \"{}\" is unknown or not a string", name.substr(0, 64)),
+                    400);
+      return std::nullopt;
+    }
+    known[name] = value.get<std::string>();
+  }
+  return known;
+}
+
+// "" names the unified scope.
+absl::StatusOr<GcScope> ScopeNamed(ClusterState* s, const Keys& keys, const std::string& name) {
+  if (name.empty()) return GcScope::Unified(s, keys);
+  ASSIGN_OR_RETURN(const Keyspace keyspace, s->keyspaces.ByName(name));
+  if (HasOwnSafePoints(keyspace)) return GcScope::Of(s, keys, keyspace.id());
+  return InvalidArgument(
+      "keyspace {} shares the cluster's safe points, because it was not created with "
+      "gc_management_type keyspace_level; leave the keyspace out to change them",
+      name);
+}
+
+// In milliseconds, rounded up.
+absl::StatusOr<int64_t> ParseSpan(const char* what, const std::string& text) {
+  const int64_t nanos = ParseDuration(text).value_or(-1);
+  if (nanos >= 0) return nanos / kNanosPerMs + (nanos % kNanosPerMs != 0);
+  return InvalidArgument("{} \"{}\" is not a duration such as 24h", what, text.substr(0, 64));
+}
+
+// A timestamp, a date, or a duration before `now`.
+absl::StatusOr<uint64_t> ParseMoment(const std::string& text, uint64_t now) {
+  if (uint64_t ts = 0; absl::SimpleAtoi(text, &ts)) return ts;
+  if (const auto ms = ParseSpan("", text); ms.ok()) return TimestampBefore(now, *ms);
+  absl::Time date;
+  if (absl::ParseTime(absl::RFC3339_full, text, &date, nullptr)) {
+    const int64_t ms = absl::ToUnixMillis(date);
+    if (ms >= 0 && ms <= INT64_MAX / kNanosPerMs) return tso::Timestamp{ms, 0}.Compose();
+  }
+  return InvalidArgument(
+      "\"{}\" is not a timestamp, a date such as 2026-01-02T15:04:05Z or an age such as 1h",
+      text.substr(0, 64));
+}
+
+absl::StatusOr<uint64_t> CurrentTimestamp(Api& api) {
+  ASSIGN_OR_RETURN(const tso::Timestamp now, api.cluster().host().tso->Allocate(1));
+  return now.Compose();
+}
+
+void SetGcLifetime(Api& api, const CallPtr& call) {
+  const auto fields = ReadGcFields(call, {{"keyspace", ""}, {"lifetime", ""}});
+  if (!fields) return;
+  const std::string& lifetime = fields->at("lifetime");
+  Cluster::Done done = call->Then("The GC lifetime is updated.", 400);
+  if (fields->at("keyspace").empty()) {
+    return api.cluster().ChangeConfig(
+        [&](Config& c) {
+          return c.Update({{"gc.lifetime", lifetime}});
+        },
+        std::move(done));
+  }
+  api.cluster().Change(
+      [&](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
+        ASSIGN_OR_RETURN(const GcScope scope,
+                         ScopeNamed(&s, api.cluster().keys(), fields->at("keyspace")));
+        std::optional<int64_t> ms;
+        if (lifetime != "default") {
+          ASSIGN_OR_RETURN(ms, ParseSpan("lifetime", lifetime));
+          RETURN_IF_ERROR(GcConfig::Of(s.config.Section("gc")).CheckLifetime(*ms));
+        }
+        GcScope::Ops ops;
+        scope.SetLifetime(ms, &ops);
+        return ops;
+      },
+      std::move(done));
+}
+
+absl::StatusOr<uint64_t> TargetOfRun(const GcFields& fields, const GcScope& scope,
+                                     const GcConfig& config, uint64_t now) {
+  if (fields.at("to").empty()) {
+    const int64_t lifetime_ms = LifetimeMs(scope, config);
+    if (lifetime_ms > 0) return TimestampBefore(now, lifetime_ms);
+    return InvalidArgument("no GC lifetime is set: set one, or name the time to advance to");
+  }
+  ASSIGN_OR_RETURN(const uint64_t target, ParseMoment(fields.at("to"), now));
+  if (target > now) return InvalidArgument("the safe point cannot be in the future");
+  if (fields.at("force") != "true" && target > TimestampBefore(now, config.min_lifetime_ms)) {
+    return InvalidArgument(
+        "that time is more recent than gc.min-lifetime allows, so running transactions would fail; "
+        "use force to advance to it anyway");
+  }
+  return target;
+}
+
+// Returns the target.
+absl::StatusOr<uint64_t> RequestRun(Api& api, const GcFields& fields) {
+  Cluster& cluster = api.cluster();
+  const auto scope_in = [&](ClusterState& s) {
+    return ScopeNamed(&s, cluster.keys(), fields.at("keyspace"));
+  };
+  ASSIGN_OR_RETURN(const uint32_t id,
+                   cluster.With([&](ClusterState& s) -> absl::StatusOr<uint32_t> {
+                     ASSIGN_OR_RETURN(const GcScope scope, scope_in(s));
+                     return scope.id();
+                   }));
+  ASSIGN_OR_RETURN(const std::string mark, FindTidbMark(&cluster, id));
+  if (!mark.empty()) {
+    return InvalidArgument("TiDB collects the garbage here, as the etcd key {} shows", mark);
+  }
+  ASSIGN_OR_RETURN(const uint64_t now, CurrentTimestamp(api));
+  return cluster.With([&](ClusterState& s) -> absl::StatusOr<uint64_t> {
+    ASSIGN_OR_RETURN(const GcScope scope, scope_in(s));
+    ASSIGN_OR_RETURN(const uint64_t target,
+                     TargetOfRun(fields, scope, GcConfig::Of(s.config.Section("gc")), now));
+    scope.run().requested = std::max(scope.run().requested, target);
+    return target;
+  });
+}
+
+void PostGcRun(Api& api, const CallPtr& call) {
+  const auto fields = ReadGcFields(call, {{"keyspace", ""}, {"to", ""}, {"force", ""}});
+  if (!fields) return;
+  const absl::StatusOr<uint64_t> target = RequestRun(api, *fields);
+  if (!target.ok()) return call->Error(target.status());
+  call->Reply({{"target", *target}, {"target_time", DateOfTimestamp(*target)}});
+}
+
+absl::StatusOr<GcState::Barrier> BarrierKind(const GcFields& fields) {
+  if (fields.at("global") != "true") return GcState::Barrier::kOfKeyspace;
+  if (fields.at("keyspace").empty()) return GcState::Barrier::kGlobal;
+  return InvalidArgument("a global barrier has no keyspace");
+}
+
+void SetGcBarrier(Api& api, const CallPtr& call) {
+  const auto fields = ReadGcFields(
+      call, {{"keyspace", ""}, {"global", ""}, {"id", ""}, {"at", "0s"}, {"ttl", "forever"}});
+  if (!fields) return;
+  const absl::StatusOr<uint64_t> now = CurrentTimestamp(api);
+  if (!now.ok()) return call->Error(now.status());
+  const auto barrier = std::make_shared<Json>();
+  api.cluster().Change(
+      [&](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
+        ASSIGN_OR_RETURN(const GcState::Barrier kind, BarrierKind(*fields));
+        ASSIGN_OR_RETURN(const GcScope scope,
+                         ScopeNamed(&s, api.cluster().keys(), fields->at("keyspace")));
+        ASSIGN_OR_RETURN(const uint64_t ts, ParseMoment(fields->at("at"), *now));
+        int64_t ttl_s = INT64_MAX;
+        if (fields->at("ttl") != "forever") {
+          ASSIGN_OR_RETURN(const int64_t ms, ParseSpan("ttl", fields->at("ttl")));
+          ttl_s = (ms + 999) / 1000;
+        }
+        GcScope::Ops ops;
+        ASSIGN_OR_RETURN(const ServiceSafePoint point,
+                         scope.SetBarrier(kind, fields->at("id"), ts, ttl_s,
+                                          api.cluster().NowMs() / 1000, &ops));
+        *barrier = BarrierJson(fields->at("id"), point);
+        return ops;
+      },
+      [call, barrier](absl::Status s) { s.ok() ? call->Reply(*barrier) : call->Error(s); });
+}
+
+void DeleteGcBarrier(Api& api, const CallPtr& call) {
+  GcFields fields;
+  for (const char* name : {"keyspace", "global", "id"}) fields[name] = call->Query(name);
+  api.cluster().Change(
+      [&](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
+        ASSIGN_OR_RETURN(const GcState::Barrier kind, BarrierKind(fields));
+        ASSIGN_OR_RETURN(const GcScope scope,
+                         ScopeNamed(&s, api.cluster().keys(), fields["keyspace"]));
+        GcScope::Ops ops;
+        if (scope.DeleteBarrier(kind, fields["id"], &ops)) return ops;
+        return NotFound("there is no barrier \"{}\"", fields["id"].substr(0, 64));
+      },
+      call->Then("The barrier is deleted."));
+}
+
+}  // namespace
+
+void RegisterGcRoutes(Api& api) {
+  api.Route("GET", "gc/status", Served::kCluster, GetGcStatus);
+  api.Route("POST", "gc/lifetime", Served::kLeader, SetGcLifetime);
+  api.Route("POST", "gc/run", Served::kCluster, PostGcRun);
+  api.Route("POST", "gc/barriers", Served::kCluster, SetGcBarrier);
+  api.Route("DELETE", "gc/barriers", Served::kCluster, DeleteGcBarrier);
+}
+
+}  // namespace tikv::pd
