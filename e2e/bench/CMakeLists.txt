@@ -9,7 +9,7 @@ endforeach()
 add_test(NAME e2e_bench
   COMMAND sh -c "go build -o ${CMAKE_BINARY_DIR}/bench ./bench &&
     ${CMAKE_BINARY_DIR}/bench --bin ${E2E_BIN} --quick --out ${CMAKE_BINARY_DIR}/bench-smoke/1.json \\
-      --lines '^1store/(get/batched|put/unary|ycsb-a)/16$|^sql/(like|top-n)|^tso/one|^heartbeat|^start/empty' &&
+      --lines '^1store/(get/batched|put/unary|ycsb-a)/16$|^1store/txn/(scan|hot-key)/|^sql/(like|top-n)|^tso/one|^heartbeat|^start/empty' &&
     ${CMAKE_BINARY_DIR}/bench report ${CMAKE_BINARY_DIR}/bench-smoke/1.json"
   WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/..)
 add_test(NAME e2e_bench_unit COMMAND go test -count=1 ./bench

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -21,15 +22,18 @@ type line struct {
 	measure func(context.Context, *env) (Values, error)
 }
 
+func storesPrefix(stores int) string {
+	if stores == 1 {
+		return "1store"
+	}
+	return fmt.Sprintf("%dstores", stores)
+}
+
 // loads are the raw operations of one cluster, and YCSB's.
 func loads(stores int) group {
 	g := group{pds: 1, stores: stores, filled: true}
-	prefix := fmt.Sprintf("%dstore", stores)
-	if stores > 1 {
-		prefix += "s"
-	}
 	add := func(name string, load func(context.Context, *env) (Values, error)) {
-		g.lines = append(g.lines, line{prefix + "/" + name, func(ctx context.Context, e *env) (Values, error) {
+		g.lines = append(g.lines, line{storesPrefix(stores) + "/" + name, func(ctx context.Context, e *env) (Values, error) {
 			return loaded(e, func() (Values, error) { return load(ctx, e) })
 		}})
 	}
@@ -56,10 +60,11 @@ func loads(stores int) group {
 
 // groups are all lines.  Those whose cluster is disturbed start one of their own.
 func groups() []group {
-	return []group{
+	return slices.Concat([]group{
 		{pds: 1, stores: 1, lines: []line{{"idle/store", idleStore}, {"idle/pd", idlePD}}},
 		loads(1),
 		loads(3),
+	}, txnLines(1), txnLines(3), []group{
 		sqlLines(),
 		{lines: []line{
 			{"start/empty", startEmpty},
@@ -80,7 +85,7 @@ func groups() []group {
 			{"failover/pd-killed", func(ctx context.Context, e *env) (Values, error) { return failoverPD(ctx, e, "kill") }},
 			{"failover/pd-resigned", func(ctx context.Context, e *env) (Values, error) { return failoverPD(ctx, e, "resign") }},
 		}},
-	}
+	})
 }
 
 // picked are the groups with only the lines that match.
@@ -196,6 +201,9 @@ var shown = []struct{ key, format string }{
 	{"cpu_us_per_op", "%.1f us CPU"}, {"pd_cpu_us_per_op", "PD %.2f"}, {"client_cpu_us_per_op", "client %.1f"},
 	{"cpu_ns_per_row", "%.0f ns a row"}, {"times_the_cpu", "%.1f times the CPU"}, {"more_rss_mb", "%+.0f MB"},
 	{"times_the_p99", "%.1f times the p99 without the scan"},
+	{"versions", "%.0f versions"},
+	{"get_cpu_us", "get %.1f us CPU"}, {"get_times_under_versions", "%.2fx under versions"}, {"get_times_under_lock_records", "%.2fx under lock records"},
+	{"scan_cpu_us", "scan %.1f us CPU"}, {"scan_times_under_versions", "%.2fx under versions"}, {"scan_times_under_lock_records", "%.2fx under lock records"},
 	{"ops_per_second", "%.0f/s"}, {"p50_us", "p50 %.0f"}, {"p99_us", "p99 %.0f"}, {"p999_us", "p99.9 %.0f us"},
 	{"per_second_and_core", "%.0f/s and core"}, {"seconds", "%.3f s"}, {"mb_per_second", "%.0f MB/s"},
 	{"of_a_read", "%.2f times as long as reading the files"}, {"data_mb", "%.0f MB of values"}, {"gap_seconds", "gap %.3f s"},

@@ -123,6 +123,9 @@ func ownCPU() time.Duration {
 
 // ycsb runs client-go's raw client: the load phase with workload "", else that workload.
 func (e *env) ycsb(ctx context.Context, workload string, clients int) (Values, error) {
+	if err := e.buildYCSB(); err != nil { // The first call is fill's, which is not measured.
+		return nil, err
+	}
 	args := []string{"-pd", e.cluster.PDAddrs(), "-json", "-clients", strconv.Itoa(clients),
 		"-records", strconv.Itoa(e.keys), "-workload", workload, "-operations", "1000000000",
 		"-seconds", fmt.Sprint(e.seconds), "-load=" + strconv.FormatBool(workload == "")}

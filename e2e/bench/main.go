@@ -54,8 +54,9 @@ type env struct {
 	seconds     float64 // of a load
 	quick       bool
 	keys        int
+	versions    int // of the key with a long history
 	binDir, tmp string
-	ycsbProgram string
+	ycsbProgram string // built when first needed
 	// Cores of servers and of loaders; "" for any.
 	serverCores, clientCores string
 
@@ -130,6 +131,7 @@ func mainOr() error {
 	list := flag.Bool("list", false, "print the lines and stop")
 	quick := flag.Bool("quick", false, "a second per line and little data: does it work?  Not to compare")
 	seconds := flag.Float64("seconds", 8, "length of each load")
+	versions := flag.Int("versions", 100_000, "of the key in the line txn/versions; each is one commit")
 	rounds := flag.Int("rounds", 1, "how often to measure everything; 5 to compare two builds")
 	placement := flag.String("placement", "free", "free: anywhere; pinned: servers on core 0, loaders on the others")
 	profiles := flag.String("profile", "", "folder for profiles of the servers, by perf (its samples cost CPU: not to compare)")
@@ -147,9 +149,12 @@ func mainOr() error {
 	if *list {
 		return printLines(filter)
 	}
-	e := &env{seconds: *seconds, quick: *quick, keys: 100_000, profiles: *profiles}
+	if *versions < fewVersions {
+		return fmt.Errorf("--versions %d: at least %d", *versions, fewVersions)
+	}
+	e := &env{seconds: *seconds, quick: *quick, keys: 100_000, versions: *versions, profiles: *profiles}
 	if *quick {
-		e.seconds, e.keys = 1, 4_000
+		e.seconds, e.keys, e.versions = 1, 4_000, min(*versions, 1_000)
 	}
 	if err := e.place(*placement); err != nil {
 		return err
@@ -163,9 +168,6 @@ func mainOr() error {
 			os.RemoveAll(e.tmp)
 		}
 	}()
-	if err := e.buildYCSB(); err != nil {
-		return err
-	}
 	run := Run{Time: time.Now().Format(time.RFC3339), Commit: commit(), Placement: *placement, Quick: *quick, Profiled: *profiles != "", Cores: runtime.NumCPU()}
 	if *out == "" {
 		*out = filepath.Join("build/bench", time.Now().Format("20060102-150405")+".json")
@@ -215,8 +217,11 @@ func (e *env) place(placement string) error {
 
 // buildYCSB compiles the driver of YCSB from this module.
 func (e *env) buildYCSB() error {
-	e.ycsbProgram = filepath.Join(e.tmp, "ycsb")
-	cmd := exec.Command("go", "build", "-o", e.ycsbProgram, "./interop/ycsb")
+	if e.ycsbProgram != "" {
+		return nil
+	}
+	program := filepath.Join(e.tmp, "ycsb")
+	cmd := exec.Command("go", "build", "-o", program, "./interop/ycsb")
 	// From the root of the tree or anywhere in the module.
 	if _, err := os.Stat("e2e/go.mod"); err == nil {
 		cmd.Dir = "e2e"
@@ -226,6 +231,7 @@ func (e *env) buildYCSB() error {
 	if text, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("go build ./interop/ycsb: %w: %s", err, text)
 	}
+	e.ycsbProgram = program
 	return nil
 }
 
@@ -251,7 +257,7 @@ func write(path string, run Run) error {
 func printUsage() {
 	fmt.Fprint(os.Stderr, `Measures a release build and holds it against the original's figures.
 
-  make bench                                    everything, about 20 minutes
+  make bench                                    everything, about 25 minutes
   make bench ARGS="--lines 'put/batched'"       some lines
   make bench ARGS="--quick"                     does it work?
   make bench ARGS="--lines X --profile DIR"     where the time of X goes

@@ -36,6 +36,7 @@ func plots(rows []*row) []plot {
 	var out []plot
 	for _, metric := range []struct{ key, title string }{
 		{"cpu_us_per_op", "CPU of the servers per operation, us"},
+		{"cpu_with_pd_us_per_op", "CPU of stores and PD per transaction or scan, us"},
 		{"per_second_and_core", "per second and core"},
 		{"seconds", "start to first answer, s"}, {"gap_seconds", "longest gap, s"},
 		{"rss_mb", "RSS, MB"},
