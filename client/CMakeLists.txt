@@ -1,6 +1,9 @@
 tikv_library(NAME client PCH proto
-  SOURCES raw_client.cc driver/batch_stream.cc driver/grpc_pd.cc driver/grpc_stores.cc
-          driver/locator.cc driver/raw_codec.cc driver/raw_driver.cc driver/region_cache.cc driver/region_task.cc
+  SOURCES raw_client.cc txn_client.cc driver/batch_stream.cc driver/grpc_pd.cc driver/grpc_stores.cc
+          driver/key_codec.cc driver/locator.cc driver/raw_driver.cc driver/region_cache.cc driver/region_task.cc
+          txn/async_snapshot.cc txn/async_txn.cc txn/batches.cc txn/commit.cc txn/errors.cc txn/lock_cleanup.cc
+          txn/lock_resolver.cc txn/pessimistic_lock.cc txn/prewrite.cc txn/runtime.cc txn/store_call.cc
+          txn/tso_stream.cc txn/txn_driver.cc txn/txn_state.cc txn/write_buffer.cc
   DEPS lib_base lib_env lib_env_posix lib_rpc lib_pdchannel proto)
 
 tikv_test(NAME client_test PCH proto

@@ -32,6 +32,10 @@
 
 namespace tikv::client {
 
+class AsyncSnapshot;
+class AsyncTxn;
+class TxnRuntime;
+
 // What a status from this API means.  The comments give its absl::StatusCode.
 enum class TxnError {
   kNone,  // OK.
@@ -56,10 +60,11 @@ bool IsRetryable(const absl::Status& status);
 // too large for one, or that a store refuses to commit that way, falls back to the next slower.
 enum class CommitMode {
   kTwoPhase,  // Returns after two rounds of writes.
-  kAsync,     // Returns after one round.  At most 256 keys of 4 KiB in all.
-  kOnePhase,  // One request and no locks, if all keys are in one region and fit one batch.
+  kAsync,     // Returns after one round.  For up to 256 keys, which total at most 4 KiB.
+  kOnePhase,  // One request and no locks, if also all writes fit 64 KiB and one region.
 };
 
+// How one transaction locks and commits.
 struct TxnOptions {
   // GetForUpdate and LockKeys take locks at once and wait for other holders.  Otherwise
   // (optimistic) conflicts are found at commit.
@@ -74,10 +79,13 @@ struct TxnOptions {
   // transaction first, instead of being woken to try again.
   bool fair_locking = false;
   // Sends writes to the stores while the transaction runs, so that it can be larger than memory.
-  // Always optimistic and two-phase; it cannot lock keys or iterate.
+  // Always optimistic and two-phase; it cannot lock keys, iterate or write empty values.
   bool pipelined = false;
-  // Of the keys and values buffered in the client.  A write beyond it fails with kTooLarge.
+  // Of the writes buffered in the client, each counted as its key, its value and 128 bytes.  A
+  // write beyond it fails with kTooLarge.
   uint64_t max_buffer_bytes = uint64_t{1} << 30;
+  // Run starts no further attempt after this long.
+  std::chrono::milliseconds retry_timeout{60'000};
 };
 
 // The keys of [start, end).  An empty `end` is the end of the key space.
@@ -88,20 +96,153 @@ struct ScanOptions {
   bool key_only = false;  // Values are empty.
 };
 
+// How to reach the cluster, and how long to try.
 struct TxnClientOptions {
   std::vector<std::string> pd_endpoints;  // "host:port" or URLs; any living member will do.
   // The name of a keyspace, for stores with storage.api-version = 2 ("DEFAULT" always exists).
   // Empty for stores with API version 1.
   std::string keyspace;
   std::chrono::milliseconds connect_timeout{10'000};  // Of Connect.
-  // Of one request to one region or to PD, with its retries and its waits for locks in the way.  A
-  // large commit sends many requests and may take longer.
+  // Of one request to one region or to PD with its retries, and of one wait for a lock in the way
+  // of a read or a commit.  A call that sends many requests may take longer.
   std::chrono::milliseconds timeout{30'000};
   // One attempt on one store; after it the client looks for another leader.
   std::chrono::milliseconds attempt_timeout{5'000};
   int connections_per_store = 1;
   // PEM files; empty for plain connections.
   std::string ca_path, cert_path, key_path;
+};
+
+// Walks a range, reading it in pages.  Not thread-safe.
+//
+//   Iterator it = txn.Iterate({.start = "a", .end = "b"});
+//   while (it.Next()) Use(it.key(), it.value());
+//   if (!it.status().ok()) ...
+class Iterator {
+ public:
+  // Moves to the next pair, at first to the first one.  False at the end and after an error.
+  bool Next();
+  // REQUIRES: the last Next returned true.
+  const std::string& key() const { return page_[next_ - 1].first; }
+  const std::string& value() const { return page_[next_ - 1].second; }
+  const absl::Status& status() const { return status_; }
+
+ private:
+  friend class Snapshot;
+  friend class Transaction;
+  using ReadPage =
+      std::function<absl::StatusOr<std::vector<KeyValue>>(const ScanOptions&, uint32_t)>;
+  Iterator(ReadPage read, ScanOptions range) : read_(std::move(read)), left_(std::move(range)) {}
+
+  ReadPage read_;
+  ScanOptions left_;
+  bool more_ = true;
+  std::vector<KeyValue> page_;
+  size_t next_ = 0;
+  absl::Status status_;
+};
+
+// The data as of one timestamp.  Thread-safe and cheap to copy.  It takes no locks and does not
+// hold garbage collection back: once the safe point has passed it, reads fail with kTooOld.
+class Snapshot {
+ public:
+  uint64_t timestamp() const;
+
+  // nullopt: no such key (an empty value is a value).
+  absl::StatusOr<std::optional<std::string>> Get(std::string_view key) const;
+  // The keys that exist, in key order.
+  absl::StatusOr<std::vector<KeyValue>> BatchGet(const std::vector<std::string>& keys) const;
+  // The first `limit` pairs of the range.
+  absl::StatusOr<std::vector<KeyValue>> Scan(const ScanOptions& range, uint32_t limit) const;
+  Iterator Iterate(ScanOptions range) const;
+
+ private:
+  friend class TxnClient;
+  Snapshot(std::shared_ptr<TxnRuntime> runtime, uint64_t timestamp);
+
+  std::shared_ptr<TxnRuntime> runtime_;
+  std::shared_ptr<AsyncSnapshot> snapshot_;
+};
+
+// One transaction.  Not thread-safe.  A call that fails leaves it usable, except that Commit ends
+// it and a failed write of a pipelined transaction may leave only Rollback.
+class Transaction {
+ public:
+  Transaction(Transaction&&) noexcept = default;
+  Transaction& operator=(Transaction&& other) noexcept;
+  // Rolls back in the background, unless the transaction has ended.
+  ~Transaction();
+
+  uint64_t start_timestamp() const;
+
+  // As Snapshot's at the start timestamp, overlaid with this transaction's writes.  An iterator may
+  // miss writes that are made while it is in use.
+  absl::StatusOr<std::optional<std::string>> Get(std::string_view key);
+  absl::StatusOr<std::vector<KeyValue>> BatchGet(const std::vector<std::string>& keys);
+  absl::StatusOr<std::vector<KeyValue>> Scan(const ScanOptions& range, uint32_t limit);
+  Iterator Iterate(ScanOptions range);
+
+  // Read keys, present or not, and ensure that nobody else writes them until this transaction has
+  // committed; that prevents write skew.  A pessimistic transaction locks them now and reads their
+  // newest values.  An optimistic one reads its snapshot, and Commit fails if they have changed.
+  absl::StatusOr<std::optional<std::string>> GetForUpdate(std::string_view key);
+  absl::StatusOr<std::vector<KeyValue>> BatchGetForUpdate(const std::vector<std::string>& keys);
+  // The same without reading.  In a pessimistic transaction it does not protect a value that Get
+  // has read, which may be older than the lock.
+  absl::Status LockKeys(const std::vector<std::string>& keys);
+
+  // Writes are buffered and take no lock.  Commit fails with kWriteConflict if another transaction
+  // has written one of the keys since the start, unless this one has locked it pessimistically.
+  absl::Status Put(std::string_view key, std::string_view value);
+  // As Put, but this call or Commit fails with kKeyExists if the key has a value.
+  absl::Status Insert(std::string_view key, std::string_view value);
+  absl::Status Delete(std::string_view key);
+
+  // Returns the commit timestamp, or 0 if nothing was written or locked.  Check a failure for
+  // kUndetermined; after any other the transaction is rolled back.
+  absl::StatusOr<uint64_t> Commit();
+  absl::Status Rollback();
+
+ private:
+  friend class TxnClient;
+  Transaction(std::shared_ptr<TxnRuntime> runtime, std::shared_ptr<AsyncTxn> txn,
+              const TxnOptions& options);
+  absl::Status FlushIfFull();
+  void Discard();
+
+  std::shared_ptr<TxnRuntime> runtime_;
+  std::shared_ptr<AsyncTxn> txn_;
+  uint64_t flush_bytes_;
+};
+
+// Thread-safe; one per process and keyspace is enough.  Its transactions, snapshots and iterators
+// keep the connections open.  Whichever is destroyed last waits, for at most the timeout, until
+// the locks of ended transactions are removed.
+class TxnClient {
+ public:
+  // Fails when no PD member answers within connect_timeout, or the keyspace is not enabled.
+  static absl::StatusOr<std::unique_ptr<TxnClient>> Connect(const TxnClientOptions& options);
+
+  absl::StatusOr<Transaction> Begin(const TxnOptions& options = {});
+
+  // Calls `function` in a new transaction, and commits if it returns OK.  If the function or the
+  // commit fails with an error that IsRetryable, rolls back and starts over after a pause, so the
+  // function must be safe to call again.  Any other error is returned at once, kUndetermined
+  // included.  If the function itself calls Commit or Rollback, Run just returns its status.
+  absl::Status Run(const std::function<absl::Status(Transaction&)>& function,
+                   const TxnOptions& options = {});
+
+  // A new timestamp from PD: milliseconds since 1970, shifted left by 18 bits, plus a counter.
+  absl::StatusOr<uint64_t> CurrentTimestamp();
+  // A snapshot of the present.
+  absl::StatusOr<Snapshot> GetSnapshot();
+  // A snapshot of the past.  InvalidArgument for 0 and for the future.
+  absl::StatusOr<Snapshot> GetSnapshot(uint64_t timestamp);
+
+ private:
+  explicit TxnClient(std::shared_ptr<TxnRuntime> runtime) : runtime_(std::move(runtime)) {}
+
+  std::shared_ptr<TxnRuntime> runtime_;
 };
 
 }  // namespace tikv::client

@@ -23,7 +23,7 @@ struct Target {
 // Must outlive its callbacks.
 class Locator {
  public:
-  Locator(PdAccess* pd, const RawCodec* codec) : pd_(pd), codec_(codec) {}
+  Locator(PdAccess* pd, const KeyCodec* codec) : pd_(pd), codec_(codec) {}
 
   // `key`: a wire key.  `before`: as RegionCache::Find.  NotFound when PD has no region or the
   // region has no leader now: worth a later try.
@@ -45,7 +45,7 @@ class Locator {
   absl::StatusOr<RegionPtr> Decode(const metapb::Region& region, const metapb::Peer& leader) const;
 
   PdAccess* pd_;
-  const RawCodec* codec_;
+  const KeyCodec* codec_;
   RegionCache cache_;
   std::mutex mutex_;
   std::unordered_map<uint64_t, std::string> addresses_;  // By store id.

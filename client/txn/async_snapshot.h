@@ -13,6 +13,9 @@ namespace tikv::client {
 using ValueCallback = Callback<absl::StatusOr<std::optional<std::string>>>;
 using PairsCallback = Callback<absl::StatusOr<std::vector<KeyValue>>>;
 
+// Adapts the result of a batch read of one key.
+PairsCallback ExpectOneValue(ValueCallback done);
+
 // A read that meets a lock asks the lock's primary key what became of its transaction.  It finishes
 // or rolls back a transaction that is decided or expired, and reads past a live one after pushing
 // its commit timestamp above the snapshot's.  Where it cannot push (async commit), it waits, for at
@@ -32,6 +35,10 @@ class AsyncSnapshot {
   void BatchGet(const std::vector<std::string>& keys, PairsCallback done);
   // The first `limit` pairs of the range in its direction; fewer only if there are no more.
   void Scan(const ScanOptions& range, uint32_t limit, PairsCallback done);
+
+  // For a pipelined transaction that began at this timestamp: what it has flushed for these keys,
+  // with an empty value for a delete.  From then on the other reads ignore its locks.
+  void BatchGetFlushed(const std::vector<std::string>& keys, PairsCallback done);
 
   struct State;
 

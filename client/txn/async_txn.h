@@ -14,6 +14,10 @@ namespace tikv::client {
 
 struct TxnState;
 
+// Narrows `range` to the keys that follow `key` in its direction.  False if none can.
+bool SkipPast(const std::string& key, ScanOptions* range);
+
+// How a transaction committed.
 struct CommitResult {
   uint64_t commit_ts = 0;                   // 0: the transaction had nothing to write or lock.
   CommitMode mode = CommitMode::kTwoPhase;  // The protocol that was used in the end.
@@ -39,6 +43,8 @@ class AsyncTxn : public std::enable_shared_from_this<AsyncTxn> {
   uint64_t start_ts() const;
   // The timestamp that the last successful pessimistic lock call read at; 0 before the first.
   uint64_t for_update_ts() const;
+  // Whether Commit, Rollback or Abandon was called.
+  bool ended() const;
 
   // As AsyncSnapshot's at start_ts, overlaid with this transaction's writes.  That holds for locked
   // keys too: only GetForUpdate returns newer data.  A pipelined transaction reads its flushed

@@ -33,6 +33,9 @@ class TimestampSource {
 constexpr int kLogicalBits = 18;
 constexpr uint64_t PhysicalMs(uint64_t timestamp) { return timestamp >> kLogicalBits; }
 
+// Longer timeouts are refused, so that deadlines cannot overflow.
+constexpr std::chrono::hours kMaxTimeout{24 * 365};
+
 // Sizes and times that users need not choose.  Tests and the simulator shrink them.  Any positive
 // values are safe; they only change how often transactions wait or abort.
 struct TxnTuning {
@@ -44,7 +47,7 @@ struct TxnTuning {
   size_t batch_keys = 1024;
   size_t batch_bytes = 64 << 10;
   size_t concurrency = 16;  // Requests of one call that are in flight at a time.
-  // Larger transactions commit in two phases.
+  // Larger transactions use neither async nor one-phase commit.
   size_t async_commit_keys = 256;
   size_t async_commit_key_bytes = 4 << 10;
   // max_commit_ts lies this far ahead.  A store that would have to choose a later commit timestamp
@@ -61,6 +64,7 @@ struct TxnContext {
   BackgroundWork* background;
   Duration timeout;  // See TxnClientOptions.
   TxnTuning tuning;
+  bool closed = false;  // The driver is being destroyed: callbacks are dropped.
 };
 
 }  // namespace tikv::client

@@ -1,0 +1,58 @@
+#include "client/driver/key_codec.h"
+
+#include "lib/base/memcomparable.h"
+#include "lib/base/status.h"
+
+namespace tikv::client {
+namespace {
+
+std::string BigEndian32(uint32_t n) {
+  return {static_cast<char>(n >> 24), static_cast<char>(n >> 16), static_cast<char>(n >> 8),
+          static_cast<char>(n)};
+}
+
+}  // namespace
+
+KeyCodec::KeyCodec(Mode mode, std::optional<uint32_t> keyspace)
+    : mode_(mode),
+      keyspace_(keyspace.value_or(0)),
+      encoded_(keyspace.has_value() || mode == Mode::kTransactional) {
+  if (!keyspace) return;
+  const uint32_t prefix = static_cast<uint32_t>(mode) << 24 | *keyspace;
+  prefix_ = BigEndian32(prefix);
+  prefix_end_ = BigEndian32(prefix + 1);
+}
+
+KeyCodec KeyCodec::ForTransactions(std::optional<uint32_t> keyspace) {
+  return KeyCodec(Mode::kTransactional, keyspace);
+}
+
+std::string KeyCodec::Key(std::string_view user) const {
+  std::string wire = prefix_;
+  wire += user;
+  return wire;
+}
+
+std::string KeyCodec::RangeEnd(std::string_view user) const {
+  return user.empty() ? prefix_end_ : Key(user);
+}
+
+std::string KeyCodec::User(std::string_view wire) const {
+  return std::string(wire.substr(std::min(wire.size(), prefix_.size())));
+}
+
+std::string KeyCodec::ToPd(std::string_view wire) const {
+  return encoded_ && !wire.empty() ? EncodeMemcomparable(wire) : std::string(wire);
+}
+
+absl::StatusOr<std::string> KeyCodec::FromPd(std::string_view boundary) const {
+  if (!encoded_ || boundary.empty()) return std::string(boundary);
+  std::string_view rest = boundary;
+  std::optional<std::string> wire = DecodeMemcomparable(&rest);
+  if (wire.has_value() && rest.empty()) return *std::move(wire);
+  return InvalidArgument("PD sent a region boundary that is not an encoded key: {}",
+                         mode_ == Mode::kRaw ? "do the stores run with another API version?"
+                                             : "does the cluster hold raw data?");
+}
+
+}  // namespace tikv::client

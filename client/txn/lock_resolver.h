@@ -1,0 +1,57 @@
+// Finds out what became of the transactions whose locks are in the way, and finishes their work.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <unordered_map>
+#include <vector>
+
+#include "client/txn/context.h"
+#include "proto/kvrpcpb.pb.h"
+
+namespace tikv::client {
+
+// Who met the locks.
+struct ResolveOptions {
+  // A reader's timestamp; 0 for a writer.  A reader pushes live transactions above its timestamp
+  // and does not wait for locks to be removed, because it can read past them.
+  uint64_t reader_ts = 0;
+  // Writers only: also removes the ended transactions' other locks in the same region.
+  bool whole_region = false;
+};
+
+// What the caller may do now.  Transactions are named by their start_ts.
+struct Resolution {
+  std::vector<uint64_t> invisible;  // For Context.resolved_locks: not committed at reader_ts.
+  std::vector<uint64_t> visible;    // For Context.committed_locks.
+  bool blocked = false;             // The caller must wait for a live transaction.
+};
+
+// Appends the lock of `error`, or each holder of a shared lock.  REQUIRES: error.has_locked().
+void AppendLocks(const kvrpcpb::KeyError& error, std::vector<kvrpcpb::LockInfo>* locks);
+
+// A transaction is decided by its primary key (CheckTxnStatus), which also rolls it back if its TTL
+// has passed.  An expired async commit is decided by all its keys (CheckSecondaryLocks): it is
+// committed if each is locked, unless one lock shows that it fell back to two phases.
+class LockResolver {
+ public:
+  explicit LockResolver(TxnContext* context) : context_(context) {}
+
+  void Resolve(std::vector<kvrpcpb::LockInfo> locks, ResolveOptions options,
+               Callback<absl::StatusOr<Resolution>> done);
+
+ private:
+  class Round;
+  class Inquiry;
+
+  // Of recently met transactions: the commit_ts, or 0 after a rollback.
+  std::optional<uint64_t> KnownOutcome(uint64_t start_ts) const;
+  void Remember(uint64_t start_ts, uint64_t commit_ts);
+
+  TxnContext* const context_;
+  std::unordered_map<uint64_t, uint64_t> outcomes_;
+  std::deque<uint64_t> remembered_;  // The keys of outcomes_, oldest first.
+};
+
+}  // namespace tikv::client

@@ -1,0 +1,72 @@
+#include "client/txn/runtime.h"
+
+#include "lib/base/status.h"
+
+namespace tikv::client {
+namespace {
+
+absl::Status CheckClientOptions(const TxnClientOptions& options) {
+  if (options.pd_endpoints.empty()) return InvalidArgument("no PD endpoint given");
+  for (const auto timeout : {options.connect_timeout, options.timeout, options.attempt_timeout}) {
+    if (timeout.count() <= 0 || timeout > kMaxTimeout) {
+      return InvalidArgument("a timeout must be between 1 ms and a year, not {} ms",
+                             timeout.count());
+    }
+  }
+  if (options.connections_per_store < 1 || options.connections_per_store > 64) {
+    return InvalidArgument("connections_per_store must be between 1 and 64");
+  }
+  return absl::OkStatus();
+}
+
+std::vector<std::unique_ptr<rpc::ChannelPool>> OpenPools(const TxnClientOptions& options) {
+  rpc::ChannelPoolOptions pool;
+  pool.tls.ca_path = options.ca_path;
+  pool.tls.cert_path = options.cert_path;
+  pool.tls.key_path = options.key_path;
+  std::vector<std::unique_ptr<rpc::ChannelPool>> pools;
+  for (int i = 0; i < options.connections_per_store; ++i) {
+    pools.push_back(std::make_unique<rpc::GrpcChannelPool>(pool));
+  }
+  return pools;
+}
+
+std::vector<rpc::ChannelPool*> Borrow(const std::vector<std::unique_ptr<rpc::ChannelPool>>& pools) {
+  std::vector<rpc::ChannelPool*> pointers;
+  pointers.reserve(pools.size());
+  for (const auto& pool : pools) pointers.push_back(pool.get());
+  return pointers;
+}
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<TxnRuntime>> TxnRuntime::Connect(const TxnClientOptions& options,
+                                                                const TxnTuning& tuning) {
+  RETURN_IF_ERROR(CheckClientOptions(options));
+  auto runtime = std::make_shared<TxnRuntime>(options, tuning);
+  RETURN_IF_ERROR(runtime->Wait<absl::Status>(
+      [driver = &runtime->driver_](auto done) { driver->Connect(std::move(done)); }));
+  return runtime;
+}
+
+TxnRuntime::TxnRuntime(const TxnClientOptions& options, const TxnTuning& tuning)
+    : strand_({.name = "client-txn"}, &clock_),
+      pools_(OpenPools(options)),
+      driver_(options, tuning, Borrow(pools_), &strand_, &clock_,
+              Random(static_cast<uint64_t>(clock_.Wall().nanos), "client")) {}
+
+TxnRuntime::~TxnRuntime() {
+  Wait<bool>([this](Callback<bool> done) {
+    const auto first = std::make_shared<Callback<bool>>(std::move(done));
+    const auto finish = [first] {
+      if (*first) std::exchange(*first, nullptr)(true);
+    };
+    strand_.PostAfter(context()->timeout, finish);
+    driver_.WhenIdle(finish);
+  });
+  strand_.Stop();
+  driver_.Close();
+  pools_.clear();
+}
+
+}  // namespace tikv::client

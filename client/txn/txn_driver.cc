@@ -1,0 +1,134 @@
+#include "client/txn/txn_driver.h"
+
+#include "client/driver/grpc_pd.h"
+#include "client/driver/grpc_stores.h"
+#include "client/txn/background.h"
+#include "client/txn/errors.h"
+#include "client/txn/lock_resolver.h"
+#include "client/txn/tso_stream.h"
+#include "lib/base/status.h"
+#include "proto/keyspacepb.pb.h"
+
+namespace tikv::client {
+namespace {
+
+// Moves the answers of a transport onto a strand.
+class StoresOnStrand final : public StoreTransport {
+ public:
+  StoresOnStrand(StoreTransport* stores, Executor* strand) : stores_(stores), strand_(strand) {}
+
+  void Batched(const std::string& address, BatchRequest request, std::chrono::milliseconds timeout,
+               Callback<absl::StatusOr<BatchResponse>> done) override {
+    stores_->Batched(address, std::move(request), timeout, Posting(std::move(done)));
+  }
+  void Unary(const std::string& address, std::string_view path, std::string request,
+             std::chrono::milliseconds timeout,
+             Callback<absl::StatusOr<std::string>> done) override {
+    stores_->Unary(address, path, std::move(request), timeout, Posting(std::move(done)));
+  }
+
+ private:
+  template <class Result>
+  Callback<Result> Posting(Callback<Result> done) {
+    return [strand = strand_, done = std::move(done)](Result result) mutable {
+      strand->Post([done = std::move(done), result = std::move(result)]() mutable {
+        std::move(done)(std::move(result));
+      });
+    };
+  }
+
+  StoreTransport* const stores_;
+  Executor* const strand_;
+};
+
+absl::StatusOr<uint32_t> KeyspaceIdOf(const std::string& name,
+                                      const absl::StatusOr<keyspacepb::LoadKeyspaceResponse>& r) {
+  if (!r.ok()) return Annotate(r.status(), fmt::format("cannot open keyspace {}", Quoted(name)));
+  if (r->keyspace().state() != keyspacepb::ENABLED) {
+    return FailedPrecondition("keyspace {} is {}", Quoted(name),
+                              keyspacepb::KeyspaceState_Name(r->keyspace().state()));
+  }
+  if (r->keyspace().id() >> 24 != 0) {
+    return Internal("PD sent the invalid keyspace id {}", r->keyspace().id());
+  }
+  return r->keyspace().id();
+}
+
+}  // namespace
+
+// The contexts come first: calls that end during destruction still look at them.
+struct TxnDriver::Parts {
+  Parts(const TxnClientOptions& o, const TxnTuning& tuning, std::vector<rpc::ChannelPool*> pools,
+        Executor* strand, Clock* clock, Random r)
+      : options(o),
+        random(r),
+        pd_channel({.endpoints = o.pd_endpoints}, pools.front(), strand, clock),
+        pd(&pd_channel, o.timeout),
+        timestamps({[this](std::unique_ptr<pdchannel::PdStreamHandler> handler) {
+                      return pd_channel.OpenStream("/pdpb.PD/Tso", std::move(handler));
+                    },
+                    [this] { return pd_channel.cluster_id(); }},
+                   strand, clock, o.timeout),
+        stores(std::move(pools), strand, clock),
+        stores_on_strand(&stores, strand) {
+    driver = {.locator = &locator,
+              .stores = &stores_on_strand,
+              .timers = strand,
+              .clock = clock,
+              .random = &random,
+              .random_mutex = &random_mutex,
+              .api_version = o.keyspace.empty() ? ApiVersion::kV1 : ApiVersion::kV2,
+              .attempt_timeout = o.attempt_timeout};
+    context = {&driver, &timestamps, &codec, &resolver, &background, o.timeout, tuning};
+  }
+
+  const TxnClientOptions options;
+  DriverContext driver{};
+  TxnContext context{};
+  std::mutex random_mutex;
+  Random random;
+  KeyCodec codec = KeyCodec::ForTransactions(std::nullopt);  // Connect sets the keyspace.
+  pdchannel::PdChannel pd_channel;
+  GrpcPd pd;
+  TsoStream timestamps;
+  Locator locator{&pd, &codec};
+  GrpcStores stores;
+  StoresOnStrand stores_on_strand;
+  LockResolver resolver{&context};
+  BackgroundWork background;
+};
+
+TxnDriver::TxnDriver(const TxnClientOptions& options, const TxnTuning& tuning,
+                     std::vector<rpc::ChannelPool*> pools, Executor* strand, Clock* clock,
+                     Random random)
+    : parts_(std::make_unique<Parts>(options, tuning, std::move(pools), strand, clock, random)) {}
+
+TxnDriver::~TxnDriver() { parts_->context.closed = true; }
+
+void TxnDriver::Connect(Callback<absl::Status> done) {
+  Parts* const p = parts_.get();
+  p->pd_channel.WaitForLeader(
+      p->options.connect_timeout, [p, done = std::move(done)](const absl::Status& found) mutable {
+        if (!found.ok())
+          return std::move(done)(Unavailable("no PD member answers: {}", Message(found)));
+        if (p->options.keyspace.empty()) return std::move(done)(absl::OkStatus());
+        keyspacepb::LoadKeyspaceRequest request;
+        request.set_name(p->options.keyspace);
+        using Response = keyspacepb::LoadKeyspaceResponse;
+        pdchannel::Call<Response>(
+            p->pd_channel, "/keyspacepb.Keyspace/LoadKeyspace", std::move(request),
+            p->options.connect_timeout,
+            [p, done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+              const absl::StatusOr<uint32_t> id = KeyspaceIdOf(p->options.keyspace, response);
+              if (id.ok()) p->codec = KeyCodec::ForTransactions(*id);
+              std::move(done)(id.status());
+            });
+      });
+}
+
+void TxnDriver::WhenIdle(Task done) { parts_->background.WhenIdle(std::move(done)); }
+void TxnDriver::Close() { parts_->stores.Close(); }
+TxnContext* TxnDriver::context() { return &parts_->context; }
+pdchannel::PdChannel& TxnDriver::pd() { return parts_->pd_channel; }
+
+}  // namespace tikv::client

@@ -1,0 +1,68 @@
+// The state of one transaction, shared by the tasks that work for it.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "client/txn/store_call.h"
+#include "client/txn/write_buffer.h"
+
+namespace tikv::client {
+
+struct TxnState;
+
+// Extends the TTL of a transaction's primary lock at intervals.  A member of that TxnState.
+class Heartbeat {
+ public:
+  // Does nothing if it runs already or is disabled.  Holds only a weak reference to `txn`.
+  void Start(const std::shared_ptr<TxnState>& txn);
+  void Stop(Executor* timers);
+  // Stops it for good.
+  void Disable(Executor* timers);
+
+ private:
+  void Schedule(const std::shared_ptr<TxnState>& txn);
+  void Send(const std::shared_ptr<TxnState>& txn, uint64_t now);
+
+  bool running_ = false;
+  bool disabled_ = false;
+  uint64_t run_ = 0;  // Changes at each Stop, so that the steps of an earlier run end.
+  TimerId timer_ = TimerId::kNone;
+};
+
+// Work in the background touches neither `phase` nor `buffer`, which the user's thread may.
+struct TxnState : std::enable_shared_from_this<TxnState> {
+  enum class Phase { kActive, kFlushFailed, kEnded };
+
+  TxnState(TxnContext* context, const TxnOptions& options, uint64_t start_ts);
+
+  // An estimate of PD's clock: the newest timestamp seen, plus the time that has passed since.
+  uint64_t NowMs() const;
+  void Observe(uint64_t timestamp);
+  // Whether locks are held while the user's code runs, and therefore get the longer TTL.
+  bool managed() const { return options.pessimistic || options.pipelined; }
+  // For a lock that is written or refreshed now.  A TTL counts from start_ts.
+  uint64_t LockTtlMs() const;
+  CancelCheck WhenAbandoned();
+
+  TxnContext* const context;
+  const TxnOptions options;
+  const uint64_t start_ts;
+
+  Phase phase = Phase::kActive;
+  WriteBuffer buffer;
+  std::string primary;  // A wire key; empty until the first lock.
+  uint64_t for_update_ts = 0;
+  Heartbeat heartbeat;
+  bool abandoned = false;
+
+  // Of a pipelined transaction.
+  uint64_t generation = 0;  // The number of flushes.
+  KeyRange flushed;         // Covers all their keys.
+
+ private:
+  uint64_t seen_ms_;
+  MonotonicTime seen_at_;
+};
+
+}  // namespace tikv::client
