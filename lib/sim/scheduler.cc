@@ -13,6 +13,7 @@ constexpr size_t kNotReady = SIZE_MAX;
 constexpr size_t kMinGarbage = 1024;
 // kPriorities: a strand gets another priority once in so many steps.
 constexpr uint64_t kPriorityChange = 20'000;
+constexpr int kMaxNestedPreemptions = 4;
 
 }  // namespace
 
@@ -48,6 +49,7 @@ struct SchedulerState {
   void Fire(uint32_t slot);
   size_t Pick();
   bool RunOne();
+  void Preempt(Duration d);
   void Mix(uint64_t value) { digest = (digest ^ value) * 0x9e3779b97f4a7c15ull + (digest >> 32); }
 
   const SchedulerOptions options;
@@ -56,7 +58,10 @@ struct SchedulerState {
   Duration blocked{0};  // Of the running task.
   Strand* running = nullptr;
   bool stopped = false;
-  Machine* dying = nullptr;  // Killed by its own task, which still runs.
+  int dying = 0;  // Machines that were killed and still have tasks under way.
+  int preempted = 0;
+  MonotonicTime preempted_until = MonotonicTime::Max();  // Of the innermost preemption.
+  Machine* supervisor = nullptr;
   std::vector<Strand*> ready;
   std::vector<HeapEntry> heap;
   std::vector<Event> events;
@@ -94,7 +99,7 @@ class Strand final : public Executor {
   Strand& operator=(const Strand&) = delete;
 
   void Post(Task task) override {
-    if (machine_ == nullptr || state_->dying == machine_) return;
+    if (machine_ == nullptr || machine_->dying_) return;
     if (state_->blocked > Duration(0)) {
       state_->Schedule(this, state_->now + state_->blocked, {0}, std::move(task));
     } else {
@@ -107,7 +112,7 @@ class Strand final : public Executor {
     return true;
   }
   TimerId PostAfter(Duration delay, Task task) override {
-    if (machine_ == nullptr || state_->dying == machine_) return TimerId::kNone;
+    if (machine_ == nullptr || machine_->dying_) return TimerId::kNone;
     delay = std::max(delay, Duration(0));
     const MonotonicTime local_due = machine_->clock()->Now() + delay;
     const MonotonicTime at = state_->now + state_->blocked + machine_->clock()->TrueDuration(delay);
@@ -137,10 +142,17 @@ class Strand final : public Executor {
     UpdateReady();
   }
 
+  // While one of its tasks is preempted.
+  void OccupyThread(bool occupied) {
+    occupied ? ++busy_ : --busy_;
+    UpdateReady();
+  }
+
   // Keeps the set of strands that could run.
   void UpdateReady() {
-    const bool ready = machine_ != nullptr && !machine_->paused() && state_->dying != machine_ &&
-                       !queue_.empty() && busy_ < threads_;
+    const bool ready = machine_ != nullptr && !machine_->paused() && !machine_->dying_ &&
+                       !queue_.empty() && busy_ < threads_ &&
+                       (state_->preempted == 0 || machine_ != state_->supervisor);
     std::vector<Strand*>& all = state_->ready;
     if (ready && ready_at_ == kNotReady) {
       ready_at_ = all.size();
@@ -165,6 +177,11 @@ class Strand final : public Executor {
     std::move(task)();
     task = nullptr;  // While it counts as running: what it owned may post.
     state_->running = nullptr;
+    if (const Duration max = state_->options.max_task_time;
+        max > Duration(0) && state_->random.OneIn(4)) {
+      state_->blocked += Duration(
+          static_cast<int64_t>(state_->random.Uniform(static_cast<uint64_t>(max.count()))));
+    }
     if (const Duration blocked = std::exchange(state_->blocked, Duration(0));
         blocked > Duration(0) && machine_ != nullptr) {
       ++busy_;
@@ -317,12 +334,42 @@ bool SchedulerState::RunOne() {
   if (ready.empty()) return false;
   Strand* strand = ready[Pick()];
   ++steps;
-  ++strand->machine()->steps_;
+  Machine* const machine = strand->machine();
+  ++machine->steps_;
   Mix(static_cast<uint64_t>(now.nanos) ^ strand->number() << 48);
-  if (watcher) watcher(strand->machine()->name(), strand->name());
+  if (watcher) watcher(machine->name(), strand->name());
+  ++machine->tasks_under_way_;
   strand->RunOne();
-  if (Machine* machine = std::exchange(dying, nullptr)) machine->Bury();
+  if (--machine->tasks_under_way_ == 0 && std::exchange(machine->dying_, false)) {
+    --dying;
+    machine->Bury();
+  }
   return true;
+}
+
+// An inner preemption ends no later than the one around it, and a kill ends them all.
+void SchedulerState::Preempt(Duration d) {
+  if (blocked > Duration(0) || preempted >= kMaxNestedPreemptions) return;
+  const auto update_supervisor = [this] {
+    if (supervisor == nullptr) return;
+    for (Strand* strand : supervisor->strands_) strand->UpdateReady();
+  };
+  const MonotonicTime end = std::min(now + d, preempted_until);
+  const MonotonicTime outer_end = std::exchange(preempted_until, end);
+  Strand* const strand = std::exchange(running, nullptr);
+  ++preempted;
+  strand->OccupyThread(true);
+  update_supervisor();
+  while (!stopped && dying == 0) {
+    if (RunOne() || Advance(end)) continue;
+    now = end;
+    break;
+  }
+  --preempted;
+  strand->OccupyThread(false);
+  update_supervisor();
+  running = strand;
+  preempted_until = outer_end;
 }
 
 // --- Scheduler
@@ -360,7 +407,8 @@ void Scheduler::RunFor(Duration d) {
     while (!state_->stopped && state_->RunOne()) {
     }
   } while (!state_->stopped && state_->Advance(end));
-  if (!state_->stopped) state_->now = end;
+  // A preemption may have lasted beyond the end.
+  if (!state_->stopped) state_->now = std::max(state_->now, end);
 }
 
 bool Scheduler::RunUntil(const std::function<bool()>& done, Duration limit) {
@@ -379,6 +427,8 @@ void Scheduler::PostAt(Executor* strand, MonotonicTime at, Task task) {
   auto* s = static_cast<Strand*>(strand);
   if (s->machine() != nullptr) state_->Schedule(s, std::max(at, Now()), {0}, std::move(task));
 }
+
+void Scheduler::SetSupervisor(Machine* machine) { state_->supervisor = machine; }
 
 void Scheduler::Watch(Watcher watcher) { state_->watcher = std::move(watcher); }
 
@@ -405,6 +455,11 @@ std::unique_ptr<TaskRunner> Machine::NewPool(std::string name, size_t threads, s
                                   max_queued);
 }
 
+void Machine::Preempt(Duration d) {
+  SchedulerState* state = scheduler_->state_.get();
+  if (state->running != nullptr && state->running->machine() == this) state->Preempt(d);
+}
+
 void Machine::Pause() {
   paused_ = true;
   for (Strand* strand : strands_) strand->UpdateReady();
@@ -422,14 +477,10 @@ size_t Machine::LongestQueue() const {
 }
 
 void Machine::Kill() {
-  SchedulerState* state = scheduler_->state_.get();
   ++life_;
-  if (state->running != nullptr && state->running->machine() == this) {
-    state->dying = this;
-    for (Strand* strand : strands_) strand->UpdateReady();
-  } else {
-    Bury();
-  }
+  if (tasks_under_way_ == 0) return Bury();
+  if (!std::exchange(dying_, true)) ++scheduler_->state_->dying;
+  for (Strand* strand : strands_) strand->UpdateReady();
 }
 
 void Machine::Bury() {

@@ -21,6 +21,7 @@
 
 namespace tikv::sim {
 
+class Machine;
 struct SchedulerState;  // Internal, as Strand.
 class Strand;
 
@@ -39,6 +40,8 @@ struct SchedulerOptions {
   // An idle strand that gets a task begins it after up to so long, as a thread that is woken does.
   // Zero: at once.
   Duration max_wake_delay{0};
+  // One task in four keeps its thread busy for up to so long, so that queues build up behind it.
+  Duration max_task_time{0};
 };
 
 // True time and everything that is to happen.  Time stands still while anything can run and then
@@ -57,7 +60,8 @@ class Scheduler {
   bool Step();
   // Runs all that can run without moving time.
   void RunReady();
-  // Runs everything due within `d`; time ends exactly `d` later.
+  // Runs everything due within `d`; time ends `d` later, or when a preemption that began by then
+  // does.
   void RunFor(Duration d);
   // RunFor and RunReady return after the present task, now and from here on.
   void Stop();
@@ -70,6 +74,10 @@ class Scheduler {
   // Gives `strand`, made by some machine's NewStrand, a task at true time `at`.  What the network
   // is made of.
   void PostAt(Executor* strand, MonotonicTime at, Task task);
+
+  // Tasks of this machine never run during a preemption, so they may destroy the objects of any
+  // process.  It must outlive all runs.
+  void SetSupervisor(Machine* machine);
 
   // Told before each task; for finding out where two runs part.
   using Watcher = std::function<void(const std::string& machine, const std::string& strand)>;
@@ -106,6 +114,11 @@ class Machine {
   std::unique_ptr<TaskRunner> NewPool(std::string name, size_t threads,
                                       size_t max_queued = 1 << 20);
 
+  // Suspends the running task for up to `d` and runs other tasks meanwhile, as if its thread had
+  // lost the CPU.  They run on this stack, so the caller must hold no mutex that they need.  Does
+  // nothing unless the running task is this machine's and has not blocked.
+  void Preempt(Duration d);
+
   // Nothing runs until Resume; then all that was due meanwhile does.
   void Pause();
   void Resume();
@@ -115,9 +128,9 @@ class Machine {
   uint64_t steps() const { return steps_; }  // Tasks that have begun here.
 
   // The process dies: its queued tasks and timers are destroyed without being run, what its objects
-  // still post is too.  A task that kills its own machine comes to its end, unheard.  The caller
-  // destroys the process's objects, not from one of its own tasks; strands made afterwards belong
-  // to the next process.
+  // still post is too.  A task that kills its own machine comes to its end, unheard, and so do
+  // preempted ones.  The caller destroys the process's objects, not from one of its own tasks;
+  // strands made afterwards belong to the next process.
   void Kill();
   // Counts processes: what remembers it can tell whether its process is still there.
   uint64_t life() const { return life_; }
@@ -137,6 +150,8 @@ class Machine {
   std::vector<std::function<void()>> on_kill_;
   uint64_t life_ = 1;
   uint64_t steps_ = 0;
+  int tasks_under_way_ = 0;  // The running one and those that are preempted.
+  bool dying_ = false;       // Killed while it has tasks under way.
   bool paused_ = false;
 };
 

@@ -217,5 +217,58 @@ TEST(ManualClockTest, WallStepsDoNotMoveMonotonicTime) {
   EXPECT_EQ(clock.Now() - now, milliseconds(5));
 }
 
+TEST(SchedulerTest, OtherThreadsRunDuringAPreemption) {
+  Scheduler scheduler;
+  Machine machine(&scheduler, "m"), world(&scheduler, "world");
+  scheduler.SetSupervisor(&world);
+  auto a = machine.NewStrand("a"), b = machine.NewStrand("b"), w = world.NewStrand("w");
+  const MonotonicTime begin = scheduler.Now();
+  std::string order;
+  a->Post([&] {
+    a->Post([&] { order += " same-strand"; });
+    w->Post([&] { order += " supervisor"; });
+    b->PostAfter(milliseconds(1), [&] {
+      machine.Preempt(seconds(5));  // Ends with the outer one.
+      order += "other";
+    });
+    machine.Preempt(milliseconds(3));
+    EXPECT_TRUE(a->InThread());
+    EXPECT_EQ(order, "other");
+    EXPECT_EQ(scheduler.Now() - begin, milliseconds(3));
+  });
+  scheduler.RunFor(milliseconds(2));
+  EXPECT_EQ(scheduler.Now() - begin, milliseconds(3));
+  EXPECT_EQ(order.size(), std::string("other same-strand supervisor").size());
+}
+
+TEST(SchedulerTest, AKilledProcessIsBuriedAfterItsPreemptedTask) {
+  Scheduler scheduler;
+  Machine machine(&scheduler, "m");
+  auto a = machine.NewStrand("a"), b = machine.NewStrand("b");
+  std::string order;
+  machine.OnKill([&] { order += " buried"; });
+  a->Post([&] {
+    b->Post([&] { machine.Kill(); });
+    b->Post([&] { order += "dead task"; });
+    machine.Preempt(seconds(1));
+    order += "resumed";
+    a->Post([&] { order += "dead task"; });
+  });
+  scheduler.RunFor(seconds(2));
+  EXPECT_EQ(order, "resumed buried");
+}
+
+TEST(SchedulerTest, TasksMayTakeTime) {
+  Scheduler scheduler({.max_task_time = milliseconds(1)});
+  Machine machine(&scheduler, "m");
+  auto strand = machine.NewStrand("a");
+  int done = 0;
+  for (int i = 0; i < 100; ++i) strand->Post([&] { ++done; });
+  scheduler.RunReady();
+  EXPECT_LT(done, 100);
+  scheduler.RunFor(milliseconds(100));
+  EXPECT_EQ(done, 100);
+}
+
 }  // namespace
 }  // namespace tikv::sim

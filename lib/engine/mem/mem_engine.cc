@@ -15,7 +15,7 @@ constexpr size_t kCopyBatchBytes = 64 << 10;
 class MemEngine final : public KvEngine {
  public:
   MemEngine(FileSystem* fs, MemOptions options)
-      : fs_(fs), journal_bytes_(options.journal_bytes), store_(std::move(options.misses_cache)) {}
+      : fs_(fs), journal_bytes_(options.journal_bytes), store_(std::move(options)) {}
   ~MemEngine() override { Close().IgnoreError(); }
 
   // Reads the folder, then begins it anew: what was read is durable, and no remnant of a torn end
@@ -87,8 +87,12 @@ absl::Status MemEngine::Log(std::string* changes, const WriteOptions& options) {
 }
 
 absl::Status MemEngine::Write(WriteBatch* batch, const WriteOptions& options) {
-  std::lock_guard lock(mutex_);
-  return WriteLocked(batch, options);
+  store_.Stall(MemWait::kDisk);
+  std::unique_lock lock(mutex_);
+  absl::Status written = WriteLocked(batch, options);
+  lock.unlock();
+  store_.Stall(MemWait::kCpu);
+  return written;
 }
 
 absl::Status MemEngine::WriteLocked(WriteBatch* batch, const WriteOptions& options) {

@@ -10,12 +10,18 @@
 
 namespace tikv::engine {
 
+// What a call into the engine could have to wait for.
+enum class MemWait { kCpu, kDisk };
+
 // How an engine in memory pretends to be on disk.
 struct MemOptions {
   // The journal is replaced by a copy of the data when it has outgrown that copy by far, and this.
   uint64_t journal_bytes = 256 << 10;
   // Asked by each read that may use memory only: whether it would need the disk.  Empty: never.
   std::function<bool()> misses_cache;
+  // Called before and after taking a snapshot or writing, and before a read.  No lock is held, so
+  // it may stall and let other threads use the engine.  Empty: calls take no time.
+  std::function<void(MemWait)> stall;
 };
 
 // Empty; gone when destroyed.  SST files are written to and read from `fs`, which outlives it and

@@ -58,6 +58,33 @@ TEST_F(MemEngineTest, ReadsThatMayNotUseTheDiskMissWhenToldTo) {
   EXPECT_TRUE(it->status().ok());
 }
 
+TEST(MemEngineStallTest, OthersMayUseTheEngineDuringAStall) {
+  sim::SimFileSystem fs(Random(1));
+  std::function<void()> meanwhile;
+  std::vector<MemWait> waits;
+  const auto stall = [&](MemWait wait) {
+    waits.push_back(wait);
+    if (meanwhile) std::exchange(meanwhile, nullptr)();
+  };
+  const auto db = *OpenMemEngine(&fs, "/db", {.stall = stall});
+  const auto put = [&](std::string_view value) {
+    WriteBatch batch;
+    batch.Put(Cf::kDefault, "k", value);
+    ASSERT_TRUE(db->Write(&batch).ok());
+  };
+  meanwhile = [&] { put("overtakes"); };
+  put("stalls");
+  std::string value;
+  ASSERT_TRUE(*db->Get(Cf::kDefault, "k", &value));
+  EXPECT_EQ(value, "stalls");
+
+  waits.clear();
+  PinnedValue pinned;
+  ASSERT_TRUE(*db->Get(Cf::kDefault, "k", &pinned, {.cache_only = true}));
+  ASSERT_TRUE(*db->Get(Cf::kDefault, "k", &pinned));
+  EXPECT_EQ(waits, (std::vector<MemWait>{MemWait::kCpu, MemWait::kDisk}));
+}
+
 // As RocksDB drops files: what lies inside them is gone whatever becomes of the log, and with it
 // the deletion of what lies in others.
 TEST_F(MemEngineTest, DroppedFilesDoNotWaitForTheLog) {

@@ -96,6 +96,7 @@ class Store::MemSnapshot final : public Snapshot {
     return moment_.store().GetAt(moment_.sequence(), cf, key, value, options);
   }
   std::unique_ptr<Iterator> NewIterator(Cf cf, IteratorOptions options) const override {
+    moment_.store().Stall(options.cache_only ? MemWait::kCpu : MemWait::kDisk);
     return std::make_unique<Cursor>(moment_, cf, std::move(options));
   }
 
@@ -138,13 +139,14 @@ void Store::Apply(std::string_view changes) {
 }
 
 absl::Status Store::TryCache(bool cache_only) const {
-  if (!cache_only || !misses_cache_ || !misses_cache_()) return absl::OkStatus();
+  if (!cache_only || !options_.misses_cache || !options_.misses_cache()) return absl::OkStatus();
   return Unavailable("not in memory");
 }
 
 absl::StatusOr<bool> Store::GetAt(uint64_t sequence, Cf cf, std::string_view key,
                                   PinnedValue* value, const ReadOptions& options) const {
   value->Reset();
+  Stall(options.cache_only ? MemWait::kCpu : MemWait::kDisk);
   RETURN_IF_ERROR(TryCache(options.cache_only));
   const std::shared_lock lock(mutex_);
   const Versions::Place place = family(cf).Find(key, sequence);
@@ -160,7 +162,10 @@ std::unique_ptr<Iterator> Store::NewIterator(Cf cf, IteratorOptions options) con
 }
 
 std::shared_ptr<const Snapshot> Store::NewSnapshot() const {
-  return std::make_shared<MemSnapshot>(this);
+  Stall(MemWait::kCpu);
+  auto snapshot = std::make_shared<MemSnapshot>(this);
+  Stall(MemWait::kCpu);
+  return snapshot;
 }
 
 }  // namespace tikv::engine

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "lib/engine/engine.h"
+#include "lib/engine/mem/mem_engine.h"
 #include "lib/engine/mem/versions.h"
 
 namespace tikv::engine {
@@ -18,8 +19,7 @@ namespace tikv::engine {
 // feet crashes or worse, here it stops.
 class Store {
  public:
-  // `misses_cache` as in MemOptions.
-  explicit Store(std::function<bool()> misses_cache) : misses_cache_(std::move(misses_cache)) {}
+  explicit Store(MemOptions options) : options_(std::move(options)) {}
   ~Store();
   Store(const Store&) = delete;
   Store& operator=(const Store&) = delete;
@@ -35,6 +35,11 @@ class Store {
   std::unique_ptr<Iterator> NewIterator(Cf cf, IteratorOptions options) const;
   std::shared_ptr<const Snapshot> NewSnapshot() const;
 
+  // See MemOptions::stall.
+  void Stall(MemWait wait) const {
+    if (options_.stall) options_.stall(wait);
+  }
+
  private:
   class Cursor;
   class Moment;
@@ -47,7 +52,7 @@ class Store {
   // OK, or what a read answers that must not go to the disk.
   absl::Status TryCache(bool cache_only) const;
 
-  const std::function<bool()> misses_cache_;
+  const MemOptions options_;
   mutable std::shared_mutex mutex_;
   mutable std::array<Versions, kCfCount> families_;  // Readers that leave tidy up.
   uint64_t sequence_ = 1;
