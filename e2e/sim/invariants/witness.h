@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "e2e/sim/invariants/applied_writes.h"
 #include "e2e/sim/invariants/raft_ledger.h"
 #include "e2e/sim/invariants/region_ledger.h"
 #include "lib/raft/raw_node.h"
@@ -40,10 +41,15 @@ class MemberWitness final : public raft::Observer {
 // Everything passed in outlives it; it outlives the store.
 class StoreWitness final : public server::ReplicaObserver {
  public:
-  // `rotten`: the disk has lost what it held, and replicas may forget.
+  // `rotten`: the disk has lost what it held, and replicas may forget.  `writes` may be null.
   StoreWitness(std::string store, Clock* clock, RaftLedger* raft, RegionLedger* regions,
-               const bool* rotten)
-      : store_(std::move(store)), clock_(clock), raft_(raft), regions_(regions), rotten_(rotten) {}
+               const bool* rotten, AppliedWrites* writes = nullptr)
+      : store_(std::move(store)),
+        clock_(clock),
+        raft_(raft),
+        regions_(regions),
+        rotten_(rotten),
+        writes_(writes) {}
 
   void OnStart(uint64_t group, const raft::RawNode& node, raft::LogStorage* storage) override {
     if (*rotten_) raft_->Forgive(group, node.id());
@@ -52,6 +58,10 @@ class StoreWitness final : public server::ReplicaObserver {
   void OnReady(uint64_t group, const raft::RawNode& node, const raft::Ready& ready) override {
     raft_->OnReady(group, node, ready);
     if (node.IsLeader()) regions_->OnLeads(RegionId(group), PeerId(node.id()), node.term());
+    if (writes_ == nullptr || ready.committed_entries.empty()) return;
+    if (const auto it = replicas_.find(group); it != replicas_.end()) {
+      writes_->OnCommitted(it->second.region, ready.committed_entries);
+    }
   }
   void OnPersisted(uint64_t group, const raft::RawNode& node,
                    const raft::AfterPersist& after) override {
@@ -101,6 +111,7 @@ class StoreWitness final : public server::ReplicaObserver {
   RaftLedger* const raft_;
   RegionLedger* const regions_;
   const bool* const rotten_;
+  AppliedWrites* const writes_;
   std::map<uint64_t, Replica> replicas_;
 };
 
