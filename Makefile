@@ -153,7 +153,7 @@ bench-report:  ## plot the latest benchmark results (ARGS="FILE..." for others)
 	  build/bench/bench report $(ARGS)
 
 chaos: deps  ## faults on real servers under load: MINUTES=10 SEED=n, or SCENARIO=name ROUNDS=n (ARGS=--help)
-	@$(call compile,$(BUILD),tikv-server pd-server tikv_fault)
+	@$(call compile,$(BUILD),tikv-server pd-server tikv_fault check-list-append)
 	@$(TOOLS) && go build -C e2e -o ../build/chaos/chaos ./process/chaos && \
 	  build/chaos/chaos --bin build/$(BUILD)/bin --out build/chaos/chaos.html $(if $(MINUTES),--minutes $(MINUTES)) \
 	  $(if $(SEED),--seed $(SEED)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(if $(ROUNDS),--rounds $(ROUNDS)) $(ARGS)

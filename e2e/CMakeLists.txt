@@ -6,7 +6,7 @@ set(E2E_BIN ${CMAKE_BINARY_DIR}/bin)
 # Everything that the suites start.
 add_custom_target(e2e_programs)
 add_dependencies(e2e_programs tikv-server pd-server tikv-ctl tikv-operator kubectl-tikv tikv_fault
-                 sim sim-mutants driver-test rpc-test-server rpc-test-client release_tests)
+                 sim sim-mutants driver-test rpc-test-server rpc-test-client check-list-append release_tests)
 
 # tikv_e2e(NAME kill [LONG] DIR process TIMEOUT 600 COMMAND go test ...)
 function(tikv_e2e)

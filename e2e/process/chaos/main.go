@@ -36,8 +36,9 @@ type run struct {
 	network *network.Network
 	record  *recorder
 	client  *raw.Client
-	load    *load    // Unless transactional.
-	txns    *txnLoad // If so.
+	load    *load     // Unless transactional.
+	txns    *txnLoad  // If so.
+	lists   *listLoad // Beside txns.
 	clocks  *clocks
 	ballast *dataset.Ballast // With small files.
 	tables  string           // Its summary.
@@ -50,7 +51,7 @@ type run struct {
 }
 
 func main() {
-	bin := flag.String("bin", "build/release/bin", "folder of pd-server, tikv-server and libtikv_fault.so")
+	bin := flag.String("bin", "build/release/bin", "folder of pd-server, tikv-server, check-list-append and libtikv_fault.so")
 	minutes := flag.Float64("minutes", 10, "how long")
 	seed := flag.Int64("seed", 0, "of the schedule; 0 draws one")
 	kind := flag.String("load", "raw", "raw, or txn for transactions (not with a scenario)")
@@ -124,6 +125,12 @@ func start(bin, dir string, stores int, seed int64, think, patience time.Duratio
 	}
 	r := &run{random: rand.New(rand.NewSource(seed)), network: network.New(seed), record: newRecorder(),
 		patience: patience, transactional: transactional}
+	var lists *listHistory
+	if transactional {
+		if lists, err = newListHistory(bin, dir); err != nil {
+			return nil, err
+		}
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	options := cluster.Options{Bin: bin, Dir: dir, PDs: 3, Stores: stores, Network: r.network, Faults: true}
@@ -136,6 +143,11 @@ func start(bin, dir string, stores int, seed int64, think, patience time.Duratio
 	}
 	for group := 2; group < groups; group += 2 {
 		if err := r.cluster.Split(ctx, r.border(groupKey(group))); err != nil {
+			return nil, err
+		}
+	}
+	for region := 1; transactional && region < listRegions; region++ {
+		if err := r.cluster.Split(ctx, r.border(listRegionKey(region))); err != nil {
 			return nil, err
 		}
 	}
@@ -153,6 +165,8 @@ func start(bin, dir string, stores int, seed int64, think, patience time.Duratio
 		r.load = startLoad(r.client, r.record, seed, think)
 	} else if r.txns, err = startTxnLoad(r.cluster.PDAddrs(), r.record, seed, think, patience); err != nil {
 		return nil, err
+	} else if r.lists, err = startListLoad(r.cluster.PDAddrs(), lists, r.record, seed, think); err != nil {
+		return nil, err
 	}
 	r.clocks = startClocks(r.client.PD(), r.record)
 	return r, r.awaitHealth(time.Minute)
@@ -167,7 +181,10 @@ func (r *run) finish() {
 	r.record.loadEnds()
 	r.clocks.stop()
 	if r.transactional {
-		r.txns.stop()
+		var loads sync.WaitGroup
+		loads.Go(r.txns.stop)
+		loads.Go(r.lists.stop)
+		loads.Wait()
 	} else {
 		r.load.stop()
 	}

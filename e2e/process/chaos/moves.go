@@ -19,7 +19,7 @@ func (r *run) transfer() error {
 		return err
 	}
 	to := stores[r.cluster.Stores[r.random.Intn(len(r.cluster.Stores))].Addrs[0]].ID
-	region, err := r.cluster.RegionAt(r.border(groupKey(r.random.Intn(groups))))
+	region, err := r.cluster.RegionAt(r.border(r.orListKey(groupKey(r.random.Intn(groups)))))
 	if err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func (r *run) split() error {
 	if r.random.Intn(2) == 0 {
 		key = innerKey(group, r.random.Intn(innerKeys))
 	}
-	key = r.border(key)
+	key = r.border(r.orListKey(key))
 	region, err := r.cluster.RegionAt(key)
 	if err != nil || region.StartKey == strings.ToUpper(fmt.Sprintf("%x", key)) || r.splits >= maxSplits {
 		return err
@@ -45,6 +45,14 @@ func (r *run) split() error {
 	r.splits++
 	return r.cluster.Admin("POST", "/pd/api/v1/operators",
 		fmt.Sprintf(`{"name":"split-region","region_id":%d,"policy":"usekey","keys":["%x"]}`, region.ID, key), nil)
+}
+
+// orListKey sends a third of the moves to the regions of list-append, if that runs.
+func (r *run) orListKey(key string) string {
+	if r.transactional && r.random.Intn(3) == 0 {
+		return listSlotKey(r.random.Intn(keySets * slotsPerSet))
+	}
+	return key
 }
 
 // border is a key as regions spell it: memcomparable for transactions.

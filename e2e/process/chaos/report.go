@@ -40,6 +40,8 @@ type page struct {
 	Faults                     []byFault
 	Timeline                   template.HTML
 	Events                     []*event
+	ListAppend                 string // Its summary, under the transactional load.
+	ListModes                  []modeCounts
 }
 
 func (r *run) report(path, title string) error {
@@ -67,6 +69,9 @@ func (r *run) page() *page {
 		Operations: counts(c.Operations), Failed: counts(c.Failed), Errors: counts(c.Errors), Events: c.Events,
 		Faults: perFault(c.Events), Timeline: drawTimeline(c)}
 	p.OK, p.NotDone, p.Unknown, _ = c.totals()
+	if r.transactional {
+		p.ListAppend, p.ListModes = r.lists.history.summary(), r.lists.history.modes
+	}
 	longest := map[string]int{}
 	for _, g := range c.Gaps {
 		longest[g.What] = max(longest[g.What], int((g.End-g.Begin)/time.Millisecond))
@@ -109,6 +114,11 @@ func (r *run) summary() bool {
 		p.Length, p.OK, p.NotDone, p.Unknown, p.Undecided, p.Histories, len(p.Events))
 	if r.transactional {
 		fmt.Println(r.txns.summary())
+		fmt.Println(p.ListAppend)
+	}
+	for _, m := range p.ListModes {
+		fmt.Printf("  %-26s %6d committed, %5d read-only or by another protocol, %5d failed, %4d unknown; %4d clients died\n",
+			m.Mode, m.Committed, m.CommittedOtherwise, m.Failed, m.Unknown, m.Deaths)
 	}
 	if r.tables != "" {
 		fmt.Println(r.tables)

@@ -29,6 +29,18 @@ const (
 type mode struct {
 	name                         string
 	pessimistic, async, onePhase bool
+	fair, pipelined              bool // Only in list-append.
+}
+
+// protocol is the mode's commit protocol, as client-go names it.
+func (m mode) protocol() string {
+	switch {
+	case m.onePhase:
+		return "1pc"
+	case m.async:
+		return "async_commit"
+	}
+	return "2pc"
 }
 
 var (
@@ -57,7 +69,7 @@ type txn struct {
 func (t *txn) run() (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), operationTimeout)
 	defer cancel()
-	if t.kv, err = t.load.begin(ctx, t.mode); err != nil {
+	if t.kv, err = beginTxn(ctx, t.load.client, t.mode); err != nil {
 		return err
 	}
 	defer t.kv.Rollback() // Does nothing after Commit.

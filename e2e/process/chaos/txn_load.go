@@ -101,7 +101,7 @@ func (l *txnLoad) judge() {
 
 // put commits in one phase: a lock left behind would make a gap longer than the store did.
 func (l *txnLoad) put(ctx context.Context, key, value []byte) error {
-	kv, err := l.begin(ctx, mode{onePhase: true})
+	kv, err := beginTxn(ctx, l.client, mode{onePhase: true})
 	if err != nil {
 		return err
 	}
@@ -111,16 +111,22 @@ func (l *txnLoad) put(ctx context.Context, key, value []byte) error {
 	return kv.Commit(ctx)
 }
 
-func (l *txnLoad) begin(ctx context.Context, m mode) (*txnkv.KVTxn, error) {
-	ts, err := l.client.GetTimestamp(ctx)
+func beginTxn(ctx context.Context, client *txnkv.Client, m mode) (*txnkv.KVTxn, error) {
+	ts, err := client.GetTimestamp(ctx)
 	if err != nil {
 		return nil, err
 	}
-	kv, err := l.client.Begin(tikv.WithStartTS(ts))
+	options := []tikv.TxnOption{tikv.WithStartTS(ts)}
+	if m.pipelined {
+		options = append(options, tikv.WithDefaultPipelinedTxn())
+	}
+	kv, err := client.Begin(options...)
 	if err != nil {
 		return nil, err
 	}
-	kv.SetPessimistic(m.pessimistic)
+	if m.pessimistic { // Any call of it panics in a pipelined transaction.
+		kv.SetPessimistic(true)
+	}
 	kv.SetEnableAsyncCommit(m.async)
 	kv.SetEnable1PC(m.onePhase)
 	return kv, nil
