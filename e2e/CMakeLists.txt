@@ -83,9 +83,9 @@ tikv_e2e_cluster(NAME kv_raw_v2 DIR conformance TIMEOUT 600 STORES 1 SMALL_FILES
 tikv_e2e_cluster(NAME kv_bad DIR conformance TIMEOUT 300 STORES 3 SMALL_FILES
   PD_CONFIG "schedule.leader-schedule-limit = 0"
   COMMAND go test -count=1 ./kv/bad -better -pd=@PD)
-# Faults that stores once had.  Left out: a GC pass still reads regions that have no garbage.
+# Faults that stores once had.
 tikv_e2e_cluster(NAME kv_reported DIR conformance TIMEOUT 600 STORES 1
-  COMMAND go test -count=1 -skip TestGCOfDataThatHasNotChanged ./kv/reported -better -pd=@PD
+  COMMAND go test -count=1 ./kv/reported -better -pd=@PD
           -bin=${E2E_BIN})
 
 add_subdirectory(interop)

@@ -22,7 +22,9 @@ class SnapshotCommand final : public server::Command {
   SnapshotCommand(std::unique_ptr<RegionTask> task, server::KeyRange range,
                   Callback<std::unique_ptr<RegionTask>> suspend)
       : task_(std::move(task)),
-        plan_{.range = range, .read_ts = task_->spec().request->start_ts()},
+        plan_{.range = range,
+              .read_ts = task_->spec().request->start_ts(),
+              .history_ts = task_->spec().request->start_ts()},
         suspend_(std::move(suspend)) {}
 
   const server::Plan& plan() const override { return plan_; }
@@ -34,7 +36,7 @@ class SnapshotCommand final : public server::Command {
   void Finish() override {
     if (task_->RunSlice()) std::move(suspend_)(std::move(task_));
   }
-  void Refuse(server::KeyError) override { CHECK(false) << "Run refuses nothing"; }
+  void Refuse(server::KeyError error) override { task_->Refuse("other", error.abort()); }
   void Fail(StorageError error) override { task_->Fail(std::move(error)); }
 
  private:

@@ -33,6 +33,8 @@ class RegionTask {
   bool RunSlice();
   // Replies with the error.
   void Fail(server::StorageError error);
+  // Replies with `message` as the error; `reason` labels it in the metrics.
+  void Refuse(std::string_view reason, std::string_view message);
 
  private:
   // Each returns false if it has replied.
@@ -42,7 +44,7 @@ class RegionTask {
   bool PageIsDue(MonotonicTime now) const;
   void Finish();
   void ReportConflict(const server::KeyError& conflict);
-  void Refuse(std::string_view reason, std::string_view message);
+
   void Reply(std::string_view failure_reason = {});
 
   Spec spec_;

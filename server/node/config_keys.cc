@@ -339,9 +339,12 @@ std::vector<KeyRule> IneffectiveStorageKeys() {
       NoEffect("pessimistic-txn.enabled", "pessimistic transactions are always served", {"true"}),
       NoEffect("pessimistic-txn.{in-memory-peer-size-limit,in-memory-instance-size-limit}",
                "a store keeps at most 16 MiB of pessimistic locks in memory"),
-      NoEffect("{storage.gc-ratio-threshold,gc.ratio-threshold,gc.batch-keys,"
-               "gc.max-write-bytes-per-sec,gc.num-threads}",
-               "garbage collection sweeps every region, one batch at a time"),
+      Works("gc.batch-keys", "most keys whose old versions are deleted in one Raft entry"),
+      Works("gc.max-write-bytes-per-sec",
+            "limit on the deletions that garbage collection replicates; 0: none"),
+      NoEffect(
+          "{storage.gc-ratio-threshold,gc.ratio-threshold,gc.num-threads}",
+          "one thread collects all garbage in the files that were written since the last pass"),
       NoEffect("gc.{enable-compaction-filter,compaction-filter-skip-version-check}",
                "garbage is collected through Raft, not by compaction", {"false"}),
       NoEffect("gc.auto-compaction.{check-interval,tombstones-num-threshold,"

@@ -65,7 +65,7 @@ class FakePd : public PdClient {
   void ReportBatchSplit(std::vector<metapb::Region>, Callback<absl::Status>) override {}
   void GetRegion(std::string, Callback<absl::StatusOr<PdRegion>>) override {}
   void Tso(Callback<absl::StatusOr<Timestamp>>) override {}
-  void GetGcSafePoint(Callback<absl::StatusOr<Timestamp>>) override {}
+  void GetGcStates(Callback<absl::StatusOr<pdpb::GetAllKeyspacesGCStatesResponse>>) override {}
 };
 
 class IdentityTest : public testing::Test {

@@ -234,6 +234,7 @@ absl::Status Node::Impl::OpenData() {
   }
 
   engine::RocksOptions options = RocksOptionsOf(config_, memory_limit_);
+  options.write_summarizer = NewVersionSummarizer;
   if (config_.api() != ApiVersion::kV1) AddTtlFilter(&options);
   auto engine = engine::OpenRocksEngine(options);
   if (!engine.ok()) return ExplainOpen(engine.status(), "cannot open the storage engine");
@@ -448,6 +449,7 @@ void Node::Impl::Stop() {
   calls_.EndTraces();
   if (server_ != nullptr) server_->Stop();
   if (status_server_ != nullptr) status_server_->Stop();
+  gc_strand_.Stop();
   completions_.Stop();
   memory_strand_.Stop();
   import_pool_.Stop();

@@ -21,9 +21,9 @@ void Node::Impl::StartStorage() {
 }
 
 void Node::Impl::StartTransactions() {
-  transactions_.emplace(TransactionsDependencies{regions_.get(), &*reads_, &*gate_, &*pd_,
-                                                 &streams_, &clock_, &completions_, &metrics_,
-                                                 log_});
+  transactions_.emplace(TransactionsDependencies{
+      regions_.get(), &*reads_, &*gate_, &*pd_, &streams_, &clock_, &completions_, &metrics_, log_,
+      identity_.api, &gc_strand_, engine_->write_files()});
   ConfigureTransactions(config_);
   if (identity_.api != ApiVersion::kV1Ttl) transactions_->gc_worker.Start();
   txn_metrics_ = metrics_.AddCollector([this](metrics::Samples* samples) {
@@ -43,6 +43,9 @@ void Node::Impl::ConfigureTransactions(const NodeConfig& config) {
   TxnSettings& settings = transactions_->storage.settings();
   settings.max_write_bytes = config.raftstore.raft_entry_max_size.bytes;
   settings.wake_up_delay = config.pessimistic_txn.wake_up_delay_duration;
+  GcSettings& gc = transactions_->gc_worker.settings();
+  gc.batch_keys = config.gc.batch_keys;
+  gc.max_write_bytes_per_sec = config.gc.max_write_bytes_per_sec.bytes;
   transactions_->SetMaxLockWait(config.pessimistic_txn.wait_for_lock_timeout);
   settings.memory_locks = config.pessimistic_txn.pipelined && config.pessimistic_txn.in_memory;
 }

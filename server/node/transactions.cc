@@ -9,13 +9,15 @@ Transactions::Transactions(const TransactionsDependencies& deps)
           deps.regions, deps.reads, deps.clock, deps.strand, deps.metrics,
           std::bind_front(&PdClient::Tso, deps.pd),
           [this](const deadlock::DeadlockRequest& request) { detector.Tell(request); },
-          std::bind_front(&PdClient::GetAllStores, deps.pd)}),
+          std::bind_front(&PdClient::GetAllStores, deps.pd),
+          SafePointsFromPd(std::bind_front(&PdClient::GetGcStates, deps.pd),
+                           deps.api == ApiVersion::kV2)}),
       detector(deps.pd, deps.streams, deps.clock, deps.strand,
                std::bind_front(&LockWaits::OnDeadlock, &storage.waits())),
       deadlocks(deps.clock, deps.metrics),
       commands(deps.gate, &storage, deps.clock),
-      gc_worker(GcDependencies{&storage, deps.regions, deps.clock, deps.strand,
-                               std::bind_front(&PdClient::GetGcSafePoint, deps.pd), deps.log},
+      gc_worker(GcDependencies{&storage, deps.regions, deps.regions, deps.clock, deps.gc_strand,
+                               deps.write_files, deps.log},
                 deps.metrics) {}
 
 void Transactions::SetMaxLockWait(Duration wait) {

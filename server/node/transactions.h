@@ -11,7 +11,7 @@
 
 namespace tikv::server {
 
-// All must outlive the Transactions, and `strand` is stopped before they are destroyed.
+// All must outlive the Transactions, and the strands are stopped before they are destroyed.
 struct TransactionsDependencies {
   RaftStore* regions = nullptr;
   ReadScheduler* reads = nullptr;
@@ -19,9 +19,12 @@ struct TransactionsDependencies {
   PdClient* pd = nullptr;
   rpc::StreamClient* streams = nullptr;  // To the store that detects deadlocks.
   Clock* clock = nullptr;
-  Executor* strand = nullptr;  // For lock waits, GC and calls to PD.
+  Executor* strand = nullptr;  // For lock waits and calls to PD.
   metrics::Registry* metrics = nullptr;
   log::Logger log;
+  ApiVersion api = ApiVersion::kV1;
+  Executor* gc_strand = strand;               // May wait for the disk.
+  engine::TableFiles* write_files = nullptr;  // As in GcDependencies.
 };
 
 // Owns the parts and connects them.  The GC worker waits for its Start().

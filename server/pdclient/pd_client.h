@@ -75,7 +75,8 @@ class PdClient {
   virtual void GetRegionById(RegionId id, Callback<absl::StatusOr<PdRegion>> done) = 0;
 
   virtual void Tso(Callback<absl::StatusOr<Timestamp>> done) = 0;
-  virtual void GetGcSafePoint(Callback<absl::StatusOr<Timestamp>> done) = 0;
+  virtual void GetGcStates(
+      Callback<absl::StatusOr<pdpb::GetAllKeyspacesGCStatesResponse>> done) = 0;
 };
 
 }  // namespace tikv::server

@@ -237,13 +237,11 @@ void PdClientGrpc::Tso(Callback<absl::StatusOr<Timestamp>> done) {
   });
 }
 
-void PdClientGrpc::GetGcSafePoint(Callback<absl::StatusOr<Timestamp>> done) {
-  Call<pdpb::GetGCSafePointResponse>(
-      "get_gc_safe_point", "GetGCSafePoint", pdpb::GetGCSafePointRequest(),
-      [done = std::move(done)](absl::StatusOr<pdpb::GetGCSafePointResponse> reply) mutable {
-        if (!reply.ok()) return std::move(done)(reply.status());
-        std::move(done)(reply->safe_point());
-      });
+void PdClientGrpc::GetGcStates(
+    Callback<absl::StatusOr<pdpb::GetAllKeyspacesGCStatesResponse>> done) {
+  Call<pdpb::GetAllKeyspacesGCStatesResponse>("get_gc_safe_point", "GetAllKeyspacesGCStates",
+                                              pdpb::GetAllKeyspacesGCStatesRequest(),
+                                              std::move(done));
 }
 
 }  // namespace tikv::server

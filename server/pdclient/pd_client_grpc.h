@@ -46,7 +46,7 @@ class PdClientGrpc final : public PdClient {
   void GetRegion(std::string key, Callback<absl::StatusOr<PdRegion>> done) override;
   void GetRegionById(RegionId id, Callback<absl::StatusOr<PdRegion>> done) override;
   void Tso(Callback<absl::StatusOr<Timestamp>> done) override;
-  void GetGcSafePoint(Callback<absl::StatusOr<Timestamp>> done) override;
+  void GetGcStates(Callback<absl::StatusOr<pdpb::GetAllKeyspacesGCStatesResponse>> done) override;
 
  private:
   template <class Response, class Request>

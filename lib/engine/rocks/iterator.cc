@@ -27,13 +27,14 @@ rocksdb::ReadTier Tier(bool cache_only) {
 class RocksIterator final : public Iterator {
  public:
   RocksIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf, const rocksdb::Snapshot* snapshot,
-                IteratorOptions options, Recent* seeks)
+                IteratorOptions options, Recent* seeks, TableFilter filter)
       : seeks_(seeks),
         options_(std::move(options)),
         lower_(ToSlice(options_.lower)),
         upper_(ToSlice(options_.upper)) {
     rocksdb::ReadOptions read;
     read.snapshot = snapshot;
+    read.table_filter = std::move(filter);
     read.fill_cache = options_.fill_cache;
     read.read_tier = Tier(options_.cache_only);
     // A long row of deleted keys keeps the caller as long as a disk does.
@@ -102,9 +103,11 @@ absl::StatusOr<bool> RocksGet(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
 
 std::unique_ptr<Iterator> NewRocksIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
                                            const rocksdb::Snapshot* snapshot,
-                                           IteratorOptions options, Recent* seeks) {
+                                           IteratorOptions options, Recent* seeks,
+                                           TableFilter filter) {
   TurnOffPerfCountsOnFirstRead();
-  return std::make_unique<RocksIterator>(db, cf, snapshot, std::move(options), seeks);
+  return std::make_unique<RocksIterator>(db, cf, snapshot, std::move(options), seeks,
+                                         std::move(filter));
 }
 
 }  // namespace tikv::engine

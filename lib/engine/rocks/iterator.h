@@ -3,6 +3,8 @@
 
 #include <rocksdb/db.h>
 
+#include <functional>
+
 #include "lib/engine/engine.h"
 
 namespace tikv::engine {
@@ -13,6 +15,9 @@ class Recent;
 inline rocksdb::Slice ToSlice(std::string_view s) { return {s.data(), s.size()}; }
 inline std::string_view ToView(const rocksdb::Slice& s) { return {s.data(), s.size()}; }
 
+// Whether an iterator reads a file; empty: it reads all.
+using TableFilter = std::function<bool(const rocksdb::TableProperties&)>;
+
 // `snapshot` may be null: the state of now.  `activity` and `seeks` are told how long some of them
 // took; they must outlive the iterator.
 absl::StatusOr<bool> RocksGet(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
@@ -20,6 +25,7 @@ absl::StatusOr<bool> RocksGet(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
                               PinnedValue* value, const ReadOptions& options, Activity* activity);
 std::unique_ptr<Iterator> NewRocksIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
                                            const rocksdb::Snapshot* snapshot,
-                                           IteratorOptions options, Recent* seeks);
+                                           IteratorOptions options, Recent* seeks,
+                                           TableFilter filter = nullptr);
 
 }  // namespace tikv::engine

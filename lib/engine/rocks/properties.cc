@@ -1,11 +1,15 @@
 #include "lib/engine/rocks/properties.h"
 
 #include <fmt/format.h>
+#include <rocksdb/sst_file_reader.h>
 
 #include <map>
 #include <string>
 #include <string_view>
 #include <utility>
+
+#include "lib/base/status.h"
+#include "lib/engine/rocks/status.h"
 
 namespace tikv::engine {
 namespace {
@@ -75,6 +79,15 @@ void AddProperties(rocksdb::DB* db, const Handles& handles, std::vector<EngineSt
     AddCompression(db, handle, CfName(cf), stats);
   }
   AddStalls(db, handles, stats);
+}
+
+absl::StatusOr<std::shared_ptr<const rocksdb::TableProperties>> ReadTableProperties(
+    const std::string& path) {
+  rocksdb::SstFileReader reader{rocksdb::Options()};
+  const rocksdb::Status s = reader.Open(path);
+  if (s.IsPathNotFound()) return nullptr;
+  RETURN_IF_ERROR(FromRocks(s, "read " + path));
+  return reader.GetTableProperties();
 }
 
 }  // namespace tikv::engine

@@ -17,4 +17,8 @@ using Handles = std::array<rocksdb::ColumnFamilyHandle*, kCfCount>;
 // each reason held writes up.
 void AddProperties(rocksdb::DB* db, const Handles& handles, std::vector<EngineStat>* stats);
 
+// Of the table file at `path`; null if a compaction has deleted it.
+absl::StatusOr<std::shared_ptr<const rocksdb::TableProperties>> ReadTableProperties(
+    const std::string& path);
+
 }  // namespace tikv::engine

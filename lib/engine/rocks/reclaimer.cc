@@ -2,7 +2,6 @@
 
 #include <rocksdb/perf_context.h>
 #include <rocksdb/perf_level.h>
-#include <rocksdb/sst_file_reader.h>
 
 #include <algorithm>
 
@@ -52,16 +51,6 @@ struct Census {
     return std::max(dead_bytes, stored / (dead + live) * dead) + dead * kDeadEntryCost;
   }
 };
-
-// Null if a compaction has deleted the file.
-absl::StatusOr<std::shared_ptr<const rocksdb::TableProperties>> ReadTableProperties(
-    const std::string& path) {
-  rocksdb::SstFileReader reader{rocksdb::Options()};
-  const rocksdb::Status s = reader.Open(path);
-  if (s.IsPathNotFound()) return nullptr;
-  RETURN_IF_ERROR(FromRocks(s, "read " + path));
-  return reader.GetTableProperties();
-}
 
 }  // namespace
 

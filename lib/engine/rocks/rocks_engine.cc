@@ -26,6 +26,7 @@
 #include "lib/engine/rocks/row_cache.h"
 #include "lib/engine/rocks/snapshot_tickets.h"
 #include "lib/engine/rocks/status.h"
+#include "lib/engine/rocks/summarized_files.h"
 #include "lib/engine/rocks/wal_holes.h"
 
 namespace tikv::engine {
@@ -151,6 +152,7 @@ class RocksEngine final : public RocksKvEngine {
     return reclaimer_->Step(now, /*expiring=*/std::ranges::any_of(filters_, is_set));
   }
   void EndManualCompactions() override;
+  TableFiles* write_files() override { return write_files_.get(); }
 
  private:
   rocksdb::ColumnFamilyHandle* Handle(Cf cf) const { return handles_[static_cast<size_t>(cf)]; }
@@ -177,6 +179,7 @@ class RocksEngine final : public RocksKvEngine {
   std::unique_ptr<rocksdb::DB> db_;
   Handles handles_{};
   std::optional<Reclaimer> reclaimer_;
+  std::unique_ptr<TableFiles> write_files_;
 };
 
 // A folder of somebody else, or of a version we do not know, is not ours to change.
@@ -229,6 +232,10 @@ absl::Status RocksEngine::Open() {
     if (cf != Cf::kRaft) {
       cf_options.table_properties_collector_factories = {NewSpanCollectorFactory(filters_[i])};
     }
+    if (cf == Cf::kWrite && options_.write_summarizer) {
+      cf_options.table_properties_collector_factories.push_back(
+          NewSummaryCollectorFactory(options_.write_summarizer));
+    }
     families.emplace_back(std::string(CfName(cf)), cf_options);
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
@@ -242,6 +249,10 @@ absl::Status RocksEngine::Open() {
   seals_->SetDb(db);
   std::copy(handles.begin(), handles.end(), handles_.begin());
   reclaimer_.emplace(this, db, handles_, garbage_.get());
+  if (options_.write_summarizer) {
+    write_files_ =
+        NewSummarizedFiles(db, Handle(Cf::kWrite), options_.write_summarizer, &activity_->seek);
+  }
   for (Cf cf : kAllCfs) {
     // Batches name families by number.
     if (Handle(cf)->GetID() != static_cast<uint32_t>(cf)) {

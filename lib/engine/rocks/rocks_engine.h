@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "lib/engine/engine.h"
+#include "lib/engine/table_files.h"
 
 namespace tikv::engine {
 
@@ -39,6 +40,8 @@ struct RocksOptions {
   // As SetCompactionFilter, but in time for the files that opening writes.  Indexed by Cf.
   std::array<std::shared_ptr<CompactionFilterFactory>, kCfCount> filters;
 
+  SummarizerFactory write_summarizer;  // For the files of the write family; may be empty.
+
   RocksOptions();  // Fills `cf` with what suits each family.
 };
 
@@ -69,6 +72,8 @@ class RocksKvEngine : public KvEngine {
   // Calls of CompactRange under way return soon, with an error, and so do later ones: a process
   // that is to end need not wait for hours.
   virtual void EndManualCompactions() = 0;
+  // Null without RocksOptions::write_summarizer.
+  virtual TableFiles* write_files() = 0;
 };
 
 // Opens or creates.  Unavailable when another process has the folder; FailedPrecondition when the

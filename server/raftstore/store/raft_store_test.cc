@@ -109,8 +109,8 @@ class FakePd : public PdClient {
     std::move(done)(absl::NotFoundError("no"));
   }
   void Tso(Callback<absl::StatusOr<Timestamp>> done) override { std::move(done)(Timestamp{1}); }
-  void GetGcSafePoint(Callback<absl::StatusOr<Timestamp>> done) override {
-    std::move(done)(Timestamp{0});
+  void GetGcStates(Callback<absl::StatusOr<pdpb::GetAllKeyspacesGCStatesResponse>> done) override {
+    std::move(done)(pdpb::GetAllKeyspacesGCStatesResponse());
   }
 
   bool WaitFor(const std::function<bool(const pdpb::RegionHeartbeatRequest&)>& fits) {

@@ -1,55 +1,136 @@
-// GcWorker: frees the room of versions that nobody may read any more.
+// GcWorker: deletes the versions that no read at or above the GC safe point can see.
+//
+// PD or a client advances a safe point after it has resolved all older locks.  Whenever one has
+// moved, a pass goes through the regions that this store leads:
+//
+//   1. the files that can hold new garbage are chosen from their summaries (VersionIndex);
+//   2. their keys are checked against the engine, without latches (FindGarbage);
+//   3. the garbage is deleted through Raft, a batch at a time, with pauses in between.
+//
+// The deletions leave tombstones, which make the engine compact the range (SpaceReclaimer).
 #pragma once
 
+#include <atomic>
 #include <chrono>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
 #include <vector>
 
+#include "lib/engine/table_files.h"
 #include "lib/log/logger.h"
 #include "lib/metrics/metrics.h"
 #include "server/port/region_admin.h"
+#include "server/storage/gc/garbage_search.h"
+#include "server/storage/gc/version_index.h"
 #include "server/storage/txn/txn_storage.h"
 
+namespace pdpb {
+class GetAllKeyspacesGCStatesResponse;
+}
+
 namespace tikv::server {
+
+// For TxnDependencies::safe_points.  `keyspaces`: whether keys begin with a keyspace (API V2).
+SafePointSource SafePointsFromPd(
+    std::function<void(Callback<absl::StatusOr<pdpb::GetAllKeyspacesGCStatesResponse>>)> ask,
+    bool keyspaces);
 
 // All must outlive the worker; threads are stopped before it goes.
 struct GcDependencies {
   TxnStorage* storage = nullptr;
   RegionAdmin* regions = nullptr;
+  ReplicatedEngine* engine = nullptr;
   Clock* clock = nullptr;
-  Executor* strand = nullptr;
-  TimestampSource safe_point;
+  Executor* strand = nullptr;  // Waits for the disk.
+
+  engine::TableFiles* files = nullptr;  // Of the write family; null: a pass reads all of it.
   log::Logger log;
 };
 
-// Clients move the safe point in PD, after they have resolved all older locks.  Whenever it has
-// moved, the regions that this store leads are swept, one batch at a time and through Raft.  One
-// that changes its range or leader meanwhile may keep its garbage until the next move.
+// May change at any time.
+struct GcSettings {
+  std::atomic<Duration> poll_interval{std::chrono::seconds(10)};
+  std::atomic<size_t> batch_keys{512};
+  std::atomic<uint64_t> max_write_bytes_per_sec{0};  // 0: no limit.
+};
+
+// Runs on its strand; see the top of this file.
 class GcWorker {
  public:
-  static constexpr std::chrono::seconds kPollInterval{10};
-
   GcWorker(GcDependencies deps, metrics::Registry* registry);
 
   void Start() { Rest(); }
+  GcSettings& settings() { return settings_; }
 
  private:
-  // The steps, each on the strand.
+  class Deletion;
+  // What one Deletion did.
+  struct Deleted {
+    StorageError error;
+    size_t bytes = 0;
+    std::optional<Unfinished> unfinished;
+  };
+  // A region, and the safe points up to which it has no garbage.
+  struct Swept {
+    std::string start, end;
+    std::shared_ptr<const SafePoints> points;
+  };
+  // The region that the pass is at.
+  struct Visit {
+    RequestHeader header;
+    Swept before;
+    std::shared_ptr<const std::set<std::string>> skipped_files;
+    GarbageBatch batch;
+    std::optional<Unfinished> unfinished;  // Within the batch.
+  };
+
   void Rest();
-  void OnSafePoint(absl::StatusOr<uint64_t> safe_point);
+  void OnPolled(absl::Status status);
+  absl::Status ListFiles();
+  void SummarizeOldFiles();
   void OnRegions(std::vector<RegionId> regions);
   void NextRegion();
   void OnRegion(absl::StatusOr<RegionDetails> details);
-  void OnSwept(kvrpcpb::GCResponse response);
+  void Search();
+  void OnView(ReadResult granted);
+  void Delete();
+  void OnDeleted(Deleted deleted);
+  void FinishRegion();
+  void Fail(const StorageError& error);
+  void UpdateGauges();
 
+  // Continues after as long as the work since `began_` took, or longer if `bytes` demand it.
+  void Pause(size_t bytes, void (GcWorker::*step)());
   template <class Result>
   Callback<Result> Then(void (GcWorker::*step)(Result));
 
   GcDependencies deps_;
-  uint64_t safe_point_ = 0;
+  GcSettings settings_;
+  std::shared_ptr<const SafePoints> points_;  // Of the latest pass.
+  int retries_ = 0;                           // Passes that may yet be repeated for points_.
+  bool failed_ = false;                       // The latest pass has left something undone.
+  std::map<uint64_t, Swept> swept_;           // By region.
+  MonotonicTime began_;
+  MonotonicTime next_count_;
+  // Of the pass:
+  std::vector<engine::TableFile> files_;
+  size_t next_file_ = 0;
+  std::optional<VersionIndex> index_;
+  bool all_in_files_ = false;
   std::vector<RegionId> left_;
+  Visit visit_;
+
   metrics::Gauge& safe_point_gauge_;
-  metrics::Counter& sweeps_;
+  metrics::Family<metrics::Gauge>& keyspace_safe_points_;
+  metrics::Family<metrics::Gauge>& waiting_versions_;
+  std::set<std::string> counted_;  // The label values in use of these two.
+  metrics::Counter& searches_;
   metrics::Counter& failures_;
+  metrics::Counter& read_records_;
+  metrics::Counter& written_bytes_;
 };
 
 }  // namespace tikv::server

@@ -79,6 +79,8 @@ inline FlushRequest FlushOf(uint64_t start_ts, uint64_t generation, Op op, const
 // A TxnStorage over one region in memory, with a simulated clock and a PD that the test controls.
 class TxnStorageTest : public testing::Test {
  protected:
+  explicit TxnStorageTest(bool has_safe_points = false) : has_safe_points_(has_safe_points) {}
+
   // The reply, once there is one.
   template <class Response, class Request>
   std::shared_ptr<std::optional<Response>> Send(const Request& request) {
@@ -140,8 +142,10 @@ class TxnStorageTest : public testing::Test {
     return count;
   }
 
-  std::optional<uint64_t> pd_time_ = 1;             // Nothing: PD does not answer.
-  absl::StatusOr<StoreList> stores_ = StoreList();  // What PD answers.
+  std::optional<uint64_t> pd_time_ = 1;                    // Nothing: PD does not answer.
+  absl::StatusOr<StoreList> stores_ = StoreList();         // What PD answers.
+  absl::StatusOr<SafePoints> safe_points_ = SafePoints();  // Likewise, if the storage asks.
+  const bool has_safe_points_;
   int store_list_calls_ = 0;
   RegionId region_{7};
   sim::Scheduler scheduler_;
@@ -162,7 +166,10 @@ class TxnStorageTest : public testing::Test {
                        [this](auto done) {
                          ++store_list_calls_;
                          std::move(done)(stores_);
-                       }}};
+                       },
+                       has_safe_points_
+                           ? SafePointSource([this](auto done) { std::move(done)(safe_points_); })
+                           : nullptr}};
 };
 
 }  // namespace tikv::server::txn_testing

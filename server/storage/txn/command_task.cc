@@ -140,6 +140,10 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
   for (const TxnKey& key : keys_) {
     if (!view.Contains(key.encoded)) return {view.KeyNotInRegion(key.encoded)};
   }
+  if (Finite(plan_.history_ts) != 0 && storage_->safe_points_.has_source() &&
+      !view.region().max_ts_synced) {
+    return {.unsynced = view.shared_region()};
+  }
   if (plan_.picks_commit_ts) {
     if (!view.region().max_ts_synced) return {.unsynced = view.shared_region()};
     hold_.emplace(&storage_->barrier_, header_.region, keys_);
@@ -153,7 +157,26 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
   outcome.changes.command.expected_term = view.term();
   if (scope.needs_newer_ts) outcome.unsynced = view.shared_region();
   unfinished_ = scope.unfinished;
+  if (plan_.history_ts != 0) CheckSafePoint(span, &outcome);
   return outcome;
+}
+
+// Only after the command has read: see SafePointGuard.
+void CommandTask::CheckSafePoint(const KeySpan& span, Outcome* outcome) const {
+  const uint64_t point = storage_->safe_points_.Above(plan_.history_ts, span.lower, span.upper);
+  if (point == 0 || outcome->error) return;
+  const bool starts_nothing = plan_.access == Access::kSettle || outcome->changes.command.empty();
+  if (plan_.repeatable && !outcome->refusal && starts_nothing) return;
+  if (plan_.decides && plan_.retried) {  // The record of an earlier commit may be gone.
+    RegionError unknown = RegionError::StaleCommand();
+    unknown.MarkUndetermined();
+    outcome->error = std::move(unknown);
+    return;
+  }
+  outcome->refusal =
+      Abort("BelowGcSafePoint", fmt::format("timestamp {} is below the GC safe point {}: the GC "
+                                            "lifetime is shorter than the transaction",
+                                            plan_.history_ts, point));
 }
 
 void CommandTask::OnRun(Outcome outcome) {
@@ -209,6 +232,7 @@ void CommandTask::Proceed() {
 }
 
 // Earlier leaders served reads that this store has not seen; a timestamp from now is above them.
+// They may also have collected garbage up to a safe point that this store has not heard of.
 void CommandTask::SyncMaxTs(std::shared_ptr<const RegionRange> region) {
   constexpr int kMaxSyncs = 8;
   if (++syncs_ > kMaxSyncs)
@@ -216,8 +240,14 @@ void CommandTask::SyncMaxTs(std::shared_ptr<const RegionRange> region) {
   Release();
   AskPd([this, region = std::move(region)](uint64_t now) {
     storage_->barrier_.Raise(now);
-    region->max_ts_synced = true;
-    LatchKeys();
+    storage_->safe_points_.Refresh([this, self = shared_from_this(), region](absl::Status status) {
+      if (!status.ok()) {
+        return Fail(RegionError::MaxTimestampNotSynced(
+            fmt::format("cannot get the GC safe point from PD: {}", Message(status))));
+      }
+      region->max_ts_synced = true;
+      plan_.access == Access::kRead ? Read() : LatchKeys();
+    });
   });
 }
 

@@ -42,6 +42,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   void Latch(const std::vector<std::string_view>& keys);
   void Read();
   Outcome RunOn(const RegionView& view, ReadTurn* turn);
+  void CheckSafePoint(const KeySpan& span, Outcome* outcome) const;
   void OnRun(Outcome outcome);
   void Write(MvccChanges changes);
   bool KeepInMemory(const MvccChanges& changes);

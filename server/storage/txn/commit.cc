@@ -4,10 +4,15 @@
 namespace tikv::server {
 
 Plan PlanOf(const kvrpcpb::CommitRequest& request) {
+  const bool decides = request.commit_role() != kvrpcpb::Secondary;
+  const bool retried = request.context().is_retry_request();
   return {.access = Access::kSettle,
           .keys = KeysOf(request.keys()),
+          .history_ts = decides && retried ? request.start_version() : 0,
           .written_ts = request.commit_version(),
-          .decides = request.commit_role() != kvrpcpb::Secondary};
+          .decides = decides,
+          .repeatable = true,
+          .retried = retried};
 }
 
 Refusal Execute(const kvrpcpb::CommitRequest& request, Scope* scope,

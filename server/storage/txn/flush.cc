@@ -143,6 +143,7 @@ Plan PlanOf(const FlushRequest& request) {
           .primary = request.primary_key(),
           .keys = KeysOf(request.mutations()),
           .read_ts = request.start_ts(),
+          .history_ts = request.start_ts(),
           .written_ts = std::max(request.start_ts(), request.min_commit_ts()),
           .needs_new_format = true};
 }
@@ -153,7 +154,7 @@ Refusal Execute(const FlushRequest& request, Scope* scope, kvrpcpb::FlushRespons
 }
 
 Plan PlanOf(const kvrpcpb::BufferBatchGetRequest& request) {
-  return {.keys = KeysOf(request.keys())};
+  return {.keys = KeysOf(request.keys()), .history_ts = request.version()};
 }
 
 // A flushed delete is a pair with an empty value, as in the client's own buffer.

@@ -146,6 +146,7 @@ Plan PlanOf(const PessimisticLockRequest& request) {
             .primary = request.primary_lock(),
             .keys = KeysOf(request.mutations()),
             .read_ts = request.for_update_ts(),
+            .history_ts = request.start_version(),
             .written_ts = std::max(
                 {request.start_version(), request.for_update_ts(), request.min_commit_ts()}),
             .needs_new_format = InShareMode(request)};

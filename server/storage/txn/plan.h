@@ -57,10 +57,14 @@ struct Plan {
   std::optional<Sweep> sweep;
   // What it finds must stay true up to this time: see ReadBarrier.
   uint64_t read_ts = 0;
+  // It depends on the keys' history from this time on, and is refused if GC may have taken some.
+  uint64_t history_ts = 0;
   // The newest timestamp that it may leave in a record.
   uint64_t written_ts = 0;
   bool picks_commit_ts = false;
   bool decides = picks_commit_ts;  // Its write may be what commits the transaction.
+  bool repeatable = false;         // It may succeed by finding what an earlier attempt has done.
+  bool retried = false;            // The client says that there was such an attempt.
   std::optional<WaitRule> wait;
   bool needs_new_format =
       false;  // It writes records that older stores cannot read: see FormatGate.

@@ -297,8 +297,11 @@ Plan PlanOf(const PrewriteRequest& request) {
           .primary = request.primary_lock(),
           .keys = KeysOf(request.mutations()),
           .read_ts = read_ts,
+          .history_ts = request.start_version(),
           .written_ts = std::max(read_ts, request.min_commit_ts()),
-          .picks_commit_ts = request.use_async_commit() || request.try_one_pc()};
+          .picks_commit_ts = request.use_async_commit() || request.try_one_pc(),
+          .repeatable = true,
+          .retried = request.context().is_retry_request()};
 }
 
 Refusal Execute(const PrewriteRequest& request, Scope* scope, PrewriteResponse* response) {

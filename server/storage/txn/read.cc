@@ -5,7 +5,7 @@
 namespace tikv::server {
 
 Plan PlanOf(const kvrpcpb::GetRequest& request) {
-  return {.keys = {request.key()}, .read_ts = request.version()};
+  return {.keys = {request.key()}, .read_ts = request.version(), .history_ts = request.version()};
 }
 
 Refusal Execute(const kvrpcpb::GetRequest& request, Scope* scope, kvrpcpb::GetResponse* response) {
@@ -21,7 +21,9 @@ Refusal Execute(const kvrpcpb::GetRequest& request, Scope* scope, kvrpcpb::GetRe
 }
 
 Plan PlanOf(const kvrpcpb::BatchGetRequest& request) {
-  return {.keys = KeysOf(request.keys()), .read_ts = request.version()};
+  return {.keys = KeysOf(request.keys()),
+          .read_ts = request.version(),
+          .history_ts = request.version()};
 }
 
 Refusal Execute(const kvrpcpb::BatchGetRequest& request, Scope* scope,
@@ -37,7 +39,7 @@ Refusal Execute(const kvrpcpb::BatchGetRequest& request, Scope* scope,
 Plan PlanOf(const kvrpcpb::ScanRequest& request) {
   KeyRange range{request.start_key(), request.end_key()};
   if (request.reverse()) std::swap(range.lower, range.upper);
-  return {.range = range, .read_ts = request.version()};
+  return {.range = range, .read_ts = request.version(), .history_ts = request.version()};
 }
 
 Refusal Execute(const kvrpcpb::ScanRequest& request, Scope* scope,

@@ -11,6 +11,7 @@
 #include "server/storage/txn/command.h"
 #include "server/storage/txn/format_gate.h"
 #include "server/storage/txn/lock_replicator.h"
+#include "server/storage/txn/safe_points.h"
 #include "server/storage/txn/timestamp_oracle.h"
 
 namespace tikv::server {
@@ -28,6 +29,7 @@ struct TxnDependencies {
   StoreListSource stores = [](Callback<absl::StatusOr<StoreList>> done) {
     std::move(done)(StoreList());
   };
+  SafePointSource safe_points;  // Null: no garbage is ever collected.
 };
 
 // May change at any time.
@@ -54,6 +56,7 @@ class TxnStorage {
 
   TxnSettings& settings() { return settings_; }
   LockWaits& waits() { return waits_; }
+  SafePointGuard& safe_points() { return safe_points_; }
   uint64_t max_ts() const { return barrier_.max_ts(); }
   // Commands under way, and the bytes of theirs that are being replicated.
   size_t running() const { return running_; }
@@ -70,6 +73,7 @@ class TxnStorage {
   std::atomic<size_t> writing_bytes_{0};
   TimestampOracle oracle_;
   FormatGate format_gate_;
+  SafePointGuard safe_points_{deps_.safe_points, deps_.strand};
   ReadBarrier barrier_;
   Latches latches_;
   LockWaits waits_;

@@ -1,0 +1,160 @@
+#include "lib/engine/rocks/summarized_files.h"
+
+#include <rocksdb/sst_file_reader.h>
+
+#include <map>
+
+#include "lib/base/status.h"
+#include "lib/engine/rocks/iterator.h"
+#include "lib/engine/rocks/properties.h"
+#include "lib/engine/rocks/status.h"
+
+namespace tikv::engine {
+namespace {
+
+constexpr char kSummaryProperty[] = "tikv.summary";
+
+// A table filter sees only a file's properties, which do not have its name.
+std::string TableFileId(const rocksdb::TableProperties& properties) {
+  if (properties.db_session_id.empty()) return "";
+  return fmt::format("{}/{}", properties.db_session_id, properties.orig_file_number);
+}
+
+class SummaryCollector final : public rocksdb::TablePropertiesCollector {
+ public:
+  explicit SummaryCollector(std::unique_ptr<FileSummarizer> summarizer)
+      : summarizer_(std::move(summarizer)) {}
+
+  rocksdb::Status AddUserKey(const rocksdb::Slice& key, const rocksdb::Slice& value,
+                             rocksdb::EntryType type, rocksdb::SequenceNumber, uint64_t) override {
+    if (type == rocksdb::kEntryPut) summarizer_->Add(ToView(key), ToView(value));
+    return rocksdb::Status::OK();
+  }
+  rocksdb::Status Finish(rocksdb::UserCollectedProperties* properties) override {
+    if (!summary_) summary_ = summarizer_->Finish();
+    properties->emplace(kSummaryProperty, *summary_);
+    return rocksdb::Status::OK();
+  }
+  rocksdb::UserCollectedProperties GetReadableProperties() const override { return {}; }
+  const char* Name() const override { return "tikv.SummaryCollector"; }
+
+ private:
+  const std::unique_ptr<FileSummarizer> summarizer_;
+  std::optional<std::string> summary_;  // RocksDB may ask twice.
+};
+
+class SummaryCollectorFactory final : public rocksdb::TablePropertiesCollectorFactory {
+ public:
+  explicit SummaryCollectorFactory(SummarizerFactory summarizer)
+      : summarizer_(std::move(summarizer)) {}
+
+  rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context) override {
+    return new SummaryCollector(summarizer_());
+  }
+  const char* Name() const override { return "tikv.SummaryCollectorFactory"; }
+
+ private:
+  const SummarizerFactory summarizer_;
+};
+
+class SummarizedFiles final : public TableFiles {
+ public:
+  SummarizedFiles(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf, SummarizerFactory summarizer,
+                  Recent* seeks)
+      : db_(db), cf_(cf), summarizer_(std::move(summarizer)), seeks_(seeks) {}
+
+  absl::StatusOr<bool> Flush() override;
+  absl::StatusOr<std::vector<TableFile>> List() override;
+  absl::Status Summarize(TableFile* file) override;
+  std::unique_ptr<Iterator> NewIterator(
+      IteratorOptions options, std::shared_ptr<const std::set<std::string>> skipped) override {
+    return NewRocksIterator(db_, cf_, nullptr, std::move(options), seeks_,
+                            [skipped = std::move(skipped)](const rocksdb::TableProperties& table) {
+                              const std::string id = TableFileId(table);
+                              return id.empty() || !skipped->contains(id);
+                            });
+  }
+
+ private:
+  static absl::StatusOr<TableFile> Describe(std::string path, const rocksdb::SstFileMetaData& meta);
+
+  rocksdb::DB* const db_;
+  rocksdb::ColumnFamilyHandle* const cf_;
+  const SummarizerFactory summarizer_;
+  Recent* const seeks_;
+  std::map<std::string, TableFile> known_;  // The last list, by path.
+};
+
+absl::StatusOr<bool> SummarizedFiles::Flush() {
+  using Properties = rocksdb::DB::Properties;
+  uint64_t active = 0, immutable = 0;
+  db_->GetIntProperty(cf_, Properties::kNumEntriesActiveMemTable, &active);
+  db_->GetIntProperty(cf_, Properties::kNumEntriesImmMemTables, &immutable);
+  if (active + immutable == 0) return true;
+  if (db_->GetOptions(cf_).disable_auto_compactions) return false;
+  RETURN_IF_ERROR(FromRocks(db_->Flush(rocksdb::FlushOptions(), cf_), "flush"));
+  return true;
+}
+
+absl::StatusOr<std::vector<TableFile>> SummarizedFiles::List() {
+  rocksdb::ColumnFamilyMetaData family;
+  db_->GetColumnFamilyMetaData(cf_, &family);
+  std::vector<TableFile> files;
+  for (const rocksdb::LevelMetaData& level : family.levels) {
+    for (const rocksdb::SstFileMetaData& meta : level.files) {
+      std::string path = meta.directory + "/" + meta.relative_filename;
+      if (const auto known = known_.find(path); known != known_.end()) {
+        files.push_back(known->second);
+      } else {
+        ASSIGN_OR_RETURN(files.emplace_back(), Describe(std::move(path), meta));
+      }
+    }
+  }
+  known_.clear();
+  for (const TableFile& file : files) known_.emplace(file.path, file);
+  return files;
+}
+
+absl::StatusOr<TableFile> SummarizedFiles::Describe(std::string path,
+                                                    const rocksdb::SstFileMetaData& meta) {
+  ASSIGN_OR_RETURN(const auto properties, ReadTableProperties(path));
+  TableFile file{
+      .path = std::move(path), .first_key = meta.smallestkey, .last_key = meta.largestkey};
+  if (properties == nullptr) return file;
+  file.id = TableFileId(*properties);
+  const auto summary = properties->user_collected_properties.find(kSummaryProperty);
+  if (summary != properties->user_collected_properties.end()) file.summary = summary->second;
+  return file;
+}
+
+absl::Status SummarizedFiles::Summarize(TableFile* file) {
+  rocksdb::SstFileReader reader{rocksdb::Options()};
+  const rocksdb::Status opened = reader.Open(file->path);
+  if (opened.IsPathNotFound()) return absl::OkStatus();
+  RETURN_IF_ERROR(FromRocks(opened, "read " + file->path));
+  rocksdb::ReadOptions read;
+  read.fill_cache = false;
+  const std::unique_ptr<rocksdb::Iterator> it(reader.NewIterator(read));
+  const std::unique_ptr<FileSummarizer> summarizer = summarizer_();
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    summarizer->Add(ToView(it->key()), ToView(it->value()));
+  }
+  RETURN_IF_ERROR(FromRocks(it->status(), "read " + file->path));
+  file->summary = summarizer->Finish();
+  known_[file->path] = *file;
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewSummaryCollectorFactory(
+    SummarizerFactory summarizer) {
+  return std::make_shared<SummaryCollectorFactory>(std::move(summarizer));
+}
+
+std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
+                                               SummarizerFactory summarizer, Recent* seeks) {
+  return std::make_unique<SummarizedFiles>(db, cf, std::move(summarizer), seeks);
+}
+
+}  // namespace tikv::engine

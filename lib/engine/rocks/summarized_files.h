@@ -1,0 +1,26 @@
+// TableFiles on RocksDB.  Included by this folder only.
+//
+// A file's summary is stored in its property "tikv.summary", which older releases neither write nor
+// read.
+#pragma once
+
+#include <rocksdb/db.h>
+#include <rocksdb/table_properties.h>
+
+#include <memory>
+
+#include "lib/engine/table_files.h"
+
+namespace tikv::engine {
+
+class Recent;
+
+// Stores a summary in every file that RocksDB writes.
+std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewSummaryCollectorFactory(
+    SummarizerFactory summarizer);
+
+// All pointers must outlive the result.
+std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
+                                               SummarizerFactory summarizer, Recent* seeks);
+
+}  // namespace tikv::engine
