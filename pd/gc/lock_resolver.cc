@@ -24,6 +24,11 @@ template <class Response>
 absl::Status StatusOfResponse(const absl::StatusOr<Response>& response) {
   if (!response.ok()) return response.status();
   if (response->has_region_error()) return Unavailable("{}", response->region_error().message());
+  // A store of API V1TTL has only raw data, so it has no locks.
+  if constexpr (std::is_same_v<Response, kvrpcpb::ScanLockResponse>) {
+    if (response->error().abort().find("ApiVersionNotMatched") != std::string::npos)
+      return absl::OkStatus();
+  }
   if constexpr (requires { response->errors(); }) {
     return response->errors().empty() ? absl::OkStatus() : KeyErrorStatus(response->errors(0));
   } else {
