@@ -7,6 +7,7 @@
 
 #include "lib/base/status.h"
 #include "server/codec/keys.h"
+#include "server/service/scan_mvcc.h"
 
 namespace tikv::server {
 namespace {
@@ -68,6 +69,7 @@ void DebugService::Describe(uint64_t region, rpc::Responder<Response> responder,
 
 void DebugService::Register(rpc::Server* server) {
   RegisterData(server);
+  RegisterScanMvcc(server, deps_.engine, deps_.background);
   RegisterRegions(server);
   RegisterRegionFigures(server);
   RegisterStore(server);
