@@ -167,7 +167,7 @@ absl::Status Transaction::Rollback() {
 
 absl::StatusOr<std::unique_ptr<TxnClient>> TxnClient::Connect(const TxnClientOptions& options) {
   ASSIGN_OR_RETURN(std::shared_ptr<TxnRuntime> runtime, TxnRuntime::Connect(options));
-  return std::unique_ptr<TxnClient>(new TxnClient(std::move(runtime)));
+  return std::make_unique<TxnClient>(std::move(runtime));
 }
 
 absl::StatusOr<Transaction> TxnClient::Begin(const TxnOptions& options) {

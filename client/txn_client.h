@@ -222,6 +222,8 @@ class TxnClient {
  public:
   // Fails when no PD member answers within connect_timeout, or the keyspace is not enabled.
   static absl::StatusOr<std::unique_ptr<TxnClient>> Connect(const TxnClientOptions& options);
+  // For this repository's tools; programs use Connect.
+  explicit TxnClient(std::shared_ptr<TxnRuntime> runtime) : runtime_(std::move(runtime)) {}
 
   absl::StatusOr<Transaction> Begin(const TxnOptions& options = {});
 
@@ -240,8 +242,6 @@ class TxnClient {
   absl::StatusOr<Snapshot> GetSnapshot(uint64_t timestamp);
 
  private:
-  explicit TxnClient(std::shared_ptr<TxnRuntime> runtime) : runtime_(std::move(runtime)) {}
-
   std::shared_ptr<TxnRuntime> runtime_;
 };
 

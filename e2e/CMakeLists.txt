@@ -6,7 +6,8 @@ set(E2E_BIN ${CMAKE_BINARY_DIR}/bin)
 # Everything that the suites start.
 add_custom_target(e2e_programs)
 add_dependencies(e2e_programs tikv-server pd-server tikv-ctl tikv-operator kubectl-tikv tikv_fault
-                 sim sim-mutants driver-test rpc-test-server rpc-test-client check-list-append release_tests)
+                 sim sim-mutants driver-test txn-driver-test rpc-test-server rpc-test-client check-list-append
+                 release_tests)
 
 # tikv_e2e(NAME kill [LONG] DIR process TIMEOUT 600 COMMAND go test ...)
 function(tikv_e2e)
@@ -59,7 +60,7 @@ function(tikv_e2e_cluster)
 endfunction()
 
 # Cases about what is not built (docs/compatibility.md).
-set(UNBUILT "TestFlashback|TestSafeTS|TestFollowerRead|TestMerge|TestDebug/ScanMvcc")
+set(UNBUILT "TestFlashback|TestSafeTS|TestFollowerRead|TestMerge")
 # Some cases split regions and then ask the leader or a follower that they knew, so PD leaves leaders
 # where they are.
 tikv_e2e_cluster(NAME kv_raw DIR conformance TIMEOUT 600 STORES 3 SMALL_FILES
@@ -156,6 +157,12 @@ tikv_e2e(NAME install LONG DIR process TIMEOUT 1800
 # tikv-ctl as typed, and the C++ driver while regions split, leaders move and stores die.
 tikv_e2e(NAME ctl DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run "TestCtl|TestDriver" . -bin=${E2E_BIN})
+
+# The transactional C++ driver, alone and with client-go.  The long form commits a million keys and kills stores.
+tikv_e2e(NAME txn_driver DIR process TIMEOUT 300
+  COMMAND go test -count=1 -run "TestTxnDriver$" . -bin=${E2E_BIN})
+tikv_e2e(NAME txn_driver LONG DIR process TIMEOUT 600
+  COMMAND go test -count=1 -v -run TestTxnDriverLong . -bin=${E2E_BIN})
 
 # The power goes, and what was not synced with it.  `make power` does it for longer.
 set(POWER_CUTS "TestPD|TestThree|TestOne|TestJoining|TestEvery|TestTeeth")

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/ctl/latency.h"
+#include "client/ctl/txn_load.h"
 #include "lib/base/status.h"
 #include "lib/env/random.h"
 
@@ -30,8 +31,11 @@ std::string Micros(std::chrono::nanoseconds t) {
 // The virtual clients and what they saw.  All callbacks may run at once on several threads.
 class Bench {
  public:
-  Bench(RawClient* client, const BenchOptions& options)
-      : client_(client), options_(options), value_(options.value_bytes, 'v') {
+  // Starts one operation.
+  using Operation = std::function<void(Random*, Callback<absl::Status>)>;
+
+  Bench(const BenchOptions& options, Operation operation)
+      : options_(options), operation_(std::move(operation)) {
     for (uint32_t i = 0; i < options.clients; ++i) {
       loops_.push_back(std::make_unique<Loop>(i));
     }
@@ -55,6 +59,7 @@ class Bench {
     Random random;
     Latencies latencies;
     uint64_t errors = 0;
+    uint64_t conflicts = 0;
     absl::Status last_error;
     Steady::time_point sent;
   };
@@ -62,24 +67,15 @@ class Bench {
   void Next(Loop* loop) {
     loop->sent = Steady::now();
     if (loop->sent >= end_) return Leave();
-    std::string key = fmt::format("bench/{:012}", loop->random.Uniform(options_.keys));
-    const bool put =
-        options_.operation == "put" || (options_.operation == "mixed" && loop->random.OneIn(2));
-    if (put) {
-      client_->PutAsync(std::move(key), value_, {},
-                        [this, loop](const absl::Status& s) { Done(loop, s); });
-    } else {
-      client_->GetAsync(std::move(key), {},
-                        [this, loop](const absl::StatusOr<std::optional<std::string>>& value) {
-                          Done(loop, value.status());
-                        });
-    }
+    operation_(&loop->random, [this, loop](const absl::Status& s) { Done(loop, s); });
   }
 
   void Done(Loop* loop, const absl::Status& s) {
     if (s.ok()) {
       loop->latencies.Add(Steady::now() - loop->sent);
       finished_.fetch_add(1, std::memory_order_relaxed);
+    } else if (IsRetryable(s)) {
+      ++loop->conflicts;
     } else {
       ++loop->errors;
       loop->last_error = s;
@@ -108,10 +104,12 @@ class Bench {
   absl::StatusOr<std::string> Report(double cpu_seconds) const {
     Latencies all;
     uint64_t errors = 0;
+    uint64_t conflicts = 0;
     absl::Status last_error;
     for (const auto& loop : loops_) {
       all.Merge(loop->latencies);
       errors += loop->errors;
+      conflicts += loop->conflicts;
       if (!loop->last_error.ok()) last_error = loop->last_error;
     }
     if (all.count() == 0 && errors > 0) {
@@ -125,7 +123,7 @@ class Bench {
       const auto us = [&](double f) {
         return static_cast<double>(all.Percentile(f).count()) / 1e3;
       };
-      return nlohmann::json({{"operation", options_.operation},
+      nlohmann::json report({{"operation", options_.operation},
                              {"clients", options_.clients},
                              {"operations", all.count()},
                              {"errors", errors},
@@ -134,9 +132,9 @@ class Bench {
                              {"p50_us", us(.5)},
                              {"p99_us", us(.99)},
                              {"p999_us", us(.999)},
-                             {"client_cpu_us_per_op", cpu_us}})
-                 .dump() +
-             "\n";
+                             {"client_cpu_us_per_op", cpu_us}});
+      if (options_.txn) report["conflicts"] = conflicts;
+      return report.dump() + "\n";
     }
     std::string text = fmt::format(
         "{} by {} clients: {} operations in {:.1f} s, {:.0f}/s\nlatency p50 {}, p99 {}, p99.9 "
@@ -144,13 +142,13 @@ class Bench {
         options_.operation, options_.clients, all.count(), elapsed, rate,
         Micros(all.Percentile(.5)), Micros(all.Percentile(.99)), Micros(all.Percentile(.999)),
         cpu_us);
+    if (conflicts > 0) text += fmt::format("{} more ended in a conflict\n", conflicts);
     if (errors > 0) text += fmt::format("{} errors, the last: {}\n", errors, Message(last_error));
     return text;
   }
 
-  RawClient* client_;
   const BenchOptions options_;
-  const std::string value_;
+  const Operation operation_;
   std::vector<std::unique_ptr<Loop>> loops_;
   Steady::time_point begin_, end_;
   std::atomic<uint64_t> finished_{0};
@@ -160,17 +158,64 @@ class Bench {
   uint32_t running_ = 0;
 };
 
-}  // namespace
-
-absl::StatusOr<std::string> RunBench(RawClient* client, const BenchOptions& options) {
+absl::Status CheckBenchOptions(const BenchOptions& options) {
   if (options.clients == 0 || options.keys == 0) {
     return InvalidArgument("--clients and --keys must be at least 1");
   }
-  if (options.operation != "put" && options.operation != "get" && options.operation != "mixed") {
-    return InvalidArgument("unknown operation \"{}\": expected put, get or mixed",
-                           options.operation);
+  const std::string& operation = options.operation;
+  if (operation != "put" && operation != "get" && operation != "mixed" &&
+      (operation != "update" || !options.txn)) {
+    return InvalidArgument(
+        "unknown operation \"{}\": expected put, get or mixed, or update with --txn", operation);
   }
-  return Bench(client, options).Run();
+  constexpr uint64_t kMaxBytesInFlight = uint64_t{4} << 30;
+  const uint64_t keys_in_flight = uint64_t{options.clients} * options.keys_per_txn;
+  if (options.txn && keys_in_flight * (options.value_bytes + 256) > kMaxBytesInFlight) {
+    return InvalidArgument("--clients, --keys-per-txn and --value-size would need over 4 GiB");
+  }
+  return absl::OkStatus();
+}
+
+std::string DrawBenchKey(const BenchOptions& options, Random* random) {
+  return fmt::format("bench/{:012}", random->Uniform(options.keys));
+}
+
+bool DrawIsPut(const BenchOptions& options, Random* random) {
+  return options.operation == "put" || (options.operation == "mixed" && random->OneIn(2));
+}
+
+}  // namespace
+
+absl::StatusOr<std::string> RunBench(RawClient* client, const BenchOptions& options) {
+  RETURN_IF_ERROR(CheckBenchOptions(options));
+  const std::string value(options.value_bytes, 'v');
+  const auto operation = [&](Random* random, Callback<absl::Status> done) {
+    std::string key = DrawBenchKey(options, random);
+    if (DrawIsPut(options, random))
+      return client->PutAsync(std::move(key), value, {}, std::move(done));
+    client->GetAsync(
+        std::move(key), {},
+        [done = std::move(done)](const absl::StatusOr<std::optional<std::string>>& got) mutable {
+          std::move(done)(got.status());
+        });
+  };
+  return Bench(options, operation).Run();
+}
+
+absl::StatusOr<std::string> RunTxnBench(TxnRuntime* runtime, const BenchOptions& options) {
+  RETURN_IF_ERROR(CheckBenchOptions(options));
+  const std::string value(options.value_bytes, 'v');
+  TxnOptions txn{.pessimistic = options.pessimistic};
+  if (options.commit == "async") txn.commit_mode = CommitMode::kAsync;
+  if (options.commit == "2pc") txn.commit_mode = CommitMode::kTwoPhase;
+  const auto operation = [&](Random* random, Callback<absl::Status> done) {
+    std::vector<std::string> keys(options.keys_per_txn);
+    for (std::string& key : keys) key = DrawBenchKey(options, random);
+    TxnLoad load = DrawIsPut(options, random) ? TxnLoad::kPut : TxnLoad::kGet;
+    if (options.operation == "update") load = TxnLoad::kUpdate;
+    RunBenchTxn(runtime, txn, load, std::move(keys), value, std::move(done));
+  };
+  return Bench(options, operation).Run();
 }
 
 }  // namespace tikv::client

@@ -5,6 +5,7 @@
 
 #include "client/ctl/bench_command.h"
 #include "client/ctl/cluster_status.h"
+#include "client/ctl/command_line.h"
 #include "client/ctl/compact_command.h"
 #include "client/ctl/playground.h"
 #include "client/ctl/raw_command.h"
@@ -14,60 +15,7 @@
 namespace tikv::client {
 namespace {
 
-constexpr std::chrono::milliseconds kConnectLimit{3'000};  // A person waits.
 constexpr int kUsageExit = 2;
-
-// What every command shares.
-struct Common {
-  std::string pd = "127.0.0.1:2379";
-  std::string output = "text";
-  std::string api_version = "v1";
-  double timeout_seconds = 10;
-  std::string ca, cert, key;
-
-  bool json() const { return output == "json"; }
-  ApiVersion api() const {
-    return api_version == "v2"      ? ApiVersion::kV2
-           : api_version == "v1ttl" ? ApiVersion::kV1Ttl
-                                    : ApiVersion::kV1;
-  }
-
-  std::vector<std::string> Endpoints() const {
-    std::vector<std::string> all;
-    for (size_t at = 0; at <= pd.size();) {
-      const size_t comma = std::min(pd.find(',', at), pd.size());
-      if (comma > at) all.push_back(pd.substr(at, comma - at));
-      at = comma + 1;
-    }
-    return all;
-  }
-
-  // The endpoints as URLs, which they may be already.
-  std::vector<std::string> Urls() const {
-    std::vector<std::string> urls = Endpoints();
-    for (std::string& url : urls) {
-      if (url.find("://") == std::string::npos) url = (ca.empty() ? "http://" : "https://") + url;
-    }
-    return urls;
-  }
-
-  absl::StatusOr<std::unique_ptr<RawClient>> Connect() const {
-    ClientOptions options;
-    options.pd_endpoints = Endpoints();
-    options.connect_timeout = std::min(options.connect_timeout, kConnectLimit);
-    options.api_version = api();
-    options.timeout = std::chrono::milliseconds(static_cast<int64_t>(timeout_seconds * 1000));
-    options.ca_path = ca;
-    options.cert_path = cert;
-    options.key_path = key;
-    auto client = RawClient::Connect(std::move(options));
-    if (client.ok() || absl::IsInvalidArgument(client.status())) return client;
-    return Unavailable("no PD at {} is serving; is the cluster running, and is --pd right?  ({})",
-                       pd, Message(client.status()));
-  }
-
-  http::ClientOptions Http() const { return {.ca_path = ca, .cert_path = cert, .key_path = key}; }
-};
 
 // A server that refuses a TLS handshake just closes the connection, so the error alone does not
 // point at certificates. Returns advice to append to it, or "".
@@ -83,22 +31,6 @@ std::string_view TlsHint(const Common& common, const absl::Status& error) {
   }
   return "; the TLS handshake may have been refused: check that the certificates come from the "
          "cluster's CA, have not expired, and have a common name that the server allows";
-}
-
-constexpr const char* kCommonFooter =
-    "--pd, -o json, --timeout and the other global options are accepted here too; see\ntikv-ctl "
-    "--help.";
-
-absl::Status Print(const absl::StatusOr<std::string>& text) {
-  if (text.ok()) fmt::print("{}", *text);
-  return text.status();
-}
-
-// Without a message: what there is to say has been printed.
-absl::Status PrintRaw(const absl::StatusOr<RawOutput>& output, bool json) {
-  if (!output.ok()) return output.status();
-  fmt::print(output->done || json ? stdout : stderr, "{}", output->text);
-  return output->done ? absl::OkStatus() : absl::AbortedError("");
 }
 
 void AddPlayground(CLI::App& app, Common*, absl::Status* result) {
@@ -242,7 +174,8 @@ void AddCompact(CLI::App& app, Common* common, absl::Status* result) {
 void AddBench(CLI::App& app, Common* common, absl::Status* result) {
   auto o = std::make_shared<BenchOptions>();
   CLI::App* cmd = app.add_subcommand("bench", "Put load on the cluster and measure it");
-  cmd->add_option("operation", o->operation, "put, get or mixed")->capture_default_str();
+  cmd->add_option("operation", o->operation, "put, get or mixed; with --txn also update")
+      ->capture_default_str();
   cmd->add_option("--clients", o->clients, "Number of concurrent requests")
       ->check(CLI::Range(1, 100'000))
       ->capture_default_str();
@@ -255,9 +188,25 @@ void AddBench(CLI::App& app, Common* common, absl::Status* result) {
   cmd->add_option("--seconds", o->seconds, "Duration in seconds")
       ->check(CLI::Range(0.1, 1e6))
       ->capture_default_str();
+  CLI::Option* txn = cmd->add_flag("--txn", o->txn, "Run transactions instead of raw requests");
+  cmd->add_option("--keys-per-txn", o->keys_per_txn, "Keys that each transaction reads or writes")
+      ->check(CLI::Range(1, 10'000))
+      ->capture_default_str()
+      ->needs(txn);
+  cmd->add_option("--commit", o->commit, "The fastest commit protocol to use")
+      ->check(CLI::IsMember({"1pc", "async", "2pc"}))
+      ->capture_default_str()
+      ->needs(txn);
+  cmd->add_flag("--pessimistic", o->pessimistic, "Lock keys before writing them")->needs(txn);
+  cmd->add_option("--keyspace", o->keyspace, kKeyspaceHelp)->needs(txn);
   cmd->footer(kCommonFooter);
   cmd->callback([=] {
     o->json = common->json();
+    if (o->txn) {
+      const auto runtime = common->ConnectForTxn(o->keyspace);
+      *result = runtime.ok() ? Print(RunTxnBench(runtime->get(), *o)) : runtime.status();
+      return;
+    }
     auto client = common->Connect();
     *result = client.ok() ? Print(RunBench(client->get(), *o)) : client.status();
   });
@@ -326,7 +275,11 @@ int Main(int argc, char** argv) {
       ->envname("TIKV_CTL_KEY");
   AddPlayground(app, &common, &result);
   AddRaw(app, &common, &result);
+  AddTxn(app, &common, &result);
+  AddMvccAndLocks(app, &common, &result);
   AddCluster(app, &common, &result);
+  AddStore(app, &common, &result);
+  AddRegion(app, &common, &result);
   AddCompact(app, &common, &result);
   AddBench(app, &common, &result);
   AddTrace(app, &common, &result);

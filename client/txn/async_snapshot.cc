@@ -125,12 +125,12 @@ class PointRead : public std::enable_shared_from_this<PointRead> {
       }
       return errors;
     }
-    const auto open = [&](auto* reply) {
+    const auto unwrap = [&](auto* reply) {
       if (reply->has_error()) errors.Add(reply->error(), codec_);
       return reply->mutable_pairs();
     };
-    WirePairs* pairs =
-        flushed_ ? open(response->mutable_bufferbatchget()) : open(response->mutable_batchget());
+    WirePairs* pairs = flushed_ ? unwrap(response->mutable_bufferbatchget())
+                                : unwrap(response->mutable_batchget());
     for (const kvrpcpb::KvPair& pair : *pairs) {
       if (pair.has_error()) errors.Add(pair.error(), codec_);
     }

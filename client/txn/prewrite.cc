@@ -94,7 +94,10 @@ class Prewriter : public std::enable_shared_from_this<Prewriter> {
     plan.handle = [this](Batch batch, StoreResponse& response, NextStepCallback next) {
       OnResponse(batch, response.prewrite(), std::move(next));
     };
-    plan.on_doubt = [this](Batch batch) { MarkReached(batch); };
+    plan.on_doubt = [this](Batch batch) {
+      in_doubt_ = true;
+      MarkReached(batch);
+    };
     RunBatches(context_, std::move(plan), [this](absl::Status s) { Finish(std::move(s)); });
   }
 
@@ -103,6 +106,8 @@ class Prewriter : public std::enable_shared_from_this<Prewriter> {
       mode_ = CommitMode::kAsync;
     }
     sent_end_ = std::max(sent_end_, batch.end);
+    // Also after a split or a wait: the store must know that this may have committed already.
+    request->mutable_context()->set_is_retry_request(in_doubt_);
     request->set_primary_lock(txn_->primary);
     request->set_start_version(txn_->start_ts);
     request->set_lock_ttl(txn_->LockTtlMs());
@@ -182,6 +187,7 @@ class Prewriter : public std::enable_shared_from_this<Prewriter> {
   uint64_t commit_ts_ = 0;     // The largest that a store has chosen.
   size_t sent_end_ = 0;        // No mutation from here on was sent.
   std::vector<bool> reached_;  // By mutation: it is prewritten, or may be now or later.
+  bool in_doubt_ = false;      // Some attempt went unanswered.
   bool refuted_ = false;       // Some key can never be prewritten.
 };
 

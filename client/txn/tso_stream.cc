@@ -62,10 +62,10 @@ void TsoStream::OnMessage(std::string_view message) {
   last_failure_ = absl::OkStatus();
   // Only who asked before the request was sent may have one.  `requested_` stays set meanwhile, so
   // that the callbacks' own requests leave together.
-  for (uint64_t timestamp = last - (requested_ - expired_) + 1; timestamp <= last; ++timestamp) {
+  for (size_t left = requested_ - expired_; left > 0; --left) {
     Waiter waiter = std::move(waiters_.front());
     waiters_.pop_front();
-    std::move(waiter.done)(timestamp);
+    std::move(waiter.done)(last - left + 1);
   }
   requested_ = 0;
   Send();

@@ -11,3 +11,8 @@ tikv_e2e_cluster(NAME driver_v1ttl DIR . TIMEOUT 120 STORES 1
 tikv_e2e_cluster(NAME driver_v2 DIR . TIMEOUT 120 STORES 1
   CONFIG "storage.enable-ttl = true\nstorage.api-version = 2"
   COMMAND $<TARGET_FILE:driver-test> v2 @PD)
+
+# The transactional driver; e2e/process/txn_driver_test.go runs it.
+tikv_binary(NAME txn-driver-test COLD PCH proto
+  SOURCES abandon.cc txn_driver_test.cc
+  DEPS client GTest::gtest GTest::gmock)

@@ -1,0 +1,129 @@
+// The arguments of `region` and `store`.
+#include <CLI/CLI.hpp>
+
+#include "client/ctl/command_line.h"
+#include "client/ctl/region_command.h"
+#include "client/ctl/store_command.h"
+
+namespace tikv::client {
+namespace {
+
+CLI::Option* AddId(CLI::App* cmd, const char* name, uint64_t* id, const char* help) {
+  return cmd->add_option(name, *id, help)
+      ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}).description(""));
+}
+
+// A subcommand of `group` that calls `run` with its name.
+CLI::App* AddAdminVerb(
+    CLI::App* group, const char* name, const char* help, Common* common, absl::Status* result,
+    std::function<absl::StatusOr<std::string>(const PdApi&, const char* name)> run) {
+  CLI::App* cmd = group->add_subcommand(name, help);
+  cmd->footer(kCommonFooter);
+  cmd->callback([=, run = std::move(run)] {
+    http::Client client(common->Http());
+    *result = Print(run({&client, common->Urls(), common->timeout()}, name));
+  });
+  return cmd;
+}
+
+void AddRegionKeyArguments(CLI::App* cmd, RegionCommand* c) {
+  cmd->add_option("key", c->key)->required();
+  cmd->add_flag("--hex", c->hex, "The key is given in hex");
+  CLI::Option* txn = cmd->add_flag("--txn", c->txn, "The key is transactional");
+  cmd->add_flag("--raw", c->raw, "The key is raw")->excludes(txn);
+  cmd->add_option("--keyspace", c->keyspace, kKeyspaceHelp)->needs(txn);
+}
+
+}  // namespace
+
+void AddRegion(CLI::App& app, Common* common, absl::Status* result) {
+  auto c = std::make_shared<RegionCommand>();
+  CLI::App* group = app.add_subcommand("region", "Show, split and move regions");
+  group->require_subcommand(1);
+  const auto verb = [&](const char* name, const char* help) {
+    return AddAdminVerb(group, name, help, common, result, [=](const PdApi& pd, const char* used) {
+      c->verb = used;
+      c->json = common->json();
+      c->api = common->api();
+      return RunRegion(pd, *c);
+    });
+  };
+  const auto of_region = [&](const char* name, const char* help) {
+    CLI::App* cmd = verb(name, help);
+    AddId(cmd, "region", &c->id, "Region ID")->required();
+    return cmd;
+  };
+  const auto with_store = [&](const char* name, const char* help) {
+    CLI::App* cmd = of_region(name, help);
+    AddId(cmd, "store", &c->store, "Store ID")->required();
+    return cmd;
+  };
+  CLI::App* list = verb("list", "List regions in key order");
+  CLI::Option* store = AddId(list, "--store", &c->store, "Only those with a replica on this store");
+  list->add_option("--check", c->check, "Only those with this problem")
+      ->check(CLI::IsMember({"miss-peer", "extra-peer", "down-peer", "pending-peer", "offline-peer",
+                             "learner-peer", "empty-region"}))
+      ->excludes(store);
+  of_region("show", "Show one region");
+  AddRegionKeyArguments(verb("key", "Show the region that holds a key"), c.get());
+  of_region("split", "Split a region in the middle");
+  AddRegionKeyArguments(verb("split-at", "Start a new region at a key"), c.get());
+  with_store("transfer-leader", "Make the replica on a store the leader");
+  with_store("add-peer", "Add a replica on a store");
+  with_store("remove-peer", "Remove the replica on a store");
+  AddId(with_store("transfer-peer", "Move the replica on a store to another store"), "to",
+        &c->to_store, "ID of the store that receives it")
+      ->required();
+  AddId(verb("operators", "List the running operators, or show a region's latest one"), "region",
+        &c->id, "Region ID");
+  of_region("cancel", "Cancel a region's running operator");
+  group->footer(
+      "A change creates an operator, which PD carries out in the background.\nExamples:\n"
+      "  tikv-ctl region list --check down-peer\n"
+      "  tikv-ctl region split-at user/5000 --txn\n"
+      "  tikv-ctl region transfer-leader 12 4");
+}
+
+void AddStore(CLI::App& app, Common* common, absl::Status* result) {
+  auto c = std::make_shared<StoreCommand>();
+  CLI::App* group = app.add_subcommand("store", "Show, label, weight and remove stores");
+  group->require_subcommand(1);
+  const auto verb = [&](const char* name, const char* help) {
+    return AddAdminVerb(group, name, help, common, result, [=](const PdApi& pd, const char* used) {
+      c->verb = used;
+      c->json = common->json();
+      return RunStore(pd, *c);
+    });
+  };
+  const auto of_store = [&](const char* name, const char* help) {
+    CLI::App* cmd = verb(name, help);
+    AddId(cmd, "store", &c->id, "Store ID")->required();
+    return cmd;
+  };
+  verb("list", "List the stores")->add_flag("--all", c->all, "Include removed stores (tombstones)");
+  of_store("show", "Show one store");
+  of_store("label", "Add or change labels")
+      ->add_option("labels", c->labels, "KEY=VALUE ...")
+      ->required();
+  of_store("unlabel", "Remove a label")->add_option("key", c->label_key)->required();
+  of_store("delete", "Move a store's data to the other stores, then remove it");
+  of_store("cancel-delete", "Keep a store that is still being removed");
+  verb("remove-tombstones", "Forget the stores that have been removed");
+  CLI::App* weight = of_store("weight", "Set a store's share of leaders and regions (default 1)");
+  weight->add_option("leader", c->leader_weight)->required()->check(CLI::Range(0.0, 1e6));
+  weight->add_option("region", c->region_weight)->required()->check(CLI::Range(0.0, 1e6));
+  CLI::App* limit = verb("limit", "Show or set how many replicas a minute a store gains or loses");
+  CLI::Option* rate =
+      limit->add_option("rate", c->rate, "The new limit")->check(CLI::Range(0.0, 1e12));
+  AddId(limit, "--store", &c->id, "Set it for this store only")->needs(rate);
+  limit->add_option("--type", c->limit_type, "Set it for one direction only")
+      ->check(CLI::IsMember({"add-peer", "remove-peer"}))
+      ->needs(rate);
+  group->footer(
+      "Examples:\n"
+      "  tikv-ctl store label 4 zone=a host=n1\n"
+      "  tikv-ctl store delete 4\n"
+      "  tikv-ctl store limit 60 --type add-peer");
+}
+
+}  // namespace tikv::client

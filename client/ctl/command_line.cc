@@ -1,0 +1,89 @@
+#include "client/ctl/command_line.h"
+
+#include <algorithm>
+#include <cstdio>
+
+#include "client/txn/runtime.h"
+#include "lib/base/status.h"
+
+namespace tikv::client {
+namespace {
+
+constexpr std::chrono::milliseconds kConnectLimit{3'000};  // A person waits.
+
+absl::Status NoPd(const std::string& pd, const absl::Status& cause) {
+  return Unavailable("no PD at {} is serving; is the cluster running, and is --pd right?  ({})", pd,
+                     Message(cause));
+}
+
+}  // namespace
+
+ApiVersion Common::api() const {
+  if (api_version == "v2") return ApiVersion::kV2;
+  return api_version == "v1ttl" ? ApiVersion::kV1Ttl : ApiVersion::kV1;
+}
+
+std::chrono::milliseconds Common::timeout() const {
+  constexpr double kYear = 365 * 24 * 3600;
+  const double seconds = timeout_seconds > 0 ? std::min(timeout_seconds, kYear) : 0;
+  return std::chrono::milliseconds(static_cast<int64_t>(seconds * 1000));
+}
+
+std::vector<std::string> Common::Endpoints() const {
+  std::vector<std::string> all;
+  for (size_t at = 0; at <= pd.size();) {
+    const size_t comma = std::min(pd.find(',', at), pd.size());
+    if (comma > at) all.push_back(pd.substr(at, comma - at));
+    at = comma + 1;
+  }
+  return all;
+}
+
+std::vector<std::string> Common::Urls() const {
+  std::vector<std::string> urls = Endpoints();
+  for (std::string& url : urls) {
+    if (url.find("://") == std::string::npos) url = (ca.empty() ? "http://" : "https://") + url;
+  }
+  return urls;
+}
+
+absl::StatusOr<std::unique_ptr<RawClient>> Common::Connect() const {
+  auto client = RawClient::Connect({.pd_endpoints = Endpoints(),
+                                    .api_version = api(),
+                                    .connect_timeout = kConnectLimit,
+                                    .timeout = timeout(),
+                                    .ca_path = ca,
+                                    .cert_path = cert,
+                                    .key_path = key});
+  if (client.ok() || absl::IsInvalidArgument(client.status())) return client;
+  return NoPd(pd, client.status());
+}
+
+absl::StatusOr<std::shared_ptr<TxnRuntime>> Common::ConnectForTxn(
+    const std::string& keyspace) const {
+  if (api() == ApiVersion::kV1Ttl) return InvalidArgument("API version v1ttl has no transactions");
+  auto runtime = TxnRuntime::Connect(
+      {.pd_endpoints = Endpoints(),
+       .keyspace = keyspace.empty() && api() == ApiVersion::kV2 ? "DEFAULT" : keyspace,
+       .connect_timeout = kConnectLimit,
+       .timeout = timeout(),
+       .attempt_timeout = ClientOptions().attempt_timeout,
+       .ca_path = ca,
+       .cert_path = cert,
+       .key_path = key});
+  if (absl::IsUnavailable(runtime.status())) return NoPd(pd, runtime.status());
+  return runtime;
+}
+
+absl::Status Print(const absl::StatusOr<std::string>& text) {
+  if (text.ok()) fmt::print("{}", *text);
+  return text.status();
+}
+
+absl::Status PrintRaw(const absl::StatusOr<RawOutput>& output, bool json) {
+  if (!output.ok()) return output.status();
+  fmt::print(output->done || json ? stdout : stderr, "{}", output->text);
+  return output->done ? absl::OkStatus() : absl::AbortedError("");
+}
+
+}  // namespace tikv::client

@@ -1,0 +1,58 @@
+// What the parts of tikv-ctl's command line share.
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <chrono>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "client/ctl/raw_command.h"
+#include "client/raw_client.h"
+#include "client/txn_client.h"
+#include "lib/http/client.h"
+
+namespace CLI {
+class App;
+}
+
+namespace tikv::client {
+
+// The global options.
+struct Common {
+  std::string pd = "127.0.0.1:2379";
+  std::string output = "text";
+  std::string api_version = "v1";
+  double timeout_seconds = 10;
+  std::string ca, cert, key;
+
+  bool json() const { return output == "json"; }
+  ApiVersion api() const;
+  std::chrono::milliseconds timeout() const;
+  std::vector<std::string> Endpoints() const;
+  // The endpoints as URLs, which they may be already.
+  std::vector<std::string> Urls() const;
+  http::ClientOptions Http() const { return {.ca_path = ca, .cert_path = cert, .key_path = key}; }
+
+  absl::StatusOr<std::unique_ptr<RawClient>> Connect() const;
+  // `keyspace`: as typed.  Empty means none in API V1, and the default one in V2.
+  absl::StatusOr<std::shared_ptr<TxnRuntime>> ConnectForTxn(const std::string& keyspace) const;
+};
+
+inline constexpr const char* kCommonFooter =
+    "--pd, -o json, --timeout and the other global options are accepted here too; see\ntikv-ctl "
+    "--help.";
+inline constexpr const char* kKeyspaceHelp = "Name of a keyspace; implies API version 2";
+
+absl::Status Print(const absl::StatusOr<std::string>& text);
+// An output that is not `done` gives an error without a message: all has been said.
+absl::Status PrintRaw(const absl::StatusOr<RawOutput>& output, bool json);
+
+// Each adds commands to `app`.  The one that runs leaves its outcome in `result`.
+void AddTxn(CLI::App& app, Common* common, absl::Status* result);
+void AddMvccAndLocks(CLI::App& app, Common* common, absl::Status* result);
+void AddRegion(CLI::App& app, Common* common, absl::Status* result);
+void AddStore(CLI::App& app, Common* common, absl::Status* result);
+
+}  // namespace tikv::client

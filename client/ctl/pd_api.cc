@@ -1,0 +1,70 @@
+#include "client/ctl/pd_api.h"
+
+#include <nlohmann/json.hpp>
+
+#include "client/ctl/raw_command.h"
+#include "lib/base/status.h"
+
+namespace tikv::client {
+namespace {
+
+std::string DumpJson(const nlohmann::json& value, int indent) {
+  return value.dump(indent, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace);
+}
+
+// PD's errors are a JSON string, an object with "msg", or plain text.
+absl::Status RefusalOf(const http::Response& response, const nlohmann::json& body) {
+  const nlohmann::json& text = body.is_string() ? body : MemberOf(body, "msg");
+  std::string message = text.is_string() ? text.get<std::string>() : response.body.substr(0, 500);
+  while (message.ends_with('\n')) message.pop_back();
+  return FailedPrecondition("PD answered {}: {}", response.status, message);
+}
+
+}  // namespace
+
+absl::StatusOr<nlohmann::json> PdApi::Call(const std::string& method, const std::string& path,
+                                           const nlohmann::json& body) const {
+  std::string errors;
+  for (const std::string& url : urls) {
+    const auto response = client->Fetch({.method = method,
+                                         .url = url + path,
+                                         .body = body.is_null() ? "" : DumpJson(body, -1),
+                                         .timeout = timeout});
+    if (!response.ok()) {
+      errors += fmt::format("; {}: {}", url, Message(response.status()));
+      continue;
+    }
+    nlohmann::json reply = nlohmann::json::parse(response->body, nullptr, false);
+    if (response->status == 200 && !reply.is_discarded()) return reply;
+    if (response->status == 200) return Internal("{}{} returned invalid JSON", url, path);
+    const absl::Status refusal = RefusalOf(*response, reply);
+    if (response->status != 503) return refusal;
+    errors += fmt::format("; {}: {}", url, Message(refusal));  // This member knows no leader.
+  }
+  return Unavailable("no PD member answers{}", errors);
+}
+
+absl::StatusOr<nlohmann::json> PdApi::Read(const std::string& path) const {
+  return Call("GET", path, nullptr);
+}
+
+absl::StatusOr<std::string> PdApi::Change(const std::string& method, const std::string& path,
+                                          const nlohmann::json& body, bool as_json) const {
+  ASSIGN_OR_RETURN(const nlohmann::json reply, Call(method, path, body));
+  return as_json ? "{\"ok\":true}\n" : CellOf(reply) + "\n";
+}
+
+const nlohmann::json& MemberOf(const nlohmann::json& object, const char* name) {
+  static const auto* const kNull = new nlohmann::json();
+  const auto it = object.find(name);
+  return it == object.end() ? *kNull : *it;
+}
+
+std::string CellOf(const nlohmann::json& value) {
+  if (value.is_null()) return "-";
+  return value.is_string() ? Printable(value.get<std::string>()) : DumpJson(value, -1);
+}
+
+std::string Indented(const nlohmann::json& value) { return DumpJson(value, 2) + "\n"; }
+
+}  // namespace tikv::client

@@ -1,0 +1,38 @@
+// Calls to PD's REST API, and tolerant access to its JSON.
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <chrono>
+#include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <vector>
+
+#include "lib/http/client.h"
+
+namespace tikv::client {
+
+// A plain value; `client` must outlive it.
+struct PdApi {
+  // Asks one member after another until one answers, and gives its JSON.  A status other than 200
+  // is an error with PD's text.  `body` may be null.
+  absl::StatusOr<nlohmann::json> Call(const std::string& method, const std::string& path,
+                                      const nlohmann::json& body) const;
+  absl::StatusOr<nlohmann::json> Read(const std::string& path) const;
+  // Calls, and gives what to print: PD's confirmation, or {"ok": true}.
+  absl::StatusOr<std::string> Change(const std::string& method, const std::string& path,
+                                     const nlohmann::json& body, bool as_json) const;
+
+  http::Client* client;
+  std::vector<std::string> urls;
+  std::chrono::milliseconds timeout;
+};
+
+// The member `name` of an object; null if there is none, or if `object` is something else.
+const nlohmann::json& MemberOf(const nlohmann::json& object, const char* name);
+// A value for a table: a string without quotes, "-" for null.
+std::string CellOf(const nlohmann::json& value);
+// Indented, with a final newline.
+std::string Indented(const nlohmann::json& value);
+
+}  // namespace tikv::client

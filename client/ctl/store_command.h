@@ -1,0 +1,28 @@
+// `tikv-ctl store`: shows stores and changes what PD does with them.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "client/ctl/pd_api.h"
+
+namespace tikv::client {
+
+// One store command as typed.
+struct StoreCommand {
+  std::string verb;
+  uint64_t id = 0;                  // Of limit, 0 means every store.
+  bool all = false;                 // Of list: with tombstones.
+  std::vector<std::string> labels;  // "key=value".
+  std::string label_key;            // Of unlabel.
+  double leader_weight = 1, region_weight = 1;
+  double rate = -1;        // Of limit; negative: show the limits.
+  std::string limit_type;  // Empty: both.
+  bool json = false;
+};
+
+// Returns what to print.  JSON output is PD's own, as pd-ctl prints it.
+absl::StatusOr<std::string> RunStore(const PdApi& pd, const StoreCommand& command);
+
+}  // namespace tikv::client
