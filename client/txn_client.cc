@@ -186,7 +186,7 @@ absl::Status TxnClient::Run(const std::function<absl::Status(Transaction&)>& fun
   for (;;) {
     ASSIGN_OR_RETURN(Transaction txn, Begin(options));
     absl::Status status = function(txn);
-    if (txn.txn_->ended()) return status;
+    if (txn.txn_ == nullptr || txn.txn_->ended()) return status;
     if (status.ok()) status = txn.Commit().status();
     txn.Discard();
     const auto spent =
