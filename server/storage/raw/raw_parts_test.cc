@@ -44,6 +44,19 @@ TEST(Latches, LongQueueIsNoDeepStack) {
   EXPECT_EQ(ran, 100'000);
 }
 
+// As at shutdown, when a stopped pool drops the work of a command that has just got its latches.
+TEST(Latches, ACallbackMayBeTheLastOwnerOfItsGuard) {
+  Latches latches;
+  std::optional<Latches::Guard> first;
+  ASSERT_TRUE(latches.Acquire({"a"}, [&](Latches::Guard g) { first = std::move(g); }));
+  ASSERT_TRUE(latches.Acquire(
+      {"a"}, [kept = Latches::Guard()](Latches::Guard g) mutable { kept = std::move(g); }));
+  bool ran = false;
+  ASSERT_TRUE(latches.Acquire({"a"}, [&](Latches::Guard) { ran = true; }));
+  first.reset();
+  EXPECT_TRUE(ran);
+}
+
 TEST(Latches, WaitersAreBounded) {
   Latches latches(1);
   std::optional<Latches::Guard> first;

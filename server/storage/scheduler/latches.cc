@@ -72,6 +72,7 @@ void Latches::RunReady(std::unique_lock<std::mutex> lock) {
     lock.unlock();
     Callback<Guard> granted = std::move(next->granted);
     std::move(granted)(Guard(this, std::move(next)));
+    granted = nullptr;  // Without the mutex: it may be the last owner of the guard.
     lock.lock();
   }
   running_ = false;
