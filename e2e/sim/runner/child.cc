@@ -19,8 +19,9 @@ namespace {
 
 // Of processor time.  A run takes seconds; what takes longer than this goes round in circles.
 constexpr std::chrono::minutes kPatience{5};
-// Of the real clock, on a machine that has much else to do.
-constexpr std::chrono::hours kStandstill{1};
+// A run waits for nothing but its parent, so one that uses no processor for this long is
+// deadlocked.
+constexpr std::chrono::minutes kStandstill{1};
 constexpr char kMark[] = "\nreport of the run\n";
 // What the run tells its listener comes between the first and the last of these, amid what else the
 // process prints: who, kSplit, what.
@@ -89,7 +90,7 @@ std::optional<RunReport> ParseReport(const std::string& text) {
 }
 
 Child::Child(Plan plan, RunListener listener)
-    : plan_(std::move(plan)), listener_(std::move(listener)), started_(PosixClock().Now()) {
+    : plan_(std::move(plan)), listener_(std::move(listener)), last_active_(PosixClock().Now()) {
   int ends[2];
   CHECK_EQ(pipe2(ends, O_CLOEXEC), 0) << errno;
   pid_ = fork();
@@ -117,14 +118,25 @@ Child::~Child() {
   close(fd_);
 }
 
+bool Child::StandsStill() {
+  clockid_t clock;
+  timespec used{};
+  if (clock_getcpuclockid(pid_, &clock) != 0 || clock_gettime(clock, &used) != 0) return false;
+  const Duration cpu_time = std::chrono::seconds(used.tv_sec) + Duration(used.tv_nsec);
+  const MonotonicTime now = PosixClock().Now();
+  if (std::exchange(cpu_time_, cpu_time) != cpu_time) last_active_ = now;
+  return now - last_active_ > kStandstill;
+}
+
 std::optional<RunReport> Child::Poll() {
   char buffer[1 << 16];
   ssize_t n;
   while ((n = read(fd_, buffer, sizeof(buffer))) > 0) {
     output_.append(buffer, static_cast<size_t>(n));
+    last_active_ = PosixClock().Now();
     HandOn();
   }
-  const bool stands = PosixClock().Now() - started_ > kStandstill;
+  const bool stands = n < 0 && StandsStill();
   if (n < 0 && !stands) return std::nullopt;
   if (stands) kill(pid_, SIGKILL);
   int status = 0;
@@ -136,8 +148,9 @@ std::optional<RunReport> Child::Poll() {
     if (auto report = ParseReport(output_.substr(mark + sizeof(kMark) - 1))) return report;
   }
   RunReport report{.invariant = "C1"};
-  report.what = late ? fmt::format("no end after {} minutes of processor time", kPatience.count())
-                     : fmt::format("the process ended: {}", LastWords(output_, status));
+  report.what = stands ? "the process is deadlocked"
+                : late ? fmt::format("no end after {} minutes of processor time", kPatience.count())
+                       : fmt::format("the process ended: {}", LastWords(output_, status));
   return report;
 }
 

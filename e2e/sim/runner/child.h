@@ -29,12 +29,14 @@ class Child {
   std::optional<RunReport> Poll();
 
  private:
+  bool StandsStill();
   void HandOn();
   void Tell(std::string_view message) const;
 
   const Plan plan_;
   const RunListener listener_;
-  const MonotonicTime started_;
+  MonotonicTime last_active_;
+  Duration cpu_time_{0};  // That it had used then.
   pid_t pid_ = -1;
   int fd_ = -1;
   std::string output_;  // What it printed.
