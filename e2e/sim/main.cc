@@ -41,10 +41,10 @@ RunReport RunWithTrace(const Plan& plan, const std::string& path) {
 }
 
 // Seeds from `first` on, `count` of them (0: for ever).
-PlanSource Seeds(uint64_t first, uint64_t count, bool beyond_tolerance) {
+PlanSource Seeds(uint64_t first, uint64_t count, bool beyond_tolerance, Api api) {
   return [=, next = first]() mutable -> std::optional<Plan> {
     if (count > 0 && next - first >= count) return std::nullopt;
-    return DrawPlan(next++, beyond_tolerance);
+    return DrawPlan(next++, beyond_tolerance, api);
   };
 }
 
@@ -70,7 +70,10 @@ struct Arguments {
   int64_t minutes = 0;
   int jobs = 2;
   std::string plan, specs, trace;
+  std::string api;
   bool digest = false, log = false, no_shrink = false, twice = false, beyond_tolerance = false;
+
+  Api Workloads() const { return api.empty() ? Api::kAny : api == "raw" ? Api::kRaw : Api::kTxn; }
 };
 
 void Describe(CLI::App* app, Arguments* a) {
@@ -85,6 +88,8 @@ void Describe(CLI::App* app, Arguments* a) {
   app->add_option("--minutes", a->minutes, "for so long, not for ever");
   app->add_option("--jobs", a->jobs, "runs at a time");
   app->add_flag("--no-shrink", a->no_shrink, "leave failing plans as they are");
+  app->add_option("--api", a->api, "draw only workloads of this API; otherwise the seed picks one")
+      ->check(CLI::IsMember({"raw", "txn"}));
   app->add_option("--specs", a->specs, "run all plans of this folder");
   app->add_flag("--twice", a->twice, "run `count` seeds in two processes each, compare digests");
   app->add_flag("--beyond-tolerance", a->beyond_tolerance,
@@ -95,9 +100,9 @@ void Describe(CLI::App* app, Arguments* a) {
 uint64_t NewSeed() { return static_cast<uint64_t>(PosixClock().Wall().seconds()); }
 
 int ReplayOne(const Arguments& a) {
-  const absl::StatusOr<Plan> plan = a.plan.empty()
-                                        ? absl::StatusOr<Plan>(DrawPlan(a.seed, a.beyond_tolerance))
-                                        : ReadPlan(a.plan);
+  const absl::StatusOr<Plan> plan =
+      a.plan.empty() ? absl::StatusOr<Plan>(DrawPlan(a.seed, a.beyond_tolerance, a.Workloads()))
+                     : ReadPlan(a.plan);
   if (!plan.ok()) {
     std::fprintf(stderr, "%s\n", std::string(Message(plan.status())).c_str());
     return kUsageExit;
@@ -121,7 +126,7 @@ int Main(int argc, char** argv) {
   const HuntOptions options{
       .limit = std::chrono::minutes(a.minutes), .jobs = a.jobs, .shrink = !a.no_shrink};
   const PlanSource plans =
-      a.specs.empty() ? Seeds(a.from, a.count, a.beyond_tolerance) : Specs(a.specs);
+      a.specs.empty() ? Seeds(a.from, a.count, a.beyond_tolerance, a.Workloads()) : Specs(a.specs);
   if (a.specs.empty()) std::printf("seeds from %llu on\n", static_cast<unsigned long long>(a.from));
   return Hunt(plans, options) == 0 ? 0 : 1;
 }

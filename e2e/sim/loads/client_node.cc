@@ -5,6 +5,7 @@
 #include "client/driver/raw_driver.h"
 #include "client/driver/raw_walkers.h"
 #include "e2e/sim/loads/replica_reads.h"
+#include "e2e/sim/loads/txn_runner.h"
 #include "lib/rpc/sim/channels.h"
 #include "server/pdclient/pd_client_grpc.h"
 
@@ -17,7 +18,8 @@ struct ClientNode::Process {
         strand(machine->NewStrand("client-timer")),
         channels(rpc::SimProcess(network, machine)),
         driver(options, {&channels}, strand.get(), clock, Random(seed, machine->name())),
-        replicas(&driver, options.timeout, Random(seed, machine->name() + "/replicas")) {}
+        replicas(&driver, options.timeout, Random(seed, machine->name() + "/replicas")),
+        txn_seed(Random(seed, machine->name() + "/transactions").Next()) {}
 
   MonotonicTime Deadline() const { return clock->Now() + options.timeout; }
 
@@ -29,6 +31,8 @@ struct ClientNode::Process {
   ReplicaReads replicas;
   server::PdClientGrpc pd{&driver.pd(),
                           clock};  // For timestamps, which the raw driver has no use for.
+  const uint64_t txn_seed;
+  std::optional<TxnRunner> transactions;
 };
 
 namespace {
@@ -77,6 +81,21 @@ ClientNode::~ClientNode() {
   ended_ = true;
   machine_->Kill();
   process_->driver.Close();  // Ends calls under way, which use all of `process_`.
+  if (process_->transactions) process_->transactions->Close();
+}
+
+void ClientNode::StartTransactions(const Options& options, TxnLedger* ledger,
+                                   std::function<void(const char*)> count,
+                                   std::function<void(std::string_view)> trace) {
+  Process& p = *process_;
+  p.transactions.emplace(options,
+                         TxnRunner::Ports{p.options.pd_endpoints, &p.channels, p.strand.get(),
+                                          p.clock, p.txn_seed, std::move(trace)},
+                         ledger, std::move(count));
+}
+
+TxnRunner* ClientNode::transactions() const {
+  return process_->transactions ? &*process_->transactions : nullptr;
 }
 
 void ClientNode::Timestamp(Callback<absl::StatusOr<uint64_t>> done) {

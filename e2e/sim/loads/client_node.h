@@ -4,6 +4,7 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -14,6 +15,10 @@
 #include "lib/sim/network.h"
 
 namespace tikv::sim {
+
+class TxnLedger;
+class TxnRunner;
+struct Options;
 
 // What the program may have done, beside its result: operations that the driver repeats can take
 // effect once per copy.
@@ -54,6 +59,12 @@ class ClientNode {
   // A barrier that no safe point passes until it is deleted.
   void SetBarrier(const std::string& id, uint64_t at, Callback<absl::Status> done);
   void DeleteBarrier(const std::string& id, Callback<absl::Status> done);
+
+  // Adds the transactional driver.  The arguments are TxnRunner's.
+  void StartTransactions(const Options& options, TxnLedger* ledger,
+                         std::function<void(const char*)> count,
+                         std::function<void(std::string_view)> trace);
+  TxnRunner* transactions() const;  // Null before that.
 
   Machine* machine() const { return machine_; }
   // Where the program itself runs.

@@ -19,6 +19,18 @@ std::unique_ptr<ClientLoad> NewLoad(const Workload& workload, std::string prefix
       return NewTimestampLoad(workload, std::move(prefix), stamps);
     case Load::kSafePoints:
       return NewSafePointLoad(workload, std::move(prefix), stamps);
+    case Load::kBank:
+      return NewBankLoad(workload, std::move(prefix), stamps);
+    case Load::kListAppend:
+      return NewListAppendLoad(workload, std::move(prefix), stamps);
+    case Load::kLongFork:
+      return NewLongForkLoad(workload, std::move(prefix), stamps);
+    case Load::kWriteSkew:
+      return NewWriteSkewLoad(workload, std::move(prefix), stamps);
+    case Load::kLockStorm:
+      return NewLockStormLoad(workload, std::move(prefix), stamps);
+    case Load::kMixed:
+      return NewMixedLoad(workload, std::move(prefix), stamps);
   }
   CHECK(false) << "no such load";
 }

@@ -3,6 +3,7 @@
 
 #include <absl/status/status.h>
 
+#include <map>
 #include <memory>
 #include <string>
 
@@ -30,6 +31,8 @@ class ClientLoad {
   virtual void ReadBack(ClientNode* client, Callback<> done) { std::move(done)(); }
   // After that: OK, a violation (IsViolation), or ResourceExhausted when it could not decide.
   virtual absl::Status Check() = 0;
+  // Adds how often something happened, by the names that plans use in at_least.
+  virtual void AddCounts(std::map<std::string, uint64_t>* counts) const {}
 
   const Workload& workload() const { return workload_; }
   uint64_t begun() const { return begun_; }
@@ -71,5 +74,17 @@ std::unique_ptr<ClientLoad> NewTimestampLoad(const Workload& workload, std::stri
                                              Stamp* stamps);
 std::unique_ptr<ClientLoad> NewSafePointLoad(const Workload& workload, std::string prefix,
                                              Stamp* stamps);
+std::unique_ptr<ClientLoad> NewBankLoad(const Workload& workload, std::string prefix,
+                                        Stamp* stamps);
+std::unique_ptr<ClientLoad> NewListAppendLoad(const Workload& workload, std::string prefix,
+                                              Stamp* stamps);
+std::unique_ptr<ClientLoad> NewLongForkLoad(const Workload& workload, std::string prefix,
+                                            Stamp* stamps);
+std::unique_ptr<ClientLoad> NewWriteSkewLoad(const Workload& workload, std::string prefix,
+                                             Stamp* stamps);
+std::unique_ptr<ClientLoad> NewLockStormLoad(const Workload& workload, std::string prefix,
+                                             Stamp* stamps);
+std::unique_ptr<ClientLoad> NewMixedLoad(const Workload& workload, std::string prefix,
+                                         Stamp* stamps);
 
 }  // namespace tikv::sim

@@ -67,6 +67,9 @@ class PdAudit {
   // Whether they do at this moment.
   bool Agree(const std::vector<PdNode*>& members) const;
 
+  // The newest GC safe point that any member has stored.
+  uint64_t gc_safe_point() const { return gc_safe_point_; }
+
   // How much was seen: a run in which nothing happened proves nothing.
   struct Counts {
     uint64_t timestamps = 0, ids = 0, revisions = 0, leaders = 0, orders = 0, acknowledged = 0;
@@ -101,6 +104,7 @@ class PdAudit {
   std::vector<Witness*> witnesses_;          // Of processes that live.
   std::map<uint64_t, std::string> leaders_;  // By term.
   uint64_t last_timestamp_ = 0;
+  uint64_t gc_safe_point_ = 0;
   std::map<uint64_t, uint64_t> ids_;  // Ranges given out: last by first.
 
   std::map<std::string, int64_t> seen_;  // By member: the last revision delivered to us.

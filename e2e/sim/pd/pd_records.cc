@@ -82,6 +82,7 @@ void PdAudit::OnRecord(const pd::meta::Event& event) {
     uint64_t value = 0;
     std::from_chars(event.kv.value.data(), event.kv.value.data() + event.kv.value.size(), value);
     OnRising("I40", key, value);
+    if (key.ends_with("/gc/safe_point")) gc_safe_point_ = std::max(gc_safe_point_, value);
   } else if (key.find("/raft/s/") != std::string::npos) {
     OnStoreRecord(event);
   }

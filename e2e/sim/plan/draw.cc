@@ -3,9 +3,10 @@
 #include <absl/functional/function_ref.h>
 
 #include <algorithm>
-#include <cmath>
 #include <string>
 
+#include "e2e/sim/plan/distributions.h"
+#include "e2e/sim/plan/draw_txn.h"
 #include "e2e/sim/plan/names.h"
 #include "e2e/sim/plan/validate.h"
 #include "lib/base/check.h"
@@ -16,24 +17,6 @@ namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-bool Chance(Random* r, double p) { return r->Fraction() < p; }
-
-// Small and large values are equally likely, by their order of magnitude.
-double LogUniform(Random* r, double low, double high) {
-  return low * std::exp(r->Fraction() * std::log(high / low));
-}
-uint64_t LogCount(Random* r, double low, double high) {
-  return static_cast<uint64_t>(std::lround(LogUniform(r, low, high)));
-}
-// In whole milliseconds, so that plans can be read.
-Duration LogTime(Random* r, milliseconds low, milliseconds high) {
-  return milliseconds(
-      LogCount(r, static_cast<double>(low.count()), static_cast<double>(high.count())));
-}
-double Percent(Random* r, uint64_t low, uint64_t high) {
-  return static_cast<double>(r->Between(low, high)) / 100;
-}
 
 // Some plans are restless: elections take moments, and what befalls the cluster is short and many.
 bool IsRestless(uint64_t seed) { return Random(seed, "plan/restless").OneIn(3); }
@@ -90,6 +73,17 @@ Options DrawOptions(uint64_t seed) {
   return o;
 }
 
+void DrawThreads(Plan* plan) {
+  Random r(plan->seed, "plan/threads");
+  Options& o = plan->options;
+  if (Chance(&r, 0.5)) {
+    o.task_time =
+        std::min<Duration>(std::chrono::microseconds(LogCount(&r, 10, 500)), o.tick / 100);
+  }
+  if (Chance(&r, 0.7)) o.preemptions = Percent(&r, 1, 20);
+  if (Chance(&r, 0.7)) o.cache_misses = Percent(&r, 1, 30);
+}
+
 void DrawWorkloads(Plan* plan) {
   Random r(plan->seed, "plan/workloads");
   while (plan->workloads.empty()) {
@@ -141,6 +135,8 @@ class Storm {
     Clocks();
     Orders();
     Ambushes();
+    Stalls();
+    if (plan_->transactional()) DrawTxnFaults(plan_);
     if (o_.beyond_tolerance) Destruction();
     std::stable_sort(plan_->faults.begin(), plan_->faults.end(),
                      [](const Episode& a, const Episode& b) { return a.at < b.at; });
@@ -163,9 +159,6 @@ class Storm {
     }
   }
 
-  static Duration Within(Random* r, Duration d) {
-    return milliseconds(r->Uniform(static_cast<uint64_t>(d / milliseconds(1)) + 1));
-  }
   Duration Lasting(Random* r, milliseconds low, milliseconds high) const {
     const Duration most = restless_ ? 10 * o_.tick * o_.election_ticks : o_.storm;
     return std::min<Duration>(LogTime(r, low, high), most);
@@ -261,6 +254,15 @@ class Storm {
     Family(Fault::kBitRot, 1, [&](Random* r, Episode* e) {
       e->whom = {Any(r, Chance(r, 0.7) ? Role::kStore : Role::kPd)};
       e->count = static_cast<uint32_t>(r->Between(1, 3));
+    });
+  }
+
+  void Stalls() {
+    Family(Fault::kEngineStall, 3, [&](Random* r, Episode* e) {
+      e->lasts = Lasting(r, milliseconds(500), seconds(30));
+      e->whom = {Chance(r, 0.5) ? Node{Role::kLeader, 0} : Any(r, Role::kStore)};
+      e->rate = Percent(r, 1, 20);
+      e->amount = LogTime(r, milliseconds(2), seconds(3));
     });
   }
 
@@ -368,11 +370,17 @@ class Storm {
 
 }  // namespace
 
-Plan DrawPlan(uint64_t seed, bool beyond_tolerance) {
+Plan DrawPlan(uint64_t seed, bool beyond_tolerance, Api api) {
   Plan plan{.seed = seed, .options = DrawOptions(seed)};
   plan.options.beyond_tolerance = beyond_tolerance;
-  DrawWorkloads(&plan);
-  BoundRegions(&plan);
+  DrawThreads(&plan);
+  if (api == Api::kAny) api = Random(seed, "plan/api").OneIn(2) ? Api::kTxn : Api::kRaw;
+  if (api == Api::kTxn) {
+    DrawTxnWorkloads(&plan);
+  } else {
+    DrawWorkloads(&plan);
+    BoundRegions(&plan);
+  }
   Storm(&plan).DrawAll();
   CHECK_OK(Validate(plan));
   return plan;

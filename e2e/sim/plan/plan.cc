@@ -12,17 +12,19 @@ namespace {
 
 // In the order of the enumerations.
 constexpr std::array<std::string_view, 3> kPolicies = {"uniform", "priorities", "fifo"};
-constexpr std::array<std::string_view, 7> kLoads = {
-    "register", "append", "set", "counter", "scan", "timestamps", "safe-points"};
-constexpr std::array<std::string_view, 31> kFaults = {
-    "delay",        "drop",        "duplicate",       "reorder",
-    "cut",          "cut-one-way", "half-open",       "ring",
-    "bridge",       "kill",        "power-cut",       "pause",
-    "disk-full",    "disk-error",  "sync-error",      "bit-rot",
-    "slow-disk",    "hung-disk",   "clock-drift",     "clock-ahead",
-    "clock-behind", "resign-pd",   "transfer-leader", "split",
-    "move-replica", "add-store",   "remove-store",    "add-pd",
-    "remove-pd",    "damage",      "empty-disk"};
+constexpr std::array<std::string_view, 13> kLoads = {
+    "register", "append",      "set",       "counter",    "scan",       "timestamps", "safe-points",
+    "bank",     "list-append", "long-fork", "write-skew", "lock-storm", "mixed"};
+constexpr std::array<std::string_view, 33> kFaults = {
+    "delay",        "drop",         "duplicate",       "reorder",
+    "cut",          "cut-one-way",  "half-open",       "ring",
+    "bridge",       "kill",         "power-cut",       "pause",
+    "disk-full",    "disk-error",   "sync-error",      "bit-rot",
+    "slow-disk",    "hung-disk",    "clock-drift",     "clock-ahead",
+    "clock-behind", "resign-pd",    "transfer-leader", "split",
+    "move-replica", "add-store",    "remove-store",    "add-pd",
+    "remove-pd",    "engine-stall", "late-requests",   "damage",
+    "empty-disk"};
 constexpr std::array<std::string_view, 5> kRoles = {"store", "pd", "client", "leader", "pd-leader"};
 
 bool HasNumber(Role role) { return role <= Role::kClient; }
@@ -71,6 +73,10 @@ std::optional<Node> ParseNode(std::string_view name) {
   return std::nullopt;
 }
 
+bool Plan::transactional() const {
+  return std::ranges::any_of(workloads, IsTransactional, &Workload::what);
+}
+
 void Options::Visit(config::Visitor& v) {
   v.Field("stores", stores, {.min = 1, .max = 20});
   v.Field("pd-members", pd_members, {.min = 1, .max = 9});
@@ -96,6 +102,15 @@ void Options::Visit(config::Visitor& v) {
   v.Field("pd-keep-entries", pd_keep_entries);
   v.Field("tso-save-interval", tso_save_interval, {.min = 1e8});
 
+  v.Field("lock-ttl", lock_ttl, {.min = 4e6});
+  v.Field("max-lock-wait", max_lock_wait, {.min = 1e6});
+  v.Field("client-timeout", client_timeout, {.min = 1e7});
+  v.Field("batch-keys", batch_keys, {.min = 1});
+  v.Field("async-commit-window", async_commit_window, {.min = 1e6});
+  v.Field("memory-locks", memory_locks);
+  v.Field("gc-lifetime", gc_lifetime);
+  v.Field("gc-interval", gc_interval, {.min = 1e8});
+
   EnumField(v, "policy", &policy, kPolicies);
   v.Field("network-delay", network_delay);
   v.Field("network-jitter", network_jitter);
@@ -103,6 +118,9 @@ void Options::Visit(config::Visitor& v) {
   v.Field("sync-time", sync_time);
   v.Field("clock-drift", clock_drift, {.min = 0, .max = 0.2});
   v.Field("clock-offset", clock_offset);
+  v.Field("task-time", task_time);
+  v.Field("preemptions", preemptions, {.min = 0, .max = 1});
+  v.Field("cache-misses", cache_misses, {.min = 0, .max = 1});
   v.Field("buggify", buggify);
   v.Field("rehearsals", rehearsals);
 
@@ -118,11 +136,19 @@ void Workload::Visit(config::Visitor& v) {
   v.Field("ops-per-key", ops_per_key);
   v.Field("value-bytes", value_bytes);
   v.Field("pause", pause);
+  v.Field("bursts", bursts);
   v.Field("max-ops", max_ops);
   v.Field("puts", puts, {.min = 0, .max = 1});
   v.Field("deletes", deletes, {.min = 0, .max = 1});
   v.Field("swaps", swaps, {.min = 0, .max = 1});
   v.Field("any-replica", any_replica, {.min = 0, .max = 1});
+  v.Field("pessimistic", pessimistic, {.min = 0, .max = 1});
+  v.Field("async-commits", async_commits, {.min = 0, .max = 1});
+  v.Field("one-phase", one_phase, {.min = 0, .max = 1});
+  v.Field("pipelined", pipelined, {.min = 0, .max = 1});
+  v.Field("past-reads", past_reads, {.min = 0, .max = 1});
+  v.Field("mishaps", mishaps, {.min = 0, .max = 1});
+  v.Field("locking-reads", locking_reads);
 }
 
 void Episode::Visit(config::Visitor& v) {

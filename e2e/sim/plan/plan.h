@@ -50,6 +50,17 @@ struct Options {
   uint64_t pd_keep_entries = 100;  // Of PD's log, for members that lag behind.
   Duration tso_save_interval = std::chrono::seconds(3);  // How far ahead timestamps are saved.
 
+  // ---- transactions ----
+  Duration lock_ttl = std::chrono::seconds(1);  // Twice as long for pessimistic and pipelined ones.
+  Duration max_lock_wait = std::chrono::seconds(1);  // Of one request in a store.
+  Duration client_timeout = std::chrono::seconds(10);
+  uint32_t batch_keys = 1024;  // The most that a client puts into one request.
+  Duration async_commit_window = std::chrono::seconds(2);  // Then it falls back to two phases.
+  bool memory_locks = true;   // Leaders keep young pessimistic locks in memory only.
+  Duration gc_lifetime = {};  // PD's gc.lifetime; 0: nothing is collected.
+  Duration gc_interval =
+      std::chrono::seconds(10);  // Between PD's runs, and between a store's polls.
+
   // ---- the machines ----
   SchedulePolicy policy = SchedulePolicy::kUniform;
   Duration network_delay = std::chrono::microseconds(200);   // One way: at least this,
@@ -58,6 +69,9 @@ struct Options {
   Duration sync_time = std::chrono::microseconds(500);  // Of a file, up to twice as much.
   double clock_drift = 0.00005;  // Each machine's clock is off by up to this rate,
   Duration clock_offset = std::chrono::milliseconds(10);  // its wall clock by up to this much more.
+  Duration task_time = {};  // Some tasks keep their thread busy for up to so long.
+  double preemptions = 0;   // Share of a store's engine calls during which other threads run.
+  double cache_misses = 0;  // Share of a store's cache-only reads that fail.
   bool buggify = true;      // Rare branches of the product are taken often (lib/base/probe.h).
   bool rehearsals = false;  // What power cuts would leave is tried out (world/rehearsals.h).
 
@@ -81,7 +95,17 @@ enum class Load {
   kScan,        // Scans over keys that come and go while regions split.
   kTimestamps,  // Timestamps of PD: unique and rising.
   kSafePoints,  // Safe points of GC: they never fall, and no barrier is passed.
+
+  // Transactions.  A plan cannot mix them with raw workloads, whose keys are encoded differently.
+  kBank,        // Transfers between accounts; every snapshot has the same total.
+  kListAppend,  // Reads of lists and appends to them; no forbidden dependency cycle.
+  kLongFork,    // Single writes, which all readers must see in one order.
+  kWriteSkew,   // Writes one key of a pair if both are absent.  Only locks keep both from existing.
+  kLockStorm,   // Locks a few keys in any order, and so deadlocks.
+  kMixed,       // All operations at random, scans in both directions among them.
 };
+
+constexpr bool IsTransactional(Load what) { return what >= Load::kBank; }
 
 // One kind of load.  `clients` clients each have one operation under way at a time.
 struct Workload {
@@ -91,12 +115,23 @@ struct Workload {
   uint32_t ops_per_key = 300;  // Then a fresh key takes its place; 0: keys live as long as the run.
   uint32_t value_bytes = 64;
   Duration pause = {};   // Between operations of a client, on average.
+  bool bursts = false;   // Its clients begin together, once in each `pause`, so that they collide.
   uint64_t max_ops = 0;  // 0: until the storm is over.
   // Shares of the kinds of operations; the rest are gets.
   double puts = 0.4;
   double deletes = 0.05;
   double swaps = 0.15;
   double any_replica = 0;  // Of a register's gets: those that any replica may answer.
+
+  // Shares of the transactions.  Half of their values are short, whatever `value_bytes` is.
+  double pessimistic = 0.5;
+  double async_commits = 0.3;
+  double one_phase = 0.3;  // The rest commit in two phases.
+  double pipelined = 0;    // Of those that neither lock nor scan.
+  double past_reads =
+      0;  // Of those that only read: at an old timestamp, perhaps below the safe point.
+  double mishaps = 0;  // Their client dies or stalls.  Unless it is 0, many also give up early.
+  bool locking_reads = false;  // For kWriteSkew.
 
   void Visit(config::Visitor& v);
 };
@@ -141,6 +176,15 @@ enum class Fault {
   kRemoveStore,     // `whom` is decommissioned.
   kAddPd,           // One more PD member joins.
   kRemovePd,        // `whom` leaves PD.
+
+  // A share `rate` of the engine writes and disk reads of `whom` stalls for up to `amount`, while
+  // its
+  // other threads go on.
+  kEngineStall,
+  // A share `rate` of the requests of transactions is delayed by up to `amount`, or loses its
+  // reply,
+  // or fails at once and still arrives that much later.
+  kLateRequests,
 
   // Never drawn.
   kDamage,     // A share `rate` of the messages that carry snapshots arrives altered.
@@ -199,6 +243,8 @@ struct Plan {
   std::vector<Workload> workloads;
   std::vector<Episode> faults;
   std::map<std::string, uint64_t> at_least;
+
+  bool transactional() const;
 };
 
 }  // namespace tikv::sim

@@ -63,6 +63,7 @@ TEST(PlanText, ErrorsSayWhereAndWhat) {
       {"faults:\n  - {what: kill}", "whom does it befall"},
       {"options: {replicas: 5}", "5 replicas need more than 3 stores"},
       {"at-least: {ops: many}", "ops: expected a number"},
+      {"workloads: [{what: bank}, {what: set}]", "raw workloads cannot run beside transactions"},
       {"a: [", "p:"},
   };
   for (const auto& [text, expected] : cases) {
@@ -125,12 +126,13 @@ TEST(DrawPlan, SeedsDifferAndSwarm) {
     for (const Workload& w : plan.workloads) ++loads[w.what];
   }
   EXPECT_EQ(texts.size(), kPlans);
-  EXPECT_EQ(with.size(), static_cast<size_t>(Fault::kRemovePd) + 1) << "a fault that never happens";
+  EXPECT_EQ(with.size(), static_cast<size_t>(Fault::kLateRequests) + 1)
+      << "a fault that never happens";
   for (const auto& [what, plans] : with) {
     EXPECT_GT(plans, kPlans / 100) << NameOf(what);
-    EXPECT_LT(plans, kPlans * 6 / 10) << NameOf(what);
+    EXPECT_LT(plans, kPlans * 8 / 10) << NameOf(what);
   }
-  EXPECT_EQ(loads.size(), 6u);
+  EXPECT_EQ(loads.size(), 12u);
 }
 
 // What is minimal, and that only failing plans are kept.

@@ -173,6 +173,20 @@ class Shrinker {
     set(&Options::network_jitter, none);
     set(&Options::clock_drift, 0.0);
     set(&Options::clock_offset, none);
+    set(&Options::gc_lifetime, none);
+    set(&Options::memory_locks, false);
+    set(&Options::task_time, none);
+    set(&Options::preemptions, 0.0);
+    set(&Options::cache_misses, 0.0);
+    for (size_t i = 0; i < best_.workloads.size(); ++i) {
+      if (!IsTransactional(best_.workloads[i].what)) continue;
+      for (const auto share :
+           {&Workload::mishaps, &Workload::past_reads, &Workload::pipelined, &Workload::one_phase,
+            &Workload::async_commits, &Workload::pessimistic}) {
+        if (best_.workloads[i].*share == 0) continue;
+        helped |= Try([&](Plan* p) { p->workloads[i].*share = 0; });
+      }
+    }
     return helped;
   }
 

@@ -24,6 +24,7 @@ bool NeedsWhom(Fault what) {
     case Fault::kAddStore:
     case Fault::kAddPd:
     case Fault::kDamage:
+    case Fault::kLateRequests:
     case Fault::kDelay:
     case Fault::kDrop:
     case Fault::kDuplicate:
@@ -96,6 +97,16 @@ absl::Status Validate(const Plan& plan) {
   for (const Workload& w : plan.workloads) {
     if (w.puts + w.deletes + w.swaps > 1 + 1e-9) {
       return InvalidArgument("{}: puts, deletes and swaps are more than all", NameOf(w.what));
+    }
+    if (w.async_commits + w.one_phase > 1 + 1e-9) {
+      return InvalidArgument("{}: async-commits and one-phase add up to more than 1",
+                             NameOf(w.what));
+    }
+    if (plan.transactional() && w.what < Load::kTimestamps) {
+      return InvalidArgument("{}: raw workloads cannot run beside transactions", NameOf(w.what));
+    }
+    if (plan.transactional() && w.what == Load::kSafePoints) {
+      return InvalidArgument("safe-points would collect versions that transactions still need");
     }
   }
   for (const Episode& e : plan.faults) RETURN_IF_ERROR(ValidateEpisode(plan, e));

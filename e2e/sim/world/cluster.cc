@@ -19,7 +19,7 @@ constexpr uint32_t kMaxClientMachines = 3;
 constexpr Duration kRehearsal = milliseconds(200);
 
 SchedulerOptions SchedulerOptionsOf(const Plan& plan) {
-  SchedulerOptions options{.seed = plan.seed};
+  SchedulerOptions options{.seed = plan.seed, .max_task_time = plan.options.task_time};
   switch (plan.options.policy) {
     case SchedulePolicy::kUniform:
       options.order = TaskOrder::kUniform;
@@ -83,7 +83,11 @@ Cluster::Cluster(const Plan& plan, LogSink log, Violate violate)
         violate_(invariant, "PD: " + what);
       }),
       region_ledger_(violate),
-      pd_audit_(violate) {
+      pd_audit_(violate),
+      txn_ledger_(violate, [this] { return pd_audit_.gc_safe_point(); }),
+      applied_writes_(
+          [this](const engine::WriteBatch& batch) { txn_ledger_.mvcc().Apply(batch); }) {
+  scheduler_.SetSupervisor(&world_);
   const Options& o = plan_.options;
   link_quality_ = {.delay = o.network_delay, .jitter = o.network_jitter};
   if (o.network_tail > 0) {
@@ -110,6 +114,9 @@ Cluster::Cluster(const Plan& plan, LogSink log, Violate violate)
     client_machines_.push_back(std::make_unique<Machine>(&scheduler_, name, DrawClock(name)));
     clients_.push_back(std::make_unique<ClientNode>(options, client_machines_.back().get(),
                                                     &network_, plan_.seed));
+    if (!plan_.transactional()) continue;
+    clients_.back()->StartTransactions(
+        o, &txn_ledger_, [this](const char* what) { Count(what); }, TraceOf(name));
   }
 }
 
@@ -127,8 +134,9 @@ void Cluster::Start() {
 void Cluster::AddStore() {
   StoreNodeOptions options = StoreOptions(static_cast<uint32_t>(stores_.size()) + 1);
   const ClockError clock = DrawClock(options.name);
-  stores_.push_back(std::make_unique<StoreHost>(&scheduler_, &network_, std::move(options), clock,
-                                                &raft_ledger_, &region_ledger_));
+  stores_.push_back(std::make_unique<StoreHost>(
+      &scheduler_, &network_, std::move(options), clock, &raft_ledger_, &region_ledger_,
+      plan_.transactional() ? &applied_writes_ : nullptr));
   SetSpeed(stores_.back().get());
   Rehearse(stores_.back().get(), &raft_ledger_, plan_.options.replicas == 1);
   stores_.back()->Start();
@@ -163,6 +171,13 @@ void Cluster::AddPdHost(PdNodeOptions options) {
       "[schedule]\nmax-store-down-time = \"{}ms\"\n{}",
       o.replicas, o.max_store_down / milliseconds(1),
       o.schedulers ? "" : "leader-schedule-limit = 0\nregion-schedule-limit = 0\n");
+  if (o.gc_lifetime > Duration(0)) {
+    // Nothing waits for clients to notice: the stores alone must keep old transactions safe.
+    options.config_text += fmt::format(
+        "[gc]\nlifetime = \"{}ms\"\nmin-lifetime = \"1ms\"\nrun-interval = \"{}ms\"\n"
+        "client-wait-time = \"0s\"\n",
+        o.gc_lifetime / milliseconds(1), o.gc_interval / milliseconds(1));
+  }
   const ClockError clock = DrawClock(options.config.name);
   pds_.push_back(
       std::make_unique<PdHost>(&scheduler_, &network_, std::move(options), clock, &pd_ledger_));
@@ -200,7 +215,11 @@ StoreNodeOptions Cluster::StoreOptions(uint32_t number) {
   options.raftstore = ConfigOf(plan_.options);
   options.raft_log_segment_bytes = plan_.options.raft_log_segment_size.bytes;
   options.seed = plan_.seed;
-  options.new_engine = OpenEngine;
+  options.max_lock_wait = plan_.options.max_lock_wait;
+  options.memory_locks = plan_.options.memory_locks;
+  options.gc_interval = plan_.options.gc_interval;
+  options.preemptions = plan_.options.preemptions;
+  options.cache_misses = plan_.options.cache_misses;
   options.log = LogOf(options.name);
   return options;
 }
@@ -208,6 +227,14 @@ StoreNodeOptions Cluster::StoreOptions(uint32_t number) {
 std::shared_ptr<log::Output> Cluster::LogOf(const std::string& machine) const {
   if (!log_) return nullptr;
   return log::FunctionOutput([this, machine](std::string_view line) { log_(machine, line); });
+}
+
+std::function<void(std::string_view)> Cluster::TraceOf(const std::string& client) const {
+  if (!log_) return nullptr;
+  return [this, client](std::string_view line) {
+    const std::chrono::duration<double> at = scheduler_.Now() - MonotonicTime{0};
+    log_(client, fmt::format("[{:.4f}s] {}\n", at.count(), line));
+  };
 }
 
 void Cluster::SetSpeed(Host* host) {
@@ -297,6 +324,7 @@ std::string Cluster::Unsettled() {
 
 std::map<std::string, uint64_t> Cluster::Counts() const {
   std::map<std::string, uint64_t> counts = counts_;
+  counts.merge(txn_ledger_.Counts());
   counts["messages"] = network_.messages();
   return counts;
 }

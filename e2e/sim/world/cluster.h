@@ -9,6 +9,7 @@
 
 #include "e2e/sim/invariants/raft_ledger.h"
 #include "e2e/sim/invariants/region_ledger.h"
+#include "e2e/sim/invariants/txn_ledger.h"
 #include "e2e/sim/loads/client_node.h"
 #include "e2e/sim/pd/pd_audit.h"
 #include "e2e/sim/plan/plan.h"
@@ -47,6 +48,7 @@ class Cluster {
   bool Settled() { return Unsettled().empty(); }
   std::string Unsettled();  // What is missing for that; "": nothing.
   RegionLedger& region_ledger() { return region_ledger_; }
+  TxnLedger& txn_ledger() { return txn_ledger_; }
   // Of the member that leads and serves; null: none does.
   pd::Cluster* pd();
   PdHost* pd_leader();
@@ -81,6 +83,7 @@ class Cluster {
   bool IsLost(const std::string& address) const;  // Of a store.
   StoreNodeOptions StoreOptions(uint32_t number);
   std::shared_ptr<log::Output> LogOf(const std::string& machine) const;  // Null: nobody listens.
+  std::function<void(std::string_view)> TraceOf(const std::string& client) const;  // Likewise.
 
   const Plan plan_;
   const LogSink log_;
@@ -94,6 +97,8 @@ class Cluster {
   RaftLedger pd_ledger_;    // and of PD's metadata.
   RegionLedger region_ledger_;
   PdAudit pd_audit_;
+  TxnLedger txn_ledger_;
+  AppliedWrites applied_writes_;
   LinkQuality link_quality_;
   std::vector<std::unique_ptr<PdHost>> pds_;
   std::vector<std::unique_ptr<StoreHost>> stores_;

@@ -24,9 +24,10 @@ Options WithObserver(Options options, Observer* observer) {
 }  // namespace
 
 StoreHost::StoreHost(Scheduler* scheduler, Network* network, StoreNodeOptions options,
-                     ClockError clock_error, RaftLedger* raft, RegionLedger* regions)
+                     ClockError clock_error, RaftLedger* raft, RegionLedger* regions,
+                     AppliedWrites* writes)
     : Host(scheduler, options.name, clock_error, options.seed),
-      witness(options.name, machine.clock(), raft, regions, &rotten),
+      witness(options.name, machine.clock(), raft, regions, &rotten, writes),
       node(WithObserver(std::move(options), &witness), &machine, network, &disk) {}
 
 PdHost::PdHost(Scheduler* scheduler, Network* network, PdNodeOptions options,
@@ -40,6 +41,7 @@ absl::Status StoreHost::Rehearse(SimFileSystem* copy, RehearsalWitness* observer
   EmptyWorld world(name());
   StoreNodeOptions options = WithObserver(node.options(), observer);
   options.log = nullptr;
+  options.preemptions = 0;
   options.seed = twins.Next();
   StoreNode twin(std::move(options), &world.machine, &world.network, copy);
   RETURN_IF_ERROR(twin.StartAlone(node.store_id()));

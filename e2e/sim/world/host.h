@@ -57,7 +57,7 @@ class Host {
 class StoreHost final : public Host {
  public:
   StoreHost(Scheduler* scheduler, Network* network, StoreNodeOptions options,
-            ClockError clock_error, RaftLedger* raft, RegionLedger* regions);
+            ClockError clock_error, RaftLedger* raft, RegionLedger* regions, AppliedWrites* writes);
 
   void Start() override { node.Start(); }
   void Kill() override { node.Kill(); }

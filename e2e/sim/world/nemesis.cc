@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "e2e/sim/loads/txn_runner.h"
 #include "e2e/sim/plan/names.h"
 #include "e2e/sim/plan/text.h"
 
@@ -75,11 +76,7 @@ void Nemesis::Strike(const Episode& e) {
       for (uint32_t i = 0; i < e.count; ++i) host->disk.RotAnywhere(&active->random);
     }
   }
-  if (IsNetwork(e.what)) RefreshLinks();
-  for (Host* host : active->hosts) {
-    if (IsDisk(e.what)) RefreshDisk(host);
-    if (IsClock(e.what)) RefreshClock(host);
-  }
+  Refresh(*active);
   cluster_->strand()->PostAfter(e.lasts, [this, active] { End(active); });
 }
 
@@ -99,10 +96,28 @@ void Nemesis::End(const ActivePtr& active) {
     const Duration step = e.what == Fault::kClockAhead ? -e.amount : e.amount;
     for (Machine* machine : active->whom) machine->clock()->StepWall(step);
   }
-  if (IsNetwork(e.what)) RefreshLinks();
-  for (Host* host : active->hosts) {
-    if (IsDisk(e.what)) RefreshDisk(host);
-    if (IsClock(e.what)) RefreshClock(host);
+  Refresh(*active);
+}
+
+void Nemesis::Refresh(const Active& changed) {
+  const Fault what = changed.episode->what;
+  if (IsNetwork(what)) RefreshLinks();
+  if (what == Fault::kEngineStall) RefreshEngines();
+  if (what == Fault::kLateRequests) RefreshRequests();
+  for (Host* host : changed.hosts) {
+    if (IsDisk(what)) RefreshDisk(host);
+    if (IsClock(what)) RefreshClock(host);
+  }
+}
+
+void Nemesis::RefreshRequests() {
+  RequestFaults faults;
+  for (const ActivePtr& active : active_) {
+    const Episode& e = *active->episode;
+    if (e.what == Fault::kLateRequests) faults = {e.rate, e.amount};
+  }
+  for (const auto& client : cluster_->clients()) {
+    if (TxnRunner* runner = client->transactions()) runner->SetRequestFaults(faults);
   }
 }
 

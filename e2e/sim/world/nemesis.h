@@ -39,6 +39,8 @@ class Nemesis {
 
   void Strike(const Episode& episode);
   void End(const ActivePtr& active);
+  void Refresh(const Active& changed);  // After it has begun or ended.
+  void RefreshRequests();
   std::vector<Machine*> Find(const std::vector<Node>& nodes);
   std::vector<Machine*> Everybody();
 
@@ -55,6 +57,7 @@ class Nemesis {
   void Watch();  // Starts again what has ended by itself.
   void RefreshDisk(Host* host);
   void RefreshClock(Host* host);
+  void RefreshEngines();
 
   // orders.cc
   void Order(const ActivePtr& active);

@@ -121,6 +121,24 @@ void Nemesis::RefreshDisk(Host* host) {
   }
 }
 
+void Nemesis::RefreshEngines() {
+  const Scheduler* const scheduler = &cluster_->scheduler();
+  for (const auto& store : cluster_->stores()) {
+    store->node.StallEngine(nullptr);
+    for (const ActivePtr& active : active_) {
+      if (active->episode->what != Fault::kEngineStall) continue;
+      if (std::ranges::count(active->hosts, store.get()) == 0) continue;
+      store->node.StallEngine([active, scheduler] {
+        const Episode& e = *active->episode;
+        if (active->random.Fraction() >= e.rate) return Duration(0);
+        const auto most = static_cast<uint64_t>(e.amount.count());
+        const Duration stall(static_cast<int64_t>(active->random.Uniform(most + 1)));
+        return std::clamp(active->end - scheduler->Now(), Duration(0), stall);
+      });
+    }
+  }
+}
+
 void Nemesis::RefreshClock(Host* host) {
   double ppm = host->drift_ppm;
   for (const ActivePtr& active : active_) {

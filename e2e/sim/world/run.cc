@@ -19,6 +19,8 @@ constexpr Duration kLook = milliseconds(100);
 constexpr Duration kElections = seconds(10);
 constexpr Duration kAnswers = seconds(15);
 constexpr Duration kRepair = minutes(5);
+// A transaction makes several calls in a row, each of which may wait until its timeout.
+constexpr int kTimeoutsPerTxn = 4;
 // Replicas that were removed while they were away have to find out.  Every five elections a store
 // looks who has had no leader for as long, so that it takes twice this.
 constexpr Duration kTidying = minutes(1);
@@ -86,12 +88,16 @@ class Run {
       Demand("I45", Left(kElections), [this] { return cluster_.region_ledger().Leaderless(); });
       Mark("leaders");
     }
-    if (!Await("I45", "operations of clients do not end", Left(survivable ? kAnswers : kRepair),
+    const Duration waits =
+        plan_.transactional() ? kTimeoutsPerTxn * plan_.options.client_timeout : Duration(0);
+    if (!Await("I45", "operations of clients do not end",
+               Left((survivable ? kAnswers : kRepair) + waits),
                [this] { return sessions_.idle(); })) {
       return Finish();
     }
     Mark("answers");
     stormed_ = sessions_.answered();
+    if (survivable) Demand("I34", Left(kRepair), [this] { return sessions_.ClearLocks(); });
     // 4. What was written is there, unless it was destroyed: then nobody makes anything up.
     bool read = false;
     sessions_.ReadBack([&read] { read = true; });
@@ -116,6 +122,7 @@ class Run {
     Demand("I18", 2 * Allow(kTidying), [this] { return CompareSizes(&cluster_); });
     Mark("rest");
     Demand("I44", kLongestCall, [this] { return FindUnanswered(); });
+    Demand("I34", kLongestCall, [this] { return FindWaitingCommands(); });
     CheckIdle();
     return Finish();
   }
@@ -185,6 +192,14 @@ class Run {
     return "";
   }
 
+  std::string FindWaitingCommands() {
+    for (const auto& store : cluster_.stores()) {
+      const size_t commands = store->node.txn_commands();
+      if (commands > 0) return fmt::format("{} still runs {} commands", store->name(), commands);
+    }
+    return "";
+  }
+
   // Only who has lost what its disk held may stay away.
   std::string FindDead() {
     for (const Host* host : cluster_.hosts()) {
@@ -218,8 +233,9 @@ class Run {
   }
 
   void Pass(Duration d) {
-    for (; report_.ok() && d > Duration(0); d -= kLook) {
-      cluster_.scheduler().RunFor(std::min(d, kLook));
+    Scheduler& scheduler = cluster_.scheduler();
+    for (const MonotonicTime end = scheduler.Now() + d; report_.ok() && scheduler.Now() < end;) {
+      scheduler.RunFor(std::min(end - scheduler.Now(), kLook));
       Look();
     }
   }
@@ -249,7 +265,9 @@ class Run {
 
   void Judge() {
     const absl::Status checked = sessions_.Check();
-    if (IsViolation(checked)) return Violate("I21", std::string(checked.message()));
+    if (IsViolation(checked)) {
+      return Violate(plan_.transactional() ? "I32" : "I21", std::string(checked.message()));
+    }
     if (!checked.ok()) cluster_.Count("undecided");
     const std::map<std::string, uint64_t> counts = Counts();
     // A run that does nothing proves nothing.
@@ -269,6 +287,7 @@ class Run {
   std::map<std::string, uint64_t> Counts() const {
     std::map<std::string, uint64_t> counts = cluster_.Counts();
     for (const auto& [name, n] : probes_.Reached()) counts[name] = n;
+    counts.merge(sessions_.Counts());
     counts["ops"] = sessions_.begun();
     counts["answered"] = sessions_.answered();
     counts["longest queue"] = longest_queue_;

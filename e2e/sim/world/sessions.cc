@@ -1,5 +1,7 @@
 #include "e2e/sim/world/sessions.h"
 
+#include "e2e/sim/loads/txn_runner.h"
+
 namespace tikv::sim {
 
 Sessions::Sessions(Cluster* cluster) : cluster_(cluster) {
@@ -20,12 +22,22 @@ void Sessions::Begin() {
   for (const auto& session : sessions_) Next(session.get());
 }
 
+Duration Sessions::DrawPause(Session* session) const {
+  const auto up_to = [session](Duration most) {
+    return Duration(
+        static_cast<int64_t>(session->random.Uniform(static_cast<uint64_t>(most.count()) + 1)));
+  };
+  const Workload& workload = session->load->workload();
+  if (!workload.bursts || workload.pause == Duration(0)) return up_to(2 * workload.pause);
+  const Options& o = cluster_->plan().options;
+  const Duration into_period = (cluster_->scheduler().Now() - MonotonicTime{0}) % workload.pause;
+  return workload.pause - into_period + up_to(4 * (o.network_delay + o.sync_time));
+}
+
 void Sessions::Next(Session* session) {
   const Workload& workload = session->load->workload();
   if (ended_ || (workload.max_ops > 0 && session->load->begun() >= workload.max_ops)) return;
-  const auto most = 2 * static_cast<uint64_t>(workload.pause.count());
-  const Duration pause(static_cast<int64_t>(session->random.Uniform(most + 1)));
-  session->client->strand()->PostAfter(pause, [this, session] {
+  session->client->strand()->PostAfter(DrawPause(session), [this, session] {
     if (ended_) return;
     ++running_;
     session->load->Step(session->client, &session->random, [this, session] {
@@ -33,6 +45,22 @@ void Sessions::Next(Session* session) {
       Next(session);
     });
   });
+}
+
+std::string Sessions::ClearLocks() {
+  if (clearing_ > 0) return "locks that were left behind cannot be resolved";
+  const std::vector<std::string> locked = cluster_->txn_ledger().mvcc().LockedKeys();
+  if (locked.empty()) return "";
+  clearing_ = locked.size();
+  ClientNode* const client = cluster_->clients().front().get();
+  for (const std::string& key : locked) {
+    client->strand()->Post([this, client, key] {
+      TxnScript script;
+      script.steps.push_back(TxnStep::Lock({key}));
+      client->transactions()->Run(std::move(script), [this](const TxnResult&) { --clearing_; });
+    });
+  }
+  return fmt::format("{} keys stay locked, among them {}", locked.size(), locked.front());
 }
 
 void Sessions::ReadBack(Callback<> done) { ReadNext(0, std::move(done)); }
@@ -56,6 +84,12 @@ absl::Status Sessions::Check() {
     if (first.ok()) first = checked;
   }
   return first;
+}
+
+std::map<std::string, uint64_t> Sessions::Counts() const {
+  std::map<std::string, uint64_t> counts;
+  for (const auto& load : loads_) load->AddCounts(&counts);
+  return counts;
 }
 
 uint64_t Sessions::begun() const {

@@ -13,6 +13,7 @@
 #include "server/node/identity.h"
 #include "server/node/service_metrics.h"
 #include "server/node/store_reporter.h"
+#include "server/node/transactions.h"
 #include "server/pdclient/pd_client_grpc.h"
 #include "server/raftstore/store/raft_store.h"
 #include "server/service/tikv_service.h"
@@ -25,7 +26,11 @@ constexpr char kVersion[] = "8.5.4";
 constexpr auto kApi = server::ApiVersion::kV1;
 constexpr size_t kReadThreads = 4;
 constexpr size_t kBackgroundThreads = 2;
+constexpr size_t kGcBatchKeys =
+    8;  // Regions are small, and a pass should still take several batches.
 constexpr Duration kPdPatience = std::chrono::seconds(2);
+// Far below a Raft tick, or the ledgers would see a read begin after its lease.
+constexpr uint64_t kMaxPreemptionNanos = 1'000'000;
 
 }  // namespace
 
@@ -48,6 +53,7 @@ struct StoreNode::Process {
   void Identify();
   void Begin(const server::StoreIdentity& identity);
   absl::Status Serve();
+  void Stall(engine::MemWait wait);
   // Runs the step if what came before it was fine, else the process ends.
   template <class Step>
   void Then(const absl::Status& before, Step step) {
@@ -61,6 +67,7 @@ struct StoreNode::Process {
   const rpc::SimProcess home;
   const uint64_t seed;
   const log::Logger log;
+  Random engine_random{seed, "engine"};
   metrics::Registry registry;
   server::ServiceMetrics service_metrics{&registry};
 
@@ -85,8 +92,7 @@ struct StoreNode::Process {
   std::optional<server::HealthFeedbackSource> health;
   std::optional<server::RequestGate> gate;
   std::optional<server::ReadScheduler> reads;
-  std::optional<server::TxnStorage> txn_storage;
-  std::optional<server::TxnCommands> txn_commands;
+  std::optional<server::Transactions> transactions;
   std::optional<server::RawStorage> raw_storage;
   std::optional<server::RawCommands> raw_commands;
   std::optional<server::TikvService> tikv_service;
@@ -98,7 +104,13 @@ struct StoreNode::Process {
 absl::Status StoreNode::Process::Open() {
   FileSystem* const fs = node->disk_;
   RETURN_IF_ERROR(fs->CreateDirs(kFolder));
-  ASSIGN_OR_RETURN(engine, node->options_.new_engine(fs, JoinPath(kFolder, "db")));
+  engine::MemOptions engine_options;
+  engine_options.misses_cache = [this] {
+    return engine_random.Fraction() < node->options_.cache_misses;
+  };
+  engine_options.stall = [this](engine::MemWait wait) { Stall(wait); };
+  ASSIGN_OR_RETURN(engine,
+                   engine::OpenMemEngine(fs, JoinPath(kFolder, "db"), std::move(engine_options)));
   raftlog::Options options;
   options.dir = JoinPath(kFolder, "raft-log");
   options.segment_bytes = node->options_.raft_log_segment_bytes;
@@ -109,6 +121,14 @@ absl::Status StoreNode::Process::Open() {
   pd.emplace(&*pd_channel, machine.clock());
   FindPd();
   return absl::OkStatus();
+}
+
+void StoreNode::Process::Stall(engine::MemWait wait) {
+  Duration d = wait == engine::MemWait::kDisk && node->stall_ ? node->stall_() : Duration(0);
+  if (d == Duration(0) && engine_random.Fraction() < node->options_.preemptions) {
+    d = Duration(static_cast<int64_t>(engine_random.Uniform(kMaxPreemptionNanos)));
+  }
+  if (d > Duration(0)) machine.Preempt(d);
 }
 
 void StoreNode::Process::FindPd() {
@@ -129,6 +149,7 @@ void StoreNode::Process::Begin(const server::StoreIdentity& identity) {
   store.set_address(node->address());
   store.set_status_address(node->name() + ":20180");
   store.set_version(kVersion);
+  server::AnnounceFormatVersion(&store);
   store.set_start_timestamp(machine.clock()->Wall().seconds());
   store.set_deploy_path(kFolder);
   server::BootstrapCluster(engine.get(), &*pd, store, [this](const absl::Status& begun) {
@@ -177,18 +198,22 @@ absl::Status StoreNode::Process::Serve() {
   health.emplace(id, clock);
   gate.emplace(pd->cluster_id(), kApi, clock);
   reads.emplace(regions.get(), read_pool.get(), clock);
-  txn_storage.emplace(server::TxnDependencies{regions.get(), &*reads, clock, completions.get(),
-                                              &registry,
-                                              std::bind_front(&server::PdClient::Tso, &*pd)});
-  txn_commands.emplace(&*gate, &*txn_storage, clock);
+  transactions.emplace(server::TransactionsDependencies{
+      regions.get(), &*reads, &*gate, &*pd, &streams, clock, completions.get(), &registry, log});
+  transactions->SetMaxLockWait(node->options_.max_lock_wait);
+  transactions->storage.settings().memory_locks = node->options_.memory_locks;
+  transactions->gc_worker.settings().poll_interval = node->options_.gc_interval;
+  transactions->gc_worker.settings().batch_keys = kGcBatchKeys;
+  transactions->gc_worker.Start();
   raw_storage.emplace(kApi, regions.get(), &*reads, clock);
   raw_commands.emplace(&*gate, &*raw_storage);
   server = std::make_unique<rpc::Server>(rpc::ServerOptions());
-  const server::BatchDependencies deps{&*gate,   &*raw_commands,    &*txn_commands,
+  const server::BatchDependencies deps{&*gate,   &*raw_commands,    &transactions->commands,
                                        &*health, &service_metrics,  &recorder,
                                        clock,    completions.get(), raft_strand.get()};
   tikv_service.emplace(deps, regions.get());
   tikv_service->Register(server.get());
+  transactions->deadlocks.Register(server.get());
   regions->RegisterServices(server.get());
   service.emplace(home, server.get());
   node->network_->Listen(&machine, node->address(), &*service);
@@ -259,6 +284,10 @@ Duration StoreNode::OldestCall() const {
 
 size_t StoreNode::batched_requests() const {
   return serving() ? process_->tikv_service->pace().under_way() : 0;
+}
+
+size_t StoreNode::txn_commands() const {
+  return serving() ? process_->transactions->storage.running() : 0;
 }
 
 uint64_t StoreNode::store_id() const { return process_ == nullptr ? 0 : process_->store.id(); }

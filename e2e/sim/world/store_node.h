@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "lib/engine/engine.h"
+#include "lib/engine/mem/mem_engine.h"
 #include "lib/env/file_system.h"
 #include "lib/log/logger.h"
 #include "lib/sim/file_system.h"
@@ -31,8 +32,11 @@ struct StoreNodeOptions {
   server::RaftStoreConfig raftstore;
   uint64_t raft_log_segment_bytes = 256 << 10;
   uint64_t seed = 0;
-  std::function<absl::StatusOr<std::unique_ptr<engine::KvEngine>>(FileSystem*, const std::string&)>
-      new_engine;
+  Duration max_lock_wait = std::chrono::seconds(1);
+  bool memory_locks = true;  // These are as in the plan's Options.
+  Duration gc_interval = std::chrono::seconds(10);
+  double preemptions = 0;
+  double cache_misses = 0;
   std::shared_ptr<log::Output> log;             // Null: nowhere.
   server::ReplicaObserver* observer = nullptr;  // Null: nobody looks.
 };
@@ -55,6 +59,10 @@ class StoreNode {
   // The machine stops; what was not synced is new, old or torn.
   void CutPower();
 
+  // From now on, `stall` says for how long each write or disk read of the engine stalls.  Null:
+  // none does.
+  void StallEngine(std::function<Duration()> stall) { stall_ = std::move(stall); }
+
   // Why the process has ended by itself, as tikv-server would: a failed disk.  OK while it runs.
   const absl::Status& ended() const { return ended_; }
   bool running() const { return process_ != nullptr && ended_.ok(); }
@@ -71,6 +79,7 @@ class StoreNode {
   uint64_t store_id() const;        // 0: not known yet.
   Duration OldestCall() const;      // See SimService.
   size_t batched_requests() const;  // That have no answer yet.
+  size_t txn_commands() const;      // Under way, including those that wait for a lock.
 
  private:
   struct Process;
@@ -82,6 +91,7 @@ class StoreNode {
   Network* const network_;
   SimFileSystem* const disk_;
   absl::Status ended_;
+  std::function<Duration()> stall_;
   std::unique_ptr<Process> process_;
 };
 
