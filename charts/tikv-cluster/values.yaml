@@ -16,6 +16,8 @@ cluster:
       replicas: 3
       storage: {size: 100Gi}
       # resources: {requests: {cpu: 250m, memory: 1Gi}, limits: {memory: 2Gi}}
+  # Collects old versions of transactional data; without it they stay forever, unless TiDB runs:
+  # gc: {lifetime: 24h}
   # TLS with certificates that the operator issues; only when the cluster is created:
   # tls: {}
   # For a private registry and for OpenShift; both also apply to the pod of `helm test`:

@@ -157,6 +157,17 @@ struct MaintenanceWindow {
   friend bool operator==(const MaintenanceWindow&, const MaintenanceWindow&) = default;
 };
 
+// Garbage collection by PD.
+struct GarbageCollection {
+  std::optional<absl::Duration> lifetime;  // Of old versions; 0: off.
+
+  template <class F>
+  void Fields(F& f) {
+    f("lifetime", lifetime);
+  }
+  friend bool operator==(const GarbageCollection&, const GarbageCollection&) = default;
+};
+
 // What is wanted of a cluster.
 struct ClusterSpec {
   std::string version;  // Tag of the images.
@@ -171,6 +182,7 @@ struct ClusterSpec {
                                          {"host", "kubernetes.io/hostname"}};
   absl::Duration evict_timeout = absl::Minutes(10);  // For moving leaders off a store.
   Failover failover;
+  GarbageCollection gc;
   std::optional<Tls> tls;
   std::string cluster_domain;    // Of Kubernetes' DNS; if set, advertised names include it.
   std::string ip_family_policy;  // Of the services.
@@ -194,6 +206,7 @@ struct ClusterSpec {
     f("topology", topology);
     f("evictTimeout", evict_timeout);
     f("failover", failover);
+    f("gc", gc);
     f("tls", tls);
     f("clusterDomain", cluster_domain);
     f("ipFamilyPolicy", ip_family_policy);
@@ -278,6 +291,7 @@ struct ClusterStatus {
   InstanceCounts pd, stores;
   std::optional<InstanceCounts> tidb;  // With spec.tidb, like the next.
   std::string tidb_address;
+  std::string gc_lifetime;  // Set while the operator manages PD's gc.lifetime.
   std::optional<CurrentStep> current_step;
   int64_t observed_generation = 0;
   Rollout rollout;
@@ -295,6 +309,7 @@ struct ClusterStatus {
     f("stores", stores);
     f("tidb", tidb);
     f("tidbAddress", tidb_address);
+    f("gcLifetime", gc_lifetime);
     f("currentStep", current_step);
     f("observedGeneration", observed_generation);
     f("rollout", rollout);

@@ -52,6 +52,10 @@ Request ToRequest(const SetReplication& c) {
       "POST", "config/replicate", {{"max-replicas", c.max_replicas}, {"location-labels", labels}}};
 }
 
+Request ToRequest(const SetGcLifetime& c) {
+  return {"POST", "gc/lifetime", {{"lifetime", absl::FormatDuration(c.lifetime)}}};
+}
+
 // 404: also PDs that know nothing of it.
 Request ToRequest(const BeginMaintenance& c) { return {"PUT", PathOf(c.task), nullptr, 404, "v2"}; }
 Request ToRequest(const EndMaintenance& c) {

@@ -159,6 +159,7 @@ TEST_F(PdApi, AsksAndMayRepeatItself) {
            Case{TransferLeader{"b"}, "POST leader/transfer/b", "", 200},
            Case{BeginMaintenance{{"a", "b"}}, "PUT v2/maintenance/a/b", "", 404},
            Case{EndMaintenance{{"a", "b"}}, "DELETE v2/maintenance/a/b", "", 404},
+           Case{SetGcLifetime{absl::Hours(24)}, "POST gc/lifetime", R"({"lifetime":"24h"})", 200},
            Case{SetReplication{5, {"zone", "host"}}, "POST config/replicate",
                 R"({"location-labels":"zone,host","max-replicas":5})", 200},
        }) {

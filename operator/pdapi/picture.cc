@@ -17,6 +17,9 @@ struct Describer {
   std::string operator()(const SetReplication& c) const {
     return fmt::format("SetReplication to {}", c.max_replicas);
   }
+  std::string operator()(const SetGcLifetime& c) const {
+    return "SetGcLifetime to " + absl::FormatDuration(c.lifetime);
+  }
   std::string operator()(const BeginMaintenance& c) const {
     return "BeginMaintenance " + c.task.id;
   }

@@ -72,6 +72,7 @@ struct Picture {
   int64_t max_replicas = 0;
   std::vector<std::string> location_labels;
   bool strictly_match_label = false;
+  std::optional<absl::Duration> gc_lifetime;  // 0: off.  Older PDs have no such setting.
   std::optional<Maintenance> maintenance;
   absl::Duration max_store_down = absl::Minutes(30);  // A store away for longer is Down.
 };
@@ -111,6 +112,11 @@ struct SetReplication {
   std::vector<std::string> location_labels;
 };
 
+// How long old versions are kept; 0 turns PD's garbage collection off.
+struct SetGcLifetime {
+  absl::Duration lifetime;
+};
+
 // Announces work; refused while there is other work.
 struct BeginMaintenance {
   Maintenance task;
@@ -124,7 +130,7 @@ struct EndMaintenance {
 // BeginMaintenance.
 using Call =
     std::variant<EvictLeaders, StopEvicting, RemoveStore, KeepStore, SetLabels, RemoveMember,
-                 TransferLeader, SetReplication, BeginMaintenance, EndMaintenance>;
+                 TransferLeader, SetReplication, SetGcLifetime, BeginMaintenance, EndMaintenance>;
 
 // "EvictLeaders 4", for logs.
 std::string Describe(const Call& call);

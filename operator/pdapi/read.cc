@@ -75,8 +75,17 @@ struct ConfigAnswer {
       f("max-store-down-time", max_store_down);
     }
   } schedule;
+  struct Gc {
+    std::string lifetime;  // Empty until it is set.
+    template <class F>
+    void Fields(F& f) {
+      f("lifetime", lifetime);
+    }
+  };
+  std::optional<Gc> gc;
   template <class F>
   void Fields(F& f) {
+    f("gc", gc);
     f("replication", replication);
     f("schedule", schedule);
   }
@@ -269,6 +278,11 @@ absl::Status ReadConfig(const Json& json, Picture* picture) {
   picture->max_replicas = answer.replication.max_replicas;
   picture->strictly_match_label = answer.replication.strictly_match_label == "true";
   picture->max_store_down = answer.schedule.max_store_down;
+  if (answer.gc) {
+    absl::Duration lifetime;
+    picture->gc_lifetime =
+        absl::ParseDuration(answer.gc->lifetime, &lifetime) ? lifetime : absl::ZeroDuration();
+  }
   for (const absl::string_view label :
        absl::StrSplit(answer.replication.location_labels, ',', absl::SkipEmpty())) {
     picture->location_labels.emplace_back(label.data(), label.size());

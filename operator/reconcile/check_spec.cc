@@ -62,6 +62,20 @@ absl::Status CheckNotForced(const std::string& pd_config) {
       "acts once");
 }
 
+absl::Status CheckGc(const api::ClusterSpec& spec) {
+  if (!spec.gc.lifetime) return absl::OkStatus();
+  const spec::Settings settings = spec::ReadSettings(spec.pd.instance.config);
+  if (settings.contains("gc.lifetime")) {
+    return tikv::InvalidArgument("spec.gc.lifetime and gc.lifetime in spec.pd.config are both set");
+  }
+  // With another minimum than its default, PD does the check.
+  if (*spec.gc.lifetime == absl::ZeroDuration() || *spec.gc.lifetime >= absl::Minutes(10) ||
+      settings.contains("gc.min-lifetime")) {
+    return absl::OkStatus();
+  }
+  return tikv::InvalidArgument("spec.gc.lifetime must be at least 10m, or 0s to turn GC off");
+}
+
 }  // namespace
 
 absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
@@ -71,6 +85,7 @@ absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
   if (spec.pd.replicas < 1) return tikv::InvalidArgument("PD needs at least one member");
   RETURN_IF_ERROR(CheckPdReplicas(spec.pd.replicas));
   if (spec.max_replicas < 1) return tikv::InvalidArgument("spec.maxReplicas must be at least 1");
+  RETURN_IF_ERROR(CheckGc(spec));
   if (spec.tls) RETURN_IF_ERROR(spec.tls->CheckLifetimes());
   RETURN_IF_ERROR(CheckGroup(pass, cluster, spec::kPd, spec::PdGroupName(cluster), spec.pd));
   RETURN_IF_ERROR(CheckNotForced(spec.pd.instance.config));

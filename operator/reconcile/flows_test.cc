@@ -466,6 +466,18 @@ TEST(ScaleIn, SaysWhyItCannotBe) {
   EXPECT_EQ(world.Condition("Blocked"), "False: NothingToSeeTo");
 }
 
+TEST(GcLifetime, IsSetOnlineAndTurnedOffWithTheField) {
+  World world(kThree);
+  ASSERT_TRUE(world.Settle());
+  world.EditSpec(R"({"gc": {"lifetime": "24h"}})");
+  ASSERT_TRUE(world.Settle());
+  EXPECT_THAT(world.Log(10), testing::HasSubstr("SetGcLifetime to 24h"));
+  world.EditSpec(R"({"gc": null})");
+  ASSERT_TRUE(world.Settle());
+  EXPECT_THAT(world.Log(10), testing::HasSubstr("SetGcLifetime to 0"));
+  EXPECT_THAT(world.Log(1000), testing::Not(testing::HasSubstr("Delete Pod")));
+}
+
 // Its data came from there, and a new one would be empty.
 TEST(LoneMember, IsNotReplacedWhenItsDiskIsLost) {
   World world(kOneMember);

@@ -70,6 +70,9 @@ const std::vector<Case>& Repairs() {
       {"PD has other settings",
        [](Observed& seen) { seen.pd->max_replicas = 5; },
        {"PD: SetReplication to 3"}},
+      {"somebody has set a GC lifetime that the spec does not name",
+       [](Observed& seen) { seen.pd->gc_lifetime = absl::Hours(1); },
+       {}},
       {"the cluster is gone",
        [](Observed& seen) {
          seen.cluster = {};

@@ -44,6 +44,8 @@ std::vector<Slip> AllSlips() {
       {"/topology", Json::array(), kHarmless},
       {"/evictTimeout", "0s", kHarmless},
       {"/failover", json(R"({"after": "0s"})"), kHarmless},
+      {"/gc", json(R"({"lifetime": "1s"})"), kRefused},
+      {"/gc", json(R"({"lifetime": "24h"})"), kHarmless},
       {"/tls", json(R"({"lifetime": "1s"})"), kRefused},
       {"/clusterDomain", "typo.local", kRefused},
       {"/ipFamilyPolicy", "RequireDualStack", kRefused},

@@ -16,6 +16,22 @@ void TuneReplication(Pass& pass) {
   pass.Do(PdCall{pdapi::SetReplication{pass.cluster.spec.max_replicas, labels}});
 }
 
+// Without spec.gc.lifetime the setting is the user's, but for turning off what the spec turned on.
+void TuneGc(Pass& pass) {
+  const std::optional<absl::Duration>& wanted = pass.cluster.spec.gc.lifetime;
+  std::string& managed = pass.cluster.status.gc_lifetime;
+  if (!wanted && managed.empty()) return;
+  const absl::Duration lifetime = wanted.value_or(absl::ZeroDuration());
+  const std::optional<absl::Duration>& actual = pass.seen.pd->gc_lifetime;
+  const bool applied = actual.value_or(absl::ZeroDuration()) == lifetime;
+  if (wanted || applied) managed = wanted ? absl::FormatDuration(*wanted) : "";
+  if (applied) return;
+  if (actual) return pass.Do(PdCall{pdapi::SetGcLifetime{lifetime}});
+  pass.Do(
+      Event{api::RefTo(pass.cluster), true, "SettingIgnored",
+            "spec.gc.lifetime has no effect until PD is upgraded to a version with built-in GC"});
+}
+
 // Stores are labeled below, once PD lists them, so PD must let them register without labels.
 void AdmitUnlabeledStores(Pass& pass) {
   if (!pass.seen.pd->strictly_match_label || pass.cluster.spec.topology.empty()) return;
@@ -43,6 +59,8 @@ std::map<std::string, std::string> PlaceOf(const Pass& pass, const Store& store)
 void TunePd(Pass& pass) {
   if (!pass.seen.pd) return;
   TuneReplication(pass);
+  pass.BeginTask();
+  TuneGc(pass);
   pass.BeginTask();
   AdmitUnlabeledStores(pass);
   for (const Store& store : pass.stores) {

@@ -29,7 +29,7 @@ Settings ReadSettings(const std::string& toml) {
 
 bool IsSharedByPd(std::string_view key) {
   for (const std::string_view section :
-       {"schedule.", "replication.", "pd-server.", "replication-mode."}) {
+       {"schedule.", "replication.", "pd-server.", "gc.", "replication-mode."}) {
     if (key.starts_with(section)) return true;
   }
   return key == "label-property.reject-leader";

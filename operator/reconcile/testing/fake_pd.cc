@@ -197,6 +197,7 @@ bool FakePd::Do(const pdapi::Call& call) {
     max_replicas_ = c->max_replicas;
     labels_ = c->location_labels;
   }
+  if (const auto* c = std::get_if<pdapi::SetGcLifetime>(&call)) gc_lifetime_ = c->lifetime;
   return true;
 }
 
@@ -212,6 +213,7 @@ std::optional<pdapi::Picture> FakePd::Look(absl::Time now) const {
   out.maintenance = maintenance_;
   out.max_replicas = max_replicas_;
   out.location_labels = labels_;
+  out.gc_lifetime = gc_lifetime_;
   return out;
 }
 

@@ -65,6 +65,7 @@ class FakePd {
   std::optional<pdapi::Maintenance> maintenance_;
   uint64_t last_id_ = 0, forced_at_ = 0;
   int64_t max_replicas_ = 3;
+  absl::Duration gc_lifetime_;
   std::vector<std::string> labels_ = {"zone", "host"};
 };
 

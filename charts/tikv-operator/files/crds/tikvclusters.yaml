@@ -119,6 +119,14 @@ spec:
                   type: string
                   default: 10m
                   pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$'
+                gc:
+                  description: Garbage collection of old versions by PD. Changes apply without a restart.
+                  type: object
+                  properties:
+                    lifetime:
+                      description: How long old versions stay readable, at least 10m; it must exceed the longest transaction. 0s or removing the field turns collection off.
+                      type: string
+                      pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$'
                 failover:
                   description: Automatic replacement of stores that stay down.
                   type: object
@@ -319,6 +327,7 @@ spec:
                     total: {type: integer, format: int64, description: Desired number of instances.}
                     shown: {type: string, description: 'Ready and desired counts, for display.'}
                 tidbAddress: {type: string, description: Address for SQL clients.}
+                gcLifetime: {type: string, description: The GC lifetime that the operator maintains in PD.}
                 currentStep:
                   description: The step that the operator is currently performing.
                   type: object
