@@ -80,3 +80,21 @@ tests:
             exp_annotations:
               summary: 'ill has 100GiB pending compaction. Scans will slow down, then writes.'
               runbook: docs/runbooks/TikvCompactionBehind.md
+  - name: TikvGarbagePilesUp
+    interval: 1m
+    input_series:
+      - {series: 'tikv_gcworker_waiting_versions{tidb_cluster="a", instance="ill", keyspace="7"}', values: 2000000x300}
+      - {series: 'tikv_gcworker_safe_point_seconds{tidb_cluster="a", instance="ill", keyspace="7"}', values: 0+60x30 1800x270}
+      - {series: 'tikv_gcworker_waiting_versions{tidb_cluster="a", instance="ill", keyspace="unified"}', values: 2000000x300}
+      - {series: 'tikv_gcworker_safe_point_seconds{tidb_cluster="a", instance="ill", keyspace="unified"}', values: 0+60x300}
+      - {series: 'tikv_gcworker_waiting_versions{tidb_cluster="a", instance="raw", keyspace="unified"}', values: 0x300}
+      - {series: 'tikv_gcworker_safe_point_seconds{tidb_cluster="a", instance="raw", keyspace="unified"}', values: 0x300}
+    alert_rule_test:
+      - {alertname: TikvGarbagePilesUp, eval_time: 200m}
+      - alertname: TikvGarbagePilesUp
+        eval_time: 220m
+        exp_alerts:
+          - exp_labels: {severity: warning, tidb_cluster: a, instance: ill, keyspace: "7"}
+            exp_annotations:
+              summary: 'ill holds 2M old versions, and the GC safe point (7) does not move.'
+              runbook: docs/runbooks/TikvGarbagePilesUp.md

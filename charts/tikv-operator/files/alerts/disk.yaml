@@ -40,3 +40,10 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has {{ humanize1024 $value }}B pending compaction. Scans will slow down, then writes.'
           runbook: docs/runbooks/TikvCompactionBehind.md
+      - alert: TikvGarbagePilesUp
+        expr: tikv_gcworker_waiting_versions > 1e6 and changes(tikv_gcworker_safe_point_seconds[1h]) == 0
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} holds {{ humanize $value }} old versions, and the GC safe point ({{ $labels.keyspace }}) does not move.'
+          runbook: docs/runbooks/TikvGarbagePilesUp.md
