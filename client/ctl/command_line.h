@@ -52,6 +52,7 @@ absl::Status PrintRaw(const absl::StatusOr<RawOutput>& output, bool json);
 // Each adds commands to `app`.  The one that runs leaves its outcome in `result`.
 void AddTxn(CLI::App& app, Common* common, absl::Status* result);
 void AddMvccAndLocks(CLI::App& app, Common* common, absl::Status* result);
+void AddGc(CLI::App& app, Common* common, absl::Status* result);
 void AddRegion(CLI::App& app, Common* common, absl::Status* result);
 void AddStore(CLI::App& app, Common* common, absl::Status* result);
 

@@ -280,6 +280,7 @@ int Main(int argc, char** argv) {
   AddCluster(app, &common, &result);
   AddStore(app, &common, &result);
   AddRegion(app, &common, &result);
+  AddGc(app, &common, &result);
   AddCompact(app, &common, &result);
   AddBench(app, &common, &result);
   AddTrace(app, &common, &result);

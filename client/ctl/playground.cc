@@ -18,6 +18,7 @@
 
 #include "client/ctl/child.h"
 #include "client/ctl/cluster_status.h"
+#include "client/ctl/gc_command.h"
 #include "client/ctl/restart_backoff.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
@@ -116,6 +117,7 @@ class Playground {
 
   absl::Status Run() {
     RETURN_IF_ERROR(Prepare());
+    const bool is_new = CountData(options_.data_dir, "pd-") == 0;
     AddMembers();
     AddStores();
     for (auto& server : servers_) {
@@ -123,6 +125,7 @@ class Playground {
       server.backoff.Started(Steady::now());
     }
     RETURN_IF_ERROR(WaitUntilServing());
+    if (!stopping_ && is_new && options_.pd_config.empty()) TurnGcOn();
     if (!stopping_ && !options_.tidb.empty()) RETURN_IF_ERROR(StartTidb());
     if (!stopping_) {
       PrintGuide();
@@ -256,6 +259,13 @@ class Playground {
       if (!options_.store_config.empty()) argv.push_back("--config=" + options_.store_config);
       Add(name, dir, std::move(argv));
     }
+  }
+
+  // The data outlives the playground, and would otherwise grow with every overwrite.
+  void TurnGcOn() {
+    const PdApi pd{&http_, {"http://" + Endpoint(0)}, std::chrono::seconds(10)};
+    const absl::Status status = SetGcLifetime(pd, {.fields = {{"lifetime", "24h"}}}).status();
+    if (!status.ok()) Say(fmt::format("Garbage collection stays off: {}", Message(status)));
   }
 
   // TiDB listens on all addresses by default, and its root user has no password.

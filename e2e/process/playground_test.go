@@ -133,6 +133,9 @@ func TestPlayground(t *testing.T) {
 	if out, _ := ctl(t, "--pd", p.pd(), "cluster"); strings.Count(out, " Up ") != 3 {
 		t.Fatalf("want three stores Up:\n%s", out)
 	}
+	if out, _ := ctl(t, "--pd", p.pd(), "gc"); !strings.Contains(out, "24h0m0s") {
+		t.Fatalf("want a GC lifetime in a new cluster:\n%s", out)
+	}
 	killStore(t, dir)
 	p.await(t, "^store-1 was killed by signal 9; starting it again in 1 s")
 	if out, err := ctl(t, "--pd", p.pd(), "raw", "get", "hello"); err != nil || out != "world\n" {
