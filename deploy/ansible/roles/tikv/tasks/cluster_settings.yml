@@ -2,7 +2,8 @@
 # PD reads these sections from its file only when the cluster is created.
 - name: Apply the cluster-wide settings through PD's API
   vars:
-    tikv_sections: [schedule, replication, pd-server]
+    # An older PD has no gc section.
+    tikv_sections: "{{ ['schedule', 'replication', 'pd-server'] + (['gc'] if 'gc' in tikv_pd_config else []) }}"
     tikv_settings: >-
       {% set flat = {} %}
       {%- for section in tikv_sections %}
