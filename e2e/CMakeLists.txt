@@ -124,7 +124,10 @@ tikv_e2e(NAME chaos DIR . TIMEOUT 600 COMMAND ${CHAOS} -minutes 1 -out ${CMAKE_B
 tikv_e2e(NAME chaos_txn DIR . TIMEOUT 600
   COMMAND ${CHAOS} -load txn -minutes 1 -out ${CMAKE_BINARY_DIR}/chaos-txn.html)
 tikv_e2e(NAME chaos LONG DIR . TIMEOUT 1200 COMMAND ${CHAOS} -minutes 10 -out ${CMAKE_BINARY_DIR}/chaos.html)
-tikv_e2e(NAME gc DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestGarbage . -bin=${E2E_BIN})
+tikv_e2e(NAME gc DIR process TIMEOUT 300
+  COMMAND go test -count=1 -run "TestGarbageGoes|TestGarbageCollectorResolvesLocks" . -bin=${E2E_BIN})
+tikv_e2e(NAME gc LONG DIR process TIMEOUT 600
+  COMMAND go test -count=1 -parallel 5 -run TestGarbage . -bin=${E2E_BIN})
 tikv_e2e(NAME shared_locks DIR process TIMEOUT 120
   COMMAND go test -count=1 -run TestSharedLocks . -bin=${E2E_BIN})
 tikv_e2e(NAME import DIR process TIMEOUT 180
