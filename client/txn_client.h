@@ -40,7 +40,7 @@ class TxnRuntime;
 enum class TxnError {
   kNone,  // OK.
   // Aborted: a new transaction may succeed.  Run retries these four.
-  kWriteConflict,    // Another transaction wrote the key after this one began.
+  kWriteConflict,    // Another transaction wrote the key after this one began, or is about to.
   kDeadlock,         // Waiting for the lock would have closed a cycle.
   kLockWaitTimeout,  // Another transaction held the lock for too long.
   kRolledBack,       // This transaction's locks expired or were lost, so it cannot commit.

@@ -15,11 +15,6 @@ namespace {
 
 using kvrpcpb::LockInfo;
 
-bool IsPessimistic(const LockInfo& lock) {
-  return lock.lock_type() == kvrpcpb::PessimisticLock ||
-         lock.lock_type() == kvrpcpb::SharedPessimisticLock;
-}
-
 bool HasExpired(uint64_t start_ts, uint64_t ttl_ms, uint64_t now) {
   return PhysicalMs(now) > PhysicalMs(start_ts) && PhysicalMs(now) - PhysicalMs(start_ts) > ttl_ms;
 }

@@ -28,6 +28,11 @@ struct Resolution {
   bool blocked = false;             // The caller must wait for a live transaction.
 };
 
+inline bool IsPessimistic(const kvrpcpb::LockInfo& lock) {
+  return lock.lock_type() == kvrpcpb::PessimisticLock ||
+         lock.lock_type() == kvrpcpb::SharedPessimisticLock;
+}
+
 // Appends the lock of `error`, or each holder of a shared lock.  REQUIRES: error.has_locked().
 void AppendLocks(const kvrpcpb::KeyError& error, std::vector<kvrpcpb::LockInfo>* locks);
 

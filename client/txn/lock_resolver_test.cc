@@ -134,6 +134,16 @@ TEST_F(ResolverTest, AStalePessimisticLockSaysNothingOfItsTransaction) {
   }
 }
 
+TEST_F(ResolverTest, AWriterWaitsForAnOlderCommitButNotForAPessimisticLock) {
+  Always("status p", Reply("CheckTxnStatus {lock_ttl: 20000}"));
+  Once("prewrite a", Reply(fmt::format("Prewrite {{errors {{{}}}}}", OtherLock())));
+  EXPECT_TRUE(Commit(Begin({}, {"a"})).ok());
+  Once("prewrite a",
+       Reply(fmt::format("Prewrite {{errors {{{}}}}}", OtherLock("lock_type: PessimisticLock"))));
+  EXPECT_EQ(ErrorOf(Commit(Begin({}, {"a", "z"})).status()), TxnError::kWriteConflict);
+  EXPECT_EQ(log_.back(), "rollback z");
+}
+
 TEST_F(ResolverTest, AScanKeepsWhatLiesBeforeALockAndReadsTheRestAgain) {
   Once("scan ..m", Reply(fmt::format("Scan {{pairs {{key: '0'}} pairs {{error {{{}}}}} "
                                      "pairs {{key: 'b'}}}}",

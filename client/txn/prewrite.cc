@@ -28,8 +28,14 @@ void CopyMutation(const Mutation& from, kvrpcpb::Mutation* to) {
   to->set_value(from.value);
 }
 
-// Waits for older transactions and yields to newer ones.  No deadlock detector sees these waits,
-// and that order keeps them from forming a cycle.
+absl::Status LockConflict(const kvrpcpb::LockInfo& lock, const KeyCodec& codec) {
+  return MakeError(TxnError::kWriteConflict,
+                   fmt::format("write conflict: key {} is locked by transaction {}",
+                               Quoted(codec.User(lock.key())), lock.lock_version()));
+}
+
+// No deadlock detector sees the waits of a write, so they must not form a cycle.  It waits only for
+// older transactions, and not for a pessimistic lock, whose holder may wait for a key of this one.
 void HandleWriteErrors(const TxnState& txn, const KeyErrors& errors, NextStepCallback next) {
   const KeyCodec& codec = *txn.context->codec;
   std::vector<kvrpcpb::LockInfo> locks;
@@ -37,18 +43,18 @@ void HandleWriteErrors(const TxnState& txn, const KeyErrors& errors, NextStepCal
     if (!error.has_locked()) return std::move(next)(StatusOf(error, codec));
     AppendLocks(error, &locks);
   }
+  absl::Status if_blocked;
   for (const kvrpcpb::LockInfo& lock : locks) {
-    if (lock.lock_version() <= txn.start_ts) continue;
-    return std::move(next)(
-        MakeError(TxnError::kWriteConflict,
-                  fmt::format("write conflict: key {} is locked by the newer transaction {}",
-                              Quoted(codec.User(lock.key())), lock.lock_version())));
+    if (lock.lock_version() > txn.start_ts) return std::move(next)(LockConflict(lock, codec));
+    if (IsPessimistic(lock) && if_blocked.ok()) if_blocked = LockConflict(lock, codec);
   }
   txn.context->resolver->Resolve(
       std::move(locks), {},
-      [next = std::move(next)](const absl::StatusOr<Resolution>& resolution) mutable {
+      [if_blocked, next = std::move(next)](const absl::StatusOr<Resolution>& resolution) mutable {
         if (!resolution.ok()) return std::move(next)(resolution.status());
-        std::move(next)(resolution->blocked ? NextStep::kWait : NextStep::kResend);
+        if (!resolution->blocked) return std::move(next)(NextStep::kResend);
+        if (!if_blocked.ok()) return std::move(next)(if_blocked);
+        std::move(next)(NextStep::kWait);
       });
 }
 

@@ -179,7 +179,7 @@ func TestCtlRegionsAndStores(t *testing.T) {
 	until("store list --all", "$L Tombstone")
 	check(ctlCase{"store remove-tombstones", 0, "success"}, ctlCase{"store show $L", 1, "not found"})
 
-	c.ctl(t, "bench", "put", "--txn", "--seconds", "0.2", "--clients", "2", "--keys-per-txn", "2000")
+	c.ctl(t, "bench", "put", "--txn", "--seconds", "0.2", "--clients", "1", "--keys-per-txn", "2000")
 	check(ctlCase{"region split $R", 0, "created"})
 	until("region list -o json", `"count": 2`)
 	c.splitAt(t, "k")

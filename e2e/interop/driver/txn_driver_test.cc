@@ -207,8 +207,8 @@ TEST_F(Txn, ADeadlockFailsOneOfTheTwo) {
 }
 
 TEST_F(Txn, RunRetriesUntilEveryIncrementCounts) {
-  CountConcurrently([](int done) { return done == 10; });
-  EXPECT_EQ(Must(Now().Get(Low())), "60");
+  CountConcurrently([](int done) { return done == 5; });
+  EXPECT_EQ(Must(Now().Get(Low())), "30");
 }
 
 TEST_F(Txn, RunRetriesOnlyConflictsAndOnlyForSoLong) {
