@@ -98,6 +98,7 @@ class Node::Impl {
   std::string ImportDir() const;
   void RegisterStatus();
   void SampleLoad();
+  void FlushDeletedLocks();
   void WatchDisk(Duration pause);
   void MeasureDisk();
   DiskUsage RaftDiskUsage() const;

@@ -54,6 +54,7 @@ absl::Status Node::Impl::Serve() {
   }
   transport_load_.emplace(&files_, &clock_, kServerThreads);
   SampleLoad();
+  FlushDeletedLocks();
   if (config_.storage.reserve_space.bytes > 0) WatchDisk(seconds(1));
   FollowConfig();
   return absl::OkStatus();
@@ -192,6 +193,16 @@ void Node::Impl::ProfileCpu(int duration, int hertz, Callback<absl::StatusOr<std
     if (absl::Status s = profiler_.Start(hertz); !s.ok()) return std::move(done)(std::move(s));
     completions_.PostAfter(seconds(duration), [this, done = std::move(done)]() mutable {
       std::move(done)(profiler_.Finish());
+    });
+  });
+}
+
+// Every commit leaves a tombstone among the locks.  A failed flush shows as a background error.
+void Node::Impl::FlushDeletedLocks() {
+  completions_.PostAfter(seconds(1), [this] {
+    background_.Post([this] {
+      engine_->FlushIdleTombstones(engine::Cf::kLock).IgnoreError();
+      FlushDeletedLocks();
     });
   });
 }

@@ -19,6 +19,18 @@ constexpr int kMaxCommands = 20'000;
 // Who refuses requests has too many of them, and does best to take many at a time.
 constexpr std::chrono::milliseconds kRefuseTogether(10);
 
+template <class Reply, class Slot, class Response>
+void Fill(Reply* reply, Slot slot, Response response) {
+  *slot(reply) = std::move(response);
+}
+
+// On the wire, an unknown field is the same as the message that has its number.
+template <class Reply>
+void Fill(Reply* reply, int field, PairsResponse response) {
+  *reply->GetReflection()->MutableUnknownFields(reply)->AddLengthDelimited(field) =
+      std::move(response).Serialize();
+}
+
 }  // namespace
 
 void RunCoprocessor(const BatchDependencies& deps, const coprocessor::Request& request,
@@ -87,7 +99,8 @@ absl::Status BatchStream::Run(Method method, const Command& command, uint64_t id
     Conclude(call->replies->deps(), call->trace, [&] { return call->replies->peer(); });
     if (IsUndetermined(response)) return call->replies->Add(call->id, 0, [](Reply*) {});
     const size_t bytes = response.ByteSizeLong();
-    call->replies->Add(call->id, bytes, [&](Reply* reply) { *slot(reply) = std::move(response); });
+    call->replies->Add(call->id, bytes,
+                       [&](Reply* reply) { Fill(reply, slot, std::move(response)); });
   });
   return absl::OkStatus();
 }
@@ -116,6 +129,10 @@ void BatchStream::RunEmpty(const tikvpb::BatchCommandsEmptyRequest& command, uin
   case Request::k##Name:                                                      \
     return Run<kvrpcpb::Name##Response>(Method::k##Name, request.field(), id, \
                                         [](Reply* r) { return r->mutable_##field(); });
+#define PAIRS_COMMAND(Name, field)                                  \
+  case Request::k##Name:                                            \
+    return Run<PairsResponse>(Method::k##Name, request.field(), id, \
+                              int{Reply::k##Name##FieldNumber});
 #define REFUSED_COMMAND(Name, field) \
   case Request::k##Name:             \
     return Refuse(#Name, request.field(), id, [](Reply* r) { return r->mutable_##field(); });
@@ -123,14 +140,14 @@ void BatchStream::RunEmpty(const tikvpb::BatchCommandsEmptyRequest& command, uin
 absl::Status BatchStream::Dispatch(const Request& request, uint64_t id) {
   switch (request.cmd_case()) {
     SERVED_COMMAND(RawGet, rawget)
-    SERVED_COMMAND(RawBatchGet, rawbatchget)
+    PAIRS_COMMAND(RawBatchGet, rawbatchget)
     SERVED_COMMAND(RawPut, rawput)
     SERVED_COMMAND(RawBatchPut, rawbatchput)
     SERVED_COMMAND(RawDelete, rawdelete)
     SERVED_COMMAND(RawBatchDelete, rawbatchdelete)
-    SERVED_COMMAND(RawScan, rawscan)
+    PAIRS_COMMAND(RawScan, rawscan)
     SERVED_COMMAND(RawDeleteRange, rawdeleterange)
-    SERVED_COMMAND(RawBatchScan, rawbatchscan)
+    PAIRS_COMMAND(RawBatchScan, rawbatchscan)
     SERVED_COMMAND(RawCoprocessor, rawcoprocessor)
     SERVED_COMMAND(Get, get)
     SERVED_COMMAND(Scan, scan)
@@ -179,6 +196,7 @@ absl::Status BatchStream::Dispatch(const Request& request, uint64_t id) {
 }
 
 #undef SERVED_COMMAND
+#undef PAIRS_COMMAND
 #undef REFUSED_COMMAND
 
 }  // namespace tikv::server

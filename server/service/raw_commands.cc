@@ -6,19 +6,17 @@
 namespace tikv::server {
 namespace {
 
-// Region errors have their field; other errors go into the text field where the reply has one, and
-// else into the only pair's error.
+// Region errors have their field, and other errors go into the text field.
 template <class Response>
 void SetError(StorageError error, Response* response) {
-  if (error.is_region()) {
-    response->set_allocated_region_error(error.region().Release());
-  } else if constexpr (requires { response->set_error(std::string()); }) {
-    response->set_error(error.text());
-  } else if constexpr (requires { response->add_kvs(); }) {
-    response->add_kvs()->mutable_error()->set_abort(error.AbortText());
-  } else {
-    response->add_pairs()->mutable_error()->set_abort(error.AbortText());
-  }
+  if (error.is_region()) return response->set_allocated_region_error(error.region().Release());
+  response->set_error(error.text());
+}
+
+// These have no text field, so an error goes into the only pair.
+void SetError(StorageError error, PairsResponse* response) {
+  if (error.is_region()) return response->set_allocated_region_error(error.region().Release());
+  response->errors.add_kvs()->mutable_error()->set_abort(error.AbortText());
 }
 
 template <class Response>
@@ -53,25 +51,15 @@ void AddFatalRegionError(const StorageError& cause, errorpb::Error* error) {
   error->mutable_raft_entry_too_large();
 }
 
-template <class Response>
-Callback<RawPairsResult> AnswerPairs(Callback<Response> done) {
+Callback<RawPairsResult> AnswerPairs(Callback<PairsResponse> done) {
   return [done = std::move(done)](RawPairsResult result) mutable {
-    Response response;
+    PairsResponse response;
+    if (result.error.is_failed_read())
+      AddFatalRegionError(result.error, response.errors.mutable_region_error());
     if (result.error) {
-      if (result.error.is_failed_read())
-        AddFatalRegionError(result.error, response.mutable_region_error());
       SetError(std::move(result.error), &response);
     } else {
-      for (auto& [key, value] : result.pairs) {
-        kvrpcpb::KvPair* pair;
-        if constexpr (requires { response.add_kvs(); }) {
-          pair = response.add_kvs();
-        } else {
-          pair = response.add_pairs();
-        }
-        pair->set_key(std::move(key));
-        pair->set_value(std::move(value));
-      }
+      response.pairs = std::move(result.pairs);
     }
     std::move(done)(std::move(response));
   };
@@ -165,7 +153,7 @@ void RawCommands::Run(const kvrpcpb::RawGetKeyTTLRequest& request, RequestTrace*
 }
 
 void RawCommands::Run(const kvrpcpb::RawBatchGetRequest& request, RequestTrace* trace,
-                      Callback<kvrpcpb::RawBatchGetResponse> done) {
+                      Callback<PairsResponse> done) {
   constexpr std::string_view kName = "RawBatchGet";
   StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
                                   [&] { return CheckKeys(*gate_, kName, request.keys()); });
@@ -229,7 +217,7 @@ void RawCommands::Run(const kvrpcpb::RawDeleteRangeRequest& request, RequestTrac
 }
 
 void RawCommands::Run(const kvrpcpb::RawScanRequest& request, RequestTrace* trace,
-                      Callback<kvrpcpb::RawScanResponse> done) {
+                      Callback<PairsResponse> done) {
   StorageError error = FirstError(
       [&] { return gate_->CheckRaw("RawScan", request.context()); },
       [&] { return gate_->CheckRawRange("RawScan", request.start_key(), request.end_key()); });
@@ -241,7 +229,7 @@ void RawCommands::Run(const kvrpcpb::RawScanRequest& request, RequestTrace* trac
 }
 
 void RawCommands::Run(const kvrpcpb::RawBatchScanRequest& request, RequestTrace* trace,
-                      Callback<kvrpcpb::RawBatchScanResponse> done) {
+                      Callback<PairsResponse> done) {
   constexpr std::string_view kName = "RawBatchScan";
   StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
                                   [&] { return CheckRanges(*gate_, kName, request.ranges()); });

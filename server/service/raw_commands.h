@@ -4,6 +4,7 @@
 
 #include "lib/base/callback.h"
 #include "proto/kvrpcpb.pb.h"
+#include "server/service/pairs_response.h"
 #include "server/service/request_gate.h"
 #include "server/storage/raw/raw_storage.h"
 
@@ -19,7 +20,7 @@ class RawCommands {
   void Run(const kvrpcpb::RawGetRequest& request, RequestTrace* trace,
            Callback<kvrpcpb::RawGetResponse> done);
   void Run(const kvrpcpb::RawBatchGetRequest& request, RequestTrace* trace,
-           Callback<kvrpcpb::RawBatchGetResponse> done);
+           Callback<PairsResponse> done);
   void Run(const kvrpcpb::RawPutRequest& request, RequestTrace* trace,
            Callback<kvrpcpb::RawPutResponse> done);
   void Run(const kvrpcpb::RawBatchPutRequest& request, RequestTrace* trace,
@@ -31,9 +32,9 @@ class RawCommands {
   void Run(const kvrpcpb::RawDeleteRangeRequest& request, RequestTrace* trace,
            Callback<kvrpcpb::RawDeleteRangeResponse> done);
   void Run(const kvrpcpb::RawScanRequest& request, RequestTrace* trace,
-           Callback<kvrpcpb::RawScanResponse> done);
+           Callback<PairsResponse> done);
   void Run(const kvrpcpb::RawBatchScanRequest& request, RequestTrace* trace,
-           Callback<kvrpcpb::RawBatchScanResponse> done);
+           Callback<PairsResponse> done);
   void Run(const kvrpcpb::RawGetKeyTTLRequest& request, RequestTrace* trace,
            Callback<kvrpcpb::RawGetKeyTTLResponse> done);
   void Run(const kvrpcpb::RawCASRequest& request, RequestTrace* trace,

@@ -12,6 +12,16 @@
 #include "server/codec/keys.h"
 #include "server/service/undetermined.h"
 
+// A PairsResponse serializes itself.
+template <>
+class tikv::rpc::Responder<tikv::server::PairsResponse> : public RawResponder {
+ public:
+  explicit Responder(RawResponder raw) : RawResponder(std::move(raw)) {}
+  void Reply(server::PairsResponse response) {
+    RawResponder::Reply(std::move(response).Serialize());
+  }
+};
+
 namespace tikv::server {
 namespace {
 
@@ -55,7 +65,7 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
           Response response;
           response.set_allocated_region_error(
               RegionError::ServerIsBusy("too many pending requests").Release());
-          return responder.Reply(response);
+          return responder.Reply(std::move(response));
         }
         struct Call {
           CallTrace trace;
@@ -73,7 +83,7 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
               Conclude(deps_, call->trace, [&] { return call->responder.context().peer(); });
               CountUnary(false);
               if (IsUndetermined(response)) return call->responder.Fail(UndeterminedStatus());
-              call->responder.Reply(response);
+              call->responder.Reply(std::move(response));
             });
       });
 }
@@ -107,7 +117,7 @@ void TikvService::Register(rpc::Server* server) {
 void TikvService::RegisterRaw(rpc::Server* server) {
   using namespace kvrpcpb;  // NOLINT: a table of message names.
   Serve<RawGetRequest, RawGetResponse>(server, "RawGet", Method::kRawGet);
-  Serve<RawBatchGetRequest, RawBatchGetResponse>(server, "RawBatchGet", Method::kRawBatchGet);
+  Serve<RawBatchGetRequest, PairsResponse>(server, "RawBatchGet", Method::kRawBatchGet);
   Serve<RawPutRequest, RawPutResponse>(server, "RawPut", Method::kRawPut);
   Serve<RawBatchPutRequest, RawBatchPutResponse>(server, "RawBatchPut", Method::kRawBatchPut);
   Serve<RawDeleteRequest, RawDeleteResponse>(server, "RawDelete", Method::kRawDelete);
@@ -115,8 +125,8 @@ void TikvService::RegisterRaw(rpc::Server* server) {
                                                        Method::kRawBatchDelete);
   Serve<RawDeleteRangeRequest, RawDeleteRangeResponse>(server, "RawDeleteRange",
                                                        Method::kRawDeleteRange);
-  Serve<RawScanRequest, RawScanResponse>(server, "RawScan", Method::kRawScan);
-  Serve<RawBatchScanRequest, RawBatchScanResponse>(server, "RawBatchScan", Method::kRawBatchScan);
+  Serve<RawScanRequest, PairsResponse>(server, "RawScan", Method::kRawScan);
+  Serve<RawBatchScanRequest, PairsResponse>(server, "RawBatchScan", Method::kRawBatchScan);
   Serve<RawGetKeyTTLRequest, RawGetKeyTTLResponse>(server, "RawGetKeyTTL", Method::kRawGetKeyTtl);
   Serve<RawCASRequest, RawCASResponse>(server, "RawCompareAndSwap", Method::kRawCompareAndSwap);
   Serve<RawChecksumRequest, RawChecksumResponse>(server, "RawChecksum", Method::kRawChecksum);

@@ -57,11 +57,12 @@ void Memcomparable(std::string_view a, std::string_view b) {
 
 void RawPairs(ApiVersion version, std::string_view a, std::string_view b, uint64_t expiry) {
   const RawCodec codec(version);
-  CHECK(codec.UserKey(codec.Key(a)) == a);
+  std::string buffer;
+  CHECK(codec.UserKey(codec.Key(a), &buffer) == a);
   CHECK_EQ(Before(a.compare(b)), Before(codec.Key(a).compare(codec.Key(b))));
   CHECK(codec.Bound(a) <= codec.Key(a));
   if (a < b) CHECK(codec.Key(a) < codec.Bound(b));
-  if (const auto key = codec.UserKey(a)) {
+  if (const auto key = codec.UserKey(a, &buffer)) {
     // A foreign timestamp decodes as well; it is never written.
     CHECK(std::string_view(codec.Key(*key)).substr(0, a.size() - 8) == a.substr(0, a.size() - 8) ||
           a.size() < 8);

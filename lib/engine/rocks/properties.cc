@@ -52,15 +52,29 @@ void AddStalls(rocksdb::DB* db, const Handles& handles, std::vector<EngineStat>*
 }  // namespace
 
 void AddProperties(rocksdb::DB* db, const Handles& handles, std::vector<EngineStat>* stats) {
-  static constexpr const char* kPerFamily[] = {
-      "size-all-mem-tables",  "cur-size-all-mem-tables",    "estimate-num-keys",
-      "total-sst-files-size", "live-sst-files-size",        "estimate-pending-compaction-bytes",
-      "num-snapshots",        "estimate-table-readers-mem", "num-immutable-mem-table",
-      "num-running-flushes",  "num-running-compactions",    "actual-delayed-write-rate",
-      "is-write-stopped",     "background-errors",          "oldest-snapshot-time",
-      "num-files-at-level0",  "num-files-at-level1",        "num-files-at-level2",
-      "num-files-at-level3",  "num-files-at-level4",        "num-files-at-level5",
-      "num-files-at-level6"};
+  static constexpr const char* kPerFamily[] = {"size-all-mem-tables",
+                                               "num-deletes-active-mem-table",
+                                               "cur-size-all-mem-tables",
+                                               "estimate-num-keys",
+                                               "total-sst-files-size",
+                                               "live-sst-files-size",
+                                               "estimate-pending-compaction-bytes",
+                                               "num-snapshots",
+                                               "estimate-table-readers-mem",
+                                               "num-immutable-mem-table",
+                                               "num-running-flushes",
+                                               "num-running-compactions",
+                                               "actual-delayed-write-rate",
+                                               "is-write-stopped",
+                                               "background-errors",
+                                               "oldest-snapshot-time",
+                                               "num-files-at-level0",
+                                               "num-files-at-level1",
+                                               "num-files-at-level2",
+                                               "num-files-at-level3",
+                                               "num-files-at-level4",
+                                               "num-files-at-level5",
+                                               "num-files-at-level6"};
   for (Cf cf : kAllCfs) {
     rocksdb::ColumnFamilyHandle* const handle = handles[static_cast<size_t>(cf)];
     for (const char* name : kPerFamily) {

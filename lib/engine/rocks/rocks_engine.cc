@@ -147,6 +147,7 @@ class RocksEngine final : public RocksKvEngine {
   absl::Status Close() override;
   absl::Status Reconfigure(const RocksOptions& options) override;
   double WritePressure() const override;
+  absl::Status FlushIdleTombstones(Cf cf) override;
   absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now) override {
     const auto is_set = [](const auto& filter) { return filter->Get() != nullptr; };
     return reclaimer_->Step(now, /*expiring=*/std::ranges::any_of(filters_, is_set));
@@ -175,6 +176,7 @@ class RocksEngine final : public RocksKvEngine {
   // Files in level 0 of each family: a moving average, brought on whenever pressure is asked for.
   mutable std::array<std::atomic<double>, kCfCount> level0_{};
   mutable std::array<std::atomic<bool>, kCfCount> pressing_{};  // At the last look.
+  std::array<uint64_t, kCfCount> tombstones_seen_{};            // By FlushIdleTombstones.
   mutable SnapshotTickets snapshots_;
   std::unique_ptr<rocksdb::DB> db_;
   Handles handles_{};
@@ -483,6 +485,18 @@ double RocksEngine::WritePressure() const {
     most = std::max(most, pressure);
   }
   return most;
+}
+
+absl::Status RocksEngine::FlushIdleTombstones(Cf cf) {
+  constexpr uint64_t kFewTombstones = 4096;
+  uint64_t tombstones = 0;
+  db_->GetIntProperty(Handle(cf), rocksdb::DB::Properties::kNumDeletesActiveMemTable, &tombstones);
+  const uint64_t before = std::exchange(tombstones_seen_[static_cast<size_t>(cf)], tombstones);
+  if (tombstones < kFewTombstones || tombstones > before + kFewTombstones / 64)
+    return absl::OkStatus();
+  rocksdb::FlushOptions flush;
+  flush.wait = false;
+  return FromRocks(db_->Flush(flush, Handle(cf)), "flush");
 }
 
 void RocksEngine::EndManualCompactions() { db_->DisableManualCompaction(); }

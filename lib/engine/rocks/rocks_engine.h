@@ -65,6 +65,10 @@ class RocksKvEngine : public KvEngine {
   // should write.  At twice that RocksDB blocks whoever does, for as long as it takes: who must not
   // be blocked refuses others before.
   virtual double WritePressure() const = 0;
+  // Starts to flush the family's memtable if it holds thousands of tombstones and has hardly grown
+  // since the last call, because reads step over them for as long as it stays.  A busy memtable is
+  // left to fill up: sealing one holds writes up.  Calls must not overlap.
+  virtual absl::Status FlushIdleTombstones(Cf cf) = 0;
   // Goes one step further in a pass that compacts ranges with much deleted or expired data, or
   // begins the next pass (reclaimer.h).  `now` is in Unix seconds.  Blocks for as long as the
   // compaction takes.  Calls must not overlap.

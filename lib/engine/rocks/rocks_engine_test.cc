@@ -279,6 +279,23 @@ TEST_F(RocksEngineTest, TellsHowFarCompactionIsBehind) {
   EXPECT_EQ(db_->WritePressure(), 0);
 }
 
+TEST_F(RocksEngineTest, TombstonesAreFlushedOnlyOnceTheyStopComing) {
+  ASSERT_TRUE(Open().ok());
+  const auto tombstones = [&] {
+    const std::vector<EngineStat> stats = db_->Stats();
+    return std::map(stats.begin(), stats.end()).at("num-deletes-active-mem-table/lock");
+  };
+  for (int round = 0; round < 3; ++round) {
+    WriteBatch batch;
+    for (int i = 0; i < 5000; ++i) batch.Delete(Cf::kLock, std::to_string(round * 5000 + i));
+    ASSERT_TRUE(db_->Write(&batch).ok());
+    ASSERT_TRUE(db_->FlushIdleTombstones(Cf::kLock).ok());
+  }
+  EXPECT_EQ(tombstones(), 15'000);
+  ASSERT_TRUE(db_->FlushIdleTombstones(Cf::kLock).ok());
+  EXPECT_EQ(tombstones(), 0);
+}
+
 TEST_F(RocksEngineTest, ManualCompactionsCanBeEnded) {
   ASSERT_TRUE(Open().ok());
   Put("k", "v");

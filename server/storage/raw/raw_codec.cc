@@ -49,11 +49,12 @@ std::string RawCodec::Bound(std::string_view key) const {
   return EncodeMemcomparable(key);
 }
 
-std::optional<std::string> RawCodec::UserKey(std::string_view stored_key) const {
-  if (version_ != ApiVersion::kV2) return std::string(stored_key);
+std::optional<std::string_view> RawCodec::UserKey(std::string_view stored_key,
+                                                  std::string* buffer) const {
+  if (version_ != ApiVersion::kV2) return stored_key;
   std::optional<std::string> key = DecodeMemcomparable(&stored_key);
   if (!key.has_value() || stored_key.size() != kTimestampBytes) return std::nullopt;
-  return key;
+  return *buffer = *std::move(key);
 }
 
 std::string RawCodec::Value(std::string_view value, uint64_t expires_at) const {

@@ -48,7 +48,8 @@ class RawCodec {
   // "" stays "".
   std::string Bound(std::string_view key) const;
   // The user's key; nullopt when the bytes are not a key of this mode.
-  std::optional<std::string> UserKey(std::string_view stored_key) const;
+  // The result points into `stored_key` or `buffer`.
+  std::optional<std::string_view> UserKey(std::string_view stored_key, std::string* buffer) const;
 
   // REQUIRES: expires_at == 0 unless ttl_enabled().
   std::string Value(std::string_view value, uint64_t expires_at) const;

@@ -25,8 +25,9 @@ TEST(RawCodec, LayoutIsByteExact) {
   EXPECT_EQ(v2.Value("v", 1), "v\0\0\0\0\0\0\0\1\1"s);
   EXPECT_EQ(v2.Key("r\0\0\0abcd"s),
             "r\0\0\0abcd\xFF"s + std::string(8, '\0') + "\xF7" + std::string(8, '\xFF'));
-  EXPECT_EQ(v2.UserKey(v2.Key("r\0\0\0abcd"s)), "r\0\0\0abcd"s);
-  EXPECT_FALSE(v2.UserKey("short").has_value());
+  std::string buffer;
+  EXPECT_EQ(v2.UserKey(v2.Key("r\0\0\0abcd"s), &buffer), "r\0\0\0abcd"s);
+  EXPECT_FALSE(v2.UserKey("short", &buffer).has_value());
   EXPECT_TRUE(v2.Decode("v\2"s)->deleted);
   EXPECT_FALSE(v2.Decode("").ok());
   EXPECT_FALSE(ttl.Decode("short").ok());

@@ -53,7 +53,7 @@ RawGetResult RawStorage::GetFrom(const RegionView& view, engine::Cf cf, std::str
 
 StorageError RawStorage::ScanInto(const RegionView& view, engine::Cf cf, const RawRange& range,
                                   const RawScanOptions& options, ReadTurn* turn, size_t* bytes,
-                                  std::vector<std::pair<std::string, std::string>>* pairs) const {
+                                  EncodedPairs* pairs) const {
   const StoredRange stored = StoredRangeOf(codec_, range, options.reverse);
   if (RegionError e = view.CheckScan(stored.lower, stored.upper, options.reverse)) return e;
   if (stored.empty || options.limit == 0) return {};
@@ -63,24 +63,25 @@ StorageError RawStorage::ScanInto(const RegionView& view, engine::Cf cf, const R
   const size_t before = *bytes;
   uint32_t taken = 0;
   size_t visited = 0;
+  std::string decoded;
   for (options.reverse ? it->SeekToLast() : it->SeekToFirst(); it->Valid() && taken < options.limit;
        options.reverse ? it->Prev() : it->Next()) {
     if (turn->options.cache_only && ++visited > limits_.max_inline_visits) {
       return StorageError::CacheMiss();
     }
-    if (RegionError e = reads_->MayGoOn(turn, it->value().size())) return e;
-    const absl::StatusOr<RawValue> value = codec_.Decode(it->value());
+    const std::string_view stored_value = it->value();
+    if (RegionError e = reads_->MayGoOn(turn, stored_value.size())) return e;
+    const absl::StatusOr<RawValue> value = codec_.Decode(stored_value);
     if (!value.ok()) return StorageError::Engine(value.status());
     if (!value->VisibleAt(now)) continue;
-    std::optional<std::string> key = codec_.UserKey(StripDataPrefix(it->key()));
+    const auto key = codec_.UserKey(StripDataPrefix(it->key()), &decoded);
     if (!key.has_value()) continue;  // Not a raw key: transactions share V2's key space.
     *bytes += key->size() + (options.key_only ? 0 : value->value.size()) + kPairOverhead;
     if (*bytes > limits_.max_result_bytes) {
       return StorageError::ResultTooLarge(limits_.max_result_bytes);
     }
-    pairs->emplace_back(*std::move(key),
-                        options.key_only ? std::string() : std::string(value->value));
-    ++taken;
+    pairs->Add(*key, options.key_only ? std::string_view() : value->value);
+    if (++taken == 1) pairs->Expect(pairs->size() + options.limit);
   }
   if (turn->options.cache_only && absl::IsUnavailable(it->status()))
     return StorageError::CacheMiss();
@@ -92,6 +93,7 @@ StorageError RawStorage::ScanInto(const RegionView& view, engine::Cf cf, const R
 RawDigestResult RawStorage::DigestOf(const RegionView& view, const std::vector<RawRange>& ranges,
                                      ReadTurn* turn) const {
   RawDigestResult result;
+  std::string decoded;
   const uint64_t now = NowSeconds();
   for (const RawRange& range : ranges) {
     const StoredRange stored = StoredRangeOf(codec_, range, false);
@@ -106,7 +108,7 @@ RawDigestResult RawStorage::DigestOf(const RegionView& view, const std::vector<R
         result.error = StorageError::Engine(value.status());
         return result;
       }
-      const std::optional<std::string> key = codec_.UserKey(StripDataPrefix(it->key()));
+      const auto key = codec_.UserKey(StripDataPrefix(it->key()), &decoded);
       if (value->VisibleAt(now) && key.has_value()) result.digest.Add(*key, value->value);
     }
     if (!it->status().ok()) {

@@ -99,7 +99,7 @@ void RawStorage::BatchGet(const RequestHeader& header, std::string_view cf_name,
           if (bytes > limits_.max_result_bytes) {
             return Failed<RawPairsResult>(StorageError::ResultTooLarge(limits_.max_result_bytes));
           }
-          result.pairs.emplace_back(key, std::move(got.value));
+          result.pairs.Add(key, got.value);
         }
         return result;
       },

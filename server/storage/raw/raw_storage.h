@@ -12,6 +12,7 @@
 #include "lib/env/clock.h"
 #include "server/port/replicated_engine.h"
 #include "server/storage/raw/checksum.h"
+#include "server/storage/raw/encoded_pairs.h"
 #include "server/storage/raw/raw_codec.h"
 #include "server/storage/scheduler/latches.h"
 #include "server/storage/scheduler/read_scheduler.h"
@@ -30,7 +31,7 @@ struct RawGetResult {
 // Of reads of several keys, in the order asked for.
 struct RawPairsResult {
   StorageError error;
-  std::vector<std::pair<std::string, std::string>> pairs;
+  EncodedPairs pairs;
 };
 
 // Of Checksum.
@@ -124,7 +125,7 @@ class RawStorage {
                        const engine::ReadOptions& options) const;
   StorageError ScanInto(const RegionView& view, engine::Cf cf, const RawRange& range,
                         const RawScanOptions& options, ReadTurn* turn, size_t* bytes,
-                        std::vector<std::pair<std::string, std::string>>* pairs) const;
+                        EncodedPairs* pairs) const;
   RawDigestResult DigestOf(const RegionView& view, const std::vector<RawRange>& ranges,
                            ReadTurn* turn) const;
   void Write(const RequestHeader& header, WriteCommand command,

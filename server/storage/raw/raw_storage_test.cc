@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "proto/errorpb.pb.h"
+#include "proto/kvrpcpb.pb.h"
 #include "server/codec/keys.h"
 #include "server/storage/raw/ttl_filter.h"
 #include "server/storage/testing/fake_pool.h"
@@ -75,9 +76,12 @@ class Store {
 };
 
 std::vector<std::string> Text(const RawPairsResult& result) {
+  kvrpcpb::RawScanResponse response;
+  EXPECT_TRUE(response.ParseFromString(result.pairs.bytes()));
+  EXPECT_EQ(response.SerializeAsString(), result.pairs.bytes());
   EXPECT_FALSE(result.error) << result.error.text();
   std::vector<std::string> out;
-  for (const auto& [key, value] : result.pairs) out.push_back(key + "=" + value);
+  for (const kvrpcpb::KvPair& kv : response.kvs()) out.push_back(kv.key() + "=" + kv.value());
   return out;
 }
 
@@ -419,7 +423,7 @@ TEST(RawStorage, AScanOverManyExpiredValuesLeavesTheLoop) {
   });
   EXPECT_FALSE(answered);
   EXPECT_EQ(s.pool.Drain(), 1);
-  EXPECT_THAT(result.pairs, ElementsAre(std::pair<std::string, std::string>("z", "alive")));
+  EXPECT_THAT(Text(result), ElementsAre("z=alive"));
 }
 
 TEST(RawStorage, SmallPairsCountForWhatTheyTake) {
