@@ -179,7 +179,7 @@ std::vector<KeyRule> WorkingRegionKeys() {
             "this long unless the key is locked again"),
       Works("pessimistic-txn.{in-memory,pipelined}",
             "while both are true, a pessimistic lock is granted from the leader's memory and "
-            "replicated only if it is held for 500 ms or the leader is transferred"),
+            "replicated only if it is held for 500 ms or before a leader transfer or split"),
 
       Works("security.ca-path",
             "CA certificate that peer certificates must be signed by; empty: no certificate is "

@@ -25,8 +25,8 @@ struct WriteResult {
   WriteStages stages;
 };
 
-// Whether a leader may hand its region over: false while the region has state that only this store
-// knows.  Called on the raft thread.
+// Whether a leader may hand its region over, or a part of it by a split: false while the region has
+// state that only this store knows.  Called on the raft thread.
 using HandoverCheck = std::function<bool(const RegionRange&)>;
 
 // Thread-safe.  Every callback is called exactly once, inline (on refusal) or on the raft thread,
@@ -54,8 +54,8 @@ class ReplicatedEngine {
   virtual void AsyncWrite(const RequestHeader& header, WriteCommand command,
                           Callback<WriteResult> done) = 0;
 
-  // A leader transfer then waits until `check` agrees, but no longer than half an election timeout.
-  // It is called again at every tick.
+  // A leader transfer or a split then waits until `check` agrees, but no longer than half an
+  // election timeout. It is called again at every tick.
   virtual void SetHandoverCheck(HandoverCheck check) = 0;
 };
 

@@ -122,9 +122,9 @@ void Peer::TickUndecidedProposals() {
   }
 }
 
-bool Peer::MayHandOver() const {
+bool Peer::MayHandOver(int waited_ticks) const {
   const HandoverCheck* check = context_.handover_check;
-  if (check == nullptr || !*check || deferred_ticks_ >= context_.config->election_ticks / 2)
+  if (check == nullptr || !*check || waited_ticks >= context_.config->election_ticks / 2)
     return true;
   return (*check)(*NewRange());
 }
@@ -148,7 +148,7 @@ absl::Status Peer::TransferLeader(PeerId to) {
         peer.match + context_.config->max_transfer_lag < status.last_index) {
       return FailedPrecondition("peer {} is too far behind", to.value);
     }
-    deferred_transfer_ = MayHandOver() ? PeerId() : to;
+    deferred_transfer_ = MayHandOver(deferred_ticks_) ? PeerId() : to;
     if (deferred_transfer_ == to) return absl::OkStatus();
     node_->TransferLeader(to.value);
     transfer_to_ = to.value;

@@ -101,7 +101,9 @@ class Peer {
   void ProposeAdmin(const raft_cmdpb::AdminRequest& request, ProposalDone done);
   // ChangePeer and ChangePeerV2; validated first.
   void ProposePeers(const raft_cmdpb::AdminRequest& request, ProposalDone done);
-  // May begin a few ticks later: see HandoverCheck.
+  // Whether a transfer or split that has waited so long for the HandoverCheck may begin.
+  bool MayHandOver(int waited_ticks) const;
+  // May begin a few ticks later.
   absl::Status TransferLeader(PeerId to);
   // Leader: proposes to forget entries that every replica has, or too many.
   void MaybeCompactLog();
@@ -201,7 +203,6 @@ class Peer {
   RegionError ProposalError(const absl::Status& status) const;
   RegionError LeadershipLost() const;
   void TickUndecidedProposals();
-  bool MayHandOver() const;
   void TickDeferredTransfer();
   void OnRole(const raft::SoftState& state);
   bool MayApplyAhead(const raft::Ready& ready) const;

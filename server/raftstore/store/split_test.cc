@@ -47,6 +47,24 @@ TEST(EarlyMessages, OldMessagesMakeRoomForNewOnes) {
   EXPECT_EQ(early.Take(RegionsWithIds({7})).size(), EarlyMessages::kCapacity - 1);
 }
 
+TEST(Split, WaitsForTheHandoverCheckButNotForever) {
+  for (const bool agrees : {true, false}) {
+    TestCluster c(3, 3);
+    bool ready = false;
+    c.handover_check = [&](const RegionRange&) { return ready; };
+    size_t regions = 0;
+    c.at(c.Leader()).store().SplitRegion(c.Header(c.Leader()), {"m"}, [&](SplitResult result) {
+      regions = result.regions.size();
+    });
+    c.Settle();
+    c.Tick(2);
+    EXPECT_EQ(regions, 0u);
+    ready = agrees;
+    c.Tick(agrees ? 1 : 5);
+    EXPECT_EQ(regions, 2u);
+  }
+}
+
 TEST(Split, ChildrenOfConcurrentSplitsElectTheirLeadersWithoutATimeout) {
   TestCluster c(3, 3);
   const uint64_t leader = c.Leader();

@@ -148,6 +148,8 @@ void Store::FailEverything(absl::FunctionRef<RegionError()> error) {
   std::unordered_map<uint64_t, PendingSplit> splits = std::move(splits_);
   splits_.clear();
   for (auto& [token, split] : splits) std::move(split.done)({error(), {}});
+  for (PendingSplit& split : std::exchange(deferred_splits_, {}))
+    std::move(split.done)({error(), {}});
 }
 
 }  // namespace tikv::server

@@ -90,6 +90,8 @@ class Store : public RegionNeighbours {
     RequestHeader header;
     std::vector<std::string> keys;
     Callback<SplitResult> done;
+    std::vector<pdpb::SplitID> ids;
+    int waited_ticks = 0;  // For the HandoverCheck.
   };
 
   // store_recovery.cc
@@ -163,6 +165,8 @@ class Store : public RegionNeighbours {
   bool BeingCleaned(std::string_view start, std::string_view end) const;
 
   // store_admin.cc
+  void ProposeOrDeferSplit(PendingSplit split);
+  void TickDeferredSplits();
   void ProposeSplit(const RequestHeader& header, std::vector<std::string> keys,
                     const std::vector<pdpb::SplitID>& ids, Callback<SplitResult> done);
   RegionError CheckSplit(const RequestHeader& header, std::vector<std::string>* keys);
@@ -205,6 +209,7 @@ class Store : public RegionNeighbours {
   std::vector<std::pair<std::string, std::string>> cleaning_;
 
   uint64_t next_token_ = 1;
+  std::vector<PendingSplit> deferred_splits_;  // They have their ids.
   std::unordered_map<uint64_t, PendingSplit> splits_;
   size_t questions_ = 0;  // AskRegion, not yet answered.
 

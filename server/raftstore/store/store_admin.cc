@@ -59,7 +59,7 @@ void Store::SplitRegion(const RequestHeader& header, std::vector<std::string> ke
                         Callback<SplitResult> done) {
   constexpr size_t kMostWaiting = 1024;
   RegionError error = CheckSplit(header, &keys);
-  if (!error && splits_.size() >= kMostWaiting) {
+  if (!error && splits_.size() + deferred_splits_.size() >= kMostWaiting) {
     error = RegionError::ServerIsBusy("raftstore is busy");
   }
   if (error) return std::move(done)({std::move(error), {}});
@@ -80,7 +80,20 @@ void Store::OnSplitIds(uint64_t token, const absl::StatusOr<std::vector<pdpb::Sp
              fmt::format("cannot allocate ids for a split: {}", Message(ids.status()))),
          {}});
   }
-  ProposeSplit(split.header, std::move(split.keys), *ids, std::move(split.done));
+  split.ids = *ids;
+  ProposeOrDeferSplit(std::move(split));
+}
+
+void Store::ProposeOrDeferSplit(PendingSplit split) {
+  const Peer* peer = FindPeer(split.header.region);
+  if (peer != nullptr && peer->IsLeader() && !peer->MayHandOver(split.waited_ticks++))
+    return deferred_splits_.push_back(std::move(split));
+  ProposeSplit(split.header, std::move(split.keys), split.ids, std::move(split.done));
+}
+
+void Store::TickDeferredSplits() {
+  for (PendingSplit& split : std::exchange(deferred_splits_, {}))
+    ProposeOrDeferSplit(std::move(split));
 }
 
 void Store::ProposeSplit(const RequestHeader& header, std::vector<std::string> keys,

@@ -24,6 +24,7 @@ void Store::Tick(MonotonicTime now) {
   if (failed_) return;
   const MonotonicTime begin = Now(now);
   if (returned_at_.has_value()) SettleIn(now);
+  TickDeferredSplits();
   for (auto& [id, peer] : peers_) {
     peer->Tick(now);
     if (peer->HasReady() || peer->stats.heartbeat_due) MarkDirty(peer.get());

@@ -13,63 +13,58 @@ auto EntriesIn(Table& table, std::string_view lower, std::string_view upper) {
   return std::pair(first, upper <= lower ? first : table.lower_bound(upper));
 }
 
-void RouteThrough(const RegionRange& region, RequestHeader* route) {
-  route->region = region.id;
-  route->peer = region.peer;
-  route->conf_ver = region.conf_ver;
-  route->version = region.version;
-}
-
 }  // namespace
 
 size_t MemoryLocks::BytesOf(const MemoryLock& lock) {
   return sizeof(Entry) + 3 * lock.key.encoded.size() + lock.record.primary.size();
 }
 
-bool MemoryLocks::Add(const RequestHeader& header, uint64_t term, std::span<const MemoryLock> locks,
+bool MemoryLocks::Add(const RequestHeader& header, std::span<const MemoryLock> locks,
                       MonotonicTime now) {
   size_t bytes = 0;
   for (const MemoryLock& lock : locks) bytes += BytesOf(lock);
-  const RequestHeader route{.region = header.region,
-                            .peer = header.peer,
-                            .store = header.store,
-                            .conf_ver = header.conf_ver,
-                            .version = header.version};
   const std::lock_guard guard(mutex_);
   if (bytes > kMaxBatchBytes || bytes_ + bytes > kMaxBytes) return false;
   const auto draining = draining_until_.find(header.region);
   if (draining != draining_until_.end() && now < draining->second) return false;
   bytes_ += bytes;
   for (const MemoryLock& lock : locks) {
+    Entry entry{lock, header.store, header.peer, now, now + kReplicateAfter};
     auto place = table_.lower_bound(lock.key.encoded);
-    if (place != table_.end() && place->first == lock.key.encoded) place = Erase(place);
-    table_.emplace_hint(place, lock.key.encoded, Entry{lock, route, term, now});
+    if (place != table_.end() && place->first == lock.key.encoded) {
+      if (place->second.lock.record.start_ts == lock.record.start_ts) entry.due = place->second.due;
+      place = Erase(place);
+    }
+    table_.emplace_hint(place, lock.key.encoded, std::move(entry));
   }
   return true;
 }
 
-std::optional<LockRecord> MemoryLocks::Find(const TxnKey& key, const RegionRange& region) const {
-  if (empty()) return std::nullopt;
+std::vector<MemoryLock> MemoryLocks::Copy(std::span<const TxnKey> keys) const {
+  std::vector<MemoryLock> locks;
+  if (empty()) return locks;
+  std::vector<const MemoryLock*> found;
   const std::lock_guard guard(mutex_);
-  const auto it = table_.find(key.encoded);
-  if (it == table_.end()) return std::nullopt;
-  const Entry& entry = it->second;
-  // Its transaction may have released it at another leader, which leaves no trace.
-  const bool outlived =
-      entry.route.region == region.id && entry.term != 0 && entry.term != region.term;
-  if (outlived) return std::nullopt;
-  return entry.lock.record;
+  for (const TxnKey& key : keys) {
+    if (const auto it = table_.find(key.encoded); it != table_.end())
+      found.push_back(&it->second.lock);
+  }
+  std::ranges::sort(
+      found, {}, [](const MemoryLock* lock) -> auto& { return lock->key.encoded; });
+  found.erase(std::unique(found.begin(), found.end()), found.end());
+  locks.reserve(found.size());
+  for (const MemoryLock* lock : found) locks.push_back(*lock);
+  return locks;
 }
 
-std::vector<TxnKey> MemoryLocks::KeysIn(const KeySpan& span, const RegionRange& region) const {
-  std::vector<TxnKey> keys;
-  if (empty()) return keys;
+std::vector<MemoryLock> MemoryLocks::Copy(RegionId region, const KeySpan& span) const {
+  std::vector<MemoryLock> locks;
+  if (empty()) return locks;
   const std::lock_guard guard(mutex_);
-  for (auto [it, end] = EntriesIn(table_, std::max(span.lower, region.start), region.end);
-       it != end && (span.upper.empty() || it->first < span.upper); ++it) {
-    keys.push_back(it->second.lock.key);
+  for (auto [it, end] = EntriesIn(table_, span.lower, span.upper); it != end; ++it) {
+    if (it->second.lock.region == region) locks.push_back(it->second.lock);
   }
-  return keys;
+  return locks;
 }
 
 void MemoryLocks::Remove(std::span<const std::string> encoded_keys) {
@@ -86,23 +81,17 @@ void MemoryLocks::Remove(const KeySpan& span) {
 }
 
 bool MemoryLocks::Drain(const RegionRange& region, MonotonicTime now) {
-  Reroute(region);
   const std::lock_guard guard(mutex_);
   std::erase_if(draining_until_, [now](const auto& entry) { return entry.second <= now; });
   draining_until_[region.id] = now + std::chrono::seconds(1);
-  const auto [first, end] = EntriesIn(table_, region.start, region.end);
-  for (auto it = first; it != end; ++it) it->second.draining = true;
-  return first == end;
-}
-
-void MemoryLocks::Reroute(const RegionRange& region) {
-  const std::lock_guard guard(mutex_);
+  bool drained = true;
   for (auto [it, end] = EntriesIn(table_, region.start, region.end); it != end; ++it) {
     Entry& entry = it->second;
-    if (entry.route.version >= region.version) continue;
-    if (entry.route.region != region.id) entry.term = 0;
-    RouteThrough(region, &entry.route);
+    if (!entry.lock.ValidIn(region)) continue;
+    drained = false;
+    if (!entry.taken) entry.due = now;
   }
+  return drained;
 }
 
 std::vector<MemoryLocks::Batch> MemoryLocks::TakeDue(MonotonicTime now) {
@@ -110,21 +99,27 @@ std::vector<MemoryLocks::Batch> MemoryLocks::TakeDue(MonotonicTime now) {
   size_t bytes = 0;
   const std::lock_guard guard(mutex_);
   for (auto it = table_.begin(); it != table_.end();) {
-    const Entry& entry = it->second;
+    Entry& entry = it->second;
     if (now - entry.since >= kMaxAge) {
       it = Erase(it);
       continue;
     }
     ++it;
-    if (!entry.draining && now - entry.since < kReplicateAfter) continue;
-    if (batches.empty() || bytes >= kMaxBatchBytes ||
-        batches.back().header.region != entry.route.region ||
-        batches.back().header.version != entry.route.version) {
-      batches.push_back({entry.route});
+    if (now < entry.due) continue;
+    entry.due = now + kRetryAfter;
+    entry.taken = true;
+    const MemoryLock& lock = entry.lock;
+    if (batches.empty() || bytes >= kMaxBatchBytes || batches.back().header.region != lock.region ||
+        batches.back().header.version != lock.version) {
+      batches.push_back({{.region = lock.region,
+                          .peer = entry.peer,
+                          .store = entry.store,
+                          .version = lock.version,
+                          .begin = now}});
       bytes = 0;
     }
-    batches.back().keys.push_back(entry.lock.key.plain);
-    bytes += BytesOf(entry.lock);
+    batches.back().keys.push_back(lock.key.plain);
+    bytes += BytesOf(lock);
   }
   return batches;
 }

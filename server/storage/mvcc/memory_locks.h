@@ -5,7 +5,6 @@
 #include <chrono>
 #include <map>
 #include <mutex>
-#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -19,27 +18,36 @@ namespace tikv::server {
 
 // A lock that is granted without a write.
 struct MemoryLock {
+  // Another leader may have let others use the key, or the transaction may have released it there,
+  // so a lock counts only in the term and the range in which it was granted.
+  bool ValidIn(const RegionRange& now) const {
+    return now.id == region && now.term == term && now.version == version;
+  }
+
   TxnKey key;
   LockRecord record;
+  RegionId region;
+  uint64_t term = 0;
+  uint64_t version = 0;
 };
 
 // Most pessimistic locks are replaced by their prewrite within milliseconds, so replicating them is
-// wasted work.  They stay here, and are replicated only if they get old or their leader is about to
-// step down.
+// wasted work.  They stay here, and are replicated only if they get old, or before their leader
+// steps down or splits the region.
 //
-// An entry is a hint and proves nothing.  It is lost in a crash, and it outlives its leader's term,
-// so MvccReader accepts it only if the stored data shows that nobody has used the key since.  A
-// transaction whose lock was lost fails in its prewrite if somebody has.
+// They are lost if the leader fails.  A prewrite without its lock then succeeds only if nobody has
+// written the key since the transaction began.
 //
-// Thread-safe.  Whoever adds an entry holds the latch of its key.
+// Thread-safe.  Whoever adds a lock, or removes one by its key, holds the key's latch.
 class MemoryLocks {
  public:
   static constexpr size_t kMaxBytes = size_t{16} << 20;
   // Of one command that adds locks or replicates them.
   static constexpr size_t kMaxBatchBytes = size_t{64} << 10;
   static constexpr std::chrono::milliseconds kReplicateAfter{500};
+  static constexpr std::chrono::seconds kRetryAfter{1};
   // A lock that could not be replicated by then is dropped.
-  static constexpr std::chrono::seconds kMaxAge{3};
+  static constexpr std::chrono::seconds kMaxAge{5};
 
   // Keys to be replicated by one command.
   struct Batch {
@@ -50,30 +58,29 @@ class MemoryLocks {
   bool empty() const { return bytes_ == 0; }
 
   // Adds or replaces all of them, or returns false: they are too large, or the region is draining.
-  bool Add(const RequestHeader& header, uint64_t term, std::span<const MemoryLock> locks,
-           MonotonicTime now);
-  // Nothing if the lock was granted in another term of the same region.
-  std::optional<LockRecord> Find(const TxnKey& key, const RegionRange& region) const;
-  // The keys in the span and the region that have an entry, in order.
-  std::vector<TxnKey> KeysIn(const KeySpan& span, const RegionRange& region) const;
+  // `header` is that of the request that takes them.
+  bool Add(const RequestHeader& header, std::span<const MemoryLock> locks, MonotonicTime now);
+  // Copies in key order, valid or not.  A reader without latches must take them before its
+  // snapshot, or a lock that is replicated in between would be in neither.
+  std::vector<MemoryLock> Copy(std::span<const TxnKey> keys) const;
+  std::vector<MemoryLock> Copy(RegionId region, const KeySpan& span) const;
   void Remove(std::span<const std::string> encoded_keys);
   void Remove(const KeySpan& span);
 
   // Makes the region's locks due, and refuses new ones for a second.  True once none is left.
   bool Drain(const RegionRange& region, MonotonicTime now);
-  // After a split: the locks in `region` are replicated through it from now on.
-  void Reroute(const RegionRange& region);
-  // The locks that are to be replicated now.  They stay until they are removed, and are returned
-  // again unless they have reached kMaxAge.
+  // The locks that are to be replicated now.  Those that have not been removed after kRetryAfter
+  // are due again.
   std::vector<Batch> TakeDue(MonotonicTime now);
 
  private:
   struct Entry {
     MemoryLock lock;
-    RequestHeader route;
-    uint64_t term = 0;  // Of the region in `route`; 0: not known.
+    StoreId store;
+    PeerId peer;
     MonotonicTime since;
-    bool draining = false;
+    MonotonicTime due;
+    bool taken = false;  // By TakeDue, at least once.
   };
   using Table = std::map<std::string, Entry, std::less<>>;
 

@@ -39,25 +39,14 @@ std::optional<Record> MvccReader::Decode(const TxnKey& key, std::string_view byt
 
 std::optional<LockRecord> MvccReader::Lock(const TxnKey& key) {
   std::optional<LockRecord> lock = StoredLock(key);
-  if (lock || memory_locks_ == nullptr) return lock;
-  lock = memory_locks_->Find(key, view_->region());
-  if (!lock || !IsUntouchedSince(key, *lock) || failed()) return std::nullopt;
+  if (lock || failed()) return lock;
+  const auto it = std::ranges::lower_bound(
+      memory_locks_, key.encoded, {}, [](const MemoryLock& l) -> auto& { return l.key.encoded; });
+  if (it == memory_locks_.end() || it->key.encoded != key.encoded || !it->ValidIn(view_->region()))
+    return std::nullopt;
+  lock = it->record;
   lock->in_memory = true;
   return lock;
-}
-
-// Whether the key is as the lock would have kept it: nobody has committed it since, and the lock's
-// transaction has not ended here.
-bool MvccReader::IsUntouchedSince(const TxnKey& key, const LockRecord& lock) {
-  bool untouched = true;
-  WalkVersions(key, kMaxTimestamp, [&](const Version& version) {
-    const bool rollback = version.type == RecordType::kRollback;
-    const bool ends_it = version.start_ts == lock.start_ts ||
-                         (version.commit_ts == lock.start_ts && version.overlapped_rollback);
-    untouched = !ends_it && (rollback || version.commit_ts <= lock.for_update_ts);
-    return untouched && version.commit_ts > lock.start_ts;
-  });
-  return untouched;
 }
 
 std::optional<LockRecord> MvccReader::StoredLock(const TxnKey& key) {
@@ -218,23 +207,27 @@ KeyCursor::KeyCursor(MvccReader* reader, engine::Cf cf, bool reverse)
       it_(reader->NewIterator(cf)) {
   reverse_ ? it_->SeekToLast() : it_->SeekToFirst();
   Settle();
-  if (cf == engine::Cf::kLock && !reverse && reader->memory_locks_ != nullptr) {
-    in_memory_ = reader->memory_locks_->KeysIn(reader->span_, reader->view_->region());
-    std::ranges::reverse(in_memory_);
-  }
+  if (cf == engine::Cf::kLock && !reverse) in_memory_ = reader->memory_locks_;
+  SkipInvalid();
 }
 
 const TxnKey* KeyCursor::key() const {
   if (reader_->failed()) return nullptr;
-  if (!in_memory_.empty() && (!stored_ || in_memory_.back().encoded <= stored_->encoded))
-    return &in_memory_.back();
+  if (!in_memory_.empty() && (!stored_ || in_memory_[0].key.encoded <= stored_->encoded))
+    return &in_memory_[0].key;
   return stored_ ? &*stored_ : nullptr;
 }
 
+void KeyCursor::SkipInvalid() {
+  while (!in_memory_.empty() && !in_memory_[0].ValidIn(reader_->view().region()))
+    in_memory_ = in_memory_.subspan(1);
+}
+
 void KeyCursor::Next() {
-  if (!in_memory_.empty() && key() == &in_memory_.back()) {
-    const bool also_stored = stored_ && stored_->encoded == in_memory_.back().encoded;
-    in_memory_.pop_back();
+  if (!in_memory_.empty() && key() == &in_memory_[0].key) {
+    const bool also_stored = stored_ && stored_->encoded == in_memory_[0].key.encoded;
+    in_memory_ = in_memory_.subspan(1);
+    SkipInvalid();
     if (!also_stored) return;
   }
   if (!stored_) return;

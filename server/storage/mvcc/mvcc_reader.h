@@ -5,8 +5,8 @@
 
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
-#include <vector>
 
 #include "server/codec/records.h"
 #include "server/storage/mvcc/memory_locks.h"
@@ -35,9 +35,10 @@ struct TxnHistory {
 class MvccReader {
  public:
   // Only keys in `span` and in the region may be asked for.  The others must outlive the reader.
-  // Without `memory_locks` it sees stored locks only, which is enough to read values.
+  // `memory_locks` are in key order.  Without them it sees stored locks only, which is enough to
+  // read values.
   MvccReader(const RegionView* view, KeySpan span, ReadScheduler* reads, ReadTurn* turn,
-             const MemoryLocks* memory_locks = nullptr)
+             std::span<const MemoryLock> memory_locks = {})
       : view_(view),
         span_(std::move(span)),
         reads_(reads),
@@ -91,7 +92,6 @@ class MvccReader {
 
   template <class Record>
   std::optional<Record> Decode(const TxnKey& key, std::string_view bytes);
-  bool IsUntouchedSince(const TxnKey& key, const LockRecord& lock);
   bool Get(engine::Cf cf, std::string_view key, engine::PinnedValue* value);
   std::string LongValue(const TxnKey& key, uint64_t start_ts);
   std::unique_ptr<engine::Iterator> NewIterator(engine::Cf cf) const;
@@ -103,7 +103,7 @@ class MvccReader {
   const KeySpan span_;
   ReadScheduler* const reads_;
   ReadTurn* const turn_;
-  const MemoryLocks* const memory_locks_;
+  const std::span<const MemoryLock> memory_locks_;
   std::unique_ptr<engine::Iterator> versions_;  // Made when needed.
   size_t visits_ = 0;
   size_t given_bytes_ = 0;
@@ -112,8 +112,8 @@ class MvccReader {
 };
 
 // The keys in the reader's span that have a lock (family lock) or versions (family write), each
-// once.  Passes over what raw clients have put there.  A forward cursor includes the keys of locks
-// in memory, even of invalid ones.
+// once.  Passes over what raw clients have put there.  A forward cursor includes the locks in
+// memory.
 class KeyCursor {
  public:
   KeyCursor(MvccReader* reader, engine::Cf cf, bool reverse = false);
@@ -123,13 +123,14 @@ class KeyCursor {
 
  private:
   void Settle();
+  void SkipInvalid();
 
   MvccReader* const reader_;
   const size_t suffix_bytes_;
   const bool reverse_;
   const std::unique_ptr<engine::Iterator> it_;
-  std::optional<TxnKey> stored_;   // Where `it_` is.
-  std::vector<TxnKey> in_memory_;  // Those still ahead, the next one last.
+  std::optional<TxnKey> stored_;           // Where `it_` is.
+  std::span<const MemoryLock> in_memory_;  // Those still ahead.
 };
 
 }  // namespace tikv::server

@@ -80,7 +80,9 @@ void MvccWriter::PutLock(const TxnKey& key, const LockRecord& lock) {
 void MvccWriter::PutMemoryLock(const TxnKey& key, const LockRecord& lock) {
   CHECK(lock.pessimistic() && !lock.shared) << "only exclusive pessimistic locks stay in memory";
   PutLock(key, lock);
-  if (!reader_->failed()) changes_.may_stay_in_memory.push_back({key, lock});
+  if (reader_->failed()) return;
+  const RegionRange& region = reader_->view().region();
+  changes_.may_stay_in_memory.push_back({key, lock, region.id, region.term, region.version});
 }
 
 void MvccWriter::ReplicateMemoryLock(const TxnKey& key) {

@@ -36,7 +36,8 @@ void SnapshotRead::Scan(bool reverse, uint64_t wanted,
 bool SnapshotRead::ReadRows(VersionCursor* cursor, size_t count,
                             std::vector<kvrpcpb::KvPair>* rows) {
   rows->reserve(count);
-  while (rows->size() < count) {
+  constexpr size_t kMaxInvisibleKeys = 1024;  // A lock before them may already end the scan.
+  for (size_t visits = 0; rows->size() < count && visits < count + kMaxInvisibleKeys; ++visits) {
     if (!cursor->Next()) return false;
     const std::string_view key = cursor->key();
     std::string_view value;
@@ -68,14 +69,16 @@ bool SnapshotRead::MergeLocks(KeySpan window, bool reverse, std::span<kvrpcpb::K
       more = take(*row);
     }
   };
-  for (KeyCursor cursor(&locks, engine::Cf::kLock, reverse); more && cursor.key() != nullptr;
+  for (KeyCursor cursor(&locks, engine::Cf::kLock, reverse); cursor.key() != nullptr;
        cursor.Next()) {
     const TxnKey& key = *cursor.key();
     take_rows_before(&key);
     const std::optional<LockRecord> lock = locks.StoredLock(key);
-    if (!more || !lock || !Matters(key, *lock)) continue;
-    if (row != rows.end() && row->key() == key.plain) ++row;
-    if (auto pair = ReadLocked(key, *lock)) more = take(*pair) && !reader_->failed();
+    if (more && lock && Matters(key, *lock)) {
+      if (row != rows.end() && row->key() == key.plain) ++row;
+      if (auto pair = ReadLocked(key, *lock)) more = take(*pair) && !reader_->failed();
+    }
+    if (!more) break;
   }
   reader_->Fail(locks.TakeFailure());
   take_rows_before(nullptr);

@@ -52,7 +52,10 @@ bool VersionCursor::Next() {
     LeaveKeyForward();
   }
   // Raw clients of API V1 may have written other keys here.
-  for (; valid_ && !EnterKey(); Load()) reverse_ ? writes_->Prev() : writes_->Next();
+  for (; valid_ && !EnterKey(); Load()) {
+    if (!reader_->Spend(0)) return false;
+    reverse_ ? writes_->Prev() : writes_->Next();
+  }
   if (!valid_) return false;
   commit_ts_ = 0;
   has_newer_version_ = false;

@@ -70,6 +70,7 @@ void CommandTask::Begin() {
 
 void CommandTask::FindKeys() {
   on_caller_ = false;
+  memory_locks_ = storage_->memory_locks_.Copy(header_.region, {.lower = *sweep_from_});
   deps_.reads->Read<Outcome>(header_, ReadMode::kSnapshot, false,
                              std::bind_front(&CommandTask::FindKeysIn, this),
                              [self = shared_from_this()](Outcome found) {
@@ -80,7 +81,7 @@ void CommandTask::FindKeys() {
 
 CommandTask::Outcome CommandTask::FindKeysIn(const RegionView& view, ReadTurn* turn) {
   MvccReader reader(&view, {.lower = *std::exchange(sweep_from_, std::nullopt)}, deps_.reads, turn,
-                    &storage_->memory_locks_);
+                    memory_locks_);
   keys_.clear();
   size_t visits = 0;
   size_t bytes = 0;
@@ -130,6 +131,10 @@ void CommandTask::Latch(const std::vector<std::string_view>& keys) {
 }
 
 void CommandTask::Read() {
+  if (plan_.sees_memory_locks) {
+    const MemoryLocks& all = storage_->memory_locks_;
+    memory_locks_ = plan_.range ? all.Copy(header_.region, Span()) : all.Copy(keys_);
+  }
   const bool brief = !plan_.range && keys_.size() <= deps_.reads->limits().max_inline_keys;
   deps_.reads->Read<Outcome>(header_, ReadMode::kSnapshot, on_caller_ && brief,
                              std::bind_front(&CommandTask::RunOn, this),
@@ -149,7 +154,7 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
     hold_.emplace(&storage_->barrier_, header_.region, keys_);
   }
   const KeySpan span = Span();
-  MvccReader reader(&view, span, deps_.reads, turn, &storage_->memory_locks_);
+  MvccReader reader(&view, span, deps_.reads, turn, memory_locks_);
   MvccWriter writer(&reader, storage_->settings_.max_write_bytes);
   Scope scope{reader, writer, keys_, span, hold_ ? hold_->max_ts() : 0, unfinished_};
   Outcome outcome{.refusal = command_->Run(&scope), .changes = writer.TakeChanges()};
@@ -210,9 +215,7 @@ bool CommandTask::KeepInMemory(const MvccChanges& changes) {
   if (locks.empty() || locks.size() != changes.command.operations() ||
       !storage_->settings_.memory_locks)
     return false;
-  if (!storage_->memory_locks_.Add(header_, changes.command.expected_term, locks,
-                                   deps_.clock->Now()))
-    return false;
+  if (!storage_->memory_locks_.Add(header_, locks, deps_.clock->Now())) return false;
   storage_->lock_replicator_.Arm();
   return true;
 }

@@ -63,6 +63,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   const std::unique_ptr<Command> command_;
   const Plan& plan_;
   std::vector<TxnKey> keys_;
+  std::vector<MemoryLock> memory_locks_;   // Copied before each snapshot.
   bool on_caller_ = true;                  // Other threads that it comes by must not read.
   std::optional<std::string> sweep_from_;  // Encoded; nothing when no batch is left.
   std::optional<Unfinished> unfinished_;

@@ -24,8 +24,6 @@ class LockReplicator {
   void Arm();
 
  private:
-  class Replicate;
-
   void OnTimer();
 
   TxnStorage* const storage_;

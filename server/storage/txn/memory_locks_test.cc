@@ -6,7 +6,9 @@ namespace {
 class MemoryLocksTest : public TxnStorageTest {
  protected:
   void Lock(uint64_t start_ts, const std::string& key) {
-    ASSERT_EQ(Call<PessimisticLockResponse>(LockOf(start_ts, key)).errors_size(), 0);
+    PessimisticLockRequest request = LockOf(start_ts, key);
+    request.set_min_commit_ts(start_ts + 1);
+    ASSERT_EQ(Call<PessimisticLockResponse>(request).errors_size(), 0);
   }
   // The transaction that another one finds on the key; 0 if it gets the lock itself.
   uint64_t HolderOf(const std::string& key) {
@@ -75,18 +77,36 @@ TEST_F(MemoryLocksTest, ALostLockFailsThePrewriteOnlyIfTheKeyWasWritten) {
   EXPECT_THAT(PrewriteLocked(10, "b").errors(0).abort(), HasSubstr("PessimisticLockNotFound"));
 }
 
-// After a split the term says nothing, so the stored versions must decide.
-TEST_F(MemoryLocksTest, ALockIsVoidOnceAnotherLeaderHasCommittedOrEndedItsKey) {
+TEST_F(MemoryLocksTest, ALockOfAnEarlierTermIsNeverReplicated) {
   Lock(10, "a");
-  Lock(10, "b");
-  Lock(10, "c");
-  PlantRecord(21, "a", WriteRecord{.start_ts = 20, .short_value = "other"}.Encode());
-  PlantRecord(10, "b", WriteRecord::Rollback(10, true).Encode());
-  PlantRecord(30, "c", WriteRecord::Rollback(30, true).Encode());
-  EXPECT_THAT(PrewriteLocked(10, "a").errors(0).abort(), HasSubstr("PessimisticLockNotFound"));
+  engine_.NextTerm();
+  EXPECT_THAT(LockedKeys(), testing::IsEmpty());
   scheduler_.RunFor(seconds(1));
-  EXPECT_THAT(LockedKeys(), testing::ElementsAre("c"));
+  EXPECT_EQ(engine_.writes, 0);
+}
+
+TEST_F(MemoryLocksTest, TheLocksOfAClientThatLocksAKeyTwiceAreReplicated) {
+  Call<PessimisticLockResponse>(LockOf(10, "a"));
   EXPECT_EQ(Entries(engine::Cf::kLock), 1);
+}
+
+TEST_F(MemoryLocksTest, LockingAgainDoesNotPutOffReplication) {
+  for (int i = 0; i < 4; ++i) {
+    PessimisticLockRequest request = LockOf(10, "a");
+    request.set_for_update_ts(10 + i);
+    request.set_min_commit_ts(11 + i);
+    Call<PessimisticLockResponse>(request);
+    scheduler_.RunFor(milliseconds(200));
+  }
+  EXPECT_EQ(Entries(engine::Cf::kLock), 1);
+}
+
+TEST_F(MemoryLocksTest, SlowReplicationDoesNotPileUp) {
+  Lock(10, "a");
+  engine_.hold_writes = true;
+  scheduler_.RunFor(milliseconds(1400));
+  EXPECT_EQ(storage_.running(), 1);
+  engine_.ApplyHeld();
 }
 
 TEST_F(MemoryLocksTest, AHandoverWaitsUntilAllLocksAreReplicated) {
@@ -129,17 +149,11 @@ TEST_F(MemoryLocksTest, TheSettingTurnsThemOff) {
   EXPECT_EQ(Entries(engine::Cf::kLock), 1);
 }
 
-TEST(MemoryLockTable, RoutesLocksThroughTheRegionsOfASplit) {
-  MemoryLocks table;
-  const std::vector<MemoryLock> locks = {{TxnKey("a"), {}}, {TxnKey("z"), {}}};
-  ASSERT_TRUE(table.Add({.region = RegionId(1), .version = 1}, 9, locks, MonotonicTime()));
-  const RegionRange left{.id = RegionId(2), .end = TxnKey("m").encoded, .version = 2, .term = 6};
-  EXPECT_FALSE(table.Drain(left, MonotonicTime()));
-  EXPECT_TRUE(table.Find(TxnKey("a"), left));
-  const auto due = table.TakeDue(MonotonicTime());
-  ASSERT_EQ(due.size(), 1);
-  EXPECT_EQ(due[0].header.region, RegionId(2));
-  EXPECT_THAT(due[0].keys, testing::ElementsAre("a"));
+TEST(MemoryLockTable, ALockDoesNotSurviveASplit) {
+  const MemoryLock lock{TxnKey("a"), {}, RegionId(1), /*term=*/6, /*version=*/2};
+  EXPECT_TRUE(lock.ValidIn({.id = RegionId(1), .version = 2, .term = 6}));
+  EXPECT_FALSE(lock.ValidIn({.id = RegionId(1), .version = 3, .term = 6}));
+  EXPECT_FALSE(lock.ValidIn({.id = RegionId(2), .version = 2, .term = 6}));
 }
 
 TEST(MemoryLockTable, IsBounded) {
@@ -147,7 +161,7 @@ TEST(MemoryLockTable, IsBounded) {
   size_t added = 0;
   for (; added < 100'000; ++added) {
     const MemoryLock lock{TxnKey(std::to_string(added)), {.primary = std::string(8000, 'p')}};
-    if (!table.Add({}, 1, {&lock, 1}, MonotonicTime())) break;
+    if (!table.Add({}, {&lock, 1}, MonotonicTime())) break;
   }
   EXPECT_GT(added, 1000);
   EXPECT_LT(added * 8000, MemoryLocks::kMaxBytes);

@@ -3,7 +3,9 @@
 
 namespace tikv::server {
 
-Plan PlanOf(const kvrpcpb::MvccGetByKeyRequest& request) { return {.keys = {request.key()}}; }
+Plan PlanOf(const kvrpcpb::MvccGetByKeyRequest& request) {
+  return {.keys = {request.key()}, .sees_memory_locks = true};
+}
 
 Refusal Execute(const kvrpcpb::MvccGetByKeyRequest&, Scope* scope,
                 kvrpcpb::MvccGetByKeyResponse* response) {

@@ -97,7 +97,11 @@ void TakeLock(const PessimisticLockRequest& request, const TxnKey& key,
   lock.ttl_ms = std::max(lock.ttl_ms, request.lock_ttl());
   lock.min_commit_ts = std::max(lock.min_commit_ts, request.min_commit_ts());
   const bool stored = current && !current->in_memory;
-  shared || stored ? writer->PutLock(key, lock) : writer->PutMemoryLock(key, lock);
+  // client-rust, which sends no min_commit_ts, locks a key again before it writes it.  If the first
+  // lock had been lost, the second would hide that from the prewrite, and an update could be lost.
+  const bool may_lock_again = request.min_commit_ts() == 0;
+  shared || stored || may_lock_again ? writer->PutLock(key, lock)
+                                     : writer->PutMemoryLock(key, lock);
 }
 
 Refusal LockKey(const PessimisticLockRequest& request, int index, Scope* scope,

@@ -61,6 +61,7 @@ struct Plan {
   uint64_t history_ts = 0;
   // The newest timestamp that it may leave in a record.
   uint64_t written_ts = 0;
+  bool sees_memory_locks = access != Access::kRead;  // They never stop a read of values.
   bool picks_commit_ts = false;
   bool decides = picks_commit_ts;  // Its write may be what commits the transaction.
   bool repeatable = false;         // It may succeed by finding what an earlier attempt has done.

@@ -38,7 +38,8 @@ Refusal ResolveFound(const Fates& fates, Scope* scope) {
 
 Plan PlanOf(const kvrpcpb::ScanLockRequest& request) {
   return {.range = KeyRange{request.start_key(), request.end_key()},
-          .read_ts = request.max_version()};
+          .read_ts = request.max_version(),
+          .sees_memory_locks = true};
 }
 
 Refusal Execute(const kvrpcpb::ScanLockRequest& request, Scope* scope,
