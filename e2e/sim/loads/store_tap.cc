@@ -11,7 +11,7 @@ namespace {
 using TapRequest = client::StoreTransport::BatchRequest;
 using TapResponse = client::StoreTransport::BatchResponse;
 
-// The transaction whose own client writes with this request; 0 for reads and lock resolution.
+// The transaction that a write request is for; 0 for other requests.
 uint64_t WriterOf(const TapRequest& request) {
   if (request.has_pessimisticlock()) return request.pessimisticlock().start_version();
   if (request.has_pessimisticrollback()) return request.pessimisticrollback().start_version();
@@ -64,10 +64,9 @@ void StoreTap::Batched(const std::string& address, BatchRequest request,
       done = WatchLock(&txn, request.pessimisticlock(), std::move(done));
     if (txn.requests++ == txn.mishap.request) {
       if (txn.mishap.kind == Mishap::kStalls) delay = UpTo(max_stall_);
-      txn.dead = txn.mishap.kind == Mishap::kDies;
-      if (txn.dead) strand_->Post(std::exchange(txn.on_death, nullptr));
+      if (txn.mishap.kind == Mishap::kDies) Kill(&txn);
     }
-    if (txn.dead) return FailSoon(std::move(done));
+    if (txn.dying) return FailSoon(std::move(done));
   }
   if (random_.Fraction() < faults_.rate) {
     const uint64_t fault = random_.Uniform(3);
@@ -75,6 +74,16 @@ void StoreTap::Batched(const std::string& address, BatchRequest request,
     if (fault != 1) FailSoon(std::exchange(done, [](const absl::StatusOr<BatchResponse>&) {}));
   }
   Send(address, std::move(request), timeout, delay, std::move(done));
+}
+
+// Once the driver knows, it sends nothing more for the transaction.  What names it after that comes
+// from other transactions, which remove its locks.
+void StoreTap::Kill(Followed* txn) {
+  txn->dying = true;
+  strand_->Post([txn] {
+    txn->on_death();
+    txn->dying = false;
+  });
 }
 
 StoreTap::Reply StoreTap::WatchDecision(Followed* txn, Reply done) {

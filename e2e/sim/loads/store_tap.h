@@ -34,8 +34,8 @@ class StoreTap final : public client::StoreTransport {
         trace_(std::move(trace)) {}
 
   void SetFaults(RequestFaults faults) { faults_ = faults; }
-  // Makes the mishap happen to the transaction.  If its client dies, `on_death` is posted, and none
-  // of its writes reaches a store any more.
+  // Makes the mishap happen to the transaction.  If its client dies, `on_death` is posted and must
+  // abandon it; its writes are dropped until then.
   void Follow(uint64_t start_ts, Mishap mishap, std::function<void()> on_death);
   // Whether a request that may commit the transaction has had no definite answer.
   bool IsAmbiguous(uint64_t start_ts) const;
@@ -58,10 +58,11 @@ class StoreTap final : public client::StoreTransport {
     uint32_t requests = 0;
     uint32_t under_way = 0;  // Of those that may commit it.
     bool lost_answer = false;
-    bool dead = false;
+    bool dying = false;
     std::map<std::string, uint64_t> locked_at;
   };
 
+  void Kill(Followed* txn);
   static Reply WatchDecision(Followed* txn, Reply done);
   static Reply WatchLock(Followed* txn, const kvrpcpb::PessimisticLockRequest& request, Reply done);
   void Send(const std::string& address, BatchRequest request, std::chrono::milliseconds timeout,
