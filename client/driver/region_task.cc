@@ -57,7 +57,7 @@ void RegionTask::Judge(const absl::StatusOr<std::optional<errorpb::Error>>& resu
         s.code() != absl::StatusCode::kResourceExhausted) {
       return Finish(s);
     }
-    if (MUTANT("client: sends a swap again", !Idempotent(), false)) {
+    if (!Idempotent()) {
       PROBE("client: the answer to a swap is lost");
       return Finish(Aborted("outcome unknown: {}", Message(s)));
     }

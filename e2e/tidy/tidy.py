@@ -4,14 +4,21 @@
 Usage: tidy.py [ROOT].  Prints one line per finding, "path:line: what and what to do", and exits
 with 1 when there is any.  Rules: include directions, libraries behind their adapters, banned
 calls, file sizes, comments on public types, sources listed in a CMakeLists.txt, marks
-where the simulator finds them, no unfinished work, no machine paths.
+where the simulator finds them, mutants that still apply, no unfinished work, no machine
+paths.
 """
 
 import os
 import re
 import subprocess
 import sys
+from pathlib import Path
 
+sys.dont_write_bytecode = True
+sys.path.append(str(Path(__file__).resolve().parents[1] / "sim/mutants"))
+import patch
+
+MARKS = "e2e/sim/marks/CMakeLists.txt"
 SOURCE = (".cc", ".h")
 MAX_LINES, MAX_TEST_LINES = 600, 900
 
@@ -77,6 +84,7 @@ CHANCE = re.compile(r"\b(absl::(flat|node)_hash_(map|set)<|(std|absl)::\w*(map|s
                     r".*>&?\s+(?P<name>\w+)\s*([;={(]|$)")
 WALKED = re.compile(r"\bfor \(.*:\s*\*?(?:\w+(?:\.|->))*(\w+)\)|\b(\w+)(?:\.|->)begin\(\)")
 THROW = re.compile(r"(?<![\w\"])throw\s+[\w:]")
+MAY_MUTATE = ("e2e/", "lib/base/probe.h", "lib/sim/probes")
 UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")
 MACHINE_PATH = re.compile(r"/(work|root|farm)/[a-z]")
 PUBLIC_TYPE = re.compile(r"^(class|struct|enum class)\s+(?:\[\[\w+\]\]\s+)?(\w+)(?!::)\b[^;]*$")
@@ -153,6 +161,8 @@ def check_text(path, lines):
         if MACHINE_PATH.search(line):
             yield number, "a path of some machine"
         code = COMMENT.sub("", line)
+        if re.search(r"\bMUTANT\(|\bkMutant\b", code) and not path.startswith(MAY_MUTATE):
+            yield number, "a deliberate bug: describe it in e2e/sim/mutants instead"
         if THROW.search(code):
             yield number, "errors are values: return absl::Status"
         if is_test or is_edge(path):
@@ -192,16 +202,36 @@ def library_sources(root, files):
                     yield name, os.path.join(os.path.dirname(path), source)
 
 
+def marked_sources(root, files):
+    listed = re.findall(r"\w+", read(root, MARKS)) if MARKS in files else []
+    return {path for name, path in library_sources(root, files) if name in listed}
+
+
 def check_marked(root, files):
     """Marks in a library that the simulator does not compile would never be reached."""
-    marks = "e2e/sim/marks/CMakeLists.txt"
-    listed = re.findall(r"\w+", read(root, marks)) if marks in files else []
-    compiled = {path for name, path in library_sources(root, files) if name in listed}
+    compiled = marked_sources(root, files)
     for path in files:
         if not path.endswith(".cc") or path.startswith(("lib/sim/", "e2e/")) or path in compiled:
             continue
         if '#include "lib/base/probe.h"' in read(root, path):
-            yield path, 1, f"has marks: list its library in {marks}"
+            yield path, 1, f"has marks: list its library in {MARKS}"
+
+
+def check_mutants(root, files):
+    """Each mutant still finds its expression, in a source that the simulator compiles."""
+    compiled = marked_sources(root, files)
+    try:
+        edits = patch.load(Path(root))
+    except patch.MutantError as error:
+        yield error.path, error.line, error.what
+        return
+    for edit in edits:
+        try:
+            if edit.file not in compiled:
+                raise edit.error(f"{edit.file} is in no library that {MARKS} lists")
+            patch.locate(edit, read(root, edit.file))
+        except patch.MutantError as error:
+            yield error.path, error.line, error.what
 
 
 def findings(root):
@@ -215,6 +245,7 @@ def findings(root):
                 yield path, number, text
     yield from check_listed(root, files)
     yield from check_marked(root, files)
+    yield from check_mutants(root, files)
     yield from check_walks(root, files)
 
 

@@ -98,6 +98,21 @@ class TidyTest(unittest.TestCase):
         listed = {**marked, "e2e/sim/marks/CMakeLists.txt": "set(marked lib_raft)"}
         self.assertEqual(self.found(listed), [])
 
+    def test_mutant_in_the_product(self):
+        self.expect("lib/raft/a.cc", 'bool b = MUTANT("m", true, false);\n', "a deliberate bug")
+
+    def test_mutants_still_apply(self):
+        tree = {"lib/raft/a.cc": "bool b = x < y;\n",
+                "lib/raft/CMakeLists.txt": "tikv_library(NAME lib_raft SOURCES a.cc)",
+                "e2e/sim/marks/CMakeLists.txt": "set(marked lib_raft)",
+                "e2e/sim/mutants/a.mutants":
+                    "file: lib/raft/a.cc\nmutant: m\nright: x < y\nwrong: x <= y\n"}
+        self.assertEqual(self.found(tree), [])
+        for path, text, part in (("lib/raft/a.cc", "bool b = y > x;\n", "occurs 0 times"),
+                                 ("e2e/sim/marks/CMakeLists.txt", "", "in no library"),
+                                 ("e2e/sim/mutants/a.mutants", "nonsense\n", "expected")):
+            self.assertIn(part, self.found({**tree, path: text})[0])
+
     def test_unlisted(self):
         with tempfile.TemporaryDirectory() as root:
             subprocess.run(["git", "init", "-q", root], check=True)

@@ -4,7 +4,6 @@
 //
 //   PROBE("apply: entries behind a snapshot");  // Some simulated run must come here.
 //   if (full || BUGGIFY("raftlog: early new segment")) ...  // A rare branch that runs often there.
-//   Sync(MUTANT("vote not synced", true, false));  // A bug that the simulator must find.
 //
 // Statements or expressions of .cc files; not for templates and inline functions.
 #pragma once
@@ -12,10 +11,10 @@
 #ifdef TIKV_SIM
 
 #include <cstdint>
-#include <type_traits>
 
 namespace tikv::internal {
 
+// kMutant is for the deliberate bugs that e2e/sim/mutants adds to its copy of the sources.
 enum class ProbeKind : uint64_t { kProbe, kBuggify, kMutant };
 
 // One mark.  All of a program lie side by side in a section of their own, so that it is known which
@@ -40,20 +39,6 @@ inline bool Reach(const ProbeSite& site) {
   return probe_listener != nullptr && probe_listener->OnProbe(site);
 }
 
-// A bug is reached where it makes a difference: a run without one is the run without the bug.
-// Numbers are compared for that, so that neither side of theirs may change anything.
-template <class Correct, class Broken>
-auto Mutate(const ProbeSite& site, Correct correct, Broken broken) {
-  using Value = std::decay_t<decltype(true ? correct() : broken())>;
-  if constexpr (std::is_arithmetic_v<Value>) {
-    const Value right = correct();
-    const Value wrong = broken();
-    return right != wrong && Reach(site) ? wrong : right;
-  } else {
-    return Reach(site) ? Value(broken()) : Value(correct());
-  }
-}
-
 }  // namespace tikv::internal
 
 #define TIKV_PROBE_SITE(name, kind)                                                     \
@@ -71,17 +56,10 @@ auto Mutate(const ProbeSite& site, Correct correct, Broken broken) {
     TIKV_PROBE_SITE(name, kBuggify); \
     ::tikv::internal::Reach(site_);  \
   })
-#define MUTANT(name, correct, broken)                                \
-  ({                                                                 \
-    TIKV_PROBE_SITE(name, kMutant);                                  \
-    ::tikv::internal::Mutate(                                        \
-        site_, [&] { return (correct); }, [&] { return (broken); }); \
-  })
 
 #else
 
 #define PROBE(name) ((void)0)
 #define BUGGIFY(name) false
-#define MUTANT(name, correct, broken) (correct)
 
 #endif

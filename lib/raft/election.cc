@@ -96,13 +96,11 @@ void Raft::OnVoteRequest(const eraftpb::Message& m) {
   const bool pre = m.msg_type() == eraftpb::MsgRequestPreVote;
   const Log::Position last = log_.last();
   const Log::Position theirs{m.index(), m.log_term()};
-  const bool may_vote = vote_ == m.from() ||  // said so before
-                        (MUTANT("raft: votes twice in a term", vote_ == 0, true) &&
-                         leader_ == 0) ||           // nobody claims this term
-                        (pre && m.term() > term_);  // no promise about this term
+  const bool may_vote = vote_ == m.from() ||             // said so before
+                        (vote_ == 0 && leader_ == 0) ||  // nobody claims this term
+                        (pre && m.term() > term_);       // no promise about this term
   const bool worthy =
-      MUTANT("raft: votes for a shorter log", log_.IsUpToDate(theirs), theirs.index > 0) &&
-      (theirs.index > last.index || m.priority() >= config_.priority);
+      log_.IsUpToDate(theirs) && (theirs.index > last.index || m.priority() >= config_.priority);
   // A learner votes too: it may have been made a voter by an entry it has not applied.
   const bool granted = may_vote && worthy;
   RAFT_TELL(config_.log, kInfo,

@@ -65,9 +65,7 @@ absl::Status Raft::OnAppend(eraftpb::Message& m) {
     return absl::OkStatus();
   }
   const uint64_t last_new = m.index() + static_cast<uint64_t>(m.entries_size());
-  const uint64_t conflict =
-      MUTANT("raft: an append that came late cuts the log", log_.FindConflict(m.entries()),
-             m.entries_size() > 0 ? m.index() + 1 : 0);
+  const uint64_t conflict = log_.FindConflict(m.entries());
   if (conflict != 0) {
     if (conflict <= log_.committed()) {
       // Not to be repaired here; the leader or this log has lost committed entries.

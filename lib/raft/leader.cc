@@ -272,8 +272,7 @@ bool Raft::MaybeCommit() {
   const uint64_t index = JointAcked(members_.voters, members_.outgoing, match_of);
   // Only an entry of its own term commits by counting: an older one on a majority may still be
   // replaced by a leader that has none of this term's (Raft paper, 5.4.2).
-  const bool own_term = MUTANT("raft: commits entries of older terms by counting",
-                               log_.Matches({index, term_}), index <= log_.last_index());
+  const bool own_term = log_.Matches({index, term_});
   if (index <= log_.committed() || index == kUnbounded || !own_term) {
     return false;
   }

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "lib/base/probe.h"
-
 namespace tikv::raft {
 
 bool Contains(const IdSet& set, uint64_t id) {
@@ -33,16 +31,13 @@ uint64_t MajorityAcked(const IdSet& voters, AckedFn acked) {
   }
   for (size_t i = 0; i < n; ++i) numbers[i] = acked(voters[i]).value_or(0);
   // With the numbers ascending, those from this position on are n/2 + 1 voters.
-  const size_t position = n - MUTANT("raft: half of the acknowledgements suffices", n / 2 + 1,
-                                     std::max<size_t>(n / 2, 1));
+  const size_t position = n - (n / 2 + 1);
   std::nth_element(numbers, numbers + position, numbers + n);
   return numbers[position];
 }
 
 uint64_t JointAcked(const IdSet& incoming, const IdSet& outgoing, AckedFn acked) {
-  const uint64_t index = MajorityAcked(incoming, acked);
-  return MUTANT("raft: a joint configuration commits by its new members alone",
-                std::min(index, MajorityAcked(outgoing, acked)), index);
+  return std::min(MajorityAcked(incoming, acked), MajorityAcked(outgoing, acked));
 }
 
 VoteResult MajorityVote(const IdSet& voters, VoteFn vote) {
@@ -57,8 +52,7 @@ VoteResult MajorityVote(const IdSet& voters, VoteFn vote) {
       ++granted;
     }
   }
-  const size_t needed = MUTANT("raft: half of the votes elects", voters.size() / 2 + 1,
-                               std::max<size_t>(voters.size() / 2, 1));
+  const size_t needed = voters.size() / 2 + 1;
   if (granted >= needed) return VoteResult::kWon;
   return granted + open >= needed ? VoteResult::kPending : VoteResult::kLost;
 }

@@ -47,8 +47,7 @@ Raft::Raft(const Config& config, Random* random, Log log, Membership members)
       random_(random),
       log_(std::move(log)),
       members_(std::move(members)),
-      leader_silence_(MUTANT("raft: votes at once after a restart",
-                             config.restarted ? 0 : config.election_tick, config.election_tick)) {
+      leader_silence_(config.restarted ? 0 : config.election_tick) {
   if (config_.max_uncommitted_size == 0) config_.max_uncommitted_size = kUnbounded;
   RAFT_TELL(config_.log, kInfo, "{:x} switched to configuration {}", id(), members_.Text());
 }
@@ -196,9 +195,7 @@ bool Raft::Promotable() const {
 
 bool Raft::InLease() const {
   const bool silent = leader_silence_ >= config_.election_tick;
-  return MUTANT("raft: votes although a leader lives", config_.check_quorum, false) &&
-         (leadership() != nullptr || !MUTANT("raft: a newer term ends the promise to a leader",
-                                             silent, silent || leader_ == 0));
+  return config_.check_quorum && (leadership() != nullptr || !silent);
 }
 
 bool Raft::HoldsVoteBack(const eraftpb::Message& m) const {
@@ -221,13 +218,8 @@ void Raft::Send(eraftpb::Message m) {
     // These promise something, so they wait until what they promise is durable; so do refusals,
     // which may rest on a vote or an entry that is not durable either.
     case eraftpb::MsgAppendResponse:
-      if (MUTANT("raft: acknowledges entries before they are durable", false, m.to() != id()))
-        break;
-      after_persist_.push_back(std::move(m));
-      return;
     case eraftpb::MsgRequestVoteResponse:
     case eraftpb::MsgRequestPreVoteResponse:
-      if (MUTANT("raft: votes before the vote is durable", false, m.to() != id())) break;
       after_persist_.push_back(std::move(m));
       return;
     default:

@@ -9,7 +9,6 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
-#include "lib/base/probe.h"
 #include "lib/raft/raft.h"
 #include "lib/raft/text.h"
 
@@ -38,8 +37,7 @@ void Raft::StartRound() {
 
 void Raft::SendHeartbeat(Progress& peer) {
   // Not more than it is known to hold: what follows there may be a rest of an older leader.
-  const uint64_t commit = MUTANT("raft: heartbeats commit what a follower may not hold",
-                                 std::min(peer.match, log_.committed()), log_.committed());
+  const uint64_t commit = std::min(peer.match, log_.committed());
   eraftpb::Message m = To(peer.id, eraftpb::MsgHeartbeat);
   m.set_commit(commit);
   m.set_context(EncodeRound(lead()->round, stamp_));
@@ -53,8 +51,7 @@ void Raft::OnHeartbeatResponse(Progress& peer, const eraftpb::Message& m) {
   const bool known = echo.has_value() && echo->round <= lead()->round;
   if (known) {
     peer.acked_round = std::max(peer.acked_round, echo->round);
-    peer.acked_stamp = std::max(
-        peer.acked_stamp, MUTANT("raft: the lease counts from the answer", echo->stamp, stamp_));
+    peer.acked_stamp = std::max(peer.acked_stamp, echo->stamp);
   }
   if (known && m.reject() && peer.Rewind(m.reject_hint(), echo->round, lead()->round)) {
     RAFT_TELL(config_.log, kWarn, "{:x} replicates to {:x} again, which lost the entries after {}",
@@ -70,8 +67,7 @@ void Raft::OnHeartbeatResponse(Progress& peer, const eraftpb::Message& m) {
     }
   }
   if (!known || lead()->reads.empty()) return;
-  for (ReadQueue::Read& read : lead()->reads.Confirm(MUTANT(
-           "raft: a round confirms reads asked after it", QuorumRound(), QuorumRound() + 1))) {
+  for (ReadQueue::Read& read : lead()->reads.Confirm(QuorumRound())) {
     AnswerRead(read.from, read.index, std::move(read.context));
   }
 }
@@ -144,11 +140,9 @@ void Raft::AnswerRead(uint64_t from, uint64_t index, std::string context) {
 uint64_t Raft::LeaseStamp() const {
   const Leadership* l = leadership();
   if (l == nullptr || !config_.check_quorum || !CommittedInTerm()) return 0;
-  if (MUTANT("raft: the lease outlives an order to hand over", l->transferee != 0, false)) return 0;
-  if (MUTANT("raft: the lease returns before a transfer is void",
-             std::ranges::any_of(l->campaign_orders,
-                                 [&](const CampaignOrder& o) { return !IsVoid(o) && MayWin(o); }),
-             false)) {
+  if (l->transferee != 0) return 0;
+  if (std::ranges::any_of(l->campaign_orders,
+                          [&](const CampaignOrder& o) { return !IsVoid(o) && MayWin(o); })) {
     return 0;
   }
   const auto acked = [&](uint64_t voter) -> std::optional<uint64_t> {
@@ -162,8 +156,7 @@ uint64_t Raft::LeaseStamp() const {
 }
 
 bool Raft::CommittedInTerm() const {
-  return leadership() != nullptr && MUTANT("raft: reads before an entry of the term is committed",
-                                           leadership()->committed_in_term, true);
+  return leadership() != nullptr && leadership()->committed_in_term;
 }
 
 }  // namespace tikv::raft

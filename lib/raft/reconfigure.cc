@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "lib/raft/raft.h"
 #include "lib/raft/text.h"
@@ -64,7 +63,7 @@ std::optional<eraftpb::ConfChangeV2> ParseChange(const eraftpb::Entry& entry) {
 std::optional<std::string> Raft::ConfChangeForbidden(const eraftpb::ConfChangeV2& change) const {
   const Leadership* l = leadership();
   if (l == nullptr || config_.disable_conf_change_validation) return std::nullopt;
-  if (MUTANT("raft: two conf changes at a time", l->pending_conf_index > log_.applied(), false)) {
+  if (l->pending_conf_index > log_.applied()) {
     return fmt::format("possible unapplied conf change at index {} (applied to {})",
                        l->pending_conf_index, log_.applied());
   }

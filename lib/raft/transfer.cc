@@ -130,8 +130,7 @@ void Raft::OnTimeoutNow(const eraftpb::Message& m) {
   // given the transfer up and may hold a lease again (LeaseStamp).
   const auto order = DecodeRound(m.context());
   const bool unsure = seen_round_ == 0 && term_ == forgotten_term_;
-  if (MUTANT("raft: obeys an old order to campaign",
-             order.has_value() && (order->round < seen_round_ || unsure), false)) {
+  if (order.has_value() && (order->round < seen_round_ || unsure)) {
     PROBE("raft: an old order to campaign");
     RAFT_TELL(config_.log, kInfo, "{:x} [term {}] ignored an old MsgTimeoutNow from {:x}", id(),
               term_, m.from());

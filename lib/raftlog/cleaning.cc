@@ -91,10 +91,7 @@ absl::Status RaftLog::Impl::DropDeadSegments() {
     }
   }
   // What makes the old segments dead must be durable before they go.
-  if (segments_.begin()->first < needed &&
-      MUTANT("raftlog: drops a segment before its copy is durable", true, false)) {
-    RETURN_IF_ERROR(SyncActive());
-  }
+  if (segments_.begin()->first < needed) RETURN_IF_ERROR(SyncActive());
   while (segments_.begin()->first < needed) {
     Segment dead;
     {

@@ -1,7 +1,6 @@
 #include "lib/raftlog/raft_log.h"
 
 #include "lib/base/check.h"
-#include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "lib/raftlog/raft_log_impl.h"
 #include "lib/raftlog/recovery.h"
@@ -76,9 +75,8 @@ absl::Status RaftLog::Impl::WriteRecord(LogBatch* batch) {
 
 absl::Status RaftLog::Impl::SyncActive() {
   if (durable_end_ == end_) return absl::OkStatus();
-  absl::Status synced =
-      MUTANT("raftlog: does not sync", active().file->SyncData(), absl::OkStatus());
-  if (MUTANT("raftlog: takes no notice of a failed sync", !synced.ok(), false)) return Fail(synced);
+  absl::Status synced = active().file->SyncData();
+  if (!synced.ok()) return Fail(synced);
   durable_end_ = end_;
   std::lock_guard lock(mutex_);
   ++stats_.synced_batches;

@@ -79,8 +79,7 @@ class Recovery {
     // What counts is what the disk has.
     RETURN_IF_ERROR(segment->file->Sync());
     RETURN_IF_ERROR(fs_->SyncDir(dir_));
-    RETURN_IF_ERROR(MUTANT("raftlog: trusts pages that a failed sync left",
-                           segment->file->DropCache(), absl::OkStatus()));
+    RETURN_IF_ERROR(segment->file->DropCache());
     RecordReader reader(segment);
     ASSIGN_OR_RETURN(out_.end, ReplayUntil(*segment, &reader, segment->file_size));
     return WipeBeyond(segment, &reader);

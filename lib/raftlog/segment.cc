@@ -4,7 +4,6 @@
 #include <charconv>
 #include <cstring>
 
-#include "lib/base/probe.h"
 #include "lib/base/status.h"
 
 namespace tikv::raftlog {
@@ -65,7 +64,7 @@ absl::Status CreateSegment(FileSystem* fs, const std::string& dir, const std::st
   ASSIGN_OR_RETURN(segment->file_size, segment->file->Size());
   RETURN_IF_ERROR(fs->Rename(temporary, segment->path));
   // Before anything in it is acknowledged.
-  return MUTANT("raftlog: a new segment's name is not durable", fs->SyncDir(dir), absl::OkStatus());
+  return fs->SyncDir(dir);
 }
 
 absl::StatusOr<std::string_view> RecordReader::Bytes(uint64_t offset, uint64_t size) {

@@ -12,7 +12,8 @@ namespace {
 
 int Halve(int n) {
   PROBE("test: halved");
-  return MUTANT("test: doubled", n / 2, n * 2);
+  TIKV_PROBE_SITE("test: doubled", kMutant);
+  return internal::Reach(site_) ? n * 2 : n / 2;
 }
 
 int TakeRare(int times) {

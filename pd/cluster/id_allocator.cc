@@ -12,8 +12,7 @@ void IdAllocator::Reset(uint64_t bound) {
 }
 
 std::optional<uint64_t> IdAllocator::TryTake(uint64_t count) {
-  const bool saved =
-      MUTANT("pd: hands out ids before they are saved", bound_ - last_ >= count, true);
+  const bool saved = bound_ - last_ >= count;
   if (!waiting_.empty() || !saved) return std::nullopt;
   last_ += count;
   return last_;

@@ -38,8 +38,7 @@ absl::StatusOr<Timestamp> Allocator::Allocate(uint32_t count) {
   }
   // After the value was made: a lease that ended in between may have let another leader start
   // below it.
-  const bool late = clock_->Now() >= store_->lease_expiry();
-  if (MUTANT("tso: a deposed leader goes on serving", late, false)) return NotLeader();
+  if (clock_->Now() >= store_->lease_expiry()) return NotLeader();
   return result;
 }
 

@@ -4,7 +4,6 @@
 #include <bit>
 
 #include "lib/base/check.h"
-#include "lib/base/probe.h"
 #include "lib/base/status.h"
 
 namespace tikv::pd::tso {
@@ -21,8 +20,7 @@ constexpr int64_t kMaxPhysicalMs = INT64_MAX / 1'000'000 - 86'400'000;
 
 int64_t Oracle::Begin(int64_t now_ms, int64_t saved_ms) {
   serving_ = false;
-  physical_ms_ = std::max(
-      now_ms, MUTANT("tso: a new leader trusts its clock alone", saved_ms + kGuardMs, int64_t{0}));
+  physical_ms_ = std::max(now_ms, saved_ms + kGuardMs);
   logical_ = 0;
   bound_ms_ = saved_ms;
   followed_ms_ = physical_ms_;
@@ -39,8 +37,7 @@ void Oracle::OnSaved(int64_t bound_ms) {
 }
 
 bool Oracle::MoveTo(int64_t physical_ms) {
-  if (physical_ms <= physical_ms_ ||
-      physical_ms + kGuardMs > MUTANT("tso: goes beyond what is saved", bound_ms_, INT64_MAX)) {
+  if (physical_ms <= physical_ms_ || physical_ms + kGuardMs > bound_ms_) {
     return false;
   }
   physical_ms_ = physical_ms;

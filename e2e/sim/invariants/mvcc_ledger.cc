@@ -148,7 +148,14 @@ void MvccLedger::CheckOldLock(const std::string& key, const Change& change) {
   const bool commits = std::ranges::any_of(change.added, [&](const auto& added) {
     return IsCommit(added.second) && added.second.start_ts == start_ts;
   });
-  if (!commits) TakeRollback(key, start_ts, /*had_lock=*/true);
+  if (commits) return;
+  TakeRollback(key, start_ts, /*had_lock=*/true);
+  if (key != change.lock_before->primary) return;
+  const auto record = keys_[key].records.find(start_ts);
+  if (record == keys_[key].records.end() || !MarksRollback(record->second) ||
+      record->second.replaceable()) {
+    Fail("I26", start_ts, key, "its primary is rolled back without a protected record");
+  }
 }
 
 void MvccLedger::CheckNewLock(const std::string& key, const Change& change) {

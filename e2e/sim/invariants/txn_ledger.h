@@ -55,6 +55,10 @@ class TxnLedger {
   // for_update_ts of a pessimistic lock, and otherwise `start_ts`.  `found` is null if it did not
   // read.
   void OnLock(uint64_t start_ts, uint64_t ts, const std::string& key, const KeyValues* found);
+  // One of its lock requests has waited for longer than the plan allows.
+  void OnLockWaitOverdue(uint64_t start_ts) {
+    Fail("I34", start_ts, "its lock wait is ended by neither a release nor a deadlock");
+  }
   void OnWrite(uint64_t start_ts, Write write, const std::string& key, const std::string& value);
 
   // `causal`: the client does not ask for external consistency.

@@ -159,6 +159,11 @@ TEST_F(TxnLedgerTest, ACommitWithoutOneOfItsKeys) {
   ExpectViolation("I26", [&] { Commit("a", 10, 12); });
 }
 
+TEST_F(TxnLedgerTest, APrimarysRollbackMustBeProtected) {
+  PrewriteBoth(10);
+  ExpectViolation("I26", [&] { Settle("a", 10, Record::Rollback(10, /*is_protected=*/false)); });
+}
+
 TEST_F(TxnLedgerTest, OnlyUnprotectedRollbacksMayCollapse) {
   RollBack("a", 10);
   RollBack("b", 10);

@@ -89,7 +89,8 @@ class LockStormLoad final : public RandomOpsLoad {
       script->steps.push_back(std::move(lock));
       if (random->OneIn(2)) script->steps.push_back(DrawWrite(random, keys[0]));
       // Some locks are held for long enough to be replicated, or to need heartbeats.
-      const std::chrono::milliseconds longest(random->OneIn(150) ? 1'500 : 10);
+      const Duration longest =
+          random->OneIn(150) ? workload().longest_hold : std::chrono::milliseconds(10);
       script->steps.push_back(TxnStep::Pause(Within(random, longest)));
     }
     script->rolls_back = random->OneIn(5);

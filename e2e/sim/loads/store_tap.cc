@@ -68,6 +68,8 @@ void StoreTap::Batched(const std::string& address, BatchRequest request,
     }
     if (txn.dying) return FailSoon(std::move(done));
   }
+  if (request.has_pessimisticlock() && on_overdue_)
+    done = WatchWait(WriterOf(request), std::move(done));
   if (random_.Fraction() < faults_.rate) {
     const uint64_t fault = random_.Uniform(3);
     if (fault != 0) delay += UpTo(faults_.delay);
@@ -113,6 +115,15 @@ StoreTap::Reply StoreTap::WatchLock(Followed* txn, const kvrpcpb::PessimisticLoc
           txn->locked_at[mutation.key()] = ts;
       }
     }
+    std::move(done)(std::move(reply));
+  };
+}
+
+StoreTap::Reply StoreTap::WatchWait(uint64_t start_ts, Reply done) {
+  const TimerId timer =
+      strand_->PostAfter(lock_wait_bound_, [this, start_ts] { on_overdue_(start_ts); });
+  return [this, timer, done = std::move(done)](absl::StatusOr<BatchResponse> reply) mutable {
+    strand_->Cancel(timer);
     std::move(done)(std::move(reply));
   };
 }

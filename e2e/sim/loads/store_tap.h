@@ -34,6 +34,11 @@ class StoreTap final : public client::StoreTransport {
         trace_(std::move(trace)) {}
 
   void SetFaults(RequestFaults faults) { faults_ = faults; }
+  // Calls `on_overdue` with the start_ts of each lock request that has no reply after `bound`.
+  void BoundLockWaits(Duration bound, std::function<void(uint64_t)> on_overdue) {
+    lock_wait_bound_ = bound;
+    on_overdue_ = std::move(on_overdue);
+  }
   // Makes the mishap happen to the transaction.  If its client dies, `on_death` is posted and must
   // abandon it; its writes are dropped until then.
   void Follow(uint64_t start_ts, Mishap mishap, std::function<void()> on_death);
@@ -67,6 +72,7 @@ class StoreTap final : public client::StoreTransport {
   static Reply WatchLock(Followed* txn, const kvrpcpb::PessimisticLockRequest& request, Reply done);
   void Send(const std::string& address, BatchRequest request, std::chrono::milliseconds timeout,
             Duration delay, Reply done);
+  Reply WatchWait(uint64_t start_ts, Reply done);
   void FailSoon(Reply done);
   Duration UpTo(Duration most);
 
@@ -77,6 +83,8 @@ class StoreTap final : public client::StoreTransport {
   const Trace trace_;
   uint64_t traced_ = 0;
   RequestFaults faults_;
+  Duration lock_wait_bound_{0};
+  std::function<void(uint64_t)> on_overdue_;
   std::map<uint64_t, Followed> txns_;  // By start_ts.
 };
 

@@ -272,6 +272,9 @@ TxnRunner::TxnRunner(const Options& options, const Ports& ports, TxnLedger* ledg
       tap_(driver_.context()->driver->stores, ports.strand, 5 * options.lock_ttl,
            Random(ports.seed, "tap"), ports.trace) {
   driver_.context()->driver->stores = &tap_;
+  if (options.lock_wait_bound == Duration(0)) return;
+  tap_.BoundLockWaits(options.lock_wait_bound,
+                      [ledger](uint64_t start_ts) { ledger->OnLockWaitOverdue(start_ts); });
 }
 
 void TxnRunner::Run(TxnScript script, Callback<TxnResult> done) {

@@ -1,19 +1,30 @@
-# The product's libraries that have marks for the simulator (lib/base/probe.h), compiled once more and
-# with them.  A program that takes these gets them instead of the libraries themselves: a linker opens an
+# The product's libraries that have marks (lib/base/probe.h) or mutants (../mutants), compiled once more from
+# patched copies.  A program that takes these gets them instead of the libraries themselves: a linker opens an
 # archive only for what is still missing.  e2e/tidy tells when one is not listed.
 set(marked
-  client lib_raft lib_raftlog pd_cluster pd_meta pd_tso
-  server_raftstore_apply server_raftstore_peer server_raftstore_router server_raftstore_store)
+  client lib_raft lib_raftlog pd_cluster pd_core pd_gc pd_meta pd_tso
+  server_raftstore_apply server_raftstore_peer server_raftstore_router server_raftstore_store
+  server_storage_locks server_storage_mvcc server_storage_scheduler server_storage_txn)
+
+set(patch ${CMAKE_SOURCE_DIR}/e2e/sim/mutants/patch.py)
+file(GLOB mutants CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/e2e/sim/mutants/*.mutants)
 
 add_library(e2e_sim_marks INTERFACE)
 foreach(library IN LISTS marked)
   get_target_property(sources ${library} SOURCES)
   get_target_property(folder ${library} SOURCE_DIR)
+  file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${folder})
   list(TRANSFORM sources PREPEND ${folder}/)
-  add_library(${library}_marked OBJECT ${sources})
+  list(TRANSFORM sources PREPEND ${CMAKE_SOURCE_DIR}/ OUTPUT_VARIABLE originals)
+  list(TRANSFORM sources PREPEND ${CMAKE_CURRENT_BINARY_DIR}/ OUTPUT_VARIABLE copies)
+  add_custom_command(OUTPUT ${copies}
+    COMMAND python3 ${patch} ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_BINARY_DIR} ${sources}
+    DEPENDS ${patch} ${mutants} ${originals}
+    COMMENT "Adding mutants to ${library}" VERBATIM)
+  add_library(${library}_marked OBJECT ${copies})
   target_compile_definitions(${library}_marked PRIVATE TIKV_SIM)
   target_link_libraries(${library}_marked PUBLIC ${library} lib_sim proto)
-  tikv_pch(${library}_marked proto)
+  tikv_optimize(${library}_marked proto TRUE)
   target_sources(e2e_sim_marks INTERFACE $<TARGET_OBJECTS:${library}_marked>)
   target_link_libraries(e2e_sim_marks INTERFACE ${library}_marked)
 endforeach()

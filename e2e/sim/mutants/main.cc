@@ -1,9 +1,8 @@
 // sim-mutants: how many seeds does it take to find a bug?
 //
-// Each mutant is a bug that somebody could write, built into the product's code (MUTANT in
-// lib/base/probe.h) and switched on by name.  Plans are drawn from one seed after the other.  Each
-// runs without any bug first; then once for every bug that is still unfound and whose place that
-// run came by, until a run breaks an invariant, stops the program or does not end.
+// Plans are drawn from one seed after another.  Each runs without a mutant first, and then once
+// with every mutant that is still unfound and would have changed that run.  The runs without a
+// mutant also show which seed first reaches each probe.
 #include <poll.h>
 
 #include <CLI/CLI.hpp>
@@ -25,7 +24,7 @@ namespace tikv::sim {
 namespace {
 
 struct Arguments {
-  std::vector<std::string> names;  // Empty: all.
+  std::vector<std::string> prefixes;  // Of names; empty: all.
   uint64_t from = 1;
   uint64_t seeds = 200;  // For each, at most.
   int64_t minutes = 0;   // For all together; 0: as long as it takes.
@@ -44,15 +43,16 @@ std::string FirstLine(const std::string& text) { return text.substr(0, text.find
 class Hunt {
  public:
   explicit Hunt(const Arguments& arguments) : arguments_(arguments), next_(arguments.from) {
-    const std::vector<std::string> all = Probes::Mutants();
-    for (const std::string& name : arguments.names.empty() ? all : arguments.names) {
-      if (std::ranges::count(all, name) == 0) unknown_.push_back(name);
-      mutants_[name];
+    for (const std::string& prefix :
+         arguments.prefixes.empty() ? std::vector<std::string>{""} : arguments.prefixes) {
+      if (!Select(prefix)) unknown_.push_back(prefix);
     }
   }
 
   const std::vector<std::string>& unknown() const { return unknown_; }
   const std::map<std::string, Mutant>& mutants() const { return mutants_; }
+  // The smallest seed that reached each; 0: none did.
+  const std::map<std::string, uint64_t>& probes() const { return probes_; }
   // Seeds that failed without any mutant: they prove nothing, and must be looked into.
   uint64_t spoiled() const { return spoiled_; }
 
@@ -70,6 +70,20 @@ class Hunt {
   }
 
  private:
+  bool Select(const std::string& prefix) {
+    bool any = false;
+    const auto select = [&](const std::vector<std::string>& names, auto* selected) {
+      for (const std::string& name : names) {
+        if (!name.starts_with(prefix)) continue;
+        selected->try_emplace(name);
+        any = true;
+      }
+    };
+    select(Probes::Mutants(), &mutants_);
+    select(Probes::Sometimes(), &probes_);
+    return any;
+  }
+
   // As much as may run at a time; false: all is done.
   bool Begin() {
     while (running_.size() < arguments_.jobs) {
@@ -85,7 +99,8 @@ class Hunt {
     const bool late = arguments_.minutes > 0 &&
                       clock_.Now() - started_ > std::chrono::minutes(arguments_.minutes);
     return !late && next_ < arguments_.from + arguments_.seeds &&
-           std::ranges::any_of(mutants_, [](const auto& m) { return m.second.seed == 0; });
+           (std::ranges::any_of(mutants_, [](const auto& m) { return m.second.seed == 0; }) ||
+            std::ranges::any_of(probes_, [](const auto& p) { return p.second == 0; }));
   }
 
   bool Found(const std::string& name) const {
@@ -111,11 +126,18 @@ class Hunt {
       std::printf("violation in seed %llu without any mutant: %s: %s\n",
                   static_cast<unsigned long long>(plan.seed), report.invariant.c_str(),
                   report.what.c_str());
+      std::fflush(stdout);
       return;
     }
+    const auto reached = [&report](const std::string& name) {
+      const auto count = report.counts.find(name);
+      return count != report.counts.end() && count->second > 0;
+    };
+    for (auto& [name, seed] : probes_) {
+      if (reached(name) && (seed == 0 || plan.seed < seed)) seed = plan.seed;
+    }
     for (const auto& [name, mutant] : mutants_) {
-      const auto reached = report.counts.find(name);
-      if (mutant.seed != 0 || reached == report.counts.end() || reached->second == 0) continue;
+      if (mutant.seed != 0 || !reached(name)) continue;
       todo_.push_back(plan);
       todo_.back().mutant = name;
     }
@@ -126,16 +148,35 @@ class Hunt {
   const MonotonicTime started_ = clock_.Now();
   std::vector<std::string> unknown_;
   std::map<std::string, Mutant> mutants_;
+  std::map<std::string, uint64_t> probes_;
   uint64_t next_;
   uint64_t spoiled_ = 0;
   std::deque<Plan> todo_;
   std::list<Child> running_;
 };
 
+// True if all were reached.
+bool ReportProbes(const Hunt& hunt, uint64_t first_seed) {
+  if (hunt.probes().empty()) return true;
+  std::printf("%6s  probe\n", "seeds");
+  size_t reached = 0;
+  for (const auto& [name, seed] : hunt.probes()) {
+    if (seed == 0) {
+      std::printf("%6s  %s: NOT REACHED\n", "-", name.c_str());
+      continue;
+    }
+    ++reached;
+    std::printf("%6llu  %s\n", static_cast<unsigned long long>(seed - first_seed + 1),
+                name.c_str());
+  }
+  std::printf("%zu of %zu probes reached\n", reached, hunt.probes().size());
+  return reached == hunt.probes().size();
+}
+
 int Run(const Arguments& arguments) {
   Hunt hunt(arguments);
   for (const std::string& name : hunt.unknown()) {
-    std::fprintf(stderr, "there is no mutant \"%s\"\n", name.c_str());
+    std::fprintf(stderr, "no mutant or probe begins with \"%s\"\n", name.c_str());
   }
   if (!hunt.unknown().empty()) return 2;
   std::printf("%6s  mutant: how it was found\n", "seeds");
@@ -150,7 +191,7 @@ int Run(const Arguments& arguments) {
                   name.c_str(), static_cast<unsigned long long>(mutant.tried));
     }
   }
-  std::printf("%zu of %zu found", needed.size(), hunt.mutants().size());
+  std::printf("%zu of %zu mutants found", needed.size(), hunt.mutants().size());
   if (!needed.empty()) {
     std::sort(needed.begin(), needed.end());
     std::printf("; seeds needed: %llu in the median, %llu at most",
@@ -158,7 +199,8 @@ int Run(const Arguments& arguments) {
                 static_cast<unsigned long long>(needed.back()));
   }
   std::printf("\n");
-  return needed.size() == hunt.mutants().size() && hunt.spoiled() == 0 ? 0 : 1;
+  const bool all_reached = ReportProbes(hunt, arguments.from);
+  return needed.size() == hunt.mutants().size() && all_reached && hunt.spoiled() == 0 ? 0 : 1;
 }
 
 }  // namespace
@@ -167,7 +209,8 @@ int Run(const Arguments& arguments) {
 int main(int argc, char** argv) {
   tikv::sim::Arguments arguments;
   CLI::App app("How many seeds does it take to find a bug?");
-  app.add_option("mutants", arguments.names, "names of mutants; none: all");
+  app.add_option("names", arguments.prefixes,
+                 "names of mutants and probes, or their beginnings; default: all");
   app.add_option("--from", arguments.from, "the first seed");
   app.add_option("--seeds", arguments.seeds, "to try for each mutant, at most");
   app.add_option("--minutes", arguments.minutes, "draw no plan after so long");

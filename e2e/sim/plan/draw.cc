@@ -84,6 +84,16 @@ void DrawThreads(Plan* plan) {
   if (Chance(&r, 0.7)) o.cache_misses = Percent(&r, 1, 30);
 }
 
+// Limits that a short run would otherwise never reach.
+void DrawLimits(Plan* plan) {
+  Random r(plan->seed, "plan/limits");
+  Options& o = plan->options;
+  if (r.OneIn(4)) o.max_uncommitted_size = config::Size::KiB(LogCount(&r, 1, 64));
+  if (r.OneIn(3)) o.raft_log_size_limit = {o.raft_log_segment_size.bytes * r.Between(1, 4)};
+  if (r.OneIn(2)) o.raft_log_cache_size = {r.OneIn(2) ? 0 : LogCount(&r, 256, 64 << 10)};
+  if (r.OneIn(2)) o.background_delay = LogTime(&r, milliseconds(100), seconds(5));
+}
+
 void DrawWorkloads(Plan* plan) {
   Random r(plan->seed, "plan/workloads");
   while (plan->workloads.empty()) {
@@ -109,6 +119,9 @@ void DrawWorkloads(Plan* plan) {
       plan->workloads.push_back(w);
     }
   }
+  if (r.OneIn(5))
+    plan->workloads.push_back(
+        {.what = Load::kSafePoints, .clients = 2, .pause = milliseconds(200)});
 }
 
 // With more regions than some hundred, a run would spend its time on their heartbeats.
@@ -135,6 +148,7 @@ class Storm {
     Clocks();
     Orders();
     Ambushes();
+    Churn();
     Stalls();
     if (plan_->transactional()) DrawTxnFaults(plan_);
     if (o_.beyond_tolerance) Destruction();
@@ -243,7 +257,10 @@ class Storm {
       e->lasts = Lasting(r, milliseconds(100), seconds(20));
       e->whom = Some(r);
       if (e->what == Fault::kDiskFull) e->amount_bytes = config::Size::KiB(r->Uniform(256));
-      if (e->what == Fault::kDiskError) e->rate = Percent(r, 1, 5);
+      if (e->what == Fault::kDiskError) {
+        e->reads_only = r->OneIn(2);
+        e->rate = e->reads_only ? 1 : Percent(r, 1, 5);
+      }
       if (e->what == Fault::kSlowDisk) e->amount = LogTime(r, milliseconds(1), seconds(1));
     };
     Family(Fault::kDiskFull, 2, disk);
@@ -338,6 +355,17 @@ class Storm {
     }
   }
 
+  // Replicas move so often that some return to a store that has just removed them.
+  void Churn() {
+    Random r(plan_->seed, "plan/churn");
+    if (!Has(Fault::kMoveReplica) || r.OneIn(2)) return;
+    const Duration span = std::min<Duration>(o_.storm, seconds(10));
+    const Duration start = o_.warm_up + Within(&r, o_.storm - span);
+    for (uint64_t i = r.Between(10, 30); i > 0; --i) {
+      Add({.what = Fault::kMoveReplica, .at = start + Within(&r, span), .count = 8});
+    }
+  }
+
   bool Has(Fault what) const {
     return std::any_of(plan_->faults.begin(), plan_->faults.end(),
                        [what](const Episode& e) { return e.what == what; });
@@ -374,7 +402,11 @@ Plan DrawPlan(uint64_t seed, bool beyond_tolerance, Api api) {
   Plan plan{.seed = seed, .options = DrawOptions(seed)};
   plan.options.beyond_tolerance = beyond_tolerance;
   DrawThreads(&plan);
+  DrawLimits(&plan);
   if (api == Api::kAny) api = Random(seed, "plan/api").OneIn(2) ? Api::kTxn : Api::kRaw;
+  if (api == Api::kTxn && !beyond_tolerance && Random(seed, "plan/calm").OneIn(10)) {
+    return DrawCalmLockStorm(seed);
+  }
   if (api == Api::kTxn) {
     DrawTxnWorkloads(&plan);
   } else {

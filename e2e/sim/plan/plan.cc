@@ -99,11 +99,14 @@ void Options::Visit(config::Visitor& v) {
   v.Field("apply-batch-size", apply_batch_size);
   v.Field("max-uncommitted-size", max_uncommitted_size, {.min = 1});
   v.Field("raft-log-segment-size", raft_log_segment_size, {.min = 65536});
+  v.Field("raft-log-size-limit", raft_log_size_limit, {.min = 65536});
+  v.Field("raft-log-cache-size", raft_log_cache_size);
   v.Field("pd-keep-entries", pd_keep_entries);
   v.Field("tso-save-interval", tso_save_interval, {.min = 1e8});
 
   v.Field("lock-ttl", lock_ttl, {.min = 4e6});
   v.Field("max-lock-wait", max_lock_wait, {.min = 1e6});
+  v.Field("lock-wait-bound", lock_wait_bound);
   v.Field("client-timeout", client_timeout, {.min = 1e7});
   v.Field("batch-keys", batch_keys, {.min = 1});
   v.Field("async-commit-window", async_commit_window, {.min = 1e6});
@@ -121,6 +124,7 @@ void Options::Visit(config::Visitor& v) {
   v.Field("task-time", task_time);
   v.Field("preemptions", preemptions, {.min = 0, .max = 1});
   v.Field("cache-misses", cache_misses, {.min = 0, .max = 1});
+  v.Field("background-delay", background_delay);
   v.Field("buggify", buggify);
   v.Field("rehearsals", rehearsals);
 
@@ -148,6 +152,7 @@ void Workload::Visit(config::Visitor& v) {
   v.Field("pipelined", pipelined, {.min = 0, .max = 1});
   v.Field("past-reads", past_reads, {.min = 0, .max = 1});
   v.Field("mishaps", mishaps, {.min = 0, .max = 1});
+  v.Field("longest-hold", longest_hold);
   v.Field("locking-reads", locking_reads);
 }
 
@@ -164,6 +169,7 @@ void Episode::Visit(config::Visitor& v) {
   v.Field("before-write", before_write);
   v.Field("before-sync", before_sync);
   v.Field("before-rare", before_rare);
+  v.Field("reads-only", reads_only);
   v.Field("stream", stream);
 }
 

@@ -47,12 +47,16 @@ struct Options {
   config::Size apply_batch_size = config::Size::KiB(1024);    // Committed entries taken at a time.
   config::Size max_uncommitted_size = config::Size::MiB(64);  // Of a region; more is refused.
   config::Size raft_log_segment_size = config::Size::KiB(256);
+  config::Size raft_log_size_limit = config::Size::MiB(2048);  // Of a store; then its log is cut.
+  config::Size raft_log_cache_size = config::Size::MiB(16);
   uint64_t pd_keep_entries = 100;  // Of PD's log, for members that lag behind.
   Duration tso_save_interval = std::chrono::seconds(3);  // How far ahead timestamps are saved.
 
   // ---- transactions ----
   Duration lock_ttl = std::chrono::seconds(1);  // Twice as long for pessimistic and pipelined ones.
   Duration max_lock_wait = std::chrono::seconds(1);  // Of one request in a store.
+  // Not 0: no lock request may take so long.  For plans without faults and with brief transactions.
+  Duration lock_wait_bound = {};
   Duration client_timeout = std::chrono::seconds(10);
   uint32_t batch_keys = 1024;  // The most that a client puts into one request.
   Duration async_commit_window = std::chrono::seconds(2);  // Then it falls back to two phases.
@@ -72,6 +76,7 @@ struct Options {
   Duration task_time = {};  // Some tasks keep their thread busy for up to so long.
   double preemptions = 0;   // Share of a store's engine calls during which other threads run.
   double cache_misses = 0;  // Share of a store's cache-only reads that fail.
+  Duration background_delay = {};  // A store's background tasks start up to so much later.
   bool buggify = true;      // Rare branches of the product are taken often (lib/base/probe.h).
   bool rehearsals = false;  // What power cuts would leave is tried out (world/rehearsals.h).
 
@@ -131,7 +136,9 @@ struct Workload {
   double past_reads =
       0;  // Of those that only read: at an old timestamp, perhaps below the safe point.
   double mishaps = 0;  // Their client dies or stalls.  Unless it is 0, many also give up early.
-  bool locking_reads = false;  // For kWriteSkew.
+  Duration longest_hold =
+      std::chrono::milliseconds(1'500);  // For kLockStorm: its rare long pauses.
+  bool locking_reads = false;            // For kWriteSkew.
 
   void Visit(config::Visitor& v);
 };
@@ -226,6 +233,7 @@ struct Episode {
   uint32_t before_write = 0;
   uint32_t before_sync = 0;
   bool before_rare = false;  // Before its next change of a kind drawn from all kinds so far.
+  bool reads_only = false;   // kDiskError: writes succeed.
   // Names the stream from which the episode draws what is left open: Random(plan.seed,
   // "episode-<stream>").  It stays when other episodes are taken away.
   uint32_t stream = 0;
@@ -238,7 +246,7 @@ struct Episode {
 struct Plan {
   std::string name;  // Of a spec; a drawn plan has none.
   uint64_t seed = 0;
-  std::string mutant;  // A bug to be built in (lib/base/probe.h); empty: none.
+  std::string mutant;  // A bug to be switched on (e2e/sim/mutants); empty: none.
   Options options;
   std::vector<Workload> workloads;
   std::vector<Episode> faults;

@@ -132,7 +132,7 @@ TEST(DrawPlan, SeedsDifferAndSwarm) {
     EXPECT_GT(plans, kPlans / 100) << NameOf(what);
     EXPECT_LT(plans, kPlans * 8 / 10) << NameOf(what);
   }
-  EXPECT_EQ(loads.size(), 12u);
+  EXPECT_EQ(loads.size(), 13u);
 }
 
 // What is minimal, and that only failing plans are kept.

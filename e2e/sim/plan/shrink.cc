@@ -176,6 +176,7 @@ class Shrinker {
     set(&Options::gc_lifetime, none);
     set(&Options::memory_locks, false);
     set(&Options::task_time, none);
+    set(&Options::background_delay, none);
     set(&Options::preemptions, 0.0);
     set(&Options::cache_misses, 0.0);
     for (size_t i = 0; i < best_.workloads.size(); ++i) {

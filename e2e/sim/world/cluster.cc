@@ -47,6 +47,7 @@ server::RaftStoreConfig ConfigOf(const Options& o) {
   c.entry_batch_bytes = o.entry_batch_size.bytes;
   c.apply_batch_bytes = o.apply_batch_size.bytes;
   c.max_uncommitted_bytes = o.max_uncommitted_size.bytes;
+  c.max_log_bytes = o.raft_log_size_limit.bytes;
   c.log_gc_interval = ms(o.log_gc_interval);
   c.log_gc_threshold = o.log_gc_threshold;
   c.log_gc_count_limit = o.log_gc_count_limit;
@@ -220,6 +221,8 @@ StoreNodeOptions Cluster::StoreOptions(uint32_t number) {
   options.gc_interval = plan_.options.gc_interval;
   options.preemptions = plan_.options.preemptions;
   options.cache_misses = plan_.options.cache_misses;
+  options.background_delay = plan_.options.background_delay;
+  options.raft_log_cache_bytes = plan_.options.raft_log_cache_size.bytes;
   options.log = LogOf(options.name);
   return options;
 }

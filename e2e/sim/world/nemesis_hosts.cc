@@ -92,8 +92,9 @@ void Nemesis::RefreshDisk(Host* host) {
         host->disk.SetCapacity(host->disk.used() + e.amount_bytes.bytes);
         break;
       case Fault::kDiskError:
-        host->disk.FailWhen([active, rate = e.rate](const DiskAccess&) {
-          return active->random.Fraction() < rate;
+        host->disk.FailWhen([active, &e](const DiskAccess& access) {
+          return (!e.reads_only || access.kind == DiskAccess::kRead) &&
+                 active->random.Fraction() < e.rate;
         });
         break;
       case Fault::kSyncError:

@@ -1,6 +1,7 @@
 #include "e2e/sim/world/run.h"
 
 #include "e2e/sim/world/nemesis.h"
+#include "e2e/sim/world/pd_regions.h"
 #include "e2e/sim/world/replicas_agree.h"
 #include "e2e/sim/world/sessions.h"
 #include "lib/sim/probes.h"
@@ -171,6 +172,8 @@ class Run {
       Violate("I43", fmt::format("{} bytes wait to be taken", waiting));
     }
     if (const std::string call = FindStuckCall(); !call.empty()) Violate("I44", call);
+    if (const std::string older = pd_regions_.Check(&cluster_); !older.empty())
+      Violate("I15", older);
   }
 
   std::string FindStuckCall() {
@@ -312,6 +315,7 @@ class Run {
   Cluster cluster_;
   Sessions sessions_;
   Nemesis nemesis_;
+  PdRegionWatch pd_regions_;
   MonotonicTime healed_;
   uint64_t stormed_ = 0;                // Operations that were answered before all was well again.
   std::map<const Host*, bool> paused_;  // At the last look.

@@ -32,6 +32,31 @@ constexpr Duration kPdPatience = std::chrono::seconds(2);
 // Far below a Raft tick, or the ledgers would see a read begin after its lease.
 constexpr uint64_t kMaxPreemptionNanos = 1'000'000;
 
+// Passes tasks on to `runner` after a random delay, as if they had waited behind others.
+class LateRunner final : public TaskRunner {
+ public:
+  LateRunner(TaskRunner* runner, Executor* timers, Duration most, Random random)
+      : runner_(runner), timers_(timers), most_(most), random_(random) {}
+
+  void Post(Task task) override {
+    if (most_ == Duration(0)) return runner_->Post(std::move(task));
+    const Duration delay(
+        static_cast<int64_t>(random_.Uniform(static_cast<uint64_t>(most_.count()))));
+    timers_->PostAfter(
+        delay, [this, task = std::move(task)]() mutable { runner_->Post(std::move(task)); });
+  }
+  bool TryPost(Task&& task) override {
+    Post(std::move(task));
+    return true;
+  }
+
+ private:
+  TaskRunner* const runner_;
+  Executor* const timers_;
+  const Duration most_;
+  Random random_;
+};
+
 }  // namespace
 
 // What tikv-server's process owns, in the order of server/node.
@@ -77,6 +102,8 @@ struct StoreNode::Process {
   std::unique_ptr<Executor> completions = machine.NewStrand("grpc-batch");
   std::unique_ptr<TaskRunner> read_pool = machine.NewPool("unified-read-po", kReadThreads);
   std::unique_ptr<TaskRunner> background = machine.NewPool("background", kBackgroundThreads);
+  LateRunner late_background{background.get(), completions.get(), node->options_.background_delay,
+                             Random(seed, "background")};
   server::CallRecorder recorder{machine.clock(), completions.get()};
 
   std::unique_ptr<engine::KvEngine> engine;
@@ -114,6 +141,7 @@ absl::Status StoreNode::Process::Open() {
   raftlog::Options options;
   options.dir = JoinPath(kFolder, "raft-log");
   options.segment_bytes = node->options_.raft_log_segment_bytes;
+  options.cache_bytes = node->options_.raft_log_cache_bytes;
   ASSIGN_OR_RETURN(raft_log, raftlog::RaftLog::Open(fs, options, Random(seed, "raftlog")));
   pdchannel::PdChannelOptions pd_options;
   pd_options.endpoints = node->options_.pd_endpoints;
@@ -172,7 +200,7 @@ absl::Status StoreNode::Process::Serve() {
   options.streams = &streams;
   options.raft_thread = raft_strand.get();
   options.snapshot_thread = snapshot_strand.get();
-  options.background = background.get();
+  options.background = &late_background;
   options.seed = seed;
   options.metrics = &registry;
   options.observer = node->options_.observer;

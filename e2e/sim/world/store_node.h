@@ -31,12 +31,14 @@ struct StoreNodeOptions {
   std::vector<std::string> pd_endpoints;
   server::RaftStoreConfig raftstore;
   uint64_t raft_log_segment_bytes = 256 << 10;
+  uint64_t raft_log_cache_bytes = 16 << 20;
   uint64_t seed = 0;
   Duration max_lock_wait = std::chrono::seconds(1);
   bool memory_locks = true;  // These are as in the plan's Options.
   Duration gc_interval = std::chrono::seconds(10);
   double preemptions = 0;
   double cache_misses = 0;
+  Duration background_delay{0};
   std::shared_ptr<log::Output> log;             // Null: nowhere.
   server::ReplicaObserver* observer = nullptr;  // Null: nobody looks.
 };

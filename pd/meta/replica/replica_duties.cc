@@ -1,5 +1,4 @@
 // What is done by the clock: expiring leases, promotions, quota, compaction, truncation.
-#include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "pd/meta/errors.h"
 #include "pd/meta/replica/replica.h"
@@ -115,8 +114,7 @@ void Replica::TruncateLog() {
   absl::StatusOr<uint64_t> term = deps_.log->Term(kRaftGroup, index);
   if (!term.ok()) return Fail(term.status());
   // What the log forgets, the engine must remember over a power cut.
-  absl::Status synced = MUTANT("meta: cuts the log before the engine is synced",
-                               deps_.engine->Sync(), absl::OkStatus());
+  absl::Status synced = deps_.engine->Sync();
   if (!synced.ok()) return Fail(synced);
   raftlog::LogBatch batch;
   batch.CompactTo(kRaftGroup, index, *term);

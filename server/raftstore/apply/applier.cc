@@ -57,8 +57,7 @@ absl::StatusOr<ApplyOutcome> Applier::Apply(const eraftpb::Entry& entry,
 
 absl::StatusOr<ApplyOutcome> Applier::ApplyWrite(std::string_view data, engine::WriteBatch* batch) {
   ASSIGN_OR_RETURN(const WriteEntry entry, DecodeWriteEntry(data));
-  if (MUTANT("apply: writes from before a split", entry.version != region_.region_epoch().version(),
-             false)) {
+  if (entry.version != region_.region_epoch().version()) {
     PROBE("apply: a write from before a split");
     return EpochNotMatch();
   }

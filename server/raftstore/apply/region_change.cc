@@ -4,7 +4,6 @@
 #include <set>
 
 #include "lib/base/bytes.h"
-#include "lib/base/probe.h"
 #include "lib/base/status.h"
 
 namespace tikv::server {
@@ -203,8 +202,7 @@ absl::StatusOr<std::vector<metapb::Region>> SplitRegions(
   std::vector<metapb::Region> out;
   std::set<uint64_t> regions = {region.id()};
   std::string start = region.start_key();
-  const uint64_t version = region.region_epoch().version() +
-                           MUTANT("apply: a split keeps the old epoch", count, uint64_t{0});
+  const uint64_t version = region.region_epoch().version() + count;
   for (const raft_cmdpb::SplitRequest& part : request.requests()) {
     const bool inside = part.split_key() > start &&
                         (region.end_key().empty() || part.split_key() < region.end_key());

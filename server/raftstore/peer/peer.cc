@@ -116,10 +116,7 @@ void Peer::Tick(MonotonicTime now) {
 // cut off never does, and must not keep its clients and their latches waiting.
 void Peer::TickUndecidedProposals() {
   undecided_ticks_ = IsLeader() || proposals_.empty() ? 0 : undecided_ticks_ + 1;
-  const bool overdue = undecided_ticks_ > 2 * context_.config->election_ticks;
-  if (MUTANT("peer: another's entry answers for a proposal", overdue, false)) {
-    proposals_.AbandonAll();
-  }
+  if (undecided_ticks_ > 2 * context_.config->election_ticks) proposals_.AbandonAll();
 }
 
 bool Peer::MayHandOver(int waited_ticks) const {

@@ -202,7 +202,7 @@ void Peer::Read(const RequestHeader& header, MonotonicTime now, Callback<ReadRes
   const auto lease_until =
       static_cast<int64_t>(node_->LeaseStamp()) + Duration(context_.config->lease).count();
   const bool asks = BUGGIFY("peer: asks others although it holds a lease");
-  if (!asks && CanLease() && MUTANT("peer: reads after its lease", now.nanos < lease_until, true)) {
+  if (!asks && CanLease() && now.nanos < lease_until) {
     if (context_.observer != nullptr) context_.observer->OnRead(region_id(), id_, true);
     return std::move(done)(ReadResult{{}, MakeView()});
   }

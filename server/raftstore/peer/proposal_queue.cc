@@ -32,8 +32,7 @@ void ProposalQueue::OnPersisted(MonotonicTime begin, MonotonicTime end) {
 
 Proposal ProposalQueue::TakeApplied(uint64_t term, uint64_t index,
                                     absl::FunctionRef<RegionError()> superseded) {
-  while (!queue_.empty() && MUTANT("peer: another's entry answers for a proposal",
-                                   queue_.front().term < term, false)) {
+  while (!queue_.empty() && queue_.front().term < term) {
     PROBE("peer: a proposal is overwritten");
     Fail(PopFront(), superseded);
   }

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "lib/base/bytes.h"
-#include "lib/base/probe.h"
 
 namespace tikv::server {
 
@@ -36,8 +35,7 @@ void ReadQueue::OnIndex(std::string_view context, uint64_t index) {
 std::vector<PendingRead> ReadQueue::TakeReady(uint64_t applied) {
   std::vector<PendingRead> ready;
   for (auto it = batches_.begin(); it != batches_.end();) {
-    if (it->index == 0 ||
-        MUTANT("peer: reads by index before it is applied", it->index > applied, false)) {
+    if (it->index == 0 || it->index > applied) {
       ++it;
       continue;
     }

@@ -2,7 +2,6 @@
 
 #include <map>
 
-#include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "lib/engine/engine.h"
 #include "lib/engine/write_batch.h"
@@ -24,13 +23,10 @@ absl::Status DeleteUserData(engine::KvEngine* engine, const std::string& start,
 
 absl::Status InstallSnapshot(engine::KvEngine* engine, const InstallTask& task,
                              StoreMetrics* metrics) {
-  if (MUTANT("store: a snapshot is laid over old data", task.had_data, false)) {
+  if (task.had_data) {
     RETURN_IF_ERROR(DeleteUserData(engine, task.old_start, task.old_end, metrics));
   }
-  if (MUTANT("store: a snapshot is laid over old data", true, false)) {
-    RETURN_IF_ERROR(
-        DeleteUserData(engine, task.region.start_key(), task.region.end_key(), metrics));
-  }
+  RETURN_IF_ERROR(DeleteUserData(engine, task.region.start_key(), task.region.end_key(), metrics));
   std::map<engine::Cf, std::vector<std::string>> paths;
   for (const auto& [cf, path] : task.files->files) paths[cf].push_back(path);
   for (const auto& [cf, files] : paths) {

@@ -82,9 +82,7 @@ void Store::PrepareChildren(const RegionSplit& split, engine::WriteBatch* batch,
     // group's log is already on its way.
     if (context_.log->LastIndex(child.id()) < kInitialIndex) {
       const raftlog::HardState promised = context_.log->GetHardState(child.id());
-      ResetLog(RegionId(child.id()), PeerId(self->id()),
-               MUTANT("store: a split forgets the child's vote", promised, raftlog::HardState()),
-               kInitialApplyState);
+      ResetLog(RegionId(child.id()), PeerId(self->id()), promised, kInitialApplyState);
     }
     created->push_back(child);
   }

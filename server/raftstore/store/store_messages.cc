@@ -94,8 +94,7 @@ Peer* Store::PeerForMessage(const raft_serverpb::RaftMessage& message, Monotonic
   Peer* peer = FindPeer(RegionId(message.region_id()));
   if (peer == nullptr) return MaybeCreatePeer(message, now);
   const uint64_t to = message.to_peer().id();
-  if (MUTANT("store: takes what was meant for the replica before it", to == peer->id().value,
-             to <= peer->id().value)) {
+  if (to == peer->id().value) {
     // A replica that was removed while it was away keeps asking for votes: tell it.
     const auto& epoch = peer->region().region_epoch();
     if (peer->initialized() && IsVote(message.message()) &&
@@ -138,7 +137,7 @@ bool Store::MayCreate(const raft_serverpb::RaftMessage& message) {
   if (const auto state = ReadRegionState(*context_.engine, region)) {
     if (state->state() == raft_serverpb::PeerState::Tombstone) {
       const metapb::Peer* dead = FindPeerOnStore(state->region(), context_.store.value);
-      if (dead != nullptr && MUTANT("store: a tombstone revives", to <= dead->id(), false)) {
+      if (dead != nullptr && to <= dead->id()) {
         // Only a sender that was removed as well; one that is a member has merely not heard yet
         // that this replica is not.
         if (IsVote(message.message()) &&

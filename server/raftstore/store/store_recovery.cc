@@ -167,9 +167,7 @@ void Store::ResetInterruptedInstall(const metapb::Region& region, engine::WriteB
   const metapb::Peer* self = FindPeerOnStore(region, context_.store.value);
   const raftlog::HardState hard = context_.log->GetHardState(id.value);
   log_batch_.RemoveGroup(id.value);
-  const uint64_t next_term =
-      hard.term + MUTANT("store: after half a snapshot it keeps its term", 1, 0);
-  log_batch_.SetHardState(id.value, {next_term, 0, 0});
+  log_batch_.SetHardState(id.value, {hard.term + 1, 0, 0});
   if (self != nullptr) {
     std::string record;
     PutBig64(&record, self->id());

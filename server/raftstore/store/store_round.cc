@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
-#include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "lib/engine/engine.h"
 #include "server/raftstore/store/store.h"
@@ -132,10 +131,7 @@ bool Store::WriteLog(std::vector<RoundWork>* work, MonotonicTime taken) {
   MonotonicTime end = begin;
   if (!log_batch_.empty()) {
     bool sync = false;
-    for (const RoundWork& item : *work) {
-      sync |= MUTANT("store: a vote alone is not synced", item.ready.must_sync,
-                     !item.ready.entries.empty());
-    }
+    for (const RoundWork& item : *work) sync |= item.ready.must_sync;
     if (sync) output_->FlushMessages();  // Before the disk is waited for.
     const size_t bytes = log_batch_.byte_size();
     if (absl::Status s = context_.log->Append(&log_batch_, sync); !s.ok()) {
@@ -198,8 +194,7 @@ bool Store::ApplyAll(std::vector<RoundWork>* work, MonotonicTime now, MonotonicT
   }
   // What a child acknowledges is worth nothing if its region is lost: the parent may pass over the
   // split with a snapshot, and nobody would make the child again.
-  const bool sync =
-      MUTANT("store: children begin before their split is durable", !splits.empty(), false);
+  const bool sync = !splits.empty();
   if (sync) AddMilestone(&engine_batch_);
   MonotonicTime end;
   if (!WriteEngine(taken, sync, &end)) return false;
@@ -262,8 +257,7 @@ void Store::TakeWantedSnapshot(Peer* peer) {
   OutgoingSnapshot out;
   out.header.set_data(data.SerializeAsString());
   auto* metadata = out.header.mutable_metadata();
-  metadata->set_index(peer->apply_state().applied +
-                      MUTANT("store: a snapshot claims an entry that it lacks", 0, 1));
+  metadata->set_index(peer->apply_state().applied);
   metadata->set_term(peer->applier().applied_term());
   *metadata->mutable_conf_state() = peer->node().conf_state();
   out.data = context_.engine->GetSnapshot();

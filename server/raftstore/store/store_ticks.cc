@@ -174,9 +174,6 @@ void Store::TruncateLogs() {
   if (truncate_wanted_.empty()) return;
   truncate_syncing_ = std::move(truncate_wanted_);
   truncate_wanted_.clear();
-  if (MUTANT("store: cuts the log before the engine is synced", false, true)) {
-    return OnEngineSynced(absl::OkStatus());
-  }
   syncing_engine_ = true;
   output_->SyncEngine();
 }

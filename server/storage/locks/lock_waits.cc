@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/probe.h"
 
 namespace tikv::server {
 namespace {
@@ -75,6 +76,7 @@ void LockWaits::OnDeadlock(deadlock::DeadlockResponse found) {
       error.set_deadlock_key_hash(found.deadlock_key_hash());
       error.set_deadlock_key(found.deadlock_key());
       *error.mutable_wait_chain() = found.wait_chain();
+      if (found.wait_chain_size() > 2) PROBE("locks: a deadlock of three or more transactions");
       deadlocks_.Add();
       return End(queue, it, std::move(error));
     }
@@ -155,6 +157,7 @@ void LockWaits::Review(Queues::iterator queue, Duration delay, size_t wake_count
     LockWaiter& waiter = it->second.waiter;
     if (!waiter.holders.empty()) continue;
     if (q.holder != 0 && q.holder != waiter.start_ts) {
+      PROBE("locks: a waiter learns of the next holder");
       waiter.holders = {q.holder};
       ++q.with_holders;
       Tell(deadlock::Detect, waiter, q.holder);

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/probe.h"
 
 namespace tikv::server {
 
@@ -55,6 +56,7 @@ void MvccWriter::PutRollback(const TxnKey& key, uint64_t start_ts, bool protect)
   if (last && last->commit_ts == start_ts) {
     if (!protect || last->overlapped_rollback) return;
     if (last->type != RecordType::kRollback) {
+      PROBE("mvcc: a rollback shares its timestamp with a commit");
       last->overlapped_rollback = true;
       return Put(engine::Cf::kWrite, key.At(start_ts), last->Encode());
     }

@@ -1,5 +1,6 @@
 // An async commit has happened once all its keys are prewritten.  One that is not is rolled back
 // here, so that the answer stays true.
+#include "lib/base/probe.h"
 #include "server/storage/txn/command.h"
 
 namespace tikv::server {
@@ -21,6 +22,7 @@ Refusal Execute(const kvrpcpb::CheckSecondaryLocksRequest& request, Scope* scope
     response->clear_locks();
     response->set_commit_ts(scope->reader.History(key, request.start_version()).commit_ts);
     if (response->commit_ts() != 0) return {};
+    PROBE("txn: an async commit is rolled back for a missing secondary");
     return scope->writer.Rollback(key, request.start_version(), /*protect=*/true);
   }
   return {};

@@ -1,5 +1,6 @@
 // Who meets a lock asks its primary what became of the transaction.  A dead one is rolled back; a
 // live one is made to commit after the caller's read, which then need not wait.
+#include "lib/base/probe.h"
 #include "server/storage/txn/command.h"
 
 namespace tikv::server {
@@ -26,6 +27,7 @@ Refusal CheckUnlocked(const CheckTxnStatusRequest& request, Scope* scope,
     response->set_action(kvrpcpb::LockNotExistDoNothing);
     return {};
   }
+  PROBE("txn: a primary is rolled back before its prewrite");
   response->set_action(kvrpcpb::LockNotExistRollback);
   return scope->writer.Rollback(key, request.lock_ts(), /*protect=*/true);
 }

@@ -6,6 +6,7 @@
 #include <absl/container/flat_hash_set.h>
 #include <fmt/core.h>
 
+#include "lib/base/probe.h"
 #include "server/storage/txn/command.h"
 
 namespace tikv::server {
@@ -90,6 +91,7 @@ class Flusher {
   Refusal FlushAgain(const TxnKey& key, const kvrpcpb::Mutation& mutation, const LockRecord& own) {
     // Also if a store of format version 1 has rewritten the lock and dropped its generation.
     if (own.generation == 0) return Abort("LockTypeNotMatch", key, start_ts_);
+    if (own.generation > request_.generation()) PROBE("txn: a flush arrives after a later one");
     if (own.generation >= request_.generation()) return {};
     const bool written = ChangesValue(own.type);
     if (MustBeNew(mutation) &&

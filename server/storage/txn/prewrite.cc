@@ -7,6 +7,7 @@
 #include <absl/container/flat_hash_set.h>
 #include <fmt/core.h>
 
+#include "lib/base/probe.h"
 #include "server/storage/txn/command.h"
 
 namespace tikv::server {
@@ -78,6 +79,8 @@ class Prewriter {
     if (IsRepeat()) return Answer(PickCommitTs());
     if (Refusal refusal = Check(); refusal || response_->errors_size() > 0) return refusal;
     const uint64_t commit_ts = PickCommitTs();
+    if (commit_ts == 0 && request_.use_async_commit())
+      PROBE("txn: an async commit falls back to two phases");
     for (const Target& target : targets_) Write(target, commit_ts);
     return Answer(commit_ts);
   }
@@ -173,6 +176,7 @@ class Prewriter {
       return LockLost(target);
     }
     if (target.history.rolled_back) {
+      PROBE("txn: a prewrite arrives after its rollback");
       return conflict(Reason::SelfRolledBack, {{.start_ts = start_ts_}, start_ts_});
     }
     if (target.action == PrewriteRequest::SKIP_PESSIMISTIC_CHECK) {
