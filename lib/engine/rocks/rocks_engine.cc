@@ -252,8 +252,7 @@ absl::Status RocksEngine::Open() {
   std::copy(handles.begin(), handles.end(), handles_.begin());
   reclaimer_.emplace(this, db, handles_, garbage_.get());
   if (options_.write_summarizer) {
-    write_files_ =
-        NewSummarizedFiles(db, Handle(Cf::kWrite), options_.write_summarizer, &activity_->seek);
+    write_files_ = NewSummarizedFiles(db, handles_, options_.write_summarizer, &activity_->seek);
   }
   for (Cf cf : kAllCfs) {
     // Batches name families by number.

@@ -59,9 +59,13 @@ class SummaryCollectorFactory final : public rocksdb::TablePropertiesCollectorFa
 
 class SummarizedFiles final : public TableFiles {
  public:
-  SummarizedFiles(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf, SummarizerFactory summarizer,
+  SummarizedFiles(rocksdb::DB* db, const Handles& handles, SummarizerFactory summarizer,
                   Recent* seeks)
-      : db_(db), cf_(cf), summarizer_(std::move(summarizer)), seeks_(seeks) {}
+      : db_(db),
+        cf_(handles[static_cast<size_t>(Cf::kWrite)]),
+        locks_(handles[static_cast<size_t>(Cf::kLock)]),
+        summarizer_(std::move(summarizer)),
+        seeks_(seeks) {}
 
   absl::StatusOr<bool> Flush() override;
   absl::StatusOr<std::vector<TableFile>> List() override;
@@ -80,6 +84,7 @@ class SummarizedFiles final : public TableFiles {
 
   rocksdb::DB* const db_;
   rocksdb::ColumnFamilyHandle* const cf_;
+  rocksdb::ColumnFamilyHandle* const locks_;
   const SummarizerFactory summarizer_;
   Recent* const seeks_;
   std::map<std::string, TableFile> known_;  // The last list, by path.
@@ -92,7 +97,10 @@ absl::StatusOr<bool> SummarizedFiles::Flush() {
   db_->GetIntProperty(cf_, Properties::kNumEntriesImmMemTables, &immutable);
   if (active + immutable == 0) return true;
   if (db_->GetOptions(cf_).disable_auto_compactions) return false;
-  RETURN_IF_ERROR(FromRocks(db_->Flush(rocksdb::FlushOptions(), cf_), "flush"));
+  // Each new record has left a dead lock in memory, which the next scan for locks would step over.
+  std::vector<rocksdb::ColumnFamilyHandle*> families = {cf_};
+  if (!db_->GetOptions(locks_).disable_auto_compactions) families.push_back(locks_);
+  RETURN_IF_ERROR(FromRocks(db_->Flush(rocksdb::FlushOptions(), families), "flush"));
   return true;
 }
 
@@ -152,9 +160,9 @@ std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewSummaryCollectorFac
   return std::make_shared<SummaryCollectorFactory>(std::move(summarizer));
 }
 
-std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
+std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, const Handles& handles,
                                                SummarizerFactory summarizer, Recent* seeks) {
-  return std::make_unique<SummarizedFiles>(db, cf, std::move(summarizer), seeks);
+  return std::make_unique<SummarizedFiles>(db, handles, std::move(summarizer), seeks);
 }
 
 }  // namespace tikv::engine

@@ -9,6 +9,7 @@
 
 #include <memory>
 
+#include "lib/engine/rocks/properties.h"
 #include "lib/engine/table_files.h"
 
 namespace tikv::engine {
@@ -19,8 +20,8 @@ class Recent;
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewSummaryCollectorFactory(
     SummarizerFactory summarizer);
 
-// All pointers must outlive the result.
-std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
+// The files of the write family.  All pointers must outlive the result.
+std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, const Handles& handles,
                                                SummarizerFactory summarizer, Recent* seeks);
 
 }  // namespace tikv::engine
