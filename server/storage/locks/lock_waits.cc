@@ -61,6 +61,13 @@ void LockWaits::OnReleased(std::vector<ReleasedLock> locks, Duration wake_up_del
   });
 }
 
+bool LockWaits::IsReservedBefore(std::string_view key, uint64_t start_ts) const {
+  if (count_ == 0) return false;
+  const std::lock_guard guard(mutex_);
+  const auto it = reserved_.find(key);
+  return it != reserved_.end() && it->second < start_ts;
+}
+
 void LockWaits::OnDeadlock(deadlock::DeadlockResponse found) {
   strand_->Post([this, found = std::move(found)] {
     const deadlock::WaitForEntry& entry = found.entry();
@@ -100,14 +107,23 @@ void LockWaits::List(Callback<std::vector<deadlock::WaitForEntry>> done) {
 }
 
 void LockWaits::Enqueue(LockWaiter arrived) {
-  CHECK(!arrived.holders.empty()) << "a wait for nobody";
+  if (arrived.holders.empty() && !IsReservedBefore(arrived.key, arrived.start_ts)) {
+    --count_;
+    return std::move(arrived.done)(LockChangedHands());
+  }
   const auto queue = queues_.try_emplace(arrived.key).first;
   const std::pair place(arrived.start_ts, ++serial_);
   const auto it =
       queue->second.waiters.emplace(place, Waiting{std::move(arrived), clock_->Now()}).first;
   const LockWaiter& waiter = it->second.waiter;
-  ++queue->second.with_holders;
-  if (!waiter.shared) queue->second.holder = waiter.holders.front();
+  if (waiter.holders.empty()) {
+    PROBE("locks: a newcomer waits for its turn");
+    CHECK(!waiter.holds_locks) << "a wait that the deadlock detector cannot see";
+    it->second.changed_hands = true;
+  } else {
+    ++queue->second.with_holders;
+    if (!waiter.shared) queue->second.holder = waiter.holders.front();
+  }
   waits_.Add();
   waiters_.Set(static_cast<double>(count_));
   it->second.timer = strand_->PostAfter(waiter.patience, [this, queue, it] {
@@ -125,7 +141,11 @@ void LockWaits::HandOn(Queues::iterator queue, const ReleasedLock& lock, Duratio
   }
   q.released = lock;
   q.holder = 0;
-  if (q.waiters.size() > 1) ReviewAfter(queue, delay, 1);
+  if (q.waiters.size() > 1) {
+    ReviewAfter(queue, delay, 1);
+    const std::lock_guard guard(mutex_);
+    reserved_[queue->first] = q.waiters.begin()->second.waiter.start_ts;
+  }
   Wake(queue, {q.waiters.begin()}, lock);
 }
 
@@ -151,6 +171,7 @@ void LockWaits::ReviewAfter(Queues::iterator queue, Duration delay, size_t wake_
 // The key has not been released for a while.  Twice as many are woken each time, in case their
 // clients do not come back.
 void LockWaits::Review(Queues::iterator queue, Duration delay, size_t wake_count) {
+  EndReservation(queue->first);
   Queue& q = queue->second;
   std::vector<Waiters::iterator> woken;
   for (auto it = q.waiters.begin(); it != q.waiters.end(); ++it) {
@@ -176,6 +197,11 @@ void LockWaits::ClearHolders(Queue* queue, LockWaiter* waiter) {
   --queue->with_holders;
 }
 
+void LockWaits::EndReservation(const std::string& key) {
+  const std::lock_guard guard(mutex_);
+  reserved_.erase(key);
+}
+
 void LockWaits::Wake(Queues::iterator queue, const std::vector<Waiters::iterator>& waiters,
                      const ReleasedLock& lock) {
   wake_ups_.Add(waiters.size());
@@ -188,6 +214,7 @@ void LockWaits::End(Queues::iterator queue, Waiters::iterator it, WaitEnd end) {
   queue->second.waiters.erase(it);
   if (queue->second.waiters.empty()) {
     strand_->Cancel(queue->second.timer);
+    EndReservation(queue->first);
     queues_.erase(queue);
   }
   waiters_.Set(static_cast<double>(--count_));

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <functional>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
@@ -27,9 +28,10 @@ using WaitEnd = std::variant<std::monostate, LockChangedHands, ReleasedLock, kvr
 struct LockWaiter {
   std::string key;  // Plain.
   uint64_t start_ts = 0;
-  std::vector<uint64_t> holders;  // By start_ts; several if the lock is shared.
-  bool holds_locks = true;        // Who holds none is in no cycle.
-  bool shared = false;            // It asks for a shared lock or waits for one.
+  // By start_ts; several if the lock is shared, and none if the request only waits for its turn.
+  std::vector<uint64_t> holders;
+  bool holds_locks = true;  // Who holds none is in no cycle.
+  bool shared = false;      // It asks for a shared lock or waits for one.
   Duration patience{0};
   // The client's name for the statement, reported in wait chains.  Lives until `done` is called.
   std::string_view resource_group_tag;
@@ -41,6 +43,9 @@ struct LockWaiter {
 // the key is not released again within the wake-up delay, they either learn its new holder from a
 // request that has met it, or more of them are woken to find out.  While a shared lock only loses
 // holders, a waiter is woken once all those that it waits for have left.
+//
+// A woken client needs a round trip to come back, in which a newcomer could take the key, and the
+// queue would starve.  So for the wake-up delay the key is reserved for the woken transaction.
 //
 // Thread-safe; lives on `strand`, which is stopped before it is destroyed.
 class LockWaits {
@@ -54,6 +59,10 @@ class LockWaits {
   // Both under the key's latch, or a release could pass between seeing a lock and waiting for it.
   void Wait(LockWaiter waiter);
   void OnReleased(std::vector<ReleasedLock> locks, Duration wake_up_delay);
+
+  // Whether the key is reserved for a transaction older than `start_ts`.  This is only about
+  // fairness, so the caller needs no latch, neither for this nor for the wait for its turn.
+  bool IsReservedBefore(std::string_view key, uint64_t start_ts) const;
 
   // The detector's answer.
   void OnDeadlock(deadlock::DeadlockResponse found);
@@ -84,6 +93,7 @@ class LockWaits {
   void ReviewAfter(Queues::iterator queue, Duration delay, size_t wake_count);
   void Review(Queues::iterator queue, Duration delay, size_t wake_count);
   void ClearHolders(Queue* queue, LockWaiter* waiter);
+  void EndReservation(const std::string& key);
   // Both erase the queue with its last waiter.
   void Wake(Queues::iterator queue, const std::vector<Waiters::iterator>& waiters,
             const ReleasedLock& lock);
@@ -94,6 +104,9 @@ class LockWaits {
   Executor* const strand_;
   const Detector detector_;
   std::atomic<size_t> count_{0};  // Also of those on their way to the strand.
+  mutable std::mutex mutex_;
+  // Guarded by mutex_.  The start_ts for which a key is reserved; only keys that have a queue.
+  std::map<std::string, uint64_t, std::less<>> reserved_;
   // On the strand.
   Queues queues_;
   uint64_t serial_ = 0;

@@ -65,6 +65,7 @@ void CommandTask::CheckTimestamps() {
 void CommandTask::Begin() {
   storage_->barrier_.Raise(plan_.read_ts);
   if (plan_.sweep) return FindKeys();
+  if (MustWaitForTurn()) return WaitForTurn();
   plan_.access == Access::kRead ? AwaitCommits() : LatchKeys();
 }
 
@@ -254,7 +255,29 @@ void CommandTask::SyncMaxTs(std::shared_ptr<const RegionRange> region) {
   });
 }
 
-void CommandTask::WaitForLock(KeyError locked) {
+// Only a transaction's first lock gives way: it cannot be part of a deadlock.
+bool CommandTask::MustWaitForTurn() const {
+  return plan_.wait && !plan_.wait->holds_locks && !plan_.wait->shares && keys_.size() == 1 &&
+         storage_->waits_.IsReservedBefore(keys_[0].plain, plan_.wait->start_ts);
+}
+
+void CommandTask::WaitForTurn() {
+  LockWaiter waiter{.key = keys_[0].plain,
+                    .start_ts = plan_.wait->start_ts,
+                    .holds_locks = false,
+                    .patience = Patience(),
+                    .resource_group_tag = plan_.wait->resource_group_tag};
+  waiter.done = [this, self = shared_from_this()](const WaitEnd& end) {
+    const auto* lock = std::get_if<ReleasedLock>(&end);
+    const bool conflicts = lock != nullptr && lock->commit_ts > plan_.read_ts;
+    conflicts && !plan_.wait->runs_again ? RefuseToRetry(*lock) : LatchKeys();
+  };
+  on_caller_ = false;
+  storage_->waits_.Wait(std::move(waiter));
+}
+
+// What is left of the time that the request may wait in all.
+Duration CommandTask::Patience() {
   const WaitRule& rule = *plan_.wait;
   const MonotonicTime now = deps_.clock->Now();
   if (!wait_until_) {
@@ -263,12 +286,17 @@ void CommandTask::WaitForLock(KeyError locked) {
     const std::chrono::milliseconds asked(rule.timeout_ms);
     wait_until_ = now + (rule.timeout_ms == 0 ? most : std::min(most, asked));
   }
+  return std::max(*wait_until_ - now, Duration(0));
+}
+
+void CommandTask::WaitForLock(KeyError locked) {
+  const WaitRule& rule = *plan_.wait;
   LockWaiter waiter{locked.locked().key(),
                     rule.start_ts,
                     HoldersOf(locked.locked()),
                     rule.holds_locks,
                     rule.shares || locked.locked().lock_type() == kvrpcpb::SharedLock,
-                    std::max(*wait_until_ - now, Duration(0)),
+                    Patience(),
                     rule.resource_group_tag};
   // Many may wait, and resolvers ask the primary for these.  Clear() would keep their memory.
   google::protobuf::RepeatedPtrField<std::string>().Swap(
@@ -283,11 +311,7 @@ void CommandTask::WaitForLock(KeyError locked) {
 void CommandTask::OnWaited(KeyError locked, WaitEnd end) {
   if (std::holds_alternative<LockChangedHands>(end)) return LatchKeys();
   if (const auto* lock = std::get_if<ReleasedLock>(&end)) {
-    const WaitRule& rule = *plan_.wait;
-    if (rule.runs_again) return LatchKeys();
-    return command_->Refuse(
-        WriteConflict(kvrpcpb::WriteConflict::PessimisticRetry, TxnKey(lock->key), rule.start_ts,
-                      std::string(plan_.primary), {{.start_ts = lock->start_ts}, lock->commit_ts}));
+    return plan_.wait->runs_again ? LatchKeys() : RefuseToRetry(*lock);
   }
   if (auto* cycle = std::get_if<kvrpcpb::Deadlock>(&end)) {
     KeyError error;
@@ -295,6 +319,13 @@ void CommandTask::OnWaited(KeyError locked, WaitEnd end) {
     return command_->Refuse(std::move(error));
   }
   command_->Refuse(std::move(locked));
+}
+
+// The client asks again with a newer for_update_ts.
+void CommandTask::RefuseToRetry(const ReleasedLock& lock) {
+  command_->Refuse(WriteConflict(kvrpcpb::WriteConflict::PessimisticRetry, TxnKey(lock.key),
+                                 plan_.wait->start_ts, std::string(plan_.primary),
+                                 {{.start_ts = lock.start_ts}, lock.commit_ts}));
 }
 
 void CommandTask::AskPd(Callback<uint64_t> then) {

@@ -50,8 +50,12 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   void Proceed();
 
   void SyncMaxTs(std::shared_ptr<const RegionRange> region);
+  bool MustWaitForTurn() const;
+  void WaitForTurn();
   void WaitForLock(KeyError locked);
   void OnWaited(KeyError locked, WaitEnd end);
+  void RefuseToRetry(const ReleasedLock& lock);
+  Duration Patience();
   void AskPd(Callback<uint64_t> then);
   KeySpan Span() const;
   void Release();

@@ -20,6 +20,12 @@ class LockWaitsTest : public TxnStorageTest {
     }
     return replies;
   }
+  Reply FirstLock(uint64_t start_ts) {
+    PessimisticLockRequest request = LockOf(start_ts, "hot");
+    request.set_wake_up_mode(WakeUpModeNormal);
+    request.set_is_first_lock(true);
+    return Send<PessimisticLockResponse>(request);
+  }
   static int64_t Answered(const std::vector<Reply>& replies) {
     return std::ranges::count_if(replies, [](const Reply& reply) { return reply->has_value(); });
   }
@@ -52,6 +58,26 @@ TEST_F(LockWaitsTest, AllAreWokenSoonIfNobodyTakesTheKey) {
   EXPECT_EQ(Answered(replies), 1);
   scheduler_.RunFor(milliseconds(200));
   for (const Reply& reply : replies) EXPECT_TRUE(reply->value().errors(0).has_conflict());
+}
+
+TEST_F(LockWaitsTest, ANewcomerDoesNotOvertakeTheWokenWaiter) {
+  Queue(2, WakeUpModeNormal);
+  Rollback(10, "hot");
+  const Reply newcomer = FirstLock(600);
+  EXPECT_EQ(FirstLock(11)->value().errors_size(), 0);
+  Rollback(11, "hot");
+  EXPECT_EQ(FirstLock(12)->value().errors_size(), 0);
+  EXPECT_FALSE(*newcomer);
+  Rollback(12, "hot");
+  EXPECT_EQ(newcomer->value().errors_size(), 0);
+}
+
+TEST_F(LockWaitsTest, AReservationEndsIfTheWokenWaiterStaysAway) {
+  Queue(2, WakeUpModeNormal);
+  Rollback(10, "hot");
+  const Reply newcomer = FirstLock(600);
+  scheduler_.RunFor(milliseconds(100));
+  EXPECT_EQ(newcomer->value().errors_size(), 0);
 }
 
 TEST_F(LockWaitsTest, ADeadlockWithTheNextHolderIsFound) {
