@@ -150,8 +150,16 @@ Keys TakeUnlocked(const WriteBuffer& buffer, Keys* keys) {
 void LockAndRead(const std::shared_ptr<TxnState>& txn, Keys keys, PairsCallback done) {
   Keys unwritten = keys;
   Pairs known = TakeBuffered(txn->buffer, &unwritten);
-  Keys unlocked = TakeUnlocked(txn->buffer, &keys);
   TakeUnlocked(txn->buffer, &unwritten);
+  if (txn->ahead_of_pd && !unwritten.empty()) {
+    return txn->context->timestamps->Next([txn, keys = std::move(keys), done = std::move(done)](
+                                              const absl::StatusOr<uint64_t>& now) mutable {
+      if (!now.ok()) return std::move(done)(now.status());
+      txn->ahead_of_pd = false;
+      LockAndRead(txn, std::move(keys), std::move(done));
+    });
+  }
+  Keys unlocked = TakeUnlocked(txn->buffer, &keys);
   // Keys that are locked already have not changed since, so a read at for_update_ts is current.
   AsyncSnapshot(txn->context, txn->for_update_ts)
       .BatchGet(unwritten, [txn, unlocked = std::move(unlocked),

@@ -99,6 +99,7 @@ class Locker : public std::enable_shared_from_this<Locker> {
     }
     if (fair_) {
       kvrpcpb::PessimisticLockKeyResult* result = reply->mutable_results(0);
+      ahead_of_pd_ = result->locked_with_conflict_ts() > for_update_ts_;
       Advance(result->locked_with_conflict_ts());
       held_[0].forced_ts = for_update_ts_;
       Record(0, result->existence(), result->mutable_value());
@@ -151,6 +152,7 @@ class Locker : public std::enable_shared_from_this<Locker> {
 
   void Succeed() {
     txn_->for_update_ts = std::max(txn_->for_update_ts, for_update_ts_);
+    txn_->ahead_of_pd = ahead_of_pd_;
     for (size_t i = 0; i < keys_.size(); ++i) {
       txn_->buffer.Lock(context_->codec->User(keys_[i]), held_[i]);
     }
@@ -181,6 +183,7 @@ class Locker : public std::enable_shared_from_this<Locker> {
   const MonotonicTime wait_until_;
   PairsCallback done_;
   uint64_t for_update_ts_ = 0;
+  bool ahead_of_pd_ = false;  // See TxnState.
   std::vector<HeldLock> held_;
   std::vector<bool> skip_wait_;  // By the first key of a batch.
   std::vector<KeyValue> pairs_;

@@ -14,6 +14,21 @@ class PessimisticTest : public ScriptedCluster {
         [&](auto done) { txn_->GetForUpdate(key, done); });
   }
 
+  // Locks "a" over a commit whose timestamp PD has not handed out yet.
+  void LockOverTheNewestCommit(CommitMode mode) {
+    txn_ = Begin({.pessimistic = true,
+                  .commit_mode = mode,
+                  .causal_consistency = true,
+                  .fair_locking = true},
+                 {});
+    Once("lock a", [this](const StoreRequest& request) {
+      return Reply(fmt::format("PessimisticLock {{results {{locked_with_conflict_ts: {}}}}}",
+                               NewTimestamp() + 1))(request);
+    });
+    ASSERT_TRUE(Lock(txn_, {"a"}).ok());
+    timestamps_fetched_ = 0;
+  }
+
   std::shared_ptr<AsyncTxn> txn_ = Begin({.pessimistic = true}, {});
 };
 
@@ -68,6 +83,23 @@ TEST_F(PessimisticTest, AFairLockIsPinnedToItsTimestampInThePrewrite) {
   ASSERT_TRUE(Commit(txn_).ok());
   const PrewriteRequest request = Sent("prewrite a").at(0).prewrite();
   EXPECT_EQ(request.for_update_ts_constraints().at(0).expected_for_update_ts(), conflict);
+}
+
+TEST_F(PessimisticTest, APrewriteAfterAFairLockDoesNotRunAheadOfPd) {
+  LockOverTheNewestCommit(CommitMode::kOnePhase);
+  ASSERT_TRUE(Commit(txn_).ok());
+  EXPECT_EQ(timestamps_fetched_, 1u);
+  LockOverTheNewestCommit(CommitMode::kTwoPhase);
+  ASSERT_TRUE(Commit(txn_).ok());
+  EXPECT_EQ(timestamps_fetched_, 2u) << "one before the prewrite, and the commit_ts";
+}
+
+TEST_F(PessimisticTest, AReadAfterAFairLockDoesNotRunAheadOfPd) {
+  LockOverTheNewestCommit(CommitMode::kOnePhase);
+  EXPECT_EQ(ReadForUpdate("a"), std::nullopt);
+  EXPECT_EQ(timestamps_fetched_, 1u);
+  ASSERT_TRUE(Commit(txn_).ok());
+  EXPECT_EQ(timestamps_fetched_, 1u) << "once is enough";
 }
 
 TEST_F(PessimisticTest, ALostLockFailsTheCommitAndReleasesTheOthers) {

@@ -70,7 +70,8 @@ class Prewriter : public std::enable_shared_from_this<Prewriter> {
         reached_(mutations_.size()) {}
 
   void Start() {
-    if (mode_ == CommitMode::kTwoPhase || txn_->options.causal_consistency) return Send();
+    const bool fast = mode_ != CommitMode::kTwoPhase;
+    if (!txn_->ahead_of_pd && (!fast || txn_->options.causal_consistency)) return Send();
     // The stores choose the commit_ts.  It must be above that of every commit that has returned,
     // also on stores that this transaction does not touch.
     context_->timestamps->Next([self = shared_from_this()](const absl::StatusOr<uint64_t>& now) {

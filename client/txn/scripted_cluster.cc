@@ -142,6 +142,7 @@ void ScriptedCluster::Batched(const std::string&, BatchRequest request, std::chr
 }
 
 void ScriptedCluster::Next(Callback<absl::StatusOr<uint64_t>> done) {
+  ++timestamps_fetched_;
   strand_->Post([this, done = std::move(done)]() mutable { std::move(done)(NewTimestamp()); });
 }
 

@@ -71,6 +71,7 @@ class ScriptedCluster : public testing::Test, PdAccess, StoreTransport, Timestam
   std::vector<std::string> boundaries_ = {"m"};
   std::vector<std::string> log_;  // Of all requests: "prewrite a b", "commit a", "status p".
   size_t most_in_flight_ = 0;
+  size_t timestamps_fetched_ = 0;  // By the driver.
 
   const KeyCodec codec_ = KeyCodec::ForTransactions(std::nullopt);
   Locator locator_{this, &codec_};

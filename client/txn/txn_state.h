@@ -53,6 +53,10 @@ struct TxnState : std::enable_shared_from_this<TxnState> {
   WriteBuffer buffer;
   std::string primary;  // A wire key; empty until the first lock.
   uint64_t for_update_ts = 0;
+  // Fair locking has raised for_update_ts to another transaction's commit_ts, which may be one more
+  // than PD has handed out.  A read or prewrite there would let the store choose a commit_ts that
+  // the next transaction to begin cannot see, so PD must be asked for a timestamp first.
+  bool ahead_of_pd = false;
   Heartbeat heartbeat;
   bool abandoned = false;
 
