@@ -11,8 +11,8 @@ tikv_test(NAME client_test PCH proto
   DEPS client)
 
 tikv_test(NAME client_txn_test PCH proto
-  SOURCES txn/commit_test.cc txn/lock_resolver_test.cc txn/pessimistic_lock_test.cc txn/scripted_cluster.cc
-          txn/tso_stream_test.cc txn/write_buffer_test.cc
+  SOURCES txn/async_txn_test.cc txn/commit_test.cc txn/lock_resolver_test.cc txn/pessimistic_lock_test.cc
+          txn/scripted_cluster.cc txn/tso_stream_test.cc txn/write_buffer_test.cc
   DEPS client lib_sim)
 
 add_subdirectory(ctl)

@@ -30,8 +30,7 @@ PairsResult ScanWith(TxnRuntime* runtime, Reader* reader, const ScanOptions& ran
 bool Iterator::Next() {
   if (next_ == page_.size()) {
     if (!more_) return false;
-    // Pages grow, so that a caller who stops early has not paid for much more.
-    const auto limit = static_cast<uint32_t>(std::clamp<size_t>(page_.size() * 4, 16, 1024));
+    const uint32_t limit = NextPageLimit(page_);
     PairsResult page = read_(left_, limit);
     status_ = page.status();
     page_ = std::move(page).value_or(std::vector<KeyValue>());

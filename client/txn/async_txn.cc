@@ -90,20 +90,22 @@ void ReadStored(const TxnState& txn, AsyncSnapshot snapshot, const Keys& keys, P
       });
 }
 
-// Reads pages of the snapshot until the merge with the buffer has `limit` pairs.
+// Reads pages of the snapshot until the merge with the buffer has `limit` pairs.  Those after the
+// first do not depend on `limit`, because the buffer may hide a long run of stored keys.
 void ScanMerged(const std::shared_ptr<TxnState>& txn, AsyncSnapshot snapshot, ScanOptions left,
-                uint32_t limit, Pairs found, PairsCallback done) {
-  // Whole pages, also for the last few pairs: the buffer may hide a long run of stored keys.
-  snapshot.Scan(left, limit,
-                [txn, snapshot, left, limit, found = std::move(found),
+                uint32_t limit, uint32_t page_limit, Pairs found, PairsCallback done) {
+  snapshot.Scan(left, page_limit,
+                [txn, snapshot, left, limit, page_limit, found = std::move(found),
                  done = std::move(done)](absl::StatusOr<Pairs> page) mutable {
                   if (!page.ok()) return std::move(done)(page.status());
                   ScanOptions covered = left;
-                  const bool more = page->size() == limit && SkipPast(page->back().first, &left);
+                  const bool more =
+                      page->size() == page_limit && SkipPast(page->back().first, &left);
                   if (more) left.reverse ? covered.start = left.end : covered.end = left.start;
+                  const uint32_t next_limit = NextPageLimit(*page);
                   txn->buffer.Overlay(covered, *std::move(page), limit, &found);
                   if (!more || found.size() == limit) return std::move(done)(std::move(found));
-                  ScanMerged(txn, snapshot, std::move(left), limit, std::move(found),
+                  ScanMerged(txn, snapshot, std::move(left), limit, next_limit, std::move(found),
                              std::move(done));
                 });
 }
@@ -188,6 +190,15 @@ bool SkipPast(const std::string& key, ScanOptions* range) {
   return true;
 }
 
+uint32_t NextPageLimit(const Pairs& previous) {
+  constexpr size_t kPageBytes = 16 << 20;
+  const size_t grown = std::clamp<size_t>(previous.size() * 4, 16, 1024);
+  size_t bytes = 0;
+  for (const KeyValue& pair : previous) bytes += pair.first.size() + pair.second.size();
+  if (bytes == 0) return static_cast<uint32_t>(grown);
+  return static_cast<uint32_t>(std::clamp<size_t>(kPageBytes * previous.size() / bytes, 1, grown));
+}
+
 void AsyncTxn::Begin(TxnContext* context, const TxnOptions& options,
                      Callback<absl::StatusOr<std::shared_ptr<AsyncTxn>>> done) {
   if (absl::Status status = CheckOptions(options); !status.ok()) return std::move(done)(status);
@@ -228,7 +239,7 @@ void AsyncTxn::Scan(const ScanOptions& range, uint32_t limit, PairsCallback done
     return std::move(done)(FailedPrecondition("a pipelined transaction cannot scan"));
   }
   if (limit == 0) return std::move(done)(Pairs());
-  ScanMerged(state_, snapshot_, range, limit, {}, std::move(done));
+  ScanMerged(state_, snapshot_, range, limit, /*page_limit=*/limit, {}, std::move(done));
 }
 
 void AsyncTxn::BatchGetForUpdate(const Keys& keys, PairsCallback done) {

@@ -17,6 +17,11 @@ struct TxnState;
 // Narrows `range` to the keys that follow `key` in its direction.  False if none can.
 bool SkipPast(const std::string& key, ScanOptions* range);
 
+// How many pairs to ask for after the `previous` page, which is empty before the first.  Pages
+// grow, so that a caller who stops early has not paid for much more, but stay near 16 MiB unless
+// the values get larger.
+uint32_t NextPageLimit(const std::vector<KeyValue>& previous);
+
 // How a transaction committed.
 struct CommitResult {
   uint64_t commit_ts = 0;                   // 0: the transaction had nothing to write or lock.
