@@ -1,6 +1,7 @@
 #include "client/ctl/txn_command.h"
 
 #include <ctime>
+#include <map>
 #include <nlohmann/json.hpp>
 
 #include "client/ctl/cluster_status.h"
@@ -109,15 +110,14 @@ class TxnRunner {
     return output;
   }
 
-  // `record`: a lock or a version.
+  // `record`: a lock or a version.  `long_values`: by start_ts.
   template <class Record>
-  json DescribeRecord(const Record& record, const kvrpcpb::MvccInfo& info) const {
+  json DescribeRecord(const Record& record,
+                      const std::map<uint64_t, std::string_view>& long_values) const {
     json out = {{"type", NameOfOp(record.type())}, {"start_ts", record.start_ts()}};
     if (record.type() != kvrpcpb::Put) return out;
-    out["value"] = Show(record.short_value());
-    for (const kvrpcpb::MvccValue& value : info.values()) {
-      if (value.start_ts() == record.start_ts()) out["value"] = Show(value.value());
-    }
+    const auto it = long_values.find(record.start_ts());
+    out["value"] = it != long_values.end() ? Show(it->second) : Show(record.short_value());
     return out;
   }
 
@@ -126,10 +126,12 @@ class TxnRunner {
     ASSIGN_OR_RETURN(const kvrpcpb::MvccInfo info, runtime_->Wait<Result>([&](auto done) {
       InspectKey(runtime_->context(), key, std::move(done));
     }));
+    std::map<uint64_t, std::string_view> long_values;
+    for (const kvrpcpb::MvccValue& v : info.values()) long_values[v.start_ts()] = v.value();
     json out = {{"key", Show(key)}, {"lock", nullptr}, {"versions", json::array()}};
     std::string text;
     if (info.has_lock()) {
-      json& lock = out["lock"] = DescribeRecord(info.lock(), info);
+      json& lock = out["lock"] = DescribeRecord(info.lock(), long_values);
       lock.update({{"primary", ShowWireKey(info.lock().primary())}, {"ttl_ms", info.lock().ttl()}});
       text =
           fmt::format("locked ({}) by transaction {} with primary key \"{}\"\n",
@@ -138,7 +140,7 @@ class TxnRunner {
     std::vector<std::vector<std::string>> rows;
     rows.push_back({"COMMIT TS", "TIME", "START TS", "TYPE", "VALUE"});
     for (const kvrpcpb::MvccWrite& write : info.writes()) {
-      json version = DescribeRecord(write, info);
+      json version = DescribeRecord(write, long_values);
       version["commit_ts"] = write.commit_ts();
       rows.push_back({FieldText(version, "commit_ts"), TimeOfTimestamp(write.commit_ts()),
                       FieldText(version, "start_ts"), FieldText(version, "type"),
