@@ -59,26 +59,37 @@ func (c txnTarget) runDriver(t *testing.T, args ...string) {
 	t.Logf("%s", out)
 }
 
+// TestTxnDriverLong repeats all of this on three stores and in a keyspace.
 func TestTxnDriver(t *testing.T) {
 	t.Run("V1", func(t *testing.T) {
-		checkTxnDriver(t, txnTarget{Cluster: start(t, 1, 3)})
+		t.Parallel()
+		checkTxnDriver(t, txnTarget{Cluster: start(t, 1, 1)})
 	})
 	t.Run("Keyspace", func(t *testing.T) {
-		c := txnTarget{keyspace: "shop", Cluster: startWith(t, cluster.Options{PDs: 1, Stores: 1,
-			StoreConfig: "storage.enable-ttl = true\nstorage.api-version = 2"})}
-		for _, name := range []string{"before", "shop", "after"} {
-			require.NoError(t, c.Admin("POST", "/pd/api/v2/keyspaces", `{"name":"`+name+`"}`, nil))
-		}
-		neighbours := []txnTarget{{c.Cluster, "before"}, {c.Cluster, "after"}}
-		for _, other := range neighbours {
-			other.ctl(t, "txn", "put", "k", other.keyspace)
-		}
-		require.Empty(t, c.ctl(t, "txn", "scan")+c.ctl(t, "txn", "scan", "--reverse"))
-		checkTxnDriver(t, c, txnkv.WithAPIVersion(kvrpcpb.APIVersion_V2), txnkv.WithKeyspace("shop"))
-		for _, other := range neighbours {
-			require.Equal(t, "k\t"+other.keyspace+"\n", other.ctl(t, "txn", "scan"))
-		}
+		t.Parallel()
+		betweenKeyspaces(t, func(c txnTarget) {
+			c.splitAt(t, "m")
+			c.runDriver(t, "--gtest_filter=Txn.EveryMode*:Txn.Iterators*:Txn.APipelined*")
+		})
 	})
+}
+
+// betweenKeyspaces runs check in the keyspace "shop", which must neither see nor change its neighbours.
+func betweenKeyspaces(t *testing.T, check func(txnTarget)) {
+	c := txnTarget{keyspace: "shop", Cluster: startWith(t, cluster.Options{PDs: 1, Stores: 1,
+		StoreConfig: "storage.enable-ttl = true\nstorage.api-version = 2"})}
+	for _, name := range []string{"before", "shop", "after"} {
+		require.NoError(t, c.Admin("POST", "/pd/api/v2/keyspaces", `{"name":"`+name+`"}`, nil))
+	}
+	neighbours := []txnTarget{{c.Cluster, "before"}, {c.Cluster, "after"}}
+	for _, other := range neighbours {
+		other.ctl(t, "txn", "put", "k", other.keyspace)
+	}
+	require.Empty(t, c.ctl(t, "txn", "scan")+c.ctl(t, "txn", "scan", "--reverse"))
+	check(c)
+	for _, other := range neighbours {
+		require.Equal(t, "k\t"+other.keyspace+"\n", other.ctl(t, "txn", "scan"))
+	}
 }
 
 // A transaction that stops at one of these stages has committed (true) or never will.
@@ -171,6 +182,14 @@ func abandonWithGo(t *testing.T, client *txnkv.Client, stage string, keys []stri
 }
 
 func TestTxnDriverLong(t *testing.T) {
+	t.Run("ThreeStores", func(t *testing.T) {
+		checkTxnDriver(t, txnTarget{Cluster: start(t, 1, 3)})
+	})
+	t.Run("Keyspace", func(t *testing.T) {
+		betweenKeyspaces(t, func(c txnTarget) {
+			checkTxnDriver(t, c, txnkv.WithAPIVersion(kvrpcpb.APIVersion_V2), txnkv.WithKeyspace("shop"))
+		})
+	})
 	t.Run("MillionKeys", func(t *testing.T) {
 		c := txnTarget{Cluster: start(t, 1, 1)}
 		c.splitAt(t, "m")
