@@ -43,6 +43,8 @@ var bounds = map[string][]string{
 	// Every server.
 	"log lines waiting for the disk": {"lib/log/output.h:kQueuedLines"},
 	// tikv-server.
+	"pessimistic locks kept in memory; those of one request": {"server/storage/mvcc/memory_locks.h:kMaxBytes",
+		"server/storage/mvcc/memory_locks.h:kMaxBatchBytes"},
 	"holders of a shared lock; their keys and primary keys": {"server/storage/txn/pessimistic_lock.cc:kMaxHolders",
 		"server/storage/txn/pessimistic_lock.cc:kMaxHolderKeyBytes"},
 	"requests waiting for PD's list of format versions": {"server/storage/txn/format_gate.h:kMaxWaiters"},
