@@ -93,7 +93,7 @@ END`)
 func (k *kubernetes) takeBack() {
 	k.Helper()
 	k.sh(`kubectl patch tikvcluster/basic --type=json -p '[{"op": "replace", "path": "/spec",
-	  "value": {"version": "0.1.0", "pd": {"replicas": 1}, "tikv": [{"name": "tikv",
+	  "value": {"version": "0.1.0", "gc": {"lifetime": "24h"}, "pd": {"replicas": 1}, "tikv": [{"name": "tikv",
 	    "resources": {"requests": {"cpu": "100m", "memory": "512Mi"}, "limits": {"memory": "2Gi"}}}]}}]'`)
 	k.awaitObserved()
 	k.stores(3)
