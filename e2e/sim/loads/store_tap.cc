@@ -5,11 +5,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/check.h"
+
 namespace tikv::sim {
 namespace {
 
 using TapRequest = client::StoreTransport::BatchRequest;
 using TapResponse = client::StoreTransport::BatchResponse;
+
+// Far more than a transaction can send before its timeout if it backs off between attempts.
+constexpr uint32_t kMaxRequests = 5'000;
 
 // The transaction that a write request is for; 0 for other requests.
 uint64_t WriterOf(const TapRequest& request) {
@@ -66,6 +71,8 @@ void StoreTap::Batched(const std::string& address, BatchRequest request,
       if (txn.mishap.kind == Mishap::kStalls) delay = UpTo(max_stall_);
       if (txn.mishap.kind == Mishap::kDies) Kill(&txn);
     }
+    CHECK_LT(txn.requests, kMaxRequests)
+        << "transaction " << it->first << " retries in a busy loop";
     if (txn.dying) return FailSoon(std::move(done));
   }
   if (request.has_pessimisticlock() && on_overdue_)
