@@ -72,7 +72,7 @@ absl::StatusOr<Json> ConvertString(std::string_view section, std::string_view it
     return Json(joined);
   }
   if (!value.is_string()) return WrongType(value, section, item, "string");
-  if (IsDuration(item, current)) {
+  if (IsDuration(item, current) && (current != "" || value != "")) {  // Unset may stay unset.
     auto nanos = ParseDuration(value.get_ref<const std::string&>());
     if (!nanos) {
       return InvalidArgument("time: invalid duration \"{}\"",

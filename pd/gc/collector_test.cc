@@ -170,6 +170,10 @@ class CollectorTest : public testing::Test, public rpc::ChannelPool {
   }
   void CreateKeyspace(const std::string& name, const std::string& kind) {
     cluster_->NoteApiV2();
+    CreateKeyspaceOnOldStores(name, kind);
+  }
+  // Those of commit d3736cc do not announce API V2.
+  void CreateKeyspaceOnOldStores(const std::string& name, const std::string& kind) {
     cluster_->ChangeKeyspace(
         [&](KeyspaceTable& table) {
           return table.Create(name, {{"gc_management_type", kind}}, 0);
@@ -316,6 +320,16 @@ TEST_F(CollectorTest, KeyspacesHaveTheirOwnLifetimesBarriersAndLocks) {
   EXPECT_EQ(cluster_->With([](ClusterState& s) { return SingleGcSafePoint(s); }), 0u);
 }
 
+TEST_F(CollectorTest, ResolvesAKeyspacesLocksBeforeAStoreAnnouncesApiV2) {
+  Start("");
+  CreateKeyspaceOnOldStores("own", "keyspace_level");
+  Change(1, [](const GcScope& s, GcScope::Ops* ops) { s.SetLifetime(3'600'000, ops); });
+  store_->locks = {{std::string{'x', 0, 0, 1, 'k'}, 11}, {"outside", 13}};
+  sim_.RunFor(minutes(2));
+  EXPECT_GT(State(1).gc_safe_point(), 0u);
+  EXPECT_THAT(store_->locks, ElementsAre(testing::Key("outside")));
+}
+
 TEST_F(CollectorTest, AGlobalBarrierHoldsEveryKeyspace) {
   Start(kHourLifetime);
   CreateKeyspace("own", "keyspace_level");
@@ -332,6 +346,14 @@ TEST(GcConfigTest, RefusesAShortLifetime) {
   EXPECT_FALSE(config.Update({{"gc.lifetime", "1ns"}}).ok());
   EXPECT_FALSE(config.Update({{"gc.lifetime", "soon"}}).ok());
   EXPECT_TRUE(config.Update({{"gc.lifetime", "1s"}, {"gc.min-lifetime", "1s"}}).ok());
+}
+
+TEST(GcConfigTest, AcceptsItsOwnDefaults) {
+  Config config;
+  EXPECT_TRUE(config.UpdateSection("gc", Config::Defaults().at("gc")).ok());
+  ASSERT_TRUE(config.Update({{"gc.lifetime", "1h"}}).ok());
+  // Unlike 0s, it would let the next leader's file turn GC on again.
+  EXPECT_FALSE(config.Update({{"gc.lifetime", ""}}).ok());
 }
 
 TEST(GcConfigTest, TheFileSetsALifetimeUntilOneIsStored) {

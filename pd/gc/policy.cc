@@ -41,7 +41,7 @@ bool IsRunDue(const GcScope& scope, const GcConfig& config, int64_t now_ms) {
 
 std::vector<KeyRange> TransactionalRanges(const ClusterState& cluster, uint32_t scope) {
   if (scope != kNullKeyspace) {
-    if (!cluster.api_v2()) return {};
+    // Also if no store has announced API V2: older ones never do, and obey this safe point later.
     return {KeyRange(TransactionalPrefix(scope), TransactionalPrefix(scope + 1))};
   }
   if (!cluster.api_v2()) return {KeyRange()};
