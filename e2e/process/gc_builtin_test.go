@@ -145,6 +145,7 @@ func TestGarbageCollectorHonorsBarriers(t *testing.T) {
 	g := startGC(t, cluster.Options{PDs: 3, Stores: 3})
 	g.Equal("nobody", g.scope("").RunBy)
 	g.Contains(g.refused("lifetime", "10ms"), "at least gc.min-lifetime")
+	g.ErrorContains(g.c.Admin("POST", "/pd/api/v1/gc/lifetime", "{}", nil), "is missing")
 	g.Contains(g.refused("run"), "no GC lifetime is set")
 	g.Contains(g.refused("run", "--to", "0s"), "more recent than gc.min-lifetime")
 	g.Contains(g.refused("run", "--to", "2200-01-01T00:00:00Z"), "in the future")
@@ -183,6 +184,21 @@ func TestGarbageCollectorHonorsBarriers(t *testing.T) {
 	}
 	g.refusesReads("k", third)
 	g.Equal("4", string(g.get("k", g.now()).Value))
+}
+
+// TestGarbageCollectorRefusesTheFuture passes nanoseconds for a timestamp, which is decades ahead.
+// Such a safe point would stop all transactions for good.
+func TestGarbageCollectorRefusesTheFuture(t *testing.T) {
+	t.Parallel()
+	g := startGC(t, cluster.Options{PDs: 1, Stores: 1})
+	future := uint64(time.Now().UnixNano())
+	_, err := g.client.GC(t.Context(), future)
+	g.ErrorContains(err, "is in the future")
+	//lint:ignore SA1019 Older collectors still use it.
+	_, err = g.client.GetPDClient().UpdateGCSafePoint(t.Context(), future)
+	g.ErrorContains(err, "is in the future")
+	g.Zero(g.scope("").TxnSafePoint)
+	g.Equal("v", string(g.get("k", g.put("v", "k")).Value))
 }
 
 func TestGarbageCollectorReturnsSpace(t *testing.T) {

@@ -5,6 +5,7 @@
 #include "pd/cluster/gc_scope.h"
 #include "pd/cluster/tidb_keys.h"
 #include "pd/service/grpc/pd_service.h"
+#include "pd/tso/tso.h"
 
 namespace tikv::pd {
 namespace {
@@ -12,6 +13,17 @@ namespace {
 absl::Status CheckSafePointV1(const Config& config) {
   if (!config.blocks_safe_point_v1()) return absl::OkStatus();
   return InvalidArgument("this safe point API is disabled by pd-server.block-safe-point-v1");
+}
+
+// A safe point never goes back, and stores refuse every transaction below it.
+absl::Status CheckSafePointHasCome(tso::Tso* clock, uint64_t point) {
+  constexpr int64_t kMaxSkewMs = 60'000;  // Some callers derive it from their own clock.
+  ASSIGN_OR_RETURN(const tso::Timestamp now, clock->Allocate(1));
+  if (tso::Timestamp::Decompose(point).physical <= now.physical + kMaxSkewMs) {
+    return absl::OkStatus();
+  }
+  return InvalidArgument("the safe point {} is in the future: PD's current timestamp is {}", point,
+                         now.Compose());
 }
 
 }  // namespace
@@ -38,6 +50,8 @@ void PdService::GetGCSafePoint(const pdpb::GetGCSafePointRequest&,
 
 void PdService::UpdateGCSafePoint(const pdpb::UpdateGCSafePointRequest& request,
                                   Reply<pdpb::UpdateGCSafePointResponse> reply) {
+  const absl::Status has_come = CheckSafePointHasCome(cluster_->host().tso, request.safe_point());
+  if (!has_come.ok()) return reply.Error(has_come);
   auto r = std::make_shared<pdpb::UpdateGCSafePointResponse>();
   cluster_->Change(
       [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
@@ -89,6 +103,8 @@ void PdService::UpdateServiceGCSafePoint(const pdpb::UpdateServiceGCSafePointReq
 
 void PdService::AdvanceTxnSafePoint(const pdpb::AdvanceTxnSafePointRequest& request,
                                     Reply<pdpb::AdvanceTxnSafePointResponse> reply) {
+  const absl::Status has_come = CheckSafePointHasCome(cluster_->host().tso, request.target());
+  if (!has_come.ok()) return reply.Error(has_come);
   auto r = std::make_shared<pdpb::AdvanceTxnSafePointResponse>();
   const uint32_t keyspace = request.keyspace_scope().keyspace_id();
   const bool own =

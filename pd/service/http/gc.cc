@@ -157,6 +157,7 @@ void SetGcLifetime(Api& api, const CallPtr& call) {
   const auto fields = ReadGcFields(call, {{"keyspace", ""}, {"lifetime", ""}});
   if (!fields) return;
   const std::string& lifetime = fields->at("lifetime");
+  if (lifetime.empty()) return call->Message("field \"lifetime\" is missing", 400);
   Cluster::Done done = call->Then("The GC lifetime is updated.", 400);
   if (fields->at("keyspace").empty()) {
     return api.cluster().ChangeConfig(
