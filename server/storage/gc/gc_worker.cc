@@ -120,8 +120,15 @@ void GcWorker::OnPolled(absl::Status) {
   const bool moved = points != points_;
   points_ = std::move(points);
   if (moved || deps_.clock->Now() >= next_count_) UpdateGauges();
-  if (!moved && (!failed_ || retries_ == 0)) return Rest();
-  retries_ = moved ? kRetries : retries_ - 1;
+  const bool starts_over =
+      deps_.clock->Now() >= next_start_over_ && points_->In("", "").highest > 0;
+  if (starts_over) {
+    swept_.clear();
+    next_start_over_ = deps_.clock->Now() + kStartOverInterval;
+  }
+  const bool is_due = moved || starts_over;
+  if (!is_due && (!failed_ || retries_ == 0)) return Rest();
+  retries_ = is_due ? kRetries : retries_ - 1;
   failed_ = false;
   if (const absl::Status listed = ListFiles(); !listed.ok()) {
     Fail(StorageError::Engine(listed));

@@ -7,6 +7,11 @@
 //   2. their keys are checked against the engine, without latches (FindGarbage);
 //   3. the garbage is deleted through Raft, a batch at a time, with pauses in between.
 //
+// A pass looks only at what was committed since the safe points of the previous one.  That misses
+// records that arrive with older timestamps (late rollbacks, ingested files), and a region whose
+// leadership moves during the last pass.  So once a day a pass starts from scratch, as after a
+// restart.
+//
 // The deletions leave tombstones, which make the engine compact the range (SpaceReclaimer).
 #pragma once
 
@@ -60,6 +65,8 @@ struct GcSettings {
 // Runs on its strand; see the top of this file.
 class GcWorker {
  public:
+  static constexpr std::chrono::hours kStartOverInterval{24};
+
   GcWorker(GcDependencies deps, metrics::Registry* registry);
 
   void Start() { Rest(); }
@@ -115,6 +122,7 @@ class GcWorker {
   std::map<uint64_t, Swept> swept_;           // By region.
   MonotonicTime began_;
   MonotonicTime next_count_;
+  MonotonicTime next_start_over_ = deps_.clock->Now() + kStartOverInterval;
   // Of the pass:
   std::vector<engine::TableFile> files_;
   size_t next_file_ = 0;

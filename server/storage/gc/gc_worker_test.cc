@@ -98,6 +98,17 @@ TEST_F(GcWorkerTest, RepeatsAPassThatFailed) {
   EXPECT_EQ(engine_.writes, writes + 3);
 }
 
+TEST_F(GcWorkerTest, CollectsRecordsThatArriveBelowAnEarlierSafePoint) {
+  Collect(30);
+  Rollback(10, "rolled back late");
+  for (const uint64_t ts : {12, 14}) {
+    PlantRecord(ts, "ingested", WriteRecord{RecordType::kPut, ts - 1, "v"}.Encode());
+  }
+  ASSERT_EQ(Entries(engine::Cf::kWrite), 3);
+  scheduler_.RunFor(GcWorker::kStartOverInterval + seconds(11));
+  EXPECT_EQ(Entries(engine::Cf::kWrite), 1);
+}
+
 TEST_F(GcWorkerTest, EachKeyspaceFollowsItsSafePoint) {
   for (const char id : {0, 1, 2, 3}) {
     for (const uint64_t ts : {10, 20, 30}) Write(ts, InKeyspace(id), std::to_string(ts));
