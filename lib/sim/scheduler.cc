@@ -306,8 +306,14 @@ void SchedulerState::Fire(uint32_t slot) {
     std::push_heap(heap.begin(), heap.end(), std::greater<>());
     return;
   }
-  Task task = Free(slot);
-  task ? strand->Enqueue(std::move(task)) : strand->OnThreadFree();
+  if (!events[slot].task) {
+    Free(slot);
+    return strand->OnThreadFree();
+  }
+  // The task stays in its slot, so that it can be cancelled while it waits for its turn.
+  strand->Enqueue([this, slot, generation = events[slot].generation] {
+    if (events[slot].generation == generation) Free(slot)();
+  });
 }
 
 // --- Tasks

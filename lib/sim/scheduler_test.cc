@@ -106,6 +106,14 @@ TEST_F(SchedulerTimeTest, CancelAndBounds) {
   EXPECT_FALSE(strand_->InThread());
 }
 
+TEST_F(SchedulerTimeTest, ATimerThatIsDueCanBeCancelledUntilItRuns) {
+  TimerId second = TimerId::kNone;
+  strand_->PostAfter(seconds(1), [&] { EXPECT_TRUE(strand_->Cancel(second)); });
+  second = strand_->PostAfter(seconds(1), [] { ADD_FAILURE() << "a cancelled timer ran"; });
+  scheduler_.RunFor(seconds(2));
+  EXPECT_FALSE(strand_->Cancel(second));
+}
+
 TEST_F(SchedulerTimeTest, CancelledTimersLeaveNothingBehind) {
   int fired = 0;
   for (int i = 0; i < 10'000; ++i) {
