@@ -37,6 +37,11 @@ Refusal CheckShape(const FlushRequest& request) {
   return {};
 }
 
+bool HasRollback(MvccReader* reader, const TxnKey& key, uint64_t start_ts) {
+  const std::optional<WriteRecord> record = reader->WriteAt(key, start_ts);
+  return record && (record->type == RecordType::kRollback || record->overlapped_rollback);
+}
+
 // Writes all mutations of one request, or none.
 class Flusher {
  public:
@@ -164,6 +169,11 @@ Refusal Execute(const kvrpcpb::BufferBatchGetRequest& request, Scope* scope,
                 kvrpcpb::BufferBatchGetResponse* response) {
   for (const TxnKey& key : scope->keys) {
     const std::optional<LockRecord> lock = scope->reader.LockOf(key, request.version());
+    // Without an error, the client would take the old value for its own.
+    if (!lock && HasRollback(&scope->reader, key, request.version())) {
+      return WriteConflict(kvrpcpb::WriteConflict::SelfRolledBack, key, request.version(), "",
+                           {{.start_ts = request.version()}, request.version()});
+    }
     if (!lock || !ChangesValue(lock->type)) continue;
     kvrpcpb::KvPair* pair = response->add_pairs();
     pair->set_key(key.plain);

@@ -119,6 +119,19 @@ TEST_F(FlushTest, ARolledBackKeyCannotBeFlushedAgain) {
             kvrpcpb::WriteConflict::SelfRolledBack);
 }
 
+TEST_F(FlushTest, ReadingARolledBackWriteIsAnError) {
+  Write(10, "b", "commits where the rollback belongs");
+  for (const std::string key : {"a", "b"}) {
+    MustFlush(FlushOf(10, 1, Put, key, "v"));
+    Rollback(10, key);
+    BufferBatchGetRequest request;
+    request.set_version(10);
+    request.add_keys(key);
+    EXPECT_EQ(Call<BufferBatchGetResponse>(request).error().conflict().reason(),
+              kvrpcpb::WriteConflict::SelfRolledBack);
+  }
+}
+
 TEST_F(FlushTest, MalformedFlushesAreRefused) {
   FlushRequest twice = FlushOf(10, 1, Put, "a");
   twice.add_mutations()->set_key("a");
