@@ -127,8 +127,9 @@ class TxnRunner::Attempt : public std::enable_shared_from_this<Attempt> {
   client::ValueCallback OnValue() {
     return [self = shared_from_this()](absl::StatusOr<std::optional<std::string>> value) {
       TxnStep& step = self->step();
-      if (value.ok() && *value) step.found.emplace_back(step.keys[0], **std::move(value));
-      self->OnStep(value.status());
+      if (!value.ok()) return self->OnStep(value.status());
+      if (*value) step.found.emplace_back(step.keys[0], **std::move(value));
+      self->OnStep(absl::OkStatus());
     };
   }
 
