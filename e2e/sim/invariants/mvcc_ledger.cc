@@ -252,7 +252,23 @@ void MvccLedger::CheckRemovedRecords(const std::string& key, const Change& chang
            fmt::format("its primary is collected while {} is still locked", *txn.locked.begin()));
     }
   }
-  if (collected_ > collected_before) CheckViewAtSafePoint(key);
+  if (collected_ == collected_before) return;
+  CheckViewAtSafePoint(key);
+  CheckLocksBelowSafePoint();
+}
+
+// Such a lock depends on a primary that GC may take at any moment.
+void MvccLedger::CheckLocksBelowSafePoint() {
+  const uint64_t safe_point = safe_point_();
+  if (std::exchange(locks_checked_at_, safe_point) == safe_point) return;
+  for (const auto& [key, state] : keys_) {
+    if (!state.lock) continue;
+    const Txn& txn = TxnOf(state.lock->start_ts);
+    if (txn.commit_ts == 0 || txn.commit_ts >= safe_point || !txn.locked.contains(key)) continue;
+    return Fail(
+        "I33", txn.start_ts, key,
+        fmt::format("it is still locked, and committed below the safe point {}", safe_point));
+  }
 }
 
 void MvccLedger::CheckViewAtSafePoint(const std::string& key) {

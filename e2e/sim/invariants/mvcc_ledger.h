@@ -102,6 +102,7 @@ class MvccLedger {
   void TakeRollback(const std::string& key, uint64_t start_ts, bool had_lock);
   void CheckRemovedRecords(const std::string& key, const Change& change);
   void CheckViewAtSafePoint(const std::string& key);
+  void CheckLocksBelowSafePoint();
   void CheckRemovedValues(const std::string& key, const Change& change);
   void Decide(Txn* txn, const Progress& progress);
   uint64_t AsyncCommitTs(const Txn& txn) const;
@@ -114,6 +115,7 @@ class MvccLedger {
   std::map<uint64_t, Txn> txns_;           // By start_ts.
   std::map<uint64_t, Progress> progress_;  // Of the entry being applied, by start_ts.
   uint64_t collected_ = 0;
+  uint64_t locks_checked_at_ = 0;  // A safe point.
 };
 
 }  // namespace tikv::sim

@@ -272,6 +272,14 @@ TEST_F(TxnLedgerTest, GcRemovesAPrimaryThatALockStillNeeds) {
   ExpectViolation("I33", [&] { Collect("a", 12); });
 }
 
+TEST_F(TxnLedgerTest, GcRunsBeforeOldLocksAreResolved) {
+  PrewriteBoth(10);
+  Commit("a", 10, 12);
+  for (const uint64_t start_ts : {14, 20}) OnePhase("c", start_ts, start_ts + 1);
+  safe_point_ = 25;
+  ExpectViolation("I33", [&] { Collect("c", 15); });
+}
+
 TEST_F(TxnLedgerTest, DefiniteAnswersAreTrue) {
   PrewriteBoth(10);
   ledger_.OnUndetermined(10, /*ambiguous=*/true);

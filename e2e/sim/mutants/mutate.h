@@ -5,6 +5,7 @@
 
 #include "lib/base/probe.h"
 
+#ifdef TIKV_SIM
 namespace tikv::sim {
 
 // Evaluates `wrong` if the mutant is on and `differs`, and otherwise `right`.  The site counts as
@@ -31,3 +32,4 @@ auto Mutate(const internal::ProbeSite& site, Right right, Wrong wrong) {
 }
 
 }  // namespace tikv::sim
+#endif

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "e2e/sim/plan/distributions.h"
+#include "e2e/sim/plan/draw_focused.h"
 #include "e2e/sim/plan/draw_txn.h"
 #include "e2e/sim/plan/names.h"
 #include "e2e/sim/plan/validate.h"
@@ -404,8 +405,8 @@ Plan DrawPlan(uint64_t seed, bool beyond_tolerance, Api api) {
   DrawThreads(&plan);
   DrawLimits(&plan);
   if (api == Api::kAny) api = Random(seed, "plan/api").OneIn(2) ? Api::kTxn : Api::kRaw;
-  if (api == Api::kTxn && !beyond_tolerance && Random(seed, "plan/calm").OneIn(10)) {
-    return DrawCalmLockStorm(seed);
+  if (api == Api::kTxn && !beyond_tolerance && Random(seed, "plan/is-focused").Fraction() < 0.6) {
+    return DrawFocusedPlan(seed);
   }
   if (api == Api::kTxn) {
     DrawTxnWorkloads(&plan);

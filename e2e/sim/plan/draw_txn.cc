@@ -76,25 +76,6 @@ void DrawTxnWorkloads(Plan* plan) {
   plan->at_least["commits"] = 3;
 }
 
-Plan DrawCalmLockStorm(uint64_t seed) {
-  Random r(seed, "plan/calm-lock-storm");
-  Plan plan{.seed = seed, .at_least = {{"commits", 3}}};
-  Options& o = plan.options;
-  o.stores = o.replicas = 1;
-  o.region_split_size = config::Size::MiB(64);
-  o.storm = seconds(10);
-  o.lock_wait_bound = o.max_lock_wait * 9 / 10;
-  o.memory_locks = Chance(&r, 0.75);
-  o.policy = static_cast<SchedulePolicy>(r.Uniform(3));
-  Workload& w = plan.workloads.emplace_back(Workload{.what = Load::kLockStorm});
-  w.clients = static_cast<uint32_t>(r.Between(3, 6));
-  w.keys = static_cast<uint32_t>(r.Between(3, 10));
-  w.max_ops = 1'000;
-  w.pessimistic = 1;
-  w.longest_hold = milliseconds(10);
-  return plan;
-}
-
 void DrawTxnFaults(Plan* plan) {
   Random r(plan->seed, "plan/txn-faults");
   const Options& o = plan->options;

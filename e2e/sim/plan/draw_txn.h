@@ -10,8 +10,4 @@ void DrawTxnWorkloads(Plan* plan);
 // Adds faults of clients, and more leader transfers and splits than raw plans have.
 void DrawTxnFaults(Plan* plan);
 
-// A lock storm on one store without faults, in which each wait must end soon, by a wake-up or a
-// deadlock.  Elsewhere, timeouts and retries hide a lost wake-up and an undetected deadlock.
-Plan DrawCalmLockStorm(uint64_t seed);
-
 }  // namespace tikv::sim

@@ -119,6 +119,7 @@ TEST(DrawPlan, SeedsDifferAndSwarm) {
   constexpr int kPlans = 2'000;
   for (uint64_t seed = 0; seed < kPlans; ++seed) {
     const Plan plan = DrawPlan(seed);
+    ASSERT_TRUE(Validate(plan).ok()) << seed;
     texts.insert(ToText(plan));
     std::set<Fault> families;
     for (const Episode& e : plan.faults) families.insert(e.what);

@@ -1,0 +1,222 @@
+#include "e2e/sim/plan/draw_focused.h"
+
+#include <algorithm>
+#include <array>
+
+#include "e2e/sim/plan/distributions.h"
+
+namespace tikv::sim {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+class FocusedPlan {
+ public:
+  explicit FocusedPlan(uint64_t seed) : r_(seed, "plan/focused"), plan_{.seed = seed} {
+    o_.tick = milliseconds(20);
+    o_.election_ticks = 6;
+    o_.warm_up = milliseconds(500);
+    o_.storm = seconds(8);
+    o_.region_split_size = config::Size::KiB(64);
+    o_.split_check_interval = milliseconds(200);
+    o_.region_heartbeat_interval = seconds(1);
+    o_.client_timeout = seconds(1);
+    o_.max_lock_wait = milliseconds(50);
+    o_.batch_keys = 1;
+    o_.preemptions = Percent(&r_, 1, 20);
+    o_.policy = static_cast<SchedulePolicy>(r_.Uniform(3));
+    plan_.at_least["commits"] = 3;
+  }
+
+  Plan Draw() && {
+    constexpr std::array kHazards = {
+        &FocusedPlan::CalmLockStorm,   &FocusedPlan::ImpatientResolvers,
+        &FocusedPlan::LateFlushes,     &FocusedPlan::DeafLeaders,
+        &FocusedPlan::IdleNewLeaders,  &FocusedPlan::GcCloseBehind,
+        &FocusedPlan::StaleSafePoints, &FocusedPlan::LostMemoryLocks,
+        &FocusedPlan::LateReports};
+    (this->*kHazards[r_.Uniform(kHazards.size())])();
+    std::ranges::stable_sort(plan_.faults, {}, &Episode::at);
+    return std::move(plan_);
+  }
+
+ private:
+  // Each wait must end soon, by a wake-up or a deadlock.  Under faults, timeouts and retries hide a
+  // lost wake-up and an undetected deadlock.
+  void CalmLockStorm() {
+    o_ = {.stores = 1, .replicas = 1, .policy = o_.policy};
+    o_.region_split_size = config::Size::MiB(64);
+    o_.storm = seconds(10);
+    o_.lock_wait_bound = o_.max_lock_wait * 9 / 10;
+    o_.memory_locks = Chance(&r_, 0.75);
+    Workload& w = AddLoad(Load::kLockStorm, r_.Between(3, 6), r_.Between(3, 10), Duration(0));
+    w.max_ops = 1'000;
+    w.pessimistic = 1;
+    w.longest_hold = milliseconds(10);
+  }
+
+  // Locks expire while the rest of their transaction is on its way.
+  void ImpatientResolvers() {
+    o_.lock_ttl = milliseconds(10);
+    o_.region_split_size = config::Size::KiB(8);
+    Workload& w = AddLoad(Load::kMixed, 6, r_.Between(4, 10), milliseconds(40));
+    w.pessimistic = 0.1;
+    w.async_commits = 0.8;
+    w.one_phase = 0.1;
+    w.pipelined = 0.4;
+    w.mishaps = 0.4;
+    DelayRequests(0.15, milliseconds(30));
+  }
+
+  // Pipelined transactions write a key again while an earlier flush of it is on its way.
+  void LateFlushes() {
+    AddLoad(Load::kListAppend, 2, 2, milliseconds(10)).pipelined = 1;
+    DelayRequests(0.3, milliseconds(20));
+  }
+
+  // A leader's entries commit without its knowing, and it catches up by a snapshot.
+  void DeafLeaders() {
+    o_.client_timeout = seconds(4);
+    o_.lock_ttl = milliseconds(50);
+    o_.log_gc_threshold = 3;
+    o_.log_gc_count_limit = 5;
+    o_.log_gc_interval = milliseconds(50);
+    AddLoad(Load::kMixed, 10, 100, milliseconds(60)).mishaps = 0.01;
+    for (Duration at = o_.warm_up; at < o_.storm; at += seconds(1)) {
+      Add({.what = Fault::kCutOneWay,
+           .at = at,
+           .lasts = milliseconds(800),
+           .whom = Stores(),
+           .others = {{Role::kLeader, 0}}});
+    }
+  }
+
+  // A delayed prewrite is the first request that a new leader sees.
+  void IdleNewLeaders() {
+    o_.lock_ttl = milliseconds(50);
+    o_.storm = seconds(15);
+    Workload& w = AddLoad(Load::kMixed, 3, 3, milliseconds(40));
+    w.async_commits = w.one_phase = 0.5;
+    DelayRequests(0.2, milliseconds(100));
+    Scatter(Fault::kTransferLeader, 600);
+  }
+
+  // GC passes the transactions of clients that die or stall.
+  void GcCloseBehind() {
+    CollectGarbageSoon();
+    o_.region_split_size = config::Size::KiB(2);
+    Workload& mixed = AddLoad(Load::kMixed, 6, 40, milliseconds(60));
+    mixed.pessimistic = 0.1;
+    mixed.past_reads = 0.7;
+    mixed.mishaps = 0.5;
+    AddLoad(Load::kListAppend, 4, r_.Between(30, 100), milliseconds(60)).mishaps = 0.6;
+    Scatter(Fault::kTransferLeader, 20);
+  }
+
+  // Leaders move to a store that has not heard from PD for a while.
+  void StaleSafePoints() {
+    CollectGarbageSoon();
+    Workload& w = AddLoad(Load::kMixed, 6, 3, milliseconds(20));
+    w.one_phase = 0.6;
+    w.past_reads = 1;
+    for (Duration at = o_.warm_up; at < o_.storm - seconds(1); at += milliseconds(2'500)) {
+      Add({.what = Fault::kCut,
+           .at = at,
+           .lasts = milliseconds(1'200),
+           .whom = {Stores()[r_.Uniform(o_.stores)]},
+           .others = {{Role::kPd, 1}}});
+      for (int ms = 500; ms < 1'000; ms += 100) {
+        Add({.what = Fault::kTransferLeader, .at = at + milliseconds(ms), .count = 4});
+      }
+    }
+  }
+
+  // Leaders fail with locks in memory, and lead again while those transactions still run.
+  void LostMemoryLocks() {
+    o_.client_timeout = seconds(3);
+    o_.storm = seconds(15);
+    Workload& w = AddLoad(Load::kListAppend, 8, 6, milliseconds(40));
+    w.pessimistic = 1;
+    w.mishaps = 0.1;
+    o_.lock_ttl = milliseconds(200);
+    for (Duration at = o_.warm_up; at < o_.storm; at += milliseconds(700)) {
+      Add({.what = Fault::kCut,
+           .at = at,
+           .lasts = milliseconds(250),
+           .whom = {{Role::kLeader, 0}},
+           .others = Stores()});
+      for (int ms = 350; ms < 600; ms += 100) {
+        Add({.what = Fault::kTransferLeader, .at = at + milliseconds(ms), .count = 4});
+      }
+    }
+  }
+
+  // A former leader's reports reach PD after those of its successor, which changes the region.
+  void LateReports() {
+    o_.stores = 4;
+    o_.region_heartbeat_interval = milliseconds(100);
+    AddLoad(Load::kBank, 3, 50, milliseconds(50));
+    Add({.what = Fault::kDelay,
+         .at = seconds(2),
+         .lasts = o_.storm,
+         .whom = {{Role::kStore, 1}},
+         .others = {{Role::kPd, 1}},
+         .rate = 1,
+         .amount = milliseconds(800)});
+    Scatter(Fault::kTransferLeader, 60);
+    Scatter(Fault::kSplit, 10);
+    Scatter(Fault::kMoveReplica, 30);
+  }
+
+  void CollectGarbageSoon() {
+    o_.lock_ttl = milliseconds(100);
+    o_.gc_lifetime = milliseconds(60);
+    o_.gc_interval = milliseconds(100);
+  }
+
+  Workload& AddLoad(Load what, uint64_t clients, uint64_t keys, Duration pause) {
+    return plan_.workloads.emplace_back(Workload{.what = what,
+                                                 .clients = static_cast<uint32_t>(clients),
+                                                 .keys = static_cast<uint32_t>(keys),
+                                                 .value_bytes = r_.OneIn(4) ? 300u : 8u,
+                                                 .pause = pause,
+                                                 .pessimistic = 0});
+  }
+
+  void DelayRequests(double rate, Duration most) {
+    Add({.what = Fault::kLateRequests,
+         .at = o_.warm_up,
+         .lasts = o_.storm,
+         .rate = rate,
+         .amount = most});
+  }
+
+  // So many orders, at random times.
+  void Scatter(Fault order, int count) {
+    for (int i = 0; i < count; ++i) {
+      Add({.what = order, .at = o_.warm_up + Within(&r_, o_.storm), .count = 4});
+    }
+  }
+
+  void Add(Episode episode) {
+    episode.stream = static_cast<uint32_t>(plan_.faults.size()) + 1;
+    plan_.faults.push_back(std::move(episode));
+  }
+
+  std::vector<Node> Stores() const {
+    std::vector<Node> stores;
+    for (uint32_t i = 1; i <= o_.stores; ++i) stores.push_back({Role::kStore, i});
+    return stores;
+  }
+
+  Random r_;
+  Plan plan_;
+  Options& o_ = plan_.options;
+};
+
+}  // namespace
+
+Plan DrawFocusedPlan(uint64_t seed) { return FocusedPlan(seed).Draw(); }
+
+}  // namespace tikv::sim

@@ -1,0 +1,13 @@
+// Short transactional plans that each concentrate on one hazard.
+#pragma once
+
+#include "e2e/sim/plan/plan.h"
+
+namespace tikv::sim {
+
+// Some races need several conditions within milliseconds, and a plan that draws each setting
+// independently hardly ever has them all.  A focused plan fixes those conditions and draws the
+// rest.
+Plan DrawFocusedPlan(uint64_t seed);
+
+}  // namespace tikv::sim
