@@ -15,7 +15,7 @@ set_tests_properties(long_sim_seeds long_sim_beyond_tolerance PROPERTIES LABELS 
 add_test(NAME e2e_sim_specs COMMAND sim --specs ${CMAKE_CURRENT_SOURCE_DIR}/specs --no-shrink)
 add_test(NAME e2e_sim_twice COMMAND sim --twice --from 1 --count 4)
 # Later seeds that found bugs with raw workloads; `git log --grep` tells which.
-foreach(seed IN ITEMS 205 329 370 397 1017 1053 5197 100019 100041 100084 200018 900030
+foreach(seed IN ITEMS 150 205 329 370 397 1017 1053 5197 100019 100041 100084 200018 900030
              1798012100 1798014403 1798043912 1798045388 1798050304 1798058404 1798067969
              1798074775 1798076618 1798077099 1798078927)
   add_test(NAME e2e_sim_seed_${seed} COMMAND sim --api raw --seed ${seed} --no-shrink)

@@ -47,6 +47,9 @@ class PeerStorage : public raft::LogStorage {
   std::shared_ptr<const engine::Snapshot> DataOf(const eraftpb::SnapshotMetadata& header) const;
   // Forgets a snapshot that nobody has asked for since the last call; it pins old data.
   void DropIdleSnapshot();
+  // For when the region's range changes: a snapshot of the old range would overlap its new
+  // neighbours at the receiver, and be refused each time.
+  void DropSnapshot() { snapshot_.reset(); }
 
   // Adds what a Ready asks to write.
   static void AddTo(uint64_t region_id, const raft::Ready& ready, raftlog::LogBatch* batch);

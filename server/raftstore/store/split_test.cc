@@ -65,6 +65,22 @@ TEST(Split, WaitsForTheHandoverCheckButNotForever) {
   }
 }
 
+TEST(Split, ANewReplicaIsNotSentASnapshotFromBeforeTheSplit) {
+  TestCluster c(4, 3);
+  c.Leader();
+  ASSERT_EQ(c.Put("a", "1"), "");
+  ASSERT_EQ(c.Put("z", "2"), "");
+  c.drop = [](const raft_serverpb::RaftMessage& m) {
+    return m.region_id() == 1 && m.message().msg_type() == eraftpb::MsgSnapshot;
+  };
+  ASSERT_EQ(c.Change(eraftpb::AddLearnerNode, 4), "");
+  c.Tick(10);
+  ASSERT_EQ(c.Split({"m"}).size(), 2u);
+  ASSERT_TRUE(c.Until([&] { return c.Stored(4, "a") == "1"; }));
+  c.Heal();
+  EXPECT_TRUE(c.Until([&] { return c.Stored(4, "z") == "2"; }));
+}
+
 TEST(Split, ChildrenOfConcurrentSplitsElectTheirLeadersWithoutATimeout) {
   TestCluster c(3, 3);
   const uint64_t leader = c.Leader();

@@ -178,6 +178,7 @@ bool Store::ApplyAll(std::vector<RoundWork>* work, MonotonicTime now, MonotonicT
         if (context_.observer != nullptr) {
           context_.observer->OnSplit(item.peer->id(), split->regions);
         }
+        item.peer->storage().DropSnapshot();
         splits.push_back({item.peer, std::move(*split), {}});
         PrepareChildren(splits.back().split, &engine_batch_, &splits.back().created);
       } else if (std::holds_alternative<LogCompacted>(effect)) {
