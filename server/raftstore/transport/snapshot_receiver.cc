@@ -125,9 +125,9 @@ void SnapshotReceiver::Session::Watch() {
 
 void SnapshotReceiver::Session::Complete() {
   if (failed_) return;
-  completed_ = true;
   auto files = builder_->Finish();
   if (!files.ok()) return Fail(files.status());
+  completed_ = true;
   LOG_INFO(owner_->log_, "received a snapshot", {"region_id", message_.region_id()},
            {"bytes", (*files)->bytes});
   owner_->deliver_(std::move(message_), *std::move(files));
@@ -136,7 +136,7 @@ void SnapshotReceiver::Session::Complete() {
 }
 
 void SnapshotReceiver::Session::Fail(const absl::Status& status) {
-  if (failed_.exchange(true)) return;
+  if (completed_ || failed_.exchange(true)) return;
   builder_.reset();  // With its files.
   LOG_WARN(owner_->log_, "snapshot refused", {"region_id", message_.region_id()},
            {"error", Message(status)});
