@@ -60,11 +60,11 @@ Ready Raft::TakeReady() {
 
 void Raft::Acknowledge(const AppendAck& ack) {
   CHECK_LE(ack.term, term_) << "acknowledged in a term that never was";
+  if (ack.term != term_) PROBE("raft: a write is acknowledged in a later term");
   if (ack.index != 0) {
     if (ack.term == term_) {
       log_.unstable().StableTo(ack.index, ack.log_term);
     } else {
-      PROBE("raft: a write is acknowledged in a later term");
       // Since then a leader may have replaced these entries, even by some of the same index and
       // term again, whose write is still under way; a later acknowledgement covers them.
       RAFT_TELL(config_.log, kInfo,

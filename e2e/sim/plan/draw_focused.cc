@@ -118,7 +118,7 @@ class FocusedPlan {
   void StaleSafePoints() {
     CollectGarbageSoon();
     Workload& w = AddLoad(Load::kMixed, 6, 3, milliseconds(20));
-    w.one_phase = 0.6;
+    w.async_commits = w.one_phase = 0;  // These would keep the clients waiting for PD.
     w.past_reads = 1;
     for (Duration at = o_.warm_up; at < o_.storm - seconds(1); at += milliseconds(2'500)) {
       Add({.what = Fault::kCut,

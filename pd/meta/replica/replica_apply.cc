@@ -28,11 +28,7 @@ absl::StatusOr<MembershipEntry> DecodeMembership(std::string_view bytes) {
 }
 
 absl::Status Replica::ApplyEntry(const eraftpb::Entry& entry) {
-  // The engine may be ahead of what Raft remembers as applied, after a crash.
-  if (entry.index() <= deps_.machine->applied_index()) {
-    PROBE("meta: an entry that the engine has already");
-    return absl::OkStatus();
-  }
+  CHECK_GT(entry.index(), deps_.machine->applied_index()) << "Raft starts from the engine's index";
   SettlePlace(entry);
   if (entry.entry_type() == eraftpb::EntryConfChange) return ApplyMembershipEntry(entry);
   CHECK(entry.entry_type() == eraftpb::EntryNormal) << "nobody proposes joint changes here";
