@@ -275,7 +275,9 @@ void GcWorker::UpdateGauges() {
   const absl::StatusOr<std::vector<engine::TableFile>> files = deps_.files->List();
   if (!files.ok()) return Fail(StorageError::Engine(files.status()));
   std::set<std::string> stale = std::exchange(counted_, {});
-  for (const auto& [keyspace, versions] : VersionIndex(*files).CountWaiting(*points_)) {
+  auto waiting = VersionIndex(*files).CountWaiting(*points_);
+  waiting.try_emplace(std::nullopt, 0);  // A store without garbage says so.
+  for (const auto& [keyspace, versions] : waiting) {
     const std::string label = keyspace ? std::to_string(*keyspace) : "unified";
     const uint64_t point = keyspace ? points_->by_keyspace.at(*keyspace) : points_->unified;
     waiting_versions_.With({label}).Set(static_cast<double>(versions));
