@@ -35,7 +35,7 @@ class FocusedPlan {
         &FocusedPlan::LateFlushes,     &FocusedPlan::DeafLeaders,
         &FocusedPlan::IdleNewLeaders,  &FocusedPlan::GcCloseBehind,
         &FocusedPlan::StaleSafePoints, &FocusedPlan::LostMemoryLocks,
-        &FocusedPlan::LateReports};
+        &FocusedPlan::SlowStores};
     (this->*kHazards[r_.Uniform(kHazards.size())])();
     std::ranges::stable_sort(plan_.faults, {}, &Episode::at);
     return std::move(plan_);
@@ -152,21 +152,30 @@ class FocusedPlan {
     }
   }
 
-  // A former leader's reports reach PD after those of its successor, which changes the region.
-  void LateReports() {
+  // Reports and snapshots are overtaken while regions split and move.
+  void SlowStores() {
     o_.stores = 4;
     o_.region_heartbeat_interval = milliseconds(100);
-    AddLoad(Load::kBank, 3, 50, milliseconds(50));
+    o_.region_split_size = config::Size::KiB(4);
+    o_.split_check_interval = milliseconds(50);
+    o_.slow_snapshot_rate = config::Size::KiB(r_.Between(2, 6));
+    o_.storm = seconds(12);
+    AddLoad(Load::kListAppend, 3, 30, milliseconds(40)).value_bytes = 300;
+    Add({.what = Fault::kSlowDisk,
+         .at = seconds(8),
+         .lasts = o_.storm,
+         .whom = {{Role::kStore, 4}},
+         .amount = milliseconds(30)});
     Add({.what = Fault::kDelay,
          .at = seconds(2),
          .lasts = o_.storm,
-         .whom = {{Role::kStore, 1}},
+         .whom = {{Role::kStore, 2}},
          .others = {{Role::kPd, 1}},
          .rate = 1,
          .amount = milliseconds(800)});
-    Scatter(Fault::kTransferLeader, 60);
-    Scatter(Fault::kSplit, 10);
-    Scatter(Fault::kMoveReplica, 30);
+    Scatter(Fault::kTransferLeader, 90);
+    Scatter(Fault::kSplit, 40);
+    Scatter(Fault::kMoveReplica, 90);
   }
 
   void CollectGarbageSoon() {

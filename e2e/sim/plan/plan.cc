@@ -101,6 +101,7 @@ void Options::Visit(config::Visitor& v) {
   v.Field("raft-log-segment-size", raft_log_segment_size, {.min = 65536});
   v.Field("raft-log-size-limit", raft_log_size_limit, {.min = 65536});
   v.Field("raft-log-cache-size", raft_log_cache_size);
+  v.Field("slow-snapshot-rate", slow_snapshot_rate);
   v.Field("pd-keep-entries", pd_keep_entries);
   v.Field("tso-save-interval", tso_save_interval, {.min = 1e8});
 

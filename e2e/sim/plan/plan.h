@@ -49,6 +49,8 @@ struct Options {
   config::Size raft_log_segment_size = config::Size::KiB(256);
   config::Size raft_log_size_limit = config::Size::MiB(2048);  // Of a store; then its log is cut.
   config::Size raft_log_cache_size = config::Size::MiB(16);
+  // A second, of store-1, whose snapshots the others' then overtake; 0: as fast as theirs.
+  config::Size slow_snapshot_rate = {};
   uint64_t pd_keep_entries = 100;  // Of PD's log, for members that lag behind.
   Duration tso_save_interval = std::chrono::seconds(3);  // How far ahead timestamps are saved.
 

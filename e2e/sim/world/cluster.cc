@@ -214,6 +214,9 @@ StoreNodeOptions Cluster::StoreOptions(uint32_t number) {
   options.name = fmt::format("store-{}", number);
   for (const auto& pd : pds_) options.pd_endpoints.push_back(pd->name() + ":2379");
   options.raftstore = ConfigOf(plan_.options);
+  if (const uint64_t rate = plan_.options.slow_snapshot_rate.bytes; rate != 0 && number == 1) {
+    options.raftstore.snapshot_bytes_per_second = rate;
+  }
   options.raft_log_segment_bytes = plan_.options.raft_log_segment_size.bytes;
   options.seed = plan_.seed;
   options.max_lock_wait = plan_.options.max_lock_wait;
