@@ -37,6 +37,7 @@ type Network struct {
 	conns   map[*connection]bool
 	servers []net.Listener
 	closed  bool
+	owners  socketOwners
 }
 
 // New returns a network without rules.

@@ -5,59 +5,74 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
+	"time"
 )
+
+// socketOwners is the result of one search through /proc. A search takes tens of milliseconds, so
+// connections that arrive together share one. With a search for each, a cluster that restarts would
+// time out and reconnect faster than the proxies could accept.
+type socketOwners struct {
+	mu     sync.Mutex
+	begun  time.Time
+	byEnds map[string]string // Local and remote address, as /proc/net/tcp prints them.
+}
 
 // owner names the process at the other end of an accepted loopback connection.
 func (n *Network) owner(accepted *net.TCPConn) string {
-	socket := socketOf(accepted.RemoteAddr().(*net.TCPAddr), accepted.LocalAddr().(*net.TCPAddr))
-	if socket == "" {
-		return Client
+	asked := time.Now()
+	n.owners.mu.Lock()
+	defer n.owners.mu.Unlock()
+	if !n.owners.begun.After(asked) {
+		n.owners.begun = time.Now()
+		n.owners.byEnds = connectionsOf(n.ownersByInode())
 	}
+	ends := hexAddr(accepted.RemoteAddr().(*net.TCPAddr)) + hexAddr(accepted.LocalAddr().(*net.TCPAddr))
+	if name, found := n.owners.byEnds[ends]; found {
+		return name
+	}
+	return Client
+}
+
+// ownersByInode lists the sockets of the named processes.
+func (n *Network) ownersByInode() map[string]string {
 	n.mu.Lock()
 	pids := map[string]int{}
 	for name, pid := range n.pids {
 		pids[name] = pid()
 	}
 	n.mu.Unlock()
+	owners := map[string]string{}
 	for name, pid := range pids {
-		if pid == 0 {
-			continue
-		}
 		folder := fmt.Sprintf("/proc/%d/fd", pid)
-		files, err := os.ReadDir(folder)
-		if err != nil {
-			continue
-		}
+		files, _ := os.ReadDir(folder) // A process that is not running has none.
 		for _, file := range files {
-			if target, _ := os.Readlink(folder + "/" + file.Name()); target == socket {
-				return name
+			target, _ := os.Readlink(folder + "/" + file.Name())
+			if inode, isSocket := strings.CutPrefix(target, "socket:["); isSocket {
+				owners[strings.TrimSuffix(inode, "]")] = name
 			}
 		}
 	}
-	return Client
+	return owners
 }
 
-// socketOf finds the other end's socket, as /proc names it among open files; "" when it is gone.  gRPC
-// C++ reaches IPv4 addresses through IPv6 sockets.
-func socketOf(local, remote *net.TCPAddr) string {
+// connectionsOf finds the ends of these sockets. gRPC C++ reaches IPv4 addresses through IPv6 sockets.
+func connectionsOf(ownersByInode map[string]string) map[string]string {
 	const mapped = "0000000000000000FFFF0000"
-	for _, table := range []struct{ file, prefix string }{{"/proc/net/tcp", ""}, {"/proc/net/tcp6", mapped}} {
-		text, err := os.ReadFile(table.file)
-		if err != nil {
-			continue
+	byEnds := map[string]string{}
+	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
+		text, _ := os.ReadFile(table) // Without IPv6 the second is missing.
+		for line := range strings.Lines(string(text)) {
+			fields := strings.Fields(line)
+			if len(fields) < 10 {
+				continue
+			}
+			if name, found := ownersByInode[fields[9]]; found {
+				byEnds[strings.TrimPrefix(fields[1], mapped)+strings.TrimPrefix(fields[2], mapped)] = name
+			}
 		}
-		ends := fmt.Sprintf(": %s%s %s%s ", table.prefix, hexAddr(local), table.prefix, hexAddr(remote))
-		at := strings.Index(string(text), ends)
-		if at < 0 {
-			continue
-		}
-		fields := strings.Fields(string(text[at+len(ends):]))
-		if len(fields) < 7 || fields[6] == "0" {
-			continue
-		}
-		return "socket:[" + fields[6] + "]"
 	}
-	return ""
+	return byEnds
 }
 
 func hexAddr(a *net.TCPAddr) string {
