@@ -67,6 +67,10 @@ void Heartbeat::Schedule(const std::shared_ptr<TxnState>& txn) {
 // gone.
 void Heartbeat::Send(const std::shared_ptr<TxnState>& txn, uint64_t now) {
   txn->Observe(now);
+  // Each is a write under the primary's latch: more would only keep a slow store from the commit.
+  constexpr int kMaxInFlight = 2;
+  if (in_flight_ == kMaxInFlight) return;
+  ++in_flight_;
   kvrpcpb::TxnHeartBeatRequest request;
   request.set_primary_lock(txn->primary);
   request.set_start_version(txn->start_ts);
@@ -81,7 +85,9 @@ void Heartbeat::Send(const std::shared_ptr<TxnState>& txn, uint64_t now) {
                    const auto alive = weak.lock();
                    return alive == nullptr || run != run_;
                  }},
-            [](const absl::StatusOr<StoreResponse>&) {});
+            [this, weak = std::weak_ptr(txn)](const absl::StatusOr<StoreResponse>&) {
+              if (const auto alive = weak.lock()) --in_flight_;
+            });
 }
 
 }  // namespace tikv::client

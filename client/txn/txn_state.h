@@ -24,6 +24,7 @@ class Heartbeat {
   void Schedule(const std::shared_ptr<TxnState>& txn);
   void Send(const std::shared_ptr<TxnState>& txn, uint64_t now);
 
+  int in_flight_ = 0;
   bool running_ = false;
   bool disabled_ = false;
   uint64_t run_ = 0;  // Changes at each Stop, so that the steps of an earlier run end.
