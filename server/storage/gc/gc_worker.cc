@@ -85,7 +85,11 @@ GcWorker::GcWorker(GcDependencies deps, metrics::Registry* registry)
       read_records_(registry->AddCounter("tikv_gcworker_read_records_total",
                                          "Records that GC has read to find garbage.")),
       written_bytes_(registry->AddCounter("tikv_gcworker_written_bytes_total",
-                                          "Bytes of the deletions that GC has replicated.")) {}
+                                          "Bytes of the deletions that GC has replicated.")) {
+  // Every store exports these, also one that never starts its worker.
+  waiting_versions_.With({"unified"}).Set(0);
+  keyspace_safe_points_.With({"unified"}).Set(0);
+}
 
 template <class Result>
 Callback<Result> GcWorker::Then(void (GcWorker::*step)(Result)) {
