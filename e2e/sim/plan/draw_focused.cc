@@ -105,12 +105,13 @@ class FocusedPlan {
   // GC passes the transactions of clients that die or stall.
   void GcCloseBehind() {
     CollectGarbageSoon();
-    o_.region_split_size = config::Size::KiB(2);
+    o_.storm = seconds(20);
+    o_.region_split_size = config::Size::KiB(4);
     Workload& mixed = AddLoad(Load::kMixed, 6, 40, milliseconds(60));
     mixed.pessimistic = 0.1;
     mixed.past_reads = 0.7;
     mixed.mishaps = 0.5;
-    AddLoad(Load::kListAppend, 4, r_.Between(30, 100), milliseconds(60)).mishaps = 0.6;
+    AddLoad(Load::kListAppend, 4, r_.Between(100, 300), milliseconds(30)).mishaps = 0.8;
     Scatter(Fault::kTransferLeader, 20);
   }
 
@@ -135,7 +136,7 @@ class FocusedPlan {
   // Leaders fail with locks in memory, and lead again while those transactions still run.
   void LostMemoryLocks() {
     o_.client_timeout = seconds(3);
-    o_.storm = seconds(15);
+    o_.storm = seconds(50);
     Workload& w = AddLoad(Load::kListAppend, 8, 6, milliseconds(40));
     w.pessimistic = 1;
     w.mishaps = 0.1;
