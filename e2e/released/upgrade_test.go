@@ -159,10 +159,10 @@ func (u *upgrade) replace(p *cluster.Process, bin string) {
 	u.must(u.c.WaitReplicated(u.ctx, u.c.Stores))
 	if slices.Contains(u.c.PDs, p) {
 		for _, member := range u.c.PDs {
-			u.leadPD(member)
+			u.must(leadPD(u.ctx, u.c, member))
 			u.progress(5)
 		}
-		u.leadPD(p)
+		u.must(leadPD(u.ctx, u.c, p))
 	} else {
 		u.countSnapshots(p)
 		for _, store := range u.c.Stores {
@@ -181,14 +181,14 @@ func (u *upgrade) countSnapshots(p *cluster.Process) {
 	u.snapshots += int(applied)
 }
 
-func (u *upgrade) leadPD(p *cluster.Process) {
-	u.must(cluster.Poll(u.ctx, p.Name+" to lead", func() error {
-		err := CheckAnswer(u.c, "/pd/api/v1/leader", fmt.Appendf(nil, `{"name":%q}`, p.Name))
+func leadPD(ctx context.Context, c *cluster.Cluster, p *cluster.Process) error {
+	return cluster.Poll(ctx, p.Name+" to lead", func() error {
+		err := CheckAnswer(c, "/pd/api/v1/leader", fmt.Appendf(nil, `{"name":%q}`, p.Name))
 		if err != nil {
-			err = errors.Join(err, u.c.Admin("POST", "/pd/api/v1/leader/transfer/"+p.Name, "", nil))
+			err = errors.Join(err, c.Admin("POST", "/pd/api/v1/leader/transfer/"+p.Name, "", nil))
 		}
 		return err
-	}))
+	})
 }
 
 // split splits the two tables in turn.

@@ -11,9 +11,23 @@ import (
 	"github.com/tikv/client-go/v2/tikvrpc"
 )
 
+// configureGC leaves the records that format version 2 added to PD: the GC lifetime, and a keyspace with
+// its own safe points.
+func (w *writer) configureGC(ctx context.Context) error {
+	if w.format < 2 || w.API != kvrpcpb.APIVersion_V2 {
+		return nil
+	}
+	id, status, err := released.CreateGCKeyspace(ctx, w.c, w.raw.KV.GetPDClient(), "audit")
+	w.expect(released.GCStatusPath, "%s", status)
+	w.expect("/pd/api/v2/keyspaces/audit", `{"id":%d,"config":{"gc_management_type":"keyspace_level"}}`, id)
+	w.expect(api+"config", `{"gc":{"lifetime":%q}}`, released.CenturyLifetime)
+	return errors.Join(err, w.post("gc/lifetime", `{"lifetime":%q}`, released.CenturyLifetime))
+}
+
 // abandonFormat2Transactions leaves the records that format version 2 added: flushed and shared locks.
+// It skips API V2, because client-go does not add the keyspace prefix to the keys of a flush.
 func (w *writer) abandonFormat2Transactions(ctx context.Context, layer string) error {
-	if w.format < 2 {
+	if w.format < 2 || w.API == kvrpcpb.APIVersion_V2 {
 		return nil
 	}
 	flushed, committed := w.begin(ctx, layer+"-flushed"), w.begin(ctx, layer+"-flushed-committed")

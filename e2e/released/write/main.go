@@ -27,6 +27,7 @@ func main() {
 	out := flag.String("out", "", "folder for the archives; created")
 	format := flag.Int("format", 2, "their format version, which decides the kinds of records")
 	apis := flag.String("apis", "v1,v1ttl,v2", "the API versions to write samples of")
+	small := flag.Bool("small", false, "write each kind of record once instead of in every place")
 	flag.Parse()
 	if *bin == "" || *commit == "" || *out == "" {
 		flag.Usage()
@@ -39,7 +40,8 @@ func main() {
 			continue
 		}
 		archive := filepath.Join(*out, name+".tar.gz")
-		if err := writeSample(*bin, archive, *format, released.Manifest{Commit: *commit, API: api}); err != nil {
+		w := &writer{Manifest: released.Manifest{Commit: *commit, API: api}, format: *format, small: *small}
+		if err := w.writeSample(*bin, archive); err != nil {
 			fmt.Fprintf(os.Stderr, "%s: %v\n", archive, err)
 			os.Exit(1)
 		}
@@ -55,6 +57,7 @@ type writer struct {
 	txn *dataset.Txn // nil if the API version has no transactions.
 
 	format   int
+	small    bool
 	walSizes map[string]int64 // By path; see markWALs.
 }
 
@@ -65,7 +68,7 @@ raftstore.raft-log-gc-threshold = 5
 raftstore.pd-heartbeat-tick-interval = "1s"
 `
 
-func writeSample(bin, archive string, format int, manifest released.Manifest) error {
+func (w *writer) writeSample(bin, archive string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	bin, err := filepath.Abs(bin)
@@ -79,22 +82,23 @@ func writeSample(bin, archive string, format int, manifest released.Manifest) er
 	}
 	defer os.RemoveAll(dir)
 	c, err := cluster.Start(ctx, cluster.Options{Bin: bin, Dir: dir, PDs: 1, Stores: 3, NoKeyspaceSplit: true,
-		StoreConfig: released.StoreConfig(manifest.API) + storeConfig})
+		StoreConfig: released.StoreConfig(w.API) + storeConfig})
 	defer c.Kill()
 	if err != nil {
 		return err
 	}
-	w := &writer{Manifest: manifest, c: c, format: format}
+	w.c = c
 	defer w.disconnect()
 	for n, step := range []func(context.Context) error{
 		w.configurePD,
 		w.connect,
 		w.split(released.RawPrefix+"10", released.TxnPrefix, released.TxnPrefix+"10"),
-		w.writeBottomLevel,
+		w.unlessSmall(w.writeBottomLevel),
 		w.collectGarbage,
-		w.writeLayer("level0"),
+		w.configureGC,
+		w.unlessSmall(w.writeLayer("level0")),
 		w.restart, // Flushes the memtables.
-		w.writeLayer("wal"),
+		w.unlessSmall(w.writeLayer("wal")),
 		w.leaveThirdStoreBehind,
 		w.markWALs,
 		w.writeLayer("raftlog"),
@@ -109,6 +113,13 @@ func writeSample(bin, archive string, format int, manifest released.Manifest) er
 	}
 	c.Kill()
 	return w.pack(archive)
+}
+
+func (w *writer) unlessSmall(step func(context.Context) error) func(context.Context) error {
+	if w.small {
+		return func(context.Context) error { return nil }
+	}
+	return step
 }
 
 func (w *writer) connect(context.Context) (err error) {
