@@ -405,8 +405,9 @@ Plan DrawPlan(uint64_t seed, bool beyond_tolerance, Api api) {
   DrawThreads(&plan);
   DrawLimits(&plan);
   if (api == Api::kAny) api = Random(seed, "plan/api").OneIn(2) ? Api::kTxn : Api::kRaw;
-  if (api == Api::kTxn && !beyond_tolerance && Random(seed, "plan/is-focused").Fraction() < 0.6) {
-    return DrawFocusedPlan(seed);
+  if (api == Api::kTxn && !beyond_tolerance) {
+    if (Random(seed, "plan/is-focused").Fraction() < 0.6) return DrawFocusedPlan(seed);
+    if (Random(seed, "plan/late").OneIn(4)) return DrawLateSplitsPlan(seed);
   }
   if (api == Api::kTxn) {
     DrawTxnWorkloads(&plan);

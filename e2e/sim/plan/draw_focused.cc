@@ -37,11 +37,30 @@ class FocusedPlan {
         &FocusedPlan::StaleSafePoints, &FocusedPlan::LostMemoryLocks,
         &FocusedPlan::SlowStores};
     (this->*kHazards[r_.Uniform(kHazards.size())])();
+    return Finish();
+  }
+
+  // Regions split and move while snapshots are slow.  By the time a store applies a split, its
+  // replica of a new region may have been removed or replaced.
+  Plan DrawLateSplits() && {
+    o_.stores = 4;
+    o_.region_heartbeat_interval = milliseconds(200);
+    o_.region_split_size = config::Size::KiB(4);
+    o_.split_check_interval = milliseconds(50);
+    o_.slow_snapshot_rate = config::Size::KiB(r_.Between(2, 6));
+    AddLoad(Load::kListAppend, 3, 30, milliseconds(30)).value_bytes = 300;
+    Scatter(Fault::kMoveReplica, 60);
+    Scatter(Fault::kTransferLeader, 60);
+    Scatter(Fault::kSplit, 30, /*regions=*/2);
+    return Finish();
+  }
+
+ private:
+  Plan Finish() {
     std::ranges::stable_sort(plan_.faults, {}, &Episode::at);
     return std::move(plan_);
   }
 
- private:
   // Each wait must end soon, by a wake-up or a deadlock.  Under faults, timeouts and retries hide a
   // lost wake-up and an undetected deadlock.
   void CalmLockStorm() {
@@ -203,9 +222,9 @@ class FocusedPlan {
   }
 
   // So many orders, at random times.
-  void Scatter(Fault order, int count) {
+  void Scatter(Fault order, int count, uint32_t regions = 4) {
     for (int i = 0; i < count; ++i) {
-      Add({.what = order, .at = o_.warm_up + Within(&r_, o_.storm), .count = 4});
+      Add({.what = order, .at = o_.warm_up + Within(&r_, o_.storm), .count = regions});
     }
   }
 
@@ -228,5 +247,7 @@ class FocusedPlan {
 }  // namespace
 
 Plan DrawFocusedPlan(uint64_t seed) { return FocusedPlan(seed).Draw(); }
+
+Plan DrawLateSplitsPlan(uint64_t seed) { return FocusedPlan(seed).DrawLateSplits(); }
 
 }  // namespace tikv::sim

@@ -10,4 +10,8 @@ namespace tikv::sim {
 // rest.
 Plan DrawFocusedPlan(uint64_t seed);
 
+// A focused plan in which a store applies splits after the new regions have moved on.  It is drawn
+// separately, because one more hazard in DrawFocusedPlan would change the plans of all its seeds.
+Plan DrawLateSplitsPlan(uint64_t seed);
+
 }  // namespace tikv::sim
