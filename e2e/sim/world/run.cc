@@ -36,6 +36,8 @@ constexpr uint64_t kIdleTasksPerSecond = 50;
 constexpr uint64_t kIdleTasksPerTick = 80;
 // All servers on average, each time that PD saves how far timestamps go, which its members keep.
 constexpr uint64_t kIdleTasksPerSave = 10;
+// Each round of PD's garbage collector scans every region for locks.
+constexpr uint64_t kIdleTasksPerLockScan = 4;
 // One operation in so many has to be answered, whatever happens.
 constexpr uint64_t kLeastShare = 10;
 // A server is done with every call by then, whether it could carry it out or not.
@@ -212,12 +214,25 @@ class Run {
     return "";
   }
 
+  // An upper bound for one store.
+  uint64_t LockScansIn(Duration span) {
+    if (plan_.options.gc_lifetime == Duration(0)) return 0;
+    size_t regions = 0;
+    for (const auto& store : cluster_.stores()) {
+      regions = std::max(regions, store->witness.replicas().size());
+    }
+    return regions * static_cast<uint64_t>(span / plan_.options.gc_interval + 1);
+  }
+
   // PD's members may be busier than stores, for a leader persists its promises again and again.
   void CheckIdle() {
     constexpr uint64_t kSeconds = 10;
     const auto ticks = static_cast<uint64_t>(seconds(kSeconds) / plan_.options.tick);
-    const uint64_t allowed = kIdleTasksPerSecond * kSeconds + kIdleTasksPerTick * ticks;
-    const auto saves = static_cast<uint64_t>(seconds(kSeconds) / plan_.options.tso_save_interval);
+    const uint64_t allowed = kIdleTasksPerSecond * kSeconds + kIdleTasksPerTick * ticks +
+                             kIdleTasksPerLockScan * LockScansIn(seconds(kSeconds));
+    // PD saves the next bound when half of the interval is left.
+    const Duration between_saves = plan_.options.tso_save_interval / 2;
+    const auto saves = static_cast<uint64_t>(seconds(kSeconds) / between_saves);
     const uint64_t allowed_average = allowed + kIdleTasksPerSave * saves;
     const uint64_t all_before = cluster_.scheduler().steps();
     std::vector<uint64_t> before;
