@@ -23,6 +23,8 @@ foreach(seed IN ITEMS 150 205 329 370 397 1017 1053 5197 100019 100041 100084 20
 endforeach()
 # The same with transactions.
 add_test(NAME e2e_sim_seed_1798350550 COMMAND sim --api txn --seed 1798350550 --no-shrink)
-set_tests_properties(e2e_sim_seed_1798350550 PROPERTIES LABELS e2e TIMEOUT 120)
+# A replica that had lost half a snapshot voted for one that was removed.
+add_test(NAME e2e_sim_seed_1798365954 COMMAND sim --seed 1798365954 --no-shrink)
+set_tests_properties(e2e_sim_seed_1798350550 e2e_sim_seed_1798365954 PROPERTIES LABELS e2e TIMEOUT 120)
 set_tests_properties(e2e_sim_seeds e2e_sim_beyond_tolerance e2e_sim_specs e2e_sim_twice
                      PROPERTIES LABELS e2e TIMEOUT 900 PROCESSORS 2)

@@ -78,6 +78,46 @@ TEST(Membership, ACrashWhileASnapshotIsInstalledStartsOver) {
   ASSERT_TRUE(c.Until([&] { return c.Stored(2, "k") == "v"; }));
 }
 
+TEST(Membership, AReplicaThatLostHalfASnapshotVotesOnlyForWhoHasIt) {
+  TestCluster c(2, 1);
+  FillAndCutLog(c);
+  c.at(2).hold_background = true;
+  EXPECT_EQ(c.Change(ConfChangeType::AddLearnerNode, 2), "");
+  ASSERT_TRUE(c.Until([&] {
+    return c.at(2).store().region_count() == 1 &&
+           c.at(2).store().FindPeer(RegionId(1))->installing();
+  }));
+  const metapb::Peer self = c.at(2).store().FindPeer(RegionId(1))->Self();
+  const raft::RawNode& leader = c.at(1).store().FindPeer(RegionId(1))->node();
+  const uint64_t term = leader.term(), last = leader.last_index();
+  c.at(2).Stop();
+  c.at(2).hold_background = false;
+  c.at(2).Start();
+  c.Isolate(2);
+
+  const auto votes_for = [&](uint64_t index) {
+    raft_serverpb::RaftMessage request;
+    request.set_region_id(1);
+    *request.mutable_to_peer() = self;
+    request.mutable_from_peer()->set_id(103);
+    request.mutable_from_peer()->set_store_id(3);
+    eraftpb::Message* vote = request.mutable_message();
+    vote->set_msg_type(eraftpb::MessageType::MsgRequestVote);
+    vote->set_to(self.id());
+    vote->set_from(103);
+    vote->set_term(term + 2);
+    vote->set_log_term(term);
+    vote->set_index(index);
+    for (int attempt = 0; attempt < 2; ++attempt) {  // It withholds all votes at first.
+      c.at(2).store().OnMessage(request, nullptr, c.now);
+      c.Tick(c.config.election_ticks + 1);
+    }
+    return c.at(2).log().GetHardState(1).vote == 103;
+  };
+  EXPECT_FALSE(votes_for(10));
+  EXPECT_TRUE(votes_for(last));
+}
+
 TEST(Membership, ACrashWhileAnOldReplicaTakesASnapshotStartsOverUnderTheSameLeader) {
   TestCluster c(3, 3);
   EXPECT_EQ(c.Put("old", "1"), "");

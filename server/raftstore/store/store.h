@@ -146,6 +146,7 @@ class Store : public RegionNeighbours {
   size_t Newcomers() const;
   void KeepFirstAppend(const raft_serverpb::RaftMessage& message);
   bool Plausible(const raft_serverpb::RaftMessage& message, const Peer* peer) const;
+  bool IsBelowVoteFloor(const raft_serverpb::RaftMessage& message) const;
   void Refuse();
   bool AcceptSnapshot(Peer* peer, const raft_serverpb::RaftMessage& message);
   void OnTombstone(const raft_serverpb::RaftMessage& message);
@@ -230,6 +231,8 @@ class Store : public RegionNeighbours {
 
 // Records beside a group's entries in the Raft log.
 inline constexpr std::string_view kPeerIdRecord = "peer";
+// The term and index of a snapshot that was lost half installed, together with the log before it.
+inline constexpr std::string_view kVoteFloorRecord = "vote-floor";
 // Records of the store itself are with no group.
 inline constexpr raftlog::GroupId kNoGroup = 0;
 inline constexpr std::string_view kMilestoneRecord = "milestone";

@@ -49,6 +49,8 @@ void Store::OnMessage(raft_serverpb::RaftMessage message, std::shared_ptr<Snapsh
   if (!Plausible(message, known) || BUGGIFY("store: refuses a message")) return Refuse();
   Peer* peer = PeerForMessage(message, now);
   if (peer == nullptr) return;
+  if (!peer->initialized() && IsVote(message.message()) && IsBelowVoteFloor(message))
+    return Refuse();
   if (message.message().msg_type() == MessageType::MsgSnapshot) {
     if (files == nullptr || !AcceptSnapshot(peer, message)) return;
     received_[message.region_id()] = std::move(files);
@@ -65,6 +67,14 @@ void Store::OnMessage(raft_serverpb::RaftMessage message, std::shared_ptr<Snapsh
   peer->Step(message.from_peer(), std::move(*message.mutable_message()));
   if (peer->node().leader() == from) peer->stats.leader_seen = now;
   MarkDirty(peer);
+}
+
+// A replica that lost its log must not help to elect a candidate that lacks what it acknowledged.
+bool Store::IsBelowVoteFloor(const raft_serverpb::RaftMessage& message) const {
+  std::string last;
+  PutBig64(&last, message.message().log_term());
+  PutBig64(&last, message.message().index());
+  return last < context_.log->Get(message.region_id(), kVoteFloorRecord).value_or("");
 }
 
 void Store::Refuse() {

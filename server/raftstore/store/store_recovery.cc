@@ -160,13 +160,20 @@ absl::Status Store::Revive(Survivor survivor, MonotonicTime now) {
 // The old data is gone or going, the new data incomplete.  Everything up to the snapshot is held
 // by a quorum without this replica, so it may forget it.  Its leader however counts on what was
 // acknowledged and would never send it again: the next term makes that leader stand for election
-// once more, after which nothing is taken for granted.
+// once more, after which nothing is taken for granted.  An outdated replica may still count this
+// one's vote, so the position of the snapshot stays as the least that a candidate must have.
 void Store::ResetInterruptedInstall(const metapb::Region& region, engine::WriteBatch* batch) {
   PROBE("store: starts with a snapshot half installed");
   const RegionId id(region.id());
   const metapb::Peer* self = FindPeerOnStore(region, context_.store.value);
   const raftlog::HardState hard = context_.log->GetHardState(id.value);
+  const ApplyState lost = ReadApplyState(*context_.engine, id).value_or(ApplyState());
+  std::string floor;
+  PutBig64(&floor, lost.truncated_term);
+  PutBig64(&floor, lost.truncated_index);
+  floor = std::max(floor, context_.log->Get(id.value, kVoteFloorRecord).value_or(""));
   log_batch_.RemoveGroup(id.value);
+  log_batch_.Put(id.value, kVoteFloorRecord, floor);
   log_batch_.SetHardState(id.value, {hard.term + 1, 0, 0});
   if (self != nullptr) {
     std::string record;

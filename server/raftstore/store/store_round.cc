@@ -285,6 +285,7 @@ void Store::StartInstall(Peer* peer, raft::Ready ready) {
 
   engine::WriteBatch batch;
   Applier::SaveRegion(task.region, raft_serverpb::PeerState::Applying, &batch);
+  Applier::SaveApplyState(id, task.state, &batch);  // For ResetInterruptedInstall.
   if (absl::Status s = context_.engine->Write(&batch, {.sync = true}); !s.ok()) {
     return Fail(Annotate(s, "engine"));
   }
