@@ -5,10 +5,10 @@
 #include <condition_variable>
 #include <mutex>
 #include <thread>
-#include <unordered_map>
 #include <vector>
 
 #include "lib/base/check.h"
+#include "lib/env/posix/timer_queue.h"
 #include "lib/env/wake_later.h"
 
 namespace tikv {
@@ -46,24 +46,17 @@ class ThreadExecutor::Impl final : public Sleeper {
     const MonotonicTime deadline = clock_->Now() + delay;
     std::unique_lock lock(mutex_);
     if (stopped_) return TimerId::kNone;
-    const uint64_t id = ++last_timer_;
-    const bool is_next = timers_.empty() || deadline < timers_.begin()->first.first;
-    timers_.emplace(std::pair(deadline, id), std::move(task));
-    deadlines_.emplace(id, deadline);
+    const bool is_next = deadline < timers_.next_deadline();
+    const TimerId id = timers_.Add(deadline, std::move(task));
     if (is_next) WakeUp(std::move(lock));
-    return TimerId{id};
+    return id;
   }
 
   bool Cancel(TimerId id) {
     Task task;  // Destroyed after the lock is released: it may own anything.
     std::lock_guard lock(mutex_);
-    const auto it = deadlines_.find(static_cast<uint64_t>(id));
-    if (it == deadlines_.end()) return false;
-    const auto timer = timers_.find({it->second, it->first});
-    task = std::move(timer->second);
-    timers_.erase(timer);
-    deadlines_.erase(it);
-    return true;
+    task = timers_.Take(id);
+    return task != nullptr;
   }
 
   bool InThread() const { return std::this_thread::get_id() == thread_.get_id(); }
@@ -80,8 +73,6 @@ class ThreadExecutor::Impl final : public Sleeper {
   }
 
  private:
-  using Timers = std::map<std::pair<MonotonicTime, uint64_t>, Task>;
-
   // One wake-up per sleep: whoever posts first after the thread went to sleep pays for it.
   void WakeUp(std::unique_lock<std::mutex> lock) {
     const bool notify = std::exchange(sleeping_, false);
@@ -128,11 +119,8 @@ class ThreadExecutor::Impl final : public Sleeper {
   void RunDueTimers(std::unique_lock<std::mutex>* lock) {
     if (timers_.empty()) return;
     const MonotonicTime now = clock_->Now();
-    while (!stopped_ && !timers_.empty() && timers_.begin()->first.first <= now) {
-      const auto it = timers_.begin();
-      Task task = std::move(it->second);
-      deadlines_.erase(it->first.second);
-      timers_.erase(it);
+    while (!stopped_ && timers_.next_deadline() <= now) {
+      Task task = timers_.TakeNext();
       lock->unlock();
       std::move(task)();
       task = nullptr;
@@ -146,7 +134,7 @@ class ThreadExecutor::Impl final : public Sleeper {
     if (timers_.empty()) {
       wake_up_.wait(*lock, [this] { return !sleeping_; });
     } else {
-      const Duration left = timers_.begin()->first.first - clock_->Now();
+      const Duration left = timers_.next_deadline() - clock_->Now();
       if (left > Duration::zero()) wake_up_.wait_for(*lock, left, [this] { return !sleeping_; });
     }
     sleeping_ = false;
@@ -154,11 +142,10 @@ class ThreadExecutor::Impl final : public Sleeper {
 
   void Discard() {
     std::vector<Task> queue;
-    Timers timers;
+    TimerQueue timers;
     std::lock_guard lock(mutex_);
     queue.swap(queue_);
-    timers.swap(timers_);
-    deadlines_.clear();
+    std::swap(timers, timers_);
   }
 
   const Options options_;
@@ -166,9 +153,7 @@ class ThreadExecutor::Impl final : public Sleeper {
   std::mutex mutex_;
   std::condition_variable wake_up_;
   std::vector<Task> queue_;
-  Timers timers_;
-  std::unordered_map<uint64_t, MonotonicTime> deadlines_;
-  uint64_t last_timer_ = 0;
+  TimerQueue timers_;
   bool sleeping_ = false;
   std::atomic<bool> stopped_ = false;  // Written under the mutex.
   std::thread thread_;                 // Last: it uses all of the above.
