@@ -1,4 +1,7 @@
 // Beginning segments and retiring them.
+#include <algorithm>
+
+#include "lib/base/check.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "lib/raftlog/raft_log_impl.h"
@@ -6,42 +9,8 @@
 namespace tikv::raftlog {
 namespace {
 
-constexpr uint64_t kItemBytes = 64;  // About what an item takes beside its bytes.
-
-// What the group holds beside entries; more than `limit` stands for any larger sum.
-uint64_t BytesOf(const Group& group, bool with_entries, uint64_t limit) {
-  uint64_t bytes = kItemBytes;
-  for (const auto& [key, value] : group.values) {
-    bytes += kItemBytes + key.size() + value.bytes.size();
-  }
-  if (!with_entries || group.entry_count() == 0) return bytes;
-  for (uint64_t index = group.first_index(); index <= group.last_index(); ++index) {
-    bytes += kItemBytes + group.entry(index).size;
-    if (bytes > limit) break;
-  }
-  return bytes;
-}
-
-// A group has few other records, but each of them would keep a whole segment from being reused.
-// Said again they replace the old ones; where its entries stand does not matter.
-void AppendRecords(GroupId id, const Group& group, LogBatch* batch) {
-  if (group.truncated_segment != 0) {
-    batch->CompactTo(id, group.truncated_index, group.truncated_term);
-  }
-  if (group.hard_state_segment != 0) batch->SetHardState(id, group.hard_state);
-  for (const auto& [key, value] : group.values) batch->Put(id, key, value.bytes);
-}
-
-// Everything the group has, such that replaying it first of all rebuilds the group.
-absl::Status AppendImage(GroupId id, const Group& group, const RaftLog& log, LogBatch* batch) {
-  batch->RemoveGroup(id);
-  AppendRecords(id, group, batch);
-  if (group.entry_count() == 0) return absl::OkStatus();
-  return log.Read(id, group.first_index(), group.last_index() + 1, UINT64_MAX,
-                  [&](uint64_t index, uint64_t term, std::string_view data) {
-                    batch->AppendEntry(id, index, term, data);
-                  });
-}
+// What is rewritten in one record (see Pin::cost).  Readers wait while that record is indexed.
+constexpr uint64_t kRewriteStepCost = 128 << 10;
 
 }  // namespace
 
@@ -75,9 +44,10 @@ absl::Status RaftLog::Impl::StartSegment(uint64_t bytes) {
   }
   if (!spare.empty()) spare_paths_.pop_back();
   end_ = durable_end_ = kFirstRecord;
-  std::lock_guard lock(mutex_);
+  const WriterLock lock(&mutex_);
   stats_.spare_segments = spare_paths_.size();
-  segments_.emplace(segment.sequence, std::move(segment));
+  const uint32_t sequence = segment.sequence;
+  segments_.emplace(sequence, std::make_shared<Segment>(std::move(segment)));
   return absl::OkStatus();
 }
 
@@ -85,92 +55,109 @@ absl::Status RaftLog::Impl::StartSegment(uint64_t bytes) {
 absl::Status RaftLog::Impl::DropDeadSegments() {
   uint32_t needed = active().sequence;
   {
-    std::lock_guard lock(mutex_);
-    for (const auto& [id, group] : index_.groups()) {
-      needed = std::min(needed, group.OldestSegment());
-    }
+    const ReaderLock lock(&mutex_);
+    needed = std::min(needed, index_.OldestNeeded());
   }
+  CHECK_GE(needed, segments_.begin()->first) << "a segment in use was retired";
   // What makes the old segments dead must be durable before they go.
   if (segments_.begin()->first < needed) RETURN_IF_ERROR(SyncActive());
   while (segments_.begin()->first < needed) {
-    Segment dead;
+    std::shared_ptr<Segment> dead;
     {
-      std::lock_guard lock(mutex_);
+      const WriterLock lock(&mutex_);
       dead = std::move(segments_.begin()->second);
       segments_.erase(segments_.begin());
     }
-    const bool keep =
-        spare_paths_.size() < options_.spare_segments && dead.file_size == options_.segment_bytes;
-    const std::string spare = JoinPath(options_.dir, SpareName(dead.sequence));
-    absl::Status s = keep ? fs_->Rename(dead.path, spare) : fs_->Remove(dead.path);
+    // A file that is still being read must not be overwritten, but may be removed.  No new reader
+    // can find it now.
+    const bool keep = dead.use_count() == 1 && spare_paths_.size() < options_.spare_segments &&
+                      dead->file_size == options_.segment_bytes;
+    const std::string spare = JoinPath(options_.dir, SpareName(dead->sequence));
+    absl::Status s = keep ? fs_->Rename(dead->path, spare) : fs_->Remove(dead->path);
     // One by one and durable: a hole in the sequence always means damage.
     if (s.ok()) s = fs_->SyncDir(options_.dir);
     if (!s.ok()) return Fail(s);
     if (keep) spare_paths_.push_back(spare);
   }
-  std::lock_guard lock(mutex_);
+  const WriterLock lock(&mutex_);
   stats_.spare_segments = spare_paths_.size();
   return absl::OkStatus();
 }
 
+// Each segment that callers fill pays for rewriting a quarter of one.  Without that limit, a long
+// log with little garbage would be rewritten over and over and never get shorter.
+void RaftLog::Impl::EarnRewriteCredit(uint64_t segments) {
+  const uint64_t each = options_.segment_bytes / 4;
+  rewrite_credit_ = std::min(rewrite_credit_ + segments * each, segments_.size() * each);
+}
+
 // Gives up segments that nothing needs, and those that little needs: that little is written again.
-absl::Status RaftLog::Impl::Clean(const RaftLog& log) {
-  RETURN_IF_ERROR(DropDeadSegments());
+// Stops once the rewriting has cost `budget` and at least one step, so that the caller's next batch
+// does not wait for 100,000 groups; emptying_ then tells the next Append to go on.
+absl::Status RaftLog::Impl::Clean(uint64_t budget) {
+  budget = std::max(budget, kRewriteStepCost);
+  for (uint64_t spent = 0;;) {
+    RETURN_IF_ERROR(DropDeadSegments());
+    const uint32_t oldest = segments_.begin()->first;
+    if (emptying_ != oldest) emptying_ = IsWorthEmptying(oldest) ? oldest : 0;
+    if (emptying_ == 0 || spent >= budget) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const uint64_t cost, RewriteSome(oldest));
+    spent += cost;
+    rewrite_credit_ -= std::min(rewrite_credit_, cost);
+  }
+}
+
+bool RaftLog::Impl::IsWorthEmptying(uint32_t segment) const {
+  if (segments_.size() <= 2) return false;
+  const ReaderLock lock(&mutex_);
+  const uint64_t cost = index_.CostToFree(segment);
   // A segment costs a sixteenth of itself at most, so that these copies remain a trifle of what is
   // written; the sooner a file is used again the better, for a new one is dearer to sync.
-  const uint64_t little = options_.segment_bytes / 16;
-  while (segments_.size() > 2 && MovableBytes(little) <= little) {
-    const uint32_t oldest = segments_.begin()->first;
-    RETURN_IF_ERROR(MoveOldest(log));
-    if (segments_.begin()->first == oldest) break;
-  }
-  if (segments_.size() <= options_.max_segments) return absl::OkStatus();
+  if (cost <= options_.segment_bytes / 16) return true;
+  if (segments_.size() <= options_.max_segments) return false;
   // The longer the log has become, the dearer a copy is worth it.  What many groups need is left to
-  // their owner (OlderThan): writing all of it again would hold up everybody.
+  // their owner (OlderThan).
   const uint64_t worth = (segments_.size() - options_.max_segments) * options_.segment_bytes / 8;
-  return MovableBytes(worth) <= worth ? MoveOldest(log) : absl::OkStatus();
+  return cost <= std::min(worth, rewrite_credit_);
 }
 
-// What MoveOldest would write; some number above `limit` when it is more than that.
-uint64_t RaftLog::Impl::MovableBytes(uint64_t limit) const {
-  const uint32_t oldest = segments_.begin()->first;
-  uint64_t bytes = 0;
-  std::lock_guard lock(mutex_);
-  for (const auto& [id, group] : index_.groups()) {
-    if (group.OldestSegment() != oldest) continue;
-    bytes += BytesOf(group, group.OldestEntrySegment() == oldest, limit);
-    if (bytes > limit) break;
-  }
-  return bytes;
-}
-
-// Writes what lives in the oldest segment once more, at the front of the log.
-absl::Status RaftLog::Impl::MoveOldest(const RaftLog& log) {
+// Writes some of what pins `segment` once more, as one record.  Returns the cost.
+absl::StatusOr<uint64_t> RaftLog::Impl::RewriteSome(uint32_t segment) {
   PROBE("raftlog: moves what lives in the oldest segment");
-  const uint32_t oldest = segments_.begin()->first;
+  CHECK_LT(segment, active().sequence);
   LogBatch batch;
-  for (const GroupId id : Ids()) {
-    const Group& group = *index_.Find(id);  // Only we change it.
-    if (group.OldestSegment() != oldest) continue;
-    if (group.OldestEntrySegment() != oldest) {
-      AppendRecords(id, group, &batch);
-    } else {
-      RETURN_IF_ERROR(AppendImage(id, group, log, &batch));
-    }
-    // Each image is whole within one record; small ones share.
-    if (batch.byte_size() >= kMaxReadBytes) RETURN_IF_ERROR(WriteImages(&batch));
+  LogIndex::Pinning groups;
+  {
+    const ReaderLock lock(&mutex_);
+    groups = index_.GroupsPinning(segment, kRewriteStepCost);
+    for (const GroupId id : groups.by_metadata_only) index_.Find(id)->RestateMetadata(id, &batch);
   }
-  if (!batch.empty()) RETURN_IF_ERROR(WriteImages(&batch));
-  return DropDeadSegments();
+  for (const GroupId id : groups.by_entries) RETURN_IF_ERROR(AddImage(id, &batch));
+  CHECK(!batch.empty()) << "segment " << segment << " is dead and should have been retired";
+  const uint64_t bytes = batch.byte_size();
+  RETURN_IF_ERROR(WriteRecord(&batch));
+  if (options_.observer != nullptr) options_.observer->OnRewritten(bytes);
+  const WriterLock lock(&mutex_);
+  stats_.rewritten_bytes += bytes;
+  return groups.cost;
 }
 
-absl::Status RaftLog::Impl::WriteImages(LogBatch* batch) {
-  const uint64_t bytes = batch->byte_size();
-  RETURN_IF_ERROR(WriteRecord(batch));
-  if (options_.observer != nullptr) options_.observer->OnRewritten(bytes);
-  std::lock_guard lock(mutex_);
-  stats_.rewritten_bytes += bytes;
-  return absl::OkStatus();
+// Adds everything the group has, such that replaying it first of all rebuilds the group.  It goes
+// into one record, so neither a reader nor a crash finds the group removed.
+absl::Status RaftLog::Impl::AddImage(GroupId id, LogBatch* batch) const {
+  uint64_t low = 0, high = 0;
+  {
+    const ReaderLock lock(&mutex_);
+    const Group* group = index_.Find(id);
+    CHECK(group != nullptr) << "only the appending thread removes groups";
+    batch->RemoveGroup(id);
+    group->RestateMetadata(id, batch);
+    low = group->first_index();
+    high = group->last_index() + 1;
+  }
+  return Read(id, low, high, UINT64_MAX, [&](uint64_t index, uint64_t term, std::string_view data) {
+    batch->AppendEntry(id, index, term, data);
+  });
 }
 
 }  // namespace tikv::raftlog

@@ -6,77 +6,15 @@
 
 namespace tikv::raftlog {
 
-void Group::Append(uint64_t index, const EntryRef& ref) {
-  if (!CanAppend(index)) {  // Replay only: a front that we have not seen.
-    entries_.clear();
-    head_ = 0;
-    first_ = index;
-  }
-  entries_.resize(head_ + (index - first_));  // An existing entry goes, with all after it.
-  entries_.push_back(ref);
-}
-
-void Group::DropFront(uint64_t count) {
-  constexpr size_t kWorthErasing = 64;
-  head_ += count;
-  first_ += count;
-  if (head_ < kWorthErasing || head_ < entries_.size() / 2) return;
-  entries_.erase(entries_.begin(), entries_.begin() + static_cast<ptrdiff_t>(head_));
-  head_ = 0;
-  if (entries_.capacity() > 4 * (entries_.size() + kWorthErasing)) entries_.shrink_to_fit();
-}
-
-void Group::Compact(uint64_t index, uint64_t term, uint32_t segment) {
-  if (index < truncated_index) return;
-  if (index == truncated_index && truncated_segment != 0) {
-    truncated_segment = segment;  // Said once more, so that the older record may go.
-    return;
-  }
-  truncated_index = index;
-  truncated_term = term;
-  truncated_segment = segment;
-  if (index + 1 < first_) return;  // Replay only.
-  if (index >= last_index()) {
-    entries_.clear();
-    head_ = 0;
-    first_ = index + 1;
-  } else {
-    DropFront(index + 1 - first_);
-  }
-}
-
-uint32_t Group::OldestSegment() const {
-  uint32_t oldest = UINT32_MAX;
-  const auto consider = [&oldest](uint32_t segment) {
-    if (segment != 0) oldest = std::min(oldest, segment);
-  };
-  consider(hard_state_segment);
-  consider(truncated_segment);
-  for (const auto& [key, value] : values) consider(value.segment);
-  consider(OldestEntrySegment());
-  return oldest;
-}
-
-uint32_t Group::OldestEntrySegment() const {
-  // Later entries are never in an earlier segment: all are moved, or none.
-  return entry_count() > 0 ? entries_[head_].segment : 0;
-}
-
-uint64_t Group::LastBefore(uint32_t segment) const {
-  const auto begin = entries_.begin() + static_cast<ptrdiff_t>(head_);
-  const auto end = std::partition_point(
-      begin, entries_.end(), [segment](const EntryRef& ref) { return ref.segment < segment; });
-  return end == begin ? 0 : first_ + static_cast<uint64_t>(end - begin) - 1;
-}
-
+// Items of one group mostly follow each other, so the group is looked up, and the index's totals
+// and lists are updated, once for each run of them.
 class LogIndex::Applier final : public ItemVisitor {
  public:
-  Applier(std::unordered_map<GroupId, Group>* groups, std::string_view record, uint32_t segment,
-          uint64_t offset, Mode mode)
-      : groups_(groups), record_(record), segment_(segment), offset_(offset), mode_(mode) {}
+  Applier(LogIndex* index, std::string_view record, uint32_t segment, uint64_t offset, Mode mode)
+      : index_(index), record_(record), segment_(segment), offset_(offset), mode_(mode) {}
 
   void Entry(GroupId id, uint64_t index, uint64_t term, std::string_view data) override {
-    Group& group = Get(id);
+    Group& group = Open(id);
     CHECK(mode_ == Mode::kReplay || group.CanAppend(index))
         << "group " << id << " appends entry " << index << " to [" << group.first_index() << ", "
         << group.last_index() << "]";
@@ -88,78 +26,164 @@ class LogIndex::Applier final : public ItemVisitor {
                          .checksum = EntryChecksum(data)});
   }
   void State(GroupId id, const HardState& state) override {
-    Group& group = Get(id);
-    group.hard_state = state;
-    group.hard_state_segment = segment_;
+    Open(id).SetHardState(state, segment_);
   }
   void Key(GroupId id, std::string_view key, std::string_view value) override {
-    Group& group = Get(id);
-    auto it = group.values.find(key);
-    if (it == group.values.end()) it = group.values.try_emplace(std::string(key)).first;
-    it->second.bytes.assign(value);
-    it->second.segment = segment_;
+    Open(id).Put(key, value, segment_);
   }
-  void DeleteKey(GroupId id, std::string_view key) override {
-    Group& group = Get(id);
-    const auto it = group.values.find(key);
-    if (it != group.values.end()) group.values.erase(it);
-  }
+  void DeleteKey(GroupId id, std::string_view key) override { Open(id).Delete(key); }
   void Compact(GroupId id, uint64_t index, uint64_t term) override {
-    Get(id).Compact(index, term, segment_);
+    Open(id).Compact(index, term, segment_);
   }
   void Remove(GroupId id) override {
-    groups_->erase(id);
-    last_ = nullptr;
+    Open(id) = Group();
+    Close();
+    index_->groups_.erase(id);
+  }
+
+  // Ends the current run of items.
+  void Close() {
+    if (open_ == nullptr) return;
+    const Group& group = open_->second.group;
+    index_->Repin(open_, kEntries, pins_before_[kEntries], group.EntriesPin());
+    index_->Repin(open_, kMetadata, pins_before_[kMetadata], group.MetadataPin());
+    index_->entry_count_ += group.entry_count();
+    open_ = nullptr;
   }
 
  private:
-  // Items of one group mostly follow each other.
-  Group& Get(GroupId id) {
-    if (last_ == nullptr || last_id_ != id) {
-      last_ = &(*groups_)[id];
-      last_id_ = id;
-    }
-    return *last_;
+  Group& Open(GroupId id) {
+    if (open_ != nullptr && open_->first == id) return open_->second.group;
+    Close();
+    open_ = &*index_->groups_.try_emplace(id).first;
+    Group& group = open_->second.group;
+    pins_before_ = {group.EntriesPin(), group.MetadataPin()};
+    CHECK_GE(index_->entry_count_, group.entry_count());
+    index_->entry_count_ -= group.entry_count();
+    return group;
   }
 
-  std::unordered_map<GroupId, Group>* const groups_;
+  LogIndex* const index_;
   const std::string_view record_;
   const uint32_t segment_;
   const uint64_t offset_;
   const Mode mode_;
-  Group* last_ = nullptr;
-  GroupId last_id_ = 0;
+  Node* open_ = nullptr;
+  Pins pins_before_;  // Of open_.
 };
 
 bool LogIndex::Apply(std::string_view record, uint32_t segment, uint64_t offset, Mode mode) {
-  Applier applier(&groups_, record, segment, offset, mode);
-  return VisitItems(record.substr(kRecordHeaderSize), &applier);
+  CHECK_NE(segment, 0u) << "segments count from 1";
+  Applier applier(this, record, segment, offset, mode);
+  const bool ok = VisitItems(record.substr(kRecordHeaderSize), &applier);
+  applier.Close();
+  return ok;
+}
+
+void LogIndex::Repin(Node* node, Part part, const Pin& from, const Pin& to) {
+  if (from == to) return;
+  std::map<uint32_t, PinList>& lists = pins_[part];
+  uint32_t& position = node->second.position[part];
+  if (from.segment != 0) {
+    const auto it = lists.find(from.segment);
+    CHECK(it != lists.end());
+    PinList& list = it->second;
+    CHECK_GE(list.cost, from.cost);
+    list.cost -= from.cost;
+    if (to.segment == from.segment) {
+      list.cost += to.cost;
+      return;
+    }
+    CHECK(list.nodes[position] == node);
+    list.nodes[position] = list.nodes.back();
+    list.nodes[position]->second.position[part] = position;
+    list.nodes.pop_back();
+    if (list.nodes.empty()) {
+      CHECK_EQ(list.cost, 0u);
+      lists.erase(it);
+    } else if (list.nodes.size() < list.nodes.capacity() / 4) {
+      list.nodes.shrink_to_fit();
+    }
+  }
+  if (to.segment == 0) return;
+  PinList& list = lists[to.segment];
+  position = static_cast<uint32_t>(list.nodes.size());
+  list.nodes.push_back(node);
+  list.cost += to.cost;
 }
 
 const Group* LogIndex::Find(GroupId group) const {
   const auto it = groups_.find(group);
-  return it == groups_.end() ? nullptr : &it->second;
+  return it == groups_.end() ? nullptr : &it->second.group;
 }
 
 std::vector<GroupId> LogIndex::Ids() const {
   std::vector<GroupId> ids;
   ids.reserve(groups_.size());
-  for (const auto& [id, group] : groups_) ids.push_back(id);
-  std::sort(ids.begin(), ids.end());
+  for (const auto& [id, slot] : groups_) ids.push_back(id);
   return ids;
 }
 
-uint64_t LogIndex::entry_count() const {
-  uint64_t count = 0;
-  for (const auto& [id, group] : groups_) count += group.entry_count();
-  return count;
+std::optional<GroupId> LogIndex::FindGap() const {
+  std::optional<GroupId> first;
+  for (const auto& [id, slot] : groups_) {
+    if (slot.group.has_gap()) first = std::min(id, first.value_or(id));
+  }
+  return first;
 }
 
-std::optional<GroupId> LogIndex::FindGap() const {
-  for (const GroupId id : Ids()) {
-    if (groups_.at(id).has_gap()) return id;
+uint32_t LogIndex::OldestNeeded() const {
+  uint32_t oldest = UINT32_MAX;
+  for (const auto& lists : pins_) {
+    if (!lists.empty()) oldest = std::min(oldest, lists.begin()->first);
   }
-  return std::nullopt;
+  return oldest;
+}
+
+uint64_t LogIndex::CostToFree(uint32_t segment) const {
+  uint64_t cost = 0;
+  for (const auto& lists : pins_) {
+    if (const auto it = lists.find(segment); it != lists.end()) cost += it->second.cost;
+  }
+  return cost;
+}
+
+LogIndex::Pinning LogIndex::GroupsPinning(uint32_t segment, uint64_t max_cost) const {
+  Pinning out;
+  for (const Part part : {kEntries, kMetadata}) {
+    const auto list = pins_[part].find(segment);
+    if (list == pins_[part].end()) continue;
+    for (const Node* node : list->second.nodes) {
+      if (out.cost >= max_cost) return out;
+      const Group& group = node->second.group;
+      if (part == kEntries) {
+        out.by_entries.push_back(node->first);
+        out.cost += group.EntriesPin().cost + group.MetadataPin().cost;
+      } else if (group.EntriesPin().segment != segment) {
+        out.by_metadata_only.push_back(node->first);
+        out.cost += group.MetadataPin().cost;
+      }
+    }
+  }
+  return out;
+}
+
+// Between two calls a group can only move to the list of a later segment, or from the back of its
+// list into a gap.  So lists are scanned oldest first, and each from its back.
+bool LogIndex::ScanEntriesBefore(uint32_t segment, size_t limit, Cursor* cursor,
+                                 std::vector<std::pair<GroupId, uint64_t>>* out) const {
+  CHECK_GT(limit, 0u);
+  const auto list = pins_[kEntries].lower_bound(cursor->segment);
+  if (list == pins_[kEntries].end() || list->first >= segment) return false;
+  if (list->first != cursor->segment) *cursor = {.segment = list->first};
+  const std::vector<Node*>& nodes = list->second.nodes;
+  cursor->remaining = std::min(cursor->remaining, nodes.size());
+  for (; limit > 0 && cursor->remaining > 0; --limit) {
+    const Node* node = nodes[--cursor->remaining];
+    out->emplace_back(node->first, node->second.group.LastBefore(segment));
+  }
+  if (cursor->remaining == 0) *cursor = {.segment = list->first + 1};
+  return true;
 }
 
 }  // namespace tikv::raftlog

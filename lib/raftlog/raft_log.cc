@@ -11,31 +11,43 @@ absl::Status RaftLog::Impl::Open() {
   RETURN_IF_ERROR(fs_->CreateDirs(options_.dir));
   ASSIGN_OR_RETURN(lock_, fs_->Lock(JoinPath(options_.dir, "LOCK")));
   ASSIGN_OR_RETURN(Recovered recovered, Recover(fs_, options_.dir));
-  segments_ = std::move(recovered.segments);
+  for (auto& [sequence, segment] : recovered.segments) {
+    segments_.emplace(sequence, std::make_shared<Segment>(std::move(segment)));
+  }
   spare_paths_ = std::move(recovered.spare_paths);
-  index_ = std::move(recovered.index);
+  {
+    const WriterLock lock(&mutex_);
+    index_ = std::move(recovered.index);
+  }
   end_ = durable_end_ = recovered.end;
   if (segments_.empty()) RETURN_IF_ERROR(StartSegment(0));
+  EarnRewriteCredit(segments_.size());
   return DropDeadSegments();
 }
 
 // Whatever a failed write or sync left on disk, no later success can vouch for it.
 absl::Status RaftLog::Impl::Fail(const absl::Status& cause) {
-  std::lock_guard lock(mutex_);
+  const WriterLock lock(&mutex_);
   unwritten_ = {};
   failed_ = DataLoss("raft log {} has failed: {}", options_.dir, Message(cause));
   return failed_;
 }
 
-absl::Status RaftLog::Impl::Append(LogBatch* batch, bool sync, const RaftLog& log) {
+absl::Status RaftLog::Impl::Append(LogBatch* batch, bool sync) {
   RETURN_IF_ERROR(failed());
   const uint32_t segment_before = active().sequence;
+  const uint64_t bytes = batch->byte_size();
   if (!batch->empty()) RETURN_IF_ERROR(WriteRecord(batch));
   if (sync) RETURN_IF_ERROR(SyncActive());
-  if (active().sequence == segment_before) return absl::OkStatus();
-  // The batch is written, whatever becomes of the cleaning: a disk too full for it is no failure.
+  if (active().sequence != segment_before) {
+    EarnRewriteCredit(1);
+  } else if (emptying_ == 0) {
+    return absl::OkStatus();
+  }
   const MonotonicTime begin = Now();
-  Clean(log).IgnoreError();
+  // The batch is written, whatever becomes of the cleaning: a disk too full for it is no failure.
+  // It is tried again with the next segment.
+  if (!Clean(bytes).ok()) emptying_ = 0;
   if (options_.observer != nullptr) options_.observer->OnPurged(Now() - begin);
   return failed();
 }
@@ -53,7 +65,7 @@ absl::Status RaftLog::Impl::WriteRecord(LogBatch* batch) {
   const MonotonicTime sealed = timed ? Now() : MonotonicTime();
   {
     // Visible before it is durable; a failure below ends the log, so nobody sees it vanish.
-    std::lock_guard lock(mutex_);
+    const WriterLock lock(&mutex_);
     CHECK(index_.Apply(record, segment.sequence, end_, LogIndex::Mode::kLive));
     stats_.written_bytes += record.size();
     unwritten_ = record;
@@ -65,7 +77,7 @@ absl::Status RaftLog::Impl::WriteRecord(LogBatch* batch) {
   appended_ = true;
   const uint64_t offset = end_;
   end_ += AlignToSector(record.size());
-  std::lock_guard lock(mutex_);
+  const WriterLock lock(&mutex_);
   unwritten_ = {};
   cache_.Insert(segment.sequence, offset, std::move(record));
   record = cache_.TakeSpareBuffer();
@@ -78,8 +90,7 @@ absl::Status RaftLog::Impl::SyncActive() {
   absl::Status synced = active().file->SyncData();
   if (!synced.ok()) return Fail(synced);
   durable_end_ = end_;
-  std::lock_guard lock(mutex_);
-  ++stats_.synced_batches;
+  synced_batches_.fetch_add(1, std::memory_order_relaxed);
   return absl::OkStatus();
 }
 
@@ -120,9 +131,7 @@ absl::StatusOr<std::unique_ptr<RaftLog>> RaftLog::Open(FileSystem* fs, Options o
   return std::unique_ptr<RaftLog>(new RaftLog(std::move(impl)));
 }
 
-absl::Status RaftLog::Append(LogBatch* batch, bool sync) {
-  return impl_->Append(batch, sync, *this);
-}
+absl::Status RaftLog::Append(LogBatch* batch, bool sync) { return impl_->Append(batch, sync); }
 absl::Status RaftLog::Sync() { return impl_->Sync(); }
 absl::Status RaftLog::Close() { return impl_->Close(); }
 std::vector<GroupId> RaftLog::Groups() const { return impl_->Ids(); }
@@ -136,19 +145,19 @@ bool RaftLog::Contains(GroupId group) const {
 }
 
 HardState RaftLog::GetHardState(GroupId group) const {
-  return impl_->OfGroup(group, HardState(), [](const Group& g) { return g.hard_state; });
+  return impl_->OfGroup(group, HardState(), [](const Group& g) { return g.hard_state(); });
 }
 
 std::optional<std::string> RaftLog::Get(GroupId group, std::string_view key) const {
   using Answer = std::optional<std::string>;
   return impl_->OfGroup(group, Answer(), [key](const Group& g) {
-    const auto it = g.values.find(key);
-    return it == g.values.end() ? Answer() : Answer(it->second.bytes);
+    const std::optional<std::string_view> value = g.values().Find(key);
+    return value ? Answer(*value) : Answer();
   });
 }
 
 uint64_t RaftLog::TruncatedIndex(GroupId group) const {
-  return impl_->OfGroup(group, uint64_t{0}, [](const Group& g) { return g.truncated_index; });
+  return impl_->OfGroup(group, uint64_t{0}, [](const Group& g) { return g.truncated_index(); });
 }
 
 uint64_t RaftLog::LastIndex(GroupId group) const {

@@ -403,6 +403,32 @@ TEST_F(RaftLogTest, ReadersRunBesideTheAppender) {
   reader.join();
 }
 
+// The groups are removed and rebuilt by each move, and their files reused, while they are read.
+TEST_F(RaftLogTest, ReadersNeverNoticeThatIdleGroupsMove) {
+  options_.cache_bytes = 0;
+  Reopen();
+  AppendEntries(1, 1, 2, 1);
+  AppendEntries(2, 1, 2, 1);
+  std::atomic<bool> stop = false;
+  const auto read = [&](GroupId id) {
+    while (!stop) {
+      ASSERT_EQ(log_->LastIndex(id), 2u);
+      ASSERT_EQ(ReadAll(id, 1, 3), "1@1 2@1");
+      log_->OlderThan(0);
+    }
+  };
+  std::thread first(read, 1), second(read, 2);
+  for (uint64_t i = 1; i <= 100; ++i) {
+    batch_.CompactTo(3, i - 1, 1);
+    batch_.AppendEntry(3, i, 1, Data(i, 1, 4000));
+    Write(/*sync=*/false);
+  }
+  stop = true;
+  first.join();
+  second.join();
+  EXPECT_GT(log_->Stats().rewritten_bytes, 0u);
+}
+
 TEST_F(RaftLogTest, GapIsABug) {
   AppendEntries(1, 1, 2, 1);
   batch_.AppendEntry(1, 4, 1, "x");
