@@ -26,5 +26,6 @@ tikv_binary(NAME tikv-server
 
 tikv_test(NAME server_node_test RELEASE
   SOURCES config_test.cc cpu_profiler_test.cc disk_watch_test.cc engine_metrics_test.cc heap_profile_test.cc identity_test.cc large_pages_test.cc live_config_test.cc own_memory_test.cc slow_score_test.cc
+    thread_counts_test.cc
   DEPS server_node lib_engine_mem
   PCH proto)

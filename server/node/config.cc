@@ -116,6 +116,7 @@ void ServerConfig::Visit(config::Visitor& v) {
   v.Field("status-addr", status_addr);
   v.Field("advertise-status-addr", advertise_status_addr);
   v.Field("grpc-concurrency", grpc_concurrency, {.min = 1, .max = 64});
+  v.Field("background-thread-count", background_thread_count, {.min = 1, .max = 64});
   v.Field("grpc-concurrent-stream", grpc_concurrent_stream, {.min = 1, .max = 1 << 20});
   v.Field("grpc-raft-conn-num", grpc_raft_conn_num, {.min = 1});
   v.Field("grpc-stream-initial-window-size", grpc_stream_initial_window_size,
@@ -243,6 +244,10 @@ void ReadPoolConfig::Unified::Visit(config::Visitor& v) {
 
 void ReadPoolConfig::Visit(config::Visitor& v) { v.Section("unified", unified); }
 
+void ImportConfig::Visit(config::Visitor& v) {
+  v.Field("num-threads", num_threads, {.online = true, .min = 1, .max = 256});
+}
+
 void GcConfig::Visit(config::Visitor& v) {
   v.Field("ratio-threshold", ratio_threshold, kOnline);
   v.Field("batch-keys", batch_keys, {.online = true, .min = 1});
@@ -298,6 +303,7 @@ void NodeConfig::Visit(config::Visitor& v) {
   v.Section("raft-engine", raft_engine);
   v.Section("security", security);
   v.Section("readpool", readpool);
+  v.Section("import", importer);
   v.Section("gc", gc);
   v.Section("pessimistic-txn", pessimistic_txn);
   v.Section("resolved-ts", resolved_ts);

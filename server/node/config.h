@@ -30,6 +30,7 @@ inline constexpr uint64_t kMinOpenFiles = 256;
 struct MachineLimits {
   uint64_t memory_bytes = uint64_t{1} << 30;
   uint64_t open_files = 1 << 20;
+  double cores = 2;
 };
 
 // How many file descriptors each of their large users may take.
@@ -66,6 +67,7 @@ struct ServerConfig {
   std::string status_addr = "127.0.0.1:20180";
   std::string advertise_status_addr;
   uint64_t grpc_concurrency = 2;  // Event loops.
+  uint64_t background_thread_count = 2;
   uint64_t grpc_concurrent_stream = 1024;
   uint64_t grpc_raft_conn_num = 1;
   // The original has 2 MiB; what waits there is of no use when clients have given up.
@@ -199,6 +201,12 @@ struct ReadPoolConfig {
   void Visit(config::Visitor& v);
 };
 
+// [import].
+struct ImportConfig {
+  uint64_t num_threads = 4;
+  void Visit(config::Visitor& v);
+};
+
 // [gc].
 struct GcConfig {
   double ratio_threshold = 1.1;
@@ -247,7 +255,7 @@ struct ResourceControlConfig {
 
 // All of it.
 struct NodeConfig {
-  MachineLimits machine;  // Not a key: set before any is read.
+  MachineLimits machine;  // Not a key: see SetMachine.
   Size memory_usage_limit;
   Size log_rotation_size;                                 // An older form of log.file.max_size.
   std::string slow_log_file;                              // "": the log.
@@ -262,6 +270,7 @@ struct NodeConfig {
   RaftEngineConfig raft_engine;
   SecurityConfig security;
   ReadPoolConfig readpool;
+  ImportConfig importer;
   GcConfig gc;
   PessimisticTxnConfig pessimistic_txn;
   ResolvedTsConfig resolved_ts;
@@ -270,6 +279,8 @@ struct NodeConfig {
   ResourceControlConfig resource_control;
 
   NodeConfig();  // Gives the lock and raft families their own sizes.
+  // Also sets the thread counts that suit the machine, so call it before any key is read.
+  void SetMachine(const MachineLimits& limits);
   void Visit(config::Visitor& v);
   static const config::KeyTable& Keys();
   // What concerns several fields, in one sentence.

@@ -39,7 +39,11 @@ std::vector<KeyRule> WorkingProcessKeys() {
             "HTTP listen address for status, metrics and configuration; empty: disabled"),
       Works("server.advertise-status-addr",
             "status host:port advertised to PD; empty: `server.status-addr`"),
-      Works("server.grpc-concurrency", "number of gRPC event loop threads"),
+      Works("server.grpc-concurrency",
+            "gRPC event loop threads; the default follows the CPU quota"),
+      Works("server.background-thread-count",
+            "threads for size checks, range deletes and debug requests; the default follows the "
+            "CPU quota"),
       Works("server.grpc-concurrent-stream", "maximum concurrent calls per connection"),
       Works("server.grpc-stream-initial-window-size", "HTTP/2 flow control window of each stream"),
       Works("server.grpc-keepalive-time", "idle time after which a connection is pinged"),
@@ -139,7 +143,8 @@ std::vector<KeyRule> WorkingRegionKeys() {
             "split regions where a TiDB table begins, whatever their size; TiDB already does this "
             "for new tables by default"),
 
-      Works("rocksdb.max-background-jobs", "maximum concurrent flushes and compactions"),
+      Works("rocksdb.max-background-jobs",
+            "maximum concurrent flushes and compactions; the default follows the CPU quota"),
       Works("rocksdb.max-open-files",
             "maximum open SST files; -1: as many as the process's open file limit allows"),
       Works("rocksdb.max-total-wal-size",
@@ -192,7 +197,9 @@ std::vector<KeyRule> WorkingRegionKeys() {
       Works("security.redact-info-log",
             "true: omit user keys from logs and traces; \"marker\": wrap them in ‹ and ›"),
 
-      Works("readpool.unified.max-thread-count", "threads for reads that miss the block cache"),
+      Works("import.num-threads", "threads for bulk imports; the default follows the CPU quota"),
+      Works("readpool.unified.max-thread-count",
+            "threads for reads that miss the block cache; the default follows the CPU quota"),
       Works("readpool.unified.max-tasks-per-worker",
             "maximum queued reads per thread; further ones are rejected with ServerIsBusy"),
   };
@@ -266,7 +273,7 @@ std::vector<KeyRule> IneffectiveRequestKeys() {
                "raft-client-queue-size,raft-client-max-backoff,"
                "raft-client-initial-reconnect-backoff,raft-msg-max-batch-size}",
                "there is one connection to each other store, with fixed limits"),
-      NoEffect("server.{status-thread-pool-size,background-thread-count,stats-concurrency}",
+      NoEffect("server.{status-thread-pool-size,stats-concurrency}",
                "these thread counts are fixed"),
       NoEffect("server.{enable-request-batch,request-batch-enable-cross-command,"
                "request-batch-wait-duration,heavy-load-threshold,heavy-load-wait-duration}",
@@ -514,7 +521,6 @@ std::vector<KeyRule> IneffectiveServiceKeys() {
   return {
       NoEffect("raftstore.cleanup-import-sst-interval",
                "staged import files are removed after ingestion, or after 30 minutes without use"),
-      NoEffect("import.num-threads", "imports use up to four threads"),
       NoEffect("import.stream-channel-window",
                "an import stream is paused when 256 KiB are queued"),
       NoEffect("import.import-mode-timeout",

@@ -4,6 +4,7 @@
 
 #include "lib/base/status.h"
 #include "server/node/config.h"
+#include "server/node/thread_counts.h"
 
 namespace tikv::server {
 namespace {
@@ -32,6 +33,18 @@ Duration SafeLease(const RaftstoreSection& c) {
 }
 
 }  // namespace
+
+void NodeConfig::SetMachine(const MachineLimits& limits) {
+  machine = limits;
+  const ThreadCounts threads = ThreadCountsFor(limits.cores);
+  server.grpc_concurrency = threads.event_loops;
+  server.background_thread_count = threads.background;
+  readpool.unified.max_thread_count = threads.read_pool;
+  raftstore.store_pool_size = threads.raft_shards;
+  raftstore.apply_pool_size = threads.apply_workers;
+  rocksdb.max_background_jobs = static_cast<uint32_t>(threads.rocksdb_jobs);
+  importer.num_threads = threads.importers;
+}
 
 NodeConfig NodeConfig::Effective() const {
   NodeConfig out = *this;

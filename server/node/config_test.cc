@@ -51,6 +51,20 @@ TEST(NodeConfigTest, PercentagesAreOfTheMachinesMemory) {
   EXPECT_THAT(config->Adjustments(), testing::IsEmpty());
 }
 
+TEST(NodeConfigTest, ThreadCountsFollowTheCoresUnlessGiven) {
+  NodeConfig config;
+  config.SetMachine({.cores = 2});
+  EXPECT_EQ(config::ToToml(config), config::ToToml(NodeConfig()));
+  config.SetMachine({.cores = 16});
+  ASSERT_TRUE(config::LoadToml("server.grpc-concurrency = 2", "f", /*strict=*/true, &config).ok());
+  EXPECT_EQ(config.server.grpc_concurrency, 2u);
+  EXPECT_EQ(config.readpool.unified.max_thread_count, 12u);
+  EXPECT_EQ(config.rocksdb.max_background_jobs, 8u);
+  // The largest defaults are within the bounds of their keys.
+  config.SetMachine({.cores = 1024});
+  EXPECT_TRUE(config::LoadToml(config::ToToml(config), "f", /*strict=*/true, &config).ok());
+}
+
 TEST(NodeConfigTest, ALeaseStaysBelowTheElectionTimeout) {
   const auto config = ConfigFrom("raftstore.raft-store-max-leader-lease = '9s'");
   EXPECT_EQ(config->Effective().raftstore.raft_store_max_leader_lease,

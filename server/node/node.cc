@@ -87,7 +87,7 @@ void Node::Impl::StartMetrics() {
       .Set(1);
   memory_quota_.Set(static_cast<double>(memory_limit_));
   metrics_.AddGauge("tikv_server_cpu_cores_quota", "Cores that the process may use.")
-      .Set(MachineCores(&files_));
+      .Set(config_.machine.cores);
   worker_metrics_ = metrics_.AddCollector([this](metrics::Samples* samples) {
     CollectPool(background_, "background-worker", samples);
     CollectPool(read_pool_, "unified-read-pool", samples);
@@ -414,6 +414,7 @@ void Node::Impl::FollowConfig() {
     regions_->Reconfigure(RaftStoreConfigOf(config, memory));
     reporter_->SetInterval(config.raftstore.pd_store_heartbeat_tick_interval);
     ResizeReadPool(config);
+    import_pool_.Resize(config.importer.num_threads, ThreadPool::Options().max_queued);
     ConfigureTransactions(config);
     ConfigureQuota(config.quota);
     if (ttl_checker_) ttl_checker_->SetInterval(config.storage.ttl_check_poll_interval);

@@ -151,8 +151,8 @@ class Node::Impl {
   ThreadExecutor memory_strand_{{.name = "memory-keeper"}, &clock_};
   MemoryKeeper memory_{&memory_strand_, LargePagesAllowed(&files_)};
   ThreadPool read_pool_{Measured({.name = "unified-read-po"}, &clock_, &metrics_)};
-  ThreadPool background_{{.name = "background", .threads = 2}};
-  ThreadPool import_pool_{{.name = "sst-importer", .threads = 4}};
+  ThreadPool background_{{.name = "background", .threads = config_.server.background_thread_count}};
+  ThreadPool import_pool_{{.name = "sst-importer", .threads = config_.importer.num_threads}};
   // Which may take hours, and must not hold up what the regions need.
   ThreadPool compactions_{{.name = "compactions", .threads = 1}};
 

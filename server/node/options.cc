@@ -110,15 +110,23 @@ CommandLine Ended(CommandLine::Action action, std::string text) {
   return out;
 }
 
-// The defaults without the keys that have no effect, which would each earn a warning.
+// The defaults without the keys that have no effect, which would each earn a warning.  Thread
+// counts are comments, or a file that starts from this one would fix them at those of two cores.
 std::string SampleConfig() {
+  NodeConfig large;
+  large.SetMachine({.cores = 64});
+  const std::vector<config::KeyInfo> keys = config::ListKeys(NodeConfig());
+  const std::vector<config::KeyInfo> large_keys = config::ListKeys(large);
   std::string text, section;
-  for (const config::KeyInfo& info : config::ListKeys(NodeConfig())) {
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const config::KeyInfo& info = keys[i];
     if (NodeConfig::Keys().Find(info.key)->kind != config::KeyRule::Kind::kWorks) continue;
     const size_t name = info.key.rfind('.') + 1;  // npos + 1 == 0
     const std::string in = info.key.substr(0, name == 0 ? 0 : name - 1);
     if (std::exchange(section, in) != in) text += fmt::format("\n[{}]\n", in);
-    text += fmt::format("{} = {}\n", info.key.substr(name), info.value);
+    const std::string line = fmt::format("{} = {}", info.key.substr(name), info.value);
+    text += info.value == large_keys[i].value ? line : "# " + line + "  # follows the CPU quota";
+    text += '\n';
   }
   return text;
 }
@@ -162,7 +170,9 @@ CommandLine ParseCommandLine(int argc, char** argv) {
 
   CommandLine out;
   PosixFileSystem files;
-  out.config.machine = {.memory_bytes = MachineMemory(&files), .open_files = OpenFilesLimit()};
+  out.config.SetMachine({.memory_bytes = MachineMemory(&files),
+                         .open_files = OpenFilesLimit(),
+                         .cores = MachineCores(&files)});
   out.config_path = flags.config.value_or("");
   absl::Status status = absl::OkStatus();
   if (!out.config_path.empty()) status = LoadFile(flags.config_check, &out);
