@@ -3,5 +3,5 @@ tikv_library(NAME lib_engine_rocks
           properties.cc reclaimer.cc rocks_engine.cc row_cache.cc status.cc summarized_files.cc wal_holes.cc
   DEPS lib_engine tikv_rocksdb absl::inlined_vector)
 tikv_test(NAME lib_engine_rocks_test SLOW "ReclaimerTest.Frees*Values*:ReclaimerTest.Frees*Key*"
-  SOURCES assumptions_test.cc reclaimer_test.cc rocks_engine_test.cc row_cache_test.cc
+  SOURCES assumptions_test.cc reclaimer_test.cc rocks_engine_test.cc row_cache_test.cc snapshot_tickets_test.cc
   DEPS lib_engine_rocks lib_env_posix)

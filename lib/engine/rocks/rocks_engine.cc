@@ -70,7 +70,7 @@ class RocksSnapshot final : public Snapshot {
   rocksdb::DB* const db_;
   const Handles& handles_;          // The engine's, which outlives us.
   SnapshotTickets* const tickets_;  // So do these and the activity.
-  const uint64_t ticket_;
+  const SnapshotTickets::Ticket ticket_;
   const rocksdb::Snapshot* const snapshot_;
   Activity* const activity_;
 };

@@ -6,6 +6,6 @@ tikv_library(NAME server_storage_locks
   PCH proto)
 
 tikv_test(NAME server_storage_locks_test
-  SOURCES wait_for_graph_test.cc
+  SOURCES read_barrier_test.cc wait_for_graph_test.cc
   DEPS server_storage_locks
   PCH proto)

@@ -63,9 +63,10 @@ void LockWaits::OnReleased(std::vector<ReleasedLock> locks, Duration wake_up_del
 
 bool LockWaits::IsReservedBefore(std::string_view key, uint64_t start_ts) const {
   if (count_ == 0) return false;
-  const std::lock_guard guard(mutex_);
-  const auto it = reserved_.find(key);
-  return it != reserved_.end() && it->second < start_ts;
+  const Reservations& shard = reserved_.Of(std::hash<std::string_view>()(key));
+  const MutexLock guard(&shard.mutex);
+  const auto it = shard.by_key.find(key);
+  return it != shard.by_key.end() && it->second < start_ts;
 }
 
 void LockWaits::OnDeadlock(deadlock::DeadlockResponse found) {
@@ -143,8 +144,9 @@ void LockWaits::HandOn(Queues::iterator queue, const ReleasedLock& lock, Duratio
   q.holder = 0;
   if (q.waiters.size() > 1) {
     ReviewAfter(queue, delay, 1);
-    const std::lock_guard guard(mutex_);
-    reserved_[queue->first] = q.waiters.begin()->second.waiter.start_ts;
+    Reservations& shard = reserved_.Of(std::hash<std::string_view>()(queue->first));
+    const MutexLock guard(&shard.mutex);
+    shard.by_key[queue->first] = q.waiters.begin()->second.waiter.start_ts;
   }
   Wake(queue, {q.waiters.begin()}, lock);
 }
@@ -198,8 +200,9 @@ void LockWaits::ClearHolders(Queue* queue, LockWaiter* waiter) {
 }
 
 void LockWaits::EndReservation(const std::string& key) {
-  const std::lock_guard guard(mutex_);
-  reserved_.erase(key);
+  Reservations& shard = reserved_.Of(std::hash<std::string_view>()(key));
+  const MutexLock guard(&shard.mutex);
+  shard.by_key.erase(key);
 }
 
 void LockWaits::Wake(Queues::iterator queue, const std::vector<Waiters::iterator>& waiters,

@@ -4,13 +4,14 @@
 #include <atomic>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
 #include <vector>
 
+#include "lib/base/mutex.h"
+#include "lib/base/sharded.h"
 #include "lib/env/executor.h"
 #include "lib/metrics/metrics.h"
 #include "proto/deadlock.pb.h"
@@ -86,6 +87,11 @@ class LockWaits {
     TimerId timer = TimerId::kNone;
   };
   using Queues = std::map<std::string, Queue>;
+  struct Reservations {
+    mutable Mutex mutex;
+    // The start_ts for which a key is reserved; only keys that have a queue.
+    std::map<std::string, uint64_t, std::less<>> by_key ABSL_GUARDED_BY(mutex);
+  };
 
   void Enqueue(LockWaiter waiter);
   void HandOn(Queues::iterator queue, const ReleasedLock& lock, Duration delay);
@@ -103,10 +109,8 @@ class LockWaits {
   Clock* const clock_;
   Executor* const strand_;
   const Detector detector_;
-  std::atomic<size_t> count_{0};  // Also of those on their way to the strand.
-  mutable std::mutex mutex_;
-  // Guarded by mutex_.  The start_ts for which a key is reserved; only keys that have a queue.
-  std::map<std::string, uint64_t, std::less<>> reserved_;
+  std::atomic<size_t> count_{0};    // Also of those on their way to the strand.
+  Sharded<Reservations> reserved_;  // By the key's hash.
   // On the strand.
   Queues queues_;
   uint64_t serial_ = 0;

@@ -1,26 +1,19 @@
 #include "server/storage/locks/read_barrier.h"
 
+#include "lib/base/check.h"
+
 namespace tikv::server {
 
 ReadBarrier::Hold::Hold(ReadBarrier* barrier, RegionId region, std::span<const TxnKey> keys)
-    : barrier_(barrier), keys_(keys) {
-  const std::lock_guard lock(barrier_->mutex_);
-  ++barrier_->holds_;  // First: a reader who misses this has raised max_ts already.
-  max_ts_ = barrier_->max_ts_;
-  place_ = barrier_->by_region_.emplace(region, this);
+    : shard_(&barrier->shards_.Of(region.value)), keys_(keys) {
   for (const TxnKey& key : keys_) {
-    barrier_->held_.emplace(key.encoded, max_ts_);
     if (first_.empty() || key.encoded < first_) first_ = key.encoded;
     if (key.encoded > last_) last_ = key.encoded;
   }
+  shard_->Add(this, region, barrier->max_ts_);
 }
 
-ReadBarrier::Hold::~Hold() {
-  const std::lock_guard lock(barrier_->mutex_);
-  for (const TxnKey& key : keys_) barrier_->held_.erase(key.encoded);
-  barrier_->by_region_.erase(place_);
-  --barrier_->holds_;
-}
+ReadBarrier::Hold::~Hold() { shard_->Remove(*this); }
 
 void ReadBarrier::Raise(uint64_t ts) {
   if (ts == kMaxTimestamp) return;
@@ -29,10 +22,28 @@ void ReadBarrier::Raise(uint64_t ts) {
   }
 }
 
-std::vector<std::string> ReadBarrier::Held(uint64_t ts, std::span<const TxnKey> keys) const {
+void ReadBarrier::Shard::Add(Hold* hold, RegionId region, const std::atomic<uint64_t>& max_ts) {
+  const MutexLock lock(&mutex_);
+  ++holds_;  // First: a reader who misses this has raised max_ts already.
+  hold->max_ts_ = max_ts;
+  CHECK_NE(hold->max_ts_, kMaxTimestamp) << "no commit can lie above";
+  hold->place_ = by_region_.emplace(region, hold);
+  for (const TxnKey& key : hold->keys_) held_.emplace(key.encoded, hold->max_ts_);
+}
+
+void ReadBarrier::Shard::Remove(const Hold& hold) {
+  const MutexLock lock(&mutex_);
+  CHECK_EQ(holds_.load(std::memory_order_relaxed), by_region_.size());
+  for (const TxnKey& key : hold.keys_) held_.erase(key.encoded);
+  by_region_.erase(hold.place_);
+  CHECK(!by_region_.empty() || held_.empty()) << "a key is held without a hold";
+  --holds_;
+}
+
+std::vector<std::string> ReadBarrier::Shard::Held(uint64_t ts, std::span<const TxnKey> keys) const {
   std::vector<std::string> held;
   if (holds_ == 0) return held;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(&mutex_);
   for (const TxnKey& key : keys) {
     const auto it = held_.find(key.encoded);
     if (it != held_.end() && it->second < ts) held.push_back(key.encoded);
@@ -40,11 +51,11 @@ std::vector<std::string> ReadBarrier::Held(uint64_t ts, std::span<const TxnKey> 
   return held;
 }
 
-std::vector<std::string> ReadBarrier::Held(uint64_t ts, RegionId region,
-                                           const KeySpan& span) const {
+std::vector<std::string> ReadBarrier::Shard::Held(uint64_t ts, RegionId region,
+                                                  const KeySpan& span) const {
   std::vector<std::string> held;
   if (holds_ == 0) return held;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(&mutex_);
   for (auto [it, end] = by_region_.equal_range(region); it != end; ++it) {
     const Hold& hold = *it->second;
     const bool overlaps =

@@ -5,12 +5,13 @@
 #include <atomic>
 #include <cstdint>
 #include <map>
-#include <mutex>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "lib/base/mutex.h"
+#include "lib/base/sharded.h"
 #include "lib/base/strong_id.h"
 #include "server/storage/mvcc/txn_key.h"
 
@@ -18,8 +19,14 @@ namespace tikv::server {
 
 // A reader raises max_ts and then looks for holds; a writer makes its hold and then looks at
 // max_ts. So either the commit lies above the read, or the reader knows whom to wait for.
-// Thread-safe; readers take no lock while there is no hold.
+//
+// A reader needs only the holds of its own region.  A commit in a region that had its keys before a
+// split or merge is applied before that change or never, and the reader's snapshot is taken after.
+//
+// Thread-safe.  Holds are sharded by region, and readers take no lock while their shard has none.
 class ReadBarrier {
+  class Shard;
+
  public:
   // Lasts until the write is applied.  The keys are latched, and outlive it.
   class Hold {
@@ -33,9 +40,9 @@ class ReadBarrier {
     uint64_t max_ts() const { return max_ts_; }
 
    private:
-    friend class ReadBarrier;
+    friend class Shard;
 
-    ReadBarrier* const barrier_;
+    Shard* const shard_;
     const std::span<const TxnKey> keys_;
     std::string_view first_;  // Of the keys, encoded.
     std::string_view last_;
@@ -46,18 +53,35 @@ class ReadBarrier {
   // Later commits lie above `ts`; kMaxTimestamp does not count.
   void Raise(uint64_t ts);
   uint64_t max_ts() const { return max_ts_; }
-  // Held keys, encoded, whose commit a read at `ts` may have to see.
-  std::vector<std::string> Held(uint64_t ts, std::span<const TxnKey> keys) const;
-  // One key for each such commit.  That of another region, from which this one is split off, is
-  // applied before the split or never.
-  std::vector<std::string> Held(uint64_t ts, RegionId region, const KeySpan& span) const;
+  // Held keys, encoded, whose commit a read of `region` at `ts` may have to see.
+  std::vector<std::string> Held(uint64_t ts, RegionId region, std::span<const TxnKey> keys) const {
+    return shards_.Of(region.value).Held(ts, keys);
+  }
+  // One key for each such commit.
+  std::vector<std::string> Held(uint64_t ts, RegionId region, const KeySpan& span) const {
+    return shards_.Of(region.value).Held(ts, region, span);
+  }
 
  private:
+  // The holds of some regions.
+  class Shard {
+   public:
+    // Gives `hold` the value that `max_ts` has once readers can see the hold.
+    void Add(Hold* hold, RegionId region, const std::atomic<uint64_t>& max_ts);
+    void Remove(const Hold& hold);
+    std::vector<std::string> Held(uint64_t ts, std::span<const TxnKey> keys) const;
+    std::vector<std::string> Held(uint64_t ts, RegionId region, const KeySpan& span) const;
+
+   private:
+    std::atomic<size_t> holds_{0};  // Changes under the mutex.
+    mutable Mutex mutex_;
+    std::multimap<RegionId, const Hold*> by_region_ ABSL_GUARDED_BY(mutex_);
+    std::map<std::string_view, uint64_t> held_
+        ABSL_GUARDED_BY(mutex_);  // The hold's max_ts by key.
+  };
+
   std::atomic<uint64_t> max_ts_{0};
-  std::atomic<size_t> holds_{0};
-  mutable std::mutex mutex_;
-  std::multimap<RegionId, const Hold*> by_region_;  // Guarded by mutex_.
-  std::map<std::string_view, uint64_t> held_;       // The hold's max_ts by key; guarded by mutex_.
+  Sharded<Shard> shards_;
 };
 
 }  // namespace tikv::server

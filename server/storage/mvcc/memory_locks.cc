@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
+
 namespace tikv::server {
 namespace {
 
@@ -23,30 +25,35 @@ bool MemoryLocks::Add(const RequestHeader& header, std::span<const MemoryLock> l
                       MonotonicTime now) {
   size_t bytes = 0;
   for (const MemoryLock& lock : locks) bytes += BytesOf(lock);
-  const std::lock_guard guard(mutex_);
-  if (bytes > kMaxBatchBytes || bytes_ + bytes > kMaxBytes) return false;
-  const auto draining = draining_until_.find(header.region);
-  if (draining != draining_until_.end() && now < draining->second) return false;
-  bytes_ += bytes;
+  if (bytes > kMaxBatchBytes) return false;
+  Shard* shard = &shards_.Of(header.region.value);
+  const MutexLock guard(&shard->mutex);
+  const auto draining = shard->draining_until.find(header.region);
+  if (draining != shard->draining_until.end() && now < draining->second) return false;
+  if (bytes_.fetch_add(bytes) + bytes > kMaxBytes) {
+    bytes_ -= bytes;
+    return false;
+  }
   for (const MemoryLock& lock : locks) {
     Entry entry{lock, header.store, header.peer, now, now + kReplicateAfter};
-    auto place = table_.lower_bound(lock.key.encoded);
-    if (place != table_.end() && place->first == lock.key.encoded) {
+    auto place = shard->table.lower_bound(lock.key.encoded);
+    if (place != shard->table.end() && place->first == lock.key.encoded) {
       if (place->second.lock.record.start_ts == lock.record.start_ts) entry.due = place->second.due;
-      place = Erase(place);
+      place = Erase(shard, place);
     }
-    table_.emplace_hint(place, lock.key.encoded, std::move(entry));
+    shard->table.emplace_hint(place, lock.key.encoded, std::move(entry));
   }
   return true;
 }
 
-std::vector<MemoryLock> MemoryLocks::Copy(std::span<const TxnKey> keys) const {
+std::vector<MemoryLock> MemoryLocks::Copy(RegionId region, std::span<const TxnKey> keys) const {
   std::vector<MemoryLock> locks;
   if (empty()) return locks;
   std::vector<const MemoryLock*> found;
-  const std::lock_guard guard(mutex_);
+  const Shard* shard = &shards_.Of(region.value);
+  const MutexLock guard(&shard->mutex);
   for (const TxnKey& key : keys) {
-    if (const auto it = table_.find(key.encoded); it != table_.end())
+    if (const auto it = shard->table.find(key.encoded); it != shard->table.end())
       found.push_back(&it->second.lock);
   }
   std::ranges::sort(
@@ -60,32 +67,37 @@ std::vector<MemoryLock> MemoryLocks::Copy(std::span<const TxnKey> keys) const {
 std::vector<MemoryLock> MemoryLocks::Copy(RegionId region, const KeySpan& span) const {
   std::vector<MemoryLock> locks;
   if (empty()) return locks;
-  const std::lock_guard guard(mutex_);
-  for (auto [it, end] = EntriesIn(table_, span.lower, span.upper); it != end; ++it) {
+  const Shard* shard = &shards_.Of(region.value);
+  const MutexLock guard(&shard->mutex);
+  for (auto [it, end] = EntriesIn(shard->table, span.lower, span.upper); it != end; ++it) {
     if (it->second.lock.region == region) locks.push_back(it->second.lock);
   }
   return locks;
 }
 
-void MemoryLocks::Remove(std::span<const std::string> encoded_keys) {
+void MemoryLocks::Remove(RegionId region, std::span<const std::string> encoded_keys) {
   if (encoded_keys.empty()) return;
-  const std::lock_guard guard(mutex_);
+  Shard* shard = &shards_.Of(region.value);
+  const MutexLock guard(&shard->mutex);
   for (const std::string& key : encoded_keys) {
-    if (const auto it = table_.find(key); it != table_.end()) Erase(it);
+    if (const auto it = shard->table.find(key); it != shard->table.end()) Erase(shard, it);
   }
 }
 
-void MemoryLocks::Remove(const KeySpan& span) {
-  const std::lock_guard guard(mutex_);
-  for (auto [it, end] = EntriesIn(table_, span.lower, span.upper); it != end;) it = Erase(it);
+void MemoryLocks::Remove(RegionId region, const KeySpan& span) {
+  Shard* shard = &shards_.Of(region.value);
+  const MutexLock guard(&shard->mutex);
+  for (auto [it, end] = EntriesIn(shard->table, span.lower, span.upper); it != end;)
+    it = Erase(shard, it);
 }
 
 bool MemoryLocks::Drain(const RegionRange& region, MonotonicTime now) {
-  const std::lock_guard guard(mutex_);
-  std::erase_if(draining_until_, [now](const auto& entry) { return entry.second <= now; });
-  draining_until_[region.id] = now + std::chrono::seconds(1);
+  Shard* shard = &shards_.Of(region.id.value);
+  const MutexLock guard(&shard->mutex);
+  std::erase_if(shard->draining_until, [now](const auto& entry) { return entry.second <= now; });
+  shard->draining_until[region.id] = now + std::chrono::seconds(1);
   bool drained = true;
-  for (auto [it, end] = EntriesIn(table_, region.start, region.end); it != end; ++it) {
+  for (auto [it, end] = EntriesIn(shard->table, region.start, region.end); it != end; ++it) {
     Entry& entry = it->second;
     if (!entry.lock.ValidIn(region)) continue;
     drained = false;
@@ -96,12 +108,18 @@ bool MemoryLocks::Drain(const RegionRange& region, MonotonicTime now) {
 
 std::vector<MemoryLocks::Batch> MemoryLocks::TakeDue(MonotonicTime now) {
   std::vector<Batch> batches;
+  for (size_t i = 0; i < Sharded<Shard>::kCount && !empty(); ++i)
+    TakeDue(&shards_[i], now, &batches);
+  return batches;
+}
+
+void MemoryLocks::TakeDue(Shard* shard, MonotonicTime now, std::vector<Batch>* batches) {
   size_t bytes = 0;
-  const std::lock_guard guard(mutex_);
-  for (auto it = table_.begin(); it != table_.end();) {
+  const MutexLock guard(&shard->mutex);
+  for (auto it = shard->table.begin(); it != shard->table.end();) {
     Entry& entry = it->second;
     if (now - entry.since >= kMaxAge) {
-      it = Erase(it);
+      it = Erase(shard, it);
       continue;
     }
     ++it;
@@ -109,24 +127,26 @@ std::vector<MemoryLocks::Batch> MemoryLocks::TakeDue(MonotonicTime now) {
     entry.due = now + kRetryAfter;
     entry.taken = true;
     const MemoryLock& lock = entry.lock;
-    if (batches.empty() || bytes >= kMaxBatchBytes || batches.back().header.region != lock.region ||
-        batches.back().header.version != lock.version) {
-      batches.push_back({{.region = lock.region,
-                          .peer = entry.peer,
-                          .store = entry.store,
-                          .version = lock.version,
-                          .begin = now}});
+    if (batches->empty() || bytes >= kMaxBatchBytes ||
+        batches->back().header.region != lock.region ||
+        batches->back().header.version != lock.version) {
+      batches->push_back({{.region = lock.region,
+                           .peer = entry.peer,
+                           .store = entry.store,
+                           .version = lock.version,
+                           .begin = now}});
       bytes = 0;
     }
-    batches.back().keys.push_back(lock.key.plain);
+    batches->back().keys.push_back(lock.key.plain);
     bytes += BytesOf(lock);
   }
-  return batches;
 }
 
-MemoryLocks::Table::iterator MemoryLocks::Erase(Table::iterator it) {
-  bytes_ -= BytesOf(it->second.lock);
-  return table_.erase(it);
+MemoryLocks::Table::iterator MemoryLocks::Erase(Shard* shard, Table::iterator it) {
+  const size_t bytes = BytesOf(it->second.lock);
+  const size_t before = bytes_.fetch_sub(bytes);
+  CHECK_GE(before, bytes);
+  return shard->table.erase(it);
 }
 
 }  // namespace tikv::server

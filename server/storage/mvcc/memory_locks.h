@@ -4,11 +4,12 @@
 #include <atomic>
 #include <chrono>
 #include <map>
-#include <mutex>
 #include <span>
 #include <string>
 #include <vector>
 
+#include "lib/base/mutex.h"
+#include "lib/base/sharded.h"
 #include "server/codec/records.h"
 #include "server/port/region_view.h"
 #include "server/port/request_header.h"
@@ -38,7 +39,8 @@ struct MemoryLock {
 // They are lost if the leader fails.  A prewrite without its lock then succeeds only if nobody has
 // written the key since the transaction began.
 //
-// Thread-safe.  Whoever adds a lock, or removes one by its key, holds the key's latch.
+// Thread-safe.  Whoever adds a lock, or removes one by its key, holds the key's latch.  Locks are
+// sharded by the region that granted them, the only one in which they can be valid.
 class MemoryLocks {
  public:
   static constexpr size_t kMaxBytes = size_t{16} << 20;
@@ -62,10 +64,10 @@ class MemoryLocks {
   bool Add(const RequestHeader& header, std::span<const MemoryLock> locks, MonotonicTime now);
   // Copies in key order, valid or not.  A reader without latches must take them before its
   // snapshot, or a lock that is replicated in between would be in neither.
-  std::vector<MemoryLock> Copy(std::span<const TxnKey> keys) const;
+  std::vector<MemoryLock> Copy(RegionId region, std::span<const TxnKey> keys) const;
   std::vector<MemoryLock> Copy(RegionId region, const KeySpan& span) const;
-  void Remove(std::span<const std::string> encoded_keys);
-  void Remove(const KeySpan& span);
+  void Remove(RegionId region, std::span<const std::string> encoded_keys);
+  void Remove(RegionId region, const KeySpan& span);
 
   // Makes the region's locks due, and refuses new ones for a second.  True once none is left.
   bool Drain(const RegionRange& region, MonotonicTime now);
@@ -83,14 +85,19 @@ class MemoryLocks {
     bool taken = false;  // By TakeDue, at least once.
   };
   using Table = std::map<std::string, Entry, std::less<>>;
+  struct Shard {
+    mutable Mutex mutex;
+    Table table ABSL_GUARDED_BY(mutex);  // By encoded key.
+    std::map<RegionId, MonotonicTime> draining_until ABSL_GUARDED_BY(mutex);
+  };
 
   static size_t BytesOf(const MemoryLock& lock);
-  Table::iterator Erase(Table::iterator it);  // REQUIRES: mutex_ is held.
+  Table::iterator Erase(Shard* shard, Table::iterator it)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(shard->mutex);
+  void TakeDue(Shard* shard, MonotonicTime now, std::vector<Batch>* batches);
 
   std::atomic<size_t> bytes_{0};
-  mutable std::mutex mutex_;  // Guards what follows.
-  Table table_;               // By encoded key.
-  std::map<RegionId, MonotonicTime> draining_until_;
+  Sharded<Shard> shards_;
 };
 
 }  // namespace tikv::server

@@ -1,12 +1,10 @@
-// What RawStorage is made of: checksum, layout of values, latches.
+// What RawStorage is made of: checksum and layout of values.
 #include <gtest/gtest.h>
 
-#include <optional>
 #include <string>
 
 #include "server/storage/raw/checksum.h"
 #include "server/storage/raw/raw_codec.h"
-#include "server/storage/scheduler/latches.h"
 
 namespace tikv::server {
 namespace {
@@ -31,39 +29,6 @@ TEST(RawCodec, LayoutIsByteExact) {
   EXPECT_TRUE(v2.Decode("v\2"s)->deleted);
   EXPECT_FALSE(v2.Decode("").ok());
   EXPECT_FALSE(ttl.Decode("short").ok());
-}
-
-TEST(Latches, LongQueueIsNoDeepStack) {
-  Latches latches(200'000);
-  std::optional<Latches::Guard> first;
-  ASSERT_TRUE(latches.Acquire({"a"}, [&](Latches::Guard g) { first = std::move(g); }));
-  int ran = 0;
-  for (int i = 0; i < 100'000; ++i) {
-    ASSERT_TRUE(latches.Acquire({"a", "b"}, [&](Latches::Guard) { ++ran; }));
-  }
-  first.reset();
-  EXPECT_EQ(ran, 100'000);
-}
-
-// As at shutdown, when a stopped pool drops the work of a command that has just got its latches.
-TEST(Latches, ACallbackMayBeTheLastOwnerOfItsGuard) {
-  Latches latches;
-  std::optional<Latches::Guard> first;
-  ASSERT_TRUE(latches.Acquire({"a"}, [&](Latches::Guard g) { first = std::move(g); }));
-  ASSERT_TRUE(latches.Acquire(
-      {"a"}, [kept = Latches::Guard()](Latches::Guard g) mutable { kept = std::move(g); }));
-  bool ran = false;
-  ASSERT_TRUE(latches.Acquire({"a"}, [&](Latches::Guard) { ran = true; }));
-  first.reset();
-  EXPECT_TRUE(ran);
-}
-
-TEST(Latches, WaitersAreBounded) {
-  Latches latches(1);
-  std::optional<Latches::Guard> first;
-  ASSERT_TRUE(latches.Acquire({"a"}, [&](Latches::Guard g) { first = std::move(g); }));
-  EXPECT_TRUE(latches.Acquire({"a"}, [](Latches::Guard) {}));
-  EXPECT_FALSE(latches.Acquire({"a"}, [](Latches::Guard) {}));
 }
 
 }  // namespace

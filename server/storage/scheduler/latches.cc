@@ -1,8 +1,11 @@
 #include "server/storage/scheduler/latches.h"
 
 #include <algorithm>
+#include <bit>
 #include <functional>
 #include <utility>
+
+#include "lib/base/check.h"
 
 namespace tikv::server {
 
@@ -15,67 +18,122 @@ Latches::Guard& Latches::Guard::operator=(Guard&& other) noexcept {
 
 void Latches::Guard::Release() {
   if (Latches* latches = std::exchange(latches_, nullptr); latches != nullptr) {
-    latches->Release(command_.get());
+    latches->Release(*command_);
   }
   command_.reset();
 }
 
 bool Latches::Acquire(const std::vector<std::string_view>& keys, Callback<Guard>&& granted) {
+  static_assert(sizeof(size_t) == 8 && Sharded<Shard>::kCount <= 8 * sizeof(ShardSet));
   auto command = std::make_shared<Command>();
+  std::vector<size_t>& slots = command->slots;
+  slots.reserve(keys.size());
+  ShardSet shards = 0;
   for (std::string_view key : keys) {
-    command->slots.push_back(std::hash<std::string_view>()(key));
+    slots.push_back(std::hash<std::string_view>()(key));
+    shards |= ShardSet{1} << ShardOf(slots.back());
   }
-  std::sort(command->slots.begin(), command->slots.end());
-  command->slots.erase(std::unique(command->slots.begin(), command->slots.end()),
-                       command->slots.end());
+  std::sort(slots.begin(), slots.end());
+  slots.erase(std::unique(slots.begin(), slots.end()), slots.end());
 
-  std::unique_lock lock(mutex_);
-  for (size_t slot : command->slots) {
-    if (slots_.contains(slot)) ++command->missing;
+  Lock(shards);
+  if (waiting_.load(std::memory_order_relaxed) >= max_waiting_ && MustWait(*command)) {
+    Unlock(shards);
+    return false;
   }
-  if (command->missing > 0 && waiting_ >= max_waiting_) return false;
-  for (size_t slot : command->slots) slots_[slot].push_back(command);
-  if (command->missing > 0) {
+  if (const size_t missing = Enqueue(command); missing > 0) {
+    command->missing = missing;
     command->granted = std::move(granted);
     command->waited = true;
     ++waiting_;
+    Unlock(shards);
     return true;
   }
-  lock.unlock();
+  Unlock(shards);
   std::move(granted)(Guard(this, std::move(command)));
   return true;
 }
 
-void Latches::Release(Command* command) {
-  std::unique_lock lock(mutex_);
-  for (size_t slot : command->slots) {
-    auto& queue = slots_[slot];
-    queue.pop_front();
-    if (queue.empty()) {
-      slots_.erase(slot);
-    } else if (--queue.front()->missing == 0) {
-      --waiting_;
-      ready_.push_back(queue.front());
-    }
-  }
-  RunReady(std::move(lock));
+// In ascending order, as every thread does.
+void Latches::Lock(ShardSet set) {
+  for (; set != 0; set &= set - 1) shards_[std::countr_zero(set)].mutex.Lock();
 }
 
-// A granted command may release at once (a failed comparison); then it only queues its successor
-// here, so that a long queue does not become a deep stack.
-void Latches::RunReady(std::unique_lock<std::mutex> lock) {
-  if (running_) return;
-  running_ = true;
-  while (!ready_.empty()) {
-    std::shared_ptr<Command> next = std::move(ready_.front());
-    ready_.pop_front();
-    lock.unlock();
+void Latches::Unlock(ShardSet set) {
+  for (; set != 0; set &= set - 1) shards_[std::countr_zero(set)].mutex.Unlock();
+}
+
+bool Latches::MustWait(const Command& command) {
+  size_t held = 0;
+  for (const size_t slot : command.slots) held += shards_[ShardOf(slot)].slots.count(slot);
+  return held > 0;
+}
+
+// Takes the free slots and queues in the others, whose number it returns.
+size_t Latches::Enqueue(const std::shared_ptr<Command>& command) {
+  size_t missing = 0;
+  for (const size_t slot : command->slots) {
+    const auto [it, was_free] = shards_[ShardOf(slot)].slots.try_emplace(slot);
+    if (was_free) continue;
+    it->second.push_back(command);
+    ++missing;
+  }
+  return missing;
+}
+
+// Shard by shard: the order of commands was fixed when they queued.
+void Latches::Release(const Command& command) {
+  ShardSet to_run = 0;
+  for (auto slot = command.slots.begin(); slot != command.slots.end();) {
+    const size_t index = ShardOf(*slot);
+    Shard* shard = &shards_[index];
+    const MutexLock lock(&shard->mutex);
+    for (; slot != command.slots.end() && ShardOf(*slot) == index; ++slot) PassOn(shard, *slot);
+    if (shard->ready.empty() || shard->running) continue;
+    shard->running = true;
+    to_run |= ShardSet{1} << index;
+  }
+  for (; to_run != 0; to_run &= to_run - 1) RunReady(&shards_[std::countr_zero(to_run)]);
+}
+
+void Latches::PassOn(Shard* shard, size_t slot) {
+  const auto it = shard->slots.find(slot);
+  CHECK(it != shard->slots.end()) << "released a latch that nobody holds";
+  Queue& queue = it->second;
+  if (queue.empty()) {
+    shard->slots.erase(it);
+    return;
+  }
+  // If it misses other slots, their queues keep it alive.
+  Queue next;
+  next.splice(next.end(), queue, queue.begin());
+  const size_t missing = next.front()->missing.fetch_sub(1);
+  CHECK_GT(missing, 0u) << "a granted command was still queued";
+  if (missing > 1) return;
+  const size_t waiting = waiting_.fetch_sub(1);
+  CHECK_GT(waiting, 0u);
+  shard->ready.splice(shard->ready.end(), next);
+}
+
+// A granted command may release at once (a failed comparison).  While this thread has the shard's
+// turn, that only queues its successor, so the stack is at most as deep as there are shards.
+void Latches::RunReady(Shard* shard) {
+  while (std::shared_ptr<Command> next = shard->NextReady()) {
+    CHECK_EQ(next->missing.load(), 0u);
+    // Destroyed without the mutex: it may be the last owner of the guard.
     Callback<Guard> granted = std::move(next->granted);
     std::move(granted)(Guard(this, std::move(next)));
-    granted = nullptr;  // Without the mutex: it may be the last owner of the guard.
-    lock.lock();
   }
-  running_ = false;
+}
+
+std::shared_ptr<Latches::Command> Latches::Shard::NextReady() {
+  const MutexLock lock(&mutex);
+  CHECK(running);
+  running = !ready.empty();
+  if (!running) return nullptr;
+  std::shared_ptr<Command> next = std::move(ready.front());
+  ready.pop_front();
+  return next;
 }
 
 }  // namespace tikv::server

@@ -1,24 +1,28 @@
 // Latches: makes read-then-write commands on the same keys take turns within this store.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
-#include <deque>
 #include <list>
 #include <memory>
-#include <mutex>
 #include <string_view>
 #include <unordered_map>
 #include <vector>
 
 #include "lib/base/callback.h"
+#include "lib/base/mutex.h"
+#include "lib/base/sharded.h"
 
 namespace tikv::server {
 
-// A key's slot is its hash, and exists while it is asked for; commands wait per slot in the order
-// they came, and take all their slots at once or in turn without deadlock (each queues in every
-// slot under one lock, so the order is the same everywhere).  Thread-safe.
+// A key's slot is its hash.  Commands get a slot in the order in which they asked for it.  A
+// command queues in all its slots in one step, so two commands have the same order in every slot
+// that they share, and there is no deadlock.
+//
+// Thread-safe.  The slots are sharded, and a command locks only the shards of its keys.
 class Latches {
  public:
+  // Threads that reach `max_waiting` at the same moment may exceed it by one command each.
   explicit Latches(size_t max_waiting = 50'000) : max_waiting_(max_waiting) {}
   Latches(const Latches&) = delete;
   Latches& operator=(const Latches&) = delete;
@@ -37,8 +41,8 @@ class Latches {
     Guard& operator=(Guard&& other) noexcept;
     ~Guard() { Release(); }
     void Release();
-    // Then it was granted on the thread of who released, often the raft thread, which must not
-    // read.
+    // Then it was granted on a thread that released latches, often one that applies Raft entries
+    // and must not read.
     bool waited() const { return command_->waited; }
 
    private:
@@ -49,28 +53,45 @@ class Latches {
     std::shared_ptr<Command> command_;
   };
 
-  // Calls `granted` once every key is latched: inside this call, or on the thread that releases
-  // the last one in the way.  False, and `granted` untouched, when too many commands wait.
+  // Calls `granted` once every key is latched: inside this call, or later on a thread that releases
+  // latches.  False, and `granted` untouched, when too many commands wait.
   bool Acquire(const std::vector<std::string_view>& keys, Callback<Guard>&& granted);
 
  private:
   struct Command {
-    std::vector<size_t> slots;  // Ascending, distinct.
-    size_t missing = 0;         // Slots at whose head we do not stand yet.
+    std::vector<size_t> slots;       // Ascending and distinct, and so grouped by shard.
+    std::atomic<size_t> missing{0};  // Slots that other commands still hold.
     bool waited = false;
     Callback<Guard> granted;
   };
+  using Queue = std::list<std::shared_ptr<Command>>;
 
-  void Release(Command* command);
-  void RunReady(std::unique_lock<std::mutex> lock);
+  struct Shard {
+    // Takes the oldest ready command.  Null if there is none, which ends the caller's turn.
+    std::shared_ptr<Command> NextReady() ABSL_LOCKS_EXCLUDED(mutex);
+
+    Mutex mutex;
+    // The slots that are held, each with the commands behind its holder.
+    std::unordered_map<size_t, Queue> slots ABSL_GUARDED_BY(mutex);
+    Queue ready ABSL_GUARDED_BY(mutex);           // They got their last slot here.
+    bool running ABSL_GUARDED_BY(mutex) = false;  // Some thread has the turn to empty `ready`.
+  };
+  using ShardSet = uint32_t;  // A bit for each.
+
+  static size_t ShardOf(size_t slot) { return slot >> (64 - Sharded<Shard>::kBits); }
+  // Both REQUIRE the mutexes of all the command's shards.
+  bool MustWait(const Command& command) ABSL_NO_THREAD_SAFETY_ANALYSIS;
+  size_t Enqueue(const std::shared_ptr<Command>& command) ABSL_NO_THREAD_SAFETY_ANALYSIS;
+  void Lock(ShardSet set) ABSL_NO_THREAD_SAFETY_ANALYSIS;
+  void Unlock(ShardSet set) ABSL_NO_THREAD_SAFETY_ANALYSIS;
+
+  void Release(const Command& command);
+  void PassOn(Shard* shard, size_t slot) ABSL_EXCLUSIVE_LOCKS_REQUIRED(shard->mutex);
+  void RunReady(Shard* shard);
 
   const size_t max_waiting_;
-  std::mutex mutex_;
-  // Guarded by mutex_.
-  std::unordered_map<size_t, std::list<std::shared_ptr<Command>>> slots_;
-  std::deque<std::shared_ptr<Command>> ready_;
-  bool running_ = false;  // Some thread empties ready_.
-  size_t waiting_ = 0;
+  std::atomic<size_t> waiting_{0};
+  Sharded<Shard> shards_;
 };
 
 }  // namespace tikv::server

@@ -105,7 +105,7 @@ void CommandTask::AwaitCommits() {
   const ReadBarrier& barrier = storage_->barrier_;
   const std::vector<std::string> held = plan_.range
                                             ? barrier.Held(plan_.read_ts, header_.region, Span())
-                                            : barrier.Held(plan_.read_ts, keys_);
+                                            : barrier.Held(plan_.read_ts, header_.region, keys_);
   held.empty() ? Read() : Latch(KeysOf(held));
 }
 
@@ -134,7 +134,8 @@ void CommandTask::Latch(const std::vector<std::string_view>& keys) {
 void CommandTask::Read() {
   if (plan_.sees_memory_locks) {
     const MemoryLocks& all = storage_->memory_locks_;
-    memory_locks_ = plan_.range ? all.Copy(header_.region, Span()) : all.Copy(keys_);
+    memory_locks_ =
+        plan_.range ? all.Copy(header_.region, Span()) : all.Copy(header_.region, keys_);
   }
   const bool brief = !plan_.range && keys_.size() <= deps_.reads->limits().max_inline_keys;
   deps_.reads->Read<Outcome>(header_, ReadMode::kSnapshot, on_caller_ && brief,
@@ -222,8 +223,8 @@ bool CommandTask::KeepInMemory(const MvccChanges& changes) {
 }
 
 void CommandTask::OnApplied(MvccChanges changes) {
-  storage_->memory_locks_.Remove(changes.left_memory);
-  if (changes.deleted) storage_->memory_locks_.Remove(*changes.deleted);
+  storage_->memory_locks_.Remove(header_.region, changes.left_memory);
+  if (changes.deleted) storage_->memory_locks_.Remove(header_.region, *changes.deleted);
   storage_->waits_.OnReleased(std::move(changes.released), storage_->settings_.wake_up_delay);
   Proceed();
 }
