@@ -33,7 +33,7 @@ RANKS = [
     ("lib/rpc", 4),
     ("lib/pdchannel", 5), ("lib/diagnostics", 5),
     ("server/codec", 6), ("server/port", 6), ("pd/core", 6), ("client", 12), ("operator", 12),
-    ("server/pdclient", 7),
+    ("server/admission", 7), ("server/pdclient", 7),
     ("server/raftstore", 8), ("server/storage", 8),
     ("server/coprocessor/types", 8.1), ("server/coprocessor/codec", 8.2), ("server/coprocessor/expr", 8.3),
     ("server/coprocessor/exec", 8.4), ("server/coprocessor/analyze", 8.5), ("server/coprocessor", 8.6),

@@ -154,7 +154,7 @@ void Endpoint::Suspend(std::unique_ptr<RegionTask> task) {
   std::unique_lock lock(mutex_);
   if (suspended_.size() >= kMaxSuspended) {
     lock.unlock();
-    return task->Fail(RegionError::ServerIsBusy("too many long coprocessor requests"));
+    return task->Fail(deps_.reads->admission().Reject(server::Overload::kCoprocessorQueue));
   }
   suspended_.push_back(std::move(task));
   if (resuming_ >= threads_) return;

@@ -425,15 +425,16 @@ void Node::Impl::FollowConfig() {
 }
 
 void Node::Impl::ConfigureQuota(const QuotaConfig& config) {
-  quota_.SetLimits({.cpu_millis = config.foreground_cpu_time,
-                    .write_bytes = config.foreground_write_bandwidth.bytes,
-                    .read_bytes = config.foreground_read_bandwidth.bytes,
-                    .max_delay = config.max_delay_duration});
+  admission_.SetQuota({.cpu_millis = config.foreground_cpu_time,
+                       .write_bytes = config.foreground_write_bandwidth.bytes,
+                       .read_bytes = config.foreground_read_bandwidth.bytes,
+                       .max_delay = config.max_delay_duration});
 }
 
 void Node::Impl::ResizeReadPool(const NodeConfig& config) {
   const ReadPoolConfig::Unified& pool = config.readpool.unified;
   read_pool_.Resize(pool.max_thread_count, pool.max_thread_count * pool.max_tasks_per_worker);
+  admission_.SetReadThreads(pool.max_thread_count);
   if (coprocessor_) coprocessor_->SetThreads(pool.max_thread_count);
 }
 

@@ -103,6 +103,7 @@ class Node::Impl {
   void MeasureDisk();
   DiskUsage RaftDiskUsage() const;
   [[noreturn]] void EndWithoutRoom(const absl::Status& status);
+  void CollectRejections(metrics::Samples* samples) const;
   void AddLoad(pdpb::StoreStats* stats);
   bool RefuseStranger(http::Request& request, std::unique_ptr<http::Responder>& responder) const;
   void OnRemoved();
@@ -132,7 +133,7 @@ class Node::Impl {
   metrics::Gauge& memory_quota_;
   ServiceMetrics service_metrics_;
   CallRecorder calls_;
-  Quota quota_;
+  AdmissionController admission_{&memory_guard_};
   CpuProfiler profiler_;
   std::atomic<bool> stopping_{false};
   std::atomic<bool> removed_{false};

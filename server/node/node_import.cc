@@ -32,7 +32,7 @@ void Node::Impl::RegisterImport() {
       {.importer = &*importer_,
        .gate = &*gate_,
        .engine = regions_.get(),
-       .memory = &memory_guard_,
+       .admission = &admission_,
        .clock = &clock_,
        .pool = &import_pool_,
        .disk_full = [this] { return disk_usage_ != DiskUsage::kNormal; },

@@ -62,6 +62,19 @@ DiskUsage Node::Impl::RaftDiskUsage() const {
                      ReserveOf(config_.storage.reserve_raft_space.bytes, space->capacity));
 }
 
+void Node::Impl::CollectRejections(metrics::Samples* samples) const {
+  const auto add = [samples](std::string_view reason, uint64_t count) {
+    samples->AddCounter("tikv_admission_rejected_total",
+                        "Requests and messages rejected because of overload.",
+                        {{"reason", std::string(reason)}}, static_cast<double>(count));
+  };
+  for (uint8_t i = 0; i < static_cast<uint8_t>(Overload::kCount); ++i) {
+    const auto reason = static_cast<Overload>(i);
+    add(OverloadLabel(reason), admission_.rejected(reason));
+  }
+  add("raftstore", regions_->stats().refused);
+}
+
 void Node::Impl::AddLoad(pdpb::StoreStats* stats) {
   const RaftStoreStats& regions = regions_->stats();
   size_t next = 0;

@@ -104,7 +104,7 @@ void Node::Impl::RegisterGrpc() {
                          &clock_,
                          &completions_,
                          &raft_strand_};
-  deps.quota = &quota_;
+  deps.admission = &admission_;
   deps.coprocessor = &*coprocessor_;
   tikv_service_.emplace(deps, regions_.get());
   tikv_service_->Register(server_.get());

@@ -10,8 +10,7 @@ void Node::Impl::StartStorage() {
   StorageLimits limits;
   limits.max_key_bytes = config_.storage.max_key_size;
   limits.max_result_bytes = std::min<uint64_t>(limits.max_result_bytes, memory_limit_ / 16);
-  reads_.emplace(regions_.get(), &read_pool_, &clock_, limits);
-  reads_->Heed(&memory_guard_);
+  reads_.emplace(regions_.get(), &read_pool_, &clock_, limits, &admission_);
   raw_storage_.emplace(identity_.api, regions_.get(), &*reads_, &clock_);
   raw_commands_.emplace(&*gate_, &*raw_storage_);
   StartTransactions();
@@ -36,6 +35,7 @@ void Node::Impl::StartTransactions() {
     samples->AddGauge("tikv_scheduler_writing_bytes",
                       "Bytes being written by transaction commands.", {},
                       static_cast<double>(transactions_->storage.writing_bytes()));
+    CollectRejections(samples);
   });
 }
 

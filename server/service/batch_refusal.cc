@@ -9,7 +9,7 @@
 
 #include "lib/base/bytes.h"
 #include "proto/tikvpb.pb.h"
-#include "server/port/region_error.h"
+#include "server/admission/admission_controller.h"
 
 namespace tikv::server {
 namespace {
@@ -45,8 +45,8 @@ void PutBytes(std::string* out, int field, std::string_view bytes) {
 const std::string& ReplyTo(int command) {
   static const auto replies = [] {
     std::array<std::string, kLast - kFirst + 1> all;
-    const std::string error =
-        RegionError::ServerIsBusy("too many pending requests").proto().SerializeAsString();
+    // All the reasons to reject a message have this text.
+    const std::string error = BusyError(Overload::kConcurrency).proto().SerializeAsString();
     std::string response;  // Each of their responses has its region error there.
     PutBytes(&response, kvrpcpb::RawGetResponse::kRegionErrorFieldNumber, error);
     for (int field = kFirst; field <= kLast; ++field) {

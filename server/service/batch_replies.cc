@@ -5,41 +5,33 @@
 #include "server/service/batch_stream.h"
 
 namespace tikv::server {
-namespace {
-
-// What answers may wait for their client without harm, however soon it wants them.
-constexpr std::chrono::milliseconds kLeastQueue(200);
-
-}  // namespace
 
 void BatchReplies::BeginMessage(size_t commands) {
   std::lock_guard lock(mutex_);
   if (finished_) return;
   dispatching_ = true;
   SetInFlight(in_flight_ + commands);
-  if (paused_ || in_flight_ <= Pace::kMost) return;
+  if (paused_ || !AdmissionController::ShouldPause(in_flight_, /*unread=*/0)) return;
   paused_ = true;
   stream_.Pause();  // Under the lock, or another thread's Resume could come before it.
 }
 
-bool BatchReplies::Full() {
-  size_t in_flight = 0;
-  Duration queue(0);
+bool BatchReplies::AdmitMessage() {
+  StreamLoad load{
+      .socket_wait = stream_.context().behind(),
+      .timeout = std::chrono::milliseconds(patience_ms_.load(std::memory_order_relaxed))};
   {
     std::lock_guard lock(mutex_);
-    in_flight = in_flight_ - static_cast<size_t>(pending_.responses_size());
-    queue = untaken_.Expected(in_flight_);
+    load.in_flight = in_flight_ - static_cast<size_t>(pending_.responses_size());
+    load.send_backlog = backlog_.Expected(in_flight_);
   }
-  // Who has time, or a thin line, may wait.
-  const std::chrono::milliseconds patience(patience_ms_.load(std::memory_order_relaxed));
-  if (patience.count() > 0 && queue > std::max<Duration>(patience / 5, kLeastQueue)) return true;
-  return deps_.pace->IsFull(in_flight, stream_.context().behind(), deps_.clock->Now());
+  return !deps_.admission->AdmitMessage(load, deps_.clock->Now());
 }
 
 void BatchReplies::SendRefusal(std::string message, Duration gather) {
   {
     std::lock_guard lock(mutex_);
-    untaken_.OnSent(0, message.size(), deps_.clock->Now());
+    backlog_.OnSent(0, message.size(), deps_.clock->Now());
   }
   stream_.raw().Send(std::move(message));
   stream_.context().LetGather(gather);
@@ -53,7 +45,7 @@ void BatchReplies::AddHealthFeedback(uint64_t id) {
 }
 
 void BatchReplies::SetInFlight(size_t requests) {
-  deps_.pace->OnUnderWay(in_flight_, requests);
+  deps_.admission->OnInFlight(in_flight_, requests);
   in_flight_ = requests;
 }
 
@@ -105,7 +97,7 @@ void BatchReplies::Abandon() {
 void BatchReplies::Unschedule() {
   const MonotonicTime now = deps_.clock->Now();
   std::lock_guard lock(mutex_);
-  deps_.pace->OnWaited(Pace::kAnswers, now - scheduled_at_, now);
+  deps_.admission->OnWaited(WaitStage::kReply, now - scheduled_at_, now);
   scheduled_ = false;
 }
 
@@ -133,14 +125,14 @@ void BatchReplies::Flush() {
   if (answers > 0) deps_.observer->OnBatchResponse(answers, now - since);
   if (finish) return stream_.Finish(absl::OkStatus());
   unread_.store(stream_.pending_bytes(), std::memory_order_relaxed);
-  const bool unread = unread_ > kMaxUnsentBytes;
+  const size_t unread = unread_;
   {
     std::lock_guard lock(mutex_);
-    if (answers > 0) untaken_.OnSent(answers, bytes, now);
-    untaken_.OnLeft(unread_, now);
-    resume = paused_ && !unread && in_flight_ <= Pace::kMost / 2;
+    if (answers > 0) backlog_.OnSent(answers, bytes, now);
+    backlog_.OnLeft(unread, now);
+    resume = paused_ && AdmissionController::MayResume(in_flight_, unread);
     if (resume) paused_ = false;
-    if (unread && !paused_) {
+    if (!paused_ && AdmissionController::ShouldPause(in_flight_, unread)) {
       paused_ = true;
       stream_.Pause();
     }

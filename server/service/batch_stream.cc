@@ -50,7 +50,7 @@ BatchStream::BatchStream(rpc::TypedStream<tikvpb::BatchCommandsResponse> stream,
 BatchStream::~BatchStream() = default;
 
 bool BatchStream::OnUnparsed(std::string_view message) {
-  if (!replies_->Full()) return false;
+  if (replies_->AdmitMessage()) return false;
   std::optional<std::string> answer = RefuseBatch(message, kMaxCommands);
   if (!answer.has_value()) return false;
   deps_.observer->OnBusy();

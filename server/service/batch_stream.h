@@ -10,16 +10,15 @@
 #include "lib/env/executor.h"
 #include "lib/rpc/typed.h"
 #include "proto/tikvpb.pb.h"
+#include "server/admission/admission_controller.h"
+#include "server/admission/send_backlog.h"
 #include "server/coprocessor/endpoint.h"
 #include "server/service/call_recorder.h"
 #include "server/service/health_feedback.h"
 #include "server/service/method.h"
-#include "server/service/pace.h"
-#include "server/service/quota.h"
 #include "server/service/raw_commands.h"
 #include "server/service/request_gate.h"
 #include "server/service/txn_commands.h"
-#include "server/service/untaken.h"
 
 namespace tikv::server {
 
@@ -37,8 +36,7 @@ struct BatchDependencies {
   // Whose own completions leave once it is through with what it has queued: the raft thread, for
   // which a wake-up of another one costs more than the encoding.
   Executor* rounds = nullptr;
-  Pace* pace = nullptr;    // TikvService fills it in.
-  Quota* quota = nullptr;  // Null: none.
+  AdmissionController* admission = nullptr;  // Null: TikvService uses one of its own.
   copr::Endpoint* coprocessor = nullptr;
 };
 
@@ -51,16 +49,16 @@ void RunCoprocessor(const BatchDependencies& deps, const coprocessor::Request& r
 template <class Response>
 Callback<Response> Throttled(const BatchDependencies& deps, size_t request_bytes, CallTrace* call,
                              Callback<Response> done) {
-  return [quota = deps.quota, clock = deps.clock, timers = deps.completions, request_bytes, call,
-          done = std::move(done)](Response response) mutable {
+  return [admission = deps.admission, clock = deps.clock, timers = deps.completions, request_bytes,
+          call, done = std::move(done)](Response response) mutable {
     const RequestTrace& stages = call->stages;
     const bool read = kMethods[static_cast<size_t>(call->method)].work == MethodWork::kRead;
     const bool wrote = stages.write.proposed != MonotonicTime();
     call->throttled =
-        quota->Charge({.cpu = std::max(stages.read_end - stages.read_begin, Duration(0)),
-                       .write_bytes = wrote ? request_bytes : 0,
-                       .read_bytes = read ? response.ByteSizeLong() : 0},
-                      clock->Now());
+        admission->ChargeQuota({.cpu = std::max(stages.read_end - stages.read_begin, Duration(0)),
+                                .write_bytes = wrote ? request_bytes : 0,
+                                .read_bytes = read ? response.ByteSizeLong() : 0},
+                               clock->Now());
     if (call->throttled == Duration(0)) return std::move(done)(std::move(response));
     timers->PostAfter(call->throttled,
                       [done = std::move(done), response = std::move(response)]() mutable {
@@ -73,7 +71,7 @@ Callback<Response> Throttled(const BatchDependencies& deps, size_t request_bytes
 template <class Response, class Request>
 void RunCommand(const BatchDependencies& deps, const Request& request, CallTrace* call,
                 Callback<Response> done) {
-  const bool limited = deps.quota != nullptr && deps.quota->enabled();
+  const bool limited = deps.admission->has_quota();
   if (limited) done = Throttled(deps, request.ByteSizeLong(), call, std::move(done));
   const MonotonicTime begin = call->stages.begin;
   RequestTrace* trace = &call->stages;
@@ -87,7 +85,7 @@ void RunCommand(const BatchDependencies& deps, const Request& request, CallTrace
   if (!limited) return;
   // The reply may have left already, so later requests wait for the time spent on this thread.
   const MonotonicTime now = deps.clock->Now();
-  deps.quota->Charge({.cpu = now - begin}, now);
+  deps.admission->ChargeQuota({.cpu = now - begin}, now);
 }
 
 inline KeyError NotSupported(std::string_view command) {
@@ -102,7 +100,7 @@ void Conclude(const BatchDependencies& deps, const CallTrace& call, Client clien
   const WriteStages& write = call.stages.write;
   deps.observer->OnCall(call.method, took, call.stages);
   if (const Duration waited = call.Waited(end); waited > Duration(0)) {
-    deps.pace->OnWaited(Pace::kWork, waited, end, write.persisted - write.logged);
+    deps.admission->OnWaited(WaitStage::kWork, waited, end, write.persisted - write.logged);
   }
   if (deps.recorder->Wants(took)) deps.recorder->Record(call, end, client());
 }
@@ -122,9 +120,8 @@ class BatchReplies : public std::enable_shared_from_this<BatchReplies> {
   void BeginMessage(size_t commands);
   void EndMessage();
   void EndMessages();
-  // The server is behind and the client has its share under way, or it takes answers too slowly to
-  // have another in time.
-  bool Full();
+  // Asks the admission controller about the stream's next message.
+  bool AdmitMessage();
   // Refuses a message, and lets others come for a while before the next is looked at.
   void SendRefusal(std::string message, Duration gather);
   // For how long the client wants the answer to its last request; 0: it did not say.
@@ -181,9 +178,6 @@ class BatchReplies : public std::enable_shared_from_this<BatchReplies> {
   // Larger answers do not wait for those to the next message: what waits here is not yet counted as
   // output of the connection, which may have many streams.
   static constexpr size_t kGatherBytes = size_t{64} << 10;
-  // Backpressure: nothing more is taken from a client that has so much unread, or Pace::kMost under
-  // way.
-  static constexpr size_t kMaxUnsentBytes = size_t{64} << 20;
 
   void Unschedule();
   void Flush();
@@ -202,7 +196,7 @@ class BatchReplies : public std::enable_shared_from_this<BatchReplies> {
   size_t pending_bytes_ = 0;
   MonotonicTime pending_since_;
   size_t in_flight_ = 0;  // Requests whose replies were not sent yet.
-  Untaken untaken_;       // Replies sent.
+  SendBacklog backlog_;
   bool dispatching_ = false;
   bool scheduled_ = false;
   MonotonicTime scheduled_at_;

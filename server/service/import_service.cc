@@ -175,7 +175,7 @@ class ImportWriteHandler : public rpc::StreamHandler {
         queue_(std::make_shared<ImportUploadQueue>(deps, raw, stream)) {}
 
   void OnMessage(std::string_view message) override {
-    if (!deps_->memory->Full(deps_->clock->Now())) return queue_->Push(message);
+    if (!deps_->admission->AdmitAllocation(deps_->clock->Now())) return queue_->Push(message);
     queue_->End(ImportUploadQueue::State::kAborted);
     stream_.Finish(ResourceExhausted("the store is near its memory limit"));
   }
@@ -238,7 +238,7 @@ class DuplicateStream : public std::enable_shared_from_this<DuplicateStream> {
 
   void Step() {
     if (out_.context().cancelled()) return;
-    if (deps_->memory->Full(deps_->clock->Now())) {
+    if (deps_->admission->AdmitAllocation(deps_->clock->Now())) {
       return Refuse(RegionError::ServerIsBusy("the store is near its memory limit"));
     }
     sst::DuplicateDetectResponse response;

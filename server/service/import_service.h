@@ -6,7 +6,7 @@
 
 #include "lib/env/executor.h"
 #include "lib/rpc/server.h"
-#include "server/port/memory_guard.h"
+#include "server/admission/admission_controller.h"
 #include "server/port/replicated_engine.h"
 #include "server/service/request_gate.h"
 
@@ -19,7 +19,7 @@ struct ImportServiceDependencies {
   Importer* importer = nullptr;
   const RequestGate* gate = nullptr;
   ReplicatedEngine* engine = nullptr;
-  MemoryGuard* memory = nullptr;
+  AdmissionController* admission = nullptr;
   Clock* clock = nullptr;
   TaskRunner* pool = nullptr;  // Its tasks block on the disk.
   std::function<bool()> disk_full;

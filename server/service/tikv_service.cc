@@ -60,11 +60,11 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
           return responder.Fail(std::move(s));
         }
         const MonotonicTime now = deps_.clock->Now();
-        if (pace_.IsFull(unary_calls_, context.behind(), now)) {
+        const StreamLoad load{.in_flight = unary_calls_, .socket_wait = context.behind()};
+        if (RegionError busy = deps_.admission->AdmitMessage(load, now)) {
           deps_.observer->OnBusy();
           Response response;
-          response.set_allocated_region_error(
-              RegionError::ServerIsBusy("too many pending requests").Release());
+          response.set_allocated_region_error(busy.Release());
           return responder.Reply(std::move(response));
         }
         struct Call {
@@ -98,7 +98,7 @@ absl::Status TikvService::CheckCall(Method method, const kvrpcpb::Context& reque
 
 void TikvService::CountUnary(bool more) {
   const size_t before = more ? unary_calls_.fetch_add(1) : unary_calls_.fetch_sub(1);
-  pace_.OnUnderWay(before, more ? before + 1 : before - 1);
+  deps_.admission->OnInFlight(before, more ? before + 1 : before - 1);
 }
 
 void TikvService::Register(rpc::Server* server) {

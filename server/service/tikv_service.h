@@ -2,6 +2,7 @@
 #pragma once
 
 #include <atomic>
+#include <optional>
 
 #include "lib/base/strong_id.h"
 #include "lib/rpc/server.h"
@@ -16,11 +17,11 @@ class TikvService {
  public:
   // The ports must outlive the service.
   TikvService(const BatchDependencies& deps, RegionAdmin* admin) : deps_(deps), admin_(admin) {
-    deps_.pace = &pace_;
+    if (deps_.admission == nullptr) deps_.admission = &own_admission_.emplace();
   }
 
   void Register(rpc::Server* server);
-  const Pace& pace() const { return pace_; }
+  const AdmissionController& pace() const { return *deps_.admission; }
 
  private:
   template <class Request, class Response>
@@ -37,8 +38,8 @@ class TikvService {
   // Calls that come by themselves count as one stream.
   void CountUnary(bool more);
 
-  Pace pace_;
-  std::atomic<size_t> unary_calls_{0};  // Under way.
+  std::optional<AdmissionController> own_admission_;  // When none is given.
+  std::atomic<size_t> unary_calls_{0};                // Under way.
   BatchDependencies deps_;
   RegionAdmin* const admin_;
 };

@@ -237,7 +237,7 @@ void RawStorage::Write(const RequestHeader& header, WriteCommand command,
                               std::move (*shared)(std::move(result.error));
                             });
       });
-  if (!accepted) std::move (*shared)(RegionError::ServerIsBusy("scheduler is busy"));
+  if (!accepted) std::move (*shared)(reads_->admission().Reject(Overload::kLatchQueue));
 }
 
 void RawStorage::CompareAndSwap(const RequestHeader& given, std::string_view cf_name, RawSwap swap,
@@ -270,7 +270,7 @@ void RawStorage::CompareAndSwap(const RequestHeader& given, std::string_view cf_
     SwapLatched(header, cf, std::move(swap), std::move(guard), std::move(*shared));
   });
   if (!accepted) {
-    std::move (*shared)(Failed<RawSwapResult>(RegionError::ServerIsBusy("scheduler is busy")));
+    std::move (*shared)(Failed<RawSwapResult>(reads_->admission().Reject(Overload::kLatchQueue)));
   }
 }
 

@@ -35,8 +35,11 @@ class FakeClock : public Clock {
 // One store in one mode.  Keys of V2 tests carry the default keyspace's prefix.
 class Store {
  public:
-  explicit Store(ApiVersion version = ApiVersion::kV1, std::string start = "", std::string end = "")
-      : engine(std::move(start), std::move(end)), raw(version, &engine, &reads, &clock) {}
+  explicit Store(ApiVersion version = ApiVersion::kV1, std::string start = "", std::string end = "",
+                 MemoryGuard* memory = nullptr)
+      : engine(std::move(start), std::move(end)),
+        admission(memory),
+        raw(version, &engine, &reads, &clock) {}
 
   template <class Result, class Call>
   Result Wait(Call call) {
@@ -71,7 +74,8 @@ class Store {
   FakeClock clock;
   FakePool pool;
   FakeReplicatedEngine engine;
-  ReadScheduler reads{&engine, &pool, &clock};
+  AdmissionController admission;
+  ReadScheduler reads{&engine, &pool, &clock, {}, &admission};
   RawStorage raw;
 };
 
@@ -281,8 +285,7 @@ TEST(RawStorage, WithoutMemoryNewWorkIsBusyAndWhatIsUnderWayGoesOn) {
     uint64_t used = 0;
   } memory;
   MemoryGuard guard(&memory, 800);
-  Store store;
-  store.reads.Heed(&guard);
+  Store store(ApiVersion::kV1, "", "", &guard);
   store.clock.nanos_per_look = 2'000'000;
   const auto put = [&](std::optional<StorageError>* result) {
     RequestHeader header;

@@ -3,12 +3,9 @@
 namespace tikv::server {
 
 RegionError ReadScheduler::CheckMemory(const RequestHeader& header, MonotonicTime now) const {
-  if (memory_ == nullptr) return {};
   const bool counted = header.trace != nullptr && header.trace->unread != nullptr;
-  if (!memory_->Full(now, counted ? header.trace->unread->load(std::memory_order_relaxed) : 0)) {
-    return {};
-  }
-  return RegionError::ServerIsBusy("memory usage is near its limit");
+  return admission_->AdmitAllocation(
+      now, counted ? header.trace->unread->load(std::memory_order_relaxed) : 0);
 }
 
 RegionError ReadScheduler::MayGoOn(ReadTurn* turn, size_t bytes) const {

@@ -6,11 +6,12 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
-#include "server/port/memory_guard.h"
+#include "server/admission/admission_controller.h"
 #include "server/port/replicated_engine.h"
 #include "server/storage/scheduler/storage_error.h"
 
@@ -26,7 +27,6 @@ struct StorageLimits {
   // Above these a read goes to the pool, so that it does not hold up an event loop.
   uint32_t max_inline_scan = 256;
   size_t max_inline_visits = 1024;  // Expired values among them, which a scan passes over.
-  int64_t pool_threads = 2;
   size_t max_inline_keys = 256;
 
   StorageError CheckKey(std::string_view key) const;
@@ -52,15 +52,19 @@ using ReadBody = absl::AnyInvocable<Result(const RegionView&, ReadTurn*)>;
 // Thread-safe.  The ports must outlive this object and all callbacks.
 class ReadScheduler {
  public:
+  // Without `admission` it uses a controller of its own, which has no memory limit.
   ReadScheduler(ReplicatedEngine* engine, TaskRunner* read_pool, Clock* clock,
-                StorageLimits limits = {})
-      : engine_(engine), read_pool_(read_pool), clock_(clock), limits_(limits) {}
+                StorageLimits limits = {}, AdmissionController* admission = nullptr)
+      : engine_(engine),
+        read_pool_(read_pool),
+        clock_(clock),
+        limits_(limits),
+        admission_(admission != nullptr ? admission : &own_admission_.emplace()) {}
 
   const StorageLimits& limits() const { return limits_; }
   // What reads have given out since the start.
   const ReadFlow& flow() const { return flow_; }
-  // While it says that memory is full, calls are refused: ServerIsBusy.  Before the first call.
-  void Heed(MemoryGuard* memory) { memory_ = memory; }
+  AdmissionController& admission() const { return *admission_; }
 
   // Runs `body` inside the call when that is allowed, the region has a lease and the data is in
   // memory; else on the pool.  `done` runs once, on any thread.
@@ -84,18 +88,13 @@ class ReadScheduler {
                   Callback<Result> done);
   template <class Result>
   void ReadByQuorum(const RequestHeader& header, ReadBody<Result> body, Callback<Result> done);
-  Duration PoolWait() const {
-    return Duration(pool_waiting_ * pool_task_nanos_ / limits_.pool_threads);
-  }
 
   ReplicatedEngine* const engine_;
   TaskRunner* const read_pool_;
   Clock* const clock_;
   const StorageLimits limits_;
-  MemoryGuard* memory_ = nullptr;  // Null: there is no limit.
-  // Of the pool, to guess how long a read would wait.
-  std::atomic<int64_t> pool_waiting_{0};
-  std::atomic<int64_t> pool_task_nanos_{0};  // A moving mean.
+  std::optional<AdmissionController> own_admission_;
+  AdmissionController* const admission_;
   ReadFlow flow_;
 };
 
@@ -157,16 +156,13 @@ void ReadScheduler::ReadOnPool(const RequestHeader& header, RegionView view, Rea
     result.error = std::move(error);
     std::move(job->done)(std::move(result));
   };
-  if (header.busy_threshold.count() > 0 && PoolWait() > header.busy_threshold) {
-    const auto wait = std::chrono::duration_cast<std::chrono::milliseconds>(PoolWait());
-    return fail(job.get(), RegionError::ServerIsBusy(
-                               "estimated wait time exceeds the threshold", 0,
-                               static_cast<uint32_t>(std::min<int64_t>(wait.count(), UINT32_MAX))));
+  if (RegionError busy = admission_->AdmitPoolRead(header.busy_threshold)) {
+    return fail(job.get(), std::move(busy));
   }
-  pool_waiting_.fetch_add(1, std::memory_order_relaxed);
+  admission_->OnReadQueued();
   const bool accepted =
       read_pool_->TryPost([this, header = RequestHeader(header), job, fail]() mutable {
-        pool_waiting_.fetch_sub(1, std::memory_order_relaxed);
+        admission_->OnReadDequeued();
         const MonotonicTime begin = clock_->Now();
         if (header.trace != nullptr) header.trace->read_begin = begin;
         if (begin >= header.deadline) {
@@ -178,16 +174,14 @@ void ReadScheduler::ReadOnPool(const RequestHeader& header, RegionView view, Rea
         ReadTurn turn{&header, {.fill_cache = header.fill_cache}};
         Result result = job->body(job->view, &turn);
         job->view = RegionView();  // Releases the snapshot before the answer goes out.
-        const int64_t mean = pool_task_nanos_.load(std::memory_order_relaxed);
         const MonotonicTime end = clock_->Now();
         if (header.trace != nullptr) header.trace->read_end = end;
-        const int64_t took = (end - begin).count();
-        pool_task_nanos_.store(mean + (took - mean) / 8, std::memory_order_relaxed);
+        admission_->OnReadDone(end - begin);
         std::move(job->done)(std::move(result));
       });
   if (accepted) return;
-  pool_waiting_.fetch_sub(1, std::memory_order_relaxed);
-  fail(job.get(), RegionError::ServerIsBusy("scheduler is busy"));
+  admission_->OnReadDequeued();
+  fail(job.get(), admission_->Reject(Overload::kReadQueue));
 }
 
 }  // namespace tikv::server

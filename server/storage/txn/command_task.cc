@@ -128,7 +128,7 @@ void CommandTask::Latch(const std::vector<std::string_view>& keys) {
         if (plan_.access == Access::kRead) Release();
         Read();
       });
-  if (!accepted) Fail(RegionError::ServerIsBusy("scheduler is busy"));
+  if (!accepted) Fail(deps_.reads->admission().Reject(Overload::kLatchQueue));
 }
 
 void CommandTask::Read() {

@@ -3,8 +3,8 @@
 
 #include <atomic>
 #include <cstdint>
-#include <mutex>
 
+#include "lib/base/mutex.h"
 #include "lib/env/clock.h"
 
 namespace tikv::server {
@@ -50,10 +50,11 @@ class Quota {
   };
 
   std::atomic<bool> enabled_{false};
-  std::mutex mutex_;
-  // Guarded by mutex_.
-  Bucket cpu_, write_, read_;
-  Duration max_delay_{0};
+  Mutex mutex_;
+  Bucket cpu_ ABSL_GUARDED_BY(mutex_);
+  Bucket write_ ABSL_GUARDED_BY(mutex_);
+  Bucket read_ ABSL_GUARDED_BY(mutex_);
+  Duration max_delay_ ABSL_GUARDED_BY(mutex_) = Duration(0);
 };
 
 }  // namespace tikv::server

@@ -1,4 +1,4 @@
-#include "server/service/intake.h"
+#include "server/admission/load_shedder.h"
 
 #include <gtest/gtest.h>
 
@@ -13,7 +13,7 @@ using std::chrono::seconds;
 
 // A server that needs a millisecond for a message, and a twentieth of that to refuse it.  In a turn
 // it reads what its sockets hold; how long that has waited it knows only since they were empty.
-class IntakeTest : public testing::Test {
+class LoadShedderTest : public testing::Test {
  protected:
   static constexpr int kAble = 1'000;  // In a second.
   static constexpr size_t kSocketsHold = 300;
@@ -27,7 +27,7 @@ class IntakeTest : public testing::Test {
       for (; next <= now_; next = next + Duration(seconds(1)) / rate) sent_.push_back(next);
       const bool more = sent_.size() > kSocketsHold;
       for (size_t left = std::min(sent_.size(), kSocketsHold); left > 0; --left) {
-        const bool takes = intake_.Takes(now_ - empty, now_);
+        const bool takes = shedder_.Admit(now_ - empty, now_);
         now_ = now_ + microseconds(takes ? 1'000 : 50);
         good += takes && now_ - sent_.front() < milliseconds(500) ? 1 : 0;
         sent_.pop_front();
@@ -37,29 +37,29 @@ class IntakeTest : public testing::Test {
     return good;
   }
 
-  Intake intake_;
+  LoadShedder shedder_;
   MonotonicTime now_{1'000'000'000'000};
   std::deque<MonotonicTime> sent_;
 };
 
-TEST_F(IntakeTest, TakesAllThatItHasTimeFor) { EXPECT_EQ(Offer(800, seconds(5)), 4'000); }
+TEST_F(LoadShedderTest, TakesAllThatItHasTimeFor) { EXPECT_EQ(Offer(800, seconds(5)), 4'000); }
 
-TEST_F(IntakeTest, APauseRefusesNothing) {
+TEST_F(LoadShedderTest, APauseRefusesNothing) {
   Offer(100, seconds(1));
   now_ = now_ + seconds(3);
-  for (int i = 0; i < 100; ++i) EXPECT_TRUE(intake_.Takes(seconds(3), now_));
+  for (int i = 0; i < 100; ++i) EXPECT_TRUE(shedder_.Admit(seconds(3), now_));
   Offer(100, seconds(1));
-  EXPECT_TRUE(intake_.Takes(milliseconds(80), now_));
+  EXPECT_TRUE(shedder_.Admit(milliseconds(80), now_));
 }
 
-TEST_F(IntakeTest, ABurstRefusesNothing) {
+TEST_F(LoadShedderTest, ABurstRefusesNothing) {
   Offer(100, seconds(1));
   sent_.assign(150, now_);
   EXPECT_EQ(Offer(100, seconds(1)), 250);
 }
 
 // At four times as much, refusals leave it time for 84 in 100.
-TEST_F(IntakeTest, IsNeverIdleWhileItRefuses) {
+TEST_F(LoadShedderTest, IsNeverIdleWhileItRefuses) {
   for (const int rate : {kAble * 11 / 10, 2 * kAble, 4 * kAble}) {
     Offer(rate, seconds(3));
     const double possible = (kAble - rate * 0.05) / 0.95;
@@ -68,16 +68,16 @@ TEST_F(IntakeTest, IsNeverIdleWhileItRefuses) {
   }
 }
 
-TEST_F(IntakeTest, DoesSomethingWhenEvenToRefuseTakesAllOfItsTime) {
+TEST_F(LoadShedderTest, DoesSomethingWhenEvenToRefuseTakesAllOfItsTime) {
   int taken = 0;
   for (int i = 0; i < 10'000; ++i) {
     now_ = now_ + milliseconds(1);
-    taken += intake_.Takes(milliseconds(500), now_) && i >= 1'000 ? 1 : 0;
+    taken += shedder_.Admit(milliseconds(500), now_) && i >= 1'000 ? 1 : 0;
   }
   EXPECT_NEAR(taken, 9'000 / 64.0, 1);
 }
 
-TEST_F(IntakeTest, TakesAllAgainSoonAfter) {
+TEST_F(LoadShedderTest, TakesAllAgainSoonAfter) {
   Offer(4 * kAble, seconds(5));
   Offer(kAble / 2, milliseconds(200));
   EXPECT_EQ(Offer(kAble / 2, seconds(2)), kAble);
@@ -85,21 +85,21 @@ TEST_F(IntakeTest, TakesAllAgainSoonAfter) {
   EXPECT_EQ(Offer(100, seconds(1)), 200) << "a burst, too";
 }
 
-TEST_F(IntakeTest, PausesOfTheProcessDoNotKeepItStrict) {
+TEST_F(LoadShedderTest, PausesOfTheProcessDoNotKeepItStrict) {
   Offer(4 * kAble, seconds(5));
   for (int i = 0; i < 20; ++i) {
     Offer(20, milliseconds(500));
-    const bool takes = intake_.Takes(milliseconds(80), now_);
+    const bool takes = shedder_.Admit(milliseconds(80), now_);
     EXPECT_TRUE(takes || i < 4) << i;
   }
 }
 
-TEST_F(IntakeTest, RefusesNobodyAfterAQuietTime) {
+TEST_F(LoadShedderTest, RefusesNobodyAfterAQuietTime) {
   for (int i = 0; i < 20; ++i) {  // Wherever it is in its interval when all fall silent.
     Offer(4 * kAble, milliseconds(3'000 + 7 * i));
     sent_.clear();
     now_ = now_ + seconds(1);
-    EXPECT_TRUE(intake_.Takes(milliseconds(80), now_));
+    EXPECT_TRUE(shedder_.Admit(milliseconds(80), now_));
   }
 }
 

@@ -1,4 +1,4 @@
-#include "server/service/pace.h"
+#include "server/admission/concurrency_limiter.h"
 
 #include <gtest/gtest.h>
 
@@ -11,7 +11,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 // A server that can answer so many requests in a millisecond, one after the other.
-class PaceTest : public testing::Test {
+class ConcurrencyLimiterTest : public testing::Test {
  protected:
   static constexpr int kAble = 10, kStreams = 16;
 
@@ -41,8 +41,8 @@ class PaceTest : public testing::Test {
     return longest;
   }
   bool Take(int stream) {
-    if (pace_.IsFull(in_flight_[stream], Duration(0), now_)) return false;
-    pace_.OnUnderWay(in_flight_[stream], in_flight_[stream] + 1);
+    if (!limiter_.Admit(in_flight_[stream], now_)) return false;
+    limiter_.OnInFlight(in_flight_[stream], in_flight_[stream] + 1);
     ++in_flight_[stream];
     queue_.push_back({now_, stream});
     return true;
@@ -50,14 +50,14 @@ class PaceTest : public testing::Test {
   Duration Answer() {
     const auto [since, stream] = queue_.front();
     queue_.pop_front();
-    pace_.OnUnderWay(in_flight_[stream], in_flight_[stream] - 1);
+    limiter_.OnInFlight(in_flight_[stream], in_flight_[stream] - 1);
     --in_flight_[stream];
     const Duration waited = now_ - since;
-    pace_.OnWaited(Pace::kWork, waited + 3 * disk_, now_, disk_);
+    limiter_.OnWaited(WaitStage::kWork, waited + 3 * disk_, now_, disk_);
     return waited;
   }
 
-  Pace pace_;
+  ConcurrencyLimiter limiter_;
   Duration disk_{0};
   MonotonicTime now_{seconds(100).count()};
   std::deque<Waiting> queue_;
@@ -65,20 +65,22 @@ class PaceTest : public testing::Test {
   int next_stream_ = 0;
 };
 
-TEST_F(PaceTest, TakesAllThatItCanDo) { EXPECT_EQ(Offer(kAble, seconds(10)), kAble * 10'000); }
+TEST_F(ConcurrencyLimiterTest, TakesAllThatItCanDo) {
+  EXPECT_EQ(Offer(kAble, seconds(10)), kAble * 10'000);
+}
 
-TEST_F(PaceTest, DoesWhatItCanFromTheFirstSecondOfAFlood) {
+TEST_F(ConcurrencyLimiterTest, DoesWhatItCanFromTheFirstSecondOfAFlood) {
   EXPECT_GT(Offer(4 * kAble, seconds(1)), kAble * 1'000 * 9 / 10);
   EXPECT_GT(Offer(4 * kAble, seconds(10)), kAble * 10'000 * 9 / 10);
   EXPECT_LT(queue_.size(), size_t{kAble} * 500) << "answers come soon";
 }
 
-TEST_F(PaceTest, ABurstIsNotRefused) {
+TEST_F(ConcurrencyLimiterTest, ABurstIsNotRefused) {
   for (int i = 0; i < kAble * 400; ++i) ASSERT_TRUE(Take(0));
   EXPECT_EQ(Offer(0, milliseconds(400)), kAble * 400);
 }
 
-TEST_F(PaceTest, WhoAsksLittleIsServedInAFlood) {
+TEST_F(ConcurrencyLimiterTest, WhoAsksLittleIsServedInAFlood) {
   Offer(4 * kAble, seconds(2));
   for (int i = 0; i < 100; ++i) {
     Offer(4 * kAble, milliseconds(20));
@@ -87,22 +89,22 @@ TEST_F(PaceTest, WhoAsksLittleIsServedInAFlood) {
 }
 
 // Fewer may wait than there are streams.
-TEST_F(PaceTest, LargeRequestsWaitNoLongerThanSmallOnes) {
+TEST_F(ConcurrencyLimiterTest, LargeRequestsWaitNoLongerThanSmallOnes) {
   EXPECT_LT(LongestWaitInAFlood(/*ms_each=*/20), milliseconds(300));
 }
 
-TEST_F(PaceTest, OfRequestsThatTakeAllTheTimeOnlyOneWaits) {
+TEST_F(ConcurrencyLimiterTest, OfRequestsThatTakeAllTheTimeOnlyOneWaits) {
   EXPECT_LE(LongestWaitInAFlood(/*ms_each=*/240), 2 * milliseconds(240));
 }
 
-TEST_F(PaceTest, ASlowDiskIsNoCrowd) {
+TEST_F(ConcurrencyLimiterTest, ASlowDiskIsNoCrowd) {
   for (const Duration disk : {milliseconds(60), milliseconds(100), milliseconds(1'000)}) {
     disk_ = disk;
     EXPECT_EQ(Offer(kAble, seconds(10)), kAble * 10'000);
   }
 }
 
-TEST_F(PaceTest, TakesAllAgainSoonAfter) {
+TEST_F(ConcurrencyLimiterTest, TakesAllAgainSoonAfter) {
   Offer(4 * kAble, seconds(10));
   Offer(kAble / 2, seconds(1));
   EXPECT_EQ(Offer(kAble / 2, seconds(10)), kAble / 2 * 10'000);

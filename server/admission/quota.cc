@@ -1,4 +1,4 @@
-#include "server/service/quota.h"
+#include "server/admission/quota.h"
 
 #include <algorithm>
 
@@ -9,7 +9,7 @@ void Quota::SetLimits(const QuotaLimits& limits) {
   const auto set = [](Bucket* bucket, uint64_t per_second) {
     if (bucket->per_second != per_second) *bucket = {per_second, MonotonicTime()};
   };
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(&mutex_);
   set(&cpu_, limits.cpu_millis);
   set(&write_, limits.write_bytes);
   set(&read_, limits.read_bytes);
@@ -20,9 +20,9 @@ void Quota::SetLimits(const QuotaLimits& limits) {
 
 Duration Quota::Charge(const QuotaUsage& usage, MonotonicTime now) {
   const double cpu_millis = std::chrono::duration<double, std::milli>(usage.cpu).count();
-  const std::lock_guard lock(mutex_);
-  const auto charge = [&](Bucket* bucket, uint64_t bytes) {
-    return bytes == 0 ? Duration(0) : bucket->Charge(static_cast<double>(bytes), now, max_delay_);
+  const MutexLock lock(&mutex_);
+  const auto charge = [now, max_delay = max_delay_](Bucket* bucket, uint64_t bytes) {
+    return bytes == 0 ? Duration(0) : bucket->Charge(static_cast<double>(bytes), now, max_delay);
   };
   return std::max({cpu_.Charge(cpu_millis, now, max_delay_), charge(&write_, usage.write_bytes),
                    charge(&read_, usage.read_bytes)});

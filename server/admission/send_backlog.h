@@ -1,4 +1,4 @@
-// Untaken: answers that were sent on a stream and wait for its client to take them.
+// SendBacklog: replies that were sent on a stream and wait for its client to read them.
 #pragma once
 
 #include <algorithm>
@@ -10,21 +10,20 @@
 
 namespace tikv::server {
 
-// Tells how long an answer to a request that comes now will wait for those before it.  Not
-// thread-safe.
-class Untaken {
+// Estimates how long the reply to a new request will queue behind them.  Not thread-safe.
+class SendBacklog {
  public:
   void OnSent(size_t requests, size_t bytes, MonotonicTime now) {
     bytes_ += bytes;
     messages_.push_back({bytes, bytes_, now});
-    if (requests > 0) bytes_per_answer_ = bytes / requests;
+    if (requests > 0) bytes_per_reply_ = bytes / requests;
   }
 
   // Of all that was sent, `left` bytes are still here.
   void OnLeft(size_t left, MonotonicTime now) {
     while (!messages_.empty() && left <= bytes_ - messages_.front().bytes) {
       const Message& message = messages_.front();
-      // Few bytes wait for other things than the line.
+      // A short queue says nothing about the bandwidth.
       if (message.queued >= kQueue) {
         bytes_per_second_ = static_cast<double>(message.queued) / Seconds(now - message.sent);
       }
@@ -34,9 +33,9 @@ class Untaken {
     if (messages_.empty()) bytes_per_second_ = 0;  // A pause of the client is over by then.
   }
 
-  // So many requests are to be answered before.
+  // `in_flight`: requests whose replies will come first.
   Duration Expected(size_t in_flight) const {
-    const size_t bytes = bytes_ + in_flight * bytes_per_answer_;
+    const size_t bytes = bytes_ + in_flight * bytes_per_reply_;
     if (bytes < kQueue || bytes_per_second_ == 0) return Duration(0);
     const std::chrono::duration<double> wait(static_cast<double>(bytes) / bytes_per_second_);
     return std::chrono::duration_cast<Duration>(wait);
@@ -57,8 +56,8 @@ class Untaken {
 
   std::deque<Message> messages_;
   size_t bytes_ = 0;
-  size_t bytes_per_answer_ = 0;  // Of the last message.
-  double bytes_per_second_ = 0;  // That the client took lately; 0: not known.
+  size_t bytes_per_reply_ = 0;   // Of the last message.
+  double bytes_per_second_ = 0;  // That the client read lately; 0: not known.
 };
 
 }  // namespace tikv::server

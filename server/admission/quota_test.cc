@@ -1,4 +1,4 @@
-#include "server/service/quota.h"
+#include "server/admission/quota.h"
 
 #include <gtest/gtest.h>
 
