@@ -120,7 +120,7 @@ fuzz: test-deps  ## libFuzzer under ASan+UBSan, MINUTES=10 for each target (TARG
 	@e2e/fuzz/run build/asan $(or $(FUZZ_SECONDS),$$(($(or $(MINUTES),10) * 60))) $(TARGET)
 
 bench: deps  ## benchmark against TiKV's figures (ARGS=--help for options)
-	@$(call compile,$(BUILD),$(PROGRAMS))
+	@$(call compile,$(BUILD),$(PROGRAMS) tikv_lock_counts)
 	@$(TOOLS) && go build -C e2e -o ../build/bench/bench ./bench && \
 	  build/bench/bench --bin build/$(BUILD)/bin $(ARGS)
 

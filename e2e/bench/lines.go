@@ -64,7 +64,7 @@ func groups() []group {
 		{pds: 1, stores: 1, lines: []line{{"idle/store", idleStore}, {"idle/pd", idlePD}}},
 		loads(1),
 		loads(3),
-	}, txnLines(1), txnLines(3), []group{
+	}, txnLines(1), txnLines(3), scaleLines(), []group{
 		sqlLines(),
 		{lines: []line{
 			{"start/empty", startEmpty},
@@ -172,7 +172,7 @@ func (e *env) measureGroup(ctx context.Context, g group, marks []Mark) (results 
 		if ctx.Err() != nil {
 			return results
 		}
-		e.line = l.name
+		e.line, e.notes = l.name, nil
 		v, err := l.measure(ctx, e)
 		if err != nil {
 			results = append(results, failure(l.name, err))
@@ -182,7 +182,7 @@ func (e *env) measureGroup(ctx context.Context, g group, marks []Mark) (results 
 		if err != nil {
 			return append(results, failure(l.name, err))
 		}
-		r := Result{Line: l.name, Values: v, Calibration: between(before, after)}
+		r := Result{Line: l.name, Values: v, Notes: e.notes, Calibration: between(before, after)}
 		r.Verdicts = judge(marks, l.name, v, r.Calibration)
 		before = after
 		r.print()
@@ -201,7 +201,9 @@ var shown = []struct{ key, format string }{
 	{"cpu_us_per_op", "%.1f us CPU"}, {"pd_cpu_us_per_op", "PD %.2f"}, {"client_cpu_us_per_op", "client %.1f"},
 	{"cpu_ns_per_row", "%.0f ns a row"}, {"times_the_cpu", "%.1f times the CPU"}, {"more_rss_mb", "%+.0f MB"},
 	{"times_the_p99", "%.1f times the p99 without the scan"},
-	{"versions", "%.0f versions"},
+	{"versions", "%.0f versions"}, {"regions", "%.0f regions"},
+	{"busiest_thread_percent", "busiest thread %.0f %%"}, {"ceiling_ops_per_second", "ceiling %.0f/s"},
+	{"locks_per_op", "%.1f locks"}, {"lock_waits_per_op", "%.4f lock waits"},
 	{"get_cpu_us", "get %.1f us CPU"}, {"get_times_under_versions", "%.2fx under versions"}, {"get_times_under_lock_records", "%.2fx under lock records"},
 	{"scan_cpu_us", "scan %.1f us CPU"}, {"scan_times_under_versions", "%.2fx under versions"}, {"scan_times_under_lock_records", "%.2fx under lock records"},
 	{"ops_per_second", "%.0f/s"}, {"p50_us", "p50 %.0f"}, {"p99_us", "p99 %.0f"}, {"p999_us", "p99.9 %.0f us"},
@@ -221,6 +223,9 @@ func (r Result) print() {
 		}
 	}
 	fmt.Printf("%-24s %s\n", r.Line, strings.Join(parts, ", "))
+	for _, note := range r.Notes {
+		fmt.Printf("%-24s   %s\n", "", note)
+	}
 	var beside []string // What is compared and has no mark.
 	for _, v := range r.Verdicts {
 		if v.Wanted == "" {

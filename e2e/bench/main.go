@@ -33,6 +33,7 @@ type Result struct {
 	Build       string      `json:"build"` // folder of the programs
 	Round       int         `json:"round"`
 	Values      Values      `json:"values,omitempty"`
+	Notes       []string    `json:"notes,omitempty"`
 	Verdicts    []Verdict   `json:"verdicts,omitempty"`
 	Calibration Calibration `json:"calibration"`
 	Error       string      `json:"error,omitempty"`
@@ -64,6 +65,7 @@ type env struct {
 
 	cluster *cluster.Cluster // of the group that runs
 	line    string           // that runs
+	notes   []string         // what it has to say beside its figures
 
 	salesCluster *cluster.Cluster // into which the table of the SQL lines was loaded
 }
@@ -75,16 +77,20 @@ func (e *env) start(ctx context.Context, pds, stores int) error {
 	return e.startWith(ctx, pds, stores, "")
 }
 
-// startWith is start with more configuration for the stores, in TOML.
-func (e *env) startWith(ctx context.Context, pds, stores int, config string) error {
+// startWith is start with more configuration for the stores, in TOML, and other changes.
+func (e *env) startWith(ctx context.Context, pds, stores int, config string, changes ...func(*cluster.Options)) error {
 	dir, err := os.MkdirTemp(e.tmp, "cluster-")
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	e.cluster, err = cluster.Start(ctx, cluster.Options{Bin: e.binDir, Dir: dir, PDs: pds, Stores: stores,
-		StoreConfig: "storage.block-cache.capacity = \"512MB\"\n" + config})
+	options := cluster.Options{Bin: e.binDir, Dir: dir, PDs: pds, Stores: stores,
+		StoreConfig: "storage.block-cache.capacity = \"512MB\"\n" + config}
+	for _, change := range changes {
+		change(&options)
+	}
+	e.cluster, err = cluster.Start(ctx, options)
 	if err != nil {
 		return fmt.Errorf("%w; logs are in %s", err, dir)
 	}
@@ -257,7 +263,7 @@ func write(path string, run Run) error {
 func printUsage() {
 	fmt.Fprint(os.Stderr, `Measures a release build and holds it against the original's figures.
 
-  make bench                                    everything, about 25 minutes
+  make bench                                    everything, about 30 minutes
   make bench ARGS="--lines 'put/batched'"       some lines
   make bench ARGS="--quick"                     does it work?
   make bench ARGS="--lines X --profile DIR"     where the time of X goes
