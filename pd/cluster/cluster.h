@@ -64,7 +64,9 @@ class Cluster : public meta::LeaderListener {
 
   const Host& host() const { return host_; }
   uint64_t cluster_id() const { return host_.meta->cluster_id(); }
-  // Leads and has loaded its state.
+  // Has loaded its state and is still in that term of leadership, with or without a valid lease.
+  bool loaded() const { return term_ != 0; }
+  // Is loaded and holds the lease.
   bool serving() const;
   bool bootstrapped() const { return serving() && bootstrapped_; }
   // Milliseconds since 1970 as the clock said when this member began to lead, steady from then on:
@@ -112,9 +114,12 @@ class Cluster : public meta::LeaderListener {
     std::string rejection;  // Not empty: an error reply of type UNKNOWN; the stream goes on.
     std::optional<pdpb::RegionHeartbeatResponse> order;
   };
-  // Empties the request.
+  // Empties the request.  With a null `stream` it only updates the region table.
   HeartbeatOutcome RegionHeartbeat(pdpb::RegionHeartbeatRequest* request,
                                    const std::shared_ptr<OrderSink>& stream);
+  // For a heartbeat that is answered with "not leader".  If only the lease has lapsed, it may come
+  // back in the same term, and the operators must not then go on from an older report.
+  void KeepRefusedHeartbeat(pdpb::RegionHeartbeatRequest* request);
   void CloseStream(const OrderSink* stream);
   void DropRegion(RegionId id);
   void DropAllRegions();

@@ -62,9 +62,8 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
   }
   timer.End(HeartbeatStages::kValidate);
   // Only from here on: what is wrong must not take a store's orders away from it.
-  std::shared_ptr<OrderSink>& bound = streams_[store];
-  if (bound != stream) {
-    bound = stream;
+  if (stream != nullptr && streams_[store] != stream) {
+    streams_[store] = stream;
     if (counted != nullptr) counted->bound->Add();
   }
   if (counted != nullptr) counted->reports->Add();
@@ -77,6 +76,7 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
     if (save) cache_->Save(kept);
     for (const RegionPtr& gone : change.removed) cache_->Remove(gone->id());
   }
+  if (stream == nullptr) return out;
   const ClusterView view = View();
   pdpb::RegionHeartbeatResponse order;
   bool has_order = state_.operators.OnHeartbeat(view, *kept, &order);
@@ -97,6 +97,10 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
                                        ClusterMetrics::kTimedOneIn);
   }
   return out;
+}
+
+void Cluster::KeepRefusedHeartbeat(pdpb::RegionHeartbeatRequest* request) {
+  if (loaded() && bootstrapped_) RegionHeartbeat(request, nullptr);
 }
 
 void Cluster::TryCheck(const ClusterView& view, const RegionPtr& region) {

@@ -5,6 +5,7 @@
 #include "e2e/sim/pd/pd_node.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "pd/cluster/cluster.h"
 #include "pd/meta/replicated_store.h"
 #include "pd/tso/timestamp.h"
 
@@ -93,6 +94,7 @@ std::unique_ptr<pd::meta::WatchHandle> PdAudit::Witness::Watch(int64_t from) {
 
 void PdAudit::Witness::OnBecomeLeader(uint64_t term) {
   LOG_INFO(node_->logger(), "leads", {"term", term});
+  heartbeats_.clear();
   const auto [leader, first] = audit_->leaders_.emplace(term, node_->name());
   if (first) {
     ++audit_->counts_.leaders;
@@ -107,7 +109,7 @@ void PdAudit::Witness::OnLoseLeadership(uint64_t term) {
 }
 
 void PdAudit::Witness::OnRequest(std::string_view path, std::string_view message) {
-  if (path != kRegionHeartbeat) return;
+  if (path != kRegionHeartbeat || !member_->cluster().loaded()) return;
   auto heartbeat = Parse<pdpb::RegionHeartbeatRequest>(message);
   pdpb::RegionHeartbeatRequest& known = heartbeats_[heartbeat.region().id()];
   if (!IsStale(heartbeat, known)) known = std::move(heartbeat);
@@ -191,7 +193,11 @@ void PdAudit::OnOrder(const Witness& witness, const pdpb::RegionHeartbeatRespons
   if (!order.has_change_peer() && !order.has_change_peer_v2()) return;
   ++counts_.orders;
   const auto heartbeat = witness.heartbeats_.find(order.region_id());
-  if (heartbeat == witness.heartbeats_.end()) return;
+  if (heartbeat == witness.heartbeats_.end()) {
+    return Violated(
+        "I41", fmt::format("{}: region {} has not reported in this term, but gets {}",
+                           witness.node_->name(), order.region_id(), order.ShortDebugString()));
+  }
   const Voters before = VotersOf(heartbeat->second);
   Voters after = before;
   if (order.has_change_peer()) Apply(order.change_peer(), &after);

@@ -55,7 +55,8 @@ class PdAudit {
     pd::Member* member_ = nullptr;
     int64_t bound_ms_ = 0;   // Of timestamps, as last read from the store;
     uint64_t id_bound_ = 0;  // of ids.
-    // The last one of each region that this process heard, for its orders follow from them.
+    // The newest of each region that reached this member in its current term of leadership, even if
+    // it was refused.  Orders must follow from them.  A term starts without any, whoever wins it.
     std::map<uint64_t, pdpb::RegionHeartbeatRequest> heartbeats_;
   };
 

@@ -3,15 +3,20 @@
 
 #include <gtest/gtest.h>
 
+#include <set>
+
+#include "e2e/sim/pd/pd_audit.h"
 #include "lib/base/check.h"
 #include "lib/engine/mem/mem_engine.h"
 #include "lib/rpc/sim/channels.h"
+#include "pd/cluster/cluster.h"
 #include "pd/meta/replicated_store.h"
 #include "server/pdclient/pd_client_grpc.h"
 
 namespace tikv::sim {
 namespace {
 
+using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 // One machine of PD and its disk.
@@ -36,18 +41,25 @@ struct Host {
 class PdNodeTest : public testing::TestWithParam<int> {
  protected:
   PdNodeTest() {
-    pdchannel::PdChannelOptions options;
     for (int i = 1; i <= GetParam(); ++i) {
-      hosts_.push_back(
-          std::make_unique<Host>(PdNode::FirstMember(i, GetParam(), 7), &scheduler_, &network_));
+      PdNodeOptions options = PdNode::FirstMember(i, GetParam(), 7);
+      options.audit = &audit_;
+      hosts_.push_back(std::make_unique<Host>(std::move(options), &scheduler_, &network_));
       CHECK_OK(hosts_.back()->pd.Start());
-      options.endpoints.push_back(fmt::format("http://pd-{}:2379", i));
     }
-    channel_ =
-        std::make_unique<pdchannel::PdChannel>(options, &channels_, strand_.get(), store_.clock());
+    channel_ = NewChannel();
     client_ = std::make_unique<server::PdClientGrpc>(channel_.get(), store_.clock());
   }
   ~PdNodeTest() override { store_.Kill(); }
+
+  std::unique_ptr<pdchannel::PdChannel> NewChannel() {
+    pdchannel::PdChannelOptions options;
+    for (int i = 1; i <= GetParam(); ++i) {
+      options.endpoints.push_back(fmt::format("http://pd-{}:2379", i));
+    }
+    return std::make_unique<pdchannel::PdChannel>(options, &channels_, strand_.get(),
+                                                  store_.clock());
+  }
 
   // Calls and waits.
   template <class T, class Start>
@@ -83,6 +95,10 @@ class PdNodeTest : public testing::TestWithParam<int> {
 
   Scheduler scheduler_{{.seed = 7}};
   Network network_{&scheduler_, Random(7, "network")};
+  std::string violations_;
+  PdAudit audit_{[this](std::string_view invariant, const std::string& what) {
+    violations_ += fmt::format("{}: {}\n", invariant, what);
+  }};
   std::vector<std::unique_ptr<Host>> hosts_;
   Machine store_{&scheduler_, "store-1"};
   std::unique_ptr<Executor> strand_ = store_.NewStrand("pd-worker");
@@ -212,6 +228,133 @@ TEST_P(PdNodeTest, AMemberRemovedBeforeItHasCaughtUpEnds) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Members, PdNodeTest, testing::Values(1, 3));
+
+// A region with the voters 1, 2 and 3 on the stores with the same ids.  Voter 1 leads in term 1 and
+// finds all healthy.  Voter 2 leads in term 2, and while voter 1 lags, voter 3 has to stay.
+class PdOrdersTest : public PdNodeTest {
+ protected:
+  static constexpr uint64_t kRegion = 10;
+
+  ~PdOrdersTest() override { store_.Kill(); }
+
+  void SetUp() override {
+    for (uint64_t id = 1; id <= 3; ++id) {
+      metapb::Store store;
+      store.set_id(id);
+      store.set_address(fmt::format("store-{}:20160", id));
+      store.set_version("8.5.4");
+      if (id == 1) {
+        ASSERT_EQ(Do([&](auto done) { client_->Bootstrap(store, Region(1), std::move(done)); }),
+                  absl::OkStatus());
+      }
+      ASSERT_EQ(Do([&](auto done) { client_->PutStore(store, std::move(done)); }),
+                absl::OkStatus());
+    }
+    ASSERT_TRUE(Ask<uint64_t>([&](auto done) { second_.Tso(std::move(done)); }).ok());
+    for (server::PdClientGrpc* client : {client_.get(), &second_}) {
+      client->SetRegionHeartbeatHandler(
+          [this](const pdpb::RegionHeartbeatResponse& order) {
+            if (order.has_change_peer()) ordered_.insert(order.target_peer().id());
+          },
+          [] {});
+    }
+  }
+
+  static metapb::Region Region(uint64_t voters) {
+    metapb::Region region;
+    region.set_id(kRegion);
+    region.mutable_region_epoch()->set_version(1);
+    region.mutable_region_epoch()->set_conf_ver(voters);
+    for (uint64_t id = 1; id <= voters; ++id) {
+      metapb::Peer* peer = region.add_peers();
+      peer->set_id(id);
+      peer->set_store_id(id);
+    }
+    return region;
+  }
+
+  void Report(int leader, bool first_lags) {
+    pdpb::RegionHeartbeatRequest heartbeat;
+    *heartbeat.mutable_region() = Region(3);
+    *heartbeat.mutable_leader() = heartbeat.region().peers(leader - 1);
+    heartbeat.set_term(leader);
+    if (first_lags) *heartbeat.add_pending_peers() = heartbeat.region().peers(0);
+    (leader == 1 ? client_.get() : &second_)->RegionHeartbeat(heartbeat);
+  }
+  // A heartbeat is lost if its stream is not open.
+  void KeepReporting(int leader, bool first_lags) {
+    for (int i = 0; i < 5; ++i) {
+      Report(leader, first_lags);
+      scheduler_.RunFor(seconds(1));
+    }
+  }
+
+  void RemoveThirdVoter() {
+    pd::Operator op;
+    op.region = RegionId(kRegion);
+    op.epoch = Region(3).region_epoch();
+    op.kind = pd::kOpAdmin;
+    op.priority = pd::OperatorPriority::kUrgent;
+    op.steps = {pd::RemovePeer{{StoreId(3), PeerId(3)}}};
+    EXPECT_EQ(Leader()->pd.member().cluster().AddOperator([&](auto&&...) { return op; }),
+              absl::OkStatus());
+    scheduler_.RunFor(seconds(1));
+  }
+
+  void MoveLeadershipTo(Host* host) {
+    const pd::meta::MemberId id = host->pd.member().store().Self().id;
+    EXPECT_EQ(
+        Do([&](auto done) { Leader()->pd.member().store().TransferLeader(id, std::move(done)); }),
+        absl::OkStatus());
+    EXPECT_TRUE(
+        scheduler_.RunUntil([&] { return host->pd.member().cluster().serving(); }, seconds(5)));
+  }
+
+  std::set<uint64_t> ordered_;  // Leaders that were told to change the members.
+  std::unique_ptr<pdchannel::PdChannel> second_channel_ = NewChannel();
+  server::PdClientGrpc second_{second_channel_.get(), store_.clock()};
+};
+
+TEST_P(PdOrdersTest, FollowAHeartbeatThatWasRefusedWhileTheLeaseHadLapsed) {
+  KeepReporting(1, /*first_lags=*/false);
+  RemoveThirdVoter();
+  ASSERT_EQ(std::exchange(ordered_, {}), std::set<uint64_t>{1});
+
+  Host* const leader = Leader();
+  pd::Member& member = leader->pd.member();
+  const uint64_t term = member.store().leader_term();
+  for (const auto& host : hosts_) {
+    if (host.get() != leader) network_.Cut(&host->machine, &leader->machine);
+  }
+  ASSERT_TRUE(scheduler_.RunUntil([&] { return !member.cluster().serving(); }, seconds(5)));
+  ordered_.clear();
+  Report(2, /*first_lags=*/true);
+  scheduler_.RunFor(milliseconds(50));
+  network_.HealAll();
+  scheduler_.RunFor(seconds(5));
+  ASSERT_EQ(member.store().leader_term(), term);
+  EXPECT_EQ(ordered_, std::set<uint64_t>{});
+
+  KeepReporting(2, /*first_lags=*/false);
+  EXPECT_EQ(ordered_, std::set<uint64_t>{2});
+  EXPECT_EQ(violations_, "");
+}
+
+// Like any other new leader, a member that leads again knows only what is reported from then on.
+TEST_P(PdOrdersTest, AreNotAuditedAgainstHeartbeatsOfAnEarlierTerm) {
+  KeepReporting(2, /*first_lags=*/true);
+  Host* const leader = Leader();
+  MoveLeadershipTo(hosts_[leader == hosts_[0].get() ? 1 : 0].get());
+  MoveLeadershipTo(leader);
+  RemoveThirdVoter();
+  EXPECT_EQ(ordered_, std::set<uint64_t>{});
+
+  KeepReporting(1, /*first_lags=*/false);
+  EXPECT_EQ(ordered_, std::set<uint64_t>{1});
+  EXPECT_EQ(violations_, "");
+}
+
+INSTANTIATE_TEST_SUITE_P(Members, PdOrdersTest, testing::Values(3));
 
 }  // namespace
 }  // namespace tikv::sim

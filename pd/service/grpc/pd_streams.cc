@@ -25,7 +25,9 @@ class HeartbeatStream : public rpc::StreamHandler,
     if (absl::Status s = rpc::ParseMessage(bytes, "/pdpb.PD/RegionHeartbeat", &request); !s.ok()) {
       return stream_.Finish(std::move(s));
     }
-    if (absl::Status s = CheckServed(*cluster_, request.header().cluster_id()); !s.ok()) {
+    const uint64_t cluster_id = request.header().cluster_id();
+    if (absl::Status s = CheckServed(*cluster_, cluster_id); !s.ok()) {
+      if (cluster_id == cluster_->cluster_id()) cluster_->KeepRefusedHeartbeat(&request);
       return stream_.Finish(std::move(s));
     }
     if (!cluster_->bootstrapped()) {
