@@ -50,6 +50,10 @@ struct Config {
   // messages of a busy group.  See also RawNode::AnnounceCommitOf.
   bool lazy_commit = false;
 
+  // A leader tells others of a commit only once it has applied the entry itself.  No follower can
+  // then show its readers what a read under the leader's lease would miss.  REQUIRES: lazy_commit.
+  bool announce_when_applied = false;
+
   bool step_down_on_removal = true;             // a leader removed or demoted steps down at once
   bool disable_proposal_forwarding = true;      // a follower refuses proposals
   bool disable_conf_change_validation = false;  // the proposer takes care of joint rules itself

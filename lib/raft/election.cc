@@ -115,8 +115,8 @@ void Raft::OnVoteRequest(const eraftpb::Message& m) {
     answer.set_term(m.term());
   } else {
     answer.set_reject(true);
-    answer.set_commit(log_.committed());
-    answer.set_log_term(log_.TermOrZero(log_.committed()));
+    answer.set_commit(PublicCommit());
+    answer.set_log_term(log_.TermOrZero(PublicCommit()));
   }
   Send(std::move(answer));
   if (granted && !pre) {
@@ -169,7 +169,9 @@ void Raft::OnVoteResponse(const eraftpb::Message& m) {
     case VoteResult::kWon:
       if (c->pre) {
         StartCampaign(CampaignKind::kVote);
-      } else {
+      } else if (c->Of(id()).has_value()) {
+        // Not by the votes of others alone: until its own is durable it could forget this term in a
+        // crash, and win it a second time.
         if (members_.joint()) PROBE("raft: elected by a joint configuration");
         BecomeLeader();
         BroadcastAppend();

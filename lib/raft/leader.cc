@@ -116,7 +116,7 @@ bool Raft::SendAppend(Progress& peer, bool if_empty) {
   eraftpb::Message m = To(peer.id, eraftpb::MsgAppend);
   m.set_index(previous);
   m.set_log_term(*previous_term);
-  m.set_commit(log_.committed());
+  m.set_commit(PublicCommit());
   uint64_t bytes = 0;
   m.mutable_entries()->Reserve(static_cast<int>(entries.size()));
   for (eraftpb::Entry& entry : entries) {
@@ -125,7 +125,7 @@ bool Raft::SendAppend(Progress& peer, bool if_empty) {
   }
   Send(std::move(m));
   peer.SentEntries(entries.size(), bytes);
-  peer.sent_commit = log_.committed();
+  peer.sent_commit = PublicCommit();
   return true;
 }
 
@@ -237,7 +237,7 @@ void Raft::OnAppendAccepted(Progress& peer, uint64_t index) {
   const bool other = peer.id != id();
   const uint64_t committed_before = log_.committed();
   if (MaybeCommit()) {
-    if (MustAnnounce(committed_before)) BroadcastAppend();
+    if (!config_.announce_when_applied && MustAnnounce(committed_before)) BroadcastAppend();
   } else if (other && MustAnnounce(peer.sent_commit)) {
     AnnounceCommit(peer);
   }
@@ -248,6 +248,11 @@ void Raft::OnAppendAccepted(Progress& peer, uint64_t index) {
   MaybeFinishTransfer(peer);
 }
 
+uint64_t Raft::PublicCommit() const {
+  const bool waits = config_.announce_when_applied && leadership() != nullptr;
+  return waits ? log_.applied() : log_.committed();
+}
+
 bool Raft::MustAnnounce(uint64_t known) const {
   if (!config_.lazy_commit) return true;
   // A change of the configuration concerns followers, one that it removes most of all.
@@ -255,7 +260,7 @@ bool Raft::MustAnnounce(uint64_t known) const {
 }
 
 void Raft::AnnounceCommit(Progress& peer) {
-  if (peer.CanBumpCommit(log_.committed())) SendAppend(peer, /*if_empty=*/true);
+  if (peer.CanBumpCommit(PublicCommit())) SendAppend(peer, /*if_empty=*/true);
 }
 
 void Raft::AnnounceCommitOf(uint64_t index) {

@@ -151,7 +151,8 @@ uint64_t Log::MaxAppliable() const {
 
 bool Log::HasCommittedToApply() const {
   // A snapshot comes first: entries after it apply to the state it brings.
-  return !applying_paused_ && !read_failed_ && !HasPendingSnapshot() && applying_ < MaxAppliable();
+  return !held_ && !applying_paused_ && !read_failed_ && !HasPendingSnapshot() &&
+         applying_ < MaxAppliable();
 }
 
 std::vector<eraftpb::Entry> Log::CommittedToApply() {

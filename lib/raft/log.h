@@ -65,6 +65,7 @@ class Log {
   // The next batch; empty when there is none, too much is being applied, or storage failed: then
   // nothing more is offered until RetryReading(), so that a shell's loop ends.
   std::vector<eraftpb::Entry> CommittedToApply();
+  void HoldCommitted(bool hold) { held_ = hold; }
   void RetryReading() { read_failed_ = false; }
   // What is to be applied, or to be sent and not applied yet, is damaged or has not been read for
   // many attempts.  Unless it can be after all, only a snapshot helps.
@@ -101,6 +102,7 @@ class Log {
   uint64_t max_applying_bytes_;
   uint64_t applying_bytes_ = 0;
   bool applying_paused_ = false;
+  bool held_ = false;         // by the shell
   bool read_failed_ = false;  // until it is to be tried again
   int failed_reads_ = 0;      // in a row
   bool hand_out_unstable_;

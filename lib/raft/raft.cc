@@ -26,6 +26,9 @@ absl::Status Validate(const Config& c) {
   if (c.read_only == ReadOnlyOption::kLeaseBased && !c.check_quorum) {
     return InvalidArgument("raft: lease based reads need check_quorum");
   }
+  if (c.announce_when_applied && !c.lazy_commit) {
+    return InvalidArgument("raft: announce_when_applied needs lazy_commit");
+  }
   return absl::OkStatus();
 }
 
@@ -157,6 +160,17 @@ void Raft::Tick() {
     election_elapsed_ = 0;
     Campaign();
   }
+}
+
+void Raft::Resume(int silent_ticks) {
+  CHECK_GE(silent_ticks, 0);
+  if (lead() != nullptr) {
+    election_elapsed_ = 0;  // Its followers get a whole time-out to answer.
+    return;
+  }
+  // No further, so that followers that resume together still campaign at different times.
+  election_elapsed_ = std::min(silent_ticks, config_.election_tick);
+  leader_silence_ = std::max(leader_silence_, election_elapsed_);
 }
 
 void Raft::TickLeader() {

@@ -35,6 +35,7 @@ class Raft {
                                                       Random* random);
 
   void Tick();
+  void Resume(int silent_ticks);
   // A message from another replica or, released by OnPersisted, from this one.
   absl::Status Step(eraftpb::Message& m);
   absl::Status Propose(eraftpb::Message& m);
@@ -53,6 +54,7 @@ class Raft {
   Ready TakeReady();
   void Acknowledge(const AppendAck& ack);
   void AppliedTo(uint64_t index);
+  void HoldCommitted(bool hold) { log_.HoldCommitted(hold); }
 
   uint64_t LeaseStamp() const;
   void CheckInvariants() const;
@@ -125,6 +127,8 @@ class Raft {
   // `at_least`: the index from which on a snapshot is of use there.
   bool SendSnapshot(Progress& peer, uint64_t at_least);
   void BroadcastAppend();
+  // The commit index as others may know it.
+  uint64_t PublicCommit() const;
   // Whether one that knows of commits up to `known` has to hear of a later one now.
   bool MustAnnounce(uint64_t known) const;
   void AnnounceCommit(Progress& peer);

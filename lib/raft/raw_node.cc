@@ -113,6 +113,7 @@ RawNode::RawNode(std::unique_ptr<Raft> raft) : raft_(std::move(raft)) {}
 RawNode::~RawNode() = default;
 
 void RawNode::Tick() { raft_->Tick(); }
+void RawNode::Resume(int silent_ticks) { raft_->Resume(silent_ticks); }
 void RawNode::SetStamp(uint64_t stamp) { raft_->set_stamp(stamp); }
 
 absl::Status RawNode::Step(eraftpb::Message message) {
@@ -181,6 +182,7 @@ std::vector<eraftpb::Message> RawNode::OnPersisted(AfterPersist after) {
 }
 
 void RawNode::OnApplied(uint64_t index) { raft_->AppliedTo(index); }
+void RawNode::HoldCommitted(bool hold) { raft_->HoldCommitted(hold); }
 
 uint64_t RawNode::LeaseStamp() const { return raft_->LeaseStamp(); }
 bool RawNode::IsLeader() const { return raft_->leadership() != nullptr; }
@@ -198,6 +200,12 @@ eraftpb::ConfState RawNode::conf_state() const { return raft_->members().ToConfS
 bool RawNode::HasPendingConfChange() const {
   const Leadership* l = raft_->leadership();
   return l != nullptr && l->pending_conf_index > raft_->log().applied();
+}
+
+bool RawNode::IsCaughtUp(uint64_t peer_id) const {
+  const Leadership* l = raft_->leadership();
+  const Progress* peer = l == nullptr ? nullptr : l->peers.Find(peer_id);
+  return peer != nullptr && peer->match == last_index();
 }
 
 uint64_t RawNode::transferee() const {

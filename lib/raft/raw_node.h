@@ -56,6 +56,10 @@ class RawNode {
   // One interval has passed.  Cheap when nothing is due.
   void Tick();
 
+  // The shell ticks again after a pause.  A follower counts `silent_ticks` as time in which its
+  // leader was silent.  REQUIRES: at least that much time has passed since it last heard from one.
+  void Resume(int silent_ticks);
+
   // The shell's monotonic time, in any unit but 0; heartbeats sent from now on carry it.  Set it
   // before Tick and Step: a stamp older than the sending is safe, a newer one is not.
   void SetStamp(uint64_t stamp);
@@ -113,8 +117,11 @@ class RawNode {
   // every Ready, also one that wrote nothing.
   std::vector<eraftpb::Message> OnPersisted(AfterPersist after);
 
-  // Committed entries up to `index` are applied.
+  // Committed entries up to `index` are applied.  With Config::announce_when_applied, call it
+  // before ApplyConfChange, so that a replica which the change removes still hears of it.
   void OnApplied(uint64_t index);
+  // While held, committed entries stay in the log and Readies hand out none.
+  void HoldCommitted(bool hold);
 
   // ---- leases and views ----
 
@@ -133,8 +140,9 @@ class RawNode {
   eraftpb::HardState hard_state() const;
   uint64_t applied() const;
   uint64_t last_index() const;
-  bool CommittedInTerm() const;       // leader, and an entry of its own term is committed
-  bool HasPendingConfChange() const;  // leader with a change in the log that may be unapplied
+  bool CommittedInTerm() const;        // leader, and an entry of its own term is committed
+  bool HasPendingConfChange() const;   // leader with a change in the log that may be unapplied
+  bool IsCaughtUp(uint64_t id) const;  // leader, and replica `id` has acknowledged the whole log
   uint64_t transferee() const;
   eraftpb::ConfState conf_state() const;
   Status GetStatus() const;

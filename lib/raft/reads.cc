@@ -37,7 +37,7 @@ void Raft::StartRound() {
 
 void Raft::SendHeartbeat(Progress& peer) {
   // Not more than it is known to hold: what follows there may be a rest of an older leader.
-  const uint64_t commit = std::min(peer.match, log_.committed());
+  const uint64_t commit = std::min(peer.match, PublicCommit());
   eraftpb::Message m = To(peer.id, eraftpb::MsgHeartbeat);
   m.set_commit(commit);
   m.set_context(EncodeRound(lead()->round, stamp_));
@@ -130,6 +130,7 @@ void Raft::AnswerRead(uint64_t from, uint64_t index, std::string context) {
   // Else the index would wait there until its commit is known.
   if (Progress* asker = config_.lazy_commit ? lead()->peers.Find(from) : nullptr) {
     AnnounceCommit(*asker);
+    if (index > PublicCommit()) AnnounceCommitOf(index);
   }
   eraftpb::Message m = To(from, eraftpb::MsgReadIndexResp);
   m.set_index(index);

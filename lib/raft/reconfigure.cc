@@ -128,6 +128,11 @@ void Raft::AppliedTo(uint64_t index) {
   if (Leadership* l = lead()) {
     // The count may be too small after a change of leader, never too large.
     l->uncommitted_bytes -= std::min(l->uncommitted_bytes, payload);
+    for (Progress& peer : l->peers.all()) {
+      if (config_.announce_when_applied && peer.id != id() && MustAnnounce(peer.sent_commit)) {
+        AnnounceCommit(peer);
+      }
+    }
     MaybeAutoLeave();
   }
 }

@@ -32,6 +32,8 @@ void LogBatch::CompactTo(GroupId group, uint64_t index, uint64_t term) {
 
 void LogBatch::RemoveGroup(GroupId group) { PutRemoveItem(&record_, group); }
 
+void LogBatch::Append(const LogBatch& other) { record_.append(other.record_, kRecordHeaderSize); }
+
 bool LogBatch::empty() const { return record_.size() <= kRecordHeaderSize; }
 size_t LogBatch::byte_size() const { return record_.size(); }
 void LogBatch::Clear() { record_.resize(kRecordHeaderSize); }

@@ -52,6 +52,8 @@ class LogBatch {
   void CompactTo(GroupId group, uint64_t index, uint64_t term);
   // The group with all it has.
   void RemoveGroup(GroupId group);
+  // All of `other`'s changes after these.
+  void Append(const LogBatch& other);
 
   bool empty() const;
   size_t byte_size() const;
