@@ -182,6 +182,7 @@ void RaftstoreSection::Visit(config::Visitor& v) {
   v.Field("notify-capacity", notify_capacity, {.min = 16});
   v.Field("store-pool-size", store_pool_size, kOnline);
   v.Field("apply-pool-size", apply_pool_size, kOnline);
+  v.Field("hibernate-regions", hibernate_regions, kOnline);
 }
 
 void CoprocessorConfig::Visit(config::Visitor& v) {

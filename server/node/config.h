@@ -133,6 +133,7 @@ struct RaftstoreSection {
   uint64_t notify_capacity = 40'960;
   uint64_t store_pool_size = 1;
   uint64_t apply_pool_size = 1;
+  bool hibernate_regions = true;
   void Visit(config::Visitor& v);
 };
 

@@ -125,6 +125,13 @@ std::vector<KeyRule> WorkingRegionKeys() {
             "interval between heartbeats to PD for an unchanged region"),
       Works("raftstore.pd-store-heartbeat-tick-interval",
             "interval between store heartbeats to PD"),
+      Works("raftstore.store-pool-size",
+            "Raft threads, 1 to 256; the default follows the CPU quota, and a change takes effect "
+            "at the next start"),
+      Works("raftstore.apply-pool-size",
+            "apply threads, 1 to 256; the default follows the CPU quota, and a change takes effect "
+            "at the next start"),
+      Works("raftstore.hibernate-regions", "idle regions neither tick nor send heartbeats"),
       Works("raftstore.max-peer-down-duration",
             "an unresponsive replica is reported as down after this time"),
       Works("raftstore.peer-stale-state-check-interval",
@@ -373,11 +380,10 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
   return {
       NoEffect("raftstore.prevote", "pre-vote is always on", {"true"}),
       NoEffect("raftstore.sync-log", "the Raft log is always synced", {"true"}),
-      NoEffect("raftstore.hibernate-regions", "regions do not hibernate", {"false"}),
       NoEffect("raftstore.raftdb-path", kNoRaftDb, {""}),
-      NoEffect("raftstore.{store,apply}-{pool-size,max-batch-size,reschedule-duration,"
+      NoEffect("raftstore.{store,apply}-{max-batch-size,reschedule-duration,"
                "low-priority-pool-size}",
-               "one thread drives and applies all regions"),
+               "Raft and apply threads take all that is queued"),
       NoEffect("raftstore.{store-io-pool-size,store-io-notify-capacity,notify-capacity,"
                "messages-per-tick,future-poll-size,local-read-batch-size,early-apply,"
                "apply-yield-duration,apply-yield-write-size,cmd-batch,"
@@ -386,7 +392,7 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
                "adaptive-high-qps-threshold,io-reschedule-concurrent-max-count,"
                "io-reschedule-hotpot-duration,raft-msg-flush-interval,"
                "max-apply-unpersisted-log-limit,min-pending-apply-region-count}",
-               "the Raft thread batches whatever is waiting, within fixed bounds"),
+               "there is one log writer, and each stage batches whatever is waiting"),
       NoEffect("raftstore.{raft-min-election-timeout-ticks,raft-max-election-timeout-ticks,"
                "raft-max-size-per-msg,raft-max-inflight-msgs,"
                "raft-read-index-retry-interval-ticks,follower-read-max-log-gap,"

@@ -17,7 +17,7 @@ namespace tikv::server {
 // through that thread, which a disk that hangs holds up.  The strands are stopped before it goes.
 class DiskInspector : public DiskObserver, public raftlog::UpkeepObserver {
  public:
-  // `raft`: the thread that writes the Raft log; `timers`: another one.
+  // `raft`: the strand that writes the Raft log; `timers`: another one.
   DiskInspector(Clock* clock, Executor* raft, Executor* timers, metrics::Registry* registry);
 
   void Start();

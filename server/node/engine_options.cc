@@ -60,6 +60,7 @@ RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory) {
   out.heartbeat_ticks = static_cast<int>(from.raft_heartbeat_ticks);
   out.election_ticks = static_cast<int>(from.raft_election_timeout_ticks);
   out.lease = duration_cast<milliseconds>(from.raft_store_max_leader_lease);
+  out.hibernate = from.hibernate_regions;
   out.max_entry_bytes = from.raft_entry_max_size.bytes;
   out.log_gc_interval = duration_cast<milliseconds>(from.raft_log_gc_tick_interval);
   out.log_gc_threshold = from.raft_log_gc_threshold;

@@ -16,6 +16,7 @@
 #include "lib/metrics/process.h"
 #include "lib/rpc/library_log.h"
 #include "server/node/node_impl.h"
+#include "server/raftstore/transport/snapshot_receiver.h"
 
 namespace tikv::server {
 
@@ -332,7 +333,9 @@ absl::Status Node::Impl::StartRegions() {
   options.clock = &clock_;
   options.pd = &*pd_;
   options.streams = &streams_;
-  options.raft_thread = &raft_strand_;
+  options.shards = raft_threads_.shards();
+  options.log_writer = raft_threads_.log_writer();
+  options.apply_workers = raft_threads_.apply_workers();
   options.snapshot_thread = &snapshot_strand_;
   options.background = &background_;
   options.seed = EntropySeed();
@@ -357,6 +360,7 @@ absl::Status Node::Impl::StartRegions() {
                          log_, &metrics_);
   }
   RETURN_IF_ERROR(regions_->Start());
+  hibernation_gate_.emplace(&*pd_, regions_.get(), &pd_strand_);
   disk_inspector_.Start();
   StartSpaceReclaimer();
   return absl::OkStatus();
@@ -461,7 +465,7 @@ void Node::Impl::Stop() {
   compactions_.Stop();
   background_.Stop();
   snapshot_strand_.Stop();
-  raft_strand_.Stop();
+  raft_threads_.Stop();
   pd_strand_.Stop();
   if (worker_metrics_ != 0) metrics_.RemoveCollector(worker_metrics_);
   if (txn_metrics_ != 0) metrics_.RemoveCollector(txn_metrics_);

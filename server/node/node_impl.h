@@ -33,12 +33,14 @@
 #include "server/node/engine_metrics.h"
 #include "server/node/engine_options.h"
 #include "server/node/heap_profile.h"
+#include "server/node/hibernation_gate.h"
 #include "server/node/identity.h"
 #include "server/node/live_config.h"
 #include "server/node/memory_keeper.h"
 #include "server/node/node.h"
 #include "server/node/own_memory.h"
 #include "server/node/pool_metrics.h"
+#include "server/node/raft_threads.h"
 #include "server/node/region_metrics.h"
 #include "server/node/rpc_metrics.h"
 #include "server/node/service_metrics.h"
@@ -145,7 +147,8 @@ class Node::Impl {
 
   // ---- threads ----
   ThreadExecutor pd_strand_{{.name = "pd-worker"}, &clock_};
-  ThreadExecutor raft_strand_{{.name = "raftstore_0"}, &clock_};
+  RaftThreads raft_threads_{config_.raftstore.store_pool_size, config_.raftstore.apply_pool_size,
+                            &clock_};
   ThreadExecutor snapshot_strand_{{.name = "snapshot_worker"}, &clock_};
   ThreadExecutor completions_{{.name = "grpc-batch"}, &clock_};
   ThreadExecutor gc_strand_{{.name = "gc-worker"}, &clock_};
@@ -157,7 +160,7 @@ class Node::Impl {
   // Which may take hours, and must not hold up what the regions need.
   ThreadPool compactions_{{.name = "compactions", .threads = 1}};
 
-  DiskInspector disk_inspector_{&clock_, &raft_strand_, &completions_, &metrics_};
+  DiskInspector disk_inspector_{&clock_, raft_threads_.log_writer(), &completions_, &metrics_};
   TimedFiles log_files_{&files_, &clock_, &disk_inspector_};  // Of the Raft log.
 
   // ---- data, PD, regions ----
@@ -173,6 +176,7 @@ class Node::Impl {
   std::unique_ptr<RaftStore> regions_;
   std::optional<RegionMetrics> region_metrics_;
   std::optional<StoreReporter> reporter_;
+  std::optional<HibernationGate> hibernation_gate_;
   std::optional<TtlChecker> ttl_checker_;  // Where values may expire.
   std::optional<SpaceReclaimer> space_reclaimer_;
 

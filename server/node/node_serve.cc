@@ -103,7 +103,7 @@ void Node::Impl::RegisterGrpc() {
                          &calls_,
                          &clock_,
                          &completions_,
-                         &raft_strand_};
+                         raft_threads_.shards()};
   deps.admission = &admission_;
   deps.coprocessor = &*coprocessor_;
   tikv_service_.emplace(deps, regions_.get());

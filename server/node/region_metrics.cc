@@ -1,5 +1,6 @@
 #include "server/node/region_metrics.h"
 
+#include <algorithm>
 #include <atomic>
 
 #include "server/raftstore/store/raft_store.h"
@@ -34,8 +35,9 @@ void Collect(const RaftStoreStats& stats, metrics::Samples* samples) {
   samples->AddGauge(kRegions, "Regions on this store.", {{"type", "leader"}}, Value(stats.leaders));
   constexpr const char* kSleep = "tikv_raftstore_hibernated_peer_state";
   samples->AddGauge(kSleep, "Regions, by hibernation state.", {{"state", "awaken"}},
-                    Value(stats.regions));
-  samples->AddGauge(kSleep, "Regions, by hibernation state.", {{"state", "hibernated"}}, 0);
+                    std::max(0.0, Value(stats.regions) - Value(stats.sleeping)));
+  samples->AddGauge(kSleep, "Regions, by hibernation state.", {{"state", "hibernated"}},
+                    Value(stats.sleeping));
   constexpr const char* kProposals = "tikv_raftstore_proposal_total";
   samples->AddCounter(kProposals, "Proposals.", {{"type", "normal"}}, Value(stats.writes));
   samples->AddCounter(kProposals, "Proposals.", {{"type", "read_index"}}, Value(stats.reads));

@@ -26,12 +26,12 @@ struct WriteResult {
 };
 
 // Whether a leader may hand its region over, or a part of it by a split: false while the region has
-// state that only this store knows.  Called on the raft thread.
+// state that only this store knows.  Called on any Raft thread.
 using HandoverCheck = std::function<bool(const RegionRange&)>;
 
-// Thread-safe.  Every callback is called exactly once, inline (on refusal) or on the raft thread,
-// which must not be held up: answer or post.  Queues are bounded; beyond the bound the answer is
-// ServerIsBusy.
+// Thread-safe.  Every callback is called exactly once, inline (on refusal) or on the region's Raft
+// thread, which must not be held up: answer or post.  Queues are bounded; beyond the bound the
+// answer is ServerIsBusy.
 class ReplicatedEngine {
  public:
   virtual ~ReplicatedEngine() = default;

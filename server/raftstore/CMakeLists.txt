@@ -1,4 +1,4 @@
-foreach(folder IN ITEMS router apply peer snapshot transport store testing)
+foreach(folder IN ITEMS router apply peer pipeline snapshot shard transport store testing)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

@@ -27,6 +27,12 @@ struct RaftStoreConfig {
   // knew it connect again after a pause, in client-go of up to 3 s and a fifth.
   std::chrono::milliseconds return_time{4'000};
 
+  // ---- hibernation (changeable) ----
+  bool hibernate = true;
+  // A sleeping leader wakes after this long, a follower after twice as long.  That finds replicas
+  // that were removed and never heard of it.
+  std::chrono::milliseconds max_sleep{3'600'000};
+
   // ---- log garbage (changeable) ----
   std::chrono::milliseconds log_gc_interval{3'000};
   uint64_t log_gc_threshold = 50;
@@ -54,7 +60,9 @@ struct RaftStoreConfig {
   std::chrono::milliseconds max_peer_down{600'000};
 
   // ---- bounds ----
-  size_t max_inbox_messages = 65'536;  // Requests waiting for the raft thread.
+  // Requests waiting for a shard, divided evenly among the shards.  As many bytes again may be on
+  // their way to the log and the engine, half for each.
+  size_t max_inbox_messages = 65'536;
   size_t max_inbox_bytes = size_t{256} << 20;
   size_t max_proposals_per_region = 16'384;
   size_t max_reads_per_region = 65'536;
@@ -69,6 +77,8 @@ struct RaftStoreConfig {
 
   // Handing leaders over before the end.  Changeable.
   std::chrono::milliseconds shutdown_transfer_timeout{10'000};
+
+  std::chrono::milliseconds election_timeout() const { return tick_interval * election_ticks; }
 };
 
 }  // namespace tikv::server

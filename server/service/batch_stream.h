@@ -33,9 +33,9 @@ struct BatchDependencies {
   Clock* clock = nullptr;
   // Where replies that completed on other threads are gathered and encoded.
   Executor* completions = nullptr;
-  // Whose own completions leave once it is through with what it has queued: the raft thread, for
-  // which a wake-up of another one costs more than the encoding.
-  Executor* rounds = nullptr;
+  // Strands whose completions leave once they are through with what they have queued: the Raft
+  // shards, for which waking another thread costs more than the encoding.
+  std::vector<Executor*> rounds;
   AdmissionController* admission = nullptr;  // Null: TikvService uses one of its own.
   copr::Endpoint* coprocessor = nullptr;
 };
@@ -151,8 +151,8 @@ class BatchReplies : public std::enable_shared_from_this<BatchReplies> {
     }
     if (full) return Flush();
     if (schedule) {
-      const bool in_round = deps_.rounds != nullptr && deps_.rounds->InThread();
-      (in_round ? deps_.rounds : deps_.completions)->Post([self = shared_from_this()] {
+      const auto here = std::ranges::find_if(deps_.rounds, &Executor::InThread);
+      (here != deps_.rounds.end() ? *here : deps_.completions)->Post([self = shared_from_this()] {
         self->Unschedule();
         self->Flush();
       });

@@ -21,7 +21,7 @@ class TikvService {
   }
 
   void Register(rpc::Server* server);
-  const AdmissionController& pace() const { return *deps_.admission; }
+  const AdmissionController& admission() const { return *deps_.admission; }
 
  private:
   template <class Request, class Response>

@@ -51,6 +51,8 @@ tests:
       - {series: 'tikv_thread_cpu_seconds_total{tidb_cluster="a", instance="ill", name="raftstore", tid="7"}', values: 0+57x40}
       - {series: 'tikv_thread_cpu_seconds_total{tidb_cluster="a", instance="ill", name="grpc-0", tid="8"}', values: 0+60x40}
       - {series: 'tikv_thread_cpu_seconds_total{tidb_cluster="a", instance="well", name="grpc-0", tid="8"}', values: 0+60x40}
+      - {series: 'tikv_thread_cpu_seconds_total{tidb_cluster="a", instance="well", name="raftstore_0", tid="6"}', values: 0+30x40}
+      - {series: 'tikv_thread_cpu_seconds_total{tidb_cluster="a", instance="well", name="raftstore_1", tid="7"}', values: 0+30x40}
     alert_rule_test:
       - {alertname: TikvRaftThreadFull, eval_time: 9m}
       - alertname: TikvRaftThreadFull
@@ -58,5 +60,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'The Raft thread of ill uses 95% of a core: the store is at its write throughput limit.'
+              summary: 'A Raft thread of ill uses 95% of a core: the store is at its write throughput limit.'
               runbook: docs/runbooks/TikvRaftThreadFull.md

@@ -361,7 +361,18 @@ void RaftLedger::TakeApplied(Group* group, Replica* replica,
       replica->last_conf_change = entry.index();
     }
   }
-  if (replica->leads) group->shown = std::max(group->shown, replica->applied);
+  if (replica->leads) group->shown = std::max(group->shown, replica->visible());
+}
+
+void RaftLedger::OnApplied(uint64_t group_id, uint64_t replica_id, uint64_t index) {
+  Group* group = GroupOf(group_id);
+  Replica* replica = ReplicaOf(group, replica_id);
+  if (index > replica->applied) {
+    Fail("I9", *group, replica_id,
+         fmt::format("has applied {}, and was given entries up to {}", index, replica->applied));
+  }
+  replica->in_engine = index;
+  if (replica->leads) group->shown = std::max(group->shown, index);
 }
 
 // ---- what it promises --------------------------------------------------------------------------
@@ -418,12 +429,12 @@ void RaftLedger::TakeVote(Group* group, Replica* replica, const eraftpb::Message
 void RaftLedger::OnRead(uint64_t group_id, uint64_t replica_id, bool alone) {
   Group* group = GroupOf(group_id);
   const Replica* replica = ReplicaOf(group, replica_id);
-  if (alone && replica->applied < group->shown) {
+  if (alone && replica->visible() < group->shown) {
     Fail("I21", *group, replica_id,
          fmt::format("reads by itself at entry {}, and clients have been shown {}",
-                     replica->applied, group->shown));
+                     replica->visible(), group->shown));
   }
-  group->shown = std::max(group->shown, replica->applied);
+  group->shown = std::max(group->shown, replica->visible());
 }
 
 void RaftLedger::OnLease(uint64_t group_id, uint64_t replica_id) {

@@ -8,6 +8,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -28,6 +29,8 @@ class RaftLedger final : public raft::Observer {
                    const raft::AfterPersist& after) override;
   void OnReadIndex(uint64_t group, const raft::RawNode& node, std::string_view context) override;
 
+  // For replicas that apply entries some time after their Ready: it has done so up to `index`.
+  void OnApplied(uint64_t group, uint64_t replica, uint64_t index);
   // A replica answers reads from what it has applied; `alone`: without asking anybody.
   void OnRead(uint64_t group, uint64_t replica, bool alone);
   // Right after its Ready a replica may read alone, for a while.
@@ -78,7 +81,9 @@ class RaftLedger final : public raft::Observer {
     uint64_t vote_term = 0;
     uint64_t vote = 0;
     uint64_t commit = 0;
-    uint64_t applied = 0;
+    uint64_t applied = 0;               // Or at least handed out to be.
+    std::optional<uint64_t> in_engine;  // By OnApplied.
+    uint64_t visible() const { return in_engine.value_or(applied); }
     uint64_t conf_index = 0;  // The last conf change in its log.
     uint64_t led_term = 0;    // The last.
     bool leads = false;

@@ -199,9 +199,18 @@ void RegionLedger::OnLease(const std::string& store, Clock* clock, const server:
   auto fresh = std::make_unique<Lease>();
   *fresh = {store, clock, range.id.value, range.peer.value, range.version, range.start, range.end,
             until, {}};
+  fresh->term = range.term;
   FindRivals(fresh.get());
   CheckRivals(*fresh);
   leases_[key] = std::move(fresh);
+}
+
+void RegionLedger::CountSleepingLeaders(const std::string& store) {
+  for (auto at = leases_.lower_bound({store, 0}); at != leases_.end() && at->first.first == store;
+       ++at) {
+    const Lease* lease = at->second.get();
+    if (lease != nullptr && lease->term == terms_[lease->region]) led_.insert(lease->region);
+  }
 }
 
 std::string RegionLedger::Leaderless() const {

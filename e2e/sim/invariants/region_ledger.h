@@ -41,6 +41,9 @@ class RegionLedger {
   // Whether every region that there ever was has had a leader with a quorum since the last call of
   // ForgetLeaders; regions do not go.
   void ForgetLeaders() { led_.clear(); }
+  // A sleeping leader does not renew its lease.  This counts the leaders on a running store that
+  // have had one, have not given it up, and whose term is still the last.
+  void CountSleepingLeaders(const std::string& store);
   std::string Leaderless() const;  // Names one that has had none; "": there is none.
 
  private:
@@ -70,6 +73,7 @@ class RegionLedger {
     std::string end;
     int64_t until = 0;
     std::vector<Lease*> rivals;  // Had overlapping ranges and have not given them up.
+    uint64_t term = 0;
 
     bool valid() const { return clock->Now().nanos < until; }
   };

@@ -54,6 +54,7 @@ class StoreWitness final : public server::ReplicaObserver {
   void OnStart(uint64_t group, const raft::RawNode& node, raft::LogStorage* storage) override {
     if (*rotten_) raft_->Forgive(group, node.id());
     raft_->OnStart(group, node, storage);
+    raft_->OnApplied(group, node.id(), node.applied());
   }
   void OnReady(uint64_t group, const raft::RawNode& node, const raft::Ready& ready) override {
     raft_->OnReady(group, node, ready);
@@ -74,6 +75,9 @@ class StoreWitness final : public server::ReplicaObserver {
   void OnRecover() override {
     replicas_.clear();
     regions_->OnRecover(store_);
+  }
+  void OnApplied(RegionId region, PeerId peer, uint64_t index) override {
+    raft_->OnApplied(region.value, peer.value, index);
   }
   void OnRegion(PeerId peer, const metapb::Region& region) override {
     if (region.peers_size() > 0) replicas_[region.id()] = {peer, region};
@@ -137,6 +141,7 @@ class RehearsalWitness final : public server::ReplicaObserver {
   }
   void OnReadIndex(uint64_t, const raft::RawNode&, std::string_view) override {}
   void OnRecover() override {}
+  void OnApplied(RegionId, PeerId, uint64_t) override {}
   void OnRegion(PeerId, const metapb::Region&) override {}
   void OnSplit(PeerId, const std::vector<metapb::Region>&) override {}
   void OnMessage(const metapb::Region&, const raft_serverpb::RaftMessage&) override {}

@@ -93,6 +93,11 @@ void DrawLimits(Plan* plan) {
   if (r.OneIn(3)) o.raft_log_size_limit = {o.raft_log_segment_size.bytes * r.Between(1, 4)};
   if (r.OneIn(2)) o.raft_log_cache_size = {r.OneIn(2) ? 0 : LogCount(&r, 256, 64 << 10)};
   if (r.OneIn(2)) o.background_delay = LogTime(&r, milliseconds(100), seconds(5));
+  o.shards = static_cast<uint32_t>(r.Between(1, 3));
+  o.apply_workers = static_cast<uint32_t>(r.Between(1, 2));
+  o.hibernate = !r.OneIn(5);
+  // In production it is an hour, so no region may depend on it for its availability.
+  o.max_sleep = r.OneIn(2) ? LogTime(&r, seconds(2), seconds(20)) : seconds(3600);
 }
 
 void DrawWorkloads(Plan* plan) {

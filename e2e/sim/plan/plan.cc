@@ -97,6 +97,10 @@ void Options::Visit(config::Visitor& v) {
   v.Field("max-store-down", max_store_down, {.min = 1e6});
   v.Field("entry-batch-size", entry_batch_size);
   v.Field("apply-batch-size", apply_batch_size);
+  v.Field("shards", shards, {.min = 1, .max = 16});
+  v.Field("apply-workers", apply_workers, {.min = 1, .max = 16});
+  v.Field("hibernate", hibernate);
+  v.Field("max-sleep", max_sleep);
   v.Field("max-uncommitted-size", max_uncommitted_size, {.min = 1});
   v.Field("raft-log-segment-size", raft_log_segment_size, {.min = 65536});
   v.Field("raft-log-size-limit", raft_log_size_limit, {.min = 65536});

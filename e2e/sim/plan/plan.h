@@ -51,6 +51,10 @@ struct Options {
   config::Size raft_log_cache_size = config::Size::MiB(16);
   // A second, of store-1, whose snapshots the others' then overtake; 0: as fast as theirs.
   config::Size slow_snapshot_rate = {};
+  uint32_t shards = 1;  // Of a store; so its apply workers.
+  uint32_t apply_workers = 1;
+  bool hibernate = true;
+  Duration max_sleep = std::chrono::seconds(10);
   uint64_t pd_keep_entries = 100;  // Of PD's log, for members that lag behind.
   Duration tso_save_interval = std::chrono::seconds(3);  // How far ahead timestamps are saved.
 

@@ -177,6 +177,9 @@ class Shrinker {
     set(&Options::memory_locks, false);
     set(&Options::task_time, none);
     set(&Options::background_delay, none);
+    set(&Options::hibernate, false);
+    set(&Options::shards, 1U);
+    set(&Options::apply_workers, 1U);
     set(&Options::preemptions, 0.0);
     set(&Options::cache_misses, 0.0);
     for (size_t i = 0; i < best_.workloads.size(); ++i) {

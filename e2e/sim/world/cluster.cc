@@ -58,6 +58,8 @@ server::RaftStoreConfig ConfigOf(const Options& o) {
   c.region_max_keys = o.region_split_size.bytes * 3 / 128;
   c.region_heartbeat_interval = ms(o.region_heartbeat_interval);
   c.store_heartbeat_interval = ms(o.store_heartbeat_interval);
+  c.hibernate = o.hibernate;
+  c.max_sleep = ms(o.max_sleep);
   c.max_peer_down = ms(o.max_store_down);
   c.leader_missing_check =
       ms(std::max<Duration>(5 * o.tick * o.election_ticks, milliseconds(5'000)));
@@ -218,6 +220,8 @@ StoreNodeOptions Cluster::StoreOptions(uint32_t number) {
     options.raftstore.snapshot_bytes_per_second = rate;
   }
   options.raft_log_segment_bytes = plan_.options.raft_log_segment_size.bytes;
+  options.shards = plan_.options.shards;
+  options.apply_workers = plan_.options.apply_workers;
   options.seed = plan_.seed;
   options.max_lock_wait = plan_.options.max_lock_wait;
   options.memory_locks = plan_.options.memory_locks;

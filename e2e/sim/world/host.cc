@@ -1,7 +1,7 @@
 #include "e2e/sim/world/host.h"
 
 #include "lib/base/status.h"
-#include "server/raftstore/store/initial_state.h"
+#include "server/raftstore/pipeline/records.h"
 
 namespace tikv::sim {
 namespace {

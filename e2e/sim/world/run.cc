@@ -5,6 +5,7 @@
 #include "e2e/sim/world/replicas_agree.h"
 #include "e2e/sim/world/sessions.h"
 #include "lib/sim/probes.h"
+#include "server/raftstore/store/raft_store.h"
 
 namespace tikv::sim {
 namespace {
@@ -31,13 +32,13 @@ constexpr size_t kMaxQueue = 4'000;
 constexpr size_t kMaxWaitingBytes = size_t{8} << 20;
 // Tasks that a store may have when nobody wants anything: in a second, and besides for each of
 // Raft's ticks, which are up to a hundred times as frequent as in production.  Of the latter there
-// are some ten per other store, for heartbeats and their answers.
+// are some ten per other store and shard, for heartbeats or pings and their answers.
 constexpr uint64_t kIdleTasksPerSecond = 50;
 constexpr uint64_t kIdleTasksPerTick = 80;
 // All servers on average, each time that PD saves how far timestamps go, which its members keep.
 constexpr uint64_t kIdleTasksPerSave = 10;
-// Each round of PD's garbage collector scans every region for locks.
-constexpr uint64_t kIdleTasksPerLockScan = 4;
+// Each round of PD's garbage collector scans every region for locks, which may wake it.
+constexpr uint64_t kIdleTasksPerLockScan = 20;
 // One operation in so many has to be answered, whatever happens.
 constexpr uint64_t kLeastShare = 10;
 // A server is done with every call by then, whether it could carry it out or not.
@@ -88,7 +89,7 @@ class Run {
     const bool survivable = !plan_.options.beyond_tolerance;
     if (survivable) {
       cluster_.region_ledger().ForgetLeaders();
-      Demand("I45", Left(kElections), [this] { return cluster_.region_ledger().Leaderless(); });
+      Demand("I45", Left(kElections), [this] { return FindLeaderless(); });
       Mark("leaders");
     }
     const Duration waits =
@@ -126,6 +127,7 @@ class Run {
     Mark("rest");
     Demand("I44", kLongestCall, [this] { return FindUnanswered(); });
     Demand("I34", kLongestCall, [this] { return FindWaitingCommands(); });
+    Demand("I45", Allow(kTidying), [this] { return FindAwake(); });
     CheckIdle();
     return Finish();
   }
@@ -205,6 +207,29 @@ class Run {
     return "";
   }
 
+  std::string FindLeaderless() {
+    for (const auto& store : cluster_.stores()) {
+      const server::RaftStore* regions = store->node.regions();
+      if (regions == nullptr || regions->stats().sleeping == 0) continue;
+      cluster_.region_ledger().CountSleepingLeaders(store->name());
+    }
+    return cluster_.region_ledger().Leaderless();
+  }
+
+  // Lock scans and short limits on sleep keep waking regions.
+  std::string FindAwake() {
+    const Options& o = plan_.options;
+    if (!o.hibernate || o.gc_lifetime != Duration(0) || o.max_sleep < kLongestCall) return "";
+    for (const auto& store : cluster_.stores()) {
+      const server::RaftStore* regions = store->node.regions();
+      if (regions == nullptr || store->removed) continue;
+      const uint64_t awake = regions->stats().regions - regions->stats().sleeping;
+      if (awake > 0)
+        return fmt::format("{} has {} replicas that do not sleep", store->name(), awake);
+    }
+    return "";
+  }
+
   // Only who has lost what its disk held may stay away.
   std::string FindDead() {
     for (const Host* host : cluster_.hosts()) {
@@ -228,7 +253,8 @@ class Run {
   void CheckIdle() {
     constexpr uint64_t kSeconds = 10;
     const auto ticks = static_cast<uint64_t>(seconds(kSeconds) / plan_.options.tick);
-    const uint64_t allowed = kIdleTasksPerSecond * kSeconds + kIdleTasksPerTick * ticks +
+    const uint64_t allowed = kIdleTasksPerSecond * kSeconds +
+                             kIdleTasksPerTick * plan_.options.shards * ticks +
                              kIdleTasksPerLockScan * LockScansIn(seconds(kSeconds));
     // PD saves the next bound when half of the interval is left.
     const Duration between_saves = plan_.options.tso_save_interval / 2;

@@ -10,6 +10,7 @@
 #include "lib/rpc/sim/channels.h"
 #include "lib/rpc/sim/service.h"
 #include "lib/rpc/sim/streams.h"
+#include "server/node/hibernation_gate.h"
 #include "server/node/identity.h"
 #include "server/node/service_metrics.h"
 #include "server/node/store_reporter.h"
@@ -57,6 +58,18 @@ class LateRunner final : public TaskRunner {
   Random random_;
 };
 
+// Strands named `prefix` and a number.
+struct Strands {
+  Strands(Machine* machine, const std::string& prefix, size_t count) {
+    for (size_t i = 0; i < count; ++i) {
+      owned.push_back(machine->NewStrand(prefix + std::to_string(i)));
+      all.push_back(owned.back().get());
+    }
+  }
+  std::vector<std::unique_ptr<Executor>> owned;
+  std::vector<Executor*> all;
+};
+
 }  // namespace
 
 // What tikv-server's process owns, in the order of server/node.
@@ -97,7 +110,9 @@ struct StoreNode::Process {
   server::ServiceMetrics service_metrics{&registry};
 
   std::unique_ptr<Executor> pd_strand = machine.NewStrand("pd-worker");
-  std::unique_ptr<Executor> raft_strand = machine.NewStrand("raftstore_0");
+  Strands shards{&machine, "raftstore_", node->options_.shards};
+  std::unique_ptr<Executor> log_writer = machine.NewStrand("store-writer");
+  Strands apply_workers{&machine, "apply-", node->options_.apply_workers};
   std::unique_ptr<Executor> snapshot_strand = machine.NewStrand("snapshot_worker");
   std::unique_ptr<Executor> completions = machine.NewStrand("grpc-batch");
   std::unique_ptr<TaskRunner> read_pool = machine.NewPool("unified-read-po", kReadThreads);
@@ -115,6 +130,7 @@ struct StoreNode::Process {
   metapb::Store store;
   std::unique_ptr<server::RaftStore> regions;
   std::optional<server::StoreReporter> reporter;
+  std::optional<server::HibernationGate> hibernation_gate;
 
   std::optional<server::HealthFeedbackSource> health;
   std::optional<server::RequestGate> gate;
@@ -198,7 +214,9 @@ absl::Status StoreNode::Process::Serve() {
   options.clock = clock;
   options.pd = &*pd;
   options.streams = &streams;
-  options.raft_thread = raft_strand.get();
+  options.shards = shards.all;
+  options.log_writer = log_writer.get();
+  options.apply_workers = apply_workers.all;
   options.snapshot_thread = snapshot_strand.get();
   options.background = &late_background;
   options.seed = seed;
@@ -222,6 +240,7 @@ absl::Status StoreNode::Process::Serve() {
                    store, kFolder, /*capacity=*/0,
                    node->options_.raftstore.store_heartbeat_interval);
   RETURN_IF_ERROR(regions->Start());
+  hibernation_gate.emplace(&*pd, regions.get(), pd_strand.get());
 
   health.emplace(id, clock);
   gate.emplace(pd->cluster_id(), kApi, clock);
@@ -238,7 +257,7 @@ absl::Status StoreNode::Process::Serve() {
   server = std::make_unique<rpc::Server>(rpc::ServerOptions());
   const server::BatchDependencies deps{&*gate,   &*raw_commands,    &transactions->commands,
                                        &*health, &service_metrics,  &recorder,
-                                       clock,    completions.get(), raft_strand.get()};
+                                       clock,    completions.get(), shards.all};
   tikv_service.emplace(deps, regions.get());
   tikv_service->Register(server.get());
   transactions->deadlocks.Register(server.get());
@@ -311,7 +330,7 @@ Duration StoreNode::OldestCall() const {
 }
 
 size_t StoreNode::batched_requests() const {
-  return serving() ? process_->tikv_service->pace().under_way() : 0;
+  return serving() ? process_->tikv_service->admission().under_way() : 0;
 }
 
 size_t StoreNode::txn_commands() const {

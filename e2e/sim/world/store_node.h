@@ -30,6 +30,8 @@ struct StoreNodeOptions {
   std::string name;  // Listens at "<name>:20160".
   std::vector<std::string> pd_endpoints;
   server::RaftStoreConfig raftstore;
+  size_t shards = 1;
+  size_t apply_workers = 1;
   uint64_t raft_log_segment_bytes = 256 << 10;
   uint64_t raft_log_cache_bytes = 16 << 20;
   uint64_t seed = 0;

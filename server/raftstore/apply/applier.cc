@@ -20,18 +20,23 @@ ApplyOutcome Refused(const absl::Status& why) {
 
 }  // namespace
 
-Applier::Applier(metapb::Region region, ApplyState state)
-    : region_(std::move(region)), state_(state) {}
+Applier::Applier(RegionPtr region, ApplyState state) : region_(std::move(region)), state_(state) {
+  CHECK_LE(state.truncated_index, state.applied);
+}
 
-void Applier::Reset(metapb::Region region, ApplyState state, uint64_t term) {
+Applier::Applier(metapb::Region region, ApplyState state)
+    : Applier(std::make_shared<const metapb::Region>(std::move(region)), state) {}
+
+void Applier::Reset(RegionPtr region, ApplyState state) {
+  CHECK_EQ(state.applied, state.truncated_index) << "not the state of a snapshot";
   region_ = std::move(region);
   state_ = state;
-  applied_term_ = term;
+  applied_term_ = state.truncated_term;
 }
 
 absl::StatusOr<ApplyOutcome> Applier::Apply(const eraftpb::Entry& entry,
                                             engine::WriteBatch* batch) {
-  CHECK_EQ(entry.index(), state_.applied + 1) << "region " << region_.id();
+  CHECK_EQ(entry.index(), state_.applied + 1) << "region " << region_->id();
   const auto decide = [&]() -> absl::StatusOr<ApplyOutcome> {
     if (entry.entry_type() != eraftpb::EntryType::EntryNormal) {
       eraftpb::ConfChangeV2 change;
@@ -47,7 +52,7 @@ absl::StatusOr<ApplyOutcome> Applier::Apply(const eraftpb::Entry& entry,
   absl::StatusOr<ApplyOutcome> outcome = decide();
   // To apply less than the other replicas would be worse than to stop.
   if (!outcome.ok()) {
-    return DataLoss("region {} entry {}: {}", region_.id(), entry.index(),
+    return DataLoss("region {} entry {}: {}", region_->id(), entry.index(),
                     Message(outcome.status()));
   }
   state_.applied = entry.index();
@@ -57,7 +62,7 @@ absl::StatusOr<ApplyOutcome> Applier::Apply(const eraftpb::Entry& entry,
 
 absl::StatusOr<ApplyOutcome> Applier::ApplyWrite(std::string_view data, engine::WriteBatch* batch) {
   ASSIGN_OR_RETURN(const WriteEntry entry, DecodeWriteEntry(data));
-  if (entry.version != region_.region_epoch().version()) {
+  if (entry.version != region_->region_epoch().version()) {
     PROBE("apply: a write from before a split");
     return EpochNotMatch();
   }
@@ -71,7 +76,7 @@ absl::StatusOr<ApplyOutcome> Applier::ApplyWrite(std::string_view data, engine::
 absl::StatusOr<ApplyOutcome> Applier::ApplyAdmin(std::string_view data, engine::WriteBatch* batch) {
   raft_cmdpb::AdminRequest request;
   ASSIGN_OR_RETURN(const AdminEntry entry, DecodeAdminEntry(data, &request));
-  const auto& epoch = region_.region_epoch();
+  const auto& epoch = region_->region_epoch();
   switch (request.cmd_type()) {
     case raft_cmdpb::AdminCmdType::ChangePeer:
     case raft_cmdpb::AdminCmdType::ChangePeerV2:
@@ -92,19 +97,19 @@ absl::StatusOr<ApplyOutcome> Applier::ApplyAdmin(std::string_view data, engine::
 ApplyOutcome Applier::ApplyPeers(const raft_cmdpb::AdminRequest& request,
                                  engine::WriteBatch* batch) {
   PeerChanges changes = ChangesOf(request);
-  absl::StatusOr<metapb::Region> next = ChangePeers(region_, changes);
+  absl::StatusOr<metapb::Region> next = ChangePeers(*region_, changes);
   if (!next.ok()) return Refused(next.status());
-  region_ = *std::move(next);
-  SaveRegion(region_, raft_serverpb::PeerState::Normal, batch);
-  return {.effect = PeersChanged{std::move(changes), region_}};
+  region_ = std::make_shared<const metapb::Region>(*std::move(next));
+  SaveRegion(*region_, raft_serverpb::PeerState::Normal, batch);
+  return {.effect = PeersChanged{std::move(changes), *region_}};
 }
 
 ApplyOutcome Applier::ApplySplit(const raft_cmdpb::BatchSplitRequest& request,
                                  engine::WriteBatch* batch) {
-  absl::StatusOr<std::vector<metapb::Region>> regions = SplitRegions(region_, request);
+  absl::StatusOr<std::vector<metapb::Region>> regions = SplitRegions(*region_, request);
   if (!regions.ok()) return Refused(regions.status());
-  region_ = regions->back();
-  SaveRegion(region_, raft_serverpb::PeerState::Normal, batch);
+  region_ = std::make_shared<const metapb::Region>(regions->back());
+  SaveRegion(*region_, raft_serverpb::PeerState::Normal, batch);
   return {.effect = RegionSplit{*std::move(regions)}};
 }
 
@@ -129,7 +134,7 @@ void Applier::SaveApplyState(uint64_t region_id, const ApplyState& state,
 }
 
 void Applier::SaveState(engine::WriteBatch* batch) const {
-  SaveApplyState(region_.id(), state_, batch);
+  SaveApplyState(region_->id(), state_, batch);
 }
 
 void Applier::SaveRegion(const metapb::Region& region, int peer_state, engine::WriteBatch* batch) {

@@ -4,6 +4,7 @@
 #include <absl/status/status.h>
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <variant>
 #include <vector>
@@ -27,6 +28,9 @@ struct ApplyState {
   uint64_t truncated_index = 0;
   uint64_t truncated_term = 0;
 };
+
+// A region's metadata, shared by everybody who needs this version of it.
+using RegionPtr = std::shared_ptr<const metapb::Region>;
 
 // What an entry did beyond the keys it wrote; carried out by the owner of the replica once the
 // batch is written.
@@ -52,9 +56,11 @@ struct ApplyOutcome {
 };
 
 // Pure: no engine, no thread.  Everything it decides depends on the entries alone, so that all
-// replicas decide alike.
+// replicas decide alike.  Cheap to copy: an apply worker advances a copy, which then replaces the
+// replica's own.
 class Applier {
  public:
+  Applier(RegionPtr region, ApplyState state);
   Applier(metapb::Region region, ApplyState state);
 
   // REQUIRES: entries in order without gaps.  Adds the entry's changes to the batch.
@@ -68,13 +74,14 @@ class Applier {
   static void SaveApplyState(uint64_t region_id, const ApplyState& state,
                              engine::WriteBatch* batch);
 
-  const metapb::Region& region() const { return region_; }
+  const metapb::Region& region() const { return *region_; }
+  const RegionPtr& shared_region() const { return region_; }
   const ApplyState& state() const { return state_; }
   uint64_t applied_term() const { return applied_term_; }
   void set_applied_term(uint64_t term) { applied_term_ = term; }
 
   // Everything restarts from a snapshot.
-  void Reset(metapb::Region region, ApplyState state, uint64_t term);
+  void Reset(RegionPtr region, ApplyState state);
 
   // Written since the start, for statistics.
   uint64_t written_bytes() const { return written_bytes_; }
@@ -87,7 +94,7 @@ class Applier {
   ApplyOutcome ApplySplit(const raft_cmdpb::BatchSplitRequest& request, engine::WriteBatch* batch);
   ApplyOutcome ApplyCompactLog(const raft_cmdpb::CompactLogRequest& request);
 
-  metapb::Region region_;
+  RegionPtr region_;
   ApplyState state_;
   uint64_t applied_term_ = 0;
   uint64_t written_bytes_ = 0;

@@ -31,7 +31,7 @@ inline Reluctance ReluctanceOf(std::string_view mark) {
   return mark.empty() ? 0 : static_cast<Reluctance>(mark[0]);
 }
 
-// Raft thread only.
+// One per shard.  Not thread-safe.
 class DiskTable {
  public:
   Reluctance own_reluctance() const { return own_reluctance_; }

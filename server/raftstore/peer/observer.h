@@ -11,8 +11,8 @@
 
 namespace tikv::server {
 
-// One per store, on its raft thread; must not call the store.  The groups of raft::Observer are
-// region ids.
+// One per store, called on the threads of its shards; must not call the store.  The groups of
+// raft::Observer are region ids.
 class ReplicaObserver : public raft::Observer {
  public:
   // The store begins with what its disks hold, and may have forgotten what it never synced.
@@ -20,6 +20,8 @@ class ReplicaObserver : public raft::Observer {
   // A replica is here, and its region is this from now on; without peers while it is known by name
   // only.
   virtual void OnRegion(PeerId peer, const metapb::Region& region) = 0;
+  // The engine holds its entries up to `index`, and it may show them to clients.
+  virtual void OnApplied(RegionId region, PeerId peer, uint64_t index) = 0;
   // Its region becomes the last of these, and the others begin where it has been.
   virtual void OnSplit(PeerId peer, const std::vector<metapb::Region>& regions) = 0;
   // The replica of this region is about to take the message.
@@ -33,6 +35,23 @@ class ReplicaObserver : public raft::Observer {
   // It answers reads from what it has applied: `alone`, by such a right, or by an index that it
   // has asked for.  On any thread.
   virtual void OnRead(RegionId region, PeerId peer, bool alone) = 0;
+};
+
+// For a store that nobody observes.
+class NullObserver final : public ReplicaObserver {
+ public:
+  void OnStart(uint64_t, const raft::RawNode&, raft::LogStorage*) override {}
+  void OnReady(uint64_t, const raft::RawNode&, const raft::Ready&) override {}
+  void OnPersisted(uint64_t, const raft::RawNode&, const raft::AfterPersist&) override {}
+  void OnReadIndex(uint64_t, const raft::RawNode&, std::string_view) override {}
+  void OnRecover() override {}
+  void OnApplied(RegionId, PeerId, uint64_t) override {}
+  void OnRegion(PeerId, const metapb::Region&) override {}
+  void OnSplit(PeerId, const std::vector<metapb::Region>&) override {}
+  void OnMessage(const metapb::Region&, const raft_serverpb::RaftMessage&) override {}
+  void OnDestroyed(PeerId, const metapb::Region&) override {}
+  void OnLease(const RegionRange&, int64_t) override {}
+  void OnRead(RegionId, PeerId, bool) override {}
 };
 
 }  // namespace tikv::server

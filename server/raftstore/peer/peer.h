@@ -1,10 +1,7 @@
 // Peer: one replica of one region.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
-
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -18,7 +15,7 @@
 #include "proto/raft_cmdpb.pb.h"
 #include "proto/raft_serverpb.pb.h"
 #include "server/port/replicated_engine.h"
-#include "server/raftstore/apply/applier.h"
+#include "server/raftstore/apply/apply_task.h"
 #include "server/raftstore/config.h"
 #include "server/raftstore/peer/disk_table.h"
 #include "server/raftstore/peer/observer.h"
@@ -28,6 +25,7 @@
 #include "server/raftstore/peer/request_check.h"
 #include "server/raftstore/peer/store_metrics.h"
 #include "server/raftstore/router/read_delegates.h"
+#include "server/raftstore/router/region_map.h"
 
 namespace tikv::engine {
 class KvEngine;
@@ -35,50 +33,56 @@ class KvEngine;
 
 namespace tikv::server {
 
-// The regions around one on the same store, for EpochNotMatch.
-class RegionNeighbours {
- public:
-  virtual ~RegionNeighbours() = default;
-  // `region` and those to its left that a client which knew version `known` would miss.
-  virtual std::vector<metapb::Region> Around(const metapb::Region& region, uint64_t known) = 0;
-};
-
-// What all replicas of a store share; everything outlives them.
+// What the replicas of a shard share.  It and everything in it outlive them.
 struct PeerContext {
   const RaftStoreConfig* config = nullptr;
   StoreId store;
-  engine::KvEngine* engine = nullptr;
-  raftlog::RaftLog* log = nullptr;
+  engine::KvEngine* engine = nullptr;  // Only read.
+  raftlog::RaftLog* log = nullptr;     // Only read.
   Random* random = nullptr;
   ReadDelegates* delegates = nullptr;
-  RegionNeighbours* neighbours = nullptr;
-  const DiskTable* disks = nullptr;  // Set by the store, as are its neighbours.
-  raft::EventLog* events = nullptr;
-  StoreMetrics* metrics = nullptr;                // May be null.
-  ReplicaObserver* observer = nullptr;            // Null: nobody looks.
-  const HandoverCheck* handover_check = nullptr;  // Null or empty: transfers never wait.
+  const RegionMap* regions = nullptr;
+  const DiskTable* disks = nullptr;
+  raft::EventLog* events = nullptr;  // May be null.
+  StoreMetrics* metrics = nullptr;
+  ReplicaObserver* observer = nullptr;
+  const HandoverCheck* handover_check = nullptr;  // Empty: transfers never wait.
 };
 
-// Raft, the state machine, and the requests that wait for either.  Owns no thread; all calls come
-// from the raft thread, in rounds:
-//   inputs (Step, Tick, Write, Read, ...), then Flush, then while HasReady(): TakeReady, send,
-//   write the log, OnPersisted, ApplyInto a shared batch, write it, FinishApply.
-// Whoever asked something gets exactly one answer.
+//   kUninitialized --> kInstalling <--> kNormal <--> kAsleep
+enum class PeerPhase : uint8_t {
+  kUninitialized,  // Created by a message.  It may vote, but has no range and no data.
+  kInstalling,     // A snapshot is replacing its data.  It produces no Ready meanwhile.
+  kNormal,
+  kAsleep,  // Hibernating: it is not ticked, so its lease runs out, but it answers heartbeats.
+};
+
+// Raft, the position of the state machine, and the requests that wait for either.  It does no I/O
+// but for reading the log.  All calls come from its shard:
+//   inputs (Step, Tick, Write, Read, ...), then Flush;
+//   TakeReady, and later OnPersisted for each Ready, in order;
+//   TakeApplyTask, and later FinishApply and AnswerApplied.
+// Every request gets exactly one answer.
 class Peer {
  public:
-  // `region` without peers: known only by name until a snapshot arrives.  The configuration and
-  // the hard state come from the region and the Raft log.  `restarted`: see raft::Config.
-  static absl::StatusOr<std::unique_ptr<Peer>> Create(const PeerContext& context, PeerId id,
-                                                      metapb::Region region, ApplyState state,
-                                                      bool restarted = false);
+  // A `region` without peers makes it kUninitialized.  The configuration and the hard state come
+  // from the region and the Raft log.  `restarted`: see raft::Config.
+  static absl::StatusOr<std::unique_ptr<Peer>> Create(const PeerContext* context, PeerId id,
+                                                      RegionPtr region, ApplyState state,
+                                                      bool restarted, MonotonicTime now);
   ~Peer();
   Peer(const Peer&) = delete;
   Peer& operator=(const Peer&) = delete;
 
-  RegionId region_id() const { return RegionId(applier_.region().id()); }
+  RegionId region_id() const { return RegionId(region().id()); }
   PeerId id() const { return id_; }
-  const metapb::Region& region() const { return applier_.region(); }
+  PeerPhase phase() const { return phase_; }
+  bool installing() const { return phase_ == PeerPhase::kInstalling; }
+  bool asleep() const { return phase_ == PeerPhase::kAsleep; }
+  // Whether it has a range, which it keeps while it installs a later snapshot.
   bool initialized() const { return region().peers_size() > 0; }
+  // These three are as of the last finished apply task.
+  const metapb::Region& region() const { return applier_.region(); }
   const ApplyState& apply_state() const { return applier_.state(); }
   const Applier& applier() const { return applier_; }
   const ReadFlow& read_flow() const { return *read_flow_; }
@@ -89,9 +93,11 @@ class Peer {
   // The leader as far as known; null otherwise.
   const metapb::Peer* Leader() const;
   metapb::Peer Self() const;
+  // What a client that knows the region would send.
+  RequestHeader OwnHeader() const;
 
   // ---- inputs ----
-  void Step(const metapb::Peer& from, eraftpb::Message message);
+  void Step(const metapb::Peer& from, eraftpb::Message message, MonotonicTime now);
   void Tick(MonotonicTime now);
   void Write(const RequestHeader& header, WriteCommand command, Callback<WriteResult> done);
   void Read(const RequestHeader& header, MonotonicTime now, Callback<ReadResult> done);
@@ -105,78 +111,72 @@ class Peer {
   bool MayHandOver(int waited_ticks) const;
   // May begin a few ticks later.
   absl::Status TransferLeader(PeerId to);
-  // Leader: proposes to forget entries that every replica has, or too many.
-  void MaybeCompactLog();
   // Entries for the writes, an index for the reads that came since the last call.
   void Flush(MonotonicTime now);
 
-  // ---- outputs ----
-  bool HasReady() const { return !installing_ && node_->HasReady(); }
-  // Also stops local reads that what follows would make wrong.
+  // ---- the log ----
+  // Without `may_apply`, committed entries stay in the log.  So they do while it is applying().
+  bool HasReady(bool may_apply);
+  // Keeps the committed entries for TakeApplyTask.  REQUIRES: HasReady.
   raft::Ready TakeReady();
-  // Leader: the messages may say that a change of members is committed.  Who leaves destroys itself
-  // on hearing that, and would not vote any more for one that has forgotten it.
-  bool AnnouncesMembers(const raft::Ready& ready) const;
-  // Leader: what the last Ready commits is to be applied before its messages leave and the log is
-  // written.
-  bool applies_ahead() const { return applies_ahead_; }
+  // Whether a Ready is still waiting for OnPersisted.
+  bool persisting() const { return persisted_ < readies_; }
+  // The log holds the oldest such Ready, whose entries end at `last_index`.  Returns messages.
+  std::vector<eraftpb::Message> OnPersisted(raft::AfterPersist after, uint64_t last_index,
+                                            MonotonicTime begin, MonotonicTime end);
+  // Instead of OnPersisted, for the last Ready if it neither writes nor promises anything.
+  void SkipPersist();
+  // A message to `to` without content.
+  raft_serverpb::RaftMessage Envelope(const metapb::Peer& to) const;
   // Wraps a message; nullopt when the receiver's store is not known.
   std::optional<raft_serverpb::RaftMessage> Wrap(eraftpb::Message message);
 
-  // The log holds the Ready; notes when, for the proposals in it.  Returns messages for peers.
-  std::vector<eraftpb::Message> OnPersisted(raft::Ready* ready, MonotonicTime begin,
-                                            MonotonicTime end);
+  // ---- the state machine ----
+  // Whether entries have left the log and are not applied yet.
+  bool applying() const { return apply_in_flight_ || !committed_.empty(); }
+  // While true, the engine may be ahead of apply_state().
+  bool apply_in_flight() const { return apply_in_flight_; }
+  std::optional<ApplyTask> TakeApplyTask();
+  // Takes over the task's state.  An error means that this replica cannot go on.
+  absl::Status FinishApply(ApplyTask* task);
+  // Answers the writers and readers that waited for these entries.
+  void AnswerApplied(const std::vector<AppliedEntry>& entries, MonotonicTime committed,
+                     MonotonicTime applied);
 
-  // Adds changes and apply state to the batch, and what the owner must carry out to *effects.
-  // An error means that this replica cannot go on.
-  absl::Status ApplyInto(std::vector<eraftpb::Entry> entries, engine::WriteBatch* batch,
-                         std::vector<ApplyEffect>* effects);
-  // The batch, committed since `committed`, is in the engine: answers writers and readers.
-  void FinishApply(MonotonicTime committed, MonotonicTime applied);
+  // ---- snapshots ----
+  // REQUIRES: the last Ready holds a snapshot, and !applying().
+  void BeginInstall();
+  // The engine and the log hold the snapshot and the rest of its Ready.  Returns messages.
+  std::vector<eraftpb::Message> FinishInstall(RegionPtr region, ApplyState state,
+                                              raft::AfterPersist after);
 
-  // A snapshot is being installed: nothing else happens until InstallDone.
-  void BeginInstall(raft::Ready ready);
-  bool installing() const { return installing_; }
-  const raft::Ready& install_ready() const { return install_ready_; }
-  // The engine and the log hold the snapshot.  Returns messages for peers.
-  std::vector<eraftpb::Message> InstallDone(metapb::Region region, ApplyState state);
+  // ---- hibernation ----
+  // Whether nothing is under way, and the whole log is applied.
+  bool IsIdle() const;
+  void Sleep();  // REQUIRES: kNormal.
+  // `leader_alive`: the last time at which its leader is known to have been running.
+  void Wake(MonotonicTime now, MonotonicTime leader_alive);
+
+  // ---- who is alive ----
+  // When it last heard from a leader; a leader's last tick.
+  MonotonicTime leader_seen() const { return leader_seen_; }
+  // Leader: member `peer` was running at `when`.
+  void NoteAlive(uint64_t peer, MonotonicTime when);
+  // Leader: when it was last running; nullopt if it was not heard of in this term.
+  std::optional<MonotonicTime> LastAlive(uint64_t peer) const;
+  // Leader: whether that was within an election time-out.
+  bool HeardOfLately(uint64_t peer) const;
+
+  // Something has happened that PD should hear of without delay.
+  void RequestHeartbeat() { heartbeat_due_ = true; }
+  bool TakeHeartbeatRequest() { return std::exchange(heartbeat_due_, false); }
 
   // Answers everybody with RegionNotFound and ends local reads; the peer is about to go.
   void Retire();
   // The same with another error, at shutdown.
   void FailAll(absl::FunctionRef<RegionError()> error);
-
-  // Renews or ends the lease that rpc threads see.
+  // Renews or ends the lease that RPC threads see.
   void RefreshLease();
-  ReplicaState State() const;
-  RegionError EpochNotMatch(uint64_t known_version) const;
-
-  // ---- bookkeeping of the store ----
-  struct Statistics {
-    // Of the region's data.  0: not known; what is known to be empty has one byte.
-    uint64_t approximate_bytes = 0;
-    uint64_t approximate_keys = 0;
-    MonotonicTime measured_at;    // Default: not since it was cut or replaced.
-    uint64_t measured_bytes = 0;  // Applier::written_bytes() then.
-    uint64_t measured_keys = 0;
-    uint64_t reported_bytes = 0;  // The same at the last heartbeat.
-    uint64_t reported_keys = 0;
-    uint64_t reported_read_bytes = 0;  // Of read_flow() then.
-    uint64_t reported_read_keys = 0;
-    MonotonicTime last_heartbeat;
-    MonotonicTime leader_seen;
-    bool heartbeat_due = false;
-    bool pending_reported = false;  // The last heartbeat named replicas that lack a snapshot.
-    bool split_check_running = false;
-    bool size_stale = false;  // A compaction has removed data since it was measured.
-    bool dirty = false;       // In the store's list for this round.
-    bool doubted = false;     // Perhaps it was removed; the placement driver is to be asked.
-    MonotonicTime last_question;
-    uint64_t named_at = 0;  // The conf_ver at which it was a member, by the message that made it.
-  };
-  Statistics stats;
-  // When each other peer was last known to be alive (leader only).
-  absl::flat_hash_map<uint64_t, MonotonicTime> last_active;
 
  private:
   struct PendingWrite {
@@ -184,61 +184,64 @@ class Peer {
     Callback<WriteResult> done;
     MonotonicTime begin;
   };
-  struct Completion {
-    Proposal proposal;
-    ApplyVerdict verdict;
-    std::string reason;
-  };
 
-  Peer(const PeerContext& context, PeerId id, metapb::Region region, ApplyState state,
-       uint64_t nonce);
+  Peer(const PeerContext* context, PeerId id, RegionPtr region, ApplyState state);
 
+  ReplicaState State() const;
+  RegionError EpochNotMatch(uint64_t known_version) const;
   RegionError CheckWrite(const RequestHeader& header, const WriteCommand& command) const;
   RegionError CheckDisks(const RequestHeader& header, const WriteCommand& command) const;
   RegionError CheckRead(const RequestHeader& header) const;
   void ProposeWrites();
   void PushProposal(raft::LogPosition position, std::vector<ProposalDone> waiters,
                     MonotonicTime begin, MonotonicTime proposed);
-  void ObserveStages(const Proposal& proposal) const;
   RegionError ProposalError(const absl::Status& status) const;
   RegionError LeadershipLost() const;
   void TickUndecidedProposals();
   void TickDeferredTransfer();
+  void TickReads(MonotonicTime now);
   void OnRole(const raft::SoftState& state);
-  bool MayApplyAhead(const raft::Ready& ready) const;
+  const metapb::Peer* FindKnownPeer(uint64_t id) const;
+  void RememberOutsider(const metapb::Peer& peer);
   bool CanLease() const;
   void EndLease();
   RegionView MakeView();
   std::shared_ptr<RegionRange> NewRange() const;
   void ServeReads();
-  // About how many bytes the log holds beyond what all replicas have, since this one led.
-  uint64_t HeldLogBytes(uint64_t replicated);
 
-  const PeerContext context_;
+  const PeerContext& context_;
   const PeerId id_;
+  PeerPhase phase_;
+  bool heartbeat_due_ = false;
   Applier applier_;
   PeerStorage storage_;
   std::unique_ptr<raft::RawNode> node_;
 
+  // Readies taken, and those of them that are persisted.
+  uint64_t readies_ = 0;
+  uint64_t persisted_ = 0;
+  std::vector<eraftpb::Entry> committed_;  // For the next apply task,
+  uint64_t apply_barrier_ = 0;             // which waits until so many Readies are persisted.
+  bool apply_in_flight_ = false;
+
+  int undecided_ticks_ = 0;  // For how long proposals have outlived this replica's leadership.
   std::vector<PendingWrite> writes_;
   ProposalQueue proposals_;
-  int undecided_ticks_ = 0;  // For how long proposals have outlived this replica's leadership.
   ReadQueue reads_;
-  std::vector<Completion> completions_;
 
-  std::shared_ptr<ReadDelegate> delegate_;               // Published while the lease may be used.
-  std::shared_ptr<const RegionRange> range_;             // For views by read index.
-  std::deque<std::pair<uint64_t, uint64_t>> log_sizes_;  // Applied index, bytes written by then.
+  std::shared_ptr<ReadDelegate> delegate_;    // Published while the lease may be used.
+  std::shared_ptr<const RegionRange> range_;  // For views that the shard grants.
+  const std::shared_ptr<ReadFlow> read_flow_ = std::make_shared<ReadFlow>();
+
   uint64_t transfer_to_ = 0;  // Whom the last transfer of leadership was for, until one leads.
   PeerId deferred_transfer_;  // Waits for the HandoverCheck.
   int deferred_ticks_ = 0;
-  const std::shared_ptr<ReadFlow> read_flow_ = std::make_shared<ReadFlow>();
-  bool applies_ahead_ = false;
-  uint64_t announced_ = 0;  // What messages may have told others is committed.
-  bool behind_ = false;     // Others may apply, and show, what this replica has not applied yet.
-  bool installing_ = false;
-  raft::Ready install_ready_;
-  absl::flat_hash_map<uint64_t, metapb::Peer> known_peers_;  // Senders, while the region is not.
+  // A MsgTimeoutNow that came while a membership change may have been waiting to be applied.
+  std::unique_ptr<eraftpb::Message> campaign_order_;
+
+  MonotonicTime leader_seen_;
+  std::vector<std::pair<uint64_t, MonotonicTime>> last_alive_;  // By peer id.
+  std::vector<metapb::Peer> outsiders_;  // Not in region(), but they may have to be answered.
 };
 
 }  // namespace tikv::server

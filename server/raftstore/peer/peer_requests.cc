@@ -76,9 +76,7 @@ RegionError Peer::CheckAdmin(const RequestHeader& header) {
 void Peer::ProposeAdmin(const raft_cmdpb::AdminRequest& request, ProposalDone done) {
   ProposeWrites();  // What came first stays first.
   const bool split = request.cmd_type() == raft_cmdpb::AdminCmdType::BatchSplit;
-  if (context_.metrics != nullptr) {
-    context_.metrics->CountAdmin(split ? "batch-split" : "compact", "all");
-  }
+  context_.metrics->CountAdmin(split ? "batch-split" : "compact", "all");
   const auto& epoch = region().region_epoch();
   std::string data = EncodeAdminEntry(epoch.version(), epoch.conf_ver(), request);
   if (data.size() > context_.config->max_entry_bytes) {  // The keys of a split are a client's.
@@ -98,7 +96,7 @@ void Peer::ProposeAdmin(const raft_cmdpb::AdminRequest& request, ProposalDone do
 
 void Peer::ProposePeers(const raft_cmdpb::AdminRequest& request, ProposalDone done) {
   ProposeWrites();
-  if (context_.metrics != nullptr) context_.metrics->CountAdmin("conf_change", "all");
+  context_.metrics->CountAdmin("conf_change", "all");
   const PeerChanges changes = ChangesOf(request);
   auto refuse = [&](const absl::Status& why) {
     std::move(done)(WriteResult{RegionError::FromMessage(std::string(Message(why))), 0});
@@ -120,6 +118,7 @@ void Peer::ProposePeers(const raft_cmdpb::AdminRequest& request, ProposalDone do
 
 void Peer::PushProposal(raft::LogPosition position, std::vector<ProposalDone> waiters,
                         MonotonicTime begin, MonotonicTime proposed) {
+  CHECK(!asleep());
   Proposal proposal{position.term, position.index, std::move(waiters), begin, {}};
   proposal.stages.proposed = proposed;
   proposals_.Push(std::move(proposal));
@@ -142,7 +141,7 @@ void Peer::ProposeWrites() {
   if (writes_.empty()) return;
   std::vector<PendingWrite> writes = std::move(writes_);
   writes_.clear();
-  const MonotonicTime now = context_.metrics != nullptr ? context_.metrics->Now() : MonotonicTime();
+  const MonotonicTime now = context_.metrics->Now();
   size_t i = 0;
   while (i < writes.size()) {
     const MonotonicTime begin = writes[i].begin;
@@ -159,9 +158,7 @@ void Peer::ProposeWrites() {
       data.append(writes[i].command.encoded());
       waiters.push_back(std::move(writes[i].done));
     }
-    if (context_.metrics != nullptr) {
-      context_.metrics->propose_log_size.Observe(static_cast<double>(data.size()));
-    }
+    context_.metrics->propose_log_size.Observe(static_cast<double>(data.size()));
     auto position = node_->Propose(std::move(data));
     if (position.ok()) {
       PushProposal(*position, std::move(waiters), begin, now);
@@ -171,11 +168,6 @@ void Peer::ProposeWrites() {
       std::move(done)(WriteResult{ProposalError(position.status()), 0});
     }
   }
-}
-
-void Peer::ObserveStages(const Proposal& proposal) const {
-  if (context_.metrics == nullptr || proposal.begin == MonotonicTime()) return;
-  context_.metrics->ObserveWrite(proposal.begin, proposal.stages, proposal.waiters.size());
 }
 
 void Peer::Flush(MonotonicTime now) {
@@ -203,7 +195,7 @@ void Peer::Read(const RequestHeader& header, MonotonicTime now, Callback<ReadRes
       static_cast<int64_t>(node_->LeaseStamp()) + Duration(context_.config->lease).count();
   const bool asks = BUGGIFY("peer: asks others although it holds a lease");
   if (!asks && CanLease() && now.nanos < lease_until) {
-    if (context_.observer != nullptr) context_.observer->OnRead(region_id(), id_, true);
+    context_.observer->OnRead(region_id(), id_, true);
     return std::move(done)(ReadResult{{}, MakeView()});
   }
   if (reads_.size() >= context_.config->max_reads_per_region) {
@@ -213,16 +205,17 @@ void Peer::Read(const RequestHeader& header, MonotonicTime now, Callback<ReadRes
 }
 
 void Peer::ServeReads() {
+  if (reads_.empty()) return;
   for (PendingRead& read : reads_.TakeReady(apply_state().applied)) {
     // The region may have changed while the read waited.
     RegionError error;
-    if (installing_) error = RegionError::ReadIndexNotReady(region_id(), "applying a snapshot");
+    if (installing()) error = RegionError::ReadIndexNotReady(region_id(), "applying a snapshot");
     if (!VersionMatches(read.header, region())) error = EpochNotMatch(read.header.version);
     if (error) {
       std::move(read.done)(ReadResult{std::move(error), {}});
     } else {
-      if (context_.observer != nullptr) context_.observer->OnRead(region_id(), id_, false);
-      if (!IsLeader() && context_.metrics != nullptr) context_.metrics->follower_reads_served.Add();
+      context_.observer->OnRead(region_id(), id_, false);
+      if (!IsLeader()) context_.metrics->follower_reads_served.Add();
       std::move(read.done)(ReadResult{{}, MakeView()});
     }
   }
@@ -253,8 +246,7 @@ RegionView Peer::MakeView() {
 }
 
 bool Peer::CanLease() const {
-  return node_->LeaseStamp() != 0 && !behind_ && !installing_ &&
-         applier_.applied_term() == node_->term();
+  return node_->LeaseStamp() != 0 && !installing() && applier_.applied_term() == node_->term();
 }
 
 void Peer::EndLease() {
@@ -264,7 +256,7 @@ void Peer::EndLease() {
   // What the engine is given from here on is written after the flag.
   std::atomic_thread_fence(std::memory_order_seq_cst);
   context_.delegates->Withdraw(region_id());
-  if (context_.observer != nullptr) context_.observer->OnLease(*delegate_->range, 0);
+  context_.observer->OnLease(*delegate_->range, 0);
   delegate_ = nullptr;
 }
 
@@ -284,7 +276,7 @@ void Peer::RefreshLease() {
   }
   delegate_->lease_until.store(until, std::memory_order_release);
   if (fresh) context_.delegates->Publish(region_id(), delegate_);
-  if (context_.observer != nullptr) context_.observer->OnLease(*delegate_->range, until);
+  context_.observer->OnLease(*delegate_->range, until);
 }
 
 }  // namespace tikv::server

@@ -1,7 +1,9 @@
 #include "server/raftstore/peer/peer_storage.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/engine/engine.h"
 
@@ -19,7 +21,10 @@ bool Includes(const eraftpb::ConfState& conf, uint64_t peer) {
 
 PeerStorage::PeerStorage(raftlog::RaftLog* log, uint64_t region_id, eraftpb::ConfState initial,
                          uint64_t applied)
-    : log_(log), region_id_(region_id), initial_(std::move(initial)), applied_(applied) {}
+    : log_(log),
+      region_id_(region_id),
+      initial_(std::make_unique<eraftpb::ConfState>(std::move(initial))),
+      applied_(applied) {}
 
 absl::StatusOr<raft::LogStorage::InitialState> PeerStorage::Initial() {
   const raftlog::HardState stored = log_->GetHardState(region_id_);
@@ -28,7 +33,8 @@ absl::StatusOr<raft::LogStorage::InitialState> PeerStorage::Initial() {
   state.hard_state.set_vote(stored.vote);
   // A commit index that moved alone is not written, while the engine holds what it allowed.
   state.hard_state.set_commit(std::max(stored.commit, applied_));
-  state.conf_state = initial_;
+  CHECK(initial_ != nullptr) << "the initial state is read once";
+  state.conf_state = std::move(*std::exchange(initial_, nullptr));
   return state;
 }
 
@@ -57,7 +63,7 @@ uint64_t PeerStorage::FirstIndex() { return log_->FirstIndex(region_id_); }
 uint64_t PeerStorage::LastIndex() { return log_->LastIndex(region_id_); }
 
 absl::StatusOr<eraftpb::Snapshot> PeerStorage::Snapshot(uint64_t min_index, uint64_t to) {
-  if (snapshot_.has_value() && snapshot_->header.metadata().index() >= min_index &&
+  if (snapshot_ != nullptr && snapshot_->header.metadata().index() >= min_index &&
       Includes(snapshot_->header.metadata().conf_state(), to)) {
     used_ = true;
     return snapshot_->header;
@@ -69,12 +75,12 @@ absl::StatusOr<eraftpb::Snapshot> PeerStorage::Snapshot(uint64_t min_index, uint
 void PeerStorage::ProvideSnapshot(OutgoingSnapshot snapshot) {
   wanted_ = false;
   used_ = true;
-  snapshot_ = std::move(snapshot);
+  snapshot_ = std::make_unique<OutgoingSnapshot>(std::move(snapshot));
 }
 
 std::shared_ptr<const engine::Snapshot> PeerStorage::DataOf(
     const eraftpb::SnapshotMetadata& header) const {
-  if (!snapshot_.has_value()) return nullptr;
+  if (snapshot_ == nullptr) return nullptr;
   const auto& mine = snapshot_->header.metadata();
   if (mine.index() != header.index() || mine.term() != header.term()) return nullptr;
   return snapshot_->data;
@@ -92,11 +98,26 @@ void PeerStorage::AddTo(uint64_t region_id, const raft::Ready& ready, raftlog::L
                        entry.data());
   }
   // A commit index that moved alone is not worth a write: a replica that starts again learns it
-  // from its leader, or by leading.  Unless it says who votes (Peer::AnnouncesMembers).
+  // from its leader, or by leading.  Unless it says who votes (Peer::TakeReady).
   if (ready.hard_state.has_value() && ready.must_sync) {
     const auto& hard = *ready.hard_state;
     batch->SetHardState(region_id, {hard.term(), hard.vote(), hard.commit()});
   }
+}
+
+absl::StatusOr<eraftpb::Entry> ReadStoredEntry(const raftlog::RaftLog& log, uint64_t region_id,
+                                               uint64_t index) {
+  if (!log.Contains(region_id) || index < log.FirstIndex(region_id) ||
+      index > log.LastIndex(region_id)) {
+    return NotFound("region {} has no entry {}", region_id, index);
+  }
+  std::optional<eraftpb::Entry> entry;
+  RETURN_IF_ERROR(log.Read(region_id, index, index + 1, 0,
+                           [&](uint64_t at, uint64_t term, std::string_view stored) {
+                             entry = DecodeStoredEntry(at, term, stored);
+                           }));
+  if (!entry.has_value()) return DataLoss("entry {} of region {}", index, region_id);
+  return *std::move(entry);
 }
 
 std::optional<eraftpb::Entry> DecodeStoredEntry(uint64_t index, uint64_t term,

@@ -23,7 +23,7 @@ struct OutgoingSnapshot {
   std::shared_ptr<const engine::Snapshot> data;
 };
 
-// Entries are stored as 1 byte entry type + data.  Used by the raft thread.
+// Entries are stored as 1 byte entry type + data.  Not thread-safe.
 class PeerStorage : public raft::LogStorage {
  public:
   // `log` must outlive this object.  `initial` is the configuration; `applied` the index below
@@ -57,13 +57,16 @@ class PeerStorage : public raft::LogStorage {
  private:
   raftlog::RaftLog* log_;
   uint64_t region_id_;
-  eraftpb::ConfState initial_;
+  std::unique_ptr<eraftpb::ConfState> initial_;  // Until the core has read it.
   uint64_t applied_;
   bool wanted_ = false;
   bool used_ = false;
-  std::optional<OutgoingSnapshot> snapshot_;
+  std::unique_ptr<OutgoingSnapshot> snapshot_;
 };
 
+// NotFound if the log does not hold it.
+absl::StatusOr<eraftpb::Entry> ReadStoredEntry(const raftlog::RaftLog& log, uint64_t region_id,
+                                               uint64_t index);
 // One stored entry; nullopt when it is empty (damage).
 std::optional<eraftpb::Entry> DecodeStoredEntry(uint64_t index, uint64_t term,
                                                 std::string_view stored);

@@ -22,9 +22,10 @@ void ProposalQueue::Push(Proposal proposal) {
   queue_.push_back(std::move(proposal));
 }
 
-void ProposalQueue::OnPersisted(MonotonicTime begin, MonotonicTime end) {
+void ProposalQueue::OnPersisted(uint64_t index, MonotonicTime begin, MonotonicTime end) {
   for (auto it = queue_.rbegin(); it != queue_.rend(); ++it) {
     if (it->stages.persisted != MonotonicTime()) return;
+    if (it->index > index) continue;
     it->stages.logged = begin;
     it->stages.persisted = end;
   }

@@ -4,7 +4,7 @@
 #include <absl/functional/function_ref.h>
 
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <vector>
 
 #include "lib/base/callback.h"
@@ -26,14 +26,14 @@ struct Proposal {
 
 // Holds a proposal until its outcome is known.  Losing leadership does not decide it, and neither
 // does an overwrite of the local log: another replica may hold the entry and be elected (Raft
-// paper, figure 8).  Only applied entries do.  Raft thread only.
+// paper, figure 8).  Only applied entries do.  Not thread-safe.
 class ProposalQueue {
  public:
   // REQUIRES: (term, index) is above that of every proposal in the queue.
   void Push(Proposal proposal);
 
-  // The log holds what has been pushed so far; its write began at `begin`.
-  void OnPersisted(MonotonicTime begin, MonotonicTime end);
+  // The log holds the entries up to `index`; the write began at `begin`.
+  void OnPersisted(uint64_t index, MonotonicTime begin, MonotonicTime end);
 
   // Takes the proposal of entry (term, index), which is being applied; without waiters if there is
   // none.  The remaining proposals of earlier terms can never commit now, and get `superseded()`.
@@ -48,7 +48,7 @@ class ProposalQueue {
  private:
   Proposal PopFront();
 
-  std::deque<Proposal> queue_;
+  std::list<Proposal> queue_;  // An empty deque would cost every idle replica 600 bytes.
 };
 
 }  // namespace tikv::server

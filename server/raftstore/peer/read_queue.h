@@ -4,7 +4,6 @@
 #include <absl/functional/function_ref.h>
 
 #include <cstdint>
-#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,7 +21,7 @@ struct PendingRead {
   Callback<ReadResult> done;
 };
 
-// Reads of one round share one request for an index.  Raft thread only.
+// Reads of one round share one request for an index.  Not thread-safe.
 class ReadQueue {
  public:
   // Contexts must not repeat, also not across restarts of this replica or among replicas (the
@@ -56,7 +55,7 @@ class ReadQueue {
   uint64_t peer_id_;
   uint64_t next_;
   std::vector<PendingRead> fresh_;
-  std::deque<Batch> batches_;
+  std::vector<Batch> batches_;
 };
 
 }  // namespace tikv::server

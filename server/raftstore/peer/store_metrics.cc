@@ -102,6 +102,8 @@ StoreMetrics::StoreMetrics(metrics::Registry* registry, Clock* clock)
           Sizes(registry, "tikv_raftstore_propose_log_size", "Bytes of proposed entries.", 8, 22)),
       process_ready(Process(registry).With({"ready"})),
       process_tick(Process(registry).With({"tick"})),
+      gather(Seconds(registry, "tikv_raftstore_store_write_handle_msg_duration_secs",
+                     "Time to assemble a Raft log batch.")),
       round_seconds(registry
                         ->AddHistogramFamily("tikv_batch_system_fsm_poll_seconds",
                                              "Duration of a ready loop iteration.", {"type"},
@@ -247,8 +249,6 @@ StoreMetrics::StoreMetrics(metrics::Registry* registry, Clock* clock)
                               "Bytes of entries and states per ready loop iteration.", 8, 24)),
       apply_proposals_(Sizes(registry, "tikv_raftstore_apply_proposal",
                              "Client writes per applied entry.", 1, 20)),
-      gather_(Seconds(registry, "tikv_raftstore_store_write_handle_msg_duration_secs",
-                      "Time to assemble a Raft log batch.")),
       until_arrived_(
           registry->AddHistogram("tikv_raftstore_store_wf_send_proposal_duration_seconds",
                                  "Time from a write's arrival until the Raft thread receives it.",
@@ -346,10 +346,12 @@ void StoreMetrics::CountFailureOf(StoreId store, std::string_view type) {
 
 void StoreMetrics::CountSent(int message_type) {
   const size_t i = static_cast<size_t>(message_type) % kMessageTypes;
-  if (sent_[i] == nullptr) {
-    sent_[i] = &sent_family_.With({MessageLabel(message_type), "accept"});
+  metrics::Counter* counter = sent_[i].load(std::memory_order_acquire);
+  if (counter == nullptr) {
+    counter = &sent_family_.With({MessageLabel(message_type), "accept"});
+    sent_[i].store(counter, std::memory_order_release);
   }
-  sent_[i]->Add();
+  counter->Add();
 }
 
 }  // namespace tikv::server

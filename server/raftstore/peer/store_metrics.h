@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <string_view>
@@ -13,7 +14,7 @@
 
 namespace tikv::server {
 
-// Handles, made once; raft thread, but for those marked.  Registry and clock must outlive it.
+// Handles, made once.  Thread-safe.  Registry and clock must outlive it.
 class StoreMetrics {
  public:
   StoreMetrics(metrics::Registry* registry, Clock* clock);
@@ -29,7 +30,7 @@ class StoreMetrics {
   // One write of the Raft log, for all replicas of a round; `waited`: for it, after the round had
   // gathered what is written.
   void ObserveLogWrite(Duration waited, Duration took, size_t bytes, bool synced);
-  // A request has come from its thread to the raft thread.
+  // A request has come from its thread to its shard.
   void ObserveArrival(Duration since_begin) {
     const double seconds = std::chrono::duration<double>(since_begin).count();
     request_wait_.Observe(seconds);
@@ -37,16 +38,8 @@ class StoreMetrics {
   }
   // An applied entry with the writes of `requests` clients, the first of which came at `begin`.
   void ObserveWrite(MonotonicTime begin, const WriteStages& stages, size_t requests);
-  // Of a pass of the raft thread: putting together what the log is to write.  One in kTimedOneIn is
-  // timed; for the others `begin` is no time.
-  MonotonicTime BeginGathering() { return passes_ % kTimedOneIn == 0 ? Now() : MonotonicTime(); }
-  void EndGathering(MonotonicTime begin, MonotonicTime end) {  // Of one that found work.
-    ++passes_;
-    if (begin == MonotonicTime()) return;
-    gather_.Observe(std::chrono::duration<double>(end - begin).count(), kTimedOneIn);
-  }
   // Files of a snapshot that went into the engine, which had to flush for them: the deletion of
-  // what was there before is still in its memory.  Snapshot thread.
+  // what was there before is still in its memory.
   void ObserveIngestion(std::string_view cf, MonotonicTime begin) {
     ObserveSince(begin, &ingestions_.With({cf, "block"}));
     ingested_.Add();
@@ -71,6 +64,7 @@ class StoreMetrics {
   metrics::Histogram& propose_log_size;
   metrics::Histogram& process_ready;
   metrics::Histogram& process_tick;
+  metrics::Histogram& gather;          // Collecting a round's writes for the log.
   metrics::Histogram& round_seconds;   // Of a round that had something to do,
   metrics::Histogram& round_replicas;  // how many replicas had,
   metrics::Histogram& round_passes;    // how often all was looked at until nothing was left,
@@ -82,8 +76,8 @@ class StoreMetrics {
   metrics::Histogram& region_written_bytes;  // Between two heartbeats; so keys.
   metrics::Histogram& region_written_keys;
   metrics::Histogram& log_gc;
-  metrics::Histogram& engine_sync;  // Before log is dropped.  Background.
-  metrics::Histogram& split_check;  // Background.
+  metrics::Histogram& engine_sync;  // Before log is dropped.
+  metrics::Histogram& split_check;
   metrics::Counter& split_checks;
   metrics::Counter& splits_found;
   metrics::Counter& splits_not_needed;
@@ -91,34 +85,33 @@ class StoreMetrics {
   metrics::Counter& stale_checks;    // Replicas that were found so.
   metrics::Counter& log_gc_skipped;  // Logs too short to be cut.
   metrics::Counter& cleaned_ranges;  // Of replicas that are gone.
-  metrics::Gauge& ranges_to_clean;   // Any thread.
-  metrics::Histogram& range_clean;   // Any thread.
-  metrics::Histogram& unreachable;   // Telling all replicas that a store does not answer.
+  metrics::Gauge& ranges_to_clean;
+  metrics::Histogram& range_clean;
+  metrics::Histogram& unreachable;  // Telling all replicas that a store does not answer.
   metrics::Counter& critical_errors;
-  metrics::Histogram& message_batch;        // Messages that came together.  Any thread.
-  metrics::Histogram& snapshot_apply;       // Snapshot thread.
-  metrics::Histogram& snapshot_wait;        // Until its turn to be applied.  Snapshot thread.
-  metrics::Histogram& snapshot_queue;       // Until its turn to be sent.  Snapshot thread.
-  metrics::Histogram& snapshot_size;        // Snapshot thread.
-  metrics::Histogram& snapshot_keys;        // Snapshot thread.
-  metrics::Counter& snapshot_read;          // Bytes that were sent, as read from the engine...
-  metrics::Counter& snapshot_sent;          // ...and as sent.
-  metrics::Counter& snapshot_received;      // Bytes.
-  metrics::Histogram& snapshot_send;        // Snapshot thread.
-  metrics::Counter& local_reads;            // Any thread.
-  metrics::Counter& local_read_rejects;     // Any thread.
-  metrics::Counter& follower_reads_asked;   // Any thread.
+  metrics::Histogram& message_batch;  // Messages that came together.
+  metrics::Histogram& snapshot_apply;
+  metrics::Histogram& snapshot_wait;   // Until its turn to be applied.
+  metrics::Histogram& snapshot_queue;  // Until its turn to be sent.
+  metrics::Histogram& snapshot_size;
+  metrics::Histogram& snapshot_keys;
+  metrics::Counter& snapshot_read;      // Bytes that were sent, as read from the engine...
+  metrics::Counter& snapshot_sent;      // ...and as sent.
+  metrics::Counter& snapshot_received;  // Bytes.
+  metrics::Histogram& snapshot_send;
+  metrics::Counter& local_reads;
+  metrics::Counter& local_read_rejects;
+  metrics::Counter& follower_reads_asked;
   metrics::Counter& follower_reads_served;  // Here, by a follower.
-  metrics::Counter& stale_reads_asked;      // Any thread.
-  metrics::Counter& dropped_messages;       // Not sent: the receiver's disk is full.
-  metrics::Counter& refused_messages;       // Not taken: their sender cannot be who it says.
-  metrics::Counter& rejected_messages;      // Not taken: too much waits already.  Any thread.
-  metrics::Histogram& message_delay;        // Of batches, by two clocks.  Any thread.
-  metrics::Gauge& refused_writes;           // Their share, in ten millionths.  Any thread.
+  metrics::Counter& stale_reads_asked;
+  metrics::Counter& dropped_messages;   // Not sent: the receiver's disk is full.
+  metrics::Counter& refused_messages;   // Not taken: their sender cannot be who it says.
+  metrics::Counter& rejected_messages;  // Not taken: too much waits already.
+  metrics::Histogram& message_delay;    // Of batches, by two clocks.
+  metrics::Gauge& refused_writes;       // Their share, in ten millionths.
 
  private:
   static constexpr size_t kMessageTypes = 32;
-  static constexpr uint32_t kTimedOneIn = 8;
 
   Clock* const clock_;
   metrics::Histogram& request_wait_;
@@ -129,8 +122,6 @@ class StoreMetrics {
   metrics::Histogram& log_write_size_;
   metrics::Histogram& write_batch_size_;
   metrics::Histogram& apply_proposals_;
-  metrics::Histogram& gather_;
-  uint32_t passes_ = 0;
   // From a request's arrival to stages of its entry.
   metrics::Histogram& until_arrived_;
   metrics::Histogram& until_proposed_;
@@ -146,7 +137,7 @@ class StoreMetrics {
   metrics::Family<metrics::Counter>& failures_;
   metrics::Family<metrics::Counter>& admin_;
   metrics::Family<metrics::Counter>& sent_family_;
-  std::array<metrics::Counter*, kMessageTypes> sent_{};
+  std::array<std::atomic<metrics::Counter*>, kMessageTypes> sent_{};
 };
 
 }  // namespace tikv::server

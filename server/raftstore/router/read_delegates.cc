@@ -9,11 +9,11 @@ namespace tikv::server {
 std::shared_ptr<const RegionRange> ReadDelegates::Find(const RequestHeader& header,
                                                        MonotonicTime now) const {
   if (header.store != store_) return nullptr;
-  const Shard& shard = ShardOf(header.region);
+  const Stripe& stripe = StripeOf(header.region);
   if (BUGGIFY("reads: the raft thread decides")) return nullptr;
-  const std::shared_lock lock(shard.mutex);
-  const auto it = shard.delegates.find(header.region.value);
-  if (it == shard.delegates.end()) return nullptr;
+  const std::shared_lock lock(stripe.mutex);
+  const auto it = stripe.delegates.find(header.region.value);
+  if (it == stripe.delegates.end()) return nullptr;
   const RegionRange& range = *it->second->range;
   if (range.peer != header.peer || range.version != header.version) return nullptr;
   if (header.term != 0 && header.term + 1 < range.term) return nullptr;
@@ -22,15 +22,15 @@ std::shared_ptr<const RegionRange> ReadDelegates::Find(const RequestHeader& head
 }
 
 void ReadDelegates::Publish(RegionId region, std::shared_ptr<ReadDelegate> delegate) {
-  Shard& shard = ShardOf(region);
-  const std::unique_lock lock(shard.mutex);
-  shard.delegates[region.value] = std::move(delegate);
+  Stripe& stripe = StripeOf(region);
+  const std::unique_lock lock(stripe.mutex);
+  stripe.delegates[region.value] = std::move(delegate);
 }
 
 void ReadDelegates::Withdraw(RegionId region) {
-  Shard& shard = ShardOf(region);
-  const std::unique_lock lock(shard.mutex);
-  shard.delegates.erase(region.value);
+  Stripe& stripe = StripeOf(region);
+  const std::unique_lock lock(stripe.mutex);
+  stripe.delegates.erase(region.value);
 }
 
 }  // namespace tikv::server

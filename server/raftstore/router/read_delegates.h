@@ -1,4 +1,4 @@
-// ReadDelegates: what lets rpc threads read a region without asking the raft thread.
+// ReadDelegates: what lets RPC threads read a region without asking its shard.
 #pragma once
 
 #include <absl/container/flat_hash_map.h>
@@ -14,7 +14,7 @@
 
 namespace tikv::server {
 
-// A replica as the raft thread last published it.  Immutable but for the lease; replaced when
+// A replica as its shard last published it.  Immutable but for the lease; replaced when
 // range, term or role change.
 struct ReadDelegate {
   std::shared_ptr<const RegionRange> range;
@@ -22,30 +22,30 @@ struct ReadDelegate {
   std::atomic<int64_t> lease_until{0};
 };
 
-// The raft thread publishes, rpc threads look up.  Lookups take a shard's lock shared; it is taken
+// Raft shards publish, RPC threads look up.  Lookups take a stripe's lock shared; it is taken
 // exclusively only when a region changes, never per request or per renewal of a lease.
 class ReadDelegates {
  public:
   explicit ReadDelegates(StoreId store) : store_(store) {}
 
   // The delegate under which this request may be served on this store right now; null when the
-  // raft thread must decide.
+  // region's shard must decide.
   std::shared_ptr<const RegionRange> Find(const RequestHeader& header, MonotonicTime now) const;
 
   void Publish(RegionId region, std::shared_ptr<ReadDelegate> delegate);
   void Withdraw(RegionId region);
 
  private:
-  static constexpr size_t kShards = 64;
-  struct alignas(64) Shard {
+  static constexpr size_t kStripes = 64;
+  struct alignas(64) Stripe {
     mutable std::shared_mutex mutex;
     absl::flat_hash_map<uint64_t, std::shared_ptr<ReadDelegate>> delegates;
   };
-  const Shard& ShardOf(RegionId region) const { return shards_[region.value % kShards]; }
-  Shard& ShardOf(RegionId region) { return shards_[region.value % kShards]; }
+  const Stripe& StripeOf(RegionId region) const { return stripes_[region.value % kStripes]; }
+  Stripe& StripeOf(RegionId region) { return stripes_[region.value % kStripes]; }
 
   StoreId store_;
-  std::array<Shard, kShards> shards_;
+  std::array<Stripe, kStripes> stripes_;
 };
 
 }  // namespace tikv::server

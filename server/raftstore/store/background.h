@@ -1,11 +1,11 @@
-// The work of a store that must not run on the raft thread: plain functions over the engine.
+// The work of a store that must not run on a shard: plain functions over the engine.
 #pragma once
 
 #include <absl/status/status.h>
 
 #include <string>
 
-#include "server/raftstore/store/store_output.h"
+#include "server/raftstore/shard/shard_output.h"
 
 namespace tikv::engine {
 class KvEngine;

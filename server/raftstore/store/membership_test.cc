@@ -300,7 +300,7 @@ TEST(Split, ChildrenServeAtOnceAndOldHeadersMiss) {
   EXPECT_EQ(c.Put("a", "4", regions[0].id()), "");
   EXPECT_NE(c.Put("z", "5", regions[0].id()).find("is not in region"), std::string::npos);
   const auto around =
-      c.at(leader).store().Around(c.at(leader).store().FindPeer(RegionId(1))->region(), 1);
+      c.at(leader).regions().Around(c.at(leader).store().FindPeer(RegionId(1))->region(), 1);
   EXPECT_EQ(around.size(), 3u);
   c.Tick(3);
   for (uint64_t s = 1; s <= 3; ++s) EXPECT_EQ(c.Stored(s, "a"), "4");

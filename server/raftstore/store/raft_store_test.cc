@@ -15,7 +15,7 @@
 #include "lib/env/posix/thread_executor.h"
 #include "lib/rpc/server.h"
 #include "proto/errorpb.pb.h"
-#include "server/raftstore/store/initial_state.h"
+#include "server/raftstore/pipeline/records.h"
 
 namespace tikv::server {
 namespace {
@@ -149,7 +149,9 @@ struct Machine {
     options.clock = &clock;
     options.pd = pd;
     options.streams = &streams;
-    options.raft_thread = &raft;
+    options.shards = {&first_shard, &second_shard};
+    options.log_writer = &log_writer;
+    options.apply_workers = {&apply};
     options.snapshot_thread = &snapshots;
     options.background = &background;
     options.seed = id;
@@ -157,14 +159,14 @@ struct Machine {
     options.on_fatal = [](const absl::Status& s) { CHECK(false) << s.ToString(); };
     store = std::make_unique<RaftStore>(std::move(options));
     store->RegisterServices(&server);
-    pd->addresses[id] = fmt::format("127.0.0.1:{}", *server.Listen("127.0.0.1:0"));
     CHECK_OK(store->Start());
+    pd->addresses[id] = fmt::format("127.0.0.1:{}", *server.Listen("127.0.0.1:0"));
   }
   ~Machine() {
     server.Stop();
     background.Stop();
     snapshots.Stop();
-    raft.Stop();
+    for (ThreadExecutor* stage : {&first_shard, &second_shard, &log_writer, &apply}) stage->Stop();
     store.reset();
   }
 
@@ -172,7 +174,10 @@ struct Machine {
   PosixClock clock;
   std::unique_ptr<engine::KvEngine> engine;
   std::unique_ptr<raftlog::RaftLog> log;
-  ThreadExecutor raft{{.name = "raft"}, &clock};
+  ThreadExecutor first_shard{{.name = "raftstore_0"}, &clock};
+  ThreadExecutor second_shard{{.name = "raftstore_1"}, &clock};
+  ThreadExecutor log_writer{{.name = "store-writer"}, &clock};
+  ThreadExecutor apply{{.name = "apply-0"}, &clock};
   ThreadExecutor snapshots{{.name = "snapshots"}, &clock};
   ThreadPool background{{.name = "background"}};
   rpc::Http2StreamClient streams;

@@ -1,9 +1,11 @@
 // What a start finds after crashes.
+#include "server/raftstore/store/recovery.h"
+
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "server/codec/keys.h"
-#include "server/raftstore/store/initial_state.h"
+#include "server/raftstore/pipeline/records.h"
 #include "server/raftstore/testing/cluster.h"
 
 namespace tikv::server {
@@ -142,17 +144,10 @@ TEST(Recovery, AChildThatLostItsRegionIsNotMadeByMessages) {
 
 // How a store starts on what the first one has written.
 absl::Status StartAgain(TestCluster* c) {
-  PeerContext context;
-  ReadDelegates delegates(StoreId(1));
-  Random random(1);
-  context.config = &c->config;
-  context.store = StoreId(1);
-  context.engine = &c->at(1).engine();
-  context.log = &c->at(1).log();
-  context.random = &random;
-  context.delegates = &delegates;
-  Store store(context, &c->at(1));
-  return store.Recover(c->now);
+  NullObserver observer;
+  const PipelineContext context{
+      .store = StoreId(1), .engine = &c->at(1).engine(), .log = &c->at(1).log()};
+  return RecoverReplicas(context, &observer).status();
 }
 
 TEST(Recovery, ALostLogIsRefused) {

@@ -1,12 +1,11 @@
-// Measures a region and finds the keys at which to split it.  Reads the engine: not for the raft
-// thread.
+// Measures a region and finds the keys at which to split it.  Reads the engine: not for a shard.
 #pragma once
 
 #include <string>
 #include <string_view>
 
 #include "server/raftstore/config.h"
-#include "server/raftstore/store/store_output.h"
+#include "server/raftstore/shard/shard_output.h"
 
 namespace tikv::engine {
 class KvEngine;

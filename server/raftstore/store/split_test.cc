@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "server/raftstore/store/early_messages.h"
+#include "server/raftstore/shard/early_messages.h"
 #include "server/raftstore/store/region_reporter.h"
 #include "server/raftstore/testing/cluster.h"
 
@@ -22,11 +22,11 @@ raft_serverpb::RaftMessage MessageToRegion(uint64_t region) {
   return message;
 }
 
-TEST(EarlyMessages, ASplitTakesOnlyTheMessagesOfItsRegions) {
+TEST(EarlyMessages, ASplitTakesOnlyTheMessagesOfItsRegion) {
   EarlyMessages early;
   for (const uint64_t region : {7, 8, 7}) early.Add(MessageToRegion(region));
-  EXPECT_EQ(early.Take(RegionsWithIds({7})).size(), 2u);
-  EXPECT_EQ(early.Take(RegionsWithIds({7, 8})).size(), 1u);
+  EXPECT_EQ(early.Take(7).size(), 2u);
+  EXPECT_EQ(early.Take(8).size(), 1u);
 }
 
 TEST(EarlyMessages, AMessageSurvivesOneExpiry) {
@@ -44,7 +44,7 @@ TEST(EarlyMessages, OldMessagesMakeRoomForNewOnes) {
   for (size_t i = 0; i < EarlyMessages::kCapacity; ++i) early.Add(MessageToRegion(7));
   early.Add(MessageToRegion(8));
   EXPECT_TRUE(early.HasFrom(8, 0));
-  EXPECT_EQ(early.Take(RegionsWithIds({7})).size(), EarlyMessages::kCapacity - 1);
+  EXPECT_EQ(early.Take(7).size(), EarlyMessages::kCapacity - 1);
 }
 
 TEST(Split, WaitsForTheHandoverCheckButNotForever) {

@@ -8,9 +8,10 @@
 #include "lib/base/status.h"
 #include "lib/engine/mem/mem_engine.h"
 #include "server/codec/keys.h"
+#include "server/raftstore/pipeline/records.h"
 #include "server/raftstore/snapshot/chunks.h"
 #include "server/raftstore/store/background.h"
-#include "server/raftstore/store/initial_state.h"
+#include "server/raftstore/store/recovery.h"
 #include "server/raftstore/store/split_check.h"
 
 namespace tikv::server {
@@ -25,6 +26,16 @@ absl::Status WriteFirstRegion(engine::KvEngine* engine, const metapb::Region& re
 
 }  // namespace
 
+bool ManualStrand::Run() {
+  const bool any = !tasks_.empty();
+  while (!tasks_.empty()) {
+    Task task = std::move(tasks_.front());
+    tasks_.pop_front();
+    std::move(task)();
+  }
+  return any;
+}
+
 TestStore::TestStore(TestCluster* cluster, StoreId id, std::string dir)
     : cluster_(cluster),
       id_(id),
@@ -34,35 +45,66 @@ TestStore::TestStore(TestCluster* cluster, StoreId id, std::string dir)
 TestStore::~TestStore() { Stop(); }
 
 void TestStore::Start() {
-  random_ = std::make_unique<Random>(id_.value, "store");
+  random_ = std::make_unique<Random>(id_.value + 1000 * starts_++, "store");
   delegates_ = std::make_unique<ReadDelegates>(id_);
   auto log = raftlog::RaftLog::Open(&cluster_->fs, {.dir = dir_, .segment_bytes = 1 << 20},
                                     Random(id_.value, "log"));
   CHECK_OK(log);
   log_ = *std::move(log);
-  PeerContext context;
-  context.config = &cluster_->config;
-  context.store = id_;
-  context.engine = engine_.get();
-  context.log = log_.get();
-  context.random = random_.get();
-  context.delegates = delegates_.get();
-  context.handover_check = &cluster_->handover_check;
-  if (cluster_->observe) context.observer = cluster_->observe(id_.value);
-  store_ = std::make_unique<Store>(context, this);
-  CHECK_OK(store_->Recover(cluster_->now));
+  regions_ = std::make_unique<RegionMap>();
+  pipeline_ = {.store = id_,
+               .engine = engine_.get(),
+               .log = log_.get(),
+               .regions = regions_.get(),
+               .metrics = &cluster_->metrics_,
+               .clock = cluster_,
+               .fatal = [this](const absl::Status& status) { fatal_ = status; }};
+  ReplicaObserver* observer = cluster_->observe ? cluster_->observe(id_.value) : &no_observer_;
+  const auto replicas = RecoverReplicas(pipeline_, observer);
+  CHECK_OK(replicas);
+  log_writer_ = std::make_unique<LogWriter>(&pipeline_, &log_strand_);
+  apply_worker_ = std::make_unique<ApplyWorker>(&pipeline_, &apply_strand_, log_writer_.get(),
+                                                *Milestones::Load(0, *engine_, *log_));
+  store_ = std::make_unique<Shard>(ShardOptions{.config = &cluster_->config,
+                                                .pipeline = &pipeline_,
+                                                .log_writer = log_writer_.get(),
+                                                .apply_workers = {apply_worker_.get()},
+                                                .strand = &shard_strand_,
+                                                .output = this,
+                                                .random = random_.get(),
+                                                .delegates = delegates_.get(),
+                                                .observer = observer,
+                                                .handover_check = &cluster_->handover_check});
+  for (const auto& [region, state] : *replicas)
+    CHECK_OK(store_->Load(region, state, cluster_->now));
+  if (!replicas->empty()) store_->OnRestart(cluster_->now);
+  if (cluster_->hibernates_) store_->AllowHibernation();
 }
 
 void TestStore::Stop() {
   if (store_ != nullptr) {
     store_->FailEverything([] { return RegionError::FromMessage("stopped"); });
   }
-  background.clear();
+  for (ManualStrand* strand : {&background, &shard_strand_, &log_strand_, &apply_strand_}) {
+    strand->Clear();
+  }
   store_.reset();
   log_.reset();
 }
 
+bool TestStore::Run() {
+  bool moved = !hold_background && background.Run();
+  for (bool more = !hold_rounds; more; moved |= more) {
+    store_->Round(cluster_->now);
+    more = !hold_apply && apply_strand_.Run();
+    more |= !hold_log && log_strand_.Run();
+    more |= shard_strand_.Run();
+  }
+  return moved;
+}
+
 void TestStore::Send(raft_serverpb::RaftMessage message) {
+  if (!Hibernation::IsPing(message)) ++messages_sent;
   ExpectNothingHidden(message);
   cluster_->network_.push_back({std::move(message), nullptr});
 }
@@ -79,9 +121,7 @@ void TestStore::ExpectNothingHidden(const raft_serverpb::RaftMessage& message) {
   header.version = peer->region().region_epoch().version();
   if (delegates_->Find(header, cluster_->now) == nullptr) return;
   const eraftpb::Message& inner = message.message();
-  uint64_t told = inner.commit();
-  if (inner.msg_type() == eraftpb::MessageType::MsgReadIndexResp) told = inner.index();
-  CHECK_LE(told, peer->apply_state().applied)
+  CHECK_LE(inner.commit(), peer->apply_state().applied)
       << "local readers of region " << message.region_id() << " miss what followers may show";
 }
 
@@ -102,29 +142,38 @@ void TestStore::SendSnapshot(raft_serverpb::RaftMessage message,
     while (*reader.Next(&chunk)) CHECK_OK(builder.Add(chunk));
     cluster_->network_.push_back({std::move(message), *builder.Finish()});
   }
-  background.push_back([this, region, peer, ok] { store_->OnSnapshotSent(region, peer, ok); });
+  background.Post([this, region, peer, ok] { store_->OnSnapshotSent(region, peer, ok); });
 }
 
-void TestStore::Install(InstallTask task) {
-  background.push_back([this, task = std::move(task)] {
-    store_->OnInstalled(RegionId(task.region.id()), InstallSnapshot(engine_.get(), task));
+void TestStore::HandOver(SplitChild child) {
+  shard_strand_.Post([this, child = std::move(child)] { store_->AdoptChild(child); });
+}
+
+void TestStore::Install(InstallTask task, Task done) {
+  background.Post([this, task = std::move(task), done = std::move(done)]() mutable {
+    CHECK_OK(InstallSnapshot(engine_.get(), task));
+    std::move(done)();
   });
 }
 
-void TestStore::DeleteData(std::string start, std::string end) {
-  background.push_back([this, start, end] {
-    store_->OnCleaned(start, end, DeleteUserData(engine_.get(), start, end));
+void TestStore::DeleteData(std::string start, std::string end, Task done) {
+  background.Post([this, start, end, done = std::move(done)]() mutable {
+    CHECK_OK(DeleteUserData(engine_.get(), start, end));
+    std::move(done)();
   });
 }
 
-void TestStore::CheckSplit(SplitCheckTask task) {
-  background.push_back([this, task = std::move(task)] {
-    store_->OnSplitChecked(RunSplitCheck(*engine_, cluster_->config, task));
+void TestStore::CheckSplit(SplitCheckTask task, Callback<SplitCheckResult> done) {
+  background.Post([this, task = std::move(task), done = std::move(done)]() mutable {
+    std::move(done)(RunSplitCheck(*engine_, cluster_->config, task));
   });
 }
 
-void TestStore::SyncEngine() {
-  background.push_back([this] { store_->OnEngineSynced(engine_->Sync()); });
+void TestStore::SyncEngine(Task done) {
+  background.Post([this, done = std::move(done)]() mutable {
+    CHECK_OK(engine_->Sync());
+    std::move(done)();
+  });
 }
 
 void TestStore::ReportRegion(pdpb::RegionHeartbeatRequest heartbeat) {
@@ -132,18 +181,19 @@ void TestStore::ReportRegion(pdpb::RegionHeartbeatRequest heartbeat) {
   heartbeats[id] = std::move(heartbeat);
 }
 
-void TestStore::AskSplitIds(metapb::Region region, uint32_t count, uint64_t token) {
+void TestStore::AskSplitIds(metapb::Region region, uint32_t count,
+                            Callback<absl::StatusOr<std::vector<pdpb::SplitID>>> done) {
   std::vector<pdpb::SplitID> ids(count);
   for (pdpb::SplitID& id : ids) {
     id.set_new_region_id(cluster_->next_id++);
     for (int i = 0; i < region.peers_size(); ++i) id.add_new_peer_ids(cluster_->next_id++);
   }
-  background.push_back([this, token, ids] { store_->OnSplitIds(token, ids); });
+  background.Post([ids, done = std::move(done)]() mutable { std::move(done)(ids); });
 }
 
-void TestStore::AskRegion(RegionId region) {
+void TestStore::AskRegion(RegionId region, Callback<absl::StatusOr<metapb::Region>> done) {
   ++questions;
-  background.push_back([this, region] {
+  background.Post([this, region, done = std::move(done)]() mutable {
     const pdpb::RegionHeartbeatRequest* last = nullptr;
     for (const auto& [id, other] : cluster_->stores_) {
       const auto found = other->heartbeats.find(region.value);
@@ -152,7 +202,7 @@ void TestStore::AskRegion(RegionId region) {
     }
     absl::StatusOr<metapb::Region> info = NotFound("no heartbeat has named it");
     if (last != nullptr) info = last->region();
-    store_->OnRegionInfo(region, info);
+    std::move(done)(info);
   });
 }
 
@@ -186,14 +236,7 @@ TestCluster::~TestCluster() {
 bool TestCluster::Step() {
   bool moved = false;
   for (auto& [id, store] : stores_) {
-    if (!store->running()) continue;
-    while (!store->hold_background && !store->background.empty()) {
-      Task task = std::move(store->background.front());
-      store->background.pop_front();
-      std::move(task)();
-      moved = true;
-    }
-    if (!store->hold_rounds) store->store().Round(now);
+    if (store->running()) moved |= store->Run();
   }
   std::deque<Delivery> network = std::move(network_);
   network_.clear();
@@ -315,6 +358,13 @@ std::vector<metapb::Region> TestCluster::Split(std::vector<std::string> keys, ui
   Settle();
   Tick();
   return *regions;
+}
+
+void TestCluster::AllowHibernation() {
+  hibernates_ = true;
+  for (auto& [id, store] : stores_) {
+    if (store->running()) store->store().AllowHibernation();
+  }
 }
 
 void TestCluster::Isolate(uint64_t store) {

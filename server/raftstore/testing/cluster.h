@@ -12,15 +12,32 @@
 #include "lib/engine/engine.h"
 #include "lib/env/posix/file_system.h"
 #include "lib/env/random.h"
+#include "lib/metrics/metrics.h"
 #include "lib/raftlog/raft_log.h"
-#include "server/raftstore/store/store.h"
+#include "server/raftstore/shard/shard.h"
 
 namespace tikv::server {
 
 class TestCluster;
 
-// One store and what it asked of the world.
-class TestStore : public StoreOutput {
+// A strand whose tasks wait until they are run by hand.
+class ManualStrand : public TaskRunner {
+ public:
+  void Post(Task task) override { tasks_.push_back(std::move(task)); }
+  bool TryPost(Task&& task) override {
+    Post(std::move(task));
+    return true;
+  }
+  // Until none is left; whether there was any.
+  bool Run();
+  void Clear() { tasks_.clear(); }
+
+ private:
+  std::deque<Task> tasks_;
+};
+
+// One store with a single shard, and what it asked of the world.
+class TestStore : public ShardOutput {
  public:
   TestStore(TestCluster* cluster, StoreId id, std::string dir);
   ~TestStore() override;
@@ -29,7 +46,10 @@ class TestStore : public StoreOutput {
   void Start();
   void Stop();
   bool running() const { return store_ != nullptr; }
-  Store& store() { return *store_; }
+  Shard& store() { return *store_; }
+  const RegionMap& regions() const { return *regions_; }
+  // Runs rounds and the stages that are not held until they have nothing to do; whether any had.
+  bool Run();
   engine::KvEngine& engine() { return *engine_; }
   raftlog::RaftLog& log() { return *log_; }
   ReadDelegates& delegates() { return *delegates_; }
@@ -37,9 +57,12 @@ class TestStore : public StoreOutput {
   const absl::Status& fatal() const { return fatal_; }
 
   // Background work that waits; run by TestCluster::Settle unless `hold_background`.
-  std::deque<Task> background;
+  ManualStrand background;
   bool hold_background = false;
-  bool hold_rounds = false;  // Inputs queue up, as while the raft thread waits for its disk.
+  bool hold_rounds = false;  // Inputs queue up, as behind a busy shard.
+  bool hold_log = false;     // The log's disk hangs.
+  bool hold_apply = false;   // The engine stalls.
+  int messages_sent = 0;     // Other than pings.
   std::map<uint64_t, pdpb::RegionHeartbeatRequest> heartbeats;
   int questions = 0;  // AskRegion.
 
@@ -47,15 +70,18 @@ class TestStore : public StoreOutput {
   void SendSnapshot(raft_serverpb::RaftMessage message,
                     std::shared_ptr<const engine::Snapshot> data) override;
   void FlushMessages() override {}
-  void Install(InstallTask task) override;
-  void DeleteData(std::string start, std::string end) override;
-  void CheckSplit(SplitCheckTask task) override;
-  void SyncEngine() override;
+  void HandOver(SplitChild child) override;
+  bool AllShardsRun() override { return true; }
+  PipelineHealth ShareHealth(PipelineHealth own) override { return own; }
+  void Install(InstallTask task, Task done) override;
+  void DeleteData(std::string start, std::string end, Task done) override;
+  void CheckSplit(SplitCheckTask task, Callback<SplitCheckResult> done) override;
+  void SyncEngine(Task done) override;
   void ReportRegion(pdpb::RegionHeartbeatRequest heartbeat) override;
-  void AskSplitIds(metapb::Region region, uint32_t count, uint64_t token) override;
   void ReportSplit(std::vector<metapb::Region> regions) override {}
-  void AskRegion(RegionId region) override;
-  void Fatal(const absl::Status& status) override { fatal_ = status; }
+  void AskSplitIds(metapb::Region region, uint32_t count,
+                   Callback<absl::StatusOr<std::vector<pdpb::SplitID>>> done) override;
+  void AskRegion(RegionId region, Callback<absl::StatusOr<metapb::Region>> done) override;
 
  private:
   void ExpectNothingHidden(const raft_serverpb::RaftMessage& message);
@@ -67,16 +93,25 @@ class TestStore : public StoreOutput {
   std::unique_ptr<raftlog::RaftLog> log_;
   std::unique_ptr<Random> random_;
   std::unique_ptr<ReadDelegates> delegates_;
-  std::unique_ptr<Store> store_;
+  std::unique_ptr<RegionMap> regions_;
+  NullObserver no_observer_;
+  PipelineContext pipeline_;
+  ManualStrand shard_strand_;
+  ManualStrand log_strand_;
+  ManualStrand apply_strand_;
+  std::unique_ptr<LogWriter> log_writer_;
+  std::unique_ptr<ApplyWorker> apply_worker_;
+  std::unique_ptr<Shard> store_;
+  uint64_t starts_ = 0;
   absl::Status fatal_;
 };
 
 // Region 1 spans everything; its peer on store s is 100 + s.
-class TestCluster {
+class TestCluster : private Clock {
  public:
   // The region starts on the first `replicas` stores.
   TestCluster(int stores, int replicas);
-  ~TestCluster();
+  ~TestCluster() override;
 
   TestStore& at(uint64_t store) { return *stores_.at(store); }
   // Runs rounds and hands messages over until nothing moves.
@@ -106,6 +141,9 @@ class TestCluster {
     drop = [](const auto&) { return false; };
   }
 
+  // From now on, also in stores that start later.
+  void AllowHibernation();
+
   // Who looks at a store that starts from now on.
   std::function<ReplicaObserver*(uint64_t store)> observe;
   HandoverCheck handover_check;  // Of all stores.
@@ -122,11 +160,17 @@ class TestCluster {
     std::shared_ptr<SnapshotFiles> files;
   };
   bool Step();
+  MonotonicTime Now() override { return now; }
+  MonotonicTime CoarseNow() override { return now; }
+  WallTime Wall() override { return {now.nanos}; }
 
+  metrics::Registry registry_;
+  StoreMetrics metrics_{&registry_, this};
   std::string dir_;
   std::map<uint64_t, std::unique_ptr<TestStore>> stores_;
   std::deque<Delivery> network_;
   uint64_t next_snapshot_ = 1;
+  bool hibernates_ = false;
 };
 
 }  // namespace tikv::server

@@ -196,7 +196,11 @@ void RaftSender::Open(StoreId store, const std::shared_ptr<Connection>& connecti
   connection->opening = true;
   connection->last_open = now;
   addresses_->Find(store, [this, store, weak = std::weak_ptr(connection)](auto address) {
-    if (auto alive = weak.lock()) OnAddress(store, alive, std::move(address));
+    Task resume = [this, store, weak, address = std::move(address)]() mutable {
+      if (auto alive = weak.lock()) OnAddress(store, alive, std::move(address));
+    };
+    // The senders of all shards share the addresses.
+    strand_->InThread() ? std::move(resume)() : strand_->Post(std::move(resume));
   });
 }
 

@@ -19,7 +19,7 @@
 
 namespace tikv::server {
 
-// Lives on the raft thread (`strand`).  One BatchRaft stream per store, opened when there is
+// Lives on a shard's `strand`.  One BatchRaft stream per store, opened when there is
 // something to say, its address asked of PD each time.  A message is serialised once, when it is
 // sent, into the bytes that Flush writes to the socket.  Messages may be lost: when no stream
 // stands, when its queue is full, when it breaks; Raft repeats what matters.

@@ -25,17 +25,22 @@ absl::Status CheckFormatVersions(const absl::StatusOr<StoreList>& stores) {
     return Unavailable("cannot get the stores' format versions from PD: {}",
                        Message(stores.status()));
   }
-  for (const metapb::Store& store : *stores) {
-    if (store.state() == metapb::Tombstone || FormatVersionOf(store) >= kFormatVersion) continue;
-    return FailedPrecondition(
-        "pipelined transactions and shared locks need format version {} on every store, but store "
-        "{} at {} has version {}: upgrade or remove it",
-        kFormatVersion, store.id(), store.address(), FormatVersionOf(store));
-  }
-  return absl::OkStatus();
+  const metapb::Store* older = FindOlderStore(*stores, kNewLocksFormat);
+  if (older == nullptr) return absl::OkStatus();
+  return FailedPrecondition(
+      "pipelined transactions and shared locks need format version {} on every store, but store "
+      "{} at {} has version {}: upgrade or remove it",
+      kNewLocksFormat, older->id(), older->address(), FormatVersionOf(*older));
 }
 
 }  // namespace
+
+const metapb::Store* FindOlderStore(const StoreList& stores, int version) {
+  for (const metapb::Store& store : stores) {
+    if (store.state() != metapb::Tombstone && FormatVersionOf(store) < version) return &store;
+  }
+  return nullptr;
+}
 
 void AnnounceFormatVersion(metapb::Store* store) {
   store->set_git_hash(fmt::format("{}{}", kFormatPrefix, kFormatVersion));

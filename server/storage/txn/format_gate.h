@@ -1,4 +1,4 @@
-// FormatGate: whether every store of the cluster can read records of this store's format version.
+// FormatGate: whether every store of the cluster can read the newer lock records.
 #pragma once
 
 #include <absl/status/statusor.h>
@@ -15,7 +15,10 @@
 namespace tikv::server {
 
 // The newest format that this store reads and writes (docs/upgrading.md).
-inline constexpr int kFormatVersion = 2;
+inline constexpr int kFormatVersion = 3;
+// The formats that brought each feature.
+inline constexpr int kNewLocksFormat = 2;
+inline constexpr int kHibernationFormat = 3;
 
 // Puts kFormatVersion into the metadata that a store registers with PD.  It goes into `git_hash`,
 // which stores of format 1 leave empty and which PD, unlike labels, replaces at every registration.
@@ -23,11 +26,14 @@ inline constexpr int kFormatVersion = 2;
 void AnnounceFormatVersion(metapb::Store* store);
 
 using StoreList = std::vector<metapb::Store>;
+// A store that announces an older format than `version`; null if there is none.  Tombstones do not
+// count, but stores that are down do, since they may return.
+const metapb::Store* FindOlderStore(const StoreList& stores, int version);
 // Asks PD for all stores; answers once, on any thread.
 using StoreListSource = std::function<void(Callback<absl::StatusOr<StoreList>>)>;
 
-// Open while all stores but tombstones announce at least kFormatVersion; a store that is down
-// counts, since it may return.  PD is asked only on demand.  Thread-safe; `strand` is stopped
+// Open while all stores but tombstones announce at least kNewLocksFormat.
+//  PD is asked only on demand.  Thread-safe; `strand` is stopped
 // before the gate is destroyed.
 class FormatGate {
  public:

@@ -23,9 +23,9 @@ groups:
           summary: 'Regions with lagging replicas: {{ $value }}. A lagging replica does not protect against the loss of another.'
           runbook: docs/runbooks/TikvReplicasBehind.md
       - alert: TikvRaftThreadFull
-        expr: sum by (tidb_cluster, instance) (rate(tikv_thread_cpu_seconds_total{name=~"raftstore.*|rs_.*"}[5m])) > 0.9
+        expr: max by (tidb_cluster, instance) (sum by (tidb_cluster, instance, name) (rate(tikv_thread_cpu_seconds_total{name=~"raftstore.*|rs_.*"}[5m]))) > 0.9
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The Raft thread of {{ $labels.instance }} uses {{ humanizePercentage $value }} of a core: the store is at its write throughput limit.'
+          summary: 'A Raft thread of {{ $labels.instance }} uses {{ humanizePercentage $value }} of a core: the store is at its write throughput limit.'
           runbook: docs/runbooks/TikvRaftThreadFull.md

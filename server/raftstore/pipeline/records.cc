@@ -1,8 +1,10 @@
-#include "server/raftstore/store/initial_state.h"
+#include "server/raftstore/pipeline/records.h"
 
 #include <algorithm>
 
+#include "lib/base/bytes.h"
 #include "lib/engine/engine.h"
+#include "lib/engine/write_batch.h"
 #include "server/codec/keys.h"
 
 namespace tikv::server {
@@ -18,6 +20,27 @@ std::optional<Message> ReadRecord(const engine::Reader& engine, const std::strin
 }
 
 }  // namespace
+
+PeerId StoredPeer(const raftlog::RaftLog& log, RegionId region) {
+  const auto record = log.Get(region.value, kPeerIdRecord);
+  return PeerId(record.has_value() && record->size() == 8 ? GetBig64(*record) : 0);
+}
+
+void PutPeer(RegionId region, PeerId peer, raftlog::LogBatch* batch) {
+  std::string record;
+  PutBig64(&record, peer.value);
+  batch->Put(region.value, kPeerIdRecord, record);
+}
+
+void ResetLog(RegionId region, PeerId peer, raftlog::HardState hard, const ApplyState& start,
+              raftlog::LogBatch* batch) {
+  batch->RemoveGroup(region.value);
+  batch->CompactTo(region.value, start.truncated_index, start.truncated_term);
+  hard.term = std::max(hard.term, start.truncated_term);
+  hard.commit = std::max(hard.commit, start.truncated_index);
+  batch->SetHardState(region.value, hard);
+  PutPeer(region, peer, batch);
+}
 
 std::optional<raft_serverpb::RegionLocalState> ReadRegionState(const engine::Reader& engine,
                                                                RegionId region) {

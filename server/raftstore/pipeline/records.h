@@ -1,12 +1,14 @@
-// How a region begins, what the engine remembers of one, and how it ends.
+// What the engine and the Raft log record about a replica besides its data and entries.
 #pragma once
 
 #include <absl/status/status.h>
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "lib/base/strong_id.h"
+#include "lib/raftlog/raft_log.h"
 #include "proto/raft_serverpb.pb.h"
 #include "server/raftstore/apply/applier.h"
 
@@ -22,6 +24,21 @@ namespace tikv::server {
 inline constexpr uint64_t kInitialIndex = 5;
 inline constexpr uint64_t kInitialTerm = 5;
 inline constexpr ApplyState kInitialApplyState{kInitialIndex, kInitialIndex, kInitialTerm};
+
+// Records beside a group's entries in the Raft log.
+inline constexpr std::string_view kPeerIdRecord = "peer";
+// The term and index of a snapshot that was lost half installed, together with the log before it.
+inline constexpr std::string_view kVoteFloorRecord = "vote-floor";
+// Records of the store itself are with no group.
+inline constexpr raftlog::GroupId kNoGroup = 0;
+inline constexpr std::string_view kMilestoneRecord = "milestone";
+
+// The replica that the region's log belongs to; 0 if it does not say.
+PeerId StoredPeer(const raftlog::RaftLog& log, RegionId region);
+void PutPeer(RegionId region, PeerId peer, raftlog::LogBatch* batch);
+// Replaces a group's log by an empty one that continues after `start`.
+void ResetLog(RegionId region, PeerId peer, raftlog::HardState hard, const ApplyState& start,
+              raftlog::LogBatch* batch);
 
 // nullopt: never heard of, or damaged beyond parsing.
 std::optional<raft_serverpb::RegionLocalState> ReadRegionState(const engine::Reader& engine,

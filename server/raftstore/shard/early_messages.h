@@ -3,7 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
+#include <list>
 #include <vector>
 
 #include "proto/raft_serverpb.pb.h"
@@ -21,8 +21,8 @@ class EarlyMessages {
   void Add(raft_serverpb::RaftMessage message);
   // Whether a message from peer `from` to `region` is kept.
   bool HasFrom(uint64_t region, uint64_t from) const;
-  // Removes and returns the messages to `regions`, in order of arrival.  All others stay.
-  std::vector<raft_serverpb::RaftMessage> Take(const std::vector<metapb::Region>& regions);
+  // Removes and returns the messages to `region`, in order of arrival.  All others stay.
+  std::vector<raft_serverpb::RaftMessage> Take(uint64_t region);
   // Drops the messages that were already here at the previous call.
   void Expire();
 
@@ -31,7 +31,7 @@ class EarlyMessages {
     raft_serverpb::RaftMessage message;
     bool expiring = false;
   };
-  std::deque<Entry> entries_;
+  std::list<Entry> entries_;
 };
 
 }  // namespace tikv::server

@@ -1,7 +1,6 @@
-#include "server/raftstore/store/early_messages.h"
+#include "server/raftstore/shard/early_messages.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 namespace tikv::server {
@@ -17,20 +16,16 @@ bool EarlyMessages::HasFrom(uint64_t region, uint64_t from) const {
   });
 }
 
-std::vector<raft_serverpb::RaftMessage> EarlyMessages::Take(
-    const std::vector<metapb::Region>& regions) {
-  std::set<uint64_t> ids;
-  for (const metapb::Region& region : regions) ids.insert(region.id());
+std::vector<raft_serverpb::RaftMessage> EarlyMessages::Take(uint64_t region) {
   std::vector<raft_serverpb::RaftMessage> taken;
-  std::deque<Entry> kept;
-  for (Entry& entry : entries_) {
-    if (ids.contains(entry.message.region_id())) {
-      taken.push_back(std::move(entry.message));
-    } else {
-      kept.push_back(std::move(entry));
+  for (auto it = entries_.begin(); it != entries_.end();) {
+    if (it->message.region_id() != region) {
+      ++it;
+      continue;
     }
+    taken.push_back(std::move(it->message));
+    it = entries_.erase(it);
   }
-  entries_ = std::move(kept);
   return taken;
 }
 

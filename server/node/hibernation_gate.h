@@ -1,0 +1,26 @@
+// HibernationGate: lets a store's regions hibernate once every store knows how.
+#pragma once
+
+#include "lib/env/executor.h"
+#include "server/pdclient/pd_client.h"
+#include "server/raftstore/store/raft_store.h"
+
+namespace tikv::server {
+
+// Asks PD for the stores' format versions, ever less often, until all are new enough.  The gate
+// then stays open: an older store that joins later never agrees to sleep, which keeps its regions
+// awake.
+class HibernationGate {
+ public:
+  // Begins to ask.  All must outlive the gate, and `strand` be stopped before it goes.
+  HibernationGate(PdClient* pd, RaftStore* regions, Executor* strand);
+
+ private:
+  void Ask(Duration pause);
+
+  PdClient* const pd_;
+  RaftStore* const regions_;
+  Executor* const strand_;
+};
+
+}  // namespace tikv::server

@@ -1,0 +1,115 @@
+#include "server/raftstore/pipeline/apply_worker.h"
+
+#include <utility>
+
+#include "lib/base/check.h"
+#include "lib/base/probe.h"
+#include "lib/base/status.h"
+#include "server/raftstore/pipeline/records.h"
+
+namespace tikv::server {
+
+void ApplyWorker::Apply(std::vector<ApplyTask> tasks, TaskRunner* reply_to,
+                        Callback<std::vector<ApplyTask>> done) {
+  CHECK(!tasks.empty());
+  strand_->Post([this, reply_to, tasks = std::move(tasks), done = std::move(done),
+                 submitted = context_.clock->Now()]() mutable {
+    if (failed_) return;
+    CHECK(batch_.empty());
+    StoreMetrics& metrics = *context_.metrics;
+    const MonotonicTime begin = context_.clock->Now();
+    metrics.apply_wait.Observe(std::chrono::duration<double>(begin - submitted).count());
+    bool splits = false;
+    for (ApplyTask& task : tasks) {
+      if (const absl::Status s = AddEntries(&task); !s.ok()) {
+        return Fail(Annotate(s, fmt::format("apply of region {}", task.applier.region().id())));
+      }
+      splits |= std::holds_alternative<RegionSplit>(task.effect);
+    }
+    // What a child acknowledges is worth nothing if its region is lost: the parent may pass over
+    // the split with a snapshot, and nobody would create the child again.
+    if (!Write(&batch_, /*sync=*/splits, /*milestone=*/splits)) return;
+    metrics.ObserveSince(begin, &metrics.apply_log);
+    reply_to->Post([tasks = std::move(tasks), done = std::move(done)]() mutable {
+      std::move(done)(std::move(tasks));
+    });
+  });
+}
+
+absl::Status ApplyWorker::AddEntries(ApplyTask* task) {
+  CHECK(!task->entries.empty() && task->applied.empty());
+  task->applied.reserve(task->entries.size());
+  auto next = task->entries.begin();
+  while (next != task->entries.end() && std::holds_alternative<std::monostate>(task->effect)) {
+    ASSIGN_OR_RETURN(ApplyOutcome outcome, task->applier.Apply(*next, &batch_));
+    task->applied.push_back(
+        {next->term(), next->index(), outcome.verdict, std::move(outcome.reason)});
+    task->effect = std::move(outcome.effect);
+    ++next;
+  }
+  task->entries.erase(task->entries.begin(), next);
+  task->applier.SaveState(&batch_);
+  if (const auto* split = std::get_if<RegionSplit>(&task->effect)) AddChildren(*split, task);
+  return absl::OkStatus();
+}
+
+// The children's records go into the batch that shrinks their parent, so that all exist or none.
+void ApplyWorker::AddChildren(const RegionSplit& split, ApplyTask* task) {
+  for (size_t i = 0; i + 1 < split.regions.size(); ++i) {
+    const metapb::Region& child = split.regions[i];
+    if (!ReserveChild(child)) {
+      PROBE("store: the place of a child is taken");
+      continue;
+    }
+    Applier::SaveRegion(child, raft_serverpb::PeerState::Normal, &batch_);
+    Applier::SaveApplyState(child.id(), kInitialApplyState, &batch_);
+    task->children.push_back(std::make_shared<const metapb::Region>(child));
+  }
+}
+
+// False if the child's place on this store was destroyed, or is taken by a later replica.
+bool ApplyWorker::ReserveChild(const metapb::Region& child) {
+  const metapb::Peer* self = FindPeerOnStore(child, context_.store.value);
+  const RegionId id(child.id());
+  if (self == nullptr) return false;
+  const auto taken = [&] {
+    if (const auto state = ReadRegionState(*context_.engine, id)) {
+      const metapb::Peer* last = FindPeerOnStore(state->region(), context_.store.value);
+      const bool dead = state->state() == raft_serverpb::PeerState::Tombstone;
+      if (!dead || last == nullptr || last->id() >= self->id()) return true;
+    }
+    return StoredPeer(*context_.log, id).value > self->id();
+  };
+  if (taken() || !context_.regions->BeginSplit(id, PeerId(self->id()))) return false;
+  // The child's shard may have finished destroying it just before the reservation.
+  if (!taken()) return true;
+  context_.regions->EndTransition(id);
+  return false;
+}
+
+void ApplyWorker::WriteDurably(engine::WriteBatch batch, bool milestone, TaskRunner* reply_to,
+                               Task done) {
+  strand_->Post(
+      [this, milestone, reply_to, batch = std::move(batch), done = std::move(done)]() mutable {
+        if (!failed_ && Write(&batch, /*sync=*/true, milestone)) reply_to->Post(std::move(done));
+      });
+}
+
+bool ApplyWorker::Write(engine::WriteBatch* batch, bool sync, bool milestone) {
+  std::optional<raftlog::LogBatch> record;
+  if (milestone) milestones_.Add(batch, &record.emplace());
+  if (const absl::Status s = context_.engine->Write(batch, {.sync = sync}); !s.ok()) {
+    Fail(Annotate(s, "engine"));
+    return false;
+  }
+  // It precedes, and so is synced with, everything that the shards do on hearing of this write.
+  if (record.has_value()) log_writer_->Append(*std::move(record), false, nullptr, nullptr);
+  return true;
+}
+
+void ApplyWorker::Fail(const absl::Status& status) {
+  failed_ = true;
+  context_.fatal(status);
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,47 @@
+// ApplyWorker: writes committed entries and replicas' records to the engine.
+#pragma once
+
+#include <vector>
+
+#include "lib/base/callback.h"
+#include "lib/engine/write_batch.h"
+#include "lib/env/executor.h"
+#include "server/raftstore/apply/apply_task.h"
+#include "server/raftstore/pipeline/context.h"
+#include "server/raftstore/pipeline/log_writer.h"
+#include "server/raftstore/pipeline/milestones.h"
+
+namespace tikv::server {
+
+// Keeps no state about regions, so shards give work to any worker.  Its methods are thread-safe and
+// post `done` to `reply_to`.  After a failure nothing more is written or answered.
+class ApplyWorker {
+ public:
+  // All pointers must outlive the worker, and `strand` be stopped before it goes.
+  ApplyWorker(const PipelineContext* context, TaskRunner* strand, LogWriter* log_writer,
+              Milestones milestones)
+      : context_(*context), strand_(strand), log_writer_(log_writer), milestones_(milestones) {}
+
+  // Applies all tasks with one engine write, which is synced only if one of them splits a region.
+  void Apply(std::vector<ApplyTask> tasks, TaskRunner* reply_to,
+             Callback<std::vector<ApplyTask>> done);
+  // Writes the batch with a sync.  `milestone`: the store must refuse to start should it be lost.
+  void WriteDurably(engine::WriteBatch batch, bool milestone, TaskRunner* reply_to, Task done);
+
+ private:
+  absl::Status AddEntries(ApplyTask* task);
+  void AddChildren(const RegionSplit& split, ApplyTask* task);
+  bool ReserveChild(const metapb::Region& child);
+  bool Write(engine::WriteBatch* batch, bool sync, bool milestone);
+  void Fail(const absl::Status& status);
+
+  const PipelineContext& context_;
+  TaskRunner* const strand_;
+  LogWriter* const log_writer_;
+  // On the strand.
+  Milestones milestones_;
+  engine::WriteBatch batch_;
+  bool failed_ = false;
+};
+
+}  // namespace tikv::server

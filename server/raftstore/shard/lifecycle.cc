@@ -1,0 +1,149 @@
+#include "server/raftstore/shard/lifecycle.h"
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+#include "lib/base/probe.h"
+#include "server/raftstore/pipeline/records.h"
+
+namespace tikv::server {
+
+Replica* Lifecycle::AddPeer(RegionPtr region, PeerId id, ApplyState state, bool restarted) {
+  auto peer = Peer::Create(&context_.peer, id, std::move(region), state, restarted, context_.Now());
+  if (!peer.ok()) {
+    context_.pipeline->fatal(peer.status());
+    return nullptr;
+  }
+  context_.observer->OnRegion(id, (*peer)->region());
+  return replicas_.Add(*std::move(peer));
+}
+
+Replica* Lifecycle::CreateUninitialized(RegionId region, PeerId peer) {
+  if (!context_.regions->AddUninitialized(region, peer)) return nullptr;
+  if (const PeerId stored = StoredPeer(context_.log(), region); stored != peer) {
+    raftlog::LogBatch batch;
+    batch.RemoveGroup(region.value);
+    PutPeer(region, peer, &batch);
+    if (stored != PeerId()) {
+      // An earlier replica's votes bind that one only, and must be gone before this one starts.
+      context_.log_writer->Append(
+          std::move(batch), /*sync=*/false, context_.strand,
+          [this, region](const LogWritten&) { context_.regions->RemoveUninitialized(region); });
+      return nullptr;
+    }
+    context_.log_writer->Append(std::move(batch), /*sync=*/false, nullptr, nullptr);
+  }
+  auto name_only = std::make_shared<metapb::Region>();
+  name_only->set_id(region.value);
+  // One that has been in a term may have promised its silence to that term's leader.
+  const bool restarted = context_.log().GetHardState(region.value).term != 0;
+  return AddPeer(std::move(name_only), peer, ApplyState(), restarted);
+}
+
+void Lifecycle::FinishSplit(Replica* parent, const RegionPtr& before, const RegionSplit& split,
+                            const std::vector<RegionPtr>& children) {
+  Peer& peer = *parent->peer;
+  context_.observer->OnSplit(peer.id(), split.regions);
+  peer.storage().DropSnapshot();
+  // The keys of a child whose place is taken belong to nobody.
+  auto child = children.begin();
+  for (size_t i = 0; i + 1 < split.regions.size(); ++i) {
+    if (child != children.end() && (*child)->id() == split.regions[i].id()) {
+      ++child;
+    } else {
+      DeleteData(std::make_shared<const metapb::Region>(split.regions[i]));
+    }
+  }
+  CHECK(child == children.end());
+  std::vector<RegionPtr> parts = children;
+  parts.push_back(peer.applier().shared_region());
+  context_.regions->Replace(before, parts);
+  // Followers report too: whichever replica leads next must not send a heartbeat of one part before
+  // PD knows them all.
+  context_.output->ReportSplit(split.regions);
+  if (peer.IsLeader()) peer.RequestHeartbeat();
+  for (const RegionPtr& region : children) {
+    context_.output->HandOver({region, peer.IsLeader(), parent->size.bytes, parent->size.keys});
+  }
+}
+
+void Lifecycle::AdoptChild(SplitChild child) {
+  const RegionId region(child.region->id());
+  CHECK(context_.regions->IsSplitting(region)) << "region " << region;
+  const PeerId id(FindPeerOnStore(*child.region, context_.store.value)->id());
+  raftlog::HardState promised = context_.log().GetHardState(region.value);
+  // A replica that a message created gives way to the real one, which keeps its promises.
+  if (Replica* old = replicas_.Find(region)) {
+    CHECK(old->peer->phase() == PeerPhase::kUninitialized && old->peer->id() == id);
+    const eraftpb::HardState hard = old->peer->node().hard_state();
+    promised = {hard.term(), hard.vote(), hard.commit()};
+    replicas_.Remove(old);
+  }
+  raftlog::LogBatch batch;
+  // A store that lost power under an earlier version may apply the split once more, when the
+  // child's log is already under way.
+  if (context_.log().LastIndex(region.value) < kInitialIndex) {
+    ResetLog(region, id, promised, kInitialApplyState, &batch);
+  }
+  // What the old replica promised in memory becomes a promise on disk before it can be repeated.
+  const bool sync = promised.term != 0;
+  context_.log_writer->Append(
+      std::move(batch), sync, context_.strand,
+      [this, id, child = std::move(child)](const LogWritten&) { StartChild(child, id); });
+}
+
+void Lifecycle::StartChild(const SplitChild& child, PeerId id) {
+  const RegionId region(child.region->id());
+  // Whoever was here before, in memory or before a crash, may have acknowledged a heartbeat on
+  // which the child's leader holds a lease.
+  const bool restarted = context_.log().GetHardState(region.value).term > kInitialTerm;
+  Replica* replica = AddPeer(child.region, id, kInitialApplyState, restarted);
+  if (replica == nullptr) return;
+  context_.regions->EndTransition(region);
+  replica->size.bytes = child.approximate_bytes;
+  replica->size.keys = child.approximate_keys;
+  // The others wait for their time-out: the parent's leader is the natural first leader.
+  if (child.parent_leads && !restarted) replica->peer->node().Campaign();
+  on_child_(replica);
+}
+
+// A durable tombstone comes first, so that nobody takes the data for alive; then the log; the data
+// last.
+bool Lifecycle::Destroy(Replica* replica) {
+  const Peer& peer = *replica->peer;
+  if (peer.installing() || peer.apply_in_flight() ||
+      !context_.regions->BeginDestroy(peer.region_id())) {
+    return false;
+  }
+  const RegionPtr region = peer.applier().shared_region();
+  const PeerId id = peer.id();
+  engine::WriteBatch tombstone;
+  AddTombstone(*region, peer.Self(), &tombstone);
+  replicas_.Remove(replica);
+  context_.NextWorker().WriteDurably(std::move(tombstone), /*milestone=*/true, context_.strand,
+                                     [this, id, region] {
+                                       context_.observer->OnDestroyed(id, *region);
+                                       RemoveLog(region);
+                                     });
+  return true;
+}
+
+void Lifecycle::RemoveLog(const RegionPtr& region) {
+  raftlog::LogBatch batch;
+  batch.RemoveGroup(region->id());
+  context_.log_writer->Append(std::move(batch), /*sync=*/true, context_.strand,
+                              [this, region](const LogWritten&) {
+                                if (region->peers_size() > 0) DeleteData(region);
+                                context_.regions->Replace(region, {});
+                                context_.regions->EndTransition(RegionId(region->id()));
+                              });
+}
+
+// Called while the RegionMap still lists the range, so that no snapshot slips in between.
+void Lifecycle::DeleteData(const RegionPtr& range) {
+  context_.regions->BeginCleanup(range);
+  context_.output->DeleteData(range->start_key(), range->end_key(),
+                              [this, range] { context_.regions->EndCleanup(range); });
+}
+
+}  // namespace tikv::server

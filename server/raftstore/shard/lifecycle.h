@@ -1,0 +1,41 @@
+// Lifecycle: how a shard's replicas are created and destroyed.
+#pragma once
+
+#include <functional>
+
+#include "server/raftstore/shard/context.h"
+#include "server/raftstore/shard/replica_set.h"
+
+namespace tikv::server {
+
+// Each change takes several writes, in an order that a crash may interrupt anywhere (recovery.h).
+// Meanwhile the RegionMap keeps everybody else from creating a replica of the same region.
+class Lifecycle {
+ public:
+  // `on_child` hears of each replica that a split has created.
+  Lifecycle(ShardContext* context, ReplicaSet* replicas, std::function<void(Replica*)> on_child)
+      : context_(*context), replicas_(*replicas), on_child_(std::move(on_child)) {}
+
+  // A replica without data.  Null if it cannot be created yet; a later message will try again.
+  Replica* CreateUninitialized(RegionId region, PeerId peer);
+
+  // The parent has applied a split, of which `children` are in the engine.
+  void FinishSplit(Replica* parent, const RegionPtr& before, const RegionSplit& split,
+                   const std::vector<RegionPtr>& children);
+  void AdoptChild(SplitChild child);
+
+  // False if the replica is busy with its data, or about to get it from a split.
+  bool Destroy(Replica* replica);
+
+ private:
+  Replica* AddPeer(RegionPtr region, PeerId id, ApplyState state, bool restarted);
+  void StartChild(const SplitChild& child, PeerId id);
+  void RemoveLog(const RegionPtr& region);
+  void DeleteData(const RegionPtr& range);
+
+  ShardContext& context_;
+  ReplicaSet& replicas_;
+  const std::function<void(Replica*)> on_child_;
+};
+
+}  // namespace tikv::server

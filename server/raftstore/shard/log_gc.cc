@@ -1,0 +1,110 @@
+#include "server/raftstore/shard/log_gc.h"
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+#include "lib/base/probe.h"
+
+namespace tikv::server {
+
+void LogGc::Tick(MonotonicTime now) {
+  if (!passes_.Due(now, context_.config->log_gc_interval)) return;
+  replicas_.ForEachRecent([this](Replica* replica) {
+    if (replica->peer->IsLeader()) MaybePropose(replica);
+  });
+  if (!syncing_) EnforceSizeLimit();
+  if (!syncing_ && !wanted_.empty()) {
+    syncing_ = true;
+    Task truncate = [this, covered = std::exchange(wanted_, {})] { Truncate(covered); };
+    context_.output->SyncEngine(std::move(truncate));
+  }
+  context_.metrics->ObserveSince(now, &context_.metrics->event_log_gc);
+}
+
+void LogGc::MaybePropose(Replica* replica) {
+  const RaftStoreConfig& config = *context_.config;
+  Peer& peer = *replica->peer;
+  const ApplyState& state = peer.apply_state();
+  if (state.applied <= state.truncated_index + config.log_gc_threshold) {
+    return context_.metrics->log_gc_skipped.Add();
+  }
+  uint64_t replicated = peer.node().last_index();
+  for (const raft::PeerStatus& member : peer.node().GetStatus().peers) {
+    if (member.id != peer.id().value) replicated = std::min(replicated, member.match);
+  }
+  const uint64_t first = std::max(peer.storage().FirstIndex(), state.truncated_index + 1);
+  uint64_t target = std::min(replicated, state.applied);
+  if (state.applied > first + config.log_gc_count_limit ||
+      BUGGIFY("peer: leaves a slow replica to a snapshot")) {
+    target = state.applied;  // A replica that slow takes a snapshot.
+    PROBE("peer: the log is cut before a slow replica has it");
+  }
+  if (HeldBytes(replica, std::max(replicated, state.truncated_index)) > config.log_gc_size_limit &&
+      state.applied > first) {
+    // Half of it: a replica that lags by little needs none.
+    target = std::max(target, first + (state.applied - first) / 2);
+  }
+  if (target < first + config.log_gc_threshold) return context_.metrics->log_gc_skipped.Add();
+  const auto term = peer.storage().Term(target - 1);
+  if (!term.ok() || target - 1 <= state.truncated_index) return;
+  raft_cmdpb::AdminRequest request;
+  request.set_cmd_type(raft_cmdpb::AdminCmdType::CompactLog);
+  request.mutable_compact_log()->set_compact_index(target - 1);
+  request.mutable_compact_log()->set_compact_term(*term);
+  hibernation_.Wake(replica);
+  peer.ProposeAdmin(request, [](const WriteResult&) {});
+}
+
+// About how many bytes the log holds beyond what all replicas have, since this one led.
+uint64_t LogGc::HeldBytes(Replica* replica, uint64_t replicated) const {
+  auto& sizes = replica->log_sizes;
+  const uint64_t written = replica->peer->applier().written_bytes();
+  if (sizes.empty() || written - sizes.back().second > context_.config->log_gc_size_limit / 64) {
+    sizes.emplace_back(replica->peer->apply_state().applied, written);
+  }
+  while (sizes.size() > 1 && sizes[1].first <= replicated) sizes.erase(sizes.begin());
+  return written - sizes.front().second;
+}
+
+void LogGc::OnCompacted(const Peer& peer) {
+  Want(peer, peer.apply_state().truncated_index, peer.apply_state().truncated_term);
+}
+
+void LogGc::Want(const Peer& peer, uint64_t index, uint64_t term) {
+  CHECK_LE(index, peer.apply_state().applied);
+  Truncation& wanted = wanted_[peer.region_id()];
+  if (wanted.peer != peer.id() || wanted.index < index) wanted = {peer.id(), index, term};
+}
+
+// The log of a store has a size.  What is that old every replica that keeps up has long received;
+// one that does not takes a snapshot.
+void LogGc::EnforceSizeLimit() {
+  for (const auto& [region, last] : context_.log().OlderThan(context_.config->max_log_bytes)) {
+    const Replica* replica = replicas_.Find(RegionId(region));
+    if (replica == nullptr || replica->peer->installing()) continue;
+    const uint64_t index = std::min(last, replica->peer->apply_state().applied);
+    const auto term = context_.log().Term(region, index);
+    if (!term.ok() || index <= context_.log().TruncatedIndex(region)) continue;
+    PROBE("store: a log that has grown too large is cut");
+    Want(*replica->peer, index, *term);
+  }
+}
+
+void LogGc::Truncate(const std::map<RegionId, Truncation>& truncations) {
+  CHECK(syncing_);
+  syncing_ = false;
+  raftlog::LogBatch batch;
+  for (const auto& [region, to] : truncations) {
+    const Replica* replica = replicas_.Find(region);
+    if (replica == nullptr || replica->peer->id() != to.peer) continue;
+    batch.CompactTo(region.value, to.index, to.term);
+  }
+  if (batch.empty()) return;
+  context_.log_writer->Append(
+      std::move(batch), /*sync=*/false, context_.strand, [this](const LogWritten& written) {
+        context_.metrics->log_gc.Observe(
+            std::chrono::duration<double>(written.end - written.begin).count());
+      });
+}
+
+}  // namespace tikv::server

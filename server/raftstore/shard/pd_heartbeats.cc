@@ -1,0 +1,105 @@
+#include "server/raftstore/shard/pd_heartbeats.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace tikv::server {
+
+void PdHeartbeats::Request(Replica* replica) {
+  replica->peer->RequestHeartbeat();
+  replicas_.MarkDirty(replica);
+}
+
+void PdHeartbeats::RequestIfDue(Replica* replica, MonotonicTime now) {
+  if (!replica->peer->IsLeader()) return;
+  // PD waits for new members to catch up: say soon when they have.
+  constexpr Duration kPendingInterval = std::chrono::milliseconds(500);
+  const Duration interval = replica->reported.pending_peers && !replica->peer->asleep()
+                                ? kPendingInterval
+                                : Duration(context_.config->region_heartbeat_interval);
+  if (now - replica->reported.at >= interval) Request(replica);
+}
+
+bool PdHeartbeats::IsSettled(const Replica& replica) {
+  return !replica.peer->IsLeader() ||
+         replica.reported.at > std::max(replica.rest.since, replica.size.measured_at);
+}
+
+void PdHeartbeats::ReportAll() {
+  unreported_.clear();
+  replicas_.ForEach([this](Replica* replica) {
+    if (replica->peer->IsLeader()) unreported_.push_back(replica->peer->region_id());
+  });
+  Tick();
+}
+
+void PdHeartbeats::Tick() {
+  for (size_t n = context_.PerTick(kCatchUpPerSecond); n > 0 && !unreported_.empty(); --n) {
+    if (Replica* replica = replicas_.Find(unreported_.back())) Request(replica);
+    unreported_.pop_back();
+  }
+}
+
+void PdHeartbeats::SendIfRequested(Replica* replica, MonotonicTime now) {
+  Peer& peer = *replica->peer;
+  if (!peer.TakeHeartbeatRequest() || !peer.IsLeader()) return;
+  hibernation_.RefreshMembers(*replica);
+  pdpb::RegionHeartbeatRequest heartbeat;
+  *heartbeat.mutable_region() = peer.region();
+  *heartbeat.mutable_leader() = peer.Self();
+  heartbeat.set_term(peer.node().term());
+  heartbeat.set_approximate_size(replica->size.bytes);
+  heartbeat.set_approximate_keys(replica->size.keys);
+  AddMembers(&peer, now, &heartbeat);
+  AddFlow(replica, &heartbeat);
+  Replica::Reported& reported = replica->reported;
+  if (reported.at != MonotonicTime()) {
+    // Its length: what the time of day is, the shell knows.
+    const auto elapsed = std::chrono::round<std::chrono::seconds>(now - reported.at).count();
+    heartbeat.mutable_interval()->set_end_timestamp(std::max<uint64_t>(1, elapsed));
+  }
+  reported.at = now;
+  reported.pending_peers = heartbeat.pending_peers_size() > 0;
+  context_.output->ReportRegion(std::move(heartbeat));
+}
+
+void PdHeartbeats::AddMembers(Peer* peer, MonotonicTime now,
+                              pdpb::RegionHeartbeatRequest* heartbeat) const {
+  const raft::Status status = peer->node().GetStatus();
+  for (const raft::PeerStatus& other : status.peers) {
+    const metapb::Peer* meta = FindPeerById(peer->region(), other.id);
+    if (meta == nullptr || other.id == peer->id().value) continue;
+    if (status.last_index >= other.match) {
+      context_.metrics->log_lag.Observe(static_cast<double>(status.last_index - other.match));
+    }
+    // It cannot follow from the log alone: a snapshot is missing or on its way.
+    if (other.match < peer->apply_state().truncated_index ||
+        other.state == raft::ReplicationState::kSnapshot || other.match == 0) {
+      *heartbeat->add_pending_peers() = *meta;
+    }
+    if (!peer->LastAlive(other.id).has_value()) peer->NoteAlive(other.id, now);
+    const Duration silence = now - *peer->LastAlive(other.id);
+    if (silence >= context_.config->max_peer_down && (peer->asleep() || !other.recent_active)) {
+      auto* down = heartbeat->add_down_peers();
+      *down->mutable_peer() = *meta;
+      down->set_down_seconds(
+          static_cast<uint64_t>(std::chrono::duration_cast<std::chrono::seconds>(silence).count()));
+    }
+  }
+}
+
+void PdHeartbeats::AddFlow(Replica* replica, pdpb::RegionHeartbeatRequest* heartbeat) const {
+  const auto since = [](uint64_t* last, uint64_t count) {
+    return count - std::exchange(*last, count);
+  };
+  const Peer& peer = *replica->peer;
+  Replica::Reported& last = replica->reported;
+  heartbeat->set_bytes_written(since(&last.written_bytes, peer.applier().written_bytes()));
+  heartbeat->set_keys_written(since(&last.written_keys, peer.applier().written_keys()));
+  heartbeat->set_bytes_read(since(&last.read_bytes, peer.read_flow().bytes()));
+  heartbeat->set_keys_read(since(&last.read_keys, peer.read_flow().keys()));
+  context_.metrics->region_written_bytes.Observe(static_cast<double>(heartbeat->bytes_written()));
+  context_.metrics->region_written_keys.Observe(static_cast<double>(heartbeat->keys_written()));
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,115 @@
+// Shard: the replicas that one Raft thread runs.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "proto/pdpb.pb.h"
+#include "server/port/region_admin.h"
+#include "server/raftstore/shard/context.h"
+#include "server/raftstore/shard/hibernation.h"
+#include "server/raftstore/shard/leader_placement.h"
+#include "server/raftstore/shard/lifecycle.h"
+#include "server/raftstore/shard/log_gc.h"
+#include "server/raftstore/shard/message_filter.h"
+#include "server/raftstore/shard/pd_heartbeats.h"
+#include "server/raftstore/shard/ready_loop.h"
+#include "server/raftstore/shard/replica_set.h"
+#include "server/raftstore/shard/snapshot_installer.h"
+#include "server/raftstore/shard/split_checker.h"
+#include "server/raftstore/shard/splitter.h"
+#include "server/raftstore/shard/stale_replicas.h"
+
+namespace tikv::server {
+
+// Passes each input to the part that handles it; the parts hold the state.  It owns no thread and
+// writes to no disk.  Every call comes from its strand, and whatever a call starts is carried out
+// by the next Round.
+class Shard : private ReadyLoop::Listener {
+ public:
+  explicit Shard(ShardOptions options);
+
+  // Adds a replica that recovery found.  Before any other call.
+  absl::Status Load(RegionPtr region, const ApplyState& state, MonotonicTime now);
+  // The store had replicas before this process started.
+  void OnRestart(MonotonicTime now) { placement_.OnRestart(now); }
+
+  // ---- requests ----
+  void Write(const RequestHeader& header, WriteCommand command, Callback<WriteResult> done);
+  void Read(const RequestHeader& header, MonotonicTime now, Callback<ReadResult> done);
+  void SplitRegion(const RequestHeader& header, std::vector<std::string> keys,
+                   Callback<SplitResult> done);
+
+  // ---- other stores ----
+  // A message for one of its regions, or a ping.  `files` comes with a MsgSnapshot.
+  void OnMessage(raft_serverpb::RaftMessage message, std::shared_ptr<SnapshotFiles> files,
+                 MonotonicTime now);
+  // Whether a snapshot with this message would be taken if its data came now.
+  bool MayTakeSnapshot(const raft_serverpb::RaftMessage& message) const {
+    return installer_.MayAccept(message);
+  }
+  void OnUnreachable(StoreId store);
+  void OnSnapshotSent(RegionId region, PeerId to, bool success);
+
+  // ---- PD ----
+  void OnPdOrder(const pdpb::RegionHeartbeatResponse& order);
+  void OnPdReconnected() { heartbeats_.ReportAll(); }
+  // Every store of the cluster knows the messages of hibernation.
+  void AllowHibernation() { hibernation_.Allow(); }
+
+  // ---- this store ----
+  void AdoptChild(SplitChild child) { lifecycle_.AdoptChild(std::move(child)); }
+  // Leaders move away from a disk that is not normal.
+  void SetDiskUsage(DiskUsage usage) { context_.disks.SetOwn(usage); }
+  // Compactions may have removed data between these data keys.
+  void OnDataShrunk(std::string_view begin, std::string_view end);
+  void Tick(MonotonicTime now);
+  void Round(MonotonicTime now);
+  // Asks followers to take its leaders over; returns 0 when none is left that could.
+  size_t TransferLeadersAway() { return placement_.Leave(); }
+  void FailEverything(absl::FunctionRef<RegionError()> error);
+
+  // ---- views ----
+  std::vector<RegionId> Regions() const;  // Ascending.
+  absl::StatusOr<RegionDetails> Describe(RegionId region) const;
+  Peer* FindPeer(RegionId region) const;
+  size_t region_count() const { return replicas_.size(); }
+  size_t leader_count() const { return replicas_.leaders(); }
+  size_t awake_count() const { return replicas_.awake(); }
+
+ private:
+  // The replica that a request is for, or why there is none.
+  Replica* FindTarget(const RequestHeader& header, RegionError* error) const;
+  void Step(Replica* replica, raft_serverpb::RaftMessage message,
+            std::shared_ptr<SnapshotFiles> files, MonotonicTime now);
+  bool HearFromMember(const Peer& peer, const raft_serverpb::RaftMessage& message);
+  void TickAwake(Replica* replica, MonotonicTime now);
+  void TickRecent(MonotonicTime now);
+
+  // ReadyLoop::Listener
+  void OnSnapshot(Replica* replica, raft::Ready ready) override;
+  void OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task) override;
+  void OnRemoved(Replica* replica) override;
+  void OnProcessed(Replica* replica, MonotonicTime now) override;
+
+  ShardContext context_;
+  ReplicaSet replicas_;
+  ReadyLoop loop_{&context_, &replicas_, this};
+  Hibernation hibernation_{&context_, &replicas_};
+  Lifecycle lifecycle_;
+  SnapshotInstaller installer_{&context_, &replicas_, &loop_};
+  StaleReplicaCheck stale_{&context_, &replicas_, &hibernation_, &lifecycle_};
+  MessageFilter filter_{&context_, &replicas_, &lifecycle_, &stale_};
+  Splitter splitter_{&context_, &replicas_, &hibernation_};
+  SplitChecker split_checker_{&context_, &replicas_, &splitter_};
+  LogGc log_gc_{&context_, &replicas_, &hibernation_};
+  PdHeartbeats heartbeats_{&context_, &replicas_, &hibernation_};
+  LeaderPlacement placement_{&context_, &replicas_, &hibernation_};
+  PipelineHealth health_ = PipelineHealth::kRunning;  // As of the last tick.
+  Period recent_passes_;
+  Period expiries_;
+};
+
+}  // namespace tikv::server

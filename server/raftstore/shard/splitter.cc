@@ -1,0 +1,117 @@
+#include "server/raftstore/shard/splitter.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/check.h"
+#include "lib/base/status.h"
+#include "server/codec/keys.h"
+
+namespace tikv::server {
+namespace {
+
+raft_cmdpb::AdminRequest SplitRequest(const std::vector<std::string>& keys,
+                                      const std::vector<pdpb::SplitID>& ids) {
+  CHECK_EQ(keys.size(), ids.size());
+  raft_cmdpb::AdminRequest request;
+  request.set_cmd_type(raft_cmdpb::AdminCmdType::BatchSplit);
+  request.mutable_splits()->set_right_derive(true);
+  for (size_t i = 0; i < keys.size(); ++i) {
+    auto* part = request.mutable_splits()->add_requests();
+    part->set_split_key(keys[i]);
+    part->set_new_region_id(ids[i].new_region_id());
+    for (const uint64_t id : ids[i].new_peer_ids()) part->add_new_peer_ids(id);
+  }
+  return request;
+}
+
+}  // namespace
+
+// Sorts and cleans *keys.
+RegionError Splitter::Check(const RequestHeader& header, std::vector<std::string>* keys) const {
+  const Replica* replica = replicas_.Find(header.region);
+  if (replica == nullptr) return RegionError::RegionNotFound(header.region);
+  if (RegionError error = replica->peer->CheckAdmin(header)) return error;
+  const metapb::Region& region = replica->peer->region();
+  for (const std::string& key : *keys) {
+    if (!InRange(key, region.start_key(), region.end_key())) {
+      return RegionError::KeyNotInRegion(key, header.region, region.start_key(), region.end_key());
+    }
+  }
+  std::sort(keys->begin(), keys->end());
+  keys->erase(std::unique(keys->begin(), keys->end()), keys->end());
+  std::erase(*keys, region.start_key());
+  if (keys->empty()) return RegionError::FromMessage("no valid key found for split.");
+  return {};
+}
+
+void Splitter::Split(const RequestHeader& header, std::vector<std::string> keys,
+                     Callback<SplitResult> done) {
+  constexpr size_t kMaxWaiting = 1024;
+  RegionError error = Check(header, &keys);
+  if (!error && awaiting_ids_.size() + deferred_.size() >= context_.ShareOf(kMaxWaiting)) {
+    error = RegionError::ServerIsBusy("raftstore is busy");
+  }
+  if (error) return std::move(done)({std::move(error), {}});
+  const uint64_t token = next_token_++;
+  const auto count = static_cast<uint32_t>(keys.size());
+  awaiting_ids_[token] = {header, std::move(keys), std::move(done)};
+  context_.output->AskSplitIds(replicas_.Find(header.region)->peer->region(), count,
+                               [this, token](auto ids) { OnIds(token, std::move(ids)); });
+}
+
+void Splitter::OnIds(uint64_t token, absl::StatusOr<std::vector<pdpb::SplitID>> ids) {
+  auto waiting = awaiting_ids_.extract(token);
+  if (waiting.empty()) return;
+  Pending split = std::move(waiting.mapped());
+  if (!ids.ok()) {
+    return std::move(split.done)(
+        {RegionError::FromMessage(
+             fmt::format("cannot allocate ids for a split: {}", Message(ids.status()))),
+         {}});
+  }
+  split.ids = *std::move(ids);
+  ProposeOrDefer(std::move(split));
+}
+
+void Splitter::Tick() {
+  for (Pending& split : std::exchange(deferred_, {})) ProposeOrDefer(std::move(split));
+}
+
+void Splitter::ProposeOrDefer(Pending split) {
+  const Replica* replica = replicas_.Find(split.header.region);
+  if (replica != nullptr && replica->peer->IsLeader() &&
+      !replica->peer->MayHandOver(split.waited_ticks++)) {
+    return deferred_.push_back(std::move(split));
+  }
+  if (RegionError error = Propose(&split)) std::move(split.done)({std::move(error), {}});
+}
+
+// Takes the callback unless it fails.
+RegionError Splitter::Propose(Pending* split) {
+  // The region may have changed while the ids were on their way.
+  if (RegionError error = Check(split->header, &split->keys)) return error;
+  if (split->ids.size() != split->keys.size()) {
+    return RegionError::FromMessage("wrong number of ids for a split");
+  }
+  Replica* replica = replicas_.Find(split->header.region);
+  const raft_cmdpb::AdminRequest request = SplitRequest(split->keys, split->ids);
+  auto regions = SplitRegions(replica->peer->region(), request.splits());
+  if (!regions.ok()) return RegionError::FromMessage(std::string(Message(regions.status())));
+  hibernation_.Wake(replica);
+  replica->peer->ProposeAdmin(request, [regions = *std::move(regions),
+                                        done = std::move(split->done)](WriteResult result) mutable {
+    if (result.error) return std::move(done)({std::move(result.error), {}});
+    std::move(done)({{}, std::move(regions)});
+  });
+  return {};
+}
+
+void Splitter::FailAll(absl::FunctionRef<RegionError()> error) {
+  for (auto& [token, split] : std::exchange(awaiting_ids_, {})) {
+    std::move(split.done)({error(), {}});
+  }
+  for (Pending& split : std::exchange(deferred_, {})) std::move(split.done)({error(), {}});
+}
+
+}  // namespace tikv::server

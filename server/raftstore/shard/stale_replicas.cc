@@ -1,0 +1,77 @@
+#include "server/raftstore/shard/stale_replicas.h"
+
+#include "lib/base/check.h"
+#include "lib/base/probe.h"
+
+namespace tikv::server {
+
+void StaleReplicaCheck::Doubt(Replica* replica) {
+  replica->doubt.raised = true;
+  hibernation_.Wake(replica);
+}
+
+void StaleReplicaCheck::Tick(MonotonicTime now) {
+  const Duration patience = context_.config->leader_missing_check;
+  if (!leaderless_check_.Due(now, patience)) return;
+  size_t leaderless = 0;
+  replicas_.ForEachAwake([&](Replica* replica) {
+    if (replica->peer->IsLeader() || now - replica->peer->leader_seen() < patience) return;
+    ++leaderless;
+    replica->doubt.raised = true;
+  });
+  context_.metrics->stale_checks.Add(leaderless);
+  context_.metrics->leader_missing.Add(static_cast<double>(leaderless) -
+                                       static_cast<double>(leaderless_));
+  leaderless_ = leaderless;
+}
+
+// Strangers raise doubts as often as they like, and a store that lost its network has them about
+// all its replicas: each is asked about once a second at most, and few at once.
+void StaleReplicaCheck::TickAwake(Replica* replica, MonotonicTime now) {
+  constexpr size_t kMaxQuestions = 256;
+  Replica::Doubt& doubt = replica->doubt;
+  if (!doubt.raised || questions_ >= context_.ShareOf(kMaxQuestions) ||
+      now - doubt.last_asked < std::chrono::seconds(1)) {
+    return;
+  }
+  doubt.raised = false;
+  doubt.last_asked = now;
+  ++questions_;
+  const RegionId region = replica->peer->region_id();
+  context_.output->AskRegion(region, [this, region](const absl::StatusOr<metapb::Region>& known) {
+    OnAnswer(region, known);
+  });
+}
+
+void StaleReplicaCheck::OnAnswer(RegionId region, const absl::StatusOr<metapb::Region>& known) {
+  CHECK_GT(questions_, 0U);
+  --questions_;
+  Replica* replica = replicas_.Find(region);
+  if (replica == nullptr) return;
+  const bool valid = known.ok() && FindPeerById(*known, replica->peer->id().value) != nullptr;
+  context_.metrics->CountValidation(!known.ok() ? "region not found"
+                                    : valid     ? "peer valid"
+                                                : "peer stale");
+  if (!valid && IsStale(*replica, known) && !lifecycle_.Destroy(replica)) Doubt(replica);
+}
+
+bool StaleReplicaCheck::IsStale(const Replica& replica,
+                                const absl::StatusOr<metapb::Region>& known) const {
+  const Peer& peer = *replica.peer;
+  if (peer.installing()) return false;
+  // Either a stranger made it up, or its region has just been split off and nobody could tell PD
+  // yet: then it may have voted, and would be missing forever.  So it goes only where many such
+  // replicas take the room of others.
+  if (absl::IsNotFound(known.status())) {
+    return !peer.initialized() && peer.node().leader() == 0 &&
+           context_.regions->uninitialized() > RegionMap::kMaxUninitialized / 2;
+  }
+  if (!known.ok()) return false;
+  // Whatever leader it remembers: a learner never stands for election and so forgets none.
+  PROBE("store: the placement driver knows a region without this replica");
+  // PD may have yet to hear of a replica that was just added.
+  const uint64_t known_at = known->region_epoch().conf_ver();
+  return known_at > peer.region().region_epoch().conf_ver() && known_at >= replica.doubt.member_at;
+}
+
+}  // namespace tikv::server

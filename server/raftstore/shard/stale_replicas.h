@@ -1,0 +1,41 @@
+// StaleReplicaCheck: finds replicas that were removed from their region and never heard of it.
+#pragma once
+
+#include "server/raftstore/shard/context.h"
+#include "server/raftstore/shard/hibernation.h"
+#include "server/raftstore/shard/lifecycle.h"
+#include "server/raftstore/shard/replica_set.h"
+
+namespace tikv::server {
+
+// Anybody can tell a replica that it was removed, so one that has data goes only on PD's word.
+class StaleReplicaCheck {
+ public:
+  StaleReplicaCheck(ShardContext* context, ReplicaSet* replicas, Hibernation* hibernation,
+                    Lifecycle* lifecycle)
+      : context_(*context),
+        replicas_(*replicas),
+        hibernation_(*hibernation),
+        lifecycle_(*lifecycle) {}
+
+  // PD will be asked about the replica soon.
+  void Doubt(Replica* replica);
+  // Raises doubts about replicas that have been without a leader for long.
+  void Tick(MonotonicTime now);
+  // After the tick of a replica that is awake.
+  void TickAwake(Replica* replica, MonotonicTime now);
+
+ private:
+  void OnAnswer(RegionId region, const absl::StatusOr<metapb::Region>& known);
+  bool IsStale(const Replica& replica, const absl::StatusOr<metapb::Region>& known) const;
+
+  ShardContext& context_;
+  ReplicaSet& replicas_;
+  Hibernation& hibernation_;
+  Lifecycle& lifecycle_;
+  Period leaderless_check_;
+  size_t leaderless_ = 0;  // At the last check.
+  size_t questions_ = 0;   // Not answered yet.
+};
+
+}  // namespace tikv::server

@@ -1,0 +1,64 @@
+// What a RaftStore is given, and the figures that it keeps.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <vector>
+
+#include "lib/engine/engine.h"
+#include "lib/env/clock.h"
+#include "lib/env/executor.h"
+#include "lib/env/file_system.h"
+#include "lib/log/logger.h"
+#include "lib/metrics/metrics.h"
+#include "lib/raftlog/raft_log.h"
+#include "lib/rpc/stream_client.h"
+#include "server/pdclient/pd_client.h"
+#include "server/raftstore/config.h"
+#include "server/raftstore/peer/observer.h"
+
+namespace tikv::server {
+
+// Everything outlives the RaftStore; the strands must be stopped before it is destroyed.
+struct RaftStoreOptions {
+  RaftStoreConfig config;
+  StoreId store;
+  engine::KvEngine* engine = nullptr;
+  raftlog::RaftLog* log = nullptr;
+  FileSystem* fs = nullptr;
+  Clock* clock = nullptr;
+  PdClient* pd = nullptr;
+  rpc::StreamClient* streams = nullptr;
+  // The stages of the pipeline: at least one strand each, and no strand twice.
+  std::vector<Executor*> shards;
+  Executor* log_writer = nullptr;
+  std::vector<Executor*> apply_workers;
+  Executor* snapshot_thread = nullptr;  // Reads and writes whole regions.
+  TaskRunner* background = nullptr;     // May block: deletions, split checks, engine syncs.
+  uint64_t seed = 0;
+  metrics::Registry* metrics = nullptr;  // Null: figures are kept for nobody.
+  ReplicaObserver* observer = nullptr;   // Null: nobody looks.
+  log::Logger logger;
+  // The disk failed or the data is damaged.  Must end the process; called on any thread.
+  std::function<void(const absl::Status&)> on_fatal;
+};
+
+// Figures for metrics; any thread.
+struct RaftStoreStats {
+  std::atomic<uint64_t> regions{0};
+  std::atomic<uint64_t> leaders{0};
+  std::atomic<uint64_t> sleeping{0};  // Replicas that hibernate.
+  std::atomic<uint64_t> rounds{0};
+  std::atomic<uint64_t> reads{0};  // Through a shard.
+  std::atomic<uint64_t> writes{0};
+  std::atomic<uint64_t> refused{0};  // Over a bound.
+  std::atomic<uint64_t> messages_sent{0};
+  std::atomic<uint64_t> messages_received{0};
+  std::atomic<uint64_t> bytes_written{0};  // By requests that this store proposed; so keys.
+  std::atomic<uint64_t> keys_written{0};
+  std::atomic<uint64_t> sending_snapshots{0};  // These three: at the moment.
+  std::atomic<uint64_t> receiving_snapshots{0};
+  std::atomic<uint64_t> applying_snapshots{0};
+};
+
+}  // namespace tikv::server

@@ -1,0 +1,26 @@
+// Recovery: what a store's engine and Raft log say at startup, and what a crash left half done.
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <vector>
+
+#include "server/raftstore/apply/applier.h"
+#include "server/raftstore/peer/observer.h"
+#include "server/raftstore/pipeline/context.h"
+
+namespace tikv::server {
+
+// A replica that has data, and whose log continues it.
+struct RecoveredReplica {
+  RegionPtr region;
+  ApplyState state;
+};
+
+// Finishes destroying replicas, resets those with half a snapshot, and deletes data that no region
+// owns.  Returns the others in key order.  It writes to the engine and the log itself, so it must
+// run before the pipeline starts.  DataLoss: the store must not start.
+absl::StatusOr<std::vector<RecoveredReplica>> RecoverReplicas(const PipelineContext& context,
+                                                              ReplicaObserver* observer);
+
+}  // namespace tikv::server

@@ -1,0 +1,305 @@
+#include "server/raftstore/store/shard_runner.h"
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+#include "lib/base/status.h"
+#include "server/raftstore/store/background.h"
+#include "server/raftstore/store/split_check.h"
+
+namespace tikv::server {
+namespace {
+
+constexpr size_t kInputOverhead = 256;  // What an input costs beside its payload.
+// What comes during a round is the next one's: in a flood each would be longer than the one before,
+// nobody is answered until its end, and followers that hear nothing for so long elect another.
+constexpr int kMaxPerRound = 512;
+constexpr size_t kMaxBytesPerRound = 4 << 20;
+constexpr Duration kCleanPause = std::chrono::seconds(10);
+
+std::vector<ApplyWorker*> WorkersOf(const StoreServices& services) {
+  std::vector<ApplyWorker*> workers;
+  workers.reserve(services.apply_workers.size());
+  for (const auto& worker : services.apply_workers) workers.push_back(worker.get());
+  CHECK(!workers.empty());
+  return workers;
+}
+
+}  // namespace
+
+ShardRunner::ShardRunner(StoreServices* services, size_t index)
+    : services_(*services),
+      options_(services->options),
+      metrics_(services->metrics),
+      strand_(*options_.shards.at(index)),
+      config_(options_.config),
+      random_(options_.seed, fmt::format("raftstore_{}", index)),
+      sender_(
+          options_.streams, &services->addresses, &strand_, options_.clock, options_.logger,
+          [this](StoreId store) {
+            services_.CountUnreachable(store);
+            shard_.OnUnreachable(store);
+          },
+          services->registry),
+      shard_({.index = index,
+              .shards = options_.shards.size(),
+              .config = &config_,
+              .pipeline = &services->pipeline,
+              .log_writer = &services->log_writer,
+              .apply_workers = WorkersOf(*services),
+              .strand = this,
+              .output = this,
+              .random = &random_,
+              .delegates = &services->delegates,
+              .events = services->events.get(),
+              .observer = services->observer,
+              .handover_check = &handover_check_}) {}
+
+ShardRunner::~ShardRunner() = default;
+
+void ShardRunner::Start() {
+  PublishCounts();
+  strand_.Post([this] { Tick(); });
+}
+
+void ShardRunner::Reconfigure(RaftStoreConfig config) {
+  Post([this, config = std::move(config)]() mutable {
+    // Replicas were made with these.
+    config.tick_interval = config_.tick_interval;
+    config.heartbeat_ticks = config_.heartbeat_ticks;
+    config.election_ticks = config_.election_ticks;
+    config_ = std::move(config);
+  });
+}
+
+void ShardRunner::SetHandoverCheck(HandoverCheck check) {
+  Post([this, check = std::move(check)]() mutable { handover_check_ = std::move(check); });
+}
+
+void ShardRunner::HandLeadersOver(Callback<> done) {
+  strand_.Post([this, done = std::move(done)]() mutable {
+    ContinueHandover(options_.clock->Now() + config_.shutdown_transfer_timeout, std::move(done));
+  });
+}
+
+// Goes on until the strand stops: PD, which does not know, may send a leader here at any time.
+// Requests are served meanwhile, most of them by the name of the new leader.
+void ShardRunner::ContinueHandover(MonotonicTime deadline, Callback<> done) {
+  const size_t left = shard_.TransferLeadersAway();
+  Round();
+  if (done && (left == 0 || options_.clock->Now() >= deadline)) {
+    LOG_INFO(options_.logger, "leaders handed over", {"left", left});
+    std::exchange(done, nullptr)();
+  }
+  strand_.PostAfter(config_.tick_interval, [this, deadline, done = std::move(done)]() mutable {
+    ContinueHandover(deadline, std::move(done));
+  });
+}
+
+void ShardRunner::Post(Task task) {
+  strand_.Post([this, task = std::move(task)]() mutable {
+    std::move(task)();
+    OnInput(0);
+  });
+}
+
+bool ShardRunner::TryPost(Task&& task) {
+  if (!Reserve(0)) return false;
+  PostReserved(0, [task = std::move(task)]() mutable { std::move(task)(); });
+  return true;
+}
+
+bool ShardRunner::Reserve(size_t bytes) {
+  const size_t shards = options_.shards.size();
+  const bool many = queued_.fetch_add(1) * shards >= options_.config.max_inbox_messages;
+  // One input of any size may always wait.
+  const bool large =
+      queued_bytes_.fetch_add(bytes + kInputOverhead) * shards >= options_.config.max_inbox_bytes;
+  if (!many && !large) return true;
+  Release(bytes);
+  ++services_.stats.refused;
+  return false;
+}
+
+void ShardRunner::Release(size_t bytes) {
+  --queued_;
+  queued_bytes_.fetch_sub(bytes + kInputOverhead);
+}
+
+void ShardRunner::OnInput(size_t bytes) {
+  input_bytes_ += bytes;
+  if (++inputs_ >= kMaxPerRound || input_bytes_ >= kMaxBytesPerRound) return Round();
+  if (std::exchange(round_scheduled_, true)) return;
+  round_asked_ = options_.clock->Now();
+  strand_.Post([this] {
+    round_scheduled_ = false;
+    metrics_.ObserveSince(round_asked_, &metrics_.round_wait);
+    Round();
+  });
+}
+
+void ShardRunner::Round() {
+  inputs_ = 0;
+  input_bytes_ = 0;
+  services_.stats.rounds.fetch_add(1, std::memory_order_relaxed);
+  const MonotonicTime now = options_.clock->Now();
+  last_round_.store(now.nanos, std::memory_order_relaxed);
+  shard_.Round(now);
+}
+
+void ShardRunner::Tick() {
+  // The next one a whole interval after this one began its work: a stall is not made up for, since
+  // a burst of ticks would end leases and elections early.
+  strand_.PostAfter(config_.tick_interval, [this] { Tick(); });
+  shard_.Tick(options_.clock->Now());
+  Round();
+  PublishCounts();
+}
+
+void ShardRunner::PublishCounts() {
+  const Counts now{shard_.region_count(), shard_.leader_count(),
+                   shard_.region_count() - shard_.awake_count()};
+  RaftStoreStats& stats = services_.stats;
+  // Unsigned differences add up correctly also when a count has fallen.
+  stats.regions += now.regions - published_.regions;
+  stats.leaders += now.leaders - published_.leaders;
+  stats.sleeping += now.sleeping - published_.sleeping;
+  stats.receiving_snapshots = services_.snapshot_receiver->sessions();
+  published_ = now;
+}
+
+bool ShardRunner::StandsStill(MonotonicTime now) const {
+  const MonotonicTime last{last_round_.load(std::memory_order_relaxed)};
+  return now > last && now - last > 2 * options_.config.election_timeout();
+}
+
+bool ShardRunner::AllShardsRun() {
+  const MonotonicTime now = options_.clock->Now();
+  return std::ranges::none_of(services_.runners, [&](const auto& runner) {
+    return runner.get() != this && runner->StandsStill(now);
+  });
+}
+
+PipelineHealth ShardRunner::ShareHealth(PipelineHealth own) {
+  health_ = own;
+  for (const auto& runner : services_.runners) own = std::max(own, runner->health_.load());
+  return own;
+}
+
+void ShardRunner::Send(raft_serverpb::RaftMessage message) {
+  ++unflushed_messages_;
+  sender_.Send(message);
+}
+
+void ShardRunner::FlushMessages() {
+  if (unflushed_messages_ == 0) return;
+  services_.stats.messages_sent += std::exchange(unflushed_messages_, 0);
+  sender_.Flush();
+}
+
+void ShardRunner::SendSnapshot(raft_serverpb::RaftMessage message,
+                               std::shared_ptr<const engine::Snapshot> data) {
+  ++services_.stats.sending_snapshots;
+  metrics_.CountSnapshot("generate", "all");
+  metrics_.CountSnapshotTask("send");
+  options_.snapshot_thread->Post([this, ordered = metrics_.Now(), message = std::move(message),
+                                  data = std::move(data)]() mutable {
+    metrics_.ObserveSince(ordered, &metrics_.snapshot_queue);
+    services_.snapshot_sender.Send(std::move(message), std::move(data));
+  });
+}
+
+void ShardRunner::HandOver(SplitChild child) {
+  ShardRunner& owner = services_.RunnerOf(RegionId(child.region->id()));
+  owner.Post(
+      [&owner, child = std::move(child)]() mutable { owner.shard().AdoptChild(std::move(child)); });
+}
+
+void ShardRunner::Install(InstallTask task, Task done) {
+  ++services_.stats.applying_snapshots;
+  options_.snapshot_thread->Post(
+      [this, ordered = metrics_.Now(), task = std::move(task), done = std::move(done)]() mutable {
+        const MonotonicTime begin = metrics_.Now();
+        metrics_.ObserveSince(ordered, &metrics_.snapshot_wait);
+        metrics_.snapshot_size.Observe(static_cast<double>(task.files->bytes));
+        metrics_.snapshot_keys.Observe(static_cast<double>(task.files->keys));
+        const absl::Status status = InstallSnapshot(options_.engine, task, &metrics_);
+        metrics_.ObserveSince(begin, &metrics_.snapshot_apply);
+        metrics_.CountSnapshot("apply", "all");
+        metrics_.CountSnapshot("apply", status.ok() ? "success" : "fail");
+        --services_.stats.applying_snapshots;
+        task.files.reset();
+        LOG_INFO(options_.logger, "installed a snapshot", {"region_id", task.region.id()},
+                 {"index", task.state.applied}, {"result", status.ok() ? "ok" : Message(status)});
+        status.ok() ? Post(std::move(done)) : services_.Fatal(Annotate(status, "snapshot"));
+      });
+}
+
+void ShardRunner::DeleteData(std::string start, std::string end, Task done) {
+  metrics_.ranges_to_clean.Add(1);
+  options_.background->Post(
+      [this, start = std::move(start), end = std::move(end), done = std::move(done)]() mutable {
+        const absl::Status status = DeleteUserData(options_.engine, start, end, &metrics_);
+        metrics_.ranges_to_clean.Add(-1);
+        metrics_.cleaned_ranges.Add();
+        if (status.ok()) return Post(std::move(done));
+        if (!absl::IsResourceExhausted(status)) return services_.Fatal(Annotate(status, "engine"));
+        // Room may come back.  The range stays blocked meanwhile, so nothing new is there then.
+        LOG_WARN(options_.logger,
+                 "not enough disk space to delete the data of a removed region, trying again",
+                 {"error", Message(status)});
+        strand_.PostAfter(kCleanPause, [this, start, end, done = std::move(done)]() mutable {
+          DeleteData(start, end, std::move(done));
+        });
+      });
+}
+
+void ShardRunner::CheckSplit(SplitCheckTask task, Callback<SplitCheckResult> done) {
+  options_.background->Post([this, config = config_, task = std::move(task),
+                             answer = OnStrand(std::move(done))]() mutable {
+    const MonotonicTime begin = metrics_.Now();
+    SplitCheckResult result = RunSplitCheck(*options_.engine, config, task);
+    metrics_.ObserveSince(begin, &metrics_.split_check);
+    metrics_.split_checks.Add();
+    (result.split_keys.empty() ? metrics_.splits_not_needed : metrics_.splits_found).Add();
+    answer(std::move(result));
+  });
+}
+
+void ShardRunner::SyncEngine(Task done) {
+  options_.background->Post([this, done = std::move(done)]() mutable {
+    const MonotonicTime begin = metrics_.Now();
+    const absl::Status status = options_.engine->Sync();
+    metrics_.ObserveSince(begin, &metrics_.engine_sync);
+    status.ok() ? Post(std::move(done)) : services_.Fatal(Annotate(status, "engine"));
+  });
+}
+
+void ShardRunner::ReportRegion(pdpb::RegionHeartbeatRequest heartbeat) {
+  if (heartbeat.has_interval()) {
+    const auto now = static_cast<uint64_t>(options_.clock->Wall().seconds());
+    pdpb::TimeInterval* interval = heartbeat.mutable_interval();
+    interval->set_start_timestamp(now - interval->end_timestamp());
+    interval->set_end_timestamp(now);
+  }
+  services_.ReportRegion(std::move(heartbeat));
+}
+
+void ShardRunner::ReportSplit(std::vector<metapb::Region> regions) {
+  services_.ReportSplit(std::move(regions));
+}
+
+void ShardRunner::AskSplitIds(metapb::Region region, uint32_t count,
+                              Callback<absl::StatusOr<std::vector<pdpb::SplitID>>> done) {
+  options_.pd->AskBatchSplit(std::move(region), count, OnStrand(std::move(done)));
+}
+
+void ShardRunner::AskRegion(RegionId region, Callback<absl::StatusOr<metapb::Region>> done) {
+  options_.pd->GetRegionById(
+      region, [answer = OnStrand(std::move(done))](absl::StatusOr<PdRegion> found) mutable {
+        if (!found.ok()) return answer(found.status());
+        answer(std::move(found->region));
+      });
+}
+
+}  // namespace tikv::server

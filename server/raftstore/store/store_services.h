@@ -1,0 +1,71 @@
+// StoreServices: the parts of a running store that all of its shards use.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "lib/raft/event_log.h"
+#include "server/raftstore/pipeline/apply_worker.h"
+#include "server/raftstore/pipeline/log_writer.h"
+#include "server/raftstore/router/read_delegates.h"
+#include "server/raftstore/router/region_map.h"
+#include "server/raftstore/store/options.h"
+#include "server/raftstore/store/region_reporter.h"
+#include "server/raftstore/transport/snapshot_receiver.h"
+#include "server/raftstore/transport/snapshot_sender.h"
+
+namespace tikv::server {
+
+class Shard;
+class ShardRunner;
+
+// The methods are thread-safe; each member says for itself where it may be used.  The two vectors
+// are filled once, by RaftStore::Start.
+class StoreServices {
+ public:
+  explicit StoreServices(RaftStoreOptions given);
+  ~StoreServices();
+
+  ShardRunner& RunnerOf(RegionId region) const { return *runners[ShardOf(region, runners.size())]; }
+  // Has every shard do this on its strand.
+  void PostToAll(const std::function<void(Shard&)>& work) const;
+  // They reach PD in the order of the calls (RegionReporter).
+  void ReportRegion(pdpb::RegionHeartbeatRequest heartbeat);
+  void ReportSplit(std::vector<metapb::Region> parts);
+  void CountUnreachable(StoreId store);
+  void Fatal(const absl::Status& status);
+  bool failed() const { return failed_.load(std::memory_order_relaxed); }
+
+  const RaftStoreOptions options;
+  const std::unique_ptr<metrics::Registry> own_registry;  // When none is given.
+  metrics::Registry* const registry;
+  StoreMetrics metrics;
+  RaftStoreStats stats;
+  const std::unique_ptr<raft::EventLog> events;
+  NullObserver no_observer;
+  ReplicaObserver* const observer;
+  RegionMap regions;
+  ReadDelegates delegates;
+  const PipelineContext pipeline;
+  LogWriter log_writer;
+  std::vector<std::unique_ptr<ApplyWorker>> apply_workers;
+  StoreAddresses addresses;
+  SnapshotSender snapshot_sender;
+  const std::shared_ptr<SnapshotReceiver> snapshot_receiver;
+  std::vector<std::unique_ptr<ShardRunner>> runners;
+
+ private:
+  // The strand of the addresses and the reporter.
+  Executor& first_shard() const { return *options.shards.front(); }
+  void OnSnapshotSent(RegionId region, PeerId to, bool success, Duration took, uint64_t bytes);
+  void OnSnapshotReceived(raft_serverpb::RaftMessage message, std::shared_ptr<SnapshotFiles> files);
+  void MayTakeSnapshot(raft_serverpb::RaftMessage message, Callback<bool> answer) const;
+  void SendSplit(const std::vector<metapb::Region>& parts);
+
+  RegionReporter reporter_;
+  std::atomic<bool> failed_{false};
+};
+
+}  // namespace tikv::server
