@@ -62,6 +62,7 @@ func loads(stores int) group {
 func groups() []group {
 	return slices.Concat([]group{
 		{pds: 1, stores: 1, lines: []line{{"idle/store", idleStore}, {"idle/pd", idlePD}}},
+		{lines: []line{{"idle/regions", idleRegions}}},
 		loads(1),
 		loads(3),
 	}, txnLines(1), txnLines(3), scaleLines(), []group{
