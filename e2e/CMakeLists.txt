@@ -110,6 +110,9 @@ tikv_e2e(NAME kill DIR process TIMEOUT 900
 tikv_e2e(NAME kill LONG DIR process TIMEOUT 900
   COMMAND go test -count=1 -v -run TestKill . -bin=${E2E_BIN} -seed=${SEED})
 tikv_e2e(NAME stop DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestStop . -bin=${E2E_BIN})
+# Stalled disks, sleeping regions, and the sizes of the Raft and apply pools.  These mostly wait.
+tikv_e2e(NAME raftstore DIR process TIMEOUT 400
+  COMMAND go test -count=1 -parallel 4 -run "TestStalled|TestHibernation|TestPoolSizes" . -bin=${E2E_BIN})
 tikv_e2e(NAME kill_pd DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run TestPDKill . -bin=${E2E_BIN} -seed=${SEED} -rounds=8)
 tikv_e2e(NAME kill_pd LONG DIR process TIMEOUT 300

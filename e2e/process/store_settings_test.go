@@ -98,6 +98,7 @@ func TestConfigCheckOfStore(t *testing.T) {
 		`security.encryption.data-encryption-method = "plaintext"`,
 		`coprocessor.region-split-size = "512MiB"`,
 		`server.grpc-compression-type = "none"`,
+		"[raftstore]\nstore-pool-size = 2\napply-pool-size = 4\nhibernate-regions = true",
 		"[raftdb]\n[raftdb.defaultcf]\n[rocksdb.titan]\n[backup.hadoop]",
 	} {
 		// Only this machine's limit of open files may earn a warning.
@@ -109,7 +110,7 @@ func TestConfigCheckOfStore(t *testing.T) {
 		`server.grpc-compression-type = "gzip"`:             "server.grpc-compression-type has no effect",
 		`raftdb.defaultcf.write-buffer-size = "128MB"`:      "raftdb.defaultcf.write-buffer-size has no effect",
 		`rocksdb.writecf.compression-per-level = ["no"]`:    "compression-per-level has no effect",
-		`raftstore.apply-pool-size = 4`:                     "raftstore.apply-pool-size has no effect",
+		`raftstore.apply-max-batch-size = 256`:              "raftstore.apply-max-batch-size has no effect",
 		`raftstore.raft-store-max-leader-lease = "9s"`:      "is lowered to 895ms",
 		`security.encryption.master-key.type = "plaintext"`: "no encryption at rest",
 	} {

@@ -31,7 +31,8 @@ raftstore.pd-heartbeat-tick-interval = "1s"
 
 // TestRollingUpgrade replaces the servers one at a time under load, PD first.  In between, old and
 // new servers take turns at leading, split regions and send each other snapshots.  One PD member and
-// one store also go back to the old version.  No request may fail.
+// one store also go back to the old version.  No request may fail, and regions hibernate only once all
+// stores are new.
 func TestRollingUpgrade(t *testing.T) {
 	if *oldBin == "" {
 		t.Skip("NOT TESTED: the rolling upgrade needs -old-bin=FOLDER with the binaries of an older release")
@@ -45,6 +46,7 @@ func TestRollingUpgrade(t *testing.T) {
 	require.NoError(t, err)
 	u := startUpgrade(ctx, t, c)
 	defer u.stopLoad()
+	u.must(c.Split(ctx, string(codec.EncodeBytes(nil, []byte("x\x00\x00\x01"))))) // The last region stays idle.
 
 	for _, servers := range [][]*cluster.Process{c.PDs, c.Stores} {
 		u.replace(servers[0], newer)
@@ -53,6 +55,7 @@ func TestRollingUpgrade(t *testing.T) {
 			u.replace(p, newer)
 		}
 	}
+	u.must(c.WaitAsleep(u.ctx, 1))
 	u.stopLoad()
 	require.NoError(t, context.Cause(u.ctx))
 	for _, p := range c.Stores {
@@ -78,6 +81,7 @@ type upgrade struct {
 	c         *cluster.Cluster
 	tables    []*dataset.Table
 	rounds    [2]atomic.Int64 // Of the load on each table.
+	upgraded  map[*cluster.Process]bool
 	splits    int
 	snapshots int
 	stopLoad  func()
@@ -96,7 +100,7 @@ func startUpgrade(ctx context.Context, t *testing.T, c *cluster.Cluster) *upgrad
 	ctx, fail := context.WithCancelCause(ctx)
 	t.Cleanup(func() { fail(nil) })
 	sizes := func(random uint64) int { return int(random % 600) }
-	u := &upgrade{t: t, ctx: ctx, c: c, tables: []*dataset.Table{
+	u := &upgrade{t: t, ctx: ctx, c: c, upgraded: map[*cluster.Process]bool{}, tables: []*dataset.Table{
 		dataset.NewTable("raw", raw, upgradeRows, sizes), dataset.NewTable("txn", txn, upgradeRows, sizes)}}
 	var stop atomic.Bool
 	var load sync.WaitGroup
@@ -147,14 +151,39 @@ func (u *upgrade) progress(rounds int64) {
 			return nil
 		}))
 	}
+	u.checkAwake()
+}
+
+// oldStores are those that last ran the older binaries.
+func (u *upgrade) oldStores() []*cluster.Process {
+	return slices.DeleteFunc(slices.Clone(u.c.Stores), func(p *cluster.Process) bool { return u.upgraded[p] })
+}
+
+// checkAwake fails if a region hibernates while a store, running or not, is old.
+func (u *upgrade) checkAwake() {
+	u.t.Helper()
+	for _, p := range u.c.Stores {
+		if u.upgraded[p] && p.Running() && len(u.oldStores()) > 0 {
+			asleep, err := u.c.Metric(p, cluster.RegionsAsleep)
+			u.must(err)
+			require.Zero(u.t, asleep, "regions that hibernate on %s beside an old store", p.Name)
+		}
+	}
 }
 
 // replace restarts a server with other binaries, then lets it and each of its peers lead.
 func (u *upgrade) replace(p *cluster.Process, bin string) {
 	u.t.Logf("%s gets %s", p.Name, bin)
+	if slices.Equal(u.oldStores(), []*cluster.Process{p}) {
+		// Long enough for the others to look at the versions in PD, and for an idle region to fall asleep.
+		for end := time.Now().Add(10 * time.Second); time.Now().Before(end); {
+			u.progress(5)
+		}
+	}
 	u.must(p.Stop(time.Minute))
 	u.progress(60)
 	p.UseBinaries(bin)
+	u.upgraded[p] = bin != u.c.Opts.Bin
 	u.must(u.c.StartStopped(u.ctx))
 	u.must(u.c.WaitReplicated(u.ctx, u.c.Stores))
 	if slices.Contains(u.c.PDs, p) {
