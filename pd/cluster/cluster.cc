@@ -72,7 +72,8 @@ ClusterView Cluster::View() {
           },
           metrics_.get(),
           state_.api_v2() ? &state_.keyspaces : nullptr,
-          &state_.labels};
+          &state_.labels,
+          &state_.hot};
 }
 
 void Cluster::Bootstrap(const metapb::Store& store, const metapb::Region& region, Done done) {
@@ -221,6 +222,8 @@ absl::Status Cluster::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
   const int64_t now = NowMs();
   RETURN_IF_ERROR(state_.stores.Heartbeat(request.stats(), now));
   StoreInfo* s = state_.stores.FindMutable(StoreId(request.stats().store_id()));
+  state_.hot.OnStoreHeartbeat(request.stats(), state_.regions);
+  s->stats.clear_peer_stats();  // Clients that ask for the store have no use for them.
   auto stream = streams_.find(request.stats().store_id());
   if (stream != streams_.end() && stream->second == nullptr) streams_.erase(stream);  // It lives.
   // The next leader starts from the saved time, which must not make a living store look down.

@@ -148,7 +148,6 @@ ClusterMetrics::OfStore& ClusterMetrics::Of(const StoreInfo& store) {
 
 void ClusterMetrics::OnEvent(const Operator& op, std::string_view event) {
   operators_.With({op.desc, event}).Add();
-  if (event == "finish" && (op.kind & kOpHotRegion) != 0) CountHotMove(op);
   if (event != "create") return;
   region_sizes_.With({op.desc}).Observe(static_cast<double>(op.region_size_mib));
   if (op.desc.starts_with("balance-")) CountDirections(op);
@@ -182,19 +181,6 @@ void ClusterMetrics::OnDone(const Operator& op, double seconds) {
 
 void ClusterMetrics::OnLimited(const Operator& op) { limited_.With({op.desc}).Add(); }
 
-// Hot regions are told apart by the bytes they write and read, and only their lead is moved.
-void ClusterMetrics::CountHotMove(const Operator& op) {
-  for (const Step& step : op.steps) {
-    const auto* move = std::get_if<TransferLeader>(&step);
-    if (move == nullptr) continue;
-    for (const auto& [store, direction] :
-         {std::pair(move->from, "out"), std::pair(move->to, "in")}) {
-      hot_moves_.With({"transfer-leader", "write", std::to_string(store.value), direction, "byte"})
-          .Add();
-    }
-  }
-}
-
 void ClusterMetrics::CountScattered(const Operator& op) {
   CountScatter("success", "");
   StoreId leader;  // Earlier transfers are only steps on the way.
@@ -222,10 +208,22 @@ void ClusterMetrics::OnTolerance(std::string_view scheduler, double mib) {
   tolerances_.With({scheduler}).Set(mib);
 }
 
-void ClusterMetrics::OnHotStore(StoreId store, bool source, bool chosen) {
+void ClusterMetrics::OnHotSource(StoreId store, LoadKind kind, bool relieved) {
   const std::string type =
-      fmt::format("{}-store-{}-write-leader", source ? "src" : "dst", chosen ? "succ" : "failed");
+      fmt::format("src-store-{}-{}", relieved ? "succ" : "failed", LoadName(kind));
   hot_stores_.With({type, std::to_string(store.value)}).Add();
+}
+
+void ClusterMetrics::OnHotMove(StoreId from, StoreId to, LoadMeasure measure, bool peer) {
+  const std::string target = fmt::format("dst-store-succ-{}", LoadName(measure.kind));
+  hot_stores_.With({target, std::to_string(to.value)}).Add();
+  const char* type = peer ? "move-peer" : "transfer-leader";
+  const char* traffic = measure.kind == LoadKind::kReadLeader ? "read" : "write";
+  for (const auto& [store, direction] : {std::pair(from, "out"), std::pair(to, "in")}) {
+    hot_moves_
+        .With({type, traffic, std::to_string(store.value), direction, LoadName(measure.dimension)})
+        .Add();
+  }
 }
 
 }  // namespace tikv::pd

@@ -70,12 +70,12 @@ class ClusterMetrics : public OperatorObserver, public ScheduleObserver {
   void OnObstacle(std::string_view scheduler, bool source, StoreId store,
                   std::string_view obstacle) override;
   void OnTolerance(std::string_view scheduler, double mib) override;
-  void OnHotStore(StoreId store, bool source, bool chosen) override;
+  void OnHotSource(StoreId store, LoadKind kind, bool relieved) override;
+  void OnHotMove(StoreId from, StoreId to, LoadMeasure measure, bool peer) override;
 
  private:
   void CountDirections(const Operator& op);
   void CountDirection(const Operator& op, StoreId store, std::string_view direction);
-  void CountHotMove(const Operator& op);
   void CountScattered(const Operator& op);
 
   metrics::Family<metrics::Counter>& heartbeats_;

@@ -69,11 +69,10 @@ TEST_F(ClusterMetricsTest, HowFarStoresMayDiffer) {
 
 TEST_F(ClusterMetricsTest, WhereHotRegionsGo) {
   for (uint64_t id : {1, 2}) {
-    auto region = Region(id, {1, 2});
-    region->written_bytes = 10 << 20;
-    region->interval_end_s = 10;
-    Put(std::move(region));
+    Put(Region(id, {1, 2}));
+    SetTraffic(id, 0, 1000);
   }
+  ReportTraffic(3);
   BalanceHotRegion balance;
   RunOnce(&balance);
   const std::string text = registry_.Text();
@@ -85,8 +84,8 @@ TEST_F(ClusterMetricsTest, WhereHotRegionsGo) {
       HasSubstr(R"(pd_scheduler_hot_region{type="dst-store-succ-write-leader",store="2"} 1)"));
   const std::string moved =
       R"(pd_scheduler_hot_region_direction{type="transfer-leader",rw="write",)";
-  EXPECT_THAT(text, HasSubstr(moved + R"(store="1",direction="out",dim="byte"} 1)"));
-  EXPECT_THAT(text, HasSubstr(moved + R"(store="2",direction="in",dim="byte"} 1)"));
+  EXPECT_THAT(text, HasSubstr(moved + R"(store="1",direction="out",dim="query"} 1)"));
+  EXPECT_THAT(text, HasSubstr(moved + R"(store="2",direction="in",dim="query"} 1)"));
 }
 
 TEST_F(ClusterMetricsTest, WhereScatteringPutsLeaders) {

@@ -69,6 +69,7 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
   if (counted != nullptr) counted->reports->Add();
   RegionPtr kept = region;
   RegionTable::Change change = state_.regions.Put(std::move(region));
+  if (change.meta_changed || change.leader_changed) state_.hot.OnRegionChanged(*kept);
   timer.End(HeartbeatStages::kPut);
   const bool save = cache_ != nullptr && (change.meta_changed || change.leader_changed);
   if (metrics_ != nullptr) metrics_->CountRegion(save);

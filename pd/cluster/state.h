@@ -18,6 +18,7 @@
 #include "pd/core/store.h"
 #include "pd/schedule/checker.h"
 #include "pd/schedule/controller.h"
+#include "pd/schedule/hot_statistics.h"
 #include "pd/schedule/scatter.h"
 #include "pd/schedule/scheduler.h"
 #include "proto/metapb.pb.h"
@@ -52,6 +53,7 @@ struct ClusterState {
   StoreTable stores;
   RegionTable regions;
   RegionHealthCache health_cache;
+  HotStatistics hot;
   KeyspaceTable keyspaces;
   LabelTable labels;
   std::map<std::string, RuleGroup> rule_groups;  // By id.

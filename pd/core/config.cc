@@ -13,7 +13,6 @@
 #include "pd/core/duration.h"
 #include "pd/core/gc_config.h"
 #include "pd/core/json.h"
-#include "pd/core/store.h"
 
 namespace tikv::pd {
 namespace {
@@ -318,6 +317,8 @@ ScheduleConfig TypedSchedule(const Json& s) {
   c.region_schedule_limit = number("region-schedule-limit");
   c.replica_schedule_limit = number("replica-schedule-limit");
   c.hot_region_schedule_limit = number("hot-region-schedule-limit");
+  c.hot_region_cache_hits_threshold = number("hot-region-cache-hits-threshold");
+  c.max_movable_hot_peer_size_mib = number("max-movable-hot-peer-size");
   c.max_merge_region_size = number("max-merge-region-size");
   c.max_store_down_ms = ms("max-store-down-time");
   c.max_store_preparing_ms = ms("max-store-preparing-time");

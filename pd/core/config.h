@@ -21,7 +21,8 @@ namespace tikv::pd {
 struct ScheduleConfig {
   uint64_t max_snapshot_count = 0, max_pending_peer_count = 0;
   uint64_t leader_schedule_limit = 0, region_schedule_limit = 0, replica_schedule_limit = 0;
-  uint64_t hot_region_schedule_limit = 0;
+  uint64_t hot_region_schedule_limit = 0, hot_region_cache_hits_threshold = 0;
+  uint64_t max_movable_hot_peer_size_mib = 0;
   uint64_t max_merge_region_size = 0;
   int64_t max_store_down_ms = 0, max_store_preparing_ms = 0, patrol_interval_ms = 0;
   double low_space_ratio = 0, high_space_ratio = 0, tolerant_size_ratio = 0;

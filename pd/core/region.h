@@ -24,8 +24,6 @@ struct RegionInfo {
   uint64_t approximate_size_mib = 0;  // 0: not reported; at least 1 in a RegionTable.
   uint64_t approximate_keys = 0;
   uint64_t approximate_kv_size_mib = 0;
-  // What a second must write or read for a region to be called hot.
-  static constexpr double kHotBytes = 1024;
   // Over the reported interval, in bytes and keys.
   uint64_t written_bytes = 0, written_keys = 0, read_bytes = 0, read_keys = 0;
   uint64_t read_queries = 0, write_queries = 0;

@@ -6,6 +6,7 @@
 #include "lib/env/random.h"
 #include "pd/schedule/builder.h"
 #include "pd/schedule/filter.h"
+#include "pd/schedule/hot_forecast.h"
 #include "pd/schedule/scheduler.h"
 
 namespace tikv::pd {
@@ -56,7 +57,8 @@ bool Worth(double source, double target, double tolerance) {
 }
 
 std::optional<Operator> MoveLeaderOut(const ClusterView& view, const OperatorController& running,
-                                      const Scored& source, const std::vector<Scored>& targets) {
+                                      const LoadForecast& loads, const Scored& source,
+                                      const std::vector<Scored>& targets) {
   const double tolerance = LeaderTolerance(view);
   const auto& leaders = view.regions.OfStore(source.store->id()).leaders;
   for (const Scored& target : targets) {
@@ -64,7 +66,8 @@ std::optional<Operator> MoveLeaderOut(const ClusterView& view, const OperatorCon
     const StoreId to = target.store->id();
     RegionPtr r = Draw(view, leaders, [&](const RegionInfo& region) {
       const metapb::Peer* p = region.PeerOn(to);
-      return Free(region, running) && p != nullptr && IsVoter(*p);
+      return Free(region, running) && p != nullptr && IsVoter(*p) &&
+             loads.Permits(region.id(), {.from = source.store->id(), .to = to, .leader = true});
     });
     if (r == nullptr) continue;
     auto op = MoveLeader(view, r, to, "balance-leader", 0);
@@ -95,9 +98,10 @@ std::vector<Operator> BalanceLeader::Schedule(const ClusterView& view,
   std::sort(sources.begin(), sources.end(), [](auto& a, auto& b) { return a.score > b.score; });
   std::sort(targets.begin(), targets.end(), [](auto& a, auto& b) { return a.score < b.score; });
   const size_t batch = std::min<size_t>(batch_, limit - active);
+  const LoadForecast loads(view, running);
   for (const Scored& source : sources) {
     if (out.size() >= batch) break;
-    auto op = MoveLeaderOut(view, running, source, targets);
+    auto op = MoveLeaderOut(view, running, loads, source, targets);
     if (!op) continue;
     const bool taken = std::any_of(out.begin(), out.end(),
                                    [&](const Operator& o) { return o.region == op->region; });
@@ -186,17 +190,6 @@ RegionPtr PickRegion(const ClusterView& view, const OperatorController& running,
   return nullptr;
 }
 
-// A peer may move only where the replicas are spread at least as well as before.
-bool KeepsIsolation(const ClusterView& view, const RegionInfo& region, const StoreInfo& from,
-                    const StoreInfo& to) {
-  std::vector<const StoreInfo*> others;
-  for (const auto& p : region.meta.peers()) {
-    const StoreInfo* s = view.stores.Find(StoreId(p.store_id()));
-    if (s != nullptr && s->id() != from.id()) others.push_back(s);
-  }
-  return IsolationScore(view, to, others) >= IsolationScore(view, from, others);
-}
-
 }  // namespace
 
 std::vector<Operator> BalanceRegion::Schedule(const ClusterView& view,
@@ -215,6 +208,7 @@ std::vector<Operator> BalanceRegion::Schedule(const ClusterView& view,
   }
   std::sort(sources.begin(), sources.end(), [](auto& a, auto& b) { return a.score > b.score; });
   std::sort(targets.begin(), targets.end(), [](auto& a, auto& b) { return a.score < b.score; });
+  const LoadForecast loads(view, running);
   for (const Scored& source : sources) {
     if (!Passes(view, self, true, *source.store, RegionSourceObstacle(view, *source.store))) {
       continue;
@@ -233,7 +227,8 @@ std::vector<Operator> BalanceRegion::Schedule(const ClusterView& view,
       if (r->PeerOn(to.id()) != nullptr ||
           !Passes(view, self, false, to, RegionTargetObstacle(view, to)) ||
           !running.HasLimit(view, to.id(), true, static_cast<uint64_t>(size)) ||
-          !KeepsIsolation(view, *r, *source.store, to)) {
+          !KeepsIsolation(view, *r, *source.store, to) ||
+          !loads.Permits(r->id(), {.from = source.store->id(), .to = to.id(), .peer = true})) {
         continue;
       }
       auto op = MovePeer(view, r, source.store->id(), to.id(), "balance-region", 0);

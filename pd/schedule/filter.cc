@@ -128,6 +128,12 @@ bool MeetsIsolationLevel(const ClusterView& view, const StoreInfo& store,
   });
 }
 
+bool KeepsIsolation(const ClusterView& view, const RegionInfo& region, const StoreInfo& from,
+                    const StoreInfo& to) {
+  const auto others = Others(view, region, from.id());
+  return IsolationScore(view, to, others) >= IsolationScore(view, from, others);
+}
+
 const StoreInfo* BestTarget(const ClusterView& view, const RegionInfo& region, StoreId leaving,
                             const std::function<bool(const StoreInfo&)>& allowed) {
   const auto others = Others(view, region, leaving);

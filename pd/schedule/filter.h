@@ -37,6 +37,9 @@ double IsolationScore(const ClusterView& view, const StoreInfo& store,
 // Whether the store differs from each of `others` in a label no finer than the isolation level.
 bool MeetsIsolationLevel(const ClusterView& view, const StoreInfo& store,
                          const std::vector<const StoreInfo*>& others);
+// Whether the region's replicas are spread at least as well after a peer has moved.
+bool KeepsIsolation(const ClusterView& view, const RegionInfo& region, const StoreInfo& from,
+                    const StoreInfo& to);
 
 // The store for a new peer of `region`: best isolated from the peers that stay, then with the
 // lowest region score.  `leaving`: the store whose peer goes, or 0.  nullptr when none may take it.

@@ -1,10 +1,11 @@
-// balance-hot-region.
+// balance-hot-region: its settings. hot_search.h finds the moves.
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/check.h"
 #include "lib/base/status.h"
-#include "pd/schedule/builder.h"
 #include "pd/schedule/filter.h"
+#include "pd/schedule/hot_search.h"
 #include "pd/schedule/scheduler.h"
 
 namespace tikv::pd {
@@ -24,35 +25,42 @@ constexpr char kDefaults[] = R"json({
   "history-sample-interval": "30s"
 })json";
 
-struct Traffic {
-  const StoreInfo* store = nullptr;
-  double bytes_per_s = 0;  // Of the regions it leads.
-  RegionPtr hottest;
-  double hottest_bytes_per_s = 0;
-};
-
-// `forbidden`: the traffic that does not count, "read", "write" or "none".
-double Rate(const RegionInfo& r, std::string_view forbidden) {
-  const uint64_t bytes =
-      (forbidden == "write" ? 0 : r.written_bytes) + (forbidden == "read" ? 0 : r.read_bytes);
-  const uint64_t s = r.interval_s();
-  return s == 0 ? 0 : static_cast<double>(bytes) / s;
+// "cpu" stands for queries, because stores do not report CPU time by region.
+std::optional<LoadDimension> DimensionNamed(const Scheduler::Json& name) {
+  if (name == "byte") return LoadDimension::kByte;
+  if (name == "key") return LoadDimension::kKey;
+  if (name == "query" || name == "cpu") return LoadDimension::kQuery;
+  return std::nullopt;
 }
 
-Traffic Measure(const ClusterView& view, const OperatorController& running, const StoreInfo& store,
-                std::string_view forbidden) {
-  Traffic load{&store};
-  for (uint64_t id : view.regions.OfStore(store.id()).leaders.ids()) {
-    RegionPtr r = view.regions.ById(RegionId(id));
-    const double rate = Rate(*r, forbidden);
-    load.bytes_per_s += rate;
-    const bool movable = r->Healthy() && !r->InJointState() && running.Running(r->id()) == nullptr;
-    if (movable && rate > load.hottest_bytes_per_s && !view.Pinned(*r)) {
-      load.hottest = r;
-      load.hottest_bytes_per_s = rate;
+bool ValidPriorities(const Scheduler::Json& names) {
+  return !names.empty() && names.size() <= 4 &&
+         std::all_of(names.begin(), names.end(),
+                     [](const auto& name) { return DimensionNamed(name).has_value(); });
+}
+
+HotSettings HotSettingsOf(const Scheduler::Json& config) {
+  const auto number = [&](const char* key) { return config.at(key).get<double>(); };
+  HotSettings settings;
+  const auto balance = [&](LoadKind kind, const char* traffic, const char* priorities) {
+    if (config.at("forbid-rw-type") == traffic) return;
+    for (const auto& name : config.at(priorities)) {
+      const std::optional<LoadDimension> dimension = DimensionNamed(name);
+      CHECK(dimension.has_value()) << "Configure accepted a bad value of " << priorities;
+      settings.measures.push_back({kind, *dimension});
     }
-  }
-  return load;
+  };
+  balance(LoadKind::kWriteLeader, "write", "write-leader-priorities");
+  balance(LoadKind::kReadLeader, "read", "read-priorities");
+  balance(LoadKind::kWritePeer, "write", "write-peer-priorities");
+  settings.min_rate = {number("min-hot-byte-rate"), number("min-hot-key-rate"),
+                       number("min-hot-query-rate")};
+  settings.source_tolerance = std::max(1.0, number("src-tolerance-ratio"));
+  settings.target_tolerance = std::max(1.0, number("dst-tolerance-ratio"));
+  settings.min_share = 1 - number("minor-dec-ratio");
+  settings.rest_rounds = static_cast<uint64_t>(number("max-zombie-rounds"));
+  settings.max_regions = static_cast<uint64_t>(number("max-peer-number"));
+  return settings;
 }
 
 }  // namespace
@@ -62,43 +70,10 @@ BalanceHotRegion::~BalanceHotRegion() = default;
 
 std::vector<Operator> BalanceHotRegion::Schedule(const ClusterView& view,
                                                  const OperatorController& running) {
-  // Store by store over all leaders: too dear to do often, and heartbeats bring news once a
-  // minute only.  The caller's growing interval takes care of that.
   const size_t limit = view.config.schedule().hot_region_schedule_limit;
   if (AtLimit(view, name(), kOpHotRegion, running.Count(kOpHotRegion), limit)) return {};
-  std::vector<Traffic> loads;
-  const std::string forbidden = config_->at("forbid-rw-type");
-  for (const auto& [id, s] : view.stores.all()) {
-    if (s.up() && !s.disconnected(view.now_ms)) {
-      loads.push_back(Measure(view, running, s, forbidden));
-    }
-  }
-  if (loads.size() < 2) return {};
-  auto most = std::max_element(loads.begin(), loads.end(), [](const Traffic& a, const Traffic& b) {
-    return a.bytes_per_s < b.bytes_per_s;
-  });
-  const double floor = std::max(1024.0, (*config_)["min-hot-byte-rate"].get<double>());
-  const auto tell = [&view](const Traffic& load, bool source, bool chosen) {
-    if (view.observer != nullptr) view.observer->OnHotStore(load.store->id(), source, chosen);
-  };
-  const bool hot = most->hottest != nullptr && most->hottest_bytes_per_s >= floor;
-  if (most->bytes_per_s >= floor) tell(*most, true, hot);
-  if (!hot) return {};
-  const metapb::Peer* to = BestLeader(view, *most->hottest, nullptr);
-  if (to == nullptr) return {};
-  auto target = std::find_if(loads.begin(), loads.end(), [&](const Traffic& l) {
-    return l.store->meta.id() == to->store_id();
-  });
-  if (target == loads.end()) return {};
-  const double tolerance = (*config_)["src-tolerance-ratio"].get<double>();
-  // The move must leave the target below what the source is now, or the two only swap roles.
-  const bool relief =
-      (target->bytes_per_s + most->hottest_bytes_per_s) * tolerance < most->bytes_per_s;
-  tell(*target, false, relief);
-  if (!relief) return {};
-  auto op = MoveLeader(view, most->hottest, StoreId(to->store_id()), "transfer-hot-write-leader",
-                       kOpHotRegion);
-  if (!op.ok()) return {};
+  std::optional<Operator> op = FindHotMove(view, running, HotSettingsOf(*config_), round_++);
+  if (!op) return {};
   return {*std::move(op)};
 }
 
@@ -116,6 +91,9 @@ absl::Status BalanceHotRegion::Configure(const Json& items) {
     if (!fits) return InvalidArgument("invalid value of {}", key);
     if (key == "forbid-rw-type" && value != "none" && value != "read" && value != "write") {
       return InvalidArgument("invalid forbid-rw-type: expected none, read or write");
+    }
+    if (key.ends_with("-priorities") && !ValidPriorities(value)) {
+      return InvalidArgument("invalid {}: expected a list of byte, key, query or cpu", key);
     }
     *it = value;
   }

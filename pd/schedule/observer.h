@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "lib/base/strong_id.h"
+#include "pd/schedule/hot_load.h"
 
 namespace tikv::pd {
 
@@ -33,8 +34,10 @@ class ScheduleObserver {
                           std::string_view obstacle) = 0;
   // Stores that differ by no more than this, in MiB of regions, are even.
   virtual void OnTolerance(std::string_view scheduler, double mib) = 0;
-  // Whether the store was chosen to give (`source`) or take the lead of a hot region.
-  virtual void OnHotStore(StoreId store, bool source, bool chosen) = 0;
+  // The store is above the mean load; `relieved`: a hot region was found to move away from it.
+  virtual void OnHotSource(StoreId store, LoadKind kind, bool relieved) = 0;
+  // A hot region's peer, or else only its leader, is to move in order to even out `measure`.
+  virtual void OnHotMove(StoreId from, StoreId to, LoadMeasure measure, bool peer) = 0;
 };
 
 }  // namespace tikv::pd

@@ -70,7 +70,7 @@ class BalanceRegion : public Scheduler {
                                  const OperatorController& running) override;
 };
 
-// Takes the lead of write-hot regions away from the store that writes most.
+// Moves the leaders and peers of hot regions away from stores with more than their share of load.
 class BalanceHotRegion : public Scheduler {
  public:
   BalanceHotRegion();
@@ -85,6 +85,7 @@ class BalanceHotRegion : public Scheduler {
 
  private:
   std::unique_ptr<Json> config_;
+  uint64_t round_ = 0;
 };
 
 // Empties chosen stores of leaders and keeps them empty.

@@ -22,21 +22,34 @@ const config::KeyTable& SchedulerKeys() {
             "seconds that a slow store must be healthy again before it gets leaders back"),
       Works("evict-slow-store-scheduler.evicted-stores",
             "the store currently evicted as slow; read-only"),
-      Works("balance-hot-region-scheduler.min-hot-byte-rate",
-            "bytes per second below which a region is not hot; never less than 1024"),
-      Works("balance-hot-region-scheduler.src-tolerance-ratio",
-            "how much busier the source store must be than the target would be after the move"),
+      Works("balance-hot-region-scheduler.{min-hot-byte-rate,min-hot-key-rate,min-hot-query-rate}",
+            "rate per second below which a hot region is not moved to even out that dimension"),
+      Works(
+          "balance-hot-region-scheduler.src-tolerance-ratio",
+          "a store gives hot regions away while its load exceeds the mean times this; at least 1"),
+      Works("balance-hot-region-scheduler.dst-tolerance-ratio",
+            "how much busier the source store must be than the target would be after the move; at "
+            "least 1"),
+      Works("balance-hot-region-scheduler.minor-dec-ratio",
+            "a move must lower the source store's load to this share or less"),
+      Works("balance-hot-region-scheduler.max-zombie-rounds",
+            "store heartbeats for which a hot region stays in place after it has moved"),
+      Works("balance-hot-region-scheduler.max-peer-number",
+            "hot regions of one store that are considered for a move"),
+      Works("balance-hot-region-scheduler.{read-priorities,write-leader-priorities,"
+            "write-peer-priorities}",
+            "the dimensions to even out, in order: `byte`, `key` or `query`; `cpu` means `query`"),
       Works("balance-hot-region-scheduler.forbid-rw-type",
             "`read` or `write`: ignore that kind of traffic"),
       config::Unsafe("balance-leader-scheduler.ranges", "leaders are balanced over all keys", {}),
-      NoEffect("balance-hot-region-scheduler.{min-hot-key-rate,min-hot-query-rate,min-hot-cpu-rate,"
-               "max-zombie-rounds,max-peer-number,byte-rate-rank-step-ratio,"
-               "key-rate-rank-step-ratio,query-rate-rank-step-ratio,count-rank-step-ratio,"
-               "great-dec-ratio,minor-dec-ratio,dst-tolerance-ratio,write-leader-priorities,"
-               "write-peer-priorities,read-priorities,strict-picking-store,enable-for-tiflash,"
-               "rank-formula-version,split-thresholds,history-sample-duration,"
-               "history-sample-interval}",
-               "the scheduler only moves the leader of the busiest region, by bytes per second"),
+      NoEffect("balance-hot-region-scheduler.min-hot-cpu-rate",
+               "stores do not report CPU time by region"),
+      NoEffect("balance-hot-region-scheduler.{byte-rate-rank-step-ratio,key-rate-rank-step-ratio,"
+               "query-rate-rank-step-ratio,count-rank-step-ratio,great-dec-ratio,"
+               "strict-picking-store,enable-for-tiflash,rank-formula-version,split-thresholds,"
+               "history-sample-duration,history-sample-interval}",
+               "the scheduler picks the move that evens two stores out most and worsens no other "
+               "dimension; stores split hot regions themselves"),
   });
   return *kKeys;
 }

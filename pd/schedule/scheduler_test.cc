@@ -125,23 +125,6 @@ TEST_F(World, NoLeadersAreGrantedToASilentStore) {
   EXPECT_EQ(grant.Schedule(View(), controller_).size(), 0u);
 }
 
-TEST_F(World, TheHotSchedulerHeedsForbiddenTrafficAndATemporaryLimit) {
-  for (uint64_t id = 1; id <= 3; ++id) {
-    auto region = Region(id, {1, 2, 3});
-    region->read_bytes = 1 << 20;
-    region->interval_end_s = 1;
-    Put(region);
-  }
-  BalanceHotRegion scheduler;
-  EXPECT_EQ(scheduler.Schedule(View(), controller_).size(), 1u);
-  ASSERT_TRUE(scheduler.Configure({{"forbid-rw-type", "read"}}).ok());
-  EXPECT_TRUE(scheduler.Schedule(View(), controller_).empty());
-  ASSERT_TRUE(scheduler.Configure({{"forbid-rw-type", "write"}}).ok());
-  EXPECT_EQ(scheduler.Schedule(View(), controller_).size(), 1u);
-  ASSERT_TRUE(config_.SetTemporary({{"schedule.hot-region-schedule-limit", 0}}, INT64_MAX).ok());
-  EXPECT_TRUE(scheduler.Schedule(View(), controller_).empty());
-}
-
 TEST(EvictSlowStore, KeepsItsSettings) {
   EvictSlowStore first, second;
   EXPECT_FALSE(first.Configure({{"batch", 5}, {"recovery-duration", -1}}).ok());
@@ -170,11 +153,10 @@ using DenyLabelTest = World;
 TEST_F(DenyLabelTest, StopsBalancingButNotEviction) {
   AddStore(4);
   for (uint64_t id = 1; id <= 20; ++id) {
-    auto region = Region(id, {1, 2, 3});
-    region->written_bytes = 1 << 20;
-    region->interval_end_s = 10;
-    Put(region);
+    Put(Region(id, {1, 2, 3}));
+    SetTraffic(id, 0, 1000);
   }
+  ReportTraffic(3);
   const auto finds_work = [&](const std::string& type) {
     const auto scheduler = NewScheduler(type + "-scheduler");
     scheduler->AddStore(StoreId(type == "evict-leader" ? 1 : 2));

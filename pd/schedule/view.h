@@ -17,6 +17,8 @@ class Random;
 
 namespace tikv::pd {
 
+class HotStatistics;
+
 // The state at one moment, by reference: valid only while its owner keeps it still.
 struct ClusterView {
   const RegionTable& regions;
@@ -29,6 +31,7 @@ struct ClusterView {
   ScheduleObserver* observer = nullptr;      // Null: nobody.
   const KeyspaceTable* keyspaces = nullptr;  // Null unless the stores use API V2.
   const LabelTable* labels = nullptr;        // Null: there are no rules.
+  const HotStatistics* hot = nullptr;        // Null: no region is hot.
 
   // Whether the label schedule=deny keeps balancing schedulers away from the region.
   bool Pinned(const RegionInfo& region) const {

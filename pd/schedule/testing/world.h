@@ -14,6 +14,7 @@
 #include "pd/schedule/builder.h"
 #include "pd/schedule/checker.h"
 #include "pd/schedule/controller.h"
+#include "pd/schedule/hot_statistics.h"
 
 namespace tikv::pd {
 
@@ -68,7 +69,36 @@ class World : public ::testing::Test {
   ClusterView View() {
     ClusterView view{regions_, stores_, config_, now_ms_, &random_, [this] { return ++last_id_; }};
     view.labels = &labels_;
+    view.hot = &hot_;
     return view;
+  }
+
+  // From now on the region gets so many reads and writes a second, of one key and 100 bytes each.
+  void SetTraffic(uint64_t region, uint64_t reads, uint64_t writes) {
+    pdpb::PeerStat& stat = traffic_[region];
+    stat.set_region_id(region);
+    stat.set_read_keys(reads);
+    stat.set_read_bytes(100 * reads);
+    stat.mutable_query_stats()->set_get(reads);
+    stat.set_written_keys(writes);
+    stat.set_written_bytes(100 * writes);
+    stat.mutable_query_stats()->set_put(writes);
+  }
+
+  // Every store reports the traffic of the regions that it leads.
+  void ReportTraffic(int times = 1) {
+    for (int i = 0; i < times; ++i) {
+      for (const auto& entry : stores_.all()) {
+        pdpb::StoreStats stats;
+        stats.set_store_id(entry.first);
+        stats.mutable_interval()->set_end_timestamp(1);
+        for (const auto& [region, stat] : traffic_) {
+          if (regions_.ById(RegionId(region))->leader.store_id() != entry.first) continue;
+          *stats.add_peer_stats() = stat;
+        }
+        hot_.OnStoreHeartbeat(stats, regions_);
+      }
+    }
   }
 
   // Carries out the orders that the controller gives for a region until there are none; the
@@ -83,6 +113,7 @@ class World : public ::testing::Test {
       op = controller_.Running(RegionId(id));
       done.push_back(Describe(op->steps[op->current]));
       regions_.Put(Obey(*r, order));
+      hot_.OnRegionChanged(*regions_.ById(RegionId(id)));
     }
     return done;
   }
@@ -137,6 +168,8 @@ class World : public ::testing::Test {
   RegionTable regions_;
   StoreTable stores_;
   LabelTable labels_;
+  HotStatistics hot_;
+  std::map<uint64_t, pdpb::PeerStat> traffic_;
   Config config_;
   Random random_{1, "schedule-test"};
   uint64_t last_id_ = 1'000'000;

@@ -121,6 +121,7 @@ void RegisterStoreRoutes(Api& api);
 void RegisterRegionRoutes(Api& api);
 void RegisterRegionActionRoutes(Api& api);
 void RegisterStatisticRoutes(Api& api);
+void RegisterHotspotRoutes(Api& api);
 void RegisterSchedulerRoutes(Api& api);
 void RegisterOperatorRoutes(Api& api);
 void RegisterConfigRoutes(Api& api);

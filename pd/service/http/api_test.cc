@@ -152,10 +152,24 @@ TEST_F(RoutesTest, MetricsTellHotPeersAndAnAverageStore) {
   report.mutable_region()->add_peers()->set_id(3);
   report.mutable_region()->mutable_peers(0)->set_store_id(1);
   *report.mutable_leader() = report.region().peers(0);
-  report.set_bytes_written(40'960);
-  report.set_bytes_read(100);
-  report.mutable_interval()->set_end_timestamp(10);
   EXPECT_EQ(cluster_->RegionHeartbeat(&report, nullptr).rejection, "");
+  pdpb::StoreHeartbeatRequest heartbeat;
+  heartbeat.mutable_stats()->set_store_id(1);
+  heartbeat.mutable_stats()->mutable_interval()->set_end_timestamp(10);
+  pdpb::PeerStat* load = heartbeat.mutable_stats()->add_peer_stats();
+  load->set_region_id(2);
+  load->set_written_bytes(40'960);
+  load->set_read_bytes(100);
+  pdpb::StoreHeartbeatResponse reply;
+  ASSERT_TRUE(cluster_->StoreHeartbeat(heartbeat, &reply).ok());
+
+  const auto hot = [this](const std::string& traffic) {
+    return Json::parse(Ask("GET", "/pd/api/v1/hotspot/regions/" + traffic).body)["as_leader"]["1"];
+  };
+  EXPECT_EQ(hot("read")["regions_count"], 0);
+  EXPECT_EQ(hot("write?store_id=1")["total_flow_bytes"], 4096);
+  EXPECT_EQ(hot("write")["statistics"][0]["region_id"], 2);
+
   metrics::Registry registry;
   RegisterMetrics(cluster_.get(), &registry);
   const std::string text = registry.Text();

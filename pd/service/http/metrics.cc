@@ -6,6 +6,7 @@
 #include "lib/metrics/metrics.h"
 #include "pd/cluster/cluster.h"
 #include "pd/schedule/filter.h"
+#include "pd/service/http/hotspot.h"
 
 namespace tikv::pd {
 namespace {
@@ -76,74 +77,6 @@ void CollectStores(const ClusterState& s, const ClusterView& v, metrics::Samples
     rate("store_write_rate_keys", st.keys_written());
     rate("store_read_rate_bytes", st.bytes_read());
     rate("store_read_rate_keys", st.keys_read());
-  }
-}
-
-struct Flow {
-  double write_bytes = 0, write_keys = 0, read_bytes = 0, read_keys = 0;
-};
-
-// What each store would have to do as a leader if they were even.
-void CollectEvenFlow(const std::map<uint64_t, Flow>& flows, size_t stores, metrics::Samples* out) {
-  if (stores == 0) return;
-  const auto gauge = [&](const char* type, double Flow::*of) {
-    double sum = 0;
-    for (const auto& [id, flow] : flows) sum += flow.*of;
-    out->AddGauge("pd_scheduler_hot_peers_summary", "Traffic of an average store.",
-                  {{"type", type}, {"store", "tikv"}}, sum / static_cast<double>(stores));
-  };
-  gauge("exp-byte-rate-write-leader", &Flow::write_bytes);
-  gauge("exp-key-rate-write-leader", &Flow::write_keys);
-  gauge("exp-byte-rate-read-leader", &Flow::read_bytes);
-  gauge("exp-key-rate-read-leader", &Flow::read_keys);
-}
-
-void CollectHotPeers(uint64_t store, const char* type, double peers, metrics::Samples* out) {
-  const auto gauge = [&](const char* name, double value) {
-    out->AddGauge("pd_hotcache_status", "Hot peers and their load.",
-                  {{"name", name}, {"store", fmt::format("store-{}", store)}, {"type", type}},
-                  value);
-  };
-  gauge("total_length", peers);
-  gauge("byte-rate-threshold", RegionInfo::kHotBytes);
-}
-
-// What stores have to do as leaders, added up from the heartbeats of their regions.
-void CollectFlow(const ClusterState& s, metrics::Samples* out) {
-  std::map<uint64_t, Flow> flows;
-  std::map<uint64_t, std::pair<double, double>> hot;  // Peers by store: written, read.
-  s.regions.ForEach([&](const RegionPtr& r) {
-    const auto seconds = static_cast<double>(r->interval_s());
-    if (seconds == 0 || r->leader.id() == 0) return;
-    for (const auto& p : r->meta.peers()) {
-      auto& [written, read] = hot[p.store_id()];
-      written += static_cast<double>(r->written_bytes) / seconds >= RegionInfo::kHotBytes;
-      read += static_cast<double>(r->read_bytes) / seconds >= RegionInfo::kHotBytes;
-    }
-    Flow& flow = flows[r->leader.store_id()];
-    flow.write_bytes += static_cast<double>(r->written_bytes) / seconds;
-    flow.write_keys += static_cast<double>(r->written_keys) / seconds;
-    flow.read_bytes += static_cast<double>(r->read_bytes) / seconds;
-    flow.read_keys += static_cast<double>(r->read_keys) / seconds;
-  });
-  CollectEvenFlow(flows, s.stores.up_count(), out);
-  for (const auto& [id, peers] : hot) {
-    CollectHotPeers(id, "write", peers.first, out);
-    CollectHotPeers(id, "read", peers.second, out);
-  }
-  for (const auto& [id, flow] : flows) {
-    const StoreInfo* store = s.stores.Find(StoreId(id));
-    if (store == nullptr) continue;
-    const auto gauge = [&, id = id](const char* type, double value) {
-      out->AddGauge(
-          "pd_hotspot_status", "Traffic of each store.",
-          {{"address", store->meta.address()}, {"store", std::to_string(id)}, {"type", type}},
-          value);
-    };
-    gauge("total_write_bytes_as_leader", flow.write_bytes);
-    gauge("total_write_keys_as_leader", flow.write_keys);
-    gauge("total_read_bytes_as_leader", flow.read_bytes);
-    gauge("total_read_keys_as_leader", flow.read_keys);
   }
 }
 
@@ -332,7 +265,7 @@ void CollectLeader(Cluster* cluster, metrics::Samples* out) {
     status("storage_capacity", sums.capacity);
     status("storage_size", sums.used);
     CollectStores(s, v, out);
-    CollectFlow(s, out);
+    CollectHotspots(s, out);
     CollectRemovals(s, out);
     CollectConfig(s, out);
     CollectIsolation(s, out);

@@ -15,6 +15,7 @@ class Services : public HttpServices {
     RegisterRegionRoutes(api_);
     RegisterRegionActionRoutes(api_);
     RegisterStatisticRoutes(api_);
+    RegisterHotspotRoutes(api_);
     RegisterSchedulerRoutes(api_);
     RegisterOperatorRoutes(api_);
     RegisterConfigRoutes(api_);
