@@ -135,6 +135,8 @@ tikv_e2e(NAME shared_locks DIR process TIMEOUT 120
   COMMAND go test -count=1 -run TestSharedLocks . -bin=${E2E_BIN})
 tikv_e2e(NAME import DIR process TIMEOUT 180
   COMMAND go test -count=1 -run "TestImport|TestSplitRegionOnTable" . -bin=${E2E_BIN})
+# Load-based splits, and PD's hot-region scheduler.
+tikv_e2e(NAME hot_spot DIR process TIMEOUT 400 COMMAND go test -count=1 -v -run TestHotSpot . -bin=${E2E_BIN})
 # Deleted data gives its space back; tikv-ctl compact.
 tikv_e2e(NAME space DIR process TIMEOUT 400 COMMAND go test -count=1 -v -run TestSpace . -bin=${E2E_BIN})
 # Data that released versions wrote.

@@ -72,7 +72,7 @@ const (
 func startRig(t *testing.T) *rig {
 	r := &rig{t: t, pids: map[*cluster.Process]int{}, dir: t.TempDir()}
 	// A background flush would move the rows into the block cache, which looks like a leak.
-	const config = "storage.enable-ttl = true\nraftstore.region-compact-check-interval = '0s'\n"
+	const config = cluster.NoLoadSplit + "storage.enable-ttl = true\nraftstore.region-compact-check-interval = '0s'\n"
 	r.c = startCluster(t, filepath.Join(r.dir, "cluster"), 1, 3, config)
 	r.aside = startCluster(t, filepath.Join(r.dir, "aside"), 1, 0, "")
 	r.store, r.other, r.pd = r.c.Stores[0], r.c.Stores[1], r.c.PDs[0]

@@ -86,7 +86,7 @@ func (e *env) startWith(ctx context.Context, pds, stores int, config string, cha
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	options := cluster.Options{Bin: e.binDir, Dir: dir, PDs: pds, Stores: stores,
-		StoreConfig: "storage.block-cache.capacity = \"512MB\"\n" + config}
+		StoreConfig: cluster.NoLoadSplit + "storage.block-cache.capacity = \"512MB\"\n" + config}
 	for _, change := range changes {
 		change(&options)
 	}

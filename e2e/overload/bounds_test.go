@@ -67,6 +67,8 @@ var bounds = map[string][]string{
 	"ranges in a batch scan or checksum":                 {"server/service/raw_commands.cc:kMaxRanges"},
 	"key size; keys in a split request": {"server/storage/scheduler/read_scheduler.h:max_key_bytes",
 		"server/service/tikv_service.cc:kMaxKeys"},
+	"request samples per second; regions watched for a load-based split; regions listed in a store heartbeat": {
+		"server/load/load_sampler.h:kMaxSamples", "server/load/load_splitter.h:kMaxHotRegions", "server/load/region_traffic.h:kMaxListed"},
 	"splits waiting for ids from PD": {"server/raftstore/shard/splitter.cc:kMaxWaiting"},
 	"appends in flight to a follower": {"lib/raft/config.h:max_inflight_messages",
 		"server/raftstore/config.h:entry_batch_bytes"},
@@ -106,7 +108,8 @@ var bounds = map[string][]string{
 	"unexpired service safe points":     {"pd/cluster/gc_state.cc:kMaxServices"},
 	"members, including those not yet started; size of a store heartbeat": {"pd/meta/replica/replica_calls.cc:kMaxMembers",
 		"pd/service/grpc/pd_stores.cc:kMaxHeartbeatBytes"},
-	"keyspaces; configuration per keyspace": {"pd/core/keyspace.h:kMaxKeyspaces", "pd/core/keyspace.h:kMaxConfigBytes"},
+	"hot regions taken from one store heartbeat": {"pd/schedule/hot_statistics.h:kMaxReportedRegions"},
+	"keyspaces; configuration per keyspace":      {"pd/core/keyspace.h:kMaxKeyspaces", "pd/core/keyspace.h:kMaxConfigBytes"},
 	"region label rules; their key ranges; their total size": {"pd/core/label_table.h:kMaxRules",
 		"pd/core/label_table.h:kMaxRanges", "pd/core/label_table.h:kMaxTotalBytes"},
 	"one region label rule: size; id; labels": {"pd/core/label_table.h:kMaxRuleBytes",

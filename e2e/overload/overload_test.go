@@ -40,7 +40,7 @@ func start(t *testing.T, stores int) *cluster.Cluster {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	c, err := cluster.Start(ctx, cluster.Options{Bin: path, Dir: t.TempDir(), PDs: 1, Stores: stores,
-		StoreConfig: storeConfig})
+		StoreConfig: cluster.NoLoadSplit + storeConfig})
 	t.Cleanup(func() {
 		if t.Failed() {
 			for _, p := range append(c.PDs, c.Stores...) {

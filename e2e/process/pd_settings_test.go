@@ -159,7 +159,7 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 		wants(t, pdAnswer[string](t, c, "POST", "v1/config", `{"merge-schedule-limit": 9}`), "has no effect")
 		awaitLog(t, "merge-schedule-limit has no effect")
 		hot := "v1/scheduler-config/balance-hot-region-scheduler/config"
-		wants(t, pdAnswer[string](t, c, "POST", hot, `{"min-hot-key-rate": 5}`), "min-hot-key-rate has no effect")
+		wants(t, pdAnswer[string](t, c, "POST", hot, `{"min-hot-cpu-rate": 5}`), "min-hot-cpu-rate has no effect")
 		if answer := pdAnswer[string](t, c, "POST", hot, `{"src-tolerance-ratio": 2}`); answer != "Config is updated." {
 			t.Error(answer)
 		}

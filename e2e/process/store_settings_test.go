@@ -183,7 +183,7 @@ raftstore.prevot = true
 		wants(t, modify("raftstore.raft_log_gc_threshold", "77"), "<nil>")
 		wants(t, storeSetting(t, store, "raftstore", "raft-log-gc-threshold"), "77")
 		wants(t, store.Read("config.toml"), "raft-log-gc-threshold = 77")
-		wants(t, modify("split.qps-threshold", "5"), "FailedPrecondition", "has no effect")
+		wants(t, modify("split.key-threshold", "5"), "FailedPrecondition", "has no effect")
 		wants(t, modify("storage.data-dir", "x"), "InvalidArgument", "cannot be changed")
 	})
 	// A slow machine only adds to these times.

@@ -271,6 +271,11 @@ void ResolvedTsConfig::Visit(config::Visitor& v) {
 void SplitConfig::Visit(config::Visitor& v) {
   v.Field("qps-threshold", qps_threshold, kOnline);
   v.Field("byte-threshold", byte_threshold, kOnline);
+  v.Field("split-balance-score", split_balance_score, {.online = true, .min = 0, .max = 1});
+  v.Field("split-contained-score", split_contained_score, {.online = true, .min = 0, .max = 1});
+  v.Field("detect-times", detect_times, {.online = true, .min = 1});
+  v.Field("sample-num", sample_num, {.online = true, .min = 1});
+  v.Field("sample-threshold", sample_threshold, kOnline);
 }
 
 void QuotaConfig::Visit(config::Visitor& v) {

@@ -237,6 +237,11 @@ struct ResolvedTsConfig {
 struct SplitConfig {
   uint64_t qps_threshold = 3000;
   Size byte_threshold = Size::MiB(30);
+  double split_balance_score = 0.25;
+  double split_contained_score = 0.5;
+  uint64_t detect_times = 10;
+  uint64_t sample_num = 20;
+  uint64_t sample_threshold = 100;
   void Visit(config::Visitor& v);
 };
 

@@ -91,6 +91,17 @@ std::vector<KeyRule> WorkingProcessKeys() {
       Works("quota.max-delay-duration",
             "maximum time that a quota may delay a response; 0: one minute"),
 
+      Works("split.qps-threshold",
+            "reads and writes per second from which a region is split by load; 0: never"),
+      Works("split.byte-threshold", "the same in bytes read and written per second; 0: never"),
+      Works("split.detect-times", "seconds for which a region must stay above a threshold"),
+      Works("split.sample-num", "requests per second that are kept to choose the split key"),
+      Works("split.sample-threshold", "kept requests needed to choose a split key; at most 1,024"),
+      Works("split.split-balance-score",
+            "bound on the difference between the two sides' requests, as a share of their sum"),
+      Works("split.split-contained-score",
+            "bound on the share of requests that span the split key"),
+
       Works("pd.endpoints", "addresses of the PD members"),
       Works("pd.retry-interval", "maximum delay between attempts to reach PD"),
   };
@@ -445,12 +456,10 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
                "coprocessor.prefer-approximate-bucket,"
                "coprocessor.region-bucket-merge-size-ratio}",
                "regions have no buckets", {"false"}),
-      NoEffect("split.{qps-threshold,byte-threshold,split-balance-score,split-contained-score,"
-               "detect-times,sample-num,sample-threshold,"
-               "grpc-thread-cpu-overload-threshold-ratio,"
+      NoEffect("split.{grpc-thread-cpu-overload-threshold-ratio,"
                "unified-read-pool-thread-cpu-overload-threshold-ratio,"
                "region-cpu-overload-threshold-ratio,size-threshold,key-threshold}",
-               "regions are not split by load"),
+               "only requests and bytes per second make a region split by load"),
       NoEffect("raft-engine.enable", kNoRaftDb, {"true"}),
       NoEffect("raft-engine.{recovery-mode,recovery-read-block-size,recovery-threads}",
                "recovery drops a torn last write and fails on any other corruption",

@@ -79,7 +79,7 @@ TEST_F(LiveConfigTest, DerivedLimitsFollowAChange) {
 
 TEST_F(LiveConfigTest, SaysWhatAChangeDoesNotDo) {
   LiveConfig live(config_, "", &files_);
-  EXPECT_THAT(*live.Change(R"({"split.qps-threshold": 5})", false), HasSubstr("has no effect"));
+  EXPECT_THAT(*live.Change(R"({"split.key-threshold": 5})", false), HasSubstr("has no effect"));
   EXPECT_THAT(*live.Change(R"({"memory-usage-limit": "1PB"})", false), HasSubstr("is lowered"));
   EXPECT_EQ(*live.Change(R"({"log.level": "WARN"})", false), "");
 }

@@ -363,6 +363,7 @@ absl::Status Node::Impl::StartRegions() {
   hibernation_gate_.emplace(&*pd_, regions_.get(), &pd_strand_);
   disk_inspector_.Start();
   StartSpaceReclaimer();
+  StartLoadMonitor();
   return absl::OkStatus();
 }
 

@@ -26,6 +26,7 @@
 #include "lib/rpc/stream_client.h"
 #include "server/importer/importer.h"
 #include "server/importer/peer_cleaner.h"
+#include "server/load/load_monitor.h"
 #include "server/node/config_metrics.h"
 #include "server/node/cpu_profiler.h"
 #include "server/node/disk_inspector.h"
@@ -92,6 +93,7 @@ class Node::Impl {
   void StartMetrics();
   void AddTtlFilter(engine::RocksOptions* options);
   void StartSpaceReclaimer();
+  void StartLoadMonitor();
   void StartStorage();
   void StartTransactions();
   void ConfigureTransactions(const NodeConfig& config);
@@ -136,6 +138,7 @@ class Node::Impl {
   ServiceMetrics service_metrics_;
   CallRecorder calls_;
   AdmissionController admission_{&memory_guard_};
+  LoadSampler load_sampler_;
   CpuProfiler profiler_;
   std::atomic<bool> stopping_{false};
   std::atomic<bool> removed_{false};
@@ -175,6 +178,7 @@ class Node::Impl {
   metapb::Store store_;
   std::unique_ptr<RaftStore> regions_;
   std::optional<RegionMetrics> region_metrics_;
+  std::optional<LoadMonitor> load_monitor_;
   std::optional<StoreReporter> reporter_;
   std::optional<HibernationGate> hibernation_gate_;
   std::optional<TtlChecker> ttl_checker_;  // Where values may expire.

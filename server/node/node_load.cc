@@ -75,7 +75,31 @@ void Node::Impl::CollectRejections(metrics::Samples* samples) const {
   add("raftstore", regions_->stats().refused);
 }
 
+void Node::Impl::StartLoadMonitor() {
+  const auto options = [this] {
+    const SplitConfig split = live_config_.Get()->split;
+    return LoadSplitOptions{.qps_threshold = split.qps_threshold,
+                            .byte_threshold = split.byte_threshold.bytes,
+                            .detect_times = split.detect_times,
+                            .sample_num = split.sample_num,
+                            .sample_threshold = split.sample_threshold,
+                            .balance_score = split.split_balance_score,
+                            .contained_score = split.split_contained_score};
+  };
+  load_monitor_.emplace(LoadMonitorDependencies{.store = identity_.store,
+                                                .encode_raw_keys = identity_.api == ApiVersion::kV2,
+                                                .sampler = &load_sampler_,
+                                                .admin = regions_.get(),
+                                                .clock = &clock_,
+                                                .strand = &pd_strand_,
+                                                .log = log_,
+                                                .metrics = &metrics_,
+                                                .options = options});
+  load_monitor_->Start();
+}
+
 void Node::Impl::AddLoad(pdpb::StoreStats* stats) {
+  load_monitor_->Report(stats);
   const RaftStoreStats& regions = regions_->stats();
   size_t next = 0;
   // What was added to a counter since the last report.

@@ -106,6 +106,7 @@ void Node::Impl::RegisterGrpc() {
                          raft_threads_.shards()};
   deps.admission = &admission_;
   deps.coprocessor = &*coprocessor_;
+  deps.load = &load_sampler_;
   tikv_service_.emplace(deps, regions_.get());
   tikv_service_->Register(server_.get());
   RegisterDestroyRange(server_.get(), &*gate_, engine_.get(), &background_);

@@ -15,6 +15,7 @@
 #include "server/coprocessor/endpoint.h"
 #include "server/service/call_recorder.h"
 #include "server/service/health_feedback.h"
+#include "server/service/load_sampling.h"
 #include "server/service/method.h"
 #include "server/service/raw_commands.h"
 #include "server/service/request_gate.h"
@@ -38,6 +39,7 @@ struct BatchDependencies {
   std::vector<Executor*> rounds;
   AdmissionController* admission = nullptr;  // Null: TikvService uses one of its own.
   copr::Endpoint* coprocessor = nullptr;
+  LoadSampler* load = nullptr;  // Null: load is not measured.
 };
 
 // Checks the request's API version and passes it to the coprocessor.
@@ -74,6 +76,9 @@ void RunCommand(const BatchDependencies& deps, const Request& request, CallTrace
   const bool limited = deps.admission->has_quota();
   if (limited) done = Throttled(deps, request.ByteSizeLong(), call, std::move(done));
   const MonotonicTime begin = call->stages.begin;
+  if (const uint32_t weight = deps.load == nullptr ? 0 : deps.load->Pick(begin)) {
+    done = Sampled(deps.load, call->method, weight, request, std::move(done));
+  }
   RequestTrace* trace = &call->stages;
   if constexpr (requires { PlanOf(request); }) {
     deps.txn->Run(request, trace, std::move(done));

@@ -23,6 +23,9 @@ import (
 	"e2e/process/network"
 )
 
+// NoLoadSplit is store configuration for those who keep sending to a region that they looked up once.
+const NoLoadSplit = "split.qps-threshold = 0\nsplit.byte-threshold = 0\n"
+
 // Options describe the cluster to start.
 type Options struct {
 	Bin    string // folder of pd-server and tikv-server
