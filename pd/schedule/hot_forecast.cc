@@ -75,6 +75,8 @@ bool LoadForecast::Harmless(const HotRegion& region, const LoadMove& move, LoadM
 bool LoadForecast::Permits(RegionId region, const LoadMove& move) const {
   const HotRegion* hot = hot_ == nullptr ? nullptr : hot_->Find(region);
   if (hot == nullptr) return true;
+  // The leadership would go to whichever voter has the fewest leaders, however busy it is.
+  if (move.peer && !move.leader && hot->leader == move.from) return false;
   for (const LoadKind kind : kLoadKinds) {
     for (const LoadDimension dimension : kLoadDimensions) {
       if (!Harmless(*hot, move, {kind, dimension}, 1)) return false;

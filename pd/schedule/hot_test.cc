@@ -168,6 +168,15 @@ TEST_F(HotSchedulerTest, BalanceLeaderDoesNotUndoItsWork) {
   EXPECT_EQ(Rounds(30, {&leaders}), 0);
 }
 
+TEST_F(HotSchedulerTest, BalanceRegionMayMoveOnlyFollowersOfAHotRegion) {
+  AddStore(4);
+  AddHot(1, 1000, 0);
+  const ClusterView view = View();
+  const LoadForecast forecast(view, controller_);
+  EXPECT_FALSE(forecast.Permits(RegionId(1), {StoreId(1), StoreId(4), false, true}));
+  EXPECT_TRUE(forecast.Permits(RegionId(1), {StoreId(2), StoreId(4), false, true}));
+}
+
 TEST_F(HotSchedulerTest, AllSchedulersComeToRestUnderASkewedLoad) {
   for (uint64_t id : {4, 5}) AddStore(id);
   for (uint64_t rank = 3; rank < 30; ++rank) AddHot(1, 30'000 / rank, 10'000 / rank);

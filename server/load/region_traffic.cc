@@ -20,6 +20,7 @@ void RegionTraffic::Sums::Add(const Sums& other) {
 
 void RegionTraffic::Add(std::span<const LoadSample> samples, Duration elapsed) {
   CHECK_GE(elapsed.count(), 0);
+  if (reported_) *this = RegionTraffic();
   elapsed_ += elapsed;
   for (const LoadSample& sample : samples) {
     const bool own =
@@ -45,17 +46,18 @@ void RegionTraffic::Report(pdpb::StoreStats* stats) {
   ranked.reserve(regions_.size());
   for (const auto& [id, sums] : regions_) ranked.emplace_back(-LargestShare(sums, total), id);
   std::sort(ranked.begin(), ranked.end());
+  Sums unlisted = others_;
   for (size_t i = 0; i < ranked.size(); ++i) {
     const RegionId id = ranked[i].second;
     if (i < kMaxListed) {
       Fill(id, regions_.at(id), scale, stats->add_peer_stats());
     } else {
-      others_.Add(regions_.at(id));
+      unlisted.Add(regions_.at(id));
     }
   }
   // Even if it is zero: an empty list would mean that this store does not measure.
-  Fill(RegionId(), others_, scale, stats->add_peer_stats());
-  *this = RegionTraffic();
+  Fill(RegionId(), unlisted, scale, stats->add_peer_stats());
+  reported_ = true;
 }
 
 // A region matters if it stands out by any one measure.

@@ -20,10 +20,11 @@ class RegionTraffic {
   // Takes the samples of a round that lasted `elapsed`.
   void Add(std::span<const LoadSample> samples, Duration elapsed);
 
-  // Lists the busiest regions in `peer_stats`, and the sum of all others under region id 0, then
-  // starts again. Amounts are scaled to the interval of `stats`, which is in whole seconds, so that
-  // PD computes the true rates. Does nothing if that interval is empty or no round was added. PD
-  // tells only reads from writes, so they are counted as Get and Put.
+  // Lists the busiest regions in `peer_stats`, and the sum of all others under region id 0. The
+  // next round starts the sums again; a report before then repeats the rates. Amounts are scaled to
+  // the interval of `stats`, which is in whole seconds, so that PD computes the true rates. Does
+  // nothing if that interval is empty or no round was ever added. PD tells only reads from writes,
+  // so they are counted as Get and Put.
   void Report(pdpb::StoreStats* stats);
 
  private:
@@ -41,6 +42,7 @@ class RegionTraffic {
   std::map<RegionId, Sums> regions_;
   Sums others_;
   Duration elapsed_{0};
+  bool reported_ = false;
 };
 
 }  // namespace tikv::server

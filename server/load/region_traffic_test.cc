@@ -29,6 +29,7 @@ TEST(RegionTraffic, ScalesToTheHeartbeatsInterval) {
   EXPECT_EQ(region.read_bytes(), 1200u);
   EXPECT_EQ(region.query_stats().put(), 6u);
   EXPECT_EQ(region.written_bytes(), 60u);
+  EXPECT_EQ(ReportOver(&traffic, 1).peer_stats(0).read_bytes(), 400u);
 
   traffic.Add({}, std::chrono::seconds(1));
   EXPECT_EQ(ReportOver(&traffic, 1).peer_stats_size(), 1);
