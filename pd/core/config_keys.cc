@@ -138,10 +138,8 @@ std::vector<KeyRule> ClusterRules() {
       Works("schedule.region-schedule-limit", "maximum concurrent region moves"),
       Works("schedule.replica-schedule-limit", "maximum concurrent replica repairs"),
       Works("schedule.hot-region-schedule-limit", "maximum concurrent hot region moves"),
-      Works("schedule.hot-region-cache-hits-threshold",
-            "store heartbeats in which a region must be hot before it is moved for its load"),
-      Works("schedule.max-movable-hot-peer-size",
-            "size in MiB above which only the leader of a hot region is moved"),
+      Works("schedule.hot-region-cache-hits-threshold", "heartbeats a hot region waits to move"),
+      Works("schedule.max-movable-hot-peer-size", "largest hot peer that is moved, in MiB"),
       Works("schedule.store-limit",
             "per store id, the replicas that may be added (`add-peer`) and removed (`remove-peer`) "
             "per minute"),
