@@ -177,7 +177,7 @@ func beyondCache(ctx context.Context, e *env, put bool) (Values, error) {
 
 func (e *env) fillBeyondCache(ctx context.Context, rows int) error {
 	err := e.startWith(ctx, 1, 1, "", func(o *cluster.Options) {
-		o.StoreConfig = fmt.Sprintf("storage.block-cache.capacity = \"%dKiB\"\n", rows*(64<<10)/600_000)
+		o.StoreConfig = cluster.NoLoadSplit + fmt.Sprintf("storage.block-cache.capacity = \"%dKiB\"\n", rows*(64<<10)/600_000)
 	})
 	if err != nil {
 		return err
