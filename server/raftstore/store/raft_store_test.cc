@@ -16,6 +16,7 @@
 #include "lib/rpc/server.h"
 #include "proto/errorpb.pb.h"
 #include "server/raftstore/pipeline/records.h"
+#include "server/raftstore/router/region_map.h"
 
 namespace tikv::server {
 namespace {
@@ -170,6 +171,10 @@ struct Machine {
     store.reset();
   }
 
+  Executor& ShardOfFirstRegion() {
+    return ShardOf(RegionId(1), 2) == 0 ? first_shard : second_shard;
+  }
+
   PosixFileSystem fs;
   PosixClock clock;
   std::unique_ptr<engine::KvEngine> engine;
@@ -280,11 +285,11 @@ TEST_F(RaftStoreTest, RefusesAsManyWritesAsTheEngineCannotTake) {
   EXPECT_EQ(refused(0), 0);
 }
 
-// Its disk hangs: clients hear at once that somebody else may lead.
+// Clients hear at once that somebody else may lead.
 TEST_F(RaftStoreTest, DoesNotLetClientsWaitForAThreadThatStandsStill) {
   ASSERT_EQ(Put("k", "v"), "");
   Waiter<bool> stopped, go_on;
-  first_->raft.Post([&] {
+  first_->ShardOfFirstRegion().Post([&] {
     stopped.Take()(true);
     go_on.Get();
   });
@@ -304,20 +309,25 @@ TEST_F(RaftStoreTest, DoesNotLetClientsWaitForAThreadThatStandsStill) {
 TEST_F(RaftStoreTest, WorksOffLargeWritesInShortRounds) {
   ASSERT_EQ(Put("k", "v"), "");
   Waiter<bool> queued;
-  first_->raft.Post([&] { queued.Get(); });
-  std::array<Waiter<uint64_t>, 16> rounds;
-  for (Waiter<uint64_t>& round : rounds) {
+  Executor& shard = first_->ShardOfFirstRegion();
+  const std::atomic<uint64_t>& rounds = first_->store->stats().rounds;
+  uint64_t before = 0;
+  shard.Post([&] {
+    queued.Get();
+    before = rounds;
+  });
+  std::array<Waiter<bool>, 16> answers;
+  for (Waiter<bool>& answer : answers) {
     WriteCommand command;
     command.Put(engine::Cf::kDefault, "k", std::string(1 << 20, 'v'));
-    first_->store->AsyncWrite(header_, std::move(command), [&](const WriteResult& result) {
-      EXPECT_FALSE(result.error);
-      round.Take()(first_->store->stats().rounds);
-    });
+    first_->store->AsyncWrite(header_, std::move(command),
+                              [&](const WriteResult& result) { answer.Take()(!result.error); });
   }
+  Waiter<uint64_t> meanwhile;
+  shard.Post([&] { meanwhile.Take()(rounds - before); });
   queued.Take()(true);
-  std::map<uint64_t, int> answers;
-  for (Waiter<uint64_t>& round : rounds) ++answers[round.Get()];
-  EXPECT_THAT(answers, testing::Each(testing::Pair(testing::_, testing::Le(4))));
+  EXPECT_GE(meanwhile.Get(), 4U);
+  for (Waiter<bool>& answer : answers) EXPECT_TRUE(answer.Get());
 }
 
 TEST_F(RaftStoreTest, SplitsAndDescribes) {
