@@ -42,7 +42,8 @@ std::vector<KeyRule> WorkingProcessKeys() {
       Works("server.grpc-concurrency",
             "gRPC event loop threads; the default follows the CPU quota"),
       Works("server.background-thread-count",
-            "threads for size checks, range deletes and debug requests; the default follows the "
+            "threads for size checks, range deletes and debug requests, at least 2; the default "
+            "follows the "
             "CPU quota"),
       Works("server.grpc-concurrent-stream", "maximum concurrent calls per connection"),
       Works("server.grpc-stream-initial-window-size", "HTTP/2 flow control window of each stream"),

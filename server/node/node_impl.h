@@ -158,7 +158,9 @@ class Node::Impl {
   ThreadExecutor memory_strand_{{.name = "memory-keeper"}, &clock_};
   MemoryKeeper memory_{&memory_strand_, LargePagesAllowed(&files_)};
   ThreadPool read_pool_{Measured({.name = "unified-read-po"}, &clock_, &metrics_)};
-  ThreadPool background_{{.name = "background", .threads = config_.server.background_thread_count}};
+  // With one thread, a long debug request would hold up log truncation.
+  ThreadPool background_{{.name = "background",
+                          .threads = std::max<size_t>(2, config_.server.background_thread_count)}};
   ThreadPool import_pool_{{.name = "sst-importer", .threads = config_.importer.num_threads}};
   // Which may take hours, and must not hold up what the regions need.
   ThreadPool compactions_{{.name = "compactions", .threads = 1}};
