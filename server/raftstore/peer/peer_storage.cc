@@ -40,8 +40,6 @@ absl::StatusOr<raft::LogStorage::InitialState> PeerStorage::Initial() {
 
 absl::Status PeerStorage::Entries(uint64_t low, uint64_t high, uint64_t max_bytes,
                                   std::vector<eraftpb::Entry>* out) {
-  if (low < FirstIndex()) return OutOfRange("index {} is compacted", low);
-  if (high > LastIndex() + 1) return NotFound("index {} is beyond the log", high - 1);
   bool damaged = false;
   RETURN_IF_ERROR(log_->Read(region_id_, low, high, max_bytes,
                              [&](uint64_t index, uint64_t term, std::string_view stored) {
@@ -53,11 +51,7 @@ absl::Status PeerStorage::Entries(uint64_t low, uint64_t high, uint64_t max_byte
   return absl::OkStatus();
 }
 
-absl::StatusOr<uint64_t> PeerStorage::Term(uint64_t index) {
-  if (index < log_->TruncatedIndex(region_id_)) return OutOfRange("index {} is compacted", index);
-  if (index > LastIndex()) return NotFound("index {} is beyond the log", index);
-  return log_->Term(region_id_, index);
-}
+absl::StatusOr<uint64_t> PeerStorage::Term(uint64_t index) { return log_->Term(region_id_, index); }
 
 uint64_t PeerStorage::FirstIndex() { return log_->FirstIndex(region_id_); }
 uint64_t PeerStorage::LastIndex() { return log_->LastIndex(region_id_); }

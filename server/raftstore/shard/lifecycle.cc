@@ -87,12 +87,15 @@ void Lifecycle::AdoptChild(SplitChild child) {
   }
   // What the old replica promised in memory becomes a promise on disk before it can be repeated.
   const bool sync = promised.term != 0;
+  ++starting_;
   context_.log_writer->Append(
       std::move(batch), sync, context_.strand,
       [this, id, child = std::move(child)](const LogWritten&) { StartChild(child, id); });
 }
 
 void Lifecycle::StartChild(const SplitChild& child, PeerId id) {
+  CHECK_GT(starting_, 0U);
+  --starting_;
   const RegionId region(child.region->id());
   // Whoever was here before, in memory or before a crash, may have acknowledged a heartbeat on
   // which the child's leader holds a lease.

@@ -23,6 +23,8 @@ class Lifecycle {
   void FinishSplit(Replica* parent, const RegionPtr& before, const RegionSplit& split,
                    const std::vector<RegionPtr>& children);
   void AdoptChild(SplitChild child);
+  // Whether an adopted child still waits for its log.
+  bool starts_children() const { return starting_ > 0; }
 
   // False if the replica is busy with its data, or about to get it from a split.
   bool Destroy(Replica* replica);
@@ -36,6 +38,7 @@ class Lifecycle {
   ShardContext& context_;
   ReplicaSet& replicas_;
   const std::function<void(Replica*)> on_child_;
+  size_t starting_ = 0;
 };
 
 }  // namespace tikv::server

@@ -72,6 +72,8 @@ class Shard : private ReadyLoop::Listener {
   void FailEverything(absl::FunctionRef<RegionError()> error);
 
   // ---- views ----
+  // While true, they lack children of a split whose proposer has been answered.
+  bool starts_children() const { return lifecycle_.starts_children(); }
   std::vector<RegionId> Regions() const;  // Ascending.
   absl::StatusOr<RegionDetails> Describe(RegionId region) const;
   Peer* FindPeer(RegionId region) const;

@@ -248,7 +248,7 @@ void RaftStore::ListRegions(Callback<std::vector<RegionId>> done) {
 void RaftStore::CollectRegions(size_t shard, std::vector<RegionId> ids,
                                Callback<std::vector<RegionId>> done) {
   if (shard == services_->runners.size()) return std::move(done)(std::move(ids));
-  services_->runners[shard]->Post(
+  services_->runners[shard]->PostView(
       [this, shard, ids = std::move(ids), done = std::move(done)]() mutable {
         const std::vector<RegionId> more = services_->runners[shard]->shard().Regions();
         const auto middle = ids.insert(ids.end(), more.begin(), more.end());
@@ -259,7 +259,7 @@ void RaftStore::CollectRegions(size_t shard, std::vector<RegionId> ids,
 
 void RaftStore::DescribeRegion(RegionId region, Callback<absl::StatusOr<RegionDetails>> done) {
   ShardRunner& runner = services_->RunnerOf(region);
-  runner.Post([&runner, region, done = std::move(done)]() mutable {
+  runner.PostView([&runner, region, done = std::move(done)]() mutable {
     std::move(done)(runner.shard().Describe(region));
   });
 }

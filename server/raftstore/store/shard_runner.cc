@@ -103,6 +103,16 @@ void ShardRunner::Post(Task task) {
   });
 }
 
+void ShardRunner::PostView(Task task) {
+  Post([this, task = std::move(task)]() mutable {
+    if (!shard_.starts_children()) return std::move(task)();
+    // The log writer answers in order.
+    services_.log_writer.Append(
+        {}, /*sync=*/false, this,
+        [task = std::move(task)](const LogWritten&) mutable { std::move(task)(); });
+  });
+}
+
 bool ShardRunner::TryPost(Task&& task) {
   if (!Reserve(0)) return false;
   PostReserved(0, [task = std::move(task)]() mutable { std::move(task)(); });

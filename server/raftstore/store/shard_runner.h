@@ -29,6 +29,8 @@ class ShardRunner final : public TaskRunner, private ShardOutput {
   // Runs the task on the strand, and a round after all that is queued by then, or much of it.
   void Post(Task task) override;
   bool TryPost(Task&& task) override;
+  // As Post, but the task sees the children of every split that has been answered.
+  void PostView(Task task);
   // Takes room in the inbox for a request or messages of this size; false when it is full.
   bool Reserve(size_t bytes);
   // As Post, and gives the room back.

@@ -32,9 +32,8 @@ const metapb::Store* FindOlderStore(const StoreList& stores, int version);
 // Asks PD for all stores; answers once, on any thread.
 using StoreListSource = std::function<void(Callback<absl::StatusOr<StoreList>>)>;
 
-// Open while all stores but tombstones announce at least kNewLocksFormat.
-//  PD is asked only on demand.  Thread-safe; `strand` is stopped
-// before the gate is destroyed.
+// Open while all stores but tombstones announce at least kNewLocksFormat.  PD is asked only on
+// demand.  Thread-safe; `strand` is stopped before the gate is destroyed.
 class FormatGate {
  public:
   // How long an open gate is trusted, and so how late an older store that joins is noticed.
