@@ -73,7 +73,8 @@ ClusterView Cluster::View() {
           metrics_.get(),
           state_.api_v2() ? &state_.keyspaces : nullptr,
           &state_.labels,
-          &state_.hot};
+          &state_.hot,
+          state_.leader_since_ms};
 }
 
 void Cluster::Bootstrap(const metapb::Store& store, const metapb::Region& region, Done done) {
@@ -139,7 +140,10 @@ void Cluster::Founded(const metapb::Cluster& cluster, const metapb::Store& first
   auto info = std::make_shared<RegionInfo>();
   info->meta = region;
   if (cache_ != nullptr) cache_->Save(info);
-  state_.regions.Put(std::move(info));
+  {
+    std::lock_guard routing(routing_mu_);
+    state_.regions.Put(std::move(info));
+  }
   state_.bootstrapped = true;
   bootstrapped_ = true;
 }
@@ -206,6 +210,7 @@ void Cluster::PutStore(const metapb::Store& store, Done done) {
     auto put = state_.stores.Put(store, state_.config.cluster_version(), NowMs(),
                                  state_.config.replication().label_rule());
     if (put.ok()) {
+      state_.patrol.Hurry();
       RaiseClusterVersion();
       PersistStore(**put, std::move(done));
       return;
@@ -250,6 +255,7 @@ void Cluster::ChangeStore(StoreId id, std::function<absl::Status(ClusterState&)>
     s = term_ == 0 ? NotLeader() : change(state_);
     const StoreInfo* store = state_.stores.Find(id);
     if (s.ok() && store != nullptr) {
+      state_.patrol.Hurry();
       std::vector<meta::Op> ops = {
           meta::Op::Put(keys_->Store(id.value), store->meta.SerializeAsString()),
           meta::Op::Put(keys_->LeaderWeight(id.value), fmt::format("{}", store->leader_weight)),
@@ -266,6 +272,7 @@ void Cluster::RemoveTombstones(Done done) {
   auto occupied = std::make_shared<std::string>();
   Change(
       [this, occupied](ClusterState& state) -> absl::StatusOr<std::vector<meta::Op>> {
+        if (state.loading) return Unavailable("regions are still being loaded");
         std::vector<StoreId> gone;
         for (const auto& [id, s] : state.stores.all()) {
           if (!s.removed()) continue;
@@ -316,6 +323,7 @@ void Cluster::ChangeConfig(const std::function<absl::Status(Config&)>& change, D
           state.config = before;
           return s;
         }
+        state.patrol.Hurry();
         std::vector<meta::Op> ops = {ConfigOp()};
         if (state.bootstrapped &&
             state.meta.max_peer_count() != state.config.replication().max_replicas) {

@@ -10,6 +10,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <shared_mutex>
 #include <string>
 #include <vector>
 
@@ -36,6 +37,8 @@ class OrderSink {
  public:
   virtual ~OrderSink() = default;
   virtual void Send(const pdpb::RegionHeartbeatResponse& order) = 0;
+  // Leadership has ended.  Stores report their idle regions only to a stream that is new.
+  virtual void End() {}
 };
 
 // Thread-safe; nothing blocks but on a short lock.  Begins to serve when this member becomes
@@ -84,6 +87,21 @@ class Cluster : public meta::LeaderListener {
     std::lock_guard lock(mu_);
     return f(state_, View());
   }
+
+  // Whether With would have to wait just now.  Event loops then leave their work to the executor.
+  bool Busy() const { return !std::unique_lock(mu_, std::try_to_lock).owns_lock(); }
+
+  // Runs f(const RegionTable&) without that lock: it waits only while one region is being stored.
+  // `f` may look regions up by key or id, scan them, and ask for size() and Covered().
+  template <class F>
+  auto WithRegions(F f) const {
+    std::shared_lock lock(routing_mu_);
+    return f(state_.regions);
+  }
+  // As RegionTable::Scan, but lets heartbeats through after every page.  The regions of a long scan
+  // are in order and do not overlap, but are not all of one moment.
+  std::vector<RegionPtr> ScanRegions(std::string_view start, std::string_view end,
+                                     int64_t limit) const;
 
   // OK once all that With could show before the call is durable: inside the call when nothing is
   // being written.  Unavailable "not leader" when it may not become so.
@@ -174,7 +192,10 @@ class Cluster : public meta::LeaderListener {
   ClusterView View();
   // Loading, on the executor.
   void Load(uint64_t term);
-  absl::Status LoadState(ClusterState* state);
+  RegionCache::Page ReadSavedRegions(const std::string& from, size_t limit);
+  // Adds the page's regions and has the next page read.  After the last one, falls back on the
+  // bootstrap's `first_region`.  REQUIRES: mu_ is held.
+  void AddSavedRegions(uint64_t term, RegionCache::Page page, const std::string& first_region);
   // What the metadata store holds; `first_region` is the bootstrap's, "" without one.
   absl::Status LoadRecords(ClusterState* state, std::string* first_region) const;
   absl::Status LoadRecord(const meta::KeyValue& kv, ClusterState* state) const;
@@ -185,18 +206,19 @@ class Cluster : public meta::LeaderListener {
   void LoadSchedulers(ClusterState* state, const std::map<std::string, std::string>& configs) const;
   void LoadLabelRules(const std::vector<meta::KeyValue>& records, ClusterState* state) const;
   void Unload(uint64_t term);
+  void EndStreams();
 
   // Scheduling, on the executor.
   void Tick();
   void CheckRegions();
-  // Checks the next regions of the patrol; false at the end of the key space.
-  bool PatrolBatch();
+  void FlushRegions(int64_t now_ms);
   void RunSchedulers();
   void CheckStores();
   void TrackRemoval(const StoreInfo& store);  // REQUIRES: mu_ is held.
   void UpdatePrepared();
   void PauseLeaderMoves();
-  void TryCheck(const ClusterView& view, const RegionPtr& region);
+  // Whether the region needed an operator.  REQUIRES: mu_ is held.
+  bool TryCheck(const ClusterView& view, const RegionPtr& region);
 
   // Answers a refusal, which what is being written may be the reason for.
   void Refuse(absl::Status why, Done done);
@@ -226,6 +248,9 @@ class Cluster : public meta::LeaderListener {
 
   std::atomic<int64_t> wall_ahead_nanos_;  // Of the monotonic clock.
 
+  // Changing which regions `state_.regions` holds, or any of them, takes both locks, mu_ first.
+  // Either one is enough to look regions up.
+  mutable std::shared_mutex routing_mu_;
   mutable std::mutex mu_;
   // Guarded by mu_:
   std::string trouble_;
@@ -236,9 +261,6 @@ class Cluster : public meta::LeaderListener {
   std::vector<Done> bootstrap_losers_;  // Answered when the one under way has ended.
 
   // Of the executor only:
-  std::string patrol_key_;
-  MonotonicTime patrol_begin_;
-  int64_t next_patrol_ms_ = 0;
   int64_t next_store_check_ms_ = 0;
   int64_t next_flush_ms_ = 0;
 };

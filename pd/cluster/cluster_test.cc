@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "lib/base/memcomparable.h"
 #include "lib/engine/mem/mem_engine.h"
@@ -21,7 +22,9 @@ using std::chrono::seconds;
 class FakeStore : public OrderSink, public std::enable_shared_from_this<FakeStore> {
  public:
   void Send(const pdpb::RegionHeartbeatResponse& order) override { orders.push_back(order); }
+  void End() override { ended = true; }
   std::vector<pdpb::RegionHeartbeatResponse> orders;
+  bool ended = false;
 };
 
 class ClusterTest : public ::testing::Test {
@@ -111,6 +114,25 @@ class ClusterTest : public ::testing::Test {
       if (change.change_type() != eraftpb::RemoveNode) *region_.add_peers() = change.peer();
       region_.mutable_region_epoch()->set_conf_ver(region_.region_epoch().conf_ver() + 1);
     }
+  }
+
+  // Region `n` of `count`, on stores 1, 4 and 5, reports.
+  void ReportRegion(uint64_t n, uint64_t count, uint64_t keys = 0) {
+    pdpb::RegionHeartbeatRequest r;
+    metapb::Region* region = r.mutable_region();
+    region->set_id(100'000 + n);
+    if (n > 0) region->set_start_key(fmt::format("{:05}", n));
+    if (n + 1 < count) region->set_end_key(fmt::format("{:05}", n + 1));
+    region->mutable_region_epoch()->set_version(2);
+    for (uint64_t store : {1, 4, 5}) {
+      metapb::Peer* peer = region->add_peers();
+      peer->set_id(10 * region->id() + store);
+      peer->set_store_id(store);
+    }
+    *r.mutable_leader() = region->peers(0);
+    r.set_approximate_size(1);
+    r.set_approximate_keys(keys);
+    ASSERT_EQ(cluster_->RegionHeartbeat(&r, sink_).rejection, "");
   }
 
   std::set<uint64_t> Stores() {
@@ -363,6 +385,68 @@ TEST_F(ClusterTest, ANewLeaderGoesOnWithWhatWasDurable) {
     EXPECT_FALSE(r->reported);
     EXPECT_FALSE(s.prepared);
   });
+}
+
+TEST_F(ClusterTest, ANewLeaderServesWhileItLoadsManyRegions) {
+  constexpr uint64_t kRegions = 18'000;
+  Bootstrap();
+  for (uint64_t n = 0; n < kRegions; ++n) ReportRegion(n, kRegions);
+  meta_.Lead(false);
+  sim_.RunReady();
+  EXPECT_TRUE(sink_->ended) << "only a new stream makes idle regions report";
+  meta_.Lead(true);
+  ASSERT_TRUE(sim_.RunUntil([&] { return cluster_->bootstrapped(); }, seconds(1)));
+  EXPECT_TRUE(cluster_->With([](ClusterState& s) { return s.loading; }));
+  ReportRegion(kRegions - 1, kRegions, 7);
+  sim_.RunReady();
+  cluster_->With([&](ClusterState& s) {
+    EXPECT_FALSE(s.loading);
+    EXPECT_TRUE(s.regions.Covered());
+    EXPECT_EQ(s.regions.ByKey("z")->approximate_keys, 7u) << "the report is newer";
+  });
+  EXPECT_EQ(cluster_->ScanRegions("", "", 0).size(), kRegions);
+  EXPECT_EQ(cluster_->ScanRegions("00100", "", 2'048).back()->start(), "02147");
+  EXPECT_EQ(cluster_->ScanRegions("00100", "01124", 0).size(), 1'024u);
+}
+
+TEST_F(ClusterTest, SchedulingWaitsWhileRegionsAreStillArriving) {
+  Bootstrap();
+  const auto prepared_after = [&](milliseconds wait) {
+    sim_.RunFor(wait);
+    return cluster_->With([](ClusterState& s) { return s.prepared; });
+  };
+  for (uint64_t n = 0; n < 5; ++n) {
+    ReportRegion(n, 10);
+    EXPECT_FALSE(prepared_after(seconds(2)));
+  }
+  EXPECT_TRUE(prepared_after(seconds(2))) << "the other keys may have no leader";
+}
+
+TEST_F(ClusterTest, LookupsDoNotNeedTheLockOfTheSchedulers) {
+  Bootstrap();
+  EXPECT_FALSE(cluster_->Busy());
+  cluster_->With([&](ClusterState&) {
+    std::thread([&] {
+      EXPECT_TRUE(cluster_->Busy());
+      EXPECT_NE(cluster_->WithRegions([](const RegionTable& t) { return t.ByKey("k"); }), nullptr);
+      EXPECT_EQ(cluster_->ScanRegions("", "", 0).size(), 1u);
+    }).join();
+  });
+}
+
+TEST_F(ClusterTest, ARegionThatNeverReportsAgainIsToldToReplaceItsLostReplica) {
+  Bootstrap();
+  for (uint64_t id : {4, 5, 6}) AddStore(id);
+  const auto shorten = [](Config& c) { return c.Update({{"max-store-down-time", "1m"}}); };
+  ASSERT_TRUE(Ask([&](auto done) { cluster_->ChangeConfig(shorten, std::move(done)); }).ok());
+  ReportRegion(0, 1);
+  for (int second = 0; second < 65; second += 5) {
+    EXPECT_TRUE(sink_->orders.empty()) << "after " << second << " s";
+    for (uint64_t id : {1, 4, 6}) Beat(id);
+    sim_.RunFor(seconds(5));
+  }
+  ASSERT_FALSE(sink_->orders.empty());
+  EXPECT_EQ(sink_->orders[0].change_peer().peer().store_id(), 6u);
 }
 
 TEST_F(ClusterTest, ANewLeaderDoesNotTakeALivingStoreForDown) {

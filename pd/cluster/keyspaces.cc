@@ -12,6 +12,7 @@ namespace tikv::pd {
 void Cluster::NoteApiV2() {
   std::lock_guard lock(mu_);
   if (term_ == 0 || !state_.markers.insert(kApiV2Marker).second) return;
+  state_.patrol.Hurry();
   // Should the write fail, the marker is taken back, and the next store heartbeat sets it again.
   writer_.Write(term_, {meta::Op::Put(keys_->Marker(kApiV2Marker), "true")}, nullptr);
 }
@@ -39,6 +40,10 @@ void Cluster::ChangeKeyspace(const std::function<absl::StatusOr<Keyspace>(Keyspa
       [&](ClusterState& state) -> absl::StatusOr<std::vector<meta::Op>> {
         ASSIGN_OR_RETURN(*changed, change(state.keyspaces));
         if (HasOwnSafePoints(*changed)) state.keyspace_gc.try_emplace(changed->id());
+        for (const std::string& bound : KeyspaceBounds(changed->id())) {
+          state.patrol.RequestSplitAt(state.regions, bound);
+        }
+        state.patrol.Hurry();
         return std::vector<meta::Op>{KeyspaceOp(*changed)};
       },
       [changed, done = std::move(done)](absl::Status s) mutable {

@@ -4,13 +4,31 @@
 #include "pd/core/json.h"
 
 namespace tikv::pd {
+namespace {
+
+void RequestSplits(const std::vector<std::string>& rule_ids, ClusterState* state) {
+  for (const std::string& id : rule_ids) {
+    const RegionLabelRule* rule = state->labels.Find(id);
+    if (rule == nullptr) continue;
+    for (const auto& [start, end] : rule->ranges) {
+      state->patrol.RequestSplitAt(state->regions, start);
+      state->patrol.RequestSplitAt(state->regions, end);
+    }
+  }
+  state->patrol.Hurry();
+}
+
+}  // namespace
 
 void Cluster::PatchLabelRules(std::vector<RegionLabelRule> sets,
                               const std::vector<std::string>& deletes, Done done) {
   absl::Status outcome = Unavailable("not leader");
   if (std::lock_guard lock(mu_); term_ != 0) {
     const auto changed = state_.labels.Patch(std::move(sets), deletes);
-    if (changed.ok() && !changed->empty()) return PersistLabelRules(*changed, std::move(done));
+    if (changed.ok() && !changed->empty()) {
+      RequestSplits(*changed, &state_);
+      return PersistLabelRules(*changed, std::move(done));
+    }
     outcome = changed.status();
   }
   Refuse(std::move(outcome), std::move(done));

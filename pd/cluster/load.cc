@@ -18,6 +18,8 @@ namespace tikv::pd {
 namespace {
 
 constexpr std::chrono::milliseconds kTick{100};
+// So many saved regions are read before the leader serves, and then at a time while it does.
+constexpr size_t kFirstPage = 16'384, kLaterPage = 1'024;
 
 uint64_t Number(std::string_view text) {
   uint64_t v = 0;
@@ -77,7 +79,8 @@ void Cluster::Load(uint64_t term) {
   if (host_.meta->leader_term() != term) return;
   if (keys_ == nullptr) keys_ = std::make_unique<Keys>(meta::KeyRoot(cluster_id()));
   ClusterState fresh;
-  if (absl::Status s = LoadState(&fresh); !s.ok()) {
+  std::string first_region;
+  if (absl::Status s = LoadRecords(&fresh, &first_region); !s.ok()) {
     // Every member holds the same records, so none could do better.  Rare looks are enough: the
     // record has to be put right from outside, which the etcd services allow meanwhile.
     Trouble(s);
@@ -85,18 +88,24 @@ void Cluster::Load(uint64_t term) {
     return;
   }
   Trouble(absl::OkStatus());
+  RegionCache::Page saved = ReadSavedRegions("", kFirstPage);
+  EndStreams();  // A heartbeat may have overtaken Unload.
   std::lock_guard lock(mu_);
   if (host_.meta->leader_term() != term) return;
   wall_ahead_nanos_ = host_.clock->Wall().nanos - host_.clock->Now().nanos;
-  next_store_check_ms_ = next_flush_ms_ = next_patrol_ms_ = 0;
+  next_store_check_ms_ = next_flush_ms_ = 0;
   writer_.Recover();
   fresh.checker = ReplicaChecker(&state_.operators);
-  state_ = std::move(fresh);
+  {
+    std::lock_guard routing(routing_mu_);
+    state_ = std::move(fresh);
+  }
   state_.operators.Observe(metrics_.get());
   state_.checker = ReplicaChecker(&state_.operators);
   state_.leader_since_ms = NowMs();
   state_.stores.ForgetFuture(state_.leader_since_ms);
-  patrol_key_.clear();
+  state_.Counts(state_.leader_since_ms);  // Before there are regions to count again.
+  AddSavedRegions(term, std::move(saved), first_region);
   term_ = term;
   bootstrapped_ = state_.bootstrapped;
   ExtendIds();
@@ -181,7 +190,7 @@ void Cluster::FinishRestore(uint64_t term) {
 }
 
 void Cluster::Unload(uint64_t term) {
-  std::map<uint64_t, std::shared_ptr<OrderSink>> streams;
+  RegionTable regions;  // Freed outside the locks.
   {
     std::lock_guard lock(mu_);
     if (term_ != 0 && term_ != term) return;  // Leads again already.
@@ -190,25 +199,48 @@ void Cluster::Unload(uint64_t term) {
     bootstrapped_ = false;
     state_.ids.Fail(Unavailable("not leader"));
     state_.operators.Clear();
-    streams.swap(streams_);
+    std::lock_guard routing(routing_mu_);
+    std::swap(regions, state_.regions);
   }
+  EndStreams();
   if (cache_ != nullptr) cache_->Flush().IgnoreError();
 }
 
-absl::Status Cluster::LoadState(ClusterState* state) {
-  std::string first_region;
-  RETURN_IF_ERROR(LoadRecords(state, &first_region));
-  if (cache_ != nullptr) {
-    // A cache only: heartbeats bring what it cannot.
-    absl::Status s = cache_->Load(&state->regions);
-    if (!s.ok() && host_.report) host_.report("the region cache cannot be read", Message(s));
+RegionCache::Page Cluster::ReadSavedRegions(const std::string& from, size_t limit) {
+  if (cache_ == nullptr) return {};
+  RegionCache::Page page = cache_->Load(from, limit);
+  // A cache only: heartbeats bring what it cannot.
+  if (!page.status.ok() && host_.report) {
+    host_.report("the region cache cannot be read", Message(page.status));
   }
+  return page;
+}
+
+void Cluster::AddSavedRegions(uint64_t term, RegionCache::Page page,
+                              const std::string& first_region) {
+  state_.loading = page.next.has_value();
+  if (state_.loading) {
+    // The pool reads the next page while this one is added.
+    TaskRunner* reader = host_.pool != nullptr ? host_.pool : host_.executor;
+    reader->Post([this, term, from = *std::move(page.next), first_region] {
+      host_.executor->Post(
+          [this, term, next = ReadSavedRegions(from, kLaterPage), first_region]() mutable {
+            std::lock_guard lock(mu_);
+            if (term_ == term) AddSavedRegions(term, std::move(next), first_region);
+          });
+    });
+  }
+  for (std::shared_ptr<RegionInfo>& region : page.regions) {
+    std::lock_guard routing(routing_mu_);
+    state_.regions.PutSaved(std::move(region));
+  }
+  if (state_.loading) return;
   auto region = std::make_shared<RegionInfo>();
-  if (region->meta.ParseFromString(first_region) && region->meta.id() != 0 &&
-      state->regions.Scan(region->start(), region->end(), 1).empty()) {
-    state->regions.Put(std::move(region));
+  if (region->meta.ParseFromString(first_region) && region->id() && region->HasValidRange() &&
+      state_.regions.Scan(region->start(), region->end(), 1).empty()) {
+    std::lock_guard routing(routing_mu_);
+    state_.regions.PutSaved(std::move(region));
   }
-  return absl::OkStatus();
 }
 
 absl::Status Cluster::LoadRecords(ClusterState* state, std::string* first_region) const {

@@ -1,9 +1,9 @@
 #include "pd/cluster/region_cache.h"
 
 #include "lib/base/bytes.h"
+#include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/engine/engine.h"
-#include "pd/core/region_table.h"
 
 namespace tikv::pd {
 namespace {
@@ -32,21 +32,30 @@ RegionCache::RegionCache(std::unique_ptr<engine::KvEngine> engine) : engine_(std
 RegionCache::~RegionCache() { Flush().IgnoreError(); }
 
 void RegionCache::Save(RegionPtr region) {
-  std::lock_guard lock(mu_);
+  MutexLock lock(&mu_);
   const uint64_t id = region->meta.id();
   dirty_[id] = std::move(region);
 }
 
 void RegionCache::Remove(RegionId id) {
-  std::lock_guard lock(mu_);
+  MutexLock lock(&mu_);
   dirty_[id.value] = nullptr;
 }
 
-absl::Status RegionCache::Flush() {
-  std::map<uint64_t, RegionPtr> dirty;
+size_t RegionCache::unflushed() const {
+  MutexLock lock(&mu_);
+  return dirty_.size();
+}
+
+absl::Status RegionCache::Flush(size_t limit) {
+  std::vector<std::pair<uint64_t, RegionPtr>> dirty;
   {
-    std::lock_guard lock(mu_);
-    dirty.swap(dirty_);
+    MutexLock lock(&mu_);
+    auto it = dirty_.begin();
+    for (; it != dirty_.end() && dirty.size() < limit; ++it) {
+      dirty.emplace_back(it->first, std::move(it->second));
+    }
+    dirty_.erase(dirty_.begin(), it);
   }
   if (dirty.empty()) return absl::OkStatus();
   engine::WriteBatch batch;
@@ -62,21 +71,26 @@ absl::Status RegionCache::Flush() {
   return engine_->Write(&batch);
 }
 
-absl::Status RegionCache::Load(RegionTable* table) {
-  auto it = engine_->NewIterator(Cf::kDefault, {.lower = "r", .upper = "s", .fill_cache = false});
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    pdpb::RegionHeartbeatRequest r;
+RegionCache::Page RegionCache::Load(const std::string& from, size_t limit) {
+  CHECK_GT(limit, 0u);
+  Page page;
+  auto it = engine_->NewIterator(
+      Cf::kDefault, {.lower = from.empty() ? "r" : from, .upper = "s", .fill_cache = false});
+  pdpb::RegionHeartbeatRequest r;
+  for (it->SeekToFirst(); it->Valid() && limit > 0; it->Next(), --limit) {
     if (!r.ParseFromArray(it->value().data(), static_cast<int>(it->value().size()))) continue;
     auto region = TakeRegion(&r);
     region->reported = false;
-    if (region->meta.id() != 0 && table->Check(*region).ok()) table->Put(std::move(region));
+    if (region->id() && region->HasValidRange()) page.regions.push_back(std::move(region));
   }
-  return it->status();
+  if (it->Valid()) page.next = std::string(it->key());
+  page.status = it->status();
+  return page;
 }
 
 absl::Status RegionCache::Clear() {
   {
-    std::lock_guard lock(mu_);
+    MutexLock lock(&mu_);
     dirty_.clear();
   }
   engine::WriteBatch batch;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "lib/base/bytes.h"
+#include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/env/clock.h"
 #include "pd/cluster/cluster.h"
@@ -9,8 +10,6 @@
 
 namespace tikv::pd {
 namespace {
-
-bool ValidRange(const RegionInfo& r) { return r.end().empty() || r.start() < r.end(); }
 
 bool HasPeer(const RegionInfo& r, const metapb::Peer& leader) {
   return std::any_of(r.meta.peers().begin(), r.meta.peers().end(), [&](const metapb::Peer& p) {
@@ -34,7 +33,7 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
                      request->region().peers_size() <= kMaxPeers;
   std::string shown = valid ? "" : request->region().ShortDebugString().substr(0, 256);
   std::shared_ptr<RegionInfo> region = TakeRegion(request);
-  const bool sound = valid && ValidRange(*region);
+  const bool sound = valid && region->HasValidRange();
   timer.End(HeartbeatStages::kDecode);
 
   std::lock_guard lock(mu_);
@@ -68,7 +67,9 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
   }
   if (counted != nullptr) counted->reports->Add();
   RegionPtr kept = region;
+  std::unique_lock routing(routing_mu_);
   RegionTable::Change change = state_.regions.Put(std::move(region));
+  routing.unlock();
   if (change.meta_changed || change.leader_changed) state_.hot.OnRegionChanged(*kept);
   timer.End(HeartbeatStages::kPut);
   const bool save = cache_ != nullptr && (change.meta_changed || change.leader_changed);
@@ -77,8 +78,12 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
     if (save) cache_->Save(kept);
     for (const RegionPtr& gone : change.removed) cache_->Remove(gone->id());
   }
-  if (stream == nullptr) return out;
   const ClusterView view = View();
+  if (change.first_report || change.meta_changed || !kept->down_peers.empty()) {
+    state_.patrol.Notice(view, *kept);
+  }
+  if (change.first_report) state_.last_first_report_ms = view.now_ms;
+  if (stream == nullptr) return out;
   pdpb::RegionHeartbeatResponse order;
   bool has_order = state_.operators.OnHeartbeat(view, *kept, &order);
   if (!has_order && state_.prepared && change.meta_changed) {
@@ -104,13 +109,46 @@ void Cluster::KeepRefusedHeartbeat(pdpb::RegionHeartbeatRequest* request) {
   if (loaded() && bootstrapped_) RegionHeartbeat(request, nullptr);
 }
 
-void Cluster::TryCheck(const ClusterView& view, const RegionPtr& region) {
-  if (state_.config.schedule().halted) return;
+bool Cluster::TryCheck(const ClusterView& view, const RegionPtr& region) {
+  if (state_.config.schedule().halted) return false;
   if (metrics_ != nullptr) metrics_->CountCheck("check");
-  if (auto op = state_.checker.Check(view, region)) {
-    if (metrics_ != nullptr) metrics_->CountCheck("new_operator");
-    // Refused when a limit is used up: the next round tries again.
-    state_.operators.Add(view, *std::move(op)).IgnoreError();
+  std::optional<Operator> op = state_.checker.Check(view, region);
+  if (!op) return false;
+  if (metrics_ != nullptr) metrics_->CountCheck("new_operator");
+  // Refused when a limit is used up: the patrol tries again.
+  state_.operators.Add(view, *std::move(op)).IgnoreError();
+  return true;
+}
+
+std::vector<RegionPtr> Cluster::ScanRegions(std::string_view start, std::string_view end,
+                                            int64_t limit) const {
+  constexpr int64_t kPage = 1'024;
+  std::vector<RegionPtr> out;
+  std::string from(start);
+  while (true) {
+    const int64_t wanted = limit > 0 ? std::min(kPage, limit - std::ssize(out)) : kPage;
+    CHECK_GT(wanted, 0);
+    std::vector<RegionPtr> page =
+        WithRegions([&](const RegionTable& regions) { return regions.Scan(from, end, wanted); });
+    if (page.empty()) return out;
+    // Since the last page, a region may have grown over those before it.
+    while (!out.empty() && out.back()->end() > page.front()->start()) out.pop_back();
+    out.insert(out.end(), std::make_move_iterator(page.begin()),
+               std::make_move_iterator(page.end()));
+    from = out.back()->end();
+    const bool at_end = from.empty() || (!end.empty() && from >= end);
+    if (at_end || std::ssize(page) < wanted || std::ssize(out) == limit) return out;
+  }
+}
+
+void Cluster::EndStreams() {
+  std::map<uint64_t, std::shared_ptr<OrderSink>> streams;
+  {
+    std::lock_guard lock(mu_);
+    streams.swap(streams_);
+  }
+  for (const auto& [store, stream] : streams) {
+    if (stream != nullptr) stream->End();
   }
 }
 
@@ -125,13 +163,16 @@ void Cluster::CloseStream(const OrderSink* stream) {
 
 void Cluster::DropRegion(RegionId id) {
   std::lock_guard lock(mu_);
+  std::lock_guard routing(routing_mu_);
   if (state_.regions.Remove(id) != nullptr && cache_ != nullptr) cache_->Remove(id);
 }
 
 void Cluster::DropAllRegions() {
+  RegionTable dropped;  // Freed outside the locks.
   {
     std::lock_guard lock(mu_);
-    state_.regions.Clear();
+    std::lock_guard routing(routing_mu_);
+    std::swap(dropped, state_.regions);
   }
   if (cache_ != nullptr) cache_->Clear().IgnoreError();
 }
@@ -179,7 +220,9 @@ void Cluster::ReportSplit(const std::vector<metapb::Region>& parts) {
   });
   if (!usable || parts.size() > kMaxSplits + 1) return;
   std::lock_guard lock(mu_);
+  std::unique_lock routing(routing_mu_);
   const RegionTable::Split split = state_.regions.PutSplit(parts);
+  routing.unlock();
   if (cache_ == nullptr) return;
   for (const RegionPtr& part : split.added) cache_->Save(part);
   for (const RegionPtr& gone : split.removed) cache_->Remove(gone->id());

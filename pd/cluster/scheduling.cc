@@ -26,10 +26,7 @@ void Cluster::Tick() {
       CheckStores();
     }
   }
-  if (cache_ != nullptr && now >= next_flush_ms_) {
-    next_flush_ms_ = now + 3'000;
-    cache_->Flush().IgnoreError();  // What is lost comes again with heartbeats.
-  }
+  FlushRegions(now);
   host_.executor->PostAfter(std::chrono::milliseconds(kTickMs), [this, term = term_.load()] {
     if (term_ == term) Tick();
   });
@@ -37,43 +34,36 @@ void Cluster::Tick() {
 
 void Cluster::UpdatePrepared() {
   constexpr double kEnough = 0.9;
-  constexpr int64_t kPatienceMs = 5 * 60'000;
+  constexpr int64_t kQuietMs = 3'000, kPatienceMs = 5 * 60'000;
   std::lock_guard lock(mu_);
   state_.config.ExpireTemporary(NowMs());
   ExpireLabels();
-  if (state_.prepared) return;
+  if (state_.prepared || state_.loading) return;
   const RegionTable& r = state_.regions;
-  const bool reported = r.reported() > 0 && r.reported() >= kEnough * r.size();
+  // Without saved regions, all that are known have reported from the first heartbeat on.  Stores
+  // whose reports are yet to come would look empty.
+  const bool arriving = !r.Covered() && NowMs() - state_.last_first_report_ms < kQuietMs;
+  const bool reported = !arriving && r.reported() > 0 && r.reported() >= kEnough * r.size();
   state_.prepared = reported || NowMs() - state_.leader_since_ms > kPatienceMs;
 }
 
-void Cluster::CheckRegions() {
-  const int64_t now = NowMs();
-  const int64_t interval_ms = std::max<int64_t>(
-      1, With([](ClusterState& s) { return s.config.schedule().patrol_interval_ms; }));
-  // The batches that have become due since the last tick, but no region twice.
-  next_patrol_ms_ = std::clamp(next_patrol_ms_, now - kTickMs, now + interval_ms);
-  while (next_patrol_ms_ <= now) {
-    next_patrol_ms_ += interval_ms;
-    if (!PatrolBatch()) break;
-  }
+void Cluster::FlushRegions(int64_t now_ms) {
+  constexpr size_t kPerTick = 4'096;
+  if (cache_ == nullptr || now_ms < next_flush_ms_) return;
+  const bool more = cache_->unflushed() > kPerTick;
+  cache_->Flush(kPerTick).IgnoreError();  // What is lost comes again with heartbeats.
+  if (!more) next_flush_ms_ = now_ms + 3'000;
 }
 
-bool Cluster::PatrolBatch() {
-  constexpr int64_t kBatch = 128;
+void Cluster::CheckRegions() {
   std::lock_guard lock(mu_);
-  if (!state_.prepared) return false;
-  if (patrol_key_.empty()) patrol_begin_ = host_.clock->Now();
+  if (!state_.prepared) return;
   const ClusterView view = View();
-  auto regions = state_.regions.Scan(patrol_key_, "", kBatch);
-  for (const RegionPtr& r : regions) {
-    if (r->reported) TryCheck(view, r);
+  const std::optional<int64_t> sweep_ms = state_.patrol.Run(
+      view, state_.checker, kTickMs, [&](const RegionPtr& r) { return TryCheck(view, r); });
+  if (metrics_ != nullptr && sweep_ms) {
+    metrics_->SetPatrolTime(std::chrono::milliseconds(*sweep_ms));
   }
-  patrol_key_ = regions.empty() ? "" : std::string(regions.back()->end());
-  if (metrics_ != nullptr && patrol_key_.empty()) {
-    metrics_->SetPatrolTime(host_.clock->Now() - patrol_begin_);
-  }
-  return !patrol_key_.empty();
 }
 
 void Cluster::RunSchedulers() {
@@ -132,10 +122,14 @@ void Cluster::TrackRemoval(const StoreInfo& store) {
 void Cluster::CheckStores() {
   constexpr size_t kSmallCluster = 100;
   std::lock_guard lock(mu_);
+  const ClusterView view = View();
+  state_.Counts(view.now_ms);
+  if (state_.loading) return;
+  state_.patrol.NoticeStores(view);
   const RegionTable& regions = state_.regions;
   // Counts are only complete when every key's region has been reported to this leader: a store
   // that looks empty before that may hold the last replica of something.
-  auto complete = [&] { return regions.reported() == regions.size() && regions.Holes().empty(); };
+  const bool complete = regions.reported() == regions.size() && regions.Covered();
   std::vector<StoreId> ids;
   for (const auto& [id, s] : state_.stores.all()) ids.push_back(s.id());
   for (StoreId id : ids) {
@@ -147,7 +141,7 @@ void Cluster::CheckStores() {
          s->uptime_s() * 1000 > state_.config.schedule().max_store_preparing_ms)) {
       state_.stores.Serve(id).IgnoreError();
       PersistStore(*s, nullptr);
-    } else if (s->removing() && held == 0 && (s->meta.physically_destroyed() || complete())) {
+    } else if (s->removing() && held == 0 && (s->meta.physically_destroyed() || complete)) {
       if (state_.stores.Bury(id, held).ok()) {
         PersistStore(*s, nullptr);
         RaiseClusterVersion();

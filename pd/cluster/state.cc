@@ -17,9 +17,17 @@ bool ClusterState::Initialized() const {
          static_cast<uint64_t>(only->meta.peers_size()) >= config.replication().max_replicas;
 }
 
-const RegionHealth& ClusterState::Health(int64_t now_ms) {
-  return health_cache.Get(regions, stores, config.replication().location_labels, now_ms,
-                          leader_since_ms);
+const RegionCounts& ClusterState::Counts(int64_t now_ms) {
+  const std::vector<std::string>& location_labels = config.replication().location_labels;
+  regions.SetStores(DescribeStores(stores, location_labels, config.schedule().max_store_down_ms,
+                                   now_ms, leader_since_ms),
+                    location_labels.size());
+  return regions.counts();
+}
+
+RegionHealth ClusterState::Health(int64_t now_ms) {
+  Counts(now_ms);
+  return SummarizeHealth(regions, config.replication().location_labels);
 }
 
 }  // namespace tikv::pd

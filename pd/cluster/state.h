@@ -19,6 +19,7 @@
 #include "pd/schedule/checker.h"
 #include "pd/schedule/controller.h"
 #include "pd/schedule/hot_statistics.h"
+#include "pd/schedule/patrol.h"
 #include "pd/schedule/scatter.h"
 #include "pd/schedule/scheduler.h"
 #include "proto/metapb.pb.h"
@@ -52,13 +53,13 @@ struct ClusterState {
   Config config;
   StoreTable stores;
   RegionTable regions;
-  RegionHealthCache health_cache;
   HotStatistics hot;
   KeyspaceTable keyspaces;
   LabelTable labels;
   std::map<std::string, RuleGroup> rule_groups;  // By id.
   OperatorController operators;
   ReplicaChecker checker{&operators};
+  Patrol patrol;
   Scatterer scatterer;
   std::vector<SchedulerEntry> schedulers;
   IdAllocator ids;
@@ -70,14 +71,17 @@ struct ClusterState {
   uint64_t external_ts = 0;
   std::set<std::string> markers;  // "snapshot-recovering", "pitr-restore-mode", kApiV2Marker
   int64_t leader_since_ms = 0;
-  bool prepared = false;  // Regions enough have been reported to schedule.
+  int64_t last_first_report_ms = 0;  // When a region last reported for the first time.
+  bool loading = false;              // Regions are still being read from the local cache.
+  bool prepared = false;             // Regions enough have been reported to schedule.
 
   bool api_v2() const { return markers.contains(kApiV2Marker); }
   SchedulerEntry* FindScheduler(std::string_view name);
   // Two regions, or one that is fully replicated.
   bool Initialized() const;
-  // At most a second old.
-  const RegionHealth& Health(int64_t now_ms);
+  // The counts of regions, after bringing them up to date with the stores and the configuration.
+  const RegionCounts& Counts(int64_t now_ms);
+  RegionHealth Health(int64_t now_ms);
 };
 
 }  // namespace tikv::pd

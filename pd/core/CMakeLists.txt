@@ -1,6 +1,6 @@
 tikv_library(NAME pd_core PCH proto
   SOURCES config.cc config_file.cc config_keys.cc duration.cc gc_config.cc json.cc keyspace.cc label_rule.cc
-    label_table.cc region.cc region_health.cc region_table.cc store.cc voter_sets.cc
+    label_table.cc region.cc region_counts.cc region_health.cc region_table.cc store.cc
   DEPS lib_base lib_config proto absl::flat_hash_map absl::btree absl::strings absl::time)
 
 tikv_test(NAME pd_core_test PCH proto

@@ -13,10 +13,8 @@
 
 namespace tikv::pd {
 
-// A region's descriptor with what only its leader knows: health of the peers, sizes, traffic.
-// Immutable once it is in a RegionTable: readers keep a RegionPtr and need no lock.
-struct RegionInfo {
-  metapb::Region meta;
+// What only a region's leader knows: health of the peers, sizes, traffic.
+struct RegionReport {
   metapb::Peer leader;  // Id 0: no leader has reported since this PD leads.
   std::vector<pdpb::PeerStats> down_peers;
   std::vector<metapb::Peer> pending_peers;
@@ -30,6 +28,12 @@ struct RegionInfo {
   uint64_t cpu_usage = 0;
   uint64_t interval_start_s = 0, interval_end_s = 0;
   bool reported = false;  // By a heartbeat to this leader, not from the cache or a split report.
+};
+
+// A region's descriptor with its leader's report.  It never changes while somebody outside the
+// RegionTable holds a RegionPtr to it, so such readers need no lock.
+struct RegionInfo : RegionReport {
+  metapb::Region meta;
 
   RegionId id() const { return RegionId(meta.id()); }
   std::string_view start() const { return meta.start_key(); }
@@ -37,6 +41,7 @@ struct RegionInfo {
   bool Contains(std::string_view key) const {
     return key >= start() && (end().empty() || key < end());
   }
+  bool HasValidRange() const { return end().empty() || start() < end(); }
   uint64_t interval_s() const {
     return interval_end_s > interval_start_s ? interval_end_s - interval_start_s : 0;
   }

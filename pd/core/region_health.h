@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,36 +32,17 @@ struct RegionHealth {
   std::map<std::string, uint64_t> colocated_by_label;
 };
 
-// Keeps the summary. It is computed from the regions' voter sets, only when those, the labels or
-// the set of live stores have changed, and at most once a second. Not thread-safe.
-class RegionHealthCache {
- public:
-  // `regions` must be the same table in every call. `leader_since_ms` is when this PD began to
-  // lead: stores need a moment to find it, and meanwhile count as live unless their saved
-  // heartbeat shows that they were silent before.
-  const RegionHealth& Get(const RegionTable& regions, const StoreTable& stores,
-                          const std::vector<std::string>& location_labels, int64_t now_ms,
-                          int64_t leader_since_ms);
+// What RegionTable::SetStores takes.  `leader_since_ms` is when this PD began to lead: stores need
+// a moment to find it, and meanwhile count as live unless their saved heartbeat shows that they
+// were silent before.
+std::map<uint64_t, StoreFacts> DescribeStores(const StoreTable& stores,
+                                              const std::vector<std::string>& location_labels,
+                                              int64_t max_store_down_ms, int64_t now_ms,
+                                              int64_t leader_since_ms);
 
-  // How often the summary was computed.
-  uint64_t computations() const { return computations_; }
-
- private:
-  // Everything that the summary depends on.
-  struct Inputs {
-    uint64_t voters_version = 0;
-    std::vector<uint64_t> live_stores;  // Sorted.
-    // Label, then store, then its value. Stores without the label are left out.
-    std::map<std::string, std::map<uint64_t, std::string>> locations;
-    bool operator==(const Inputs&) const = default;
-  };
-
-  void Compute(const VoterSets& voters, const Inputs& inputs);
-
-  std::optional<Inputs> inputs_;
-  int64_t computed_ms_ = 0;
-  uint64_t computations_ = 0;
-  RegionHealth health_;
-};
+// Reads the table's counts and visits no region.  REQUIRES: the table was last given stores that
+// were described with these labels.
+RegionHealth SummarizeHealth(const RegionTable& regions,
+                             const std::vector<std::string>& location_labels);
 
 }  // namespace tikv::pd

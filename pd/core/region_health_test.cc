@@ -43,16 +43,17 @@ class RegionHealthTest : public ::testing::Test {
     regions_.Put(std::move(region));
   }
 
-  const RegionHealth& After(int64_t ms = 1'000) {
+  RegionHealth After(int64_t ms = 1'000) {
     now_ms_ += ms;
-    return cache_.Get(regions_, stores_, {"zone", "host"}, now_ms_, leader_since_ms_);
+    const std::vector<std::string> labels = {"zone", "host"};
+    regions_.SetStores(DescribeStores(stores_, labels, 60'000, now_ms_, leader_since_ms_), 2);
+    return SummarizeHealth(regions_, labels);
   }
 
   int64_t now_ms_ = 100'000'000;
   int64_t leader_since_ms_ = 0;
   RegionTable regions_;
   StoreTable stores_;
-  RegionHealthCache cache_;
 };
 
 TEST_F(RegionHealthTest, OnlyVotersOnStoresThatSendHeartbeatsMakeAQuorum) {
@@ -121,26 +122,59 @@ TEST_F(RegionHealthTest, ListsOnlyTheLargestEntries) {
     for (uint64_t id : {2 * host, 2 * host + 1}) PutStore(id, fmt::format("h{}", host));
     for (uint64_t n = 0; n < host; ++n) PutRegion(100 * host + n, {2 * host, 2 * host + 1});
   }
-  const RegionHealth& health = After();
+  const RegionHealth health = After();
   ASSERT_EQ(health.colocated.size(), 20u);
   EXPECT_EQ(health.colocated.front().value, "h25");
   EXPECT_EQ(health.colocated.back().value, "h6");
   EXPECT_EQ(health.colocated_by_label.at("host"), 325u);
 }
 
-TEST_F(RegionHealthTest, ComputesOnlyAfterChangesAndAtABoundedRate) {
+TEST_F(RegionHealthTest, PeersAreDownWhenTheirStoreIsSilentUnlessTheLeaderIsNew) {
   for (uint64_t id : {1, 2, 3}) PutStore(id, "");
   PutRegion(1, {1, 2, 3});
+  PutRegion(2, {1, 2});
+  SilentFor(3, 50'000);
   After();
-  PutRegion(1, {1, 2, 3}, {}, 50);
+  EXPECT_EQ(regions_.counts().with_down_peer, 0u);
+  After(10'000);
+  EXPECT_EQ(regions_.counts().with_down_peer, 1u);
+  leader_since_ms_ = now_ms_;
   After();
-  EXPECT_EQ(cache_.computations(), 1u);
-  for (uint64_t id = 2; id < 12; ++id) {
-    PutRegion(id, {1, 2, 3});
-    After(10);
-  }
-  EXPECT_EQ(cache_.computations(), 2u);
-  EXPECT_EQ(After().regions, 11u);
+  EXPECT_EQ(regions_.counts().with_down_peer, 0u);
+}
+
+TEST_F(RegionHealthTest, CountsTheFirstLabelInWhichAllReplicasDiffer) {
+  PutStore(1, "a");
+  PutStore(2, "a");
+  PutStore(3, "b");
+  PutRegion(1, {1, 3});
+  PutRegion(2, {1, 2, 3});
+  After();
+  EXPECT_EQ(regions_.counts().levels[0].isolated, 0u);
+  EXPECT_EQ(regions_.counts().levels[1].isolated, 1u);
+}
+
+TEST_F(RegionHealthTest, FreeSpaceIsLevelledAmongSimilarStores) {
+  const auto set = [&](uint64_t id, uint64_t capacity, uint64_t available) {
+    PutStore(id, "");
+    stores_.FindMutable(StoreId(id))->stats.set_capacity(capacity);
+    stores_.FindMutable(StoreId(id))->stats.set_available(available);
+  };
+  const auto level = [&](uint64_t id) {
+    return stores_.LevelAvailable(*stores_.Find(StoreId(id)));
+  };
+  set(1, 1'000, 500);
+  set(2, 1'000, 510);
+  set(3, 1'000, 521);
+  set(4, 2'000, 505);
+  set(5, UINT64_MAX, UINT64_MAX);
+  EXPECT_EQ(level(1), 505);
+  EXPECT_EQ(level(2), 505);
+  EXPECT_EQ(level(3), 521);
+  EXPECT_EQ(level(4), 505);
+  set(2, 1'000, 0);
+  EXPECT_EQ(level(1), 500);
+  EXPECT_EQ(level(2), 0);
 }
 
 }  // namespace

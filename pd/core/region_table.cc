@@ -45,6 +45,15 @@ bool SamePending(const RegionInfo& a, const RegionInfo& b) {
                     b.pending_peers.end(), SamePeer);
 }
 
+bool SameDescriptor(const RegionInfo& a, const RegionInfo& b) {
+  const metapb::Region &x = a.meta, &y = b.meta;
+  return x.region_epoch().version() == y.region_epoch().version() &&
+         x.region_epoch().conf_ver() == y.region_epoch().conf_ver() && SamePeers(a, b) &&
+         x.is_in_flashback() == y.is_in_flashback() &&
+         x.flashback_start_ts() == y.flashback_start_ts() && !x.has_encryption_meta() &&
+         !y.has_encryption_meta();
+}
+
 absl::Status Stale(const RegionInfo& region, const RegionInfo& origin) {
   return FailedPrecondition("region is stale: region {} origin {}", Describe(region),
                             Describe(origin));
@@ -56,7 +65,7 @@ RegionTable::Ordered::const_iterator RegionTable::Seek(std::string_view key) con
   auto it = by_key_.upper_bound(key);
   if (it != by_key_.begin()) {
     auto before = std::prev(it);
-    if ((*before)->Contains(key)) return before;
+    if (before->second->Contains(key)) return before;
   }
   return it;
 }
@@ -64,8 +73,8 @@ RegionTable::Ordered::const_iterator RegionTable::Seek(std::string_view key) con
 std::vector<RegionPtr> RegionTable::Overlapping(const RegionInfo& region) const {
   std::vector<RegionPtr> out;
   for (auto it = Seek(region.start()); it != by_key_.end(); ++it) {
-    if (!region.end().empty() && (*it)->start() >= region.end()) break;
-    out.push_back(*it);
+    if (!region.end().empty() && it->first >= region.end()) break;
+    out.push_back(it->second);
   }
   return out;
 }
@@ -94,7 +103,8 @@ absl::Status RegionTable::Check(const RegionInfo& region) const {
 RegionTable::Change RegionTable::Put(std::shared_ptr<RegionInfo> region) {
   Change change;
   auto known = by_id_.find(region->meta.id());
-  RegionPtr origin = known == by_id_.end() ? nullptr : known->second;
+  const RegionInfo* origin = known == by_id_.end() ? nullptr : known->second.get();
+  change.first_report = region->reported && (origin == nullptr || !origin->reported);
   // Nothing there counts as one MiB: stores of empty regions, too, are to hold equally many.
   const bool measured = region->approximate_size_mib != 0;
   if (!measured) {
@@ -106,17 +116,13 @@ RegionTable::Change RegionTable::Put(std::shared_ptr<RegionInfo> region) {
   } else {
     change.leader_changed = true;
   }
-  // The common case, a heartbeat without news: one look-up in each index and no re-ordering.
+  // The common case, a heartbeat without news: one look-up by id and no re-ordering.
   if (origin != nullptr && SameRange(*origin, *region)) {
     const auto& a = origin->meta.region_epoch();
     const auto& b = region->meta.region_epoch();
     change.meta_changed =
         a.version() != b.version() || a.conf_ver() != b.conf_ver() || !SamePeers(*origin, *region);
-    auto it = by_key_.find(region->start());
-    CHECK(it != by_key_.end()) << "region " << region->meta.id() << " is not in key order";
-    known->second = region;
-    const_cast<RegionPtr&>(*it) = region;  // Equal start keys: the order stays.
-    Reindex(*origin, *region);
+    Replace(&known->second, std::move(region));
     return change;
   }
   change.meta_changed = true;
@@ -125,11 +131,69 @@ RegionTable::Change RegionTable::Put(std::shared_ptr<RegionInfo> region) {
     Remove(old->id());
     change.removed.push_back(std::move(old));
   }
-  Index(*region, +1);
-  voter_sets_.Add(*region);
-  by_key_.insert(region);
-  by_id_[region->meta.id()] = std::move(region);
+  const auto next = Seek(region->start());
+  Insert(std::move(region), next);
   return change;
+}
+
+void RegionTable::PutSaved(std::shared_ptr<RegionInfo> region) {
+  CHECK(!region->reported);
+  if (by_id_.contains(region->meta.id())) return;
+  const auto next = Seek(region->start());
+  if (next == by_key_.end() || (!region->end().empty() && next->first >= region->end())) {
+    region->approximate_size_mib = std::max<uint64_t>(1, region->approximate_size_mib);
+    return Insert(std::move(region), next);
+  }
+  const bool outdated = std::ranges::any_of(Overlapping(*region), &RegionInfo::reported);
+  if (!outdated && Check(*region).ok()) Put(std::move(region));
+}
+
+void RegionTable::Insert(std::shared_ptr<RegionInfo> region, Ordered::const_iterator next) {
+  Index(*region, +1);
+  AddSizes(*region, +1);
+  Count(*region, +1);
+  reported_ += region->reported;
+  seams_ += SeamsAt(by_key_.emplace_hint(next, region->start(), region));
+  const uint64_t id = region->meta.id();
+  by_id_.emplace(id, std::move(region));
+  CHECK_EQ(by_id_.size(), by_key_.size()) << "region " << id << " was there already";
+}
+
+void RegionTable::Replace(std::shared_ptr<RegionInfo>* stored, std::shared_ptr<RegionInfo> region) {
+  const bool unshared = stored->use_count() == 2;  // The two indexes hold it.
+  // Copying the pointer synchronizes with the reader that released it last.
+  const std::shared_ptr<RegionInfo> before = *stored;
+  const bool same_members = SamePeers(*before, *region) && SamePending(*before, *region) &&
+                            before->leader.id() == region->leader.id();
+  if (!same_members) {
+    Index(*before, -1);
+    Index(*region, +1);
+  }
+  if (!same_members || before->approximate_size_mib != region->approximate_size_mib ||
+      before->down_peers.empty() != region->down_peers.empty()) {
+    AddSizes(*before, -1);
+    AddSizes(*region, +1);
+    Count(*before, -1);
+    Count(*region, +1);
+  }
+  reported_ = reported_ - before->reported + region->reported;
+  // Updating in place spares the search by key, and keeps heartbeats from fragmenting the heap.
+  if (unshared && SameDescriptor(*before, *region)) {
+    static_cast<RegionReport&>(*before) = *region;
+    return;
+  }
+  const auto it = by_key_.find(region->start());
+  CHECK(it != by_key_.end()) << "region " << region->meta.id() << " is not in key order";
+  by_key_.emplace_hint(by_key_.erase(it), region->start(), region);
+  *stored = std::move(region);
+}
+
+size_t RegionTable::SeamsAt(Ordered::const_iterator it) const {
+  const std::string_view start = it->first, end = it->second->end();
+  const auto next = std::next(it);
+  const bool left = it == by_key_.begin() ? start.empty() : std::prev(it)->second->end() == start;
+  const bool right = next == by_key_.end() ? end.empty() : next->first == end;
+  return static_cast<size_t>(left) + static_cast<size_t>(right);
 }
 
 RegionTable::Split RegionTable::PutSplit(const std::vector<metapb::Region>& parts) {
@@ -160,60 +224,95 @@ RegionPtr RegionTable::Remove(RegionId id) {
   if (it == by_id_.end()) return nullptr;
   RegionPtr gone = std::move(it->second);
   by_id_.erase(it);
-  by_key_.erase(by_key_.find(gone->start()));
+  const auto place = by_key_.find(gone->start());
+  CHECK(place != by_key_.end()) << "region " << id << " is not in key order";
+  seams_ -= SeamsAt(place);
+  by_key_.erase(place);
   Index(*gone, -1);
-  voter_sets_.Remove(*gone);
+  AddSizes(*gone, -1);
+  Count(*gone, -1);
+  reported_ -= gone->reported;
   return gone;
 }
 
-void RegionTable::Clear() {
-  by_key_.clear();
-  by_id_.clear();
-  by_store_.clear();
-  voter_sets_.Clear();
-  total_size_mib_ = 0;
-  reported_ = 0;
-}
-
-void RegionTable::Reindex(const RegionInfo& before, const RegionInfo& after) {
-  const bool same_peers = SamePeers(before, after);
-  if (!same_peers) {
-    voter_sets_.Remove(before);
-    voter_sets_.Add(after);
+void RegionTable::SetStores(const std::map<uint64_t, StoreFacts>& stores, size_t levels) {
+  for (const auto& [id, facts] : stores) StoreOf(id);
+  const StoreFacts unknown;
+  std::vector<std::pair<Store*, const StoreFacts*>> changed;
+  size_t peers = 0;
+  for (const uint64_t id : store_ids_) {
+    const auto it = stores.find(id);
+    const StoreFacts& facts = it == stores.end() ? unknown : it->second;
+    Store& store = StoreOf(id);
+    if (store.facts == facts) continue;
+    changed.emplace_back(&store, &facts);
+    peers += store.regions.region_count();
   }
-  const bool same_members =
-      same_peers && before.leader.id() == after.leader.id() && SamePending(before, after);
-  if (same_members && before.approximate_size_mib == after.approximate_size_mib &&
-      before.reported == after.reported) {
+  if (levels != counts_.levels.size() || peers > size() / 2) {
+    for (const auto& [store, facts] : changed) store->facts = *facts;
+    counts_ = RegionCounts();
+    counts_.levels.resize(levels);
+    ForEach([this](const RegionPtr& region) { Count(*region, +1); });
     return;
   }
-  Index(before, -1);
-  Index(after, +1);
+  std::vector<uint64_t> affected;
+  for (const auto& [store, facts] : changed) {
+    const StoreRegions& held = store->regions;
+    for (const RegionIdSet* set : {&held.leaders, &held.followers, &held.learners}) {
+      affected.insert(affected.end(), set->ids().begin(), set->ids().end());
+    }
+  }
+  std::sort(affected.begin(), affected.end());
+  affected.erase(std::unique(affected.begin(), affected.end()), affected.end());
+  for (const uint64_t id : affected) Count(*by_id_.at(id), -1);
+  for (const auto& [store, facts] : changed) store->facts = *facts;
+  for (const uint64_t id : affected) Count(*by_id_.at(id), +1);
+}
+
+RegionTable::Store& RegionTable::StoreOf(uint64_t id) {
+  std::unique_ptr<Store>& store = by_store_[id];
+  if (store == nullptr) {
+    store = std::make_unique<Store>();
+    store_ids_.push_back(id);
+  }
+  return *store;
 }
 
 void RegionTable::Index(const RegionInfo& region, int sign) {
   const uint64_t id = region.meta.id();
-  const uint64_t size = sign > 0 ? region.approximate_size_mib : -region.approximate_size_mib;
   auto update = [&](RegionIdSet& set) { sign > 0 ? set.Insert(id) : set.Erase(id); };
-  total_size_mib_ += size;
-  if (region.reported) reported_ += sign;
   for (const auto& peer : region.meta.peers()) {
-    auto& slot = by_store_[peer.store_id()];
-    if (slot == nullptr) slot = std::make_unique<StoreRegions>();
-    slot->region_size_mib += size;
+    StoreRegions& held = StoreOf(peer.store_id()).regions;
     if (region.leader.id() != 0 && peer.id() == region.leader.id()) {
-      slot->leader_size_mib += size;
-      update(slot->leaders);
+      update(held.leaders);
     } else if (IsLearner(peer)) {
-      update(slot->learners);
+      update(held.learners);
     } else {
-      update(slot->followers);
+      update(held.followers);
     }
   }
   for (const auto& peer : region.pending_peers) {
-    auto slot = by_store_.find(peer.store_id());
-    if (slot != by_store_.end()) update(slot->second->pending);
+    auto store = by_store_.find(peer.store_id());
+    if (store != by_store_.end()) update(store->second->regions.pending);
   }
+}
+
+void RegionTable::AddSizes(const RegionInfo& region, int sign) {
+  const uint64_t size = sign > 0 ? region.approximate_size_mib : -region.approximate_size_mib;
+  total_size_mib_ += size;
+  for (const auto& peer : region.meta.peers()) {
+    StoreRegions& held = StoreOf(peer.store_id()).regions;
+    held.region_size_mib += size;
+    if (region.leader.id() != 0 && peer.id() == region.leader.id()) held.leader_size_mib += size;
+  }
+}
+
+void RegionTable::Count(const RegionInfo& region, int sign) {
+  peer_stores_.clear();
+  for (const auto& peer : region.meta.peers()) {
+    peer_stores_.push_back(&FactsOf(StoreId(peer.store_id())));
+  }
+  counts_.Add(region, peer_stores_, sign);
 }
 
 RegionPtr RegionTable::ById(RegionId id) const {
@@ -223,29 +322,29 @@ RegionPtr RegionTable::ById(RegionId id) const {
 
 RegionPtr RegionTable::ByKey(std::string_view key) const {
   auto it = Seek(key);
-  return it != by_key_.end() && (*it)->Contains(key) ? *it : nullptr;
+  return it != by_key_.end() && it->second->Contains(key) ? it->second : nullptr;
 }
 
 RegionPtr RegionTable::Prev(std::string_view key) const {
   auto it = Seek(key);
-  if (it == by_key_.end() || !(*it)->Contains(key) || it == by_key_.begin()) return nullptr;
+  if (it == by_key_.end() || !it->second->Contains(key) || it == by_key_.begin()) return nullptr;
   auto before = std::prev(it);
-  return (*before)->end() == (*it)->start() ? *before : nullptr;
+  return before->second->end() == it->first ? before->second : nullptr;
 }
 
 RegionPtr RegionTable::Next(const RegionInfo& region) const {
   if (region.end().empty()) return nullptr;
   auto it = by_key_.find(region.end());
-  return it == by_key_.end() ? nullptr : *it;
+  return it == by_key_.end() ? nullptr : it->second;
 }
 
 std::vector<RegionPtr> RegionTable::Scan(std::string_view start, std::string_view end,
                                          int64_t limit) const {
   std::vector<RegionPtr> out;
   for (auto it = Seek(start); it != by_key_.end(); ++it) {
-    if (!end.empty() && (*it)->start() >= end) break;
+    if (!end.empty() && it->first >= end) break;
     if (limit > 0 && static_cast<int64_t>(out.size()) >= limit) break;
-    out.push_back(*it);
+    out.push_back(it->second);
   }
   return out;
 }
@@ -297,9 +396,13 @@ absl::StatusOr<std::vector<RegionPtr>> RegionTable::BatchScan(const std::vector<
 }
 
 std::vector<KeyRange> RegionTable::Holes() const {
+  return Covered() ? std::vector<KeyRange>() : HolesBetween(Scan("", "", 0));
+}
+
+std::vector<KeyRange> HolesBetween(const std::vector<RegionPtr>& regions) {
   std::vector<KeyRange> holes;
-  std::string next;
-  for (const RegionPtr& r : by_key_) {
+  std::string_view next;
+  for (const RegionPtr& r : regions) {
     if (r->start() != next) holes.emplace_back(next, r->start());
     next = r->end();
     if (next.empty()) return holes;
@@ -311,7 +414,13 @@ std::vector<KeyRange> RegionTable::Holes() const {
 const StoreRegions& RegionTable::OfStore(StoreId store) const {
   static const StoreRegions* const kNone = new StoreRegions;
   auto it = by_store_.find(store.value);
-  return it == by_store_.end() ? *kNone : *it->second;
+  return it == by_store_.end() ? *kNone : it->second->regions;
+}
+
+const StoreFacts& RegionTable::FactsOf(StoreId store) const {
+  static const StoreFacts* const kUnknown = new StoreFacts;
+  auto it = by_store_.find(store.value);
+  return it == by_store_.end() ? *kUnknown : it->second->facts;
 }
 
 }  // namespace tikv::pd

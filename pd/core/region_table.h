@@ -1,18 +1,19 @@
 // All regions of the cluster, by key, by id and by store.
 #pragma once
 
-#include <absl/container/btree_set.h>
+#include <absl/container/btree_map.h>
 #include <absl/container/flat_hash_map.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "pd/core/region.h"
-#include "pd/core/voter_sets.h"
+#include "pd/core/region_counts.h"
 
 namespace tikv::pd {
 
@@ -41,15 +42,19 @@ struct StoreRegions {
 // [start, end) without a region; "" as end means no bound.
 using KeyRange = std::pair<std::string, std::string>;
 
-// Invariants: no two regions overlap; the id map, the key order and the store indexes hold the
-// same regions.  Not thread-safe; Cluster guards it.  The regions it hands out are immutable and
-// may be kept.
+// The ranges that `regions`, which are in key order, leave uncovered.
+std::vector<KeyRange> HolesBetween(const std::vector<RegionPtr>& regions);
+
+// Invariants: no two regions overlap; the id map, the key order, the store indexes and the counts
+// cover the same regions.  Not thread-safe; Cluster guards it.  The regions it hands out may be
+// kept, and do not change while they are.
 class RegionTable {
  public:
   // What a heartbeat changed.
   struct Change {
     bool meta_changed = false;  // Epoch, range or peers: worth writing to disk.
     bool leader_changed = false;
+    bool first_report = false;       // No earlier heartbeat of the region has reached this table.
     std::vector<RegionPtr> removed;  // Older regions that the new one overlapped.
   };
 
@@ -58,6 +63,8 @@ class RegionTable {
   absl::Status Check(const RegionInfo& region) const;
   // Stores it without checking.  Unknown sizes are taken over from the region's predecessor.
   Change Put(std::shared_ptr<RegionInfo> region);
+  // Stores a region that was saved earlier, unless the table knows better.
+  void PutSaved(std::shared_ptr<RegionInfo> region);
   // What a split report changed.
   struct Split {
     std::vector<RegionPtr> added, removed;
@@ -69,7 +76,10 @@ class RegionTable {
   Split PutSplit(const std::vector<metapb::Region>& parts);
   // nullptr when it was not there.
   RegionPtr Remove(RegionId id);
-  void Clear();
+  void Clear() { *this = RegionTable(); }
+  // Tells the counts about the stores, by id, and the number of location labels.  Visits the
+  // regions of the stores whose facts have changed.  Touches nothing that lookups and scans read.
+  void SetStores(const std::map<uint64_t, StoreFacts>& stores, size_t levels);
 
   RegionPtr ById(RegionId id) const;
   RegionPtr ByKey(std::string_view key) const;
@@ -82,6 +92,8 @@ class RegionTable {
   // "invalid key range"; OutOfRange when `whole` and some key of a range has no region.
   absl::StatusOr<std::vector<RegionPtr>> BatchScan(const std::vector<KeyRange>& ranges,
                                                    int64_t limit, bool whole) const;
+  // Whether every key has a region.  Takes constant time.
+  bool Covered() const { return seams_ == size() + 1; }
   std::vector<KeyRange> Holes() const;
 
   size_t size() const { return by_id_.size(); }
@@ -91,34 +103,44 @@ class RegionTable {
   size_t reported() const { return reported_; }
   // An empty entry for a store without regions.
   const StoreRegions& OfStore(StoreId store) const;
-  const VoterSets& voter_sets() const { return voter_sets_; }
+  const RegionCounts& counts() const { return counts_; }
+  // As of the last SetStores.
+  const StoreFacts& FactsOf(StoreId store) const;
   template <class F>
   void ForEach(F f) const {
-    for (const RegionPtr& r : by_key_) f(r);
+    for (const auto& [start, region] : by_key_) f(region);
   }
 
  private:
-  struct ByStart {
-    using is_transparent = void;
-    static std::string_view Key(const RegionPtr& r) { return r->start(); }
-    static std::string_view Key(std::string_view k) { return k; }
-    template <class A, class B>
-    bool operator()(const A& a, const B& b) const {
-      return Key(a) < Key(b);
-    }
+  // By start key.  The views point into the regions.
+  using Ordered = absl::btree_map<std::string_view, RegionPtr>;
+  struct Store {
+    StoreRegions regions;
+    StoreFacts facts;
   };
-  using Ordered = absl::btree_set<RegionPtr, ByStart>;
 
   // The first region that ends above `key`.
   Ordered::const_iterator Seek(std::string_view key) const;
   std::vector<RegionPtr> Overlapping(const RegionInfo& region) const;
+  // REQUIRES: no region has its id or overlaps it, and `next` is the first one behind it.
+  void Insert(std::shared_ptr<RegionInfo> region, Ordered::const_iterator next);
+  // Puts `region` in the place of `*stored`, which has the same id and range.
+  void Replace(std::shared_ptr<RegionInfo>* stored, std::shared_ptr<RegionInfo> region);
+  size_t SeamsAt(Ordered::const_iterator it) const;
+  Store& StoreOf(uint64_t id);
+  // These add (`sign` +1) or take away (-1) a region.
   void Index(const RegionInfo& region, int sign);
-  void Reindex(const RegionInfo& before, const RegionInfo& after);
+  void AddSizes(const RegionInfo& region, int sign);
+  void Count(const RegionInfo& region, int sign);
 
   Ordered by_key_;
-  absl::flat_hash_map<uint64_t, RegionPtr> by_id_;
-  absl::flat_hash_map<uint64_t, std::unique_ptr<StoreRegions>> by_store_;
-  VoterSets voter_sets_;
+  absl::flat_hash_map<uint64_t, std::shared_ptr<RegionInfo>> by_id_;
+  absl::flat_hash_map<uint64_t, std::unique_ptr<Store>> by_store_;
+  std::vector<uint64_t> store_ids_;  // The keys of `by_store_`.
+  RegionCounts counts_;
+  std::vector<const StoreFacts*> peer_stores_;  // Count's buffer.
+  // Keys at which one region ends and the next starts, plus the covered ends of the key space.
+  size_t seams_ = 0;
   uint64_t total_size_mib_ = 0;
   size_t reported_ = 0;
 };

@@ -235,6 +235,81 @@ TEST(RegionTable, AgreesWithTheOracleUnderRandomChanges) {
   }
 }
 
+TEST(RegionTable, CountsAgreeWithARecountUnderRandomChanges) {
+  Random random(1, "region-counts");
+  RegionTable table;
+  std::map<uint64_t, StoreFacts> stores;
+  const auto key = [](uint64_t n) { return n % 8 == 0 ? std::string() : std::to_string(n); };
+  const auto value = [&] { return std::string(random.Uniform(3), 'x'); };
+  size_t levels = 0, covered = 0;
+  for (int step = 0; step < 2'000; ++step) {
+    const uint64_t from = random.Uniform(8), store = 1 + random.Uniform(12);
+    if (random.OneIn(20)) {
+      table.Remove(RegionId(1 + from));
+    } else if (random.OneIn(4)) {
+      if (random.OneIn(20)) levels = random.Uniform(3);
+      stores[store] = {random.OneIn(2), random.OneIn(2), random.OneIn(4), {value(), value()}};
+      if (random.OneIn(8)) stores.erase(store);
+      table.SetStores(stores, levels);
+    } else {
+      auto r = Make(1 + from, key(from), key(random.OneIn(20) ? 8 : from + 1));
+      for (metapb::Peer& peer : *r->meta.mutable_peers()) {
+        peer.set_store_id(random.OneIn(4) ? store : 1 + peer.id() % 12);
+        if (random.OneIn(8)) peer.set_role(static_cast<metapb::PeerRole>(random.Uniform(4)));
+      }
+      if (random.OneIn(4)) r->down_peers.emplace_back();
+      if (random.OneIn(4)) r->pending_peers.push_back(r->meta.peers(1));
+      r->approximate_size_mib = random.Uniform(3);
+      table.Put(std::move(r));
+    }
+    RegionTable recount;
+    recount.SetStores(stores, levels);
+    table.ForEach([&](const RegionPtr& r) { recount.Put(std::make_shared<RegionInfo>(*r)); });
+    ASSERT_TRUE(table.counts() == recount.counts()) << "step " << step;
+    ASSERT_EQ(table.OfStore(StoreId(store)).region_size_mib,
+              recount.OfStore(StoreId(store)).region_size_mib);
+    ASSERT_EQ(table.Covered(), HolesBetween(table.Scan("", "", 0)).empty()) << "step " << step;
+    covered += table.Covered();
+  }
+  EXPECT_GT(covered, 0u);
+}
+
+TEST(RegionTable, ARegionDoesNotChangeWhileItIsHeld) {
+  RegionTable t;
+  const auto report = [&](uint64_t keys) {
+    auto r = Make(1, "a key that is too long for a string to keep inside itself", "");
+    r->approximate_keys = keys;
+    t.Put(std::move(r));
+  };
+  report(1);
+  RegionPtr held = t.ById(RegionId(1));
+  report(2);
+  EXPECT_EQ(held->approximate_keys, 1u);
+  held.reset();
+  const RegionInfo* place = t.ByKey("b").get();
+  report(3);
+  EXPECT_EQ(t.ByKey("b").get(), place) << "nobody held it";
+  EXPECT_EQ(t.ByKey("b")->approximate_keys, 3u);
+}
+
+TEST(RegionTable, SavedRegionsGiveWayToReportedAndNewerOnes) {
+  RegionTable t;
+  const auto load = [&](std::shared_ptr<RegionInfo> r) {
+    r->reported = false;
+    t.PutSaved(std::move(r));
+  };
+  t.Put(Make(1, "", "b", 2));
+  load(Make(1, "x", "y", 3));
+  load(Make(2, "a", "c", 2));
+  load(Make(3, "b", "", 3));
+  load(Make(4, "c", "d", 2));
+  EXPECT_EQ(Ids(t.Scan("", "", 0)), (std::vector<uint64_t>{1, 3}));
+  EXPECT_TRUE(t.Covered());
+  load(Make(5, "c", "d", 4));
+  EXPECT_EQ(Ids(t.Scan("", "", 0)), (std::vector<uint64_t>{1, 5}));
+  EXPECT_EQ(t.reported(), 1u);
+}
+
 TEST(RegionTable, ASplitReportLeavesNoKeyWithoutARegion) {
   RegionTable t;
   auto parent = Make(1, "", "");

@@ -101,13 +101,25 @@ bool StoreInfo::LowSpace(double low_space_ratio, size_t cluster_regions) const {
 }
 
 const StoreInfo* StoreTable::Find(StoreId id) const {
-  auto it = stores_.find(id.value);
-  return it == stores_.end() ? nullptr : &it->second;
+  auto it = index_.find(id.value);
+  return it == index_.end() ? nullptr : it->second;
 }
 
 StoreInfo* StoreTable::FindMutable(StoreId id) {
-  auto it = stores_.find(id.value);
-  return it == stores_.end() ? nullptr : &it->second;
+  spaces_.clear();
+  auto it = index_.find(id.value);
+  return it == index_.end() ? nullptr : it->second;
+}
+
+StoreInfo& StoreTable::FindOrAdd(uint64_t id) {
+  spaces_.clear();
+  return *(index_[id] = &stores_[id]);
+}
+
+void StoreTable::Erase(StoreId id) {
+  spaces_.clear();
+  index_.erase(id.value);
+  stores_.erase(id.value);
 }
 
 absl::StatusOr<StoreInfo*> StoreTable::Get(StoreId id) {
@@ -130,8 +142,29 @@ std::optional<Version> StoreTable::LowestVersion() const {
   return lowest;
 }
 
+double StoreTable::LevelAvailable(const StoreInfo& store) const {
+  if (spaces_.empty()) {
+    for (const auto& [id, s] : stores_) {
+      if (!s.removed()) spaces_.push_back({{s.stats.capacity(), s.stats.available()}});
+    }
+    std::ranges::sort(spaces_, {}, &Space::bytes);
+    long double sum = 0;
+    for (Space& space : spaces_) space.available_so_far = sum += space.bytes.second;
+  }
+  const uint64_t capacity = store.stats.capacity(), own = store.stats.available();
+  const uint64_t noise = capacity / 100;
+  const std::pair low(capacity, own - std::min(own, noise));
+  const std::pair high(capacity, own + std::min(UINT64_MAX - own, noise));
+  const auto first = std::ranges::lower_bound(spaces_, low, {}, &Space::bytes);
+  const auto end = std::ranges::upper_bound(spaces_, high, {}, &Space::bytes);
+  if (first == end) return static_cast<double>(own);
+  const long double sum =
+      std::prev(end)->available_so_far - first->available_so_far + first->bytes.second;
+  return static_cast<double>(sum / (end - first));
+}
+
 void StoreTable::Load(metapb::Store store) {
-  StoreInfo& s = stores_[store.id()];
+  StoreInfo& s = FindOrAdd(store.id());
   s.meta = std::move(store);
   s.persisted_heartbeat_ms = s.heartbeat_ms();
 }
@@ -194,9 +227,8 @@ absl::StatusOr<const StoreInfo*> StoreTable::Put(const metapb::Store& store,
   for (const auto& l : store.labels()) MergeLabel(&labelled, l.key(), l.value());
   RETURN_IF_ERROR(rule.Check(labelled));
 
-  auto [it, fresh] = stores_.try_emplace(store.id());
-  StoreInfo& s = it->second;
-  if (fresh) {
+  StoreInfo& s = FindOrAdd(store.id());
+  if (known == nullptr) {
     s.meta = store;
     s.meta.set_state(metapb::Up);
     s.meta.set_node_state(metapb::Preparing);

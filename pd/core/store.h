@@ -1,6 +1,7 @@
 // Stores (tikv-server processes) as PD knows them, and the rules of their life cycle.
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
@@ -53,6 +54,11 @@ struct StoreInfo {
   int64_t heartbeat_ms() const { return meta.last_heartbeat() / 1'000'000; }
   int64_t silent_ms(int64_t now_ms) const { return now_ms - heartbeat_ms(); }
   bool disconnected(int64_t now_ms) const { return silent_ms(now_ms) > kDisconnectedMs; }
+  // Silent for more than `limit_ms`, although it has had time to find this leader.
+  bool SilentFor(int64_t limit_ms, int64_t now_ms, int64_t leader_since_ms) const {
+    return silent_ms(now_ms) > limit_ms && disconnected(now_ms) &&
+           now_ms - leader_since_ms > kDisconnectedMs;
+  }
   // "" when the store has no such label.  Label keys are compared without case.
   std::string_view Label(std::string_view key) const;
   // Seconds since it started; 0 before its first heartbeat.
@@ -78,6 +84,10 @@ struct LabelRule {
 // HTTP status fits: NotFound 404, OutOfRange 410 (already removed), FailedPrecondition 400.
 class StoreTable {
  public:
+  StoreTable() = default;
+  StoreTable(StoreTable&&) = default;
+  StoreTable& operator=(StoreTable&&) = default;
+
   // Registers or re-registers.  InvalidArgument for a bad record or version, FailedPrecondition
   // "duplicated store address" or for labels against `rule`, OutOfRange for a tombstone.
   absl::StatusOr<const StoreInfo*> Put(const metapb::Store& store, const Version& cluster_version,
@@ -87,7 +97,7 @@ class StoreTable {
   // Heartbeats that an earlier leader heard by a clock that was ahead were heard now: or else a
   // store that has died since would pass for living until then.
   void ForgetFuture(int64_t now_ms);
-  void Clear() { stores_.clear(); }
+  void Clear() { *this = StoreTable(); }
 
   // OutOfRange "store is tombstone", NotFound "store 7 not found".
   absl::Status Heartbeat(const pdpb::StoreStats& stats, int64_t now_ms);
@@ -102,7 +112,7 @@ class StoreTable {
   // Preparing -> Serving.
   absl::Status Serve(StoreId id);
   // Forgets a tombstone.
-  void Erase(StoreId id) { stores_.erase(id.value); }
+  void Erase(StoreId id);
 
   absl::Status SetLabels(StoreId id, const std::map<std::string, std::string>& labels, bool replace,
                          const LabelRule& rule = {});
@@ -110,6 +120,7 @@ class StoreTable {
   absl::Status SetWeight(StoreId id, double leader, double region);
 
   const StoreInfo* Find(StoreId id) const;
+  // Change the store before the next call of LevelAvailable.
   StoreInfo* FindMutable(StoreId id);
   // NotFound "[PD:core:ErrStoreNotFound]store 7 not found".
   absl::StatusOr<StoreInfo*> Get(StoreId id);
@@ -117,9 +128,22 @@ class StoreTable {
   size_t up_count() const;
   // The lowest version among stores that are not tombstones; nullopt without any.
   std::optional<Version> LowestVersion() const;
+  // The store's free bytes, averaged with those of the stores of equal capacity that differ from it
+  // by at most a hundredth of the capacity.  Such differences are noise: reports of different
+  // seconds, or stores that share a disk.  Logarithmic, after one sort per change of the table.
+  double LevelAvailable(const StoreInfo& store) const;
 
  private:
+  struct Space {
+    std::pair<uint64_t, uint64_t> bytes;  // Capacity, then what is available.
+    long double available_so_far = 0;     // Of this entry and those before it.
+  };
+
+  StoreInfo& FindOrAdd(uint64_t id);
+
   std::map<uint64_t, StoreInfo> stores_;
+  absl::flat_hash_map<uint64_t, StoreInfo*> index_;  // Of `stores_`; several times as fast.
+  mutable std::vector<Space> spaces_;                // Sorted; empty until it is needed.
 };
 
 // A label key or value of one store, as the admin API checks it: InvalidArgument with the pattern.

@@ -27,6 +27,7 @@
 #include "lib/rpc/method_metrics.h"
 #include "lib/rpc/server.h"
 #include "lib/rpc/server_metrics.h"
+#include "pd/cluster/cluster.h"
 #include "pd/meta/replicated_store.h"
 #include "pd/node/force_guard.h"
 #include "pd/node/join.h"
@@ -255,11 +256,15 @@ void KeepHeapsSmall() {
 }
 
 // malloc keeps what a burst left free unless it lies at the end of its heap.  How much of that is
-// backed by memory it does not tell, so it is asked again and again.
+// backed by memory it does not tell, so it is asked again and again.  Asking walks the heaps and
+// stops all allocation meanwhile, for tens of milliseconds once they hold many regions.
 void Node::Impl::TrimMemory() {
   constexpr size_t kWorthIt = 4 << 20;
+  constexpr size_t kMaxRegions = 100'000;
   file_strand->PostAfter(std::chrono::seconds(5), [this] {
-    if (mallinfo2().fordblks > kWorthIt) malloc_trim(0);
+    const size_t regions =
+        member->cluster().WithRegions([](const RegionTable& table) { return table.size(); });
+    if (regions <= kMaxRegions && mallinfo2().fordblks > kWorthIt) malloc_trim(0);
     TrimMemory();
   });
 }
@@ -271,7 +276,6 @@ absl::Status Node::Impl::CreateMember() {
   tso_strand = std::make_unique<ThreadExecutor>(Named("pd-tso"), &clock);
   core_strand = std::make_unique<ThreadExecutor>(Named("pd-core"), &clock);
   KeepHeapsSmall();
-  TrimMemory();
 
   MemberOptions options;
   options.config = config;
@@ -307,6 +311,7 @@ absl::Status Node::Impl::CreateMember() {
                    Member::Create(std::move(options), std::move(ports), std::move(storage)));
   leadership_log = std::make_unique<LeadershipLog>(log);
   member->store().AddLeaderListener(leadership_log.get());
+  TrimMemory();
   return absl::OkStatus();
 }
 

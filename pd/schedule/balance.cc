@@ -1,6 +1,8 @@
 // balance-leader and balance-region.
 #include <algorithm>
+#include <map>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "lib/base/status.h"
 #include "lib/env/random.h"
@@ -17,10 +19,28 @@ struct Scored {
   double score;
 };
 
+void SortByScore(std::vector<Scored>* stores, bool descending) {
+  std::stable_sort(stores->begin(), stores->end(), [&](const Scored& a, const Scored& b) {
+    return descending ? a.score > b.score : a.score < b.score;
+  });
+}
+
+// Bounds the work of one run in a large cluster: keeps the first stores, enough for `batch` moves,
+// and a random sample of the others, so that stores that are stuck cannot hold up the rest.
+void Shortlist(const ClusterView& view, size_t batch, std::vector<Scored>* stores) {
+  constexpr size_t kSample = 32;
+  const size_t head = std::max(kSample, batch);
+  if (stores->size() <= head + kSample) return;
+  for (size_t i = head; i < head + kSample; ++i) {
+    std::swap((*stores)[i], (*stores)[i + view.random->Uniform(stores->size() - i)]);
+  }
+  stores->resize(head + kSample);
+}
+
 // A region of the set drawn at random that `fits`, or nullptr after some attempts.
 template <class F>
 RegionPtr Draw(const ClusterView& view, const RegionIdSet& set, F fits) {
-  constexpr int kAttempts = 10;
+  constexpr int kAttempts = 16;
   for (int i = 0; i < kAttempts && set.size() > 0; ++i) {
     RegionPtr r = view.regions.ById(RegionId(set.ids()[view.random->Uniform(set.size())]));
     if (r != nullptr && !view.Pinned(*r) && fits(*r)) return r;
@@ -28,9 +48,15 @@ RegionPtr Draw(const ClusterView& view, const RegionIdSet& set, F fits) {
   return nullptr;
 }
 
-bool Free(const RegionInfo& r, const OperatorController& running) {
+// `planned`: the operators of this run, which the controller does not know yet.
+bool Free(const ClusterView& view, const RegionInfo& r, const OperatorController& running,
+          const std::vector<Operator>& planned) {
+  const auto on_down_store = [&](const metapb::Peer& p) {
+    return view.regions.FactsOf(StoreId(p.store_id())).down;
+  };
   return r.reported && r.Healthy() && r.leader.id() != 0 && running.Running(r.id()) == nullptr &&
-         !r.InJointState();
+         !r.InJointState() && std::ranges::none_of(r.meta.peers(), on_down_store) &&
+         std::ranges::find(planned, r.id(), &Operator::region) == planned.end();
 }
 
 // How far two stores must differ before a leader moves.  The original always waits for five on
@@ -45,69 +71,115 @@ double LeaderTolerance(const ClusterView& view) {
                           : leaders;
 }
 
-// Leaders on their way out were counted already; those on their way in weigh as if there.
-double LeaderScoreOf(const ClusterView& view, const OperatorController& running,
-                     const StoreInfo& s) {
-  return LeaderScore(view, s, static_cast<double>(running.Of(s.id()).leaders));
-}
+// One run of balance-leader.  It draws a region first and then looks at that region's stores,
+// because in a large cluster two given stores share hardly any region.
+class LeaderMoves {
+ public:
+  LeaderMoves(const ClusterView& view, const OperatorController& running)
+      : view_(view), running_(running), loads_(view, running), tolerance_(LeaderTolerance(view)) {}
 
-// Two stores that differ by one leader swap roles when it moves: that is no gain.
-bool Worth(double source, double target, double tolerance) {
-  return source - target > 1 && source - tolerance > target + tolerance;
-}
-
-std::optional<Operator> MoveLeaderOut(const ClusterView& view, const OperatorController& running,
-                                      const LoadForecast& loads, const Scored& source,
-                                      const std::vector<Scored>& targets) {
-  const double tolerance = LeaderTolerance(view);
-  const auto& leaders = view.regions.OfStore(source.store->id()).leaders;
-  for (const Scored& target : targets) {
-    if (!Worth(source.score, target.score, tolerance)) break;  // Sorted: no later one is either.
-    const StoreId to = target.store->id();
-    RegionPtr r = Draw(view, leaders, [&](const RegionInfo& region) {
-      const metapb::Peer* p = region.PeerOn(to);
-      return Free(region, running) && p != nullptr && IsVoter(*p) &&
-             loads.Permits(region.id(), {.from = source.store->id(), .to = to, .leader = true});
-    });
-    if (r == nullptr) continue;
-    auto op = MoveLeader(view, r, to, "balance-leader", 0);
-    if (op.ok()) return *std::move(op);
+  std::vector<Operator> Plan(const std::string& scheduler, size_t batch) {
+    std::vector<Scored> sources, targets;
+    for (const auto& [id, s] : view_.stores.all()) {
+      const StoreRegions& held = view_.regions.OfStore(s.id());
+      if (Passes(view_, scheduler, true, s, LeaderSourceObstacle(view_, s)) &&
+          held.leaders.size() > 0) {
+        sources.push_back({&s, Score(s)});
+      }
+      if (Passes(view_, scheduler, false, s, LeaderTargetObstacle(view_, s)) &&
+          held.followers.size() > 0) {
+        targets.push_back({&s, Score(s)});
+      }
+    }
+    if (sources.empty() || targets.empty()) return {};
+    SortByScore(&sources, true);
+    SortByScore(&targets, false);
+    const double highest = sources.front().score, lowest = targets.front().score;
+    std::erase_if(sources, [&](const Scored& s) { return !Worth(s.score, lowest); });
+    std::erase_if(targets, [&](const Scored& t) { return !Worth(highest, t.score); });
+    Shortlist(view_, batch, &sources);
+    Shortlist(view_, batch, &targets);
+    for (size_t i = 0; i < std::max(sources.size(), targets.size()); ++i) {
+      if (i < sources.size() && planned_.size() < batch) MoveOut(*sources[i].store);
+      if (i < targets.size() && planned_.size() < batch) MoveIn(*targets[i].store);
+    }
+    return std::move(planned_);
   }
-  return std::nullopt;
-}
+
+ private:
+  // Leaders that are on their way count as if they had arrived.
+  double Score(const StoreInfo& s) const {
+    const auto it = gained_.find(s.id());
+    const int64_t moving = running_.Of(s.id()).leaders + (it == gained_.end() ? 0 : it->second);
+    return LeaderScore(view_, s, static_cast<double>(moving));
+  }
+
+  // Two stores that differ by one leader swap roles when it moves: that is no gain.
+  bool Worth(double source, double target) const {
+    return source - target > 1 && source - tolerance_ > target + tolerance_;
+  }
+
+  bool Harmless(const RegionInfo& region, const StoreInfo& from, const StoreInfo& to) const {
+    return loads_.Permits(region.id(), {.from = from.id(), .to = to.id(), .leader = true});
+  }
+
+  // Of the stores that should take the region's lead from `from`, the one with the lowest score.
+  const StoreInfo* TargetFor(const RegionInfo& region, const StoreInfo& from) const {
+    const StoreInfo* best = nullptr;
+    for (const metapb::Peer& peer : region.meta.peers()) {
+      const StoreInfo* s = view_.stores.Find(StoreId(peer.store_id()));
+      if (!IsVoter(peer) || s == nullptr || s == &from) continue;
+      if (LeaderTargetObstacle(view_, *s) != nullptr || !Harmless(region, from, *s)) continue;
+      if (best == nullptr || Score(*s) < Score(*best)) best = s;
+    }
+    return best != nullptr && Worth(Score(from), Score(*best)) ? best : nullptr;
+  }
+
+  void MoveOut(const StoreInfo& from) {
+    const StoreInfo* to = nullptr;
+    const RegionPtr region =
+        Draw(view_, view_.regions.OfStore(from.id()).leaders, [&](const RegionInfo& r) {
+          to = TargetFor(r, from);
+          return to != nullptr && Free(view_, r, running_, planned_);
+        });
+    if (region != nullptr) Move(region, to->id());
+  }
+
+  void MoveIn(const StoreInfo& to) {
+    const RegionPtr region =
+        Draw(view_, view_.regions.OfStore(to.id()).followers, [&](const RegionInfo& r) {
+          const StoreInfo* from = view_.stores.Find(StoreId(r.leader.store_id()));
+          return from != nullptr && LeaderSourceObstacle(view_, *from) == nullptr &&
+                 Worth(Score(*from), Score(to)) && Harmless(r, *from, to) &&
+                 Free(view_, r, running_, planned_);
+        });
+    if (region != nullptr) Move(region, to.id());
+  }
+
+  void Move(const RegionPtr& region, StoreId to) {
+    absl::StatusOr<Operator> op = MoveLeader(view_, region, to, "balance-leader", 0);
+    if (!op.ok()) return;
+    --gained_[StoreId(region->leader.store_id())];
+    ++gained_[to];
+    planned_.push_back(*std::move(op));
+  }
+
+  const ClusterView& view_;
+  const OperatorController& running_;
+  const LoadForecast loads_;
+  const double tolerance_;
+  std::vector<Operator> planned_;
+  std::map<StoreId, int64_t> gained_;  // Leaders, through `planned_`.
+};
 
 }  // namespace
 
 std::vector<Operator> BalanceLeader::Schedule(const ClusterView& view,
                                               const OperatorController& running) {
-  std::vector<Operator> out;
   const size_t limit = view.config.schedule().leader_schedule_limit;
   const size_t active = running.Count(kOpLeader);
-  const std::string self = name();
-  if (AtLimit(view, self, kOpLeader, active, limit)) return out;
-  std::vector<Scored> sources, targets;
-  for (const auto& [id, s] : view.stores.all()) {
-    const double score = LeaderScoreOf(view, running, s);
-    if (Passes(view, self, true, s, LeaderSourceObstacle(view, s))) {
-      sources.push_back({&s, score});
-    }
-    if (Passes(view, self, false, s, LeaderTargetObstacle(view, s))) {
-      targets.push_back({&s, score});
-    }
-  }
-  std::sort(sources.begin(), sources.end(), [](auto& a, auto& b) { return a.score > b.score; });
-  std::sort(targets.begin(), targets.end(), [](auto& a, auto& b) { return a.score < b.score; });
-  const size_t batch = std::min<size_t>(batch_, limit - active);
-  const LoadForecast loads(view, running);
-  for (const Scored& source : sources) {
-    if (out.size() >= batch) break;
-    auto op = MoveLeaderOut(view, running, loads, source, targets);
-    if (!op) continue;
-    const bool taken = std::any_of(out.begin(), out.end(),
-                                   [&](const Operator& o) { return o.region == op->region; });
-    if (!taken) out.push_back(*std::move(op));
-  }
-  return out;
+  if (AtLimit(view, name(), kOpLeader, active, limit)) return {};
+  return LeaderMoves(view, running).Plan(name(), std::min<size_t>(batch_, limit - active));
 }
 
 Scheduler::Json BalanceLeader::ConfigJson() const {
@@ -161,81 +233,129 @@ double TargetScore(const ClusterView& view, const OperatorController& running, c
   return RegionScore(view, s, coming + tolerance);
 }
 
-double RegionTolerance(const ClusterView& view, uint64_t region_size_mib) {
-  const double ratio = view.config.schedule().tolerant_size_ratio;
+// By how many regions two stores must differ on either side before one moves.
+double ToleratedRegions(const ClusterView& view) {
+  if (const double ratio = view.config.schedule().tolerant_size_ratio; ratio > 0) return ratio;
   size_t most = 0;
   for (const auto& [id, s] : view.stores.all()) {
     most = std::max(most, view.regions.OfStore(s.id()).region_count());
   }
-  const double regions = ratio > 0 ? ratio : std::max(1.0, 0.005 * most);
-  return regions * std::max<uint64_t>({1, view.regions.average_size_mib(), region_size_mib});
+  return std::max(1.0, 0.005 * most);
 }
 
-// The peer of `from` that is cheapest to move: a follower, then a leader.
-RegionPtr PickRegion(const ClusterView& view, const OperatorController& running,
-                     const StoreInfo& from) {
-  const StoreRegions& held = view.regions.OfStore(from.id());
-  auto fits = [&](const RegionInfo& r) {
-    const size_t voters = std::count_if(r.meta.peers().begin(), r.meta.peers().end(),
-                                        [](const auto& p) { return IsVoter(p); });
-    // Where there are many, empty ones will be merged sooner or later.
-    constexpr size_t kFew = 100;
-    return Free(r, running) && voters == view.config.replication().max_replicas &&
-           (r.approximate_size_mib > 1 || view.regions.size() < kFew) &&
-           running.HasLimit(view, from.id(), false, r.approximate_size_mib);
-  };
-  for (const RegionIdSet* set : {&held.followers, &held.leaders}) {
-    if (RegionPtr r = Draw(view, *set, fits)) return r;
+// One run of balance-region.  No store takes part in two of its moves, so that scores and store
+// limits need not account for the moves that are only planned.
+class RegionMoves {
+ public:
+  RegionMoves(const ClusterView& view, const OperatorController& running, std::string scheduler)
+      : view_(view),
+        running_(running),
+        loads_(view, running),
+        scheduler_(std::move(scheduler)),
+        tolerated_regions_(ToleratedRegions(view)) {}
+
+  std::vector<Operator> Plan(size_t batch) {
+    std::vector<Scored> sources;
+    for (const auto& [id, s] : view_.stores.all()) {
+      const char* away = s.disconnected(view_.now_ms) ? "disconnected" : nullptr;
+      if (!Passes(view_, scheduler_, true, s, s.up() ? away : "removing")) continue;
+      if (Passes(view_, scheduler_, true, s, RegionSourceObstacle(view_, s))) {
+        sources.push_back({&s, SourceScore(view_, running_, s, 0)});
+      }
+      if (Passes(view_, scheduler_, false, s, RegionTargetObstacle(view_, s))) {
+        targets_.push_back({&s, TargetScore(view_, running_, s, 0)});
+      }
+    }
+    SortByScore(&sources, true);
+    SortByScore(&targets_, false);
+    const double tolerance = Tolerance(0);
+    if (view_.observer != nullptr) view_.observer->OnTolerance(scheduler_, tolerance);
+    if (targets_.empty()) return {};
+    const double lowest = TargetScore(view_, running_, *targets_.front().store, tolerance);
+    std::erase_if(sources, [&](const Scored& s) {
+      return SourceScore(view_, running_, *s.store, tolerance) <= lowest;
+    });
+    Shortlist(view_, batch, &sources);
+    for (const Scored& source : sources) {
+      if (planned_.size() == batch) break;
+      if (!taken_.contains(source.store->id())) MoveOut(*source.store);
+    }
+    return std::move(planned_);
   }
-  return nullptr;
-}
+
+ private:
+  // In MiB.
+  double Tolerance(uint64_t region_size_mib) const {
+    return tolerated_regions_ *
+           std::max<uint64_t>({1, view_.regions.average_size_mib(), region_size_mib});
+  }
+
+  // The peer of `from` that is cheapest to move: a follower, then a leader.
+  RegionPtr PickRegion(const StoreInfo& from) const {
+    const StoreRegions& held = view_.regions.OfStore(from.id());
+    auto fits = [&](const RegionInfo& r) {
+      const size_t voters = std::count_if(r.meta.peers().begin(), r.meta.peers().end(), IsVoter);
+      // Where there are many, empty ones will be merged sooner or later.
+      constexpr size_t kFew = 100;
+      return voters == view_.config.replication().max_replicas &&
+             (r.approximate_size_mib > 1 || view_.regions.size() < kFew) &&
+             running_.HasLimit(view_, from.id(), false, r.approximate_size_mib) &&
+             Free(view_, r, running_, planned_);
+    };
+    for (const RegionIdSet* set : {&held.followers, &held.leaders}) {
+      if (RegionPtr r = Draw(view_, *set, fits)) return r;
+    }
+    return nullptr;
+  }
+
+  void MoveOut(const StoreInfo& from) {
+    const RegionPtr r = PickRegion(from);
+    if (r == nullptr) return;
+    const double tolerance = Tolerance(r->approximate_size_mib);
+    const double source_score = SourceScore(view_, running_, from, tolerance);
+    const std::vector<const StoreInfo*> others = OtherStores(view_, *r, from.id());
+    const double isolation = IsolationScore(view_, from, others);
+    for (const Scored& target : targets_) {
+      const StoreInfo& to = *target.store;
+      if (taken_.contains(to.id())) continue;
+      // Every later target has a higher score.
+      if (source_score <= TargetScore(view_, running_, to, tolerance)) return;
+      // A peer may move only where the replicas are spread at least as well as before.
+      if (r->PeerOn(to.id()) != nullptr ||
+          !running_.HasLimit(view_, to.id(), true, r->approximate_size_mib) ||
+          IsolationScore(view_, to, others) < isolation ||
+          !loads_.Permits(r->id(), {.from = from.id(), .to = to.id(), .peer = true})) {
+        continue;
+      }
+      auto op = MovePeer(view_, r, from.id(), to.id(), "balance-region", 0);
+      if (!op.ok()) continue;
+      planned_.push_back(*std::move(op));
+      taken_.insert({from.id(), to.id()});
+      return;
+    }
+  }
+
+  const ClusterView& view_;
+  const OperatorController& running_;
+  const LoadForecast loads_;
+  const std::string scheduler_;
+  const double tolerated_regions_;
+  std::vector<Scored> targets_;  // Lowest score first.
+  std::vector<Operator> planned_;
+  std::set<StoreId> taken_;  // By `planned_`.
+};
 
 }  // namespace
 
 std::vector<Operator> BalanceRegion::Schedule(const ClusterView& view,
                                               const OperatorController& running) {
-  const std::string self = name();
-  if (AtLimit(view, self, kOpRegion, running.Count(kOpRegion),
-              view.config.schedule().region_schedule_limit)) {
-    return {};
-  }
-  std::vector<Scored> sources, targets;
-  for (const auto& [id, s] : view.stores.all()) {
-    const char* away = s.disconnected(view.now_ms) ? "disconnected" : nullptr;
-    if (!Passes(view, self, true, s, s.up() ? away : "removing")) continue;
-    sources.push_back({&s, SourceScore(view, running, s, 0)});
-    targets.push_back({&s, TargetScore(view, running, s, 0)});
-  }
-  std::sort(sources.begin(), sources.end(), [](auto& a, auto& b) { return a.score > b.score; });
-  std::sort(targets.begin(), targets.end(), [](auto& a, auto& b) { return a.score < b.score; });
-  const LoadForecast loads(view, running);
-  for (const Scored& source : sources) {
-    if (!Passes(view, self, true, *source.store, RegionSourceObstacle(view, *source.store))) {
-      continue;
-    }
-    RegionPtr r = PickRegion(view, running, *source.store);
-    if (r == nullptr) continue;
-    const double size = static_cast<double>(r->approximate_size_mib);
-    const double tolerance = RegionTolerance(view, r->approximate_size_mib);
-    if (view.observer != nullptr) view.observer->OnTolerance(self, tolerance);
-    for (const Scored& target : targets) {
-      const StoreInfo& to = *target.store;
-      if (SourceScore(view, running, *source.store, tolerance) <=
-          TargetScore(view, running, to, tolerance)) {
-        break;  // Every later target has a higher score.
-      }
-      if (r->PeerOn(to.id()) != nullptr ||
-          !Passes(view, self, false, to, RegionTargetObstacle(view, to)) ||
-          !running.HasLimit(view, to.id(), true, static_cast<uint64_t>(size)) ||
-          !KeepsIsolation(view, *r, *source.store, to) ||
-          !loads.Permits(r->id(), {.from = source.store->id(), .to = to.id(), .peer = true})) {
-        continue;
-      }
-      auto op = MovePeer(view, r, source.store->id(), to.id(), "balance-region", 0);
-      if (op.ok()) return {*std::move(op)};
-    }
-  }
-  return {};
+  const size_t limit = view.config.schedule().region_schedule_limit;
+  const size_t active = running.Count(kOpRegion);
+  if (AtLimit(view, name(), kOpRegion, active, limit)) return {};
+  // More stores can move more data at once.
+  constexpr size_t kStoresPerMove = 16, kMaxMoves = 64;
+  const size_t batch = std::clamp<size_t>(view.stores.up_count() / kStoresPerMove, 1, kMaxMoves);
+  return RegionMoves(view, running, name()).Plan(std::min(batch, limit - active));
 }
 
 }  // namespace tikv::pd

@@ -44,7 +44,45 @@ std::optional<Operator> SplitAtBounds(const ClusterView& view, const RegionInfo&
   return op;
 }
 
+// Whether the leader can be sent an order, and a majority of voters can carry it out.
+bool CanChange(const ClusterView& view, const RegionInfo& region) {
+  const StoreInfo* leader = StoreOf(view, region.leader);
+  if (leader == nullptr || leader->disconnected(view.now_ms)) return false;
+  const size_t connected = std::ranges::count_if(region.meta.peers(), [&](const metapb::Peer& p) {
+    const StoreInfo* store = StoreOf(view, p);
+    return IsVoter(p) && store != nullptr && !store->disconnected(view.now_ms);
+  });
+  return 2 * connected > Voters(region);
+}
+
+// Whether every voter differs from all other peers in the coarsest location label.
+bool FullyIsolated(const ClusterView& view, const RegionInfo& region) {
+  if (view.config.replication().location_labels.empty()) return true;
+  const std::string& label = view.config.replication().location_labels.front();
+  std::vector<std::string_view> values;
+  values.reserve(region.meta.peers_size());
+  for (const metapb::Peer& peer : region.meta.peers()) {
+    const StoreInfo* store = StoreOf(view, peer);
+    const std::string_view value = store == nullptr ? std::string_view() : store->Label(label);
+    if (value.empty() || std::ranges::find(values, value) != values.end()) return false;
+    values.push_back(value);
+  }
+  return true;
+}
+
 }  // namespace
+
+bool NeedsRepair(const ClusterView& view, const RegionInfo& region) {
+  if (Voters(region) != view.config.replication().max_replicas || region.InJointState() ||
+      !region.down_peers.empty()) {
+    return true;
+  }
+  return std::ranges::any_of(region.meta.peers(), [&](const metapb::Peer& peer) {
+    const StoreInfo* store = StoreOf(view, peer);
+    return store == nullptr || !store->up() || IsLost(view, *store) ||
+           (IsLearner(peer) && !OwnsLearners(store));
+  });
+}
 
 bool ReplicaChecker::Known(const std::string& name) {
   static const std::set<std::string>* const kNames = new std::set<std::string>{
@@ -105,6 +143,7 @@ ReplicaChecker::Result ReplicaChecker::CheckLeader(const ClusterView& view,
 ReplicaChecker::Result ReplicaChecker::CheckReplicas(const ClusterView& view,
                                                      const RegionPtr& region) const {
   if (Paused("replica", view.now_ms) || Paused("rule", view.now_ms)) return std::nullopt;
+  if (!NeedsRepair(view, *region) && FullyIsolated(view, *region)) return std::nullopt;
   if (AtLimit(view, "replica-checker", kOpReplica, controller_->Count(kOpReplica),
               view.config.schedule().replica_schedule_limit)) {
     return std::nullopt;
@@ -132,7 +171,7 @@ ReplicaChecker::Result ReplicaChecker::CheckLearner(const ClusterView& view,
     const bool gone = store == nullptr || store->removed();
     // It may be catching up; on a store that is gone it never will.
     if (!gone && (region->IsPending(PeerId(p.id())) || region->IsDown(PeerId(p.id())))) continue;
-    if (wanted && !gone && store->up()) {
+    if (wanted && !gone && store->up() && !IsLost(view, *store)) {
       OperatorBuilder b(view, region, "promote-learner");
       return Optional(b.Promote(StoreId(p.store_id()))
                           .Build(0, fmt::format("promote peer: store [{}]", p.store_id())));
@@ -144,6 +183,16 @@ ReplicaChecker::Result ReplicaChecker::CheckLearner(const ClusterView& view,
   return std::nullopt;
 }
 
+const StoreInfo* ReplicaChecker::FindTarget(
+    const ClusterView& view, const RegionInfo& region, StoreId leaving,
+    const std::function<bool(const StoreInfo&)>& allowed) const {
+  stores_searched_ += view.stores.all().size();
+  return BestTarget(view, region, leaving, [&](const StoreInfo& s) {
+    return controller_->HasLimit(view, s.id(), true, region.approximate_size_mib) &&
+           (!allowed || allowed(s));
+  });
+}
+
 ReplicaChecker::Result ReplicaChecker::Replace(const ClusterView& view, const RegionPtr& region,
                                                const metapb::Peer& peer,
                                                const std::string& why) const {
@@ -153,12 +202,12 @@ ReplicaChecker::Result ReplicaChecker::Replace(const ClusterView& view, const Re
     return Optional(
         b.RemovePeerOn(from).Build(kOpRegion, fmt::format("rm peer: store [{}]", from.value)));
   }
+  if (!controller_->HasLimit(view, from, false, region->approximate_size_mib)) return std::nullopt;
   // With no other peer to take over, the new one has to lead.
   const bool must_lead =
       peer.id() == region->leader.id() && BestLeader(view, *region, nullptr) == nullptr;
-  const StoreInfo* to = BestTarget(view, *region, from, [&](const StoreInfo& s) {
-    return !(must_lead && view.config.RejectsLeader(s)) &&
-           controller_->HasLimit(view, s.id(), true, region->approximate_size_mib);
+  const StoreInfo* to = FindTarget(view, *region, from, [&](const StoreInfo& s) {
+    return !(must_lead && view.config.RejectsLeader(s));
   });
   if (to == nullptr) return std::nullopt;
   return Optional(MovePeer(view, region, from, to->id(), "replace-" + why + "-replica", kOpRegion));
@@ -175,6 +224,13 @@ ReplicaChecker::Result ReplicaChecker::CheckDown(const ClusterView& view,
     if (!gone && store->silent_ms(view.now_ms) < limit_ms) continue;
     if (!gone && static_cast<int64_t>(down.down_seconds()) * 1000 < limit_ms) continue;
     if (Result op = Replace(view, region, *peer, "down")) return op;
+  }
+  // An idle region may not report for a long time, so the silence of a store is evidence enough.
+  for (const auto& peer : region->meta.peers()) {
+    const StoreInfo* store = StoreOf(view, peer);
+    if (store == nullptr || !store->up() || !IsLost(view, *store)) continue;
+    if (!CanChange(view, *region)) break;
+    if (Result op = Replace(view, region, peer, "down")) return op;
   }
   return std::nullopt;
 }
@@ -194,9 +250,7 @@ ReplicaChecker::Result ReplicaChecker::CheckCount(const ClusterView& view,
   const uint64_t wanted = view.config.replication().max_replicas;
   const uint64_t voters = Voters(*region);
   if (voters < wanted && view.config.schedule().make_up) {
-    const StoreInfo* to = BestTarget(view, *region, StoreId(), [&](const StoreInfo& s) {
-      return controller_->HasLimit(view, s.id(), true, region->approximate_size_mib);
-    });
+    const StoreInfo* to = FindTarget(view, *region, StoreId(), nullptr);
     if (to == nullptr) return std::nullopt;
     OperatorBuilder b(view, region, "make-up-replica");
     return Optional(
@@ -217,9 +271,7 @@ ReplicaChecker::Result ReplicaChecker::CheckCount(const ClusterView& view,
 
 ReplicaChecker::Result ReplicaChecker::CheckLocation(const ClusterView& view,
                                                      const RegionPtr& region) const {
-  if (view.config.replication().location_labels.empty() || !region->Healthy()) {
-    return std::nullopt;
-  }
+  if (!region->Healthy() || FullyIsolated(view, *region)) return std::nullopt;
   const metapb::Peer* worst = WorstPeer(view, *region);
   const StoreInfo* from = worst == nullptr ? nullptr : StoreOf(view, *worst);
   if (from == nullptr) return std::nullopt;
@@ -230,9 +282,8 @@ ReplicaChecker::Result ReplicaChecker::CheckLocation(const ClusterView& view,
     }
   }
   const double now = IsolationScore(view, *from, others);
-  const StoreInfo* to = BestTarget(view, *region, from->id(), [&](const StoreInfo& s) {
-    return IsolationScore(view, s, others) > now &&
-           controller_->HasLimit(view, s.id(), true, region->approximate_size_mib);
+  const StoreInfo* to = FindTarget(view, *region, from->id(), [&](const StoreInfo& s) {
+    return IsolationScore(view, s, others) > now;
   });
   if (to == nullptr) return std::nullopt;
   return Optional(

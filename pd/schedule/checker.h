@@ -1,6 +1,7 @@
 // Checkers: what one region needs in order to be as replicated as it should be.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -10,6 +11,10 @@
 #include "pd/schedule/view.h"
 
 namespace tikv::pd {
+
+// Whether the region has too few or too many voters, a joint configuration, a stray learner, or a
+// peer that is down or on a store that is not up.  Looks only at the stores of its peers.
+bool NeedsRepair(const ClusterView& view, const RegionInfo& region);
 
 // Looks at one region at a time; the first thing that is wrong makes the operator:
 // a joint configuration left behind, a bound of a keyspace inside the region, a stray learner, a
@@ -23,6 +28,8 @@ class ReplicaChecker {
 
   // nullopt when the region is well, cannot be helped now, or the checker in charge is paused.
   std::optional<Operator> Check(const ClusterView& view, RegionPtr region) const;
+  // How many stores all checks so far have looked at in search of a target: their main cost.
+  uint64_t stores_searched() const { return stores_searched_; }
 
   // The checkers that the admin API knows by name.
   static bool Known(const std::string& name);
@@ -32,6 +39,9 @@ class ReplicaChecker {
 
  private:
   using Result = std::optional<Operator>;
+  // BestTarget among the stores that may add the region within their limit.
+  const StoreInfo* FindTarget(const ClusterView& view, const RegionInfo& region, StoreId leaving,
+                              const std::function<bool(const StoreInfo&)>& allowed) const;
   // Moves the peer elsewhere, or only removes it when there are peers enough.
   Result Replace(const ClusterView& view, const RegionPtr& region, const metapb::Peer& peer,
                  const std::string& why) const;
@@ -47,6 +57,7 @@ class ReplicaChecker {
 
   const OperatorController* controller_;
   std::map<std::string, int64_t> paused_until_ms_;
+  mutable uint64_t stores_searched_ = 0;
 };
 
 }  // namespace tikv::pd

@@ -52,6 +52,22 @@ TEST_F(World, TheCheckerReplacesWhatIsDownForLong) {
   EXPECT_EQ(op->desc, "replace-down-replica");
 }
 
+TEST_F(World, TheSilenceOfAStoreIsEnoughToReplaceItsPeers) {
+  for (uint64_t id : {4, 5}) AddStore(id);
+  now_ms_ += 3'600'000;
+  for (uint64_t id : {1, 2, 4}) {
+    stores_.FindMutable(StoreId(id))->meta.set_last_heartbeat(now_ms_ * 1'000'000);
+  }
+  ClusterView view = View();
+  const auto op = checker_.Check(view, Put(Region(1, {1, 2, 3})));
+  ASSERT_TRUE(op.has_value());
+  EXPECT_EQ(op->brief, "mv peer: store [3] to [4]");
+  EXPECT_FALSE(checker_.Check(view, Put(Region(2, {3, 1, 2})))) << "no leader to tell";
+  EXPECT_FALSE(checker_.Check(view, Put(Region(3, {1, 3, 5})))) << "no majority to agree";
+  view.leader_since_ms = now_ms_ - 1'000;
+  EXPECT_FALSE(checker_.Check(view, regions_.ById(RegionId(1)))) << "it may not have found us yet";
+}
+
 TEST_F(World, TheCheckerRemovesExtrasAndLeavesJointStates) {
   AddStore(4);
   Put(Region(1, {1, 2, 3, 4}));

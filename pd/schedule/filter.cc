@@ -21,8 +21,10 @@ bool Special(const StoreInfo& s) {
          !s.Label("specialUse").empty();
 }
 
-std::vector<const StoreInfo*> Others(const ClusterView& view, const RegionInfo& region,
-                                     StoreId without) {
+}  // namespace
+
+std::vector<const StoreInfo*> OtherStores(const ClusterView& view, const RegionInfo& region,
+                                          StoreId without) {
   std::vector<const StoreInfo*> out;
   for (const auto& p : region.meta.peers()) {
     const StoreInfo* s = view.stores.Find(StoreId(p.store_id()));
@@ -31,7 +33,10 @@ std::vector<const StoreInfo*> Others(const ClusterView& view, const RegionInfo& 
   return out;
 }
 
-}  // namespace
+bool IsLost(const ClusterView& view, const StoreInfo& store) {
+  return store.SilentFor(view.config.schedule().max_store_down_ms, view.now_ms,
+                         view.leader_since_ms);
+}
 
 const char* LeaderSourceObstacle(const ClusterView& view, const StoreInfo& s) {
   if (s.removed()) return "removed";
@@ -115,6 +120,11 @@ double IsolationScore(const ClusterView& view, const StoreInfo& store,
   return sum;
 }
 
+double BestIsolationScore(const ClusterView& view, size_t others) {
+  const size_t labels = view.config.replication().location_labels.size();
+  return labels == 0 ? 0 : static_cast<double>(others) * std::pow(100.0, labels - 1);
+}
+
 bool MeetsIsolationLevel(const ClusterView& view, const StoreInfo& store,
                          const std::vector<const StoreInfo*>& others) {
   const auto& replication = view.config.replication();
@@ -130,20 +140,22 @@ bool MeetsIsolationLevel(const ClusterView& view, const StoreInfo& store,
 
 bool KeepsIsolation(const ClusterView& view, const RegionInfo& region, const StoreInfo& from,
                     const StoreInfo& to) {
-  const auto others = Others(view, region, from.id());
+  const auto others = OtherStores(view, region, from.id());
   return IsolationScore(view, to, others) >= IsolationScore(view, from, others);
 }
 
 const StoreInfo* BestTarget(const ClusterView& view, const RegionInfo& region, StoreId leaving,
                             const std::function<bool(const StoreInfo&)>& allowed) {
-  const auto others = Others(view, region, leaving);
+  const auto others = OtherStores(view, region, leaving);
   const StoreInfo* best = nullptr;
+  const double ideal = BestIsolationScore(view, others.size());
   double best_isolation = 0, best_score = 0;
   for (const auto& [id, s] : view.stores.all()) {
     if (region.PeerOn(s.id()) != nullptr || RegionTargetObstacle(view, s) != nullptr) continue;
+    const double score = RegionScore(view, s, 0);
+    if (best != nullptr && best_isolation >= ideal && score >= best_score) continue;
     if (!MeetsIsolationLevel(view, s, others) || (allowed && !allowed(s))) continue;
     const double isolation = IsolationScore(view, s, others);
-    const double score = RegionScore(view, s, 0);
     if (best == nullptr || isolation > best_isolation ||
         (isolation == best_isolation && score < best_score)) {
       best = &s;
@@ -167,7 +179,7 @@ const metapb::Peer* WorstPeer(const ClusterView& view, const RegionInfo& region)
     if (!IsVoter(p)) continue;
     const StoreInfo* s = view.stores.Find(StoreId(p.store_id()));
     if (s == nullptr) return &p;  // On a store that is gone.
-    const double isolation = IsolationScore(view, *s, Others(view, region, s->id()));
+    const double isolation = IsolationScore(view, *s, OtherStores(view, region, s->id()));
     // At equal scores the leader stays: removing it costs a transfer.
     const double score = RegionScore(view, *s, 0) + (p.id() == region.leader.id() ? -0.5 : 0);
     if (worst == nullptr || isolation < worst_isolation ||
@@ -207,36 +219,16 @@ double LeaderScore(const ClusterView& view, const StoreInfo& store, double delta
   return (amount + delta) / std::max(store.leader_weight, 1e-6);
 }
 
-namespace {
-
-// Free space as the score takes it: what differs by no more than a hundredth of the capacity is
-// noise (reports of different seconds, stores that share a disk), and near the low-space mark the
-// score would make regions follow it to and fro.
-double LevelAvailable(const ClusterView& view, const StoreInfo& store) {
-  const auto own = static_cast<double>(store.stats.available());
-  const double noise = static_cast<double>(store.stats.capacity()) / 100;
-  double sum = 0, count = 0;
-  for (const auto& [id, other] : view.stores.all()) {
-    const auto available = static_cast<double>(other.stats.available());
-    if (other.stats.capacity() != store.stats.capacity() || other.removed()) continue;
-    if (std::abs(available - own) > noise) continue;
-    sum += available;
-    ++count;
-  }
-  return count > 0 ? sum / count : own;
-}
-
-}  // namespace
-
 // The original's formula, version 2.  While a store has plenty of space its score is the size of
 // its regions, made steeper as space gets short, and prohibitive beyond the low-space mark.
+// Free space is levelled because near that mark regions would follow its noise to and fro.
 double RegionScore(const ClusterView& view, const StoreInfo& store, double delta) {
   constexpr double kK = 1, kM = 256;
   const double gib = 1024.0 * 1024 * 1024;
   const double size =
       std::max(0.0, static_cast<double>(view.regions.OfStore(store.id()).region_size_mib) + delta);
   const double capacity = store.stats.capacity() / gib,
-               available = LevelAvailable(view, store) / gib;
+               available = view.stores.LevelAvailable(store) / gib;
   const double reserve = std::max(50.0, capacity * (1 - view.config.schedule().low_space_ratio));
   const double weight = std::max(store.region_weight, 1e-6);
   if (available >= capacity || capacity < 1) return size / weight;

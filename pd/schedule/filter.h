@@ -19,6 +19,9 @@ const char* LeaderTargetObstacle(const ClusterView& view, const StoreInfo& store
 const char* RegionSourceObstacle(const ClusterView& view, const StoreInfo& store);
 const char* RegionTargetObstacle(const ClusterView& view, const StoreInfo& store);
 
+// Whether the store has been silent for max-store-down-time, so that its peers are to be replaced.
+bool IsLost(const ClusterView& view, const StoreInfo& store);
+
 // Whether there is no obstacle; one that there is the view's observer hears of, as met by
 // `scheduler` when it looked for a source or else a target.
 bool Passes(const ClusterView& view, std::string_view scheduler, bool source,
@@ -34,6 +37,11 @@ double IsolationScore(const std::vector<std::string>& labels, const StoreInfo& a
 // Sum over the pairs of `store` with each of `others`.
 double IsolationScore(const ClusterView& view, const StoreInfo& store,
                       const std::vector<const StoreInfo*>& others);
+// The highest IsolationScore that a store can have against so many others.
+double BestIsolationScore(const ClusterView& view, size_t others);
+// The known stores of the region's peers, except `without`.
+std::vector<const StoreInfo*> OtherStores(const ClusterView& view, const RegionInfo& region,
+                                          StoreId without);
 // Whether the store differs from each of `others` in a label no finer than the isolation level.
 bool MeetsIsolationLevel(const ClusterView& view, const StoreInfo& store,
                          const std::vector<const StoreInfo*>& others);

@@ -13,6 +13,9 @@ namespace {
 
 using Json = Scheduler::Json;
 
+// How many regions of a store one run looks at.
+constexpr size_t kMaxCandidates = 1'024;
+
 const Json& WholeRange() {
   static const Json* const kRange =
       new Json(Json::array({Json{{"start-key", ""}, {"end-key", ""}}}));
@@ -60,9 +63,10 @@ std::vector<Operator> EvictLeaders(const ClusterView& view, const OperatorContro
   std::vector<Operator> out;
   const auto& ids = view.regions.OfStore(store).leaders.ids();
   if (ids.empty()) return out;
-  // A random place to begin, then all in turn: a few stuck regions must not hold up the others.
+  // A random place to begin, then in turn: a few stuck regions must not hold up the others.
   const size_t begin = view.random->Uniform(ids.size());
-  for (size_t i = 0; i < ids.size() && out.size() < static_cast<size_t>(batch); ++i) {
+  const size_t candidates = std::min(ids.size(), kMaxCandidates);
+  for (size_t i = 0; i < candidates && out.size() < static_cast<size_t>(batch); ++i) {
     RegionPtr r = view.regions.ById(RegionId(ids[(begin + i) % ids.size()]));
     if (r == nullptr || r->InJointState()) continue;
     const Operator* busy = running.Running(r->id());
@@ -123,7 +127,8 @@ std::vector<Operator> GrantLeader::Schedule(const ClusterView& view,
     const auto& ids = view.regions.OfStore(s).followers.ids();
     if (ids.empty()) continue;
     const size_t begin = view.random->Uniform(ids.size());
-    for (size_t i = 0; i < ids.size() && out.size() < kBatch; ++i) {
+    const size_t candidates = std::min(ids.size(), kMaxCandidates);
+    for (size_t i = 0; i < candidates && out.size() < kBatch; ++i) {
       RegionPtr r = view.regions.ById(RegionId(ids[(begin + i) % ids.size()]));
       if (r == nullptr || r->leader.id() == 0 || running.Running(r->id()) != nullptr) continue;
       const metapb::Peer* p = r->PeerOn(s);

@@ -42,6 +42,30 @@ TEST_F(World, RegionsGetBalanced) {
   }
 }
 
+TEST_F(World, ALargeClusterMovesSeveralRegionsAtOnceButOnePerStore) {
+  ASSERT_TRUE(config_.Update({{"max-replicas", 1}}).ok());
+  for (uint64_t store = 4; store <= 160; ++store) AddStore(store);
+  for (uint64_t id = 1; id <= 800; ++id) Put(Region(id, {1 + id % 80}, 50));
+  std::set<uint64_t> stores;
+  for (const Operator& op : BalanceRegion().Schedule(View(), controller_)) {
+    ASSERT_TRUE(controller_.Add(View(), op).ok());
+    stores.insert(std::get<AddLearner>(op.steps.front()).at.store.value);
+    stores.insert(std::get<RemovePeer>(op.steps.back()).at.store.value);
+  }
+  EXPECT_EQ(controller_.running().size(), 10u);
+  EXPECT_EQ(stores.size(), 20u);
+}
+
+TEST_F(World, AStoreWithoutLeadersGetsThemFromAnyOfManyStores) {
+  for (uint64_t store = 4; store <= 200; ++store) AddStore(store);
+  for (uint64_t id = 1; id <= 1'990; ++id) {
+    Put(Region(id, {1 + id % 199, id == 77 ? 200 : 1 + (id + 1) % 199}));
+  }
+  const std::vector<Operator> ops = BalanceLeader().Schedule(View(), controller_);
+  ASSERT_EQ(ops.size(), 1u);
+  EXPECT_EQ(ops[0].brief, "transfer leader: store 78 to 200");
+}
+
 // A region on its way into an even store used to make that store a source: regions went round.
 TEST_F(World, AMoveUnderWayDoesNotMakeAnEvenStoreASource) {
   ASSERT_TRUE(config_.Update({{"max-replicas", 1}}).ok());

@@ -32,6 +32,7 @@ struct ClusterView {
   const KeyspaceTable* keyspaces = nullptr;  // Null unless the stores use API V2.
   const LabelTable* labels = nullptr;        // Null: there are no rules.
   const HotStatistics* hot = nullptr;        // Null: no region is hot.
+  int64_t leader_since_ms = 0;               // When this PD began to lead.
 
   // Whether the label schedule=deny keeps balancing schedulers away from the region.
   bool Pinned(const RegionInfo& region) const {

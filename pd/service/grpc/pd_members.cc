@@ -41,6 +41,16 @@ void PdService::Register(rpc::Server* server) {
   RegisterStreams(server);
 }
 
+bool PdService::Defers(unsigned rules, size_t request_bytes) {
+  // Beyond these bounds the loop waits, which slows the callers down.
+  constexpr size_t kMaxDeferredCalls = 256, kMaxDeferredCallBytes = 64 << 10;
+  if ((rules & kLeader) == 0 || (rules & kRoutingOnly) != 0) return false;
+  if (request_bytes > kMaxDeferredCallBytes || deferred_ >= kMaxDeferredCalls) return false;
+  if (!cluster_->Busy()) return false;
+  ++deferred_;
+  return true;
+}
+
 void PdService::RegisterMembers(rpc::Server* server) {
   Unary(server, "GetMembers", kAnyMember, &PdService::GetMembers);
   Unary(server, "GetClusterInfo", kAnyMember, &PdService::GetClusterInfo);

@@ -7,11 +7,11 @@
 namespace tikv::pd {
 
 void PdService::RegisterRegions(rpc::Server* server) {
-  Unary(server, "GetRegion", kRegionRead, &PdService::GetRegion);
-  Unary(server, "GetPrevRegion", kRegionRead, &PdService::GetPrevRegion);
-  Unary(server, "GetRegionByID", kRegionRead, &PdService::GetRegionByID);
-  Unary(server, "ScanRegions", kRegionRead, &PdService::ScanRegions);
-  Unary(server, "BatchScanRegions", kRegionRead, &PdService::BatchScanRegions);
+  Unary(server, "GetRegion", kRegionLookup, &PdService::GetRegion);
+  Unary(server, "GetPrevRegion", kRegionLookup, &PdService::GetPrevRegion);
+  Unary(server, "GetRegionByID", kRegionLookup, &PdService::GetRegionByID);
+  Unary(server, "ScanRegions", kRegionLookup, &PdService::ScanRegions);
+  Unary(server, "BatchScanRegions", kRegionLookup, &PdService::BatchScanRegions);
   Unary(server, "AskSplit", kOrdinary, &PdService::AskSplit);
   Unary(server, "AskBatchSplit", kOrdinary, &PdService::AskBatchSplit);
   Unary(server, "ReportSplit", kOrdinary, &PdService::ReportSplit);
@@ -35,28 +35,28 @@ void SendRegion(const RegionPtr& region, Reply<pdpb::GetRegionResponse> reply) {
 
 void PdService::GetRegion(const pdpb::GetRegionRequest& request,
                           Reply<pdpb::GetRegionResponse> reply) {
-  SendRegion(cluster_->With([&](ClusterState& s) { return s.regions.ByKey(request.region_key()); }),
-             std::move(reply));
+  SendRegion(
+      cluster_->WithRegions([&](const RegionTable& t) { return t.ByKey(request.region_key()); }),
+      std::move(reply));
 }
 
 void PdService::GetPrevRegion(const pdpb::GetRegionRequest& request,
                               Reply<pdpb::GetRegionResponse> reply) {
-  SendRegion(cluster_->With([&](ClusterState& s) { return s.regions.Prev(request.region_key()); }),
-             std::move(reply));
+  SendRegion(
+      cluster_->WithRegions([&](const RegionTable& t) { return t.Prev(request.region_key()); }),
+      std::move(reply));
 }
 
 void PdService::GetRegionByID(const pdpb::GetRegionByIDRequest& request,
                               Reply<pdpb::GetRegionResponse> reply) {
-  SendRegion(cluster_->With(
-                 [&](ClusterState& s) { return s.regions.ById(RegionId(request.region_id())); }),
+  SendRegion(cluster_->WithRegions(
+                 [&](const RegionTable& t) { return t.ById(RegionId(request.region_id())); }),
              std::move(reply));
 }
 
 void PdService::ScanRegions(const pdpb::ScanRegionsRequest& request,
                             Reply<pdpb::ScanRegionsResponse> reply) {
-  auto regions = cluster_->With([&](ClusterState& s) {
-    return s.regions.Scan(request.start_key(), request.end_key(), request.limit());
-  });
+  auto regions = cluster_->ScanRegions(request.start_key(), request.end_key(), request.limit());
   pdpb::ScanRegionsResponse r;
   for (const RegionPtr& region : regions) {
     *r.add_region_metas() = region->meta;
@@ -71,8 +71,8 @@ void PdService::BatchScanRegions(const pdpb::BatchScanRegionsRequest& request,
   std::vector<KeyRange> ranges;
   for (const auto& range : request.ranges())
     ranges.emplace_back(range.start_key(), range.end_key());
-  auto regions = cluster_->With([&](ClusterState& s) {
-    return s.regions.BatchScan(ranges, request.limit(), request.contain_all_key_range());
+  auto regions = cluster_->WithRegions([&](const RegionTable& t) {
+    return t.BatchScan(ranges, request.limit(), request.contain_all_key_range());
   });
   if (!regions.ok()) {
     return reply.Error(regions.status(), absl::IsOutOfRange(regions.status())

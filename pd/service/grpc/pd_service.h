@@ -1,8 +1,10 @@
 // pdpb.PD.
 #pragma once
 
+#include <atomic>
 #include <string>
 
+#include "lib/env/executor.h"
 #include "lib/rpc/typed.h"
 #include "pd/cluster/cluster.h"
 #include "pd/service/grpc/forward.h"
@@ -19,12 +21,15 @@ enum CallRule : unsigned {
   kClusterId = 2,      // FailedPrecondition "mismatch cluster id, ..." for another.
   kBootstrapped = 4,   // Header error NOT_BOOTSTRAPPED before.
   kFollowerReads = 8,  // A follower may serve it when the caller says so.
+  kRoutingOnly = 16,   // Does not take the cluster's lock, and so is never deferred.
   kOrdinary = kLeader | kClusterId | kBootstrapped,
   kRegionRead = kOrdinary | kFollowerReads,
+  kRegionLookup = kRegionRead | kRoutingOnly,
 };
 
 // One method per rpc: decodes, asks the cluster, encodes.  Decides nothing.  Handlers run on the
-// server's loops.
+// server's loops, or on the cluster's executor if they would have to wait for its lock: a loop that
+// waits holds up timestamps and lookups too.
 class PdService {
  public:
   // Both must outlive the service, which must outlive the server.  The cluster's host has metrics.
@@ -46,6 +51,8 @@ class PdService {
   template <class Request, class Response>
   void Handle(unsigned rules, CallCounts counts, Method<Request, Response> method,
               rpc::UnaryCall& call, rpc::RawResponder responder);
+  // Whether a call of this size goes to the executor; if so, it has been counted in `deferred_`.
+  bool Defers(unsigned rules, size_t request_bytes);
   void Refuse(rpc::Server* server, const std::string& name);
   // Sends what was read of the cluster's state once all that it may show is durable.
   template <class Response>
@@ -126,6 +133,7 @@ class PdService {
   const Forwarder* forwarder_;
   const RegionMetrics metrics_;
   const metrics::ConcurrencyFamily concurrency_;
+  std::atomic<size_t> deferred_{0};
 };
 
 // FailedPrecondition "mismatch cluster id, need N but got M" unless they are equal.
@@ -160,7 +168,13 @@ void PdService::Handle(unsigned rules, CallCounts counts, Method<Request, Respon
   if ((rules & kBootstrapped) != 0 && !cluster_->bootstrapped()) {
     return reply.HeaderError(pdpb::NOT_BOOTSTRAPPED, "cluster is not bootstrapped");
   }
-  (this->*method)(request, std::move(reply));
+  if (!Defers(rules, call.request().size())) return (this->*method)(request, std::move(reply));
+  cluster_->host().executor->Post(
+      [this, method, request = std::move(request), reply = std::move(reply)]() mutable {
+        --deferred_;
+        if (!cluster_->serving()) return reply.Fail(absl::UnavailableError("not leader"));
+        (this->*method)(request, std::move(reply));
+      });
 }
 
 template <class Response>
@@ -174,7 +188,7 @@ void PdService::SendRead(Reply<Response> reply, Response response) {
 template <class Request, class Response>
 void PdService::Unary(rpc::Server* server, const std::string& name, unsigned rules,
                       Method<Request, Response> method) {
-  CallCounts counts = rules == kRegionRead ? metrics_.Of(name) : CallCounts();
+  CallCounts counts = (rules & kFollowerReads) != 0 ? metrics_.Of(name) : CallCounts();
   counts.under_way = &concurrency_.Of(name);
   server->RegisterUnary("/pdpb.PD/" + name, [this, rules, counts, method](
                                                 rpc::UnaryCall& call, rpc::RawResponder responder) {

@@ -2,6 +2,7 @@
 #include "lib/base/status.h"
 #include "lib/env/clock.h"
 #include "pd/service/grpc/pd_service.h"
+#include "pd/service/grpc/stream_backlog.h"
 
 namespace tikv::pd {
 namespace {
@@ -12,35 +13,36 @@ absl::Status CheckServed(const Cluster& cluster, uint64_t cluster_id) {
   return CheckClusterId(cluster.cluster_id(), cluster_id);
 }
 
-// One store's region heartbeats up, orders down.
+// One store's region heartbeats up, orders down.  While the cluster is busy, heartbeats wait for
+// its executor instead of holding up the loop.
 class HeartbeatStream : public rpc::StreamHandler,
                         public OrderSink,
                         public std::enable_shared_from_this<HeartbeatStream> {
  public:
   HeartbeatStream(Cluster* cluster, rpc::ServerStream stream)
-      : cluster_(cluster), stream_(std::move(stream)) {}
+      : cluster_(cluster),
+        stream_(std::move(stream)),
+        backlog_(std::make_shared<StreamBacklog>(
+            cluster->host().executor,
+            [s = stream_](bool pause) { pause ? s.Pause() : s.Resume(); })) {}
 
   void OnMessage(std::string_view bytes) override {
-    pdpb::RegionHeartbeatRequest request;  // Its contents move into the region table.
-    if (absl::Status s = rpc::ParseMessage(bytes, "/pdpb.PD/RegionHeartbeat", &request); !s.ok()) {
-      return stream_.Finish(std::move(s));
-    }
-    const uint64_t cluster_id = request.header().cluster_id();
-    if (absl::Status s = CheckServed(*cluster_, cluster_id); !s.ok()) {
-      if (cluster_id == cluster_->cluster_id()) cluster_->KeepRefusedHeartbeat(&request);
-      return stream_.Finish(std::move(s));
-    }
-    if (!cluster_->bootstrapped()) {
-      return Reject(pdpb::NOT_BOOTSTRAPPED, "cluster is not bootstrapped");
-    }
-    auto outcome = cluster_->RegionHeartbeat(&request, shared_from_this());
-    if (!outcome.end.ok()) return stream_.Finish(outcome.end);
-    if (!outcome.rejection.empty()) return Reject(pdpb::UNKNOWN, outcome.rejection);
-    if (outcome.order) Send(*outcome.order);
+    // A message that fills the backlog alone is no ordinary heartbeat, and is not worth copying.
+    const bool large = bytes.size() > StreamBacklog::kMaxBytes;
+    if (backlog_->empty() && (large || !cluster_->Busy())) return Handle(bytes);
+    backlog_->Push(bytes.size(),
+                   [self = shared_from_this(), copy = std::string(bytes)] { self->Handle(copy); });
   }
-  void OnHalfClose() override { stream_.Finish(absl::OkStatus()); }
-  void OnClosed(const absl::Status&) override { cluster_->CloseStream(this); }
+  void OnHalfClose() override {
+    if (backlog_->empty()) return stream_.Finish(absl::OkStatus());
+    backlog_->Push(0, [stream = stream_] { stream.Finish(absl::OkStatus()); });
+  }
+  void OnClosed(const absl::Status&) override {
+    if (backlog_->empty() && !cluster_->Busy()) return cluster_->CloseStream(this);
+    backlog_->Push(0, [self = shared_from_this()] { self->cluster_->CloseStream(self.get()); });
+  }
 
+  void End() override { stream_.Finish(Unavailable("not leader")); }
   void Send(const pdpb::RegionHeartbeatResponse& order) override {
     // Orders repeat, so a store that does not read loses nothing by missing some.
     constexpr size_t kMaxPendingBytes = 4 << 20;
@@ -53,6 +55,29 @@ class HeartbeatStream : public rpc::StreamHandler,
   }
 
  private:
+  void Handle(std::string_view bytes) {
+    if (absl::Status s = Apply(bytes); !s.ok()) stream_.Finish(std::move(s));
+  }
+
+  // An error ends the stream.
+  absl::Status Apply(std::string_view bytes) {
+    pdpb::RegionHeartbeatRequest request;  // Its contents move into the region table.
+    RETURN_IF_ERROR(rpc::ParseMessage(bytes, "/pdpb.PD/RegionHeartbeat", &request));
+    const uint64_t cluster_id = request.header().cluster_id();
+    if (absl::Status s = CheckServed(*cluster_, cluster_id); !s.ok()) {
+      if (cluster_id == cluster_->cluster_id()) cluster_->KeepRefusedHeartbeat(&request);
+      return s;
+    }
+    if (!cluster_->bootstrapped()) {
+      Reject(pdpb::NOT_BOOTSTRAPPED, "cluster is not bootstrapped");
+      return absl::OkStatus();
+    }
+    auto outcome = cluster_->RegionHeartbeat(&request, shared_from_this());
+    if (!outcome.rejection.empty()) Reject(pdpb::UNKNOWN, outcome.rejection);
+    if (outcome.order) Send(*outcome.order);
+    return outcome.end;
+  }
+
   void Reject(pdpb::ErrorType type, const std::string& text) {
     pdpb::RegionHeartbeatResponse r;
     r.mutable_header()->mutable_error()->set_type(type);
@@ -62,6 +87,7 @@ class HeartbeatStream : public rpc::StreamHandler,
 
   Cluster* cluster_;
   rpc::ServerStream stream_;
+  const std::shared_ptr<StreamBacklog> backlog_;
 };
 
 // The server owns handlers by unique_ptr; this one is also known to the cluster.
@@ -139,7 +165,7 @@ class QueryStream : public rpc::StreamHandler {
   void OnClosed(const absl::Status&) override {}
 
  private:
-  // An id of two bytes costs hundreds in the answer, and the cluster is locked meanwhile.  Clients
+  // An id of two bytes costs hundreds in the answer, and heartbeats wait meanwhile.  Clients
   // ask for at most 10,000 at a time.
   absl::Status CheckSize() const {
     constexpr int kMaxQueries = 100'000;
@@ -151,13 +177,13 @@ class QueryStream : public rpc::StreamHandler {
 
   void Answer(pdpb::QueryRegionResponse* r) {
     std::vector<RegionPtr> by_key, by_prev_key, by_id;
-    cluster_->With([&](ClusterState& s) {
+    cluster_->WithRegions([&](const RegionTable& regions) {
       LookUp(request_.keys(), metrics_->by_key, &by_key,
-             [&](const std::string& key) { return s.regions.ByKey(key); });
+             [&](const std::string& key) { return regions.ByKey(key); });
       LookUp(request_.prev_keys(), metrics_->by_prev_key, &by_prev_key,
-             [&](const std::string& key) { return s.regions.Prev(key); });
+             [&](const std::string& key) { return regions.Prev(key); });
       LookUp(request_.ids(), metrics_->by_id, &by_id,
-             [&](uint64_t id) { return s.regions.ById(RegionId(id)); });
+             [&](uint64_t id) { return regions.ById(RegionId(id)); });
     });
     for (const RegionPtr& region : by_key) r->add_key_id_map(Add(region, r));
     for (const RegionPtr& region : by_prev_key) r->add_prev_key_id_map(Add(region, r));

@@ -181,6 +181,29 @@ TEST_F(RoutesTest, MetricsTellHotPeersAndAnAverageStore) {
   EXPECT_THAT(text, testing::HasSubstr(even + "read-leader\",store=\"tikv\"} 10\n"));
 }
 
+TEST_F(RoutesTest, ChecksAndMetricsCountPeersOnASilentStoreAsDown) {
+  Bootstrap();
+  metrics::Registry registry;
+  RegisterMetrics(cluster_.get(), &registry);
+  const auto check = [this](const std::string& name) {
+    return Json::parse(Ask("GET", "/pd/api/v1/regions/check/" + name).body);
+  };
+  EXPECT_EQ(check("miss-peer")["count"], 1);
+  EXPECT_EQ(check("empty-region")["count"], 1);
+  for (const char* name : {"down-peer", "extra-peer", "offline-peer", "oversized-region"}) {
+    EXPECT_EQ(check(name)["count"], 0) << name;
+  }
+  const auto shorten = R"({"max-store-down-time": "30s"})";
+  ASSERT_EQ(Ask("POST", "/pd/api/v1/config", shorten).status, 200);
+  sim_.RunFor(std::chrono::seconds(31));
+  EXPECT_EQ(check("down-peer")["regions"][0]["down_peers"][0]["down_seconds"], 31);
+  for (const char* line : {R"(pd_regions_status{type="down-peer-region-count"} 1)",
+                           R"(pd_regions_status{type="miss-peer-region-count"} 1)",
+                           R"(pd_regions_label_level{type="none"} 1)"}) {
+    EXPECT_THAT(registry.Text(), testing::HasSubstr(line));
+  }
+}
+
 TEST_F(RoutesTest, ScattersSoManyRegionsAtOnce) {
   Bootstrap();
   const auto scatter = [this](size_t regions) {

@@ -1,7 +1,7 @@
 #include "pd/service/http/metrics.h"
 
 #include <algorithm>
-#include <set>
+#include <map>
 
 #include "lib/metrics/metrics.h"
 #include "pd/cluster/cluster.h"
@@ -10,9 +10,6 @@
 
 namespace tikv::pd {
 namespace {
-
-// Twice the size at which stores split by themselves.
-constexpr uint64_t kOversizedMib = 2 * 256;
 
 struct ClusterSums {
   double capacity = 0, used = 0;
@@ -130,21 +127,13 @@ void CollectConfig(const ClusterState& s, metrics::Samples* out) {
 void CollectIsolation(const ClusterState& s, metrics::Samples* out) {
   const auto& labels = s.config.replication().location_labels;
   std::map<std::string, double> counts;
-  for (const std::string& label : labels) counts[label] = 0;
-  counts["none"] = 0;
-  s.regions.ForEach([&](const RegionPtr& r) {
-    for (const std::string& label : labels) {
-      std::set<std::string_view> seen;
-      bool distinct = true;
-      for (const auto& p : r->meta.peers()) {
-        const StoreInfo* store = s.stores.Find(StoreId(p.store_id()));
-        const std::string_view value = store == nullptr ? "" : store->Label(label);
-        distinct = distinct && !value.empty() && seen.insert(value).second;
-      }
-      if (distinct) return void(++counts[label]);
-    }
-    ++counts["none"];
-  });
+  auto others = static_cast<double>(s.regions.size());
+  for (size_t i = 0; i < labels.size(); ++i) {
+    const auto isolated = static_cast<double>(s.regions.counts().levels.at(i).isolated);
+    counts[labels[i]] += isolated;
+    others -= isolated;
+  }
+  counts["none"] += others;
   for (const auto& [type, n] : counts) {
     out->AddGauge("pd_regions_label_level", "Regions, by the isolation level of their replicas.",
                   {{"type", type}}, n);
@@ -169,44 +158,26 @@ void CollectRemovals(const ClusterState& s, metrics::Samples* out) {
 }
 
 void CollectRegions(const ClusterState& s, metrics::Samples* out) {
-  double miss = 0, extra = 0, down = 0, pending = 0, learner = 0, empty = 0, offline = 0;
-  double leaders = 0, oversized = 0, undersized = 0;
-  const double small = static_cast<double>(s.config.schedule().max_merge_region_size);
-  const int wanted = static_cast<int>(s.config.replication().max_replicas);
-  s.regions.ForEach([&](const RegionPtr& r) {
-    int voters = 0, learners = 0;
-    bool on_offline = false;
-    for (const auto& p : r->meta.peers()) {
-      IsLearner(p) ? ++learners : ++voters;
-      const StoreInfo* store = s.stores.Find(StoreId(p.store_id()));
-      on_offline |= store == nullptr || !store->up();
-    }
-    miss += voters < wanted;
-    extra += voters > wanted;
-    learner += learners > 0;
-    down += !r->down_peers.empty();
-    pending += !r->pending_peers.empty();
-    empty += r->approximate_size_mib <= 1;
-    oversized += r->approximate_size_mib > kOversizedMib;
-    undersized += static_cast<double>(r->approximate_size_mib) <= small;
-    offline += on_offline;
-    leaders += r->leader.id() != 0;
-  });
-  auto status = [&](const char* type, double value) {
-    out->AddGauge("pd_regions_status", "Regions, by health status.", {{"type", type}}, value);
+  const RegionCounts& counts = s.regions.counts();
+  const uint64_t wanted = s.config.replication().max_replicas;
+  auto status = [&](const char* type, uint64_t value) {
+    out->AddGauge("pd_regions_status", "Regions, by health status.", {{"type", type}},
+                  static_cast<double>(value));
   };
-  status("miss-peer-region-count", miss);
-  status("extra-peer-region-count", extra);
-  status("down-peer-region-count", down);
-  status("pending-peer-region-count", pending);
-  status("learner-peer-region-count", learner);
-  status("empty-region-count", empty);
-  status("offline-peer-region-count", offline);
-  status("oversized-region-count", oversized);
-  status("undersized-region-count", undersized);
+  status("miss-peer-region-count", counts.non_learners.Below(wanted));
+  status("extra-peer-region-count", counts.non_learners.Above(wanted));
+  status("down-peer-region-count", counts.with_down_peer);
+  status("pending-peer-region-count", counts.with_pending_peer);
+  status("learner-peer-region-count", counts.with_learner);
+  status("empty-region-count", counts.sizes_mib.AtMost(1));
+  status("offline-peer-region-count", counts.with_offline_peer);
+  status("oversized-region-count", counts.sizes_mib.Above(kOversizedMib));
+  status("undersized-region-count",
+         counts.sizes_mib.AtMost(s.config.schedule().max_merge_region_size));
   status("witness-leader-region-count", 0);
   out->AddGauge("pd_cluster_status", "Status of the cluster.",
-                {{"type", "leader_count"}, {"engine", "tikv"}, {"store", ""}}, leaders);
+                {{"type", "leader_count"}, {"engine", "tikv"}, {"store", ""}},
+                static_cast<double>(counts.with_leader));
 }
 
 void CollectRegionHealth(const RegionHealth& health, metrics::Samples* out) {
@@ -268,9 +239,9 @@ void CollectLeader(Cluster* cluster, metrics::Samples* out) {
     CollectHotspots(s, out);
     CollectRemovals(s, out);
     CollectConfig(s, out);
+    CollectRegionHealth(s.Health(v.now_ms), out);  // Also brings the counts up to date.
     CollectIsolation(s, out);
     CollectRegions(s, out);
-    CollectRegionHealth(s.Health(v.now_ms), out);
     std::map<std::string, double> operators;
     for (const auto& [id, op] : s.operators.running()) ++operators[op.desc];
     for (const auto& [type, n] : operators) {

@@ -33,12 +33,15 @@ void Replicated(Api& api, const CallPtr& call) {
   }
   auto range = HexRange(call, call->Query("startKey"), call->Query("endKey"));
   if (!range) return;
+  std::vector<RegionPtr> regions = api.cluster().ScanRegions(range->first, range->second, 0);
+  const uint64_t replicas =
+      api.cluster().With([](ClusterState& s) { return s.config.replication().max_replicas; });
+  std::erase_if(regions, [&](const RegionPtr& r) {
+    return static_cast<uint64_t>(r->meta.peers_size()) == replicas && r->Healthy();
+  });
   const char* state = api.cluster().With([&](ClusterState& s) {
     const char* worst = "REPLICATED";
-    for (const RegionPtr& r : s.regions.Scan(range->first, range->second, 0)) {
-      const bool enough =
-          static_cast<uint64_t>(r->meta.peers_size()) == s.config.replication().max_replicas;
-      if (enough && r->Healthy()) continue;
+    for (const RegionPtr& r : regions) {
       if (s.operators.Running(r->id()) == nullptr) return "PENDING";
       worst = "INPROGRESS";
     }
@@ -57,17 +60,22 @@ std::optional<KeyRange> BodyRange(const CallPtr& call, const Json& body) {
   return HexRange(call, body["start_key"].get<std::string>(), body["end_key"].get<std::string>());
 }
 
-// The patrol comes by within a second or two anyway; the answer only confirms the range.
-void Accelerate(Api&, const CallPtr& call) {
+void CheckSoon(Api& api, const KeyRange& range) {
+  api.cluster().With(
+      [&](ClusterState& s) { s.patrol.Request(s.regions, range.first, range.second); });
+}
+
+void Accelerate(Api& api, const CallPtr& call) {
   auto body = call->Body();
   auto range = body ? BodyRange(call, *body) : std::nullopt;
   if (!range) return;
+  CheckSoon(api, *range);
   call->Plain(fmt::format("\"Accelerate regions scheduling in a given range [{},{})\"\n",
                           Hex(range->first), Hex(range->second)),
               200);
 }
 
-void AccelerateBatch(Api&, const CallPtr& call) {
+void AccelerateBatch(Api& api, const CallPtr& call) {
   auto body = call->Body();
   if (!body) return;
   if (!body->is_array()) return call->InputError("json: cannot unmarshal into array");
@@ -75,6 +83,7 @@ void AccelerateBatch(Api&, const CallPtr& call) {
   for (const Json& item : *body) {
     auto range = BodyRange(call, item);
     if (!range) return;
+    CheckSoon(api, *range);
     ranges += fmt::format("[{},{})", Hex(range->first), Hex(range->second));
   }
   call->Plain(fmt::format("\"Accelerate regions scheduling in given ranges {}\"\n", ranges), 200);

@@ -1,6 +1,7 @@
 // Regions: one, lists, tops, health lists.
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
@@ -75,7 +76,7 @@ void NoSuchRegion(const CallPtr& call, uint64_t id) {
 }
 
 RegionPtr Find(Api& api, uint64_t id) {
-  return api.cluster().With([&](ClusterState& s) { return s.regions.ById(RegionId(id)); });
+  return api.cluster().WithRegions([&](const RegionTable& t) { return t.ById(RegionId(id)); });
 }
 
 void ById(Api& api, const CallPtr& call) {
@@ -101,13 +102,12 @@ std::optional<std::string> Key(const CallPtr& call, const std::string& text) {
 void ByKey(Api& api, const CallPtr& call) {
   auto key = Key(call, call->Param("key"));
   if (!key) return;
-  RegionPtr r = api.cluster().With([&](ClusterState& s) { return s.regions.ByKey(*key); });
+  RegionPtr r = api.cluster().WithRegions([&](const RegionTable& t) { return t.ByKey(*key); });
   r != nullptr ? call->Reply(RegionJson(*r)) : call->Reply(nullptr);
 }
 
 void All(Api& api, const CallPtr& call) {
-  call->ReplyCompact(
-      RegionsJson(api.cluster().With([](ClusterState& s) { return s.regions.Scan("", "", 0); })));
+  call->ReplyCompact(RegionsJson(api.cluster().ScanRegions("", "", 0)));
 }
 
 void InRange(Api& api, const CallPtr& call) {
@@ -118,8 +118,7 @@ void InRange(Api& api, const CallPtr& call) {
   auto start = Key(call, call->Query("key"));
   auto end = start ? Key(call, call->Query("end_key")) : std::nullopt;
   if (!end) return;
-  call->ReplyCompact(RegionsJson(
-      api.cluster().With([&](ClusterState& s) { return s.regions.Scan(*start, *end, *limit); })));
+  call->ReplyCompact(RegionsJson(api.cluster().ScanRegions(*start, *end, *limit)));
 }
 
 void OfKeyspace(Api& api, const CallPtr& call) {
@@ -137,7 +136,7 @@ void OfKeyspace(Api& api, const CallPtr& call) {
 }
 
 void Count(Api& api, const CallPtr& call) {
-  const size_t n = api.cluster().With([](ClusterState& s) { return s.regions.size(); });
+  const size_t n = api.cluster().WithRegions([](const RegionTable& t) { return t.size(); });
   call->ReplyCompact({{"count", n}, {"regions", nullptr}});
 }
 
@@ -187,7 +186,7 @@ const std::map<std::string, Measure>& Tops() {
 void Top(Api& api, const CallPtr& call, Measure measure) {
   auto limit = Limit(call);
   if (!limit) return;
-  auto all = api.cluster().With([](ClusterState& s) { return s.regions.Scan("", "", 0); });
+  auto all = api.cluster().ScanRegions("", "", 0);
   const size_t n = std::min<size_t>(*limit, all.size());
   std::partial_sort(all.begin(), all.begin() + n, all.end(),
                     [&](const auto& a, const auto& b) { return measure(*a) > measure(*b); });
@@ -200,60 +199,102 @@ size_t Voters(const RegionInfo& r) {
                        [](const auto& p) { return IsVoter(p); });
 }
 
-using Fault = bool (*)(const RegionInfo&, const ClusterState&);
+// What the checks compare a region with; copied so that they need no lock.
+struct Expected {
+  uint64_t replicas = 0, merge_size_mib = 0;
+  std::set<uint64_t> up_stores;
+  std::map<uint64_t, uint64_t> down_seconds;  // By store.
+};
+
+Expected ExpectedBy(const ClusterState& s, int64_t now_ms) {
+  Expected e{s.config.replication().max_replicas, s.config.schedule().max_merge_region_size};
+  for (const auto& [id, store] : s.stores.all()) {
+    if (store.up()) e.up_stores.insert(id);
+    if (s.regions.FactsOf(store.id()).down) e.down_seconds[id] = store.silent_ms(now_ms) / 1000;
+  }
+  return e;
+}
+
+struct Fault {
+  uint64_t (*count)(const RegionCounts&, const Expected&);
+  bool (*has)(const RegionInfo&, const Expected&);
+};
 
 const std::map<std::string, Fault>& Faults() {
+  using C = const RegionCounts&;
+  using R = const RegionInfo&;
+  using E = const Expected&;
   static const auto* const kFaults = new std::map<std::string, Fault>{
       {"miss-peer",
-       [](const RegionInfo& r, const ClusterState& s) {
-         return Voters(r) < s.config.replication().max_replicas;
-       }},
+       {[](C c, E e) { return c.voters.Below(e.replicas); },
+        [](R r, E e) { return Voters(r) < e.replicas; }}},
       {"extra-peer",
-       [](const RegionInfo& r, const ClusterState& s) {
-         return Voters(r) > s.config.replication().max_replicas;
-       }},
+       {[](C c, E e) { return c.voters.Above(e.replicas); },
+        [](R r, E e) { return Voters(r) > e.replicas; }}},
       {"pending-peer",
-       [](const RegionInfo& r, const ClusterState&) { return !r.pending_peers.empty(); }},
-      {"down-peer", [](const RegionInfo& r, const ClusterState&) { return !r.down_peers.empty(); }},
+       {[](C c, E) { return c.with_pending_peer; },
+        [](R r, E) { return !r.pending_peers.empty(); }}},
+      {"down-peer",
+       {[](C c, E) { return c.with_down_peer; },
+        [](R r, E e) {
+          return !r.down_peers.empty() || std::ranges::any_of(r.meta.peers(), [&](const auto& p) {
+            return e.down_seconds.contains(p.store_id());
+          });
+        }}},
       {"learner-peer",
-       [](const RegionInfo& r, const ClusterState&) {
-         return std::any_of(r.meta.peers().begin(), r.meta.peers().end(),
-                            [](const auto& p) { return IsLearner(p); });
-       }},
+       {[](C c, E) { return c.with_learner; },
+        [](R r, E) { return std::ranges::any_of(r.meta.peers(), IsLearner); }}},
       {"empty-region",
-       [](const RegionInfo& r, const ClusterState&) { return r.approximate_size_mib <= 1; }},
+       {[](C c, E) { return c.sizes_mib.AtMost(1); },
+        [](R r, E) { return r.approximate_size_mib <= 1; }}},
       {"offline-peer",
-       [](const RegionInfo& r, const ClusterState& s) {
-         return std::any_of(r.meta.peers().begin(), r.meta.peers().end(), [&](const auto& p) {
-           const StoreInfo* store = s.stores.Find(StoreId(p.store_id()));
-           return store == nullptr || !store->up();
-         });
-       }},
-      // Twice the size at which stores split by themselves, and what may be merged.
+       {[](C c, E) { return c.with_offline_peer; },
+        [](R r, E e) {
+          return std::ranges::any_of(
+              r.meta.peers(), [&](const auto& p) { return !e.up_stores.contains(p.store_id()); });
+        }}},
       {"oversized-region",
-       [](const RegionInfo& r, const ClusterState&) { return r.approximate_size_mib > 2 * 256; }},
+       {[](C c, E) { return c.sizes_mib.Above(kOversizedMib); },
+        [](R r, E) { return r.approximate_size_mib > kOversizedMib; }}},
       {"undersized-region",
-       [](const RegionInfo& r, const ClusterState& s) {
-         return r.approximate_size_mib > 0 &&
-                r.approximate_size_mib <= s.config.schedule().max_merge_region_size;
-       }},
+       {[](C c, E e) { return c.sizes_mib.AtMost(e.merge_size_mib); },
+        [](R r, E e) { return r.approximate_size_mib <= e.merge_size_mib; }}},
   };
   return *kFaults;
 }
 
-void Faulty(Api& api, const CallPtr& call, Fault fault) {
-  call->ReplyCompact(RegionsJson(api.cluster().With([&](ClusterState& s) {
-    std::vector<RegionPtr> out;
-    s.regions.ForEach([&](const RegionPtr& r) {
-      if (fault(*r, s)) out.push_back(r);
-    });
-    return out;
-  })));
+// An idle region may not have reported its peers on stores that are down.
+RegionPtr WithDownPeers(RegionPtr region, const Expected& expected) {
+  for (int i = 0; i < region->meta.peers_size(); ++i) {
+    const metapb::Peer& peer = region->meta.peers(i);
+    const auto down = expected.down_seconds.find(peer.store_id());
+    if (down == expected.down_seconds.end() || region->IsDown(PeerId(peer.id()))) continue;
+    auto completed = std::make_shared<RegionInfo>(*region);
+    *completed->down_peers.emplace_back().mutable_peer() = peer;
+    completed->down_peers.back().set_down_seconds(down->second);
+    region = std::move(completed);
+  }
+  return region;
+}
+
+// Tools poll these routes, and mostly no region has the fault: then none is visited.
+void Faulty(Api& api, const CallPtr& call, const Fault& fault) {
+  Expected expected;
+  const uint64_t count = api.cluster().WithView([&](ClusterState& s, const ClusterView& view) {
+    const RegionCounts& counts = s.Counts(view.now_ms);
+    expected = ExpectedBy(s, view.now_ms);
+    return fault.count(counts, expected);
+  });
+  std::vector<RegionPtr> found;
+  if (count > 0) found = api.cluster().ScanRegions("", "", 0);
+  std::erase_if(found, [&](const RegionPtr& r) { return !fault.has(*r, expected); });
+  for (RegionPtr& region : found) region = WithDownPeers(std::move(region), expected);
+  call->ReplyCompact(RegionsJson(found));
 }
 
 // How many regions have a size (in keys or MiB) within each span of `step`.
 void Histogram(Api& api, const CallPtr& call, Measure measure, uint64_t step) {
-  auto all = api.cluster().With([](ClusterState& s) { return s.regions.Scan("", "", 0); });
+  auto all = api.cluster().ScanRegions("", "", 0);
   std::map<uint64_t, uint64_t> counts;
   for (const RegionPtr& r : all) ++counts[measure(*r) / step];
   Json out = Json::array();
@@ -264,7 +305,10 @@ void Histogram(Api& api, const CallPtr& call, Measure measure, uint64_t step) {
 }
 
 void Holes(Api& api, const CallPtr& call) {
-  auto holes = api.cluster().With([](ClusterState& s) { return s.regions.Holes(); });
+  std::vector<KeyRange> holes;
+  if (!api.cluster().WithRegions([](const RegionTable& t) { return t.Covered(); })) {
+    holes = HolesBetween(api.cluster().ScanRegions("", "", 0));
+  }
   Json out = Json::array();
   for (const auto& [start, end] : holes) out.push_back(Json::array({Hex(start), Hex(end)}));
   call->Reply(out);

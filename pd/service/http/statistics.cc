@@ -52,7 +52,7 @@ Json StoreEngines(Api& api) {
 void RangeStats(Api& api, const CallPtr& call) {
   const std::string start = call->Query("start_key"), end = call->Query("end_key");
   const bool with_traffic = call->request().Query("use_hot").has_value();
-  auto regions = api.cluster().With([&](ClusterState& s) { return s.regions.Scan(start, end, 0); });
+  auto regions = api.cluster().ScanRegions(start, end, 0);
   StoreSums sums = {{"store_leader_count", {}}, {"store_leader_size", {}},
                     {"store_leader_keys", {}},  {"store_peer_count", {}},
                     {"store_peer_size", {}},    {"store_peer_keys", {}}};

@@ -1,0 +1,40 @@
+// The work of one stream that waits for an executor.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+
+#include "lib/base/callback.h"
+#include "lib/base/mutex.h"
+#include "lib/env/executor.h"
+
+namespace tikv::pd {
+
+// Runs a stream's tasks on an executor, in order, and pauses the stream while too much waits.
+// Owned through a shared_ptr.  Thread-safe.
+class StreamBacklog : public std::enable_shared_from_this<StreamBacklog> {
+ public:
+  static constexpr size_t kMaxBytes = 8 << 10;
+
+  // `pause` pauses (true) or resumes the stream.  It is called under a lock and must not call back.
+  StreamBacklog(Executor* executor, std::function<void(bool)> pause)
+      : executor_(executor), pause_(std::move(pause)) {}
+
+  // Whether all tasks have finished, so that the next one may run without being pushed.
+  bool empty() const;
+  // `bytes`: the size of the message that the task holds.
+  void Push(size_t bytes, Task task);
+
+ private:
+  void Finished(size_t bytes);
+
+  Executor* const executor_;
+  const std::function<void(bool)> pause_;
+  mutable Mutex mu_;
+  size_t tasks_ ABSL_GUARDED_BY(mu_) = 0;
+  size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;
+  bool paused_ ABSL_GUARDED_BY(mu_) = false;
+};
+
+}  // namespace tikv::pd
