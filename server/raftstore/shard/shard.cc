@@ -31,6 +31,19 @@ raft_cmdpb::AdminRequest ChangePeersRequest(const pdpb::RegionHeartbeatResponse&
   return request;
 }
 
+// A sleeping replica that missed its leader's last appends would not notice its removal for hours.
+// So every replica that applies the change says so too.
+void TellRemoved(const Peer& peer, const metapb::Region& before, ShardOutput* output) {
+  for (const metapb::Peer& member : before.peers()) {
+    if (member.id() == peer.id().value || FindPeerById(peer.region(), member.id()) != nullptr) {
+      continue;
+    }
+    raft_serverpb::RaftMessage notice = peer.Envelope(member);
+    notice.set_is_tombstone(true);
+    output->Send(std::move(notice));
+  }
+}
+
 // A joint state that nobody leaves blocks every later change: its leader sees to it.
 void LeaveJointState(Peer* peer) {
   if (!peer->IsLeader() || !InJointState(peer->region()) || peer->node().HasPendingConfChange()) {
@@ -278,6 +291,7 @@ void Shard::OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task)
     context_.metrics->CountAdmin("conf_change", "success");
     context_.regions->Replace(before, {peer.applier().shared_region()});
     context_.observer->OnRegion(peer.id(), peer.region());
+    TellRemoved(peer, *before, context_.output);
   } else {
     CHECK(std::holds_alternative<LogCompacted>(task->effect));
     context_.metrics->CountAdmin("compact", "success");

@@ -117,6 +117,14 @@ TEST_F(HibernationTest, ALeaderWithoutAQuorumStepsDown) {
   EXPECT_TRUE(c_.Until([&] { return !PeerOn(leader_).IsLeader(); }));
 }
 
+TEST_F(HibernationTest, AReplicaThatMissesItsLeadersMessagesHearsOfItsRemovalFromOthers) {
+  c_.drop = [&](const raft_serverpb::RaftMessage& m) {
+    return m.from_peer().id() == 100 + leader_ && m.to_peer().id() == 100 + follower_;
+  };
+  ASSERT_EQ(c_.Change(eraftpb::RemoveNode, follower_), "");
+  EXPECT_TRUE(c_.Until([&] { return c_.at(follower_).store().region_count() == 0; }));
+}
+
 TEST_F(HibernationTest, AReplicaThatSleptThroughItsRemovalGoes) {
   c_.config.max_sleep = std::chrono::seconds(5);
   c_.drop = [&](const raft_serverpb::RaftMessage& m) {
