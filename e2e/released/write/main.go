@@ -25,7 +25,7 @@ func main() {
 	bin := flag.String("bin", "", "folder of the pd-server and tikv-server that write the samples")
 	commit := flag.String("commit", "", "the commit that they were built from")
 	out := flag.String("out", "", "folder for the archives; created")
-	format := flag.Int("format", 2, "their format version, which decides the kinds of records")
+	format := flag.Int("format", 3, "their format version, which decides the kinds of records")
 	apis := flag.String("apis", "v1,v1ttl,v2", "the API versions to write samples of")
 	small := flag.Bool("small", false, "write each kind of record once instead of in every place")
 	flag.Parse()
@@ -61,11 +61,12 @@ type writer struct {
 	walSizes map[string]int64 // By path; see markWALs.
 }
 
-// The Raft logs are truncated all the time at first.
+// The Raft logs are truncated all the time at first.  Each apply worker leaves records of its own.
 const storeConfig = `raft-engine.target-file-size = "1MiB"
 raftstore.raft-log-gc-tick-interval = "100ms"
 raftstore.raft-log-gc-threshold = 5
 raftstore.pd-heartbeat-tick-interval = "1s"
+raftstore.apply-pool-size = 4
 `
 
 func (w *writer) writeSample(bin, archive string) error {
