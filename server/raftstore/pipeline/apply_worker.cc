@@ -28,7 +28,7 @@ void ApplyWorker::Apply(std::vector<ApplyTask> tasks, TaskRunner* reply_to,
     }
     // What a child acknowledges is worth nothing if its region is lost: the parent may pass over
     // the split with a snapshot, and nobody would create the child again.
-    if (!Write(&batch_, /*sync=*/splits, /*milestone=*/splits)) return;
+    if (!Write(&batch_, /*durably=*/splits)) return;
     metrics.ObserveSince(begin, &metrics.apply_log);
     reply_to->Post([tasks = std::move(tasks), done = std::move(done)]() mutable {
       std::move(done)(std::move(tasks));
@@ -87,18 +87,16 @@ bool ApplyWorker::ReserveChild(const metapb::Region& child) {
   return false;
 }
 
-void ApplyWorker::WriteDurably(engine::WriteBatch batch, bool milestone, TaskRunner* reply_to,
-                               Task done) {
-  strand_->Post(
-      [this, milestone, reply_to, batch = std::move(batch), done = std::move(done)]() mutable {
-        if (!failed_ && Write(&batch, /*sync=*/true, milestone)) reply_to->Post(std::move(done));
-      });
+void ApplyWorker::WriteDurably(engine::WriteBatch batch, TaskRunner* reply_to, Task done) {
+  strand_->Post([this, reply_to, batch = std::move(batch), done = std::move(done)]() mutable {
+    if (!failed_ && Write(&batch, /*durably=*/true)) reply_to->Post(std::move(done));
+  });
 }
 
-bool ApplyWorker::Write(engine::WriteBatch* batch, bool sync, bool milestone) {
+bool ApplyWorker::Write(engine::WriteBatch* batch, bool durably) {
   std::optional<raftlog::LogBatch> record;
-  if (milestone) milestones_.Add(batch, &record.emplace());
-  if (const absl::Status s = context_.engine->Write(batch, {.sync = sync}); !s.ok()) {
+  if (durably) milestones_.Add(batch, &record.emplace());
+  if (const absl::Status s = context_.engine->Write(batch, {.sync = durably}); !s.ok()) {
     Fail(Annotate(s, "engine"));
     return false;
   }

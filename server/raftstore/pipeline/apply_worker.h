@@ -25,14 +25,14 @@ class ApplyWorker {
   // Applies all tasks with one engine write, which is synced only if one of them splits a region.
   void Apply(std::vector<ApplyTask> tasks, TaskRunner* reply_to,
              Callback<std::vector<ApplyTask>> done);
-  // Writes the batch with a sync.  `milestone`: the store must refuse to start should it be lost.
-  void WriteDurably(engine::WriteBatch batch, bool milestone, TaskRunner* reply_to, Task done);
+  // Writes the batch with a sync and a milestone: the store refuses to start should it be lost.
+  void WriteDurably(engine::WriteBatch batch, TaskRunner* reply_to, Task done);
 
  private:
   absl::Status AddEntries(ApplyTask* task);
   void AddChildren(const RegionSplit& split, ApplyTask* task);
   bool ReserveChild(const metapb::Region& child);
-  bool Write(engine::WriteBatch* batch, bool sync, bool milestone);
+  bool Write(engine::WriteBatch* batch, bool durably);
   void Fail(const absl::Status& status);
 
   const PipelineContext& context_;

@@ -123,11 +123,10 @@ bool Lifecycle::Destroy(Replica* replica) {
   engine::WriteBatch tombstone;
   AddTombstone(*region, peer.Self(), &tombstone);
   replicas_.Remove(replica);
-  context_.NextWorker().WriteDurably(std::move(tombstone), /*milestone=*/true, context_.strand,
-                                     [this, id, region] {
-                                       context_.observer->OnDestroyed(id, *region);
-                                       RemoveLog(region);
-                                     });
+  context_.NextWorker().WriteDurably(std::move(tombstone), context_.strand, [this, id, region] {
+    context_.observer->OnDestroyed(id, *region);
+    RemoveLog(region);
+  });
   return true;
 }
 

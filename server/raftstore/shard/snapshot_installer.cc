@@ -75,7 +75,7 @@ void SnapshotInstaller::Begin(Replica* replica, raft::Ready ready) {
   Applier::SaveRegion(*region, raft_serverpb::PeerState::Applying, &mark);
   Applier::SaveApplyState(region->id(), state, &mark);  // Recovery takes its vote floor from it.
   context_.NextWorker().WriteDurably(
-      std::move(mark), /*milestone=*/false, context_.strand,
+      std::move(mark), context_.strand,
       [this, task = std::move(task), install = std::move(install)]() mutable {
         context_.output->Install(std::move(task), [this, install = std::move(install)]() mutable {
           ResetLogFor(std::move(install));

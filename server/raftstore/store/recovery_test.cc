@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "lib/engine/mem/mem_engine.h"
 #include "server/codec/keys.h"
 #include "server/raftstore/pipeline/records.h"
 #include "server/raftstore/testing/cluster.h"
@@ -148,6 +149,18 @@ absl::Status StartAgain(TestCluster* c) {
   const PipelineContext context{
       .store = StoreId(1), .engine = &c->at(1).engine(), .log = &c->at(1).log()};
   return RecoverReplicas(context, &observer).status();
+}
+
+// Its log would be taken for that of a split's child, and the replica never be created again.
+TEST(Recovery, AnEngineThatLostASnapshotIsRefused) {
+  TestCluster c(2, 1);
+  ASSERT_EQ(c.Put("k", "v"), "");
+  ASSERT_EQ(c.Change(eraftpb::AddLearnerNode, 2), "");
+  ASSERT_TRUE(c.Until([&] { return c.Stored(2, "k") == "v"; }));
+  const auto blank = engine::NewMemEngine(&c.fs);
+  NullObserver observer;
+  const PipelineContext context{.store = StoreId(2), .engine = blank.get(), .log = &c.at(2).log()};
+  EXPECT_TRUE(absl::IsDataLoss(RecoverReplicas(context, &observer).status()));
 }
 
 TEST(Recovery, ALostLogIsRefused) {
