@@ -161,10 +161,10 @@ class Run {
   void Look() {
     if (const std::string& end = nemesis_.unexplained_end(); !end.empty()) Violate("E1", end);
     for (const Host* host : cluster_.hosts()) {
-      // One that stood still has everything before it when it goes on, and is done within the look.
-      const bool paused = host->machine.paused();
-      const bool catches_up = std::exchange(paused_[host], paused);
-      const size_t queue = paused || catches_up ? 0 : host->machine.LongestQueue();
+      // One that stood still has everything before it when it goes on, and gets a second for that.
+      const MonotonicTime now = cluster_.scheduler().Now();
+      if (host->machine.paused()) excused_until_[host] = now + seconds(1);
+      const size_t queue = now < excused_until_[host] ? 0 : host->machine.LongestQueue();
       longest_queue_ = std::max(longest_queue_, queue);
       if (queue > kMaxQueue) {
         Violate("I43", fmt::format("{} tasks wait for one thread of {}", queue, host->name()));
@@ -358,8 +358,8 @@ class Run {
   Nemesis nemesis_;
   PdRegionWatch pd_regions_;
   MonotonicTime healed_;
-  uint64_t stormed_ = 0;                // Operations that were answered before all was well again.
-  std::map<const Host*, bool> paused_;  // At the last look.
+  uint64_t stormed_ = 0;  // Operations that were answered before all was well again.
+  std::map<const Host*, MonotonicTime> excused_until_;  // From the bound on queues.
   size_t longest_queue_ = 0;
   size_t most_bytes_ = 0;
   Duration longest_call_{0};
