@@ -258,7 +258,11 @@ void Hibernation::QueueDependents(const std::vector<StoreId>& stores) {
 }
 
 void Hibernation::WakeQueued() {
-  for (size_t left = context_.PerTick(kWakesPerSecond); left > 0 && !wake_queue_.empty();) {
+  // Elections that are begun faster than they end take the CPU from each other, and then none ends.
+  // The rate never falls to zero, since the replicas that are awake may be so for their clients.
+  const bool crowded = enabled() && replicas_.awake() > context_.ShareOf(kWakesPerSecond);
+  const size_t rate = crowded ? kWakesPerSecond / 20 : kWakesPerSecond;
+  for (size_t left = context_.PerTick(rate); left > 0 && !wake_queue_.empty();) {
     Replica* replica = replicas_.Find(wake_queue_.front());
     wake_queue_.pop_front();
     if (replica == nullptr || !replica->rest.wake_queued) continue;

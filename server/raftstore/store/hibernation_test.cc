@@ -51,6 +51,19 @@ TEST(Hibernation, ANewMemberOnAStoreThatWasAwayIsFilled) {
   EXPECT_TRUE(c.Until([&] { return c.Stored(4, "a") == "1"; }));
 }
 
+TEST(Hibernation, WakesSlowlyWhileManyElectionsAreUnderWay) {
+  TestCluster c(2, 2);
+  c.AllowHibernation();
+  std::vector<std::string> keys;
+  for (int i = 0; i < 3000; ++i) keys.push_back(std::to_string(10'000 + i));
+  c.Split(keys);
+  ASSERT_TRUE(c.Until([&] { return c.at(1).store().awake_count() == 0; }));
+  c.at(2).Stop();
+  ASSERT_TRUE(c.Until([&] { return c.at(1).store().awake_count() > 2000; }));
+  c.Tick(10);
+  EXPECT_LT(c.at(1).store().awake_count(), 2400U);
+}
+
 TEST_F(HibernationTest, SleepingRegionsSendNothingButStillReportToPd) {
   c_.at(leader_).heartbeats.clear();
   EXPECT_EQ(MessagesDuring(1300), 0);
