@@ -68,6 +68,9 @@ void AddRegion(CLI::App& app, Common* common, absl::Status* result) {
   AddRegionKeyArguments(verb("key", "Show the region that holds a key"), c.get());
   of_region("split", "Split a region in the middle");
   AddRegionKeyArguments(verb("split-at", "Start a new region at a key"), c.get());
+  AddId(of_region("merge", "Merge a region into an adjacent one"), "target", &c->target,
+        "ID of the region that remains")
+      ->required();
   with_store("transfer-leader", "Make the replica on a store the leader");
   with_store("add-peer", "Add a replica on a store");
   with_store("remove-peer", "Remove the replica on a store");

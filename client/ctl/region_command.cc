@@ -116,8 +116,7 @@ absl::StatusOr<std::string> ShowRegion(const PdApi& pd, const RegionCommand& c) 
 }
 
 absl::StatusOr<std::string> SplitAtKey(const PdApi& pd, const RegionCommand& c) {
-  // No default: transactional clients cannot use a region with a raw boundary, and regions never
-  // merge again.
+  // No default: transactional clients cannot use a region with a raw boundary.
   if (!c.txn && !c.raw) return InvalidArgument("say which API the key is for: --txn or --raw");
   ASSIGN_OR_RETURN(const std::string key, RegionKeyOf(pd, c));
   ASSIGN_OR_RETURN(const json region, RegionAtKey(pd, key));
@@ -151,6 +150,9 @@ absl::StatusOr<std::string> ShowOperators(const PdApi& pd, const RegionCommand& 
 }
 
 json OperatorFor(const RegionCommand& c) {
+  if (c.verb == "merge") {
+    return {{"name", "merge-region"}, {"source_region_id", c.id}, {"target_region_id", c.target}};
+  }
   json body = {{"name", c.verb}, {"region_id", c.id}};
   if (c.verb == "split") {
     body.update({{"name", "split-region"}, {"policy", "scan"}});

@@ -15,7 +15,8 @@ struct RegionCommand {
   uint64_t id = 0;  // Of the region.
   uint64_t store = 0;
   uint64_t to_store = 0;
-  std::string check;  // Of list.
+  uint64_t target = 0;  // The region to merge into.
+  std::string check;    // Of list.
 
   std::string key;  // Of key and split-at.
   bool hex = false;

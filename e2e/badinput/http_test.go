@@ -444,8 +444,9 @@ func badOperator(v *variant) error {
 		{400, "missing store id", input{"name": "add-peer", "region_id": v.region.Id, "store_id": 0}},
 		{400, "policy is not supported", input{"name": "split-region", "region_id": v.region.Id, "policy": "no"}},
 		{400, "hex strings", input{"name": "split-region", "region_id": v.region.Id, "policy": "usekey", "keys": []string{"xyz", "F"}}},
-		// Nothing is merged here, be the regions neighbours, the same or far from each other.
-		{400, "unknown operator", input{"name": "merge-region", "source_region_id": v.region.Id, "target_region_id": pick(v.Rand, v.far.Id, v.region.Id, unknown)}},
+		{500, "not adjacent", input{"name": "merge-region", "source_region_id": v.region.Id, "target_region_id": v.region.Id}},
+		{500, "ErrRegionNotFound", input{"name": "merge-region", "source_region_id": v.region.Id, "target_region_id": unknown}},
+		{400, "invalid target region id", input{"name": "merge-region", "source_region_id": v.region.Id}},
 		{400, "unknown operator", input{"name": fmt.Sprintf("%x", noise(v.Rand, 0, 20)), "region_id": v.region.Id}},
 		{400, "missing operator name", pick(v.Rand, input{"name": v.Intn(100)}, input{})},
 	}...)

@@ -156,8 +156,8 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 	t.Run("online changes", func(t *testing.T) {
 		pdRefuses(t, c, "POST", "v1/config/replication-mode", `{"replication-mode": "dr-auto-sync"}`, "not implemented")
 		pdRefuses(t, c, "POST", "v1/config", `{"security.encryption.data-encryption-method": "aes128-ctr"}`, "not implemented")
-		wants(t, pdAnswer[string](t, c, "POST", "v1/config", `{"merge-schedule-limit": 9}`), "has no effect")
-		awaitLog(t, "merge-schedule-limit has no effect")
+		wants(t, pdAnswer[string](t, c, "POST", "v1/config", `{"witness-schedule-limit": 9}`), "has no effect")
+		awaitLog(t, "witness-schedule-limit has no effect")
 		hot := "v1/scheduler-config/balance-hot-region-scheduler/config"
 		wants(t, pdAnswer[string](t, c, "POST", hot, `{"min-hot-cpu-rate": 5}`), "min-hot-cpu-rate has no effect")
 		if answer := pdAnswer[string](t, c, "POST", hot, `{"src-tolerance-ratio": 2}`); answer != "Config is updated." {
@@ -167,7 +167,7 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 		pdAnswer[string](t, c, "POST", "v1/admin/reset-ts", fmt.Sprintf(`{"tso": "%d"}`, uint64(4e12)<<18))
 	})
 	t.Run("a key without effect is named even if its value stays", func(t *testing.T) {
-		for _, body := range []string{`{"enable-placement-rules": "true"}`, `{"schedule.max-merge-region-size": 54}`} {
+		for _, body := range []string{`{"enable-placement-rules": "true"}`, `{"schedule.max-affinity-merge-region-size": 256}`} {
 			wants(t, pdAnswer[string](t, c, "POST", "v1/config", body), "has no effect")
 		}
 		section := pdAnswer[json.RawMessage](t, c, "GET", "v1/config/schedule", "")

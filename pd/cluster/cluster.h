@@ -226,6 +226,8 @@ class Cluster : public meta::LeaderListener {
   // Under the lock.
   void PersistStore(const StoreInfo& store, Done done);
   void PersistLabelRules(const std::vector<std::string>& ids, Done done);
+  // Records those of the regions that `target` has replaced which were merged into it.
+  void PersistMerges(const RegionInfo& target, const std::vector<RegionPtr>& replaced);
   void ExpireLabels();
   void RaiseClusterVersion();
   void ExtendIds();

@@ -116,8 +116,8 @@ class ClusterTest : public ::testing::Test {
     }
   }
 
-  // Region `n` of `count`, on stores 1, 4 and 5, reports.
-  void ReportRegion(uint64_t n, uint64_t count, uint64_t keys = 0) {
+  // Of region `n` of `count`, on stores 1, 4 and 5.
+  static pdpb::RegionHeartbeatRequest HeartbeatOf(uint64_t n, uint64_t count, uint64_t keys = 0) {
     pdpb::RegionHeartbeatRequest r;
     metapb::Region* region = r.mutable_region();
     region->set_id(100'000 + n);
@@ -132,7 +132,22 @@ class ClusterTest : public ::testing::Test {
     *r.mutable_leader() = region->peers(0);
     r.set_approximate_size(1);
     r.set_approximate_keys(keys);
-    ASSERT_EQ(cluster_->RegionHeartbeat(&r, sink_).rejection, "");
+    return r;
+  }
+
+  // Returns the rejection.
+  std::string Deliver(pdpb::RegionHeartbeatRequest r) {
+    return cluster_->RegionHeartbeat(&r, sink_).rejection;
+  }
+  void ReportRegion(uint64_t n, uint64_t count, uint64_t keys = 0) {
+    ASSERT_EQ(Deliver(HeartbeatOf(n, count, keys)), "");
+  }
+
+  void Reelect() {
+    for (const bool lead : {false, true}) {
+      meta_.Lead(lead);
+      sim_.RunReady();
+    }
   }
 
   std::set<uint64_t> Stores() {
@@ -659,6 +674,45 @@ TEST_F(ClusterTest, ScatterJobRetriesUntilTheRegionHasALeader) {
   ASSERT_TRUE(result.has_value());
   EXPECT_EQ(result->percentage, 50u);
   EXPECT_TRUE(absl::IsNotFound(result->failures.at(99)));
+}
+
+TEST_F(ClusterTest, SleepingRegionsAreToldToMergeAfterTheInterval) {
+  Bootstrap();
+  for (uint64_t id : {1, 4, 5}) {
+    metapb::Store store = StoreMeta(id);
+    store.set_git_hash("format-4");
+    ASSERT_TRUE(Ask([&](auto done) { cluster_->PutStore(store, std::move(done)); }).ok());
+  }
+  const auto set = [](Config& c) {
+    return c.Update({{"split-merge-interval", "15s"}, {"leader-schedule-limit", 0}});
+  };
+  ASSERT_TRUE(Ask([&](auto done) { cluster_->ChangeConfig(set, std::move(done)); }).ok());
+  const auto orders_after_report = [&] {
+    for (uint64_t n : {0, 1}) ReportRegion(n, 2);
+    for (uint64_t id : {1, 4, 5}) Beat(id);
+    sim_.RunFor(seconds(10));
+    return sink_->orders.size();
+  };
+  EXPECT_EQ(orders_after_report(), 0);
+  Reelect();
+  EXPECT_EQ(orders_after_report(), 0) << "a new leader does not know when they were split";
+  ASSERT_GE(orders_after_report(), 2) << "the order is repeated";
+  EXPECT_EQ(sink_->orders.back().merge().target().id(), 100'001);
+}
+
+TEST_F(ClusterTest, ALateHeartbeatDoesNotBringBackAMergedRegion) {
+  Bootstrap();
+  for (uint64_t n : {0, 1}) ReportRegion(n, 2);
+  auto source = HeartbeatOf(1, 2), target = HeartbeatOf(0, 1);
+  source.mutable_region()->mutable_region_epoch()->set_version(3);
+  target.mutable_region()->mutable_region_epoch()->set_version(4);
+  ASSERT_EQ(Deliver(target), "");
+  EXPECT_THAT(Deliver(source), testing::HasSubstr("stale"));
+  sim_.RunReady();
+  cluster_->DropAllRegions();  // As on a member that has saved none.
+  Reelect();
+  EXPECT_THAT(Deliver(source), testing::HasSubstr("has been merged"));
+  EXPECT_EQ(Deliver(target), "");
 }
 
 }  // namespace

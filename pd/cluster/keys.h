@@ -43,6 +43,7 @@ class Keys {
   std::string Keyspace(uint32_t id) const;
   std::string KeyspaceRecords() const { return root_ + "keyspaces/"; }
   std::string KeyspaceGc(const char* kind, uint32_t id) const;
+  std::string Merges() const { return root_ + "merged_regions/"; }
   std::string LabelRules() const { return root_ + "region_label/"; }
   std::string RuleGroups() const { return root_ + "rule_group/"; }
   std::string Marker(const std::string& name) const { return root_ + "cluster/markers/" + name; }

@@ -231,12 +231,19 @@ void Cluster::AddSavedRegions(uint64_t term, RegionCache::Page page,
     });
   }
   for (std::shared_ptr<RegionInfo>& region : page.regions) {
+    if (state_.merges.Outdates(*region)) {
+      cache_->Remove(region->id());
+      continue;
+    }
     std::lock_guard routing(routing_mu_);
-    state_.regions.PutSaved(std::move(region));
+    for (const RegionPtr& outdated : state_.regions.PutSaved(std::move(region))) {
+      cache_->Remove(outdated->id());
+    }
   }
   if (state_.loading) return;
   auto region = std::make_shared<RegionInfo>();
   if (region->meta.ParseFromString(first_region) && region->id() && region->HasValidRange() &&
+      !state_.merges.Outdates(*region) &&
       state_.regions.Scan(region->start(), region->end(), 1).empty()) {
     std::lock_guard routing(routing_mu_);
     state_.regions.PutSaved(std::move(region));
@@ -319,6 +326,8 @@ absl::Status Cluster::LoadRecord(const meta::KeyValue& kv, ClusterState* state) 
     const auto json = ParseJson(kv.value).value_or(nullptr);
     state->rule_groups[After(kv.key, keys_->RuleGroups())] = {JsonMember(json, "index", int64_t{0}),
                                                               JsonMember(json, "override", false)};
+  } else if (kv.key.starts_with(keys_->Merges())) {
+    state->merges.Load(kv.value);
   } else if (kv.key.starts_with(keys_->Marker(""))) {
     state->markers.insert(After(kv.key, keys_->Marker("")));
   }

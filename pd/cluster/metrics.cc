@@ -23,6 +23,7 @@ std::string_view StepName(const Step& step) {
     std::string_view operator()(const EnterJoint&) { return "ChangePeerV2Enter"; }
     std::string_view operator()(const LeaveJoint&) { return "ChangePeerV2Leave"; }
     std::string_view operator()(const SplitRegion&) { return "SplitRegion"; }
+    std::string_view operator()(const MergeRegion&) { return "MergeRegion"; }
   };
   return std::visit(Names(), step);
 }

@@ -47,6 +47,9 @@ class ClusterMetrics : public OperatorObserver, public ScheduleObserver {
     scheduler_events_.With({scheduler, name}).Add();
   }
   void CountCheck(std::string_view name) { checker_events_.With({"replica_checker", name}).Add(); }
+  void OnMergeCheck(std::string_view outcome) override {
+    checker_events_.With({"merge_checker", outcome}).Add();
+  }
   // All regions have been looked at.
   void SetPatrolTime(Duration took) { patrol_.Set(std::chrono::duration<double>(took).count()); }
 

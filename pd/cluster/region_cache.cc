@@ -81,6 +81,7 @@ RegionCache::Page RegionCache::Load(const std::string& from, size_t limit) {
     if (!r.ParseFromArray(it->value().data(), static_cast<int>(it->value().size()))) continue;
     auto region = TakeRegion(&r);
     region->reported = false;
+    region->measured_bytes = 0;
     if (region->id() && region->HasValidRange()) page.regions.push_back(std::move(region));
   }
   if (it->Valid()) page.next = std::string(it->key());

@@ -17,6 +17,12 @@ bool HasPeer(const RegionInfo& r, const metapb::Peer& leader) {
   });
 }
 
+absl::Status CheckFresh(const ClusterState& state, const RegionInfo& region) {
+  RETURN_IF_ERROR(state.regions.Check(region));
+  if (!state.merges.Outdates(region)) return absl::OkStatus();
+  return FailedPrecondition("region is stale: region {} has been merged", Describe(region));
+}
+
 // What a region of sane size never exceeds; bounds what one message can make us keep.
 constexpr int kMaxPeers = 256;
 constexpr uint32_t kMaxSplits = 10'000;  // Of one region at a time.
@@ -54,7 +60,7 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
                                 region->leader.ShortDebugString(), region->id().value);
     return out;
   }
-  if (absl::Status s = state_.regions.Check(*region); !s.ok()) {
+  if (absl::Status s = CheckFresh(state_, *region); !s.ok()) {
     out.rejection = std::string(Message(s));
     if (counted != nullptr) counted->refused->Add();
     return out;
@@ -66,6 +72,8 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
     if (counted != nullptr) counted->bound->Add();
   }
   if (counted != nullptr) counted->reports->Add();
+  const ClusterView view = View();
+  region->split_at_ms = view.now_ms;
   RegionPtr kept = region;
   std::unique_lock routing(routing_mu_);
   RegionTable::Change change = state_.regions.Put(std::move(region));
@@ -78,7 +86,7 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
     if (save) cache_->Save(kept);
     for (const RegionPtr& gone : change.removed) cache_->Remove(gone->id());
   }
-  const ClusterView view = View();
+  PersistMerges(*kept, change.removed);
   if (change.first_report || change.meta_changed || !kept->down_peers.empty()) {
     state_.patrol.Notice(view, *kept);
   }
@@ -105,6 +113,17 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
   return out;
 }
 
+void Cluster::PersistMerges(const RegionInfo& target, const std::vector<RegionPtr>& replaced) {
+  for (const RegionPtr& source : replaced) {
+    // The old merges that an outdated region cache reveals would push the recent ones out.
+    if (!source->reported || !target.Covers(*source)) continue;
+    const MergeHistory::Record record = state_.merges.Add(*source, target);
+    writer_.Write(term_,
+                  {meta::Op::Put(keys_->Merges() + std::to_string(record.slot), record.value)},
+                  nullptr);
+  }
+}
+
 void Cluster::KeepRefusedHeartbeat(pdpb::RegionHeartbeatRequest* request) {
   if (loaded() && bootstrapped_) RegionHeartbeat(request, nullptr);
 }
@@ -114,7 +133,10 @@ bool Cluster::TryCheck(const ClusterView& view, const RegionPtr& region) {
   if (metrics_ != nullptr) metrics_->CountCheck("check");
   std::optional<Operator> op = state_.checker.Check(view, region);
   if (!op) return false;
-  if (metrics_ != nullptr) metrics_->CountCheck("new_operator");
+  if (metrics_ != nullptr) {
+    op->merge_partner ? metrics_->OnMergeCheck("new-operator")
+                      : metrics_->CountCheck("new_operator");
+  }
   // Refused when a limit is used up: the patrol tries again.
   state_.operators.Add(view, *std::move(op)).IgnoreError();
   return true;

@@ -13,6 +13,7 @@
 #include "pd/core/config.h"
 #include "pd/core/keyspace.h"
 #include "pd/core/label_table.h"
+#include "pd/core/merge_history.h"
 #include "pd/core/region_health.h"
 #include "pd/core/region_table.h"
 #include "pd/core/store.h"
@@ -53,6 +54,7 @@ struct ClusterState {
   Config config;
   StoreTable stores;
   RegionTable regions;
+  MergeHistory merges;
   HotStatistics hot;
   KeyspaceTable keyspaces;
   LabelTable labels;

@@ -23,7 +23,10 @@ struct ScheduleConfig {
   uint64_t leader_schedule_limit = 0, region_schedule_limit = 0, replica_schedule_limit = 0;
   uint64_t hot_region_schedule_limit = 0, hot_region_cache_hits_threshold = 0;
   uint64_t max_movable_hot_peer_size_mib = 0;
-  uint64_t max_merge_region_size = 0;
+  uint64_t max_merge_region_size = 0, max_merge_region_keys = 0, merge_schedule_limit = 0;
+  int64_t split_merge_interval_ms = 0;
+  bool one_way_merge = false;
+  bool cross_table_merge = false;  // Also true if key-type says that there are no tables.
   int64_t max_store_down_ms = 0, max_store_preparing_ms = 0, patrol_interval_ms = 0;
   double low_space_ratio = 0, high_space_ratio = 0, tolerant_size_ratio = 0;
   bool leader_by_size = false;

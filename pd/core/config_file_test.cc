@@ -71,18 +71,19 @@ TEST(Config, NotesChangesWithoutEffect) {
   Config::Notes notes;
   ASSERT_TRUE(config.UpdateSection("schedule", Config::Defaults().at("schedule"), &notes).ok());
   ASSERT_TRUE(
-      config.Update({{"leader-schedule-limit", 9}, {"merge-schedule-limit", 0}}, &notes).ok());
+      config.Update({{"leader-schedule-limit", 9}, {"split-scatter-schedule-limit", 0}}, &notes)
+          .ok());
   EXPECT_THAT(notes, IsEmpty());
   ASSERT_TRUE(
       config
           .Update({{"scheduler-max-waiting-operator", 9}, {"split-scatter-schedule-limit", 9}},
                   &notes)
           .ok());
-  ASSERT_TRUE(config.SetTemporary({{"schedule.merge-schedule-limit", 2}}, 1, &notes).ok());
+  ASSERT_TRUE(config.SetTemporary({{"schedule.patrol-region-worker-count", 2}}, 1, &notes).ok());
   ASSERT_TRUE(config.SetLabelProperty("reject-peer", "set", "zone", "a", &notes).ok());
   EXPECT_THAT(notes, ElementsAre(HasSubstr("split-scatter-schedule-limit has no effect"),
                                  HasSubstr("scheduler-max-waiting-operator has no effect"),
-                                 HasSubstr("merge-schedule-limit has no effect"),
+                                 HasSubstr("patrol-region-worker-count has no effect"),
                                  HasSubstr("label-property.reject-peer has no effect")));
 }
 

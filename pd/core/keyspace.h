@@ -57,6 +57,7 @@ class KeyspaceTable {
   // The first `limit` bounds of keyspaces that lie strictly inside (start, end); "" is no end.
   std::vector<std::string> BoundsInside(std::string_view start, std::string_view end,
                                         size_t limit) const;
+  bool IsBound(std::string_view key) const { return bounds_.contains(key); }
 
  private:
   std::map<uint32_t, Keyspace> by_id_;

@@ -11,10 +11,22 @@
 namespace tikv::pd {
 namespace {
 
-// nullptr if the rule has no schedule label.
-const RegionLabel* ScheduleLabel(const RegionLabelRule& rule) {
-  const auto it = std::ranges::find(rule.labels, std::string_view("schedule"), &RegionLabel::key);
+constexpr std::string_view kScheduleLabel = "schedule", kMergeLabel = "merge_option";
+
+// nullptr if the rule has no such label.
+const RegionLabel* FindLabel(const RegionLabelRule& rule, std::string_view key) {
+  const auto it = std::ranges::find(rule.labels, key, &RegionLabel::key);
   return it == rule.labels.end() ? nullptr : &*it;
+}
+
+bool HasIndexedLabel(const RegionLabelRule& rule) {
+  return FindLabel(rule, kScheduleLabel) != nullptr || FindLabel(rule, kMergeLabel) != nullptr;
+}
+
+bool IsDenied(const std::vector<std::string>& edges, const RegionInfo& region) {
+  const auto next = std::upper_bound(edges.begin(), edges.end(), region.start());
+  if ((next - edges.begin()) % 2 == 0) return false;
+  return next == edges.end() || (!region.end().empty() && region.end() <= *next);
 }
 
 bool RangeCovers(const KeyRange& range, const RegionInfo& region) {
@@ -124,7 +136,7 @@ void LabelTable::Insert(Entry entry) {
   }
   total_ranges_ += rule.ranges.size();
   total_bytes_ += entry.bytes;
-  deny_edges_stale_ |= ScheduleLabel(rule) != nullptr;
+  deny_edges_stale_ |= HasIndexedLabel(rule);
   std::string id = rule.id;
   rules_.emplace(std::move(id), std::move(entry));
 }
@@ -139,16 +151,21 @@ void LabelTable::Erase(const std::string& id) {
   }
   total_ranges_ -= rule.ranges.size();
   total_bytes_ -= it->second.bytes;
-  deny_edges_stale_ |= ScheduleLabel(rule) != nullptr;
+  deny_edges_stale_ |= HasIndexedLabel(rule);
   rules_.erase(it);
 }
 
-// Sweeps over the boundaries in key order, keeping the ranks of the rules that cover each.
 void LabelTable::Reindex() {
   if (!std::exchange(deny_edges_stale_, false)) return;
+  schedule_edges_ = DenyEdges(kScheduleLabel);
+  merge_edges_ = DenyEdges(kMergeLabel);
+}
+
+// Sweeps over the boundaries in key order, keeping the ranks of the rules that cover each.
+std::vector<std::string> LabelTable::DenyEdges(std::string_view label) const {
   std::vector<const RegionLabelRule*> ranked = All();
   std::erase_if(ranked,
-                [](const RegionLabelRule* rule) { return ScheduleLabel(*rule) == nullptr; });
+                [&](const RegionLabelRule* rule) { return FindLabel(*rule, label) == nullptr; });
   SortByPrecedence(&ranked);
 
   struct Boundary {
@@ -161,17 +178,18 @@ void LabelTable::Reindex() {
       if (!end.empty()) boundaries[end].closes.push_back(rank);
     }
   }
-  deny_edges_.clear();
+  std::vector<std::string> edges;
   std::multiset<size_t> covering;
   for (const auto& [key, boundary] : boundaries) {
     for (size_t rank : boundary.closes) covering.erase(covering.find(rank));
     covering.insert(boundary.opens.begin(), boundary.opens.end());
     const bool denied =
         !covering.empty() &&
-        absl::EqualsIgnoreCase(ScheduleLabel(*ranked[*covering.begin()])->value, "deny");
-    const bool denied_before = deny_edges_.size() % 2 == 1;
-    if (denied != denied_before) deny_edges_.emplace_back(key);
+        absl::EqualsIgnoreCase(FindLabel(*ranked[*covering.begin()], label)->value, "deny");
+    const bool denied_before = edges.size() % 2 == 1;
+    if (denied != denied_before) edges.emplace_back(key);
   }
+  return edges;
 }
 
 const RegionLabelRule* LabelTable::Find(const std::string& id) const {
@@ -200,9 +218,11 @@ std::map<std::string, std::string> LabelTable::LabelsOf(const RegionInfo& region
 }
 
 bool LabelTable::DeniesScheduling(const RegionInfo& region) const {
-  const auto next = std::upper_bound(deny_edges_.begin(), deny_edges_.end(), region.start());
-  if ((next - deny_edges_.begin()) % 2 == 0) return false;
-  return next == deny_edges_.end() || (!region.end().empty() && region.end() <= *next);
+  return IsDenied(schedule_edges_, region);
+}
+
+bool LabelTable::DeniesMerging(const RegionInfo& region) const {
+  return IsDenied(merge_edges_, region);
 }
 
 std::vector<std::string> LabelTable::BoundsInside(const RegionInfo& region, size_t limit) const {

@@ -44,6 +44,10 @@ class LabelTable {
   std::map<std::string, std::string> LabelsOf(const RegionInfo& region) const;
   // Whether every key of the region is labelled schedule=deny. Logarithmic.
   bool DeniesScheduling(const RegionInfo& region) const;
+  // The same for merge_option=deny.
+  bool DeniesMerging(const RegionInfo& region) const;
+  // Whether a range of some rule starts or ends at the key.
+  bool IsBound(std::string_view key) const { return bounds_.contains(key); }
   // The first `limit` range boundaries that lie strictly inside the region, in key order.
   std::vector<std::string> BoundsInside(const RegionInfo& region, size_t limit) const;
 
@@ -57,16 +61,17 @@ class LabelTable {
                            const std::vector<std::string>& replaced) const;
   void Insert(Entry entry);
   void Erase(const std::string& id);
-  // Rebuilds `deny_edges_` if a rule with a schedule label has changed.
+  // Rebuilds the edges if a rule with one of their labels has changed.
   void Reindex();
+  // The sorted keys at which `label`=deny alternately begins and ends.
+  std::vector<std::string> DenyEdges(std::string_view label) const;
 
   std::map<std::string, Entry> rules_;
   size_t total_ranges_ = 0;
   size_t total_bytes_ = 0;
-  int64_t next_expiry_ms_ = RegionLabel::kNever;       // No label expires before this.
-  std::map<std::string, size_t, std::less<>> bounds_;  // How many ranges start or end at a key.
-  // Sorted keys at which schedule=deny alternately begins and ends.
-  std::vector<std::string> deny_edges_;
+  int64_t next_expiry_ms_ = RegionLabel::kNever;           // No label expires before this.
+  std::map<std::string, size_t, std::less<>> bounds_;      // How many ranges start or end at a key.
+  std::vector<std::string> schedule_edges_, merge_edges_;  // See DenyEdges.
   bool deny_edges_stale_ = false;
 };
 

@@ -57,6 +57,7 @@ std::shared_ptr<RegionInfo> TakeRegion(pdpb::RegionHeartbeatRequest* heartbeat) 
   for (auto& p : *heartbeat->mutable_pending_peers()) r->pending_peers.push_back(std::move(p));
   r->term = heartbeat->term();
   r->approximate_size_mib = ToMib(heartbeat->approximate_size());
+  r->measured_bytes = heartbeat->approximate_size();
   r->approximate_keys = heartbeat->approximate_keys();
   r->approximate_kv_size_mib = ToMib(heartbeat->approximate_kv_size());
   r->written_bytes = heartbeat->bytes_written();

@@ -21,6 +21,8 @@ struct RegionReport {
   uint64_t term = 0;
   uint64_t approximate_size_mib = 0;  // 0: not reported; at least 1 in a RegionTable.
   uint64_t approximate_keys = 0;
+  uint64_t measured_bytes = 0;  // 0: no heartbeat has given the size of this key range.
+  int64_t split_at_ms = 0;      // Of its first heartbeat to this leader since it last shrank.
   uint64_t approximate_kv_size_mib = 0;
   // Over the reported interval, in bytes and keys.
   uint64_t written_bytes = 0, written_keys = 0, read_bytes = 0, read_keys = 0;
@@ -40,6 +42,10 @@ struct RegionInfo : RegionReport {
   std::string_view end() const { return meta.end_key(); }  // "" = no bound.
   bool Contains(std::string_view key) const {
     return key >= start() && (end().empty() || key < end());
+  }
+  bool Covers(const RegionInfo& other) const {
+    return start() <= other.start() &&
+           (end().empty() || (!other.end().empty() && other.end() <= end()));
   }
   bool HasValidRange() const { return end().empty() || start() < end(); }
   uint64_t interval_s() const {

@@ -112,6 +112,8 @@ RegionTable::Change RegionTable::Put(std::shared_ptr<RegionInfo> region) {
   }
   if (origin != nullptr) {
     if (!measured) region->approximate_keys = origin->approximate_keys;
+    if (!measured && SameRange(*origin, *region)) region->measured_bytes = origin->measured_bytes;
+    if (origin->reported && region->Covers(*origin)) region->split_at_ms = origin->split_at_ms;
     change.leader_changed = origin->leader.id() != region->leader.id();
   } else {
     change.leader_changed = true;
@@ -136,16 +138,18 @@ RegionTable::Change RegionTable::Put(std::shared_ptr<RegionInfo> region) {
   return change;
 }
 
-void RegionTable::PutSaved(std::shared_ptr<RegionInfo> region) {
+std::vector<RegionPtr> RegionTable::PutSaved(std::shared_ptr<RegionInfo> region) {
   CHECK(!region->reported);
-  if (by_id_.contains(region->meta.id())) return;
+  if (by_id_.contains(region->meta.id())) return {};
   const auto next = Seek(region->start());
   if (next == by_key_.end() || (!region->end().empty() && next->first >= region->end())) {
     region->approximate_size_mib = std::max<uint64_t>(1, region->approximate_size_mib);
-    return Insert(std::move(region), next);
+    Insert(std::move(region), next);
+    return {};
   }
   const bool outdated = std::ranges::any_of(Overlapping(*region), &RegionInfo::reported);
-  if (!outdated && Check(*region).ok()) Put(std::move(region));
+  if (outdated || !Check(*region).ok()) return {std::move(region)};
+  return Put(std::move(region)).removed;
 }
 
 void RegionTable::Insert(std::shared_ptr<RegionInfo> region, Ordered::const_iterator next) {

@@ -61,10 +61,12 @@ class RegionTable {
   // FailedPrecondition "region is stale: ..." when a cached region that it overlaps is newer, when
   // its epoch went back, or when a deposed leader (lower term, same epoch) sent it.
   absl::Status Check(const RegionInfo& region) const;
-  // Stores it without checking.  Unknown sizes are taken over from the region's predecessor.
+  // Stores it without checking.  Unknown sizes are taken over from the region's predecessor,
+  // and so is split_at_ms unless the region has shrunk.
   Change Put(std::shared_ptr<RegionInfo> region);
-  // Stores a region that was saved earlier, unless the table knows better.
-  void PutSaved(std::shared_ptr<RegionInfo> region);
+  // Stores a region that was saved earlier, unless the table knows better.  Returns the saved
+  // regions that have turned out to be outdated and whose ids the table does not hold.
+  std::vector<RegionPtr> PutSaved(std::shared_ptr<RegionInfo> region);
   // What a split report changed.
   struct Split {
     std::vector<RegionPtr> added, removed;

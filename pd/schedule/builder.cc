@@ -71,6 +71,26 @@ OperatorBuilder& OperatorBuilder::SetLeader(StoreId store) {
   return *this;
 }
 
+OperatorBuilder& OperatorBuilder::MergeWith(RegionPtr target) {
+  for (const metapb::Peer& wanted : target->meta.peers()) {
+    const StoreId store(wanted.store_id());
+    const metapb::Peer* own = region_->PeerOn(store);
+    if (own == nullptr) {
+      IsLearner(wanted) ? AddLearnerPeer(store) : AddPeer(store);
+    } else if (IsLearner(*own) && !IsLearner(wanted)) {
+      Promote(store);
+    } else if (!IsLearner(*own) && IsLearner(wanted)) {
+      error_ = FailedPrecondition("store {} has a voter of region {} but a learner of region {}",
+                                  store.value, region_->meta.id(), target->meta.id());
+    }
+  }
+  for (const metapb::Peer& own : region_->meta.peers()) {
+    if (target->PeerOn(StoreId(own.store_id())) == nullptr) RemovePeerOn(StoreId(own.store_id()));
+  }
+  merge_target_ = std::move(target);
+  return *this;
+}
+
 bool OperatorBuilder::Removes(StoreId store) const {
   return std::any_of(removes_.begin(), removes_.end(),
                      [&](const PeerAt& r) { return r.store == store; });
@@ -198,6 +218,13 @@ absl::StatusOr<Operator> OperatorBuilder::Build(uint32_t kind, std::string brief
   if (leader_ && leader_ != current_leader_) {
     op_.steps.push_back(TransferLeader{current_leader_, leader_});
     op_.kind |= kOpLeader;
+  }
+  if (merge_target_ != nullptr) {
+    // Not kOpLeader: merges would use up leader-schedule-limit, and hold up evictions.
+    op_.kind = kind | kOpMerge;
+    if (!op_.steps.empty()) op_.kind |= kOpRegion;
+    op_.merge_partner = merge_target_->id();
+    op_.steps.push_back(MergeRegion{region_, merge_target_});
   }
   if (op_.steps.empty()) {
     return FailedPrecondition("nothing to do for region {}", region_->meta.id());

@@ -26,6 +26,9 @@ class OperatorBuilder {
   OperatorBuilder& RemovePeerOn(StoreId store);
   OperatorBuilder& Promote(StoreId store);
   OperatorBuilder& SetLeader(StoreId store);
+  // Moves the peers to the stores of the target's, with the same roles, and then merges.  Callers
+  // use MergeInto (merge.h), which checks that the two may be merged.
+  OperatorBuilder& MergeWith(RegionPtr target);
 
   // FailedPrecondition when the region has no leader, a store has (or lacks) a peer, a store that
   // is to have one is not there or leaves, no voter would be left, nobody can take the lead, the
@@ -48,6 +51,7 @@ class OperatorBuilder {
 
   const ClusterView& view_;
   RegionPtr region_;
+  RegionPtr merge_target_;  // Null unless it is a merge.
   Operator op_;
   std::vector<PeerAt> adds_, learner_adds_, removes_, promotes_;
   StoreId leader_;          // Wanted in the end; 0: whoever it is.

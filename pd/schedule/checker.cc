@@ -4,6 +4,7 @@
 
 #include "pd/schedule/builder.h"
 #include "pd/schedule/filter.h"
+#include "pd/schedule/merge.h"
 
 namespace tikv::pd {
 namespace {
@@ -106,8 +107,9 @@ std::optional<Operator> ReplicaChecker::Check(const ClusterView& view, RegionPtr
   Result op = CheckKeyspaceBounds(view, *region);
   if (!op) op = CheckReplicas(view, region);
   if (!op) op = CheckLeader(view, region);
-  // Last, because a rule may name a key at which stores refuse to split: repairs must still run.
+  // Late, because a rule may name a key at which stores refuse to split: repairs must still run.
   if (!op) op = CheckLabelBounds(view, *region);
+  if (!op && !Paused("merge", view.now_ms)) op = CheckMerge(view, *controller_, region);
   return op;
 }
 

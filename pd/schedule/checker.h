@@ -20,7 +20,7 @@ bool NeedsRepair(const ClusterView& view, const RegionInfo& region);
 // a joint configuration left behind, a bound of a keyspace inside the region, a stray learner, a
 // peer that is down, a peer on a store that is to be removed, too few peers, too many peers, a
 // badly spread peer, a leader on a store that rejects leaders, a label rule's boundary inside the
-// region.
+// region, a size so small that it should be merged (merge.h).
 class ReplicaChecker {
  public:
   // `controller` must outlive the checker.

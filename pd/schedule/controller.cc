@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
 #include "lib/base/status.h"
 
 namespace tikv::pd {
@@ -83,6 +84,20 @@ std::optional<std::string> LostTarget(const ClusterView& view, const Step& step)
   return fmt::format("store {} is down", add->at.store.value);
 }
 
+Operator ReserveTarget(const Operator& merge) {
+  CHECK(!merge.steps.empty() && std::holds_alternative<MergeRegion>(merge.steps.back()));
+  const RegionInfo& target = *std::get<MergeRegion>(merge.steps.back()).target;
+  CHECK_EQ(target.id(), merge.merge_partner);
+  Operator op = merge;
+  std::swap(op.region, op.merge_partner);
+  op.epoch = target.meta.region_epoch();
+  op.region_size_mib = target.approximate_size_mib;
+  op.kind &= kOpAdmin | kOpMerge;
+  op.steps = {merge.steps.back()};
+  op.passive = true;
+  return op;
+}
+
 }  // namespace
 
 double OperatorController::Level(const ClusterView& view, const TokenKey& key) const {
@@ -141,6 +156,20 @@ void OperatorController::Apply(const Operator& op, int sign) {
 }
 
 absl::Status OperatorController::Add(const ClusterView& view, Operator op) {
+  std::vector<Operator> ops;
+  if (op.merge_partner) ops.push_back(ReserveTarget(op));
+  ops.push_back(std::move(op));
+  for (const Operator& each : ops) RETURN_IF_ERROR(Admit(view, each));
+  for (const Operator& each : ops) {
+    if (auto old = running_.find(each.region); old != running_.end()) {
+      End(old, OperatorStatus::kReplaced, view.now_ms, "replaced by " + each.desc);
+    }
+  }
+  for (Operator& each : ops) Start(view, std::move(each));
+  return absl::OkStatus();
+}
+
+absl::Status OperatorController::Admit(const ClusterView& view, const Operator& op) const {
   RegionPtr region = view.regions.ById(op.region);
   if (region == nullptr) return NotFound("region {} not found", op.region.value);
   const auto& now = region->meta.region_epoch();
@@ -151,19 +180,20 @@ absl::Status OperatorController::Add(const ClusterView& view, Operator op) {
     if (observer_ != nullptr) observer_->OnLimited(op);
     return s;
   }
-  if (auto old = running_.find(op.region); old != running_.end()) {
-    if (old->second.priority >= op.priority) {
-      return FailedPrecondition("region {} has an operator already", op.region.value);
-    }
-    End(old, OperatorStatus::kReplaced, view.now_ms, "replaced by " + op.desc);
+  if (const Operator* old = Running(op.region); old != nullptr && old->priority >= op.priority) {
+    return FailedPrecondition("region {} has an operator already", op.region.value);
   }
+  return absl::OkStatus();
+}
+
+void OperatorController::Start(const ClusterView& view, Operator op) {
   op.created_ms = op.step_started_ms = view.now_ms;
   TakeTokens(view, op);
   Apply(op, +1);
   if (observer_ != nullptr) observer_->OnEvent(op, "create");
   const RegionId id = op.region;
-  running_.emplace(id, std::move(op));
-  return absl::OkStatus();
+  const bool added = running_.emplace(id, std::move(op)).second;
+  CHECK(added) << "region " << id << " has two operators";
 }
 
 void OperatorController::End(std::map<RegionId, Operator>::iterator it, OperatorStatus status,
@@ -179,6 +209,11 @@ void OperatorController::End(std::map<RegionId, Operator>::iterator it, Operator
     if (status == OperatorStatus::kSuccess) {
       observer_->OnDone(op, static_cast<double>(now_ms - op.created_ms) / 1000);
     }
+  }
+  if (auto partner = running_.find(op.merge_partner); partner != running_.end()) {
+    CHECK_EQ(partner->second.merge_partner, op.region);
+    if (status == OperatorStatus::kSuccess) partner->second.current = partner->second.steps.size();
+    End(partner, status, now_ms, op.why);
   }
   records_.push_back(std::move(op));
   while (!records_.empty() &&
@@ -205,8 +240,7 @@ bool OperatorController::OnHeartbeat(const ClusterView& view, const RegionInfo& 
     return false;
   }
   const Step& step = op.steps[op.current];
-  const auto& epoch = region.meta.region_epoch();
-  if (epoch.version() != op.epoch.version() || epoch.conf_ver() > op.ExpectedConfVer()) {
+  if (!op.Explains(region.meta.region_epoch())) {
     End(it, OperatorStatus::kCanceled, view.now_ms, "the region has changed");
     return false;
   }
@@ -216,6 +250,7 @@ bool OperatorController::OnHeartbeat(const ClusterView& view, const RegionInfo& 
     End(it, OperatorStatus::kCanceled, view.now_ms, *why);
     return false;
   }
+  if (op.passive) return false;
   if (view.now_ms - op.step_started_ms > TimeoutMs(step, op.region_size_mib)) {
     End(it, OperatorStatus::kTimeout, view.now_ms, "timeout");
     return false;
@@ -240,13 +275,25 @@ std::vector<pdpb::RegionHeartbeatResponse> OperatorController::Resend(const Clus
   for (RegionId id : due) {
     RegionPtr region = view.regions.ById(id);
     if (region == nullptr) {
-      End(running_.find(id), OperatorStatus::kCanceled, view.now_ms, "the region is gone");
+      OnRegionGone(view, id);
       continue;
     }
     pdpb::RegionHeartbeatResponse order;
     if (OnHeartbeat(view, *region, &order)) orders.push_back(std::move(order));
   }
   return orders;
+}
+
+void OperatorController::OnRegionGone(const ClusterView& view, RegionId region) {
+  const auto it = running_.find(region);
+  if (it == running_.end()) return;  // It has ended with its partner.
+  Operator& op = it->second;
+  const RegionPtr partner = view.regions.ById(op.merge_partner);
+  if (partner == nullptr || !IsFinished(op.steps.back(), *partner)) {
+    return End(it, OperatorStatus::kCanceled, view.now_ms, "the region is gone");
+  }
+  op.current = op.steps.size();
+  End(it, OperatorStatus::kSuccess, view.now_ms, "");
 }
 
 absl::Status OperatorController::Cancel(RegionId region, int64_t now_ms, std::string why) {

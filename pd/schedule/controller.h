@@ -24,6 +24,8 @@ struct Influence {
 
 // At most one operator per region.  Pure: calls in, orders out.  Not thread-safe; Cluster guards
 // it.  Finished operators are remembered for ten minutes.
+//
+// Adding a merge also adds a passive operator for its target.  The two start and end together.
 class OperatorController {
  public:
   // Takes the operator up.  FailedPrecondition when the region changed since it was made, has an
@@ -61,6 +63,9 @@ class OperatorController {
   };
   using TokenKey = std::pair<StoreId, bool>;  // true: peers added.
 
+  absl::Status Admit(const ClusterView& view, const Operator& op) const;
+  void Start(const ClusterView& view, Operator op);
+  void OnRegionGone(const ClusterView& view, RegionId region);
   void End(std::map<RegionId, Operator>::iterator it, OperatorStatus status, int64_t now_ms,
            std::string why);
   void Apply(const Operator& op, int sign);

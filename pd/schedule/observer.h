@@ -34,6 +34,8 @@ class ScheduleObserver {
                           std::string_view obstacle) = 0;
   // Stores that differ by no more than this, in MiB of regions, are even.
   virtual void OnTolerance(std::string_view scheduler, double mib) = 0;
+  // What has become of a region that is small and old enough to be merged.
+  virtual void OnMergeCheck(std::string_view outcome) = 0;
   // The store is above the mean load; `relieved`: a hot region was found to move away from it.
   virtual void OnHotSource(StoreId store, LoadKind kind, bool relieved) = 0;
   // A hot region's peer, or else only its leader, is to move in order to even out `measure`.

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "lib/base/check.h"
 #include "pd/core/duration.h"
 
 namespace tikv::pd {
@@ -65,10 +66,15 @@ pdpb::OperatorStatus WireStatus(OperatorStatus status) {
   return pdpb::CANCEL;
 }
 
-uint64_t Operator::ExpectedConfVer() const {
-  uint64_t v = epoch.conf_ver();
-  for (size_t i = 0; i <= current && i < steps.size(); ++i) v += ConfVerRise(steps[i]);
-  return v;
+bool Operator::Explains(const metapb::RegionEpoch& now) const {
+  CHECK(!finished());
+  uint64_t version = epoch.version(), conf_ver = epoch.conf_ver();
+  if (!passive) {
+    for (size_t i = 0; i <= current; ++i) conf_ver += ConfVerRise(steps[i]);
+    // PrepareMerge raises the source's version by one.  RollbackMerge raises it again.
+    if (std::holds_alternative<MergeRegion>(steps[current])) ++version;
+  }
+  return now.version() >= epoch.version() && now.version() <= version && now.conf_ver() <= conf_ver;
 }
 
 std::string Operator::Text() const {

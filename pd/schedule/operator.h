@@ -41,6 +41,8 @@ struct Operator {
   OperatorPriority priority = OperatorPriority::kMedium;
   std::vector<Step> steps;
   uint64_t region_size_mib = 0;
+  RegionId merge_partner;  // The other region of a merge, else 0.
+  bool passive = false;    // It only reserves the target of a merge, and gives no orders.
 
   size_t current = 0;
   OperatorStatus status = OperatorStatus::kRunning;
@@ -49,8 +51,8 @@ struct Operator {
   int64_t last_sent_ms = 0;
 
   bool finished() const { return current >= steps.size(); }
-  // The conf_ver that the region may have reached through the steps up to the current one.
-  uint64_t ExpectedConfVer() const;
+  // Whether the steps up to the current one can have led to this epoch.  REQUIRES: not finished.
+  bool Explains(const metapb::RegionEpoch& now) const;
   // "balance-leader {transfer leader: store 1 to 2} (kind:leader, region:7(3, 5), ...)".
   std::string Text() const;
 };

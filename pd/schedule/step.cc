@@ -77,6 +77,9 @@ bool IsFinished(const Step& step, const RegionInfo& region) {
           [&](const EnterJoint& s) { return Entered(s, region); },
           [&](const LeaveJoint& s) { return Left(s, region); },
           [&](const SplitRegion& s) { return region.meta.region_epoch().version() > s.version; },
+          [&](const MergeRegion& s) {
+            return region.Covers(*s.source) && region.Covers(*s.target);
+          },
       },
       step);
 }
@@ -87,35 +90,40 @@ std::optional<std::string> Obstacle(const Step& step, const RegionInfo& region) 
     if (Find(region, at) != nullptr) return std::nullopt;
     return fmt::format("peer {} on store {} does not exist", at.peer.value, at.store.value);
   };
-  return std::visit(Overloaded{
-                        [&](const TransferLeader& s) -> Result {
-                          const metapb::Peer* p = region.PeerOn(s.to);
-                          if (p == nullptr) return fmt::format("no peer on store {}", s.to.value);
-                          if (IsLearner(*p))
-                            return fmt::format("peer on store {} is a learner", s.to.value);
-                          return std::nullopt;
-                        },
-                        [&](const AddLearner& s) -> Result {
-                          const metapb::Peer* p = region.PeerOn(s.at.store);
-                          if (p == nullptr || p->id() == s.at.peer.value) return std::nullopt;
-                          return fmt::format("store {} has peer {} already", s.at.store.value,
-                                             p->id());
-                        },
-                        [&](const PromoteLearner& s) { return missing(s.at); },
-                        [&](const RemovePeer& s) -> Result {
-                          if (region.leader.id() != s.at.peer.value) return std::nullopt;
-                          return fmt::format("peer {} is the leader", s.at.peer.value);
-                        },
-                        [&](const EnterJoint& s) -> Result {
-                          for (const PeerAt& p : s.promote) {
-                            if (Result r = missing(p)) return r;
-                          }
-                          return std::nullopt;
-                        },
-                        [&](const LeaveJoint&) -> Result { return std::nullopt; },
-                        [&](const SplitRegion&) -> Result { return std::nullopt; },
-                    },
-                    step);
+  return std::visit(
+      Overloaded{
+          [&](const TransferLeader& s) -> Result {
+            const metapb::Peer* p = region.PeerOn(s.to);
+            if (p == nullptr) return fmt::format("no peer on store {}", s.to.value);
+            if (IsLearner(*p)) return fmt::format("peer on store {} is a learner", s.to.value);
+            return std::nullopt;
+          },
+          [&](const AddLearner& s) -> Result {
+            const metapb::Peer* p = region.PeerOn(s.at.store);
+            if (p == nullptr || p->id() == s.at.peer.value) return std::nullopt;
+            return fmt::format("store {} has peer {} already", s.at.store.value, p->id());
+          },
+          [&](const PromoteLearner& s) { return missing(s.at); },
+          [&](const RemovePeer& s) -> Result {
+            if (region.leader.id() != s.at.peer.value) return std::nullopt;
+            return fmt::format("peer {} is the leader", s.at.peer.value);
+          },
+          [&](const EnterJoint& s) -> Result {
+            for (const PeerAt& p : s.promote) {
+              if (Result r = missing(p)) return r;
+            }
+            return std::nullopt;
+          },
+          [&](const LeaveJoint&) -> Result { return std::nullopt; },
+          [&](const SplitRegion&) -> Result { return std::nullopt; },
+          [&](const MergeRegion& s) -> Result {
+            const RegionInfo& planned = region.id() == s.source->id() ? *s.source : *s.target;
+            if (region.start() == planned.start() && region.end() == planned.end())
+              return std::nullopt;
+            return "the region's key range has changed";
+          },
+      },
+      step);
 }
 
 void FillOrder(const Step& step, const RegionInfo& region, pdpb::RegionHeartbeatResponse* out) {
@@ -154,6 +162,7 @@ void FillOrder(const Step& step, const RegionInfo& region, pdpb::RegionHeartbeat
             out->mutable_split_region()->set_policy(s.policy);
             for (const auto& k : s.keys) out->mutable_split_region()->add_keys(k);
           },
+          [&](const MergeRegion& s) { *out->mutable_merge()->mutable_target() = s.target->meta; },
       },
       step);
 }
@@ -170,6 +179,7 @@ uint64_t ConfVerRise(const Step& step) {
             return std::max<uint64_t>(1, s.promote.size() + s.demote.size());
           },
           [](const SplitRegion&) -> uint64_t { return 0; },
+          [](const MergeRegion&) -> uint64_t { return 1; },
       },
       step);
 }
@@ -211,6 +221,10 @@ std::string Describe(const Step& step) {
           },
           [](const SplitRegion& s) {
             return fmt::format("split region with policy {}", pdpb::CheckPolicy_Name(s.policy));
+          },
+          [](const MergeRegion& s) {
+            return fmt::format("merge region {} into region {}", s.source->meta.id(),
+                               s.target->meta.id());
           },
       },
       step);

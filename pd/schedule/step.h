@@ -48,8 +48,13 @@ struct SplitRegion {
   std::vector<std::string> keys;  // For USEKEY.
   uint64_t version = 0;           // Of the region when the split was ordered.
 };
+// The source joins the adjacent target, whose peers are on the same stores.  Both regions have this
+// step: the source's leader gets the order, and the target's heartbeat shows that it is done.
+struct MergeRegion {
+  RegionPtr source, target;  // As they were when the operator was made.
+};
 using Step = std::variant<TransferLeader, AddLearner, PromoteLearner, RemovePeer, EnterJoint,
-                          LeaveJoint, SplitRegion>;
+                          LeaveJoint, SplitRegion, MergeRegion>;
 
 // The reported region shows that the step is done.
 bool IsFinished(const Step& step, const RegionInfo& region);

@@ -7,6 +7,7 @@
 #include "pd/core/duration.h"
 #include "pd/core/json.h"
 #include "pd/schedule/builder.h"
+#include "pd/schedule/merge.h"
 #include "pd/service/http/api.h"
 
 namespace tikv::pd {
@@ -197,6 +198,21 @@ absl::StatusOr<Build> ReadSplit(const Arguments& a) {
   });
 }
 
+absl::StatusOr<RegionPtr> FindOperand(const ClusterView& view, uint64_t id) {
+  RegionPtr region = view.regions.ById(RegionId(id));
+  if (region == nullptr) return Internal("[PD:region:ErrRegionNotFound]region {} not found", id);
+  return region;
+}
+
+absl::StatusOr<Build> ReadMerge(const Arguments& a) {
+  const uint64_t id = a.Id("target_region_id");
+  if (id == 0) return InvalidArgument("invalid target region id to merge to");
+  return Build([id](const ClusterView& v, const RegionPtr& r) -> Built {
+    ASSIGN_OR_RETURN(const RegionPtr target, FindOperand(v, id));
+    return MergeInto(v, r, target, "admin-merge-region", kOpAdmin);
+  });
+}
+
 using Reader = std::function<absl::StatusOr<Build>(const Arguments&)>;
 
 const std::map<std::string, Reader>& Readers() {
@@ -208,6 +224,7 @@ const std::map<std::string, Reader>& Readers() {
       {"add-learner", [](const Arguments& a) { return ReadAddPeer(a, true); }},
       {"remove-peer", ReadRemovePeer},
       {"split-region", ReadSplit},
+      {"merge-region", ReadMerge},
   };
   return *kReaders;
 }
@@ -234,16 +251,13 @@ void AddOperator(Api& api, const CallPtr& call) {
   auto reader = Readers().find(name->get<std::string>());
   if (reader == Readers().end()) return call->Message("unknown operator", 400);
   const Arguments arguments{*body};
-  const uint64_t id = arguments.Id("region_id");
+  const uint64_t id = arguments.Id(*name == "merge-region" ? "source_region_id" : "region_id");
   if (id == 0) return call->Message("missing region id", 400);
   auto build = reader->second(arguments);
   if (!build.ok()) return call->Message(Message(build.status()), 400);
   absl::Status s = api.cluster().AddOperator(
-      [&](const ClusterView& view, ClusterState& state) -> absl::StatusOr<Operator> {
-        RegionPtr region = state.regions.ById(RegionId(id));
-        if (region == nullptr) {
-          return Internal("[PD:region:ErrRegionNotFound]region {} not found", id);
-        }
+      [&](const ClusterView& view, ClusterState&) -> absl::StatusOr<Operator> {
+        ASSIGN_OR_RETURN(const RegionPtr region, FindOperand(view, id));
         ASSIGN_OR_RETURN(Operator op, (*build)(view, region));
         op.priority = OperatorPriority::kUrgent;
         return op;
