@@ -60,7 +60,7 @@ function(tikv_e2e_cluster)
 endfunction()
 
 # Cases about what is not built (docs/compatibility.md).
-set(UNBUILT "TestFlashback|TestSafeTS|TestFollowerRead|TestMerge")
+set(UNBUILT "TestFlashback|TestSafeTS|TestFollowerRead")
 # Some cases split regions and then ask the leader or a follower that they knew, so PD leaves leaders
 # where they are.
 tikv_e2e_cluster(NAME kv_raw DIR conformance TIMEOUT 600 STORES 3 SMALL_FILES
@@ -112,7 +112,7 @@ tikv_e2e(NAME kill LONG DIR process TIMEOUT 900
 tikv_e2e(NAME stop DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestStop . -bin=${E2E_BIN})
 # Stalled disks, sleeping regions, and the sizes of the Raft and apply pools.  These mostly wait.
 tikv_e2e(NAME raftstore DIR process TIMEOUT 400
-  COMMAND go test -count=1 -parallel 4 -run "TestStalled|TestHibernation|TestPoolSizes" . -bin=${E2E_BIN})
+  COMMAND go test -count=1 -parallel 4 -run "TestStalled|TestHibernation|TestPoolSizes|TestMerge" . -bin=${E2E_BIN})
 tikv_e2e(NAME kill_pd DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run TestPDKill . -bin=${E2E_BIN} -seed=${SEED} -rounds=8)
 tikv_e2e(NAME kill_pd LONG DIR process TIMEOUT 300

@@ -95,7 +95,8 @@ bool RegionTask::ActOn(const errorpb::Error& e) {
     }
     return true;
   }
-  if (e.has_server_is_busy() || e.has_region_not_initialized() || e.has_read_index_not_ready()) {
+  if (e.has_server_is_busy() || e.has_region_not_initialized() || e.has_read_index_not_ready() ||
+      e.has_proposal_in_merging_mode()) {
     return false;  // The right place at a bad time.
   }
   if (e.has_store_not_match()) locator.ForgetStore(target_.region->leader.store_id());

@@ -24,6 +24,10 @@ constexpr auto kOverloadNames = std::to_array<OverloadNames>({
     {"read_queue", "scheduler is busy"},
     {"latch_queue", "scheduler is busy"},
     {"coprocessor_queue", "too many long coprocessor requests"},
+    {"compaction", "compaction is behind"},
+    {"raft_inbox", "raftstore is busy"},
+    {"raft_stall", "raftstore is busy"},
+    {"region_queue", "raftstore is busy"},
 });
 static_assert(kOverloadNames.size() == static_cast<size_t>(Overload::kCount));
 
@@ -78,6 +82,18 @@ RegionError AdmissionController::AdmitPoolRead(Duration busy_threshold) {
   if (wait <= busy_threshold) return {};
   const int64_t wait_ms = wait / std::chrono::milliseconds(1);
   return Reject(Overload::kReadWait, static_cast<uint32_t>(std::min<int64_t>(wait_ms, UINT32_MAX)));
+}
+
+void AdmissionController::OnWritePressure(double share) {
+  write_pressure_ = static_cast<uint32_t>(std::clamp(share, 0.0, 1.0) * UINT32_MAX);
+}
+
+// Evenly: steps of the golden ratio leave no long runs of either kind.
+RegionError AdmissionController::AdmitWrite() {
+  constexpr uint32_t kStep = 0x9E3779B9;
+  const uint32_t share = write_pressure_.load(std::memory_order_relaxed);
+  if (share == 0 || write_turn_.fetch_add(kStep, std::memory_order_relaxed) > share) return {};
+  return Reject(Overload::kCompaction);
 }
 
 RegionError AdmissionController::Reject(Overload reason, uint32_t estimated_wait_ms) {

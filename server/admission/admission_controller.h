@@ -27,6 +27,10 @@ enum class Overload : uint8_t {
   kReadQueue,         // The read pool has no room.
   kLatchQueue,        // Too many commands wait for latches.
   kCoprocessorQueue,  // Too many coprocessor requests wait for their next time slice.
+  kCompaction,        // The engine's compactions are behind.
+  kRaftInbox,         // A Raft shard's inbox is full.
+  kRaftStall,         // The Raft log or the engine takes no writes.
+  kRegionQueue,       // A region has too many proposals, reads or splits in flight.
   kCount,
 };
 
@@ -72,6 +76,8 @@ class AdmissionController {
   void OnReadQueued() { queued_reads_.fetch_add(1, std::memory_order_relaxed); }
   void OnReadDequeued();
   void OnReadDone(Duration took);
+  // The share of writes that the engine cannot take, from 0 to 1.
+  void OnWritePressure(double share);
 
   // ---- Admit or reject, in the order in which a request meets them ----
   // Before a message is parsed.  The answer holds for all its requests.
@@ -84,6 +90,8 @@ class AdmissionController {
   }
   // Before a read is queued for the pool.  `busy_threshold`: as in RequestHeader.
   RegionError AdmitPoolRead(Duration busy_threshold);
+  // Before a write is queued for its Raft shard.
+  RegionError AdmitWrite();
   // For the owner of a bounded queue that has no room.  Never empty.
   RegionError Reject(Overload reason, uint32_t estimated_wait_ms = 0);
 
@@ -104,6 +112,7 @@ class AdmissionController {
 
   // ---- Figures ----
   size_t under_way() const { return limiter_.in_flight(); }  // Requests without a reply.
+  double write_pressure() const { return static_cast<double>(write_pressure_) / UINT32_MAX; }
   // Since the start.  A rejected message counts once, however many requests it holds.
   uint64_t rejected(Overload reason) const;
 
@@ -114,7 +123,9 @@ class AdmissionController {
   Quota quota_;
   std::atomic<int64_t> read_threads_{2};
   std::atomic<int64_t> queued_reads_{0};
-  std::atomic<int64_t> read_nanos_{0};  // Of one read on the pool; a moving average.
+  std::atomic<int64_t> read_nanos_{0};       // Of one read on the pool; a moving average.
+  std::atomic<uint32_t> write_pressure_{0};  // Of UINT32_MAX.
+  std::atomic<uint32_t> write_turn_{0};
   std::array<std::atomic<uint64_t>, static_cast<size_t>(Overload::kCount)> rejected_{};
 };
 

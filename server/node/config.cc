@@ -166,6 +166,7 @@ void RaftstoreSection::Visit(config::Visitor& v) {
   v.Field("raft-entry-max-size", raft_entry_max_size,
           {.online = true, .min = 1024, .max = 256.0 * (1 << 20)});
   v.Field("raft-log-gc-tick-interval", raft_log_gc_tick_interval, {.online = true, .min = kMilli});
+  v.Field("merge-max-log-gap", merge_max_log_gap, {.online = true});
   v.Field("raft-log-gc-threshold", raft_log_gc_threshold, {.online = true, .min = 1});
   v.Field("raft-log-gc-count-limit", raft_log_gc_count_limit, {.online = true, .min = 1});
   v.Field("raft-log-gc-size-limit", raft_log_gc_size_limit, {.online = true, .min = 1});

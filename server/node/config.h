@@ -120,6 +120,7 @@ struct RaftstoreSection {
   Duration raft_store_max_leader_lease = std::chrono::milliseconds(895);
   Size raft_entry_max_size = Size::MiB(8);
   Duration raft_log_gc_tick_interval = std::chrono::seconds(3);
+  uint64_t merge_max_log_gap = 10;
   uint64_t raft_log_gc_threshold = 50;
   uint64_t raft_log_gc_count_limit = 196'608;
   Size raft_log_gc_size_limit = Size::MiB(192);

@@ -123,6 +123,7 @@ std::vector<KeyRule> WorkingRegionKeys() {
       Works("raftstore.raft-entry-max-size",
             "maximum size of a Raft entry; larger requests are rejected with RaftEntryTooLarge"),
       Works("raftstore.raft-log-gc-tick-interval", "interval between Raft log truncations"),
+      Works("raftstore.merge-max-log-gap", "entries that a replica may lag when a merge begins"),
       Works("raftstore.raft-log-gc-threshold", "minimum number of entries to truncate at once"),
       Works("raftstore.raft-log-gc-count-limit",
             "number of entries that a replica may lag behind before it needs a snapshot"),
@@ -434,7 +435,7 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
                "check-then-compact-force-bottommost-level,check-then-compact-top-n,"
                "compaction-filter-enabled}",
                "there are no scheduled compactions of whole column families"),
-      NoEffect("raftstore.{merge-max-log-gap,merge-check-tick-interval}", "regions are not merged"),
+      NoEffect("raftstore.merge-check-tick-interval", "merges are checked at every Raft tick"),
       NoEffect("raftstore.right-derive-when-split",
                "the last part of a split keeps the region's id", {"true"}),
       NoEffect("raftstore.{disk-hang-timeout,inspect-interval,inspect-kvdb-interval,"

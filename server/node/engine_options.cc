@@ -63,6 +63,7 @@ RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory) {
   out.hibernate = from.hibernate_regions;
   out.max_entry_bytes = from.raft_entry_max_size.bytes;
   out.log_gc_interval = duration_cast<milliseconds>(from.raft_log_gc_tick_interval);
+  out.merge_max_log_gap = from.merge_max_log_gap;
   out.log_gc_threshold = from.raft_log_gc_threshold;
   out.log_gc_count_limit = from.raft_log_gc_count_limit;
   out.log_gc_size_limit = from.raft_log_gc_size_limit.bytes;

@@ -340,6 +340,7 @@ absl::Status Node::Impl::StartRegions() {
   options.background = &background_;
   options.seed = EntropySeed();
   options.metrics = &metrics_;
+  options.admission = &admission_;
   options.logger = log_;
   // Nothing that this process says can be trusted from here on: no destructor may run.
   options.on_fatal = [this](const absl::Status& status) {

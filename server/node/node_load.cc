@@ -9,12 +9,28 @@
 #include <vector>
 
 #include "lib/base/status.h"
+#include "server/node/engine_options.h"
 #include "server/node/node_impl.h"
 
 namespace tikv::server {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
+
+namespace {
+
+// PD merges no regions that this store would split again.  The protocol has no field for that.
+void AddSplitLimits(const RaftStoreConfig& config, pdpb::StoreStats* stats) {
+  const auto add = [stats](const char* name, uint64_t value) {
+    pdpb::RecordPair* pair = stats->add_op_latencies();
+    pair->set_key(name);
+    pair->set_value(value);
+  };
+  add("region-max-size", config.region_max_bytes);
+  add("region-max-keys", config.region_max_keys);
+}
+
+}  // namespace
 
 // What is acknowledged is on disk; what is not will never be answered.
 void Node::Impl::EndWithoutRoom(const absl::Status& status) {
@@ -72,7 +88,9 @@ void Node::Impl::CollectRejections(metrics::Samples* samples) const {
     const auto reason = static_cast<Overload>(i);
     add(OverloadLabel(reason), admission_.rejected(reason));
   }
-  add("raftstore", regions_->stats().refused);
+  samples->AddGauge("tikv_scheduler_discard_ratio",
+                    "Writes rejected because compaction is behind, per ten million.", {},
+                    admission_.write_pressure() * 10'000'000);
 }
 
 void Node::Impl::StartLoadMonitor() {
@@ -107,7 +125,7 @@ void Node::Impl::AddLoad(pdpb::StoreStats* stats) {
   stats->set_bytes_written(since(regions.bytes_written));
   stats->set_keys_written(since(regions.keys_written));
   stats->set_slow_score(static_cast<uint64_t>(disk_inspector_.slow_score()));
-  stats->set_is_busy(since(regions.refused) > 0);
+  stats->set_is_busy(since(regions.refused + admission_.rejected(Overload::kCompaction)) > 0);
   stats->set_bytes_read(since(reads_->flow().bytes()));
   stats->set_keys_read(since(reads_->flow().keys()));
   stats->set_sending_snap_count(static_cast<uint32_t>(regions.sending_snapshots));
@@ -118,6 +136,7 @@ void Node::Impl::AddLoad(pdpb::StoreStats* stats) {
     for (const Method method : methods) sum += service_metrics_.Served(method);
     return since(sum);
   };
+  AddSplitLimits(RaftStoreConfigOf(*live_config_.Get(), memory_limit_), stats);
   pdpb::QueryStats* queries = stats->mutable_query_stats();
   queries->set_get(served({Method::kRawGet, Method::kRawBatchGet, Method::kRawGetKeyTtl,
                            Method::kGet, Method::kBatchGet}));

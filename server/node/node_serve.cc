@@ -212,7 +212,7 @@ void Node::Impl::SampleLoad() {
   completions_.PostAfter(seconds(1), [this] {
     health_feedback_->set_transport_load(transport_load_->Sample());
     health_feedback_->set_slow_score(disk_inspector_.slow_score());
-    regions_->SetWritePressure(engine_->WritePressure());
+    admission_.OnWritePressure(engine_->WritePressure());
     SampleLoad();
   });
 }

@@ -144,6 +144,12 @@ RegionError RegionError::RegionNotInitialized(RegionId region) {
   return e;
 }
 
+RegionError RegionError::Merging(RegionId region) {
+  RegionError e = FromMessage(fmt::format("region {} is in merging mode", region.value));
+  e.error_->mutable_proposal_in_merging_mode()->set_region_id(region.value);
+  return e;
+}
+
 RegionError RegionError::DiskFull(const std::vector<uint64_t>& stores, std::string reason) {
   RegionError e =
       FromMessage(fmt::format("disk full, stores [{}]: {}", fmt::join(stores, ", "), reason));

@@ -56,6 +56,7 @@ class RegionError {
   static RegionError ReadIndexNotReady(RegionId region, std::string reason);
   static RegionError DataIsNotReady(RegionId region, PeerId peer, uint64_t safe_ts);
   static RegionError RegionNotInitialized(RegionId region);
+  static RegionError Merging(RegionId region);
   static RegionError DiskFull(const std::vector<uint64_t>& stores, std::string reason);
 
  private:

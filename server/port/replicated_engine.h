@@ -25,7 +25,7 @@ struct WriteResult {
   WriteStages stages;
 };
 
-// Whether a leader may hand its region over, or a part of it by a split: false while the region has
+// Whether a leader may hand its region over, split it or merge it: false while the region has
 // state that only this store knows.  Called on any Raft thread.
 using HandoverCheck = std::function<bool(const RegionRange&)>;
 
@@ -54,7 +54,7 @@ class ReplicatedEngine {
   virtual void AsyncWrite(const RequestHeader& header, WriteCommand command,
                           Callback<WriteResult> done) = 0;
 
-  // A leader transfer or a split then waits until `check` agrees, but no longer than half an
+  // A leader transfer, split or merge then waits until `check` agrees, but no longer than half an
   // election timeout. It is called again at every tick.
   virtual void SetHandoverCheck(HandoverCheck check) = 0;
 };

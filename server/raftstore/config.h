@@ -51,7 +51,8 @@ struct RaftStoreConfig {
   // Bytes written to a region before it is measured again; 0: derived from its size.
   uint64_t split_check_diff = 0;
   size_t max_split_batch = 10;
-  bool split_on_table = false;  // Give each of TiDB's tables regions of its own.
+  bool split_on_table = false;      // Give each of TiDB's tables regions of its own.
+  uint64_t merge_max_log_gap = 10;  // Committed entries that a member of a merge's source may lack.
   std::chrono::milliseconds leader_missing_check{60'000};
 
   // ---- the placement driver (changeable) ----

@@ -39,6 +39,7 @@ void RegionLedger::OnRegion(const std::string& name, PeerId peer, const metapb::
                                 name, peer.value, region.id(), home.region, home.store));
   }
   if (region.peers_size() == 0) return;
+  merges_.OnRegion(name, region);
   TakeMembers(region);
   CheckEpoch(name, &store, region);
   CheckRange(name, &store, region);
@@ -146,7 +147,8 @@ const RegionLedger::Members& RegionLedger::TakeMembers(const metapb::Region& reg
   }
   Members next{.conf_ver = region.region_epoch().conf_ver(), .roles = {}};
   for (const metapb::Peer& peer : region.peers()) next.roles[peer.id()] = peer.role();
-  const uint64_t changes = members.ChangesTo(next);
+  // A step of a merge counts as one change.
+  const uint64_t changes = std::max<uint64_t>(1, members.ChangesTo(next));
   if (members.conf_ver != 0 && next.conf_ver != members.conf_ver + changes) {
     violate_("I15", fmt::format("region {} goes from conf_ver {} to {} by {} changes", region.id(),
                                 members.conf_ver, next.conf_ver, changes));
@@ -157,7 +159,7 @@ const RegionLedger::Members& RegionLedger::TakeMembers(const metapb::Region& reg
 
 void RegionLedger::OnDestroyed(const std::string& name, PeerId peer, const metapb::Region& region) {
   const Members& members = TakeMembers(region);
-  if (members.roles.contains(peer.value)) {
+  if (members.roles.contains(peer.value) && !merges_.IsMergedAway(region.id())) {
     violate_("I17", fmt::format("{}: replica {} of region {} is destroyed, which has it as a "
                                 "member since conf_ver {}",
                                 name, peer.value, region.id(), members.conf_ver));
@@ -215,7 +217,8 @@ void RegionLedger::CountSleepingLeaders(const std::string& store) {
 
 std::string RegionLedger::Leaderless() const {
   for (const auto& [id, members] : members_) {
-    if (!led_.contains(id)) return fmt::format("region {} has no leader", id);
+    if (!led_.contains(id) && !merges_.IsMergedAway(id))
+      return fmt::format("region {} has no leader", id);
   }
   return "";
 }

@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "e2e/sim/invariants/merge_ledger.h"
 #include "e2e/sim/invariants/violation.h"
 #include "lib/env/clock.h"
 #include "proto/metapb.pb.h"
@@ -38,8 +39,11 @@ class RegionLedger {
   void OnLease(const std::string& store, Clock* clock, const server::RegionRange& range,
                int64_t until);
 
+  MergeLedger& merges() { return merges_; }
+  const MergeLedger& merges() const { return merges_; }
+
   // Whether every region that there ever was has had a leader with a quorum since the last call of
-  // ForgetLeaders; regions do not go.
+  // ForgetLeaders, unless it was merged away.
   void ForgetLeaders() { led_.clear(); }
   // A sleeping leader does not renew its lease.  This counts the leaders on a running store that
   // have had one, have not given it up, and whose term is still the last.
@@ -101,6 +105,7 @@ class RegionLedger {
   void CheckRivals(const Lease& lease);
 
   const Violate violate_;
+  MergeLedger merges_{violate_};
   std::map<std::string, Store> stores_;
   std::map<LeaseKey, std::unique_ptr<Lease>> leases_;
   std::map<uint64_t, Members> members_;            // Region -> the newest that anybody applied.

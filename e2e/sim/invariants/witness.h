@@ -1,6 +1,7 @@
 // What one store's replicas do, told to the ledgers of all.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -87,6 +88,16 @@ class StoreWitness final : public server::ReplicaObserver {
     regions_->OnSplit(store_, regions);
     OnRegion(peer, regions.back());
   }
+  void OnMergeStage(const server::MergeState& merge) override {
+    if (!merge.is_source()) return regions_->merges().OnTargetPrepared(store_, merge);
+    regions_->merges().OnSourceStage(store_, merge, hash_keys(merge.source));
+  }
+  void OnMerged(PeerId peer, const server::MergeState& merge,
+                const metapb::Region& merged) override {
+    regions_->merges().OnMerged(store_, merge, merged, hash_keys(merge.source));
+    OnDestroyed(replicas_[merge.source.id()].peer, merge.source);
+    OnRegion(peer, merged);
+  }
   void OnMessage(const metapb::Region& region, const raft_serverpb::RaftMessage& message) override {
     regions_->OnMessage(store_, region, message);
   }
@@ -109,6 +120,9 @@ class StoreWitness final : public server::ReplicaObserver {
   // Those with data, by region.
   const std::map<uint64_t, Replica>& replicas() const { return replicas_; }
 
+  // Hashes what the store holds in a region's range.  Needed once regions merge.
+  std::function<size_t(const metapb::Region&)> hash_keys;
+
  private:
   const std::string store_;
   Clock* const clock_;
@@ -120,7 +134,7 @@ class StoreWitness final : public server::ReplicaObserver {
 };
 
 // Of a start that is only tried out: checks what the replicas remember, and takes note of nothing.
-class RehearsalWitness final : public server::ReplicaObserver {
+class RehearsalWitness final : public server::NullObserver {
  public:
   // `next` hears all that happens from that start on; may be null.
   explicit RehearsalWitness(RaftLedger* raft, RaftLedger* next = nullptr)
@@ -139,15 +153,6 @@ class RehearsalWitness final : public server::ReplicaObserver {
                    const raft::AfterPersist& after) override {
     if (next_ != nullptr) next_->OnPersisted(group, node, after);
   }
-  void OnReadIndex(uint64_t, const raft::RawNode&, std::string_view) override {}
-  void OnRecover() override {}
-  void OnApplied(RegionId, PeerId, uint64_t) override {}
-  void OnRegion(PeerId, const metapb::Region&) override {}
-  void OnSplit(PeerId, const std::vector<metapb::Region>&) override {}
-  void OnMessage(const metapb::Region&, const raft_serverpb::RaftMessage&) override {}
-  void OnDestroyed(PeerId, const metapb::Region&) override {}
-  void OnLease(const server::RegionRange&, int64_t) override {}
-  void OnRead(RegionId, PeerId, bool) override {}
 
  private:
   RaftLedger* const raft_;

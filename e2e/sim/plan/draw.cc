@@ -310,6 +310,7 @@ class Storm {
     Family(Fault::kResignPd, 4, [](Random*, Episode*) {});
     Family(Fault::kTransferLeader, 10, some);
     Family(Fault::kSplit, 5, some);
+    Family(Fault::kMerge, 30, some);
     Family(Fault::kMoveReplica, 5, some);
     Family(Fault::kAddStore, 1, [](Random*, Episode*) {});
     Family(Fault::kAddPd, 1, [](Random*, Episode*) {});
@@ -409,6 +410,9 @@ Plan DrawPlan(uint64_t seed, bool beyond_tolerance, Api api) {
   plan.options.beyond_tolerance = beyond_tolerance;
   DrawThreads(&plan);
   DrawLimits(&plan);
+  if (api == Api::kAny && !beyond_tolerance && Random(seed, "plan/merges").OneIn(8)) {
+    return DrawMergesPlan(seed);
+  }
   if (api == Api::kAny) api = Random(seed, "plan/api").OneIn(2) ? Api::kTxn : Api::kRaw;
   if (api == Api::kTxn && !beyond_tolerance) {
     if (Random(seed, "plan/is-focused").Fraction() < 0.6) return DrawFocusedPlan(seed);

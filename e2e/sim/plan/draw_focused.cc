@@ -55,6 +55,33 @@ class FocusedPlan {
     return Finish();
   }
 
+  Plan DrawMerges() && {
+    o_.replicas = r_.OneIn(5) ? 5 : 3;
+    o_.stores = o_.replicas + static_cast<uint32_t>(r_.Uniform(2));
+    o_.shards = static_cast<uint32_t>(r_.Between(1, 3));
+    o_.apply_workers = static_cast<uint32_t>(r_.Between(1, 2));
+    o_.sync_time = LogTime(&r_, milliseconds(1), milliseconds(4));
+    o_.log_gc_threshold = 3;
+    o_.log_gc_count_limit = LogCount(&r_, 4, 40);
+    o_.log_gc_interval = milliseconds(50);
+    o_.lock_ttl = milliseconds(200);
+    o_.client_timeout = seconds(3);
+    o_.storm = seconds(20);
+    o_.rehearsals = r_.OneIn(3);
+    constexpr std::array kLoads = {Load::kRegister, Load::kScan, Load::kBank, Load::kListAppend,
+                                   Load::kMixed};
+    Workload& w = AddLoad(kLoads[r_.Uniform(kLoads.size())], 5, 30, milliseconds(50));
+    w.pessimistic = 0.5;
+    if (w.what == Load::kRegister) w.any_replica = 0.5;
+    if (!plan_.transactional()) plan_.at_least.clear();
+    Scatter(Fault::kSplit, 60, /*regions=*/2);
+    Scatter(Fault::kMerge, 40);
+    Scatter(Fault::kTransferLeader, 40, /*regions=*/2);
+    Scatter(Fault::kMoveReplica, 10, /*regions=*/2);
+    for (Duration at = seconds(2); at < o_.storm; at += milliseconds(1'500)) InterruptMerges(at);
+    return Finish();
+  }
+
  private:
   Plan Finish() {
     std::ranges::stable_sort(plan_.faults, {}, &Episode::at);
@@ -198,6 +225,21 @@ class FocusedPlan {
     Scatter(Fault::kMoveReplica, 90);
   }
 
+  // A store fails at a random step of some merges, and sometimes another one as it returns.
+  void InterruptMerges(Duration at) {
+    constexpr std::array kFailures = {Fault::kKill, Fault::kPowerCut, Fault::kCut, Fault::kPause};
+    Add({.what = Fault::kMerge, .at = at, .count = 6});
+    do {
+      at += Within(&r_, 40 * o_.sync_time);
+      const Duration lasts = LogTime(&r_, milliseconds(100), seconds(1));
+      Add({.what = kFailures[r_.Uniform(kFailures.size())],
+           .at = at,
+           .lasts = lasts,
+           .whom = {Stores()[r_.Uniform(o_.stores)]}});
+      at += lasts;
+    } while (at < o_.storm && r_.OneIn(3));
+  }
+
   void CollectGarbageSoon() {
     o_.lock_ttl = milliseconds(100);
     o_.gc_lifetime = milliseconds(60);
@@ -249,5 +291,7 @@ class FocusedPlan {
 Plan DrawFocusedPlan(uint64_t seed) { return FocusedPlan(seed).Draw(); }
 
 Plan DrawLateSplitsPlan(uint64_t seed) { return FocusedPlan(seed).DrawLateSplits(); }
+
+Plan DrawMergesPlan(uint64_t seed) { return FocusedPlan(seed).DrawMerges(); }
 
 }  // namespace tikv::sim

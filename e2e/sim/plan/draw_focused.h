@@ -14,4 +14,7 @@ Plan DrawFocusedPlan(uint64_t seed);
 // separately, because one more hazard in DrawFocusedPlan would change the plans of all its seeds.
 Plan DrawLateSplitsPlan(uint64_t seed);
 
+// Regions split and merge all the time while stores fail, under one workload of either API.
+Plan DrawMergesPlan(uint64_t seed);
+
 }  // namespace tikv::sim

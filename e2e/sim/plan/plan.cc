@@ -15,7 +15,7 @@ constexpr std::array<std::string_view, 3> kPolicies = {"uniform", "priorities", 
 constexpr std::array<std::string_view, 13> kLoads = {
     "register", "append",      "set",       "counter",    "scan",       "timestamps", "safe-points",
     "bank",     "list-append", "long-fork", "write-skew", "lock-storm", "mixed"};
-constexpr std::array<std::string_view, 33> kFaults = {
+constexpr std::array<std::string_view, 34> kFaults = {
     "delay",        "drop",         "duplicate",       "reorder",
     "cut",          "cut-one-way",  "half-open",       "ring",
     "bridge",       "kill",         "power-cut",       "pause",
@@ -23,8 +23,8 @@ constexpr std::array<std::string_view, 33> kFaults = {
     "slow-disk",    "hung-disk",    "clock-drift",     "clock-ahead",
     "clock-behind", "resign-pd",    "transfer-leader", "split",
     "move-replica", "add-store",    "remove-store",    "add-pd",
-    "remove-pd",    "engine-stall", "late-requests",   "damage",
-    "empty-disk"};
+    "remove-pd",    "engine-stall", "late-requests",   "merge",
+    "damage",       "empty-disk"};
 constexpr std::array<std::string_view, 5> kRoles = {"store", "pd", "client", "leader", "pd-leader"};
 
 bool HasNumber(Role role) { return role <= Role::kClient; }
@@ -82,6 +82,7 @@ void Options::Visit(config::Visitor& v) {
   v.Field("pd-members", pd_members, {.min = 1, .max = 9});
   v.Field("replicas", replicas, {.min = 1, .max = 9});
   v.Field("schedulers", schedulers);
+  v.Field("merge-keys", merge_keys);
 
   v.Field("tick", tick, {.min = 1e6});
   v.Field("heartbeat-ticks", heartbeat_ticks, {.min = 1});

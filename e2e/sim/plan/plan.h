@@ -27,8 +27,9 @@ struct Options {
   // ---- the cluster ----
   uint32_t stores = 3;
   uint32_t pd_members = 1;
-  uint32_t replicas = 3;   // Of each region.
-  bool schedulers = true;  // PD balances on its own.
+  uint32_t replicas = 3;    // Of each region.
+  bool schedulers = true;   // PD balances on its own.
+  uint64_t merge_keys = 0;  // PD merges regions of up to so many keys on its own; 0: none.
 
   // ---- the product's own settings ----
   Duration tick = std::chrono::milliseconds(100);
@@ -198,6 +199,7 @@ enum class Fault {
   // reply,
   // or fails at once and still arrives that much later.
   kLateRequests,
+  kMerge,  // An order: `count` regions are merged into a neighbour.
 
   // Never drawn.
   kDamage,     // A share `rate` of the messages that carry snapshots arrives altered.

@@ -127,8 +127,7 @@ TEST(DrawPlan, SeedsDifferAndSwarm) {
     for (const Workload& w : plan.workloads) ++loads[w.what];
   }
   EXPECT_EQ(texts.size(), kPlans);
-  EXPECT_EQ(with.size(), static_cast<size_t>(Fault::kLateRequests) + 1)
-      << "a fault that never happens";
+  EXPECT_EQ(with.size(), static_cast<size_t>(Fault::kMerge) + 1) << "a fault that never happens";
   for (const auto& [what, plans] : with) {
     EXPECT_GT(plans, kPlans / 100) << NameOf(what);
     EXPECT_LT(plans, kPlans * 8 / 10) << NameOf(what);

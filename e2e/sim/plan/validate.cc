@@ -21,6 +21,7 @@ bool NeedsWhom(Fault what) {
     case Fault::kTransferLeader:
     case Fault::kSplit:
     case Fault::kMoveReplica:
+    case Fault::kMerge:
     case Fault::kAddStore:
     case Fault::kAddPd:
     case Fault::kDamage:

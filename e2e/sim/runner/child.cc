@@ -124,7 +124,9 @@ bool Child::StandsStill() {
   if (clock_getcpuclockid(pid_, &clock) != 0 || clock_gettime(clock, &used) != 0) return false;
   const Duration cpu_time = std::chrono::seconds(used.tv_sec) + Duration(used.tv_nsec);
   const MonotonicTime now = PosixClock().Now();
-  if (std::exchange(cpu_time_, cpu_time) != cpu_time) last_active_ = now;
+  // After Ctrl-Z, both processes have stood still.
+  const bool was_suspended = now - std::exchange(last_polled_, now) > kStandstill / 2.0;
+  if (std::exchange(cpu_time_, cpu_time) != cpu_time || was_suspended) last_active_ = now;
   return now - last_active_ > kStandstill;
 }
 

@@ -36,6 +36,7 @@ class Child {
   const Plan plan_;
   const RunListener listener_;
   MonotonicTime last_active_;
+  MonotonicTime last_polled_;
   Duration cpu_time_{0};  // That it had used then.
   pid_t pid_ = -1;
   int fd_ = -1;

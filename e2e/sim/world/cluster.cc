@@ -174,6 +174,11 @@ void Cluster::AddPdHost(PdNodeOptions options) {
       "[schedule]\nmax-store-down-time = \"{}ms\"\n{}",
       o.replicas, o.max_store_down / milliseconds(1),
       o.schedulers ? "" : "leader-schedule-limit = 0\nregion-schedule-limit = 0\n");
+  // PD counts sizes in MiB, to which every simulated region is small.
+  options.config_text +=
+      o.merge_keys == 0 ? "merge-schedule-limit = 0\n"
+                        : fmt::format("max-merge-region-keys = {}\nsplit-merge-interval = \"1s\"\n",
+                                      o.merge_keys);
   if (o.gc_lifetime > Duration(0)) {
     // Nothing waits for clients to notice: the stores alone must keep old transactions safe.
     options.config_text += fmt::format(
@@ -335,6 +340,7 @@ std::string Cluster::Unsettled() {
 std::map<std::string, uint64_t> Cluster::Counts() const {
   std::map<std::string, uint64_t> counts = counts_;
   counts.merge(txn_ledger_.Counts());
+  counts["merges"] = region_ledger_.merges().committed();
   counts["messages"] = network_.messages();
   return counts;
 }

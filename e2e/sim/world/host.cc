@@ -28,7 +28,9 @@ StoreHost::StoreHost(Scheduler* scheduler, Network* network, StoreNodeOptions op
                      AppliedWrites* writes)
     : Host(scheduler, options.name, clock_error, options.seed),
       witness(options.name, machine.clock(), raft, regions, &rotten, writes),
-      node(WithObserver(std::move(options), &witness), &machine, network, &disk) {}
+      node(WithObserver(std::move(options), &witness), &machine, network, &disk) {
+  witness.hash_keys = std::bind_front(&StoreNode::HashKeys, &node);
+}
 
 PdHost::PdHost(Scheduler* scheduler, Network* network, PdNodeOptions options,
                ClockError clock_error, RaftLedger* raft)

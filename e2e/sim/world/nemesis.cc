@@ -11,7 +11,9 @@ namespace {
 
 bool IsNetwork(Fault what) { return what <= Fault::kBridge || what == Fault::kDamage; }
 bool IsDisk(Fault what) { return what >= Fault::kDiskFull && what <= Fault::kHungDisk; }
-bool IsOrder(Fault what) { return what >= Fault::kResignPd && what <= Fault::kRemovePd; }
+bool IsOrder(Fault what) {
+  return (what >= Fault::kResignPd && what <= Fault::kRemovePd) || what == Fault::kMerge;
+}
 bool IsClock(Fault what) { return what >= Fault::kClockDrift && what <= Fault::kClockBehind; }
 
 }  // namespace

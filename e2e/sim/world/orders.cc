@@ -3,6 +3,7 @@
 #include "pd/cluster/cluster.h"
 #include "pd/meta/replicated_store.h"
 #include "pd/schedule/builder.h"
+#include "pd/schedule/merge.h"
 
 namespace tikv::sim {
 namespace {
@@ -39,8 +40,25 @@ absl::StatusOr<Operator> Move(const ClusterView& view, const RegionPtr& region, 
                       pd::kOpAdmin);
 }
 
-absl::StatusOr<Operator> Split(const ClusterView& view, const RegionPtr& region) {
-  return pd::SplitAt(view, *region, pdpb::SCAN, {}, kBy, pd::kOpAdmin);
+absl::StatusOr<Operator> Merge(const ClusterView& view, const RegionPtr& region, Random* random) {
+  const std::vector<RegionPtr> pair = view.regions.Scan(region->start(), "", 2);
+  if (pair.size() < 2) return absl::FailedPreconditionError("no neighbour");
+  const size_t source = random->Uniform(2);
+  return pd::MergeInto(view, pair[source], pair[1 - source], kBy, pd::kOpAdmin);
+}
+
+absl::StatusOr<Operator> OperatorFor(Fault order, const ClusterView& view, const RegionPtr& region,
+                                     Random* random) {
+  switch (order) {
+    case Fault::kTransferLeader:
+      return Transfer(view, region, random);
+    case Fault::kSplit:
+      return pd::SplitAt(view, *region, pdpb::SCAN, {}, kBy, pd::kOpAdmin);
+    case Fault::kMerge:
+      return Merge(view, region, random);
+    default:
+      return Move(view, region, random);
+  }
 }
 
 }  // namespace
@@ -93,10 +111,7 @@ void Nemesis::Order(const ActivePtr& active) {
         [&](const ClusterView& view, pd::ClusterState& state) -> absl::StatusOr<Operator> {
           const RegionPtr region = AnyRegion(state, random);
           if (region == nullptr) return absl::NotFoundError("no region");
-          absl::StatusOr<Operator> op = e.what == Fault::kTransferLeader
-                                            ? Transfer(view, region, random)
-                                        : e.what == Fault::kSplit ? Split(view, region)
-                                                                  : Move(view, region, random);
+          absl::StatusOr<Operator> op = OperatorFor(e.what, view, region, random);
           if (op.ok()) op->priority = pd::OperatorPriority::kUrgent;
           return op;
         });

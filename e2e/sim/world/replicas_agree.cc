@@ -1,39 +1,14 @@
 #include "e2e/sim/world/replicas_agree.h"
 
-#include <absl/hash/hash.h>
-
 #include <map>
 #include <optional>
 
+#include "e2e/sim/world/contents.h"
 #include "lib/engine/engine.h"
 #include "pd/cluster/cluster.h"
-#include "server/codec/keys.h"
 
 namespace tikv::sim {
 namespace {
-
-// The user data of a range, in short.
-struct Contents {
-  size_t keys = 0;
-  size_t bytes = 0;
-  size_t hash = 0;
-
-  friend bool operator==(const Contents&, const Contents&) = default;
-};
-
-Contents ContentsOf(const engine::KvEngine& engine, const metapb::Region& region) {
-  Contents contents;
-  for (const engine::Cf cf : engine::kDataCfs) {
-    const auto it = engine.NewIterator(cf, {.lower = server::DataKey(region.start_key()),
-                                            .upper = server::DataEndKey(region.end_key())});
-    for (it->SeekToFirst(); it->Valid(); it->Next()) {
-      ++contents.keys;
-      contents.bytes += it->key().size() + it->value().size();
-      contents.hash = absl::HashOf(contents.hash, it->key(), it->value());
-    }
-  }
-  return contents;
-}
 
 // The replicas that a store has are those that PD knows of, with the same ranges and members.
 std::string CompareStore(const StoreHost& store, const std::vector<pd::RegionPtr>& regions) {

@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "e2e/sim/world/contents.h"
 #include "lib/base/status.h"
 #include "lib/metrics/metrics.h"
 #include "lib/pdchannel/pd_channel.h"
@@ -108,6 +109,7 @@ struct StoreNode::Process {
   Random engine_random{seed, "engine"};
   metrics::Registry registry;
   server::ServiceMetrics service_metrics{&registry};
+  server::AdmissionController admission;
 
   std::unique_ptr<Executor> pd_strand = machine.NewStrand("pd-worker");
   Strands shards{&machine, "raftstore_", node->options_.shards};
@@ -142,6 +144,7 @@ struct StoreNode::Process {
   std::unique_ptr<rpc::Server> server;
   std::optional<rpc::SimService> service;
   bool serving = false;
+  bool inspected = false;  // The simulator itself is reading the engine.
 };
 
 absl::Status StoreNode::Process::Open() {
@@ -168,6 +171,7 @@ absl::Status StoreNode::Process::Open() {
 }
 
 void StoreNode::Process::Stall(engine::MemWait wait) {
+  if (inspected) return;
   Duration d = wait == engine::MemWait::kDisk && node->stall_ ? node->stall_() : Duration(0);
   if (d == Duration(0) && engine_random.Fraction() < node->options_.preemptions) {
     d = Duration(static_cast<int64_t>(engine_random.Uniform(kMaxPreemptionNanos)));
@@ -221,6 +225,7 @@ absl::Status StoreNode::Process::Serve() {
   options.background = &late_background;
   options.seed = seed;
   options.metrics = &registry;
+  options.admission = &admission;
   options.observer = node->options_.observer;
   options.logger = log;
   options.on_fatal = [node = node](const absl::Status& status) { node->End(status); };
@@ -335,6 +340,13 @@ size_t StoreNode::batched_requests() const {
 
 size_t StoreNode::txn_commands() const {
   return serving() ? process_->transactions->storage.running() : 0;
+}
+
+size_t StoreNode::HashKeys(const metapb::Region& range) {
+  process_->inspected = true;
+  const size_t hash = ContentsOf(*process_->engine, range).hash;
+  process_->inspected = false;
+  return hash;
 }
 
 uint64_t StoreNode::store_id() const { return process_ == nullptr ? 0 : process_->store.id(); }

@@ -16,6 +16,7 @@
 #include "lib/log/logger.h"
 #include "lib/sim/file_system.h"
 #include "lib/sim/network.h"
+#include "proto/metapb.pb.h"
 #include "server/raftstore/config.h"
 #include "server/raftstore/peer/observer.h"
 
@@ -84,6 +85,8 @@ class StoreNode {
   Duration OldestCall() const;      // See SimService.
   size_t batched_requests() const;  // That have no answer yet.
   size_t txn_commands() const;      // Under way, including those that wait for a lock.
+  // What it holds in the range, read without stalls.  REQUIRES: it has a process.
+  size_t HashKeys(const metapb::Region& range);
 
  private:
   struct Process;

@@ -18,20 +18,31 @@ ApplyOutcome Refused(const absl::Status& why) {
   return {.verdict = ApplyVerdict::kRefused, .reason = std::string(Message(why))};
 }
 
+ApplyOutcome RefusedForMerge() { return Refused(FailedPrecondition("the region is being merged")); }
+
+bool IsOfEpoch(const AdminEntry& entry, const metapb::Region& region) {
+  return entry.version == region.region_epoch().version() &&
+         entry.conf_ver == region.region_epoch().conf_ver();
+}
+
 }  // namespace
 
-Applier::Applier(RegionPtr region, ApplyState state) : region_(std::move(region)), state_(state) {
+Applier::Applier(RegionPtr region, ApplyState state, MergePtr merge)
+    : region_(std::move(region)), merge_(std::move(merge)), state_(state) {
   CHECK_LE(state.truncated_index, state.applied);
 }
 
-Applier::Applier(metapb::Region region, ApplyState state)
-    : Applier(std::make_shared<const metapb::Region>(std::move(region)), state) {}
+Applier::Applier(metapb::Region region, ApplyState state, MergePtr merge)
+    : Applier(std::make_shared<const metapb::Region>(std::move(region)), state, std::move(merge)) {}
 
-void Applier::Reset(RegionPtr region, ApplyState state) {
-  CHECK_EQ(state.applied, state.truncated_index) << "not the state of a snapshot";
-  region_ = std::move(region);
-  state_ = state;
-  applied_term_ = state.truncated_term;
+void Applier::Reset(const Applier& snapshot) {
+  CHECK_EQ(snapshot.state_.applied, snapshot.state_.truncated_index) << "not a snapshot";
+  CHECK_EQ(snapshot.region_->id(), region_->id());
+  CHECK_GT(snapshot.state_.applied, state_.applied);
+  region_ = snapshot.region_;
+  merge_ = snapshot.merge_;
+  state_ = snapshot.state_;
+  applied_term_ = state_.truncated_term;
 }
 
 absl::StatusOr<ApplyOutcome> Applier::Apply(const eraftpb::Entry& entry,
@@ -66,6 +77,7 @@ absl::StatusOr<ApplyOutcome> Applier::ApplyWrite(std::string_view data, engine::
     PROBE("apply: a write from before a split");
     return EpochNotMatch();
   }
+  if (frozen()) return RefusedForMerge();
   const uint32_t before = batch->count();
   RETURN_IF_ERROR(WriteCommand::AppendTo(entry.commands, batch));
   written_keys_ += batch->count() - before;
@@ -76,17 +88,20 @@ absl::StatusOr<ApplyOutcome> Applier::ApplyWrite(std::string_view data, engine::
 absl::StatusOr<ApplyOutcome> Applier::ApplyAdmin(std::string_view data, engine::WriteBatch* batch) {
   raft_cmdpb::AdminRequest request;
   ASSIGN_OR_RETURN(const AdminEntry entry, DecodeAdminEntry(data, &request));
-  const auto& epoch = region_->region_epoch();
+  const bool current = IsOfEpoch(entry, *region_);
   switch (request.cmd_type()) {
     case raft_cmdpb::AdminCmdType::ChangePeer:
     case raft_cmdpb::AdminCmdType::ChangePeerV2:
-      if (entry.conf_ver != epoch.conf_ver()) return EpochNotMatch();
+      if (entry.conf_ver != region_->region_epoch().conf_ver()) return EpochNotMatch();
       return ApplyPeers(request, batch);
     case raft_cmdpb::AdminCmdType::BatchSplit:
-      if (entry.version != epoch.version() || entry.conf_ver != epoch.conf_ver()) {
-        return EpochNotMatch();
-      }
-      return ApplySplit(request.splits(), batch);
+      return current ? ApplySplit(request.splits(), batch) : EpochNotMatch();
+    case raft_cmdpb::AdminCmdType::PrepareMerge:
+      return current ? ApplyPrepareMerge(request, batch) : EpochNotMatch();
+    case raft_cmdpb::AdminCmdType::CommitMerge:
+      return current ? ApplyCommitMerge(batch) : EpochNotMatch();
+    case raft_cmdpb::AdminCmdType::RollbackMerge:
+      return current ? ApplyRollbackMerge(batch) : EpochNotMatch();
     case raft_cmdpb::AdminCmdType::CompactLog:
       return ApplyCompactLog(request.compact_log());
     default:
@@ -96,20 +111,20 @@ absl::StatusOr<ApplyOutcome> Applier::ApplyAdmin(std::string_view data, engine::
 
 ApplyOutcome Applier::ApplyPeers(const raft_cmdpb::AdminRequest& request,
                                  engine::WriteBatch* batch) {
+  if (merge_ != nullptr) return RefusedForMerge();
   PeerChanges changes = ChangesOf(request);
   absl::StatusOr<metapb::Region> next = ChangePeers(*region_, changes);
   if (!next.ok()) return Refused(next.status());
-  region_ = std::make_shared<const metapb::Region>(*std::move(next));
-  SaveRegion(*region_, raft_serverpb::PeerState::Normal, batch);
+  SetRegion(*std::move(next), nullptr, batch);
   return {.effect = PeersChanged{std::move(changes), *region_}};
 }
 
 ApplyOutcome Applier::ApplySplit(const raft_cmdpb::BatchSplitRequest& request,
                                  engine::WriteBatch* batch) {
+  if (merge_ != nullptr) return RefusedForMerge();
   absl::StatusOr<std::vector<metapb::Region>> regions = SplitRegions(*region_, request);
   if (!regions.ok()) return Refused(regions.status());
-  region_ = std::make_shared<const metapb::Region>(regions->back());
-  SaveRegion(*region_, raft_serverpb::PeerState::Normal, batch);
+  SetRegion(regions->back(), nullptr, batch);
   return {.effect = RegionSplit{*std::move(regions)}};
 }
 
@@ -123,8 +138,60 @@ ApplyOutcome Applier::ApplyCompactLog(const raft_cmdpb::CompactLogRequest& reque
   return {.effect = LogCompacted{}};
 }
 
+ApplyOutcome Applier::ApplyPrepareMerge(const raft_cmdpb::AdminRequest& request,
+                                        engine::WriteBatch* batch) {
+  if (merge_ != nullptr) return RefusedForMerge();
+  const absl::StatusOr<MergeState> merge = PrepareMerge(*region_, request);
+  if (!merge.ok()) return Refused(merge.status());
+  SetRegion(merge->is_source() ? merge->source : merge->target,
+            std::make_shared<const MergeState>(*merge), batch);
+  return {.effect = MergeAdvanced{}};
+}
+
+ApplyOutcome Applier::ApplyCommitMerge(engine::WriteBatch* batch) {
+  if (merge_ == nullptr || merge_->stage == MergeStage::kSourceCommitted) return {};
+  if (merge_->is_source()) {
+    auto committed = std::make_shared<MergeState>(*merge_);
+    committed->stage = MergeStage::kSourceCommitted;
+    SetRegion(*region_, std::move(committed), batch);
+    return {.effect = MergeAdvanced{}};
+  }
+  RegionMerged merged{merge_};
+  SetRegion(MergedRegion(*merge_), nullptr, batch);
+  return {.effect = std::move(merged)};
+}
+
+// Of a source's commit and rollback, the first in its log decides.
+ApplyOutcome Applier::ApplyRollbackMerge(engine::WriteBatch* batch) {
+  if (merge_ == nullptr || merge_->stage == MergeStage::kSourceCommitted) return {};
+  PROBE("merge: is rolled back");
+  SetRegion(RolledBackRegion(*merge_), nullptr, batch);
+  return {.effect = MergeAdvanced{}};
+}
+
+bool Applier::CompletesMerge(const eraftpb::Entry& entry) const {
+  if (merge_ == nullptr || merge_->is_source()) return false;
+  eraftpb::ConfChangeV2 change;
+  const bool wrapped =
+      entry.entry_type() != eraftpb::EntryNormal && change.ParseFromString(entry.data());
+  raft_cmdpb::AdminRequest request;
+  const absl::StatusOr<AdminEntry> admin =
+      DecodeAdminEntry(wrapped ? change.context() : entry.data(), &request);
+  return admin.ok() && request.cmd_type() == raft_cmdpb::AdminCmdType::CommitMerge &&
+         IsOfEpoch(*admin, *region_);
+}
+
+void Applier::SetRegion(metapb::Region region, MergePtr merge, engine::WriteBatch* batch) {
+  CHECK_EQ(region.id(), region_->id());
+  CHECK_GT(region.peers_size(), 0);
+  region_ = std::make_shared<const metapb::Region>(std::move(region));
+  merge_ = std::move(merge);
+  SaveLiveRegion(*region_, merge_.get(), batch);
+}
+
 void Applier::SaveApplyState(uint64_t region_id, const ApplyState& state,
                              engine::WriteBatch* batch) {
+  CHECK_LE(state.truncated_index, state.applied) << "region " << region_id;
   raft_serverpb::RaftApplyState record;
   record.set_applied_index(state.applied);
   record.set_commit_index(state.applied);
@@ -141,6 +208,17 @@ void Applier::SaveRegion(const metapb::Region& region, int peer_state, engine::W
   raft_serverpb::RegionLocalState record;
   record.set_state(static_cast<raft_serverpb::PeerState>(peer_state));
   *record.mutable_region() = region;
+  batch->Put(engine::Cf::kRaft, RegionStateKey(RegionId(region.id())), record.SerializeAsString());
+}
+
+void Applier::SaveLiveRegion(const metapb::Region& region, const MergeState* merge,
+                             engine::WriteBatch* batch) {
+  if (merge == nullptr) return SaveRegion(region, raft_serverpb::PeerState::Normal, batch);
+  CHECK_EQ(region.id(), (merge->is_source() ? merge->source : merge->target).id());
+  raft_serverpb::RegionLocalState record;
+  record.set_state(raft_serverpb::PeerState::Merging);
+  *record.mutable_region() = region;
+  *record.mutable_merge_state() = EncodeMerge(*merge);
   batch->Put(engine::Cf::kRaft, RegionStateKey(RegionId(region.id())), record.SerializeAsString());
 }
 

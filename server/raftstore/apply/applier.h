@@ -13,6 +13,7 @@
 #include "proto/metapb.pb.h"
 #include "proto/raft_cmdpb.pb.h"
 #include "server/port/region_error.h"
+#include "server/raftstore/apply/merge.h"
 #include "server/raftstore/apply/region_change.h"
 
 namespace tikv::engine {
@@ -43,7 +44,14 @@ struct RegionSplit {
   std::vector<metapb::Region> regions;  // Left to right; the last is this one.
 };
 struct LogCompacted {};
-using ApplyEffect = std::variant<std::monostate, PeersChanged, RegionSplit, LogCompacted>;
+// The region prepared a merge, rolled one back, or committed one as its source.
+struct MergeAdvanced {};
+// The region has taken over the source's keys.
+struct RegionMerged {
+  MergePtr merge;
+};
+using ApplyEffect = std::variant<std::monostate, PeersChanged, RegionSplit, LogCompacted,
+                                 MergeAdvanced, RegionMerged>;
 
 // The epoch check failed, or the command broke its rules; nothing was changed by it.
 enum class ApplyVerdict : uint8_t { kDone, kEpochNotMatch, kRefused };
@@ -60,28 +68,36 @@ struct ApplyOutcome {
 // replica's own.
 class Applier {
  public:
-  Applier(RegionPtr region, ApplyState state);
-  Applier(metapb::Region region, ApplyState state);
+  Applier(RegionPtr region, ApplyState state, MergePtr merge = nullptr);
+  Applier(metapb::Region region, ApplyState state, MergePtr merge = nullptr);
 
   // REQUIRES: entries in order without gaps.  Adds the entry's changes to the batch.
   // DataLoss: an entry that no version of this program can have written; the replica must stop.
   absl::StatusOr<ApplyOutcome> Apply(const eraftpb::Entry& entry, engine::WriteBatch* batch);
+  // Whether the entry, applied now, would take over the keys of a merge's source.
+  bool CompletesMerge(const eraftpb::Entry& entry) const;
 
   // Adds the apply state to the batch that holds the changes it stands for.
   void SaveState(engine::WriteBatch* batch) const;
   // Adds a region state record.
   static void SaveRegion(const metapb::Region& region, int peer_state, engine::WriteBatch* batch);
+  // The same for a live replica; `merge` may be null.
+  static void SaveLiveRegion(const metapb::Region& region, const MergeState* merge,
+                             engine::WriteBatch* batch);
   static void SaveApplyState(uint64_t region_id, const ApplyState& state,
                              engine::WriteBatch* batch);
 
   const metapb::Region& region() const { return *region_; }
   const RegionPtr& shared_region() const { return region_; }
   const ApplyState& state() const { return state_; }
+  const MergePtr& merge() const { return merge_; }  // Null outside of a merge.
+  // Whether it is the source of a merge, and so must not be read or written.
+  bool frozen() const { return merge_ != nullptr && merge_->is_source(); }
   uint64_t applied_term() const { return applied_term_; }
   void set_applied_term(uint64_t term) { applied_term_ = term; }
 
-  // Everything restarts from a snapshot.
-  void Reset(RegionPtr region, ApplyState state);
+  // Everything but the statistics restarts from a snapshot.
+  void Reset(const Applier& snapshot);
 
   // Written since the start, for statistics.
   uint64_t written_bytes() const { return written_bytes_; }
@@ -93,8 +109,14 @@ class Applier {
   ApplyOutcome ApplyPeers(const raft_cmdpb::AdminRequest& request, engine::WriteBatch* batch);
   ApplyOutcome ApplySplit(const raft_cmdpb::BatchSplitRequest& request, engine::WriteBatch* batch);
   ApplyOutcome ApplyCompactLog(const raft_cmdpb::CompactLogRequest& request);
+  ApplyOutcome ApplyPrepareMerge(const raft_cmdpb::AdminRequest& request,
+                                 engine::WriteBatch* batch);
+  ApplyOutcome ApplyCommitMerge(engine::WriteBatch* batch);
+  ApplyOutcome ApplyRollbackMerge(engine::WriteBatch* batch);
+  void SetRegion(metapb::Region region, MergePtr merge, engine::WriteBatch* batch);
 
   RegionPtr region_;
+  MergePtr merge_;
   ApplyState state_;
   uint64_t applied_term_ = 0;
   uint64_t written_bytes_ = 0;

@@ -11,6 +11,8 @@
 
 namespace tikv::server {
 
+struct MergeState;
+
 // One per store, called on the threads of its shards; must not call the store.  The groups of
 // raft::Observer are region ids.
 class ReplicaObserver : public raft::Observer {
@@ -24,6 +26,10 @@ class ReplicaObserver : public raft::Observer {
   virtual void OnApplied(RegionId region, PeerId peer, uint64_t index) = 0;
   // Its region becomes the last of these, and the others begin where it has been.
   virtual void OnSplit(PeerId peer, const std::vector<metapb::Region>& regions) = 0;
+  // A replica is durably at this stage of a merge.
+  virtual void OnMergeStage(const MergeState& merge) = 0;
+  // The target has become `merged`, and the source's replica is durably gone.
+  virtual void OnMerged(PeerId peer, const MergeState& merge, const metapb::Region& merged) = 0;
   // The replica of this region is about to take the message.
   virtual void OnMessage(const metapb::Region& region,
                          const raft_serverpb::RaftMessage& message) = 0;
@@ -37,8 +43,8 @@ class ReplicaObserver : public raft::Observer {
   virtual void OnRead(RegionId region, PeerId peer, bool alone) = 0;
 };
 
-// For a store that nobody observes.
-class NullObserver final : public ReplicaObserver {
+// For a store that nobody observes, and a base for observers of few events.
+class NullObserver : public ReplicaObserver {
  public:
   void OnStart(uint64_t, const raft::RawNode&, raft::LogStorage*) override {}
   void OnReady(uint64_t, const raft::RawNode&, const raft::Ready&) override {}
@@ -48,6 +54,8 @@ class NullObserver final : public ReplicaObserver {
   void OnApplied(RegionId, PeerId, uint64_t) override {}
   void OnRegion(PeerId, const metapb::Region&) override {}
   void OnSplit(PeerId, const std::vector<metapb::Region>&) override {}
+  void OnMergeStage(const MergeState&) override {}
+  void OnMerged(PeerId, const MergeState&, const metapb::Region&) override {}
   void OnMessage(const metapb::Region&, const raft_serverpb::RaftMessage&) override {}
   void OnDestroyed(PeerId, const metapb::Region&) override {}
   void OnLease(const RegionRange&, int64_t) override {}

@@ -7,22 +7,23 @@
 
 namespace tikv::server {
 
-Peer::Peer(const PeerContext* context, PeerId id, RegionPtr region, ApplyState state)
+Peer::Peer(const PeerContext* context, PeerId id, Applier applier)
     : context_(*context),
       id_(id),
-      phase_(region->peers_size() > 0 ? PeerPhase::kNormal : PeerPhase::kUninitialized),
-      applier_(std::move(region), state),
-      storage_(context->log, applier_.region().id(), ConfStateOf(applier_.region()), state.applied),
+      phase_(applier.region().peers_size() > 0 ? PeerPhase::kNormal : PeerPhase::kUninitialized),
+      applier_(std::move(applier)),
+      storage_(context->log, region().id(), ConfStateOf(region()), apply_state().applied),
       reads_(id.value, context->random->Next()) {
-  CHECK_EQ(initialized(), state.applied > 0) << "region " << region_id().value;
+  CHECK_EQ(initialized(), apply_state().applied > 0) << "region " << region_id().value;
 }
 
 Peer::~Peer() { Retire(); }
 
 absl::StatusOr<std::unique_ptr<Peer>> Peer::Create(const PeerContext* context, PeerId id,
-                                                   RegionPtr region, ApplyState state,
-                                                   bool restarted, MonotonicTime now) {
-  std::unique_ptr<Peer> peer(new Peer(context, id, std::move(region), state));
+                                                   Applier applier, bool restarted,
+                                                   MonotonicTime now) {
+  const ApplyState state = applier.state();
+  std::unique_ptr<Peer> peer(new Peer(context, id, std::move(applier)));
   raft::Config config;
   config.id = id.value;
   config.applied = state.applied;
@@ -98,6 +99,7 @@ RegionError Peer::EpochNotMatch(uint64_t known_version) const {
 }
 
 void Peer::Step(const metapb::Peer& from, eraftpb::Message message, MonotonicTime now) {
+  CHECK(!stopped());
   if (FindPeerById(region(), from.id()) == nullptr) {
     RememberOutsider(from);
   } else if (IsLeader()) {
@@ -117,6 +119,7 @@ void Peer::Step(const metapb::Peer& from, eraftpb::Message message, MonotonicTim
 
 void Peer::Tick(MonotonicTime now) {
   CHECK(!asleep());
+  if (stopped()) return;
   node_->SetStamp(static_cast<uint64_t>(now.nanos));
   // An election needs the disk.  On one slower than the time-out, each would abort the last.
   if (IsLeader() || !persisting()) node_->Tick();
@@ -185,7 +188,7 @@ absl::Status Peer::TransferLeader(PeerId to) {
 
 bool Peer::IsIdle() const {
   const bool waits = !writes_.empty() || !proposals_.empty() || !reads_.empty() || persisting() ||
-                     applying() || deferred_transfer_ != PeerId();
+                     applying() || deferred_transfer_ != PeerId() || merge() != nullptr;
   if (waits || !initialized() || installing() || node_->applied() != node_->last_index()) {
     return false;
   }
@@ -195,7 +198,7 @@ bool Peer::IsIdle() const {
 }
 
 void Peer::Sleep() {
-  CHECK(phase_ == PeerPhase::kNormal);
+  CHECK(phase_ == PeerPhase::kNormal && merge() == nullptr);
   phase_ = PeerPhase::kAsleep;
   storage_.DropSnapshot();
 }
@@ -230,6 +233,13 @@ std::optional<MonotonicTime> Peer::LastAlive(uint64_t peer) const {
 bool Peer::HeardOfLately(uint64_t peer) const {
   const auto last = LastAlive(peer);
   return last.has_value() && leader_seen_ - *last < context_.config->election_timeout();
+}
+
+void Peer::Stop() {
+  CHECK(phase_ == PeerPhase::kNormal && !apply_in_flight_ && applier_.frozen());
+  phase_ = PeerPhase::kStopped;
+  storage_.DropSnapshot();
+  Retire();
 }
 
 void Peer::Retire() {

@@ -14,6 +14,7 @@
 #include "proto/metapb.pb.h"
 #include "proto/raft_cmdpb.pb.h"
 #include "proto/raft_serverpb.pb.h"
+#include "server/admission/admission_controller.h"
 #include "server/port/replicated_engine.h"
 #include "server/raftstore/apply/apply_task.h"
 #include "server/raftstore/config.h"
@@ -45,16 +46,19 @@ struct PeerContext {
   const DiskTable* disks = nullptr;
   raft::EventLog* events = nullptr;  // May be null.
   StoreMetrics* metrics = nullptr;
+  AdmissionController* admission = nullptr;
   ReplicaObserver* observer = nullptr;
   const HandoverCheck* handover_check = nullptr;  // Empty: transfers never wait.
 };
 
 //   kUninitialized --> kInstalling <--> kNormal <--> kAsleep
+//                                         `--> kStopped
 enum class PeerPhase : uint8_t {
   kUninitialized,  // Created by a message.  It may vote, but has no range and no data.
   kInstalling,     // A snapshot is replacing its data.  It produces no Ready meanwhile.
   kNormal,
-  kAsleep,  // Hibernating: it is not ticked, so its lease runs out, but it answers heartbeats.
+  kAsleep,   // Hibernating: it is not ticked, so its lease runs out, but it answers heartbeats.
+  kStopped,  // The source of a merge, about to be taken over.  It takes no part in Raft.
 };
 
 // Raft, the position of the state machine, and the requests that wait for either.  It does no I/O
@@ -65,11 +69,11 @@ enum class PeerPhase : uint8_t {
 // Every request gets exactly one answer.
 class Peer {
  public:
-  // A `region` without peers makes it kUninitialized.  The configuration and the hard state come
+  // A region without peers makes it kUninitialized.  The configuration and the hard state come
   // from the region and the Raft log.  `restarted`: see raft::Config.
   static absl::StatusOr<std::unique_ptr<Peer>> Create(const PeerContext* context, PeerId id,
-                                                      RegionPtr region, ApplyState state,
-                                                      bool restarted, MonotonicTime now);
+                                                      Applier applier, bool restarted,
+                                                      MonotonicTime now);
   ~Peer();
   Peer(const Peer&) = delete;
   Peer& operator=(const Peer&) = delete;
@@ -79,17 +83,19 @@ class Peer {
   PeerPhase phase() const { return phase_; }
   bool installing() const { return phase_ == PeerPhase::kInstalling; }
   bool asleep() const { return phase_ == PeerPhase::kAsleep; }
+  bool stopped() const { return phase_ == PeerPhase::kStopped; }
   // Whether it has a range, which it keeps while it installs a later snapshot.
   bool initialized() const { return region().peers_size() > 0; }
-  // These three are as of the last finished apply task.
+  // These four are as of the last finished apply task.
   const metapb::Region& region() const { return applier_.region(); }
   const ApplyState& apply_state() const { return applier_.state(); }
+  const MergePtr& merge() const { return applier_.merge(); }
   const Applier& applier() const { return applier_; }
   const ReadFlow& read_flow() const { return *read_flow_; }
   raft::RawNode& node() { return *node_; }
   const raft::RawNode& node() const { return *node_; }
   PeerStorage& storage() { return storage_; }
-  bool IsLeader() const { return node_->IsLeader(); }
+  bool IsLeader() const { return node_->IsLeader() && !stopped(); }
   // The leader as far as known; null otherwise.
   const metapb::Peer* Leader() const;
   metapb::Peer Self() const;
@@ -107,7 +113,7 @@ class Peer {
   void ProposeAdmin(const raft_cmdpb::AdminRequest& request, ProposalDone done);
   // ChangePeer and ChangePeerV2; validated first.
   void ProposePeers(const raft_cmdpb::AdminRequest& request, ProposalDone done);
-  // Whether a transfer or split that has waited so long for the HandoverCheck may begin.
+  // Whether a transfer, split or merge that has waited so long for the HandoverCheck may begin.
   bool MayHandOver(int waited_ticks) const;
   // May begin a few ticks later.
   absl::Status TransferLeader(PeerId to);
@@ -147,8 +153,16 @@ class Peer {
   // REQUIRES: the last Ready holds a snapshot, and !applying().
   void BeginInstall();
   // The engine and the log hold the snapshot and the rest of its Ready.  Returns messages.
-  std::vector<eraftpb::Message> FinishInstall(RegionPtr region, ApplyState state,
-                                              raft::AfterPersist after);
+  std::vector<eraftpb::Message> FinishInstall(const Applier& snapshot, raft::AfterPersist after);
+
+  // ---- merges ----
+  // A target holds its committed CommitMerge entry back until the source has stopped.  If the
+  // source is lost, it never applies anything again, but still votes and keeps the log.
+  enum class MergeCommit : uint8_t { kNone, kWaiting, kAllowed, kImpossible };
+  MergeCommit merge_commit() const { return merge_commit_; }
+  void DecideMergeCommit(MergeCommit outcome);  // REQUIRES: kWaiting.
+  // It must get no more messages or requests.  REQUIRES: frozen, and no apply task in flight.
+  void Stop();
 
   // ---- hibernation ----
   // Whether nothing is under way, and the whole log is applied.
@@ -185,7 +199,7 @@ class Peer {
     MonotonicTime begin;
   };
 
-  Peer(const PeerContext* context, PeerId id, RegionPtr region, ApplyState state);
+  Peer(const PeerContext* context, PeerId id, Applier applier);
 
   ReplicaState State() const;
   RegionError EpochNotMatch(uint64_t known_version) const;
@@ -212,6 +226,7 @@ class Peer {
   const PeerContext& context_;
   const PeerId id_;
   PeerPhase phase_;
+  MergeCommit merge_commit_ = MergeCommit::kNone;
   bool heartbeat_due_ = false;
   Applier applier_;
   PeerStorage storage_;

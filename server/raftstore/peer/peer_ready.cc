@@ -1,5 +1,6 @@
 // Peer's outputs: messages, writes to the log, entries to apply and snapshots to install.
 #include <algorithm>
+#include <functional>
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
@@ -41,7 +42,7 @@ std::optional<raft_serverpb::RaftMessage> Peer::Wrap(eraftpb::Message message) {
 
 bool Peer::HasReady(bool may_apply) {
   node_->HoldCommitted(!may_apply || applying());
-  return !installing() && node_->HasReady();
+  return !installing() && !stopped() && node_->HasReady();
 }
 
 raft::Ready Peer::TakeReady() {
@@ -101,8 +102,21 @@ void Peer::SkipPersist() {
 std::optional<ApplyTask> Peer::TakeApplyTask() {
   if (apply_in_flight_ || committed_.empty() || persisted_ < apply_barrier_) return std::nullopt;
   CHECK(!installing());
+  if (merge() != nullptr && merge_commit_ == MergeCommit::kNone &&
+      std::ranges::any_of(committed_, std::bind_front(&Applier::CompletesMerge, &applier_))) {
+    merge_commit_ = MergeCommit::kWaiting;
+  }
+  if (stopped() || merge_commit_ == MergeCommit::kWaiting ||
+      merge_commit_ == MergeCommit::kImpossible) {
+    return std::nullopt;
+  }
   apply_in_flight_ = true;
   return ApplyTask{.applier = applier_, .entries = std::exchange(committed_, {})};
+}
+
+void Peer::DecideMergeCommit(MergeCommit outcome) {
+  CHECK(merge_commit_ == MergeCommit::kWaiting && outcome > MergeCommit::kWaiting);
+  merge_commit_ = outcome;
 }
 
 absl::Status Peer::FinishApply(ApplyTask* task) {
@@ -121,6 +135,9 @@ absl::Status Peer::FinishApply(ApplyTask* task) {
   }
   apply_in_flight_ = false;
   applier_ = std::move(task->applier);
+  CHECK(merge_commit_ == MergeCommit::kAllowed ||
+        !std::holds_alternative<RegionMerged>(task->effect));
+  if (merge() == nullptr) merge_commit_ = MergeCommit::kNone;
   if (!task->entries.empty()) committed_ = std::move(task->entries);
   context_.observer->OnApplied(region_id(), id_, apply_state().applied);
   node_->OnApplied(apply_state().applied);
@@ -137,6 +154,7 @@ absl::Status Peer::FinishApply(ApplyTask* task) {
 
 void Peer::AnswerApplied(const std::vector<AppliedEntry>& entries, MonotonicTime committed,
                          MonotonicTime applied) {
+  CHECK(!entries.empty() && entries.back().index == apply_state().applied);
   for (const AppliedEntry& entry : entries) {
     if (proposals_.empty()) break;
     Proposal proposal =
@@ -166,17 +184,18 @@ void Peer::BeginInstall() {
   phase_ = PeerPhase::kInstalling;
 }
 
-std::vector<eraftpb::Message> Peer::FinishInstall(RegionPtr region, ApplyState state,
+std::vector<eraftpb::Message> Peer::FinishInstall(const Applier& snapshot,
                                                   raft::AfterPersist after) {
   CHECK(installing());
   ++persisted_;
   CHECK(!persisting());
   phase_ = PeerPhase::kNormal;
-  applier_.Reset(std::move(region), state);
+  applier_.Reset(snapshot);
+  storage_.DropSnapshot();
   range_ = nullptr;
   auto messages = node_->OnPersisted(std::move(after));
-  context_.observer->OnApplied(region_id(), id_, state.applied);
-  node_->OnApplied(state.applied);
+  context_.observer->OnApplied(region_id(), id_, apply_state().applied);
+  node_->OnApplied(apply_state().applied);
   ServeReads();
   return messages;
 }

@@ -21,11 +21,29 @@ const std::string* KeyOutside(const WriteCommand& command, const metapb::Region&
   return fits ? nullptr : &command.last_key();
 }
 
+// The label of tikv_raftstore_admin_cmd_total.
+std::string_view LabelOf(raft_cmdpb::AdminCmdType type) {
+  switch (type) {
+    case raft_cmdpb::AdminCmdType::BatchSplit:
+      return "batch-split";
+    case raft_cmdpb::AdminCmdType::PrepareMerge:
+      return "prepare_merge";
+    case raft_cmdpb::AdminCmdType::CommitMerge:
+      return "commit_merge";
+    case raft_cmdpb::AdminCmdType::RollbackMerge:
+      return "rollback_merge";
+    default:
+      CHECK(type == raft_cmdpb::AdminCmdType::CompactLog);
+      return "compact";
+  }
+}
+
 }  // namespace
 
 RegionError Peer::CheckWrite(const RequestHeader& header, const WriteCommand& command) const {
   if (RegionError e = CheckReplica(header, State(), CheckKind::kLeaderRequest)) return e;
   if (!VersionMatches(header, region())) return EpochNotMatch(header.version);
+  if (applier_.frozen()) return RegionError::Merging(region_id());
   if (const std::string* key = KeyOutside(command, region())) {
     return RegionError::KeyNotInRegion(*key, region_id(), region().start_key(), region().end_key());
   }
@@ -37,7 +55,7 @@ RegionError Peer::CheckWrite(const RequestHeader& header, const WriteCommand& co
   }
   if (RegionError e = CheckDisks(header, command)) return e;
   if (proposals_.size() + writes_.size() >= context_.config->max_proposals_per_region) {
-    return RegionError::ServerIsBusy("raftstore is busy");
+    return context_.admission->Reject(Overload::kRegionQueue);
   }
   return {};
 }
@@ -61,6 +79,7 @@ RegionError Peer::CheckDisks(const RequestHeader& header, const WriteCommand& co
 }
 
 void Peer::Write(const RequestHeader& header, WriteCommand command, Callback<WriteResult> done) {
+  CHECK(!asleep() && !stopped());
   if (RegionError error = CheckWrite(header, command)) {
     return std::move(done)(WriteResult{std::move(error), 0});
   }
@@ -70,13 +89,12 @@ void Peer::Write(const RequestHeader& header, WriteCommand command, Callback<Wri
 RegionError Peer::CheckAdmin(const RequestHeader& header) {
   if (RegionError e = CheckReplica(header, State(), CheckKind::kLeaderRequest)) return e;
   if (!VersionMatches(header, region())) return EpochNotMatch(header.version);
-  return {};
+  return merge() == nullptr ? RegionError() : RegionError::Merging(region_id());
 }
 
 void Peer::ProposeAdmin(const raft_cmdpb::AdminRequest& request, ProposalDone done) {
   ProposeWrites();  // What came first stays first.
-  const bool split = request.cmd_type() == raft_cmdpb::AdminCmdType::BatchSplit;
-  context_.metrics->CountAdmin(split ? "batch-split" : "compact", "all");
+  context_.metrics->CountAdmin(LabelOf(request.cmd_type()), "all");
   const auto& epoch = region().region_epoch();
   std::string data = EncodeAdminEntry(epoch.version(), epoch.conf_ver(), request);
   if (data.size() > context_.config->max_entry_bytes) {  // The keys of a split are a client's.
@@ -87,8 +105,10 @@ void Peer::ProposeAdmin(const raft_cmdpb::AdminRequest& request, ProposalDone do
   if (!position.ok()) {
     return std::move(done)(WriteResult{ProposalError(position.status()), 0});
   }
-  // The new regions elect leaders as soon as a quorum has applied it.
-  if (split) node_->AnnounceCommitOf(position->index);
+  // A split's elections, and a merge's next step, wait for the followers to apply it.
+  if (request.cmd_type() != raft_cmdpb::AdminCmdType::CompactLog) {
+    node_->AnnounceCommitOf(position->index);
+  }
   std::vector<ProposalDone> waiters;
   waiters.push_back(std::move(done));
   PushProposal(*position, std::move(waiters), MonotonicTime(), MonotonicTime());
@@ -127,7 +147,7 @@ void Peer::PushProposal(raft::LogPosition position, std::vector<ProposalDone> wa
 RegionError Peer::ProposalError(const absl::Status& status) const {
   if (status.code() == absl::StatusCode::kResourceExhausted) {
     PROBE("peer: refuses a write, since too much is not committed yet");
-    return RegionError::ServerIsBusy("raftstore is busy");
+    return context_.admission->Reject(Overload::kRegionQueue);
   }
   return LeadershipLost();
 }
@@ -180,6 +200,7 @@ RegionError Peer::CheckRead(const RequestHeader& header) const {
   const CheckKind kind = replica ? CheckKind::kReplicaRead : CheckKind::kLeaderRequest;
   if (RegionError e = CheckReplica(header, State(), kind)) return e;
   if (!VersionMatches(header, region())) return EpochNotMatch(header.version);
+  if (applier_.frozen()) return RegionError::Merging(region_id());
   if (IsLeader()) return {};
   // No safe timestamps are kept: the client falls back to the leader.
   if (header.stale_read) return RegionError::DataIsNotReady(region_id(), id_, 0);
@@ -188,6 +209,7 @@ RegionError Peer::CheckRead(const RequestHeader& header) const {
 }
 
 void Peer::Read(const RequestHeader& header, MonotonicTime now, Callback<ReadResult> done) {
+  CHECK(!asleep() && !stopped());
   if (RegionError error = CheckRead(header)) {
     return std::move(done)(ReadResult{std::move(error), {}});
   }
@@ -199,7 +221,7 @@ void Peer::Read(const RequestHeader& header, MonotonicTime now, Callback<ReadRes
     return std::move(done)(ReadResult{{}, MakeView()});
   }
   if (reads_.size() >= context_.config->max_reads_per_region) {
-    return std::move(done)(ReadResult{RegionError::ServerIsBusy("raftstore is busy"), {}});
+    return std::move(done)(ReadResult{context_.admission->Reject(Overload::kRegionQueue), {}});
   }
   reads_.Add({header, std::move(done)});
 }
@@ -235,6 +257,7 @@ std::shared_ptr<RegionRange> Peer::NewRange() const {
 }
 
 RegionView Peer::MakeView() {
+  CHECK(initialized() && !installing() && !stopped());
   const auto& epoch = region().region_epoch();
   if (range_ == nullptr || range_->version != epoch.version() || range_->term != node_->term() ||
       range_->conf_ver != epoch.conf_ver()) {
@@ -246,7 +269,8 @@ RegionView Peer::MakeView() {
 }
 
 bool Peer::CanLease() const {
-  return node_->LeaseStamp() != 0 && !installing() && applier_.applied_term() == node_->term();
+  return node_->LeaseStamp() != 0 && !installing() && !applier_.frozen() &&
+         applier_.applied_term() == node_->term();
 }
 
 void Peer::EndLease() {

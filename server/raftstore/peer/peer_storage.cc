@@ -67,6 +67,7 @@ absl::StatusOr<eraftpb::Snapshot> PeerStorage::Snapshot(uint64_t min_index, uint
 }
 
 void PeerStorage::ProvideSnapshot(OutgoingSnapshot snapshot) {
+  CHECK(wanted_ && snapshot.data != nullptr);
   wanted_ = false;
   used_ = true;
   snapshot_ = std::make_unique<OutgoingSnapshot>(std::move(snapshot));

@@ -226,9 +226,6 @@ StoreMetrics::StoreMetrics(metrics::Registry* registry, Clock* clock)
                                              "Latency of Raft messages between stores.", {"type"},
                                              metrics::ExponentialBounds(0.00001, 2, 26))
                         .With({"receive_delay"})),
-      refused_writes(
-          registry->AddGauge("tikv_scheduler_discard_ratio",
-                             "Writes rejected because compaction is behind, per ten million.")),
       clock_(clock),
       request_wait_(Seconds(registry, "tikv_raftstore_request_wait_time_duration_secs",
                             "Time that writes wait for the raft thread.")),

@@ -23,7 +23,8 @@ class StoreMetrics {
   void ObserveSince(MonotonicTime begin, metrics::Histogram* histogram) const {
     histogram->Observe(std::chrono::duration<double>(clock_->Now() - begin).count());
   }
-  // `type`: compact, batch-split, conf_change, transfer_leader; `status`: all, success.
+  // `type`: compact, batch-split, conf_change, transfer_leader, {prepare,commit,rollback}_merge;
+  // `status`: all, success.
   void CountAdmin(std::string_view type, std::string_view status) {
     admin_.With({type, status}).Add();
   }
@@ -108,7 +109,6 @@ class StoreMetrics {
   metrics::Counter& refused_messages;   // Not taken: their sender cannot be who it says.
   metrics::Counter& rejected_messages;  // Not taken: too much waits already.
   metrics::Histogram& message_delay;    // Of batches, by two clocks.
-  metrics::Gauge& refused_writes;       // Their share, in ten millionths.
 
  private:
   static constexpr size_t kMessageTypes = 32;

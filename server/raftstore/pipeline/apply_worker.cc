@@ -1,6 +1,7 @@
 #include "server/raftstore/pipeline/apply_worker.h"
 
 #include <utility>
+#include <variant>
 
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
@@ -8,6 +9,18 @@
 #include "server/raftstore/pipeline/records.h"
 
 namespace tikv::server {
+namespace {
+
+// What a child acknowledges is worth nothing if its region is lost: the parent may pass over the
+// split with a snapshot, and nobody would create the child again.  A vote for a merge promises that
+// this store has the source's keys, whose log then goes.
+bool MustBeDurable(const ApplyEffect& effect) {
+  return std::holds_alternative<RegionSplit>(effect) ||
+         std::holds_alternative<MergeAdvanced>(effect) ||
+         std::holds_alternative<RegionMerged>(effect);
+}
+
+}  // namespace
 
 void ApplyWorker::Apply(std::vector<ApplyTask> tasks, TaskRunner* reply_to,
                         Callback<std::vector<ApplyTask>> done) {
@@ -19,16 +32,14 @@ void ApplyWorker::Apply(std::vector<ApplyTask> tasks, TaskRunner* reply_to,
     StoreMetrics& metrics = *context_.metrics;
     const MonotonicTime begin = context_.clock->Now();
     metrics.apply_wait.Observe(std::chrono::duration<double>(begin - submitted).count());
-    bool splits = false;
+    bool durably = false;
     for (ApplyTask& task : tasks) {
       if (const absl::Status s = AddEntries(&task); !s.ok()) {
         return Fail(Annotate(s, fmt::format("apply of region {}", task.applier.region().id())));
       }
-      splits |= std::holds_alternative<RegionSplit>(task.effect);
+      durably |= MustBeDurable(task.effect);
     }
-    // What a child acknowledges is worth nothing if its region is lost: the parent may pass over
-    // the split with a snapshot, and nobody would create the child again.
-    if (!Write(&batch_, /*durably=*/splits)) return;
+    if (!Write(&batch_, durably)) return;
     metrics.ObserveSince(begin, &metrics.apply_log);
     reply_to->Post([tasks = std::move(tasks), done = std::move(done)]() mutable {
       std::move(done)(std::move(tasks));
@@ -50,6 +61,12 @@ absl::Status ApplyWorker::AddEntries(ApplyTask* task) {
   task->entries.erase(task->entries.begin(), next);
   task->applier.SaveState(&batch_);
   if (const auto* split = std::get_if<RegionSplit>(&task->effect)) AddChildren(*split, task);
+  if (const auto* merged = std::get_if<RegionMerged>(&task->effect)) {
+    // In the batch that extends the target, so that the keys have exactly one owner after a crash.
+    const metapb::Peer* source = FindPeerOnStore(merged->merge->source, context_.store.value);
+    CHECK(source != nullptr);
+    AddTombstone(merged->merge->source, *source, &batch_);
+  }
   return absl::OkStatus();
 }
 

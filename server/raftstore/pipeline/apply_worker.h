@@ -22,7 +22,7 @@ class ApplyWorker {
               Milestones milestones)
       : context_(*context), strand_(strand), log_writer_(log_writer), milestones_(milestones) {}
 
-  // Applies all tasks with one engine write, which is synced only if one of them splits a region.
+  // Applies all tasks with one engine write, which is synced only for splits and merges.
   void Apply(std::vector<ApplyTask> tasks, TaskRunner* reply_to,
              Callback<std::vector<ApplyTask>> done);
   // Writes the batch with a sync and a milestone: the store refuses to start should it be lost.

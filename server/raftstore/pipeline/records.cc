@@ -64,4 +64,11 @@ void AddTombstone(metapb::Region region, const metapb::Peer& dead, engine::Write
   batch->Delete(engine::Cf::kRaft, ApplyStateKey(RegionId(region.id())));
 }
 
+bool WasDestroyed(const engine::Reader& engine, RegionId region, const metapb::Peer& peer) {
+  const auto state = ReadRegionState(engine, region);
+  if (!state.has_value() || state->state() != raft_serverpb::PeerState::Tombstone) return false;
+  const metapb::Peer* dead = FindPeerOnStore(state->region(), peer.store_id());
+  return dead != nullptr && dead->id() >= peer.id();
+}
+
 }  // namespace tikv::server

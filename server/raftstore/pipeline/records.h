@@ -48,4 +48,7 @@ std::optional<ApplyState> ReadApplyState(const engine::Reader& engine, RegionId 
 // This replica of the region is dead and must not come back.  `region` may lack it.
 void AddTombstone(metapb::Region region, const metapb::Peer& dead, engine::WriteBatch* batch);
 
+// Whether the engine has a tombstone of this replica, or of a later one on its store.
+bool WasDestroyed(const engine::Reader& engine, RegionId region, const metapb::Peer& peer);
+
 }  // namespace tikv::server

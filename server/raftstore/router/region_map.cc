@@ -17,21 +17,44 @@ bool Intersects(const metapb::Region& region, std::string_view start, std::strin
 
 void RegionMap::Replace(const Region& old, const std::vector<Region>& regions) {
   const MutexLock lock(&mutex_);
-  if (old != nullptr && old->peers_size() > 0) {
-    const auto it = ranges_.find(old);
-    CHECK(it != ranges_.end() && (*it)->id() == old->id()) << "region " << old->id();
-    for (const metapb::Peer& peer : (*it)->peers()) {
-      if (--members_.at(StoreId(peer.store_id())) == 0) members_.erase(StoreId(peer.store_id()));
-    }
-    ranges_.erase(it);
+  if (old != nullptr && old->peers_size() > 0) EraseRange(*old);
+  for (const Region& region : regions) InsertRange(region);
+}
+
+void RegionMap::Merge(const metapb::Region& source, const metapb::Region& target,
+                      const Region& merged) {
+  CHECK_EQ(merged->id(), target.id());
+  const MutexLock lock(&mutex_);
+  EraseRange(source);
+  EraseRange(target);
+  InsertRange(merged);
+}
+
+void RegionMap::InsertRange(const Region& region) {
+  CHECK_GT(region->peers_size(), 0) << "region " << region->id();
+  const auto next = Seek(region->start_key());
+  CHECK(next == ranges_.end() || !Intersects(**next, region->start_key(), region->end_key()))
+      << "region " << region->id() << " overlaps region " << (*next)->id();
+  ranges_.insert(region);
+  for (const metapb::Peer& peer : region->peers()) ++members_[StoreId(peer.store_id())];
+}
+
+void RegionMap::EraseRange(const metapb::Region& region) {
+  const auto it = ranges_.find(std::string_view(region.start_key()));
+  CHECK(it != ranges_.end() && (*it)->id() == region.id()) << "region " << region.id();
+  for (const metapb::Peer& peer : (*it)->peers()) {
+    if (--members_.at(StoreId(peer.store_id())) == 0) members_.erase(StoreId(peer.store_id()));
   }
-  for (const Region& region : regions) {
-    const auto next = Seek(region->start_key());
-    CHECK(next == ranges_.end() || !Intersects(**next, region->start_key(), region->end_key()))
-        << "region " << region->id() << " overlaps region " << (*next)->id();
-    ranges_.insert(region);
-    for (const metapb::Peer& peer : region->peers()) ++members_[StoreId(peer.store_id())];
-  }
+  ranges_.erase(it);
+}
+
+bool RegionMap::Holds(const metapb::Region& region) const {
+  const MutexLock lock(&mutex_);
+  const auto it = ranges_.find(std::string_view(region.start_key()));
+  return it != ranges_.end() && (*it)->id() == region.id() &&
+         (*it)->end_key() == region.end_key() &&
+         (*it)->region_epoch().version() == region.region_epoch().version() &&
+         (*it)->region_epoch().conf_ver() == region.region_epoch().conf_ver();
 }
 
 RegionMap::Ranges::const_iterator RegionMap::Seek(std::string_view key) const {

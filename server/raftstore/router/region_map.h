@@ -39,6 +39,10 @@ class RegionMap {
   // Replaces `old`, which may be null or have no peers, by `regions` in one step.
   // REQUIRES: they overlap no other region.
   void Replace(const Region& old, const std::vector<Region>& regions);
+  // Replaces two neighbours by their union in one step.
+  void Merge(const metapb::Region& source, const metapb::Region& target, const Region& merged);
+  // Whether the region is here with this range and epoch.
+  bool Holds(const metapb::Region& region) const;
   // Whether a region other than `except` holds or claims keys in [start, end).
   bool Overlaps(std::string_view start, std::string_view end, RegionId except) const;
   // `region` and those to its left that a client which knew version `known` would miss.
@@ -89,6 +93,8 @@ class RegionMap {
   };
   using Ranges = absl::btree_set<Region, ByStart>;
 
+  void InsertRange(const Region& region) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void EraseRange(const metapb::Region& region) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // The first region that ends after `key`.
   Ranges::const_iterator Seek(std::string_view key) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool OverlapsLocked(std::string_view start, std::string_view end, RegionId except) const

@@ -7,6 +7,7 @@
 #include <functional>
 #include <vector>
 
+#include "lib/base/check.h"
 #include "lib/env/executor.h"
 #include "server/raftstore/peer/peer.h"
 #include "server/raftstore/pipeline/apply_worker.h"
@@ -28,6 +29,7 @@ struct ShardOptions {
   ShardOutput* output = nullptr;
   Random* random = nullptr;
   ReadDelegates* delegates = nullptr;
+  AdmissionController* admission = nullptr;
   raft::EventLog* events = nullptr;
   ReplicaObserver* observer = nullptr;
   const HandoverCheck* handover_check = nullptr;
@@ -51,8 +53,12 @@ class ShardContext : public ShardOptions {
              .disks = &disks,
              .events = events,
              .metrics = metrics,
+             .admission = admission,
              .observer = observer,
-             .handover_check = handover_check} {}
+             .handover_check = handover_check} {
+    CHECK_LT(index, shards);
+    CHECK(!apply_workers.empty() && admission != nullptr && observer != nullptr);
+  }
   ShardContext(const ShardContext&) = delete;
   ShardContext& operator=(const ShardContext&) = delete;
 

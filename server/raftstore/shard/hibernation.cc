@@ -124,6 +124,7 @@ bool Hibernation::IsExcused(const Peer& leader, const metapb::Peer& member) cons
 }
 
 bool Hibernation::AllAgreed(const Replica& replica) const {
+  CHECK(replica.peer->IsLeader() && !replica.peer->asleep());
   const Peer& peer = *replica.peer;
   const std::vector<uint64_t>& agreed = replica.rest.agreed;
   int voters = 0, asleep = 0;
@@ -169,6 +170,7 @@ void Hibernation::OnExtraMessage(Replica* replica, const raft_serverpb::RaftMess
 
 void Hibernation::OnSleepRequest(Replica* replica, const raft_serverpb::RaftMessage& request,
                                  MonotonicTime now) {
+  CHECK_EQ(request.from_peer().id(), replica->peer->node().leader());
   const Peer& peer = *replica->peer;
   const bool watched = liveness_.IsLive(StoreId(request.from_peer().store_id()));
   if (!enabled() || !watched || !peer.IsIdle() || replica->doubt.raised) return;
@@ -198,6 +200,7 @@ void Hibernation::SendPing(StoreId to, raft_serverpb::ExtraMessageType type) {
 }
 
 void Hibernation::OnPing(const raft_serverpb::RaftMessage& ping, MonotonicTime now) {
+  CHECK(IsPing(ping));
   const StoreId store(ping.from_peer().store_id());
   if (store == context_.store) return;
   // Anybody can invent stores, so nothing is kept about those that share no region with this one.

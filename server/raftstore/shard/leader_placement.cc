@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "lib/base/probe.h"
 
 namespace tikv::server {
@@ -86,6 +87,7 @@ PeerId LeaderPlacement::Successor(const Replica& replica, DiskUsage fullest,
 }
 
 void LeaderPlacement::TransferByOrder(Replica* replica, const pdpb::TransferLeader& order) {
+  CHECK(replica->peer->IsLeader() && !replica->peer->asleep());
   Peer& peer = *replica->peer;
   std::vector<metapb::Peer> candidates(order.peers().begin(), order.peers().end());
   if (candidates.empty()) candidates.push_back(order.peer());

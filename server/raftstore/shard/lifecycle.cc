@@ -9,7 +9,9 @@
 namespace tikv::server {
 
 Replica* Lifecycle::AddPeer(RegionPtr region, PeerId id, ApplyState state, bool restarted) {
-  auto peer = Peer::Create(&context_.peer, id, std::move(region), state, restarted, context_.Now());
+  CHECK_EQ(ShardOf(RegionId(region->id()), context_.shards), context_.index);
+  auto peer = Peer::Create(&context_.peer, id, Applier(std::move(region), state), restarted,
+                           context_.Now());
   if (!peer.ok()) {
     context_.pipeline->fatal(peer.status());
     return nullptr;
@@ -19,6 +21,7 @@ Replica* Lifecycle::AddPeer(RegionPtr region, PeerId id, ApplyState state, bool 
 }
 
 Replica* Lifecycle::CreateUninitialized(RegionId region, PeerId peer) {
+  CHECK(replicas_.Find(region) == nullptr) << "region " << region;
   if (!context_.regions->AddUninitialized(region, peer)) return nullptr;
   if (const PeerId stored = StoredPeer(context_.log(), region); stored != peer) {
     raftlog::LogBatch batch;
@@ -42,6 +45,8 @@ Replica* Lifecycle::CreateUninitialized(RegionId region, PeerId peer) {
 
 void Lifecycle::FinishSplit(Replica* parent, const RegionPtr& before, const RegionSplit& split,
                             const std::vector<RegionPtr>& children) {
+  CHECK_EQ(split.regions.back().id(), before->id());
+  CHECK(split.regions.back().end_key() == before->end_key()) << "StaleReplicaCheck relies on it";
   Peer& peer = *parent->peer;
   context_.observer->OnSplit(peer.id(), split.regions);
   peer.storage().DropSnapshot();
@@ -125,19 +130,29 @@ bool Lifecycle::Destroy(Replica* replica) {
   replicas_.Remove(replica);
   context_.NextWorker().WriteDurably(std::move(tombstone), context_.strand, [this, id, region] {
     context_.observer->OnDestroyed(id, *region);
-    RemoveLog(region);
+    RemoveLog(RegionId(region->id()), region->peers_size() > 0 ? region : nullptr);
   });
   return true;
 }
 
-void Lifecycle::RemoveLog(const RegionPtr& region) {
+void Lifecycle::DropMerged(Replica* source) {
+  CHECK(source->peer->stopped());
+  const RegionId region = source->peer->region_id();
+  const bool begun = context_.regions->BeginDestroy(region);
+  CHECK(begun) << "region " << region;
+  replicas_.Remove(source);
+  RemoveLog(region, nullptr);
+}
+
+// `range`: the keys that go with it; may be null.
+void Lifecycle::RemoveLog(RegionId region, RegionPtr range) {
   raftlog::LogBatch batch;
-  batch.RemoveGroup(region->id());
+  batch.RemoveGroup(region.value);
   context_.log_writer->Append(std::move(batch), /*sync=*/true, context_.strand,
-                              [this, region](const LogWritten&) {
-                                if (region->peers_size() > 0) DeleteData(region);
-                                context_.regions->Replace(region, {});
-                                context_.regions->EndTransition(RegionId(region->id()));
+                              [this, region, range = std::move(range)](const LogWritten&) {
+                                if (range != nullptr) DeleteData(range);
+                                context_.regions->Replace(range, {});
+                                context_.regions->EndTransition(region);
                               });
 }
 

@@ -28,11 +28,13 @@ class Lifecycle {
 
   // False if the replica is busy with its data, or about to get it from a split.
   bool Destroy(Replica* replica);
+  // Removes the source of a merge, whose target has taken its keys and written its tombstone.
+  void DropMerged(Replica* source);
 
  private:
   Replica* AddPeer(RegionPtr region, PeerId id, ApplyState state, bool restarted);
   void StartChild(const SplitChild& child, PeerId id);
-  void RemoveLog(const RegionPtr& region);
+  void RemoveLog(RegionId region, RegionPtr range);
   void DeleteData(const RegionPtr& range);
 
   ShardContext& context_;

@@ -22,6 +22,7 @@ void LogGc::Tick(MonotonicTime now) {
 }
 
 void LogGc::MaybePropose(Replica* replica) {
+  CHECK(replica->peer->IsLeader());
   const RaftStoreConfig& config = *context_.config;
   Peer& peer = *replica->peer;
   const ApplyState& state = peer.apply_state();

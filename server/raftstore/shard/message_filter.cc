@@ -18,6 +18,17 @@ bool MayStartReplica(const eraftpb::Message& message) {
   return IsVote(message) || (message.msg_type() == eraftpb::MsgHeartbeat && message.commit() == 0);
 }
 
+// Null for keys so long that strangers could fill the memory with them.
+RegionPtr AnnouncedRegion(const raft_serverpb::RaftMessage& message) {
+  constexpr size_t kMaxKeyBytes = 4096;
+  if (message.start_key().size() + message.end_key().size() > kMaxKeyBytes) return nullptr;
+  auto region = std::make_shared<metapb::Region>();
+  region->set_start_key(message.start_key());
+  region->set_end_key(message.end_key());
+  region->mutable_region_epoch()->set_version(message.region_epoch().version());
+  return region;
+}
+
 // No group gets that far ahead of one of its members.  Whoever says so would use up the terms that
 // elections need: by jumps of this length, some 2^38 messages.
 constexpr uint64_t kMaxTermJump = uint64_t{1} << 24;
@@ -27,6 +38,8 @@ constexpr uint64_t kMaxFirstTerm = uint64_t{1} << 40;
 }  // namespace
 
 Replica* MessageFilter::Route(const raft_serverpb::RaftMessage& message) {
+  CHECK_EQ(message.to_peer().store_id(), context_.store.value);
+  CHECK(!message.is_tombstone() && !message.has_extra_msg());
   const RegionId region(message.region_id());
   Replica* replica = replicas_.Find(region);
   if (!IsPlausible(message, replica) || BUGGIFY("store: refuses a message")) return Refuse();
@@ -40,6 +53,8 @@ Replica* MessageFilter::Route(const raft_serverpb::RaftMessage& message) {
     replica->doubt.member_at = message.region_epoch().conf_ver();
   }
   const bool no_data = !replica->peer->initialized();
+  if (no_data && MayStartReplica(message.message()))
+    replica->doubt.announced = AnnouncedRegion(message);
   return no_data && IsVote(message.message()) && IsBelowVoteFloor(message) ? Refuse() : replica;
 }
 
@@ -93,7 +108,7 @@ Replica* MessageFilter::RouteTo(Replica* replica, const raft_serverpb::RaftMessa
       SendTombstone(message, epoch);
       return nullptr;
     }
-    return replica;
+    return peer.stopped() ? nullptr : replica;
   }
   if (to < peer.id().value) return nullptr;  // For a replica that has been replaced.
   // Ours was removed and another one added here, which ours never heard of.

@@ -7,6 +7,7 @@
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "lib/env/wake_later.h"
+#include "server/raftstore/apply/snapshot_header.h"
 
 namespace tikv::server {
 namespace {
@@ -44,6 +45,7 @@ PipelineHealth ReadyLoop::Tick() {
 }
 
 void ReadyLoop::Round(MonotonicTime now) {
+  CHECK(tasks_.empty() && unpersisted_.empty()) << "left over from the last round";
   if (!replicas_.has_dirty()) return context_.output->FlushMessages();
   StoreMetrics& metrics = *context_.metrics;
   size_t replicas = 0, passes = 0;
@@ -110,17 +112,9 @@ void ReadyLoop::TakeReady(Replica* replica, MonotonicTime now) {
 void ReadyLoop::ProvideSnapshot(const Replica& replica) {
   Peer& peer = *replica.peer;
   if (!peer.storage().snapshot_wanted() || !peer.IsLeader() || peer.apply_in_flight()) return;
-  raft_serverpb::RaftSnapshotData data;
-  *data.mutable_region() = peer.region();
-  data.set_version(2);
-  data.set_file_size(replica.size.bytes);
-  OutgoingSnapshot out;
-  out.header.set_data(data.SerializeAsString());
-  auto* metadata = out.header.mutable_metadata();
-  metadata->set_index(peer.apply_state().applied);
-  metadata->set_term(peer.applier().applied_term());
-  *metadata->mutable_conf_state() = peer.node().conf_state();
-  out.data = context_.engine().GetSnapshot();
+  OutgoingSnapshot out{EncodeSnapshotHeader(peer.applier(), replica.size.bytes),
+                       context_.engine().GetSnapshot()};
+  *out.header.mutable_metadata()->mutable_conf_state() = peer.node().conf_state();
   peer.storage().ProvideSnapshot(std::move(out));
 }
 

@@ -21,6 +21,7 @@ Replica* ReplicaSet::Add(std::unique_ptr<Peer> peer) {
 }
 
 void ReplicaSet::Remove(Replica* replica) {
+  CHECK(!replica->peer->apply_in_flight() && !replica->peer->installing());
   CHECK_EQ(visitors_, 0);
   if (replica->dirty_) std::erase(dirty_, replica);
   if (replica->in_awake_) std::erase(awake_, replica);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "server/raftstore/peer/peer.h"
+#include "server/raftstore/shard/merge_progress.h"
 
 namespace tikv::server {
 
@@ -51,12 +52,15 @@ class Replica {
   struct Doubt {  // StaleReplicaCheck
     MonotonicTime last_asked;
     uint64_t member_at = 0;  // Its conf_ver as a member, by the message that created it.
+    RegionPtr announced;  // Without data: its range and version by the last message that had them.
     bool raised = false;
   } doubt;
 
   // LogGc, on a leader: applied indexes, each with the bytes that were written by then.
   std::vector<std::pair<uint64_t, uint64_t>> log_sizes;
-  bool waits_for_apply_budget = false;  // ReadyLoop
+  std::unique_ptr<MergeProgress> merge;  // Merger; null outside of a merge.
+  MonotonicTime next_merge;              // Merger: it is no source before then.
+  bool waits_for_apply_budget = false;   // ReadyLoop
 
  private:
   friend class ReplicaSet;

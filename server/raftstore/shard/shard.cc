@@ -64,17 +64,18 @@ Shard::Shard(ShardOptions options)
         }
       }) {}
 
-absl::Status Shard::Load(RegionPtr region, const ApplyState& state, MonotonicTime now) {
+absl::Status Shard::Load(const Applier& state, MonotonicTime now) {
+  const RegionPtr& region = state.shared_region();
   CHECK_EQ(ShardOf(RegionId(region->id()), context_.shards), context_.index);
   const PeerId self(FindPeerOnStore(*region, context_.store.value)->id());
-  ASSIGN_OR_RETURN(auto peer,
-                   Peer::Create(&context_.peer, self, region, state, /*restarted=*/true, now));
+  ASSIGN_OR_RETURN(auto peer, Peer::Create(&context_.peer, self, state, /*restarted=*/true, now));
   context_.regions->Replace(nullptr, {region});
   context_.observer->OnRegion(self, *region);
-  if (region->peers_size() > 1) {
+  const bool alone = region->peers_size() == 1;
+  if (alone) peer->node().Campaign();  // Nobody else votes: no need to wait.
+  if (!alone && state.merge() == nullptr) {
     hibernation_.AddDormant(std::move(peer), now);
   } else {
-    peer->node().Campaign();  // Nobody else votes: no need to wait.
     replicas_.Add(std::move(peer));
   }
   return absl::OkStatus();
@@ -90,7 +91,8 @@ Replica* Shard::FindTarget(const RequestHeader& header, RegionError* error) cons
     *error = RegionError::StoreNotMatch(header.store, context_.store);
     return nullptr;
   }
-  if (Replica* replica = replicas_.Find(header.region)) return replica;
+  Replica* replica = replicas_.Find(header.region);
+  if (replica != nullptr && !replica->peer->stopped()) return replica;
   // Whoever split the region may be told of the child before its replica has started.
   *error = context_.regions->IsSplitting(header.region)
                ? RegionError::NotLeader(header.region, nullptr)
@@ -105,7 +107,7 @@ void Shard::Write(const RequestHeader& header, WriteCommand command, Callback<Wr
   hibernation_.Wake(replica);
   if (replica->peer->IsLeader() && (loop_.LogIsFull() || health_ != PipelineHealth::kRunning)) {
     PROBE("store: refuses a write, since the log or the engine is stalled");
-    return std::move(done)({RegionError::ServerIsBusy("raftstore is busy"), 0});
+    return std::move(done)({context_.admission->Reject(Overload::kRaftStall), 0});
   }
   replica->peer->Write(header, std::move(command), std::move(done));
 }
@@ -141,6 +143,7 @@ void Shard::OnMessage(raft_serverpb::RaftMessage message, std::shared_ptr<Snapsh
     if (replica != nullptr && replica->peer->id().value == message.to_peer().id() &&
         HearFromMember(*replica->peer, message)) {
       hibernation_.OnExtraMessage(replica, message, now);
+      merger_.OnExtraMessage(replica, message);
     }
     return;
   }
@@ -154,6 +157,14 @@ void Shard::OnMessage(raft_serverpb::RaftMessage message, std::shared_ptr<Snapsh
   if (Replica* replica = filter_.Route(message)) {
     Step(replica, std::move(message), std::move(files), now);
   }
+}
+
+bool Shard::MayTakeSnapshot(const raft_serverpb::RaftMessage& message) {
+  Replica* replica = replicas_.Find(RegionId(message.region_id()));
+  if (replica != nullptr && replica->peer->id().value == message.to_peer().id()) {
+    merger_.OnSnapshotOffered(replica, message.message());
+  }
+  return installer_.MayAccept(message);
 }
 
 void Shard::Step(Replica* replica, raft_serverpb::RaftMessage message,
@@ -210,6 +221,8 @@ void Shard::OnPdOrder(const pdpb::RegionHeartbeatResponse& order) {
     peer.ProposePeers(ChangePeersRequest(order), [](const WriteResult&) {});
   } else if (order.has_transfer_leader()) {
     placement_.TransferByOrder(replica, order.transfer_leader());
+  } else if (order.has_merge()) {
+    merger_.Start(peer.region_id(), order.region_epoch(), order.merge().target());
   } else if (order.split_region().keys_size() > 0) {
     std::vector<std::string> keys;
     for (const std::string& key : order.split_region().keys()) {
@@ -232,6 +245,7 @@ void Shard::Tick(MonotonicTime now) {
   health_ = context_.output->ShareHealth(loop_.Tick());
   hibernation_.Tick(now);
   splitter_.Tick();
+  merger_.Tick();
   stale_.Tick(now);
   replicas_.ForEachAwake([&](Replica* replica) { TickAwake(replica, now); });
   placement_.Tick(now, health_);
@@ -243,6 +257,7 @@ void Shard::Tick(MonotonicTime now) {
 void Shard::TickAwake(Replica* replica, MonotonicTime now) {
   Peer& peer = *replica->peer;
   peer.Tick(now);
+  merger_.TickAwake(replica);
   stale_.TickAwake(replica, now);
   heartbeats_.RequestIfDue(replica, now);
   if (loop_.HasWork(&peer)) replicas_.MarkDirty(replica);
@@ -282,6 +297,8 @@ void Shard::OnSnapshot(Replica* replica, raft::Ready ready) {
 }
 
 void Shard::OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task) {
+  CHECK_GE(replica->peer->region().region_epoch().version(), before->region_epoch().version());
+  CHECK_GE(replica->peer->region().region_epoch().conf_ver(), before->region_epoch().conf_ver());
   const Peer& peer = *replica->peer;
   if (const auto* split = std::get_if<RegionSplit>(&task->effect)) {
     context_.metrics->CountAdmin("batch-split", "success");
@@ -292,11 +309,31 @@ void Shard::OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task)
     context_.regions->Replace(before, {peer.applier().shared_region()});
     context_.observer->OnRegion(peer.id(), peer.region());
     TellRemoved(peer, *before, context_.output);
-  } else {
-    CHECK(std::holds_alternative<LogCompacted>(task->effect));
+  } else if (std::holds_alternative<LogCompacted>(task->effect)) {
     context_.metrics->CountAdmin("compact", "success");
     log_gc_.OnCompacted(peer);
+  } else {
+    OnMergeEffect(replica, before, task->effect);
   }
+}
+
+void Shard::OnMergeEffect(Replica* replica, const RegionPtr& before, const ApplyEffect& effect) {
+  Peer& peer = *replica->peer;
+  peer.storage().DropSnapshot();
+  if (!SameEpoch(before->region_epoch(), peer.region().region_epoch())) peer.RequestHeartbeat();
+  if (const auto* merged = std::get_if<RegionMerged>(&effect)) {
+    context_.metrics->CountAdmin("commit_merge", "success");
+    merger_.OnMerged(replica, before, *merged);
+    return split_checker_.OnMerged(replica);
+  }
+  CHECK(std::holds_alternative<MergeAdvanced>(effect));
+  if (peer.region().region_epoch().version() != before->region_epoch().version()) {  // The source.
+    context_.metrics->CountAdmin(peer.merge() != nullptr ? "prepare_merge" : "rollback_merge",
+                                 "success");
+  }
+  context_.regions->Replace(before, {peer.applier().shared_region()});
+  context_.observer->OnRegion(peer.id(), peer.region());
+  hibernation_.Wake(replica);
 }
 
 void Shard::OnRemoved(Replica* replica) {
@@ -305,6 +342,7 @@ void Shard::OnRemoved(Replica* replica) {
 }
 
 void Shard::OnProcessed(Replica* replica, MonotonicTime now) {
+  merger_.Advance(replica);
   heartbeats_.SendIfRequested(replica, now);
 }
 
@@ -329,8 +367,12 @@ absl::StatusOr<RegionDetails> Shard::Describe(RegionId region) const {
   auto* truncated = details.raft_apply_state.mutable_truncated_state();
   truncated->set_index(peer->apply_state().truncated_index);
   truncated->set_term(peer->apply_state().truncated_term);
-  details.region_local_state.set_state(peer->installing() ? raft_serverpb::PeerState::Applying
-                                                          : raft_serverpb::PeerState::Normal);
+  if (peer->installing()) {
+    details.region_local_state.set_state(raft_serverpb::PeerState::Applying);
+  } else if (peer->merge() != nullptr) {
+    details.region_local_state.set_state(raft_serverpb::PeerState::Merging);
+    *details.region_local_state.mutable_merge_state()->mutable_target() = peer->merge()->target;
+  }
   *details.region_local_state.mutable_region() = peer->region();
   if (const metapb::Peer* leader = peer->Leader()) details.leader = *leader;
   details.is_leader = peer->IsLeader();

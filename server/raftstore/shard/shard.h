@@ -13,6 +13,7 @@
 #include "server/raftstore/shard/leader_placement.h"
 #include "server/raftstore/shard/lifecycle.h"
 #include "server/raftstore/shard/log_gc.h"
+#include "server/raftstore/shard/merger.h"
 #include "server/raftstore/shard/message_filter.h"
 #include "server/raftstore/shard/pd_heartbeats.h"
 #include "server/raftstore/shard/ready_loop.h"
@@ -32,7 +33,7 @@ class Shard : private ReadyLoop::Listener {
   explicit Shard(ShardOptions options);
 
   // Adds a replica that recovery found.  Before any other call.
-  absl::Status Load(RegionPtr region, const ApplyState& state, MonotonicTime now);
+  absl::Status Load(const Applier& state, MonotonicTime now);
   // The store had replicas before this process started.
   void OnRestart(MonotonicTime now) { placement_.OnRestart(now); }
 
@@ -47,9 +48,7 @@ class Shard : private ReadyLoop::Listener {
   void OnMessage(raft_serverpb::RaftMessage message, std::shared_ptr<SnapshotFiles> files,
                  MonotonicTime now);
   // Whether a snapshot with this message would be taken if its data came now.
-  bool MayTakeSnapshot(const raft_serverpb::RaftMessage& message) const {
-    return installer_.MayAccept(message);
-  }
+  bool MayTakeSnapshot(const raft_serverpb::RaftMessage& message);
   void OnUnreachable(StoreId store);
   void OnSnapshotSent(RegionId region, PeerId to, bool success);
 
@@ -61,6 +60,7 @@ class Shard : private ReadyLoop::Listener {
 
   // ---- this store ----
   void AdoptChild(SplitChild child) { lifecycle_.AdoptChild(std::move(child)); }
+  void OnMergeNotice(const MergeNotice& notice) { merger_.OnNotice(notice); }
   // Leaders move away from a disk that is not normal.
   void SetDiskUsage(DiskUsage usage) { context_.disks.SetOwn(usage); }
   // Compactions may have removed data between these data keys.
@@ -87,6 +87,7 @@ class Shard : private ReadyLoop::Listener {
   void Step(Replica* replica, raft_serverpb::RaftMessage message,
             std::shared_ptr<SnapshotFiles> files, MonotonicTime now);
   bool HearFromMember(const Peer& peer, const raft_serverpb::RaftMessage& message);
+  void OnMergeEffect(Replica* replica, const RegionPtr& before, const ApplyEffect& effect);
   void TickAwake(Replica* replica, MonotonicTime now);
   void TickRecent(MonotonicTime now);
 
@@ -106,6 +107,7 @@ class Shard : private ReadyLoop::Listener {
   MessageFilter filter_{&context_, &replicas_, &lifecycle_, &stale_};
   Splitter splitter_{&context_, &replicas_, &hibernation_};
   SplitChecker split_checker_{&context_, &replicas_, &splitter_};
+  Merger merger_{&context_, &replicas_, &hibernation_, &lifecycle_, &stale_};
   LogGc log_gc_{&context_, &replicas_, &hibernation_};
   PdHeartbeats heartbeats_{&context_, &replicas_, &hibernation_};
   LeaderPlacement placement_{&context_, &replicas_, &hibernation_};

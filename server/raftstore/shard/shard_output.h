@@ -13,6 +13,7 @@
 #include "proto/pdpb.pb.h"
 #include "proto/raft_serverpb.pb.h"
 #include "server/raftstore/apply/applier.h"
+#include "server/raftstore/shard/merge_progress.h"
 #include "server/raftstore/snapshot/snapshot_files.h"
 
 namespace tikv::engine {
@@ -26,6 +27,7 @@ namespace tikv::server {
 struct InstallTask {
   metapb::Region region;  // The new one.
   ApplyState state;
+  MergePtr merge;  // Null outside of a merge.
   bool had_data = false;
   std::string old_start;
   std::string old_end;
@@ -80,6 +82,8 @@ class ShardOutput {
 
   // Calls Shard::AdoptChild of the shard that runs the region, which may be this one.
   virtual void HandOver(SplitChild child) = 0;
+  // Calls Shard::OnMergeNotice likewise.
+  virtual void Notify(MergeNotice notice) = 0;
   // False while a shard of this store is stuck.
   virtual bool AllShardsRun() = 0;
   // Tells the other shards what this one sees, and returns the worst that any has seen.
@@ -101,6 +105,8 @@ class ShardOutput {
                            Callback<absl::StatusOr<std::vector<pdpb::SplitID>>> done) = 0;
   // The region as PD knows it.
   virtual void AskRegion(RegionId region, Callback<absl::StatusOr<metapb::Region>> done) = 0;
+  // The region that holds the key, as PD knows it.
+  virtual void AskRegionAt(std::string key, Callback<absl::StatusOr<metapb::Region>> done) = 0;
 };
 
 }  // namespace tikv::server

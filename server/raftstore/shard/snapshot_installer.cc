@@ -4,25 +4,15 @@
 
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
+#include "server/raftstore/apply/snapshot_header.h"
 #include "server/raftstore/pipeline/records.h"
 
 namespace tikv::server {
-namespace {
-
-// Null if the message does not describe a region that fits it.
-RegionPtr RegionOfSnapshot(const raft_serverpb::RaftMessage& message) {
-  raft_serverpb::RaftSnapshotData data;
-  if (!data.ParseFromString(message.message().snapshot().data())) return nullptr;
-  const metapb::Region& region = data.region();
-  const bool backwards = !region.end_key().empty() && region.start_key() >= region.end_key();
-  return backwards ? nullptr : std::make_shared<const metapb::Region>(region);
-}
-
-}  // namespace
 
 bool SnapshotInstaller::MayAccept(const raft_serverpb::RaftMessage& message) const {
-  const RegionPtr region = RegionOfSnapshot(message);
-  if (region == nullptr) return false;
+  const absl::StatusOr<Applier> state = DecodeSnapshotHeader(message.message().snapshot());
+  if (!state.ok()) return false;
+  const RegionPtr& region = state->shared_region();
   if (const Replica* replica = replicas_.Find(RegionId(region->id()))) {
     const Peer& peer = *replica->peer;
     if (peer.applying() || peer.id().value > message.to_peer().id()) return false;
@@ -32,9 +22,10 @@ bool SnapshotInstaller::MayAccept(const raft_serverpb::RaftMessage& message) con
 
 bool SnapshotInstaller::Accept(const Peer& peer, const raft_serverpb::RaftMessage& message,
                                std::shared_ptr<SnapshotFiles> files) {
-  RegionPtr region = RegionOfSnapshot(message);
-  if (files == nullptr || region == nullptr || region->id() != peer.region_id().value ||
-      FindPeerById(*region, peer.id().value) == nullptr) {
+  const absl::StatusOr<Applier> state = DecodeSnapshotHeader(message.message().snapshot());
+  if (files == nullptr || !state.ok()) return false;
+  const RegionPtr& region = state->shared_region();
+  if (region->id() != peer.region_id().value || FindPeerById(*region, peer.id().value) == nullptr) {
     return false;
   }
   if (peer.applying()) return false;  // Its worker would write over the snapshot.
@@ -43,7 +34,7 @@ bool SnapshotInstaller::Accept(const Peer& peer, const raft_serverpb::RaftMessag
     return false;
   }
   CHECK(!peer.installing() && !HasAccepted(peer.region_id())) << "claimed twice";
-  accepted_[peer.region_id()] = {std::move(region), std::move(files)};
+  accepted_.emplace(peer.region_id(), Accepted{*state, std::move(files)});
   return true;
 }
 
@@ -56,18 +47,20 @@ void SnapshotInstaller::Begin(Replica* replica, raft::Ready ready) {
   Peer& peer = *replica->peer;
   auto accepted = accepted_.extract(peer.region_id());
   CHECK(!accepted.empty()) << "snapshot without files";
-  const RegionPtr region = accepted.mapped().region;
-  const eraftpb::SnapshotMetadata& metadata = ready.snapshot->metadata();
-  const ApplyState state{metadata.index(), metadata.index(), metadata.term()};
+  const Applier& snapshot = accepted.mapped().state;
+  const RegionPtr& region = snapshot.shared_region();
+  const ApplyState& state = snapshot.state();
+  CHECK_EQ(state.applied, ready.snapshot->metadata().index());
   InstallTask task{.region = *region,
                    .state = state,
+                   .merge = snapshot.merge(),
                    .had_data = peer.initialized(),
                    .old_start = peer.region().start_key(),
                    .old_end = peer.region().end_key(),
                    .files = std::move(accepted.mapped().files)};
   const eraftpb::HardState hard = peer.node().hard_state();
   auto install = std::make_unique<Install>(
-      Install{replica, region, state, {hard.term(), hard.vote(), hard.commit()}, std::move(ready)});
+      Install{replica, snapshot, {hard.term(), hard.vote(), hard.commit()}, std::move(ready)});
   peer.BeginInstall();
   context_.observer->OnRegion(peer.id(), *region);
 
@@ -84,9 +77,11 @@ void SnapshotInstaller::Begin(Replica* replica, raft::Ready ready) {
 }
 
 void SnapshotInstaller::ResetLogFor(std::unique_ptr<Install> install) {
+  CHECK(install->replica->peer->installing());
+  CHECK_GE(install->hard.commit, install->snapshot.state().applied);
   const Peer& peer = *install->replica->peer;
   raftlog::LogBatch batch;
-  ResetLog(peer.region_id(), peer.id(), install->hard, install->state, &batch);
+  ResetLog(peer.region_id(), peer.id(), install->hard, install->snapshot.state(), &batch);
   // Entries that followed the snapshot within one round are acknowledged along with it.
   PeerStorage::AddTo(peer.region_id().value, install->ready, &batch);
   context_.log_writer->Append(
@@ -97,11 +92,11 @@ void SnapshotInstaller::ResetLogFor(std::unique_ptr<Install> install) {
 void SnapshotInstaller::Finish(Install* install) {
   Replica* replica = install->replica;
   Peer& peer = *replica->peer;
-  context_.regions->Replace(peer.applier().shared_region(), {install->region});
+  context_.regions->Replace(peer.applier().shared_region(), {install->snapshot.shared_region()});
   context_.regions->EndTransition(peer.region_id());
   context_.regions->Unclaim(peer.region_id());
-  loop_.Send(&peer, peer.FinishInstall(install->region, install->state,
-                                       std::move(install->ready.after_persist)));
+  loop_.Send(&peer, peer.FinishInstall(install->snapshot, std::move(install->ready.after_persist)));
+  replica->doubt.announced = nullptr;
   replica->size.measured_at = MonotonicTime();
   replicas_.MarkDirty(replica);
 }

@@ -33,13 +33,12 @@ class SnapshotInstaller {
 
  private:
   struct Accepted {
-    RegionPtr region;
+    Applier state;
     std::shared_ptr<SnapshotFiles> files;
   };
   struct Install {
     Replica* replica;  // Cannot be destroyed while it installs.
-    RegionPtr region;
-    ApplyState state;
+    Applier snapshot;
     raftlog::HardState hard;
     raft::Ready ready;
   };

@@ -84,6 +84,12 @@ void SplitChecker::OnSplit(Replica* replica, size_t parts) {
   replica->size.measured_at = MonotonicTime();
 }
 
+// PD decides on the next merge by the size, so it should hear the new one soon.
+void SplitChecker::OnMerged(Replica* replica) {
+  replica->size = {.checking = replica->size.checking};
+  if (replica->peer->IsLeader() && !replica->size.checking) Measure(replica, /*forced=*/false);
+}
+
 void SplitChecker::Measure(Replica* replica, bool forced) {
   CHECK(!replica->size.checking);
   replica->size.checking = true;
@@ -99,12 +105,12 @@ void SplitChecker::OnMeasured(const SplitCheckResult& result) {
   Peer& peer = *replica->peer;
   Replica::Size& size = replica->size;
   size.checking = false;
-  if (peer.region().region_epoch().version() != result.version) return;
-  if (result.bytes == 0) {
+  if (peer.region().region_epoch().version() != result.version || result.bytes == 0) {
     size.measured_at = MonotonicTime();
     return;
   }
-  if (result.bytes < size.bytes / 2) {  // PD hears of a mass deletion at once.
+  // PD hears of a first figure, or of a mass deletion, at once.
+  if (size.bytes == 0 || result.bytes < size.bytes / 2) {
     peer.RequestHeartbeat();
     replicas_.MarkDirty(replica);
   }

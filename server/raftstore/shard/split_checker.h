@@ -23,6 +23,8 @@ class SplitChecker {
   void OnDataShrunk(std::string_view start, std::string_view end);
   // The region has become one of so many parts.
   static void OnSplit(Replica* replica, size_t parts);
+  // The region has taken over a neighbour.
+  void OnMerged(Replica* replica);
   // Whether nothing is left to do for the replica until it is written to.
   bool IsSettled(const Replica& replica) const;
 

@@ -50,7 +50,7 @@ void Splitter::Split(const RequestHeader& header, std::vector<std::string> keys,
   constexpr size_t kMaxWaiting = 1024;
   RegionError error = Check(header, &keys);
   if (!error && awaiting_ids_.size() + deferred_.size() >= context_.ShareOf(kMaxWaiting)) {
-    error = RegionError::ServerIsBusy("raftstore is busy");
+    error = context_.admission->Reject(Overload::kRegionQueue);
   }
   if (error) return std::move(done)({std::move(error), {}});
   const uint64_t token = next_token_++;

@@ -2,8 +2,18 @@
 
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
+#include "server/codec/keys.h"
 
 namespace tikv::server {
+namespace {
+
+// Whether the target's replica on this store may yet take its keys over.
+bool IsNeededByTarget(const Replica& replica) {
+  return replica.peer->applier().frozen() &&
+         (replica.merge == nullptr || !replica.merge->partner_is_absent());
+}
+
+}  // namespace
 
 void StaleReplicaCheck::Doubt(Replica* replica) {
   replica->doubt.raised = true;
@@ -52,13 +62,66 @@ void StaleReplicaCheck::OnAnswer(RegionId region, const absl::StatusOr<metapb::R
   context_.metrics->CountValidation(!known.ok() ? "region not found"
                                     : valid     ? "peer valid"
                                                 : "peer stale");
-  if (!valid && IsStale(*replica, known) && !lifecycle_.Destroy(replica)) Doubt(replica);
+  if (valid) return;
+  if (IsStale(*replica, known)) {
+    if (!lifecycle_.Destroy(replica)) Doubt(replica);
+  } else if (absl::IsNotFound(known.status())) {
+    CheckMergedAway(*replica);
+  }
+}
+
+// PD also lacks a region for a moment when it hears of a split's parts one by one.  But a split
+// leaves a region its last key, and it gets another one only by a merge that all its replicas have
+// prepared.  So a member's region is gone if newer ones own all of its keys, and its source's.
+void StaleReplicaCheck::CheckMergedAway(const Replica& replica) {
+  const Peer& peer = *replica.peer;
+  const RegionPtr& region = peer.applier().shared_region();
+  const RegionPtr& range = peer.initialized() ? region : replica.doubt.announced;
+  if (range == nullptr) return;
+  RangeCheck check{region, {*range}};
+  if (peer.merge() != nullptr && !peer.merge()->is_source()) {
+    check.left.push_back(peer.merge()->source);
+  }
+  AskNextRange(std::move(check));
+}
+
+void StaleReplicaCheck::AskNextRange(RangeCheck check) {
+  CHECK(!check.left.empty());
+  ++questions_;
+  std::string key = check.left.back().start_key();
+  context_.output->AskRegionAt(
+      std::move(key),
+      [this, check = std::move(check)](const absl::StatusOr<metapb::Region>& owner) mutable {
+        OnRangeAnswer(std::move(check), owner);
+      });
+}
+
+void StaleReplicaCheck::OnRangeAnswer(RangeCheck check,
+                                      const absl::StatusOr<metapb::Region>& owner) {
+  CHECK_GT(questions_, 0U);
+  --questions_;
+  Replica* replica = replicas_.Find(RegionId(check.region->id()));
+  if (replica == nullptr || replica->peer->applier().shared_region() != check.region) return;
+  metapb::Region& range = check.left.back();
+  if (!owner.ok() || owner->id() == check.region->id() ||
+      !InRange(range.start_key(), owner->start_key(), owner->end_key()) ||
+      owner->region_epoch().version() <= range.region_epoch().version()) {
+    return;
+  }
+  range.set_start_key(owner->end_key());
+  if (owner->end_key().empty() || !InRange(owner->end_key(), "", range.end_key())) {
+    check.left.pop_back();
+  }
+  if (!check.left.empty()) return AskNextRange(std::move(check));
+  if (IsNeededByTarget(*replica)) return;
+  PROBE("merge: a replica learns from PD that its region is gone");
+  if (!lifecycle_.Destroy(replica)) Doubt(replica);
 }
 
 bool StaleReplicaCheck::IsStale(const Replica& replica,
                                 const absl::StatusOr<metapb::Region>& known) const {
   const Peer& peer = *replica.peer;
-  if (peer.installing()) return false;
+  if (peer.installing() || (peer.stopped() && IsNeededByTarget(replica))) return false;
   // Either a stranger made it up, or its region has just been split off and nobody could tell PD
   // yet: then it may have voted, and would be missing forever.  So it goes only where many such
   // replicas take the room of others.

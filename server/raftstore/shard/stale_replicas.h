@@ -1,5 +1,7 @@
-// StaleReplicaCheck: finds replicas that were removed from their region and never heard of it.
+// StaleReplicaCheck: finds replicas that never heard of their removal, or of their region's merge.
 #pragma once
+
+#include <vector>
 
 #include "server/raftstore/shard/context.h"
 #include "server/raftstore/shard/hibernation.h"
@@ -26,6 +28,14 @@ class StaleReplicaCheck {
   void TickAwake(Replica* replica, MonotonicTime now);
 
  private:
+  // A walk over PD's regions, to see whether newer ones own all of a replica's keys.
+  struct RangeCheck {
+    RegionPtr region;                  // The replica's when the walk began.
+    std::vector<metapb::Region> left;  // Ranges not seen yet, each with the version to exceed.
+  };
+  void CheckMergedAway(const Replica& replica);
+  void AskNextRange(RangeCheck check);
+  void OnRangeAnswer(RangeCheck check, const absl::StatusOr<metapb::Region>& owner);
   void OnAnswer(RegionId region, const absl::StatusOr<metapb::Region>& known);
   bool IsStale(const Replica& replica, const absl::StatusOr<metapb::Region>& known) const;
 

@@ -35,7 +35,7 @@ absl::Status InstallSnapshot(engine::KvEngine* engine, const InstallTask& task,
     if (metrics != nullptr) metrics->ObserveIngestion(engine::CfName(cf), begin);
   }
   engine::WriteBatch batch;
-  Applier::SaveRegion(task.region, raft_serverpb::PeerState::Normal, &batch);
+  Applier::SaveLiveRegion(task.region, task.merge.get(), &batch);
   Applier::SaveApplyState(task.region.id(), task.state, &batch);
   return engine->Write(&batch, {.sync = true});
 }

@@ -13,6 +13,7 @@
 #include "lib/metrics/metrics.h"
 #include "lib/raftlog/raft_log.h"
 #include "lib/rpc/stream_client.h"
+#include "server/admission/admission_controller.h"
 #include "server/pdclient/pd_client.h"
 #include "server/raftstore/config.h"
 #include "server/raftstore/peer/observer.h"
@@ -28,6 +29,7 @@ struct RaftStoreOptions {
   FileSystem* fs = nullptr;
   Clock* clock = nullptr;
   PdClient* pd = nullptr;
+  AdmissionController* admission = nullptr;
   rpc::StreamClient* streams = nullptr;
   // The stages of the pipeline: at least one strand each, and no strand twice.
   std::vector<Executor*> shards;
@@ -51,7 +53,7 @@ struct RaftStoreStats {
   std::atomic<uint64_t> rounds{0};
   std::atomic<uint64_t> reads{0};  // Through a shard.
   std::atomic<uint64_t> writes{0};
-  std::atomic<uint64_t> refused{0};  // Over a bound.
+  std::atomic<uint64_t> refused{0};  // Requests and messages that found a shard's inbox full.
   std::atomic<uint64_t> messages_sent{0};
   std::atomic<uint64_t> messages_received{0};
   std::atomic<uint64_t> bytes_written{0};  // By requests that this store proposed; so keys.

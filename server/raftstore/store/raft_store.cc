@@ -42,14 +42,16 @@ absl::Status RaftStore::Start() {
     s.runners.push_back(std::make_unique<ShardRunner>(&s, i));
   }
   const MonotonicTime now = options_.clock->Now();
-  for (const auto& [region, state] : replicas) {
-    RETURN_IF_ERROR(s.RunnerOf(RegionId(region->id())).shard().Load(region, state, now));
+  for (const Applier& state : replicas) {
+    RETURN_IF_ERROR(s.RunnerOf(RegionId(state.region().id())).shard().Load(state, now));
   }
   LOG_INFO(options_.logger, "raftstore recovered", {"regions", replicas.size()});
   for (const auto& runner : s.runners) {
     if (!replicas.empty()) runner->shard().OnRestart(now);
-    runner->Start();
+    runner->PublishCounts();
   }
+  // Only now: a shard that runs may post to the others.
+  for (const auto& runner : s.runners) runner->Start();
   started_ = true;
   ListenToPd();
   return absl::OkStatus();
@@ -83,21 +85,8 @@ void RaftStore::SetHandoverCheck(HandoverCheck check) {
   for (const auto& runner : services_->runners) runner->SetHandoverCheck(check);
 }
 
-void RaftStore::SetWritePressure(double share) {
-  refused_share_ = static_cast<uint32_t>(std::clamp(share, 0.0, 1.0) * UINT32_MAX);
-  services_->metrics.refused_writes.Set(std::clamp(share, 0.0, 1.0) * 10'000'000);
-}
-
-// Evenly: steps of the golden ratio leave no long runs of either kind.
-bool RaftStore::MustRefuseWrite() {
-  constexpr uint32_t kStep = 0x9E3779B9;
-  const uint32_t share = refused_share_.load(std::memory_order_relaxed);
-  if (share == 0 || refusal_turn_.fetch_add(kStep, std::memory_order_relaxed) > share) return false;
-  ++services_->stats.refused;
-  return true;
-}
-
 void RaftStore::ListenToPd() {
+  CHECK(started_) << "an order would find no shard";
   options_.pd->SetRegionHeartbeatHandler(
       [this](const pdpb::RegionHeartbeatResponse& order) {
         ShardRunner& runner = services_->RunnerOf(RegionId(order.region_id()));
@@ -157,7 +146,7 @@ RegionError RaftStore::Admit(ShardRunner* runner, const RequestHeader& header, s
   if (services_->failed()) return Closing();
   // Who waited here would wait as long as the shard does, instead of asking for the new leader.
   if (runner->StandsStill(header.begin)) return RegionError::NotLeader(header.region, nullptr);
-  return runner->Reserve(bytes) ? RegionError() : RegionError::ServerIsBusy("raftstore is busy");
+  return runner->Reserve(bytes) ? RegionError() : options_.admission->Reject(Overload::kRaftInbox);
 }
 
 bool RaftStore::TryLocalRead(const RequestHeader& header, ReadMode mode, RegionView* view) {
@@ -202,8 +191,9 @@ void RaftStore::AsyncRead(const RequestHeader& header, Callback<ReadResult> done
 
 void RaftStore::AsyncWrite(const RequestHeader& header, WriteCommand command,
                            Callback<WriteResult> done) {
-  if (MustRefuseWrite()) {
-    return std::move(done)({RegionError::ServerIsBusy("compaction is behind"), 0});
+  CHECK(!command.empty());
+  if (RegionError error = options_.admission->AdmitWrite()) {
+    return std::move(done)({std::move(error), 0});
   }
   ShardRunner* runner = &services_->RunnerOf(header.region);
   const size_t bytes = command.byte_size();
@@ -247,6 +237,7 @@ void RaftStore::ListRegions(Callback<std::vector<RegionId>> done) {
 
 void RaftStore::CollectRegions(size_t shard, std::vector<RegionId> ids,
                                Callback<std::vector<RegionId>> done) {
+  CHECK_LE(shard, services_->runners.size());
   if (shard == services_->runners.size()) return std::move(done)(std::move(ids));
   services_->runners[shard]->PostView(
       [this, shard, ids = std::move(ids), done = std::move(done)]() mutable {

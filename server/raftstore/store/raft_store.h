@@ -36,8 +36,6 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin {
   void AllowHibernation();
   // As the disk's watcher sees it, whenever it changes.
   void SetDiskUsage(DiskUsage usage);
-  // Which share of clients' writes is refused, 0 to 1.
-  void SetWritePressure(double share);
   // Has the regions in these ranges of data keys measured again soon.
   void OnDataShrunk(std::vector<engine::KeyRange> ranges);
   // Raft, BatchRaft and Snapshot.  Before the server listens.
@@ -66,7 +64,6 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin {
  private:
   // Reserves room in the shard's inbox, or says why the request cannot have any.
   RegionError Admit(ShardRunner* runner, const RequestHeader& header, size_t bytes) const;
-  bool MustRefuseWrite();
   void ListenToPd();
   void OnMessages(std::vector<raft_serverpb::RaftMessage> messages);
   void Deliver(ShardRunner* runner, std::vector<raft_serverpb::RaftMessage> messages);
@@ -76,8 +73,6 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin {
   const std::unique_ptr<StoreServices> services_;
   const RaftStoreOptions& options_;
   std::atomic<bool> started_{false};
-  std::atomic<uint32_t> refused_share_{0};  // Of UINT32_MAX.
-  std::atomic<uint32_t> refusal_turn_{0};
 };
 
 }  // namespace tikv::server

@@ -149,6 +149,7 @@ struct Machine {
     options.fs = &fs;
     options.clock = &clock;
     options.pd = pd;
+    options.admission = &admission;
     options.streams = &streams;
     options.shards = {&first_shard, &second_shard};
     options.log_writer = &log_writer;
@@ -187,6 +188,7 @@ struct Machine {
   ThreadPool background{{.name = "background"}};
   rpc::Http2StreamClient streams;
   rpc::Server server{rpc::ServerOptions{.loops = 1}};
+  AdmissionController admission;
   metrics::Registry metrics;
   std::unique_ptr<RaftStore> store;
 };
@@ -271,14 +273,14 @@ TEST_F(RaftStoreTest, WritesReadsAndASecondReplicaBySnapshot) {
 
 TEST_F(RaftStoreTest, RefusesAsManyWritesAsTheEngineCannotTake) {
   const auto refused = [&](double share) {
-    first_->store->SetWritePressure(share);
+    first_->admission.OnWritePressure(share);
     int count = 0;
     for (int i = 0; i < 40; ++i) count += Put("k", "v").empty() ? 0 : 1;
     return count;
   };
   EXPECT_EQ(refused(0), 0);
   EXPECT_NEAR(refused(0.25), 10, 3);
-  EXPECT_THAT(first_->metrics.Text(), testing::HasSubstr("tikv_scheduler_discard_ratio 2500000"));
+  EXPECT_NEAR(first_->admission.rejected(Overload::kCompaction), 10, 3);
   EXPECT_EQ(refused(1), 40);
   RegionView view;
   EXPECT_TRUE(first_->store->TryLocalRead(header_, ReadMode::kDirect, &view));

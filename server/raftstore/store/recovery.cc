@@ -14,6 +14,14 @@
 namespace tikv::server {
 namespace {
 
+absl::StatusOr<MergePtr> MergeOf(const raft_serverpb::RegionLocalState& state) {
+  if (state.state() != raft_serverpb::PeerState::Merging) return MergePtr();
+  PROBE("merge: a store starts in the middle of one");
+  absl::StatusOr<MergePtr> merge = DecodeMerge(state.region(), state.merge_state());
+  if (!merge.ok()) return DataLoss("a region state is damaged: {}", Message(merge.status()));
+  return merge;
+}
+
 // Collects the repairs of all replicas, and then writes them in the order of Lifecycle::Destroy and
 // SnapshotInstaller.  Each step has to be durable before the next, and there may be thousands.
 class Recovery {
@@ -21,15 +29,15 @@ class Recovery {
   Recovery(const PipelineContext& context, ReplicaObserver* observer)
       : store_(context.store), engine_(*context.engine), log_(*context.log), observer_(*observer) {}
 
-  absl::StatusOr<std::vector<RecoveredReplica>> Run() {
+  absl::StatusOr<std::vector<Applier>> Run() {
     observer_.OnRecover();
     for (size_t writer = 0; writer < Milestones::kMaxWriters; ++writer) {
       RETURN_IF_ERROR(Milestones::Load(writer, engine_, log_).status());
     }
     RETURN_IF_ERROR(ReadRegions());
     RETURN_IF_ERROR(WriteRepairs());
-    std::ranges::sort(survivors_, [](const RecoveredReplica& a, const RecoveredReplica& b) {
-      return a.region->start_key() < b.region->start_key();
+    std::ranges::sort(survivors_, [](const Applier& a, const Applier& b) {
+      return a.region().start_key() < b.region().start_key();
     });
     RETURN_IF_ERROR(CleanGaps());
     return std::move(survivors_);
@@ -65,8 +73,8 @@ class Recovery {
       FinishRemoval(region, stored);
     } else {
       ASSIGN_OR_RETURN(const ApplyState apply, RepairLog(region, self));
-      survivors_.push_back(
-          {std::make_shared<const metapb::Region>(std::move(*state.mutable_region())), apply});
+      ASSIGN_OR_RETURN(MergePtr merge, MergeOf(state));
+      survivors_.emplace_back(std::move(*state.mutable_region()), apply, std::move(merge));
     }
     return absl::OkStatus();
   }
@@ -143,11 +151,11 @@ class Recovery {
   // Data outside of all regions: of replicas that were destroyed or reset just before a crash.
   absl::Status CleanGaps() {
     std::string from = DataKey("");
-    for (const RecoveredReplica& replica : survivors_) {
-      const std::string start = DataKey(replica.region->start_key());
-      CHECK_LE(from, start) << "region " << replica.region->id() << " overlaps its neighbour";
+    for (const Applier& replica : survivors_) {
+      const std::string start = DataKey(replica.region().start_key());
+      CHECK_LE(from, start) << "region " << replica.region().id() << " overlaps its neighbour";
       RETURN_IF_ERROR(CleanGap(from, start));
-      from = DataEndKey(replica.region->end_key());
+      from = DataEndKey(replica.region().end_key());
     }
     return CleanGap(from, std::string(kDataEnd));
   }
@@ -173,13 +181,13 @@ class Recovery {
   raftlog::LogBatch log_batch_;
   engine::WriteBatch resets_;
   std::vector<std::pair<PeerId, metapb::Region>> removed_;
-  std::vector<RecoveredReplica> survivors_;
+  std::vector<Applier> survivors_;
 };
 
 }  // namespace
 
-absl::StatusOr<std::vector<RecoveredReplica>> RecoverReplicas(const PipelineContext& context,
-                                                              ReplicaObserver* observer) {
+absl::StatusOr<std::vector<Applier>> RecoverReplicas(const PipelineContext& context,
+                                                     ReplicaObserver* observer) {
   return Recovery(context, observer).Run();
 }
 

@@ -11,16 +11,10 @@
 
 namespace tikv::server {
 
-// A replica that has data, and whose log continues it.
-struct RecoveredReplica {
-  RegionPtr region;
-  ApplyState state;
-};
-
 // Finishes destroying replicas, resets those with half a snapshot, and deletes data that no region
 // owns.  Returns the others in key order.  It writes to the engine and the log itself, so it must
 // run before the pipeline starts.  DataLoss: the store must not start.
-absl::StatusOr<std::vector<RecoveredReplica>> RecoverReplicas(const PipelineContext& context,
-                                                              ReplicaObserver* observer);
+absl::StatusOr<std::vector<Applier>> RecoverReplicas(const PipelineContext& context,
+                                                     ReplicaObserver* observer);
 
 }  // namespace tikv::server

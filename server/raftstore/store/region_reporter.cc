@@ -13,6 +13,7 @@ void RegionReporter::Heartbeat(pdpb::RegionHeartbeatRequest heartbeat) {
 }
 
 void RegionReporter::Split(std::vector<metapb::Region> regions) {
+  CHECK(!regions.empty());
   for (const metapb::Region& region : regions) ++held_[region.id()].splits;
   splits_.push_back(std::move(regions));
   if (splits_.size() == 1) output_.send_split(splits_.front());
@@ -29,11 +30,13 @@ void RegionReporter::OnSplitAnswered(const absl::Status& status) {
 void RegionReporter::FinishOldestSplit() {
   for (const metapb::Region& region : splits_.front()) {
     const auto held = held_.find(region.id());
+    CHECK(held != held_.end() && held->second.splits > 0) << "region " << region.id();
     if (--held->second.splits > 0) continue;
     for (auto& heartbeat : held->second.heartbeats) output_.send_heartbeat(std::move(heartbeat));
     held_.erase(held);
   }
   splits_.pop_front();
+  CHECK(!splits_.empty() || held_.empty()) << "heartbeats wait for no split";
 }
 
 }  // namespace tikv::server

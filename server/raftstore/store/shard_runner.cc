@@ -25,6 +25,13 @@ std::vector<ApplyWorker*> WorkersOf(const StoreServices& services) {
   return workers;
 }
 
+Callback<absl::StatusOr<PdRegion>> WithoutLeader(Callback<absl::StatusOr<metapb::Region>> done) {
+  return [done = std::move(done)](absl::StatusOr<PdRegion> found) mutable {
+    if (!found.ok()) return std::move(done)(found.status());
+    std::move(done)(std::move(found->region));
+  };
+}
+
 }  // namespace
 
 ShardRunner::ShardRunner(StoreServices* services, size_t index)
@@ -51,6 +58,7 @@ ShardRunner::ShardRunner(StoreServices* services, size_t index)
               .output = this,
               .random = &random_,
               .delegates = &services->delegates,
+              .admission = options_.admission,
               .events = services->events.get(),
               .observer = services->observer,
               .handover_check = &handover_check_}) {}
@@ -58,7 +66,6 @@ ShardRunner::ShardRunner(StoreServices* services, size_t index)
 ShardRunner::~ShardRunner() = default;
 
 void ShardRunner::Start() {
-  PublishCounts();
   strand_.Post([this] { Tick(); });
 }
 
@@ -132,8 +139,9 @@ bool ShardRunner::Reserve(size_t bytes) {
 }
 
 void ShardRunner::Release(size_t bytes) {
-  --queued_;
-  queued_bytes_.fetch_sub(bytes + kInputOverhead);
+  const size_t inputs = queued_.fetch_sub(1);
+  const size_t reserved = queued_bytes_.fetch_sub(bytes + kInputOverhead);
+  CHECK(inputs > 0 && reserved >= bytes + kInputOverhead) << "released more than was reserved";
 }
 
 void ShardRunner::OnInput(size_t bytes) {
@@ -155,6 +163,7 @@ void ShardRunner::Round() {
   const MonotonicTime now = options_.clock->Now();
   last_round_.store(now.nanos, std::memory_order_relaxed);
   shard_.Round(now);
+  if (!heartbeats_.empty()) services_.ReportRegions(std::exchange(heartbeats_, {}));
 }
 
 void ShardRunner::Tick() {
@@ -167,6 +176,7 @@ void ShardRunner::Tick() {
 }
 
 void ShardRunner::PublishCounts() {
+  CHECK_LE(shard_.awake_count(), shard_.region_count());
   const Counts now{shard_.region_count(), shard_.leader_count(),
                    shard_.region_count() - shard_.awake_count()};
   RaftStoreStats& stats = services_.stats;
@@ -197,6 +207,7 @@ PipelineHealth ShardRunner::ShareHealth(PipelineHealth own) {
 }
 
 void ShardRunner::Send(raft_serverpb::RaftMessage message) {
+  CHECK(message.message().msg_type() != eraftpb::MsgSnapshot) << "a snapshot without its data";
   ++unflushed_messages_;
   sender_.Send(message);
 }
@@ -209,6 +220,7 @@ void ShardRunner::FlushMessages() {
 
 void ShardRunner::SendSnapshot(raft_serverpb::RaftMessage message,
                                std::shared_ptr<const engine::Snapshot> data) {
+  CHECK(message.message().msg_type() == eraftpb::MsgSnapshot && data != nullptr);
   ++services_.stats.sending_snapshots;
   metrics_.CountSnapshot("generate", "all");
   metrics_.CountSnapshotTask("send");
@@ -225,7 +237,13 @@ void ShardRunner::HandOver(SplitChild child) {
       [&owner, child = std::move(child)]() mutable { owner.shard().AdoptChild(std::move(child)); });
 }
 
+void ShardRunner::Notify(MergeNotice notice) {
+  ShardRunner& owner = services_.RunnerOf(notice.to);
+  owner.Post([&owner, notice = std::move(notice)] { owner.shard().OnMergeNotice(notice); });
+}
+
 void ShardRunner::Install(InstallTask task, Task done) {
+  CHECK(task.files != nullptr && task.state.applied == task.state.truncated_index);
   ++services_.stats.applying_snapshots;
   options_.snapshot_thread->Post(
       [this, ordered = metrics_.Now(), task = std::move(task), done = std::move(done)]() mutable {
@@ -246,6 +264,7 @@ void ShardRunner::Install(InstallTask task, Task done) {
 }
 
 void ShardRunner::DeleteData(std::string start, std::string end, Task done) {
+  CHECK(end.empty() || start < end);
   metrics_.ranges_to_clean.Add(1);
   options_.background->Post(
       [this, start = std::move(start), end = std::move(end), done = std::move(done)]() mutable {
@@ -292,10 +311,11 @@ void ShardRunner::ReportRegion(pdpb::RegionHeartbeatRequest heartbeat) {
     interval->set_start_timestamp(now - interval->end_timestamp());
     interval->set_end_timestamp(now);
   }
-  services_.ReportRegion(std::move(heartbeat));
+  heartbeats_.push_back(std::move(heartbeat));
 }
 
 void ShardRunner::ReportSplit(std::vector<metapb::Region> regions) {
+  CHECK(heartbeats_.empty()) << "the split would overtake older heartbeats";
   services_.ReportSplit(std::move(regions));
 }
 
@@ -305,11 +325,11 @@ void ShardRunner::AskSplitIds(metapb::Region region, uint32_t count,
 }
 
 void ShardRunner::AskRegion(RegionId region, Callback<absl::StatusOr<metapb::Region>> done) {
-  options_.pd->GetRegionById(
-      region, [answer = OnStrand(std::move(done))](absl::StatusOr<PdRegion> found) mutable {
-        if (!found.ok()) return answer(found.status());
-        answer(std::move(found->region));
-      });
+  options_.pd->GetRegionById(region, WithoutLeader(OnStrand(std::move(done))));
+}
+
+void ShardRunner::AskRegionAt(std::string key, Callback<absl::StatusOr<metapb::Region>> done) {
+  options_.pd->GetRegion(std::move(key), WithoutLeader(OnStrand(std::move(done))));
 }
 
 }  // namespace tikv::server

@@ -11,7 +11,8 @@
 
 namespace tikv::server {
 
-// Public methods are thread-safe, except that shard() belongs to the strand once it runs.
+// Public methods are thread-safe, except that shard() and PublishCounts belong to the strand once
+// it runs.
 class ShardRunner final : public TaskRunner, private ShardOutput {
  public:
   // `services` must outlive it, and have its log writer and apply workers.
@@ -19,6 +20,8 @@ class ShardRunner final : public TaskRunner, private ShardOutput {
   ~ShardRunner() override;
 
   Shard& shard() { return shard_; }
+  // Updates the store's statistics.
+  void PublishCounts();
   // Begins to tick.
   void Start();
   void Reconfigure(RaftStoreConfig config);
@@ -51,7 +54,6 @@ class ShardRunner final : public TaskRunner, private ShardOutput {
   void OnInput(size_t bytes);
   void Round();
   void Tick();
-  void PublishCounts();
   void ContinueHandover(MonotonicTime deadline, Callback<> done);
   // A callback for any thread that passes its argument to `done` on the strand.
   template <class Result>
@@ -69,6 +71,7 @@ class ShardRunner final : public TaskRunner, private ShardOutput {
                     std::shared_ptr<const engine::Snapshot> data) override;
   void FlushMessages() override;
   void HandOver(SplitChild child) override;
+  void Notify(MergeNotice notice) override;
   bool AllShardsRun() override;
   PipelineHealth ShareHealth(PipelineHealth own) override;
   void Install(InstallTask task, Task done) override;
@@ -80,6 +83,7 @@ class ShardRunner final : public TaskRunner, private ShardOutput {
   void AskSplitIds(metapb::Region region, uint32_t count,
                    Callback<absl::StatusOr<std::vector<pdpb::SplitID>>> done) override;
   void AskRegion(RegionId region, Callback<absl::StatusOr<metapb::Region>> done) override;
+  void AskRegionAt(std::string key, Callback<absl::StatusOr<metapb::Region>> done) override;
 
   StoreServices& services_;
   const RaftStoreOptions& options_;
@@ -97,6 +101,7 @@ class ShardRunner final : public TaskRunner, private ShardOutput {
   int inputs_ = 0;  // Since the last round; so their bytes.
   size_t input_bytes_ = 0;
   uint64_t unflushed_messages_ = 0;
+  std::vector<pdpb::RegionHeartbeatRequest> heartbeats_;  // Of the current round.
   struct Counts {
     uint64_t regions = 0;
     uint64_t leaders = 0;

@@ -63,6 +63,7 @@ StoreServices::StoreServices(RaftStoreOptions given)
       reporter_({.send_heartbeat = std::bind_front(&PdClient::RegionHeartbeat, options.pd),
                  .send_split = std::bind_front(&StoreServices::SendSplit, this)}) {
   CHECK(options.log_writer != nullptr && !options.apply_workers.empty());
+  CHECK_LE(options.apply_workers.size(), Milestones::kMaxWriters);
 }
 
 StoreServices::~StoreServices() = default;
@@ -74,6 +75,7 @@ void StoreServices::PostToAll(const std::function<void(Shard&)>& work) const {
 
 void StoreServices::OnSnapshotSent(RegionId region, PeerId to, bool success, Duration took,
                                    uint64_t bytes) {
+  CHECK_GT(stats.sending_snapshots.load(), 0U) << "a snapshot was reported twice";
   --stats.sending_snapshots;
   metrics.CountSnapshot("generate", success ? "success" : "fail");
   metrics.snapshot_read.Add(bytes);
@@ -106,9 +108,9 @@ void StoreServices::MayTakeSnapshot(raft_serverpb::RaftMessage message,
   });
 }
 
-void StoreServices::ReportRegion(pdpb::RegionHeartbeatRequest heartbeat) {
-  first_shard().Post([this, heartbeat = std::move(heartbeat)]() mutable {
-    reporter_.Heartbeat(std::move(heartbeat));
+void StoreServices::ReportRegions(std::vector<pdpb::RegionHeartbeatRequest> heartbeats) {
+  first_shard().Post([this, heartbeats = std::move(heartbeats)]() mutable {
+    for (auto& heartbeat : heartbeats) reporter_.Heartbeat(std::move(heartbeat));
   });
 }
 
@@ -133,6 +135,7 @@ void StoreServices::CountUnreachable(StoreId store) {
 }
 
 void StoreServices::Fatal(const absl::Status& status) {
+  CHECK(!status.ok());
   if (failed_.exchange(true)) return;
   metrics.critical_errors.Add();
   LOG_FATAL(options.logger, "this store must stop", {"error", Message(status)});

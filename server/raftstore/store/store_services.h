@@ -32,7 +32,7 @@ class StoreServices {
   // Has every shard do this on its strand.
   void PostToAll(const std::function<void(Shard&)>& work) const;
   // They reach PD in the order of the calls (RegionReporter).
-  void ReportRegion(pdpb::RegionHeartbeatRequest heartbeat);
+  void ReportRegions(std::vector<pdpb::RegionHeartbeatRequest> heartbeats);
   void ReportSplit(std::vector<metapb::Region> parts);
   void CountUnreachable(StoreId store);
   void Fatal(const absl::Status& status);

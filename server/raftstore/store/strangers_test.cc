@@ -117,6 +117,7 @@ TEST(Newcomers, AReplicaOfAnUnheardOfRegionStaysWhileThereIsRoom) {
     raft_serverpb::RaftMessage m;
     m.set_region_id(region);
     m.mutable_region_epoch()->set_conf_ver(3);
+    m.mutable_region_epoch()->set_version(2);
     m.mutable_from_peer()->set_id(10 * region + 1);
     m.mutable_from_peer()->set_store_id(1);
     m.mutable_to_peer()->set_id(10 * region + 4);

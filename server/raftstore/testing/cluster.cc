@@ -2,7 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdlib>
+#include <tuple>
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
@@ -73,10 +75,10 @@ void TestStore::Start() {
                                                 .output = this,
                                                 .random = random_.get(),
                                                 .delegates = delegates_.get(),
+                                                .admission = &admission,
                                                 .observer = observer,
                                                 .handover_check = &cluster_->handover_check});
-  for (const auto& [region, state] : *replicas)
-    CHECK_OK(store_->Load(region, state, cluster_->now));
+  for (const Applier& state : *replicas) CHECK_OK(store_->Load(state, cluster_->now));
   if (!replicas->empty()) store_->OnRestart(cluster_->now);
   if (cluster_->hibernates_) store_->AllowHibernation();
 }
@@ -132,7 +134,8 @@ void TestStore::SendSnapshot(raft_serverpb::RaftMessage message,
   const uint64_t to = message.to_peer().store_id();
   const RegionId region(message.region_id());
   const PeerId peer(message.to_peer().id());
-  bool ok = !cluster_->drop(message) && cluster_->at(to).running();
+  bool ok = !cluster_->drop(message) && cluster_->at(to).running() &&
+            cluster_->at(to).store().MayTakeSnapshot(message);
   if (ok) {
     SnapshotReader reader(std::move(data), header.region().start_key(), header.region().end_key());
     SnapshotBuilder builder(&cluster_->at(to).engine(), &cluster_->fs,
@@ -147,6 +150,10 @@ void TestStore::SendSnapshot(raft_serverpb::RaftMessage message,
 
 void TestStore::HandOver(SplitChild child) {
   shard_strand_.Post([this, child = std::move(child)] { store_->AdoptChild(child); });
+}
+
+void TestStore::Notify(MergeNotice notice) {
+  shard_strand_.Post([this, notice = std::move(notice)] { store_->OnMergeNotice(notice); });
 }
 
 void TestStore::Install(InstallTask task, Task done) {
@@ -194,16 +201,41 @@ void TestStore::AskSplitIds(metapb::Region region, uint32_t count,
 void TestStore::AskRegion(RegionId region, Callback<absl::StatusOr<metapb::Region>> done) {
   ++questions;
   background.Post([this, region, done = std::move(done)]() mutable {
-    const pdpb::RegionHeartbeatRequest* last = nullptr;
-    for (const auto& [id, other] : cluster_->stores_) {
-      const auto found = other->heartbeats.find(region.value);
-      if (!other->running() || found == other->heartbeats.end()) continue;
-      if (last == nullptr || found->second.term() > last->term()) last = &found->second;
+    for (const metapb::Region& known : cluster_->ReportedRegions()) {
+      if (known.id() == region.value) return std::move(done)(known);
     }
-    absl::StatusOr<metapb::Region> info = NotFound("no heartbeat has named it");
-    if (last != nullptr) info = last->region();
-    std::move(done)(info);
+    std::move(done)(NotFound("no heartbeat has named it"));
   });
+}
+
+void TestStore::AskRegionAt(std::string key, Callback<absl::StatusOr<metapb::Region>> done) {
+  background.Post([this, key = std::move(key), done = std::move(done)]() mutable {
+    for (const metapb::Region& known : cluster_->ReportedRegions()) {
+      if (InRange(key, known.start_key(), known.end_key())) return std::move(done)(known);
+    }
+    std::move(done)(NotFound("no heartbeat has named it"));
+  });
+}
+
+std::vector<metapb::Region> TestCluster::ReportedRegions() const {
+  std::vector<pdpb::RegionHeartbeatRequest> all;
+  for (const auto& [id, store] : stores_) {
+    if (!store->running()) continue;
+    for (const auto& [region, heartbeat] : store->heartbeats) all.push_back(heartbeat);
+  }
+  std::ranges::stable_sort(all, std::greater(), [](const pdpb::RegionHeartbeatRequest& heartbeat) {
+    return std::tuple(heartbeat.region().region_epoch().version(), heartbeat.term());
+  });
+  std::vector<metapb::Region> regions;
+  for (const pdpb::RegionHeartbeatRequest& heartbeat : all) {
+    const metapb::Region& older = heartbeat.region();
+    const auto overlaps = [&](const metapb::Region& newer) {
+      return InRange(older.start_key(), newer.start_key(), newer.end_key()) ||
+             InRange(newer.start_key(), older.start_key(), older.end_key());
+    };
+    if (std::ranges::none_of(regions, overlaps)) regions.push_back(older);
+  }
+  return regions;
 }
 
 TestCluster::TestCluster(int stores, int replicas) {
@@ -358,6 +390,15 @@ std::vector<metapb::Region> TestCluster::Split(std::vector<std::string> keys, ui
   Settle();
   Tick();
   return *regions;
+}
+
+void TestCluster::OrderMerge(uint64_t source, uint64_t target) {
+  Shard& leader = at(Leader(source)).store();
+  pdpb::RegionHeartbeatResponse order;
+  order.set_region_id(source);
+  *order.mutable_region_epoch() = leader.FindPeer(RegionId(source))->region().region_epoch();
+  *order.mutable_merge()->mutable_target() = leader.FindPeer(RegionId(target))->region();
+  leader.OnPdOrder(order);
 }
 
 void TestCluster::AllowHibernation() {

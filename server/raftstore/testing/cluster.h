@@ -56,6 +56,7 @@ class TestStore : public ShardOutput {
   StoreId id() const { return id_; }
   const absl::Status& fatal() const { return fatal_; }
 
+  AdmissionController admission;
   // Background work that waits; run by TestCluster::Settle unless `hold_background`.
   ManualStrand background;
   bool hold_background = false;
@@ -71,6 +72,7 @@ class TestStore : public ShardOutput {
                     std::shared_ptr<const engine::Snapshot> data) override;
   void FlushMessages() override {}
   void HandOver(SplitChild child) override;
+  void Notify(MergeNotice notice) override;
   bool AllShardsRun() override { return true; }
   PipelineHealth ShareHealth(PipelineHealth own) override { return own; }
   void Install(InstallTask task, Task done) override;
@@ -82,6 +84,7 @@ class TestStore : public ShardOutput {
   void AskSplitIds(metapb::Region region, uint32_t count,
                    Callback<absl::StatusOr<std::vector<pdpb::SplitID>>> done) override;
   void AskRegion(RegionId region, Callback<absl::StatusOr<metapb::Region>> done) override;
+  void AskRegionAt(std::string key, Callback<absl::StatusOr<metapb::Region>> done) override;
 
  private:
   void ExpectNothingHidden(const raft_serverpb::RaftMessage& message);
@@ -133,6 +136,8 @@ class TestCluster : private Clock {
   std::string Stored(uint64_t store, const std::string& key);
   std::string Change(eraftpb::ConfChangeType type, uint64_t store, uint64_t region = 1);
   std::vector<metapb::Region> Split(std::vector<std::string> keys, uint64_t region = 1);
+  // Gives the source's leader PD's order, and runs nothing.
+  void OrderMerge(uint64_t source, uint64_t target);
 
   // True: the message is lost.
   std::function<bool(const raft_serverpb::RaftMessage&)> drop = [](const auto&) { return false; };
@@ -159,6 +164,8 @@ class TestCluster : private Clock {
     raft_serverpb::RaftMessage message;
     std::shared_ptr<SnapshotFiles> files;
   };
+  // As PD would know them from the heartbeats of running stores, newest first.
+  std::vector<metapb::Region> ReportedRegions() const;
   bool Step();
   MonotonicTime Now() override { return now; }
   MonotonicTime CoarseNow() override { return now; }

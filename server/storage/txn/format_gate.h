@@ -15,7 +15,7 @@
 namespace tikv::server {
 
 // The newest format that this store reads and writes (docs/upgrading.md).
-inline constexpr int kFormatVersion = 3;
+inline constexpr int kFormatVersion = 4;
 // The formats that brought each feature.
 inline constexpr int kNewLocksFormat = 2;
 inline constexpr int kHibernationFormat = 3;
