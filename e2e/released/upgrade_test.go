@@ -31,8 +31,8 @@ raftstore.pd-heartbeat-tick-interval = "1s"
 
 // TestRollingUpgrade replaces the servers one at a time under load, PD first.  In between, old and
 // new servers take turns at leading, split regions and send each other snapshots.  One PD member and
-// one store also go back to the old version.  No request may fail, and regions hibernate only once all
-// stores are new.
+// one store also go back to the old version.  No request may fail, and regions hibernate and merge only
+// once all stores are new.
 func TestRollingUpgrade(t *testing.T) {
 	if *oldBin == "" {
 		t.Skip("NOT TESTED: the rolling upgrade needs -old-bin=FOLDER with the binaries of an older release")
@@ -56,6 +56,8 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 	}
 	u.must(c.WaitAsleep(u.ctx, 1))
+	u.must(c.Merge(u.ctx, u.border(1, 0), u.border(1, upgradeRows/11)))
+	u.progress(5)
 	u.stopLoad()
 	require.NoError(t, context.Cause(u.ctx))
 	for _, p := range c.Stores {
@@ -179,6 +181,7 @@ func (u *upgrade) replace(p *cluster.Process, bin string) {
 		for end := time.Now().Add(10 * time.Second); time.Now().Before(end); {
 			u.progress(5)
 		}
+		require.ErrorContains(u.t, u.c.OrderMerge(u.border(1, 0), u.border(1, upgradeRows/11)), "format version")
 	}
 	u.must(p.Stop(time.Minute))
 	u.progress(60)
@@ -223,7 +226,11 @@ func leadPD(ctx context.Context, c *cluster.Cluster, p *cluster.Process) error {
 // split splits the two tables in turn.
 func (u *upgrade) split() {
 	u.splits++
-	keyspace := []string{"r\x00\x00\x00", "x\x00\x00\x00"}[u.splits%2]
-	key := append([]byte(keyspace), u.tables[u.splits%2].Key(u.splits*upgradeRows/11)...)
-	u.must(u.c.Split(u.ctx, string(codec.EncodeBytes(nil, key))))
+	u.must(u.c.Split(u.ctx, u.border(u.splits%2, u.splits*upgradeRows/11)))
+}
+
+// border is a row's key as regions spell it.
+func (u *upgrade) border(table, row int) string {
+	keyspace := []string{"r\x00\x00\x00", "x\x00\x00\x00"}[table]
+	return string(codec.EncodeBytes(nil, append([]byte(keyspace), u.tables[table].Key(row)...)))
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/hex"
 	"fmt"
 	"strings"
 	"time"
@@ -45,6 +46,24 @@ func (r *run) split() error {
 	r.splits++
 	return r.cluster.Admin("POST", "/pd/api/v1/operators",
 		fmt.Sprintf(`{"name":"split-region","region_id":%d,"policy":"usekey","keys":["%x"]}`, region.ID, key), nil)
+}
+
+// merge joins a region and the next one, in either direction. It makes up for an earlier split.
+func (r *run) merge() error {
+	key := r.border(r.orListKey(groupKey(r.random.Intn(groups))))
+	region, err := r.cluster.RegionAt(key)
+	if err != nil || region.EndKey == "" || r.splits == 0 {
+		return err
+	}
+	next, err := hex.DecodeString(region.EndKey)
+	if err != nil {
+		return err
+	}
+	r.splits--
+	if r.random.Intn(2) == 0 {
+		return r.cluster.OrderMerge(string(next), key)
+	}
+	return r.cluster.OrderMerge(key, string(next))
 }
 
 // orListKey sends a third of the moves to the regions of list-append, if that runs.

@@ -120,6 +120,8 @@ func (r *run) move() {
 		if r.random.Intn(4) == 0 {
 			r.single("PD leader resigns", r.resign)
 		}
+	case 4:
+		err = r.merge()
 	}
 	if err != nil {
 		r.record.met("admin: " + shorten(err))

@@ -131,6 +131,11 @@ func (w *writer) leaveThirdStoreBehind(ctx context.Context) error {
 	if err := w.c.LeadAll(ctx, w.c.Stores[0]); err != nil {
 		return err
 	}
+	if w.format >= 4 && w.API == kvrpcpb.APIVersion_V1 {
+		if err := w.killThirdStoreInMerge(ctx); err != nil {
+			return err
+		}
+	}
 	w.c.Stores[2].Kill()
 	if err := w.split(released.RawPrefix + "15")(ctx); err != nil {
 		return err
