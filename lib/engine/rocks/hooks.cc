@@ -45,7 +45,12 @@ absl::Status ErrorListener::status() const {
   return status_;
 }
 
-void ErrorListener::OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) {
+void ErrorListener::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
+                                      rocksdb::Status* error) {
+  if (reason == rocksdb::BackgroundErrorReason::kCompaction && suspects_->Tolerate(*error)) {
+    *error = rocksdb::Status::OK();  // It has changed nothing, and is tried again in a second.
+    return;
+  }
   Set(FromRocks(*error, "background work"));
 }
 

@@ -10,6 +10,7 @@
 #include <mutex>
 
 #include "lib/engine/engine.h"
+#include "lib/engine/rocks/suspect_files.h"
 
 namespace tikv::engine {
 
@@ -27,15 +28,18 @@ class FilterSwitch final : public rocksdb::CompactionFilterFactory {
   std::shared_ptr<engine::CompactionFilterFactory> factory_;
 };
 
-// Remembers why RocksDB stopped writing.
+// Remembers why RocksDB stopped writing, and keeps it from stopping for damage that `suspects`
+// tolerates.
 class ErrorListener final : public rocksdb::EventListener {
  public:
+  explicit ErrorListener(SuspectFiles* suspects) : suspects_(suspects) {}
   absl::Status status() const;
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
   void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& info) override;
   void Set(absl::Status status);
 
  private:
+  SuspectFiles* const suspects_;
   mutable std::mutex mutex_;
   absl::Status status_;
 };

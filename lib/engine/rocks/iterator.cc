@@ -7,7 +7,7 @@
 
 #include "lib/base/status.h"
 #include "lib/engine/rocks/activity.h"
-#include "lib/engine/rocks/status.h"
+#include "lib/engine/rocks/suspect_files.h"
 
 namespace tikv::engine {
 namespace {
@@ -27,8 +27,9 @@ rocksdb::ReadTier Tier(bool cache_only) {
 class RocksIterator final : public Iterator {
  public:
   RocksIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf, const rocksdb::Snapshot* snapshot,
-                IteratorOptions options, Recent* seeks, TableFilter filter)
+                IteratorOptions options, Recent* seeks, SuspectFiles* suspects, TableFilter filter)
       : seeks_(seeks),
+        suspects_(suspects),
         options_(std::move(options)),
         lower_(ToSlice(options_.lower)),
         upper_(ToSlice(options_.upper)) {
@@ -65,11 +66,12 @@ class RocksIterator final : public Iterator {
   std::string_view value() const override { return ToView(it_->value()); }
   absl::Status status() const override {
     const rocksdb::Status s = it_->status();
-    return s.ok() ? absl::OkStatus() : FromRocks(s, "iterate");
+    return s.ok() ? absl::OkStatus() : suspects_->FailRead(s, "iterate");
   }
 
  private:
   Recent* const seeks_;
+  SuspectFiles* const suspects_;
   const IteratorOptions options_;
   const rocksdb::Slice lower_;  // Of options_; RocksDB keeps pointers to both.
   const rocksdb::Slice upper_;
@@ -80,7 +82,8 @@ class RocksIterator final : public Iterator {
 
 absl::StatusOr<bool> RocksGet(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
                               const rocksdb::Snapshot* snapshot, std::string_view key,
-                              PinnedValue* value, const ReadOptions& options, Activity* activity) {
+                              PinnedValue* value, const ReadOptions& options, Activity* activity,
+                              SuspectFiles* suspects) {
   TurnOffPerfCountsOnFirstRead();
   const SampledTimer timer(&activity->get);
   std::optional<SampledDisk> disk;
@@ -98,15 +101,15 @@ absl::StatusOr<bool> RocksGet(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
   }
   value->Reset();
   if (s.IsNotFound()) return false;
-  return FromRocks(s, "get");
+  return suspects->FailRead(s, "get");
 }
 
 std::unique_ptr<Iterator> NewRocksIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
                                            const rocksdb::Snapshot* snapshot,
                                            IteratorOptions options, Recent* seeks,
-                                           TableFilter filter) {
+                                           SuspectFiles* suspects, TableFilter filter) {
   TurnOffPerfCountsOnFirstRead();
-  return std::make_unique<RocksIterator>(db, cf, snapshot, std::move(options), seeks,
+  return std::make_unique<RocksIterator>(db, cf, snapshot, std::move(options), seeks, suspects,
                                          std::move(filter));
 }
 

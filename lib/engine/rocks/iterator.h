@@ -11,21 +11,27 @@ namespace tikv::engine {
 
 class Activity;
 class Recent;
+class SuspectFiles;
 
 inline rocksdb::Slice ToSlice(std::string_view s) { return {s.data(), s.size()}; }
 inline std::string_view ToView(const rocksdb::Slice& s) { return {s.data(), s.size()}; }
+// In a table file, eight bytes follow each key: the entry's type, then its sequence number.
+inline std::string_view UserKeyOf(std::string_view internal) {
+  return internal.substr(0, internal.size() - 8);
+}
 
 // Whether an iterator reads a file; empty: it reads all.
 using TableFilter = std::function<bool(const rocksdb::TableProperties&)>;
 
 // `snapshot` may be null: the state of now.  `activity` and `seeks` are told how long some of them
-// took; they must outlive the iterator.
+// took, and `suspects` of errors; they must outlive the iterator.
 absl::StatusOr<bool> RocksGet(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
                               const rocksdb::Snapshot* snapshot, std::string_view key,
-                              PinnedValue* value, const ReadOptions& options, Activity* activity);
+                              PinnedValue* value, const ReadOptions& options, Activity* activity,
+                              SuspectFiles* suspects);
 std::unique_ptr<Iterator> NewRocksIterator(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
                                            const rocksdb::Snapshot* snapshot,
                                            IteratorOptions options, Recent* seeks,
-                                           TableFilter filter = nullptr);
+                                           SuspectFiles* suspects, TableFilter filter = nullptr);
 
 }  // namespace tikv::engine

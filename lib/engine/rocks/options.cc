@@ -113,6 +113,8 @@ rocksdb::DBOptions ToDbOptions(const RocksOptions& options) {
   db.wal_bytes_per_sync = 1 << 20;
   // After a crash the raft log replays what the WAL lost: the state at any moment will do.
   db.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
+  // A file with blanked blocks has fewer entries than its properties say (damaged_blocks.h).
+  db.compaction_verify_record_count = !options.tolerate_damage;
   db.avoid_unnecessary_blocking_io = true;
   db.skip_stats_update_on_db_open = true;
   db.stats_dump_period_sec = 0;

@@ -17,7 +17,9 @@
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/engine/rocks/activity.h"
+#include "lib/engine/rocks/damaged_files.h"
 #include "lib/engine/rocks/hooks.h"
+#include "lib/engine/rocks/ingester.h"
 #include "lib/engine/rocks/iterator.h"
 #include "lib/engine/rocks/options.h"
 #include "lib/engine/rocks/peek.h"
@@ -42,13 +44,14 @@ class LentBatch final : public rocksdb::WriteBatch {
 class RocksSnapshot final : public Snapshot {
  public:
   RocksSnapshot(rocksdb::DB* db, const Handles& handles, SnapshotTickets* tickets,
-                Activity* activity)
+                Activity* activity, SuspectFiles* suspects)
       : db_(db),
         handles_(handles),
         tickets_(tickets),
         ticket_(tickets->Take()),
         snapshot_(db->GetSnapshot()),
-        activity_(activity) {}
+        activity_(activity),
+        suspects_(suspects) {}
   ~RocksSnapshot() override {
     db_->ReleaseSnapshot(snapshot_);
     tickets_->Return(ticket_);
@@ -59,26 +62,35 @@ class RocksSnapshot final : public Snapshot {
   absl::StatusOr<bool> Get(Cf cf, std::string_view key, PinnedValue* value,
                            const ReadOptions& options) const override {
     return RocksGet(db_, handles_[static_cast<size_t>(cf)], snapshot_, key, value, options,
-                    activity_);
+                    activity_, suspects_);
   }
   std::unique_ptr<Iterator> NewIterator(Cf cf, IteratorOptions options) const override {
     return NewRocksIterator(db_, handles_[static_cast<size_t>(cf)], snapshot_, std::move(options),
-                            &activity_->seek);
+                            &activity_->seek, suspects_);
   }
 
  private:
   rocksdb::DB* const db_;
   const Handles& handles_;          // The engine's, which outlives us.
-  SnapshotTickets* const tickets_;  // So do these and the activity.
+  SnapshotTickets* const tickets_;  // So do the other pointers.
   const SnapshotTickets::Ticket ticket_;
   const rocksdb::Snapshot* const snapshot_;
   Activity* const activity_;
+  SuspectFiles* const suspects_;
 };
+
+// A file that reached the disk only when it is finished would hold up the Raft log's syncs.
+rocksdb::EnvOptions SteadyWrites() {
+  rocksdb::EnvOptions options;
+  options.writable_file_max_buffer_size = 128 << 10;
+  options.bytes_per_sync = 256 << 10;
+  return options;
+}
 
 class RocksSstWriter final : public SstWriter {
  public:
   RocksSstWriter(const rocksdb::Options& options, rocksdb::ColumnFamilyHandle* cf)
-      : writer_(rocksdb::EnvOptions(), options, cf, /*invalidate_page_cache=*/false) {}
+      : writer_(SteadyWrites(), options, cf, /*invalidate_page_cache=*/false) {}
 
   absl::Status Open(const std::string& path) {
     return FromRocks(writer_.Open(path), "create sst " + path);
@@ -121,10 +133,12 @@ class RocksEngine final : public RocksKvEngine {
   absl::StatusOr<bool> Get(Cf cf, std::string_view key, PinnedValue* value,
                            const ReadOptions& options) const override;
   std::unique_ptr<Iterator> NewIterator(Cf cf, IteratorOptions options) const override {
-    return NewRocksIterator(db_.get(), Handle(cf), nullptr, std::move(options), &activity_->seek);
+    return NewRocksIterator(db_.get(), Handle(cf), nullptr, std::move(options), &activity_->seek,
+                            &suspects_);
   }
   std::shared_ptr<const Snapshot> GetSnapshot() const override {
-    return std::make_shared<RocksSnapshot>(db_.get(), handles_, &snapshots_, activity_.get());
+    return std::make_shared<RocksSnapshot>(db_.get(), handles_, &snapshots_, activity_.get(),
+                                           &suspects_);
   }
   void SetCompactionFilter(Cf cf, std::shared_ptr<CompactionFilterFactory> factory) override {
     filters_[static_cast<size_t>(cf)]->Set(std::move(factory));
@@ -154,12 +168,14 @@ class RocksEngine final : public RocksKvEngine {
   }
   void EndManualCompactions() override;
   TableFiles* write_files() override { return write_files_.get(); }
+  TableDamage* damage() override { return damage_.get(); }
 
  private:
   rocksdb::ColumnFamilyHandle* Handle(Cf cf) const { return handles_[static_cast<size_t>(cf)]; }
   absl::Status CheckFamilies(const rocksdb::DBOptions& db_options) const;
   // A key beyond every key of the range, where a bound is needed and the caller has none.
   absl::StatusOr<std::string> ActualEnd(Cf cf, std::string_view end) const;
+  absl::Status DeleteKeys(Cf cf, const KeyRange& range);
   absl::StatusOr<RangeEstimate> EstimateFiles(Cf cf, const rocksdb::Range& range) const;
 
   RocksOptions options_;  // Written by Reconfigure only; what others read stays as at the start.
@@ -169,7 +185,8 @@ class RocksEngine final : public RocksKvEngine {
   std::shared_ptr<rocksdb::RateLimiter> rate_limiter_;
   std::shared_ptr<rocksdb::Statistics> statistics_;
   std::array<std::shared_ptr<FilterSwitch>, kCfCount> filters_;
-  std::shared_ptr<ErrorListener> errors_ = std::make_shared<ErrorListener>();
+  mutable SuspectFiles suspects_{options_.dir, options_.tolerate_damage};
+  std::shared_ptr<ErrorListener> errors_ = std::make_shared<ErrorListener>(&suspects_);
   std::shared_ptr<SealListener> seals_ = std::make_shared<SealListener>(errors_);
   std::shared_ptr<Activity> activity_ = std::make_shared<Activity>();
   std::shared_ptr<GarbageIndex> garbage_ = std::make_shared<GarbageIndex>();
@@ -182,6 +199,8 @@ class RocksEngine final : public RocksKvEngine {
   Handles handles_{};
   std::optional<Reclaimer> reclaimer_;
   std::unique_ptr<TableFiles> write_files_;
+  std::unique_ptr<Ingester> ingester_;
+  std::unique_ptr<DamagedFiles> damage_;
 };
 
 // A folder of somebody else, or of a version we do not know, is not ours to change.
@@ -251,8 +270,14 @@ absl::Status RocksEngine::Open() {
   seals_->SetDb(db);
   std::copy(handles.begin(), handles.end(), handles_.begin());
   reclaimer_.emplace(this, db, handles_, garbage_.get());
+  ingester_ = std::make_unique<Ingester>(db, &suspects_);
+  if (options_.tolerate_damage) {
+    damage_ = std::make_unique<DamagedFiles>(this, db, handles_, &suspects_, &snapshots_);
+    RETURN_IF_ERROR(damage_->LoadMarks());
+  }
   if (options_.write_summarizer) {
-    write_files_ = NewSummarizedFiles(db, handles_, options_.write_summarizer, &activity_->seek);
+    write_files_ =
+        NewSummarizedFiles(db, handles_, options_.write_summarizer, &activity_->seek, &suspects_);
   }
   for (Cf cf : kAllCfs) {
     // Batches name families by number.
@@ -267,7 +292,8 @@ absl::Status RocksEngine::Open() {
 absl::StatusOr<bool> RocksEngine::Get(Cf cf, std::string_view key, PinnedValue* value,
                                       const ReadOptions& options) const {
   const auto read = [&] {
-    return RocksGet(db_.get(), Handle(cf), nullptr, key, value, options, activity_.get());
+    return RocksGet(db_.get(), Handle(cf), nullptr, key, value, options, activity_.get(),
+                    &suspects_);
   };
   if (cf != RowCache::kFamily || !row_cache_.enabled()) return read();
   const RowCache::Version version = row_cache_.VersionOf(key);
@@ -331,14 +357,23 @@ absl::Status RocksEngine::DeleteFilesInRange(Cf cf, std::string_view begin, std:
                                                           /*include_end=*/false),
                               "delete files"));
   }
-  // No tombstone over an empty range: a file ingested there next would force a flush and land in
-  // level 0.
-  const auto left =
-      NewIterator(cf, {.lower = std::string(begin), .upper = actual_end, .fill_cache = false});
-  left->SeekToFirst();
-  if (!left->Valid()) return left->status();
+  return DeleteKeys(cf, {std::string(begin), actual_end});
+}
+
+// Where it can, it keeps the tombstone out of the memtable: see Ingester.
+absl::Status RocksEngine::DeleteKeys(Cf cf, const KeyRange& range) {
+  const auto it = NewIterator(cf, {.lower = range.begin, .upper = range.end, .fill_cache = false});
+  it->SeekToLast();
+  if (it->Valid()) {
+    // RocksDB counts a tombstone's end as part of its file, and `range.end` may be in the memtable.
+    const KeyRange used{range.begin, std::string(it->key()) + '\0'};
+    const RowCache::Change change(&row_cache_, cf);
+    if (ingester_->TryDeleteRange(Handle(cf), used)) return absl::OkStatus();
+  } else if (!absl::IsDataLoss(it->status())) {  // Keys that cannot be read can still be deleted.
+    return it->status();
+  }
   WriteBatch rest;
-  rest.DeleteRange(cf, begin, actual_end);
+  rest.DeleteRange(cf, range.begin, range.end);
   return Write(&rest, {});
 }
 
@@ -367,10 +402,8 @@ absl::StatusOr<std::unique_ptr<SstWriter>> RocksEngine::NewSstWriter(Cf cf,
 
 absl::Status RocksEngine::IngestSst(Cf cf, const std::vector<std::string>& paths) {
   if (paths.empty()) return absl::OkStatus();
-  rocksdb::IngestExternalFileOptions ingest;
-  ingest.move_files = true;
   const RowCache::Change change(&row_cache_, cf);
-  RETURN_IF_ERROR(FromRocks(db_->IngestExternalFile(Handle(cf), paths, ingest), "ingest"));
+  RETURN_IF_ERROR(ingester_->Ingest(Handle(cf), paths));
   for (const std::string& path : paths) {
     // Gone already if it was linked, left over if it had to be copied.
     rocksdb::Env::Default()->DeleteFile(path).PermitUncheckedError();

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "lib/engine/engine.h"
+#include "lib/engine/table_damage.h"
 #include "lib/engine/table_files.h"
 
 namespace tikv::engine {
@@ -41,6 +42,8 @@ struct RocksOptions {
   std::array<std::shared_ptr<CompactionFilterFactory>, kCfCount> filters;
 
   SummarizerFactory write_summarizer;  // For the files of the write family; may be empty.
+  // A damaged table file does not stop writes.  The owner must attend to RocksKvEngine::damage.
+  bool tolerate_damage = false;
 
   RocksOptions();  // Fills `cf` with what suits each family.
 };
@@ -78,6 +81,8 @@ class RocksKvEngine : public KvEngine {
   virtual void EndManualCompactions() = 0;
   // Null without RocksOptions::write_summarizer.
   virtual TableFiles* write_files() = 0;
+  // Null without RocksOptions::tolerate_damage.
+  virtual TableDamage* damage() = 0;
 };
 
 // Opens or creates.  Unavailable when another process has the folder; FailedPrecondition when the

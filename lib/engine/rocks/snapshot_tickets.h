@@ -23,6 +23,8 @@ class SnapshotTickets {
     uint64_t serial = 0;
   };
 
+  using Serials = std::array<uint64_t, Sharded<int>::kCount>;  // One for each shard.
+
   // Before the snapshot is taken.
   Ticket Take() {
     static thread_local char mark;  // Its address tells threads apart.
@@ -47,14 +49,29 @@ class SnapshotTickets {
     returned_.notify_all();
   }
 
-  // Whether all that are out now are back within `patience`.  Later ones do not matter.
-  bool WaitForAll(std::chrono::milliseconds patience) {
+  // The last tickets that have been taken so far.
+  Serials Issued() {
     Serials last;
     for (size_t i = 0; i < last.size(); ++i) {
       Shard& shard = shards_[i];
       const MutexLock lock(&shard.mutex);
       last[i] = shard.last;
     }
+    return last;
+  }
+
+  bool AreBackUpTo(const Serials& last) {
+    for (size_t i = 0; i < last.size(); ++i) {
+      Shard& shard = shards_[i];
+      const MutexLock lock(&shard.mutex);
+      if (!shard.live.empty() && *shard.live.begin() <= last[i]) return false;
+    }
+    return true;
+  }
+
+  // Whether all that are out now are back within `patience`.  Later ones do not matter.
+  bool WaitForAll(std::chrono::milliseconds patience) {
+    const Serials last = Issued();
     std::unique_lock lock(wait_mutex_);
     ++waiting_;
     const bool all = returned_.wait_for(lock, patience, [&] { return AreBackUpTo(last); });
@@ -68,16 +85,6 @@ class SnapshotTickets {
     std::set<uint64_t> live ABSL_GUARDED_BY(mutex);
     uint64_t last ABSL_GUARDED_BY(mutex) = 0;
   };
-  using Serials = std::array<uint64_t, Sharded<Shard>::kCount>;
-
-  bool AreBackUpTo(const Serials& last) {
-    for (size_t i = 0; i < last.size(); ++i) {
-      Shard& shard = shards_[i];
-      const MutexLock lock(&shard.mutex);
-      if (!shard.live.empty() && *shard.live.begin() <= last[i]) return false;
-    }
-    return true;
-  }
 
   Sharded<Shard> shards_;
   std::atomic<int> waiting_{0};

@@ -60,19 +60,20 @@ class SummaryCollectorFactory final : public rocksdb::TablePropertiesCollectorFa
 class SummarizedFiles final : public TableFiles {
  public:
   SummarizedFiles(rocksdb::DB* db, const Handles& handles, SummarizerFactory summarizer,
-                  Recent* seeks)
+                  Recent* seeks, SuspectFiles* suspects)
       : db_(db),
         cf_(handles[static_cast<size_t>(Cf::kWrite)]),
         locks_(handles[static_cast<size_t>(Cf::kLock)]),
         summarizer_(std::move(summarizer)),
-        seeks_(seeks) {}
+        seeks_(seeks),
+        suspects_(suspects) {}
 
   absl::StatusOr<bool> Flush() override;
   absl::StatusOr<std::vector<TableFile>> List() override;
   absl::Status Summarize(TableFile* file) override;
   std::unique_ptr<Iterator> NewIterator(
       IteratorOptions options, std::shared_ptr<const std::set<std::string>> skipped) override {
-    return NewRocksIterator(db_, cf_, nullptr, std::move(options), seeks_,
+    return NewRocksIterator(db_, cf_, nullptr, std::move(options), seeks_, suspects_,
                             [skipped = std::move(skipped)](const rocksdb::TableProperties& table) {
                               const std::string id = TableFileId(table);
                               return id.empty() || !skipped->contains(id);
@@ -87,6 +88,7 @@ class SummarizedFiles final : public TableFiles {
   rocksdb::ColumnFamilyHandle* const locks_;
   const SummarizerFactory summarizer_;
   Recent* const seeks_;
+  SuspectFiles* const suspects_;
   std::map<std::string, TableFile> known_;  // The last list, by path.
 };
 
@@ -161,8 +163,9 @@ std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewSummaryCollectorFac
 }
 
 std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, const Handles& handles,
-                                               SummarizerFactory summarizer, Recent* seeks) {
-  return std::make_unique<SummarizedFiles>(db, handles, std::move(summarizer), seeks);
+                                               SummarizerFactory summarizer, Recent* seeks,
+                                               SuspectFiles* suspects) {
+  return std::make_unique<SummarizedFiles>(db, handles, std::move(summarizer), seeks, suspects);
 }
 
 }  // namespace tikv::engine

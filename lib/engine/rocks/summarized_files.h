@@ -15,6 +15,7 @@
 namespace tikv::engine {
 
 class Recent;
+class SuspectFiles;
 
 // Stores a summary in every file that RocksDB writes.
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewSummaryCollectorFactory(
@@ -22,6 +23,7 @@ std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewSummaryCollectorFac
 
 // The files of the write family.  All pointers must outlive the result.
 std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, const Handles& handles,
-                                               SummarizerFactory summarizer, Recent* seeks);
+                                               SummarizerFactory summarizer, Recent* seeks,
+                                               SuspectFiles* suspects);
 
 }  // namespace tikv::engine

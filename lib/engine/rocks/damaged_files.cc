@@ -1,0 +1,120 @@
+#include "lib/engine/rocks/damaged_files.h"
+
+#include <rocksdb/convenience.h>
+#include <rocksdb/env.h>
+
+#include "lib/base/check.h"
+#include "lib/base/status.h"
+#include "lib/engine/rocks/status.h"
+
+namespace tikv::engine {
+namespace {
+
+constexpr std::string_view kMarkSuffix = ".damaged";
+// An error may be a fault of memory that does not recur.  But a file that keeps failing although
+// its checksums match, such as one that belongs to another database, counts as damaged throughout.
+constexpr int kMaxUnconfirmed = 3;
+
+}  // namespace
+
+absl::Status DamagedFiles::LoadMarks() {
+  std::vector<std::string> names;
+  RETURN_IF_ERROR(FromRocks(db_->GetEnv()->GetChildren(db_->GetName(), &names), "list files"));
+  for (const std::string& name : names) {
+    if (!name.ends_with(kMarkSuffix)) continue;
+    suspects_->Add(name.substr(0, name.size() - kMarkSuffix.size()), "found before the restart");
+  }
+  return absl::OkStatus();
+}
+
+std::vector<DamagedFile> DamagedFiles::Survey() {
+  const auto suspects = suspects_->List();
+  const auto live = LiveFiles();
+  std::erase_if(unconfirmed_, [&](const auto& entry) { return !live.contains(entry.first); });
+  for (const auto& [name, error] : suspects) {
+    if (!live.contains(name)) {
+      Forget(name);
+    } else if (!verified_.contains(name)) {
+      Verify(live.at(name), error);
+    }
+  }
+  CHECK_LE(verified_.size(), suspects.size());
+  std::vector<DamagedFile> files;
+  files.reserve(verified_.size());
+  for (const auto& [name, verified] : verified_) files.push_back(verified.file);
+  return files;
+}
+
+void DamagedFiles::SetOnlyCopy(const std::string& name, bool only_copy) {
+  using enum SuspectFiles::Response;
+  const auto found = verified_.find(name);
+  if (found == verified_.end() || !found->second.file.discardable) return;
+  suspects_->SetResponse(name, only_copy ? kFailRead : kRetryElsewhere);
+}
+
+absl::StatusOr<bool> DamagedFiles::Discard(const DamagedFile& file) {
+  CHECK(file.discardable && verified_.contains(file.name)) << file.name;
+  Verified& verified = verified_.at(file.name);
+  CHECK(file.range.begin == verified.file.range.begin && file.range.end == verified.file.range.end);
+  // They would miss keys, or see older values, without an error.
+  if (!verified.readers) verified.readers = snapshots_->Issued();
+  if (!snapshots_->AreBackUpTo(*verified.readers)) return false;
+
+  ASSIGN_OR_RETURN(const bool gone, verified.blankable ? Blank(file) : Drop(file));
+  if (!gone) return false;
+  Forget(file.name);
+  // Among the lost entries may be tombstones and newer values, which hid others.
+  RETURN_IF_ERROR(engine_->DeleteFilesInRange(file.cf, file.range.begin, file.range.end));
+  // Moves the rest of the file off that part of the disk.  Another damaged file may prevent it.
+  engine_->CompactRange(file.cf, file.range.begin, file.range.end).IgnoreError();
+  return true;
+}
+
+std::map<std::string, rocksdb::LiveFileMetaData> DamagedFiles::LiveFiles() const {
+  std::vector<rocksdb::LiveFileMetaData> files;
+  db_->GetLiveFilesMetaData(&files);
+  std::map<std::string, rocksdb::LiveFileMetaData> by_name;
+  for (const rocksdb::LiveFileMetaData& file : files) by_name.emplace(file.relative_filename, file);
+  return by_name;
+}
+
+void DamagedFiles::Verify(const rocksdb::LiveFileMetaData& live, const std::string& error) {
+  const std::string& name = live.relative_filename;
+  const KeyRange whole{live.smallestkey, live.largestkey + '\0'};
+  const auto found = FindDamagedBlocks(PathOf(name), whole).value_or(std::nullopt);
+  if (!found && ++unconfirmed_[name] <= kMaxUnconfirmed) return Forget(name);
+  const BlockDamage damage = found.value_or(BlockDamage{.range = whole});
+
+  const std::optional<Cf> cf = CfByName(live.column_family_name);
+  CHECK(cf.has_value()) << "checked at open";
+  const bool discardable = *cf != Cf::kRaft && (damage.blankable || live.level > 0);
+  if (!discardable) suspects_->SetResponse(name, SuspectFiles::Response::kStopWrites);
+  verified_[name] = {.file = {name, *cf, damage.range, error, discardable},
+                     .whole = whole,
+                     .blankable = damage.blankable};
+  // Without the mark, a restarted engine finds the damage when it next reads there.
+  rocksdb::WriteStringToFile(db_->GetEnv(), "", PathOf(name).append(kMarkSuffix))
+      .PermitUncheckedError();
+}
+
+absl::StatusOr<bool> DamagedFiles::Blank(const DamagedFile& file) {
+  // Whatever comes of it, the next Survey has to look at the file anew.
+  const auto verified = verified_.extract(file.name);
+  return BlankDamagedBlocks(PathOf(file.name), verified.mapped().whole, file.range);
+}
+
+absl::StatusOr<bool> DamagedFiles::Drop(const DamagedFile& file) {
+  const rocksdb::Slice begin(file.range.begin), end(file.range.end);
+  RETURN_IF_ERROR(FromRocks(rocksdb::DeleteFilesInRange(db_, handles_[static_cast<size_t>(file.cf)],
+                                                        &begin, &end, /*include_end=*/false),
+                            "drop " + file.name));
+  return !LiveFiles().contains(file.name);
+}
+
+void DamagedFiles::Forget(const std::string& name) {
+  verified_.erase(name);
+  suspects_->Remove(name);
+  db_->GetEnv()->DeleteFile(PathOf(name).append(kMarkSuffix)).PermitUncheckedError();
+}
+
+}  // namespace tikv::engine

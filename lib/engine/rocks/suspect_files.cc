@@ -1,0 +1,63 @@
+#include "lib/engine/rocks/suspect_files.h"
+
+#include <absl/strings/cord.h>
+
+#include "lib/base/check.h"
+#include "lib/engine/rocks/status.h"
+#include "lib/engine/table_damage.h"
+
+namespace tikv::engine {
+
+absl::Status SuspectFiles::FailRead(const rocksdb::Status& error, std::string_view what) {
+  CHECK(!error.ok());
+  absl::Status status = FromRocks(error, what);
+  if (Note(error) == Response::kRetryElsewhere) {
+    status.SetPayload({kRetryElsewhere.data(), kRetryElsewhere.size()}, absl::Cord());
+  }
+  return status;
+}
+
+void SuspectFiles::Add(const std::string& name, std::string error) {
+  const MutexLock lock(&mutex_);
+  files_.try_emplace(name, Suspect{std::move(error)});
+}
+
+void SuspectFiles::SetResponse(const std::string& name, Response response) {
+  const MutexLock lock(&mutex_);
+  const auto found = files_.find(name);
+  CHECK(found != files_.end()) << name;
+  found->second.response = response;
+}
+
+void SuspectFiles::Remove(const std::string& name) {
+  const MutexLock lock(&mutex_);
+  files_.erase(name);
+}
+
+std::map<std::string, std::string> SuspectFiles::List() const {
+  std::map<std::string, std::string> errors;
+  const MutexLock lock(&mutex_);
+  for (const auto& [name, suspect] : files_) errors.emplace(name, suspect.error);
+  return errors;
+}
+
+SuspectFiles::Response SuspectFiles::Note(const rocksdb::Status& error) {
+  if (!enabled_ || !error.IsCorruption()) return Response::kStopWrites;
+  std::string text = error.ToString();
+  const std::optional<std::string> name = FileNamedIn(text);
+  if (!name) return Response::kStopWrites;
+  const MutexLock lock(&mutex_);
+  return files_.try_emplace(*name, Suspect{std::move(text)}).first->second.response;
+}
+
+std::optional<std::string> SuspectFiles::FileNamedIn(const std::string& text) const {
+  constexpr std::string_view kSuffix = ".sst";
+  const size_t path = text.find(prefix_);
+  if (path == std::string::npos) return std::nullopt;
+  const std::string_view rest = std::string_view(text).substr(path + prefix_.size());
+  const size_t digits = rest.find_first_not_of("0123456789");
+  if (digits == std::string::npos || !rest.substr(digits).starts_with(kSuffix)) return std::nullopt;
+  return std::string(rest.substr(0, digits + kSuffix.size()));
+}
+
+}  // namespace tikv::engine
