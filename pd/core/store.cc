@@ -258,6 +258,8 @@ absl::Status StoreTable::Heartbeat(const pdpb::StoreStats& stats, int64_t now_ms
         stats.capacity(), stats.available());
   }
   s->stats = stats;
+  auto& damaged = *s->stats.mutable_damaged_regions_id();
+  std::sort(damaged.begin(), damaged.end());
   s->meta.set_last_heartbeat(now_ms * 1'000'000);
   if (s->meta.start_timestamp() == 0) s->meta.set_start_timestamp(stats.start_time());
   return absl::OkStatus();

@@ -134,7 +134,7 @@ absl::Status OperatorBuilder::CheckMajority() const {
     if (!IsVoter(p)) continue;
     const bool works = IsSound(view_, *region_, p);
     if (Removes(StoreId(p.store_id()))) {
-      takes_sound |= works;
+      takes_sound |= works || IsDamaged(view_, *region_, p);  // It still votes.
     } else {
       ++voters;
       sound += works;
@@ -234,6 +234,9 @@ absl::StatusOr<Operator> OperatorBuilder::Build(uint32_t kind, std::string brief
 
 absl::StatusOr<Operator> MoveLeader(const ClusterView& view, RegionPtr region, StoreId to,
                                     std::string desc, uint32_t kind) {
+  if (const StoreInfo* s = view.stores.Find(to); s != nullptr && ReportsDamage(*s, *region)) {
+    return FailedPrecondition("region {} is damaged on store {}", region->meta.id(), to.value);
+  }
   const metapb::Peer* p = region->PeerOn(to);
   if (p == nullptr || !IsVoter(*p)) {
     return FailedPrecondition("region has no voter in store {}", to.value);

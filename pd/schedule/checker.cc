@@ -81,7 +81,7 @@ bool NeedsRepair(const ClusterView& view, const RegionInfo& region) {
   return std::ranges::any_of(region.meta.peers(), [&](const metapb::Peer& peer) {
     const StoreInfo* store = StoreOf(view, peer);
     return store == nullptr || !store->up() || IsLost(view, *store) ||
-           (IsLearner(peer) && !OwnsLearners(store));
+           ReportsDamage(*store, region) || (IsLearner(peer) && !OwnsLearners(store));
   });
 }
 
@@ -104,7 +104,8 @@ std::optional<Operator> ReplicaChecker::Check(const ClusterView& view, RegionPtr
     if (Paused("joint-state", view.now_ms)) return std::nullopt;
     return LeaveJointState(view, *region);
   }
-  Result op = CheckKeyspaceBounds(view, *region);
+  Result op = CheckDamage(view, region);
+  if (!op) op = CheckKeyspaceBounds(view, *region);
   if (!op) op = CheckReplicas(view, region);
   if (!op) op = CheckLeader(view, region);
   // Late, because a rule may name a key at which stores refuse to split: repairs must still run.
@@ -191,7 +192,7 @@ const StoreInfo* ReplicaChecker::FindTarget(
   stores_searched_ += view.stores.all().size();
   return BestTarget(view, region, leaving, [&](const StoreInfo& s) {
     return controller_->HasLimit(view, s.id(), true, region.approximate_size_mib) &&
-           (!allowed || allowed(s));
+           !ReportsDamage(s, region) && (!allowed || allowed(s));
   });
 }
 

@@ -13,14 +13,14 @@
 namespace tikv::pd {
 
 // Whether the region has too few or too many voters, a joint configuration, a stray learner, or a
-// peer that is down or on a store that is not up.  Looks only at the stores of its peers.
+// peer that is down, damaged or on a store that is not up.  Looks only at the stores of its peers.
 bool NeedsRepair(const ClusterView& view, const RegionInfo& region);
 
 // Looks at one region at a time; the first thing that is wrong makes the operator:
-// a joint configuration left behind, a bound of a keyspace inside the region, a stray learner, a
-// peer that is down, a peer on a store that is to be removed, too few peers, too many peers, a
-// badly spread peer, a leader on a store that rejects leaders, a label rule's boundary inside the
-// region, a size so small that it should be merged (merge.h).
+// a joint configuration left behind, a damaged peer, a bound of a keyspace inside the region, a
+// stray learner, a peer that is down, a peer on a store that is to be removed, too few peers, too
+// many peers, a badly spread peer, a leader on a store that rejects leaders, a label rule's
+// boundary inside the region, a size so small that it should be merged (merge.h).
 class ReplicaChecker {
  public:
   // `controller` must outlive the checker.
@@ -48,6 +48,7 @@ class ReplicaChecker {
   Result CheckKeyspaceBounds(const ClusterView& view, const RegionInfo& region) const;
   Result CheckLabelBounds(const ClusterView& view, const RegionInfo& region) const;
   Result CheckReplicas(const ClusterView& view, const RegionPtr& region) const;
+  Result CheckDamage(const ClusterView& view, const RegionPtr& region) const;
   Result CheckLeader(const ClusterView& view, const RegionPtr& region) const;
   Result CheckLearner(const ClusterView& view, const RegionPtr& region) const;
   Result CheckDown(const ClusterView& view, const RegionPtr& region) const;

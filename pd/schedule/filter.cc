@@ -166,10 +166,21 @@ const StoreInfo* BestTarget(const ClusterView& view, const RegionInfo& region, S
   return best;
 }
 
+bool ReportsDamage(const StoreInfo& store, const RegionInfo& region) {
+  const auto& ids = store.stats.damaged_regions_id();  // Sorted by StoreTable::Heartbeat.
+  return std::binary_search(ids.begin(), ids.end(), region.meta.id());
+}
+
+bool IsDamaged(const ClusterView& view, const RegionInfo& region, const metapb::Peer& peer) {
+  const StoreInfo* store = view.stores.Find(StoreId(peer.store_id()));
+  return store != nullptr && ReportsDamage(*store, region);
+}
+
 bool IsSound(const ClusterView& view, const RegionInfo& region, const metapb::Peer& peer) {
   const StoreInfo* s = view.stores.Find(StoreId(peer.store_id()));
   return s != nullptr && !s->removed() && !s->disconnected(view.now_ms) &&
-         !region.IsDown(PeerId(peer.id())) && !region.IsPending(PeerId(peer.id()));
+         !ReportsDamage(*s, region) && !region.IsDown(PeerId(peer.id())) &&
+         !region.IsPending(PeerId(peer.id()));
 }
 
 const metapb::Peer* WorstPeer(const ClusterView& view, const RegionInfo& region) {
@@ -199,7 +210,7 @@ const metapb::Peer* BestLeader(const ClusterView& view, const RegionInfo& region
   for (const auto& p : region.meta.peers()) {
     const bool sound = IsVoter(p) && p.id() != region.leader.id() && !p.is_witness() &&
                        !region.IsPending(PeerId(p.id())) && !region.IsDown(PeerId(p.id()));
-    if (!sound || (allowed && !allowed(p))) continue;
+    if (!sound || IsDamaged(view, region, p) || (allowed && !allowed(p))) continue;
     const StoreInfo* s = view.stores.Find(StoreId(p.store_id()));
     if (s == nullptr || LeaderTargetObstacle(view, *s) != nullptr) continue;
     const double score = LeaderScore(view, *s, 0);

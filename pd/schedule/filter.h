@@ -53,7 +53,12 @@ bool KeepsIsolation(const ClusterView& view, const RegionInfo& region, const Sto
 // lowest region score.  `leaving`: the store whose peer goes, or 0.  nullptr when none may take it.
 const StoreInfo* BestTarget(const ClusterView& view, const RegionInfo& region, StoreId leaving,
                             const std::function<bool(const StoreInfo&)>& allowed);
-// Whether a peer is known to follow its leader: neither down nor behind, on a store that reports.
+// Whether the store's last heartbeat said that it cannot read some of the region's data.
+bool ReportsDamage(const StoreInfo& store, const RegionInfo& region);
+// The same for the store of a peer.
+bool IsDamaged(const ClusterView& view, const RegionInfo& region, const metapb::Peer& peer);
+// Whether a peer is known to follow its leader: not down, behind or damaged, on a store that
+// reports.
 bool IsSound(const ClusterView& view, const RegionInfo& region, const metapb::Peer& peer);
 // The voter to leave its region to: least isolated, then highest score.  nullptr without any.
 const metapb::Peer* WorstPeer(const ClusterView& view, const RegionInfo& region);

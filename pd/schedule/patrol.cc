@@ -36,6 +36,9 @@ void Patrol::Notice(const ClusterView& view, const RegionInfo& region) {
 void Patrol::NoticeStores(const ClusterView& view) {
   std::set<StoreId> failed;
   for (const auto& [id, store] : view.stores.all()) {
+    for (const uint64_t damaged : store.stats.damaged_regions_id()) {
+      if (const RegionPtr region = view.regions.ById(RegionId(damaged))) Notice(view, *region);
+    }
     if (store.up() && !IsLost(view, store)) continue;
     failed.insert(store.id());
     if (failed_stores_.contains(store.id())) continue;

@@ -32,7 +32,8 @@ class Patrol {
 
   // Makes the region a suspect if it needs repair.
   void Notice(const ClusterView& view, const RegionInfo& region);
-  // Makes suspects of the regions on stores that have gone down or offline since the last call.
+  // Makes suspects of the regions on stores that have gone down or offline since the last call,
+  // and of those that stores report as damaged.
   void NoticeStores(const ClusterView& view);
   // Has the regions in [start, end) checked soon, as far as kMaxRequests allows.
   void Request(const RegionTable& regions, std::string_view start, std::string_view end);

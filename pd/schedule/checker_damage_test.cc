@@ -1,0 +1,74 @@
+#include "pd/schedule/patrol.h"
+#include "pd/schedule/testing/world.h"
+
+namespace tikv::pd {
+namespace {
+
+class DamagedWorld : public World {
+ protected:
+  using Names = std::vector<std::string>;
+
+  void ReportDamage(uint64_t store, const std::vector<uint64_t>& regions) {
+    pdpb::StoreStats stats = stores_.Find(StoreId(store))->stats;
+    stats.set_store_id(store);
+    stats.mutable_damaged_regions_id()->Assign(regions.begin(), regions.end());
+    ASSERT_TRUE(stores_.Heartbeat(stats, now_ms_).ok());
+  }
+
+  // Runs the checker's operators for region 1 until it has no more.
+  Names Repair() {
+    Names names;
+    while (const auto op = checker_.Check(View(), regions_.ById(RegionId(1)))) {
+      names.push_back(op->desc);
+      if (names.size() > 5 || !controller_.Add(View(), *op).ok()) break;
+      Run(1);
+    }
+    return names;
+  }
+};
+
+TEST_F(DamagedWorld, WithThreeStoresTheReplicaLeavesAndComesBack) {
+  Put(Region(1, {1, 2, 3}, 1));
+  ReportDamage(1, {9, 5, 1});
+  EXPECT_EQ(Repair(), (Names{"move-damaged-leader", "remove-damaged-replica"}));
+  EXPECT_EQ(StoresOf(1), (std::set<uint64_t>{2, 3}));
+  ReportDamage(1, {});
+  EXPECT_EQ(Repair(), Names{"make-up-replica"});
+}
+
+TEST_F(DamagedWorld, TwoDamagedReplicasWaitForASpareStore) {
+  Put(Region(1, {1, 2, 3}, 1));
+  for (const uint64_t store : {1, 2}) ReportDamage(store, {1});
+  EXPECT_EQ(Repair(), Names{"move-damaged-leader"});
+  EXPECT_EQ(regions_.ById(RegionId(1))->leader.store_id(), 3u);
+  AddStore(4);
+  EXPECT_EQ(Repair(), (Names{"replace-damaged-replica", "remove-damaged-replica"}));
+  EXPECT_EQ(StoresOf(1), (std::set<uint64_t>{3, 4}));
+}
+
+TEST_F(DamagedWorld, AReplicaThatTheQuorumNeedsStays) {
+  auto region = Region(1, {1, 2, 3});
+  region->pending_peers.push_back(region->meta.peers(2));
+  Put(region);
+  ReportDamage(2, {1});
+  EXPECT_FALSE(MoveLeader(View(), region, StoreId(2), "balance-leader", 0).ok());
+  EXPECT_EQ(Repair(), Names{});
+}
+
+TEST_F(DamagedWorld, NothingIsRemovedWithoutAGoodCopy) {
+  AddStore(4);
+  Put(Region(1, {1, 2, 3}));
+  for (const uint64_t store : {1, 2, 3}) ReportDamage(store, {1});
+  EXPECT_EQ(Repair(), Names{});
+}
+
+TEST_F(DamagedWorld, ThePatrolDoesNotWaitForItsSweep) {
+  Put(Region(1, {1, 2, 3}));
+  ReportDamage(2, {1, 77});
+  Patrol patrol;
+  patrol.NoticeStores(View());
+  EXPECT_EQ(patrol.suspects(), 1u);
+}
+
+}  // namespace
+}  // namespace tikv::pd
