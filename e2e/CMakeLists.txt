@@ -113,6 +113,8 @@ tikv_e2e(NAME stop DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestSto
 # Stalled disks, sleeping regions, and the sizes of the Raft and apply pools.  These mostly wait.
 tikv_e2e(NAME raftstore DIR process TIMEOUT 400
   COMMAND go test -count=1 -parallel 4 -run "TestStalled|TestHibernation|TestPoolSizes|TestMerge" . -bin=${E2E_BIN})
+tikv_e2e(NAME damaged_table DIR process TIMEOUT 400
+  COMMAND go test -count=1 -parallel 4 -run TestDamagedTable . -bin=${E2E_BIN})
 tikv_e2e(NAME kill_pd DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run TestPDKill . -bin=${E2E_BIN} -seed=${SEED} -rounds=8)
 tikv_e2e(NAME kill_pd LONG DIR process TIMEOUT 300

@@ -5,7 +5,7 @@ tikv_library(NAME server_node_config COLD
   PCH proto)
 
 tikv_library(NAME server_node
-  SOURCES config_metrics.cc config_service.cc cpu_profiler.cc detector_client.cc disk_inspector.cc disk_watch.cc engine_metrics.cc engine_options.cc heap_profile.cc hibernation_gate.cc identity.cc large_pages.cc live_config.cc memory_keeper.cc own_memory.cc node.cc node_import.cc node_load.cc node_serve.cc node_storage.cc
+  SOURCES config_metrics.cc config_service.cc cpu_profiler.cc damage_repair.cc detector_client.cc disk_inspector.cc disk_watch.cc engine_metrics.cc engine_options.cc heap_profile.cc hibernation_gate.cc identity.cc large_pages.cc live_config.cc memory_keeper.cc own_memory.cc node.cc node_import.cc node_load.cc node_serve.cc node_storage.cc
     options.cc pool_metrics.cc raft_threads.cc region_metrics.cc rpc_metrics.cc service_metrics.cc slow_score.cc start_memory.cc store_reporter.cc
     space_reclaimer.cc timed_files.cc transactions.cc transport_load.cc ttl_checker.cc
   DEPS server_node_config server_service lib_diagnostics server_raftstore server_pdclient server_storage_gc server_storage_raw server_port server_codec
@@ -25,7 +25,7 @@ tikv_binary(NAME tikv-server
   DEPS server_node)
 
 tikv_test(NAME server_node_test RELEASE
-  SOURCES config_test.cc cpu_profiler_test.cc disk_watch_test.cc engine_metrics_test.cc heap_profile_test.cc identity_test.cc large_pages_test.cc live_config_test.cc own_memory_test.cc slow_score_test.cc
+  SOURCES config_test.cc cpu_profiler_test.cc damage_repair_test.cc disk_watch_test.cc engine_metrics_test.cc heap_profile_test.cc identity_test.cc large_pages_test.cc live_config_test.cc own_memory_test.cc slow_score_test.cc
     thread_counts_test.cc
   DEPS server_node lib_engine_mem
   PCH proto)

@@ -56,7 +56,7 @@ std::vector<KeyRule> WorkingProcessKeys() {
           "server.concurrent-recv-snap-limit",
           "maximum snapshots received at once; further ones are rejected, and the sender retries"),
       Works("server.snap-io-max-bytes-per-sec",
-            "bandwidth limit for sending snapshots; 0: no limit"),
+            "bandwidth limit for sending snapshots, and again for receiving them; 0: no limit"),
       Works("server.graceful-shutdown-timeout",
             "time allowed at shutdown to transfer leaders and drain requests"),
       Works("server.labels", "store labels, such as zone and host, that PD uses to place replicas"),
@@ -344,7 +344,7 @@ std::vector<KeyRule> IneffectiveStorageKeys() {
       NoEffect("storage.enable-async-apply-prewrite", "a prewrite is answered after it is applied",
                {"false"}),
       NoEffect("storage.background-error-recovery-window",
-               "a storage engine error stops the store"),
+               "the repair of a damaged table file has no time limit"),
       NoEffect("storage.block-cache.shared", "all column families share the cache", {"true"}),
       NoEffect("storage.block-cache.{num-shard-bits,strict-capacity-limit,high-pri-pool-ratio,"
                "low-pri-pool-ratio,memory-allocator}",

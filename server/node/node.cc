@@ -236,6 +236,7 @@ absl::Status Node::Impl::OpenData() {
 
   engine::RocksOptions options = RocksOptionsOf(config_, memory_limit_);
   options.write_summarizer = NewVersionSummarizer;
+  options.tolerate_damage = true;
   if (config_.api() != ApiVersion::kV1) AddTtlFilter(&options);
   auto engine = engine::OpenRocksEngine(options);
   if (!engine.ok()) return ExplainOpen(engine.status(), "cannot open the storage engine");
@@ -365,6 +366,7 @@ absl::Status Node::Impl::StartRegions() {
   disk_inspector_.Start();
   StartSpaceReclaimer();
   StartLoadMonitor();
+  StartDamageRepair();
   return absl::OkStatus();
 }
 

@@ -29,6 +29,7 @@
 #include "server/load/load_monitor.h"
 #include "server/node/config_metrics.h"
 #include "server/node/cpu_profiler.h"
+#include "server/node/damage_repair.h"
 #include "server/node/disk_inspector.h"
 #include "server/node/disk_watch.h"
 #include "server/node/engine_metrics.h"
@@ -93,6 +94,7 @@ class Node::Impl {
   void StartMetrics();
   void AddTtlFilter(engine::RocksOptions* options);
   void StartSpaceReclaimer();
+  void StartDamageRepair();
   void StartLoadMonitor();
   void StartStorage();
   void StartTransactions();
@@ -185,6 +187,7 @@ class Node::Impl {
   std::optional<HibernationGate> hibernation_gate_;
   std::optional<TtlChecker> ttl_checker_;  // Where values may expire.
   std::optional<SpaceReclaimer> space_reclaimer_;
+  std::optional<DamageRepair> damage_repair_;
 
   // ---- services ----
   std::optional<HealthFeedbackSource> health_feedback_;

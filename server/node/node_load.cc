@@ -116,8 +116,22 @@ void Node::Impl::StartLoadMonitor() {
   load_monitor_->Start();
 }
 
+void Node::Impl::StartDamageRepair() {
+  damage_repair_.emplace(DamageRepairDependencies{.damage = engine_->damage(),
+                                                  .regions = regions_->region_map(),
+                                                  .timers = &completions_,
+                                                  .background = &background_,
+                                                  .log = log_,
+                                                  .metrics = &metrics_,
+                                                  .on_change = [this] { reporter_->ReportNow(); }});
+  damage_repair_->Start();
+}
+
 void Node::Impl::AddLoad(pdpb::StoreStats* stats) {
   load_monitor_->Report(stats);
+  for (const RegionId id : damage_repair_->damaged_regions()) {
+    stats->add_damaged_regions_id(id.value);
+  }
   const RaftStoreStats& regions = regions_->stats();
   size_t next = 0;
   // What was added to a counter since the last report.

@@ -67,9 +67,16 @@ void StoreReporter::Leave() {
   });
 }
 
-void StoreReporter::Later(Duration delay, void (StoreReporter::*step)()) {
-  if (stopped_) return;
-  deps_.strand->PostAfter(delay, [this, step] {
+void StoreReporter::ReportNow() {
+  deps_.strand->Post([this] {
+    report_again_ = !deps_.strand->Cancel(next_report_);
+    if (!report_again_ && !stopped_) Report();
+  });
+}
+
+TimerId StoreReporter::Later(Duration delay, void (StoreReporter::*step)()) {
+  if (stopped_) return TimerId::kNone;
+  return deps_.strand->PostAfter(delay, [this, step] {
     if (!stopped_) (this->*step)();
   });
 }
@@ -104,7 +111,8 @@ void StoreReporter::Send(size_t regions) {
         if (!reply.ok() && !stopped_) {
           LOG_WARN(deps_.log, "store heartbeat failed", {"error", reply.status()});
         }
-        Later(interval_, &StoreReporter::Report);
+        const Duration pause = std::exchange(report_again_, false) ? Duration() : interval_.load();
+        next_report_ = Later(pause, &StoreReporter::Report);
       });
 }
 

@@ -50,6 +50,8 @@ class StoreReporter {
   void Stop() { stopped_ = true; }
   // PD hears at once, and in every report from then on, that this store is about to stop.
   void Leave();
+  // Brings the next report forward.  From any thread.
+  void ReportNow();
 
   void SetInterval(Duration interval) { interval_ = interval; }
 
@@ -60,7 +62,7 @@ class StoreReporter {
   void Register();
   void Report();
   void Send(size_t regions);
-  void Later(Duration delay, void (StoreReporter::*step)());
+  TimerId Later(Duration delay, void (StoreReporter::*step)());
   pdpb::StoreStats Collect(size_t regions);
   void ShowLoad(const pdpb::StoreStats& stats);
 
@@ -72,6 +74,8 @@ class StoreReporter {
   const int64_t start_seconds_;
   int64_t last_report_seconds_;
   MonotonicTime last_load_;
+  TimerId next_report_ = TimerId::kNone;
+  bool report_again_ = false;  // ReportNow came while a report was under way.
   std::atomic<bool> stopped_{false};
   std::atomic<bool> leaving_{false};
   std::atomic<bool> connected_{false};

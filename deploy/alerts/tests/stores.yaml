@@ -30,6 +30,20 @@ tests:
             exp_annotations:
               summary: 'ill was restarted 3 times in 30 minutes.'
               runbook: docs/runbooks/TikvRestartsOften.md
+  - name: TikvTableFileDamaged
+    interval: 1m
+    input_series:
+      - {series: 'tikv_rocksdb_damaged_files{instance="ill"}', values: 0 1x20}
+      - {series: 'tikv_rocksdb_damaged_files{instance="repaired"}', values: 0 1 0x19}
+    alert_rule_test:
+      - {alertname: TikvTableFileDamaged, eval_time: 5m}
+      - alertname: TikvTableFileDamaged
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: ill}
+            exp_annotations:
+              summary: 'ill has damaged table files that it has not been able to repair: 1.'
+              runbook: docs/runbooks/TikvTableFileDamaged.md
   - name: TikvTooBusy
     interval: 1m
     input_series:

@@ -105,6 +105,15 @@ std::vector<RegionId> RegionMap::Intersecting(std::string_view start, std::strin
   return ids;
 }
 
+bool RegionMap::HasOnlyReplica(std::string_view start, std::string_view end) const {
+  const auto votes = [](const metapb::Peer& peer) { return peer.role() != metapb::Learner; };
+  const MutexLock lock(&mutex_);
+  for (auto it = Seek(start); it != ranges_.end() && Intersects(**it, start, end); ++it) {
+    if (std::ranges::count_if((*it)->peers(), votes) == 1) return true;
+  }
+  return false;
+}
+
 std::vector<StoreId> RegionMap::Stores() const {
   std::vector<StoreId> stores;
   const MutexLock lock(&mutex_);

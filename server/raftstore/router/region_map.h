@@ -49,6 +49,8 @@ class RegionMap {
   std::vector<metapb::Region> Around(const metapb::Region& region, uint64_t known) const;
   // The regions that overlap [start, end).
   std::vector<RegionId> Intersecting(std::string_view start, std::string_view end) const;
+  // Whether one of them has a single voter.
+  bool HasOnlyReplica(std::string_view start, std::string_view end) const;
   // The stores that have a member of any region here, ascending.
   std::vector<StoreId> Stores() const;
   bool HasStore(StoreId store) const;

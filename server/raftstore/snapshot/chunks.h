@@ -27,7 +27,7 @@ class SnapshotReader {
  public:
   // User keys; "" as the end means no bound.
   SnapshotReader(std::shared_ptr<const engine::Snapshot> data, std::string_view start,
-                 std::string_view end, size_t chunk_bytes = 1 << 20);
+                 std::string_view end, size_t chunk_bytes = 128 << 10);
 
   // Fills *chunk; false after the last one.
   absl::StatusOr<bool> Next(std::string* chunk);

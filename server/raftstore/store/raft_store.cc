@@ -27,6 +27,8 @@ RaftStore::~RaftStore() {
 
 const RaftStoreStats& RaftStore::stats() const { return services_->stats; }
 
+RegionMap* RaftStore::region_map() { return &services_->regions; }
+
 absl::Status RaftStore::Start() {
   StoreServices& s = *services_;
   CHECK(s.runners.empty());
@@ -62,6 +64,7 @@ void RaftStore::Reconfigure(const RaftStoreConfig& config) {
   options_.snapshot_thread->Post([this, config] {
     services_->snapshot_sender.SetLimits(config.max_sending_snapshots,
                                          config.snapshot_bytes_per_second);
+    services_->snapshot_receiver->SetRate(config.snapshot_bytes_per_second);
   });
   services_->snapshot_receiver->SetLimit(config.max_receiving_snapshots);
 }

@@ -18,6 +18,7 @@ class Server;
 
 namespace tikv::server {
 
+class RegionMap;
 class ShardRunner;
 class StoreServices;
 
@@ -46,6 +47,7 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin {
   void HandLeadersOver(Callback<> done);
 
   const RaftStoreStats& stats() const;
+  RegionMap* region_map();
 
   // ReplicatedEngine
   bool TryLocalRead(const RequestHeader& header, ReadMode mode, RegionView* view) override;

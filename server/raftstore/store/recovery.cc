@@ -165,8 +165,7 @@ class Recovery {
     for (const engine::Cf cf : engine::kDataCfs) {
       auto it = engine_.NewIterator(cf, {.lower = start, .upper = end});
       it->SeekToFirst();
-      RETURN_IF_ERROR(it->status());
-      if (!it->Valid()) continue;
+      if (!it->Valid() && it->status().ok()) continue;  // Damaged data can be deleted too.
       it.reset();
       RETURN_IF_ERROR(engine_.DeleteFilesInRange(cf, start, end));
     }

@@ -57,7 +57,7 @@ StoreServices::StoreServices(RaftStoreOptions given)
                       options.config, std::bind_front(&StoreServices::OnSnapshotSent, this),
                       options.logger),
       snapshot_receiver(std::make_shared<SnapshotReceiver>(
-          options.engine, options.fs, options.snapshot_thread, options.config,
+          options.engine, options.fs, options.snapshot_thread, options.clock, options.config,
           std::bind_front(&StoreServices::OnSnapshotReceived, this),
           std::bind_front(&StoreServices::MayTakeSnapshot, this), options.logger)),
       reporter_({.send_heartbeat = std::bind_front(&PdClient::RegionHeartbeat, options.pd),

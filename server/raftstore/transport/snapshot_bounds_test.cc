@@ -79,7 +79,7 @@ class SnapshotReceiverTest : public testing::Test {
   // Sends the first message of a snapshot.
   void Begin() {
     receiver_ = std::make_shared<SnapshotReceiver>(
-        engine_.get(), &fs_, &disk_, config_,
+        engine_.get(), &fs_, &disk_, &clock_, config_,
         [](raft_serverpb::RaftMessage, std::shared_ptr<SnapshotFiles>) { FAIL() << "complete?"; },
         [this](raft_serverpb::RaftMessage, Callback<bool> answer) {
           std::move(answer)(true);

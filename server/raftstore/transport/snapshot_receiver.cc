@@ -1,13 +1,14 @@
 #include "server/raftstore/transport/snapshot_receiver.h"
 
+#include "lib/base/check.h"
 #include "lib/base/status.h"
 
 namespace tikv::server {
 namespace {
 
 // Bounds of what waits for the disk: pause above, go on below.
-constexpr size_t kHighWater = size_t{8} << 20;
-constexpr size_t kLowWater = size_t{2} << 20;
+constexpr size_t kHighWater = size_t{1024} << 10;
+constexpr size_t kLowWater = size_t{768} << 10;
 constexpr std::string_view kPrefix = "recv_";
 // A sender that sends less than this in RaftStoreConfig::snapshot_stall takes a place that others
 // need.
@@ -16,11 +17,13 @@ constexpr size_t kLeastBytes = 16 << 10;
 }  // namespace
 
 SnapshotReceiver::SnapshotReceiver(engine::KvEngine* engine, FileSystem* fs, Executor* disk,
-                                   const RaftStoreConfig& config, Deliver deliver,
+                                   Clock* clock, const RaftStoreConfig& config, Deliver deliver,
                                    Precheck precheck, log::Logger log)
     : engine_(engine),
       fs_(fs),
       disk_(disk),
+      clock_(clock),
+      pacer_(config.snapshot_bytes_per_second),
       dir_(config.snapshot_dir),
       stall_(config.snapshot_stall),
       max_sessions_(config.max_receiving_snapshots),
@@ -90,13 +93,28 @@ void SnapshotReceiver::Session::Add(std::string chunk) {
   if (failed_) return;
   received_bytes_ += chunk.size();
   if (queued_bytes_.fetch_add(chunk.size()) + chunk.size() > kHighWater) stream_.Pause();
-  owner_->disk_->Post([self = shared_from_this(), chunk = std::move(chunk)] {
-    self->Write(chunk);
-    // Not only on crossing the mark: the pause may come after everything before it was written,
-    // and this chunk is then the last that can end it.
-    const size_t left = self->queued_bytes_.fetch_sub(chunk.size()) - chunk.size();
-    if (left <= kLowWater) self->stream_.Resume();
+  owner_->disk_->Post([self = shared_from_this(), chunk = std::move(chunk)]() mutable {
+    self->queue_.push_back(std::move(chunk));
+    if (self->queue_.size() == 1) self->ScheduleWrite();
   });
+}
+
+void SnapshotReceiver::Session::ScheduleWrite() {
+  if (failed_) return;
+  const Duration wait = owner_->pacer_.Reserve(queue_.front().size(), owner_->clock_->Now());
+  owner_->disk_->PostAfter(wait, [self = shared_from_this()] { self->WriteFirst(); });
+}
+
+void SnapshotReceiver::Session::WriteFirst() {
+  CHECK(!queue_.empty() && !completed_);
+  const size_t bytes = queue_.front().size();
+  Write(queue_.front());
+  queue_.pop_front();
+  // Not only on crossing the mark: the pause may come after everything before it was written, and
+  // this chunk is then the last that can end it.
+  if (queued_bytes_.fetch_sub(bytes) - bytes <= kLowWater) stream_.Resume();
+  if (!queue_.empty()) return ScheduleWrite();
+  if (ended_) Complete();
 }
 
 void SnapshotReceiver::Session::Write(const std::string& chunk) {
@@ -107,7 +125,10 @@ void SnapshotReceiver::Session::Write(const std::string& chunk) {
 }
 
 void SnapshotReceiver::Session::End() {
-  owner_->disk_->Post([self = shared_from_this()] { self->Complete(); });
+  owner_->disk_->Post([self = shared_from_this()] {
+    self->ended_ = true;
+    if (self->queue_.empty()) self->Complete();
+  });
 }
 
 void SnapshotReceiver::Session::Watch() {

@@ -4,6 +4,7 @@
 #include <absl/status/statusor.h>
 
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -16,11 +17,12 @@
 #include "proto/raft_serverpb.pb.h"
 #include "server/raftstore/config.h"
 #include "server/raftstore/snapshot/chunks.h"
+#include "server/raftstore/transport/pacer.h"
 
 namespace tikv::server {
 
 // Thread-safe.  Streams run on rpc loops, files are written on `disk` (a strand that may block).
-// A sender that is faster than the disk is paused.
+// A sender that is faster than the disk, or than its share of the configured rate, is paused.
 class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
  public:
   using Deliver = std::function<void(raft_serverpb::RaftMessage, std::shared_ptr<SnapshotFiles>)>;
@@ -29,7 +31,7 @@ class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
   using Precheck = std::function<void(raft_serverpb::RaftMessage, Callback<bool>)>;
 
   // `deliver` runs on `disk`, once a snapshot is complete.  Everything given must outlive it.
-  SnapshotReceiver(engine::KvEngine* engine, FileSystem* fs, Executor* disk,
+  SnapshotReceiver(engine::KvEngine* engine, FileSystem* fs, Executor* disk, Clock* clock,
                    const RaftStoreConfig& config, Deliver deliver, Precheck precheck,
                    log::Logger log);
 
@@ -49,6 +51,9 @@ class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
    private:
     friend class SnapshotReceiver;
 
+    // Waits for the turn of the first chunk in `queue_`, and so on until it is empty.
+    void ScheduleWrite();
+    void WriteFirst();
     void Write(const std::string& chunk);
     void Complete();
     // Ends it once next to nothing comes any more.
@@ -59,7 +64,9 @@ class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
     rpc::TypedStream<raft_serverpb::Done> stream_;
     std::unique_ptr<SnapshotBuilder> builder_;  // On `disk`.
     std::atomic<bool> failed_{false};
-    bool completed_ = false;  // On `disk`.
+    bool completed_ = false;         // On `disk`.
+    bool ended_ = false;             // On `disk`.
+    std::deque<std::string> queue_;  // On `disk`.
     std::atomic<size_t> queued_bytes_{0};
     std::atomic<uint64_t> received_bytes_{0};
     TimerId timer_ = TimerId::kNone;  // Of the next look.
@@ -70,6 +77,8 @@ class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
                                                  rpc::TypedStream<raft_serverpb::Done> stream);
   // How many may be under way from now on.
   void SetLimit(size_t max_sessions) { max_sessions_ = max_sessions; }
+  // For all sessions together; 0: no limit.  On `disk`.
+  void SetRate(uint64_t bytes_per_second) { pacer_.SetRate(bytes_per_second); }
   // A full disk takes none, and those under way end.
   void Refuse(bool refuse) { refuse_ = refuse; }
   size_t sessions() const { return sessions_; }
@@ -80,6 +89,8 @@ class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
   engine::KvEngine* engine_;
   FileSystem* fs_;
   Executor* disk_;
+  Clock* clock_;
+  Pacer pacer_;  // On `disk`.
   const std::string dir_;
   const Duration stall_;
   std::atomic<size_t> max_sessions_;

@@ -1,7 +1,5 @@
 #include "server/raftstore/transport/snapshot_sender.h"
 
-#include <algorithm>
-
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
 
@@ -9,7 +7,7 @@ namespace tikv::server {
 namespace {
 
 constexpr std::string_view kSnapshotPath = "/tikvpb.Tikv/Snapshot";
-constexpr size_t kInFlight = size_t{4} << 20;
+constexpr size_t kInFlight = size_t{1} << 20;
 constexpr std::chrono::milliseconds kTimeout{600'000};
 
 }  // namespace
@@ -81,14 +79,8 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
           half_closed_ = true;
           return stream_->HalfClose();
         }
-      }
-      if (const Duration wait = owner_->Admit(next_.size()); wait.count() > 0) {
-        pausing_ = true;
-        owner_->strand_->PostAfter(wait, [self = shared_from_this()] {
-          self->pausing_ = false;
-          self->Pump();
-        });
-        return;
+        const Duration wait = owner_->pacer_.Reserve(next_.size(), owner_->clock_->Now());
+        if (wait > Duration::zero()) return PumpAfter(wait);
       }
       sent_bytes_ += next_.size();
       raft_serverpb::SnapshotChunk chunk;
@@ -96,6 +88,14 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
       next_.clear();
       if (!Send(chunk)) return;  // OnClosed says why.
     }
+  }
+
+  void PumpAfter(Duration wait) {
+    pausing_ = true;
+    owner_->strand_->PostAfter(wait, [self = shared_from_this()] {
+      self->pausing_ = false;
+      self->Pump();
+    });
   }
 
   bool Send(const raft_serverpb::SnapshotChunk& chunk) {
@@ -140,10 +140,9 @@ SnapshotSender::SnapshotSender(rpc::StreamClient* streams, StoreAddresses* addre
       strand_(strand),
       clock_(clock),
       max_active_(config.max_sending_snapshots),
-      bytes_per_second_(static_cast<double>(config.snapshot_bytes_per_second)),
+      pacer_(config.snapshot_bytes_per_second),
       done_(std::move(done)),
-      log_(std::move(log)),
-      refilled_(clock->Now()) {}
+      log_(std::move(log)) {}
 
 SnapshotSender::~SnapshotSender() = default;
 
@@ -161,7 +160,7 @@ void SnapshotSender::Send(raft_serverpb::RaftMessage message,
 
 void SnapshotSender::SetLimits(size_t max_active, uint64_t bytes_per_second) {
   max_active_ = max_active;
-  bytes_per_second_ = static_cast<double>(bytes_per_second);
+  pacer_.SetRate(bytes_per_second);
   StartNext();
 }
 
@@ -182,23 +181,6 @@ void SnapshotSender::Finished(const std::shared_ptr<Transfer>& transfer,
   done_(transfer->region(), transfer->to(), status.ok(), clock_->Now() - transfer->begun(),
         transfer->sent_bytes());
   StartNext();
-}
-
-Duration SnapshotSender::Admit(size_t bytes) {
-  if (bytes_per_second_ <= 0) return Duration::zero();  // No limit.
-  const MonotonicTime now = clock_->Now();
-  const double seconds = std::chrono::duration<double>(now - refilled_).count();
-  refilled_ = now;
-  // A quarter of a second of burst, or one chunk.
-  const double most = std::max(bytes_per_second_ / 4, static_cast<double>(bytes));
-  allowance_ = std::min(most, allowance_ + seconds * bytes_per_second_);
-  if (allowance_ >= static_cast<double>(bytes)) {
-    allowance_ -= static_cast<double>(bytes);
-    return Duration::zero();
-  }
-  const double missing = (static_cast<double>(bytes) - allowance_) / bytes_per_second_;
-  return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(missing)) +
-         std::chrono::milliseconds(1);
 }
 
 }  // namespace tikv::server

@@ -14,6 +14,7 @@
 #include "proto/raft_serverpb.pb.h"
 #include "server/raftstore/config.h"
 #include "server/raftstore/snapshot/chunks.h"
+#include "server/raftstore/transport/pacer.h"
 #include "server/raftstore/transport/store_addresses.h"
 
 namespace tikv::server {
@@ -41,21 +42,17 @@ class SnapshotSender {
 
   void StartNext();
   void Finished(const std::shared_ptr<Transfer>& transfer, const absl::Status& status);
-  // How long to wait before `bytes` more may be sent; zero = now, and they are counted.
-  Duration Admit(size_t bytes);
 
   rpc::StreamClient* streams_;
   StoreAddresses* addresses_;
   Executor* strand_;
   Clock* clock_;
   size_t max_active_;
-  double bytes_per_second_;
+  Pacer pacer_;
   Done done_;
   log::Logger log_;
   std::deque<std::shared_ptr<Transfer>> waiting_;
   size_t active_ = 0;
-  double allowance_ = 0;
-  MonotonicTime refilled_;
 };
 
 }  // namespace tikv::server

@@ -4,6 +4,8 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "lib/engine/table_damage.h"
+#include "proto/errorpb.pb.h"
 
 namespace tikv::server {
 
@@ -85,6 +87,14 @@ StorageError StorageError::CacheMiss() {
 }
 
 StorageError StorageError::Engine(const absl::Status& status) {
+  if (engine::ShouldRetryElsewhere(status)) {
+    // On NotLeader without a hint, clients back off and look for the leader, which is about to
+    // move.
+    auto error = std::make_unique<errorpb::Error>();
+    error->set_message(fmt::format("this replica is damaged: {}", Message(status)));
+    error->mutable_not_leader();
+    return RegionError(std::move(error));
+  }
   return {"Engine", fmt::format("storage engine: {}", Message(status))};
 }
 

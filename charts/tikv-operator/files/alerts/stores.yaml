@@ -14,6 +14,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} was restarted {{ $value }} times in 30 minutes.'
           runbook: docs/runbooks/TikvRestartsOften.md
+      - alert: TikvTableFileDamaged
+        expr: tikv_rocksdb_damaged_files > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has damaged table files that it has not been able to repair: {{ $value }}.'
+          runbook: docs/runbooks/TikvTableFileDamaged.md
       - alert: TikvTooBusy
         expr: sum by (tidb_cluster, instance) (rate(tikv_channel_full_total[5m])) > 0
         for: 5m
