@@ -202,6 +202,8 @@ var shown = []struct{ key, format string }{
 	{"cpu_us_per_op", "%.1f us CPU"}, {"pd_cpu_us_per_op", "PD %.2f"}, {"client_cpu_us_per_op", "client %.1f"},
 	{"cpu_ns_per_row", "%.0f ns a row"}, {"times_the_cpu", "%.1f times the CPU"}, {"more_rss_mb", "%+.0f MB"},
 	{"times_the_p99", "%.1f times the p99 without the scan"},
+	{"fill_mib_per_second", "filled at %.1f MiB/s"}, {"flushed_bytes", "%.0f B flushed"},
+	{"get_p99_times", "p99 of gets %.2fx"}, {"put_p99_times", "of puts %.2fx"},
 	{"versions", "%.0f versions"}, {"regions", "%.0f regions"},
 	{"busiest_thread_percent", "busiest thread %.0f %%"}, {"ceiling_ops_per_second", "ceiling %.0f/s"},
 	{"locks_per_op", "%.1f locks"}, {"lock_waits_per_op", "%.4f lock waits"},

@@ -24,6 +24,8 @@ func scaleLines() []group {
 	return []group{
 		{lines: []line{{"threads", spreadOverThreads}}},
 		{lines: []line{{"3stores/10000-regions/1pc/64", spreadOverRegions}}},
+		{lines: []line{fillLine(25)}},
+		{lines: []line{fillLine(100)}},
 		{lines: []line{
 			{"1store/beyond-cache/get/64", func(ctx context.Context, e *env) (Values, error) { return beyondCache(ctx, e, false) }},
 			{"1store/beyond-cache/put/64", func(ctx context.Context, e *env) (Values, error) { return beyondCache(ctx, e, true) }},
