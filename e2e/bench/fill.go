@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	fillRegions    = 24
+	fillRegions    = 48
 	fillStoreLimit = 6000 // Peers a minute: more than the byte rate allows, so that it is what binds.
 	fillRequests   = 500  // Gets a second, and as many puts.
 
@@ -122,29 +122,42 @@ func (e *env) measureFill(ctx context.Context, limit float64) (Values, error) {
 
 type period struct{ begin, end time.Time }
 
-// awaitFill lets PD move regions.  The period runs from the first snapshot to the last of
-// those that give the new store at least half of the regions.
+// awaitFill lets PD move regions until the new store has half of them. Closer to the balance, PD moves
+// one region at a time, and the rate no longer binds. The period runs from the start of the first
+// snapshot to the installation of the last.
 func (e *env) awaitFill(ctx context.Context) (during period, bytes float64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
 	c, store := e.cluster, e.cluster.Stores[3]
-	if err := c.Admin("POST", "/pd/api/v1/config", `{"region-schedule-limit": 2048}`, nil); err != nil {
+	installed := 0
+	moveUntil := func(limit int, done func() bool) error {
+		if err := c.Admin("POST", "/pd/api/v1/config", fmt.Sprintf(`{"region-schedule-limit": %d}`, limit), nil); err != nil {
+			return err
+		}
+		return cluster.Poll(ctx, "the new store's regions", func() error {
+			finished := done()
+			// Asking for metrics this often would be a load of its own.
+			log := store.Read("tikv.log")
+			if during.begin.IsZero() || !strings.Contains(log, "receiving a snapshot") {
+				during.begin = time.Now()
+			}
+			if n := strings.Count(log, "installed a snapshot"); n > installed {
+				installed, during.end = n, time.Now()
+			}
+			if !finished {
+				return fmt.Errorf("%d snapshots are installed", installed)
+			}
+			return nil
+		})
+	}
+	noMoves := func() bool {
+		var operators any
+		err := c.Admin("GET", "/pd/api/v1/operators", "", &operators)
+		return err == nil && !strings.Contains(fmt.Sprint(operators), "balance-region")
+	}
+	if err := errors.Join(moveUntil(2048, func() bool { return installed >= fillRegions/2 }), moveUntil(0, noMoves)); err != nil {
 		return during, 0, err
 	}
-	// By its log, because asking for metrics this often would be a load of its own.
-	err = cluster.Poll(ctx, "the new store's regions", func() error {
-		log := store.Read("tikv.log")
-		begun, installed := strings.Count(log, "receiving a snapshot"), strings.Count(log, "installed a snapshot")
-		if begun == 0 || during.begin.IsZero() {
-			during.begin = time.Now()
-		}
-		if installed < fillRegions/2 || installed < begun {
-			return fmt.Errorf("%d of %d snapshots are installed", installed, begun)
-		}
-		return nil
-	})
-	if err != nil {
-		return during, 0, err
-	}
-	during.end = time.Now()
 	bytes, err = c.Metric(store, snapshotBytes)
 	return during, bytes, err
 }
