@@ -68,6 +68,12 @@ func (e *env) prepareFill(ctx context.Context, mibPerSecond int) error {
 	if err := errors.Join(e.cluster.WaitReady(ctx), e.pinServers()); err != nil {
 		return err
 	}
+	// Or the compactions that loading has left due would fall into one of the two periods.
+	for _, store := range e.cluster.Stores[:3] {
+		if err := store.Compact(ctx, "default"); err != nil {
+			return err
+		}
+	}
 	e.settle()
 	syscall.Sync()
 	return e.cluster.Admin("POST", "/pd/api/v1/stores/limit", fmt.Sprintf(`{"rate": %d}`, fillStoreLimit), nil)

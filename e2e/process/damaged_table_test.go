@@ -2,7 +2,6 @@ package process
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha512"
 	"fmt"
 	"os"
@@ -11,10 +10,7 @@ import (
 
 	"e2e/process/cluster"
 
-	"github.com/pingcap/kvproto/pkg/debugpb"
 	"github.com/tikv/client-go/v2/txnkv"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 )
 
 const (
@@ -151,16 +147,6 @@ func TestDamagedTableUnderTransactions(t *testing.T) {
 	})
 }
 
-func compactDefaultFamily(ctx context.Context, store *cluster.Process) error {
-	conn, err := grpc.NewClient(store.Addrs[0], grpc.WithTransportCredentials(insecure.NewCredentials()))
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	_, err = debugpb.NewDebugClient(conn).Compact(ctx, &debugpb.CompactRequest{Db: debugpb.DB_KV, Cf: "default"})
-	return err
-}
-
 // A compaction on a follower finds the damage, and the store is killed before PD acts.
 func TestDamagedTableAcrossARestart(t *testing.T) {
 	c := startForDamage(t, 3)
@@ -169,7 +155,7 @@ func TestDamagedTableAcrossARestart(t *testing.T) {
 	check := writeRows(t, c)
 	succeed(t, c.Admin("POST", "/pd/api/v1/checker/replica", `{"delay": 600}`, nil))
 	path := damageRow(t, store)
-	if err := compactDefaultFamily(ctx, store); err == nil || !strings.Contains(err.Error(), "checksum mismatch") {
+	if err := store.Compact(ctx, "default"); err == nil || !strings.Contains(err.Error(), "checksum mismatch") {
 		t.Fatalf("compaction: %v", err)
 	}
 	check()

@@ -1,5 +1,8 @@
 #include "server/raftstore/transport/snapshot_receiver.h"
 
+#include <algorithm>
+#include <iterator>
+
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 
@@ -13,6 +16,9 @@ constexpr std::string_view kPrefix = "recv_";
 // A sender that sends less than this in RaftStoreConfig::snapshot_stall takes a place that others
 // need.
 constexpr size_t kLeastBytes = 16 << 10;
+// After each chunk, a session lets so many of its turns pass for each older one.
+constexpr int kTurnsYielded = 8;
+constexpr Duration kMaxYield = std::chrono::milliseconds(250);
 
 }  // namespace
 
@@ -54,8 +60,9 @@ absl::StatusOr<std::shared_ptr<SnapshotReceiver::Session>> SnapshotReceiver::Beg
     return ResourceExhausted("already receiving {} snapshots, which is the limit",
                              max_sessions_.load());
   }
+  const uint64_t serial = next_++;
   const std::string dir =
-      JoinPath(dir_, fmt::format("{}{}_{}", kPrefix, message.region_id(), next_.fetch_add(1)));
+      JoinPath(dir_, fmt::format("{}{}_{}", kPrefix, message.region_id(), serial));
   auto builder = std::make_unique<SnapshotBuilder>(engine_, fs_, dir, data.region().start_key(),
                                                    data.region().end_key());
   LOG_INFO(log_, "receiving a snapshot", {"region_id", message.region_id()},
@@ -63,6 +70,7 @@ absl::StatusOr<std::shared_ptr<SnapshotReceiver::Session>> SnapshotReceiver::Beg
            {"from", message.from_peer().store_id()});
   auto session =
       std::make_shared<Session>(shared_from_this(), message, std::move(stream), std::move(builder));
+  session->serial_ = serial;
   session->Watch();
   // While the first pieces come: a whole region is not sent to be thrown away.
   precheck_(message, [session, disk = disk_](bool wanted) mutable {
@@ -100,12 +108,13 @@ void SnapshotReceiver::Session::Add(std::string chunk) {
 }
 
 void SnapshotReceiver::Session::ScheduleWrite() {
-  if (failed_) return;
+  if (failed_) return static_cast<void>(owner_->writing_.erase(serial_));
+  owner_->writing_.insert(serial_);
   const Duration wait = owner_->pacer_.Reserve(queue_.front().size(), owner_->clock_->Now());
-  owner_->disk_->PostAfter(wait, [self = shared_from_this()] { self->WriteFirst(); });
+  owner_->disk_->PostAfter(wait, [self = shared_from_this(), wait] { self->WriteFirst(wait); });
 }
 
-void SnapshotReceiver::Session::WriteFirst() {
+void SnapshotReceiver::Session::WriteFirst(Duration waited) {
   CHECK(!queue_.empty() && !completed_);
   const size_t bytes = queue_.front().size();
   Write(queue_.front());
@@ -113,8 +122,18 @@ void SnapshotReceiver::Session::WriteFirst() {
   // Not only on crossing the mark: the pause may come after everything before it was written, and
   // this chunk is then the last that can end it.
   if (queued_bytes_.fetch_sub(bytes) - bytes <= kLowWater) stream_.Resume();
-  if (!queue_.empty()) return ScheduleWrite();
-  if (ended_) Complete();
+  std::set<uint64_t>& writing = owner_->writing_;
+  CHECK(writing.contains(serial_));
+  if (queue_.empty()) {
+    writing.erase(serial_);
+    if (ended_) Complete();
+    return;
+  }
+  // While the rate binds, older sessions get most of it.  With equal shares all would end together,
+  // and nothing would come until PD has started the next ones.
+  const auto older = std::distance(writing.begin(), writing.find(serial_));
+  owner_->disk_->PostAfter(std::min<Duration>(kTurnsYielded * older * waited, kMaxYield),
+                           [self = shared_from_this()] { self->ScheduleWrite(); });
 }
 
 void SnapshotReceiver::Session::Write(const std::string& chunk) {

@@ -7,6 +7,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "lib/engine/engine.h"
@@ -53,7 +54,7 @@ class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
 
     // Waits for the turn of the first chunk in `queue_`, and so on until it is empty.
     void ScheduleWrite();
-    void WriteFirst();
+    void WriteFirst(Duration waited);
     void Write(const std::string& chunk);
     void Complete();
     // Ends it once next to nothing comes any more.
@@ -65,6 +66,7 @@ class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
     std::unique_ptr<SnapshotBuilder> builder_;  // On `disk`.
     std::atomic<bool> failed_{false};
     bool completed_ = false;         // On `disk`.
+    uint64_t serial_ = 0;            // Older sessions have lower ones.
     bool ended_ = false;             // On `disk`.
     std::deque<std::string> queue_;  // On `disk`.
     std::atomic<size_t> queued_bytes_{0};
@@ -90,7 +92,8 @@ class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
   FileSystem* fs_;
   Executor* disk_;
   Clock* clock_;
-  Pacer pacer_;  // On `disk`.
+  Pacer pacer_;                 // On `disk`.
+  std::set<uint64_t> writing_;  // On `disk`: the serials of sessions with queued chunks.
   const std::string dir_;
   const Duration stall_;
   std::atomic<size_t> max_sessions_;
