@@ -15,6 +15,8 @@ class LoggedRaftEvents : public raft::EventLog {
   explicit LoggedRaftEvents(log::Logger logger) : logger_(std::move(logger)) {}
   bool Enabled(Level level) const override { return logger_.Enabled(ToLog(level)); }
   void Write(Level level, const std::string& text) override {
+    // Routine here, where several writes of a log are in flight.
+    if (text.ends_with("missing from unstable log; ignoring")) level = Level::kDebug;
     TIKV_LOG(logger_, ToLog(level), text);
   }
 
