@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "e2e/sim/plan/distributions.h"
 
@@ -79,6 +80,7 @@ class FocusedPlan {
     Scatter(Fault::kTransferLeader, 40, /*regions=*/2);
     Scatter(Fault::kMoveReplica, 10, /*regions=*/2);
     for (Duration at = seconds(2); at < o_.storm; at += milliseconds(1'500)) InterruptMerges(at);
+    if (o_.stores > o_.replicas) MergeWithoutOneStore();
     return Finish();
   }
 
@@ -112,6 +114,9 @@ class FocusedPlan {
     w.one_phase = 0.1;
     w.pipelined = 0.4;
     w.mishaps = 0.4;
+    Workload& stalling = AddLoad(Load::kListAppend, 3, 2, milliseconds(20));
+    stalling.pipelined = 1;
+    stalling.mishaps = 0.8;
     DelayRequests(0.15, milliseconds(30));
   }
 
@@ -141,11 +146,11 @@ class FocusedPlan {
   // A delayed prewrite is the first request that a new leader sees.
   void IdleNewLeaders() {
     o_.lock_ttl = milliseconds(50);
-    o_.storm = seconds(15);
-    Workload& w = AddLoad(Load::kMixed, 3, 3, milliseconds(40));
+    o_.storm = seconds(45);
+    Workload& w = AddLoad(Load::kMixed, 2, 3, milliseconds(60));
     w.async_commits = w.one_phase = 0.5;
-    DelayRequests(0.2, milliseconds(100));
-    Scatter(Fault::kTransferLeader, 600);
+    DelayRequests(0.3, milliseconds(150));
+    Scatter(Fault::kTransferLeader, 1'800);
   }
 
   // GC passes the transactions of clients that die or stall.
@@ -238,6 +243,21 @@ class FocusedPlan {
            .whom = {Stores()[r_.Uniform(o_.stores)]}});
       at += lasts;
     } while (at < o_.storm && r_.OneIn(3));
+  }
+
+  // Its replicas are removed, and their regions merged away, before it returns.
+  void MergeWithoutOneStore() {
+    constexpr Duration kAbsence = seconds(6);
+    const Duration at = std::exchange(o_.storm, o_.storm + kAbsence) + seconds(1);
+    Add({.what = r_.OneIn(2) ? Fault::kKill : Fault::kCut,
+         .at = at,
+         .lasts = kAbsence,
+         .whom = {Stores()[r_.Uniform(o_.stores)]}});
+    for (int i = 0; i < 40; ++i) {
+      Add({.what = i % 2 == 0 ? Fault::kMoveReplica : Fault::kMerge,
+           .at = at + Within(&r_, kAbsence - seconds(1)),
+           .count = 4});
+    }
   }
 
   void CollectGarbageSoon() {
