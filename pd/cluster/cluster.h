@@ -1,6 +1,7 @@
 // Cluster: the leader-only heart of PD.  Stores, regions, ids, configuration, scheduling.
 #pragma once
 
+#include <absl/container/btree_map.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
@@ -66,6 +67,7 @@ class Cluster : public meta::LeaderListener {
   void OnLoseLeadership(uint64_t term) override;
 
   const Host& host() const { return host_; }
+  RegionCache* region_cache() const { return cache_.get(); }  // May be null.
   uint64_t cluster_id() const { return host_.meta->cluster_id(); }
   // Has loaded its state and is still in that term of leadership, with or without a valid lease.
   bool loaded() const { return term_ != 0; }
@@ -131,10 +133,12 @@ class Cluster : public meta::LeaderListener {
     absl::Status end;       // Not OK: ends the stream.
     std::string rejection;  // Not empty: an error reply of type UNKNOWN; the stream goes on.
     std::optional<pdpb::RegionHeartbeatResponse> order;
+    bool busy = false;  // Nothing was done.
   };
-  // Empties the request.  With a null `stream` it only updates the region table.
+  // Empties the request.  With a null `stream` it only updates the region table.  Unless it may
+  // `wait`, it gives up when the lock is taken, as a scheduler may hold it for milliseconds.
   HeartbeatOutcome RegionHeartbeat(pdpb::RegionHeartbeatRequest* request,
-                                   const std::shared_ptr<OrderSink>& stream);
+                                   const std::shared_ptr<OrderSink>& stream, bool wait = true);
   // For a heartbeat that is answered with "not leader".  If only the lease has lapsed, it may come
   // back in the same term, and the operators must not then go on from an older report.
   void KeepRefusedHeartbeat(pdpb::RegionHeartbeatRequest* request);
@@ -258,7 +262,7 @@ class Cluster : public meta::LeaderListener {
   std::string trouble_;
   ClusterState state_;
   Random random_;
-  std::map<uint64_t, std::shared_ptr<OrderSink>> streams_;  // By store.
+  absl::btree_map<uint64_t, std::shared_ptr<OrderSink>> streams_;  // By store.
   bool bootstrapping_ = false;
   std::vector<Done> bootstrap_losers_;  // Answered when the one under way has ended.
 

@@ -443,6 +443,8 @@ TEST_F(ClusterTest, LookupsDoNotNeedTheLockOfTheSchedulers) {
   cluster_->With([&](ClusterState&) {
     std::thread([&] {
       EXPECT_TRUE(cluster_->Busy());
+      auto heartbeat = HeartbeatOf(0, 2);
+      EXPECT_TRUE(cluster_->RegionHeartbeat(&heartbeat, sink_, /*wait=*/false).busy);
       EXPECT_NE(cluster_->WithRegions([](const RegionTable& t) { return t.ByKey("k"); }), nullptr);
       EXPECT_EQ(cluster_->ScanRegions("", "", 0).size(), 1u);
     }).join();

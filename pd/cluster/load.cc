@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kTick{100};
 // So many saved regions are read before the leader serves, and then at a time while it does.
-constexpr size_t kFirstPage = 16'384, kLaterPage = 1'024;
+constexpr size_t kFirstPage = 16'384, kLaterPage = 4'096;
 
 uint64_t Number(std::string_view text) {
   uint64_t v = 0;
@@ -220,14 +220,13 @@ void Cluster::AddSavedRegions(uint64_t term, RegionCache::Page page,
                               const std::string& first_region) {
   state_.loading = page.next.has_value();
   if (state_.loading) {
-    // The pool reads the next page while this one is added.
-    TaskRunner* reader = host_.pool != nullptr ? host_.pool : host_.executor;
-    reader->Post([this, term, from = *std::move(page.next), first_region] {
-      host_.executor->Post(
-          [this, term, next = ReadSavedRegions(from, kLaterPage), first_region]() mutable {
-            std::lock_guard lock(mu_);
-            if (term_ == term) AddSavedRegions(term, std::move(next), first_region);
-          });
+    // The next page is read while this one is added.  On the executor, each page would wait behind
+    // the heartbeats that all stores send to a new leader.
+    TaskRunner* loader = host_.pool != nullptr ? host_.pool : host_.executor;
+    loader->Post([this, term, from = *std::move(page.next), first_region] {
+      RegionCache::Page next = ReadSavedRegions(from, kLaterPage);
+      std::lock_guard lock(mu_);
+      if (term_ == term) AddSavedRegions(term, std::move(next), first_region);
     });
   }
   for (std::shared_ptr<RegionInfo>& region : page.regions) {

@@ -133,7 +133,7 @@ ClusterMetrics::ClusterMetrics(metrics::Registry* registry)
                                             {"type", "rw", "store", "direction", "dim"})) {}
 
 ClusterMetrics::OfStore& ClusterMetrics::Of(const StoreInfo& store) {
-  OfStore& of = stores_[store.id().value];
+  OfStore& of = of_store_[store.id().value];
   if (of.reports != nullptr && of.address == store.meta.address()) return of;
   of.address = store.meta.address();
   const std::string id = std::to_string(store.id().value);

@@ -1,8 +1,9 @@
 // What a leading PD counts of heartbeats, operators and schedulers, under the original's names.
 #pragma once
 
+#include <absl/container/node_hash_map.h>
+
 #include <cstdint>
-#include <map>
 #include <string>
 #include <string_view>
 
@@ -104,7 +105,7 @@ class ClusterMetrics : public OperatorObserver, public ScheduleObserver {
   metrics::Family<metrics::Gauge>& tolerances_;
   metrics::Family<metrics::Counter>& hot_stores_;
   metrics::Family<metrics::Counter>& hot_moves_;
-  std::map<uint64_t, OfStore> stores_;
+  absl::node_hash_map<uint64_t, OfStore> of_store_;
 };
 
 }  // namespace tikv::pd

@@ -30,7 +30,8 @@ constexpr uint32_t kMaxSplits = 10'000;  // Of one region at a time.
 }  // namespace
 
 Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest* request,
-                                                   const std::shared_ptr<OrderSink>& stream) {
+                                                   const std::shared_ptr<OrderSink>& stream,
+                                                   bool wait) {
   HeartbeatOutcome out;
   const bool timed = metrics_ != nullptr && heartbeats_++ % ClusterMetrics::kTimedOneIn == 0;
   StageTimer timer(timed ? &metrics_->stages : nullptr, ClusterMetrics::kTimedOneIn, host_.clock);
@@ -42,7 +43,9 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
   const bool sound = valid && region->HasValidRange();
   timer.End(HeartbeatStages::kDecode);
 
-  std::lock_guard lock(mu_);
+  const auto lock = wait ? std::unique_lock(mu_) : std::unique_lock(mu_, std::try_to_lock);
+  out.busy = !lock.owns_lock();
+  if (out.busy) return out;
   timer.End(HeartbeatStages::kLock);
   const StoreInfo* info = state_.stores.Find(StoreId(store));
   if (info == nullptr) {
@@ -164,7 +167,7 @@ std::vector<RegionPtr> Cluster::ScanRegions(std::string_view start, std::string_
 }
 
 void Cluster::EndStreams() {
-  std::map<uint64_t, std::shared_ptr<OrderSink>> streams;
+  decltype(streams_) streams;
   {
     std::lock_guard lock(mu_);
     streams.swap(streams_);

@@ -51,6 +51,8 @@ void Cluster::FlushRegions(int64_t now_ms) {
   constexpr size_t kPerTick = 4'096;
   if (cache_ == nullptr || now_ms < next_flush_ms_) return;
   const bool more = cache_->unflushed() > kPerTick;
+  // A new leader's first heartbeats go first: clients wait for them.
+  if (more && !With([](const ClusterState& s) { return s.prepared; })) return;
   cache_->Flush(kPerTick).IgnoreError();  // What is lost comes again with heartbeats.
   if (!more) next_flush_ms_ = now_ms + 3'000;
 }

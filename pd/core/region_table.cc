@@ -1,18 +1,33 @@
 #include "pd/core/region_table.h"
 
 #include <algorithm>
+#include <cstring>
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 
 namespace tikv::pd {
 
+void RegionIdSet::HashAppended() const {
+  for (size_t i = position_.size(); i < ids_.size(); ++i) {
+    const bool fresh = position_.try_emplace(ids_[i], i).second;
+    CHECK(fresh) << "region " << ids_[i] << " was appended twice";
+  }
+}
+
+bool RegionIdSet::Contains(uint64_t id) const {
+  HashAppended();
+  return position_.contains(id);
+}
+
 void RegionIdSet::Insert(uint64_t id) {
+  HashAppended();
   auto [it, fresh] = position_.try_emplace(id, ids_.size());
   if (fresh) ids_.push_back(id);
 }
 
 void RegionIdSet::Erase(uint64_t id) {
+  HashAppended();
   auto it = position_.find(id);
   if (it == position_.end()) return;
   const uint32_t hole = it->second;
@@ -61,11 +76,21 @@ absl::Status Stale(const RegionInfo& region, const RegionInfo& origin) {
 
 }  // namespace
 
+RegionTable::Probe::Probe(std::string_view wanted) : key(wanted) {
+  if (!key.empty()) std::memcpy(head.data(), key.data(), std::min(key.size(), sizeof(head)));
+  for (uint64_t& word : head) word = __builtin_bswap64(word);
+}
+
+bool RegionTable::Entry::StartsBefore(std::string_view end) const {
+  return end.empty() || ByStart()(*this, Probe(end));
+}
+
 RegionTable::Ordered::const_iterator RegionTable::Seek(std::string_view key) const {
-  auto it = by_key_.upper_bound(key);
+  auto it = by_key_.upper_bound(Probe(key));
   if (it != by_key_.begin()) {
     auto before = std::prev(it);
-    if (before->second->Contains(key)) return before;
+    const std::string_view end = before->region->end();
+    if (end.empty() || key < end) return before;
   }
   return it;
 }
@@ -73,8 +98,8 @@ RegionTable::Ordered::const_iterator RegionTable::Seek(std::string_view key) con
 std::vector<RegionPtr> RegionTable::Overlapping(const RegionInfo& region) const {
   std::vector<RegionPtr> out;
   for (auto it = Seek(region.start()); it != by_key_.end(); ++it) {
-    if (!region.end().empty() && it->first >= region.end()) break;
-    out.push_back(it->second);
+    if (!it->StartsBefore(region.end())) break;
+    out.push_back(it->region);
   }
   return out;
 }
@@ -129,11 +154,11 @@ RegionTable::Change RegionTable::Put(std::shared_ptr<RegionInfo> region) {
   }
   change.meta_changed = true;
   if (origin != nullptr) Remove(region->id());
-  for (RegionPtr& old : Overlapping(*region)) {
-    Remove(old->id());
-    change.removed.push_back(std::move(old));
+  auto next = Seek(region->start());
+  while (next != by_key_.end() && next->StartsBefore(region->end())) {
+    change.removed.push_back(Remove(next->region->id()));
+    next = Seek(region->start());
   }
-  const auto next = Seek(region->start());
   Insert(std::move(region), next);
   return change;
 }
@@ -142,7 +167,7 @@ std::vector<RegionPtr> RegionTable::PutSaved(std::shared_ptr<RegionInfo> region)
   CHECK(!region->reported);
   if (by_id_.contains(region->meta.id())) return {};
   const auto next = Seek(region->start());
-  if (next == by_key_.end() || (!region->end().empty() && next->first >= region->end())) {
+  if (next == by_key_.end() || !next->StartsBefore(region->end())) {
     region->approximate_size_mib = std::max<uint64_t>(1, region->approximate_size_mib);
     Insert(std::move(region), next);
     return {};
@@ -157,7 +182,7 @@ void RegionTable::Insert(std::shared_ptr<RegionInfo> region, Ordered::const_iter
   AddSizes(*region, +1);
   Count(*region, +1);
   reported_ += region->reported;
-  seams_ += SeamsAt(by_key_.emplace_hint(next, region->start(), region));
+  seams_ += SeamsAt(by_key_.insert(next, Entry{Probe(region->start()).head, region}));
   const uint64_t id = region->meta.id();
   by_id_.emplace(id, std::move(region));
   CHECK_EQ(by_id_.size(), by_key_.size()) << "region " << id << " was there already";
@@ -186,17 +211,17 @@ void RegionTable::Replace(std::shared_ptr<RegionInfo>* stored, std::shared_ptr<R
     static_cast<RegionReport&>(*before) = *region;
     return;
   }
-  const auto it = by_key_.find(region->start());
+  const auto it = by_key_.find(Probe(region->start()));
   CHECK(it != by_key_.end()) << "region " << region->meta.id() << " is not in key order";
-  by_key_.emplace_hint(by_key_.erase(it), region->start(), region);
+  it->region = region;
   *stored = std::move(region);
 }
 
 size_t RegionTable::SeamsAt(Ordered::const_iterator it) const {
-  const std::string_view start = it->first, end = it->second->end();
+  const std::string_view start = it->start(), end = it->region->end();
   const auto next = std::next(it);
-  const bool left = it == by_key_.begin() ? start.empty() : std::prev(it)->second->end() == start;
-  const bool right = next == by_key_.end() ? end.empty() : next->first == end;
+  const bool left = it == by_key_.begin() ? start.empty() : std::prev(it)->region->end() == start;
+  const bool right = next == by_key_.end() ? end.empty() : next->StartsAt(end);
   return static_cast<size_t>(left) + static_cast<size_t>(right);
 }
 
@@ -228,7 +253,7 @@ RegionPtr RegionTable::Remove(RegionId id) {
   if (it == by_id_.end()) return nullptr;
   RegionPtr gone = std::move(it->second);
   by_id_.erase(it);
-  const auto place = by_key_.find(gone->start());
+  const auto place = by_key_.find(Probe(gone->start()));
   CHECK(place != by_key_.end()) << "region " << id << " is not in key order";
   seams_ -= SeamsAt(place);
   by_key_.erase(place);
@@ -284,7 +309,11 @@ RegionTable::Store& RegionTable::StoreOf(uint64_t id) {
 
 void RegionTable::Index(const RegionInfo& region, int sign) {
   const uint64_t id = region.meta.id();
-  auto update = [&](RegionIdSet& set) { sign > 0 ? set.Insert(id) : set.Erase(id); };
+  auto update = [&](RegionIdSet& set) {
+    if (sign < 0) return set.Erase(id);
+    // A malformed region may name a store twice.
+    if (set.size() == 0 || set.ids().back() != id) set.Append(id);
+  };
   for (const auto& peer : region.meta.peers()) {
     StoreRegions& held = StoreOf(peer.store_id()).regions;
     if (region.leader.id() != 0 && peer.id() == region.leader.id()) {
@@ -326,29 +355,29 @@ RegionPtr RegionTable::ById(RegionId id) const {
 
 RegionPtr RegionTable::ByKey(std::string_view key) const {
   auto it = Seek(key);
-  return it != by_key_.end() && it->second->Contains(key) ? it->second : nullptr;
+  return it != by_key_.end() && it->region->Contains(key) ? it->region : nullptr;
 }
 
 RegionPtr RegionTable::Prev(std::string_view key) const {
   auto it = Seek(key);
-  if (it == by_key_.end() || !it->second->Contains(key) || it == by_key_.begin()) return nullptr;
+  if (it == by_key_.end() || !it->region->Contains(key) || it == by_key_.begin()) return nullptr;
   auto before = std::prev(it);
-  return before->second->end() == it->first ? before->second : nullptr;
+  return before->region->end() == it->start() ? before->region : nullptr;
 }
 
 RegionPtr RegionTable::Next(const RegionInfo& region) const {
   if (region.end().empty()) return nullptr;
-  auto it = by_key_.find(region.end());
-  return it == by_key_.end() ? nullptr : it->second;
+  auto it = by_key_.find(Probe(region.end()));
+  return it == by_key_.end() ? nullptr : it->region;
 }
 
 std::vector<RegionPtr> RegionTable::Scan(std::string_view start, std::string_view end,
                                          int64_t limit) const {
   std::vector<RegionPtr> out;
   for (auto it = Seek(start); it != by_key_.end(); ++it) {
-    if (!end.empty() && it->first >= end) break;
+    if (!it->StartsBefore(end)) break;
     if (limit > 0 && static_cast<int64_t>(out.size()) >= limit) break;
-    out.push_back(it->second);
+    out.push_back(it->region);
   }
   return out;
 }

@@ -1,11 +1,12 @@
 // All regions of the cluster, by key, by id and by store.
 #pragma once
 
-#include <absl/container/btree_map.h>
+#include <absl/container/btree_set.h>
 #include <absl/container/flat_hash_map.h>
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include <array>
 #include <map>
 #include <string>
 #include <string_view>
@@ -21,14 +22,19 @@ namespace tikv::pd {
 class RegionIdSet {
  public:
   void Insert(uint64_t id);
+  // Cheaper than Insert: leaves the hashing to the next Insert, Erase or Contains, which does it
+  // for all such ids at once, within the CPU's cache.  REQUIRES: the id is not in the set.
+  void Append(uint64_t id) { ids_.push_back(id); }
   void Erase(uint64_t id);
-  bool Contains(uint64_t id) const { return position_.contains(id); }
+  bool Contains(uint64_t id) const;
   size_t size() const { return ids_.size(); }
   const std::vector<uint64_t>& ids() const { return ids_; }
 
  private:
+  void HashAppended() const;
+
   std::vector<uint64_t> ids_;
-  absl::flat_hash_map<uint64_t, uint32_t> position_;
+  mutable absl::flat_hash_map<uint64_t, uint32_t> position_;  // Of a prefix of `ids_`.
 };
 
 // What one store holds.  Sizes in MiB.
@@ -110,12 +116,38 @@ class RegionTable {
   const StoreFacts& FactsOf(StoreId store) const;
   template <class F>
   void ForEach(F f) const {
-    for (const auto& [start, region] : by_key_) f(region);
+    for (const Entry& entry : by_key_) f(entry.region);
   }
 
  private:
-  // By start key.  The views point into the regions.
-  using Ordered = absl::btree_map<std::string_view, RegionPtr>;
+  // The first bytes of a key, padded with zeros, as big-endian words.  They decide most
+  // comparisons, which then need not follow a pointer to memory that is rarely in the CPU's cache.
+  using Head = std::array<uint64_t, 3>;
+  struct Probe {
+    explicit Probe(std::string_view wanted);
+    std::string_view start() const { return key; }
+    Head head{};
+    std::string_view key;
+  };
+  struct Entry {
+    std::string_view start() const { return region->start(); }
+    bool StartsAt(std::string_view key) const { return head == Probe(key).head && start() == key; }
+    // "" is no bound.
+    bool StartsBefore(std::string_view end) const;
+    Head head;
+    mutable RegionPtr region;  // May be replaced by one with the same start.
+  };
+  struct ByStart {
+    using is_transparent = void;
+    template <class A, class B>
+    bool operator()(const A& a, const B& b) const {
+      for (size_t i = 0; i < a.head.size(); ++i) {
+        if (a.head[i] != b.head[i]) return a.head[i] < b.head[i];
+      }
+      return a.start() < b.start();
+    }
+  };
+  using Ordered = absl::btree_set<Entry, ByStart>;
   struct Store {
     StoreRegions regions;
     StoreFacts facts;

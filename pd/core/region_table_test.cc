@@ -339,5 +339,28 @@ TEST(RegionTable, ASplitReportFillsHolesButReplacesNothingNewer) {
       << "parts of a region that nobody has reported";
 }
 
+TEST(RegionTable, OrdersKeysThatDifferOnlyLateOrInLength) {
+  std::vector<std::string> keys = {""};
+  for (size_t zeros = 0; zeros < 40; ++zeros) {
+    for (const char* last : {"", "\x01", "\xff"})
+      keys.push_back("k" + std::string(zeros, '\0') + last);
+  }
+  std::ranges::sort(keys);
+  RegionTable table;
+  for (size_t n = 0; n < keys.size(); ++n) {
+    const size_t i = n * 37 % keys.size();
+    auto region = std::make_shared<RegionInfo>();
+    region->meta.set_id(i + 1);
+    region->meta.set_start_key(keys[i]);
+    if (i + 1 < keys.size()) region->meta.set_end_key(keys[i + 1]);
+    for (int twice = 0; twice < 2; ++twice) region->meta.add_peers()->set_store_id(1);
+    table.Put(region);
+  }
+  ASSERT_TRUE(table.Covered());
+  for (size_t i = 0; i < keys.size(); ++i) EXPECT_EQ(table.ByKey(keys[i])->meta.id(), i + 1);
+  table.Remove(RegionId(5));
+  EXPECT_EQ(table.OfStore(StoreId(1)).region_count(), keys.size() - 1);
+}
+
 }  // namespace
 }  // namespace tikv::pd

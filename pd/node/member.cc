@@ -8,6 +8,7 @@
 #include "lib/rpc/members_only.h"
 #include "lib/rpc/typed.h"
 #include "pd/cluster/cluster.h"
+#include "pd/cluster/region_mirror.h"
 #include "pd/gc/collector.h"
 #include "pd/meta/replica/peer_transport.h"
 #include "pd/meta/replicated_store.h"
@@ -45,6 +46,8 @@ struct Member::Impl {
   absl::Status CreateStore();
   absl::StatusOr<meta::StoreOptions> StoreOptions() const;
   void CreateCluster();
+  void ScanLeader(const pdpb::ScanRegionsRequest& request,
+                  Callback<RegionMirror::Reply> done) const;
 
   const MemberOptions options;
   const MemberPorts ports;
@@ -56,6 +59,7 @@ struct Member::Impl {
   std::unique_ptr<NodeMetrics> metrics;
   Host host;
   std::unique_ptr<Cluster> cluster;
+  std::unique_ptr<RegionMirror> mirror;  // Null without a region cache.
   std::unique_ptr<GarbageCollector> collector;
   std::unique_ptr<etcd::EtcdServices> etcd_services;
   std::unique_ptr<TsoService> tso_service;
@@ -131,9 +135,21 @@ void Member::Impl::CreateCluster() {
   host.report = ports.report;
   host.warn = ports.warn;
   cluster = Cluster::Open(host, ports.new_region_engine);
+  if (RegionCache* cache = cluster->region_cache()) {
+    mirror = std::make_unique<RegionMirror>(&host, cache, std::bind_front(&Impl::ScanLeader, this));
+  }
   collector = std::make_unique<GarbageCollector>(cluster.get(), ports.channels);
   store->AddLeaderListener(collector.get());
   store->SetServes([this] { return tso->IsServing() && cluster->serving(); });
+}
+
+void Member::Impl::ScanLeader(const pdpb::ScanRegionsRequest& request,
+                              Callback<RegionMirror::Reply> done) const {
+  const auto leader = store->Leader();
+  if (!leader || leader->client_urls.empty()) return std::move(done)(Unavailable("no leader"));
+  rpc::CallUnary<pdpb::ScanRegionsResponse>(
+      *ports.channels->Get(leader->client_urls.front()), "/pdpb.PD/ScanRegions", request,
+      {.timeout = milliseconds(10'000), .runner = ports.core}, std::move(done));
 }
 
 Member::Member(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
@@ -187,6 +203,7 @@ void Member::RegisterPeerPort(rpc::Server* server) {
 void Member::Start() {
   impl_->store->Start();
   impl_->tso->Start();
+  if (impl_->mirror != nullptr) impl_->mirror->Start();
 }
 
 void Member::Stop() { impl_->transport->Stop(); }

@@ -111,7 +111,9 @@ class LeaderMoves {
   double Score(const StoreInfo& s) const {
     const auto it = gained_.find(s.id());
     const int64_t moving = running_.Of(s.id()).leaders + (it == gained_.end() ? 0 : it->second);
-    return LeaderScore(view_, s, static_cast<double>(moving));
+    const uint64_t each =
+        view_.config.schedule().leader_by_size ? view_.regions.average_size_mib() : 1;
+    return LeaderScore(view_, s, static_cast<double>(moving) * static_cast<double>(each));
   }
 
   // Two stores that differ by one leader swap roles when it moves: that is no gain.

@@ -141,6 +141,7 @@ void OperatorController::TakeTokens(const ClusterView& view, const Operator& op)
 }
 
 void OperatorController::Apply(const Operator& op, int sign) {
+  kinds_[op.kind] += sign;
   const int64_t size = static_cast<int64_t>(op.region_size_mib);
   for (const Step& s : op.steps) {
     if (const auto* t = std::get_if<TransferLeader>(&s)) {
@@ -308,6 +309,7 @@ absl::Status OperatorController::Cancel(RegionId region, int64_t now_ms, std::st
 void OperatorController::Clear() {
   running_.clear();
   records_.clear();
+  kinds_.clear();
   influence_.clear();
   tokens_.clear();
 }
@@ -325,8 +327,9 @@ const Operator* OperatorController::Latest(RegionId region) const {
 }
 
 size_t OperatorController::Count(uint32_t kind) const {
-  return std::count_if(running_.begin(), running_.end(),
-                       [&](const auto& r) { return (r.second.kind & kind) != 0; });
+  size_t count = 0;
+  for (const auto& [kinds, running] : kinds_) count += (kinds & kind) != 0 ? running : 0;
+  return count;
 }
 
 const Influence& OperatorController::Of(StoreId store) const {

@@ -75,7 +75,8 @@ class OperatorController {
 
   OperatorObserver* observer_ = nullptr;
   std::map<RegionId, Operator> running_;
-  std::deque<Operator> records_;  // The latest at the back.
+  std::deque<Operator> records_;      // The latest at the back.
+  std::map<uint32_t, size_t> kinds_;  // How many are running, by their set of kinds.
   std::map<StoreId, Influence> influence_;
   std::map<TokenKey, Tokens> tokens_;
 };

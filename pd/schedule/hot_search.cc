@@ -39,7 +39,7 @@ class HotSearch {
 
   int64_t LoadOn(StoreId store) const { return forecast_.stores().at(store)[measure_]; }
   std::vector<StoreId> Sources(uint64_t round) const;
-  std::vector<StoreId> PeerTargets() const;
+  std::vector<StoreId> PeerTargets(StoreId source) const;
   std::optional<Candidate> BestFrom(StoreId source, const std::vector<StoreId>* peer_targets) const;
   bool WorthMoving(const HotRegion& hot, StoreId source) const;
   bool Relieves(const HotRegion& hot, const LoadMove& move) const;
@@ -56,9 +56,8 @@ class HotSearch {
 std::optional<Operator> HotSearch::Run(bool peers, uint64_t round) {
   CHECK(peers || measure_.kind != LoadKind::kWritePeer);
   const std::vector<StoreId> sources = Sources(round);
-  if (sources.empty()) return std::nullopt;
-  const std::vector<StoreId> targets = peers ? PeerTargets() : std::vector<StoreId>();
   for (const StoreId source : sources) {
+    const std::vector<StoreId> targets = peers ? PeerTargets(source) : std::vector<StoreId>();
     const std::optional<Candidate> best = BestFrom(source, peers ? &targets : nullptr);
     std::optional<Operator> op = best ? Build(*best) : std::nullopt;
     if (view_.observer != nullptr) {
@@ -88,16 +87,27 @@ std::vector<StoreId> HotSearch::Sources(uint64_t round) const {
   return sources;
 }
 
-// The least busy stores that may take a peer.
-std::vector<StoreId> HotSearch::PeerTargets() const {
+// The least busy stores that may take a peer, overall and in the source's zone.  With as many
+// zones as replicas, a peer cannot leave its zone.
+std::vector<StoreId> HotSearch::PeerTargets(StoreId source) const {
   std::vector<std::pair<int64_t, StoreId>> all;
   for (const auto& [id, load] : forecast_.stores()) all.emplace_back(load[measure_], id);
   std::sort(all.begin(), all.end());
+  const std::vector<std::string>& labels = view_.config.replication().location_labels;
+  const auto zone_of = [&](const StoreInfo& store) {
+    return labels.empty() ? std::string_view() : store.Label(labels.front());
+  };
+  const std::string_view zone = zone_of(*view_.stores.Find(source));
   std::vector<StoreId> targets;
-  for (size_t i = 0; i < all.size() && targets.size() < kMaxPeerTargets; ++i) {
+  size_t in_zone = 0;
+  for (size_t i = 0; i < all.size() && in_zone < kMaxPeerTargets; ++i) {
     const StoreInfo* store = view_.stores.Find(all[i].second);
     CHECK(store != nullptr);
-    if (RegionTargetObstacle(view_, *store) == nullptr) targets.push_back(store->id());
+    const bool same_zone = zone_of(*store) == zone;
+    if (!same_zone && targets.size() >= kMaxPeerTargets) continue;
+    if (RegionTargetObstacle(view_, *store) != nullptr) continue;
+    targets.push_back(store->id());
+    in_zone += same_zone;
   }
   return targets;
 }

@@ -119,6 +119,17 @@ TEST_F(HotSchedulerTest, KeepsReplicasInSeparateZones) {
   EXPECT_EQ(hot_.Of(StoreId(4)).peers.size(), 2u);  // That brings store 3 down to the mean.
 }
 
+TEST_F(HotSchedulerTest, IdleStoresInAnotherZoneDoNotHideTheOnlyTarget) {
+  ASSERT_TRUE(config_.Update({{"location-labels", "zone"}}).ok());
+  AddStore(1, "a");
+  AddStore(2, "b");
+  for (uint64_t id = 3; id < 30; ++id) AddStore(id, "c");
+  AddStore(30, "a");
+  AddHot(4, 0, 1000);
+  Rounds(60);
+  EXPECT_EQ(hot_.Of(StoreId(30)).peers.size(), 2u);
+}
+
 TEST_F(HotSchedulerTest, GivesNoLeadersToAnEvictedStore) {
   stores_.FindMutable(StoreId(3))->pause_leader_in = true;
   AddHot(6, 1000, 0);

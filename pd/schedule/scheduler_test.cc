@@ -198,5 +198,20 @@ TEST_F(DenyLabelTest, StopsBalancingButNotEviction) {
   }
 }
 
+using LeadersBySize = World;
+
+TEST_F(LeadersBySize, TransfersUnderWayCountWithTheirSize) {
+  ASSERT_TRUE(
+      config_.Update({{"leader-schedule-policy", "size"}, {"leader-schedule-limit", 64}}).ok());
+  for (uint64_t id = 1; id <= 9; ++id) Put(Region(id, {1, 2, 3}, 100));
+  BalanceLeader scheduler;
+  for (int round = 0; round < 20; ++round) {
+    for (Operator& op : scheduler.Schedule(View(), controller_)) {
+      ASSERT_TRUE(controller_.Add(View(), std::move(op)).ok());
+    }
+  }
+  EXPECT_EQ(controller_.Count(kOpLeader), 6u);
+}
+
 }  // namespace
 }  // namespace tikv::pd

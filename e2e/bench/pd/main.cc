@@ -11,7 +11,7 @@
 int main(int argc, char** argv) {
   tikv::bench::Options options;
   options.pd_server = std::filesystem::read_symlink("/proc/self/exe").parent_path() / "pd-server";
-  std::vector<std::string> parts = {"idle", "serving", "balancing"};
+  std::vector<std::string> parts = {"idle", "serving", "failover", "balancing"};
   CLI::App app("Measures PD against simulated stores.");
   app.option_defaults()->always_capture_default();
   app.add_option("parts", parts, "What to measure")->check(CLI::IsMember(std::vector(parts)));
@@ -27,6 +27,7 @@ int main(int argc, char** argv) {
   for (const std::string& part : parts) {
     if (part == "idle") tikv::bench::MeasureIdle(options);
     if (part == "serving") tikv::bench::MeasureServing(options);
+    if (part == "failover") tikv::bench::MeasureFailover(options);
     if (part == "balancing") tikv::bench::MeasureBalancing(options);
   }
 }

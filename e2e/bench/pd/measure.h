@@ -19,6 +19,8 @@ struct Options {
 void MeasureServing(const Options& options);
 // The same with three stores and 100,000 idle regions.
 void MeasureIdle(const Options& options);
+// Three members: kills the leader, and has all regions report to the next one.
+void MeasureFailover(const Options& options);
 // PD's Cluster in simulated time: adds a tenth more stores, then loses a rack.
 void MeasureBalancing(const Options& options);
 

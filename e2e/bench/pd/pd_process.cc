@@ -60,7 +60,7 @@ void PdProcess::Kill() {
 void PdProcess::Start() {
   CHECK_EQ(pid_, 0);
   std::vector<std::string> words = {program_,
-                                    "--name=pd",
+                                    "--name=" + std::filesystem::path(folder_).filename().string(),
                                     "--config=" + folder_ + "/pd.toml",
                                     "--data-dir=" + folder_ + "/data",
                                     "--client-urls=http://" + address_,

@@ -30,8 +30,8 @@ double SecondsSince(Steady::time_point begin) {
 }
 
 template <class F>
-void Await(const char* what, F done) {
-  for (const auto begin = Steady::now(); !done(); std::this_thread::sleep_for(20ms)) {
+void Await(const char* what, F done, Steady::duration pause = 20ms) {
+  for (const auto begin = Steady::now(); !done(); std::this_thread::sleep_for(pause)) {
     CHECK_LT(SecondsSince(begin), 300) << "waiting for " << what;
   }
 }
@@ -104,6 +104,12 @@ class PdCalls {
     return response.ok() && response->status == 200 ? std::move(response->body) : "";
   }
 
+  void AwaitGauge(const char* name, size_t value) {
+    const std::string line = fmt::format("\n{} {}\n", name, value);
+    Await(
+        name, [&] { return Get("/metrics").find(line) != std::string::npos; }, 2s);
+  }
+
   void AwaitRegions(size_t regions) {
     const std::string count = fmt::format("\"count\":{},", regions);
     Await("all regions",
@@ -118,20 +124,25 @@ class PdCalls {
   uint64_t cluster_id_ = 0;
 };
 
-// Registers the fleet's stores, each with a connection of its own.  They send a store heartbeat
+void Register(const Fleet& fleet, PdCalls* pd) {
+  pdpb::BootstrapRequest bootstrap;
+  *bootstrap.mutable_store() = Fleet::StoreMeta(1);
+  *bootstrap.mutable_region() = Fleet::FirstRegion();
+  pd->Call<pdpb::BootstrapResponse>("Bootstrap", bootstrap);
+  for (uint64_t store = 1; store <= fleet.stores(); ++store) {
+    pdpb::PutStoreRequest put;
+    *put.mutable_store() = Fleet::StoreMeta(store);
+    pd->Call<pdpb::PutStoreResponse>("PutStore", put);
+  }
+}
+
+// The fleet's stores, each with a connection of its own.  They send a store heartbeat
 // every ten seconds and carry out orders at once.  Thread-safe.
 class Stores {
  public:
   Stores(Fleet* fleet, PdCalls* pd) : fleet_(fleet), pd_(pd), led_(fleet->stores() + 1) {
-    pdpb::BootstrapRequest bootstrap;
-    *bootstrap.mutable_store() = Fleet::StoreMeta(1);
-    *bootstrap.mutable_region() = Fleet::FirstRegion();
-    pd->Call<pdpb::BootstrapResponse>("Bootstrap", bootstrap);
     streams_.emplace_back();
     for (uint64_t store = 1; store <= fleet->stores(); ++store) {
-      pdpb::PutStoreRequest put;
-      *put.mutable_store() = Fleet::StoreMeta(store);
-      pd->Call<pdpb::PutStoreResponse>("PutStore", put);
       Beat(store);
       streams_.push_back(client_.Open(
           pd->address(), "/pdpb.PD/RegionHeartbeat", {},
@@ -315,8 +326,7 @@ void PrintMemory(const PdProcess& process, size_t regions) {
              process.ResidentBytes() / static_cast<double>(regions));
 }
 
-// Until PD has written the regions to its disk, which it does at 40,000 a second at most.
-void AwaitSaved(size_t regions) { std::this_thread::sleep_for(4s + 1ms * (regions / 30)); }
+void AwaitSaved(PdCalls* pd) { pd->AwaitGauge("pd_region_cache_unflushed", 0); }
 
 void PrintFirstReports(const PdProcess& process, size_t regions, PdCalls* pd, Stores* stores) {
   const double before = process.CpuSeconds();
@@ -349,9 +359,10 @@ void MeasureServing(const Options& options) {
   Fleet fleet(options.stores, options.regions);
   {
     PdCalls pd(process.address());
+    Register(fleet, &pd);
     Stores stores(&fleet, &pd);
     PrintFirstReports(process, options.regions, &pd, &stores);
-    AwaitSaved(options.regions);
+    AwaitSaved(&pd);
     PrintLatencies("without region heartbeats", fleet, pd, std::max(1, options.seconds / 4));
     const std::jthread reports = stores.ReportEvery(60s);
     PrintCpu("every region reports once a minute", process, std::max(1, options.seconds / 2));
@@ -362,16 +373,61 @@ void MeasureServing(const Options& options) {
   PrintRestart(&process, options.regions);
 }
 
+void MeasureFailover(const Options& options) {
+  fmt::print("failover: 3 members, {} stores, {} regions\n", options.stores, options.regions);
+  RaiseOpenFilesLimit();
+  PdProcess first(options.pd_server, kLocationLabels);
+  Fleet fleet(options.stores, options.regions);
+  std::deque<PdProcess> followers;
+  std::deque<PdCalls> calls;
+  {
+    PdCalls pd(first.address());
+    Register(fleet, &pd);
+    Stores stores(&fleet, &pd);
+    PrintFirstReports(first, options.regions, &pd, &stores);
+    const auto begin = Steady::now();
+    const std::string config =
+        fmt::format("join = \"http://{}\"\n{}", first.address(), kLocationLabels);
+    for (int i = 0; i < 2; ++i)
+      calls.emplace_back(followers.emplace_back(options.pd_server, config).address());
+    AwaitSaved(&pd);
+    PrintLatencies("after two followers have joined", fleet, pd, options.seconds);
+    for (PdCalls& follower : calls)
+      follower.AwaitGauge("pd_region_cache_mirrored", options.regions);
+    fmt::print("  they have copied the regions within {:.0f} s\n", SecondsSince(begin));
+  }
+  const auto begin = Steady::now();
+  first.Kill();
+  auto leader = calls.end();
+  Await("a new leader", [&] {
+    leader = std::ranges::find_if(calls, [](PdCalls& pd) {
+      return pd.Get("/metrics").find("\netcd_server_is_leader 1\n") != std::string::npos;
+    });
+    return leader != calls.end();
+  });
+  const double serves = SecondsSince(begin);
+  Stores stores(&fleet, &*leader);
+  const std::jthread reports([&] { stores.ReportAll(); });
+  leader->AwaitRegions(options.regions);
+  fmt::print(
+      "  the leader is killed: another serves after {:.1f} s and routes every key after {:.1f} s\n",
+      serves, SecondsSince(begin));
+}
+
 void MeasureIdle(const Options& options) {
   constexpr size_t kRegions = 100'000;
   fmt::print("idle: 3 stores, {} regions, /metrics every 15 s\n", kRegions);
+  // The merge checker's worst case: every region is small enough, but no two fit together.
   PdProcess process(options.pd_server,
-                    std::string(kLocationLabels) + "[schedule]\nmax-store-down-time = \"20s\"\n");
+                    std::string(kLocationLabels) +
+                        "[schedule]\nmax-store-down-time = \"20s\"\n"
+                        "max-merge-region-size = 256\nsplit-merge-interval = \"1s\"\n");
   Fleet fleet(3, kRegions);
   PdCalls pd(process.address());
+  Register(fleet, &pd);
   Stores stores(&fleet, &pd);
   PrintFirstReports(process, kRegions, &pd, &stores);
-  AwaitSaved(kRegions);
+  AwaitSaved(&pd);
   const std::jthread monitor = Monitor(&pd);
   {
     const std::jthread reports = stores.ReportEvery(60s);

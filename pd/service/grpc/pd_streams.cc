@@ -29,9 +29,10 @@ class HeartbeatStream : public rpc::StreamHandler,
   void OnMessage(std::string_view bytes) override {
     // A message that fills the backlog alone is no ordinary heartbeat, and is not worth copying.
     const bool large = bytes.size() > StreamBacklog::kMaxBytes;
-    if (backlog_->empty() && (large || !cluster_->Busy())) return Handle(bytes);
-    backlog_->Push(bytes.size(),
-                   [self = shared_from_this(), copy = std::string(bytes)] { self->Handle(copy); });
+    if (backlog_->empty() && (large || !cluster_->Busy()) && Handle(bytes, /*wait=*/large)) return;
+    backlog_->Push(bytes.size(), [self = shared_from_this(), copy = std::string(bytes)] {
+      self->Handle(copy, /*wait=*/true);
+    });
   }
   void OnHalfClose() override {
     if (backlog_->empty()) return stream_.Finish(absl::OkStatus());
@@ -55,12 +56,15 @@ class HeartbeatStream : public rpc::StreamHandler,
   }
 
  private:
-  void Handle(std::string_view bytes) {
-    if (absl::Status s = Apply(bytes); !s.ok()) stream_.Finish(std::move(s));
+  // False, and nothing has happened, if it would have to wait for the cluster and may not.
+  bool Handle(std::string_view bytes, bool wait) {
+    const absl::StatusOr<bool> handled = Apply(bytes, wait);
+    if (!handled.ok()) stream_.Finish(handled.status());
+    return handled.value_or(true);
   }
 
   // An error ends the stream.
-  absl::Status Apply(std::string_view bytes) {
+  absl::StatusOr<bool> Apply(std::string_view bytes, bool wait) {
     pdpb::RegionHeartbeatRequest request;  // Its contents move into the region table.
     RETURN_IF_ERROR(rpc::ParseMessage(bytes, "/pdpb.PD/RegionHeartbeat", &request));
     const uint64_t cluster_id = request.header().cluster_id();
@@ -70,12 +74,13 @@ class HeartbeatStream : public rpc::StreamHandler,
     }
     if (!cluster_->bootstrapped()) {
       Reject(pdpb::NOT_BOOTSTRAPPED, "cluster is not bootstrapped");
-      return absl::OkStatus();
+      return true;
     }
-    auto outcome = cluster_->RegionHeartbeat(&request, shared_from_this());
+    auto outcome = cluster_->RegionHeartbeat(&request, shared_from_this(), wait);
     if (!outcome.rejection.empty()) Reject(pdpb::UNKNOWN, outcome.rejection);
     if (outcome.order) Send(*outcome.order);
-    return outcome.end;
+    RETURN_IF_ERROR(outcome.end);
+    return !outcome.busy;
   }
 
   void Reject(pdpb::ErrorType type, const std::string& text) {

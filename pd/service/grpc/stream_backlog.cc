@@ -1,5 +1,7 @@
 #include "pd/service/grpc/stream_backlog.h"
 
+#include <absl/cleanup/cleanup.h>
+
 #include <utility>
 
 #include "lib/base/check.h"
@@ -14,28 +16,52 @@ constexpr size_t kTaskBytes = 64;
 
 bool StreamBacklog::empty() const {
   MutexLock lock(&mu_);
-  return tasks_ == 0;
+  return tasks_.empty();
 }
 
 void StreamBacklog::Push(size_t bytes, Task task) {
   {
     MutexLock lock(&mu_);
-    ++tasks_;
+    tasks_.push_back({bytes + kTaskBytes, std::move(task)});
     bytes_ += bytes + kTaskBytes;
     if (bytes_ > kMaxBytes && !std::exchange(paused_, true)) pause_(true);
+    if (tasks_.size() > 1) return;
   }
-  executor_->Post([self = shared_from_this(), bytes, task = std::move(task)]() mutable {
-    std::move(task)();
-    self->Finished(bytes + kTaskBytes);
+  PostTurn();
+}
+
+void StreamBacklog::PostTurn() {
+  // Tasks own their stream, which owns the backlog.  If a stopped executor drops the turn, they
+  // have to go with it.
+  absl::Cleanup drop_tasks = [self = shared_from_this()] {
+    std::deque<Waiting> dropped;
+    MutexLock lock(&self->mu_);
+    dropped.swap(self->tasks_);
+  };
+  executor_->Post([self = shared_from_this(), drop_tasks = std::move(drop_tasks)]() mutable {
+    std::move(drop_tasks).Cancel();
+    self->RunTurn();
   });
 }
 
-void StreamBacklog::Finished(size_t bytes) {
-  MutexLock lock(&mu_);
-  CHECK_GT(tasks_, 0u);
-  CHECK_GE(bytes_, bytes);
-  bytes_ -= bytes;
-  if (--tasks_ == 0 && std::exchange(paused_, false)) pause_(false);
+void StreamBacklog::RunTurn() {
+  for (size_t n = 0; n < kTasksPerTurn; ++n) {
+    Task task;
+    {
+      MutexLock lock(&mu_);
+      CHECK(!tasks_.empty());
+      task = std::move(tasks_.front().task);
+    }
+    std::move(task)();
+    MutexLock lock(&mu_);
+    CHECK_GE(bytes_, tasks_.front().bytes);
+    bytes_ -= tasks_.front().bytes;
+    tasks_.pop_front();
+    if (!tasks_.empty()) continue;
+    if (std::exchange(paused_, false)) pause_(false);
+    return;
+  }
+  PostTurn();
 }
 
 }  // namespace tikv::pd

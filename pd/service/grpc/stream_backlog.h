@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <deque>
 #include <functional>
 #include <memory>
 
@@ -12,10 +13,13 @@
 namespace tikv::pd {
 
 // Runs a stream's tasks on an executor, in order, and pauses the stream while too much waits.
+// Only one short turn at a time is in the executor's queue, so that a flood on a thousand streams
+// does not hold up store heartbeats and timers for seconds.
 // Owned through a shared_ptr.  Thread-safe.
 class StreamBacklog : public std::enable_shared_from_this<StreamBacklog> {
  public:
   static constexpr size_t kMaxBytes = 8 << 10;
+  static constexpr size_t kTasksPerTurn = 16;
 
   // `pause` pauses (true) or resumes the stream.  It is called under a lock and must not call back.
   StreamBacklog(Executor* executor, std::function<void(bool)> pause)
@@ -27,12 +31,18 @@ class StreamBacklog : public std::enable_shared_from_this<StreamBacklog> {
   void Push(size_t bytes, Task task);
 
  private:
-  void Finished(size_t bytes);
+  struct Waiting {
+    size_t bytes;
+    Task task;
+  };
+
+  void PostTurn();
+  void RunTurn();
 
   Executor* const executor_;
   const std::function<void(bool)> pause_;
   mutable Mutex mu_;
-  size_t tasks_ ABSL_GUARDED_BY(mu_) = 0;
+  std::deque<Waiting> tasks_ ABSL_GUARDED_BY(mu_);  // Including the one that is running.
   size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;
   bool paused_ ABSL_GUARDED_BY(mu_) = false;
 };

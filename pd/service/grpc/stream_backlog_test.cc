@@ -45,5 +45,14 @@ TEST_F(StreamBacklogTest, PausesTheStreamWhileItIsFull) {
   }
 }
 
+TEST_F(StreamBacklogTest, OtherWorkWaitsForOneTurnOnly) {
+  size_t ran = 0, ran_before = 0;
+  for (int i = 0; i < 200; ++i) backlog_->Push(1, [&] { ++ran; });
+  strand_->Post([&] { ran_before = ran; });
+  sim_.RunReady();
+  EXPECT_EQ(ran_before, StreamBacklog::kTasksPerTurn);
+  EXPECT_EQ(ran, 200u);
+}
+
 }  // namespace
 }  // namespace tikv::pd

@@ -88,6 +88,9 @@ void CollectConfig(const ClusterState& s, metrics::Samples* out) {
   status("leader-schedule-limit", static_cast<double>(c.leader_schedule_limit));
   status("region-schedule-limit", static_cast<double>(c.region_schedule_limit));
   status("replica-schedule-limit", static_cast<double>(c.replica_schedule_limit));
+  status("merge-schedule-limit", static_cast<double>(c.merge_schedule_limit));
+  status("max-merge-region-size", static_cast<double>(c.max_merge_region_size));
+  status("max-merge-region-keys", static_cast<double>(c.max_merge_region_keys));
   status("max-snapshot-count", static_cast<double>(c.max_snapshot_count));
   status("max-pending-peer-count", static_cast<double>(c.max_pending_peer_count));
   status("low-space-ratio", c.low_space_ratio);
@@ -262,6 +265,11 @@ void RegisterMetrics(Cluster* cluster, metrics::Registry* registry) {
                   leads ? 1 : 0);
     out->AddGauge("pd_cluster_id", "The cluster's id.", {{"type", "cluster"}},
                   static_cast<double>(cluster->cluster_id()));
+    if (const RegionCache* cache = cluster->region_cache()) {
+      out->AddGauge("pd_region_cache_unflushed",
+                    "Changed regions that are not yet on this member's disk.", {},
+                    static_cast<double>(cache->unflushed()));
+    }
     if (leads) CollectLeader(cluster, out);
   });
 }
