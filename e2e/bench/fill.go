@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -49,17 +51,20 @@ func (e *env) prepareFill(ctx context.Context, mibPerSecond int) error {
 	if err != nil {
 		return err
 	}
-	_, closeClients, err := spreadRawPuts(ctx, e, fillRegions)
+	put, closeClients, err := spreadRawPuts(ctx, e, fillRegions)
 	if err != nil {
 		return err
 	}
-	closeClients()
+	defer closeClients()
 	r, err := newRouter(ctx, e.cluster.PDAddrs())
 	if err != nil {
 		return err
 	}
 	defer r.close()
 	if err := r.fill(ctx, e.keys, func(n int) []byte { return randomValue(uint64(n)) }); err != nil {
+		return err
+	}
+	if err := e.shedRaftLogs(ctx, put); err != nil {
 		return err
 	}
 	if _, err := e.cluster.AddStore(4); err != nil {
@@ -77,6 +82,23 @@ func (e *env) prepareFill(ctx context.Context, mibPerSecond int) error {
 	e.settle()
 	syscall.Sync()
 	return e.cluster.Admin("POST", "/pd/api/v1/stores/limit", fmt.Sprintf(`{"rate": %d}`, fillStoreLimit), nil)
+}
+
+// shedRaftLogs writes until the stores have deleted the Raft log of the loading. They do so when they
+// begin a new segment, all at once, and writes wait meanwhile.
+func (e *env) shedRaftLogs(ctx context.Context, put operation) error {
+	const fewFiles = 14
+	ctx, cancel := context.WithTimeout(ctx, 40*time.Second)
+	defer cancel()
+	return cluster.Poll(ctx, "short Raft logs", func() error {
+		for _, store := range e.cluster.Stores {
+			if files, err := os.ReadDir(filepath.Join(store.DataDir(), "raft-engine")); err != nil || len(files) > fewFiles {
+				_, loadErr := closedLoop(ctx, 16, 1, put)
+				return errors.Join(fmt.Errorf("%s has %d files", store.Name, len(files)), err, loadErr)
+			}
+		}
+		return nil
+	})
 }
 
 func (e *env) measureFill(ctx context.Context, limit float64) (Values, error) {
