@@ -11,6 +11,8 @@ namespace {
 
 // What is rewritten in one record (see Pin::cost).  Readers wait while that record is indexed.
 constexpr uint64_t kRewriteStepCost = 128 << 10;
+// Deleting a large file takes tens of milliseconds, for which no write is acknowledged.
+constexpr uint32_t kDropsPerAppend = 2;
 
 }  // namespace
 
@@ -51,8 +53,9 @@ absl::Status RaftLog::Impl::StartSegment(uint64_t bytes) {
   return absl::OkStatus();
 }
 
-// Removes segments from the front as long as no group needs them.
-absl::Status RaftLog::Impl::DropDeadSegments() {
+// Removes segments from the front as long as no group needs them, but no more than `most`.
+// Returns whether dead ones are left.
+absl::StatusOr<bool> RaftLog::Impl::DropDeadSegments(uint32_t most) {
   uint32_t needed = active().sequence;
   {
     const ReaderLock lock(&mutex_);
@@ -61,7 +64,7 @@ absl::Status RaftLog::Impl::DropDeadSegments() {
   CHECK_GE(needed, segments_.begin()->first) << "a segment in use was retired";
   // What makes the old segments dead must be durable before they go.
   if (segments_.begin()->first < needed) RETURN_IF_ERROR(SyncActive());
-  while (segments_.begin()->first < needed) {
+  for (; most > 0 && segments_.begin()->first < needed; --most) {
     std::shared_ptr<Segment> dead;
     {
       const WriterLock lock(&mutex_);
@@ -81,7 +84,7 @@ absl::Status RaftLog::Impl::DropDeadSegments() {
   }
   const WriterLock lock(&mutex_);
   stats_.spare_segments = spare_paths_.size();
-  return absl::OkStatus();
+  return segments_.begin()->first < needed;
 }
 
 // Each segment that callers fill pays for rewriting a quarter of one.  Without that limit, a long
@@ -97,8 +100,12 @@ void RaftLog::Impl::EarnRewriteCredit(uint64_t segments) {
 absl::Status RaftLog::Impl::Clean(uint64_t budget) {
   budget = std::max(budget, kRewriteStepCost);
   for (uint64_t spent = 0;;) {
-    RETURN_IF_ERROR(DropDeadSegments());
+    ASSIGN_OR_RETURN(const bool more_dead, DropDeadSegments(kDropsPerAppend));
     const uint32_t oldest = segments_.begin()->first;
+    if (more_dead) {
+      emptying_ = oldest;
+      return absl::OkStatus();
+    }
     if (emptying_ != oldest) emptying_ = IsWorthEmptying(oldest) ? oldest : 0;
     if (emptying_ == 0 || spent >= budget) return absl::OkStatus();
     ASSIGN_OR_RETURN(const uint64_t cost, RewriteSome(oldest));

@@ -22,7 +22,7 @@ absl::Status RaftLog::Impl::Open() {
   end_ = durable_end_ = recovered.end;
   if (segments_.empty()) RETURN_IF_ERROR(StartSegment(0));
   EarnRewriteCredit(segments_.size());
-  return DropDeadSegments();
+  return DropDeadSegments(UINT32_MAX).status();
 }
 
 // Whatever a failed write or sync left on disk, no later success can vouch for it.

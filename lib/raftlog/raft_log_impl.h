@@ -62,7 +62,7 @@ class RaftLog::Impl {
   // Cleaning.
   absl::Status EnsureRoom(uint64_t bytes) ABSL_LOCKS_EXCLUDED(mutex_);
   absl::Status StartSegment(uint64_t bytes) ABSL_LOCKS_EXCLUDED(mutex_);
-  absl::Status DropDeadSegments() ABSL_LOCKS_EXCLUDED(mutex_);
+  absl::StatusOr<bool> DropDeadSegments(uint32_t most) ABSL_LOCKS_EXCLUDED(mutex_);
   void EarnRewriteCredit(uint64_t segments);
   absl::Status Clean(uint64_t budget) ABSL_LOCKS_EXCLUDED(mutex_);
   bool IsWorthEmptying(uint32_t segment) const ABSL_LOCKS_EXCLUDED(mutex_);
@@ -86,7 +86,7 @@ class RaftLog::Impl {
   bool appended_ = false;     // Since Open.
   uint32_t records_ = 0;      // Since Open; see UpkeepObserver::OnAppended.
   std::vector<std::string> spare_paths_;
-  uint32_t emptying_ = 0;        // The segment whose rewriting the next Append continues; 0: none.
+  uint32_t emptying_ = 0;        // The segment at which the next Append goes on cleaning; 0: none.
   uint64_t rewrite_credit_ = 0;  // What rewriting may cost (see Pin) until more is appended.
 
   mutable SharedMutex mutex_;

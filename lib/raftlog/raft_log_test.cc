@@ -231,6 +231,18 @@ TEST_F(RaftLogTest, ARecordWrittenOnceKeepsNoSegment) {
   }
 }
 
+TEST_F(RaftLogTest, ManyDeadSegmentsGoOverSeveralAppends) {
+  uint64_t next = 1;
+  for (; log_->Stats().segments < 10; next += 10) AppendEntries(1, next, next + 9, 1, 100);
+  for (int i = 0; i < 100; ++i, next += 10) {
+    const uint64_t before = log_->Stats().segments;
+    batch_.CompactTo(1, next - 1, 1);
+    AppendEntries(1, next, next + 9, 1, 100);
+    ASSERT_GE(log_->Stats().segments + 2, before);
+  }
+  EXPECT_LE(log_->Stats().segments, 3u);
+}
+
 TEST_F(RaftLogTest, IdleGroupsMoveOutOfTheWay) {
   AppendEntries(1, 1, 3, 1);  // Never touched again.
   batch_.SetHardState(1, {1, 1, 3});
