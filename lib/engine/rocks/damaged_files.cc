@@ -24,6 +24,7 @@ absl::Status DamagedFiles::LoadMarks() {
     if (!name.ends_with(kMarkSuffix)) continue;
     suspects_->Add(name.substr(0, name.size() - kMarkSuffix.size()), "found before the restart");
   }
+  if (suspected()) LiftWriteStops();
   return absl::OkStatus();
 }
 
@@ -39,6 +40,7 @@ std::vector<DamagedFile> DamagedFiles::Survey() {
     }
   }
   CHECK_LE(verified_.size(), suspects.size());
+  verified_.empty() ? RestoreWriteStops() : LiftWriteStops();
   std::vector<DamagedFile> files;
   files.reserve(verified_.size());
   for (const auto& [name, verified] : verified_) files.push_back(verified.file);
@@ -115,6 +117,31 @@ void DamagedFiles::Forget(const std::string& name) {
   verified_.erase(name);
   suspects_->Remove(name);
   db_->GetEnv()->DeleteFile(PathOf(name).append(kMarkSuffix)).PermitUncheckedError();
+}
+
+// Compactions that need a damaged file fail, so level 0 grows.  If RocksDB then stopped writes, no
+// replica could be removed, and the file would stay for good.  WritePressure still rejects clients.
+void DamagedFiles::LiftWriteStops() {
+  constexpr int kNever = 1 << 20;
+  constexpr char kFiles[] = "level0_stop_writes_trigger";
+  constexpr char kBytes[] = "hard_pending_compaction_bytes_limit";
+  for (const Cf cf : kDataCfs) {
+    rocksdb::ColumnFamilyHandle* family = handles_[static_cast<size_t>(cf)];
+    const rocksdb::Options now = db_->GetOptions(family);
+    if (now.level0_stop_writes_trigger == kNever) continue;
+    lifted_[cf][kFiles] =
+        std::to_string(now.level0_stop_writes_trigger);  // It can be reconfigured.
+    lifted_[cf].emplace(kBytes, std::to_string(now.hard_pending_compaction_bytes_limit));
+    db_->SetOptions(family, {{kFiles, std::to_string(kNever)}, {kBytes, "0"}})
+        .PermitUncheckedError();
+  }
+}
+
+void DamagedFiles::RestoreWriteStops() {
+  for (const auto& [cf, options] : lifted_) {
+    db_->SetOptions(handles_[static_cast<size_t>(cf)], options).PermitUncheckedError();
+  }
+  lifted_.clear();
 }
 
 }  // namespace tikv::engine

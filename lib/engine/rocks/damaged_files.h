@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "lib/engine/rocks/damaged_blocks.h"
@@ -48,6 +49,8 @@ class DamagedFiles final : public TableDamage {
   absl::StatusOr<bool> Blank(const DamagedFile& file);
   absl::StatusOr<bool> Drop(const DamagedFile& file);
   void Forget(const std::string& name);
+  void LiftWriteStops();
+  void RestoreWriteStops();
 
   KvEngine* const engine_;
   rocksdb::DB* const db_;
@@ -56,6 +59,7 @@ class DamagedFiles final : public TableDamage {
   SnapshotTickets* const snapshots_;
   std::map<std::string, Verified> verified_;  // All of them are suspects too.
   std::map<std::string, int> unconfirmed_;    // How often verification has found no damage.
+  std::map<Cf, std::unordered_map<std::string, std::string>> lifted_;  // The options to restore.
 };
 
 }  // namespace tikv::engine

@@ -111,6 +111,21 @@ TEST_F(DamagedFilesTest, AFailedCompactionStopsNoWritesAndIsRememberedAfterARest
   DiscardAndCheck(SurveyOne(), 2);
 }
 
+TEST_F(DamagedFilesTest, WritesGoOnWhileLevel0CannotBeCompacted) {
+  RocksCfOptions& family = options_.cf[static_cast<size_t>(kCf)];
+  family.disable_auto_compactions = false;
+  family.level0_compaction_trigger = family.level0_slowdown_trigger = family.level0_stop_trigger =
+      2;
+  Open();
+  Overwrite(FillTwoLevels(), 100'000);
+  FindByScan();
+  for (int file = 0; file < 6; ++file) {
+    PutRange(0, 1);
+    Open();  // Flushes.
+  }
+  EXPECT_TRUE(db_->damage()->Discard(SurveyOne()).value());
+}
+
 TEST_F(DamagedFilesTest, DiscardWaitsForEarlierSnapshotsOnly) {
   Overwrite(FillTwoLevels(), 100'000);
   auto snapshot = db_->GetSnapshot();
