@@ -11,11 +11,13 @@ namespace tikv::server {
 namespace {
 
 template <class Message>
-std::optional<Message> ReadRecord(const engine::Reader& engine, const std::string& key) {
+std::optional<Message> ReadRecord(const engine::Reader& engine, const std::string& key,
+                                  const std::optional<Message>& if_damaged = std::nullopt) {
   std::string value;
   const auto found = engine.Get(engine::Cf::kRaft, key, &value);
   Message message;
-  if (!found.ok() || !*found || !message.ParseFromString(value)) return std::nullopt;
+  if (found.ok() && !*found) return std::nullopt;
+  if (!found.ok() || !message.ParseFromString(value)) return if_damaged;
   return message;
 }
 
@@ -44,7 +46,9 @@ void ResetLog(RegionId region, PeerId peer, raftlog::HardState hard, const Apply
 
 std::optional<raft_serverpb::RegionLocalState> ReadRegionState(const engine::Reader& engine,
                                                                RegionId region) {
-  return ReadRecord<raft_serverpb::RegionLocalState>(engine, RegionStateKey(region));
+  raft_serverpb::RegionLocalState unreadable;
+  unreadable.set_state(raft_serverpb::PeerState::Unavailable);
+  return ReadRecord<raft_serverpb::RegionLocalState>(engine, RegionStateKey(region), unreadable);
 }
 
 std::optional<ApplyState> ReadApplyState(const engine::Reader& engine, RegionId region) {

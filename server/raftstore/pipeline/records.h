@@ -40,9 +40,10 @@ void PutPeer(RegionId region, PeerId peer, raftlog::LogBatch* batch);
 void ResetLog(RegionId region, PeerId peer, raftlog::HardState hard, const ApplyState& start,
               raftlog::LogBatch* batch);
 
-// nullopt: never heard of, or damaged beyond parsing.
+// nullopt: never heard of.  A record that cannot be read has the state Unavailable.
 std::optional<raft_serverpb::RegionLocalState> ReadRegionState(const engine::Reader& engine,
                                                                RegionId region);
+// nullopt: missing or damaged.
 std::optional<ApplyState> ReadApplyState(const engine::Reader& engine, RegionId region);
 
 // This replica of the region is dead and must not come back.  `region` may lack it.

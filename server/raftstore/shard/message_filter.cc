@@ -154,6 +154,8 @@ bool MessageFilter::MayCreate(const raft_serverpb::RaftMessage& message) {
 
 bool MessageFilter::IsForDestroyed(const raft_serverpb::RaftMessage& message) {
   const auto state = ReadRegionState(context_.engine(), RegionId(message.region_id()));
+  // It may be a tombstone, and the replica would return without its vote.
+  if (state.has_value() && state->state() == raft_serverpb::PeerState::Unavailable) return true;
   if (!state.has_value() || state->state() != raft_serverpb::PeerState::Tombstone) return false;
   const metapb::Peer* dead = FindPeerOnStore(state->region(), context_.store.value);
   if (dead == nullptr || message.to_peer().id() > dead->id()) return false;

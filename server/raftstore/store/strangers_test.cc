@@ -1,6 +1,8 @@
 // Messages of whoever knows a store's port.
 #include <gtest/gtest.h>
 
+#include "lib/engine/write_batch.h"
+#include "server/codec/keys.h"
 #include "server/raftstore/testing/cluster.h"
 
 namespace tikv::server {
@@ -107,6 +109,16 @@ TEST_F(Strangers, CannotMakeReplicasOfRangesThatAreNone) {
   m.set_end_key("a");
   Tell(m);
   EXPECT_EQ(c_.at(victim_).store().region_count(), 1u);
+}
+
+TEST(Newcomers, AreRefusedWhereATombstoneCannotBeRead) {
+  TestCluster c(4, 3);
+  engine::WriteBatch damage;
+  damage.Put(engine::Cf::kRaft, RegionStateKey(RegionId(1)), "\xff");
+  ASSERT_TRUE(c.at(4).engine().Write(&damage).ok());
+  ASSERT_EQ(c.Change(eraftpb::AddLearnerNode, 4), "");
+  c.Tick(10);
+  EXPECT_EQ(c.at(4).store().region_count(), 0u);
 }
 
 // Its region was split off a moment ago, and no leader could tell the placement driver yet.
