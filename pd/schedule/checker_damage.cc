@@ -34,8 +34,13 @@ ReplicaChecker::Result ReplicaChecker::CheckDamage(const ClusterView& view,
   if (Paused("replica", view.now_ms) || Paused("rule", view.now_ms)) return std::nullopt;
   // A replacement keeps the old replica until the new one has read a whole copy.
   if (Result op = Replace(view, region, *damaged, "damaged")) return AsRepair(*std::move(op));
-  // The builder refuses this unless most of the other voters are sound.
   const StoreId store(damaged->store_id());
+  const auto undamaged = [&](const StoreInfo& spare) { return !ReportsDamage(spare, *region); };
+  if (BestTarget(view, *region, store, undamaged) != nullptr) return std::nullopt;  // Store limit.
+  // Nothing has verified the other copies, and most of this one can still be read.
+  const auto stays = [&](const metapb::Peer& peer) { return IsVoter(peer) && &peer != &*damaged; };
+  if (IsVoter(*damaged) && std::ranges::count_if(peers, stays) < 2) return std::nullopt;
+  // The builder refuses this unless most of the other voters are sound.
   OperatorBuilder builder(view, region, "remove-damaged-replica");
   return AsRepair(builder.RemovePeerOn(store).Build(
       kOpRegion, fmt::format("rm peer: store [{}]", store.value)));

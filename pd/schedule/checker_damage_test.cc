@@ -55,6 +55,12 @@ TEST_F(DamagedWorld, AReplicaThatTheQuorumNeedsStays) {
   EXPECT_EQ(Repair(), Names{});
 }
 
+TEST_F(DamagedWorld, NoRegionIsLeftWithOneCopy) {
+  Put(Region(1, {3, 2}));
+  for (const uint64_t store : {1, 2}) ReportDamage(store, {1});
+  EXPECT_EQ(Repair(), Names{});
+}
+
 TEST_F(DamagedWorld, NothingIsRemovedWithoutAGoodCopy) {
   AddStore(4);
   Put(Region(1, {1, 2, 3}));
