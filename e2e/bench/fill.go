@@ -85,7 +85,7 @@ func (e *env) prepareFill(ctx context.Context, mibPerSecond int) error {
 }
 
 // shedRaftLogs writes until the stores have deleted the Raft log of the loading. They do so when they
-// begin a new segment, all at once, and writes wait meanwhile.
+// begin a new segment, which delays the next writes.
 func (e *env) shedRaftLogs(ctx context.Context, put operation) error {
 	const fewFiles = 14
 	ctx, cancel := context.WithTimeout(ctx, 40*time.Second)
