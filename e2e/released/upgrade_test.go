@@ -95,6 +95,8 @@ func startUpgrade(ctx context.Context, t *testing.T, c *cluster.Cluster) *upgrad
 	raw, err := dataset.NewRaw(c.PDAddrs(), kvrpcpb.APIVersion_V2)
 	require.NoError(t, err)
 	t.Cleanup(func() { raw.Close() })
+	// d3736cc tries scans of up to 256 pairs from the cache alone, where its RocksDB can skip rows.
+	raw.ScanPage = 257
 	txn, err := dataset.NewTxn(c.PDAddrs(), kvrpcpb.APIVersion_V2)
 	require.NoError(t, err)
 	t.Cleanup(func() { txn.Close() })

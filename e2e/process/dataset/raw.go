@@ -14,6 +14,8 @@ type Raw struct {
 	KV *rawkv.Client
 	// TTLSeconds is the lifetime of what Put writes; 0 for no expiry.
 	TTLSeconds uint64
+	// ScanPage is the number of pairs that one scan request asks for.
+	ScanPage int
 }
 
 // NewRaw connects to the PD members at the comma-separated addresses.
@@ -22,7 +24,7 @@ func NewRaw(pdAddrs string, api kvrpcpb.APIVersion) (*Raw, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Raw{KV: kv.SetAtomicForCAS(true)}, nil
+	return &Raw{KV: kv.SetAtomicForCAS(true), ScanPage: scanPage}, nil
 }
 
 func (r *Raw) Put(ctx context.Context, keys, values [][]byte) error {
@@ -49,9 +51,9 @@ func (r *Raw) Scan(ctx context.Context, from, to []byte, reverse bool, visit fun
 		var keys, values [][]byte
 		var err error
 		if reverse {
-			keys, values, err = r.KV.ReverseScan(ctx, to, from, scanPage)
+			keys, values, err = r.KV.ReverseScan(ctx, to, from, r.ScanPage)
 		} else {
-			keys, values, err = r.KV.Scan(ctx, from, to, scanPage)
+			keys, values, err = r.KV.Scan(ctx, from, to, r.ScanPage)
 		}
 		if err != nil {
 			return err
@@ -61,7 +63,7 @@ func (r *Raw) Scan(ctx context.Context, from, to []byte, reverse bool, visit fun
 				return err
 			}
 		}
-		if len(keys) < scanPage {
+		if len(keys) < r.ScanPage {
 			return nil
 		}
 		if last := keys[len(keys)-1]; reverse {
