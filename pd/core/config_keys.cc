@@ -190,7 +190,11 @@ std::vector<KeyRule> ClusterRules() {
             "how long a run waits for clients to learn of a new safe point; client-go needs up to "
             "100 s"),
       Works("cluster-version", "raised by PD to the lowest version of all stores"),
+  };
+}
 
+std::vector<KeyRule> UnsupportedClusterRules() {
+  return {
       Unsafe("replication-mode.replication-mode",
              "dr-auto-sync is not implemented, so a write would be acknowledged before the second "
              "data center has it",
@@ -251,6 +255,7 @@ const config::KeyTable& ConfigKeys() {
   static const config::KeyTable* const kKeys = [] {
     std::vector<KeyRule> rules = MemberRules();
     for (KeyRule& rule : ClusterRules()) rules.push_back(std::move(rule));
+    for (KeyRule& rule : UnsupportedClusterRules()) rules.push_back(std::move(rule));
     return new config::KeyTable(std::move(rules));
   }();
   return *kKeys;
