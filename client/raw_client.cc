@@ -166,6 +166,10 @@ RawClient::~RawClient() = default;
 
 absl::StatusOr<std::unique_ptr<RawClient>> RawClient::Connect(ClientOptions options) {
   if (options.pd_endpoints.empty()) return InvalidArgument("no PD endpoint given");
+  RETURN_IF_ERROR(CheckReplicaOptions(options.replicas));
+  if (!options.replicas.labels.empty() && !options.replicas.follower_reads) {
+    return InvalidArgument("a raw client uses replicas.labels only with replicas.follower_reads");
+  }
   auto impl = std::make_unique<Impl>(std::move(options));
   const absl::Status found = Await<absl::Status>([&](auto done) {
     impl->driver.pd().WaitForLeader(impl->options.connect_timeout, std::move(done));

@@ -20,6 +20,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -34,6 +35,22 @@ namespace tikv::client {
 // The storage mode of the cluster's stores (storage.api-version, storage.enable-ttl).
 enum class ApiVersion { kV1, kV1Ttl, kV2 };
 
+// Which replica serves gets, batch gets and scans.  If that replica fails, is slow or lacks the
+// data, the read goes to the region's leader at once.
+struct ReplicaOptions {
+  // Lets followers and learners serve reads.  Results are as fresh as the leader's, because the
+  // replica first asks the leader for its commit index.  Stale snapshots do not need it.
+  bool follower_reads = false;
+  // Where this client runs, in the stores' labels: {{"zone", "east"}}.  The nearest replica is the
+  // one whose store has most of them; the leader wins a tie.  Without labels, reads are spread
+  // over all replicas.
+  std::map<std::string, std::string> labels = {};
+  // How long a replica has to answer.
+  std::chrono::milliseconds timeout{1'000};
+  // How long a store is avoided after it was unreachable, slow or busy.
+  std::chrono::milliseconds retry_after{5'000};
+};
+
 // How to reach the cluster, and how long to try.
 struct ClientOptions {
   std::vector<std::string> pd_endpoints;  // "host:port" or URLs; any living member will do.
@@ -46,6 +63,7 @@ struct ClientOptions {
   int connections_per_store = 1;
   // PEM files; empty for plain connections.
   std::string ca_path, cert_path, key_path;
+  ReplicaOptions replicas = {};
 };
 
 // How one call differs from the client's defaults.

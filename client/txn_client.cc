@@ -25,6 +25,18 @@ PairsResult ScanWith(TxnRuntime* runtime, Reader* reader, const ScanOptions& ran
       [&](PairsCallback done) { reader->Scan(range, limit, std::move(done)); });
 }
 
+ReadMode SnapshotMode(const TxnContext& context, bool stale) {
+  if (stale) return ReadMode::kStale;
+  return context.driver->follower_reads ? ReadMode::kFollower : ReadMode::kLeader;
+}
+
+absl::Status CheckPast(TxnRuntime* runtime, uint64_t timestamp) {
+  const auto check = [&](StaleTimestamps::Done done) {
+    runtime->stale_timestamps().Check(timestamp, std::move(done));
+  };
+  return runtime->Wait<absl::StatusOr<uint64_t>>(check).status();
+}
+
 }  // namespace
 
 bool Iterator::Next() {
@@ -42,9 +54,10 @@ bool Iterator::Next() {
   return true;
 }
 
-Snapshot::Snapshot(std::shared_ptr<TxnRuntime> runtime, uint64_t timestamp)
+Snapshot::Snapshot(std::shared_ptr<TxnRuntime> runtime, uint64_t timestamp, bool stale)
     : runtime_(std::move(runtime)),
-      snapshot_(std::make_shared<AsyncSnapshot>(runtime_->context(), timestamp)) {}
+      snapshot_(std::make_shared<AsyncSnapshot>(runtime_->context(), timestamp,
+                                                SnapshotMode(*runtime_->context(), stale))) {}
 
 uint64_t Snapshot::timestamp() const { return snapshot_->timestamp(); }
 
@@ -206,16 +219,25 @@ absl::StatusOr<uint64_t> TxnClient::CurrentTimestamp() {
 
 absl::StatusOr<Snapshot> TxnClient::GetSnapshot() {
   ASSIGN_OR_RETURN(const uint64_t now, CurrentTimestamp());
-  return Snapshot(runtime_, now);
+  return Snapshot(runtime_, now, /*stale=*/false);
 }
 
 absl::StatusOr<Snapshot> TxnClient::GetSnapshot(uint64_t timestamp) {
-  ASSIGN_OR_RETURN(const uint64_t now, CurrentTimestamp());
-  if (timestamp == 0 || timestamp > now) {
-    return InvalidArgument("a snapshot's timestamp must be between 1 and the present, {}, not {}",
-                           now, timestamp);
-  }
-  return Snapshot(runtime_, timestamp);
+  RETURN_IF_ERROR(CheckPast(runtime_.get(), timestamp));
+  return Snapshot(runtime_, timestamp, /*stale=*/false);
+}
+
+absl::StatusOr<Snapshot> TxnClient::GetStaleSnapshot(uint64_t timestamp) {
+  RETURN_IF_ERROR(CheckPast(runtime_.get(), timestamp));
+  return Snapshot(runtime_, timestamp, /*stale=*/true);
+}
+
+absl::StatusOr<Snapshot> TxnClient::GetStaleSnapshot(std::chrono::milliseconds staleness) {
+  const auto ago = [&](StaleTimestamps::Done done) {
+    runtime_->stale_timestamps().Ago(staleness, std::move(done));
+  };
+  ASSIGN_OR_RETURN(const uint64_t timestamp, runtime_->Wait<absl::StatusOr<uint64_t>>(ago));
+  return Snapshot(runtime_, timestamp, /*stale=*/true);
 }
 
 }  // namespace tikv::client

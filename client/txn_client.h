@@ -28,7 +28,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/raw_client.h"  // ClientOptions, KeyValue.
+#include "client/raw_client.h"  // ClientOptions, ReplicaOptions, KeyValue.
 
 namespace tikv::client {
 
@@ -86,6 +86,8 @@ struct TxnOptions {
   uint64_t max_buffer_bytes = uint64_t{1} << 30;
   // Run starts no further attempt after this long.
   std::chrono::milliseconds retry_timeout{60'000};
+  // Overrides the client's replicas.follower_reads.  Pessimistic locks always go to the leader.
+  std::optional<bool> follower_reads = std::nullopt;
 };
 
 // The keys of [start, end).  An empty `end` is the end of the key space.
@@ -111,6 +113,7 @@ struct TxnClientOptions {
   int connections_per_store = 1;
   // PEM files; empty for plain connections.
   std::string ca_path, cert_path, key_path;
+  ReplicaOptions replicas = {};
 };
 
 // Walks a range, reading it in pages.  Not thread-safe.
@@ -158,7 +161,7 @@ class Snapshot {
 
  private:
   friend class TxnClient;
-  Snapshot(std::shared_ptr<TxnRuntime> runtime, uint64_t timestamp);
+  Snapshot(std::shared_ptr<TxnRuntime> runtime, uint64_t timestamp, bool stale);
 
   std::shared_ptr<TxnRuntime> runtime_;
   std::shared_ptr<AsyncSnapshot> snapshot_;
@@ -240,6 +243,12 @@ class TxnClient {
   absl::StatusOr<Snapshot> GetSnapshot();
   // A snapshot of the past.  InvalidArgument for 0 and for the future.
   absl::StatusOr<Snapshot> GetSnapshot(uint64_t timestamp);
+  // The same data, read from the nearest replica (see ReplicaOptions) without contacting the
+  // leader.  Where that replica has not caught up with the timestamp, the leader serves the read.
+  absl::StatusOr<Snapshot> GetStaleSnapshot(uint64_t timestamp);
+  // A stale snapshot of `staleness` ago, by PD's clock.  Calls that are less than half of
+  // `staleness` apart do not wait for PD.  InvalidArgument unless it is between 0 and a year.
+  absl::StatusOr<Snapshot> GetStaleSnapshot(std::chrono::milliseconds staleness);
 
  private:
   std::shared_ptr<TxnRuntime> runtime_;

@@ -64,6 +64,21 @@ void Locator::Learn(const metapb::Region& region, const metapb::Peer& leader) {
   }
 }
 
+void Locator::Refresh(const RegionPtr& region) {
+  const uint64_t id = region->meta.id();
+  {
+    std::lock_guard lock(mutex_);
+    if (!refreshing_.insert(id).second) return;
+  }
+  pd_->GetRegion(region->meta.start_key(), /*before=*/false,
+                 [this, id](const absl::StatusOr<PdRegion>& found) {
+                   if (found.ok() && found->leader.store_id() != 0)
+                     Learn(found->region, found->leader);
+                   std::lock_guard lock(mutex_);
+                   refreshing_.erase(id);
+                 });
+}
+
 void Locator::ForgetStore(uint64_t store_id) {
   std::lock_guard lock(mutex_);
   addresses_.erase(store_id);

@@ -3,6 +3,7 @@
 
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -33,6 +34,8 @@ class Locator {
   void Learn(const metapb::Region& region, const metapb::Peer& leader);
   // The next attempt asks PD.
   void Forget(const RegionPtr& region) { cache_.Invalidate(region); }
+  // Asks PD for the region in the background; until it answers, the cached one stays in use.
+  void Refresh(const RegionPtr& region);
   // The address may be wrong: asks PD for the store anew.
   void ForgetStore(uint64_t store_id);
   bool SwitchLeader(const RegionPtr& region, const metapb::Peer& leader) {
@@ -49,6 +52,7 @@ class Locator {
   RegionCache cache_;
   std::mutex mutex_;
   std::unordered_map<uint64_t, std::string> addresses_;  // By store id.
+  std::set<uint64_t> refreshing_;                        // Region ids.
 };
 
 }  // namespace tikv::client

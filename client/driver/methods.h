@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string_view>
+#include <type_traits>
 
 #include "client/driver/ports.h"
 #include "proto/kvrpcpb.pb.h"
@@ -43,5 +44,11 @@ TIKV_UNARY_METHOD(RawCompareAndSwap, RawCAS, false);
 TIKV_UNARY_METHOD(RawGetKeyTTL, RawGetKeyTTL, true);
 TIKV_UNARY_METHOD(RawChecksum, RawChecksum, true);
 #undef TIKV_UNARY_METHOD
+
+// Whether a follower may serve the call.
+template <class Method>
+constexpr bool kFollowerMayServe =
+    std::is_same_v<Method, RawGetMethod> || std::is_same_v<Method, RawBatchGetMethod> ||
+    std::is_same_v<Method, RawScanMethod>;
 
 }  // namespace tikv::client

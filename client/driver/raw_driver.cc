@@ -9,6 +9,7 @@ RawDriver::RawDriver(const ClientOptions& options, std::vector<rpc::ChannelPool*
       pd_(&pd_channel_, options.timeout),
       codec_(options.api_version),
       locator_(&pd_, &codec_),
+      replicas_(options.replicas, &pd_, clock, Random(random.Next(), "replicas")),
       stores_(pools, timers, clock),
       context_{.locator = &locator_,
                .stores = &stores_,
@@ -17,6 +18,8 @@ RawDriver::RawDriver(const ClientOptions& options, std::vector<rpc::ChannelPool*
                .random = &random_,
                .random_mutex = &random_mutex_,
                .api_version = options.api_version,
-               .attempt_timeout = options.attempt_timeout} {}
+               .attempt_timeout = options.attempt_timeout,
+               .replicas = &replicas_,
+               .follower_reads = options.replicas.follower_reads} {}
 
 }  // namespace tikv::client

@@ -37,6 +37,7 @@ class RawDriver {
   GrpcPd pd_;
   RawCodec codec_;
   Locator locator_;
+  ReplicaSelector replicas_;
   GrpcStores stores_;
   DriverContext context_;
 };

@@ -33,16 +33,61 @@ void RegionTask::Locate() {
 }
 
 void RegionTask::Send(Target target) {
-  const auto timeout = std::min(
-      Remaining(), std::chrono::duration_cast<std::chrono::milliseconds>(driver_->attempt_timeout));
-  if (timeout.count() <= 0) return FinishLate();
   target_ = std::move(target);
+  if (Mode() == ReadMode::kLeader) return SendToLeader();
+  std::optional<ReplicaSelector::Replica> nearest = driver_->replicas->Choose(*target_.region);
+  if (!nearest) return SendToLeader();
+  // A stale read stays one on the leader, which can then serve it without a lease.
+  const bool leads = nearest->peer.id() == target_.region->leader.id();
+  if (leads && Mode() == ReadMode::kFollower) return SendToLeader();
+  SendToReplica(*std::move(nearest));
+}
+
+kvrpcpb::Context RegionTask::ContextFor(const metapb::Peer& peer) const {
   kvrpcpb::Context context;
   context.set_region_id(target_.region->meta.id());
   *context.mutable_region_epoch() = target_.region->meta.region_epoch();
-  *context.mutable_peer() = target_.region->leader;
+  *context.mutable_peer() = peer;
   context.set_api_version(driver_->api_version == ApiVersion::kV2 ? kvrpcpb::V2 : kvrpcpb::V1);
-  Attempt(target_, std::move(context), timeout,
+  return context;
+}
+
+void RegionTask::SendToReplica(ReplicaSelector::Replica replica) {
+  // Half of the time is kept for the leader.
+  const auto timeout = std::min(Remaining() / 2, driver_->replicas->timeout());
+  if (timeout.count() <= 0) return SendToLeader();
+  kvrpcpb::Context context = ContextFor(replica.peer);
+  context.set_replica_read(Mode() == ReadMode::kFollower);
+  context.set_stale_read(Mode() == ReadMode::kStale);
+  Attempt({target_.region, std::move(replica.address)}, std::move(context), timeout,
+          [self = shared_from_this(), store_id = replica.peer.store_id()](
+              const absl::StatusOr<std::optional<errorpb::Error>>& result) {
+            self->JudgeReplica(store_id, result);
+          });
+}
+
+// A replica may lag, so the cache learns leaders and epochs only from the leader's answer.
+void RegionTask::JudgeReplica(uint64_t store_id,
+                              const absl::StatusOr<std::optional<errorpb::Error>>& result) {
+  if (result.ok() && !result->has_value()) return Finish(absl::OkStatus());
+  PROBE("client: a read falls back to the leader");
+  const errorpb::Error& error = result.ok() ? **result : errorpb::Error::default_instance();
+  cause_ = result.ok() ? Unavailable("region {}: {}", target_.region->meta.id(), error.message())
+                       : result.status();
+  const bool store_failed = !result.ok() || error.has_store_not_match();
+  if (store_failed || error.has_server_is_busy()) driver_->replicas->Avoid(store_id);
+  // The replica may have moved.  The leader would not say so: reads ignore conf_ver.
+  if (store_failed || error.has_region_not_found() || error.has_mismatch_peer_id()) {
+    driver_->locator->Refresh(target_.region);
+  }
+  SendToLeader();
+}
+
+void RegionTask::SendToLeader() {
+  const auto timeout = std::min(
+      Remaining(), std::chrono::duration_cast<std::chrono::milliseconds>(driver_->attempt_timeout));
+  if (timeout.count() <= 0) return FinishLate();
+  Attempt(target_, ContextFor(target_.region->leader), timeout,
           [self = shared_from_this()](absl::StatusOr<std::optional<errorpb::Error>> result) {
             self->Judge(result);
           });

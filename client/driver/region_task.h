@@ -7,6 +7,7 @@
 
 #include "client/driver/backoff.h"
 #include "client/driver/locator.h"
+#include "client/driver/replica_selector.h"
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
 #include "lib/env/random.h"
@@ -25,9 +26,12 @@ struct DriverContext {
   std::mutex* random_mutex;
   ApiVersion api_version;
   Duration attempt_timeout;
+  ReplicaSelector* replicas = nullptr;  // Needed only for modes other than kLeader.
+  bool follower_reads = false;          // The default of gets, batch gets and scans.
 };
 
 // Locate, Attempt, Judge, and round again after a pause.  Runs on whatever thread completes a step.
+// Each round of a follower or stale read tries the nearest replica once, and then the leader.
 class RegionTask : public std::enable_shared_from_this<RegionTask> {
  public:
   RegionTask(DriverContext* driver, std::string key, bool before, MonotonicTime deadline)
@@ -45,12 +49,17 @@ class RegionTask : public std::enable_shared_from_this<RegionTask> {
   virtual void Finish(absl::Status status) = 0;
   // Whether a request that may have arrived may be sent again.
   virtual bool Idempotent() const { return true; }
+  virtual ReadMode Mode() const { return ReadMode::kLeader; }
 
   DriverContext* driver_;
 
  private:
   void Locate();
   void Send(Target target);
+  void SendToReplica(ReplicaSelector::Replica replica);
+  void JudgeReplica(uint64_t store_id, const absl::StatusOr<std::optional<errorpb::Error>>& result);
+  void SendToLeader();
+  kvrpcpb::Context ContextFor(const metapb::Peer& peer) const;
   void Judge(const absl::StatusOr<std::optional<errorpb::Error>>& result);
   // True: retry at once.
   bool ActOn(const errorpb::Error& error);

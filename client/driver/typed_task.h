@@ -37,6 +37,10 @@ class TypedTask : public RegionTask {
   Response& response() { return response_; }
 
   bool Idempotent() const override { return Method::kIdempotent; }
+  ReadMode Mode() const override {
+    return kFollowerMayServe<Method> && driver_->follower_reads ? ReadMode::kFollower
+                                                                : ReadMode::kLeader;
+  }
 
  private:
   void Attempt(const Target& target, kvrpcpb::Context context, std::chrono::milliseconds timeout,

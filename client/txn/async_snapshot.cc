@@ -32,6 +32,7 @@ struct AsyncSnapshot::State {
 
   TxnContext* context = nullptr;
   uint64_t timestamp = 0;
+  ReadMode mode = ReadMode::kLeader;
   bool own_writes = false;
   std::set<uint64_t> invisible, visible;
 };
@@ -82,6 +83,7 @@ class PointRead : public std::enable_shared_from_this<PointRead> {
 
   void Start(PairsCallback done) {
     BatchPlan plan = PlanForKeys(SharedKeys(shared_from_this(), &keys_));
+    if (!flushed_) plan.mode = state_->mode;
     plan.build = [this](Batch batch, StoreRequest* request) { Build(batch, request); };
     plan.handle = [this](Batch batch, StoreResponse& response, NextStepCallback next) {
       ReadErrors errors = Take(batch, &response);
@@ -178,7 +180,10 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
       state_->Describe(request->mutable_context());
     };
     CallStore(context_,
-              {.key = reverse_ ? left_.end : left_.start, .before = reverse_, .build = build},
+              {.key = reverse_ ? left_.end : left_.start,
+               .before = reverse_,
+               .build = build,
+               .mode = met_lock_ ? ReadMode::kLeader : state_->mode},
               [self = shared_from_this()](absl::StatusOr<StoreResponse> response) {
                 if (!response.ok()) return std::move(self->done_)(response.status());
                 self->OnResponse(response->mutable_scan());
@@ -222,6 +227,7 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
           TxnError::kLockWaitTimeout,
           "lock wait timeout: another transaction keeps a key of the scanned range locked"));
     }
+    met_lock_ |= *next != NextStep::kHalve;
     if (*next != NextStep::kWait) return Send();
     context_->driver->timers->PostAfter(backoff_.Next(context_),
                                         [self = shared_from_this()] { self->Send(); });
@@ -230,6 +236,7 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
   void NoteProgress() {
     give_up_ = context_->driver->clock->Now() + context_->timeout;
     backoff_ = {};
+    met_lock_ = false;
   }
 
   void Finish() { std::move(done_)(std::move(pairs_)); }
@@ -247,6 +254,7 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
   size_t asked_ = 0;  // and its limit.
   MonotonicTime give_up_;
   LockBackoff backoff_;
+  bool met_lock_ = false;  // Since the last progress.
 };
 
 }  // namespace
@@ -259,8 +267,9 @@ PairsCallback ExpectOneValue(ValueCallback done) {
   };
 }
 
-AsyncSnapshot::AsyncSnapshot(TxnContext* context, uint64_t timestamp)
-    : state_(std::make_shared<State>(State{.context = context, .timestamp = timestamp})) {}
+AsyncSnapshot::AsyncSnapshot(TxnContext* context, uint64_t timestamp, ReadMode mode)
+    : state_(std::make_shared<State>(
+          State{.context = context, .timestamp = timestamp, .mode = mode})) {}
 
 uint64_t AsyncSnapshot::timestamp() const { return state_->timestamp; }
 

@@ -19,13 +19,14 @@ PairsCallback ExpectOneValue(ValueCallback done);
 // A read that meets a lock asks the lock's primary key what became of its transaction.  It finishes
 // or rolls back a transaction that is decided or expired, and reads past a live one after pushing
 // its commit timestamp above the snapshot's.  Where it cannot push (async commit), it waits, for at
-// most the client's timeout (then kLockWaitTimeout).
+// most the client's timeout (then kLockWaitTimeout).  It then retries on the leader, since another
+// replica may not have seen the lock go.
 //
 // Keys are the user's, without a keyspace prefix.  Calls may overlap, and may outlive the object.
 class AsyncSnapshot {
  public:
   // REQUIRES: PD has handed out `timestamp` or a later one.  Reads in the future do not repeat.
-  AsyncSnapshot(TxnContext* context, uint64_t timestamp);
+  AsyncSnapshot(TxnContext* context, uint64_t timestamp, ReadMode mode = ReadMode::kLeader);
 
   uint64_t timestamp() const;
 

@@ -211,7 +211,10 @@ void AsyncTxn::Begin(TxnContext* context, const TxnOptions& options,
 
 AsyncTxn::AsyncTxn(TxnContext* context, const TxnOptions& options, uint64_t start_ts)
     : state_(std::make_shared<TxnState>(context, options, start_ts)),
-      snapshot_(context, start_ts) {}
+      snapshot_(context, start_ts,
+                options.follower_reads.value_or(context->driver->follower_reads)
+                    ? ReadMode::kFollower
+                    : ReadMode::kLeader) {}
 
 AsyncTxn::~AsyncTxn() = default;
 

@@ -48,6 +48,7 @@ class BatchJob : public std::enable_shared_from_this<BatchJob> {
     size_t first_bytes = 0;
     MonotonicTime give_up;
     LockBackoff backoff;
+    bool met_lock = false;
   };
   using FlightPtr = std::shared_ptr<Flight>;
 
@@ -74,7 +75,8 @@ class BatchJob : public std::enable_shared_from_this<BatchJob> {
         .on_doubt =
             [this, f] {
               if (plan_.on_doubt) plan_.on_doubt(f->batch);
-            }};
+            },
+        .mode = f->met_lock ? ReadMode::kLeader : plan_.mode};
     CallStore(context_, std::move(call),
               [self = shared_from_this(), flight](absl::StatusOr<StoreResponse> response) {
                 if (!response.ok()) return self->Land(flight, response.status());
@@ -107,6 +109,7 @@ class BatchJob : public std::enable_shared_from_this<BatchJob> {
                                                 "at or after {} locked",
                                                 Quoted(first))));
     }
+    flight->met_lock = true;
     if (*next == NextStep::kResend) return Send(flight);
     context_->driver->timers->PostAfter(
         flight->backoff.Next(context_),

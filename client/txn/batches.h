@@ -45,6 +45,8 @@ struct BatchPlan {
   Duration extra_patience{0};
   // The batch of item 0 must be done before any other is sent.
   bool first_alone = false;
+  // For the first request of each batch.  One that met a lock is resent to the leader.
+  ReadMode mode = ReadMode::kLeader;
 };
 
 using SharedKeys = std::shared_ptr<const std::vector<std::string>>;

@@ -16,7 +16,7 @@ absl::Status CheckClientOptions(const TxnClientOptions& options) {
   if (options.connections_per_store < 1 || options.connections_per_store > 64) {
     return InvalidArgument("connections_per_store must be between 1 and 64");
   }
-  return absl::OkStatus();
+  return CheckReplicaOptions(options.replicas);
 }
 
 std::vector<std::unique_ptr<rpc::ChannelPool>> OpenPools(const TxnClientOptions& options) {

@@ -23,6 +23,7 @@ class TxnRuntime {
   ~TxnRuntime();
 
   TxnContext* context() { return driver_.context(); }
+  StaleTimestamps& stale_timestamps() { return driver_.stale_timestamps(); }
   Executor& strand() { return strand_; }
   Clock& clock() { return clock_; }
 

@@ -111,13 +111,22 @@ void ScriptedCluster::GetRegion(std::string key, bool before,
   found.region.mutable_region_epoch()->set_version(boundaries_.size());
   if (index > 0) found.region.set_start_key(codec_.ToPd(boundaries_[index - 1]));
   if (index < boundaries_.size()) found.region.set_end_key(codec_.ToPd(boundaries_[index]));
-  found.leader.set_store_id(1);
+  for (uint64_t store = 1; store <= 3; ++store) {
+    metapb::Peer* peer = found.region.add_peers();
+    peer->set_id(10 * found.region.id() + store);
+    peer->set_store_id(store);
+  }
+  found.leader = found.region.peers(0);
   strand_->Post([found, done = std::move(done)]() mutable { std::move(done)(found); });
 }
 
 void ScriptedCluster::GetStore(uint64_t id, Callback<absl::StatusOr<metapb::Store>> done) {
   metapb::Store store;
   store.set_id(id);
+  store.set_address(fmt::format("store-{}", id));
+  metapb::StoreLabel* zone = store.add_labels();
+  zone->set_key("zone");
+  zone->set_value(fmt::format("z{}", id));
   std::move(done)(store);
 }
 

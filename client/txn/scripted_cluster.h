@@ -18,9 +18,10 @@
 
 namespace tikv::client {
 
-// PD, the timestamp oracle and one store in one object.  At first there are two regions, which meet
-// at "m".  A request without a scripted answer succeeds, and reads find nothing.
-class ScriptedCluster : public testing::Test, PdAccess, StoreTransport, TimestampSource {
+// PD, the timestamp oracle and three stores in one object.  At first there are two regions, which
+// meet at "m".  Store N has the label zone=zN, and store 1 leads.  A request without a scripted
+// answer succeeds, and reads find nothing.
+class ScriptedCluster : public testing::Test, protected PdAccess, StoreTransport, TimestampSource {
  protected:
   using Answer = std::function<absl::StatusOr<StoreResponse>(const StoreRequest&)>;
   static constexpr uint64_t kEpochMs = 1'000'000;

@@ -87,6 +87,8 @@ class StoreCallTask final : public RegionTask {
     return error;
   }
 
+  ReadMode Mode() const override { return call_.mode; }
+
   void NoteDoubt() {
     in_doubt_ = true;
     if (call_.on_doubt) call_.on_doubt();

@@ -26,6 +26,7 @@ struct StoreCall {
   // Told when the request that was built last may have taken effect, or may yet, with no answer
   // that says so.  May be empty.
   std::function<void()> on_doubt;
+  ReadMode mode = ReadMode::kLeader;
 };
 
 // Gives a response of the request's kind and without a region error.  Fails with DeadlineExceeded

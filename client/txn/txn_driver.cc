@@ -69,6 +69,8 @@ struct TxnDriver::Parts {
                     },
                     [this] { return pd_channel.cluster_id(); }},
                    strand, clock, o.timeout),
+        stale_timestamps(&timestamps, clock),
+        replicas(o.replicas, &pd, clock, Random(r.Next(), "replicas")),
         stores(std::move(pools), strand, clock),
         stores_on_strand(&stores, strand) {
     driver = {.locator = &locator,
@@ -78,7 +80,9 @@ struct TxnDriver::Parts {
               .random = &random,
               .random_mutex = &random_mutex,
               .api_version = o.keyspace.empty() ? ApiVersion::kV1 : ApiVersion::kV2,
-              .attempt_timeout = o.attempt_timeout};
+              .attempt_timeout = o.attempt_timeout,
+              .replicas = &replicas,
+              .follower_reads = o.replicas.follower_reads};
     context = {&driver, &timestamps, &codec, &resolver, &background, o.timeout, tuning};
   }
 
@@ -91,6 +95,8 @@ struct TxnDriver::Parts {
   pdchannel::PdChannel pd_channel;
   GrpcPd pd;
   TsoStream timestamps;
+  StaleTimestamps stale_timestamps;
+  ReplicaSelector replicas;
   Locator locator{&pd, &codec};
   GrpcStores stores;
   StoresOnStrand stores_on_strand;
@@ -129,6 +135,7 @@ void TxnDriver::Connect(Callback<absl::Status> done) {
 void TxnDriver::WhenIdle(Task done) { parts_->background.WhenIdle(std::move(done)); }
 void TxnDriver::Close() { parts_->stores.Close(); }
 TxnContext* TxnDriver::context() { return &parts_->context; }
+StaleTimestamps& TxnDriver::stale_timestamps() { return parts_->stale_timestamps; }
 pdchannel::PdChannel& TxnDriver::pd() { return parts_->pd_channel; }
 
 }  // namespace tikv::client

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/txn/context.h"
+#include "client/txn/stale_timestamps.h"
 #include "lib/pdchannel/pd_channel.h"
 
 namespace tikv::client {
@@ -31,6 +32,7 @@ class TxnDriver {
   void Close();
 
   TxnContext* context();
+  StaleTimestamps& stale_timestamps();
   pdchannel::PdChannel& pd();
 
  private:

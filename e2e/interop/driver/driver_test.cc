@@ -50,6 +50,23 @@ TEST_F(Driver, PutsGetsAndDeletes) {
   EXPECT_NE(client->cluster_id(), 0u);
 }
 
+TEST_F(Driver, FollowerReadsSeeTheLastWrite) {
+  ClientOptions options{.pd_endpoints = endpoints, .api_version = api};
+  options.replicas = {.labels = {{"zone", "east"}}};
+  EXPECT_TRUE(absl::IsInvalidArgument(RawClient::Connect(options).status()));
+  options.replicas = {.follower_reads = true};
+  const auto reader = *RawClient::Connect(options);
+  for (int i = 0; i < 30; ++i) {
+    const std::vector<KeyValue> pairs = {{Key("1"), std::to_string(i)},
+                                         {Key("9"), std::to_string(i)}};
+    ASSERT_TRUE(reader->BatchPut(pairs).ok());
+    EXPECT_EQ(*reader->Get(Key("1")), pairs[0].second);
+    EXPECT_EQ(*reader->BatchGet({Key("1"), Key("9")}), pairs);
+    EXPECT_THAT(*reader->Scan(Key("9"), "", 1), testing::ElementsAre(pairs[1]));
+  }
+  EXPECT_TRUE(reader->BatchDelete({Key("1"), Key("9")}).ok());
+}
+
 TEST_F(Driver, KeysAndValuesAreAnyBytes) {
   const std::string key = Key("1") + std::string("\0\xff\r\n", 4), value("\0\x80\xff", 3);
   ASSERT_TRUE(client->Put(key, value).ok());

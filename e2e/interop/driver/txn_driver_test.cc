@@ -114,6 +114,23 @@ TEST_F(Txn, EveryModeCommitsAndKeepsOldSnapshots) {
               ElementsAre(KeyValue(Low("empty"), ""), KeyValue(High(), "5")));
 }
 
+TEST_F(Txn, ReadsOnAnyReplica) {
+  TxnClientOptions options = client_options;
+  options.replicas.follower_reads = true;
+  const auto reader = Must(TxnClient::Connect(options));
+  const uint64_t first = Write({{Low(), "first"}});
+  for (int i = 0; i < 20; ++i) {
+    const Pairs pairs = {{Low(), std::to_string(i)}, {High(), std::to_string(i)}};
+    Write(pairs);
+    EXPECT_EQ(Must(Must(reader->Begin()).BatchGet({Low(), High()})), pairs);
+    EXPECT_THAT(Must(Must(reader->GetSnapshot()).Scan({.start = Low()}, 1)), ElementsAre(pairs[0]));
+    EXPECT_EQ(Must(Must(reader->GetStaleSnapshot(first)).Get(Low())), "first");
+    EXPECT_EQ(Must(Must(reader->GetStaleSnapshot(milliseconds(0))).Get(High())), pairs[1].second);
+  }
+  EXPECT_LT(Must(reader->GetStaleSnapshot(std::chrono::hours(1))).timestamp(), first);
+  EXPECT_TRUE(absl::IsInvalidArgument(reader->GetStaleSnapshot(UINT64_MAX).status()));
+}
+
 TEST_F(Txn, IteratorsMergeTheWriteBufferInBothDirections) {
   std::map<std::string, std::string> model;
   const auto key = [](int i) { return fmt::format("{}{:04}", i < 1500 ? "l" : "m", i); };
