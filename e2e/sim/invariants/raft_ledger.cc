@@ -456,4 +456,10 @@ void RaftLedger::OnReadIndex(uint64_t group_id, const raft::RawNode& node,
                              Asked{group->committed, outvoted ? node.term() : 0});
 }
 
+bool RaftLedger::IsNewestLeader(uint64_t group, uint64_t replica) const {
+  const auto found = groups_.find(group);
+  if (found == groups_.end() || found->second->leaders.empty()) return false;
+  return found->second->leaders.rbegin()->second == replica;
+}
+
 }  // namespace tikv::sim

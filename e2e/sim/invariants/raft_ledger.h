@@ -44,6 +44,8 @@ class RaftLedger final : public raft::Observer {
   void Forgive(uint64_t group, uint64_t replica);
   // How many entries were seen committed, over all groups.
   uint64_t committed() const { return committed_; }
+  // Whether the replica won the latest election of its group.
+  bool IsNewestLeader(uint64_t group, uint64_t replica) const;
 
  private:
   // An entry that was in some log.  By induction over the index, equal (index, term) then mean

@@ -4,7 +4,6 @@
 
 #include "client/driver/raw_driver.h"
 #include "client/driver/raw_walkers.h"
-#include "e2e/sim/loads/replica_reads.h"
 #include "e2e/sim/loads/txn_runner.h"
 #include "lib/rpc/sim/channels.h"
 #include "server/pdclient/pd_client_grpc.h"
@@ -18,8 +17,10 @@ struct ClientNode::Process {
         strand(machine->NewStrand("client-timer")),
         channels(rpc::SimProcess(network, machine)),
         driver(options, {&channels}, strand.get(), clock, Random(seed, machine->name())),
-        replicas(&driver, options.timeout, Random(seed, machine->name() + "/replicas")),
-        txn_seed(Random(seed, machine->name() + "/transactions").Next()) {}
+        any_replica(*driver.context()),
+        txn_seed(Random(seed, machine->name() + "/transactions").Next()) {
+    any_replica.follower_reads = true;
+  }
 
   MonotonicTime Deadline() const { return clock->Now() + options.timeout; }
 
@@ -28,7 +29,7 @@ struct ClientNode::Process {
   const std::unique_ptr<Executor> strand;
   rpc::SimChannelPool channels;
   client::RawDriver driver;
-  ReplicaReads replicas;
+  client::DriverContext any_replica;
   server::PdClientGrpc pd{&driver.pd(),
                           clock};  // For timestamps, which the raw driver has no use for.
   const uint64_t txn_seed;
@@ -86,12 +87,14 @@ ClientNode::~ClientNode() {
 
 void ClientNode::StartTransactions(const Options& options, TxnLedger* ledger,
                                    std::function<void(const char*)> count,
-                                   std::function<void(std::string_view)> trace) {
+                                   std::function<void(std::string_view)> trace,
+                                   std::function<bool(uint64_t region, uint64_t peer)> leads) {
   Process& p = *process_;
-  p.transactions.emplace(options,
-                         TxnRunner::Ports{p.options.pd_endpoints, &p.channels, p.strand.get(),
-                                          p.clock, p.txn_seed, std::move(trace)},
-                         ledger, std::move(count));
+  p.transactions.emplace(
+      options,
+      TxnRunner::Ports{p.options.pd_endpoints, &p.channels, p.strand.get(), p.clock, p.txn_seed,
+                       std::move(trace), p.options.replicas, std::move(leads)},
+      ledger, std::move(count));
 }
 
 TxnRunner* ClientNode::transactions() const {
@@ -150,7 +153,7 @@ void ClientNode::Get(const std::string& key, ReadFrom from,
   request.set_key(key);
   using Response = kvrpcpb::RawGetResponse;
   std::make_shared<client::PointTask<client::RawGetMethod>>(
-      from == ReadFrom::kAny ? process_->replicas.context() : process_->driver.context(), key,
+      from == ReadFrom::kAny ? &process_->any_replica : process_->driver.context(), key,
       process_->Deadline(), std::move(request),
       [done = std::move(done)](absl::StatusOr<Response> response) mutable {
         if (!response.ok()) return std::move(done)(response.status());

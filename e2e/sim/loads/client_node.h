@@ -63,7 +63,8 @@ class ClientNode {
   // Adds the transactional driver.  The arguments are TxnRunner's.
   void StartTransactions(const Options& options, TxnLedger* ledger,
                          std::function<void(const char*)> count,
-                         std::function<void(std::string_view)> trace);
+                         std::function<void(std::string_view)> trace,
+                         std::function<bool(uint64_t region, uint64_t peer)> leads);
   TxnRunner* transactions() const;  // Null before that.
 
   Machine* machine() const { return machine_; }

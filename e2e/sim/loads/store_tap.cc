@@ -44,6 +44,27 @@ void TurnRegionErrorIntoFailure(TapResponse* response) {
   }
 }
 
+// Empty for requests other than reads.
+const kvrpcpb::Context& ReadContextOf(const TapRequest& request) {
+  if (request.has_get()) return request.get().context();
+  return request.has_scan() ? request.scan().context() : request.batchget().context();
+}
+
+// Null for a reply that is not counted.
+template <class Response>
+const char* ReplicaReadCounter(const Response& response, bool stale) {
+  if (response.region_error().has_data_is_not_ready()) return "stale reads not ready";
+  if (response.has_region_error()) return nullptr;
+  if (response.error().has_locked()) return "locks met on followers";
+  if (response.has_error()) return nullptr;
+  if constexpr (requires { response.pairs(); }) {
+    for (const kvrpcpb::KvPair& pair : response.pairs()) {
+      if (pair.error().has_locked()) return "locks met on followers";
+    }
+  }
+  return stale ? "stale reads" : "follower reads";
+}
+
 }  // namespace
 
 void StoreTap::Follow(uint64_t start_ts, Mishap mishap, std::function<void()> on_death) {
@@ -77,6 +98,10 @@ void StoreTap::Batched(const std::string& address, BatchRequest request,
   }
   if (request.has_pessimisticlock() && on_overdue_)
     done = WatchWait(WriterOf(request), std::move(done));
+  if (const kvrpcpb::Context& read = ReadContextOf(request);
+      count_ && (read.replica_read() || read.stale_read())) {
+    done = WatchReplicaRead(read, std::move(done));
+  }
   if (random_.Fraction() < faults_.rate) {
     const uint64_t fault = random_.Uniform(3);
     if (fault != 0) delay += UpTo(faults_.delay);
@@ -131,6 +156,20 @@ StoreTap::Reply StoreTap::WatchWait(uint64_t start_ts, Reply done) {
       strand_->PostAfter(lock_wait_bound_, [this, start_ts] { on_overdue_(start_ts); });
   return [this, timer, done = std::move(done)](absl::StatusOr<BatchResponse> reply) mutable {
     strand_->Cancel(timer);
+    std::move(done)(std::move(reply));
+  };
+}
+
+StoreTap::Reply StoreTap::WatchReplicaRead(const kvrpcpb::Context& context, Reply done) {
+  if (leads_(context.region_id(), context.peer().id())) return done;
+  return [this, context, done = std::move(done)](absl::StatusOr<BatchResponse> reply) mutable {
+    if (reply.ok() && !leads_(context.region_id(), context.peer().id())) {
+      const bool stale = context.stale_read();
+      const char* counter = reply->has_get()    ? ReplicaReadCounter(reply->get(), stale)
+                            : reply->has_scan() ? ReplicaReadCounter(reply->scan(), stale)
+                                                : ReplicaReadCounter(reply->batchget(), stale);
+      if (counter != nullptr) count_(counter);
+    }
     std::move(done)(std::move(reply));
   };
 }

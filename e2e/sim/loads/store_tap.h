@@ -22,6 +22,7 @@ struct RequestFaults {
 class StoreTap final : public client::StoreTransport {
  public:
   using Trace = std::function<void(std::string_view line)>;
+  using Leads = std::function<bool(uint64_t region, uint64_t peer)>;
 
   // A client that stalls does so for up to `max_stall`.  `trace` is told of each request that goes
   // out and of its reply; it may be empty.
@@ -38,6 +39,11 @@ class StoreTap final : public client::StoreTransport {
   void BoundLockWaits(Duration bound, std::function<void(uint64_t)> on_overdue) {
     lock_wait_bound_ = bound;
     on_overdue_ = std::move(on_overdue);
+  }
+  // Counts the follower and stale reads that a replica other than the leader answers.
+  void CountReplicaReads(Leads leads, std::function<void(const char*)> count) {
+    leads_ = std::move(leads);
+    count_ = std::move(count);
   }
   // Makes the mishap happen to the transaction.  If its client dies, `on_death` is posted and must
   // abandon it; its writes are dropped until then.
@@ -73,6 +79,7 @@ class StoreTap final : public client::StoreTransport {
   void Send(const std::string& address, BatchRequest request, std::chrono::milliseconds timeout,
             Duration delay, Reply done);
   Reply WatchWait(uint64_t start_ts, Reply done);
+  Reply WatchReplicaRead(const kvrpcpb::Context& context, Reply done);
   void FailSoon(Reply done);
   Duration UpTo(Duration most);
 
@@ -85,6 +92,8 @@ class StoreTap final : public client::StoreTransport {
   RequestFaults faults_;
   Duration lock_wait_bound_{0};
   std::function<void(uint64_t)> on_overdue_;
+  Leads leads_;
+  std::function<void(const char*)> count_;
   std::map<uint64_t, Followed> txns_;  // By start_ts.
 };
 

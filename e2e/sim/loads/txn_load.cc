@@ -35,6 +35,10 @@ void TxnLoad::DrawVariant(Random* random, TxnScript* script) const {
   };
   if (has(TxnStep::kLock) || has(TxnStep::kLockingRead)) return;
   if (!has(TxnStep::kWrite)) {
+    if (workload().stale_reads > 0 && Chance(random, workload().stale_reads)) {
+      // On both sides of the replicas' safe timestamps.
+      script->staleness = Within(random, std::chrono::seconds(random->OneIn(4) ? 6 : 2));
+    }
     if (start_timestamps_.empty() || !Chance(random, workload().past_reads)) return;
     const uint64_t back = LogCount(random, 1, static_cast<double>(start_timestamps_.size()));
     script->read_at = start_timestamps_[start_timestamps_.size() - back];
@@ -48,6 +52,8 @@ void TxnLoad::Step(ClientNode* client, Random* random, Callback<> done) {
   DrawMode(random, &script);
   Compose(random, &script);
   DrawVariant(random, &script);
+  script.options.follower_reads =
+      workload().any_replica > 0 && Chance(random, workload().any_replica);
   client->transactions()->Run(std::move(script), [this, call = Call(), done = std::move(done)](
                                                      const TxnResult& result) mutable {
     if (result.start_ts != 0 && result.script.read_at == 0)

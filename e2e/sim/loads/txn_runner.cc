@@ -18,6 +18,7 @@ std::chrono::milliseconds Millis(Duration d) {
 client::TxnClientOptions ClientOptionsOf(const Options& o, const TxnRunner::Ports& ports) {
   client::TxnClientOptions options;
   options.pd_endpoints = ports.pd_endpoints;
+  options.replicas = ports.replicas;
   options.timeout = Millis(o.client_timeout);
   options.attempt_timeout = std::min(options.attempt_timeout, options.timeout / 2);
   return options;
@@ -67,11 +68,10 @@ class TxnRunner::Attempt : public std::enable_shared_from_this<Attempt> {
 
   void Begin() {
     client::TxnContext* const context = runner_->driver_.context();
-    if (script_.read_at != 0) {
-      start_ts_ = script_.read_at;
-      snapshot_.emplace(context, start_ts_);
-      runner_->count_("past reads");
-      return NextStep();
+    if (script_.read_at != 0) return ReadAt(script_.read_at);
+    if (script_.staleness) {
+      return runner_->driver_.stale_timestamps().Ago(
+          Millis(*script_.staleness), std::bind_front(&Attempt::ReadAt, shared_from_this()));
     }
     client::AsyncTxn::Begin(
         context, script_.options,
@@ -80,6 +80,18 @@ class TxnRunner::Attempt : public std::enable_shared_from_this<Attempt> {
 
  private:
   using Pairs = absl::StatusOr<std::vector<client::KeyValue>>;
+
+  void ReadAt(const absl::StatusOr<uint64_t>& timestamp) {
+    if (!timestamp.ok()) return Finish(CountError(timestamp.status()));
+    start_ts_ = script_.read_at = *timestamp;
+    using client::ReadMode;
+    const ReadMode fresh =
+        script_.options.follower_reads.value_or(false) ? ReadMode::kFollower : ReadMode::kLeader;
+    snapshot_.emplace(runner_->driver_.context(), start_ts_,
+                      script_.staleness ? ReadMode::kStale : fresh);
+    runner_->count_("past reads");
+    NextStep();
+  }
 
   void OnBegun(uint64_t acknowledged, absl::StatusOr<std::shared_ptr<client::AsyncTxn>> txn) {
     if (!txn.ok()) return Finish(CountError(txn.status()));
@@ -273,6 +285,7 @@ TxnRunner::TxnRunner(const Options& options, const Ports& ports, TxnLedger* ledg
       tap_(driver_.context()->driver->stores, ports.strand, 5 * options.lock_ttl,
            Random(ports.seed, "tap"), ports.trace) {
   driver_.context()->driver->stores = &tap_;
+  tap_.CountReplicaReads(ports.leads, count_);
   if (options.lock_wait_bound == Duration(0)) return;
   tap_.BoundLockWaits(options.lock_wait_bound,
                       [ledger](uint64_t start_ts) { ledger->OnLockWaitOverdue(start_ts); });

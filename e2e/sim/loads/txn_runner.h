@@ -22,6 +22,8 @@ class TxnRunner {
     Clock* clock = nullptr;
     uint64_t seed = 0;
     StoreTap::Trace trace;
+    client::ReplicaOptions replicas;
+    StoreTap::Leads leads;
   };
 
   // `count` is told of events, by the names that plans use in at_least.

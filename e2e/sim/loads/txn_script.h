@@ -71,6 +71,8 @@ struct TxnScript {
   uint64_t read_at = 0;     // Not 0: it only reads, from a snapshot at this timestamp.
   bool rolls_back = false;  // Instead of committing.
   Mishap mishap;
+  // If set, it only reads, from a stale snapshot: at `read_at`, or if that is 0, of so long ago.
+  std::optional<Duration> staleness;
 };
 
 // What the client was told.

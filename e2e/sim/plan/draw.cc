@@ -403,9 +403,7 @@ class Storm {
   const bool restless_ = IsRestless(plan_->seed);
 };
 
-}  // namespace
-
-Plan DrawPlan(uint64_t seed, bool beyond_tolerance, Api api) {
+Plan DrawBasePlan(uint64_t seed, bool beyond_tolerance, Api api) {
   Plan plan{.seed = seed, .options = DrawOptions(seed)};
   plan.options.beyond_tolerance = beyond_tolerance;
   DrawThreads(&plan);
@@ -426,6 +424,14 @@ Plan DrawPlan(uint64_t seed, bool beyond_tolerance, Api api) {
   }
   Storm(&plan).DrawAll();
   CHECK_OK(Validate(plan));
+  return plan;
+}
+
+}  // namespace
+
+Plan DrawPlan(uint64_t seed, bool beyond_tolerance, Api api) {
+  Plan plan = DrawBasePlan(seed, beyond_tolerance, api);
+  DrawReplicaReads(&plan);
   return plan;
 }
 

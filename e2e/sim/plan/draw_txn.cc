@@ -101,4 +101,14 @@ void DrawTxnFaults(Plan* plan) {
   for (uint64_t i = some(8); i > 0; --i) add({.what = Fault::kSplit, .count = 2});
 }
 
+void DrawReplicaReads(Plan* plan) {
+  Random r(plan->seed, "plan/replica-reads");
+  if (r.OneIn(2)) return;
+  for (Workload& w : plan->workloads) {
+    if (!IsTransactional(w.what)) continue;
+    w.any_replica = SomeShare(&r, 100);
+    w.stale_reads = SomeShare(&r, 80);
+  }
+}
+
 }  // namespace tikv::sim

@@ -10,4 +10,7 @@ void DrawTxnWorkloads(Plan* plan);
 // Adds faults of clients, and more leader transfers and splits than raw plans have.
 void DrawTxnFaults(Plan* plan);
 
+// In half of the plans, adds follower and stale reads to the transactional workloads.
+void DrawReplicaReads(Plan* plan);
+
 }  // namespace tikv::sim

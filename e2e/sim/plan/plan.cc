@@ -157,6 +157,7 @@ void Workload::Visit(config::Visitor& v) {
   v.Field("one-phase", one_phase, {.min = 0, .max = 1});
   v.Field("pipelined", pipelined, {.min = 0, .max = 1});
   v.Field("past-reads", past_reads, {.min = 0, .max = 1});
+  v.Field("stale-reads", stale_reads, {.min = 0, .max = 1});
   v.Field("mishaps", mishaps, {.min = 0, .max = 1});
   v.Field("longest-hold", longest_hold);
   v.Field("locking-reads", locking_reads);

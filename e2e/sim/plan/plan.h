@@ -133,7 +133,7 @@ struct Workload {
   double puts = 0.4;
   double deletes = 0.05;
   double swaps = 0.15;
-  double any_replica = 0;  // Of a register's gets: those that any replica may answer.
+  double any_replica = 0;  // Of a register's gets and of transactions: any replica may answer.
 
   // Shares of the transactions.  Half of their values are short, whatever `value_bytes` is.
   double pessimistic = 0.5;
@@ -142,7 +142,8 @@ struct Workload {
   double pipelined = 0;    // Of those that neither lock nor scan.
   double past_reads =
       0;  // Of those that only read: at an old timestamp, perhaps below the safe point.
-  double mishaps = 0;  // Their client dies or stalls.  Unless it is 0, many also give up early.
+  double stale_reads = 0;  // Of those that only read: from a stale snapshot, on any replica.
+  double mishaps = 0;      // Their client dies or stalls.  Unless it is 0, many also give up early.
   Duration longest_hold =
       std::chrono::milliseconds(1'500);  // For kLockStorm: its rare long pauses.
   bool locking_reads = false;            // For kWriteSkew.

@@ -186,7 +186,8 @@ class Shrinker {
       if (!IsTransactional(best_.workloads[i].what)) continue;
       for (const auto share :
            {&Workload::mishaps, &Workload::past_reads, &Workload::pipelined, &Workload::one_phase,
-            &Workload::async_commits, &Workload::pessimistic}) {
+            &Workload::async_commits, &Workload::pessimistic, &Workload::any_replica,
+            &Workload::stale_reads}) {
         if (best_.workloads[i].*share == 0) continue;
         helped |= Try([&](Plan* p) { p->workloads[i].*share = 0; });
       }

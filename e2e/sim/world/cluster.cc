@@ -111,6 +111,7 @@ Cluster::Cluster(const Plan& plan, LogSink log, Violate violate)
   uint32_t clients = 0;
   for (const Workload& w : plan_.workloads) clients += w.clients;
   client::ClientOptions options;
+  options.replicas.retry_after = std::chrono::milliseconds(500);  // Reads meet stores that recover.
   for (const auto& pd : pds_) options.pd_endpoints.push_back(pd->name() + ":2379");
   for (uint32_t i = 1; i <= std::min(clients, kMaxClientMachines); ++i) {
     const std::string name = fmt::format("client-{}", i);
@@ -119,7 +120,10 @@ Cluster::Cluster(const Plan& plan, LogSink log, Violate violate)
                                                     &network_, plan_.seed));
     if (!plan_.transactional()) continue;
     clients_.back()->StartTransactions(
-        o, &txn_ledger_, [this](const char* what) { Count(what); }, TraceOf(name));
+        o, &txn_ledger_, [this](const char* what) { Count(what); }, TraceOf(name),
+        [this](uint64_t region, uint64_t peer) {
+          return raft_ledger_.IsNewestLeader(region, peer);
+        });
   }
 }
 
