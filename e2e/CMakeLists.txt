@@ -36,10 +36,9 @@ tikv_e2e(NAME history DIR . TIMEOUT 300
   COMMAND go test -count=1 ./process/history ./process/network ./process/raw ./process/chaos ./process/dataset)
 
 # Black-box suites that the originals pass: PD.
-# Left out are cases of what is not built: changes of placement rules.
 foreach(package IN ITEMS handshake tso etcd region gc http ha bad)
   tikv_e2e(NAME pd_${package} DIR conformance TIMEOUT 600
-    COMMAND go test -count=1 -skip "TestPlacementRules" ./pd/${package} -better
+    COMMAND go test -count=1 ./pd/${package} -better
             -pd-bin=${E2E_BIN}/pd-server)
 endforeach()
 
@@ -121,6 +120,8 @@ tikv_e2e(NAME kill_pd LONG DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run TestPDKill . -bin=${E2E_BIN} -seed=${SEED})
 tikv_e2e(NAME pd_settings DIR process TIMEOUT 300
   COMMAND go test -count=1 -run "TestPD(Settings|Region|Diagnostics)" . -bin=${E2E_BIN})
+tikv_e2e(NAME placement DIR process TIMEOUT 300
+  COMMAND go test -count=1 -run TestPlacementRules . -bin=${E2E_BIN})
 tikv_e2e(NAME pd_faults DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run "TestPD(Members|Force|Quota|Full|Failed)|TestFaults" . -bin=${E2E_BIN})
 # Random faults under raw and transactional load.

@@ -167,7 +167,7 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 		pdAnswer[string](t, c, "POST", "v1/admin/reset-ts", fmt.Sprintf(`{"tso": "%d"}`, uint64(4e12)<<18))
 	})
 	t.Run("a key without effect is named even if its value stays", func(t *testing.T) {
-		for _, body := range []string{`{"enable-placement-rules": "true"}`, `{"schedule.max-affinity-merge-region-size": 256}`} {
+		for _, body := range []string{`{"high-space-ratio": 0.7}`, `{"schedule.max-affinity-merge-region-size": 256}`} {
 			wants(t, pdAnswer[string](t, c, "POST", "v1/config", body), "has no effect")
 		}
 		section := pdAnswer[json.RawMessage](t, c, "GET", "v1/config/schedule", "")

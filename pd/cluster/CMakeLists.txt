@@ -1,6 +1,7 @@
 tikv_library(NAME pd_cluster PCH proto
   SOURCES cluster.cc gc_scope.cc gc_state.cc heartbeat_stages.cc id_allocator.cc keys.cc keyspaces.cc labels.cc load.cc
-    metrics.cc progress.cc region_cache.cc region_jobs.cc region_mirror.cc regions.cc scheduling.cc state.cc tidb_keys.cc writer.cc
+    metrics.cc placement.cc placement_status.cc progress.cc region_cache.cc region_jobs.cc region_mirror.cc
+    regions.cc scheduling.cc state.cc tidb_keys.cc writer.cc
   DEPS pd_schedule pd_meta pd_port lib_config lib_env lib_engine lib_metrics)
 
 tikv_test(NAME pd_cluster_test PCH proto

@@ -6,11 +6,22 @@
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
 #include "lib/env/file_system.h"
+#include "pd/core/json.h"
 
 namespace tikv::pd {
 namespace {
 
 absl::Status NotLeader() { return Unavailable("not leader"); }
+
+// nullopt for an unknown store.
+std::optional<std::map<std::string, std::string>> StoreLabels(const ClusterState& state,
+                                                              StoreId id) {
+  const StoreInfo* store = state.stores.Find(id);
+  if (store == nullptr) return std::nullopt;
+  std::map<std::string, std::string> labels;
+  for (const metapb::StoreLabel& label : store->meta.labels()) labels[label.key()] = label.value();
+  return labels;
+}
 
 }  // namespace
 
@@ -63,6 +74,7 @@ ClusterView Cluster::View() {
   return {state_.regions,
           state_.stores,
           state_.config,
+          state_.rules,
           NowMs(),
           &random_,
           [this] {
@@ -207,10 +219,12 @@ void Cluster::PutStore(const metapb::Store& store, Done done) {
   absl::Status refused;
   {
     std::lock_guard lock(mu_);
+    const auto labels = StoreLabels(state_, StoreId(store.id()));
     auto put = state_.stores.Put(store, state_.config.cluster_version(), NowMs(),
                                  state_.config.replication().label_rule());
     if (put.ok()) {
       state_.patrol.Hurry();
+      if (labels && labels != StoreLabels(state_, (*put)->id())) state_.patrol.Recheck();
       RaiseClusterVersion();
       PersistStore(**put, std::move(done));
       return;
@@ -252,10 +266,12 @@ void Cluster::ChangeStore(StoreId id, std::function<absl::Status(ClusterState&)>
   absl::Status s;
   {
     std::lock_guard lock(mu_);
+    const auto labels = StoreLabels(state_, id);
     s = term_ == 0 ? NotLeader() : change(state_);
     const StoreInfo* store = state_.stores.Find(id);
     if (s.ok() && store != nullptr) {
       state_.patrol.Hurry();
+      if (labels != StoreLabels(state_, id)) state_.patrol.Recheck();
       std::vector<meta::Op> ops = {
           meta::Op::Put(keys_->Store(id.value), store->meta.SerializeAsString()),
           meta::Op::Put(keys_->LeaderWeight(id.value), fmt::format("{}", store->leader_weight)),
@@ -287,6 +303,7 @@ void Cluster::RemoveTombstones(Done done) {
           if (ops.size() >= 60) break;  // The rest at the next call.
           state.stores.Erase(id);
           state.config.RemoveStoreLimit(id);
+          state.min_resolved_ts.Forget(id);
           ops.push_back(meta::Op::Delete(keys_->Store(id.value)));
         }
         ops.push_back(ConfigOp());
@@ -316,23 +333,26 @@ void Cluster::Change(
 }
 
 void Cluster::ChangeConfig(const std::function<absl::Status(Config&)>& change, Done done) {
-  Change(
-      [&](ClusterState& state) -> absl::StatusOr<std::vector<meta::Op>> {
-        Config before = state.config;
-        if (absl::Status s = change(state.config); !s.ok()) {
-          state.config = before;
-          return s;
-        }
-        state.patrol.Hurry();
-        std::vector<meta::Op> ops = {ConfigOp()};
-        if (state.bootstrapped &&
-            state.meta.max_peer_count() != state.config.replication().max_replicas) {
-          state.meta.set_max_peer_count(state.config.replication().max_replicas);
-          ops.push_back(meta::Op::Put(keys_->Cluster(), state.meta.SerializeAsString()));
-        }
-        return ops;
-      },
-      std::move(done));
+  Change([&](ClusterState&) { return UpdateConfig(change); }, std::move(done));
+}
+
+absl::StatusOr<std::vector<meta::Op>> Cluster::UpdateConfig(
+    const std::function<absl::Status(Config&)>& change) {
+  Config next = state_.config;
+  RETURN_IF_ERROR(change(next));
+  ASSIGN_OR_RETURN(const RuleTable::GroupIds groups, state_.rules.Follow(next.replication()));
+  state_.patrol.Hurry();
+  for (const char* section : {"replication", "label-property"}) {
+    if (next.Section(section) != state_.config.Section(section)) state_.patrol.Recheck();
+  }
+  state_.config = next;
+  std::vector<meta::Op> ops = {ConfigOp()};
+  for (const std::string& group : groups) AppendGroupOps(group, &ops);
+  if (state_.bootstrapped && state_.meta.max_peer_count() != next.replication().max_replicas) {
+    state_.meta.set_max_peer_count(next.replication().max_replicas);
+    ops.push_back(meta::Op::Put(keys_->Cluster(), state_.meta.SerializeAsString()));
+  }
+  return ops;
 }
 
 }  // namespace tikv::pd

@@ -33,6 +33,9 @@ namespace tikv::pd {
 // The most regions that one request may scatter: each one looks at all operators under way.
 inline constexpr size_t kMaxScattered = 4'096;
 
+// What a member announces as its git_hash. Members that do not apply placement rules announce none.
+inline constexpr char kMemberFormat[] = "pd-format-2";
+
 // Where orders to one store go: its region heartbeat stream.  Thread-safe.
 class OrderSink {
  public:
@@ -124,6 +127,9 @@ class Cluster : public meta::LeaderListener {
                               pdpb::StoreHeartbeatResponse* reply);
   // Changes one store by `change`, then persists it.  Used by the admin API.
   void ChangeStore(StoreId id, std::function<absl::Status(ClusterState&)> change, Done done);
+  // Starts to decommission a store; see StoreTable::Remove. Unless it is `destroyed`,
+  // FailedPrecondition if the other stores cannot take its replicas.
+  void RemoveStore(StoreId id, bool destroyed, Done done);
   // Forgets tombstones.  FailedPrecondition when one of them still holds regions.
   void RemoveTombstones(Done done);
 
@@ -169,6 +175,14 @@ class Cluster : public meta::LeaderListener {
   void PatchLabelRules(std::vector<RegionLabelRule> sets, const std::vector<std::string>& deletes,
                        Done done);
 
+  // --- Placement rules -------------------------------------------------------------------------
+  // Lets `edit` fill a patch under the lock, and applies it; see RuleTable::Apply. New rules are
+  // refused if their keys are invalid, if they match no store, while rules are disabled, and while
+  // some member is too old to apply them. With `sets_max_replicas`, that setting follows the
+  // default rule's count. A patch of more than 31 groups takes several transactions, so a failover
+  // before the answer may keep only some of the groups.
+  void ChangeRules(const std::function<void(RulePatch&)>& edit, bool sets_max_replicas, Done done);
+
   // --- Operators -------------------------------------------------------------------------------
   // Builds under the lock, takes the operator up and sends its first order.
   absl::Status AddOperator(
@@ -209,6 +223,7 @@ class Cluster : public meta::LeaderListener {
   void Trouble(const absl::Status& why);
   void LoadSchedulers(ClusterState* state, const std::map<std::string, std::string>& configs) const;
   void LoadLabelRules(const std::vector<meta::KeyValue>& records, ClusterState* state) const;
+  absl::Status LoadRules(const std::vector<meta::KeyValue>& records, ClusterState* state) const;
   void Unload(uint64_t term);
   void EndStreams();
 
@@ -232,6 +247,10 @@ class Cluster : public meta::LeaderListener {
   void PersistLabelRules(const std::vector<std::string>& ids, Done done);
   // Records those of the regions that `target` has replaced which were merged into it.
   void PersistMerges(const RegionInfo& target, const std::vector<RegionPtr>& replaced);
+  void AppendGroupOps(const std::string& group, std::vector<meta::Op>* ops) const;
+  // Changes the configuration and the default rule with it, and returns what is to be persisted.
+  absl::StatusOr<std::vector<meta::Op>> UpdateConfig(
+      const std::function<absl::Status(Config&)>& change);
   void ExpireLabels();
   void RaiseClusterVersion();
   void ExtendIds();

@@ -28,7 +28,6 @@ class Keys {
   std::string Store(uint64_t id) const;
   std::string Regions() const { return root_ + "raft/r/"; }
   std::string Region(uint64_t id) const;
-  std::string MinResolvedTs() const { return root_ + "raft/min_resolved_ts"; }
   std::string ExternalTimestamp() const { return root_ + "raft/external_timestamp"; }
   std::string Weights() const { return root_ + "schedule/store_weight/"; }
   std::string LeaderWeight(uint64_t store) const;
@@ -46,6 +45,7 @@ class Keys {
   std::string Merges() const { return root_ + "merged_regions/"; }
   std::string LabelRules() const { return root_ + "region_label/"; }
   std::string RuleGroups() const { return root_ + "rule_group/"; }
+  std::string PlacementRules() const { return root_ + "placement_rules/"; }
   std::string Marker(const std::string& name) const { return root_ + "cluster/markers/" + name; }
 
  private:

@@ -95,13 +95,13 @@ void Cluster::Load(uint64_t term) {
   wall_ahead_nanos_ = host_.clock->Wall().nanos - host_.clock->Now().nanos;
   next_store_check_ms_ = next_flush_ms_ = 0;
   writer_.Recover();
-  fresh.checker = ReplicaChecker(&state_.operators);
+  fresh.checker = RegionChecker(&state_.operators);
   {
     std::lock_guard routing(routing_mu_);
     state_ = std::move(fresh);
   }
   state_.operators.Observe(metrics_.get());
-  state_.checker = ReplicaChecker(&state_.operators);
+  state_.checker = RegionChecker(&state_.operators);
   state_.leader_since_ms = NowMs();
   state_.stores.ForgetFuture(state_.leader_since_ms);
   state_.Counts(state_.leader_since_ms);  // Before there are regions to count again.
@@ -178,7 +178,8 @@ void Cluster::FinishRestore(uint64_t term) {
   state_.schedulers = std::move(fresh.schedulers);
   state_.keyspaces = std::move(fresh.keyspaces);
   state_.labels = std::move(fresh.labels);
-  state_.rule_groups = std::move(fresh.rule_groups);
+  state_.rules = std::move(fresh.rules);
+  state_.patrol.Recheck();
   state_.gc = std::move(fresh.gc);
   state_.keyspace_gc = std::move(fresh.keyspace_gc);
   state_.external_ts = fresh.external_ts;
@@ -279,6 +280,7 @@ absl::Status Cluster::LoadRecords(ClusterState* state, std::string* first_region
   }
   LoadSchedulers(state, schedulers);
   LoadLabelRules(all.kvs, state);
+  RETURN_IF_ERROR(LoadRules(all.kvs, state));
   Warn(file.OverriddenBy(state->config));
   return absl::OkStatus();
 }
@@ -321,10 +323,6 @@ absl::Status Cluster::LoadRecord(const meta::KeyValue& kv, ClusterState* state) 
     if (!keyspace.ParseFromString(kv.value) || keyspace.name().empty()) return bad;
     if (HasOwnSafePoints(keyspace)) state->keyspace_gc.try_emplace(keyspace.id());
     state->keyspaces.Load(std::move(keyspace));
-  } else if (kv.key.starts_with(keys_->RuleGroups())) {
-    const auto json = ParseJson(kv.value).value_or(nullptr);
-    state->rule_groups[After(kv.key, keys_->RuleGroups())] = {JsonMember(json, "index", int64_t{0}),
-                                                              JsonMember(json, "override", false)};
   } else if (kv.key.starts_with(keys_->Merges())) {
     state->merges.Load(kv.value);
   } else if (kv.key.starts_with(keys_->Marker(""))) {

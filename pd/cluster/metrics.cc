@@ -19,6 +19,7 @@ std::string_view StepName(const Step& step) {
     std::string_view operator()(const TransferLeader&) { return "TransferLeader"; }
     std::string_view operator()(const AddLearner&) { return "AddLearner"; }
     std::string_view operator()(const PromoteLearner&) { return "PromoteLearner"; }
+    std::string_view operator()(const DemoteVoter&) { return "DemoteVoter"; }
     std::string_view operator()(const RemovePeer&) { return "RemovePeer"; }
     std::string_view operator()(const EnterJoint&) { return "ChangePeerV2Enter"; }
     std::string_view operator()(const LeaveJoint&) { return "ChangePeerV2Leave"; }

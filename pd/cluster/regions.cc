@@ -90,7 +90,10 @@ Cluster::HeartbeatOutcome Cluster::RegionHeartbeat(pdpb::RegionHeartbeatRequest*
     for (const RegionPtr& gone : change.removed) cache_->Remove(gone->id());
   }
   PersistMerges(*kept, change.removed);
-  if (change.first_report || change.meta_changed || !kept->down_peers.empty()) {
+  for (const RegionPtr& gone : change.removed) state_.patrol.Forget(gone->id());
+  // A region may go to sleep right after an election, so this can be its last report for long.
+  const bool new_leader = change.leader_changed && state_.rules.customized();
+  if (change.first_report || change.meta_changed || new_leader || !kept->down_peers.empty()) {
     state_.patrol.Notice(view, *kept);
   }
   if (change.first_report) state_.last_first_report_ms = view.now_ms;

@@ -14,7 +14,7 @@ bool ClusterState::Initialized() const {
   if (regions.size() != 1) return regions.size() > 1;
   RegionPtr only = regions.ByKey("");
   return only != nullptr && only->reported && only->Healthy() &&
-         static_cast<uint64_t>(only->meta.peers_size()) >= config.replication().max_replicas;
+         static_cast<uint64_t>(only->meta.peers_size()) >= rules.index().At("").Voters();
 }
 
 const RegionCounts& ClusterState::Counts(int64_t now_ms) {

@@ -14,8 +14,10 @@
 #include "pd/core/keyspace.h"
 #include "pd/core/label_table.h"
 #include "pd/core/merge_history.h"
+#include "pd/core/min_resolved_ts.h"
 #include "pd/core/region_health.h"
 #include "pd/core/region_table.h"
+#include "pd/core/rule_table.h"
 #include "pd/core/store.h"
 #include "pd/schedule/checker.h"
 #include "pd/schedule/controller.h"
@@ -40,12 +42,6 @@ struct SchedulerEntry {
   bool Paused(int64_t now_ms) const { return paused_until_ms > now_ms; }
 };
 
-// The settings of a group of placement rules. TiDB sets them up before it has any rule to add.
-struct RuleGroup {
-  int64_t index = 0;
-  bool overrides = false;
-};
-
 // Filled from the metadata store when leadership begins.  Guarded by Cluster's lock.
 struct ClusterState {
   bool bootstrapped = false;
@@ -58,9 +54,9 @@ struct ClusterState {
   HotStatistics hot;
   KeyspaceTable keyspaces;
   LabelTable labels;
-  std::map<std::string, RuleGroup> rule_groups;  // By id.
+  RuleTable rules;
   OperatorController operators;
-  ReplicaChecker checker{&operators};
+  RegionChecker checker{&operators};
   Patrol patrol;
   Scatterer scatterer;
   std::vector<SchedulerEntry> schedulers;
@@ -69,7 +65,7 @@ struct ClusterState {
   std::map<uint32_t, GcState> keyspace_gc;  // Has every keyspace with keyspace-level GC.
   std::map<uint32_t, GcRun> gc_runs;        // By scope.
   RemovalProgress removals;
-  std::map<uint64_t, uint64_t> min_resolved_ts;  // By store.
+  MinResolvedTs min_resolved_ts;
   uint64_t external_ts = 0;
   std::set<std::string> markers;  // "snapshot-recovering", "pitr-restore-mode", kApiV2Marker
   int64_t leader_since_ms = 0;

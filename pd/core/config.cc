@@ -350,6 +350,7 @@ void Config::Refresh() {
       absl::StrSplit(r.at("location-labels").get<std::string>(), ',', absl::SkipEmpty());
   replication_.strictly_match_label = r.at("strictly-match-label") == "true";
   replication_.isolation_level = r.at("isolation-level").get<std::string>();
+  replication_.placement_rules = r.at("enable-placement-rules") == "true";
   reject_leader_.clear();
   for (const Json& label : document_->at("label-property").value("reject-leader", Json::array())) {
     reject_leader_.emplace_back(label.at("key"), label.at("value"));

@@ -45,6 +45,7 @@ struct ReplicationConfig {
   std::vector<std::string> location_labels;
   bool strictly_match_label = false;
   std::string isolation_level;
+  bool placement_rules = true;
 
   LabelRule label_rule() const { return {strictly_match_label, location_labels}; }
 };

@@ -118,6 +118,9 @@ std::vector<KeyRule> ClusterRules() {
             "narrowest"),
       Works("replication.isolation-level",
             "replicas must differ in this label, even if that leaves a region short of replicas"),
+      Works(
+          "replication.enable-placement-rules",
+          "apply [placement rules](placement.md); `false`: the three keys above place all regions"),
       Works("replication.strictly-match-label",
             "reject store registrations (including restarts) and label changes unless the labels "
             "are exactly `location-labels`"),
@@ -150,7 +153,8 @@ std::vector<KeyRule> ClusterRules() {
       Works("schedule.enable-one-way-merge", "merge a region only into the one that follows it"),
       Works("schedule.enable-cross-table-merge", "merge regions of different TiDB tables"),
       Works("pd-server.key-type",
-            "`raw` or `txn`: keys do not belong to tables, so merges ignore table boundaries"),
+            "`raw` or `txn`: keys do not belong to tables, so merges ignore table boundaries; "
+            "`raw`: the keys of placement rules are not encoded"),
       Works("schedule.store-limit",
             "per store id, the replicas that may be added (`add-peer`) and removed (`remove-peer`) "
             "per minute"),
@@ -202,8 +206,8 @@ std::vector<KeyRule> UnsupportedClusterRules() {
       NoEffect("replication-mode.dr-auto-sync.{label-key,primary,dr,primary-replicas,dr-replicas,"
                "wait-store-timeout,wait-recover-timeout,pause-region-split}",
                "dr-auto-sync is not implemented"),
-      NoEffect("replication.{enable-placement-rules,enable-placement-rules-cache}",
-               "placement rules are not built; max-replicas and location-labels decide", {"false"}),
+      NoEffect("replication.enable-placement-rules-cache", "the fit of a region is never cached",
+               {"false"}),
       NoEffect("schedule.{enable-witness,witness-schedule-limit,switch-witness-interval}",
                "there are no witnesses", {"false"}),
       NoEffect("schedule.{affinity-schedule-limit,max-affinity-merge-region-size}",

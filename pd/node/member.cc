@@ -73,6 +73,7 @@ absl::StatusOr<meta::StoreOptions> Member::Impl::StoreOptions() const {
   out.client_urls = SplitCommas(config.advertise_client_urls);
   out.peer_urls = SplitCommas(config.advertise_peer_urls);
   out.binary_version = options.reported_version;
+  out.git_hash = kMemberFormat;
   out.deploy_path = options.deploy_path;
   out.replica.tick = config.tick_interval;
   out.replica.election_ticks = static_cast<int>(config.election_interval / config.tick_interval);

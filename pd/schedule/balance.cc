@@ -8,6 +8,7 @@
 #include "lib/env/random.h"
 #include "pd/schedule/builder.h"
 #include "pd/schedule/filter.h"
+#include "pd/schedule/fit.h"
 #include "pd/schedule/hot_forecast.h"
 #include "pd/schedule/scheduler.h"
 
@@ -122,7 +123,8 @@ class LeaderMoves {
   }
 
   bool Harmless(const RegionInfo& region, const StoreInfo& from, const StoreInfo& to) const {
-    return loads_.Permits(region.id(), {.from = from.id(), .to = to.id(), .leader = true});
+    return loads_.Permits(region.id(), {.from = from.id(), .to = to.id(), .leader = true}) &&
+           RulesAllowLeader(view_, region, to.id());
   }
 
   // Of the stores that should take the region's lead from `from`, the one with the lowest score.
@@ -292,40 +294,40 @@ class RegionMoves {
            std::max<uint64_t>({1, view_.regions.average_size_mib(), region_size_mib});
   }
 
-  // The peer of `from` that is cheapest to move: a follower, then a leader.
-  RegionPtr PickRegion(const StoreInfo& from) const {
-    const StoreRegions& held = view_.regions.OfStore(from.id());
-    auto fits = [&](const RegionInfo& r) {
-      const size_t voters = std::count_if(r.meta.peers().begin(), r.meta.peers().end(), IsVoter);
+  RegionPtr PickRegion(const StoreInfo& from, const RegionIdSet& set) const {
+    return Draw(view_, set, [&](const RegionInfo& r) {
       // Where there are many, empty ones will be merged sooner or later.
       constexpr size_t kFew = 100;
-      return voters == view_.config.replication().max_replicas &&
-             (r.approximate_size_mib > 1 || view_.regions.size() < kFew) &&
+      return (r.approximate_size_mib > 1 || view_.regions.size() < kFew) &&
              running_.HasLimit(view_, from.id(), false, r.approximate_size_mib) &&
-             Free(view_, r, running_, planned_);
-    };
-    for (const RegionIdSet* set : {&held.followers, &held.leaders}) {
-      if (RegionPtr r = Draw(view_, *set, fits)) return r;
-    }
-    return nullptr;
+             Free(view_, r, running_, planned_) && RegionFit(view_, r).HasExactVoters();
+    });
   }
 
+  // A follower is cheaper to move than a leader.
   void MoveOut(const StoreInfo& from) {
-    const RegionPtr r = PickRegion(from);
-    if (r == nullptr) return;
+    const StoreRegions& held = view_.regions.OfStore(from.id());
+    for (const RegionIdSet* set : {&held.followers, &held.leaders, &held.learners}) {
+      const RegionPtr region = PickRegion(from, *set);
+      if (region == nullptr) continue;
+      Move(region, from);
+      // Only placement rules can tie the peers of one role to a store and leave the others free.
+      if (taken_.contains(from.id()) || !view_.rules.customized()) return;
+    }
+  }
+
+  void Move(const RegionPtr& r, const StoreInfo& from) {
     const double tolerance = Tolerance(r->approximate_size_mib);
     const double source_score = SourceScore(view_, running_, from, tolerance);
-    const std::vector<const StoreInfo*> others = OtherStores(view_, *r, from.id());
-    const double isolation = IsolationScore(view_, from, others);
+    const RegionFit fit(view_, *r);
     for (const Scored& target : targets_) {
       const StoreInfo& to = *target.store;
       if (taken_.contains(to.id())) continue;
       // Every later target has a higher score.
       if (source_score <= TargetScore(view_, running_, to, tolerance)) return;
-      // A peer may move only where the replicas are spread at least as well as before.
       if (r->PeerOn(to.id()) != nullptr ||
           !running_.HasLimit(view_, to.id(), true, r->approximate_size_mib) ||
-          IsolationScore(view_, to, others) < isolation ||
+          !fit.AllowsMove(from.id(), to) ||
           !loads_.Permits(r->id(), {.from = from.id(), .to = to.id(), .peer = true})) {
         continue;
       }

@@ -4,6 +4,7 @@
 
 #include "lib/base/status.h"
 #include "pd/schedule/filter.h"
+#include "pd/schedule/fit.h"
 
 namespace tikv::pd {
 namespace {
@@ -16,6 +17,14 @@ Operator Empty(const ClusterView& view, const RegionInfo& region, std::string de
   op.region_size_mib = region.approximate_size_mib;
   op.created_ms = op.step_started_ms = view.now_ms;
   return op;
+}
+
+bool KeepsLeadership(const ClusterView& view, const RegionInfo& region, StoreId from, StoreId to) {
+  const StoreInfo* target = view.stores.Find(to);
+  return region.leader.store_id() == from.value && target != nullptr &&
+         view.rules.index().At(region.start()).PlacesLeader() &&
+         LeaderTargetObstacle(view, *target) == nullptr &&
+         RegionFit(view, region).Moved(from, *target).leader_rank() == LeaderRank::kPreferred;
 }
 
 }  // namespace
@@ -66,6 +75,17 @@ OperatorBuilder& OperatorBuilder::Promote(StoreId store) {
   return *this;
 }
 
+OperatorBuilder& OperatorBuilder::Demote(StoreId store) {
+  const metapb::Peer* p = region_->PeerOn(store);
+  if (p == nullptr || !IsVoter(*p)) {
+    error_ =
+        FailedPrecondition("region {} has no voter on store {}", region_->meta.id(), store.value);
+  } else {
+    demotes_.push_back({store, PeerId(p->id())});
+  }
+  return *this;
+}
+
 OperatorBuilder& OperatorBuilder::SetLeader(StoreId store) {
   leader_ = store;
   return *this;
@@ -80,8 +100,7 @@ OperatorBuilder& OperatorBuilder::MergeWith(RegionPtr target) {
     } else if (IsLearner(*own) && !IsLearner(wanted)) {
       Promote(store);
     } else if (!IsLearner(*own) && IsLearner(wanted)) {
-      error_ = FailedPrecondition("store {} has a voter of region {} but a learner of region {}",
-                                  store.value, region_->meta.id(), target->meta.id());
+      Demote(store);
     }
   }
   for (const metapb::Peer& own : region_->meta.peers()) {
@@ -91,9 +110,9 @@ OperatorBuilder& OperatorBuilder::MergeWith(RegionPtr target) {
   return *this;
 }
 
-bool OperatorBuilder::Removes(StoreId store) const {
-  return std::any_of(removes_.begin(), removes_.end(),
-                     [&](const PeerAt& r) { return r.store == store; });
+bool OperatorBuilder::LosesVote(StoreId store) const {
+  return std::ranges::count(removes_, store, &PeerAt::store) > 0 ||
+         std::ranges::count(demotes_, store, &PeerAt::store) > 0;
 }
 
 bool OperatorBuilder::RejectsLeader(StoreId store) const {
@@ -121,7 +140,7 @@ absl::Status OperatorBuilder::Prepare() {
   }
   size_t voters = adds_.size() + promotes_.size();
   for (const auto& p : region_->meta.peers()) {
-    if (IsVoter(p) && !Removes(StoreId(p.store_id()))) ++voters;
+    if (IsVoter(p) && !LosesVote(StoreId(p.store_id()))) ++voters;
   }
   if (voters == 0) return FailedPrecondition("region {} would lose all voters", region_->meta.id());
   return absl::OkStatus();
@@ -133,7 +152,7 @@ absl::Status OperatorBuilder::CheckMajority() const {
   for (const auto& p : region_->meta.peers()) {
     if (!IsVoter(p)) continue;
     const bool works = IsSound(view_, *region_, p);
-    if (Removes(StoreId(p.store_id()))) {
+    if (LosesVote(StoreId(p.store_id()))) {
       takes_sound |= works || IsDamaged(view_, *region_, p);  // It still votes.
     } else {
       ++voters;
@@ -148,9 +167,13 @@ absl::Status OperatorBuilder::CheckMajority() const {
 absl::Status OperatorBuilder::HandOver() {
   StoreId to = leader_;
   const metapb::Peer* wanted = to ? region_->PeerOn(to) : nullptr;
+  // An old voter would be a detour through a place where the rules may not want the leader.
+  if (to && wanted == nullptr && view_.rules.index().At(region_->start()).PlacesLeader()) {
+    return NotFound("the next leader of region {} is not a voter yet", region_->meta.id());
+  }
   if (wanted == nullptr || !IsVoter(*wanted)) {
     const metapb::Peer* heir = BestLeader(
-        view_, *region_, [&](const metapb::Peer& p) { return !Removes(StoreId(p.store_id())); });
+        view_, *region_, [&](const metapb::Peer& p) { return !LosesVote(StoreId(p.store_id())); });
     to = heir == nullptr ? StoreId() : StoreId(heir->store_id());
   }
   if (!to) return NotFound("no peer of region {} can become the leader", region_->meta.id());
@@ -178,7 +201,8 @@ absl::Status OperatorBuilder::PlanJoint() {
   for (const PeerAt& p : removes_) {
     if (IsVoter(*region_->PeerOn(p.store))) enter.demote.push_back(p);
   }
-  const bool leader_goes = Removes(current_leader_);
+  enter.demote.insert(enter.demote.end(), demotes_.begin(), demotes_.end());
+  const bool leader_goes = LosesVote(current_leader_);
   // Hand over to an old voter before; when there is none fit, to a new one while both
   // configurations count.
   const bool handed_over = leader_goes && HandOver().ok();
@@ -199,6 +223,10 @@ absl::Status OperatorBuilder::PlanSimple() {
     if (p.store == current_leader_ && !HandOver().ok()) RETURN_IF_ERROR(HandOverToNew(adds_));
     op_.steps.push_back(RemovePeer{p});
   }
+  for (const PeerAt& p : demotes_) {
+    if (p.store == current_leader_ && !HandOver().ok()) RETURN_IF_ERROR(HandOverToNew(adds_));
+    op_.steps.push_back(DemoteVoter{p});
+  }
   return absl::OkStatus();
 }
 
@@ -212,7 +240,7 @@ absl::StatusOr<Operator> OperatorBuilder::Build(uint32_t kind, std::string brief
   const bool demotes = std::any_of(removes_.begin(), removes_.end(), [&](const PeerAt& p) {
     return IsVoter(*region_->PeerOn(p.store));
   });
-  const bool exchange = demotes && adds_.size() + promotes_.size() > 0;
+  const bool exchange = (demotes || !demotes_.empty()) && adds_.size() + promotes_.size() > 0;
   const bool joint = exchange && view_.config.schedule().joint_consensus;
   RETURN_IF_ERROR(joint ? PlanJoint() : PlanSimple());
   if (leader_ && leader_ != current_leader_) {
@@ -251,7 +279,9 @@ absl::StatusOr<Operator> MovePeer(const ClusterView& view, RegionPtr region, Sto
                                   StoreId to, std::string desc, uint32_t kind) {
   const metapb::Peer* p = region->PeerOn(from);
   const bool learner = p != nullptr && IsLearner(*p);
+  const bool leads = KeepsLeadership(view, *region, from, to);
   OperatorBuilder b(view, std::move(region), std::move(desc));
+  if (leads) b.SetLeader(to);
   learner ? b.AddLearnerPeer(to) : b.AddPeer(to);
   return b.RemovePeerOn(from).Build(
       kind | kOpRegion, fmt::format("mv peer: store [{}] to [{}]", from.value, to.value));

@@ -25,6 +25,7 @@ class OperatorBuilder {
   OperatorBuilder& AddLearnerPeer(StoreId store);
   OperatorBuilder& RemovePeerOn(StoreId store);
   OperatorBuilder& Promote(StoreId store);
+  OperatorBuilder& Demote(StoreId store);
   OperatorBuilder& SetLeader(StoreId store);
   // Moves the peers to the stores of the target's, with the same roles, and then merges.  Callers
   // use MergeInto (merge.h), which checks that the two may be merged.
@@ -47,13 +48,14 @@ class OperatorBuilder {
   // The same when no old voter can lead: to one of the new `voters`.
   absl::Status HandOverToNew(const std::vector<PeerAt>& voters);
   bool RejectsLeader(StoreId store) const;
-  bool Removes(StoreId store) const;
+  // Whether the peer on the store is removed or demoted.
+  bool LosesVote(StoreId store) const;
 
   const ClusterView& view_;
   RegionPtr region_;
   RegionPtr merge_target_;  // Null unless it is a merge.
   Operator op_;
-  std::vector<PeerAt> adds_, learner_adds_, removes_, promotes_;
+  std::vector<PeerAt> adds_, learner_adds_, removes_, promotes_, demotes_;
   StoreId leader_;          // Wanted in the end; 0: whoever it is.
   StoreId current_leader_;  // After the steps so far.
   absl::Status error_;
@@ -62,6 +64,7 @@ class OperatorBuilder {
 // Shorthands of the most frequent operators.
 absl::StatusOr<Operator> MoveLeader(const ClusterView& view, RegionPtr region, StoreId to,
                                     std::string desc, uint32_t kind);
+// A leader stays the leader if the placement rules prefer its new store.
 absl::StatusOr<Operator> MovePeer(const ClusterView& view, RegionPtr region, StoreId from,
                                   StoreId to, std::string desc, uint32_t kind);
 Operator LeaveJointState(const ClusterView& view, const RegionInfo& region);

@@ -1,7 +1,7 @@
 // Checkers: what one region needs in order to be as replicated as it should be.
 #pragma once
 
-#include <functional>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -12,19 +12,20 @@
 
 namespace tikv::pd {
 
-// Whether the region has too few or too many voters, a joint configuration, a stray learner, or a
-// peer that is down, damaged or on a store that is not up.  Looks only at the stores of its peers.
+class RuleChecker;
+
+// Whether the region breaks a placement rule, is in a joint configuration, or has a peer that is
+// down, damaged or on a store that is not up.  Looks only at the stores of its peers.
 bool NeedsRepair(const ClusterView& view, const RegionInfo& region);
 
 // Looks at one region at a time; the first thing that is wrong makes the operator:
 // a joint configuration left behind, a damaged peer, a bound of a keyspace inside the region, a
-// stray learner, a peer that is down, a peer on a store that is to be removed, too few peers, too
-// many peers, a badly spread peer, a leader on a store that rejects leaders, a label rule's
-// boundary inside the region, a size so small that it should be merged (merge.h).
-class ReplicaChecker {
+// placement rule that is not met (rule_checker.h), a leader on a store that rejects leaders, a
+// label rule's boundary inside the region, a size so small that it should be merged (merge.h).
+class RegionChecker {
  public:
   // `controller` must outlive the checker.
-  explicit ReplicaChecker(const OperatorController* controller) : controller_(controller) {}
+  explicit RegionChecker(const OperatorController* controller) : controller_(controller) {}
 
   // nullopt when the region is well, cannot be helped now, or the checker in charge is paused.
   std::optional<Operator> Check(const ClusterView& view, RegionPtr region) const;
@@ -39,22 +40,14 @@ class ReplicaChecker {
 
  private:
   using Result = std::optional<Operator>;
-  // BestTarget among the stores that may add the region within their limit.
-  const StoreInfo* FindTarget(const ClusterView& view, const RegionInfo& region, StoreId leaving,
-                              const std::function<bool(const StoreInfo&)>& allowed) const;
-  // Moves the peer elsewhere, or only removes it when there are peers enough.
-  Result Replace(const ClusterView& view, const RegionPtr& region, const metapb::Peer& peer,
-                 const std::string& why) const;
+  bool RulesPaused(int64_t now_ms) const;
   Result CheckKeyspaceBounds(const ClusterView& view, const RegionInfo& region) const;
   Result CheckLabelBounds(const ClusterView& view, const RegionInfo& region) const;
-  Result CheckReplicas(const ClusterView& view, const RegionPtr& region) const;
-  Result CheckDamage(const ClusterView& view, const RegionPtr& region) const;
+  Result CheckRules(const ClusterView& view, const RegionInfo& region,
+                    const RuleChecker& rules) const;
+  Result CheckDamage(const ClusterView& view, const RegionPtr& region,
+                     const RuleChecker& rules) const;
   Result CheckLeader(const ClusterView& view, const RegionPtr& region) const;
-  Result CheckLearner(const ClusterView& view, const RegionPtr& region) const;
-  Result CheckDown(const ClusterView& view, const RegionPtr& region) const;
-  Result CheckOffline(const ClusterView& view, const RegionPtr& region) const;
-  Result CheckCount(const ClusterView& view, const RegionPtr& region) const;
-  Result CheckLocation(const ClusterView& view, const RegionPtr& region) const;
 
   const OperatorController* controller_;
   std::map<std::string, int64_t> paused_until_ms_;

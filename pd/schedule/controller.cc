@@ -49,6 +49,7 @@ std::vector<PeerMove> Moves(const Operator& op) {
 bool CostsQuorum(const Step& step, const RegionInfo& region) {
   std::vector<PeerAt> joins, leaves;
   if (const auto* promote = std::get_if<PromoteLearner>(&step)) joins = {promote->at};
+  if (const auto* demote = std::get_if<DemoteVoter>(&step)) leaves = {demote->at};
   if (const auto* remove = std::get_if<RemovePeer>(&step)) leaves = {remove->at};
   if (const auto* enter = std::get_if<EnterJoint>(&step)) {
     joins = enter->promote;

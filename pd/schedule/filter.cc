@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cmath>
 
+#include "pd/schedule/fit.h"
+
 namespace tikv::pd {
 namespace {
 
@@ -16,22 +18,13 @@ bool TooManySnapshots(const ClusterView& v, const StoreInfo& s) {
 }
 
 // Stores that ask for a purpose of their own (TiFlash, dedicated ones) take no ordinary peers.
+// Once there are placement rules, those decide.
 bool Special(const StoreInfo& s) {
   return !s.Label("engine").empty() || !s.Label("exclusive").empty() ||
          !s.Label("specialUse").empty();
 }
 
 }  // namespace
-
-std::vector<const StoreInfo*> OtherStores(const ClusterView& view, const RegionInfo& region,
-                                          StoreId without) {
-  std::vector<const StoreInfo*> out;
-  for (const auto& p : region.meta.peers()) {
-    const StoreInfo* s = view.stores.Find(StoreId(p.store_id()));
-    if (s != nullptr && s->id() != without) out.push_back(s);
-  }
-  return out;
-}
 
 bool IsLost(const ClusterView& view, const StoreInfo& store) {
   return store.SilentFor(view.config.schedule().max_store_down_ms, view.now_ms,
@@ -66,7 +59,7 @@ const char* RegionSourceObstacle(const ClusterView& view, const StoreInfo& s) {
 
 const char* RegionTargetObstacle(const ClusterView& view, const StoreInfo& s) {
   if (!s.up()) return "removing";
-  if (Special(s)) return "special-use";
+  if (!view.rules.customized() && Special(s)) return "special-use";
   if (Down(view, s)) return "down";
   if (s.disconnected(view.now_ms)) return "disconnected";
   if (s.stats.is_busy()) return "busy";
@@ -111,59 +104,8 @@ double IsolationScore(const std::vector<std::string>& labels, const StoreInfo& a
   return 0;
 }
 
-double IsolationScore(const ClusterView& view, const StoreInfo& store,
-                      const std::vector<const StoreInfo*>& others) {
-  double sum = 0;
-  for (const StoreInfo* other : others) {
-    sum += IsolationScore(view.config.replication().location_labels, store, *other);
-  }
-  return sum;
-}
-
-double BestIsolationScore(const ClusterView& view, size_t others) {
-  const size_t labels = view.config.replication().location_labels.size();
-  return labels == 0 ? 0 : static_cast<double>(others) * std::pow(100.0, labels - 1);
-}
-
-bool MeetsIsolationLevel(const ClusterView& view, const StoreInfo& store,
-                         const std::vector<const StoreInfo*>& others) {
-  const auto& replication = view.config.replication();
-  if (replication.isolation_level.empty()) return true;
-  return std::all_of(others.begin(), others.end(), [&](const StoreInfo* other) {
-    for (const std::string& label : replication.location_labels) {
-      if (store.Label(label) != other->Label(label)) return true;
-      if (label == replication.isolation_level) break;
-    }
-    return false;
-  });
-}
-
-bool KeepsIsolation(const ClusterView& view, const RegionInfo& region, const StoreInfo& from,
-                    const StoreInfo& to) {
-  const auto others = OtherStores(view, region, from.id());
-  return IsolationScore(view, to, others) >= IsolationScore(view, from, others);
-}
-
-const StoreInfo* BestTarget(const ClusterView& view, const RegionInfo& region, StoreId leaving,
-                            const std::function<bool(const StoreInfo&)>& allowed) {
-  const auto others = OtherStores(view, region, leaving);
-  const StoreInfo* best = nullptr;
-  const double ideal = BestIsolationScore(view, others.size());
-  double best_isolation = 0, best_score = 0;
-  for (const auto& [id, s] : view.stores.all()) {
-    if (region.PeerOn(s.id()) != nullptr || RegionTargetObstacle(view, s) != nullptr) continue;
-    const double score = RegionScore(view, s, 0);
-    if (best != nullptr && best_isolation >= ideal && score >= best_score) continue;
-    if (!MeetsIsolationLevel(view, s, others) || (allowed && !allowed(s))) continue;
-    const double isolation = IsolationScore(view, s, others);
-    if (best == nullptr || isolation > best_isolation ||
-        (isolation == best_isolation && score < best_score)) {
-      best = &s;
-      best_isolation = isolation;
-      best_score = score;
-    }
-  }
-  return best;
+double BestIsolationScore(const std::vector<std::string>& labels) {
+  return labels.empty() ? 0 : std::pow(100.0, labels.size() - 1);
 }
 
 bool ReportsDamage(const StoreInfo& store, const RegionInfo& region) {
@@ -183,38 +125,19 @@ bool IsSound(const ClusterView& view, const RegionInfo& region, const metapb::Pe
          !region.IsPending(PeerId(peer.id()));
 }
 
-const metapb::Peer* WorstPeer(const ClusterView& view, const RegionInfo& region) {
-  const metapb::Peer* worst = nullptr;
-  double worst_isolation = 0, worst_score = 0;
-  for (const auto& p : region.meta.peers()) {
-    if (!IsVoter(p)) continue;
-    const StoreInfo* s = view.stores.Find(StoreId(p.store_id()));
-    if (s == nullptr) return &p;  // On a store that is gone.
-    const double isolation = IsolationScore(view, *s, OtherStores(view, region, s->id()));
-    // At equal scores the leader stays: removing it costs a transfer.
-    const double score = RegionScore(view, *s, 0) + (p.id() == region.leader.id() ? -0.5 : 0);
-    if (worst == nullptr || isolation < worst_isolation ||
-        (isolation == worst_isolation && score > worst_score)) {
-      worst = &p;
-      worst_isolation = isolation;
-      worst_score = score;
-    }
-  }
-  return worst;
-}
-
 const metapb::Peer* BestLeader(const ClusterView& view, const RegionInfo& region,
                                const std::function<bool(const metapb::Peer&)>& allowed) {
   const metapb::Peer* best = nullptr;
-  double best_score = 0;
+  const RegionFit fit(view, region);
+  std::pair<LeaderRank, double> best_score;
   for (const auto& p : region.meta.peers()) {
     const bool sound = IsVoter(p) && p.id() != region.leader.id() && !p.is_witness() &&
                        !region.IsPending(PeerId(p.id())) && !region.IsDown(PeerId(p.id()));
     if (!sound || IsDamaged(view, region, p) || (allowed && !allowed(p))) continue;
     const StoreInfo* s = view.stores.Find(StoreId(p.store_id()));
     if (s == nullptr || LeaderTargetObstacle(view, *s) != nullptr) continue;
-    const double score = LeaderScore(view, *s, 0);
-    if (best == nullptr || score < best_score) {
+    const std::pair score(fit.LedBy(s->id()).leader_rank(), -LeaderScore(view, *s, 0));
+    if (best == nullptr || score > best_score) {
       best = &p;
       best_score = score;
     }

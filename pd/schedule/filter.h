@@ -34,25 +34,9 @@ bool AtLimit(const ClusterView& view, std::string_view scheduler, uint32_t kind,
 // differs); 0 when all are equal.
 double IsolationScore(const std::vector<std::string>& labels, const StoreInfo& a,
                       const StoreInfo& b);
-// Sum over the pairs of `store` with each of `others`.
-double IsolationScore(const ClusterView& view, const StoreInfo& store,
-                      const std::vector<const StoreInfo*>& others);
-// The highest IsolationScore that a store can have against so many others.
-double BestIsolationScore(const ClusterView& view, size_t others);
-// The known stores of the region's peers, except `without`.
-std::vector<const StoreInfo*> OtherStores(const ClusterView& view, const RegionInfo& region,
-                                          StoreId without);
-// Whether the store differs from each of `others` in a label no finer than the isolation level.
-bool MeetsIsolationLevel(const ClusterView& view, const StoreInfo& store,
-                         const std::vector<const StoreInfo*>& others);
-// Whether the region's replicas are spread at least as well after a peer has moved.
-bool KeepsIsolation(const ClusterView& view, const RegionInfo& region, const StoreInfo& from,
-                    const StoreInfo& to);
+// The score of two stores that differ in the first label.
+double BestIsolationScore(const std::vector<std::string>& labels);
 
-// The store for a new peer of `region`: best isolated from the peers that stay, then with the
-// lowest region score.  `leaving`: the store whose peer goes, or 0.  nullptr when none may take it.
-const StoreInfo* BestTarget(const ClusterView& view, const RegionInfo& region, StoreId leaving,
-                            const std::function<bool(const StoreInfo&)>& allowed);
 // Whether the store's last heartbeat said that it cannot read some of the region's data.
 bool ReportsDamage(const StoreInfo& store, const RegionInfo& region);
 // The same for the store of a peer.
@@ -60,9 +44,8 @@ bool IsDamaged(const ClusterView& view, const RegionInfo& region, const metapb::
 // Whether a peer is known to follow its leader: not down, behind or damaged, on a store that
 // reports.
 bool IsSound(const ClusterView& view, const RegionInfo& region, const metapb::Peer& peer);
-// The voter to leave its region to: least isolated, then highest score.  nullptr without any.
-const metapb::Peer* WorstPeer(const ClusterView& view, const RegionInfo& region);
-// A peer that can lead the region, on the store with the lowest leader score.
+// A peer that can take over the lead: of those that the placement rules like best, even if that is
+// not at all, the one on the store with the lowest leader score.  nullptr without any.
 const metapb::Peer* BestLeader(const ClusterView& view, const RegionInfo& region,
                                const std::function<bool(const metapb::Peer&)>& allowed);
 

@@ -8,6 +8,7 @@
 #include "lib/base/check.h"
 #include "pd/schedule/builder.h"
 #include "pd/schedule/filter.h"
+#include "pd/schedule/fit.h"
 #include "pd/schedule/hot_forecast.h"
 
 namespace tikv::pd {
@@ -172,19 +173,19 @@ bool HotSearch::Possible(const RegionInfo& region, const LoadMove& move) const {
     return false;
   }
   const metapb::Peer* there = region.PeerOn(move.to);
-  if (!move.peer) return there != nullptr && IsVoter(*there) && !there->is_witness();
+  if (!move.peer) {
+    return there != nullptr && IsVoter(*there) && !there->is_witness() &&
+           RulesAllowLeader(view_, region, move.to);
+  }
 
   const metapb::Peer* here = region.PeerOn(move.from);
   const uint64_t size_mib = region.approximate_size_mib;
-  const auto voters = static_cast<uint64_t>(
-      std::count_if(region.meta.peers().begin(), region.meta.peers().end(), IsVoter));
-  return there == nullptr && here != nullptr && IsVoter(*here) &&
-         voters == view_.config.replication().max_replicas &&
+  const RegionFit fit(view_, region);
+  return there == nullptr && here != nullptr && IsVoter(*here) && fit.HasExactVoters() &&
          size_mib <= view_.config.schedule().max_movable_hot_peer_size_mib &&
          RegionSourceObstacle(view_, from) == nullptr &&
          running_.HasLimit(view_, move.from, false, size_mib) &&
-         running_.HasLimit(view_, move.to, true, size_mib) &&
-         KeepsIsolation(view_, region, from, to);
+         running_.HasLimit(view_, move.to, true, size_mib) && fit.AllowsMove(move.from, to);
 }
 
 std::optional<Operator> HotSearch::Build(const Candidate& candidate) const {

@@ -6,6 +6,7 @@
 #include "lib/env/random.h"
 #include "pd/schedule/builder.h"
 #include "pd/schedule/filter.h"
+#include "pd/schedule/fit.h"
 #include "pd/schedule/scheduler.h"
 
 namespace tikv::pd {
@@ -133,7 +134,7 @@ std::vector<Operator> GrantLeader::Schedule(const ClusterView& view,
       if (r == nullptr || r->leader.id() == 0 || running.Running(r->id()) != nullptr) continue;
       const metapb::Peer* p = r->PeerOn(s);
       if (p == nullptr || r->IsPending(PeerId(p->id())) || r->IsDown(PeerId(p->id()))) continue;
-      if (view.Pinned(*r)) continue;
+      if (view.Pinned(*r) || !RulesAllowLeader(view, *r, s)) continue;
       auto op = MoveLeader(view, r, s, "grant-leader", 0);
       if (!op.ok()) continue;
       op->priority = OperatorPriority::kHigh;
@@ -230,7 +231,7 @@ std::vector<Operator> ShuffleLeader::Schedule(const ClusterView& view,
   if (ids.empty() || LeaderTargetObstacle(view, to) != nullptr) return {};
   RegionPtr r = view.regions.ById(RegionId(ids[view.random->Uniform(ids.size())]));
   if (r == nullptr || !r->Healthy() || running.Running(r->id()) != nullptr) return {};
-  if (view.Pinned(*r)) return {};
+  if (view.Pinned(*r) || !RulesAllowLeader(view, *r, to.id())) return {};
   auto op = MoveLeader(view, r, to.id(), "shuffle-leader", 0);
   if (!op.ok()) return {};
   return {*std::move(op)};

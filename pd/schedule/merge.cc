@@ -42,7 +42,8 @@ bool AreAdjacent(const RegionInfo& a, const RegionInfo& b) {
 bool HaveFixedBoundary(const ClusterView& view, const RegionInfo& a, const RegionInfo& b) {
   CHECK(AreAdjacent(a, b));
   const std::string_view key = std::max(a.start(), b.start());
-  return (view.keyspaces != nullptr && view.keyspaces->IsBound(key)) ||
+  return view.rules.index().IsBound(key) ||
+         (view.keyspaces != nullptr && view.keyspaces->IsBound(key)) ||
          (view.labels != nullptr && view.labels->IsBound(key));
 }
 
@@ -109,16 +110,20 @@ const char* MergeObstacle(const ClusterView& view, const OperatorController& run
 // Whether the stores may give and take the peers that have to move.
 bool CanMoveTo(const ClusterView& view, const OperatorController& running, const RegionInfo& source,
                const RegionInfo& target) {
+  // Without placement rules, learners belong to another engine.
+  const auto movable = [&](const metapb::Peer& p) {
+    return !IsLearner(p) || view.rules.customized();
+  };
   const auto may_give = [&](const metapb::Peer& peer) {
     const StoreId id(peer.store_id());
     return target.PeerOn(id) != nullptr ||
-           (!IsLearner(peer) && running.HasLimit(view, id, false, source.approximate_size_mib));
+           (movable(peer) && running.HasLimit(view, id, false, source.approximate_size_mib));
   };
   const auto may_take = [&](const metapb::Peer& peer) {
     const StoreId id(peer.store_id());
     if (source.PeerOn(id) != nullptr) return true;
     const StoreInfo* store = view.stores.Find(id);
-    return store != nullptr && !IsLearner(peer) && RegionTargetObstacle(view, *store) == nullptr &&
+    return store != nullptr && movable(peer) && RegionTargetObstacle(view, *store) == nullptr &&
            running.HasLimit(view, id, true, source.approximate_size_mib);
   };
   return std::ranges::all_of(source.meta.peers(), may_give) &&
@@ -159,7 +164,8 @@ absl::StatusOr<Operator> MergeInto(const ClusterView& view, RegionPtr source, Re
   }
   if (HaveFixedBoundary(view, *source, *target)) {
     return FailedPrecondition(
-        "the boundary of a keyspace or a label rule separates regions {} and {}", from, to);
+        "the boundary of a keyspace, a placement rule or a label rule separates regions {} and {}",
+        from, to);
   }
   if (target->InJointState()) return FailedPrecondition("region {} is in joint state", to);
   OperatorBuilder builder(view, std::move(source), std::move(desc));

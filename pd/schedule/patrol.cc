@@ -5,6 +5,7 @@
 #include "lib/base/check.h"
 #include "lib/env/random.h"
 #include "pd/schedule/filter.h"
+#include "pd/schedule/fit.h"
 
 namespace tikv::pd {
 namespace {
@@ -20,17 +21,31 @@ constexpr uint64_t kRepairStores = 32'768, kSweepStores = 16'384, kCrawlStores =
 // How many more stores the checker may look at.
 class Patrol::Budget {
  public:
-  Budget(const ReplicaChecker* checker, uint64_t stores)
+  Budget(const RegionChecker* checker, uint64_t stores)
       : checker_(checker), end_(checker->stores_searched() + stores) {}
   bool spent() const { return checker_->stores_searched() >= end_; }
 
  private:
-  const ReplicaChecker* checker_;
+  const RegionChecker* checker_;
   uint64_t end_;
 };
 
 void Patrol::Notice(const ClusterView& view, const RegionInfo& region) {
-  if (NeedsRepair(view, region)) suspects_.Insert(region.meta.id());
+  if (!NeedsRepair(view, region)) return Forget(region.id());
+  const uint64_t id = region.meta.id();
+  const auto mark = [id](RegionIdSet* set, bool in) { in ? set->Insert(id) : set->Erase(id); };
+  const RegionFit fit(view, region);
+  suspects_.Insert(id);
+  mark(&violating_, fit.Violation().has_value());
+  mark(&missing_peers_, !fit.Filled(true) || !fit.Filled(false));
+  mark(&extra_peers_, fit.HasOrphans());
+}
+
+void Patrol::Forget(RegionId region) {
+  if (!suspects_.Contains(region.value)) return;
+  for (RegionIdSet* set : {&suspects_, &violating_, &missing_peers_, &extra_peers_}) {
+    set->Erase(region.value);
+  }
 }
 
 void Patrol::NoticeStores(const ClusterView& view) {
@@ -63,7 +78,7 @@ void Patrol::RequestSplitAt(const RegionTable& regions, std::string_view key) {
   if (requests_.empty() || requests_.back() != region->id()) requests_.push_back(region->id());
 }
 
-std::optional<int64_t> Patrol::Run(const ClusterView& view, const ReplicaChecker& checker,
+std::optional<int64_t> Patrol::Run(const ClusterView& view, const RegionChecker& checker,
                                    int64_t tick_ms, const Check& check) {
   CHECK_GT(tick_ms, 0);
   const Budget repairs(&checker, kRepairStores);
@@ -87,7 +102,9 @@ void Patrol::CheckRequests(const ClusterView& view, const Budget& budget, const 
   for (size_t i = 0; i < kChecksPerTick && !requests_.empty() && !budget.spent(); ++i) {
     const RegionPtr region = view.regions.ById(requests_.front());
     requests_.pop_front();
-    if (region != nullptr && region->reported) check(region);
+    if (region == nullptr || !region->reported) continue;
+    Notice(view, *region);
+    check(region);
   }
 }
 
@@ -108,11 +125,8 @@ void Patrol::CheckSuspects(const ClusterView& view, const Budget& budget, const 
     if (budget.spent()) return;
     const RegionPtr region = view.regions.ById(RegionId(id));
     // A region that has not reported is noticed again when it does.
-    if (region == nullptr || !region->reported || !NeedsRepair(view, *region)) {
-      suspects_.Erase(id);
-    } else {
-      check(region);
-    }
+    region != nullptr && region->reported ? Notice(view, *region) : Forget(RegionId(id));
+    if (suspects_.Contains(id)) check(region);
   }
 }
 
@@ -122,13 +136,15 @@ bool Patrol::SweepBatch(const ClusterView& view, const Budget& budget, const Che
   if (batch.empty()) sweep_key_.clear();
   for (const RegionPtr& region : batch) {
     sweep_key_ = region->end();
-    if (!region->reported || suspects_.Contains(region->meta.id())) continue;
+    const bool suspect = suspects_.Contains(region->meta.id());
+    if (!region->reported || (suspect && checked_all())) continue;
     Notice(view, *region);
-    if (check(region)) hurried_sweeps_ = 2;
+    if (!suspect && check(region)) hurried_sweeps_ = 2;
     if (budget.spent()) break;
   }
   if (!sweep_key_.empty()) return false;
   hurried_sweeps_ = std::max(0, hurried_sweeps_ - 1);
+  unchecked_sweeps_ = std::max(0, unchecked_sweeps_ - 1);
   return true;
 }
 

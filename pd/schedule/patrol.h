@@ -30,7 +30,7 @@ class Patrol {
   // Checks one region and starts its operator.  Returns whether the region needed one.
   using Check = std::function<bool(const RegionPtr&)>;
 
-  // Makes the region a suspect if it needs repair.
+  // Makes the region a suspect if it needs repair, and clears it if not.
   void Notice(const ClusterView& view, const RegionInfo& region);
   // Makes suspects of the regions on stores that have gone down or offline since the last call,
   // and of those that stores report as damaged.
@@ -41,13 +41,27 @@ class Patrol {
   void RequestSplitAt(const RegionTable& regions, std::string_view key);
   // Something has changed that may concern any region: sweeps them all at the configured pace.
   void Hurry() { hurried_sweeps_ = sweep_key_.empty() ? 1 : 2; }
+  // The same when regions may have come to break their placement rules.
+  void Recheck() {
+    Hurry();
+    unchecked_sweeps_ = hurried_sweeps_;
+  }
+  // The region no longer exists.
+  void Forget(RegionId region);
 
   // Does one tick's work.  `check` must use `checker`.  If a sweep has ended, returns how many
   // milliseconds it took.
-  std::optional<int64_t> Run(const ClusterView& view, const ReplicaChecker& checker,
-                             int64_t tick_ms, const Check& check);
+  std::optional<int64_t> Run(const ClusterView& view, const RegionChecker& checker, int64_t tick_ms,
+                             const Check& check);
 
   size_t suspects() const { return suspects_.size(); }
+  // Whether the sweep has seen every region since the last Recheck.
+  bool checked_all() const { return unchecked_sweeps_ == 0; }
+  // The suspects that broke a placement rule when they were last seen, and those of them that had
+  // too few and too many replicas.
+  const RegionIdSet& violating() const { return violating_; }
+  const RegionIdSet& missing_peers() const { return missing_peers_; }
+  const RegionIdSet& extra_peers() const { return extra_peers_; }
 
  private:
   class Budget;
@@ -58,11 +72,12 @@ class Patrol {
   bool SweepBatch(const ClusterView& view, const Budget& budget, const Check& check);
 
   std::deque<RegionId> requests_;
-  RegionIdSet suspects_;
+  RegionIdSet suspects_, violating_, missing_peers_, extra_peers_;
   std::set<StoreId> failed_stores_;  // Their regions have been made suspects.
   std::string sweep_key_;
   int64_t sweep_began_ms_ = 0, next_batch_ms_ = 0;
-  int hurried_sweeps_ = 1;  // Including the current one.
+  int hurried_sweeps_ = 1;    // Including the current one.
+  int unchecked_sweeps_ = 1;  // Likewise.
 };
 
 }  // namespace tikv::pd

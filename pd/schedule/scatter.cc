@@ -6,6 +6,7 @@
 #include "lib/base/status.h"
 #include "pd/schedule/builder.h"
 #include "pd/schedule/filter.h"
+#include "pd/schedule/fit.h"
 
 namespace tikv::pd {
 namespace {
@@ -36,39 +37,36 @@ bool MustKeepLeader(const RegionInfo& region, const StoreInfo& store) {
   return store.pause_leader_out && region.leader.store_id() == store.meta.id();
 }
 
-// The store for the replica on `from`, while the other replicas are on `others`. The replica moves
+// The store for the replica on `from`, while the replicas are as in `fit`. The replica moves
 // only to a store that has strictly fewer of the group.
 const StoreInfo* PickPeerStore(const ClusterView& view, const RegionInfo& region,
                                const StoreCounts& counts, const StoreInfo& from,
-                               const StoreList& others) {
+                               const RegionFit& fit) {
   if (MustKeepLeader(region, from) || RegionSourceObstacle(view, from) != nullptr) return &from;
-  const double isolation = IsolationScore(view, from, others);
   const auto rank = [&](const StoreInfo& s) {
     return std::tuple(CountOn(counts, s), &s != &from, view.regions.OfStore(s.id()).region_count());
   };
   const StoreInfo* best = &from;
   for (const auto& [id, store] : view.stores.all()) {
     const metapb::Peer* present = region.PeerOn(store.id());
-    if (ListsStore(others, &store) || (present != nullptr && !IsVoter(*present))) continue;
+    if (present != nullptr && !IsVoter(*present)) continue;
     if (rank(store) >= rank(*best) || RegionTargetObstacle(view, store) != nullptr) continue;
-    if (MeetsIsolationLevel(view, store, others) &&
-        IsolationScore(view, store, others) >= isolation) {
-      best = &store;
-    }
+    if (fit.AllowsMove(from.id(), store)) best = &store;
   }
   return best;
 }
 
+// Updates `*fit` with the moves.
 StoreList PickPeerStores(const ClusterView& view, const RegionInfo& region,
-                         const StoreCounts& counts, StoreList stores) {
+                         const StoreCounts& counts, StoreList stores, RegionFit* fit) {
   const bool degraded = !region.down_peers.empty() || std::ranges::any_of(stores, [&](auto* s) {
     return s->disconnected(view.now_ms);
   });
   if (degraded) return stores;
-  for (size_t i = 0; i < stores.size(); ++i) {
-    StoreList others = stores;
-    others.erase(others.begin() + static_cast<ptrdiff_t>(i));
-    stores[i] = PickPeerStore(view, region, counts, *stores[i], others);
+  for (const StoreInfo*& store : stores) {
+    const StoreInfo* to = PickPeerStore(view, region, counts, *store, *fit);
+    if (to != store) *fit = fit->Moved(store->id(), *to);
+    store = to;
   }
   return stores;
 }
@@ -76,7 +74,8 @@ StoreList PickPeerStores(const ClusterView& view, const RegionInfo& region,
 // nullptr if none of the stores can lead. A pending peer may be picked: right after a split, all
 // followers are pending for a moment.
 const StoreInfo* PickLeaderStore(const ClusterView& view, const RegionInfo& region,
-                                 const StoreCounts& counts, const StoreList& stores) {
+                                 const StoreCounts& counts, const StoreList& stores,
+                                 const RegionFit& fit) {
   const auto leads = [&](const StoreInfo& s) { return region.leader.store_id() == s.meta.id(); };
   const auto rank = [&](const StoreInfo& s) {
     return std::pair(CountOn(counts, s), LeaderScore(view, s, leads(s) ? -1 : 0.5));
@@ -86,7 +85,7 @@ const StoreInfo* PickLeaderStore(const ClusterView& view, const RegionInfo& regi
     if (MustKeepLeader(region, *store)) return store;
     const metapb::Peer* peer = region.PeerOn(store->id());
     if (peer != nullptr && region.IsDown(PeerId(peer->id()))) continue;
-    if (LeaderTargetObstacle(view, *store) != nullptr) continue;
+    if (LeaderTargetObstacle(view, *store) != nullptr || !fit.AllowsLeader(store->id())) continue;
     if (best == nullptr || rank(*store) < rank(*best)) best = store;
   }
   return best;
@@ -146,8 +145,9 @@ absl::StatusOr<bool> Scatterer::Scatter(const ClusterView& view, const RegionPtr
 
   Group& group = FindGroup(options.group, view.now_ms);
   Placement to = from;
-  StoreList voters = PickPeerStores(view, *region, group.peers, from.voters);
-  if (const StoreInfo* leader = PickLeaderStore(view, *region, group.leaders, voters)) {
+  RegionFit fit(view, *region);
+  StoreList voters = PickPeerStores(view, *region, group.peers, from.voters, &fit);
+  if (const StoreInfo* leader = PickLeaderStore(view, *region, group.leaders, voters, fit)) {
     to = {std::move(voters), leader->id()};
   }
   const bool moves = to.leader != from.leader ||

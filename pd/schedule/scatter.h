@@ -31,8 +31,8 @@ class Scatterer {
 
   // Adds a scatter operator to `operators`. Returns false if none is needed, because the region is
   // well placed or is being scattered already. Replicas move only if all of them are up, and only
-  // to stores that keep them at least as isolated. Errors are temporary: another operator is
-  // running, a store limit is used up, or the region has no leader.
+  // to stores that meet their placement rule and keep them at least as isolated. Errors are
+  // temporary: another operator is running, a store limit is used up, or the region has no leader.
   absl::StatusOr<bool> Scatter(const ClusterView& view, const RegionPtr& region,
                                const ScatterOptions& options, OperatorController* operators);
 

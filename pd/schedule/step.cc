@@ -73,6 +73,7 @@ bool IsFinished(const Step& step, const RegionInfo& region) {
             return Find(region, s.at) != nullptr && !region.IsPending(s.at.peer);
           },
           [&](const PromoteLearner& s) { return HasRole(region, s.at, {metapb::Voter}); },
+          [&](const DemoteVoter& s) { return HasRole(region, s.at, {metapb::Learner}); },
           [&](const RemovePeer& s) { return Find(region, s.at) == nullptr; },
           [&](const EnterJoint& s) { return Entered(s, region); },
           [&](const LeaveJoint& s) { return Left(s, region); },
@@ -104,6 +105,10 @@ std::optional<std::string> Obstacle(const Step& step, const RegionInfo& region) 
             return fmt::format("store {} has peer {} already", s.at.store.value, p->id());
           },
           [&](const PromoteLearner& s) { return missing(s.at); },
+          [&](const DemoteVoter& s) -> Result {
+            if (region.leader.id() != s.at.peer.value) return missing(s.at);
+            return fmt::format("peer {} is the leader", s.at.peer.value);
+          },
           [&](const RemovePeer& s) -> Result {
             if (region.leader.id() != s.at.peer.value) return std::nullopt;
             return fmt::format("peer {} is the leader", s.at.peer.value);
@@ -142,6 +147,9 @@ void FillOrder(const Step& step, const RegionInfo& region, pdpb::RegionHeartbeat
           [&](const PromoteLearner& s) {
             FillChange(eraftpb::AddNode, s.at, metapb::Voter, out->mutable_change_peer());
           },
+          [&](const DemoteVoter& s) {
+            FillChange(eraftpb::AddLearnerNode, s.at, metapb::Learner, out->mutable_change_peer());
+          },
           [&](const RemovePeer& s) {
             const metapb::Peer* p = Find(region, s.at);
             FillChange(eraftpb::RemoveNode, s.at, p != nullptr ? p->role() : metapb::Voter,
@@ -173,6 +181,7 @@ uint64_t ConfVerRise(const Step& step) {
           [](const TransferLeader&) -> uint64_t { return 0; },
           [](const AddLearner&) -> uint64_t { return 1; },
           [](const PromoteLearner&) -> uint64_t { return 1; },
+          [](const DemoteVoter&) -> uint64_t { return 1; },
           [](const RemovePeer&) -> uint64_t { return 1; },
           [](const EnterJoint& s) -> uint64_t { return s.promote.size() + s.demote.size(); },
           [](const LeaveJoint& s) -> uint64_t {
@@ -206,6 +215,10 @@ std::string Describe(const Step& step) {
           },
           [](const PromoteLearner& s) {
             return fmt::format("promote learner peer {} on store {} to voter", s.at.peer.value,
+                               s.at.store.value);
+          },
+          [](const DemoteVoter& s) {
+            return fmt::format("demote voter peer {} on store {} to learner", s.at.peer.value,
                                s.at.store.value);
           },
           [](const RemovePeer& s) {

@@ -30,6 +30,10 @@ struct AddLearner {
 struct PromoteLearner {
   PeerAt at;
 };
+// A voter that does not lead becomes a learner.
+struct DemoteVoter {
+  PeerAt at;
+};
 // A peer and its data go.
 struct RemovePeer {
   PeerAt at;
@@ -53,8 +57,8 @@ struct SplitRegion {
 struct MergeRegion {
   RegionPtr source, target;  // As they were when the operator was made.
 };
-using Step = std::variant<TransferLeader, AddLearner, PromoteLearner, RemovePeer, EnterJoint,
-                          LeaveJoint, SplitRegion, MergeRegion>;
+using Step = std::variant<TransferLeader, AddLearner, PromoteLearner, DemoteVoter, RemovePeer,
+                          EnterJoint, LeaveJoint, SplitRegion, MergeRegion>;
 
 // The reported region shows that the step is done.
 bool IsFinished(const Step& step, const RegionInfo& region);

@@ -8,6 +8,7 @@
 #include "pd/core/keyspace.h"
 #include "pd/core/label_table.h"
 #include "pd/core/region_table.h"
+#include "pd/core/rule_table.h"
 #include "pd/core/store.h"
 #include "pd/schedule/observer.h"
 
@@ -24,6 +25,7 @@ struct ClusterView {
   const RegionTable& regions;
   const StoreTable& stores;
   const Config& config;
+  const RuleTable& rules;
   int64_t now_ms = 0;
   Random* random = nullptr;
   // A fresh peer id, or 0 when none can be had just now: then no operator is made this time.

@@ -77,6 +77,7 @@ std::vector<std::string> Seeds() {
                            "config/rules",
                            "config/rules/region/2/detail",
                            "config/rule/pd/default",
+                           "config/placement-status?limit=1",
                            "schedulers?status=paused",
                            "scheduler-config/balance-leader-scheduler/list",
                            "operators?kind=leader",

@@ -115,7 +115,10 @@ class FakeMetaStore : public meta::MetaStore {
 
   uint64_t cluster_id() const override { return cluster_id_; }
   meta::Member Self() const override { return self_; }
-  std::vector<meta::Member> Members() const override { return {self_}; }
+  std::vector<meta::Member> Members() const override {
+    return other_ ? std::vector{self_, *other_} : std::vector{self_};
+  }
+  void SetOtherMember(meta::Member member) { other_ = std::move(member); }
   void RemoveMember(meta::MemberId, Callback<absl::Status> done) override {
     std::move(done)(NotFound("etcdserver: member not found"));
   }
@@ -142,6 +145,7 @@ class FakeMetaStore : public meta::MetaStore {
 
   const uint64_t cluster_id_;
   meta::Member self_;
+  std::optional<meta::Member> other_;
   std::vector<meta::LeaderListener*> listeners_;
   uint64_t term_ = 1, last_term_ = 1;
   bool held_ = false;

@@ -67,7 +67,9 @@ class World : public ::testing::Test {
   }
 
   ClusterView View() {
-    ClusterView view{regions_, stores_, config_, now_ms_, &random_, [this] { return ++last_id_; }};
+    EXPECT_TRUE(rules_.Follow(config_.replication()).ok());
+    ClusterView view{
+        regions_, stores_, config_, rules_, now_ms_, &random_, [this] { return ++last_id_; }};
     view.labels = &labels_;
     view.hot = &hot_;
     return view;
@@ -171,10 +173,11 @@ class World : public ::testing::Test {
   HotStatistics hot_;
   std::map<uint64_t, pdpb::PeerStat> traffic_;
   Config config_;
+  RuleTable rules_;
   Random random_{1, "schedule-test"};
   uint64_t last_id_ = 1'000'000;
   OperatorController controller_;
-  ReplicaChecker checker_{&controller_};
+  RegionChecker checker_{&controller_};
 };
 
 }  // namespace tikv::pd

@@ -107,8 +107,7 @@ void PdService::ReportMinResolvedTS(const pdpb::ReportMinResolvedTsRequest& requ
   const bool known = cluster_->With([&](ClusterState& s) {
     const StoreInfo* store = s.stores.Find(StoreId(request.store_id()));
     if (store == nullptr || store->removed()) return false;
-    uint64_t& ts = s.min_resolved_ts[request.store_id()];
-    ts = std::max(ts, request.min_resolved_ts());
+    s.min_resolved_ts.Report(store->id(), request.min_resolved_ts());
     return true;
   });
   if (!known) {

@@ -126,6 +126,7 @@ void RegisterSchedulerRoutes(Api& api);
 void RegisterOperatorRoutes(Api& api);
 void RegisterConfigRoutes(Api& api);
 void RegisterRuleRoutes(Api& api);
+void RegisterRuleChangeRoutes(Api& api);
 void RegisterLabelRoutes(Api& api);
 void RegisterAdminRoutes(Api& api);
 void RegisterGcRoutes(Api& api);

@@ -104,6 +104,17 @@ class RoutesTest : public testing::Test {
     sim_.RunReady();
   }
 
+  // Store 1 leads the only region.
+  void ReportFirstRegion() {
+    pdpb::RegionHeartbeatRequest report;
+    report.mutable_region()->set_id(2);
+    report.mutable_leader()->set_id(3);
+    report.mutable_leader()->set_store_id(1);
+    *report.mutable_region()->add_peers() = report.leader();
+    ASSERT_EQ(cluster_->RegionHeartbeat(&report, nullptr).rejection, "");
+  }
+  Json Read(const std::string& path) { return Json::parse(Ask("GET", "/pd/api/v1/" + path).body); }
+
   sim::Scheduler sim_;
   sim::Machine machine_{&sim_, "pd"};
   FakeMetaStore meta_{42};
@@ -242,25 +253,99 @@ TEST_F(RoutesTest, LabelRulesSurviveALeaderChangeAndThenExpire) {
   EXPECT_EQ(Ask("GET", base + "rules/ids", R"(["schema/db/t0"])").body, "[]\n");
 }
 
-TEST_F(RoutesTest, PlacementRequestsSucceedOnlyIfTheyPlaceNothing) {
+TEST_F(RoutesTest, RulesWaitForOldMembersAndForTheSwitch) {
+  Bootstrap();
+  const auto set = [&](int count) {
+    const Json rule = {{"group_id", "pd"}, {"id", "default"}, {"role", "voter"}, {"count", count}};
+    return Ask("POST", "/pd/api/v1/config/rule", rule.dump());
+  };
+  meta_.SetOtherMember({.name = "pd-2", .binary_version = "v8.5.4"});
+  EXPECT_NE(set(5).body.find("pd-2 is too old"), std::string::npos);
+  meta_.SetOtherMember({.name = "pd-2", .binary_version = "v8.5.4", .git_hash = kMemberFormat});
+  EXPECT_EQ(set(5).status, 200);
+  EXPECT_EQ(Read("config/replicate")["max-replicas"], 5);
+  Ask("POST", "/pd/api/v1/config", R"({"enable-placement-rules": "false"})");
+  EXPECT_NE(set(3).body.find("disabled"), std::string::npos);
+}
+
+TEST_F(RoutesTest, PlacementIsSatisfiedOnlyAfterARecheck) {
+  Bootstrap();
+  ReportFirstRegion();
+  sim_.RunFor(std::chrono::seconds(1));
+  Json status = Read("config/placement-status");
+  EXPECT_EQ(status["violating_regions"], 1);
+  EXPECT_EQ(status["unsatisfiable_rules"][0]["id"], "default");
+  EXPECT_EQ(status["regions"][0]["reason"], "1 of 3 replicas are in place");
+  EXPECT_EQ(Read("config/placement-status?limit=0")["regions"], Json::array());
+  EXPECT_EQ(Ask("GET", "/pd/api/v1/config/placement-status?limit=-1").status, 400);
+  for (const char* role : {"voter", "leader"}) {
+    const Json rule = {{"group_id", "pd"}, {"id", "default"}, {"role", role}, {"count", 1}};
+    ASSERT_EQ(Ask("POST", "/pd/api/v1/config/rule", rule.dump()).status, 200);
+    EXPECT_EQ(Read("config/placement-status")["satisfied"], false);
+    sim_.RunFor(std::chrono::seconds(1));
+    EXPECT_EQ(Read("config/placement-status")["satisfied"], true);
+  }
+}
+
+TEST_F(RoutesTest, MinResolvedTsLeavesOutStoresWithoutLeaders) {
+  Bootstrap();
+  metapb::Store idle;
+  idle.set_id(7);
+  cluster_->With([&](ClusterState& s) {
+    s.stores.Load(idle);
+    s.min_resolved_ts.Report(StoreId(1), 50);
+  });
+  EXPECT_EQ(Read("min-resolved-ts")["min_resolved_ts"], 0) << "store 7 may lead the region";
+  ReportFirstRegion();
+  EXPECT_EQ(Read("min-resolved-ts")["min_resolved_ts"], 50);
+  EXPECT_EQ(Read("min-resolved-ts/7")["min_resolved_ts"], MinResolvedTs::kNone);
+  cluster_->With([](ClusterState& s) { s.min_resolved_ts.Report(StoreId(1), 40); });
+  EXPECT_EQ(Read("min-resolved-ts?scope=1,7")["min_resolved_ts"], 40);
+  EXPECT_EQ(Read("min-resolved-ts?scope=cluster")["min_resolved_ts"], 50);
+}
+
+TEST_F(RoutesTest, RulesAndGroupsOutliveTheLeader) {
   Bootstrap();
   const auto post = [&](const std::string& path, const std::string& body) {
     return Ask("POST", "/pd/api/v1/config/" + path, body).status;
   };
   EXPECT_EQ(post("placement-rule?partial=true", R"([{"group_id": "t1", "rules": null}])"), 200);
-  EXPECT_EQ(post("placement-rule?partial=true", R"([{"group_id": "t1", "rules": [{}]}])"), 501);
-  EXPECT_EQ(post("placement-rule?partial=true", R"([{"group_id": "pd"}])"), 501);
-  EXPECT_EQ(post("placement-rule", R"([{"group_id": "t1"}])"), 501);
+  EXPECT_EQ(post("placement-rule?partial=true", R"([{"group_id": "t1", "rules": [{}]}])"), 400);
+  EXPECT_EQ(post("placement-rule?partial=true", R"([{"group_id": "pd"}])"), 500);
+  EXPECT_EQ(post("placement-rule", R"([{"group_id": "t1"}])"), 500);
   EXPECT_EQ(post("rules/batch", R"([{"group_id": "tiflash", "id": "r", "action": "del"}])"), 200);
-  EXPECT_EQ(post("rules/batch", R"([{"group_id": "tiflash", "id": "r", "action": "add"}])"), 501);
-  EXPECT_EQ(Ask("DELETE", "/pd/api/v1/config/rule/pd/default").status, 501);
+  EXPECT_EQ(post("rules/batch", R"([{"group_id": "tiflash", "id": "r", "action": "add"}])"), 400);
+  EXPECT_EQ(Ask("DELETE", "/pd/api/v1/config/rule/pd/default").status, 500);
+  EXPECT_EQ(Ask("DELETE", "/pd/api/v1/config/placement-rule/%28?regexp").status, 400);
+  // As TiDB sends them, and more than one transaction holds.
+  Json bundles;
+  for (int table = 0; table < 100; ++table) {
+    const auto key = [](int id) {
+      return fmt::format("7480000000000000ff{:02x}00000000000000f8", id);
+    };
+    const Json rule = {{"id", "0"},
+                       {"start_key", key(table)},
+                       {"end_key", key(table + 1)},
+                       {"role", "voter"},
+                       {"count", 5}};
+    bundles.push_back({{"group_id", fmt::format("TiDB_DDL_{}", table)},
+                       {"group_index", 40},
+                       {"group_override", true},
+                       {"rules", Json::array({rule})}});
+  }
+  EXPECT_EQ(post("placement-rule?partial=true", bundles.dump()), 200);
+  EXPECT_EQ(post("placement-rule?partial=true", R"([{"group_id": "TiDB_DDL_7"}])"), 200);
 
   EXPECT_EQ(post("rule_group", "{}"), 400);
   EXPECT_EQ(post("rule_group", R"({"id": "tiflash", "index": 120})"), 200);
+  const Json before = Read("config/placement-rule");
+  EXPECT_EQ(before.size(), 101u);
+  EXPECT_EQ(post("placement-rule", before.dump()), 200);
   meta_.Lead(false);
   sim_.RunReady();
   meta_.Lead(true);
   sim_.RunReady();
+  EXPECT_EQ(Read("config/placement-rule"), before);
   const std::string group = "/pd/api/v1/config/rule_group/tiflash";
   EXPECT_EQ(Json::parse(Ask("GET", group).body)["index"], 120);
   EXPECT_EQ(Ask("DELETE", group).status, 200);

@@ -84,7 +84,7 @@ void CollectConfig(const ClusterState& s, metrics::Samples* out) {
     out->AddGauge("pd_config_status", "Numeric configuration values.", {{"type", type}}, value);
   };
   status("max-replicas", static_cast<double>(s.config.replication().max_replicas));
-  status("placement-rules-enabled", 1);
+  status("placement-rules-enabled", s.config.replication().placement_rules);
   status("leader-schedule-limit", static_cast<double>(c.leader_schedule_limit));
   status("region-schedule-limit", static_cast<double>(c.region_schedule_limit));
   status("replica-schedule-limit", static_cast<double>(c.replica_schedule_limit));
@@ -101,8 +101,10 @@ void CollectConfig(const ClusterState& s, metrics::Samples* out) {
   status("replace-offline-replica-enabled", c.replace_offline);
   status("remove-extra-replica-enabled", c.remove_extra);
   status("location-replacement-enabled", c.location_replacement);
-  for (const char* type : {"rule_count", "group_count"}) {  // The default rule is all there is.
-    out->AddGauge("pd_rule_manager_status", "Placement rules.", {{"type", type}}, 1);
+  for (const auto& [type, count] : {std::pair("rule_count", s.rules.rule_count()),
+                                    std::pair("group_count", s.rules.groups().size())}) {
+    out->AddGauge("pd_rule_manager_status", "Placement rules.", {{"type", type}},
+                  static_cast<double>(count));
   }
   out->AddGauge("pd_scheduling_allowance_status", "Whether PD may schedule.",
                 {{"kind", "halt-scheduling"}}, c.halted);
@@ -167,8 +169,11 @@ void CollectRegions(const ClusterState& s, metrics::Samples* out) {
     out->AddGauge("pd_regions_status", "Regions, by health status.", {{"type", type}},
                   static_cast<double>(value));
   };
-  status("miss-peer-region-count", counts.non_learners.Below(wanted));
-  status("extra-peer-region-count", counts.non_learners.Above(wanted));
+  const bool by_rules = s.rules.customized();
+  status("miss-peer-region-count",
+         by_rules ? s.patrol.missing_peers().size() : counts.non_learners.Below(wanted));
+  status("extra-peer-region-count",
+         by_rules ? s.patrol.extra_peers().size() : counts.non_learners.Above(wanted));
   status("down-peer-region-count", counts.with_down_peer);
   status("pending-peer-region-count", counts.with_pending_peer);
   status("learner-peer-region-count", counts.with_learner);

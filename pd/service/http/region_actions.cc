@@ -34,19 +34,16 @@ void Replicated(Api& api, const CallPtr& call) {
   auto range = HexRange(call, call->Query("startKey"), call->Query("endKey"));
   if (!range) return;
   std::vector<RegionPtr> regions = api.cluster().ScanRegions(range->first, range->second, 0);
-  const uint64_t replicas =
-      api.cluster().With([](ClusterState& s) { return s.config.replication().max_replicas; });
-  std::erase_if(regions, [&](const RegionPtr& r) {
-    return static_cast<uint64_t>(r->meta.peers_size()) == replicas && r->Healthy();
-  });
-  const char* state = api.cluster().With([&](ClusterState& s) {
-    const char* worst = "REPLICATED";
-    for (const RegionPtr& r : regions) {
-      if (s.operators.Running(r->id()) == nullptr) return "PENDING";
-      worst = "INPROGRESS";
-    }
-    return worst;
-  });
+  constexpr size_t kPerLock = 256;
+  std::string_view state = "REPLICATED";
+  for (size_t i = 0; i < regions.size() && state != "PENDING"; i += kPerLock) {
+    api.cluster().WithView([&](ClusterState& s, const ClusterView& view) {
+      for (size_t j = i; j < std::min(regions.size(), i + kPerLock) && state != "PENDING"; ++j) {
+        if (regions[j]->Healthy() && !NeedsRepair(view, *regions[j])) continue;
+        state = s.operators.Running(regions[j]->id()) == nullptr ? "PENDING" : "INPROGRESS";
+      }
+    });
+  }
   call->Message(state);
 }
 

@@ -218,6 +218,8 @@ Expected ExpectedBy(const ClusterState& s, int64_t now_ms) {
 struct Fault {
   uint64_t (*count)(const RegionCounts&, const Expected&);
   bool (*has)(const RegionInfo&, const Expected&);
+  // If set, it replaces the two once there are placement rules.
+  const RegionIdSet& (Patrol::*by_rules)() const = nullptr;
 };
 
 const std::map<std::string, Fault>& Faults() {
@@ -227,10 +229,10 @@ const std::map<std::string, Fault>& Faults() {
   static const auto* const kFaults = new std::map<std::string, Fault>{
       {"miss-peer",
        {[](C c, E e) { return c.voters.Below(e.replicas); },
-        [](R r, E e) { return Voters(r) < e.replicas; }}},
+        [](R r, E e) { return Voters(r) < e.replicas; }, &Patrol::missing_peers}},
       {"extra-peer",
        {[](C c, E e) { return c.voters.Above(e.replicas); },
-        [](R r, E e) { return Voters(r) > e.replicas; }}},
+        [](R r, E e) { return Voters(r) > e.replicas; }, &Patrol::extra_peers}},
       {"pending-peer",
        {[](C c, E) { return c.with_pending_peer; },
         [](R r, E) { return !r.pending_peers.empty(); }}},
@@ -280,14 +282,22 @@ RegionPtr WithDownPeers(RegionPtr region, const Expected& expected) {
 // Tools poll these routes, and mostly no region has the fault: then none is visited.
 void Faulty(Api& api, const CallPtr& call, const Fault& fault) {
   Expected expected;
+  std::vector<uint64_t> listed;
   const uint64_t count = api.cluster().WithView([&](ClusterState& s, const ClusterView& view) {
     const RegionCounts& counts = s.Counts(view.now_ms);
     expected = ExpectedBy(s, view.now_ms);
-    return fault.count(counts, expected);
+    if (fault.by_rules == nullptr || !s.rules.customized()) return fault.count(counts, expected);
+    listed = (s.patrol.*fault.by_rules)().ids();
+    return uint64_t{0};
   });
   std::vector<RegionPtr> found;
   if (count > 0) found = api.cluster().ScanRegions("", "", 0);
   std::erase_if(found, [&](const RegionPtr& r) { return !fault.has(*r, expected); });
+  for (const uint64_t id : listed) {
+    RegionPtr r = api.cluster().WithRegions([&](auto& all) { return all.ById(RegionId(id)); });
+    if (r != nullptr) found.push_back(std::move(r));
+  }
+  if (!listed.empty()) std::ranges::sort(found, {}, &RegionInfo::start);
   for (RegionPtr& region : found) region = WithDownPeers(std::move(region), expected);
   call->ReplyCompact(RegionsJson(found));
 }

@@ -20,6 +20,7 @@ class Services : public HttpServices {
     RegisterOperatorRoutes(api_);
     RegisterConfigRoutes(api_);
     RegisterRuleRoutes(api_);
+    RegisterRuleChangeRoutes(api_);
     RegisterLabelRoutes(api_);
     RegisterAdminRoutes(api_);
     RegisterGcRoutes(api_);

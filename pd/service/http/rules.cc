@@ -1,66 +1,63 @@
-// Placement rules. Only the default rule exists, so a request succeeds if it leaves things that way
-// and fails if it would add a rule or remove the default one.
+// Reading placement rules, and how well they are met.
+#include <algorithm>
+
 #include "lib/base/bytes.h"
-#include "lib/base/status.h"
-#include "pd/core/json.h"
+#include "pd/cluster/placement_status.h"
+#include "pd/schedule/fit.h"
 #include "pd/service/http/api.h"
 
 namespace tikv::pd {
 namespace {
 
-constexpr size_t kMaxRuleGroups = 256;
-constexpr size_t kMaxGroupIdBytes = 256;
-constexpr char kNoRule[] = "[PD:placement:ErrRuleNotFound]rule not found";
+// Null for none, as in upstream PD.
+Json RuleListJson(const std::vector<RulePtr>& rules) {
+  Json list;
+  for (const RulePtr& rule : rules) list.push_back(RuleJson(*rule));
+  return list;
+}
 
-// Replication as configured, in the shape of a rule.
-Json DefaultRule(Api& api) {
-  return api.cluster().With([](ClusterState& s) -> Json {
-    Json rule = {{"group_id", "pd"},
-                 {"id", "default"},
-                 {"start_key", ""},
-                 {"end_key", ""},
-                 {"role", "voter"},
-                 {"is_witness", false},
-                 {"count", s.config.replication().max_replicas}};
-    if (!s.config.replication().location_labels.empty()) {
-      rule["location_labels"] = s.config.replication().location_labels;
-    }
-    return rule;
+Json BundleJson(const std::string& id, const RuleGroup& group) {
+  return {{"group_id", id},
+          {"group_index", group.index},
+          {"group_override", group.overrides},
+          {"rules", RuleListJson(group.OrderedRules())}};
+}
+
+RuleGroups CopyGroups(Api& api) {
+  return api.cluster().With([](ClusterState& s) { return s.rules.groups(); });
+}
+
+RuleGroup CopyGroup(Api& api, const std::string& id) {
+  return api.cluster().With([&](ClusterState& s) {
+    const auto it = s.rules.groups().find(id);
+    return it == s.rules.groups().end() ? RuleGroup() : it->second;
   });
 }
 
-Json DefaultBundle(Api& api) {
-  return {{"group_id", "pd"},
-          {"group_index", 0},
-          {"group_override", false},
-          {"rules", Json::array({DefaultRule(api)})}};
+void AllRules(Api& api, const CallPtr& call) {
+  call->Reply(RuleListJson(OrderRules(CopyGroups(api))));
 }
-
-// Not 412, upstream PD's status when rules are switched off: TiDB takes that for success, and a
-// placement policy would silently place nothing.
-void Refuse(Api&, const CallPtr& call) {
-  call->Message(
-      "placement rules are not supported: PD places all replicas by max-replicas and "
-      "location-labels",
-      501);
-}
-
-void AllRules(Api& api, const CallPtr& call) { call->Reply(Json::array({DefaultRule(api)})); }
 
 void GroupRules(Api& api, const CallPtr& call) {
-  call->Param("group") == "pd" ? AllRules(api, call) : call->Reply(nullptr);
+  call->Reply(RuleListJson(CopyGroup(api, call->Param("group")).OrderedRules()));
 }
 
 void OneRule(Api& api, const CallPtr& call) {
-  const bool is_default = call->Param("group") == "pd" && call->Param("id") == "default";
-  is_default ? call->Reply(DefaultRule(api)) : call->Message(kNoRule, 404);
+  const RulePtr rule = api.cluster().With(
+      [&](ClusterState& s) { return s.rules.Find(call->Param("group"), call->Param("id")); });
+  if (rule == nullptr) return call->Message("[PD:placement:ErrRuleNotFound]rule not found", 404);
+  call->Reply(RuleJson(*rule));
 }
 
+// Includes the rules that are overridden.
 void KeyRules(Api& api, const CallPtr& call) {
-  if (!Unhex(call->Param("key"))) {
-    return call->Message("[PD:placement:ErrKeyFormat]key should be in hex format", 400);
-  }
-  AllRules(api, call);
+  const std::optional<std::string> key = Unhex(call->Param("key"));
+  if (!key) return call->Message("[PD:placement:ErrKeyFormat]key should be in hex format", 400);
+  std::vector<RulePtr> rules = OrderRules(CopyGroups(api));
+  std::erase_if(rules, [&](const RulePtr& rule) {
+    return *key < rule->start || (!rule->end.empty() && *key >= rule->end);
+  });
+  call->Reply(RuleListJson(rules));
 }
 
 // nullptr after a 400 or 404.
@@ -81,116 +78,101 @@ RegionPtr RegionOf(Api& api, const CallPtr& call) {
 }
 
 void RegionRules(Api& api, const CallPtr& call) {
-  if (RegionOf(api, call) != nullptr) AllRules(api, call);
+  const RegionPtr region = RegionOf(api, call);
+  if (region == nullptr) return;
+  call->Reply(RuleListJson(api.cluster().With(
+      [&](ClusterState& s) { return s.rules.index().At(region->start()).rules; })));
 }
 
-void RegionFit(Api& api, const CallPtr& call) {
-  RegionPtr r = RegionOf(api, call);
-  if (r == nullptr) return;
-  Json peers = Json::array();
-  for (const auto& p : r->meta.peers())
-    peers.push_back({{"id", p.id()}, {"store_id", p.store_id()}});
-  call->Reply(
-      {{"rule-fits", {{{"rule", DefaultRule(api)}, {"peers", peers}}}}, {"orphan-peers", nullptr}});
+Json FittedPeerJson(const RegionInfo& region, const RegionFit::Replica& replica) {
+  const metapb::Peer& peer = *region.PeerOn(replica.store_id);
+  Json json = {{"id", peer.id()}, {"store_id", peer.store_id()}};
+  if (peer.role() != metapb::Voter) json["role"] = static_cast<int>(peer.role());
+  return json;
 }
 
-void DeleteRule(Api& api, const CallPtr& call) {
-  if (call->Param("group") == "pd" && call->Param("id") == "default") return Refuse(api, call);
-  call->Message("Delete rule successfully.");
+Json RuleFitJson(const RegionInfo& region, const RegionFit& fit, const PlacementRule& rule) {
+  Json peers, in_other_role;
+  double isolation = 0;
+  for (const RegionFit::Replica& replica : fit.replicas()) {
+    if (replica.rule != &rule) continue;
+    peers.push_back(FittedPeerJson(region, replica));
+    const bool leads = replica.store_id.value == region.leader.store_id();
+    if (replica.votes != rule.votes() ||
+        rule.role == (leads ? RuleRole::kFollower : RuleRole::kLeader)) {
+      in_other_role.push_back(peers.back());
+    }
+    isolation += fit.IsolationAt(rule, *replica.store, replica.store_id).within / 2;
+  }
+  return {{"rule", RuleJson(rule)},
+          {"peers", peers},
+          {"peers-different-role", in_other_role},
+          {"isolation-score", isolation},
+          {"witness-score", 0}};
 }
 
-// Whether the object names a rule group that has no rules.
-bool NamesEmptyGroup(const Json& item) {
-  const std::string group = JsonMember(item, "group_id", std::string());
-  return !group.empty() && group != "pd";
-}
-
-bool IsEmptyBundle(const Json& bundle) {
-  const auto rules = bundle.find("rules");
-  return NamesEmptyGroup(bundle) && (rules == bundle.end() || rules->empty());
-}
-
-// TiDB's GC deletes the rules of every dropped table with this and SetBundles.
-void BatchRules(Api& api, const CallPtr& call) {
-  const auto body = call->Body();
-  if (!body) return;
-  if (!body->is_array()) return call->InputError("expected a list of rule operations");
-  const bool no_change = std::all_of(body->begin(), body->end(), [](const Json& op) {
-    return NamesEmptyGroup(op) && JsonMember(op, "action", std::string()) == "del";
-  });
-  no_change ? call->Message("Batch operations successfully.") : Refuse(api, call);
-}
-
-void SetBundles(Api& api, const CallPtr& call) {
-  const auto body = call->Body();
-  if (!body) return;
-  if (!body->is_array()) return call->InputError("expected a list of rule bundles");
-  // Without `partial`, the bundles replace all rules, including the default one.
-  const bool no_change = call->request().Query("partial").has_value() &&
-                         std::all_of(body->begin(), body->end(), IsEmptyBundle);
-  no_change ? call->Message("Update rules and groups successfully.") : Refuse(api, call);
-}
-
-Json GroupJson(const std::string& id, const RuleGroup& group) {
-  return {{"id", id}, {"index", group.index}, {"override", group.overrides}};
-}
-
-void Groups(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().With([](ClusterState& s) {
-    Json groups = Json::array();
-    for (const auto& [id, group] : s.rule_groups) groups.push_back(GroupJson(id, group));
-    return groups;
+void GetRegionFit(Api& api, const CallPtr& call) {
+  const RegionPtr region = RegionOf(api, call);
+  if (region == nullptr) return;
+  call->Reply(api.cluster().WithView([&](ClusterState&, const ClusterView& view) -> Json {
+    const RegionFit fit(view, *region);
+    Json fits, orphans;
+    for (const RulePtr& rule : fit.range().rules) fits.push_back(RuleFitJson(*region, fit, *rule));
+    for (const RegionFit::Replica& replica : fit.replicas()) {
+      if (replica.rule == nullptr) orphans.push_back(FittedPeerJson(*region, replica));
+    }
+    return {{"rule-fits", fits}, {"orphan-peers", orphans}};
   }));
 }
 
+// In the order in which the groups apply.
+Json GroupListJson(Api& api, Json (*show)(const std::string&, const RuleGroup&)) {
+  std::multimap<int64_t, Json> by_index;
+  for (const auto& [id, group] : CopyGroups(api)) by_index.emplace(group.index, show(id, group));
+  Json list = Json::array();
+  for (auto& [index, json] : by_index) list.push_back(std::move(json));
+  return list;
+}
+
+void Groups(Api& api, const CallPtr& call) { call->Reply(GroupListJson(api, GroupSettingsJson)); }
+
 void OneGroup(Api& api, const CallPtr& call) {
-  const Json group = api.cluster().With([&](ClusterState& s) {
-    const auto it = s.rule_groups.find(call->Param("id"));
-    return it == s.rule_groups.end() ? Json() : GroupJson(it->first, it->second);
-  });
-  call->Reply(group, group.is_null() ? 404 : 200);
+  const RuleGroup group = CopyGroup(api, call->Param("id"));
+  if (group.empty()) return call->Reply(nullptr, 404);
+  call->Reply(GroupSettingsJson(call->Param("id"), group));
 }
 
-void SetGroup(Api& api, const CallPtr& call) {
-  const auto body = call->Body();
-  if (!body) return;
-  const std::string id = JsonMember(*body, "id", std::string());
-  if (id.empty() || id.size() > kMaxGroupIdBytes) {
-    return call->Message(fmt::format("the group id must have 1 to {} bytes", kMaxGroupIdBytes),
-                         400);
-  }
-  const RuleGroup group{JsonMember(*body, "index", int64_t{0}),
-                        JsonMember(*body, "override", false)};
-  api.cluster().Change(
-      [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
-        if (s.rule_groups.size() >= kMaxRuleGroups && !s.rule_groups.contains(id)) {
-          return InvalidArgument("there are already {} rule groups", kMaxRuleGroups);
-        }
-        s.rule_groups[id] = group;
-        return std::vector{
-            meta::Op::Put(api.cluster().keys().RuleGroups() + id, GroupJson(id, group).dump())};
-      },
-      call->Then("Update rule group successfully."));
-}
-
-void DeleteGroup(Api& api, const CallPtr& call) {
-  const std::string& id = call->Param("id");
-  api.cluster().Change(
-      [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
-        if (s.rule_groups.erase(id) == 0) return std::vector<meta::Op>();
-        return std::vector{meta::Op::Delete(api.cluster().keys().RuleGroups() + id)};
-      },
-      call->Then("Delete rule group successfully."));
-}
-
-void Bundles(Api& api, const CallPtr& call) { call->Reply(Json::array({DefaultBundle(api)})); }
+void Bundles(Api& api, const CallPtr& call) { call->Reply(GroupListJson(api, BundleJson)); }
 
 void OneBundle(Api& api, const CallPtr& call) {
-  if (call->Param("group") == "pd") return call->Reply(DefaultBundle(api));
-  call->Reply({{"group_id", call->Param("group")},
-               {"group_index", 0},
-               {"group_override", false},
-               {"rules", nullptr}});
+  call->Reply(BundleJson(call->Param("group"), CopyGroup(api, call->Param("group"))));
+}
+
+void GetPlacementStatus(Api& api, const CallPtr& call) {
+  constexpr uint64_t kDefaultListed = 100, kMaxListed = 1'000;
+  std::optional<uint64_t> limit = kDefaultListed;
+  if (call->request().Query("limit")) limit = call->Id(call->Query("limit"));
+  if (!limit) return;
+  const size_t listed = std::min(*limit, kMaxListed);
+  const PlacementStatus status =
+      api.cluster().WithView([&](ClusterState& s, const ClusterView& view) {
+        return ReadPlacementStatus(s, view, listed);
+      });
+  Json rules = Json::array(), regions = Json::array();
+  for (const auto& [rule, reason] : status.unsatisfiable_rules) {
+    rules.push_back({{"group_id", rule->group}, {"id", rule->id}, {"reason", reason}});
+  }
+  for (const PlacementStatus::Region& r : status.regions) {
+    regions.push_back({{"region_id", r.id.value},
+                       {"group_id", r.group},
+                       {"rule_id", r.rule},
+                       {"reason", r.reason}});
+  }
+  call->Reply({{"satisfied", status.satisfied},
+               {"checking", status.checking},
+               {"violating_regions", status.violating_regions},
+               {"unsatisfiable_rules", rules},
+               {"regions", regions}});
 }
 
 }  // namespace
@@ -200,22 +182,14 @@ void RegisterRuleRoutes(Api& api) {
   api.Route("GET", "config/rules", c, AllRules);
   api.Route("GET", "config/rules/group/{group}", c, GroupRules);
   api.Route("GET", "config/rules/region/{id}", c, RegionRules);
-  api.Route("GET", "config/rules/region/{id}/detail", c, RegionFit);
+  api.Route("GET", "config/rules/region/{id}/detail", c, GetRegionFit);
   api.Route("GET", "config/rules/key/{key}", c, KeyRules);
   api.Route("GET", "config/rule/{group}/{id}", c, OneRule);
   api.Route("GET", "config/rule_group/{id}", c, OneGroup);
   api.Route("GET", "config/rule_groups", c, Groups);
   api.Route("GET", "config/placement-rule", c, Bundles);
   api.Route("GET", "config/placement-rule/{group}", c, OneBundle);
-  api.Route("POST", "config/rules", c, Refuse);
-  api.Route("POST", "config/rules/batch", c, BatchRules);
-  api.Route("POST", "config/rule", c, Refuse);
-  api.Route("DELETE", "config/rule/{group}/{id}", c, DeleteRule);
-  api.Route("POST", "config/rule_group", c, SetGroup);
-  api.Route("DELETE", "config/rule_group/{id}", c, DeleteGroup);
-  api.Route("POST", "config/placement-rule", c, SetBundles);
-  api.Route("POST", "config/placement-rule/{group}", c, Refuse);
-  api.Route("DELETE", "config/placement-rule/{group}", c, Refuse);
+  api.Route("GET", "config/placement-status", c, GetPlacementStatus);
 }
 
 }  // namespace tikv::pd

@@ -268,7 +268,7 @@ void DeleteConfig(Api& api, const CallPtr& call) {
 
 void GetChecker(Api& api, const CallPtr& call) {
   const std::string name = call->Param("name");
-  if (!ReplicaChecker::Known(name)) {
+  if (!RegionChecker::Known(name)) {
     return call->Message("[PD:checker:ErrCheckerNotFound]checker not found", 500);
   }
   const int64_t now = api.cluster().NowMs();
@@ -283,7 +283,7 @@ void PauseChecker(Api& api, const CallPtr& call) {
   auto delay = Delay(call, *body);
   if (!delay) return;
   const std::string name = call->Param("name");
-  if (!ReplicaChecker::Known(name)) {
+  if (!RegionChecker::Known(name)) {
     return call->Message("[PD:checker:ErrCheckerNotFound]checker not found", 500);
   }
   const int64_t until = api.cluster().NowMs() + *delay * 1000;

@@ -78,12 +78,12 @@ void RangeStats(Api& api, const CallPtr& call) {
   call->Reply(out);
 }
 
+// The minimum is that of `stores`, or of the whole cluster if `of_cluster`.
 void MinResolved(Api& api, const CallPtr& call, const std::vector<uint64_t>& stores,
-                 bool per_store) {
+                 bool of_cluster, bool per_store) {
   call->Reply(api.cluster().With([&](ClusterState& s) {
     auto of = [&](uint64_t id) {
-      auto it = s.min_resolved_ts.find(id);
-      return it == s.min_resolved_ts.end() ? uint64_t{0} : it->second;
+      return s.min_resolved_ts.OfStore(s.stores, s.regions, StoreId(id));
     };
     uint64_t least = std::numeric_limits<uint64_t>::max();
     Json list = Json::object();
@@ -91,11 +91,12 @@ void MinResolved(Api& api, const CallPtr& call, const std::vector<uint64_t>& sto
       least = std::min(least, of(id));
       list[std::to_string(id)] = of(id);
     }
-    Json out = {{"is_real_time", true},
-                {"min_resolved_ts", stores.empty() ? 0 : least},
-                {"persist_interval",
-                 s.config.Section("pd-server").at("min-resolved-ts-persistence-interval")}};
-    if (per_store) out["stores_min_resolved_ts"] = list;
+    Json out = {
+        {"is_real_time", true},
+        {"min_resolved_ts", of_cluster ? s.min_resolved_ts.OfCluster(s.stores, s.regions) : least},
+        {"persist_interval",
+         s.config.Section("pd-server").at("min-resolved-ts-persistence-interval")}};
+    out["stores_min_resolved_ts"] = per_store ? list : Json();
     return out;
   }));
 }
@@ -112,8 +113,8 @@ std::vector<uint64_t> LiveStores(Api& api) {
 
 void MinResolvedOfCluster(Api& api, const CallPtr& call) {
   const std::string scope = call->Query("scope");
-  if (scope.empty()) return MinResolved(api, call, LiveStores(api), false);
-  if (scope == "cluster") return MinResolved(api, call, LiveStores(api), true);
+  if (scope.empty()) return MinResolved(api, call, {}, true, false);
+  if (scope == "cluster") return MinResolved(api, call, LiveStores(api), true, true);
   std::vector<uint64_t> ids;
   for (size_t at = 0; at <= scope.size();) {
     const size_t comma = std::min(scope.find(',', at), scope.size());
@@ -122,12 +123,12 @@ void MinResolvedOfCluster(Api& api, const CallPtr& call) {
     ids.push_back(*id);
     at = comma + 1;
   }
-  MinResolved(api, call, ids, true);
+  MinResolved(api, call, ids, false, true);
 }
 
 void MinResolvedOfStore(Api& api, const CallPtr& call) {
   auto id = call->Id(call->Param("id"));
-  if (id) MinResolved(api, call, {*id}, false);
+  if (id) MinResolved(api, call, {*id}, false, false);
 }
 
 }  // namespace

@@ -175,12 +175,8 @@ void DeleteStore(Api& api, const CallPtr& call) {
   if (!id) return;
   const std::string force = call->Query("force");
   const bool destroyed = call->request().Query("force") && force != "false" && force != "0";
-  api.cluster().ChangeStore(
-      StoreId(*id),
-      [id = *id, destroyed](ClusterState& s) {
-        return s.stores.Remove(StoreId(id), destroyed, s.config.replication().max_replicas);
-      },
-      call->Then("The store is set as Offline.", 400));
+  api.cluster().RemoveStore(StoreId(*id), destroyed,
+                            call->Then("The store is set as Offline.", 400));
 }
 
 void SetState(Api& api, const CallPtr& call) {
@@ -193,13 +189,11 @@ void SetState(Api& api, const CallPtr& call) {
   if (known && !up && !offline) {
     return call->Message(fmt::format("invalid state {}", state.substr(0, 64)), 400);
   }
+  const StoreId store(*id);
+  auto done = call->Then("The store's state is updated.", 400);
+  if (!up) return api.cluster().RemoveStore(store, false, std::move(done));
   api.cluster().ChangeStore(
-      StoreId(*id),
-      [id = *id, up](ClusterState& s) {
-        return up ? s.stores.Restore(StoreId(id))
-                  : s.stores.Remove(StoreId(id), false, s.config.replication().max_replicas);
-      },
-      call->Then("The store's state is updated.", 400));
+      store, [store](ClusterState& s) { return s.stores.Restore(store); }, std::move(done));
 }
 
 void SetLabels(Api& api, const CallPtr& call) {
