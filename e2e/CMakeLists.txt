@@ -146,6 +146,7 @@ tikv_e2e(NAME space DIR process TIMEOUT 400 COMMAND go test -count=1 -v -run Tes
 tikv_e2e(NAME released DIR released TIMEOUT 400 COMMAND go test -count=1 -v -parallel 4 . -bin=${E2E_BIN})
 tikv_e2e(NAME tls DIR process TIMEOUT 300
   COMMAND go test -count=1 -run TestTLS -skip TestTLSRotation . -bin=${E2E_BIN})
+tikv_e2e(NAME forwarding DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestForwarding . -bin=${E2E_BIN})
 tikv_e2e(NAME tls_rotation LONG DIR process TIMEOUT 300
   COMMAND go test -count=1 -run TestTLSRotation . -bin=${E2E_BIN})
 tikv_e2e(NAME older_copy LONG DIR process TIMEOUT 300

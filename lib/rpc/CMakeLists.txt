@@ -1,7 +1,7 @@
 tikv_library(NAME lib_rpc
   SOURCES call.cc channel.cc client_stream.cc client_unary.cc connection.cc gzip.cc inflating.cc
           listener.cc loop.cc mailbox.cc members_only.cc message_reader.cc request.cc
-          request_rules.cc resolver.cc
+          divert.cc request_rules.cc resolver.cc
           response.cc server.cc session.cc stream_client.cc stream_connection.cc stream_output.cc
           stream_session.cc timeouts.cc tls_source.cc transport.cc typed.cc wire.cc
   DEPS lib_base gRPC::grpc++ protobuf::libprotobuf PkgConfig::NGHTTP2 OpenSSL::SSL

@@ -301,7 +301,7 @@ std::vector<KeyRule> IneffectiveRequestKeys() {
       NoEffect("server.{snap-max-total-size,snap-min-ingest-size}",
                "snapshots are streamed from the engine and bounded by storage.reserve-space"),
       NoEffect("server.forward-max-connections-per-address",
-               "calls are not forwarded to other stores"),
+               "forwarded calls share one connection to each store"),
       NoEffect("server.{simplify-metrics,health-feedback-interval,inspect-network-interval}",
                "metrics and health feedback are not tunable"),
       NoEffect("server.end-point-{recursion-limit,stream-channel-size,batch-row-limit,"

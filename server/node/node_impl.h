@@ -56,6 +56,7 @@
 #include "server/raftstore/store/raft_store.h"
 #include "server/service/call_recorder.h"
 #include "server/service/debug_service.h"
+#include "server/service/forwarder.h"
 #include "server/service/health_service.h"
 #include "server/service/status_service.h"
 #include "server/service/tikv_service.h"
@@ -202,6 +203,7 @@ class Node::Impl {
   std::optional<Importer> importer_;
   std::optional<TikvService> tikv_service_;
   HealthService health_;
+  std::optional<Forwarder> forwarder_;
   std::optional<DebugService> debug_;
   std::optional<diagnostics::DiagnosticsService> diagnostics_;
   std::optional<StatusService> status_service_;

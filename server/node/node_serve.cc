@@ -126,6 +126,10 @@ void Node::Impl::RegisterGrpc() {
   for (const std::string_view path : kStoreToStoreMethods) {
     rpc::RestrictToMembers(server_.get(), path, config_.security.member_cn);
   }
+  const auto list_stores = [this](auto done) { pd_->GetAllStores(std::move(done)); };
+  const auto full = [this](size_t unread) { return memory_guard_.Full(clock_.Now(), unread); };
+  forwarder_.emplace(&channels_, list_stores, &clock_, ForwardLimits{.memory_full = full});
+  forwarder_->Register(server_.get());
 }
 
 void Node::Impl::RegisterStatus() {

@@ -11,3 +11,11 @@ tikv_test(NAME server_service_test
     load_sampling_test.cc
   DEPS server_service lib_engine_mem lib_env_posix lib_sim
   PCH proto)
+
+tikv_library(NAME server_service_forwarder PCH proto
+  SOURCES forwarder.cc forward_targets.cc
+  DEPS lib_env lib_rpc proto)
+
+tikv_test(NAME server_service_forwarder_test PCH proto
+  SOURCES forwarder_test.cc
+  DEPS server_service_forwarder lib_env_posix lib_sim)

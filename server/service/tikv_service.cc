@@ -42,12 +42,6 @@ RegionError CheckSplitKeys(const kvrpcpb::SplitRegionRequest& request) {
 
 std::string TikvPath(std::string_view name) { return fmt::format("/tikvpb.Tikv/{}", name); }
 
-// A client that cannot reach a store may ask another to pass its calls on.
-absl::Status CheckNotForwarded(const rpc::CallContext& call) {
-  if (call.Find("tikv-forwarded-host").value_or("").empty()) return absl::OkStatus();
-  return Unimplemented("this store does not forward calls to others");
-}
-
 }  // namespace
 
 template <class Request, class Response>
@@ -56,7 +50,7 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
       *server, TikvPath(name),
       [this, method](const Request& request, const rpc::CallContext& context,
                      rpc::Responder<Response> responder) {
-        if (absl::Status s = CheckCall(method, request.context(), context); !s.ok()) {
+        if (absl::Status s = CheckCall(method, request.context()); !s.ok()) {
           return responder.Fail(std::move(s));
         }
         const MonotonicTime now = deps_.clock->Now();
@@ -88,10 +82,8 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
       });
 }
 
-absl::Status TikvService::CheckCall(Method method, const kvrpcpb::Context& request,
-                                    const rpc::CallContext& call) {
+absl::Status TikvService::CheckCall(Method method, const kvrpcpb::Context& request) {
   absl::Status status = deps_.gate->CheckCluster(request);
-  status.Update(CheckNotForwarded(call));
   if (!status.ok()) deps_.observer->OnFailed(method);
   return status;
 }
@@ -108,8 +100,7 @@ void TikvService::Register(rpc::Server* server) {
   RegisterRegionCalls(server);
   rpc::Stream<tikvpb::BatchCommandsRequest, tikvpb::BatchCommandsResponse>(
       *server, TikvPath("BatchCommands"),
-      [this](rpc::TypedStream<tikvpb::BatchCommandsResponse> stream, const rpc::CallContext& call) {
-        if (absl::Status s = CheckNotForwarded(call); !s.ok()) stream.Finish(std::move(s));
+      [this](rpc::TypedStream<tikvpb::BatchCommandsResponse> stream, const rpc::CallContext&) {
         return std::make_unique<BatchStream>(std::move(stream), deps_);
       });
 }

@@ -33,8 +33,7 @@ class TikvService {
                    rpc::Responder<kvrpcpb::SplitRegionResponse> responder);
 
   // Why a call that came by itself fails as a whole.
-  absl::Status CheckCall(Method method, const kvrpcpb::Context& request,
-                         const rpc::CallContext& call);
+  absl::Status CheckCall(Method method, const kvrpcpb::Context& request);
   // Calls that come by themselves count as one stream.
   void CountUnary(bool more);
 
