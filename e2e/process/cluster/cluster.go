@@ -310,24 +310,16 @@ func (c *Cluster) RegionAt(key string) (found Region, err error) {
 	return found, err
 }
 
-// Split asks PD to split the region that holds key there, and waits until it knows the two parts.
+// Split asks PD to split the region that holds key there, and waits until it knows the two parts. The order
+// is repeated: PD learns of a split before the heartbeat that ends its operator, and takes no other until then.
 func (c *Cluster) Split(ctx context.Context, key string) error {
-	now, err := c.RegionAt(key)
-	if err != nil {
-		return err
-	}
-	if err := c.operate(fmt.Sprintf(`{"name":"split-region","region_id":%d,"policy":"usekey","keys":["%x"]}`, now.ID, key)); err != nil {
-		return err
-	}
 	return Poll(ctx, "the split at "+key, func() error {
 		now, err := c.RegionAt(key)
-		if err != nil {
+		if err != nil || now.StartKey == fmt.Sprintf("%X", key) {
 			return err
 		}
-		if want := fmt.Sprintf("%X", key); now.StartKey != want {
-			return fmt.Errorf("its region starts at %q, not %q", now.StartKey, want)
-		}
-		return nil
+		err = c.operate(fmt.Sprintf(`{"name":"split-region","region_id":%d,"policy":"usekey","keys":["%x"]}`, now.ID, key))
+		return fmt.Errorf("its region starts at %q (last order: %v)", now.StartKey, err)
 	})
 }
 
