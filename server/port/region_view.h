@@ -11,6 +11,7 @@
 
 #include "lib/base/strong_id.h"
 #include "lib/engine/engine.h"
+#include "lib/env/clock.h"
 #include "server/port/read_flow.h"
 #include "server/port/region_error.h"
 
@@ -28,6 +29,8 @@ struct RegionRange {
   // Turns false, for good, before anything about the region changes that a reader must not miss
   // (range, leadership, data deleted).
   mutable std::atomic<bool> current{true};
+  // When this replica last gained its range or its leadership, or took its data from a snapshot.
+  MonotonicTime since = MonotonicTime::Max();
   // Set by storage once it has a timestamp newer than every read that earlier leaders served.
   mutable std::atomic<bool> max_ts_synced{false};
   // Where readers count what they took, for the region's heartbeat; null: nowhere.
@@ -39,15 +42,26 @@ struct RegionRange {
 // moment: for scans and several keys.
 enum class ReadMode : uint8_t { kDirect, kSnapshot };
 
+// What a view may be taken for.
+enum class ViewBasis : uint8_t {
+  kLeader,  // This store led the region at some moment after the read began.
+  // It probably leads: see RequestHeader::for_write.
+  kUnconfirmed,
+};
+
 // Movable; one thread at a time.  Must not outlive the store.  Keys are user keys; nothing outside
 // the region can be seen.
 class RegionView {
  public:
   RegionView() = default;
   RegionView(std::shared_ptr<const RegionRange> region, const engine::Reader* reader,
-             std::shared_ptr<const engine::Snapshot> snapshot)
-      : region_(std::move(region)), reader_(reader), snapshot_(std::move(snapshot)) {}
+             std::shared_ptr<const engine::Snapshot> snapshot, ViewBasis basis = ViewBasis::kLeader)
+      : region_(std::move(region)),
+        reader_(reader),
+        snapshot_(std::move(snapshot)),
+        basis_(basis) {}
 
+  ViewBasis basis() const { return basis_; }
   const RegionRange& region() const { return *region_; }
   const std::shared_ptr<const RegionRange>& shared_region() const { return region_; }
   // The term whose leader (or read index) granted the view; for WriteCommand::expected_term.
@@ -82,6 +96,7 @@ class RegionView {
   std::shared_ptr<const RegionRange> region_;
   const engine::Reader* reader_ = nullptr;
   std::shared_ptr<const engine::Snapshot> snapshot_;  // What `reader_` is, or null in kDirect.
+  ViewBasis basis_ = ViewBasis::kLeader;
 };
 
 }  // namespace tikv::server

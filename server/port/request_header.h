@@ -43,6 +43,9 @@ struct RequestHeader {
   uint64_t term = 0;  // 0: not checked.  Older than the current term by more than 1: StaleCommand.
   bool replica_read = false;  // A follower may answer, after a read index.
   bool stale_read = false;
+  // A leader without a lease may grant an unconfirmed view.  What is read from it counts only once
+  // a write with its term as `expected_term` has succeeded, which proves the leadership.
+  bool for_write = false;
   // When a read would have to wait longer than this for a thread, it is refused: the client has
   // other replicas to ask.  0: it waits.
   Duration busy_threshold{0};

@@ -43,6 +43,7 @@ absl::StatusOr<std::unique_ptr<Peer>> Peer::Create(const PeerContext* context, P
     peer->applier_.set_applied_term(term);
   }
   peer->leader_seen_ = now;
+  peer->RestartViews();
   peer->node_->SetStamp(static_cast<uint64_t>(now.nanos));
   return peer;
 }

@@ -96,6 +96,10 @@ class Peer {
   const raft::RawNode& node() const { return *node_; }
   PeerStorage& storage() { return storage_; }
   bool IsLeader() const { return node_->IsLeader() && !stopped(); }
+  // A leader that has applied all that earlier leaders committed.
+  bool IsEstablishedLeader() const {
+    return IsLeader() && applier_.applied_term() == node_->term();
+  }
   // The leader as far as known; null otherwise.
   const metapb::Peer* Leader() const;
   metapb::Peer Self() const;
@@ -218,8 +222,10 @@ class Peer {
   const metapb::Peer* FindKnownPeer(uint64_t id) const;
   void RememberOutsider(const metapb::Peer& peer);
   bool CanLease() const;
+  bool HasLease(MonotonicTime now) const;
   void EndLease();
-  RegionView MakeView();
+  RegionView MakeView(ViewBasis basis);
+  void RestartViews();
   std::shared_ptr<RegionRange> NewRange() const;
   void ServeReads();
 
@@ -246,6 +252,7 @@ class Peer {
 
   std::shared_ptr<ReadDelegate> delegate_;    // Published while the lease may be used.
   std::shared_ptr<const RegionRange> range_;  // For views that the shard grants.
+  MonotonicTime views_since_;                 // RegionRange::since.
   const std::shared_ptr<ReadFlow> read_flow_ = std::make_shared<ReadFlow>();
 
   uint64_t transfer_to_ = 0;  // Whom the last transfer of leadership was for, until one leads.

@@ -75,7 +75,10 @@ void Peer::OnRole(const raft::SoftState& state) {
     if (state.leader == transfer_to_) context_.metrics->CountAdmin("transfer_leader", "success");
     transfer_to_ = 0;
   }
-  if (state.role == raft::Role::kLeader) return RequestHeartbeat();
+  if (state.role == raft::Role::kLeader) {
+    RestartViews();
+    return RequestHeartbeat();
+  }
   last_alive_.clear();
   EndLease();
   for (PendingWrite& write : std::exchange(writes_, {})) {
@@ -132,6 +135,9 @@ absl::Status Peer::FinishApply(ApplyTask* task) {
     std::erase_if(last_alive_, [&](const auto& alive) {
       return FindPeerById(change->region, alive.first) == nullptr;
     });
+  }
+  if (task->applier.region().region_epoch().version() != region().region_epoch().version()) {
+    RestartViews();
   }
   apply_in_flight_ = false;
   applier_ = std::move(task->applier);
@@ -192,7 +198,7 @@ std::vector<eraftpb::Message> Peer::FinishInstall(const Applier& snapshot,
   phase_ = PeerPhase::kNormal;
   applier_.Reset(snapshot);
   storage_.DropSnapshot();
-  range_ = nullptr;
+  RestartViews();
   auto messages = node_->OnPersisted(std::move(after));
   context_.observer->OnApplied(region_id(), id_, apply_state().applied);
   node_->OnApplied(apply_state().applied);

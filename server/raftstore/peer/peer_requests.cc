@@ -213,12 +213,14 @@ void Peer::Read(const RequestHeader& header, MonotonicTime now, Callback<ReadRes
   if (RegionError error = CheckRead(header)) {
     return std::move(done)(ReadResult{std::move(error), {}});
   }
-  const auto lease_until =
-      static_cast<int64_t>(node_->LeaseStamp()) + Duration(context_.config->lease).count();
   const bool asks = BUGGIFY("peer: asks others although it holds a lease");
-  if (!asks && CanLease() && now.nanos < lease_until) {
+  if (!asks && HasLease(now)) {
     context_.observer->OnRead(region_id(), id_, true);
-    return std::move(done)(ReadResult{{}, MakeView()});
+    return std::move(done)(ReadResult{{}, MakeView(ViewBasis::kLeader)});
+  }
+  if (header.for_write && IsEstablishedLeader()) {
+    PROBE("peer: lets a write read without a lease");
+    return std::move(done)(ReadResult{{}, MakeView(ViewBasis::kUnconfirmed)});
   }
   if (reads_.size() >= context_.config->max_reads_per_region) {
     return std::move(done)(ReadResult{context_.admission->Reject(Overload::kRegionQueue), {}});
@@ -238,7 +240,7 @@ void Peer::ServeReads() {
     } else {
       context_.observer->OnRead(region_id(), id_, false);
       if (!IsLeader()) context_.metrics->follower_reads_served.Add();
-      std::move(read.done)(ReadResult{{}, MakeView()});
+      std::move(read.done)(ReadResult{{}, MakeView(ViewBasis::kLeader)});
     }
   }
 }
@@ -252,11 +254,17 @@ std::shared_ptr<RegionRange> Peer::NewRange() const {
   range->conf_ver = region().region_epoch().conf_ver();
   range->version = region().region_epoch().version();
   range->term = node_->term();
+  range->since = views_since_;
   range->flow = read_flow_;
   return range;
 }
 
-RegionView Peer::MakeView() {
+void Peer::RestartViews() {
+  views_since_ = context_.metrics->Now();
+  range_ = nullptr;
+}
+
+RegionView Peer::MakeView(ViewBasis basis) {
   CHECK(initialized() && !installing() && !stopped());
   const auto& epoch = region().region_epoch();
   if (range_ == nullptr || range_->version != epoch.version() || range_->term != node_->term() ||
@@ -265,12 +273,18 @@ RegionView Peer::MakeView() {
   }
   std::shared_ptr<const engine::Snapshot> snapshot = context_.engine->GetSnapshot();
   const engine::Reader* reader = snapshot.get();
-  return RegionView(range_, reader, std::move(snapshot));
+  return RegionView(range_, reader, std::move(snapshot), basis);
 }
 
 bool Peer::CanLease() const {
   return node_->LeaseStamp() != 0 && !installing() && !applier_.frozen() &&
          applier_.applied_term() == node_->term();
+}
+
+bool Peer::HasLease(MonotonicTime now) const {
+  const auto lease_until =
+      static_cast<int64_t>(node_->LeaseStamp()) + Duration(context_.config->lease).count();
+  return CanLease() && now.nanos < lease_until;
 }
 
 void Peer::EndLease() {

@@ -116,7 +116,7 @@ void Shard::Read(const RequestHeader& header, MonotonicTime now, Callback<ReadRe
   RegionError error;
   Replica* replica = FindTarget(header, &error);
   if (replica == nullptr) return std::move(done)({std::move(error), {}});
-  hibernation_.WakeForRead(replica, now);
+  header.for_write ? hibernation_.Wake(replica) : hibernation_.WakeForRead(replica, now);
   replica->peer->Read(header, now, std::move(done));
 }
 

@@ -88,6 +88,17 @@ TEST_F(HibernationTest, RequestsNeedNoTickToBeServed) {
   EXPECT_EQ(c_.Stored(follower_, "a"), "2");
 }
 
+TEST_F(HibernationTest, TheReadOfAWriteCostsNoRoundTripAndKeepsNobodyAwake) {
+  c_.Tick(20);
+  RequestHeader header = c_.Header(leader_);
+  header.for_write = true;
+  std::optional<ViewBasis> basis;
+  c_.at(leader_).store().Read(header, c_.now, [&](ReadResult read) { basis = read.view.basis(); });
+  EXPECT_EQ(basis, ViewBasis::kUnconfirmed);
+  c_.Tick(4);
+  EXPECT_TRUE(AllSleep());
+}
+
 TEST_F(HibernationTest, AFollowerThatWakesDoesNotDeposeItsLeader) {
   const uint64_t term = PeerOn(leader_).node().term();
   c_.Tick(100);

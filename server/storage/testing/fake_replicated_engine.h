@@ -45,7 +45,8 @@ class FakeReplicatedEngine : public ReplicatedEngine {
   void AsyncRead(const RequestHeader& header, Callback<ReadResult> done) override {
     last_read = header;
     ReadResult result;
-    result.view = MakeView(ReadMode::kSnapshot);
+    result.view = MakeView(ReadMode::kSnapshot,
+                           header.for_write ? ViewBasis::kUnconfirmed : ViewBasis::kLeader);
     std::move(done)(std::move(result));
   }
 
@@ -58,12 +59,13 @@ class FakeReplicatedEngine : public ReplicatedEngine {
   bool MayHandOver() { return handover_check_(*region_); }
 
   // As after an election that this store has won.
-  void NextTerm() {
+  void NextTerm(MonotonicTime since = MonotonicTime::Max()) {
     auto region = std::make_shared<RegionRange>();
     region->id = region_->id;
     region->start = region_->start;
     region->end = region_->end;
     region->term = ++write_term;
+    region->since = since;
     region_ = std::move(region);
   }
 
@@ -78,12 +80,12 @@ class FakeReplicatedEngine : public ReplicatedEngine {
   engine::KvEngine& kv() { return *engine_; }
 
  private:
-  RegionView MakeView(ReadMode mode) {
+  RegionView MakeView(ReadMode mode, ViewBasis basis = ViewBasis::kLeader) {
     ++reads;
     if (mode == ReadMode::kDirect) return RegionView(region_, engine_.get(), nullptr);
     auto snapshot = engine_->GetSnapshot();
     const engine::Reader* reader = snapshot.get();
-    return RegionView(region_, reader, std::move(snapshot));
+    return RegionView(region_, reader, std::move(snapshot), basis);
   }
 
   WriteResult Apply(const WriteCommand& command) {

@@ -32,6 +32,7 @@ CommandTask::CommandTask(TxnStorage* storage, const RequestHeader& header,
   if (plan_.access != Access::kRead) {
     header_.stale_read = false;
     header_.busy_threshold = Duration(0);
+    header_.for_write = !plan_.sweep;
   }
   if (plan_.access == Access::kSettle) {
     header_.disk_full_opt = std::max<uint8_t>(header_.disk_full_opt, kvrpcpb::AllowedOnAlmostFull);
@@ -56,10 +57,10 @@ void CommandTask::Start() {
 void CommandTask::CheckTimestamps() {
   const uint64_t newest = std::max(Finite(plan_.read_ts), plan_.written_ts);
   if (storage_->oracle_.Plausible(newest)) return Begin();
-  AskPd([this, newest](uint64_t now) {
+  storage_->oracle_.Fetch(OnTimestamp([this, newest](uint64_t now) {
     storage_->oracle_.Plausible(newest) ? Begin()
                                         : Fail(StorageError::FutureTimestamp(newest, now));
-  });
+  }));
 }
 
 void CommandTask::Begin() {
@@ -148,11 +149,11 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
     if (!view.Contains(key.encoded)) return {view.KeyNotInRegion(key.encoded)};
   }
   if (Finite(plan_.history_ts) != 0 && storage_->safe_points_.has_source() &&
-      !view.region().max_ts_synced) {
+      !storage_->IsSynced(view.region())) {
     return {.unsynced = view.shared_region()};
   }
   if (plan_.picks_commit_ts) {
-    if (!view.region().max_ts_synced) return {.unsynced = view.shared_region()};
+    if (!storage_->IsSynced(view.region())) return {.unsynced = view.shared_region()};
     hold_.emplace(&storage_->barrier_, header_.region, keys_);
   }
   const KeySpan span = Span();
@@ -163,8 +164,12 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
   outcome.error = reader.TakeFailure();
   outcome.changes.command.expected_term = view.term();
   if (scope.needs_newer_ts) outcome.unsynced = view.shared_region();
-  unfinished_ = scope.unfinished;
   if (plan_.history_ts != 0) CheckSafePoint(span, &outcome);
+  if (view.basis() == ViewBasis::kUnconfirmed) {
+    if (outcome.refusal || outcome.changes.command.empty()) return {.unconfirmed = true};
+    outcome.changes.may_stay_in_memory.clear();
+  }
+  unfinished_ = scope.unfinished;
   return outcome;
 }
 
@@ -189,6 +194,10 @@ void CommandTask::CheckSafePoint(const KeySpan& span, Outcome* outcome) const {
 void CommandTask::OnRun(Outcome outcome) {
   if (outcome.error) return Fail(std::move(outcome.error));
   if (outcome.unsynced != nullptr) return SyncMaxTs(std::move(outcome.unsynced));
+  if (outcome.unconfirmed) {
+    header_.for_write = on_caller_ = false;
+    return Read();
+  }
   if (!outcome.refusal) return Write(std::move(outcome.changes));
   if (plan_.wait && outcome.refusal->has_locked()) return WaitForLock(*std::move(outcome.refusal));
   Release();
@@ -243,8 +252,7 @@ void CommandTask::SyncMaxTs(std::shared_ptr<const RegionRange> region) {
   if (++syncs_ > kMaxSyncs)
     return Fail(RegionError::MaxTimestampNotSynced("a key has a timestamp ahead of PD's"));
   Release();
-  AskPd([this, region = std::move(region)](uint64_t now) {
-    storage_->barrier_.Raise(now);
+  storage_->SyncMaxTs(OnTimestamp([this, region = std::move(region)](uint64_t) {
     storage_->safe_points_.Refresh([this, self = shared_from_this(), region](absl::Status status) {
       if (!status.ok()) {
         return Fail(RegionError::MaxTimestampNotSynced(
@@ -253,7 +261,7 @@ void CommandTask::SyncMaxTs(std::shared_ptr<const RegionRange> region) {
       region->max_ts_synced = true;
       plan_.access == Access::kRead ? Read() : LatchKeys();
     });
-  });
+  }));
 }
 
 // Only a transaction's first lock gives way: it cannot be part of a deadlock.
@@ -329,14 +337,13 @@ void CommandTask::RefuseToRetry(const ReleasedLock& lock) {
                                  {{.start_ts = lock.start_ts}, lock.commit_ts}));
 }
 
-void CommandTask::AskPd(Callback<uint64_t> then) {
+Callback<absl::StatusOr<uint64_t>> CommandTask::OnTimestamp(Callback<uint64_t> then) {
   on_caller_ = false;
-  storage_->oracle_.Fetch(
-      [self = shared_from_this(), then = std::move(then)](absl::StatusOr<uint64_t> now) mutable {
-        if (now.ok()) return std::move(then)(*now);
-        self->Fail(RegionError::MaxTimestampNotSynced(
-            fmt::format("cannot get a timestamp from PD: {}", Message(now.status()))));
-      });
+  return [self = shared_from_this(), then = std::move(then)](absl::StatusOr<uint64_t> now) mutable {
+    if (now.ok()) return std::move(then)(*now);
+    self->Fail(RegionError::MaxTimestampNotSynced(
+        fmt::format("cannot get a timestamp from PD: {}", Message(now.status()))));
+  };
 }
 
 // No wider than need be: a seek steps over all that was deleted up to its bound.

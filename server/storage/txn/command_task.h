@@ -31,6 +31,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
     std::shared_ptr<const RegionRange> unsynced;  // It could not run, and can after SyncMaxTs.
     Refusal refusal;
     MvccChanges changes;
+    bool unconfirmed = false;  // It wrote nothing that would prove this store to be the leader.
   };
 
   void CheckTimestamps();
@@ -56,7 +57,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   void OnWaited(KeyError locked, WaitEnd end);
   void RefuseToRetry(const ReleasedLock& lock);
   Duration Patience();
-  void AskPd(Callback<uint64_t> then);
+  Callback<absl::StatusOr<uint64_t>> OnTimestamp(Callback<uint64_t> then);
   KeySpan Span() const;
   void Release();
   void Fail(StorageError error);

@@ -82,9 +82,12 @@ void SafePointGuard::Refresh(Callback<absl::Status> done) {
 
 void SafePointGuard::Ask() {
   asking_.swap(queued_);
-  source_([this](absl::StatusOr<SafePoints> points) {
-    strand_->Post([this, points = std::move(points)] {
-      if (points.ok()) Raise(*points);
+  source_([this, asked = clock_->Now()](absl::StatusOr<SafePoints> points) {
+    strand_->Post([this, asked, points = std::move(points)] {
+      if (points.ok()) {
+        Raise(*points);
+        asked_ = asked;
+      }
       for (Callback<absl::Status>& done : std::exchange(asking_, {})) {
         std::move(done)(points.status());
       }

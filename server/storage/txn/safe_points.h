@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/env/clock.h"
 #include "lib/env/executor.h"
 
 namespace tikv::server {
@@ -50,8 +51,8 @@ class SafePointGuard {
   static constexpr size_t kMaxWaiters = 50'000;
 
   // Without a source the safe points stay at 0.
-  SafePointGuard(SafePointSource source, Executor* strand)
-      : source_(std::move(source)), strand_(strand) {}
+  SafePointGuard(SafePointSource source, Clock* clock, Executor* strand)
+      : source_(std::move(source)), clock_(clock), strand_(strand) {}
 
   bool has_source() const { return source_ != nullptr; }
   // They only rise.  The pointer changes only when they do.
@@ -62,6 +63,8 @@ class SafePointGuard {
   }
   // `done` runs on the strand, after a call to PD that began after this one.  Callers share calls.
   void Refresh(Callback<absl::Status> done);
+  // Whether the safe points are at least what PD had at `time`.
+  bool KnownAsOf(MonotonicTime time) const { return !has_source() || time < asked_.load(); }
 
  private:
   uint64_t SlowAbove(uint64_t ts, std::string_view lower, std::string_view upper) const;
@@ -69,7 +72,9 @@ class SafePointGuard {
   void Raise(const SafePoints& points);
 
   const SafePointSource source_;
+  Clock* const clock_;
   Executor* const strand_;
+  std::atomic<MonotonicTime> asked_{};  // When the last successful call to PD began.
   std::atomic<uint64_t> highest_{0};
   mutable std::mutex mutex_;  // Guards current_.
   std::shared_ptr<const SafePoints> current_ = std::make_shared<SafePoints>();

@@ -20,6 +20,23 @@ void TxnStorage::Run(const RequestHeader& header, std::unique_ptr<Command> comma
   std::make_shared<CommandTask>(this, header, std::move(command))->Start();
 }
 
+void TxnStorage::SyncMaxTs(Callback<absl::StatusOr<uint64_t>> done) {
+  oracle_.Fetch([this, asked = deps_.clock->Now(),
+                 done = std::move(done)](absl::StatusOr<uint64_t> now) mutable {
+    if (now.ok()) {
+      barrier_.Raise(*now);
+      max_ts_asked_ = std::max(max_ts_asked_.load(), asked);
+    }
+    std::move(done)(std::move(now));
+  });
+}
+
+// One call to PD serves all regions that this store led when it began.
+bool TxnStorage::IsSynced(const RegionRange& region) const {
+  return region.max_ts_synced ||
+         (region.since < max_ts_asked_.load() && safe_points_.KnownAsOf(region.since));
+}
+
 StorageError TxnStorage::Admit(const RequestHeader& header, const Plan& plan) const {
   const size_t max_keys = plan.access == Access::kLock ? kMaxLockedKeys : kMaxKeys;
   if (plan.keys.size() > max_keys) return StorageError::TooManyKeys(plan.keys.size(), max_keys);

@@ -54,6 +54,9 @@ class TxnStorage {
   // follower does not know of the commits that are under way.
   void Run(const RequestHeader& header, std::unique_ptr<Command> command);
 
+  // Fetches a timestamp from PD and keeps later commits above it.  `done` runs on the strand.
+  void SyncMaxTs(Callback<absl::StatusOr<uint64_t>> done);
+
   TxnSettings& settings() { return settings_; }
   LockWaits& waits() { return waits_; }
   SafePointGuard& safe_points() { return safe_points_; }
@@ -66,14 +69,17 @@ class TxnStorage {
   friend class CommandTask;
 
   StorageError Admit(const RequestHeader& header, const Plan& plan) const;
+  // Whether max_ts and the safe points cover all that the region's earlier leaders did.
+  bool IsSynced(const RegionRange& region) const;
 
   const TxnDependencies deps_;
   TxnSettings settings_;
   std::atomic<size_t> running_{0};
   std::atomic<size_t> writing_bytes_{0};
+  std::atomic<MonotonicTime> max_ts_asked_{};  // When the latest successful SyncMaxTs began.
   TimestampOracle oracle_;
   FormatGate format_gate_;
-  SafePointGuard safe_points_{deps_.safe_points, deps_.strand};
+  SafePointGuard safe_points_{deps_.safe_points, deps_.clock, deps_.strand};
   ReadBarrier barrier_;
   Latches latches_;
   LockWaits waits_;

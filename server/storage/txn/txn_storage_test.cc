@@ -310,4 +310,30 @@ TEST_F(TxnStorageTest, ADeletedKeyIsNotBackBetweenTwoBatchesOfGarbage) {
 
 }  // namespace
 
+TEST_F(TxnStorageTest, WithoutALeaseOnlyAReplicatedWriteSkipsTheReadIndex) {
+  engine_.lease = false;
+  EXPECT_EQ(Call<PrewriteResponse>(Puts(10, {"a"})).errors_size(), 0);
+  EXPECT_TRUE(engine_.last_read.for_write);
+
+  EXPECT_TRUE(Call<PrewriteResponse>(Puts(20, {"a"})).errors(0).has_locked());
+  EXPECT_FALSE(engine_.last_read.for_write);
+  EXPECT_EQ(Call<PrewriteResponse>(Puts(10, {"a"})).errors_size(), 0);  // Writes nothing.
+  EXPECT_FALSE(engine_.last_read.for_write);
+
+  Call<PessimisticLockResponse>(LockOf(30, "b"));
+  EXPECT_EQ(Entries(engine::Cf::kLock), 2);
+}
+
+TEST_F(TxnStorageTest, OneTimestampServesAllLeadershipsThatBeganBeforeIt) {
+  const MonotonicTime elected = machine_.clock()->Now();
+  scheduler_.RunFor(milliseconds(1));
+  pd_time_ = 100;
+  EXPECT_EQ(Call<PrewriteResponse>(OnePc(Puts(10, {"a"}))).one_pc_commit_ts(), 101U);
+  pd_time_ = 200;
+  engine_.NextTerm(elected);
+  EXPECT_EQ(Call<PrewriteResponse>(OnePc(Puts(11, {"b"}))).one_pc_commit_ts(), 101U);
+  engine_.NextTerm(machine_.clock()->Now());
+  EXPECT_EQ(Call<PrewriteResponse>(OnePc(Puts(12, {"c"}))).one_pc_commit_ts(), 201U);
+}
+
 }  // namespace tikv::server::txn_testing
