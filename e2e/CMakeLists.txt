@@ -58,27 +58,25 @@ function(tikv_e2e_cluster)
   set_tests_properties(e2e_${A_NAME} PROPERTIES FIXTURES_REQUIRED with_cluster)
 endfunction()
 
-# Cases about what is not built (docs/compatibility.md).
-set(UNBUILT "TestFlashback|TestSafeTS|TestFollowerRead")
 # Some cases split regions and then ask the leader or a follower that they knew, so PD leaves leaders
 # where they are.
 tikv_e2e_cluster(NAME kv_raw DIR conformance TIMEOUT 600 STORES 3 SMALL_FILES
   PD_CONFIG "schedule.leader-schedule-limit = 0"
-  COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/raw ./kv/batch ./kv/debug -better
+  COMMAND go test -count=1 -p 1 ./kv/raw ./kv/batch ./kv/debug -better
           -pd=@PD)
 tikv_e2e_cluster(NAME kv_region DIR conformance TIMEOUT 600 STORES 3 SMALL_FILES
   PD_CONFIG "schedule.leader-schedule-limit = 0"
-  COMMAND go test -count=1 -skip ${UNBUILT} ./kv/region -better -pd=@PD)
+  COMMAND go test -count=1 ./kv/region -better -pd=@PD)
 tikv_e2e_cluster(NAME kv_txn DIR conformance TIMEOUT 600 STORES 3 SMALL_FILES
   PD_CONFIG "schedule.leader-schedule-limit = 0"
-  COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/txn ./kv/pessimistic ./kv/client ./kv/copr -better -pd=@PD)
+  COMMAND go test -count=1 -p 1 ./kv/txn ./kv/pessimistic ./kv/client ./kv/copr -better -pd=@PD)
 tikv_e2e_cluster(NAME kv_raw_v1ttl DIR conformance TIMEOUT 600 STORES 1 SMALL_FILES
   CONFIG "storage.enable-ttl = true"
-  COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/raw ./kv/batch ./kv/debug -better
+  COMMAND go test -count=1 -p 1 ./kv/raw ./kv/batch ./kv/debug -better
           -api=v1ttl -pd=@PD)
 tikv_e2e_cluster(NAME kv_raw_v2 DIR conformance TIMEOUT 600 STORES 1 SMALL_FILES
   CONFIG "storage.enable-ttl = true\nstorage.api-version = 2"
-  COMMAND go test -count=1 -p 1 -skip ${UNBUILT} ./kv/raw ./kv/batch ./kv/debug -better
+  COMMAND go test -count=1 -p 1 ./kv/raw ./kv/batch ./kv/debug -better
           -api=v2 -pd=@PD)
 tikv_e2e_cluster(NAME kv_bad DIR conformance TIMEOUT 300 STORES 3 SMALL_FILES
   PD_CONFIG "schedule.leader-schedule-limit = 0"
@@ -112,6 +110,8 @@ tikv_e2e(NAME stop DIR process TIMEOUT 300 COMMAND go test -count=1 -run TestSto
 # Stalled disks, sleeping regions, and the sizes of the Raft and apply pools.  These mostly wait.
 tikv_e2e(NAME raftstore DIR process TIMEOUT 400
   COMMAND go test -count=1 -parallel 4 -run "TestStalled|TestHibernation|TestPoolSizes|TestMerge" . -bin=${E2E_BIN})
+tikv_e2e(NAME replica_reads DIR process TIMEOUT 400
+  COMMAND go test -count=1 -run "TestReplicaReads|TestFlashback" . -bin=${E2E_BIN})
 tikv_e2e(NAME damaged_table DIR process TIMEOUT 400
   COMMAND go test -count=1 -parallel 4 -run TestDamagedTable . -bin=${E2E_BIN})
 tikv_e2e(NAME kill_pd DIR process TIMEOUT 300

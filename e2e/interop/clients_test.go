@@ -110,7 +110,7 @@ func TestTransactions(t *testing.T) {
 	w.run(t, "rust", rust, "optimistic", "optimistic-async", "optimistic-1pc",
 		"pessimistic", "pessimistic-async", "pessimistic-1pc")
 	w.run(t, "python", python, "optimistic", "pessimistic")
-	w.run(t, "java", java, "optimistic", "pessimistic")
+	w.run(t, "java", java, "optimistic", "pessimistic", "follower-reads")
 }
 
 // The Python client does not know API V2.

@@ -37,7 +37,7 @@ RANKS = [
     ("server/raftstore", 8), ("server/storage", 8),
     ("server/coprocessor/types", 8.1), ("server/coprocessor/codec", 8.2), ("server/coprocessor/expr", 8.3),
     ("server/coprocessor/exec", 8.4), ("server/coprocessor/analyze", 8.5), ("server/coprocessor", 8.6),
-    ("server/importer", 8.6), ("server/load", 8.6),
+    ("server/importer", 8.6), ("server/load", 8.6), ("server/resolved_ts", 8.6),
     ("server/service", 9), ("server/node", 10),
     ("pd/schedule", 7), ("pd/meta", 7), ("pd/tso", 8), ("pd/gc", 8.5), ("pd/service", 9), ("pd/node", 10),
     ("e2e", 20),

@@ -102,6 +102,9 @@ class RawNode {
   // Asks for a read index; the answer comes in Ready::read_states with the same context, or never
   // (the shell asks again): no leader, lost messages, a new term.  `context` names the request.
   void ReadIndex(std::string context);
+  // Answers the MsgReadIndex of replica `from` without a round of heartbeats.  REQUIRES:
+  // CommittedInTerm, and the shell knows that no later leader was elected before the read began.
+  void GrantReadIndex(uint64_t from, std::string context);
 
   void ReportUnreachable(uint64_t id);             // the last message to `id` did not arrive
   void ReportSnapshot(uint64_t id, bool success);  // a snapshot sent to `id` arrived or failed

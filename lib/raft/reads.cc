@@ -103,6 +103,11 @@ void Raft::ReadIndex(uint64_t from, std::string context) {
   l->reads.Add(from, std::move(context));
 }
 
+void Raft::GrantReadIndex(uint64_t from, std::string context) {
+  CHECK(CommittedInTerm());
+  AnswerRead(from, log_.committed(), std::move(context));
+}
+
 bool Raft::ReadsWaitForRound() const {
   const Leadership* l = leadership();
   return l != nullptr && l->reads.HasUnassigned() && CommittedInTerm();

@@ -176,6 +176,7 @@ void RaftstoreSection::Visit(config::Visitor& v) {
   v.Field("region-compact-check-interval", region_compact_check_interval, {.online = true});
   v.Field("pd-heartbeat-tick-interval", pd_heartbeat_tick_interval,
           {.online = true, .min = kMilli});
+  v.Field("pd-report-min-resolved-ts-interval", pd_report_min_resolved_ts_interval, kOnline);
   v.Field("pd-store-heartbeat-tick-interval", pd_store_heartbeat_tick_interval,
           {.online = true, .min = kMilli});
   v.Field("max-peer-down-duration", max_peer_down_duration, kOnline);

@@ -128,6 +128,7 @@ struct RaftstoreSection {
   Size region_split_check_diff;  // 0: derived from the region's size.
   Duration region_compact_check_interval = std::chrono::seconds(10);  // 0: never.
   Duration pd_heartbeat_tick_interval = std::chrono::minutes(1);
+  Duration pd_report_min_resolved_ts_interval = std::chrono::seconds(1);
   Duration pd_store_heartbeat_tick_interval = std::chrono::seconds(10);
   Duration max_peer_down_duration = std::chrono::minutes(10);
   Duration peer_stale_state_check_interval = std::chrono::minutes(1);
@@ -230,7 +231,7 @@ struct PessimisticTxnConfig {
 // [resolved-ts].
 struct ResolvedTsConfig {
   bool enable = true;
-  Duration advance_ts_interval = std::chrono::seconds(20);
+  Duration advance_ts_interval = std::chrono::milliseconds(400);
   void Visit(config::Visitor& v);
 };
 

@@ -136,6 +136,11 @@ std::vector<KeyRule> WorkingRegionKeys() {
             "interval between checks for deleted and expired data to compact; 0: never"),
       Works("raftstore.pd-heartbeat-tick-interval",
             "interval between heartbeats to PD for an unchanged region"),
+      Works("resolved-ts.enable", "advance the timestamps up to which followers serve stale reads"),
+      Works("resolved-ts.advance-ts-interval",
+            "how often they advance; they lag by about three intervals"),
+      Works("raftstore.pd-report-min-resolved-ts-interval",
+            "how often the store's safe timestamp is reported to PD; 0: never"),
       Works("raftstore.pd-store-heartbeat-tick-interval",
             "interval between store heartbeats to PD"),
       Works("raftstore.store-pool-size",
@@ -558,12 +563,10 @@ std::vector<KeyRule> IneffectiveServiceKeys() {
                "incremental-scan-ts-filter-ratio,tso-worker-threads,sink-memory-quota,"
                "old-value-cache-memory-quota,old-value-cache-size}",
                "there is no change data capture"),
-      NoEffect("resolved-ts.{enable,advance-ts-interval,scan-lock-pool-size,memory-quota,"
+      NoEffect("resolved-ts.{scan-lock-pool-size,memory-quota,"
                "incremental-scan-concurrency,memory-quota-active-check-interval,"
                "memory-quota-exceeded-backoff-duration}",
-               "resolved timestamps are not tracked", {"false"}),
-      NoEffect("raftstore.pd-report-min-resolved-ts-interval",
-               "resolved timestamps are not tracked", {"0s"}),
+               "locks are tracked by one thread, in 16 MiB"),
   };
 }
 

@@ -62,6 +62,7 @@ class FakePd : public PdClient {
   void RegionHeartbeat(pdpb::RegionHeartbeatRequest) override {}
   void AskBatchSplit(metapb::Region, uint32_t,
                      Callback<absl::StatusOr<std::vector<pdpb::SplitID>>>) override {}
+  void ReportSafeTs(StoreId, Timestamp, Callback<absl::Status>) override {}
   void ReportBatchSplit(std::vector<metapb::Region>, Callback<absl::Status>) override {}
   void GetRegion(std::string, Callback<absl::StatusOr<PdRegion>>) override {}
   void Tso(Callback<absl::StatusOr<Timestamp>>) override {}

@@ -460,11 +460,13 @@ void Node::Impl::Stop() {
   if (server_ != nullptr) server_->Stop();
   if (status_server_ != nullptr) status_server_->Stop();
   gc_strand_.Stop();
+  resolver_strand_.Stop();
   completions_.Stop();
   memory_strand_.Stop();
   import_pool_.Stop();
   read_pool_.Stop();
   if (coprocessor_) coprocessor_->DropSuspended();
+  if (transactions_) transactions_->storage.safe_points().DropWaiters();
   if (engine_ != nullptr) engine_->EndManualCompactions();
   compactions_.Stop();
   background_.Stop();

@@ -158,6 +158,7 @@ class Node::Impl {
   ThreadExecutor snapshot_strand_{{.name = "snapshot_worker"}, &clock_};
   ThreadExecutor completions_{{.name = "grpc-batch"}, &clock_};
   ThreadExecutor gc_strand_{{.name = "gc-worker"}, &clock_};
+  ThreadExecutor resolver_strand_{{.name = "resolved-ts"}, &clock_};
   ThreadExecutor memory_strand_{{.name = "memory-keeper"}, &clock_};
   MemoryKeeper memory_{&memory_strand_, LargePagesAllowed(&files_)};
   ThreadPool read_pool_{Measured({.name = "unified-read-po"}, &clock_, &metrics_)};

@@ -11,6 +11,7 @@
 #include "server/node/heap_profile.h"
 #include "server/node/node_impl.h"
 #include "server/service/destroy_range.h"
+#include "server/service/safe_ts_service.h"
 
 namespace tikv::server {
 
@@ -111,6 +112,7 @@ void Node::Impl::RegisterGrpc() {
   tikv_service_->Register(server_.get());
   RegisterDestroyRange(server_.get(), &*gate_, engine_.get(), &background_);
   transactions_->deadlocks.Register(server_.get(), config_.storage.max_key_size);
+  RegisterSafeTs(server_.get(), &transactions_->resolver);
   health_.Register(server_.get());
   debug_.emplace(DebugDependencies{engine_.get(), regions_.get(), &background_, &compactions_,
                                    identity_.store, identity_.cluster, identity_.api,
@@ -149,6 +151,7 @@ void Node::Impl::RegisterStatus() {
   deps.recorder = &calls_;
   status_service_.emplace(std::move(deps));
   status_service_->Register(&router_);
+  RegisterSafeTs(&router_, &transactions_->resolver);
   // Few patterns, and methods that have a handler: the labels stay few.
   metrics::Family<metrics::Histogram>& seconds = metrics_.AddHistogramFamily(
       "tikv_status_server_request_duration_seconds", "Duration of requests to the status server.",

@@ -22,9 +22,13 @@ void Node::Impl::StartStorage() {
 void Node::Impl::StartTransactions() {
   transactions_.emplace(TransactionsDependencies{
       regions_.get(), &*reads_, &*gate_, &*pd_, &streams_, &clock_, &completions_, &metrics_, log_,
-      identity_.api, &gc_strand_, engine_->write_files()});
+      identity_.store, engine_.get(), &resolver_strand_, identity_.api, &gc_strand_,
+      engine_->write_files()});
   ConfigureTransactions(config_);
-  if (identity_.api != ApiVersion::kV1Ttl) transactions_->gc_worker.Start();
+  if (identity_.api != ApiVersion::kV1Ttl) {
+    transactions_->gc_worker.Start();
+    if (config_.resolved_ts.enable) transactions_->resolver.Start();
+  }
   txn_metrics_ = metrics_.AddCollector([this](metrics::Samples* samples) {
     for (const char* name : {"tikv_scheduler_contex_total", "tikv_scheduler_running_commands"}) {
       samples->AddGauge(name, "Transaction commands in progress.", {},
@@ -43,6 +47,9 @@ void Node::Impl::ConfigureTransactions(const NodeConfig& config) {
   TxnSettings& settings = transactions_->storage.settings();
   settings.max_write_bytes = config.raftstore.raft_entry_max_size.bytes;
   settings.wake_up_delay = config.pessimistic_txn.wake_up_delay_duration;
+  ResolverSettings& resolver = transactions_->resolver.settings();
+  resolver.interval = config.resolved_ts.advance_ts_interval;
+  resolver.report_interval = config.raftstore.pd_report_min_resolved_ts_interval;
   GcSettings& gc = transactions_->gc_worker.settings();
   gc.batch_keys = config.gc.batch_keys;
   gc.max_write_bytes_per_sec = config.gc.max_write_bytes_per_sec.bytes;

@@ -11,14 +11,18 @@ Transactions::Transactions(const TransactionsDependencies& deps)
           [this](const deadlock::DeadlockRequest& request) { detector.Tell(request); },
           std::bind_front(&PdClient::GetAllStores, deps.pd),
           SafePointsFromPd(std::bind_front(&PdClient::GetGcStates, deps.pd),
-                           deps.api == ApiVersion::kV2)}),
+                           deps.api == ApiVersion::kV2),
+          [this](RegionId region, PeerId peer) { return resolver.ClosedTs(region, peer); }}),
       detector(deps.pd, deps.streams, deps.clock, deps.strand,
                std::bind_front(&LockWaits::OnDeadlock, &storage.waits())),
       deadlocks(deps.clock, deps.metrics),
       commands(deps.gate, &storage, deps.clock),
       gc_worker(GcDependencies{&storage, deps.regions, deps.regions, deps.clock, deps.gc_strand,
                                deps.write_files, deps.log},
-                deps.metrics) {}
+                deps.metrics),
+      resolver(ResolverDependencies{
+          deps.store, deps.regions, &storage, deps.engine, deps.clock, deps.resolver_strand,
+          deps.metrics, deps.log, std::bind_front(&PdClient::ReportSafeTs, deps.pd, deps.store)}) {}
 
 void Transactions::SetMaxLockWait(Duration wait) {
   storage.settings().max_lock_wait = wait;

@@ -5,6 +5,7 @@
 #include "lib/log/logger.h"
 #include "server/node/detector_client.h"
 #include "server/raftstore/store/raft_store.h"
+#include "server/resolved_ts/resolver.h"
 #include "server/service/deadlock_service.h"
 #include "server/service/txn_commands.h"
 #include "server/storage/gc/gc_worker.h"
@@ -22,12 +23,15 @@ struct TransactionsDependencies {
   Executor* strand = nullptr;  // For lock waits and calls to PD.
   metrics::Registry* metrics = nullptr;
   log::Logger log;
+  StoreId store;
+  const engine::Reader* engine = nullptr;
+  Executor* resolver_strand = nullptr;  // May wait for the disk.
   ApiVersion api = ApiVersion::kV1;
   Executor* gc_strand = strand;               // May wait for the disk.
   engine::TableFiles* write_files = nullptr;  // As in GcDependencies.
 };
 
-// Owns the parts and connects them.  The GC worker waits for its Start().
+// Owns the parts and connects them.  The GC worker and the resolver wait for their Start().
 struct Transactions {
   explicit Transactions(const TransactionsDependencies& deps);
 
@@ -39,6 +43,7 @@ struct Transactions {
   DeadlockService deadlocks;
   TxnCommands commands;
   GcWorker gc_worker;
+  Resolver resolver;
 };
 
 }  // namespace tikv::server

@@ -75,6 +75,7 @@ class PdClient {
   virtual void GetRegionById(RegionId id, Callback<absl::StatusOr<PdRegion>> done) = 0;
 
   virtual void Tso(Callback<absl::StatusOr<Timestamp>> done) = 0;
+  virtual void ReportSafeTs(StoreId store, Timestamp safe_ts, Callback<absl::Status> done) = 0;
   virtual void GetGcStates(
       Callback<absl::StatusOr<pdpb::GetAllKeyspacesGCStatesResponse>> done) = 0;
 };

@@ -206,6 +206,15 @@ void PdClientGrpc::ReportBatchSplit(std::vector<metapb::Region> regions,
                                        OnlyStatus<pdpb::ReportBatchSplitResponse>(std::move(done)));
 }
 
+void PdClientGrpc::ReportSafeTs(StoreId store, Timestamp safe_ts, Callback<absl::Status> done) {
+  pdpb::ReportMinResolvedTsRequest request;
+  request.set_store_id(store.value);
+  request.set_min_resolved_ts(safe_ts);
+  Call<pdpb::ReportMinResolvedTsResponse>(
+      "min_resolved_ts", "ReportMinResolvedTS", std::move(request),
+      OnlyStatus<pdpb::ReportMinResolvedTsResponse>(std::move(done)));
+}
+
 void PdClientGrpc::GetRegion(std::string key, Callback<absl::StatusOr<PdRegion>> done) {
   pdpb::GetRegionRequest request;
   request.set_region_key(std::move(key));

@@ -43,6 +43,7 @@ class PdClientGrpc final : public PdClient {
   void AskBatchSplit(metapb::Region region, uint32_t count,
                      Callback<absl::StatusOr<std::vector<pdpb::SplitID>>> done) override;
   void ReportBatchSplit(std::vector<metapb::Region> regions, Callback<absl::Status> done) override;
+  void ReportSafeTs(StoreId store, Timestamp safe_ts, Callback<absl::Status> done) override;
   void GetRegion(std::string key, Callback<absl::StatusOr<PdRegion>> done) override;
   void GetRegionById(RegionId id, Callback<absl::StatusOr<PdRegion>> done) override;
   void Tso(Callback<absl::StatusOr<Timestamp>> done) override;

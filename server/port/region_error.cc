@@ -159,4 +159,18 @@ RegionError RegionError::DiskFull(const std::vector<uint64_t>& stores, std::stri
   return e;
 }
 
+RegionError RegionError::FlashbackInProgress(RegionId region, uint64_t start_ts) {
+  RegionError e = FromMessage(fmt::format("region {} is in the flashback progress with start_ts {}",
+                                          region.value, start_ts));
+  e.error_->mutable_flashbackinprogress()->set_region_id(region.value);
+  e.error_->mutable_flashbackinprogress()->set_flashback_start_ts(start_ts);
+  return e;
+}
+
+RegionError RegionError::FlashbackNotPrepared(RegionId region) {
+  RegionError e = FromMessage(fmt::format("region {} not prepared the flashback", region.value));
+  e.error_->mutable_flashbacknotprepared()->set_region_id(region.value);
+  return e;
+}
+
 }  // namespace tikv::server

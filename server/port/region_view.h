@@ -47,6 +47,7 @@ enum class ViewBasis : uint8_t {
   kLeader,  // This store led the region at some moment after the read began.
   // It probably leads: see RequestHeader::for_write.
   kUnconfirmed,
+  kReplica,  // Good for the replica read or stale read that asked for it.
 };
 
 // Movable; one thread at a time.  Must not outlive the store.  Keys are user keys; nothing outside

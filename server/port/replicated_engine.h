@@ -54,6 +54,12 @@ class ReplicatedEngine {
   virtual void AsyncWrite(const RequestHeader& header, WriteCommand command,
                           Callback<WriteResult> done) = 0;
 
+  // Freezes the region for the flashback that `header` names, or thaws it.  A frozen region serves
+  // only that flashback and closed reads, and neither splits nor merges.  Freezing may be repeated.
+  // REQUIRES: every store knows flashback.
+  virtual void SetFlashback(const RequestHeader& header, bool frozen,
+                            Callback<WriteResult> done) = 0;
+
   // A leader transfer, split or merge then waits until `check` agrees, but no longer than half an
   // election timeout. It is called again at every tick.
   virtual void SetHandoverCheck(HandoverCheck check) = 0;

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include "lib/base/strong_id.h"
 #include "lib/env/clock.h"
@@ -32,6 +33,16 @@ struct RequestTrace {
   MonotonicTime read_end;    // ...and had its result.
 };
 
+// What a leader must do before a follower may read these keys at `ts`: finish its commits on them
+// that are in flight, and place later ones above `ts`.
+struct ReadFence {
+  uint64_t ts = 0;
+  std::string lower;  // Encoded; "" = no bound.
+  std::string upper;
+
+  bool operator==(const ReadFence&) const = default;
+};
+
 // Plain values, copied along with the request.
 struct RequestHeader {
   RegionId region;
@@ -42,7 +53,12 @@ struct RequestHeader {
   uint64_t version = 0;
   uint64_t term = 0;  // 0: not checked.  Older than the current term by more than 1: StaleCommand.
   bool replica_read = false;  // A follower may answer, after a read index.
-  bool stale_read = false;
+  // Of a transactional replica read; else null.  Lives until the request is answered.
+  const ReadFence* fence = nullptr;
+  bool stale_read = false;    // A follower answers DataIsNotReady, unless the read is `closed`.
+  bool closed = false;        // It reads at or below `closed_ts`, so any replica answers by itself.
+  uint64_t closed_ts = 0;     // Of this replica (server/resolved_ts).
+  uint64_t flashback_ts = 0;  // Not 0: it is a step of the flashback with this start timestamp.
   // A leader without a lease may grant an unconfirmed view.  What is read from it counts only once
   // a write with its term as `expected_term` has succeeded, which proves the leadership.
   bool for_write = false;

@@ -11,9 +11,9 @@
 namespace tikv::server {
 namespace {
 
-enum Kind : uint8_t { kPut = 1, kDelete = 2, kDeleteRange = 3 };
+using enum WriteOperation::Kind;
 
-void AppendKind(std::string* out, Kind kind, engine::Cf cf) {
+void AppendKind(std::string* out, WriteOperation::Kind kind, engine::Cf cf) {
   out->push_back(static_cast<char>(kind | (static_cast<uint8_t>(cf) << 4)));
 }
 
@@ -37,37 +37,23 @@ std::optional<std::string_view> ReadDataKey(std::string_view* in) {
   return key;
 }
 
-// One operation from the front of *in; false when the bytes make no sense.
-bool AppendOne(std::string_view* in, engine::WriteBatch* batch) {
-  const auto head = static_cast<uint8_t>(in->front());
-  in->remove_prefix(1);
-  const uint8_t family = head >> 4;
-  if (family > static_cast<uint8_t>(engine::Cf::kWrite)) return false;
-  const auto cf = static_cast<engine::Cf>(family);
-  const auto key = ReadDataKey(in);
-  if (!key.has_value()) return false;
-  switch (head & 0x0F) {
-    case kPut: {
-      const auto value = ReadBytes(in);
-      if (!value.has_value()) return false;
-      batch->Put(cf, *key, *value);
-      return true;
-    }
-    case kDelete:
-      batch->Delete(cf, *key);
-      return true;
-    case kDeleteRange: {
-      const auto end = ReadDataKey(in);
-      if (!end.has_value() || *end <= *key) return false;
-      batch->DeleteRange(cf, *key, *end);
-      return true;
-    }
-    default:
-      return false;
-  }
-}
-
 }  // namespace
+
+std::optional<WriteOperation> WriteOperation::Take(std::string_view* encoded) {
+  if (encoded->empty()) return std::nullopt;
+  const auto head = static_cast<uint8_t>(encoded->front());
+  encoded->remove_prefix(1);
+  const uint8_t family = head >> 4;
+  const auto kind = static_cast<Kind>(head & 0x0F);
+  const auto key = ReadDataKey(encoded);
+  if (family > static_cast<uint8_t>(engine::Cf::kWrite) || !key.has_value()) return std::nullopt;
+  std::optional<std::string_view> value;
+  if (kind == kPut) value = ReadBytes(encoded);
+  if (kind == kDelete) value.emplace();
+  if (kind == kDeleteRange) value = ReadDataKey(encoded);
+  if (!value.has_value() || (kind == kDeleteRange && *value <= *key)) return std::nullopt;
+  return WriteOperation{kind, static_cast<engine::Cf>(family), *key, *value};
+}
 
 void WriteCommand::Put(engine::Cf cf, std::string_view key, std::string_view value) {
   constexpr size_t kHead = 16;  // Kind, prefix and lengths, at most.
@@ -110,9 +96,14 @@ void WriteCommand::Extend(std::string_view first, std::string_view last, bool la
 absl::Status WriteCommand::AppendTo(std::string_view encoded, engine::WriteBatch* batch) {
   const auto mark = batch->Here();
   while (!encoded.empty()) {
-    if (AppendOne(&encoded, batch)) continue;
-    batch->RollBackTo(mark);
-    return InvalidArgument("malformed write command, {} bytes from its end", encoded.size());
+    const std::optional<WriteOperation> op = WriteOperation::Take(&encoded);
+    if (!op.has_value()) {
+      batch->RollBackTo(mark);
+      return InvalidArgument("malformed write command, {} bytes from its end", encoded.size());
+    }
+    if (op->kind == kPut) batch->Put(op->cf, op->data_key, op->value);
+    if (op->kind == kDelete) batch->Delete(op->cf, op->data_key);
+    if (op->kind == kDeleteRange) batch->DeleteRange(op->cf, op->data_key, op->value);
   }
   return absl::OkStatus();
 }

@@ -10,6 +10,7 @@
 #include <absl/status/status.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -20,6 +21,19 @@ class WriteBatch;
 }
 
 namespace tikv::server {
+
+// One operation of an encoded command.  Its views point into the command.
+struct WriteOperation {
+  enum Kind : uint8_t { kPut = 1, kDelete = 2, kDeleteRange = 3 };
+
+  // Takes one from the front of *encoded; nullopt at the end, or when the bytes make no sense.
+  static std::optional<WriteOperation> Take(std::string_view* encoded);
+
+  Kind kind = kPut;
+  engine::Cf cf = engine::Cf::kDefault;
+  std::string_view data_key;
+  std::string_view value;  // Of a range: the data key at its end.
+};
 
 // Keys are user keys, without the data prefix.  Not thread-safe.
 class WriteCommand {

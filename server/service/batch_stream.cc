@@ -165,8 +165,8 @@ absl::Status BatchStream::Dispatch(const Request& request, uint64_t id) {
     SERVED_COMMAND(CheckTxnStatus, checktxnstatus)
     SERVED_COMMAND(TxnHeartBeat, txnheartbeat)
     SERVED_COMMAND(CheckSecondaryLocks, checksecondarylocks)
-    REFUSED_COMMAND(FlashbackToVersion, flashbacktoversion)
-    REFUSED_COMMAND(PrepareFlashbackToVersion, prepareflashbacktoversion)
+    SERVED_COMMAND(FlashbackToVersion, flashbacktoversion)
+    SERVED_COMMAND(PrepareFlashbackToVersion, prepareflashbacktoversion)
     case Request::kCoprocessor:
       return Run<coprocessor::Response>(Method::kCoprocessor, request.coprocessor(), id,
                                         [](Reply* r) { return r->mutable_coprocessor(); });

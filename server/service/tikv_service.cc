@@ -150,11 +150,15 @@ void TikvService::RegisterTxn(rpc::Server* server) {
   Serve<ScanLockRequest, ScanLockResponse>(server, "KvScanLock", Method::kScanLock);
   Serve<ResolveLockRequest, ResolveLockResponse>(server, "KvResolveLock", Method::kResolveLock);
   Serve<DeleteRangeRequest, DeleteRangeResponse>(server, "KvDeleteRange", Method::kDeleteRange);
+  Serve<PrepareFlashbackToVersionRequest, PrepareFlashbackToVersionResponse>(
+      server, "KvPrepareFlashbackToVersion", Method::kPrepareFlashbackToVersion);
+  Serve<FlashbackToVersionRequest, FlashbackToVersionResponse>(server, "KvFlashbackToVersion",
+                                                               Method::kFlashbackToVersion);
   Serve<MvccGetByKeyRequest, MvccGetByKeyResponse>(server, "MvccGetByKey", Method::kMvccGetByKey);
   Serve<MvccGetByStartTsRequest, MvccGetByStartTsResponse>(server, "MvccGetByStartTs",
                                                            Method::kMvccGetByStartTs);
-  // A hint that lets resolved timestamps pass a pipelined transaction.  This store keeps none, and
-  // the primary lock alone decides a transaction's outcome, so there is nothing to record.
+  // A hint that lets resolved timestamps pass a pipelined transaction.  Here its locks hold
+  // up only the stale reads of their own keys, so there is nothing to record.
   rpc::Unary<BroadcastTxnStatusRequest, BroadcastTxnStatusResponse>(
       *server, TikvPath("BroadcastTxnStatus"),
       [this](const BroadcastTxnStatusRequest& request, const rpc::CallContext&,
@@ -183,13 +187,6 @@ void TikvService::RegisterRegionCalls(rpc::Server* server) {
       [this](const kvrpcpb::SplitRegionRequest& request, const rpc::CallContext&,
              rpc::Responder<kvrpcpb::SplitRegionResponse> responder) {
         SplitRegion(request, std::move(responder));
-      });
-  // No safe timestamps are kept: 0 = unknown, which clients ignore.
-  rpc::Unary<kvrpcpb::StoreSafeTSRequest, kvrpcpb::StoreSafeTSResponse>(
-      *server, TikvPath("GetStoreSafeTS"),
-      [](const kvrpcpb::StoreSafeTSRequest&, const rpc::CallContext&,
-         rpc::Responder<kvrpcpb::StoreSafeTSResponse> responder) {
-        responder.Reply(kvrpcpb::StoreSafeTSResponse());
       });
   rpc::Unary<kvrpcpb::CheckLeaderRequest, kvrpcpb::CheckLeaderResponse>(
       *server, TikvPath("CheckLeader"),

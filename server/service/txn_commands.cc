@@ -13,6 +13,9 @@ void TxnCommands::Start(std::string_view name, const kvrpcpb::Context& context, 
   if (!error && plan.range && plan.access != Access::kRead) {
     error = gate_->CheckTxnRange(name, plan.range->lower, plan.range->upper);
   }
+  if (!error && plan.flashback) {
+    error = gate_->CheckTxnRange(name, plan.flashback->range.lower, plan.flashback->range.upper);
+  }
   if (error) return command->Fail(std::move(error));
   storage_->Run(gate_->Header(context, trace), std::move(command));
 }

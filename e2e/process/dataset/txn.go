@@ -17,8 +17,10 @@ import (
 // Txn is a Client that runs one transaction per call.  Writes take turns among two-phase, async and
 // one-phase commit.
 type Txn struct {
-	KV     *txnkv.Client
-	writes atomic.Uint64
+	KV *txnkv.Client
+	// Snapshot, if not nil, supplies what reads use in place of a leaders' snapshot as of now.
+	Snapshot func(now uint64) *txnkv.KVSnapshot
+	writes   atomic.Uint64
 }
 
 // NewTxn connects to the PD members at the comma-separated addresses.
@@ -81,6 +83,9 @@ func (t *Txn) snapshot(ctx context.Context) (*txnkv.KVSnapshot, error) {
 	now, err := t.KV.GetTimestamp(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if t.Snapshot != nil {
+		return t.Snapshot(now), nil
 	}
 	return t.KV.GetSnapshot(now), nil
 }

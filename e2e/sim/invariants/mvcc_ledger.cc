@@ -158,6 +158,11 @@ void MvccLedger::CheckOldLock(const std::string& key, const Change& change) {
   }
 }
 
+void MvccLedger::AddWrite(Txn* txn, const std::string& key, KeyVersion version) {
+  if (!txn->writes.contains(key)) txn->closed_ts = std::max(txn->closed_ts, closed_ts(key));
+  txn->writes[key] = std::move(version);
+}
+
 void MvccLedger::CheckNewLock(const std::string& key, const Change& change) {
   const Key& state = keys_[key];
   if (!IsPrewritten(state.lock) || state.lock == change.lock_before) return;
@@ -179,7 +184,7 @@ void MvccLedger::CheckNewLock(const std::string& key, const Change& change) {
     return;
   }
   txn.primary = lock.primary;
-  txn.writes[key] = std::move(version);
+  AddWrite(&txn, key, std::move(version));
   txn.locked.insert(key);
   progress_.try_emplace(txn.start_ts);
 }
@@ -205,7 +210,7 @@ void MvccLedger::TakeCommitRecord(const std::string& key, const Change& change,
     if (IsPrewritten(change.lock_before)) {
       return Fail("I27", txn.start_ts, key, "it commits under another transaction's lock");
     }
-    txn.writes[key] = std::move(version);
+    AddWrite(&txn, key, std::move(version));
     return;
   }
   progress.commits_lock = true;
@@ -331,6 +336,11 @@ void MvccLedger::Commit(Txn* txn, uint64_t commit_ts, Protocol protocol) {
   txn->protocol = protocol;
   for (const std::string& key : txn->rolled_back) {
     if (txn->writes.contains(key)) Fail("I26", txn->start_ts, key, "it commits after a rollback");
+  }
+  if (commit_ts <= txn->closed_ts) {
+    Fail("I24", txn->start_ts, txn->primary,
+         fmt::format("it commits at {}, but a replica closed {} without its write", commit_ts,
+                     txn->closed_ts));
   }
   on_commit_(*txn);
   for (const auto& [key, version] : txn->writes) keys_[key].versions[commit_ts] = version;

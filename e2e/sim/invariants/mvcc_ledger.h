@@ -22,7 +22,7 @@ struct KeyVersion {
   std::string value;
 };
 
-// I26, I27, I28 and I33 of README.md.  It mirrors the three column families, and keeps every
+// I24, I26, I27, I28 and I33 of README.md.  It mirrors the three column families, and keeps every
 // committed version, even after GC.
 //
 // A transaction counts as committed from the moment at which nobody may roll it back: when its
@@ -37,6 +37,7 @@ class MvccLedger {
     uint64_t start_ts = 0;
     uint64_t commit_ts = 0;  // 0: not committed.
     Protocol protocol = Protocol::kTwoPhase;
+    uint64_t closed_ts = 0;  // The highest that one of its keys had before it first wrote there.
     std::string primary;
     std::map<std::string, KeyVersion> writes;  // All that was ever prewritten.
     std::set<std::string> locked;              // Those of `writes` that are locked now.
@@ -65,6 +66,9 @@ class MvccLedger {
   // The keys that have a replicated lock of any type.
   std::vector<std::string> LockedKeys() const;
   uint64_t collected() const { return collected_; }  // Commit records that GC has removed.
+
+  // Up to which timestamp some replica would now serve a stale read of the key.
+  std::function<uint64_t(const std::string&)> closed_ts = [](const std::string&) { return 0; };
 
  private:
   using Records = std::map<uint64_t, server::WriteRecord>;  // By commit_ts.
@@ -96,6 +100,7 @@ class MvccLedger {
   template <class Record>
   KeyVersion VersionOf(const std::string& key, const Record& record);
 
+  void AddWrite(Txn* txn, const std::string& key, KeyVersion version);
   void CheckOldLock(const std::string& key, const Change& change);
   void CheckNewLock(const std::string& key, const Change& change);
   void TakeCommitRecord(const std::string& key, const Change& change, uint64_t commit_ts);

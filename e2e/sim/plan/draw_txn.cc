@@ -27,6 +27,9 @@ void DrawTxnOptions(Plan* plan) {
   o.batch_keys = Chance(&r, 0.5) ? 1024 : static_cast<uint32_t>(r.Between(1, 3));
   o.async_commit_window = LogTime(&r, milliseconds(5), seconds(5));
   o.memory_locks = Chance(&r, 0.75);
+  Random resolved(plan->seed, "plan/resolved-ts");
+  o.resolved_ts_interval =
+      Chance(&resolved, 0.25) ? Duration(0) : LogTime(&resolved, milliseconds(50), seconds(1));
   if (Chance(&r, 0.4)) return;
   o.gc_lifetime = std::max(LogTime(&r, milliseconds(300), seconds(10)), 50 * write);
   o.gc_interval = LogTime(&r, milliseconds(500), seconds(5));

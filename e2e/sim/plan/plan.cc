@@ -116,6 +116,7 @@ void Options::Visit(config::Visitor& v) {
   v.Field("client-timeout", client_timeout, {.min = 1e7});
   v.Field("batch-keys", batch_keys, {.min = 1});
   v.Field("async-commit-window", async_commit_window, {.min = 1e6});
+  v.Field("resolved-ts-interval", resolved_ts_interval);
   v.Field("memory-locks", memory_locks);
   v.Field("gc-lifetime", gc_lifetime);
   v.Field("gc-interval", gc_interval, {.min = 1e8});

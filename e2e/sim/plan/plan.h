@@ -67,8 +67,10 @@ struct Options {
   Duration client_timeout = std::chrono::seconds(10);
   uint32_t batch_keys = 1024;  // The most that a client puts into one request.
   Duration async_commit_window = std::chrono::seconds(2);  // Then it falls back to two phases.
-  bool memory_locks = true;   // Leaders keep young pessimistic locks in memory only.
-  Duration gc_lifetime = {};  // PD's gc.lifetime; 0: nothing is collected.
+  Duration resolved_ts_interval =
+      std::chrono::milliseconds(400);  // 0: off, as without transactions.
+  bool memory_locks = true;            // Leaders keep young pessimistic locks in memory only.
+  Duration gc_lifetime = {};           // PD's gc.lifetime; 0: nothing is collected.
   Duration gc_interval =
       std::chrono::seconds(10);  // Between PD's runs, and between a store's polls.
 

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 
+#include "lib/base/memcomparable.h"
 #include "lib/engine/mem/mem_engine.h"
 #include "pd/cluster/cluster.h"
 #include "pd/meta/replicated_store.h"
+#include "server/codec/keys.h"
 #include "server/raftstore/store/raft_store.h"
+#include "server/resolved_ts/resolver.h"
 
 namespace tikv::sim {
 namespace {
@@ -91,6 +94,7 @@ Cluster::Cluster(const Plan& plan, LogSink log, Violate violate)
       applied_writes_(
           [this](const engine::WriteBatch& batch) { txn_ledger_.mvcc().Apply(batch); }) {
   scheduler_.SetSupervisor(&world_);
+  txn_ledger_.mvcc().closed_ts = [this](const std::string& key) { return ClosedTsOf(key); };
   const Options& o = plan_.options;
   link_quality_ = {.delay = o.network_delay, .jitter = o.network_jitter};
   if (o.network_tail > 0) {
@@ -233,6 +237,7 @@ StoreNodeOptions Cluster::StoreOptions(uint32_t number) {
   options.apply_workers = plan_.options.apply_workers;
   options.seed = plan_.seed;
   options.max_lock_wait = plan_.options.max_lock_wait;
+  if (plan_.transactional()) options.resolved_ts_interval = plan_.options.resolved_ts_interval;
   options.memory_locks = plan_.options.memory_locks;
   options.gc_interval = plan_.options.gc_interval;
   options.preemptions = plan_.options.preemptions;
@@ -347,6 +352,20 @@ std::map<std::string, uint64_t> Cluster::Counts() const {
   counts["merges"] = region_ledger_.merges().committed();
   counts["messages"] = network_.messages();
   return counts;
+}
+
+uint64_t Cluster::ClosedTsOf(const std::string& key) const {
+  const std::string encoded = EncodeMemcomparable(key);
+  uint64_t highest = 0;
+  for (const auto& store : stores_) {
+    const server::Resolver* resolver = store->node.resolver();
+    if (resolver == nullptr) continue;
+    for (const auto& [id, replica] : store->witness.replicas()) {
+      if (!server::InRange(encoded, replica.region.start_key(), replica.region.end_key())) continue;
+      highest = std::max(highest, resolver->ClosedTs(RegionId(id), replica.peer));
+    }
+  }
+  return highest;
 }
 
 }  // namespace tikv::sim

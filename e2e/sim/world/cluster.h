@@ -80,7 +80,8 @@ class Cluster {
   void AddPdHost(PdNodeOptions options);
   // `alone`: its replicas need nobody else to go on.
   void Rehearse(Host* host, RaftLedger* ledger, bool alone);
-  bool IsLost(const std::string& address) const;  // Of a store.
+  uint64_t ClosedTsOf(const std::string& key) const;  // The highest of its replicas.
+  bool IsLost(const std::string& address) const;      // Of a store.
   StoreNodeOptions StoreOptions(uint32_t number);
   std::shared_ptr<log::Output> LogOf(const std::string& machine) const;  // Null: nobody listens.
   std::function<void(std::string_view)> TraceOf(const std::string& client) const;  // Likewise.

@@ -6,6 +6,7 @@
 #include "e2e/sim/world/sessions.h"
 #include "lib/sim/probes.h"
 #include "server/raftstore/store/raft_store.h"
+#include "server/resolved_ts/resolver.h"
 
 namespace tikv::sim {
 namespace {
@@ -39,6 +40,8 @@ constexpr uint64_t kIdleTasksPerTick = 80;
 constexpr uint64_t kIdleTasksPerSave = 10;
 // Each round of PD's garbage collector scans every region for locks, which may wake it.
 constexpr uint64_t kIdleTasksPerLockScan = 20;
+// A round of the resolver: a timestamp, a visit to each shard, and messages to and from each store.
+constexpr uint64_t kIdleTasksPerResolve = 80;
 // One operation in so many has to be answered, whatever happens.
 constexpr uint64_t kLeastShare = 10;
 // A server is done with every call by then, whether it could carry it out or not.
@@ -128,6 +131,7 @@ class Run {
     Demand("I44", kLongestCall, [this] { return FindUnanswered(); });
     Demand("I34", kLongestCall, [this] { return FindWaitingCommands(); });
     Demand("I45", Allow(kTidying), [this] { return FindAwake(); });
+    Demand("I24", Allow(kTidying), [this] { return FindStuckSafeTs(); });
     CheckIdle();
     return Finish();
   }
@@ -230,6 +234,21 @@ class Run {
     return "";
   }
 
+  std::string FindStuckSafeTs() {
+    if (!plan_.transactional() || plan_.options.resolved_ts_interval == Duration(0) ||
+        !cluster_.txn_ledger().mvcc().LockedKeys().empty()) {
+      return "";
+    }
+    for (const auto& store : cluster_.stores()) {
+      const server::Resolver* resolver = store->node.resolver();
+      if (resolver == nullptr || store->removed) continue;
+      if (resolver->safe_ts() > cluster_.txn_ledger().acknowledged()) continue;
+      return fmt::format("the safe timestamp of {} stays at {}", store->name(),
+                         resolver->safe_ts());
+    }
+    return "";
+  }
+
   // Only who has lost what its disk held may stay away.
   std::string FindDead() {
     for (const Host* host : cluster_.hosts()) {
@@ -253,9 +272,12 @@ class Run {
   void CheckIdle() {
     constexpr uint64_t kSeconds = 10;
     const auto ticks = static_cast<uint64_t>(seconds(kSeconds) / plan_.options.tick);
-    const uint64_t allowed = kIdleTasksPerSecond * kSeconds +
-                             kIdleTasksPerTick * plan_.options.shards * ticks +
-                             kIdleTasksPerLockScan * LockScansIn(seconds(kSeconds));
+    const Duration interval = cluster_.stores().front()->node.options().resolved_ts_interval;
+    const auto resolves =
+        static_cast<uint64_t>(interval == Duration(0) ? 0 : seconds(kSeconds) / interval);
+    const uint64_t allowed =
+        kIdleTasksPerSecond * kSeconds + kIdleTasksPerTick * plan_.options.shards * ticks +
+        kIdleTasksPerLockScan * LockScansIn(seconds(kSeconds)) + kIdleTasksPerResolve * resolves;
     // PD saves the next bound when half of the interval is left.
     const Duration between_saves = plan_.options.tso_save_interval / 2;
     const auto saves = static_cast<uint64_t>(seconds(kSeconds) / between_saves);

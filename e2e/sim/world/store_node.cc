@@ -117,6 +117,7 @@ struct StoreNode::Process {
   Strands apply_workers{&machine, "apply-", node->options_.apply_workers};
   std::unique_ptr<Executor> snapshot_strand = machine.NewStrand("snapshot_worker");
   std::unique_ptr<Executor> completions = machine.NewStrand("grpc-batch");
+  std::unique_ptr<Executor> resolver_strand = machine.NewStrand("resolved-ts");
   std::unique_ptr<TaskRunner> read_pool = machine.NewPool("unified-read-po", kReadThreads);
   std::unique_ptr<TaskRunner> background = machine.NewPool("background", kBackgroundThreads);
   LateRunner late_background{background.get(), completions.get(), node->options_.background_delay,
@@ -251,12 +252,17 @@ absl::Status StoreNode::Process::Serve() {
   gate.emplace(pd->cluster_id(), kApi, clock);
   reads.emplace(regions.get(), read_pool.get(), clock);
   transactions.emplace(server::TransactionsDependencies{
-      regions.get(), &*reads, &*gate, &*pd, &streams, clock, completions.get(), &registry, log});
+      regions.get(), &*reads, &*gate, &*pd, &streams, clock, completions.get(), &registry, log, id,
+      engine.get(), resolver_strand.get()});
   transactions->SetMaxLockWait(node->options_.max_lock_wait);
   transactions->storage.settings().memory_locks = node->options_.memory_locks;
   transactions->gc_worker.settings().poll_interval = node->options_.gc_interval;
   transactions->gc_worker.settings().batch_keys = kGcBatchKeys;
   transactions->gc_worker.Start();
+  if (node->options_.resolved_ts_interval > Duration(0)) {
+    transactions->resolver.settings().interval = node->options_.resolved_ts_interval;
+    transactions->resolver.Start();
+  }
   raw_storage.emplace(kApi, regions.get(), &*reads, clock);
   raw_commands.emplace(&*gate, &*raw_storage);
   server = std::make_unique<rpc::Server>(rpc::ServerOptions());
@@ -340,6 +346,10 @@ size_t StoreNode::batched_requests() const {
 
 size_t StoreNode::txn_commands() const {
   return serving() ? process_->transactions->storage.running() : 0;
+}
+
+const server::Resolver* StoreNode::resolver() const {
+  return serving() ? &process_->transactions->resolver : nullptr;
 }
 
 size_t StoreNode::HashKeys(const metapb::Region& range) {

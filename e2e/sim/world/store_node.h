@@ -22,7 +22,8 @@
 
 namespace tikv::server {
 class RaftStore;
-}
+class Resolver;
+}  // namespace tikv::server
 
 namespace tikv::sim {
 
@@ -39,6 +40,7 @@ struct StoreNodeOptions {
   Duration max_lock_wait = std::chrono::seconds(1);
   bool memory_locks = true;  // These are as in the plan's Options.
   Duration gc_interval = std::chrono::seconds(10);
+  Duration resolved_ts_interval{0};
   double preemptions = 0;
   double cache_misses = 0;
   Duration background_delay{0};
@@ -80,6 +82,7 @@ class StoreNode {
   SimFileSystem* disk() const { return disk_; }
   // Of the present process; null before it serves.
   server::RaftStore* regions() const;
+  const server::Resolver* resolver() const;
   const engine::KvEngine* engine() const;
   uint64_t store_id() const;        // 0: not known yet.
   Duration OldestCall() const;      // See SimService.

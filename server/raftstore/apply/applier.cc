@@ -20,6 +20,10 @@ ApplyOutcome Refused(const absl::Status& why) {
 
 ApplyOutcome RefusedForMerge() { return Refused(FailedPrecondition("the region is being merged")); }
 
+ApplyOutcome RefusedForFlashback() {
+  return Refused(FailedPrecondition("the region is in a flashback"));
+}
+
 bool IsOfEpoch(const AdminEntry& entry, const metapb::Region& region) {
   return entry.version == region.region_epoch().version() &&
          entry.conf_ver == region.region_epoch().conf_ver();
@@ -82,7 +86,7 @@ absl::StatusOr<ApplyOutcome> Applier::ApplyWrite(std::string_view data, engine::
   RETURN_IF_ERROR(WriteCommand::AppendTo(entry.commands, batch));
   written_keys_ += batch->count() - before;
   written_bytes_ += entry.commands.size();
-  return ApplyOutcome();
+  return ApplyOutcome{.commands = entry.commands};
 }
 
 absl::StatusOr<ApplyOutcome> Applier::ApplyAdmin(std::string_view data, engine::WriteBatch* batch) {
@@ -102,6 +106,9 @@ absl::StatusOr<ApplyOutcome> Applier::ApplyAdmin(std::string_view data, engine::
       return current ? ApplyCommitMerge(batch) : EpochNotMatch();
     case raft_cmdpb::AdminCmdType::RollbackMerge:
       return current ? ApplyRollbackMerge(batch) : EpochNotMatch();
+    case raft_cmdpb::AdminCmdType::PrepareFlashback:
+    case raft_cmdpb::AdminCmdType::FinishFlashback:
+      return current ? ApplyFlashback(request, batch) : EpochNotMatch();
     case raft_cmdpb::AdminCmdType::CompactLog:
       return ApplyCompactLog(request.compact_log());
     default:
@@ -122,6 +129,7 @@ ApplyOutcome Applier::ApplyPeers(const raft_cmdpb::AdminRequest& request,
 ApplyOutcome Applier::ApplySplit(const raft_cmdpb::BatchSplitRequest& request,
                                  engine::WriteBatch* batch) {
   if (merge_ != nullptr) return RefusedForMerge();
+  if (region_->is_in_flashback()) return RefusedForFlashback();
   absl::StatusOr<std::vector<metapb::Region>> regions = SplitRegions(*region_, request);
   if (!regions.ok()) return Refused(regions.status());
   SetRegion(regions->back(), nullptr, batch);
@@ -141,6 +149,7 @@ ApplyOutcome Applier::ApplyCompactLog(const raft_cmdpb::CompactLogRequest& reque
 ApplyOutcome Applier::ApplyPrepareMerge(const raft_cmdpb::AdminRequest& request,
                                         engine::WriteBatch* batch) {
   if (merge_ != nullptr) return RefusedForMerge();
+  if (region_->is_in_flashback()) return RefusedForFlashback();
   const absl::StatusOr<MergeState> merge = PrepareMerge(*region_, request);
   if (!merge.ok()) return Refused(merge.status());
   SetRegion(merge->is_source() ? merge->source : merge->target,
@@ -167,6 +176,23 @@ ApplyOutcome Applier::ApplyRollbackMerge(engine::WriteBatch* batch) {
   PROBE("merge: is rolled back");
   SetRegion(RolledBackRegion(*merge_), nullptr, batch);
   return {.effect = MergeAdvanced{}};
+}
+
+// Both kinds of entry name their flashback.
+ApplyOutcome Applier::ApplyFlashback(const raft_cmdpb::AdminRequest& request,
+                                     engine::WriteBatch* batch) {
+  if (merge_ != nullptr) return RefusedForMerge();
+  const uint64_t start_ts = request.prepare_flashback().start_ts();
+  if (region_->is_in_flashback() && region_->flashback_start_ts() != start_ts) {
+    return RefusedForFlashback();
+  }
+  const bool frozen = request.cmd_type() == raft_cmdpb::AdminCmdType::PrepareFlashback;
+  if (frozen == region_->is_in_flashback()) return {};
+  metapb::Region region = *region_;
+  region.set_is_in_flashback(frozen);
+  region.set_flashback_start_ts(frozen ? start_ts : 0);
+  SetRegion(std::move(region), nullptr, batch);
+  return {.effect = FlashbackChanged{}};
 }
 
 bool Applier::CompletesMerge(const eraftpb::Entry& entry) const {

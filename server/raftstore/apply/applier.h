@@ -50,8 +50,10 @@ struct MergeAdvanced {};
 struct RegionMerged {
   MergePtr merge;
 };
+// The region was frozen for a flashback, or thawed.
+struct FlashbackChanged {};
 using ApplyEffect = std::variant<std::monostate, PeersChanged, RegionSplit, LogCompacted,
-                                 MergeAdvanced, RegionMerged>;
+                                 MergeAdvanced, RegionMerged, FlashbackChanged>;
 
 // The epoch check failed, or the command broke its rules; nothing was changed by it.
 enum class ApplyVerdict : uint8_t { kDone, kEpochNotMatch, kRefused };
@@ -61,6 +63,7 @@ struct ApplyOutcome {
   ApplyVerdict verdict = ApplyVerdict::kDone;
   std::string reason;  // When refused.
   ApplyEffect effect;
+  std::string_view commands;  // The WriteCommands that it added to the batch; into the entry.
 };
 
 // Pure: no engine, no thread.  Everything it decides depends on the entries alone, so that all
@@ -113,6 +116,7 @@ class Applier {
                                  engine::WriteBatch* batch);
   ApplyOutcome ApplyCommitMerge(engine::WriteBatch* batch);
   ApplyOutcome ApplyRollbackMerge(engine::WriteBatch* batch);
+  ApplyOutcome ApplyFlashback(const raft_cmdpb::AdminRequest& request, engine::WriteBatch* batch);
   void SetRegion(metapb::Region region, MergePtr merge, engine::WriteBatch* batch);
 
   RegionPtr region_;

@@ -1,4 +1,5 @@
-// Sees what the replicas of one store are and may do, as it happens: for simulations.
+// Sees what the replicas of one store are and may do, as it happens: the simulator's probe.
+// Features use RegionObserver instead.
 #pragma once
 
 #include <cstdint>

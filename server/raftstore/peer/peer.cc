@@ -4,6 +4,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
+#include "server/raftstore/peer/read_context.h"
 
 namespace tikv::server {
 
@@ -113,9 +114,24 @@ void Peer::Step(const metapb::Peer& from, eraftpb::Message message, MonotonicTim
   if (message.msg_type() == eraftpb::MsgTimeoutNow && node_->applied() < node_->commit()) {
     campaign_order_ = std::make_unique<eraftpb::Message>(message);
   }
+  if (message.msg_type() == eraftpb::MsgReadIndexResp) CheckFenced(&message);
   // Messages that do not fit (a peer that is not ours, a stale answer) are as good as lost.
   node_->Step(std::move(message)).IgnoreError();
   if (node_->leader() == from.id()) leader_seen_ = now;
+}
+
+// Restores the context that was sent.  A leader of an older release knows no fences, so
+// transactional reads must go to it instead.
+void Peer::CheckFenced(eraftpb::Message* answer) {
+  if (answer->entries_size() != 1) return;
+  std::optional<ReadContext> context = ReadContext::Decode(answer->entries(0).data());
+  if (!context.has_value() || !context->fence.has_value()) return;
+  if (std::exchange(context->fenced, false)) {
+    return answer->mutable_entries(0)->set_data(context->Encode());
+  }
+  reads_.FailIf([this](const RequestHeader& header) {
+    return header.fence == nullptr ? RegionError() : LeadershipLost();
+  });
 }
 
 void Peer::Tick(MonotonicTime now) {

@@ -111,6 +111,10 @@ class Peer {
   void Tick(MonotonicTime now);
   void Write(const RequestHeader& header, WriteCommand command, Callback<WriteResult> done);
   void Read(const RequestHeader& header, MonotonicTime now, Callback<ReadResult> done);
+  // For RequestHeader::closed.  It may be asleep.
+  ReadResult ReadClosed(const RequestHeader& header);
+  // As ReplicatedEngine::SetFlashback.
+  void SetFlashback(const RequestHeader& header, bool frozen, Callback<WriteResult> done);
   // Checks before anything that only a leader does under the given version; empty = go on.
   RegionError CheckAdmin(const RequestHeader& header);
   // The epoch of the region goes with it.  An error reaches `done` too.
@@ -193,6 +197,7 @@ class Peer {
   void Retire();
   // The same with another error, at shutdown.
   void FailAll(absl::FunctionRef<RegionError()> error);
+  bool HasLease(MonotonicTime now) const;
   // Renews or ends the lease that RPC threads see.
   void RefreshLease();
 
@@ -217,12 +222,12 @@ class Peer {
   RegionError LeadershipLost() const;
   void TickUndecidedProposals();
   void TickDeferredTransfer();
+  void CheckFenced(eraftpb::Message* answer);
   void TickReads(MonotonicTime now);
   void OnRole(const raft::SoftState& state);
   const metapb::Peer* FindKnownPeer(uint64_t id) const;
   void RememberOutsider(const metapb::Peer& peer);
   bool CanLease() const;
-  bool HasLease(MonotonicTime now) const;
   void EndLease();
   RegionView MakeView(ViewBasis basis);
   void RestartViews();

@@ -32,6 +32,10 @@ std::string_view LabelOf(raft_cmdpb::AdminCmdType type) {
       return "commit_merge";
     case raft_cmdpb::AdminCmdType::RollbackMerge:
       return "rollback_merge";
+    case raft_cmdpb::AdminCmdType::PrepareFlashback:
+      return "prepare_flashback";
+    case raft_cmdpb::AdminCmdType::FinishFlashback:
+      return "finish_flashback";
     default:
       CHECK(type == raft_cmdpb::AdminCmdType::CompactLog);
       return "compact";
@@ -44,6 +48,7 @@ RegionError Peer::CheckWrite(const RequestHeader& header, const WriteCommand& co
   if (RegionError e = CheckReplica(header, State(), CheckKind::kLeaderRequest)) return e;
   if (!VersionMatches(header, region())) return EpochNotMatch(header.version);
   if (applier_.frozen()) return RegionError::Merging(region_id());
+  if (RegionError e = CheckFlashback(header, region())) return e;
   if (const std::string* key = KeyOutside(command, region())) {
     return RegionError::KeyNotInRegion(*key, region_id(), region().start_key(), region().end_key());
   }
@@ -89,7 +94,19 @@ void Peer::Write(const RequestHeader& header, WriteCommand command, Callback<Wri
 RegionError Peer::CheckAdmin(const RequestHeader& header) {
   if (RegionError e = CheckReplica(header, State(), CheckKind::kLeaderRequest)) return e;
   if (!VersionMatches(header, region())) return EpochNotMatch(header.version);
-  return merge() == nullptr ? RegionError() : RegionError::Merging(region_id());
+  return merge() == nullptr ? CheckFlashback(header, region()) : RegionError::Merging(region_id());
+}
+
+void Peer::SetFlashback(const RequestHeader& header, bool frozen, Callback<WriteResult> done) {
+  CHECK_NE(header.flashback_ts, 0U);
+  RequestHeader expected = header;
+  if (frozen && !region().is_in_flashback()) expected.flashback_ts = 0;
+  if (RegionError error = CheckAdmin(expected)) return std::move(done)({std::move(error), 0});
+  raft_cmdpb::AdminRequest request;
+  request.set_cmd_type(frozen ? raft_cmdpb::AdminCmdType::PrepareFlashback
+                              : raft_cmdpb::AdminCmdType::FinishFlashback);
+  request.mutable_prepare_flashback()->set_start_ts(header.flashback_ts);
+  ProposeAdmin(request, std::move(done));
 }
 
 void Peer::ProposeAdmin(const raft_cmdpb::AdminRequest& request, ProposalDone done) {
@@ -192,7 +209,7 @@ void Peer::ProposeWrites() {
 
 void Peer::Flush(MonotonicTime now) {
   ProposeWrites();
-  if (auto context = reads_.StartBatch(now)) node_->ReadIndex(*std::move(context));
+  if (auto context = reads_.StartBatch(now, node_->term())) node_->ReadIndex(*std::move(context));
 }
 
 RegionError Peer::CheckRead(const RequestHeader& header) const {
@@ -201,11 +218,19 @@ RegionError Peer::CheckRead(const RequestHeader& header) const {
   if (RegionError e = CheckReplica(header, State(), kind)) return e;
   if (!VersionMatches(header, region())) return EpochNotMatch(header.version);
   if (applier_.frozen()) return RegionError::Merging(region_id());
-  if (IsLeader()) return {};
-  // No safe timestamps are kept: the client falls back to the leader.
-  if (header.stale_read) return RegionError::DataIsNotReady(region_id(), id_, 0);
+  if (header.closed) return {};
+  if (IsLeader()) return CheckFlashback(header, region());
+  if (header.stale_read) return RegionError::DataIsNotReady(region_id(), id_, header.closed_ts);
   if (node_->leader() == 0) return RegionError::NotLeader(region_id(), nullptr);
   return {};
+}
+
+ReadResult Peer::ReadClosed(const RequestHeader& header) {
+  CHECK(header.closed && header.stale_read);
+  if (RegionError error = CheckRead(header)) return {std::move(error), {}};
+  context_.metrics->stale_reads_served.Add();
+  PROBE("peer: serves a stale read by itself");
+  return {{}, MakeView(ViewBasis::kReplica)};
 }
 
 void Peer::Read(const RequestHeader& header, MonotonicTime now, Callback<ReadResult> done) {
@@ -232,7 +257,7 @@ void Peer::ServeReads() {
   if (reads_.empty()) return;
   for (PendingRead& read : reads_.TakeReady(apply_state().applied)) {
     // The region may have changed while the read waited.
-    RegionError error;
+    RegionError error = CheckFlashback(read.header, region());
     if (installing()) error = RegionError::ReadIndexNotReady(region_id(), "applying a snapshot");
     if (!VersionMatches(read.header, region())) error = EpochNotMatch(read.header.version);
     if (error) {
@@ -240,7 +265,9 @@ void Peer::ServeReads() {
     } else {
       context_.observer->OnRead(region_id(), id_, false);
       if (!IsLeader()) context_.metrics->follower_reads_served.Add();
-      std::move(read.done)(ReadResult{{}, MakeView(ViewBasis::kLeader)});
+      const bool as_replica = read.header.replica_read && !IsEstablishedLeader();
+      std::move(read.done)(
+          ReadResult{{}, MakeView(as_replica ? ViewBasis::kReplica : ViewBasis::kLeader)});
     }
   }
 }
@@ -278,7 +305,7 @@ RegionView Peer::MakeView(ViewBasis basis) {
 
 bool Peer::CanLease() const {
   return node_->LeaseStamp() != 0 && !installing() && !applier_.frozen() &&
-         applier_.applied_term() == node_->term();
+         !region().is_in_flashback() && applier_.applied_term() == node_->term();
 }
 
 bool Peer::HasLease(MonotonicTime now) const {

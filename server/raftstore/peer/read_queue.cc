@@ -2,15 +2,17 @@
 
 #include <algorithm>
 
-#include "lib/base/bytes.h"
+#include "server/raftstore/peer/read_context.h"
 
 namespace tikv::server {
 
-std::optional<std::string> ReadQueue::StartBatch(MonotonicTime now) {
+std::optional<std::string> ReadQueue::StartBatch(MonotonicTime now, uint64_t term) {
   if (fresh_.empty()) return std::nullopt;
-  std::string context;
-  PutBig64(&context, peer_id_);
-  PutBig64(&context, next_++);
+  ReadContext batch{peer_id_, next_++, term};
+  for (const PendingRead& read : fresh_) {
+    if (read.header.fence != nullptr) batch.Include(*read.header.fence);
+  }
+  std::string context = batch.Encode();
   batches_.push_back({context, now, 0, std::move(fresh_)});
   fresh_.clear();
   return context;

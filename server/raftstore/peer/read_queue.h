@@ -30,9 +30,9 @@ class ReadQueue {
 
   void Add(PendingRead read) { fresh_.push_back(std::move(read)); }
 
-  // The context under which reads added since the last call ask for an index; nullopt when there
-  // are none.
-  std::optional<std::string> StartBatch(MonotonicTime now);
+  // The encoded ReadContext under which reads added since the last call ask for an index; nullopt
+  // when there are none.
+  std::optional<std::string> StartBatch(MonotonicTime now, uint64_t term = 0);
   // Contexts that got no answer since `before`; they are asked for again.
   std::vector<std::string> Overdue(MonotonicTime before, MonotonicTime now);
   void OnIndex(std::string_view context, uint64_t index);

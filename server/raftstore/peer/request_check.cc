@@ -20,4 +20,12 @@ RegionError CheckReplica(const RequestHeader& header, const ReplicaState& state,
   return {};
 }
 
+RegionError CheckFlashback(const RequestHeader& header, const metapb::Region& region) {
+  if (header.flashback_ts == region.flashback_start_ts()) return {};
+  const RegionId id(region.id());
+  return region.is_in_flashback()
+             ? RegionError::FlashbackInProgress(id, region.flashback_start_ts())
+             : RegionError::FlashbackNotPrepared(id);
+}
+
 }  // namespace tikv::server

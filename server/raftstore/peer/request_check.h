@@ -26,6 +26,9 @@ enum class CheckKind : uint8_t { kLeaderRequest, kReplicaRead };
 // Store, peer, leadership, initialised, snapshot, term.  Empty: go on with CheckVersion.
 RegionError CheckReplica(const RequestHeader& header, const ReplicaState& state, CheckKind kind);
 
+// A region in a flashback serves the steps of that flashback, and others serve all the rest.
+RegionError CheckFlashback(const RequestHeader& header, const metapb::Region& region);
+
 // Whether the client's idea of the region's range is current (conf_ver is not looked at).
 inline bool VersionMatches(const RequestHeader& header, const metapb::Region& region) {
   return header.version == region.region_epoch().version();

@@ -216,7 +216,10 @@ StoreMetrics::StoreMetrics(metrics::Registry* registry, Clock* clock)
                                "Reads that a follower served.")),
       stale_reads_asked(
           registry->AddCounter("tikv_raftstore_local_read_received_stale_read_requests",
-                               "Stale reads received; they are redirected to the leader.")),
+                               "Stale reads received without a lease.")),
+      stale_reads_served(
+          registry->AddCounter("tikv_raftstore_local_read_executed_stale_read_requests",
+                               "Those that the replica served by itself.")),
       dropped_messages(Dropped(registry).With({"disk_full"})),
       refused_messages(Dropped(registry).With({"stale_msg"})),
       rejected_messages(registry->AddCounter("tikv_server_raft_append_rejects",

@@ -105,6 +105,7 @@ class StoreMetrics {
   metrics::Counter& follower_reads_asked;
   metrics::Counter& follower_reads_served;  // Here, by a follower.
   metrics::Counter& stale_reads_asked;
+  metrics::Counter& stale_reads_served;
   metrics::Counter& dropped_messages;   // Not sent: the receiver's disk is full.
   metrics::Counter& refused_messages;   // Not taken: their sender cannot be who it says.
   metrics::Counter& rejected_messages;  // Not taken: too much waits already.

@@ -40,6 +40,7 @@ void ApplyWorker::Apply(std::vector<ApplyTask> tasks, TaskRunner* reply_to,
       durably |= MustBeDurable(task.effect);
     }
     if (!Write(&batch_, durably)) return;
+    FinishEntries(&tasks);
     metrics.ObserveSince(begin, &metrics.apply_log);
     reply_to->Post([tasks = std::move(tasks), done = std::move(done)]() mutable {
       std::move(done)(std::move(tasks));
@@ -53,12 +54,17 @@ absl::Status ApplyWorker::AddEntries(ApplyTask* task) {
   auto next = task->entries.begin();
   while (next != task->entries.end() && std::holds_alternative<std::monostate>(task->effect)) {
     ASSIGN_OR_RETURN(ApplyOutcome outcome, task->applier.Apply(*next, &batch_));
+    if (!outcome.commands.empty()) {
+      commands_.push_back(outcome.commands);
+      if (RegionObserver* subscriber = *context_.subscriber) {
+        subscriber->BeforeApply(RegionId(task->applier.region().id()), outcome.commands);
+      }
+    }
     task->applied.push_back(
         {next->term(), next->index(), outcome.verdict, std::move(outcome.reason)});
     task->effect = std::move(outcome.effect);
     ++next;
   }
-  task->entries.erase(task->entries.begin(), next);
   task->applier.SaveState(&batch_);
   if (const auto* split = std::get_if<RegionSplit>(&task->effect)) AddChildren(*split, task);
   if (const auto* merged = std::get_if<RegionMerged>(&task->effect)) {
@@ -68,6 +74,16 @@ absl::Status ApplyWorker::AddEntries(ApplyTask* task) {
     AddTombstone(merged->merge->source, *source, &batch_);
   }
   return absl::OkStatus();
+}
+
+void ApplyWorker::FinishEntries(std::vector<ApplyTask>* tasks) {
+  if (RegionObserver* subscriber = *context_.subscriber) {
+    for (const std::string_view commands : commands_) subscriber->AfterApply(commands);
+  }
+  commands_.clear();
+  for (ApplyTask& task : *tasks) {
+    task.entries.erase(task.entries.begin(), task.entries.begin() + std::ssize(task.applied));
+  }
 }
 
 // The children's records go into the batch that shrinks their parent, so that all exist or none.

@@ -30,6 +30,7 @@ class ApplyWorker {
 
  private:
   absl::Status AddEntries(ApplyTask* task);
+  void FinishEntries(std::vector<ApplyTask>* tasks);
   void AddChildren(const RegionSplit& split, ApplyTask* task);
   bool ReserveChild(const metapb::Region& child);
   bool Write(engine::WriteBatch* batch, bool durably);
@@ -41,6 +42,7 @@ class ApplyWorker {
   // On the strand.
   Milestones milestones_;
   engine::WriteBatch batch_;
+  std::vector<std::string_view> commands_;  // Those in the batch.
   bool failed_ = false;
 };
 

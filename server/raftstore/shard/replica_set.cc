@@ -23,6 +23,7 @@ Replica* ReplicaSet::Add(std::unique_ptr<Peer> peer) {
 void ReplicaSet::Remove(Replica* replica) {
   CHECK(!replica->peer->apply_in_flight() && !replica->peer->installing());
   CHECK_EQ(visitors_, 0);
+  MarkChanged(replica);
   if (replica->dirty_) std::erase(dirty_, replica);
   if (replica->in_awake_) std::erase(awake_, replica);
   if (replica->in_recent_) std::erase(recent_, replica);
@@ -38,7 +39,25 @@ void ReplicaSet::MarkDirty(Replica* replica) {
 void ReplicaSet::TakeDirty(std::vector<Replica*>* out) {
   out->clear();
   out->swap(dirty_);
-  for (Replica* replica : *out) replica->dirty_ = false;
+  for (Replica* replica : *out) {
+    replica->dirty_ = false;
+    MarkChanged(replica);
+  }
+}
+
+void ReplicaSet::MarkChanged(Replica* replica) {
+  if (lists_changed_ && !std::exchange(replica->changed_, true)) {
+    changed_.push_back(replica->peer->region_id());
+  }
+}
+
+std::vector<RegionId> ReplicaSet::TakeChanged() {
+  if (!std::exchange(lists_changed_, true)) ForEach([this](Replica* r) { MarkChanged(r); });
+  for (Replica* replica : dirty_) MarkChanged(replica);
+  for (const RegionId region : changed_) {
+    if (Replica* replica = Find(region)) replica->changed_ = false;
+  }
+  return std::exchange(changed_, {});
 }
 
 void ReplicaSet::MarkAwake(Replica* replica) {

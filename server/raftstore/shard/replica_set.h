@@ -68,6 +68,7 @@ class Replica {
   bool in_awake_ = false;
   bool in_recent_ = false;
   bool leads_ = false;
+  bool changed_ = false;
 };
 
 // Three lists say which replicas need attention:
@@ -88,6 +89,9 @@ class ReplicaSet {
   // Replaces the contents of *out; they are not dirty any more.
   void TakeDirty(std::vector<Replica*>* out);
 
+  // The regions whose replicas were dirty or removed since the last call; all at the first.
+  std::vector<RegionId> TakeChanged();
+
   // Call when its peer has woken.  Peers that fall asleep leave the list by themselves.
   void MarkAwake(Replica* replica);
   void MarkRecent(Replica* replica);
@@ -107,10 +111,14 @@ class ReplicaSet {
   size_t awake() const { return awake_.size(); }  // As of the last ForEachAwake.
 
  private:
+  void MarkChanged(Replica* replica);
+
   std::unordered_map<uint64_t, Replica> replicas_;
   std::vector<Replica*> dirty_;
   std::vector<Replica*> awake_;
   std::vector<Replica*> recent_;
+  std::vector<RegionId> changed_;
+  bool lists_changed_ = false;
   size_t leaders_ = 0;
   mutable int visitors_ = 0;
 };

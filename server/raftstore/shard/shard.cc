@@ -116,6 +116,7 @@ void Shard::Read(const RequestHeader& header, MonotonicTime now, Callback<ReadRe
   RegionError error;
   Replica* replica = FindTarget(header, &error);
   if (replica == nullptr) return std::move(done)({std::move(error), {}});
+  if (header.closed) return std::move(done)(replica->peer->ReadClosed(header));
   header.for_write ? hibernation_.Wake(replica) : hibernation_.WakeForRead(replica, now);
   replica->peer->Read(header, now, std::move(done));
 }
@@ -129,13 +130,35 @@ void Shard::SplitRegion(const RequestHeader& header, std::vector<std::string> ke
   splitter_.Split(header, std::move(keys), std::move(done));
 }
 
+void Shard::SetFlashback(const RequestHeader& header, bool frozen, Callback<WriteResult> done) {
+  RegionError error;
+  Replica* replica = FindTarget(header, &error);
+  if (replica == nullptr) return std::move(done)({std::move(error), 0});
+  hibernation_.Wake(replica);
+  replica->peer->SetFlashback(header, frozen, std::move(done));
+}
+
+// It belongs to no region, and is no ping.
+void Shard::SendToStore(StoreMessage message) {
+  raft_serverpb::RaftMessage envelope;
+  envelope.mutable_from_peer()->set_store_id(context_.store.value);
+  envelope.mutable_to_peer()->set_store_id(message.to.value);
+  envelope.set_extra_ctx(std::move(message.bytes));
+  context_.output->Send(std::move(envelope));
+}
+
 void Shard::OnMessage(raft_serverpb::RaftMessage message, std::shared_ptr<SnapshotFiles> files,
                       MonotonicTime now) {
   if (message.to_peer().store_id() != context_.store.value) return;
   if (Hibernation::IsPing(message)) return hibernation_.OnPing(message, now);
-  if (message.region_id() == 0 || message.to_peer().id() == 0 || message.from_peer().id() == 0) {
+  if (message.region_id() == 0) {
+    if (RegionObserver* subscriber = *context_.pipeline->subscriber) {
+      subscriber->OnStoreMessage(StoreId(message.from_peer().store_id()),
+                                 std::move(*message.mutable_extra_ctx()));
+    }
     return;
   }
+  if (message.to_peer().id() == 0 || message.from_peer().id() == 0) return;
   const RegionId region(message.region_id());
   if (message.is_tombstone()) return filter_.OnTombstone(message);
   if (message.has_extra_msg()) {
@@ -177,6 +200,7 @@ void Shard::Step(Replica* replica, raft_serverpb::RaftMessage message,
   HearFromMember(peer, message);
   hibernation_.WakeFor(replica, message.message());
   context_.observer->OnMessage(peer.region(), message);
+  if (follower_reads_.Take(replica, message.message())) return;
   peer.Step(message.from_peer(), std::move(*message.mutable_message()), now);
   replicas_.MarkDirty(replica);
 }
@@ -312,6 +336,11 @@ void Shard::OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task)
   } else if (std::holds_alternative<LogCompacted>(task->effect)) {
     context_.metrics->CountAdmin("compact", "success");
     log_gc_.OnCompacted(peer);
+  } else if (std::holds_alternative<FlashbackChanged>(task->effect)) {
+    context_.metrics->CountAdmin(
+        peer.region().is_in_flashback() ? "prepare_flashback" : "finish_flashback", "success");
+    context_.regions->Replace(before, {peer.applier().shared_region()});
+    replica->peer->RequestHeartbeat();
   } else {
     OnMergeEffect(replica, before, task->effect);
   }
@@ -352,6 +381,22 @@ std::vector<RegionId> Shard::Regions() const {
   replicas_.ForEach([&](const Replica* replica) { ids.push_back(replica->peer->region_id()); });
   std::ranges::sort(ids);
   return ids;
+}
+
+void Shard::CollectPositions(std::vector<ReplicaPosition>* positions) {
+  for (const RegionId id : replicas_.TakeChanged()) {
+    const Peer* peer = FindPeer(id);
+    if (peer == nullptr || !peer->initialized()) {
+      positions->push_back({.id = id});
+      continue;
+    }
+    const bool frozen = peer->applier().frozen() || peer->region().is_in_flashback();
+    positions->push_back({.id = id,
+                          .region = peer->applier().shared_region(),
+                          .term = peer->node().term(),
+                          .applied = peer->apply_state().applied,
+                          .leads = peer->IsEstablishedLeader() && !frozen});
+  }
 }
 
 absl::StatusOr<RegionDetails> Shard::Describe(RegionId region) const {

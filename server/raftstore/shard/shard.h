@@ -9,6 +9,7 @@
 #include "proto/pdpb.pb.h"
 #include "server/port/region_admin.h"
 #include "server/raftstore/shard/context.h"
+#include "server/raftstore/shard/follower_reads.h"
 #include "server/raftstore/shard/hibernation.h"
 #include "server/raftstore/shard/leader_placement.h"
 #include "server/raftstore/shard/lifecycle.h"
@@ -42,6 +43,7 @@ class Shard : private ReadyLoop::Listener {
   void Read(const RequestHeader& header, MonotonicTime now, Callback<ReadResult> done);
   void SplitRegion(const RequestHeader& header, std::vector<std::string> keys,
                    Callback<SplitResult> done);
+  void SetFlashback(const RequestHeader& header, bool frozen, Callback<WriteResult> done);
 
   // ---- other stores ----
   // A message for one of its regions, or a ping.  `files` comes with a MsgSnapshot.
@@ -51,6 +53,7 @@ class Shard : private ReadyLoop::Listener {
   bool MayTakeSnapshot(const raft_serverpb::RaftMessage& message);
   void OnUnreachable(StoreId store);
   void OnSnapshotSent(RegionId region, PeerId to, bool success);
+  void SendToStore(StoreMessage message);
 
   // ---- PD ----
   void OnPdOrder(const pdpb::RegionHeartbeatResponse& order);
@@ -76,6 +79,8 @@ class Shard : private ReadyLoop::Listener {
   bool starts_children() const { return lifecycle_.starts_children(); }
   std::vector<RegionId> Regions() const;  // Ascending.
   absl::StatusOr<RegionDetails> Describe(RegionId region) const;
+  // Adds its part of RegionFeed::CollectPositions.
+  void CollectPositions(std::vector<ReplicaPosition>* positions);
   Peer* FindPeer(RegionId region) const;
   size_t region_count() const { return replicas_.size(); }
   size_t leader_count() const { return replicas_.leaders(); }
@@ -101,6 +106,7 @@ class Shard : private ReadyLoop::Listener {
   ReplicaSet replicas_;
   ReadyLoop loop_{&context_, &replicas_, this};
   Hibernation hibernation_{&context_, &replicas_};
+  FollowerReads follower_reads_{&context_, &replicas_, &hibernation_};
   Lifecycle lifecycle_;
   SnapshotInstaller installer_{&context_, &replicas_, &loop_};
   StaleReplicaCheck stale_{&context_, &replicas_, &hibernation_, &lifecycle_};

@@ -220,6 +220,42 @@ void RaftStore::AsyncWrite(const RequestHeader& header, WriteCommand command,
   });
 }
 
+void RaftStore::SetFlashback(const RequestHeader& header, bool frozen, Callback<WriteResult> done) {
+  ShardRunner* runner = &services_->RunnerOf(header.region);
+  if (RegionError error = Admit(runner, header, 0)) return std::move(done)({std::move(error), 0});
+  runner->PostReserved(0, [runner, header, frozen, done = std::move(done)]() mutable {
+    runner->shard().SetFlashback(header, frozen, std::move(done));
+  });
+}
+
+void RaftStore::Subscribe(RegionObserver* observer) {
+  CHECK(services_->subscriber == nullptr);
+  services_->subscriber = observer;
+}
+
+void RaftStore::CollectPositions(Callback<std::vector<ReplicaPosition>> done) {
+  CollectPositionsFrom(0, {}, std::move(done));
+}
+
+void RaftStore::CollectPositionsFrom(size_t shard, std::vector<ReplicaPosition> positions,
+                                     Callback<std::vector<ReplicaPosition>> done) {
+  if (shard == services_->runners.size()) return std::move(done)(std::move(positions));
+  services_->runners[shard]->Post(
+      [this, shard, positions = std::move(positions), done = std::move(done)]() mutable {
+        services_->runners[shard]->shard().CollectPositions(&positions);
+        CollectPositionsFrom(shard + 1, std::move(positions), std::move(done));
+      });
+}
+
+// Always by the same shard, which keeps them in order.
+void RaftStore::SendToStores(std::vector<StoreMessage> messages) {
+  if (messages.empty()) return;
+  ShardRunner& runner = *services_->runners.front();
+  runner.Post([&runner, messages = std::move(messages)]() mutable {
+    for (StoreMessage& message : messages) runner.shard().SendToStore(std::move(message));
+  });
+}
+
 void RaftStore::SplitRegion(const RequestHeader& header, std::vector<std::string> keys,
                             Callback<SplitResult> done) {
   ShardRunner* runner = &services_->RunnerOf(header.region);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "server/port/region_admin.h"
+#include "server/port/region_observer.h"
 #include "server/port/replicated_engine.h"
 #include "server/raftstore/peer/disk_table.h"
 #include "server/raftstore/store/options.h"
@@ -24,7 +25,7 @@ class StoreServices;
 
 // Thread-safe once Start has returned OK.  Before that, only stats, RegisterServices and
 // HandLeadersOver may be called.
-class RaftStore : public ReplicatedEngine, public RegionAdmin {
+class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed {
  public:
   explicit RaftStore(RaftStoreOptions options);
   ~RaftStore() override;
@@ -55,6 +56,11 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin {
   void AsyncWrite(const RequestHeader& header, WriteCommand command,
                   Callback<WriteResult> done) override;
   void SetHandoverCheck(HandoverCheck check) override;
+  void SetFlashback(const RequestHeader& header, bool frozen, Callback<WriteResult> done) override;
+  // RegionFeed
+  void Subscribe(RegionObserver* observer) override;
+  void CollectPositions(Callback<std::vector<ReplicaPosition>> done) override;
+  void SendToStores(std::vector<StoreMessage> messages) override;
   // RegionAdmin
   void SplitRegion(const RequestHeader& header, std::vector<std::string> keys,
                    Callback<SplitResult> done) override;
@@ -69,6 +75,8 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin {
   void ListenToPd();
   void OnMessages(std::vector<raft_serverpb::RaftMessage> messages);
   void Deliver(ShardRunner* runner, std::vector<raft_serverpb::RaftMessage> messages);
+  void CollectPositionsFrom(size_t shard, std::vector<ReplicaPosition> positions,
+                            Callback<std::vector<ReplicaPosition>> done);
   void CollectRegions(size_t shard, std::vector<RegionId> ids,
                       Callback<std::vector<RegionId>> done);
 

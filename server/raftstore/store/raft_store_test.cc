@@ -100,6 +100,7 @@ class FakePd : public PdClient {
     }
     std::move(done)(std::move(ids));
   }
+  void ReportSafeTs(StoreId, Timestamp, Callback<absl::Status>) override {}
   void ReportBatchSplit(std::vector<metapb::Region>, Callback<absl::Status> done) override {
     std::move(done)(absl::OkStatus());
   }

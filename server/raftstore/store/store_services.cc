@@ -52,6 +52,7 @@ StoreServices::StoreServices(RaftStoreOptions given)
                .regions = &regions,
                .metrics = &metrics,
                .clock = options.clock,
+               .subscriber = &subscriber,
                .fatal = std::bind_front(&StoreServices::Fatal, this)},
       log_writer(&pipeline, options.log_writer),
       addresses(options.pd, options.shards.at(0)),

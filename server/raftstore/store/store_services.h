@@ -48,6 +48,7 @@ class StoreServices {
   ReplicaObserver* const observer;
   RegionMap regions;
   ReadDelegates delegates;
+  std::atomic<RegionObserver*> subscriber{nullptr};
   const PipelineContext pipeline;
   LogWriter log_writer;
   std::vector<std::unique_ptr<ApplyWorker>> apply_workers;

@@ -60,6 +60,7 @@ void TestStore::Start() {
                .regions = regions_.get(),
                .metrics = &cluster_->metrics_,
                .clock = cluster_,
+               .subscriber = &subscriber,
                .fatal = [this](const absl::Status& status) { fatal_ = status; }};
   ReplicaObserver* observer = cluster_->observe ? cluster_->observe(id_.value) : &no_observer_;
   const auto replicas = RecoverReplicas(pipeline_, observer);

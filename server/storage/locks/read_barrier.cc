@@ -1,5 +1,7 @@
 #include "server/storage/locks/read_barrier.h"
 
+#include <algorithm>
+
 #include "lib/base/check.h"
 
 namespace tikv::server {
@@ -20,6 +22,18 @@ void ReadBarrier::Raise(uint64_t ts) {
   uint64_t seen = max_ts_;
   while (seen < ts && !max_ts_.compare_exchange_weak(seen, ts)) {
   }
+}
+
+uint64_t ReadBarrier::BelowHolds(uint64_t ts) {
+  CHECK_LE(ts, max_ts()) << "a later hold could lie below";
+  for (size_t i = 0; i < Sharded<Shard>::kCount; ++i) ts = shards_[i].BelowHolds(ts);
+  return ts;
+}
+
+uint64_t ReadBarrier::Shard::BelowHolds(uint64_t ts) const {
+  const MutexLock lock(&mutex_);
+  for (const auto& [region, hold] : by_region_) ts = std::min(ts, hold->max_ts_);
+  return ts;
 }
 
 void ReadBarrier::Shard::Add(Hold* hold, RegionId region, const std::atomic<uint64_t>& max_ts) {

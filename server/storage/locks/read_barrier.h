@@ -53,6 +53,8 @@ class ReadBarrier {
   // Later commits lie above `ts`; kMaxTimestamp does not count.
   void Raise(uint64_t ts);
   uint64_t max_ts() const { return max_ts_; }
+  // The highest timestamp up to `ts` above which all commits in flight lie.
+  uint64_t BelowHolds(uint64_t ts);
   // Held keys, encoded, whose commit a read of `region` at `ts` may have to see.
   std::vector<std::string> Held(uint64_t ts, RegionId region, std::span<const TxnKey> keys) const {
     return shards_.Of(region.value).Held(ts, keys);
@@ -69,6 +71,7 @@ class ReadBarrier {
     // Gives `hold` the value that `max_ts` has once readers can see the hold.
     void Add(Hold* hold, RegionId region, const std::atomic<uint64_t>& max_ts);
     void Remove(const Hold& hold);
+    uint64_t BelowHolds(uint64_t ts) const;
     std::vector<std::string> Held(uint64_t ts, std::span<const TxnKey> keys) const;
     std::vector<std::string> Held(uint64_t ts, RegionId region, const KeySpan& span) const;
 

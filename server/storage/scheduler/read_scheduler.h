@@ -71,6 +71,10 @@ class ReadScheduler {
   template <class Result>
   void Read(const RequestHeader& header, ReadMode mode, bool inline_allowed, ReadBody<Result> body,
             Callback<Result> done);
+  // The same on the pool, with a view that holds a snapshot.
+  template <class Result>
+  void ReadOnPool(const RequestHeader& header, RegionView view, ReadBody<Result> body,
+                  Callback<Result> done);
 
   // Empty unless the process has no memory for more.
   RegionError CheckMemory(const RequestHeader& header, MonotonicTime now) const;
@@ -83,9 +87,6 @@ class ReadScheduler {
   }
 
  private:
-  template <class Result>
-  void ReadOnPool(const RequestHeader& header, RegionView view, ReadBody<Result> body,
-                  Callback<Result> done);
   template <class Result>
   void ReadByQuorum(const RequestHeader& header, ReadBody<Result> body, Callback<Result> done);
 

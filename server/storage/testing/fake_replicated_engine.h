@@ -35,6 +35,8 @@ class FakeReplicatedEngine : public ReplicatedEngine {
   std::atomic<int> reads = 0;
   std::atomic<int> writes = 0;
   RequestHeader last_read;  // Of AsyncRead.
+  ReadFence last_fence;
+  std::atomic<bool> in_flashback = false;
 
   bool TryLocalRead(const RequestHeader&, ReadMode mode, RegionView* view) override {
     if (!lease) return false;
@@ -45,14 +47,22 @@ class FakeReplicatedEngine : public ReplicatedEngine {
   void AsyncRead(const RequestHeader& header, Callback<ReadResult> done) override {
     last_read = header;
     ReadResult result;
-    result.view = MakeView(ReadMode::kSnapshot,
-                           header.for_write ? ViewBasis::kUnconfirmed : ViewBasis::kLeader);
+    if (header.fence != nullptr) last_fence = *header.fence;
+    const ViewBasis basis = header.replica_read || header.closed ? ViewBasis::kReplica
+                            : header.for_write                   ? ViewBasis::kUnconfirmed
+                                                                 : ViewBasis::kLeader;
+    result.view = MakeView(ReadMode::kSnapshot, basis);
     std::move(done)(std::move(result));
   }
 
   void AsyncWrite(const RequestHeader&, WriteCommand command, Callback<WriteResult> done) override {
     if (!hold_writes) return std::move(done)(Apply(command));
     held_.emplace_back(std::move(command), std::move(done));
+  }
+
+  void SetFlashback(const RequestHeader&, bool frozen, Callback<WriteResult> done) override {
+    in_flashback = frozen;
+    std::move(done)(WriteResult());
   }
 
   void SetHandoverCheck(HandoverCheck check) override { handover_check_ = std::move(check); }

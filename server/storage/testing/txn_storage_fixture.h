@@ -85,7 +85,7 @@ class TxnStorageTest : public testing::Test {
   template <class Response, class Request>
   std::shared_ptr<std::optional<Response>> Send(const Request& request) {
     auto reply = std::make_shared<std::optional<Response>>();
-    storage_.Run({.region = region_},
+    storage_.Run({.region = region_, .replica_read = replica_read_, .stale_read = stale_read_},
                  NewCommand(request, Callback<Response>([reply](Response r) { *reply = r; })));
     scheduler_.RunReady();
     return reply;
@@ -148,6 +148,9 @@ class TxnStorageTest : public testing::Test {
   const bool has_safe_points_;
   int store_list_calls_ = 0;
   RegionId region_{7};
+  bool replica_read_ = false;
+  bool stale_read_ = false;
+  uint64_t closed_ts_ = 0;
   sim::Scheduler scheduler_;
   sim::Machine machine_{&scheduler_, "store"};
   std::unique_ptr<Executor> strand_ = machine_.NewStrand("all");
@@ -169,7 +172,8 @@ class TxnStorageTest : public testing::Test {
                        },
                        has_safe_points_
                            ? SafePointSource([this](auto done) { std::move(done)(safe_points_); })
-                           : nullptr}};
+                           : nullptr,
+                       [this](RegionId, PeerId) { return closed_ts_; }}};
 };
 
 }  // namespace tikv::server::txn_testing

@@ -16,26 +16,28 @@ namespace tikv::server {
   Refusal Execute(const kvrpcpb::Name##Request& request, Scope* scope, \
                   kvrpcpb::Name##Response* response)
 
-TIKV_COMMAND(Get);                  // read.cc
-TIKV_COMMAND(BatchGet);             // read.cc
-TIKV_COMMAND(Scan);                 // read.cc
-TIKV_COMMAND(PessimisticLock);      // pessimistic_lock.cc
-TIKV_COMMAND(Prewrite);             // prewrite.cc
-TIKV_COMMAND(Flush);                // flush.cc
-TIKV_COMMAND(BufferBatchGet);       // flush.cc
-TIKV_COMMAND(TxnHeartBeat);         // heart_beat.cc
-TIKV_COMMAND(Commit);               // commit.cc
-TIKV_COMMAND(BatchRollback);        // rollback.cc
-TIKV_COMMAND(PessimisticRollback);  // rollback.cc
-TIKV_COMMAND(Cleanup);              // rollback.cc
-TIKV_COMMAND(CheckTxnStatus);       // check_txn_status.cc
-TIKV_COMMAND(CheckSecondaryLocks);  // check_secondary_locks.cc
-TIKV_COMMAND(ScanLock);             // resolve_lock.cc
-TIKV_COMMAND(ResolveLock);          // resolve_lock.cc
-TIKV_COMMAND(DeleteRange);          // delete_range.cc
-TIKV_COMMAND(GC);                   // collect_garbage.cc
-TIKV_COMMAND(MvccGetByKey);         // mvcc_get.cc
-TIKV_COMMAND(MvccGetByStartTs);     // mvcc_get.cc
+TIKV_COMMAND(Get);                        // read.cc
+TIKV_COMMAND(BatchGet);                   // read.cc
+TIKV_COMMAND(Scan);                       // read.cc
+TIKV_COMMAND(PessimisticLock);            // pessimistic_lock.cc
+TIKV_COMMAND(Prewrite);                   // prewrite.cc
+TIKV_COMMAND(Flush);                      // flush.cc
+TIKV_COMMAND(BufferBatchGet);             // flush.cc
+TIKV_COMMAND(TxnHeartBeat);               // heart_beat.cc
+TIKV_COMMAND(Commit);                     // commit.cc
+TIKV_COMMAND(BatchRollback);              // rollback.cc
+TIKV_COMMAND(PessimisticRollback);        // rollback.cc
+TIKV_COMMAND(Cleanup);                    // rollback.cc
+TIKV_COMMAND(CheckTxnStatus);             // check_txn_status.cc
+TIKV_COMMAND(CheckSecondaryLocks);        // check_secondary_locks.cc
+TIKV_COMMAND(ScanLock);                   // resolve_lock.cc
+TIKV_COMMAND(ResolveLock);                // resolve_lock.cc
+TIKV_COMMAND(DeleteRange);                // delete_range.cc
+TIKV_COMMAND(GC);                         // collect_garbage.cc
+TIKV_COMMAND(MvccGetByKey);               // mvcc_get.cc
+TIKV_COMMAND(MvccGetByStartTs);           // mvcc_get.cc
+TIKV_COMMAND(PrepareFlashbackToVersion);  // flashback.cc
+TIKV_COMMAND(FlashbackToVersion);         // flashback.cc
 
 #undef TIKV_COMMAND
 

@@ -28,7 +28,12 @@ CommandTask::CommandTask(TxnStorage* storage, const RequestHeader& header,
       plan_(command_->plan()),
       keys_(plan_.keys.begin(), plan_.keys.end()) {
   ++storage_->running_;
-  header_.replica_read = false;
+  if (!plan_.reads_snapshot()) header_.replica_read = false;
+  if (header_.replica_read) {
+    KeySpan span = Span();
+    fence_ = {Finite(plan_.read_ts), std::move(span.lower), std::move(span.upper)};
+    header_.fence = &fence_;
+  }
   if (plan_.access != Access::kRead) {
     header_.stale_read = false;
     header_.busy_threshold = Duration(0);
@@ -42,7 +47,15 @@ CommandTask::CommandTask(TxnStorage* storage, const RequestHeader& header,
 
 CommandTask::~CommandTask() { --storage_->running_; }
 
+bool CommandTask::IsClosed() {
+  if (!header_.stale_read || !plan_.reads_snapshot()) return false;
+  header_.closed_ts = deps_.closed_ts(header_.region, header_.peer);
+  header_.closed = plan_.read_ts <= header_.closed_ts;
+  return header_.closed;
+}
+
 void CommandTask::Start() {
+  if (IsClosed()) return Read();
   if (!plan_.needs_new_format || storage_->format_gate_.IsOpen()) return CheckTimestamps();
   on_caller_ = false;
   storage_->format_gate_.Check([self = shared_from_this()](const absl::Status& status) {
@@ -148,8 +161,10 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
   for (const TxnKey& key : keys_) {
     if (!view.Contains(key.encoded)) return {view.KeyNotInRegion(key.encoded)};
   }
-  if (Finite(plan_.history_ts) != 0 && storage_->safe_points_.has_source() &&
-      !storage_->IsSynced(view.region())) {
+  if (view.basis() == ViewBasis::kReplica) {
+    if (!IsGuarded(view)) return {.unguarded = view};
+  } else if (Finite(plan_.history_ts) != 0 && storage_->safe_points_.has_source() &&
+             !storage_->IsSynced(view.region())) {
     return {.unsynced = view.shared_region()};
   }
   if (plan_.picks_commit_ts) {
@@ -173,6 +188,14 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
   return outcome;
 }
 
+// A follower's leader may have collected garbage up to a safe point that this store has not heard
+// of.
+bool CommandTask::IsGuarded(const RegionView& view) const {
+  const SafePointGuard& guard = storage_->safe_points_;
+  return refreshed_ || Finite(plan_.history_ts) == 0 ||
+         (guard.KnownAsOf(view.region().since) && guard.KnowsCollections(header_.region));
+}
+
 // Only after the command has read: see SafePointGuard.
 void CommandTask::CheckSafePoint(const KeySpan& span, Outcome* outcome) const {
   const uint64_t point = storage_->safe_points_.Above(plan_.history_ts, span.lower, span.upper);
@@ -194,6 +217,7 @@ void CommandTask::CheckSafePoint(const KeySpan& span, Outcome* outcome) const {
 void CommandTask::OnRun(Outcome outcome) {
   if (outcome.error) return Fail(std::move(outcome.error));
   if (outcome.unsynced != nullptr) return SyncMaxTs(std::move(outcome.unsynced));
+  if (outcome.unguarded) return ReadAgain(*std::move(outcome.unguarded));
   if (outcome.unconfirmed) {
     header_.for_write = on_caller_ = false;
     return Read();
@@ -253,15 +277,30 @@ void CommandTask::SyncMaxTs(std::shared_ptr<const RegionRange> region) {
     return Fail(RegionError::MaxTimestampNotSynced("a key has a timestamp ahead of PD's"));
   Release();
   storage_->SyncMaxTs(OnTimestamp([this, region = std::move(region)](uint64_t) {
-    storage_->safe_points_.Refresh([this, self = shared_from_this(), region](absl::Status status) {
-      if (!status.ok()) {
-        return Fail(RegionError::MaxTimestampNotSynced(
-            fmt::format("cannot get the GC safe point from PD: {}", Message(status))));
-      }
+    RefreshSafePoints([this, region] {
       region->max_ts_synced = true;
       plan_.access == Access::kRead ? Read() : LatchKeys();
     });
   }));
+}
+
+// It keeps the view: during a long collection, each new one would be ahead of the safe points.
+void CommandTask::ReadAgain(RegionView view) {
+  RefreshSafePoints([this, view = std::move(view)]() mutable {
+    refreshed_ = true;
+    deps_.reads->ReadOnPool<Outcome>(header_, std::move(view),
+                                     std::bind_front(&CommandTask::RunOn, this),
+                                     std::bind_front(&CommandTask::OnRun, shared_from_this()));
+  });
+}
+
+void CommandTask::RefreshSafePoints(Task then) {
+  storage_->safe_points_.Refresh(
+      [self = shared_from_this(), then = std::move(then)](const absl::Status& status) mutable {
+        if (status.ok()) return std::move(then)();
+        self->Fail(RegionError::MaxTimestampNotSynced(
+            fmt::format("cannot get the GC safe point from PD: {}", Message(status))));
+      });
 }
 
 // Only a transaction's first lock gives way: it cannot be part of a deadlock.

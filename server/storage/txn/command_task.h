@@ -1,6 +1,7 @@
 // CommandTask: the way of one command through the store.
 //
 //   Start    every store can read what it writes, and PD has given out its timestamps
+//            (a stale read at a closed timestamp goes straight to Read)
 //   Begin    later commits lie above what it reads; a sweep finds its next keys
 //   Latch    a writer waits for its keys, a reader for the commits under way that it has to see
 //   Read     it runs on a snapshot
@@ -29,11 +30,13 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   struct Outcome {
     StorageError error;
     std::shared_ptr<const RegionRange> unsynced;  // It could not run, and can after SyncMaxTs.
+    std::optional<RegionView> unguarded;  // Likewise, on this view, after RefreshSafePoints.
     Refusal refusal;
     MvccChanges changes;
     bool unconfirmed = false;  // It wrote nothing that would prove this store to be the leader.
   };
 
+  bool IsClosed();
   void CheckTimestamps();
   void Begin();
   void FindKeys();
@@ -43,6 +46,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   void Latch(const std::vector<std::string_view>& keys);
   void Read();
   Outcome RunOn(const RegionView& view, ReadTurn* turn);
+  bool IsGuarded(const RegionView& view) const;
   void CheckSafePoint(const KeySpan& span, Outcome* outcome) const;
   void OnRun(Outcome outcome);
   void Write(MvccChanges changes);
@@ -51,6 +55,8 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   void Proceed();
 
   void SyncMaxTs(std::shared_ptr<const RegionRange> region);
+  void RefreshSafePoints(Task then);
+  void ReadAgain(RegionView view);
   bool MustWaitForTurn() const;
   void WaitForTurn();
   void WaitForLock(KeyError locked);
@@ -75,6 +81,8 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   MvccChanges changes_;  // While they are being replicated.
   std::optional<MonotonicTime> wait_until_;
   int syncs_ = 0;
+  ReadFence fence_;         // Of a replica read.
+  bool refreshed_ = false;  // The safe points are newer than the view.
   Latches::Guard latches_;
   std::optional<ReadBarrier::Hold> hold_;  // Ends before the latches do.
 };

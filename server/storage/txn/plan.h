@@ -47,6 +47,13 @@ enum class Access : uint8_t {
   kSettle,  // The same, also on a disk that is almost full: it lets transactions end.
 };
 
+// A command that runs while its region is frozen: see FlashbackTask.
+struct FlashbackStep {
+  uint64_t start_ts = 0;
+  KeyRange range;
+  bool last = false;  // The first step freezes the region, and the last thaws it.
+};
+
 // Its views point into the request.
 struct Plan {
   Access access = Access::kRead;
@@ -67,8 +74,15 @@ struct Plan {
   bool repeatable = false;         // It may succeed by finding what an earlier attempt has done.
   bool retried = false;            // The client says that there was such an attempt.
   std::optional<WaitRule> wait;
+  std::optional<FlashbackStep> flashback;
   bool needs_new_format =
       false;  // It writes records that older stores cannot read: see FormatGate.
+
+  // Whether it only reads values at a timestamp, which a follower can do too.
+  bool reads_snapshot() const {
+    return access == Access::kRead && !sees_memory_locks && !sweep && read_ts != 0 &&
+           history_ts == read_ts;
+  }
 };
 
 // How far a sweep has come through the versions of its batch.

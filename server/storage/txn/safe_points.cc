@@ -80,13 +80,20 @@ void SafePointGuard::Refresh(Callback<absl::Status> done) {
   });
 }
 
+void SafePointGuard::OnCollecting(RegionId region) {
+  const std::lock_guard lock(mutex_);  // Or a slot could fall back to an earlier number.
+  collected_[region.value % kSlots] = ++collections_;
+}
+
 void SafePointGuard::Ask() {
   asking_.swap(queued_);
-  source_([this, asked = clock_->Now()](absl::StatusOr<SafePoints> points) {
-    strand_->Post([this, asked, points = std::move(points)] {
+  source_([this, asked = clock_->Now(),
+           collections = collections_.load()](absl::StatusOr<SafePoints> points) {
+    strand_->Post([this, asked, collections, points = std::move(points)] {
       if (points.ok()) {
         Raise(*points);
         asked_ = asked;
+        known_collections_ = collections;
       }
       for (Callback<absl::Status>& done : std::exchange(asking_, {})) {
         std::move(done)(points.status());

@@ -3,6 +3,7 @@
 
 #include <absl/status/statusor.h>
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -13,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/base/strong_id.h"
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
 
@@ -44,6 +46,7 @@ using SafePointSource = std::function<void(Callback<absl::StatusOr<SafePoints>>)
 // the deletions that a command can see, because
 //   - this store collects garbage only up to current();
 //   - a new leader calls Refresh first, and so learns of all that earlier leaders collected;
+//   - a follower does the same if it has applied deletions since the last Refresh;
 //   - a command asks after it has taken its snapshot, which later deletions do not change.
 // Thread-safe; `strand` is stopped before the guard is destroyed.
 class SafePointGuard {
@@ -63,10 +66,23 @@ class SafePointGuard {
   }
   // `done` runs on the strand, after a call to PD that began after this one.  Callers share calls.
   void Refresh(Callback<absl::Status> done);
+  // Destroys the callbacks that wait, which may hold snapshots.  REQUIRES: the strand has stopped.
+  void DropWaiters() {
+    asking_.clear();
+    queued_.clear();
+  }
   // Whether the safe points are at least what PD had at `time`.
   bool KnownAsOf(MonotonicTime time) const { return !has_source() || time < asked_.load(); }
+  // Call before a replica applies what may be deletions of garbage.
+  void OnCollecting(RegionId region);
+  // Whether the safe points cover all of those so far.
+  bool KnowsCollections(RegionId region) const {
+    return !has_source() || collected_[region.value % kSlots] <= known_collections_;
+  }
 
  private:
+  static constexpr size_t kSlots = 1021;  // Regions share them.
+
   uint64_t SlowAbove(uint64_t ts, std::string_view lower, std::string_view upper) const;
   void Ask();
   void Raise(const SafePoints& points);
@@ -75,6 +91,11 @@ class SafePointGuard {
   Clock* const clock_;
   Executor* const strand_;
   std::atomic<MonotonicTime> asked_{};  // When the last successful call to PD began.
+  // Calls of OnCollecting are numbered: the last of all, the last before that call to PD, and the
+  // last of each region.
+  std::atomic<uint64_t> collections_{0};
+  std::atomic<uint64_t> known_collections_{0};
+  std::array<std::atomic<uint64_t>, kSlots> collected_{};
   std::atomic<uint64_t> highest_{0};
   mutable std::mutex mutex_;  // Guards current_.
   std::shared_ptr<const SafePoints> current_ = std::make_shared<SafePoints>();

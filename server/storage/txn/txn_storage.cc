@@ -1,6 +1,7 @@
 #include "server/storage/txn/txn_storage.h"
 
 #include "server/storage/txn/command_task.h"
+#include "server/storage/txn/flashback_task.h"
 
 namespace tikv::server {
 
@@ -17,6 +18,9 @@ TxnStorage::TxnStorage(TxnDependencies deps)
 
 void TxnStorage::Run(const RequestHeader& header, std::unique_ptr<Command> command) {
   if (StorageError error = Admit(header, command->plan())) return command->Fail(std::move(error));
+  if (command->plan().flashback && header.flashback_ts == 0) {
+    return FlashbackTask::Start(this, header, std::move(command));
+  }
   std::make_shared<CommandTask>(this, header, std::move(command))->Start();
 }
 
@@ -29,6 +33,25 @@ void TxnStorage::SyncMaxTs(Callback<absl::StatusOr<uint64_t>> done) {
     }
     std::move(done)(std::move(now));
   });
+}
+
+void TxnStorage::Fence(RegionId region, ReadFence fence, Callback<bool> done) {
+  if (!oracle_.Plausible(fence.ts)) {
+    return oracle_.Fetch([this, region, fence = std::move(fence),
+                          done = std::move(done)](const absl::StatusOr<uint64_t>&) mutable {
+      oracle_.Plausible(fence.ts) ? Fence(region, std::move(fence), std::move(done))
+                                  : std::move(done)(false);
+    });
+  }
+  barrier_.Raise(fence.ts);
+  // A batch may include reads of the newest data, whatever its timestamp.
+  const std::vector<std::string> held =
+      barrier_.Held(kMaxTimestamp, region, KeySpan{std::move(fence.lower), std::move(fence.upper)});
+  if (held.empty()) return std::move(done)(true);
+  const auto waiter = std::make_shared<Callback<bool>>(std::move(done));
+  if (!latches_.Acquire(KeysOf(held), [waiter](Latches::Guard) { std::move (*waiter)(true); })) {
+    std::move (*waiter)(false);
+  }
 }
 
 // One call to PD serves all regions that this store led when it began.

@@ -30,6 +30,8 @@ struct TxnDependencies {
     std::move(done)(StoreList());
   };
   SafePointSource safe_points;  // Null: no garbage is ever collected.
+  // Up to which timestamp a replica on this store can serve reads by itself.
+  std::function<uint64_t(RegionId, PeerId)> closed_ts = [](RegionId, PeerId) { return 0; };
 };
 
 // May change at any time.
@@ -50,12 +52,18 @@ class TxnStorage {
 
   explicit TxnStorage(TxnDependencies deps);
 
-  // The command ends inside the call or on any thread, the raft thread too.  Only leaders serve: a
-  // follower does not know of the commits that are under way.
+  // The command ends inside the call or on any thread, the raft thread too.  Followers serve
+  // only reads of a snapshot, and only if the header allows it.
   void Run(const RequestHeader& header, std::unique_ptr<Command> command);
 
   // Fetches a timestamp from PD and keeps later commits above it.  `done` runs on the strand.
   void SyncMaxTs(Callback<absl::StatusOr<uint64_t>> done);
+  // The highest timestamp up to `synced`, a result of SyncMaxTs, above which all commits lie that
+  // this store times and has not applied yet.
+  uint64_t Close(uint64_t synced) { return barrier_.BelowHolds(synced); }
+  // Does what the fence asks of the region's leader; false if it cannot now.  `done` runs inside
+  // the call or on any thread.
+  void Fence(RegionId region, ReadFence fence, Callback<bool> done);
 
   TxnSettings& settings() { return settings_; }
   LockWaits& waits() { return waits_; }
@@ -67,6 +75,7 @@ class TxnStorage {
 
  private:
   friend class CommandTask;
+  friend class FlashbackTask;
 
   StorageError Admit(const RequestHeader& header, const Plan& plan) const;
   // Whether max_ts and the safe points cover all that the region's earlier leaders did.

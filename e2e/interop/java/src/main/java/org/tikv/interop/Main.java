@@ -9,7 +9,7 @@ import org.tikv.shade.com.google.protobuf.ByteString;
  *
  * <pre>
  * Main raw PD_ADDRESS v1|v2
- * Main transactions PD_ADDRESS v1 optimistic|pessimistic PREFIX
+ * Main transactions PD_ADDRESS v1 optimistic|pessimistic|follower-reads PREFIX
  * Main raw-ingest|txn-ingest PD_ADDRESS v1|v2
  * Main deadlines PD_ADDRESS v1 LATE_CALLS_PER_1000
  * </pre>
@@ -49,12 +49,24 @@ public final class Main {
     return conf;
   }
 
+  private static void runTransactions(TiSession session, String[] args) throws Exception {
+    if (!args[3].equals("follower-reads")) {
+      new Workload(session, session, args[3], args[4]).run();
+      return;
+    }
+    TiConfiguration conf = configure(args[0], args[1], args[2]);
+    conf.setReplicaRead(TiConfiguration.ReplicaRead.FOLLOWER);
+    try (TiSession followers = TiSession.create(conf)) {
+      new Workload(session, followers, "optimistic", args[4]).run();
+    }
+  }
+
   public static void main(String[] args) {
     // System.exit, because the client's threads would keep the program alive.
     try (TiSession session = TiSession.create(configure(args[0], args[1], args[2]))) {
       switch (args[0]) {
         case "raw" -> Raw.run(session.createRawClient());
-        case "transactions" -> new Workload(session, args[3], args[4]).run();
+        case "transactions" -> runTransactions(session, args);
         case "raw-ingest" -> Ingest.raw(session);
         case "txn-ingest" -> Ingest.transactional(session);
         case "deadlines" -> Deadlines.run(session.createRawClient(), Integer.parseInt(args[3]));

@@ -32,10 +32,11 @@ final class Workload {
   /** The first is the primary key of every transaction. */
   private final List<ByteString> keys = new ArrayList<>();
 
-  Workload(TiSession session, String mode, String prefix) {
+  /** Writes through `session`, and reads through `readSession`. */
+  Workload(TiSession session, TiSession readSession, String mode, String prefix) {
     check(mode.equals("optimistic") || mode.equals("pessimistic"), "unknown mode " + mode);
     this.session = session;
-    this.reader = session.createKVClient();
+    this.reader = readSession.createKVClient();
     this.pessimistic = mode.equals("pessimistic");
     this.prefix = prefix;
     for (int n = 0; n < KEY_COUNT; n++) {

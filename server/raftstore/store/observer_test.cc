@@ -1,0 +1,123 @@
+// What a RegionObserver sees, and the reads that depend on it.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "server/raftstore/testing/cluster.h"
+
+namespace tikv::server {
+namespace {
+
+class ObserverTest : public testing::Test, public RegionObserver {
+ protected:
+  ObserverTest() {
+    c_.AllowHibernation();
+    leader_ = c_.Leader();
+    follower_ = leader_ % 3 + 1;
+    c_.at(leader_).subscriber = this;
+    EXPECT_EQ(c_.Put("a", "1"), "");
+    c_.Tick(40);  // All sleep, and the lease is over.
+  }
+
+  void BeforeApply(RegionId, std::string_view) override { seen_ += c_.Stored(leader_, "a"); }
+  void AfterApply(std::string_view) override { seen_ += c_.Stored(leader_, "a"); }
+  void OnSnapshotInstalled() override {}
+  void OnFollowerRead(RegionId, ReadFence fence, Callback<bool> done) override {
+    EXPECT_EQ(fence, fence_);
+    fenced_ = std::move(done);
+  }
+  void OnStoreMessage(StoreId from, std::string message) override {
+    seen_ = std::to_string(from.value) + message;
+  }
+
+  void ReadOnFollower(bool closed = false) {
+    RequestHeader header = c_.Header(follower_);
+    header.replica_read = !closed;
+    header.stale_read = header.closed = closed;
+    header.fence = &fence_;
+    answer_.reset();
+    c_.at(follower_).store().Read(header, c_.now, [this](ReadResult read) {
+      answer_ = read.error ? read.error.message() : "";
+    });
+    c_.Settle();
+  }
+  std::vector<ReplicaPosition> Positions() {
+    std::vector<ReplicaPosition> positions;
+    c_.at(leader_).store().CollectPositions(&positions);
+    return positions;
+  }
+  std::string SetFlashback(uint64_t start_ts, bool frozen) {
+    RequestHeader header = c_.Header(leader_);
+    header.flashback_ts = start_ts;
+    c_.at(leader_).store().SetFlashback(header, frozen, [this](WriteResult result) {
+      answer_ = result.error ? result.error.message() : "";
+    });
+    c_.Settle();
+    return std::exchange(answer_, std::nullopt).value();
+  }
+
+  const ReadFence fence_{50, "a", "b"};
+  std::optional<std::string> answer_;
+  std::string seen_;
+  Callback<bool> fenced_;
+  TestCluster c_{3, 3};
+  uint64_t leader_;
+  uint64_t follower_;
+};
+
+TEST_F(ObserverTest, SeesCommandsOnBothSidesOfTheWriteAndMessagesOfOtherStores) {
+  EXPECT_EQ(seen_, "-1");
+  c_.at(follower_).store().SendToStore({StoreId(leader_), "hello"});
+  c_.Settle();
+  EXPECT_EQ(seen_, std::to_string(follower_) + "hello");
+}
+
+TEST_F(ObserverTest, PositionsListOnlyWhatHasChanged) {
+  const ReplicaPosition before = Positions().at(0);
+  EXPECT_TRUE(before.leads);
+  EXPECT_TRUE(Positions().empty());
+  EXPECT_EQ(c_.at(leader_).store().awake_count(), 0U);
+  ASSERT_EQ(c_.Put("a", "2"), "");
+  EXPECT_EQ(Positions().at(0).applied, before.applied + 1);
+}
+
+TEST_F(ObserverTest, AFollowerReadWaitsForTheFenceButNotForHeartbeats) {
+  c_.drop = [](const auto& m) { return m.message().msg_type() == eraftpb::MsgHeartbeat; };
+  ReadOnFollower();
+  EXPECT_EQ(answer_, std::nullopt);
+  std::move(fenced_)(true);
+  c_.Settle();
+  EXPECT_EQ(answer_, "");
+}
+
+TEST_F(ObserverTest, ALeaderThatIgnoresFencesGetsTheReadItself) {
+  c_.at(leader_).subscriber = nullptr;
+  ReadOnFollower();
+  EXPECT_THAT(answer_.value(), testing::HasSubstr("leader"));
+}
+
+TEST_F(ObserverTest, AClosedReadWakesNobody) {
+  c_.Isolate(follower_);
+  ReadOnFollower(/*closed=*/true);
+  EXPECT_EQ(answer_, "");
+  EXPECT_EQ(c_.at(follower_).store().awake_count(), 0U);
+}
+
+TEST_F(ObserverTest, AFlashbackFreezesTheRegionAcrossLeaders) {
+  using testing::HasSubstr;
+  EXPECT_THAT(SetFlashback(7, false), HasSubstr("not prepared"));
+  EXPECT_EQ(SetFlashback(7, true), "");
+  EXPECT_FALSE(Positions().at(0).leads);
+  c_.at(leader_).Stop();
+  c_.at(leader_).Start();
+  c_.Tick(40);
+  leader_ = c_.Leader();
+  EXPECT_EQ(SetFlashback(7, true), "");
+  EXPECT_THAT(SetFlashback(8, true), HasSubstr("start_ts 7"));
+  EXPECT_THAT(c_.Put("a", "2"), HasSubstr("start_ts 7"));
+  EXPECT_EQ(c_.at(leader_).delegates().Find(c_.Header(leader_), c_.now), nullptr);
+  EXPECT_EQ(SetFlashback(7, false), "");
+  EXPECT_EQ(c_.Put("a", "2"), "");
+}
+
+}  // namespace
+}  // namespace tikv::server

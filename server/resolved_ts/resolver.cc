@@ -1,0 +1,192 @@
+#include "server/resolved_ts/resolver.h"
+
+#include <algorithm>
+#include <mutex>
+
+#include "lib/base/check.h"
+#include "lib/base/memcomparable.h"
+#include "lib/base/status.h"
+#include "server/codec/records.h"
+#include "server/codec/timestamp.h"
+
+namespace tikv::server {
+namespace {
+
+constexpr Duration kStuckAfter = std::chrono::minutes(1);
+constexpr int kScanPauseFactor = 4;  // Scans take at most a fifth of the time.
+constexpr size_t kStoreMessageOverhead = 128;
+
+std::string_view WithoutTimestamp(std::string_view key) {
+  return key.substr(0, key.size() - std::min(key.size(), kTimestampBytes));
+}
+
+// Besides GC, only a rollback deletes a write record, and then puts its own on the same key.
+bool CollectsGarbage(std::string_view commands) {
+  while (const std::optional<WriteOperation> op = WriteOperation::Take(&commands)) {
+    if (op->cf != engine::Cf::kWrite || op->kind != WriteOperation::kDelete) continue;
+    const std::optional<WriteOperation> next = WriteOperation::Take(&commands);
+    if (!next.has_value() || next->cf != engine::Cf::kWrite || next->kind != WriteOperation::kPut ||
+        WithoutTimestamp(next->data_key) != WithoutTimestamp(op->data_key)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+}  // namespace
+
+Resolver::Resolver(ResolverDependencies deps)
+    : deps_(std::move(deps)),
+      lag_ms_(deps_.metrics->AddGauge("tikv_resolved_ts_min_resolved_ts_gap_millis",
+                                      "Age of the store's safe timestamp.")),
+      locks_(deps_.engine),
+      closed_(deps_.store),
+      advanced_(deps_.clock->Now()) {
+  deps_.regions->Subscribe(this);
+}
+
+void Resolver::Start() {
+  CHECK(!started_);
+  started_ = true;
+  deps_.strand->Post([this] { BeginRound(); });
+}
+
+uint64_t Resolver::ClosedTs(RegionId region, PeerId peer) const {
+  const std::shared_lock lock(closed_mutex_);
+  return closed_.Of(region, peer);
+}
+
+void Resolver::BeforeApply(RegionId region, std::string_view commands) {
+  if (CollectsGarbage(commands)) deps_.storage->safe_points().OnCollecting(region);
+}
+
+void Resolver::AfterApply(std::string_view commands) {
+  if (!started_) return;
+  while (const std::optional<WriteOperation> op = WriteOperation::Take(&commands)) {
+    if (op->cf == engine::Cf::kLock) locks_.OnApplied(*op);
+  }
+}
+
+void Resolver::OnFollowerRead(RegionId region, ReadFence fence, Callback<bool> done) {
+  deps_.storage->Fence(region, std::move(fence), std::move(done));
+}
+
+void Resolver::OnStoreMessage(StoreId from, std::string message) {
+  const size_t bytes = message.size() + kStoreMessageOverhead;
+  const MutexLock lock(&inbox_mutex_);
+  if (!started_ || inbox_bytes_ + bytes > kMaxInboxBytes) return;
+  inbox_bytes_ += bytes;
+  inbox_.emplace_back(from, std::move(message));
+}
+
+// The order matters: a commit that Close does not wait for is in the positions.
+void Resolver::BeginRound() {
+  round_began_ = deps_.clock->Now();
+  deps_.storage->SyncMaxTs([this](const absl::StatusOr<uint64_t>& now) {
+    if (!now.ok() || *now == 0) {
+      return deps_.strand->Post([this, status = now.status()] {
+        EndRound(Unavailable("PD gives no timestamp: {}", Message(status)));
+      });
+    }
+    const uint64_t ts = deps_.storage->Close(*now);
+    deps_.regions->CollectPositions([this, now = *now, ts](std::vector<ReplicaPosition> positions) {
+      deps_.strand->Post([this, now, ts, positions = std::move(positions)] {
+        Advance(now, ts, positions);
+        EndRound(AdvanceSafeTs());
+      });
+    });
+  });
+}
+
+void Resolver::Advance(uint64_t now, uint64_t ts, const std::vector<ReplicaPosition>& positions) {
+  std::vector<std::pair<StoreId, std::string>> received;
+  {
+    const MutexLock lock(&inbox_mutex_);
+    received.swap(inbox_);
+    inbox_bytes_ = 0;
+  }
+  std::unique_lock lock(closed_mutex_);
+  for (const auto& [from, message] : received) closed_.Receive(from, message);
+  std::vector<StoreMessage> messages = closed_.Advance(now, ts, positions);
+  lock.unlock();
+  deps_.regions->SendToStores(std::move(messages));
+}
+
+absl::Status Resolver::AdvanceSafeTs() {
+  if (const MonotonicTime begin = deps_.clock->Now(); locks_.needs_scan() && begin >= next_scan_) {
+    const absl::Status status = locks_.Scan();
+    const MonotonicTime end = deps_.clock->Now();
+    next_scan_ = end + kScanPauseFactor * (end - begin);
+    scanned_ = true;
+    RETURN_IF_ERROR(status);
+  }
+  ASSIGN_OR_RETURN(oldest_lock_, locks_.Oldest(closed_.lowest()));
+  if (locks_.needs_scan()) return Unavailable("the locks have to be scanned again");
+  uint64_t safe_ts = oldest_lock_.has_value() ? oldest_lock_->start_ts : closed_.lowest();
+  // A transaction that prewrites after a timestamp was closed commits above it, however old it is.
+  if (!std::exchange(scanned_, false)) safe_ts = std::max(safe_ts, safe_ts_.load());
+  if (safe_ts_.exchange(safe_ts) != safe_ts) advanced_ = deps_.clock->Now();
+  return absl::OkStatus();
+}
+
+void Resolver::EndRound(absl::Status result) {
+  last_result_ = std::move(result);
+  const MonotonicTime now = deps_.clock->Now();
+  if (safe_ts_ != 0) {
+    const double wall_ms = static_cast<double>(deps_.clock->Wall().nanos) / 1e6;
+    lag_ms_.Set(std::max(0.0, wall_ms - static_cast<double>(PhysicalMs(safe_ts_))));
+    Report(now);
+  }
+  const Duration interval = settings_.interval;
+  if (now - advanced_ > kStuckAfter + 4 * interval && now >= next_warning_) {
+    next_warning_ = now + 10 * kStuckAfter;
+    LOG_WARN(deps_.log, "the safe timestamp is stuck; see /safe-ts on the status address",
+             {"held_by", Status().held_by});
+  }
+  deps_.strand->PostAfter(std::max(round_began_ + interval - now, interval / 4),
+                          [this] { BeginRound(); });
+}
+
+// In the last round before the report is due.
+void Resolver::Report(MonotonicTime now) {
+  const Duration interval = settings_.report_interval;
+  if (interval == Duration(0) || now + settings_.interval.load() < next_report_ ||
+      reporting_.exchange(true)) {
+    return;
+  }
+  next_report_ = now + interval;
+  deps_.report(safe_ts_, [this](const absl::Status&) { reporting_ = false; });
+}
+
+void Resolver::Explain(Callback<SafeTsStatus> done) {
+  deps_.strand->Post([this, done = std::move(done)]() mutable { std::move(done)(Status()); });
+}
+
+SafeTsStatus Resolver::Status() const {
+  const ClosedTimestamps::Laggard laggard = closed_.FindLaggard();
+  SafeTsStatus status{.safe_ts = safe_ts_, .closed_ts = closed_.lowest(), .region = laggard.region};
+  if (!started_) {
+    status.held_by = "resolved timestamps are turned off";
+  } else if (!last_result_.ok()) {
+    status.held_by = Message(last_result_);
+  } else if (oldest_lock_.has_value()) {
+    status.held_by = fmt::format("a lock of transaction {}", oldest_lock_->start_ts);
+    status.lock_ts = oldest_lock_->start_ts;
+    std::string_view encoded = std::string_view(oldest_lock_->data_key).substr(1);
+    status.lock_key = DecodeMemcomparable(&encoded).value_or("");
+    std::string value;
+    deps_.engine->Get(engine::Cf::kLock, oldest_lock_->data_key, &value).IgnoreError();
+    const std::optional<LockRecord> lock = LockRecord::Decode(value);
+    if (lock.has_value() && lock->start_ts == status.lock_ts) status.lock_primary = lock->primary;
+  } else if (laggard.store != StoreId()) {
+    status.held_by = fmt::format("region {} waits for a newer timestamp from store {}",
+                                 laggard.region.value, laggard.store.value);
+  } else if (laggard.region != RegionId()) {
+    status.held_by =
+        fmt::format("region {} lags on this store, is frozen, or lacks a leader or a quorum",
+                    laggard.region.value);
+  }
+  return status;
+}
+
+}  // namespace tikv::server

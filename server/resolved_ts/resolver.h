@@ -1,0 +1,110 @@
+// Resolver: advances a store's closed timestamps and its safe timestamp, round by round.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <shared_mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lib/log/logger.h"
+#include "lib/metrics/metrics.h"
+#include "server/resolved_ts/closed_timestamps.h"
+#include "server/resolved_ts/lock_tracker.h"
+#include "server/storage/txn/txn_storage.h"
+
+namespace tikv::server {
+
+// All must outlive the resolver, and the threads are stopped before it is destroyed.
+struct ResolverDependencies {
+  StoreId store;
+  RegionFeed* regions = nullptr;
+  TxnStorage* storage = nullptr;
+  const engine::Reader* engine = nullptr;
+  Clock* clock = nullptr;
+  Executor* strand = nullptr;  // May wait for the disk.
+  metrics::Registry* metrics = nullptr;
+  log::Logger log;
+  std::function<void(uint64_t safe_ts, Callback<absl::Status>)> report;  // To PD.
+};
+
+// May change at any time.
+struct ResolverSettings {
+  std::atomic<Duration> interval{std::chrono::milliseconds(400)};
+  std::atomic<Duration> report_interval{std::chrono::seconds(1)};  // 0: never.
+};
+
+// Why the safe timestamp is where it is.
+struct SafeTsStatus {
+  uint64_t safe_ts = 0;
+  uint64_t closed_ts = 0;  // The lowest of all replicas.
+  std::string held_by;     // A sentence.
+  RegionId region;         // The one with that closed timestamp; 0: none lags.
+  // The oldest lock below it, if there is one.  Keys are plain.
+  uint64_t lock_ts = 0;
+  std::string lock_key;
+  std::string lock_primary;
+};
+
+// The store's RegionObserver.  Thread-safe.
+class Resolver final : private RegionObserver {
+ public:
+  // Subscribes, which is all that follower reads need.
+  explicit Resolver(ResolverDependencies deps);
+
+  // Begins the rounds.  Without them, no timestamp is closed.
+  void Start();
+  ResolverSettings& settings() { return settings_; }
+
+  uint64_t ClosedTs(RegionId region, PeerId peer) const;
+  // The lowest closed timestamp, or the start of an older prewritten lock; 0 if unknown.  It falls
+  // only when a replica brings such a lock here.
+  uint64_t safe_ts() const { return safe_ts_; }
+  // `done` runs on the strand.
+  void Explain(Callback<SafeTsStatus> done);
+
+ private:
+  static constexpr size_t kMaxInboxBytes = 64 << 20;
+
+  // RegionObserver
+  void BeforeApply(RegionId region, std::string_view commands) override;
+  void AfterApply(std::string_view commands) override;
+  void OnSnapshotInstalled() override { locks_.RequestScan(); }
+  void OnFollowerRead(RegionId region, ReadFence fence, Callback<bool> done) override;
+  void OnStoreMessage(StoreId from, std::string message) override;
+
+  void BeginRound();
+  void Advance(uint64_t now, uint64_t ts, const std::vector<ReplicaPosition>& positions);
+  absl::Status AdvanceSafeTs();
+  void EndRound(absl::Status result);
+  void Report(MonotonicTime now);
+  SafeTsStatus Status() const;
+
+  const ResolverDependencies deps_;
+  ResolverSettings settings_;
+  metrics::Gauge& lag_ms_;
+  std::atomic<bool> started_{false};
+  std::atomic<uint64_t> safe_ts_{0};
+  std::atomic<bool> reporting_{false};
+  LockTracker locks_;
+
+  Mutex inbox_mutex_;
+  std::vector<std::pair<StoreId, std::string>> inbox_ ABSL_GUARDED_BY(inbox_mutex_);
+  size_t inbox_bytes_ ABSL_GUARDED_BY(inbox_mutex_) = 0;
+
+  mutable std::shared_mutex closed_mutex_;
+  ClosedTimestamps closed_;  // Changed on the strand, under the mutex.
+
+  // On the strand:
+  MonotonicTime round_began_;
+  MonotonicTime advanced_;  // When the safe timestamp last changed.
+  MonotonicTime next_scan_;
+  MonotonicTime next_report_;
+  MonotonicTime next_warning_;
+  bool scanned_ = false;  // Since the safe timestamp was last computed.
+  absl::Status last_result_;
+  std::optional<TrackedLock> oldest_lock_;
+};
+
+}  // namespace tikv::server

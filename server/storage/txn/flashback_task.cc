@@ -1,0 +1,98 @@
+#include "server/storage/txn/flashback_task.h"
+
+#include "lib/base/status.h"
+#include "proto/errorpb.pb.h"
+
+namespace tikv::server {
+namespace {
+
+// Reads nothing, but is refused like a command with these timestamps on this range.
+class TimestampCheck final : public Command {
+ public:
+  TimestampCheck(const Plan& of, Callback<Refusal, StorageError> done)
+      : plan_{.range = of.flashback->range,
+              .history_ts = of.history_ts,
+              .written_ts = of.written_ts},
+        done_(std::move(done)) {}
+
+  const Plan& plan() const override { return plan_; }
+  Refusal Run(Scope*) override { return {}; }
+  void Finish() override { std::move(done_)(Refusal(), StorageError()); }
+  void Refuse(KeyError error) override { std::move(done_)(std::move(error), StorageError()); }
+  void Fail(StorageError error) override { std::move(done_)(Refusal(), std::move(error)); }
+
+ private:
+  const Plan plan_;
+  Callback<Refusal, StorageError> done_;
+};
+
+}  // namespace
+
+FlashbackTask::FlashbackTask(TxnStorage* storage, const RequestHeader& header,
+                             std::unique_ptr<Command> command)
+    : storage_(storage), header_(header), command_(std::move(command)) {
+  header_.stale_read = false;
+}
+
+void FlashbackTask::Start(TxnStorage* storage, const RequestHeader& header,
+                          std::unique_ptr<Command> command) {
+  const Plan& plan = command->plan();
+  const FlashbackStep& step = *plan.flashback;
+  if (plan.history_ts == 0 || plan.history_ts >= step.start_ts ||
+      (step.last && plan.written_ts <= step.start_ts)) {
+    return command->Refuse(
+        Abort("InvalidTxnTso", "a flashback needs 0 < version < start_ts < commit_ts"));
+  }
+  Self self(new FlashbackTask(storage, header, std::move(command)));
+  FlashbackTask& task = *self;
+  step.last ? task.CheckHistory(std::move(self)) : task.CheckFormats(std::move(self));
+}
+
+void FlashbackTask::CheckFormats(Self self) {
+  storage_->deps_.stores([this,
+                          self = std::move(self)](const absl::StatusOr<StoreList>& stores) mutable {
+    if (!stores.ok()) return Fail(RegionError::ServerIsBusy(std::string(Message(stores.status()))));
+    const metapb::Store* older = FindOlderStore(*stores, kFlashbackFormat);
+    if (older == nullptr) return CheckHistory(std::move(self));
+    Refuse(Abort(
+        "UpgradeIncomplete",
+        fmt::format(
+            "flashback needs format version {} on every store: upgrade or remove store {} at {}",
+            kFlashbackFormat, older->id(), older->address())));
+  });
+}
+
+void FlashbackTask::CheckHistory(Self self) {
+  const FlashbackStep& step = *plan().flashback;
+  if (step.last) header_.flashback_ts = step.start_ts;
+  auto checked = [this, &step, self = std::move(self)](Refusal refusal,
+                                                       StorageError error) mutable {
+    if (refusal) return Refuse(*std::move(refusal));
+    const bool repeated =
+        error.is_region() &&
+        error.region().proto().flashbackinprogress().flashback_start_ts() == step.start_ts;
+    if (error && !repeated) return Fail(std::move(error));
+    header_.flashback_ts = step.start_ts;
+    Freeze(std::move(self), step.last ? 0 : 2);
+  };
+  storage_->Run(header_, std::make_unique<TimestampCheck>(plan(), std::move(checked)));
+}
+
+// Writes are still proposed until the first entry is applied.  The second entry follows them all.
+void FlashbackTask::Freeze(Self self, int times) {
+  if (times == 0) return storage_->Run(header_, std::move(self));
+  storage_->deps_.engine->SetFlashback(
+      header_, /*frozen=*/true, [this, times, self = std::move(self)](WriteResult result) mutable {
+        result.error ? Fail(std::move(result.error)) : Freeze(std::move(self), times - 1);
+      });
+}
+
+void FlashbackTask::Finish() {
+  if (!plan().flashback->last) return command_->Finish();
+  storage_->deps_.engine->SetFlashback(
+      header_, /*frozen=*/false, [command = command_](WriteResult result) {
+        result.error ? command->Fail(std::move(result.error)) : command->Finish();
+      });
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,87 @@
+#include "server/storage/testing/txn_storage_fixture.h"
+
+namespace tikv::server::txn_testing {
+namespace {
+
+// Flashes [b, y) back.
+class FlashbackTest : public TxnStorageTest {
+ protected:
+  FlashbackTest() : TxnStorageTest(/*has_safe_points=*/true) {}
+
+  template <class Request>
+  static Request To(uint64_t version, uint64_t start_ts = 100) {
+    Request request;
+    request.set_start_key("b");
+    request.set_end_key("y");
+    request.set_version(version);
+    request.set_start_ts(start_ts);
+    return request;
+  }
+  std::string Prepare(uint64_t version, uint64_t start_ts = 100) {
+    return Call<PrepareFlashbackToVersionResponse>(
+               To<PrepareFlashbackToVersionRequest>(version, start_ts))
+        .error();
+  }
+  std::string Finish(uint64_t version, uint64_t commit_ts = 110) {
+    auto request = To<FlashbackToVersionRequest>(version);
+    request.set_commit_ts(commit_ts);
+    return Call<FlashbackToVersionResponse>(request).error();
+  }
+};
+
+TEST_F(FlashbackTest, RestoresItsRangeAndKeepsHistory) {
+  for (const char* key : {"a", "changed", "deleted", "same", "z"}) Write(10, key, "old");
+  for (const char* key : {"a", "changed", "inserted", "z"}) Write(30, key, "new");
+  Write(30, "deleted", "");
+  Call<PrewriteResponse>(Puts(40, {"locked"}));
+  Call<PessimisticLockResponse>(LockOf(41, "in memory"));
+  ASSERT_EQ(Prepare(20), "");
+  EXPECT_TRUE(engine_.in_flashback);
+  const int records = Entries(engine::Cf::kWrite);
+  ASSERT_EQ(Finish(20), "");
+  ASSERT_EQ(Finish(20), "");
+  EXPECT_FALSE(engine_.in_flashback);
+  EXPECT_EQ(Entries(engine::Cf::kWrite), records + 3);
+  for (const char* key : {"changed", "deleted", "same"}) EXPECT_EQ(Get(110, key), "old") << key;
+  for (const char* key : {"a", "z"}) EXPECT_EQ(Get(110, key), "new") << key;
+  EXPECT_EQ(Get(110, "inserted"), "");
+  EXPECT_EQ(Get(109, "changed"), "new");
+  EXPECT_TRUE(Commit(40, 120, "locked").has_error());
+  EXPECT_EQ(Call<PrewriteResponse>(Puts(130, {"in memory"})).errors_size(), 0);
+}
+
+TEST_F(FlashbackTest, LongValuesTakeSeveralEntries) {
+  storage_.settings().max_write_bytes = 400'000;
+  const std::string value(300'000, 'v');
+  for (const char* key : {"c", "d", "e", "f", "g"}) {
+    Write(10, key, value + key);
+    Write(30, key, "new");
+  }
+  ASSERT_EQ(Prepare(20), "");
+  ASSERT_EQ(Finish(20), "");
+  for (const char* key : {"c", "d", "e", "f", "g"})
+    EXPECT_TRUE(Get(110, key) == value + key) << key;
+}
+
+TEST_F(FlashbackTest, WhatCannotSucceedFreezesNothing) {
+  safe_points_ = SafePoints{.unified = 15};
+  EXPECT_THAT(Prepare(14), HasSubstr("BelowGcSafePoint"));
+  EXPECT_THAT(Prepare(0), HasSubstr("InvalidTxnTso"));
+  EXPECT_THAT(Prepare(100), HasSubstr("InvalidTxnTso"));
+  EXPECT_NE(Prepare(20, uint64_t{1} << 60), "");
+  stores_ = StoreList(1);
+  EXPECT_THAT(Prepare(20), HasSubstr("UpgradeIncomplete"));
+  EXPECT_FALSE(engine_.in_flashback);
+}
+
+TEST_F(FlashbackTest, ACommitTimestampThatIsTooOldCanBeReplaced) {
+  Write(115, "c", "new");
+  ASSERT_EQ(Prepare(20), "");
+  EXPECT_THAT(Finish(20), HasSubstr("InvalidTxnTso"));
+  EXPECT_TRUE(engine_.in_flashback);
+  EXPECT_EQ(Finish(20, 120), "");
+  EXPECT_EQ(Get(120, "c"), "");
+}
+
+}  // namespace
+}  // namespace tikv::server::txn_testing
