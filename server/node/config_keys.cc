@@ -56,7 +56,8 @@ std::vector<KeyRule> WorkingProcessKeys() {
           "server.concurrent-recv-snap-limit",
           "maximum snapshots received at once; further ones are rejected, and the sender retries"),
       Works("server.snap-io-max-bytes-per-sec",
-            "bandwidth limit for sending snapshots, and again for receiving them; 0: no limit"),
+            "bandwidth limit for sending snapshots, and again for receiving them; a low one also "
+            "limits them to as many at once as finish in five minutes; 0: no limit"),
       Works("server.graceful-shutdown-timeout",
             "time allowed at shutdown to transfer leaders and drain requests"),
       Works("server.labels", "store labels, such as zone and host, that PD uses to place replicas"),

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/config/config.h"
+#include "server/node/engine_options.h"
 
 namespace tikv::server {
 namespace {
@@ -148,6 +149,15 @@ TEST(NodeConfigTest, PromisesThatTheStoreCannotKeepAreRefused) {
     EXPECT_THAT(RefusalOf(toml), testing::HasSubstr("is not supported")) << toml;
   }
   EXPECT_THAT(RefusalOf("security.cert-allowed-cn = ['a']"), testing::HasSubstr("requires"));
+}
+
+TEST(RaftStoreConfigOf, ALowRateLimitsTheSnapshotsInFlight) {
+  NodeConfig config;
+  config.coprocessor.region_max_size = Size::MiB(384);
+  EXPECT_EQ(RaftStoreConfigOf(config, 1 << 30).max_receiving_snapshots, 32U);
+  config.server.snap_io_max_bytes_per_sec = Size::MiB(4);
+  EXPECT_EQ(RaftStoreConfigOf(config, 1 << 30).max_receiving_snapshots, 3U);
+  EXPECT_EQ(RaftStoreConfigOf(config, 1 << 30).max_sending_snapshots, 3U);
 }
 
 }  // namespace

@@ -23,6 +23,14 @@ engine::RocksCfOptions CfOptionsOf(const RocksCfConfig& config, uint64_t memory)
   return out;
 }
 
+// Snapshots share the rate, and fail after ten minutes.  Too many at once would all fail.
+uint64_t SnapshotsAtOnce(const NodeConfig& config, uint64_t limit) {
+  constexpr uint64_t kSeconds = 300;
+  const uint64_t rate = config.server.snap_io_max_bytes_per_sec.bytes;
+  const uint64_t each = config.coprocessor.region_max_size.bytes / kSeconds + 1;
+  return rate == 0 ? limit : std::min(limit, std::max<uint64_t>(rate / each, 1));
+}
+
 }  // namespace
 
 engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory) {
@@ -81,8 +89,8 @@ RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory) {
   out.store_heartbeat_interval = duration_cast<milliseconds>(from.pd_store_heartbeat_tick_interval);
   out.max_peer_down = duration_cast<milliseconds>(from.max_peer_down_duration);
   out.snapshot_dir = JoinPath(config.storage.data_dir, "snap");
-  out.max_sending_snapshots = config.server.concurrent_send_snap_limit;
-  out.max_receiving_snapshots = config.server.concurrent_recv_snap_limit;
+  out.max_sending_snapshots = SnapshotsAtOnce(config, config.server.concurrent_send_snap_limit);
+  out.max_receiving_snapshots = SnapshotsAtOnce(config, config.server.concurrent_recv_snap_limit);
   out.snapshot_bytes_per_second = config.server.snap_io_max_bytes_per_sec.bytes;
   out.max_inbox_bytes = std::min<uint64_t>(out.max_inbox_bytes, memory / 16);
   out.shutdown_transfer_timeout =
