@@ -163,6 +163,8 @@ func TestFlashbackSurvivesAKill(t *testing.T) {
 	succeed(t, r.StartStopped(r.ctx))
 	_, err := r.client.Get(r.ctx, r.table.Key(0))
 	require.ErrorContains(t, err, "flashback")
+	_, err = r.client.KV.GetSnapshot(flashback.StartTS-1).Get(r.ctx, r.table.Key(1))
+	succeed(t, err)
 	succeed(t, r.client.FinishFlashback(r.ctx, &flashback))
 	for _, store := range r.Stores {
 		succeed(t, r.LeadAll(r.ctx, store))

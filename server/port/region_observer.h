@@ -23,8 +23,8 @@ class RegionObserver {
   virtual void BeforeApply(RegionId region, std::string_view commands) = 0;
   // The engine holds them, and no ReplicaPosition includes them yet.
   virtual void AfterApply(std::string_view commands) = 0;
-  // The engine has taken a region's data from a snapshot; likewise.
-  virtual void OnSnapshotInstalled() = 0;
+  // The engine has taken a region's data from a snapshot; likewise.  This one may read the disk.
+  virtual void OnSnapshotInstalled(const metapb::Region& region) = 0;
   // A follower wants a read index from this store.  It gets one if `done`, which may run on any
   // thread, says true.
   virtual void OnFollowerRead(RegionId region, ReadFence fence, Callback<bool> done) = 0;

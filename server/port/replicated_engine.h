@@ -55,7 +55,7 @@ class ReplicatedEngine {
                           Callback<WriteResult> done) = 0;
 
   // Freezes the region for the flashback that `header` names, or thaws it.  A frozen region serves
-  // only that flashback and closed reads, and neither splits nor merges.  Freezing may be repeated.
+  // only that flashback and older reads, and neither splits nor merges.  Freezing may be repeated.
   // REQUIRES: every store knows flashback.
   virtual void SetFlashback(const RequestHeader& header, bool frozen,
                             Callback<WriteResult> done) = 0;

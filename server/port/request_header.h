@@ -58,6 +58,7 @@ struct RequestHeader {
   bool stale_read = false;    // A follower answers DataIsNotReady, unless the read is `closed`.
   bool closed = false;        // It reads at or below `closed_ts`, so any replica answers by itself.
   uint64_t closed_ts = 0;     // Of this replica (server/resolved_ts).
+  uint64_t read_ts = 0;       // Of a read that a follower could serve; else 0.
   uint64_t flashback_ts = 0;  // Not 0: it is a step of the flashback with this start timestamp.
   // A leader without a lease may grant an unconfirmed view.  What is read from it counts only once
   // a write with its term as `expected_term` has succeeded, which proves the leadership.

@@ -65,9 +65,18 @@ void LockTracker::Remove(std::string_view data_key) {
 
 absl::Status LockTracker::Scan() {
   needs_scan_ = false;  // First: a later request may concern what the iterator does not see.
-  const auto it = engine_->NewIterator(engine::Cf::kLock, {.fill_cache = false});
-  for (it->SeekToFirst(); it->Valid(); it->Next()) Add(it->key(), PrewriteStartTs(it->value()));
-  if (!it->status().ok()) RequestScan();
+  return ScanRange("", "").status();
+}
+
+absl::StatusOr<bool> LockTracker::ScanRange(std::string lower, std::string upper) {
+  const auto it = engine_->NewIterator(
+      engine::Cf::kLock,
+      {.lower = std::move(lower), .upper = std::move(upper), .fill_cache = false});
+  it->SeekToFirst();
+  const bool found = it->Valid();
+  for (; it->Valid(); it->Next()) Add(it->key(), PrewriteStartTs(it->value()));
+  if (it->status().ok()) return found;
+  RequestScan();
   return it->status();
 }
 

@@ -36,9 +36,10 @@ class LockTracker {
   // ---- any thread ----
   // The engine holds this operation on the lock family.
   void OnApplied(const WriteOperation& operation);
-  // Locks may have entered the engine in another way.
-  void RequestScan() { needs_scan_ = true; }
-  // Then Oldest may miss locks.  True at first.
+  // Locks have entered this range of data keys in another way.  Reads the disk; whether it found
+  // any.
+  absl::StatusOr<bool> ScanRange(std::string lower, std::string upper);
+  // While true, Oldest may miss locks.  True at first.
   bool needs_scan() const { return needs_scan_; }
 
   // ---- one thread, which may wait for the disk ----
@@ -55,6 +56,7 @@ class LockTracker {
     std::optional<TrackedLock> overflow ABSL_GUARDED_BY(mutex);
   };
 
+  void RequestScan() { needs_scan_ = true; }
   Shard& ShardOf(std::string_view data_key);
   void Add(std::string_view data_key, uint64_t start_ts);
   void Remove(std::string_view data_key);

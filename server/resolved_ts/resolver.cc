@@ -6,6 +6,7 @@
 #include "lib/base/check.h"
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
+#include "server/codec/keys.h"
 #include "server/codec/records.h"
 #include "server/codec/timestamp.h"
 
@@ -67,6 +68,15 @@ void Resolver::AfterApply(std::string_view commands) {
   }
 }
 
+void Resolver::OnSnapshotInstalled(const metapb::Region& region) {
+  if (!started_) return;
+  const std::string& end = region.end_key();
+  if (locks_.ScanRange(DataKey(region.start_key()), end.empty() ? "" : DataKey(end))
+          .value_or(true)) {
+    locks_arrived_ = true;
+  }
+}
+
 void Resolver::OnFollowerRead(RegionId region, ReadFence fence, Callback<bool> done) {
   deps_.storage->Fence(region, std::move(fence), std::move(done));
 }
@@ -117,14 +127,17 @@ absl::Status Resolver::AdvanceSafeTs() {
     const absl::Status status = locks_.Scan();
     const MonotonicTime end = deps_.clock->Now();
     next_scan_ = end + kScanPauseFactor * (end - begin);
-    scanned_ = true;
     RETURN_IF_ERROR(status);
   }
+  const bool may_fall = locks_arrived_.exchange(false);
   ASSIGN_OR_RETURN(oldest_lock_, locks_.Oldest(closed_.lowest()));
-  if (locks_.needs_scan()) return Unavailable("the locks have to be scanned again");
+  if (locks_.needs_scan()) {
+    if (may_fall) locks_arrived_ = true;
+    return Unavailable("the locks have to be scanned again");
+  }
   uint64_t safe_ts = oldest_lock_.has_value() ? oldest_lock_->start_ts : closed_.lowest();
   // A transaction that prewrites after a timestamp was closed commits above it, however old it is.
-  if (!std::exchange(scanned_, false)) safe_ts = std::max(safe_ts, safe_ts_.load());
+  if (!may_fall) safe_ts = std::max(safe_ts, safe_ts_.load());
   if (safe_ts_.exchange(safe_ts) != safe_ts) advanced_ = deps_.clock->Now();
   return absl::OkStatus();
 }

@@ -59,7 +59,7 @@ class Resolver final : private RegionObserver {
 
   uint64_t ClosedTs(RegionId region, PeerId peer) const;
   // The lowest closed timestamp, or the start of an older prewritten lock; 0 if unknown.  It falls
-  // only when a replica brings such a lock here.
+  // only when a snapshot brings locks here.
   uint64_t safe_ts() const { return safe_ts_; }
   // `done` runs on the strand.
   void Explain(Callback<SafeTsStatus> done);
@@ -70,7 +70,7 @@ class Resolver final : private RegionObserver {
   // RegionObserver
   void BeforeApply(RegionId region, std::string_view commands) override;
   void AfterApply(std::string_view commands) override;
-  void OnSnapshotInstalled() override { locks_.RequestScan(); }
+  void OnSnapshotInstalled(const metapb::Region& region) override;
   void OnFollowerRead(RegionId region, ReadFence fence, Callback<bool> done) override;
   void OnStoreMessage(StoreId from, std::string message) override;
 
@@ -87,6 +87,7 @@ class Resolver final : private RegionObserver {
   std::atomic<bool> started_{false};
   std::atomic<uint64_t> safe_ts_{0};
   std::atomic<bool> reporting_{false};
+  std::atomic<bool> locks_arrived_{false};  // With a snapshot, since the last safe timestamp.
   LockTracker locks_;
 
   Mutex inbox_mutex_;
@@ -102,7 +103,6 @@ class Resolver final : private RegionObserver {
   MonotonicTime next_scan_;
   MonotonicTime next_report_;
   MonotonicTime next_warning_;
-  bool scanned_ = false;  // Since the safe timestamp was last computed.
   absl::Status last_result_;
   std::optional<TrackedLock> oldest_lock_;
 };

@@ -22,6 +22,7 @@ RegionError CheckReplica(const RequestHeader& header, const ReplicaState& state,
 
 RegionError CheckFlashback(const RequestHeader& header, const metapb::Region& region) {
   if (header.flashback_ts == region.flashback_start_ts()) return {};
+  if (header.read_ts != 0 && header.read_ts < region.flashback_start_ts()) return {};
   const RegionId id(region.id());
   return region.is_in_flashback()
              ? RegionError::FlashbackInProgress(id, region.flashback_start_ts())

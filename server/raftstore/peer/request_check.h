@@ -26,7 +26,8 @@ enum class CheckKind : uint8_t { kLeaderRequest, kReplicaRead };
 // Store, peer, leadership, initialised, snapshot, term.  Empty: go on with CheckVersion.
 RegionError CheckReplica(const RequestHeader& header, const ReplicaState& state, CheckKind kind);
 
-// A region in a flashback serves the steps of that flashback, and others serve all the rest.
+// A region in a flashback serves only its steps and reads from before it, by which TiDB loads its
+// schema.
 RegionError CheckFlashback(const RequestHeader& header, const metapb::Region& region);
 
 // Whether the client's idea of the region's range is current (conf_ver is not looked at).

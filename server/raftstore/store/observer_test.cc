@@ -20,7 +20,7 @@ class ObserverTest : public testing::Test, public RegionObserver {
 
   void BeforeApply(RegionId, std::string_view) override { seen_ += c_.Stored(leader_, "a"); }
   void AfterApply(std::string_view) override { seen_ += c_.Stored(leader_, "a"); }
-  void OnSnapshotInstalled() override {}
+  void OnSnapshotInstalled(const metapb::Region&) override {}
   void OnFollowerRead(RegionId, ReadFence fence, Callback<bool> done) override {
     EXPECT_EQ(fence, fence_);
     fenced_ = std::move(done);

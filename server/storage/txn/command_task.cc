@@ -28,7 +28,8 @@ CommandTask::CommandTask(TxnStorage* storage, const RequestHeader& header,
       plan_(command_->plan()),
       keys_(plan_.keys.begin(), plan_.keys.end()) {
   ++storage_->running_;
-  if (!plan_.reads_snapshot()) header_.replica_read = false;
+  header_.read_ts = plan_.reads_snapshot() ? plan_.read_ts : 0;
+  if (header_.read_ts == 0) header_.replica_read = false;
   if (header_.replica_read) {
     KeySpan span = Span();
     fence_ = {Finite(plan_.read_ts), std::move(span.lower), std::move(span.upper)};
@@ -48,7 +49,7 @@ CommandTask::CommandTask(TxnStorage* storage, const RequestHeader& header,
 CommandTask::~CommandTask() { --storage_->running_; }
 
 bool CommandTask::IsClosed() {
-  if (!header_.stale_read || !plan_.reads_snapshot()) return false;
+  if (!header_.stale_read || header_.read_ts == 0) return false;
   header_.closed_ts = deps_.closed_ts(header_.region, header_.peer);
   header_.closed = plan_.read_ts <= header_.closed_ts;
   return header_.closed;
@@ -219,6 +220,7 @@ void CommandTask::OnRun(Outcome outcome) {
   if (outcome.unsynced != nullptr) return SyncMaxTs(std::move(outcome.unsynced));
   if (outcome.unguarded) return ReadAgain(*std::move(outcome.unguarded));
   if (outcome.unconfirmed) {
+    hold_.reset();
     header_.for_write = on_caller_ = false;
     return Read();
   }

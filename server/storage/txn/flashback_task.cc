@@ -38,6 +38,11 @@ void FlashbackTask::Start(TxnStorage* storage, const RequestHeader& header,
                           std::unique_ptr<Command> command) {
   const Plan& plan = command->plan();
   const FlashbackStep& step = *plan.flashback;
+  if (step.last && step.start_ts != 0 && plan.history_ts == step.start_ts) {
+    FlashbackTask abandon(storage, header, std::move(command));
+    abandon.header_.flashback_ts = step.start_ts;
+    return abandon.Finish();
+  }
   if (plan.history_ts == 0 || plan.history_ts >= step.start_ts ||
       (step.last && plan.written_ts <= step.start_ts)) {
     return command->Refuse(
@@ -88,10 +93,25 @@ void FlashbackTask::Freeze(Self self, int times) {
 }
 
 void FlashbackTask::Finish() {
-  if (!plan().flashback->last) return command_->Finish();
+  if (!plan().flashback->last) return AwaitTimestampAbove(storage_->max_ts(), storage_, command_);
   storage_->deps_.engine->SetFlashback(
       header_, /*frozen=*/false, [command = command_](WriteResult result) {
         result.error ? command->Fail(std::move(result.error)) : command->Finish();
+      });
+}
+
+// A commit just before the freeze may lie at max_ts + 1, ahead of PD.  The flashback's must lie
+// above.
+void FlashbackTask::AwaitTimestampAbove(uint64_t ts, TxnStorage* storage,
+                                        std::shared_ptr<Command> command) {
+  storage->oracle_.Fetch(
+      [ts, storage, command = std::move(command)](const absl::StatusOr<uint64_t>& now) {
+        if (!now.ok())
+          return command->Fail(RegionError::ServerIsBusy(std::string(Message(now.status()))));
+        if (*now > ts) return command->Finish();
+        storage->deps_.strand->PostAfter(std::chrono::milliseconds(50), [ts, storage, command] {
+          AwaitTimestampAbove(ts, storage, command);
+        });
       });
 }
 

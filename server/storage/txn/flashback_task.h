@@ -3,7 +3,8 @@
 //   first   check the stores' formats and the timestamps; freeze the region; run the command
 //   last    check the timestamps; run the command; thaw the region
 //
-// All that could make a flashback impossible is checked before the region freezes.
+// All that could make a flashback impossible is checked before the region freezes.  If GC
+// overtakes it all the same, a last step whose version is its start_ts only thaws the region.
 #pragma once
 
 #include <memory>
@@ -33,6 +34,8 @@ class FlashbackTask final : public Command {
   void CheckFormats(Self self);
   void CheckHistory(Self self);
   void Freeze(Self self, int times);
+  static void AwaitTimestampAbove(uint64_t ts, TxnStorage* storage,
+                                  std::shared_ptr<Command> command);
 
   TxnStorage* const storage_;
   RequestHeader header_;

@@ -18,9 +18,13 @@ class FlashbackTest : public TxnStorageTest {
     return request;
   }
   std::string Prepare(uint64_t version, uint64_t start_ts = 100) {
-    return Call<PrepareFlashbackToVersionResponse>(
-               To<PrepareFlashbackToVersionRequest>(version, start_ts))
-        .error();
+    const auto reply = Send<PrepareFlashbackToVersionResponse>(
+        To<PrepareFlashbackToVersionRequest>(version, start_ts));
+    EXPECT_NE(reply->has_value(), engine_.in_flashback)
+        << "it succeeds only once PD is above max_ts";
+    pd_time_ = storage_.max_ts() + 1;
+    scheduler_.RunFor(milliseconds(100));
+    return reply->value().error();
   }
   std::string Finish(uint64_t version, uint64_t commit_ts = 110) {
     auto request = To<FlashbackToVersionRequest>(version);
@@ -81,6 +85,17 @@ TEST_F(FlashbackTest, ACommitTimestampThatIsTooOldCanBeReplaced) {
   EXPECT_TRUE(engine_.in_flashback);
   EXPECT_EQ(Finish(20, 120), "");
   EXPECT_EQ(Get(120, "c"), "");
+}
+
+TEST_F(FlashbackTest, OneThatGcHasOvertakenCanBeAbandoned) {
+  Write(30, "c", "new");
+  ASSERT_EQ(Prepare(20), "");
+  safe_points_ = SafePoints{.unified = 105};
+  engine_.NextTerm();
+  EXPECT_THAT(Finish(20), HasSubstr("BelowGcSafePoint"));
+  EXPECT_EQ(Finish(100), "");
+  EXPECT_FALSE(engine_.in_flashback);
+  EXPECT_EQ(Get(120, "c"), "new");
 }
 
 }  // namespace
