@@ -194,6 +194,8 @@ func (e *env) fillBeyondCache(ctx context.Context, rows int) error {
 	if err := r.fill(ctx, rows, func(n int) []byte { return randomValue(uint64(n)) }); err != nil {
 		return err
 	}
+	// A split check scans the region, which is the price of the loading.
+	time.Sleep(e.pause(11*time.Second, 0))
 	e.settle()
 	return nil
 }

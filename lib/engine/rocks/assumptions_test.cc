@@ -1,7 +1,9 @@
 // What we assume of RocksDB, tested on real table files.  README.md lists the assumptions.
 #include <rocksdb/advanced_cache.h>
+#include <rocksdb/db.h>
 #include <rocksdb/rate_limiter.h>
 #include <rocksdb/sst_file_reader.h>
+#include <rocksdb/statistics.h>
 
 #include <fstream>
 
@@ -217,6 +219,21 @@ TEST_F(RocksAssumption, TheCompactionRateIsTheConfiguredOne) {
 TEST_F(RocksAssumption, StallCountersHaveTheNamesThatWeRead) {
   const auto is_stall = [](const EngineStat& stat) { return stat.first.starts_with("stall."); };
   EXPECT_EQ(std::ranges::count_if(db_->Stats(), is_stall), 6);
+}
+
+TEST_F(RocksAssumption, ABottomFileWithoutGarbageIsNotRewrittenAfterASnapshot) {
+  const rocksdb::Options options(ToDbOptions(options_),
+                                 ToCfOptions(kCf, RocksCfOptions(), NewBlockCache(options_)));
+  rocksdb::DB* opened = nullptr;
+  ASSERT_TRUE(rocksdb::DB::Open(options, root_ + "/plain", &opened).ok());
+  const std::unique_ptr<rocksdb::DB> db(opened);
+  for (int i = 0; i < 8; ++i) {
+    ASSERT_TRUE(db->Put({}, Key(i), "value").ok());
+    ASSERT_TRUE(db->Flush({}).ok());
+    db->ReleaseSnapshot(db->GetSnapshot());
+    ASSERT_TRUE(db->WaitForCompact({}).ok());
+  }
+  EXPECT_EQ(options.statistics->getTickerCount(rocksdb::COMPACT_WRITE_BYTES), 0U);
 }
 
 }  // namespace

@@ -153,6 +153,9 @@ rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
   o.max_write_buffer_number = options.max_write_buffers;
   o.compression_per_level = Compression(cf);
   o.level_compaction_dynamic_level_bytes = true;
+  // RocksDB would rewrite every file that reaches the bottom by a move or an ingestion, only to
+  // clear its sequence numbers.  The Reclaimer finds the files that do hold garbage.
+  o.bottommost_file_compaction_delay = 30 * 24 * 3600;
   o.max_bytes_for_level_base = options.level_base_bytes;
   o.target_file_size_base = options.target_file_bytes;
   o.level0_file_num_compaction_trigger = options.level0_compaction_trigger;
