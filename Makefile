@@ -152,6 +152,9 @@ bench-report:  ## plot the latest benchmark results (ARGS="FILE..." for others)
 	@$(TOOLS) && go build -C e2e -o ../build/bench/bench ./bench && \
 	  build/bench/bench report $(ARGS)
 
+geo: programs test-deps  ## measure a cluster in three zones with delays between them; needs root (ARGS=-help)
+	@$(TOOLS) && go build -C e2e -o ../build/geo/geo ./geo && build/geo/geo -bin build/$(BUILD)/bin $(ARGS)
+
 chaos: deps  ## faults on real servers under load: MINUTES=10 SEED=n, or SCENARIO=name ROUNDS=n (ARGS=--help)
 	@$(call compile,$(BUILD),tikv-server pd-server tikv_fault check-list-append)
 	@$(TOOLS) && go build -C e2e -o ../build/chaos/chaos ./process/chaos && \
