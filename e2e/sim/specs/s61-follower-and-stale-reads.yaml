@@ -14,4 +14,4 @@ faults:
   - {what: merge, at: 16s, count: 2, stream: 6}
   - {what: kill, at: 18s, lasts: 2s, whom: [leader], stream: 7}
   - {what: transfer-leader, at: 21s, count: 4, stream: 8}
-at-least: {commits: 100, past reads: 50, "client: a read falls back to the leader": 20}
+at-least: {commits: 100, follower reads: 200, stale reads: 50, stale reads not ready: 20, locks met on followers: 1, "client: a read falls back to the leader": 20}
