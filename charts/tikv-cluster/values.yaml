@@ -18,6 +18,9 @@ cluster:
       # resources: {requests: {cpu: 250m, memory: 1Gi}, limits: {memory: 2Gi}}
   # Collects old versions of transactional data; without it they stay forever, unless TiDB runs:
   # gc: {lifetime: 24h}
+  # The zones of replicas and leaders; each zone needs a store for every replica that it is to hold:
+  # maxReplicas: 3
+  # placement: {zones: [east, north, west], leaderZone: east, learners: [{zone: overseas}]}
   # TLS with certificates that the operator issues; only when the cluster is created:
   # tls: {}
   # For a private registry and for OpenShift; both also apply to the pod of `helm test`:

@@ -33,6 +33,11 @@ var refusedClusters = []struct{ metadata, spec, why string }{
 	{"name: new", "externalAccess: {domain: 'a,b'}", "should match"},
 	{"name: new", "externalAccess: {domain: kv.example}", "open the database to anybody"},
 	{"name: new", "tls: {secretName: keys, clients: [app]}", "only without secretName"},
+	{"name: new", "placement: {}", "zones is required"},
+	{"name: new", "placement: {zones: [a, a]}", "listed twice"},
+	{"name: new", "placement: {zones: [a], leaderZone: b}", "must be one of zones"},
+	{"name: new", "placement: {ranges: [{name: r, zones: [a]}]}", "needs a startKey or an endKey"},
+	{"name: new", "placement: {ranges: [{name: r, zones: [a], startKey: user}]}", "should match"},
 	{"name: still", "tls: {secretName: keys}", "TLS cannot be enabled or disabled"},
 }
 

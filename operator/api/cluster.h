@@ -2,6 +2,7 @@
 #pragma once
 
 #include "operator/api/group.h"
+#include "operator/api/placement.h"
 
 namespace tikv_operator::api {
 
@@ -180,6 +181,7 @@ struct ClusterSpec {
   int64_t max_replicas = 3;  // Of each piece of data.
   std::vector<TopologyLabel> topology = {{"zone", "topology.kubernetes.io/zone"},
                                          {"host", "kubernetes.io/hostname"}};
+  std::optional<Placement> placement;
   absl::Duration evict_timeout = absl::Minutes(10);  // For moving leaders off a store.
   Failover failover;
   GarbageCollection gc;
@@ -204,6 +206,7 @@ struct ClusterSpec {
     f("claimRetention", claim_retention);
     f("maxReplicas", max_replicas);
     f("topology", topology);
+    f("placement", placement);
     f("evictTimeout", evict_timeout);
     f("failover", failover);
     f("gc", gc);
@@ -296,7 +299,7 @@ struct ClusterStatus {
   int64_t observed_generation = 0;
   Rollout rollout;
   ColocationRepair colocation_repair;
-  // Ready, Available, Progressing, Degraded, Blocked, ReplicasColocated.
+  // Ready, Available, Progressing, Degraded, Blocked, ReplicasColocated, PlacementMet.
   std::vector<Condition> conditions;
 
   template <class F>

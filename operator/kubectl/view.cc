@@ -107,7 +107,8 @@ std::string Events(const View& view, absl::Time now) {
 std::string Conditions(const View& view) {
   std::string out;
   for (const api::Condition& condition : view.cluster.status.conditions) {
-    const bool good_when_true = condition.type == "Ready" || condition.type == "Available";
+    const bool good_when_true = condition.type == "Ready" || condition.type == "Available" ||
+                                condition.type == "PlacementMet";
     if ((condition.status == "True") == good_when_true) continue;
     out += fmt::format("{}{}: {}{}{}\n", good_when_true ? "not " : "", condition.type,
                        condition.reason, condition.message.empty() ? "" : ", ", condition.message);

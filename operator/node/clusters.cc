@@ -6,6 +6,7 @@
 #include "operator/node/certificates.h"
 #include "operator/node/ownership.h"
 #include "operator/node/quota.h"
+#include "operator/reconcile/rules.h"
 #include "operator/spec/names.h"
 #include "operator/spec/revision.h"
 
@@ -172,7 +173,8 @@ void Clusters::LookAtPd(Memory* memory, reconcile::Observed* seen) const {
   memory->pd_address = AddressOfPd(*seen);
   const tikv::MonotonicTime now = ports_.clock->Now();
   if (now - memory->looked_at >= kPictureLasts || !memory->pd) {
-    absl::StatusOr<pdapi::Picture> picture = (*port)->Look(memory->pd_address);
+    absl::StatusOr<pdapi::Picture> picture =
+        (*port)->Look(memory->pd_address, reconcile::ManagesRules(seen->cluster));
     memory->looked_at = now;
     memory->pd_error = picture.ok() ? "" : std::string(tikv::Message(picture.status()));
     memory->pd.reset();

@@ -20,7 +20,7 @@ class PdPort {
  public:
   virtual ~PdPort() = default;
   // `address` is "host:port" of any member.
-  virtual absl::StatusOr<pdapi::Picture> Look(const std::string& address) = 0;
+  virtual absl::StatusOr<pdapi::Picture> Look(const std::string& address, bool with_rules) = 0;
   virtual absl::Status Do(const std::string& address, const pdapi::Call& call) = 0;
   // Posts JSON; what the program says when it refuses, "" when it does not.
   virtual absl::StatusOr<std::string> Post(const std::string& url, const std::string& body) = 0;

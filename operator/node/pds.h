@@ -21,9 +21,9 @@ class HttpPds final : public PdPort {
         scheme_("https://"),
         http_({.ca = who.ca, .cert = who.cert, .key = who.key}) {}
 
-  absl::StatusOr<pdapi::Picture> Look(const std::string& address) override {
+  absl::StatusOr<pdapi::Picture> Look(const std::string& address, bool with_rules) override {
     const absl::Time now = absl::FromUnixNanos(clock_->Wall().nanos);
-    return pdapi::Client(&http_, {scheme_ + address}).Look(now);
+    return pdapi::Client(&http_, {scheme_ + address}).Look(now, with_rules);
   }
   absl::Status Do(const std::string& address, const pdapi::Call& call) override {
     return pdapi::Client(&http_, {scheme_ + address}).Do(call);

@@ -56,6 +56,13 @@ Request ToRequest(const SetGcLifetime& c) {
   return {"POST", "gc/lifetime", {{"lifetime", absl::FormatDuration(c.lifetime)}}};
 }
 
+Request ToRequest(const SetRules& c) {
+  return {"POST", "config/placement-rule/" + c.bundle.group, api::ToJson(c.bundle)};
+}
+Request ToRequest(const DeleteRules& c) {
+  return {"DELETE", "config/placement-rule/" + c.group, nullptr};
+}
+
 // 404: also PDs that know nothing of it.
 Request ToRequest(const BeginMaintenance& c) { return {"PUT", PathOf(c.task), nullptr, 404, "v2"}; }
 Request ToRequest(const EndMaintenance& c) {
@@ -96,7 +103,7 @@ class Look {
     picture_.taken = now;
   }
 
-  absl::StatusOr<Picture> Take() {
+  absl::StatusOr<Picture> Take(bool with_rules) {
     RETURN_IF_ERROR(Get("members", ReadMembers));
     RETURN_IF_ERROR(Get("health", ReadHealth));
     RETURN_IF_ERROR(Get("config", ReadConfig));
@@ -111,6 +118,10 @@ class Look {
     RETURN_IF_ERROR(Get({"GET", "maintenance", nullptr, 404, "v2"}, ReadMaintenance));
     RETURN_IF_ERROR(Get({"GET", "regions/health", nullptr, 404, "v2"}, ReadRegionHealth));
     RETURN_IF_ERROR(TakeTroubles());
+    RETURN_IF_ERROR(GetIfThere("config/placement-status?limit=1", ReadPlacement));
+    if (with_rules && picture_.placement && !picture_.rules_disabled) {
+      RETURN_IF_ERROR(Get("config/placement-rule", ReadRules));
+    }
     return std::move(picture_);
   }
 
@@ -158,8 +169,8 @@ class Look {
 Client::Client(tikv::http::Client* http, std::vector<std::string> endpoints)
     : http_(http), endpoints_(std::move(endpoints)) {}
 
-absl::StatusOr<Picture> Client::Look(absl::Time now) const {
-  return pdapi::Look(http_, endpoints_, now).Take();
+absl::StatusOr<Picture> Client::Look(absl::Time now, bool with_rules) const {
+  return pdapi::Look(http_, endpoints_, now).Take(with_rules);
 }
 
 absl::Status Client::Do(const Call& call) const {

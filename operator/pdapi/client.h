@@ -22,7 +22,8 @@ class Client {
   Client(tikv::http::Client* http, std::vector<std::string> endpoints);
 
   // All that PD says; `now` is when it was asked.  Unavailable while it has no leader.
-  absl::StatusOr<Picture> Look(absl::Time now) const;
+  // The placement rules are read only on request, because TiDB may have thousands.
+  absl::StatusOr<Picture> Look(absl::Time now, bool with_rules = false) const;
   // FailedPrecondition, with PD's words, when it refuses.
   absl::Status Do(const Call& call) const;
 

@@ -127,6 +127,27 @@ TEST_F(PdApi, SeesTheHealthOfRegionsIfPdReportsIt) {
   EXPECT_EQ(health.colocated[0].value, "a");
 }
 
+TEST_F(PdApi, SeesPlacementRulesOnRequest) {
+  pd_.Answer("GET stores?state=0&state=1&state=2", R"({"stores": []})");
+  pd_.Answer("GET regions/check/down-peer", "{}");
+  const Client client(&http_, {pd_.url()});
+  EXPECT_FALSE(client.Look(absl::Now(), true).value().placement.has_value());
+
+  pd_.Answer("GET config/placement-status?limit=1", R"({"satisfied": false, "violating_regions": 2,
+      "unsatisfiable_rules": [{"group_id": "g", "id": "a", "reason": "no store"}],
+      "regions": [{"region_id": 7, "group_id": "g", "rule_id": "a", "reason": "no voter"}]})");
+  pd_.Answer("GET config/placement-rule", R"([{"group_id": "g", "rules": [
+      {"id": "a", "index": 2}, {"id": "b", "index": 1, "start_key": "7A", "version": 3}]}])");
+  EXPECT_FALSE(client.Look(absl::Now()).value().rules.has_value());
+  const Picture picture = client.Look(absl::Now(), true).value();
+  EXPECT_EQ(picture.placement.value().unsatisfiable.at(0).reason, "no store");
+  EXPECT_EQ(picture.placement.value().examples.at(0).region, 7u);
+  EXPECT_EQ(picture.rules.value().at(0).rules.at(0).start_key, "7a");
+
+  pd_.Answer("GET config", R"({"replication": {"enable-placement-rules": "false"}})");
+  EXPECT_FALSE(client.Look(absl::Now(), true).value().rules.has_value());
+}
+
 TEST_F(PdApi, ProbesTellANameThatResolvesFromAPortThatListens) {
   EXPECT_EQ(Probe(&http_, pd_.url().substr(7), true), absl::OkStatus());
   EXPECT_EQ(Probe(&http_, "127.0.0.1:1", false), absl::OkStatus());
@@ -159,6 +180,9 @@ TEST_F(PdApi, AsksAndMayRepeatItself) {
            Case{TransferLeader{"b"}, "POST leader/transfer/b", "", 200},
            Case{BeginMaintenance{{"a", "b"}}, "PUT v2/maintenance/a/b", "", 404},
            Case{EndMaintenance{{"a", "b"}}, "DELETE v2/maintenance/a/b", "", 404},
+           Case{SetRules{{"g", 1, true}}, "POST config/placement-rule/g",
+                R"({"group_id":"g","group_index":1,"group_override":true})", 200},
+           Case{DeleteRules{"g"}, "DELETE config/placement-rule/g", "", 200},
            Case{SetGcLifetime{absl::Hours(24)}, "POST gc/lifetime", R"({"lifetime":"24h"})", 200},
            Case{SetReplication{5, {"zone", "host"}}, "POST config/replicate",
                 R"({"location-labels":"zone,host","max-replicas":5})", 200},

@@ -20,6 +20,8 @@ struct Describer {
   std::string operator()(const SetGcLifetime& c) const {
     return "SetGcLifetime to " + absl::FormatDuration(c.lifetime);
   }
+  std::string operator()(const SetRules& c) const { return "SetRules " + c.bundle.group; }
+  std::string operator()(const DeleteRules& c) const { return "DeleteRules " + c.group; }
   std::string operator()(const BeginMaintenance& c) const {
     return "BeginMaintenance " + c.task.id;
   }

@@ -11,6 +11,8 @@
 #include <variant>
 #include <vector>
 
+#include "operator/pdapi/rules.h"
+
 namespace tikv_operator::pdapi {
 
 // A member of PD.
@@ -75,6 +77,9 @@ struct Picture {
   std::optional<absl::Duration> gc_lifetime;  // 0: off.  Older PDs have no such setting.
   std::optional<Maintenance> maintenance;
   absl::Duration max_store_down = absl::Minutes(30);  // A store away for longer is Down.
+  std::optional<PlacementStatus> placement;           // Older PDs have no placement rules.
+  bool rules_disabled = false;                        // enable-placement-rules is false.
+  std::optional<std::vector<RuleBundle>> rules;       // On request, if PD applies them.
 };
 
 // Moves the leaders off a store and keeps them off.
@@ -117,6 +122,15 @@ struct SetGcLifetime {
   absl::Duration lifetime;
 };
 
+// Replaces one group of placement rules.
+struct SetRules {
+  RuleBundle bundle;
+};
+// Removes the group and its rules.
+struct DeleteRules {
+  std::string group;
+};
+
 // Announces work; refused while there is other work.
 struct BeginMaintenance {
   Maintenance task;
@@ -128,9 +142,9 @@ struct EndMaintenance {
 
 // One request.  Asking again for what is so already is no error, but for RemoveMember and
 // BeginMaintenance.
-using Call =
-    std::variant<EvictLeaders, StopEvicting, RemoveStore, KeepStore, SetLabels, RemoveMember,
-                 TransferLeader, SetReplication, SetGcLifetime, BeginMaintenance, EndMaintenance>;
+using Call = std::variant<EvictLeaders, StopEvicting, RemoveStore, KeepStore, SetLabels,
+                          RemoveMember, TransferLeader, SetReplication, SetGcLifetime, SetRules,
+                          DeleteRules, BeginMaintenance, EndMaintenance>;
 
 // "EvictLeaders 4", for logs.
 std::string Describe(const Call& call);

@@ -1,7 +1,9 @@
 #include "operator/pdapi/read.h"
 
+#include <absl/strings/ascii.h>
 #include <absl/strings/str_split.h>
 
+#include <algorithm>
 #include <charconv>
 
 #include "lib/base/status.h"
@@ -60,12 +62,13 @@ struct ConfigAnswer {
   struct Replication {
     int64_t max_replicas = 0;
     std::string location_labels;
-    std::string strictly_match_label;
+    std::string strictly_match_label, enable_placement_rules;
     template <class F>
     void Fields(F& f) {
       f("max-replicas", max_replicas);
       f("location-labels", location_labels);
       f("strictly-match-label", strictly_match_label);
+      f("enable-placement-rules", enable_placement_rules);
     }
   } replication;
   struct Schedule {
@@ -277,6 +280,7 @@ absl::Status ReadConfig(const Json& json, Picture* picture) {
   ASSIGN_OR_RETURN(const auto answer, api::FromJson<ConfigAnswer>(json, "config"));
   picture->max_replicas = answer.replication.max_replicas;
   picture->strictly_match_label = answer.replication.strictly_match_label == "true";
+  picture->rules_disabled = answer.replication.enable_placement_rules == "false";
   picture->max_store_down = answer.schedule.max_store_down;
   if (answer.gc) {
     absl::Duration lifetime;
@@ -330,6 +334,26 @@ absl::Status ReadRegionHealth(const Json& json, Picture* picture) {
                      answer.without_quorum,
                      {answer.colocated.begin(), answer.colocated.end()},
                      answer.fewest_voters};
+  return absl::OkStatus();
+}
+
+absl::Status ReadPlacement(const Json& json, Picture* picture) {
+  ASSIGN_OR_RETURN(picture->placement, api::FromJson<PlacementStatus>(json, "placement"));
+  return absl::OkStatus();
+}
+
+absl::Status ReadRules(const Json& json, Picture* picture) {
+  if (!json.is_array()) return tikv::InvalidArgument("rule bundles: expected a list");
+  picture->rules.emplace();
+  for (const Json& item : json) {
+    ASSIGN_OR_RETURN(RuleBundle bundle, api::FromJson<RuleBundle>(item, "bundle"));
+    std::ranges::sort(bundle.rules, {}, &Rule::index);
+    for (Rule& rule : bundle.rules) {
+      absl::AsciiStrToLower(&rule.start_key);
+      absl::AsciiStrToLower(&rule.end_key);
+    }
+    picture->rules->push_back(std::move(bundle));
+  }
   return absl::OkStatus();
 }
 

@@ -19,6 +19,8 @@ absl::Status ReadEvicting(const api::Json& json, Picture* picture);   // That sc
 absl::Status ReadDownPeers(const api::Json& json, Picture* picture);  // regions/check/down-peer
 absl::Status ReadMaintenance(const api::Json& json, Picture* picture);   // v2: maintenance
 absl::Status ReadRegionHealth(const api::Json& json, Picture* picture);  // v2: regions/health
+absl::Status ReadPlacement(const api::Json& json, Picture* picture);     // config/placement-status
+absl::Status ReadRules(const api::Json& json, Picture* picture);         // config/placement-rule
 absl::Status ReadProgress(const api::Json& json, uint64_t store, Picture* picture);
 
 }  // namespace tikv_operator::pdapi

@@ -5,6 +5,7 @@
 #include "operator/api/quantity.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/objects.h"
+#include "operator/spec/rules.h"
 #include "operator/spec/settings.h"
 
 namespace tikv_operator::reconcile {
@@ -86,6 +87,7 @@ absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
   RETURN_IF_ERROR(CheckPdReplicas(spec.pd.replicas));
   if (spec.max_replicas < 1) return tikv::InvalidArgument("spec.maxReplicas must be at least 1");
   RETURN_IF_ERROR(CheckGc(spec));
+  RETURN_IF_ERROR(spec::CheckPlacement(spec));
   if (spec.tls) RETURN_IF_ERROR(spec.tls->CheckLifetimes());
   RETURN_IF_ERROR(CheckGroup(pass, cluster, spec::kPd, spec::PdGroupName(cluster), spec.pd));
   RETURN_IF_ERROR(CheckNotForced(spec.pd.instance.config));

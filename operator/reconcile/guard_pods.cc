@@ -1,5 +1,6 @@
 #include <algorithm>
 
+#include "operator/reconcile/rules.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/objects.h"
 
@@ -9,7 +10,7 @@ namespace {
 // A store that is about to be evicted is to have no leaders by then.
 bool MustStay(const Pass& pass, const Store& store) {
   return pass.IsDraining(store) && store.up() && store.pd->leaders > 0 &&
-         pass.cluster.spec.max_replicas > 1;
+         WantedVoters(pass).most > 1;
 }
 
 // Of PD's members none may be spared while there are two, as between one and three: a majority is

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "operator/reconcile/rules.h"
 #include "operator/reconcile/steps.h"
 
 namespace tikv_operator::reconcile {
@@ -29,6 +30,7 @@ std::string WhyNotEnough(const Pass& pass, const Store& leaving) {
     return fmt::format("only {} other stores are up, but each region needs {} replicas", up,
                        replicas);
   }
+  if (std::string why = WhyRulesNeed(pass, leaving); !why.empty()) return why;
   const double needed = static_cast<double>(leaving.pd->used_bytes) * kSpaceReserve;
   if (static_cast<double>(space) < needed) {
     return fmt::format("the other stores have {} left, {} are needed",
@@ -53,7 +55,7 @@ std::string WhyNotNow(const Pass& pass, const Store& leaving) {
 // True once no requests go to the store any more, or for long enough.
 bool LeadersAreAway(Pass& pass, Store* store) {
   // It leads nothing, or its regions have no other replica to lead them.
-  if (!store->up() || pass.cluster.spec.max_replicas == 1) return true;
+  if (!store->up() || WantedVoters(pass).most == 1) return true;
   std::optional<api::Eviction>& eviction = store->status.eviction;
   if (!eviction) {
     eviction = api::Eviction{.since = pass.now, .leaders = store->pd->leaders};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "operator/reconcile/rules.h"
 #include "operator/reconcile/steps.h"
 
 namespace tikv_operator::reconcile {
@@ -100,7 +101,7 @@ void ReportLostQuorum(Pass& pass) {
     names += (lost++ == 0 ? "" : ", ") + store.meta.name;
   }
   const std::optional<pdapi::RegionHealth>& health = pass.seen.pd->health;
-  const bool majority = lost > (pass.cluster.spec.max_replicas - 1) / 2;
+  const bool majority = lost > (WantedVoters(pass).fewest - 1) / 2;
   if (!majority || (health && health->without_quorum == 0)) return;
   pass.Block("DataLost", fmt::format("regions have lost their quorum with the volumes of {}: "
                                      "restore the claims of these stores from copies",

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <map>
 
+#include "operator/reconcile/rules.h"
 #include "operator/spec/node_selection.h"
+#include "operator/spec/rules.h"
 
 namespace tikv_operator::reconcile {
 namespace {
@@ -29,6 +31,14 @@ bool CouldRunOn(const Pass& pass, const Instance& instance, const api::Node& nod
   return node.ready && !node.cordoned && tolerated && instance.group != nullptr &&
          instance.group->refusal.empty() &&
          spec::MaySpreadTo(instance.group->spec.instance.pod, node.meta.labels);
+}
+
+// Its replacement could land in a zone where the placement rules have no use for it.
+bool IsPinnedByRules(const Pass& pass, const Instance& instance, const api::TopologyLabel& label) {
+  const api::ClusterSpec& spec = pass.cluster.spec;
+  if (instance.component != spec::kTikv || !spec.placement) return false;
+  return (label.name == spec::ZoneLabel(spec) && !spec.placement->zones.empty()) ||
+         !WhyRulesNeed(pass, instance).empty();
 }
 
 std::optional<Colocation> ColocationBy(const Pass& pass, std::string_view component,
@@ -60,7 +70,7 @@ std::optional<Colocation> ColocationBy(const Pass& pass, std::string_view compon
       const std::string& domain = node.meta.Label(label.node_label);
       return !domain.empty() && !counts.contains(domain) && CouldRunOn(pass, *instance, node);
     });
-    if (!movable) continue;
+    if (!movable || IsPinnedByRules(pass, *instance, label)) continue;
     out.movable = instance->meta.name;
     newest = instance->meta.created;
   }

@@ -51,7 +51,8 @@ void Converge(Pass& pass) {
                   RepairColocation, KeepLeadersOff, GuardPods,          ScalePd,
                   ScaleStores,      LetMembersGo,   LetStoresGo,        RunPods,
                   CompareConfigs,   WatchRollout,   RestartMembers,     RestartStores,
-                  TunePd,           ChangeConfigs,  MaintainVolumes,    RunTidb});
+                  TunePd,           WriteRules,     ChangeConfigs,      MaintainVolumes,
+                  RunTidb});
 }
 
 }  // namespace

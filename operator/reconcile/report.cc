@@ -4,6 +4,7 @@
 
 #include "operator/api/quantity.h"
 #include "operator/reconcile/health.h"
+#include "operator/reconcile/rules.h"
 #include "operator/reconcile/steps.h"
 
 namespace tikv_operator::reconcile {
@@ -191,6 +192,19 @@ void TellIfNew(Pass& pass, std::string_view type, const Finding& finding) {
   pass.Announce({api::RefTo(pass.cluster), true, finding.reason, finding.message});
 }
 
+void ReportPlacement(Pass& pass) {
+  std::vector<api::Condition>& conditions = pass.cluster.status.conditions;
+  const std::optional<Finding> met = IsPlacementMet(pass);
+  if (!met) {
+    std::erase_if(conditions, [](const api::Condition& c) { return c.type == kPlacementMet; });
+    return;
+  }
+  const bool needs_attention = met->reason == "Unsupported" || met->reason == "ConflictingRules" ||
+                               met->reason == "NotEnoughStores" || met->reason == "Unsatisfiable";
+  TellIfNew(pass, kPlacementMet, {needs_attention, met->reason, met->message});
+  SetCondition(pass, pass.cluster.meta, kPlacementMet, *met, &conditions);
+}
+
 void ReportCluster(Pass& pass) {
   api::ClusterStatus& status = pass.cluster.status;
   const api::Meta& meta = pass.cluster.meta;
@@ -251,6 +265,7 @@ void ReportStatus(Pass& pass) {
   ReportGroups(pass);
   ReportTidb(pass);
   ReportCluster(pass);
+  ReportPlacement(pass);
 }
 
 }  // namespace tikv_operator::reconcile

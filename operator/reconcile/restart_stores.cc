@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "operator/reconcile/rules.h"
 #include "operator/reconcile/steps.h"
 
 namespace tikv_operator::reconcile {
@@ -70,7 +71,7 @@ int64_t CountUp(const Pass& pass) {
 
 // True once the leaders are away, for long enough, or have nowhere to go.
 bool LeadersAreEvicted(Pass& pass, Store* store) {
-  if (store->pd == nullptr || CountUp(pass) < 2 || pass.cluster.spec.max_replicas == 1) return true;
+  if (store->pd == nullptr || CountUp(pass) < 2 || WantedVoters(pass).most == 1) return true;
   std::optional<api::Eviction>& eviction = store->status.eviction;
   if (!eviction) {
     eviction = api::Eviction{.since = pass.now, .leaders = store->pd->leaders};

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "operator/reconcile/rules.h"
 #include "operator/reconcile/steps.h"
 
 namespace tikv_operator::reconcile {
@@ -48,12 +49,14 @@ void AddStores(Pass& pass, Group* group, int64_t missing) {
   for (; missing > 0; --missing) pass.Create(group);
 }
 
-// One that does not work, else one from the fullest zone, else the newest.
+// Of those that the placement rules can spare: one that does not work, else one from the fullest
+// zone, else the newest.
 Store* PickLeaving(const Pass& pass, const std::vector<Store*>& staying) {
   std::map<std::string, int> zones;
   for (const Store* store : staying) ++zones[ZoneOf(pass, *store)];
   const auto worth = [&](const Store* s) {
-    return std::tuple(s->ready(), -zones[ZoneOf(pass, *s)], -spec::OrdinalOf(s->meta.name));
+    return std::tuple(!WhyRulesNeed(pass, *s).empty(), s->ready(), -zones[ZoneOf(pass, *s)],
+                      -spec::OrdinalOf(s->meta.name));
   };
   return *std::min_element(staying.begin(), staying.end(),
                            [&](const Store* a, const Store* b) { return worth(a) < worth(b); });

@@ -42,6 +42,7 @@ std::vector<Slip> AllSlips() {
       {"/maxReplicas", 9, kHarmless},
       {"/topology", json(R"([{"name": "zone", "nodeLabel": "my zone"}])"), kRefused},
       {"/topology", Json::array(), kHarmless},
+      {"/placement", json(R"({"zones": ["a"], "leaderZone": "b"})"), kRefused},
       {"/evictTimeout", "0s", kHarmless},
       {"/failover", json(R"({"after": "0s"})"), kHarmless},
       {"/gc", json(R"({"lifetime": "1s"})"), kRefused},

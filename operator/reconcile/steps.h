@@ -68,6 +68,8 @@ void RestartStores(Pass& pass);
 
 // PD's settings for replicas, and where its stores stand.
 void TunePd(Pass& pass);
+// Keeps the operator's group of placement rules in PD equal to spec.placement.
+void WriteRules(Pass& pass);
 
 // Has running programs take configuration over, as far as they can.  Late: they may not answer.
 void ChangeConfigs(Pass& pass);

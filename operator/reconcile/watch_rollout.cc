@@ -18,7 +18,9 @@ api::ClusterSpec RolledBack(const api::ClusterSpec& accepted, const api::Cluster
   };
   api::ClusterSpec out = previous;
   out.max_replicas = accepted.max_replicas;
-  out.gc = accepted.gc;  // A shorter lifetime must not come back.
+  out.placement = accepted.placement;
+  if (out.placement) out.topology = accepted.topology;  // It defines the zones.
+  out.gc = accepted.gc;                                 // A shorter lifetime must not come back.
   out.pd = resized(previous.pd, accepted.pd);
   out.tikv = accepted.tikv;
   for (api::StoreGroupTemplate& group : out.tikv) {

@@ -53,10 +53,10 @@ void SetCondition(Json* object, const char* type, bool yes, tikv::Clock* clock) 
 
 struct World::PdDoor final : PdPort {
   explicit PdDoor(World* w) : world(w) {}
-  absl::StatusOr<pdapi::Picture> Look(const std::string& address) override {
+  absl::StatusOr<pdapi::Picture> Look(const std::string& address, bool with_rules) override {
     ++world->pd_looks_;
     const absl::Time now = Now(world->cluster_.clock());
-    std::optional<pdapi::Picture> picture = world->pd_.Look(now);
+    std::optional<pdapi::Picture> picture = world->pd_.Look(now, with_rules);
     if (!picture) return tikv::Unavailable("connection refused");
     if (world->still_) {
       // "basic-pd.NAMESPACE.svc:2379"

@@ -198,10 +198,12 @@ bool FakePd::Do(const pdapi::Call& call) {
     labels_ = c->location_labels;
   }
   if (const auto* c = std::get_if<pdapi::SetGcLifetime>(&call)) gc_lifetime_ = c->lifetime;
+  if (const auto* c = std::get_if<pdapi::SetRules>(&call)) rules[c->bundle.group] = c->bundle;
+  if (const auto* c = std::get_if<pdapi::DeleteRules>(&call)) rules.erase(c->group);
   return true;
 }
 
-std::optional<pdapi::Picture> FakePd::Look(absl::Time now) const {
+std::optional<pdapi::Picture> FakePd::Look(absl::Time now, bool with_rules) const {
   if (!HasQuorum()) return std::nullopt;
   pdapi::Picture out;
   out.taken = now;
@@ -214,6 +216,11 @@ std::optional<pdapi::Picture> FakePd::Look(absl::Time now) const {
   out.max_replicas = max_replicas_;
   out.location_labels = labels_;
   out.gc_lifetime = gc_lifetime_;
+  out.placement = placement;
+  if (with_rules && placement) {
+    out.rules.emplace();
+    for (const auto& [group, bundle] : rules) out.rules->push_back(bundle);
+  }
   return out;
 }
 

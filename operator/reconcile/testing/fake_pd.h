@@ -26,7 +26,7 @@ class FakePd {
   // False when PD would refuse.
   bool Do(const pdapi::Call& call);
   // nullopt without a quorum.
-  std::optional<pdapi::Picture> Look(absl::Time now) const;
+  std::optional<pdapi::Picture> Look(absl::Time now, bool with_rules = false) const;
 
   bool HasQuorum() const;
   // A disk that must not be lost now.
@@ -37,6 +37,9 @@ class FakePd {
   std::set<std::string> StoresAway() const;
 
   std::vector<std::string> complaints;
+  std::map<std::string, pdapi::RuleBundle> rules = {
+      {"pd", {.group = "pd", .rules = {{.group = "pd", .id = "default"}}}}};
+  std::optional<pdapi::PlacementStatus> placement;  // Unset: a PD without placement rules.
 
  private:
   struct Member {

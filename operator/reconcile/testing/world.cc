@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "lib/base/status.h"
+#include "operator/reconcile/rules.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/pods.h"
 
@@ -187,7 +188,7 @@ Observed World::Look() {
     node.ready = !off_.contains(pod.meta.name);
     out.nodes.push_back(std::move(node));
   }
-  out.pd = pd_.Look(now_);
+  out.pd = pd_.Look(now_, ManagesRules(out.cluster));
   if (!out.pd) out.pd_error = "no quorum";
   out.ca = ca;
   out.failures = failures_;

@@ -114,6 +114,63 @@ spec:
                     properties:
                       name: {type: string, maxLength: 63, description: Name of the store label.}
                       nodeLabel: {type: string, maxLength: 317, description: Node label that supplies the value.}
+                placement:
+                  description: The zones of replicas and leaders, which the operator writes to PD as placement rules. The condition PlacementMet reports on them.
+                  type: object
+                  x-kubernetes-validations:
+                    - {rule: has(self.zones) || (has(self.ranges) && !has(self.learners)), message: zones is required unless there are only ranges}
+                    - &leaderInZones {rule: '!has(self.leaderZone) || (has(self.zones) && self.leaderZone in self.zones)', message: leaderZone must be one of zones}
+                  properties:
+                    zones: &zones
+                      description: Zones over which the voting replicas are spread evenly.
+                      type: array
+                      minItems: 1
+                      maxItems: 16
+                      items: {type: string, maxLength: 63, pattern: &zoneName '^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$'}
+                      x-kubernetes-validations:
+                        - {rule: 'self.all(a, self.exists_one(b, a == b))', message: a zone is listed twice}
+                    leaderZone: &leaderZone
+                      description: The zone that has the leaders while it is up. If unset, leaders are balanced over all zones.
+                      type: string
+                      maxLength: 63
+                      pattern: *zoneName
+                    learners: &learners
+                      description: Additional read-only replicas, which neither vote nor lead.
+                      type: array
+                      maxItems: 8
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys: [zone]
+                      items:
+                        type: object
+                        required: [zone]
+                        properties:
+                          zone:
+                            description: Zone of these learners.
+                            type: string
+                            maxLength: 63
+                            pattern: *zoneName
+                          replicas: {type: integer, format: int64, minimum: 1, maximum: 9, default: 1, description: Number of learners of each region.}
+                    ranges:
+                      description: Key ranges with their own placement. They must not overlap, and do not inherit zones, leaderZone or learners.
+                      type: array
+                      maxItems: 32
+                      x-kubernetes-list-type: map
+                      x-kubernetes-list-map-keys: [name]
+                      items:
+                        type: object
+                        required: [name, zones]
+                        x-kubernetes-validations:
+                          - *leaderInZones
+                          - {rule: has(self.startKey) || has(self.endKey), message: a range needs a startKey or an endKey}
+                          - {rule: self.name != 'default', message: the name default is reserved for the keys outside all ranges}
+                        properties:
+                          name: {type: string, maxLength: 40, pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$', description: Name of the range. The IDs of its rules start with it.}
+                          startKey: {type: string, maxLength: 512, pattern: '^([0-9a-fA-F]{2})*$', description: 'First key, in hex and encoded like a region boundary. If unset, there is no lower bound.'}
+                          endKey: {type: string, maxLength: 512, pattern: '^([0-9a-fA-F]{2})*$', description: 'First key after the range, in the same form. If unset, there is no upper bound.'}
+                          replicas: {type: integer, format: int64, minimum: 1, maximum: 9, description: 'Number of voting replicas. Default: maxReplicas.'}
+                          zones: *zones
+                          leaderZone: *leaderZone
+                          learners: *learners
                 evictTimeout:
                   description: Maximum time to wait for a store's leaders to move away before it is restarted or removed.
                   type: string
