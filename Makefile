@@ -33,6 +33,8 @@ deps:
 
 test-deps: deps
 	@e2e/setup/install-packages e2e/setup/test-deps.txt
+# Not in that list, because Debian's npm conflicts with Node.js packages that bring their own.
+	@command -v npm >/dev/null || e2e/setup/install-packages <(echo npm)
 
 programs: deps  ## build tikv-server, pd-server and tikv-ctl
 	@$(call compile,$(BUILD),$(PROGRAMS))

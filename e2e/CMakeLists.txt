@@ -192,6 +192,9 @@ tikv_e2e(NAME monitoring DIR . TIMEOUT 400
   COMMAND go test -count=1 -v -run "TestPanels|TestAlerts|Queries|TestRunbooks" ./dashboards
           -bin=${E2E_BIN})
 
+# PD's status page in Chromium.
+tikv_e2e(NAME status_page DIR statuspage TIMEOUT 400 COMMAND go test -count=1 -v . -bin=${E2E_BIN})
+
 # Every row of the table of bad inputs.  `make bad-rows` sends more of each.
 set(BAD_ROWS go test -count=1 -timeout 880s -v . -bin=${E2E_BIN})
 # The short form leaves out the two cases that wait for the servers' timeouts.

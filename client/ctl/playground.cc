@@ -371,10 +371,11 @@ class Playground {
         "  try it           {1}/tikv-ctl --pd {0} raw put hello world\n"
         "                   {1}/tikv-ctl --pd {0} raw get hello\n"
         "{4}"
+        "  status page      http://{5}/dashboard\n"
         "  metrics          http://127.0.0.1:{2}/metrics\n"
         "  logs             {3}/*/*.log\n"
         "  stop             Ctrl-C; the data stays\n\n",
-        Endpoints(), OwnFolder(), options_.status_port, options_.data_dir, sql);
+        Endpoints(), OwnFolder(), options_.status_port, options_.data_dir, sql, Endpoint(0));
     std::fflush(stdout);
   }
 

@@ -126,6 +126,7 @@ func TestPlayground(t *testing.T) {
 	p := runPlayground(t, dir, port)
 	p.await(t, "^The cluster is up")
 	p.await(t, "PD endpoint.*"+p.pd())
+	p.await(t, "status page +http://"+p.pd()+"/dashboard")
 
 	if out, err := ctl(t, "--pd", p.pd(), "raw", "put", "hello", "world"); err != nil {
 		t.Fatal(out)

@@ -1,11 +1,14 @@
 #!/usr/bin/env python3
-"""Runs the usual linters on the Go, Python and shell files that exempt.txt does not list.
+"""Runs the usual linters on the Go, Python, JavaScript and shell files that exempt.txt does not list.
 
 Go: gofmt, go vet, staticcheck.  Python: ruff, and mypy outside tests.  Shell: shellcheck.
+JavaScript: ESLint, and TypeScript on the JSDoc annotations.
 The linters are installed into the user's cache the first time.
 """
 
+import hashlib
 import os
+import shutil
 import subprocess
 import sys
 from collections import defaultdict
@@ -15,11 +18,13 @@ from lint_common import CACHE, ROOT, tracked_files
 
 STATICCHECK = "v0.7.0"
 PYTHON_TOOLS = ["ruff==0.14.0", "mypy==1.18.2"]
+JAVASCRIPT_TOOLS = ROOT / "e2e/tidy/javascript"
+LANGUAGES = {".go": "go", ".py": "python", ".sh": "shell", ".js": "javascript", ".mjs": "javascript"}
 
 
 def language_of(path: Path) -> str | None:
     if path.suffix:
-        return {".go": "go", ".py": "python", ".sh": "shell"}.get(path.suffix)
+        return LANGUAGES.get(path.suffix)
     with (ROOT / path).open("rb") as file:
         first = file.readline(100)
     if not first.startswith(b"#!"):
@@ -47,6 +52,19 @@ def python_tools() -> Path:
         subprocess.run([sys.executable, "-m", "venv", folder], check=True)
         subprocess.run([folder / "bin/pip", "install", "-q", *PYTHON_TOOLS], check=True)
     return folder / "bin"
+
+
+def javascript_tools() -> Path:
+    """A copy of JAVASCRIPT_TOOLS with its packages installed."""
+    contents = b"".join(file.read_bytes() for file in sorted(JAVASCRIPT_TOOLS.glob("*.*")))
+    folder = CACHE / f"javascript-linters-{hashlib.sha256(contents).hexdigest()[:12]}"
+    if not (folder / "installed").exists():
+        print("installing ESLint and TypeScript ...", flush=True)
+        shutil.copytree(JAVASCRIPT_TOOLS, folder, dirs_exist_ok=True)
+        options = ["--include=dev", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"]
+        subprocess.run(["npm", "ci", *options], cwd=folder, check=True)
+        (folder / "installed").touch()
+    return folder
 
 
 def go_findings(command: list[str], module: Path, exempt: set[Path]) -> list[str]:
@@ -83,6 +101,15 @@ def lint_python(files: list[Path]) -> bool:
     return (not sources or succeeds(tools / "mypy", *strict, *sources)) and clean
 
 
+def lint_javascript(files: list[Path]) -> bool:
+    folder = javascript_tools()
+    tools = folder / "node_modules/.bin"
+    clean = succeeds(tools / "eslint", "--max-warnings=0", "--config", folder / "eslint.config.mjs", *files)
+    sources = [file for file in files if file.name != "eslint.config.mjs"]
+    strict = ["--strict", "--allowJs", "--checkJs", "--noEmit", "--skipLibCheck", "--target", "es2022"]
+    return succeeds(tools / "tsc", *strict, *sources) and clean
+
+
 def main() -> int:
     exempt = {Path(line) for line in (Path(__file__).parent / "exempt.txt").read_text().splitlines()}
     files: dict[str | None, list[Path]] = defaultdict(list)
@@ -92,6 +119,7 @@ def main() -> int:
     results = [
         not files["shell"] or succeeds("shellcheck", *files["shell"]),
         not files["python"] or lint_python(files["python"]),
+        not files["javascript"] or lint_javascript(files["javascript"]),
         not files["go"] or lint_go(files["go"], exempt),
     ]
     return 0 if all(results) else 1

@@ -39,7 +39,8 @@ RANKS = [
     ("server/coprocessor/exec", 8.4), ("server/coprocessor/analyze", 8.5), ("server/coprocessor", 8.6),
     ("server/importer", 8.6), ("server/load", 8.6), ("server/resolved_ts", 8.6),
     ("server/service", 9), ("server/node", 10),
-    ("pd/schedule", 7), ("pd/meta", 7), ("pd/tso", 8), ("pd/gc", 8.5), ("pd/service", 9), ("pd/node", 10),
+    ("pd/schedule", 7), ("pd/meta", 7), ("pd/tso", 8), ("pd/gc", 8.5), ("pd/service", 9),
+    ("pd/dashboard", 9.5), ("pd/node", 10),
     ("e2e", 20),
 ]
 PROGRAMS = ("server", "pd", "client", "operator")

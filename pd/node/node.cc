@@ -28,6 +28,7 @@
 #include "lib/rpc/server.h"
 #include "lib/rpc/server_metrics.h"
 #include "pd/cluster/cluster.h"
+#include "pd/dashboard/register.h"
 #include "pd/meta/replicated_store.h"
 #include "pd/node/force_guard.h"
 #include "pd/node/join.h"
@@ -135,6 +136,7 @@ struct Node::Impl {
   std::unique_ptr<Member> member;
   http::Router router;
   std::unique_ptr<HttpServices> http_services;
+  std::unique_ptr<HttpServices> status_page;
   std::unique_ptr<http::Server> http_server;
   std::unique_ptr<rpc::Server> client_server, peer_server;
   std::optional<rpc::ServerMetrics> client_server_metrics, peer_server_metrics;
@@ -357,6 +359,7 @@ void Node::Impl::RegisterServices() {
     if (auto parsed = log::ParseLevel(level)) log.SetLevel(*parsed);
   };
   http_services = RegisterHttpRoutes(http_context, &router);
+  status_page = dashboard::RegisterRoutes(http_context, &router);
   http::ServerOptions http_options;
   http_options.thread_name = "pd-http";
   http_options.cores = [this] { return MachineCores(&fs); };

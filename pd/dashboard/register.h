@@ -1,0 +1,14 @@
+// PD's status page.
+#pragma once
+
+#include <memory>
+
+#include "pd/service/http/register.h"
+
+namespace tikv::pd::dashboard {
+
+// Registers the read-only routes below /dashboard, before the server starts.  The result must
+// outlive the router's use and the tasks of the host's pool.
+std::unique_ptr<HttpServices> RegisterRoutes(HttpContext context, http::Router* router);
+
+}  // namespace tikv::pd::dashboard
