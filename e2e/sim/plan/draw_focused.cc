@@ -84,6 +84,40 @@ class FocusedPlan {
     return Finish();
   }
 
+  Plan DrawZones() && {
+    o_.stores = Options::kZones + static_cast<uint32_t>(r_.Between(1, 2));
+    o_.pd_members = r_.OneIn(2) ? 3 : 1;
+    o_.rule_changes = static_cast<uint32_t>(r_.Between(1, 4));
+    o_.merge_keys = r_.OneIn(3) ? 20 : 0;
+    o_.lock_ttl = milliseconds(200);
+    o_.client_timeout = seconds(3);
+    o_.storm = seconds(20);
+    Workload& w =
+        AddLoad(r_.OneIn(2) ? Load::kRegister : Load::kListAppend, 4, 30, milliseconds(50));
+    if (w.what == Load::kRegister) w.any_replica = 0.5;
+    plan_.at_least = {{"rule changes", 1}};
+    for (const Fault order : {Fault::kSplit, Fault::kTransferLeader, Fault::kMoveReplica}) {
+      Scatter(order, 6, /*regions=*/2);
+    }
+    for (Duration at = seconds(2); at < o_.storm; at += seconds(5)) {
+      const uint64_t zone = r_.Uniform(Options::kZones);
+      std::vector<Node> lost = Stores();
+      std::erase_if(lost, [&](const Node& n) { return n.number % Options::kZones != zone; });
+      Add({.what = r_.OneIn(2) ? Fault::kPowerCut : Fault::kCut,
+           .at = at,
+           .lasts = LogTime(&r_, milliseconds(300), seconds(3)),
+           .whom = std::move(lost)});
+    }
+    Add({.what = Fault::kKill,
+         .at = seconds(2) + Within(&r_, seconds(17)),
+         .lasts = seconds(1),
+         .whom = {{Role::kPdLeader, 0}}});
+    // Its zone has another one.
+    if (r_.OneIn(2))
+      Add({.what = Fault::kRemoveStore, .at = seconds(9), .whom = {{Role::kStore, 1}}});
+    return Finish();
+  }
+
  private:
   Plan Finish() {
     std::ranges::stable_sort(plan_.faults, {}, &Episode::at);
@@ -313,5 +347,7 @@ Plan DrawFocusedPlan(uint64_t seed) { return FocusedPlan(seed).Draw(); }
 Plan DrawLateSplitsPlan(uint64_t seed) { return FocusedPlan(seed).DrawLateSplits(); }
 
 Plan DrawMergesPlan(uint64_t seed) { return FocusedPlan(seed).DrawMerges(); }
+
+Plan DrawZonesPlan(uint64_t seed) { return FocusedPlan(seed).DrawZones(); }
 
 }  // namespace tikv::sim

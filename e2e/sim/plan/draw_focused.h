@@ -17,4 +17,7 @@ Plan DrawLateSplitsPlan(uint64_t seed);
 // Regions split and merge all the time while stores fail, under one workload of either API.
 Plan DrawMergesPlan(uint64_t seed);
 
+// Placement rules change while zones fail, PD's leader changes and a store is removed.
+Plan DrawZonesPlan(uint64_t seed);
+
 }  // namespace tikv::sim

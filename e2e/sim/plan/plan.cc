@@ -83,6 +83,7 @@ void Options::Visit(config::Visitor& v) {
   v.Field("replicas", replicas, {.min = 1, .max = 9});
   v.Field("schedulers", schedulers);
   v.Field("merge-keys", merge_keys);
+  v.Field("rule-changes", rule_changes, {.min = 0, .max = 100});
 
   v.Field("tick", tick, {.min = 1e6});
   v.Field("heartbeat-ticks", heartbeat_ticks, {.min = 1});

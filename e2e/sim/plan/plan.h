@@ -30,6 +30,10 @@ struct Options {
   uint32_t replicas = 3;    // Of each region.
   bool schedulers = true;   // PD balances on its own.
   uint64_t merge_keys = 0;  // PD merges regions of up to so many keys on its own; 0: none.
+  // Placement rules are replaced so often during the storm.  Unless it is 0, the stores are in
+  // kZones zones in turn.
+  uint32_t rule_changes = 0;
+  static constexpr uint32_t kZones = 4;
 
   // ---- the product's own settings ----
   Duration tick = std::chrono::milliseconds(100);

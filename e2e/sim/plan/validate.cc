@@ -89,6 +89,9 @@ uint32_t MachineCount(const Plan& plan, Role role) {
 
 absl::Status Validate(const Plan& plan) {
   const Options& o = plan.options;
+  if (o.rule_changes > 0 && o.stores < Options::kZones) {
+    return InvalidArgument("rule-changes needs a store in each of {} zones", Options::kZones);
+  }
   if (o.replicas > o.stores) {
     return InvalidArgument("{} replicas need more than {} stores", o.replicas, o.stores);
   }

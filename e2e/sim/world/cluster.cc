@@ -227,6 +227,7 @@ void Cluster::Rehearse(Host* host, RaftLedger* ledger, bool alone) {
 StoreNodeOptions Cluster::StoreOptions(uint32_t number) {
   StoreNodeOptions options;
   options.name = fmt::format("store-{}", number);
+  if (plan_.options.rule_changes > 0) options.zone = std::to_string(number % Options::kZones);
   for (const auto& pd : pds_) options.pd_endpoints.push_back(pd->name() + ":2379");
   options.raftstore = ConfigOf(plan_.options);
   if (const uint64_t rate = plan_.options.slow_snapshot_rate.bytes; rate != 0 && number == 1) {
@@ -331,7 +332,8 @@ std::string Cluster::Unsettled() {
         voters += peer.role() == metapb::Voter ? 1 : 0;
       }
       const auto peers = static_cast<size_t>(region->meta.peers_size());
-      if (voters != plan_.options.replicas || voters != peers) {
+      const bool by_rules = state.rules.customized();  // Then ZoneRules checks the replicas.
+      if (!by_rules && (voters != plan_.options.replicas || voters != peers)) {
         return fmt::format("region {} has {} voters among {} replicas", id, voters, peers);
       }
       // Until its first heartbeat, the leader of a new region is only PD's guess.

@@ -80,15 +80,9 @@ void Nemesis::Order(const ActivePtr& active) {
     for (const auto& store : cluster_->stores()) {
       if (std::ranges::count(active->whom, &store->machine) == 0) continue;
       const uint64_t id = store->node.store_id();
-      cluster->ChangeStore(
-          StoreId(id),
-          [id](pd::ClusterState& state) {
-            return state.stores.Remove(StoreId(id), /*destroyed=*/false,
-                                       state.config.replication().max_replicas);
-          },
-          [this](const absl::Status& removed) {
-            if (removed.ok()) cluster_->Count("stores removed");
-          });
+      cluster->RemoveStore(StoreId(id), /*destroyed=*/false, [this](const absl::Status& removed) {
+        if (removed.ok()) cluster_->Count("stores removed");
+      });
     }
     return;
   }

@@ -198,6 +198,11 @@ void StoreNode::Process::Begin(const server::StoreIdentity& identity) {
   store.set_address(node->address());
   store.set_status_address(node->name() + ":20180");
   store.set_version(kVersion);
+  if (!node->options_.zone.empty()) {
+    metapb::StoreLabel* label = store.add_labels();
+    label->set_key("zone");
+    label->set_value(node->options_.zone);
+  }
   server::AnnounceFormatVersion(&store);
   store.set_start_timestamp(machine.clock()->Wall().seconds());
   store.set_deploy_path(kFolder);

@@ -30,6 +30,7 @@ namespace tikv::sim {
 // What all processes of one store have in common.
 struct StoreNodeOptions {
   std::string name;  // Listens at "<name>:20160".
+  std::string zone;  // Its label; "" for none.
   std::vector<std::string> pd_endpoints;
   server::RaftStoreConfig raftstore;
   size_t shards = 1;
