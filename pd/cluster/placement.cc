@@ -73,7 +73,13 @@ void Cluster::ChangeRules(const std::function<void(RulePatch&)>& edit, bool sets
         RequestRuleRanges(added, &state);
         std::vector<meta::Op> ops;
         const RulePtr rule = state.rules.Find(kDefaultGroup, kDefaultRule);
-        if (sets_max_replicas && std::ranges::count(added, rule) > 0) {
+        // The setting places all regions if rules are turned off, so it must not become a mere
+        // share.
+        const auto adds_voters = [&](const RuleRange& range) {
+          return range.Voters() > rule->count;
+        };
+        if (sets_max_replicas && std::ranges::count(added, rule) > 0 &&
+            !std::ranges::all_of(state.rules.index().ranges(), adds_voters)) {
           // Refused if the rule covers only some keys; the setting then says nothing about it.
           const auto set = [&](Config& c) { return c.Update({{"max-replicas", rule->count}}); };
           ops = UpdateConfig(set).value_or(std::vector<meta::Op>());

@@ -122,9 +122,13 @@ RegionChecker::Result RegionChecker::CheckRules(const ClusterView& view, const R
     op = SplitAtBounds(view, region, view.rules.index().BoundsInside(region, kMaxKeysPerSplit),
                        "rule-split-region");
   }
-  // A split that the store does not carry out must not keep failed replicas from being replaced.
-  const bool failed = std::ranges::any_of(rules.fit().replicas(), &RegionFit::Replica::failed);
-  if (!may_repair || (op && !failed)) return op;
+  // A split that the store does not carry out must not keep lost replicas from being replaced.
+  const auto replicas = rules.fit().replicas();
+  const size_t voters = std::ranges::count_if(replicas, &RegionFit::Replica::votes);
+  const bool degraded = voters < std::min<size_t>(rules.fit().range().Voters(),
+                                                  view.config.replication().max_replicas) ||
+                        std::ranges::any_of(replicas, &RegionFit::Replica::failed);
+  if (!may_repair || (op && !degraded)) return op;
   Result split = std::exchange(op, std::nullopt);
   if (!Paused("learner", view.now_ms)) op = rules.FixLearners();
   if (!op) op = rules.ReplaceFailed();

@@ -226,7 +226,9 @@ RuleChecker::Result RuleChecker::Replace(const Replica& replica, const std::stri
   if (replica.rule == nullptr) {
     const size_t staying =
         std::ranges::count_if(fit_.replicas(), [](auto& r) { return r.votes && !r.failed; });
-    if (replica.votes && !fit_.Filled(true) && staying < fit_.range().Voters()) return std::nullopt;
+    if (replica.votes && !fit_.Filled(true) && staying < fit_.range().Voters()) {
+      return ReplaceStandIn(replica, why);
+    }
     return Remove(replica, "remove-extra-" + why + "-replica");
   }
   const StoreId from = replica.store_id;
@@ -246,6 +248,26 @@ RuleChecker::Result RuleChecker::Replace(const Replica& replica, const std::stri
   // No quorum depends on a learner, so it need not hold up the removal of its store.
   if (replica.votes || replica.store->up() || HasSpareStore(replica)) return std::nullopt;
   return Remove(replica, "remove-" + why + "-learner");
+}
+
+// An orphan that votes in place of a replica for which the rules have no store.  Any store will do.
+RuleChecker::Result RuleChecker::ReplaceStandIn(const Replica& replica,
+                                                const std::string& why) const {
+  const auto can_be_filled = [&](const RulePtr& rule) {
+    return rule->votes() && fit_.Assigned(rule.get()) < rule->count &&
+           FindTarget(*rule, StoreId(), [](auto&) { return true; }) != nullptr;
+  };
+  const StoreId from = replica.store_id;
+  if (std::ranges::any_of(fit_.range().rules, can_be_filled) ||
+      !running_.HasLimit(view_, from, false, region_->approximate_size_mib)) {
+    return std::nullopt;
+  }
+  PlacementRule anywhere;
+  anywhere.role = RuleRole::kVoter;
+  const StoreInfo* to = FindTarget(anywhere, from, [&](auto& s) { return WithinLimit(s); });
+  if (to == nullptr || !view_.rules.customized()) return std::nullopt;
+  return AsRepair(
+      MovePeer(view_, region_, from, to->id(), "replace-" + why + "-replica", kOpRegion));
 }
 
 bool RuleChecker::IsDownForLong(const Replica& replica) const {

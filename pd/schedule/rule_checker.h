@@ -53,6 +53,7 @@ class RuleChecker {
   Result Add(const PlacementRule& rule, const StoreInfo& store) const;
   Result Remove(const Replica& replica, std::string desc) const;
   Result Replace(const Replica& replica, const std::string& why) const;
+  Result ReplaceStandIn(const Replica& replica, const std::string& why) const;
   bool IsDownForLong(const Replica& replica) const;
   // Of the rule's replicas that could be isolated better, the worst. May return null.
   const Replica* LeastIsolated(const PlacementRule& rule) const;

@@ -142,6 +142,22 @@ TEST_F(RulesTest, KeepsItsVotersWhileARuleCannotBeMet) {
             "0: other rules for the same keys leave stores for 0 of its 1 replicas");
 }
 
+TEST_F(RulesTest, AVoterThatStandsInForAnUnmetRuleIsReplacedToo) {
+  SetRules({Rule(kVoter, 3, "a")});
+  Put(Region(1, {11, 12, 21}, 1));
+  ASSERT_TRUE(stores_.Remove(StoreId(21), false, 1).ok());
+  EXPECT_EQ(Repair(), Names{"replace-offline-replica"});
+  EXPECT_EQ(StoresOf(1).size(), 3u);
+}
+
+TEST_F(RulesTest, AMissingVoterDoesNotWaitForASplit) {
+  PlacementRule rule = Rule(kVoter, 3, "abc");
+  rule.start = "00002m";
+  SetRules({rule});
+  Put(Region(2, {11, 21}));
+  EXPECT_EQ(checker_.Check(View(), Get(2)).value().desc, "make-up-replica");
+}
+
 TEST_F(RulesTest, AnEvictedLeaderGoesToAVoterAndComesBack) {
   CrowdTheFirstStores();
   stores_.FindMutable(StoreId(11))->pause_leader_in = true;

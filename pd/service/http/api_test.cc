@@ -264,6 +264,10 @@ TEST_F(RoutesTest, RulesWaitForOldMembersAndForTheSwitch) {
   meta_.SetOtherMember({.name = "pd-2", .binary_version = "v8.5.4", .git_hash = kMemberFormat});
   EXPECT_EQ(set(5).status, 200);
   EXPECT_EQ(Read("config/replicate")["max-replicas"], 5);
+  const Json more = {{"group_id", "pd"}, {"id", "more"}, {"role", "voter"}, {"count", 2}};
+  EXPECT_EQ(Ask("POST", "/pd/api/v1/config/rule", more.dump()).status, 200);
+  EXPECT_EQ(set(1).status, 200);
+  EXPECT_EQ(Read("config/replicate")["max-replicas"], 5);
   Ask("POST", "/pd/api/v1/config", R"({"enable-placement-rules": "false"})");
   EXPECT_NE(set(3).body.find("disabled"), std::string::npos);
 }
