@@ -22,7 +22,7 @@ endif()
 
 tikv_binary(NAME tikv-server
   SOURCES main.cc
-  DEPS server_node)
+  DEPS server_node absl::synchronization)
 
 tikv_test(NAME server_node_test RELEASE
   SOURCES config_test.cc cpu_profiler_test.cc damage_repair_test.cc disk_watch_test.cc engine_metrics_test.cc heap_profile_test.cc identity_test.cc large_pages_test.cc live_config_test.cc own_memory_test.cc slow_score_test.cc

@@ -1,4 +1,5 @@
 // tikv-server.
+#include <absl/synchronization/mutex.h>
 #include <signal.h>
 #include <sysexits.h>
 
@@ -29,6 +30,8 @@ void ServeUntilStopped(const sigset_t& signals, tikv::server::Node* node) {
 int main(int argc, char** argv) {
   using tikv::server::CommandLine;
   tikv::RaiseOpenFilesLimit();
+  // Debian's abseil would take a global lock, and often a stack trace, for each mutex inside gRPC.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   CommandLine command = tikv::server::ParseCommandLine(argc, argv);
   if (command.action != CommandLine::Action::kRun) {
     const bool good = command.action == CommandLine::Action::kPrint;

@@ -92,9 +92,9 @@ void StoreReporter::Register() {
 }
 
 void StoreReporter::Report() {
-  deps_.admin->ListRegions([this](std::vector<RegionId> regions) {
+  deps_.regions->CountRegions([this](size_t count) {
     // Answered on the raft thread; collecting touches the disk.
-    deps_.strand->Post([this, count = regions.size()] { Send(count); });
+    deps_.strand->Post([this, count] { Send(count); });
   });
 }
 

@@ -13,14 +13,14 @@
 #include "lib/metrics/metrics.h"
 #include "lib/raftlog/raft_log.h"
 #include "server/pdclient/pd_client.h"
-#include "server/port/region_admin.h"
+#include "server/raftstore/store/raft_store.h"
 
 namespace tikv::server {
 
 // What StoreReporter needs; all must outlive it.
 struct ReporterDependencies {
   PdClient* pd = nullptr;
-  RegionAdmin* admin = nullptr;
+  RaftStore* regions = nullptr;
   engine::KvEngine* engine = nullptr;
   raftlog::RaftLog* raft_log = nullptr;
   FileSystem* files = nullptr;

@@ -21,8 +21,12 @@ void PdHeartbeats::RequestIfDue(Replica* replica, MonotonicTime now) {
 }
 
 bool PdHeartbeats::IsSettled(const Replica& replica) {
-  return !replica.peer->IsLeader() ||
-         replica.reported.at > std::max(replica.rest.since, replica.size.measured_at);
+  const Peer& peer = *replica.peer;
+  const Replica::Reported& reported = replica.reported;
+  const bool no_news = reported.written_keys == peer.applier().written_keys() &&
+                       reported.read_keys == peer.read_flow().keys();
+  return !peer.IsLeader() ||
+         (reported.at > replica.size.measured_at && (no_news || reported.at > replica.rest.since));
 }
 
 void PdHeartbeats::ReportAll() {

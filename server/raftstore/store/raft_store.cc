@@ -270,6 +270,14 @@ void RaftStore::SplitRegion(const RequestHeader& header, std::vector<std::string
                        });
 }
 
+void RaftStore::CountRegionsFrom(size_t shard, size_t count, Callback<size_t> done) {
+  if (shard == services_->runners.size()) return std::move(done)(count);
+  services_->runners[shard]->PostView([this, shard, count, done = std::move(done)]() mutable {
+    CountRegionsFrom(shard + 1, count + services_->runners[shard]->shard().region_count(),
+                     std::move(done));
+  });
+}
+
 void RaftStore::ListRegions(Callback<std::vector<RegionId>> done) {
   CollectRegions(0, {}, std::move(done));
 }

@@ -49,6 +49,8 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed
 
   const RaftStoreStats& stats() const;
   RegionMap* region_map();
+  // Answers on a Raft thread, and so only while all shards run.
+  void CountRegions(Callback<size_t> done) { CountRegionsFrom(0, 0, std::move(done)); }
 
   // ReplicatedEngine
   bool TryLocalRead(const RequestHeader& header, ReadMode mode, RegionView* view) override;
@@ -77,6 +79,7 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed
   void Deliver(ShardRunner* runner, std::vector<raft_serverpb::RaftMessage> messages);
   void CollectPositionsFrom(size_t shard, std::vector<ReplicaPosition> positions,
                             Callback<std::vector<ReplicaPosition>> done);
+  void CountRegionsFrom(size_t shard, size_t count, Callback<size_t> done);
   void CollectRegions(size_t shard, std::vector<RegionId> ids,
                       Callback<std::vector<RegionId>> done);
 
