@@ -154,8 +154,9 @@ rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
   o.compression_per_level = Compression(cf);
   o.level_compaction_dynamic_level_bytes = true;
   // RocksDB would rewrite every file that reaches the bottom by a move or an ingestion, only to
-  // clear its sequence numbers.  The Reclaimer finds the files that do hold garbage.
-  o.bottommost_file_compaction_delay = 30 * 24 * 3600;
+  // clear its sequence numbers.  The Reclaimer finds the files that do hold garbage.  Files of
+  // locks hold little else, and slow every transaction until they are rewritten.
+  if (cf == Cf::kDefault || cf == Cf::kWrite) o.bottommost_file_compaction_delay = 30 * 24 * 3600;
   o.max_bytes_for_level_base = options.level_base_bytes;
   o.target_file_size_base = options.target_file_bytes;
   o.level0_file_num_compaction_trigger = options.level0_compaction_trigger;
