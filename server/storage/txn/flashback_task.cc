@@ -93,7 +93,8 @@ void FlashbackTask::Freeze(Self self, int times) {
 }
 
 void FlashbackTask::Finish() {
-  if (!plan().flashback->last) return AwaitTimestampAbove(storage_->max_ts(), storage_, command_);
+  if (!plan().flashback->last)
+    return AwaitTimestampAbove(storage_->max_ts(), TimestampOracle::kSlack, storage_, command_);
   storage_->deps_.engine->SetFlashback(
       header_, /*frozen=*/false, [command = command_](WriteResult result) {
         result.error ? command->Fail(std::move(result.error)) : command->Finish();
@@ -102,16 +103,18 @@ void FlashbackTask::Finish() {
 
 // A commit just before the freeze may lie at max_ts + 1, ahead of PD.  The flashback's must lie
 // above.
-void FlashbackTask::AwaitTimestampAbove(uint64_t ts, TxnStorage* storage,
+void FlashbackTask::AwaitTimestampAbove(uint64_t ts, Duration patience, TxnStorage* storage,
                                         std::shared_ptr<Command> command) {
   storage->oracle_.Fetch(
-      [ts, storage, command = std::move(command)](const absl::StatusOr<uint64_t>& now) {
+      [ts, patience, storage, command = std::move(command)](const absl::StatusOr<uint64_t>& now) {
         if (!now.ok())
           return command->Fail(RegionError::ServerIsBusy(std::string(Message(now.status()))));
         if (*now > ts) return command->Finish();
-        storage->deps_.strand->PostAfter(std::chrono::milliseconds(50), [ts, storage, command] {
-          AwaitTimestampAbove(ts, storage, command);
-        });
+        if (patience < Duration(0))
+          return command->Fail(RegionError::MaxTimestampNotSynced("a read was ahead of PD's time"));
+        static constexpr Duration kPause = std::chrono::milliseconds(50);
+        storage->deps_.strand->PostAfter(
+            kPause, [=] { AwaitTimestampAbove(ts, patience - kPause, storage, command); });
       });
 }
 

@@ -34,7 +34,7 @@ class FlashbackTask final : public Command {
   void CheckFormats(Self self);
   void CheckHistory(Self self);
   void Freeze(Self self, int times);
-  static void AwaitTimestampAbove(uint64_t ts, TxnStorage* storage,
+  static void AwaitTimestampAbove(uint64_t ts, Duration patience, TxnStorage* storage,
                                   std::shared_ptr<Command> command);
 
   TxnStorage* const storage_;
