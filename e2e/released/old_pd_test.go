@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tikv/client-go/v2/tikvrpc"
 	"github.com/tikv/client-go/v2/txnkv"
+	"github.com/tikv/client-go/v2/util/codec"
 )
 
 // TestUpgradeWithOldPDLeader lets a PD member of format version 1 lead a cluster that has the records
@@ -27,6 +28,7 @@ func TestUpgradeWithOldPDLeader(t *testing.T) {
 	m := startMixedPD(t)
 	m.lead(m.newer)
 	keyspace := m.createRecords()
+	m.mergeRegions()
 	read := m.writeInKeyspace()
 	held := m.holdUnifiedSafePoint()
 	m.restartStore() // It fetches the safe points before it serves a transaction.
@@ -108,6 +110,12 @@ func (m *mixedPD) lead(p *cluster.Process) {
 func (m *mixedPD) restartStore() {
 	m.c.Stores[0].Kill()
 	m.NoError(m.c.StartStopped(m.ctx))
+}
+
+// mergeRegions leaves PD with the record of a merge.
+func (m *mixedPD) mergeRegions() {
+	left, right := string(codec.EncodeBytes(nil, []byte("c"))), string(codec.EncodeBytes(nil, []byte("d")))
+	m.NoError(errors.Join(m.c.Split(m.ctx, left), m.c.Split(m.ctx, right), m.c.Merge(m.ctx, left, right)))
 }
 
 // createRecords returns the id of the keyspace "audit".

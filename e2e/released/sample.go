@@ -5,6 +5,8 @@ package released
 import (
 	"encoding/json"
 
+	"e2e/process/dataset"
+
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 )
@@ -19,6 +21,9 @@ const (
 	EtcdPrefix = "/sample/"
 )
 
+// FlashbackKey is deleted, and holds itself once the sample's flashback is finished.
+const FlashbackKey = "undone"
+
 // Manifest says what a sample holds.  It travels with the data, so a sample stays valid when the
 // writer changes.  Fields may be added, but not renamed.
 type Manifest struct {
@@ -28,6 +33,8 @@ type Manifest struct {
 	Raw []RawPair
 	Txn *Transactions // nil if the API version has none.
 	PD  PD
+
+	Flashback *dataset.Flashback // Prepared, but not finished; nil if there is none.
 }
 
 // RawPair is the last write to a raw key.

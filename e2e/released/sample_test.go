@@ -38,6 +38,7 @@ func TestSamples(t *testing.T) {
 			s := open(t, archive)
 			s.checkPD()
 			s.startStores()
+			s.finishFlashback()
 			s.checkLocks()
 			s.checkEveryStore()
 			s.write()
@@ -116,6 +117,18 @@ func (s *sample) startStores() {
 	s.NoError(s.c.Admin("DELETE", "/pd/api/v1/schedulers/evict-leader-scheduler", "", nil))
 	s.NoError(s.c.WaitReplicated(s.ctx, s.c.Stores))
 	s.connect()
+}
+
+func (s *sample) finishFlashback() {
+	if s.Flashback == nil {
+		return
+	}
+	_, err := s.txn.Get(s.ctx, []byte(FlashbackKey))
+	s.ErrorContains(err, "flashback")
+	s.NoError(s.txn.FinishFlashback(s.ctx, s.Flashback))
+	value, err := s.txn.Get(s.ctx, []byte(FlashbackKey))
+	s.NoError(err)
+	s.Equal(FlashbackKey, string(value))
 }
 
 func (s *sample) connect() {
