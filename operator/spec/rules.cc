@@ -91,7 +91,8 @@ void AddRules(const api::ClusterSpec& spec, const api::RangePlacement& range,
   };
 
   std::vector<std::string> zones = range.zones;
-  std::ranges::stable_partition(zones, [&](const auto& zone) { return zone == range.leader_zone; });
+  std::stable_partition(zones.begin(), zones.end(),
+                        [&](const auto& zone) { return zone == range.leader_zone; });
   const int64_t voters = range.replicas.value_or(spec.max_replicas);
   const int64_t leaders = range.leader_zone.empty() ? 0 : 1;
   // The others are voters and not followers, so that they may lead when that zone cannot.
