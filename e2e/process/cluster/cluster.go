@@ -310,16 +310,23 @@ func (c *Cluster) RegionAt(key string) (found Region, err error) {
 	return found, err
 }
 
-// Split asks PD to split the region that holds key there, and waits until it knows the two parts. The order
-// is repeated: PD learns of a split before the heartbeat that ends its operator, and takes no other until then.
+// Split asks PD to split the region that holds key there, and waits until it knows the two parts. A refused
+// order is repeated: PD learns of a split before the heartbeat that ends its operator, and takes no other until
+// then. An accepted one is not, since a copy that came after the split could never finish.
 func (c *Cluster) Split(ctx context.Context, key string) error {
+	ordered := false
 	return Poll(ctx, "the split at "+key, func() error {
 		now, err := c.RegionAt(key)
 		if err != nil || now.StartKey == fmt.Sprintf("%X", key) {
 			return err
 		}
-		err = c.operate(fmt.Sprintf(`{"name":"split-region","region_id":%d,"policy":"usekey","keys":["%x"]}`, now.ID, key))
-		return fmt.Errorf("its region starts at %q (last order: %v)", now.StartKey, err)
+		if !ordered {
+			if err := c.operate(fmt.Sprintf(`{"name":"split-region","region_id":%d,"policy":"usekey","keys":["%x"]}`, now.ID, key)); err != nil {
+				return err
+			}
+			ordered = true
+		}
+		return fmt.Errorf("its region starts at %q", now.StartKey)
 	})
 }
 
