@@ -181,7 +181,8 @@ TEST(SafePointGuardTest, ARefreshDoesNotJoinACallThatIsUnderWay) {
   sim::Machine machine(&scheduler, "store");
   const std::unique_ptr<Executor> strand = machine.NewStrand("all");
   std::vector<Callback<absl::StatusOr<SafePoints>>> calls;
-  SafePointGuard guard([&](auto done) { calls.push_back(std::move(done)); }, strand.get());
+  SafePointGuard guard([&](auto done) { calls.push_back(std::move(done)); }, machine.clock(),
+                       strand.get());
   int refreshed = 0;
   for (int i = 0; i < 3; ++i) guard.Refresh([&](absl::Status) { ++refreshed; });
   scheduler.RunReady();
