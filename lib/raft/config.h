@@ -9,6 +9,15 @@ namespace tikv::raft {
 class EventLog;
 class Observer;
 
+// Lets a shell ask for more than a majority before an entry commits.
+class CommitLimit {
+ public:
+  virtual ~CommitLimit() = default;
+  // The leader commits nothing beyond this index.  May use the node's const methods.  When it rises
+  // for another reason than an acknowledgement or a membership change, call RawNode::RetryCommit.
+  virtual uint64_t MaxCommit() const = 0;
+};
+
 // How a read index is confirmed.
 enum class ReadOnlyOption {
   kSafe,        // by a round of heartbeats that a quorum acknowledges
@@ -60,6 +69,8 @@ struct Config {
 
   // A voter refuses its vote to a candidate of lower priority, unless that one's log is longer.
   int64_t priority = 0;
+
+  const CommitLimit* commit_limit = nullptr;  // not owned; null: a majority is enough
 
   EventLog* log = nullptr;  // not owned; null: silent
   // Not owned; null: nobody looks.  `group` is how it knows this replica's group.

@@ -215,6 +215,7 @@ void Raft::OnAppendAccepted(Progress& peer, uint64_t index) {
   // A probed peer that turns out to hold everything streams again, though nothing new is learned.
   const bool back = peer.match == index && peer.state == ReplicationState::kProbe;
   if (!peer.Update(index) && !back) return;
+  if (peer.next > log_.last_index()) peer.refilling = false;
   switch (peer.state) {
     case ReplicationState::kProbe:
       peer.BecomeReplicate();
@@ -267,6 +268,10 @@ void Raft::AnnounceCommitOf(uint64_t index) {
   if (lead() != nullptr) lead()->announced_index = std::max(lead()->announced_index, index);
 }
 
+void Raft::RetryCommit() {
+  if (lead() != nullptr && MaybeCommit()) BroadcastAppend();
+}
+
 bool Raft::MaybeCommit() {
   const ProgressTable& peers = lead()->peers;
   const auto match_of = [&peers](uint64_t voter) -> std::optional<uint64_t> {
@@ -274,7 +279,8 @@ bool Raft::MaybeCommit() {
     if (peer == nullptr) return std::nullopt;
     return peer->match;
   };
-  const uint64_t index = JointAcked(members_.voters, members_.outgoing, match_of);
+  uint64_t index = JointAcked(members_.voters, members_.outgoing, match_of);
+  if (config_.commit_limit != nullptr) index = std::min(index, config_.commit_limit->MaxCommit());
   // Only an entry of its own term commits by counting: an older one on a majority may still be
   // replaced by a leader that has none of this term's (Raft paper, 5.4.2).
   const bool own_term = log_.Matches({index, term_});

@@ -58,6 +58,7 @@ void Progress::BecomeReplicate() {
 void Progress::BecomeSnapshot(uint64_t snapshot_index) {
   Reset(ReplicationState::kSnapshot);
   pending_snapshot = snapshot_index;
+  refilling = true;
   next = snapshot_index + 1;
   sent_commit = snapshot_index;
 }
@@ -114,6 +115,8 @@ PeerStatus Progress::ToStatus() const {
   s.next = next;
   s.state = state;
   s.learner = learner;
+  s.refilling = refilling;
+  s.withheld = withheld();
   s.recent_active = recent_active;
   s.paused = paused();
   s.pending_snapshot = pending_snapshot;

@@ -59,6 +59,7 @@ struct Progress {
   bool prompted = false;    // an answer to a heartbeat had an append sent since the last one
   bool recent_active = false;
   bool learner = false;
+  bool refilling = false;  // see PeerStatus
   Inflights inflights;
 
  private:

@@ -46,6 +46,7 @@ class Raft {
   void StartRound();
   void TransferLeader(uint64_t to);
   void AnnounceCommitOf(uint64_t index);
+  void RetryCommit();
   void ReadIndex(uint64_t from, std::string context);
   void GrantReadIndex(uint64_t from, std::string context);
   void ReportUnreachable(uint64_t id);

@@ -148,6 +148,7 @@ void RawNode::Ping() { raft_->StartRound(); }
 void RawNode::ForgetLeader() { raft_->ForgetLeader(); }
 void RawNode::TransferLeader(uint64_t to) { raft_->TransferLeader(to); }
 void RawNode::AnnounceCommitOf(uint64_t index) { raft_->AnnounceCommitOf(index); }
+void RawNode::RetryCommit() { raft_->RetryCommit(); }
 void RawNode::GrantReadIndex(uint64_t from, std::string context) {
   raft_->GrantReadIndex(from, std::move(context));
 }
@@ -207,9 +208,13 @@ bool RawNode::HasPendingConfChange() const {
 }
 
 bool RawNode::IsCaughtUp(uint64_t peer_id) const {
+  return IsLeader() && Match(peer_id) == last_index();
+}
+
+uint64_t RawNode::Match(uint64_t peer_id) const {
   const Leadership* l = raft_->leadership();
   const Progress* peer = l == nullptr ? nullptr : l->peers.Find(peer_id);
-  return peer != nullptr && peer->match == last_index();
+  return peer == nullptr ? 0 : peer->match;
 }
 
 uint64_t RawNode::transferee() const {

@@ -98,6 +98,8 @@ class RawNode {
   // With Config::lazy_commit: once entry `index` of this leader is committed, followers are to know
   // at once.
   void AnnounceCommitOf(uint64_t index);
+  // A leader commits what Config::commit_limit no longer holds back.
+  void RetryCommit();
 
   // Asks for a read index; the answer comes in Ready::read_states with the same context, or never
   // (the shell asks again): no leader, lost messages, a new term.  `context` names the request.
@@ -146,6 +148,7 @@ class RawNode {
   bool CommittedInTerm() const;        // leader, and an entry of its own term is committed
   bool HasPendingConfChange() const;   // leader with a change in the log that may be unapplied
   bool IsCaughtUp(uint64_t id) const;  // leader, and replica `id` has acknowledged the whole log
+  uint64_t Match(uint64_t id) const;   // how much replica `id` has acknowledged; 0 unless leader
   uint64_t transferee() const;
   eraftpb::ConfState conf_state() const;
   Status GetStatus() const;

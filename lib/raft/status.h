@@ -39,6 +39,9 @@ struct PeerStatus {
   uint64_t pending_snapshot = 0;  // index of the snapshot on its way; 0 = none
   size_t inflight = 0;            // appends not acknowledged
   bool inflight_full = false;
+  bool refilling = false;  // was sent a snapshot, but not yet all the entries after it
+  bool withheld =
+      false;  // its log is damaged: it gets a snapshot once the others commit without it
 };
 // "StateReplicate match=11 next=15 paused inflight=3[full]"
 std::string PeerText(const PeerStatus& peer);
