@@ -6,6 +6,28 @@
 #include "lib/base/probe.h"
 
 namespace tikv::server {
+namespace {
+
+// A replica is silent while it installs a snapshot.
+constexpr Duration kLongestInstall = std::chrono::minutes(1);
+
+// The oldest entry that a member needs to go on from its snapshot.  Without it, a member whose
+// snapshot takes longer than the log lasts would get one after another.
+uint64_t NeededAfterSnapshots(const Peer& leader, const raft::Status& status) {
+  uint64_t needed = status.last_index;
+  for (const raft::PeerStatus& member : status.peers) {
+    const bool streams = member.state == raft::ReplicationState::kReplicate;
+    const uint64_t next = streams ? member.match + 1 : member.next;
+    const std::optional<MonotonicTime> alive = leader.LastAlive(member.id);
+    if (member.refilling && alive.has_value() && leader.leader_seen() - *alive < kLongestInstall &&
+        next > leader.apply_state().truncated_index) {
+      needed = std::min(needed, next);
+    }
+  }
+  return needed;
+}
+
+}  // namespace
 
 void LogGc::Tick(MonotonicTime now) {
   if (!passes_.Due(now, context_.config->log_gc_interval)) return;
@@ -30,7 +52,8 @@ void LogGc::MaybePropose(Replica* replica) {
     return context_.metrics->log_gc_skipped.Add();
   }
   uint64_t replicated = peer.node().last_index();
-  for (const raft::PeerStatus& member : peer.node().GetStatus().peers) {
+  const raft::Status status = peer.node().GetStatus();
+  for (const raft::PeerStatus& member : status.peers) {
     if (member.id != peer.id().value) replicated = std::min(replicated, member.match);
   }
   const uint64_t first = std::max(peer.storage().FirstIndex(), state.truncated_index + 1);
@@ -45,6 +68,7 @@ void LogGc::MaybePropose(Replica* replica) {
     // Half of it: a replica that lags by little needs none.
     target = std::max(target, first + (state.applied - first) / 2);
   }
+  target = std::min(target, NeededAfterSnapshots(peer, status));  // EnforceSizeLimit bounds it.
   if (target < first + config.log_gc_threshold) return context_.metrics->log_gc_skipped.Add();
   const auto term = peer.storage().Term(target - 1);
   if (!term.ok() || target - 1 <= state.truncated_index) return;
