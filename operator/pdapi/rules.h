@@ -90,6 +90,8 @@ struct PlacementStatus {
 
   bool satisfied = false;
   int64_t violating_regions = 0;
+  bool checking = false;                // The counts may be too low.
+  int64_t regions_missing_voters = -1;  // -1: PD is too old to count them.
   std::vector<UnsatisfiableRule> unsatisfiable;
   std::vector<Violation> examples;
 
@@ -97,6 +99,8 @@ struct PlacementStatus {
   void Fields(F& f) {
     f("satisfied", satisfied);
     f("violating_regions", violating_regions);
+    f("checking", checking);
+    f("regions_missing_voters", regions_missing_voters);
     f("unsatisfiable_rules", unsatisfiable);
     f("regions", examples);
   }

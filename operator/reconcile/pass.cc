@@ -281,18 +281,17 @@ const Member* Pass::Successor(const Member& leader) const {
 
 bool Pass::IsReplicating() const {
   if (!seen.pd || !seen.pd->health || seen.pd->health->fewest_voters == 0) return false;
-  const int64_t up = std::ranges::count_if(stores, &Store::up);
-  const int64_t fewest = seen.pd->health->fewest_voters;
-  const VoterCounts wanted = WantedVoters(*this);
+  // Key ranges may differ in their voters, also by other people's rules, so PD can tell best.
   const std::optional<pdapi::PlacementStatus>& placement = seen.pd->placement;
-  if (fewest >= std::min(up, wanted.most)) return false;
-  // Other people's rules may ask for fewer voters than ours.
-  const bool pd_follows_spec = seen.pd->max_replicas == cluster.spec.max_replicas;
-  if (pd_follows_spec && placement && placement->satisfied) return false;
-  if (fewest < std::min(up, wanted.fewest)) return true;
-  // Key ranges differ, so only PD can tell.  An eviction breaks rules for leaders, and the restart
-  // that it belongs to must not wait for those.
-  return placement && placement->unsatisfiable.empty() && seen.pd->evicting.empty();
+  if (placement && seen.pd->max_replicas == cluster.spec.max_replicas) {
+    const int64_t missing = placement->regions_missing_voters;
+    if (placement->satisfied || (missing == 0 && !placement->checking)) return false;
+    if (missing > 0 && placement->unsatisfiable.empty()) return true;
+  }
+  const int64_t up = std::ranges::count_if(stores, &Store::up);
+  const VoterCounts wanted = WantedVoters(*this);
+  const bool unsure = placement && placement->checking;
+  return seen.pd->health->fewest_voters < std::min(up, unsure ? wanted.most : wanted.fewest);
 }
 
 std::string Pass::WhyNotDisturb(const Instance* target) const {

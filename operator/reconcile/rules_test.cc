@@ -111,10 +111,14 @@ TEST_F(PlacementRules, RestartsWaitForTheVotersOfEachRange) {
   Observed seen = world_.Look();
   seen.pd->health->fewest_voters = 1;
   EXPECT_EQ(Pass(seen).WhyNotDisturb(nullptr), "");
-  seen.pd->placement = {.violating_regions = 1};
+  seen.pd->placement = {.violating_regions = 1, .regions_missing_voters = 1};
   EXPECT_EQ(Pass(seen).WhyNotDisturb(nullptr), "regions to get their missing replicas");
   seen.pd->evicting = {seen.pd->stores[0].id};
+  EXPECT_TRUE(Pass(seen).IsReplicating());
+  seen.pd->placement->regions_missing_voters = 0;  // As when only a leader is misplaced.
   EXPECT_FALSE(Pass(seen).IsReplicating());
+  seen.pd->placement->checking = true;
+  EXPECT_TRUE(Pass(seen).IsReplicating());
 }
 
 }  // namespace

@@ -14,6 +14,7 @@ PlacementStatus ReadPlacementStatus(const ClusterState& state, const ClusterView
   status.unsatisfiable_rules = FindUnsatisfiableRules(view, kMaxListedRules);
   const std::vector<uint64_t>& ids = state.patrol.violating().ids();
   status.violating_regions = ids.size();
+  status.regions_missing_voters = state.patrol.missing_voters().size();
   for (size_t i = 0; i < std::min(ids.size(), max_regions); ++i) {
     const RegionPtr region = state.regions.ById(RegionId(ids[i]));
     if (region == nullptr) continue;

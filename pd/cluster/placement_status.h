@@ -21,6 +21,7 @@ struct PlacementStatus {
   bool checking = false;
   bool satisfied = false;  // Never while `checking`.
   size_t violating_regions = 0;
+  size_t regions_missing_voters = 0;
   std::vector<UnsatisfiableRule> unsatisfiable_rules;
   std::vector<Region> regions;  // By id.
 };

@@ -39,11 +39,14 @@ void Patrol::Notice(const ClusterView& view, const RegionInfo& region) {
   mark(&violating_, fit.Violation().has_value());
   mark(&missing_peers_, !fit.Filled(true) || !fit.Filled(false));
   mark(&extra_peers_, fit.HasOrphans());
+  const size_t voters = std::ranges::count_if(fit.replicas(), &RegionFit::Replica::votes);
+  mark(&missing_voters_, voters < fit.range().Voters());
 }
 
 void Patrol::Forget(RegionId region) {
   if (!suspects_.Contains(region.value)) return;
-  for (RegionIdSet* set : {&suspects_, &violating_, &missing_peers_, &extra_peers_}) {
+  for (RegionIdSet* set :
+       {&suspects_, &violating_, &missing_peers_, &extra_peers_, &missing_voters_}) {
     set->Erase(region.value);
   }
 }

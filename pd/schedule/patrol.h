@@ -62,6 +62,8 @@ class Patrol {
   const RegionIdSet& violating() const { return violating_; }
   const RegionIdSet& missing_peers() const { return missing_peers_; }
   const RegionIdSet& extra_peers() const { return extra_peers_; }
+  // Those with fewer voters than their rules ask for, wherever these are.
+  const RegionIdSet& missing_voters() const { return missing_voters_; }
 
  private:
   class Budget;
@@ -72,7 +74,7 @@ class Patrol {
   bool SweepBatch(const ClusterView& view, const Budget& budget, const Check& check);
 
   std::deque<RegionId> requests_;
-  RegionIdSet suspects_, violating_, missing_peers_, extra_peers_;
+  RegionIdSet suspects_, violating_, missing_peers_, extra_peers_, missing_voters_;
   std::set<StoreId> failed_stores_;  // Their regions have been made suspects.
   std::string sweep_key_;
   int64_t sweep_began_ms_ = 0, next_batch_ms_ = 0;

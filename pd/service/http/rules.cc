@@ -171,6 +171,7 @@ void GetPlacementStatus(Api& api, const CallPtr& call) {
   call->Reply({{"satisfied", status.satisfied},
                {"checking", status.checking},
                {"violating_regions", status.violating_regions},
+               {"regions_missing_voters", status.regions_missing_voters},
                {"unsatisfiable_rules", rules},
                {"regions", regions}});
 }
