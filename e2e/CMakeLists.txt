@@ -121,7 +121,7 @@ tikv_e2e(NAME kill_pd LONG DIR process TIMEOUT 300
 tikv_e2e(NAME pd_settings DIR process TIMEOUT 300
   COMMAND go test -count=1 -run "TestPD(Settings|Region|Diagnostics)" . -bin=${E2E_BIN})
 tikv_e2e(NAME placement DIR process TIMEOUT 300
-  COMMAND go test -count=1 -run TestPlacementRules . -bin=${E2E_BIN})
+  COMMAND go test -count=1 -parallel 3 -run "TestPlacementRules|TestZones" . -bin=${E2E_BIN})
 tikv_e2e(NAME pd_faults DIR process TIMEOUT 300
   COMMAND go test -count=1 -v -run "TestPD(Members|Force|Quota|Full|Failed)|TestFaults" . -bin=${E2E_BIN})
 # Random faults under raw and transactional load.

@@ -6,12 +6,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"e2e/process/cluster"
 )
 
-// zonedCluster has one store in each of the zones a, b, c and d.
+// zonedCluster has its stores in zones that are named by a letter.
 type zonedCluster struct {
 	*cluster.Cluster
 	t     *testing.T
@@ -73,18 +72,11 @@ func (z *zonedCluster) place(group, start string, replicas ...string) {
 // TestPlacementRules places two key ranges, loses the leaders' zone, and restarts PD.
 func TestPlacementRules(t *testing.T) {
 	// Heartbeats are rare, so that PD cannot rely on the periodic ones.
-	c := startWith(t, cluster.Options{PDs: 1, Stores: 4, PDConfig: `pd-server.key-type = "raw"`,
+	z := startZones(t, "abcd", cluster.Options{PDConfig: `pd-server.key-type = "raw"`,
 		StoreConfig: `raftstore.pd-heartbeat-tick-interval = "10m"`})
-	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
-	defer cancel()
-	z := &zonedCluster{c, t, ctx, map[uint64]string{}}
-	var last uint64
-	for i, store := range c.Stores {
-		id, err := c.StoreID(store)
-		succeed(t, err)
-		z.zones[id], last = "abcd"[i:i+1], id
-		pdAnswer[string](t, c, "POST", fmt.Sprintf("v1/store/%d/label", id), fmt.Sprintf(`{"zone": %q}`, z.zones[id]))
-	}
+	c, ctx := z.Cluster, z.ctx
+	last, err := c.StoreID(c.Stores[3])
+	succeed(t, err)
 	z.awaitStatus("satisfied:true")
 
 	z.place("all", "", "leader:a", "voter:b", "follower:c", "learner:d")
@@ -106,6 +98,8 @@ func TestPlacementRules(t *testing.T) {
 	restartOnlyPD(t, c)
 	z.awaitStatus("satisfied:true")
 	z.awaitZones("x", "d/bc/a")
+	z.place("tail", "m", "leader:d", "voter:b", "voter:c", "voter:d")
+	z.awaitStatus("regions_missing_voters:1")
 	z.place("tail", "m", "leader:d", "voter:d")
 	z.awaitStatus("other rules for the same keys")
 	await(t, "a region with a missing replica", func() bool {

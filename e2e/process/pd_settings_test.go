@@ -90,7 +90,7 @@ func TestPDSettingsOfTheOriginalPassTheCheck(t *testing.T) {
 		`schedule.schedulers = [{ type = "random-merge" }]`:                                "it is not implemented",
 		`lease = 3`: ":1: lease has no effect",
 		`schedule.scheduler-max-waiting-operator = 9`:                 "scheduler-max-waiting-operator has no effect",
-		`replication-mode.dr-auto-sync.wait-store-timeout = "10m"`:    "dr-auto-sync is not implemented",
+		`replication-mode.dr-auto-sync.dr-replicas = 1`:               "placement rules say how many",
 		`dashboard = { enable-telemetry = true }`:                     "dashboard.enable-telemetry has no effect",
 		`controller.request-unit = { read-base-cost = 0.5, x = 1.0 }`: "controller.request-unit has no effect",
 	} {
@@ -117,7 +117,7 @@ func TestPDSettingsMisspelledSchedulersFailTheCheck(t *testing.T) {
 
 func TestPDSettingsThatCannotBeKeptStopTheStart(t *testing.T) {
 	for toml, want := range map[string]string{
-		`replication-mode.replication-mode = "dr-auto-sync"`:        "dr-auto-sync is not implemented",
+		`replication-mode.replication-mode = "sync"`:                "invalid replication mode",
 		`security.encryption.data-encryption-method = "aes128-ctr"`: "encryption at rest is not implemented",
 		`keyspace.pre-alloc = ["a b"]`:                              "illegal keyspace name",
 		`security.cert-allowed-cn = ["tidb"]`:                       "cert-allowed-cn requires",
@@ -154,7 +154,6 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 		pdAnswer[any](t, c, "GET", "v1/config", "")
 	})
 	t.Run("online changes", func(t *testing.T) {
-		pdRefuses(t, c, "POST", "v1/config/replication-mode", `{"replication-mode": "dr-auto-sync"}`, "not implemented")
 		pdRefuses(t, c, "POST", "v1/config", `{"security.encryption.data-encryption-method": "aes128-ctr"}`, "not implemented")
 		wants(t, pdAnswer[string](t, c, "POST", "v1/config", `{"witness-schedule-limit": 9}`), "has no effect")
 		awaitLog(t, "witness-schedule-limit has no effect")
@@ -238,9 +237,9 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 			t.Fatal(err)
 		}
 		restartOnlyPD(t, c)
-		awaitLog(t, "dr-auto-sync IS NOT IN FORCE")
+		awaitLog(t, "dr-auto-sync has no effect until")
 		awaitLog(t, "replication.max-replicas = 3 in the configuration file has no effect")
-		if status := pdAnswer[struct{ Mode string }](t, c, "GET", "v1/replication_mode/status", ""); status.Mode != "majority" {
+		if status := pdAnswer[struct{ Mode string }](t, c, "GET", "v1/replication_mode/status", ""); status.Mode != "dr-auto-sync" {
 			t.Errorf("mode %s", status.Mode)
 		}
 	})

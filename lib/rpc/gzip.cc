@@ -6,6 +6,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
+#include "lib/rpc/options.h"
 
 namespace tikv::rpc {
 namespace {
@@ -96,6 +97,16 @@ std::string Gzip(std::string_view plain) {
   out.resize(z.total_out);
   deflateEnd(&z);
   return out;
+}
+
+void CompressFramed(std::string* framed) {
+  constexpr size_t kFramePrefix = 5;
+  const std::string_view plain = std::string_view(*framed).substr(kFramePrefix);
+  const std::string compressed = Gzip(plain);
+  const size_t most = std::max(kRatioGrace, compressed.size() * ServerLimits().max_inflate_ratio);
+  if (compressed.size() >= plain.size() || plain.size() > most) return;
+  framed->replace(kFramePrefix, plain.size(), compressed);
+  framed->front() = 1;
 }
 
 }  // namespace tikv::rpc

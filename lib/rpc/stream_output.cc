@@ -34,7 +34,7 @@ bool StreamConnection::Admit(size_t bytes) {
 bool StreamConnection::Queue(std::string* framed) {
   std::lock_guard lock(mutex_);
   if (!Admit(framed->size())) return false;
-  FillPrefix(framed->size() - kPrefix, framed->data());
+  FillPrefix(framed->size() - kPrefix, framed->data(), /*compressed=*/framed->front() == 1);
   if (QueuedLocked() == 0) {
     out_.clear();
     out_at_ = 0;

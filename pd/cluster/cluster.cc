@@ -1,6 +1,7 @@
 #include "pd/cluster/cluster.h"
 
 #include "lib/base/bytes.h"
+#include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/engine/engine.h"
 #include "lib/env/clock.h"
@@ -13,14 +14,15 @@ namespace {
 
 absl::Status NotLeader() { return Unavailable("not leader"); }
 
-// nullopt for an unknown store.
-std::optional<std::map<std::string, std::string>> StoreLabels(const ClusterState& state,
-                                                              StoreId id) {
-  const StoreInfo* store = state.stores.Find(id);
-  if (store == nullptr) return std::nullopt;
+std::map<std::string, std::string> LabelsOf(const StoreInfo& store) {
   std::map<std::string, std::string> labels;
-  for (const metapb::StoreLabel& label : store->meta.labels()) labels[label.key()] = label.value();
+  for (const metapb::StoreLabel& label : store.meta.labels()) labels[label.key()] = label.value();
   return labels;
+}
+
+std::optional<StoreInfo> CopyOfStore(const ClusterState& state, StoreId id) {
+  const StoreInfo* store = state.stores.Find(id);
+  return store == nullptr ? std::nullopt : std::optional(*store);
 }
 
 }  // namespace
@@ -203,6 +205,20 @@ void Cluster::PersistStore(const StoreInfo& store, Done done) {
                 std::move(done));
 }
 
+void Cluster::PersistDrState() {
+  const std::string record = state_.dr.Record();
+  writer_.Write(term_, {meta::Op::Put(keys_->DrState(), record)},
+                [this, record](const absl::Status& s) {
+                  if (s.ok()) Warn({"the replication state has changed: " + record});
+                });
+}
+
+void Cluster::NoticeLabels(const StoreInfo& before, const StoreInfo& after) {
+  if (LabelsOf(before) != LabelsOf(after)) state_.patrol.Recheck();
+  const bool moved = state_.config.dr().SiteOf(before) != state_.config.dr().SiteOf(after);
+  if (moved && state_.dr.Reannounce(state_.DrView(NowMs()))) PersistDrState();
+}
+
 meta::Op Cluster::ConfigOp() const {
   return meta::Op::Put(keys_->Config(), state_.config.Serialize());
 }
@@ -219,12 +235,12 @@ void Cluster::PutStore(const metapb::Store& store, Done done) {
   absl::Status refused;
   {
     std::lock_guard lock(mu_);
-    const auto labels = StoreLabels(state_, StoreId(store.id()));
+    const auto before = CopyOfStore(state_, StoreId(store.id()));
     auto put = state_.stores.Put(store, state_.config.cluster_version(), NowMs(),
                                  state_.config.replication().label_rule());
     if (put.ok()) {
       state_.patrol.Hurry();
-      if (labels && labels != StoreLabels(state_, (*put)->id())) state_.patrol.Recheck();
+      if (before) NoticeLabels(*before, **put);
       RaiseClusterVersion();
       PersistStore(**put, std::move(done));
       return;
@@ -239,9 +255,14 @@ absl::Status Cluster::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
   const MonotonicTime begin = host_.clock->Now();
   std::lock_guard lock(mu_);
   const int64_t now = NowMs();
-  RETURN_IF_ERROR(state_.stores.Heartbeat(request.stats(), now));
   StoreInfo* s = state_.stores.FindMutable(StoreId(request.stats().store_id()));
-  state_.hot.OnStoreHeartbeat(request.stats(), state_.regions);
+  // In dr-auto-sync, most heartbeats only repeat the last statistics.
+  const bool repeats =
+      s != nullptr && request.has_dr_autosync_status() &&
+      s->stats.interval().end_timestamp() == request.stats().interval().end_timestamp();
+  RETURN_IF_ERROR(state_.stores.Heartbeat(request.stats(), now));
+  CHECK(s != nullptr);
+  if (!repeats) state_.hot.OnStoreHeartbeat(request.stats(), state_.regions);
   s->stats.clear_peer_stats();  // Clients that ask for the store have no use for them.
   auto stream = streams_.find(request.stats().store_id());
   if (stream != streams_.end() && stream->second == nullptr) streams_.erase(stream);  // It lives.
@@ -252,6 +273,8 @@ absl::Status Cluster::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
     s->persisted_heartbeat_ms = now;
     PersistStore(*s, nullptr);
   }
+  if (state_.dr.OnStoreHeartbeat(state_.DrView(now), request)) PersistDrState();
+  *reply->mutable_replication_status() = state_.dr.Status(state_.DrView(now));
   reply->set_cluster_version(state_.config.cluster_version().Text());
   reply->set_state(s->meta.node_state());
   if (metrics_ != nullptr) {
@@ -266,12 +289,12 @@ void Cluster::ChangeStore(StoreId id, std::function<absl::Status(ClusterState&)>
   absl::Status s;
   {
     std::lock_guard lock(mu_);
-    const auto labels = StoreLabels(state_, id);
+    const auto before = CopyOfStore(state_, id);
     s = term_ == 0 ? NotLeader() : change(state_);
     const StoreInfo* store = state_.stores.Find(id);
     if (s.ok() && store != nullptr) {
       state_.patrol.Hurry();
-      if (labels != StoreLabels(state_, id)) state_.patrol.Recheck();
+      if (before) NoticeLabels(*before, *store);
       std::vector<meta::Op> ops = {
           meta::Op::Put(keys_->Store(id.value), store->meta.SerializeAsString()),
           meta::Op::Put(keys_->LeaderWeight(id.value), fmt::format("{}", store->leader_weight)),
@@ -347,6 +370,9 @@ absl::StatusOr<std::vector<meta::Op>> Cluster::UpdateConfig(
   }
   state_.config = next;
   std::vector<meta::Op> ops = {ConfigOp()};
+  if (state_.dr.FollowConfig(state_.DrView(NowMs()))) {
+    ops.push_back(meta::Op::Put(keys_->DrState(), state_.dr.Record()));
+  }
   for (const std::string& group : groups) AppendGroupOps(group, &ops);
   if (state_.bootstrapped && state_.meta.max_peer_count() != next.replication().max_replicas) {
     state_.meta.set_max_peer_count(next.replication().max_replicas);

@@ -244,6 +244,9 @@ class Cluster : public meta::LeaderListener {
 
   // Under the lock.
   void PersistStore(const StoreInfo& store, Done done);
+  void PersistDrState();
+  // Call when the labels of a known store may have changed.
+  void NoticeLabels(const StoreInfo& before, const StoreInfo& after);
   void PersistLabelRules(const std::vector<std::string>& ids, Done done);
   // Records those of the regions that `target` has replaced which were merged into it.
   void PersistMerges(const RegionInfo& target, const std::vector<RegionPtr>& replaced);

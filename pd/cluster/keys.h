@@ -46,6 +46,7 @@ class Keys {
   std::string LabelRules() const { return root_ + "region_label/"; }
   std::string RuleGroups() const { return root_ + "rule_group/"; }
   std::string PlacementRules() const { return root_ + "placement_rules/"; }
+  std::string DrState() const { return root_ + "replication_mode/dr-auto-sync"; }
   std::string Marker(const std::string& name) const { return root_ + "cluster/markers/" + name; }
 
  private:

@@ -179,6 +179,7 @@ void Cluster::FinishRestore(uint64_t term) {
   state_.keyspaces = std::move(fresh.keyspaces);
   state_.labels = std::move(fresh.labels);
   state_.rules = std::move(fresh.rules);
+  state_.dr = std::move(fresh.dr);
   state_.patrol.Recheck();
   state_.gc = std::move(fresh.gc);
   state_.keyspace_gc = std::move(fresh.keyspace_gc);
@@ -282,6 +283,7 @@ absl::Status Cluster::LoadRecords(ClusterState* state, std::string* first_region
   LoadLabelRules(all.kvs, state);
   RETURN_IF_ERROR(LoadRules(all.kvs, state));
   Warn(file.OverriddenBy(state->config));
+  if (state->config.dr().enabled && !state->config.dr().active()) Warn({DrConfig::kIncomplete});
   return absl::OkStatus();
 }
 
@@ -297,9 +299,9 @@ absl::Status Cluster::LoadRecord(const meta::KeyValue& kv, ClusterState* state) 
     if (kv.value.size() != 8) return DataLoss("it is not 8 bytes long");
     state->ids.Reset(GetBig64(kv.value));
   } else if (kv.key == keys_->Config()) {
-    Config::Notes notes;
-    RETURN_IF_ERROR(state->config.Load(kv.value, &notes));
-    Warn(notes);
+    RETURN_IF_ERROR(state->config.Load(kv.value));
+  } else if (kv.key == keys_->DrState()) {
+    RETURN_IF_ERROR(state->dr.Load(kv.value));
   } else if (kv.key == keys_->ExternalTimestamp()) {
     state->external_ts = Number(kv.value);
   } else if (kv.key == keys_->GcSafePoint()) {

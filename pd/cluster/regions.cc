@@ -215,6 +215,9 @@ void Cluster::AskBatchSplit(const metapb::Region& region, uint32_t count,
     if (!state_.config.schedule().allow_split) {
       refused =
           FailedPrecondition("[PD:schedule:ErrSchedulingIsHalted]tikv split region is not enabled");
+    } else if (state_.config.dr().active() && state_.config.dr().pause_region_split &&
+               state_.dr.phase() != DrAutoSync::Phase::kSync) {
+      refused = FailedPrecondition("region split is paused by replication mode");
     } else if (known == nullptr) {
       refused = NotFound("region {} not found", region.id());
     } else if (const auto& e = known->meta.region_epoch();

@@ -127,6 +127,7 @@ void Cluster::CheckStores() {
   const ClusterView view = View();
   state_.Counts(view.now_ms);
   if (state_.loading) return;
+  if (state_.prepared && state_.dr.Advance(state_.DrView(view.now_ms))) PersistDrState();
   state_.patrol.NoticeStores(view);
   const RegionTable& regions = state_.regions;
   // Counts are only complete when every key's region has been reported to this leader: a store

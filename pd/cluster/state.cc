@@ -19,9 +19,15 @@ bool ClusterState::Initialized() const {
 
 const RegionCounts& ClusterState::Counts(int64_t now_ms) {
   const std::vector<std::string>& location_labels = config.replication().location_labels;
-  regions.SetStores(DescribeStores(stores, location_labels, config.schedule().max_store_down_ms,
-                                   now_ms, leader_since_ms),
-                    location_labels.size());
+  std::map<uint64_t, StoreFacts> facts = DescribeStores(
+      stores, location_labels, config.schedule().max_store_down_ms, now_ms, leader_since_ms);
+  if (config.dr().active()) {
+    for (const auto& [id, store] : stores.all()) {
+      facts[id].site = config.dr().SiteOf(store);
+      facts[id].timed_out = store.silent_ms(now_ms) > config.dr().wait_store_ms;
+    }
+  }
+  regions.SetStores(facts, location_labels.size());
   return regions.counts();
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "pd/cluster/dr_auto_sync.h"
 #include "pd/cluster/gc_state.h"
 #include "pd/cluster/id_allocator.h"
 #include "pd/cluster/progress.h"
@@ -55,6 +56,7 @@ struct ClusterState {
   KeyspaceTable keyspaces;
   LabelTable labels;
   RuleTable rules;
+  DrAutoSync dr;
   OperatorController operators;
   RegionChecker checker{&operators};
   Patrol patrol;
@@ -80,6 +82,9 @@ struct ClusterState {
   // The counts of regions, after bringing them up to date with the stores and the configuration.
   const RegionCounts& Counts(int64_t now_ms);
   RegionHealth Health(int64_t now_ms);
+  DrAutoSync::View DrView(int64_t now_ms) const {
+    return {config.dr(), stores, regions, now_ms, leader_since_ms};
+  }
 };
 
 }  // namespace tikv::pd

@@ -7,8 +7,8 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
-#include "lib/config/literal.h"
 #include "pd/core/config_defaults.h"
+#include "pd/core/config_items.h"
 #include "pd/core/config_keys.h"
 #include "pd/core/config_ranges.h"
 #include "pd/core/duration.h"
@@ -20,195 +20,7 @@ namespace {
 
 using Json = Config::Json;
 
-constexpr std::string_view kFlatSections[] = {"schedule", "replication", "pd-server"};
 constexpr std::string_view kDisablePrefix = "schedule.disable-";
-
-const char* TypeName(const Json& v) {
-  if (v.is_string()) return "string";
-  if (v.is_number()) return "number";
-  if (v.is_boolean()) return "bool";
-  if (v.is_array()) return "array";
-  return v.is_object() ? "object" : "null";
-}
-
-absl::Status WrongType(const Json& got, std::string_view section, std::string_view item,
-                       std::string_view want) {
-  const std::string shown = got.is_number() ? " " + got.dump() : "";
-  return InvalidArgument("json: cannot unmarshal {}{} into field {}.{} of type {}", TypeName(got),
-                         shown, section, item, want);
-}
-
-bool IsSwitch(const Json& v) { return v.is_string() && (v == "true" || v == "false"); }
-
-bool IsDuration(std::string_view item, const Json& v) {
-  if (!v.is_string()) return false;
-  auto ends = [&](std::string_view e) {
-    return item.size() >= e.size() && item.substr(item.size() - e.size()) == e;
-  };
-  return ends("-interval") || ends("time") || ends("-timeout") || ends("-reset-ts");
-}
-
-// A float where an unsigned integer is wanted is a wrong type, unless it is whole.
-std::optional<uint64_t> Unsigned(const Json& v) {
-  if (v.is_number_unsigned()) return v.get<uint64_t>();
-  if (v.is_number_integer() && v.get<int64_t>() >= 0) return v.get<uint64_t>();
-  return std::nullopt;
-}
-
-absl::StatusOr<Json> ConvertString(std::string_view section, std::string_view item,
-                                   const Json& current, const Json& value) {
-  if (IsSwitch(current)) {
-    if (value.is_boolean()) return Json(value.get<bool>() ? "true" : "false");
-    const Json word = value.is_string() ? Json(config::Lowercase(value.get<std::string>())) : value;
-    if (IsSwitch(word)) return word;
-    return WrongType(value, section, item, "bool");
-  }
-  if ((item == "location-labels" || item == "runtime-services") && value.is_array()) {
-    std::string joined;
-    for (const Json& label : value) {
-      if (!label.is_string()) return WrongType(label, section, item, "string");
-      joined += (joined.empty() ? "" : ",") + label.get<std::string>();
-    }
-    return Json(joined);
-  }
-  if (!value.is_string()) return WrongType(value, section, item, "string");
-  if (IsDuration(item, current) && (current != "" || value != "")) {  // Unset may stay unset.
-    auto nanos = ParseDuration(value.get_ref<const std::string&>());
-    if (!nanos) {
-      return InvalidArgument("time: invalid duration \"{}\"",
-                             value.get_ref<const std::string&>().substr(0, 64));
-    }
-    return Json(FormatDuration(*nanos));
-  }
-  if (item == "leader-schedule-policy" || item == "replication-mode") {
-    std::string word = config::Lowercase(value.get<std::string>());
-    std::replace(word.begin(), word.end(), '_', '-');
-    return word.empty() ? Config::Defaults().at(std::string(section)).at(std::string(item))
-                        : Json(word);
-  }
-  return value;
-}
-
-// `value` in the kind that `current` has.
-absl::StatusOr<Json> Convert(std::string_view section, std::string_view item, const Json& current,
-                             const Json& value) {
-  if (current.is_string()) return ConvertString(section, item, current, value);
-  if (current.is_number_float()) {
-    if (!value.is_number()) return WrongType(value, section, item, "float64");
-    return Json(value.get<double>());
-  }
-  if (current.is_number()) {
-    auto n = Unsigned(value);
-    if (!n) return WrongType(value, section, item, "uint64");
-    return Json(*n);
-  }
-  const bool fits = current.is_null() || value.type() == current.type();
-  if (!fits) return WrongType(value, section, item, TypeName(current));
-  return value;
-}
-
-absl::Status SetItem(Json* doc, std::string_view section, const std::string& item,
-                     const Json& value) {
-  Json& target = doc->at(std::string(section));
-  auto it = target.find(item);
-  if (it == target.end()) return InvalidArgument("config item {} not found", item.substr(0, 128));
-  if (it->is_object() && item == "dr-auto-sync") {
-    if (!value.is_object()) return WrongType(value, section, item, "object");
-    for (const auto& [key, v] : value.items()) {
-      if (!it->contains(key)) return InvalidArgument("config item {} not found", key);
-      ASSIGN_OR_RETURN((*it)[key], Convert(section, key, (*it)[key], v));
-    }
-    return absl::OkStatus();
-  }
-  ASSIGN_OR_RETURN(*it, Convert(section, item, *it, value));
-  return absl::OkStatus();
-}
-
-// A key without its section is looked up in those that the original searches.
-std::string FullKey(const std::string& key) {
-  for (const std::string_view section : kFlatSections) {
-    std::string full = fmt::format("{}.{}", section, key);
-    if (ConfigKeys().Find(full) != nullptr) return full;
-  }
-  return key;
-}
-
-absl::Status NoSuchItem(const std::string& key) {
-  const size_t dot = key.find('.');
-  const bool in_section = dot != key.npos && Config::Defaults().contains(key.substr(0, dot));
-  std::string suggestion;
-  for (const char* section : {"", "schedule.", "replication."}) {
-    const std::string text = ConfigKeys().DescribeUnknown(section + key.substr(0, 128));
-    if (const size_t at = text.rfind("; did you mean "); at != text.npos) {
-      suggestion = text.substr(at);
-    }
-    if (!suggestion.empty() || dot != key.npos) break;
-  }
-  return InvalidArgument("config item {} not found{}", key.substr(in_section ? dot + 1 : 0, 128),
-                         suggestion);
-}
-
-// The file's list adds to the default schedulers; an entry of a default type takes its place.
-absl::StatusOr<Json> WithDefaultSchedulers(const Json& listed) {
-  const auto is_entry = [](const Json& entry) {
-    return entry.is_object() && entry.contains("type");
-  };
-  if (!listed.is_array() || !std::all_of(listed.begin(), listed.end(), is_entry)) {
-    return WrongType(listed, "schedule", "schedulers", "array of schedulers");
-  }
-  Json all = listed;
-  for (const Json& standard : Config::Defaults().at("schedule").at("schedulers-v2")) {
-    const auto same = [&](const Json& entry) { return entry.at("type") == standard.at("type"); };
-    if (std::none_of(listed.begin(), listed.end(), same)) all.push_back(standard);
-  }
-  return all;
-}
-
-// `value` of the older spelling `key`, as its stored key takes it.
-absl::StatusOr<Json> Respelled(const std::string& key, const Json& value) {
-  if (key == "schedule.schedulers") return WithDefaultSchedulers(value);
-  ASSIGN_OR_RETURN(const Json disabled, ConvertString("schedule", key, "false", value));
-  return Json(disabled == "false");
-}
-
-// A key with a rule that the document does not hold: a member's own, or one without effect.
-absl::Status ReviewOutsider(const std::string& key, const Json& value, Config::Notes* notes) {
-  const config::KeyRule::Kind kind = ConfigKeys().Find(key)->kind;
-  if (kind == config::KeyRule::Kind::kWorks || kind == config::KeyRule::Kind::kRenamed) {
-    return InvalidArgument(
-        "config item {} cannot be changed online: set it in the file and restart", key);
-  }
-  return ReviewChanges(ConfigKeys(), "", Json(), Json::object({{key, value}}), notes);
-}
-
-// `key` is dotted and names its section.
-absl::Status SetKey(Json* doc, const std::string& key, const Json& value, Config::Notes* notes) {
-  if (const std::string stored = Config::StoredKey(key); stored != key) {
-    ASSIGN_OR_RETURN(const Json respelled, Respelled(key, value));
-    return SetKey(doc, stored, respelled, notes);
-  }
-  if (key == "cluster-version") {
-    if (!value.is_string()) return WrongType(value, "config", key, "string");
-    ASSIGN_OR_RETURN(const Version version, Version::Parse(value.get<std::string>()));
-    (*doc)[key] = version.Text();
-    return absl::OkStatus();
-  }
-  const size_t dot = key.find('.');
-  const std::string section = key.substr(0, dot), item = dot == key.npos ? "" : key.substr(dot + 1);
-  if (key == "label-property.reject-leader") (*doc)[section].emplace(item, Json::array());
-  if (doc->contains(section) && doc->at(section).contains(item)) {
-    return SetItem(doc, section, item, value);
-  }
-  if (ConfigKeys().Find(key) == nullptr) return NoSuchItem(key);
-  if (section != "replication-mode") return ReviewOutsider(key, value, notes);
-  return SetItem(doc, section, "dr-auto-sync",
-                 Json::object({{key.substr(key.rfind('.') + 1), value}}));
-}
-
-absl::Status NotAnObject(const Json& items) {
-  return InvalidArgument(
-      "json: cannot unmarshal {} into Go value of type map[string]interface {{}}", TypeName(items));
-}
 
 // The store of a temporary limit, "add-peer-7" or "remove-peer-7"; nullopt for other keys.
 std::optional<uint64_t> StoreOfLimitKey(const std::string& key) {
@@ -289,12 +101,14 @@ Config::Config(const Config& other)
       temporary_(other.temporary_),
       schedule_(other.schedule_),
       replication_(other.replication_),
+      dr_(other.dr_),
       reject_leader_(other.reject_leader_) {}
 Config& Config::operator=(const Config& other) {
   *document_ = *other.document_;
   temporary_ = other.temporary_;
   schedule_ = other.schedule_;
   replication_ = other.replication_;
+  dr_ = other.dr_;
   reject_leader_ = other.reject_leader_;
   return *this;
 }
@@ -351,6 +165,7 @@ void Config::Refresh() {
   replication_.strictly_match_label = r.at("strictly-match-label") == "true";
   replication_.isolation_level = r.at("isolation-level").get<std::string>();
   replication_.placement_rules = r.at("enable-placement-rules") == "true";
+  dr_ = DrConfig::Of(document_->at("replication-mode"));
   reject_leader_.clear();
   for (const Json& label : document_->at("label-property").value("reject-leader", Json::array())) {
     reject_leader_.emplace_back(label.at("key"), label.at("value"));
@@ -367,6 +182,11 @@ absl::Status Config::Commit(Json next, Notes* notes) {
     notes->push_back(
         "the list of schedulers has no effect until PD's leader changes: use "
         "/pd/api/v1/schedulers");
+  }
+  if (const DrConfig dr = DrConfig::Of(next.at("replication-mode"));
+      notes != nullptr && dr.enabled && !dr.active() &&
+      next.at("replication-mode") != Section("replication-mode")) {
+    notes->push_back(DrConfig::kIncomplete);
   }
   *document_ = std::move(next);
   Refresh();
@@ -488,7 +308,7 @@ std::string Config::Serialize() const {
   return document_->dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
-absl::Status Config::Load(std::string_view text, Notes* notes) {
+absl::Status Config::Load(std::string_view text) {
   const absl::StatusOr<Json> stored = ParseJson(text);
   if (!stored.ok() || !stored->is_object()) {
     return DataLoss("the stored configuration is not a JSON object");
@@ -506,15 +326,6 @@ absl::Status Config::Load(std::string_view text, Notes* notes) {
     if (!it->is_object()) continue;
     for (const auto& [item, value] : it->items()) {
       SetItem(&next, section, item, value).IgnoreError();
-    }
-  }
-  if (Json& mode = next["replication-mode"]["replication-mode"]; mode == "dr-auto-sync") {
-    mode = "majority";
-    if (notes != nullptr) {
-      notes->push_back(
-          "the stored replication-mode dr-auto-sync IS NOT IN FORCE and never was: it is not "
-          "implemented, and writes are acknowledged by any majority of replicas; the cluster runs "
-          "in mode majority");
     }
   }
   // The file's lifetime may be below the stored minimum.

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "pd/core/dr_config.h"
 #include "pd/core/store.h"
 
 namespace tikv::pd {
@@ -67,6 +68,7 @@ class Config {
 
   const ScheduleConfig& schedule() const { return schedule_; }
   const ReplicationConfig& replication() const { return replication_; }
+  const DrConfig& dr() const { return dr_; }
   Version cluster_version() const;
   int64_t max_reset_ts_gap_ms() const;
   bool blocks_safe_point_v1() const;
@@ -99,9 +101,8 @@ class Config {
   void RemoveStoreLimit(StoreId store);
 
   // What is persisted, and back: unknown fields are kept out, missing ones keep their values.
-  // What an earlier release stored and this one refuses is put back to its default, with a note.
   std::string Serialize() const;
-  absl::Status Load(std::string_view text, Notes* notes = nullptr);
+  absl::Status Load(std::string_view text);
 
  private:
   struct Temporary {
@@ -117,6 +118,7 @@ class Config {
   std::vector<Temporary> temporary_;
   ScheduleConfig schedule_;
   ReplicationConfig replication_;
+  DrConfig dr_;
   std::vector<std::pair<std::string, std::string>> reject_leader_;  // Keys and values of labels.
 };
 

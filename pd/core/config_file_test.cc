@@ -48,7 +48,7 @@ TEST(FileConfig, ErrorsNameLineKeyAndWhatIsExpected) {
       {"schedule.halt-scheduling = 1", "f:1: schedule.halt-scheduling = 1: expected true or false"},
       {"replication.isolation-level = \"zone\"", "must be one of location-labels"},
       {"[[label-property.reject-leader]]\nkey = \"zone\"", "expected lists of key and value"},
-      {"replication-mode.replication-mode = \"DR_AUTO_SYNC\"", "dr-auto-sync is not implemented"},
+      {"replication-mode.replication-mode = \"sync\"", "invalid replication mode"},
       {"security.encryption.data-encryption-method = \"aes128-ctr\"", "encryption at rest"},
   };
   for (const auto& [toml, error] : cases) {
@@ -89,7 +89,6 @@ TEST(Config, NotesChangesWithoutEffect) {
 
 TEST(Config, RefusesWhatItCannotKeepOnline) {
   const std::pair<Config::Json, const char*> cases[] = {
-      {{{"replication-mode.replication-mode", "dr-auto-sync"}}, "dr-auto-sync is not implemented"},
       {{{"security.encryption.data-encryption-method", "aes256-ctr"}}, "encryption at rest"},
       {{{"keyspace.pre-alloc", "a"}}, "cannot be changed online"},
       {{{"max-replica", 5}}, "not found; did you mean replication.max-replicas?"},
@@ -101,17 +100,12 @@ TEST(Config, RefusesWhatItCannotKeepOnline) {
   }
 }
 
-TEST(Config, LoadsAStoredDrAutoSyncAsMajorityWithANote) {
+TEST(Config, WarnsOfDrAutoSyncWithoutSites) {
   Config config;
   Config::Notes notes;
-  ASSERT_TRUE(config
-                  .Load(R"({"replication": {"max-replicas": 5},
-                            "replication-mode": {"replication-mode": "dr-auto-sync"}})",
-                        &notes)
-                  .ok());
-  EXPECT_EQ(config.Section("replication-mode").at("replication-mode"), "majority");
-  EXPECT_EQ(config.replication().max_replicas, 5u);
-  EXPECT_THAT(notes, ElementsAre(HasSubstr("dr-auto-sync IS NOT IN FORCE")));
+  ASSERT_TRUE(config.Update({{"replication-mode.replication-mode", "DR_AUTO_SYNC"}}, &notes).ok());
+  EXPECT_TRUE(config.dr().enabled);
+  EXPECT_THAT(notes, ElementsAre(HasSubstr("dr-auto-sync has no effect until")));
 }
 
 }  // namespace

@@ -193,19 +193,26 @@ std::vector<KeyRule> ClusterRules() {
       Works("gc.client-wait-time",
             "how long a run waits for clients to learn of a new safe point; client-go needs up to "
             "100 s"),
+      Works("replication-mode.replication-mode",
+            "`majority`, or `dr-auto-sync` for [two data centers](zones.md#two-data-centers)"),
+      Works("replication-mode.dr-auto-sync.label-key", "the store label that names the site"),
+      Works("replication-mode.dr-auto-sync.primary", "its value in the primary site"),
+      Works("replication-mode.dr-auto-sync.dr", "its value in the disaster recovery site"),
+      Works("replication-mode.dr-auto-sync.wait-store-timeout",
+            "how long writes wait for a site before a majority is enough; less than 3 s counts as "
+            "3 s"),
+      Works("replication-mode.dr-auto-sync.wait-recover-timeout",
+            "the shortest time in the state `async`"),
+      Works("replication-mode.dr-auto-sync.pause-region-split",
+            "regions split only in the state `sync`"),
       Works("cluster-version", "raised by PD to the lowest version of all stores"),
   };
 }
 
 std::vector<KeyRule> UnsupportedClusterRules() {
   return {
-      Unsafe("replication-mode.replication-mode",
-             "dr-auto-sync is not implemented, so a write would be acknowledged before the second "
-             "data center has it",
-             {"majority", ""}),
-      NoEffect("replication-mode.dr-auto-sync.{label-key,primary,dr,primary-replicas,dr-replicas,"
-               "wait-store-timeout,wait-recover-timeout,pause-region-split}",
-               "dr-auto-sync is not implemented"),
+      NoEffect("replication-mode.dr-auto-sync.{primary-replicas,dr-replicas}",
+               "placement rules say how many replicas each site has", {"0"}),
       NoEffect("replication.enable-placement-rules-cache", "the fit of a region is never cached",
                {"false"}),
       NoEffect("schedule.{enable-witness,witness-schedule-limit,switch-witness-interval}",

@@ -71,6 +71,9 @@ std::shared_ptr<RegionInfo> TakeRegion(pdpb::RegionHeartbeatRequest* heartbeat) 
   r->cpu_usage = heartbeat->cpu_usage();
   r->interval_start_s = heartbeat->interval().start_timestamp();
   r->interval_end_s = heartbeat->interval().end_timestamp();
+  const auto& dr = heartbeat->replication_status();
+  if (dr.state() == replication_modepb::INTEGRITY_OVER_LABEL) r->synced_state_id = dr.state_id();
+  if (dr.state() == replication_modepb::SIMPLE_MAJORITY) r->stalled_state_id = dr.state_id();
   r->reported = true;
   return r;
 }

@@ -29,6 +29,9 @@ struct RegionReport {
   uint64_t read_queries = 0, write_queries = 0;
   uint64_t cpu_usage = 0;
   uint64_t interval_start_s = 0, interval_end_s = 0;
+  // dr-auto-sync: the latest state in which both sites had the region's data, and the state in
+  // which its writes have waited too long for one of them; 0 for none.
+  uint64_t synced_state_id = 0, stalled_state_id = 0;
   bool reported = false;  // By a heartbeat to this leader, not from the cache or a split report.
 };
 

@@ -1,6 +1,7 @@
 #include "pd/core/region_counts.h"
 
 #include <algorithm>
+#include <array>
 #include <string_view>
 
 #include "lib/base/check.h"
@@ -90,6 +91,26 @@ void AddLocations(const RegionInfo& region, const PeerStores& stores, int sign,
   }
 }
 
+void AddSites(const RegionInfo& region, const PeerStores& stores, int sign, RegionCounts* counts) {
+  using BySite = std::array<int, 3>;
+  const auto has_both = [](const BySite& n) {
+    return n[static_cast<size_t>(Site::kPrimary)] > 0 && n[static_cast<size_t>(Site::kDr)] > 0;
+  };
+  BySite voters{}, answering{};
+  int margin = 0;
+  for (int i = 0; i < region.meta.peers_size(); ++i) {
+    if (!IsVoter(region.meta.peers(i))) continue;
+    ++voters[static_cast<size_t>(stores[i]->site)];
+    answering[static_cast<size_t>(stores[i]->site)] += !stores[i]->timed_out;
+    margin += stores[i]->timed_out ? -1 : 1;
+  }
+  if (!has_both(voters)) return;
+  Bump(&counts->in_both_sites, true, sign);
+  Bump(&counts->site_lost, !has_both(answering) && margin > 0, sign);
+  counts->synced.Add(region.synced_state_id, sign);
+  counts->stalled.Add(region.stalled_state_id, sign);
+}
+
 }  // namespace
 
 void Tally::Add(uint64_t value, int sign) { BumpEntry(&counts_, value, sign); }
@@ -127,6 +148,7 @@ void RegionCounts::Add(const RegionInfo& region, const PeerStores& stores, int s
        !HasLiveMajority(region, stores, IsVoter) || !HasLiveMajority(region, stores, WasVoter),
        sign);
   AddLocations(region, stores, sign, &levels);
+  AddSites(region, stores, sign, this);
 }
 
 }  // namespace tikv::pd

@@ -22,6 +22,7 @@ class Tally {
   uint64_t AtMost(uint64_t value) const;
   uint64_t Above(uint64_t value) const;
   uint64_t Below(uint64_t value) const { return value == 0 ? 0 : AtMost(value - 1); }
+  uint64_t Equal(uint64_t value) const { return counts_.contains(value) ? counts_.at(value) : 0; }
   // 0 when there is no region.
   uint64_t Smallest() const { return counts_.empty() ? 0 : counts_.begin()->first; }
   bool operator==(const Tally&) const = default;
@@ -30,6 +31,9 @@ class Tally {
   std::map<uint64_t, uint64_t> counts_;  // No entry is 0.
 };
 
+// The data centers of the replication mode dr-auto-sync.
+enum class Site : uint8_t { kNone, kPrimary, kDr };
+
 // What the counts need to know of a store.  The default describes a store that PD does not know.
 struct StoreFacts {
   bool up = false;    // Neither being removed nor a tombstone.
@@ -37,6 +41,8 @@ struct StoreFacts {
   bool down = false;  // Has been silent for so long that its peers count as down.
   // Its value for each location label, "" where it has none.
   std::vector<std::string> location;
+  Site site = Site::kNone;
+  bool timed_out = false;  // In dr-auto-sync: silent for wait-store-timeout.
 
   bool operator==(const StoreFacts&) const = default;
 };
@@ -68,6 +74,10 @@ struct RegionCounts {
   uint64_t with_offline_peer = 0;  // On a store that is not up.
   uint64_t without_quorum = 0;     // No majority of voters is on live stores.
   std::vector<Level> levels;       // One for each location label.
+
+  uint64_t in_both_sites = 0;  // With a voter in each.  The rest counts only such regions.
+  uint64_t site_lost = 0;      // All voters of one site have timed out, but a majority has not.
+  Tally synced, stalled;       // By RegionReport's state ids.
 };
 
 }  // namespace tikv::pd

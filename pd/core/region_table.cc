@@ -139,6 +139,13 @@ RegionTable::Change RegionTable::Put(std::shared_ptr<RegionInfo> region) {
     if (!measured) region->approximate_keys = origin->approximate_keys;
     if (!measured && SameRange(*origin, *region)) region->measured_bytes = origin->measured_bytes;
     if (origin->reported && region->Covers(*origin)) region->split_at_ms = origin->split_at_ms;
+    // Otherwise a large cluster, where some leader is always new, would never be in sync as a
+    // whole.
+    if (origin->synced_state_id > region->synced_state_id && SamePeers(*origin, *region) &&
+        origin->Covers(*region)) {
+      region->synced_state_id = origin->synced_state_id;
+    }
+    region->stalled_state_id = std::max(region->stalled_state_id, origin->stalled_state_id);
     change.leader_changed = origin->leader.id() != region->leader.id();
   } else {
     change.leader_changed = true;
@@ -199,7 +206,9 @@ void RegionTable::Replace(std::shared_ptr<RegionInfo>* stored, std::shared_ptr<R
     Index(*region, +1);
   }
   if (!same_members || before->approximate_size_mib != region->approximate_size_mib ||
-      before->down_peers.empty() != region->down_peers.empty()) {
+      before->down_peers.empty() != region->down_peers.empty() ||
+      before->synced_state_id != region->synced_state_id ||
+      before->stalled_state_id != region->stalled_state_id) {
     AddSizes(*before, -1);
     AddSizes(*region, +1);
     Count(*before, -1);
@@ -241,6 +250,7 @@ RegionTable::Split RegionTable::PutSplit(const std::vector<metapb::Region>& part
     if (const auto* peer = part->PeerOn(StoreId(parent->leader.store_id()))) part->leader = *peer;
     part->approximate_size_mib = std::max<uint64_t>(1, parent->approximate_size_mib / parts.size());
     part->approximate_keys = parent->approximate_keys / parts.size();
+    part->synced_state_id = parent->synced_state_id;
     split.added.push_back(part);
     for (RegionPtr& gone : Put(std::move(part)).removed) split.removed.push_back(std::move(gone));
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <charconv>
 
 #include "lib/base/status.h"
 
@@ -76,6 +77,16 @@ void StoreInfo::KeepVolatile(const StoreInfo& old) {
   // The disk may still hold one of the future (ForgetFuture).
   meta.set_last_heartbeat(old.meta.last_heartbeat());
   persisted_heartbeat_ms = std::min(persisted_heartbeat_ms, old.persisted_heartbeat_ms);
+}
+
+int StoreInfo::format_version() const {
+  constexpr std::string_view kPrefix = "format-";
+  const std::string& text = meta.git_hash();
+  int version = 1;
+  if (text.starts_with(kPrefix)) {
+    std::from_chars(text.data() + kPrefix.size(), text.data() + text.size(), version);
+  }
+  return version;
 }
 
 int64_t StoreInfo::uptime_s() const {

@@ -112,6 +112,8 @@ Json OverviewJson(Cluster& cluster) {
                       {"size", state.regions.total_size_mib() << 20},
                       {"without_quorum", counts.without_quorum},
                       {"with_down_peer", counts.with_down_peer}};
+    out["replication"] = {{"state", state.dr.state()},
+                          {"waiting_for", state.dr.WaitingFor(state.DrView(now_ms))}};
     out["operators"] = OperatorsJson(state.operators, now_ms);
     Json& stores = out["stores"] = Json::array();
     for (const auto& [id, store] : state.stores.all()) {

@@ -26,7 +26,7 @@ This page is the output of `pd-server --config-info markdown`. [Configuration](c
 curl -X POST http://127.0.0.1:2379/pd/api/v1/config -d '{"replication.max-replicas": 5}'
 ```
 
-If an online change has no effect, the response and the log say so; if the request only repeats the current settings, the warning may appear only in the log. A cluster that stored `dr-auto-sync` under an earlier release runs in mode `majority`, as it always did, and its leader warns about it.
+If an online change has no effect, the response and the log say so; if the request only repeats the current settings, the warning may appear only in the log.
 
 With API V2, PD splits regions at the boundaries of `DEFAULT`, of the keyspaces in `keyspace.pre-alloc` and of those created with `POST /pd/api/v2/keyspaces`. A keyspace can have [its own GC safe points](deleting-data.md#keyspaces).
 

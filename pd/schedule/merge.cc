@@ -1,7 +1,6 @@
 #include "pd/schedule/merge.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "lib/base/check.h"
 #include "lib/base/memcomparable.h"
@@ -16,20 +15,9 @@ namespace {
 
 constexpr int kMergeFormat = 4;
 
-// See docs/upgrading.md.
-int FormatVersion(const StoreInfo& store) {
-  constexpr std::string_view kPrefix = "format-";
-  const std::string& text = store.meta.git_hash();
-  int version = 1;
-  if (text.starts_with(kPrefix)) {
-    std::from_chars(text.data() + kPrefix.size(), text.data() + text.size(), version);
-  }
-  return version;
-}
-
 const StoreInfo* FindStoreTooOldToMerge(const ClusterView& view) {
   for (const auto& [id, store] : view.stores.all()) {
-    if (!store.removed() && FormatVersion(store) < kMergeFormat) return &store;
+    if (!store.removed() && store.format_version() < kMergeFormat) return &store;
   }
   return nullptr;
 }
@@ -160,7 +148,7 @@ absl::StatusOr<Operator> MergeInto(const ClusterView& view, RegionPtr source, Re
     return FailedPrecondition(
         "merging regions needs format version {} on every store, but store {} at {} has version "
         "{}: upgrade or remove it",
-        kMergeFormat, old->meta.id(), old->meta.address(), FormatVersion(*old));
+        kMergeFormat, old->meta.id(), old->meta.address(), old->format_version());
   }
   if (HaveFixedBoundary(view, *source, *target)) {
     return FailedPrecondition(

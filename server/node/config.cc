@@ -121,6 +121,9 @@ void ServerConfig::Visit(config::Visitor& v) {
   v.Field("grpc-raft-conn-num", grpc_raft_conn_num, {.min = 1});
   v.Field("grpc-stream-initial-window-size", grpc_stream_initial_window_size,
           {.min = 65'535, .max = 2147483647.0});
+  v.Field("grpc-compression-type", grpc_compression_type,
+          {.one_of = {"none", "gzip", "deflate", ""}});
+  v.Field("grpc-min-message-size-to-compress", grpc_min_message_size_to_compress);
   v.Field("grpc-keepalive-time", grpc_keepalive_time, {.min = kMilli});
   v.Field("grpc-keepalive-timeout", grpc_keepalive_timeout, {.min = kMilli});
   v.Field("concurrent-send-snap-limit", concurrent_send_snap_limit, {.online = true, .min = 1});

@@ -72,6 +72,8 @@ struct ServerConfig {
   uint64_t grpc_raft_conn_num = 1;
   // The original has 2 MiB; what waits there is of no use when clients have given up.
   Size grpc_stream_initial_window_size = Size::KiB(256);
+  std::string grpc_compression_type = "none";
+  uint64_t grpc_min_message_size_to_compress = 4096;
   Duration grpc_keepalive_time = std::chrono::seconds(10);
   Duration grpc_keepalive_timeout = std::chrono::seconds(3);
   uint64_t concurrent_send_snap_limit = 32;

@@ -91,6 +91,9 @@ RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory) {
   out.snapshot_dir = JoinPath(config.storage.data_dir, "snap");
   out.max_sending_snapshots = SnapshotsAtOnce(config, config.server.concurrent_send_snap_limit);
   out.max_receiving_snapshots = SnapshotsAtOnce(config, config.server.concurrent_recv_snap_limit);
+  out.compress =
+      !config.server.grpc_compression_type.empty() && config.server.grpc_compression_type != "none";
+  out.compress_from_bytes = config.server.grpc_min_message_size_to_compress;
   out.snapshot_bytes_per_second = config.server.snap_io_max_bytes_per_sec.bytes;
   out.max_inbox_bytes = std::min<uint64_t>(out.max_inbox_bytes, memory / 16);
   out.shutdown_transfer_timeout =

@@ -55,7 +55,7 @@ class FakePd : public PdClient {
   void GetStore(StoreId, Callback<absl::StatusOr<metapb::Store>>) override {}
   void GetAllStores(Callback<absl::StatusOr<std::vector<metapb::Store>>>) override {}
   void GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>>) override {}
-  void StoreHeartbeat(pdpb::StoreStats,
+  void StoreHeartbeat(pdpb::StoreHeartbeatRequest,
                       Callback<absl::StatusOr<pdpb::StoreHeartbeatResponse>>) override {}
   void SetRegionHeartbeatHandler(std::function<void(const pdpb::RegionHeartbeatResponse&)>,
                                  std::function<void()>) override {}

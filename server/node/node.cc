@@ -361,8 +361,8 @@ absl::Status Node::Impl::StartRegions() {
     ttl_checker_.emplace(engine_.get(), &regions_->stats(), &clock_, &completions_, &compactions_,
                          log_, &metrics_);
   }
-  RETURN_IF_ERROR(regions_->Start());
-  hibernation_gate_.emplace(&*pd_, regions_.get(), &pd_strand_);
+  RETURN_IF_ERROR(regions_->Start(reporter_->initial_commit_rule()));
+  feature_gate_.emplace(&*pd_, regions_.get(), &pd_strand_);
   disk_inspector_.Start();
   StartSpaceReclaimer();
   StartLoadMonitor();

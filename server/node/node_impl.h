@@ -34,8 +34,8 @@
 #include "server/node/disk_watch.h"
 #include "server/node/engine_metrics.h"
 #include "server/node/engine_options.h"
+#include "server/node/feature_gate.h"
 #include "server/node/heap_profile.h"
-#include "server/node/hibernation_gate.h"
 #include "server/node/identity.h"
 #include "server/node/live_config.h"
 #include "server/node/memory_keeper.h"
@@ -186,7 +186,7 @@ class Node::Impl {
   std::optional<RegionMetrics> region_metrics_;
   std::optional<LoadMonitor> load_monitor_;
   std::optional<StoreReporter> reporter_;
-  std::optional<HibernationGate> hibernation_gate_;
+  std::optional<FeatureGate> feature_gate_;
   std::optional<TtlChecker> ttl_checker_;  // Where values may expire.
   std::optional<SpaceReclaimer> space_reclaimer_;
   std::optional<DamageRepair> damage_repair_;

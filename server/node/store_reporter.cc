@@ -11,6 +11,8 @@ namespace tikv::server {
 namespace {
 
 constexpr Duration kRetry = std::chrono::seconds(1);
+// Writes may be waiting for the replication state that the next answer brings.
+constexpr Duration kDrInterval = std::chrono::seconds(1);
 
 // The code alone could also mean a cluster that is not bootstrapped.
 bool SaysTombstone(const absl::Status& status) {
@@ -69,6 +71,7 @@ void StoreReporter::Leave() {
 
 void StoreReporter::ReportNow() {
   deps_.strand->Post([this] {
+    stats_due_ = MonotonicTime();
     report_again_ = !deps_.strand->Cancel(next_report_);
     if (!report_again_ && !stopped_) Report();
   });
@@ -92,28 +95,51 @@ void StoreReporter::Register() {
 }
 
 void StoreReporter::Report() {
-  deps_.regions->CountRegions([this](size_t count) {
+  pdpb::StoreHeartbeatRequest heartbeat;
+  replication_.Acknowledge(&heartbeat);  // True by the time that the shards have counted.
+  deps_.regions->CountRegions([this, heartbeat](size_t count) {
     // Answered on the raft thread; collecting touches the disk.
-    deps_.strand->Post([this, count] { Send(count); });
+    deps_.strand->Post([this, heartbeat, count] { Send(heartbeat, count); });
   });
 }
 
-void StoreReporter::Send(size_t regions) {
+void StoreReporter::Send(pdpb::StoreHeartbeatRequest heartbeat, size_t regions) {
   if (stopped_) return;
   heartbeats_sent_.Add();
-  deps_.pd->StoreHeartbeat(
-      Collect(regions), [this](absl::StatusOr<pdpb::StoreHeartbeatResponse> reply) {
-        connected_ = reply.ok();
-        if (reply.ok() ? reply->state() == metapb::NodeState::Removed
-                       : SaysTombstone(reply.status())) {
-          return deps_.on_removed();
-        }
-        if (!reply.ok() && !stopped_) {
-          LOG_WARN(deps_.log, "store heartbeat failed", {"error", reply.status()});
-        }
-        const Duration pause = std::exchange(report_again_, false) ? Duration() : interval_.load();
-        next_report_ = Later(pause, &StoreReporter::Report);
-      });
+  // PD's hot-region scheduler counts in reports of load, so those keep the configured pace.
+  if (!heartbeat.has_dr_autosync_status() || leaving_ || deps_.clock->Now() >= stats_due_) {
+    stats_ = Collect(regions);
+    stats_due_ = deps_.clock->Now() + interval_.load();
+  }
+  *heartbeat.mutable_stats() = stats_;
+  deps_.pd->StoreHeartbeat(std::move(heartbeat), [this, sent = deps_.clock->Now()](
+                                                     const auto& reply) { OnReply(reply, sent); });
+}
+
+void StoreReporter::OnReply(const absl::StatusOr<pdpb::StoreHeartbeatResponse>& reply,
+                            MonotonicTime sent) {
+  connected_ = reply.ok();
+  if (reply.ok() ? reply->state() == metapb::NodeState::Removed : SaysTombstone(reply.status())) {
+    return deps_.on_removed();
+  }
+  if (stopped_) return;
+  if (reply.ok()) {
+    FollowReplicationMode(reply->replication_status(), sent);
+  } else {
+    LOG_WARN(deps_.log, "store heartbeat failed", {"error", reply.status()});
+  }
+  Duration pause = std::exchange(report_again_, false) ? Duration() : interval_.load();
+  if (replication_.dr_auto_sync()) pause = std::min(pause, kDrInterval);
+  next_report_ = Later(pause, &StoreReporter::Report);
+}
+
+void StoreReporter::FollowReplicationMode(const replication_modepb::ReplicationStatus& status,
+                                          MonotonicTime sent) {
+  const bool was_on = replication_.dr_auto_sync();
+  if (const absl::Status s = replication_.Update(status, sent); !s.ok()) {
+    LOG_WARN(deps_.log, "cannot record the replication mode in the data directory", {"error", s});
+  }
+  if (was_on || replication_.dr_auto_sync()) deps_.regions->SetCommitRule(replication_.rule());
 }
 
 pdpb::StoreStats StoreReporter::Collect(size_t regions) {

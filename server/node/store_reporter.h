@@ -12,6 +12,7 @@
 #include "lib/log/logger.h"
 #include "lib/metrics/metrics.h"
 #include "lib/raftlog/raft_log.h"
+#include "server/node/replication_mode.h"
 #include "server/pdclient/pd_client.h"
 #include "server/raftstore/store/raft_store.h"
 
@@ -44,6 +45,8 @@ class StoreReporter {
   StoreReporter(ReporterDependencies deps, metapb::Store store, std::string data_dir,
                 uint64_t capacity, Duration interval);
 
+  // For RaftStore::Start; PD's answers update it from then on.  Before Start.
+  const CommitRule& initial_commit_rule() const { return replication_.rule(); }
   // Registers the store, again and again until PD takes it, then reports every interval.
   void Start();
   // No report begins after it returns; one that is under way is harmless.
@@ -61,7 +64,10 @@ class StoreReporter {
  private:
   void Register();
   void Report();
-  void Send(size_t regions);
+  void Send(pdpb::StoreHeartbeatRequest heartbeat, size_t regions);
+  void OnReply(const absl::StatusOr<pdpb::StoreHeartbeatResponse>& reply, MonotonicTime sent);
+  void FollowReplicationMode(const replication_modepb::ReplicationStatus& status,
+                             MonotonicTime sent);
   TimerId Later(Duration delay, void (StoreReporter::*step)());
   pdpb::StoreStats Collect(size_t regions);
   void ShowLoad(const pdpb::StoreStats& stats);
@@ -70,10 +76,13 @@ class StoreReporter {
   const metapb::Store store_;
   const std::string data_dir_;
   const uint64_t capacity_;
+  ReplicationMode replication_{deps_.files, data_dir_};
   std::atomic<Duration> interval_;
   const int64_t start_seconds_;
   int64_t last_report_seconds_;
   MonotonicTime last_load_;
+  pdpb::StoreStats stats_;
+  MonotonicTime stats_due_;  // Heartbeats before then repeat `stats_`.
   TimerId next_report_ = TimerId::kNone;
   bool report_again_ = false;  // ReportNow came while a report was under way.
   std::atomic<bool> stopped_{false};

@@ -51,7 +51,7 @@ class PdClient {
   virtual void GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> done) = 0;
   virtual void GetAllStores(Callback<absl::StatusOr<std::vector<metapb::Store>>> done) = 0;
   virtual void GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>> done) = 0;
-  virtual void StoreHeartbeat(pdpb::StoreStats stats,
+  virtual void StoreHeartbeat(pdpb::StoreHeartbeatRequest request,
                               Callback<absl::StatusOr<pdpb::StoreHeartbeatResponse>> done) = 0;
 
   // What PD sends back on the heartbeat stream: orders (change peer, transfer leader, split), and

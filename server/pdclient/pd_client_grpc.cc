@@ -157,10 +157,8 @@ void PdClientGrpc::GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>> do
       });
 }
 
-void PdClientGrpc::StoreHeartbeat(pdpb::StoreStats stats,
+void PdClientGrpc::StoreHeartbeat(pdpb::StoreHeartbeatRequest request,
                                   Callback<absl::StatusOr<pdpb::StoreHeartbeatResponse>> done) {
-  pdpb::StoreHeartbeatRequest request;
-  *request.mutable_stats() = std::move(stats);
   Call<pdpb::StoreHeartbeatResponse>("store_heartbeat", "StoreHeartbeat", std::move(request),
                                      std::move(done));
 }

@@ -34,7 +34,7 @@ class PdClientGrpc final : public PdClient {
   void GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> done) override;
   void GetAllStores(Callback<absl::StatusOr<std::vector<metapb::Store>>> done) override;
   void GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>> done) override;
-  void StoreHeartbeat(pdpb::StoreStats stats,
+  void StoreHeartbeat(pdpb::StoreHeartbeatRequest request,
                       Callback<absl::StatusOr<pdpb::StoreHeartbeatResponse>> done) override;
   void SetRegionHeartbeatHandler(
       std::function<void(const pdpb::RegionHeartbeatResponse&)> on_response,

@@ -76,6 +76,10 @@ struct RaftStoreConfig {
   std::chrono::milliseconds snapshot_stall{30'000};
   uint64_t snapshot_bytes_per_second = uint64_t{100} << 20;  // 0: no limit.
 
+  // ---- traffic to other zones ----
+  bool compress = false;
+  size_t compress_from_bytes = 4096;
+
   // Handing leaders over before the end.  Changeable.
   std::chrono::milliseconds shutdown_transfer_timeout{10'000};
 

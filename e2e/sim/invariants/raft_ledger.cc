@@ -462,4 +462,9 @@ bool RaftLedger::IsNewestLeader(uint64_t group, uint64_t replica) const {
   return found->second->leaders.rbegin()->second == replica;
 }
 
+uint64_t RaftLedger::DurableIndex(uint64_t group, uint64_t replica) {
+  const Replica* found = GroupOf(group)->Find(replica);
+  return found == nullptr ? 0 : std::max(found->durable, found->given_up);
+}
+
 }  // namespace tikv::sim

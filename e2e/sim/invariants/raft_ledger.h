@@ -44,6 +44,9 @@ class RaftLedger final : public raft::Observer {
   void Forgive(uint64_t group, uint64_t replica);
   // How many entries were seen committed, over all groups.
   uint64_t committed() const { return committed_; }
+  // The highest index that the group has committed, and that the replica has ever held durably.
+  uint64_t CommitIndex(uint64_t group) { return GroupOf(group)->committed; }
+  uint64_t DurableIndex(uint64_t group, uint64_t replica);
   // Whether the replica won the latest election of its group.
   bool IsNewestLeader(uint64_t group, uint64_t replica) const;
 

@@ -125,11 +125,11 @@ TEST_P(PdNodeTest, ServesAStore) {
             absl::OkStatus());
   ASSERT_EQ(Do([&](auto done) { client_->PutStore(store, std::move(done)); }), absl::OkStatus());
 
-  pdpb::StoreStats stats;
-  stats.set_store_id(store.id());
-  stats.set_capacity(1 << 30);
+  pdpb::StoreHeartbeatRequest report;
+  report.mutable_stats()->set_store_id(store.id());
+  report.mutable_stats()->set_capacity(1 << 30);
   EXPECT_TRUE(Ask<pdpb::StoreHeartbeatResponse>([&](auto done) {
-                client_->StoreHeartbeat(stats, std::move(done));
+                client_->StoreHeartbeat(report, std::move(done));
               }).ok());
   bool connected = false;
   client_->SetRegionHeartbeatHandler([](const pdpb::RegionHeartbeatResponse&) {},

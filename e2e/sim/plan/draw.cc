@@ -409,6 +409,7 @@ Plan DrawBasePlan(uint64_t seed, bool beyond_tolerance, Api api) {
   DrawThreads(&plan);
   DrawLimits(&plan);
   if (api == Api::kAny && !beyond_tolerance && seed % 25 == 20) return DrawZonesPlan(seed);
+  if (api == Api::kAny && !beyond_tolerance && seed % 25 == 23) return DrawTwoSitesPlan(seed);
   if (api == Api::kAny && !beyond_tolerance && Random(seed, "plan/merges").OneIn(8)) {
     return DrawMergesPlan(seed);
   }

@@ -118,6 +118,40 @@ class FocusedPlan {
     return Finish();
   }
 
+  Plan DrawTwoSites() && {
+    o_.two_sites = true;
+    o_.stores = r_.OneIn(2) ? 6 : 3;
+    o_.client_timeout = seconds(3);
+    o_.storm = seconds(50);
+    AddLoad(Load::kRegister, 4, 30, milliseconds(100));
+    plan_.at_least = {};
+    for (const Fault order : {Fault::kSplit, Fault::kTransferLeader, Fault::kMoveReplica}) {
+      Scatter(order, 6, /*regions=*/2);
+    }
+    std::vector<Node> primary, dr;
+    for (const Node& store : Stores()) (store.number % 3 == 0 ? dr : primary).push_back(store);
+    for (Duration at = seconds(6); at < seconds(40); at += seconds(16)) {
+      Episode loss{.what = r_.OneIn(3) ? Fault::kPowerCut : Fault::kCut,
+                   .at = at,
+                   .lasts = seconds(2) + Within(&r_, seconds(5)),
+                   .whom = dr};
+      if (loss.what == Fault::kCut && r_.OneIn(2)) loss.others = primary;  // PD still hears them.
+      const Duration back = at + loss.lasts;
+      Add(std::move(loss));
+      const Node store = primary[r_.Uniform(primary.size())];
+      Add({.what = Fault::kCut,
+           .at = back - Within(&r_, seconds(1)),
+           .lasts = std::min<Duration>(Within(&r_, seconds(14)) + seconds(1), o_.storm - back),
+           .whom = {store},
+           .others = {{Role::kPdLeader, 0}}});
+      Add({.what = Fault::kKill,
+           .at = at + Within(&r_, seconds(10)),
+           .lasts = milliseconds(300),
+           .whom = {r_.OneIn(3) ? Node{Role::kPdLeader, 0} : primary[r_.Uniform(primary.size())]}});
+    }
+    return Finish();
+  }
+
  private:
   Plan Finish() {
     std::ranges::stable_sort(plan_.faults, {}, &Episode::at);
@@ -349,5 +383,7 @@ Plan DrawLateSplitsPlan(uint64_t seed) { return FocusedPlan(seed).DrawLateSplits
 Plan DrawMergesPlan(uint64_t seed) { return FocusedPlan(seed).DrawMerges(); }
 
 Plan DrawZonesPlan(uint64_t seed) { return FocusedPlan(seed).DrawZones(); }
+
+Plan DrawTwoSitesPlan(uint64_t seed) { return FocusedPlan(seed).DrawTwoSites(); }
 
 }  // namespace tikv::sim

@@ -20,4 +20,7 @@ Plan DrawMergesPlan(uint64_t seed);
 // Placement rules change while zones fail, PD's leader changes and a store is removed.
 Plan DrawZonesPlan(uint64_t seed);
 
+// In dr-auto-sync, the DR site fails again and again while stores restart or lose touch with PD.
+Plan DrawTwoSitesPlan(uint64_t seed);
+
 }  // namespace tikv::sim

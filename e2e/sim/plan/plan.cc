@@ -84,6 +84,7 @@ void Options::Visit(config::Visitor& v) {
   v.Field("schedulers", schedulers);
   v.Field("merge-keys", merge_keys);
   v.Field("rule-changes", rule_changes, {.min = 0, .max = 100});
+  v.Field("two-sites", two_sites);
 
   v.Field("tick", tick, {.min = 1e6});
   v.Field("heartbeat-ticks", heartbeat_ticks, {.min = 1});

@@ -34,6 +34,8 @@ struct Options {
   // kZones zones in turn.
   uint32_t rule_changes = 0;
   static constexpr uint32_t kZones = 4;
+  // The replication mode is dr-auto-sync, with every third store in the DR site.
+  bool two_sites = false;
 
   // ---- the product's own settings ----
   Duration tick = std::chrono::milliseconds(100);

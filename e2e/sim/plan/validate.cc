@@ -89,6 +89,9 @@ uint32_t MachineCount(const Plan& plan, Role role) {
 
 absl::Status Validate(const Plan& plan) {
   const Options& o = plan.options;
+  if (o.two_sites && (o.stores < 3 || o.replicas < 2 || o.rule_changes > 0)) {
+    return InvalidArgument("two-sites needs three stores, two replicas and no rule-changes");
+  }
   if (o.rule_changes > 0 && o.stores < Options::kZones) {
     return InvalidArgument("rule-changes needs a store in each of {} zones", Options::kZones);
   }

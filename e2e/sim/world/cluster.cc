@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "e2e/sim/world/two_sites.h"
 #include "lib/base/memcomparable.h"
 #include "lib/engine/mem/mem_engine.h"
 #include "pd/cluster/cluster.h"
@@ -178,9 +179,9 @@ void Cluster::AddPdHost(PdNodeOptions options) {
   options.audit = &pd_audit_;
   options.log = LogOf(options.config.name);
   options.config_text = fmt::format(
-      "[replication]\nmax-replicas = {}\n"
+      "[replication]\nmax-replicas = {}\n{}"
       "[schedule]\nmax-store-down-time = \"{}ms\"\n{}",
-      o.replicas, o.max_store_down / milliseconds(1),
+      o.replicas, o.two_sites ? TwoSites::kPdConfig : "", o.max_store_down / milliseconds(1),
       o.schedulers ? "" : "leader-schedule-limit = 0\nregion-schedule-limit = 0\n");
   // PD counts sizes in MiB, to which every simulated region is small.
   options.config_text +=
@@ -228,6 +229,7 @@ StoreNodeOptions Cluster::StoreOptions(uint32_t number) {
   StoreNodeOptions options;
   options.name = fmt::format("store-{}", number);
   if (plan_.options.rule_changes > 0) options.zone = std::to_string(number % Options::kZones);
+  if (plan_.options.two_sites) options.zone = TwoSites::IsDr(number) ? "west" : "east";
   for (const auto& pd : pds_) options.pd_endpoints.push_back(pd->name() + ":2379");
   options.raftstore = ConfigOf(plan_.options);
   if (const uint64_t rate = plan_.options.slow_snapshot_rate.bytes; rate != 0 && number == 1) {

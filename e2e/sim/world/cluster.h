@@ -47,6 +47,7 @@ class Cluster {
   // none on a store that is to leave.
   bool Settled() { return Unsettled().empty(); }
   std::string Unsettled();  // What is missing for that; "": nothing.
+  RaftLedger& raft_ledger() { return raft_ledger_; }
   RegionLedger& region_ledger() { return region_ledger_; }
   TxnLedger& txn_ledger() { return txn_ledger_; }
   // Of the member that leads and serves; null: none does.

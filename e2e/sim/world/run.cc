@@ -4,6 +4,7 @@
 #include "e2e/sim/world/pd_regions.h"
 #include "e2e/sim/world/replicas_agree.h"
 #include "e2e/sim/world/sessions.h"
+#include "e2e/sim/world/two_sites.h"
 #include "e2e/sim/world/zone_rules.h"
 #include "lib/sim/probes.h"
 #include "server/raftstore/store/raft_store.h"
@@ -124,6 +125,7 @@ class Run {
     // 5. PD has brought every region to where the rules want it.
     Demand("I42", Left(kRepair), [this] { return cluster_.Unsettled(); });
     Demand("I42", Left(kRepair), [this] { return zone_rules_.FindMisplaced(); });
+    Demand("I46", Left(kRepair), [this] { return two_sites_.WhyNotInSync(); });
     Mark("replicas");
     Demand("I45", Left(kRepair), [this] { return FindDead(); });
     // Whoever lags catches up, and what is left over goes.
@@ -167,6 +169,8 @@ class Run {
   // What can be seen at any time.
   void Look() {
     if (const std::string op = zone_rules_.FindStrayOperator(); !op.empty()) Violate("I42", op);
+    if (const std::string why = two_sites_.FindUnprotectedCommit(); !why.empty())
+      Violate("I46", why);
     if (const std::string& end = nemesis_.unexplained_end(); !end.empty()) Violate("E1", end);
     for (const Host* host : cluster_.hosts()) {
       // One that stood still has everything before it when it goes on, and gets a second for that.
@@ -384,6 +388,7 @@ class Run {
   Nemesis nemesis_;
   PdRegionWatch pd_regions_;
   ZoneRules zone_rules_{&cluster_};
+  TwoSites two_sites_{&cluster_};
   MonotonicTime healed_;
   uint64_t stormed_ = 0;  // Operations that were answered before all was well again.
   std::map<const Host*, MonotonicTime> excused_until_;  // From the bound on queues.

@@ -11,7 +11,7 @@
 #include "lib/rpc/sim/channels.h"
 #include "lib/rpc/sim/service.h"
 #include "lib/rpc/sim/streams.h"
-#include "server/node/hibernation_gate.h"
+#include "server/node/feature_gate.h"
 #include "server/node/identity.h"
 #include "server/node/service_metrics.h"
 #include "server/node/store_reporter.h"
@@ -133,7 +133,7 @@ struct StoreNode::Process {
   metapb::Store store;
   std::unique_ptr<server::RaftStore> regions;
   std::optional<server::StoreReporter> reporter;
-  std::optional<server::HibernationGate> hibernation_gate;
+  std::optional<server::FeatureGate> feature_gate;
 
   std::optional<server::HealthFeedbackSource> health;
   std::optional<server::RequestGate> gate;
@@ -250,8 +250,8 @@ absl::Status StoreNode::Process::Serve() {
                                                 [] {}},
                    store, kFolder, /*capacity=*/0,
                    node->options_.raftstore.store_heartbeat_interval);
-  RETURN_IF_ERROR(regions->Start());
-  hibernation_gate.emplace(&*pd, regions.get(), pd_strand.get());
+  RETURN_IF_ERROR(regions->Start(reporter->initial_commit_rule()));
+  feature_gate.emplace(&*pd, regions.get(), pd_strand.get());
 
   health.emplace(id, clock);
   gate.emplace(pd->cluster_id(), kApi, clock);

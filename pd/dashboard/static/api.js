@@ -34,6 +34,7 @@
  * @property {boolean} bootstrapped
  * @property {string} zone_label
  * @property {{count: number, size: number, without_quorum: number, with_down_peer: number}} regions
+ * @property {{state: string, waiting_for: string}} replication `state` is empty unless the mode is dr-auto-sync.
  * @property {{count: number, oldest: Operator[]}} operators
  * @property {Store[]} stores
  */

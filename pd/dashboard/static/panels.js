@@ -36,6 +36,17 @@ function availabilityTile({ regions, stores }) {
 
 /**
  * @param {Overview} overview
+ * @returns {Child}
+ */
+function replicationTile({ replication: { state, waiting_for } }) {
+  const name = "DR auto-sync";
+  if (state === "") return "";
+  if (state === "sync") return tile(name, "In sync", "every write is in both sites", "good");
+  return tile(name, state === "async" ? "Async" : "Recovering", waiting_for && `waiting for ${waiting_for}`, "warn");
+}
+
+/**
+ * @param {Overview} overview
  * @returns {Child[]}
  */
 export function summaryPanel(overview) {
@@ -44,6 +55,7 @@ export function summaryPanel(overview) {
   const zones = new Set(stores.map((store) => store.zone).filter(Boolean)).size;
   return [
     availabilityTile(overview),
+    replicationTile(overview),
     tile("Stores up", `${up} of ${stores.length}`, `in ${count(zones || Math.min(1, stores.length), overview.zone_label)}`),
     tile("Regions", number(regions.count), `about ${bytes(regions.size)} of data`),
     tile("Free space", bytes(sum(stores, (s) => s.available)), `of ${bytes(sum(stores, (s) => s.capacity))}`),

@@ -215,10 +215,21 @@ void SetLabelProperty(Api& api, const CallPtr& call) {
 }
 
 void ReplicationStatus(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().With([](ClusterState& s) -> Json {
+  call->Reply(api.cluster().WithView([](ClusterState& s, const ClusterView& view) -> Json {
+    Json dr = {{"label_key", ""}, {"state", ""}, {"state_id", 0}, {"total_regions", 0}};
+    if (s.config.dr().enabled) {
+      s.Counts(view.now_ms);
+      dr = {{"label_key", s.config.dr().label_key},
+            {"state", s.dr.state()},
+            {"state_id", s.dr.state_id()},
+            {"acid_consistent", s.dr.phase() == DrAutoSync::Phase::kSync},
+            {"total_regions", s.regions.size()},
+            {"synced_regions", s.dr.SyncedRegions(s.regions)},
+            {"recover_progress", s.dr.Progress(s.regions)},
+            {"waiting_for", s.dr.WaitingFor(s.DrView(view.now_ms))}};
+    }
     return {{"mode", s.config.Section("replication-mode").at("replication-mode")},
-            {"dr-auto-sync",
-             {{"label_key", ""}, {"state", ""}, {"state_id", 0}, {"total_regions", 0}}}};
+            {"dr-auto-sync", dr}};
   }));
 }
 

@@ -199,6 +199,20 @@ void CollectRegionHealth(const RegionHealth& health, metrics::Samples* out) {
   }
 }
 
+void CollectReplicationMode(const ClusterState& s, metrics::Samples* out) {
+  const std::map<std::string_view, double> numbers = {
+      {"", 0}, {"sync", 1}, {"async", 3}, {"sync_recover", 4}};
+  out->AddGauge("pd_replication_dr_state",
+                "State of dr-auto-sync. 0: off, 1: sync, 3: async, 4: sync_recover.", {},
+                numbers.at(s.dr.state()));
+  out->AddGauge("pd_replication_dr_state_id", "Rises with every change of that state.", {},
+                static_cast<double>(s.dr.state_id()));
+  out->AddGauge("pd_replication_dr_recovered_region", "Regions that both sites have.", {},
+                static_cast<double>(s.dr.SyncedRegions(s.regions)));
+  out->AddGauge("pd_replication_dr_recover_progress", "Their share of all regions.", {},
+                s.dr.Progress(s.regions));
+}
+
 void CollectSchedulers(const ClusterState& s, const ClusterView& v, metrics::Samples* out) {
   for (const SchedulerEntry& e : s.schedulers) {
     out->AddGauge("pd_scheduler_status", "Whether a scheduler may run.",
@@ -250,6 +264,7 @@ void CollectLeader(Cluster* cluster, metrics::Samples* out) {
     CollectRegionHealth(s.Health(v.now_ms), out);  // Also brings the counts up to date.
     CollectIsolation(s, out);
     CollectRegions(s, out);
+    CollectReplicationMode(s, out);
     std::map<std::string, double> operators;
     for (const auto& [id, op] : s.operators.running()) ++operators[op.desc];
     for (const auto& [type, n] : operators) {

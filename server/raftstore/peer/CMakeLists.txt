@@ -1,5 +1,5 @@
 tikv_library(NAME server_raftstore_peer
-  SOURCES peer.cc peer_ready.cc peer_requests.cc peer_storage.cc proposal_queue.cc read_context.cc read_queue.cc request_check.cc
+  SOURCES commit_rule.cc peer.cc peer_ready.cc peer_requests.cc peer_storage.cc proposal_queue.cc read_context.cc read_queue.cc request_check.cc
     store_metrics.cc
   DEPS lib_base lib_engine lib_env lib_metrics lib_raft lib_raftlog proto server_admission server_codec server_port
        server_raftstore_apply server_raftstore_router absl::flat_hash_map

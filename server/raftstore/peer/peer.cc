@@ -35,6 +35,7 @@ absl::StatusOr<std::unique_ptr<Peer>> Peer::Create(const PeerContext* context, P
   config.announce_when_applied = true;
   config.max_uncommitted_size = context->config->max_uncommitted_bytes;
   config.max_committed_size_per_ready = context->config->apply_batch_bytes;
+  config.commit_limit = peer.get();
   config.log = context->events;
   config.observer = context->observer;
   config.group = peer->region_id().value;

@@ -18,6 +18,7 @@
 #include "server/port/replicated_engine.h"
 #include "server/raftstore/apply/apply_task.h"
 #include "server/raftstore/config.h"
+#include "server/raftstore/peer/commit_rule.h"
 #include "server/raftstore/peer/disk_table.h"
 #include "server/raftstore/peer/observer.h"
 #include "server/raftstore/peer/peer_storage.h"
@@ -44,6 +45,7 @@ struct PeerContext {
   ReadDelegates* delegates = nullptr;
   const RegionMap* regions = nullptr;
   const DiskTable* disks = nullptr;
+  const CommitRule* commit_rule = nullptr;
   raft::EventLog* events = nullptr;  // May be null.
   StoreMetrics* metrics = nullptr;
   AdmissionController* admission = nullptr;
@@ -67,14 +69,14 @@ enum class PeerPhase : uint8_t {
 //   TakeReady, and later OnPersisted for each Ready, in order;
 //   TakeApplyTask, and later FinishApply and AnswerApplied.
 // Every request gets exactly one answer.
-class Peer {
+class Peer : private raft::CommitLimit {
  public:
   // A region without peers makes it kUninitialized.  The configuration and the hard state come
   // from the region and the Raft log.  `restarted`: see raft::Config.
   static absl::StatusOr<std::unique_ptr<Peer>> Create(const PeerContext* context, PeerId id,
                                                       Applier applier, bool restarted,
                                                       MonotonicTime now);
-  ~Peer();
+  ~Peer() override;
   Peer(const Peer&) = delete;
   Peer& operator=(const Peer&) = delete;
 
@@ -103,6 +105,8 @@ class Peer {
   // The leader as far as known; null otherwise.
   const metapb::Peer* Leader() const;
   metapb::Peer Self() const;
+  // Leader: the region after the membership change that it has proposed; null without one.
+  const metapb::Region* proposed_members() const { return proposed_members_.get(); }
   // What a client that knows the region would send.
   RequestHeader OwnHeader() const;
 
@@ -210,6 +214,9 @@ class Peer {
 
   Peer(const PeerContext* context, PeerId id, Applier applier);
 
+  uint64_t MaxCommit() const override {
+    return context_.commit_rule->MaxCommit(region(), proposed_members(), *node_);
+  }
   ReplicaState State() const;
   RegionError EpochNotMatch(uint64_t known_version) const;
   RegionError CheckWrite(const RequestHeader& header, const WriteCommand& command) const;
@@ -254,6 +261,7 @@ class Peer {
   std::vector<PendingWrite> writes_;
   ProposalQueue proposals_;
   ReadQueue reads_;
+  std::unique_ptr<metapb::Region> proposed_members_;
 
   std::shared_ptr<ReadDelegate> delegate_;    // Published while the lease may be used.
   std::shared_ptr<const RegionRange> range_;  // For views that the shard grants.

@@ -80,6 +80,7 @@ void Peer::OnRole(const raft::SoftState& state) {
     return RequestHeartbeat();
   }
   last_alive_.clear();
+  proposed_members_ = nullptr;
   EndLease();
   for (PendingWrite& write : std::exchange(writes_, {})) {
     std::move(write.done)(WriteResult{RegionError::NotLeader(region_id(), Leader()), 0});
@@ -147,6 +148,7 @@ absl::Status Peer::FinishApply(ApplyTask* task) {
   if (!task->entries.empty()) committed_ = std::move(task->entries);
   context_.observer->OnApplied(region_id(), id_, apply_state().applied);
   node_->OnApplied(apply_state().applied);
+  if (proposed_members_ != nullptr && !node_->HasPendingConfChange()) proposed_members_ = nullptr;
   if (change != nullptr) {
     RETURN_IF_ERROR(node_->ApplyConfChange(ToConfChange(change->changes, "")).status());
     RequestHeartbeat();

@@ -148,6 +148,7 @@ void Peer::ProposePeers(const raft_cmdpb::AdminRequest& request, ProposalDone do
   auto position = node_->ProposeConfChange(
       ToConfChange(changes, EncodeAdminEntry(epoch.version(), epoch.conf_ver(), request)));
   if (!position.ok()) return refuse(position.status());
+  proposed_members_ = std::make_unique<metapb::Region>(*next);
   std::vector<ProposalDone> waiters;
   waiters.push_back(std::move(done));
   PushProposal(*position, std::move(waiters), MonotonicTime(), MonotonicTime());

@@ -51,6 +51,7 @@ class ShardContext : public ShardOptions {
              .delegates = delegates,
              .regions = regions,
              .disks = &disks,
+             .commit_rule = &commit_rule,
              .events = events,
              .metrics = metrics,
              .admission = admission,
@@ -78,6 +79,7 @@ class ShardContext : public ShardOptions {
   RegionMap* const regions;
   StoreMetrics* const metrics;
   DiskTable disks;
+  CommitRule commit_rule;
   const PeerContext peer;
 
  private:

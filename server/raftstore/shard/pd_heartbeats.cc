@@ -56,6 +56,7 @@ void PdHeartbeats::SendIfRequested(Replica* replica, MonotonicTime now) {
   heartbeat.set_approximate_keys(replica->size.keys);
   AddMembers(&peer, now, &heartbeat);
   AddFlow(replica, &heartbeat);
+  dr_.AddStatus(replica, now, &heartbeat);
   Replica::Reported& reported = replica->reported;
   if (reported.at != MonotonicTime()) {
     // Its length: what the time of day is, the shell knows.

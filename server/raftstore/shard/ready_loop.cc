@@ -111,10 +111,11 @@ void ReadyLoop::TakeReady(Replica* replica, MonotonicTime now) {
 // While no apply task is in flight, the engine holds exactly the state of the applied index.
 void ReadyLoop::ProvideSnapshot(const Replica& replica) {
   Peer& peer = *replica.peer;
-  if (!peer.storage().snapshot_wanted() || !peer.IsLeader() || peer.apply_in_flight()) return;
+  if (!peer.storage().snapshot_wanted() || peer.apply_in_flight()) return;
+  if (peer.installing() || peer.stopped()) return;
   OutgoingSnapshot out{EncodeSnapshotHeader(peer.applier(), replica.size.bytes),
                        context_.engine().GetSnapshot()};
-  *out.header.mutable_metadata()->mutable_conf_state() = peer.node().conf_state();
+  *out.header.mutable_metadata()->mutable_conf_state() = ConfStateOf(peer.region());
   peer.storage().ProvideSnapshot(std::move(out));
 }
 
@@ -204,6 +205,7 @@ void ReadyLoop::SendOne(Peer* peer, eraftpb::Message message) {
   }
   context_.metrics->CountSent(wrapped->message().msg_type());
   if (!snapshot) return context_.output->Send(*std::move(wrapped));
+  if (listener_.DelegateSnapshot(*peer, *wrapped)) return;
   if (data == nullptr) return peer->node().ReportSnapshot(to, false);
   context_.output->SendSnapshot(*std::move(wrapped), std::move(data));
 }

@@ -45,6 +45,9 @@ class ReadyLoop {
     virtual ~Listener() = default;
     // The Ready holds a snapshot; its `messages` are sent already.
     virtual void OnSnapshot(Replica* replica, raft::Ready ready) = 0;
+    // Whether another replica will send this MsgSnapshot.
+    virtual bool DelegateSnapshot(const Peer& leader,
+                                  const raft_serverpb::RaftMessage& message) = 0;
     // An entry had an effect, and its proposer is about to be answered.  `before`: the old region.
     virtual void OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task) = 0;
     // The replica has applied its own removal, and sent its last messages.

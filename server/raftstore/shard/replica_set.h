@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "proto/replication_modepb.pb.h"
 #include "server/raftstore/peer/peer.h"
 #include "server/raftstore/shard/merge_progress.h"
 
@@ -55,6 +56,13 @@ class Replica {
     RegionPtr announced;  // Without data: its range and version by the last message that had them.
     bool raised = false;
   } doubt;
+
+  struct SiteLag {          // DrReplication, on a leader
+    uint64_t awaited = 0;   // The last index of its log
+    MonotonicTime since;    // at this time.  Both move on when both sites have that entry.
+    bool keeps_up = false;  // The last such wait was short.
+    replication_modepb::RegionReplicationState reported = replication_modepb::UNKNOWN;
+  } site_lag;
 
   // LogGc, on a leader: applied indexes, each with the bytes that were written by then.
   std::vector<std::pair<uint64_t, uint64_t>> log_sizes;

@@ -166,6 +166,7 @@ void Shard::OnMessage(raft_serverpb::RaftMessage message, std::shared_ptr<Snapsh
     if (replica != nullptr && replica->peer->id().value == message.to_peer().id() &&
         HearFromMember(*replica->peer, message)) {
       hibernation_.OnExtraMessage(replica, message, now);
+      delegation_.OnExtraMessage(replica, message);
       merger_.OnExtraMessage(replica, message);
     }
     return;
@@ -227,6 +228,7 @@ void Shard::OnUnreachable(StoreId store) {
 }
 
 void Shard::OnSnapshotSent(RegionId region, PeerId to, bool success) {
+  if (delegation_.OnSnapshotSent(region, to, success)) return;
   Replica* replica = replicas_.Find(region);
   if (replica == nullptr) return;
   hibernation_.Wake(replica);
@@ -258,6 +260,10 @@ void Shard::OnPdOrder(const pdpb::RegionHeartbeatResponse& order) {
   }
 }
 
+void Shard::SetCommitRule(CommitRule rule) {
+  if (dr_.SetRule(std::move(rule), context_.Now())) heartbeats_.ReportAll();
+}
+
 void Shard::OnDataShrunk(std::string_view begin, std::string_view end) {
   const auto user_key = [](std::string_view key) {
     return key.starts_with(kDataPrefix) ? key.substr(1) : std::string_view();
@@ -268,6 +274,8 @@ void Shard::OnDataShrunk(std::string_view begin, std::string_view end) {
 void Shard::Tick(MonotonicTime now) {
   health_ = context_.output->ShareHealth(loop_.Tick());
   hibernation_.Tick(now);
+  dr_.Tick(now);
+  delegation_.Tick();
   splitter_.Tick();
   merger_.Tick();
   stale_.Tick(now);
@@ -283,6 +291,7 @@ void Shard::TickAwake(Replica* replica, MonotonicTime now) {
   peer.Tick(now);
   merger_.TickAwake(replica);
   stale_.TickAwake(replica, now);
+  dr_.TickAwake(replica, now);
   heartbeats_.RequestIfDue(replica, now);
   if (loop_.HasWork(&peer)) replicas_.MarkDirty(replica);
   hibernation_.TickAwake(replica, now);
@@ -371,6 +380,7 @@ void Shard::OnRemoved(Replica* replica) {
 }
 
 void Shard::OnProcessed(Replica* replica, MonotonicTime now) {
+  delegation_.Advance(replica);
   merger_.Advance(replica);
   heartbeats_.SendIfRequested(replica, now);
 }

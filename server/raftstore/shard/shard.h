@@ -9,6 +9,7 @@
 #include "proto/pdpb.pb.h"
 #include "server/port/region_admin.h"
 #include "server/raftstore/shard/context.h"
+#include "server/raftstore/shard/dr_replication.h"
 #include "server/raftstore/shard/follower_reads.h"
 #include "server/raftstore/shard/hibernation.h"
 #include "server/raftstore/shard/leader_placement.h"
@@ -19,6 +20,7 @@
 #include "server/raftstore/shard/pd_heartbeats.h"
 #include "server/raftstore/shard/ready_loop.h"
 #include "server/raftstore/shard/replica_set.h"
+#include "server/raftstore/shard/snapshot_delegation.h"
 #include "server/raftstore/shard/snapshot_installer.h"
 #include "server/raftstore/shard/split_checker.h"
 #include "server/raftstore/shard/splitter.h"
@@ -60,6 +62,9 @@ class Shard : private ReadyLoop::Listener {
   void OnPdReconnected() { heartbeats_.ReportAll(); }
   // Every store of the cluster knows the messages of hibernation.
   void AllowHibernation() { hibernation_.Allow(); }
+  // Likewise for those of snapshot delegation.
+  void AllowSnapshotDelegation() { delegation_.Allow(); }
+  void SetCommitRule(CommitRule rule);
 
   // ---- this store ----
   void AdoptChild(SplitChild child) { lifecycle_.AdoptChild(std::move(child)); }
@@ -98,6 +103,9 @@ class Shard : private ReadyLoop::Listener {
 
   // ReadyLoop::Listener
   void OnSnapshot(Replica* replica, raft::Ready ready) override;
+  bool DelegateSnapshot(const Peer& leader, const raft_serverpb::RaftMessage& message) override {
+    return delegation_.Delegate(leader, message);
+  }
   void OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task) override;
   void OnRemoved(Replica* replica) override;
   void OnProcessed(Replica* replica, MonotonicTime now) override;
@@ -109,13 +117,15 @@ class Shard : private ReadyLoop::Listener {
   FollowerReads follower_reads_{&context_, &replicas_, &hibernation_};
   Lifecycle lifecycle_;
   SnapshotInstaller installer_{&context_, &replicas_, &loop_};
+  SnapshotDelegation delegation_{&context_, &replicas_};
   StaleReplicaCheck stale_{&context_, &replicas_, &hibernation_, &lifecycle_};
   MessageFilter filter_{&context_, &replicas_, &lifecycle_, &stale_};
   Splitter splitter_{&context_, &replicas_, &hibernation_};
   SplitChecker split_checker_{&context_, &replicas_, &splitter_};
   Merger merger_{&context_, &replicas_, &hibernation_, &lifecycle_, &stale_};
   LogGc log_gc_{&context_, &replicas_, &hibernation_};
-  PdHeartbeats heartbeats_{&context_, &replicas_, &hibernation_};
+  DrReplication dr_{&context_, &replicas_};
+  PdHeartbeats heartbeats_{&context_, &replicas_, &hibernation_, &dr_};
   LeaderPlacement placement_{&context_, &replicas_, &hibernation_};
   PipelineHealth health_ = PipelineHealth::kRunning;  // As of the last tick.
   Period recent_passes_;

@@ -79,6 +79,8 @@ class ShardOutput {
                             std::shared_ptr<const engine::Snapshot> data) = 0;
   // What was sent since the last call may leave.
   virtual void FlushMessages() = 0;
+  // A hint, which may be out of date.  False if the zone of either is not known.
+  virtual bool InSameZone(StoreId a, StoreId b) = 0;
 
   // Calls Shard::AdoptChild of the shard that runs the region, which may be this one.
   virtual void HandOver(SplitChild child) = 0;

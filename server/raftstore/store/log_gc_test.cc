@@ -38,6 +38,24 @@ TEST(LogGc, AReplicaThatIsAwayHoldsNoMoreThanTheLimit) {
   ASSERT_TRUE(c.Until([&] { return c.Stored(away, "k59") != "-"; }));
 }
 
+TEST(LogGc, KeepsTheEntriesThatFollowASlowSnapshot) {
+  TestCluster c(4, 3);
+  c.config.log_gc_threshold = 5;
+  c.config.log_gc_count_limit = 10;
+  TestStore& leader = c.at(c.Leader());
+  c.at(4).hold_background = true;
+  ASSERT_EQ(c.Change(eraftpb::AddLearnerNode, 4), "");
+  ASSERT_TRUE(c.Until([&] { return leader.snapshots_sent == 1; }));
+  for (int i = 0; i < 50; ++i) {
+    ASSERT_EQ(c.Put("k", std::to_string(i)), "");
+    c.Tick(2);
+  }
+  c.at(4).hold_background = false;
+  ASSERT_TRUE(c.Until([&] { return c.Stored(4, "k") == "49"; }));
+  EXPECT_EQ(leader.snapshots_sent, 1);
+  EXPECT_TRUE(c.Until([&] { return leader.log().FirstIndex(1) > 45; }));
+}
+
 TEST(LogGc, TheLogOfAStoreHasASize) {
   TestCluster c(3, 3);
   c.config.max_log_bytes = 4 << 20;

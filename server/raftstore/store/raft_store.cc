@@ -29,7 +29,7 @@ const RaftStoreStats& RaftStore::stats() const { return services_->stats; }
 
 RegionMap* RaftStore::region_map() { return &services_->regions; }
 
-absl::Status RaftStore::Start() {
+absl::Status RaftStore::Start(const CommitRule& rule) {
   StoreServices& s = *services_;
   CHECK(s.runners.empty());
   RETURN_IF_ERROR(SnapshotReceiver::CleanFolder(options_.fs, options_.config.snapshot_dir));
@@ -42,6 +42,7 @@ absl::Status RaftStore::Start() {
   }
   for (size_t i = 0; i < options_.shards.size(); ++i) {
     s.runners.push_back(std::make_unique<ShardRunner>(&s, i));
+    s.runners.back()->shard().SetCommitRule(rule);
   }
   const MonotonicTime now = options_.clock->Now();
   for (const Applier& state : replicas) {
@@ -71,6 +72,14 @@ void RaftStore::Reconfigure(const RaftStoreConfig& config) {
 
 void RaftStore::AllowHibernation() {
   services_->PostToAll([](Shard& shard) { shard.AllowHibernation(); });
+}
+
+void RaftStore::AllowSnapshotDelegation() {
+  services_->PostToAll([](Shard& shard) { shard.AllowSnapshotDelegation(); });
+}
+
+void RaftStore::SetCommitRule(const CommitRule& rule) {
+  services_->PostToAll([rule](Shard& shard) { shard.SetCommitRule(rule); });
 }
 
 void RaftStore::SetDiskUsage(DiskUsage usage) {

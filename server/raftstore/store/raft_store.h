@@ -10,6 +10,7 @@
 #include "server/port/region_admin.h"
 #include "server/port/region_observer.h"
 #include "server/port/replicated_engine.h"
+#include "server/raftstore/peer/commit_rule.h"
 #include "server/raftstore/peer/disk_table.h"
 #include "server/raftstore/store/options.h"
 
@@ -31,11 +32,15 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed
   ~RaftStore() override;
 
   // Loads the regions (on the calling thread), then begins to tick.
-  absl::Status Start();
+  absl::Status Start(const CommitRule& rule = {});
+  // Every shard obeys it before it answers a later CountRegions.
+  void SetCommitRule(const CommitRule& rule);
   // Takes over what config.h marks as changeable.
   void Reconfigure(const RaftStoreConfig& config);
   // Every store of the cluster has format version 3 or later.
   void AllowHibernation();
+  // Every store has version 6 or later.
+  void AllowSnapshotDelegation();
   // As the disk's watcher sees it, whenever it changes.
   void SetDiskUsage(DiskUsage usage);
   // Has the regions in these ranges of data keys measured again soon.

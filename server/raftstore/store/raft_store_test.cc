@@ -76,7 +76,7 @@ class FakePd : public PdClient {
   void GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>> done) override {
     std::move(done)(metapb::Cluster());
   }
-  void StoreHeartbeat(pdpb::StoreStats,
+  void StoreHeartbeat(pdpb::StoreHeartbeatRequest,
                       Callback<absl::StatusOr<pdpb::StoreHeartbeatResponse>> done) override {
     std::move(done)(pdpb::StoreHeartbeatResponse());
   }

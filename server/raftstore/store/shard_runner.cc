@@ -47,7 +47,7 @@ ShardRunner::ShardRunner(StoreServices* services, size_t index)
             services_.CountUnreachable(store);
             shard_.OnUnreachable(store);
           },
-          services->registry),
+          services->registry, services->compressor.get()),
       shard_({.index = index,
               .shards = options_.shards.size(),
               .config = &config_,

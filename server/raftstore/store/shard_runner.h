@@ -72,6 +72,7 @@ class ShardRunner final : public TaskRunner, private ShardOutput {
   void FlushMessages() override;
   void HandOver(SplitChild child) override;
   void Notify(MergeNotice notice) override;
+  bool InSameZone(StoreId a, StoreId b) override { return services_.InSameZone(a, b); }
   bool AllShardsRun() override;
   PipelineHealth ShareHealth(PipelineHealth own) override;
   void Install(InstallTask task, Task done) override;

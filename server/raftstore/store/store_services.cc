@@ -56,9 +56,10 @@ StoreServices::StoreServices(RaftStoreOptions given)
                .fatal = std::bind_front(&StoreServices::Fatal, this)},
       log_writer(&pipeline, options.log_writer),
       addresses(options.pd, options.shards.at(0)),
+      compressor(NewCompressor()),
       snapshot_sender(options.streams, &addresses, options.snapshot_thread, options.clock,
                       options.config, std::bind_front(&StoreServices::OnSnapshotSent, this),
-                      options.logger),
+                      options.logger, compressor.get()),
       snapshot_receiver(std::make_shared<SnapshotReceiver>(
           options.engine, options.fs, options.snapshot_thread, options.clock, options.config,
           std::bind_front(&StoreServices::OnSnapshotReceived, this),
@@ -70,6 +71,12 @@ StoreServices::StoreServices(RaftStoreOptions given)
 }
 
 StoreServices::~StoreServices() = default;
+
+std::unique_ptr<Compressor> StoreServices::NewCompressor() {
+  if (!options.config.compress) return nullptr;
+  const auto is_near = [this](StoreId to) { return InSameZone(options.store, to); };
+  return std::make_unique<Compressor>(options.config.compress_from_bytes, is_near, registry);
+}
 
 void StoreServices::PostToAll(const std::function<void(Shard&)>& work) const {
   for (const auto& runner : runners)

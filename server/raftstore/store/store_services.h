@@ -34,6 +34,7 @@ class StoreServices {
   // They reach PD in the order of the calls (RegionReporter).
   void ReportRegions(std::vector<pdpb::RegionHeartbeatRequest> heartbeats);
   void ReportSplit(std::vector<metapb::Region> parts);
+  bool InSameZone(StoreId a, StoreId b) { return addresses.InSameZone(a, b, options.clock->Now()); }
   void CountUnreachable(StoreId store);
   void Fatal(const absl::Status& status);
   bool failed() const { return failed_.load(std::memory_order_relaxed); }
@@ -53,6 +54,7 @@ class StoreServices {
   LogWriter log_writer;
   std::vector<std::unique_ptr<ApplyWorker>> apply_workers;
   StoreAddresses addresses;
+  const std::unique_ptr<Compressor> compressor;  // Null unless it is configured.
   SnapshotSender snapshot_sender;
   const std::shared_ptr<SnapshotReceiver> snapshot_receiver;
   std::vector<std::unique_ptr<ShardRunner>> runners;
@@ -60,6 +62,7 @@ class StoreServices {
  private:
   // The strand of the addresses and the reporter.
   Executor& first_shard() const { return *options.shards.front(); }
+  std::unique_ptr<Compressor> NewCompressor();
   void OnSnapshotSent(RegionId region, PeerId to, bool success, Duration took, uint64_t bytes);
   void OnSnapshotReceived(raft_serverpb::RaftMessage message, std::shared_ptr<SnapshotFiles> files);
   void MayTakeSnapshot(raft_serverpb::RaftMessage message, Callback<bool> answer) const;

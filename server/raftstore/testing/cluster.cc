@@ -135,7 +135,8 @@ void TestStore::SendSnapshot(raft_serverpb::RaftMessage message,
   const uint64_t to = message.to_peer().store_id();
   const RegionId region(message.region_id());
   const PeerId peer(message.to_peer().id());
-  bool ok = !cluster_->drop(message) && cluster_->at(to).running() &&
+  ++snapshots_sent;
+  bool ok = !fail_snapshots && !cluster_->drop(message) && cluster_->at(to).running() &&
             cluster_->at(to).store().MayTakeSnapshot(message);
   if (ok) {
     SnapshotReader reader(std::move(data), header.region().start_key(), header.region().end_key());
@@ -147,6 +148,11 @@ void TestStore::SendSnapshot(raft_serverpb::RaftMessage message,
     cluster_->network_.push_back({std::move(message), *builder.Finish()});
   }
   background.Post([this, region, peer, ok] { store_->OnSnapshotSent(region, peer, ok); });
+}
+
+bool TestStore::InSameZone(StoreId a, StoreId b) {
+  const std::string& name = cluster_->at(a.value).zone;
+  return !name.empty() && name == cluster_->at(b.value).zone;
 }
 
 void TestStore::HandOver(SplitChild child) {

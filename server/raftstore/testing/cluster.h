@@ -65,6 +65,9 @@ class TestStore : public ShardOutput {
   bool hold_log = false;     // The log's disk hangs.
   bool hold_apply = false;   // The engine stalls.
   int messages_sent = 0;     // Other than pings.
+  int snapshots_sent = 0;
+  bool fail_snapshots = false;
+  std::string zone;
   std::map<uint64_t, pdpb::RegionHeartbeatRequest> heartbeats;
   int questions = 0;  // AskRegion.
 
@@ -72,6 +75,7 @@ class TestStore : public ShardOutput {
   void SendSnapshot(raft_serverpb::RaftMessage message,
                     std::shared_ptr<const engine::Snapshot> data) override;
   void FlushMessages() override {}
+  bool InSameZone(StoreId a, StoreId b) override;
   void HandOver(SplitChild child) override;
   void Notify(MergeNotice notice) override;
   bool AllShardsRun() override { return true; }

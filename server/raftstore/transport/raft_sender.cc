@@ -103,9 +103,10 @@ class RaftSender::Handler : public rpc::ClientStreamHandler {
 
 RaftSender::RaftSender(rpc::StreamClient* streams, StoreAddresses* addresses, Executor* strand,
                        Clock* clock, log::Logger log, std::function<void(StoreId)> on_unreachable,
-                       metrics::Registry* registry)
+                       metrics::Registry* registry, const Compressor* compressor)
     : streams_(streams),
       addresses_(addresses),
+      compressor_(compressor),
       strand_(strand),
       clock_(clock),
       log_(std::move(log)),
@@ -176,7 +177,10 @@ void RaftSender::EndBatch(StoreId store, Connection* connection, metrics::Counte
   if (connection->stream == nullptr) {
     connection->waiting.push_back(std::move(connection->batch));
     connection->batch.clear();
-  } else if (!connection->stream->Queue(&connection->batch)) {
+    return;
+  }
+  if (compressor_ != nullptr) compressor_->MaybeCompress(store, &connection->batch);
+  if (!connection->stream->Queue(&connection->batch)) {
     connection->batch.clear();
     Lost(store, connection);
   }
@@ -223,6 +227,7 @@ void RaftSender::OnAddress(StoreId store, const std::shared_ptr<Connection>& con
   }
   rpc::CallOptions options;
   options.runner = strand_;
+  if (compressor_ != nullptr) Compressor::Announce(&options);
   connection->stream =
       streams_->Open(*address, kBatchRaft, std::move(options),
                      std::make_unique<Handler>(this, store, connection), kStreamOptions);

@@ -15,6 +15,7 @@
 #include "lib/metrics/metrics.h"
 #include "lib/rpc/stream_client.h"
 #include "proto/raft_serverpb.pb.h"
+#include "server/raftstore/transport/compressor.h"
 #include "server/raftstore/transport/store_addresses.h"
 
 namespace tikv::server {
@@ -29,7 +30,7 @@ class RaftSender {
   // Everything given must outlive this object.
   RaftSender(rpc::StreamClient* streams, StoreAddresses* addresses, Executor* strand, Clock* clock,
              log::Logger log, std::function<void(StoreId)> on_unreachable,
-             metrics::Registry* registry);
+             metrics::Registry* registry, const Compressor* compressor = nullptr);
   ~RaftSender();
 
   void Send(const raft_serverpb::RaftMessage& message);
@@ -51,6 +52,7 @@ class RaftSender {
 
   rpc::StreamClient* streams_;
   StoreAddresses* addresses_;
+  const Compressor* compressor_;  // May be null.
   Executor* strand_;
   Clock* clock_;
   log::Logger log_;

@@ -60,6 +60,7 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
     rpc::CallOptions options;
     options.timeout = kTimeout;
     options.runner = owner_->strand_;
+    if (owner_->compressor_ != nullptr) Compressor::Announce(&options);
     stream_ = owner_->streams_->Open(address, kSnapshotPath, std::move(options),
                                      std::make_unique<Handler>(shared_from_this()));
     raft_serverpb::SnapshotChunk first;
@@ -100,6 +101,9 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
 
   bool Send(const raft_serverpb::SnapshotChunk& chunk) {
     std::string bytes = rpc::SerializeFramed(chunk);
+    if (owner_->compressor_ != nullptr) {
+      owner_->compressor_->MaybeCompress(StoreId(message_.to_peer().store_id()), &bytes);
+    }
     if (!stream_->Queue(&bytes)) return false;
     stream_->Flush();
     return true;
@@ -134,9 +138,10 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
 
 SnapshotSender::SnapshotSender(rpc::StreamClient* streams, StoreAddresses* addresses,
                                Executor* strand, Clock* clock, const RaftStoreConfig& config,
-                               Done done, log::Logger log)
+                               Done done, log::Logger log, const Compressor* compressor)
     : streams_(streams),
       addresses_(addresses),
+      compressor_(compressor),
       strand_(strand),
       clock_(clock),
       max_active_(config.max_sending_snapshots),

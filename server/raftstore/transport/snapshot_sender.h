@@ -14,6 +14,7 @@
 #include "proto/raft_serverpb.pb.h"
 #include "server/raftstore/config.h"
 #include "server/raftstore/snapshot/chunks.h"
+#include "server/raftstore/transport/compressor.h"
 #include "server/raftstore/transport/pacer.h"
 #include "server/raftstore/transport/store_addresses.h"
 
@@ -29,7 +30,8 @@ class SnapshotSender {
 
   // Everything given must outlive this object.
   SnapshotSender(rpc::StreamClient* streams, StoreAddresses* addresses, Executor* strand,
-                 Clock* clock, const RaftStoreConfig& config, Done done, log::Logger log);
+                 Clock* clock, const RaftStoreConfig& config, Done done, log::Logger log,
+                 const Compressor* compressor = nullptr);
   ~SnapshotSender();
 
   // On `strand`.
@@ -45,6 +47,7 @@ class SnapshotSender {
 
   rpc::StreamClient* streams_;
   StoreAddresses* addresses_;
+  const Compressor* compressor_;  // May be null.
   Executor* strand_;
   Clock* clock_;
   size_t max_active_;

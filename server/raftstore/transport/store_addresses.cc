@@ -1,5 +1,7 @@
 #include "server/raftstore/transport/store_addresses.h"
 
+#include <absl/strings/match.h>
+
 #include "lib/base/status.h"
 #include "server/pdclient/pd_client.h"
 
@@ -22,6 +24,7 @@ absl::StatusOr<std::string> AddressOf(const absl::StatusOr<metapb::Store>& store
 void StoreAddresses::Find(StoreId store, Callback<absl::StatusOr<std::string>> done) {
   pd_->GetStore(
       store, [this, store, done = std::move(done)](absl::StatusOr<metapb::Store> found) mutable {
+        if (found.ok()) NoteZone(*found);
         strand_->Post([this, store, done = std::move(done), address = AddressOf(found)]() mutable {
           if (address.ok()) {
             last_[store] = *address;
@@ -32,6 +35,31 @@ void StoreAddresses::Find(StoreId store, Callback<absl::StatusOr<std::string>> d
           std::move(done)(std::move(address));
         });
       });
+}
+
+bool StoreAddresses::InSameZone(StoreId a, StoreId b, MonotonicTime now) {
+  const std::string zone = ZoneOf(a, now);
+  return zone == ZoneOf(b, now) && !zone.empty();
+}
+
+std::string StoreAddresses::ZoneOf(StoreId store, MonotonicTime now) {
+  constexpr Duration kRefresh = std::chrono::seconds(10);
+  absl::MutexLock lock(&mutex_);
+  Zone& zone = zones_[store];
+  if (now >= zone.next_refresh) {
+    zone.next_refresh = now + kRefresh;
+    strand_->Post([this, store] { Find(store, [](const absl::StatusOr<std::string>&) {}); });
+  }
+  return zone.name;
+}
+
+void StoreAddresses::NoteZone(const metapb::Store& store) {
+  absl::MutexLock lock(&mutex_);
+  std::string& name = zones_[StoreId(store.id())].name;
+  name.clear();
+  for (const metapb::StoreLabel& label : store.labels()) {
+    if (absl::EqualsIgnoreCase(label.key(), "zone")) name = label.value();
+  }
 }
 
 }  // namespace tikv::server

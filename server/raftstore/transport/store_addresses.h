@@ -1,8 +1,9 @@
 // Where the other stores are, as PD knows.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
+#include <absl/base/thread_annotations.h>
 #include <absl/status/statusor.h>
+#include <absl/synchronization/mutex.h>
 
 #include <map>
 #include <string>
@@ -10,6 +11,7 @@
 #include "lib/base/callback.h"
 #include "lib/base/strong_id.h"
 #include "lib/env/executor.h"
+#include "proto/metapb.pb.h"
 
 namespace tikv::server {
 
@@ -26,11 +28,24 @@ class StoreAddresses {
   virtual void Find(StoreId store, Callback<absl::StatusOr<std::string>> done);
   // Whether PD has ever named it: anybody can invent others.  On the strand.
   bool Known(StoreId store) const { return last_.contains(store); }
+  // Whether both had the same label "zone" when PD was last asked.  From any thread; it never
+  // waits, but asks PD again if that was long ago, since labels change online.
+  bool InSameZone(StoreId a, StoreId b, MonotonicTime now);
 
  private:
+  struct Zone {
+    std::string name;
+    MonotonicTime next_refresh;
+  };
+
+  std::string ZoneOf(StoreId store, MonotonicTime now);
+  void NoteZone(const metapb::Store& store);
+
   PdClient* pd_;
   Executor* strand_;
   std::map<StoreId, std::string> last_;  // On the strand.
+  absl::Mutex mutex_;
+  std::map<StoreId, Zone> zones_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace tikv::server

@@ -1,4 +1,4 @@
-// HibernationGate: lets a store's regions hibernate once every store knows how.
+// FeatureGate: turns the raftstore's newer messages on once every store knows them.
 #pragma once
 
 #include "lib/env/executor.h"
@@ -9,11 +9,11 @@ namespace tikv::server {
 
 // Asks PD for the stores' format versions, ever less often, until all are new enough.  The gate
 // then stays open: an older store that joins later never agrees to sleep, which keeps its regions
-// awake.
-class HibernationGate {
+// awake, and never answers a request for a snapshot, which the leader then sends.
+class FeatureGate {
  public:
   // Begins to ask.  All must outlive the gate, and `strand` be stopped before it goes.
-  HibernationGate(PdClient* pd, RaftStore* regions, Executor* strand);
+  FeatureGate(PdClient* pd, RaftStore* regions, Executor* strand);
 
  private:
   void Ask(Duration pause);

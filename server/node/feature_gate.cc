@@ -1,4 +1,4 @@
-#include "server/node/hibernation_gate.h"
+#include "server/node/feature_gate.h"
 
 #include <algorithm>
 
@@ -6,15 +6,18 @@
 
 namespace tikv::server {
 
-HibernationGate::HibernationGate(PdClient* pd, RaftStore* regions, Executor* strand)
+FeatureGate::FeatureGate(PdClient* pd, RaftStore* regions, Executor* strand)
     : pd_(pd), regions_(regions), strand_(strand) {
   strand_->Post([this] { Ask(std::chrono::milliseconds(250)); });
 }
 
-void HibernationGate::Ask(Duration pause) {
+void FeatureGate::Ask(Duration pause) {
   pd_->GetAllStores([this, pause](const absl::StatusOr<StoreList>& stores) {
     if (stores.ok() && FindOlderStore(*stores, kHibernationFormat) == nullptr) {
       strand_->Post([this] { regions_->AllowHibernation(); });
+    }
+    if (stores.ok() && FindOlderStore(*stores, kSnapshotDelegationFormat) == nullptr) {
+      strand_->Post([this] { regions_->AllowSnapshotDelegation(); });
       return;
     }
     constexpr Duration kLongestPause = std::chrono::seconds(5);

@@ -1,0 +1,87 @@
+#include "server/raftstore/shard/dr_replication.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/check.h"
+#include "lib/base/probe.h"
+
+namespace tikv::server {
+
+bool DrReplication::SetRule(CommitRule rule, MonotonicTime now) {
+  CHECK(std::ranges::is_sorted(rule.primary_stores) && std::ranges::is_sorted(rule.dr_stores));
+  const CommitRule before = std::exchange(context_.commit_rule, std::move(rule));
+  Tick(now);
+  if (before.waits_for_both_sites()) {
+    // A leader with uncommitted entries does not sleep.
+    replicas_.ForEachAwake([this](Replica* replica) {
+      raft::RawNode& node = replica->peer->node();
+      if (!replica->peer->IsLeader() || node.commit() == node.last_index()) return;
+      node.RetryCommit();
+      replicas_.MarkDirty(replica);
+    });
+  }
+  return enabled() && before.state_id != context_.commit_rule.state_id;
+}
+
+void DrReplication::Tick(MonotonicTime now) {
+  CommitRule& rule = context_.commit_rule;
+  if (!enabled() || rule.mode == CommitRule::Mode::kSync || now < rule.expires) return;
+  PROBE("dr: a store that does not hear from PD waits for both sites again");
+  rule.mode = CommitRule::Mode::kSync;
+}
+
+void DrReplication::TickAwake(Replica* replica, MonotonicTime now) {
+  Replica::SiteLag& lag = replica->site_lag;
+  if (!enabled() || !replica->peer->IsLeader()) {
+    lag = {};
+    return;
+  }
+  const auto state = Measure(replica, now);
+  if (state == replication_modepb::UNKNOWN || state == lag.reported) return;
+  replica->peer->RequestHeartbeat();
+  replicas_.MarkDirty(replica);
+}
+
+void DrReplication::AddStatus(Replica* replica, MonotonicTime now,
+                              pdpb::RegionHeartbeatRequest* heartbeat) const {
+  if (!enabled()) return;
+  replica->site_lag.reported = Measure(replica, now);
+  heartbeat->mutable_replication_status()->set_state(replica->site_lag.reported);
+  heartbeat->mutable_replication_status()->set_state_id(context_.commit_rule.state_id);
+}
+
+replication_modepb::RegionReplicationState DrReplication::Measure(Replica* replica,
+                                                                  MonotonicTime now) const {
+  CHECK(replica->peer->IsLeader());
+  const CommitRule& rule = context_.commit_rule;
+  const raft::RawNode& node = replica->peer->node();
+  Replica::SiteLag& lag = replica->site_lag;
+  const std::optional<uint64_t> acked =
+      rule.AckedInBothSites(replica->peer->region(), replica->peer->proposed_members(), node);
+  if (!acked.has_value()) {
+    lag = {};
+    return replication_modepb::UNKNOWN;
+  }
+  const bool waited_long = now - lag.since > context_.config->election_timeout();
+  if (waited_long) lag.keeps_up = false;
+  if (*acked >= lag.awaited) {
+    lag.keeps_up = lag.awaited != 0 && !waited_long;
+    lag.awaited = node.last_index();
+    lag.since = now;
+  }
+  const bool waits = rule.waits_for_both_sites();
+  if (waits && HasStalled(node, now - lag.since)) return replication_modepb::SIMPLE_MAJORITY;
+  const bool synced = *acked >= node.commit() || (!waits && lag.keeps_up);
+  return synced && node.CommittedInTerm() ? replication_modepb::INTEGRITY_OVER_LABEL
+                                          : replication_modepb::UNKNOWN;
+}
+
+bool DrReplication::HasStalled(const raft::RawNode& leader, Duration waited) const {
+  if (waited > context_.commit_rule.wait_timeout) return true;
+  // A site's only voter can have its damaged log replaced only while a majority is enough.
+  return waited > context_.config->tick_interval * context_.config->heartbeat_ticks * 3 &&
+         std::ranges::any_of(leader.GetStatus().peers, &raft::PeerStatus::withheld);
+}
+
+}  // namespace tikv::server
