@@ -25,7 +25,7 @@ func main() {
 	bin := flag.String("bin", "", "folder of the pd-server and tikv-server that write the samples")
 	commit := flag.String("commit", "", "the commit that they were built from")
 	out := flag.String("out", "", "folder for the archives; created")
-	format := flag.Int("format", 5, "their format version, which decides the kinds of records")
+	format := flag.Int("format", 6, "their format version, which decides the kinds of records")
 	apis := flag.String("apis", "v1,v1ttl,v2", "the API versions to write samples of")
 	small := flag.Bool("small", false, "write each kind of record once instead of in every place")
 	flag.Parse()
@@ -89,6 +89,7 @@ func (w *writer) writeSample(bin, archive string) error {
 		return err
 	}
 	w.c = c
+	w.PD.Running = map[string]json.RawMessage{}
 	defer w.disconnect()
 	for n, step := range []func(context.Context) error{
 		w.configurePD,
@@ -101,6 +102,7 @@ func (w *writer) writeSample(bin, archive string) error {
 		w.unlessSmall(w.writeLayer("level0")),
 		w.restart, // Flushes the memtables.
 		w.unlessSmall(w.writeLayer("wal")),
+		w.startDRAutoSync,
 		w.leaveThirdStoreBehind,
 		w.markWALs,
 		w.writeLayer("raftlog"),

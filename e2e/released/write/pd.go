@@ -94,7 +94,6 @@ func (w *writer) writeEtcd(ctx context.Context) error {
 
 // recordPD runs when the stores are down, so the regions no longer change.
 func (w *writer) recordPD(ctx context.Context) error {
-	w.PD.Running = map[string]json.RawMessage{}
 	return errors.Join(w.addScheduler(), w.addRemovedStore(ctx), w.hideAddresses(ctx), w.setSafePoints(ctx),
 		w.recordRegions(), w.recordKeyspace(), w.recordCounters(ctx))
 }
