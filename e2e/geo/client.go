@@ -14,8 +14,10 @@ import (
 	"time"
 
 	"github.com/pingcap/kvproto/pkg/metapb"
+	"github.com/tikv/client-go/v2/config"
 	"github.com/tikv/client-go/v2/kv"
 	"github.com/tikv/client-go/v2/oracle"
+	"github.com/tikv/client-go/v2/tikv"
 	"github.com/tikv/client-go/v2/txnkv"
 )
 
@@ -104,6 +106,15 @@ func measureLatencies(zone string) {
 type writeResult struct {
 	Acknowledged, Failed, Lost int
 	LongestGap                 time.Duration // Between two acknowledged writes to one region.
+}
+
+// shortenTimeouts makes client-go give up sooner on servers whose packets are dropped.
+func shortenTimeouts() {
+	config.UpdateGlobal(func(c *config.Config) {
+		c.PDClient.PDServerTimeout = 1
+		c.TiKVClient.GrpcKeepAliveTimeout = 0.5
+	})
+	tikv.SetStoreLivenessTimeout(500 * time.Millisecond)
 }
 
 // writeUntilStopped is the role "write".  It reports once it has written to each region.  After the end

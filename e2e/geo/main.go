@@ -40,6 +40,9 @@ func main() {
 		check(runPhases(startWorld(os.Getenv(dirVariable))))
 	case "latency":
 		measureLatencies(flag.Arg(0))
+	case "impatient-write":
+		shortenTimeouts()
+		writeUntilStopped()
 	case "write":
 		writeUntilStopped()
 	default:
@@ -100,9 +103,11 @@ func launchController() error {
 func runPhases(w *world) error {
 	w.setRoundTrip(*rtt, 0)
 	printLatencies(w)
+	cut, heal := func() { w.isolate(zoneA, true) }, func() { w.isolate(zoneA, false) }
 	err := errors.Join(countElections(w),
-		loseZone(w, "killed", func() { w.kill(zoneA) }, func() { w.restart(zoneA) }),
-		loseZone(w, "cut off", func() { w.isolate(zoneA, true) }, func() { w.isolate(zoneA, false) }))
+		loseZone(w, "killed", "write", func() { w.kill(zoneA) }, func() { w.restart(zoneA) }),
+		loseZone(w, "cut off", "write", cut, heal),
+		loseZone(w, "cut off from a client with short timeouts", "impatient-write", cut, heal))
 	for _, zone := range zones {
 		w.kill(zone)
 	}
@@ -125,7 +130,7 @@ func countElections(w *world) error {
 	fmt.Printf("\n%s to %s between zones, for %s\n", *slowRTT, *slowRTT+*jitter, *slowFor)
 	regionsBefore, pdBefore := w.terms()
 	w.setRoundTrip(*slowRTT, *jitter)
-	err := printWrites(w.whileWriting(func() { time.Sleep(*slowFor) }))
+	err := printWrites(w.whileWriting("write", func() { time.Sleep(*slowFor) }))
 	w.setRoundTrip(*rtt, 0)
 	regions, pd := w.terms()
 	fmt.Printf("  elections: %d in %d regions, %d in PD\n", regions-regionsBefore, regionCount, pd-pdBefore)
@@ -135,10 +140,10 @@ func countElections(w *world) error {
 	return err
 }
 
-func loseZone(w *world, how string, lose, restore func()) error {
+func loseZone(w *world, how, role string, lose, restore func()) error {
 	movePDLeaderHome()
 	fmt.Printf("\nzone a is %s, with all leaders and PD's leader\n", how)
-	err := printWrites(w.whileWriting(lose))
+	err := printWrites(w.whileWriting(role, lose))
 	restore()
 	begin := time.Now()
 	await("the leaders to return", func() error { return w.checkPlacement(regionCount) })

@@ -207,8 +207,8 @@ func (w *world) startClient(zone site, role string) (reports *json.Decoder, fini
 }
 
 // whileWriting runs f while a client in zone b writes.
-func (w *world) whileWriting(f func()) (result writeResult) {
-	reports, finish := w.startClient(zoneB, "write")
+func (w *world) whileWriting(role string, f func()) (result writeResult) {
+	reports, finish := w.startClient(zoneB, role)
 	check(reports.Decode(new(string)))
 	f()
 	finish(&result)
