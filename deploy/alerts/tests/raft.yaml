@@ -31,6 +31,21 @@ tests:
             exp_annotations:
               summary: 'Regions that have been missing replicas for a long time: 7. PD should have replaced them by now.'
               runbook: docs/runbooks/TikvReplicasMissing.md
+  - name: TikvSitesNotInSync
+    interval: 1m
+    input_series:
+      - {series: 'pd_replication_dr_state{tidb_cluster="a"}', values: 3x3 4x10}
+      - {series: 'pd_replication_dr_state{tidb_cluster="b"}', values: 3x3 1x10}
+      - {series: 'pd_replication_dr_state{tidb_cluster="c"}', values: 0x14}
+    alert_rule_test:
+      - {alertname: TikvSitesNotInSync, eval_time: 4m}
+      - alertname: TikvSitesNotInSync
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: {severity: warning, tidb_cluster: a}
+            exp_annotations:
+              summary: DR auto-sync is not in the state sync. Losing a data center now could lose acknowledged writes.
+              runbook: docs/runbooks/TikvSitesNotInSync.md
   - name: TikvReplicasBehind
     interval: 1m
     input_series:

@@ -22,6 +22,13 @@ groups:
         annotations:
           summary: 'Regions with lagging replicas: {{ $value }}. A lagging replica does not protect against the loss of another.'
           runbook: docs/runbooks/TikvReplicasBehind.md
+      - alert: TikvSitesNotInSync
+        expr: max by (tidb_cluster) (pd_replication_dr_state) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: DR auto-sync is not in the state sync. Losing a data center now could lose acknowledged writes.
+          runbook: docs/runbooks/TikvSitesNotInSync.md
       - alert: TikvRaftThreadFull
         expr: max by (tidb_cluster, instance) (sum by (tidb_cluster, instance, name) (rate(tikv_thread_cpu_seconds_total{name=~"raftstore.*|rs_.*"}[5m]))) > 0.9
         for: 10m
