@@ -30,8 +30,10 @@ uint64_t NeededAfterSnapshots(const Peer& leader, const raft::Status& status) {
 }  // namespace
 
 void LogGc::Tick(MonotonicTime now) {
+  const MonotonicTime last_pass = passes_.last();
   if (!passes_.Due(now, context_.config->log_gc_interval)) return;
-  replicas_.ForEachRecent([this](Replica* replica) {
+  replicas_.ForEachRecent([&](Replica* replica) {
+    if (replica->peer->asleep() && replica->rest.since < last_pass) return;
     if (replica->peer->IsLeader()) MaybePropose(replica);
   });
   if (!syncing_) EnforceSizeLimit();

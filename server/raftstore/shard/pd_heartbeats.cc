@@ -11,13 +11,13 @@ void PdHeartbeats::Request(Replica* replica) {
 }
 
 void PdHeartbeats::RequestIfDue(Replica* replica, MonotonicTime now) {
-  if (!replica->peer->IsLeader()) return;
   // PD waits for new members to catch up: say soon when they have.
   constexpr Duration kPendingInterval = std::chrono::milliseconds(500);
   const Duration interval = replica->reported.pending_peers && !replica->peer->asleep()
                                 ? kPendingInterval
                                 : Duration(context_.config->region_heartbeat_interval);
-  if (now - replica->reported.at >= interval) Request(replica);
+  if (now - replica->reported.at < interval || !replica->peer->IsLeader()) return;
+  if (!replica->peer->asleep() || !IsSettled(*replica)) Request(replica);
 }
 
 bool PdHeartbeats::IsSettled(const Replica& replica) {

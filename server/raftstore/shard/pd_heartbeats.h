@@ -10,7 +10,7 @@
 
 namespace tikv::server {
 
-// A leader reports when it changes, and at the heartbeat interval while it is a recent replica.
+// A leader reports when it changes, and at the heartbeat interval while it is awake or has news.
 // Hibernation asks for the heartbeats of the others.
 class PdHeartbeats {
  public:

@@ -301,7 +301,7 @@ void Shard::TickRecent(MonotonicTime now) {
   if (recent_passes_.Due(now, context_.config->log_gc_interval)) {
     replicas_.ForEachRecent([&](Replica* replica) {
       heartbeats_.RequestIfDue(replica, now);
-      if (!InJointState(replica->peer->region()) || replica->peer->asleep()) return;
+      if (replica->peer->asleep() || !InJointState(replica->peer->region())) return;
       LeaveJointState(replica->peer.get());
       replicas_.MarkDirty(replica);
     });

@@ -25,7 +25,7 @@ bool SplitChecker::Tick(MonotonicTime now) {
     }
   });
   // Regions that nobody writes to need not all be measured at once; the oldest figures go first.
-  if (const size_t most = 64 + replicas_.size() / 32; quiet.size() > most) {
+  if (const size_t most = 64 + replicas_.size() / 100; quiet.size() > most) {
     std::ranges::stable_sort(quiet, {}, [](const Replica* r) { return r->size.measured_at; });
     quiet.resize(most);
   }
