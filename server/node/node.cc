@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <signal.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -337,6 +338,8 @@ absl::Status Node::Impl::StartRegions() {
   options.shards = raft_threads_.shards();
   options.log_writer = raft_threads_.log_writer();
   options.apply_workers = raft_threads_.apply_workers();
+  // Requests go first when a core has to choose.  On Linux, a nice value is per thread.
+  snapshot_strand_.Post([] { setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + 10); });
   options.snapshot_thread = &snapshot_strand_;
   options.background = &background_;
   options.seed = EntropySeed();
