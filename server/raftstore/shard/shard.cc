@@ -44,6 +44,14 @@ void TellRemoved(const Peer& peer, const metapb::Region& before, ShardOutput* ou
   }
 }
 
+// With follower reads, client-java sends batch gets and scans to the leader's store, but names a
+// follower.  It does not recover from StoreNotMatch, and any replica's answer will do.
+bool IsReadForFollower(const Peer* leader, const RequestHeader& header) {
+  if (!header.replica_read || leader == nullptr || !leader->IsLeader()) return false;
+  const metapb::Peer* named = FindPeerById(leader->region(), header.peer.value);
+  return named != nullptr && named->store_id() == header.store.value;
+}
+
 // A joint state that nobody leaves blocks every later change: its leader sees to it.
 void LeaveJointState(Peer* peer) {
   if (!peer->IsLeader() || !InJointState(peer->region()) || peer->node().HasPendingConfChange()) {
@@ -113,6 +121,12 @@ void Shard::Write(const RequestHeader& header, WriteCommand command, Callback<Wr
 }
 
 void Shard::Read(const RequestHeader& header, MonotonicTime now, Callback<ReadResult> done) {
+  if (header.store != context_.store && IsReadForFollower(FindPeer(header.region), header)) {
+    RequestHeader own = header;
+    own.store = context_.store;
+    own.peer = FindPeer(header.region)->id();
+    return Read(own, now, std::move(done));
+  }
   RegionError error;
   Replica* replica = FindTarget(header, &error);
   if (replica == nullptr) return std::move(done)({std::move(error), {}});

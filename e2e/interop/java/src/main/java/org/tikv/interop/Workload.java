@@ -27,19 +27,16 @@ final class Workload {
 
   private final TiSession session;
   private final KVClient reader;
-  /** With follower reads, the client sends batch gets and scans to a store that they do not name. */
-  private final KVClient leaders;
   private final boolean pessimistic;
   private final String prefix;
   /** The first is the primary key of every transaction. */
   private final List<ByteString> keys = new ArrayList<>();
 
-  /** Writes through `session`, and gets single keys through `readSession`. */
+  /** Writes through `session`, and reads through `readSession`. */
   Workload(TiSession session, TiSession readSession, String mode, String prefix) {
     check(mode.equals("optimistic") || mode.equals("pessimistic"), "unknown mode " + mode);
     this.session = session;
     this.reader = readSession.createKVClient();
-    this.leaders = session.createKVClient();
     this.pessimistic = mode.equals("pessimistic");
     this.prefix = prefix;
     for (int n = 0; n < KEY_COUNT; n++) {
@@ -93,7 +90,7 @@ final class Workload {
   private void prewriteOptimistic(TwoPhaseCommitter committer, long startTs, int round)
       throws IOException {
     requestSplit();
-    expect("read", toMap(leaders.batchGet(backOffer(), keys, startTs)), round - 1);
+    expect("read", toMap(reader.batchGet(backOffer(), keys, startTs)), round - 1);
     requestSplit();
     Map<ByteString, ByteString> values = contents(round);
     List<BytePairWrapper> pairs = new ArrayList<>();
@@ -125,8 +122,8 @@ final class Workload {
 
   /** Checks that every kind of read at the timestamp sees the outcome of the round. */
   private void checkReads(long timestamp, int round) {
-    expect("batch get", toMap(leaders.batchGet(backOffer(), keys, timestamp)), round);
-    expect("scan", toMap(leaders.scan(bytes(prefix), bytes(prefix + "~"), timestamp)), round);
+    expect("batch get", toMap(reader.batchGet(backOffer(), keys, timestamp)), round);
+    expect("scan", toMap(reader.scan(bytes(prefix), bytes(prefix + "~"), timestamp)), round);
     Map<ByteString, ByteString> values = contents(round);
     for (int n = 0; n < KEY_COUNT; n += 9) {
       ByteString want = values.getOrDefault(keys.get(n), ByteString.EMPTY);
