@@ -341,6 +341,7 @@ absl::Status Node::Impl::StartRegions() {
   // Requests go first when a core has to choose.  On Linux, a nice value is per thread.
   snapshot_strand_.Post([] { setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + 10); });
   options.snapshot_thread = &snapshot_strand_;
+  options.install_thread = &install_strand_;
   options.background = &background_;
   options.seed = EntropySeed();
   options.metrics = &metrics_;
@@ -474,6 +475,7 @@ void Node::Impl::Stop() {
   compactions_.Stop();
   background_.Stop();
   snapshot_strand_.Stop();
+  install_strand_.Stop();
   raft_threads_.Stop();
   pd_strand_.Stop();
   if (worker_metrics_ != 0) metrics_.RemoveCollector(worker_metrics_);

@@ -156,6 +156,7 @@ class Node::Impl {
   RaftThreads raft_threads_{config_.raftstore.store_pool_size, config_.raftstore.apply_pool_size,
                             &clock_};
   ThreadExecutor snapshot_strand_{{.name = "snapshot_worker"}, &clock_};
+  ThreadExecutor install_strand_{{.name = "region-worker"}, &clock_};
   ThreadExecutor completions_{{.name = "grpc-batch"}, &clock_};
   ThreadExecutor gc_strand_{{.name = "gc-worker"}, &clock_};
   ThreadExecutor resolver_strand_{{.name = "resolved-ts"}, &clock_};

@@ -227,7 +227,7 @@ absl::Status StoreNode::Process::Serve() {
   options.shards = shards.all;
   options.log_writer = log_writer.get();
   options.apply_workers = apply_workers.all;
-  options.snapshot_thread = snapshot_strand.get();
+  options.install_thread = options.snapshot_thread = snapshot_strand.get();
   options.background = &late_background;
   options.seed = seed;
   options.metrics = &registry;

@@ -36,6 +36,7 @@ struct RaftStoreOptions {
   Executor* log_writer = nullptr;
   std::vector<Executor*> apply_workers;
   Executor* snapshot_thread = nullptr;  // Reads and writes whole regions.
+  Executor* install_thread = nullptr;   // Ingests them, which holds up writes.  May be the same.
   TaskRunner* background = nullptr;     // May block: deletions, split checks, engine syncs.
   uint64_t seed = 0;
   metrics::Registry* metrics = nullptr;  // Null: figures are kept for nobody.

@@ -155,7 +155,7 @@ struct Machine {
     options.shards = {&first_shard, &second_shard};
     options.log_writer = &log_writer;
     options.apply_workers = {&apply};
-    options.snapshot_thread = &snapshots;
+    options.install_thread = options.snapshot_thread = &snapshots;
     options.background = &background;
     options.seed = id;
     options.metrics = &metrics;

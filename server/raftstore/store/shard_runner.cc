@@ -245,7 +245,7 @@ void ShardRunner::Notify(MergeNotice notice) {
 void ShardRunner::Install(InstallTask task, Task done) {
   CHECK(task.files != nullptr && task.state.applied == task.state.truncated_index);
   ++services_.stats.applying_snapshots;
-  options_.snapshot_thread->Post(
+  options_.install_thread->Post(
       [this, ordered = metrics_.Now(), task = std::move(task), done = std::move(done)]() mutable {
         const MonotonicTime begin = metrics_.Now();
         metrics_.ObserveSince(ordered, &metrics_.snapshot_wait);
