@@ -215,8 +215,12 @@ void Cluster::PersistDrState() {
 
 void Cluster::NoticeLabels(const StoreInfo& before, const StoreInfo& after) {
   if (LabelsOf(before) != LabelsOf(after)) state_.patrol.Recheck();
-  const bool moved = state_.config.dr().SiteOf(before) != state_.config.dr().SiteOf(after);
-  if (moved && state_.dr.Reannounce(state_.DrView(NowMs()))) PersistDrState();
+  const Site site = state_.config.dr().SiteOf(after);
+  if (site == state_.config.dr().SiteOf(before)) return;
+  // On Kubernetes a new store gets its labels late.  No commit has taken it for a DR copy.
+  const bool joins = site == Site::kDr && state_.prepared &&
+                     state_.regions.OfStore(after.id()).region_count() == 0;
+  if (!joins && state_.dr.Reannounce(state_.DrView(NowMs()))) PersistDrState();
 }
 
 meta::Op Cluster::ConfigOp() const {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "pd/cluster/cluster.h"
-#include "server/raftstore/apply/applier.h"
+#include "server/raftstore/pipeline/records.h"
 
 namespace tikv::sim {
 

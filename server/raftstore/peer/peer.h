@@ -105,7 +105,7 @@ class Peer : private raft::CommitLimit {
   // The leader as far as known; null otherwise.
   const metapb::Peer* Leader() const;
   metapb::Peer Self() const;
-  // Leader: the region after the membership change that it has proposed; null without one.
+  // Leader: the region after the membership change that is under way; null without one.
   const metapb::Region* proposed_members() const { return proposed_members_.get(); }
   // What a client that knows the region would send.
   RequestHeader OwnHeader() const;

@@ -4,9 +4,32 @@
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
+#include "server/raftstore/apply/entry_data.h"
 #include "server/raftstore/peer/peer.h"
 
 namespace tikv::server {
+namespace {
+
+// The region after the membership changes in the log beyond `applied`; null if there are none.
+std::unique_ptr<metapb::Region> MembersInLog(const raftlog::RaftLog& log,
+                                             const metapb::Region& region, uint64_t applied) {
+  std::unique_ptr<metapb::Region> members;
+  for (uint64_t index = applied + 1; index <= log.LastIndex(region.id()); ++index) {
+    const absl::StatusOr<eraftpb::Entry> entry = ReadStoredEntry(log, region.id(), index);
+    eraftpb::ConfChangeV2 change;
+    raft_cmdpb::AdminRequest request;
+    if (!entry.ok() || entry->entry_type() != eraftpb::EntryConfChangeV2 ||
+        !change.ParseFromString(entry->data()) ||
+        !DecodeAdminEntry(change.context(), &request).ok()) {
+      continue;
+    }
+    const auto next = ChangePeers(members != nullptr ? *members : region, ChangesOf(request));
+    if (next.ok()) members = std::make_unique<metapb::Region>(*next);
+  }
+  return members;
+}
+
+}  // namespace
 
 raft_serverpb::RaftMessage Peer::Envelope(const metapb::Peer& to) const {
   raft_serverpb::RaftMessage out;
@@ -77,6 +100,10 @@ void Peer::OnRole(const raft::SoftState& state) {
   }
   if (state.role == raft::Role::kLeader) {
     RestartViews();
+    if (context_.commit_rule->waits_for_both_sites()) {
+      CHECK(initialized());
+      proposed_members_ = MembersInLog(*context_.log, region(), apply_state().applied);
+    }
     return RequestHeartbeat();
   }
   last_alive_.clear();

@@ -71,17 +71,32 @@ replication_modepb::RegionReplicationState DrReplication::Measure(Replica* repli
     lag.since = now;
   }
   const bool waits = rule.waits_for_both_sites();
-  if (waits && HasStalled(node, now - lag.since)) return replication_modepb::SIMPLE_MAJORITY;
+  if (waits && HasStalled(*replica->peer, now - lag.since))
+    return replication_modepb::SIMPLE_MAJORITY;
   const bool synced = *acked >= node.commit() || (!waits && lag.keeps_up);
   return synced && node.CommittedInTerm() ? replication_modepb::INTEGRITY_OVER_LABEL
                                           : replication_modepb::UNKNOWN;
 }
 
-bool DrReplication::HasStalled(const raft::RawNode& leader, Duration waited) const {
-  if (waited > context_.commit_rule.wait_timeout) return true;
+bool DrReplication::HasStalled(const Peer& leader, Duration waited) const {
+  const CommitRule& rule = context_.commit_rule;
+  CHECK(rule.waits_for_both_sites());
+  if (waited > rule.wait_timeout) return true;
+  if (waited <= context_.config->tick_interval * context_.config->heartbeat_ticks * 3) return false;
   // A site's only voter can have its damaged log replaced only while a majority is enough.
-  return waited > context_.config->tick_interval * context_.config->heartbeat_ticks * 3 &&
-         std::ranges::any_of(leader.GetStatus().peers, &raft::PeerStatus::withheld);
+  const auto all_withheld = [&](const std::vector<uint64_t>& site) {
+    int voters = 0, withheld = 0;
+    for (const raft::PeerStatus& status : leader.node().GetStatus().peers) {
+      const metapb::Peer* member = FindPeerById(leader.region(), status.id);
+      if (member == nullptr || status.learner ||
+          !std::ranges::binary_search(site, member->store_id()))
+        continue;
+      ++voters;
+      withheld += status.withheld ? 1 : 0;
+    }
+    return voters > 0 && withheld == voters;
+  };
+  return all_withheld(rule.dr_stores) || all_withheld(rule.primary_stores);
 }
 
 }  // namespace tikv::server

@@ -27,7 +27,7 @@ class DrReplication {
  private:
   bool enabled() const { return context_.commit_rule.mode != CommitRule::Mode::kMajority; }
   replication_modepb::RegionReplicationState Measure(Replica* replica, MonotonicTime now) const;
-  bool HasStalled(const raft::RawNode& leader, Duration waited) const;
+  bool HasStalled(const Peer& leader, Duration waited) const;
 
   ShardContext& context_;
   ReplicaSet& replicas_;
