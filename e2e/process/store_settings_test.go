@@ -107,7 +107,7 @@ func TestConfigCheckOfStore(t *testing.T) {
 		}
 	}
 	for toml, want := range map[string]string{
-		`server.grpc-compression-type = "gzip"`:             "server.grpc-compression-type has no effect",
+		`server.grpc-gzip-compression-level = 9`:            "server.grpc-gzip-compression-level has no effect",
 		`raftdb.defaultcf.write-buffer-size = "128MB"`:      "raftdb.defaultcf.write-buffer-size has no effect",
 		`rocksdb.writecf.compression-per-level = ["no"]`:    "compression-per-level has no effect",
 		`raftstore.apply-max-batch-size = 256`:              "raftstore.apply-max-batch-size has no effect",

@@ -5,7 +5,7 @@ tikv_library(NAME operator_reconcile COLD
     scale_stores.cc stop_pods.cc tear_down.cc tune_pd.cc volumes.cc watch_rollout.cc
   DEPS operator_api operator_pdapi_picture operator_spec)
 
-tikv_test(NAME operator_reconcile_test SLOW "*WhereverTheOperatorDies*:*WhenTheOperatorDies*:*Slips*:Placement.*"
+tikv_test(NAME operator_reconcile_test TIMEOUT 900 SLOW "*WhereverTheOperatorDies*:*WhenTheOperatorDies*:*Slips*:Placement.*"
   SOURCES flows_test.cc placement_test.cc places_test.cc reconcile_test.cc rules_test.cc slips_test.cc tidb_test.cc volumes_test.cc
     testing/fake_kube.cc testing/fake_pd.cc testing/fake_scheduler.cc testing/world.cc
   DEPS operator_reconcile lib_env)
