@@ -321,9 +321,11 @@ void Connection::NoteIncomplete(Call& call) {
   if (call.unstable) return;
   call.unstable = true;
   unstable_.emplace_back(&call);
+  loop_->MarkDirty(this);
 }
 
-// After each read: what is not finished has to leave the shared read buffer, and is counted.
+// After each read: what is not finished has to leave the shared read buffer, and is counted.  Also
+// before each write: a backlog may have ended in a large message, whose sender waits for credit.
 void Connection::StashRequests() {
   for (CallRef& ref : unstable_) {
     Call& call = *ref.get();

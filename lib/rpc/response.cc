@@ -335,6 +335,7 @@ void Connection::SubmitGoAway() {
 
 void Connection::Flush() {
   TellCaughtUp();
+  if (state_ == State::kOpen) StashRequests();
   dirty_ = false;
   if (!fed_.empty()) loop_->MarkDirty(this);
   if (state_ != State::kOpen || !WriteLeftover() || state_ == State::kClosed) return;

@@ -29,8 +29,8 @@ constexpr size_t kSizes[] = {0, 1, 100, 16'379, 16'384, 70'000, 1'000'000, 5'000
 
 class StreamClientTest : public ::testing::Test {
  protected:
-  void Serve() {
-    server_ = std::make_unique<Server>(ServerOptions{});
+  void Serve(ServerOptions options = {}) {
+    server_ = std::make_unique<Server>(std::move(options));
     server_->RegisterStream("/t.T/Echo", [](ServerStream stream, const CallContext&) {
       auto handler = std::make_unique<FunctionHandler>();
       handler->on_message = [stream](std::string_view m) { stream.Send(std::string(m)); };
@@ -60,6 +60,7 @@ class StreamClientTest : public ::testing::Test {
     server_->RegisterStream("/t.T/Deaf", [this](ServerStream stream, const CallContext&) {
       auto handler = std::make_unique<FunctionHandler>();
       stream.Pause();
+      handler->on_half_close = [stream] { stream.Finish(absl::OkStatus()); };
       handler->on_closed = [this](const absl::Status&) { closed_.Set(true); };
       paused_.Set(stream);
       return handler;
@@ -222,6 +223,20 @@ TEST_F(StreamClientTest, CancelAndDropReachTheServer) {
   second.WaitForMessages(1);
   dropped.reset();
   EXPECT_TRUE(absl::IsCancelled(second.WaitClosed())) << second.WaitClosed();
+}
+
+TEST_F(StreamClientTest, AMessageLargerThanTheWindowGoesOnAfterAPause) {
+  constexpr std::chrono::hours kNever{1};  // A ping would unstick the stream.
+  Serve({.keepalive_interval = kNever});
+  client_ = std::make_unique<Http2StreamClient>(StreamClientOptions{.keepalive_interval = kNever});
+  const size_t window = ServerLimits().stream_window_bytes;
+  StreamLog log;
+  auto stream = Open("/t.T/Deaf", &log);
+  ASSERT_TRUE(stream->Send(std::string(3 * window, 'x')));
+  stream->HalfClose();
+  while (server_->stats().unfinished_bytes < window) std::this_thread::yield();
+  paused_.Get().Resume();
+  EXPECT_EQ(log.WaitClosed(), absl::OkStatus());
 }
 
 TEST_F(StreamClientTest, TheEndOfTheClientEndsItsStreams) {
