@@ -74,8 +74,6 @@ class Cluster : public meta::LeaderListener {
   uint64_t cluster_id() const { return host_.meta->cluster_id(); }
   // Has loaded its state and is still in that term of leadership, with or without a valid lease.
   bool loaded() const { return term_ != 0; }
-  // ClusterState::loading, without the lock.
-  bool loading_regions() const { return loaded() && loading_regions_; }
   // Is loaded and holds the lease.
   bool serving() const;
   bool bootstrapped() const { return serving() && bootstrapped_; }
@@ -274,7 +272,6 @@ class Cluster : public meta::LeaderListener {
   std::unique_ptr<Keys> keys_;
   std::atomic<uint64_t> term_{0};  // Served in; 0: not serving.
   std::atomic<bool> bootstrapped_{false};
-  std::atomic<bool> loading_regions_{false};
   std::atomic<uint64_t> heartbeats_{0};
 
   std::atomic<int64_t> wall_ahead_nanos_;  // Of the monotonic clock.

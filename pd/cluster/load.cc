@@ -220,9 +220,10 @@ RegionCache::Page Cluster::ReadSavedRegions(const std::string& from, size_t limi
 
 void Cluster::AddSavedRegions(uint64_t term, RegionCache::Page page,
                               const std::string& first_region) {
-  loading_regions_ = state_.loading = page.next.has_value();
+  state_.loading = page.next.has_value();
   if (state_.loading) {
-    // The next page is read while this one is added.
+    // The next page is read while this one is added.  On the executor, each page would wait behind
+    // the heartbeats that all stores send to a new leader.
     TaskRunner* loader = host_.pool != nullptr ? host_.pool : host_.executor;
     loader->Post([this, term, from = *std::move(page.next), first_region] {
       RegionCache::Page next = ReadSavedRegions(from, kLaterPage);

@@ -14,8 +14,7 @@ absl::Status CheckServed(const Cluster& cluster, uint64_t cluster_id) {
 }
 
 // One store's region heartbeats up, orders down.  While the cluster is busy, heartbeats wait for
-// its executor instead of holding up the loop.  They also wait while a new leader loads its saved
-// regions, which gives clients their routes three times as fast.
+// its executor instead of holding up the loop.
 class HeartbeatStream : public rpc::StreamHandler,
                         public OrderSink,
                         public std::enable_shared_from_this<HeartbeatStream> {
@@ -24,14 +23,13 @@ class HeartbeatStream : public rpc::StreamHandler,
       : cluster_(cluster),
         stream_(std::move(stream)),
         backlog_(std::make_shared<StreamBacklog>(
-            cluster->host().executor, [s = stream_](bool pause) { pause ? s.Pause() : s.Resume(); },
-            [cluster] { return cluster->loading_regions(); })) {}
+            cluster->host().executor,
+            [s = stream_](bool pause) { pause ? s.Pause() : s.Resume(); })) {}
 
   void OnMessage(std::string_view bytes) override {
     // A message that fills the backlog alone is no ordinary heartbeat, and is not worth copying.
     const bool large = bytes.size() > StreamBacklog::kMaxBytes;
-    const bool now = large || !(cluster_->loading_regions() || cluster_->Busy());
-    if (backlog_->empty() && now && Handle(bytes, /*wait=*/large)) return;
+    if (backlog_->empty() && (large || !cluster_->Busy()) && Handle(bytes, /*wait=*/large)) return;
     backlog_->Push(bytes.size(), [self = shared_from_this(), copy = std::string(bytes)] {
       self->Handle(copy, /*wait=*/true);
     });

@@ -30,7 +30,7 @@ void StreamBacklog::Push(size_t bytes, Task task) {
   PostTurn();
 }
 
-void StreamBacklog::PostTurn(Duration delay) {
+void StreamBacklog::PostTurn() {
   // Tasks own their stream, which owns the backlog.  If a stopped executor drops the turn, they
   // have to go with it.
   absl::Cleanup drop_tasks = [self = shared_from_this()] {
@@ -38,16 +38,13 @@ void StreamBacklog::PostTurn(Duration delay) {
     MutexLock lock(&self->mu_);
     dropped.swap(self->tasks_);
   };
-  Task turn = [self = shared_from_this(), drop_tasks = std::move(drop_tasks)]() mutable {
+  executor_->Post([self = shared_from_this(), drop_tasks = std::move(drop_tasks)]() mutable {
     std::move(drop_tasks).Cancel();
     self->RunTurn();
-  };
-  if (delay == Duration()) return executor_->Post(std::move(turn));
-  executor_->PostAfter(delay, std::move(turn));
+  });
 }
 
 void StreamBacklog::RunTurn() {
-  if (hold_ && hold_()) return PostTurn(std::chrono::milliseconds(200));
   for (size_t n = 0; n < kTasksPerTurn; ++n) {
     Task task;
     {

@@ -22,10 +22,8 @@ class StreamBacklog : public std::enable_shared_from_this<StreamBacklog> {
   static constexpr size_t kTasksPerTurn = 16;
 
   // `pause` pauses (true) or resumes the stream.  It is called under a lock and must not call back.
-  // No turn begins while `hold`, which may be empty, returns true.
-  StreamBacklog(Executor* executor, std::function<void(bool)> pause,
-                std::function<bool()> hold = {})
-      : executor_(executor), pause_(std::move(pause)), hold_(std::move(hold)) {}
+  StreamBacklog(Executor* executor, std::function<void(bool)> pause)
+      : executor_(executor), pause_(std::move(pause)) {}
 
   // Whether all tasks have finished, so that the next one may run without being pushed.
   bool empty() const;
@@ -38,12 +36,11 @@ class StreamBacklog : public std::enable_shared_from_this<StreamBacklog> {
     Task task;
   };
 
-  void PostTurn(Duration delay = {});
+  void PostTurn();
   void RunTurn();
 
   Executor* const executor_;
   const std::function<void(bool)> pause_;
-  const std::function<bool()> hold_;
   mutable Mutex mu_;
   std::deque<Waiting> tasks_ ABSL_GUARDED_BY(mu_);  // Including the one that is running.
   size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;

@@ -54,16 +54,5 @@ TEST_F(StreamBacklogTest, OtherWorkWaitsForOneTurnOnly) {
   EXPECT_EQ(ran, 200u);
 }
 
-TEST_F(StreamBacklogTest, RunsNothingWhileItIsHeld) {
-  bool held = true;
-  backlog_ = std::make_shared<StreamBacklog>(
-      strand_.get(), [](bool) {}, [&] { return held; });
-  backlog_->Push(1, [&] { EXPECT_FALSE(held); });
-  sim_.RunFor(std::chrono::seconds(1));
-  held = false;
-  sim_.RunFor(std::chrono::seconds(1));
-  EXPECT_TRUE(backlog_->empty());
-}
-
 }  // namespace
 }  // namespace tikv::pd
