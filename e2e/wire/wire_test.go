@@ -33,6 +33,7 @@ import (
 // Packages of which proto/ declares only what other packages refer to.
 var partial = map[protoreflect.FullName]bool{
 	"authpb":       true,
+	"backup":       true,
 	"encryptionpb": true,
 	"import_sstpb": true,
 	"tipb":         true,
@@ -43,17 +44,24 @@ var partial = map[protoreflect.FullName]bool{
 // does not use.
 const plans = "tipb"
 
+// The same holds for the messages of backups, which also describe schemas and other clouds.
+const backups = "backup"
+
 // Services and methods that proto/ leaves out of a package or service it otherwise declares whole.
 var leftOut = map[protoreflect.FullName]bool{
 	"tikvpb.VersionedKv": true, // stores of another architecture
 
-	// Restoring backups and importing SST files are not built.
-	"import_sstpb.ImportSST.Apply":                 true,
-	"import_sstpb.ImportSST.BatchDownload":         true,
-	"import_sstpb.ImportSST.Compact":               true,
-	"import_sstpb.ImportSST.Download":              true,
-	"import_sstpb.ImportSST.SetDownloadSpeedLimit": true,
-	"import_sstpb.ImportSST.Upload":                true,
+	// Backups by disk snapshot are not built.
+	"backup.Backup.CheckPendingAdminOp":   true,
+	"backup.Backup.PrepareSnapshotBackup": true,
+	"backup.Backup.prepare":               true,
+	"backup.Backup.cleanup":               true,
+
+	// Nor are log backups, or uploads of SST files.
+	"import_sstpb.ImportSST.Apply":         true,
+	"import_sstpb.ImportSST.BatchDownload": true,
+	"import_sstpb.ImportSST.Compact":       true,
+	"import_sstpb.ImportSST.Upload":        true,
 }
 
 // What we declare, compiled by protoc from TIKV_PROTO_DIR (default: proto/ of this tree).
@@ -144,7 +152,8 @@ func (c *checker) message(ours protoreflect.MessageDescriptor) {
 	}
 	for i := range theirs.Fields().Len() {
 		b := theirs.Fields().Get(i)
-		if ours.Fields().ByNumber(b.Number()) == nil && ours.ParentFile().Package() != plans {
+		if ours.Fields().ByNumber(b.Number()) == nil && ours.ParentFile().Package() != plans &&
+			ours.ParentFile().Package() != backups {
 			c.Errorf("%s: missing field %s", ours.FullName(), fieldText(b))
 		}
 	}

@@ -1,0 +1,56 @@
+// ObjectStore: the files under a folder, or under a prefix of an S3 bucket.
+#pragma once
+
+#include <absl/functional/function_ref.h>
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tikv::objstore {
+
+// An object appears whole at Commit, or not at all.  Not thread-safe; must not outlive its store.
+class ObjectWriter {
+ public:
+  virtual ~ObjectWriter() = default;
+  virtual absl::Status Append(std::string_view bytes) = 0;
+  // Makes it durable, replacing an object of the same name.  The last call.
+  virtual absl::Status Commit() = 0;
+};
+
+// One item of a listing.
+struct Entry {
+  std::string name;  // Within its folder.
+  uint64_t size = 0;
+  bool is_folder = false;
+};
+
+// Names are relative paths (see CheckName).  Calls block, and take a bounded amount of memory.
+// Errors: NotFound, PermissionDenied, ResourceExhausted for lack of space, and Unavailable for
+// what may pass.  They never contain credentials.  Thread-safe.
+class ObjectStore {
+ public:
+  using Sink = absl::FunctionRef<absl::Status(std::string_view)>;
+
+  virtual ~ObjectStore() = default;
+  virtual absl::StatusOr<std::unique_ptr<ObjectWriter>> Create(const std::string& name) = 0;
+  // Passes the object to `sink` in pieces.
+  virtual absl::Status Read(const std::string& name, Sink sink) = 0;
+  // What is directly in `folder` ("": at the top); nothing if it is missing.
+  virtual absl::StatusOr<std::vector<Entry>> List(const std::string& folder) = 0;
+  // An object or an empty folder; OK if it is missing.
+  virtual absl::Status Remove(const std::string& name) = 0;
+
+  absl::Status Put(const std::string& name, std::string_view bytes);
+  absl::StatusOr<std::string> Get(const std::string& name, size_t max_bytes);
+  absl::Status RemoveFolder(const std::string& folder);
+};
+
+// InvalidArgument unless it is a relative path without "." or "..", empty parts or control
+// characters.
+absl::Status CheckName(std::string_view name);
+
+}  // namespace tikv::objstore
