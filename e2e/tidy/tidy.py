@@ -28,9 +28,9 @@ RANKS = [
     ("proto", 0), ("lib/base", 0),
     ("lib/env", 1),
     ("lib/log", 2), ("lib/metrics", 2), ("lib/config", 2), ("lib/raft", 2), ("lib/engine", 2),
-    ("lib/sim", 2),
+    ("lib/sim", 2), ("lib/encryption", 2),
     ("lib/raftlog", 3), ("lib/http", 3),
-    ("lib/rpc", 4),
+    ("lib/rpc", 4), ("lib/objstore", 4),
     ("lib/pdchannel", 5), ("lib/diagnostics", 5),
     ("server/codec", 6), ("server/port", 6), ("pd/core", 6), ("client", 12), ("operator", 12),
     ("server/admission", 7), ("server/pdclient", 7),
@@ -38,9 +38,10 @@ RANKS = [
     ("server/coprocessor/types", 8.1), ("server/coprocessor/codec", 8.2), ("server/coprocessor/expr", 8.3),
     ("server/coprocessor/exec", 8.4), ("server/coprocessor/analyze", 8.5), ("server/coprocessor", 8.6),
     ("server/importer", 8.6), ("server/load", 8.6), ("server/resolved_ts", 8.6),
+    ("server/backup", 8.7),
     ("server/service", 9), ("server/node", 10),
     ("pd/schedule", 7), ("pd/meta", 7), ("pd/tso", 8), ("pd/gc", 8.5), ("pd/service", 9),
-    ("pd/dashboard", 9.5), ("pd/node", 10),
+    ("pd/recovery", 7), ("pd/dashboard", 9.5), ("pd/node", 10),
     ("e2e", 20),
 ]
 PROGRAMS = ("server", "pd", "client", "operator")

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -61,12 +62,18 @@ struct ReadOptions {
   bool cache_only = false;
 };
 
+// Says from a file's summary (table_files.h) whether an iterator needs the file.
+using SummaryFilter = std::function<bool(std::string_view summary)>;
+
 // The range of an iterator and how it reads; the iterator keeps its own copy.
 struct IteratorOptions {
   std::string lower;  // Included; "" = from the start.
   std::string upper;  // Excluded; "" = to the end.
   bool fill_cache = true;
   bool cache_only = false;  // As in ReadOptions; shows in status().
+  // A hint that must outlive the iterator.  Keys that a skipped file overwrites or deletes one by
+  // one may show again.
+  const SummaryFilter* needs_file = nullptr;
 };
 
 // A cursor over one column family, from the moment of its creation (or its snapshot).  Not

@@ -47,6 +47,7 @@ class Raft {
   void TransferLeader(uint64_t to);
   void AnnounceCommitOf(uint64_t index);
   void RetryCommit();
+  void ForceCommit(uint64_t index) { log_.CommitTo(index); }
   void ReadIndex(uint64_t from, std::string context);
   void GrantReadIndex(uint64_t from, std::string context);
   void ReportUnreachable(uint64_t id);

@@ -148,6 +148,10 @@ void RawNode::Ping() { raft_->StartRound(); }
 void RawNode::ForgetLeader() { raft_->ForgetLeader(); }
 void RawNode::TransferLeader(uint64_t to) { raft_->TransferLeader(to); }
 void RawNode::AnnounceCommitOf(uint64_t index) { raft_->AnnounceCommitOf(index); }
+void RawNode::ForceCommit(uint64_t index) {
+  CHECK(!IsLeader());
+  raft_->ForceCommit(index);
+}
 void RawNode::RetryCommit() { raft_->RetryCommit(); }
 void RawNode::GrantReadIndex(uint64_t from, std::string context) {
   raft_->GrantReadIndex(from, std::move(context));

@@ -101,6 +101,9 @@ class RawNode {
   // A leader commits what Config::commit_limit no longer holds back.
   void RetryCommit();
 
+  // Breaks Raft's safety, to save what is left of a group that has lost its quorum for good: takes
+  // the log up to `index` for committed.  REQUIRES: not leader, and index <= last_index().
+  void ForceCommit(uint64_t index);
   // Asks for a read index; the answer comes in Ready::read_states with the same context, or never
   // (the shell asks again): no leader, lost messages, a new term.  `context` names the request.
   void ReadIndex(std::string context);

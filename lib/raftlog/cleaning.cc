@@ -4,6 +4,7 @@
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
+#include "lib/encryption/key_ring.h"
 #include "lib/raftlog/raft_log_impl.h"
 
 namespace tikv::raftlog {
@@ -17,7 +18,7 @@ constexpr uint32_t kDropsPerAppend = 2;
 }  // namespace
 
 absl::Status RaftLog::Impl::EnsureRoom(uint64_t bytes) {
-  const bool fits = end_ + bytes <= active().file_size;
+  const bool fits = end_ + bytes <= active().file_size && !needs_new_segment_;
   if (fits && !BUGGIFY("raftlog: an early new segment")) return absl::OkStatus();
   const MonotonicTime begin = Now();
   // The next segment vouches for this one's end.
@@ -34,7 +35,7 @@ absl::Status RaftLog::Impl::StartSegment(uint64_t bytes) {
   segment.header = {.sequence = segment.sequence, .salt = random_.Next(), .previous_end = end_};
   const uint64_t size = std::max(options_.segment_bytes, AlignToSector(kFirstRecord + bytes));
   const std::string spare = spare_paths_.empty() ? "" : spare_paths_.back();
-  absl::Status s = CreateSegment(fs_, options_.dir, spare, size, &segment);
+  absl::Status s = CreateSegment(fs_, options_, spare, size, &segment);
   if (!s.ok()) {
     // Renamed but not synced: after a crash it may be there, after another try it would be twice.
     if (fs_->Exists(segment.path)) return Fail(s);
@@ -46,6 +47,7 @@ absl::Status RaftLog::Impl::StartSegment(uint64_t bytes) {
   }
   if (!spare.empty()) spare_paths_.pop_back();
   end_ = durable_end_ = kFirstRecord;
+  needs_new_segment_ = false;
   const WriterLock lock(&mutex_);
   stats_.spare_segments = spare_paths_.size();
   const uint32_t sequence = segment.sequence;
@@ -73,7 +75,10 @@ absl::StatusOr<bool> RaftLog::Impl::DropDeadSegments(uint32_t most) {
     }
     // A file that is still being read must not be overwritten, but may be removed.  No new reader
     // can find it now.
-    const bool keep = dead.use_count() == 1 && spare_paths_.size() < options_.spare_segments &&
+    const bool old_plaintext =
+        options_.keys != nullptr && options_.keys->encrypts() && dead->header.key_tag.empty();
+    const bool keep = !old_plaintext && dead.use_count() == 1 &&
+                      spare_paths_.size() < options_.spare_segments &&
                       dead->file_size == options_.segment_bytes;
     const std::string spare = JoinPath(options_.dir, SpareName(dead->sequence));
     absl::Status s = keep ? fs_->Rename(dead->path, spare) : fs_->Remove(dead->path);

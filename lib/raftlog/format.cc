@@ -5,12 +5,13 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
+#include "lib/encryption/key_ring.h"
 
 namespace tikv::raftlog {
 namespace {
 
 constexpr std::string_view kSegmentMagic = "TIKVRLOG";
-constexpr uint32_t kVersion = 1;
+constexpr uint32_t kVersion = 1, kEncryptedVersion = 2;
 constexpr size_t kSegmentHeaderSize = 8 + 4 + 4 + 8 + 8 + 8 + 8;
 constexpr size_t kChecksumSize = 8;
 
@@ -118,11 +119,12 @@ bool VisitItem(Parser* in, ItemVisitor* visitor) {
 
 std::string EncodeSegmentHeader(const SegmentHeader& header) {
   std::string out(kSegmentMagic);
-  PutLittle32(&out, kVersion);
+  PutLittle32(&out, header.key_tag.empty() ? kVersion : kEncryptedVersion);
   PutLittle32(&out, 0);
   PutLittle64(&out, header.sequence);
   PutLittle64(&out, header.salt);
   PutLittle64(&out, header.previous_end);
+  out.append(header.key_tag);
   PutLittle64(&out, Hash(out));
   out.resize(kFirstRecord, '\0');
   return out;
@@ -130,14 +132,19 @@ std::string EncodeSegmentHeader(const SegmentHeader& header) {
 
 std::optional<SegmentHeader> DecodeSegmentHeader(std::string_view bytes) {
   if (bytes.size() < kSegmentHeaderSize) return std::nullopt;
-  const std::string_view body = bytes.substr(0, kSegmentHeaderSize - kChecksumSize);
-  if (body.substr(0, 8) != kSegmentMagic || GetLittle32(body.substr(8)) != kVersion ||
+  const uint32_t version = GetLittle32(bytes.substr(8));
+  const size_t size =
+      kSegmentHeaderSize + (version == kEncryptedVersion ? encryption::kKeyTagBytes : 0);
+  if (bytes.size() < size) return std::nullopt;
+  const std::string_view body = bytes.substr(0, size - kChecksumSize);
+  if (body.substr(0, 8) != kSegmentMagic || (version != kVersion && version != kEncryptedVersion) ||
       GetLittle64(bytes.substr(body.size())) != Hash(body)) {
     return std::nullopt;
   }
   return SegmentHeader{.sequence = GetLittle64(body.substr(16)),
                        .salt = GetLittle64(body.substr(24)),
-                       .previous_end = GetLittle64(body.substr(32))};
+                       .previous_end = GetLittle64(body.substr(32)),
+                       .key_tag = std::string(body.substr(40))};
 }
 
 uint32_t RecordMagic(uint64_t salt) { return static_cast<uint32_t>(salt) ^ 0x474c4654u; }

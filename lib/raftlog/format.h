@@ -26,6 +26,7 @@ struct SegmentHeader {
   uint64_t sequence = 0;
   uint64_t salt = 0;          // Random per life of the file: tells its records from stale ones.
   uint64_t previous_end = 0;  // Where the segment before this one ends.
+  std::string key_tag;        // Empty unless the records are encrypted.
 };
 
 std::string EncodeSegmentHeader(const SegmentHeader& header);

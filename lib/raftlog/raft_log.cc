@@ -10,16 +10,22 @@ namespace tikv::raftlog {
 absl::Status RaftLog::Impl::Open() {
   RETURN_IF_ERROR(fs_->CreateDirs(options_.dir));
   ASSIGN_OR_RETURN(lock_, fs_->Lock(JoinPath(options_.dir, "LOCK")));
-  ASSIGN_OR_RETURN(Recovered recovered, Recover(fs_, options_.dir));
+  ASSIGN_OR_RETURN(Recovered recovered, Recover(fs_, options_));
   for (auto& [sequence, segment] : recovered.segments) {
     segments_.emplace(sequence, std::make_shared<Segment>(std::move(segment)));
   }
   spare_paths_ = std::move(recovered.spare_paths);
+  if (options_.keys != nullptr) {  // They may hold plaintext from before encryption was on.
+    for (const std::string& path : std::exchange(spare_paths_, {}))
+      RETURN_IF_ERROR(fs_->Remove(path));
+  }
   {
     const WriterLock lock(&mutex_);
     index_ = std::move(recovered.index);
   }
   end_ = durable_end_ = recovered.end;
+  // To write over a torn tail would use its part of the key stream twice.
+  needs_new_segment_ = options_.keys != nullptr;
   if (segments_.empty()) RETURN_IF_ERROR(StartSegment(0));
   EarnRewriteCredit(segments_.size());
   return DropDeadSegments(UINT32_MAX).status();

@@ -18,6 +18,10 @@
 #include "lib/env/file_system.h"
 #include "lib/env/random.h"
 
+namespace tikv::encryption {
+class KeyRing;
+}
+
 namespace tikv::raftlog {
 
 using GroupId = uint64_t;
@@ -92,6 +96,7 @@ struct Options {
   // Both or none, and they must outlive the log.
   UpkeepObserver* observer = nullptr;
   Clock* clock = nullptr;
+  encryption::KeyRing* keys = nullptr;  // Must outlive the log.  Null: no encryption.
 };
 
 // For metrics and tests; counters count from Open.

@@ -81,10 +81,11 @@ class RaftLog::Impl {
   // Of the appending thread.
   Random random_;
   std::unique_ptr<FileLock> lock_;
-  uint64_t end_ = 0;          // Of the active segment: where the next record goes.
-  uint64_t durable_end_ = 0;  // Of the active segment.
-  bool appended_ = false;     // Since Open.
-  uint32_t records_ = 0;      // Since Open; see UpkeepObserver::OnAppended.
+  uint64_t end_ = 0;                // Of the active segment: where the next record goes.
+  uint64_t durable_end_ = 0;        // Of the active segment.
+  bool appended_ = false;           // Since Open.
+  bool needs_new_segment_ = false;  // Before the next record.
+  uint32_t records_ = 0;            // Since Open; see UpkeepObserver::OnAppended.
   std::vector<std::string> spare_paths_;
   uint32_t emptying_ = 0;        // The segment at which the next Append goes on cleaning; 0: none.
   uint64_t rewrite_credit_ = 0;  // What rewriting may cost (see Pin) until more is appended.

@@ -12,7 +12,7 @@ absl::Status Damaged(const Segment& segment, uint64_t offset, std::string_view w
 
 class Recovery {
  public:
-  Recovery(FileSystem* fs, const std::string& dir) : fs_(fs), dir_(dir) {}
+  Recovery(FileSystem* fs, const Options& options) : fs_(fs), options_(options) {}
 
   absl::StatusOr<Recovered> Run() {
     RETURN_IF_ERROR(OpenAll());
@@ -44,7 +44,7 @@ class Recovery {
         return DataLoss("raft log {} is missing segment file {}", dir_, SegmentName(last + 1));
       }
       last = *sequence;
-      ASSIGN_OR_RETURN(Segment segment, OpenSegment(fs_, dir_, *sequence));
+      ASSIGN_OR_RETURN(Segment segment, OpenSegment(fs_, options_, *sequence));
       out_.segments.emplace(*sequence, std::move(segment));
     }
     return absl::OkStatus();
@@ -104,14 +104,15 @@ class Recovery {
   }
 
   FileSystem* const fs_;
-  const std::string& dir_;
+  const Options& options_;
+  const std::string& dir_ = options_.dir;
   Recovered out_;
 };
 
 }  // namespace
 
-absl::StatusOr<Recovered> Recover(FileSystem* fs, const std::string& dir) {
-  return Recovery(fs, dir).Run();
+absl::StatusOr<Recovered> Recover(FileSystem* fs, const Options& options) {
+  return Recovery(fs, options).Run();
 }
 
 }  // namespace tikv::raftlog

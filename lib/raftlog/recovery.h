@@ -22,6 +22,6 @@ struct Recovered {
 // Replays all segments in order and cuts a torn tail off the last one, so that it can be appended
 // to.  On return everything replayed is durable.  DataLoss, with file and offset, for damage that
 // a crash cannot explain.
-absl::StatusOr<Recovered> Recover(FileSystem* fs, const std::string& dir);
+absl::StatusOr<Recovered> Recover(FileSystem* fs, const Options& options);
 
 }  // namespace tikv::raftlog

@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "lib/base/status.h"
+#include "lib/encryption/encrypted_files.h"
 
 namespace tikv::raftlog {
 namespace {
@@ -14,6 +15,17 @@ constexpr std::string_view kSparePrefix = "spare-";
 constexpr size_t kDigits = 16;
 // Small enough to stay in a core's cache, and for the disk to read ahead while it is checked.
 constexpr uint64_t kWindow = 256 << 10;
+
+absl::Status AddCipher(const encryption::KeyRing* keys, Segment* segment) {
+  if (segment->header.key_tag.empty()) return absl::OkStatus();
+  if (keys == nullptr)
+    return DataLoss("raft log {} is encrypted, but key.dict is missing", segment->path);
+  const auto stream = keys->StreamOf(segment->header.key_tag);
+  if (!stream.ok()) return Annotate(stream.status(), "raft log " + segment->path);
+  if (!stream->has_value()) return DataLoss("raft log {} names no key", segment->path);
+  segment->file = encryption::NewEncryptedFile(std::move(segment->file), **stream, 0);
+  return absl::OkStatus();
+}
 
 }  // namespace
 
@@ -36,8 +48,8 @@ std::optional<uint32_t> ParseSegmentName(std::string_view name) {
   return sequence;
 }
 
-absl::StatusOr<Segment> OpenSegment(FileSystem* fs, const std::string& dir, uint32_t sequence) {
-  Segment segment{.sequence = sequence, .path = JoinPath(dir, SegmentName(sequence))};
+absl::StatusOr<Segment> OpenSegment(FileSystem* fs, const Options& options, uint32_t sequence) {
+  Segment segment{.sequence = sequence, .path = JoinPath(options.dir, SegmentName(sequence))};
   ASSIGN_OR_RETURN(segment.file, fs->Open(segment.path, OpenOptions::Write()));
   ASSIGN_OR_RETURN(segment.file_size, segment.file->Size());
   std::string bytes(kFirstRecord, '\0');
@@ -49,11 +61,17 @@ absl::StatusOr<Segment> OpenSegment(FileSystem* fs, const std::string& dir, uint
                     segment.path, sequence);
   }
   segment.header = *header;
+  RETURN_IF_ERROR(AddCipher(options.keys, &segment));
   return segment;
 }
 
-absl::Status CreateSegment(FileSystem* fs, const std::string& dir, const std::string& spare_path,
+absl::Status CreateSegment(FileSystem* fs, const Options& options, const std::string& spare_path,
                            uint64_t size, Segment* segment) {
+  const std::string& dir = options.dir;
+  if (options.keys != nullptr) {
+    ASSIGN_OR_RETURN(const auto key, options.keys->NewFileKey());
+    if (key) segment->header.key_tag = key->tag;
+  }
   const std::string temporary =
       spare_path.empty() ? JoinPath(dir, SpareName(segment->sequence)) : spare_path;
   segment->path = JoinPath(dir, SegmentName(segment->sequence));
@@ -62,6 +80,7 @@ absl::Status CreateSegment(FileSystem* fs, const std::string& dir, const std::st
   RETURN_IF_ERROR(segment->file->WriteAt(0, EncodeSegmentHeader(segment->header)));
   RETURN_IF_ERROR(segment->file->Sync());
   ASSIGN_OR_RETURN(segment->file_size, segment->file->Size());
+  RETURN_IF_ERROR(AddCipher(options.keys, segment));
   RETURN_IF_ERROR(fs->Rename(temporary, segment->path));
   // Before anything in it is acknowledged.
   return fs->SyncDir(dir);

@@ -20,17 +20,17 @@ bool IsSpareName(std::string_view name);
 struct Segment {
   uint32_t sequence = 0;
   std::string path;
-  std::unique_ptr<File> file;
+  std::unique_ptr<File> file;  // Shows the records as plaintext.
   SegmentHeader header;
   uint64_t file_size = 0;
 };
 
 // Opens an existing segment.  DataLoss when its header is not that of `sequence`.
-absl::StatusOr<Segment> OpenSegment(FileSystem* fs, const std::string& dir, uint32_t sequence);
+absl::StatusOr<Segment> OpenSegment(FileSystem* fs, const Options& options, uint32_t sequence);
 
 // Makes `segment` (sequence and header set) durable in the folder, from `spare_path` if not empty.
 // Takes the name only once the header is durable: a segment with a bad header is never a crash.
-absl::Status CreateSegment(FileSystem* fs, const std::string& dir, const std::string& spare_path,
+absl::Status CreateSegment(FileSystem* fs, const Options& options, const std::string& spare_path,
                            uint64_t size, Segment* segment);
 
 // Reads records through a window of 256 KiB or one record, whatever the size of the file.

@@ -260,6 +260,7 @@ absl::Status Cluster::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
   std::lock_guard lock(mu_);
   const int64_t now = NowMs();
   StoreInfo* s = state_.stores.FindMutable(StoreId(request.stats().store_id()));
+  if (s == nullptr) RETURN_IF_ERROR(AskToRegisterAgain(StoreId(request.stats().store_id())));
   // In dr-auto-sync, most heartbeats only repeat the last statistics.
   const bool repeats =
       s != nullptr && request.has_dr_autosync_status() &&
@@ -281,6 +282,7 @@ absl::Status Cluster::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
   *reply->mutable_replication_status() = state_.dr.Status(state_.DrView(now));
   reply->set_cluster_version(state_.config.cluster_version().Text());
   reply->set_state(s->meta.node_state());
+  if (state_.recovery.state() == UnsafeRecovery::State::kRunning) AdvanceRecovery(request, reply);
   if (metrics_ != nullptr) {
     const Duration took = host_.clock->Now() - begin;
     metrics_->Of(*s).store_heartbeat->Observe(std::chrono::duration<double>(took).count());

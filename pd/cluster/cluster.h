@@ -132,6 +132,9 @@ class Cluster : public meta::LeaderListener {
   void RemoveStore(StoreId id, bool destroyed, Done done);
   // Forgets tombstones.  FailedPrecondition when one of them still holds regions.
   void RemoveTombstones(Done done);
+  // Unless it is a dry run, the failed stores become tombstones at once.  InvalidArgument if one of
+  // them is unknown or connected, or the cluster cannot do it; AlreadyExists while one is running.
+  void StartUnsafeRecovery(const RecoveryRequest& request, Done done);
 
   // --- Regions ---------------------------------------------------------------------------------
   // What is to be sent back on the stream.
@@ -245,6 +248,10 @@ class Cluster : public meta::LeaderListener {
   // Under the lock.
   void PersistStore(const StoreInfo& store, Done done);
   void PersistDrState();
+  void AdvanceRecovery(const pdpb::StoreHeartbeatRequest& request,
+                       pdpb::StoreHeartbeatResponse* reply);
+  // An error for an unknown store that this PD was rebuilt from.
+  absl::Status AskToRegisterAgain(StoreId id) const;
   // Call when the labels of a known store may have changed.
   void NoticeLabels(const StoreInfo& before, const StoreInfo& after);
   void PersistLabelRules(const std::vector<std::string>& ids, Done done);

@@ -135,7 +135,7 @@ void Cluster::KeepRefusedHeartbeat(pdpb::RegionHeartbeatRequest* request) {
 }
 
 bool Cluster::TryCheck(const ClusterView& view, const RegionPtr& region) {
-  if (state_.config.schedule().halted) return false;
+  if (state_.halted()) return false;
   if (metrics_ != nullptr) metrics_->CountCheck("check");
   std::optional<Operator> op = state_.checker.Check(view, region);
   if (!op) return false;
@@ -215,6 +215,8 @@ void Cluster::AskBatchSplit(const metapb::Region& region, uint32_t count,
     if (!state_.config.schedule().allow_split) {
       refused =
           FailedPrecondition("[PD:schedule:ErrSchedulingIsHalted]tikv split region is not enabled");
+    } else if (state_.recovery.halts_scheduling()) {
+      refused = FailedPrecondition("unsafe recovery is running");
     } else if (state_.config.dr().active() && state_.config.dr().pause_region_split &&
                state_.dr.phase() != DrAutoSync::Phase::kSync) {
       refused = FailedPrecondition("region split is paused by replication mode");

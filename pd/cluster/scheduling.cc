@@ -72,7 +72,7 @@ void Cluster::RunSchedulers() {
   constexpr int64_t kMinMs = 100, kMaxMs = 5'000;
   std::lock_guard lock(mu_);
   PauseLeaderMoves();
-  if (!state_.prepared || state_.config.schedule().halted) return;
+  if (!state_.prepared || state_.halted()) return;
   const ClusterView view = View();
   for (SchedulerEntry& e : state_.schedulers) {
     if (view.now_ms < e.next_run_ms || e.Paused(view.now_ms)) continue;
@@ -126,6 +126,7 @@ void Cluster::CheckStores() {
   std::lock_guard lock(mu_);
   const ClusterView view = View();
   state_.Counts(view.now_ms);
+  state_.recovery.Tick(view.now_ms);
   if (state_.loading) return;
   if (state_.prepared && state_.dr.Advance(state_.DrView(view.now_ms))) PersistDrState();
   state_.patrol.NoticeStores(view);

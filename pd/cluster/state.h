@@ -20,6 +20,7 @@
 #include "pd/core/region_table.h"
 #include "pd/core/rule_table.h"
 #include "pd/core/store.h"
+#include "pd/recovery/unsafe_recovery.h"
 #include "pd/schedule/checker.h"
 #include "pd/schedule/controller.h"
 #include "pd/schedule/hot_statistics.h"
@@ -57,6 +58,7 @@ struct ClusterState {
   LabelTable labels;
   RuleTable rules;
   DrAutoSync dr;
+  UnsafeRecovery recovery;
   OperatorController operators;
   RegionChecker checker{&operators};
   Patrol patrol;
@@ -76,6 +78,7 @@ struct ClusterState {
   bool prepared = false;             // Regions enough have been reported to schedule.
 
   bool api_v2() const { return markers.contains(kApiV2Marker); }
+  bool halted() const { return config.schedule().halted || recovery.halts_scheduling(); }
   SchedulerEntry* FindScheduler(std::string_view name);
   // Two regions, or one that is fully replicated.
   bool Initialized() const;

@@ -49,7 +49,6 @@ TEST(FileConfig, ErrorsNameLineKeyAndWhatIsExpected) {
       {"replication.isolation-level = \"zone\"", "must be one of location-labels"},
       {"[[label-property.reject-leader]]\nkey = \"zone\"", "expected lists of key and value"},
       {"replication-mode.replication-mode = \"sync\"", "invalid replication mode"},
-      {"security.encryption.data-encryption-method = \"aes128-ctr\"", "encryption at rest"},
   };
   for (const auto& [toml, error] : cases) {
     EXPECT_THAT(std::string(Message(ReadFileConfig(toml, "f").status())), HasSubstr(error));
@@ -89,7 +88,7 @@ TEST(Config, NotesChangesWithoutEffect) {
 
 TEST(Config, RefusesWhatItCannotKeepOnline) {
   const std::pair<Config::Json, const char*> cases[] = {
-      {{{"security.encryption.data-encryption-method", "aes256-ctr"}}, "encryption at rest"},
+      {{{"security.encryption.data-encryption-method", "aes256-ctr"}}, "cannot be changed online"},
       {{{"keyspace.pre-alloc", "a"}}, "cannot be changed online"},
       {{{"max-replica", 5}}, "not found; did you mean replication.max-replicas?"},
   };

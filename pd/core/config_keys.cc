@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
+#include "lib/encryption/config.h"
 
 namespace tikv::pd {
 namespace {
@@ -68,16 +69,6 @@ std::vector<KeyRule> MemberRules() {
       Renamed("log-file", "log.file.filename"),
       Renamed("log-level", "log.level"),
 
-      Unsafe("security.encryption.data-encryption-method",
-             "encryption at rest is not implemented, so data would be stored as plain text; use an "
-             "encrypted disk",
-             {"plaintext", ""}),
-      NoEffect("security.encryption.data-key-rotation-period",
-               "encryption at rest is not implemented"),
-      NoEffect("security.encryption.master-key.type", "encryption at rest is not implemented",
-               {"plaintext"}),
-      NoEffect("security.encryption.master-key.{key-id,region,endpoint,path}",
-               "encryption at rest is not implemented"),
       NoEffect("security.redact-info-log", "PD never logs user keys or values",
                {"false", "true", "marker"}),
       NoEffect("lease", "the leader's lease is derived from election-interval"),
@@ -265,6 +256,7 @@ config::Literal ScalarLiteral(const nlohmann::ordered_json& value) {
 const config::KeyTable& ConfigKeys() {
   static const config::KeyTable* const kKeys = [] {
     std::vector<KeyRule> rules = MemberRules();
+    for (KeyRule& rule : encryption::Config::KeyRules()) rules.push_back(std::move(rule));
     for (KeyRule& rule : ClusterRules()) rules.push_back(std::move(rule));
     for (KeyRule& rule : UnsupportedClusterRules()) rules.push_back(std::move(rule));
     return new config::KeyTable(std::move(rules));

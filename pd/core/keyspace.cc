@@ -90,13 +90,14 @@ void KeyspaceTable::Load(Keyspace keyspace) {
 }
 
 absl::StatusOr<Keyspace> KeyspaceTable::Create(const std::string& name, const ConfigChanges& config,
-                                               int64_t now_s) {
+                                               int64_t now_s, std::optional<uint64_t> wanted_id) {
   RETURN_IF_ERROR(CheckKeyspaceName(name));
   if (id_by_name_.contains(name)) return AlreadyExists("keyspace already exists");
-  const uint64_t id = uint64_t{by_id_.rbegin()->first} + 1;
+  const uint64_t id = wanted_id.value_or(uint64_t{by_id_.rbegin()->first} + 1);
   if (id >= kMaxKeyspaces) {
     return FailedPrecondition("a cluster may have at most {} keyspaces", kMaxKeyspaces);
   }
+  if (by_id_.contains(static_cast<uint32_t>(id))) return AlreadyExists("keyspace already exists");
   Keyspace keyspace;
   keyspace.set_id(static_cast<uint32_t>(id));
   keyspace.set_name(name);

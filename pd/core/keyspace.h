@@ -44,8 +44,9 @@ class KeyspaceTable {
   // Takes a persisted record.
   void Load(Keyspace keyspace);
 
+  // Without `wanted_id`, it gets the one after the highest.
   absl::StatusOr<Keyspace> Create(const std::string& name, const ConfigChanges& config,
-                                  int64_t now_s);
+                                  int64_t now_s, std::optional<uint64_t> wanted_id = std::nullopt);
   // Allowed: enabled <-> disabled -> archived -> tombstone.  DEFAULT stays enabled.
   absl::StatusOr<Keyspace> SetState(uint32_t id, keyspacepb::KeyspaceState state, int64_t now_s);
   absl::StatusOr<Keyspace> Configure(uint32_t id, const ConfigChanges& changes);

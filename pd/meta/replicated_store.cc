@@ -256,6 +256,12 @@ void ReplicatedStore::OnLeaderChanged(uint64_t) { Introduce(); }
 
 // Seconds in the upper half, randomness in the lower: unique enough among clusters, and rising.
 void ReplicatedStore::ChooseClusterId(uint64_t term) {
+  const auto try_again = [this, term] {
+    deps_.strand->PostAfter(std::chrono::milliseconds(100), [this, term] {
+      if (replica_->view().leader_term == term) OnBecomeLeader(term);
+    });
+  };
+  if (options_.await_recovery) return try_again();
   if (!AcceptClusterId(0)) return;
   const auto seconds = static_cast<uint64_t>(deps_.clock->Wall().seconds());
   std::string value;
@@ -265,13 +271,11 @@ void ReplicatedStore::ChooseClusterId(uint64_t term) {
   txn.then.push_back(Op::Put(std::string(kClusterIdKey), std::move(value)));
   const etcdserverpb::TxnRequest request = ToProtoTxn(std::move(txn));
   replica_->Submit(CommandType::kTxn, request, term,
-                   [this, term](absl::StatusOr<Response> response) {
+                   [this, term, try_again](absl::StatusOr<Response> response) {
                      if (replica_->view().leader_term != term) return;
                      if (response.ok()) return Announce(term);
                      // A disk that stands still for seconds must not keep us from serving for good.
-                     deps_.strand->PostAfter(std::chrono::milliseconds(100), [this, term] {
-                       if (replica_->view().leader_term == term) OnBecomeLeader(term);
-                     });
+                     try_again();
                    });
 }
 

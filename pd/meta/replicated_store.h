@@ -25,6 +25,8 @@ struct StoreOptions {
 
   ReplicaOptions replica;  // Ids are filled in from the storage.
   Duration priority_check_interval = std::chrono::seconds(10);
+  // Without a cluster id it does not choose one, but waits until one is put through the etcd API.
+  bool await_recovery = false;
 };
 
 // What the store works with; all outlive it.

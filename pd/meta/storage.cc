@@ -75,6 +75,7 @@ absl::Status Storage::OpenLog(const StorageOptions& sizes, uint64_t seed) {
   options.cache_bytes = sizes.cache_bytes;
   options.max_segments = sizes.max_segments;
   options.spare_segments = 1;
+  options.keys = sizes.keys;
   ASSIGN_OR_RETURN(log_, raftlog::RaftLog::Open(fs_, options, Random(seed, "meta-log")));
   if (std::optional<std::string> bytes = log_->Get(kRaftGroup, kIdentity)) {
     ASSIGN_OR_RETURN(identity_, DecodeIdentity(*bytes));

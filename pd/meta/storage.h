@@ -35,6 +35,7 @@ struct StorageOptions {
   uint64_t cache_bytes = 8 << 20;     // Of the log's end, in memory.
   // Makes a missing identity or engine DataLoss, instead of a reason to start afresh.
   bool must_exist = false;
+  encryption::KeyRing* keys = nullptr;  // For the log, as in raftlog::Options.
 };
 
 // The layout below the data directory: meta/log (Raft log), meta/db (engine), meta/snap (received

@@ -52,6 +52,7 @@ void NodeConfig::Security::Visit(config::Visitor& v) {
   v.Field("member-cn", member_cn);
   v.Field("redact-info-log", redact_info_log,
           {.one_of = {"false", "true", "marker"}, .or_bool = true});
+  v.Section("encryption", encryption);
 }
 
 void NodeConfig::Log::File::Visit(config::Visitor& v) {
@@ -139,6 +140,7 @@ absl::StatusOr<NodeConfig::Retention> NodeConfig::retention() const {
 }
 
 absl::Status NodeConfig::Validate() const {
+  RETURN_IF_ERROR(security.encryption.Validate());
   if (security.cert_path.empty() != security.key_path.empty()) {
     return InvalidArgument("security: cert-path and key-path must be given together");
   }

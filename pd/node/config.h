@@ -13,6 +13,7 @@
 
 #include "lib/config/key_table.h"
 #include "lib/config/visitor.h"
+#include "lib/encryption/config.h"
 #include "lib/log/format.h"
 #include "pd/port/host.h"
 
@@ -31,6 +32,7 @@ struct NodeConfig {
   std::string initial_cluster_token = "pd-cluster";
   std::string join;
   bool force_new_cluster = false;
+  bool await_recovery = false;  // A flag only.
 
   int64_t lease = 5;  // Seconds; leases here follow the election instead.
   Duration tso_save_interval = std::chrono::seconds(3);
@@ -54,6 +56,7 @@ struct NodeConfig {
     std::vector<std::string> cert_allowed_cn;
     std::vector<std::string> member_cn;
     std::string redact_info_log = "false";
+    encryption::Config encryption;
     void Visit(config::Visitor& v);
   } security;
 

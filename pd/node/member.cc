@@ -75,6 +75,7 @@ absl::StatusOr<meta::StoreOptions> Member::Impl::StoreOptions() const {
   out.binary_version = options.reported_version;
   out.git_hash = kMemberFormat;
   out.deploy_path = options.deploy_path;
+  out.await_recovery = config.await_recovery;
   out.replica.tick = config.tick_interval;
   out.replica.election_ticks = static_cast<int>(config.election_interval / config.tick_interval);
   out.replica.quota_bytes = config.quota_backend_bytes.bytes;

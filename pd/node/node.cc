@@ -9,6 +9,7 @@
 #include "lib/base/status.h"
 #include "lib/diagnostics/diagnostics_service.h"
 #include "lib/diagnostics/log_search.h"
+#include "lib/encryption/encrypted_files.h"
 #include "lib/engine/rocks/rocks_engine.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
@@ -45,8 +46,10 @@ constexpr milliseconds kDrainTimeout{1'000};
 // gRPC's own overhead on top of the largest request, as etcd allows it.
 constexpr size_t kMessageOverhead = 512 << 10;
 
-absl::StatusOr<std::unique_ptr<engine::KvEngine>> OpenEngine(const std::string& dir) {
+absl::StatusOr<std::unique_ptr<engine::KvEngine>> OpenEngine(encryption::KeyRing* keys,
+                                                             const std::string& dir) {
   engine::RocksOptions options;
+  options.keys = keys;
   options.dir = dir;
   options.block_cache_bytes = 64 << 20;
   options.background_threads = 2;
@@ -58,8 +61,10 @@ absl::StatusOr<std::unique_ptr<engine::KvEngine>> OpenEngine(const std::string& 
   return engine::OpenRocksEngine(options);
 }
 
-absl::StatusOr<std::unique_ptr<engine::KvEngine>> OpenRegionEngine(const std::string& dir) {
+absl::StatusOr<std::unique_ptr<engine::KvEngine>> OpenRegionEngine(encryption::KeyRing* keys,
+                                                                   const std::string& dir) {
   engine::RocksOptions options;
+  options.keys = keys;
   options.dir = dir;
   options.block_cache_bytes = 8 << 20;
   options.background_threads = 1;
@@ -123,6 +128,8 @@ struct Node::Impl {
   log::Logger log;
   metrics::Registry registry;
   std::unique_ptr<FileLock> lock;
+  std::unique_ptr<encryption::KeyRing> keys;             // Null without encryption.
+  std::optional<encryption::EncryptedFiles> data_files;  // Encrypts received snapshots.
 
   std::unique_ptr<meta::Storage> storage;
   std::unique_ptr<ThreadPool> pool;
@@ -235,8 +242,13 @@ absl::Status Node::Impl::OpenStorage() {
   options.keepalive_timeout = milliseconds(2'000);
   channels = std::make_unique<rpc::GrpcChannelPool>(options);
   file_strand = std::make_unique<ThreadExecutor>(Named("pd-files"), &clock);
-  ASSIGN_OR_RETURN(storage, meta::Storage::Open(&fs, config.data_dir, OpenEngine, seed,
-                                                {.must_exist = !command.expected.empty()}));
+  ASSIGN_OR_RETURN(
+      keys, encryption::KeyRing::Open(&fs, &clock, config.data_dir, config.security.encryption));
+  data_files.emplace(&fs, keys.get(), ".snap");
+  ASSIGN_OR_RETURN(
+      storage,
+      meta::Storage::Open(&*data_files, config.data_dir, std::bind_front(OpenEngine, keys.get()),
+                          seed, {.must_exist = !command.expected.empty(), .keys = keys.get()}));
   RETURN_IF_ERROR(CheckIdentity({meta::ReadClusterId(*storage->machine()),
                                  storage->identity() ? storage->identity()->member_id : 0}));
   force_guard.emplace(config, &fs, file_strand.get(), Tls());
@@ -288,7 +300,7 @@ absl::Status Node::Impl::CreateMember() {
   options.seed = seed;
   MemberPorts ports;
   ports.clock = &clock;
-  ports.fs = &fs;
+  ports.fs = &*data_files;
   ports.channels = channels.get();
   ports.meta = meta_strand.get();
   ports.watch = watch_strand.get();
@@ -302,7 +314,7 @@ absl::Status Node::Impl::CreateMember() {
   registry.AddGauge("pd_service_memory_quota_bytes", "Memory that the process may use.")
       .Set(static_cast<double>(MachineMemory(&fs)));
   ports.registry = &registry;
-  ports.new_region_engine = OpenRegionEngine;
+  ports.new_region_engine = std::bind_front(OpenRegionEngine, keys.get());
   ports.on_fatal = [this](const absl::Status& status) { OnFatal(status); };
   ports.check_cluster_id = [this](uint64_t id) { return CheckClusterId(id); };
   ports.report = [this](std::string_view what, std::string_view why) {

@@ -8,6 +8,7 @@
 #include "lib/config/command_line.h"
 #include "lib/config/config.h"
 #include "lib/config/literal.h"
+#include "lib/encryption/key_ring.h"
 #include "lib/env/posix/environment.h"
 #include "lib/env/posix/file_system.h"
 #include "pd/core/config_file.h"
@@ -22,6 +23,7 @@ struct Flags : config::CommonFlags {
   std::optional<std::string> name, data_dir, client_urls, advertise_client_urls, peer_urls,
       advertise_peer_urls, initial_cluster, join, metrics_addr, cacert, cert, key, config_info;
   bool force_new_cluster = false;
+  bool await_recovery = false;
 };
 
 void Declare(CLI::App* app, Flags* flags) {
@@ -45,6 +47,8 @@ void Declare(CLI::App* app, Flags* flags) {
   app->add_option("--cacert", flags->cacert, "PEM file with the trusted CA certificates");
   app->add_option("--cert", flags->cert, "PEM file with this member's certificate");
   app->add_option("--key", flags->key, "PEM file with this member's private key");
+  app->add_flag("--await-recovery", flags->await_recovery,
+                "Without data, wait for `tikv-ctl recover-pd` instead of starting a new cluster");
   app->add_flag(
       "--force-new-cluster", flags->force_new_cluster,
       "Restart as a single-member cluster after a majority of members is permanently lost");
@@ -66,6 +70,7 @@ void ApplyFlags(const Flags& flags, NodeConfig* config) {
   Take(flags.cert, &config->security.cert_path);
   Take(flags.key, &config->security.key_path);
   config->force_new_cluster = config->force_new_cluster || flags.force_new_cluster;
+  config->await_recovery = flags.await_recovery;
 }
 
 // What is misspelled or of the wrong type in one member of a scheduler's entry; empty if nothing.
@@ -192,6 +197,12 @@ CommandLine ParseCommandLine(int argc, char** argv) {
         "security.cacert-path does not protect this member's ports without security.cert-path");
   }
   if (flags.config_check) {
+    if (const encryption::Config& wanted = out.config.security.encryption;
+        wanted.method() != encryption::Method::kPlaintext) {
+      PosixFileSystem files;
+      const auto key = encryption::ReadKeyFile(&files, wanted.master_key.path);
+      if (!key.ok()) return Failed(key.status());
+    }
     std::string text;
     for (const std::string& warning : out.warnings) text += fmt::format("warning: {}\n", warning);
     return Ended(Action::kPrint, text + "config check successful\n");

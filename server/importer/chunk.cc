@@ -1,7 +1,10 @@
 #include "server/importer/chunk.h"
 
+#include <array>
+
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "server/codec/keys.h"
 
 namespace tikv::server {
 namespace {
@@ -21,7 +24,60 @@ std::optional<std::string_view> TakeSized(std::string_view* in) {
   return bytes;
 }
 
-bool TakeChange(std::string_view* in, WriteCommand* command) {
+// Collects changes as WriteCommand does, but into tables.
+class TableSet {
+ public:
+  explicit TableSet(const TableFactory* new_table) : new_table_(*new_table) {}
+
+  void Put(engine::Cf cf, std::string_view key, std::string_view value) {
+    Table& table = Extend(cf, key);
+    first_error_.Update(table.writer->Put(table.last_data_key, value));
+  }
+  void Delete(engine::Cf cf, std::string_view key) {
+    Table& table = Extend(cf, key);
+    first_error_.Update(table.writer->Delete(table.last_data_key));
+  }
+
+  absl::StatusOr<WriteCommand> Finish() {
+    RETURN_IF_ERROR(first_error_);
+    WriteCommand command;
+    for (const engine::Cf cf : {engine::Cf::kDefault, engine::Cf::kWrite}) {
+      const Table& table = tables_[static_cast<size_t>(cf)];
+      if (table.writer == nullptr) continue;
+      RETURN_IF_ERROR(table.writer->Finish());
+      command.Ingest(cf, table.first_key, StripDataPrefix(table.last_data_key), table.bytes);
+    }
+    return command;
+  }
+
+ private:
+  struct Table {
+    std::string first_key;
+    std::string last_data_key;
+    std::string bytes;
+    std::unique_ptr<engine::SstWriter> writer;
+  };
+
+  Table& Extend(engine::Cf cf, std::string_view key) {
+    Table& table = tables_[static_cast<size_t>(cf)];
+    if (table.writer == nullptr) {
+      table.first_key = key;
+      table.writer = new_table_(cf, [&table](std::string_view bytes) {
+        table.bytes.append(bytes);
+        return absl::OkStatus();
+      });
+    }
+    table.last_data_key.assign(1, kDataPrefix).append(key);
+    return table;
+  }
+
+  const TableFactory& new_table_;
+  std::array<Table, engine::kCfCount> tables_;
+  absl::Status first_error_;
+};
+
+template <class Changes>
+bool TakeChange(std::string_view* in, Changes* command) {
   const auto tag = static_cast<uint8_t>(in->front());
   in->remove_prefix(1);
   const auto cf = static_cast<engine::Cf>(tag >> 4);
@@ -53,6 +109,17 @@ absl::StatusOr<WriteCommand> DecodeChunk(std::string_view chunk) {
     if (!TakeChange(&chunk, &command)) return DataLoss("a staged chunk is malformed");
   }
   return command;
+}
+
+absl::StatusOr<WriteCommand> BuildTables(std::span<const std::string> chunks,
+                                         const TableFactory& new_table) {
+  TableSet tables(&new_table);
+  for (std::string_view chunk : chunks) {
+    while (!chunk.empty()) {
+      if (!TakeChange(&chunk, &tables)) return DataLoss("a staged chunk is malformed");
+    }
+  }
+  return tables.Finish();
 }
 
 }  // namespace tikv::server

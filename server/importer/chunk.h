@@ -1,4 +1,4 @@
-// A chunk: the staged changes that become one Raft entry.
+// A chunk: staged changes that are applied together.
 //
 // Format: changes one after the other, each
 //   1 byte   column family (high 4 bits), 1 for a deletion (low 4 bits)
@@ -10,9 +10,11 @@
 
 #include <cstddef>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 
+#include "lib/engine/rocks/portable_table.h"
 #include "server/port/write_command.h"
 
 namespace tikv::server {
@@ -26,5 +28,13 @@ void AppendChange(std::string* chunk, engine::Cf cf, std::string_view key,
 
 // DataLoss unless `chunk` consists of one or more valid changes.
 absl::StatusOr<WriteCommand> DecodeChunk(std::string_view chunk);
+
+// Starts a table file that the engine can ingest into a column family.
+using TableFactory =
+    std::function<std::unique_ptr<engine::SstWriter>(engine::Cf, engine::ByteSink)>;
+// The same changes as one table for each column family, values before write records.
+// REQUIRES: the chunks follow each other in one staged file.
+absl::StatusOr<WriteCommand> BuildTables(std::span<const std::string> chunks,
+                                         const TableFactory& new_table);
 
 }  // namespace tikv::server

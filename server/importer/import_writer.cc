@@ -34,6 +34,21 @@ absl::StatusOr<std::string> StagedName(const import_sstpb::SSTMeta& meta) {
                      meta.region_epoch().conf_ver(), meta.region_epoch().version());
 }
 
+absl::StatusOr<std::string> DownloadedName(const import_sstpb::SSTMeta& meta) {
+  ASSIGN_OR_RETURN(const std::string name, StagedName(meta));
+  return name + (meta.cf_name() == engine::CfName(engine::Cf::kWrite) ? ".write" : ".default");
+}
+
+absl::Status ImportWriter::AddStored(engine::Cf cf, std::string_view key, std::string_view value) {
+  const bool same_key = cf == engine::Cf::kWrite && key.size() == keys_.last.size() &&
+                        keys_.last.starts_with(key.substr(0, key.size() - kTimestampBytes));
+  RETURN_IF_ERROR(Reserve(key, key.size() + value.size() + kChangeOverhead,
+                          same_key ? SIZE_MAX : options_.chunk_bytes));
+  pair_bytes_ += key.size() + value.size();
+  AppendChange(&chunk_, cf, key, value);
+  return absl::OkStatus();
+}
+
 absl::Status ImportWriter::Add(const import_sstpb::WriteBatch& batch) {
   const uint64_t ts = batch.commit_ts();
   if (ts == 0 || ts == kMaxTimestamp) return InvalidArgument("invalid commit_ts {}", ts);
@@ -86,7 +101,7 @@ absl::StatusOr<std::optional<import_sstpb::SSTMeta>> ImportWriter::Finish() {
   std::optional<import_sstpb::SSTMeta> result;
   if (pairs_ > 0) {
     RETURN_IF_ERROR(FlushChunk());
-    RETURN_IF_ERROR(file_->Seal(std::move(keys_)));
+    RETURN_IF_ERROR(file_->Seal(keys_));
     meta_.set_length(staged_bytes_);
     meta_.set_total_kvs(pairs_);
     meta_.set_total_bytes(pair_bytes_);
@@ -104,6 +119,11 @@ absl::Status ImportWriter::BeginPair(const import_sstpb::Pair& pair, const std::
   if (pair.key().size() > options_.max_key_bytes) {
     return BadInput(StorageError::KeyTooLarge(pair.key().size(), options_.max_key_bytes));
   }
+  pair_bytes_ += pair.key().size() + pair.value().size();
+  return Reserve(stored_key, bytes, options_.chunk_bytes);
+}
+
+absl::Status ImportWriter::Reserve(std::string_view stored_key, size_t bytes, size_t chunk_bytes) {
   if (bytes > options_.max_entry_bytes) {
     return InvalidArgument("a pair of {} bytes exceeds raftstore.raft-entry-max-size ({})", bytes,
                            options_.max_entry_bytes);
@@ -112,13 +132,12 @@ absl::Status ImportWriter::BeginPair(const import_sstpb::Pair& pair, const std::
     return InvalidArgument("keys must be in strictly ascending order, but pair {} is not",
                            pairs_ + 1);
   }
-  if (chunk_entry_bytes_ + bytes > std::min(options_.chunk_bytes, options_.max_entry_bytes)) {
+  if (chunk_entry_bytes_ + bytes > std::min(chunk_bytes, options_.max_entry_bytes)) {
     RETURN_IF_ERROR(FlushChunk());
   }
   chunk_entry_bytes_ += bytes;
   if (pairs_++ == 0) keys_.first = stored_key;
   keys_.last = stored_key;
-  pair_bytes_ += pair.key().size() + pair.value().size();
   return absl::OkStatus();
 }
 

@@ -1,4 +1,5 @@
-// ImportWriter: turns the batches of one Write or RawWrite stream into a staged file.
+// ImportWriter: turns the batches of one Write or RawWrite stream, or a download, into a staged
+// file.
 #pragma once
 
 #include <absl/status/statusor.h>
@@ -18,6 +19,9 @@ namespace tikv::server {
 // The name under which the data of `meta` is staged: the same on every replica, and never a prefix
 // of another name.  InvalidArgument unless `meta` has a UUID, a region and an epoch.
 absl::StatusOr<std::string> StagedName(const import_sstpb::SSTMeta& meta);
+
+// The same for a download, which has one column family.  It begins with the StagedName.
+absl::StatusOr<std::string> DownloadedName(const import_sstpb::SSTMeta& meta);
 
 // The store's settings that a writer obeys.
 struct ImportWriterOptions {
@@ -40,6 +44,11 @@ class ImportWriter {
   // Stages raw pairs, whose TTL counts from `now`.
   absl::Status Add(const import_sstpb::RawWriteBatch& batch, WallTime now);
 
+  // Stages a pair in its stored form.  The versions of a key stay in one chunk if they fit, since
+  // GC could otherwise remove a deletion before the value that it hides has arrived.
+  absl::Status AddStored(engine::Cf cf, std::string_view key, std::string_view value);
+  const StagedKeys& keys() const { return keys_; }
+
   // Seals and closes the file.  Returns what the client passes to Ingest: nothing if there were no
   // pairs.  Must be the last call.
   absl::StatusOr<std::optional<import_sstpb::SSTMeta>> Finish();
@@ -49,6 +58,7 @@ class ImportWriter {
   // of a pair share a chunk, so that no reader sees a write record without its value.
   absl::Status BeginPair(const import_sstpb::Pair& pair, const std::string& stored_key,
                          size_t bytes);
+  absl::Status Reserve(std::string_view stored_key, size_t bytes, size_t chunk_bytes);
   absl::Status FlushChunk();
 
   import_sstpb::SSTMeta meta_;

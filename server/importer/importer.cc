@@ -22,6 +22,13 @@ absl::StatusOr<std::unique_ptr<ImportWriter>> Importer::NewWriter(
   return std::make_unique<ImportWriter>(meta, std::move(file), deps_.writer_options());
 }
 
+absl::StatusOr<std::unique_ptr<ImportWriter>> Importer::NewDownloadWriter(
+    const import_sstpb::SSTMeta& meta) {
+  ASSIGN_OR_RETURN(const std::string name, DownloadedName(meta));
+  ASSIGN_OR_RETURN(auto file, deps_.staging->Create(name));
+  return std::make_unique<ImportWriter>(meta, std::move(file), deps_.writer_options());
+}
+
 void Importer::Ingest(RequestHeader header, std::vector<import_sstpb::SSTMeta> files,
                       std::function<bool()> cancelled, Callback<RegionError> done) {
   if (RegionError error = CheckNotSuspended(); error || files.empty()) {
@@ -41,7 +48,8 @@ void Importer::Ingest(RequestHeader header, std::vector<import_sstpb::SSTMeta> f
     if (deps_.clock->Now() >= deadline) return RegionError::ServerIsBusy("deadline is exceeded");
     return CheckNotSuspended();
   };
-  RunIngest({header, std::move(files), interruption},
+  RunIngest({header, std::move(files), interruption, deps_.tables(),
+             deps_.writer_options().max_entry_bytes},
             {deps_.staging, deps_.engine, deps_.pool, deps_.timers},
             [this, region = header.region, done = std::move(done)](IngestOutcome outcome) mutable {
               --running_ingests_;

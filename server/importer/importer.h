@@ -28,6 +28,8 @@ struct ImporterDependencies {
   std::function<ImportWriterOptions()> writer_options;
   // Removes the named files from the region's other replicas.
   std::function<void(RegionId, std::vector<std::string>)> clear_on_peers;
+  // Returns IngestJob::new_table.
+  std::function<TableFactory()> tables = [] { return TableFactory(); };
 };
 
 // Thread-safe.
@@ -42,7 +44,9 @@ class Importer {
   // From now on, removes idle files once a minute.
   void StartExpiry();
 
-  // Both block on the disk.
+  // These block on the disk.
+  absl::StatusOr<std::unique_ptr<ImportWriter>> NewDownloadWriter(
+      const import_sstpb::SSTMeta& meta);
   absl::StatusOr<std::unique_ptr<ImportWriter>> NewWriter(const import_sstpb::SSTMeta& meta);
   void ClearFiles(std::string_view prefix) { deps_.staging->RemoveByPrefix(prefix); }
 
@@ -55,7 +59,7 @@ class Importer {
   // whether it was suspended before.
   bool Suspend(Duration duration);
 
-  // Import mode is only recorded, because replayed writes need no special engine settings.
+  // Import mode is only recorded, because ingestion needs no special engine settings.
   void SetImportMode(bool on);
   bool import_mode() const;
 

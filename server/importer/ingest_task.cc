@@ -16,6 +16,8 @@ namespace {
 
 constexpr Duration kBusyPause = std::chrono::milliseconds(100);
 constexpr int kMaxBusyRetries = 300;
+// Of the changes in one entry with tables.
+constexpr size_t kMinTableBytes = 256 << 10, kMaxTableBytes = 6 << 20;
 
 RegionError MustBeWrittenAgain(const absl::Status& reason) {
   auto error = std::make_unique<errorpb::Error>();
@@ -65,8 +67,14 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
   }
 
   RegionError NameFiles() {
+    // No reader may see a write record before its value.
+    std::stable_partition(job_.files.begin(), job_.files.end(),
+                          [](const import_sstpb::SSTMeta& meta) {
+                            return meta.cf_name() != engine::CfName(engine::Cf::kWrite);
+                          });
     for (const import_sstpb::SSTMeta& meta : job_.files) {
-      absl::StatusOr<std::string> name = StagedName(meta);
+      absl::StatusOr<std::string> name = DownloadedName(meta);
+      if (name.ok() && !ports_.staging->Contains(*name)) name = StagedName(meta);
       if (!name.ok()) return RegionError::FromMessage(std::string(Message(name.status())));
       if (meta.region_id() != job_.header.region.value) {
         return RegionError::FromMessage(
@@ -91,13 +99,27 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
     return {};
   }
 
+  // Empty at the end of the file.
+  absl::StatusOr<WriteCommand> NextCommand(StagingArea::Handle* file) const {
+    if (job_.new_table) {
+      ASSIGN_OR_RETURN(const auto chunks,
+                       file->Peek(std::min(kMaxTableBytes, job_.max_entry_bytes / 4 * 3)));
+      size_t bytes = 0;
+      for (const std::string& chunk : chunks) bytes += chunk.size();
+      if (bytes >= kMinTableBytes) {
+        absl::StatusOr<WriteCommand> tables = BuildTables(chunks, job_.new_table);
+        if (!tables.ok() || tables->byte_size() <= job_.max_entry_bytes) return tables;
+      }
+    }
+    ASSIGN_OR_RETURN(const auto chunks, file->Peek(0));
+    return chunks.empty() ? WriteCommand() : DecodeChunk(chunks.front());
+  }
+
   void WriteNextChunk() {
     for (; current_ < files_.size(); ++current_) {
-      const auto chunk = files_[current_]->Peek();
-      if (!chunk.ok()) return Finish(MustBeWrittenAgain(chunk.status()), true);
-      if (!chunk->has_value()) continue;
-      absl::StatusOr<WriteCommand> command = DecodeChunk(**chunk);
+      absl::StatusOr<WriteCommand> command = NextCommand(files_[current_].get());
       if (!command.ok()) return Finish(MustBeWrittenAgain(command.status()), true);
+      if (command->empty()) continue;
       if (RegionError error = job_.interruption()) return Fail(std::move(error));
       next_key_ = command->first_key();
       return ports_.engine->AsyncWrite(

@@ -1,4 +1,5 @@
-// Ingestion: the leader replays staged files as ordinary Raft writes, one chunk at a time.
+// Ingestion: the leader replicates staged files, one Raft entry at a time.  An entry carries table
+// files of a few MiB, which every replica ingests; less data goes as ordinary writes.
 //
 // It is not atomic, but it can be repeated: a file always yields the same keys, timestamps and
 // values.  A retry on the same store continues after the last chunk known to be applied; a retry on
@@ -12,6 +13,7 @@
 #include "lib/base/callback.h"
 #include "lib/env/executor.h"
 #include "proto/import_sstpb.pb.h"
+#include "server/importer/chunk.h"
 #include "server/importer/staging_area.h"
 #include "server/port/replicated_engine.h"
 
@@ -23,6 +25,8 @@ struct IngestJob {
   std::vector<import_sstpb::SSTMeta> files;
   // Asked before each chunk; an error ends the job.
   std::function<RegionError()> interruption;
+  TableFactory new_table;  // Empty: some store cannot ingest tables yet.
+  size_t max_entry_bytes = 0;
 };
 
 // What a job runs on.  All of them must outlive it.

@@ -1,7 +1,7 @@
 // Removes the copies of a staged file from a region's other replicas.
 //
-// Clients stage a file on every replica but ingest it only at the leader, and the followers see
-// nothing but ordinary writes.  So the leader calls ClearFiles on their stores.
+// Clients stage a file on every replica but ingest it only at the leader, and the followers get
+// the data from the Raft log.  So the leader calls ClearFiles on their stores.
 #pragma once
 
 #include <string>

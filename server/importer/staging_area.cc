@@ -1,6 +1,7 @@
 #include "server/importer/staging_area.h"
 
-#include <zlib.h>
+#define XXH_INLINE_ALL
+#include <xxhash.h>
 
 #include <utility>
 
@@ -14,8 +15,7 @@ namespace {
 constexpr size_t kChunkHeaderBytes = 8;
 
 uint32_t ChunkChecksum(std::string_view chunk) {
-  return static_cast<uint32_t>(
-      crc32_z(0, reinterpret_cast<const Bytef*>(chunk.data()), chunk.size()));
+  return static_cast<uint32_t>(XXH3_64bits(chunk.data(), chunk.size()));
 }
 
 absl::StatusOr<std::string> ReadExactly(const File& file, uint64_t offset, size_t size) {
@@ -70,6 +70,20 @@ absl::StatusOr<std::unique_ptr<StagingArea::Handle>> StagingArea::Open(const std
   found->second->in_use = true;
   found->second->last_used = clock_->Now();
   return std::make_unique<Handle>(this, found->second);
+}
+
+bool StagingArea::Contains(const std::string& name) const {
+  const std::lock_guard lock(mutex_);
+  return index_.contains(name);
+}
+
+absl::StatusOr<std::unique_ptr<File>> StagingArea::CreateTemporary() {
+  const std::lock_guard lock(mutex_);
+  const std::string path = JoinPath(dir_, fmt::format("{}.tmp", next_file_number_++));
+  RETURN_IF_ERROR(fs_->CreateDirs(dir_));
+  auto file = fs_->Open(path, OpenOptions::Replace());
+  fs_->Remove(path).IgnoreError();
+  return file;
 }
 
 void StagingArea::RemoveByPrefix(std::string_view prefix) {
@@ -151,23 +165,28 @@ const StagedKeys& StagingArea::Handle::keys() const {
   return *entry_->keys;
 }
 
-absl::StatusOr<std::optional<std::string>> StagingArea::Handle::Peek() {
-  if (entry_->consumed == entry_->size) return std::optional<std::string>();
+absl::StatusOr<std::vector<std::string>> StagingArea::Handle::Peek(size_t max_bytes) {
+  std::vector<std::string> chunks;
+  peeked_bytes_ = 0;
+  if (entry_->consumed == entry_->size) return chunks;
   RETURN_IF_ERROR(area_->Use(entry_.get(), 0));
   ASSIGN_OR_RETURN(const auto file, area_->fs_->Open(entry_->path, OpenOptions::Read()));
-  ASSIGN_OR_RETURN(const std::string header,
-                   ReadExactly(*file, entry_->consumed, kChunkHeaderBytes));
-  const uint64_t begin = entry_->consumed + kChunkHeaderBytes;
-  const uint32_t size = GetLittle32(header);
-  if (begin + size > entry_->size) {
-    return DataLoss("import file {} has a damaged length at offset {}", entry_->name, begin);
+  while (entry_->consumed + peeked_bytes_ < entry_->size) {
+    const uint64_t begin = entry_->consumed + peeked_bytes_ + kChunkHeaderBytes;
+    ASSIGN_OR_RETURN(const std::string header,
+                     ReadExactly(*file, begin - kChunkHeaderBytes, kChunkHeaderBytes));
+    const uint32_t size = GetLittle32(header);
+    if (begin + size > entry_->size) {
+      return DataLoss("import file {} has a damaged length at offset {}", entry_->name, begin);
+    }
+    if (!chunks.empty() && peeked_bytes_ + size > max_bytes) break;
+    ASSIGN_OR_RETURN(chunks.emplace_back(), ReadExactly(*file, begin, size));
+    if (ChunkChecksum(chunks.back()) != GetLittle32(std::string_view(header).substr(4))) {
+      return DataLoss("import file {} has a checksum mismatch at offset {}", entry_->name, begin);
+    }
+    peeked_bytes_ += kChunkHeaderBytes + size;
   }
-  ASSIGN_OR_RETURN(std::string chunk, ReadExactly(*file, begin, size));
-  if (ChunkChecksum(chunk) != GetLittle32(std::string_view(header).substr(4))) {
-    return DataLoss("import file {} has a checksum mismatch at offset {}", entry_->name, begin);
-  }
-  peeked_bytes_ = kChunkHeaderBytes + size;
-  return std::optional(std::move(chunk));
+  return chunks;
 }
 
 void StagingArea::Handle::Consume() { entry_->consumed += std::exchange(peeked_bytes_, 0); }

@@ -1,6 +1,6 @@
 // StagingArea: the files that hold imported data between Write and Ingest.
 //
-// A file is a sequence of chunks (chunk.h), each preceded by its length and CRC-32 (4 bytes each,
+// A file is a sequence of chunks (chunk.h), each preceded by its length and checksum (4 bytes each,
 // little endian).  Files are never synced, and their index is in memory only: a restart discards
 // them, and the client writes them again.
 #pragma once
@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/env/clock.h"
 #include "lib/env/file_system.h"
@@ -48,6 +49,11 @@ class StagingArea {
   absl::StatusOr<std::unique_ptr<Handle>> Create(const std::string& name);
   // Opens a sealed file.  NotFound if there is none; Unavailable if it is in use.
   absl::StatusOr<std::unique_ptr<Handle>> Open(const std::string& name);
+
+  bool Contains(const std::string& name) const;
+  // A file without a name, which does not count towards the limits.
+  absl::StatusOr<std::unique_ptr<File>> CreateTemporary();
+  const StagingLimits& limits() const { return limits_; }
 
   // Both also remove files that are in use; their handles then fail with NotFound.
   void RemoveByPrefix(std::string_view prefix);
@@ -92,9 +98,10 @@ class StagingArea::Handle {
 
   // The rest REQUIRES: sealed.
   const StagedKeys& keys() const;
-  // The first chunk not yet consumed; nullopt at the end.  DataLoss if it is damaged.
-  absl::StatusOr<std::optional<std::string>> Peek();
-  // Moves past the chunk that Peek returned.  Later handles of the file continue from there.
+  // The first chunk not yet consumed, and those after it that keep the sum within `max_bytes`; none
+  // at the end.  DataLoss if one is damaged.
+  absl::StatusOr<std::vector<std::string>> Peek(size_t max_bytes);
+  // Moves past the chunks that Peek returned.  Later handles of the file continue from there.
   void Consume();
 
  private:

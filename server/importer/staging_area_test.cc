@@ -1,5 +1,6 @@
 #include "server/importer/staging_area.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "lib/sim/file_system.h"
@@ -27,16 +28,17 @@ class StagingAreaTest : public testing::Test {
 TEST_F(StagingAreaTest, ReadingContinuesAfterTheLastConsumedChunk) {
   Stage("f", {"one", "two"});
   auto file = area_.Open("f").value();
-  EXPECT_EQ(file->Peek().value(), "one");
+  EXPECT_THAT(file->Peek(100).value(), testing::ElementsAre("one", "two"));
+  EXPECT_THAT(file->Peek(0).value(), testing::ElementsAre("one"));
   file->Consume();
-  EXPECT_EQ(file->Peek().value(), "two");
+  EXPECT_THAT(file->Peek(0).value(), testing::ElementsAre("two"));
   file.reset();
 
   file = area_.Open("f").value();
   EXPECT_EQ(file->keys().last, "z");
-  EXPECT_EQ(file->Peek().value(), "two");
+  EXPECT_THAT(file->Peek(0).value(), testing::ElementsAre("two"));
   file->Consume();
-  EXPECT_EQ(file->Peek().value(), std::nullopt);
+  EXPECT_THAT(file->Peek(0).value(), testing::ElementsAre());
 }
 
 TEST_F(StagingAreaTest, AFileHasOneUserAtATime) {
@@ -55,7 +57,7 @@ TEST_F(StagingAreaTest, AnUnsealedFileIsRemoved) {
 TEST_F(StagingAreaTest, WritingANameAgainReplacesTheFile) {
   Stage("f", {"old"});
   Stage("f", {"new"});
-  EXPECT_EQ(area_.Open("f").value()->Peek().value(), "new");
+  EXPECT_THAT(area_.Open("f").value()->Peek(0).value(), testing::ElementsAre("new"));
   EXPECT_EQ(OnDisk().size(), 1u);
 }
 
@@ -96,7 +98,7 @@ TEST_F(StagingAreaTest, AnyDamagedOrMissingByteIsDetected) {
     flipped[i] ^= 1;
     for (const std::string& contents : {flipped, intact.substr(0, i)}) {
       ASSERT_TRUE(WriteFileAtomic(&fs_, path, contents).ok());
-      EXPECT_TRUE(absl::IsDataLoss(area_.Open("f").value()->Peek().status())) << i;
+      EXPECT_TRUE(absl::IsDataLoss(area_.Open("f").value()->Peek(0).status())) << i;
     }
   }
 }

@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "lib/base/status.h"
+#include "lib/objstore/location.h"
 
 namespace tikv::server {
 namespace {
@@ -53,6 +54,16 @@ absl::Status CheckTiming(const RaftstoreSection& config) {
       "({})",
       config::FormatDuration(config.raft_base_tick_interval *
                              (config.raft_election_timeout_ticks - 1)));
+}
+
+absl::Status CheckLocations(const std::vector<std::string>& urls) {
+  for (const std::string& url : urls) {
+    ASSIGN_OR_RETURN(const objstore::Location location, objstore::ParseLocation(url));
+    if (!location.s3().access_key().empty() || !location.s3().session_token().empty()) {
+      return InvalidArgument("must not hold credentials, since the configuration is public");
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CheckTls(const SecurityConfig& config) {
@@ -240,6 +251,7 @@ void SecurityConfig::Visit(config::Visitor& v) {
           {.one_of = {"false", "true", "marker"},
            .aliases = {{"off", "false"}, {"on", "true"}},
            .or_bool = true});
+  v.Section("encryption", encryption);
 }
 
 void ReadPoolConfig::Unified::Visit(config::Visitor& v) {
@@ -249,6 +261,13 @@ void ReadPoolConfig::Unified::Visit(config::Visitor& v) {
 }
 
 void ReadPoolConfig::Visit(config::Visitor& v) { v.Section("unified", unified); }
+
+void BackupConfig::Visit(config::Visitor& v) {
+  // Not online: whoever can ask for a backup could otherwise allow its location too.
+  v.Field("allowed-locations", allowed_locations);
+  v.Field("num-threads", num_threads, {.online = true});
+  v.Field("sst-max-size", sst_max_size, {.online = true});
+}
 
 void ImportConfig::Visit(config::Visitor& v) {
   v.Field("num-threads", num_threads, {.online = true, .min = 1, .max = 256});
@@ -315,6 +334,7 @@ void NodeConfig::Visit(config::Visitor& v) {
   v.Section("security", security);
   v.Section("readpool", readpool);
   v.Section("import", importer);
+  v.Section("backup", backup);
   v.Section("gc", gc);
   v.Section("pessimistic-txn", pessimistic_txn);
   v.Section("resolved-ts", resolved_ts);
@@ -371,6 +391,8 @@ absl::Status NodeConfig::Validate() const {
   RETURN_IF_ERROR(CheckTriggers("lockcf", rocksdb.lockcf));
   RETURN_IF_ERROR(CheckTriggers("writecf", rocksdb.writecf));
   RETURN_IF_ERROR(CheckTriggers("raftcf", rocksdb.raftcf));
+  RETURN_IF_ERROR(Annotate(CheckLocations(backup.allowed_locations), "backup.allowed-locations"));
+  RETURN_IF_ERROR(security.encryption.Validate());
   return CheckTls(security);
 }
 

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "lib/config/visitor.h"
+#include "lib/encryption/config.h"
 #include "lib/log/format.h"
 #include "server/storage/raw/raw_codec.h"
 
@@ -192,6 +193,7 @@ struct SecurityConfig {
   std::vector<std::string> cert_allowed_cn;
   std::vector<std::string> member_cn;
   std::string redact_info_log = "false";  // Or "true" or "marker".
+  encryption::Config encryption;
   void Visit(config::Visitor& v);
 };
 
@@ -209,6 +211,15 @@ struct ReadPoolConfig {
 // [import].
 struct ImportConfig {
   uint64_t num_threads = 4;
+  void Visit(config::Visitor& v);
+};
+
+// [backup].
+struct BackupConfig {
+  std::vector<std::string> allowed_locations;
+  uint64_t num_threads = 1;
+  Size sst_max_size = Size::MiB(96);
+
   void Visit(config::Visitor& v);
 };
 
@@ -281,6 +292,7 @@ struct NodeConfig {
   SecurityConfig security;
   ReadPoolConfig readpool;
   ImportConfig importer;
+  BackupConfig backup;
   GcConfig gc;
   PessimisticTxnConfig pessimistic_txn;
   ResolvedTsConfig resolved_ts;

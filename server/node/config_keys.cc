@@ -228,7 +228,14 @@ std::vector<KeyRule> WorkingRegionKeys() {
       Works("security.redact-info-log",
             "true: omit user keys from logs and traces; \"marker\": wrap them in ‹ and ›"),
 
-      Works("import.num-threads", "threads for bulk imports; the default follows the CPU quota"),
+      Works(
+          "import.num-threads",
+          "threads for bulk imports, and as many for downloads; the default follows the CPU quota"),
+      Works("backup.allowed-locations",
+            "folders and S3 URLs below which backups may be written and read; empty: none"),
+      Works("backup.num-threads",
+            "threads for backups, from 1 to 256; the default follows the CPU quota"),
+      Works("backup.sst-max-size", "size of a backup's files before compression, at least 64KiB"),
       Works("readpool.unified.max-thread-count",
             "threads for reads that miss the block cache; the default follows the CPU quota"),
       Works("readpool.unified.max-tasks-per-worker",
@@ -238,10 +245,6 @@ std::vector<KeyRule> WorkingRegionKeys() {
 
 std::vector<KeyRule> UnsafeKeys() {
   return {
-      Unsafe("security.encryption.data-encryption-method",
-             "this store has no encryption at rest and would write data in the clear; use an "
-             "encrypted disk",
-             {"plaintext"}),
       Unsafe("security.cert-allowed-san",
              "this store does not check subject alternative names; use security.cert-allowed-cn",
              {"[]"}),
@@ -266,8 +269,9 @@ std::vector<KeyRule> OlderSpellings() {
 
 std::vector<KeyRule> AllKeyRules() {
   std::vector<KeyRule> all;
-  for (const std::vector<KeyRule>& part : {WorkingProcessKeys(), WorkingRegionKeys(), UnsafeKeys(),
-                                           OlderSpellings(), KeysWithoutEffect()}) {
+  for (const std::vector<KeyRule>& part :
+       {WorkingProcessKeys(), WorkingRegionKeys(), UnsafeKeys(), OlderSpellings(),
+        KeysWithoutEffect(), encryption::Config::KeyRules()}) {
     all.insert(all.end(), part.begin(), part.end());
   }
   return all;

@@ -23,9 +23,6 @@ std::vector<KeyRule> IneffectiveProcessKeys() {
                "enable-thread-exclusive-arena}",
                "the allocator is tcmalloc, with fixed settings"),
       NoEffect("metric.{job,interval,address}", "metrics are not pushed; scrape /metrics", {""}),
-      NoEffect("security.encryption.{data-key-rotation-period,enable-file-dictionary-log,"
-               "file-dictionary-rewrite-threshold,master-key,previous-master-key}",
-               "there is no encryption at rest"),
       NoEffect("pd.{retry-max-count,retry-log-every,update-interval}",
                "the store reconnects whenever it loses the PD leader, and retries indefinitely",
                {"-1"}),
@@ -294,10 +291,12 @@ std::vector<KeyRule> IneffectiveServiceKeys() {
       NoEffect("import.import-mode-timeout",
                "import mode changes no settings, and always ends after ten minutes"),
       NoEffect("import.memory-use-ratio", "log backups cannot be restored"),
-      NoEffect("backup.{num-threads,batch-size,sst-max-size,enable-auto-tune,"
-               "auto-tune-remain-threads,auto-tune-refresh-interval,io-thread-size,"
-               "s3-multi-part-size,gcp-v2-enable,gcp_v2_enable,hadoop.home,hadoop.linux-user}",
-               "there is no backup service"),
+      NoEffect("backup.{enable-auto-tune,auto-tune-remain-threads,auto-tune-refresh-interval}",
+               "backup threads run at the lowest CPU priority instead"),
+      NoEffect("backup.{batch-size,io-thread-size,s3-multi-part-size}",
+               "each backup thread streams one region at a time, in parts of 8 MiB"),
+      NoEffect("backup.{gcp-v2-enable,gcp_v2_enable,hadoop.home,hadoop.linux-user}",
+               "backups go to folders and S3 buckets only"),
       NoEffect("log-backup.{enable,min-ts-interval,max-flush-interval,num-threads,gcp-v2-enable,"
                "gcp_v2_enable,temp-path,file-size-limit,temp-file-memory-quota,"
                "initial-scan-pending-memory-quota,initial-scan-rate-limit,"

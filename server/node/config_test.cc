@@ -143,10 +143,11 @@ security.redact-info-log = "on"
 }
 
 TEST(NodeConfigTest, PromisesThatTheStoreCannotKeepAreRefused) {
-  for (const char* toml : {"security.encryption.data-encryption-method = 'aes128-ctr'",
-                           "security.cert-allowed-san = ['a']", "rocksdb.create-if-missing = false",
-                           "raftstore.consistency-check-interval = '1h'"}) {
-    EXPECT_THAT(RefusalOf(toml), testing::HasSubstr("is not supported")) << toml;
+  for (const char* toml :
+       {"security.encryption = {data-encryption-method = 'aes128-ctr', master-key.type = 'kms'}",
+        "security.cert-allowed-san = ['a']", "rocksdb.create-if-missing = false",
+        "raftstore.consistency-check-interval = '1h'"}) {
+    EXPECT_THAT(RefusalOf(toml), testing::HasSubstr("not supported")) << toml;
   }
   EXPECT_THAT(RefusalOf("security.cert-allowed-cn = ['a']"), testing::HasSubstr("requires"));
 }

@@ -18,6 +18,9 @@ void FeatureGate::Ask(Duration pause) {
     }
     if (stores.ok() && FindOlderStore(*stores, kSnapshotDelegationFormat) == nullptr) {
       strand_->Post([this] { regions_->AllowSnapshotDelegation(); });
+    }
+    if (stores.ok() && FindOlderStore(*stores, kIngestFormat) == nullptr) {
+      allows_tables_ = true;
       return;
     }
     constexpr Duration kLongestPause = std::chrono::seconds(5);

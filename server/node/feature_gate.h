@@ -1,6 +1,8 @@
 // FeatureGate: turns the raftstore's newer messages on once every store knows them.
 #pragma once
 
+#include <atomic>
+
 #include "lib/env/executor.h"
 #include "server/pdclient/pd_client.h"
 #include "server/raftstore/store/raft_store.h"
@@ -15,12 +17,16 @@ class FeatureGate {
   // Begins to ask.  All must outlive the gate, and `strand` be stopped before it goes.
   FeatureGate(PdClient* pd, RaftStore* regions, Executor* strand);
 
+  // Whether Raft entries may carry table files.  Thread-safe.
+  bool allows_tables() const { return allows_tables_; }
+
  private:
   void Ask(Duration pause);
 
   PdClient* const pd_;
   RaftStore* const regions_;
   Executor* const strand_;
+  std::atomic<bool> allows_tables_{false};
 };
 
 }  // namespace tikv::server

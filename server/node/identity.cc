@@ -148,9 +148,10 @@ class Bootstrap : public std::enable_shared_from_this<Bootstrap> {
 
 }  // namespace
 
-absl::StatusOr<config::DataIdentity> PeekIdentity(const std::string& engine_dir) {
+absl::StatusOr<config::DataIdentity> PeekIdentity(const std::string& engine_dir,
+                                                  encryption::KeyRing* keys) {
   ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
-                   engine::PeekWriteOnceKey(engine_dir, engine::Cf::kRaft, kStoreIdentKey));
+                   engine::PeekWriteOnceKey(engine_dir, engine::Cf::kRaft, kStoreIdentKey, keys));
   if (!bytes) return config::DataIdentity();
   ASSIGN_OR_RETURN(const StoreIdentity identity, ParseIdentity(*bytes));
   return config::DataIdentity{identity.cluster.value, identity.store.value};

@@ -8,6 +8,7 @@
 #include "lib/base/callback.h"
 #include "lib/base/strong_id.h"
 #include "lib/config/expected_identity.h"
+#include "lib/encryption/key_ring.h"
 #include "lib/engine/engine.h"
 #include "proto/metapb.pb.h"
 #include "server/pdclient/pd_client.h"
@@ -24,7 +25,8 @@ struct StoreIdentity {
 
 // The identity in the engine directory of a store that is not running; empty when it has none.
 // Changes no file.
-absl::StatusOr<config::DataIdentity> PeekIdentity(const std::string& engine_dir);
+absl::StatusOr<config::DataIdentity> PeekIdentity(const std::string& engine_dir,
+                                                  encryption::KeyRing* keys);
 
 // Reads the folder's identity, or takes a new id from PD and writes it.  FailedPrecondition, in
 // one sentence, when the folder belongs to another cluster or was created in another mode.

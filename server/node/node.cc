@@ -17,6 +17,7 @@
 #include "lib/metrics/process.h"
 #include "lib/rpc/library_log.h"
 #include "server/node/node_impl.h"
+#include "server/node/recovery_info.h"
 #include "server/raftstore/transport/snapshot_receiver.h"
 
 namespace tikv::server {
@@ -170,9 +171,12 @@ absl::Status Node::Impl::CheckOpenFilesLimit() const {
 }
 
 // Runs before anything is created or cleaned up in a directory that may be another store's.
-absl::Status Node::Impl::CheckExpectedIdentity() const {
+absl::Status Node::Impl::CheckExpectedIdentity() {
   if (command_.expected.empty()) return absl::OkStatus();
-  const auto found = PeekIdentity(RocksOptionsOf(config_, memory_limit_).dir);
+  ASSIGN_OR_RETURN(const auto keys,
+                   encryption::KeyRing::Load(&files_, &clock_, config_.storage.data_dir,
+                                             config_.security.encryption));
+  const auto found = PeekIdentity(RocksOptionsOf(config_, memory_limit_).dir, keys.get());
   if (!found.ok()) return ExplainOpen(found.status(), "cannot read the store's identity");
   if (found->empty()) {
     PosixFileSystem fs;
@@ -231,6 +235,9 @@ absl::Status Node::Impl::AwaitDisk(const std::function<bool()>& interrupted) {
 }
 
 absl::Status Node::Impl::OpenData() {
+  ASSIGN_OR_RETURN(keys_, encryption::KeyRing::Open(&files_, &clock_, config_.storage.data_dir,
+                                                    config_.security.encryption));
+  data_files_.emplace(&files_, keys_.get());
   if (absl::Status s = live_config_.WriteLast(); !s.ok()) {
     return ExplainOpen(s, "cannot save the configuration in the data directory");
   }
@@ -238,6 +245,7 @@ absl::Status Node::Impl::OpenData() {
   engine::RocksOptions options = RocksOptionsOf(config_, memory_limit_);
   options.write_summarizer = NewVersionSummarizer;
   options.tolerate_damage = true;
+  options.keys = keys_.get();
   if (config_.api() != ApiVersion::kV1) AddTtlFilter(&options);
   auto engine = engine::OpenRocksEngine(options);
   if (!engine.ok()) return ExplainOpen(engine.status(), "cannot open the storage engine");
@@ -247,6 +255,7 @@ absl::Status Node::Impl::OpenData() {
   raftlog::Options log_options = RaftLogOptionsOf(config_);
   log_options.observer = &disk_inspector_;
   log_options.clock = &clock_;
+  log_options.keys = keys_.get();
   auto raft_log =
       raftlog::RaftLog::Open(&log_files_, std::move(log_options), Random(EntropySeed(), "raftlog"));
   if (!raft_log.ok()) return ExplainOpen(raft_log.status(), "cannot open the raft log");
@@ -291,6 +300,8 @@ absl::Status Node::Impl::ConnectPd(const std::function<bool()>& interrupted) {
     durations.With({type}).Observe(std::chrono::duration<double>(took).count());
   });
   if (config_.api() == ApiVersion::kV2) pd_->AnnounceApiV2();
+  http::Router router;
+  std::unique_ptr<http::Server> waiting_server;
   for (;;) {
     const absl::Status status = Await<absl::Status>(
         [&](auto done) { pd_channel_->WaitForLeader(seconds(2), std::move(done)); });
@@ -299,6 +310,11 @@ absl::Status Node::Impl::ConnectPd(const std::function<bool()>& interrupted) {
              {"endpoints", fmt::format("{}", fmt::join(config_.pd.endpoints, ","))},
              {"error", status});
     if (interrupted()) return Cancelled("stopped while waiting for PD");
+    if (waiting_server != nullptr || config_.server.status_addr.empty()) continue;
+    // PD may be lost for good, and is rebuilt from what the stores know.
+    RegisterRecoveryInfo(&router, engine_.get(), nullptr, &clock_, &background_);
+    waiting_server = NewStatusServer(&router);
+    waiting_server->Listen(config_.server.status_addr).IgnoreError();  // Serve reports it.
   }
 }
 
@@ -331,7 +347,7 @@ absl::Status Node::Impl::StartRegions() {
   options.store = identity_.store;
   options.engine = engine_.get();
   options.log = raft_log_.get();
-  options.fs = &files_;
+  options.fs = &*data_files_;
   options.clock = &clock_;
   options.pd = &*pd_;
   options.streams = &streams_;
@@ -427,6 +443,7 @@ void Node::Impl::FollowConfig() {
     reporter_->SetInterval(config.raftstore.pd_store_heartbeat_tick_interval);
     ResizeReadPool(config);
     import_pool_.Resize(config.importer.num_threads, ThreadPool::Options().max_queued);
+    ResizeBackupPools(config);
     ConfigureTransactions(config);
     ConfigureQuota(config.quota);
     if (ttl_checker_) ttl_checker_->SetInterval(config.storage.ttl_check_poll_interval);
@@ -463,6 +480,9 @@ void Node::Impl::Stop() {
   calls_.EndTraces();
   if (server_ != nullptr) server_->Stop();
   if (status_server_ != nullptr) status_server_->Stop();
+  // Their tasks wait for the threads that are stopped below.
+  backup_pool_.Stop();
+  download_pool_.Stop();
   gc_strand_.Stop();
   resolver_strand_.Stop();
   completions_.Stop();

@@ -12,6 +12,7 @@
 
 #include "lib/base/await.h"
 #include "lib/diagnostics/diagnostics_service.h"
+#include "lib/encryption/encrypted_files.h"
 #include "lib/engine/rocks/rocks_engine.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
@@ -24,6 +25,7 @@
 #include "lib/raftlog/raft_log.h"
 #include "lib/rpc/server.h"
 #include "lib/rpc/stream_client.h"
+#include "server/backup/downloader.h"
 #include "server/importer/importer.h"
 #include "server/importer/peer_cleaner.h"
 #include "server/load/load_monitor.h"
@@ -83,7 +85,7 @@ class Node::Impl {
   absl::StatusOr<std::shared_ptr<log::Output>> OpenLog(const std::string& name) const;
   absl::Status StartSlowLog();
   absl::Status CheckOpenFilesLimit() const;
-  absl::Status CheckExpectedIdentity() const;
+  absl::Status CheckExpectedIdentity();
   absl::Status LockFolder();
   absl::Status AwaitDisk(const std::function<bool()>& interrupted);
   absl::Status OpenData();
@@ -102,8 +104,12 @@ class Node::Impl {
   void ConfigureTransactions(const NodeConfig& config);
   void RegisterGrpc();
   void RegisterImport();
+  void RegisterBackup();
+  void ResizeBackupPools(const NodeConfig& config);
+  UnversionedChangeReporter ChangeReporter();
   std::string ImportDir() const;
   void RegisterStatus();
+  std::unique_ptr<http::Server> NewStatusServer(http::Router* router);
   void SampleLoad();
   void FlushDeletedLocks();
   void WatchDisk(Duration pause);
@@ -149,6 +155,9 @@ class Node::Impl {
   std::atomic<DiskUsage> disk_usage_{DiskUsage::kNormal};  // Written by MeasureDisk only.
   std::array<uint64_t, 16> reported_{};                    // See AddLoad; on the PD strand.
   std::unique_ptr<FileLock> folder_lock_;
+  std::unique_ptr<encryption::KeyRing> keys_;  // Null without encryption.
+  std::optional<encryption::EncryptedFiles>
+      data_files_;  // For users' data outside of the engine and the Raft log.
   std::shared_ptr<TtlFilterFactory> ttl_filter_;
 
   // ---- threads ----
@@ -167,6 +176,8 @@ class Node::Impl {
   ThreadPool background_{{.name = "background",
                           .threads = std::max<size_t>(2, config_.server.background_thread_count)}};
   ThreadPool import_pool_{{.name = "sst-importer", .threads = config_.importer.num_threads}};
+  ThreadPool backup_pool_{{.name = "backup-worker"}};
+  ThreadPool download_pool_{{.name = "sst-download"}};
   // Which may take hours, and must not hold up what the regions need.
   ThreadPool compactions_{{.name = "compactions", .threads = 1}};
 
@@ -203,6 +214,9 @@ class Node::Impl {
   std::optional<StagingArea> staging_;
   std::optional<PeerCleaner> peer_cleaner_;
   std::optional<Importer> importer_;
+  std::optional<objstore::Connector> object_stores_;
+  std::optional<ExternalStorage> external_storage_;
+  std::optional<Downloader> downloader_;
   std::optional<TikvService> tikv_service_;
   HealthService health_;
   std::optional<Forwarder> forwarder_;

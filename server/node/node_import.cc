@@ -14,7 +14,8 @@ void Node::Impl::RegisterImport() {
   if (config_.raftstore.capacity.bytes != 0) capacity = config_.raftstore.capacity.bytes;
   // TiDB stages up to 1 GiB per file.
   const uint64_t max_staged_bytes = std::max<uint64_t>(capacity / 10, uint64_t{2} << 30);
-  staging_.emplace(&files_, &clock_, ImportDir(), StagingLimits{.max_bytes = max_staged_bytes});
+  staging_.emplace(&*data_files_, &clock_, ImportDir(),
+                   StagingLimits{.max_bytes = max_staged_bytes});
   peer_cleaner_.emplace(identity_.store, regions_.get(), &*pd_, &channels_);
 
   const auto writer_options = [this] {
@@ -23,9 +24,13 @@ void Node::Impl::RegisterImport() {
         .max_key_bytes = config_.storage.max_key_size,
         .max_entry_bytes = live_config_.Get()->raftstore.raft_entry_max_size.bytes};
   };
-  importer_.emplace(ImporterDependencies{&*staging_, regions_.get(), &clock_, &import_pool_,
-                                         &completions_, writer_options,
-                                         std::bind_front(&PeerCleaner::Clear, &*peer_cleaner_)});
+  const auto tables = [this]() -> TableFactory {
+    if (!feature_gate_->allows_tables()) return nullptr;
+    return std::bind_front(&engine::RocksKvEngine::NewSstStream, engine_.get());
+  };
+  importer_.emplace(ImporterDependencies{
+      &*staging_, regions_.get(), &clock_, &import_pool_, &completions_, writer_options,
+      std::bind_front(&PeerCleaner::Clear, &*peer_cleaner_), tables});
   importer_->StartExpiry();
   RegisterImportService(
       server_.get(),
@@ -36,7 +41,8 @@ void Node::Impl::RegisterImport() {
        .clock = &clock_,
        .pool = &import_pool_,
        .disk_full = [this] { return disk_usage_ != DiskUsage::kNormal; },
-       .max_batch_bytes = config_.raftstore.raft_entry_max_size.bytes + (size_t{8} << 20)});
+       .max_batch_bytes = config_.raftstore.raft_entry_max_size.bytes + (size_t{8} << 20),
+       .report_change = ChangeReporter()});
 }
 
 std::string Node::Impl::ImportDir() const {

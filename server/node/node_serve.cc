@@ -10,6 +10,7 @@
 #include "server/node/config_service.h"
 #include "server/node/heap_profile.h"
 #include "server/node/node_impl.h"
+#include "server/node/recovery_info.h"
 #include "server/service/destroy_range.h"
 #include "server/service/safe_ts_service.h"
 
@@ -44,6 +45,7 @@ absl::Status Node::Impl::Serve() {
   ConfigureQuota(config_.quota);
   RegisterGrpc();
   RegisterImport();
+  RegisterBackup();
   RegisterStatus();
   if (const auto port = server_->Listen(config_.server.addr); !port.ok()) {
     return ExplainListen(port.status(), config_.server.addr, "--addr");
@@ -110,7 +112,8 @@ void Node::Impl::RegisterGrpc() {
   deps.load = &load_sampler_;
   tikv_service_.emplace(deps, regions_.get());
   tikv_service_->Register(server_.get());
-  RegisterDestroyRange(server_.get(), &*gate_, engine_.get(), &background_);
+  RegisterDestroyRange(server_.get(), &*gate_, engine_.get(), &background_, ChangeReporter());
+  transactions_->commands.ReportRangeDeletions(ChangeReporter());
   transactions_->deadlocks.Register(server_.get(), config_.storage.max_key_size);
   RegisterSafeTs(server_.get(), &transactions_->resolver);
   health_.Register(server_.get());
@@ -160,8 +163,13 @@ void Node::Impl::RegisterStatus() {
       &clock_, [&seconds](const std::string& method, const std::string& path, Duration took) {
         seconds.With({method, path}).Observe(std::chrono::duration<double>(took).count());
       });
+  RegisterRecoveryInfo(&router_, engine_.get(), &transactions_->storage, &clock_, &background_);
+  status_server_ = NewStatusServer(&router_);
+}
+
+std::unique_ptr<http::Server> Node::Impl::NewStatusServer(http::Router* router) {
   if (!config_.security.cert_allowed_cn.empty()) {
-    router_.Intercept([this](http::Request& request, std::unique_ptr<http::Responder>& responder) {
+    router->Intercept([this](http::Request& request, std::unique_ptr<http::Responder>& responder) {
       return RefuseStranger(request, responder);
     });
   }
@@ -174,7 +182,7 @@ void Node::Impl::RegisterStatus() {
   options.tls.ca_path = config_.security.ca_path;
   options.tls.cert_path = config_.security.cert_path;
   options.tls.key_path = config_.security.key_path;
-  status_server_ = std::make_unique<http::Server>(options, &router_);
+  return std::make_unique<http::Server>(options, router);
 }
 
 // Whose name is not on the list may only look at what monitoring needs.

@@ -8,6 +8,7 @@
 #include "lib/base/status.h"
 #include "lib/config/command_line.h"
 #include "lib/config/config.h"
+#include "lib/encryption/key_ring.h"
 #include "lib/env/posix/environment.h"
 #include "lib/env/posix/file_system.h"
 #include "lib/env/posix/machine.h"
@@ -185,6 +186,11 @@ CommandLine ParseCommandLine(int argc, char** argv) {
   for (std::string& sentence : out.config.Adjustments())
     out.warnings.push_back(std::move(sentence));
   if (flags.config_check) {
+    if (const encryption::Config& wanted = out.config.security.encryption;
+        wanted.method() != encryption::Method::kPlaintext) {
+      const auto key = encryption::ReadKeyFile(&files, wanted.master_key.path);
+      if (!key.ok()) return Ended(Action::kFail, std::string(Message(key.status())) + "\n");
+    }
     std::string text;
     for (const std::string& warning : out.warnings) text += "warning: " + warning + "\n";
     return Ended(Action::kPrint, text + "the configuration is valid\n");

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/status.h"
+#include "lib/pdchannel/pd_recovery.h"
 #include "server/node/disk_watch.h"
 
 namespace tikv::server {
@@ -13,6 +14,7 @@ namespace {
 constexpr Duration kRetry = std::chrono::seconds(1);
 // Writes may be waiting for the replication state that the next answer brings.
 constexpr Duration kDrInterval = std::chrono::seconds(1);
+constexpr Duration kRecoveryInterval = std::chrono::milliseconds(250);
 
 // The code alone could also mean a cluster that is not bootstrapped.
 bool SaysTombstone(const absl::Status& status) {
@@ -112,8 +114,13 @@ void StoreReporter::Send(pdpb::StoreHeartbeatRequest heartbeat, size_t regions) 
     stats_due_ = deps_.clock->Now() + interval_.load();
   }
   *heartbeat.mutable_stats() = stats_;
-  deps_.pd->StoreHeartbeat(std::move(heartbeat), [this, sent = deps_.clock->Now()](
-                                                     const auto& reply) { OnReply(reply, sent); });
+  const uint64_t page = recovery_.AddReport(&heartbeat);
+  deps_.pd->StoreHeartbeat(std::move(heartbeat),
+                           [this, page, sent = deps_.clock->Now()](const auto& reply) {
+                             if (reply.ok() && !stopped_)
+                               recovery_.OnReply(page, reply->recovery_plan());
+                             OnReply(reply, sent);
+                           });
 }
 
 void StoreReporter::OnReply(const absl::StatusOr<pdpb::StoreHeartbeatResponse>& reply,
@@ -123,6 +130,9 @@ void StoreReporter::OnReply(const absl::StatusOr<pdpb::StoreHeartbeatResponse>& 
     return deps_.on_removed();
   }
   if (stopped_) return;
+  if (!reply.ok() && Message(reply.status()).ends_with(pdchannel::kRegisterAgain) &&
+      deps_.pd->cluster_id() == cluster_)
+    return Register();
   if (reply.ok()) {
     FollowReplicationMode(reply->replication_status(), sent);
   } else {
@@ -130,6 +140,7 @@ void StoreReporter::OnReply(const absl::StatusOr<pdpb::StoreHeartbeatResponse>& 
   }
   Duration pause = std::exchange(report_again_, false) ? Duration() : interval_.load();
   if (replication_.dr_auto_sync()) pause = std::min(pause, kDrInterval);
+  if (reply.ok() && reply->has_recovery_plan()) pause = std::min(pause, kRecoveryInterval);
   next_report_ = Later(pause, &StoreReporter::Report);
 }
 

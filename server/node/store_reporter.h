@@ -12,6 +12,7 @@
 #include "lib/log/logger.h"
 #include "lib/metrics/metrics.h"
 #include "lib/raftlog/raft_log.h"
+#include "server/node/recovery_agent.h"
 #include "server/node/replication_mode.h"
 #include "server/pdclient/pd_client.h"
 #include "server/raftstore/store/raft_store.h"
@@ -74,6 +75,7 @@ class StoreReporter {
 
   const ReporterDependencies deps_;
   const metapb::Store store_;
+  const ClusterId cluster_ = deps_.pd->cluster_id();
   const std::string data_dir_;
   const uint64_t capacity_;
   ReplicationMode replication_{deps_.files, data_dir_};
@@ -85,6 +87,7 @@ class StoreReporter {
   MonotonicTime stats_due_;  // Heartbeats before then repeat `stats_`.
   TimerId next_report_ = TimerId::kNone;
   bool report_again_ = false;  // ReportNow came while a report was under way.
+  RecoveryAgent recovery_{deps_.regions, deps_.strand, deps_.log};
   std::atomic<bool> stopped_{false};
   std::atomic<bool> leaving_{false};
   std::atomic<bool> connected_{false};

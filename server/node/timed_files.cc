@@ -53,7 +53,7 @@ class TimedFile final : public File {
 
 absl::StatusOr<std::unique_ptr<File>> TimedFiles::Open(const std::string& path,
                                                        OpenOptions options) {
-  ASSIGN_OR_RETURN(std::unique_ptr<File> file, files_->Open(path, options));
+  ASSIGN_OR_RETURN(std::unique_ptr<File> file, FileSystemWrapper::Open(path, options));
   return std::make_unique<TimedFile>(std::move(file), clock_, observer_);
 }
 

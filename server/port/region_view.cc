@@ -56,9 +56,9 @@ absl::StatusOr<bool> RegionView::Get(engine::Cf cf, std::string_view key,
   return reader_->Get(cf, data_key.view(), value, options);
 }
 
-std::unique_ptr<engine::Iterator> RegionView::NewIterator(engine::Cf cf, std::string_view lower,
-                                                          std::string_view upper,
-                                                          const engine::ReadOptions& read) const {
+std::unique_ptr<engine::Iterator> RegionView::NewIterator(
+    engine::Cf cf, std::string_view lower, std::string_view upper, const engine::ReadOptions& read,
+    const engine::SummaryFilter* needs_file) const {
   std::string_view end = region_->end;
   if (!upper.empty() && (end.empty() || upper < end)) end = upper;
   engine::IteratorOptions options;
@@ -66,6 +66,7 @@ std::unique_ptr<engine::Iterator> RegionView::NewIterator(engine::Cf cf, std::st
   options.upper = DataEndKey(end);
   options.fill_cache = read.fill_cache;
   options.cache_only = read.cache_only;
+  options.needs_file = needs_file;
   return reader_->NewIterator(cf, std::move(options));
 }
 

@@ -89,9 +89,10 @@ class RegionView {
 
   // Iterates over [lower, upper) within the region ("" = the region's bound).  Its keys are data
   // keys ('z' + key); seek targets too (server/codec/keys.h).
-  std::unique_ptr<engine::Iterator> NewIterator(engine::Cf cf, std::string_view lower,
-                                                std::string_view upper,
-                                                const engine::ReadOptions& options = {}) const;
+  std::unique_ptr<engine::Iterator> NewIterator(
+      engine::Cf cf, std::string_view lower, std::string_view upper,
+      const engine::ReadOptions& options = {},
+      const engine::SummaryFilter* needs_file = nullptr) const;
 
  private:
   std::shared_ptr<const RegionRange> region_;

@@ -48,7 +48,7 @@ std::optional<WriteOperation> WriteOperation::Take(std::string_view* encoded) {
   const auto key = ReadDataKey(encoded);
   if (family > static_cast<uint8_t>(engine::Cf::kWrite) || !key.has_value()) return std::nullopt;
   std::optional<std::string_view> value;
-  if (kind == kPut) value = ReadBytes(encoded);
+  if (kind == kPut || kind == kIngest) value = ReadBytes(encoded);
   if (kind == kDelete) value.emplace();
   if (kind == kDeleteRange) value = ReadDataKey(encoded);
   if (!value.has_value() || (kind == kDeleteRange && *value <= *key)) return std::nullopt;
@@ -80,6 +80,18 @@ void WriteCommand::DeleteRange(engine::Cf cf, std::string_view start, std::strin
   Extend(start, end, true);
 }
 
+void WriteCommand::Ingest(engine::Cf cf, std::string_view first, std::string_view last,
+                          std::string_view table) {
+  CHECK(empty() || has_tables_);
+  CHECK(cf != engine::Cf::kLock) << "observers would miss the locks";
+  has_puts_ = has_tables_ = true;
+  AppendKind(&encoded_, kIngest, cf);
+  AppendDataKey(&encoded_, first);
+  PutVarint(&encoded_, table.size());
+  encoded_.append(table);
+  Extend(first, last, false);
+}
+
 void WriteCommand::Extend(std::string_view first, std::string_view last, bool last_is_end) {
   ++operations_;
   const bool fresh = !has_keys_;
@@ -97,7 +109,7 @@ absl::Status WriteCommand::AppendTo(std::string_view encoded, engine::WriteBatch
   const auto mark = batch->Here();
   while (!encoded.empty()) {
     const std::optional<WriteOperation> op = WriteOperation::Take(&encoded);
-    if (!op.has_value()) {
+    if (!op.has_value() || op->kind == kIngest) {
       batch->RollBackTo(mark);
       return InvalidArgument("malformed write command, {} bytes from its end", encoded.size());
     }

@@ -2,9 +2,10 @@
 // decoded the request, into the bytes that the Raft entry carries.
 //
 // Format: operations one after the other, each
-//   1 byte   kind (low 4 bits: 1 put, 2 delete, 3 delete range), column family (high 4 bits)
+//   1 byte   kind (low 4 bits: 1 put, 2 delete, 3 delete range, 4 ingest), column family (high 4)
 //   varint   length of the data key, then the data key ('z' + key)
-//   varint   put: length of the value, value; delete range: length of the data end key, end key
+//   varint   put: length of the value, value; delete range: length of the data end key, end key;
+//            ingest: length of the table file, the file, whose first key is the data key
 #pragma once
 
 #include <absl/status/status.h>
@@ -24,7 +25,7 @@ namespace tikv::server {
 
 // One operation of an encoded command.  Its views point into the command.
 struct WriteOperation {
-  enum Kind : uint8_t { kPut = 1, kDelete = 2, kDeleteRange = 3 };
+  enum Kind : uint8_t { kPut = 1, kDelete = 2, kDeleteRange = 3, kIngest = 4 };
 
   // Takes one from the front of *encoded; nullopt at the end, or when the bytes make no sense.
   static std::optional<WriteOperation> Take(std::string_view* encoded);
@@ -42,6 +43,10 @@ class WriteCommand {
   void Delete(engine::Cf cf, std::string_view key);
   // [start, end).  REQUIRES: `end` is not empty, start < end.
   void DeleteRange(engine::Cf cf, std::string_view start, std::string_view end);
+  // Adds a table file of the engine, which holds the data keys of `first` to `last`.  Tables become
+  // visible one by one, in order.  REQUIRES: the command has nothing but tables, and every store
+  // knows them (format 7).
+  void Ingest(engine::Cf cf, std::string_view first, std::string_view last, std::string_view table);
 
   bool empty() const { return encoded_.empty(); }
   size_t byte_size() const { return encoded_.size(); }
@@ -54,6 +59,7 @@ class WriteCommand {
   bool last_is_end() const { return last_is_end_; }
   // Whether it only removes: such commands are taken on a disk that is almost full.
   bool only_deletes() const { return !has_puts_; }
+  bool has_tables() const { return has_tables_; }
   size_t operations() const { return operations_; }
 
   // When not 0, the command is proposed in exactly this term or refused with NotLeader: the
@@ -74,6 +80,7 @@ class WriteCommand {
   bool has_keys_ = false;
   bool last_is_end_ = false;
   bool has_puts_ = false;
+  bool has_tables_ = false;
   size_t operations_ = 0;
 };
 

@@ -32,7 +32,7 @@ absl::Status Destroy(const UnsafeDestroyRangeRequest& request, const RequestGate
 }  // namespace
 
 void RegisterDestroyRange(rpc::Server* server, const RequestGate* gate, engine::KvEngine* engine,
-                          TaskRunner* background) {
+                          TaskRunner* background, const UnversionedChangeReporter& report_change) {
   using Responder = rpc::Responder<UnsafeDestroyRangeResponse>;
   rpc::Unary<UnsafeDestroyRangeRequest, UnsafeDestroyRangeResponse>(
       *server, "/tikvpb.Tikv/UnsafeDestroyRange",
@@ -46,7 +46,13 @@ void RegisterDestroyRange(rpc::Server* server, const RequestGate* gate, engine::
         constexpr size_t kMaxRequestBytes = 32 << 10;
         if (request.ByteSizeLong() > kMaxRequestBytes)
           return answer("the start or end key is too long");
-        if (!background->TryPost([=] { answer(Message(Destroy(request, *gate, engine))); })) {
+        const auto destroy = [=] {
+          if (const absl::Status s = Destroy(request, *gate, engine); !s.ok())
+            return answer(Message(s));
+          report_change(
+              [answer](const RegionError& error) { answer(error ? error.message() : ""); });
+        };
+        if (!background->TryPost(destroy)) {
           answer("gc worker is busy");
         }
       });

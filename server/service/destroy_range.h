@@ -6,11 +6,12 @@
 #include "lib/env/executor.h"
 #include "lib/rpc/server.h"
 #include "server/service/request_gate.h"
+#include "server/service/unversioned_change.h"
 
 namespace tikv::server {
 
 // All must outlive the server; the work is done on `background`.
 void RegisterDestroyRange(rpc::Server* server, const RequestGate* gate, engine::KvEngine* engine,
-                          TaskRunner* background);
+                          TaskRunner* background, const UnversionedChangeReporter& report_change);
 
 }  // namespace tikv::server

@@ -297,11 +297,16 @@ void ServeIngest(const ImportDeps& deps, const kvrpcpb::Context& context,
                  std::vector<sst::SSTMeta> files, rpc::Responder<sst::IngestResponse> responder) {
   if (absl::Status s = deps->gate->CheckCluster(context); !s.ok()) return responder.Fail(s);
   const auto cancelled = [call = responder.context()] { return call.cancelled(); };
+  auto reply = [responder = std::move(responder)](RegionError error) mutable {
+    sst::IngestResponse response;
+    response.set_allocated_error(error.Release());
+    responder.Reply(response);
+  };
+  const bool is_probe = files.empty();
   deps->importer->Ingest(deps->gate->Header(context), std::move(files), cancelled,
-                         [responder = std::move(responder)](RegionError error) mutable {
-                           sst::IngestResponse response;
-                           response.set_allocated_error(error.Release());
-                           responder.Reply(response);
+                         [deps, is_probe, reply = std::move(reply)](RegionError error) mutable {
+                           error || is_probe ? reply(std::move(error))
+                                             : deps->report_change(std::move(reply));
                          });
 }
 
@@ -376,8 +381,8 @@ void AddImportControlCalls(rpc::Server* server, Importer* importer) {
       server, "SuspendImportRPC", [importer](const auto& request, auto responder) {
         responder.Finish(ServeSuspend(importer, request));
       });
-  // These ask compactions to keep a range clear for ingested table files.  Replayed writes do not
-  // depend on the layout of the engine's files, so there is nothing to prepare.
+  // These ask compactions to keep a range clear for ingested table files.  That only saves later
+  // compactions, and the engine has no such setting.
   const auto acknowledge = [](const auto& request, auto responder) {
     if (request.range().start() < request.range().end()) return responder.Reply({});
     responder.Fail(InvalidArgument("the range's start must be less than its end"));
@@ -389,16 +394,16 @@ void AddImportControlCalls(rpc::Server* server, Importer* importer) {
 }
 
 void AddUnsupportedImportCalls(rpc::Server* server) {
-  for (const char* method : {"Upload", "Download", "BatchDownload", "BatchDownloadLatestMVCC",
-                             "SetDownloadSpeedLimit", "Apply", "Compact"}) {
-    server->RegisterStream(
-        ImportPath(method), [method](rpc::ServerStream stream, const rpc::CallContext&) {
-          stream.Finish(Unimplemented(
-              "ImportSST.{} is not supported: this store imports data only through Write or "
-              "RawWrite, followed by Ingest or MultiIngest",
-              method));
-          return std::unique_ptr<rpc::StreamHandler>();
-        });
+  for (const char* method :
+       {"Upload", "BatchDownload", "BatchDownloadLatestMVCC", "Apply", "Compact"}) {
+    server->RegisterStream(ImportPath(method), [method](rpc::ServerStream stream,
+                                                        const rpc::CallContext&) {
+      stream.Finish(Unimplemented(
+          "ImportSST.{} is not supported: this store imports data only through Download, Write or "
+          "RawWrite, followed by Ingest or MultiIngest",
+          method));
+      return std::unique_ptr<rpc::StreamHandler>();
+    });
   }
 }
 

@@ -27,4 +27,16 @@ void TxnCommands::TellTime(const RequestTrace& trace, kvrpcpb::ExecDetailsV2* de
       static_cast<uint64_t>(took.count()));
 }
 
+Callback<kvrpcpb::DeleteRangeResponse> TxnCommands::AfterReport(
+    Callback<kvrpcpb::DeleteRangeResponse> done) {
+  return [this, done = std::move(done)](kvrpcpb::DeleteRangeResponse response) mutable {
+    if (response.has_region_error() || !response.error().empty())
+      return std::move(done)(std::move(response));
+    report_change_([response, done = std::move(done)](RegionError error) mutable {
+      response.set_allocated_region_error(error.Release());
+      std::move(done)(std::move(response));
+    });
+  };
+}
+
 }  // namespace tikv::server

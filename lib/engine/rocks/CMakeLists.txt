@@ -1,9 +1,9 @@
 tikv_library(NAME lib_engine_rocks
   SOURCES activity.cc damaged_blocks.cc damaged_files.cc garbage_index.cc garbage_spans.cc hooks.cc
-          ingester.cc iterator.cc options.cc peek.cc
+          env.cc ingester.cc iterator.cc options.cc peek.cc portable_table.cc sst_writer.cc
           properties.cc reclaimer.cc rocks_engine.cc row_cache.cc status.cc summarized_files.cc
           suspect_files.cc wal_holes.cc
-  DEPS lib_engine tikv_rocksdb absl::inlined_vector)
+  DEPS lib_encryption lib_engine tikv_rocksdb absl::inlined_vector)
 tikv_test(NAME lib_engine_rocks_test SLOW "ReclaimerTest.Frees*Values*:ReclaimerTest.Frees*Key*"
   SOURCES assumptions_test.cc damaged_files_test.cc ingester_test.cc
           reclaimer_test.cc rocks_engine_test.cc row_cache_test.cc snapshot_tickets_test.cc

@@ -10,6 +10,8 @@
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
+#include "lib/encryption/crypto.h"
+#include "lib/engine/rocks/env.h"
 #include "lib/engine/rocks/iterator.h"
 #include "lib/engine/rocks/status.h"
 
@@ -39,10 +41,12 @@ std::optional<BlockPlace> MismatchedBlock(const rocksdb::Status& status) {
   return place;
 }
 
-// A block of zeros has no restart points, which RocksDB reads as no entries.  The trailer is the
+// A block that ends in four zeros has no restart points, which RocksDB reads as no entries.  The
+// rest is random: known bytes would give away the key stream of the old block.  The trailer is the
 // compression type, 0 for none, and the low half of the checksum.
 std::string EmptyBlock(uint64_t size) {
-  std::string block(size + 1, '\0');
+  std::string block = encryption::SecureRandom(size - std::min<uint64_t>(size, 4));
+  block.resize(size + 1);
   PutLittle32(&block, static_cast<uint32_t>(XXH3_64bits(block.data(), size)));
   return block;
 }
@@ -80,10 +84,11 @@ class TableScan {
 
 }  // namespace
 
-absl::StatusOr<std::optional<BlockDamage>> FindDamagedBlocks(const std::string& path,
+absl::StatusOr<std::optional<BlockDamage>> FindDamagedBlocks(rocksdb::Env* env,
+                                                             const std::string& path,
                                                              const KeyRange& whole) {
   CHECK_LT(whole.begin, whole.end);
-  rocksdb::SstFileReader reader{rocksdb::Options()};
+  rocksdb::SstFileReader reader(OptionsWith(env));
   const rocksdb::Status opened = reader.Open(path);
   if (opened.IsCorruption()) return BlockDamage{.range = whole};
   RETURN_IF_ERROR(FromRocks(opened, "verify " + path));
@@ -100,17 +105,16 @@ absl::StatusOr<std::optional<BlockDamage>> FindDamagedBlocks(const std::string& 
   return BlockDamage{.range = std::move(range), .blankable = true};
 }
 
-absl::StatusOr<bool> BlankDamagedBlocks(const std::string& path, const KeyRange& whole,
-                                        const KeyRange& allowed) {
-  rocksdb::SstFileReader reader{rocksdb::Options()};
+absl::StatusOr<bool> BlankDamagedBlocks(rocksdb::Env* env, const std::string& path,
+                                        const KeyRange& whole, const KeyRange& allowed) {
+  rocksdb::SstFileReader reader(OptionsWith(env));
   RETURN_IF_ERROR(FromRocks(reader.Open(path), "open " + path));
   TableScan forward(&reader, /*forward=*/true), backward(&reader, /*forward=*/false);
   const std::optional<BlockPlace> last = MismatchedBlock(backward.Run());
   if (!last || backward.Bound(whole) > allowed.end) return false;
 
   std::unique_ptr<rocksdb::RandomRWFile> file;
-  RETURN_IF_ERROR(
-      FromRocks(rocksdb::Env::Default()->NewRandomRWFile(path, &file, {}), "open " + path));
+  RETURN_IF_ERROR(FromRocks(env->NewRandomRWFile(path, &file, {}), "open " + path));
   uint64_t blanked_to = 0;
   for (rocksdb::Status read = forward.Run(); !read.ok(); read = forward.Run()) {
     const std::optional<BlockPlace> block = MismatchedBlock(read);

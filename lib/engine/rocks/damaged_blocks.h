@@ -7,6 +7,7 @@
 #include <string>
 
 #include "lib/engine/engine.h"
+#include "lib/engine/rocks/env.h"
 
 namespace tikv::engine {
 
@@ -20,14 +21,15 @@ struct BlockDamage {
 };
 
 // Reads the file past all of RocksDB's caches; nullopt if it is intact.  `whole` is its key range.
-absl::StatusOr<std::optional<BlockDamage>> FindDamagedBlocks(const std::string& path,
+absl::StatusOr<std::optional<BlockDamage>> FindDamagedBlocks(rocksdb::Env* env,
+                                                             const std::string& path,
                                                              const KeyRange& whole);
 
 // Overwrites each damaged data block with an empty one of the same size, durably, so that the rest
 // of the file can be read and compacted.  RocksDB has no other way out: it cannot drop a file from
 // level 0, nor part of a file.  Stops before the first damaged block that may hold keys outside
 // `allowed`, and returns false then.
-absl::StatusOr<bool> BlankDamagedBlocks(const std::string& path, const KeyRange& whole,
-                                        const KeyRange& allowed);
+absl::StatusOr<bool> BlankDamagedBlocks(rocksdb::Env* env, const std::string& path,
+                                        const KeyRange& whole, const KeyRange& allowed);
 
 }  // namespace tikv::engine

@@ -83,7 +83,7 @@ std::map<std::string, rocksdb::LiveFileMetaData> DamagedFiles::LiveFiles() const
 void DamagedFiles::Verify(const rocksdb::LiveFileMetaData& live, const std::string& error) {
   const std::string& name = live.relative_filename;
   const KeyRange whole{live.smallestkey, live.largestkey + '\0'};
-  const auto found = FindDamagedBlocks(PathOf(name), whole).value_or(std::nullopt);
+  const auto found = FindDamagedBlocks(db_->GetEnv(), PathOf(name), whole).value_or(std::nullopt);
   if (!found && ++unconfirmed_[name] <= kMaxUnconfirmed) return Forget(name);
   const BlockDamage damage = found.value_or(BlockDamage{.range = whole});
 
@@ -102,7 +102,7 @@ void DamagedFiles::Verify(const rocksdb::LiveFileMetaData& live, const std::stri
 absl::StatusOr<bool> DamagedFiles::Blank(const DamagedFile& file) {
   // Whatever comes of it, the next Survey has to look at the file anew.
   const auto verified = verified_.extract(file.name);
-  return BlankDamagedBlocks(PathOf(file.name), verified.mapped().whole, file.range);
+  return BlankDamagedBlocks(db_->GetEnv(), PathOf(file.name), verified.mapped().whole, file.range);
 }
 
 absl::StatusOr<bool> DamagedFiles::Drop(const DamagedFile& file) {

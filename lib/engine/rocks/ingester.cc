@@ -7,6 +7,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
+#include "lib/engine/rocks/env.h"
 #include "lib/engine/rocks/iterator.h"
 #include "lib/engine/rocks/status.h"
 
@@ -17,10 +18,11 @@ bool RequiresFlush(const rocksdb::Status& status) {
   return status.IsInvalidArgument() && status.ToString().ends_with("requires flush");
 }
 
-absl::StatusOr<uint64_t> UncompressedBytes(const std::vector<std::string>& paths) {
+absl::StatusOr<uint64_t> UncompressedBytes(rocksdb::Env* env,
+                                           const std::vector<std::string>& paths) {
   uint64_t bytes = 0;
   for (const std::string& path : paths) {
-    rocksdb::SstFileReader reader{rocksdb::Options()};
+    rocksdb::SstFileReader reader(OptionsWith(env));
     RETURN_IF_ERROR(FromRocks(reader.Open(path), "read " + path));
     const auto properties = reader.GetTableProperties();
     bytes += properties->raw_key_size + properties->raw_value_size;
@@ -46,7 +48,7 @@ absl::Status Ingester::Ingest(rocksdb::ColumnFamilyHandle* cf,
   CHECK(!paths.empty());
   rocksdb::Status linked = Link(cf, paths, /*may_flush=*/false);
   if (RequiresFlush(linked)) {
-    ASSIGN_OR_RETURN(const uint64_t bytes, UncompressedBytes(paths));
+    ASSIGN_OR_RETURN(const uint64_t bytes, UncompressedBytes(db_->GetEnv(), paths));
     if (bytes <= kMaxCopiedBytes) return Copy(cf, paths);
     rocksdb::FlushOptions flush;
     flush.allow_write_stall = true;  // Or it would wait for compactions, without a bound.
@@ -84,7 +86,7 @@ absl::Status Ingester::Copy(rocksdb::ColumnFamilyHandle* cf,
   rocksdb::WriteBatch batch;
   uint64_t bytes = 0;
   for (const std::string& path : paths) {
-    rocksdb::SstFileReader reader{rocksdb::Options()};
+    rocksdb::SstFileReader reader(OptionsWith(db_->GetEnv()));
     RETURN_IF_ERROR(FromRocks(reader.Open(path), "read " + path));
     const std::unique_ptr<rocksdb::Iterator> it = reader.NewTableIterator();
     for (it->SeekToFirst(); it->Valid(); it->Next()) {

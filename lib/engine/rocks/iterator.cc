@@ -7,6 +7,7 @@
 
 #include "lib/base/status.h"
 #include "lib/engine/rocks/activity.h"
+#include "lib/engine/rocks/summarized_files.h"
 #include "lib/engine/rocks/suspect_files.h"
 
 namespace tikv::engine {
@@ -36,6 +37,8 @@ class RocksIterator final : public Iterator {
     rocksdb::ReadOptions read;
     read.snapshot = snapshot;
     read.table_filter = std::move(filter);
+    if (options_.needs_file != nullptr)
+      read.table_filter = std::bind_front(NeedsTable, std::cref(*options_.needs_file));
     read.fill_cache = options_.fill_cache;
     read.read_tier = Tier(options_.cache_only);
     // A long row of deleted keys keeps the caller as long as a disk does.

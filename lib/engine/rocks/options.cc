@@ -120,6 +120,8 @@ rocksdb::DBOptions ToDbOptions(const RocksOptions& options) {
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
   db.max_log_file_size = 16 << 20;
+  // The log is not encrypted, and its notes on compactions have keys in them.
+  if (options.keys != nullptr) db.info_log_level = rocksdb::WARN_LEVEL;
   db.keep_log_file_num = 4;
   db.statistics = rocksdb::CreateDBStatistics();
   db.statistics->set_stats_level(rocksdb::StatsLevel::kExceptHistogramOrTimers);

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "lib/base/status.h"
+#include "lib/engine/rocks/env.h"
 #include "lib/engine/rocks/status.h"
 
 namespace tikv::engine {
@@ -23,12 +24,13 @@ class SkipWal : public rocksdb::WalFilter {
   const char* Name() const override { return "SkipWal"; }
 };
 
-absl::StatusOr<std::optional<std::string>> GetReadOnly(const std::string& dir,
+absl::StatusOr<std::optional<std::string>> GetReadOnly(rocksdb::Env* env, const std::string& dir,
                                                        const std::string& family,
                                                        std::string_view key,
                                                        rocksdb::WalFilter* filter) {
   rocksdb::DBOptions options;
   options.wal_filter = filter;
+  options.env = env;
   options.max_open_files = 20;  // By default every table file would be opened.
   options.skip_stats_update_on_db_open = true;
   std::vector<rocksdb::ColumnFamilyDescriptor> families(1);  // The default one is required.
@@ -63,9 +65,12 @@ absl::Status CheckNoDatabaseFiles(const std::string& dir) {
 }
 
 absl::StatusOr<std::optional<std::string>> PeekWriteOnceKey(const std::string& dir, Cf cf,
-                                                            std::string_view key) {
+                                                            std::string_view key,
+                                                            encryption::KeyRing* keys) {
+  const std::unique_ptr<rocksdb::Env> env = NewEnv(keys);
   std::vector<std::string> names;
-  const rocksdb::Status listed = rocksdb::DB::ListColumnFamilies({}, dir, &names);
+  const rocksdb::Status listed =
+      rocksdb::DB::ListColumnFamilies(OptionsWith(env.get()), dir, &names);
   if (listed.IsPathNotFound() || listed.IsNotFound()) {
     RETURN_IF_ERROR(CheckNoDatabaseFiles(dir));
     return std::nullopt;
@@ -74,9 +79,10 @@ absl::StatusOr<std::optional<std::string>> PeekWriteOnceKey(const std::string& d
   const std::string family(CfName(cf));
   if (std::ranges::count(names, family) == 0) return std::nullopt;
   SkipWal skip;
-  absl::StatusOr<std::optional<std::string>> flushed = GetReadOnly(dir, family, key, &skip);
+  absl::StatusOr<std::optional<std::string>> flushed =
+      GetReadOnly(env.get(), dir, family, key, &skip);
   if (flushed.ok() && flushed->has_value()) return flushed;
-  return GetReadOnly(dir, family, key, nullptr);
+  return GetReadOnly(env.get(), dir, family, key, nullptr);
 }
 
 }  // namespace tikv::engine

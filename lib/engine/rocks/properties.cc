@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "lib/base/status.h"
+#include "lib/engine/rocks/env.h"
 #include "lib/engine/rocks/status.h"
 
 namespace tikv::engine {
@@ -96,8 +97,8 @@ void AddProperties(rocksdb::DB* db, const Handles& handles, std::vector<EngineSt
 }
 
 absl::StatusOr<std::shared_ptr<const rocksdb::TableProperties>> ReadTableProperties(
-    const std::string& path) {
-  rocksdb::SstFileReader reader{rocksdb::Options()};
+    rocksdb::Env* env, const std::string& path) {
+  rocksdb::SstFileReader reader(OptionsWith(env));
   const rocksdb::Status s = reader.Open(path);
   if (s.IsPathNotFound()) return nullptr;
   RETURN_IF_ERROR(FromRocks(s, "read " + path));

@@ -19,6 +19,6 @@ void AddProperties(rocksdb::DB* db, const Handles& handles, std::vector<EngineSt
 
 // Of the table file at `path`; null if a compaction has deleted it.
 absl::StatusOr<std::shared_ptr<const rocksdb::TableProperties>> ReadTableProperties(
-    const std::string& path);
+    rocksdb::Env* env, const std::string& path);
 
 }  // namespace tikv::engine

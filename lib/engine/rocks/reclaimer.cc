@@ -108,7 +108,7 @@ bool Reclaimer::MemtablesHoldGarbage(bool expiring) const {
 
 absl::StatusOr<bool> Reclaimer::ReclaimFile(const GarbageIndex::File& file, uint64_t now) {
   if (db_->GetOptions(Handle(file.cf)).disable_auto_compactions) return false;
-  ASSIGN_OR_RETURN(const auto properties, ReadTableProperties(file.path));
+  ASSIGN_OR_RETURN(const auto properties, ReadTableProperties(db_->GetEnv(), file.path));
   const std::vector<GarbageSpan> spans =
       properties == nullptr ? std::vector<GarbageSpan>() : GarbageSpansOf(*properties);
   index_->Update(file.path, spans, now);

@@ -5,7 +5,6 @@
 #include <rocksdb/db.h>
 #include <rocksdb/env.h>
 #include <rocksdb/rate_limiter.h>
-#include <rocksdb/sst_file_writer.h>
 #include <rocksdb/statistics.h>
 #include <rocksdb/table_properties.h>
 
@@ -18,6 +17,7 @@
 #include "lib/base/status.h"
 #include "lib/engine/rocks/activity.h"
 #include "lib/engine/rocks/damaged_files.h"
+#include "lib/engine/rocks/env.h"
 #include "lib/engine/rocks/hooks.h"
 #include "lib/engine/rocks/ingester.h"
 #include "lib/engine/rocks/iterator.h"
@@ -27,9 +27,9 @@
 #include "lib/engine/rocks/reclaimer.h"
 #include "lib/engine/rocks/row_cache.h"
 #include "lib/engine/rocks/snapshot_tickets.h"
+#include "lib/engine/rocks/sst_writer.h"
 #include "lib/engine/rocks/status.h"
 #include "lib/engine/rocks/summarized_files.h"
-#include "lib/engine/rocks/wal_holes.h"
 
 namespace tikv::engine {
 namespace {
@@ -79,45 +79,6 @@ class RocksSnapshot final : public Snapshot {
   SuspectFiles* const suspects_;
 };
 
-// A file that reached the disk only when it is finished would hold up the Raft log's syncs.
-rocksdb::EnvOptions SteadyWrites() {
-  rocksdb::EnvOptions options;
-  options.writable_file_max_buffer_size = 128 << 10;
-  options.bytes_per_sync = 256 << 10;
-  return options;
-}
-
-class RocksSstWriter final : public SstWriter {
- public:
-  RocksSstWriter(const rocksdb::Options& options, rocksdb::ColumnFamilyHandle* cf)
-      : writer_(SteadyWrites(), options, cf, /*invalidate_page_cache=*/false) {}
-
-  absl::Status Open(const std::string& path) {
-    return FromRocks(writer_.Open(path), "create sst " + path);
-  }
-  absl::Status Put(std::string_view key, std::string_view value) override {
-    return Added(writer_.Put(ToSlice(key), ToSlice(value)));
-  }
-  absl::Status Delete(std::string_view key) override { return Added(writer_.Delete(ToSlice(key))); }
-  uint64_t byte_size() const override {
-    return const_cast<rocksdb::SstFileWriter&>(writer_).FileSize();  // Lacks a const.
-  }
-  uint64_t entries() const override { return entries_; }
-  absl::Status Finish() override {
-    if (entries_ == 0) return FailedPrecondition("an sst file needs at least one entry");
-    return FromRocks(writer_.Finish(), "finish sst");
-  }
-
- private:
-  absl::Status Added(const rocksdb::Status& s) {
-    if (s.ok()) ++entries_;
-    return FromRocks(s, "write sst");
-  }
-
-  rocksdb::SstFileWriter writer_;
-  uint64_t entries_ = 0;
-};
-
 class RocksEngine final : public RocksKvEngine {
  public:
   explicit RocksEngine(const RocksOptions& options) : options_(options) {
@@ -153,7 +114,12 @@ class RocksEngine final : public RocksKvEngine {
   absl::Status Flush() override;
   absl::Status DeleteFilesInRange(Cf cf, std::string_view begin, std::string_view end) override;
   absl::Status CompactRange(Cf cf, std::string_view begin, std::string_view end) override;
-  absl::StatusOr<std::unique_ptr<SstWriter>> NewSstWriter(Cf cf, const std::string& path) override;
+  absl::StatusOr<std::unique_ptr<SstWriter>> NewSstWriter(Cf cf, const std::string& path) override {
+    return NewFileSstWriter(SstOptions(cf), Handle(cf), path);
+  }
+  std::unique_ptr<SstWriter> NewSstStream(Cf cf, ByteSink sink) override {
+    return NewStreamSstWriter(SstOptions(cf), Handle(cf), std::move(sink));
+  }
   absl::Status IngestSst(Cf cf, const std::vector<std::string>& paths) override;
   absl::StatusOr<RangeEstimate> Estimate(Cf cf, std::string_view begin,
                                          std::string_view end) const override;
@@ -172,6 +138,7 @@ class RocksEngine final : public RocksKvEngine {
 
  private:
   rocksdb::ColumnFamilyHandle* Handle(Cf cf) const { return handles_[static_cast<size_t>(cf)]; }
+  rocksdb::Options SstOptions(Cf cf) const;
   absl::Status CheckFamilies(const rocksdb::DBOptions& db_options) const;
   // A key beyond every key of the range, where a bound is needed and the caller has none.
   absl::StatusOr<std::string> ActualEnd(Cf cf, std::string_view end) const;
@@ -179,7 +146,7 @@ class RocksEngine final : public RocksKvEngine {
   absl::StatusOr<RangeEstimate> EstimateFiles(Cf cf, const rocksdb::Range& range) const;
 
   RocksOptions options_;  // Written by Reconfigure only; what others read stays as at the start.
-  const std::unique_ptr<rocksdb::Env> env_ = NewEnvThatSeesHoles();
+  const std::unique_ptr<rocksdb::Env> env_ = NewEnv(options_.keys);
   const std::shared_ptr<rocksdb::Cache> cache_ = NewBlockCache(options_);
   mutable RowCache row_cache_{cache_.get()};
   std::shared_ptr<rocksdb::RateLimiter> rate_limiter_;
@@ -390,14 +357,11 @@ absl::Status RocksEngine::CompactRange(Cf cf, std::string_view begin, std::strin
   return FromRocks(s, "compact");
 }
 
-absl::StatusOr<std::unique_ptr<SstWriter>> RocksEngine::NewSstWriter(Cf cf,
-                                                                     const std::string& path) {
+rocksdb::Options RocksEngine::SstOptions(Cf cf) const {
   rocksdb::Options options = db_->GetOptions(Handle(cf));
   options.compression = rocksdb::kLZ4Compression;  // It travels and lands in a low level.
   options.compression_per_level.clear();
-  auto writer = std::make_unique<RocksSstWriter>(options, Handle(cf));
-  RETURN_IF_ERROR(writer->Open(path));
-  return writer;
+  return options;
 }
 
 absl::Status RocksEngine::IngestSst(Cf cf, const std::vector<std::string>& paths) {

@@ -8,8 +8,13 @@
 #include <vector>
 
 #include "lib/engine/engine.h"
+#include "lib/engine/rocks/portable_table.h"
 #include "lib/engine/table_damage.h"
 #include "lib/engine/table_files.h"
+
+namespace tikv::encryption {
+class KeyRing;
+}
 
 namespace tikv::engine {
 
@@ -44,6 +49,7 @@ struct RocksOptions {
   SummarizerFactory write_summarizer;  // For the files of the write family; may be empty.
   // A damaged table file does not stop writes.  The owner must attend to RocksKvEngine::damage.
   bool tolerate_damage = false;
+  encryption::KeyRing* keys = nullptr;  // Must outlive the engine.  Null: no encryption.
 
   RocksOptions();  // Fills `cf` with what suits each family.
 };
@@ -79,6 +85,8 @@ class RocksKvEngine : public KvEngine {
   // Calls of CompactRange under way return soon, with an error, and so do later ones: a process
   // that is to end need not wait for hours.
   virtual void EndManualCompactions() = 0;
+  // As NewSstWriter, but the file's bytes go to `sink`, and are not encrypted.
+  virtual std::unique_ptr<SstWriter> NewSstStream(Cf cf, ByteSink sink) = 0;
   // Null without RocksOptions::write_summarizer.
   virtual TableFiles* write_files() = 0;
   // Null without RocksOptions::tolerate_damage.

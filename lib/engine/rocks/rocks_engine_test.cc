@@ -12,7 +12,10 @@
 #include <thread>
 
 #include "lib/base/status.h"
+#include "lib/encryption/config.h"
+#include "lib/encryption/key_ring.h"
 #include "lib/engine/rocks/options.h"
+#include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
 
 namespace tikv::engine {
@@ -140,6 +143,37 @@ TEST_F(RocksEngineTest, NothingBehindAHoleInTheLogIsReplayed) {
   Put("next", "v");  // Where the log went on; a second start must not stop at the old hole.
   ASSERT_TRUE(Open().ok());
   EXPECT_EQ(Get("next"), "v");
+}
+
+// A hole in an encrypted log decrypts to any type.  This one made RocksDB's reader loop forever.
+TEST_F(RocksEngineTest, ARecordOfAnotherTypeEndsTheLog) {
+  ASSERT_TRUE(Open().ok());
+  Put("0000", std::string(100 - 27, 'v'));
+  Put("0001", std::string(100, 'v'));
+  DamageLog(100 + 6, "\x05");
+  ASSERT_TRUE(Open().ok());
+  EXPECT_NE(Get("0000"), "(none)");
+  EXPECT_EQ(Get("0001"), "(none)");
+}
+
+TEST_F(RocksEngineTest, AnEncryptedManifestMayEndInZeros) {
+  PosixClock clock;
+  ASSERT_TRUE(WriteFileAtomic(&fs_, root_ + "/key", std::string(64, 'a')).ok());
+  const auto keys = encryption::KeyRing::Open(&fs_, &clock, root_,
+                                              {.data_encryption_method = "aes128-ctr",
+                                               .master_key = {"file", root_ + "/key"}})
+                        .value();
+  options_.keys = keys.get();
+  ASSERT_TRUE(Open().ok());
+  Put("k", "v");
+  db_.reset();
+  for (const auto& file : std::filesystem::directory_iterator(options_.dir)) {
+    if (file.path().filename().string().starts_with("MANIFEST"))
+      std::filesystem::resize_file(file, 100'000);
+  }
+  ASSERT_EQ(Open(), absl::OkStatus());
+  EXPECT_EQ(Get("k"), "v");
+  db_.reset();
 }
 
 // RocksDB says nothing when it drops what was durable: who must know has to look (Store's

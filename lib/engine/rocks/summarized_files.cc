@@ -5,6 +5,7 @@
 #include <map>
 
 #include "lib/base/status.h"
+#include "lib/engine/rocks/env.h"
 #include "lib/engine/rocks/iterator.h"
 #include "lib/engine/rocks/properties.h"
 #include "lib/engine/rocks/status.h"
@@ -81,7 +82,7 @@ class SummarizedFiles final : public TableFiles {
   }
 
  private:
-  static absl::StatusOr<TableFile> Describe(std::string path, const rocksdb::SstFileMetaData& meta);
+  absl::StatusOr<TableFile> Describe(std::string path, const rocksdb::SstFileMetaData& meta);
 
   rocksdb::DB* const db_;
   rocksdb::ColumnFamilyHandle* const cf_;
@@ -127,7 +128,7 @@ absl::StatusOr<std::vector<TableFile>> SummarizedFiles::List() {
 
 absl::StatusOr<TableFile> SummarizedFiles::Describe(std::string path,
                                                     const rocksdb::SstFileMetaData& meta) {
-  ASSIGN_OR_RETURN(const auto properties, ReadTableProperties(path));
+  ASSIGN_OR_RETURN(const auto properties, ReadTableProperties(db_->GetEnv(), path));
   TableFile file{
       .path = std::move(path), .first_key = meta.smallestkey, .last_key = meta.largestkey};
   if (properties == nullptr) return file;
@@ -138,7 +139,7 @@ absl::StatusOr<TableFile> SummarizedFiles::Describe(std::string path,
 }
 
 absl::Status SummarizedFiles::Summarize(TableFile* file) {
-  rocksdb::SstFileReader reader{rocksdb::Options()};
+  rocksdb::SstFileReader reader(OptionsWith(db_->GetEnv()));
   const rocksdb::Status opened = reader.Open(file->path);
   if (opened.IsPathNotFound()) return absl::OkStatus();
   RETURN_IF_ERROR(FromRocks(opened, "read " + file->path));
@@ -166,6 +167,12 @@ std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, const Handles& h
                                                SummarizerFactory summarizer, Recent* seeks,
                                                SuspectFiles* suspects) {
   return std::make_unique<SummarizedFiles>(db, handles, std::move(summarizer), seeks, suspects);
+}
+
+bool NeedsTable(const SummaryFilter& filter, const rocksdb::TableProperties& table) {
+  const auto summary = table.user_collected_properties.find(kSummaryProperty);
+  return table.num_range_deletions > 0 || summary == table.user_collected_properties.end() ||
+         filter(summary->second);
 }
 
 }  // namespace tikv::engine

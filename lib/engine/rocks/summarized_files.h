@@ -21,6 +21,9 @@ class SuspectFiles;
 std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewSummaryCollectorFactory(
     SummarizerFactory summarizer);
 
+// For IteratorOptions::needs_file.
+bool NeedsTable(const SummaryFilter& filter, const rocksdb::TableProperties& table);
+
 // The files of the write family.  All pointers must outlive the result.
 std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, const Handles& handles,
                                                SummarizerFactory summarizer, Recent* seeks,

@@ -13,13 +13,16 @@ namespace {
 constexpr size_t kBlock = 32 << 10;
 constexpr size_t kHeader = 7, kLengthAt = 4, kTypeAt = 6;
 
-// The place of a header without length and type in a block; `size` if there is none.
-size_t FindHole(const char* block, size_t size) {
+// Whole, first, middle or last.  We write no others, and some make RocksDB's reader loop forever.
+bool HasRecordType(const char* header) { return header[kTypeAt] >= 1 && header[kTypeAt] <= 4; }
+
+// The place of the first header in a block that `matches`; `size` if there is none.
+template <class Predicate>
+size_t FindHeader(const char* block, size_t size, Predicate matches) {
   for (size_t at = 0; at + kHeader <= size;) {
-    const auto byte = [&](size_t i) { return static_cast<uint8_t>(block[at + i]); };
-    const size_t length = byte(kLengthAt) + (size_t{byte(kLengthAt + 1)} << 8);
-    if (length == 0 && byte(kTypeAt) == 0) return at;
-    at += kHeader + length;
+    if (matches(at)) return at;
+    const auto byte = [&](size_t i) { return size_t{static_cast<uint8_t>(block[at + i])}; };
+    at += kHeader + byte(kLengthAt) + (byte(kLengthAt + 1) << 8);
   }
   return size;
 }
@@ -34,7 +37,8 @@ class LogReader final : public rocksdb::FSSequentialFileOwnerWrapper {
     const rocksdb::IOStatus s =
         FSSequentialFileOwnerWrapper::Read(n, options, result, scratch, context);
     if (!s.ok() || n != kBlock) return s;
-    const size_t hole = FindHole(result->data(), result->size());
+    const size_t hole = FindHeader(result->data(), result->size(),
+                                   [&](size_t at) { return !HasRecordType(result->data() + at); });
     if (hole == result->size()) return s;
     if (result->data() != scratch) std::memcpy(scratch, result->data(), result->size());
     std::memset(scratch + hole, 0xff, kHeader);  // A record longer than its block.
@@ -43,7 +47,7 @@ class LogReader final : public rocksdb::FSSequentialFileOwnerWrapper {
   }
 };
 
-class FileSystem final : public rocksdb::FileSystemWrapper {
+class HoleFinder final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
 
@@ -60,8 +64,18 @@ class FileSystem final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::unique_ptr<rocksdb::Env> NewEnvThatSeesHoles() {
-  return rocksdb::NewCompositeEnv(std::make_shared<FileSystem>(rocksdb::FileSystem::Default()));
+std::shared_ptr<rocksdb::FileSystem> WithVisibleHoles(
+    const std::shared_ptr<rocksdb::FileSystem>& files) {
+  return std::make_shared<HoleFinder>(files);
+}
+
+void KeepUnwrittenHeader(std::string_view stored, char* block) {
+  const size_t hole = FindHeader(block, stored.size(), [&](size_t at) {
+    const bool all_zeros =
+        stored.substr(at, kHeader).find_first_not_of('\0') == std::string_view::npos;
+    return all_zeros || (stored[at + kTypeAt] == 0 && !HasRecordType(block + at));
+  });
+  if (hole < stored.size()) std::memset(block + hole, 0, kHeader);
 }
 
 }  // namespace tikv::engine

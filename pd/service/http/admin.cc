@@ -126,34 +126,6 @@ void SetLogLevel(Api& api, const CallPtr& call) {
   call->Message(Message(s), absl::IsInvalidArgument(s) ? 400 : 501);
 }
 
-// Online recovery of regions that lost most replicas is not offered; these answer as an idle one.
-void ShowRecovery(Api&, const CallPtr& call) {
-  call->Reply(Json::array({{{"info", "No on-going recovery."}}}));
-}
-void StartRecovery(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  const bool stores = body->is_object() && body->contains("stores") &&
-                      (*body)["stores"].is_array() && !(*body)["stores"].empty();
-  if (!stores) {
-    return call->Message(
-        "[PD:unsaferecovery:ErrUnsafeRecoveryInvalidInput]invalid input no store specified", 500);
-  }
-  for (const Json& store : (*body)["stores"]) {
-    const uint64_t id = AsUint(store).value_or(0);
-    const bool known =
-        api.cluster().With([&](ClusterState& s) { return s.stores.Find(StoreId(id)) != nullptr; });
-    if (known) continue;
-    return call->Message(
-        fmt::format("[PD:unsaferecovery:ErrUnsafeRecoveryInvalidInput]invalid input store {} "
-                    "doesn't exist",
-                    id),
-        500);
-  }
-  call->Message("unsafe recovery is not supported", 501);
-}
-void AbortRecovery(Api&, const CallPtr& call) { call->Message("no ongoing unsafe recovery", 400); }
-
 // Profiles of the original's runtime, which this server does not have.
 void Profile(Api&, const CallPtr& call) {
   call->Plain(fmt::format("{}: no such profile in this server\n", call->Param("name")), 200);
@@ -204,9 +176,6 @@ void RegisterAdminRoutes(Api& api) {
   api.Route("POST", "admin/base-alloc-id", l, RaiseIds);
   api.Route("POST", "admin/reset-ts", l, ResetTs);
   api.Route("POST", "admin/log", Served::kHere, SetLogLevel);
-  api.Route("GET", "admin/unsafe/remove-failed-stores/show", c, ShowRecovery);
-  api.Route("POST", "admin/unsafe/remove-failed-stores", c, StartRecovery);
-  api.Route("POST", "admin/unsafe/remove-failed-stores/abort", c, AbortRecovery);
   api.Route("GET", "debug/pprof/{name}", Served::kHere, Profile);
   api.Route("GET", "service-middleware/config", l, Middleware);
   api.Route("POST", "service-middleware/config", l, RefuseMiddleware);

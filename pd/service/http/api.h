@@ -129,6 +129,7 @@ void RegisterRuleRoutes(Api& api);
 void RegisterRuleChangeRoutes(Api& api);
 void RegisterLabelRoutes(Api& api);
 void RegisterAdminRoutes(Api& api);
+void RegisterRecoveryRoutes(Api& api);
 void RegisterGcRoutes(Api& api);
 void RegisterProbeRoutes(Api& api);
 void RegisterKeyspaceRoutes(Api& api);

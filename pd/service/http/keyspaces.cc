@@ -67,9 +67,16 @@ void CreateKeyspace(Api& api, const CallPtr& call) {
   const auto name = body ? KeyspaceText(call, *body, "name") : std::nullopt;
   const auto config = name ? KeyspaceConfig(call, *body) : std::nullopt;
   if (!config) return;
+  std::optional<uint64_t> id;
+  if (call->request().path.ends_with("/id")) {
+    if (body->contains("id")) id = AsUint(body->at("id"));
+    if (!id) return call->Message("expected an object with the number \"id\"", 400);
+  }
   Cluster* cluster = &api.cluster();
   cluster->ChangeKeyspace(
-      [&](KeyspaceTable& table) { return table.Create(*name, *config, cluster->NowMs() / 1000); },
+      [&](KeyspaceTable& table) {
+        return table.Create(*name, *config, cluster->NowMs() / 1000, id);
+      },
       [cluster, call](absl::StatusOr<Keyspace> created) {
         const bool wait = created.ok() && cluster->host().keyspace.wait_region_split;
         wait ? ReplyOnceSplit(cluster, call, *created) : ReplyKeyspace(call, created);
@@ -141,6 +148,7 @@ void RegisterKeyspaceRoutes(Api& api) {
   const std::string path = "/pd/api/v2/keyspaces";
   api.Route("GET", path, c, ListKeyspaces);
   api.Route("POST", path, c, CreateKeyspace);
+  api.Route("POST", path + "/id", c, CreateKeyspace);
   api.Route("GET", path + "/id/{id}", c, GetKeyspaceById);
   api.Route("GET", path + "/{name}", c, GetKeyspaceByName);
   api.Route("PATCH", path + "/{name}/config", c, ConfigureKeyspace);

@@ -23,6 +23,7 @@ class Services : public HttpServices {
     RegisterRuleChangeRoutes(api_);
     RegisterLabelRoutes(api_);
     RegisterAdminRoutes(api_);
+    RegisterRecoveryRoutes(api_);
     RegisterGcRoutes(api_);
     RegisterProbeRoutes(api_);
     RegisterKeyspaceRoutes(api_);

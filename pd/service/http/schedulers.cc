@@ -170,7 +170,7 @@ void Diagnostic(Api& api, const CallPtr& call) {
     std::string status = "disabled", summary;
     if (e != nullptr) {
       status = e->Paused(now) ? "paused" : e->found_work ? "scheduling" : "normal";
-      if (s.config.schedule().halted) status = "halted";
+      if (s.halted()) status = "halted";
     }
     return {{"name", name}, {"status", status}, {"summary", summary}, {"timestamp", now / 1000}};
   }));

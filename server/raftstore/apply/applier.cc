@@ -60,7 +60,8 @@ absl::StatusOr<ApplyOutcome> Applier::Apply(const eraftpb::Entry& entry,
       return ApplyAdmin(change.context(), batch);
     }
     ASSIGN_OR_RETURN(const EntryKind kind, KindOfEntry(entry.data()));
-    if (kind == EntryKind::kWrite) return ApplyWrite(entry.data(), batch);
+    if (kind == EntryKind::kWrite || kind == EntryKind::kIngest)
+      return ApplyWrite(entry.data(), batch);
     if (kind == EntryKind::kAdmin) return ApplyAdmin(entry.data(), batch);
     return ApplyOutcome();
   };
@@ -82,10 +83,11 @@ absl::StatusOr<ApplyOutcome> Applier::ApplyWrite(std::string_view data, engine::
     return EpochNotMatch();
   }
   if (frozen()) return RefusedForMerge();
+  written_bytes_ += entry.commands.size();
+  if (entry.tables) return ApplyOutcome{.tables = entry.commands};
   const uint32_t before = batch->count();
   RETURN_IF_ERROR(WriteCommand::AppendTo(entry.commands, batch));
   written_keys_ += batch->count() - before;
-  written_bytes_ += entry.commands.size();
   return ApplyOutcome{.commands = entry.commands};
 }
 

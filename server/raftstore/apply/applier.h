@@ -64,6 +64,7 @@ struct ApplyOutcome {
   std::string reason;  // When refused.
   ApplyEffect effect;
   std::string_view commands;  // The WriteCommands that it added to the batch; into the entry.
+  std::string_view tables;    // A WriteCommand that must be ingested before the batch is written.
 };
 
 // Pure: no engine, no thread.  Everything it decides depends on the entries alone, so that all

@@ -22,7 +22,8 @@ struct AppliedEntry {
 // most one task in flight, which keeps its entries in order.
 struct ApplyTask {
   Applier applier;  // Before the entries; afterwards, after those that were applied.
-  // The worker stops after an entry that has an effect, and leaves the rest here.
+  // The worker stops after an entry that has an effect, or before one with tables, and leaves the
+  // rest here.
   std::vector<eraftpb::Entry> entries;
 
   // ---- results ----

@@ -7,6 +7,7 @@
 namespace tikv::server {
 namespace {
 constexpr char kWriteTag = 'w';
+constexpr char kIngestTag = 'i';
 constexpr char kAdminTag = 'a';
 }  // namespace
 
@@ -15,6 +16,8 @@ absl::StatusOr<EntryKind> KindOfEntry(std::string_view data) {
   switch (data.front()) {
     case kWriteTag:
       return EntryKind::kWrite;
+    case kIngestTag:
+      return EntryKind::kIngest;
     case kAdminTag:
       return EntryKind::kAdmin;
     default:
@@ -22,18 +25,19 @@ absl::StatusOr<EntryKind> KindOfEntry(std::string_view data) {
   }
 }
 
-std::string WriteEntryHead(uint64_t version) {
-  std::string data(1, kWriteTag);
+std::string WriteEntryHead(uint64_t version, bool tables) {
+  std::string data(1, tables ? kIngestTag : kWriteTag);
   PutVarint(&data, version);
   return data;
 }
 
 absl::StatusOr<WriteEntry> DecodeWriteEntry(std::string_view data) {
-  if (data.empty() || data.front() != kWriteTag) return InvalidArgument("not a write entry");
+  const bool tables = data.starts_with(kIngestTag);
+  if (!tables && !data.starts_with(kWriteTag)) return InvalidArgument("not a write entry");
   data.remove_prefix(1);
   const auto version = GetVarint(&data);
   if (!version.has_value()) return InvalidArgument("write entry without version");
-  return WriteEntry{*version, data};
+  return WriteEntry{*version, data, tables};
 }
 
 std::string EncodeAdminEntry(uint64_t version, uint64_t conf_ver,

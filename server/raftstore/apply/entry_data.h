@@ -3,6 +3,7 @@
 // Format of eraftpb::Entry::data (of ConfChangeV2::context for membership changes):
 //   empty                          the no-op of a new leader
 //   'w' varint(version) commands   writes of one round, each as server/port/write_command.h says
+//   'i' varint(version) command    one command of table files to ingest (since format 7)
 //   'a' varint(version) varint(conf_ver) raft_cmdpb::AdminRequest
 // version and conf_ver are those of the region when it was proposed; an entry that meets another
 // region when applied is void.
@@ -20,17 +21,18 @@ class AdminRequest;
 
 namespace tikv::server {
 
-enum class EntryKind : uint8_t { kEmpty, kWrite, kAdmin };
+enum class EntryKind : uint8_t { kEmpty, kWrite, kIngest, kAdmin };
 
 // InvalidArgument for an unknown kind.
 absl::StatusOr<EntryKind> KindOfEntry(std::string_view data);
 
-// The head of a write entry; commands are appended to it.
-std::string WriteEntryHead(uint64_t version);
-// A write entry taken apart; views into its data.
+// The head of a write or ingest entry; commands are appended to it.
+std::string WriteEntryHead(uint64_t version, bool tables = false);
+// Either kind taken apart; views into its data.
 struct WriteEntry {
   uint64_t version = 0;
   std::string_view commands;  // Into the data.
+  bool tables = false;
 };
 absl::StatusOr<WriteEntry> DecodeWriteEntry(std::string_view data);
 

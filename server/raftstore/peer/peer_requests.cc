@@ -183,11 +183,12 @@ void Peer::ProposeWrites() {
   size_t i = 0;
   while (i < writes.size()) {
     const MonotonicTime begin = writes[i].begin;
-    std::string data = WriteEntryHead(region().region_epoch().version());
+    const bool tables = writes[i].command.has_tables();
+    std::string data = WriteEntryHead(region().region_epoch().version(), tables);
     size_t end = i, bytes = data.size();
     do {
       bytes += writes[end++].command.byte_size();
-    } while (end < writes.size() &&
+    } while (end < writes.size() && !tables && !writes[end].command.has_tables() &&
              bytes + writes[end].command.byte_size() <= context_.config->entry_batch_bytes);
     data.reserve(bytes);
     std::vector<ProposalDone> waiters;

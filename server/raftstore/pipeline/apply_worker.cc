@@ -6,6 +6,8 @@
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
+#include "server/port/write_command.h"
+#include "server/raftstore/apply/entry_data.h"
 #include "server/raftstore/pipeline/records.h"
 
 namespace tikv::server {
@@ -18,6 +20,11 @@ bool MustBeDurable(const ApplyEffect& effect) {
   return std::holds_alternative<RegionSplit>(effect) ||
          std::holds_alternative<MergeAdvanced>(effect) ||
          std::holds_alternative<RegionMerged>(effect);
+}
+
+bool HasTables(const eraftpb::Entry& entry) {
+  return entry.entry_type() == eraftpb::EntryNormal &&
+         KindOfEntry(entry.data()).value_or(EntryKind::kEmpty) == EntryKind::kIngest;
 }
 
 }  // namespace
@@ -53,7 +60,10 @@ absl::Status ApplyWorker::AddEntries(ApplyTask* task) {
   task->applied.reserve(task->entries.size());
   auto next = task->entries.begin();
   while (next != task->entries.end() && std::holds_alternative<std::monostate>(task->effect)) {
+    // Tables reach the engine at once, and must not overtake the writes in the batch.
+    if (!task->applied.empty() && HasTables(*next)) break;
     ASSIGN_OR_RETURN(ApplyOutcome outcome, task->applier.Apply(*next, &batch_));
+    if (!outcome.tables.empty()) RETURN_IF_ERROR(Ingest(task->applier, outcome.tables));
     if (!outcome.commands.empty()) {
       commands_.push_back(outcome.commands);
       if (RegionObserver* subscriber = *context_.subscriber) {
@@ -73,6 +83,28 @@ absl::Status ApplyWorker::AddEntries(ApplyTask* task) {
     CHECK(source != nullptr);
     AddTombstone(merged->merge->source, *source, &batch_);
   }
+  return absl::OkStatus();
+}
+
+// A table is durable before the apply state that covers it.  After a crash in between, the entries
+// from the last durable state on are applied again in order, which has the same result.
+absl::Status ApplyWorker::Ingest(const Applier& applier, std::string_view tables) const {
+  CHECK(!applier.frozen());
+  const std::string path =
+      JoinPath(context_.scratch_dir, fmt::format("ingest-{}.sst", applier.region().id()));
+  RETURN_IF_ERROR(context_.files->CreateDirs(context_.scratch_dir));
+  while (!tables.empty()) {
+    const std::optional<WriteOperation> table = WriteOperation::Take(&tables);
+    if (!table || table->kind != WriteOperation::kIngest)
+      return DataLoss("entry {} is malformed", applier.state().applied);
+    // A file that is left over may be a link to a live one, which must not be overwritten.
+    context_.files->Remove(path).IgnoreError();
+    ASSIGN_OR_RETURN(const auto file, context_.files->Open(path, OpenOptions::CreateNew()));
+    RETURN_IF_ERROR(file->Append(table->value));
+    RETURN_IF_ERROR(file->SyncData());
+    RETURN_IF_ERROR(context_.engine->IngestSst(table->cf, {path}));
+  }
+  context_.metrics->CountAdmin("ingest_sst", "success");
   return absl::OkStatus();
 }
 

@@ -30,6 +30,7 @@ class ApplyWorker {
 
  private:
   absl::Status AddEntries(ApplyTask* task);
+  absl::Status Ingest(const Applier& applier, std::string_view tables) const;
   void FinishEntries(std::vector<ApplyTask>* tasks);
   void AddChildren(const RegionSplit& split, ApplyTask* task);
   bool ReserveChild(const metapb::Region& child);

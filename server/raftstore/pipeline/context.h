@@ -28,6 +28,10 @@ struct PipelineContext {
   // The disk failed or the data is damaged.  Called on the thread that found out; the work that
   // failed is never answered.
   std::function<void(const absl::Status&)> fatal;
+  // Where tables are written to be ingested: a folder that is emptied at every start, in the
+  // engine's format of files.
+  FileSystem* files = nullptr;
+  std::string scratch_dir;
 };
 
 }  // namespace tikv::server

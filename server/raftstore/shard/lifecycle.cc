@@ -144,6 +144,74 @@ void Lifecycle::DropMerged(Replica* source) {
   RemoveLog(region, nullptr);
 }
 
+// One durable batch, as for a split, so that the keys have exactly one owner after a crash.
+void Lifecycle::Replace(Replica* replica, std::vector<RegionPtr> successors) {
+  const Peer& peer = *replica->peer;
+  CHECK(peer.initialized() && !successors.empty());
+  engine::WriteBatch batch;
+  if (peer.installing() || peer.apply_in_flight() || !Reserve(successors, &batch)) return;
+  const bool begun = context_.regions->BeginDestroy(peer.region_id());
+  CHECK(begun) << "region " << peer.region_id();
+  const RegionPtr old = peer.applier().shared_region();
+  const PeerId id = peer.id();
+  AddTombstone(*old, peer.Self(), &batch);
+  replicas_.Remove(replica);
+  context_.NextWorker().WriteDurably(std::move(batch), context_.strand,
+                                     [this, id, old, successors = std::move(successors)] {
+                                       context_.observer->OnDestroyed(id, *old);
+                                       DeleteGaps(*old, successors);
+                                       context_.regions->Replace(old, successors);
+                                       RemoveLog(RegionId(old->id()), nullptr);
+                                       for (const RegionPtr& region : successors)
+                                         context_.output->HandOver({region, /*parent_leads=*/true});
+                                     });
+}
+
+void Lifecycle::CreateEmpty(const RegionPtr& region) {
+  const RegionId id(region->id());
+  if (ReadRegionState(context_.engine(), id).has_value() || !context_.regions->Claim(region))
+    return;
+  context_.regions->Replace(nullptr, {region});
+  context_.regions->Unclaim(id);
+  engine::WriteBatch batch;
+  if (!Reserve({region}, &batch)) return context_.regions->Replace(region, {});
+  context_.NextWorker().WriteDurably(std::move(batch), context_.strand, [this, region] {
+    context_.output->HandOver({region, /*parent_leads=*/true});
+  });
+}
+
+// Reserves the ids of all or of none, and adds their first records.
+bool Lifecycle::Reserve(const std::vector<RegionPtr>& regions, engine::WriteBatch* records) {
+  for (size_t i = 0; i < regions.size(); ++i) {
+    const metapb::Region& region = *regions[i];
+    CHECK_EQ(region.peers_size(), 1);
+    const RegionId id(region.id());
+    if (ReadRegionState(context_.engine(), id).has_value() ||
+        !context_.regions->BeginSplit(id, PeerId(region.peers(0).id()))) {
+      while (i > 0) context_.regions->EndTransition(RegionId(regions[--i]->id()));
+      return false;
+    }
+    Applier::SaveRegion(region, raft_serverpb::PeerState::Normal, records);
+    Applier::SaveApplyState(id.value, kInitialApplyState, records);
+  }
+  return true;
+}
+
+void Lifecycle::DeleteGaps(const metapb::Region& whole, const std::vector<RegionPtr>& kept) {
+  metapb::Region gap;
+  gap.set_start_key(whole.start_key());
+  const auto delete_until = [&](const std::string& end) {
+    gap.set_end_key(end);
+    if (gap.start_key() != end) DeleteData(std::make_shared<const metapb::Region>(gap));
+  };
+  for (const RegionPtr& region : kept) {
+    CHECK_LE(gap.start_key(), region->start_key());
+    delete_until(region->start_key());
+    gap.set_start_key(region->end_key());
+  }
+  delete_until(whole.end_key());
+}
+
 // `range`: the keys that go with it; may be null.
 void Lifecycle::RemoveLog(RegionId region, RegionPtr range) {
   raftlog::LogBatch batch;

@@ -31,9 +31,18 @@ class Lifecycle {
   // Removes the source of a merge, whose target has taken its keys and written its tombstone.
   void DropMerged(Replica* source);
 
+  // ---- unsafe recovery; both do nothing if something is in the way ----
+  // Gives the replica's data to new regions, and deletes what lies outside of them.
+  // REQUIRES: they ascend within its range, and each has one member, on this store.
+  void Replace(Replica* replica, std::vector<RegionPtr> successors);
+  // Starts such a region on keys that no replica here has.
+  void CreateEmpty(const RegionPtr& region);
+
  private:
   Replica* AddPeer(RegionPtr region, PeerId id, ApplyState state, bool restarted);
   void StartChild(const SplitChild& child, PeerId id);
+  bool Reserve(const std::vector<RegionPtr>& regions, engine::WriteBatch* records);
+  void DeleteGaps(const metapb::Region& whole, const std::vector<RegionPtr>& kept);
   void RemoveLog(RegionId region, RegionPtr range);
   void DeleteData(const RegionPtr& range);
 

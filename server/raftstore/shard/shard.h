@@ -25,6 +25,7 @@
 #include "server/raftstore/shard/split_checker.h"
 #include "server/raftstore/shard/splitter.h"
 #include "server/raftstore/shard/stale_replicas.h"
+#include "server/raftstore/shard/unsafe_recovery.h"
 
 namespace tikv::server {
 
@@ -65,6 +66,7 @@ class Shard : private ReadyLoop::Listener {
   // Likewise for those of snapshot delegation.
   void AllowSnapshotDelegation() { delegation_.Allow(); }
   void SetCommitRule(CommitRule rule);
+  UnsafeRecovery& unsafe_recovery() { return unsafe_recovery_; }
 
   // ---- this store ----
   void AdoptChild(SplitChild child) { lifecycle_.AdoptChild(std::move(child)); }
@@ -127,6 +129,7 @@ class Shard : private ReadyLoop::Listener {
   DrReplication dr_{&context_, &replicas_};
   PdHeartbeats heartbeats_{&context_, &replicas_, &hibernation_, &dr_};
   LeaderPlacement placement_{&context_, &replicas_, &hibernation_};
+  UnsafeRecovery unsafe_recovery_{&context_, &replicas_, &hibernation_, &lifecycle_};
   PipelineHealth health_ = PipelineHealth::kRunning;  // As of the last tick.
   Period recent_passes_;
   Period expiries_;

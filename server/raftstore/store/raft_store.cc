@@ -287,6 +287,30 @@ void RaftStore::CountRegionsFrom(size_t shard, size_t count, Callback<size_t> do
   });
 }
 
+void RaftStore::ExecuteRecoveryPlan(const pdpb::RecoveryPlan& plan) {
+  services_->PostToAll([plan](Shard& shard) { shard.unsafe_recovery().Execute(plan); });
+}
+
+void RaftStore::ReportReplicasFrom(size_t shard, pdpb::StoreReport report,
+                                   Callback<std::optional<pdpb::StoreReport>> done) {
+  CHECK_LE(shard, services_->runners.size());
+  if (shard == services_->runners.size()) {
+    // PD would take a range that is between two shards for lost.
+    const RegionMap& map = services_->regions;
+    const bool whole =
+        std::cmp_equal(map.Intersecting("", "").size(), report.peer_reports_size()) &&
+        std::ranges::all_of(report.peer_reports(), [&](const pdpb::PeerReport& peer) {
+          return map.Holds(peer.region_state().region());
+        });
+    return std::move(done)(whole ? std::optional(std::move(report)) : std::nullopt);
+  }
+  services_->runners[shard]->PostView(
+      [this, shard, report = std::move(report), done = std::move(done)]() mutable {
+        services_->runners[shard]->shard().unsafe_recovery().Report(&report);
+        ReportReplicasFrom(shard + 1, std::move(report), std::move(done));
+      });
+}
+
 void RaftStore::ListRegions(Callback<std::vector<RegionId>> done) {
   CollectRegions(0, {}, std::move(done));
 }

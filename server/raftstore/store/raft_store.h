@@ -52,6 +52,14 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed
   // is answered "TiKV is Closing".
   void HandLeadersOver(Callback<> done);
 
+  // Starts what PD orders in an unsafe recovery.
+  void ExecuteRecoveryPlan(const pdpb::RecoveryPlan& plan);
+  // All replicas with data; nullopt while one is being created or destroyed.  Answers on a Raft
+  // thread.
+  void ReportReplicas(Callback<std::optional<pdpb::StoreReport>> done) {
+    ReportReplicasFrom(0, {}, std::move(done));
+  }
+
   const RaftStoreStats& stats() const;
   RegionMap* region_map();
   // Answers on a Raft thread, and so only while all shards run.
@@ -84,6 +92,8 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed
   void Deliver(ShardRunner* runner, std::vector<raft_serverpb::RaftMessage> messages);
   void CollectPositionsFrom(size_t shard, std::vector<ReplicaPosition> positions,
                             Callback<std::vector<ReplicaPosition>> done);
+  void ReportReplicasFrom(size_t shard, pdpb::StoreReport report,
+                          Callback<std::optional<pdpb::StoreReport>> done);
   void CountRegionsFrom(size_t shard, size_t count, Callback<size_t> done);
   void CollectRegions(size_t shard, std::vector<RegionId> ids,
                       Callback<std::vector<RegionId>> done);

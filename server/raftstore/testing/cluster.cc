@@ -61,7 +61,9 @@ void TestStore::Start() {
                .metrics = &cluster_->metrics_,
                .clock = cluster_,
                .subscriber = &subscriber,
-               .fatal = [this](const absl::Status& status) { fatal_ = status; }};
+               .fatal = [this](const absl::Status& status) { fatal_ = status; },
+               .files = &cluster_->fs,
+               .scratch_dir = dir_};
   ReplicaObserver* observer = cluster_->observe ? cluster_->observe(id_.value) : &no_observer_;
   const auto replicas = RecoverReplicas(pipeline_, observer);
   CHECK_OK(replicas);

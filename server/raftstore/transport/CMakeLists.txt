@@ -5,6 +5,6 @@ tikv_library(NAME server_raftstore_transport
   PCH proto)
 
 tikv_test(NAME server_raftstore_transport_test
-  SOURCES pacer_test.cc raft_sender_test.cc snapshot_bounds_test.cc
+  SOURCES raft_sender_test.cc snapshot_bounds_test.cc
   DEPS server_raftstore_transport lib_engine_mem lib_env_posix
   PCH proto)

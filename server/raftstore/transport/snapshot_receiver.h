@@ -13,12 +13,12 @@
 #include "lib/engine/engine.h"
 #include "lib/env/executor.h"
 #include "lib/env/file_system.h"
+#include "lib/env/pacer.h"
 #include "lib/log/logger.h"
 #include "lib/rpc/typed.h"
 #include "proto/raft_serverpb.pb.h"
 #include "server/raftstore/config.h"
 #include "server/raftstore/snapshot/chunks.h"
-#include "server/raftstore/transport/pacer.h"
 
 namespace tikv::server {
 

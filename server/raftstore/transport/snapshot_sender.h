@@ -9,13 +9,13 @@
 #include "lib/engine/engine.h"
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
+#include "lib/env/pacer.h"
 #include "lib/log/logger.h"
 #include "lib/rpc/stream_client.h"
 #include "proto/raft_serverpb.pb.h"
 #include "server/raftstore/config.h"
 #include "server/raftstore/snapshot/chunks.h"
 #include "server/raftstore/transport/compressor.h"
-#include "server/raftstore/transport/pacer.h"
 #include "server/raftstore/transport/store_addresses.h"
 
 namespace tikv::server {

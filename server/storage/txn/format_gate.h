@@ -15,12 +15,13 @@
 namespace tikv::server {
 
 // The newest format that this store reads and writes (docs/upgrading.md).
-inline constexpr int kFormatVersion = 6;
+inline constexpr int kFormatVersion = 7;
 // The formats that brought each feature.
 inline constexpr int kNewLocksFormat = 2;
 inline constexpr int kHibernationFormat = 3;
 inline constexpr int kFlashbackFormat = 5;
 inline constexpr int kSnapshotDelegationFormat = 6;
+inline constexpr int kIngestFormat = 7;
 
 // Puts kFormatVersion into the metadata that a store registers with PD.  It goes into `git_hash`,
 // which stores of format 1 leave empty and which PD, unlike labels, replaces at every registration.

@@ -8,7 +8,7 @@
 
 #include "lib/env/clock.h"
 
-namespace tikv::server {
+namespace tikv {
 
 // Gives out turns in the order in which they are asked for.  Not thread-safe.
 class Pacer {
@@ -39,4 +39,4 @@ class Pacer {
   MonotonicTime next_;
 };
 
-}  // namespace tikv::server
+}  // namespace tikv

@@ -1,8 +1,8 @@
-#include "server/raftstore/transport/pacer.h"
+#include "lib/env/pacer.h"
 
 #include <gtest/gtest.h>
 
-namespace tikv::server {
+namespace tikv {
 namespace {
 
 TEST(Pacer, TurnsFollowTheRateAndIdleTimeIsNotSavedUp) {
@@ -28,4 +28,4 @@ TEST(Pacer, ANewRateAppliesAtOnce) {
 }
 
 }  // namespace
-}  // namespace tikv::server
+}  // namespace tikv

@@ -1,0 +1,62 @@
+// RangeSet: a set of keys, made of ranges.
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace tikv {
+
+// Ranges exclude their end, and an empty end means no bound.  Not thread-safe.
+class RangeSet {
+ public:
+  struct Range {
+    std::string start;
+    std::string end;
+    bool operator==(const Range&) const = default;
+  };
+
+  explicit RangeSet(const Range& initial) { ends_[initial.start] = initial.end; }
+
+  bool empty() const { return ends_.empty(); }
+  // The end of each range, by its start.
+  const std::map<std::string, std::string>& ranges() const { return ends_; }
+
+  // False for an empty range.
+  bool Contains(const Range& range) const {
+    auto it = ends_.upper_bound(range.start);
+    return Before(range.start, range.end) && it != ends_.begin() &&
+           !EndsBefore((--it)->second, range.end);
+  }
+
+  // Returns the parts that it had, ascending.
+  std::vector<Range> Remove(const Range& range) {
+    std::vector<Range> removed;
+    if (!Before(range.start, range.end)) return removed;
+    auto it = ends_.upper_bound(range.start);
+    if (it != ends_.begin() && Before(range.start, std::prev(it)->second)) --it;
+    while (it != ends_.end() && Before(it->first, range.end)) {
+      Range part{it->first, it->second};
+      it = ends_.erase(it);
+      if (part.start < range.start)
+        ends_.emplace(std::exchange(part.start, range.start), range.start);
+      if (EndsBefore(range.end, part.end))
+        ends_.emplace(range.end, std::exchange(part.end, range.end));
+      removed.push_back(std::move(part));
+    }
+    return removed;
+  }
+
+ private:
+  static bool Before(const std::string& key, const std::string& end) {
+    return end.empty() || key < end;
+  }
+  static bool EndsBefore(const std::string& a, const std::string& b) {
+    return !a.empty() && Before(a, b);
+  }
+
+  std::map<std::string, std::string> ends_;
+};
+
+}  // namespace tikv

@@ -1,0 +1,81 @@
+#include "lib/pdchannel/pd_recovery.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "lib/base/bytes.h"
+#include "lib/base/check.h"
+#include "lib/base/status.h"
+#include "lib/objstore/backup_protocol.h"
+#include "proto/metapb.pb.h"
+
+namespace tikv::pdchannel {
+namespace {
+
+// For what PD handed out, but no store has applied yet.
+constexpr uint64_t kIdMargin = 100'000'000;
+constexpr uint64_t kTimeMarginMs = 5'000;
+constexpr int kLogicalBits = 18;
+
+absl::StatusOr<RecoveryInfo> Combine(const std::vector<RecoveryInfo>& stores,
+                                     const std::set<uint64_t>& lost) {
+  RecoveryInfo all = stores.front();
+  for (const RecoveryInfo& store : stores) {
+    if (store.cluster_id != all.cluster_id)
+      return FailedPrecondition("stores {} and {} belong to different clusters", all.store_id,
+                                store.store_id);
+    if (lost.contains(store.store_id))
+      return FailedPrecondition("store {} is not lost: it has answered", store.store_id);
+    all.max_id = std::max(all.max_id, store.max_id);
+    all.max_ts = std::max(all.max_ts, store.max_ts);
+    all.gc_safe_point = std::max(all.gc_safe_point, store.gc_safe_point);
+    all.peer_stores.insert(store.peer_stores.begin(), store.peer_stores.end());
+  }
+  for (const RecoveryInfo& store : stores) all.peer_stores.erase(store.store_id);
+  for (const uint64_t id : lost) all.peer_stores.erase(id);
+  if (all.peer_stores.empty()) return all;
+  return FailedPrecondition(
+      "the stores share regions with others, which may have seen higher ids and timestamps: add "
+      "their addresses, or pass --lost {} if they are gone for good",
+      fmt::join(all.peer_stores, ","));
+}
+
+}  // namespace
+
+absl::StatusOr<RecoveredMetadata> RecoverMetadata(const std::vector<RecoveryInfo>& stores,
+                                                  const std::set<uint64_t>& lost) {
+  CHECK(!stores.empty());
+  ASSIGN_OR_RETURN(const RecoveryInfo all, Combine(stores, lost));
+  const uint64_t last_ms = (all.max_ts >> kLogicalBits) + kTimeMarginMs;
+  if (last_ms > INT64_MAX / 2'000'000 || all.max_id > INT64_MAX / 2)
+    return FailedPrecondition("a store has an id or a timestamp that no PD can have given out");
+  RecoveredMetadata out{all.cluster_id, all.max_id + kIdMargin, last_ms << kLogicalBits, {}};
+  const std::string root = fmt::format("/pd/{}/", all.cluster_id);
+  metapb::Cluster cluster;
+  cluster.set_id(all.cluster_id);
+  PutBig64(&out.records[kClusterIdRecord], all.cluster_id);
+  PutBig64(&out.records[root + "alloc_id"], out.last_id);
+  PutBig64(&out.records[root + "timestamp"], last_ms * 1'000'000);
+  out.records[root + "raft"] = cluster.SerializeAsString();
+  out.records[root + "raft/status/raft_bootstrap_time"] = std::to_string(all.cluster_id >> 32);
+  out.records[root + "gc/safe_point"] = std::to_string(all.gc_safe_point);
+  out.records[root + "gc/txn_safe_point"] = std::to_string(all.gc_safe_point);
+  out.records[std::string(objstore::kBackupConfigPath).append(objstore::kUnversionedChangeItem)] =
+      fmt::format("recovery-{}", last_ms);
+  // One record for all, because a transaction takes only so many.
+  std::string marker = root + "cluster/markers/" + kExpectedStoresMarker;
+  for (const RecoveryInfo& store : stores) marker += fmt::format("{},", store.store_id);
+  out.records[marker] = "";
+  // Without a record, PD could not be told to remove these.
+  for (const uint64_t id : lost) {
+    metapb::Store store;
+    store.set_id(id);
+    store.set_address(fmt::format("lost-store-{}.invalid:0", id));
+    store.set_node_state(metapb::Serving);
+    out.records[fmt::format("{}raft/s/{:020}", root, id)] = store.SerializeAsString();
+  }
+  return out;
+}
+
+}  // namespace tikv::pdchannel

@@ -1,0 +1,43 @@
+// How a PD that has lost all its data is rebuilt from what the stores know.
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace tikv::pdchannel {
+
+// What one store knows.  It serves this as JSON at /recovery-info.
+struct RecoveryInfo {
+  uint64_t cluster_id = 0;
+  uint64_t store_id = 0;
+  uint64_t max_id = 0;             // Of any store, region or replica.
+  uint64_t max_ts = 0;             // At least its clock, and all that it has stored or served.
+  uint64_t gc_safe_point = 0;      // 0 if it has not heard from PD since its start.
+  std::set<uint64_t> peer_stores;  // Those that share regions with it.
+};
+
+// The first contents of the new PD.
+struct RecoveredMetadata {
+  uint64_t cluster_id = 0;
+  uint64_t last_id = 0;
+  uint64_t last_ts = 0;
+  std::map<std::string, std::string> records;  // To be put in one etcd transaction.
+};
+inline constexpr char kClusterIdRecord[] = "/pd/cluster_id";
+// A marker in PD, followed by "ID," for each store that it was rebuilt from.  Their heartbeats get
+// an error that ends with kRegisterAgain until they have done so.  Other unknown stores may be
+// removed ones.
+inline constexpr char kExpectedStoresMarker[] = "rebuilt-from,";
+inline constexpr char kRegisterAgain[] = "PD was rebuilt: register again";
+
+// FailedPrecondition if the stores are of different clusters, or share regions with one that is
+// neither among them nor `lost`.  REQUIRES: there is a store.
+absl::StatusOr<RecoveredMetadata> RecoverMetadata(const std::vector<RecoveryInfo>& stores,
+                                                  const std::set<uint64_t>& lost);
+
+}  // namespace tikv::pdchannel

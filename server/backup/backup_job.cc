@@ -1,0 +1,217 @@
+#include "server/backup/backup_job.h"
+
+#include <algorithm>
+
+#include "lib/base/await.h"
+#include "lib/base/bytes.h"
+#include "lib/base/status.h"
+#include "server/codec/keys.h"
+#include "server/storage/txn/txn_storage.h"
+
+namespace tikv::server {
+namespace {
+
+kvrpcpb::APIVersion WireVersion(ApiVersion api) {
+  if (api == ApiVersion::kV1) return kvrpcpb::V1;
+  return api == ApiVersion::kV2 ? kvrpcpb::V2 : kvrpcpb::V1TTL;
+}
+
+// Takes a snapshot as a transaction's scan does: later commits get higher timestamps, commits in
+// flight are awaited, and it is refused if GC may have removed what it needs.
+class TakeSnapshot final : public Command {
+ public:
+  using Done = Callback<absl::StatusOr<ReadResult>>;
+
+  TakeSnapshot(std::string start, std::string end, const TxnBackupOptions& options, Done done)
+      : start_(std::move(start)),
+        end_(std::move(end)),
+        plan_{.range = KeyRange{start_, end_},
+              .read_ts = options.until_ts,
+              .history_ts = options.after_ts != 0 ? options.after_ts : options.until_ts},
+        done_(std::move(done)) {}
+
+  const Plan& plan() const override { return plan_; }
+  Refusal Run(Scope* scope) override {
+    view_ = scope->reader.view();
+    return {};
+  }
+  void Finish() override { std::move(done_)(ReadResult{{}, std::move(view_)}); }
+  void Refuse(KeyError error) override {
+    std::move(done_)(absl::FailedPreconditionError(error.abort()));
+  }
+  void Fail(StorageError error) override {
+    if (!error.is_region()) return Refuse(Abort(error.name(), error.text()));
+    std::move(done_)(ReadResult{std::move(error.region()), {}});
+  }
+
+ private:
+  const std::string start_;
+  const std::string end_;
+  const Plan plan_;
+  RegionView view_;
+  Done done_;
+};
+
+}  // namespace
+
+BackupJob::BackupJob(const BackupDependencies* deps, backup::BackupRequest request,
+                     TxnBackupOptions options)
+    : deps_(*deps),
+      request_(std::move(request)),
+      txn_(options),
+      limiter_(deps->clock, request_.rate_limit()) {}
+
+absl::StatusOr<std::unique_ptr<BackupJob>> BackupJob::Create(const BackupDependencies* deps,
+                                                             backup::BackupRequest request,
+                                                             TxnBackupOptions options,
+                                                             CancelCheck cancelled) {
+  std::unique_ptr<BackupJob> job(new BackupJob(deps, std::move(request), options));
+  const backup::BackupRequest& asked = job->request_;
+  RETURN_IF_ERROR(job->Configure());
+  for (const kvrpcpb::KeyRange& range : asked.sub_ranges())
+    RETURN_IF_ERROR(job->AddSpan(range.start_key(), range.end_key()));
+  if (asked.sub_ranges().empty()) RETURN_IF_ERROR(job->AddSpan(asked.start_key(), asked.end_key()));
+  if (!asked.storage_backend().has_noop()) {
+    ASSIGN_OR_RETURN(job->store_, deps->storage->Open(asked.storage_backend(), cancelled));
+  }
+  job->output_ = {&asked,      job->store_.get(),     &job->limiter_, std::move(cancelled),
+                  deps->clock, deps->max_file_bytes()};
+  return job;
+}
+
+absl::Status BackupJob::Configure() {
+  if (request_.replica_read() || request_.mode() != backup::SCAN ||
+      !request_.sorted_sub_ranges_groups().empty()) {
+    return Unimplemented(
+        "backups from followers, of engine files, or by groups of ranges are not supported");
+  }
+  if (!backup::CompressionType_IsValid(request_.compression_type()))
+    return InvalidArgument("unknown compression type");
+  RETURN_IF_ERROR(
+      FileCipher(request_.cipher_info(), std::string(encryption::kIvBytes, '\0')).status());
+  raw_.stored = raw_.wanted = deps_.api;
+  if (request_.is_raw_kv()) {
+    const std::optional<engine::Cf> cf =
+        engine::CfByName(request_.cf().empty() ? "default" : request_.cf());
+    if (cf != engine::Cf::kDefault && (cf != engine::Cf::kWrite || deps_.api == ApiVersion::kV2)) {
+      return InvalidArgument("raw backups of this column family are not supported");
+    }
+    raw_.cf = *cf;
+    raw_.now_seconds = static_cast<uint64_t>(deps_.clock->Wall().seconds());
+    // V1 is also what a client sends that knows of no versions.
+    if (request_.dst_api_version() == kvrpcpb::V2) raw_.wanted = ApiVersion::kV2;
+    if (request_.dst_api_version() == kvrpcpb::V1 ||
+        request_.dst_api_version() == WireVersion(raw_.wanted))
+      return absl::OkStatus();
+    return InvalidArgument("raw data can only be converted to API V2");
+  }
+  if (deps_.api == ApiVersion::kV1Ttl)
+    return InvalidArgument("a store with storage.enable-ttl under API V1 holds raw data only");
+  txn_.after_ts = request_.start_version();
+  txn_.until_ts = request_.end_version();
+  txn_.all_versions &= txn_.after_ts != 0;
+  txn_.refuse_raw_keys &= txn_.after_ts == 0 && deps_.api == ApiVersion::kV1;
+  if (txn_.after_ts < txn_.until_ts && txn_.until_ts != kMaxTimestamp) return absl::OkStatus();
+  return InvalidArgument("end_version must be a timestamp above start_version");
+}
+
+absl::Status BackupJob::AddSpan(const std::string& start, const std::string& end) {
+  if (!InRange(start, "", end)) return InvalidArgument("a range's start must be less than its end");
+  spans_.push_back(encodes_keys() ? KeySpan::OfPlain(start, end) : KeySpan{start, end});
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> BackupJob::UserKey(std::string_view bound) const {
+  if (!encodes_keys() || bound.empty()) return std::string(bound);
+  std::optional<std::string> key = DecodeMemcomparable(&bound);
+  if (key && bound.empty()) return *std::move(key);
+  return FailedPrecondition(
+      "a region begins or ends at a raw key, so its data cannot be backed up as transactional");
+}
+
+std::optional<BackupJob::Part> BackupJob::TakePart() {
+  const MutexLock lock(&mutex_);
+  while (regions_left_.empty()) {
+    if (begun_spans_ == spans_.size()) return std::nullopt;
+    const KeySpan& span = spans_[begun_spans_++];
+    regions_left_ = deps_.regions_in(span.lower, span.upper);
+    std::ranges::reverse(regions_left_);
+  }
+  Part part{regions_left_.back(), spans_[begun_spans_ - 1]};
+  regions_left_.pop_back();
+  return part;
+}
+
+std::optional<backup::BackupResponse> BackupJob::Next() {
+  while (!output_.cancelled()) {
+    std::optional<Part> part = TakePart();
+    if (!part) break;
+    const auto details = Await<absl::StatusOr<RegionDetails>>(
+        [&](auto done) { deps_.regions->DescribeRegion(part->region, std::move(done)); });
+    if (!details.ok() || !details->is_leader || !details->leader) continue;
+    const metapb::Region& region = details->region_local_state.region();
+    KeySpan& span = part->span;
+    span.lower = std::max(span.lower, region.start_key());
+    if (span.upper.empty() || !InRange(span.upper, "", region.end_key()))
+      span.upper = region.end_key();
+    if (!InRange(span.lower, "", span.upper)) continue;
+    const MonotonicTime now = deps_.clock->Now();
+    const RequestHeader header{.region = part->region,
+                               .peer = PeerId(details->leader->id()),
+                               .store = deps_.store,
+                               .conf_ver = region.region_epoch().conf_ver(),
+                               .version = region.region_epoch().version(),
+                               .deadline = now + std::chrono::seconds(5),
+                               .begin = now};
+    backup::BackupResponse response;
+    response.set_api_version(WireVersion(raw_.wanted));
+    if (const absl::Status s = BackUp(header, span, &response); !s.ok())
+      response.mutable_error()->set_msg(ErrorText(s));
+    return response;
+  }
+  return std::nullopt;
+}
+
+absl::Status BackupJob::BackUp(const RequestHeader& header, const KeySpan& span,
+                               backup::BackupResponse* response) {
+  ASSIGN_OR_RETURN(*response->mutable_start_key(), UserKey(span.lower));
+  ASSIGN_OR_RETURN(*response->mutable_end_key(), UserKey(span.upper));
+  ASSIGN_OR_RETURN(ReadResult read, Await<absl::StatusOr<ReadResult>>([&](auto done) {
+                     if (request_.is_raw_kv())
+                       return deps_.engine->AsyncRead(header, std::move(done));
+                     deps_.transactions->Run(header, std::make_unique<TakeSnapshot>(
+                                                         response->start_key(), response->end_key(),
+                                                         txn_, std::move(done)));
+                   }));
+  if (read.error) {
+    response->mutable_error()->set_allocated_region_error(read.error.Release());
+    return absl::OkStatus();
+  }
+  if (!request_.is_raw_kv()) {
+    ASSIGN_OR_RETURN(Refusal locked,
+                     FindBlockingLock(read.view, span, txn_.until_ts, request_.context()));
+    if (locked) {
+      *response->mutable_error()->mutable_kv_error() = *std::move(locked);
+      return absl::OkStatus();
+    }
+  }
+  return WriteFiles(read.view, span, response);
+}
+
+absl::Status BackupJob::WriteFiles(const RegionView& view, const KeySpan& span,
+                                   backup::BackupResponse* response) {
+  const std::string prefix(raw_.stored == raw_.wanted ? "" : kDefaultRawPrefix);
+  BackupFileWriter writer(
+      &output_,
+      fmt::format("{}/{}_{}", deps_.store.value, view.region().id.value, view.region().version),
+      prefix + response->start_key());
+  RETURN_IF_ERROR(request_.is_raw_kv() ? ScanRawData(view, span, raw_, &writer)
+                                       : ScanTxnData(view, span, txn_, &writer));
+  ASSIGN_OR_RETURN(auto files,
+                   writer.Finish(response->end_key().empty() ? PrefixEnd(prefix)
+                                                             : prefix + response->end_key()));
+  for (backup::File& file : files) *response->add_files() = std::move(file);
+  return absl::OkStatus();
+}
+
+}  // namespace tikv::server

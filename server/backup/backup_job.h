@@ -1,0 +1,76 @@
+// BackupJob: this store's part of one backup request.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "server/backup/scan.h"
+#include "server/port/region_admin.h"
+#include "server/port/replicated_engine.h"
+
+namespace tikv::server {
+
+class TxnStorage;
+
+// Everything must outlive the jobs, and keep answering while they run.
+struct BackupDependencies {
+  StoreId store;
+  ApiVersion api = ApiVersion::kV1;
+  ReplicatedEngine* engine = nullptr;
+  RegionAdmin* regions = nullptr;
+  // This store's regions that overlap a range of stored keys.
+  std::function<std::vector<RegionId>(std::string_view start, std::string_view end)> regions_in;
+  TxnStorage* transactions = nullptr;
+  const ExternalStorage* storage = nullptr;
+  Clock* clock = nullptr;
+  std::function<uint64_t()> max_file_bytes;
+};
+
+// Covers the parts of the requested ranges that this store leads.  The client asks all stores, and
+// again for whatever none has answered.  Thread-safe.
+class BackupJob {
+ public:
+  // Does not block.  Of `options`, only the two flags count.
+  static absl::StatusOr<std::unique_ptr<BackupJob>> Create(const BackupDependencies* deps,
+                                                           backup::BackupRequest request,
+                                                           TxnBackupOptions options,
+                                                           CancelCheck cancelled);
+
+  // Backs up the next part, which is within one region; nullopt if none is left.  Blocks.
+  std::optional<backup::BackupResponse> Next();
+
+ private:
+  struct Part {
+    RegionId region;
+    KeySpan span;
+  };
+
+  BackupJob(const BackupDependencies* deps, backup::BackupRequest request,
+            TxnBackupOptions options);
+  absl::Status Configure();
+  absl::Status AddSpan(const std::string& start, const std::string& end);
+  bool encodes_keys() const { return !request_.is_raw_kv() || deps_.api == ApiVersion::kV2; }
+  absl::StatusOr<std::string> UserKey(std::string_view bound) const;
+  std::optional<Part> TakePart();
+  absl::Status BackUp(const RequestHeader& header, const KeySpan& span,
+                      backup::BackupResponse* response);
+  absl::Status WriteFiles(const RegionView& view, const KeySpan& span,
+                          backup::BackupResponse* response);
+
+  const BackupDependencies& deps_;
+  const backup::BackupRequest request_;
+  TxnBackupOptions txn_;
+  RawBackupOptions raw_;
+  std::vector<KeySpan> spans_;
+  std::unique_ptr<objstore::ObjectStore> store_;
+  RateLimiter limiter_;
+  BackupOutput output_;
+
+  Mutex mutex_;
+  size_t begun_spans_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::vector<RegionId> regions_left_ ABSL_GUARDED_BY(mutex_);  // Of the last span, reversed.
+};
+
+}  // namespace tikv::server

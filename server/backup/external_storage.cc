@@ -1,0 +1,60 @@
+#include "server/backup/external_storage.h"
+
+#include "lib/base/check.h"
+#include "lib/base/status.h"
+#include "lib/objstore/backup_protocol.h"
+
+namespace tikv::server {
+
+ExternalStorage::ExternalStorage(objstore::Connector* connector,
+                                 const std::vector<std::string>& allowed_urls)
+    : connector_(connector) {
+  for (const std::string& url : allowed_urls) {
+    const auto location = objstore::ParseLocation(url);
+    CHECK_OK(location);
+    allowed_.push_back(*location);
+  }
+}
+
+absl::StatusOr<std::unique_ptr<objstore::ObjectStore>> ExternalStorage::Open(
+    const objstore::Location& requested, CancelCheck cancelled) const {
+  ASSIGN_OR_RETURN(const objstore::Location location, objstore::Normalize(requested));
+  for (const objstore::Location& allowed : allowed_) {
+    if (objstore::Contains(allowed, location))
+      return connector_->Open(location, std::move(cancelled));
+  }
+  return PermissionDenied("{} is not within backup.allowed-locations of this store's configuration",
+                          objstore::Describe(location));
+}
+
+absl::StatusOr<std::optional<encryption::KeyStream>> FileCipher(const backup::CipherInfo& cipher,
+                                                                std::string_view iv) {
+  if (!encryptionpb::EncryptionMethod_IsValid(cipher.cipher_type()))
+    return InvalidArgument("unknown encryption method");
+  if (cipher.cipher_type() <= encryptionpb::PLAINTEXT) return std::nullopt;
+  return encryption::KeyStream::Create(static_cast<encryption::Method>(cipher.cipher_type()),
+                                       cipher.cipher_key(), iv);
+}
+
+std::string ErrorText(const absl::Status& status) {
+  std::string_view prefix;
+  if (absl::IsPermissionDenied(status)) prefix = "PermissionDenied: ";
+  if (absl::IsUnavailable(status) || absl::IsCancelled(status)) prefix = objstore::kTemporaryPrefix;
+  return std::string(prefix).append(Message(status));
+}
+
+void RateLimiter::SetRate(uint64_t bytes_per_second) {
+  const MutexLock lock(&mutex_);
+  pacer_.SetRate(bytes_per_second);
+}
+
+absl::Status RateLimiter::Wait(size_t bytes, const CancelCheck& cancelled) {
+  Duration wait;
+  {
+    const MutexLock lock(&mutex_);
+    wait = pacer_.Reserve(bytes, clock_->Now());
+  }
+  return SleepUnless(cancelled, wait);
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,57 @@
+// What backups and downloads share: where files may be, their cipher, and their rate.
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/base/mutex.h"
+#include "lib/encryption/crypto.h"
+#include "lib/env/pacer.h"
+#include "lib/objstore/connector.h"
+
+namespace tikv::server {
+
+// Requests name any path or server, so a store opens only what its configuration allows.
+// Thread-safe.
+class ExternalStorage {
+ public:
+  // `connector` must outlive it.  REQUIRES: the URLs are valid.
+  ExternalStorage(objstore::Connector* connector, const std::vector<std::string>& allowed_urls);
+
+  // Does no I/O.  PermissionDenied outside of the allowed locations.
+  absl::StatusOr<std::unique_ptr<objstore::ObjectStore>> Open(const objstore::Location& requested,
+                                                              CancelCheck cancelled) const;
+
+ private:
+  objstore::Connector* const connector_;
+  std::vector<objstore::Location> allowed_;
+};
+
+// nullopt if the request asks for no encryption.
+absl::StatusOr<std::optional<encryption::KeyStream>> FileCipher(const backup::CipherInfo& cipher,
+                                                                std::string_view iv);
+
+// The error as clients want it: they tell from its words whether to try again.
+std::string ErrorText(const absl::Status& status);
+
+// A rate in bytes that several threads share.  Thread-safe.
+class RateLimiter {
+ public:
+  // 0: no limit.
+  RateLimiter(Clock* clock, uint64_t bytes_per_second) : clock_(clock), pacer_(bytes_per_second) {}
+
+  void SetRate(uint64_t bytes_per_second);
+  // Blocks until it is the turn of these bytes.
+  absl::Status Wait(size_t bytes, const CancelCheck& cancelled);
+
+ private:
+  Clock* const clock_;
+  Mutex mutex_;
+  Pacer pacer_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace tikv::server

@@ -1,0 +1,40 @@
+// What a backup reads of a region.  Spans are in the stored form of keys.  These block on the disk.
+#pragma once
+
+#include "server/backup/file_writer.h"
+#include "server/port/region_view.h"
+#include "server/storage/mvcc/key_error.h"
+#include "server/storage/mvcc/txn_key.h"
+#include "server/storage/raw/raw_codec.h"
+
+namespace tikv::server {
+
+// A lock whose transaction may still commit at or before `ts`, unless `context` says otherwise.
+absl::StatusOr<Refusal> FindBlockingLock(const RegionView& view, const KeySpan& span, uint64_t ts,
+                                         const kvrpcpb::Context& context);
+
+// Which versions to keep: of those committed in (after_ts, until_ts], each key's newest.
+struct TxnBackupOptions {
+  uint64_t after_ts = 0;  // If 0, deletions are left out.
+  uint64_t until_ts = 0;
+  // As the headers of lib/objstore/backup_protocol.h.
+  bool all_versions = false;
+  bool refuse_raw_keys = false;
+};
+// Skips the table files that have no such version.  REQUIRES: there is no blocking lock.
+absl::Status ScanTxnData(const RegionView& view, const KeySpan& span,
+                         const TxnBackupOptions& options, BackupFileWriter* out);
+
+// Which raw pairs to keep, and in which form.
+struct RawBackupOptions {
+  engine::Cf cf = engine::Cf::kDefault;
+  ApiVersion stored = ApiVersion::kV1;
+  ApiVersion wanted = ApiVersion::kV1;  // The same, or kV2.
+  uint64_t now_seconds = 0;
+};
+// Keys that are converted to API V2 go into the default keyspace.
+inline constexpr std::string_view kDefaultRawPrefix{"r\0\0\0", 4};
+absl::Status ScanRawData(const RegionView& view, const KeySpan& span,
+                         const RawBackupOptions& options, BackupFileWriter* out);
+
+}  // namespace tikv::server

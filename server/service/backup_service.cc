@@ -1,0 +1,166 @@
+#include "server/service/backup_service.h"
+
+#include <sys/resource.h>
+
+#include <atomic>
+
+#include "lib/base/bytes.h"
+#include "lib/base/status.h"
+#include "lib/objstore/backup_protocol.h"
+#include "lib/rpc/typed.h"
+
+namespace tikv::server {
+namespace {
+
+constexpr int kMaxBackupStreams = 32;
+constexpr size_t kMaxBackupRequestBytes = 4 << 20, kMaxDownloadRequestBytes = 64 << 10;
+constexpr size_t kMaxUnreadBytes = 1 << 20;
+
+struct BackupServiceState : BackupServiceDependencies {
+  explicit BackupServiceState(BackupServiceDependencies deps)
+      : BackupServiceDependencies(std::move(deps)) {}
+
+  CancelCheck CancelCheckOf(const rpc::CallContext& call) const {
+    return [this, call] { return call.cancelled() || stopping(); };
+  }
+
+  std::atomic<int> streams{0};
+  metrics::Counter& backed_up = metrics->AddCounter(
+      "tikv_backup_written_bytes_total", "Bytes of backup files that this store has written.");
+  metrics::Counter& downloaded =
+      metrics->AddCounter("tikv_backup_restored_bytes_total",
+                          "Bytes of keys and values that this store has staged from backups.");
+};
+using BackupState = std::shared_ptr<BackupServiceState>;
+using BackupOut = rpc::TypedStream<backup::BackupResponse>;
+
+// Each task backs up one part and then queues again, so that concurrent backups take turns.  The
+// stream ends with the last task.
+class BackupStream {
+ public:
+  BackupStream(BackupState state, BackupOut out, std::unique_ptr<BackupJob> job)
+      : state_(std::move(state)), out_(std::move(out)), job_(std::move(job)) {
+    ++state_->streams;
+  }
+  BackupStream(const BackupStream&) = delete;
+  BackupStream& operator=(const BackupStream&) = delete;
+  ~BackupStream() {
+    --state_->streams;
+    out_.Finish(absl::OkStatus());
+  }
+
+  static void Continue(const std::shared_ptr<BackupStream>& self) {
+    self->state_->backup_pool->Post([self] {
+      if (self->Step()) Continue(self);
+    });
+  }
+
+ private:
+  bool Step() {
+    setpriority(PRIO_PROCESS, 0, 19);  // Requests go first.  On Linux, this is per thread.
+    if (out_.pending_bytes() > kMaxUnreadBytes)
+      return SleepUnless(state_->CancelCheckOf(out_.context()), kCancelCheckInterval).ok();
+    const std::optional<backup::BackupResponse> response = failed_ ? std::nullopt : job_->Next();
+    if (!response) return false;
+    for (const backup::File& file : response->files()) state_->backed_up.Add(file.size());
+    // What fails one part, such as a full disk, would fail the others too.
+    if (!response->error().msg().empty() && !failed_.exchange(true)) {
+      LOG_WARN(state_->log, "a backup failed", {"error", response->error().msg()});
+    }
+    return out_.Send(*response);
+  }
+
+  const BackupState state_;
+  const BackupOut out_;
+  const std::unique_ptr<BackupJob> job_;
+  std::atomic<bool> failed_{false};
+};
+
+class BackupHandler final : public rpc::TypedStreamHandler<backup::BackupRequest> {
+ public:
+  BackupHandler(BackupState state, BackupOut out)
+      : state_(std::move(state)), out_(std::move(out)) {}
+
+  void OnMessage(const backup::BackupRequest& request) override {
+    if (std::exchange(started_, true)) return;
+    if (state_->streams >= kMaxBackupStreams)
+      return out_.Finish(ResourceExhausted("too many backups are running"));
+    backup::BackupResponse refusal;
+    if (request.cluster_id() != 0 && request.cluster_id() != state_->cluster.value) {
+      refusal.mutable_error()->set_msg("the store belongs to another cluster");
+      refusal.mutable_error()->mutable_cluster_id_error()->set_current(state_->cluster.value);
+      refusal.mutable_error()->mutable_cluster_id_error()->set_request(request.cluster_id());
+    } else if (const absl::Status s = Start(request); !s.ok()) {
+      refusal.mutable_error()->set_msg(ErrorText(s));
+    } else {
+      return;
+    }
+    out_.Send(refusal);
+    out_.Finish(absl::OkStatus());
+  }
+  void OnHalfClose() override {
+    if (!started_) out_.Finish(InvalidArgument("the stream ended without a request"));
+  }
+  void OnClosed(const absl::Status&) override {}
+
+ private:
+  absl::Status Start(const backup::BackupRequest& request) {
+    const rpc::CallContext call = out_.context();
+    const TxnBackupOptions options{
+        .all_versions = call.Find(objstore::kAllVersionsHeader).has_value(),
+        .refuse_raw_keys = call.Find(objstore::kRefuseRawKeysHeader).has_value()};
+    ASSIGN_OR_RETURN(
+        auto job, BackupJob::Create(&state_->jobs, request, options, state_->CancelCheckOf(call)));
+    const auto stream = std::make_shared<BackupStream>(state_, out_, std::move(job));
+    for (size_t i = state_->backup_threads(); i > 0; --i) BackupStream::Continue(stream);
+    return absl::OkStatus();
+  }
+
+  const BackupState state_;
+  const BackupOut out_;
+  bool started_ = false;
+};
+
+void ServeDownload(const BackupState& state, const import_sstpb::DownloadRequest& request,
+                   const rpc::CallContext& call,
+                   rpc::Responder<import_sstpb::DownloadResponse> responder) {
+  if (absl::Status s = state->gate->CheckCluster(request.context()); !s.ok())
+    return responder.Fail(s);
+  const std::optional<std::string> sha256 = Unhex(call.Find(objstore::kSha256Header).value_or(""));
+  if (!sha256) return responder.Fail(InvalidArgument("{} must be in hex", objstore::kSha256Header));
+  const auto reply = std::make_shared<decltype(responder)>(std::move(responder));
+  const bool posted = state->download_pool->TryPost([state, request, call, sha256, reply] {
+    const auto staged = state->downloader->Download(request, *sha256, state->CancelCheckOf(call));
+    import_sstpb::DownloadResponse response = staged.value_or(import_sstpb::DownloadResponse());
+    if (!staged.ok()) response.mutable_error()->set_message(ErrorText(staged.status()));
+    state->downloaded.Add(response.length());
+    reply->Reply(response);
+  });
+  if (!posted) reply->Fail(ResourceExhausted("too many downloads are waiting"));
+}
+
+}  // namespace
+
+void RegisterBackupService(rpc::Server* server, BackupServiceDependencies dependencies) {
+  const auto state = std::make_shared<BackupServiceState>(std::move(dependencies));
+  const std::string backup_path(objstore::kBackupPath);
+  rpc::Stream<backup::BackupRequest, backup::BackupResponse>(
+      *server, backup_path, [state](const BackupOut& out, const rpc::CallContext&) {
+        return std::make_unique<BackupHandler>(state, out);
+      });
+  server->LimitMessages(backup_path, kMaxBackupRequestBytes);
+
+  const std::string download_path = "/import_sstpb.ImportSST/Download";
+  rpc::Unary<import_sstpb::DownloadRequest, import_sstpb::DownloadResponse>(
+      *server, download_path, std::bind_front(ServeDownload, state));
+  server->LimitMessages(download_path, kMaxDownloadRequestBytes);
+  rpc::Unary<import_sstpb::SetDownloadSpeedLimitRequest,
+             import_sstpb::SetDownloadSpeedLimitResponse>(
+      *server, "/import_sstpb.ImportSST/SetDownloadSpeedLimit",
+      [state](const auto& request, const rpc::CallContext&, auto responder) {
+        const absl::Status s = state->downloader->SetSpeedLimit(request);
+        s.ok() ? responder.Reply({}) : responder.Fail(s);
+      });
+}
+
+}  // namespace tikv::server
