@@ -16,5 +16,6 @@ tikv_test(NAME client_txn_test PCH proto
           txn/replica_read_test.cc txn/scripted_cluster.cc txn/tso_stream_test.cc txn/write_buffer_test.cc
   DEPS client lib_sim)
 
+add_subdirectory(backup)
 add_subdirectory(ctl)
 add_subdirectory(package)

@@ -1,11 +1,11 @@
 tikv_library(NAME client_ctl COLD
   SOURCES bench_command.cc child.cc cluster_status.cc compact_command.cc latency.cc playground.cc raw_command.cc trace_command.cc
-          command_line.cc gc_command.cc pd_api.cc region_command.cc store_command.cc txn_command.cc txn_load.cc
+          command_line.cc gc_command.cc pd_api.cc recovery_command.cc region_command.cc store_command.cc txn_command.cc txn_load.cc
   DEPS client lib_base lib_http)
 
 tikv_binary(NAME tikv-ctl COLD
-  SOURCES main.cc admin_arguments.cc gc_arguments.cc txn_arguments.cc
-  DEPS client_ctl)
+  SOURCES main.cc admin_arguments.cc backup_arguments.cc gc_arguments.cc txn_arguments.cc
+  DEPS client_backup client_ctl)
 
 tikv_test(NAME client_ctl_test
   SOURCES cluster_status_test.cc compact_command_test.cc latency_test.cc raw_command_test.cc restart_backoff_test.cc trace_command_test.cc

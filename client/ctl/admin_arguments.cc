@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 
 #include "client/ctl/command_line.h"
+#include "client/ctl/recovery_command.h"
 #include "client/ctl/region_command.h"
 #include "client/ctl/store_command.h"
 
@@ -127,6 +128,33 @@ void AddStore(CLI::App& app, Common* common, absl::Status* result) {
       "  tikv-ctl store label 4 zone=a host=n1\n"
       "  tikv-ctl store delete 4\n"
       "  tikv-ctl store limit 60 --type add-peer");
+}
+
+void AddRecovery(CLI::App& app, Common* common, absl::Status* result) {
+  auto c = std::make_shared<RecoveryCommand>();
+  const auto add = [&](const char* name, const char* help, auto action) {
+    CLI::App* cmd = app.add_subcommand(name, help)->footer(kCommonFooter);
+    cmd->add_option("--lost", c->lost_stores, "IDs of the stores that are gone for good")
+        ->delimiter(',')
+        ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}).description(""));
+    cmd->add_option("--wait", c->wait_seconds, "Seconds until it gives up")
+        ->check(CLI::Range(1, 86'400))
+        ->capture_default_str();
+    CLI::App* mode = cmd->add_option_group("Mode")->require_option(1);
+    mode->add_flag("--dry-run")->description("Only show what would happen");
+    mode->add_flag("--yes", c->confirmed, "Do it; this cannot be undone");
+    cmd->callback([=] { *result = Print(action(*common, *c)); });
+    return cmd;
+  };
+  add("recover-quorum", "Make regions serve again that have lost most replicas; may lose writes",
+      RecoverQuorum)
+      ->get_option("--lost")
+      ->required();
+  add("recover-pd", "Rebuild a PD that has lost all its data, from the stores", RecoverPd)
+      ->add_option("--stores", c->status_addresses,
+                   "Status addresses of all stores, such as 10.0.0.1:20180")
+      ->delimiter(',')
+      ->required();
 }
 
 }  // namespace tikv::client

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "client/backup/commands.h"
 #include "client/ctl/bench_command.h"
 #include "client/ctl/cluster_status.h"
 #include "client/ctl/command_line.h"
@@ -134,6 +135,7 @@ void AddCluster(CLI::App& app, Common* common, absl::Status* result) {
     http::Client client(common->Http());
     const auto status = FetchClusterStatus(&client, common->Urls());
     if (status.ok()) fmt::print("{}", common->json() ? FormatJson(*status) : FormatTable(*status));
+    if (status.ok()) WarnIfIncomplete(*common);
     *result = status.status();
   });
 }
@@ -282,6 +284,8 @@ int Main(int argc, char** argv) {
   AddRegion(app, &common, &result);
   AddGc(app, &common, &result);
   AddCompact(app, &common, &result);
+  AddBackup(app, &common, &result);
+  AddRecovery(app, &common, &result);
   AddBench(app, &common, &result);
   AddTrace(app, &common, &result);
   try {

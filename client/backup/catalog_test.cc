@@ -1,0 +1,81 @@
+#include "client/backup/catalog.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace tikv::client {
+namespace {
+
+using testing::ElementsAre;
+
+uint64_t Second(uint64_t n) { return n * 1000 << 18; }
+
+class CatalogTest : public testing::Test {
+ protected:
+  CatalogTest() {
+    Add("a", 10);
+    Add("a1", 20, "a");
+    Add("a2", 30, "a1");
+    Add("b", 40);
+    Add("b1", 50, "b");
+  }
+  void Add(const std::string& name, uint64_t second, const std::string& parent = "",
+           const char* part = kTxnPart) {
+    Manifest backup{.name = name, .ts = Second(second), .parent = parent};
+    backup.parent_ts = parent.empty() ? 0 : catalog_.complete.at(parent).ts;
+    backup.parts[part].size = 1;
+    catalog_.complete[name] = backup;
+  }
+  static std::string Names(const Chain& backups) {
+    std::string names;
+    for (const Manifest* backup : backups) names += backup->name + " ";
+    return names;
+  }
+  std::string At(uint64_t second) const {
+    const auto point = catalog_.Choose("", Second(second));
+    return point.ok() ? Names(point->chain) : "refused";
+  }
+  std::string Expired(const Retention& retention, const std::string& broken = "") const {
+    return Names(catalog_.Expired(retention, WallTime{60'000'000'000}, [&](const Manifest& backup) {
+      return broken.find(backup.name) == std::string::npos;
+    }));
+  }
+
+  Catalog catalog_;
+};
+
+TEST_F(CatalogTest, ATimeIsRestoredExactlyOrRefused) {
+  EXPECT_THAT(catalog_.Windows(),
+              ElementsAre(Window{Second(10), Second(30)}, Window{Second(40), Second(50)}));
+  EXPECT_EQ(At(10), "a ");
+  EXPECT_EQ(At(21), "a a1 a2 ");
+  for (const uint64_t uncovered : {9, 35, 51}) EXPECT_EQ(At(uncovered), "refused");
+  Add("a1", 15, "a");  // Another backup under the name of a2's parent.
+  EXPECT_EQ(At(21), "refused");
+}
+
+TEST_F(CatalogTest, WholeChainsExpireButNeverTheLastGoodOne) {
+  EXPECT_EQ(Expired({.keep_for = std::chrono::seconds(1)}), "a2 a1 a ");
+  EXPECT_EQ(Expired({.keep_for = std::chrono::seconds(35)}), "");
+  EXPECT_EQ(Expired({.keep_last = 2}), "");
+  EXPECT_EQ(Expired({}, "b"), "");
+  EXPECT_EQ(Expired({}, "ab"), "");
+}
+
+TEST_F(CatalogTest, RawDataDoesNotReplaceTransactionalData) {
+  Add("c", 55, "", kRawPart);
+  EXPECT_EQ(Expired({}), "a2 a1 a ");
+}
+
+TEST_F(CatalogTest, AnyChangeToAManifestIsNoticed) {
+  const std::string text = catalog_.complete["a1"].Encode();
+  EXPECT_EQ(Manifest::Decode(text).value().Encode(), text);
+  for (size_t i = 0; i < text.size(); ++i) {
+    std::string altered = text;
+    altered[i] ^= 1;
+    EXPECT_FALSE(Manifest::Decode(altered).ok()) << altered;
+  }
+}
+
+}  // namespace
+}  // namespace tikv::client

@@ -1,0 +1,104 @@
+// ClusterLink: the calls that backups, restores and migrations make to one cluster.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/ctl/command_line.h"
+#include "client/ctl/pd_api.h"
+#include "client/txn/runtime.h"
+#include "lib/base/await.h"
+#include "lib/pdchannel/pd_channel.h"
+
+namespace tikv::client {
+
+// A region and the address of its leader.
+struct RegionLeader {
+  metapb::Region region;
+  metapb::Peer peer;
+  std::string address;
+};
+
+// Calls block.  Thread-safe, except for ResolveLock.
+class ClusterLink {
+ public:
+  // `patience`: how long work goes on being retried while it makes no progress.
+  static absl::StatusOr<std::unique_ptr<ClusterLink>> Connect(const Common& options,
+                                                              Duration patience);
+  // Only for ReadItem: it asks no store.
+  static std::unique_ptr<ClusterLink> ToPd(const Common& options, Duration patience);
+  ~ClusterLink();
+
+  uint64_t id() const { return pd_.cluster_id().value; }
+  kvrpcpb::APIVersion api() const { return api_; }
+  // False for upstream TiKV, which ignores lib/objstore/backup_protocol.h.
+  bool has_extensions() const { return has_extensions_; }
+  // From now on, treats the cluster as upstream TiKV.
+  void AvoidExtensions() { has_extensions_ = false; }
+  Duration patience() const { return patience_; }
+  Clock& clock() { return clock_; }
+  const PdApi& rest() const { return rest_; }
+  std::shared_ptr<rpc::Channel> ChannelTo(const std::string& address) {
+    return channels_.Get(address);
+  }
+
+  template <class Response, class Request>
+  absl::StatusOr<Response> CallPd(std::string_view method, const Request& request) {
+    return Await<absl::StatusOr<Response>>([&](auto done) {
+      pdchannel::Call<Response>(pd_, std::string("/pdpb.PD/").append(method), request, patience_,
+                                std::move(done));
+    });
+  }
+  // Those that are not removed, without TiFlash's.
+  absl::StatusOr<std::vector<metapb::Store>> Stores();
+  // `key` is in the form of region boundaries.  Unavailable while PD knows no leader.
+  absl::StatusOr<RegionLeader> Locate(const std::string& key);
+  absl::StatusOr<uint64_t> Timestamp();
+  // Makes all later timestamps higher than `ts`.
+  absl::Status RaiseTimestamp(uint64_t ts);
+
+  // Items of backup_protocol.h; "" if there is none.
+  absl::StatusOr<std::string> ReadItem(std::string_view name);
+  absl::Status WriteItem(std::string_view name, const std::string& value);
+
+  // Keeps the versions from `ts` on for `ttl`.  OutOfRange if GC may have passed it.
+  absl::Status HoldGc(const std::string& holder, uint64_t ts, Duration ttl);
+  void ReleaseGc(const std::string& holder);
+
+  // The first and last keys of that column family, as they are stored.  REQUIRES: API V1.
+  absl::StatusOr<std::vector<std::string>> SampleDefaultCf();
+
+  // Ends the lock's transaction if it is abandoned.  True if it goes on, but can only commit after
+  // `ts`.
+  absl::StatusOr<bool> ResolveLock(const kvrpcpb::LockInfo& lock, uint64_t ts);
+
+ private:
+  ClusterLink(Common options, Duration patience);
+  absl::Status LearnVersions();
+  TxnRuntime* RuntimeFor(std::string_view key);
+  absl::StatusOr<std::string> CallPdWithoutHeader(std::string_view method,
+                                                  const std::string& request);
+
+  Common options_;
+  const Duration patience_;
+  PosixClock clock_;
+  ThreadExecutor strand_{{.name = "pd-client"}, &clock_};
+  rpc::GrpcChannelPool channels_;
+  pdchannel::PdChannel pd_;
+  http::Client http_;
+  const PdApi rest_;
+  kvrpcpb::APIVersion api_ = kvrpcpb::V1;
+  bool has_extensions_ = false;
+  std::shared_ptr<TxnRuntime> runtime_;  // Without a keyspace.
+  // Of the keyspace whose lock was met last.
+  std::string keyspace_prefix_;
+  std::shared_ptr<TxnRuntime> keyspace_runtime_;
+};
+
+// Blocks the calling thread.
+void Pause(Duration time);
+
+}  // namespace tikv::client

@@ -1,0 +1,238 @@
+#include "client/backup/collector.h"
+
+#include <condition_variable>
+#include <deque>
+#include <mutex>
+#include <set>
+
+#include "lib/base/range_set.h"
+#include "lib/base/status.h"
+#include "lib/objstore/backup_protocol.h"
+
+namespace tikv::client {
+namespace {
+
+// A store's answer, or the end of its stream.
+struct StoreEvent {
+  std::string store;
+  std::optional<backup::BackupResponse> response;
+  absl::Status end;
+};
+
+class EventQueue {
+ public:
+  void Push(StoreEvent event) {
+    const std::lock_guard lock(mutex_);
+    events_.push_back(std::move(event));
+    ready_.notify_one();
+  }
+  std::deque<StoreEvent> TakeAll(Duration wait) {
+    std::unique_lock lock(mutex_);
+    ready_.wait_for(lock, wait, [this] { return !events_.empty(); });
+    return std::exchange(events_, {});
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable ready_;
+  std::deque<StoreEvent> events_;
+};
+
+class StoreListener final : public rpc::ClientStreamHandler {
+ public:
+  StoreListener(std::shared_ptr<EventQueue> queue, std::string store)
+      : queue_(std::move(queue)), store_(std::move(store)) {}
+
+  void OnMessage(std::string_view message) override {
+    backup::BackupResponse response;
+    if (!rpc::ParseMessage(message, objstore::kBackupPath, &response).ok())
+      response.mutable_error()->set_msg("its answer is malformed");
+    queue_->Push({store_, std::move(response), {}});
+  }
+  void OnClosed(const absl::Status& status) override {
+    queue_->Push({store_, std::nullopt, status});
+  }
+
+ private:
+  const std::shared_ptr<EventQueue> queue_;
+  const std::string store_;
+};
+
+class Collector {
+ public:
+  Collector(ClusterLink* cluster, const Collection* collection, backup::BackupMeta* meta)
+      : cluster_(*cluster),
+        collection_(*collection),
+        meta_(*meta),
+        request_(collection->request),
+        missing_({request_.start_key(), request_.end_key()}) {
+    for (const backup::BackupRange& range : meta_.ranges())
+      missing_.Remove({range.start_key(), range.end_key()});
+  }
+
+  absl::Status Run() {
+    while (!missing_.empty()) {
+      if (cluster_.clock().Now() - last_progress_ > cluster_.patience()) {
+        return Unavailable("gave up on {} key ranges that no store has served: {}",
+                           missing_.ranges().size(), obstacle_);
+      }
+      Pause(std::min<Duration>(cluster_.clock().Now() - last_progress_, std::chrono::seconds(1)));
+      RETURN_IF_ERROR(Round());
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  std::string NextRequest() {
+    constexpr size_t kMaxRangeBytes = 1 << 20;
+    request_.clear_sub_ranges();
+    size_t bytes = 0;
+    for (const auto& [start, end] : missing_.ranges()) {
+      kvrpcpb::KeyRange* range = request_.add_sub_ranges();
+      range->set_start_key(start);
+      range->set_end_key(end);
+      bytes += range->ByteSizeLong();
+      if (bytes > kMaxRangeBytes) break;
+    }
+    return request_.SerializeAsString();
+  }
+
+  absl::Status Round() {
+    ASSIGN_OR_RETURN(const std::vector<metapb::Store> stores, cluster_.Stores());
+    const std::string request = NextRequest();
+    const auto queue = std::make_shared<EventQueue>();
+    std::vector<std::shared_ptr<rpc::ClientStream>> streams;  // Dropping them cancels them.
+    for (const metapb::Store& store : stores) {
+      auto listener = std::make_unique<StoreListener>(
+          queue, fmt::format("store {} at {}", store.id(), store.address()));
+      streams.push_back(cluster_.ChannelTo(store.address())
+                            ->OpenStream(objstore::kBackupPath, {.metadata = collection_.headers},
+                                         std::move(listener)));
+      streams.back()->Send(request);
+      streams.back()->HalfClose();
+    }
+    for (size_t open = streams.size(); open > 0 && !missing_.empty();) {
+      for (const StoreEvent& event : queue->TakeAll(std::chrono::seconds(1))) {
+        if (!event.response) --open;
+        RETURN_IF_ERROR(event.response ? OnResponse(event.store, *event.response) : OnEnd(event));
+      }
+      RETURN_IF_ERROR(collection_.tick());
+      if (collection_.progress != nullptr) collection_.progress->Advance(0, 0);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status OnEnd(const StoreEvent& event) {
+    if (absl::IsUnimplemented(event.end))
+      return FailedPrecondition("{} cannot make backups: upgrade it first", event.store);
+    if (!event.end.ok()) obstacle_ = fmt::format("{}: {}", event.store, Message(event.end));
+    return absl::OkStatus();
+  }
+
+  absl::Status OnResponse(const std::string& store, const backup::BackupResponse& response) {
+    if (response.has_error()) return OnError(store, response.error());
+    // Two stores answer for the same keys if the leader has moved in between.
+    const RangeSet::Range range{response.start_key(), response.end_key()};
+    if (!missing_.Contains(range)) return absl::OkStatus();
+    missing_.Remove(range);
+    backup::BackupRange* done = meta_.add_ranges();
+    done->set_start_key(range.start);
+    done->set_end_key(range.end);
+    meta_.mutable_files()->MergeFrom(response.files());
+    last_progress_ = cluster_.clock().Now();
+    uint64_t bytes = 0;
+    for (const backup::File& file : response.files()) bytes += file.total_bytes();
+    if (collection_.progress != nullptr) collection_.progress->Advance(1, bytes);
+    return absl::OkStatus();
+  }
+
+  absl::Status OnError(const std::string& store, const backup::Error& error) {
+    if (error.kv_error().has_locked()) {
+      const kvrpcpb::LockInfo& lock = error.kv_error().locked();
+      const absl::StatusOr<bool> commits_later = cluster_.ResolveLock(lock, request_.end_version());
+      if (commits_later.ok() && transactions_met_.insert(lock.lock_version()).second)
+        last_progress_ = cluster_.clock().Now();
+      if (commits_later.value_or(false))
+        request_.mutable_context()->add_resolved_locks(lock.lock_version());
+      obstacle_ = commits_later.ok()
+                      ? fmt::format("transaction {} holds a lock", lock.lock_version())
+                      : std::string(Message(commits_later.status()));
+      return absl::OkStatus();
+    }
+    obstacle_ = fmt::format("{}: {}{}{}", store, error.msg(), error.region_error().message(),
+                            error.kv_error().abort());
+    if (error.has_region_error() || error.msg().starts_with(objstore::kTemporaryPrefix))
+      return absl::OkStatus();
+    return absl::FailedPreconditionError(obstacle_);
+  }
+
+  ClusterLink& cluster_;
+  const Collection& collection_;
+  backup::BackupMeta& meta_;
+  backup::BackupRequest request_;
+  RangeSet missing_;
+  std::set<uint64_t> transactions_met_;  // A region reports one in each round.
+  MonotonicTime last_progress_ = cluster_.clock().Now();
+  std::string obstacle_ = "their regions have no leader";
+};
+
+}  // namespace
+
+backup::BackupRequest NewBackupRequest(const ClusterLink& cluster, const std::string& part,
+                                       uint64_t ts) {
+  backup::BackupRequest request;
+  request.set_cluster_id(cluster.id());
+  request.mutable_storage_backend()->mutable_noop();
+  request.mutable_cipher_info()->set_cipher_type(encryptionpb::PLAINTEXT);
+  request.set_compression_type(backup::LZ4);
+  request.set_cf("default");
+  request.set_dst_api_version(cluster.api());
+  request.set_is_raw_kv(part == kRawPart);
+  request.set_end_version(request.is_raw_kv() ? 0 : ts);
+  if (request.is_raw_kv() && cluster.api() == kvrpcpb::V2) {
+    request.set_start_key(std::string("r\0\0\0", 4));
+    request.set_end_key("s");
+  }
+  return request;
+}
+
+absl::Status Collect(ClusterLink* cluster, const Collection& collection, backup::BackupMeta* meta) {
+  if (collection.progress != nullptr) {
+    const nlohmann::json count =
+        MemberOf(cluster->rest().Read("/pd/api/v1/regions/count").value_or(nullptr), "count");
+    collection.progress->Begin(collection.phase,
+                               count.is_number_unsigned() ? count.get<uint64_t>() : 0,
+                               static_cast<uint64_t>(meta->ranges_size()));
+  }
+  return Collector(cluster, &collection, meta).Run();
+}
+
+absl::StatusOr<Checksum> ComputeChecksum(ClusterLink* cluster, const backup::BackupRequest& request,
+                                         Progress* progress) {
+  backup::BackupMeta meta;
+  RETURN_IF_ERROR(Collect(
+      cluster, {.request = request, .progress = progress, .phase = "computing the checksum"},
+      &meta));
+  Checksum sum;
+  for (const backup::File& file : meta.files()) sum.Add(file);
+  return sum;
+}
+
+absl::StatusOr<bool> FindsData(ClusterLink* cluster, const backup::BackupRequest& request) {
+  backup::BackupMeta meta;
+  const auto stop_at_data = [&meta] {
+    return meta.files().empty() ? absl::OkStatus() : absl::CancelledError();
+  };
+  const absl::Status status = Collect(cluster, {.request = request, .tick = stop_at_data}, &meta);
+  if (!meta.files().empty()) return true;
+  RETURN_IF_ERROR(status);
+  return false;
+}
+
+absl::StatusOr<bool> HasWriteRecords(ClusterLink* cluster) {
+  backup::BackupRequest request = NewBackupRequest(*cluster, kRawPart, 0);
+  request.set_cf("write");
+  return FindsData(cluster, request);
+}
+
+}  // namespace tikv::client

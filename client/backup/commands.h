@@ -1,0 +1,56 @@
+// tikv-ctl backup, restore and migrate.  Each returns what to print.
+#pragma once
+
+#include <absl/status/statusor.h>
+
+#include <string>
+
+#include "client/ctl/command_line.h"
+
+namespace tikv::client {
+
+// The arguments as they were typed.
+struct BackupCommand {
+  std::string url;
+  std::string key_file;
+  bool send_credentials = true;
+  std::string retry_for = "2m";
+  std::string rate_limit;
+
+  // Which backups.
+  std::string name;
+  std::string time;
+  std::string cluster_id;
+
+  // create
+  bool incremental = false;
+  bool new_chain = false;
+  std::string only;
+  std::string compression = "zstd";
+  std::string hold_gc = "25h";
+
+  // create and prune
+  size_t keep_last = 0;
+  std::string keep_for;
+  bool dry_run = false;
+
+  bool once = false;  // restore
+
+  // migrate
+  std::string from;
+  std::string to;
+  std::string from_ca, from_cert, from_key;
+  bool finish = false;
+};
+
+absl::StatusOr<std::string> RunBackupCreate(const Common& common, const BackupCommand& command);
+absl::StatusOr<std::string> RunBackupList(const Common& common, const BackupCommand& command);
+absl::StatusOr<std::string> RunBackupVerify(const Common& common, const BackupCommand& command);
+absl::StatusOr<std::string> RunBackupPrune(const Common& common, const BackupCommand& command);
+absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand& command);
+absl::StatusOr<std::string> RunMigrate(const Common& common, const BackupCommand& command);
+
+// On standard error, if a restore or migration into the cluster has not finished.
+void WarnIfIncomplete(const Common& common);
+
+}  // namespace tikv::client

@@ -1,0 +1,60 @@
+#include "client/backup/progress.h"
+
+#include <fmt/core.h>
+#include <unistd.h>
+
+#include <algorithm>
+
+#include "lib/base/bytes.h"
+#include "lib/config/units.h"
+
+namespace tikv::client {
+namespace {
+
+constexpr std::string_view kClearLine = "\r\x1b[K";
+
+}  // namespace
+
+Progress::Progress(Clock* clock) : clock_(clock), terminal_(isatty(STDERR_FILENO) == 1) {}
+
+Progress::~Progress() {
+  if (terminal_) fmt::print(stderr, "{}", kClearLine);
+}
+
+void Progress::Note(const std::string& text) {
+  const MutexLock lock(&mutex_);
+  fmt::print(stderr, "{}{}\n", terminal_ ? kClearLine : "", text);
+}
+
+void Progress::Begin(std::string phase, uint64_t total, uint64_t done) {
+  const MutexLock lock(&mutex_);
+  phase_ = {.name = std::move(phase), .total = total, .resumed = done, .began = clock_->Now()};
+  Show(phase_.began);
+}
+
+void Progress::Advance(uint64_t units, uint64_t bytes) {
+  const MutexLock lock(&mutex_);
+  phase_.units += units;
+  phase_.bytes += bytes;
+  const MonotonicTime now = clock_->Now();
+  if (now - phase_.shown >= std::chrono::milliseconds(terminal_ ? 200 : 3000)) Show(now);
+}
+
+void Progress::Show(MonotonicTime now) {
+  phase_.shown = now;
+  const uint64_t done = phase_.resumed + phase_.units;
+  const uint64_t total = std::max(phase_.total, done + 1);  // It is an estimate.
+  std::string line = fmt::format("{}: {}%", phase_.name, done * 100 / total);
+  if (phase_.units > 0) {
+    const double seconds = std::chrono::duration<double>(now - phase_.began).count();
+    const double left = std::min(
+        1e9, seconds * static_cast<double>(total - done) / static_cast<double>(phase_.units));
+    line +=
+        fmt::format(", {} at {}/s, {} left", HumanBytes(phase_.bytes),
+                    HumanBytes(static_cast<uint64_t>(static_cast<double>(phase_.bytes) / seconds)),
+                    config::FormatDuration(std::chrono::seconds(static_cast<int64_t>(left) + 1)));
+  }
+  fmt::print(stderr, "{}{}{}", terminal_ ? kClearLine : "", line, terminal_ ? "" : "\n");
+}
+
+}  // namespace tikv::client
