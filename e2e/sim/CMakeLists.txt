@@ -9,9 +9,11 @@ tikv_binary(NAME sim COLD PCH proto
 # A sample of seeds, the plans that are kept, and whether a seed is all that a run depends on.
 add_test(NAME e2e_sim_seeds COMMAND sim --from 1 --count 30 --no-shrink)
 add_test(NAME e2e_sim_beyond_tolerance COMMAND sim --beyond-tolerance --from 1 --count 4 --no-shrink)
+add_test(NAME e2e_sim_disasters COMMAND sim --disaster --from 1 --count 9 --no-shrink)
+add_test(NAME long_sim_disasters COMMAND sim --disaster --from 1 --count 100 --no-shrink)
 add_test(NAME long_sim_seeds COMMAND sim --from 1 --count 200 --no-shrink)
 add_test(NAME long_sim_beyond_tolerance COMMAND sim --beyond-tolerance --from 1 --count 20 --no-shrink)
-set_tests_properties(long_sim_seeds long_sim_beyond_tolerance PROPERTIES LABELS long TIMEOUT 900 PROCESSORS 2)
+set_tests_properties(long_sim_disasters long_sim_seeds long_sim_beyond_tolerance PROPERTIES LABELS long TIMEOUT 900 PROCESSORS 2)
 add_test(NAME e2e_sim_specs COMMAND sim --specs ${CMAKE_CURRENT_SOURCE_DIR}/specs --no-shrink)
 add_test(NAME e2e_sim_twice COMMAND sim --twice --from 1 --count 4)
 # Later seeds that found bugs with raw workloads; `git log --grep` tells which.
@@ -26,5 +28,5 @@ add_test(NAME e2e_sim_seed_1798350550 COMMAND sim --api txn --seed 1798350550 --
 # A replica that had lost half a snapshot voted for one that was removed.
 add_test(NAME e2e_sim_seed_1798365954 COMMAND sim --seed 1798365954 --no-shrink)
 set_tests_properties(e2e_sim_seed_1798350550 e2e_sim_seed_1798365954 PROPERTIES LABELS e2e TIMEOUT 120)
-set_tests_properties(e2e_sim_seeds e2e_sim_beyond_tolerance e2e_sim_specs e2e_sim_twice
+set_tests_properties(e2e_sim_disasters e2e_sim_seeds e2e_sim_beyond_tolerance e2e_sim_specs e2e_sim_twice
                      PROPERTIES LABELS e2e TIMEOUT 900 PROCESSORS 2)

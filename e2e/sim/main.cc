@@ -41,10 +41,10 @@ RunReport RunWithTrace(const Plan& plan, const std::string& path) {
 }
 
 // Seeds from `first` on, `count` of them (0: for ever).
-PlanSource Seeds(uint64_t first, uint64_t count, bool beyond_tolerance, Api api) {
+PlanSource Seeds(uint64_t first, uint64_t count, const std::function<Plan(uint64_t)>& draw) {
   return [=, next = first]() mutable -> std::optional<Plan> {
     if (count > 0 && next - first >= count) return std::nullopt;
-    return DrawPlan(next++, beyond_tolerance, api);
+    return draw(next++);
   };
 }
 
@@ -72,8 +72,12 @@ struct Arguments {
   std::string plan, specs, trace;
   std::string api;
   bool digest = false, log = false, no_shrink = false, twice = false, beyond_tolerance = false;
+  bool disaster = false;
 
   Api Workloads() const { return api.empty() ? Api::kAny : api == "raw" ? Api::kRaw : Api::kTxn; }
+  Plan Draw(uint64_t of) const {
+    return disaster ? DrawDisaster(of) : DrawPlan(of, beyond_tolerance, Workloads());
+  }
 };
 
 void Describe(CLI::App* app, Arguments* a) {
@@ -94,6 +98,9 @@ void Describe(CLI::App* app, Arguments* a) {
   app->add_flag("--twice", a->twice, "run `count` seeds in two processes each, compare digests");
   app->add_flag("--beyond-tolerance", a->beyond_tolerance,
                 "destroy more than a cluster can survive, and demand that nothing wrong is said");
+  app->add_flag("--disaster", a->disaster,
+                "end each storm by losing PD or most stores, and recover")
+      ->excludes("--api", "--beyond-tolerance", "--twice");
 }
 
 // Nobody runs a seed a second for ever: the seconds since 1970 have not been tried.
@@ -101,8 +108,7 @@ uint64_t NewSeed() { return static_cast<uint64_t>(PosixClock().Wall().seconds())
 
 int ReplayOne(const Arguments& a) {
   const absl::StatusOr<Plan> plan =
-      a.plan.empty() ? absl::StatusOr<Plan>(DrawPlan(a.seed, a.beyond_tolerance, a.Workloads()))
-                     : ReadPlan(a.plan);
+      a.plan.empty() ? absl::StatusOr<Plan>(a.Draw(a.seed)) : ReadPlan(a.plan);
   if (!plan.ok()) {
     std::fprintf(stderr, "%s\n", std::string(Message(plan.status())).c_str());
     return kUsageExit;
@@ -126,7 +132,8 @@ int Main(int argc, char** argv) {
   const HuntOptions options{
       .limit = std::chrono::minutes(a.minutes), .jobs = a.jobs, .shrink = !a.no_shrink};
   const PlanSource plans =
-      a.specs.empty() ? Seeds(a.from, a.count, a.beyond_tolerance, a.Workloads()) : Specs(a.specs);
+      a.specs.empty() ? Seeds(a.from, a.count, [&a](uint64_t seed) { return a.Draw(seed); })
+                      : Specs(a.specs);
   if (a.specs.empty()) std::printf("seeds from %llu on\n", static_cast<unsigned long long>(a.from));
   return Hunt(plans, options) == 0 ? 0 : 1;
 }

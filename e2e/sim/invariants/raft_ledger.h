@@ -42,6 +42,8 @@ class RaftLedger final : public raft::Observer {
 
   // Its disk has lost something: nothing is demanded of what it remembers when it starts next.
   void Forgive(uint64_t group, uint64_t replica);
+  // All groups begin anew.
+  void Clear() { groups_.clear(); }
   // How many entries were seen committed, over all groups.
   uint64_t committed() const { return committed_; }
   // The highest index that the group has committed, and that the replica has ever held durably.

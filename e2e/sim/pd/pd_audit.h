@@ -68,6 +68,9 @@ class PdAudit {
   // Whether they do at this moment.
   bool Agree(const std::vector<PdNode*>& members) const;
 
+  // All members have lost their disks.  Timestamps and ids must still never repeat.
+  void ForgetRecords();
+
   // The newest GC safe point that any member has stored.
   uint64_t gc_safe_point() const { return gc_safe_point_; }
 

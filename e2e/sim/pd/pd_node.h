@@ -63,6 +63,8 @@ class PdNode {
   void Kill();
   // The machine stops; what was not synced is new, old or noise.
   void CutPower();
+  // For its next processes.
+  void AwaitRecovery() { options_.config.await_recovery = true; }
 
   // Why the process has ended by itself: a failed disk, its removal from the cluster.
   const absl::Status& ended() const { return ended_; }
@@ -85,7 +87,7 @@ class PdNode {
   void Discard();
   void Destroy();
 
-  const PdNodeOptions options_;
+  PdNodeOptions options_;
   Machine* const machine_;
   Network* const network_;
   SimFileSystem* const disk_;

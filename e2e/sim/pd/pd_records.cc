@@ -50,6 +50,15 @@ void PdAudit::OnEvents(const std::string& who, const std::vector<pd::meta::Event
   }
 }
 
+void PdAudit::ForgetRecords() {
+  leaders_.clear();
+  seen_.clear();
+  history_.clear();
+  early_.clear();
+  rising_.clear();
+  stores_.clear();
+}
+
 void PdAudit::OnRevision(const std::string& who, int64_t revision,
                          const std::vector<const pd::meta::Event*>& events) {
   const uint64_t hash = HashOf(events);

@@ -15,4 +15,8 @@ enum class Api { kAny, kRaw, kTxn };
 // from streams of their own.  Always valid; harmless enough to survive unless `beyond_tolerance`.
 Plan DrawPlan(uint64_t seed, bool beyond_tolerance = false, Api api = Api::kAny);
 
+// The same with a disaster, whose kind the seed picks, and without what its recovery does not
+// promise to survive.
+Plan DrawDisaster(uint64_t seed);
+
 }  // namespace tikv::sim

@@ -12,6 +12,7 @@ namespace {
 
 // In the order of the enumerations.
 constexpr std::array<std::string_view, 3> kPolicies = {"uniform", "priorities", "fifo"};
+constexpr std::array<std::string_view, 3> kDisasters = {"none", "lost-pd", "lost-stores"};
 constexpr std::array<std::string_view, 13> kLoads = {
     "register", "append",      "set",       "counter",    "scan",       "timestamps", "safe-points",
     "bank",     "list-append", "long-fork", "write-skew", "lock-storm", "mixed"};
@@ -140,6 +141,7 @@ void Options::Visit(config::Visitor& v) {
   v.Field("warm-up", warm_up);
   v.Field("storm", storm);
   v.Field("beyond-tolerance", beyond_tolerance);
+  EnumField(v, "disaster", &disaster, kDisasters);
 }
 
 void Workload::Visit(config::Visitor& v) {

@@ -21,6 +21,13 @@ enum class SchedulePolicy {
   kFifo,        // The one that has waited longest.
 };
 
+// What ends the storm and takes a recovery (world/recovery.h).
+enum class Disaster {
+  kNone,
+  kLostPd,      // All members lose their disks.
+  kLostStores,  // Most stores are gone for good.
+};
+
 // The cluster and its machines.  What is random in a run comes from streams named after the
 // component that draws (Random(plan.seed, "store-2/disk")), so that one does not disturb another.
 struct Options {
@@ -102,6 +109,7 @@ struct Options {
   // False: the faults leave a majority of every group alive and its disks sound, so all must work
   // again after them.  True: anything may be destroyed; demanded is refusal, never a wrong answer.
   bool beyond_tolerance = false;
+  Disaster disaster = Disaster::kNone;
 
   void Visit(config::Visitor& v);
 };

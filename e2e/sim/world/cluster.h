@@ -42,6 +42,11 @@ class Cluster {
   // They join the cluster as one more.
   void AddStore();
   void AddPd();
+  // Its members have lost their disks.
+  void ForgetPdHistory() {
+    pd_ledger_.Clear();
+    pd_audit_.ForgetRecords();
+  }
 
   // PD serves, and every key has a region with as many voters as the plan wants, none on its way,
   // none on a store that is to leave.

@@ -2,6 +2,7 @@
 
 #include "e2e/sim/world/nemesis.h"
 #include "e2e/sim/world/pd_regions.h"
+#include "e2e/sim/world/recovery.h"
 #include "e2e/sim/world/replicas_agree.h"
 #include "e2e/sim/world/sessions.h"
 #include "e2e/sim/world/two_sites.h"
@@ -60,7 +61,7 @@ class Run {
         probes_({.seed = plan.seed, .buggify = plan.options.buggify, .mutant = plan.mutant}),
         cluster_(plan, listener.log,
                  [this](std::string_view invariant, const std::string& what) {
-                   Violate(std::string(invariant), what);
+                   if (!forcing_) Violate(std::string(invariant), what);
                  }),
         sessions_(&cluster_),
         nemesis_(&cluster_, [this](std::string_view what) { Note(what); }) {}
@@ -90,7 +91,9 @@ class Run {
     // 3. Everything is whole again, and soon well.
     probes_.Calm();
     nemesis_.EndAll();
+    if (plan_.options.disaster == Disaster::kLostPd) SurviveLostPd();
     sessions_.End();
+    if (plan_.options.disaster == Disaster::kLostStores) return SurviveLostStores();
     healed_ = cluster_.scheduler().Now();
     const bool survivable = !plan_.options.beyond_tolerance;
     if (survivable) {
@@ -142,6 +145,33 @@ class Run {
   }
 
  private:
+  // The load goes on, and all promises hold.
+  void SurviveLostPd() {
+    Note("PD loses all its disks");
+    LosePd(&cluster_);
+    pd_regions_ = {};
+    Demand("I48", Allow(kRepair), [this] { return RebuildPd(&cluster_); });
+    Note("PD is rebuilt");
+    Pass(seconds(10));
+  }
+
+  RunReport SurviveLostStores() {
+    Note("most stores are lost");
+    lost_stores_.Strike();
+    Pass(Allow(kElections));
+    Demand("I47", Allow(kRepair), [this] { return lost_stores_.DryRun(); });
+    Note("the dry run has ended");
+    forcing_ = true;
+    Demand("I47", Allow(kRepair), [this] { return lost_stores_.Recover(); });
+    Note("the recovery has ended");
+    Demand("I47", Allow(kRepair), [this] { return lost_stores_.ReadAll(); });
+    Demand("I47", {}, [this] { return lost_stores_.FindLoss(); });
+    Demand("I42", Allow(kRepair), [this] { return lost_stores_.Replace(); });
+    Demand("I5", 2 * Allow(kTidying), [this] { return FindDisagreement(&cluster_); });
+    Demand("I14", 2 * Allow(kTidying), [this] { return CompareWithPd(&cluster_); });
+    return Finish();
+  }
+
   // Among the counts: how long that took after the last fault.
   void Mark(const char* what) {
     cluster_.Count(fmt::format("ms until {}", what),
@@ -382,6 +412,7 @@ class Run {
   const Plan& plan_;
   const RunListener& listener_;
   RunReport report_;
+  bool forcing_ = false;  // Unsafe recovery breaks the ledgers' rules on purpose.
   Probes probes_;
   Cluster cluster_;
   Sessions sessions_;
@@ -389,6 +420,7 @@ class Run {
   PdRegionWatch pd_regions_;
   ZoneRules zone_rules_{&cluster_};
   TwoSites two_sites_{&cluster_};
+  LostStores lost_stores_{&cluster_};
   MonotonicTime healed_;
   uint64_t stormed_ = 0;  // Operations that were answered before all was well again.
   std::map<const Host*, MonotonicTime> excused_until_;  // From the bound on queues.

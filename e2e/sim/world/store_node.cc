@@ -13,6 +13,7 @@
 #include "lib/rpc/sim/streams.h"
 #include "server/node/feature_gate.h"
 #include "server/node/identity.h"
+#include "server/node/recovery_info.h"
 #include "server/node/service_metrics.h"
 #include "server/node/store_reporter.h"
 #include "server/node/transactions.h"
@@ -362,6 +363,26 @@ size_t StoreNode::HashKeys(const metapb::Region& range) {
   const size_t hash = ContentsOf(*process_->engine, range).hash;
   process_->inspected = false;
   return hash;
+}
+
+std::set<std::string> StoreNode::RawKeys(const metapb::Region& range) {
+  process_->inspected = true;
+  std::set<std::string> keys;
+  const auto it = process_->engine->NewIterator(
+      engine::Cf::kDefault,
+      {.lower = server::DataKey(range.start_key()), .upper = server::DataEndKey(range.end_key())});
+  for (it->SeekToFirst(); it->Valid(); it->Next()) keys.emplace(server::StripDataPrefix(it->key()));
+  process_->inspected = false;
+  return keys;
+}
+
+absl::StatusOr<pdchannel::RecoveryInfo> StoreNode::ReadRecoveryInfo() {
+  process_->inspected = true;
+  auto info = server::ReadRecoveryInfo(*process_->engine,
+                                       serving() ? &process_->transactions->storage : nullptr,
+                                       machine_->clock()->Wall());
+  process_->inspected = false;
+  return info;
 }
 
 uint64_t StoreNode::store_id() const { return process_ == nullptr ? 0 : process_->store.id(); }

@@ -14,6 +14,7 @@
 #include "lib/engine/mem/mem_engine.h"
 #include "lib/env/file_system.h"
 #include "lib/log/logger.h"
+#include "lib/pdchannel/pd_recovery.h"
 #include "lib/sim/file_system.h"
 #include "lib/sim/network.h"
 #include "proto/metapb.pb.h"
@@ -91,6 +92,8 @@ class StoreNode {
   size_t txn_commands() const;      // Under way, including those that wait for a lock.
   // What it holds in the range, read without stalls.  REQUIRES: it has a process.
   size_t HashKeys(const metapb::Region& range);
+  std::set<std::string> RawKeys(const metapb::Region& range);
+  absl::StatusOr<pdchannel::RecoveryInfo> ReadRecoveryInfo();  // Likewise.
 
  private:
   struct Process;
