@@ -142,6 +142,8 @@ tikv_e2e(NAME import DIR process TIMEOUT 180
 tikv_e2e(NAME hot_spot DIR process TIMEOUT 400 COMMAND go test -count=1 -v -run TestHotSpot . -bin=${E2E_BIN})
 # Deleted data gives its space back; tikv-ctl compact.
 tikv_e2e(NAME space DIR process TIMEOUT 400 COMMAND go test -count=1 -v -run TestSpace . -bin=${E2E_BIN})
+# Backups, restores, migrations, recoveries and encryption at rest.
+tikv_e2e(NAME backup DIR backup TIMEOUT 900 COMMAND go test -count=1 -v -parallel 4 -timeout 14m . -bin=${E2E_BIN})
 # Data that released versions wrote.
 tikv_e2e(NAME released DIR released TIMEOUT 400 COMMAND go test -count=1 -v -parallel 4 . -bin=${E2E_BIN})
 tikv_e2e(NAME tls DIR process TIMEOUT 300

@@ -54,6 +54,9 @@ func TestThreeStores(t *testing.T) { storm(t, plan{pds: 1, stores: 3}) }
 // TestJoiningStores cuts while stores join: snapshots are sent, membership changes.
 func TestJoiningStores(t *testing.T) { storm(t, plan{pds: 1, stores: 1, join: 2}) }
 
+// TestOneEncryptedStore cuts a store and its PD with encryption at rest, whose data keys change every second.
+func TestOneEncryptedStore(t *testing.T) { storm(t, plan{pds: 1, stores: 1, encrypted: true}) }
+
 // TestPD cuts PD alone, which is fast.
 func TestPD(t *testing.T) { storm(t, plan{pds: 1}) }
 
@@ -110,6 +113,7 @@ type plan struct {
 	pds, stores int
 	join        int // Stores that join one by one, in the runs after the first.
 	everySync   bool
+	encrypted   bool
 }
 
 // fills tells whether a first recording goes on until the store has hundreds of table files.  That
@@ -172,6 +176,14 @@ func (s *stormer) rig() {
 	path, dir := folders(s.t)
 	r := newRig(s.t, path, dir, s.plan.pds, s.plan.stores, s.random.Int63())
 	r.c.Opts.StoreConfig = strings.Replace(r.c.Opts.StoreConfig, `"64KiB"`, strconv.Quote(*table), 1)
+	if s.plan.encrypted {
+		key := filepath.Join(dir, "master.key")
+		if err := cluster.NewKeyFile(key); err != nil {
+			s.t.Fatal(err)
+		}
+		r.c.Opts.StoreConfig = cluster.Encryption(key) + r.c.Opts.StoreConfig
+		r.c.Opts.PDConfig = cluster.Encryption(key) + r.c.Opts.PDConfig
+	}
 	if s.seen == nil {
 		s.seen = map[string]int{}
 	}

@@ -92,7 +92,7 @@ func TestBrokenConfig(t *testing.T) {
 		{"NoLevel", "pd-server", "[log]\nlevel = \"loud\"\n", `"loud": expected`},
 		{"TwiceTheSame", "tikv-server", "[log]\nlevel = \"info\"\nlevel = \"warn\"\n", ":3: "},
 		{"NoAddress", "tikv-server", "[server]\naddr = \"nonsense\"\n", `server.addr = "nonsense": expected host:port`},
-		{"Encryption", "tikv-server", "[security.encryption]\ndata-encryption-method = \"aes256-ctr\"\n", "no encryption at rest"},
+		{"Encryption", "tikv-server", "[security.encryption]\ndata-encryption-method = \"aes256-ctr\"\n", "needs a master-key"},
 		{"NoURL", "pd-server", "client-urls = \"nonsense\"\n", "nonsense"},
 	}
 	for _, c := range cases {

@@ -245,9 +245,9 @@ func checkBadImports(t *testing.T, c *importCluster) {
 	single, err := client.Ingest(ctx, &sst.IngestRequest{Context: c.context(1), Sst: c.newMeta()})
 	require.NoError(t, err)
 	require.NotNil(t, single.Error.GetStaleCommand())
-	_, err = client.Download(ctx, &sst.DownloadRequest{})
+	_, err = client.Apply(ctx, &sst.ApplyRequest{})
 	require.Equal(t, codes.Unimplemented, status.Code(err))
-	require.ErrorContains(t, err, "ImportSST.Download is not supported")
+	require.ErrorContains(t, err, "ImportSST.Apply is not supported")
 
 	suspend := func(duration time.Duration) error {
 		_, err := client.SuspendImportRPC(ctx, &sst.SuspendImportRPCRequest{

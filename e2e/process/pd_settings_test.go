@@ -118,7 +118,7 @@ func TestPDSettingsMisspelledSchedulersFailTheCheck(t *testing.T) {
 func TestPDSettingsThatCannotBeKeptStopTheStart(t *testing.T) {
 	for toml, want := range map[string]string{
 		`replication-mode.replication-mode = "sync"`:                "invalid replication mode",
-		`security.encryption.data-encryption-method = "aes128-ctr"`: "encryption at rest is not implemented",
+		`security.encryption.data-encryption-method = "aes128-ctr"`: "needs a master-key",
 		`keyspace.pre-alloc = ["a b"]`:                              "illegal keyspace name",
 		`security.cert-allowed-cn = ["tidb"]`:                       "cert-allowed-cn requires",
 		`initial-cluster-state = "existing"`:                        "start with --join",
@@ -154,7 +154,7 @@ func TestPDSettingsOfARunningMember(t *testing.T) {
 		pdAnswer[any](t, c, "GET", "v1/config", "")
 	})
 	t.Run("online changes", func(t *testing.T) {
-		pdRefuses(t, c, "POST", "v1/config", `{"security.encryption.data-encryption-method": "aes128-ctr"}`, "not implemented")
+		pdRefuses(t, c, "POST", "v1/config", `{"security.encryption.data-encryption-method": "aes128-ctr"}`, "cannot be changed online")
 		wants(t, pdAnswer[string](t, c, "POST", "v1/config", `{"witness-schedule-limit": 9}`), "has no effect")
 		awaitLog(t, "witness-schedule-limit has no effect")
 		hot := "v1/scheduler-config/balance-hot-region-scheduler/config"

@@ -107,12 +107,12 @@ func TestConfigCheckOfStore(t *testing.T) {
 		}
 	}
 	for toml, want := range map[string]string{
-		`server.grpc-gzip-compression-level = 9`:            "server.grpc-gzip-compression-level has no effect",
-		`raftdb.defaultcf.write-buffer-size = "128MB"`:      "raftdb.defaultcf.write-buffer-size has no effect",
-		`rocksdb.writecf.compression-per-level = ["no"]`:    "compression-per-level has no effect",
-		`raftstore.apply-max-batch-size = 256`:              "raftstore.apply-max-batch-size has no effect",
-		`raftstore.raft-store-max-leader-lease = "9s"`:      "is lowered to 895ms",
-		`security.encryption.master-key.type = "plaintext"`: "no encryption at rest",
+		`server.grpc-gzip-compression-level = 9`:         "server.grpc-gzip-compression-level has no effect",
+		`raftdb.defaultcf.write-buffer-size = "128MB"`:   "raftdb.defaultcf.write-buffer-size has no effect",
+		`rocksdb.writecf.compression-per-level = ["no"]`: "compression-per-level has no effect",
+		`raftstore.apply-max-batch-size = 256`:           "raftstore.apply-max-batch-size has no effect",
+		`raftstore.raft-store-max-leader-lease = "9s"`:   "is lowered to 895ms",
+		`security.encryption.master-key.key-id = "a"`:    "cannot come from a KMS",
 	} {
 		if out, err := checkStoreConfig(t, toml); err != nil || !strings.Contains(out, want) {
 			t.Errorf("%s: want a warning %q, got %v: %s", toml, want, err, out)
@@ -165,9 +165,9 @@ raftstore.prevot = true
 		wants(t, storeSetting(t, store, "coprocessor", "region-max-size"), "768MiB")
 	})
 	t.Run("OnlineChangesSayWhatTheyDo", func(t *testing.T) {
-		wants(t, changeStoreConfig(t, store, `{"backup.num-threads":2}`), "200 backup.num-threads has no effect")
+		wants(t, changeStoreConfig(t, store, `{"backup.batch-size":2}`), "200 backup.batch-size has no effect")
 		wants(t, changeStoreConfig(t, store, `{"security.encryption.data-encryption-method":"aes256-ctr"}`),
-			"400", "no encryption at rest")
+			"400", "data-encryption-method")
 	})
 	t.Run("ModifyTikvConfig", func(t *testing.T) {
 		conn, err := grpc.NewClient(store.Addrs[0], grpc.WithTransportCredentials(insecure.NewCredentials()))

@@ -4,7 +4,11 @@ package released
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
 
+	"e2e/process/cluster"
 	"e2e/process/dataset"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -24,11 +28,21 @@ const (
 // FlashbackKey is deleted, and holds itself once the sample's flashback is finished.
 const FlashbackKey = "undone"
 
+// SampleKey encrypts the samples.  It protects nothing.
+var SampleKey = strings.Repeat("01", 32)
+
+// Encryption writes SampleKey into dir, and returns the configuration that uses it.
+func Encryption(dir string) (string, error) {
+	path := filepath.Join(dir, "sample.key")
+	return cluster.Encryption(path), os.WriteFile(path, []byte(SampleKey), 0o600)
+}
+
 // Manifest says what a sample holds.  It travels with the data, so a sample stays valid when the
 // writer changes.  Fields may be added, but not renamed.
 type Manifest struct {
-	Commit string // Of the binaries that wrote it.
-	API    kvrpcpb.APIVersion
+	Commit    string // Of the binaries that wrote it.
+	API       kvrpcpb.APIVersion
+	Encrypted bool
 
 	Raw []RawPair
 	Txn *Transactions // nil if the API version has none.

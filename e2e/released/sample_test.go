@@ -90,8 +90,13 @@ func open(t *testing.T, archive string) *sample {
 	s.NoError(err)
 	s.NoError(json.Unmarshal(manifest, &s.Manifest))
 
-	s.c, err = cluster.Start(ctx, cluster.Options{Bin: absolute(t, *bin), Dir: dir, PDs: 1,
-		StoreConfig: StoreConfig(s.API) + `raftstore.pd-heartbeat-tick-interval = "1s"`})
+	encryption := ""
+	if s.Encrypted {
+		encryption, err = Encryption(dir)
+		s.NoError(err)
+	}
+	s.c, err = cluster.Start(ctx, cluster.Options{Bin: absolute(t, *bin), Dir: dir, PDs: 1, PDConfig: encryption,
+		StoreConfig: encryption + StoreConfig(s.API) + `raftstore.pd-heartbeat-tick-interval = "1s"`})
 	t.Cleanup(s.c.Kill)
 	s.NoError(err)
 	// Clients follow the URL that PD has stored, so none may connect before it has replaced the old one.

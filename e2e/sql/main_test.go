@@ -50,6 +50,8 @@ type testbed struct {
 	dir     string
 	cluster *cluster.Cluster // nil: TiDB uses its built-in store.
 	relay   *relay.Relay     // Before the first store, or nil.
+
+	storeConfig string
 }
 
 // newTestbed makes a folder, which is kept if the test fails.
@@ -70,7 +72,7 @@ func newTestbed(t *testing.T) *testbed {
 func (b *testbed) startCluster(stores int, withRelay bool) {
 	bin, err := filepath.Abs(*binDir)
 	check(b.t, err)
-	options := cluster.Options{Bin: bin, Dir: b.dir, PDs: 1, Stores: stores}
+	options := cluster.Options{Bin: bin, Dir: b.dir, PDs: 1, Stores: stores, StoreConfig: b.storeConfig}
 	options.Prepare = func(p *cluster.Process) {
 		if withRelay && p.Name == "store-1" {
 			addr, err := cluster.FreeAddr()

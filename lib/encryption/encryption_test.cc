@@ -62,7 +62,7 @@ TEST(KeyRingTest, RotationsLoseNothingWhereverThePowerGoes) {
     EXPECT_EQ(ReadFile(&files, "/d/old").value(), "secret");
     EXPECT_EQ(ReadFile(&files, "/d/new").value_or(written ? "lost" : "secret"), "secret");
     EXPECT_EQ(ReadFile(&fs, "/d/old").value().find("secret"), std::string::npos);
-    EXPECT_GE(ring->size(), written ? 3u : 2u);
+    EXPECT_GE(ring->size(), written ? 2u : 1u);
   }
 }
 

@@ -25,7 +25,7 @@ func main() {
 	bin := flag.String("bin", "", "folder of the pd-server and tikv-server that write the samples")
 	commit := flag.String("commit", "", "the commit that they were built from")
 	out := flag.String("out", "", "folder for the archives; created")
-	format := flag.Int("format", 6, "their format version, which decides the kinds of records")
+	format := flag.Int("format", 7, "their format version, which decides the kinds of records")
 	apis := flag.String("apis", "v1,v1ttl,v2", "the API versions to write samples of")
 	small := flag.Bool("small", false, "write each kind of record once instead of in every place")
 	flag.Parse()
@@ -82,8 +82,14 @@ func (w *writer) writeSample(bin, archive string) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+	encryption := ""
+	if w.Encrypted = w.format >= 7; w.Encrypted {
+		if encryption, err = released.Encryption(dir); err != nil {
+			return err
+		}
+	}
 	c, err := cluster.Start(ctx, cluster.Options{Bin: bin, Dir: dir, PDs: 1, Stores: 3, NoKeyspaceSplit: true,
-		StoreConfig: released.StoreConfig(w.API) + storeConfig})
+		PDConfig: encryption, StoreConfig: encryption + released.StoreConfig(w.API) + storeConfig})
 	defer c.Kill()
 	if err != nil {
 		return err
@@ -106,6 +112,7 @@ func (w *writer) writeSample(bin, archive string) error {
 		w.leaveThirdStoreBehind,
 		w.markWALs,
 		w.writeLayer("raftlog"),
+		w.ingestTable,
 		w.recordLocks,
 		w.prepareFlashback,
 		w.writeEtcd,

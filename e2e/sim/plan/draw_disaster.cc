@@ -10,6 +10,7 @@ Plan DrawDisaster(uint64_t seed) {
   Options& o = plan.options;
   o.disaster = loses_pd ? Disaster::kLostPd : Disaster::kLostStores;
   o.rule_changes = 0;
+  o.lock_wait_bound = {};
   o.two_sites = o.rehearsals = false;
   plan.at_least.clear();
   std::erase_if(plan.faults, [](const Episode& e) {

@@ -56,22 +56,28 @@ std::string LostStores::DryRun() {
   return "";
 }
 
-void LostStores::CutSomePower() {
+// Mostly while regions are being replaced, which takes only moments.
+void LostStores::CutPowerNowAndThen() {
+  if (recovered_ || power_cuts_ == kPowerCutsInRecovery) return;
+  cluster_->strand()->PostAfter(std::chrono::milliseconds(2), [this] { CutPowerNowAndThen(); });
+  const auto is_time = [this](pd::ClusterState& state) {
+    return state.recovery.halts_scheduling() &&
+           random_.Uniform(state.recovery.damaged().empty() ? 1000 : 10) == 0;
+  };
+  if (cluster_->pd() == nullptr || !cluster_->pd()->With(is_time)) return;
   const std::vector<Host*> hosts = cluster_->hosts();
   Host* host = hosts[random_.Uniform(hosts.size())];
   if (host->removed) return;
   host->CutPower();
   host->Start();
+  ++power_cuts_;
   cluster_->Count("power cuts in a recovery");
 }
 
 std::string LostStores::Recover() {
+  if (!std::exchange(begun_, true)) CutPowerNowAndThen();
   std::string waits_for = RunRecovery(false);
-  if (waits_for.starts_with("unsafe recovery:") && random_.Uniform(2) == 0 &&
-      power_cuts_++ < kPowerCutsInRecovery) {
-    const std::chrono::microseconds delay(random_.Uniform(1'000'000));
-    cluster_->strand()->PostAfter(delay, [this] { CutSomePower(); });
-  }
+  recovered_ = waits_for.empty();
   return waits_for;
 }
 

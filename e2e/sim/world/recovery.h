@@ -34,7 +34,7 @@ class LostStores {
 
  private:
   std::string RunRecovery(bool dry_run);
-  void CutSomePower();
+  void CutPowerNowAndThen();
 
   Cluster* const cluster_;
   Random random_;
@@ -42,7 +42,7 @@ class LostStores {
   std::set<std::string> keys_on_lost_, keys_on_survivors_, keys_read_;
   RangeSet safe_{RangeSet::Range()};
   int power_cuts_ = 0;
-  bool replaced_ = false, reading_ = false, read_all_ = false;
+  bool begun_ = false, recovered_ = false, replaced_ = false, reading_ = false, read_all_ = false;
 };
 
 }  // namespace tikv::sim

@@ -1,0 +1,56 @@
+package backup
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+
+	"e2e/process/cluster"
+	"e2e/released"
+)
+
+var newSample = flag.String("write-sample", "", "first write a sample of today's backups to this archive")
+
+var longValue = strings.Repeat("long ", 100)
+
+// sampleSite returns a cluster, a folder that it may use, and the flag with the samples' key.
+func sampleSite(t *testing.T) (s *site, url, key string) {
+	url, key = t.TempDir(), filepath.Join(t.TempDir(), "key")
+	must(t, os.WriteFile(key, []byte(released.SampleKey), 0o600))
+	return start(t, kvrpcpb.APIVersion_V2, cluster.Options{StoreConfig: allow(url)}), url, "--encryption-key-file=" + key
+}
+
+func writeSample(t *testing.T) {
+	s, url, key := sampleSite(t)
+	s.ctl("--api-version=v2", "raw", "put", "raw", "kept")
+	s.ctl("--api-version=v2", "txn", "put", "changed", "before", "deleted", "before", "long", longValue)
+	s.backUp(url, key, "--incremental")
+	s.ctl("--api-version=v2", "txn", "put", "changed", "after")
+	s.ctl("--api-version=v2", "txn", "delete", "deleted")
+	must(t, released.Pack(*newSample, url, []string{s.backUp(url, key, "--incremental").Cluster}))
+}
+
+func TestSamples(t *testing.T) {
+	t.Parallel()
+	if *newSample != "" {
+		writeSample(t)
+	}
+	archives, _ := filepath.Glob("testdata/format-*.tar.gz")
+	if len(archives) == 0 {
+		t.Fatal("there are no samples")
+	}
+	for _, archive := range archives {
+		s, url, key := sampleSite(t)
+		must(t, released.Unpack(archive, url))
+		s.ctl("restore", url, key)
+		contains(t, s.ctl("--api-version=v2", "raw", "get", "raw"), "kept")
+		values, err := s.txn().BatchGet(s.ctx, [][]byte{[]byte("changed"), []byte("deleted"), []byte("long")})
+		must(t, err)
+		contains(t, fmt.Sprintf("%q", values), fmt.Sprintf(`["after" "" %q]`, longValue))
+	}
+}
