@@ -18,6 +18,11 @@ cluster:
       # resources: {requests: {cpu: 250m, memory: 1Gi}, limits: {memory: 2Gi}}
   # Collects old versions of transactional data; without it they stay forever, unless TiDB runs:
   # gc: {lifetime: 24h}
+  # Where TikvBackups go, and what a new cluster is restored from:
+  # backup: {url: "s3://backups/prod", region: eu-west-1, secretName: bucket}
+  # bootstrap: {restore: {url: "s3://backups/prod", region: eu-west-1, secretName: bucket}}
+  # Encryption at rest, with the master key in that secret:
+  # encryption: {secretName: master-key}
   # The zones of replicas and leaders; each zone needs a store for every replica that it is to hold:
   # maxReplicas: 3
   # placement: {zones: [east, north, west], leaderZone: east, learners: [{zone: overseas}]}

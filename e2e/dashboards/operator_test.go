@@ -29,6 +29,10 @@ const kubernetes = `{
       {"type": "ReplicasColocated", "status": "False", "reason": "Spread", "message": "-", "lastTransitionTime": "2026-01-01T00:00:00Z"},
       {"type": "Available", "status": "True", "reason": "Serving", "message": "-", "lastTransitionTime": "2026-01-01T00:00:00Z"}],
     "currentStep": {"name": "RemoveStore", "target": "basic-tikv-3", "since": "2026-01-01T00:00:00Z"}}},
+"tikvbackupschedules": {
+  "apiVersion": "tikv.org/v1alpha2", "kind": "TikvBackupSchedule",
+  "metadata": {"name": "nightly", "namespace": "kv", "uid": "u3", "resourceVersion": "1", "creationTimestamp": "2026-01-01T00:00:00Z"},
+  "spec": {"cluster": "basic", "schedule": "0 2 * * *"}},
 "tikvstores": {
   "apiVersion": "tikv.org/v1alpha2", "kind": "TikvStore",
   "metadata": {"name": "basic-tikv-3", "namespace": "kv", "uid": "u2", "resourceVersion": "1", "generation": 1,

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -91,23 +90,17 @@ func (k *kubernetes) describe() {
 	}
 }
 
-var commands = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
-
 // readme returns the commands of a chapter of README.md.
 func readme(t *testing.T, chapter string) []string {
 	t.Helper()
-	text, err := os.ReadFile("../../README.md")
+	return commandsOf(t, "README.md", chapter)
+}
+
+func commandsOf(t *testing.T, page, chapter string) []string {
+	t.Helper()
+	blocks, err := cluster.Commands("../../"+page, chapter)
 	if err != nil {
 		t.Fatal(err)
-	}
-	_, rest, _ := strings.Cut(string(text), "\n## "+chapter+"\n")
-	rest, _, _ = strings.Cut(rest, "\n## ")
-	var blocks []string
-	for _, match := range commands.FindAllStringSubmatch(rest, -1) {
-		blocks = append(blocks, match[1])
-	}
-	if len(blocks) == 0 {
-		t.Fatalf("README.md has no commands under %q", chapter)
 	}
 	return blocks
 }

@@ -3,6 +3,7 @@
 
 #include "operator/api/group.h"
 #include "operator/api/placement.h"
+#include "operator/api/protection.h"
 
 namespace tikv_operator::api {
 
@@ -186,6 +187,9 @@ struct ClusterSpec {
   Failover failover;
   GarbageCollection gc;
   std::optional<Tls> tls;
+  std::optional<Encryption> encryption;
+  std::optional<BackupStorage> backup;
+  Bootstrap bootstrap;
   std::string cluster_domain;    // Of Kubernetes' DNS; if set, advertised names include it.
   std::string ip_family_policy;  // Of the services.
   std::optional<ExternalAccess> external_access;
@@ -211,6 +215,9 @@ struct ClusterSpec {
     f("failover", failover);
     f("gc", gc);
     f("tls", tls);
+    f("encryption", encryption);
+    f("backup", backup);
+    f("bootstrap", bootstrap);
     f("clusterDomain", cluster_domain);
     f("ipFamilyPolicy", ip_family_policy);
     f("externalAccess", external_access);
@@ -299,6 +306,8 @@ struct ClusterStatus {
   int64_t observed_generation = 0;
   Rollout rollout;
   ColocationRepair colocation_repair;
+  RestoreStatus restore;
+  RecoveryStatus recovery;
   // Ready, Available, Progressing, Degraded, Blocked, ReplicasColocated, PlacementMet.
   std::vector<Condition> conditions;
 
@@ -317,6 +326,8 @@ struct ClusterStatus {
     f("observedGeneration", observed_generation);
     f("rollout", rollout);
     f("colocationRepair", colocation_repair);
+    f("restore", restore);
+    f("recovery", recovery);
     f("conditions", conditions);
   }
   friend bool operator==(const ClusterStatus&, const ClusterStatus&) = default;

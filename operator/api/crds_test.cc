@@ -5,6 +5,7 @@
 
 #include <fstream>
 
+#include "operator/api/backup.h"
 #include "operator/api/cluster.h"
 
 namespace tikv_operator::api {
@@ -94,7 +95,8 @@ std::string ReadCrd(const Resource& kind) {
 
 template <class T>
 class Crd : public testing::Test {};
-using Kinds = testing::Types<TikvCluster, PDGroup, TiKVGroup, PDMember, TikvStore>;
+using Kinds = testing::Types<TikvCluster, PDGroup, TiKVGroup, PDMember, TikvStore, TikvBackup,
+                             TikvBackupSchedule>;
 TYPED_TEST_SUITE(Crd, Kinds);
 
 TYPED_TEST(Crd, HasWhatTheStructHas) {

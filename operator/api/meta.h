@@ -24,6 +24,8 @@ constexpr char kComponentLabel[] = "app.kubernetes.io/component";  // "pd", "tik
 
 // The component, and the name of the container, of pods that only test a change.
 constexpr char kPreflight[] = "preflight";
+// The same of pods that run tikv-ctl.
+constexpr char kCtl[] = "ctl";
 
 // Hash of the object as the operator last wanted it: what has it need not be written again.
 constexpr char kAppliedAnnotation[] = "tikv.org/applied";

@@ -23,6 +23,9 @@ inline constexpr Resource kPDGroups{kGroupVersion, "PDGroup", "pdgroups"};
 inline constexpr Resource kTiKVGroups{kGroupVersion, "TiKVGroup", "tikvgroups"};
 inline constexpr Resource kPDMembers{kGroupVersion, "PDMember", "pdmembers"};
 inline constexpr Resource kTikvStores{kGroupVersion, "TikvStore", "tikvstores"};
+inline constexpr Resource kTikvBackups{kGroupVersion, "TikvBackup", "tikvbackups"};
+inline constexpr Resource kTikvBackupSchedules{kGroupVersion, "TikvBackupSchedule",
+                                               "tikvbackupschedules"};
 inline constexpr Resource kPods{"v1", "Pod", "pods"};
 inline constexpr Resource kClaims{"v1", "PersistentVolumeClaim", "persistentvolumeclaims"};
 inline constexpr Resource kConfigMaps{"v1", "ConfigMap", "configmaps"};

@@ -1,5 +1,5 @@
 tikv_library(NAME operator_kubectl COLD
-  SOURCES commands.cc view.cc
+  SOURCES commands.cc jobs.cc view.cc
   DEPS operator_kube operator_reconcile absl::time)
 tikv_binary(NAME kubectl-tikv COLD SOURCES main.cc DEPS operator_kubectl operator_node)
 tikv_test(NAME operator_kubectl_test

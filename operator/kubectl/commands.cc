@@ -75,7 +75,9 @@ absl::StatusOr<std::vector<Json>> Commands::Objects(const api::Resource& kind,
 
 absl::StatusOr<std::vector<Json>> Commands::InstancePods(const std::string& cluster) {
   ASSIGN_OR_RETURN(std::vector<Json> pods, Objects(api::kPods, cluster));
-  std::erase_if(pods, [](const Json& pod) { return ComponentOf(pod) == api::kPreflight; });
+  std::erase_if(pods, [](const Json& pod) {
+    return ComponentOf(pod) == api::kPreflight || ComponentOf(pod) == api::kCtl;
+  });
   return pods;
 }
 

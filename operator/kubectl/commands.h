@@ -48,15 +48,19 @@ class Commands {
   // helps.
   absl::StatusOr<std::string> Debug(const std::string& cluster);
 
- private:
+  // `cluster`, or the only one in the namespace if that is empty.
   absl::StatusOr<std::string> NameOf(const std::string& cluster);
+  kube::Client* client() const { return client_; }
+  const std::string& ns() const { return ns_; }
+
+ private:
   // Sets an annotation, or removes it.
   absl::Status Annotate(const kube::ObjectRef& ref, const char* annotation, const api::Json& value);
   // PD's answers to what one would ask first, as far as the API server lets us through to it.
   api::Json AskPd(const std::string& cluster);
   absl::StatusOr<std::vector<api::Json>> Objects(const api::Resource& kind,
                                                  const std::string& cluster);
-  // The cluster's pods, without the operator's short-lived preflight pods.
+  // The cluster's pods, without the operator's short-lived ones.
   absl::StatusOr<std::vector<api::Json>> InstancePods(const std::string& cluster);
   absl::StatusOr<std::string> LogOf(const api::Json& pod, const LogOptions& options);
   // Each log under a heading; one that cannot be read is replaced by the reason.

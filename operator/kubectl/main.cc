@@ -8,6 +8,7 @@
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
 #include "operator/kubectl/commands.h"
+#include "operator/kubectl/jobs.h"
 #include "operator/node/connection.h"
 
 namespace tikv_operator::kubectl {
@@ -22,6 +23,7 @@ struct Request {
   std::string ns, home;
   std::string name;
   LogOptions logs;
+  JobOptions job;
   bool confirmed = false;
   Command command;
 };
@@ -34,8 +36,36 @@ CLI::App* Add(CLI::App* app, Request* request, const char* verb, const char* hel
   return sub;
 }
 
+constexpr char kCluster[] = "TikvCluster [the only one in the namespace]";
+constexpr char kYesHelp[] = "Do it; without this flag it only explains the effects";
+
+void AddJobs(CLI::App* app, Request* r) {
+  JobOptions& job = r->job;
+  CLI::App* backup =
+      Add(app, r, "backup", "Back a cluster up now", kCluster, false,
+          [r](Commands* c, absl::Time now) { return BackUp(c, r->name, r->job, now); });
+  backup->add_flag("--incremental", job.incremental, "Only the changes since the latest backup");
+  backup->add_flag("--no-wait", job.no_wait, "Only create the TikvBackup");
+
+  CLI::App* quorum = app->add_subcommand(
+      "recover-quorum", "Make regions serve again after most of their replicas are lost");
+  quorum->add_option("stores", job.lost_stores, "The lost stores, as named by `status`")
+      ->required();
+  CLI::Option* yes = quorum->add_flag("--yes", job.confirmed, kYesHelp);
+  quorum->add_flag("--dry-run", job.dry_run, "Only show which ranges may lose writes")
+      ->excludes(yes);
+  quorum->callback([r] {
+    r->command = [r](Commands* c, absl::Time now) { return RecoverQuorum(c, r->job, now); };
+  });
+
+  CLI::App* pd = Add(
+      app, r, "rebuild-pd", "Rebuild PD from the stores after all its volumes are lost", kCluster,
+      false, [r](Commands* c, absl::Time now) { return RebuildPd(c, r->name, r->job, now); });
+  pd->add_option("--lost", job.lost_stores, "Stores that are gone for good, too")->delimiter(',');
+  pd->add_flag("--yes", job.confirmed, kYesHelp);
+}
+
 void AddCommands(CLI::App* app, Request* r) {
-  constexpr char kCluster[] = "TikvCluster [the only one in the namespace]";
   constexpr char kInstance[] = "Store or PD member, as named by `status`";
   Add(app, r, "status", "Show a cluster's state and what the operator is waiting for", kCluster,
       false, [r](Commands* c, absl::Time now) { return c->Status(r->name, now); });
@@ -62,7 +92,8 @@ void AddCommands(CLI::App* app, Request* r) {
   Add(app, r, "recover-pd", "Rebuild PD from one member after it has lost its quorum for good",
       "The surviving PD member, as named by `status`", true,
       [r](Commands* c, absl::Time now) { return c->RecoverPd(r->name, r->confirmed, now); })
-      ->add_flag("--yes", r->confirmed, "Do it; without this flag it only explains the effects");
+      ->add_flag("--yes", r->confirmed, kYesHelp);
+  AddJobs(app, r);
   CLI::App* logs = Add(app, r, "logs", "Show the last lines of logs", "Cluster, store or PD member",
                        true, [r](Commands* c, absl::Time) { return c->Logs(r->name, r->logs); });
   logs->add_option("--lines", r->logs.lines, "Lines per pod")->capture_default_str();

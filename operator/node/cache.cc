@@ -21,6 +21,20 @@ std::string ByLabel(const T& object) {
   return ClusterKey(object.meta.ns, object.meta.Label(api::kClusterLabel));
 }
 
+template <class T>
+std::string BySpec(const T& object) {
+  return ClusterKey(object.meta.ns, object.spec.cluster);
+}
+
+// Clusters must keep running under an operator that was upgraded without its new CRDs or rights.
+template <class T>
+bool IsNotInstalled(const kube::Informer<T>& informer) {
+  const bool optional =
+      std::is_same_v<T, api::TikvBackup> || std::is_same_v<T, api::TikvBackupSchedule>;
+  return optional &&
+         (absl::IsNotFound(informer.failing()) || absl::IsPermissionDenied(informer.failing()));
+}
+
 // Kubelets report every few minutes; only these are decided by.
 bool SameNode(const api::Node& a, const api::Node& b) {
   return a.ready == b.ready && a.cordoned == b.cordoned && a.taints == b.taints &&
@@ -43,6 +57,8 @@ Cache::Cache(const kube::Reflector::Ports& ports, const std::string& ns, Touched
   Add<api::TiKVGroup>(ns, ours, ByLabel<api::TiKVGroup>);
   Add<api::PDMember>(ns, ours, ByLabel<api::PDMember>);
   Add<api::TikvStore>(ns, ours, ByLabel<api::TikvStore>);
+  Add<api::TikvBackup>(ns, "", BySpec<api::TikvBackup>);
+  Add<api::TikvBackupSchedule>(ns, "", BySpec<api::TikvBackupSchedule>);
   Add<api::Pod>(ns, ours, ByLabel<api::Pod>);
   Add<api::Claim>(ns, ours, ByLabel<api::Claim>);
   Add<api::ConfigMap>(ns, ours, ByLabel<api::ConfigMap>);
@@ -82,7 +98,7 @@ bool Cache::synced() const {
   ForEach([&]<class T>(const kube::Informer<T>& informer) {
     const bool forbidden =
         std::is_same_v<T, api::Node> && absl::IsPermissionDenied(informer.failing());
-    all = all && (informer.synced() || forbidden);
+    all = all && (informer.synced() || forbidden || IsNotInstalled(informer));
   });
   return all;
 }
@@ -91,7 +107,7 @@ absl::Status Cache::failing() const {
   absl::Status first;
   ForEach([&]<class T>(const kube::Informer<T>& informer) {
     // Nodes may be none of our business: stores are then without labels of their place.
-    if (first.ok() && !std::is_same_v<T, api::Node>) {
+    if (first.ok() && !std::is_same_v<T, api::Node> && !IsNotInstalled(informer)) {
       first = tikv::Annotate(informer.failing(), T::kResource.plural);
     }
   });
@@ -124,6 +140,9 @@ reconcile::Observed Cache::Observe(const std::string& cluster) const {
   Copy(cluster, &seen.kv_groups);
   Copy(cluster, &seen.pd_members);
   Copy(cluster, &seen.stores);
+  Copy(cluster, &seen.backups);
+  // A schedule that cannot see its backups would create them without end.
+  if (!IsNotInstalled(Of<api::TikvBackup>())) Copy(cluster, &seen.schedules);
   Copy(cluster, &seen.pods);
   Copy(cluster, &seen.claims);
   Copy(cluster, &seen.config_maps);

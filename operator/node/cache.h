@@ -92,7 +92,8 @@ class Cache {
   const Touched touched_;
   std::tuple<Kind<api::TikvCluster>, Kind<api::PDGroup>, Kind<api::TiKVGroup>, Kind<api::PDMember>,
              Kind<api::TikvStore>, Kind<api::Pod>, Kind<api::Claim>, Kind<api::ConfigMap>,
-             Kind<api::Service>, Kind<api::DisruptionBudget>, Kind<api::Node>>
+             Kind<api::Service>, Kind<api::DisruptionBudget>, Kind<api::Node>,
+             Kind<api::TikvBackup>, Kind<api::TikvBackupSchedule>>
       kinds_;
   std::mutex mutex_;
   std::map<std::string, std::vector<Expected>> expected_;  // By cluster; guarded by mutex_.

@@ -20,16 +20,19 @@ std::vector<Right> Needed() {
       {&api::kTikvClusters, "", {"get", "list", "watch", "patch"}},
       {&api::kDisruptionBudgets, "", {"get", "list", "watch", "patch", "create", "delete"}},
       {&api::kPods, "eviction", {"create"}},
+      {&api::kPods, "log", {"get"}},
+      {&api::kTikvBackupSchedules, "", {"get", "list", "watch"}},
       {&api::kSecrets, "", {"get", "create", "patch", "delete"}},  // Of clusters with certificates.
       {&kube::kEvents, "", {"create", "patch"}},
   };
   for (const api::Resource* own :
-       {&api::kPDGroups, &api::kTiKVGroups, &api::kPDMembers, &api::kTikvStores, &api::kPods,
-        &api::kClaims, &api::kConfigMaps, &api::kServices}) {
+       {&api::kPDGroups, &api::kTiKVGroups, &api::kPDMembers, &api::kTikvStores, &api::kTikvBackups,
+        &api::kPods, &api::kClaims, &api::kConfigMaps, &api::kServices}) {
     rights.push_back({own, "", {"get", "list", "watch", "create", "patch", "delete"}});
   }
-  for (const api::Resource* own : {&api::kTikvClusters, &api::kPDGroups, &api::kTiKVGroups,
-                                   &api::kPDMembers, &api::kTikvStores}) {
+  for (const api::Resource* own :
+       {&api::kTikvClusters, &api::kPDGroups, &api::kTiKVGroups, &api::kPDMembers,
+        &api::kTikvStores, &api::kTikvBackups, &api::kTikvBackupSchedules}) {
     rights.push_back({own, "status", {"patch"}});
   }
   return rights;
@@ -97,8 +100,9 @@ std::vector<Finding> Check(kube::Client* client, const std::vector<std::string>&
                            const std::string& home) {
   std::vector<Finding> findings = {CheckServer(client)};
   if (!findings.front().wrong.empty()) return findings;  // The rest would say the same.
-  for (const api::Resource* kind : {&api::kTikvClusters, &api::kPDGroups, &api::kTiKVGroups,
-                                    &api::kPDMembers, &api::kTikvStores}) {
+  for (const api::Resource* kind :
+       {&api::kTikvClusters, &api::kPDGroups, &api::kTiKVGroups, &api::kPDMembers,
+        &api::kTikvStores, &api::kTikvBackups, &api::kTikvBackupSchedules}) {
     findings.push_back(CheckDefinition(client, *kind));
   }
   for (const std::string& ns : namespaces.empty() ? std::vector<std::string>{""} : namespaces) {

@@ -2,6 +2,8 @@
 
 #include <map>
 
+#include "operator/reconcile/steps.h"
+
 namespace tikv_operator::node {
 namespace {
 
@@ -18,11 +20,22 @@ std::map<std::string, int> CountStates(const std::vector<T>& instances) {
 
 void AddClusterSamples(const reconcile::Observed& seen, tikv::metrics::Samples* samples) {
   const api::TikvCluster& cluster = seen.cluster;
-  if (cluster.meta.uid.empty()) return;
   const auto with = [&](Labels more) {
     more.insert(more.begin(), {{"namespace", cluster.meta.ns}, {"cluster", cluster.meta.name}});
     return more;
   };
+  for (const api::TikvBackupSchedule& schedule : seen.schedules) {
+    const Labels labels = with({{"schedule", schedule.meta.name}});
+    const absl::Time since = std::max(schedule.status.last_success, schedule.meta.created);
+    samples->AddGauge("tikv_cluster_backup_age_seconds",
+                      "Time since a schedule's last successful backup, or since its creation.",
+                      labels, absl::ToDoubleSeconds(seen.now - since));
+    if (schedule.spec.suspend || cluster.spec.stopped) continue;
+    samples->AddGauge("tikv_cluster_backup_allowed_age_seconds",
+                      "The age at which the second run after that backup is due.", labels,
+                      absl::ToDoubleSeconds(reconcile::AllowedBackupAge(schedule)));
+  }
+  if (cluster.meta.uid.empty()) return;
   for (const api::Condition& condition : cluster.status.conditions) {
     samples->AddGauge("tikv_cluster_condition", "1 when the condition holds.",
                       with({{"type", condition.type}}), condition.status == "True" ? 1 : 0);

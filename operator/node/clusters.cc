@@ -37,7 +37,7 @@ bool IsNothing(const reconcile::Observed& seen) {
   return seen.cluster.meta.uid.empty() && seen.pd_groups.empty() && seen.kv_groups.empty() &&
          seen.pd_members.empty() && seen.stores.empty() && seen.pods.empty() &&
          seen.claims.empty() && seen.config_maps.empty() && seen.services.empty() &&
-         seen.budgets.empty();
+         seen.budgets.empty() && seen.backups.empty() && seen.schedules.empty();
 }
 
 // What is gone needs not be deleted.
@@ -85,6 +85,7 @@ kube::Outcome Clusters::Pass(const std::string& cluster) {
   reconcile::Observed seen = ports_.cache->Observe(cluster);
   if (IsNothing(seen)) return Forget(cluster);
   Memory& memory = MemoryOf(cluster);
+  memory.job_logs.Read(ports_.client, ports_.clock, &seen);
   LookAtPd(&memory, &seen);
   seen.failures = std::exchange(memory.failures, {});
   seen.configured = std::exchange(memory.configured, {});
@@ -136,7 +137,8 @@ void Clusters::RefreshCertificates(const reconcile::Observed& seen, Memory* memo
   }
   // A pod that is not ready may be waiting for its secret.
   const bool well =
-      memory->tls_error.empty() && memory->pd && std::ranges::all_of(seen.pods, &api::Pod::ready);
+      memory->tls_error.empty() && memory->pd &&
+      std::ranges::all_of(seen.pods, [](const api::Pod& pod) { return pod.ready || pod.ended(); });
   const tikv::MonotonicTime now = ports_.clock->Now();
   const bool fresh = now - memory->read_at < (well ? kSecretLasts : kMissingSecretLasts);
   if ((fresh && memory->read_for == EditsOf(seen.cluster)) || !ports_.may_write()) return;

@@ -11,6 +11,7 @@
 #include "operator/kube/controller.h"
 #include "operator/kube/events.h"
 #include "operator/node/cache.h"
+#include "operator/node/job_logs.h"
 #include "operator/node/x509.h"
 
 namespace tikv_operator::node {
@@ -63,6 +64,7 @@ class Clusters {
     tikv::MonotonicTime looked_at;
     std::vector<reconcile::Failure> failures;  // Of the last pass.
     std::vector<reconcile::Configured> configured;
+    JobLogs job_logs;
     std::optional<Credentials> credentials;
     std::unique_ptr<PdPort> secure_pd;  // With those.
     tikv::MonotonicTime read_at;        // When the secrets were.

@@ -4,6 +4,7 @@
 #include "lib/base/version.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/steps.h"
+#include "operator/spec/backup_storage.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/rules.h"
 #include "operator/spec/settings.h"
@@ -77,6 +78,41 @@ absl::Status CheckGc(const api::ClusterSpec& spec) {
   return tikv::InvalidArgument("spec.gc.lifetime must be at least 10m, or 0s to turn GC off");
 }
 
+absl::Status CheckKeyIsKept(const Pass& pass, const std::optional<api::Encryption>& wanted) {
+  const std::optional<api::Encryption>& current = pass.cluster.spec.encryption;
+  if (!current || pass.cluster.status.cluster_id.empty() || wanted == current)
+    return absl::OkStatus();
+  std::vector<std::string> needed = {current->secret_name};
+  const bool rolling = !pass.cluster.status.rollout.previous.empty() ||
+                       std::ranges::any_of(pass.Instances(), [](const Instance* i) {
+                         return i->outdated() || !i->ready();
+                       });
+  if (rolling && !current->previous_secret_name.empty())
+    needed.push_back(current->previous_secret_name);
+  for (const std::string& secret : needed) {
+    if (wanted && (wanted->secret_name == secret || wanted->previous_secret_name == secret))
+      continue;
+    return tikv::InvalidArgument(
+        "volumes may still need the key in secret {}: keep it as spec.encryption.secretName or "
+        "previousSecretName",
+        secret);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckProtection(const Pass& pass, const api::ClusterSpec& wanted) {
+  if (pass.IsRestoring() && !wanted.bootstrap.restore) {
+    return tikv::InvalidArgument(
+        "spec.bootstrap.restore cannot be removed before it has finished: correct it, or create "
+        "the cluster anew");
+  }
+  RETURN_IF_ERROR(spec::CheckStorages(wanted));
+  for (const api::BackupStorage* storage : spec::StoragesOf(wanted)) {
+    RETURN_IF_ERROR(pass.CheckTemplate("backup storage", {.pod = storage->pod}));
+  }
+  return CheckKeyIsKept(pass, wanted.encryption);
+}
+
 }  // namespace
 
 absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
@@ -87,6 +123,7 @@ absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
   RETURN_IF_ERROR(CheckPdReplicas(spec.pd.replicas));
   if (spec.max_replicas < 1) return tikv::InvalidArgument("spec.maxReplicas must be at least 1");
   RETURN_IF_ERROR(CheckGc(spec));
+  RETURN_IF_ERROR(CheckProtection(pass, spec));
   RETURN_IF_ERROR(spec::CheckPlacement(spec));
   if (spec.tls) RETURN_IF_ERROR(spec.tls->CheckLifetimes());
   RETURN_IF_ERROR(CheckGroup(pass, cluster, spec::kPd, spec::PdGroupName(cluster), spec.pd));

@@ -20,7 +20,7 @@ void AddDraft(const api::TikvCluster& cluster, std::string_view component, const
                        name,
                        {.name = instance},
                        (*config)["metadata"]["name"],
-                       spec::RevisionOf(cluster.spec, group.instance, "")};
+                       spec::RevisionOf(cluster.spec, component, group.instance, "")};
   for (const api::TopologyLabel& label : cluster.spec.topology) {
     input.spread.push_back({label.node_label});
   }
@@ -32,7 +32,8 @@ void AddTidbDraft(const api::TikvCluster& cluster, Drafts* drafts) {
   const absl::StatusOr<api::Json> config = spec::TidbConfigMap(cluster);
   if (!config.ok()) return;
   const std::string name = spec::TidbGroupName(cluster);
-  const std::string revision = spec::RevisionOf(cluster.spec, cluster.spec.tidb->AsTemplate(), "");
+  const std::string revision =
+      spec::RevisionOf(cluster.spec, spec::kTidb, cluster.spec.tidb->AsTemplate(), "");
   (*drafts)[name] = {*config, spec::TidbPod(cluster, spec::InstanceName(name, 0),
                                             (*config)["metadata"]["name"], revision)};
 }

@@ -98,6 +98,7 @@ Finding IsDegraded(const Pass& pass) {
 
 Finding IsAvailable(const Pass& pass) {
   if (pass.cluster.spec.stopped) return {false, "Stopped", "spec.stopped is true"};
+  if (pass.IsRestoring()) return {false, "Restoring", "spec.bootstrap.restore has not finished"};
   if (!pass.seen.pd) return {false, "PdUnreachable", pass.seen.pd_error};
   int64_t up = 0, away = 0;
   for (const Store& store : pass.stores) {

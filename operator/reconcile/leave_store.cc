@@ -87,6 +87,7 @@ void Watch(Pass& pass, Store* store) {
 
 void Leave(Pass& pass, Store* store) {
   const std::string& name = store->meta.name;
+  if (store->awaits_recovery) return;
   if (store->removed) {
     const bool evicting = store->pd != nullptr && pass.seen.pd->evicting.contains(store->pd->id);
     if (evicting) pass.Do(PdCall{pdapi::StopEvicting{store->pd->id}});

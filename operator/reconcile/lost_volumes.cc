@@ -1,3 +1,4 @@
+#include <absl/strings/str_join.h>
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -7,20 +8,6 @@
 
 namespace tikv_operator::reconcile {
 namespace {
-
-// A claim with another UID is not lost: it may be a restored copy, which the server finds out.
-bool LostVolume(const Instance& instance) {
-  if (instance.claim_uid.empty()) return false;  // It had none yet.
-  if (instance.claim != nullptr && instance.claim->phase == "Lost") return true;
-  if (instance.pod != nullptr) {
-    // Older images cannot say that a volume is empty.  They only keep crashing.
-    const bool crashes_on_new_claim =
-        instance.claim != nullptr && instance.claim->meta.uid != instance.claim_uid &&
-        instance.pod->restarts >= 3 && instance.pod->exit_code && !instance.volume_foreign();
-    return instance.volume_empty() || crashes_on_new_claim;
-  }
-  return instance.claim == nullptr || instance.claim->meta.being_deleted();
-}
 
 void Replace(Pass& pass, Instance* instance, const char* reason, std::string message) {
   instance->spec.offline = true;
@@ -70,12 +57,14 @@ void CheckMember(Pass& pass, Member* member) {
       pass.members, [&](const Member& m) { return &m != member && m.healthy(); });
   if (others) return ReplaceForLostVolume(pass, member);
   // An empty PD would begin another cluster, to which none of the data belongs.
-  pass.Block("PdDataLost",
-             fmt::format("the volume of {} is lost and PD has no quorum: restore the volume{}",
-                         member->meta.name,
-                         pass.members.size() > 1
-                             ? ", or run `kubectl tikv recover-pd` on a member that has its data"
-                             : ""));
+  const bool all_lost = std::ranges::all_of(
+      pass.members, [](const Member& m) { return m.id.empty() || LostVolume(m); });
+  pass.Block(
+      "PdDataLost",
+      fmt::format("the volume of {} is lost and PD has no quorum: restore the volume, or run {}",
+                  member->meta.name,
+                  all_lost ? fmt::format("`kubectl tikv rebuild-pd {}`", pass.cluster.meta.name)
+                           : "`kubectl tikv recover-pd` on a member that has its data"));
 }
 
 void CheckStore(Pass& pass, Store* store) {
@@ -91,24 +80,53 @@ void CheckStore(Pass& pass, Store* store) {
   }
 }
 
+// For longer than restarts take.
+bool QuorumStaysLost(const Pass& pass) {
+  const api::Condition* degraded = api::FindCondition(pass.cluster.status.conditions, "Degraded");
+  return degraded != nullptr && degraded->reason == "QuorumLost" &&
+         pass.now >= degraded->last_transition + absl::Minutes(5);
+}
+
 // Regions without a quorum cannot move, so replacing the stores would never finish.
 void ReportLostQuorum(Pass& pass) {
   if (!pass.seen.pd) return;
-  std::string names;
-  int64_t lost = 0;
-  for (const Store& store : pass.stores) {
-    if (store.removed || store.id.empty() || !LostVolume(store)) continue;
-    names += (lost++ == 0 ? "" : ", ") + store.meta.name;
-  }
   const std::optional<pdapi::RegionHealth>& health = pass.seen.pd->health;
-  const bool majority = lost > (WantedVoters(pass).fewest - 1) / 2;
-  if (!majority || (health && health->without_quorum == 0)) return;
-  pass.Block("DataLost", fmt::format("regions have lost their quorum with the volumes of {}: "
-                                     "restore the claims of these stores from copies",
-                                     names));
+  if (health && health->without_quorum == 0) return;
+  std::vector<std::string> lost, away;
+  for (const Store& store : pass.stores) {
+    if ((store.removed && !store.awaits_recovery) || store.id.empty()) continue;
+    if (LostVolume(store)) lost.push_back(store.meta.name);
+    if (LostVolume(store) || (!store.up() && !store.ready())) away.push_back(store.meta.name);
+  }
+  const auto command = [](const std::vector<std::string>& stores) {
+    return fmt::format("`kubectl tikv recover-quorum {} --dry-run`", absl::StrJoin(stores, " "));
+  };
+  if (std::ssize(lost) > (WantedVoters(pass).fewest - 1) / 2) {
+    pass.Block("DataLost",
+               fmt::format("regions have lost their quorum with the volumes of {}: restore the "
+                           "claims of these stores from copies, or start with {}",
+                           absl::StrJoin(lost, ", "), command(lost)));
+  } else if (!away.empty() && QuorumStaysLost(pass)) {
+    pass.Block("QuorumLost", fmt::format("regions have no quorum without {}: bring these stores "
+                                         "back or, if they are gone for good, start with {}",
+                                         absl::StrJoin(away, ", "), command(away)));
+  }
 }
 
 }  // namespace
+
+bool LostVolume(const Instance& instance) {
+  if (instance.claim_uid.empty()) return false;  // It had none yet.
+  if (instance.claim != nullptr && instance.claim->phase == "Lost") return true;
+  if (instance.pod != nullptr) {
+    // Older images cannot say that a volume is empty.  They only keep crashing.
+    const bool crashes_on_new_claim =
+        instance.claim != nullptr && instance.claim->meta.uid != instance.claim_uid &&
+        instance.pod->restarts >= 3 && instance.pod->exit_code && !instance.volume_foreign();
+    return instance.volume_empty() || crashes_on_new_claim;
+  }
+  return instance.claim == nullptr || instance.claim->meta.being_deleted();
+}
 
 void ReplaceLostVolumes(Pass& pass) {
   if (pass.groups_stale && !pass.cluster.status.rollout.failed.empty()) return;  // Rolling back.

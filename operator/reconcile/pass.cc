@@ -120,7 +120,8 @@ Pass::Pass(const Observed& observed)
     const std::string restarts = cluster.meta.Annotation(kRestartAnnotation) + "/" +
                                  instance->group->meta.Annotation(kRestartAnnotation) + "/" +
                                  object.meta.Annotation(kRestartAnnotation);
-    instance->revision = spec::RevisionOf(cluster.spec, instance->group->spec.instance, restarts);
+    instance->revision =
+        spec::RevisionOf(cluster.spec, component, instance->group->spec.instance, restarts);
     if (instance->pod == nullptr || instance->claim == nullptr) return;
     const bool changing =
         !cluster.status.rollout.previous.empty() ||

@@ -108,6 +108,7 @@ struct Store : Instance {
   bool up() const { return pd != nullptr && pd->state == "Up"; }
   // Its data has been moved to others for good.
   bool removed = false;
+  bool awaits_recovery = false;  // It was removed by force, and regions still depend on it.
 };
 
 // Lets an object that the operator held end; finalizers of others stay.
@@ -170,6 +171,10 @@ class Pass {
   bool IsDraining(const Store& store) const;
   // The member that is to lead PD instead, for long if possible; null when none can.
   const Member* Successor(const Member& leader) const;
+  // Its data is not all there yet.
+  bool IsRestoring() const {
+    return cluster.spec.bootstrap.restore && cluster.status.restore.phase != api::kComplete;
+  }
   // Some regions have fewer replicas than the stores that are up could hold.
   bool IsReplicating() const;
   // Why nothing but `target` may be taken down now; empty when it may.
@@ -200,6 +205,7 @@ class Pass {
   bool groups_stale = false;      // They show the accepted spec only from the next pass on.
   bool recovering_pd = false;     // No member may join.
   std::set<std::string> preflight_configs;  // Config maps that are needed for that.
+  std::set<std::string> job_pods;           // Pods of tikv-ctl that are still needed.
 
  private:
   void PutStatuses();

@@ -19,6 +19,18 @@ Plan LetGo(const Observed& seen) {
   };
   release(seen.pd_members);
   release(seen.stores);
+  const auto explain = [&](auto object) {
+    const std::string message = "there is no TikvCluster " + seen.cluster.meta.name;
+    if (std::exchange(object.status.message, message) == message) return;
+    plan.tasks.push_back(
+        {{PutStatus{api::RefTo(object), object.meta.uid, api::ToJson(object.status)}}});
+  };
+  for (const api::TikvBackupSchedule& schedule : seen.schedules) explain(schedule);
+  for (api::TikvBackup backup : seen.backups) {
+    if (backup.status.finished()) continue;
+    backup.status.phase = api::kPending;
+    explain(std::move(backup));
+  }
   return plan;
 }
 
@@ -44,15 +56,17 @@ void RunSteps(Pass& pass, std::initializer_list<Step> steps) {
 
 void Converge(Pass& pass) {
   RunSteps(pass, {ExpandCluster, AcceptSpec});
-  if (pass.cluster.spec.stopped) return RunSteps(pass, {StopPods, MaintainVolumes});
+  if (pass.cluster.spec.stopped)
+    return RunSteps(pass, {StopPods, MaintainVolumes, RunBackups, DeleteOldJobs});
   // Pods would join whichever PD is behind a foreign service of that name.
   if (FindPdService(pass.seen) == nullptr) return;
-  RunSteps(pass, {LearnFromPd,      RecoverPd,      ReplaceLostVolumes, ReplaceLost,
-                  RepairColocation, KeepLeadersOff, GuardPods,          ScalePd,
-                  ScaleStores,      LetMembersGo,   LetStoresGo,        RunPods,
-                  CompareConfigs,   WatchRollout,   RestartMembers,     RestartStores,
-                  TunePd,           WriteRules,     ChangeConfigs,      MaintainVolumes,
-                  RunTidb});
+  RunSteps(pass, {LearnFromPd,     RecoverPd,        Recover,         ReplaceLostVolumes,
+                  ReplaceLost,     RepairColocation, KeepLeadersOff,  GuardPods,
+                  ScalePd,         ScaleStores,      LetMembersGo,    LetStoresGo,
+                  RunPods,         CompareConfigs,   WatchRollout,    RestartMembers,
+                  RestartStores,   TunePd,           WriteRules,      ChangeConfigs,
+                  MaintainVolumes, RestoreData,      ScheduleBackups, RunBackups,
+                  DeleteOldJobs,   RunTidb});
 }
 
 }  // namespace

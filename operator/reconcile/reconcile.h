@@ -10,6 +10,7 @@
 #include <variant>
 #include <vector>
 
+#include "operator/api/backup.h"
 #include "operator/api/cluster.h"
 #include "operator/api/core.h"
 #include "operator/pdapi/picture.h"
@@ -32,8 +33,8 @@ constexpr char kActionFailed[] = "ActionFailed", kNameTaken[] = "NameTaken",
                kUnreachable[] = "NameUnreachable", kPodRejected[] = "PodRejected";
 
 // What is known now.  All objects carry the label kClusterLabel with the cluster's name, but for
-// the cluster itself and the nodes.  REQUIRES: no older than what the last pass wrote; else two
-// stores might be restarted where one was meant.
+// the cluster itself, its backups and schedules, and the nodes.  REQUIRES: no older than what the
+// last pass wrote; else two stores might be restarted where one was meant.
 struct Observed {
   absl::Time now;
   // Without a uid: it is gone, and what it left behind is let go.
@@ -43,6 +44,9 @@ struct Observed {
   std::vector<api::PDMember> pd_members;
   std::vector<api::TikvStore> stores;
   std::vector<api::Pod> pods;
+  std::map<std::string, std::string> logs;  // The last lines of tikv-ctl's pods, by their UID.
+  std::vector<api::TikvBackup> backups;
+  std::vector<api::TikvBackupSchedule> schedules;
   std::vector<api::Claim> claims;
   std::vector<api::ConfigMap> config_maps;
   std::vector<api::Service> services;

@@ -231,7 +231,8 @@ void ReportCluster(Pass& pass) {
   if (storage_done && !pass.cluster.spec.paused) status.version = pass.cluster.spec.version;
   const bool tidb_done = !status.tidb || status.tidb->ready == status.tidb->total;
   const bool accepted = pass.cluster.spec == pass.seen.cluster.spec;
-  Finding ready{storage_done && tidb_done && accepted && pass.block_reason.empty() && !pass.step,
+  Finding ready{storage_done && tidb_done && accepted && pass.block_reason.empty() && !pass.step &&
+                    !pass.IsRestoring(),
                 "AsWanted", ""};
   if (pass.cluster.spec.stopped) {
     ready = {false, pass.step ? "Stopping" : "Stopped", "spec.stopped is true"};

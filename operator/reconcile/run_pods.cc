@@ -120,6 +120,8 @@ api::Json PodOf(const Pass& pass, const Instance& instance) {
 
   const auto& member = static_cast<const Member&>(instance);
   input.force_new_cluster = member.force_new_cluster;
+  input.await_recovery = AwaitsRebuild(pass, member);
+  if (input.await_recovery) return spec::PdPod(input, pass.cluster.status.recovery.founders, {});
   std::vector<std::string> others;
   for (const Member& other : pass.members) {
     if (&other != &member && !other.id.empty()) others.push_back(other.meta.name);

@@ -44,7 +44,8 @@ class TidbRollout {
         group_(spec::TidbGroupName(pass.cluster)),
         replicas_(pass.cluster.spec.tidb->replicas),
         config_map_(std::move(config_map)),
-        revision_(spec::RevisionOf(pass.cluster.spec, pass.cluster.spec.tidb->AsTemplate(),
+        revision_(spec::RevisionOf(pass.cluster.spec, spec::kTidb,
+                                   pass.cluster.spec.tidb->AsTemplate(),
                                    pass.cluster.meta.Annotation(kRestartAnnotation))) {
     for (const api::Pod& pod : pass.seen.pods) {
       if (!IsTidb(pod.meta)) continue;
@@ -177,6 +178,7 @@ void RunTidb(Pass& pass) {
     return;
   }
   if (!CheckTidb(pass, pass.cluster).ok()) return;  // AcceptSpec has reported it.
+  if (pass.IsRestoring()) return;                   // TiDB would create its system tables.
   api::Json config_map = *spec::TidbConfigMap(pass.cluster);
   TidbRollout rollout(pass, config_map["metadata"]["name"]);
   pass.Ensure(std::move(config_map), pass.seen.config_maps);

@@ -24,9 +24,15 @@ void LearnFromPd(Pass& pass);
 
 // On request, has one member go on alone after PD has lost its quorum.
 void RecoverPd(Pass& pass);
+// On request, recovers regions that have lost their quorum, or rebuilds PD from the stores.
+void Recover(Pass& pass);
+// It is to start empty, with --await-recovery.
+bool AwaitsRebuild(const Pass& pass, const Member& member);
 
 // Replaces instances whose data is gone or about to go, and takes up restored volumes.
 void ReplaceLostVolumes(Pass& pass);
+// A claim with another UID is not lost: it may be a restored copy, which the server finds out.
+bool LostVolume(const Instance& instance);
 // Has others take the place of what people want away (by annotation or at PD), and of what PD gave
 // up.
 void ReplaceLost(Pass& pass);
@@ -76,6 +82,19 @@ void ChangeConfigs(Pass& pass);
 
 // Guards claims against pruning, and grows them to the size that is wanted.
 void MaintainVolumes(Pass& pass);
+
+// Carries out spec.bootstrap.restore, and retries until it succeeds.
+void RestoreData(Pass& pass);
+// Creates the TikvBackups that are due.
+void ScheduleBackups(Pass& pass);
+// Two schedules would prune each other's backups, so only one counts.  Null if there is none.
+const api::TikvBackupSchedule* ActiveSchedule(const Observed& seen);
+// The time from its last success until two more runs are due.
+absl::Duration AllowedBackupAge(const api::TikvBackupSchedule& schedule);
+// Runs the TikvBackups, one at a time.
+void RunBackups(Pass& pass);
+// Deletes the pods of tikv-ctl that no earlier step has asked for.
+void DeleteOldJobs(Pass& pass);
 
 // Starts, replaces and removes the TiDB servers.  They are replaced after the stores.
 void RunTidb(Pass& pass);

@@ -21,6 +21,7 @@ api::ClusterSpec RolledBack(const api::ClusterSpec& accepted, const api::Cluster
   out.placement = accepted.placement;
   if (out.placement) out.topology = accepted.topology;  // It defines the zones.
   out.gc = accepted.gc;                                 // A shorter lifetime must not come back.
+  out.encryption = accepted.encryption;                 // Some volumes need the new key already.
   out.pd = resized(previous.pd, accepted.pd);
   out.tikv = accepted.tikv;
   for (api::StoreGroupTemplate& group : out.tikv) {
@@ -81,7 +82,7 @@ Trial TrialIn(const Pass& pass, const Group& group) {
 
 Trial TrialOfTidb(const Pass& pass, const Draft& draft) {
   const api::ClusterSpec& wanted = pass.cluster.spec;
-  const std::string revision = spec::RevisionOf(wanted, wanted.tidb->AsTemplate(),
+  const std::string revision = spec::RevisionOf(wanted, spec::kTidb, wanted.tidb->AsTemplate(),
                                                 pass.cluster.meta.Annotation(kRestartAnnotation));
   Trial trial{.pending = wanted.tidb->replicas > 0};
   for (const api::Pod* pod : TidbPods(pass)) {

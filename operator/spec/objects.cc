@@ -6,6 +6,7 @@
 #include "lib/config/literal.h"
 #include "lib/config/toml_edit.h"
 #include "operator/api/core.h"
+#include "operator/spec/backup_storage.h"
 #include "operator/spec/revision.h"
 #include "operator/spec/settings.h"
 
@@ -32,6 +33,28 @@ Json GroupObject(const TikvCluster& cluster, const api::Resource& kind, std::str
   return out;
 }
 
+void AddEncryption(const api::Encryption& encryption, std::vector<tikv::config::TomlEdit>* edits) {
+  const auto set = [edits](const std::string& key, const std::string& value) {
+    edits->emplace_back("security.encryption." + key, Json(value).dump());
+  };
+  set("data-encryption-method", encryption.method);
+  set("master-key.type", "file");
+  set("master-key.path", fmt::format("{}/key", kKeyDir));
+  if (encryption.previous_secret_name.empty()) return;
+  set("previous-master-key.type", "file");
+  set("previous-master-key.path", fmt::format("{}/key", kPreviousKeyDir));
+}
+
+void AllowStorages(const api::ClusterSpec& cluster, const std::string& config,
+                   std::vector<tikv::config::TomlEdit>* edits) {
+  std::set<Json> allowed;
+  for (const api::BackupStorage* storage : StoragesOf(cluster)) allowed.emplace(UrlOf(*storage));
+  if (allowed.empty()) return;
+  const Json given = ReadSettings(config)[kAllowedLocationsKey];
+  allowed.insert(given.begin(), given.end());
+  edits->emplace_back(kAllowedLocationsKey, Json(allowed).dump());
+}
+
 // What the operator adds to a program's own configuration.
 std::vector<tikv::config::TomlEdit> Additions(const TikvCluster& cluster,
                                               std::string_view component,
@@ -54,6 +77,8 @@ std::vector<tikv::config::TomlEdit> Additions(const TikvCluster& cluster,
     constexpr char kForce[] = "force-new-cluster";
     if (given.contains(kForce) && given.at(kForce) != false) out.emplace_back(kForce, "false");
   }
+  if (!pd) AllowStorages(cluster.spec, config, &out);
+  if (cluster.spec.encryption) AddEncryption(*cluster.spec.encryption, &out);
   if (cluster.spec.tls) {
     out.emplace_back(pd ? "security.cacert-path" : "security.ca-path", TlsFile("ca.crt"));
     out.emplace_back("security.cert-path", TlsFile("tls.crt"));

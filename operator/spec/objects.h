@@ -15,6 +15,8 @@ namespace tikv_operator::spec {
 
 // Where pods find the files of a cluster's secret with certificates.
 constexpr char kTlsDir[] = "/etc/tikv-tls";
+// And the file "key" of secrets with an encryption key.
+constexpr char kKeyDir[] = "/etc/tikv-key", kPreviousKeyDir[] = "/etc/tikv-previous-key";
 
 // While it is there, the object stays though somebody deleted it: its data is moved away first.
 constexpr char kDataFinalizer[] = "tikv.org/data";

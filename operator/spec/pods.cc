@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "operator/spec/backup_storage.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/overlay.h"
 
@@ -28,6 +29,7 @@ struct Program {
   const char* default_memory;
   Json env = Json::array();
   bool stateless = false;
+  std::string service_account;
 };
 
 Json ContainerPort(const char* name, int port) {
@@ -40,6 +42,12 @@ Json Probe(bool tls, const std::string& path, int port, int period_seconds, int 
       {"periodSeconds", period_seconds}, {"timeoutSeconds", 3}, {"failureThreshold", failures}};
   tls ? out["tcpSocket"] = {{"port", port}} : out["httpGet"] = {{"path", path}, {"port", port}};
   return out;
+}
+
+Json ContainerSecurity(bool read_only) {
+  return {{"allowPrivilegeEscalation", false},
+          {"readOnlyRootFilesystem", read_only},
+          {"capabilities", {{"drop", Json::array({"ALL"})}}}};
 }
 
 Json Container(const PodInput& input, const Program& program) {
@@ -56,10 +64,7 @@ Json Container(const PodInput& input, const Program& program) {
               {"readinessProbe", probe(program.ready_path, 2, 2)},
               {"livenessProbe", probe(program.live_path, 10, 6)},
               {"terminationMessagePolicy", "FallbackToLogsOnError"},
-              {"securityContext",
-               {{"allowPrivilegeEscalation", false},
-                {"readOnlyRootFilesystem", !program.stateless},
-                {"capabilities", {{"drop", Json::array({"ALL"})}}}}}};
+              {"securityContext", ContainerSecurity(!program.stateless)}};
   if (const std::string& resources = input.group.instance.resources.text; !resources.empty()) {
     out["resources"] = Json::parse(resources, nullptr, false);
   }
@@ -71,6 +76,13 @@ void Mount(Json volume, Json mount, Json* spec) {
   mount["name"] = volume["name"];
   (*spec)["volumes"].push_back(std::move(volume));
   (*spec)["containers"][0]["volumeMounts"].push_back(std::move(mount));
+}
+
+// Nothing if `secret` is empty.
+void MountSecret(const char* volume, const std::string& secret, const char* dir, Json* spec) {
+  if (secret.empty()) return;
+  Mount({{"name", volume}, {"secret", {{"secretName", secret}}}},
+        {{"mountPath", dir}, {"readOnly", true}}, spec);
 }
 
 void AddVolumes(const PodInput& input, const Program& program, Json* spec) {
@@ -89,9 +101,11 @@ void AddVolumes(const PodInput& input, const Program& program, Json* spec) {
         {{"name", "data"}, {"mountPath", "/tmp"}, {"subPath", "tmp"}});
   }
   if (input.cluster.spec.tls) {
-    Mount({{"name", "tls"},
-           {"secret", {{"secretName", TlsSecretName(input.cluster, program.component)}}}},
-          {{"mountPath", kTlsDir}, {"readOnly", true}}, spec);
+    MountSecret("tls", TlsSecretName(input.cluster, program.component), kTlsDir, spec);
+  }
+  if (const auto& encryption = input.cluster.spec.encryption; encryption && !program.stateless) {
+    MountSecret("master-key", encryption->secret_name, kKeyDir, spec);
+    MountSecret("previous-master-key", encryption->previous_secret_name, kPreviousKeyDir, spec);
   }
 }
 
@@ -167,6 +181,19 @@ void AddIdentity(const PodInput& input, const Program& program, Json* metadata) 
   (*metadata)["labels"][api::kTlsLabel] = "true";
 }
 
+Json PodSpec(const api::ClusterSpec& cluster, const Program& program, Json container) {
+  Json spec = {{"containers", Json::array({std::move(container)})},
+               {"securityContext", SecurityContext(cluster)},
+               {"terminationGracePeriodSeconds", program.grace_seconds},
+               {"automountServiceAccountToken", false},
+               {"enableServiceLinks", false}};
+  if (!program.service_account.empty()) spec["serviceAccountName"] = program.service_account;
+  for (const api::SecretReference& secret : cluster.image_pull_secrets) {
+    spec["imagePullSecrets"].push_back({{"name", secret.name}});
+  }
+  return spec;
+}
+
 Json Pod(const PodInput& input, const Program& program) {
   const std::string& name = input.instance.name;
   Json out = Frame(api::kPods, input.cluster.meta.ns, name,
@@ -175,17 +202,10 @@ Json Pod(const PodInput& input, const Program& program) {
   // The autoscaler leaves pods of unknown controllers alone.  Disruption budgets still apply.
   out["metadata"]["annotations"]["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "true";
   Json& spec = out["spec"];
-  spec = {{"hostname", name},
-          {"containers", Json::array({Container(input, program)})},
-          {"securityContext", SecurityContext(input.cluster.spec)},
-          {"terminationGracePeriodSeconds", program.grace_seconds},
-          {"automountServiceAccountToken", false},
-          {"enableServiceLinks", false}};
+  spec = PodSpec(input.cluster.spec, program, Container(input, program));
+  spec["hostname"] = name;
   AddVolumes(input, program, &spec);
   AddPlacement(input, program.component, &spec);
-  for (const api::SecretReference& secret : input.cluster.spec.image_pull_secrets) {
-    spec["imagePullSecrets"].push_back({{"name", secret.name}});
-  }
   if (!input.group.instance.pod.text.empty()) {
     out = Overlay(std::move(out), Json::parse(input.group.instance.pod.text, nullptr, false));
   }
@@ -241,6 +261,22 @@ std::string Origin(const api::TikvCluster& cluster, const std::vector<std::strin
   return (founders.empty() ? "--join=" : "--initial-cluster=") + list;
 }
 
+void UseStorage(const api::BackupStorage& storage, Json* pod) {
+  MountSecret("backup-key", storage.encryption_secret_name, kKeyDir, &(*pod)["spec"]);
+  Json& container = (*pod)["spec"]["containers"][0];
+  if (!storage.secret_name.empty())
+    container["envFrom"][0]["secretRef"]["name"] = storage.secret_name;
+  Json& args = container["args"];
+  args.push_back(UrlOf(storage));
+  if (!storage.rate_limit.empty()) args.push_back("--rate-limit=" + storage.rate_limit);
+  if (!storage.encryption_secret_name.empty())
+    args.push_back(fmt::format("--encryption-key-file={}/key", kKeyDir));
+  if (storage.pod.text.empty()) return;
+  const Json labels = (*pod)["metadata"]["labels"];
+  *pod = Overlay(std::move(*pod), Json::parse(storage.pod.text, nullptr, false));
+  (*pod)["metadata"]["labels"].update(labels);
+}
+
 }  // namespace
 
 Json PdPod(const PodInput& input, const std::vector<std::string>& founders,
@@ -261,6 +297,7 @@ Json PdPod(const PodInput& input, const std::vector<std::string>& founders,
        "--advertise-peer-urls=" + url(host, kPdPeerPort),
        Origin(input.cluster, founders, members)});
   if (!input.force_new_cluster.empty()) program.args.push_back("--force-new-cluster");
+  if (input.await_recovery) program.args.push_back("--await-recovery");
   program.ports =
       Json::array({ContainerPort("client", kPdClientPort), ContainerPort("peer", kPdPeerPort)});
   program.ready_path = "/pd/api/v2/readyz";
@@ -296,6 +333,7 @@ Json StorePod(const PodInput& input) {
   program.grace_seconds = 60;
   program.default_cpu = "100m";
   program.default_memory = "512Mi";
+  program.service_account = StoreServiceAccount(input.cluster.spec);
   ExpectIds("TIKV_EXPECTED_CLUSTER_ID", "TIKV_EXPECTED_STORE_ID", &program);
   return Pod(input, program);
 }
@@ -324,6 +362,35 @@ Json TidbPod(const api::TikvCluster& cluster, const std::string& name,
     input.spread.push_back({label.node_label});
   }
   return Pod(input, program);
+}
+
+Json CtlPod(const api::TikvCluster& cluster, const std::string& name, std::vector<std::string> args,
+            const api::BackupStorage* storage) {
+  Program program{.grace_seconds = 1, .default_cpu = "50m", .default_memory = "128Mi"};
+  if (storage != nullptr) program.service_account = storage->service_account_name;
+  cluster.spec.tls ? ConnectCtl(cluster, &program)
+                   : SetEnv("TIKV_CTL_PD", PdAddress(cluster), &program);
+  const api::Template pd = TemplateOf(cluster, kPd, cluster.spec.pd);
+  Json pod = Frame(api::kPods, cluster.meta.ns, name, GroupLabels(cluster, api::kCtl, ""),
+                   OwnerOf(cluster));
+  pod["spec"] = PodSpec(cluster.spec, program,
+                        {{"name", api::kCtl},
+                         {"image", pd.image},
+                         {"command", Json::array({"/usr/bin/tikv-ctl"})},
+                         {"args", std::move(args)},
+                         {"env", program.env},
+                         {"terminationMessagePolicy", "FallbackToLogsOnError"},
+                         {"securityContext", ContainerSecurity(true)}});
+  pod["spec"]["restartPolicy"] = "Never";
+  const Json overlay = Json::parse(pd.pod.text, nullptr, false);
+  for (const char* path : {"/spec/nodeSelector", "/spec/tolerations", "/spec/affinity/nodeAffinity",
+                           "/spec/imagePullSecrets"}) {
+    if (const Json::json_pointer at(path); overlay.contains(at)) pod[at] = overlay[at];
+  }
+  if (cluster.spec.tls) MountSecret("tls", TlsSecretName(cluster, kPd), kTlsDir, &pod["spec"]);
+  if (storage != nullptr) UseStorage(*storage, &pod);
+  AddDefaultRequests(program, &pod);
+  return pod;
 }
 
 Json WithoutDefaultRequests(Json pod) {

@@ -55,6 +55,7 @@ struct PodInput {
   bool ipv6 = false;
   bool default_requests = true;
   std::string force_new_cluster;  // See kForceAnnotation.
+  bool await_recovery = false;    // A founder gets its cluster from `tikv-ctl recover-pd`.
 };
 
 // `founders` begin a cluster together, this one among them.  Without them the member joins the one
@@ -67,6 +68,11 @@ api::Json StorePod(const PodInput& input);
 // It has no volume, and the cluster owns it.  REQUIRES: cluster.spec.tidb.
 api::Json TidbPod(const api::TikvCluster& cluster, const std::string& name,
                   const std::string& config_map, const std::string& revision);
+
+// Runs tikv-ctl once, from PD's image and on the nodes that PD may use.  With `storage`, the
+// command also gets its URL, credentials, key and rate limit.
+api::Json CtlPod(const api::TikvCluster& cluster, const std::string& name,
+                 std::vector<std::string> args, const api::BackupStorage* storage);
 
 // `pod` without the requests that the operator filled in, for namespaces whose LimitRange rejects
 // them.  Null if there are none.

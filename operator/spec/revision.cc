@@ -2,6 +2,9 @@
 
 #include <fmt/core.h>
 
+#include "operator/spec/backup_storage.h"
+#include "operator/spec/names.h"
+
 namespace tikv_operator::spec {
 
 std::string HashOf(std::string_view text) {
@@ -10,8 +13,8 @@ std::string HashOf(std::string_view text) {
   return fmt::format("{:016x}", hash);
 }
 
-std::string RevisionOf(const api::ClusterSpec& cluster, const api::Template& instance,
-                       std::string_view restarts) {
+std::string RevisionOf(const api::ClusterSpec& cluster, std::string_view component,
+                       const api::Template& instance, std::string_view restarts) {
   api::Json asked = {{"image", instance.image},
                      {"resources", instance.resources.text},
                      {"pod", instance.pod.text},
@@ -24,6 +27,10 @@ std::string RevisionOf(const api::ClusterSpec& cluster, const api::Template& ins
   if (!cluster.cluster_domain.empty()) asked["clusterDomain"] = cluster.cluster_domain;
   if (cluster.external_access) asked["externalDomain"] = cluster.external_access->domain;
   if (cluster.ip_family_policy.ends_with("DualStack")) asked["dualStack"] = true;
+  if (cluster.encryption && component != kTidb)
+    asked["encryption"] = api::ToJson(*cluster.encryption);
+  if (const std::string name = StoreServiceAccount(cluster); !name.empty() && component == kTikv)
+    asked["account"] = name;
   return HashOf(asked.dump());
 }
 

@@ -15,7 +15,7 @@ std::string HashOf(std::string_view text);
 // be restarted.  Configuration is not part of it: settings.h compares that.  What the operator
 // itself adds does not count, so that a new operator restarts nothing. `restarts` are the times at
 // which people asked for a restart, in any form.
-std::string RevisionOf(const api::ClusterSpec& cluster, const api::Template& instance,
-                       std::string_view restarts);
+std::string RevisionOf(const api::ClusterSpec& cluster, std::string_view component,
+                       const api::Template& instance, std::string_view restarts);
 
 }  // namespace tikv_operator::spec

@@ -54,10 +54,10 @@ TEST(Revision, ChangesOnlyWithWhatMatters) {
   api::Template b = a;
   b.config = "log.level = 'debug'";  // Compared by itself.
   b.storage.size = "20Gi";           // Grows while the pod runs.
-  EXPECT_EQ(RevisionOf({}, a, ""), RevisionOf({}, b, ""));
-  EXPECT_NE(RevisionOf({}, a, ""), RevisionOf({}, a, "2026-08-11"));
+  EXPECT_EQ(RevisionOf({}, kTikv, a, ""), RevisionOf({}, kTikv, b, ""));
+  EXPECT_NE(RevisionOf({}, kTikv, a, ""), RevisionOf({}, kTikv, a, "2026-08-11"));
   b.image = "tikv:2";
-  EXPECT_NE(RevisionOf({}, a, ""), RevisionOf({}, b, ""));
+  EXPECT_NE(RevisionOf({}, kTikv, a, ""), RevisionOf({}, kTikv, b, ""));
   EXPECT_EQ(HashOf(""), "cbf29ce484222325");  // Of FNV-1a; pods bear such values for years.
 }
 

@@ -1,6 +1,6 @@
 {{- $name := include "operator.name" . }}
 {{- $labels := include "operator.labels" . }}
-{{- $kinds := list "tikvclusters" "pdgroups" "tikvgroups" "pdmembers" "tikvstores" }}
+{{- $kinds := list "tikvclusters" "pdgroups" "tikvgroups" "pdmembers" "tikvstores" "tikvbackups" "tikvbackupschedules" }}
 {{- if .Values.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount
@@ -79,6 +79,8 @@ rules:
     resources: [pods, configmaps, services, persistentvolumeclaims]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
+  # The progress of backups, restores and recoveries.
+  - {apiGroups: [""], resources: [pods/log], verbs: [get]}
   # TLS secrets that clusters refer to, and those that the operator issues.
   - {apiGroups: [""], resources: [secrets], verbs: [get, create, patch, delete]}
   - apiGroups: [policy]

@@ -52,7 +52,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [tikv.org]
-    resources: [tikvclusters, tikvclusters/scale, pdgroups, pdgroups/scale, tikvgroups, tikvgroups/scale, pdmembers, pdmembers/scale, tikvstores, tikvstores/scale, tikvclusters/status]
+    resources: [tikvclusters, tikvclusters/scale, pdgroups, pdgroups/scale, tikvgroups, tikvgroups/scale, pdmembers, pdmembers/scale, tikvstores, tikvstores/scale, tikvbackups, tikvbackups/scale, tikvbackupschedules, tikvbackupschedules/scale, tikvclusters/status]
     verbs: ["get","list","watch","create","update","patch","delete"]
 ---
 # Source: tikv-operator/templates/rbac.yaml
@@ -71,7 +71,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [tikv.org]
-    resources: [tikvclusters, tikvclusters/scale, pdgroups, pdgroups/scale, tikvgroups, tikvgroups/scale, pdmembers, pdmembers/scale, tikvstores, tikvstores/scale, tikvclusters/status]
+    resources: [tikvclusters, tikvclusters/scale, pdgroups, pdgroups/scale, tikvgroups, tikvgroups/scale, pdmembers, pdmembers/scale, tikvstores, tikvstores/scale, tikvbackups, tikvbackups/scale, tikvbackupschedules, tikvbackupschedules/scale, tikvclusters/status]
     verbs: ["get","list","watch"]
 ---
 # Source: tikv-operator/templates/rbac.yaml
@@ -111,15 +111,17 @@ metadata:
     helm.sh/chart: tikv-operator-0.1.0
 rules:
   - apiGroups: [tikv.org]
-    resources: ["tikvclusters","pdgroups","tikvgroups","pdmembers","tikvstores"]
+    resources: ["tikvclusters","pdgroups","tikvgroups","pdmembers","tikvstores","tikvbackups","tikvbackupschedules"]
     verbs: [get, list, watch, create, update, patch, delete]
   - apiGroups: [tikv.org]
-    resources: [tikvclusters/status, tikvclusters/finalizers, pdgroups/status, pdgroups/finalizers, tikvgroups/status, tikvgroups/finalizers, pdmembers/status, pdmembers/finalizers, tikvstores/status, tikvstores/finalizers]
+    resources: [tikvclusters/status, tikvclusters/finalizers, pdgroups/status, pdgroups/finalizers, tikvgroups/status, tikvgroups/finalizers, pdmembers/status, pdmembers/finalizers, tikvstores/status, tikvstores/finalizers, tikvbackups/status, tikvbackups/finalizers, tikvbackupschedules/status, tikvbackupschedules/finalizers]
     verbs: [get, update, patch]
   - apiGroups: [""]
     resources: [pods, configmaps, services, persistentvolumeclaims]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
+  # The progress of backups, restores and recoveries.
+  - {apiGroups: [""], resources: [pods/log], verbs: [get]}
   # TLS secrets that clusters refer to, and those that the operator issues.
   - {apiGroups: [""], resources: [secrets], verbs: [get, create, patch, delete]}
   - apiGroups: [policy]
@@ -144,15 +146,17 @@ metadata:
     helm.sh/chart: tikv-operator-0.1.0
 rules:
   - apiGroups: [tikv.org]
-    resources: ["tikvclusters","pdgroups","tikvgroups","pdmembers","tikvstores"]
+    resources: ["tikvclusters","pdgroups","tikvgroups","pdmembers","tikvstores","tikvbackups","tikvbackupschedules"]
     verbs: [get, list, watch, create, update, patch, delete]
   - apiGroups: [tikv.org]
-    resources: [tikvclusters/status, tikvclusters/finalizers, pdgroups/status, pdgroups/finalizers, tikvgroups/status, tikvgroups/finalizers, pdmembers/status, pdmembers/finalizers, tikvstores/status, tikvstores/finalizers]
+    resources: [tikvclusters/status, tikvclusters/finalizers, pdgroups/status, pdgroups/finalizers, tikvgroups/status, tikvgroups/finalizers, pdmembers/status, pdmembers/finalizers, tikvstores/status, tikvstores/finalizers, tikvbackups/status, tikvbackups/finalizers, tikvbackupschedules/status, tikvbackupschedules/finalizers]
     verbs: [get, update, patch]
   - apiGroups: [""]
     resources: [pods, configmaps, services, persistentvolumeclaims]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
+  # The progress of backups, restores and recoveries.
+  - {apiGroups: [""], resources: [pods/log], verbs: [get]}
   # TLS secrets that clusters refer to, and those that the operator issues.
   - {apiGroups: [""], resources: [secrets], verbs: [get, create, patch, delete]}
   - apiGroups: [policy]

@@ -29,8 +29,9 @@ Response Show(const Json& object) { return Response::Json(200, ToText(object)); 
 const Resource* ByPlural(std::string_view api_version, std::string_view plural) {
   for (const Resource* resource :
        {&kEvents, &kLeases, &kDefinitions, &api::kTikvClusters, &api::kPDGroups, &api::kTiKVGroups,
-        &api::kPDMembers, &api::kTikvStores, &api::kPods, &api::kClaims, &api::kConfigMaps,
-        &api::kServices, &api::kSecrets, &api::kNodes, &api::kDisruptionBudgets}) {
+        &api::kPDMembers, &api::kTikvStores, &api::kTikvBackups, &api::kTikvBackupSchedules,
+        &api::kPods, &api::kClaims, &api::kConfigMaps, &api::kServices, &api::kSecrets,
+        &api::kNodes, &api::kDisruptionBudgets}) {
     if (resource->plural == plural && resource->api_version == api_version) return resource;
   }
   return nullptr;
@@ -395,10 +396,11 @@ void ApiServer::SendBookmarks() {
 bool ApiServer::CollectGarbage() {
   std::set<std::string> living;
   std::vector<ObjectRef> orphans;
-  const Resource* const kinds[] = {&api::kTikvClusters,     &api::kPDGroups,   &api::kTiKVGroups,
-                                   &api::kPDMembers,        &api::kTikvStores, &api::kPods,
-                                   &api::kClaims,           &api::kConfigMaps, &api::kServices,
-                                   &api::kDisruptionBudgets};
+  const Resource* const kinds[] = {
+      &api::kTikvClusters,        &api::kPDGroups,   &api::kTiKVGroups,
+      &api::kPDMembers,           &api::kTikvStores, &api::kTikvBackups,
+      &api::kTikvBackupSchedules, &api::kPods,       &api::kClaims,
+      &api::kConfigMaps,          &api::kServices,   &api::kDisruptionBudgets};
   for (const Resource* kind : kinds) {
     for (const Json* object : store_.List(*kind, "")) {
       living.insert(TextAt(*object, {"metadata", "uid"}));

@@ -60,3 +60,10 @@ groups:
         annotations:
           summary: 'Step {{ $labels.step }} of {{ $labels.namespace }}/{{ $labels.cluster }} has taken {{ humanizeDuration $value }}.'
           runbook: docs/runbooks/TikvClusterStepLong.md
+      - alert: TikvBackupTooOld
+        expr: tikv_cluster_backup_age_seconds > tikv_cluster_backup_allowed_age_seconds
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Cluster {{ $labels.namespace }}/{{ $labels.cluster }} has had no backup for {{ humanizeDuration $value }}.'
+          runbook: docs/runbooks/TikvBackupTooOld.md

@@ -33,6 +33,8 @@ spec:
           description: A TiKV cluster. Only spec.version is required.
           x-kubernetes-validations:
             - {rule: size(self.metadata.name) <= 30, message: the name is longer than 30 characters}
+            - rule: has(self.spec.bootstrap) || !has(oldSelf.spec.bootstrap) || oldSelf.?status.?restore.?phase.orValue('') == 'Complete'
+              message: spec.bootstrap cannot be removed before the restore has finished
             - rule: oldSelf.hasValue() || self.metadata.name.matches('^[a-z][-a-z0-9]*$')
               optionalOldSelf: true
               message: the name must start with a letter and have no dots, because services are named after it
@@ -48,6 +50,7 @@ spec:
               required: [version]
               x-kubernetes-validations:
                 - {rule: has(self.tls) == has(oldSelf.tls), message: TLS cannot be enabled or disabled after the cluster is created}
+                - {rule: '!has(self.bootstrap) || has(oldSelf.bootstrap)', message: only a new cluster can be restored from a backup}
                 - rule: >-
                     !has(self.externalAccess) || has(self.tls) || self.externalAccess.serviceType == 'ClusterIP' ||
                     has(self.externalAccess.sourceRanges) || has(self.externalAccess.annotations)
@@ -184,6 +187,50 @@ spec:
                       description: How long old versions stay readable, at least 10m; it must exceed the longest transaction. 0s or removing the field turns collection off.
                       type: string
                       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$'
+                encryption:
+                  description: Encryption at rest for PD and the stores. A change restarts them.
+                  type: object
+                  required: [secretName]
+                  properties:
+                    secretName: {type: string, minLength: 1, maxLength: 253, description: 'Secret whose entry "key", 64 hex digits, is the master key. Never edit it; rotate to a new secret.'}
+                    previousSecretName: {type: string, maxLength: 253, description: 'During a rotation, the secret with the key that is being replaced.'}
+                    method: {type: string, enum: [aes128-ctr, aes192-ctr, aes256-ctr, sm4-ctr, plaintext], default: aes256-ctr, description: Cipher for new files.}
+                backup:
+                  description: Where this cluster's TikvBackups go. A new location restarts the stores.
+                  type: object
+                  required: [url]
+                  properties:
+                    url: &storageUrl {type: string, minLength: 1, maxLength: 1024, description: 's3://BUCKET/PREFIX, or a folder that the stores and the container "ctl" share.'}
+                    endpoint: &storageEndpoint {type: string, maxLength: 255, description: URL of an S3 server other than AWS.}
+                    region: &storageRegion {type: string, maxLength: 63, description: Region of the bucket.}
+                    secretName: &storageSecretName {type: string, maxLength: 253, description: Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.}
+                    serviceAccountName: &storageServiceAccountName {type: string, maxLength: 253, description: Service account with a web identity. The stores run as this account too.}
+                    encryptionSecretName: &storageEncryptionSecretName {type: string, maxLength: 253, description: 'Secret whose entry "key", 64 hex digits, encrypts the backups.'}
+                    rateLimit: &storageRateLimit {type: string, pattern: '^(0|[0-9]{1,6}[KMG]iB)$', description: 'Bytes of files per second and store; "0" is no limit. By default 64MiB for backups and none for a restore.'}
+                    podTemplate: &storagePodTemplate {type: object, x-kubernetes-preserve-unknown-fields: true, description: 'Merged into the pods that run tikv-ctl, whose container is "ctl".'}
+                bootstrap:
+                  description: How a new cluster gets its data.
+                  type: object
+                  required: [restore]
+                  properties:
+                    restore:
+                      description: The backups to restore, once. The cluster is not Ready before that has succeeded.
+                      type: object
+                      required: [url]
+                      x-kubernetes-validations:
+                        - {rule: '!has(self.backup) || !has(self.time)', message: give either backup or time}
+                      properties:
+                        url: *storageUrl
+                        endpoint: *storageEndpoint
+                        region: *storageRegion
+                        secretName: *storageSecretName
+                        serviceAccountName: *storageServiceAccountName
+                        encryptionSecretName: *storageEncryptionSecretName
+                        rateLimit: *storageRateLimit
+                        podTemplate: *storagePodTemplate
+                        backup: {type: string, minLength: 1, maxLength: 128, description: "A backup's name in the storage (status.name of its TikvBackup). By default the latest."}
+                        time: {type: string, minLength: 1, maxLength: 64, description: 'The time to restore, such as 2026-01-02T15:04:05Z.'}
+                        clusterID: {type: string, pattern: '^[0-9]{1,20}$', description: 'The cluster that was backed up, if the storage has several.'}
                 failover:
                   description: Automatic replacement of stores that stay down.
                   type: object
@@ -385,6 +432,25 @@ spec:
                     shown: {type: string, description: 'Ready and desired counts, for display.'}
                 tidbAddress: {type: string, description: Address for SQL clients.}
                 gcLifetime: {type: string, description: The GC lifetime that the operator maintains in PD.}
+                restore:
+                  description: State of spec.bootstrap.restore.
+                  type: object
+                  properties:
+                    phase: {type: string, description: 'Pending, Running, Complete or Failed.'}
+                    message: {type: string, description: 'What it waits for, or how it ended.'}
+                    progress: {type: string, description: Its latest report of progress.}
+                    time: {type: string, description: The time that was restored.}
+                recovery:
+                  description: State of the latest `kubectl tikv recover-quorum` or `rebuild-pd`.
+                  type: object
+                  properties:
+                    phase: {type: string, description: 'Pending, Running, Complete or Failed.'}
+                    message: {type: string, description: 'What it waits for, or how it ended.'}
+                    progress: {type: string, description: Its latest report of progress.}
+                    request: {type: string, description: The value of the annotation tikv.org/recover that asked for it.}
+                    args: {type: array, items: {type: string}, description: Arguments of tikv-ctl.}
+                    pod: {type: string, description: The pod whose log has the report. It is kept for a day.}
+                    founders: {type: array, items: {type: string}, description: The members that PD is rebuilt on.}
                 currentStep:
                   description: The step that the operator is currently performing.
                   type: object

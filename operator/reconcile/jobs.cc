@@ -1,0 +1,127 @@
+#include "operator/reconcile/jobs.h"
+
+#include <absl/strings/str_split.h>
+#include <fmt/core.h>
+
+#include "operator/reconcile/steps.h"
+#include "operator/spec/backup_storage.h"
+#include "operator/spec/pods.h"
+#include "operator/spec/revision.h"
+#include "operator/spec/settings.h"
+
+namespace tikv_operator::reconcile {
+namespace {
+
+bool IsJob(const api::Pod& pod) { return pod.meta.Label(api::kComponentLabel) == api::kCtl; }
+
+// A pod on a lost node never ends.
+bool IsStranded(const Pass& pass, const api::Pod& pod) {
+  return pod.meta.being_deleted() && pass.now >= pod.meta.deleted + absl::Minutes(1);
+}
+
+// Standard output and standard error are mixed in the log.
+void ReadJobLog(const std::string& log, Job* job) {
+  constexpr size_t kMaxMessage = 1000;
+  std::string json, error, last;
+  for (const auto piece : absl::StrSplit(log, '\n', absl::SkipEmpty())) {
+    std::string line(piece);
+    std::ranges::replace_if(
+        line, [](unsigned char c) { return c > '~'; }, '?');  // Valid UTF-8.
+    if (line.starts_with("tikv-ctl: ") || !error.empty()) {
+      error += line;
+    } else if (line == "{" || line == "}" || line.starts_with(' ')) {
+      json += line;
+    } else {
+      last = line.substr(0, kMaxMessage);
+    }
+  }
+  job->result = api::Json::parse(json, nullptr, false);
+  if (job->phase == api::kRunning) job->progress = last;
+  if (job->phase == api::kComplete) job->message = last;
+  if (job->phase == api::kFailed && !error.empty()) job->message = error.substr(0, kMaxMessage);
+}
+
+void ObserveJob(const Pass& pass, const api::Pod& pod, Job* job) {
+  job->message = pod.trouble;
+  if (pod.runs) job->phase = api::kRunning;
+  // By its own container: a sidecar may keep the pod running.
+  if (pod.exit_code || pod.ended()) job->phase = pod.exit_code == 0 ? api::kComplete : api::kFailed;
+  if (const auto log = pass.seen.logs.find(pod.meta.uid); log != pass.seen.logs.end()) {
+    ReadJobLog(log->second, job);
+  } else if (job->phase == api::kComplete) {
+    job->message = fmt::format("the operator cannot read the log of pod {}", job->name);
+    if (pass.now < pod.ready_since + absl::Minutes(1)) job->phase = api::kRunning;
+  }
+}
+
+void StartJob(Pass& pass, const std::string& prefix, const api::Json& pod, Job* job) {
+  for (const api::Pod& other : pass.seen.pods) {
+    if (!IsJob(other) || !other.meta.name.starts_with(prefix) || other.ended() ||
+        IsStranded(pass, other))
+      continue;
+    job->message = fmt::format("waiting for pod {} to end", other.meta.name);
+    return;
+  }
+  pass.BeginTask(job->name);
+  pass.Do(Apply{pod, spec::WithoutDefaultRequests(pod)});
+  if (const std::optional<Failure> failure = pass.TakeFailure(job->name))
+    job->message = failure->message;
+}
+
+}  // namespace
+
+std::string Job::Text(const char* member) const {
+  return result.contains(member) && result[member].is_string() ? result[member].get<std::string>()
+                                                               : "";
+}
+
+Job RunJob(Pass& pass, const std::string& kind, const std::string& identity,
+           const std::vector<std::string>& args, const api::BackupStorage* storage) {
+  const api::Json wanted =
+      api::Json::array({identity, args, storage == nullptr ? nullptr : api::ToJson(*storage)});
+  const std::string prefix = fmt::format("{}-{}-", pass.cluster.meta.name, kind);
+  Job job;
+  job.phase = api::kPending;
+  job.name = prefix + spec::HashOf(wanted.dump());
+  job.pod = FindByName(pass.seen.pods, job.name);
+  pass.job_pods.insert(job.name);
+  pass.Wait(absl::Seconds(3));
+  if (job.pod == nullptr) {
+    StartJob(pass, prefix, spec::CtlPod(pass.cluster, job.name, args, storage), &job);
+  } else if (!job.pod->meta.being_deleted()) {
+    ObserveJob(pass, *job.pod, &job);
+  }
+  pass.BeginTask();
+  return job;
+}
+
+std::string WhyNotTransfer(const Pass& pass, const api::BackupStorage& storage) {
+  if (!pass.seen.pd) return "PD to answer";
+  if (std::ranges::none_of(pass.stores, &Store::up)) return "a store to be up";
+  const api::Json url = spec::UrlOf(storage);
+  for (const Store& store : pass.stores) {
+    if (!store.ready()) continue;
+    const api::ConfigMap* map =
+        FindByName(pass.seen.config_maps, store.pod->meta.Annotation(spec::kConfigAnnotation));
+    if (map == nullptr || map->spec.data.empty()) continue;
+    const api::Json allowed =
+        spec::ReadSettings(map->spec.data.begin()->second)[spec::kAllowedLocationsKey];
+    if (std::find(allowed.begin(), allowed.end(), url) == allowed.end())
+      return store.meta.name + " to restart, so that it may use the storage";
+  }
+  return "";
+}
+
+void DeleteOldJobs(Pass& pass) {
+  for (const api::Pod& pod : pass.seen.pods) {
+    if (!IsJob(pod)) continue;
+    pass.BeginTask();
+    if (IsStranded(pass, pod)) {
+      pass.Do(Delete{api::RefTo(pod), pod.meta.uid, absl::ZeroDuration()});
+    } else if (!pass.job_pods.contains(pod.meta.name) && !pod.meta.being_deleted()) {
+      pass.Do(Delete{api::RefTo(pod), pod.meta.uid});
+    }
+  }
+}
+
+}  // namespace tikv_operator::reconcile

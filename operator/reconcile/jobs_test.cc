@@ -1,0 +1,182 @@
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "operator/reconcile/steps.h"
+#include "operator/reconcile/testing/world.h"
+
+namespace tikv_operator::reconcile {
+namespace {
+
+// A settled cluster that stands still, except for its jobs, its backups and their statuses.
+class Jobs : public testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(world_.Settle()) << world_.Log();
+    seen_ = world_.Look();
+  }
+
+  template <class T>
+  void Mirror(const Action& action, std::vector<T>* objects) {
+    if (const auto* a = std::get_if<Apply>(&action); a && a->object["kind"] == T::kResource.kind) {
+      T& made = objects->emplace_back(T::Parse(a->object).value());
+      made.meta.uid = "made-" + std::to_string(++made_);
+      made.meta.created = seen_.now;
+      if constexpr (std::is_same_v<T, api::Pod>)
+        args_ = a->object["spec"]["containers"][0]["args"].dump();
+    }
+    if (const auto* a = std::get_if<Delete>(&action))
+      std::erase_if(*objects, [a](const T& object) { return object.meta.uid == a->uid; });
+  }
+  template <class T>
+  static void MirrorStatus(const Action& action, T* object) {
+    const auto* put = std::get_if<PutStatus>(&action);
+    if (put && put->uid == object->meta.uid)
+      object->status = api::FromJson<decltype(object->status)>(put->status, "").value();
+  }
+  void After(absl::Duration time) {
+    seen_.now += time;
+    for (int pass = 0; pass < 5; ++pass) {
+      for (const Action& action : ActionsOf(seen_)) {
+        Mirror(action, &seen_.pods);
+        Mirror(action, &seen_.backups);
+        MirrorStatus(action, &seen_.cluster);
+        for (auto& backup : seen_.backups) MirrorStatus(action, &backup);
+        for (auto& schedule : seen_.schedules) MirrorStatus(action, &schedule);
+      }
+      ASSERT_LE(Running().size(), 1u);
+    }
+  }
+  std::vector<api::Pod*> Running() {
+    std::vector<api::Pod*> pods;
+    for (api::Pod& pod : seen_.pods) {
+      if (pod.meta.Label(api::kComponentLabel) == api::kCtl && !pod.ended()) pods.push_back(&pod);
+    }
+    return pods;
+  }
+  void End(int code, const std::string& log = "backing up: 0%\n{\n  \"time\": \"noon\"\n}\n") {
+    api::Pod* pod = Running().at(0);
+    pod->exit_code = code;
+    pod->phase = code == 0 ? "Succeeded" : "Failed";
+    seen_.logs[pod->meta.uid] = log;
+    After(absl::Seconds(1));
+  }
+  api::ScheduleSpec& Schedule(const std::string& name, const std::string& cron) {
+    seen_.schedules.push_back(
+        {.meta = {.name = name, .uid = name, .created = seen_.now}, .spec = {"basic", cron}});
+    return seen_.schedules.back().spec;
+  }
+  std::string Shown(const std::string& type) const {
+    const api::Condition* condition = api::FindCondition(seen_.cluster.status.conditions, type);
+    return condition->status + ": " + condition->message;
+  }
+  std::string Request(const api::RecoveryRequest& request) {
+    seen_.cluster.meta.annotations[api::kRecoverAnnotation] = api::ToJson(request).dump();
+    After(absl::Seconds(1));
+    return seen_.cluster.status.recovery.phase + ": " + seen_.cluster.status.recovery.message;
+  }
+
+  World world_{
+      R"({"version": "1", "pd": {"replicas": 1}, "backup": {"url": "s3://bucket"}, "encryption": {"secretName": "old"}})"};
+  Observed seen_;
+  std::string args_;  // Of the latest pod.
+  int made_ = 0;
+};
+
+TEST_F(Jobs, MissedRunsMakeOneAndNeverOverlap) {
+  Schedule("hourly", "0 * * * *");
+  After(absl::Seconds(1));
+  After(absl::Hours(10));
+  EXPECT_EQ(seen_.backups.size(), 1u);
+  End(0);
+  End(0);
+  EXPECT_EQ(seen_.backups.size(), 2u);
+  EXPECT_TRUE(Running().empty());
+  EXPECT_EQ(seen_.schedules[0].status.last_success, seen_.now);
+  EXPECT_EQ(seen_.schedules[0].status.restorable_to, "noon");
+}
+
+TEST_F(Jobs, IncrementsFollowTheFullBackup) {
+  api::ScheduleSpec& schedule = Schedule("yearly", "0 0 1 7 *");
+  schedule.incremental_every = absl::Minutes(5);
+  schedule.retention.keep_for = "7d";
+  After(absl::Seconds(1));
+  EXPECT_THAT(args_, testing::ContainsRegex("--new-chain.*--keep-for=7d"));
+  Schedule("second", "* * * * *");
+  for (int i = 0; i < 15; ++i) {
+    End(0);
+    After(absl::Minutes(5));
+    EXPECT_THAT(args_, testing::HasSubstr("--incremental"));
+  }
+  EXPECT_EQ(seen_.backups.size(), 11u);
+  EXPECT_EQ(AllowedBackupAge(seen_.schedules[0]), absl::Minutes(10));
+  EXPECT_THAT(seen_.schedules[1].status.message, testing::HasSubstr("follows one schedule"));
+}
+
+TEST_F(Jobs, AFailedBackupIsTriedAgain) {
+  Schedule("yearly", "0 0 1 7 *");
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    After(absl::Minutes(1));
+    End(1, "tikv-ctl: access denied\xff\n");
+    EXPECT_TRUE(Running().empty());
+  }
+  EXPECT_EQ(seen_.backups[0].status.phase, api::kFailed);
+  EXPECT_THAT(seen_.schedules[0].status.message, testing::EndsWith("access denied?"));
+  After(absl::Hours(1));
+  EXPECT_EQ(Running().size(), 1u);
+  After(absl::Hours(24));
+  EXPECT_EQ(seen_.backups.at(1).status.message, "its deadline has passed");
+  EXPECT_TRUE(Running().empty());
+}
+
+TEST_F(Jobs, ARestoreNeverFallsBackToAnEmptyCluster) {
+  seen_.cluster.spec.bootstrap.restore.emplace().url = "s3://bucket";
+  Schedule("hourly", "0 * * * *").suspend = true;
+  After(absl::Seconds(1));
+  seen_.schedules[0].spec.suspend = false;
+  End(1, "tikv-ctl: no backup\n");
+  EXPECT_EQ(Shown("Ready"), "False: tikv-ctl: no backup");
+  EXPECT_EQ(seen_.backups.at(0).status.message, "waiting for the cluster to be restored");
+  seen_.cluster.spec.bootstrap = {};
+  After(absl::Minutes(1));
+  EXPECT_THAT(Shown("Blocked"), testing::HasSubstr("cannot be removed"));
+  EXPECT_THAT(Shown("Available"), testing::StartsWith("False"));
+  End(0);
+  EXPECT_EQ(Shown("Ready"), "True: ");
+}
+
+TEST_F(Jobs, ARecoveryRunsOnceAndOnlyForWhatIsLost) {
+  const std::string uid = seen_.cluster.meta.uid;
+  EXPECT_THAT(Request({api::kRebuildPd, "copied"}), testing::HasSubstr("for another cluster"));
+  EXPECT_EQ(Request({api::kRebuildPd, uid}), "Failed: PD is serving");
+  EXPECT_THAT(Request({api::kRecoverQuorum, uid, "1", {"basic-tikv-2"}}),
+              testing::HasSubstr("is not lost"));
+  seen_.pods.back().ready = false;
+  EXPECT_EQ(Request({api::kRecoverQuorum, uid, "2", {"basic-tikv-2"}}), "Running: ");
+  Running().at(0)->runs = true;
+  seen_.pd.reset();
+  EXPECT_EQ(Request({api::kRebuildPd, uid}), "Running: ");
+  End(0);
+  EXPECT_THAT(seen_.cluster.status.recovery.message, testing::HasSubstr("may still have its data"));
+  EXPECT_TRUE(Running().empty());
+}
+
+TEST_F(Jobs, AStoreThatWasRemovedByForceKeepsItsClaim) {
+  for (pdapi::Store& store : seen_.pd.value().stores) store.state = "Tombstone";
+  seen_.pods.resize(1);
+  for (const Action& action : ActionsOf(seen_)) {
+    EXPECT_THAT(Describe(action),
+                testing::Not(testing::StartsWith("Delete PersistentVolumeClaim")));
+  }
+}
+
+TEST_F(Jobs, ARollbackKeepsTheNewMasterKey) {
+  world_.EditSpec(
+      R"({"encryption": {"secretName": "new", "previousSecretName": "old"}, "tikv": [{"image": "crashing"}]})");
+  ASSERT_TRUE(world_.Settle()) << world_.Log();
+  EXPECT_EQ(world_.Condition("Blocked"), "True: ChangeRolledBack");
+  EXPECT_EQ(api::WithAcceptedSpec(world_.Look().cluster).spec.encryption.value().secret_name,
+            "new");
+}
+
+}  // namespace
+}  // namespace tikv_operator::reconcile

@@ -1,0 +1,35 @@
+#include "operator/spec/cron.h"
+
+#include <gtest/gtest.h>
+
+#include "operator/api/fields.h"
+
+namespace tikv_operator::spec {
+namespace {
+
+std::string AfterMondayNoon(const std::string& schedule) {
+  const auto next =
+      NextCronTime(schedule, absl::FromCivil(absl::CivilHour(2026, 1, 5, 12), absl::UTCTimeZone()));
+  return next.ok() ? api::FormatTime(*next).substr(0, 16) : "invalid";
+}
+
+TEST(CronTest, FindsTheNextTime) {
+  EXPECT_EQ(AfterMondayNoon("* * * * *"), "2026-01-05T12:01");
+  EXPECT_EQ(AfterMondayNoon(" 0\t12 * * *\n"), "2026-01-06T12:00");
+  EXPECT_EQ(AfterMondayNoon("10,40 */5 * * *"), "2026-01-05T15:10");
+  EXPECT_EQ(AfterMondayNoon("0 2/6 * * MON-fri"), "2026-01-05T14:00");
+  EXPECT_EQ(AfterMondayNoon("0 0 * * 0"), "2026-01-11T00:00");
+  EXPECT_EQ(AfterMondayNoon("0 0 * * 7"), "2026-01-11T00:00");
+  EXPECT_EQ(AfterMondayNoon("0 0 7 * sun"), "2026-01-07T00:00");
+  EXPECT_EQ(AfterMondayNoon("0 0 29 feb *"), "2028-02-29T00:00");
+}
+
+TEST(CronTest, RefusesWhatNeverRuns) {
+  for (const char* bad : {"", "@daily", "* * * *", "60 * * * *", "*/0 * * * *", "5-1 * * * *",
+                          "1, * * * *", "0 0 30 2 *", "1/2147483647 * * * *", "* * 0 * *"}) {
+    EXPECT_EQ(AfterMondayNoon(bad), "invalid") << bad;
+  }
+}
+
+}  // namespace
+}  // namespace tikv_operator::spec
