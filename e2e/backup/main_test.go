@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -92,6 +93,10 @@ func single(t *testing.T, storeConfig string) *site {
 }
 
 func (s *site) command(args ...string) *exec.Cmd {
+	// With a limit, it would wait for the other tests to leave the CPU idle.
+	if (args[0] == "migrate" || slices.Contains(args, "create")) && !slices.Contains(args, "--rate-limit") {
+		args = append(slices.Clone(args), "--rate-limit=0")
+	}
 	cmd := exec.CommandContext(s.ctx, filepath.Join(*bin, "tikv-ctl"), args...)
 	cmd.Env = append(append(os.Environ(), "TIKV_CTL_PD="+s.PDAddrs()), s.env...)
 	return cmd

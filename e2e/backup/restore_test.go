@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -106,6 +107,19 @@ func TestRestoreReachesEveryReplica(t *testing.T) {
 	target.refuses("the cluster has data", "restore", url)
 	target.ctl("restore", url, "--once")
 	source.refuses("the cluster has data", "restore", url)
+}
+
+// Otherwise the Raft log keeps a second copy of each region, and rewrites it when it fills up.
+func TestTablesLeaveTheRaftLog(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	source, target := single(t, allow(url)), single(t, allow(url))
+	table := source.fill(source.raw(), 500)
+	source.backUp(url)
+	target.ctl("restore", url)
+	target.await("log GC", func() bool { return target.metric(0, strings.Replace(tablesIngested, "ingest_sst", "compact", 1)) > 0 })
+	target.crash()
+	target.holds(table, target.raw())
 }
 
 func TestDamagedBackup(t *testing.T) {

@@ -60,6 +60,7 @@ absl::StatusOr<ApplyOutcome> Applier::Apply(const eraftpb::Entry& entry,
       return ApplyAdmin(change.context(), batch);
     }
     ASSIGN_OR_RETURN(const EntryKind kind, KindOfEntry(entry.data()));
+    if (kind == EntryKind::kIngest) last_ingest_index_ = entry.index();
     if (kind == EntryKind::kWrite || kind == EntryKind::kIngest)
       return ApplyWrite(entry.data(), batch);
     if (kind == EntryKind::kAdmin) return ApplyAdmin(entry.data(), batch);

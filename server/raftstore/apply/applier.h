@@ -105,6 +105,8 @@ class Applier {
 
   // Written since the start, for statistics.
   uint64_t written_bytes() const { return written_bytes_; }
+  // The last entry with table files since this process started; 0: none.
+  uint64_t last_ingest_index() const { return last_ingest_index_; }
   uint64_t written_keys() const { return written_keys_; }
 
  private:
@@ -125,6 +127,7 @@ class Applier {
   ApplyState state_;
   uint64_t applied_term_ = 0;
   uint64_t written_bytes_ = 0;
+  uint64_t last_ingest_index_ = 0;
   uint64_t written_keys_ = 0;
 };
 

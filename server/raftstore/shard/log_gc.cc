@@ -50,7 +50,10 @@ void LogGc::MaybePropose(Replica* replica) {
   const RaftStoreConfig& config = *context_.config;
   Peer& peer = *replica->peer;
   const ApplyState& state = peer.apply_state();
-  if (state.applied <= state.truncated_index + config.log_gc_threshold) {
+  // A few entries with table files are as large as their region, and go as soon as all have them.
+  const bool has_tables = peer.applier().last_ingest_index() > state.truncated_index;
+  const uint64_t threshold = has_tables ? 0 : config.log_gc_threshold;
+  if (state.applied <= state.truncated_index + threshold) {
     return context_.metrics->log_gc_skipped.Add();
   }
   uint64_t replicated = peer.node().last_index();
@@ -71,12 +74,13 @@ void LogGc::MaybePropose(Replica* replica) {
     target = std::max(target, first + (state.applied - first) / 2);
   }
   target = std::min(target, NeededAfterSnapshots(peer, status));  // EnforceSizeLimit bounds it.
-  if (target < first + config.log_gc_threshold) return context_.metrics->log_gc_skipped.Add();
-  const auto term = peer.storage().Term(target - 1);
-  if (!term.ok() || target - 1 <= state.truncated_index) return;
+  if (target < first + threshold) return context_.metrics->log_gc_skipped.Add();
+  const uint64_t last_dropped = has_tables && target <= replicated ? target : target - 1;
+  const auto term = peer.storage().Term(last_dropped);
+  if (!term.ok() || last_dropped <= state.truncated_index) return;
   raft_cmdpb::AdminRequest request;
   request.set_cmd_type(raft_cmdpb::AdminCmdType::CompactLog);
-  request.mutable_compact_log()->set_compact_index(target - 1);
+  request.mutable_compact_log()->set_compact_index(last_dropped);
   request.mutable_compact_log()->set_compact_term(*term);
   hibernation_.Wake(replica);
   peer.ProposeAdmin(request, [](const WriteResult&) {});
