@@ -144,6 +144,7 @@ tikv_e2e(NAME hot_spot DIR process TIMEOUT 400 COMMAND go test -count=1 -v -run 
 tikv_e2e(NAME space DIR process TIMEOUT 400 COMMAND go test -count=1 -v -run TestSpace . -bin=${E2E_BIN})
 # Backups, restores, migrations, recoveries and encryption at rest.
 tikv_e2e(NAME backup DIR backup TIMEOUT 900 COMMAND go test -count=1 -v -parallel 4 -timeout 14m . -bin=${E2E_BIN})
+set_tests_properties(e2e_backup PROPERTIES PROCESSORS 2)
 # Data that released versions wrote.
 tikv_e2e(NAME released DIR released TIMEOUT 400 COMMAND go test -count=1 -v -parallel 4 . -bin=${E2E_BIN})
 tikv_e2e(NAME tls DIR process TIMEOUT 300

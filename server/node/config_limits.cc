@@ -44,7 +44,7 @@ void NodeConfig::SetMachine(const MachineLimits& limits) {
   raftstore.apply_pool_size = threads.apply_workers;
   rocksdb.max_background_jobs = static_cast<uint32_t>(threads.rocksdb_jobs);
   importer.num_threads = threads.importers;
-  backup.num_threads = static_cast<uint64_t>(std::clamp(limits.cores / 2, 1.0, 8.0));
+  backup.num_threads = static_cast<uint64_t>(std::clamp(limits.cores / 2 + 1, 1.0, 8.0));
 }
 
 NodeConfig NodeConfig::Effective() const {

@@ -482,6 +482,7 @@ void Node::Impl::Stop() {
   if (status_server_ != nullptr) status_server_->Stop();
   // Their tasks wait for the threads that are stopped below.
   backup_pool_.Stop();
+  idle_backup_pool_.Stop();
   download_pool_.Stop();
   gc_strand_.Stop();
   resolver_strand_.Stop();

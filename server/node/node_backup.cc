@@ -44,6 +44,7 @@ void Node::Impl::RegisterBackup() {
                          .jobs = jobs,
                          .downloader = &*downloader_,
                          .backup_pool = &backup_pool_,
+                         .idle_pool = &idle_backup_pool_,
                          .download_pool = &download_pool_,
                          .backup_threads = [this] { return BackupThreads(*live_config_.Get()); },
                          .stopping = [this] { return stopping_.load(); },
@@ -54,6 +55,7 @@ void Node::Impl::RegisterBackup() {
 void Node::Impl::ResizeBackupPools(const NodeConfig& config) {
   constexpr size_t kMaxQueued = 512;
   backup_pool_.Resize(BackupThreads(config), kMaxQueued);
+  idle_backup_pool_.Resize(BackupThreads(config), kMaxQueued);
   download_pool_.Resize(config.importer.num_threads, kMaxQueued);
 }
 

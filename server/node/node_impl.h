@@ -177,6 +177,7 @@ class Node::Impl {
                           .threads = std::max<size_t>(2, config_.server.background_thread_count)}};
   ThreadPool import_pool_{{.name = "sst-importer", .threads = config_.importer.num_threads}};
   ThreadPool backup_pool_{{.name = "backup-worker"}};
+  ThreadPool idle_backup_pool_{{.name = "backup-idle"}};
   ThreadPool download_pool_{{.name = "sst-download"}};
   // Which may take hours, and must not hold up what the regions need.
   ThreadPool compactions_{{.name = "compactions", .threads = 1}};

@@ -1,6 +1,6 @@
 #include "server/service/backup_service.h"
 
-#include <sys/resource.h>
+#include <sched.h>
 
 #include <atomic>
 
@@ -38,8 +38,11 @@ using BackupOut = rpc::TypedStream<backup::BackupResponse>;
 // stream ends with the last task.
 class BackupStream {
  public:
-  BackupStream(BackupState state, BackupOut out, std::unique_ptr<BackupJob> job)
-      : state_(std::move(state)), out_(std::move(out)), job_(std::move(job)) {
+  BackupStream(BackupState state, BackupOut out, std::unique_ptr<BackupJob> job, bool gives_way)
+      : state_(std::move(state)),
+        out_(std::move(out)),
+        job_(std::move(job)),
+        gives_way_(gives_way) {
     ++state_->streams;
   }
   BackupStream(const BackupStream&) = delete;
@@ -50,14 +53,16 @@ class BackupStream {
   }
 
   static void Continue(const std::shared_ptr<BackupStream>& self) {
-    self->state_->backup_pool->Post([self] {
+    (self->gives_way_ ? self->state_->idle_pool : self->state_->backup_pool)->Post([self] {
       if (self->Step()) Continue(self);
     });
   }
 
  private:
   bool Step() {
-    setpriority(PRIO_PROCESS, 0, 19);  // Requests go first.  On Linux, this is per thread.
+    // Requests go first.  Unlike a nice value, this gives way without finishing its time slice.
+    const sched_param no_priority{};
+    if (gives_way_) sched_setscheduler(0, SCHED_IDLE, &no_priority);
     if (out_.pending_bytes() > kMaxUnreadBytes)
       return SleepUnless(state_->CancelCheckOf(out_.context()), kCancelCheckInterval).ok();
     const std::optional<backup::BackupResponse> response = failed_ ? std::nullopt : job_->Next();
@@ -73,6 +78,7 @@ class BackupStream {
   const BackupState state_;
   const BackupOut out_;
   const std::unique_ptr<BackupJob> job_;
+  const bool gives_way_;
   std::atomic<bool> failed_{false};
 };
 
@@ -111,7 +117,8 @@ class BackupHandler final : public rpc::TypedStreamHandler<backup::BackupRequest
         .refuse_raw_keys = call.Find(objstore::kRefuseRawKeysHeader).has_value()};
     ASSIGN_OR_RETURN(
         auto job, BackupJob::Create(&state_->jobs, request, options, state_->CancelCheckOf(call)));
-    const auto stream = std::make_shared<BackupStream>(state_, out_, std::move(job));
+    const auto stream =
+        std::make_shared<BackupStream>(state_, out_, std::move(job), request.rate_limit() != 0);
     for (size_t i = state_->backup_threads(); i > 0; --i) BackupStream::Continue(stream);
     return absl::OkStatus();
   }

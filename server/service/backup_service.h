@@ -21,6 +21,8 @@ struct BackupServiceDependencies {
   Downloader* downloader = nullptr;
   // Their tasks block for long.
   TaskRunner* backup_pool = nullptr;
+  // For backups with a rate limit.  Its threads get only idle CPU time, which cannot be undone.
+  TaskRunner* idle_pool = nullptr;
   TaskRunner* download_pool = nullptr;
   std::function<size_t()> backup_threads;
   CancelCheck stopping;
