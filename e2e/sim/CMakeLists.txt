@@ -27,6 +27,11 @@ endforeach()
 add_test(NAME e2e_sim_seed_1798350550 COMMAND sim --api txn --seed 1798350550 --no-shrink)
 # A replica that had lost half a snapshot voted for one that was removed.
 add_test(NAME e2e_sim_seed_1798365954 COMMAND sim --seed 1798365954 --no-shrink)
-set_tests_properties(e2e_sim_seed_1798350550 e2e_sim_seed_1798365954 PROPERTIES LABELS e2e TIMEOUT 120)
+# A dry run left out a region whose quorum existed only on paper.
+add_test(NAME e2e_sim_disaster_227 COMMAND sim --disaster --seed 227 --no-shrink)
+# A forced split displaced a real region in PD.
+add_test(NAME e2e_sim_disaster_305 COMMAND sim --disaster --seed 305 --no-shrink)
+set_tests_properties(e2e_sim_seed_1798350550 e2e_sim_seed_1798365954 e2e_sim_disaster_227 e2e_sim_disaster_305
+                     PROPERTIES LABELS e2e TIMEOUT 120)
 set_tests_properties(e2e_sim_disasters e2e_sim_seeds e2e_sim_beyond_tolerance e2e_sim_specs e2e_sim_twice
                      PROPERTIES LABELS e2e TIMEOUT 900 PROCESSORS 2)

@@ -75,7 +75,13 @@ void Cluster::StartUnsafeRecovery(const RecoveryRequest& request, Done done) {
       return InvalidArgument(
           "a recovered region begins in one site: set replication-mode to majority first");
     }
-    state.recovery.Start(request, survivors, NowMs());
+    RecoveryRequest checked = request;
+    checked.hypothetical = std::ranges::any_of(request.failed_stores, [&](uint64_t id) {
+      const StoreInfo* store = state.stores.Find(StoreId(id));
+      return store != nullptr && !store->removed() &&
+             !store->SilentFor(0, NowMs(), state.leader_since_ms);
+    });
+    state.recovery.Start(std::move(checked), survivors, NowMs());
     std::vector<meta::Op> ops;
     if (request.dry_run) return ops;
     while (!state.operators.running().empty()) {
@@ -121,6 +127,13 @@ void Cluster::AdvanceRecovery(const pdpb::StoreHeartbeatRequest& request,
     return version;
   };
   recovery.OnStoreHeartbeat(request, NowMs(), {View().new_id, known_version}, reply);
+  // The report of a forced split may have come between two attempts, and would hide a serving
+  // region.
+  for (const uint64_t id : reply->recovery_plan().tombstones()) {
+    const std::lock_guard routing(routing_mu_);
+    if (state_.regions.Remove(RegionId(id)) != nullptr && cache_ != nullptr)
+      cache_->Remove(RegionId(id));
+  }
   if (recovery.state() != UnsafeRecovery::State::kFinished || recovery.request().dry_run) return;
   Warn({fmt::format("unsafe recovery has finished; {} ranges may have lost writes",
                     recovery.damaged().size())});

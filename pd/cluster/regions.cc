@@ -253,6 +253,8 @@ void Cluster::ReportSplit(const std::vector<metapb::Region>& parts) {
   });
   if (!usable || parts.size() > kMaxSplits + 1) return;
   std::lock_guard lock(mu_);
+  // A recovery may force a split that was never committed, over the keys of regions that serve.
+  if (state_.recovery.halts_scheduling()) return;
   std::unique_lock routing(routing_mu_);
   const RegionTable::Split split = state_.regions.PutSplit(parts);
   routing.unlock();

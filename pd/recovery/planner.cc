@@ -51,12 +51,12 @@ bool AddCreate(const DamagedRange& range, const metapb::Region* old, const Regio
 // A replica that has missed a split may have the last copy of the keys that were split off.
 void AssignGaps(const ReplicaReports& reports, const std::set<uint64_t>& lost, RangeSet gaps,
                 RecoveryRound* round) {
-  std::multimap<uint64_t, DamagedRange, std::greater<>> by_version;
+  std::multimap<std::pair<uint64_t, uint64_t>, DamagedRange, std::greater<>> by_version;
   for (const auto& [store, replicas] : reports) {
     for (const auto& [id, replica] : replicas) {
       const metapb::Region& region = replica.region_state().region();
       if (lost.contains(id))
-        by_version.emplace(region.region_epoch().version(),
+        by_version.emplace(std::pair(region.region_epoch().version(), replica.applied_index()),
                            DamagedRange{region.start_key(), region.end_key(), id, store});
     }
   }

@@ -70,6 +70,9 @@ TEST_F(RecoveryPlannerTest, OnlyKeysThatNobodyHasBecomeEmpty) {
   Add({1, 10, "c", ""});  // It has missed a split.
   Add({2, 10, "m", "", 2});
   EXPECT_THAT(Damage(), ElementsAre("-c 0@1", "c-m 10@1", "m- 10@2"));
+  reports_[2][10].set_applied_index(9);
+  Add({3, 10, "c", ""}).set_applied_index(2);
+  EXPECT_EQ(Damage().at(1), "c-m 10@3");
 }
 
 TEST_F(RecoveryPlannerTest, AForcedSplitTakesNothingFromAServingRegion) {

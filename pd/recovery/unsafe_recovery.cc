@@ -100,6 +100,13 @@ void UnsafeRecovery::FinishRound(int64_t now_ms, const RegionSource& source) {
   round_ = planner_.Plan(reports_, now_ms, source);
   const bool creates = std::ranges::any_of(
       round_.orders, [](const auto& order) { return !order.second.creates().empty(); });
+  if (request_.dry_run) {
+    round_.orders.clear();
+    // A region whose quorum exists only on paper shows as damaged once its time to elect is up.
+    const bool may_wait =
+        !request_.hypothetical && now_ms - started_ms_ < 2 * RecoveryPlanner::kElectionPatienceMs;
+    if (may_wait && !round_.electing.empty()) return BeginRound();
+  }
   if (creates || request_.dry_run) {
     for (const DamagedRange& range : round_.damaged) damaged_[range.start] = range;
   }

@@ -14,6 +14,7 @@ struct RecoveryRequest {
   std::set<uint64_t> failed_stores;
   int64_t timeout_ms = 600'000;
   bool dry_run = false;
+  bool hypothetical = false;  // A dry run for stores that still run, and so keep their leaders.
 };
 
 // Kept in the leader's memory only.  Pure.  Not thread-safe.

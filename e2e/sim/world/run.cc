@@ -158,7 +158,7 @@ class Run {
   RunReport SurviveLostStores() {
     Note("most stores are lost");
     lost_stores_.Strike();
-    Pass(Allow(kElections));
+    Pass(Allow(kElections) + seconds(20));  // Until PD calls them disconnected.
     Demand("I47", Allow(kRepair), [this] { return lost_stores_.DryRun(); });
     Note("the dry run has ended");
     forcing_ = true;
