@@ -131,7 +131,10 @@ std::vector<const Manifest*> Catalog::Expired(
                         std::cmp_greater_equal(PhysicalMs(backup->ts), keep_from_ms);
     if (!(needed || recent) || !kept.insert(base->second->name).second) continue;
     oldest_kept = std::min(oldest_kept, base->second->ts);
-    if (!needed || !is_intact(*base->second)) continue;
+    const Chain chain = needed ? *ChainOf(*backup) : Chain();
+    if (!needed ||
+        !std::ranges::all_of(chain, [&](const Manifest* link) { return is_intact(*link); }))
+      continue;
     ++intact;
     for (const auto& [name, part] : base->second->parts) ++intact_parts[name];
   }

@@ -44,8 +44,8 @@ struct Catalog {
   // By name, by time, or else the latest.  Never an older state than was asked for.
   absl::StatusOr<RestorePoint> Choose(const std::string& name, std::optional<uint64_t> ts) const;
   std::vector<Window> Windows() const;
-  // What may be removed, each before its parent.  A full backup counts towards `keep_last`, which
-  // is at least 1, only if it `is_intact`.
+  // What may be removed, each before its parent.  A chain counts towards `keep_last`, which
+  // is at least 1, only if each of its backups `is_intact`.
   std::vector<const Manifest*> Expired(const Retention& retention, WallTime now,
                                        absl::FunctionRef<bool(const Manifest&)> is_intact) const;
 

@@ -37,7 +37,7 @@ class CatalogTest : public testing::Test {
   }
   std::string Expired(const Retention& retention, const std::string& broken = "") const {
     return Names(catalog_.Expired(retention, WallTime{60'000'000'000}, [&](const Manifest& backup) {
-      return broken.find(backup.name) == std::string::npos;
+      return broken.find(backup.name + " ") == std::string::npos;
     }));
   }
 
@@ -58,8 +58,9 @@ TEST_F(CatalogTest, WholeChainsExpireButNeverTheLastGoodOne) {
   EXPECT_EQ(Expired({.keep_for = std::chrono::seconds(1)}), "a2 a1 a ");
   EXPECT_EQ(Expired({.keep_for = std::chrono::seconds(35)}), "");
   EXPECT_EQ(Expired({.keep_last = 2}), "");
-  EXPECT_EQ(Expired({}, "b"), "");
-  EXPECT_EQ(Expired({}, "ab"), "");
+  EXPECT_EQ(Expired({}, "b "), "");
+  EXPECT_EQ(Expired({}, "b1 "), "");
+  EXPECT_EQ(Expired({}, "a b "), "");
 }
 
 TEST_F(CatalogTest, RawDataDoesNotReplaceTransactionalData) {

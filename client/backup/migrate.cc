@@ -136,7 +136,12 @@ class Migration {
           "clients still write raw keys to the source: stop them, and run this again");
     }
     Count(copied);
-    return restorer_.LoadRaw(backup);
+    absl::Status loaded = restorer_.LoadRaw(backup);
+    if (!absl::IsDataLoss(loaded)) return loaded;
+    return DataLoss(
+        "{} Raw keys that were deleted in the source between two attempts have this effect too. "
+        "Start over with an empty cluster.",
+        Message(loaded));
   }
 
   void Count(const Checksum& part) {
