@@ -82,6 +82,11 @@ func deafen(records []record, match *regexp.Regexp) []record {
 	})
 }
 
+// isKeyTag recognizes the first page of an encrypted file, which holds no record.
+func isKeyTag(page []byte) bool {
+	return len(page) == 4096 && slices.Max(page[40:]) == 0
+}
+
 // gap finds a write-ahead log of RocksDB that was begun while an older one in its folder was not
 // synced: a power cut could leave the newer and lose the end of the older, and RocksDB would not see
 // it.  "" if there is none.
@@ -97,6 +102,7 @@ func gap(records []record) string {
 		case r.kind == kUnlink:
 			delete(writes, string(r.payload))
 		case filepath.Ext(path) != ".log":
+		case r.kind == kWrite && writes[path] == 0 && isKeyTag(r.payload):
 		case r.kind == kWrite:
 			if writes[path] == 0 {
 				for other, n := range writes {
