@@ -137,15 +137,16 @@ func (e *env) measureFill(ctx context.Context, limit float64) (Values, error) {
 		return nil, err
 	}
 	v["flushed_bytes"] = flushed
-	compare := func(name string, load *steadyLoad) {
-		calm, busy := load.usualP99(before), load.p99(during)
-		v[name+"_p99_before_us"], v[name+"_p99_us"], v[name+"_p99_times"] = calm, busy, busy/calm
-		e.notes = append(e.notes, fmt.Sprintf("p99 of %ss: %.0f us before, %.0f us during", name, calm, busy))
-	}
-	compare("get", gets)
-	compare("put", puts)
+	e.compareP99(v, "get", gets, before, during)
+	e.compareP99(v, "put", puts, before, during)
 	e.notes = append(e.notes, fmt.Sprintf("limits: %.0f MiB/s, %d peers a minute", limit, fillStoreLimit))
 	return v, nil
+}
+
+func (e *env) compareP99(v Values, name string, load *steadyLoad, before, during period) {
+	calm, busy := load.usualP99(before), load.p99(during)
+	v[name+"_p99_before_us"], v[name+"_p99_us"], v[name+"_p99_times"] = calm, busy, busy/calm
+	e.notes = append(e.notes, fmt.Sprintf("p99 of %ss: %.0f us before, %.0f us during", name, calm, busy))
 }
 
 type period struct{ begin, end time.Time }

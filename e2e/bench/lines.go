@@ -67,6 +67,7 @@ func groups() []group {
 		loads(3),
 	}, txnLines(1), txnLines(3), scaleLines(), []group{
 		sqlLines(),
+		{lines: []line{{"backup", backupAndRestore}, {"encryption", encryptedPuts}}},
 		{lines: []line{
 			{"start/empty", startEmpty},
 			{"start/stopped-1gb", func(ctx context.Context, e *env) (Values, error) { return restart(ctx, e, false) }},
