@@ -217,7 +217,7 @@ struct ImportConfig {
 // [backup].
 struct BackupConfig {
   std::vector<std::string> allowed_locations;
-  uint64_t num_threads = 1;
+  uint64_t num_threads = 2;
   Size sst_max_size = Size::MiB(96);
 
   void Visit(config::Visitor& v);

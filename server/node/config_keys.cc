@@ -227,7 +227,11 @@ std::vector<KeyRule> WorkingRegionKeys() {
             "certificate common names that may send Raft messages and snapshots; empty: all"),
       Works("security.redact-info-log",
             "true: omit user keys from logs and traces; \"marker\": wrap them in ‹ and ›"),
+  };
+}
 
+std::vector<KeyRule> WorkingPoolKeys() {
+  return {
       Works(
           "import.num-threads",
           "threads for bulk imports, and as many for downloads; the default follows the CPU quota"),
@@ -270,8 +274,8 @@ std::vector<KeyRule> OlderSpellings() {
 std::vector<KeyRule> AllKeyRules() {
   std::vector<KeyRule> all;
   for (const std::vector<KeyRule>& part :
-       {WorkingProcessKeys(), WorkingRegionKeys(), UnsafeKeys(), OlderSpellings(),
-        KeysWithoutEffect(), encryption::Config::KeyRules()}) {
+       {WorkingProcessKeys(), WorkingRegionKeys(), WorkingPoolKeys(), UnsafeKeys(),
+        OlderSpellings(), KeysWithoutEffect(), encryption::Config::KeyRules()}) {
     all.insert(all.end(), part.begin(), part.end());
   }
   return all;
