@@ -136,6 +136,7 @@ void RunInput(std::string_view bytes) {
     CHECK_LE(one.state().truncated_index, one.state().applied);
     if (outcome->verdict != ApplyVerdict::kDone) {
       CHECK_EQ(batch.count(), written);
+      CHECK(outcome->tables.empty());
       CHECK_EQ(one.region().SerializeAsString(), before.SerializeAsString());
     }
     CheckRegion(one.region());
@@ -170,9 +171,12 @@ std::vector<std::string> Seeds() {
   conf.set_context(EncodeAdminEntry(5, 5, change));
   WriteCommand command;
   command.Put(engine::Cf::kDefault, "b", "1");
+  WriteCommand tables;
+  tables.Ingest(engine::Cf::kDefault, "b", "c", "table");
   return {entry(0, EncodeAdminEntry(5, 5, split)) + entry(0, EncodeAdminEntry(5, 5, split)),
           entry(0, EncodeAdminEntry(5, 5, compact)),
           entry(0, WriteEntryHead(5) + command.encoded()),
+          entry(0, WriteEntryHead(5, /*tables=*/true) + tables.encoded()),
           std::string("\3\0\0\0\0\xff", 6) + entry(0, conf.SerializeAsString()).substr(1),
           "\2\1\2\3\4\5\6\7"};
 }

@@ -111,7 +111,8 @@ void Commands(std::string_view bytes) {
 void Entries(std::string_view bytes) {
   const auto kind = server::KindOfEntry(bytes);
   if (const auto write = server::DecodeWriteEntry(bytes); write.ok()) {
-    CHECK(kind.ok() && *kind == server::EntryKind::kWrite);
+    CHECK_OK(kind);
+    CHECK(*kind == (write->tables ? server::EntryKind::kIngest : server::EntryKind::kWrite));
     Commands(write->commands);
   }
   raft_cmdpb::AdminRequest request;
@@ -159,6 +160,8 @@ std::vector<std::string> Seeds() {
   command.Put(engine::Cf::kDefault, "key", std::string(300, 'v'));
   command.Delete(engine::Cf::kLock, "");
   command.DeleteRange(engine::Cf::kWrite, "a", "b");
+  WriteCommand tables;
+  tables.Ingest(engine::Cf::kWrite, "a", "b", "table");
   raft_cmdpb::AdminRequest split;
   split.set_cmd_type(raft_cmdpb::AdminCmdType::BatchSplit);
   split.mutable_splits()->add_requests()->set_split_key("m");
@@ -172,6 +175,7 @@ std::vector<std::string> Seeds() {
   };
   return {std::string(1, '\1') + command.encoded(),
           std::string(1, '\0') + server::WriteEntryHead(300) + command.encoded(),
+          std::string(1, '\0') + server::WriteEntryHead(300, /*tables=*/true) + tables.encoded(),
           std::string(1, '\0') + server::EncodeAdminEntry(2, 3, split),
           pair("abcdefgh", "abcdefg"),
           pair(key, "value"),
