@@ -58,6 +58,7 @@ tikv_fuzz_target(targets/rpc_session.cc DEPS lib_rpc proto WIRE)
 tikv_fuzz_target(targets/kv_service.cc DEPS server_service lib_engine_mem lib_env_posix proto WIRE)
 tikv_fuzz_target(targets/http.cc DEPS server_service lib_http)
 tikv_fuzz_target(targets/apply.cc DEPS server_raftstore_apply server_port WIRE)
+tikv_fuzz_target(targets/backup.cc DEPS server_backup lib_sim WIRE)
 tikv_fuzz_target(targets/raftstore.cc DEPS server_raftstore_testing WIRE)
 
 # PD's services, on a whole member in simulated time.

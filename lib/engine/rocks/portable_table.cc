@@ -69,12 +69,15 @@ rocksdb::Options PortableOptions(rocksdb::Env* env) {
 
 // No checksum covers the footer, and RocksDB allocates as much as the two block handles in it say.
 absl::Status CheckFooter(const File& file, uint64_t size) {
-  constexpr size_t kFooterBytes = 53, kVersionAt = 41;
+  constexpr size_t kFooterBytes = 53, kVersionAt = 41, kMagicAt = 45;
+  constexpr uint64_t kBlockBasedMagic = 0x88e241b785f4cff7;
   std::string footer(kFooterBytes, '\0');
   if (size < kFooterBytes) return DataLoss("it is too short for a table file");
   RETURN_IF_ERROR(file.ReadAt(size - kFooterBytes, footer.data(), kFooterBytes).status());
   std::string_view handles = std::string_view(footer).substr(1);
-  bool valid = GetLittle32(std::string_view(footer).substr(kVersionAt)) <= 5;
+  bool valid = footer.front() != rocksdb::kNoChecksum &&
+               GetLittle64(std::string_view(footer).substr(kMagicAt)) == kBlockBasedMagic &&
+               GetLittle32(std::string_view(footer).substr(kVersionAt)) <= 5;
   for (int i = 0; i < 4; ++i) valid = valid && GetVarint(&handles).value_or(size) < size;
   return valid ? absl::OkStatus()
                : DataLoss(
@@ -94,7 +97,7 @@ std::unique_ptr<SstWriter> NewPortableTable(TableCompression compression, int le
   return NewStreamSstWriter(std::move(options), nullptr, std::move(sink));
 }
 
-absl::Status ScanPortableTable(const File& file, PairVisitor visit) {
+absl::Status ScanPortableTable(const File& file, PairVisitor visit) try {
   ASSIGN_OR_RETURN(const uint64_t size, file.Size());
   RETURN_IF_ERROR(CheckFooter(file, size));
   const auto env = rocksdb::NewCompositeEnv(std::make_shared<LentFileSystem>(&file, size));
@@ -106,6 +109,8 @@ absl::Status ScanPortableTable(const File& file, PairVisitor visit) {
     if (!more) break;
   }
   return FromRocks(it->status(), "read");
+} catch (const std::bad_alloc&) {
+  return DataLoss("it has a block that is too large for memory");
 }
 
 }  // namespace tikv::engine
