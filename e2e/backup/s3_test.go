@@ -84,6 +84,20 @@ func TestS3(t *testing.T) {
 	}
 }
 
+func TestListingWithoutEnd(t *testing.T) {
+	t.Parallel()
+	s := withEnv(t, "", minio.Credentials())
+	for want, step := range map[string]string{"must support ListObjectsV2": "", "does not end": "x"} {
+		page := strings.Repeat("<Contents><Key>"+strings.Repeat("k", 1000)+"</Key></Contents>", 1000)
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			fmt.Fprintf(w, "<ListBucketResult>%s<IsTruncated>true</IsTruncated><NextContinuationToken>%s</NextContinuationToken></ListBucketResult>",
+				page, r.FormValue("continuation-token")+step)
+		}))
+		t.Cleanup(server.Close)
+		s.refuses(want, "backup", "list", "s3://bucket?endpoint="+server.URL)
+	}
+}
+
 // identityProvider stands for Kubernetes as the issuer of a service account's token.
 func identityProvider(t *testing.T) (url, token string) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)

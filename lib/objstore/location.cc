@@ -1,6 +1,7 @@
 #include "lib/objstore/location.h"
 
 #include <absl/strings/ascii.h>
+#include <absl/strings/match.h>
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
@@ -26,6 +27,16 @@ bool ConsistsOf(std::string_view text, std::string_view besides_alphanumerics) {
          });
 }
 
+// Paths show in messages and logs.
+absl::Status CheckPath(const std::string& path) {
+  std::string text = absl::AsciiStrToLower(path);
+  std::ranges::replace(text, '_', '-');
+  if (absl::StrContains(text, "access-key=") || absl::StrContains(text, "session-token="))
+    return InvalidArgument(
+        R"(the URL has credentials in its path; the options of an S3 URL follow a "?")");
+  return CheckName(path);
+}
+
 // The bucket and the region become parts of a host name, and so must not be able to end it.
 absl::Status NormalizeS3(backup::S3* s3) {
   if (s3->bucket().size() < 3 || !ConsistsOf(s3->bucket(), ".-_"))
@@ -46,7 +57,7 @@ absl::Status NormalizeS3(backup::S3* s3) {
   if (s3->access_key().empty() != s3->secret_access_key().empty())
     return InvalidArgument("access-key and secret-access-key must be given together");
   s3->set_prefix(TrimSlashes(s3->prefix()));
-  return s3->prefix().empty() ? absl::OkStatus() : CheckName(s3->prefix());
+  return s3->prefix().empty() ? absl::OkStatus() : CheckPath(s3->prefix());
 }
 
 absl::Status SetS3Option(std::string name, const std::string& value, backup::S3* s3) {
@@ -119,7 +130,7 @@ absl::StatusOr<Location> Normalize(Location location) {
   const std::string path = TrimSlashes(location.local().path());
   if (!location.local().path().starts_with('/') || path.empty())
     return InvalidArgument("a folder must be given by its absolute path, and cannot be /");
-  RETURN_IF_ERROR(CheckName(path));
+  RETURN_IF_ERROR(CheckPath(path));
   location.mutable_local()->set_path("/" + path);
   return location;
 }

@@ -22,6 +22,7 @@ absl::StatusOr<std::string> ObjectStore::Get(const std::string& name, size_t max
 }
 
 absl::Status ObjectStore::RemoveFolder(const std::string& folder) {
+  Remove(folder).IgnoreError();  // A symbolic link goes here, so its target is not emptied.
   ASSIGN_OR_RETURN(const std::vector<Entry> entries, List(folder));
   for (const Entry& entry : entries) {
     const std::string name = folder + "/" + entry.name;

@@ -32,8 +32,14 @@ TEST(LocationTest, RefusesWhatCouldLeadElsewhere) {
 TEST(LocationTest, NeverShowsCredentials) {
   EXPECT_EQ(Describe(ParseLocation("s3://bucket/a?access-key=k&secret-access-key=s").value()),
             "s3://bucket/a");
-  EXPECT_THAT(ParseLocation("s3://bucket?secret-access-key=top&hidden").status().ToString(),
-              testing::Not(testing::HasSubstr("hidden")));
+  for (const char* url :
+       {"s3://bucket?secret-access-key=top&hidden",
+        "s3://bucket/a&access-key=k&secret_access_key=hidden",
+        "s3://bucket/a;session-token=//hidden", "/bucket?secret-access-key=hidden"}) {
+    const absl::Status refusal = ParseLocation(url).status();
+    EXPECT_FALSE(refusal.ok()) << url;
+    EXPECT_THAT(refusal.ToString(), testing::Not(testing::HasSubstr("hidden")));
+  }
 }
 
 TEST(SignTest, TextStaysInItsPlace) {

@@ -186,17 +186,19 @@ absl::Status S3Store::Read(const std::string& name, Sink sink) {
 }
 
 absl::StatusOr<std::vector<Entry>> S3Store::List(const std::string& folder) {
-  constexpr int kMaxPages = 10'000;
+  constexpr size_t kMaxPages = 10'000, kMaxListedBytes = 256 << 20;
   const std::string prefix = prefix_ + folder + (folder.empty() ? "" : "/");
   S3Request request{"GET", "", {{"list-type", "2"}, {"delimiter", "/"}, {"prefix", prefix}}};
   std::vector<Entry> entries;
+  size_t listed_bytes = 0;
   const auto add = [&](std::string_view key, uint64_t size) {
+    listed_bytes += sizeof(Entry) + key.size();
     const bool is_folder = key.ends_with('/');
     if (is_folder) key.remove_suffix(1);
     if (key.size() > prefix.size())
       entries.push_back({std::string(key.substr(prefix.size())), size, is_folder});
   };
-  for (int page = 0; page < kMaxPages; ++page) {
+  for (size_t page = 0; page < kMaxPages && listed_bytes < kMaxListedBytes; ++page) {
     ASSIGN_OR_RETURN(const http::Response response, Call(request));
     pugi::xml_document xml;
     const bool parsed = xml.load_buffer(response.body.data(), response.body.size());
@@ -209,7 +211,11 @@ absl::StatusOr<std::vector<Entry>> S3Store::List(const std::string& folder) {
     for (const pugi::xml_node item : result.children("CommonPrefixes"))
       add(item.child_value("Prefix"), 0);
     if (!result.child("IsTruncated").text().as_bool()) return entries;
-    request.query["continuation-token"] = result.child_value("NextContinuationToken");
+    const std::string next = result.child_value("NextContinuationToken");
+    if (next.empty() || std::exchange(request.query["continuation-token"], next) == next)
+      return FailedPrecondition(
+          "the S3 server does not continue the listing of {}; it must support ListObjectsV2",
+          prefix);
   }
   return ResourceExhausted("the listing of {} does not end", prefix);
 }
