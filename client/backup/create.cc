@@ -71,6 +71,7 @@ class BackupRun {
   absl::StatusOr<Manifest> Resume() {
     const Manifest& backup = catalog_.unfinished.at(options_.name);
     RETURN_IF_ERROR(repository_.CheckKey(backup));
+    RETURN_IF_ERROR(repository_.Claim(backup));
     progress_.Note(fmt::format("resuming backup {}, as of {}", backup.name, TimeText(backup.ts)));
     return Finish(backup);
   }
@@ -165,6 +166,7 @@ class BackupRun {
   }
 
   absl::StatusOr<Manifest> Write(const Manifest& backup) {
+    RETURN_IF_ERROR(repository_.Claim(backup));
     RETURN_IF_ERROR(repository_.Begin(backup));
     if (options_.name.empty())
       progress_.Note(fmt::format(
@@ -178,9 +180,13 @@ class BackupRun {
     // Nothing of it is worth resuming.
     const bool hopeless = absl::IsOutOfRange(status) || absl::IsDataLoss(status) ||
                           (absl::IsFailedPrecondition(status) && !has_files_);
+    if (hopeless) {
+      absl::Status claim = repository_.CheckClaim(backup);
+      if (absl::IsAlreadyExists(claim))
+        return claim;  // The files and the hold are the other run's.
+      if (claim.ok()) repository_.Remove(backup).IgnoreError();
+    }
     if (status.ok() || hopeless) cluster_.ReleaseGc(Holder(backup));
-    if (hopeless && repository_.CheckUncommitted(backup).ok())
-      repository_.Remove(backup).IgnoreError();
     RETURN_IF_ERROR(status);
     return backup;
   }
@@ -231,8 +237,9 @@ class BackupRun {
     collection.tick = [&] {
       const MonotonicTime begin = clock.Now();
       if (begin < next_checkpoint) return absl::OkStatus();
-      repository_.WriteCheckpoint(backup, part, meta)
-          .IgnoreError();  // The stores report a failing bucket.
+      // The stores report a failing bucket.
+      absl::Status saved = repository_.WriteCheckpoint(backup, part, meta);
+      if (absl::IsAlreadyExists(saved)) return saved;
       // Checkpoints grow with the backup, and are to take a small share of the time.
       next_checkpoint =
           clock.Now() + std::clamp<Duration>(50 * (clock.Now() - begin), std::chrono::seconds(2),
@@ -275,7 +282,6 @@ class BackupRun {
     meta.set_is_txn_kv(name == kTxnPart);
     meta.set_api_version(cluster_.api());
     meta.set_ddls("[]");
-    RETURN_IF_ERROR(repository_.CheckUncommitted(backup));
     ASSIGN_OR_RETURN(part.meta_sha256, repository_.WriteMeta(backup, name, meta));
     return part;
   }

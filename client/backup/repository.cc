@@ -15,6 +15,7 @@ namespace {
 using encryption::KeyStream, encryption::Sha256, encryption::kIvBytes;
 
 constexpr char kManifestFile[] = "/manifest.json", kUnfinishedFile[] = "/unfinished.json";
+constexpr char kWriterFile[] = "/writer";
 constexpr char kMetaFile[] = "backupmeta", kCheckpointFile[] = "checkpoint";
 constexpr size_t kMaxManifestBytes = 64 << 20, kMaxMetaBytes = INT32_MAX;
 constexpr size_t kReaders = 16;
@@ -24,6 +25,13 @@ std::string PathIn(const Manifest& backup, const std::string& part, std::string_
 }
 
 }  // namespace
+
+Repository::Repository(std::unique_ptr<objstore::ObjectStore> store, objstore::Location location,
+                       std::string key)
+    : store_(std::move(store)),
+      location_(std::move(location)),
+      key_(std::move(key)),
+      writer_id_(Hex(encryption::SecureRandom(8))) {}
 
 backup::CipherInfo Repository::Cipher() const {
   backup::CipherInfo cipher;
@@ -129,6 +137,21 @@ absl::Status Repository::CheckUncommitted(const Manifest& backup) {
   return absl::IsNotFound(read) ? absl::OkStatus() : read;
 }
 
+// The latest run wins, so one that resumes a killed run need not wait for a lease to expire.
+absl::Status Repository::Claim(const Manifest& backup) {
+  RETURN_IF_ERROR(store_->Put(backup.Folder() + kWriterFile, writer_id_));
+  return CheckUncommitted(backup);
+}
+
+absl::Status Repository::CheckClaim(const Manifest& backup) {
+  const auto writer = store_->Get(backup.Folder() + kWriterFile, kMaxManifestBytes);
+  if (!writer.ok() && !absl::IsNotFound(writer.status())) return writer.status();
+  RETURN_IF_ERROR(CheckUncommitted(backup));
+  if (writer.ok() && *writer == writer_id_) return absl::OkStatus();
+  return AlreadyExists("another run has {} backup {}", writer.ok() ? "taken over" : "removed",
+                       backup.name);
+}
+
 absl::Status Repository::Begin(const Manifest& backup) {
   return store_->Put(backup.Folder() + kUnfinishedFile, backup.Encode());
 }
@@ -149,20 +172,24 @@ absl::StatusOr<backup::BackupMeta> Repository::ReadCheckpoint(const Manifest& ba
 absl::Status Repository::WriteCheckpoint(const Manifest& backup, const std::string& part,
                                          const backup::BackupMeta& meta) {
   ASSIGN_OR_RETURN(const std::string bytes, Encode(meta));
+  RETURN_IF_ERROR(CheckClaim(backup));
   return store_->Put(PathIn(backup, part, kCheckpointFile), Sha256::Of(bytes) + bytes);
 }
 
 absl::StatusOr<std::string> Repository::WriteMeta(const Manifest& backup, const std::string& part,
                                                   const backup::BackupMeta& meta) {
   ASSIGN_OR_RETURN(const std::string bytes, Encode(meta));
+  RETURN_IF_ERROR(CheckClaim(backup));
   RETURN_IF_ERROR(store_->Put(PathIn(backup, part, kMetaFile), bytes));
   return Hex(Sha256::Of(bytes));
 }
 
 absl::Status Repository::Commit(const Manifest& backup) {
+  RETURN_IF_ERROR(CheckClaim(backup));
   RETURN_IF_ERROR(store_->Put(backup.Folder() + kManifestFile, backup.Encode()));
   // These do no harm where the credentials allow no deletions.
   store_->Remove(backup.Folder() + kUnfinishedFile).IgnoreError();
+  store_->Remove(backup.Folder() + kWriterFile).IgnoreError();
   for (const auto& [part, unused] : backup.parts)
     store_->Remove(PathIn(backup, part, kCheckpointFile)).IgnoreError();
   return absl::OkStatus();

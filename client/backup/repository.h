@@ -14,8 +14,7 @@ class Repository {
   // `location` is that of `store`, as the cluster's stores are to be told.  `key` encrypts new
   // backups and decrypts old ones; "" for none.
   Repository(std::unique_ptr<objstore::ObjectStore> store, objstore::Location location,
-             std::string key)
-      : store_(std::move(store)), location_(std::move(location)), key_(std::move(key)) {}
+             std::string key);
 
   std::string Url() const { return objstore::Describe(location_); }
   objstore::Location LocationOf(const Manifest& backup, const std::string& part) const {
@@ -29,14 +28,17 @@ class Repository {
   absl::StatusOr<Catalog> Load(uint64_t cluster_id);
 
   // ---- writing, in this order ----
+  // Takes the backup over from any other run that is writing it.  AlreadyExists if it is complete.
+  absl::Status Claim(const Manifest& backup);
   absl::Status Begin(const Manifest& backup);
   // What earlier runs have done of a part; empty if nothing.
   absl::StatusOr<backup::BackupMeta> ReadCheckpoint(const Manifest& backup,
                                                     const std::string& part);
   absl::Status WriteCheckpoint(const Manifest& backup, const std::string& part,
                                const backup::BackupMeta& meta);
-  // AlreadyExists if another run has completed a backup of this name.
-  absl::Status CheckUncommitted(const Manifest& backup);
+  // AlreadyExists if another run has taken the backup over, or has completed it.  Checkpoints and
+  // the next two calls check this themselves.
+  absl::Status CheckClaim(const Manifest& backup);
   // Returns BackupPart::meta_sha256.
   absl::StatusOr<std::string> WriteMeta(const Manifest& backup, const std::string& part,
                                         const backup::BackupMeta& meta);
@@ -54,6 +56,7 @@ class Repository {
   absl::Status CheckKey(const Manifest& backup) const;
 
  private:
+  absl::Status CheckUncommitted(const Manifest& backup);
   absl::Status LoadBackup(const std::string& name, Mutex* mutex, Catalog* catalog);
   absl::StatusOr<std::string> Encode(const backup::BackupMeta& meta) const;
   absl::StatusOr<backup::BackupMeta> Decode(std::string bytes, const std::string& path) const;
@@ -61,6 +64,7 @@ class Repository {
   const std::unique_ptr<objstore::ObjectStore> store_;
   const objstore::Location location_;
   const std::string key_;
+  const std::string writer_id_;
 };
 
 }  // namespace tikv::client

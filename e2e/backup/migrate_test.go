@@ -66,7 +66,6 @@ func TestMigrateRawAndTransactional(t *testing.T) {
 	target.holds(rawTable, target.raw())
 }
 
-// An upstream cluster does not report range deletions, so only the checksum can tell.
 func TestMigrateRefusesMixedData(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()
@@ -78,6 +77,7 @@ func TestMigrateRefusesMixedData(t *testing.T) {
 	target.holds(table, target.raw())
 }
 
+// An upstream cluster does not report range deletions, so only the checksum can tell.
 func TestMigrateNoticesRangeDeletion(t *testing.T) {
 	t.Parallel()
 	url := t.TempDir()
@@ -86,4 +86,19 @@ func TestMigrateNoticesRangeDeletion(t *testing.T) {
 	target.ctl(migration(source, target)...)
 	must(t, table.DeleteRange(source.ctx, 10, 20))
 	target.refuses("checksum mismatch", migration(source, target, "--finish")...)
+}
+
+// Writers may run between two attempts, so the second must not use the raw copy of the first.
+func TestMigrateCopiesRawDataAgain(t *testing.T) {
+	t.Parallel()
+	url, elsewhere := t.TempDir(), t.TempDir()
+	source, target := single(t, allow(url)), single(t, allow(elsewhere))
+	table := source.fill(source.raw(), 100)
+	finish := migration(source, target, "--finish", "--via", url)
+	target.refuses("backup.allowed-locations", finish...)
+	must(t, table.Put(source.ctx, dataset.Span(0, 10)))
+	must(t, target.Stores[0].EditConfig(elsewhere, url))
+	target.crash()
+	target.ctl(finish...)
+	target.holds(table, target.raw())
 }

@@ -100,8 +100,10 @@ absl::Status BackupFileWriter::Add(engine::Cf cf, std::string_view data_key,
   if (table == nullptr) {
     table = std::make_unique<Table>(&output_);
     if (name_.empty()) {
+      // Upstream has a hash of the start key here, which two requests in one millisecond would
+      // share.
       name_ = fmt::format("{}_{}_{}", name_prefix_,
-                          absl::AsciiStrToLower(Hex(encryption::Sha256::Of(start_key_))),
+                          absl::AsciiStrToLower(Hex(encryption::SecureRandom(16))),
                           output_.clock->Wall().millis());
     }
     table->file.set_cf(std::string(engine::CfName(cf)));
