@@ -78,6 +78,8 @@ class Collector {
       }
       Pause(std::min<Duration>(cluster_.clock().Now() - last_progress_, std::chrono::seconds(1)));
       RETURN_IF_ERROR(Round());
+      if (!missing_.empty() && !outdated_store_.empty())
+        return FailedPrecondition("{} cannot make backups: upgrade it first", outdated_store_);
     }
     return absl::OkStatus();
   }
@@ -113,8 +115,12 @@ class Collector {
     }
     for (size_t open = streams.size(); open > 0 && !missing_.empty();) {
       for (const StoreEvent& event : queue->TakeAll(std::chrono::seconds(1))) {
-        if (!event.response) --open;
-        RETURN_IF_ERROR(event.response ? OnResponse(event.store, *event.response) : OnEnd(event));
+        if (event.response) {
+          RETURN_IF_ERROR(OnResponse(event.store, *event.response));
+        } else {
+          --open;
+          OnEnd(event);
+        }
       }
       RETURN_IF_ERROR(collection_.tick());
       if (collection_.progress != nullptr) collection_.progress->Advance(0, 0);
@@ -122,11 +128,9 @@ class Collector {
     return absl::OkStatus();
   }
 
-  absl::Status OnEnd(const StoreEvent& event) {
-    if (absl::IsUnimplemented(event.end))
-      return FailedPrecondition("{} cannot make backups: upgrade it first", event.store);
+  void OnEnd(const StoreEvent& event) {
+    if (absl::IsUnimplemented(event.end)) outdated_store_ = event.store;
     if (!event.end.ok()) obstacle_ = fmt::format("{}: {}", event.store, Message(event.end));
-    return absl::OkStatus();
   }
 
   absl::Status OnResponse(const std::string& store, const backup::BackupResponse& response) {
@@ -174,6 +178,7 @@ class Collector {
   std::set<uint64_t> transactions_met_;  // A region reports one in each round.
   MonotonicTime last_progress_ = cluster_.clock().Now();
   std::string obstacle_ = "their regions have no leader";
+  std::string outdated_store_;  // One without the service.  It matters only if it leads a region.
 };
 
 }  // namespace
