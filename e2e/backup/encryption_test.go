@@ -149,6 +149,8 @@ func TestEncryptionKeys(t *testing.T) {
 		configs, _ := filepath.Glob(filepath.Join(p.Dir(), "*.toml"))
 		out, _ := exec.Command(filepath.Join(*bin, program), "--config-check", "--config", configs[0]).CombinedOutput()
 		contains(t, string(out), first+"-missing")
+		out, _ = exec.Command(filepath.Join(*bin, program), "--config-check", "--require-encryption").CombinedOutput()
+		contains(t, string(out), "--require-encryption is set, but")
 	}
 	serves(cluster.Encryption(second) + fmt.Sprintf("security.encryption.previous-master-key = {type = \"file\", path = %q}\n", first))
 	refuses(cluster.Encryption(first), "wrong master key: "+first)

@@ -57,6 +57,7 @@ inline std::optional<CommandLineEnd> Parse(CLI::App* app, int argc, char** argv)
 struct CommonFlags {
   std::optional<std::string> config, log_level, log_file;
   bool config_check = false;
+  bool require_encryption = false;
   bool version = false;
 };
 
@@ -66,6 +67,8 @@ inline void Declare(CLI::App* app, CommonFlags* flags) {
   app->add_option("-C,--config", flags->config, "TOML configuration file");
   app->add_flag("--config-check", flags->config_check,
                 "Check the configuration file, unknown keys included, and exit");
+  app->add_flag("--require-encryption", flags->require_encryption,
+                "Refuse to start unless the configuration turns on encryption at rest");
   app->add_option("-L,--log-level,--log", flags->log_level, "debug, info, warn, error or fatal");
   app->add_option("-f,--log-file", flags->log_file, "Log file [standard error]");
 }

@@ -29,6 +29,14 @@ absl::StatusOr<std::string> ReadKeyFile(FileSystem* fs, const std::string& path)
   return *key;
 }
 
+absl::Status CheckMasterKey(FileSystem* fs, const Config& config, bool required) {
+  if (config.method() != Method::kPlaintext)
+    return Annotate(ReadKeyFile(fs, config.master_key.path).status(), "security.encryption");
+  if (!required) return absl::OkStatus();
+  return InvalidArgument(
+      "--require-encryption is set, but security.encryption.data-encryption-method is plaintext");
+}
+
 KeyRing::KeyRing(FileSystem* fs, Clock* clock, std::string path, const Config& config)
     : fs_(fs),
       clock_(clock),

@@ -30,6 +30,10 @@ struct FileKey {
 // Reads a file of 64 hex digits.  Errors never show its contents.
 absl::StatusOr<std::string> ReadKeyFile(FileSystem* fs, const std::string& path);
 
+// For command lines, which open no data.  Fails if encryption is on and its master key cannot be
+// read, or if it is off and `required`.
+absl::Status CheckMasterKey(FileSystem* fs, const Config& config, bool required);
+
 // Keys are never removed, so every file stays readable.  Thread-safe.
 class KeyRing {
  public:

@@ -6,6 +6,8 @@
 #include <thread>
 
 #include "lib/base/status.h"
+#include "lib/encryption/config.h"
+#include "lib/encryption/key_ring.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
 #include "lib/raftlog/format.h"
@@ -446,6 +448,37 @@ TEST_F(RaftLogTest, GapIsABug) {
   batch_.AppendEntry(1, 4, 1, "x");
   EXPECT_DEATH(log_->Append(&batch_, true).IgnoreError(), "group 1 appends entry 4");
   batch_.Clear();
+}
+
+TEST_F(RaftLogTest, SpareSegmentsKeepNoPlaintextOnceEncryptionIsOn) {
+  const auto has_plaintext = [this] {
+    return std::ranges::any_of(fs_.List(options_.dir).value(), [this](const std::string& name) {
+      return ReadFile(&fs_, JoinPath(options_.dir, name)).value().find(std::string(32, '.')) !=
+             std::string::npos;
+    });
+  };
+  options_.spare_segments = 4;
+  Reopen();
+  for (uint64_t i = 1; i <= 3; ++i) AppendEntries(1, i, i, 1, 10 << 10);
+  batch_.CompactTo(1, 2, 1);
+  Write();
+  Reopen();
+  ASSERT_GT(log_->Stats().spare_segments, 1u);
+  ASSERT_TRUE(has_plaintext());
+
+  const std::string key_path = JoinPath(options_.dir, "key");
+  ASSERT_TRUE(WriteFileAtomic(&fs_, key_path, std::string(64, 'a')).ok());
+  PosixClock clock;
+  const auto keys = encryption::KeyRing::Open(
+                        &fs_, &clock, options_.dir,
+                        {.data_encryption_method = "aes256-ctr", .master_key = {"file", key_path}})
+                        .value();
+  options_.keys = keys.get();
+  Reopen();
+  batch_.CompactTo(1, 3, 1);
+  for (uint64_t i = 4; i <= 5; ++i) AppendEntries(1, i, i, 1, 10 << 10);
+  EXPECT_FALSE(has_plaintext());
+  log_.reset();
 }
 
 }  // namespace

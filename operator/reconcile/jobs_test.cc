@@ -160,6 +160,23 @@ TEST_F(Jobs, ARecoveryRunsOnceAndOnlyForWhatIsLost) {
   EXPECT_TRUE(Running().empty());
 }
 
+TEST_F(Jobs, ALostQuorumIsDiagnosedOnceItOutlastsARestart) {
+  auto& pd = seen_.pd.value();
+  pd.health.value().without_quorum = 5;
+  for (size_t i = 1; i <= 2; ++i) {
+    pd.stores[pd.stores.size() - i].state = "Disconnected";
+    seen_.pods[seen_.pods.size() - i].ready = false;
+  }
+  After(absl::Seconds(1));
+  After(absl::Minutes(4));
+  EXPECT_THAT(Shown("Blocked"), testing::Not(testing::HasSubstr("recover-quorum")));
+  After(absl::Minutes(2));
+  EXPECT_THAT(
+      Shown("Blocked"),
+      testing::HasSubstr("kubectl tikv recover-quorum basic-tikv-1 basic-tikv-2 --dry-run"));
+  EXPECT_TRUE(Running().empty());
+}
+
 TEST_F(Jobs, AStoreThatWasRemovedByForceKeepsItsClaim) {
   for (pdapi::Store& store : seen_.pd.value().stores) store.state = "Tombstone";
   seen_.pods.resize(1);
@@ -169,13 +186,31 @@ TEST_F(Jobs, AStoreThatWasRemovedByForceKeepsItsClaim) {
   }
 }
 
-TEST_F(Jobs, ARollbackKeepsTheNewMasterKey) {
-  world_.EditSpec(
-      R"({"encryption": {"secretName": "new", "previousSecretName": "old"}, "tikv": [{"image": "crashing"}]})");
+TEST_F(Jobs, ARollbackKeepsNewKeys) {
+  world_.EditSpec(R"({"encryption": {"secretName": "new", "previousSecretName": "old"},
+      "backup": {"encryptionSecretName": "key", "serviceAccountName": "typo"}, "tikv": [{"image": "crashing"}]})");
   ASSERT_TRUE(world_.Settle()) << world_.Log();
   EXPECT_EQ(world_.Condition("Blocked"), "True: ChangeRolledBack");
-  EXPECT_EQ(api::WithAcceptedSpec(world_.Look().cluster).spec.encryption.value().secret_name,
-            "new");
+  const api::ClusterSpec accepted = api::WithAcceptedSpec(world_.Look().cluster).spec;
+  EXPECT_EQ(accepted.encryption.value().secret_name, "new");
+  EXPECT_EQ(accepted.backup.value().encryption_secret_name, "key");
+  EXPECT_EQ(accepted.backup.value().service_account_name, "");
+  const std::string pod = world_.Find("Pod", "basic-pd-0")->dump();
+  EXPECT_THAT(pod, testing::HasSubstr(R"("optional":true,"secretName":"old")"));
+  EXPECT_THAT(pod, testing::HasSubstr("--require-encryption"));
+}
+
+TEST(Encryption, ARollbackPutsNoOlderImageOnEncryptedVolumes) {
+  World world(R"({"version": "1", "pd": {"replicas": 1}})");
+  ASSERT_TRUE(world.Settle()) << world.Log();
+  world.EditSpec(
+      R"({"version": "2", "encryption": {"secretName": "key"}, "tikv": [{"image": "crashing"}]})");
+  world.Run(300);
+  EXPECT_EQ(world.Condition("Ready").substr(0, 5), "False") << world.Log();
+  EXPECT_THAT(world.Find("Pod", "basic-pd-0")->dump(), testing::HasSubstr("pd-server:2"));
+  world.EditSpec(R"({"tikv": [{}]})");
+  ASSERT_TRUE(world.Settle()) << world.Log();
+  EXPECT_EQ(world.Condition("Ready").substr(0, 4), "True");
 }
 
 }  // namespace

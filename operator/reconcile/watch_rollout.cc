@@ -3,15 +3,33 @@
 #include "operator/reconcile/drafts.h"
 #include "operator/reconcile/health.h"
 #include "operator/reconcile/steps.h"
+#include "operator/spec/backup_storage.h"
 #include "operator/spec/pods.h"
 #include "operator/spec/revision.h"
 
 namespace tikv_operator::reconcile {
 namespace {
 
+// Only the location and the service account reach the stores, so nothing else can be to blame.
+template <class Storage>
+void KeepJobSettings(const std::optional<Storage>& accepted, std::optional<Storage>* rolled_back) {
+  if (!accepted || !*rolled_back) return;
+  Storage& out = **rolled_back;
+  if (spec::UrlOf(out) == spec::UrlOf(*accepted)) {
+    const std::string account = out.service_account_name;
+    out = *accepted;
+    out.service_account_name = account;
+  } else if (out.encryption_secret_name.empty()) {
+    out.encryption_secret_name = accepted->encryption_secret_name;
+  }
+}
+
 // `previous`, but with the sizes of `accepted`: going back on those would move data for nothing.
 api::ClusterSpec RolledBack(const api::ClusterSpec& accepted, const api::ClusterSpec& previous) {
-  const auto resized = [](api::GroupTemplate group, const api::GroupTemplate& sizes) {
+  // The previous images may be unable to read encrypted volumes.
+  const bool keeps_images = accepted.encryption && !previous.encryption;
+  const auto resized = [&](api::GroupTemplate group, const api::GroupTemplate& sizes) {
+    if (keeps_images) group.instance.image = sizes.instance.image;
     group.replicas = sizes.replicas;
     group.instance.storage = sizes.instance.storage;
     return group;
@@ -22,6 +40,12 @@ api::ClusterSpec RolledBack(const api::ClusterSpec& accepted, const api::Cluster
   if (out.placement) out.topology = accepted.topology;  // It defines the zones.
   out.gc = accepted.gc;                                 // A shorter lifetime must not come back.
   out.encryption = accepted.encryption;                 // Some volumes need the new key already.
+  if (keeps_images) {
+    out.version = accepted.version;
+    out.registry = accepted.registry;
+  }
+  KeepJobSettings(accepted.backup, &out.backup);
+  KeepJobSettings(accepted.bootstrap.restore, &out.bootstrap.restore);
   out.pd = resized(previous.pd, accepted.pd);
   out.tikv = accepted.tikv;
   for (api::StoreGroupTemplate& group : out.tikv) {

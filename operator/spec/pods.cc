@@ -103,10 +103,17 @@ void AddVolumes(const PodInput& input, const Program& program, Json* spec) {
   if (input.cluster.spec.tls) {
     MountSecret("tls", TlsSecretName(input.cluster, program.component), kTlsDir, spec);
   }
-  if (const auto& encryption = input.cluster.spec.encryption; encryption && !program.stateless) {
-    MountSecret("master-key", encryption->secret_name, kKeyDir, spec);
-    MountSecret("previous-master-key", encryption->previous_secret_name, kPreviousKeyDir, spec);
+}
+
+void AddEncryptionKeys(const api::Encryption& encryption, Json* spec) {
+  MountSecret("master-key", encryption.secret_name, kKeyDir, spec);
+  if (!encryption.previous_secret_name.empty()) {
+    MountSecret("previous-master-key", encryption.previous_secret_name, kPreviousKeyDir, spec);
+    (*spec)["volumes"].back()["secret"]["optional"] = true;  // It may go once it has been replaced.
   }
+  // Older images refuse the flag, whereas they would ignore the configuration and write plaintext.
+  if (encryption.method != "plaintext")
+    (*spec)["containers"][0]["args"].push_back("--require-encryption");
 }
 
 // Spread constraints bind only the new pod.  Required anti-affinity would also keep later pods
@@ -205,6 +212,8 @@ Json Pod(const PodInput& input, const Program& program) {
   spec = PodSpec(input.cluster.spec, program, Container(input, program));
   spec["hostname"] = name;
   AddVolumes(input, program, &spec);
+  if (const auto& encryption = input.cluster.spec.encryption; encryption && !program.stateless)
+    AddEncryptionKeys(*encryption, &spec);
   AddPlacement(input, program.component, &spec);
   if (!input.group.instance.pod.text.empty()) {
     out = Overlay(std::move(out), Json::parse(input.group.instance.pod.text, nullptr, false));

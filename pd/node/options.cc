@@ -187,6 +187,11 @@ CommandLine ParseCommandLine(int argc, char** argv) {
     ApplyFlags(flags, &out.config);
     status = out.config.Validate();
   }
+  if (status.ok() && (flags.config_check || flags.require_encryption)) {
+    PosixFileSystem files;
+    status = encryption::CheckMasterKey(&files, out.config.security.encryption,
+                                        flags.require_encryption);
+  }
   if (!status.ok()) return Failed(status);
   if (!flags.metrics_addr.value_or("").empty()) {
     out.warnings.push_back(fmt::format("--metrics-addr has no effect: {}",
@@ -197,12 +202,6 @@ CommandLine ParseCommandLine(int argc, char** argv) {
         "security.cacert-path does not protect this member's ports without security.cert-path");
   }
   if (flags.config_check) {
-    if (const encryption::Config& wanted = out.config.security.encryption;
-        wanted.method() != encryption::Method::kPlaintext) {
-      PosixFileSystem files;
-      const auto key = encryption::ReadKeyFile(&files, wanted.master_key.path);
-      if (!key.ok()) return Failed(key.status());
-    }
     std::string text;
     for (const std::string& warning : out.warnings) text += fmt::format("warning: {}\n", warning);
     return Ended(Action::kPrint, text + "config check successful\n");

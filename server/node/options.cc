@@ -179,6 +179,10 @@ CommandLine ParseCommandLine(int argc, char** argv) {
   if (!out.config_path.empty()) status = LoadFile(flags.config_check, &out);
   if (status.ok()) status = ApplyFlags(flags, &out.config);
   if (status.ok()) status = out.config.Validate();
+  if (status.ok() && (flags.config_check || flags.require_encryption)) {
+    status = encryption::CheckMasterKey(&files, out.config.security.encryption,
+                                        flags.require_encryption);
+  }
   if (!status.ok()) return Ended(Action::kFail, std::string(Message(status)) + "\n");
   if (!flags.metrics_addr.value_or("").empty()) {
     out.warnings.push_back("--metrics-addr has no effect: metrics are not pushed; scrape /metrics");
@@ -186,11 +190,6 @@ CommandLine ParseCommandLine(int argc, char** argv) {
   for (std::string& sentence : out.config.Adjustments())
     out.warnings.push_back(std::move(sentence));
   if (flags.config_check) {
-    if (const encryption::Config& wanted = out.config.security.encryption;
-        wanted.method() != encryption::Method::kPlaintext) {
-      const auto key = encryption::ReadKeyFile(&files, wanted.master_key.path);
-      if (!key.ok()) return Ended(Action::kFail, std::string(Message(key.status())) + "\n");
-    }
     std::string text;
     for (const std::string& warning : out.warnings) text += "warning: " + warning + "\n";
     return Ended(Action::kPrint, text + "the configuration is valid\n");
