@@ -69,6 +69,7 @@ absl::StatusOr<RecoveredMetadata> RecoverMetadata(const std::vector<RecoveryInfo
   out.records[marker] = "";
   // Without a record, PD could not be told to remove these.
   for (const uint64_t id : lost) {
+    if (id > out.last_id) return InvalidArgument("--lost: no store can have had the id {}", id);
     metapb::Store store;
     store.set_id(id);
     store.set_address(fmt::format("lost-store-{}.invalid:0", id));

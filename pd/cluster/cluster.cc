@@ -257,7 +257,7 @@ void Cluster::PutStore(const metapb::Store& store, Done done) {
 absl::Status Cluster::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
                                      pdpb::StoreHeartbeatResponse* reply) {
   const MonotonicTime begin = host_.clock->Now();
-  std::lock_guard lock(mu_);
+  std::unique_lock lock(mu_);
   const int64_t now = NowMs();
   StoreInfo* s = state_.stores.FindMutable(StoreId(request.stats().store_id()));
   if (s == nullptr) RETURN_IF_ERROR(AskToRegisterAgain(StoreId(request.stats().store_id())));
@@ -282,10 +282,15 @@ absl::Status Cluster::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
   *reply->mutable_replication_status() = state_.dr.Status(state_.DrView(now));
   reply->set_cluster_version(state_.config.cluster_version().Text());
   reply->set_state(s->meta.node_state());
+  const bool was_recovering = state_.recovery.halts_scheduling();
   if (state_.recovery.state() == UnsafeRecovery::State::kRunning) AdvanceRecovery(request, reply);
   if (metrics_ != nullptr) {
     const Duration took = host_.clock->Now() - begin;
     metrics_->Of(*s).store_heartbeat->Observe(std::chrono::duration<double>(took).count());
+  }
+  if (was_recovering && !state_.recovery.halts_scheduling()) {
+    lock.unlock();
+    EndStreams();  // A forced split may have displaced regions from the routing table.
   }
   return absl::OkStatus();
 }

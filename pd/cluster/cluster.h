@@ -228,6 +228,7 @@ class Cluster : public meta::LeaderListener {
   void LoadLabelRules(const std::vector<meta::KeyValue>& records, ClusterState* state) const;
   absl::Status LoadRules(const std::vector<meta::KeyValue>& records, ClusterState* state) const;
   void Unload(uint64_t term);
+  // Stores then report all their regions, even those that sleep.  REQUIRES: mu_ is not held.
   void EndStreams();
 
   // Scheduling, on the executor.

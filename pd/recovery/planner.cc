@@ -31,6 +31,20 @@ auto LogOrder(const pdpb::PeerReport& replica) {
                     replica.applied_index());
 }
 
+bool Overlaps(const DamagedRange& range, const metapb::Region& region) {
+  return (range.end.empty() || region.start_key() < range.end) &&
+         (region.end_key().empty() || range.start < region.end_key());
+}
+
+// The lost regions that have been given some of `region`'s keys.
+std::set<uint64_t> LostOwnersIn(const metapb::Region& region, const RecoveryRound& round) {
+  std::set<uint64_t> owners;
+  for (const DamagedRange& range : round.damaged) {
+    if (Overlaps(range, region)) owners.insert(range.region);
+  }
+  return owners;
+}
+
 // `old` is null for an empty region.  False if there are no ids.
 bool AddCreate(const DamagedRange& range, const metapb::Region* old, const RegionSource& source,
                std::vector<metapb::Region>* creates) {
@@ -71,13 +85,15 @@ void AssignGaps(const ReplicaReports& reports, const std::set<uint64_t>& lost, R
 }
 
 // A replica gets all its successors in one order, because the store deletes the rest of its data.
+// Unless `only` is empty, other regions stay as they are.
 void OrderNewRegions(const ReplicaReports& reports, const RegionSource& source,
-                     RecoveryRound* round) {
+                     const std::set<uint64_t>& only, RecoveryRound* round) {
   std::map<std::tuple<uint64_t, uint64_t, std::string>, std::vector<const DamagedRange*>> by_origin;
   for (const DamagedRange& range : round->damaged)
     by_origin[{range.region, range.store, range.region == 0 ? range.start : ""}].push_back(&range);
   for (const auto& [origin, ranges] : by_origin) {
     const uint64_t store = ranges.front()->store, region = ranges.front()->region;
+    if (!only.empty() && !only.contains(region)) continue;
     pdpb::RecoveryPlan& plan = round->orders[store];
     if (plan.creates_size() >= RecoveryPlanner::kMaxCreatesPerRound) continue;
     const metapb::Region* old =
@@ -110,6 +126,7 @@ struct RecoveryPlanner::Group {
   uint64_t best_store = 0;
   bool has_leader = false;
   bool installing = false;
+  bool may_still_elect = false;  // Its time for that is not up.
   State state = State::kServing;
 };
 
@@ -157,8 +174,9 @@ void RecoveryPlanner::Judge(const ReplicaReports& reports, int64_t now_ms, Group
     group->state = Group::State::kLost;
   } else if (!history.had_leader) {
     // The members that the survivors know of may be out of date, or may never have got their data.
-    const bool hopeless = now_ms - history.since_ms >= kElectionPatienceMs &&
-                          !HasQuorum(region, is_rival) && region.peers_size() > 1;
+    group->may_still_elect = now_ms - history.since_ms < kElectionPatienceMs;
+    const bool hopeless =
+        !group->may_still_elect && !HasQuorum(region, is_rival) && region.peers_size() > 1;
     group->state = hopeless ? Group::State::kLost : Group::State::kElecting;
   }
 }
@@ -180,6 +198,7 @@ RecoveryRound RecoveryPlanner::Plan(const ReplicaReports& reports, int64_t now_m
   RecoveryRound round;
   RangeSet unowned({});
   std::vector<const Group*> obsolete;
+  std::set<uint64_t> held_back, replace_first;
   for (const auto& [rank, group] : by_rank) {
     const metapb::Region& region = group->region();
     const std::vector<RangeSet::Range> owned =
@@ -187,24 +206,38 @@ RecoveryRound RecoveryPlanner::Plan(const ReplicaReports& reports, int64_t now_m
     if (group->state == Group::State::kServing) continue;
     if (owned.empty()) {
       if (group->state == Group::State::kLost) obsolete.push_back(group);
+      if (group->may_still_elect && !LostOwnersIn(region, round).empty())
+        round.electing.push_back(region.id());
       continue;
     }
     if (group->state == Group::State::kElecting || group->installing)
       round.electing.push_back(region.id());
     if (group->state != Group::State::kLost) continue;
+    // 2. The best replica of a lost region applies its whole log, which may change ranges.  A split
+    // in a stale log would outrank newer regions that do not serve, so those go first.
+    if (group->best->applied_index() < group->best->raft_state().last_index()) {
+      const bool owns_all = owned.front() == RangeSet::Range{region.start_key(), region.end_key()};
+      std::set<uint64_t> newer = owns_all ? std::set<uint64_t>() : LostOwnersIn(region, round);
+      if (newer.empty()) {
+        round.orders[group->best_store].mutable_force_leader()->add_enter_force_leaders(
+            region.id());
+      } else {
+        held_back.insert(region.id());
+        replace_first.merge(newer);
+      }
+    }
     for (const auto& range : owned)
       round.damaged.push_back({range.start, range.end, region.id(), group->best_store});
-    // 2. The best replica of a lost region applies its whole log, which may change ranges.
-    if (group->best->applied_index() < group->best->raft_state().last_index()) {
-      round.orders[group->best_store].mutable_force_leader()->add_enter_force_leaders(region.id());
-    }
   }
   AssignGaps(reports, lost, std::move(unowned), &round);
   std::ranges::sort(round.damaged, {}, &DamagedRange::start);
+  if (!round.electing.empty()) round.orders.clear();
   if (!round.orders.empty() || !round.electing.empty()) return round;
 
   // 3. New regions take over.  4. Only when all of them serve do the other replicas go.
-  OrderNewRegions(reports, source, &round);
+  for (const uint64_t id : held_back) replace_first.erase(id);
+  CHECK_EQ(replace_first.empty(), held_back.empty());  // The newest waits for none.
+  OrderNewRegions(reports, source, replace_first, &round);
   if (!round.damaged.empty()) return round;
   for (const Group* group : obsolete) {
     for (const uint64_t store : group->stores)

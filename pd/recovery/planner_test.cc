@@ -82,6 +82,32 @@ TEST_F(RecoveryPlannerTest, AForcedSplitTakesNothingFromAServingRegion) {
   EXPECT_EQ(round_.orders[1].updates_size(), 1);
 }
 
+TEST_F(RecoveryPlannerTest, AStaleLogIsAppliedOnlyOnceNewerRegionsServe) {
+  Add({1, 10}).mutable_raft_state()->set_last_index(9);  // It may end in a split that never was.
+  Add({2, 12, "", "m", 2});
+  EXPECT_THAT(Damage(), ElementsAre("-m 12@2", "m- 10@1"));
+  EXPECT_EQ(round_.orders[2].creates_size(), 1);
+  EXPECT_FALSE(round_.orders.contains(1));
+
+  reports_[2].clear();
+  pdpb::PeerReport& successor = Add({2, 101, "", "m", 6000, {2}});
+  Damage();
+  EXPECT_TRUE(round_.orders.empty());
+  successor.set_is_force_leader(true);
+  Damage();
+  EXPECT_THAT(round_.orders[1].force_leader().enter_force_leaders(), ElementsAre(10));
+}
+
+TEST_F(RecoveryPlannerTest, AnEarlierAttemptsForcedSplitWaitsForAnElection) {
+  Add({1, 10, "", "", 15});
+  Add({2, 11, "c", "m", 6, {2}});
+  Damage();
+  EXPECT_THAT(round_.electing, ElementsAre(11));
+  EXPECT_TRUE(round_.orders.empty());
+  Damage(RecoveryPlanner::kElectionPatienceMs);
+  EXPECT_EQ(round_.orders[1].creates_size(), 1);
+}
+
 TEST_F(RecoveryPlannerTest, AJointStateNeedsBothMajorities) {
   metapb::Region& region =
       *Add({1, 10, "", "", 1, {1, 2, 7, 8}}).mutable_region_state()->mutable_region();

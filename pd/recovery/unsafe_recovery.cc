@@ -103,8 +103,9 @@ void UnsafeRecovery::FinishRound(int64_t now_ms, const RegionSource& source) {
   if (request_.dry_run) {
     round_.orders.clear();
     // A region whose quorum exists only on paper shows as damaged once its time to elect is up.
-    const bool may_wait =
-        !request_.hypothetical && now_ms - started_ms_ < 2 * RecoveryPlanner::kElectionPatienceMs;
+    const bool may_wait = !request_.hypothetical &&
+                          now_ms - started_ms_ < std::min(2 * RecoveryPlanner::kElectionPatienceMs,
+                                                          request_.timeout_ms / 2);
     if (may_wait && !round_.electing.empty()) return BeginRound();
   }
   if (creates || request_.dry_run) {
