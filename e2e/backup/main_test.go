@@ -209,6 +209,15 @@ func (s *site) metric(store int, series string) float64 {
 	return value
 }
 
+func (s *site) safePoint() uint64 {
+	s.t.Helper()
+	var gc struct {
+		SafePoint uint64 `json:"gc_safe_point"`
+	}
+	must(s.t, s.Admin("GET", "/pd/api/v1/gc/safepoint", "", &gc))
+	return gc.SafePoint
+}
+
 // boundary is a transactional key as regions have it.
 func boundary(key []byte) string { return string(codec.EncodeBytes(nil, key)) }
 

@@ -1,7 +1,9 @@
 package backup
 
 import (
+	"bufio"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"slices"
@@ -17,9 +19,14 @@ import (
 )
 
 // follow runs the commands in a runbook's part for plain machines, and returns what they print.
-func (s *site) follow(runbook string, variables ...string) (printed string) {
+func (s *site) follow(runbook string, variables ...string) string {
 	s.t.Helper()
-	blocks, err := cluster.Commands("../../docs/"+runbook, "Without Kubernetes")
+	return s.followSection(runbook, "Without Kubernetes", append(variables, "PD="+s.PDAddrs())...)
+}
+
+func (s *site) followSection(page, heading string, variables ...string) (printed string) {
+	s.t.Helper()
+	blocks, err := cluster.Commands("../../docs/"+page, heading)
 	must(s.t, err)
 	for _, block := range blocks {
 		if flags, ok := strings.CutPrefix(block, "pd-server $USUAL_FLAGS"); ok {
@@ -30,7 +37,7 @@ func (s *site) follow(runbook string, variables ...string) (printed string) {
 			continue
 		}
 		cmd := exec.CommandContext(s.ctx, "bash", "-euc", block)
-		cmd.Env = append(variables, "PATH="+*bin+":"+os.Getenv("PATH"), "PD="+s.PDAddrs())
+		cmd.Env = append(variables, "PATH="+*bin+":"+os.Getenv("PATH"))
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			s.t.Fatalf("%s: %v\n%s", block, err, out)
@@ -120,6 +127,7 @@ func TestLostPD(t *testing.T) {
 	}
 	stores := strings.Join(addresses, ",")
 	contains(t, s.ctl("recover-pd", "--stores", stores, "--yes"), "nothing was changed")
+	s.refuses("no store can have", "recover-pd", "--stores", stores, "--dry-run", "--lost", "200000000")
 	single(t, "").refuses("not the stores' cluster", "recover-pd", "--stores", stores, "--yes")
 
 	// First the stores keep running.  Then they restart too, and know only what is on their disks.
@@ -148,5 +156,83 @@ func TestLostPD(t *testing.T) {
 		}
 	}
 	s.crash()
+	s.holds(table, s.txn())
+}
+
+// With two data centers in the state sync, the DR site alone has every acknowledged write.
+func TestLostPrimarySite(t *testing.T) {
+	t.Parallel()
+	s := start(t, kvrpcpb.APIVersion_V1, cluster.Options{PDs: 3, Stores: 5})
+	for i, zone := range []string{"east", "east", "east", "west", "west"} {
+		must(t, s.Admin("POST", "/pd/api/v1/store/"+s.idsOf(s.Stores[i])+"/label", fmt.Sprintf(`{"zone": %q}`, zone), nil))
+	}
+	s.followSection("zones.md", "Two data centers", "PD=http://"+s.PDs[0].Addrs[0])
+	must(t, s.Split(s.ctx, boundary(account(100))))
+	s.await("the state sync", func() bool {
+		var status any
+		return s.Admin("GET", "/pd/api/v1/replication_mode/status", "", &status) == nil && strings.Contains(fmt.Sprint(status), "state:sync ")
+	})
+	b := openBank(s)
+	b.awaitTransfers(200)
+
+	lost := s.idsOf(s.Stores[:3]...)
+	for _, p := range slices.Concat(s.Stores[:3], s.PDs) {
+		p.Kill()
+	}
+	s.Stores, s.PDs = s.Stores[3:], s.PDs[2:]
+	s.PDs[0].AddFlags("--force-new-cluster")
+	must(t, s.PDs[0].Start())
+	s.await("PD", func() bool { return s.command("store", "list").Run() == nil })
+	s.refuses("set replication-mode to majority", "recover-quorum", "--lost", lost, "--yes")
+	s.followSection("zones.md", "Losing the primary site", "PD=http://"+s.PDs[0].Addrs[0], "LOST="+lost)
+	b.awaitTransfers(100)
+	b.close()
+	must(t, s.WaitReplicated(s.ctx, s.Stores))
+	s.crash()
+	b.check(s, math.MaxUint64)
+}
+
+// One store is lost with PD, and a second one while PD is being rebuilt.
+func TestLostPDAndQuorum(t *testing.T) {
+	t.Parallel()
+	s := start(t, kvrpcpb.APIVersion_V1, cluster.Options{Stores: 3})
+	client := s.txn()
+	table := s.fill(client, 100)
+	must(t, s.LeadAll(s.ctx, s.Stores[0]))
+	s.ctl("gc", "run", "--to", "0s", "--force")
+	safePoint := s.safePoint()
+	s.await("the store to learn the safe point", func() bool {
+		var info struct {
+			SafePoint uint64 `json:"gc_safe_point"`
+		}
+		return cluster.Call("GET", s.Stores[0].Addrs[1], "/recovery-info", "", &info) == nil && info.SafePoint == safePoint
+	})
+	pd, first, second := s.PDs[0], s.idsOf(s.Stores[2]), s.idsOf(s.Stores[1])
+	pd.Kill()
+	s.Stores[2].Kill()
+	must(t, os.RemoveAll(pd.DataDir()))
+
+	rebuild := s.command("recover-pd", "--yes", "--lost", first, "--stores", s.Stores[0].Addrs[1]+","+s.Stores[1].Addrs[1])
+	progress, err := rebuild.StderrPipe()
+	must(t, err)
+	must(t, rebuild.Start())
+	defer rebuild.Wait()
+	defer rebuild.Process.Kill()
+	line, _ := bufio.NewReader(progress).ReadString('\n')
+	contains(t, line, "waiting for an empty PD")
+	s.Stores[1].Kill()
+	s.Stores = s.Stores[:1]
+	pd.AddFlags("--await-recovery")
+	must(t, pd.Start())
+	s.await("the last store to register", func() bool {
+		_, err := s.StoreID(s.Stores[0])
+		return err == nil
+	})
+	if rebuilt := s.safePoint(); rebuilt != safePoint || rebuilt == 0 {
+		t.Errorf("the safe point was %d, and is %d", safePoint, rebuilt)
+	}
+
+	s.refuses("store "+second+" has not registered", "recover-quorum", "--yes", "--lost", first)
+	contains(t, s.ctl("recover-quorum", "--yes", "--lost", first+","+second), "that lost all data: 0")
 	s.holds(table, s.txn())
 }

@@ -266,10 +266,7 @@ func TestChains(t *testing.T) {
 	last := increment("incremental", "--hold-gc", "1s")
 	source.await("GC to pass the last increment", func() bool {
 		source.command("gc", "run", "--to", "0s", "--force").Run()
-		var gc struct {
-			SafePoint uint64 `json:"gc_safe_point"`
-		}
-		return source.Admin("GET", "/pd/api/v1/gc/safepoint", "", &gc) == nil && gc.SafePoint > last.Timestamp
+		return source.safePoint() > last.Timestamp
 	})
 	full = increment("full")
 
