@@ -24,6 +24,11 @@ std::string PathIn(const Manifest& backup, const std::string& part, std::string_
   return fmt::format("{}/{}/{}", backup.Folder(), part, file);
 }
 
+// A write that stalls may land after another run has taken over, so each keeps its own backupmeta.
+std::string MetaCopyPath(const Manifest& backup, const std::string& part, std::string_view sha256) {
+  return PathIn(backup, part, fmt::format("meta-{}", sha256));
+}
+
 }  // namespace
 
 Repository::Repository(std::unique_ptr<objstore::ObjectStore> store, objstore::Location location,
@@ -179,9 +184,11 @@ absl::Status Repository::WriteCheckpoint(const Manifest& backup, const std::stri
 absl::StatusOr<std::string> Repository::WriteMeta(const Manifest& backup, const std::string& part,
                                                   const backup::BackupMeta& meta) {
   ASSIGN_OR_RETURN(const std::string bytes, Encode(meta));
+  std::string sha256 = Hex(Sha256::Of(bytes));
+  RETURN_IF_ERROR(store_->Put(MetaCopyPath(backup, part, sha256), bytes));
   RETURN_IF_ERROR(CheckClaim(backup));
   RETURN_IF_ERROR(store_->Put(PathIn(backup, part, kMetaFile), bytes));
-  return Hex(Sha256::Of(bytes));
+  return sha256;
 }
 
 absl::Status Repository::Commit(const Manifest& backup) {
@@ -211,8 +218,13 @@ absl::StatusOr<backup::BackupMeta> Repository::ReadMeta(const Manifest& backup,
   absl::StatusOr<std::string> bytes = store_->Get(path, kMaxMetaBytes);
   if (!bytes.ok())
     return absl::IsNotFound(bytes.status()) ? DataLoss("{} is missing", path) : bytes.status();
-  if (Hex(Sha256::Of(*bytes)) != backup.parts.at(part).meta_sha256)
-    return DataLoss("{} is truncated or altered", path);
+  const std::string& expected = backup.parts.at(part).meta_sha256;
+  if (const std::string found = Hex(Sha256::Of(*bytes)); found != expected) {
+    const bool of_another_run = store_->Get(MetaCopyPath(backup, part, found), kMaxMetaBytes).ok();
+    if (of_another_run) bytes = store_->Get(MetaCopyPath(backup, part, expected), kMaxMetaBytes);
+    if (!bytes.ok() || Hex(Sha256::Of(*bytes)) != expected)
+      return DataLoss("{} is truncated or altered", path);
+  }
   return Decode(*std::move(bytes), path);
 }
 

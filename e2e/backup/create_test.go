@@ -59,6 +59,23 @@ func TestSimultaneousRunsOfOneName(t *testing.T) {
 	}
 }
 
+func TestLateWriteOfAnotherRun(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	s := single(t, allow(url))
+	s.ctl("txn", "put", "k", "v")
+	dir := filepath.Join(url, s.backUp(url, "--name", "stalled").Cluster)
+	s.backUp(url, "--name", "done")
+	late, _ := filepath.Glob(filepath.Join(dir, "stalled/txn/*meta*"))
+	if len(late) == 0 {
+		t.Fatal("the backup has no metadata")
+	}
+	for _, path := range late {
+		must(t, os.Rename(path, filepath.Join(dir, "done/txn", filepath.Base(path))))
+	}
+	s.ctl("backup", "verify", url, "--name", "done")
+}
+
 // A region reports one lock at a time, so each that is resolved must count as progress.
 func TestManyAbandonedLocks(t *testing.T) {
 	t.Parallel()
