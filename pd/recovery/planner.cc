@@ -119,6 +119,7 @@ struct RecoveryPlanner::Group {
   enum class State { kServing, kElecting, kLost };
 
   const metapb::Region& region() const { return newest->region_state().region(); }
+  uint64_t merge_target() const { return newest->region_state().merge_state().target().id(); }
 
   std::set<uint64_t> stores;
   const pdpb::PeerReport* newest = nullptr;  // Has applied the most.
@@ -151,7 +152,7 @@ std::map<uint64_t, RecoveryPlanner::Group> RecoveryPlanner::Classify(const Repli
   // A source that has committed its merge stays frozen, unless its target takes the keys.
   for (auto& [id, group] : groups) {
     if (!group.newest->has_commit_merge()) continue;
-    const auto target = groups.find(group.newest->region_state().merge_state().target().id());
+    const auto target = groups.find(group.merge_target());
     group.state = target == groups.end() || target->second.state == Group::State::kLost
                       ? Group::State::kLost
                       : Group::State::kElecting;
@@ -237,6 +238,11 @@ RecoveryRound RecoveryPlanner::Plan(const ReplicaReports& reports, int64_t now_m
   // 3. New regions take over.  4. Only when all of them serve do the other replicas go.
   for (const uint64_t id : held_back) replace_first.erase(id);
   CHECK_EQ(replace_first.empty(), held_back.empty());  // The newest waits for none.
+  // A target's log can pass its merge only while the source is there.
+  const auto is_needed = [&](uint64_t id) {
+    return held_back.contains(groups.at(id).merge_target());
+  };
+  if (!std::ranges::all_of(replace_first, is_needed)) std::erase_if(replace_first, is_needed);
   OrderNewRegions(reports, source, replace_first, &round);
   if (!round.damaged.empty()) return round;
   for (const Group* group : obsolete) {

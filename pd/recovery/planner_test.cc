@@ -98,6 +98,20 @@ TEST_F(RecoveryPlannerTest, AStaleLogIsAppliedOnlyOnceNewerRegionsServe) {
   EXPECT_THAT(round_.orders[1].force_leader().enter_force_leaders(), ElementsAre(10));
 }
 
+TEST_F(RecoveryPlannerTest, ASourceStaysUntilItsTargetHasAppliedItsLog) {
+  Add({1, 10, "", "m", 3}).mutable_raft_state()->set_last_index(9);
+  Add({1, 11, "m", "p", 3})
+      .mutable_region_state()
+      ->mutable_merge_state()
+      ->mutable_target()
+      ->set_id(10);
+  Add({2, 12, "", "c", 5});
+  Add({2, 13, "m", ""}).mutable_raft_state()->set_last_index(9);
+  Damage();
+  EXPECT_FALSE(round_.orders.contains(1));
+  EXPECT_EQ(round_.orders[2].creates_size(), 1);
+}
+
 TEST_F(RecoveryPlannerTest, AnEarlierAttemptsForcedSplitWaitsForAnElection) {
   Add({1, 10, "", "", 15});
   Add({2, 11, "c", "m", 6, {2}});

@@ -114,9 +114,9 @@ void UnsafeRecovery::Report(pdpb::StoreReport* report) const {
     raft_serverpb::RegionLocalState& state = *out.mutable_region_state();
     *state.mutable_region() = peer.region();
     if (peer.installing()) state.set_state(raft_serverpb::PeerState::Applying);
-    if (peer.merge() != nullptr && peer.merge()->stage == MergeStage::kSourceCommitted) {
+    if (peer.merge() != nullptr && peer.merge()->is_source()) {
       *state.mutable_merge_state()->mutable_target() = peer.merge()->target;
-      out.set_has_commit_merge(true);
+      out.set_has_commit_merge(peer.merge()->stage == MergeStage::kSourceCommitted);
     }
     out.set_applied_index(peer.apply_state().applied);
     out.set_is_force_leader(peer.IsEstablishedLeader() && !peer.node().HasPendingConfChange());
