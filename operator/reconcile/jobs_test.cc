@@ -200,13 +200,23 @@ TEST_F(Jobs, ARollbackKeepsNewKeys) {
   EXPECT_THAT(pod, testing::HasSubstr("--require-encryption"));
 }
 
+TEST_F(Jobs, ARotationDoesNotBeginWithoutTheOldKey) {
+  seen_.cluster.spec.encryption = api::Encryption{"new", "old"};
+  std::string applied;
+  for (const Action& action : ActionsOf(seen_)) {
+    if (const auto* apply = std::get_if<Apply>(&action)) applied += apply->object.dump();
+  }
+  EXPECT_THAT(applied,
+              testing::HasSubstr(R"("name":"previous-master-key","secret":{"secretName":"old"})"));
+}
+
 TEST(Encryption, ARollbackPutsNoOlderImageOnEncryptedVolumes) {
   World world(R"({"version": "1", "pd": {"replicas": 1}})");
   ASSERT_TRUE(world.Settle()) << world.Log();
   world.EditSpec(
       R"({"version": "2", "encryption": {"secretName": "key"}, "tikv": [{"image": "crashing"}]})");
   world.Run(300);
-  EXPECT_EQ(world.Condition("Ready").substr(0, 5), "False") << world.Log();
+  EXPECT_EQ(world.Condition("Blocked"), "True: ChangeFailed") << world.Log();
   EXPECT_THAT(world.Find("Pod", "basic-pd-0")->dump(), testing::HasSubstr("pd-server:2"));
   world.EditSpec(R"({"tikv": [{}]})");
   ASSERT_TRUE(world.Settle()) << world.Log();

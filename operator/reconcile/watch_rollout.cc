@@ -165,6 +165,9 @@ void WatchRollout(Pass& pass) {
     rolled_back.tidb = std::move(old);
     if (rolled_back == pass.cluster.spec) failure.clear();
   }
+  if (!failure.empty() && rolled_back == pass.cluster.spec) {
+    return pass.Block("ChangeFailed", failure + ". It cannot be rolled back: correct the spec");
+  }
   if (!failure.empty()) {
     rollout.failed = FingerprintOf(pass.cluster, after);
     rollout.why = failure + ". Correct the spec, or run `kubectl tikv restart` to try it again";

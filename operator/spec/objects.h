@@ -17,6 +17,7 @@ namespace tikv_operator::spec {
 constexpr char kTlsDir[] = "/etc/tikv-tls";
 // And the file "key" of secrets with an encryption key.
 constexpr char kKeyDir[] = "/etc/tikv-key", kPreviousKeyDir[] = "/etc/tikv-previous-key";
+constexpr char kPreviousKeyVolume[] = "previous-master-key";
 
 // While it is there, the object stays though somebody deleted it: its data is moved away first.
 constexpr char kDataFinalizer[] = "tikv.org/data";

@@ -108,7 +108,7 @@ void AddVolumes(const PodInput& input, const Program& program, Json* spec) {
 void AddEncryptionKeys(const api::Encryption& encryption, Json* spec) {
   MountSecret("master-key", encryption.secret_name, kKeyDir, spec);
   if (!encryption.previous_secret_name.empty()) {
-    MountSecret("previous-master-key", encryption.previous_secret_name, kPreviousKeyDir, spec);
+    MountSecret(kPreviousKeyVolume, encryption.previous_secret_name, kPreviousKeyDir, spec);
     (*spec)["volumes"].back()["secret"]["optional"] = true;  // It may go once it has been replaced.
   }
   // Older images refuse the flag, whereas they would ignore the configuration and write plaintext.
