@@ -99,6 +99,8 @@ func TestRecoveries(t *testing.T) {
 	k.sh(edit(`{"encryption": {"previousSecretName": "key-1"}}`))
 	k.awaitObserved()
 	k.stores(3)
+	k.sh("kubectl delete secret key-1; kubectl delete pod basic-tikv-0")
+	k.sh("until kubectl wait pod basic-tikv-0 --for=condition=Ready; do sleep 1; done")
 	k.check(table.CheckScans(k.ctx, false))
 	k.sh(`volumes=$(kubectl get pv -o jsonpath='{..local.path}'); find $volumes -name key.dict | grep .; ! grep -rl rows/0000 $volumes`)
 }
