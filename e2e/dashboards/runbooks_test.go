@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,8 +21,8 @@ var commandBlock = regexp.MustCompile("(?ms)^```sh\n(.*?)^```$")
 func TestRunbooks(t *testing.T) {
 	c, err := cluster.Start(timeout(t, time.Minute), cluster.Options{
 		Bin: *bin, Dir: t.TempDir(), PDs: 3, Stores: 4,
-		// A store that is told to go stays until the next page takes that back.
-		PDConfig: "schedule.enable-replace-offline-replica = false\n",
+		// A store that is told to go keeps its replicas, and so stays until the test takes that back.
+		PDConfig: "schedule.enable-replace-offline-replica = false\nschedule.region-schedule-limit = 0\nschedule.hot-region-schedule-limit = 0\n",
 	})
 	if c != nil {
 		t.Cleanup(c.Kill)
@@ -38,10 +39,16 @@ func TestRunbooks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	last := c.Stores[3]
-	id := fmt.Sprint(states[last.Addrs[0]].ID)
+	region, err := c.RegionAt("k")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// PD would remove an empty store at once.
+	holder := region.Peers[0].StoreID
+	store := c.Stores[slices.IndexFunc(c.Stores, func(p *cluster.Process) bool { return states[p.Addrs[0]].ID == holder })]
+	id := fmt.Sprint(holder)
 	env := append(os.Environ(), "PATH="+programs+":"+os.Getenv("PATH"),
-		"PD="+c.PDs[0].Addrs[0], "STORE="+last.Addrs[1], "ID="+id)
+		"PD="+c.PDs[0].Addrs[0], "STORE="+store.Addrs[1], "ID="+id)
 	for _, page := range glob(t, "../docs/runbooks/*.md") {
 		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {
 			look, do, _ := strings.Cut(read(t, []string{page}), "\n## Do\n")
@@ -53,7 +60,9 @@ func TestRunbooks(t *testing.T) {
 			for _, block := range commandBlock.FindAllStringSubmatch(do, -1) {
 				typed(t, env, block[1])
 			}
-			_ = c.Admin("POST", "/pd/api/v1/store/"+id+"/state?state=Up", "", nil)
+			if err := c.Admin("POST", "/pd/api/v1/store/"+id+"/state?state=Up", "", nil); err != nil {
+				t.Errorf("cannot keep the store: %v", err)
+			}
 		})
 	}
 }
