@@ -36,7 +36,7 @@ struct CallOptions {
   // Waits for a connection until the deadline instead of failing with UNAVAILABLE.
   bool wait_for_ready = false;
   // Where callbacks run; null: on the pool's completion thread, where nothing may block.  Must
-  // outlive the call.
+  // outlive the call, but may stop before it ends: a stream is then canceled at its next message.
   TaskRunner* runner = nullptr;
 };
 

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "lib/base/status.h"
+#include "lib/env/executor.h"
 #include "lib/rpc/testing.h"
 
 namespace tikv::rpc {
@@ -50,6 +51,10 @@ class ChannelTest : public ::testing::Test {
       handler->on_message = [stream](std::string_view m) { stream.Send(std::string(m)); };
       handler->on_half_close = [stream] { stream.Finish(absl::OkStatus()); };
       return handler;
+    });
+    server_->RegisterStream("/t.T/Greet", [](ServerStream stream, const CallContext&) {
+      for (const char* greeting : {"hello", "hello again"}) stream.Send(greeting);
+      return std::make_unique<FunctionHandler>();
     });
     RegisterMore();
     auto port = server_->Listen("127.0.0.1:0");
@@ -358,6 +363,24 @@ TEST_F(ChannelTest, ClosingThePoolEndsWhatIsUnderWay) {
   }
   EXPECT_TRUE(absl::IsCancelled(done.Get()));
   EXPECT_FALSE(log.WaitClosed().ok());
+  EXPECT_FALSE(stream->Send("x"));
+}
+
+// A server stops its strands before it destroys its pool, and a message may arrive in between.
+TEST_F(ChannelTest, ThePoolClosesAfterAStoppedRunnerDroppedAMessage) {
+  struct StoppedRunner final : TaskRunner {
+    void Post(Task) override { posted.Set(true); }
+    bool TryPost(Task&&) override { return false; }
+    Awaited<bool> posted;
+  } runner;
+  Serve();
+  StreamLog log;
+  std::shared_ptr<ClientStream> stream;
+  {
+    GrpcChannelPool pool;
+    stream = pool.Get(address_)->OpenStream("/t.T/Greet", {.runner = &runner}, log.NewHandler());
+    runner.posted.Get();
+  }
   EXPECT_FALSE(stream->Send("x"));
 }
 

@@ -75,6 +75,30 @@ class StreamCall final : public CancellableCall, public std::enable_shared_from_
     StreamCall* call_;
   };
 
+  // The task that hands a message to the handler.  No read is pending meanwhile, so if a stopped
+  // runner drops the task, nothing else would end the stream and the pool would wait forever.
+  class Delivery {
+   public:
+    Delivery(std::shared_ptr<StreamCall> call, std::string message)
+        : call_(std::move(call)), message_(std::move(message)) {}
+    Delivery(Delivery&&) = default;
+    ~Delivery() {
+      if (call_ == nullptr) return;
+      call_->TryCancel();
+      call_->Finish();
+    }
+
+    void operator()() {
+      const std::shared_ptr<StreamCall> call = std::move(call_);
+      call->handler_->OnMessage(message_);
+      call->ReadNext();
+    }
+
+   private:
+    std::shared_ptr<StreamCall> call_;  // Null once run or moved from.
+    std::string message_;
+  };
+
   void OnStart(bool ok) {
     if (!ok) return Finish();
     {
@@ -87,10 +111,7 @@ class StreamCall final : public CancellableCall, public std::enable_shared_from_
 
   void OnRead(bool ok) {
     if (!ok) return Finish();
-    RunOn(runner_, [self = shared_from_this(), message = FromBuffer(incoming_)] {
-      self->handler_->OnMessage(message);
-      self->ReadNext();
-    });
+    RunOn(runner_, Delivery(shared_from_this(), FromBuffer(incoming_)));
   }
 
   void ReadNext() {
