@@ -16,6 +16,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -312,22 +313,38 @@ func (c *Cluster) RegionAt(key string) (found Region, err error) {
 
 // Split asks PD to split the region that holds key there, and waits until it knows the two parts. A refused
 // order is repeated: PD learns of a split before the heartbeat that ends its operator, and takes no other until
-// then. An accepted one is not, since a copy that came after the split could never finish.
+// then. An accepted one is repeated only after PD has dropped it, as it does when the region's replicas change:
+// a copy that came after the split could never finish.
 func (c *Cluster) Split(ctx context.Context, key string) error {
-	ordered := false
+	var ordered uint64 // The region whose operator PD has accepted.
 	return Poll(ctx, "the split at "+key, func() error {
+		// Before the region is read, so that an operator that has succeeded is not taken for a dropped one.
+		if ordered != 0 && c.splitEnded(ordered) {
+			ordered = 0
+		}
 		now, err := c.RegionAt(key)
 		if err != nil || now.StartKey == fmt.Sprintf("%X", key) {
 			return err
 		}
-		if !ordered {
+		if ordered == 0 {
 			if err := c.operate(fmt.Sprintf(`{"name":"split-region","region_id":%d,"policy":"usekey","keys":["%x"]}`, now.ID, key)); err != nil {
 				return err
 			}
-			ordered = true
+			ordered = now.ID
 		}
 		return fmt.Errorf("its region starts at %q", now.StartKey)
 	})
+}
+
+// splitEnded reports whether PD is known to run no manual split of the region.
+func (c *Cluster) splitEnded(region uint64) bool {
+	type operator struct {
+		Region uint64 `json:"region_id"`
+		Desc   string `json:"desc"`
+	}
+	var running []operator
+	_, err := c.get("/pd/api/v1/operators?kind=admin&object=1", &running)
+	return err == nil && !slices.Contains(running, operator{region, "admin-split-region"})
 }
 
 // TransferLeader makes the store lead the region that holds key, and waits until PD knows it.
