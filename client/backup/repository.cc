@@ -220,8 +220,10 @@ absl::StatusOr<backup::BackupMeta> Repository::ReadMeta(const Manifest& backup,
     return absl::IsNotFound(bytes.status()) ? DataLoss("{} is missing", path) : bytes.status();
   const std::string& expected = backup.parts.at(part).meta_sha256;
   if (const std::string found = Hex(Sha256::Of(*bytes)); found != expected) {
-    const bool of_another_run = store_->Get(MetaCopyPath(backup, part, found), kMaxMetaBytes).ok();
+    bytes = store_->Get(MetaCopyPath(backup, part, found), kMaxMetaBytes);
+    const bool of_another_run = bytes.ok();
     if (of_another_run) bytes = store_->Get(MetaCopyPath(backup, part, expected), kMaxMetaBytes);
+    if (!bytes.ok() && !absl::IsNotFound(bytes.status())) return bytes.status();
     if (!bytes.ok() || Hex(Sha256::Of(*bytes)) != expected)
       return DataLoss("{} is truncated or altered", path);
   }

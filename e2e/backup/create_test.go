@@ -6,12 +6,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/tikv/client-go/v2/tikvrpc"
 
+	"e2e/process/cluster"
 	"e2e/released"
 )
 
@@ -74,6 +77,47 @@ func TestLateWriteOfAnotherRun(t *testing.T) {
 		must(t, os.Rename(path, filepath.Join(dir, "done/txn", filepath.Base(path))))
 	}
 	s.ctl("backup", "verify", url, "--name", "done")
+
+	// A copy that cannot be read says nothing about the backup.
+	copies, _ := filepath.Glob(filepath.Join(dir, "done/txn/meta-*"))
+	for _, path := range copies {
+		must(t, os.Rename(path, path+".aside"))
+		must(t, os.Symlink(path, path))
+		s.refuses(filepath.Base(path), "backup", "verify", url, "--name", "done")
+		must(t, os.Rename(path+".aside", path))
+	}
+}
+
+// A backup waits for commits in flight, and without a quorum these do not end.
+func TestStopWhileBackupWaits(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	s := start(t, kvrpcpb.APIVersion_V1, cluster.Options{Stores: 3, PDConfig: "schedule.leader-schedule-limit = 0",
+		StoreConfig: allow(url) + "raftstore.raft-election-timeout-ticks = 1000\nraftstore.raft-store-max-leader-lease = \"60s\"\n"})
+	region, err := s.RegionAt("k")
+	must(t, err)
+	leader := slices.IndexFunc(s.Stores, func(p *cluster.Process) bool { return s.idsOf(p) == fmt.Sprint(region.Leader.StoreID) })
+	s.Stores[0], s.Stores[leader] = s.Stores[leader], s.Stores[0]
+	client := s.txn()
+	s.fill(client, 1)
+	txn, err := client.KV.Begin()
+	must(t, err)
+	txn.SetEnable1PC(true)
+	must(t, txn.Set([]byte("k"), []byte("v")))
+	awaitCommands := func(what string, n float64) {
+		s.await(what, func() bool { return s.metric(0, "tikv_scheduler_running_commands") == n })
+	}
+	awaitCommands("an idle store", 0)
+	s.Stores[1].Kill()
+	s.Stores[2].Kill()
+	go txn.Commit(s.ctx)
+	awaitCommands("the commit", 1)
+	backup := s.command("backup", "create", url)
+	must(t, backup.Start())
+	defer backup.Wait()
+	defer backup.Process.Kill()
+	awaitCommands("the backup", 2)
+	must(t, s.Stores[0].Stop(time.Minute))
 }
 
 // A region reports one lock at a time, so each that is resolved must count as progress.

@@ -5,7 +5,6 @@
 #include <absl/time/time.h>
 #include <fmt/format.h>
 
-#include <future>
 #include <pugixml.hpp>
 
 #include "lib/base/bytes.h"
@@ -186,16 +185,8 @@ absl::StatusOr<http::Response> AwsClient::Call(const http::ClientRequest& reques
 
 absl::StatusOr<http::Response> AwsClient::CallOnce(const http::ClientRequest& request,
                                                    const CancelCheck& cancelled) {
-  std::promise<absl::StatusOr<http::Response>> promise;
-  auto answer = promise.get_future();
-  http_.FetchAsync(request,
-                   [promise = std::move(promise)](absl::StatusOr<http::Response> response) mutable {
-                     promise.set_value(std::move(response));
-                   });
-  while (answer.wait_for(kCancelCheckInterval) != std::future_status::ready) {
-    if (cancelled()) return Cancelled("interrupted");
-  }
-  absl::StatusOr<http::Response> response = answer.get();
+  absl::StatusOr<http::Response> response = AwaitUnless<http::Response>(
+      cancelled, [&](auto done) { http_.FetchAsync(request, std::move(done)); });
   if (absl::IsDeadlineExceeded(response.status()))
     return absl::UnavailableError(response.status().message());
   if (response.ok()) RETURN_IF_ERROR(StatusOfResponse(request, *response));

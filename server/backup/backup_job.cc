@@ -5,6 +5,7 @@
 #include "lib/base/await.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "lib/env/posix/sleep.h"
 #include "server/codec/keys.h"
 #include "server/storage/txn/txn_storage.h"
 
@@ -176,7 +177,8 @@ absl::Status BackupJob::BackUp(const RequestHeader& header, const KeySpan& span,
                                backup::BackupResponse* response) {
   ASSIGN_OR_RETURN(*response->mutable_start_key(), UserKey(span.lower));
   ASSIGN_OR_RETURN(*response->mutable_end_key(), UserKey(span.upper));
-  ASSIGN_OR_RETURN(ReadResult read, Await<absl::StatusOr<ReadResult>>([&](auto done) {
+  // Without a quorum, a commit in flight can hold the snapshot up indefinitely.
+  ASSIGN_OR_RETURN(ReadResult read, AwaitUnless<ReadResult>(output_.cancelled, [&](auto done) {
                      if (request_.is_raw_kv())
                        return deps_.engine->AsyncRead(header, std::move(done));
                      deps_.transactions->Run(header, std::make_unique<TakeSnapshot>(
