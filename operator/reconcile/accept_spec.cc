@@ -54,7 +54,9 @@ void StartPreflight(Pass& pass, const std::string& name, const std::string& grou
   pass.Do(DryRun{draft.pod, spec::WithoutDefaultRequests(draft.pod)});
   ProbeNewNames(pass, group);
   pass.Ensure(draft.config_map, pass.seen.config_maps);
-  const api::Json pod = spec::PreflightPod(pass.cluster, name, draft.pod, SampleClaim(pass, group));
+  api::Json pod = spec::PreflightPod(pass.cluster, name, draft.pod, SampleClaim(pass, group));
+  if (pass.seen.cluster.spec.encryption != pass.cluster.spec.encryption)
+    spec::RequirePreviousKey(&pod);
   // A LimitRange may refuse small requests.
   const api::Json plain = spec::WithoutDefaultRequests(pod);
   pass.Do(Apply{spec::WithExtraRequestsOnly(pod, running), plain.is_null() ? pod : plain});

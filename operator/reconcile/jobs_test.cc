@@ -200,14 +200,26 @@ TEST_F(Jobs, ARollbackKeepsNewKeys) {
   EXPECT_THAT(pod, testing::HasSubstr("--require-encryption"));
 }
 
-TEST_F(Jobs, ARotationDoesNotBeginWithoutTheOldKey) {
-  seen_.cluster.spec.encryption = api::Encryption{"new", "old"};
+std::string AppliedObjects(const Observed& seen) {
   std::string applied;
-  for (const Action& action : ActionsOf(seen_)) {
+  for (const Action& action : ActionsOf(seen)) {
     if (const auto* apply = std::get_if<Apply>(&action)) applied += apply->object.dump();
   }
-  EXPECT_THAT(applied,
+  return applied;
+}
+
+TEST_F(Jobs, ARotationDoesNotBeginWithoutTheOldKey) {
+  seen_.cluster.spec.encryption = api::Encryption{"new", "old"};
+  EXPECT_THAT(AppliedObjects(seen_),
               testing::HasSubstr(R"("name":"previous-master-key","secret":{"secretName":"old"})"));
+}
+
+TEST_F(Jobs, ChangesAfterARotationDoNotNeedTheOldKey) {
+  world_.EditSpec(R"({"encryption": {"secretName": "new", "previousSecretName": "old"}})");
+  ASSERT_TRUE(world_.Settle()) << world_.Log();
+  world_.EditSpec(R"({"tikv": [{"image": "other"}]})");
+  EXPECT_THAT(AppliedObjects(world_.Look()),
+              testing::HasSubstr(R"("optional":true,"secretName":"old")"));
 }
 
 TEST(Encryption, ARollbackPutsNoOlderImageOnEncryptedVolumes) {

@@ -97,11 +97,6 @@ Json PreflightPod(const api::TikvCluster& cluster, const std::string& name, Json
   spec["terminationGracePeriodSeconds"] = 1;
   spec["readinessGates"] = Json::array({{{"conditionType", "tikv.org/never-ready"}}});
   const std::set<Json> dropped = DropClaims(&spec);
-  // A server may restart without it, but a rotation must not begin.
-  for (Json& volume : spec["volumes"]) {
-    if (volume["name"] == kPreviousKeyVolume && volume.contains("secret"))
-      EraseAll(&volume["secret"], {"optional"});
-  }
   // The scheduler heeds the claim, but the kubelet skips a volume that no container mounts.
   if (!claim.empty()) {
     spec["volumes"].push_back(
@@ -112,6 +107,13 @@ Json PreflightPod(const api::TikvCluster& cluster, const std::string& name, Json
     Disarm(dropped, std::exchange(is_server, false), &container);
   }
   return pod;
+}
+
+void RequirePreviousKey(Json* preflight) {
+  for (Json& volume : (*preflight)["spec"]["volumes"]) {
+    if (volume["name"] == kPreviousKeyVolume && volume.contains("secret"))
+      EraseAll(&volume["secret"], {"optional"});
+  }
 }
 
 Json WithExtraRequestsOnly(Json preflight, const Json& running) {

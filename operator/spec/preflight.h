@@ -15,6 +15,10 @@ namespace tikv_operator::spec {
 api::Json PreflightPod(const api::TikvCluster& cluster, const std::string& name,
                        api::Json successor, const std::string& claim);
 
+// Makes the pod fail without the previous master key's secret.  Servers may restart without it, but
+// a rotation must not begin.
+void RequirePreviousKey(api::Json* preflight);
+
 // `preflight` with only the CPU and memory that it needs beyond those of `running`, the pod that is
 // to be replaced and still holds its share of the node.  `running` may be null.
 api::Json WithExtraRequestsOnly(api::Json preflight, const api::Json& running);
