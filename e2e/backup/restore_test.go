@@ -193,7 +193,9 @@ func TestFullDisks(t *testing.T) {
 	source.backUp(url)
 
 	fault(target, "space 1000000")
-	target.await("the full disk", func() bool { return target.command("--timeout", "1", "raw", "delete", "x").Run() != nil })
+	target.await("the full disk", func() bool {
+		return strings.Contains(target.Stores[0].Read("tikv.log"), "disk usage state changed")
+	})
 	contains(t, target.refuses("disk is almost full", "restore", url), "The cluster is incomplete")
 	fault(target, "space -1")
 	target.await("the restore", func() bool { return target.command("restore", url).Run() == nil })
@@ -211,16 +213,23 @@ func TestResume(t *testing.T) {
 	}
 	size := float64(table.LiveBytes())
 	// Returns the bytes that were moved by the time that the command was killed.
-	interrupt := func(s *site, series string, args ...string) float64 {
-		cmd := s.command(append(args, "--rate-limit", "1MiB")...)
+	interrupt := func(s *site, series string, when func() bool, args ...string) float64 {
+		cmd := s.command(args...)
 		must(t, cmd.Start())
-		s.await("half of the work", func() bool { return s.metric(0, series) > size/2 })
+		s.await("a part of the work", when)
 		must(t, cmd.Process.Kill())
 		cmd.Wait()
 		return s.metric(0, series)
 	}
 
-	before := interrupt(source, bytesBackedUp, "backup", "create", url, "--name", "slow")
+	checkpointed := func() bool {
+		paths, _ := filepath.Glob(filepath.Join(url, "*/slow/txn/checkpoint"))
+		return slices.ContainsFunc(paths, func(path string) bool {
+			checkpoint, _ := os.ReadFile(path)
+			return strings.Count(string(checkpoint), "_default.sst") >= 3
+		})
+	}
+	before := interrupt(source, bytesBackedUp, checkpointed, "backup", "create", url, "--name", "slow", "--rate-limit", "200KiB")
 	contains(t, source.list(url)[0].State, "unfinished")
 	target.refuses("no complete backup", "restore", url)
 	// The backup must hold off GC, and still see this row.
@@ -232,7 +241,8 @@ func TestResume(t *testing.T) {
 		t.Errorf("the resumed backup wrote %.0f of %.0f bytes", again, size)
 	}
 
-	before = interrupt(target, bytesRestored, "restore", url)
+	halfRestored := func() bool { return target.metric(0, bytesRestored) > size/2 }
+	before = interrupt(target, bytesRestored, halfRestored, "restore", url, "--rate-limit", "1MiB")
 	source.backUp(url) // A later backup does not change what is resumed.
 	contains(t, target.ctl("restore", url), "resuming")
 	if again := target.metric(0, bytesRestored) - before; again > size {
