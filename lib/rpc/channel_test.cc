@@ -122,7 +122,10 @@ TEST_F(ChannelTest, MetadataTextAndBytes) {
 
 TEST_F(ChannelTest, DeadlineReachesBothSides) {
   Serve();
-  EXPECT_TRUE(absl::IsDeadlineExceeded(Call("/t.T/Hold", "", milliseconds(50)).status()));
+  // A deadline may pass before the call has reached the server.
+  for (milliseconds timeout(1); !holding_.WaitFor(milliseconds(0)); timeout *= 2) {
+    ASSERT_EQ(Call("/t.T/Hold", "", timeout).status().code(), absl::StatusCode::kDeadlineExceeded);
+  }
   EXPECT_TRUE(cancelled_.Get());
   std::lock_guard lock(mutex_);
   EXPECT_TRUE(held_[0].context().cancelled());
