@@ -57,6 +57,10 @@ func (c *Cluster) mount(source, target, kind string, flags uintptr) error {
 func (c *Cluster) leaveNamespaces() error {
 	var errs []error
 	for _, n := range c.Nodes {
+		// The kernel frees a deleted namespace some time later, and only then its links.
+		if _, err := net.InterfaceByName(n.cable()); err == nil {
+			errs = append(errs, ip("link del "+n.cable()))
+		}
 		errs = append(errs, ip("netns del "+n.Name))
 	}
 	if _, err := net.InterfaceByName("br0"); err == nil {
