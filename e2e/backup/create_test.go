@@ -80,6 +80,9 @@ func TestLateWriteOfAnotherRun(t *testing.T) {
 
 	// A copy that cannot be read says nothing about the backup.
 	copies, _ := filepath.Glob(filepath.Join(dir, "done/txn/meta-*"))
+	if len(copies) != 2 {
+		t.Fatalf("want a copy of each run's metadata, have %v", copies)
+	}
 	for _, path := range copies {
 		must(t, os.Rename(path, path+".aside"))
 		must(t, os.Symlink(path, path))
@@ -104,20 +107,45 @@ func TestStopWhileBackupWaits(t *testing.T) {
 	must(t, err)
 	txn.SetEnable1PC(true)
 	must(t, txn.Set([]byte("k"), []byte("v")))
-	awaitCommands := func(what string, n float64) {
-		s.await(what, func() bool { return s.metric(0, "tikv_scheduler_running_commands") == n })
-	}
-	awaitCommands("an idle store", 0)
+	commands := func() float64 { return s.metric(0, "tikv_scheduler_running_commands") }
+	s.await("an idle store", func() bool { return commands() == 0 })
 	s.Stores[1].Kill()
 	s.Stores[2].Kill()
 	go txn.Commit(s.ctx)
-	awaitCommands("the commit", 1)
+	s.await("the commit", func() bool { return commands() > 0 })
+	before := commands()
 	backup := s.command("backup", "create", url)
 	must(t, backup.Start())
 	defer backup.Wait()
 	defer backup.Process.Kill()
-	awaitCommands("the backup", 2)
+	s.await("the backup", func() bool { return commands() > before })
 	must(t, s.Stores[0].Stop(time.Minute))
+}
+
+func TestBackupDuringRollingRestart(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	s := start(t, kvrpcpb.APIVersion_V1, cluster.Options{Stores: 3, StoreConfig: allow(url)})
+	table := s.fill(s.txn(), 1500)
+	for row := 300; row < table.Len(); row += 300 {
+		must(t, s.Split(s.ctx, boundary(table.Key(row))))
+	}
+	must(t, s.LeadAll(s.ctx, s.Stores[0]))
+	var output bytes.Buffer
+	backup := s.command("backup", "create", url, "--rate-limit", "512KiB")
+	backup.Stdout, backup.Stderr = &output, &output
+	must(t, backup.Start())
+	s.await("the first file", func() bool { return s.metric(0, bytesBackedUp) > 0 })
+	for _, store := range s.Stores {
+		must(t, store.Stop(time.Minute))
+		must(t, s.StartStopped(s.ctx))
+	}
+	if err := backup.Wait(); err != nil {
+		t.Fatalf("%v: %s", err, &output)
+	}
+	target := single(t, allow(url))
+	target.ctl("restore", url)
+	target.holds(table, target.txn())
 }
 
 // A region reports one lock at a time, so each that is resolved must count as progress.
