@@ -1,4 +1,4 @@
-# tikv_rocksdb: RocksDB 9.10, compiled from the source package of Debian 13 into the user's cache.  Every
+# tikv_rocksdb: RocksDB 9.10, compiled from source into the user's cache.  Every
 # preset links this one library, so sanitizers test the version that ships.
 #
 # Debian 12's RocksDB 7.8 cannot be used: after a cache miss or a read error it returns empty values and
@@ -6,6 +6,7 @@
 # which take a third of a put's CPU and abort the process on a full disk.
 set(version 9.10.0)
 set(sha256 fdccab16133c9d927a183c2648bcea8d956fb41eb1df2aacaa73eb0b95e43724)
+set(upstream https://github.com/facebook/rocksdb/archive/refs/tags/v${version}.tar.gz)
 set(cache ${TIKV_CACHE_DIR}/rocksdb)
 set(source ${cache}/rocksdb-${version})
 if(TIKV_ROCKSDB_PACKAGE)
@@ -13,34 +14,7 @@ if(TIKV_ROCKSDB_PACKAGE)
   unset(TIKV_ROCKSDB_PACKAGE CACHE)
 endif()
 
-function(tikv_fetch_rocksdb)
-  file(LOCK ${cache} DIRECTORY GUARD FUNCTION)
-  if(EXISTS ${source})
-    return()
-  endif()
-  execute_process(COMMAND apt-get indextargets --format "$(REPO_URI)" "Created-By: Packages" "Codename: bookworm"
-                  OUTPUT_VARIABLE mirrors ERROR_QUIET)
-  string(REGEX MATCH "^http[^\n]*" apt_mirror "${mirrors}")  # what apt reaches, we reach
-  set(archive ${cache}/rocksdb_${version}.orig.tar.gz)
-  foreach(mirror IN ITEMS ${apt_mirror} http://deb.debian.org/debian/ "")
-    if(EXISTS ${archive})
-      file(SHA256 ${archive} actual)
-    endif()
-    if("${actual}" STREQUAL "${sha256}")
-      break()
-    elseif(mirror STREQUAL "")
-      message(FATAL_ERROR "RocksDB's source could not be downloaded (${status}).  Put the file from a Debian "
-                          "mirror (SHA-256 ${sha256}) at ${archive}")
-    endif()
-    message(STATUS "Downloading RocksDB ${version}")
-    file(DOWNLOAD ${mirror}pool/main/r/rocksdb/rocksdb_${version}.orig.tar.gz ${archive}
-         STATUS status INACTIVITY_TIMEOUT 60)
-  endforeach()
-  file(ARCHIVE_EXTRACT INPUT ${archive} DESTINATION ${cache}/unpacked)
-  file(RENAME ${cache}/unpacked/rocksdb-${version} ${source})
-  file(REMOVE_RECURSE ${cache}/unpacked ${archive})
-endfunction()
-tikv_fetch_rocksdb()
+include(${CMAKE_CURRENT_LIST_DIR}/RocksDBDownload.cmake)
 
 set(settings
   -DCMAKE_BUILD_TYPE=Release -DCMAKE_CXX_COMPILER=g++ -DCMAKE_C_COMPILER=gcc
@@ -68,7 +42,6 @@ if(EXISTS ${library})
 endif()
 
 include(ExternalProject)
-cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
 string(MD5 builder ${CMAKE_BINARY_DIR})
 ExternalProject_Add(rocksdb
   PREFIX ${CMAKE_BINARY_DIR}/rocksdb-${key}
@@ -78,7 +51,7 @@ ExternalProject_Add(rocksdb
     -DCMAKE_PROJECT_INCLUDE=${CMAKE_CURRENT_LIST_DIR}/RocksDBSources.cmake
     ${settings} "-DCMAKE_CXX_FLAGS_RELEASE=${flags} -ffile-prefix-map=${source}=rocksdb -ffile-prefix-map=<BINARY_DIR>=rocksdb"
   BUILD_COMMAND ${CMAKE_COMMAND} -E env "NINJA_STATUS=[RocksDB %f/%t] "
-    ${CMAKE_COMMAND} --build <BINARY_DIR> --target rocksdb --parallel ${cores}
+    ${CMAKE_COMMAND} --build <BINARY_DIR> --target rocksdb
   # Renamed into place, so that another checkout never links half a library.
   INSTALL_COMMAND install -D -m 644 <BINARY_DIR>/librocksdb.a ${library}.${builder}
   COMMAND ${CMAKE_COMMAND} -E rename ${library}.${builder} ${library}
