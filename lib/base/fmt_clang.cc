@@ -2,7 +2,7 @@
 // in its library.
 #include <fmt/format.h>
 
-#ifdef __clang__
+#if defined(__clang__) && FMT_VERSION < 100000
 template void fmt::detail::vformat_to<char>(
     fmt::detail::buffer<char>&, fmt::basic_string_view<char>,
     fmt::basic_format_args<fmt::buffer_context<fmt::type_identity_t<char>>>,
