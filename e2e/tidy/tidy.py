@@ -16,35 +16,12 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[1] / "sim/mutants"))
+import layers
 import patch
 
 MARKS = "e2e/sim/marks/CMakeLists.txt"
 SOURCE = (".cc", ".h")
 MAX_LINES, MAX_TEST_LINES = 600, 900
-
-# A folder may include those of a lower rank, and itself; equal rank means siblings that must not
-# meet unless listed in ALLOWED.
-RANKS = [
-    ("proto", 0), ("lib/base", 0),
-    ("lib/env", 1),
-    ("lib/log", 2), ("lib/metrics", 2), ("lib/config", 2), ("lib/raft", 2), ("lib/engine", 2),
-    ("lib/sim", 2), ("lib/encryption", 2),
-    ("lib/raftlog", 3), ("lib/http", 3),
-    ("lib/rpc", 4), ("lib/objstore", 4),
-    ("lib/pdchannel", 5), ("lib/diagnostics", 5),
-    ("server/codec", 6), ("server/port", 6), ("pd/core", 6), ("client", 12), ("operator", 12),
-    ("server/admission", 7), ("server/pdclient", 7),
-    ("server/raftstore", 8), ("server/storage", 8),
-    ("server/coprocessor/types", 8.1), ("server/coprocessor/codec", 8.2), ("server/coprocessor/expr", 8.3),
-    ("server/coprocessor/exec", 8.4), ("server/coprocessor/analyze", 8.5), ("server/coprocessor", 8.6),
-    ("server/importer", 8.6), ("server/load", 8.6), ("server/resolved_ts", 8.6),
-    ("server/backup", 8.7),
-    ("server/service", 9), ("server/node", 10),
-    ("pd/schedule", 7), ("pd/meta", 7), ("pd/tso", 8), ("pd/gc", 8.5), ("pd/service", 9),
-    ("pd/recovery", 7), ("pd/dashboard", 9.5), ("pd/node", 10),
-    ("e2e", 20),
-]
-PROGRAMS = ("server", "pd", "client", "operator")
 
 # Headers that only these folders may see: everything else goes through the adapter's own header.
 ADAPTERS = {
@@ -104,13 +81,9 @@ def tracked(root):
     return [p for p in out.splitlines() if os.path.isfile(os.path.join(root, p))]
 
 
-def rank_of(path):
-    best = max((f for f, _ in RANKS if path.startswith(f + "/")), key=len, default=None)
-    return (best, dict(RANKS)[best]) if best else (None, None)
-
-
 def check_includes(path, lines):
-    folder, rank = rank_of(path)
+    if not layers.is_known(path):
+        yield 1, "its folder has no layer: add it to e2e/tidy/layers.py"
     for number, line in enumerate(lines, 1):
         m = re.match(r'#include [<"]([^>"]+)[>"]', line)
         if not m:
@@ -119,14 +92,8 @@ def check_includes(path, lines):
         for pattern, homes in ADAPTERS.items():
             if re.match(pattern, target) and not path.startswith(homes):
                 yield number, f"{target} may only be included in {' or '.join(homes)}"
-        other, other_rank = rank_of(target)
-        if other is None or folder is None or other == folder:
-            continue
-        mine, its = path.split("/")[0], target.split("/")[0]
-        if mine in PROGRAMS and its in PROGRAMS and mine != its:
-            yield number, f"{mine} must not include {its}"
-        elif other_rank > rank or (other_rank == rank and rank >= 8):
-            yield number, f"{folder} must not include {other}, which is above or beside it"
+        if why := layers.objection(path, target):
+            yield number, why
 
 
 def is_edge(path):

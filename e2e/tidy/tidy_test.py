@@ -36,7 +36,15 @@ class TidyTest(unittest.TestCase):
         self.expect("pd/core/a.cc", '#include "server/codec/key.h"\n', "pd must not include server")
 
     def test_siblings(self):
-        self.expect("server/storage/a.cc", '#include "server/raftstore/x.h"\n', "must not include")
+        self.expect("server/storage/txn/a.cc", '#include "server/raftstore/x.h"\n', "must not include")
+
+    def test_every_folder_has_a_layer(self):
+        self.expect("pd/new/a.cc", "int x;\n", "has no layer")
+        self.expect("pd/core/new/a.cc", "int x;\n", "has no layer")
+        for folder, header in (("lib/base", "pd/cluster"), ("pd/cluster", "server/node"), ("pd/core", "pd/cluster"),
+                               ("operator/api", "operator/node"), ("client/txn", "client/ctl"), ("pd/node", "e2e/sim"),
+                               ("server/raftstore/store", "server/storage/raw"), ("pd/node", "pd/meta/testing")):
+            self.expect(f"{folder}/a.cc", f'#include "{header}/x.h"\n', "must not include")
 
     def test_adapter(self):
         self.expect("server/node/a.cc", "#include <rocksdb/db.h>\n", "may only be included")
@@ -116,7 +124,8 @@ class TidyTest(unittest.TestCase):
     def test_unlisted(self):
         with tempfile.TemporaryDirectory() as root:
             subprocess.run(["git", "init", "-q", root], check=True)
-            with open(os.path.join(root, "a.cc"), "w", encoding="utf-8") as f:
+            os.mkdir(os.path.join(root, "proto"))
+            with open(os.path.join(root, "proto/a.cc"), "w", encoding="utf-8") as f:
                 f.write("int x;\n")
             self.assertEqual([t for _, _, t in tidy.findings(root)],
                              ["not listed in any CMakeLists.txt"])
