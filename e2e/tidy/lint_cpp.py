@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy on every C++ file that has changed since it last passed.
+"""Runs clang-tidy on the C++ files that differ from `change-base`; on all with --all, or if .clang-tidy differs.
 
-A file has passed if clang-tidy-passed.txt lists its content's hash.  Each run updates that list; commit
-it with your change, and CI has nothing left to check.  The changed files of one CMake target are checked as
-one translation unit, because parsing their headers takes most of the time.
+The changed files of one CMake target are checked as one translation unit, because parsing their headers takes
+most of the time.  The user's cache remembers the files that passed, by everything that clang-tidy read for them.
 """
 
 import hashlib
@@ -15,18 +14,39 @@ import subprocess
 import sys
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor, as_completed
+from functools import cache
 from pathlib import Path
 
-from lint_common import ROOT, tracked_files
+from lint_common import CACHE, ROOT, git_paths, tracked_files
 
-PASSED = Path(__file__).parent / "clang-tidy-passed.txt"
+PASSED = CACHE / "clang-tidy"
 BUILD = ROOT / "build/debug"  # This preset has a command for each source.
 # The analyzer's default budget per function, 225,000 nodes, is spent on the macros of every test.
 EXTRA_FLAGS = ["-Wthread-safety", "-Xclang", "-analyzer-config", "-Xclang", "max-nodes=30000"]
 
 
-def entry_of(path: Path) -> str:
-    return f"{path} {hashlib.sha256((ROOT / path).read_bytes()).hexdigest()[:12]}"
+def changed_files() -> list[Path]:
+    base = subprocess.check_output([ROOT / "e2e/tidy/change-base"], text=True).strip()
+    files = git_paths("diff", "--name-only", base) + git_paths("ls-files", "--others", "--exclude-standard")
+    if "--all" in sys.argv or Path(".clang-tidy") in files:
+        files = tracked_files()
+    return sorted(path for path in files if path.suffix in (".cc", ".h"))
+
+
+@cache
+def scan(path: Path) -> tuple[str, list[Path]]:
+    """A file's digest, and the files of this tree that it includes.  A .proto stands for its generated header."""
+    text = (ROOT / path).read_text()
+    names = [name.replace(".pb.h", ".proto") for name in re.findall(r'^(?:#include|import[a-z ]*) "(.+)"', text, re.M)]
+    return hashlib.sha256(text.encode()).hexdigest(), [Path(name) for name in names if (ROOT / name).is_file()]
+
+
+def record_of(path: Path, tool_version: str) -> Path:
+    """The file that exists if clang-tidy has passed this source with these headers and settings."""
+    inputs = [path, Path(".clang-tidy"), Path("e2e/tidy/lint_cpp.py"), Path("cmake/Toolchain.cmake")]
+    for file in inputs:  # grows
+        inputs += [included for included in scan(file)[1] if included not in inputs]
+    return PASSED / hashlib.sha256(repr([tool_version, [(file, scan(file)[0]) for file in inputs]]).encode()).hexdigest()
 
 
 def compile_commands() -> dict[Path, tuple[str, list[str]]]:
@@ -70,9 +90,11 @@ def check(target: str, flags: list[str], files: list[Path]) -> bool:
 
 
 def main() -> int:
-    entries = {path: entry_of(path) for path in sorted(tracked_files()) if path.suffix in (".cc", ".h")}
-    passed = set(PASSED.read_text().splitlines())
-    changed = [path for path, entry in entries.items() if entry not in passed]
+    tool_version = subprocess.check_output(["clang-tidy", "--version"], text=True)
+    records = {path: record_of(path, tool_version) for path in changed_files()}
+    changed = [path for path, record in records.items() if not record.exists()]
+    print(f"  {len(records)} changed files, {len(changed)} of them not yet checked", flush=True)
+    PASSED.mkdir(parents=True, exist_ok=True)
     if not changed:
         return 0
     commands = compile_commands()
@@ -88,7 +110,8 @@ def main() -> int:
         for done in as_completed(checks):
             if done.result():
                 open_files -= set(checks[done])
-                PASSED.write_text("".join(f"{entry}\n" for path, entry in entries.items() if path not in open_files))
+                for path in checks[done]:
+                    records[path].touch()
     return 1 if open_files else 0
 
 
