@@ -1,5 +1,7 @@
 cmake_minimum_required(VERSION 3.25)
-project(tikv VERSION 0.1.0 LANGUAGES C CXX)
+file(STRINGS VERSION release)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS VERSION)
+project(tikv VERSION ${release} LANGUAGES C CXX)
 
 list(APPEND CMAKE_MODULE_PATH ${CMAKE_SOURCE_DIR}/cmake)
 include(Toolchain)     # compiler flags, sanitizers, linker, ccache
@@ -9,10 +11,14 @@ include(Targets)       # tikv_library, tikv_test, tikv_binary, tikv_proto
 enable_testing()
 
 # One folder, one target.  Order is free: dependencies are named in each folder.
-foreach(folder IN ITEMS proto lib server pd client operator e2e)
-  if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
-    add_subdirectory(${folder})
-  endif()
+foreach(folder IN ITEMS proto lib server pd client)
+  add_subdirectory(${folder})
 endforeach()
+if(TIKV_OPERATOR)
+  add_subdirectory(operator)
+endif()
+if(TIKV_TESTS)
+  add_subdirectory(e2e)
+endif()
 
 include(Packages)

@@ -1,4 +1,4 @@
-# Everything comes from Debian 12 packages (see deps.txt); each library is linked only by the
+# Everything comes from Debian packages (see deps.txt); each library is linked only by the
 # folder that wraps it.
 find_package(Threads REQUIRED)
 find_package(absl CONFIG REQUIRED)
@@ -6,15 +6,26 @@ find_package(Protobuf REQUIRED)
 find_package(gRPC CONFIG REQUIRED)
 find_package(fmt CONFIG REQUIRED)
 find_package(spdlog CONFIG REQUIRED)
-find_package(yaml-cpp CONFIG REQUIRED)
 find_package(prometheus-cpp CONFIG REQUIRED)
 find_package(OpenSSL REQUIRED)
 find_package(pugixml CONFIG REQUIRED)
 find_package(ZLIB REQUIRED)
-find_package(cpprestsdk CONFIG REQUIRED)
-find_package(GTest CONFIG REQUIRED)
-find_package(benchmark CONFIG REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(NGHTTP2 REQUIRED IMPORTED_TARGET libnghttp2)
 find_program(PROTOC protoc REQUIRED)
 include(RocksDB)
+
+# The servers and tikv-ctl build without the libraries of the operator and the tests.
+# tikv_optional_part(VARIABLE "what" PACKAGE...) sets the variable if all packages are installed.
+macro(tikv_optional_part variable what)
+  set(${variable} ON)
+  foreach(package IN ITEMS ${ARGN})
+    find_package(${package} CONFIG QUIET)
+    if(NOT ${package}_FOUND)
+      message(STATUS "Leaving out ${what}: ${package} is not installed")
+      set(${variable} OFF)
+    endif()
+  endforeach()
+endmacro()
+tikv_optional_part(TIKV_OPERATOR "the operator" cpprestsdk yaml-cpp)
+tikv_optional_part(TIKV_TESTS "the tests" cpprestsdk yaml-cpp GTest benchmark)

@@ -1,9 +1,12 @@
-# The component `programs`: the servers, tikv-ctl, systemd units and shell completion.  `make install` installs
-# it along with the C++ driver (client/package); `make package` makes a .deb and a tarball of it.
+# The component `programs`: the servers, tikv-ctl, kubectl-tikv, systemd units and shell completion.
+# `make install` installs it along with the C++ driver (client/package); `make package` makes a .deb and a tarball of it.
 include(GNUInstallDirs)
 set(programs tikv-server pd-server tikv-ctl)
 install(TARGETS ${programs} COMPONENT programs)
-install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/tikv-cpp COMPONENT programs)
+if(TIKV_OPERATOR)
+  install(TARGETS kubectl-tikv COMPONENT programs OPTIONAL)
+endif()
+install(FILES CHANGELOG.md LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/tikv-cpp COMPONENT programs)
 
 foreach(program IN LISTS programs)
   install(FILES deploy/completion/tikv.sh RENAME ${program}
@@ -21,9 +24,11 @@ endforeach()
 
 set(CPACK_GENERATOR DEB TGZ)
 set(CPACK_PACKAGE_NAME tikv-cpp)
-set(CPACK_PACKAGE_FILE_NAME tikv-cpp-${PROJECT_VERSION}-debian12-${CMAKE_SYSTEM_PROCESSOR})
+cmake_host_system_information(RESULT system QUERY DISTRIB_ID DISTRIB_VERSION_ID)
+list(JOIN system "" system)
+set(CPACK_PACKAGE_FILE_NAME tikv-cpp-${PROJECT_VERSION}-${system}-${CMAKE_SYSTEM_PROCESSOR})
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Distributed transactional key-value store that speaks the TiKV protocol")
-set(CPACK_PACKAGE_DESCRIPTION "The store (tikv-server), the placement driver (pd-server) and tikv-ctl.")
+set(CPACK_PACKAGE_DESCRIPTION "The store (tikv-server), the placement driver (pd-server), tikv-ctl and kubectl-tikv.")
 set(CPACK_PACKAGE_CONTACT "The tikv-cpp maintainers")
 set(CPACK_PACKAGE_DIRECTORY ${CMAKE_BINARY_DIR}/packages)
 set(CPACK_INSTALL_CMAKE_PROJECTS "${CMAKE_BINARY_DIR};${PROJECT_NAME};programs;/")

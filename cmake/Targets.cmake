@@ -4,7 +4,6 @@
 #
 # COLD marks code that is not on the path of a request for data.  It is optimised less, and builds faster.
 # Target names are folder paths with '_' for '/'.  Each target lists its sources and dependencies.
-include(GoogleTest)
 
 # Precompiled headers: `std` (standard library, status) for all; `proto` adds protobuf and the
 # wire types that nearly everybody in server/ and pd/ includes.
@@ -35,9 +34,7 @@ function(tikv_add_one_pch target source header)
   target_precompile_headers(${target} PRIVATE <${header}>)
   target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR})
   target_link_libraries(${target} PUBLIC ${ARGN})
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-    set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/pch-checksum)
-  endif()
+  set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER ${CMAKE_SOURCE_DIR}/cmake/pch-checksum)
 endfunction()
 
 # Makes all variants of a kind.
@@ -46,6 +43,9 @@ function(tikv_add_pch kind source header)
   if(CMAKE_BUILD_TYPE STREQUAL "Release")
     tikv_add_one_pch(pch_${kind}_cold ${source} ${header} ${ARGN})
     target_compile_options(pch_${kind}_cold PRIVATE -O1)
+  endif()
+  if(NOT TIKV_TESTS)
+    return()
   endif()
   tikv_add_one_pch(pch_${kind}_test ${source} ${header} ${ARGN})
   target_precompile_headers(pch_${kind}_test PRIVATE <gmock/gmock.h> <gtest/gtest.h>)
@@ -77,17 +77,15 @@ endfunction()
 
 # Unit tests run as one ctest entry per binary: starting a process per case costs more than the
 # cases.  TIMEOUT guards against a hang, it is not a speed limit.
-add_custom_target(unit_tests)     # all of them, and no more than they need
-add_custom_target(release_tests)  # those with the label `release`
-
-# `make test` compiles and runs most unit tests only under sanitizers.  These options add the label
-# `release`, with which it runs in the release build too:
-#   SLOW "*Suite.Case:*Other*"  cases that ctest leaves out under sanitizers, which make them up to ninety
-#                               times slower
+# The entry has the name of its target, which is how e2e/runner builds it.
+#   SLOW "*Suite.Case:*Other*"  cases that are left out under sanitizers, which make them up to ninety times slower
 #   OPTIMIZE                    the test's own code is worth optimising; SLOW implies it
-#   RELEASE                     some cases need the release build's allocator
+#   UNSANITIZED "Suite.Case"    cases that need the release build's allocator
 function(tikv_test)
-  cmake_parse_arguments(A "OPTIMIZE;RELEASE" "NAME;PCH;TIMEOUT;SLOW" "SOURCES;DEPS;ARGS" ${ARGN})
+  if(NOT TIKV_TESTS)
+    return()
+  endif()
+  cmake_parse_arguments(A "OPTIMIZE" "NAME;PCH;TIMEOUT;SLOW;UNSANITIZED;ENVIRONMENT" "SOURCES;DEPS;ARGS" ${ARGN})
   add_executable(${A_NAME} ${A_SOURCES})
   target_include_directories(${A_NAME} PRIVATE ${CMAKE_SOURCE_DIR})
   target_link_libraries(${A_NAME} PRIVATE ${A_DEPS} GTest::gmock GTest::gtest GTest::gtest_main)
@@ -104,14 +102,9 @@ function(tikv_test)
   if(TIKV_SANITIZE)
     math(EXPR A_TIMEOUT "${A_TIMEOUT} * 3")
   endif()
-  if(TIKV_SANITIZE AND A_SLOW)
-    list(APPEND A_ARGS "--gtest_filter=-${A_SLOW}")
+  if(TIKV_SANITIZE AND (A_SLOW OR A_UNSANITIZED))
+    list(APPEND A_ARGS "--gtest_filter=-${A_SLOW}:${A_UNSANITIZED}")
   endif()
   add_test(NAME ${A_NAME} COMMAND ${A_NAME} ${A_ARGS} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-  set_tests_properties(${A_NAME} PROPERTIES TIMEOUT ${A_TIMEOUT} LABELS unit)
-  add_dependencies(unit_tests ${A_NAME})
-  if(A_SLOW OR A_OPTIMIZE OR A_RELEASE)
-    set_property(TEST ${A_NAME} APPEND PROPERTY LABELS release)
-    add_dependencies(release_tests ${A_NAME})
-  endif()
+  set_tests_properties(${A_NAME} PROPERTIES TIMEOUT ${A_TIMEOUT} ENVIRONMENT "${A_ENVIRONMENT}")
 endfunction()

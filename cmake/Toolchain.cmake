@@ -2,6 +2,7 @@
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
@@ -63,11 +64,13 @@ endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # subobject-linkage: it takes sources that are compiled together for headers.
   add_compile_options(-Wno-tsan -Wno-subobject-linkage -fdiagnostics-color=always)
+else()
+  add_compile_options(-Werror=thread-safety)
 endif()
 
 # What fmt's and spdlog's own targets define; set for all, since a precompiled header is only used
 # where the definitions agree.
-add_compile_definitions(TIKV_VERSION="${PROJECT_VERSION}" FMT_SHARED SPDLOG_SHARED_LIB SPDLOG_COMPILED_LIB SPDLOG_FMT_EXTERNAL)
+add_compile_definitions(FMT_SHARED SPDLOG_SHARED_LIB SPDLOG_COMPILED_LIB SPDLOG_FMT_EXTERNAL)
 
 find_program(MOLD mold)
 if(MOLD)

@@ -3,6 +3,7 @@
 #include <absl/strings/ascii.h>
 
 #include "client/backup/collector.h"
+#include "lib/base/build_info.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/base/version.h"
@@ -276,7 +277,7 @@ class BackupRun {
     meta.set_cluster_id(backup.cluster_id);
     meta.set_cluster_version(
         cluster_.rest().Read("/pd/api/v1/config/cluster-version").value_or("").dump());
-    meta.set_br_version("tikv-ctl " TIKV_VERSION);
+    meta.set_br_version("tikv-ctl " + BuildVersion());
     meta.set_start_version(changes ? backup.parent_ts : 0);
     meta.set_is_raw_kv(name == kRawPart);
     meta.set_is_txn_kv(name == kTxnPart);

@@ -11,6 +11,7 @@
 #include "client/ctl/playground.h"
 #include "client/ctl/raw_command.h"
 #include "client/ctl/trace_command.h"
+#include "lib/base/build_info.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {
@@ -251,7 +252,7 @@ int Main(int argc, char** argv) {
   Common common;
   absl::Status result;
   CLI::App app("tikv-ctl: run, query, inspect and benchmark a TiKV cluster", "tikv-ctl");
-  app.set_version_flag("-V,--version", "tikv-ctl " TIKV_VERSION);
+  app.set_version_flag("-V,--version", "tikv-ctl " + BuildDescription());
   app.require_subcommand(1);
   app.footer(
       "Examples:\n  tikv-ctl playground                   a cluster on this machine\n  tikv-ctl "

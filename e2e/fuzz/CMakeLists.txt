@@ -21,8 +21,7 @@ function(tikv_fuzz_target source)
   set_target_properties(${target}_replay PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/test)
   add_test(NAME ${target}_replay
            COMMAND ${target}_replay ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${A_NAME})
-  set_tests_properties(${target}_replay PROPERTIES TIMEOUT 300 LABELS unit)
-  add_dependencies(unit_tests ${target}_replay)
+  set_tests_properties(${target}_replay PROPERTIES TIMEOUT 300)
 
   if(TIKV_FUZZ)
     add_executable(${target} $<TARGET_OBJECTS:fuzz_libfuzzer> ${objects})

@@ -87,8 +87,8 @@ def main():
     args = parser.parse_args()
     own = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
     if subprocess.run([*own, "mount", "-t", "tmpfs", "tmpfs", "/tmp"], stderr=subprocess.DEVNULL).returncode:
-        print("nothing was tried: there is no right to make namespaces and to mount")
-        return
+        print("needs the right to make namespaces and to mount")
+        sys.exit(77)  # A skip.
     if "PROMETHEUS" not in os.environ:
         prometheus = subprocess.run([ROOT / "e2e/setup/prometheus"], check=True, stdout=subprocess.PIPE, text=True).stdout
         # A network and mounts of our own, which end with us.

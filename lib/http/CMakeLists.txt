@@ -7,16 +7,18 @@ tikv_test(NAME lib_http_test
   DEPS lib_http lib_env_posix)
 
 # Apart: only the operator needs cpprestsdk.
+if(NOT TIKV_OPERATOR)
+  return()
+endif()
 tikv_library(NAME lib_http_rest COLD
   SOURCES rest_client.cc
   DEPS lib_http cpprestsdk::cpprest OpenSSL::SSL Threads::Threads)
 tikv_test(NAME lib_http_rest_test
   SOURCES rest_client_test.cc
-  DEPS lib_http_rest)
+  DEPS lib_http_rest
+  ENVIRONMENT "LSAN_OPTIONS=print_suppressions=0:suppressions=${CMAKE_SOURCE_DIR}/cmake/lsan.supp")
 
 # cpprest hands streams of char to code for unsigned char, as if they were the same type.
 if(TIKV_SANITIZE MATCHES undefined)
   set_source_files_properties(rest_client.cc PROPERTIES COMPILE_OPTIONS -fno-sanitize=vptr)
 endif()
-set_tests_properties(lib_http_rest_test PROPERTIES
-  ENVIRONMENT "LSAN_OPTIONS=print_suppressions=0:suppressions=${CMAKE_SOURCE_DIR}/cmake/lsan.supp")

@@ -9,6 +9,5 @@ tikv_library(NAME operator_kube_fake COLD
 tikv_test(NAME operator_kube_test
   SOURCES client_test.cc config_test.cc controller_test.cc events_test.cc informer_test.cc
           lease_test.cc transport_test.cc
-  DEPS operator_kube operator_kube_fake lib_env_posix lib_sim)
-set_tests_properties(operator_kube_test PROPERTIES
+  DEPS operator_kube operator_kube_fake lib_env_posix lib_sim
   ENVIRONMENT "LSAN_OPTIONS=print_suppressions=0:suppressions=${CMAKE_SOURCE_DIR}/cmake/lsan.supp")

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <functional>
 
+#include "lib/base/build_info.h"
 #include "lib/base/status.h"
 #include "lib/config/command_line.h"
 #include "lib/env/posix/clock.h"
@@ -121,7 +122,7 @@ int Main(int argc, char** argv) {
                "kubectl tikv"};
   Request request;
   app.set_help_flag("-h,--help", "Print this text and exit");
-  app.set_version_flag("-V,--version", "kubectl-tikv " TIKV_VERSION);
+  app.set_version_flag("-V,--version", "kubectl-tikv " + tikv::BuildDescription());
   app.footer(
       "Examples:\n"
       "  kubectl tikv status\n"

@@ -7,7 +7,7 @@ add_custom_command(OUTPUT ${embedded}
 
 tikv_library(NAME operator_node COLD
   SOURCES cache.cc certificates.cc check.cc cluster_metrics.cc clusters.cc connection.cc job_logs.cc operator.cc options.cc ownership.cc quota.cc x509.cc ${embedded}
-  DEPS operator_kube operator_pdapi operator_reconcile operator_spec lib_config lib_env_posix
+  DEPS operator_kube operator_pdapi operator_reconcile operator_spec lib_build_info lib_config lib_env_posix
        lib_http lib_http_rest lib_log lib_metrics OpenSSL::SSL)
 tikv_binary(NAME tikv-operator COLD SOURCES main.cc DEPS operator_node)
 

@@ -9,6 +9,7 @@
 #include <atomic>
 #include <future>
 
+#include "lib/base/build_info.h"
 #include "lib/base/status.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
@@ -229,7 +230,8 @@ absl::Status Operator::Start() {
   RETURN_IF_ERROR(me.Connect());
   me.MakeParts();
   RETURN_IF_ERROR(me.Serve());
-  LOG_INFO(me.log, "started", {"version", OwnVersion()}, {"address", me.options.http_address});
+  LOG_INFO(me.log, "started", {"version", BuildVersion()}, {"commit", BuildCommit()},
+           {"address", me.options.http_address});
   me.strand.Post([&me] {
     me.Beat();
     for (auto& [ns, scope] : me.scopes) scope.cache->Start();

@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "lib/base/build_info.h"
 #include "lib/config/command_line.h"
 
 namespace tikv_operator::node {
@@ -55,15 +56,13 @@ Options Ended(Options::Action action, std::string text) {
 
 }  // namespace
 
-std::string OwnVersion() { return TIKV_VERSION; }
-
 Options ParseOptions(int argc, char** argv) {
   using Action = Options::Action;
   CLI::App app{"tikv-operator: runs TiKV clusters on Kubernetes", "tikv-operator"};
   Options options;
   std::string level = "info";
   app.set_help_flag("-h,--help", "Print this text and exit");
-  app.set_version_flag("-V,--version", "tikv-operator " + OwnVersion());
+  app.set_version_flag("-V,--version", "tikv-operator " + BuildDescription());
   app.footer(kFooter);
   app.fallthrough();  // --kubeconfig may stand after the command, too.
   app.require_subcommand(0, 1);

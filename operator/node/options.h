@@ -37,7 +37,4 @@ struct Options {
 // Never fails: a mistake is an action, too.
 Options ParseOptions(int argc, char** argv);
 
-// "0.1.0"
-std::string OwnVersion();
-
 }  // namespace tikv_operator::node

@@ -9,7 +9,7 @@ tikv_library(NAME pd_node_member PCH proto
        pd_service_grpc lib_config lib_http lib_metrics lib_rpc proto)
 tikv_library(NAME pd_node PCH proto
   SOURCES force_guard.cc node.cc options.cc reference.cc
-  DEPS pd_node_member pd_dashboard pd_service_http lib_diagnostics lib_engine_rocks lib_env_posix lib_http lib_log lib_metrics
+  DEPS pd_node_member pd_dashboard pd_service_http lib_build_info lib_diagnostics lib_engine_rocks lib_env_posix lib_http lib_log lib_metrics
        lib_rpc lib_rpc_metrics proto)
 tikv_binary(NAME pd-server SOURCES main.cc DEPS pd_node)
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/build_info.h"
 #include "lib/base/status.h"
 #include "lib/config/command_line.h"
 #include "lib/config/config.h"
@@ -159,7 +160,7 @@ CommandLine Failed(const absl::Status& why) {
 }  // namespace
 
 std::string ReportedVersion() { return "v8.5.4"; }
-std::string OwnVersion() { return "v0.1.0"; }
+std::string OwnVersion() { return "v" + BuildVersion(); }
 
 CommandLine ParseCommandLine(int argc, char** argv) {
   using Action = CommandLine::Action;
@@ -170,9 +171,9 @@ CommandLine ParseCommandLine(int argc, char** argv) {
     return Ended(end->asked ? Action::kPrint : Action::kFail, std::move(end->text));
   }
   if (flags.version) {
-    return Ended(Action::kPrint,
-                 fmt::format("TiKV for Kubernetes\nRelease Version: {}\nCompatible With: PD {}\n",
-                             OwnVersion(), ReportedVersion()));
+    return Ended(Action::kPrint, fmt::format("TiKV for Kubernetes\nRelease Version: {}\nGit Commit "
+                                             "Hash: {}\nCompatible With: PD {}\n",
+                                             OwnVersion(), BuildCommit(), ReportedVersion()));
   }
   if (flags.config_info) {
     const absl::StatusOr<std::string> page = ConfigReference();

@@ -22,16 +22,3 @@ target_include_directories(rpc-test-client PRIVATE ${out})
 add_dependencies(rpc-test-client rpc-test-server)
 add_custom_target(rpc_test_headers DEPENDS ${out}/testing.pb.h ${out}/orca.pb.h)
 add_dependencies(proto_headers rpc_test_headers)  # clang-tidy needs them, too.
-
-set(SERVER -server=${E2E_BIN}/rpc-test-server)
-set(OTHERS "TestGrpcJava|TestTonic|TestGrpcCore")
-tikv_e2e(NAME rpc DIR . TIMEOUT 600 COMMAND go test -count=1 -v . -skip ${OTHERS} ${SERVER})
-# Floods of connections are no fair neighbours, nor have they a fair chance beside others.
-set_tests_properties(e2e_rpc PROPERTIES RUN_SERIAL ON)
-
-# One foreign stack each.
-tikv_e2e(NAME rpc_java DIR . TIMEOUT 600 COMMAND go test -count=1 -v . -run TestGrpcJava ${SERVER})
-tikv_e2e(NAME rpc_tonic DIR . TIMEOUT 900 COMMAND go test -count=1 -v . -run TestTonic ${SERVER})
-tikv_e2e(NAME rpc_core DIR . TIMEOUT 600 COMMAND go test -count=1 -v . -run TestGrpcCore ${SERVER})
-set_tests_properties(e2e_rpc_java e2e_rpc_tonic e2e_rpc_core PROPERTIES
-  ENVIRONMENT TIKV_CACHE_DIR=${TIKV_CACHE_DIR})

@@ -1,0 +1,279 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Suites start in the order in which they are listed, so the longest come first.  A Run pattern is a list of
+// alternatives without parentheses, because lint checks each of them.
+
+// makeTest are the groups of `make test`.  They need no root, and no toolchain but C++ and Go.
+var makeTest = []string{"unit", "core"}
+
+// manualTools are written as Go tests but check nothing by themselves: they replay a kept failure and rewrite
+// the SQL recording.
+var manualTools = []string{"power.TestReplay", "sql.TestRecord"}
+
+const (
+	bin = `-bin="$BIN" `
+	// A fixed seed makes a failure point to a change rather than to chance.
+	seed = "-seed=20 "
+
+	// Some cases ask the leader or a follower that they have looked up, so PD leaves leaders where they are.
+	threeStores = `-stores 3 -small-files -pd-config 'schedule.leader-schedule-limit = 0' `
+	withTTL     = `-store-config 'storage.enable-ttl = true' `
+	withAPIV2   = `-store-config $'storage.enable-ttl = true\nstorage.api-version = 2' `
+
+	powerCuts  = "TestPD|TestThree|TestOne|TestJoining|TestEvery|TestTeeth"
+	ownPanels  = "TestPanels|TestAlerts|Queries|TestRunbooks"
+	otherGRPC  = "TestGrpcJava|TestTonic|TestGrpcCore"
+	coreGC     = "TestGarbageGoes|TestGarbageCollectorResolvesLocks"
+	coreBackup = "TestRestoreToAnyTime|TestSamples"
+	upgrades   = "Upgrade|TestFirstRelease"
+)
+
+var (
+	servers = []string{"tikv-server", "pd-server", "tikv-ctl", "tikv_fault"}
+	clang   = []string{"clang", "libclang-rt-dev", "python3"}
+	words   = strings.Fields
+)
+
+func serversAnd(targets string) []string { return slices.Concat(servers, words(targets)) }
+
+// process selects tests of e2e/process.
+func process(name, run string, args ...string) Suite {
+	return Suite{Name: name, Packages: "process", Run: run, Args: bin + strings.Join(args, " ")}
+}
+
+// kv runs conformance packages against one cluster.
+func kv(name, packages, cluster string, args ...string) Suite {
+	return Suite{Name: "kv_" + name, Cluster: cluster, Args: "-better -pd=@PD " + strings.Join(args, " "),
+		Packages: "conformance/kv/" + strings.Join(words(packages), " conformance/kv/")}
+}
+
+func pd(name string) Suite {
+	return Suite{Name: "pd_" + name, Packages: "conformance/pd/" + name, Args: `-better -pd-bin="$BIN/pd-server"`}
+}
+
+func sim(name, args string, load Load) Suite {
+	return Suite{Name: name, Command: `"$BIN/sim" --no-shrink --jobs "$JOBS" ` + args, Load: load}
+}
+
+func chaos(name, args string) Suite {
+	return Suite{Name: name, Command: fmt.Sprintf(`"$GO_BIN/chaos" %s -out "$OUT/%s.html"`, bin+seed+args, name), Load: Core}
+}
+
+func (s Suite) with(load Load) Suite {
+	s.Load = load
+	return s
+}
+
+func (s Suite) except(pattern string) Suite {
+	s.Skip = pattern
+	return s
+}
+
+func allGroups() []Group {
+	return slices.Concat(basicGroups, processGroups, clientGroups, sanitizerGroups, deploymentGroups, longGroups())
+}
+
+var basicGroups = []Group{{
+	Name: "unit", About: "unit tests of the libraries, the store, PD and the client", Minutes: 2, ColdMinutes: 5,
+	Unit: "^(proto|lib|raft|server|pd|client)_",
+}, {
+	Name: "core", About: "real servers through client-go and tikv-ctl", Minutes: 3, ColdMinutes: 2,
+	Targets: servers,
+	Suites: []Suite{
+		kv("txn", "txn pessimistic client copr", threeStores),
+		kv("raw", "raw batch debug", threeStores),
+		kv("region", "region", threeStores),
+		process("playground", "TestPlayground").except("TestPlaygroundWithTiDB"),
+		process("ctl", "TestCtl|TestDriver"),
+		process("kill", "TestKill", seed, "-rounds=8"),
+		process("gc", coreGC),
+		{Name: "backup", Packages: "backup", Run: coreBackup, Args: bin},
+		{Name: "released", Packages: "released", Skip: upgrades, Args: bin},
+		kv("reported", "reported", "-stores 1", bin),
+		kv("raw_v1ttl", "raw batch debug", "-small-files "+withTTL, "-api=v1ttl"),
+		kv("raw_v2", "raw batch debug", "-small-files "+withAPIV2, "-api=v2"),
+		kv("bad", "bad", threeStores),
+		pd("etcd"), pd("http"), pd("handshake"), pd("tso"), pd("region"), pd("gc"), pd("bad"),
+		process("import", "TestImport|TestSplitRegionOnTable"),
+		{Name: "sql_replay", Packages: "sql/recording", Args: bin},
+		{Name: "wire", Packages: "wire"},
+	},
+}, {
+	Name: "sim", About: "the deterministic simulator", Minutes: 4, ColdMinutes: 4,
+	Debian: words("python3"), Targets: words("sim sim-mutants"),
+	Suites: slices.Concat([]Suite{
+		sim("specs", "--specs sim/specs", Alone),
+		sim("seeds", "--from 1 --count 30", Alone),
+		sim("disasters", "--disaster --from 1 --count 9", Alone),
+		sim("beyond_tolerance", "--beyond-tolerance --from 1 --count 4", Alone),
+		sim("twice", "--twice --from 1 --count 4", Alone),
+		{Name: "canary", Command: `"$BIN/sim-mutants" --seeds 200 "raft: votes for a shorter log"`, Load: Alone},
+	},
+		regressionSeeds("--api raw", 150, 205, 329, 370, 397, 1017, 1053, 5197, 100019, 100041, 100084, 200018, 900030,
+			1798012100, 1798014403, 1798043912, 1798045388, 1798050304, 1798058404, 1798067969, 1798074775, 1798076618,
+			1798077099, 1798078927),
+		regressionSeeds("--api txn", 1798350550),
+		regressionSeeds("", 1798365954),
+		regressionSeeds("--disaster", 227, 305)),
+}, {
+	Name: "operator", About: "unit tests of the operator, and the Helm charts", Minutes: 2, ColdMinutes: 4,
+	Paths:  words("operator/ charts/ lib/http/ VERSION"),
+	Unit:   "^operator_",
+	Suites: []Suite{{Name: "charts", Packages: "k8s", Run: "TestCharts"}},
+}, {
+	Name: "tools", About: "the checkers, lint rules, build scripts and benchmark program", Minutes: 2, ColdMinutes: 4,
+	Paths:  words("e2e/tidy/ e2e/sim/ e2e/bench/ e2e/setup/ cmake/ Makefile"),
+	Debian: words("python3"), Targets: servers, GoPrograms: words("bench"),
+	Unit: "^e2e_",
+	Suites: []Suite{
+		{Name: "bench", Load: Core, Command: `"$GO_BIN/bench" --bin "$BIN" --quick --out "$OUT/bench-smoke/1.json" --lines ` +
+			`'^1store/(get/batched|put/unary|ycsb-a)/16$|^1store/txn/(scan|hot-key)/|^sql/(like|top-n)|^tso/one|^heartbeat|^start/empty' ` +
+			`&& "$GO_BIN/bench" report "$OUT/bench-smoke/1.json"`},
+		{Name: "go", Packages: "runner bench sql/suite process/history process/network process/ports process/raw process/chaos process/dataset"},
+		{Name: "build_scripts", Packages: "platforms", Skip: "TestDebian"},
+		{Name: "power_model", Packages: "power", Skip: powerCuts + "|TestReplay"},
+		{Name: "sql_families", Packages: "sql", Run: "TestFamilies"},
+		{Name: "tidy", Command: "python3 -B tidy/tidy_test.py -v"},
+		{Name: "mutant_patches", Command: "python3 -B sim/mutants/patch_test.py -v"},
+	},
+}}
+
+// regressionSeeds once found bugs; `git log --grep SEED` tells which.
+func regressionSeeds(flags string, seeds ...int) (suites []Suite) {
+	for _, n := range seeds {
+		suites = append(suites, sim(fmt.Sprint("seed_", n), fmt.Sprint(flags, " --seed ", n), Core))
+	}
+	return suites
+}
+
+var processGroups = []Group{{
+	Name: "store", About: "the store's features, settings and TLS", Minutes: 5, ColdMinutes: 1,
+	Paths: words("server/ lib/engine/ lib/config/ docs/configuration docs/limits.md"), Targets: servers,
+	Suites: []Suite{
+		process("raftstore", "TestStalled|TestHibernation|TestPoolSizes|TestMerge", "-test.parallel=4").with(Core),
+		process("gc", "TestGarbage", "-test.parallel=5").except(coreGC),
+		process("tls", "TestTLS"),
+		process("space", "TestSpace"),
+		process("hot_spot", "TestHotSpot").with(Core),
+		process("replica_reads", "TestReplicaReads|TestFlashback"),
+		process("shared_locks", "TestSharedLocks"),
+		process("forwarding", "TestForwarding"),
+		process("identity", "TestIdentity|TestAddresses"),
+		process("config", "TestConfig|TestStoreSignals|TestStoreRemoved"),
+		{Name: "limits", Packages: "overload", Run: "TestBounds|TestMemoryLimit", Args: bin, Load: Core},
+	},
+}, {
+	Name: "pd", About: "PD's failover, membership, settings and placement; one test needs root", Minutes: 4, ColdMinutes: 1,
+	Paths: words("pd/ lib/raft lib/pdchannel/ docs/configuration-pd.md"), Debian: words("etcd-client"), Targets: servers,
+	Suites: []Suite{
+		process("placement", "TestPlacementRules|TestZones", "-test.parallel=3"),
+		process("faults", "TestPDMembers|TestPDForce|TestPDQuota|TestPDFull|TestPDFailed|TestDeadConnectionsToPD"),
+		process("kill", "TestPDKill", seed, "-rounds=8"),
+		process("settings", "TestPDSettings|TestPDRegion|TestPDDiagnostics"),
+		pd("ha"),
+	},
+}, {
+	Name: "faults", About: "chaos, power cuts, damaged and full disks; one test needs root", Minutes: 5, ColdMinutes: 1,
+	Paths:   words("server/raftstore/ server/storage/ lib/raft lib/engine/ lib/env/ e2e/shim/ e2e/process/chaos/"),
+	Targets: serversAnd("check-list-append"), GoPrograms: words("process/chaos"),
+	Suites: []Suite{
+		{Name: "power", Packages: "power", Run: powerCuts, Args: bin + seed + "-cuts=5"},
+		process("damaged_table", "TestDamagedTable", "-test.parallel=4"),
+		process("disk", "TestFullDisk|TestFaults|TestOlderCopy"),
+		chaos("chaos", "-minutes 1"),
+		chaos("chaos_txn", "-minutes 1 -load txn"),
+		process("stop", "TestStop").with(Alone),
+	},
+}, {
+	Name: "backup", About: "backups, S3, migration, recovery and encryption; one test needs root", Minutes: 4, ColdMinutes: 1,
+	Paths:   words("client/backup/ server/backup/ server/importer/ pd/recovery/ lib/objstore/ lib/encryption/ docs/lost-"),
+	Targets: servers,
+	Suites:  []Suite{{Name: "backup", Packages: "backup", Skip: coreBackup, Args: bin + "-test.parallel=4", Load: Alone}},
+}, {
+	Name: "bad-input", About: "malformed requests, floods and wrong start-ups", Minutes: 5, ColdMinutes: 2,
+	Paths:   words("lib/rpc/ lib/http/ server/service/ pd/service/"),
+	Targets: serversAnd("rpc-test-server rpc-test-client"),
+	Suites: []Suite{
+		// Without the two cases that wait for the servers' timeouts.
+		{Name: "bad_rows", Packages: "badinput", Skip: "TestSilentSnapshots|TestRows/07", Exec: "env VARIANTS=10 SEED=20", Args: bin, Load: Alone},
+		{Name: "rpc", Packages: "interop/rpc", Skip: otherGRPC, Args: `-server="$BIN/rpc-test-server"`, Load: Alone},
+		process("bad_start", "TestBrokenConfig|TestPortTaken|TestFolderInUse|TestForeignFolder"),
+	},
+}, {
+	Name: "upgrade", About: "upgrading from the last release under load, and going back", Minutes: 3, ColdMinutes: 11,
+	Paths:   words("proto/ server/codec/ server/raftstore/apply/ lib/raftlog/ lib/base/cluster_format pd/cluster/ pd/meta/"),
+	Targets: servers, Prepare: []string{"e2e/setup/release last"},
+	Suites: []Suite{{Name: "upgrade", Packages: "released", Run: "Upgrade", Skip: "TestFirstRelease",
+		Args: bin + `-old-bin="$(../setup/release last)"`}},
+}, {
+	Name: "upgrade-first", About: "upgrading from the first release", Minutes: 2, ColdMinutes: 8,
+	Targets: servers, Prepare: []string{"e2e/setup/release first"},
+	Suites: []Suite{{Name: "upgrade", Packages: "released", Run: "TestFirstRelease",
+		Args: bin + `-first-bin="$(../setup/release first)"`}},
+}}
+
+// withRust starts a command with Cargo on its PATH.
+const withRust = `eval "$("$ROOT/e2e/setup/toolchains" rust)" && `
+
+var clientGroups = []Group{{
+	Name: "clients", About: "the Rust, Java and Python clients, their gRPC stacks and the manual's examples", Minutes: 5, ColdMinutes: 6,
+	Paths:   words("server/service/ server/storage/ lib/rpc/ client/package/ e2e/interop/ docs/clients.md"),
+	Debian:  words("curl default-jdk-headless maven python3 python3-pip python3-venv"),
+	Targets: serversAnd("rpc-test-server"),
+	Prepare: []string{withRust + "cd e2e/interop && for client in rust java python rpc/{rust,java,core}; do ./install $client || exit; done"},
+	Suites: []Suite{
+		{Name: "examples", Cluster: "-stores 1", Command: withRust + `cd interop/readme && ./readme.py --pd @PD --build "$OUT"`, Load: Core},
+		{Name: "clients", Packages: "interop", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
+		{Name: "grpc", Packages: "interop/rpc", Run: otherGRPC, Exec: withRust, Args: `-server="$BIN/rpc-test-server"`},
+		{Name: "java_deadlines", Cluster: "-stores 3", Command: `cd interop/java && ./deadlines @PD "$BIN"`, Load: Alone},
+	},
+}, {
+	Name: "apps", About: "the C++ driver, JuiceFS, go-ycsb and etcdctl", Minutes: 2, ColdMinutes: 4,
+	Paths:  words("client/ pd/service/etcd/ e2e/interop/"),
+	Debian: words("etcd-client"), Targets: serversAnd("driver-test txn-driver-test"), GoPrograms: words("interop/ycsb"),
+	Suites: []Suite{
+		{Name: "juicefs", Packages: "interop/juicefs", Args: "-pd=@PD", Load: Core, Cluster: `-stores 3 -store-config "
+			coprocessor.region-max-keys = 1500
+			coprocessor.region-split-keys = 1000
+			coprocessor.region-max-size = '192KiB'
+			coprocessor.region-split-size = '128KiB'
+			raftstore.split-region-check-tick-interval = '200ms'"`},
+		process("txn_driver", "TestTxnDriver$"),
+		{Name: "ycsb", Cluster: "-stores 3", Command: `"$GO_BIN/ycsb" -pd @PD`},
+		// Workloads A and E hold every kind of request that the others send.
+		{Name: "ycsb_v2", Cluster: withAPIV2, Command: `"$GO_BIN/ycsb" -v2 -workload ae -pd @PD`},
+		{Name: "driver_v1", Cluster: "-stores 3 -split driver/5", Command: `"$BIN/driver-test" v1 @PD`},
+		{Name: "driver_v1ttl", Cluster: withTTL, Command: `"$BIN/driver-test" v1ttl @PD`},
+		{Name: "driver_v2", Cluster: withAPIV2, Command: `"$BIN/driver-test" v2 @PD`},
+		{Name: "etcdctl", Cluster: "-stores 1", Command: "cd interop/etcdctl && ./run @PD"},
+	},
+}, {
+	Name: "tidb", About: "a first query through the TiDB at TIDB_SERVER=path", Minutes: 1, ColdMinutes: 1,
+	Paths: words("server/coprocessor/"), Targets: servers,
+	Suites: []Suite{
+		{Name: "smoke", Packages: "sql", Run: "TestSmoke", Args: bin},
+		process("playground", "TestPlaygroundWithTiDB"),
+	},
+}}
+
+var sanitizerGroups = []Group{{
+	Name: "sanitizers", About: "unit tests of the libraries and the store under ASan and UBSan", Minutes: 4, ColdMinutes: 9,
+	Paths: words("lib/ server/ cmake/"), Debian: clang, Preset: "asan",
+	Unit: "^(proto|lib|raft|server)_",
+}, {
+	Name: "sanitizers-rest", About: "the same for PD, the client, the operator and the simulator", Minutes: 4, ColdMinutes: 10,
+	Paths: words("pd/ client/ operator/"), Debian: clang, Preset: "asan",
+	Unit: "^(pd|client|operator|e2e)_",
+}, {
+	Name: "fuzz", About: "every fuzz target's corpus, and ten seconds of libFuzzer on each", Minutes: 3, ColdMinutes: 9,
+	Paths:  words("e2e/fuzz/ lib/rpc/ lib/http/ lib/config/ server/codec/ server/service/ server/coprocessor/ pd/service/"),
+	Debian: clang, Preset: "asan", Targets: words("fuzzers"),
+	Unit:   "^fuzz_",
+	Suites: []Suite{{Name: "libfuzzer", Command: `FUZZ_SEED=1 fuzz/run "$OUT" 10`, Load: Alone}},
+}}

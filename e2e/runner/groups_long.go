@@ -1,0 +1,73 @@
+package main
+
+import (
+	"fmt"
+	"time"
+)
+
+// longGroups are the long forms, and what needs a large disk or a build from nothing.
+func longGroups() []Group {
+	groups := []Group{{
+		Name: "long-faults", About: "long forms of the kill loops, chaos, power cuts and bad input", Minutes: 30, ColdMinutes: 2,
+		Debian: words("etcd-client"), Targets: serversAnd("txn-driver-test"), GoPrograms: words("process/chaos"),
+		Suites: []Suite{
+			chaos("chaos", "-minutes 10"),
+			process("kill", "TestKill|TestPDKill", seed).with(Core),
+			{Name: "power", Packages: "power", Run: powerCuts, Args: bin + seed + "-cuts=25", Load: Core},
+			process("txn_driver", "TestTxnDriverLong").with(Core),
+			{Name: "bad_rows", Packages: "badinput", Exec: "env VARIANTS=100 SEED=20", Args: bin, Load: Alone},
+		},
+	}, {
+		Name: "long-sim", About: "more simulator seeds, and RocksDB against its double", Minutes: 20, ColdMinutes: 8,
+		Debian: words("python3"), Targets: words("sim lib_engine_conformance_test"),
+		Unit: "^fuzz_",
+		Suites: []Suite{
+			sim("seeds", "--from 1 --count 200", Alone),
+			sim("disasters", "--disaster --from 1 --count 100", Alone),
+			sim("beyond_tolerance", "--beyond-tolerance --from 1 --count 20", Alone),
+			differential(1000), differential(2000),
+		},
+	}, {
+		Name: "long-fuzz", About: "a minute of libFuzzer on each target", Minutes: 9, ColdMinutes: 9,
+		Debian: clang, Preset: "asan", Targets: words("fuzzers"),
+		Suites: []Suite{{Name: "libfuzzer", Command: `fuzz/run "$OUT" 60`}},
+	}, {
+		Name: "tsan", About: "all unit tests under ThreadSanitizer", Minutes: 10, ColdMinutes: 20,
+		Debian: words("python3"), Preset: "tsan", Unit: ".",
+	}, {
+		Name: "no-unity", About: "that every source compiles by itself", Minutes: 1, ColdMinutes: 40,
+		Debian: words("python3"),
+		Suites: []Suite{{Name: "build", Command: "../cmake/build debug all"}},
+	}, {
+		Name: "overload", About: "servers at four times their capacity", Minutes: 10, ColdMinutes: 1,
+		Targets: servers,
+		Suites:  []Suite{{Name: "overload", Packages: "overload", Run: "TestStore|TestPD|TestSlowReaders", Args: bin}},
+	}, {
+		Name: "large", About: "4 GiB in each of three stores; needs 34 GiB of disk", Minutes: 25, ColdMinutes: 1,
+		Targets: servers,
+		Suites:  []Suite{{Name: "large", Packages: "large", Args: bin}},
+	}, {
+		Name: "sql", About: "all SQL tests, through the TiDB at TIDB_SERVER=path", Minutes: 60, ColdMinutes: 1,
+		Targets: servers,
+		Suites:  []Suite{{Name: "sql", Packages: "sql", Skip: "TestRecord", Args: bin}},
+	}, {
+		Name: "platforms", About: "the README's commands in bare roots of Debian 12 and 13; needs root", Minutes: 50, ColdMinutes: 3,
+		Suites: []Suite{
+			{Name: "debian12", Packages: "platforms", Run: "TestDebian12", Load: Alone},
+			{Name: "debian13", Packages: "platforms", Run: "TestDebian13", Load: Alone},
+			process("install", "TestInstallFromClone", "-install-from-clone").with(Alone),
+		},
+	}}
+	for i, g := range groups {
+		groups[i].Long = true
+		for j := range g.Suites {
+			g.Suites[j].Timeout = 4 * time.Duration(g.Minutes+g.ColdMinutes) * time.Minute
+		}
+	}
+	return groups
+}
+
+func differential(seed int) Suite {
+	return Suite{Name: fmt.Sprint("engine_", seed), Load: Core, Command: fmt.Sprintf(`TIKV_SEED=%d TIKV_DIFFERENTIAL_OPS=5000000 `+
+		`"$OUT/test/lib_engine_conformance_test" --gtest_filter=DifferentialTest.RocksAndMemAgree`, seed)}
+}
