@@ -38,6 +38,13 @@ func checkInstalled(t *testing.T, prefix string) {
 	require.Equal(t, "world\n", mustRun(t, prefix, ctlPath(), pd, "raw", "get", "hello"))
 	p.interrupt(t)
 
+	version, err := os.ReadFile("../../VERSION")
+	require.NoError(t, err)
+	for _, program := range []string{"tikv-server", "pd-server", "tikv-ctl", "kubectl-tikv"} {
+		out := mustRun(t, prefix, "bin/"+program, "--version")
+		require.Contains(t, out, strings.TrimSpace(string(version)))
+		require.Regexp(t, `(commit|Hash:) +[0-9a-f]{12}\b`, out)
+	}
 	for _, server := range []string{"tikv-server", "pd-server"} {
 		unit, err := os.ReadFile(filepath.Join(prefix, "lib/systemd/system", server+".service"))
 		require.NoError(t, err)
