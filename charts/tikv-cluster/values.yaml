@@ -1,8 +1,12 @@
+global:
+  # The registry of all images, as given to `make push`.  Both charts take this value.
+  imageRegistry: ""
+
 # The spec of the TikvCluster; `kubectl explain tikvcluster.spec` documents every field.
 cluster:
   # Empty: the chart's appVersion.
   version: ""
-  # Image registry, like image.registry in the operator's chart.
+  # Prefix of image names, as in localhost/tikv-server.  Any other value overrides global.imageRegistry.
   registry: localhost
   # `helm install` gives PD and the stores the resources shown below, unless their values set resources,
   # memory-usage-limit or block-cache.  `helm upgrade` keeps what a release has.  `helm template`, which Argo CD

@@ -1,9 +1,13 @@
+global:
+  # The registry of all images, as given to `make push`.  Both charts take this value.
+  imageRegistry: ""
+
 # One replica is active; the others are on standby.
 replicas: 2
 
 image:
-  # Prefix of image names, as in localhost/tikv-operator:0.1.0.  With crds.create, it is also the default
-  # registry of new clusters.  The tikv-cluster chart sets its own.
+  # Prefix of image names, as in localhost/tikv-operator.  Any other value overrides global.imageRegistry.
+  # With crds.create, the operator's registry is also the default of new TikvClusters.
   registry: localhost
   # Empty: the chart's appVersion.
   tag: ""

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
 	"gopkg.in/yaml.v3"
 )
 
@@ -21,13 +22,23 @@ var (
 
 const charts = "../../charts/"
 
+// helmPath is the test bed's Helm or, without -programs, the one that components/tool finds.
+func helmPath(t *testing.T) string {
+	t.Helper()
+	if *programs != "" {
+		return filepath.Join(*programs, "helm")
+	}
+	find := exec.Command("components/tool", "helm")
+	find.Stderr = os.Stderr
+	path, err := find.Output()
+	require.NoError(t, err)
+	return strings.TrimSpace(string(path))
+}
+
 // helm runs without a cluster.
 func helm(t *testing.T, args ...string) string {
 	t.Helper()
-	if *programs == "" {
-		t.Skip("without -programs there is no helm")
-	}
-	out, err := exec.Command(filepath.Join(*programs, "helm"), args...).CombinedOutput()
+	out, err := exec.Command(helmPath(t), args...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("helm %v: %v\n%s", args, err, out)
 	}
@@ -79,7 +90,7 @@ func TestChartsRender(t *testing.T) {
 	for name, args := range cases {
 		t.Run(name, func(t *testing.T) {
 			args := append([]string{"template", "release", charts + args[0], "--namespace=here", "--kube-version=1.34.0"}, args[1:]...)
-			matchGolden(t, filepath.Join("testdata", name+".yaml"), helm(t, args...))
+			matchGolden(t, filepath.Join("testdata", name+".yaml"), strings.ReplaceAll(helm(t, args...), version, "VERSION"))
 		})
 	}
 }
@@ -128,18 +139,26 @@ func TestChartsBringDashboardsAndAlerts(t *testing.T) {
 	}
 }
 
-// Clusters that name no registry take their images from where the operator's is.
+// The registry reaches every image, the cluster, and the CRD's default for clusters that name none.
 func TestChartsBringTheRegistry(t *testing.T) {
-	out := helm(t, "template", "release", charts+"tikv-operator", "--kube-version=1.34.0", "--set=image.registry=example.com/tikv")
-	if n := strings.Count(out, "default: example.com/tikv\n"); n != 1 {
-		t.Errorf("%d definitions have it, not one", n)
+	for _, chart := range []struct{ name, ownKey, field, image string }{
+		{"tikv-operator", "image.registry", "default", "tikv-operator"},
+		{"tikv-cluster", "cluster.registry", "registry", "tikv-ctl"},
+	} {
+		for values, registry := range map[string]string{
+			"global=null":                       "localhost",
+			"global.imageRegistry=a.example/kv": "a.example/kv",
+			chart.ownKey + "=b.example":         "b.example",
+			chart.ownKey + "=b.example,global.imageRegistry=a.example/kv": "b.example",
+		} {
+			out := helm(t, "template", "release", charts+chart.name, "--kube-version=1.34.0", "--set="+values)
+			require.Equal(t, 1, strings.Count(out, chart.field+": "+registry+"\n"), "%s with %s", chart.name, values)
+			require.Equal(t, 2, strings.Count(out, "image: "+registry+"/"+chart.image+":"+version+"\n"), "%s with %s", chart.name, values)
+		}
 	}
 }
 
 func TestChartsRefuseUnknownValues(t *testing.T) {
-	if *programs == "" {
-		t.Skip("without -programs there is no helm")
-	}
 	for _, one := range []struct{ chart, setting, key string }{
 		{"tikv-operator", "replica=1", "replica"},
 		{"tikv-cluster", "replica=1", "replica"},
@@ -147,7 +166,7 @@ func TestChartsRefuseUnknownValues(t *testing.T) {
 		{"tikv-cluster", "cluster.pd.storage.storageClassName=fast", "storageClassName"},
 		{"tikv-cluster", "cluster.tikv[0].name=a,cluster.tikv[0].resources.limit.memory=1Gi", "limit"},
 	} {
-		out, err := exec.Command(filepath.Join(*programs, "helm"), "template", charts+one.chart, "--kube-version=1.34.0",
+		out, err := exec.Command(helmPath(t), "template", charts+one.chart, "--kube-version=1.34.0",
 			"--set="+one.setting).CombinedOutput()
 		if err == nil || !strings.Contains(string(out), one.key) {
 			t.Errorf("%s does not refuse %s:\n%s", one.chart, one.setting, out)

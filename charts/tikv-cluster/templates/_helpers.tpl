@@ -11,6 +11,12 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 {{- end }}
 
+{{/* "localhost" counts as unset, and `global` may be missing: --reuse-values brings an older chart's defaults. */}}
+{{- define "cluster.registry" -}}
+{{- $own := .Values.cluster.registry }}
+{{- ternary ((.Values.global).imageRegistry | default $own) $own (eq $own "localhost") }}
+{{- end }}
+
 {{- define "cluster.version" -}}
 {{ .Values.cluster.version | default .Chart.AppVersion }}
 {{- end }}

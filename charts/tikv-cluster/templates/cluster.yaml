@@ -1,4 +1,5 @@
 {{- $spec := set (deepCopy .Values.cluster) "version" (include "cluster.version" .) }}
+{{- $_ := set $spec "registry" (include "cluster.registry" .) }}
 {{- $defaults := include "cluster.defaultResources" . | fromJson }}
 {{- range $group := prepend ($spec.tikv | default list) ($spec.pd | default dict) }}
 {{- $resources := get $defaults ($group.name | default "pd") }}

@@ -24,8 +24,14 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- .Values.serviceAccount.name | default (ternary (include "operator.name" .) "default" .Values.serviceAccount.create) }}
 {{- end }}
 
+{{/* "localhost" counts as unset, and `global` may be missing: --reuse-values brings an older chart's defaults. */}}
+{{- define "operator.registry" -}}
+{{- $own := .Values.image.registry }}
+{{- ternary ((.Values.global).imageRegistry | default $own) $own (eq $own "localhost") }}
+{{- end }}
+
 {{- define "operator.image" -}}
-{{ .Values.image.registry }}/tikv-operator:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{ include "operator.registry" . }}/tikv-operator:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
 
 {{/* What "restricted" of the Pod Security Standards asks for. */}}

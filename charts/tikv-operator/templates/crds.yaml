@@ -4,7 +4,7 @@
 {{- $labels := merge (fromYaml (include "operator.labels" $)) ($crd.metadata.labels | default dict) }}
 {{- if eq $crd.spec.names.kind "TikvCluster" }}
 {{- $spec := (first $crd.spec.versions).schema.openAPIV3Schema.properties.spec }}
-{{- $_ := set $spec.properties.registry "default" $.Values.image.registry }}
+{{- $_ := set $spec.properties.registry "default" (include "operator.registry" $) }}
 {{- end }}
 {{- $keep := dict "helm.sh/resource-policy" "keep" }}
 {{- $_ := set $crd.metadata "labels" $labels }}

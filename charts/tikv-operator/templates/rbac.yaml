@@ -87,6 +87,8 @@ rules:
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: ["", events.k8s.io], resources: [events], verbs: [create, patch]}
+  # For `kubectl-tikv status` in the operator's pod.
+  - {apiGroups: [""], resources: [events], verbs: [list]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $kind }}Binding

@@ -8,11 +8,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-cluster
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: cluster
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-cluster-0.1.0
+    helm.sh/chart: tikv-cluster-VERSION
 spec:
   selector:
     matchLabels: {tikv.org/cluster: release}
@@ -54,11 +54,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-cluster
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: cluster
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-cluster-0.1.0
+    helm.sh/chart: tikv-cluster-VERSION
 spec:
   pd:
     replicas: 3
@@ -71,7 +71,7 @@ spec:
     storage:
       size: 100Gi
   tls: {}
-  version: 0.1.0
+  version: VERSION
 ---
 # Source: tikv-cluster/templates/tests/write-read.yaml
 apiVersion: v1
@@ -82,11 +82,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-cluster
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: test
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-cluster-0.1.0
+    helm.sh/chart: tikv-cluster-VERSION
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation  # `helm test --logs` needs the finished pod.
@@ -100,7 +100,7 @@ spec:
   initContainers:
     - name: write
       args: [raw, put, helm-test, works]
-      image: localhost/tikv-ctl:0.1.0
+      image: localhost/tikv-ctl:VERSION
       env:
         - {name: TIKV_CTL_PD, value: "release-pd.here.svc:2379"}
         - {name: TIKV_CTL_CACERT, value: /tls/ca.crt}
@@ -111,7 +111,7 @@ spec:
   containers:
     - name: read
       args: [raw, get, helm-test]
-      image: localhost/tikv-ctl:0.1.0
+      image: localhost/tikv-ctl:VERSION
       env:
         - {name: TIKV_CTL_PD, value: "release-pd.here.svc:2379"}
         - {name: TIKV_CTL_CACERT, value: /tls/ca.crt}

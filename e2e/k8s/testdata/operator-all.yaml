@@ -8,11 +8,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   maxUnavailable: 1
   selector:
@@ -29,11 +29,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 ---
 # Source: tikv-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -43,11 +43,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -63,11 +63,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [tikv.org]
@@ -84,11 +84,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [tikv-operator], verbs: [get, update, patch]}
@@ -104,11 +104,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 rules:
   - apiGroups: [tikv.org]
     resources: ["tikvclusters","pdgroups","tikvgroups","pdmembers","tikvstores","tikvbackups","tikvbackupschedules"]
@@ -128,6 +128,8 @@ rules:
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: ["", events.k8s.io], resources: [events], verbs: [create, patch]}
+  # For `kubectl-tikv status` in the operator's pod.
+  - {apiGroups: [""], resources: [events], verbs: [list]}
 ---
 # Source: tikv-operator/templates/rbac.yaml
 # Clusters and the resources that they own.
@@ -139,11 +141,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 rules:
   - apiGroups: [tikv.org]
     resources: ["tikvclusters","pdgroups","tikvgroups","pdmembers","tikvstores","tikvbackups","tikvbackupschedules"]
@@ -163,6 +165,8 @@ rules:
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: ["", events.k8s.io], resources: [events], verbs: [create, patch]}
+  # For `kubectl-tikv status` in the operator's pod.
+  - {apiGroups: [""], resources: [events], verbs: [list]}
 ---
 # Source: tikv-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -173,11 +177,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: release-tikv-operator-lease}
 subjects:
   - kind: ServiceAccount
@@ -193,11 +197,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: release-tikv-operator}
 subjects:
   - kind: ServiceAccount
@@ -213,11 +217,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: release-tikv-operator}
 subjects:
   - kind: ServiceAccount
@@ -233,11 +237,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   ipFamilyPolicy: PreferDualStack
   selector:
@@ -255,11 +259,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   replicas: 2
   selector:
@@ -271,11 +275,11 @@ spec:
       labels:
         app.kubernetes.io/name: tikv-operator
         app.kubernetes.io/instance: release
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "VERSION"
         app.kubernetes.io/component: operator
         app.kubernetes.io/part-of: tikv
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: tikv-operator-0.1.0
+        helm.sh/chart: tikv-operator-VERSION
     spec:
       serviceAccountName: release-tikv-operator
       securityContext:
@@ -294,7 +298,7 @@ spec:
               app.kubernetes.io/instance: release
       containers:
         - name: operator
-          image: localhost/tikv-operator:0.1.0
+          image: localhost/tikv-operator:VERSION
           imagePullPolicy: IfNotPresent
           args:
             - --http-addr=[::]:8080  # IPv4 too.
@@ -331,11 +335,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   selector:
     matchLabels:
@@ -355,11 +359,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   namespaceSelector: {matchNames: ["a","b"]}
   selector:
@@ -399,11 +403,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -422,11 +426,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   failurePolicy: Ignore  # Without the definition of TikvClusters, namespaces can still be deleted.
   paramKind: {apiVersion: tikv.org/v1alpha2, kind: TikvCluster}
@@ -448,11 +452,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   failurePolicy: Ignore  # Without the definition of TikvClusters, claims can still be deleted.
   paramKind: {apiVersion: tikv.org/v1alpha2, kind: TikvCluster}
@@ -488,11 +492,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   policyName: release-tikv-operator-deletion
   validationActions: [Deny]
@@ -508,11 +512,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   policyName: release-tikv-operator-deletion-of-namespaces
   validationActions: [Deny]
@@ -529,11 +533,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   policyName: release-tikv-operator-deletion-of-claims
   validationActions: [Deny]
@@ -554,8 +558,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tikv-operator-check
     app.kubernetes.io/part-of: tikv
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: tikv-operator-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: tikv-operator-VERSION
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation  # `helm test --logs` needs the finished pod.
@@ -569,7 +573,7 @@ spec:
     - name: key
   containers:
     - name: check
-      image: localhost/tikv-operator:0.1.0
+      image: localhost/tikv-operator:VERSION
       imagePullPolicy: IfNotPresent
       args:
         - check

@@ -8,11 +8,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   maxUnavailable: 1
   selector:
@@ -29,11 +29,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 ---
 # Source: tikv-operator/templates/rbac.yaml
 # Topology labels of nodes, and whether they are cordoned.
@@ -44,11 +44,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 rules:
   - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch]}
 ---
@@ -61,11 +61,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 rules:
   - apiGroups: [tikv.org]
     resources: ["tikvclusters","pdgroups","tikvgroups","pdmembers","tikvstores","tikvbackups","tikvbackupschedules"]
@@ -85,6 +85,8 @@ rules:
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
   - {apiGroups: ["", events.k8s.io], resources: [events], verbs: [create, patch]}
+  # For `kubectl-tikv status` in the operator's pod.
+  - {apiGroups: [""], resources: [events], verbs: [list]}
 ---
 # Source: tikv-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -94,11 +96,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -114,11 +116,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [tikv.org]
@@ -133,11 +135,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: release-tikv-operator-topology}
 subjects:
   - kind: ServiceAccount
@@ -152,11 +154,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: release-tikv-operator}
 subjects:
   - kind: ServiceAccount
@@ -173,11 +175,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
   - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [tikv-operator], verbs: [get, update, patch]}
@@ -192,11 +194,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: release-tikv-operator-lease}
 subjects:
   - kind: ServiceAccount
@@ -212,11 +214,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   ipFamilyPolicy: PreferDualStack
   selector:
@@ -234,11 +236,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   replicas: 2
   selector:
@@ -250,11 +252,11 @@ spec:
       labels:
         app.kubernetes.io/name: tikv-operator
         app.kubernetes.io/instance: release
-        app.kubernetes.io/version: "0.1.0"
+        app.kubernetes.io/version: "VERSION"
         app.kubernetes.io/component: operator
         app.kubernetes.io/part-of: tikv
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: tikv-operator-0.1.0
+        helm.sh/chart: tikv-operator-VERSION
     spec:
       serviceAccountName: release-tikv-operator
       securityContext:
@@ -272,7 +274,7 @@ spec:
               app.kubernetes.io/instance: release
       containers:
         - name: operator
-          image: localhost/tikv-operator:0.1.0
+          image: localhost/tikv-operator:VERSION
           imagePullPolicy: IfNotPresent
           args:
             - --http-addr=[::]:8080  # IPv4 too.
@@ -306,11 +308,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -329,11 +331,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   failurePolicy: Ignore  # Without the definition of TikvClusters, namespaces can still be deleted.
   paramKind: {apiVersion: tikv.org/v1alpha2, kind: TikvCluster}
@@ -355,11 +357,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   failurePolicy: Ignore  # Without the definition of TikvClusters, claims can still be deleted.
   paramKind: {apiVersion: tikv.org/v1alpha2, kind: TikvCluster}
@@ -395,11 +397,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   policyName: release-tikv-operator-deletion
   validationActions: [Deny]
@@ -412,11 +414,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   policyName: release-tikv-operator-deletion-of-namespaces
   validationActions: [Deny]
@@ -430,11 +432,11 @@ metadata:
   labels:
     app.kubernetes.io/name: tikv-operator
     app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
     app.kubernetes.io/part-of: tikv
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: tikv-operator-0.1.0
+    helm.sh/chart: tikv-operator-VERSION
 spec:
   policyName: release-tikv-operator-deletion-of-claims
   validationActions: [Deny]
@@ -452,8 +454,8 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: tikv-operator-check
     app.kubernetes.io/part-of: tikv
-    app.kubernetes.io/version: 0.1.0
-    helm.sh/chart: tikv-operator-0.1.0
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: tikv-operator-VERSION
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation  # `helm test --logs` needs the finished pod.
@@ -467,7 +469,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: check
-      image: localhost/tikv-operator:0.1.0
+      image: localhost/tikv-operator:VERSION
       imagePullPolicy: IfNotPresent
       args:
         - check

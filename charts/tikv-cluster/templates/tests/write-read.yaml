@@ -1,5 +1,5 @@
 {{- define "cluster.try" -}}
-image: {{ .Values.cluster.registry }}/tikv-ctl:{{ include "cluster.version" . }}
+image: {{ include "cluster.registry" . }}/tikv-ctl:{{ include "cluster.version" . }}
 env:
   - {name: TIKV_CTL_PD, value: "{{ .Release.Name }}-pd.{{ .Release.Namespace }}.svc:2379"}
   {{- if include "cluster.clientSecret" . }}

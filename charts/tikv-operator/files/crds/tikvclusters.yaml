@@ -409,6 +409,7 @@ spec:
                 pdAddress: {type: string, description: PD address for clients.}
                 externalAddress: {type: string, description: PD address for clients outside Kubernetes.}
                 version: {type: string, description: Version that all instances are running.}
+                clusterFormat: {type: integer, description: Cluster format that PD last reported. Versions that do not understand it are refused.}
                 pd:
                   description: The PD members.
                   type: object
