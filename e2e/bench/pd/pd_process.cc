@@ -1,9 +1,7 @@
 #include "e2e/bench/pd/pd_process.h"
 
 #include <fmt/core.h>
-#include <netinet/in.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -14,34 +12,17 @@
 #include <vector>
 
 #include "lib/base/check.h"
+#include "lib/base/testing_ports.h"
 
 namespace tikv::bench {
-namespace {
-
-// The port stays taken until the caller closes `*fd`.
-std::string FreeAddress(int* fd) {
-  *fd = socket(AF_INET, SOCK_STREAM, 0);
-  sockaddr_in address{};
-  address.sin_family = AF_INET;
-  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-  socklen_t size = sizeof(address);
-  CHECK(bind(*fd, reinterpret_cast<sockaddr*>(&address), size) == 0);
-  CHECK(getsockname(*fd, reinterpret_cast<sockaddr*>(&address), &size) == 0);
-  return fmt::format("127.0.0.1:{}", ntohs(address.sin_port));
-}
-
-}  // namespace
 
 PdProcess::PdProcess(std::string program, const std::string& config)
     : program_(std::move(program)),
       folder_(std::filesystem::temp_directory_path() / "pd-size-XXXXXX") {
   CHECK(mkdtemp(folder_.data()) != nullptr) << "cannot create " << folder_;
   std::ofstream(folder_ + "/pd.toml") << config << "[log]\nlevel = \"error\"\n";
-  int client = -1, peer = -1;
-  address_ = FreeAddress(&client);
-  peer_address_ = FreeAddress(&peer);
-  close(client);
-  close(peer);
+  address_ = ReserveTestAddress();
+  peer_address_ = ReserveTestAddress();
   Start();
 }
 

@@ -10,18 +10,16 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"e2e/process/network"
+	"e2e/process/ports"
 )
 
 // NoLoadSplit is store configuration for those who keep sending to a region that they looked up once.
@@ -45,6 +43,10 @@ type Options struct {
 	Network *network.Network
 	// Prepare, if not nil, sees every server before it starts for the first time.
 	Prepare func(*Process)
+	// NextAddr, if not nil, chooses addresses instead of FreeAddr.
+	NextAddr func() (string, error)
+	// Upstream: the stores may be the original ones, which need not serve /ready.
+	Upstream bool
 }
 
 // Cluster is a running set of servers.
@@ -128,7 +130,7 @@ func (c *Cluster) AddStore(n int) (*Process, error) {
 		return nil, err
 	}
 	c.prepare(p)
-	status, err := FreeAddr()
+	status, err := c.nextAddr()
 	if err != nil {
 		return nil, err
 	}
@@ -183,7 +185,7 @@ func (c *Cluster) WaitReady(ctx context.Context) error {
 				return fmt.Errorf("%s is %q", p.Name, state)
 			}
 			// PD takes a store that was away for a moment for Up all the time.
-			if _, err := c.fetch(p.Addrs[1], "/ready"); err != nil {
+			if _, err := c.fetch(p.Addrs[1], "/ready"); err != nil && !c.Opts.Upstream {
 				return fmt.Errorf("%s is not ready: %w", p.Name, err)
 			}
 		}
@@ -375,7 +377,7 @@ func (c *Cluster) operate(body string) error {
 func (c *Cluster) Stop() error {
 	var errs []error
 	for _, p := range append(append([]*Process{}, c.Stores...), c.PDs...) {
-		errs = append(errs, p.Stop(20*time.Second))
+		errs = append(errs, p.Stop(HangGuard))
 	}
 	return errors.Join(errs...)
 }
@@ -419,13 +421,13 @@ func Poll(ctx context.Context, what string, f func() error) error {
 // reserve finds n ports for p, and puts proxies before them when there is a network.
 func (c *Cluster) reserve(p *Process, n int) error {
 	for range n {
-		listen, err := FreeAddr()
+		listen, err := c.nextAddr()
 		if err != nil {
 			return err
 		}
 		front := listen
 		if c.Opts.Network != nil {
-			if front, err = FreeAddr(); err != nil {
+			if front, err = c.nextAddr(); err != nil {
 				return err
 			}
 			if err := c.Opts.Network.Expose(p.Name, front, listen); err != nil {
@@ -438,25 +440,14 @@ func (c *Cluster) reserve(p *Process, n int) error {
 	return os.MkdirAll(p.dir, 0o755)
 }
 
-// Ports are tried in a shuffled order, so that parallel tests in one process never get the same one.
-var (
-	portOrder  = rand.Perm(20_000)
-	portsTried atomic.Int64
-)
+// FreeAddr reserves a loopback port until this process ends.
+func FreeAddr() (string, error) { return ports.Addr() }
 
-// FreeAddr finds a loopback port that nobody uses.  It avoids the ports that connections are given:
-// one of them would be taken while a server is down between two runs.
-func FreeAddr() (string, error) {
-	var last error
-	for range 100 {
-		addr := fmt.Sprintf("127.0.0.1:%d", 10_000+portOrder[int(portsTried.Add(1))%len(portOrder)])
-		l, err := net.Listen("tcp", addr)
-		if err == nil {
-			return addr, l.Close()
-		}
-		last = err
+func (c *Cluster) nextAddr() (string, error) {
+	if c.Opts.NextAddr != nil {
+		return c.Opts.NextAddr()
 	}
-	return "", last
+	return FreeAddr()
 }
 
 func writeFile(path, text string) error {

@@ -22,7 +22,7 @@ func (p *Process) Fault(format string, args ...any) (string, error) {
 	command := fmt.Sprintf(format, args...)
 	var conn net.Conn
 	var err error
-	for deadline := time.Now().Add(5 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(HangGuard); ; time.Sleep(5 * time.Millisecond) {
 		if conn, err = net.Dial("unix", p.faultSocket()); err == nil {
 			break
 		}
@@ -31,7 +31,7 @@ func (p *Process) Fault(format string, args ...any) (string, error) {
 		}
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(5 * time.Second))
+	conn.SetDeadline(time.Now().Add(HangGuard))
 	if _, err := fmt.Fprintln(conn, command); err != nil {
 		return "", err
 	}

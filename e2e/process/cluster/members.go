@@ -45,6 +45,9 @@ func (p *Process) DataDir() string { return filepath.Join(p.dir, "data") }
 // UseBinaries makes runs to come use the program of the same name in another folder.
 func (p *Process) UseBinaries(folder string) { p.bin = filepath.Join(folder, filepath.Base(p.bin)) }
 
+// UseProgram makes runs to come use the program at this path.
+func (p *Process) UseProgram(path string) { p.bin = path }
+
 // EditConfig replaces a text in the configuration file of runs to come.
 func (p *Process) EditConfig(old, new string) error {
 	config := p.Read("config.toml")

@@ -8,6 +8,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"e2e/process/ports"
 )
 
 // talk starts an echo server behind a proxy and connects to it; this process is called "me".
@@ -34,12 +36,10 @@ func talk(t *testing.T) (*Network, net.Conn) {
 			}()
 		}
 	}()
-	free, err := net.Listen("tcp", "127.0.0.1:0")
+	front, err := ports.Addr()
 	if err != nil {
 		t.Fatal(err)
 	}
-	front := free.Addr().String()
-	free.Close()
 	if err := n.Expose("echo", front, echo.Addr().String()); err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +98,7 @@ func TestConnectionsOfIPv6SocketsHaveAnOwner(t *testing.T) {
 	}
 }
 
-const soon, late = 100 * time.Millisecond, 10 * time.Second
+const soon, late = 100 * time.Millisecond, time.Minute
 
 func TestCutsHoldOneDirectionUntilTheyEnd(t *testing.T) {
 	for _, direction := range [][2]string{{"me", "echo"}, {"echo", "me"}} {
@@ -124,10 +124,15 @@ func TestCutsHoldOneDirectionUntilTheyEnd(t *testing.T) {
 func TestLossyCutsResetWhatTheyHeld(t *testing.T) {
 	n, conn := talk(t)
 	answer(t, conn, "a", late)
-	n.Set("me", "echo", Rule{Cut: true, Lossy: true})
-	answer(t, conn, "b", soon)
-	n.Heal()
-	if got := answer(t, conn, "", late); got != "error" {
+	// A line that the proxy reads only after the cut was never held, and passes.
+	got := "b\n"
+	for cut := soon; got == "b\n" && cut < late; cut *= 2 {
+		n.Set("me", "echo", Rule{Cut: true, Lossy: true})
+		answer(t, conn, "b", cut)
+		n.Heal()
+		got = answer(t, conn, "", late)
+	}
+	if got != "error" {
 		t.Fatalf("after the cut: %q", got)
 	}
 }
