@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"conformance/internal/kvtest"
+	"e2e/conformance/internal/kvtest"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"

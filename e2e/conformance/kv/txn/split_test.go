@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"conformance/internal/kvtest"
+	"e2e/conformance/internal/kvtest"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 )
