@@ -9,17 +9,19 @@ x-server: &server
 
 x-pd: &pd
   <<: *server
-  image: ${REGISTRY:-localhost}/pd-server:${VERSION:-0.1.0}
+  image: ${REGISTRY:-localhost}/pd-server:${VERSION:-0.2.0}
   configs: [{source: pd, target: /etc/pd.toml}]
 
 x-store: &store
   <<: *server
-  image: ${REGISTRY:-localhost}/tikv-server:${VERSION:-0.1.0}
+  image: ${REGISTRY:-localhost}/tikv-server:${VERSION:-0.2.0}
   configs: [{source: tikv, target: /etc/tikv.toml}]
 
 services:
+  # One service builds each image; several builds of one tag would collide.
   pd-1:
     <<: *pd
+    build: {context: .., target: pd-server, args: &build-args [BASE_IMAGE, JOBS, ROCKSDB_ARCHIVE]}
     command: [--config=/etc/pd.toml, --name=pd-1, --advertise-client-urls=http://pd-1:2379, --advertise-peer-urls=http://pd-1:2380]
     volumes: [pd-1:/data]
     ports: [127.0.0.1:2379:2379]
@@ -34,6 +36,7 @@ services:
 
   tikv-1:
     <<: *store
+    build: {context: .., target: tikv-server, args: *build-args}
     command: [--config=/etc/tikv.toml, --advertise-addr=tikv-1:20160, --advertise-status-addr=tikv-1:20180]
     volumes: [tikv-1:/data]
   tikv-2:
@@ -55,7 +58,8 @@ services:
 
   # docker compose run --rm ctl cluster
   ctl:
-    image: ${REGISTRY:-localhost}/tikv-ctl:${VERSION:-0.1.0}
+    image: ${REGISTRY:-localhost}/tikv-ctl:${VERSION:-0.2.0}
+    build: {context: .., target: tikv-ctl, args: *build-args}
     entrypoint: [/usr/bin/tikv-ctl, "--pd=pd-1:2379,pd-2:2379,pd-3:2379"]
     profiles: [tools]
 

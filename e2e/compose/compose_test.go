@@ -20,6 +20,7 @@ import (
 
 	"github.com/compose-spec/compose-go/v2/cli"
 	"github.com/compose-spec/compose-go/v2/types"
+	"github.com/stretchr/testify/require"
 )
 
 var bin = flag.String("bin", "../../build/release/bin", "folder of the servers")
@@ -94,6 +95,30 @@ func write(t *testing.T, path, text string) {
 	}
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// Each image of ours is built by one service, from a stage that the Dockerfile has, under this tree's version.
+func TestComposeBuildsTheImages(t *testing.T) {
+	text, err := os.ReadFile("../../VERSION")
+	require.NoError(t, err)
+	version := strings.TrimSpace(string(text))
+	services, builds := read(t).Services, map[string]int{}
+	for _, service := range services {
+		if service.Build == nil {
+			continue
+		}
+		builds[service.Image]++
+		require.Equal(t, "localhost/"+service.Build.Target+":"+version, service.Image)
+		dockerfile, err := os.ReadFile(filepath.Join(service.Build.Context, service.Build.Dockerfile))
+		require.NoError(t, err)
+		require.Contains(t, string(dockerfile), " AS "+service.Build.Target+"\n")
+		require.Contains(t, string(dockerfile), "\nARG VERSION="+version+"\n")
+	}
+	for name, service := range services {
+		if strings.HasPrefix(service.Image, "localhost/") {
+			require.Equal(t, 1, builds[service.Image], "builds of the image of %s", name)
+		}
 	}
 }
 

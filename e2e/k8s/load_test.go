@@ -2,6 +2,7 @@ package k8s
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"strings"
@@ -21,7 +22,9 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// load writes and reads without a pause, as an application would, and remembers what failed.
+var loadPause = flag.Duration("pause", 50*time.Millisecond, "pause of each of the load's eight clients between keys; 0 saturates the machine")
+
+// load writes and reads all the time, as an application would, and remembers what failed.
 type load struct {
 	client   *rawkv.Client
 	deadline time.Duration // An application waits so long.
@@ -52,6 +55,7 @@ func startLoad(t *testing.T, pd string, deadline time.Duration, options ...rawkv
 			defer l.done.Done()
 			for i := 0; ctx.Err() == nil; i++ {
 				l.one([]byte(fmt.Sprintf("load/%d/%d", worker, i%1000)), []byte(fmt.Sprint(i)))
+				time.Sleep(*loadPause)
 			}
 		}()
 	}

@@ -67,12 +67,9 @@ func edit(spec string) string {
 	return fmt.Sprintf("kubectl patch tikvcluster/basic --type=merge -p '{\"spec\": %s}'", spec)
 }
 
-// usePlugin puts kubectl-tikv into the path.
+// usePlugin puts the kubectl-tikv of the operator's image into the path.
 func (k *kubernetes) usePlugin() {
-	folder, err := filepath.Abs("../../build/release/bin")
-	if err != nil {
-		k.Fatal(err)
-	}
+	folder := filepath.Join(filepath.Dir(*images), "tikv-operator/rootfs/usr/bin")
 	k.Setenv("PATH", folder+":"+os.Getenv("PATH"))
 }
 
@@ -130,12 +127,12 @@ func (k *kubernetes) upgrade() {
 	for _, node := range k.Nodes {
 		for _, program := range []string{"pd-server", "tikv-server"} {
 			image := "localhost/" + program
-			if out, err := node.Command(k.ctx, "ctr", "-n", "k8s.io", "images", "tag", image+":0.1.0", image+":0.1.1").CombinedOutput(); err != nil {
+			if out, err := node.Command(k.ctx, "ctr", "-n", "k8s.io", "images", "tag", image+":"+version, image+":"+nextPatch).CombinedOutput(); err != nil {
 				k.Fatalf("%v: %s", err, out)
 			}
 		}
 	}
-	k.sh(edit(`{"version": "0.1.1"}`))
+	k.sh(edit(`{"version": "` + nextPatch + `"}`))
 	k.until("all pods with the new version", func() error {
 		var pods struct {
 			Items []struct {
@@ -145,7 +142,7 @@ func (k *kubernetes) upgrade() {
 		}
 		err := k.Get(podsPath, &pods)
 		for _, pod := range pods.Items {
-			if image := pod.Spec.Containers[0].Image; err == nil && !strings.HasSuffix(image, ":0.1.1") {
+			if image := pod.Spec.Containers[0].Image; err == nil && !strings.HasSuffix(image, ":"+nextPatch) {
 				err = fmt.Errorf("%s has %s", pod.Metadata.Name, image)
 			}
 		}

@@ -38,11 +38,7 @@ func TestManagedCloud(t *testing.T) {
 		o.Nodes, o.IPFamily, o.ExternalDomain = 2, testbed.DualStack, "kv.example"
 		o.PrivateRegistry, o.AssignUIDs = true, true
 	})
-	k.sh("kubectl create namespace tikv-operator")
-	for _, namespace := range []string{"tikv-operator", "default"} {
-		k.sh(fmt.Sprintf("kubectl create secret docker-registry registry --namespace=%s --docker-server=%s "+
-			"--docker-username=%s --docker-password=%s", namespace, testbed.Registry, testbed.RegistryUser, testbed.RegistryPassword))
-	}
+	k.createPullSecrets()
 	k.installCharts(",arbitraryUID=true,imagePullSecrets[0].name=registry,image.registry="+testbed.Registry, cloudValues)
 	for _, pod := range []string{"pod/basic-pd-0", "pod/basic-tikv-0"} {
 		k.expectField(pod, ".spec.securityContext.runAsUser", fmt.Sprint(testbed.AssignedUID))

@@ -7,7 +7,7 @@ import (
 
 // A new cluster, or a change of the one called "still".
 func tikvCluster(metadata, spec string) string {
-	return fmt.Sprintf("{apiVersion: tikv.org/v1alpha2, kind: TikvCluster, metadata: {%s}, spec: {version: 0.1.0, %s}}", metadata, spec)
+	return fmt.Sprintf("{apiVersion: tikv.org/v1alpha2, kind: TikvCluster, metadata: {%s}, spec: {version: %s, %s}}", metadata, version, spec)
 }
 
 var refusedClusters = []struct{ metadata, spec, why string }{

@@ -7,32 +7,45 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
-var releasedBin = flag.String("released-bin", "", "folder with the first release's programs, tikv-operator among them")
+var (
+	releasedBin    = flag.String("released-bin", "", "folder with a release's programs, tikv-operator among them")
+	releasedCommit = flag.String("released-commit", "f95588e7", "the commit of -released-bin; d3736cc is the first release")
+)
 
-// TestFromRelease upgrades the first release's operator, which must restart nothing, and then its servers.
+// TestFromRelease upgrades a release's operator, which must restart nothing and go on serving that release's
+// manifest, and then its servers.
 func TestFromRelease(t *testing.T) {
 	if *releasedBin == "" {
 		t.Skip("needs -released-bin")
 	}
+	bin, err := filepath.Abs(*releasedBin)
+	require.NoError(t, err)
 	k := startKubernetes(t, 20*time.Minute)
 	old := t.TempDir()
-	k.sh("git archive d3736cc charts | tar -x -C " + old)
-	k.sh("deploy/images --version 0.0.9 --bin " + *releasedBin + " --out " + old + " pd-server tikv-server tikv-operator")
+	k.sh("git -c safe.directory=\"$PWD\" archive " + *releasedCommit + " | tar -x -C " + old)
+	k.sh(old + "/deploy/images --bin " + bin + " --out " + old + " pd-server tikv-server tikv-operator")
+	released := strings.TrimSpace(k.sh("sed -n 's/^appVersion: //p' " + old + "/charts/tikv-operator/Chart.yaml"))
+	require.NotEqual(t, version, released, "the release's images would replace this tree's")
+	manifest := strings.Replace(threeMembers, version, released, 1)
 	archives, err := filepath.Glob(filepath.Join(old, "*.tar"))
 	k.check(err)
 	k.check(k.Load(k.ctx, archives...))
 	const namespace = " --namespace=tikv-operator --create-namespace --wait"
-	k.sh("helm install tikv-operator " + old + "/charts/tikv-operator --set image.tag=0.0.9" + namespace)
-	k.sh(strings.Replace(threeMembers, "0.1.0", "0.0.9", 1))
+	k.sh("helm install tikv-operator " + old + "/charts/tikv-operator" + namespace)
+	k.sh(manifest)
 	k.withClient(pdAddress, putMarker)
 	before := k.mustPods()
 	watched := k.watchSafety()
 	load := startLoad(t, pdAddress, 15*time.Second)
 
 	// With the old release's values, which lack the new keys.
-	k.sh("helm upgrade tikv-operator charts/tikv-operator --reuse-values --set image.tag=0.1.0" + namespace)
+	k.sh("helm upgrade tikv-operator charts/tikv-operator --reuse-values" + namespace)
+	require.Contains(t, k.sh("kubectl exec --namespace=tikv-operator deployment/tikv-operator -- tikv-operator --version"), version)
+	k.sh(manifest)
 	k.sh("kubectl wait tikvcluster/basic --for=condition=ReplicasColocated=false --timeout=2m")
 	k.sh("kubectl wait pvc --all --timeout=1m --for=jsonpath='{.metadata.annotations.kustomize\\.toolkit\\.fluxcd\\.io/prune}'=disabled")
 	k.restOperator(time.Minute)
@@ -44,10 +57,30 @@ func TestFromRelease(t *testing.T) {
 	t.Log("an old server in a new pod")
 	k.sh("kubectl delete pod basic-tikv-0; kubectl wait pod/basic-tikv-0 --for=create --timeout=1m")
 	k.sh("kubectl wait pod/basic-tikv-0 --for=condition=Ready --timeout=2m")
-	k.sh(edit(`{"version": "0.1.0"}`))
-	k.sh("kubectl wait tikvcluster/basic --for=jsonpath='{.status.version}'=0.1.0 --timeout=10m")
-	k.stores(3)
+
+	t.Log("a new store of the old version")
+	k.sh("kubectl scale tikvgroup/basic-tikv --replicas=4")
+	k.stores(4)
+	k.expectField("tikvcluster/basic", ".status.version", released)
+	k.expectServers(released)
+
+	k.sh(edit(`{"version": "` + version + `"}`))
+	k.sh("kubectl wait tikvcluster/basic --for=jsonpath='{.status.version}'=" + version + " --timeout=10m")
+	k.stores(4)
+	k.expectServers(version)
 	load.stop(t)
 	watched()
 	k.withClient(pdAddress, getMarker)
+}
+
+// expectServers asks the program in each pod for its version.
+func (k *kubernetes) expectServers(want string) {
+	k.Helper()
+	for pod := range k.mustPods() {
+		program := "tikv-server"
+		if strings.HasPrefix(pod, "basic-pd-") {
+			program = "pd-server"
+		}
+		require.Contains(k, k.sh("kubectl exec "+pod+" -- "+program+" --version"), want)
+	}
 }

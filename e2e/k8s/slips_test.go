@@ -17,7 +17,7 @@ func TestSlips(t *testing.T) {
 	install, create, _ := strings.Cut(readme(t, "Run it on Kubernetes")[0], "\n\n")
 	k.sh(install)
 	for _, node := range k.Nodes[1:] {
-		k.sh(fmt.Sprintf(`kubectl run ballast-%[1]s --image=localhost/pd-server:0.1.0 --restart=Never --override-type=strategic `+
+		k.sh(fmt.Sprintf(`kubectl run ballast-%[1]s --image=localhost/pd-server:`+version+` --restart=Never --override-type=strategic `+
 			`--overrides='{"spec": {"nodeName": "%[1]s", "containers": [{"name": "ballast-%[1]s", "resources": {"requests": {"cpu": "900m"}}}]}}' `+
 			`-- --data-dir=/var/lib/tikv/pd`, node.Name))
 	}
@@ -37,7 +37,7 @@ func TestSlips(t *testing.T) {
 	before := k.mustPods()
 	load := startLoad(t, pdAddress, 15*time.Second)
 	for _, slip := range []struct{ spec, cause string }{
-		{`{"version": "v0.1.1"}`, "v0.1.1"},
+		{`{"version": "v` + nextPatch + `"}`, "v" + nextPatch},
 		{`{"pd": {"config": "force-new-cluster = true"}}`, "recover-pd"},
 		{`{"pd": {"config": "lease = \"long\""}}`, "lease"},
 		{`{"tikv": [{"name": "tikv", "config": "storage.block-cache.capacty = \"1GiB\""}]}`, "capacty"},
@@ -60,8 +60,8 @@ func TestSlips(t *testing.T) {
 	}
 
 	t.Log("a pod that is lost while a change is refused")
-	k.sh(edit(`{"version": "v0.1.1"}`))
-	k.complains("Blocked", "v0.1.1")
+	k.sh(edit(`{"version": "v` + nextPatch + `"}`))
+	k.complains("Blocked", "v"+nextPatch)
 	k.sh("kubectl delete pod basic-tikv-0; kubectl wait pod/basic-tikv-0 --for=create --timeout=1m")
 	k.sh("kubectl wait pod/basic-tikv-0 --for=condition=Ready --timeout=2m")
 	k.takeBack()
@@ -78,7 +78,7 @@ func TestSlips(t *testing.T) {
   min: {cpu: 150m}, defaultRequest: {cpu: 150m}, default: {cpu: 1}}]}}
 END`)
 	k.sh(edit(`{"tikv": [{"name": "tikv", "podTemplate": {"spec": {"initContainers": [{"name": "i",
-	  "image": "localhost/tikv-server:0.1.0", "args": ["--version"]}]}}}]}`))
+	  "image": "localhost/tikv-server:` + version + `", "args": ["--version"]}]}}}]}`))
 	k.awaitObserved()
 	k.stores(3)
 	k.expectField("pod/basic-tikv-1", ".spec.initContainers[0].name", "i")
@@ -93,7 +93,7 @@ END`)
 func (k *kubernetes) takeBack() {
 	k.Helper()
 	k.sh(`kubectl patch tikvcluster/basic --type=json -p '[{"op": "replace", "path": "/spec",
-	  "value": {"version": "0.1.0", "gc": {"lifetime": "24h"}, "pd": {"replicas": 1}, "tikv": [{"name": "tikv",
+	  "value": {"version": "` + version + `", "gc": {"lifetime": "24h"}, "pd": {"replicas": 1}, "tikv": [{"name": "tikv",
 	    "resources": {"requests": {"cpu": "100m", "memory": "512Mi"}, "limits": {"memory": "2Gi"}}}]}}]'`)
 	k.awaitObserved()
 	k.stores(3)

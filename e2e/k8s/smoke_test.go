@@ -26,7 +26,7 @@ func startKubernetes(t *testing.T, limit time.Duration, changes ...func(*testbed
 	t.Helper()
 	archives, err := filepath.Glob(*images)
 	if err != nil || len(archives) == 0 || *programs == "" {
-		t.Fatalf("-images=%s names none (%v), or -programs is missing: run `make e2e-k8s-smoke`", *images, err)
+		t.Fatalf("-images=%s names none (%v), or -programs is missing: run `make e2e-k8s`", *images, err)
 	}
 	dir, err := os.MkdirTemp("", "k8s-")
 	if err != nil {

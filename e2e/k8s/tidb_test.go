@@ -29,7 +29,7 @@ func TestTiDB(t *testing.T) {
 	k.check(err)
 	k.secret(authority)
 	k.sh(strings.Replace(threeMembers, "spec:\n",
-		"spec:\n  tls: {secretName: basic-tls}\n  tidb: {image: 'localhost/tidb-server:0.1.0'}\n", 1))
+		"spec:\n  tls: {secretName: basic-tls}\n  tidb: {image: 'localhost/tidb-server:test'}\n", 1))
 
 	// Such a table gets its ids from one TiDB server, which the other has to reach.
 	k.until("TiDB's service", func() error { _, err := k.sql("select 1"); return err })
@@ -85,7 +85,7 @@ func (k *kubernetes) loadTiDBImage(program string) {
 	k.check(os.Symlink(program, filepath.Join(dir, "tidb-server")))
 	const dockerfile = "FROM scratch\nCOPY rootfs/ /\nCOPY --chown=65532:65532 data /tmp\nENTRYPOINT [\"/usr/bin/tidb-server\"]\n"
 	k.check(os.WriteFile(filepath.Join(dir, "tidb-server.Dockerfile"), []byte(dockerfile), 0o644))
-	k.sh(fmt.Sprintf("deploy/images --version 0.1.0 --bin %[1]q --dockerfiles %[1]q --out %[1]q/out", dir))
+	k.sh(fmt.Sprintf("deploy/images --version test --bin %[1]q --dockerfiles %[1]q --out %[1]q/out", dir))
 	k.check(k.Load(k.ctx, filepath.Join(dir, "out/tidb-server.tar")))
 }
 

@@ -27,8 +27,8 @@ func TestTroubles(t *testing.T) {
 		stores                             int
 	}{
 		{"a version that is too far away", patch(`{"version": "9.9.9"}`), "Blocked", "upgrade to the versions in between first",
-			patch(`{"version": "0.1.0"}`), 3},
-		{"no such image", patch(`{"version": "0.2.0"}`), "Blocked", "0.2.0", patch(`{"version": "0.1.0"}`), 3},
+			patch(`{"version": "` + version + `"}`), 3},
+		{"no such image", patch(`{"version": "` + nextMinor + `"}`), "Blocked", nextMinor, patch(`{"version": "` + version + `"}`), 3},
 		{"configuration that does not parse", patch(`{"pd": {"config": "lease = ["}}`), "Blocked", "parsing array",
 			patch(`{"pd": {"config": ""}}`), 3},
 		{"a pod that wants the host's network", patch(`{"pd": {"podTemplate": {"spec": {"hostNetwork": true}}}}`), "Blocked",

@@ -1,18 +1,14 @@
 package testbed
 
 import (
-	"archive/tar"
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
-	"path"
-	"strings"
-	"time"
+	"os/exec"
+	"path/filepath"
+
+	"e2e/process/cluster"
 )
 
 // With Options.PrivateRegistry, the image localhost/NAME:TAG is at Registry/NAME:TAG.
@@ -20,92 +16,60 @@ const (
 	Registry         = ControlIP + ":5000"
 	RegistryUser     = "testbed"
 	RegistryPassword = "not-a-secret"
+
+	registryPasswordBcrypt = "$2b$04$jlbXIvppXeqOi8f2iTS4z.ikX0AouyXDY2wlZNpzRW9FRoQ53MsGG"
 )
 
-// provideImages loads Options.Images into the nodes, or serves them from the private registry.
+const registryConfig = `version: 0.1
+storage: {filesystem: {rootdirectory: %q}}
+auth: {htpasswd: {realm: testbed, path: %q}}
+http: {addr: %q, tls: {certificate: %q, key: %q}}
+`
+
+// pushArchive copies the archive $1 to the registry $2 with the credentials $3.
+const pushArchive = `tag=$(skopeo inspect --format '{{index .Labels "org.opencontainers.image.version"}}' "oci-archive:$1")
+skopeo copy --dest-creds "$3" "oci-archive:$1" "docker://$2/$(basename "$1" .tar):$tag"`
+
+// provideImages loads Options.Images into the nodes, or pushes them to the private registry.
 func (c *Cluster) provideImages(ctx context.Context) error {
 	if !c.Opts.PrivateRegistry {
 		return c.Load(ctx, c.Opts.Images...)
 	}
-	r := registry{}
+	if err := c.startRegistry(ctx); err != nil {
+		return err
+	}
 	for _, archive := range c.Opts.Images {
-		if err := r.add(archive); err != nil {
-			return fmt.Errorf("%s: %w", archive, err)
+		push := exec.CommandContext(ctx, "sh", "-ec", pushArchive, "push", archive, Registry, RegistryUser+":"+RegistryPassword)
+		push.Env = append(os.Environ(), c.Env()...)
+		if out, err := push.CombinedOutput(); err != nil {
+			return fmt.Errorf("pushing %s: %w: %s", archive, err, out)
 		}
-	}
-	return c.serveHTTPS(Registry, r)
-}
-
-// registry is the pulling half of the OCI distribution API: contents by URL path.
-type registry map[string]content
-
-type content struct {
-	mediaType, digest string
-	bytes             []byte
-}
-
-// add takes the images of an OCI archive.
-func (r registry) add(archive string) error {
-	files, err := readArchive(archive)
-	if err != nil {
-		return err
-	}
-	var index struct {
-		Manifests []struct {
-			MediaType, Digest string
-			Annotations       map[string]string
-		}
-	}
-	if err := json.Unmarshal(files["index.json"], &index); err != nil {
-		return err
-	}
-	for _, image := range index.Manifests {
-		name, tag, _ := strings.Cut(path.Base(image.Annotations["io.containerd.image.name"]), ":")
-		for file, data := range files {
-			if hash, ok := strings.CutPrefix(file, "blobs/sha256/"); ok {
-				r["/v2/"+name+"/blobs/sha256:"+hash] = content{"application/octet-stream", "sha256:" + hash, data}
-			}
-		}
-		manifest := content{image.MediaType, image.Digest, r["/v2/"+name+"/blobs/"+image.Digest].bytes}
-		r["/v2/"+name+"/manifests/"+tag] = manifest
-		r["/v2/"+name+"/manifests/"+image.Digest] = manifest
 	}
 	return nil
 }
 
-func readArchive(archive string) (map[string][]byte, error) {
-	file, err := os.Open(archive)
+// startRegistry runs docker-registry from the PATH, with the API server's certificate, which is valid for its address.
+func (c *Cluster) startRegistry(ctx context.Context) error {
+	program, err := exec.LookPath("docker-registry")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	defer file.Close()
-	files := map[string][]byte{}
-	for reader := tar.NewReader(file); ; {
-		header, err := reader.Next()
-		if errors.Is(err, io.EOF) {
-			return files, nil
-		}
-		if err == nil {
-			files[header.Name], err = io.ReadAll(reader)
-		}
+	dir := filepath.Join(c.Opts.Dir, "registry")
+	config, users := filepath.Join(dir, "config.yaml"), filepath.Join(dir, "htpasswd")
+	text := fmt.Sprintf(registryConfig, c.scratchOf("registry"), users, Registry, c.cert("kube-apiserver"), c.key("kube-apiserver"))
+	if err := errors.Join(os.MkdirAll(dir, 0o755), os.WriteFile(config, []byte(text), 0o644),
+		os.WriteFile(users, []byte(RegistryUser+":"+registryPasswordBcrypt+"\n"), 0o600)); err != nil {
+		return err
+	}
+	c.registry = cluster.Command("registry", dir, program, "serve", config)
+	if err := c.registry.Start(); err != nil {
+		return err
+	}
+	return cluster.Poll(ctx, "the registry", func() error {
+		reply, err := c.client.Get("https://" + Registry)
 		if err != nil {
-			return nil, err
+			return err
 		}
-	}
-}
-
-func (r registry) ServeHTTP(w http.ResponseWriter, request *http.Request) {
-	if user, password, _ := request.BasicAuth(); user != RegistryUser || password != RegistryPassword {
-		w.Header().Set("WWW-Authenticate", `Basic realm="testbed"`)
-		http.Error(w, "authentication required", http.StatusUnauthorized)
-		return
-	}
-	found, ok := r[request.URL.Path]
-	if !ok {
-		http.NotFound(w, request)
-		return
-	}
-	w.Header().Set("Content-Type", found.mediaType)
-	w.Header().Set("Docker-Content-Digest", found.digest)
-	http.ServeContent(w, request, "", time.Time{}, bytes.NewReader(found.bytes))
+		return reply.Body.Close()
+	})
 }

@@ -58,6 +58,7 @@ type Cluster struct {
 	etcd        *cluster.Process
 	apiserver   *cluster.Process
 	controllers []*cluster.Process // controller manager, scheduler
+	registry    *cluster.Process
 	client      *http.Client
 	running     context.Context // Ends with Stop, and with it the goroutines of `helpers`.
 	stop        context.CancelFunc
@@ -92,7 +93,7 @@ func (c *Cluster) Stop() error {
 	for _, n := range c.Nodes {
 		errs = append(errs, n.PowerOff())
 	}
-	for _, p := range append(c.controllers, c.apiserver, c.etcd) {
+	for _, p := range append(c.controllers, c.apiserver, c.etcd, c.registry) {
 		if p != nil {
 			p.Kill()
 		}
@@ -103,6 +104,7 @@ func (c *Cluster) Stop() error {
 // Env is what kubectl, helm and others need in their environment to find the cluster.
 func (c *Cluster) Env() []string {
 	return []string{"KUBECONFIG=" + c.kubeconfigOf("admin"), "HOME=" + c.Opts.Dir,
+		"SSL_CERT_FILE=" + c.PKI("ca.pem"), // For the private registry.
 		"PATH=" + c.Opts.Programs + ":" + os.Getenv("PATH")}
 }
 

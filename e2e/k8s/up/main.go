@@ -1,6 +1,6 @@
 // up starts a Kubernetes of three nodes on this machine and keeps it until it is told to end.
 //
-//	go run -exec 'unshare --net --mount' ./k8s/up -programs ... -images '../build/images/*.tar'
+//	make k8s
 //
 // It says how to get inside.
 package main
