@@ -1,7 +1,8 @@
-// The arguments of `region` and `store`.
+// The arguments of `region`, `store`, `format` and the recoveries.
 #include <CLI/CLI.hpp>
 
 #include "client/ctl/command_line.h"
+#include "client/ctl/format_command.h"
 #include "client/ctl/recovery_command.h"
 #include "client/ctl/region_command.h"
 #include "client/ctl/store_command.h"
@@ -128,6 +129,19 @@ void AddStore(CLI::App& app, Common* common, absl::Status* result) {
       "  tikv-ctl store label 4 zone=a host=n1\n"
       "  tikv-ctl store delete 4\n"
       "  tikv-ctl store limit 60 --type add-peer");
+}
+
+void AddFormat(CLI::App& app, Common* common, absl::Status* result) {
+  CLI::App* group = app.add_subcommand("format", "Show the cluster format, or hold it back");
+  group->require_subcommand(1);
+  const auto verb = [&](const char* name, const char* help) {
+    AddAdminVerb(group, name, help, common, result, [=](const PdApi& pd, const char* used) {
+      return RunFormat(pd, used, common->json());
+    });
+  };
+  verb("show", "Show the format and what keeps it from rising");
+  verb("hold", "Keep the format as it is, so that an upgrade can be undone");
+  verb("release", "Let the format rise; after that, older servers are refused for good");
 }
 
 void AddRecovery(CLI::App& app, Common* common, absl::Status* result) {

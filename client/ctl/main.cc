@@ -283,6 +283,7 @@ int Main(int argc, char** argv) {
   AddCluster(app, &common, &result);
   AddStore(app, &common, &result);
   AddRegion(app, &common, &result);
+  AddFormat(app, &common, &result);
   AddGc(app, &common, &result);
   AddCompact(app, &common, &result);
   AddBackup(app, &common, &result);

@@ -88,7 +88,10 @@ absl::StatusOr<pdchannel::RecoveryInfo> AskStore(http::Client* http, const std::
       const http::Response response,
       http->Fetch({.url = url + "/recovery-info", .timeout = std::chrono::minutes(5)}));
   try {
-    return nlohmann::json::parse(response.body).get<pdchannel::RecoveryInfo>();
+    const auto json = nlohmann::json::parse(response.body);
+    auto info = json.get<pdchannel::RecoveryInfo>();
+    info.cluster_format = json.value("cluster_format", 0);  // Stores of 0.1.0 have none.
+    return info;
   } catch (const nlohmann::json::exception&) {
     return FailedPrecondition(
         "{} is not the status address of a store with data: it answered {} {}", url,

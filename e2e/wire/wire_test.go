@@ -64,6 +64,15 @@ var leftOut = map[protoreflect.FullName]bool{
 	"import_sstpb.ImportSST.Upload":        true,
 }
 
+// Our own fields.  Their numbers are far above the reference's, which must not use them.
+var extensions = map[protoreflect.FullName]bool{
+	"pdpb.PutStoreResponse.cluster_format":       true,
+	"pdpb.StoreHeartbeatRequest.cluster_format":  true,
+	"pdpb.StoreHeartbeatResponse.cluster_format": true,
+}
+
+const firstExtension = 2000
+
 // What we declare, compiled by protoc from TIKV_PROTO_DIR (default: proto/ of this tree).
 func declared(t *testing.T) *protoregistry.Files {
 	t.Helper()
@@ -144,7 +153,11 @@ func (c *checker) message(ours protoreflect.MessageDescriptor) {
 		c.fields++
 		a := ours.Fields().Get(i)
 		b := theirs.Fields().ByNumber(a.Number())
-		if b == nil {
+		if extensions[a.FullName()] {
+			if b != nil || a.Number() < firstExtension {
+				c.Errorf("%s: number %d may clash with the reference", a.FullName(), a.Number())
+			}
+		} else if b == nil {
 			c.Errorf("%s: field %d is not in the reference", ours.FullName(), a.Number())
 		} else if fieldText(a) != fieldText(b) {
 			c.Errorf("%s:\n  ours   %s\n  theirs %s", ours.FullName(), fieldText(a), fieldText(b))

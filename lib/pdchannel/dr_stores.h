@@ -10,8 +10,8 @@
 
 namespace tikv::pdchannel {
 
-// TiKV's stores look labels up by themselves, so the protocol has no field for this list, and
-// proto/ declares only the protocol's fields.  All other stores are in `available_stores`.
+// TiKV's stores look labels up by themselves, so the protocol has no field for this list.
+// All other stores are in `available_stores`.
 inline constexpr int kDrStoresField = 2000;
 
 inline void AddDrStore(uint64_t store, replication_modepb::DRAutoSync* status) {

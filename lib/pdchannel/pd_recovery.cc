@@ -6,6 +6,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
+#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "lib/objstore/backup_protocol.h"
 #include "proto/metapb.pb.h"
@@ -28,6 +29,7 @@ absl::StatusOr<RecoveryInfo> Combine(const std::vector<RecoveryInfo>& stores,
     if (lost.contains(store.store_id))
       return FailedPrecondition("store {} is not lost: it has answered", store.store_id);
     all.max_id = std::max(all.max_id, store.max_id);
+    all.cluster_format = std::max(all.cluster_format, store.cluster_format);
     all.max_ts = std::max(all.max_ts, store.max_ts);
     all.gc_safe_point = std::max(all.gc_safe_point, store.gc_safe_point);
     all.peer_stores.insert(store.peer_stores.begin(), store.peer_stores.end());
@@ -63,6 +65,11 @@ absl::StatusOr<RecoveredMetadata> RecoverMetadata(const std::vector<RecoveryInfo
   out.records[root + "gc/txn_safe_point"] = std::to_string(all.gc_safe_point);
   out.records[std::string(objstore::kBackupConfigPath).append(objstore::kUnversionedChangeItem)] =
       fmt::format("recovery-{}", last_ms);
+  // Every store that can report understands kLegacyFormat.
+  const int format = all.cluster_format > 0 ? all.cluster_format : kLegacyFormat;
+  out.records[root + kClusterFormatRecord] = std::to_string(format);
+  // The user's hold may have been lost, and older stores may be the last to register again.
+  if (format < kCurrentFormat) out.records[root + "cluster/markers/" + kFormatHoldMarker] = "";
   // One record for all, because a transaction takes only so many.
   std::string marker = root + "cluster/markers/" + kExpectedStoresMarker;
   for (const RecoveryInfo& store : stores) marker += fmt::format("{},", store.store_id);

@@ -19,6 +19,7 @@ struct RecoveryInfo {
   uint64_t max_ts = 0;             // At least its clock, and all that it has stored or served.
   uint64_t gc_safe_point = 0;      // 0 if it has not heard from PD since its start.
   std::set<uint64_t> peer_stores;  // Those that share regions with it.
+  int cluster_format = 0;          // The highest that PD has told it; 0 if none.
 };
 
 // The first contents of the new PD.

@@ -6,6 +6,7 @@
 #include <openssl/crypto.h>
 
 #include "lib/base/await.h"
+#include "lib/base/cluster_format.h"
 #include "lib/rpc/channel_state.h"
 #include "lib/rpc/tsan.h"
 
@@ -44,6 +45,7 @@ std::shared_ptr<grpc::ChannelCredentials> Credentials(const TlsFiles& tls) {
 
 grpc::ChannelArguments Arguments(const ChannelPoolOptions& o) {
   grpc::ChannelArguments args;
+  args.SetUserAgentPrefix(FormatUserAgent());
   auto set = [&args](const char* key, std::chrono::milliseconds v) {
     args.SetInt(key, static_cast<int>(v.count()));
   };

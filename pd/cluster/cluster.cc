@@ -7,6 +7,7 @@
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
 #include "lib/env/file_system.h"
+#include "pd/cluster/format.h"
 #include "pd/core/json.h"
 
 namespace tikv::pd {
@@ -88,7 +89,8 @@ ClusterView Cluster::View() {
           state_.api_v2() ? &state_.keyspaces : nullptr,
           &state_.labels,
           &state_.hot,
-          state_.leader_since_ms};
+          state_.leader_since_ms,
+          state_.format};
 }
 
 void Cluster::Bootstrap(const metapb::Store& store, const metapb::Region& region, Done done) {
@@ -235,22 +237,40 @@ void Cluster::RaiseClusterVersion() {
   }
 }
 
+void Cluster::RaiseFormat(int in_use) {
+  if (state_.format >= kCurrentFormat) return;
+  const int next = std::max(NextFormat(state_, host_.meta->Members()), in_use);
+  if (next == state_.format) return;
+  const int before = std::exchange(state_.format, next);
+  writer_.Write(term_, {meta::Op::Put(keys_->Format(), std::to_string(next))},
+                [this, before, next](const absl::Status& s) {
+                  if (!s.ok() || before == 0) return;
+                  Warn({fmt::format(
+                      "the cluster format has risen from {} to {}: older servers are now refused",
+                      before, next)});
+                });
+}
+
 void Cluster::PutStore(const metapb::Store& store, Done done) {
   absl::Status refused;
   {
     std::lock_guard lock(mu_);
     const auto before = CopyOfStore(state_, StoreId(store.id()));
-    auto put = state_.stores.Put(store, state_.config.cluster_version(), NowMs(),
-                                 state_.config.replication().label_rule());
+    const absl::Status fits = CheckStoreFormat(state_, store);
+    auto put = !fits.ok() ? fits
+                          : state_.stores.Put(store, state_.config.cluster_version(), NowMs(),
+                                              state_.config.replication().label_rule());
     if (put.ok()) {
       state_.patrol.Hurry();
       if (before) NoticeLabels(*before, **put);
       RaiseClusterVersion();
       PersistStore(**put, std::move(done));
+      RaiseFormat();
       return;
     }
     refused = put.status();
   }
+  if (IsServerTooOld(refused)) Warn({std::string(Message(refused))});
   Refuse(std::move(refused), std::move(done));
 }
 
@@ -281,6 +301,12 @@ absl::Status Cluster::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
   if (state_.dr.OnStoreHeartbeat(state_.DrView(now), request)) PersistDrState();
   *reply->mutable_replication_status() = state_.dr.Status(state_.DrView(now));
   reply->set_cluster_version(state_.config.cluster_version().Text());
+  // A member that was forced to go on alone may have missed the last raise.
+  if (std::cmp_greater(request.cluster_format(), state_.format) &&
+      request.cluster_format() <= kCurrentFormat) {
+    RaiseFormat(static_cast<int>(request.cluster_format()));
+  }
+  reply->set_cluster_format(state_.usable_format());
   reply->set_state(s->meta.node_state());
   const bool was_recovering = state_.recovery.halts_scheduling();
   if (state_.recovery.state() == UnsafeRecovery::State::kRunning) AdvanceRecovery(request, reply);

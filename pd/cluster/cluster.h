@@ -33,9 +33,6 @@ namespace tikv::pd {
 // The most regions that one request may scatter: each one looks at all operators under way.
 inline constexpr size_t kMaxScattered = 4'096;
 
-// What a member announces as its git_hash. Members that do not apply placement rules announce none.
-inline constexpr char kMemberFormat[] = "pd-format-2";
-
 // Where orders to one store go: its region heartbeat stream.  Thread-safe.
 class OrderSink {
  public:
@@ -121,8 +118,9 @@ class Cluster : public meta::LeaderListener {
   void AllocIds(uint64_t count, IdAllocator::Done done);
 
   // --- Stores ----------------------------------------------------------------------------------
+  // See StoreTable::Put and CheckStoreFormat.
   void PutStore(const metapb::Store& store, Done done);
-  // Also fills cluster version and state of the reply.
+  // Also fills cluster version, format and state of the reply.
   absl::Status StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
                               pdpb::StoreHeartbeatResponse* reply);
   // Changes one store by `change`, then persists it.  Used by the admin API.
@@ -134,6 +132,7 @@ class Cluster : public meta::LeaderListener {
   void RemoveTombstones(Done done);
   // Unless it is a dry run, the failed stores become tombstones at once.  InvalidArgument if one of
   // them is unknown or connected, or the cluster cannot do it; AlreadyExists while one is running.
+  // FailedPrecondition if the cluster format is too low.
   void StartUnsafeRecovery(const RecoveryRequest& request, Done done);
 
   // --- Regions ---------------------------------------------------------------------------------
@@ -264,6 +263,9 @@ class Cluster : public meta::LeaderListener {
       const std::function<absl::Status(Config&)>& change);
   void ExpireLabels();
   void RaiseClusterVersion();
+  // Raises the cluster format if it may rise, and in any case to `in_use`.  Registrations take the
+  // same lock and are written in the same order, so an old store either blocks it or is refused.
+  void RaiseFormat(int in_use = 0);
   void ExtendIds();
   // The cluster exists from now on.  REQUIRES: mu_ is held.
   void Founded(const metapb::Cluster& cluster, const metapb::Store& first,

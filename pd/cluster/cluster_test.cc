@@ -451,6 +451,36 @@ TEST_F(ClusterTest, LookupsDoNotNeedTheLockOfTheSchedulers) {
   });
 }
 
+TEST_F(ClusterTest, AnOldStoreCannotOvertakeARaise) {
+  Bootstrap();
+  metapb::Store upgraded = StoreMeta(1), old = StoreMeta(4);
+  upgraded.set_git_hash(StoreAnnouncement());
+  old.set_git_hash("format-7");
+  meta_.Hold();
+  absl::Status answer;
+  cluster_->PutStore(upgraded, [](const absl::Status&) {});
+  cluster_->PutStore(old, [&](const absl::Status& s) { answer = s; });
+  sim_.RunReady();
+  EXPECT_TRUE(answer.ok()) << "refused before the raise was durable";
+  meta_.Release(absl::OkStatus());
+  sim_.RunReady();
+  EXPECT_TRUE(IsServerTooOld(answer));
+  EXPECT_EQ(meta_.Value(cluster_->keys().Format()), std::to_string(kCurrentFormat));
+}
+
+TEST_F(ClusterTest, LearnsALostRaiseFromTheStores) {
+  Bootstrap();
+  for (const int told : {kCurrentFormat, kCurrentFormat + 1, 1}) {
+    pdpb::StoreHeartbeatRequest beat;
+    beat.mutable_stats()->set_store_id(1);
+    beat.set_cluster_format(told);
+    pdpb::StoreHeartbeatResponse reply;
+    ASSERT_TRUE(cluster_->StoreHeartbeat(beat, &reply).ok());
+    sim_.RunReady();
+    EXPECT_EQ(meta_.Value(cluster_->keys().Format()), std::to_string(kCurrentFormat));
+  }
+}
+
 // A sleeping region's next heartbeat may be minutes away.
 TEST_F(ClusterTest, StoresReportAgainAfterARecovery) {
   Bootstrap();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/cluster_format.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "lib/pdchannel/dr_stores.h"
@@ -25,12 +26,11 @@ bool DrAutoSync::FollowConfig(const View& view) {
 bool DrAutoSync::OnStoreHeartbeat(const View& view, const pdpb::StoreHeartbeatRequest& heartbeat) {
   const bool changed = FollowConfig(view);
   if (phase_ == Phase::kOff) return changed;
-  constexpr int kFirstFormat = 6;
   const StoreInfo* store = view.stores.Find(StoreId(heartbeat.stats().store_id()));
   CHECK(store != nullptr);
   acknowledged_[store->id()] = heartbeat.dr_autosync_status().state_id();
-  const bool joins =
-      heartbeat.stats().region_count() == 0 && store->format_version() >= kFirstFormat;
+  const bool joins = heartbeat.stats().region_count() == 0 &&
+                     view.stores.UsableFormat(view.cluster_format) >= kDrAutoSyncFormat;
   if (heartbeat.has_dr_autosync_status() || joins || !stores_know_mode_) return changed;
   // It commits by majority: it is of an older release, or an older PD member has led meanwhile.
   return Reannounce(view);

@@ -48,6 +48,7 @@ class DrAutoSync {
     const StoreTable& stores;
     const RegionTable& regions;
     int64_t now_ms, leader_since_ms;
+    int cluster_format;
   };
 
   // Starts, restarts or ends the mode.

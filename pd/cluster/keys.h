@@ -5,6 +5,8 @@
 #include <cstdint>
 #include <string>
 
+#include "lib/base/cluster_format.h"
+
 namespace tikv::pd {
 
 // Every key by what it holds.  A value; thread-safe.
@@ -24,6 +26,7 @@ class Keys {
   std::string Config() const { return root_ + "config"; }
   std::string Cluster() const { return root_ + "raft"; }
   std::string BootstrapTime() const { return root_ + "raft/status/raft_bootstrap_time"; }
+  std::string Format() const { return root_ + kClusterFormatRecord; }
   std::string Stores() const { return root_ + "raft/s/"; }
   std::string Store(uint64_t id) const;
   std::string Regions() const { return root_ + "raft/r/"; }

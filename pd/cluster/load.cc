@@ -110,6 +110,7 @@ void Cluster::Load(uint64_t term) {
   bootstrapped_ = state_.bootstrapped;
   ExtendIds();
   ExpireLabels();
+  RaiseFormat();
   if (state_.bootstrapped) CreatePreallocatedKeyspaces();
   // Of this term only: leadership may go and come back before the first is due.
   host_.executor->PostAfter(kTick, [this, term] {
@@ -173,6 +174,7 @@ void Cluster::FinishRestore(uint64_t term) {
   state_.bootstrapped = fresh.bootstrapped;
   state_.meta = std::move(fresh.meta);
   state_.bootstrap_time_s = fresh.bootstrap_time_s;
+  state_.format = fresh.format;
   state_.config = fresh.config;
   state_.stores = std::move(fresh.stores);
   state_.schedulers = std::move(fresh.schedulers);
@@ -295,6 +297,10 @@ absl::Status Cluster::LoadRecord(const meta::KeyValue& kv, ClusterState* state) 
   } else if (kv.key == keys_->BootstrapTime()) {
     state->bootstrap_time_s = static_cast<int64_t>(Number(kv.value));
     state->keyspaces.SetBootstrapTime(state->bootstrap_time_s);
+  } else if (kv.key == keys_->Format()) {
+    const uint64_t format = Number(kv.value);
+    if (format == 0 || format > kCurrentFormat) return DataLoss("it is not a known cluster format");
+    state->format = static_cast<int>(format);
   } else if (kv.key == keys_->AllocId()) {
     if (kv.value.size() != 8) return DataLoss("it is not 8 bytes long");
     state->ids.Reset(GetBig64(kv.value));

@@ -5,6 +5,7 @@
 #include "lib/objstore/backup_protocol.h"
 #include "lib/pdchannel/pd_recovery.h"
 #include "pd/cluster/cluster.h"
+#include "pd/cluster/format.h"
 
 namespace tikv::pd {
 namespace {
@@ -53,8 +54,6 @@ absl::StatusOr<std::set<uint64_t>> Survivors(const ClusterState& state,
   std::set<uint64_t> survivors;
   for (const auto& [id, store] : state.stores.all()) {
     if (store.removed() || request.failed_stores.contains(id)) continue;
-    if (store.format_version() < UnsafeRecovery::kStoreFormat)
-      return InvalidArgument("store {} must be upgraded first, or named as failed", id);
     survivors.insert(id);
   }
   if (survivors.empty()) return InvalidArgument("no store would be left");
@@ -71,6 +70,10 @@ void Cluster::StartUnsafeRecovery(const RecoveryRequest& request, Done done) {
       return AlreadyExists("unsafe recovery is running");
     RETURN_IF_ERROR(CheckFailedStores(state, request, NowMs()));
     ASSIGN_OR_RETURN(const std::set<uint64_t> survivors, Survivors(state, request));
+    // A failed store may be all that keeps the format low.
+    const int format = NextFormat(state, host_.meta->Members(), request.failed_stores);
+    RETURN_IF_ERROR(CheckFeatureFormat("unsafe recovery", kUnsafeRecoveryFormat,
+                                       state.stores.UsableFormat(format, request.failed_stores)));
     if (state.config.dr().active() && !request.dry_run) {
       return InvalidArgument(
           "a recovered region begins in one site: set replication-mode to majority first");

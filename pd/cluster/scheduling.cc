@@ -127,6 +127,7 @@ void Cluster::CheckStores() {
   const ClusterView view = View();
   state_.Counts(view.now_ms);
   state_.recovery.Tick(view.now_ms);
+  RaiseFormat();
   if (state_.loading) return;
   if (state_.prepared && state_.dr.Advance(state_.DrView(view.now_ms))) PersistDrState();
   state_.patrol.NoticeStores(view);

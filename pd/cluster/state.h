@@ -49,6 +49,7 @@ struct ClusterState {
   bool bootstrapped = false;
   metapb::Cluster meta;
   int64_t bootstrap_time_s = 0;
+  int format = 0;  // The cluster format (format.h); 0 until one is recorded.
   Config config;
   StoreTable stores;
   RegionTable regions;
@@ -78,6 +79,7 @@ struct ClusterState {
   bool prepared = false;             // Regions enough have been reported to schedule.
 
   bool api_v2() const { return markers.contains(kApiV2Marker); }
+  int usable_format() const { return stores.UsableFormat(format); }
   bool halted() const { return config.schedule().halted || recovery.halts_scheduling(); }
   SchedulerEntry* FindScheduler(std::string_view name);
   // Two regions, or one that is fully replicated.
@@ -86,7 +88,7 @@ struct ClusterState {
   const RegionCounts& Counts(int64_t now_ms);
   RegionHealth Health(int64_t now_ms);
   DrAutoSync::View DrView(int64_t now_ms) const {
-    return {config.dr(), stores, regions, now_ms, leader_since_ms};
+    return {config.dr(), stores, regions, now_ms, leader_since_ms, format};
   }
 };
 

@@ -32,6 +32,9 @@ std::vector<KeyRule> MemberRules() {
       Works("force-new-cluster",
             "restart as a single-member cluster after a majority of members is permanently lost; "
             "acts only at the first start that has it"),
+      Works("hold-cluster-format",
+            "while any member has it, the cluster format does not rise, so that an upgrade can be "
+            "undone"),
       Works("tso-save-interval", "how far ahead of the clock timestamps are reserved on disk"),
       Works("tso-update-physical-interval", "how often the physical part of timestamps advances"),
       Works("quota-backend-bytes", "metadata size above which puts fail with NOSPACE"),

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cctype>
-#include <charconv>
 
+#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 
 namespace tikv::pd {
@@ -79,14 +79,15 @@ void StoreInfo::KeepVolatile(const StoreInfo& old) {
   persisted_heartbeat_ms = std::min(persisted_heartbeat_ms, old.persisted_heartbeat_ms);
 }
 
-int StoreInfo::format_version() const {
-  constexpr std::string_view kPrefix = "format-";
-  const std::string& text = meta.git_hash();
-  int version = 1;
-  if (text.starts_with(kPrefix)) {
-    std::from_chars(text.data() + kPrefix.size(), text.data() + text.size(), version);
+int StoreInfo::format_version() const { return FormatOfStore(meta.git_hash()); }
+
+int StoreTable::UsableFormat(int cluster_format, const std::set<uint64_t>& ignored) const {
+  int usable = cluster_format;
+  for (const auto& [id, store] : stores_) {
+    if (!store.removed() && !ignored.contains(id))
+      usable = std::min(usable, store.format_version());
   }
-  return version;
+  return usable;
 }
 
 int64_t StoreInfo::uptime_s() const {

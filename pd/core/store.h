@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -130,6 +131,9 @@ class StoreTable {
   size_t up_count() const;
   // The lowest version among stores that are not tombstones; nullopt without any.
   std::optional<Version> LowestVersion() const;
+  // `cluster_format`, or the format of an older store that is neither a tombstone nor `ignored`.
+  // A leader of 0.1.0 may have admitted such a store, or it may be another program.
+  int UsableFormat(int cluster_format, const std::set<uint64_t>& ignored = {}) const;
   // The store's free bytes, averaged with those of the stores of equal capacity that differ from it
   // by at most a hundredth of the capacity.  Such differences are noise: reports of different
   // seconds, or stores that share a disk.  Logarithmic, after one sort per change of the table.

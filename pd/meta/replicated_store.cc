@@ -1,10 +1,16 @@
 #include "pd/meta/replicated_store.h"
 
+#include <absl/strings/numbers.h>
+
+#include <algorithm>
+
 #include "lib/base/bytes.h"
+#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "pd/meta/errors.h"
 #include "pd/meta/mvcc/checks.h"
 #include "pd/meta/mvcc/view.h"
+#include "pd/meta/replica/snapshot_file.h"
 
 namespace tikv::pd::meta {
 namespace {
@@ -133,6 +139,7 @@ absl::StatusOr<std::unique_ptr<ReplicatedStore>> ReplicatedStore::Create(StoreOp
   replica_deps.observer = store->deps_.observer;
   ASSIGN_OR_RETURN(store->replica_, Replica::Create(store->options_.replica, replica_deps, seed));
   store->LoadClusterId();
+  RETURN_IF_ERROR(store->LoadFormat());
   PeerUrls peers;
   for (const auto& member : storage.identity()->members) {
     if (member.id() == storage.identity()->member_id) continue;
@@ -297,6 +304,18 @@ void ReplicatedStore::LoadClusterId() {
   cluster_id_.store(id, std::memory_order_release);
 }
 
+absl::Status ReplicatedStore::LoadFormat() {
+  if (cluster_id() == 0) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const RangeResult found,
+                   RangeLocal(KeyRange::Single(KeyRoot(cluster_id()) + kClusterFormatRecord), {}));
+  int format = 0;
+  // The leader reports a damaged record, which can be repaired only while the members run.
+  if (found.kvs.empty() || !absl::SimpleAtoi(found.kvs[0].value, &format)) return absl::OkStatus();
+  RETURN_IF_ERROR(CheckServerFormat("this pd-server", kCurrentFormat, format));
+  cluster_format_ = format;
+  return format > kLegacyFormat ? LockOutLegacyRelease(&engine()) : absl::OkStatus();
+}
+
 bool ReplicatedStore::AcceptClusterId(uint64_t id) {
   const absl::Status status =
       deps_.check_cluster_id ? deps_.check_cluster_id(id) : absl::OkStatus();
@@ -310,10 +329,14 @@ void ReplicatedStore::OnApplied(const std::vector<Event>& events) {
     LoadClusterId();
     PutAttributes();
   }
+  const auto sets_format = [](const Event& e) { return e.kv.key.ends_with(kClusterFormatRecord); };
+  if (std::ranges::none_of(events, sets_format)) return;
+  if (const absl::Status s = LoadFormat(); !s.ok()) OnFailed(s);
 }
 
 void ReplicatedStore::OnMembersChanged() {
   LoadClusterId();  // It may have come with a snapshot.
+  if (const absl::Status s = LoadFormat(); !s.ok()) return OnFailed(s);
   Introduce();
 }
 

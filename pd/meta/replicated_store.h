@@ -39,7 +39,8 @@ struct StoreDeps {
   Storage* storage = nullptr;  // Initialized.
   Timings* timings = nullptr;
   raft::Observer* observer = nullptr;  // Null: nobody looks.
-  // The process should end: the disk failed, or this member was removed.  On the strand.
+  // The process should end: the disk failed, or this member was removed or is too old.  On the
+  // strand.
   std::function<void(const absl::Status&)> on_fatal;
   // Sees the cluster's id once it is known, and 0 before a new one is chosen. An error is fatal.
   // May be empty.
@@ -60,6 +61,9 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
   // Until `serves` says so, this member does not name itself as the leader: clients that find the
   // leader expect it to answer.  Before Start; called from any thread.
   void SetServes(std::function<bool()> serves) { serves_ = std::move(serves); }
+
+  // As this member has applied it; 0 if there is none.  From any thread.
+  int cluster_format() const { return cluster_format_; }
 
   // --- For the etcd services ----------------------------------------------------------------
   Replica& replica() { return *replica_; }
@@ -108,6 +112,7 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
 
   // On the strand.
   void LoadClusterId();
+  absl::Status LoadFormat();  // An error if this member is too old for it.
   bool AcceptClusterId(uint64_t id);
   void ChooseClusterId(uint64_t term);
   void Announce(uint64_t term);
@@ -127,6 +132,7 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
   std::unique_ptr<WatchHub> hub_;
   std::unique_ptr<Replica> replica_;
   std::atomic<uint64_t> cluster_id_{0};
+  std::atomic<int> cluster_format_{0};
   std::atomic<uint64_t> announced_term_{0};
 
   // The strand's own.

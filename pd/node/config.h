@@ -32,6 +32,7 @@ struct NodeConfig {
   std::string initial_cluster_token = "pd-cluster";
   std::string join;
   bool force_new_cluster = false;
+  bool hold_cluster_format = false;
   bool await_recovery = false;  // A flag only.
 
   int64_t lease = 5;  // Seconds; leases here follow the election instead.

@@ -45,6 +45,7 @@ struct Member::Impl {
 
   absl::Status CreateStore();
   absl::StatusOr<meta::StoreOptions> StoreOptions() const;
+  absl::Status CheckPeerFormat(uint64_t member, int format) const;
   void CreateCluster();
   void ScanLeader(const pdpb::ScanRegionsRequest& request,
                   Callback<RegionMirror::Reply> done) const;
@@ -73,7 +74,7 @@ absl::StatusOr<meta::StoreOptions> Member::Impl::StoreOptions() const {
   out.client_urls = SplitCommas(config.advertise_client_urls);
   out.peer_urls = SplitCommas(config.advertise_peer_urls);
   out.binary_version = options.reported_version;
-  out.git_hash = kMemberFormat;
+  out.git_hash = MemberAnnouncement(config.hold_cluster_format);
   out.deploy_path = options.deploy_path;
   out.await_recovery = config.await_recovery;
   out.replica.tick = config.tick_interval;
@@ -86,13 +87,22 @@ absl::StatusOr<meta::StoreOptions> Member::Impl::StoreOptions() const {
   return out;
 }
 
+absl::Status Member::Impl::CheckPeerFormat(uint64_t member, int format) const {
+  if (format >= store->cluster_format()) return absl::OkStatus();
+  absl::Status refusal =
+      CheckServerFormat(fmt::format("PD member {:x}", member), format, store->cluster_format());
+  if (ports.warn) ports.warn(Message(refusal));
+  return refusal;
+}
+
 absl::Status Member::Impl::CreateStore() {
   const meta::Identity& identity = *storage->identity();
   transport = std::make_unique<meta::PeerTransport>(
       meta::PeerTransportOptions{identity.raft_cluster_id, identity.member_id,
                                  SplitCommas(options.config.advertise_peer_urls).at(0),
                                  storage->snapshot_dir()},
-      meta::PeerTransportDeps{ports.clock, ports.fs, ports.channels, ports.files, ports.pool});
+      meta::PeerTransportDeps{ports.clock, ports.fs, ports.channels, ports.files, ports.pool,
+                              std::bind_front(&Impl::CheckPeerFormat, this), ports.on_fatal});
 
   meta::StoreDeps deps;
   deps.clock = ports.clock;

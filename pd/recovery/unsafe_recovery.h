@@ -21,8 +21,6 @@ struct RecoveryRequest {
 class UnsafeRecovery {
  public:
   enum class State { kIdle, kRunning, kFinished, kFailed };
-  // The oldest format of stores that take part.
-  static constexpr int kStoreFormat = 7;
   static constexpr size_t kMaxReplicasPerStore = 1'000'000;
 
   // REQUIRES: not running, and there are survivors.

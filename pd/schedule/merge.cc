@@ -13,13 +13,9 @@
 namespace tikv::pd {
 namespace {
 
-constexpr int kMergeFormat = 4;
-
-const StoreInfo* FindStoreTooOldToMerge(const ClusterView& view) {
-  for (const auto& [id, store] : view.stores.all()) {
-    if (!store.removed() && store.format_version() < kMergeFormat) return &store;
-  }
-  return nullptr;
+absl::Status CheckMergeFormat(const ClusterView& view) {
+  return CheckFeatureFormat("merging regions", kMergeFormat,
+                            view.stores.UsableFormat(view.cluster_format));
 }
 
 bool AreAdjacent(const RegionInfo& a, const RegionInfo& b) {
@@ -144,12 +140,7 @@ absl::StatusOr<Operator> MergeInto(const ClusterView& view, RegionPtr source, Re
   if (!AreAdjacent(*source, *target)) {
     return FailedPrecondition("[PD:region:ErrRegionNotAdjacent]two regions are not adjacent");
   }
-  if (const StoreInfo* old = FindStoreTooOldToMerge(view)) {
-    return FailedPrecondition(
-        "merging regions needs format version {} on every store, but store {} at {} has version "
-        "{}: upgrade or remove it",
-        kMergeFormat, old->meta.id(), old->meta.address(), old->format_version());
-  }
+  RETURN_IF_ERROR(CheckMergeFormat(view));
   if (HaveFixedBoundary(view, *source, *target)) {
     return FailedPrecondition(
         "the boundary of a keyspace, a placement rule or a label rule separates regions {} and {}",
@@ -181,7 +172,7 @@ std::optional<Operator> CheckMerge(const ClusterView& view, const OperatorContro
   if (const char* obstacle = MergeObstacle(view, running, *region)) return skip(obstacle);
   RegionPtr target = PickMergeTarget(view, running, *region);
   if (target == nullptr) return skip("no-target");
-  if (FindStoreTooOldToMerge(view) != nullptr) return skip("old-store");
+  if (!CheckMergeFormat(view).ok()) return skip("old-store");
   absl::StatusOr<Operator> op = MergeInto(view, region, std::move(target), "merge-region", 0);
   if (!op.ok()) return skip("create-operator-fail");
   return *std::move(op);

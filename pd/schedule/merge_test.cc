@@ -182,9 +182,13 @@ TEST_F(MergeTest, NeedsTheFormatOnEveryStore) {
   StoreInfo* old = AddStore(7);
   EXPECT_EQ(Target(), 0);
   old->meta.set_git_hash("format-3");
-  EXPECT_THAT(Request(2, 3).ToString(), testing::HasSubstr("store 7 at s7 has version 3"));
+  EXPECT_THAT(Request(2, 3).ToString(), testing::HasSubstr("the cluster uses 3"));
   old->meta.set_state(metapb::Tombstone);
   EXPECT_EQ(Target(), 1);
+  ClusterView held = View();
+  held.cluster_format = kMergeFormat - 1;
+  EXPECT_THAT(MergeInto(held, Get(2), Get(3), "", kOpAdmin).status().ToString(),
+              testing::HasSubstr("needs format version 4"));
 }
 
 TEST_F(MergeTest, MovesThePeersFirst) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 
+#include "lib/base/cluster_format.h"
 #include "pd/core/config.h"
 #include "pd/core/keyspace.h"
 #include "pd/core/label_table.h"
@@ -35,6 +36,7 @@ struct ClusterView {
   const LabelTable* labels = nullptr;        // Null: there are no rules.
   const HotStatistics* hot = nullptr;        // Null: no region is hot.
   int64_t leader_since_ms = 0;               // When this PD began to lead.
+  int cluster_format = kCurrentFormat;
 
   // Whether the label schedule=deny keeps balancing schedulers away from the region.
   bool Pinned(const RegionInfo& region) const {

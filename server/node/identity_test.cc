@@ -51,7 +51,7 @@ class FakePd : public PdClient {
     std::move(done)(PdRegion{*first_region, std::nullopt});
   }
 
-  void PutStore(metapb::Store, Callback<absl::Status>) override {}
+  void PutStore(metapb::Store, Callback<absl::StatusOr<int>>) override {}
   void GetStore(StoreId, Callback<absl::StatusOr<metapb::Store>>) override {}
   void GetAllStores(Callback<absl::StatusOr<std::vector<metapb::Store>>>) override {}
   void GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>>) override {}

@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "lib/base/build_info.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/env/posix/room.h"
@@ -86,7 +87,7 @@ void Node::Impl::StartMetrics() {
   metrics::AddProcessMetrics(&metrics_);
   metrics::AddThreadMetrics(&metrics_);
   metrics_.AddGaugeFamily("tikv_server_info", "Build information.", {"version", "hash"})
-      .With({ReportedVersion(), "none"})
+      .With({ReportedVersion(), BuildCommit()})
       .Set(1);
   memory_quota_.Set(static_cast<double>(memory_limit_));
   metrics_.AddGauge("tikv_server_cpu_cores_quota", "Cores that the process may use.")
@@ -130,7 +131,8 @@ absl::Status Node::Impl::StartLog() {
     if (const auto level = log::ParseLevel(config.log.level)) log.SetLevel(*level);
     return absl::OkStatus();
   });
-  LOG_INFO(log_, "Welcome to TiKV", {"version", ReportedVersion()});
+  LOG_INFO(log_, "Welcome to TiKV", {"version", ReportedVersion()},
+           {"release", BuildDescription()});
   for (const std::string& warning : command_.warnings) LOG_WARN_ALWAYS(log_, warning);
   return StartSlowLog();
 }
@@ -250,6 +252,8 @@ absl::Status Node::Impl::OpenData() {
   auto engine = engine::OpenRocksEngine(options);
   if (!engine.ok()) return ExplainOpen(engine.status(), "cannot open the storage engine");
   engine_ = *std::move(engine);
+  ASSIGN_OR_RETURN(const int format, ReadRecordedFormat(*engine_));
+  RETURN_IF_ERROR(CheckServerFormat("this tikv-server", kCurrentFormat, format));
 
   const MonotonicTime begin = clock_.Now();
   raftlog::Options log_options = RaftLogOptionsOf(config_);
@@ -328,7 +332,7 @@ absl::Status Node::Impl::Identify() {
   store_.set_peer_address(config_.server.advertise_peer_addr);
   store_.set_status_address(config_.server.advertise_status_addr);
   store_.set_version(std::string(ReportedVersion()));
-  AnnounceFormatVersion(&store_);
+  store_.set_git_hash(StoreAnnouncement());
   store_.set_start_timestamp(clock_.Wall().seconds());
   store_.set_deploy_path(config_.storage.data_dir);
   for (const auto& [key, value] : config_.server.labels) {
@@ -338,7 +342,7 @@ absl::Status Node::Impl::Identify() {
   }
   const absl::Status begun = Await<absl::Status>(
       [this](auto done) { BootstrapCluster(engine_.get(), &*pd_, store_, std::move(done)); });
-  return Annotate(begun, "cluster bootstrap failed");
+  return IsServerTooOld(begun) ? begun : Annotate(begun, "cluster bootstrap failed");
 }
 
 absl::Status Node::Impl::StartRegions() {
@@ -371,18 +375,18 @@ absl::Status Node::Impl::StartRegions() {
   };
   regions_ = std::make_unique<RaftStore>(std::move(options));
   region_metrics_.emplace(&regions_->stats(), &metrics_);
-  reporter_.emplace(ReporterDependencies{&*pd_, regions_.get(), engine_.get(), raft_log_.get(),
-                                         &files_, &clock_, &pd_strand_, log_, &metrics_,
-                                         [this](pdpb::StoreStats* stats) { AddLoad(stats); },
-                                         [this] { OnRemoved(); }},
-                    store_, config_.storage.data_dir, config_.raftstore.capacity.bytes,
-                    config_.raftstore.pd_store_heartbeat_tick_interval);
+  reporter_.emplace(
+      ReporterDependencies{&*pd_, regions_.get(), engine_.get(), raft_log_.get(), &files_, &clock_,
+                           &pd_strand_, log_, &metrics_,
+                           [this](pdpb::StoreStats* stats) { AddLoad(stats); },
+                           [this] { OnRemoved(); }, std::bind_front(&Impl::LeaveCluster, this)},
+      store_, config_.storage.data_dir, config_.raftstore.capacity.bytes,
+      config_.raftstore.pd_store_heartbeat_tick_interval);
   if (ttl_filter_ != nullptr) {
     ttl_checker_.emplace(engine_.get(), &regions_->stats(), &clock_, &completions_, &compactions_,
                          log_, &metrics_);
   }
   RETURN_IF_ERROR(regions_->Start(reporter_->initial_commit_rule()));
-  feature_gate_.emplace(&*pd_, regions_.get(), &pd_strand_);
   disk_inspector_.Start();
   StartSpaceReclaimer();
   StartLoadMonitor();
@@ -403,18 +407,23 @@ void Node::Impl::StartSpaceReclaimer() {
   space_reclaimer_->Start();
 }
 
-void Node::Impl::OnRemoved() {
-  if (removed_.exchange(true)) return;
-  LOG_ERROR(log_, Message(CheckNotRemoved()));
+void Node::Impl::LeaveCluster(const absl::Status& why) {
+  if (removed_) return;
+  why_removed_ = why;
+  removed_ = true;
+  LOG_ERROR(log_, Message(why));
   kill(getpid(), SIGTERM);  // The main thread waits for signals.
 }
 
 absl::Status Node::Impl::CheckNotRemoved() const {
-  if (!removed_) return absl::OkStatus();
-  return FailedPrecondition(
+  return removed_ ? why_removed_ : absl::OkStatus();
+}
+
+void Node::Impl::OnRemoved() {
+  LeaveCluster(FailedPrecondition(
       "store {} was removed from the cluster (Tombstone) and cannot serve again; to add a new "
       "store here, start with an empty data directory instead of {}",
-      identity_.store.value, config_.storage.data_dir);
+      identity_.store.value, config_.storage.data_dir));
 }
 
 void Node::Impl::ReloadConfig() {

@@ -30,7 +30,8 @@ class Node {
   void ReloadConfig();
   void LogStatistics();
 
-  // A store that PD has removed from the cluster sends itself SIGTERM; this is then the reason.
+  // A store that PD has removed, or refused as too old, sends itself SIGTERM; this is then the
+  // reason.
   absl::Status CheckNotRemoved() const;
 
  private:

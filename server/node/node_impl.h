@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "lib/base/await.h"
+#include "lib/base/cluster_format.h"
 #include "lib/diagnostics/diagnostics_service.h"
 #include "lib/encryption/encrypted_files.h"
 #include "lib/engine/rocks/rocks_engine.h"
@@ -36,7 +37,6 @@
 #include "server/node/disk_watch.h"
 #include "server/node/engine_metrics.h"
 #include "server/node/engine_options.h"
-#include "server/node/feature_gate.h"
 #include "server/node/heap_profile.h"
 #include "server/node/identity.h"
 #include "server/node/live_config.h"
@@ -120,6 +120,7 @@ class Node::Impl {
   void AddLoad(pdpb::StoreStats* stats);
   bool RefuseStranger(http::Request& request, std::unique_ptr<http::Responder>& responder) const;
   void OnRemoved();
+  void LeaveCluster(const absl::Status& why);  // On the PD strand.
   void FollowConfig();
   void ConfigureQuota(const QuotaConfig& config);
   void ResizeReadPool(const NodeConfig& config);
@@ -151,6 +152,7 @@ class Node::Impl {
   CpuProfiler profiler_;
   std::atomic<bool> stopping_{false};
   std::atomic<bool> removed_{false};
+  absl::Status why_removed_;                               // Written once, before `removed_`.
   bool serving_ = false;                                   // The start has come to its end.
   std::atomic<DiskUsage> disk_usage_{DiskUsage::kNormal};  // Written by MeasureDisk only.
   std::array<uint64_t, 16> reported_{};                    // See AddLoad; on the PD strand.
@@ -199,7 +201,6 @@ class Node::Impl {
   std::optional<RegionMetrics> region_metrics_;
   std::optional<LoadMonitor> load_monitor_;
   std::optional<StoreReporter> reporter_;
-  std::optional<FeatureGate> feature_gate_;
   std::optional<TtlChecker> ttl_checker_;  // Where values may expire.
   std::optional<SpaceReclaimer> space_reclaimer_;
   std::optional<DamageRepair> damage_repair_;

@@ -25,7 +25,7 @@ void Node::Impl::RegisterImport() {
         .max_entry_bytes = live_config_.Get()->raftstore.raft_entry_max_size.bytes};
   };
   const auto tables = [this]() -> TableFactory {
-    if (!feature_gate_->allows_tables()) return nullptr;
+    if (reporter_->cluster_format() < kIngestFormat) return nullptr;
     return std::bind_front(&engine::RocksKvEngine::NewSstStream, engine_.get());
   };
   importer_.emplace(ImporterDependencies{

@@ -20,10 +20,11 @@ void Node::Impl::StartStorage() {
 }
 
 void Node::Impl::StartTransactions() {
-  transactions_.emplace(TransactionsDependencies{
-      regions_.get(), &*reads_, &*gate_, &*pd_, &streams_, &clock_, &completions_, &metrics_, log_,
-      identity_.store, engine_.get(), &resolver_strand_, identity_.api, &gc_strand_,
-      engine_->write_files()});
+  transactions_.emplace(
+      TransactionsDependencies{regions_.get(), &*reads_, &*gate_, &*pd_, &streams_, &clock_,
+                               &completions_, &metrics_, log_, identity_.store, engine_.get(),
+                               &resolver_strand_, [this] { return reporter_->cluster_format(); },
+                               identity_.api, &gc_strand_, engine_->write_files()});
   ConfigureTransactions(config_);
   if (identity_.api != ApiVersion::kV1Ttl) {
     transactions_->gc_worker.Start();

@@ -8,6 +8,7 @@
 #include "lib/http/router.h"
 #include "proto/raft_serverpb.pb.h"
 #include "server/codec/keys.h"
+#include "server/node/format_tracker.h"
 #include "server/storage/gc/version_summary.h"
 #include "server/storage/txn/txn_storage.h"
 
@@ -65,6 +66,7 @@ http::Response RecoveryResponse(const absl::StatusOr<pdchannel::RecoveryInfo>& i
                                {"max_id", info->max_id},
                                {"max_ts", info->max_ts},
                                {"gc_safe_point", info->gc_safe_point},
+                               {"cluster_format", info->cluster_format},
                                {"peer_stores", info->peer_stores}};
   return http::Response::Json(200, json.dump());
 }
@@ -87,6 +89,7 @@ absl::StatusOr<pdchannel::RecoveryInfo> ReadRecoveryInfo(const engine::Reader& e
     info.gc_safe_point = running->safe_points().current()->In("", "").lowest;
     info.max_ts = std::max({info.max_ts, running->max_ts(), info.gc_safe_point});
   }
+  ASSIGN_OR_RETURN(info.cluster_format, ReadRecordedFormat(engine));
   RETURN_IF_ERROR(AddRegionIds(engine, &info));
   RETURN_IF_ERROR(RaiseToStoredTimestamps(engine, &info.max_ts));
   return info;

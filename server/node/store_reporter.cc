@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "lib/pdchannel/pd_recovery.h"
 #include "server/node/disk_watch.h"
@@ -87,7 +88,10 @@ TimerId StoreReporter::Later(Duration delay, void (StoreReporter::*step)()) {
 }
 
 void StoreReporter::Register() {
-  deps_.pd->PutStore(store_, [this](absl::Status status) {
+  deps_.pd->PutStore(store_, [this](const absl::StatusOr<int>& format) {
+    const absl::Status& status = format.status();
+    if (IsServerTooOld(status)) return deps_.on_too_old(status);
+    if (format.ok() && !FollowFormat(*format)) return;
     connected_ = status.ok();
     if (status.ok()) return Report();
     if (SaysTombstone(status)) return deps_.on_removed();
@@ -96,8 +100,27 @@ void StoreReporter::Register() {
   });
 }
 
+bool StoreReporter::FollowFormat(int format) {
+  const absl::Status status = format_.OnReply(format);
+  if (IsServerTooOld(status)) {
+    deps_.on_too_old(status);
+    return false;
+  }
+  if (!status.ok()) LOG_WARN(deps_.log, "cannot record the cluster format", {"error", status});
+  return true;
+}
+
+// These stay on.  An older store that a PD of 0.1.0 admits later never agrees to sleep, and never
+// answers a request for a snapshot, which the leader then sends itself.
+void StoreReporter::EnableFeatures(int format) {
+  if (stopped_) return;
+  if (format >= kHibernationFormat) deps_.regions->AllowHibernation();
+  if (format >= kSnapshotDelegationFormat) deps_.regions->AllowSnapshotDelegation();
+}
+
 void StoreReporter::Report() {
   pdpb::StoreHeartbeatRequest heartbeat;
+  heartbeat.set_cluster_format(format_.recorded());
   replication_.Acknowledge(&heartbeat);  // True by the time that the shards have counted.
   deps_.regions->CountRegions([this, heartbeat](size_t count) {
     // Answered on the raft thread; collecting touches the disk.
@@ -134,6 +157,7 @@ void StoreReporter::OnReply(const absl::StatusOr<pdpb::StoreHeartbeatResponse>& 
       deps_.pd->cluster_id() == cluster_)
     return Register();
   if (reply.ok()) {
+    if (!FollowFormat(static_cast<int>(reply->cluster_format()))) return;
     FollowReplicationMode(reply->replication_status(), sent);
   } else {
     LOG_WARN(deps_.log, "store heartbeat failed", {"error", reply.status()});

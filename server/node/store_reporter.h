@@ -12,6 +12,7 @@
 #include "lib/log/logger.h"
 #include "lib/metrics/metrics.h"
 #include "lib/raftlog/raft_log.h"
+#include "server/node/format_tracker.h"
 #include "server/node/recovery_agent.h"
 #include "server/node/replication_mode.h"
 #include "server/pdclient/pd_client.h"
@@ -34,6 +35,8 @@ struct ReporterDependencies {
   std::function<void(pdpb::StoreStats*)> add_load;
   // PD says that this store is a tombstone; no report follows.  On the strand.
   std::function<void()> on_removed;
+  // This store is too old for the cluster format; no report follows.  On the strand.
+  std::function<void(const absl::Status&)> on_too_old;
 };
 
 // What the data takes: files and memtables of the engine, files of the Raft log.
@@ -61,10 +64,14 @@ class StoreReporter {
 
   // Whether the last exchange with PD worked.
   bool connected() const { return connected_; }
+  // See FormatTracker::usable.  From any thread.
+  int cluster_format() const { return format_.usable(); }
 
  private:
   void Register();
   void Report();
+  bool FollowFormat(int format);  // False if this store is too old for it.
+  void EnableFeatures(int format);
   void Send(pdpb::StoreHeartbeatRequest heartbeat, size_t regions);
   void OnReply(const absl::StatusOr<pdpb::StoreHeartbeatResponse>& reply, MonotonicTime sent);
   void FollowReplicationMode(const replication_modepb::ReplicationStatus& status,
@@ -88,6 +95,9 @@ class StoreReporter {
   TimerId next_report_ = TimerId::kNone;
   bool report_again_ = false;  // ReportNow came while a report was under way.
   RecoveryAgent recovery_{deps_.regions, deps_.strand, deps_.log};
+  FormatTracker format_{deps_.engine, deps_.strand,
+                        std::bind_front(&PdClient::GetAllStores, deps_.pd),
+                        std::bind_front(&StoreReporter::EnableFeatures, this)};
   std::atomic<bool> stopped_{false};
   std::atomic<bool> leaving_{false};
   std::atomic<bool> connected_{false};

@@ -9,7 +9,7 @@ Transactions::Transactions(const TransactionsDependencies& deps)
           deps.regions, deps.reads, deps.clock, deps.strand, deps.metrics,
           std::bind_front(&PdClient::Tso, deps.pd),
           [this](const deadlock::DeadlockRequest& request) { detector.Tell(request); },
-          std::bind_front(&PdClient::GetAllStores, deps.pd),
+          deps.cluster_format,
           SafePointsFromPd(std::bind_front(&PdClient::GetGcStates, deps.pd),
                            deps.api == ApiVersion::kV2),
           [this](RegionId region, PeerId peer) { return resolver.ClosedTs(region, peer); }}),

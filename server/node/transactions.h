@@ -26,6 +26,7 @@ struct TransactionsDependencies {
   StoreId store;
   const engine::Reader* engine = nullptr;
   Executor* resolver_strand = nullptr;  // May wait for the disk.
+  std::function<int()> cluster_format;  // As in TxnDependencies.
   ApiVersion api = ApiVersion::kV1;
   Executor* gc_strand = strand;               // May wait for the disk.
   engine::TableFiles* write_files = nullptr;  // As in GcDependencies.

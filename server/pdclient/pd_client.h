@@ -47,7 +47,8 @@ class PdClient {
   // `count` ids never given out before, ascending, not always consecutive.
   virtual void AllocIds(uint32_t count, Callback<absl::StatusOr<std::vector<uint64_t>>> done) = 0;
 
-  virtual void PutStore(metapb::Store store, Callback<absl::Status> done) = 0;
+  // Answers with the cluster format; 0 from a PD that keeps none.
+  virtual void PutStore(metapb::Store store, Callback<absl::StatusOr<int>> done) = 0;
   virtual void GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> done) = 0;
   virtual void GetAllStores(Callback<absl::StatusOr<std::vector<metapb::Store>>> done) = 0;
   virtual void GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>> done) = 0;

@@ -114,11 +114,15 @@ void PdClientGrpc::AllocIds(uint32_t count, Callback<absl::StatusOr<std::vector<
       });
 }
 
-void PdClientGrpc::PutStore(metapb::Store store, Callback<absl::Status> done) {
+void PdClientGrpc::PutStore(metapb::Store store, Callback<absl::StatusOr<int>> done) {
   pdpb::PutStoreRequest request;
   *request.mutable_store() = std::move(store);
-  Call<pdpb::PutStoreResponse>("put_store", "PutStore", std::move(request),
-                               OnlyStatus<pdpb::PutStoreResponse>(std::move(done)));
+  Call<pdpb::PutStoreResponse>(
+      "put_store", "PutStore", std::move(request),
+      [done = std::move(done)](absl::StatusOr<pdpb::PutStoreResponse> reply) mutable {
+        if (!reply.ok()) return std::move(done)(reply.status());
+        std::move(done)(static_cast<int>(reply->cluster_format()));
+      });
 }
 
 void PdClientGrpc::GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> done) {

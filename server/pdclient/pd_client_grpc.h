@@ -30,7 +30,7 @@ class PdClientGrpc final : public PdClient {
   void IsBootstrapped(Callback<absl::StatusOr<bool>> done) override;
   void Bootstrap(metapb::Store store, metapb::Region region, Callback<absl::Status> done) override;
   void AllocIds(uint32_t count, Callback<absl::StatusOr<std::vector<uint64_t>>> done) override;
-  void PutStore(metapb::Store store, Callback<absl::Status> done) override;
+  void PutStore(metapb::Store store, Callback<absl::StatusOr<int>> done) override;
   void GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> done) override;
   void GetAllStores(Callback<absl::StatusOr<std::vector<metapb::Store>>> done) override;
   void GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>> done) override;

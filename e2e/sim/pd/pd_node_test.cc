@@ -76,6 +76,12 @@ class PdNodeTest : public testing::TestWithParam<int> {
     scheduler_.RunUntil([&] { return result.has_value(); }, seconds(30));
     return result.value_or(absl::UnknownError("no answer"));
   }
+  absl::Status PutStore(const metapb::Store& store) {
+    return Do([&](auto done) {
+      client_->PutStore(store,
+                        [done](const absl::StatusOr<int>& format) { done(format.status()); });
+    });
+  }
   Host* Leader() {
     for (auto& host : hosts_) {
       if (host->pd.running() && host->pd.member().store().IsLeader()) return host.get();
@@ -123,7 +129,7 @@ TEST_P(PdNodeTest, ServesAStore) {
   peer->set_store_id(store.id());
   ASSERT_EQ(Do([&](auto done) { client_->Bootstrap(store, region, std::move(done)); }),
             absl::OkStatus());
-  ASSERT_EQ(Do([&](auto done) { client_->PutStore(store, std::move(done)); }), absl::OkStatus());
+  ASSERT_EQ(PutStore(store), absl::OkStatus());
 
   pdpb::StoreHeartbeatRequest report;
   report.mutable_stats()->set_store_id(store.id());
@@ -209,8 +215,9 @@ TEST_P(PdNodeTest, AMemberThatNeverStartsCostsNothing) {
   Timestamp();
 }
 
-TEST_P(PdNodeTest, AMemberRemovedBeforeItHasCaughtUpEnds) {
-  if (GetParam() == 1) GTEST_SKIP() << "needs a follower";
+class PdFollowerTest : public PdNodeTest {};
+
+TEST_P(PdFollowerTest, AMemberRemovedBeforeItHasCaughtUpEnds) {
   Timestamp();
   Host* const leader = Leader();
   const int follower = leader == hosts_[0].get() ? 2 : 1;
@@ -228,6 +235,7 @@ TEST_P(PdNodeTest, AMemberRemovedBeforeItHasCaughtUpEnds) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Members, PdNodeTest, testing::Values(1, 3));
+INSTANTIATE_TEST_SUITE_P(Members, PdFollowerTest, testing::Values(3));
 
 // A region with the voters 1, 2 and 3 on the stores with the same ids.  Voter 1 leads in term 1 and
 // finds all healthy.  Voter 2 leads in term 2, and while voter 1 lags, voter 3 has to stay.
@@ -247,8 +255,7 @@ class PdOrdersTest : public PdNodeTest {
         ASSERT_EQ(Do([&](auto done) { client_->Bootstrap(store, Region(1), std::move(done)); }),
                   absl::OkStatus());
       }
-      ASSERT_EQ(Do([&](auto done) { client_->PutStore(store, std::move(done)); }),
-                absl::OkStatus());
+      ASSERT_EQ(PutStore(store), absl::OkStatus());
     }
     ASSERT_TRUE(Ask<uint64_t>([&](auto done) { second_.Tso(std::move(done)); }).ok());
     for (server::PdClientGrpc* client : {client_.get(), &second_}) {

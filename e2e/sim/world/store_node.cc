@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "e2e/sim/world/contents.h"
+#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "lib/metrics/metrics.h"
 #include "lib/pdchannel/pd_channel.h"
@@ -11,7 +12,6 @@
 #include "lib/rpc/sim/channels.h"
 #include "lib/rpc/sim/service.h"
 #include "lib/rpc/sim/streams.h"
-#include "server/node/feature_gate.h"
 #include "server/node/identity.h"
 #include "server/node/recovery_info.h"
 #include "server/node/service_metrics.h"
@@ -134,7 +134,6 @@ struct StoreNode::Process {
   metapb::Store store;
   std::unique_ptr<server::RaftStore> regions;
   std::optional<server::StoreReporter> reporter;
-  std::optional<server::FeatureGate> feature_gate;
 
   std::optional<server::HealthFeedbackSource> health;
   std::optional<server::RequestGate> gate;
@@ -204,7 +203,7 @@ void StoreNode::Process::Begin(const server::StoreIdentity& identity) {
     label->set_key("zone");
     label->set_value(node->options_.zone);
   }
-  server::AnnounceFormatVersion(&store);
+  store.set_git_hash(StoreAnnouncement());
   store.set_start_timestamp(machine.clock()->Wall().seconds());
   store.set_deploy_path(kFolder);
   server::BootstrapCluster(engine.get(), &*pd, store, [this](const absl::Status& begun) {
@@ -248,18 +247,18 @@ absl::Status StoreNode::Process::Serve() {
                                                 &registry,
                                                 {},
                                                 // A removed store keeps running, the harder case.
-                                                [] {}},
+                                                [] {},
+                                                std::bind_front(&StoreNode::End, node)},
                    store, kFolder, /*capacity=*/0,
                    node->options_.raftstore.store_heartbeat_interval);
   RETURN_IF_ERROR(regions->Start(reporter->initial_commit_rule()));
-  feature_gate.emplace(&*pd, regions.get(), pd_strand.get());
 
   health.emplace(id, clock);
   gate.emplace(pd->cluster_id(), kApi, clock);
   reads.emplace(regions.get(), read_pool.get(), clock);
   transactions.emplace(server::TransactionsDependencies{
       regions.get(), &*reads, &*gate, &*pd, &streams, clock, completions.get(), &registry, log, id,
-      engine.get(), resolver_strand.get()});
+      engine.get(), resolver_strand.get(), [this] { return reporter->cluster_format(); }});
   transactions->SetMaxLockWait(node->options_.max_lock_wait);
   transactions->storage.settings().memory_locks = node->options_.memory_locks;
   transactions->gc_worker.settings().poll_interval = node->options_.gc_interval;

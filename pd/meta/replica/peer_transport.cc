@@ -3,6 +3,7 @@
 #include <shared_mutex>
 
 #include "lib/base/bytes.h"
+#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "lib/rpc/channel.h"
 #include "lib/rpc/server.h"
@@ -30,6 +31,10 @@ uint64_t FromHexId(std::optional<std::string_view> text) {
   return std::strtoull(std::string(*text).c_str(), nullptr, 16);
 }
 
+int FormatOfPeer(const rpc::CallContext& context) {
+  return FormatOfCaller(context.Find("user-agent").value_or("")).value_or(kCurrentFormat);
+}
+
 rpc::Metadata StreamMetadata(const PeerTransportOptions& options, uint64_t to) {
   return {{kClusterKey, HexId(options.cluster_id)},
           {kFromKey, HexId(options.member_id)},
@@ -43,6 +48,16 @@ rpc::Metadata StreamMetadata(const PeerTransportOptions& options, uint64_t to) {
 struct PeerTransport::Shared {
   std::shared_mutex mutex;
   TransportReceiver* receiver = nullptr;
+  decltype(PeerTransportDeps::check_format) check_format;
+
+  // Whether the member's messages are welcome.  REQUIRES: called inside With.
+  absl::Status CheckSender(uint64_t member, int format) const {
+    if (receiver->WasRemoved(member)) return FailedPrecondition("{}", kRemovedText);
+    absl::Status fits = check_format(member, format);
+    if (fits.ok() || format > kLegacyFormat) return fits;
+    // No other text stops a member of 0.1.0: it would reconnect for ever, and log nothing.
+    return FailedPrecondition("{} ({})", Message(fits), kRemovedText);
+  }
 
   template <class F>
   void With(F&& f) {
@@ -102,7 +117,9 @@ class PeerTransport::Link : public std::enable_shared_from_this<Link> {
       stream_ = nullptr;
       if (closed_) return;
     }
-    if (Message(status).find(kRemovedText) != std::string_view::npos) {
+    if (IsServerTooOld(status)) {
+      shared_->With([&](TransportReceiver*) { deps_.on_too_old(status); });
+    } else if (Message(status).find(kRemovedText) != std::string_view::npos) {
       shared_->With([](TransportReceiver* receiver) { receiver->OnRemoved(); });
     }
     shared_->With([&](TransportReceiver* receiver) { receiver->OnUnreachable(to_); });
@@ -124,25 +141,26 @@ namespace {
 // Frames from one member.
 class MessagesHandler : public rpc::StreamHandler {
  public:
-  MessagesHandler(uint64_t from, rpc::ServerStream stream,
+  MessagesHandler(uint64_t from, int format, rpc::ServerStream stream,
                   std::shared_ptr<PeerTransport::Shared> shared)
-      : from_(from), stream_(std::move(stream)), shared_(std::move(shared)) {}
+      : from_(from), format_(format), stream_(std::move(stream)), shared_(std::move(shared)) {}
 
   void OnMessage(std::string_view bytes) override {
     absl::StatusOr<Frame> frame = DecodeFrame(bytes);
     if (!frame.ok()) return stream_.Finish(frame.status());
-    bool removed = false;
+    absl::Status welcome;
     shared_->With([&](TransportReceiver* receiver) {
-      removed = receiver->WasRemoved(from_);
-      if (!removed) receiver->OnFrame(from_, *std::move(frame));
+      welcome = shared_->CheckSender(from_, format_);
+      if (welcome.ok()) receiver->OnFrame(from_, *std::move(frame));
     });
-    if (removed) stream_.Finish(FailedPrecondition("{}", kRemovedText));
+    if (!welcome.ok()) stream_.Finish(welcome);
   }
   void OnHalfClose() override { stream_.Finish(absl::OkStatus()); }
   void OnClosed(const absl::Status&) override {}
 
  private:
   const uint64_t from_;
+  const int format_;
   rpc::ServerStream stream_;
   const std::shared_ptr<PeerTransport::Shared> shared_;
 };
@@ -160,16 +178,19 @@ absl::StatusOr<uint64_t> Admit(const rpc::CallContext& context, const PeerTransp
     return FailedPrecondition("this is member {:x}, not {:x}", options.member_id, to);
   }
   const uint64_t from = FromHexId(context.Find(kFromKey));
-  bool removed = false;
-  shared->With([&](TransportReceiver* receiver) { removed = receiver->WasRemoved(from); });
-  if (removed) return FailedPrecondition("{}", kRemovedText);
+  absl::Status welcome;
+  shared->With(
+      [&](TransportReceiver*) { welcome = shared->CheckSender(from, FormatOfPeer(context)); });
+  RETURN_IF_ERROR(welcome);
   return from;
 }
 
 }  // namespace
 
 PeerTransport::PeerTransport(PeerTransportOptions options, PeerTransportDeps deps)
-    : options_(std::move(options)), deps_(deps), shared_(std::make_shared<Shared>()) {}
+    : options_(std::move(options)), deps_(std::move(deps)), shared_(std::make_shared<Shared>()) {
+  shared_->check_format = deps_.check_format;
+}
 
 PeerTransport::~PeerTransport() { Stop(); }
 
@@ -206,7 +227,8 @@ void PeerTransport::Register(rpc::Server* server) {
       kMessagesPath,
       [this](uint64_t from, rpc::ServerStream stream, const rpc::CallContext& context) -> Handler {
         AddCaller(from, std::string(context.Find(kUrlKey).value_or("")));
-        return std::make_unique<MessagesHandler>(from, std::move(stream), shared_);
+        return std::make_unique<MessagesHandler>(from, FormatOfPeer(context), std::move(stream),
+                                                 shared_);
       });
   serve(kSnapshotPath, [this](uint64_t, rpc::ServerStream stream, const rpc::CallContext&) {
     return NewSnapshotReceiver(std::move(stream), deps_.fs, deps_.files, options_.snapshot_dir,

@@ -44,6 +44,13 @@ struct PeerTransportDeps {
   rpc::ChannelPool* channels = nullptr;
   Executor* files = nullptr;   // Writes received snapshots.
   TaskRunner* pool = nullptr;  // Reads those that are sent.
+  // Judges each message by the format that its sender understands.  Called from any thread, and
+  // only while there is a receiver, as is `on_too_old`.
+  std::function<absl::Status(uint64_t member, int format)> check_format = [](uint64_t, int) {
+    return absl::OkStatus();
+  };
+  // Another member has refused this one for its format.
+  std::function<void(const absl::Status&)> on_too_old = [](const absl::Status&) {};
 };
 
 // Thread-safe.  Everything passed in outlives the object.

@@ -136,7 +136,7 @@ absl::Status InstallSnapshotFile(FileSystem* fs, engine::KvEngine* engine, const
 absl::StatusOr<InstalledSnapshot> FinishInstallation(FileSystem* fs, engine::KvEngine* engine) {
   std::string value;
   ASSIGN_OR_RETURN(bool cut_short, engine->Get(Cf::kRaft, kInstalling, &value));
-  if (cut_short) {
+  if (cut_short && !value.starts_with(Numbers(0, 0))) {
     if (value.size() < 16) return DataLoss("the marker of a snapshot being installed is damaged");
     RETURN_IF_ERROR(FillAndMark(fs, engine, value.substr(16), value.substr(0, 16)));
   }
@@ -144,6 +144,19 @@ absl::StatusOr<InstalledSnapshot> FinishInstallation(FileSystem* fs, engine::KvE
   if (!found) return InstalledSnapshot{};
   if (value.size() != 16) return DataLoss("the marker of an installed snapshot is damaged");
   return InstalledSnapshot{GetBig64(value), GetBig64(std::string_view(value).substr(8))};
+}
+
+absl::Status LockOutLegacyRelease(engine::KvEngine* engine) {
+  std::string value;
+  ASSIGN_OR_RETURN(const bool marked, engine->Get(Cf::kRaft, kInstalling, &value));
+  if (marked) return absl::OkStatus();
+  engine::WriteBatch batch;
+  batch.Put(Cf::kRaft, kInstalling,
+            Numbers(0, 0) +
+                "the metadata (this pd-server is too old for this cluster: the cluster format is "
+                "above 7. Start a newer release on the same data directory)");
+  RETURN_IF_ERROR(engine->Write(&batch));
+  return engine->Sync();
 }
 
 }  // namespace tikv::pd::meta

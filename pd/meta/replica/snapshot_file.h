@@ -52,4 +52,10 @@ struct InstalledSnapshot {
 // At start, before anything reads the engine: completes an installation that a crash cut short.
 absl::StatusOr<InstalledSnapshot> FinishInstallation(FileSystem* fs, engine::KvEngine* engine);
 
+// Durably keeps a pd-server of 0.1.0 from starting on this engine.  That release checks no format,
+// but it first finishes a snapshot installation, and exits with the file's name if there is no such
+// file.  So this leaves the marker of a snapshot at index 0, whose name is the explanation.
+// Installing a real snapshot removes it.
+absl::Status LockOutLegacyRelease(engine::KvEngine* engine);
+
 }  // namespace tikv::pd::meta

@@ -53,6 +53,11 @@ void List(EtcdContext* context, const MemberListRequest& request, Reply<MemberLi
 
 void Add(EtcdContext* context, const MemberAddRequest& request, Reply<MemberAddResponse> reply) {
   if (absl::Status bad = CheckUrls(request.peerurls()); !bad.ok()) return std::move(reply)(bad);
+  const absl::Status fits =
+      CheckServerFormat("this pd-server", reply.caller_format.value_or(kCurrentFormat),
+                        context->store->cluster_format());
+  // A joining member would retry FailedPrecondition.
+  if (!fits.ok()) return std::move(reply)(InvalidArgument("{}", Message(fits)));
   Member member;
   member.set_id(context->RandomId() | 1);
   *member.mutable_peerurls() = request.peerurls();

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "lib/base/callback.h"
+#include "lib/base/cluster_format.h"
 #include "lib/env/executor.h"
 #include "lib/env/random.h"
 #include "lib/http/router.h"
@@ -54,6 +55,7 @@ struct Reply {
 
   Callback<absl::StatusOr<Response>> done;
   std::function<Duration()> time_left;  // Until the client gives up; null: it is not known.
+  std::optional<int> caller_format;     // See FormatOfCaller.
 };
 
 // One unary method, on gRPC and on the JSON gateway.
@@ -83,6 +85,7 @@ void Serve(rpc::Server& server, http::Router& router, const std::string& grpc_pa
         reply.time_left = [call] {
           return call.cancelled() ? Duration::zero() : call.time_left().value_or(Duration::max());
         };
+        reply.caller_format = FormatOfCaller(call.Find("user-agent").value_or(""));
         method(request, std::move(reply));
       });
   if (!member_names.empty()) rpc::RestrictToMembers(&server, grpc_path, member_names);

@@ -22,6 +22,7 @@ enum CallRule : unsigned {
   kBootstrapped = 4,   // Header error NOT_BOOTSTRAPPED before.
   kFollowerReads = 8,  // A follower may serve it when the caller says so.
   kRoutingOnly = 16,   // Does not take the cluster's lock, and so is never deferred.
+  kNoOldStores = 32,   // Header error INCOMPATIBLE_VERSION for a store below the cluster format.
   kOrdinary = kLeader | kClusterId | kBootstrapped,
   kRegionRead = kOrdinary | kFollowerReads,
   kRegionLookup = kRegionRead | kRoutingOnly,
@@ -53,6 +54,7 @@ class PdService {
               rpc::UnaryCall& call, rpc::RawResponder responder);
   // Whether a call of this size goes to the executor; if so, it has been counted in `deferred_`.
   bool Defers(unsigned rules, size_t request_bytes);
+  absl::Status CheckCallerFormat(const rpc::CallContext& call);
   void Refuse(rpc::Server* server, const std::string& name);
   // Sends what was read of the cluster's state once all that it may show is durable.
   template <class Response>
@@ -167,6 +169,11 @@ void PdService::Handle(unsigned rules, CallCounts counts, Method<Request, Respon
   Reply<Response> reply(rpc::Responder<Response>(std::move(responder)), id, counts);
   if ((rules & kBootstrapped) != 0 && !cluster_->bootstrapped()) {
     return reply.HeaderError(pdpb::NOT_BOOTSTRAPPED, "cluster is not bootstrapped");
+  }
+  if ((rules & kNoOldStores) != 0) {
+    if (const absl::Status s = CheckCallerFormat(call.context()); !s.ok()) {
+      return reply.Error(s, pdpb::INCOMPATIBLE_VERSION);
+    }
   }
   if (!Defers(rules, call.request().size())) return (this->*method)(request, std::move(reply));
   cluster_->host().executor->Post(

@@ -12,7 +12,8 @@ constexpr size_t kMaxHeartbeatBytes = size_t{4} << 20;
 
 void PdService::RegisterStores(rpc::Server* server) {
   Unary(server, "Bootstrap", kLeader | kClusterId, &PdService::Bootstrap);
-  Unary(server, "IsBootstrapped", kLeader | kClusterId, &PdService::IsBootstrapped);
+  // A store of any release asks this before it starts its replicas, and exits with the error.
+  Unary(server, "IsBootstrapped", kLeader | kClusterId | kNoOldStores, &PdService::IsBootstrapped);
   Unary(server, "IsSnapshotRecovering", kLeader | kClusterId, &PdService::IsSnapshotRecovering);
   Unary(server, "GetClusterConfig", kOrdinary, &PdService::GetClusterConfig);
   Unary(server, "PutClusterConfig", kOrdinary, &PdService::PutClusterConfig);
@@ -55,6 +56,15 @@ absl::Status CheckBootstrap(const pdpb::BootstrapRequest& request) {
 }
 
 }  // namespace
+
+absl::Status PdService::CheckCallerFormat(const rpc::CallContext& call) {
+  const std::optional<int> format = FormatOfCaller(call.Find("user-agent").value_or(""));
+  if (!format) return absl::OkStatus();
+  absl::Status fits = CheckServerFormat(
+      "this tikv-server", *format, cluster_->With([](const ClusterState& s) { return s.format; }));
+  if (!fits.ok()) cluster_->Warn({fmt::format("refused {}: {}", call.peer(), Message(fits))});
+  return fits;
+}
 
 void PdService::Bootstrap(const pdpb::BootstrapRequest& request,
                           Reply<pdpb::BootstrapResponse> reply) {
@@ -110,9 +120,13 @@ void PdService::PutClusterConfig(const pdpb::PutClusterConfigRequest& request,
 
 void PdService::PutStore(const pdpb::PutStoreRequest& request,
                          Reply<pdpb::PutStoreResponse> reply) {
-  cluster_->PutStore(request.store(), [reply = std::move(reply)](absl::Status s) mutable {
-    if (s.ok()) return reply.Send();
-    reply.Error(s, absl::IsOutOfRange(s) ? pdpb::STORE_TOMBSTONE : pdpb::UNKNOWN);
+  cluster_->PutStore(request.store(), [this, reply = std::move(reply)](absl::Status s) mutable {
+    if (absl::IsOutOfRange(s)) return reply.Error(s, pdpb::STORE_TOMBSTONE);
+    if (!s.ok())
+      return reply.Error(s, IsServerTooOld(s) ? pdpb::INCOMPATIBLE_VERSION : pdpb::UNKNOWN);
+    pdpb::PutStoreResponse r;
+    r.set_cluster_format(cluster_->With([](ClusterState& state) { return state.usable_format(); }));
+    SendRead(std::move(reply), std::move(r));
   });
 }
 

@@ -253,6 +253,18 @@ TEST_F(RoutesTest, LabelRulesSurviveALeaderChangeAndThenExpire) {
   EXPECT_EQ(Ask("GET", base + "rules/ids", R"(["schema/db/t0"])").body, "[]\n");
 }
 
+TEST_F(RoutesTest, TheFormatCanBeHeldAndReleased) {
+  Bootstrap();
+  const std::string hold = "/pd/api/v1/cluster/format/hold";
+  EXPECT_EQ(Ask("POST", hold).status, 200);
+  EXPECT_EQ(Read("cluster/format")["held"], true);
+  EXPECT_EQ(Ask("DELETE", hold).status, 200);
+  EXPECT_EQ(Read("cluster/format")["held"], false);
+  meta_.SetOtherMember({.name = "pd-2", .git_hash = MemberAnnouncement(true)});
+  EXPECT_EQ(Ask("DELETE", hold).status, 409);
+  EXPECT_EQ(Read("cluster/format")["held"], true);
+}
+
 TEST_F(RoutesTest, RulesWaitForOldMembersAndForTheSwitch) {
   Bootstrap();
   const auto set = [&](int count) {
@@ -261,7 +273,7 @@ TEST_F(RoutesTest, RulesWaitForOldMembersAndForTheSwitch) {
   };
   meta_.SetOtherMember({.name = "pd-2", .binary_version = "v8.5.4"});
   EXPECT_NE(set(5).body.find("pd-2 is too old"), std::string::npos);
-  meta_.SetOtherMember({.name = "pd-2", .binary_version = "v8.5.4", .git_hash = kMemberFormat});
+  meta_.SetOtherMember({.name = "pd-2", .binary_version = "v8.5.4", .git_hash = "pd-format-2"});
   EXPECT_EQ(set(5).status, 200);
   EXPECT_EQ(Read("config/replicate")["max-replicas"], 5);
   const Json more = {{"group_id", "pd"}, {"id", "more"}, {"role", "voter"}, {"count", 2}};

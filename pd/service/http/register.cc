@@ -24,6 +24,7 @@ class Services : public HttpServices {
     RegisterLabelRoutes(api_);
     RegisterAdminRoutes(api_);
     RegisterRecoveryRoutes(api_);
+    RegisterFormatRoutes(api_);
     RegisterGcRoutes(api_);
     RegisterProbeRoutes(api_);
     RegisterKeyspaceRoutes(api_);

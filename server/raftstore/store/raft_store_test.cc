@@ -9,6 +9,7 @@
 #include <cstdlib>
 
 #include "lib/base/check.h"
+#include "lib/base/testing_ports.h"
 #include "lib/engine/mem/mem_engine.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
@@ -61,9 +62,7 @@ class FakePd : public PdClient {
   void AllocIds(uint32_t, Callback<absl::StatusOr<std::vector<uint64_t>>> done) override {
     std::move(done)(std::vector<uint64_t>{next_id++});
   }
-  void PutStore(metapb::Store, Callback<absl::Status> done) override {
-    std::move(done)(absl::OkStatus());
-  }
+  void PutStore(metapb::Store, Callback<absl::StatusOr<int>> done) override { std::move(done)(0); }
   void GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> done) override {
     metapb::Store store;
     store.set_id(id.value);
@@ -163,7 +162,7 @@ struct Machine {
     store = std::make_unique<RaftStore>(std::move(options));
     store->RegisterServices(&server);
     CHECK_OK(store->Start());
-    pd->addresses[id] = fmt::format("127.0.0.1:{}", *server.Listen("127.0.0.1:0"));
+    pd->addresses[id] = fmt::format("127.0.0.1:{}", *server.Listen(ReserveTestAddress()));
   }
   ~Machine() {
     server.Stop();

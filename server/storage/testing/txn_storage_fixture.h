@@ -143,10 +143,9 @@ class TxnStorageTest : public testing::Test {
   }
 
   std::optional<uint64_t> pd_time_ = 1;                    // Nothing: PD does not answer.
-  absl::StatusOr<StoreList> stores_ = StoreList();         // What PD answers.
+  int cluster_format_ = kCurrentFormat;                    // What PD answers.
   absl::StatusOr<SafePoints> safe_points_ = SafePoints();  // Likewise, if the storage asks.
   const bool has_safe_points_;
-  int store_list_calls_ = 0;
   RegionId region_{7};
   bool replica_read_ = false;
   bool stale_read_ = false;
@@ -166,10 +165,7 @@ class TxnStorageTest : public testing::Test {
                          if (auto found = graph_.Apply(request, machine_.clock()->Now()))
                            storage_.waits().OnDeadlock(*found);
                        },
-                       [this](auto done) {
-                         ++store_list_calls_;
-                         std::move(done)(stores_);
-                       },
+                       [this] { return cluster_format_; },
                        has_safe_points_
                            ? SafePointSource([this](auto done) { std::move(done)(safe_points_); })
                            : nullptr,

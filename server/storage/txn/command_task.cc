@@ -57,15 +57,11 @@ bool CommandTask::IsClosed() {
 
 void CommandTask::Start() {
   if (IsClosed()) return Read();
-  if (!plan_.needs_new_format || storage_->format_gate_.IsOpen()) return CheckTimestamps();
-  on_caller_ = false;
-  storage_->format_gate_.Check([self = shared_from_this()](const absl::Status& status) {
-    if (status.ok()) return self->CheckTimestamps();
-    if (absl::IsFailedPrecondition(status)) {
-      return self->command_->Refuse(Abort("UpgradeIncomplete", Message(status)));
-    }
-    self->Fail(RegionError::ServerIsBusy(std::string(Message(status))));
-  });
+  if (plan_.needs_new_format && !storage_->RequireFormat("a shared lock or a pipelined transaction",
+                                                         kNewLocksFormat, command_.get())) {
+    return;
+  }
+  CheckTimestamps();
 }
 
 void CommandTask::CheckTimestamps() {

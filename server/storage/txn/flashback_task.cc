@@ -48,23 +48,10 @@ void FlashbackTask::Start(TxnStorage* storage, const RequestHeader& header,
     return command->Refuse(
         Abort("InvalidTxnTso", "a flashback needs 0 < version < start_ts < commit_ts"));
   }
+  if (!step.last && !storage->RequireFormat("a flashback", kFlashbackFormat, command.get())) return;
   Self self(new FlashbackTask(storage, header, std::move(command)));
   FlashbackTask& task = *self;
-  step.last ? task.CheckHistory(std::move(self)) : task.CheckFormats(std::move(self));
-}
-
-void FlashbackTask::CheckFormats(Self self) {
-  storage_->deps_.stores([this,
-                          self = std::move(self)](const absl::StatusOr<StoreList>& stores) mutable {
-    if (!stores.ok()) return Fail(RegionError::ServerIsBusy(std::string(Message(stores.status()))));
-    const metapb::Store* older = FindOlderStore(*stores, kFlashbackFormat);
-    if (older == nullptr) return CheckHistory(std::move(self));
-    Refuse(Abort(
-        "UpgradeIncomplete",
-        fmt::format(
-            "flashback needs format version {} on every store: upgrade or remove store {} at {}",
-            kFlashbackFormat, older->id(), older->address())));
-  });
+  task.CheckHistory(std::move(self));
 }
 
 void FlashbackTask::CheckHistory(Self self) {

@@ -1,6 +1,6 @@
 // FlashbackTask: what surrounds the two commands of a flashback (flashback.cc).
 //
-//   first   check the stores' formats and the timestamps; freeze the region; run the command
+//   first   check the cluster format and the timestamps; freeze the region; run the command
 //   last    check the timestamps; run the command; thaw the region
 //
 // All that could make a flashback impossible is checked before the region freezes.  If GC
@@ -31,7 +31,6 @@ class FlashbackTask final : public Command {
 
   FlashbackTask(TxnStorage* storage, const RequestHeader& header, std::unique_ptr<Command> command);
 
-  void CheckFormats(Self self);
   void CheckHistory(Self self);
   void Freeze(Self self, int times);
   static void AwaitTimestampAbove(uint64_t ts, Duration patience, TxnStorage* storage,

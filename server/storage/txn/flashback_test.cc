@@ -73,7 +73,7 @@ TEST_F(FlashbackTest, WhatCannotSucceedFreezesNothing) {
   EXPECT_THAT(Prepare(0), HasSubstr("InvalidTxnTso"));
   EXPECT_THAT(Prepare(100), HasSubstr("InvalidTxnTso"));
   EXPECT_NE(Prepare(20, uint64_t{1} << 60), "");
-  stores_ = StoreList(1);
+  cluster_format_ = kFlashbackFormat - 1;
   EXPECT_THAT(Prepare(20), HasSubstr("UpgradeIncomplete"));
   EXPECT_FALSE(engine_.in_flashback);
 }

@@ -142,5 +142,19 @@ TEST_F(FlushTest, MalformedFlushesAreRefused) {
   EXPECT_THAT(Flush(FlushOf(10, 1, Put, "a")).abort(), HasSubstr("LockTypeNotMatch"));
 }
 
+TEST_F(TxnStorageTest, NewLocksWaitForTheClusterFormatButTransactionsCanEnd) {
+  EXPECT_TRUE(Call<PessimisticLockResponse>(SharedLockOf(11, "k")).errors().empty());
+  cluster_format_ = 0;
+  EXPECT_TRUE(Call<FlushResponse>(FlushOf(5, 1, Put, "a")).region_error().has_server_is_busy());
+  cluster_format_ = kNewLocksFormat - 1;
+  EXPECT_THAT(Call<FlushResponse>(FlushOf(5, 1, Put, "a")).errors(0).abort(),
+              HasSubstr("UpgradeIncomplete"));
+  EXPECT_THAT(Call<PessimisticLockResponse>(SharedLockOf(12, "k")).errors(0).abort(),
+              HasSubstr("UpgradeIncomplete"));
+  Rollback(11, "k");
+  EXPECT_EQ(Entries(engine::Cf::kLock), 0);
+  EXPECT_TRUE(Call<PessimisticLockResponse>(LockOf(6, "b")).errors().empty());
+}
+
 }  // namespace
 }  // namespace tikv::server::txn_testing

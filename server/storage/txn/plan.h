@@ -75,8 +75,7 @@ struct Plan {
   bool retried = false;            // The client says that there was such an attempt.
   std::optional<WaitRule> wait;
   std::optional<FlashbackStep> flashback;
-  bool needs_new_format =
-      false;  // It writes records that older stores cannot read: see FormatGate.
+  bool needs_new_format = false;  // It writes records of kNewLocksFormat.
 
   // Whether it only reads values at a timestamp, which a follower can do too.
   bool reads_snapshot() const {

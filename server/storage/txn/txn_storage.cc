@@ -1,5 +1,6 @@
 #include "server/storage/txn/txn_storage.h"
 
+#include "lib/base/status.h"
 #include "server/storage/txn/command_task.h"
 #include "server/storage/txn/flashback_task.h"
 
@@ -8,12 +9,21 @@ namespace tikv::server {
 TxnStorage::TxnStorage(TxnDependencies deps)
     : deps_(std::move(deps)),
       oracle_(deps_.timestamps, deps_.clock, deps_.strand),
-      format_gate_(deps_.stores, deps_.clock, deps_.strand),
       waits_(deps_.clock, deps_.strand, deps_.detector, deps_.metrics),
       lock_replicator_(this, &memory_locks_, deps_.clock, deps_.strand) {
   deps_.engine->SetHandoverCheck([this](const RegionRange& region) {
     return memory_locks_.Drain(region, deps_.clock->Now());
   });
+}
+
+bool TxnStorage::RequireFormat(std::string_view feature, int needed, Command* command) const {
+  const absl::Status status = CheckFeatureFormat(feature, needed, deps_.cluster_format());
+  if (absl::IsUnavailable(status)) {
+    command->Fail(RegionError::ServerIsBusy(std::string(Message(status))));
+  } else if (!status.ok()) {
+    command->Refuse(Abort("UpgradeIncomplete", Message(status)));
+  }
+  return status.ok();
 }
 
 void TxnStorage::Run(const RequestHeader& header, std::unique_ptr<Command> command) {

@@ -4,12 +4,12 @@
 #include <atomic>
 #include <memory>
 
+#include "lib/base/cluster_format.h"
 #include "server/storage/locks/lock_waits.h"
 #include "server/storage/locks/read_barrier.h"
 #include "server/storage/scheduler/latches.h"
 #include "server/storage/scheduler/read_scheduler.h"
 #include "server/storage/txn/command.h"
-#include "server/storage/txn/format_gate.h"
 #include "server/storage/txn/lock_replicator.h"
 #include "server/storage/txn/safe_points.h"
 #include "server/storage/txn/timestamp_oracle.h"
@@ -25,10 +25,8 @@ struct TxnDependencies {
   metrics::Registry* metrics = nullptr;
   TimestampSource timestamps;
   LockWaits::Detector detector = [](const deadlock::DeadlockRequest&) {};
-  // The default suits a store that has no others around it.
-  StoreListSource stores = [](Callback<absl::StatusOr<StoreList>> done) {
-    std::move(done)(StoreList());
-  };
+  // The format that commands may use, 0 while it is unknown.  Called from any thread.
+  std::function<int()> cluster_format = [] { return kCurrentFormat; };
   SafePointSource safe_points;  // Null: no garbage is ever collected.
   // Up to which timestamp a replica on this store can serve reads by itself.
   std::function<uint64_t(RegionId, PeerId)> closed_ts = [](RegionId, PeerId) { return 0; };
@@ -81,13 +79,15 @@ class TxnStorage {
   // Whether max_ts and the safe points cover all that the region's earlier leaders did.
   bool IsSynced(const RegionRange& region) const;
 
+  // Ends the command and returns false unless the cluster format is at least `needed`.
+  bool RequireFormat(std::string_view feature, int needed, Command* command) const;
+
   const TxnDependencies deps_;
   TxnSettings settings_;
   std::atomic<size_t> running_{0};
   std::atomic<size_t> writing_bytes_{0};
   std::atomic<MonotonicTime> max_ts_asked_{};  // When the latest successful SyncMaxTs began.
   TimestampOracle oracle_;
-  FormatGate format_gate_;
   SafePointGuard safe_points_{deps_.safe_points, deps_.clock, deps_.strand};
   ReadBarrier barrier_;
   Latches latches_;
