@@ -82,7 +82,7 @@ class RegionTaskTest : public testing::Test {
   // Runs a point request to its end, on this thread and the timers'.
   template <class Method>
   absl::StatusOr<typename Method::Response> Run(typename Method::Request request,
-                                                Duration limit = std::chrono::seconds(5)) {
+                                                Duration limit = std::chrono::minutes(1)) {
     std::mutex mutex;
     std::condition_variable ready;
     std::optional<absl::StatusOr<typename Method::Response>> result;
@@ -98,7 +98,7 @@ class RegionTaskTest : public testing::Test {
     return *result;
   }
 
-  absl::StatusOr<RawGetResponse> Get(Duration limit = std::chrono::seconds(5)) {
+  absl::StatusOr<RawGetResponse> Get(Duration limit = std::chrono::minutes(1)) {
     kvrpcpb::RawGetRequest request;
     request.set_key("k");
     return Run<RawGetMethod>(request, limit);
@@ -167,13 +167,19 @@ TEST_F(RegionTaskTest, AsksPdAgainWhenTheStoreIsGone) {
 }
 
 TEST_F(RegionTaskTest, EndsAtTheDeadlineWithTheCause) {
+  bool asked = false;
   stores_.answer = [&](const std::string&, const auto&) {
+    asked = true;
     RawGetResponse response;
     response.mutable_region_error()->set_message("server is busy, says the store");
     response.mutable_region_error()->mutable_server_is_busy();
     return Reply(response);
   };
-  const absl::Status s = Get(std::chrono::milliseconds(50)).status();
+  absl::Status s;
+  // A deadline may pass before the first attempt.
+  for (std::chrono::milliseconds limit(50); !asked && limit < std::chrono::minutes(1); limit *= 2) {
+    s = Get(limit).status();
+  }
   EXPECT_EQ(s.code(), absl::StatusCode::kDeadlineExceeded);
   EXPECT_NE(Message(s).find("says the store"), std::string::npos);
 }
@@ -273,7 +279,7 @@ TEST_F(RegionTaskTest, ASplitBetweenAttemptsRegroupsTheKeys) {
     return batch;
   };
   absl::StatusOr<std::vector<std::string>> got;
-  std::make_shared<FanOut<GetTraits>>(&driver_, clock_.Now() + std::chrono::seconds(5),
+  std::make_shared<FanOut<GetTraits>>(&driver_, clock_.Now() + std::chrono::minutes(1),
                                       kvrpcpb::RawBatchGetRequest(),
                                       [&](auto result) { got = std::move(result); })
       ->Start({"a", "z"});

@@ -10,6 +10,7 @@
 #include <thread>
 
 #include "lib/base/status.h"
+#include "lib/base/testing_ports.h"
 #include "lib/env/posix/clock.h"
 #include "lib/http/admission.h"
 #include "lib/http/client.h"
@@ -139,7 +140,7 @@ class HttpTest : public ::testing::Test {
 
   void Start(ServerOptions options) {
     server_ = std::make_unique<Server>(options, &router_);
-    auto port = server_->Listen("127.0.0.1:0");
+    auto port = server_->Listen(ReserveTestAddress());
     ASSERT_TRUE(port.ok()) << port.status();
     port_ = *port;
   }

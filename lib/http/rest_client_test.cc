@@ -7,6 +7,7 @@
 #include <mutex>
 
 #include "lib/base/status.h"
+#include "lib/base/testing_ports.h"
 #include "lib/http/client.h"
 #include "lib/http/server.h"
 #include "lib/http/testing/certificates.h"
@@ -67,7 +68,7 @@ class RestClientTest : public ::testing::Test {
       opened_.notify_all();
     });
     server_ = std::make_unique<Server>(ServerOptions{}, &router_);
-    auto port = server_->Listen("127.0.0.1:0");
+    auto port = server_->Listen(ReserveTestAddress());
     ASSERT_TRUE(port.ok()) << port.status();
     auto client = NewRestClient({.base_url = fmt::format("http://127.0.0.1:{}/base", *port)});
     ASSERT_TRUE(client.ok()) << client.status();

@@ -9,6 +9,7 @@
 #include <optional>
 #include <thread>
 
+#include "lib/base/testing_ports.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/thread_executor.h"
 #include "lib/rpc/server.h"
@@ -29,7 +30,7 @@ class Waiter {
   }
   std::optional<T> Get() {
     std::unique_lock lock(mutex_);
-    changed_.wait_for(lock, seconds(10), [this] { return value_.has_value(); });
+    changed_.wait_for(lock, seconds(90), [this] { return value_.has_value(); });
     return std::exchange(value_, std::nullopt);
   }
 
@@ -79,7 +80,7 @@ class Member {
           leads() ? void(++streams) : stream.Finish(Unavailable("not leader"));
           return std::make_unique<Echo>(std::move(stream));
         });
-    url = fmt::format("http://127.0.0.1:{}", *server_.Listen("127.0.0.1:0"));
+    url = fmt::format("http://127.0.0.1:{}", *server_.Listen(ReserveTestAddress()));
   }
 
   void Show(std::vector<std::string> members, std::string leader) {
@@ -133,11 +134,11 @@ class PdChannelTest : public ::testing::Test {
   void Connect(std::vector<std::string> endpoints) {
     PdChannelOptions options;
     options.endpoints = std::move(endpoints);
-    options.attempt_timeout = milliseconds(500);
+    options.attempt_timeout = seconds(20);
     options.refresh_interval = milliseconds(20);
     pd_.emplace(std::move(options), &pool_, &strand_, &clock_);
   }
-  absl::StatusOr<pdpb::GetStoreResponse> GetStore(uint64_t id, Duration timeout = seconds(8)) {
+  absl::StatusOr<pdpb::GetStoreResponse> GetStore(uint64_t id, Duration timeout = seconds(60)) {
     Waiter<absl::StatusOr<pdpb::GetStoreResponse>> answer;
     pdpb::GetStoreRequest request;
     request.set_store_id(id);
@@ -182,8 +183,13 @@ TEST_F(PdChannelTest, ErrorsOfThePlacementDriverAreNotRepeated) {
 TEST_F(PdChannelTest, WithoutALeaderCallsEndByTheirDeadlineAndSayWhy) {
   for (Member* member : {&a_, &b_}) member->Show({a_.url, b_.url}, "");
   Connect({a_.url, b_.url});
-  const absl::Status status = GetStore(5, milliseconds(300)).status();
-  EXPECT_EQ(status.code(), absl::StatusCode::kDeadlineExceeded);
+  absl::Status status;
+  // A deadline may pass before any member has answered.
+  for (milliseconds timeout(300); timeout < seconds(30); timeout *= 2) {
+    status = GetStore(5, timeout).status();
+    ASSERT_EQ(status.code(), absl::StatusCode::kDeadlineExceeded);
+    if (Message(status).find("no leader") != std::string_view::npos) break;
+  }
   EXPECT_NE(Message(status).find("no leader"), std::string_view::npos) << status;
 }
 

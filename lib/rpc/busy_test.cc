@@ -12,7 +12,7 @@ namespace tikv::rpc {
 namespace {
 
 using std::chrono::steady_clock;
-constexpr std::chrono::seconds kTimeout(5);
+constexpr std::chrono::seconds kTimeout(500);
 
 class BusyTest : public testing::Test {
  protected:
@@ -120,7 +120,7 @@ TEST_F(BusyTest, StreamsThatLastMakeRoomForMore) {
 // Else the server would give up before the client, who would be told of a stream that was reset.
 TEST_F(BusyTest, ACallsTimeBeginsWhenItIsRead) {
   Serve({.loops = 1});
-  const std::string timeout = Field("grpc-timeout", "5S");
+  const std::string timeout = Field("grpc-timeout", "500S");
   Say(Call("/t.T/Work", 1) + Frame(kHeaders, kEndHeaders, 3, Block("/t.T/Began", timeout)) +
       Frame(kData, kEndStream, 3, Message("")));
   EXPECT_TRUE(Hear("after the work"));

@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "lib/base/status.h"
+#include "lib/base/testing_ports.h"
 #include "lib/env/executor.h"
 #include "lib/rpc/testing.h"
 
@@ -57,7 +58,7 @@ class ChannelTest : public ::testing::Test {
       return std::make_unique<FunctionHandler>();
     });
     RegisterMore();
-    auto port = server_->Listen("127.0.0.1:0");
+    auto port = server_->Listen(ReserveTestAddress());
     ASSERT_TRUE(port.ok()) << port.status();
     address_ = fmt::format("127.0.0.1:{}", *port);
     channel_ = pool_.Get(address_);

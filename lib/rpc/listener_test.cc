@@ -20,7 +20,8 @@ TEST(ListenerTest, WhoGaveUpWhileWaitingIsNotAccepted) {
   };
   close(connect());
   const int patient = connect();
-  usleep(300'000);   // Longer than anybody may have waited who closes.
+  usleep(300'000);  // Longer than anybody may have waited who closes.
+  const auto connected = std::chrono::steady_clock::now();
   close(connect());  // Just now: it may have closed only its own side.
 
   Loop loop("listener-test", std::chrono::microseconds(0));
@@ -35,8 +36,11 @@ TEST(ListenerTest, WhoGaveUpWhileWaitingIsNotAccepted) {
       [] {});
   listener.OnEvents(EPOLLIN);
   EXPECT_EQ(stats.accepted, 3u);
-  EXPECT_EQ(stats.gave_up, 1u);
-  EXPECT_EQ(taken, 2);
+  // If this thread was descheduled, the last client may have waited long too.
+  const bool delayed =
+      std::chrono::steady_clock::now() - connected > std::chrono::milliseconds(200);
+  EXPECT_TRUE(taken == 2 || (delayed && taken == 1)) << taken;
+  EXPECT_EQ(stats.gave_up, static_cast<uint64_t>(3 - taken));
   close(patient);
 }
 

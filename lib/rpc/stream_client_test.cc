@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "lib/base/status.h"
+#include "lib/base/testing_ports.h"
 #include "lib/rpc/testing.h"
 
 namespace tikv::rpc {
@@ -65,7 +66,7 @@ class StreamClientTest : public ::testing::Test {
       paused_.Set(stream);
       return handler;
     });
-    auto port = server_->Listen("127.0.0.1:0");
+    auto port = server_->Listen(ReserveTestAddress());
     ASSERT_TRUE(port.ok()) << port.status();
     address_ = fmt::format("127.0.0.1:{}", *port);
   }

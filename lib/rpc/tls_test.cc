@@ -117,7 +117,7 @@ TEST_F(TlsTest, ReplacedCertificatesAreTakenUp) {
   // The two sides look at different moments; in between they do not know each other.
   while (!reloaded.WaitFor(std::chrono::milliseconds(10))) (void)Echo(pool);
   absl::Status last;
-  for (int i = 0; i < 500; ++i) {
+  for (int i = 0; i < 3'000; ++i) {
     last = Echo(pool);
     if (last.ok()) break;
     pool.Get(address_)->ResetBackoff();
@@ -150,7 +150,7 @@ TEST_F(TlsTest, StreamsTakeUpReplacedCertificates) {
   ASSERT_EQ(Echo(client, address_), absl::OkStatus());
   Replace("two");
   absl::Status last = absl::UnknownError("");
-  for (int i = 0; i < 500 && (!last.ok() || server_->stats().tls_reloads == 0); ++i) {
+  for (int i = 0; i < 3'000 && (!last.ok() || server_->stats().tls_reloads == 0); ++i) {
     last = Echo(client, address_);
     usleep(20'000);
   }

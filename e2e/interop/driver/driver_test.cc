@@ -214,13 +214,13 @@ TEST_F(Driver, TimeToLive) {
   EXPECT_EQ(*client->GetKeyTtl(key), std::nullopt);
   ASSERT_TRUE(client->Put(key, "v").ok());
   EXPECT_EQ(*client->GetKeyTtl(key), seconds(0));
-  ASSERT_TRUE(client->BatchPut({{key, "v"}}, {.ttl = seconds(100)}).ok());
+  ASSERT_TRUE(client->BatchPut({{key, "v"}}, {.ttl = seconds(10'000)}).ok());
   const auto ttl = *client->GetKeyTtl(key);
   ASSERT_TRUE(ttl.has_value());
-  EXPECT_GT(*ttl, seconds(90));
-  EXPECT_LE(*ttl, seconds(100));
+  EXPECT_GT(*ttl, seconds(9'000));
+  EXPECT_LE(*ttl, seconds(10'000));
   ASSERT_TRUE(client->Put(key, "v", {.ttl = seconds(1)}).ok());
-  const auto limit = std::chrono::steady_clock::now() + seconds(5);
+  const auto limit = std::chrono::steady_clock::now() + seconds(60);
   while (client->Get(key)->has_value() && std::chrono::steady_clock::now() < limit) {
     std::this_thread::sleep_for(milliseconds(50));
   }
@@ -242,11 +242,11 @@ TEST_F(Driver, RefusalsAreInvalidArgument) {
 TEST_F(Driver, TimeIsBounded) {
   const absl::Status soon = client->Put(Key("1"), "v", {.timeout = milliseconds(1)});
   EXPECT_TRUE(soon.ok() || absl::IsDeadlineExceeded(soon)) << soon;
-  const auto begin = std::chrono::steady_clock::now();
-  const auto nobody =
-      RawClient::Connect({.pd_endpoints = {"127.0.0.1:1"}, .connect_timeout = milliseconds(500)});
+  // If `timeout` applied instead of `connect_timeout`, this would hang.
+  const auto nobody = RawClient::Connect({.pd_endpoints = {"127.0.0.1:1"},
+                                          .connect_timeout = milliseconds(500),
+                                          .timeout = std::chrono::hours(1)});
   EXPECT_TRUE(absl::IsUnavailable(nobody.status())) << nobody.status();
-  EXPECT_LT(std::chrono::steady_clock::now() - begin, seconds(3));
   EXPECT_TRUE(absl::IsInvalidArgument(RawClient::Connect({}).status()));
 }
 

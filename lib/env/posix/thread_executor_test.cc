@@ -111,11 +111,12 @@ TEST_F(ThreadExecutorTest, TimersFireInDeadlineOrderAndNeverEarly) {
   std::vector<int> order;
   std::promise<MonotonicTime> last;
   const MonotonicTime start = clock_.Now();
+  executor_.PostAfter(std::chrono::hours(1), [&] { order.push_back(3); });
+  executor_.PostAfter(milliseconds(1), [&] { order.push_back(1); });
   executor_.PostAfter(milliseconds(20), [&] {
     order.push_back(2);
     last.set_value(clock_.Now());
   });
-  executor_.PostAfter(milliseconds(1), [&] { order.push_back(1); });
   EXPECT_GE(last.get_future().get() - start, milliseconds(20));
   EXPECT_EQ(order, (std::vector<int>{1, 2}));
 }

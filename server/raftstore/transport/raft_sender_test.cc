@@ -9,6 +9,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
+#include "lib/base/testing_ports.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/thread_executor.h"
 #include "lib/rpc/server.h"
@@ -27,7 +28,7 @@ class Receiver {
                            [this](rpc::ServerStream stream, const rpc::CallContext&) {
                              return std::make_unique<Handler>(this, std::move(stream));
                            });
-    address = fmt::format("127.0.0.1:{}", *server_.Listen("127.0.0.1:0"));
+    address = fmt::format("127.0.0.1:{}", *server_.Listen(ReserveTestAddress()));
   }
   ~Receiver() { server_.Stop(); }
 
