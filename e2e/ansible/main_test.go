@@ -37,11 +37,24 @@ var oldPackage, newPackage = filepath.Join(scratch, "old.deb"), filepath.Join(sc
 
 const isolate = "unshare --net --mount --pid --fork --kill-child --mount-proc"
 
+var cannotIsolate error
+
+// requireNamespaces must begin every test that creates hosts.
+func requireNamespaces(t *testing.T) {
+	t.Helper()
+	if cannotIsolate != nil {
+		t.Skip("needs root and the right to create namespaces: ", cannotIsolate)
+	}
+}
+
 // TestMain runs the tests again in new namespaces, so that all hosts, mounts and links end with them.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	var err error
 	if scratch == "" {
+		if _, cannotIsolate = shell(isolate + " mount -t tmpfs tmpfs /mnt"); cannotIsolate != nil {
+			os.Exit(m.Run())
+		}
 		err = runIsolated()
 	} else if err = prepare(); err == nil {
 		os.Exit(m.Run())
@@ -53,10 +66,6 @@ func TestMain(m *testing.M) {
 }
 
 func runIsolated() (err error) {
-	if _, err := shell(isolate + " mount -t tmpfs tmpfs /mnt"); err != nil {
-		fmt.Println("NOT TESTED: the Ansible test needs root and the right to create namespaces:", err)
-		return nil
-	}
 	tools, err := shell("../setup/ansible 2>/dev/null || ../setup/ansible")
 	if err != nil {
 		return err

@@ -22,6 +22,7 @@ type lifecycle struct {
 }
 
 func TestLifecycle(t *testing.T) {
+	requireNamespaces(t)
 	t.Parallel()
 	l := lifecycle{newControl(t), boot(t, 1), boot(t, 2), boot(t, 3), boot(t, 4)}
 	l.deploy()
@@ -209,6 +210,7 @@ func (l lifecycle) schedulers() (names []string) {
 
 // TestSingleHostWithTLS also covers what only a cluster without redundancy needs.
 func TestSingleHostWithTLS(t *testing.T) {
+	requireNamespaces(t)
 	t.Parallel()
 	c, h := newControl(t), boot(t, 5)
 	authority, err := cluster.NewTLS(c.dir, "unused")

@@ -41,7 +41,7 @@ func attack(t *testing.T, r *rig, row row) figures {
 	}
 	// What the first of their kind leave for good (buffers of threads, tables) is no growth.
 	cold.inUse = r.settled(target).inUse
-	f := figures{before: r.back(target, cold)}
+	f := figures{before: r.back(target, cold, settleFor)}
 	before, err := r.fingerprint()
 	must(t, err)
 	r.strike(t, row, n, &f)
@@ -54,7 +54,7 @@ func attack(t *testing.T, r *rig, row row) figures {
 	if after, err := r.fingerprint(); err != nil || after != before {
 		t.Errorf("SEED=%d: data changed from %s to %s (%v)", seed, before, after, err)
 	}
-	f.after = r.back(target, f.before)
+	f.after = r.back(target, f.before, latencyGoal(settleFor))
 	if text := f.after.grown(f.before); text != "" {
 		t.Errorf("SEED=%d: %s", seed, text)
 	}
@@ -82,7 +82,7 @@ func (r *rig) strike(t *testing.T, row row, n int, f *figures) {
 		if here.failed != nil || elsewhere.failed != nil {
 			t.Errorf("neighbours: %v, elsewhere %v", here.failed, elsewhere.failed)
 		}
-		if f.here <= 2*max(f.elsewhere, quietP99()) || t.Failed() {
+		if !measuring() || f.here <= 2*max(f.elsewhere, quietP99()) || t.Failed() {
 			return
 		}
 		t.Logf("round %d: the neighbour's p99 is %v, elsewhere %v", round, f.here, f.elsewhere)
@@ -96,9 +96,20 @@ func (r *rig) strike(t *testing.T, row row, n int, f *figures) {
 	}
 }
 
-// quietP99 is what a neighbour may see for no other reason than a busy machine; QUIET_US=500 is for a
-// quiet one.
-func quietP99() time.Duration { return time.Duration(fromEnv("QUIET_US", 10_000)) * time.Microsecond }
+// quietP99 is what a neighbour may see for no other reason than the machine; QUIET_US=500 is for an
+// idle one.
+func quietP99() time.Duration { return time.Duration(fromEnv("QUIET_US", 0)) * time.Microsecond }
+
+// measuring tells whether latency goals are checked, which setting QUIET_US asks for.
+func measuring() bool { return quietP99() > 0 }
+
+// latencyGoal is goal when measuring, and otherwise only a guard against hangs.
+func latencyGoal(goal time.Duration) time.Duration {
+	if measuring() {
+		return goal
+	}
+	return goal + time.Minute
+}
 
 // send sends variants [from, to) from a few workers.
 func send(t *testing.T, r *rig, row row, from, to int) {

@@ -13,6 +13,8 @@ import (
 	"sort"
 	"strings"
 	"time"
+
+	"e2e/process/cluster"
 )
 
 // Rows 54 to 56 and 67 to 72: HTTP.
@@ -74,14 +76,9 @@ func fetch(addr, path string) (string, error) {
 }
 
 func eventually(f func() error) error {
-	deadline := time.Now().Add(15 * time.Second)
-	for {
-		err := f()
-		if err == nil || time.Now().After(deadline) {
-			return err
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), cluster.HangGuard)
+	defer cancel()
+	return cluster.Poll(ctx, "the expected answer", f)
 }
 
 // strangeJSON is a value of any type but the fitting one.

@@ -64,8 +64,8 @@ func (r *rig) settled(p *cluster.Process) footprint {
 }
 
 // back waits until a server holds what it held before, but not for ever.
-func (r *rig) back(p *cluster.Process, before footprint) footprint {
-	deadline := time.Now().Add(settleFor)
+func (r *rig) back(p *cluster.Process, before footprint, limit time.Duration) footprint {
+	deadline := time.Now().Add(limit)
 	for {
 		now := r.footprint(p)
 		if now.grown(before) == "" || time.Now().After(deadline) {

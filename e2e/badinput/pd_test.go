@@ -87,7 +87,7 @@ func (v *variant) tooManyStreams() error {
 		p.next += 2
 	}
 	_, _ = p.conn.Write(batch.Bytes()) // It may be cut off before the end.
-	code, err := p.waitClosed(10 * time.Second)
+	code, err := p.waitClosed(20 * time.Second)
 	if err != nil || code == http2.ErrCodeNo {
 		return fmt.Errorf("10,000 streams: %v, %w", code, err)
 	}

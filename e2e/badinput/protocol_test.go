@@ -122,7 +122,7 @@ func continuationFlood(v *variant) error {
 		}
 		sent += len(block) + 9
 	}
-	_, err = p.waitClosed(10 * time.Second)
+	_, err = p.waitClosed(20 * time.Second)
 	return err
 }
 
@@ -145,7 +145,7 @@ func hpackLength(v *variant) error {
 	}
 	block = append(hpackInt(block, huffman, length), noise(v.Rand, 0, 100)...)
 	_ = p.fr.WriteRawFrame(http2.FrameHeaders, http2.FlagHeadersEndHeaders, 1, block)
-	_, err = p.waitClosed(10 * time.Second)
+	_, err = p.waitClosed(20 * time.Second)
 	return err
 }
 
@@ -363,7 +363,7 @@ func claimRoom(v *variant) error {
 func roomForOthers(r *rig) error {
 	defer r.release()
 	for range 20 {
-		ctx, cancel := context.WithTimeout(r.t.Context(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(r.t.Context(), claimGuard())
 		reply, err := r.kv.RawCompareAndSwap(ctx, &kvrpcpb.RawCASRequest{Context: r.context(), Key: []byte("a000000"),
 			PreviousValue: make([]byte, 1<<20), Value: []byte("bad")})
 		cancel()
@@ -431,3 +431,6 @@ func unknownCompression(v *variant) error {
 	}
 	return p.served()
 }
+
+// claimGuard ends before the 30 s after which the server may drop the claims and so make room anyway.
+func claimGuard() time.Duration { return min(latencyGoal(5*time.Second), 25*time.Second) }

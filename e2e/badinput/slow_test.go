@@ -64,7 +64,7 @@ func slowPeers(t *testing.T, r *rig) {
 	close(stop)
 	peak = <-peaks
 	must(t, r.alive())
-	after := r.back(target, before)
+	after := r.back(target, before, latencyGoal(settleFor))
 	t.Logf("%d peers of each kind, all ended after %.1f s; %.1f MiB before, %.1f at most, %.1f after; in use %.1f and %.1f", variants,
 		time.Since(begin).Seconds(), mib(before.anonymous), mib(peak), mib(after.anonymous), mib(before.inUse), mib(after.inUse))
 	if after.anonymous > before.anonymous+24<<10 || after.inUse > before.inUse+4<<10 {
@@ -111,7 +111,7 @@ func slowRequest(addr string, random *rand.Rand) error {
 		return err
 	}
 	defer conn.Close()
-	limit := 9 * time.Second
+	limit := latencyGoal(9 * time.Second)
 	var text []byte
 	switch random.Intn(3) {
 	case 0:
@@ -120,7 +120,7 @@ func slowRequest(addr string, random *rand.Rand) error {
 		_, _ = conn.Write([]byte(http2.ClientPreface + "\x00\x00\x00\x04\x00\x00\x00\x00\x00"))
 		text = append([]byte{0, 0, 200, 1, 4, 0, 0, 0, 1}, make([]byte, 200)...)
 	case 2:
-		limit = 36 * time.Second
+		limit = latencyGoal(36 * time.Second)
 		var out, block bytes.Buffer
 		out.WriteString(http2.ClientPreface)
 		fr := http2.NewFramer(&out, nil)
@@ -159,7 +159,7 @@ func deafReader(addr string, random *rand.Rand, method string, body []byte, time
 		return err
 	}
 	defer p.close()
-	_ = p.conn.SetDeadline(time.Now().Add(60 * time.Second))
+	_ = p.conn.SetDeadline(time.Now().Add(2 * time.Minute))
 	_ = p.fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: uint32(random.Intn(5))})
 	begin := time.Now()
 	for range times {
@@ -179,7 +179,7 @@ func deafReader(addr string, random *rand.Rand, method string, body []byte, time
 			_ = p.fr.WritePing(true, f.Data)
 		}
 	}
-	if took := time.Since(begin); took < 20*time.Second || took > 40*time.Second {
+	if took := time.Since(begin); took < 20*time.Second || took > latencyGoal(40*time.Second) {
 		return fmt.Errorf("ended after %v", took)
 	}
 	return nil

@@ -43,7 +43,7 @@ func startOne(t *testing.T, config string) (*cluster.Cluster, *rawkv.Client, str
 // The log is written by a thread of its own: a line may take a moment.
 func lines(t *testing.T, path string, enough func(text string) bool) string {
 	var text []byte
-	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		text, _ = os.ReadFile(path)
 		if enough(string(text)) {
 			return string(text)

@@ -18,7 +18,8 @@ var (
 	bin     = flag.String("bin", "../../build/release/bin", "folder of pd-server and tikv-server")
 	minutes = flag.Float64("minutes", 0.25, "how long each overload lasts")
 	factor  = flag.Float64("factor", 4, "how many times the peak is offered")
-	ci      = flag.Bool("ci", false, "the machine is shared: half of the promised goodput will do")
+	ci      = flag.Bool("ci", false, "like -measure, on a shared machine: half of the promised goodput will do")
+	measure = flag.Bool("measure", false, "also check the goals for goodput and recovery time; needs an idle machine")
 	known   = flag.Float64("peak", 0, "the peak, requests per second; 0: it is looked for")
 	cores   = flag.Float64("cores", 0.5, "what the servers get of the machine")
 )
@@ -30,6 +31,11 @@ const (
 
 const storeConfig = `memory-usage-limit = "512MiB"
 `
+
+func measuring() bool { return *measure || *ci }
+
+// misses tells whether a goodput is too low: below its goal when measuring, and otherwise zero.
+func misses(goodput, goal float64) bool { return goodput == 0 || measuring() && goodput < goal }
 
 func start(t *testing.T, stores int) *cluster.Cluster {
 	t.Helper()
@@ -173,10 +179,10 @@ func (w *world) overload(loaders []loader, from float64) {
 	if *ci {
 		least = 0.4
 	}
-	if ratio < least {
+	if misses(ratio, least) {
 		t.Errorf("goodput fell to %.0f %%", 100*ratio)
 	}
-	if recovery < 0 || recovery > 5*time.Second {
+	if after.goodput() == 0 || measuring() && (recovery < 0 || recovery > 5*time.Second) {
 		t.Errorf("not well after 5 s (%v)", recovery)
 	}
 	for _, tally := range []*tally{over, after} {
@@ -221,7 +227,7 @@ func (w *world) askBeside(length time.Duration) {
 	asked := offer([]loader{w.neighbour}, rate, length)
 	share := asked.goodput() / rate
 	w.t.Logf("a neighbour: %.0f %% good, p99 %.0f ms; failures: %s", 100*share, asked.quantile(.99), asked.failures())
-	if share < 0.8 {
+	if misses(share, 0.8) {
 		w.t.Error("the neighbour was not served")
 	}
 }

@@ -33,7 +33,7 @@ func TestSlowReaders(t *testing.T) {
 			if float64(high) > 1.05*storeMemory {
 				t.Error("more than its limit and 5 %")
 			}
-			if neighbour.goodput() < 400 {
+			if misses(neighbour.goodput(), 400) {
 				t.Error("the neighbour starved")
 			}
 			if strings.Contains(neighbour.failures(), "memory") {

@@ -3,8 +3,11 @@ package process
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os/exec"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -114,10 +117,11 @@ func bench(t *testing.T, pd string, args ...string) benchReport {
 	return report
 }
 
-// A cluster that is down, whole or in part, is said to be so, in time.
+// A cluster that is down, whole or in part, is said to be so.
 func TestCtlOfADownCluster(t *testing.T) {
 	says := func(limit time.Duration, want string, args ...string) {
 		t.Helper()
+		limit = latencyGoal(limit)
 		begin := time.Now()
 		out, code := asked(t, args...)
 		if took := time.Since(begin); code != 1 || !strings.Contains(out, want) || took > limit {
@@ -139,12 +143,18 @@ func TestCtlOfADownCluster(t *testing.T) {
 // die: not one request may fail.
 func TestDriverRidesOut(t *testing.T) {
 	c := start(t, 1, 3)
-	reports := make(chan benchReport, 1)
-	go func() {
-		reports <- bench(t, c.PDAddrs(), "mixed", "--seconds", "12", "--clients", "32", "--keys", "10000")
-	}()
+	// Runs follow one another until the faults are over, however long those take.
+	var over atomic.Bool
+	var load sync.WaitGroup
+	defer func() { over.Store(true); load.Wait() }()
+	load.Go(func() {
+		for !over.Load() {
+			r := bench(t, c.PDAddrs(), "mixed", "--seconds", "12", "--clients", "32", "--keys", "10000",
+				"--timeout", fmt.Sprint(latencyGoal(10*time.Second).Seconds()))
+			if r.Errors > 0 || r.Operations == 0 {
+				t.Errorf("%+v", r)
+			}
+		}
+	})
 	hurt(t, c)
-	if r := <-reports; r.Errors > 0 || r.Operations < 1000 {
-		t.Fatalf("%+v", r)
-	}
 }

@@ -62,7 +62,7 @@ func TestFullDisk(t *testing.T) {
 	filler := filepath.Join(disk, "filler")
 	fill(t, disk, filler, 110<<20)
 	refused := false
-	for end := time.Now().Add(10 * time.Second); !refused && time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	for end := time.Now().Add(cluster.HangGuard); !refused && time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
 		refused = put("refused", 500*time.Millisecond) != nil
 	}
 	if !refused {

@@ -33,13 +33,13 @@ func TestFaults(t *testing.T) {
 		defer cancel()
 		return client.Put(ctx, []byte("k"), []byte("v"))
 	}
-	if err := put(10 * time.Second); err != nil {
+	if err := put(cluster.HangGuard); err != nil {
 		t.Fatal(err)
 	}
 
 	fault("delay sync */raft-engine/* 300")
 	start := time.Now()
-	if err := put(10 * time.Second); err != nil || time.Since(start) < 300*time.Millisecond {
+	if err := put(cluster.HangGuard); err != nil || time.Since(start) < 300*time.Millisecond {
 		t.Errorf("a put with slow syncs took %s (%v)", time.Since(start), err)
 	}
 	fault("clear")
@@ -47,7 +47,7 @@ func TestFaults(t *testing.T) {
 	// The monotonic clock stays, so leases, deadlines and heartbeats do: nothing stops.
 	for _, step := range []string{"clock 3600", "clock -3600", "clock 0"} {
 		fault(step)
-		if err := put(5 * time.Second); err != nil {
+		if err := put(cluster.HangGuard); err != nil {
 			t.Errorf("a put after %q: %v", step, err)
 		}
 	}
@@ -56,26 +56,21 @@ func TestFaults(t *testing.T) {
 	if err := put(time.Second); err == nil {
 		t.Error("a put was acknowledged without a sync")
 	}
-	if report := fault("report"); !strings.Contains(report, "hanging=1") {
-		t.Errorf("report while a sync hangs: %s", report)
-	}
+	await(t, "a sync hangs", func() bool { return strings.Contains(fault("report"), "hanging=1") })
 	fault("clear")
-	if err := put(10 * time.Second); err != nil {
+	if err := put(cluster.HangGuard); err != nil {
 		t.Errorf("after the disk came back: %v", err)
 	}
 
 	fault("fail sync */raft-engine/* EIO times=1")
-	put(time.Second)
-	if !store.Wait(10 * time.Second) {
-		t.Fatal("the store goes on after a failed sync")
-	}
+	await(t, "the store ends after a failed sync", func() bool { put(time.Second); return !store.Running() })
 	if text := store.Tail(); !strings.Contains(text, "Input/output error") {
 		t.Errorf("last words: %s", text)
 	}
 	if err := store.Start(); err != nil {
 		t.Fatal(err)
 	}
-	if err := put(20 * time.Second); err != nil {
+	if err := put(cluster.HangGuard); err != nil {
 		t.Errorf("after a start: %v", err)
 	}
 }

@@ -108,7 +108,7 @@ func (g *gcCluster) send(key string, command tikvrpc.CmdType, request any) (resp
 		if err != nil {
 			return false
 		}
-		reply, err := g.client.SendReq(backoff, tikvrpc.NewRequest(command, request), place.Region, 10*time.Second)
+		reply, err := g.client.SendReq(backoff, tikvrpc.NewRequest(command, request), place.Region, cluster.HangGuard)
 		if err != nil {
 			return false
 		}

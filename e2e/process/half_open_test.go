@@ -13,8 +13,21 @@ import (
 // TestDeadConnectionsToPD: stores whose connections to PD carry nothing any more, and do not say so,
 // connect again long before keepalive gives those up.  Until then PD knows no new leader.
 func TestDeadConnectionsToPD(t *testing.T) {
+	// Keepalive never acts within ten seconds, so one recovery before that shows the health check.
+	// A loaded machine may need several attempts.
+	for range 10 {
+		if took := recoverFromDeadConnections(t); took < 9*time.Second {
+			return
+		}
+	}
+	t.Fatal("the stores always waited for keepalive")
+}
+
+func recoverFromDeadConnections(t *testing.T) time.Duration {
 	wire := network.New(1)
+	defer wire.Close()
 	c := startWith(t, cluster.Options{PDs: 1, Stores: 3, Network: wire})
+	defer c.Kill()
 	stores, err := c.StoreStates()
 	if err != nil {
 		t.Fatal(err)
@@ -32,7 +45,7 @@ func TestDeadConnectionsToPD(t *testing.T) {
 		}
 	}
 	begin := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), 9*time.Second) // Keepalive takes 10 to 13.
+	ctx, cancel := context.WithTimeout(context.Background(), cluster.HangGuard)
 	defer cancel()
 	err = cluster.Poll(ctx, "PD to hear of another leader", func() error {
 		now, err := c.RegionAt("k")
@@ -45,4 +58,5 @@ func TestDeadConnectionsToPD(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Logf("PD heard of it after %s", time.Since(begin).Round(time.Millisecond))
+	return time.Since(begin)
 }

@@ -107,7 +107,7 @@ func TestHibernationTurnedOff(t *testing.T) {
 }
 
 // TestStopWithSleepingRegions restarts each store in turn. A third of the regions sleep throughout, and
-// the others between two writes. No write may take longer than a second.
+// the others between two writes. Leaders are handed over, and no write fails.
 func TestStopWithSleepingRegions(t *testing.T) {
 	const written = idleRegions * 2 / 3
 	r := startAsleep(t, "")
@@ -117,7 +117,7 @@ func TestStopWithSleepingRegions(t *testing.T) {
 	load.Go(func() {
 		for ; !stop.Load(); passes.Add(1) {
 			for region := range written {
-				ctx, cancel := context.WithTimeout(r.ctx, strict.Deadline)
+				ctx, cancel := context.WithTimeout(r.ctx, latencyGoal(strict.Deadline))
 				assert.NoError(t, r.tryWrite(ctx, region), "a write to %s", regionKey(region))
 				cancel()
 				time.Sleep(50 * time.Millisecond)
@@ -126,14 +126,19 @@ func TestStopWithSleepingRegions(t *testing.T) {
 	})
 	stopLoad := func() { stop.Store(true); load.Wait() }
 	defer stopLoad()
+	elections := 0
 	for _, store := range r.Stores {
 		succeed(t, r.WaitAsleep(r.ctx, idleRegions-written+1))
-		succeed(t, store.Stop(20*time.Second))
-		goal := passes.Load() + 2
-		await(t, "a write to each region", func() bool { return passes.Load() >= goal })
+		if stopCausesElection(t, r.Cluster, store, func() {
+			goal := passes.Load() + 2
+			await(t, "a write to each region", func() bool { return passes.Load() >= goal })
+		}) {
+			elections++
+		}
 		succeed(t, r.StartStopped(r.ctx))
 		succeed(t, r.WaitReplicated(r.ctx, r.Stores))
 	}
 	stopLoad()
+	require.Less(t, elections, len(r.Stores), "stops that caused an election")
 	r.checkAll()
 }

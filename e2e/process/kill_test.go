@@ -20,9 +20,10 @@ import (
 )
 
 var (
-	bin    = flag.String("bin", "../../build/release/bin", "folder of pd-server and tikv-server")
-	rounds = flag.Int("rounds", 30, "number of kills")
-	seed   = flag.Int64("seed", 0, "order of the kills; 0 draws one")
+	bin     = flag.String("bin", "../../build/release/bin", "folder of pd-server and tikv-server")
+	rounds  = flag.Int("rounds", 30, "number of kills")
+	seed    = flag.Int64("seed", 0, "order of the kills; 0 draws one")
+	measure = flag.Bool("measure", false, "also check latency goals; needs an idle machine")
 )
 
 func TestMain(m *testing.M) {
@@ -37,7 +38,7 @@ func TestMain(m *testing.M) {
 // The stores hold hundreds of table files, most of them closed after a restart.
 func TestKill(t *testing.T) {
 	c := startWith(t, cluster.Options{PDs: 1, Stores: 3, StoreConfig: cluster.SmallFiles})
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
 	for _, border := range []string{"register/1", "register/2/2"} { // Three regions, a group across two.
 		if err := c.Split(ctx, border); err != nil {
@@ -109,6 +110,14 @@ func shuffled(random *rand.Rand, c *cluster.Cluster) [][]*cluster.Process {
 	return deck
 }
 
+// latencyGoal is goal with -measure, and otherwise only a guard against hangs.
+func latencyGoal(goal time.Duration) time.Duration {
+	if *measure {
+		return goal
+	}
+	return cluster.HangGuard
+}
+
 func start(t *testing.T, pds, stores int) *cluster.Cluster {
 	t.Helper()
 	return startWith(t, cluster.Options{PDs: pds, Stores: stores})
@@ -125,7 +134,7 @@ func startWith(t *testing.T, o cluster.Options) *cluster.Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
 	o.Bin, o.Dir = path, dir
 	c, err := cluster.Start(ctx, o)
@@ -154,7 +163,7 @@ func names(ps []*cluster.Process) string {
 // hurt splits regions, moves leaders and kills each store once.
 func hurt(t *testing.T, c *cluster.Cluster) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
 	for n, border := range []string{"bench/000000003", "bench/000000006", "bench/000000009"} {
 		if err := c.Split(ctx, border); err != nil {

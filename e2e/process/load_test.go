@@ -78,7 +78,7 @@ func (l *load) check(t *testing.T) {
 	}
 	l.stop()
 	t.Logf("%d operations, %d of unknown outcome", l.log.Count(), l.failures())
-	if err := l.log.Check(time.Minute); err != nil {
+	if err := l.log.Check(5 * time.Minute); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -87,11 +87,7 @@ func (l *load) check(t *testing.T) {
 func (l *load) progress(t *testing.T, n int) {
 	t.Helper()
 	target := l.log.Count() + n
-	for deadline := time.Now().Add(time.Minute); l.log.Count() < target; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the cluster did not serve %d operations within a minute of a kill", n)
-		}
-	}
+	await(t, "more operations succeed", func() bool { return l.log.Count() >= target })
 }
 
 func (l *load) failure() {

@@ -82,11 +82,7 @@ func (c *clocks) longest() time.Duration { return time.Duration(c.pause.Swap(0))
 func (c *clocks) progress(t *testing.T, n int64) {
 	t.Helper()
 	target := c.count.Load() + n
-	for deadline := time.Now().Add(30 * time.Second); c.count.Load() < target; time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("PD gave no %d timestamps within 30 s", n)
-		}
-	}
+	await(t, "more timestamps", func() bool { return c.count.Load() >= target })
 }
 
 // check ends the load and reports what was wrong.
@@ -162,11 +158,4 @@ func leader(t *testing.T, c *cluster.Cluster) *cluster.Process {
 	return found
 }
 
-func await(t *testing.T, what string, f func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !f(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited 30 s for %s", what)
-		}
-	}
-}
+var await = cluster.Await

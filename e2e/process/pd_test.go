@@ -64,7 +64,8 @@ func TestPDKill(t *testing.T) {
 
 // TestPDMembers grows PD from one member to five and shrinks it to three, under load.
 func TestPDMembers(t *testing.T) {
-	c := start(t, 1, 1)
+	// No election comes in time to replace a leader that leaves without handing over.
+	c := startWith(t, cluster.Options{PDs: 1, Stores: 1, PDConfig: `election-interval = "1m"`})
 	load := newLoad(t, c.PDAddrs(), 2)
 	defer load.stop()
 	ts := newClocks(t, c.PDAddrs(), 4)
@@ -106,8 +107,8 @@ func TestPDMembers(t *testing.T) {
 	gone := func(p *cluster.Process) {
 		said := 0
 		ends := func(what string) {
-			if !p.Wait(10 * time.Second) {
-				t.Errorf("%s, %s, still runs after 10 s", p.Name, what)
+			if !p.Wait(cluster.HangGuard) {
+				t.Errorf("%s, %s, still runs", p.Name, what)
 			}
 			log := p.Read("stdout.log")
 			if !strings.Contains(log[said:], "was removed from the cluster") {
@@ -124,7 +125,7 @@ func TestPDMembers(t *testing.T) {
 		load.progress(t, 50)
 		ts.progress(t, 50)
 		pause := ts.longest()
-		if pause > time.Second {
+		if pause > latencyGoal(time.Second) {
 			t.Errorf("removing %s cost %s without timestamps", p.Name, pause)
 		}
 		t.Logf("%s removed, longest pause of timestamps %s", p.Name, pause.Round(time.Millisecond))
@@ -347,7 +348,7 @@ func survive(t *testing.T, c *cluster.Cluster, p *cluster.Process, harm, restart
 	for limit := n + 5_000; p.Running() && n < limit; n++ {
 		put(n)
 	}
-	if !p.Wait(10 * time.Second) {
+	if !p.Wait(cluster.HangGuard) {
 		t.Fatalf("the member goes on without its disk, after %d puts", n)
 	}
 	if out := p.Tail(); !strings.Contains(out, "pd-server: ") || !strings.Contains(out, reason) {

@@ -21,8 +21,7 @@ func TestPlaygroundSaysWhyTiDBDidNotStart(t *testing.T) {
 func TestPlaygroundWithTiDB(t *testing.T) {
 	server := os.Getenv("TIDB_SERVER")
 	if server == "" {
-		fmt.Fprintf(os.Stderr, "*** SKIPPED %s: set TIDB_SERVER to its path ***\n", t.Name())
-		t.SkipNow()
+		t.Skip("set TIDB_SERVER to its path")
 	}
 	port := freePorts(t, 32)
 	p := runPlayground(t, t.TempDir(), port, "--tidb", server,

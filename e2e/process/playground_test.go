@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"math/rand"
 	"net"
 	"os"
 	"os/exec"
@@ -14,6 +13,10 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"e2e/process/ports"
+
+	"github.com/stretchr/testify/require"
 )
 
 // playground is a running `tikv-ctl playground`.
@@ -33,24 +36,12 @@ func ctl(t *testing.T, args ...string) (string, error) {
 
 func ctlPath() string { return filepath.Join(*bin, "tikv-ctl") }
 
-// freePorts finds n adjacent ports that nobody uses now, below those that outgoing connections take.
+// freePorts reserves n adjacent ports and returns the lowest.
 func freePorts(t *testing.T, n int) int {
 	t.Helper()
-	for range 1000 {
-		port := 10000 + rand.Intn(22000-n)
-		free := true
-		for i := 0; free && i < n; i++ {
-			l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port+i))
-			if free = err == nil; free {
-				l.Close()
-			}
-		}
-		if free {
-			return port
-		}
-	}
-	t.Fatal("no adjacent free ports")
-	return 0
+	port, err := ports.Block(n)
+	succeed(t, err)
+	return port
 }
 
 func runPlayground(t *testing.T, dir string, port int, extra ...string) *playground {
@@ -105,8 +96,9 @@ func (p *playground) await(t *testing.T, pattern string) string {
 	}
 }
 
-// interrupt sends what Ctrl-C sends and returns how long the end took.
-func (p *playground) interrupt(t *testing.T) time.Duration {
+// interrupt sends what Ctrl-C sends and waits for the end.  The playground says "Stopped" only if it
+// did not have to kill a server.
+func (p *playground) interrupt(t *testing.T) {
 	t.Helper()
 	begin := time.Now()
 	_ = p.cmd.Process.Signal(syscall.SIGINT)
@@ -114,7 +106,7 @@ func (p *playground) interrupt(t *testing.T) time.Duration {
 	if err := p.cmd.Wait(); err != nil {
 		t.Fatalf("the playground ended with %v:\n%s", err, p.output.String())
 	}
-	return time.Since(begin)
+	require.Less(t, time.Since(begin), latencyGoal(10*time.Second))
 }
 
 func (p *playground) pd() string { return fmt.Sprintf("127.0.0.1:%d", p.port) }
@@ -142,9 +134,7 @@ func TestPlayground(t *testing.T) {
 	if out, err := ctl(t, "--pd", p.pd(), "raw", "get", "hello"); err != nil || out != "world\n" {
 		t.Fatalf("after a killed store: %q %v", out, err)
 	}
-	if took := p.interrupt(t); took > 10*time.Second {
-		t.Fatalf("Ctrl-C took %s", took)
-	}
+	p.interrupt(t)
 
 	p = runPlayground(t, dir, port)
 	p.await(t, "^The cluster is up")
@@ -179,11 +169,7 @@ func killStore(t *testing.T, dir string) {
 
 func awaitStore(t *testing.T, dir string) {
 	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); storePid(dir) == 0; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("store-1 was not started again")
-		}
-	}
+	await(t, "store-1 starts again", func() bool { return storePid(dir) != 0 })
 }
 
 // sentence runs a playground that cannot start and returns what it says.
@@ -260,13 +246,10 @@ func TestPlaygroundWaitsForASlowStore(t *testing.T) {
 	}
 	p = runPlayground(t, dir, port, "--stores", "1", "--store-config", config)
 	p.await(t, "^Starting")
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		if out, _ := ctl(t, "--pd", p.pd(), "cluster"); strings.Contains(out, " Up ") {
-			break
-		} else if time.Now().After(deadline) {
-			t.Fatal(out)
-		}
-	}
+	await(t, "PD lists the store as Up", func() bool {
+		out, _ := ctl(t, "--pd", p.pd(), "cluster")
+		return strings.Contains(out, " Up ")
+	})
 	time.Sleep(time.Second) // Two of the playground's polls, each a chance to be fooled.
 	killStore(t, dir)
 	if said := sentence(t, p); !strings.Contains(said, "store-1 did not start") {
@@ -288,9 +271,7 @@ func TestPlaygroundLarge(t *testing.T) {
 	if out, err := ctl(t, "--pd", p.pd(), "raw", "put", "hello", "world"); err != nil {
 		t.Fatal(out)
 	}
-	if took := p.interrupt(t); took > 10*time.Second {
-		t.Fatalf("Ctrl-C took %s", took)
-	}
+	p.interrupt(t)
 
 	for _, fewer := range [][]string{{"--pd", "1", "--stores", "5"}, {"--pd", "3", "--stores", "3"}} {
 		said := sentence(t, runPlayground(t, dir, freePorts(t, 30), fewer...))
@@ -360,7 +341,7 @@ func TestPlaygroundOnATerminal(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.await(t, "Stopped")
-	if took := time.Since(begin); took > 10*time.Second {
+	if took := time.Since(begin); took > latencyGoal(10*time.Second) {
 		t.Fatalf("Ctrl-C took %s", took)
 	}
 }

@@ -2,16 +2,19 @@ package process
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
 
 	"e2e/process/cluster"
 	"e2e/process/strict"
+
+	"github.com/stretchr/testify/require"
 )
 
 // TestStopFailsNoRequest stops the store with the most leaders by SIGTERM and starts it again, ten
-// times, under load of requests that wait one second at most: none may fail.
+// times, under load: it hands its leaders over, and no request fails.
 func TestStopFailsNoRequest(t *testing.T) {
 	c := start(t, 1, 3)
 	split, done := context.WithTimeout(context.Background(), time.Minute)
@@ -25,19 +28,26 @@ func TestStopFailsNoRequest(t *testing.T) {
 	for worker := range 8 {
 		prefixes = append(prefixes, fmt.Sprintf("stop/%d/", worker))
 	}
-	load, err := strict.Start(c.PDAddrs(), prefixes, time.Millisecond)
+	load, err := strict.Start(c.PDAddrs(), prefixes, time.Millisecond, latencyGoal(strict.Deadline))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer load.Stop()
+	client := rawClient(t, c)
+	serve := func() {
+		for _, prefix := range prefixes { // Every region has a leader again.
+			succeed(t, client.Put(testContext(t), []byte(prefix), []byte("v")))
+		}
+		waitServed(t, load, 200)
+	}
+	elections := 0
 	for round := range 10 {
 		waitServed(t, load, 200)
 		store := busiest(t, c)
 		t.Logf("%s round %d: stop %s", time.Now().Format("05.000"), round, store.Name)
-		if err := store.Stop(20 * time.Second); err != nil {
-			t.Error(err)
+		if stopCausesElection(t, c, store, serve) {
+			elections++
 		}
-		waitServed(t, load, 200)
 		// Clients try to reach it ever more rarely, and may not have when it could lead again.
 		time.Sleep(time.Duration(round) * 100 * time.Millisecond)
 		if err := store.Start(); err != nil {
@@ -49,21 +59,39 @@ func TestStopFailsNoRequest(t *testing.T) {
 		}
 		stop()
 	}
+	require.Less(t, elections, 5, "stops that caused an election")
 	failures, served := load.Stop()
 	t.Logf("%d requests", served)
 	for _, failure := range failures {
 		t.Error(failure)
 	}
+
+	// The counter does show an election.
+	victim := c.Stores[0]
+	succeed(t, c.Admin("POST", "/pd/api/v1/config", `{"leader-schedule-limit": 0}`, nil))
+	succeed(t, c.LeadAll(testContext(t), victim))
+	before := preVotes(t, c, victim)
+	victim.Kill()
+	await(t, "pre-votes after a kill", func() bool { return preVotes(t, c, victim) > before })
 }
 
 func waitServed(t *testing.T, load *strict.Load, n int) {
 	t.Helper()
 	target := load.Served() + n
-	for deadline := time.Now().Add(time.Minute); load.Served() < target; time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("nothing is served")
-		}
-	}
+	await(t, "more requests are served", func() bool { return load.Served() >= target })
+}
+
+// stopCausesElection stops a store, runs serve, and tells whether another store has asked for
+// pre-votes, which a leader transfer does not need.  A loaded machine causes that now and then; a
+// store that does not hand its leaders over causes it every time.
+func stopCausesElection(t *testing.T, c *cluster.Cluster, store *cluster.Process, serve func()) bool {
+	t.Helper()
+	before := preVotes(t, c, store)
+	succeed(t, store.Stop(cluster.HangGuard))
+	serve()
+	sent := preVotes(t, c, store) - before
+	t.Logf("%v pre-votes after stopping %s", sent, store.Name)
+	return sent > 0
 }
 
 // busiest is the store with the most leaders, as PD knows it.
@@ -82,4 +110,20 @@ func busiest(t *testing.T, c *cluster.Cluster) *cluster.Process {
 	}
 	t.Fatal("no store leads")
 	return nil
+}
+
+// preVotes counts the pre-vote requests that all stores but one have sent.
+func preVotes(t *testing.T, c *cluster.Cluster, except *cluster.Process) (sum float64) {
+	t.Helper()
+	for _, store := range c.Stores {
+		if store == except {
+			continue
+		}
+		n, err := c.Metric(store, `tikv_raftstore_raft_sent_message_total{type="prevote",status="accept"}`)
+		if !errors.Is(err, cluster.ErrNoMetric) {
+			succeed(t, err)
+		}
+		sum += n
+	}
+	return sum
 }

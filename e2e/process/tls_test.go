@@ -106,7 +106,7 @@ func statusPort(t *testing.T, c *cluster.Cluster, certificates *cluster.TLS) {
 		t.Fatal(err)
 	}
 	get := func(url string, transport *http.Transport) int {
-		client := http.Client{Transport: transport, Timeout: 5 * time.Second}
+		client := http.Client{Transport: transport, Timeout: cluster.HangGuard}
 		reply, err := client.Get(url)
 		if err != nil {
 			return 0

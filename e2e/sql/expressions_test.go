@@ -76,7 +76,7 @@ func TestExpressions(t *testing.T) {
 		"it skipped arguments after a NULL %d times; %d expressions were rejected or not pushed down\n",
 		d.expressions, d.rows, d.errors, d.ambiguous, d.skippedAfterNull, d.skipped)
 	if d.relay == nil {
-		fmt.Println("coverage is unknown: it is measured only on a cluster that the test starts")
+		t.Run("coverage", func(t *testing.T) { t.Skip("measured only on a cluster that the test starts") })
 		return
 	}
 	missed := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return d.reached[name] })

@@ -29,8 +29,7 @@ const startTimeout = 5 * time.Minute
 func program(t *testing.T, variable string) string {
 	path := os.Getenv(variable)
 	if path == "" {
-		fmt.Fprintf(os.Stderr, "*** SKIPPED %s: set %s to its path ***\n", t.Name(), variable)
-		t.SkipNow()
+		t.Skipf("set %s to its path", variable)
 	}
 	return path
 }

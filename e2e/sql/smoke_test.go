@@ -64,7 +64,7 @@ func (b *testbed) expect(s *tidb.Session, statement, want string) {
 func (b *testbed) useClientProgram(server *tidb.Server, database string) {
 	client, err := exec.LookPath("mysql")
 	if err != nil {
-		fmt.Println("*** SKIPPED the part with the mysql client, which is not installed ***")
+		b.t.Run("mysql", func(t *testing.T) { t.Skip("the mysql client is not installed") })
 		return
 	}
 	output := b.runProgram(client, "--no-defaults", "-h127.0.0.1", "-P"+tidb.Port(server.Addr), "-uroot", "-N", database, "-e",

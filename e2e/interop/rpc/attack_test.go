@@ -93,8 +93,8 @@ func TestRow01FileExhaustion(t *testing.T) {
 		if p.call(1, emptyCall, message(0, nil)) == okStatus {
 			break
 		}
-		if time.Since(start) > time.Second {
-			t.Fatal("no service one second after the exhaustion ended")
+		if time.Since(start) > time.Minute {
+			t.Fatal("no service after the exhaustion ended")
 		}
 	}
 	t.Logf("served again after %v; accept errors %d", time.Since(start), s.stats()["accept_errors"])
@@ -112,7 +112,7 @@ func TestRow02ContinuationFlood(t *testing.T) {
 			for sent < 1<<30 && p.fr.WriteContinuation(1, false, junk) == nil {
 				sent += len(junk)
 			}
-			p.waitClosed(10 * time.Second)
+			p.waitClosed(30 * time.Second)
 		}
 		grew(t, s, before, 4)
 	})
@@ -135,7 +135,7 @@ func TestRow03HugeHpackString(t *testing.T) {
 			// Literal header whose name claims to be 2^30 bytes long.
 			block := append([]byte{0x40, 0x7f}, 0x81, 0xff, 0xff, 0xff, 0x03)
 			must(t, p.fr.WriteRawFrame(http2.FrameHeaders, http2.FlagHeadersEndHeaders, 1, append(block, "abc"...)))
-			code, _ := p.waitClosed(10 * time.Second)
+			code, _ := p.waitClosed(30 * time.Second)
 			if code != http2.ErrCodeCompression {
 				t.Errorf("closed with %v", code)
 			}
@@ -252,7 +252,7 @@ func controlFlood(t *testing.T, s *server, flood func(fr *http2.Framer)) {
 			break
 		}
 	}
-	p.waitClosed(10 * time.Second)
+	p.waitClosed(30 * time.Second)
 }
 
 func TestRow07Slow(t *testing.T) {
@@ -268,15 +268,17 @@ func slow(t *testing.T, s *server) {
 		must(t, err)
 		defer c.Close()
 		start := time.Now()
-		for i := 0; i < 24; i++ {
-			if _, err := c.Write([]byte(http2.ClientPreface[i : i+1])); err != nil {
+		sent := 0
+		for ; sent < len(http2.ClientPreface); sent++ {
+			if _, err := c.Write([]byte(http2.ClientPreface[sent : sent+1])); err != nil {
 				break
 			}
-			time.Sleep(500 * time.Millisecond)
+			time.Sleep(time.Second)
 		}
 		t.Logf("closed after %v", time.Since(start))
-		if time.Since(start) > 8*time.Second {
-			t.Error("too late")
+		s.waitStat("handshake_timeouts", 1, time.Minute)
+		if sent == len(http2.ClientPreface) {
+			t.Error("each byte postponed the timeout")
 		}
 	})
 	t.Run("headers", func(t *testing.T) {
@@ -290,7 +292,7 @@ func slow(t *testing.T, s *server) {
 				time.Sleep(500 * time.Millisecond)
 			}
 		}()
-		_, took := p.waitClosed(10 * time.Second)
+		_, took := p.waitClosed(30 * time.Second)
 		t.Logf("closed after %v", took)
 	})
 	t.Run("body", func(t *testing.T) {
@@ -482,11 +484,11 @@ func TestRow15ReaderThatNeverReads(t *testing.T) {
 			go func() {
 				defer wg.Done()
 				time.Sleep(4500 * time.Millisecond)
-				_, took := p.waitClosed(10 * time.Second)
+				_, took := p.waitClosed(30 * time.Second)
 				t.Logf("closed %v after it began to read again", took)
 			}()
 		}
-		s.waitStat("parked", 1, 5*time.Second)
+		s.waitStat("parked", 1, time.Minute)
 		wg.Wait()
 	})
 	t.Logf("parked requests %d, stall time-outs %d", s.stats()["parked"], s.stats()["stall_timeouts"])

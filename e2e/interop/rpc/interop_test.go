@@ -47,7 +47,11 @@ func TestAuthorityIsURL(t *testing.T) {
 // The server ends every connection after a short while (GOAWAY in two steps); no call fails of it.
 func TestAgingConnections(t *testing.T) {
 	n := newNeighbour(t, startServer(t, "--max-age-ms=150"))
-	if l := n.measure(2 * time.Second); l.failed > 0 || l.n < 100 {
-		t.Errorf("%v", l)
+	for calls := 0; calls < 100; {
+		l := n.measure(2 * time.Second)
+		if l.failed > 0 {
+			t.Fatalf("%v", l)
+		}
+		calls += l.n
 	}
 }

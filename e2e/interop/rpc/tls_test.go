@@ -84,7 +84,7 @@ func TestTLS(t *testing.T) {
 	must(t, err)
 	defer plain.Close()
 	plain.Write([]byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"))
-	plain.SetReadDeadline(time.Now().Add(10 * time.Second))
+	plain.SetReadDeadline(time.Now().Add(time.Minute))
 	if _, err := io.ReadAll(plain); err != nil && err.(net.Error).Timeout() {
 		t.Error("plain text was not closed")
 	}
@@ -168,7 +168,7 @@ func echoTLS(s *server, config *tls.Config) error {
 		return err
 	}
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	request, reply := []byte("hello"), []byte(nil)
 	return conn.Invoke(ctx, "/raw.Test/Echo", &request, &reply)
@@ -176,7 +176,7 @@ func echoTLS(s *server, config *tls.Config) error {
 
 // getTLS fetches a page over HTTP/1.1.
 func getTLS(s *server, config *tls.Config) error {
-	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
+	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
 	response, err := client.Get("https://" + s.addr() + "/stats")
 	if err == nil {
 		response.Body.Close()
@@ -249,7 +249,7 @@ func TestCertificatesAreReloaded(t *testing.T) {
 	}
 	cert, key = second.issue("server", nil)
 	f.write(t, second.pem, cert, key)
-	for deadline := time.Now().Add(10 * time.Second); !served(fresh); time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); !served(fresh); time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("the new certificates were not taken up")
 		}

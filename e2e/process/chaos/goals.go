@@ -85,7 +85,7 @@ func (r *run) planned(rounds int, name string, do func() error) error {
 	for group := range groups {
 		prefixes = append(prefixes, groupKey(group)+"strict/")
 	}
-	load, err := strict.Start(r.cluster.PDAddrs(), prefixes, 5*time.Millisecond)
+	load, err := strict.Start(r.cluster.PDAddrs(), prefixes, 5*time.Millisecond, strict.Deadline)
 	if err != nil {
 		return err
 	}

@@ -72,6 +72,18 @@ func startTxnLoad(pdAddrs string, record *recorder, seed int64, think, patience 
 
 // stop ends the clients, reads everything a last time and judges what is left.  There are no faults any more.
 func (l *txnLoad) stop() {
+	// The history must hold a commit for each second of the run; a slow machine may catch up now.
+	enough := int64(l.record.now() / time.Second)
+	catchUp, done := context.WithTimeout(context.Background(), cluster.HangGuard)
+	defer done()
+	if err := cluster.Poll(catchUp, "enough commits", func() error {
+		if n := l.committed.Load(); n < enough {
+			return fmt.Errorf("%d of %d", n, enough)
+		}
+		return nil
+	}); err != nil {
+		l.record.violate("%v", err)
+	}
 	l.cancel()
 	l.workers.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), lastChance)
@@ -81,9 +93,6 @@ func (l *txnLoad) stop() {
 		l.record.violate("after all faults: %v", err)
 	}
 	l.judge()
-	if l.committed.Load() < int64(l.record.now()/time.Second) {
-		l.record.violate("less than one transaction a second committed")
-	}
 	l.client.Close()
 }
 

@@ -25,6 +25,10 @@ import (
 // NoLoadSplit is store configuration for those who keep sending to a region that they looked up once.
 const NoLoadSplit = "split.qps-threshold = 0\nsplit.byte-threshold = 0\n"
 
+// SteadyLeaders is store configuration for tests that inject no faults and expect no election.  It
+// sets TiKV's election timeout of ten seconds, because a loaded machine can stall a store for one.
+const SteadyLeaders = "raftstore.raft-election-timeout-ticks = 100\n"
+
 // Options describe the cluster to start.
 type Options struct {
 	Bin    string // folder of pd-server and tikv-server

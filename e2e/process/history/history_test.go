@@ -10,7 +10,7 @@ func TestStaleReadIsFound(t *testing.T) {
 	l.Write(0, "k", 1, l.Now(), true)
 	l.Write(0, "k", 2, l.Now(), true)
 	l.Read(1, "k", 1, l.Now())
-	if l.Check(time.Second) == nil {
+	if l.Check(time.Minute) == nil {
 		t.Fatal("a read of an overwritten value must be refused")
 	}
 }
@@ -19,7 +19,7 @@ func TestLostWriteIsFound(t *testing.T) {
 	l := New()
 	l.Write(0, "k", 1, l.Now(), true)
 	l.Read(1, "k", Absent, l.Now())
-	if l.Check(time.Second) == nil {
+	if l.Check(time.Minute) == nil {
 		t.Fatal("an acknowledged write must not vanish")
 	}
 }
@@ -30,7 +30,7 @@ func TestUnknownWriteMayOrMayNotShow(t *testing.T) {
 		l.Write(0, "k", 1, l.Now(), true)
 		l.Write(0, "k", 2, l.Now(), false)
 		l.Read(1, "k", seen, l.Now())
-		if err := l.Check(time.Second); err != nil {
+		if err := l.Check(time.Minute); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -42,7 +42,7 @@ func TestSwapThatFoundSomethingElseIsFound(t *testing.T) {
 		l.Write(0, "k", 1, l.Now(), true)
 		l.Swap(0, "k", expected, 2, l.Now())
 		l.Read(1, "k", 2, l.Now())
-		if err := l.Check(time.Second); (err == nil) != holds {
+		if err := l.Check(time.Minute); (err == nil) != holds {
 			t.Fatalf("swap of %d for 2: %v", expected, err)
 		}
 	}

@@ -1,4 +1,4 @@
-// Package strict is the load of an unmodified client whose requests wait for one second at most, as
+// Package strict is the load of an unmodified client whose requests have a deadline, as
 // those of a user who counts on planned changes going unnoticed.
 package strict
 
@@ -15,7 +15,7 @@ import (
 	"github.com/tikv/pd/client/opt"
 )
 
-// Deadline of each request.
+// Deadline is the latency goal of each request.
 const Deadline = time.Second
 
 // Load runs until Stop.
@@ -31,7 +31,7 @@ type Load struct {
 }
 
 // Start lets one worker write and read below each prefix, with a pause between its requests.
-func Start(pdAddrs string, prefixes []string, pause time.Duration) (*Load, error) {
+func Start(pdAddrs string, prefixes []string, pause, deadline time.Duration) (*Load, error) {
 	client, err := rawkv.NewClientWithOpts(context.Background(), strings.Split(pdAddrs, ","),
 		rawkv.WithPDOptions(opt.WithMaxErrorRetry(10)))
 	if err != nil {
@@ -44,7 +44,7 @@ func Start(pdAddrs string, prefixes []string, pause time.Duration) (*Load, error
 		go func() {
 			defer l.done.Done()
 			for i := 0; ctx.Err() == nil; i++ {
-				l.request(fmt.Appendf(nil, "%s%d", prefix, i%100), i%2 == 0)
+				l.request(fmt.Appendf(nil, "%s%d", prefix, i%100), i%2 == 0, deadline)
 				time.Sleep(pause)
 			}
 		}()
@@ -53,10 +53,10 @@ func Start(pdAddrs string, prefixes []string, pause time.Duration) (*Load, error
 }
 
 // request writes or reads one key.
-func (l *Load) request(key []byte, write bool) {
+func (l *Load) request(key []byte, write bool, deadline time.Duration) {
 	tracer := mocktracer.New()
 	span := tracer.StartSpan("request")
-	ctx, cancel := context.WithTimeout(opentracing.ContextWithSpan(context.Background(), span), Deadline)
+	ctx, cancel := context.WithTimeout(opentracing.ContextWithSpan(context.Background(), span), deadline)
 	defer cancel()
 	begin := time.Now()
 	var err error

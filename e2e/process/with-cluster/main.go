@@ -32,7 +32,11 @@ func main() {
 	split := flag.String("split", "", "key to split the first region at, before the command")
 	keep := flag.String("keep", "", "folder for data and logs, kept; default: a temporary one, kept only on failure")
 	smallFiles := flag.Bool("small-files", false, "tiny memtables, table files and caches, and enough data for hundreds of files")
+	steady := flag.Bool("steady-leaders", false, "a long election timeout, so that a loaded machine causes no election")
 	flag.Parse()
+	if *steady {
+		*config = cluster.SteadyLeaders + *config
+	}
 	dataset.SilenceClientLogs()
 	os.Exit(run(cluster.Options{Bin: *bin, PDs: *pds, Stores: *stores, StoreConfig: *config, PDConfig: *pdConfig}, *split, *keep, *smallFiles))
 }
@@ -54,7 +58,7 @@ func run(o cluster.Options, split, keep string, smallFiles bool) int {
 			return fail(err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	defer cancel()
 	c, err := cluster.Start(ctx, o)
 	defer c.Kill()
