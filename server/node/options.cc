@@ -4,6 +4,7 @@
 #include <sstream>
 #include <utility>
 
+#include "lib/base/build_info.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/config/command_line.h"
@@ -151,10 +152,12 @@ std::string_view ReportedVersion() { return "8.5.4"; }
 
 std::string VersionText() {
   return fmt::format(
-      "TiKV for Kubernetes\nRelease Version:   0.1.0\nCompatible With:   TiKV {}\nCompiler:        "
-      "  "
-      "g++ {}\n",
-      ReportedVersion(), __VERSION__);
+      "TiKV for Kubernetes\n"
+      "Release Version:   {}\n"
+      "Git Commit Hash:   {}\n"
+      "Compatible With:   TiKV {}\n"
+      "Compiler:          g++ {}\n",
+      BuildVersion(), BuildCommit(), ReportedVersion(), __VERSION__);
 }
 
 CommandLine ParseCommandLine(int argc, char** argv) {
