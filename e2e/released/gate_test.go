@@ -15,15 +15,12 @@ import (
 	"github.com/tikv/client-go/v2/tikvrpc"
 )
 
-// TestUpgradeGate lets a store of format version 1 join, upgrade and go back, under the older PD.
+// TestFirstReleaseGate lets a store of format version 1 join, upgrade and go back, under the older PD.
 // Today's store must accept flushes only while the other one can read them.
-func TestUpgradeGate(t *testing.T) {
-	if *oldBin == "" {
-		t.Skip("NOT TESTED: the format gate needs -old-bin=FOLDER with binaries of format version 1")
-	}
+func TestFirstReleaseGate(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	older, newer := absolute(t, *oldBin), absolute(t, *bin)
+	older, newer := firstRelease(t), absolute(t, *bin)
 	c, err := cluster.Start(ctx, cluster.Options{Bin: older, Dir: scratch(t), PDs: 1, Stores: 1, NoKeyspaceSplit: true,
 		PDConfig: "replication.max-replicas = 1\nschedule.region-schedule-limit = 0",
 		Prepare: func(p *cluster.Process) {
@@ -45,7 +42,9 @@ func TestUpgradeGate(t *testing.T) {
 			key := fmt.Append(nil, ts)
 			reply, err := Send(ctx, client.KV, key, tikvrpc.CmdFlush, &kvrpcpb.FlushRequest{
 				Mutations: []*kvrpcpb.Mutation{{Key: key, Value: key}}, PrimaryKey: key, StartTs: ts, Generation: 1})
-			require.NoError(t, err)
+			if err != nil {
+				return err
+			}
 			refusals := reply.(*kvrpcpb.FlushResponse).Errors
 			if open && len(refusals) == 0 || !open && strings.Contains(fmt.Sprint(refusals), "UpgradeIncomplete") {
 				return nil

@@ -19,13 +19,10 @@ import (
 	"github.com/tikv/client-go/v2/util/codec"
 )
 
-// TestUpgradeWithOldPDLeader lets a PD member of format version 1 lead a cluster that has the records
+// TestFirstReleasePDLeader lets a PD member of format version 1 lead a cluster that has the records
 // of version 2.  It must behave as docs/upgrading.md says, and leave the records intact.
-func TestUpgradeWithOldPDLeader(t *testing.T) {
-	if *oldBin == "" {
-		t.Skip("NOT TESTED: an old PD leader needs -old-bin=FOLDER with binaries of format version 1")
-	}
-	m := startMixedPD(t)
+func TestFirstReleasePDLeader(t *testing.T) {
+	m := startMixedPD(t, firstRelease(t))
 	m.lead(m.newer)
 	keyspace := m.createRecords()
 	m.mergeRegions()
@@ -74,14 +71,16 @@ type mixedPD struct {
 	records      map[string]json.RawMessage // What today's leader must answer, by path.
 }
 
-func startMixedPD(t *testing.T) *mixedPD {
+func startMixedPD(t *testing.T, older string) *mixedPD {
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 	t.Cleanup(cancel)
 	c, err := cluster.Start(ctx, cluster.Options{Bin: absolute(t, *bin), Dir: scratch(t), PDs: 3, Stores: 1, NoKeyspaceSplit: true,
-		StoreConfig: StoreConfig(kvrpcpb.APIVersion_V2), PDConfig: "replication.max-replicas = 1",
+		StoreConfig: StoreConfig(kvrpcpb.APIVersion_V2),
+		// Without the hold, the format could rise before the old member has announced itself.
+		PDConfig: holdSetting + "replication.max-replicas = 1",
 		Prepare: func(p *cluster.Process) {
 			if p.Name == "pd-3" {
-				p.UseBinaries(absolute(t, *oldBin))
+				p.UseBinaries(older)
 			}
 		}})
 	t.Cleanup(c.Kill)

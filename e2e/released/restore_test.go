@@ -15,15 +15,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestUpgradeWithRestore restores through an encrypted store whose followers and PD are of format
+// TestFirstReleaseRestore restores through an encrypted store whose followers and PD are of format
 // version 1.  They must get ordinary writes and plain snapshots, and a backup must not leave them out.
-func TestUpgradeWithRestore(t *testing.T) {
-	if *oldBin == "" {
-		t.Skip("NOT TESTED: a restore beside old stores needs -old-bin=FOLDER with binaries of format version 1")
-	}
+func TestFirstReleaseRestore(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	older, newer := absolute(t, *oldBin), absolute(t, *bin)
+	older, newer := firstRelease(t), absolute(t, *bin)
 	url, key := t.TempDir(), filepath.Join(t.TempDir(), "key")
 	require.NoError(t, cluster.NewKeyFile(key))
 	const oldConfig = "# nothing new\n"

@@ -20,7 +20,24 @@ import (
 	"github.com/tikv/client-go/v2/util/codec"
 )
 
-var oldBin = flag.String("old-bin", "", "folder of an older pd-server and tikv-server, for TestRollingUpgrade")
+var (
+	oldBin   = flag.String("old-bin", "", "folder of the programs of the last release in releases.json")
+	firstBin = flag.String("first-bin", "", "folder of the programs of the first release in releases.json")
+)
+
+func lastRelease(t *testing.T) string {
+	if *oldBin == "" {
+		t.Skip("NOT TESTED: needs -old-bin=FOLDER with the programs of the last release")
+	}
+	return absolute(t, *oldBin)
+}
+
+func firstRelease(t *testing.T) string {
+	if *firstBin == "" {
+		t.Skip("NOT TESTED: needs -first-bin=FOLDER with the programs of the first release")
+	}
+	return absolute(t, *firstBin)
+}
 
 // Short Raft logs make a store that was down for a few rounds catch up by snapshot.
 const upgradeStoreConfig = `raftstore.raft-log-gc-tick-interval = "200ms"
@@ -29,25 +46,20 @@ raftstore.raft-log-gc-count-limit = 20
 raftstore.pd-heartbeat-tick-interval = "1s"
 `
 
-// TestRollingUpgrade replaces the servers one at a time under load, PD first.  In between, old and
-// new servers take turns at leading, split regions and send each other snapshots.  One PD member and
-// one store also go back to the old version.  No request may fail, and regions hibernate and merge only
-// once all stores are new.
 func TestRollingUpgrade(t *testing.T) {
-	if *oldBin == "" {
-		t.Skip("NOT TESTED: the rolling upgrade needs -old-bin=FOLDER with the binaries of an older release")
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Minute)
-	defer cancel()
-	older, newer := absolute(t, *oldBin), absolute(t, *bin)
-	c, err := cluster.Start(ctx, cluster.Options{Bin: older, Dir: scratch(t), PDs: 3, Stores: 3, NoKeyspaceSplit: true,
-		StoreConfig: StoreConfig(kvrpcpb.APIVersion_V2) + upgradeStoreConfig, PDConfig: "schedule.leader-schedule-limit = 0"})
-	defer c.Kill()
-	require.NoError(t, err)
-	u := startUpgrade(ctx, t, c)
-	defer u.stopLoad()
-	u.must(c.Split(ctx, string(codec.EncodeBytes(nil, []byte("x\x00\x00\x01"))))) // The last region stays idle.
+	rollingUpgrade(startUpgrade(t, lastRelease(t), lastFormat(t)))
+}
 
+// Regions hibernate and merge only once all stores are new.
+func TestFirstReleaseRollingUpgrade(t *testing.T) {
+	rollingUpgrade(startUpgrade(t, firstRelease(t), 1))
+}
+
+// rollingUpgrade replaces the servers one at a time under load, PD first.  In between, old and new
+// servers take turns at leading, split regions and send each other snapshots.  One PD member and one
+// store also go back to the old version.  No request may fail.
+func rollingUpgrade(u *upgrade) {
+	c, older, newer := u.c, u.c.Opts.Bin, absolute(u.t, *bin)
 	for _, servers := range [][]*cluster.Process{c.PDs, c.Stores} {
 		u.replace(servers[0], newer)
 		u.replace(servers[0], older)
@@ -55,8 +67,17 @@ func TestRollingUpgrade(t *testing.T) {
 			u.replace(p, newer)
 		}
 	}
+	u.must(awaitFormat(u.ctx, c, currentFormat(u.t)))
 	u.must(c.WaitAsleep(u.ctx, 1))
 	u.must(c.Merge(u.ctx, u.border(1, 0), u.border(1, upgradeRows/11)))
+	u.t.Logf("%d snapshots applied by restarted stores", u.snapshots)
+	require.Positive(u.t, u.snapshots)
+	u.finish()
+}
+
+// finish ends the load and checks every store's copy of the data.
+func (u *upgrade) finish() {
+	t, ctx, c := u.t, u.ctx, u.c
 	u.progress(5)
 	u.stopLoad()
 	require.NoError(t, context.Cause(u.ctx))
@@ -71,8 +92,6 @@ func TestRollingUpgrade(t *testing.T) {
 		t.Logf("%s: %d rows written", table.Name, table.Written.Load())
 		require.Zero(t, table.Retries.Load(), "failed %s writes", table.Name)
 	}
-	t.Logf("%d snapshots applied by restarted stores", u.snapshots)
-	require.Positive(t, u.snapshots)
 	require.NoError(t, c.Stop())
 }
 
@@ -84,6 +103,7 @@ type upgrade struct {
 	tables    []*dataset.Table
 	rounds    [2]atomic.Int64 // Of the load on each table.
 	upgraded  map[*cluster.Process]bool
+	oldFormat int
 	splits    int
 	snapshots int
 	stopLoad  func()
@@ -91,7 +111,14 @@ type upgrade struct {
 
 const upgradeRows = 500
 
-func startUpgrade(ctx context.Context, t *testing.T, c *cluster.Cluster) *upgrade {
+func startUpgrade(t *testing.T, older string, format int) *upgrade {
+	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Minute)
+	t.Cleanup(cancel)
+	c, err := cluster.Start(ctx, cluster.Options{Bin: older, Dir: scratch(t), PDs: 3, Stores: 3, NoKeyspaceSplit: format == 1,
+		StoreConfig: StoreConfig(kvrpcpb.APIVersion_V2) + upgradeStoreConfig, PDConfig: "schedule.leader-schedule-limit = 0"})
+	t.Cleanup(c.Kill)
+	require.NoError(t, err)
+	require.NoError(t, c.Split(ctx, string(codec.EncodeBytes(nil, []byte("x\x00\x00\x02"))))) // The last region stays idle.
 	raw, err := dataset.NewRaw(c.PDAddrs(), kvrpcpb.APIVersion_V2)
 	require.NoError(t, err)
 	t.Cleanup(func() { raw.Close() })
@@ -104,7 +131,7 @@ func startUpgrade(ctx context.Context, t *testing.T, c *cluster.Cluster) *upgrad
 	ctx, fail := context.WithCancelCause(ctx)
 	t.Cleanup(func() { fail(nil) })
 	sizes := func(random uint64) int { return int(random % 600) }
-	u := &upgrade{t: t, ctx: ctx, c: c, upgraded: map[*cluster.Process]bool{}, tables: []*dataset.Table{
+	u := &upgrade{t: t, ctx: ctx, c: c, oldFormat: format, upgraded: map[*cluster.Process]bool{}, tables: []*dataset.Table{
 		dataset.NewTable("raw", raw, upgradeRows, sizes), dataset.NewTable("txn", txn, upgradeRows, sizes)}}
 	var stop atomic.Bool
 	var load sync.WaitGroup
@@ -119,6 +146,7 @@ func startUpgrade(ctx context.Context, t *testing.T, c *cluster.Cluster) *upgrad
 		})
 	}
 	u.stopLoad = func() { stop.Store(true); load.Wait() }
+	t.Cleanup(u.stopLoad)
 	return u
 }
 
@@ -163,11 +191,11 @@ func (u *upgrade) oldStores() []*cluster.Process {
 	return slices.DeleteFunc(slices.Clone(u.c.Stores), func(p *cluster.Process) bool { return u.upgraded[p] })
 }
 
-// checkAwake fails if a region hibernates while a store, running or not, is old.
+// checkAwake fails if a region hibernates while a store, running or not, has format 1.
 func (u *upgrade) checkAwake() {
 	u.t.Helper()
 	for _, p := range u.c.Stores {
-		if u.upgraded[p] && p.Running() && len(u.oldStores()) > 0 {
+		if u.oldFormat == 1 && u.upgraded[p] && p.Running() && len(u.oldStores()) > 0 {
 			asleep, err := u.c.Metric(p, cluster.RegionsAsleep)
 			u.must(err)
 			require.Zero(u.t, asleep, "regions that hibernate on %s beside an old store", p.Name)
@@ -175,22 +203,27 @@ func (u *upgrade) checkAwake() {
 	}
 }
 
+// restart stops a server, lets the load go on for some rounds, and starts it with other binaries.
+func (u *upgrade) restart(p *cluster.Process, bin string, rounds int64) {
+	u.t.Logf("%s gets %s", p.Name, bin)
+	u.must(p.Stop(time.Minute))
+	u.progress(rounds)
+	p.UseBinaries(bin)
+	u.upgraded[p] = bin != u.c.Opts.Bin
+	u.must(u.c.StartStopped(u.ctx))
+	u.must(u.c.WaitReplicated(u.ctx, u.c.Stores))
+}
+
 // replace restarts a server with other binaries, then lets it and each of its peers lead.
 func (u *upgrade) replace(p *cluster.Process, bin string) {
-	u.t.Logf("%s gets %s", p.Name, bin)
-	if slices.Equal(u.oldStores(), []*cluster.Process{p}) {
+	if u.oldFormat == 1 && slices.Equal(u.oldStores(), []*cluster.Process{p}) {
 		// Long enough for the others to look at the versions in PD, and for an idle region to fall asleep.
 		for end := time.Now().Add(10 * time.Second); time.Now().Before(end); {
 			u.progress(5)
 		}
 		require.ErrorContains(u.t, u.c.OrderMerge(u.border(1, 0), u.border(1, upgradeRows/11)), "format version")
 	}
-	u.must(p.Stop(time.Minute))
-	u.progress(60)
-	p.UseBinaries(bin)
-	u.upgraded[p] = bin != u.c.Opts.Bin
-	u.must(u.c.StartStopped(u.ctx))
-	u.must(u.c.WaitReplicated(u.ctx, u.c.Stores))
+	u.restart(p, bin, 60)
 	if slices.Contains(u.c.PDs, p) {
 		for _, member := range u.c.PDs {
 			u.must(leadPD(u.ctx, u.c, member))

@@ -25,7 +25,7 @@ func main() {
 	bin := flag.String("bin", "", "folder of the pd-server and tikv-server that write the samples")
 	commit := flag.String("commit", "", "the commit that they were built from")
 	out := flag.String("out", "", "folder for the archives; created")
-	format := flag.Int("format", 7, "their format version, which decides the kinds of records")
+	format := flag.Int("format", 8, "their format version, which decides the kinds of records")
 	apis := flag.String("apis", "v1,v1ttl,v2", "the API versions to write samples of")
 	small := flag.Bool("small", false, "write each kind of record once instead of in every place")
 	flag.Parse()
@@ -100,6 +100,7 @@ func (w *writer) writeSample(bin, archive string) error {
 	for n, step := range []func(context.Context) error{
 		w.configurePD,
 		w.setPlacementRule,
+		w.holdFormat,
 		w.connect,
 		w.split(released.RawPrefix+"10", released.TxnPrefix, released.TxnPrefix+"10"),
 		w.unlessSmall(w.writeBottomLevel),
