@@ -298,6 +298,7 @@ struct ClusterStatus {
   std::string pd_address;  // For clients: "basic-pd.default.svc:2379"
   std::string external_address;  // The same with spec.externalAccess.
   std::string version;           // That all instances run.
+  int64_t cluster_format = 0;    // As PD last reported it; 0 if it never has.
   InstanceCounts pd, stores;
   std::optional<InstanceCounts> tidb;  // With spec.tidb, like the next.
   std::string tidb_address;
@@ -317,6 +318,7 @@ struct ClusterStatus {
     f("pdAddress", pd_address);
     f("externalAddress", external_address);
     f("version", version);
+    f("clusterFormat", cluster_format);
     f("pd", pd);
     f("stores", stores);
     f("tidb", tidb);

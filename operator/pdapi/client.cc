@@ -117,6 +117,7 @@ class Look {
         GetIfThere(fmt::format("scheduler-config/{}/list", kEvictLeaders), ReadEvicting));
     RETURN_IF_ERROR(Get({"GET", "maintenance", nullptr, 404, "v2"}, ReadMaintenance));
     RETURN_IF_ERROR(Get({"GET", "regions/health", nullptr, 404, "v2"}, ReadRegionHealth));
+    RETURN_IF_ERROR(GetIfThere("cluster/format", ReadFormat));
     RETURN_IF_ERROR(TakeTroubles());
     RETURN_IF_ERROR(GetIfThere("config/placement-status?limit=1", ReadPlacement));
     if (with_rules && picture_.placement && !picture_.rules_disabled) {

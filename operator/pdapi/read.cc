@@ -328,6 +328,13 @@ absl::Status ReadMaintenance(const Json& json, Picture* picture) {
   return status;
 }
 
+absl::Status ReadFormat(const Json& json, Picture* picture) {
+  absl::Status status;
+  api::Reader reader(json, "cluster/format", &status);
+  reader("format", picture->cluster_format);
+  return status;
+}
+
 absl::Status ReadRegionHealth(const Json& json, Picture* picture) {
   ASSIGN_OR_RETURN(const auto answer, api::FromJson<RegionHealthAnswer>(json, "health"));
   picture->health = {answer.regions,

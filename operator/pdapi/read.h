@@ -21,6 +21,7 @@ absl::Status ReadMaintenance(const api::Json& json, Picture* picture);   // v2: 
 absl::Status ReadRegionHealth(const api::Json& json, Picture* picture);  // v2: regions/health
 absl::Status ReadPlacement(const api::Json& json, Picture* picture);     // config/placement-status
 absl::Status ReadRules(const api::Json& json, Picture* picture);         // config/placement-rule
+absl::Status ReadFormat(const api::Json& json, Picture* picture);        // cluster/format
 absl::Status ReadProgress(const api::Json& json, uint64_t store, Picture* picture);
 
 }  // namespace tikv_operator::pdapi

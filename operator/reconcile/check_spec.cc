@@ -1,5 +1,6 @@
 #include <set>
 
+#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "lib/base/version.h"
 #include "operator/api/quantity.h"
@@ -52,6 +53,11 @@ absl::Status CheckUpgrade(const std::string& from, const std::string& to) {
   return tikv::InvalidArgument(
       "cannot upgrade from version {} to {} in one step: upgrade to the versions in between first",
       from, to);
+}
+
+bool IsRelease(const std::string& version, uint64_t major, uint64_t minor) {
+  const auto parsed = tikv::Version::Parse(version);
+  return parsed.ok() && parsed->major == major && parsed->minor == minor;
 }
 
 // Every member that starts with this key begins a cluster of its own.
@@ -115,10 +121,29 @@ absl::Status CheckProtection(const Pass& pass, const api::ClusterSpec& wanted) {
 
 }  // namespace
 
+int64_t ClusterFormatOf(const Pass& pass) {
+  const bool reported = pass.seen.pd && pass.seen.pd->cluster_format != 0;
+  return reported ? pass.seen.pd->cluster_format : pass.cluster.status.cluster_format;
+}
+
+// The way back to 0.1 depends on the cluster format, which may rise before status.version does.
+absl::Status CheckVersion(const Pass& pass, const std::string& to) {
+  const std::string& from = pass.cluster.status.version;
+  const int64_t format = ClusterFormatOf(pass);
+  const bool back =
+      IsRelease(to, 0, 1) && (IsRelease(from, 0, 2) || IsRelease(pass.cluster.spec.version, 0, 2));
+  if (!back || format == 0) return CheckUpgrade(from, to);
+  if (format <= tikv::kLegacyFormat) return absl::OkStatus();
+  return tikv::InvalidArgument(
+      "cannot downgrade to version {}: the cluster format has risen to {}, and that version "
+      "understands at most format {}",
+      to, format, tikv::kLegacyFormat);
+}
+
 absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
   const api::ClusterSpec& spec = cluster.spec;
   if (spec.version.empty()) return tikv::InvalidArgument("spec.version is missing");
-  RETURN_IF_ERROR(CheckUpgrade(cluster.status.version, spec.version));
+  RETURN_IF_ERROR(CheckVersion(pass, spec.version));
   if (spec.pd.replicas < 1) return tikv::InvalidArgument("PD needs at least one member");
   RETURN_IF_ERROR(CheckPdReplicas(spec.pd.replicas));
   if (spec.max_replicas < 1) return tikv::InvalidArgument("spec.maxReplicas must be at least 1");

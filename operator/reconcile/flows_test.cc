@@ -264,6 +264,35 @@ TEST(Upgrade, SkipsNoMinorVersionAndGoesNotBack) {
   EXPECT_EQ(world.Condition("Ready"), "True: AsWanted");
 }
 
+TEST(Upgrade, GoesBackOnlyUntilTheFormatRises) {
+  World world(R"({"version": "0.1.0"})");
+  ASSERT_TRUE(world.Settle());
+  const auto version_after = [&](const char* spec) {
+    world.EditSpec(spec);
+    EXPECT_TRUE(world.Settle()) << spec;
+    return world.Look().cluster.status.version;
+  };
+  world.pd().cluster_format = 7;
+  EXPECT_EQ(
+      version_after(R"({"version": "0.2.0", "pd": {"config": "hold-cluster-format = true"}})"),
+      "0.2.0");
+  world.pd().cluster_format = 0;  // As from the first old leader on.
+  EXPECT_EQ(version_after(R"({"version": "0.1.0", "pd": {"config": null}})"), "0.1.0");
+  EXPECT_EQ(version_after(R"({"version": "0.2.0"})"), "0.2.0");
+  world.pd().cluster_format = 8;
+  EXPECT_EQ(version_after(R"({"version": "0.1.0"})"), "0.2.0");
+  EXPECT_EQ(world.Condition("Blocked"), "True: ConfigurationInvalid");
+  EXPECT_THAT(api::ToJson(world.Look().cluster.status).dump(),
+              testing::HasSubstr("the cluster format has risen to 8"));
+}
+
+TEST(Upgrade, AnOldTagOnNewImagesIsNoDowngrade) {
+  World world(R"({"version": "0.1.0"})");
+  world.pd().cluster_format = 8;
+  ASSERT_TRUE(world.Settle());
+  EXPECT_EQ(world.Condition("Ready"), "True: AsWanted");
+}
+
 TEST(Leaders, KeepOffAStoreForAsLongAsPeopleWant) {
   World world(kThree);
   ASSERT_TRUE(world.Settle());

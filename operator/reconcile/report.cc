@@ -217,6 +217,7 @@ void ReportCluster(Pass& pass) {
         fmt::format("{}:{}", spec::AdvertisedHost(pass.cluster, spec::PdServiceName(pass.cluster)),
                     spec::kPdClientPort);
   }
+  status.cluster_format = ClusterFormatOf(pass);
   status.current_step = pass.step;
   status.observed_generation = meta.generation;
 

@@ -13,6 +13,10 @@ void ExpandCluster(Pass& pass);
 void AcceptSpec(Pass& pass);
 // The checks that need no pod.
 absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster);
+// InvalidArgument if the cluster cannot change to this version.
+absl::Status CheckVersion(const Pass& pass, const std::string& to);
+// As PD reports it, or else as it last did; 0 if it never has.
+int64_t ClusterFormatOf(const Pass& pass);
 // Goes back to the previous spec if the first pod that is made from a new one fails.
 void WatchRollout(Pass& pass);
 

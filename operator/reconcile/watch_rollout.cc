@@ -1,5 +1,6 @@
 #include <fmt/core.h>
 
+#include "lib/base/cluster_format.h"
 #include "operator/reconcile/drafts.h"
 #include "operator/reconcile/health.h"
 #include "operator/reconcile/steps.h"
@@ -165,7 +166,10 @@ void WatchRollout(Pass& pass) {
     rolled_back.tidb = std::move(old);
     if (rolled_back == pass.cluster.spec) failure.clear();
   }
-  if (!failure.empty() && rolled_back == pass.cluster.spec) {
+  // The only store may have registered, and so raised the format, before it failed.
+  const bool locked_out =
+      !CheckVersion(pass, rolled_back.version).ok() && ClusterFormatOf(pass) > tikv::kLegacyFormat;
+  if (!failure.empty() && (rolled_back == pass.cluster.spec || locked_out)) {
     return pass.Block("ChangeFailed", failure + ". It cannot be rolled back: correct the spec");
   }
   if (!failure.empty()) {

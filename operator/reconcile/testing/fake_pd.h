@@ -37,6 +37,7 @@ class FakePd {
   std::set<std::string> StoresAway() const;
 
   std::vector<std::string> complaints;
+  int64_t cluster_format = 0;
   std::map<std::string, pdapi::RuleBundle> rules = {
       {"pd", {.group = "pd", .rules = {{.group = "pd", .id = "default"}}}}};
   std::optional<pdapi::PlacementStatus> placement;  // Unset: a PD without placement rules.
