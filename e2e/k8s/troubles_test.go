@@ -65,6 +65,10 @@ func TestTroubles(t *testing.T) {
 	k.sh("kubectl create -f $HOME/rights")
 	k.stores(4)
 
+	if pods := k.restartedOperators(); len(pods) > 0 {
+		t.Errorf("the operator was restarted: %v", pods)
+	}
+
 	t.Log("no API server")
 	if err := k.RestartControl(k.ctx, 8*time.Second); err != nil {
 		t.Fatal(err)
@@ -72,10 +76,18 @@ func TestTroubles(t *testing.T) {
 	k.sh(patch(`{"tikv": [{"name": "tikv"}]}`))
 	k.stores(3)
 
-	restarts := k.sh("kubectl get pods -n tikv-operator -o jsonpath='{.items[*].status.containerStatuses[*].restartCount}'")
-	if strings.Trim(restarts, "0 ") != "" {
-		t.Errorf("the operator was restarted: %s", restarts)
+	// A leader that could not renew its lease in time exits on purpose.
+	for _, pod := range k.restartedOperators() {
+		if log := k.sh("kubectl logs -n tikv-operator --previous " + pod); !strings.Contains(log, "lease lost") || !strings.Contains(log, "[stopped]") {
+			t.Errorf("%s crashed:\n%s", pod, log)
+		}
 	}
+}
+
+func (k *kubernetes) restartedOperators() (pods []string) {
+	k.Helper()
+	return strings.Fields(k.sh("kubectl get pods -n tikv-operator --no-headers " +
+		"-o 'custom-columns=:.metadata.name,:.status.containerStatuses[0].restartCount' | awk '$2 != 0 {print $1}'"))
 }
 
 // signalPD sends a signal to all members of PD.
