@@ -18,11 +18,11 @@ COPY deploy/packages.txt deploy/
 RUN e2e/setup/install-packages git make deps.txt operator/deps.txt deploy/packages.txt
 COPY . .
 # Compile jobs; by default, as many as the cores and the memory allow.
-ARG JOBS
+ARG JOBS=""
 # RocksDB's source archive, as a path in the build context; by default, it is downloaded.
-ARG ROCKSDB_ARCHIVE
+ARG ROCKSDB_ARCHIVE=""
 # What --version names; by default, the checkout's HEAD.
-ARG TIKV_COMMIT
+ARG TIKV_COMMIT=""
 # Of .git, the context has only the references, and git wants these folders before it reads them.
 RUN --mount=type=cache,target=/root/.cache \
     mkdir -p .git/objects .git/refs; \

@@ -57,7 +57,7 @@ func TestDockerfile(t *testing.T) {
 
 	// The containers share a loopback interface of their own, so the default ports are free.
 	sh(t, run+"--detach --volume=pd:/data --network=none --name=pd "+image("pd-server"))
-	sh(t, run+"--detach --volume=store:/data --network=container:pd "+image("tikv-server")+" --pd=127.0.0.1:2379")
+	sh(t, run+"--detach --volume=store:/data --network=container:pd --name=store "+image("tikv-server")+" --pd=127.0.0.1:2379")
 	ctl := run + "--rm --network=container:pd " + image("tikv-ctl")
 	await(t, "a put", func() error { return command(ctl + " raw put hello world").Run() })
 	require.Equal(t, "world", sh(t, ctl+" raw get hello"))
@@ -84,7 +84,8 @@ default_ulimits = ["nofile=16384:16384", "nproc=4096:4096"]
 `, dir)))
 	t.Setenv("TMPDIR", dir)
 	t.Cleanup(func() {
-		sh(t, "podman rm --all --force --depend --time=0; podman volume rm --all")
+		// The store goes first, because it uses PD's network.
+		sh(t, "podman rm --ignore --force --time=0 store; podman rm --all --force --time=0; podman volume rm --all")
 		require.NoError(t, os.RemoveAll(dir))
 	})
 }
