@@ -230,7 +230,7 @@ absl::Status Operator::Start() {
   RETURN_IF_ERROR(me.Connect());
   me.MakeParts();
   RETURN_IF_ERROR(me.Serve());
-  LOG_INFO(me.log, "started", {"version", BuildVersion()}, {"commit", BuildCommit()},
+  LOG_INFO(me.log, "started", {"version", tikv::BuildVersion()}, {"commit", tikv::BuildCommit()},
            {"address", me.options.http_address});
   me.strand.Post([&me] {
     me.Beat();

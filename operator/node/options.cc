@@ -62,7 +62,7 @@ Options ParseOptions(int argc, char** argv) {
   Options options;
   std::string level = "info";
   app.set_help_flag("-h,--help", "Print this text and exit");
-  app.set_version_flag("-V,--version", "tikv-operator " + BuildDescription());
+  app.set_version_flag("-V,--version", "tikv-operator " + tikv::BuildDescription());
   app.footer(kFooter);
   app.fallthrough();  // --kubeconfig may stand after the command, too.
   app.require_subcommand(0, 1);
