@@ -54,10 +54,7 @@ test-all:  ## every group but the long ones
 test-long:  ## the long groups (PARTS='tsan no-unity' selects some)
 	@$(RUNNER) $(or $(PARTS),long)
 
-test-large: programs  ## test restarts, kills and deletes with 4 GiB per store (ARGS='-size 128' sets MiB)
-	@$(TOOLS) && cd e2e/large && go test -count=1 -v -timeout 30m -bin=$(CURDIR)/build/$(BUILD)/bin $(ARGS)
-
-test-sql: programs  ## SQL through the tidb-server at TIDB_SERVER=path (e2e/sql/README.md has the ARGS)
+sql: programs  ## chosen SQL tests through the tidb-server at TIDB_SERVER=path (e2e/sql/README.md has the ARGS)
 	@$(TOOLS) && cd e2e/sql && go test -count=1 -v -timeout 10h -bin=$(CURDIR)/build/$(BUILD)/bin $(ARGS)
 
 bad-rows: programs  ## send VARIANTS=1000 variants of each bad input; needs an idle machine
@@ -97,7 +94,7 @@ bench: test-deps  ## benchmark against TiKV's figures (ARGS=--help for options)
 overload: deps  ## run servers at four times their capacity, MINUTES=5 per workload
 	@$(call compile,$(BUILD),tikv-server pd-server)
 	@$(TOOLS) && cd e2e && \
-	  go test -count=1 -timeout 10h -v -run 'TestStore|TestPD|TestSlowReaders' ./overload -minutes=$(or $(MINUTES),5) $(ARGS) -bin=$(CURDIR)/build/$(BUILD)/bin
+	  go test -count=1 -timeout 10h -v -run 'TestStore|TestPD|TestSlowReaders' ./overload -measure -minutes=$(or $(MINUTES),5) $(ARGS) -bin=$(CURDIR)/build/$(BUILD)/bin
 
 include deploy/targets.mk
 

@@ -96,10 +96,15 @@ func (h History) candidates(groups []Group) ([]candidate, error) {
 }
 
 // RunUntil runs, in order, the candidates that fit before the deadline, and returns the names of the others.
+// One that failed last time always runs, so that trying again cannot turn CI green.
 func (r *Runner) RunUntil(ctx context.Context, candidates []candidate, deadline time.Time) (leftOut []string) {
 	for _, c := range candidates {
 		buildBy := deadline.Add(-time.Duration(c.Minutes) * time.Minute)
-		if ctx.Err() != nil || c.estimate() > time.Until(deadline) || !r.Run(ctx, c.Group, buildBy) {
+		fits := c.estimate() <= time.Until(deadline)
+		if c.last.Failed {
+			fits, buildBy = true, time.Time{}
+		}
+		if ctx.Err() != nil || !fits || !r.Run(ctx, c.Group, buildBy) {
 			leftOut = append(leftOut, c.Name)
 		}
 	}

@@ -22,7 +22,7 @@ const (
 	seed = "-seed=20 "
 
 	// Some cases ask the leader or a follower that they have looked up, so PD leaves leaders where they are.
-	threeStores = `-stores 3 -small-files -pd-config 'schedule.leader-schedule-limit = 0' `
+	threeStores = `-stores 3 -small-files -steady-leaders -pd-config 'schedule.leader-schedule-limit = 0' `
 	withTTL     = `-store-config 'storage.enable-ttl = true' `
 	withAPIV2   = `-store-config $'storage.enable-ttl = true\nstorage.api-version = 2' `
 
@@ -31,7 +31,7 @@ const (
 	otherGRPC  = "TestGrpcJava|TestTonic|TestGrpcCore"
 	coreGC     = "TestGarbageGoes|TestGarbageCollectorResolvesLocks"
 	coreBackup = "TestRestoreToAnyTime|TestSamples"
-	upgrades   = "Upgrade|TestFirstRelease"
+	upgrades   = "TestRollingUpgrade|TestHold|TestOldServers"
 )
 
 var (
@@ -53,8 +53,8 @@ func kv(name, packages, cluster string, args ...string) Suite {
 		Packages: "conformance/kv/" + strings.Join(words(packages), " conformance/kv/")}
 }
 
-func pd(name string) Suite {
-	return Suite{Name: "pd_" + name, Packages: "conformance/pd/" + name, Args: `-better -pd-bin="$BIN/pd-server"`}
+func pd(name string, args ...string) Suite {
+	return Suite{Name: "pd_" + name, Packages: "conformance/pd/" + name, Args: `-better -pd-bin="$BIN/pd-server" ` + strings.Join(args, " ")}
 }
 
 func sim(name, args string, load Load) Suite {
@@ -76,7 +76,7 @@ func (s Suite) except(pattern string) Suite {
 }
 
 func allGroups() []Group {
-	return slices.Concat(basicGroups, processGroups, clientGroups, sanitizerGroups, deploymentGroups, longGroups())
+	return slices.Concat(basicGroups, processGroups, clientGroups, sanitizerGroups, deploymentGroups, kubernetesGroups, longGroups())
 }
 
 var basicGroups = []Group{{
@@ -90,12 +90,12 @@ var basicGroups = []Group{{
 		kv("raw", "raw batch debug", threeStores),
 		kv("region", "region", threeStores),
 		process("playground", "TestPlayground").except("TestPlaygroundWithTiDB"),
-		process("ctl", "TestCtl|TestDriver"),
+		process("ctl", "TestCtl|TestDriver").except("TestCtlTxn"),
 		process("kill", "TestKill", seed, "-rounds=8"),
 		process("gc", coreGC),
 		{Name: "backup", Packages: "backup", Run: coreBackup, Args: bin},
-		{Name: "released", Packages: "released", Skip: upgrades, Args: bin},
-		kv("reported", "reported", "-stores 1", bin),
+		{Name: "released", Packages: "released", Skip: upgrades + "|TestFirstRelease", Args: bin},
+		kv("reported", "reported", "-stores 1", bin, "-test.parallel=3"),
 		kv("raw_v1ttl", "raw batch debug", "-small-files "+withTTL, "-api=v1ttl"),
 		kv("raw_v2", "raw batch debug", "-small-files "+withAPIV2, "-api=v2"),
 		kv("bad", "bad", threeStores),
@@ -125,7 +125,7 @@ var basicGroups = []Group{{
 	Name: "operator", About: "unit tests of the operator, and the Helm charts", Minutes: 2, ColdMinutes: 4,
 	Paths:  words("operator/ charts/ lib/http/ VERSION"),
 	Unit:   "^operator_",
-	Suites: []Suite{{Name: "charts", Packages: "k8s", Run: "TestCharts"}},
+	Suites: []Suite{{Name: "charts", Packages: "k8s", Run: "TestCharts|TestMake"}},
 }, {
 	Name: "tools", About: "the checkers, lint rules, build scripts and benchmark program", Minutes: 2, ColdMinutes: 4,
 	Paths:  words("e2e/tidy/ e2e/sim/ e2e/bench/ e2e/setup/ cmake/ Makefile"),
@@ -176,7 +176,7 @@ var processGroups = []Group{{
 		process("faults", "TestPDMembers|TestPDForce|TestPDQuota|TestPDFull|TestPDFailed|TestDeadConnectionsToPD"),
 		process("kill", "TestPDKill", seed, "-rounds=8"),
 		process("settings", "TestPDSettings|TestPDRegion|TestPDDiagnostics"),
-		pd("ha"),
+		pd("ha", "-test.parallel=3"),
 	},
 }, {
 	Name: "faults", About: "chaos, power cuts, damaged and full disks; one test needs root", Minutes: 5, ColdMinutes: 1,
@@ -188,10 +188,10 @@ var processGroups = []Group{{
 		process("disk", "TestFullDisk|TestFaults|TestOlderCopy"),
 		chaos("chaos", "-minutes 1"),
 		chaos("chaos_txn", "-minutes 1 -load txn"),
-		process("stop", "TestStop").with(Alone),
+		process("stop", "TestStop"),
 	},
 }, {
-	Name: "backup", About: "backups, S3, migration, recovery and encryption; one test needs root", Minutes: 4, ColdMinutes: 1,
+	Name: "backup", About: "backups, S3, migration, recovery and encryption; needs root, and minio or micromamba", Minutes: 4, ColdMinutes: 1,
 	Paths:   words("client/backup/ server/backup/ server/importer/ pd/recovery/ lib/objstore/ lib/encryption/ docs/lost-"),
 	Targets: servers,
 	Suites:  []Suite{{Name: "backup", Packages: "backup", Skip: coreBackup, Args: bin + "-test.parallel=4", Load: Alone}},
@@ -209,7 +209,7 @@ var processGroups = []Group{{
 	Name: "upgrade", About: "upgrading from the last release under load, and going back", Minutes: 3, ColdMinutes: 11,
 	Paths:   words("proto/ server/codec/ server/raftstore/apply/ lib/raftlog/ lib/base/cluster_format pd/cluster/ pd/meta/"),
 	Targets: servers, Prepare: []string{"e2e/setup/release last"},
-	Suites: []Suite{{Name: "upgrade", Packages: "released", Run: "Upgrade", Skip: "TestFirstRelease",
+	Suites: []Suite{{Name: "upgrade", Packages: "released", Run: upgrades,
 		Args: bin + `-old-bin="$(../setup/release last)"`}},
 }, {
 	Name: "upgrade-first", About: "upgrading from the first release", Minutes: 2, ColdMinutes: 8,
@@ -228,9 +228,11 @@ var clientGroups = []Group{{
 	Targets: serversAnd("rpc-test-server"),
 	Prepare: []string{withRust + "cd e2e/interop && for client in rust java python rpc/{rust,java,core}; do ./install $client || exit; done"},
 	Suites: []Suite{
-		{Name: "examples", Cluster: "-stores 1", Command: withRust + `cd interop/readme && ./readme.py --pd @PD --build "$OUT"`, Load: Core},
-		{Name: "clients", Packages: "interop", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
-		{Name: "grpc", Packages: "interop/rpc", Run: otherGRPC, Exec: withRust, Args: `-server="$BIN/rpc-test-server"`},
+		{Name: "readme", Cluster: "-stores 1", Command: withRust + `cd interop/readme && ./readme.py --pd @PD --build "$OUT"`, Load: Core},
+		{Name: "clients_txn", Packages: "interop", Run: "TestTransactions", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
+		{Name: "clients_raw", Packages: "interop", Run: "TestRaw", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
+		{Name: "clients_v2", Packages: "interop", Run: "TestAPIV2", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
+		{Name: "rpc_stacks", Packages: "interop/rpc", Run: otherGRPC, Exec: withRust, Args: `-server="$BIN/rpc-test-server"`},
 		{Name: "java_deadlines", Cluster: "-stores 3", Command: `cd interop/java && ./deadlines @PD "$BIN"`, Load: Alone},
 	},
 }, {
@@ -244,7 +246,7 @@ var clientGroups = []Group{{
 			coprocessor.region-max-size = '192KiB'
 			coprocessor.region-split-size = '128KiB'
 			raftstore.split-region-check-tick-interval = '200ms'"`},
-		process("txn_driver", "TestTxnDriver$"),
+		process("txn_driver", "TestTxnDriver$|TestCtlTxn"),
 		{Name: "ycsb", Cluster: "-stores 3", Command: `"$GO_BIN/ycsb" -pd @PD`},
 		// Workloads A and E hold every kind of request that the others send.
 		{Name: "ycsb_v2", Cluster: withAPIV2, Command: `"$GO_BIN/ycsb" -v2 -workload ae -pd @PD`},
@@ -255,7 +257,7 @@ var clientGroups = []Group{{
 	},
 }, {
 	Name: "tidb", About: "a first query through the TiDB at TIDB_SERVER=path", Minutes: 1, ColdMinutes: 1,
-	Paths: words("server/coprocessor/"), Targets: servers,
+	Paths: words("server/coprocessor/"), Debian: words("default-mysql-client"), Targets: servers,
 	Suites: []Suite{
 		{Name: "smoke", Packages: "sql", Run: "TestSmoke", Args: bin},
 		process("playground", "TestPlaygroundWithTiDB"),

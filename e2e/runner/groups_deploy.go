@@ -1,5 +1,7 @@
 package main
 
+import "slices"
+
 var allPrograms = serversAnd("tikv-operator kubectl-tikv")
 
 var deploymentGroups = []Group{{
@@ -27,3 +29,38 @@ var deploymentGroups = []Group{{
 	Debian: words("file iproute2 python3 python3-venv systemd"), Targets: allPrograms, Prepare: []string{"e2e/setup/ansible"},
 	Suites: []Suite{{Name: "ansible", Packages: "ansible", Args: bin, Timeout: 2 * defaultTimeout}},
 }}
+
+var kubernetesGroups = []Group{
+	kubernetes("k8s", "the README's steps, and installing from a registry", 6, "Smoke Push TiDB",
+		"operator/ charts/ deploy/images deploy/push Dockerfile README.md e2e/k8s/"),
+	kubernetes("k8s-operations", "restarts and scaling under load", 8, "Operations", "operator/reconcile/"),
+	kubernetes("k8s-owner", "drains, lost disks, the plugin and Helm", 8, "Owner", "operator/kubectl/"),
+	kubernetes("k8s-troubles", "missing images, quotas and permissions", 8, "Troubles", "operator/kube/"),
+	kubernetes("k8s-slips", "mistakes in a spec", 8, "Slips", "operator/reconcile/check_spec operator/reconcile/watch_rollout"),
+	kubernetes("k8s-machines", "failing nodes", 8, "Machines", ""),
+	kubernetes("k8s-zones", "placement and a lost zone", 8, "Zones", "operator/reconcile/placement"),
+	kubernetes("k8s-volumes", "restored, wiped and deleted volumes", 8, "Volumes", ""),
+	kubernetes("k8s-tls", "certificates and their renewal", 8, "Certificates IssuedCertificates", "operator/node/certificates"),
+	kubernetes("k8s-places", "external clients, private registries and IPv6", 8, "ManagedCloud OwnMachines", "operator/spec/"),
+	kubernetes("k8s-backups", "backups and encryption", 8, "Backups", "docs/backup.md"),
+	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 8, "Recoveries", "docs/lost-"),
+	fromRelease(kubernetes("k8s-upgrade", "upgrading from the last release", 5, "FromRelease", "operator/api/ operator/spec/ charts/")),
+}
+
+// kubernetes is a group of tests of e2e/k8s, each on a test bed of its own.
+func kubernetes(name, about string, minutes int, tests, paths string) Group {
+	g := Group{Name: name, About: "Kubernetes: " + about, Minutes: minutes, ColdMinutes: 7, Paths: words(paths),
+		// Where Kubernetes cannot run, nothing is built for it, and the suites skip.
+		Prepare: []string{"! e2e/k8s/possible || { make -s images && e2e/setup/install-packages e2e/k8s/packages.txt && e2e/k8s/components/build; }"}}
+	for _, test := range words(tests) {
+		g.Suites = append(g.Suites, Suite{Name: test, Packages: "k8s", Run: "^Test" + test + "$", Exec: `PATH="$BIN:$PATH" ./run`,
+			Load: Alone, Timeout: 2 * defaultTimeout})
+	}
+	return g
+}
+
+func fromRelease(g Group) Group {
+	g.Prepare = slices.Concat(g.Prepare, []string{"e2e/setup/release last"})
+	g.Suites[0].Args = `-released-bin="$(../setup/release last)"`
+	return g
+}

@@ -39,17 +39,21 @@ func longGroups() []Group {
 		Debian: words("python3"),
 		Suites: []Suite{{Name: "build", Command: "../cmake/build debug all"}},
 	}, {
-		Name: "overload", About: "servers at four times their capacity", Minutes: 10, ColdMinutes: 1,
-		Targets: servers,
-		Suites:  []Suite{{Name: "overload", Packages: "overload", Run: "TestStore|TestPD|TestSlowReaders", Args: bin}},
+		Name: "latency", About: "goals for latency and goodput under overload, attacks and restarts; needs an idle machine", Minutes: 20, ColdMinutes: 1,
+		Debian: words("etcd-client"), Targets: servers,
+		Suites: []Suite{
+			{Name: "overload", Packages: "overload", Run: "TestStore|TestPD|TestSlowReaders", Args: bin + "-measure", Load: Alone},
+			{Name: "bad_rows", Packages: "badinput", Exec: "env VARIANTS=10 SEED=20 QUIET_US=10000", Args: bin, Load: Alone},
+			process("restarts", "TestStop|TestPDMembers|TestCtlOfADown|TestDriver|TestPlayground", "-measure").with(Alone),
+		},
 	}, {
 		Name: "large", About: "4 GiB in each of three stores; needs 34 GiB of disk", Minutes: 25, ColdMinutes: 1,
 		Targets: servers,
-		Suites:  []Suite{{Name: "large", Packages: "large", Args: bin}},
+		Suites:  []Suite{{Name: "large", Packages: "large", Args: bin + "$ARGS"}},
 	}, {
 		Name: "sql", About: "all SQL tests, through the TiDB at TIDB_SERVER=path", Minutes: 60, ColdMinutes: 1,
-		Targets: servers,
-		Suites:  []Suite{{Name: "sql", Packages: "sql", Skip: "TestRecord", Args: bin}},
+		Debian: words("default-mysql-client"), Targets: servers,
+		Suites: []Suite{{Name: "sql", Packages: "sql", Skip: "TestRecord", Args: bin}},
 	}, {
 		Name: "platforms", About: "the README's commands in bare roots of Debian 12 and 13; needs root", Minutes: 50, ColdMinutes: 3,
 		Suites: []Suite{
@@ -57,6 +61,14 @@ func longGroups() []Group {
 			{Name: "debian13", Packages: "platforms", Run: "TestDebian13", Load: Alone},
 			process("install", "TestInstallFromClone", "-install-from-clone").with(Alone),
 		},
+	}, {
+		Name: "dockerfile", About: "every image built from source by Podman; needs root", Minutes: 25, ColdMinutes: 2,
+		Debian: words("e2e/dockerfile/packages.txt"),
+		Suites: []Suite{{Name: "dockerfile", Packages: "dockerfile"}},
+	}, {
+		Name: "long-mutants", About: "every mutant and probe of the simulator, in up to 1,000 seeds", Minutes: 120, ColdMinutes: 6,
+		Debian: words("python3"), Targets: words("sim-mutants"),
+		Suites: []Suite{{Name: "mutants", Command: `"$BIN/sim-mutants" --jobs "$JOBS" --seeds 1000`}},
 	}}
 	for i, g := range groups {
 		groups[i].Long = true

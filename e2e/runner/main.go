@@ -51,7 +51,7 @@ func main() {
 
 func printGroups() {
 	for _, set := range []string{"all", "long"} {
-		fmt.Printf("%-27s minutes on two cores (+ the first time)\n", "make test-"+set+":")
+		fmt.Printf("%-27s estimated minutes on two cores (+ the first time)\n", "make test-"+set+":")
 		members, _ := resolve([]string{set})
 		for _, g := range members {
 			fmt.Printf("  test-%-20s %3d +%-3d %s\n", g.Name, g.Minutes, g.ColdMinutes, g.About)

@@ -130,6 +130,7 @@ func TestCILeavesOutWhatDoesNotFit(t *testing.T) {
 	require.Equal(t, words("slow-build cold"), leftOut)
 	require.Equal(t, "1 passed, 0 failed, 0 skipped", counts(r.cases))
 	require.Zero(t, r.history.last("slow-build"))
+	require.Empty(t, r.RunUntil(t.Context(), []candidate{{Group: cold, last: LastRun{Failed: true}}}, time.Now()))
 }
 
 func TestOrphansAreFound(t *testing.T) {

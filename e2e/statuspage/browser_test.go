@@ -27,7 +27,7 @@ type browser struct {
 
 func startBrowser(t *testing.T) *browser {
 	chromium, err := exec.LookPath("chromium")
-	require.NoError(t, err, "run `make test-deps`")
+	require.NoError(t, err, "run `make test-monitoring`")
 	address, err := cluster.FreeAddr()
 	require.NoError(t, err)
 	_, port, _ := net.SplitHostPort(address)
