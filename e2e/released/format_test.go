@@ -118,10 +118,24 @@ func TestClusterFormat(t *testing.T) {
 
 	var info struct{ ID uint64 }
 	require.NoError(t, c.Admin("GET", "/pd/api/v1/cluster", "", &info))
-	put, err := json.Marshal(map[string][]byte{
-		"key": fmt.Appendf(nil, "/pd/%d/raft/cluster_format", info.ID), "value": []byte(strconv.Itoa(currentFormat(t) + 1))})
-	require.NoError(t, err)
-	_ = c.Admin("POST", "/v3/kv/put", string(put), nil) // The member exits before it answers.
+	put := func(key, value string) error {
+		body, err := json.Marshal(map[string][]byte{"key": fmt.Appendf(nil, "/pd/%d/%s", info.ID, key), "value": []byte(value)})
+		require.NoError(t, err)
+		return c.Admin("POST", "/v3/kv/put", string(body), nil)
+	}
+	const record = "raft/cluster_format"
+	next := strconv.Itoa(currentFormat(t) + 1)
+
+	// A stray write to the record can be repaired, even after a restart.
+	require.NoError(t, put(record, next))
+	c.PDs[0].Kill()
+	require.NoError(t, c.PDs[0].Start())
+	require.NoError(t, cluster.Poll(ctx, "the repair", func() error { return put(record, strconv.Itoa(currentFormat(t))) }))
+	require.NoError(t, awaitFormat(ctx, c, currentFormat(t)))
+
+	// This is what a member of the next release leaves behind.
+	require.NoError(t, put("member/1/git_hash", "pd-format-"+next))
+	_ = put(record, next) // The member exits before it answers.
 	requireExit(t, c.PDs[0], tooOld)
 	requireRefused(t, c.PDs[0], c.Opts.Bin, tooOld)
 }

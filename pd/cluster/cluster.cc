@@ -303,7 +303,8 @@ absl::Status Cluster::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
   reply->set_cluster_version(state_.config.cluster_version().Text());
   // A member that was forced to go on alone may have missed the last raise.
   if (std::cmp_greater(request.cluster_format(), state_.format) &&
-      request.cluster_format() <= kCurrentFormat) {
+      std::cmp_less_equal(request.cluster_format(),
+                          std::min(kCurrentFormat, s->format_version()))) {
     RaiseFormat(static_cast<int>(request.cluster_format()));
   }
   reply->set_cluster_format(state_.usable_format());

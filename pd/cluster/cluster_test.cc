@@ -470,14 +470,21 @@ TEST_F(ClusterTest, AnOldStoreCannotOvertakeARaise) {
 
 TEST_F(ClusterTest, LearnsALostRaiseFromTheStores) {
   Bootstrap();
-  for (const int told : {kCurrentFormat, kCurrentFormat + 1, 1}) {
+  const auto format_after = [&](uint64_t store_id, int reported) {
     pdpb::StoreHeartbeatRequest beat;
-    beat.mutable_stats()->set_store_id(1);
-    beat.set_cluster_format(told);
+    beat.mutable_stats()->set_store_id(store_id);
+    beat.set_cluster_format(reported);
     pdpb::StoreHeartbeatResponse reply;
-    ASSERT_TRUE(cluster_->StoreHeartbeat(beat, &reply).ok());
+    EXPECT_TRUE(cluster_->StoreHeartbeat(beat, &reply).ok());
     sim_.RunReady();
-    EXPECT_EQ(meta_.Value(cluster_->keys().Format()), std::to_string(kCurrentFormat));
+    return meta_.Value(cluster_->keys().Format());
+  };
+  metapb::Store store = StoreMeta(2);
+  store.set_git_hash(StoreAnnouncement());
+  ASSERT_TRUE(Ask([&](auto done) { cluster_->PutStore(store, std::move(done)); }).ok());
+  EXPECT_EQ(format_after(1, kCurrentFormat), "1") << "store 1 does not understand that format";
+  for (const int reported : {kCurrentFormat, kCurrentFormat + 1, 1}) {
+    EXPECT_EQ(format_after(2, reported), std::to_string(kCurrentFormat));
   }
 }
 

@@ -311,6 +311,8 @@ absl::Status ReplicatedStore::LoadFormat() {
   int format = 0;
   // The leader reports a damaged record, which can be repaired only while the members run.
   if (found.kvs.empty() || !absl::SimpleAtoi(found.kvs[0].value, &format)) return absl::OkStatus();
+  // A format that no member has announced is damage too: an etcd client has written it.
+  if (format > kCurrentFormat && format > NewestAnnouncedFormat()) return absl::OkStatus();
   RETURN_IF_ERROR(CheckServerFormat("this pd-server", kCurrentFormat, format));
   cluster_format_ = format;
   return format > kLegacyFormat ? LockOutLegacyRelease(&engine()) : absl::OkStatus();

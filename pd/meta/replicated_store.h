@@ -124,6 +124,7 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
   std::string MemberRoot(MemberId id) const;
   Member ToMember(const etcdserverpb::Member& member) const;
   void ReadAttributes(std::vector<Member>* members) const;
+  int NewestAnnouncedFormat();  // By the stored attributes, which may predate this process.
   void SetBuild(Member* self) const;
 
   const StoreOptions options_;

@@ -1,4 +1,5 @@
 // The members as PD shows them: the replicated list, and attributes under PD's own keys.
+#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "pd/meta/errors.h"
 #include "pd/meta/replicated_store.h"
@@ -59,6 +60,16 @@ void ReplicatedStore::ReadAttributes(std::vector<Member>* members) const {
       }
     }
   }
+}
+
+int ReplicatedStore::NewestAnnouncedFormat() {
+  const auto found = RangeLocal(KeyRange::Prefix(KeyRoot(cluster_id()) + "member/"), {});
+  int newest = 0;
+  if (!found.ok()) return newest;
+  for (const KeyValue& kv : found->kvs) {
+    if (kv.key.ends_with(kGitHash)) newest = std::max(newest, FormatOfMember(kv.value));
+  }
+  return newest;
 }
 
 std::vector<Member> ReplicatedStore::Members() const {
