@@ -72,6 +72,7 @@ struct Picture {
   std::map<uint64_t, int64_t> down_peers;  // By store: regions with a replica there that is down.
   std::optional<RegionHealth> health;      // Older PDs do not report it.
   int64_t cluster_format = 0;              // 0: this PD keeps none.
+  bool format_about_to_rise = false;       // It is not held, and waits for at most one server.
   int64_t max_replicas = 0;
   std::vector<std::string> location_labels;
   bool strictly_match_label = false;

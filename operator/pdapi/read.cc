@@ -332,6 +332,11 @@ absl::Status ReadFormat(const Json& json, Picture* picture) {
   absl::Status status;
   api::Reader reader(json, "cluster/format", &status);
   reader("format", picture->cluster_format);
+  bool held = false;
+  std::vector<std::string> blockers;
+  reader("held", held);
+  reader("blockers", blockers);
+  picture->format_about_to_rise = picture->cluster_format != 0 && !held && blockers.size() <= 1;
   return status;
 }
 

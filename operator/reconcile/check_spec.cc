@@ -119,6 +119,18 @@ absl::Status CheckProtection(const Pass& pass, const api::ClusterSpec& wanted) {
   return CheckKeyIsKept(pass, wanted.encryption);
 }
 
+// The last store raises the format when it registers, which the operator would learn too late.
+absl::Status CheckFormatStays(const Pass& pass, const std::string& to) {
+  const bool may_rise = pass.cluster.spec.version != to && pass.seen.pd &&
+                        pass.seen.pd->format_about_to_rise &&
+                        !std::ranges::all_of(pass.stores, &Store::ready);
+  if (!may_rise) return absl::OkStatus();
+  return tikv::InvalidArgument(
+      "cannot downgrade to version {} while the last store restarts, because it raises the cluster "
+      "format: run `tikv-ctl format hold` first",
+      to);
+}
+
 }  // namespace
 
 int64_t ClusterFormatOf(const Pass& pass) {
@@ -133,7 +145,7 @@ absl::Status CheckVersion(const Pass& pass, const std::string& to) {
   const bool back =
       IsRelease(to, 0, 1) && (IsRelease(from, 0, 2) || IsRelease(pass.cluster.spec.version, 0, 2));
   if (!back || format == 0) return CheckUpgrade(from, to);
-  if (format <= tikv::kLegacyFormat) return absl::OkStatus();
+  if (format <= tikv::kLegacyFormat) return CheckFormatStays(pass, to);
   return tikv::InvalidArgument(
       "cannot downgrade to version {}: the cluster format has risen to {}, and that version "
       "understands at most format {}",

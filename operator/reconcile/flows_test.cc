@@ -286,6 +286,34 @@ TEST(Upgrade, GoesBackOnlyUntilTheFormatRises) {
               testing::HasSubstr("the cluster format has risen to 8"));
 }
 
+TEST(Upgrade, GoingBackWhileTheLastStoreRestartsNeedsAHold) {
+  World world(R"({"version": "0.2.0"})");
+  world.pd().cluster_format = 7;
+  world.pd().format_about_to_rise = true;
+  ASSERT_TRUE(world.Settle());
+  world.PowerOff("basic-tikv-0");
+  world.Run(5);
+  world.EditSpec(R"({"version": "0.1.0"})");
+  world.Run(5);
+  EXPECT_THAT(world.Message("Blocked"), testing::HasSubstr("format hold"));
+  world.pd().format_about_to_rise = false;
+  world.PowerOn("basic-tikv-0");
+  ASSERT_TRUE(world.Settle());
+  EXPECT_EQ(world.Look().cluster.status.version, "0.1.0");
+}
+
+TEST(Upgrade, AFailedOneIsRolledBackOnlyUntilTheFormatRises) {
+  for (const auto& [format, outcome] :
+       {std::pair(7, "True: ChangeRolledBack"), {8, "True: ChangeFailed"}}) {
+    World world(R"({"version": "0.1.0", "pd": {"replicas": 1}})");
+    ASSERT_TRUE(world.Settle());
+    world.pd().cluster_format = format;
+    world.EditSpec(R"({"version": "0.2.0", "tikv": [{"image": "crashing"}]})");
+    world.Run(300);
+    EXPECT_EQ(world.Condition("Blocked"), outcome) << world.Log();
+  }
+}
+
 TEST(Upgrade, AnOldTagOnNewImagesIsNoDowngrade) {
   World world(R"({"version": "0.1.0"})");
   world.pd().cluster_format = 8;

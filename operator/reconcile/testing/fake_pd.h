@@ -38,6 +38,7 @@ class FakePd {
 
   std::vector<std::string> complaints;
   int64_t cluster_format = 0;
+  bool format_about_to_rise = false;
   std::map<std::string, pdapi::RuleBundle> rules = {
       {"pd", {.group = "pd", .rules = {{.group = "pd", .id = "default"}}}}};
   std::optional<pdapi::PlacementStatus> placement;  // Unset: a PD without placement rules.
