@@ -13,17 +13,6 @@ import (
 // TestDeadConnectionsToPD: stores whose connections to PD carry nothing any more, and do not say so,
 // connect again long before keepalive gives those up.  Until then PD knows no new leader.
 func TestDeadConnectionsToPD(t *testing.T) {
-	// Keepalive never acts within ten seconds, so one recovery before that shows the health check.
-	// A loaded machine may need several attempts.
-	for range 10 {
-		if took := recoverFromDeadConnections(t); took < 9*time.Second {
-			return
-		}
-	}
-	t.Fatal("the stores always waited for keepalive")
-}
-
-func recoverFromDeadConnections(t *testing.T) time.Duration {
 	wire := network.New(1)
 	defer wire.Close()
 	c := startWith(t, cluster.Options{PDs: 1, Stores: 3, Network: wire})
@@ -45,7 +34,8 @@ func recoverFromDeadConnections(t *testing.T) time.Duration {
 		}
 	}
 	begin := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), cluster.HangGuard)
+	// Keepalive never acts within ten seconds, so a recovery before that shows the health check.
+	ctx, cancel := context.WithTimeout(context.Background(), latencyGoal(9*time.Second))
 	defer cancel()
 	err = cluster.Poll(ctx, "PD to hear of another leader", func() error {
 		now, err := c.RegionAt("k")
@@ -58,5 +48,4 @@ func recoverFromDeadConnections(t *testing.T) time.Duration {
 		t.Fatal(err)
 	}
 	t.Logf("PD heard of it after %s", time.Since(begin).Round(time.Millisecond))
-	return time.Since(begin)
 }

@@ -110,7 +110,8 @@ func TestHibernationTurnedOff(t *testing.T) {
 // the others between two writes. Leaders are handed over, and no write fails.
 func TestStopWithSleepingRegions(t *testing.T) {
 	const written = idleRegions * 2 / 3
-	r := startAsleep(t, "")
+	r := startKeyedRegions(t, idleRegions, cluster.Options{StoreConfig: cluster.SteadyLeaders})
+	r.awaitAllAsleep()
 	var stop atomic.Bool
 	var passes atomic.Int64
 	var load sync.WaitGroup
@@ -126,19 +127,15 @@ func TestStopWithSleepingRegions(t *testing.T) {
 	})
 	stopLoad := func() { stop.Store(true); load.Wait() }
 	defer stopLoad()
-	elections := 0
 	for _, store := range r.Stores {
 		succeed(t, r.WaitAsleep(r.ctx, idleRegions-written+1))
-		if stopCausesElection(t, r.Cluster, store, func() {
+		stopWithoutElection(t, r.Cluster, store, func() {
 			goal := passes.Load() + 2
 			await(t, "a write to each region", func() bool { return passes.Load() >= goal })
-		}) {
-			elections++
-		}
+		})
 		succeed(t, r.StartStopped(r.ctx))
 		succeed(t, r.WaitReplicated(r.ctx, r.Stores))
 	}
 	stopLoad()
-	require.Less(t, elections, len(r.Stores), "stops that caused an election")
 	r.checkAll()
 }

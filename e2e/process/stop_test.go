@@ -16,7 +16,7 @@ import (
 // TestStopFailsNoRequest stops the store with the most leaders by SIGTERM and starts it again, ten
 // times, under load: it hands its leaders over, and no request fails.
 func TestStopFailsNoRequest(t *testing.T) {
-	c := start(t, 1, 3)
+	c := startWith(t, cluster.Options{PDs: 1, Stores: 3, StoreConfig: cluster.SteadyLeaders})
 	split, done := context.WithTimeout(context.Background(), time.Minute)
 	for _, key := range []string{"stop/2", "stop/4", "stop/6"} {
 		if err := c.Split(split, key); err != nil {
@@ -40,14 +40,11 @@ func TestStopFailsNoRequest(t *testing.T) {
 		}
 		waitServed(t, load, 200)
 	}
-	elections := 0
 	for round := range 10 {
 		waitServed(t, load, 200)
 		store := busiest(t, c)
 		t.Logf("%s round %d: stop %s", time.Now().Format("05.000"), round, store.Name)
-		if stopCausesElection(t, c, store, serve) {
-			elections++
-		}
+		stopWithoutElection(t, c, store, serve)
 		// Clients try to reach it ever more rarely, and may not have when it could lead again.
 		time.Sleep(time.Duration(round) * 100 * time.Millisecond)
 		if err := store.Start(); err != nil {
@@ -59,7 +56,6 @@ func TestStopFailsNoRequest(t *testing.T) {
 		}
 		stop()
 	}
-	require.Less(t, elections, 5, "stops that caused an election")
 	failures, served := load.Stop()
 	t.Logf("%d requests", served)
 	for _, failure := range failures {
@@ -81,17 +77,14 @@ func waitServed(t *testing.T, load *strict.Load, n int) {
 	await(t, "more requests are served", func() bool { return load.Served() >= target })
 }
 
-// stopCausesElection stops a store, runs serve, and tells whether another store has asked for
-// pre-votes, which a leader transfer does not need.  A loaded machine causes that now and then; a
-// store that does not hand its leaders over causes it every time.
-func stopCausesElection(t *testing.T, c *cluster.Cluster, store *cluster.Process, serve func()) bool {
+// stopWithoutElection stops a store, runs serve, and checks that no other store has asked for
+// pre-votes, which a leader transfer does not need.  The stores must have cluster.SteadyLeaders.
+func stopWithoutElection(t *testing.T, c *cluster.Cluster, store *cluster.Process, serve func()) {
 	t.Helper()
 	before := preVotes(t, c, store)
 	succeed(t, store.Stop(cluster.HangGuard))
 	serve()
-	sent := preVotes(t, c, store) - before
-	t.Logf("%v pre-votes after stopping %s", sent, store.Name)
-	return sent > 0
+	require.Equal(t, before, preVotes(t, c, store), "pre-votes after stopping %s", store.Name)
 }
 
 // busiest is the store with the most leaders, as PD knows it.

@@ -233,7 +233,6 @@ var clientGroups = []Group{{
 		{Name: "clients_raw", Packages: "interop", Run: "TestRaw", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
 		{Name: "clients_v2", Packages: "interop", Run: "TestAPIV2", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
 		{Name: "rpc_stacks", Packages: "interop/rpc", Run: otherGRPC, Exec: withRust, Args: `-server="$BIN/rpc-test-server"`},
-		{Name: "java_deadlines", Cluster: "-stores 3", Command: `cd interop/java && ./deadlines @PD "$BIN"`, Load: Alone},
 	},
 }, {
 	Name: "apps", About: "the C++ driver, JuiceFS, go-ycsb and etcdctl", Minutes: 2, ColdMinutes: 4,

@@ -40,11 +40,13 @@ func longGroups() []Group {
 		Suites: []Suite{{Name: "build", Command: "../cmake/build debug all"}},
 	}, {
 		Name: "latency", About: "goals for latency and goodput under overload, attacks and restarts; needs an idle machine", Minutes: 20, ColdMinutes: 1,
-		Debian: words("etcd-client"), Targets: servers,
+		Debian: words("default-jdk-headless etcd-client maven python3"), Targets: servers,
 		Suites: []Suite{
 			{Name: "overload", Packages: "overload", Run: "TestStore|TestPD|TestSlowReaders", Args: bin + "-measure", Load: Alone},
 			{Name: "bad_rows", Packages: "badinput", Exec: "env VARIANTS=10 SEED=20 QUIET_US=10000", Args: bin, Load: Alone},
-			process("restarts", "TestStop|TestPDMembers|TestCtlOfADown|TestDriver|TestPlayground", "-measure").with(Alone),
+			process("restarts", "TestStop|TestPDMembers|TestCtlOfADown|TestDriver|TestPlayground|TestDeadConnectionsToPD", "-measure").
+				except("TestPlaygroundWithTiDB").with(Alone),
+			{Name: "java_deadlines", Cluster: "-stores 3", Command: `cd interop/java && ./deadlines @PD "$BIN"`, Load: Alone},
 		},
 	}, {
 		Name: "large", About: "4 GiB in each of three stores; needs 34 GiB of disk", Minutes: 25, ColdMinutes: 1,
@@ -57,19 +59,19 @@ func longGroups() []Group {
 	}, {
 		Name: "platforms", About: "the README's commands in bare roots of Debian 12 and 13; needs root", Minutes: 50, ColdMinutes: 3,
 		Suites: []Suite{
-			{Name: "debian12", Packages: "platforms", Run: "TestDebian12", Load: Alone},
-			{Name: "debian13", Packages: "platforms", Run: "TestDebian13", Load: Alone},
+			{Name: "debian12", Packages: "platforms", Run: "TestDebian12", Args: "$ARGS", Load: Alone},
+			{Name: "debian13", Packages: "platforms", Run: "TestDebian13", Args: "$ARGS", Load: Alone},
 			process("install", "TestInstallFromClone", "-install-from-clone").with(Alone),
 		},
 	}, {
 		Name: "dockerfile", About: "every image built from source by Podman; needs root", Minutes: 25, ColdMinutes: 2,
 		Debian: words("e2e/dockerfile/packages.txt"),
-		Suites: []Suite{{Name: "dockerfile", Packages: "dockerfile"}},
+		Suites: []Suite{{Name: "dockerfile", Packages: "dockerfile", Args: "$ARGS"}},
 	}, {
 		Name: "long-mutants", About: "every mutant and probe of the simulator, in up to 1,000 seeds", Minutes: 120, ColdMinutes: 6,
 		Debian: words("python3"), Targets: words("sim-mutants"),
 		Suites: []Suite{{Name: "mutants", Command: `"$BIN/sim-mutants" --jobs "$JOBS" --seeds 1000`}},
-	}}
+	}, strictOperations()}
 	for i, g := range groups {
 		groups[i].Long = true
 		for j := range g.Suites {
@@ -77,6 +79,12 @@ func longGroups() []Group {
 		}
 	}
 	return groups
+}
+
+func strictOperations() Group {
+	g := kubernetes("long-k8s", "ten rolling restarts with one second for each request; needs an idle machine", 30, "Operations", "")
+	g.Suites[0].Args = "-rounds=10 -pause=0 -deadline=1s"
+	return g
 }
 
 func differential(seed int) Suite {
