@@ -11,6 +11,9 @@ import (
 // onCgroupV2 runs a command that must fail, in a mount namespace where /sys/fs/cgroup looks like cgroup v2.
 func onCgroupV2(t *testing.T, command string) (output string, status int) {
 	t.Helper()
+	if exec.Command("unshare", "--map-root-user", "--mount", "true").Run() != nil {
+		t.Skip("needs the right to make user namespaces")
+	}
 	cmd := exec.Command("unshare", "--map-root-user", "--mount", "sh", "-ec",
 		"mount -t tmpfs none /sys/fs/cgroup; touch /sys/fs/cgroup/cgroup.controllers; unset MAKEFLAGS MAKELEVEL; "+command)
 	cmd.Dir = "../.."
