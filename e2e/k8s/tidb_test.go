@@ -19,8 +19,7 @@ const tidbAddress = "basic-tidb.default.svc.cluster.local:4000"
 func TestTiDB(t *testing.T) {
 	program := os.Getenv("TIDB_SERVER")
 	if program == "" {
-		fmt.Fprintf(os.Stderr, "*** SKIPPED %s: set TIDB_SERVER to its path ***\n", t.Name())
-		t.SkipNow()
+		t.Skip("set TIDB_SERVER to its path")
 	}
 	k := startKubernetes(t, 25*time.Minute)
 	k.loadTiDBImage(program)
