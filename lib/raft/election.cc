@@ -28,18 +28,18 @@ void Raft::Campaign() {
 void Raft::Hup(CampaignKind kind) {
   if (lead() != nullptr) return;
   if (!Promotable()) {
-    RAFT_TELL(config_.log, kWarn, "{:x} is unpromotable and can not campaign", id());
+    RAFT_TELL(config_.log, kWarn, "{} is unpromotable and can not campaign", id());
     return;
   }
   // It would count its votes by a configuration that the group may have left already.
   if (HasUnappliedConfChange()) {
     RAFT_TELL(config_.log, kWarn,
-              "{:x} cannot campaign at term {} since there are still pending configuration changes "
+              "{} cannot campaign at term {} since there are still pending configuration changes "
               "to apply",
               id(), term_);
     return;
   }
-  RAFT_TELL(config_.log, kInfo, "{:x} is starting a new election at term {}", id(), term_);
+  RAFT_TELL(config_.log, kInfo, "{} is starting a new election at term {}", id(), term_);
   StartCampaign(kind);
 }
 
@@ -77,9 +77,8 @@ void Raft::StartCampaign(CampaignKind kind) {
       Send(std::move(own));
       continue;
     }
-    RAFT_TELL(config_.log, kInfo,
-              "{:x} [logterm: {}, index: {}] sent {} request to {:x} at term {}", id(), last.term,
-              last.index, MessageName(type), voter, term_);
+    RAFT_TELL(config_.log, kInfo, "{} [logterm: {}, index: {}] sent {} request to {} at term {}",
+              id(), last.term, last.index, MessageName(type), voter, term_);
     eraftpb::Message request = To(voter, type);
     request.set_term(term);
     request.set_index(last.index);
@@ -104,7 +103,7 @@ void Raft::OnVoteRequest(const eraftpb::Message& m) {
   // A learner votes too: it may have been made a voter by an entry it has not applied.
   const bool granted = may_vote && worthy;
   RAFT_TELL(config_.log, kInfo,
-            "{:x} [logterm: {}, index: {}, vote: {:x}] {} {} {} {:x} [logterm: {}, index: {}] at "
+            "{} [logterm: {}, index: {}, vote: {}] {} {} {} {} [logterm: {}, index: {}] at "
             "term {}",
             id(), last.term, last.index, vote_, granted ? "cast" : "rejected",
             MessageName(m.msg_type()), granted ? "for" : "from", m.from(), theirs.term,
@@ -154,7 +153,7 @@ void Raft::OnVoteResponse(const eraftpb::Message& m) {
   const eraftpb::MessageType expected =
       c->pre ? eraftpb::MsgRequestPreVoteResponse : eraftpb::MsgRequestVoteResponse;
   if (m.msg_type() != expected) return;  // a late one, of the pre-candidacy before
-  RAFT_TELL(config_.log, kInfo, "{:x} received {}{} from {:x} at term {}", id(),
+  RAFT_TELL(config_.log, kInfo, "{} received {}{} from {} at term {}", id(),
             MessageName(m.msg_type()), m.reject() ? " rejection" : "", m.from(), term_);
   c->Record(m.from(), !m.reject());
   size_t granted = 0;
@@ -162,8 +161,8 @@ void Raft::OnVoteResponse(const eraftpb::Message& m) {
   for (const auto& [voter, yes] : c->votes) {
     if (members_.IsVoter(voter)) ++(yes ? granted : refused);
   }
-  RAFT_TELL(config_.log, kInfo, "{:x} has received {} {} votes and {} vote rejections", id(),
-            granted, MessageName(m.msg_type()), refused);
+  RAFT_TELL(config_.log, kInfo, "{} has received {} {} votes and {} vote rejections", id(), granted,
+            MessageName(m.msg_type()), refused);
   const auto vote_of = [c](uint64_t voter) { return c->Of(voter); };
   switch (JointVote(members_.voters, members_.outgoing, vote_of)) {
     case VoteResult::kWon:

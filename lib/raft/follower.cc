@@ -69,7 +69,7 @@ absl::Status Raft::OnAppend(eraftpb::Message& m) {
   if (conflict != 0) {
     if (conflict <= log_.committed()) {
       // Not to be repaired here; the leader or this log has lost committed entries.
-      RAFT_TELL(config_.log, kError, "{:x} entry {} from {:x} conflicts with committed entry", id(),
+      RAFT_TELL(config_.log, kError, "{} entry {} from {} conflicts with committed entry", id(),
                 conflict, m.from());
       return DataLoss("raft: append from {} conflicts with committed entry {}", m.from(), conflict);
     }
@@ -87,8 +87,8 @@ absl::Status Raft::OnAppend(eraftpb::Message& m) {
 
 void Raft::RejectAppend(const eraftpb::Message& m) {
   RAFT_TELL(config_.log, kDebug,
-            "{:x} [logterm: {}, index: {}] rejected MsgApp [logterm: {}, index: {}] from {:x}",
-            id(), log_.TermOrZero(m.index()), m.index(), m.log_term(), m.index(), m.from());
+            "{} [logterm: {}, index: {}] rejected MsgApp [logterm: {}, index: {}] from {}", id(),
+            log_.TermOrZero(m.index()), m.index(), m.log_term(), m.index(), m.from());
   // The best guess where the logs agree: entries of a larger term than the leader has there cannot.
   const Log::Position hint = log_.FindAtMost(std::min(m.index(), log_.last_index()), m.log_term());
   eraftpb::Message answer = To(m.from(), eraftpb::MsgAppendResponse);
@@ -108,7 +108,7 @@ void Raft::OnHeartbeat(const eraftpb::Message& m) {
   if (m.commit() > log_.last_index()) {
     // The leader counts on entries that this replica acknowledged and does not have.
     RAFT_TELL(config_.log, kError,
-              "{:x} is told of commit {} by {:x}, but its log ends at {}: entries were lost", id(),
+              "{} is told of commit {} by {}, but its log ends at {}: entries were lost", id(),
               m.commit(), m.from(), log_.last_index());
     answer.set_reject(true);
     answer.set_reject_hint(log_.last_index());
@@ -129,7 +129,7 @@ void Raft::OnSnapshot(eraftpb::Message& m) {
   const uint64_t index = m.snapshot().metadata().index();
   const uint64_t term = m.snapshot().metadata().term();
   const bool restored = Restore(std::move(*m.mutable_snapshot()));
-  RAFT_TELL(config_.log, kInfo, "{:x} [commit: {}] {} snapshot [index: {}, term: {}]", id(),
+  RAFT_TELL(config_.log, kInfo, "{} [commit: {}] {} snapshot [index: {}, term: {}]", id(),
             log_.committed(), restored ? "restored" : "ignored", index, term);
   eraftpb::Message answer = To(m.from(), eraftpb::MsgAppendResponse);
   answer.set_index(restored ? log_.last_index() : log_.committed());
@@ -141,14 +141,14 @@ bool Raft::Restore(eraftpb::Snapshot snapshot) {
   if (at.index <= log_.committed()) return false;
   absl::StatusOr<Membership> members = MembershipFrom(snapshot.metadata().conf_state());
   if (!members.ok() || !members->Has(id())) {
-    RAFT_TELL(config_.log, kWarn, "{:x} refused a snapshot whose configuration is not its own: {}",
+    RAFT_TELL(config_.log, kWarn, "{} refused a snapshot whose configuration is not its own: {}",
               id(), members.ok() ? members->Text() : std::string(Message(members.status())));
     return false;
   }
   if (log_.Matches(at)) {
     PROBE("raft: a snapshot of what the log holds");
     RAFT_TELL(config_.log, kInfo,
-              "{:x} [commit: {}, lastindex: {}, lastterm: {}] fast-forwarded commit to snapshot "
+              "{} [commit: {}, lastindex: {}, lastterm: {}] fast-forwarded commit to snapshot "
               "[index: {}, term: {}]",
               id(), log_.committed(), log_.last().index, log_.last().term, at.index, at.term);
     log_.CommitTo(at.index);
@@ -157,10 +157,9 @@ bool Raft::Restore(eraftpb::Snapshot snapshot) {
   PROBE("raft: restores a snapshot");
   log_.Restore(std::move(snapshot));
   SwitchTo(*std::move(members));
-  RAFT_TELL(
-      config_.log, kInfo,
-      "{:x} [commit: {}, lastindex: {}, lastterm: {}] restored snapshot [index: {}, term: {}]",
-      id(), log_.committed(), log_.last().index, log_.last().term, at.index, at.term);
+  RAFT_TELL(config_.log, kInfo,
+            "{} [commit: {}, lastindex: {}, lastterm: {}] restored snapshot [index: {}, term: {}]",
+            id(), log_.committed(), log_.last().index, log_.last().term, at.index, at.term);
   return true;
 }
 
@@ -176,7 +175,7 @@ void Raft::ForgetLeader() {
     return;
   }
   if (leader_ == 0) return;
-  RAFT_TELL(config_.log, kInfo, "{:x} forgetting leader {:x} at term {}", id(), leader_, term_);
+  RAFT_TELL(config_.log, kInfo, "{} forgetting leader {} at term {}", id(), leader_, term_);
   leader_ = 0;
   leader_silence_ = config_.election_tick;
 }

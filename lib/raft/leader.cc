@@ -19,7 +19,7 @@ absl::Status Raft::StepLeader(eraftpb::Message& m) {
   if (lead() == nullptr) return absl::OkStatus();  // an answer to what it was before
   Progress* peer = lead()->peers.Find(m.from());
   if (peer == nullptr) {
-    RAFT_TELL(config_.log, kDebug, "{:x} no progress available for {:x}", id(), m.from());
+    RAFT_TELL(config_.log, kDebug, "{} no progress available for {}", id(), m.from());
     return absl::OkStatus();
   }
   if (m.msg_type() == eraftpb::MsgHeartbeatResponse) {
@@ -38,7 +38,7 @@ absl::Status Raft::ProposeAsLeader(eraftpb::Message& m) {
   if (lead()->peers.Find(id()) == nullptr) return Unavailable("raft: removed from the group");
   if (lead()->transferee != 0) {
     RAFT_TELL(config_.log, kDebug,
-              "{:x} [term {}] transfer leadership to {:x} is in progress; dropping proposal", id(),
+              "{} [term {}] transfer leadership to {} is in progress; dropping proposal", id(),
               term_, lead()->transferee);
     return Unavailable("raft: leadership is being transferred to {}", lead()->transferee);
   }
@@ -49,7 +49,7 @@ absl::Status Raft::ProposeAsLeader(eraftpb::Message& m) {
   if (!AppendEntries(std::move(entries))) {
     lead()->pending_conf_index = pending_before;
     RAFT_TELL(config_.log, kWarn,
-              "{:x} appending new entries to log would exceed uncommitted entry size limit; "
+              "{} appending new entries to log would exceed uncommitted entry size limit; "
               "dropping proposal",
               id());
     return ResourceExhausted("raft: {} bytes of proposals are not committed yet",
@@ -91,20 +91,25 @@ bool Raft::SendAppend(Progress& peer, bool if_empty) {
   const absl::StatusOr<uint64_t> previous_term = log_.Term(previous);
   if (!previous_term.ok()) {
     if (absl::IsOutOfRange(previous_term.status())) return SendSnapshot(peer, peer.match + 1);
-    RAFT_TELL(config_.log, kError, "{:x} cannot read the term of entry {}: {}", id(), previous,
+    RAFT_TELL(config_.log, kError, "{} cannot read the term of entry {}: {}", id(), previous,
               Message(previous_term.status()));
     return false;
   }
   // With a full window only an empty append may pass.  It does when a heartbeat's answer prompts
   // it, and its answer empties the window even if all that filled it got lost.
   std::vector<eraftpb::Entry> entries;
-  if (peer.state != ReplicationState::kReplicate || !peer.inflights.full()) {
+  const bool streams = peer.state == ReplicationState::kReplicate;
+  const bool has_room = !streams || !peer.inflights.full();
+  const bool on_disk = peer.next <= log_.persisted() && !log_.storage()->IsCached(peer.next);
+  // A probe goes without them, so nothing is read for a peer that is away.
+  if (has_room && on_disk && streams) log_.storage()->RequestFetch(peer.id);
+  if (has_room && !on_disk) {
     const uint64_t most =
         BUGGIFY("raft: an append of one entry") ? 0 : config_.max_size_per_message;
     const absl::Status s = log_.Entries(peer.next, log_.last_index() + 1, most, &entries);
     if (absl::IsOutOfRange(s)) return SendSnapshot(peer, peer.match + 1);
     if (!s.ok()) {
-      RAFT_TELL(config_.log, kError, "{:x} cannot read entries from {}: {}", id(), peer.next,
+      RAFT_TELL(config_.log, kError, "{} cannot read entries from {}: {}", id(), peer.next,
                 Message(s));
       if (!absl::IsDataLoss(s)) return false;  // Perhaps next time.
       if (peer.next <= log_.applied()) return SendSnapshot(peer, peer.next);
@@ -125,33 +130,41 @@ bool Raft::SendAppend(Progress& peer, bool if_empty) {
   }
   Send(std::move(m));
   peer.SentEntries(entries.size(), bytes);
+  peer.flow_paused |= on_disk;
   peer.sent_commit = PublicCommit();
   return true;
+}
+
+void Raft::ResumeAppends(uint64_t peer_id) {
+  Progress* peer = lead() == nullptr ? nullptr : lead()->peers.Find(peer_id);
+  if (peer == nullptr || peer->state != ReplicationState::kReplicate) return;
+  peer->flow_paused = false;
+  while (SendAppend(*peer, /*if_empty=*/false)) {
+  }
 }
 
 bool Raft::SendSnapshot(Progress& peer, uint64_t at_least) {
   if (at_least > log_.applied()) return false;
   // To one that is not there it would only cost the making.
   if (!peer.recent_active) {
-    RAFT_TELL(config_.log, kDebug,
-              "ignore sending snapshot to {:x} since it is not recently active", peer.id);
+    RAFT_TELL(config_.log, kDebug, "ignore sending snapshot to {} since it is not recently active",
+              peer.id);
     return false;
   }
   absl::StatusOr<eraftpb::Snapshot> snapshot =
       log_.storage()->Snapshot(std::max(at_least, log_.first_index() - 1), peer.id);
   if (!snapshot.ok() || snapshot->metadata().index() == 0) {
-    RAFT_TELL(config_.log, kDebug, "{:x} failed to send snapshot to {:x}: {}", id(), peer.id,
+    RAFT_TELL(config_.log, kDebug, "{} failed to send snapshot to {}: {}", id(), peer.id,
               Message(snapshot.status()));
     return false;
   }
   const eraftpb::SnapshotMetadata& meta = snapshot->metadata();
   RAFT_TELL(config_.log, kDebug,
-            "{:x} [firstindex: {}, commit: {}] sent snapshot[index: {}, term: {}] to {:x} [{}]",
-            id(), log_.first_index(), log_.committed(), meta.index(), meta.term(), peer.id,
-            peer.Text());
+            "{} [firstindex: {}, commit: {}] sent snapshot[index: {}, term: {}] to {} [{}]", id(),
+            log_.first_index(), log_.committed(), meta.index(), meta.term(), peer.id, peer.Text());
   peer.BecomeSnapshot(meta.index());
-  RAFT_TELL(config_.log, kDebug, "{:x} paused sending replication messages to {:x} [{}]", id(),
-            peer.id, peer.Text());
+  RAFT_TELL(config_.log, kDebug, "{} paused sending replication messages to {} [{}]", id(), peer.id,
+            peer.Text());
   eraftpb::Message m = To(peer.id, eraftpb::MsgSnapshot);
   m.mutable_snapshot()->Swap(&*snapshot);
   Send(std::move(m));
@@ -169,7 +182,7 @@ void Raft::OnAppendResponse(Progress& peer, const eraftpb::Message& m) {
 
 void Raft::OnAppendRejected(Progress& peer, const eraftpb::Message& m) {
   RAFT_TELL(config_.log, kDebug,
-            "{:x} received MsgAppResp(rejected, hint: (index {}, term {})) from {:x} for index {}",
+            "{} received MsgAppResp(rejected, hint: (index {}, term {})) from {} for index {}",
             id(), m.reject_hint(), m.log_term(), m.from(), m.index());
   if (m.request_snapshot() != 0) return MendLogOf(peer, m.request_snapshot());
   // Terms never fall along a log.  If ours has a larger term at an index than the peer has at a
@@ -177,7 +190,7 @@ void Raft::OnAppendRejected(Progress& peer, const eraftpb::Message& m) {
   uint64_t hint = m.reject_hint();
   if (m.log_term() > 0) hint = log_.FindAtMost(hint, m.log_term()).index;
   if (!peer.Decrease(m.index(), hint)) return;
-  RAFT_TELL(config_.log, kDebug, "{:x} decreased progress of {:x} to [{}]", id(), m.from(),
+  RAFT_TELL(config_.log, kDebug, "{} decreased progress of {} to [{}]", id(), m.from(),
             peer.Text());
   if (peer.state == ReplicationState::kReplicate) peer.BecomeProbe();
   SendAppend(peer, /*if_empty=*/true);
@@ -224,8 +237,8 @@ void Raft::OnAppendAccepted(Progress& peer, uint64_t index) {
       // Whichever snapshot it got, and however: what counts is that the log continues from there.
       if (peer.match + 1 >= log_.first_index()) {
         RAFT_TELL(config_.log, kDebug,
-                  "{:x} recovered from needing snapshot, resumed sending replication messages to "
-                  "{:x} [{}]",
+                  "{} recovered from needing snapshot, resumed sending replication messages to "
+                  "{} [{}]",
                   id(), peer.id, peer.Text());
         peer.BecomeProbe();
         peer.BecomeReplicate();
@@ -305,7 +318,7 @@ void Raft::CheckQuorum() {
   }
   if (alive) return;
   PROBE("raft: a leader without a quorum steps down");
-  RAFT_TELL(config_.log, kWarn, "{:x} stepped down to follower since quorum is not active", id());
+  RAFT_TELL(config_.log, kWarn, "{} stepped down to follower since quorum is not active", id());
   BecomeFollower(term_, 0);
 }
 
@@ -315,9 +328,8 @@ void Raft::ReportUnreachable(uint64_t peer_id) {
   if (peer == nullptr) return;
   // What was in flight is probably lost.
   if (peer->state == ReplicationState::kReplicate) peer->BecomeProbe();
-  RAFT_TELL(config_.log, kDebug,
-            "{:x} failed to send message to {:x} because it is unreachable [{}]", id(), peer_id,
-            peer->Text());
+  RAFT_TELL(config_.log, kDebug, "{} failed to send message to {} because it is unreachable [{}]",
+            id(), peer_id, peer->Text());
 }
 
 void Raft::ReportSnapshot(uint64_t peer_id, bool success) {
@@ -326,9 +338,8 @@ void Raft::ReportSnapshot(uint64_t peer_id, bool success) {
   if (peer == nullptr || peer->state != ReplicationState::kSnapshot) return;
   if (!success) peer->pending_snapshot = 0;  // else the probe would start where it never came to
   peer->BecomeProbe();
-  RAFT_TELL(config_.log, kDebug,
-            "{:x} snapshot {}, resumed sending replication messages to {:x} [{}]", id(),
-            success ? "succeeded" : "failed", peer_id, peer->Text());
+  RAFT_TELL(config_.log, kDebug, "{} snapshot {}, resumed sending replication messages to {} [{}]",
+            id(), success ? "succeeded" : "failed", peer_id, peer->Text());
   // Wait for its acknowledgement, or after a failure for the next heartbeat.
   peer->flow_paused = true;
 }

@@ -37,7 +37,7 @@ Log::Log(const Config& config, LogStorage* storage, uint64_t committed, Position
       applying_(committed),
       applied_(committed),
       max_applying_bytes_(std::max<uint64_t>(1, config.max_committed_size_per_ready)),
-      hand_out_unstable_(!config.async_storage) {}
+      persist_first_(config.async_storage ? UINT64_MAX : 0) {}
 
 uint64_t Log::first_index() const {
   if (const eraftpb::Snapshot* s = unstable_.snapshot()) return s->metadata().index() + 1;
@@ -146,7 +146,7 @@ void Log::StartAt(uint64_t committed, uint64_t applied) {
 }
 
 uint64_t Log::MaxAppliable() const {
-  return hand_out_unstable_ ? committed_ : std::min(committed_, unstable_.offset() - 1);
+  return persisted() >= persist_first_ ? committed_ : std::min(committed_, persisted());
 }
 
 bool Log::HasCommittedToApply() const {

@@ -32,6 +32,7 @@ class Log {
 
   uint64_t committed() const { return committed_; }
   uint64_t applied() const { return applied_; }
+  uint64_t persisted() const { return unstable_.offset() - 1; }
   uint64_t first_index() const;
   uint64_t last_index() const { return last_.index; }
   Position last() const { return last_; }
@@ -66,6 +67,7 @@ class Log {
   // nothing more is offered until RetryReading(), so that a shell's loop ends.
   std::vector<eraftpb::Entry> CommittedToApply();
   void HoldCommitted(bool hold) { held_ = hold; }
+  void ApplyUnpersistedAfter(uint64_t index) { persist_first_ = index; }
   void RetryReading() { read_failed_ = false; }
   // What is to be applied, or to be sent and not applied yet, is damaged or has not been read for
   // many attempts.  Unless it can be after all, only a snapshot helps.
@@ -105,7 +107,7 @@ class Log {
   bool held_ = false;         // by the shell
   bool read_failed_ = false;  // until it is to be tried again
   int failed_reads_ = 0;      // in a row
-  bool hand_out_unstable_;
+  uint64_t persist_first_;    // entries up to here are handed out only once they are durable
   std::vector<Applying> in_apply_;
 };
 

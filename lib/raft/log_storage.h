@@ -35,6 +35,11 @@ class LogStorage {
   virtual absl::Status Entries(uint64_t low, uint64_t high, uint64_t max_bytes,
                                std::vector<eraftpb::Entry>* out) = 0;
 
+  // Whether entries from `low` on are in memory.  A leader sends no others.  It calls RequestFetch
+  // instead, and waits for RawNode::ResumeAppends.
+  virtual bool IsCached(uint64_t low) { return true; }
+  virtual void RequestFetch(uint64_t to) {}
+
   // The term of entry `index`, for index in [first_index - 1, last_index]: the entry just before
   // the first is remembered (from the snapshot or from the compaction).
   virtual absl::StatusOr<uint64_t> Term(uint64_t index) = 0;

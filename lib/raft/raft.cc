@@ -52,7 +52,7 @@ Raft::Raft(const Config& config, Random* random, Log log, Membership members)
       members_(std::move(members)),
       leader_silence_(config.restarted ? 0 : config.election_tick) {
   if (config_.max_uncommitted_size == 0) config_.max_uncommitted_size = kUnbounded;
-  RAFT_TELL(config_.log, kInfo, "{:x} switched to configuration {}", id(), members_.Text());
+  RAFT_TELL(config_.log, kInfo, "{} switched to configuration {}", id(), members_.Text());
 }
 
 absl::Status Raft::Load(const eraftpb::HardState& hs) {
@@ -73,9 +73,9 @@ absl::Status Raft::Load(const eraftpb::HardState& hs) {
   told_commit_ = log_.committed();
   if (config_.log != nullptr && config_.log->Enabled(EventLog::Level::kInfo)) {
     std::vector<std::string> peers;
-    for (uint64_t voter : members_.AllVoters()) peers.push_back(fmt::format("{:x}", voter));
+    for (uint64_t voter : members_.AllVoters()) peers.push_back(fmt::format("{}", voter));
     RAFT_TELL(config_.log, kInfo,
-              "newRaft {:x} [peers: [{}], term: {}, commit: {}, applied: {}, lastindex: {}, "
+              "newRaft {} [peers: [{}], term: {}, commit: {}, applied: {}, lastindex: {}, "
               "lastterm: {}]",
               id(), fmt::join(peers, ","), term_, log_.committed(), log_.applied(),
               log_.last().index, log_.last().term);
@@ -109,7 +109,7 @@ void Raft::BecomeFollower(uint64_t term, uint64_t leader) {
   EnterTerm(term);
   leader_ = leader;
   role_ = Following{};
-  RAFT_TELL(config_.log, kInfo, "{:x} became follower at term {}", id(), term_);
+  RAFT_TELL(config_.log, kInfo, "{} became follower at term {}", id(), term_);
 }
 
 void Raft::BecomePreCandidate() {
@@ -117,7 +117,7 @@ void Raft::BecomePreCandidate() {
   // Neither term nor vote nor timer change: this only asks.
   leader_ = 0;
   role_ = std::make_unique<Candidacy>(/*is_pre=*/true);
-  RAFT_TELL(config_.log, kInfo, "{:x} became pre-candidate at term {}", id(), term_);
+  RAFT_TELL(config_.log, kInfo, "{} became pre-candidate at term {}", id(), term_);
 }
 
 void Raft::BecomeCandidate() {
@@ -125,7 +125,7 @@ void Raft::BecomeCandidate() {
   EnterTerm(term_ + 1);
   vote_ = id();
   role_ = std::make_unique<Candidacy>(/*is_pre=*/false);
-  RAFT_TELL(config_.log, kInfo, "{:x} became candidate at term {}", id(), term_);
+  RAFT_TELL(config_.log, kInfo, "{} became candidate at term {}", id(), term_);
 }
 
 void Raft::BecomeLeader() {
@@ -147,7 +147,7 @@ void Raft::BecomeLeader() {
   // Committing this entry commits all before it, of whatever term.
   CHECK(AppendEntries(std::vector<eraftpb::Entry>(1))) << "an empty entry was refused";
   AnnounceCommitOf(log_.last_index());  // It tells followers where they are.
-  RAFT_TELL(config_.log, kInfo, "{:x} became leader at term {}", id(), term_);
+  RAFT_TELL(config_.log, kInfo, "{} became leader at term {}", id(), term_);
 }
 
 void Raft::Tick() {
@@ -180,7 +180,7 @@ void Raft::TickLeader() {
     if (lead() == nullptr) return;
     // A transferee had a whole election time-out.  It may lack what this replica cannot read.
     if (std::exchange(lead()->transferee, 0) != 0 && log_.Unreadable()) {
-      RAFT_TELL(config_.log, kWarn, "{:x} stepped down to follower since its log is damaged", id());
+      RAFT_TELL(config_.log, kWarn, "{} stepped down to follower since its log is damaged", id());
       return BecomeFollower(term_, 0);
     }
     for (CampaignOrder& order : lead()->campaign_orders) ++order.timeouts;
@@ -250,7 +250,7 @@ absl::Status Raft::Step(eraftpb::Message& m) {
   if (asks_vote && HoldsVoteBack(m)) {
     PROBE("raft: no vote while the leader lives");
     RAFT_TELL(config_.log, kInfo,
-              "{:x} [logterm: {}, index: {}, vote: {:x}] ignored {} from {:x} [logterm: {}, "
+              "{} [logterm: {}, index: {}, vote: {}] ignored {} from {} [logterm: {}, "
               "index: {}] at term {}: lease is not expired (remaining ticks: {})",
               id(), log_.last().term, log_.last().index, vote_, MessageName(type), m.from(),
               m.log_term(), m.index(), term_,
@@ -273,8 +273,8 @@ bool Raft::StepOtherTerm(const eraftpb::Message& m) {
     return false;
   }
   RAFT_TELL(config_.log, kInfo,
-            "{:x} [term: {}] received a {} message with higher term from {:x} [term: {}]", id(),
-            term_, MessageName(type), m.from(), m.term());
+            "{} [term: {}] received a {} message with higher term from {} [term: {}]", id(), term_,
+            MessageName(type), m.from(), m.term());
   const bool from_leader =
       type == eraftpb::MsgAppend || type == eraftpb::MsgHeartbeat || type == eraftpb::MsgSnapshot;
   BecomeFollower(m.term(), from_leader ? m.from() : 0);
@@ -291,7 +291,7 @@ void Raft::StepLowerTerm(const eraftpb::Message& m) {
   } else if (type == eraftpb::MsgRequestPreVote) {
     // Likewise a candidate whose longer log keeps others from winning has to hear of the term.
     RAFT_TELL(config_.log, kInfo,
-              "{:x} [logterm: {}, index: {}, vote: {:x}] rejected {} from {:x} [logterm: {}, "
+              "{} [logterm: {}, index: {}, vote: {}] rejected {} from {} [logterm: {}, "
               "index: {}] at term {}",
               id(), log_.last().term, log_.last().index, vote_, MessageName(type), m.from(),
               m.log_term(), m.index(), term_);
@@ -300,8 +300,8 @@ void Raft::StepLowerTerm(const eraftpb::Message& m) {
     Send(std::move(answer));
   } else {
     RAFT_TELL(config_.log, kInfo,
-              "{:x} [term: {}] ignored a {} message with lower term from {:x} [term: {}]", id(),
-              term_, MessageName(type), m.from(), m.term());
+              "{} [term: {}] ignored a {} message with lower term from {} [term: {}]", id(), term_,
+              MessageName(type), m.from(), m.term());
   }
 }
 
@@ -349,13 +349,12 @@ absl::Status Raft::Propose(eraftpb::Message& m) {
   if (m.entries_size() == 0) return InvalidArgument("raft: an empty proposal");
   if (lead() != nullptr) return ProposeAsLeader(m);
   if (leader_ == 0 || role() != Role::kFollower) {
-    RAFT_TELL(config_.log, kInfo, "{:x} no leader at term {}; dropping proposal", id(), term_);
+    RAFT_TELL(config_.log, kInfo, "{} no leader at term {}; dropping proposal", id(), term_);
     return Unavailable("raft: no leader");
   }
   if (config_.disable_proposal_forwarding) {
-    RAFT_TELL(config_.log, kInfo,
-              "{:x} not forwarding to leader {:x} at term {}; dropping proposal", id(), leader_,
-              term_);
+    RAFT_TELL(config_.log, kInfo, "{} not forwarding to leader {} at term {}; dropping proposal",
+              id(), leader_, term_);
     return Unavailable("raft: not leader, the leader is {}", leader_);
   }
   ForwardToLeader(m);

@@ -50,6 +50,7 @@ class Raft {
   void ForceCommit(uint64_t index) { log_.CommitTo(index); }
   void ReadIndex(uint64_t from, std::string context);
   void GrantReadIndex(uint64_t from, std::string context);
+  void ResumeAppends(uint64_t id);
   void ReportUnreachable(uint64_t id);
   void ReportSnapshot(uint64_t id, bool success);
 
@@ -58,6 +59,7 @@ class Raft {
   void Acknowledge(const AppendAck& ack);
   void AppliedTo(uint64_t index);
   void HoldCommitted(bool hold) { log_.HoldCommitted(hold); }
+  void ApplyUnpersistedAfter(uint64_t index) { log_.ApplyUnpersistedAfter(index); }
 
   uint64_t LeaseStamp() const;
   void CheckInvariants() const;

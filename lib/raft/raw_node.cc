@@ -162,6 +162,7 @@ void RawNode::ReadIndex(std::string context) {
   if (config.observer != nullptr) config.observer->OnReadIndex(config.group, *this, context);
   raft_->ReadIndex(id(), std::move(context));
 }
+void RawNode::ResumeAppends(uint64_t peer) { raft_->ResumeAppends(peer); }
 void RawNode::ReportUnreachable(uint64_t peer) { raft_->ReportUnreachable(peer); }
 void RawNode::ReportSnapshot(uint64_t peer, bool success) { raft_->ReportSnapshot(peer, success); }
 
@@ -192,6 +193,7 @@ std::vector<eraftpb::Message> RawNode::OnPersisted(AfterPersist after) {
 
 void RawNode::OnApplied(uint64_t index) { raft_->AppliedTo(index); }
 void RawNode::HoldCommitted(bool hold) { raft_->HoldCommitted(hold); }
+void RawNode::ApplyUnpersistedAfter(uint64_t index) { raft_->ApplyUnpersistedAfter(index); }
 
 uint64_t RawNode::LeaseStamp() const { return raft_->LeaseStamp(); }
 bool RawNode::IsLeader() const { return raft_->leadership() != nullptr; }
@@ -221,6 +223,14 @@ uint64_t RawNode::Match(uint64_t peer_id) const {
   return peer == nullptr ? 0 : peer->match;
 }
 
+uint64_t RawNode::Next(uint64_t peer_id) const {
+  const Leadership* l = raft_->leadership();
+  const Progress* peer = l == nullptr ? nullptr : l->peers.Find(peer_id);
+  return peer == nullptr ? 0 : peer->next;
+}
+
+uint64_t RawNode::persisted() const { return raft_->log().persisted(); }
+
 uint64_t RawNode::transferee() const {
   const Leadership* l = raft_->leadership();
   return l == nullptr ? 0 : l->transferee;
@@ -243,5 +253,12 @@ Status RawNode::GetStatus() const {
 
 void RawNode::CheckInvariants() const { raft_->CheckInvariants(); }
 void RawNode::SetElectionTimeout(int ticks) { raft_->set_election_timeout(ticks); }
+
+void BackdateStamp(uint64_t amount, eraftpb::Message* heartbeat) {
+  const std::optional<Round> round = DecodeRound(heartbeat->context());
+  if (!round.has_value() || round->stamp == 0) return;
+  heartbeat->set_context(
+      EncodeRound(round->round, round->stamp - std::min(amount, round->stamp - 1)));
+}
 
 }  // namespace tikv::raft

@@ -111,6 +111,8 @@ class RawNode {
   // CommittedInTerm, and the shell knows that no later leader was elected before the read began.
   void GrantReadIndex(uint64_t from, std::string context);
 
+  // The storage has fetched the entries that replica `id` needs next.
+  void ResumeAppends(uint64_t id);
   void ReportUnreachable(uint64_t id);             // the last message to `id` did not arrive
   void ReportSnapshot(uint64_t id, bool success);  // a snapshot sent to `id` arrived or failed
 
@@ -130,6 +132,9 @@ class RawNode {
   void OnApplied(uint64_t index);
   // While held, committed entries stay in the log and Readies hand out none.
   void HoldCommitted(bool hold);
+  // Once the log is durable up to `index`, later entries are handed out as soon as they commit.  A
+  // crash can then leave the state machine ahead of the log.  UINT64_MAX turns that off again.
+  void ApplyUnpersistedAfter(uint64_t index);
 
   // ---- leases and views ----
 
@@ -152,6 +157,11 @@ class RawNode {
   bool HasPendingConfChange() const;   // leader with a change in the log that may be unapplied
   bool IsCaughtUp(uint64_t id) const;  // leader, and replica `id` has acknowledged the whole log
   uint64_t Match(uint64_t id) const;   // how much replica `id` has acknowledged; 0 unless leader
+  uint64_t Next(uint64_t id) const;    // the next entry to send to it; 0 unless leader
+  bool IsInFlight(uint64_t id, uint64_t index) const {
+    return Match(id) < index && index < Next(id);
+  }
+  uint64_t persisted() const;  // the end of the durable log
   uint64_t transferee() const;
   eraftpb::ConfState conf_state() const;
   Status GetStatus() const;
@@ -166,5 +176,9 @@ class RawNode {
 
   std::unique_ptr<Raft> raft_;
 };
+
+// Makes the stamp that a heartbeat or its response carries older by `amount`, which shortens the
+// lease that it grants.  The stamp stays above 0.
+void BackdateStamp(uint64_t amount, eraftpb::Message* heartbeat);
 
 }  // namespace tikv::raft

@@ -54,7 +54,7 @@ void Raft::OnHeartbeatResponse(Progress& peer, const eraftpb::Message& m) {
     peer.acked_stamp = std::max(peer.acked_stamp, echo->stamp);
   }
   if (known && m.reject() && peer.Rewind(m.reject_hint(), echo->round, lead()->round)) {
-    RAFT_TELL(config_.log, kWarn, "{:x} replicates to {:x} again, which lost the entries after {}",
+    RAFT_TELL(config_.log, kWarn, "{} replicates to {} again, which lost the entries after {}",
               id(), peer.id, m.reject_hint());
   }
   // An append to one that lags unsticks a stream whose messages were all lost; to one that is
@@ -87,7 +87,7 @@ void Raft::ReadIndex(uint64_t from, std::string context) {
   Leadership* l = lead();
   if (l == nullptr) {
     if (leader_ == 0 || role() != Role::kFollower) {
-      RAFT_TELL(config_.log, kInfo, "{:x} no leader at term {}; dropping index reading msg", id(),
+      RAFT_TELL(config_.log, kInfo, "{} no leader at term {}; dropping index reading msg", id(),
                 term_);
       return;
     }

@@ -68,7 +68,7 @@ void Raft::Acknowledge(const AppendAck& ack) {
       // Since then a leader may have replaced these entries, even by some of the same index and
       // term again, whose write is still under way; a later acknowledgement covers them.
       RAFT_TELL(config_.log, kInfo,
-                "{:x} [term: {}] ignored entry appends from a MsgStorageAppendResp message with "
+                "{} [term: {}] ignored entry appends from a MsgStorageAppendResp message with "
                 "lower term [term: {}]",
                 id(), term_, ack.term);
     }

@@ -89,7 +89,7 @@ void Raft::FilterConfChanges(eraftpb::Message& m) {
       lead()->pending_conf_index = log_.last_index() + static_cast<uint64_t>(i) + 1;
       continue;
     }
-    RAFT_TELL(config_.log, kInfo, "{:x} ignoring conf change {} at config {}: {}", id(),
+    RAFT_TELL(config_.log, kInfo, "{} ignoring conf change {} at config {}: {}", id(),
               ChangeText(change.value_or(eraftpb::ConfChangeV2())), members_.Text(), *why);
     entry->Clear();  // travels as an empty entry: others of its message keep their places
   }
@@ -103,7 +103,7 @@ absl::StatusOr<eraftpb::ConfState> Raft::ApplyConfChange(const eraftpb::ConfChan
 
 void Raft::SwitchTo(Membership members) {
   members_ = std::move(members);
-  RAFT_TELL(config_.log, kInfo, "{:x} switched to configuration {}", id(), members_.Text());
+  RAFT_TELL(config_.log, kInfo, "{} switched to configuration {}", id(), members_.Text());
   Leadership* l = lead();
   if (l == nullptr) return;
   ForgetVoidOrders();  // While those who leave are known.

@@ -15,7 +15,7 @@ std::string_view MessageName(eraftpb::MessageType type);
 
 }  // namespace tikv::raft
 
-// RAFT_TELL(log, kInfo, "{:x} became leader", id): formats only when somebody listens.
+// RAFT_TELL(log, kInfo, "{} became leader", id): formats only when somebody listens.
 #define RAFT_TELL(log, level, ...)                                                        \
   do {                                                                                    \
     ::tikv::raft::EventLog* tell_log = (log);                                             \

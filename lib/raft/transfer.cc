@@ -20,7 +20,7 @@ void Raft::TransferLeader(uint64_t to) {
   }
   if (role() != Role::kFollower) return;
   if (leader_ == 0) {
-    RAFT_TELL(config_.log, kInfo, "{:x} no leader at term {}; dropping leader transfer msg", id(),
+    RAFT_TELL(config_.log, kInfo, "{} no leader at term {}; dropping leader transfer msg", id(),
               term_);
     return;
   }
@@ -33,31 +33,31 @@ void Raft::OnTransferRequest(uint64_t to) {
   Leadership& l = *lead();
   Progress* peer = l.peers.Find(to);
   if (peer == nullptr || peer->learner) {
-    RAFT_TELL(config_.log, kDebug, "{:x} is no voter. Ignored transferring leadership", to);
+    RAFT_TELL(config_.log, kDebug, "{} is no voter. Ignored transferring leadership", to);
     return;
   }
   if (l.transferee == to) {
     RAFT_TELL(config_.log, kInfo,
-              "{:x} [term {}] transfer leadership to {:x} is in progress, ignores request to same "
-              "node {:x}",
+              "{} [term {}] transfer leadership to {} is in progress, ignores request to same "
+              "node {}",
               id(), term_, to, to);
     return;
   }
   if (l.transferee != 0) {
-    RAFT_TELL(config_.log, kInfo, "{:x} [term {}] abort previous transferring leadership to {:x}",
-              id(), term_, l.transferee);
+    RAFT_TELL(config_.log, kInfo, "{} [term {}] abort previous transferring leadership to {}", id(),
+              term_, l.transferee);
     l.transferee = 0;
   }
   if (to == id()) return;
-  RAFT_TELL(config_.log, kInfo, "{:x} [term {}] starts to transfer leadership to {:x}", id(), term_,
+  RAFT_TELL(config_.log, kInfo, "{} [term {}] starts to transfer leadership to {}", id(), term_,
             to);
   election_elapsed_ = 0;  // the transfer has one election time-out from here
   l.transferee = to;
   if (peer->match == log_.last_index()) {
     SendTimeoutNow(to);
     RAFT_TELL(config_.log, kInfo,
-              "{:x} sends MsgTimeoutNow to {:x} immediately as {:x} already has up-to-date log",
-              id(), to, to);
+              "{} sends MsgTimeoutNow to {} immediately as {} already has up-to-date log", id(), to,
+              to);
   } else {
     SendAppend(*peer, /*if_empty=*/true);
   }
@@ -74,7 +74,7 @@ void Raft::HandOver() {
 
 void Raft::MaybeFinishTransfer(const Progress& peer) {
   if (peer.id != lead()->transferee || peer.match != log_.last_index()) return;
-  RAFT_TELL(config_.log, kInfo, "{:x} sent MsgTimeoutNow to {:x} after received MsgAppResp", id(),
+  RAFT_TELL(config_.log, kInfo, "{} sent MsgTimeoutNow to {} after received MsgAppResp", id(),
             peer.id);
   SendTimeoutNow(peer.id);
 }
@@ -132,12 +132,12 @@ void Raft::OnTimeoutNow(const eraftpb::Message& m) {
   const bool unsure = seen_round_ == 0 && term_ == forgotten_term_;
   if (order.has_value() && (order->round < seen_round_ || unsure)) {
     PROBE("raft: an old order to campaign");
-    RAFT_TELL(config_.log, kInfo, "{:x} [term {}] ignored an old MsgTimeoutNow from {:x}", id(),
-              term_, m.from());
+    RAFT_TELL(config_.log, kInfo, "{} [term {}] ignored an old MsgTimeoutNow from {}", id(), term_,
+              m.from());
     return;
   }
   RAFT_TELL(config_.log, kInfo,
-            "{:x} [term {}] received MsgTimeoutNow from {:x} and starts an election to get "
+            "{} [term {}] received MsgTimeoutNow from {} and starts an election to get "
             "leadership.",
             id(), term_, m.from());
   // No pre-vote: the leader is known to be willing.

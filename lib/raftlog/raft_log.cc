@@ -170,6 +170,21 @@ uint64_t RaftLog::LastIndex(GroupId group) const {
   return impl_->OfGroup(group, uint64_t{0}, [](const Group& g) { return g.last_index(); });
 }
 
+bool RaftLog::IsCached(GroupId group, uint64_t index) const {
+  return impl_->IsCached(group, index);
+}
+
+uint64_t RaftLog::IndexBeforeLast(GroupId group, uint64_t bytes) const {
+  return impl_->OfGroup(group, uint64_t{0}, [bytes](const Group& g) {
+    uint64_t index = g.last_index();
+    for (uint64_t taken = 0; index >= g.first_index(); --index) {
+      taken += sizeof(EntryRef) + g.entry(index).size;
+      if (taken > bytes) break;
+    }
+    return index;
+  });
+}
+
 absl::StatusOr<uint64_t> RaftLog::Term(GroupId group, uint64_t index) const {
   return impl_->Term(group, index);
 }

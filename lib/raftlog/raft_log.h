@@ -158,6 +158,11 @@ class RaftLog {
   absl::Status Read(GroupId group, uint64_t low, uint64_t high, uint64_t max_bytes,
                     EntryVisitor visit) const;
 
+  // Whether a Read from `index` on would touch no file.
+  bool IsCached(GroupId group, uint64_t index) const;
+  // The lowest index after which the group's entries take no more than `bytes`.
+  uint64_t IndexBeforeLast(GroupId group, uint64_t bytes) const;
+
   // Groups that keep segments older than the last `bytes` of the log in use, each with the last of
   // its entries there.  Whoever wants a log of that size compacts them.
   std::vector<std::pair<GroupId, uint64_t>> OlderThan(uint64_t bytes) const;

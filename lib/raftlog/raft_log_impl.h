@@ -30,6 +30,7 @@ class RaftLog::Impl {
   absl::StatusOr<uint64_t> Term(GroupId id, uint64_t index) const;
   absl::Status Read(GroupId id, uint64_t low, uint64_t high, uint64_t max_bytes,
                     EntryVisitor visit) const ABSL_LOCKS_EXCLUDED(mutex_);
+  bool IsCached(GroupId id, uint64_t index) const;
   std::vector<GroupId> Ids() const;
   std::vector<std::pair<GroupId, uint64_t>> OlderThan(uint64_t bytes) const;
   LogStats Stats() const;

@@ -118,6 +118,13 @@ std::string_view RaftLog::Impl::InMemory(const EntryRef& ref) const {
   return cache_.Find(ref.segment, ref.offset, ref.size);
 }
 
+bool RaftLog::Impl::IsCached(GroupId id, uint64_t index) const {
+  const ReaderLock lock(&mutex_);
+  const Group* group = index_.Find(id);
+  if (group == nullptr || index < group->first_index() || index > group->last_index()) return true;
+  return InMemory(group->entry(index)).data() != nullptr;
+}
+
 // The group, if it has the entries [low, high).
 absl::StatusOr<const Group*> RaftLog::Impl::FindRange(GroupId id, uint64_t low,
                                                       uint64_t high) const {
