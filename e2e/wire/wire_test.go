@@ -224,6 +224,9 @@ func (c *checker) service(ours protoreflect.ServiceDescriptor) {
 func TestDeclaredTypesEqualTheReference(t *testing.T) {
 	c := &checker{T: t}
 	declared(t).RangeFiles(func(file protoreflect.FileDescriptor) bool {
+		if file.Package() == "replicapb" { // Ours alone.
+			return true
+		}
 		if file.Syntax() != protoreflect.Proto3 && file.Package() != plans {
 			t.Errorf("%s: not proto3", file.Path())
 		}

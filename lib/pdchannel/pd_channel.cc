@@ -20,6 +20,8 @@ ClusterId PdChannel::cluster_id() const { return impl_->cluster_id(); }
 
 std::string PdChannel::leader_url() const { return impl_->leader_url(); }
 
+bool PdChannel::reaches_leader() const { return impl_->reaches_leader(); }
+
 void PdChannel::WaitForLeader(Duration timeout, Callback<absl::Status> done) {
   impl_->strand()->Post([impl = impl_, timeout, done = std::move(done)]() mutable {
     auto call = std::make_shared<PendingCall>();

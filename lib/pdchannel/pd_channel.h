@@ -85,6 +85,8 @@ class PdChannel {
   ClusterId cluster_id() const;
   // Client URL of the leader as last known; "" while unknown.
   std::string leader_url() const;
+  // Whether the leader answered when it was last asked for the members.
+  bool reaches_leader() const;
 
   // Calls back once a leader has been found, or with why not when `timeout` has passed.
   void WaitForLeader(Duration timeout, Callback<absl::Status> done);

@@ -163,6 +163,7 @@ void PdChannel::Impl::OnMembers(const std::shared_ptr<Probe>& probe, const std::
 
 void PdChannel::Impl::OnProbeFailed(const std::shared_ptr<Probe>& probe) {
   if (options_.on_search) options_.on_search("failure");
+  reaches_leader_ = false;
   probe->settled = true;
   for (const auto& call : waiting_) call->last_error = probe->last_error;
   strand_->PostAfter(NextBackoff(), [self = shared_from_this()] { self->StartProbe(); });
@@ -234,6 +235,7 @@ void PdChannel::Impl::Refresh() {
 // Another leader is news to who only has streams: one over a dead connection is silent for long.
 void PdChannel::Impl::OnRefreshed(const std::string& leader,
                                   const absl::StatusOr<pdpb::GetMembersResponse>& reply) {
+  reaches_leader_ = reply.ok();
   if (closed_ || channel_ == nullptr || channel_url_ != leader) return;
   if (reply.ok() && !reply->leader().client_urls().empty()) {
     Learn(*reply);

@@ -1,6 +1,7 @@
 // Inside PdChannel: who leads, which calls wait for a leader, which streams follow it.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <memory>
 #include <mutex>
@@ -62,6 +63,7 @@ class PdChannel::Impl : public std::enable_shared_from_this<Impl> {
 
   ClusterId cluster_id() const;
   std::string leader_url() const;
+  bool reaches_leader() const { return reaches_leader_; }
   Executor* strand() const { return strand_; }
   Clock* clock() const { return clock_; }
 
@@ -108,6 +110,7 @@ class PdChannel::Impl : public std::enable_shared_from_this<Impl> {
   mutable std::mutex shared_mutex_;
   ClusterId cluster_id_;    // Guarded by shared_mutex_; written on the strand.
   std::string leader_url_;  // Guarded by shared_mutex_; written on the strand.
+  std::atomic<bool> reaches_leader_{true};
 };
 
 }  // namespace tikv::pdchannel

@@ -9,6 +9,7 @@
 //   01 03 + region BE8 + 01        region state (RegionLocalState)
 //   01 04                          number of the last change that must never be lost (BE8)
 //   01 05                          highest cluster format that PD has told this store (decimal)
+//   01 06                          vote delay that a restart must keep, in milliseconds (BE8)
 // Raft entries and hard states are not here but in lib/raftlog.
 #pragma once
 
@@ -40,6 +41,7 @@ inline constexpr std::string_view kStoreIdentKey{"\x01\x01", 2};
 inline constexpr std::string_view kPrepareBootstrapKey{"\x01\x02", 2};
 inline constexpr std::string_view kMilestoneKey{"\x01\x04", 2};
 inline constexpr std::string_view kClusterFormatKey{"\x01\x05", 2};
+inline constexpr std::string_view kVoteDelayKey{"\x01\x06", 2};
 std::string ApplyStateKey(RegionId region);
 std::string SnapshotRaftStateKey(RegionId region);
 std::string RegionStateKey(RegionId region);

@@ -195,8 +195,10 @@ void RaftstoreSection::Visit(config::Visitor& v) {
           {.online = true, .min = kMilli});
   v.Field("max-peer-down-duration", max_peer_down_duration, kOnline);
   v.Field("peer-stale-state-check-interval", peer_stale_state_check_interval, kOnline);
+  v.Field("consistency-check-interval", consistency_check_interval, kOnline);
   v.Field("notify-capacity", notify_capacity, {.min = 16});
   v.Field("store-pool-size", store_pool_size, kOnline);
+  v.Field("snap-generator-pool-size", snap_generator_pool_size, kOnline);
   v.Field("apply-pool-size", apply_pool_size, kOnline);
   v.Field("hibernate-regions", hibernate_regions, kOnline);
 }
@@ -238,7 +240,7 @@ void RaftEngineConfig::Visit(config::Visitor& v) {
   v.Field("enable", enable);
   v.Field("dir", dir);
   v.Field("target-file-size", target_file_size, {.min = 1 << 20, .max = 1 << 30});
-  v.Field("purge-threshold", purge_threshold, {.online = true, .min = 64 << 20});
+  v.Field("purge-threshold", purge_threshold, kOnline);
 }
 
 void SecurityConfig::Visit(config::Visitor& v) {
@@ -348,6 +350,11 @@ absl::Status NodeConfig::Validate() const {
       poll != Duration::zero() && poll < std::chrono::seconds(1)) {
     return InvalidArgument(
         "storage.ttl-check-poll-interval must be at least 1s, or 0s to disable the check");
+  }
+  if (const uint64_t purge = raft_engine.purge_threshold.bytes;
+      purge != 0 && purge < Size::MiB(64).bytes) {
+    return InvalidArgument(
+        "raft-engine.purge-threshold must be at least 64MiB, or 0 to follow the disk's size");
   }
   RETURN_IF_ERROR(CheckAddress("server.addr", server.addr));
   if (!server.status_addr.empty()) {

@@ -135,9 +135,11 @@ struct RaftstoreSection {
   Duration pd_store_heartbeat_tick_interval = std::chrono::seconds(10);
   Duration max_peer_down_duration = std::chrono::minutes(10);
   Duration peer_stale_state_check_interval = std::chrono::minutes(1);
+  Duration consistency_check_interval = std::chrono::days(7);
   uint64_t notify_capacity = 40'960;
   uint64_t store_pool_size = 1;
   uint64_t apply_pool_size = 1;
+  uint64_t snap_generator_pool_size = 1;
   bool hibernate_regions = true;
   void Visit(config::Visitor& v);
 };
@@ -183,7 +185,7 @@ struct RaftEngineConfig {
   bool enable = true;
   std::string dir;  // "": below the data folder.
   Size target_file_size = Size::MiB(16);
-  Size purge_threshold = Size::GiB(2);
+  Size purge_threshold;  // 0: follows the disk.
   void Visit(config::Visitor& v);
 };
 

@@ -155,9 +155,14 @@ std::vector<KeyRule> WorkingRegionKeys() {
       Works("raftstore.apply-pool-size",
             "apply threads, 1 to 256; the default follows the CPU quota, and a change takes effect "
             "at the next start"),
+      Works("raftstore.snap-generator-pool-size",
+            "threads that send and receive snapshots, 1 to 64; the default follows the CPU quota, "
+            "and a change takes effect at the next start"),
       Works("raftstore.hibernate-regions", "idle regions neither tick nor send heartbeats"),
       Works("raftstore.max-peer-down-duration",
             "an unresponsive replica is reported as down after this time"),
+      Works("raftstore.consistency-check-interval",
+            "each region's replicas are compared about once in this time; 0s: never"),
       Works("raftstore.peer-stale-state-check-interval",
             "a replica that has had no leader for this long asks PD whether it was removed"),
 
@@ -206,7 +211,7 @@ std::vector<KeyRule> WorkingRegionKeys() {
       Works("raft-engine.target-file-size", "size of a Raft log segment file"),
       Works("raft-engine.purge-threshold",
             "total Raft log size above which old, applied entries are purged; a replica that still "
-            "needs them gets a snapshot"),
+            "needs many of them gets a snapshot; 0: a tenth of the disk, between 256MiB and 32GiB"),
 
       Works("pessimistic-txn.wait-for-lock-timeout",
             "maximum time that one request waits for a lock before the client has to retry"),
@@ -252,9 +257,6 @@ std::vector<KeyRule> UnsafeKeys() {
       Unsafe("security.cert-allowed-san",
              "this store does not check subject alternative names; use security.cert-allowed-cn",
              {"[]"}),
-      Unsafe("raftstore.consistency-check-interval",
-             "this store does not compare replicas with each other",
-             {"0s", "0ms", "0m", "0h", "0"}),
       Unsafe("rocksdb.create-if-missing", "an empty data directory always creates a new store",
              {"true"}),
   };

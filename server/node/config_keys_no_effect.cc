@@ -172,7 +172,7 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
                "region-worker-tick-interval,use-delete-range}",
                "stale replicas are found by peer-stale-state-check-interval and removed at once"),
       NoEffect("raftstore.{snap-mgr-gc-tick-interval,snap-gc-timeout,snap-wait-split-duration,"
-               "snap-apply-batch-size,snap-apply-copy-symlink,snap-generator-pool-size,"
+               "snap-apply-batch-size,snap-apply-copy-symlink,"
                "max-snapshot-file-raw-size}",
                "snapshots are tuned by the snap keys of [server] only"),
       NoEffect("raftstore.region-compact-{check-step,min-tombstones,"
@@ -199,7 +199,7 @@ std::vector<KeyRule> IneffectiveRaftKeys() {
       NoEffect("raftstore.{reactive-memory-lock-tick-interval,reactive-memory-lock-timeout-tick}",
                "in-memory pessimistic locks are resumed a second after a failed leader transfer"),
       NoEffect("coprocessor.{consistency-check-method,perf-level}",
-               "replicas are not compared with each other"),
+               "replicas are always compared by a checksum of all their keys and values"),
       NoEffect("{raftstore.report-region-buckets-tick-interval,coprocessor.enable-region-bucket,"
                "coprocessor.region-bucket-size,"
                "coprocessor.region-size-threshold-for-approximate,"

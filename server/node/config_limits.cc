@@ -42,6 +42,7 @@ void NodeConfig::SetMachine(const MachineLimits& limits) {
   readpool.unified.max_thread_count = threads.read_pool;
   raftstore.store_pool_size = threads.raft_shards;
   raftstore.apply_pool_size = threads.apply_workers;
+  raftstore.snap_generator_pool_size = threads.apply_workers;
   rocksdb.max_background_jobs = static_cast<uint32_t>(threads.rocksdb_jobs);
   importer.num_threads = threads.importers;
   backup.num_threads = static_cast<uint64_t>(std::clamp(limits.cores / 2 + 1, 1.0, 8.0));

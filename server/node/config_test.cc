@@ -145,11 +145,23 @@ security.redact-info-log = "on"
 TEST(NodeConfigTest, PromisesThatTheStoreCannotKeepAreRefused) {
   for (const char* toml :
        {"security.encryption = {data-encryption-method = 'aes128-ctr', master-key.type = 'kms'}",
-        "security.cert-allowed-san = ['a']", "rocksdb.create-if-missing = false",
-        "raftstore.consistency-check-interval = '1h'"}) {
+        "security.cert-allowed-san = ['a']", "rocksdb.create-if-missing = false"}) {
     EXPECT_THAT(RefusalOf(toml), testing::HasSubstr("not supported")) << toml;
   }
   EXPECT_THAT(RefusalOf("security.cert-allowed-cn = ['a']"), testing::HasSubstr("requires"));
+}
+
+TEST(RaftStoreConfigOf, TheLogFollowsTheDisk) {
+  NodeConfig config;
+  const auto gib = [&](uint64_t disk) {
+    return RaftStoreConfigOf(config, 1 << 30, disk << 30).max_log_bytes >> 30;
+  };
+  EXPECT_EQ(gib(100), 10U);
+  EXPECT_EQ(gib(4000), 32U);
+  config.raftstore.capacity = Size::GiB(10);
+  EXPECT_EQ(gib(100), 1U);
+  config.raft_engine.purge_threshold = Size::GiB(3);
+  EXPECT_EQ(gib(100), 3U);
 }
 
 TEST(RaftStoreConfigOf, ALowRateLimitsTheSnapshotsInFlight) {

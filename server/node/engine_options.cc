@@ -31,6 +31,14 @@ uint64_t SnapshotsAtOnce(const NodeConfig& config, uint64_t limit) {
   return rate == 0 ? limit : std::min(limit, std::max<uint64_t>(rate / each, 1));
 }
 
+uint64_t MaxLogBytes(const NodeConfig& config, uint64_t disk) {
+  if (const uint64_t set = config.raft_engine.purge_threshold.bytes; set != 0) return set;
+  if (disk == 0) return RaftStoreConfig().max_log_bytes;
+  const uint64_t granted = config.raftstore.capacity.bytes;
+  if (granted != 0 && config.raft_engine.dir.empty()) disk = std::min(disk, granted);
+  return std::clamp(disk / 10, uint64_t{256} << 20, uint64_t{32} << 30);
+}
+
 }  // namespace
 
 engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory) {
@@ -61,7 +69,7 @@ raftlog::Options RaftLogOptionsOf(const NodeConfig& config) {
   return out;
 }
 
-RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory) {
+RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory, uint64_t disk) {
   const RaftstoreSection& from = config.raftstore;
   RaftStoreConfig out;
   out.tick_interval = duration_cast<milliseconds>(from.raft_base_tick_interval);
@@ -75,7 +83,9 @@ RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory) {
   out.log_gc_threshold = from.raft_log_gc_threshold;
   out.log_gc_count_limit = from.raft_log_gc_count_limit;
   out.log_gc_size_limit = from.raft_log_gc_size_limit.bytes;
-  out.max_log_bytes = config.raft_engine.purge_threshold.bytes;
+  out.max_log_bytes = MaxLogBytes(config, disk);
+  out.max_log_entries = memory / 256;  // About a tenth of the memory.
+  out.consistency_check_interval = duration_cast<milliseconds>(from.consistency_check_interval);
   out.split_check_interval = duration_cast<milliseconds>(from.split_region_check_tick_interval);
   out.split_check_diff = from.region_split_check_diff.bytes;
   out.region_split_bytes = config.coprocessor.region_split_size.bytes;

@@ -12,6 +12,7 @@ namespace tikv::server {
 // as configured, but leave room for each other below it.
 engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory);
 raftlog::Options RaftLogOptionsOf(const NodeConfig& config);
-RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory);
+// `disk`: the size of the Raft log's disk; 0 if it is not known.
+RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory, uint64_t disk = 0);
 
 }  // namespace tikv::server

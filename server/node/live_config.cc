@@ -19,6 +19,14 @@ std::string LiveConfig::LastPath() const {
   return JoinPath(live_.Get()->storage.data_dir, "last_tikv.toml");
 }
 
+std::optional<NodeConfig> LiveConfig::ReadLast() const {
+  const absl::StatusOr<std::string> text = ReadFile(files_, LastPath());
+  NodeConfig last;
+  if (!text.ok() || !config::LoadToml(*text, LastPath(), /*strict=*/false, &last).ok())
+    return std::nullopt;
+  return last;
+}
+
 absl::Status LiveConfig::WriteLast() {
   return WriteFileAtomic(files_, LastPath(), config::ToToml(*live_.Get()));
 }

@@ -29,6 +29,8 @@ class LiveConfig : public ConfigAccess {
   void Observe(config::Live<NodeConfig>::Observer observer);
   // Writes last_tikv.toml, the configuration of the last start, into the data folder.
   absl::Status WriteLast();
+  // What the last process wrote there; nullopt if that cannot be read.
+  std::optional<NodeConfig> ReadLast() const;
 
   std::string Json() override;
   // Persisting changes these keys in the file, atomically; its other text stays as it is.

@@ -240,6 +240,9 @@ absl::Status Node::Impl::OpenData() {
   ASSIGN_OR_RETURN(keys_, encryption::KeyRing::Open(&files_, &clock_, config_.storage.data_dir,
                                                     config_.security.encryption));
   data_files_.emplace(&files_, keys_.get());
+  if (const std::optional<NodeConfig> last = live_config_.ReadLast()) {
+    last_vote_delay_ = RaftStoreConfigOf(*last, memory_limit_).vote_delay();
+  }
   if (absl::Status s = live_config_.WriteLast(); !s.ok()) {
     return ExplainOpen(s, "cannot save the configuration in the data directory");
   }
@@ -345,9 +348,14 @@ absl::Status Node::Impl::Identify() {
   return IsServerTooOld(begun) ? begun : Annotate(begun, "cluster bootstrap failed");
 }
 
+RaftStoreConfig Node::Impl::RegionsConfig(const NodeConfig& config) {
+  const auto space = files_.Space(RaftLogOptionsOf(config).dir);
+  return RaftStoreConfigOf(config, config.memory_limit(), space.ok() ? space->capacity : 0);
+}
+
 absl::Status Node::Impl::StartRegions() {
   RaftStoreOptions options;
-  options.config = RaftStoreConfigOf(config_, memory_limit_);
+  options.config = RegionsConfig(config_);
   options.store = identity_.store;
   options.engine = engine_.get();
   options.log = raft_log_.get();
@@ -358,11 +366,22 @@ absl::Status Node::Impl::StartRegions() {
   options.shards = raft_threads_.shards();
   options.log_writer = raft_threads_.log_writer();
   options.apply_workers = raft_threads_.apply_workers();
-  // Requests go first when a core has to choose.  On Linux, a nice value is per thread.
-  snapshot_strand_.Post([] { setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + 10); });
-  options.snapshot_thread = &snapshot_strand_;
+  while (snapshot_strands_.size() <
+         std::clamp<uint64_t>(config_.raftstore.snap_generator_pool_size, 1, 64)) {
+    Executor& strand =
+        snapshot_strands_.emplace_back(ThreadExecutor::Options{.name = "snapshot_worker"}, &clock_);
+    // Requests go first when a core has to choose.  On Linux, a nice value is per thread.
+    strand.Post([] { setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + 10); });
+    options.snapshot_threads.push_back(&strand);
+  }
   options.install_thread = &install_strand_;
   options.background = &background_;
+  options.log_reader = &log_reader_;
+  options.checksums = &checksums_;
+  options.expiry = ttl_filter_.get();
+  options.reaches_pd = [this] { return pd_channel_->reaches_leader(); };
+  options.on_slowness_change = [this] { reporter_->ReportNow(); };
+  options.last_vote_delay = last_vote_delay_;
   options.seed = EntropySeed();
   options.metrics = &metrics_;
   options.admission = &admission_;
@@ -448,7 +467,7 @@ void Node::Impl::FollowConfig() {
     memory_guard_.SetLimit(memory);
     memory_quota_.Set(static_cast<double>(memory));
     RETURN_IF_ERROR(engine_->Reconfigure(RocksOptionsOf(config, memory)));
-    regions_->Reconfigure(RaftStoreConfigOf(config, memory));
+    regions_->Reconfigure(RegionsConfig(config));
     reporter_->SetInterval(config.raftstore.pd_store_heartbeat_tick_interval);
     ResizeReadPool(config);
     import_pool_.Resize(config.importer.num_threads, ThreadPool::Options().max_queued);
@@ -504,7 +523,9 @@ void Node::Impl::Stop() {
   if (engine_ != nullptr) engine_->EndManualCompactions();
   compactions_.Stop();
   background_.Stop();
-  snapshot_strand_.Stop();
+  checksums_.Stop();
+  log_reader_.Stop();
+  for (ThreadExecutor& strand : snapshot_strands_) strand.Stop();
   install_strand_.Stop();
   raft_threads_.Stop();
   pd_strand_.Stop();
@@ -515,11 +536,11 @@ void Node::Impl::Stop() {
   region_metrics_.reset();
   engine_metrics_.reset();
   regions_.reset();
-  if (raft_log_ != nullptr && !raft_log_->Close().ok()) {
-    LOG_WARN(log_, "the raft log did not close cleanly");
+  if (const absl::Status s = raft_log_ ? raft_log_->Close() : absl::OkStatus(); !s.ok()) {
+    LOG_WARN(log_, "the raft log did not close cleanly", {"error", s});
   }
-  if (engine_ != nullptr && !engine_->Close().ok()) {
-    LOG_WARN(log_, "the engine did not close cleanly");
+  if (const absl::Status s = engine_ ? engine_->Close() : absl::OkStatus(); !s.ok()) {
+    LOG_WARN(log_, "the engine did not close cleanly", {"error", s});
   }
   LOG_INFO(log_, "stopped");
 }

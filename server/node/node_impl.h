@@ -3,6 +3,7 @@
 
 #include <array>
 #include <atomic>
+#include <deque>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -122,6 +123,8 @@ class Node::Impl {
   void OnRemoved();
   void LeaveCluster(const absl::Status& why);  // On the PD strand.
   void FollowConfig();
+  RaftStoreConfig RegionsConfig(const NodeConfig& config);
+  int32_t ReportedSlowScore() const;
   void ConfigureQuota(const QuotaConfig& config);
   void ResizeReadPool(const NodeConfig& config);
   void ProfileCpu(int duration, int hertz, Callback<absl::StatusOr<std::string>> done);
@@ -156,6 +159,7 @@ class Node::Impl {
   bool serving_ = false;                                   // The start has come to its end.
   std::atomic<DiskUsage> disk_usage_{DiskUsage::kNormal};  // Written by MeasureDisk only.
   std::array<uint64_t, 16> reported_{};                    // See AddLoad; on the PD strand.
+  std::chrono::milliseconds last_vote_delay_{0};
   std::unique_ptr<FileLock> folder_lock_;
   std::unique_ptr<encryption::KeyRing> keys_;  // Null without encryption.
   std::optional<encryption::EncryptedFiles>
@@ -166,7 +170,7 @@ class Node::Impl {
   ThreadExecutor pd_strand_{{.name = "pd-worker"}, &clock_};
   RaftThreads raft_threads_{config_.raftstore.store_pool_size, config_.raftstore.apply_pool_size,
                             &clock_};
-  ThreadExecutor snapshot_strand_{{.name = "snapshot_worker"}, &clock_};
+  std::deque<ThreadExecutor> snapshot_strands_;
   ThreadExecutor install_strand_{{.name = "region-worker"}, &clock_};
   ThreadExecutor completions_{{.name = "grpc-batch"}, &clock_};
   ThreadExecutor gc_strand_{{.name = "gc-worker"}, &clock_};
@@ -177,6 +181,8 @@ class Node::Impl {
   // With one thread, a long debug request would hold up log truncation.
   ThreadPool background_{{.name = "background",
                           .threads = std::max<size_t>(2, config_.server.background_thread_count)}};
+  ThreadPool log_reader_{{.name = "raftlog-fetch", .threads = 2}};
+  ThreadPool checksums_{{.name = "consistency", .threads = 1}};
   ThreadPool import_pool_{{.name = "sst-importer", .threads = config_.importer.num_threads}};
   ThreadPool backup_pool_{{.name = "backup-worker"}};
   ThreadPool idle_backup_pool_{{.name = "backup-idle"}};

@@ -127,6 +127,12 @@ void Node::Impl::StartDamageRepair() {
   damage_repair_->Start();
 }
 
+// From 80 on, client-go avoids a store and PD sends it no leaders.  At 100, PD's evict-slow-store
+// would keep them away for half an hour after the store has recovered.
+int32_t Node::Impl::ReportedSlowScore() const {
+  return std::max(disk_inspector_.slow_score(), regions_->IsSlow() ? 80 : 0);
+}
+
 void Node::Impl::AddLoad(pdpb::StoreStats* stats) {
   load_monitor_->Report(stats);
   for (const RegionId id : damage_repair_->damaged_regions()) {
@@ -138,7 +144,7 @@ void Node::Impl::AddLoad(pdpb::StoreStats* stats) {
   const auto since = [&](uint64_t now) { return now - std::exchange(reported_[next++], now); };
   stats->set_bytes_written(since(regions.bytes_written));
   stats->set_keys_written(since(regions.keys_written));
-  stats->set_slow_score(static_cast<uint64_t>(disk_inspector_.slow_score()));
+  stats->set_slow_score(static_cast<uint64_t>(ReportedSlowScore()));
   stats->set_is_busy(since(regions.refused + admission_.rejected(Overload::kCompaction)) > 0);
   stats->set_bytes_read(since(reads_->flow().bytes()));
   stats->set_keys_read(since(reads_->flow().keys()));

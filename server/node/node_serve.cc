@@ -9,8 +9,10 @@
 #include "lib/rpc/members_only.h"
 #include "server/node/config_service.h"
 #include "server/node/heap_profile.h"
+#include "server/node/lock_free_regions.h"
 #include "server/node/node_impl.h"
 #include "server/node/recovery_info.h"
+#include "server/node/replica_service.h"
 #include "server/service/destroy_range.h"
 #include "server/service/safe_ts_service.h"
 
@@ -127,6 +129,9 @@ void Node::Impl::RegisterGrpc() {
       diagnostics::LogFiles(config_.log.file.filename, config_.log.file.max_backups),
       config_.storage.data_dir);
   diagnostics_->Register(server_.get());
+  RegisterReplicaService(server_.get(), identity_.cluster, regions_.get());
+  RegisterLockFreeRegions(server_.get(), {identity_.cluster, identity_.store, engine_.get(),
+                                          &transactions_->resolver, &background_});
   regions_->RegisterServices(server_.get());
   for (const std::string_view path : kStoreToStoreMethods) {
     rpc::RestrictToMembers(server_.get(), path, config_.security.member_cn);
@@ -145,7 +150,7 @@ void Node::Impl::RegisterStatus() {
   deps.background = &background_;
   deps.log = log_;
   deps.connected_to_pd = [this] { return reporter_->connected(); };
-  deps.serving = [this] { return !stopping_; };
+  deps.serving = [this] { return !stopping_ && regions_->CaughtUp(); };
   deps.cpu_profile = [this](int duration, int hertz, auto done) {
     ProfileCpu(duration, hertz, std::move(done));
   };
@@ -226,7 +231,7 @@ void Node::Impl::FlushDeletedLocks() {
 void Node::Impl::SampleLoad() {
   completions_.PostAfter(seconds(1), [this] {
     health_feedback_->set_transport_load(transport_load_->Sample());
-    health_feedback_->set_slow_score(disk_inspector_.slow_score());
+    health_feedback_->set_slow_score(ReportedSlowScore());
     admission_.OnWritePressure(engine_->WritePressure());
     SampleLoad();
   });

@@ -113,9 +113,7 @@ bool StoreReporter::FollowFormat(int format) {
 // These stay on.  An older store that a PD of 0.1.0 admits later never agrees to sleep, and never
 // answers a request for a snapshot, which the leader then sends itself.
 void StoreReporter::EnableFeatures(int format) {
-  if (stopped_) return;
-  if (format >= kHibernationFormat) deps_.regions->AllowHibernation();
-  if (format >= kSnapshotDelegationFormat) deps_.regions->AllowSnapshotDelegation();
+  if (!stopped_) deps_.regions->EnableFeatures(format);
 }
 
 void StoreReporter::Report() {

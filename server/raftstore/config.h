@@ -39,8 +39,12 @@ struct RaftStoreConfig {
   // What the slowest replica may lack before it is left to a snapshot: in entries, and in bytes.
   uint64_t log_gc_count_limit = 196'608;             // 0.75 * region size / 1 KiB.
   uint64_t log_gc_size_limit = uint64_t{192} << 20;  // 0.75 * region size.
-  // Of all regions together; what is older goes once it is applied, whoever lacks it.
+  // Of all regions together; older entries go even if a member lacks them, unless it lacks little.
   uint64_t max_log_bytes = uint64_t{2} << 30;
+  // The same bound for the log's index, which is in memory.
+  uint64_t max_log_entries = 20'000'000;
+  // Entries that were read from disk for one other store, and are not acknowledged yet.
+  uint64_t catch_up_bytes = 4 << 20;
 
   // ---- regions (changeable) ----
   std::chrono::milliseconds split_check_interval{10'000};
@@ -53,6 +57,8 @@ struct RaftStoreConfig {
   size_t max_split_batch = 10;
   bool split_on_table = false;      // Give each of TiDB's tables regions of its own.
   uint64_t merge_max_log_gap = 10;  // Committed entries that a member of a merge's source may lack.
+  // Each region's replicas are compared about once in this time; 0: never.
+  std::chrono::milliseconds consistency_check_interval{0};
   std::chrono::milliseconds leader_missing_check{60'000};
 
   // ---- the placement driver (changeable) ----
@@ -84,6 +90,8 @@ struct RaftStoreConfig {
   std::chrono::milliseconds shutdown_transfer_timeout{10'000};
 
   std::chrono::milliseconds election_timeout() const { return tick_interval * election_ticks; }
+  // For at least this long after a heartbeat, a follower votes for nobody else.
+  std::chrono::milliseconds vote_delay() const { return election_timeout() - tick_interval; }
 };
 
 }  // namespace tikv::server

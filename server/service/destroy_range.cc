@@ -2,6 +2,7 @@
 
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
+#include "lib/engine/write_batch.h"
 #include "lib/rpc/typed.h"
 #include "server/codec/keys.h"
 
@@ -10,6 +11,21 @@ namespace {
 
 using kvrpcpb::UnsafeDestroyRangeRequest;
 using kvrpcpb::UnsafeDestroyRangeResponse;
+
+// One by one: dropping a table file with tombstones would bring released locks back for a moment.
+absl::Status DeleteLocks(std::string lower, std::string upper, engine::KvEngine* engine) {
+  constexpr uint32_t kBatchKeys = 1024;
+  engine::WriteBatch batch;
+  const auto it = engine->NewIterator(
+      engine::Cf::kLock,
+      {.lower = std::move(lower), .upper = std::move(upper), .fill_cache = false});
+  for (it->SeekToFirst(); it->Valid(); it->Next()) {
+    batch.Delete(engine::Cf::kLock, it->key());
+    if (batch.count() == kBatchKeys) RETURN_IF_ERROR(engine->Write(&batch));
+  }
+  RETURN_IF_ERROR(it->status());
+  return engine->Write(&batch, {.sync = true});
+}
 
 absl::Status Destroy(const UnsafeDestroyRangeRequest& request, const RequestGate& gate,
                      engine::KvEngine* engine) {
@@ -21,8 +37,10 @@ absl::Status Destroy(const UnsafeDestroyRangeRequest& request, const RequestGate
   if (const StorageError error = gate.CheckTxnRange("UnsafeDestroyRange", start, end)) {
     return InvalidArgument("{}", error.AbortText());
   }
+  RETURN_IF_ERROR(
+      DeleteLocks(DataKey(EncodeMemcomparable(start)), DataKey(EncodeMemcomparable(end)), engine));
   // Values last: a record must not outlive its own.
-  for (const engine::Cf cf : {engine::Cf::kLock, engine::Cf::kWrite, engine::Cf::kDefault}) {
+  for (const engine::Cf cf : {engine::Cf::kWrite, engine::Cf::kDefault}) {
     RETURN_IF_ERROR(engine->DeleteFilesInRange(cf, DataKey(EncodeMemcomparable(start)),
                                                DataKey(EncodeMemcomparable(end))));
   }

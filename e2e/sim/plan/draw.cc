@@ -98,6 +98,9 @@ void DrawLimits(Plan* plan) {
   o.hibernate = !r.OneIn(5);
   // In production it is an hour, so no region may depend on it for its availability.
   o.max_sleep = r.OneIn(2) ? LogTime(&r, seconds(2), seconds(20)) : seconds(3600);
+  o.mixed_timing = r.OneIn(3);
+  if (r.OneIn(2)) o.catch_up_budget = config::Size::KiB(LogCount(&r, 4, 64));
+  if (r.OneIn(4)) o.check_interval = LogTime(&r, seconds(2), seconds(20));
 }
 
 void DrawWorkloads(Plan* plan) {
@@ -156,6 +159,7 @@ class Storm {
     Ambushes();
     Churn();
     Stalls();
+    PartialFailure();
     if (plan_->transactional()) DrawTxnFaults(plan_);
     if (o_.beyond_tolerance) Destruction();
     std::stable_sort(plan_->faults.begin(), plan_->faults.end(),
@@ -287,6 +291,19 @@ class Storm {
       e->rate = Percent(r, 1, 20);
       e->amount = LogTime(r, milliseconds(2), seconds(3));
     });
+  }
+
+  // One store has a slow link, or none to PD, for long enough to give up its leaders.
+  void PartialFailure() {
+    Random r(plan_->seed, "plan/partial");
+    if (!r.OneIn(4)) return;
+    Episode e{.what = r.OneIn(2) ? Fault::kDelay : Fault::kCut, .at = o_.warm_up};
+    e.lasts = std::min<Duration>(o_.storm, seconds(25));
+    e.whom = {{Role::kLeader, 0}};
+    if (e.what == Fault::kDelay) e.amount = LogTime(&r, milliseconds(300), seconds(1));
+    for (uint32_t i = 1; e.what == Fault::kCut && i <= o_.pd_members; ++i)
+      e.others.push_back({Role::kPd, i});
+    Add(std::move(e));
   }
 
   void Clocks() {

@@ -91,6 +91,9 @@ void Options::Visit(config::Visitor& v) {
   v.Field("heartbeat-ticks", heartbeat_ticks, {.min = 1});
   v.Field("election-ticks", election_ticks, {.min = 3});
   v.Field("lease-share", lease_share, {.min = 0, .max = 0.999});
+  v.Field("mixed-timing", mixed_timing);
+  v.Field("catch-up-budget", catch_up_budget);
+  v.Field("check-interval", check_interval);
   v.Field("region-split-size", region_split_size, {.min = 256});
   v.Field("split-check-interval", split_check_interval, {.min = 1e6});
   v.Field("log-gc-threshold", log_gc_threshold, {.min = 1});

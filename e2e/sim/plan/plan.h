@@ -49,6 +49,10 @@ struct Options {
   uint32_t heartbeat_ticks = 2;
   uint32_t election_ticks = 10;
   double lease_share = 0.9;  // Of (election_ticks - 1) ticks.
+  bool mixed_timing =
+      false;  // Each process of a store draws its election ticks, up to those above.
+  config::Size catch_up_budget = config::Size::MiB(4);
+  Duration check_interval = {};  // In which stores compare each region's replicas; 0: never.
   config::Size region_split_size = config::Size::KiB(16);
   Duration split_check_interval = std::chrono::seconds(1);
   uint64_t log_gc_threshold = 50;     // Entries that all replicas have.

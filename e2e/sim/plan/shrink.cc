@@ -177,6 +177,8 @@ class Shrinker {
     set(&Options::memory_locks, false);
     set(&Options::task_time, none);
     set(&Options::background_delay, none);
+    set(&Options::mixed_timing, false);
+    set(&Options::check_interval, none);
     set(&Options::hibernate, false);
     set(&Options::shards, 1U);
     set(&Options::apply_workers, 1U);

@@ -62,6 +62,8 @@ server::RaftStoreConfig ConfigOf(const Options& o) {
   c.region_max_keys = o.region_split_size.bytes * 3 / 128;
   c.region_heartbeat_interval = ms(o.region_heartbeat_interval);
   c.store_heartbeat_interval = ms(o.store_heartbeat_interval);
+  c.catch_up_bytes = o.catch_up_budget.bytes;
+  c.consistency_check_interval = ms(o.check_interval);
   c.hibernate = o.hibernate;
   c.max_sleep = ms(o.max_sleep);
   c.max_peer_down = ms(o.max_store_down);
@@ -241,6 +243,7 @@ StoreNodeOptions Cluster::StoreOptions(uint32_t number) {
   options.seed = plan_.seed;
   options.max_lock_wait = plan_.options.max_lock_wait;
   if (plan_.transactional()) options.resolved_ts_interval = plan_.options.resolved_ts_interval;
+  options.mixed_timing = plan_.options.mixed_timing;
   options.memory_locks = plan_.options.memory_locks;
   options.gc_interval = plan_.options.gc_interval;
   options.preemptions = plan_.options.preemptions;

@@ -138,6 +138,11 @@ class Run {
     Mark("rest");
     Demand("I44", kLongestCall, [this] { return FindUnanswered(); });
     Demand("I34", kLongestCall, [this] { return FindWaitingCommands(); });
+    Demand("I45", Allow(kTidying), [this] { return FindUnready(); });
+    if (plan_.options.check_interval != Duration(0)) {  // Such a cluster never rests.
+      Demand("I5", {}, [this] { return FindFalseAlarm(); });
+      return Finish();
+    }
     Demand("I45", Allow(kTidying), [this] { return FindAwake(); });
     Demand("I24", Allow(kTidying), [this] { return FindStuckSafeTs(); });
     CheckIdle();
@@ -268,6 +273,23 @@ class Run {
       const uint64_t awake = regions->stats().regions - regions->stats().sleeping;
       if (awake > 0)
         return fmt::format("{} has {} replicas that do not sleep", store->name(), awake);
+    }
+    return "";
+  }
+
+  std::string FindUnready() {
+    for (const auto& store : cluster_.stores()) {
+      const server::RaftStore* regions = store->node.regions();
+      if (regions != nullptr && !store->removed && !regions->CaughtUp())
+        return store->name() + " is not ready";
+    }
+    return "";
+  }
+
+  std::string FindFalseAlarm() {
+    for (const auto& store : cluster_.stores()) {
+      if (store->node.ReportsInconsistency())
+        return store->name() + " reports a replica that differs";
     }
     return "";
   }

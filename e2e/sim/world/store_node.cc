@@ -13,6 +13,7 @@
 #include "lib/rpc/sim/service.h"
 #include "lib/rpc/sim/streams.h"
 #include "server/node/identity.h"
+#include "server/node/lock_free_regions.h"
 #include "server/node/recovery_info.h"
 #include "server/node/service_metrics.h"
 #include "server/node/store_reporter.h"
@@ -116,7 +117,7 @@ struct StoreNode::Process {
   Strands shards{&machine, "raftstore_", node->options_.shards};
   std::unique_ptr<Executor> log_writer = machine.NewStrand("store-writer");
   Strands apply_workers{&machine, "apply-", node->options_.apply_workers};
-  std::unique_ptr<Executor> snapshot_strand = machine.NewStrand("snapshot_worker");
+  Strands snapshot_workers{&machine, "snapshot_worker", node->options_.apply_workers};
   std::unique_ptr<Executor> completions = machine.NewStrand("grpc-batch");
   std::unique_ptr<Executor> resolver_strand = machine.NewStrand("resolved-ts");
   std::unique_ptr<TaskRunner> read_pool = machine.NewPool("unified-read-po", kReadThreads);
@@ -217,6 +218,13 @@ absl::Status StoreNode::Process::Serve() {
   server::RaftStoreOptions options;
   options.config = node->options_.raftstore;
   options.config.snapshot_dir = JoinPath(kFolder, "snap");
+  if (node->options_.mixed_timing) {
+    server::RaftStoreConfig& config = options.config;
+    const int most = config.election_ticks;
+    config.election_ticks =
+        Random(seed, "timing").OneIn(2) ? most : std::min(most, std::max(5, most / 3));
+    config.lease = config.lease * (config.election_ticks - 1) / (most - 1);
+  }
   options.store = id;
   options.engine = engine.get();
   options.log = raft_log.get();
@@ -227,8 +235,12 @@ absl::Status StoreNode::Process::Serve() {
   options.shards = shards.all;
   options.log_writer = log_writer.get();
   options.apply_workers = apply_workers.all;
-  options.install_thread = options.snapshot_thread = snapshot_strand.get();
+  options.install_thread = snapshot_workers.all.front();
+  options.snapshot_threads = snapshot_workers.all;
   options.background = &late_background;
+  options.log_reader = background.get();
+  options.checksums = &late_background;
+  options.reaches_pd = [this] { return pd_channel->reaches_leader(); };
   options.seed = seed;
   options.metrics = &registry;
   options.admission = &admission;
@@ -277,6 +289,8 @@ absl::Status StoreNode::Process::Serve() {
   tikv_service.emplace(deps, regions.get());
   tikv_service->Register(server.get());
   transactions->deadlocks.Register(server.get());
+  server::RegisterLockFreeRegions(server.get(), {pd->cluster_id(), id, engine.get(),
+                                                 &transactions->resolver, background.get()});
   regions->RegisterServices(server.get());
   service.emplace(home, server.get());
   node->network_->Listen(&machine, node->address(), &*service);
@@ -355,6 +369,10 @@ size_t StoreNode::txn_commands() const {
 
 const server::Resolver* StoreNode::resolver() const {
   return serving() ? &process_->transactions->resolver : nullptr;
+}
+
+bool StoreNode::ReportsInconsistency() const {
+  return serving() && process_->registry.Text().find("_inconsistent_replica{") != std::string::npos;
 }
 
 size_t StoreNode::HashKeys(const metapb::Region& range) {

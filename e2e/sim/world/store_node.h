@@ -41,6 +41,7 @@ struct StoreNodeOptions {
   uint64_t seed = 0;
   Duration max_lock_wait = std::chrono::seconds(1);
   bool memory_locks = true;  // These are as in the plan's Options.
+  bool mixed_timing = false;
   Duration gc_interval = std::chrono::seconds(10);
   Duration resolved_ts_interval{0};
   double preemptions = 0;
@@ -86,10 +87,11 @@ class StoreNode {
   server::RaftStore* regions() const;
   const server::Resolver* resolver() const;
   const engine::KvEngine* engine() const;
-  uint64_t store_id() const;        // 0: not known yet.
-  Duration OldestCall() const;      // See SimService.
-  size_t batched_requests() const;  // That have no answer yet.
-  size_t txn_commands() const;      // Under way, including those that wait for a lock.
+  uint64_t store_id() const;          // 0: not known yet.
+  Duration OldestCall() const;        // See SimService.
+  size_t batched_requests() const;    // That have no answer yet.
+  size_t txn_commands() const;        // Under way, including those that wait for a lock.
+  bool ReportsInconsistency() const;  // Of any region's replicas.
   // What it holds in the range, read without stalls.  REQUIRES: it has a process.
   size_t HashKeys(const metapb::Region& range);
   std::set<std::string> RawKeys(const metapb::Region& range);

@@ -1,5 +1,6 @@
 #include "server/raftstore/apply/applier.h"
 
+#include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
@@ -114,6 +115,12 @@ absl::StatusOr<ApplyOutcome> Applier::ApplyAdmin(std::string_view data, engine::
       return current ? ApplyFlashback(request, batch) : EpochNotMatch();
     case raft_cmdpb::AdminCmdType::CompactLog:
       return ApplyCompactLog(request.compact_log());
+    case raft_cmdpb::AdminCmdType::ComputeHash:
+      // A frozen source's keys may already be its target's.
+      if (merge_ != nullptr) return RefusedForMerge();
+      if (request.compute_hash().context().size() != 8)
+        return Refused(InvalidArgument("the check names no time"));
+      return ApplyOutcome{.effect = ChecksumRequested{GetBig64(request.compute_hash().context())}};
     default:
       return DataLoss("unknown admin command {}", static_cast<int>(request.cmd_type()));
   }
@@ -224,13 +231,16 @@ void Applier::SaveApplyState(uint64_t region_id, const ApplyState& state,
   raft_serverpb::RaftApplyState record;
   record.set_applied_index(state.applied);
   record.set_commit_index(state.applied);
+  record.set_commit_term(state.unlogged_term);
   record.mutable_truncated_state()->set_index(state.truncated_index);
   record.mutable_truncated_state()->set_term(state.truncated_term);
   batch->Put(engine::Cf::kRaft, ApplyStateKey(RegionId(region_id)), record.SerializeAsString());
 }
 
-void Applier::SaveState(engine::WriteBatch* batch) const {
-  SaveApplyState(region_->id(), state_, batch);
+void Applier::SaveState(engine::WriteBatch* batch, bool ahead_of_log) const {
+  ApplyState state = state_;
+  state.unlogged_term = ahead_of_log ? applied_term_ : 0;
+  SaveApplyState(region_->id(), state, batch);
 }
 
 void Applier::SaveRegion(const metapb::Region& region, int peer_state, engine::WriteBatch* batch) {

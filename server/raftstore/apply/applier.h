@@ -28,6 +28,8 @@ struct ApplyState {
   uint64_t applied = 0;
   uint64_t truncated_index = 0;
   uint64_t truncated_term = 0;
+  // Only on disk: the term of entry `applied` if it was applied before it was in the log, else 0.
+  uint64_t unlogged_term = 0;
 };
 
 // A region's metadata, shared by everybody who needs this version of it.
@@ -52,8 +54,12 @@ struct RegionMerged {
 };
 // The region was frozen for a flashback, or thawed.
 struct FlashbackChanged {};
+// The replicas are to be compared as they are after this entry.
+struct ChecksumRequested {
+  uint64_t expiry_horizon = 0;  // Values that expire by this Unix time are left out.
+};
 using ApplyEffect = std::variant<std::monostate, PeersChanged, RegionSplit, LogCompacted,
-                                 MergeAdvanced, RegionMerged, FlashbackChanged>;
+                                 MergeAdvanced, RegionMerged, FlashbackChanged, ChecksumRequested>;
 
 // The epoch check failed, or the command broke its rules; nothing was changed by it.
 enum class ApplyVerdict : uint8_t { kDone, kEpochNotMatch, kRefused };
@@ -82,7 +88,7 @@ class Applier {
   bool CompletesMerge(const eraftpb::Entry& entry) const;
 
   // Adds the apply state to the batch that holds the changes it stands for.
-  void SaveState(engine::WriteBatch* batch) const;
+  void SaveState(engine::WriteBatch* batch, bool ahead_of_log = false) const;
   // Adds a region state record.
   static void SaveRegion(const metapb::Region& region, int peer_state, engine::WriteBatch* batch);
   // The same for a live replica; `merge` may be null.

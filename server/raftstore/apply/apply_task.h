@@ -25,6 +25,7 @@ struct ApplyTask {
   // The worker stops after an entry that has an effect, or before one with tables, and leaves the
   // rest here.
   std::vector<eraftpb::Entry> entries;
+  bool ahead_of_log = false;  // A quorum has them, but this store's log may not.
 
   // ---- results ----
   std::vector<AppliedEntry> applied;

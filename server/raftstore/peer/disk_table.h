@@ -20,8 +20,10 @@ enum class DiskUsage : uint8_t {
 
 // How little a store is good for a leader: 0 for most; for one that has just started again, half
 // seconds until all clients that knew it have connected again; kLeaving for one about to stop,
-// which the placement driver may not know yet.  Travels as a RaftMessage's extra_ctx of one byte.
+// which the placement driver may not know yet.  Travels as the first byte of a RaftMessage's
+// extra_ctx.
 using Reluctance = uint8_t;
+inline constexpr Reluctance kSlow = 254;  // See StoreHealth.
 inline constexpr Reluctance kLeaving = 255;
 
 inline std::string MarkOf(Reluctance r) {

@@ -7,6 +7,15 @@
 #include "server/raftstore/peer/read_context.h"
 
 namespace tikv::server {
+namespace {
+
+log::Level LogLevelOf(raft::EventLog::Level level) {
+  constexpr log::Level kLevels[] = {log::Level::kDebug, log::Level::kInfo, log::Level::kWarn,
+                                    log::Level::kError};
+  return kLevels[static_cast<size_t>(level)];
+}
+
+}  // namespace
 
 Peer::Peer(const PeerContext* context, PeerId id, Applier applier)
     : context_(*context),
@@ -36,7 +45,7 @@ absl::StatusOr<std::unique_ptr<Peer>> Peer::Create(const PeerContext* context, P
   config.max_uncommitted_size = context->config->max_uncommitted_bytes;
   config.max_committed_size_per_ready = context->config->apply_batch_bytes;
   config.commit_limit = peer.get();
-  config.log = context->events;
+  config.log = peer.get();
   config.observer = context->observer;
   config.group = peer->region_id().value;
   ASSIGN_OR_RETURN(peer->node_, raft::RawNode::Create(config, &peer->storage_, context->random));
@@ -48,6 +57,14 @@ absl::StatusOr<std::unique_ptr<Peer>> Peer::Create(const PeerContext* context, P
   peer->RestartViews();
   peer->node_->SetStamp(static_cast<uint64_t>(now.nanos));
   return peer;
+}
+
+bool Peer::Enabled(Level level) const { return context_.events->Enabled(LogLevelOf(level)); }
+
+void Peer::Write(Level level, const std::string& text) {
+  // Routine here, where several writes of a log are in flight.
+  if (text.ends_with("missing from unstable log; ignoring")) level = Level::kDebug;
+  context_.events->Write(LogLevelOf(level), region_id(), id_, text);
 }
 
 const metapb::Peer* Peer::Leader() const {
@@ -108,6 +125,7 @@ void Peer::Step(const metapb::Peer& from, eraftpb::Message message, MonotonicTim
   } else if (IsLeader()) {
     NoteAlive(from.id(), now);
   }
+  ReadStatus(&message);
   // The sender has lost entries: PD should learn now that it is pending.
   if (message.msg_type() == eraftpb::MsgHeartbeatResponse && message.reject() && IsLeader()) {
     RequestHeartbeat();
@@ -119,6 +137,7 @@ void Peer::Step(const metapb::Peer& from, eraftpb::Message message, MonotonicTim
   // Messages that do not fit (a peer that is not ours, a stale answer) are as good as lost.
   node_->Step(std::move(message)).IgnoreError();
   if (node_->leader() == from.id()) leader_seen_ = now;
+  if (held_change_ != nullptr) AdvanceHeldChange(now);
 }
 
 // Restores the context that was sent.  A leader of an older release knows no fences, so
@@ -140,15 +159,26 @@ void Peer::Tick(MonotonicTime now) {
   if (stopped()) return;
   node_->SetStamp(static_cast<uint64_t>(now.nanos));
   // An election needs the disk.  On one slower than the time-out, each would abort the last.
-  if (IsLeader() || !persisting()) node_->Tick();
-  if (IsLeader()) leader_seen_ = now;
+  if (IsLeader() || (!persisting() && now >= context_.timers_start)) node_->Tick();
+  if (IsLeader()) {
+    leader_seen_ = now;
+    constexpr Duration kLagPeriod = std::chrono::seconds(1);
+    // Members report with their answers to heartbeats.
+    members_.Tick(node_->applied(),
+                  std::max(2 * context_.config->heartbeat_ticks + 1,
+                           static_cast<int>(kLagPeriod / context_.config->tick_interval)));
+  }
   TickUndecidedProposals();
   TickDeferredTransfer();
+  if (held_change_ != nullptr) AdvanceHeldChange(now);
   if (!reads_.empty()) TickReads(now);
   RefreshLease();
 }
 
 void Peer::TickReads(MonotonicTime now) {
+  if (!IsLeader() && IsBehind()) {
+    return reads_.FailIf([this](const RequestHeader&) { return TooFarBehind(); });
+  }
   reads_.FailIf([now](const RequestHeader& header) {
     return now < header.deadline ? RegionError()
                                  : RegionError::ServerIsBusy("deadline is exceeded");
@@ -189,7 +219,7 @@ absl::Status Peer::TransferLeader(PeerId to) {
   for (const raft::PeerStatus& peer : status.peers) {
     if (peer.id != to.value) continue;
     if (peer.learner) return FailedPrecondition("peer {} is a learner", to.value);
-    if (peer.state == raft::ReplicationState::kSnapshot ||
+    if (peer.state == raft::ReplicationState::kSnapshot || Lags(peer.id) ||
         peer.match + context_.config->max_transfer_lag < status.last_index) {
       return FailedPrecondition("peer {} is too far behind", to.value);
     }
@@ -206,7 +236,8 @@ absl::Status Peer::TransferLeader(PeerId to) {
 
 bool Peer::IsIdle() const {
   const bool waits = !writes_.empty() || !proposals_.empty() || !reads_.empty() || persisting() ||
-                     applying() || deferred_transfer_ != PeerId() || merge() != nullptr;
+                     applying() || deferred_transfer_ != PeerId() || held_change_ != nullptr ||
+                     merge() != nullptr;
   if (waits || !initialized() || installing() || node_->applied() != node_->last_index()) {
     return false;
   }
@@ -218,6 +249,7 @@ bool Peer::IsIdle() const {
 void Peer::Sleep() {
   CHECK(phase_ == PeerPhase::kNormal && merge() == nullptr);
   phase_ = PeerPhase::kAsleep;
+  if (IsLeader()) members_.Expect(node_->applied());  // Those that agreed have applied it all.
   storage_.DropSnapshot();
 }
 
@@ -225,32 +257,12 @@ void Peer::Wake(MonotonicTime now, MonotonicTime leader_alive) {
   CHECK(asleep());
   phase_ = PeerPhase::kNormal;
   // Never more than has passed since the last heartbeat: its answer promised not to vote.
-  const Duration silence = std::clamp<Duration>(now - std::max(leader_alive, leader_seen_),
-                                                Duration(0), context_.config->election_timeout());
+  const Duration silence =
+      std::clamp<Duration>(now - std::max({leader_alive, leader_seen_, context_.timers_start}),
+                           Duration(0), context_.config->election_timeout());
   node_->Resume(static_cast<int>(silence / context_.config->tick_interval));
   node_->SetStamp(static_cast<uint64_t>(now.nanos));
   if (IsLeader()) leader_seen_ = now;
-}
-
-void Peer::NoteAlive(uint64_t peer, MonotonicTime when) {
-  for (auto& [id, last] : last_alive_) {
-    if (id != peer) continue;
-    last = std::max(last, when);
-    return;
-  }
-  last_alive_.emplace_back(peer, when);
-}
-
-std::optional<MonotonicTime> Peer::LastAlive(uint64_t peer) const {
-  for (const auto& [id, last] : last_alive_) {
-    if (id == peer) return last;
-  }
-  return std::nullopt;
-}
-
-bool Peer::HeardOfLately(uint64_t peer) const {
-  const auto last = LastAlive(peer);
-  return last.has_value() && leader_seen_ - *last < context_.config->election_timeout();
 }
 
 void Peer::Stop() {

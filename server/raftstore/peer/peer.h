@@ -10,6 +10,7 @@
 
 #include "lib/env/clock.h"
 #include "lib/env/random.h"
+#include "lib/raft/event_log.h"
 #include "lib/raft/raw_node.h"
 #include "proto/metapb.pb.h"
 #include "proto/raft_cmdpb.pb.h"
@@ -20,10 +21,12 @@
 #include "server/raftstore/config.h"
 #include "server/raftstore/peer/commit_rule.h"
 #include "server/raftstore/peer/disk_table.h"
+#include "server/raftstore/peer/member_table.h"
 #include "server/raftstore/peer/observer.h"
 #include "server/raftstore/peer/peer_storage.h"
 #include "server/raftstore/peer/proposal_queue.h"
 #include "server/raftstore/peer/read_queue.h"
+#include "server/raftstore/peer/replica_log.h"
 #include "server/raftstore/peer/request_check.h"
 #include "server/raftstore/peer/store_metrics.h"
 #include "server/raftstore/router/read_delegates.h"
@@ -46,11 +49,14 @@ struct PeerContext {
   const RegionMap* regions = nullptr;
   const DiskTable* disks = nullptr;
   const CommitRule* commit_rule = nullptr;
-  raft::EventLog* events = nullptr;  // May be null.
+  ReplicaLog* events = nullptr;
   StoreMetrics* metrics = nullptr;
   AdmissionController* admission = nullptr;
   ReplicaObserver* observer = nullptr;
   const HandoverCheck* handover_check = nullptr;  // Empty: transfers never wait.
+  bool apply_unpersisted = false;  // A leader may apply writes that only others have on disk yet.
+  // Followers' timers stand still until then, because the last process had a longer vote delay.
+  MonotonicTime timers_start;
 };
 
 //   kUninitialized --> kInstalling <--> kNormal <--> kAsleep
@@ -69,7 +75,7 @@ enum class PeerPhase : uint8_t {
 //   TakeReady, and later OnPersisted for each Ready, in order;
 //   TakeApplyTask, and later FinishApply and AnswerApplied.
 // Every request gets exactly one answer.
-class Peer : private raft::CommitLimit {
+class Peer : private raft::CommitLimit, private raft::EventLog {
  public:
   // A region without peers makes it kUninitialized.  The configuration and the hard state come
   // from the region and the Raft log.  `restarted`: see raft::Config.
@@ -125,6 +131,9 @@ class Peer : private raft::CommitLimit {
   void ProposeAdmin(const raft_cmdpb::AdminRequest& request, ProposalDone done);
   // ChangePeer and ChangePeerV2; validated first.
   void ProposePeers(const raft_cmdpb::AdminRequest& request, ProposalDone done);
+  // Proposes it once enough members to keep the quorum have been heard from anew, or else drops it
+  // after an election timeout.
+  void ProposePeersWhenSafe(raft_cmdpb::AdminRequest request, MonotonicTime now);
   // Whether a transfer, split or merge that has waited so long for the HandoverCheck may begin.
   bool MayHandOver(int waited_ticks) const;
   // May begin a few ticks later.
@@ -187,11 +196,20 @@ class Peer : private raft::CommitLimit {
   // When it last heard from a leader; a leader's last tick.
   MonotonicTime leader_seen() const { return leader_seen_; }
   // Leader: member `peer` was running at `when`.
-  void NoteAlive(uint64_t peer, MonotonicTime when);
+  void NoteAlive(uint64_t peer, MonotonicTime when) { members_.NoteAlive(peer, when); }
   // Leader: when it was last running; nullopt if it was not heard of in this term.
-  std::optional<MonotonicTime> LastAlive(uint64_t peer) const;
+  std::optional<MonotonicTime> LastAlive(uint64_t peer) const { return members_.LastAlive(peer); }
   // Leader: whether that was within an election time-out.
   bool HeardOfLately(uint64_t peer) const;
+  // Leader: whether the member has yet to receive or apply what is due (MemberTable).
+  bool Lags(uint64_t peer) const {
+    return peer != id_.value && members_.Lags(peer, node_->Match(peer));
+  }
+  // Follower: the same about itself, by its leader's last heartbeat.
+  bool IsBehind() const {
+    return !initialized() || installing() || node_->applied() < due_index_.value_or(0);
+  }
+  bool knows_due_index() const { return due_index_.has_value(); }
 
   // Something has happened that PD should hear of without delay.
   void RequestHeartbeat() { heartbeat_due_ = true; }
@@ -217,6 +235,12 @@ class Peer : private raft::CommitLimit {
   uint64_t MaxCommit() const override {
     return context_.commit_rule->MaxCommit(region(), proposed_members(), *node_);
   }
+  bool Enabled(Level level) const override;
+  void Write(Level level, const std::string& text) override;
+  void AddStatus(eraftpb::Message* message) const;
+  void ReadStatus(eraftpb::Message* message);
+  absl::Status CheckKeepsQuorum(const metapb::Region& next, MonotonicTime since) const;
+  void AdvanceHeldChange(MonotonicTime now);
   ReplicaState State() const;
   RegionError EpochNotMatch(uint64_t known_version) const;
   RegionError CheckWrite(const RequestHeader& header, const WriteCommand& command) const;
@@ -227,6 +251,7 @@ class Peer : private raft::CommitLimit {
                     MonotonicTime begin, MonotonicTime proposed);
   RegionError ProposalError(const absl::Status& status) const;
   RegionError LeadershipLost() const;
+  RegionError TooFarBehind() const;
   void TickUndecidedProposals();
   void TickDeferredTransfer();
   void CheckFenced(eraftpb::Message* answer);
@@ -256,12 +281,20 @@ class Peer : private raft::CommitLimit {
   std::vector<eraftpb::Entry> committed_;  // For the next apply task,
   uint64_t apply_barrier_ = 0;             // which waits until so many Readies are persisted.
   bool apply_in_flight_ = false;
+  uint64_t persist_first_ =
+      0;  // Leader: the last entry that must be in its log before it is applied.
 
   int undecided_ticks_ = 0;  // For how long proposals have outlived this replica's leadership.
   std::vector<PendingWrite> writes_;
   ProposalQueue proposals_;
   ReadQueue reads_;
   std::unique_ptr<metapb::Region> proposed_members_;
+  struct HeldChange {
+    raft_cmdpb::AdminRequest request;
+    uint64_t conf_ver;
+    MonotonicTime since;
+  };
+  std::unique_ptr<HeldChange> held_change_;
 
   std::shared_ptr<ReadDelegate> delegate_;    // Published while the lease may be used.
   std::shared_ptr<const RegionRange> range_;  // For views that the shard grants.
@@ -275,7 +308,8 @@ class Peer : private raft::CommitLimit {
   std::unique_ptr<eraftpb::Message> campaign_order_;
 
   MonotonicTime leader_seen_;
-  std::vector<std::pair<uint64_t, MonotonicTime>> last_alive_;  // By peer id.
+  MemberTable members_;                  // Empty unless it leads.
+  std::optional<uint64_t> due_index_;    // As a follower was last told.
   std::vector<metapb::Peer> outsiders_;  // Not in region(), but they may have to be answered.
 };
 

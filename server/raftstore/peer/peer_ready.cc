@@ -59,12 +59,15 @@ std::optional<raft_serverpb::RaftMessage> Peer::Wrap(eraftpb::Message message) {
     out.set_start_key(region().start_key());
     out.set_end_key(region().end_key());
   }
+  AddStatus(&message);
   *out.mutable_message() = std::move(message);
   return out;
 }
 
 bool Peer::HasReady(bool may_apply) {
   node_->HoldCommitted(!may_apply || applying());
+  node_->ApplyUnpersistedAfter(context_.apply_unpersisted && IsEstablishedLeader() ? persist_first_
+                                                                                   : UINT64_MAX);
   return !installing() && !stopped() && node_->HasReady();
 }
 
@@ -99,6 +102,7 @@ void Peer::OnRole(const raft::SoftState& state) {
     transfer_to_ = 0;
   }
   if (state.role == raft::Role::kLeader) {
+    members_.Expect(node_->applied());
     RestartViews();
     if (context_.commit_rule->waits_for_both_sites()) {
       CHECK(initialized());
@@ -106,7 +110,7 @@ void Peer::OnRole(const raft::SoftState& state) {
     }
     return RequestHeartbeat();
   }
-  last_alive_.clear();
+  members_ = MemberTable();
   proposed_members_ = nullptr;
   EndLease();
   for (PendingWrite& write : std::exchange(writes_, {})) {
@@ -142,7 +146,9 @@ std::optional<ApplyTask> Peer::TakeApplyTask() {
     return std::nullopt;
   }
   apply_in_flight_ = true;
-  return ApplyTask{.applier = applier_, .entries = std::exchange(committed_, {})};
+  const bool ahead = committed_.back().index() > node_->persisted();
+  return ApplyTask{
+      .applier = applier_, .entries = std::exchange(committed_, {}), .ahead_of_log = ahead};
 }
 
 void Peer::DecideMergeCommit(MergeCommit outcome) {
@@ -160,9 +166,7 @@ absl::Status Peer::FinishApply(ApplyTask* task) {
     for (const metapb::Peer& member : region().peers()) {
       if (FindPeerById(change->region, member.id()) == nullptr) RememberOutsider(member);
     }
-    std::erase_if(last_alive_, [&](const auto& alive) {
-      return FindPeerById(change->region, alive.first) == nullptr;
-    });
+    members_.Retain(change->region);
   }
   if (task->applier.region().region_epoch().version() != region().region_epoch().version()) {
     RestartViews();

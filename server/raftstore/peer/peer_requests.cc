@@ -36,6 +36,8 @@ std::string_view LabelOf(raft_cmdpb::AdminCmdType type) {
       return "prepare_flashback";
     case raft_cmdpb::AdminCmdType::FinishFlashback:
       return "finish_flashback";
+    case raft_cmdpb::AdminCmdType::ComputeHash:
+      return "compute_hash";
     default:
       CHECK(type == raft_cmdpb::AdminCmdType::CompactLog);
       return "compact";
@@ -125,6 +127,7 @@ void Peer::ProposeAdmin(const raft_cmdpb::AdminRequest& request, ProposalDone do
   // A split's elections, and a merge's next step, wait for the followers to apply it.
   if (request.cmd_type() != raft_cmdpb::AdminCmdType::CompactLog) {
     node_->AnnounceCommitOf(position->index);
+    persist_first_ = position->index;
   }
   std::vector<ProposalDone> waiters;
   waiters.push_back(std::move(done));
@@ -148,6 +151,7 @@ void Peer::ProposePeers(const raft_cmdpb::AdminRequest& request, ProposalDone do
   auto position = node_->ProposeConfChange(
       ToConfChange(changes, EncodeAdminEntry(epoch.version(), epoch.conf_ver(), request)));
   if (!position.ok()) return refuse(position.status());
+  persist_first_ = position->index;
   proposed_members_ = std::make_unique<metapb::Region>(*next);
   std::vector<ProposalDone> waiters;
   waiters.push_back(std::move(done));
@@ -200,6 +204,7 @@ void Peer::ProposeWrites() {
     context_.metrics->propose_log_size.Observe(static_cast<double>(data.size()));
     auto position = node_->Propose(std::move(data));
     if (position.ok()) {
+      if (tables) persist_first_ = position->index;
       PushProposal(*position, std::move(waiters), begin, now);
       continue;
     }
@@ -224,7 +229,12 @@ RegionError Peer::CheckRead(const RequestHeader& header) const {
   if (IsLeader()) return CheckFlashback(header, region());
   if (header.stale_read) return RegionError::DataIsNotReady(region_id(), id_, header.closed_ts);
   if (node_->leader() == 0) return RegionError::NotLeader(region_id(), nullptr);
-  return {};
+  // One that has the entries gets until its next tick to apply them.
+  return node_->last_index() < due_index_.value_or(0) ? TooFarBehind() : RegionError();
+}
+
+RegionError Peer::TooFarBehind() const {
+  return RegionError::ReadIndexNotReady(region_id(), "the replica is too far behind its leader");
 }
 
 ReadResult Peer::ReadClosed(const RequestHeader& header) {

@@ -1,6 +1,7 @@
 #include "server/raftstore/peer/peer_storage.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "lib/base/check.h"
@@ -40,14 +41,53 @@ absl::StatusOr<raft::LogStorage::InitialState> PeerStorage::Initial() {
 
 absl::Status PeerStorage::Entries(uint64_t low, uint64_t high, uint64_t max_bytes,
                                   std::vector<eraftpb::Entry>* out) {
+  if (fetched_ == nullptr || fetched_->low != low) {
+    return ReadStoredEntries(*log_, region_id_, low, high, max_bytes, out);
+  }
+  FetchedEntries& fetched = *std::exchange(fetched_, nullptr);
+  CHECK_LE(low + fetched.entries.size(), high);
+  std::ranges::move(fetched.entries, std::back_inserter(*out));
+  return fetched.status;
+}
+
+bool PeerStorage::IsCached(uint64_t low) {
+  return (fetched_ != nullptr && fetched_->low == low) || log_->IsCached(region_id_, low);
+}
+
+void PeerStorage::RequestFetch(uint64_t to) {
+  if (std::ranges::count(fetch_requests_, to, &FetchRequest::to) == 0)
+    fetch_requests_.push_back({to, false});
+}
+
+std::vector<uint64_t> PeerStorage::TakeNewFetchRequests() {
+  std::vector<uint64_t> followers;
+  for (FetchRequest& request : fetch_requests_) {
+    if (!std::exchange(request.taken, true)) followers.push_back(request.to);
+  }
+  return followers;
+}
+
+void PeerStorage::EndFetch(uint64_t to) {
+  std::erase_if(fetch_requests_, [to](const FetchRequest& request) { return request.to == to; });
+}
+
+void PeerStorage::WithFetched(FetchedEntries fetched, absl::FunctionRef<void()> use) {
+  fetched_ = &fetched;
+  use();
+  fetched_ = nullptr;
+}
+
+absl::Status ReadStoredEntries(const raftlog::RaftLog& log, uint64_t region_id, uint64_t low,
+                               uint64_t high, uint64_t max_bytes,
+                               std::vector<eraftpb::Entry>* out) {
   bool damaged = false;
-  RETURN_IF_ERROR(log_->Read(region_id_, low, high, max_bytes,
-                             [&](uint64_t index, uint64_t term, std::string_view stored) {
-                               auto entry = DecodeStoredEntry(index, term, stored);
-                               damaged |= !entry.has_value();
-                               if (!damaged) out->push_back(*std::move(entry));
-                             }));
-  if (damaged) return DataLoss("empty entry in the log of region {}", region_id_);
+  RETURN_IF_ERROR(log.Read(region_id, low, high, max_bytes,
+                           [&](uint64_t index, uint64_t term, std::string_view stored) {
+                             auto entry = DecodeStoredEntry(index, term, stored);
+                             damaged |= !entry.has_value();
+                             if (!damaged) out->push_back(*std::move(entry));
+                           }));
+  if (damaged) return DataLoss("empty entry in the log of region {}", region_id);
   return absl::OkStatus();
 }
 

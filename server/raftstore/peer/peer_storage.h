@@ -23,6 +23,13 @@ struct OutgoingSnapshot {
   std::shared_ptr<const engine::Snapshot> data;
 };
 
+// The result of reading entries from `low` on.
+struct FetchedEntries {
+  uint64_t low = 0;
+  absl::Status status;
+  std::vector<eraftpb::Entry> entries;
+};
+
 // Entries are stored as 1 byte entry type + data.  Not thread-safe.
 class PeerStorage : public raft::LogStorage {
  public:
@@ -39,6 +46,15 @@ class PeerStorage : public raft::LogStorage {
   uint64_t LastIndex() override;
   // Unavailable until the store has taken one; remembers that one is wanted.
   absl::StatusOr<eraftpb::Snapshot> Snapshot(uint64_t min_index, uint64_t to) override;
+
+  bool IsCached(uint64_t low) override;
+  void RequestFetch(uint64_t to) override;
+
+  // The followers for which the core wants entries read.  Each comes once until its EndFetch.
+  std::vector<uint64_t> TakeNewFetchRequests();
+  void EndFetch(uint64_t to);
+  // The entries count as cached while `use` runs, and can be read once.
+  void WithFetched(FetchedEntries fetched, absl::FunctionRef<void()> use);
 
   // Whether the core asked for a snapshot that the store should take now.
   bool snapshot_wanted() const { return wanted_; }
@@ -62,8 +78,17 @@ class PeerStorage : public raft::LogStorage {
   bool wanted_ = false;
   bool used_ = false;
   std::unique_ptr<OutgoingSnapshot> snapshot_;
+  struct FetchRequest {
+    uint64_t to;
+    bool taken;
+  };
+  std::vector<FetchRequest> fetch_requests_;
+  FetchedEntries* fetched_ = nullptr;
 };
 
+// As raft::LogStorage::Entries, on any thread.
+absl::Status ReadStoredEntries(const raftlog::RaftLog& log, uint64_t region_id, uint64_t low,
+                               uint64_t high, uint64_t max_bytes, std::vector<eraftpb::Entry>* out);
 // NotFound if the log does not hold it.
 absl::StatusOr<eraftpb::Entry> ReadStoredEntry(const raftlog::RaftLog& log, uint64_t region_id,
                                                uint64_t index);

@@ -191,6 +191,15 @@ StoreMetrics::StoreMetrics(metrics::Registry* registry, Clock* clock)
           Sizes(registry, "tikv_snapshot_size", "Size of received snapshots in bytes.", 1024, 23)),
       snapshot_keys(Sizes(registry, "tikv_snapshot_kv_count",
                           "Number of keys in received snapshots.", 100, 21)),
+      catch_up_bytes(
+          registry->AddCounter("tikv_raftstore_catch_up_bytes_total",
+                               "Bytes of old Raft entries read from disk for followers.")),
+      replica_checks(registry->AddCounter("tikv_raftstore_replica_checks_total",
+                                          "Comparisons of a region's replicas.")),
+      inconsistent_replicas(
+          registry->AddGaugeFamily("tikv_raftstore_inconsistent_replica",
+                                   "1 for a replica that differs from the others or is unreadable.",
+                                   {"region_id", "store_id"})),
       snapshot_read(registry
                         ->AddCounterFamily("tikv_snapshot_limit_generate_bytes",
                                            "Bytes read for snapshots.", {"type"})

@@ -96,6 +96,9 @@ class StoreMetrics {
   metrics::Histogram& snapshot_queue;  // Until its turn to be sent.
   metrics::Histogram& snapshot_size;
   metrics::Histogram& snapshot_keys;
+  metrics::Counter& catch_up_bytes;
+  metrics::Counter& replica_checks;
+  metrics::Family<metrics::Gauge>& inconsistent_replicas;
   metrics::Counter& snapshot_read;      // Bytes that were sent, as read from the engine...
   metrics::Counter& snapshot_sent;      // ...and as sent.
   metrics::Counter& snapshot_received;  // Bytes.

@@ -75,7 +75,7 @@ absl::Status ApplyWorker::AddEntries(ApplyTask* task) {
     task->effect = std::move(outcome.effect);
     ++next;
   }
-  task->applier.SaveState(&batch_);
+  task->applier.SaveState(&batch_, task->ahead_of_log);
   if (const auto* split = std::get_if<RegionSplit>(&task->effect)) AddChildren(*split, task);
   if (const auto* merged = std::get_if<RegionMerged>(&task->effect)) {
     // In the batch that extends the target, so that the keys have exactly one owner after a crash.

@@ -55,7 +55,7 @@ std::optional<ApplyState> ReadApplyState(const engine::Reader& engine, RegionId 
   const auto record = ReadRecord<raft_serverpb::RaftApplyState>(engine, ApplyStateKey(region));
   if (!record.has_value()) return std::nullopt;
   return ApplyState{record->applied_index(), record->truncated_state().index(),
-                    record->truncated_state().term()};
+                    record->truncated_state().term(), record->commit_term()};
 }
 
 void AddTombstone(metapb::Region region, const metapb::Peer& dead, engine::WriteBatch* batch) {

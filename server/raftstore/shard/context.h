@@ -13,10 +13,11 @@
 #include "server/raftstore/pipeline/apply_worker.h"
 #include "server/raftstore/pipeline/log_writer.h"
 #include "server/raftstore/shard/shard_output.h"
+#include "server/raftstore/shard/store_health.h"
 
 namespace tikv::server {
 
-// Everything outlives the shard.  Only `events` may be null.
+// Everything outlives the shard.  Nothing is null.
 struct ShardOptions {
   size_t index = 0;
   size_t shards = 1;
@@ -30,7 +31,9 @@ struct ShardOptions {
   Random* random = nullptr;
   ReadDelegates* delegates = nullptr;
   AdmissionController* admission = nullptr;
-  raft::EventLog* events = nullptr;
+  TaskRunner* log_reader = nullptr;  // May block.
+  StoreHealth* health = nullptr;
+  log::Logger logger;
   ReplicaObserver* observer = nullptr;
   const HandoverCheck* handover_check = nullptr;
 };
@@ -52,7 +55,7 @@ class ShardContext : public ShardOptions {
              .regions = regions,
              .disks = &disks,
              .commit_rule = &commit_rule,
-             .events = events,
+             .events = &events,
              .metrics = metrics,
              .admission = admission,
              .observer = observer,
@@ -80,7 +83,8 @@ class ShardContext : public ShardOptions {
   StoreMetrics* const metrics;
   DiskTable disks;
   CommitRule commit_rule;
-  const PeerContext peer;
+  ReplicaLog events{logger, pipeline->clock};
+  PeerContext peer;
 
  private:
   size_t turn_ = 0;

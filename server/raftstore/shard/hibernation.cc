@@ -86,8 +86,13 @@ void Hibernation::Sleep(Replica* replica, MonotonicTime now) {
   replica->peer->Sleep();
   replica->rest.since = now;
   replica->rest.agreed = std::vector<uint64_t>();
-  if (!replica->reported.pending_peers) return;
-  replica->peer->RequestHeartbeat();  // They may have caught up, and PD waits for that.
+  const Peer& peer = *replica->peer;
+  if (!peer.IsLeader()) return;
+  const auto lags = [&](const metapb::Peer& member) { return peer.Lags(member.id()); };
+  if (replica->reported.pending_peers == 0 && std::ranges::none_of(peer.region().peers(), lags))
+    return;
+  replica->peer
+      ->RequestHeartbeat();  // Its pending peers may have changed, and it gets no more ticks.
   replicas_.MarkDirty(replica);
 }
 
@@ -195,7 +200,8 @@ void Hibernation::SendPing(StoreId to, raft_serverpb::ExtraMessageType type) {
   ping.mutable_extra_msg()->set_type(type);
   ping.mutable_extra_msg()->set_index(incarnation_);
   ping.set_disk_usage(static_cast<disk_usage::DiskUsage>(context_.disks.own()));
-  ping.set_extra_ctx(MarkOf(context_.disks.own_reluctance()));
+  ping.set_extra_ctx(static_cast<char>(context_.disks.own_reluctance()) +
+                     context_.health->ReportFor(to, context_.Now()));
   context_.output->Send(std::move(ping));
 }
 
@@ -214,6 +220,9 @@ void Hibernation::OnPing(const raft_serverpb::RaftMessage& ping, MonotonicTime n
   liveness_.OnPing(store, ping.extra_msg().index(), now);
   context_.disks.Heard(store.value, static_cast<DiskUsage>(ping.disk_usage()));
   context_.disks.HeardReluctance(store.value, ReluctanceOf(ping.extra_ctx()));
+  if (context_.index == 0 && !ping.extra_ctx().empty()) {
+    context_.health->OnReport(store, std::string_view(ping.extra_ctx()).substr(1), now);
+  }
 }
 
 void Hibernation::Tick(MonotonicTime now) {

@@ -38,6 +38,10 @@ class Hibernation {
   // Brings a sleeping leader's Peer::LastAlive up to date.
   void RefreshMembers(const Replica& replica) const;
 
+  // Whether the store's pings arrive.
+  bool IsLive(StoreId store) const { return liveness_.IsLive(store); }
+  bool has_queued_wakes() const { return !wake_queue_.empty(); }
+
   static bool IsPing(const raft_serverpb::RaftMessage& message) {
     return message.region_id() == 0 && message.has_extra_msg();
   }

@@ -1,7 +1,7 @@
 #include "server/raftstore/shard/leader_placement.h"
 
 #include <algorithm>
-#include <utility>
+#include <tuple>
 
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
@@ -20,8 +20,9 @@ void LeaderPlacement::UpdateReluctance(MonotonicTime now, PipelineHealth health)
     units = (*restarted_at_ + context_.config->return_time - now + kUnit) / kUnit;
     if (units <= 0) restarted_at_.reset();
   }
-  const auto returning = static_cast<Reluctance>(std::clamp<int64_t>(units, 0, kLeaving - 1));
+  const auto returning = static_cast<Reluctance>(std::clamp<int64_t>(units, 0, kSlow - 1));
   context_.disks.SetOwnReluctance(leaving_ || health != PipelineHealth::kRunning ? kLeaving
+                                  : context_.health->slow()                      ? kSlow
                                                                                  : returning);
 }
 
@@ -31,8 +32,11 @@ void LeaderPlacement::Tick(MonotonicTime now, PipelineHealth health) {
     // Its leaders can still send heartbeats, but can apply nothing.
     PROBE("store: gives up its leaders because a disk hangs");
     Evict(DiskUsage::kAlreadyFull);
+  } else if (context_.health->slow()) {
+    PROBE("store: gives up its leaders because it is slow");
+    if (evictions_.Due(now, context_.config->election_timeout() / 4)) Evict(DiskUsage::kNormal);
   } else if (context_.disks.own() != DiskUsage::kNormal &&
-             full_disk_checks_.Due(now, std::chrono::seconds(1))) {
+             evictions_.Due(now, std::chrono::seconds(1))) {
     Evict(DiskUsage::kNormal);  // A leader elsewhere can write as long as a quorum has room.
   }
 }
@@ -67,7 +71,8 @@ PeerId LeaderPlacement::Successor(const Replica& replica, DiskUsage fullest,
                                   MonotonicTime now) const {
   const Peer& peer = *replica.peer;
   PeerId best;
-  std::pair<int, uint64_t> best_rank;  // Its readiness; how much of the log it has.
+  std::tuple<bool, int, uint64_t>
+      best_rank;  // Whether it keeps up; its readiness; how much of the log it has.
   for (const raft::PeerStatus& other : peer.node().GetStatus().peers) {
     if (other.id == peer.id().value || other.learner || !peer.HeardOfLately(other.id)) continue;
     if (peer.asleep() && now - *peer.LastAlive(other.id) >= context_.config->election_timeout()) {
@@ -76,8 +81,9 @@ PeerId LeaderPlacement::Successor(const Replica& replica, DiskUsage fullest,
     const metapb::Peer* meta = FindPeerById(peer.region(), other.id);
     if (meta == nullptr || context_.disks.Of(meta->store_id()) > fullest) continue;
     const Reluctance reluctance = context_.disks.ReluctanceOf(meta->store_id());
-    if (reluctance == kLeaving) continue;
-    const std::pair rank(-reluctance, other.match);
+    // Two slow stores would pass the region back and forth.
+    if (reluctance >= std::max(kSlow, context_.disks.own_reluctance())) continue;
+    const std::tuple rank(!peer.Lags(other.id), -reluctance, other.match);
     if (best == PeerId() || rank > best_rank) {
       best = PeerId(other.id);
       best_rank = rank;

@@ -9,8 +9,8 @@
 
 namespace tikv::server {
 
-// A store gives up its leaders when it is about to stop, when its disk is full and when one
-// hangs.  It also says how reluctant it is to take leaders (DiskTable).
+// A store gives up its leaders when it is about to stop, when its disk is full or hangs, and when
+// it is slow (StoreHealth).  It also says how reluctant it is to take leaders (DiskTable).
 class LeaderPlacement {
  public:
   // Giving up many leaders is spread out, since each one wakes its region.
@@ -38,7 +38,7 @@ class LeaderPlacement {
   Hibernation& hibernation_;
   std::optional<MonotonicTime> restarted_at_;
   bool leaving_ = false;
-  Period full_disk_checks_;
+  Period evictions_;
 };
 
 }  // namespace tikv::server

@@ -125,6 +125,7 @@ bool Lifecycle::Destroy(Replica* replica) {
   }
   const RegionPtr region = peer.applier().shared_region();
   const PeerId id = peer.id();
+  context_.events.Write(log::Level::kInfo, peer.region_id(), id, "destroying the replica");
   engine::WriteBatch tombstone;
   AddTombstone(*region, peer.Self(), &tombstone);
   replicas_.Remove(replica);
@@ -140,6 +141,7 @@ void Lifecycle::DropMerged(Replica* source) {
   const RegionId region = source->peer->region_id();
   const bool begun = context_.regions->BeginDestroy(region);
   CHECK(begun) << "region " << region;
+  context_.events.Write(log::Level::kInfo, region, source->peer->id(), "merged into its neighbour");
   replicas_.Remove(source);
   RemoveLog(region, nullptr);
 }

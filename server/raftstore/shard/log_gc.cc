@@ -107,13 +107,42 @@ void LogGc::Want(const Peer& peer, uint64_t index, uint64_t term) {
   if (wanted.peer != peer.id() || wanted.index < index) wanted = {peer.id(), index, term};
 }
 
-// The log of a store has a size.  What is that old every replica that keeps up has long received;
-// one that does not takes a snapshot.
+// The older entries are, the less is kept of them: first what a member may lack, then only so much
+// of that as is cheap for the log to copy forward, and at twice the limit nothing.
 void LogGc::EnforceSizeLimit() {
-  for (const auto& [region, last] : context_.log().OlderThan(context_.config->max_log_bytes)) {
+  constexpr uint64_t kUsualBytes = uint64_t{2} << 30;  // A restart replays the whole log.
+  const RaftStoreConfig& config = *context_.config;
+  const raftlog::LogStats stats = context_.log().Stats();
+  uint64_t limit = config.max_log_bytes;
+  if (context_.disks.own() != DiskUsage::kNormal) limit /= 4;
+  if (stats.entries > config.max_log_entries) limit = std::min(limit, stats.disk_bytes / 8 * 7);
+  const uint64_t little = std::min({config.region_split_bytes / 64, limit / 64, uint64_t{4} << 20});
+  if (limit > kUsualBytes) CutOlderThan(kUsualBytes, UINT64_MAX);
+  CutOlderThan(limit, little);
+  CutOlderThan(2 * limit, 0);
+}
+
+// A follower does not know how far the others are, but may come to lead one that is away.
+uint64_t LogGc::ReplicatedIndex(const Peer& peer) const {
+  uint64_t index = peer.apply_state().applied;
+  for (const metapb::Peer& member : peer.region().peers()) {
+    if (member.id() == peer.id().value) continue;
+    if (peer.IsLeader() || !hibernation_.IsLive(StoreId(member.store_id()))) {
+      index = std::min(index, peer.node().Match(member.id()));
+    }
+  }
+  return index;
+}
+
+void LogGc::CutOlderThan(uint64_t log_bytes, uint64_t kept_bytes) {
+  for (const auto& [region, last] : context_.log().OlderThan(log_bytes)) {
     const Replica* replica = replicas_.Find(RegionId(region));
     if (replica == nullptr || replica->peer->installing()) continue;
-    const uint64_t index = std::min(last, replica->peer->apply_state().applied);
+    uint64_t unneeded = ReplicatedIndex(*replica->peer);
+    if (unneeded < last && kept_bytes != UINT64_MAX) {
+      unneeded = std::max(unneeded, context_.log().IndexBeforeLast(region, kept_bytes));
+    }
+    const uint64_t index = std::min({last, unneeded, replica->peer->apply_state().applied});
     const auto term = context_.log().Term(region, index);
     if (!term.ok() || index <= context_.log().TruncatedIndex(region)) continue;
     PROBE("store: a log that has grown too large is cut");

@@ -34,6 +34,9 @@ class LogGc {
   uint64_t HeldBytes(Replica* replica, uint64_t replicated) const;
   void Want(const Peer& peer, uint64_t index, uint64_t term);
   void EnforceSizeLimit();
+  uint64_t ReplicatedIndex(const Peer& peer) const;
+  // Spares those of a region's last `kept_bytes` that a member may lack.
+  void CutOlderThan(uint64_t log_bytes, uint64_t kept_bytes);
   void Truncate(const std::map<RegionId, Truncation>& truncations);
 
   ShardContext& context_;

@@ -289,7 +289,7 @@ void Merger::OnRemovalRequest(Replica* replica, const raft_serverpb::RaftMessage
   request.set_cmd_type(AdminCmdType::ChangePeer);
   request.mutable_change_peer()->set_change_type(eraftpb::RemoveNode);
   *request.mutable_change_peer()->mutable_peer() = member;
-  peer.ProposePeers(request, [](const WriteResult&) {});
+  peer.ProposePeersWhenSafe(request, context_.Now());
 }
 
 void Merger::Announce(const Peer& peer, const MergePtr& merge, MergeStatus status) {

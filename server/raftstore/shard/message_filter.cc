@@ -50,6 +50,7 @@ Replica* MessageFilter::Route(const raft_serverpb::RaftMessage& message) {
     if (!MayCreate(message)) return Refuse();
     replica = lifecycle_.CreateUninitialized(region, PeerId(message.to_peer().id()));
     if (replica == nullptr) return Refuse();
+    replica->start.learner = message.to_peer().role() == metapb::PeerRole::Learner;
     replica->doubt.member_at = message.region_epoch().conf_ver();
   }
   const bool no_data = !replica->peer->initialized();
@@ -147,6 +148,12 @@ bool MessageFilter::MayCreate(const raft_serverpb::RaftMessage& message) {
   if (!message.end_key().empty() && message.start_key() >= message.end_key()) return false;
   if (context_.regions->Overlaps(message.start_key(), message.end_key(), region)) {
     KeepIfEarly(message);  // Most likely for the child of a split that is still on its way here.
+    // Or the replica in the way is stale.  A heartbeat shows that the region has a leader already.
+    if (!IsVote(message.message())) {
+      const auto in_the_way =
+          context_.regions->Intersecting(message.start_key(), message.end_key());
+      if (!in_the_way.empty()) context_.output->Doubt(in_the_way.front());
+    }
     return false;
   }
   return !has_log;

@@ -1,9 +1,21 @@
 #include "server/raftstore/shard/pd_heartbeats.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace tikv::server {
+namespace {
+
+uint64_t LaggingMembers(const Peer& leader) {
+  uint64_t bits = 0;
+  for (const metapb::Peer& member : leader.region().peers()) {
+    bits = std::rotl(bits, 1) | (leader.Lags(member.id()) ? 1 : 0);
+  }
+  return bits;
+}
+
+}  // namespace
 
 void PdHeartbeats::Request(Replica* replica) {
   replica->peer->RequestHeartbeat();
@@ -11,12 +23,13 @@ void PdHeartbeats::Request(Replica* replica) {
 }
 
 void PdHeartbeats::RequestIfDue(Replica* replica, MonotonicTime now) {
-  // PD waits for new members to catch up: say soon when they have.
-  constexpr Duration kPendingInterval = std::chrono::milliseconds(500);
-  const Duration interval = replica->reported.pending_peers && !replica->peer->asleep()
+  if (!replica->peer->IsLeader()) return;
+  if (LaggingMembers(*replica->peer) != replica->reported.pending_peers) return Request(replica);
+  constexpr Duration kPendingInterval = std::chrono::seconds(2);  // PD answers with its orders.
+  const Duration interval = replica->reported.pending_peers != 0 && !replica->peer->asleep()
                                 ? kPendingInterval
                                 : Duration(context_.config->region_heartbeat_interval);
-  if (now - replica->reported.at < interval || !replica->peer->IsLeader()) return;
+  if (now - replica->reported.at < interval) return;
   if (!replica->peer->asleep() || !IsSettled(*replica)) Request(replica);
 }
 
@@ -64,7 +77,7 @@ void PdHeartbeats::SendIfRequested(Replica* replica, MonotonicTime now) {
     heartbeat.mutable_interval()->set_end_timestamp(std::max<uint64_t>(1, elapsed));
   }
   reported.at = now;
-  reported.pending_peers = heartbeat.pending_peers_size() > 0;
+  reported.pending_peers = LaggingMembers(peer);
   context_.output->ReportRegion(std::move(heartbeat));
 }
 
@@ -77,11 +90,7 @@ void PdHeartbeats::AddMembers(Peer* peer, MonotonicTime now,
     if (status.last_index >= other.match) {
       context_.metrics->log_lag.Observe(static_cast<double>(status.last_index - other.match));
     }
-    // It cannot follow from the log alone: a snapshot is missing or on its way.
-    if (other.match < peer->apply_state().truncated_index ||
-        other.state == raft::ReplicationState::kSnapshot || other.match == 0) {
-      *heartbeat->add_pending_peers() = *meta;
-    }
+    if (peer->Lags(other.id)) *heartbeat->add_pending_peers() = *meta;
     if (!peer->LastAlive(other.id).has_value()) peer->NoteAlive(other.id, now);
     const Duration silence = now - *peer->LastAlive(other.id);
     if (silence >= context_.config->max_peer_down && (peer->asleep() || !other.recent_active)) {

@@ -19,20 +19,31 @@ constexpr Duration kLongestStall = std::chrono::seconds(30);
 
 }  // namespace
 
-Backlog::Ticket Backlog::Add(size_t bytes) {
-  items_.emplace_hint(items_.end(), next_, Item{bytes, ticks_});
+Backlog::Ticket Backlog::Add(size_t bytes, MonotonicTime now) {
+  items_.emplace_hint(items_.end(), next_, Item{bytes, ticks_, now});
   bytes_ += bytes;
   return next_++;
 }
 
-void Backlog::Remove(Ticket ticket) {
+void Backlog::Remove(Ticket ticket, MonotonicTime now) {
   const auto it = items_.find(ticket);
   CHECK(it != items_.end());
   bytes_ -= it->second.bytes;
+  longest_ = std::max(longest_.value_or(Duration(0)), now - it->second.added);
   items_.erase(it);
 }
 
-PipelineHealth ReadyLoop::Tick() {
+std::optional<Duration> Backlog::TakeDelay(MonotonicTime now) {
+  const std::optional<Duration> finished = std::exchange(longest_, std::nullopt);
+  if (items_.empty()) return finished;
+  return std::max(finished.value_or(Duration(0)), now - items_.begin()->second.added);
+}
+
+PipelineHealth ReadyLoop::Tick(MonotonicTime now) {
+  if (const auto delay = log_backlog_.TakeDelay(now))
+    context_.health->Observe(Dependency::kLog, *delay);
+  if (const auto delay = apply_backlog_.TakeDelay(now))
+    context_.health->Observe(Dependency::kEngine, *delay);
   log_backlog_.Tick();
   apply_backlog_.Tick();
   const RaftStoreConfig& config = *context_.config;
@@ -56,7 +67,7 @@ void ReadyLoop::Round(MonotonicTime now) {
   }
   const MonotonicTime gathered = context_.Now();
   SubmitApply(gathered);
-  SubmitLog();
+  SubmitLog(gathered);
   context_.output->FlushMessages();  // A leader's appends travel while it writes its own copy.
   const double seconds = std::chrono::duration<double>(gathered - now).count();
   metrics.process_ready.Observe(seconds);
@@ -119,17 +130,17 @@ void ReadyLoop::ProvideSnapshot(const Replica& replica) {
   peer.storage().ProvideSnapshot(std::move(out));
 }
 
-void ReadyLoop::SubmitLog() {
+void ReadyLoop::SubmitLog(MonotonicTime now) {
   if (unpersisted_.empty()) {
     CHECK(log_batch_.empty() && !must_sync_);
     return;
   }
   const Backlog::Ticket ticket =
-      log_backlog_.Add(log_batch_.byte_size() + unpersisted_.size() * kReadyOverhead);
+      log_backlog_.Add(log_batch_.byte_size() + unpersisted_.size() * kReadyOverhead, now);
   context_.log_writer->Append(
       std::exchange(log_batch_, {}), std::exchange(must_sync_, false), context_.strand,
       [this, ticket, readies = std::exchange(unpersisted_, {})](LogWritten written) mutable {
-        log_backlog_.Remove(ticket);
+        log_backlog_.Remove(ticket, written.end);
         OnLogWritten(std::move(readies), std::move(written));
       });
 }
@@ -150,9 +161,10 @@ void ReadyLoop::OnLogWritten(std::vector<Unpersisted> readies, LogWritten writte
 
 void ReadyLoop::SubmitApply(MonotonicTime now) {
   if (tasks_.empty()) return;
-  const Backlog::Ticket ticket = apply_backlog_.Add(std::exchange(task_bytes_, 0));
+  const Backlog::Ticket ticket = apply_backlog_.Add(std::exchange(task_bytes_, 0), now);
   const auto done = [this, ticket, now](std::vector<ApplyTask> tasks) {
-    apply_backlog_.Remove(ticket);
+    const MonotonicTime applied = context_.Now();
+    apply_backlog_.Remove(ticket, applied);
     // These go first, or busy regions would keep the budget to themselves.
     for (const RegionId region : std::exchange(waiting_for_budget_, {})) {
       Replica* replica = replicas_.Find(region);
@@ -160,7 +172,6 @@ void ReadyLoop::SubmitApply(MonotonicTime now) {
       replica->waits_for_apply_budget = false;
       replicas_.MarkDirty(replica);
     }
-    const MonotonicTime applied = context_.Now();
     const WakeLater together;  // One wake-up for all answers to a thread.
     for (ApplyTask& task : tasks) OnApplied(&task, now, applied);
   };

@@ -15,8 +15,10 @@ class Backlog {
  public:
   using Ticket = uint64_t;
 
-  Ticket Add(size_t bytes);
-  void Remove(Ticket ticket);
+  Ticket Add(size_t bytes, MonotonicTime now);
+  void Remove(Ticket ticket, MonotonicTime now);
+  // The longest wait since the last call, finished or not; nullopt if there was no work.
+  std::optional<Duration> TakeDelay(MonotonicTime now);
   void Tick() { ++ticks_; }
 
   size_t bytes() const { return bytes_; }
@@ -28,8 +30,10 @@ class Backlog {
   struct Item {
     size_t bytes;
     int64_t tick;
+    MonotonicTime added;
   };
   std::map<Ticket, Item> items_;
+  std::optional<Duration> longest_;
   Ticket next_ = 0;
   size_t bytes_ = 0;
   int64_t ticks_ = 0;
@@ -61,7 +65,7 @@ class ReadyLoop {
 
   void Round(MonotonicTime now);
   // Returns how the log writer and the apply workers are doing.
-  PipelineHealth Tick();
+  PipelineHealth Tick(MonotonicTime now);
   void Send(Peer* peer, std::vector<eraftpb::Message> messages);
 
   // Whether the peer has a Ready that a round would take.
@@ -80,7 +84,7 @@ class ReadyLoop {
   void Process(Replica* replica, MonotonicTime now);
   void TakeReady(Replica* replica, MonotonicTime now);
   void ProvideSnapshot(const Replica& replica);
-  void SubmitLog();
+  void SubmitLog(MonotonicTime now);
   void OnLogWritten(std::vector<Unpersisted> readies, LogWritten written);
   void SubmitApply(MonotonicTime now);
   void OnApplied(ApplyTask* task, MonotonicTime committed, MonotonicTime applied);

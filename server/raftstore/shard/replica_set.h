@@ -38,7 +38,7 @@ class Replica {
     uint64_t written_keys = 0;
     uint64_t read_bytes = 0;
     uint64_t read_keys = 0;
-    bool pending_peers = false;
+    uint64_t pending_peers = 0;  // One bit for each member that lagged.
   } reported;
 
   struct Rest {           // Hibernation
@@ -63,6 +63,12 @@ class Replica {
     bool keeps_up = false;  // The last such wait was short.
     replication_modepb::RegionReplicationState reported = replication_modepb::UNKNOWN;
   } site_lag;
+
+  struct Start {  // Readiness
+    int leaderless_ticks = 0;
+    bool caught_up = false;
+    bool learner = false;  // By the message that created it.
+  } start;
 
   // LogGc, on a leader: applied indexes, each with the bytes that were written by then.
   std::vector<std::pair<uint64_t, uint64_t>> log_sizes;

@@ -8,6 +8,7 @@
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "server/codec/keys.h"
+#include "server/raftstore/shard/leader_view.h"
 
 namespace tikv::server {
 namespace {
@@ -29,19 +30,6 @@ raft_cmdpb::AdminRequest ChangePeersRequest(const pdpb::RegionHeartbeatResponse&
     add(order.change_peer(), request.mutable_change_peer());
   }
   return request;
-}
-
-// A sleeping replica that missed its leader's last appends would not notice its removal for hours.
-// So every replica that applies the change says so too.
-void TellRemoved(const Peer& peer, const metapb::Region& before, ShardOutput* output) {
-  for (const metapb::Peer& member : before.peers()) {
-    if (member.id() == peer.id().value || FindPeerById(peer.region(), member.id()) != nullptr) {
-      continue;
-    }
-    raft_serverpb::RaftMessage notice = peer.Envelope(member);
-    notice.set_is_tombstone(true);
-    output->Send(std::move(notice));
-  }
 }
 
 // With follower reads, client-java sends batch gets and scans to the leader's store, but names a
@@ -87,6 +75,17 @@ absl::Status Shard::Load(const Applier& state, MonotonicTime now) {
     replicas_.Add(std::move(peer));
   }
   return absl::OkStatus();
+}
+
+void Shard::OnRestart(MonotonicTime now, Duration last_vote_delay) {
+  const Duration delay = context_.config->vote_delay();
+  if (last_vote_delay > delay) context_.peer.timers_start = now + (last_vote_delay - delay);
+  placement_.OnRestart(now);
+  readiness_.OnRestart();
+}
+
+void Shard::Doubt(RegionId region) {
+  if (Replica* replica = replicas_.Find(region)) stale_.Doubt(replica);
 }
 
 Peer* Shard::FindPeer(RegionId region) const {
@@ -181,6 +180,7 @@ void Shard::OnMessage(raft_serverpb::RaftMessage message, std::shared_ptr<Snapsh
         HearFromMember(*replica->peer, message)) {
       hibernation_.OnExtraMessage(replica, message, now);
       delegation_.OnExtraMessage(replica, message);
+      replica_check_.OnExtraMessage(*replica->peer, message);
       merger_.OnExtraMessage(replica, message);
     }
     return;
@@ -258,7 +258,7 @@ void Shard::OnPdOrder(const pdpb::RegionHeartbeatResponse& order) {
   if (!peer.IsLeader()) return;
   if (order.has_change_peer() || order.has_change_peer_v2()) {
     if (order.region_epoch().conf_ver() != peer.region().region_epoch().conf_ver()) return;
-    peer.ProposePeers(ChangePeersRequest(order), [](const WriteResult&) {});
+    peer.ProposePeersWhenSafe(ChangePeersRequest(order), context_.Now());
   } else if (order.has_transfer_leader()) {
     placement_.TransferByOrder(replica, order.transfer_leader());
   } else if (order.has_merge()) {
@@ -286,15 +286,19 @@ void Shard::OnDataShrunk(std::string_view begin, std::string_view end) {
 }
 
 void Shard::Tick(MonotonicTime now) {
-  health_ = context_.output->ShareHealth(loop_.Tick());
+  health_ = context_.output->ShareHealth(loop_.Tick(now));
+  context_.health->Tick(now);
+  context_.events.Tick();
   hibernation_.Tick(now);
   dr_.Tick(now);
   delegation_.Tick();
   splitter_.Tick();
   merger_.Tick();
+  replica_check_.Tick(now);
   stale_.Tick(now);
   replicas_.ForEachAwake([&](Replica* replica) { TickAwake(replica, now); });
   placement_.Tick(now, health_);
+  readiness_.Tick(!hibernation_.has_queued_wakes());
   heartbeats_.Tick();
   TickRecent(now);
   context_.metrics->ObserveSince(now, &context_.metrics->process_tick);
@@ -336,6 +340,7 @@ void Shard::TickRecent(MonotonicTime now) {
 
 void Shard::Round(MonotonicTime now) {
   loop_.Round(now);
+  catch_up_.Advance();
   installer_.DropUnused();
 }
 
@@ -355,7 +360,7 @@ void Shard::OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task)
     context_.metrics->CountAdmin("conf_change", "success");
     context_.regions->Replace(before, {peer.applier().shared_region()});
     context_.observer->OnRegion(peer.id(), peer.region());
-    TellRemoved(peer, *before, context_.output);
+    stale_.TellRemoved(peer, *before);
   } else if (std::holds_alternative<LogCompacted>(task->effect)) {
     context_.metrics->CountAdmin("compact", "success");
     log_gc_.OnCompacted(peer);
@@ -364,6 +369,8 @@ void Shard::OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task)
         peer.region().is_in_flashback() ? "prepare_flashback" : "finish_flashback", "success");
     context_.regions->Replace(before, {peer.applier().shared_region()});
     replica->peer->RequestHeartbeat();
+  } else if (const auto* check = std::get_if<ChecksumRequested>(&task->effect)) {
+    replica_check_.OnApplied(peer, *check);
   } else {
     OnMergeEffect(replica, before, task->effect);
   }
@@ -394,6 +401,7 @@ void Shard::OnRemoved(Replica* replica) {
 }
 
 void Shard::OnProcessed(Replica* replica, MonotonicTime now) {
+  catch_up_.Collect(replica);
   delegation_.Advance(replica);
   merger_.Advance(replica);
   heartbeats_.SendIfRequested(replica, now);
@@ -421,6 +429,14 @@ void Shard::CollectPositions(std::vector<ReplicaPosition>* positions) {
                           .applied = peer->apply_state().applied,
                           .leads = peer->IsEstablishedLeader() && !frozen});
   }
+}
+
+void Shard::CollectLeaderViews(std::vector<replicapb::LeaderView>* views) {
+  replicas_.ForEach([&](const Replica* replica) {
+    if (!replica->peer->IsEstablishedLeader()) return;
+    hibernation_.RefreshMembers(*replica);
+    views->push_back(LeaderViewOf(*replica->peer, context_));
+  });
 }
 
 absl::StatusOr<RegionDetails> Shard::Describe(RegionId region) const {

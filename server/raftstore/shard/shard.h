@@ -8,6 +8,7 @@
 
 #include "proto/pdpb.pb.h"
 #include "server/port/region_admin.h"
+#include "server/raftstore/shard/catch_up.h"
 #include "server/raftstore/shard/context.h"
 #include "server/raftstore/shard/dr_replication.h"
 #include "server/raftstore/shard/follower_reads.h"
@@ -18,7 +19,9 @@
 #include "server/raftstore/shard/merger.h"
 #include "server/raftstore/shard/message_filter.h"
 #include "server/raftstore/shard/pd_heartbeats.h"
+#include "server/raftstore/shard/readiness.h"
 #include "server/raftstore/shard/ready_loop.h"
+#include "server/raftstore/shard/replica_check.h"
 #include "server/raftstore/shard/replica_set.h"
 #include "server/raftstore/shard/snapshot_delegation.h"
 #include "server/raftstore/shard/snapshot_installer.h"
@@ -38,8 +41,8 @@ class Shard : private ReadyLoop::Listener {
 
   // Adds a replica that recovery found.  Before any other call.
   absl::Status Load(const Applier& state, MonotonicTime now);
-  // The store had replicas before this process started.
-  void OnRestart(MonotonicTime now) { placement_.OnRestart(now); }
+  // The store had replicas before this process started, with this RaftStoreConfig::vote_delay.
+  void OnRestart(MonotonicTime now, Duration last_vote_delay);
 
   // ---- requests ----
   void Write(const RequestHeader& header, WriteCommand command, Callback<WriteResult> done);
@@ -47,6 +50,7 @@ class Shard : private ReadyLoop::Listener {
   void SplitRegion(const RequestHeader& header, std::vector<std::string> keys,
                    Callback<SplitResult> done);
   void SetFlashback(const RequestHeader& header, bool frozen, Callback<WriteResult> done);
+  ReplicaCheck& replica_check() { return replica_check_; }
 
   // ---- other stores ----
   // A message for one of its regions, or a ping.  `files` comes with a MsgSnapshot.
@@ -65,12 +69,16 @@ class Shard : private ReadyLoop::Listener {
   void AllowHibernation() { hibernation_.Allow(); }
   // Likewise for those of snapshot delegation.
   void AllowSnapshotDelegation() { delegation_.Allow(); }
+  // Every release that may open this store recovers from an engine that is ahead of the log.
+  void AllowApplyUnpersisted() { context_.peer.apply_unpersisted = true; }
   void SetCommitRule(CommitRule rule);
   UnsafeRecovery& unsafe_recovery() { return unsafe_recovery_; }
 
   // ---- this store ----
   void AdoptChild(SplitChild child) { lifecycle_.AdoptChild(std::move(child)); }
   void OnMergeNotice(const MergeNotice& notice) { merger_.OnNotice(notice); }
+  // Has PD asked whether the replica is stale.
+  void Doubt(RegionId region);
   // Leaders move away from a disk that is not normal.
   void SetDiskUsage(DiskUsage usage) { context_.disks.SetOwn(usage); }
   // Compactions may have removed data between these data keys.
@@ -88,6 +96,9 @@ class Shard : private ReadyLoop::Listener {
   absl::StatusOr<RegionDetails> Describe(RegionId region) const;
   // Adds its part of RegionFeed::CollectPositions.
   void CollectPositions(std::vector<ReplicaPosition>* positions);
+  // Adds the regions that it leads.
+  void CollectLeaderViews(std::vector<replicapb::LeaderView>* views);
+  bool caught_up() const { return readiness_.ready(); }
   Peer* FindPeer(RegionId region) const;
   size_t region_count() const { return replicas_.size(); }
   size_t leader_count() const { return replicas_.leaders(); }
@@ -126,6 +137,9 @@ class Shard : private ReadyLoop::Listener {
   SplitChecker split_checker_{&context_, &replicas_, &splitter_};
   Merger merger_{&context_, &replicas_, &hibernation_, &lifecycle_, &stale_};
   LogGc log_gc_{&context_, &replicas_, &hibernation_};
+  CatchUp catch_up_{&context_, &replicas_};
+  Readiness readiness_{&context_, &replicas_};
+  ReplicaCheck replica_check_{&context_, &replicas_, &hibernation_};
   DrReplication dr_{&context_, &replicas_};
   PdHeartbeats heartbeats_{&context_, &replicas_, &hibernation_, &dr_};
   LeaderPlacement placement_{&context_, &replicas_, &hibernation_};

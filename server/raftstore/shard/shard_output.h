@@ -12,6 +12,7 @@
 #include "proto/metapb.pb.h"
 #include "proto/pdpb.pb.h"
 #include "proto/raft_serverpb.pb.h"
+#include "proto/replicapb.pb.h"
 #include "server/raftstore/apply/applier.h"
 #include "server/raftstore/shard/merge_progress.h"
 #include "server/raftstore/snapshot/snapshot_files.h"
@@ -52,6 +53,13 @@ struct SplitCheckResult {
   std::vector<std::string> split_keys;  // User keys, inside the region; empty: leave it whole.
 };
 
+// Read all of a replica's data.
+struct ChecksumTask {
+  RegionPtr region;
+  std::shared_ptr<const engine::Snapshot> data;
+  uint64_t expiry_horizon = 0;  // See ChecksumRequested.
+};
+
 // A region that a split has written to the engine, on its way to the shard that will run it.
 struct SplitChild {
   RegionPtr region;
@@ -86,6 +94,8 @@ class ShardOutput {
   virtual void HandOver(SplitChild child) = 0;
   // Calls Shard::OnMergeNotice likewise.
   virtual void Notify(MergeNotice notice) = 0;
+  // Calls Shard::Doubt likewise, unless that shard is overloaded.
+  virtual void Doubt(RegionId region) = 0;
   // False while a shard of this store is stuck.
   virtual bool AllShardsRun() = 0;
   // Tells the other shards what this one sees, and returns the worst that any has seen.
@@ -95,6 +105,7 @@ class ShardOutput {
   // Deletes user data in [start, end), of which no region is left.
   virtual void DeleteData(std::string start, std::string end, Task done) = 0;
   virtual void CheckSplit(SplitCheckTask task, Callback<SplitCheckResult> done) = 0;
+  virtual void Checksum(ChecksumTask task, Callback<replicapb::ReplicaChecksum> done) = 0;
   // Makes the engine durable.
   virtual void SyncEngine(Task done) = 0;
 

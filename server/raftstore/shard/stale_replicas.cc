@@ -20,7 +20,37 @@ void StaleReplicaCheck::Doubt(Replica* replica) {
   hibernation_.Wake(replica);
 }
 
+// A sleeping replica that missed its leader's last appends would not notice its removal for hours.
+// So every replica that applies the change says so, and the leader repeats it against message loss.
+// A longer outage stops the pings, which wakes the replica.
+void StaleReplicaCheck::TellRemoved(const Peer& peer, const metapb::Region& before) {
+  constexpr Duration kFirstPause = std::chrono::milliseconds(250);
+  for (const metapb::Peer& member : before.peers()) {
+    if (member.id() == peer.id().value || FindPeerById(peer.region(), member.id()) != nullptr) {
+      continue;
+    }
+    raft_serverpb::RaftMessage notice = peer.Envelope(member);
+    notice.set_is_tombstone(true);
+    if (peer.IsLeader())
+      notices_.emplace(context_.Now() + kFirstPause, Notice{notice, kFirstPause});
+    context_.output->Send(std::move(notice));
+  }
+}
+
+void StaleReplicaCheck::RepeatNotices(MonotonicTime now) {
+  constexpr Duration kLastPause = std::chrono::seconds(32);
+  while (!notices_.empty() && notices_.begin()->first <= now) {
+    auto due = notices_.extract(notices_.begin());
+    Notice& notice = due.mapped();
+    context_.output->Send(notice.message);
+    notice.pause *= 2;
+    due.key() = now + notice.pause;
+    if (notice.pause <= kLastPause) notices_.insert(std::move(due));
+  }
+}
+
 void StaleReplicaCheck::Tick(MonotonicTime now) {
+  RepeatNotices(now);
   const Duration patience = context_.config->leader_missing_check;
   if (!leaderless_check_.Due(now, patience)) return;
   size_t leaderless = 0;

@@ -1,6 +1,7 @@
 // StaleReplicaCheck: finds replicas that never heard of their removal, or of their region's merge.
 #pragma once
 
+#include <map>
 #include <vector>
 
 #include "server/raftstore/shard/context.h"
@@ -22,6 +23,8 @@ class StaleReplicaCheck {
 
   // PD will be asked about the replica soon.
   void Doubt(Replica* replica);
+  // The peer has applied a membership change: tells those whom it removed.
+  void TellRemoved(const Peer& peer, const metapb::Region& before);
   // Raises doubts about replicas that have been without a leader for long.
   void Tick(MonotonicTime now);
   // After the tick of a replica that is awake.
@@ -33,6 +36,11 @@ class StaleReplicaCheck {
     RegionPtr region;                  // The replica's when the walk began.
     std::vector<metapb::Region> left;  // Ranges not seen yet, each with the version to exceed.
   };
+  struct Notice {
+    raft_serverpb::RaftMessage message;
+    Duration pause;  // Since it was last sent.
+  };
+  void RepeatNotices(MonotonicTime now);
   void CheckMergedAway(const Replica& replica);
   void AskNextRange(RangeCheck check);
   void OnRangeAnswer(RangeCheck check, const absl::StatusOr<metapb::Region>& owner);
@@ -43,6 +51,7 @@ class StaleReplicaCheck {
   ReplicaSet& replicas_;
   Hibernation& hibernation_;
   Lifecycle& lifecycle_;
+  std::multimap<MonotonicTime, Notice> notices_;  // By when they are due.
   Period leaderless_check_;
   size_t leaderless_ = 0;  // At the last check.
   size_t questions_ = 0;   // Not answered yet.

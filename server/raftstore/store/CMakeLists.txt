@@ -10,8 +10,8 @@ tikv_library(NAME server_raftstore
   PCH proto)
 
 tikv_test(NAME server_raftstore_store_test
-  SOURCES delegation_test.cc dr_replication_test.cc hibernation_test.cc log_gc_test.cc membership_test.cc merge_test.cc observer_test.cc pipeline_test.cc recovery_test.cc
-    replication_test.cc sizes_test.cc split_check_test.cc split_test.cc strangers_test.cc
+  SOURCES delegation_test.cc dr_replication_test.cc hibernation_test.cc lease_test.cc log_gc_test.cc membership_test.cc merge_test.cc observer_test.cc pipeline_test.cc recovery_test.cc
+    replica_check_test.cc replication_test.cc return_test.cc sizes_test.cc split_check_test.cc split_test.cc strangers_test.cc
   DEPS server_raftstore_store server_raftstore_testing
   PCH proto)
 

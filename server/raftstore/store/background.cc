@@ -1,6 +1,10 @@
 #include "server/raftstore/store/background.h"
 
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
 #include <map>
+#include <utility>
 
 #include "lib/base/status.h"
 #include "lib/engine/engine.h"
@@ -38,6 +42,37 @@ absl::Status InstallSnapshot(engine::KvEngine* engine, const InstallTask& task,
   Applier::SaveLiveRegion(task.region, task.merge.get(), &batch);
   Applier::SaveApplyState(task.region.id(), task.state, &batch);
   return engine->Write(&batch, {.sync = true});
+}
+
+replicapb::ReplicaChecksum ComputeChecksum(const ChecksumTask& task,
+                                           const engine::CompactionFilterFactory* expiry,
+                                           Clock* clock) {
+  replicapb::ReplicaChecksum result;
+  uint64_t hash = 0;
+  const auto add = [&hash](std::string_view bytes) {
+    hash = XXH3_64bits_withSeed(bytes.data(), bytes.size(), hash);
+  };
+  for (const engine::Cf cf : engine::kDataCfs) {
+    add(engine::CfName(cf));
+    const auto it = task.data->NewIterator(cf, {.lower = DataKey(task.region->start_key()),
+                                                .upper = DataEndKey(task.region->end_key()),
+                                                .fill_cache = false});
+    for (it->SeekToFirst(); it->Valid(); it->Next()) {
+      const uint64_t expires_at = expiry == nullptr ? 0 : expiry->ExpiresAt(it->key(), it->value());
+      if (expires_at != 0 && expires_at <= task.expiry_horizon) continue;
+      add(it->key());
+      add(it->value());
+      result.set_keys(result.keys() + 1);
+    }
+    if (absl::IsDataLoss(it->status())) result.set_verdict(replicapb::ReplicaChecksum::UNREADABLE);
+    if (!it->status().ok()) return result;
+  }
+  // By now compactions may have dropped values that the other replicas have counted.
+  if (expiry != nullptr && std::cmp_greater(clock->Wall().seconds(), task.expiry_horizon))
+    return result;
+  result.set_checksum(hash);
+  result.set_verdict(replicapb::ReplicaChecksum::EQUAL);
+  return result;
 }
 
 }  // namespace tikv::server

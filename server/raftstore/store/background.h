@@ -5,11 +5,13 @@
 
 #include <string>
 
+#include "lib/env/clock.h"
 #include "server/raftstore/shard/shard_output.h"
 
 namespace tikv::engine {
+class CompactionFilterFactory;
 class KvEngine;
-}
+}  // namespace tikv::engine
 
 namespace tikv::server {
 
@@ -24,5 +26,11 @@ absl::Status InstallSnapshot(engine::KvEngine* engine, const InstallTask& task,
 // User keys; "" = no bound.
 absl::Status DeleteUserData(engine::KvEngine* engine, const std::string& start,
                             const std::string& end, StoreMetrics* metrics = nullptr);
+
+// Reading also verifies the checksums of the table files' blocks.  The verdict is EQUAL if all was
+// read.  `expiry` is null where values do not expire.
+replicapb::ReplicaChecksum ComputeChecksum(const ChecksumTask& task,
+                                           const engine::CompactionFilterFactory* expiry,
+                                           Clock* clock);
 
 }  // namespace tikv::server

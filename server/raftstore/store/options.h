@@ -35,9 +35,17 @@ struct RaftStoreOptions {
   std::vector<Executor*> shards;
   Executor* log_writer = nullptr;
   std::vector<Executor*> apply_workers;
-  Executor* snapshot_thread = nullptr;  // Reads and writes whole regions.
-  Executor* install_thread = nullptr;   // Ingests them, which holds up writes.  May be the same.
-  TaskRunner* background = nullptr;     // May block: deletions, split checks, engine syncs.
+  std::vector<Executor*> snapshot_threads;  // Read and write whole regions.
+  Executor* install_thread = nullptr;  // Ingests them, which holds up writes.  May be one of those.
+  TaskRunner* background = nullptr;    // May block: deletions, split checks, engine syncs.
+  TaskRunner* log_reader = nullptr;    // Reads old entries for followers.
+  TaskRunner* checksums = nullptr;     // Reads whole regions to compare them.
+  const engine::CompactionFilterFactory* expiry = nullptr;  // Null where values do not expire.
+  std::function<bool()> reaches_pd = [] { return true; };   // Called on a shard.
+  // Hears, on a shard, that RaftStore::IsSlow has changed.
+  std::function<void()> on_slowness_change = [] {};
+  // The vote delay of the last process, in case that was too old to record it; 0: unknown.
+  std::chrono::milliseconds last_vote_delay{0};
   uint64_t seed = 0;
   metrics::Registry* metrics = nullptr;  // Null: figures are kept for nobody.
   ReplicaObserver* observer = nullptr;   // Null: nobody looks.

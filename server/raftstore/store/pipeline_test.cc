@@ -57,6 +57,31 @@ TEST_F(PipelineTest, FollowersApplyNothingBeforeTheirLeader) {
   EXPECT_EQ(c_.Stored(follower_, "a"), "2");
 }
 
+TEST_F(PipelineTest, AWriteNeedsNoLogOfTheLeaderAndSurvivesItsCrash) {
+  c_.at(leader_).store().AllowApplyUnpersisted();
+  c_.at(leader_).hold_log = true;
+  EXPECT_EQ(c_.Put("a", "2"), "");
+  const uint64_t applied = PeerOn(leader_).apply_state().applied;
+  ASSERT_LT(c_.at(leader_).log().LastIndex(1), applied);
+  EXPECT_EQ(c_.Change(eraftpb::RemoveNode, follower_), "refused") << "this waits for the log";
+  c_.at(leader_).Stop();
+  c_.at(leader_).hold_log = false;
+  c_.at(leader_).Start();
+  EXPECT_EQ(PeerOn(leader_).node().last_index(), applied);
+  c_.Tick(100);
+  EXPECT_EQ(c_.Put("b", "1"), "");
+  EXPECT_TRUE(c_.Until([&] { return c_.Stored(leader_, "b") == "1"; }));
+  EXPECT_EQ(c_.Stored(leader_, "a"), "2");
+}
+
+TEST_F(PipelineTest, AStalledEngineGivesUpItsLeadersIfTheOthersAreFast) {
+  c_.AllowHibernation();  // For the pings.
+  c_.at(leader_).hold_apply = true;
+  EXPECT_EQ(c_.Put("a", "2"), "no answer");
+  c_.Tick(80);
+  EXPECT_FALSE(PeerOn(leader_).IsLeader());
+}
+
 TEST_F(PipelineTest, AHungLogGivesUpItsLeaders) {
   c_.at(leader_).hold_log = true;
   EXPECT_EQ(c_.Put("a", "2"), "no answer");

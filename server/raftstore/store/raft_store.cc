@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
+#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "server/raftstore/store/recovery.h"
 #include "server/raftstore/store/shard_runner.h"
@@ -14,6 +15,19 @@ namespace {
 
 RegionError Closing() { return RegionError::FromMessage("TiKV is Closing"); }
 constexpr Duration kReadPatience = std::chrono::minutes(1);
+
+// Has one shard after the other add to `items`.
+template <class Item>
+void CollectFromShards(StoreServices* services, void (Shard::*add)(std::vector<Item>*),
+                       Callback<std::vector<Item>> done, size_t shard = 0,
+                       std::vector<Item> items = {}) {
+  if (shard == services->runners.size()) return std::move(done)(std::move(items));
+  services->runners[shard]->Post(
+      [services, add, shard, items = std::move(items), done = std::move(done)]() mutable {
+        (services->runners[shard]->shard().*add)(&items);
+        CollectFromShards<Item>(services, add, std::move(done), shard + 1, std::move(items));
+      });
+}
 
 }  // namespace
 
@@ -44,13 +58,15 @@ absl::Status RaftStore::Start(const CommitRule& rule) {
     s.runners.push_back(std::make_unique<ShardRunner>(&s, i));
     s.runners.back()->shard().SetCommitRule(rule);
   }
+  ASSIGN_OR_RETURN(const Duration last_vote_delay, RecordVoteDelay());
   const MonotonicTime now = options_.clock->Now();
   for (const Applier& state : replicas) {
     RETURN_IF_ERROR(s.RunnerOf(RegionId(state.region().id())).shard().Load(state, now));
   }
   LOG_INFO(options_.logger, "raftstore recovered", {"regions", replicas.size()});
   for (const auto& runner : s.runners) {
-    if (!replicas.empty()) runner->shard().OnRestart(now);
+    if (!replicas.empty() || last_vote_delay > options_.config.vote_delay())
+      runner->shard().OnRestart(now, last_vote_delay);
     runner->PublishCounts();
   }
   // Only now: a shard that runs may post to the others.
@@ -60,9 +76,22 @@ absl::Status RaftStore::Start(const CommitRule& rule) {
   return absl::OkStatus();
 }
 
+absl::StatusOr<Duration> RaftStore::RecordVoteDelay() {
+  ASSIGN_OR_RETURN(const auto recorded, ReadVoteDelay(*options_.engine));
+  const auto own = options_.config.vote_delay();
+  const auto longest = std::max({recorded, own, options_.last_vote_delay});
+  if (longest != recorded) RETURN_IF_ERROR(WriteVoteDelay(longest, options_.engine));
+  if (longest > own) {
+    // If this fails, the next start waits longer than it needs to.
+    options_.install_thread->PostAfter(
+        longest, [this, own] { WriteVoteDelay(own, options_.engine).IgnoreError(); });
+  }
+  return longest;
+}
+
 void RaftStore::Reconfigure(const RaftStoreConfig& config) {
   for (const auto& runner : services_->runners) runner->Reconfigure(config);
-  options_.snapshot_thread->Post([this, config] {
+  options_.snapshot_threads.front()->Post([this, config] {
     services_->snapshot_sender.SetLimits(config.max_sending_snapshots,
                                          config.snapshot_bytes_per_second);
     services_->snapshot_receiver->SetRate(config.snapshot_bytes_per_second);
@@ -70,12 +99,13 @@ void RaftStore::Reconfigure(const RaftStoreConfig& config) {
   services_->snapshot_receiver->SetLimit(config.max_receiving_snapshots);
 }
 
-void RaftStore::AllowHibernation() {
-  services_->PostToAll([](Shard& shard) { shard.AllowHibernation(); });
-}
-
-void RaftStore::AllowSnapshotDelegation() {
-  services_->PostToAll([](Shard& shard) { shard.AllowSnapshotDelegation(); });
+void RaftStore::EnableFeatures(int format) {
+  services_->PostToAll([format](Shard& shard) {
+    if (format >= kHibernationFormat) shard.AllowHibernation();
+    if (format >= kSnapshotDelegationFormat) shard.AllowSnapshotDelegation();
+    if (format >= kApplyUnpersistedFormat) shard.AllowApplyUnpersisted();
+    if (format >= kReplicaCheckFormat) shard.replica_check().Allow();
+  });
 }
 
 void RaftStore::SetCommitRule(const CommitRule& rule) {
@@ -243,18 +273,28 @@ void RaftStore::Subscribe(RegionObserver* observer) {
 }
 
 void RaftStore::CollectPositions(Callback<std::vector<ReplicaPosition>> done) {
-  CollectPositionsFrom(0, {}, std::move(done));
+  CollectFromShards<ReplicaPosition>(services_.get(), &Shard::CollectPositions, std::move(done));
 }
 
-void RaftStore::CollectPositionsFrom(size_t shard, std::vector<ReplicaPosition> positions,
-                                     Callback<std::vector<ReplicaPosition>> done) {
-  if (shard == services_->runners.size()) return std::move(done)(std::move(positions));
-  services_->runners[shard]->Post(
-      [this, shard, positions = std::move(positions), done = std::move(done)]() mutable {
-        services_->runners[shard]->shard().CollectPositions(&positions);
-        CollectPositionsFrom(shard + 1, std::move(positions), std::move(done));
-      });
+void RaftStore::CollectLeaderViews(Callback<std::vector<replicapb::LeaderView>> done) {
+  CollectFromShards<replicapb::LeaderView>(services_.get(), &Shard::CollectLeaderViews,
+                                           std::move(done));
 }
+
+void RaftStore::CheckReplicas(RegionId region,
+                              Callback<absl::StatusOr<replicapb::CheckResponse>> done) {
+  ShardRunner& runner = services_->RunnerOf(region);
+  if (!runner.Reserve(0)) return std::move(done)(Unavailable("the store is busy"));
+  runner.PostReserved(0, [&runner, region, done = std::move(done)]() mutable {
+    runner.shard().replica_check().Start(region, std::move(done));
+  });
+}
+
+bool RaftStore::CaughtUp() const {
+  return std::ranges::all_of(services_->runners, &ShardRunner::caught_up);
+}
+
+bool RaftStore::IsSlow() const { return services_->health.slow().has_value(); }
 
 // Always by the same shard, which keeps them in order.
 void RaftStore::SendToStores(std::vector<StoreMessage> messages) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "proto/replicapb.pb.h"
 #include "server/port/region_admin.h"
 #include "server/port/region_observer.h"
 #include "server/port/replicated_engine.h"
@@ -37,10 +38,8 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed
   void SetCommitRule(const CommitRule& rule);
   // Takes over what config.h marks as changeable.
   void Reconfigure(const RaftStoreConfig& config);
-  // Every store of the cluster has format version 3 or later.
-  void AllowHibernation();
-  // Every store has version 6 or later.
-  void AllowSnapshotDelegation();
+  // Turns on, for good, what this cluster format allows.
+  void EnableFeatures(int format);
   // As the disk's watcher sees it, whenever it changes.
   void SetDiskUsage(DiskUsage usage);
   // Has the regions in these ranges of data keys measured again soon.
@@ -61,6 +60,14 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed
   }
 
   const RaftStoreStats& stats() const;
+  // Whether the replicas have caught up since the start (Readiness).
+  bool CaughtUp() const;
+  // Whether the store gives up its leaders because it is slow (StoreHealth).
+  bool IsSlow() const;
+  // Of the regions that it leads.  Answers on a Raft thread.
+  void CollectLeaderViews(Callback<std::vector<replicapb::LeaderView>> done);
+  // See ReplicaCheck::Start.
+  void CheckReplicas(RegionId region, Callback<absl::StatusOr<replicapb::CheckResponse>> done);
   RegionMap* region_map();
   // Answers on a Raft thread, and so only while all shards run.
   void CountRegions(Callback<size_t> done) { CountRegionsFrom(0, 0, std::move(done)); }
@@ -90,8 +97,8 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed
   void ListenToPd();
   void OnMessages(std::vector<raft_serverpb::RaftMessage> messages);
   void Deliver(ShardRunner* runner, std::vector<raft_serverpb::RaftMessage> messages);
-  void CollectPositionsFrom(size_t shard, std::vector<ReplicaPosition> positions,
-                            Callback<std::vector<ReplicaPosition>> done);
+  // Returns the vote delay that this process must keep at first.
+  absl::StatusOr<Duration> RecordVoteDelay();
   void ReportReplicasFrom(size_t shard, pdpb::StoreReport report,
                           Callback<std::optional<pdpb::StoreReport>> done);
   void CountRegionsFrom(size_t shard, size_t count, Callback<size_t> done);

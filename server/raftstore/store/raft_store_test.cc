@@ -154,8 +154,9 @@ struct Machine {
     options.shards = {&first_shard, &second_shard};
     options.log_writer = &log_writer;
     options.apply_workers = {&apply};
-    options.install_thread = options.snapshot_thread = &snapshots;
-    options.background = &background;
+    options.install_thread = &snapshots;
+    options.snapshot_threads = {&snapshots};
+    options.checksums = options.log_reader = options.background = &background;
     options.seed = id;
     options.metrics = &metrics;
     options.on_fatal = [](const absl::Status& s) { CHECK(false) << s.ToString(); };

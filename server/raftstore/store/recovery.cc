@@ -102,6 +102,13 @@ class Recovery {
           "synced data",
           id, apply->applied, log_.TruncatedIndex(id));
     }
+    // It led, and applied writes that only the others had on disk.  Its log goes on after them.
+    if (log_.LastIndex(id) < apply->applied && apply->unlogged_term != 0 &&
+        log_.Term(id, log_.LastIndex(id)).value_or(0) == apply->unlogged_term) {
+      PROBE("store: starts with writes that it applied before it had logged them");
+      log_batch_.CompactTo(id, apply->applied, apply->unlogged_term);
+      return *apply;
+    }
     const auto truncated_term = log_.Term(id, apply->truncated_index);
     const bool log_is_older = log_.LastIndex(id) < apply->applied ||
                               (truncated_term.ok() && *truncated_term != apply->truncated_term);
@@ -144,7 +151,10 @@ class Recovery {
       RETURN_IF_ERROR(engine_.Write(&tombstones_, {.sync = true}));
     }
     for (const auto& [peer, region] : removed_) observer_.OnDestroyed(peer, region);
-    if (!log_batch_.empty()) RETURN_IF_ERROR(log_.Append(&log_batch_, /*sync=*/true));
+    if (!log_batch_.empty()) {
+      RETURN_IF_ERROR(engine_.Sync());  // The log forgets what the engine has.
+      RETURN_IF_ERROR(log_.Append(&log_batch_, /*sync=*/true));
+    }
     return resets_.empty() ? absl::OkStatus() : engine_.Write(&resets_, {.sync = true});
   }
 
@@ -188,6 +198,21 @@ class Recovery {
 absl::StatusOr<std::vector<Applier>> RecoverReplicas(const PipelineContext& context,
                                                      ReplicaObserver* observer) {
   return Recovery(context, observer).Run();
+}
+
+absl::StatusOr<std::chrono::milliseconds> ReadVoteDelay(const engine::Reader& engine) {
+  std::string value;
+  ASSIGN_OR_RETURN(const bool found, engine.Get(engine::Cf::kRaft, kVoteDelayKey, &value));
+  if (found && value.size() != 8) return DataLoss("the record of the vote delay is damaged");
+  return std::chrono::milliseconds(found ? GetBig64(value) : 0);
+}
+
+absl::Status WriteVoteDelay(std::chrono::milliseconds delay, engine::KvEngine* engine) {
+  std::string value;
+  PutBig64(&value, static_cast<uint64_t>(delay.count()));
+  engine::WriteBatch batch;
+  batch.Put(engine::Cf::kRaft, kVoteDelayKey, value);
+  return engine->Write(&batch, {.sync = true});
 }
 
 }  // namespace tikv::server

@@ -17,4 +17,9 @@ namespace tikv::server {
 absl::StatusOr<std::vector<Applier>> RecoverReplicas(const PipelineContext& context,
                                                      ReplicaObserver* observer);
 
+// The longest RaftStoreConfig::vote_delay on which a leader's lease may still rest; 0 without a
+// record.  It outlives the process, which may restart with a shorter one.
+absl::StatusOr<std::chrono::milliseconds> ReadVoteDelay(const engine::Reader& engine);
+absl::Status WriteVoteDelay(std::chrono::milliseconds delay, engine::KvEngine* engine);
+
 }  // namespace tikv::server

@@ -59,7 +59,9 @@ ShardRunner::ShardRunner(StoreServices* services, size_t index)
               .random = &random_,
               .delegates = &services->delegates,
               .admission = options_.admission,
-              .events = services->events.get(),
+              .log_reader = options_.log_reader,
+              .health = &services->health,
+              .logger = options_.logger,
               .observer = services->observer,
               .handover_check = &handover_check_}) {}
 
@@ -170,6 +172,7 @@ void ShardRunner::Tick() {
   // The next one a whole interval after this one began its work: a stall is not made up for, since
   // a burst of ticks would end leases and elections early.
   strand_.PostAfter(config_.tick_interval, [this] { Tick(); });
+  if (&strand_ == options_.shards.front()) services_.WatchHealth();
   shard_.Tick(options_.clock->Now());
   Round();
   PublishCounts();
@@ -186,6 +189,7 @@ void ShardRunner::PublishCounts() {
   stats.sleeping += now.sleeping - published_.sleeping;
   stats.receiving_snapshots = services_.snapshot_receiver->sessions();
   published_ = now;
+  caught_up_ = shard_.caught_up();
 }
 
 bool ShardRunner::StandsStill(MonotonicTime now) const {
@@ -224,8 +228,9 @@ void ShardRunner::SendSnapshot(raft_serverpb::RaftMessage message,
   ++services_.stats.sending_snapshots;
   metrics_.CountSnapshot("generate", "all");
   metrics_.CountSnapshotTask("send");
-  options_.snapshot_thread->Post([this, ordered = metrics_.Now(), message = std::move(message),
-                                  data = std::move(data)]() mutable {
+  options_.snapshot_threads.front()->Post([this, ordered = metrics_.Now(),
+                                           message = std::move(message),
+                                           data = std::move(data)]() mutable {
     metrics_.ObserveSince(ordered, &metrics_.snapshot_queue);
     services_.snapshot_sender.Send(std::move(message), std::move(data));
   });
@@ -240,6 +245,11 @@ void ShardRunner::HandOver(SplitChild child) {
 void ShardRunner::Notify(MergeNotice notice) {
   ShardRunner& owner = services_.RunnerOf(notice.to);
   owner.Post([&owner, notice = std::move(notice)] { owner.shard().OnMergeNotice(notice); });
+}
+
+void ShardRunner::Doubt(RegionId region) {
+  ShardRunner& owner = services_.RunnerOf(region);
+  owner.TryPost([&owner, region] { owner.shard().Doubt(region); });
 }
 
 void ShardRunner::Install(InstallTask task, Task done) {
@@ -295,6 +305,13 @@ void ShardRunner::CheckSplit(SplitCheckTask task, Callback<SplitCheckResult> don
     (result.split_keys.empty() ? metrics_.splits_not_needed : metrics_.splits_found).Add();
     answer(std::move(result));
   });
+}
+
+void ShardRunner::Checksum(ChecksumTask task, Callback<replicapb::ReplicaChecksum> done) {
+  options_.checksums->Post(
+      [this, task = std::move(task), answer = OnStrand(std::move(done))]() mutable {
+        answer(ComputeChecksum(task, options_.expiry, options_.clock));
+      });
 }
 
 void ShardRunner::SyncEngine(Task done) {

@@ -48,6 +48,7 @@ class ShardRunner final : public TaskRunner, private ShardOutput {
 
   // Whether the shard has not run for so long that others lead its regions by now.
   bool StandsStill(MonotonicTime now) const;
+  bool caught_up() const { return caught_up_; }  // As of the last tick.
 
  private:
   void Release(size_t bytes);
@@ -72,12 +73,14 @@ class ShardRunner final : public TaskRunner, private ShardOutput {
   void FlushMessages() override;
   void HandOver(SplitChild child) override;
   void Notify(MergeNotice notice) override;
+  void Doubt(RegionId region) override;
   bool InSameZone(StoreId a, StoreId b) override { return services_.InSameZone(a, b); }
   bool AllShardsRun() override;
   PipelineHealth ShareHealth(PipelineHealth own) override;
   void Install(InstallTask task, Task done) override;
   void DeleteData(std::string start, std::string end, Task done) override;
   void CheckSplit(SplitCheckTask task, Callback<SplitCheckResult> done) override;
+  void Checksum(ChecksumTask task, Callback<replicapb::ReplicaChecksum> done) override;
   void SyncEngine(Task done) override;
   void ReportRegion(pdpb::RegionHeartbeatRequest heartbeat) override;
   void ReportSplit(std::vector<metapb::Region> regions) override;
@@ -110,6 +113,7 @@ class ShardRunner final : public TaskRunner, private ShardOutput {
   } published_;
 
   std::atomic<PipelineHealth> health_{PipelineHealth::kRunning};
+  std::atomic<bool> caught_up_{false};
   std::atomic<size_t> queued_{0};
   std::atomic<size_t> queued_bytes_{0};
   std::atomic<int64_t> last_round_{INT64_MAX};  // The MonotonicTime of its beginning.

@@ -7,43 +7,12 @@
 #include "server/raftstore/store/shard_runner.h"
 
 namespace tikv::server {
-namespace {
-
-// Elections and membership at Info; the rest of what Raft says is for debugging.
-class LoggedRaftEvents : public raft::EventLog {
- public:
-  explicit LoggedRaftEvents(log::Logger logger) : logger_(std::move(logger)) {}
-  bool Enabled(Level level) const override { return logger_.Enabled(ToLog(level)); }
-  void Write(Level level, const std::string& text) override {
-    // Routine here, where several writes of a log are in flight.
-    if (text.ends_with("missing from unstable log; ignoring")) level = Level::kDebug;
-    TIKV_LOG(logger_, ToLog(level), text);
-  }
-
- private:
-  static log::Level ToLog(Level level) {
-    switch (level) {
-      case Level::kDebug:
-        return log::Level::kDebug;
-      case Level::kInfo:
-        return log::Level::kInfo;
-      case Level::kWarn:
-        return log::Level::kWarn;
-      default:
-        return log::Level::kError;
-    }
-  }
-  log::Logger logger_;
-};
-
-}  // namespace
 
 StoreServices::StoreServices(RaftStoreOptions given)
     : options(std::move(given)),
       own_registry(options.metrics == nullptr ? std::make_unique<metrics::Registry>() : nullptr),
       registry(options.metrics == nullptr ? own_registry.get() : options.metrics),
       metrics(registry, options.clock),
-      events(std::make_unique<LoggedRaftEvents>(options.logger)),
       observer(options.observer == nullptr ? &no_observer : options.observer),
       delegates(options.store),
       pipeline{.store = options.store,
@@ -59,11 +28,11 @@ StoreServices::StoreServices(RaftStoreOptions given)
       log_writer(&pipeline, options.log_writer),
       addresses(options.pd, options.shards.at(0)),
       compressor(NewCompressor()),
-      snapshot_sender(options.streams, &addresses, options.snapshot_thread, options.clock,
+      snapshot_sender(options.streams, &addresses, options.snapshot_threads, options.clock,
                       options.config, std::bind_front(&StoreServices::OnSnapshotSent, this),
                       options.logger, compressor.get()),
       snapshot_receiver(std::make_shared<SnapshotReceiver>(
-          options.engine, options.fs, options.snapshot_thread, options.clock, options.config,
+          options.engine, options.fs, options.snapshot_threads, options.clock, options.config,
           std::bind_front(&StoreServices::OnSnapshotReceived, this),
           std::bind_front(&StoreServices::MayTakeSnapshot, this), options.logger)),
       reporter_({.send_heartbeat = std::bind_front(&PdClient::RegionHeartbeat, options.pd),
@@ -144,6 +113,27 @@ void StoreServices::CountUnreachable(StoreId store) {
   first_shard().Post([this, store] {
     if (addresses.Known(store)) metrics.CountFailureOf(store, "unreachable");
   });
+}
+
+void StoreServices::WatchHealth() {
+  const MonotonicTime now = options.clock->Now();
+  if (options.reaches_pd() || pd_seen_ == MonotonicTime()) pd_seen_ = now;
+  health.Observe(Dependency::kPd, now - pd_seen_);
+  const std::optional<Dependency> slow = health.slow();
+  if (slow == logged_slow_) return;
+  auto& gauges = registry->AddGaugeFamily(
+      "tikv_raftstore_slow_store", "1 while the store gives up its leaders because it is slow.",
+      {"cause"});
+  if (logged_slow_) gauges.With({NameOf(*logged_slow_)}).Set(0);
+  if (slow) {
+    gauges.With({NameOf(*slow)}).Set(1);
+    LOG_WARN(options.logger, "this store is much slower than the others, giving up its leaders",
+             {"cause", NameOf(*slow)});
+  } else {
+    LOG_INFO(options.logger, "this store is no longer slow, taking leaders again");
+  }
+  logged_slow_ = slow;
+  options.on_slowness_change();
 }
 
 void StoreServices::Fatal(const absl::Status& status) {

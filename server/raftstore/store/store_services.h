@@ -6,11 +6,11 @@
 #include <memory>
 #include <vector>
 
-#include "lib/raft/event_log.h"
 #include "server/raftstore/pipeline/apply_worker.h"
 #include "server/raftstore/pipeline/log_writer.h"
 #include "server/raftstore/router/read_delegates.h"
 #include "server/raftstore/router/region_map.h"
+#include "server/raftstore/shard/store_health.h"
 #include "server/raftstore/store/options.h"
 #include "server/raftstore/store/region_reporter.h"
 #include "server/raftstore/transport/snapshot_receiver.h"
@@ -36,6 +36,8 @@ class StoreServices {
   void ReportSplit(std::vector<metapb::Region> parts);
   bool InSameZone(StoreId a, StoreId b) { return addresses.InSameZone(a, b, options.clock->Now()); }
   void CountUnreachable(StoreId store);
+  // With each tick of the first shard.
+  void WatchHealth();
   void Fatal(const absl::Status& status);
   bool failed() const { return failed_.load(std::memory_order_relaxed); }
 
@@ -44,7 +46,7 @@ class StoreServices {
   metrics::Registry* const registry;
   StoreMetrics metrics;
   RaftStoreStats stats;
-  const std::unique_ptr<raft::EventLog> events;
+  StoreHealth health;
   NullObserver no_observer;
   ReplicaObserver* const observer;
   RegionMap regions;
@@ -69,6 +71,8 @@ class StoreServices {
   void SendSplit(const std::vector<metapb::Region>& parts);
 
   RegionReporter reporter_;
+  MonotonicTime pd_seen_;
+  std::optional<Dependency> logged_slow_;
   std::atomic<bool> failed_{false};
 };
 

@@ -49,8 +49,9 @@ TestStore::~TestStore() { Stop(); }
 void TestStore::Start() {
   random_ = std::make_unique<Random>(id_.value + 1000 * starts_++, "store");
   delegates_ = std::make_unique<ReadDelegates>(id_);
-  auto log = raftlog::RaftLog::Open(&cluster_->fs, {.dir = dir_, .segment_bytes = 1 << 20},
-                                    Random(id_.value, "log"));
+  auto log = raftlog::RaftLog::Open(
+      &cluster_->fs, {.dir = dir_, .segment_bytes = 1 << 20, .cache_bytes = log_cache_bytes},
+      Random(id_.value, "log"));
   CHECK_OK(log);
   log_ = *std::move(log);
   regions_ = std::make_unique<RegionMap>();
@@ -70,7 +71,8 @@ void TestStore::Start() {
   log_writer_ = std::make_unique<LogWriter>(&pipeline_, &log_strand_);
   apply_worker_ = std::make_unique<ApplyWorker>(&pipeline_, &apply_strand_, log_writer_.get(),
                                                 *Milestones::Load(0, *engine_, *log_));
-  store_ = std::make_unique<Shard>(ShardOptions{.config = &cluster_->config,
+  const RaftStoreConfig& config = own_config ? *own_config : cluster_->config;
+  store_ = std::make_unique<Shard>(ShardOptions{.config = &config,
                                                 .pipeline = &pipeline_,
                                                 .log_writer = log_writer_.get(),
                                                 .apply_workers = {apply_worker_.get()},
@@ -79,10 +81,13 @@ void TestStore::Start() {
                                                 .random = random_.get(),
                                                 .delegates = delegates_.get(),
                                                 .admission = &admission,
+                                                .log_reader = &background,
+                                                .health = &health_.emplace(),
                                                 .observer = observer,
                                                 .handover_check = &cluster_->handover_check});
   for (const Applier& state : *replicas) CHECK_OK(store_->Load(state, cluster_->now));
-  if (!replicas->empty()) store_->OnRestart(cluster_->now);
+  if (!replicas->empty()) store_->OnRestart(cluster_->now, vote_delay_);
+  vote_delay_ = config.vote_delay();
   if (cluster_->hibernates_) store_->AllowHibernation();
 }
 
@@ -111,6 +116,7 @@ bool TestStore::Run() {
 void TestStore::Send(raft_serverpb::RaftMessage message) {
   if (!Hibernation::IsPing(message)) ++messages_sent;
   ExpectNothingHidden(message);
+  cluster_->rewrite(&message);
   cluster_->network_.push_back({std::move(message), nullptr});
 }
 
@@ -182,6 +188,12 @@ void TestStore::DeleteData(std::string start, std::string end, Task done) {
 void TestStore::CheckSplit(SplitCheckTask task, Callback<SplitCheckResult> done) {
   background.Post([this, task = std::move(task), done = std::move(done)]() mutable {
     std::move(done)(RunSplitCheck(*engine_, cluster_->config, task));
+  });
+}
+
+void TestStore::Checksum(ChecksumTask task, Callback<replicapb::ReplicaChecksum> done) {
+  background.Post([this, task = std::move(task), done = std::move(done)]() mutable {
+    std::move(done)(ComputeChecksum(task, nullptr, cluster_));
   });
 }
 

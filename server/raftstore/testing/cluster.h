@@ -67,6 +67,8 @@ class TestStore : public ShardOutput {
   int messages_sent = 0;     // Other than pings.
   int snapshots_sent = 0;
   bool fail_snapshots = false;
+  std::optional<RaftStoreConfig> own_config;  // Instead of the cluster's, from the next start on.
+  uint64_t log_cache_bytes = 16 << 20;        // Likewise.
   std::string zone;
   std::map<uint64_t, pdpb::RegionHeartbeatRequest> heartbeats;
   int questions = 0;  // AskRegion.
@@ -78,11 +80,15 @@ class TestStore : public ShardOutput {
   bool InSameZone(StoreId a, StoreId b) override;
   void HandOver(SplitChild child) override;
   void Notify(MergeNotice notice) override;
+  void Doubt(RegionId region) override {
+    shard_strand_.Post([this, region] { store_->Doubt(region); });
+  }
   bool AllShardsRun() override { return true; }
   PipelineHealth ShareHealth(PipelineHealth own) override { return own; }
   void Install(InstallTask task, Task done) override;
   void DeleteData(std::string start, std::string end, Task done) override;
   void CheckSplit(SplitCheckTask task, Callback<SplitCheckResult> done) override;
+  void Checksum(ChecksumTask task, Callback<replicapb::ReplicaChecksum> done) override;
   void SyncEngine(Task done) override;
   void ReportRegion(pdpb::RegionHeartbeatRequest heartbeat) override;
   void ReportSplit(std::vector<metapb::Region> regions) override {}
@@ -102,6 +108,8 @@ class TestStore : public ShardOutput {
   std::unique_ptr<Random> random_;
   std::unique_ptr<ReadDelegates> delegates_;
   std::unique_ptr<RegionMap> regions_;
+  std::optional<StoreHealth> health_;
+  Duration vote_delay_{0};  // Of the last start.
   NullObserver no_observer_;
   PipelineContext pipeline_;
   ManualStrand shard_strand_;
@@ -146,6 +154,8 @@ class TestCluster : private Clock {
 
   // True: the message is lost.
   std::function<bool(const raft_serverpb::RaftMessage&)> drop = [](const auto&) { return false; };
+  // Changes the messages that are not.
+  std::function<void(raft_serverpb::RaftMessage*)> rewrite = [](auto*) {};
   void Isolate(uint64_t store);
   void Heal() {
     drop = [](const auto&) { return false; };

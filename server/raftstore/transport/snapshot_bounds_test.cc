@@ -42,7 +42,7 @@ TEST(SnapshotSender, AsManyWaitAsAreUnderWayAndMoreFailAtOnce) {
   config.max_sending_snapshots = 2;
   std::vector<uint64_t> failed;
   SnapshotSender sender(
-      &streams, &addresses, &strand, &clock, config,
+      &streams, &addresses, {&strand}, &clock, config,
       [&](RegionId region, PeerId, bool success, Duration, uint64_t) {
         EXPECT_FALSE(success);
         failed.push_back(region.value);
@@ -79,7 +79,7 @@ class SnapshotReceiverTest : public testing::Test {
   // Sends the first message of a snapshot.
   void Begin() {
     receiver_ = std::make_shared<SnapshotReceiver>(
-        engine_.get(), &fs_, &disk_, &clock_, config_,
+        engine_.get(), &fs_, std::vector<Executor*>{&disk_}, &clock_, config_,
         [](raft_serverpb::RaftMessage, std::shared_ptr<SnapshotFiles>) { FAIL() << "complete?"; },
         [this](raft_serverpb::RaftMessage, Callback<bool> answer) {
           std::move(answer)(true);

@@ -22,12 +22,13 @@ constexpr Duration kMaxYield = std::chrono::milliseconds(250);
 
 }  // namespace
 
-SnapshotReceiver::SnapshotReceiver(engine::KvEngine* engine, FileSystem* fs, Executor* disk,
-                                   Clock* clock, const RaftStoreConfig& config, Deliver deliver,
+SnapshotReceiver::SnapshotReceiver(engine::KvEngine* engine, FileSystem* fs,
+                                   std::vector<Executor*> disks, Clock* clock,
+                                   const RaftStoreConfig& config, Deliver deliver,
                                    Precheck precheck, log::Logger log)
     : engine_(engine),
       fs_(fs),
-      disk_(disk),
+      disks_(std::move(disks)),
       clock_(clock),
       pacer_(config.snapshot_bytes_per_second),
       dir_(config.snapshot_dir),
@@ -36,6 +37,28 @@ SnapshotReceiver::SnapshotReceiver(engine::KvEngine* engine, FileSystem* fs, Exe
       deliver_(std::move(deliver)),
       precheck_(std::move(precheck)),
       log_(std::move(log)) {}
+
+void SnapshotReceiver::SetRate(uint64_t bytes_per_second) {
+  const MutexLock lock(&mutex_);
+  pacer_.SetRate(bytes_per_second);
+}
+
+Duration SnapshotReceiver::TakeTurn(uint64_t serial, size_t bytes) {
+  const MutexLock lock(&mutex_);
+  writing_.insert(serial);
+  return pacer_.Reserve(bytes, clock_->Now());
+}
+
+void SnapshotReceiver::StopWriting(uint64_t serial) {
+  const MutexLock lock(&mutex_);
+  writing_.erase(serial);
+}
+
+int64_t SnapshotReceiver::CountOlderWriters(uint64_t serial) {
+  const MutexLock lock(&mutex_);
+  CHECK(writing_.contains(serial));
+  return std::distance(writing_.begin(), writing_.find(serial));
+}
 
 absl::Status SnapshotReceiver::CleanFolder(FileSystem* fs, const std::string& dir) {
   RETURN_IF_ERROR(fs->CreateDirs(dir));
@@ -73,7 +96,7 @@ absl::StatusOr<std::shared_ptr<SnapshotReceiver::Session>> SnapshotReceiver::Beg
   session->serial_ = serial;
   session->Watch();
   // While the first pieces come: a whole region is not sent to be thrown away.
-  precheck_(message, [session, disk = disk_](bool wanted) mutable {
+  precheck_(message, [session, disk = session->disk()](bool wanted) mutable {
     disk->Post([session = std::move(session), wanted] {
       if (!wanted)
         session->Fail(Unavailable(
@@ -93,7 +116,7 @@ SnapshotReceiver::Session::Session(std::shared_ptr<SnapshotReceiver> owner,
       builder_(std::move(builder)) {}
 
 SnapshotReceiver::Session::~Session() {
-  owner_->disk_->Cancel(timer_);  // Which keeps this session's memory.
+  disk()->Cancel(timer_);  // Which keeps this session's memory.
   --owner_->sessions_;
 }
 
@@ -101,17 +124,16 @@ void SnapshotReceiver::Session::Add(std::string chunk) {
   if (failed_) return;
   received_bytes_ += chunk.size();
   if (queued_bytes_.fetch_add(chunk.size()) + chunk.size() > kHighWater) stream_.Pause();
-  owner_->disk_->Post([self = shared_from_this(), chunk = std::move(chunk)]() mutable {
+  disk()->Post([self = shared_from_this(), chunk = std::move(chunk)]() mutable {
     self->queue_.push_back(std::move(chunk));
     if (self->queue_.size() == 1) self->ScheduleWrite();
   });
 }
 
 void SnapshotReceiver::Session::ScheduleWrite() {
-  if (failed_) return static_cast<void>(owner_->writing_.erase(serial_));
-  owner_->writing_.insert(serial_);
-  const Duration wait = owner_->pacer_.Reserve(queue_.front().size(), owner_->clock_->Now());
-  owner_->disk_->PostAfter(wait, [self = shared_from_this(), wait] { self->WriteFirst(wait); });
+  if (failed_) return owner_->StopWriting(serial_);
+  const Duration wait = owner_->TakeTurn(serial_, queue_.front().size());
+  disk()->PostAfter(wait, [self = shared_from_this(), wait] { self->WriteFirst(wait); });
 }
 
 void SnapshotReceiver::Session::WriteFirst(Duration waited) {
@@ -122,18 +144,16 @@ void SnapshotReceiver::Session::WriteFirst(Duration waited) {
   // Not only on crossing the mark: the pause may come after everything before it was written, and
   // this chunk is then the last that can end it.
   if (queued_bytes_.fetch_sub(bytes) - bytes <= kLowWater) stream_.Resume();
-  std::set<uint64_t>& writing = owner_->writing_;
-  CHECK(writing.contains(serial_));
   if (queue_.empty()) {
-    writing.erase(serial_);
+    owner_->StopWriting(serial_);
     if (ended_) Complete();
     return;
   }
   // While the rate binds, older sessions get most of it.  With equal shares all would end together,
   // and nothing would come until PD has started the next ones.
-  const auto older = std::distance(writing.begin(), writing.find(serial_));
-  owner_->disk_->PostAfter(std::min<Duration>(kTurnsYielded * older * waited, kMaxYield),
-                           [self = shared_from_this()] { self->ScheduleWrite(); });
+  const auto older = owner_->CountOlderWriters(serial_);
+  disk()->PostAfter(std::min<Duration>(kTurnsYielded * older * waited, kMaxYield),
+                    [self = shared_from_this()] { self->ScheduleWrite(); });
 }
 
 void SnapshotReceiver::Session::Write(const std::string& chunk) {
@@ -144,15 +164,15 @@ void SnapshotReceiver::Session::Write(const std::string& chunk) {
 }
 
 void SnapshotReceiver::Session::End() {
-  owner_->disk_->Post([self = shared_from_this()] {
+  disk()->Post([self = shared_from_this()] {
     self->ended_ = true;
     if (self->queue_.empty()) self->Complete();
   });
 }
 
 void SnapshotReceiver::Session::Watch() {
-  timer_ = owner_->disk_->PostAfter(
-      owner_->stall_, [weak = weak_from_this(), before = received_bytes_.load()] {
+  timer_ =
+      disk()->PostAfter(owner_->stall_, [weak = weak_from_this(), before = received_bytes_.load()] {
         const std::shared_ptr<Session> self = weak.lock();
         if (self == nullptr || self->failed_ || self->completed_) return;
         // What waits for our disk holds the sender up.

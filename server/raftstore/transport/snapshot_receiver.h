@@ -9,7 +9,9 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
+#include "lib/base/mutex.h"
 #include "lib/engine/engine.h"
 #include "lib/env/executor.h"
 #include "lib/env/file_system.h"
@@ -22,7 +24,8 @@
 
 namespace tikv::server {
 
-// Thread-safe.  Streams run on rpc loops, files are written on `disk` (a strand that may block).
+// Thread-safe.  Streams run on rpc loops, each session writes its files on `disk`, one of the
+// strands `disks`, which may block.
 // A sender that is faster than the disk, or than its share of the configured rate, is paused.
 class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
  public:
@@ -32,8 +35,8 @@ class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
   using Precheck = std::function<void(raft_serverpb::RaftMessage, Callback<bool>)>;
 
   // `deliver` runs on `disk`, once a snapshot is complete.  Everything given must outlive it.
-  SnapshotReceiver(engine::KvEngine* engine, FileSystem* fs, Executor* disk, Clock* clock,
-                   const RaftStoreConfig& config, Deliver deliver, Precheck precheck,
+  SnapshotReceiver(engine::KvEngine* engine, FileSystem* fs, std::vector<Executor*> disks,
+                   Clock* clock, const RaftStoreConfig& config, Deliver deliver, Precheck precheck,
                    log::Logger log);
 
   // One snapshot being received; calls come from its stream's loop.
@@ -52,6 +55,7 @@ class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
    private:
     friend class SnapshotReceiver;
 
+    Executor* disk() const { return owner_->disks_[serial_ % owner_->disks_.size()]; }
     // Waits for the turn of the first chunk in `queue_`, and so on until it is empty.
     void ScheduleWrite();
     void WriteFirst(Duration waited);
@@ -79,8 +83,8 @@ class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
                                                  rpc::TypedStream<raft_serverpb::Done> stream);
   // How many may be under way from now on.
   void SetLimit(size_t max_sessions) { max_sessions_ = max_sessions; }
-  // For all sessions together; 0: no limit.  On `disk`.
-  void SetRate(uint64_t bytes_per_second) { pacer_.SetRate(bytes_per_second); }
+  // For all sessions together; 0: no limit.
+  void SetRate(uint64_t bytes_per_second);
   // A full disk takes none, and those under way end.
   void Refuse(bool refuse) { refuse_ = refuse; }
   size_t sessions() const { return sessions_; }
@@ -88,12 +92,19 @@ class SnapshotReceiver : public std::enable_shared_from_this<SnapshotReceiver> {
   static absl::Status CleanFolder(FileSystem* fs, const std::string& dir);
 
  private:
+  // Lists the session as writing, and returns how long it is until its turn.
+  Duration TakeTurn(uint64_t serial, size_t bytes);
+  void StopWriting(uint64_t serial);
+  int64_t CountOlderWriters(uint64_t serial);
+
   engine::KvEngine* engine_;
   FileSystem* fs_;
-  Executor* disk_;
+  const std::vector<Executor*> disks_;
   Clock* clock_;
-  Pacer pacer_;                 // On `disk`.
-  std::set<uint64_t> writing_;  // On `disk`: the serials of sessions with queued chunks.
+  Mutex mutex_;
+  Pacer pacer_ ABSL_GUARDED_BY(mutex_);
+  std::set<uint64_t> writing_
+      ABSL_GUARDED_BY(mutex_);  // The serials of sessions with queued chunks.
   const std::string dir_;
   const Duration stall_;
   std::atomic<size_t> max_sessions_;

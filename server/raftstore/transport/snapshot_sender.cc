@@ -12,7 +12,7 @@ constexpr std::chrono::milliseconds kTimeout{600'000};
 
 }  // namespace
 
-// One snapshot on its way; a method per step, all on the strand.
+// One snapshot on its way; a method per step, all on its strand.
 class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
  public:
   Transfer(SnapshotSender* owner, raft_serverpb::RaftMessage message,
@@ -24,11 +24,12 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
   uint64_t sent_bytes() const { return sent_bytes_; }
   PeerId to() const { return PeerId(message_.to_peer().id()); }
 
-  void Start() {
+  void Start(Executor* strand) {
+    strand_ = strand;
     begun_ = owner_->clock_->Now();
     owner_->addresses_->Find(
         StoreId(message_.to_peer().store_id()), [self = shared_from_this()](auto address) {
-          self->owner_->strand_->Post([self, address = std::move(address)] {
+          self->strand_->Post([self, address = std::move(address)] {
             address.ok() ? self->Open(*address) : self->Finish(address.status());
           });
         });
@@ -59,7 +60,7 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
                                                header.region().end_key());
     rpc::CallOptions options;
     options.timeout = kTimeout;
-    options.runner = owner_->strand_;
+    options.runner = strand_;
     if (owner_->compressor_ != nullptr) Compressor::Announce(&options);
     stream_ = owner_->streams_->Open(address, kSnapshotPath, std::move(options),
                                      std::make_unique<Handler>(shared_from_this()));
@@ -80,7 +81,7 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
           half_closed_ = true;
           return stream_->HalfClose();
         }
-        const Duration wait = owner_->pacer_.Reserve(next_.size(), owner_->clock_->Now());
+        const Duration wait = owner_->Reserve(next_.size());
         if (wait > Duration::zero()) return PumpAfter(wait);
       }
       sent_bytes_ += next_.size();
@@ -93,7 +94,7 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
 
   void PumpAfter(Duration wait) {
     pausing_ = true;
-    owner_->strand_->PostAfter(wait, [self = shared_from_this()] {
+    strand_->PostAfter(wait, [self = shared_from_this()] {
       self->pausing_ = false;
       self->Pump();
     });
@@ -119,10 +120,12 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
     finished_ = true;
     reader_.reset();
     stream_.reset();
-    owner_->Finished(shared_from_this(), status);
+    owner_->strands_.front()->Post(
+        [self = shared_from_this(), status] { self->owner_->Finished(self, status); });
   }
 
   SnapshotSender* owner_;
+  Executor* strand_ = nullptr;
   const raft_serverpb::RaftMessage message_;
   MonotonicTime begun_;
   std::shared_ptr<const engine::Snapshot> data_;
@@ -137,12 +140,13 @@ class SnapshotSender::Transfer : public std::enable_shared_from_this<Transfer> {
 };
 
 SnapshotSender::SnapshotSender(rpc::StreamClient* streams, StoreAddresses* addresses,
-                               Executor* strand, Clock* clock, const RaftStoreConfig& config,
-                               Done done, log::Logger log, const Compressor* compressor)
+                               std::vector<Executor*> strands, Clock* clock,
+                               const RaftStoreConfig& config, Done done, log::Logger log,
+                               const Compressor* compressor)
     : streams_(streams),
       addresses_(addresses),
       compressor_(compressor),
-      strand_(strand),
+      strands_(std::move(strands)),
       clock_(clock),
       max_active_(config.max_sending_snapshots),
       pacer_(config.snapshot_bytes_per_second),
@@ -165,8 +169,14 @@ void SnapshotSender::Send(raft_serverpb::RaftMessage message,
 
 void SnapshotSender::SetLimits(size_t max_active, uint64_t bytes_per_second) {
   max_active_ = max_active;
-  pacer_.SetRate(bytes_per_second);
   StartNext();
+  const MutexLock lock(&mutex_);
+  pacer_.SetRate(bytes_per_second);
+}
+
+Duration SnapshotSender::Reserve(size_t bytes) {
+  const MutexLock lock(&mutex_);
+  return pacer_.Reserve(bytes, clock_->Now());
 }
 
 void SnapshotSender::StartNext() {
@@ -174,7 +184,7 @@ void SnapshotSender::StartNext() {
     ++active_;
     const std::shared_ptr<Transfer> transfer = std::move(waiting_.front());
     waiting_.pop_front();
-    transfer->Start();
+    transfer->Start(strands_[turn_++ % strands_.size()]);
   }
 }
 

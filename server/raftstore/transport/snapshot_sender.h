@@ -5,7 +5,9 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
+#include "lib/base/mutex.h"
 #include "lib/engine/engine.h"
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
@@ -20,38 +22,42 @@
 
 namespace tikv::server {
 
-// Lives on `strand`, which may block on the disk.  Reads as fast as the receiver takes it, below
+// Lives on the first of `strands`; transfers take turns on all of them, and may block on the disk.
+//  Reads as fast as the receiver takes it, below
 // the configured rate; as many as may be under way may also wait their turn, and more fail.
 class SnapshotSender {
  public:
-  // Success, or the reason in the log; `bytes`: what of the region was sent.  Runs on `strand`,
-  // once per Send.
+  // Success, or the reason in the log; `bytes`: what of the region was sent.  Runs on the first
+  // strand, once per Send.
   using Done = std::function<void(RegionId, PeerId, bool success, Duration took, uint64_t bytes)>;
 
   // Everything given must outlive this object.
-  SnapshotSender(rpc::StreamClient* streams, StoreAddresses* addresses, Executor* strand,
-                 Clock* clock, const RaftStoreConfig& config, Done done, log::Logger log,
-                 const Compressor* compressor = nullptr);
+  SnapshotSender(rpc::StreamClient* streams, StoreAddresses* addresses,
+                 std::vector<Executor*> strands, Clock* clock, const RaftStoreConfig& config,
+                 Done done, log::Logger log, const Compressor* compressor = nullptr);
   ~SnapshotSender();
 
-  // On `strand`.
+  // On the first strand.
   void Send(raft_serverpb::RaftMessage message, std::shared_ptr<const engine::Snapshot> data);
-  // On `strand`.
+  // On the first strand.
   void SetLimits(size_t max_active, uint64_t bytes_per_second);
 
  private:
   class Transfer;
 
+  Duration Reserve(size_t bytes);
   void StartNext();
   void Finished(const std::shared_ptr<Transfer>& transfer, const absl::Status& status);
 
   rpc::StreamClient* streams_;
   StoreAddresses* addresses_;
   const Compressor* compressor_;  // May be null.
-  Executor* strand_;
+  const std::vector<Executor*> strands_;
+  size_t turn_ = 0;
   Clock* clock_;
   size_t max_active_;
-  Pacer pacer_;
+  Mutex mutex_;
+  Pacer pacer_ ABSL_GUARDED_BY(mutex_);
   Done done_;
   log::Logger log_;
   std::deque<std::shared_ptr<Transfer>> waiting_;

@@ -22,19 +22,25 @@ absl::StatusOr<std::string> AddressOf(const absl::StatusOr<metapb::Store>& store
 }  // namespace
 
 void StoreAddresses::Find(StoreId store, Callback<absl::StatusOr<std::string>> done) {
-  pd_->GetStore(
-      store, [this, store, done = std::move(done)](absl::StatusOr<metapb::Store> found) mutable {
-        if (found.ok()) NoteZone(*found);
-        strand_->Post([this, store, done = std::move(done), address = AddressOf(found)]() mutable {
-          if (address.ok()) {
-            last_[store] = *address;
-          } else if (const auto it = last_.find(store);
-                     it != last_.end() && !absl::IsNotFound(address.status())) {
-            address = it->second;
-          }
-          std::move(done)(std::move(address));
-        });
-      });
+  // An election may be waiting for this stream, while PD went down with the leader.
+  constexpr Duration kPatience = std::chrono::milliseconds(100);
+  auto waiter = std::make_shared<decltype(done)>(std::move(done));
+  strand_->PostAfter(kPatience, [this, store, waiter] {
+    if (*waiter && Known(store)) std::exchange(*waiter, nullptr)(last_[store]);
+  });
+  pd_->GetStore(store, [this, store, waiter](absl::StatusOr<metapb::Store> found) {
+    if (found.ok()) NoteZone(*found);
+    strand_->Post([this, store, waiter, address = AddressOf(found)]() mutable {
+      if (address.ok()) {
+        last_[store] = *address;
+      } else if (absl::IsNotFound(address.status())) {
+        last_.erase(store);
+      } else if (Known(store)) {
+        address = last_[store];
+      }
+      if (*waiter) std::exchange(*waiter, nullptr)(std::move(address));
+    });
+  });
 }
 
 bool StoreAddresses::InSameZone(StoreId a, StoreId b, MonotonicTime now) {

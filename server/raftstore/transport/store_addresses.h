@@ -17,8 +17,8 @@ namespace tikv::server {
 
 class PdClient;
 
-// Asks PD each time: connections are made seldom, and a store may have moved.  While PD does not
-// answer, a store is where it was last: the stores must find each other without it.  Callbacks run
+// Asks PD each time: connections are made seldom, and a store may have moved.  Unless PD answers
+// at once, a store is where it was last: the stores must find each other without it.  Callbacks run
 // on `strand`.  `pd` and `strand` must outlive this object, and this object every callback.
 class StoreAddresses {
  public:
@@ -26,7 +26,7 @@ class StoreAddresses {
   virtual ~StoreAddresses() = default;
   // NotFound: no such store, or it is a tombstone.
   virtual void Find(StoreId store, Callback<absl::StatusOr<std::string>> done);
-  // Whether PD has ever named it: anybody can invent others.  On the strand.
+  // Whether PD has named it: anybody can invent others.  On the strand.
   bool Known(StoreId store) const { return last_.contains(store); }
   // Whether both had the same label "zone" when PD was last asked.  From any thread; it never
   // waits, but asks PD again if that was long ago, since labels change online.

@@ -99,10 +99,16 @@ Callback<Result> GcWorker::Then(void (GcWorker::*step)(Result)) {
   };
 }
 
+size_t GcWorker::Speedup() const {
+  constexpr int64_t kMostDoublings = 4;
+  return size_t{1} << std::min((deps_.clock->Now() - pass_began_) / kSpeedupInterval,
+                               kMostDoublings);
+}
+
 void GcWorker::Pause(size_t bytes, void (GcWorker::*step)()) {
   constexpr Duration kLongestRest = std::chrono::seconds(1);
   const Duration took = deps_.clock->Now() - began_;
-  Duration pause = std::min(took, kLongestRest);
+  Duration pause = Speedup() > 1 ? Duration(0) : std::min(took, kLongestRest);
   if (const uint64_t rate = settings_.max_write_bytes_per_sec; rate > 0) {
     pause = std::max(pause, Duration(static_cast<int64_t>(bytes * 1'000'000'000 / rate)) - took);
   }
@@ -134,6 +140,7 @@ void GcWorker::OnPolled(absl::Status) {
   if (!is_due && (!failed_ || retries_ == 0)) return Rest();
   retries_ = is_due ? kRetries : retries_ - 1;
   failed_ = false;
+  pass_began_ = deps_.clock->Now();
   if (const absl::Status listed = ListFiles(); !listed.ok()) {
     Fail(StorageError::Engine(listed));
     return Rest();
@@ -234,7 +241,7 @@ void GcWorker::OnView(ReadResult granted) {
                 visit_.skipped_files);
   absl::StatusOr<GarbageBatch> batch =
       FindGarbage(written.get(), stored.get(), *visit_.before.points, *points_,
-                  std::max<size_t>(settings_.batch_keys, 1));
+                  std::max<size_t>(settings_.batch_keys, 1) * Speedup());
   if (!batch.ok()) {
     Fail(StorageError::Engine(batch.status()));
     return NextRegion();

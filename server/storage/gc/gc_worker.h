@@ -66,6 +66,9 @@ struct GcSettings {
 class GcWorker {
  public:
   static constexpr std::chrono::hours kStartOverInterval{24};
+  // A pass that lasts this long is falling behind.  It stops resting, and doubles its batches with
+  // each such interval.
+  static constexpr std::chrono::minutes kSpeedupInterval{1};
 
   GcWorker(GcDependencies deps, metrics::Registry* registry);
 
@@ -108,6 +111,7 @@ class GcWorker {
   void FinishRegion();
   void Fail(const StorageError& error);
   void UpdateGauges();
+  size_t Speedup() const;
 
   // Continues after as long as the work since `began_` took, or longer if `bytes` demand it.
   void Pause(size_t bytes, void (GcWorker::*step)());
@@ -124,6 +128,7 @@ class GcWorker {
   MonotonicTime next_count_;
   MonotonicTime next_start_over_ = deps_.clock->Now() + kStartOverInterval;
   // Of the pass:
+  MonotonicTime pass_began_;
   std::vector<engine::TableFile> files_;
   size_t next_file_ = 0;
   std::optional<VersionIndex> index_;
