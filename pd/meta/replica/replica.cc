@@ -1,5 +1,6 @@
 #include "pd/meta/replica/replica.h"
 
+#include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/raft/raft.h"
@@ -20,6 +21,25 @@ constexpr double kClockDrift = 0.05;
 // Terms count elections: none rises by more within the time of one.  Forged messages would use up
 // those that elections need.
 constexpr uint64_t kMaxTermJump = uint64_t{1} << 24;
+
+// For at least this long after a heartbeat, a member votes for nobody else.  Members may differ in
+// it, so answers to heartbeats carry it, in nanoseconds as `log_term`, and the Raft log records it.
+Duration VoteDelay(const ReplicaOptions& options) {
+  return options.tick * (options.election_ticks - 1);
+}
+constexpr std::string_view kVoteDelayRecord = "vote_delay";
+
+int64_t LeaseNanos(Duration vote_delay) {
+  return static_cast<int64_t>(static_cast<double>(vote_delay.count()) * (1 - kClockDrift));
+}
+
+// A member of 0.1.0 tells none.  PD cannot serve without a lease, so it is taken to have ours.
+void FitLeaseToFollower(Duration own_delay, eraftpb::Message* answer) {
+  if (answer->log_term() == 0 || std::cmp_greater_equal(answer->log_term(), own_delay.count()))
+    return;
+  raft::BackdateStamp(static_cast<uint64_t>(LeaseNanos(own_delay - Duration(answer->log_term()))),
+                      answer);
+}
 
 }  // namespace
 
@@ -63,7 +83,19 @@ absl::StatusOr<std::unique_ptr<Replica>> Replica::Create(ReplicaOptions options,
                    raft::RawNode::Create(config, &replica->storage_, &replica->random_));
   replica->term_limit_ = replica->node_->term() + kMaxTermJump;
   replica->PublishMembers();
+  const std::string record = deps.log->Get(kRaftGroup, kVoteDelayRecord).value_or("");
+  const Duration excess = Duration(record.size() == 8 ? GetBig64(record) : 0) - VoteDelay(options);
+  if (excess > Duration(0)) replica->held_ticks_ = excess / options.tick + 1;
+  if (excess < Duration(0)) RETURN_IF_ERROR(replica->RecordVoteDelay());
   return replica;
+}
+
+absl::Status Replica::RecordVoteDelay() {
+  std::string record;
+  PutBig64(&record, static_cast<uint64_t>(VoteDelay(options_).count()));
+  raftlog::LogBatch batch;
+  batch.Put(kRaftGroup, kVoteDelayRecord, record);
+  return deps_.log->Append(&batch, /*sync=*/true);
 }
 
 void Replica::Start() {
@@ -82,7 +114,10 @@ void Replica::OnTick() {
   if (failed_ || removed_self_) return;
   deps_.strand->PostAfter(options_.tick, [this] { OnTick(); });
   Stamp();
-  node_->Tick();
+  if (held_ticks_ == 0 || node_->IsLeader()) node_->Tick();
+  if (held_ticks_ > 0 && --held_ticks_ == 0) {
+    if (const absl::Status s = RecordVoteDelay(); !s.ok()) return Fail(s);
+  }
   if (++ticks_ % static_cast<uint64_t>(options_.election_ticks) == 0) {
     term_limit_ = node_->term() + kMaxTermJump;
   }
@@ -185,6 +220,8 @@ void Replica::StepRaft(eraftpb::Message message) {
   const uint64_t from = message.from();
   if (!Hears(from)) return;
   if (leading() && message.msg_type() == eraftpb::MsgHeartbeatResponse) TimeRoundTrip(message);
+  if (message.msg_type() == eraftpb::MsgHeartbeatResponse)
+    FitLeaseToFollower(VoteDelay(options_), &message);
   if (message.term() > term_limit_) {
     if (node_->term() >= term_limit_) return;
     // It lifts the term up to the limit and does nothing else, so that members which were lifted
@@ -243,6 +280,8 @@ bool Replica::IsAlive(uint64_t member) const {
 
 void Replica::SendAll(std::vector<eraftpb::Message> messages) {
   for (eraftpb::Message& message : messages) {
+    if (message.msg_type() == eraftpb::MsgHeartbeatResponse)
+      message.set_log_term(static_cast<uint64_t>(VoteDelay(options_).count()));
     if (message.to() == options_.member_id) {
       node_->Step(std::move(message)).IgnoreError();
     } else if (message.msg_type() == eraftpb::MsgSnapshot) {
@@ -395,11 +434,7 @@ void Replica::LoseLeadership() {
 void Replica::PublishLease() {
   int64_t expiry = 0;
   const uint64_t stamp = leading() && !failed_ ? node_->LeaseStamp() : 0;
-  if (stamp != 0) {
-    const auto length = options_.tick * (options_.election_ticks - 1);
-    expiry = static_cast<int64_t>(stamp - 1) +
-             static_cast<int64_t>(static_cast<double>(length.count()) * (1 - kClockDrift));
-  }
+  if (stamp != 0) expiry = static_cast<int64_t>(stamp - 1) + LeaseNanos(VoteDelay(options_));
   view_.lease_expiry.store(expiry, std::memory_order_release);
 }
 

@@ -194,6 +194,7 @@ class Replica final : public TransportReceiver {
   void StepRaft(eraftpb::Message message);
   void TimeRoundTrip(const eraftpb::Message& answer);
   void Stamp();
+  absl::Status RecordVoteDelay();
   void Drive();  // Carries out what Raft has ready and updates the views.
   // Drive, once everything that is queued on the strand now has been looked at: one write for all.
   void DriveSoon();
@@ -284,6 +285,8 @@ class Replica final : public TransportReceiver {
   bool drive_posted_ = false;
   size_t submitted_ = 0;  // Since the last Drive.
   uint64_t ticks_ = 0;
+  // Ticks that Raft has yet to miss, because the last process promised a longer vote delay.
+  int64_t held_ticks_ = 0;
   uint64_t leader_heard_tick_ = 0;
   uint64_t term_limit_ = 0;       // Of what others say, until the next election could be over.
   Duration last_change_took_{0};  // From its turn to its answer.

@@ -46,6 +46,28 @@ class ReplicaPeersTest : public MembersTest {
   }
 };
 
+TEST(MixedTiming, ALeaseEndsBeforeFasterMembersElectAnotherLeader) {
+  sim::Scheduler sim;
+  Network network;
+  Node slow(1, &sim, &network, {.election_ticks = 100}), a(2, &sim, &network), b(3, &sim, &network);
+  const auto fast_one_leads = [&] { return a.store->IsLeader() || b.store->IsLeader(); };
+  sim.RunFor(seconds(5));
+  ASSERT_TRUE(fast_one_leads());
+  Replica& first = (a.store->IsLeader() ? a : b).store->replica();
+  eraftpb::Message transfer;
+  transfer.set_msg_type(eraftpb::MsgTransferLeader);
+  transfer.set_from(1);
+  transfer.set_to(first.member_id());
+  transfer.set_term(first.view().term);
+  first.OnFrame(1, {.type = FrameType::kRaft, .payload = transfer.SerializeAsString()});
+  sim.RunFor(seconds(2));
+  ASSERT_TRUE(slow.store->IsLeader());
+  slow.machine.Pause();
+  sim.RunUntil(fast_one_leads, seconds(8));
+  ASSERT_TRUE(fast_one_leads());
+  EXPECT_FALSE(slow.store->IsLeader());
+}
+
 // In the log it would end every member that applies it, after each start again.
 TEST_F(ReplicaPeersTest, WhatNobodyCanApplyIsNotProposed) {
   Node* leader = Elect();
