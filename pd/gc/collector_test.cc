@@ -13,6 +13,7 @@
 #include "pd/gc/lock_resolver.h"
 #include "pd/gc/policy.h"
 #include "pd/tso/tso.h"
+#include "proto/replicapb.pb.h"
 
 namespace tikv::pd {
 namespace {
@@ -61,6 +62,7 @@ class ScriptedStore : public rpc::Channel {
 
   bool down = false;
   int calls = 0;
+  replicapb::LockFreeResponse lock_free;
   std::map<std::string, uint64_t> locks;      // Their start_ts.
   std::map<std::string, uint64_t> committed;  // Their commit_ts.
   std::string split_key;                      // Region 2 ends at this plain key; "": it has all.
@@ -72,6 +74,7 @@ class ScriptedStore : public rpc::Channel {
 
   absl::StatusOr<std::string> Serve(std::string_view path, const std::string& bytes) {
     if (down) return Unavailable("connection refused");
+    if (path.ends_with("GetLockFreeRegions")) return lock_free.SerializeAsString();
     if (path.ends_with("KvScanLock")) return ScanLock(bytes);
     if (path.ends_with("KvCheckTxnStatus")) {
       kvrpcpb::CheckTxnStatusRequest request;
@@ -365,6 +368,30 @@ TEST(GcConfigTest, TheFileSetsALifetimeUntilOneIsStored) {
   ASSERT_TRUE(file.Update({{"gc.lifetime", "1s"}, {"gc.min-lifetime", "1s"}}).ok());
   ASSERT_TRUE(file.Load(Config().Serialize()).ok());
   EXPECT_EQ(GcConfig::Of(file.Section("gc")).lifetime_ms, 0);
+}
+
+TEST_F(CollectorTest, ScansOnlyTheRegionsThatAreNotKnownToBeLockFree) {
+  constexpr uint64_t kRegions = 100'000;
+  for (uint64_t id = 1; id <= kRegions; ++id) {
+    auto* region = store_->lock_free.add_regions();
+    region->set_id(id);
+    region->set_version(id == 5 ? 1 : 0);  // That one has another range by now.
+  }
+  LockResolverPorts ports{strand_.get(), this};
+  ports.locate = [](const std::string& key) {
+    auto region = std::make_shared<RegionInfo>();
+    region->meta.set_id(key.empty() ? 1 : std::stoull(key));
+    if (region->meta.id() < kRegions)
+      region->meta.set_end_key(fmt::format("{:06}", region->meta.id() + 1));
+    return RegionRoute{region, "s1:1"};
+  };
+  absl::Status status = Unknown("not done");
+  std::make_shared<LockResolver>(ports, std::vector<KeyRange>(1), 9)->Start([&](absl::Status s) {
+    status = std::move(s);
+  });
+  sim_.RunFor(seconds(1));
+  EXPECT_TRUE(status.ok()) << status;
+  EXPECT_EQ(store_->calls, 2);
 }
 
 }  // namespace

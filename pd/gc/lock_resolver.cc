@@ -7,6 +7,7 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
+#include "proto/replicapb.pb.h"
 
 namespace tikv::pd {
 namespace {
@@ -83,6 +84,10 @@ void LockResolver::Scan() {
   absl::StatusOr<RegionRoute> route = ports_.locate(at_);
   if (!route.ok()) return Retry(route.status());
   page_ = {.route = *std::move(route)};
+  const metapb::Region& region = page_.route.region->meta;
+  if (lock_free_.contains({region.id(), region.region_epoch().version()}))
+    return FinishPage(Duration(0));
+  if (asked_.insert(page_.route.address).second) return AskForLockFree(page_.route.address);
   // The page may have failed because it was too large.
   const uint32_t limit = std::max<uint32_t>(kPageLocks >> failures_, 1);
   kvrpcpb::ScanLockRequest request;
@@ -93,6 +98,24 @@ void LockResolver::Scan() {
   Call<kvrpcpb::ScanLockResponse>(
       page_.route, "KvScanLock", std::move(request),
       [this, limit](const kvrpcpb::ScanLockResponse& response) { OnScanned(response, limit); });
+}
+
+// Without an answer, as from a store of 0.1.0, its regions are scanned one by one.
+void LockResolver::AskForLockFree(const std::string& address) {
+  replicapb::LockFreeRequest request;
+  request.set_cluster_id(ports_.cluster_id);
+  request.set_ts(safe_point_);
+  rpc::CallUnary<replicapb::LockFreeResponse>(
+      *ports_.channels->Get(address), "/replicapb.Replicas/GetLockFreeRegions", request,
+      {.timeout = kStoreTimeout, .runner = ports_.executor},
+      [self = shared_from_this()](absl::StatusOr<replicapb::LockFreeResponse> response) {
+        if (self->done_ == nullptr) return;
+        if (response.ok()) {
+          for (const auto& region : response->regions())
+            self->lock_free_.emplace(region.id(), region.version());
+        }
+        self->Scan();
+      });
 }
 
 void LockResolver::OnScanned(const kvrpcpb::ScanLockResponse& response, uint32_t limit) {
@@ -117,7 +140,7 @@ void LockResolver::OnScanned(const kvrpcpb::ScanLockResponse& response, uint32_t
 void LockResolver::NextStep() {
   if (!page_.pessimistic.empty()) return Unlock();
   if (!page_.undecided.empty()) return CheckPrimary(/*force_sync_commit=*/false);
-  page_.decided.empty() ? FinishPage() : Resolve();
+  page_.decided.empty() ? FinishPage(kPagePause) : Resolve();
 }
 
 void LockResolver::Unlock() {
@@ -210,10 +233,10 @@ void LockResolver::Resolve() {
     txn->set_status(commit_ts);
   }
   Call<kvrpcpb::ResolveLockResponse>(page_.route, "KvResolveLock", std::move(request),
-                                     [this](const auto&) { FinishPage(); });
+                                     [this](const auto&) { FinishPage(kPagePause); });
 }
 
-void LockResolver::FinishPage() {
+void LockResolver::FinishPage(Duration pause) {
   failures_ = 0;
   if (page_.locks > 0) ports_.on_resolved(page_.locks);
   if (page_.next_key.empty()) {
@@ -224,10 +247,10 @@ void LockResolver::FinishPage() {
   }
   const std::string& end = ranges_[range_].second;
   if (!at_.empty() && (end.empty() || at_ < EncodeMemcomparable(end))) {
-    return After(kPagePause, &LockResolver::Scan);
+    return After(pause, &LockResolver::Scan);
   }
   ++range_;
-  After(kPagePause, &LockResolver::BeginRange);
+  After(pause, &LockResolver::BeginRange);
 }
 
 void LockResolver::Retry(const absl::Status& why) {

@@ -1,7 +1,8 @@
 // LockResolver: ends every transaction that began before a safe point and still holds a lock.
 //
 // Versions may be collected only afterwards: a lock's fate is recorded in a version of its primary
-// key.  For each page of locks in each region:
+// key.  Each store is asked once for its regions without locks.  For each page of locks in the
+// others:
 //
 //   Scan       ScanLock
 //   Unlock     PessimisticRollback.  These locks hold no data and may name an outdated primary.
@@ -19,6 +20,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -78,6 +80,7 @@ class LockResolver : public std::enable_shared_from_this<LockResolver> {
 
   void BeginRange();
   void Scan();
+  void AskForLockFree(const std::string& address);
   void OnScanned(const kvrpcpb::ScanLockResponse& response, uint32_t limit);
   void NextStep();
   void Unlock();
@@ -87,7 +90,7 @@ class LockResolver : public std::enable_shared_from_this<LockResolver> {
   void OnSecondaries(const kvrpcpb::CheckSecondaryLocksResponse& response, int keys);
   void Decide(uint64_t commit_ts);
   void Resolve();
-  void FinishPage();
+  void FinishPage(Duration pause);
 
   // Runs `then` on a response without errors, and else Retry.
   template <class Response, class Request>
@@ -103,8 +106,10 @@ class LockResolver : public std::enable_shared_from_this<LockResolver> {
   size_t range_ = 0;
   // Raw clients split regions at keys that cannot be decoded, so there are two positions.  A store
   // limits a scan to the region.  Invariant: the encoding of from_ is at most at_.
-  std::string at_;    // Encoded: finds the region.
-  std::string from_;  // Plain: where its scan starts.
+  std::string at_;                                     // Encoded: finds the region.
+  std::string from_;                                   // Plain: where its scan starts.
+  std::set<std::string> asked_;                        // Addresses of stores.
+  std::set<std::pair<uint64_t, uint64_t>> lock_free_;  // Ids and versions of regions.
   int failures_ = 0;
   Page page_;
   AsyncCommit async_;
