@@ -366,6 +366,7 @@ void Node::Impl::RegisterServices() {
   HttpContext http_context;
   http_context.cluster = &member->cluster();
   http_context.client = http_client.get();
+  http_context.channels = channels.get();
   http_context.registry = &registry;
   http_context.set_log_level = [this](const std::string& level) {
     if (auto parsed = log::ParseLevel(level)) log.SetLevel(*parsed);

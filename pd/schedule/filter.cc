@@ -39,11 +39,22 @@ const char* LeaderSourceObstacle(const ClusterView& view, const StoreInfo& s) {
   return nullptr;
 }
 
+// Such a store refuses leaders.  If most are that slow, they have to lead all the same.
+static bool IsAmongTheSlowFew(const ClusterView& view, const StoreInfo& store) {
+  constexpr uint64_t kSlowScore = 80;
+  if (store.stats.slow_score() < kSlowScore) return false;
+  int surplus = 0;
+  for (const auto& [id, other] : view.stores.all()) {
+    if (other.up()) surplus += other.stats.slow_score() < kSlowScore ? 1 : -1;
+  }
+  return surplus > 0;
+}
+
 const char* LeaderTargetObstacle(const ClusterView& view, const StoreInfo& s) {
   if (!s.up()) return "removing";
   if (Down(view, s)) return "down";
   if (s.pause_leader_in) return "pause-leader";
-  if (s.slow_evicted) return "slow-store";
+  if (s.slow_evicted || IsAmongTheSlowFew(view, s)) return "slow-store";
   if (s.stats.is_stopping()) return "stopping";  // It hands its leaders over at this moment.
   if (s.disconnected(view.now_ms)) return "disconnected";
   if (s.stats.is_busy()) return "busy";

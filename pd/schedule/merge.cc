@@ -85,6 +85,7 @@ const char* MergeObstacle(const ClusterView& view, const OperatorController& run
   if (view.Pinned(region) || (view.labels != nullptr && view.labels->DeniesMerging(region))) {
     return "denied";
   }
+  if (region.meta.is_in_flashback()) return "flashback";
   if (NeedsRepair(view, region)) return "abnormal-replica";
   const auto sound = [&](const metapb::Peer& peer) { return IsSound(view, region, peer); };
   if (!std::ranges::all_of(region.meta.peers(), sound)) return "special-peer";

@@ -130,6 +130,7 @@ void RegisterRuleChangeRoutes(Api& api);
 void RegisterLabelRoutes(Api& api);
 void RegisterAdminRoutes(Api& api);
 void RegisterRecoveryRoutes(Api& api);
+void RegisterStopRoutes(Api& api);
 void RegisterFormatRoutes(Api& api);
 void RegisterGcRoutes(Api& api);
 void RegisterProbeRoutes(Api& api);

@@ -25,6 +25,7 @@ class Services : public HttpServices {
     RegisterAdminRoutes(api_);
     RegisterRecoveryRoutes(api_);
     RegisterFormatRoutes(api_);
+    RegisterStopRoutes(api_);
     RegisterGcRoutes(api_);
     RegisterProbeRoutes(api_);
     RegisterKeyspaceRoutes(api_);

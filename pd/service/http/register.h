@@ -12,6 +12,9 @@ class Router;
 namespace tikv::metrics {
 class Registry;
 }
+namespace tikv::rpc {
+class ChannelPool;
+}
 
 namespace tikv::pd {
 
@@ -24,6 +27,7 @@ struct HttpContext {
   metrics::Registry* registry = nullptr;  // Null: no /metrics here.
   // Applies a log level ("debug" ... "fatal"); empty: the level cannot change.
   std::function<void(const std::string& level)> set_log_level;
+  rpc::ChannelPool* channels = nullptr;  // Reaches the stores.
 };
 
 // Holds what the routes share; must outlive the router.
