@@ -1,11 +1,13 @@
-// The arguments of `region`, `store`, `format` and the recoveries.
+// The arguments of `region`, `store`, `format`, `check` and the recoveries.
 #include <CLI/CLI.hpp>
 
+#include "client/ctl/check_command.h"
 #include "client/ctl/command_line.h"
 #include "client/ctl/format_command.h"
 #include "client/ctl/recovery_command.h"
 #include "client/ctl/region_command.h"
 #include "client/ctl/store_command.h"
+#include "lib/base/status.h"
 
 namespace tikv::client {
 namespace {
@@ -36,7 +38,47 @@ void AddRegionKeyArguments(CLI::App* cmd, RegionCommand* c) {
   cmd->add_option("--keyspace", c->keyspace, kKeyspaceHelp)->needs(txn);
 }
 
+void AddOkToStop(CLI::App* group, Common* common, absl::Status* result) {
+  auto c = std::make_shared<StopCommand>();
+  CLI::App* cmd = group->add_subcommand(
+      "ok-to-stop", "Exit with 0 if every region keeps its quorum without these stores");
+  cmd->add_option("stores", c->stores, "IDs or addresses")->required()->delimiter(',');
+  cmd->add_option("--wait", c->wait_seconds, "Keep asking for up to this many seconds")
+      ->check(CLI::Range(0, 86'400));
+  cmd->add_flag("--ignore-unreplicated", c->ignore_unreplicated,
+                "Leave out regions with one or two voters, which can never spare one");
+  cmd->footer(kCommonFooter);
+  cmd->callback([=] {
+    c->json = common->json();
+    http::Client client(common->Http());
+    *result = PrintRaw(RunOkToStop({&client, common->Urls(), common->timeout()}, *c), c->json);
+  });
+}
+
 }  // namespace
+
+void AddCheck(CLI::App& app, Common* common, absl::Status* result) {
+  auto c = std::make_shared<CheckCommand>();
+  CLI::App* cmd =
+      app.add_subcommand("check", "Compare the replicas of each region while the cluster serves");
+  AddId(cmd, "--region", &c->region, "Only this region");
+  CLI::Option* repair =
+      cmd->add_flag("--repair", c->repair, "Replace a replica that differs from all the others");
+  cmd->add_option("--wait", c->wait_seconds, "Seconds that each step of a repair may take")
+      ->check(CLI::Range(1, 86'400))
+      ->capture_default_str()
+      ->needs(repair);
+  cmd->footer(kCommonFooter);
+  cmd->callback([=] {
+    c->json = common->json();
+    http::Client client(common->Http());
+    rpc::GrpcChannelPool channels(
+        {.tls = {.ca_path = common->ca, .cert_path = common->cert, .key_path = common->key}});
+    const auto progress = [](std::string_view line) { fmt::print(stderr, "{}\n", line); };
+    *result = PrintRaw(
+        RunCheck({&client, common->Urls(), common->timeout()}, &channels, *c, progress), c->json);
+  });
+}
 
 void AddRegion(CLI::App& app, Common* common, absl::Status* result) {
   auto c = std::make_shared<RegionCommand>();
@@ -107,6 +149,7 @@ void AddStore(CLI::App& app, Common* common, absl::Status* result) {
   };
   verb("list", "List the stores")->add_flag("--all", c->all, "Include removed stores (tombstones)");
   of_store("show", "Show one store");
+  AddOkToStop(group, common, result);
   of_store("label", "Add or change labels")
       ->add_option("labels", c->labels, "KEY=VALUE ...")
       ->required();

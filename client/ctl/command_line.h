@@ -55,6 +55,7 @@ void AddMvccAndLocks(CLI::App& app, Common* common, absl::Status* result);
 void AddGc(CLI::App& app, Common* common, absl::Status* result);
 void AddRegion(CLI::App& app, Common* common, absl::Status* result);
 void AddStore(CLI::App& app, Common* common, absl::Status* result);
+void AddCheck(CLI::App& app, Common* common, absl::Status* result);
 void AddFormat(CLI::App& app, Common* common, absl::Status* result);
 void AddBackup(CLI::App& app, Common* common, absl::Status* result);
 void AddRecovery(CLI::App& app, Common* common, absl::Status* result);

@@ -285,6 +285,7 @@ int Main(int argc, char** argv) {
   AddRegion(app, &common, &result);
   AddFormat(app, &common, &result);
   AddGc(app, &common, &result);
+  AddCheck(app, &common, &result);
   AddCompact(app, &common, &result);
   AddBackup(app, &common, &result);
   AddRecovery(app, &common, &result);

@@ -1,6 +1,7 @@
 #include "client/ctl/pd_api.h"
 
 #include <nlohmann/json.hpp>
+#include <thread>
 
 #include "client/ctl/raw_command.h"
 #include "lib/base/status.h"
@@ -66,5 +67,15 @@ std::string CellOf(const nlohmann::json& value) {
 }
 
 std::string Indented(const nlohmann::json& value) { return DumpJson(value, 2) + "\n"; }
+
+absl::Status RetryWhileUnavailable(std::chrono::milliseconds limit,
+                                   absl::FunctionRef<absl::Status()> attempt) {
+  const auto deadline = std::chrono::steady_clock::now() + limit;
+  for (;;) {
+    absl::Status status = attempt();
+    if (!absl::IsUnavailable(status) || std::chrono::steady_clock::now() >= deadline) return status;
+    std::this_thread::sleep_for(std::chrono::milliseconds(500));
+  }
+}
 
 }  // namespace tikv::client

@@ -1,6 +1,7 @@
 // Calls to PD's REST API, and tolerant access to its JSON.
 #pragma once
 
+#include <absl/functional/function_ref.h>
 #include <absl/status/statusor.h>
 
 #include <chrono>
@@ -27,6 +28,10 @@ struct PdApi {
   std::vector<std::string> urls;
   std::chrono::milliseconds timeout;
 };
+
+// Returns the first other result, or the last one after `limit`.
+absl::Status RetryWhileUnavailable(std::chrono::milliseconds limit,
+                                   absl::FunctionRef<absl::Status()> attempt);
 
 // The member `name` of an object; null if there is none, or if `object` is something else.
 const nlohmann::json& MemberOf(const nlohmann::json& object, const char* name);

@@ -59,7 +59,58 @@ absl::StatusOr<std::string> ShowLimits(const PdApi& pd, const StoreCommand& c) {
   return Align(rows);
 }
 
+absl::StatusOr<json> AskOkToStop(const PdApi& pd, const StopCommand& command) {
+  ASSIGN_OR_RETURN(const json known, pd.Read("/pd/api/v1/stores"));
+  std::string ids;
+  for (const std::string& typed : command.stores) {
+    const json& all = MemberOf(known, "stores");
+    const auto store = std::find_if(all.begin(), all.end(), [&](const json& item) {
+      const json& meta = MemberOf(item, "store");
+      return CellOf(MemberOf(meta, "id")) == typed || CellOf(MemberOf(meta, "address")) == typed;
+    });
+    if (store == all.end())
+      return NotFound("there is no store {}; `tikv-ctl store list` shows their IDs and addresses",
+                      typed);
+    ids += (ids.empty() ? "" : ",") + CellOf(MemberOf(MemberOf(*store, "store"), "id"));
+  }
+  auto answer = pd.Read(fmt::format("/pd/api/v1/stores/ok-to-stop?ids={}&ignore-unreplicated={}",
+                                    ids, command.ignore_unreplicated));
+  const std::string_view error = Message(answer.status());
+  if (error.starts_with("PD answered 404"))
+    return FailedPrecondition("this PD is too old to answer: upgrade PD first");
+  return answer;
+}
+
+std::string DescribeStop(const json& answer) {
+  std::string text = MemberOf(answer, "ok") == true
+                         ? "Safe to stop.\n"
+                         : fmt::format("Not safe to stop. Regions in the way: {}\n",
+                                       CellOf(MemberOf(answer, "count")));
+  for (const json& region : MemberOf(answer, "regions")) {
+    text += fmt::format("  region {}: {}\n", CellOf(MemberOf(region, "id")),
+                        CellOf(MemberOf(region, "reason")));
+  }
+  for (const json& store : MemberOf(answer, "unverified_stores")) {
+    text += fmt::format(
+        "Warning: store {} runs 0.1.0, whose leaders do not report every replica that is behind.\n",
+        CellOf(store));
+  }
+  return text;
+}
+
 }  // namespace
+
+absl::StatusOr<RawOutput> RunOkToStop(const PdApi& pd, const StopCommand& command) {
+  absl::StatusOr<json> answer;
+  const absl::Status safe =
+      RetryWhileUnavailable(std::chrono::seconds(command.wait_seconds), [&]() -> absl::Status {
+        RETURN_IF_ERROR((answer = AskOkToStop(pd, command)).status());
+        return MemberOf(*answer, "ok") == true ? absl::OkStatus() : Unavailable("not yet");
+      });
+  RETURN_IF_ERROR(answer.status());
+  return RawOutput{.text = command.json ? Indented(*answer) : DescribeStop(*answer),
+                   .done = safe.ok()};
+}
 
 absl::StatusOr<std::string> RunStore(const PdApi& pd, const StoreCommand& c) {
   const std::string all = "/pd/api/v1/stores";

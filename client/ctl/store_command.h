@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "client/ctl/pd_api.h"
+#include "client/ctl/raw_command.h"
 
 namespace tikv::client {
 
@@ -24,5 +25,15 @@ struct StoreCommand {
 
 // Returns what to print.  JSON output is PD's own, as pd-ctl prints it.
 absl::StatusOr<std::string> RunStore(const PdApi& pd, const StoreCommand& command);
+
+// `store ok-to-stop` as typed.
+struct StopCommand {
+  std::vector<std::string> stores;  // Ids or addresses.
+  int wait_seconds = 0;
+  bool ignore_unreplicated = false;
+  bool json = false;
+};
+
+absl::StatusOr<RawOutput> RunOkToStop(const PdApi& pd, const StopCommand& command);
 
 }  // namespace tikv::client

@@ -1,0 +1,229 @@
+#include "client/ctl/check_command.h"
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+
+#include "lib/base/bytes.h"
+#include "lib/base/status.h"
+#include "lib/rpc/typed.h"
+#include "proto/replicapb.pb.h"
+
+namespace tikv::client {
+namespace {
+
+using nlohmann::json;
+using replicapb::ReplicaChecksum;
+
+uint64_t NumberAt(const json& object, const char* name) {
+  const json& value = MemberOf(object, name);
+  return value.is_number_unsigned() ? value.get<uint64_t>() : 0;
+}
+
+uint64_t LeaderStoreOf(const json& region) {
+  return NumberAt(MemberOf(region, "leader"), "store_id");
+}
+
+// 0 if the store has no replica.
+uint64_t PeerIdOn(const json& region, uint64_t store) {
+  for (const json& peer : MemberOf(region, "peers")) {
+    if (NumberAt(peer, "store_id") == store) return NumberAt(peer, "id");
+  }
+  return 0;
+}
+
+std::vector<uint64_t> StoresWith(ReplicaChecksum::Verdict verdict,
+                                 const replicapb::CheckResponse& check) {
+  std::vector<uint64_t> stores;
+  for (const ReplicaChecksum& replica : check.replicas()) {
+    if (replica.verdict() == verdict) stores.push_back(replica.store_id());
+  }
+  return stores;
+}
+
+// Walks the key space rather than a list of regions, so that splits and merges leave no gap.
+class Checker {
+ public:
+  Checker(const PdApi& pd, rpc::ChannelPool* channels, const CheckCommand& command,
+          absl::FunctionRef<void(std::string_view)> progress)
+      : pd_(pd), channels_(*channels), command_(command), progress_(progress) {}
+
+  absl::Status CheckOne(uint64_t id) {
+    RETURN_IF_ERROR(RegionById(id).status());
+    return Record(id, CheckById(id));
+  }
+
+  absl::Status CheckAll() {
+    ASSIGN_OR_RETURN(const json total, pd_.Read("/pd/api/v1/regions/count"));
+    std::string key;
+    std::chrono::steady_clock::time_point next_report;
+    do {
+      if (const auto now = std::chrono::steady_clock::now(); now >= next_report) {
+        next_report = now + std::chrono::seconds(2);
+        progress_(fmt::format("{} of {} regions checked, {} problems", checked_,
+                              NumberAt(total, "count"), problems_.size()));
+      }
+      ASSIGN_OR_RETURN(key, CheckAt(key));
+    } while (!key.empty());
+    return absl::OkStatus();
+  }
+
+  RawOutput Report() const {
+    const bool ok =
+        std::ranges::all_of(problems_, [](const json& p) { return p.contains("repaired"); });
+    if (command_.json)
+      return {.text = Indented({{"ok", ok}, {"regions", checked_}, {"problems", problems_}}),
+              .done = ok};
+    std::string text;
+    for (const json& p : problems_) {
+      text += fmt::format("Region {}{}: {}{}\n", CellOf(p["region"]),
+                          p.contains("store") ? ", store " + CellOf(p["store"]) : "",
+                          CellOf(p["problem"]), p.contains("repaired") ? " (repaired)" : "");
+    }
+    return {.text = text + fmt::format("Regions checked: {}. {}\n", checked_,
+                                       ok ? "All replicas are equal."
+                                          : "Not all replicas are known to be equal."),
+            .done = ok};
+  }
+
+ private:
+  using Check = absl::StatusOr<replicapb::CheckResponse>;
+
+  absl::StatusOr<json> RegionById(uint64_t id) const {
+    ASSIGN_OR_RETURN(json region, pd_.Read(fmt::format("/pd/api/v1/region/id/{}", id)));
+    if (NumberAt(region, "id") == 0) return NotFound("there is no region {}", id);
+    return region;
+  }
+
+  Check AskLeader(const json& region) const {
+    if (LeaderStoreOf(region) == 0) return Unavailable("it has no leader");
+    ASSIGN_OR_RETURN(const json store,
+                     pd_.Read(fmt::format("/pd/api/v1/store/{}", LeaderStoreOf(region))));
+    replicapb::CheckRequest request;
+    request.set_region_id(NumberAt(region, "id"));
+    Check check = rpc::CallUnaryAndWait<replicapb::CheckResponse>(
+        *channels_.Get(CellOf(MemberOf(MemberOf(store, "store"), "address"))),
+        "/replicapb.Replicas/Check", request, {.timeout = std::chrono::minutes(5)});
+    if (!absl::IsUnimplemented(check.status())) return check;
+    return FailedPrecondition("store {} is too old to compare replicas: upgrade it",
+                              LeaderStoreOf(region));
+  }
+
+  Check CheckById(uint64_t id) const {
+    Check check;
+    RETURN_IF_ERROR(RetryWhileUnavailable(pd_.timeout, [&]() -> absl::Status {
+      ASSIGN_OR_RETURN(const json region, RegionById(id));
+      return (check = AskLeader(region)).status();
+    }));
+    return check;
+  }
+
+  // Returns where to go on.
+  absl::StatusOr<std::string> CheckAt(const std::string& key) {
+    json region;
+    Check check;
+    const absl::Status status = RetryWhileUnavailable(pd_.timeout, [&]() -> absl::Status {
+      ASSIGN_OR_RETURN(const json found,
+                       pd_.Read("/pd/api/v1/regions/key?format=hex&limit=1&key=" + Hex(key)));
+      if (MemberOf(found, "regions").empty()) return Unavailable("PD knows no region there");
+      region = MemberOf(found, "regions").front();
+      RETURN_IF_ERROR((check = AskLeader(region)).status());
+      const bool covers =
+          check->start_key() <= key && (check->end_key().empty() || key < check->end_key());
+      return covers ? absl::OkStatus() : Unavailable("its range keeps changing");
+    });
+    const std::optional<std::string> end =
+        status.ok() ? check->end_key() : Unhex(CellOf(MemberOf(region, "end_key")));
+    if (!end) return Annotate(status, fmt::format("cannot find the region at key {}", Hex(key)));
+    RETURN_IF_ERROR(Record(NumberAt(region, "id"), status.ok() ? check : status));
+    return *end;
+  }
+
+  absl::Status Record(uint64_t id, const Check& check) {
+    if (absl::IsFailedPrecondition(check.status())) return check.status();  // It holds for all.
+    if (!check.ok()) {
+      problems_.push_back(
+          {{"region", id}, {"problem", fmt::format("not checked: {}", Message(check.status()))}});
+      return absl::OkStatus();
+    }
+    ++checked_;
+    for (const ReplicaChecksum& replica : check->replicas()) {
+      if (replica.verdict() == ReplicaChecksum::EQUAL) continue;
+      const bool silent = replica.verdict() == ReplicaChecksum::NO_ANSWER;
+      std::string text = silent ? "the replica did not answer"
+                         : replica.verdict() == ReplicaChecksum::UNREADABLE
+                             ? "the replica is unreadable"
+                             : "the replica differs";
+      json problem = {{"region", id}, {"store", replica.store_id()}};
+      if (command_.repair && !silent) {
+        const absl::Status repair = Repair(id, replica.store_id(), *check);
+        if (repair.ok()) problem["repaired"] = true;
+        if (!repair.ok()) text += fmt::format("; the repair failed: {}", Message(repair));
+      }
+      problem["problem"] = text;
+      problems_.push_back(std::move(problem));
+    }
+    return absl::OkStatus();
+  }
+
+  // PD replaces the removed replica by a snapshot.  That may come from any other replica, so all
+  // others must be good.
+  absl::Status Repair(uint64_t id, uint64_t store, const replicapb::CheckResponse& check) {
+    const std::vector<uint64_t> good = StoresWith(ReplicaChecksum::EQUAL, check);
+    if (good.size() < 2 || std::ssize(good) + 1 != check.replicas_size()) {
+      return FailedPrecondition("all other replicas, and at least two, must be equal");
+    }
+    progress_(fmt::format("replacing the replica of region {} on store {}", id, store));
+    RETURN_IF_ERROR(RemoveReplica(id, store, check));
+    return RetryWhileUnavailable(
+        std::chrono::seconds(command_.wait_seconds), [&]() -> absl::Status {
+          ASSIGN_OR_RETURN(const json region, RegionById(id));
+          if (std::ssize(MemberOf(region, "peers")) < check.replicas_size() ||
+              !MemberOf(region, "pending_peers").empty()) {
+            return Unavailable("the replica is removed, but PD has not replaced it yet");
+          }
+          ASSIGN_OR_RETURN(const replicapb::CheckResponse again, AskLeader(region));
+          if (!StoresWith(ReplicaChecksum::NO_ANSWER, again).empty())
+            return Unavailable("a replica does not answer");
+          const bool equal =
+              std::ssize(StoresWith(ReplicaChecksum::EQUAL, again)) == again.replicas_size();
+          return equal ? absl::OkStatus() : DataLoss("the replicas still differ");
+        });
+  }
+
+  absl::Status RemoveReplica(uint64_t id, uint64_t store, const replicapb::CheckResponse& check) {
+    uint64_t bad_peer = 0;
+    return RetryWhileUnavailable(
+        std::chrono::seconds(command_.wait_seconds), [&]() -> absl::Status {
+          ASSIGN_OR_RETURN(const json region, RegionById(id));
+          if (Unhex(CellOf(MemberOf(region, "start_key"))) != check.start_key()) {
+            return Aborted("the region was split or merged meanwhile; check all regions again");
+          }
+          if (bad_peer == 0) bad_peer = PeerIdOn(region, store);
+          if (bad_peer == 0 || PeerIdOn(region, store) != bad_peer) return absl::OkStatus();
+          // PD moves the leader away first, and refuses this while the last such operator runs.
+          const auto order =
+              pd_.Call("POST", "/pd/api/v1/operators",
+                       {{"name", "remove-peer"}, {"region_id", id}, {"store_id", store}});
+          return Unavailable("PD has not removed the replica. {}", Message(order.status()));
+        });
+  }
+
+  const PdApi& pd_;
+  rpc::ChannelPool& channels_;
+  const CheckCommand& command_;
+  const absl::FunctionRef<void(std::string_view)> progress_;
+  uint64_t checked_ = 0;
+  json problems_ = json::array();
+};
+
+}  // namespace
+
+absl::StatusOr<RawOutput> RunCheck(const PdApi& pd, rpc::ChannelPool* channels,
+                                   const CheckCommand& command,
+                                   absl::FunctionRef<void(std::string_view)> progress) {
+  Checker checker(pd, channels, command, progress);
+  RETURN_IF_ERROR(command.region == 0 ? checker.CheckAll() : checker.CheckOne(command.region));
+  return checker.Report();
+}
+
+}  // namespace tikv::client

@@ -1,0 +1,29 @@
+// `tikv-ctl check`: compares the replicas of regions, and replaces those that differ.
+#pragma once
+
+#include <absl/functional/function_ref.h>
+
+#include <chrono>
+#include <cstdint>
+#include <string>
+
+#include "client/ctl/pd_api.h"
+#include "client/ctl/raw_command.h"
+#include "lib/rpc/channel.h"
+
+namespace tikv::client {
+
+// The command as typed.
+struct CheckCommand {
+  uint64_t region = 0;  // 0: all.
+  bool repair = false;
+  int wait_seconds = 600;  // For each step of a repair.
+  bool json = false;
+};
+
+// It has succeeded only if every replica was read and all are equal in the end.
+absl::StatusOr<RawOutput> RunCheck(const PdApi& pd, rpc::ChannelPool* channels,
+                                   const CheckCommand& command,
+                                   absl::FunctionRef<void(std::string_view)> progress);
+
+}  // namespace tikv::client
