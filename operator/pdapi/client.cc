@@ -118,6 +118,7 @@ class Look {
     RETURN_IF_ERROR(Get({"GET", "maintenance", nullptr, 404, "v2"}, ReadMaintenance));
     RETURN_IF_ERROR(Get({"GET", "regions/health", nullptr, 404, "v2"}, ReadRegionHealth));
     RETURN_IF_ERROR(GetIfThere("cluster/format", ReadFormat));
+    TakeStopObstacles();
     RETURN_IF_ERROR(TakeTroubles());
     RETURN_IF_ERROR(GetIfThere("config/placement-status?limit=1", ReadPlacement));
     if (with_rules && picture_.placement && !picture_.rules_disabled) {
@@ -128,6 +129,15 @@ class Look {
 
  private:
   using Read = std::function<absl::Status(const Json&, Picture*)>;
+
+  // Without an answer no store may stop, but everything else can go on.
+  void TakeStopObstacles() {
+    const absl::Status status =
+        GetIfThere("stores/ok-to-stop?ignore-unreplicated=true", ReadStopObstacles);
+    if (status.ok()) return;
+    for (const Store& store : picture_.stores)
+      picture_.stop_obstacles[store.id] = tikv::Message(status);
+  }
 
   absl::Status TakeTroubles() {
     bool all_up = true;

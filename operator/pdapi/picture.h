@@ -73,6 +73,8 @@ struct Picture {
   std::optional<RegionHealth> health;      // Older PDs do not report it.
   int64_t cluster_format = 0;              // 0: this PD keeps none.
   bool format_about_to_rise = false;       // It is not held, and waits for at most one server.
+  // By store: why it may not stop now.  Older PDs do not say.
+  std::map<uint64_t, std::string> stop_obstacles;
   int64_t max_replicas = 0;
   std::vector<std::string> location_labels;
   bool strictly_match_label = false;

@@ -215,6 +215,28 @@ struct RegionHealthAnswer {
   }
 };
 
+struct BlockingRegion {
+  uint64_t id = 0;
+  std::string reason;
+  template <class F>
+  void Fields(F& f) {
+    f("id", id);
+    f("reason", reason);
+  }
+};
+
+struct StopAnswer {
+  uint64_t id = 0;
+  int64_t count = 0;
+  std::vector<BlockingRegion> regions;
+  template <class F>
+  void Fields(F& f) {
+    f("id", id);
+    f("count", count);
+    f("regions", regions);
+  }
+};
+
 struct ProgressAnswer {
   double done = 0, left_seconds = 0;
   template <class F>
@@ -325,6 +347,20 @@ absl::Status ReadMaintenance(const Json& json, Picture* picture) {
   api::Reader reader(wrapped, "maintenance", &status);
   reader("tasks", tasks);
   if (status.ok() && !tasks.empty()) picture->maintenance = tasks.front().task;
+  return status;
+}
+
+absl::Status ReadStopObstacles(const Json& json, Picture* picture) {
+  absl::Status status;
+  std::vector<StopAnswer> stores;
+  api::Reader reader(json, "stores/ok-to-stop", &status);
+  reader("stores", stores);
+  for (const StopAnswer& store : stores) {
+    if (store.regions.empty()) continue;
+    picture->stop_obstacles[store.id] =
+        fmt::format("{} regions need this store; in region {}, {}", store.count,
+                    store.regions[0].id, store.regions[0].reason);
+  }
   return status;
 }
 

@@ -314,6 +314,29 @@ TEST(Upgrade, AFailedOneIsRolledBackOnlyUntilTheFormatRises) {
   }
 }
 
+TEST(Upgrade, RestartsAndEvictionsWaitUntilPdLetsAStoreStop) {
+  World world(kThree);
+  ASSERT_TRUE(world.Settle());
+  const auto must_stay = [&] {
+    return (*world.Find("PodDisruptionBudget", "basic-tikv"))["spec"]["minAvailable"];
+  };
+  const Observed seen = world.Look();
+  for (const pdapi::Store& store : seen.pd->stores)
+    world.pd().stop_obstacles[store.id] = "a replica is behind";
+  world.EditSpec(R"({"version": "2"})");
+  world.Run(200);
+  EXPECT_EQ(must_stay(), 3);
+  for (const char* pod : {"basic-tikv-0", "basic-tikv-1", "basic-tikv-2"}) {
+    EXPECT_THAT(world.Find("Pod", pod)->dump(), testing::HasSubstr("tikv-server:1"));
+  }
+  EXPECT_THAT(api::ToJson(world.Look().cluster.status).dump(),
+              testing::HasSubstr("a replica is behind"));
+  world.pd().stop_obstacles.clear();
+  ASSERT_TRUE(world.Settle());
+  EXPECT_EQ(must_stay(), 2);
+  EXPECT_EQ(world.Look().cluster.status.version, "2");
+}
+
 TEST(Upgrade, AnOldTagOnNewImagesIsNoDowngrade) {
   World world(R"({"version": "0.1.0"})");
   world.pd().cluster_format = 8;

@@ -13,6 +13,20 @@ bool MustStay(const Pass& pass, const Store& store) {
          WantedVoters(pass).most > 1;
 }
 
+// A budget cannot tell pods apart.  It follows the stores that are being prepared to go, or else
+// all. With an unready pod it is used up anyway, and that pod must remain free to go.
+bool EvictionCostsAQuorum(const Pass& pass) {
+  if (!std::ranges::all_of(pass.stores, [](const Store& s) { return s.removed || s.ready(); }))
+    return false;
+  const auto is_next = [&](const Store& s) {
+    return (s.status.eviction && s.outdated()) || pass.IsDraining(s);
+  };
+  const bool any_next = std::ranges::any_of(pass.stores, is_next);
+  return std::ranges::any_of(pass.stores, [&](const Store& s) {
+    return !s.removed && (!any_next || is_next(s)) && !pass.WhyNotStop(s).empty();
+  });
+}
+
 // Of PD's members none may be spared while there are two, as between one and three: a majority is
 // both.
 int64_t MembersToStay(int64_t members) {
@@ -26,9 +40,11 @@ int64_t MembersToStay(int64_t members) {
 void GuardPods(Pass& pass) {
   const int64_t stores = std::count_if(pass.stores.begin(), pass.stores.end(),
                                        [](const Store& s) { return !s.removed; });
-  const bool none = std::ranges::any_of(pass.stores, [&](const Store& s) {
-    return (stores > 1 && MustStay(pass, s)) || (s.volume_doomed() && !s.removed);
-  });
+  const bool needed = EvictionCostsAQuorum(pass);
+  if (needed) pass.Wait(absl::Seconds(3));
+  const bool none = needed || std::ranges::any_of(pass.stores, [&](const Store& s) {
+                      return (stores > 1 && MustStay(pass, s)) || (s.volume_doomed() && !s.removed);
+                    });
   const int64_t members = std::ssize(pass.members);
   const bool doomed = std::ranges::any_of(pass.members, &Member::volume_doomed);
   pass.Ensure(spec::Budget(pass.cluster, spec::kPd, doomed ? members : MembersToStay(members)),

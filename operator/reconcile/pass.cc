@@ -338,6 +338,12 @@ std::string Pass::WhyNotDisturb(const Instance* target) const {
   return "";
 }
 
+std::string Pass::WhyNotStop(const Store& store) const {
+  if (store.pd == nullptr) return "";
+  const auto obstacle = seen.pd->stop_obstacles.find(store.pd->id);
+  return obstacle == seen.pd->stop_obstacles.end() ? "" : obstacle->second;
+}
+
 void Pass::TakeDown(const Instance& target, std::optional<absl::Duration> grace) {
   // The budget counts pods with an unready sidecar as unavailable, and would never allow it.
   const std::vector<Instance*> all = Instances();

@@ -179,6 +179,8 @@ class Pass {
   bool IsReplicating() const;
   // Why nothing but `target` may be taken down now; empty when it may.
   std::string WhyNotDisturb(const Instance* target) const;
+  // Which regions would lose their quorum without the store, as PD says; empty if none would.
+  std::string WhyNotStop(const Store& store) const;
   // Why nothing may be restarted just to take over what has changed; empty when it may.
   std::string WhyNotMaintain() const;
   // Evicts or deletes its pod.  REQUIRES: nothing speaks against it, see WhyNotDisturb.

@@ -123,7 +123,9 @@ void Restart(Pass& pass, Store* store) {
   // What was begun within the window is brought to its end.
   std::string closed = store->status.eviction || !store->ready() ? "" : pass.WhyNotMaintain();
   if (!closed.empty()) return pass.Step(kWaitForWindow, name, std::move(closed));
-  if (const std::string why = pass.WhyNotDisturb(store); !why.empty()) {
+  std::string why = pass.WhyNotDisturb(store);
+  if (why.empty()) why = pass.WhyNotStop(*store);
+  if (!why.empty()) {
     pass.Wait(absl::Seconds(5));
     return pass.Step(kRestartStoreStep, name, why);
   }

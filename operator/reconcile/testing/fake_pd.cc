@@ -216,6 +216,7 @@ std::optional<pdapi::Picture> FakePd::Look(absl::Time now, bool with_rules) cons
   out.max_replicas = max_replicas_;
   out.location_labels = labels_;
   out.cluster_format = cluster_format;
+  out.stop_obstacles = stop_obstacles;
   out.format_about_to_rise = format_about_to_rise;
   out.gc_lifetime = gc_lifetime_;
   out.placement = placement;

@@ -29,10 +29,21 @@
       retries: "{{ tikv_wait_seconds }}"
       delay: 1
 
+    # A PD of 0.1.0 does not know the route.
+    - name: Wait until every region keeps its quorum without the store
+      ansible.builtin.uri:
+        url: "{{ tikv_api }}/stores/ok-to-stop?ids={{ tikv_store_id }}&ignore-unreplicated=true"
+        status_code: [200, 404]
+      delegate_to: "{{ tikv_api_host }}"
+      register: tikv_stop
+      until: tikv_stop.status | default(0) == 404 or tikv_stop.json.ok | default(false)
+      retries: "{{ tikv_wait_seconds }}"
+      delay: 1
+
     - name: Stop if the PD host was lost
       ansible.builtin.fail:
         msg: "{{ tikv_api_host }} became unreachable."
-      when: tikv_reply is unreachable
+      when: tikv_reply is unreachable or tikv_stop is unreachable
 
     - name: Restart the store
       ansible.builtin.import_tasks: restart.yml
