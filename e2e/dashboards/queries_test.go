@@ -202,6 +202,9 @@ func alertQueries(t *testing.T, p *prometheus.Prometheus) []query {
 	}
 	var all []query
 	for _, rule := range rules {
+		if rule.Name == "TikvReplicaDiffers" { // Its series exists only while it fires; the availability suite makes one.
+			continue
+		}
 		for _, m := range selector.FindAllStringSubmatch(grouping.ReplaceAllString(rule.Query, ""), -1) {
 			labels := ""
 			// What an alert has to do without is seldom there.

@@ -31,6 +31,7 @@ const (
 	otherGRPC  = "TestGrpcJava|TestTonic|TestGrpcCore"
 	coreGC     = "TestGarbageGoes|TestGarbageCollectorResolvesLocks"
 	coreBackup = "TestRestoreToAnyTime|TestSamples"
+	slowStores = "TestSlow|TestEquallySlow"
 	upgrades   = "TestRollingUpgrade|TestHold|TestOldServers"
 )
 
@@ -53,6 +54,10 @@ func kv(name, packages, cluster string, args ...string) Suite {
 		Packages: "conformance/kv/" + strings.Join(words(packages), " conformance/kv/")}
 }
 
+func availability(name, run string, args ...string) Suite {
+	return Suite{Name: name, Packages: "conformance/kv/availability", Run: run, Args: bin + strings.Join(args, " ")}
+}
+
 func pd(name string, args ...string) Suite {
 	return Suite{Name: "pd_" + name, Packages: "conformance/pd/" + name, Args: `-better -pd-bin="$BIN/pd-server" ` + strings.Join(args, " ")}
 }
@@ -67,6 +72,11 @@ func chaos(name, args string) Suite {
 
 func (s Suite) with(load Load) Suite {
 	s.Load = load
+	return s
+}
+
+func (s Suite) sharded() Suite {
+	s.Sharded = true
 	return s
 }
 
@@ -86,21 +96,21 @@ var basicGroups = []Group{{
 	Name: "core", About: "real servers through client-go and tikv-ctl", Minutes: 3, ColdMinutes: 2,
 	Targets: servers,
 	Suites: []Suite{
-		kv("txn", "txn pessimistic client copr", threeStores),
+		kv("txn", "txn pessimistic client copr", threeStores).sharded(),
 		kv("raw", "raw batch debug", threeStores),
-		kv("region", "region", threeStores),
+		kv("region", "region", threeStores).sharded(),
 		process("playground", "TestPlayground").except("TestPlaygroundWithTiDB"),
-		process("ctl", "TestCtl|TestDriver").except("TestCtlTxn"),
-		process("kill", "TestKill", seed, "-rounds=8"),
-		process("gc", coreGC),
-		{Name: "backup", Packages: "backup", Run: coreBackup, Args: bin},
+		process("ctl", "TestCtl|TestDriver").except("TestCtlTxn").sharded(),
+		process("kill", "TestKill", seed, "-rounds=8").sharded(),
+		process("gc", coreGC).sharded(),
+		{Name: "backup", Packages: "backup", Run: coreBackup, Args: bin, Sharded: true},
 		{Name: "released", Packages: "released", Skip: upgrades + "|TestFirstRelease", Args: bin},
 		kv("reported", "reported", "-stores 1", bin, "-test.parallel=3"),
 		kv("raw_v1ttl", "raw batch debug", "-small-files "+withTTL, "-api=v1ttl"),
-		kv("raw_v2", "raw batch debug", "-small-files "+withAPIV2, "-api=v2"),
+		kv("raw_v2", "raw batch debug", "-small-files "+withAPIV2, "-api=v2").sharded(),
 		kv("bad", "bad", threeStores),
 		pd("etcd"), pd("http"), pd("handshake"), pd("tso"), pd("region"), pd("gc"), pd("bad"),
-		process("import", "TestImport|TestSplitRegionOnTable"),
+		process("import", "TestImport|TestSplitRegionOnTable").sharded(),
 		{Name: "sql_replay", Packages: "sql/recording", Args: bin},
 		{Name: "wire", Packages: "wire"},
 	},
@@ -157,13 +167,13 @@ var processGroups = []Group{{
 	Paths: words("server/ lib/engine/ lib/config/ docs/configuration docs/limits.md"), Targets: servers,
 	Suites: []Suite{
 		process("raftstore", "TestStalled|TestHibernation|TestPoolSizes|TestMerge", "-test.parallel=4").with(Core),
-		process("gc", "TestGarbage", "-test.parallel=5").except(coreGC),
+		process("gc", "TestGarbage", "-test.parallel=5").except(coreGC).sharded(),
 		process("tls", "TestTLS"),
-		process("space", "TestSpace"),
+		process("space", "TestSpace").sharded(),
 		process("hot_spot", "TestHotSpot").with(Core),
-		process("replica_reads", "TestReplicaReads|TestFlashback"),
-		process("shared_locks", "TestSharedLocks"),
-		process("forwarding", "TestForwarding"),
+		process("replica_reads", "TestReplicaReads|TestFlashback").sharded(),
+		process("shared_locks", "TestSharedLocks").sharded(),
+		process("forwarding", "TestForwarding").sharded(),
 		process("identity", "TestIdentity|TestAddresses"),
 		process("config", "TestConfig|TestStoreSignals|TestStoreRemoved"),
 		{Name: "limits", Packages: "overload", Run: "TestBounds|TestMemoryLimit", Args: bin, Load: Core},
@@ -172,9 +182,9 @@ var processGroups = []Group{{
 	Name: "pd", About: "PD's failover, membership, settings and placement; one test needs root", Minutes: 4, ColdMinutes: 1,
 	Paths: words("pd/ lib/raft lib/pdchannel/ docs/configuration-pd.md"), Debian: words("etcd-client"), Targets: servers,
 	Suites: []Suite{
-		process("placement", "TestPlacementRules|TestZones", "-test.parallel=3"),
+		process("placement", "TestPlacementRules|TestZones", "-test.parallel=3").sharded(),
 		process("faults", "TestPDMembers|TestPDForce|TestPDQuota|TestPDFull|TestPDFailed|TestDeadConnectionsToPD"),
-		process("kill", "TestPDKill", seed, "-rounds=8"),
+		process("kill", "TestPDKill", seed, "-rounds=8").sharded(),
 		process("settings", "TestPDSettings|TestPDRegion|TestPDDiagnostics"),
 		pd("ha", "-test.parallel=3"),
 	},
@@ -184,11 +194,22 @@ var processGroups = []Group{{
 	Targets: serversAnd("check-list-append"), GoPrograms: words("process/chaos"),
 	Suites: []Suite{
 		{Name: "power", Packages: "power", Run: powerCuts, Args: bin + seed + "-cuts=5"},
-		process("damaged_table", "TestDamagedTable", "-test.parallel=4"),
+		process("damaged_table", "TestDamagedTable", "-test.parallel=4").sharded(),
 		process("disk", "TestFullDisk|TestFaults|TestOlderCopy"),
 		chaos("chaos", "-minutes 1"),
-		chaos("chaos_txn", "-minutes 1 -load txn"),
-		process("stop", "TestStop"),
+		chaos("chaos_txn", "-minutes 1 -load txn").sharded(),
+		process("stop", "TestStop").sharded(),
+	},
+}, {
+	Name: "availability", About: "restarts with a backlog, slow stores, broken links and the comparison of replicas", Minutes: 8, ColdMinutes: 1,
+	Paths: words("server/raftstore/ lib/raft pd/cluster/stop_check client/ctl/check_command"), Targets: servers,
+	Suites: []Suite{
+		availability("return", "TestCatchUp|TestColdRegions|TestNextStore|TestFollowerRead", "-test.parallel=2").with(Core),
+		availability("slow", slowStores, "-test.parallel=2"),
+		availability("partial", "TestRemoval|TestMove|TestLease|WithoutPd", "-test.parallel=3").sharded(),
+		availability("commands", "TestOkToStop|TestCheck").sharded(),
+		availability("rolling", "TestRollingRestart").with(Core),
+		availability("churn", "TestChurn").with(Alone),
 	},
 }, {
 	Name: "backup", About: "backups, S3, migration, recovery and encryption; needs root, and minio or micromamba", Minutes: 4, ColdMinutes: 1,

@@ -46,12 +46,18 @@ func longGroups() []Group {
 			{Name: "bad_rows", Packages: "badinput", Exec: "env VARIANTS=10 SEED=20 QUIET_US=10000", Args: bin, Load: Alone},
 			process("restarts", "TestStop|TestPDMembers|TestCtlOfADown|TestDriver|TestPlayground|TestDeadConnectionsToPD", "-measure").
 				except("TestPlaygroundWithTiDB").with(Alone),
+			availability("failover", slowStores+"|TestElection|TestFollowerRead", "-measure -test.parallel=1").with(Alone),
 			{Name: "java_deadlines", Cluster: "-stores 3", Command: `cd interop/java && ./deadlines @PD "$BIN"`, Load: Alone},
 		},
 	}, {
 		Name: "large", About: "4 GiB in each of three stores; needs 34 GiB of disk", Minutes: 25, ColdMinutes: 1,
 		Targets: servers,
 		Suites:  []Suite{{Name: "large", Packages: "large", Args: bin + "$ARGS"}},
+	}, {
+		Name: "large-upgrade", About: "an upgrade with 3 GB in each store, under 10 MB/s of writes; needs an idle machine", Minutes: 15, ColdMinutes: 1,
+		Targets: servers, Prepare: []string{"e2e/setup/release last"},
+		Suites: []Suite{availability("rolling", "TestRollingRestart",
+			`-measure -data-mb=3000 -rate-mb=10 -away=1m -old-bin="$("$ROOT/e2e/setup/release" last)"`)},
 	}, {
 		Name: "sql", About: "all SQL tests, through the TiDB at TIDB_SERVER=path", Minutes: 60, ColdMinutes: 1,
 		Debian: words("default-mysql-client"), Targets: servers,

@@ -47,6 +47,7 @@ type Suite struct {
 
 	// Cluster has flags of with-cluster, which then runs the suite and replaces @PD by PD's address.
 	Cluster string
+	Sharded bool // its stores run several Raft and apply threads, as on a large machine
 	Load    Load
 	Timeout time.Duration // against hangs; default: defaultTimeout
 }
@@ -92,6 +93,9 @@ func (s Suite) script() string {
 	}
 	if s.Cluster != "" {
 		script = fmt.Sprintf(`"$GO_BIN/with-cluster" -bin "$BIN" %s -- bash -c %s`, s.Cluster, quote(script))
+	}
+	if s.Sharded {
+		script = "export E2E_SHARDS=3\n" + script
 	}
 	return script
 }

@@ -126,6 +126,20 @@ func (c *Cluster) prepare(p *Process) {
 	}
 }
 
+// withShards gives a store several Raft and apply threads, as on a large machine, if the variable E2E_SHARDS
+// has their number and the test has not chosen one.
+func withShards(config string) string {
+	n := os.Getenv("E2E_SHARDS")
+	if n == "" || strings.Contains(config, "-pool-size") {
+		return config
+	}
+	const table, keys = "[raftstore]\n", "%[1]sstore-pool-size = %[2]s\n%[1]sapply-pool-size = %[2]s\n"
+	if strings.Contains(config, table) {
+		return strings.Replace(config, table, table+fmt.Sprintf(keys, "", n), 1)
+	}
+	return fmt.Sprintf(keys, "raftstore.", n) + config
+}
+
 // AddStore launches store number n (from 1).
 func (c *Cluster) AddStore(n int) (*Process, error) {
 	p := &Process{Name: fmt.Sprintf("store-%d", n), bin: filepath.Join(c.Opts.Bin, "tikv-server"),
@@ -143,7 +157,7 @@ func (c *Cluster) AddStore(n int) (*Process, error) {
 		"--status-addr=" + p.Addrs[1], "--advertise-status-addr=" + p.Addrs[1],
 		"--data-dir=" + filepath.Join(p.dir, "data"), "--pd=" + c.PDAddrs(),
 		"--log-file=" + filepath.Join(p.dir, "tikv.log")}
-	config := c.Opts.StoreConfig
+	config := withShards(c.Opts.StoreConfig)
 	if tls := c.Opts.TLS; tls != nil {
 		config += fmt.Sprintf("\n[security]\nca-path = %q\ncert-path = %q\nkey-path = %q\n", tls.CA, tls.Cert, tls.Key)
 		if tls.AllowedCN != "" {
