@@ -44,6 +44,19 @@ tests:
             exp_annotations:
               summary: 'ill has damaged table files that it has not been able to repair: 1.'
               runbook: docs/runbooks/TikvTableFileDamaged.md
+  - name: TikvReplicaDiffers
+    interval: 1m
+    input_series:
+      - {series: 'tikv_raftstore_inconsistent_replica{instance="leader", region_id="7", store_id="4"}', values: _ _ 1x9}
+    alert_rule_test:
+      - {alertname: TikvReplicaDiffers, eval_time: 1m}
+      - alertname: TikvReplicaDiffers
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, region_id: '7', store_id: '4'}
+            exp_annotations:
+              summary: 'The replica of region 7 on store 4 differs from the others or is unreadable.'
+              runbook: docs/runbooks/TikvReplicaDiffers.md
   - name: TikvTooBusy
     interval: 1m
     input_series:

@@ -21,6 +21,13 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has damaged table files that it has not been able to repair: {{ $value }}.'
           runbook: docs/runbooks/TikvTableFileDamaged.md
+      - alert: TikvReplicaDiffers
+        expr: max by (tidb_cluster, region_id, store_id) (tikv_raftstore_inconsistent_replica) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The replica of region {{ $labels.region_id }} on store {{ $labels.store_id }} differs from the others or is unreadable.'
+          runbook: docs/runbooks/TikvReplicaDiffers.md
       - alert: TikvTooBusy
         expr: sum by (tidb_cluster, instance) (rate(tikv_channel_full_total[5m])) > 0
         for: 5m
