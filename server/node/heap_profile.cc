@@ -6,14 +6,9 @@
 #include "lib/base/status.h"
 
 #ifdef TIKV_TCMALLOC
+#include <dlfcn.h>
 #include <gperftools/malloc_extension.h>
 #include <sys/mman.h>
-
-// tcmalloc's setting, as the DECLARE_int64 of gflags would declare it.  Its environment variable is
-// read before main, too early for a program to set.
-namespace FLAG__namespace_do_not_use_directly_use_DECLARE_int64_instead {
-extern int64_t FLAGS_tcmalloc_sample_parameter;
-}
 #endif
 
 namespace tikv::server {
@@ -60,6 +55,18 @@ class LargePages final : public SysAllocator {
   size_t taken_ = 0;
 };
 
+// tcmalloc's setting, or null.  Its environment variable is read before main, too early for a
+// program to set, and its symbol differs between gperftools 2.10 and 2.16.
+int64_t* SampleParameter() {
+  for (const char* symbol : {"_ZN61FLAG__namespace_do_not_use_directly_use_DECLARE_int64_instead"
+                             "31FLAGS_tcmalloc_sample_parameterE",
+                             "_ZN63FLAG__namespace_do_not_use_directly_use_DECLARE_int64_t_instead"
+                             "31FLAGS_tcmalloc_sample_parameterE"}) {
+    if (void* address = dlsym(RTLD_DEFAULT, symbol)) return static_cast<int64_t*>(address);
+  }
+  return nullptr;
+}
+
 }  // namespace
 
 void UseLargePages() {
@@ -69,8 +76,8 @@ void UseLargePages() {
 }
 
 void StartHeapSampling() {
-  FLAG__namespace_do_not_use_directly_use_DECLARE_int64_instead::FLAGS_tcmalloc_sample_parameter =
-      4 << 20;  // A stack costs microseconds.
+  // Without it, a profile says how to turn sampling on.
+  if (int64_t* bytes = SampleParameter()) *bytes = 4 << 20;  // A stack costs microseconds.
 }
 
 absl::StatusOr<std::string> HeapProfile() {
