@@ -49,7 +49,14 @@ void StopCheck::Complete(const std::vector<RegionPtr>& regions) {
 
 std::string StopCheck::Obstacle(const Region& region, const replicapb::VoterSet& voters,
                                 const std::set<uint64_t>& stopping) const {
-  if (!region.led) return "it has no leader that answers";
+  if (!region.led) {
+    std::string reason = "it has no leader that answers";
+    for (const uint64_t store : voters.stores()) {
+      if (const auto it = unreachable_.find(store); it != unreachable_.end())
+        reason += fmt::format("; PD cannot ask store {}: {}", store, it->second);
+    }
+    return reason;
+  }
   std::vector<std::string> faults;
   int left = 0;
   for (const uint64_t store : voters.stores()) {

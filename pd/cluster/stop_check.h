@@ -27,7 +27,7 @@ class StopCheck {
   void AddViews(replicapb::LeaderViewsResponse response);
   // A store of 0.1.0, which runs but has no views to give.  Its regions' last heartbeats stand in.
   void AddLegacyStore(uint64_t store) { legacy_.insert(store); }
-  void AddUnreachableStore(uint64_t store) { unreachable_.insert(store); }
+  void AddUnreachableStore(uint64_t store, const std::string& why) { unreachable_[store] = why; }
   // After all of the above, with every region that PD knows.
   void Complete(const std::vector<RegionPtr>& regions);
 
@@ -44,7 +44,8 @@ class StopCheck {
   std::string Obstacle(const Region& region, const replicapb::VoterSet& voters,
                        const std::set<uint64_t>& stopping) const;
 
-  std::set<uint64_t> legacy_, unreachable_;
+  std::set<uint64_t> legacy_;
+  std::map<uint64_t, std::string> unreachable_;
   std::vector<Region> regions_;
   std::map<uint64_t, std::vector<size_t>> by_store_;  // Where it has a voter.
 };

@@ -46,8 +46,12 @@ TEST(StopCheck, TrustsHeartbeatsOnlyOfAnOldStoreThatRuns) {
   check.AddLegacyStore(1);
   EXPECT_EQ(StopReason("", {3}, check), "");
   EXPECT_EQ(StopReason("", {2}, check), "1 of 3 voters would be left; store 3 is behind");
-  check.AddUnreachableStore(2);
+  check.AddUnreachableStore(2, "refused");
   EXPECT_NE(StopReason("", {3}, check), "");
+  check = StopCheck();
+  check.AddUnreachableStore(1, "refused");
+  EXPECT_EQ(StopReason("", {3}, check),
+            "it has no leader that answers; PD cannot ask store 1: refused");
 }
 
 }  // namespace

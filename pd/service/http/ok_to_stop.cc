@@ -69,7 +69,7 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
     for (const auto& [id, store] : state.stores.all()) {
       if (!store.removed()) stores_.push_back(id);
       if (store.removed() || store.SilentFor(0, now, state.leader_since_ms)) {
-        check_.AddUnreachableStore(id);
+        check_.AddUnreachableStore(id, "it sends no heartbeats");
       } else {
         addresses_[id] = store.meta.address();
       }
@@ -84,7 +84,7 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
     } else if (absl::IsUnimplemented(views.status())) {
       check_.AddLegacyStore(store);
     } else {
-      check_.AddUnreachableStore(store);
+      check_.AddUnreachableStore(store, std::string(Message(views.status())));
     }
     if (--missing_ == 0) Reply();
   }
