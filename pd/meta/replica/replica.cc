@@ -434,7 +434,8 @@ void Replica::LoseLeadership() {
 void Replica::PublishLease() {
   int64_t expiry = 0;
   const uint64_t stamp = leading() && !failed_ ? node_->LeaseStamp() : 0;
-  if (stamp != 0) expiry = static_cast<int64_t>(stamp - 1) + LeaseNanos(VoteDelay(options_));
+  // BackdateStamp stops at 1, which is not old enough just after the machine has booted.
+  if (stamp > 1) expiry = static_cast<int64_t>(stamp - 1) + LeaseNanos(VoteDelay(options_));
   view_.lease_expiry.store(expiry, std::memory_order_release);
 }
 

@@ -61,6 +61,8 @@ TEST(MixedTiming, ALeaseEndsBeforeFasterMembersElectAnotherLeader) {
   transfer.set_term(first.view().term);
   first.OnFrame(1, {.type = FrameType::kRaft, .payload = transfer.SerializeAsString()});
   sim.RunFor(seconds(2));
+  EXPECT_FALSE(slow.store->IsLeader()) << "its clock is too young to be set back";
+  sim.RunFor(seconds(10));
   ASSERT_TRUE(slow.store->IsLeader());
   slow.machine.Pause();
   sim.RunUntil(fast_one_leads, seconds(8));

@@ -315,8 +315,9 @@ RegionView Peer::MakeView(ViewBasis basis) {
   return RegionView(range_, reader, std::move(snapshot), basis);
 }
 
+// BackdateStamp stops at 1, which is not old enough just after the machine has booted.
 bool Peer::CanLease() const {
-  return node_->LeaseStamp() != 0 && !installing() && !applier_.frozen() &&
+  return node_->LeaseStamp() > 1 && !installing() && !applier_.frozen() &&
          !region().is_in_flashback() && applier_.applied_term() == node_->term();
 }
 

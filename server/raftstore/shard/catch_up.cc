@@ -5,6 +5,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
+#include "server/raftstore/shard/full_disk.h"
 
 namespace tikv::server {
 namespace {
@@ -17,7 +18,9 @@ constexpr size_t kMaxBatches = 64;
 void CatchUp::Collect(Replica* replica) {
   Peer& peer = *replica->peer;
   for (const uint64_t id : peer.storage().TakeNewFetchRequests()) {
-    if (const metapb::Peer* member = FindPeerById(peer.region(), id)) {
+    const metapb::Peer* member = FindPeerById(peer.region(), id);
+    if (member != nullptr &&
+        !WaitsForDiskSpace(context_.disks, peer.region(), member->store_id())) {
       destinations_[StoreId(member->store_id())].waiting.push_back({peer.region_id(), id});
     } else {
       peer.storage().EndFetch(id);

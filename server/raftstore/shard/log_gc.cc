@@ -119,7 +119,8 @@ void LogGc::EnforceSizeLimit() {
   const uint64_t little = std::min({config.region_split_bytes / 64, limit / 64, uint64_t{4} << 20});
   if (limit > kUsualBytes) CutOlderThan(kUsualBytes, UINT64_MAX);
   CutOlderThan(limit, little);
-  CutOlderThan(2 * limit, 0);
+  // Many regions that each miss little can fill the memory with the log's index.
+  CutOlderThan(stats.entries > config.max_log_entries / 4 * 5 ? limit : 2 * limit, 0);
 }
 
 // A follower does not know how far the others are, but may come to lead one that is away.

@@ -21,6 +21,7 @@ bool Readiness::HasCaughtUp(Replica* replica) const {
   if (peer.IsLeader())
     return peer.node().applied() >= peer.node().commit() || peer.IsEstablishedLeader();
   if (replica->start.learner || peer.Self().role() == metapb::PeerRole::Learner) return true;
+  if (context_.disks.own() == DiskUsage::kAlreadyFull) return true;  // It is sent no entries.
   const bool led = context_.Now() - peer.leader_seen() < context_.config->election_timeout();
   if (peer.installing() || (led && peer.knows_due_index())) return !peer.IsBehind();
   return ++replica->start.leaderless_ticks > kElectionsToWait * context_.config->election_ticks;

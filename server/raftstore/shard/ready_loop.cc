@@ -8,6 +8,7 @@
 #include "lib/base/status.h"
 #include "lib/env/wake_later.h"
 #include "server/raftstore/apply/snapshot_header.h"
+#include "server/raftstore/shard/full_disk.h"
 
 namespace tikv::server {
 namespace {
@@ -221,19 +222,11 @@ void ReadyLoop::SendOne(Peer* peer, eraftpb::Message message) {
   context_.output->SendSnapshot(*std::move(wrapped), std::move(data));
 }
 
-// What would fill a disk to the last byte waits, unless the region has no quorum without it.
 bool ReadyLoop::HeldBackByDisk(const Peer& peer, const raft_serverpb::RaftMessage& message) const {
   const eraftpb::Message& inner = message.message();
   const bool grows = inner.entries_size() > 0 && inner.msg_type() == eraftpb::MsgAppend;
   if (!grows && inner.msg_type() != eraftpb::MsgSnapshot) return false;
-  if (context_.disks.Of(message.to_peer().store_id()) != DiskUsage::kAlreadyFull) return false;
-  int voters = 0, full = 0;
-  for (const metapb::Peer& other : peer.region().peers()) {
-    if (other.role() == metapb::PeerRole::Learner) continue;
-    ++voters;
-    if (context_.disks.Of(other.store_id()) == DiskUsage::kAlreadyFull) ++full;
-  }
-  return full * 2 < voters;
+  return WaitsForDiskSpace(context_.disks, peer.region(), message.to_peer().store_id());
 }
 
 }  // namespace tikv::server

@@ -87,6 +87,9 @@ void ReplicaCheck::OnApplied(const Peer& peer, const ChecksumRequested& request)
     run->second.region = peer.applier().shared_region();
     run->second.index = index;
   }
+  if (!peer.IsLeader()) {  // The leader's verdict replaces what this store found when it led.
+    for (const metapb::Peer& member : peer.region().peers()) Publish(region, member, false);
+  }
   if (computing_ >= kMaxComputing) return;
   ++computing_;
   context_.output->Checksum(

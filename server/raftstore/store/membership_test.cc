@@ -179,7 +179,9 @@ TEST(Membership, AMemberThatMissedARemovalIsNotSentAwayByTheRemoved) {
   const uint64_t leader = c.Leader();
   const uint64_t gone = leader % 3 + 1;
   const uint64_t slow = gone % 3 + 1;
-  c.Isolate(slow);
+  c.drop = [slow](const auto& m) {
+    return m.to_peer().store_id() == slow && m.message().msg_type() == eraftpb::MsgAppend;
+  };
   EXPECT_EQ(c.Change(ConfChangeType::RemoveNode, gone), "");
   ASSERT_TRUE(c.Until([&] { return c.at(gone).store().region_count() == 0; }));
   c.Isolate(leader);  // The slow one asks the removed one, which it knows as a member, for a vote.

@@ -137,6 +137,36 @@ TEST_F(ReturnTest, AColdRegionNeedsNoSnapshot) {
   EXPECT_EQ(c_.at(leader_).snapshots_sent, 1);
 }
 
+TEST_F(ReturnTest, TheLogIndexIsBoundedWhenEachRegionMissesLittle) {
+  c_.config.max_log_entries = 200;
+  const uint64_t cold = c_.Split({"m"})[0].id();
+  c_.Tick(5);
+  c_.at(away_).Stop();
+  for (int round = 0; round < 15; ++round) {
+    Fill("a", cold, 50, 1);
+    Fill("z", 1, 5, 200'000);
+    c_.Tick(31);
+  }
+  EXPECT_LT(c_.at(leader_).log().Stats().entries, 400U);
+}
+
+TEST_F(ReturnTest, WithAFullDiskItIsReadyAndNothingIsReadForIt) {
+  c_.at(away_).Stop();
+  Fill("z", 1, 3, 10);
+  c_.Tick(20);
+  c_.at(away_).Start();
+  c_.at(away_).store().SetDiskUsage(DiskUsage::kAlreadyFull);
+  int rejections = 0;
+  c_.Tick(10);
+  c_.rewrite = [&](raft_serverpb::RaftMessage* m) { rejections += m->message().reject(); };
+  c_.Tick(50);
+  EXPECT_TRUE(c_.at(away_).store().caught_up());
+  EXPECT_EQ(View().lagging_size(), 1);
+  EXPECT_EQ(rejections, 0);
+  c_.at(away_).store().SetDiskUsage(DiskUsage::kNormal);
+  EXPECT_TRUE(c_.Until([&] { return c_.Stored(away_, "z") == "last"; }));
+}
+
 TEST_F(ReturnTest, NoVoterThatTheQuorumNeedsIsRemovedOrDemoted) {
   ReturnBehind();
   EXPECT_EQ(c_.Change(eraftpb::RemoveNode, third_), "refused");

@@ -86,6 +86,19 @@ TEST_F(GcWorkerTest, IsThrottledWithinOneKey) {
   EXPECT_EQ(Entries(engine::Cf::kWrite), 1);
 }
 
+TEST_F(GcWorkerTest, TakesLargerBatchesWhenAPassDragsOn) {
+  for (int i = 1000; i < 1600; ++i) Rollback(10, std::to_string(i) + std::string(900, 'k'));
+  worker_.settings().batch_keys = 1;
+  worker_.settings().max_write_bytes_per_sec = 1000;  // About one key.
+  const int writes = engine_.writes;
+  Collect(30);
+  scheduler_.RunFor(seconds(30));
+  EXPECT_EQ(engine_.writes - writes, 600 - Entries(engine::Cf::kWrite));
+  scheduler_.RunFor(seconds(700));
+  EXPECT_EQ(Entries(engine::Cf::kWrite), 0);
+  EXPECT_LT(engine_.writes - writes, 200);
+}
+
 TEST_F(GcWorkerTest, RepeatsAPassThatFailed) {
   worker_.settings().batch_keys = 1;
   for (const char* key : {"a", "b", "c"}) Rollback(10, key);
