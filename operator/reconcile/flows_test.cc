@@ -332,6 +332,9 @@ TEST(Upgrade, RestartsAndEvictionsWaitUntilPdLetsAStoreStop) {
   EXPECT_THAT(api::ToJson(world.Look().cluster.status).dump(),
               testing::HasSubstr("a replica is behind"));
   world.pd().stop_obstacles.clear();
+  for (int i = 0; i < 200 && must_stay() == 3; ++i) world.Run(1);
+  for (int i = 0; i < 200 && must_stay() == 2; ++i) world.Run(1);
+  EXPECT_EQ(must_stay(), 3) << "the budget stayed open while a store was away";
   ASSERT_TRUE(world.Settle());
   EXPECT_EQ(must_stay(), 2);
   EXPECT_EQ(world.Look().cluster.status.version, "2");

@@ -14,10 +14,9 @@ bool MustStay(const Pass& pass, const Store& store) {
 }
 
 // A budget cannot tell pods apart.  It follows the stores that are being prepared to go, or else
-// all. With an unready pod it is used up anyway, and that pod must remain free to go.
+// all.
 bool EvictionCostsAQuorum(const Pass& pass) {
-  if (!std::ranges::all_of(pass.stores, [](const Store& s) { return s.removed || s.ready(); }))
-    return false;
+  if (pass.seen.pd && pass.IsReplicating()) return true;
   const auto is_next = [&](const Store& s) {
     return (s.status.eviction && s.outdated()) || pass.IsDraining(s);
   };
@@ -25,6 +24,25 @@ bool EvictionCostsAQuorum(const Pass& pass) {
   return std::ranges::any_of(pass.stores, [&](const Store& s) {
     return !s.removed && (!any_next || is_next(s)) && !pass.WhyNotStop(s).empty();
   });
+}
+
+api::Json StoreBudget(Pass& pass) {
+  const int64_t stores = std::ranges::count(pass.stores, false, &Store::removed);
+  api::Json closed = spec::Budget(pass.cluster, spec::kTikv, stores);
+  if (std::ranges::any_of(pass.stores, [&](const Store& s) {
+        return (stores > 1 && MustStay(pass, s)) || (s.volume_doomed() && !s.removed);
+      })) {
+    return closed;
+  }
+  // It closes before a pod turns ready, or a waiting drain would act before PD has been asked.
+  const int64_t unready =
+      std::ranges::count_if(pass.stores, [](const Store& s) { return !s.removed && !s.ready(); });
+  if (unready == 1) closed["spec"]["unhealthyPodEvictionPolicy"] = "AlwaysAllow";
+  if (unready > 0) return closed;
+  if (!EvictionCostsAQuorum(pass))
+    return spec::Budget(pass.cluster, spec::kTikv, std::max<int64_t>(stores - 1, 0));
+  pass.Wait(absl::Seconds(3));
+  return closed;
 }
 
 // Of PD's members none may be spared while there are two, as between one and three: a majority is
@@ -38,21 +56,12 @@ int64_t MembersToStay(int64_t members) {
 // One pod of each component may be away.  A lone one may, too: else its node could not be drained.
 // None may while the data of one would end with it.
 void GuardPods(Pass& pass) {
-  const int64_t stores = std::count_if(pass.stores.begin(), pass.stores.end(),
-                                       [](const Store& s) { return !s.removed; });
-  const bool needed = EvictionCostsAQuorum(pass);
-  if (needed) pass.Wait(absl::Seconds(3));
-  const bool none = needed || std::ranges::any_of(pass.stores, [&](const Store& s) {
-                      return (stores > 1 && MustStay(pass, s)) || (s.volume_doomed() && !s.removed);
-                    });
   const int64_t members = std::ssize(pass.members);
   const bool doomed = std::ranges::any_of(pass.members, &Member::volume_doomed);
   pass.Ensure(spec::Budget(pass.cluster, spec::kPd, doomed ? members : MembersToStay(members)),
               pass.seen.budgets);
   pass.BeginTask();
-  pass.Ensure(
-      spec::Budget(pass.cluster, spec::kTikv, none ? stores : std::max<int64_t>(stores - 1, 0)),
-      pass.seen.budgets);
+  pass.Ensure(StoreBudget(pass), pass.seen.budgets);
 }
 
 }  // namespace tikv_operator::reconcile

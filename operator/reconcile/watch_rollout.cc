@@ -80,8 +80,8 @@ std::string WhyFailed(const Pass& pass, const Instance& instance) {
   if (instance.in_trouble()) return pod.restarts >= 2 || age >= absl::Minutes(2) ? pod.trouble : "";
   // A store with much data reads its log first.
   const bool loading = pod.runs && instance.component == spec::kTikv;
-  // One that reports to PD is catching up, which may take hours.
-  if (loading && static_cast<const Store&>(instance).up()) return "";
+  if (loading && static_cast<const Store&>(instance).up())
+    return age >= absl::Hours(6) ? "it has not caught up" : "";
   return age >= absl::Minutes(loading ? 15 : 5) ? "it has not become ready" : "";
 }
 

@@ -285,6 +285,7 @@ bool ApiServer::BudgetAllows(const Json& pod) const {
       healthy += ready(*other) ? 1 : 0;
     }
     const Json spec = (*budget)["spec"];
+    if (!ready(pod) && spec.value("unhealthyPodEvictionPolicy", "") == "AlwaysAllow") continue;
     const int64_t needed = spec.contains("maxUnavailable")
                                ? all - spec["maxUnavailable"].get<int64_t>()
                                : spec.value("minAvailable", int64_t{0});

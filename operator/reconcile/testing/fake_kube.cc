@@ -167,6 +167,8 @@ bool FakeKube::MayEvict(const Json& pod) {
   for (const Json* budget : List("PodDisruptionBudget")) {
     const Json& selector = (*budget)["spec"]["selector"]["matchLabels"];
     if (!Selects(selector, pod)) continue;
+    if (lost == 0 && (*budget)["spec"].value("unhealthyPodEvictionPolicy", "") == "AlwaysAllow")
+      continue;
     int ready = 0;
     for (const Json* other : List("Pod")) ready += Selects(selector, *other) && IsReady(*other);
     if (ready - lost < (*budget)["spec"]["minAvailable"].get<int>()) return false;
