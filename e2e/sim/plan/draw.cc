@@ -160,6 +160,7 @@ class Storm {
     Churn();
     Stalls();
     PartialFailure();
+    Backlog();
     if (plan_->transactional()) DrawTxnFaults(plan_);
     if (o_.beyond_tolerance) Destruction();
     std::stable_sort(plan_->faults.begin(), plan_->faults.end(),
@@ -293,17 +294,32 @@ class Storm {
     });
   }
 
-  // One store has a slow link, or none to PD, for long enough to give up its leaders.
+  // One store has a slow link, disk or engine, or no link to PD, for long enough to give up its
+  // leaders.
   void PartialFailure() {
     Random r(plan_->seed, "plan/partial");
     if (!r.OneIn(4)) return;
-    Episode e{.what = r.OneIn(2) ? Fault::kDelay : Fault::kCut, .at = o_.warm_up};
+    constexpr Fault kKinds[] = {Fault::kDelay, Fault::kCut, Fault::kSlowDisk, Fault::kEngineStall};
+    Episode e{.what = kKinds[r.Uniform(std::size(kKinds))], .at = o_.warm_up};
     e.lasts = std::min<Duration>(o_.storm, seconds(25));
     e.whom = {{Role::kLeader, 0}};
-    if (e.what == Fault::kDelay) e.amount = LogTime(&r, milliseconds(300), seconds(1));
+    if (e.what != Fault::kCut) e.amount = LogTime(&r, milliseconds(300), seconds(1));
+    if (e.what == Fault::kEngineStall) e.rate = 1;
     for (uint32_t i = 1; e.what == Fault::kCut && i <= o_.pd_members; ++i)
       e.others.push_back({Role::kPd, i});
     Add(std::move(e));
+  }
+
+  // One store misses half of the storm, and gets it from logs that have long left the cache.
+  void Backlog() {
+    Random r(plan_->seed, "plan/backlog");
+    if (o_.replicas < 3 || !r.OneIn(6)) return;
+    plan_->options.log_gc_count_limit = 100'000;
+    plan_->options.raft_log_cache_size = config::Size::KiB(4);
+    Add({.what = Fault::kKill,
+         .at = o_.warm_up,
+         .lasts = o_.storm / 2,
+         .whom = {Any(&r, Role::kStore)}});
   }
 
   void Clocks() {

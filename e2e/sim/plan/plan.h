@@ -48,9 +48,8 @@ struct Options {
   Duration tick = std::chrono::milliseconds(100);
   uint32_t heartbeat_ticks = 2;
   uint32_t election_ticks = 10;
-  double lease_share = 0.9;  // Of (election_ticks - 1) ticks.
-  bool mixed_timing =
-      false;  // Each process of a store draws its election ticks, up to those above.
+  double lease_share = 0.9;   // Of (election_ticks - 1) ticks.
+  bool mixed_timing = false;  // Each start of a store draws its election ticks, up to those.
   config::Size catch_up_budget = config::Size::MiB(4);
   Duration check_interval = {};  // In which stores compare each region's replicas; 0: never.
   config::Size region_split_size = config::Size::KiB(16);
