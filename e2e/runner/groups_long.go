@@ -35,6 +35,11 @@ func longGroups() []Group {
 		Name: "tsan", About: "all unit tests under ThreadSanitizer", Minutes: 10, ColdMinutes: 20,
 		Debian: words("python3"), Preset: "tsan", Unit: ".",
 	}, {
+		Name: "tsan-servers", About: "whole servers with many threads under ThreadSanitizer", Minutes: 5, ColdMinutes: 8,
+		Preset: "tsan", Targets: words("tikv-server pd-server"),
+		Suites: []Suite{{Name: "churn", Packages: "conformance/kv/availability", Run: "TestChurn", Args: bin + "-churn=3m -churn-slowdown=20 $ARGS",
+			Exec: `TSAN_OPTIONS="suppressions=$ROOT/cmake/tsan.supp"`}},
+	}, {
 		Name: "no-unity", About: "that every source compiles by itself", Minutes: 1, ColdMinutes: 40,
 		Debian: words("python3"),
 		Suites: []Suite{{Name: "build", Command: "../cmake/build debug all"}},
@@ -77,7 +82,7 @@ func longGroups() []Group {
 		Name: "long-mutants", About: "every mutant and probe of the simulator, in up to 1,000 seeds", Minutes: 120, ColdMinutes: 6,
 		Debian: words("python3"), Targets: words("sim-mutants"),
 		Suites: []Suite{{Name: "mutants", Command: `"$BIN/sim-mutants" --jobs "$JOBS" --seeds 1000`}},
-	}, strictOperations()}
+	}, strictOperations(), largeKubernetes()}
 	for i, g := range groups {
 		groups[i].Long = true
 		for j := range g.Suites {
@@ -90,6 +95,12 @@ func longGroups() []Group {
 func strictOperations() Group {
 	g := kubernetes("long-k8s", "ten rolling restarts with one second for each request; needs an idle machine", 30, "Operations", "")
 	g.Suites[0].Args = "-rounds=10 -pause=0 -deadline=1s"
+	return g
+}
+
+func largeKubernetes() Group {
+	g := kubernetes("large-k8s", "restarts with 3 GB in each store, under 10 MB/s of writes; needs an idle machine", 15, "Backlog", "")
+	g.Suites[0].Args = "$ARGS"
 	return g
 }
 

@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -109,6 +110,7 @@ func (w *writer) writeSample(bin, archive string) error {
 		w.unlessSmall(w.writeLayer("level0")),
 		w.restart, // Flushes the memtables.
 		w.unlessSmall(w.writeLayer("wal")),
+		w.compareReplicas,
 		w.startDRAutoSync,
 		w.leaveThirdStoreBehind,
 		w.markWALs,
@@ -133,6 +135,16 @@ func (w *writer) unlessSmall(step func(context.Context) error) func(context.Cont
 		return func(context.Context) error { return nil }
 	}
 	return step
+}
+
+// compareReplicas leaves a request for checksums in each Raft log.
+func (w *writer) compareReplicas(ctx context.Context) error {
+	if w.format < 8 {
+		return nil
+	}
+	check := exec.CommandContext(ctx, filepath.Join(w.c.Opts.Bin, "tikv-ctl"), "--pd", w.c.PDAddrs(), "check")
+	check.Stdout, check.Stderr = os.Stdout, os.Stderr
+	return check.Run()
 }
 
 func (w *writer) connect(context.Context) (err error) {

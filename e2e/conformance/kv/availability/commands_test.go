@@ -97,7 +97,7 @@ func TestCheckFindsAndRepairsAnAlteredReplica(t *testing.T) {
 	require.Empty(t, failures)
 	r.nodes[2].Kill()
 	r.awaitCtl(false, "did not answer", "check --region", region)
-	r.awaitCtl(false, "there is no region 99999", "check --region 99999")
+	r.awaitCtl(false, "not found", "check --region 99999")
 }
 
 // A compaction on one store drops expired values that the others still hold.

@@ -1,14 +1,8 @@
 package availability
 
 import (
-	"bytes"
-	"encoding/binary"
 	"flag"
-	"fmt"
-	"math/rand/v2"
 	"path/filepath"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -16,6 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/tikv/client-go/v2/rawkv"
+
+	"e2e/process/dataset"
 )
 
 var (
@@ -25,95 +21,21 @@ var (
 	awayTime = flag.Duration("away", 5*time.Second, "how long each of its stores is away")
 )
 
-const rowBytes, rowWriters, rowRegions = 16 << 10, 16, 32
-
-// rows are spread over all regions.  Each belongs to one writer, which knows its version.
-type rows struct {
-	t        *testing.T
-	client   *rawkv.Client
-	versions []uint64
-	written  atomic.Int64 // Bytes.
-	mutex    sync.Mutex
-	slowest  time.Duration
-}
-
-func (w *rows) pair(row int) (key, value []byte) {
-	var seed [32]byte
-	binary.LittleEndian.PutUint64(seed[:], w.versions[row]<<32|uint64(row))
-	value = make([]byte, rowBytes)
-	_, _ = rand.NewChaCha8(seed).Read(value)
-	return fmt.Appendf(nil, "k%04d-%08d", row*rowRegions/len(w.versions), row), value
-}
-
-func (w *rows) write(row int) {
-	w.versions[row]++
-	key, value := w.pair(row)
-	start := time.Now()
-	assert.NoError(w.t, w.client.Put(background, key, value))
-	w.written.Add(rowBytes)
-	w.mutex.Lock()
-	defer w.mutex.Unlock()
-	w.slowest = max(w.slowest, time.Since(start))
-}
-
-func (w *rows) check(row int) {
-	key, want := w.pair(row)
-	got, err := w.client.Get(background, key)
-	assert.True(w.t, bytes.Equal(got, want), "%s is wrong (%v)", key, err)
-}
-
-func (w *rows) takeSlowest() (slowest time.Duration) {
-	w.mutex.Lock()
-	defer w.mutex.Unlock()
-	slowest, w.slowest = w.slowest, 0
-	return slowest
-}
-
-func (w *rows) forEach(do func(row int)) {
-	var workers sync.WaitGroup
-	for first := range rowWriters {
-		workers.Go(func() {
-			for row := first; row < len(w.versions) && !w.t.Failed(); row += rowWriters {
-				do(row)
-			}
-		})
-	}
-	workers.Wait()
-}
-
-// startLoad checks and overwrites random rows at a fixed rate.
-func (w *rows) startLoad() (stop func()) {
-	var workers sync.WaitGroup
-	var stopped atomic.Bool
-	pause := time.Duration(rowBytes * rowWriters * 1000 / *rateMB)
-	for first := range rowWriters {
-		workers.Go(func() {
-			for next := time.Now(); !stopped.Load(); next = next.Add(pause) {
-				time.Sleep(time.Until(next))
-				row := first + rowWriters*rand.N(len(w.versions)/rowWriters)
-				w.check(row)
-				w.write(row)
-			}
-		})
-	}
-	return func() { stopped.Store(true); workers.Wait() }
-}
-
 // Each store is away in turn under checked writes, by the steps of docs/upgrading.md.
 func TestRollingRestart(t *testing.T) {
 	r := newRig(t, rigOptions{bin: *oldBin, stores: times(3, "memory-usage-limit = '1GiB'\n")})
-	r.splitInto(rowRegions)
+	r.splitInto(dataset.PacedRanges)
 	client, err := rawkv.NewClientWithOpts(background, []string{r.pd.addr})
 	require.NoError(t, err)
 	defer client.Close()
-	w := &rows{t: t, client: client, versions: make([]uint64, *dataMB*1e6/rowBytes)}
-	w.forEach(w.write)
+	w, err := dataset.FillPaced(t.Context(), client, *dataMB)
+	require.NoError(t, err)
 	newBin, err := filepath.Abs(*binDir)
 	require.NoError(t, err)
 	r.pd.UseBinaries(newBin)
 	r.pd.end(syscall.SIGTERM)
 	r.pd.start()
-	stop := w.startLoad()
+	stop := w.Start(*rateMB)
 	defer stop()
 	if *oldBin != "" {
 		for _, n := range r.nodes[:2] { // After these, only new code leads while a store is away.
@@ -133,12 +55,12 @@ func TestRollingRestart(t *testing.T) {
 		}
 	}
 	stop()
-	w.forEach(w.check)
+	require.NoError(t, w.CheckAll())
 	r.awaitCtl(true, "All replicas are equal", "check")
 }
 
 // restartUnderLoad returns what the store was sent, as a multiple of what it had missed.
-func (r *rig) restartUnderLoad(n *node, w *rows) (sent float64, slowest time.Duration) {
+func (r *rig) restartUnderLoad(n *node, w *dataset.Paced) (sent float64, slowest time.Duration) {
 	sentByOthers := func() (sum float64) {
 		for _, other := range r.nodes {
 			if other != n {
@@ -149,15 +71,15 @@ func (r *rig) restartUnderLoad(n *node, w *rows) (sent float64, slowest time.Dur
 	}
 	out, err := r.ctl("store ok-to-stop --wait 600", n.id)
 	require.NoError(r.t, err, out)
-	w.takeSlowest()
+	w.TakeSlowest()
 	n.end(syscall.SIGTERM)
-	written, before := w.written.Load(), sentByOthers()
+	written, before := w.Written(), sentByOthers()
 	time.Sleep(*awayTime)
-	missed, start := float64(w.written.Load()-written), time.Now()
+	missed, start := float64(w.Written()-written), time.Now()
 	n.start()
 	require.True(r.t, until(10*time.Minute, n.isReady))
-	sent, slowest = (sentByOthers()-before)/missed, w.takeSlowest()
-	r.t.Logf("%s missed %.0f MB, was sent %.2f times that, and was ready after %.1f s with %d MiB of memory; slowest write %.2f s",
+	sent, slowest = (sentByOthers()-before)/missed, w.TakeSlowest()
+	r.t.Logf("%s missed %.0f MB, was sent %.2f times that, and was ready after %.1f s with %d MiB of memory; slowest request %.2f s",
 		n.Name, missed/1e6, sent, time.Since(start).Seconds(), n.figure("status", "VmHWM:")>>10, slowest.Seconds())
 	return sent, slowest
 }
