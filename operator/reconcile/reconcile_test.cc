@@ -57,7 +57,7 @@ const std::vector<Case>& Repairs() {
         "Apply PodDisruptionBudget default/basic-tikv"}},
       {"a pod is gone",
        [](Observed& seen) { seen.pods.pop_back(); },
-       {"Apply Pod default/basic-tikv-2"}},
+       {"Apply PodDisruptionBudget default/basic-tikv", "Apply Pod default/basic-tikv-2"}},
       {"a pod was ended by its machine",
        [](Observed& seen) {
          seen.pods[0].phase = "Failed";
@@ -99,7 +99,7 @@ const std::vector<Case>& Repairs() {
              R"({"spec": {"volumes": [{"name": "all", "hostPath": {"path": "/"}}]}})";
          seen.pods.pop_back();
        },
-       {"Apply TiKVGroup default/basic-tikv"}},
+       {"Apply TiKVGroup default/basic-tikv", "Apply PodDisruptionBudget default/basic-tikv"}},
       {"a pod that ends is given its time where no machines can be seen",
        [](Observed& seen) {
          seen.stores[2].spec.offline = true;
@@ -195,7 +195,7 @@ const std::vector<Case>& Restarts() {
          seen.stores[0].meta.annotations["tikv.org/restarted-at"] = "now";
          seen.pd->health->fewest_voters = 2;
        },
-       {}},
+       {"Apply PodDisruptionBudget default/basic-tikv"}},
       {"it waits for other maintenance",
        [](Observed& seen) {
          seen.stores[0].meta.annotations["tikv.org/restarted-at"] = "now";
