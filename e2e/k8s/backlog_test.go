@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/tikv/client-go/v2/rawkv"
 
+	"e2e/process/cluster"
 	"e2e/process/dataset"
 )
 
@@ -77,36 +75,28 @@ func (k *kubernetes) gatedPod() (name string) {
 }
 
 func (k *kubernetes) returnWithBacklog(name string, rows *dataset.Paced) {
-	others := slices.DeleteFunc(k.storeNames(), func(other string) bool { return other == name })
-	written, sent := rows.Written(), k.catchUpBytes(others)
+	atStop := rows.Written()
 	time.Sleep(time.Minute)
+	atStart := rows.Written()
 	k.sh("kubectl patch pod " + name + ` --type=merge -p '{"spec": {"schedulingGates": null}}'`)
-	k.sh("kubectl wait pod " + name + " --for=jsonpath={.status.phase}=Running --timeout=5m")
-	missed := float64(rows.Written() - written)
 	k.sh("kubectl wait pod " + name + " --for=condition=Ready --timeout=10m")
-	ratio, slowest := (k.catchUpBytes(others)-sent)/missed, rows.TakeSlowest()
+	missed := float64(atStart - atStop)
+	ratio, slowest := (k.bytesReceived(name)-float64(rows.Written()-atStart))/missed, rows.TakeSlowest()
 	k.Logf("%s missed %.0f MB and was sent %.2f times that; slowest request %.2f s", name, missed/1e6, ratio, slowest.Seconds())
-	assert.Less(k, ratio, 1.5)
+	assert.InDelta(k, 1, ratio, 0.5)
 	assert.Less(k, slowest, 3*time.Second)
 }
 
-var catchUpMetrics = regexp.MustCompile(`(?m)^tikv_(?:raftstore_catch_up_bytes_total|snapshot_limit_generate_bytes)\S* (\S+)`)
-
-// catchUpBytes is what the stores have sent as old entries and snapshots.
-func (k *kubernetes) catchUpBytes(stores []string) (sum float64) {
-	for _, name := range stores {
-		var pod struct{ Status struct{ PodIP string } }
-		k.check(k.Get("/api/v1/namespaces/default/pods/"+name, &pod))
-		reply, err := http.Get("http://" + pod.Status.PodIP + ":20180/metrics")
-		k.check(err)
-		text, err := io.ReadAll(reply.Body)
-		reply.Body.Close()
-		k.check(err)
-		for _, match := range catchUpMetrics.FindAllStringSubmatch(string(text), -1) {
-			value, err := strconv.ParseFloat(match[1], 64)
-			k.check(err)
-			sum += value
-		}
-	}
-	return sum
+func (k *kubernetes) bytesReceived(store string) (bytes float64) {
+	var pod struct{ Status struct{ PodIP string } }
+	k.check(k.Get("/api/v1/namespaces/default/pods/"+store, &pod))
+	reply, err := http.Get("http://" + pod.Status.PodIP + ":20180/metrics")
+	k.check(err)
+	defer reply.Body.Close()
+	text, err := io.ReadAll(reply.Body)
+	k.check(err)
+	_, value, _ := strings.Cut(string(text), cluster.BytesReceived)
+	_, err = fmt.Sscan(value, &bytes)
+	k.check(err)
+	return bytes
 }

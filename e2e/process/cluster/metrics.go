@@ -6,6 +6,12 @@ import (
 	"strings"
 )
 
+// BytesReceived is the series that counts what a store has received on its gRPC port since its start.
+const BytesReceived = `tikv_grpc_server_traffic_total{type="bytes_in"}`
+
+// LockScans is the series that counts a store's ScanLock requests since its start.
+const LockScans = `tikv_storage_command_total{type="scan_lock"}`
+
 // SnapshotsApplied is the series that counts the snapshots that a store has applied since its start.
 const SnapshotsApplied = `tikv_raftstore_snapshot_total{type="apply",status="success"}`
 

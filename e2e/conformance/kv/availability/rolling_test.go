@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/tikv/client-go/v2/rawkv"
 
+	"e2e/process/cluster"
 	"e2e/process/dataset"
 )
 
@@ -47,8 +48,8 @@ func TestRollingRestart(t *testing.T) {
 	for _, n := range []*node{r.nodes[2], r.nodes[0], r.nodes[1]} {
 		sent, slowest := r.restartUnderLoad(n, w)
 		assert.Less(t, slowest, latencyGoal(3*time.Second))
-		if *measure { // On a loaded machine, what is written during the catch-up adds to it.
-			assert.Less(t, sent, 1.5)
+		if *measure { // On a loaded machine, messages time out and are sent again.
+			assert.InDelta(t, 1, sent, 0.5)
 		}
 		for _, other := range r.nodes {
 			assert.Less(t, other.figure("status", "VmHWM:"), 1<<20, "KiB of memory of %s", other.Name)
@@ -59,26 +60,19 @@ func TestRollingRestart(t *testing.T) {
 	r.awaitCtl(true, "All replicas are equal", "check")
 }
 
-// restartUnderLoad returns what the store was sent, as a multiple of what it had missed.
+// restartUnderLoad returns what the store was sent besides new writes, as a multiple of what it had missed.
 func (r *rig) restartUnderLoad(n *node, w *dataset.Paced) (sent float64, slowest time.Duration) {
-	sentByOthers := func() (sum float64) {
-		for _, other := range r.nodes {
-			if other != n {
-				sum += other.metric("tikv_raftstore_catch_up_bytes_total") + other.metric("tikv_snapshot_limit_generate_bytes")
-			}
-		}
-		return sum
-	}
 	out, err := r.ctl("store ok-to-stop --wait 600", n.id)
 	require.NoError(r.t, err, out)
 	w.TakeSlowest()
 	n.end(syscall.SIGTERM)
-	written, before := w.Written(), sentByOthers()
+	atStop := w.Written()
 	time.Sleep(*awayTime)
-	missed, start := float64(w.Written()-written), time.Now()
+	atStart, start := w.Written(), time.Now()
+	missed := float64(atStart - atStop)
 	n.start()
 	require.True(r.t, until(10*time.Minute, n.isReady))
-	sent, slowest = (sentByOthers()-before)/missed, w.TakeSlowest()
+	sent, slowest = (n.metric(cluster.BytesReceived)-float64(w.Written()-atStart))/missed, w.TakeSlowest()
 	r.t.Logf("%s missed %.0f MB, was sent %.2f times that, and was ready after %.1f s with %d MiB of memory; slowest request %.2f s",
 		n.Name, missed/1e6, sent, time.Since(start).Seconds(), n.figure("status", "VmHWM:")>>10, slowest.Seconds())
 	return sent, slowest
