@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -49,7 +50,8 @@ func idleRegions(ctx context.Context, e *env) (Values, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute+time.Duration(regions)*10*time.Millisecond)
 	defer cancel()
 	defer e.stop()
-	if err := e.start(ctx, 1, idleStores); err != nil {
+	noWait := func(o *cluster.Options) { o.PDConfig = "gc.client-wait-time = '100ms'\n" }
+	if err := e.startWith(ctx, 1, idleStores, "", noWait); err != nil {
 		return nil, err
 	}
 	c := &idleCluster{Cluster: e.cluster, e: e, regions: regions, baseRSS: map[*cluster.Process]float64{}, values: Values{}}
@@ -73,6 +75,7 @@ func idleRegions(ctx context.Context, e *env) (Values, error) {
 		c.timeFailover,
 		func(ctx context.Context) error { return c.watch(ctx, "down_") },
 		c.timeRestart,
+		c.timeLockResolution,
 	} {
 		if err := step(ctx); err != nil {
 			return nil, err
@@ -305,5 +308,26 @@ func (c *idleCluster) timeRestart(ctx context.Context) error {
 		return err
 	}
 	c.note("restart_serves_seconds", time.Since(begin).Seconds())
+	return nil
+}
+
+// timeLockResolution has PD advance the GC safe point, to a time as old as its wait for clients would make it.
+func (c *idleCluster) timeLockResolution(ctx context.Context) error {
+	c.settle(ctx)
+	begin := time.Now()
+	run := exec.CommandContext(ctx, c.e.bin("tikv-ctl"), "--pd", c.PDAddrs(), "gc", "run", "--to", "100s", "--force")
+	if out, err := run.CombinedOutput(); err != nil {
+		return fmt.Errorf("gc run: %w: %s", err, out)
+	}
+	c.note("gc_seconds", time.Since(begin).Seconds())
+	var scans float64
+	for _, store := range c.Stores {
+		n, err := c.Metric(store, cluster.LockScans)
+		if err != nil {
+			return err
+		}
+		scans += n
+	}
+	c.note("gc_regions_scanned", scans)
 	return nil
 }

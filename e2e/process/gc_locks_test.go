@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"math"
 	"testing"
+	"time"
 
 	"e2e/process/cluster"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
 	tikverr "github.com/tikv/client-go/v2/error"
+	"github.com/tikv/client-go/v2/oracle"
 	"github.com/tikv/client-go/v2/tikvrpc"
 )
 
@@ -151,4 +153,35 @@ func TestGarbageCollectorResolvesLocks(t *testing.T) {
 	}
 	history := g.send("a-async", tikvrpc.CmdMvccGetByKey, &kvrpcpb.MvccGetByKeyRequest{Key: []byte("a-async")})
 	g.Equal(asyncCommitTS, history.(*kvrpcpb.MvccGetByKeyResponse).Info.Writes[0].CommitTs)
+}
+
+func TestGarbageCollectorScansOnlyRegionsWithLocks(t *testing.T) {
+	t.Parallel()
+	const regions = 200
+	g := startGC(t, cluster.Options{PDs: 1, Stores: 3, PDConfig: "schedule.leader-schedule-limit = 0\n"})
+	var keys [][]byte
+	for i := range regions {
+		keys = append(keys, fmt.Appendf(nil, "k%03d", i))
+	}
+	_, err := g.client.SplitRegions(t.Context(), keys, false, nil)
+	g.NoError(err)
+	scans := func() (sum float64) {
+		for _, store := range g.c.Stores {
+			n, err := g.c.Metric(store, cluster.LockScans)
+			g.NoError(err)
+			sum += n
+		}
+		return sum
+	}
+	// A new region is scanned until its first timestamp is closed.
+	cluster.Await(t, "a run that skips regions", func() bool {
+		g.NoError(g.c.WaitAsleep(t.Context(), regions))
+		old := abandoned{g, oracle.GoTimeToTS(time.Now().Add(-time.Hour)), "k100"}
+		old.prewrite(kvrpcpb.PrewriteRequest{}, "k100")
+		before := scans()
+		g.gc("run", "--to", fmt.Sprint(old.start+1))
+		g.Greater(scans(), before)
+		g.Empty(g.lockedKeys("k100"))
+		return scans() < before+regions/10
+	})
 }
