@@ -12,7 +12,7 @@ class Backlog {
  public:
   // `bytes` have been read at `now_ns`, `unread` are left.
   void OnRead(size_t bytes, size_t unread, int64_t now_ns) {
-    if (unread == 0) {
+    if (unread == 0 || (seen_ns_ == 0 && bytes + unread <= kLeastBytes)) {
       *this = {};
     } else if (seen_ns_ == 0 || bytes >= ahead_) {
       longest_ns_ = LongestNs(now_ns);
@@ -30,6 +30,9 @@ class Backlog {
   }
 
  private:
+  // Less is no backlog: it takes several reads only because TLS returns one record at a time.
+  static constexpr size_t kLeastBytes = 1 << 10;
+
   int64_t seen_ns_ = 0;  // When the bytes `ahead_` were there.  0: there were none.
   size_t ahead_ = 0;     // Of these, what is still to be read.
   int64_t longest_ns_ = 0;

@@ -9,7 +9,7 @@ TEST(Backlog, TellsHowLongBytesHadWaited) {
   Backlog backlog;
   backlog.OnRead(10, 0, 5);
   EXPECT_EQ(backlog.LongestNs(1000), 0) << "an empty socket keeps nobody waiting";
-  backlog.OnRead(10, 100, 1000);
+  backlog.OnRead(1024, 100, 1000);
   EXPECT_EQ(backlog.LongestNs(1000), 0);
   backlog.OnRead(60, 300, 1500);
   EXPECT_EQ(backlog.LongestNs(1500), 500);
@@ -19,6 +19,13 @@ TEST(Backlog, TellsHowLongBytesHadWaited) {
   EXPECT_EQ(backlog.LongestNs(1810), 800) << "the peer may have had more to send all the time";
   backlog.OnRead(50, 0, 1820);
   EXPECT_EQ(backlog.LongestNs(1820), 0);
+}
+
+TEST(Backlog, IgnoresAFewSmallTlsRecords) {
+  Backlog backlog;
+  backlog.OnRead(24, 200, 5);
+  backlog.OnRead(9, 170, 1000);
+  EXPECT_EQ(backlog.LongestNs(1000), 0);
 }
 
 }  // namespace
