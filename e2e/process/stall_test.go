@@ -26,10 +26,10 @@ func inEachThreadLayout(t *testing.T, test func(t *testing.T, config string)) {
 	}
 }
 
-// TestStalledEngineKeepsLeaders blocks RocksDB's writes on one store for ten seconds. The store goes on
-// leading, serving reads and following, and tells writers that it is busy.
-func TestStalledEngineKeepsLeaders(t *testing.T) {
-	// Long enough that a busy machine causes no election, and short enough for three in the stall.
+// TestStalledEngineHandsOverLeaders blocks RocksDB's writes on one store. The store goes on serving reads
+// and following, and tells writers that it is busy until it has transferred its leaders.
+func TestStalledEngineHandsOverLeaders(t *testing.T) {
+	// Long enough that a busy machine causes no election, and short enough to pass before the transfer.
 	const timeouts = "raftstore.raft-election-timeout-ticks = 30\nraftstore.raft-store-max-leader-lease = '2500ms'\n"
 	inEachThreadLayout(t, func(t *testing.T, config string) {
 		r := startKeyedRegions(t, 4, cluster.Options{Faults: true, StoreConfig: timeouts + config, PDConfig: leadersStay})
@@ -43,21 +43,24 @@ func TestStalledEngineKeepsLeaders(t *testing.T) {
 		_, err := store.Fault("hang write,sync */data/db/*")
 		succeed(t, err)
 		busy := false
-		for end := time.Now().Add(10 * time.Second); time.Now().Before(end) || !busy; time.Sleep(50 * time.Millisecond) {
-			require.NoError(t, r.ctx.Err(), "no writer was told that the store is busy")
-			if reply, err := r.putOnce(rpc, store, regionKey(written)+"/stalled"); err == nil {
-				require.NotNil(t, reply.GetRegionError().GetServerIsBusy(), "a write during the stall got {%v}", reply)
-				busy = true
-			}
+		await(t, "the leader to move", func() bool {
 			r.check(written)
 			r.write(followed)
-		}
+			reply, err := r.putOnce(rpc, store, regionKey(written)+"/stalled")
+			require.True(t, err != nil || reply.RegionError != nil, "a write during the stall got {%v}", reply)
+			busy = busy || reply.GetRegionError().GetServerIsBusy() != nil
+			return reply.GetRegionError().GetNotLeader() != nil
+		})
+		require.True(t, busy, "no writer was told that the store is busy")
+		r.awaitLeadersLeave(store)
 		r.check(untouched)
+		r.writeAll()
 		_, err = store.Fault("clear")
 		succeed(t, err)
 
-		r.write(written)
-		require.Equal(t, before, r.terms(), "the terms of the replicas")
+		region, err := r.RegionAt(regionKey(followed))
+		succeed(t, err)
+		require.Equal(t, before[region.ID], r.terms()[region.ID], "the term of a region that it followed")
 		r.checkCopyOf(store)
 	})
 }
