@@ -132,6 +132,19 @@ var basicGroups = []Group{{
 		regressionSeeds("", 1798365954, 9405952),
 		regressionSeeds("--disaster", 227, 305)),
 }, {
+	Name: "mutants", About: "that the simulator finds an injected bug in each layer", Minutes: 5, ColdMinutes: 4,
+	Paths: words("e2e/sim/ lib/sim/"), Debian: words("python3"), Targets: words("sim-mutants"),
+	Suites: []Suite{{Name: "mutants", Load: Alone, Command: `"$BIN/sim-mutants" --jobs "$JOBS" ` + quote(
+		"raft: half of the acknowledgements suffices",
+		"raftlog: does not sync",
+		"apply: a split keeps the old epoch",
+		"merge: a frozen source takes writes",
+		"mvcc: a rollback record hides the value below it",
+		"txn: a prewrite ignores newer commits",
+		"locks: reads do not raise max_ts",
+		"gc: drops the last put like a delete",
+		"placement: no split at a rule's boundary")}},
+}, {
 	Name: "operator", About: "unit tests of the operator, and the Helm charts", Minutes: 2, ColdMinutes: 4,
 	Paths:  words("operator/ charts/ lib/http/ VERSION"),
 	Unit:   "^operator_",
