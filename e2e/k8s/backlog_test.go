@@ -83,6 +83,7 @@ func (k *kubernetes) returnWithBacklog(name string, rows *dataset.Paced) {
 	missed := float64(atStart - atStop)
 	ratio, slowest := (k.bytesReceived(name)-float64(rows.Written()-atStart))/missed, rows.TakeSlowest()
 	k.Logf("%s missed %.0f MB and was sent %.2f times that; slowest request %.2f s", name, missed/1e6, ratio, slowest.Seconds())
+	assert.Greater(k, missed/60e6, *rateMB*0.98, "the load's megabytes per second")
 	assert.InDelta(k, 1, ratio, 0.5)
 	assert.Less(k, slowest, 3*time.Second)
 }

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	pacedRowBytes = 16 << 10
-	pacedWriters  = 16
+	pacedRowBytes = 64 << 10
+	pacedWriters  = 32
 	// PacedRanges is the number of key prefixes, from k0000 on, over which a Paced spreads its rows.
 	PacedRanges = 32
 )
@@ -44,7 +44,7 @@ func (p *Paced) Start(megabytesPerSecond float64) (stop func()) {
 	pause := time.Duration(pacedRowBytes * pacedWriters * 1000 / megabytesPerSecond)
 	for first := range pacedWriters {
 		writers.Go(func() {
-			for next := time.Now(); !stopped.Load() && p.ctx.Err() == nil; next = next.Add(pause) {
+			for next := time.Now().Add(rand.N(pause)); !stopped.Load() && p.ctx.Err() == nil; next = next.Add(pause) {
 				time.Sleep(time.Until(next))
 				row := first + pacedWriters*rand.N(len(p.versions)/pacedWriters)
 				p.check(row)

@@ -36,6 +36,7 @@ func TestRollingRestart(t *testing.T) {
 	r.pd.UseBinaries(newBin)
 	r.pd.end(syscall.SIGTERM)
 	r.pd.start()
+	filled, begin := w.Written(), time.Now()
 	stop := w.Start(*rateMB)
 	defer stop()
 	if *oldBin != "" {
@@ -56,6 +57,9 @@ func TestRollingRestart(t *testing.T) {
 		}
 	}
 	stop()
+	if *measure {
+		assert.Greater(t, float64(w.Written()-filled)/1e6/time.Since(begin).Seconds(), *rateMB*0.98, "the load's megabytes per second")
+	}
 	require.NoError(t, w.CheckAll())
 	r.awaitCtl(true, "All replicas are equal", "check")
 }
