@@ -176,11 +176,18 @@ void Api::Route(std::string_view method, std::string_view path, Served served, H
 void Api::Redirect(const CallPtr& call, int attempt) {
   // Long enough for an election, short enough for the caller's patience.
   constexpr int kAttempts = 30;
-  constexpr std::chrono::milliseconds kPause{100};
-  if (call->request().Header(kRedirector)) {
-    return call->Plain("[PD:apiutil:ErrRedirect]redirect failed, the request has been redirected",
-                       500);
-  }
+  static constexpr std::chrono::milliseconds kPause{100};
+  static constexpr char kNotLeader[] =
+      "[PD:apiutil:ErrRedirect]redirect failed, the request has been redirected";
+  if (call->request().Header(kRedirector)) return call->Plain(kNotLeader, 500);
+  // The executor outlives the HTTP client, and stops before this object is destroyed.
+  const auto retry = [this, call, attempt, executor = cluster().host().executor] {
+    executor->PostAfter(kPause, [this, call, attempt] {
+      if (!cluster().serving()) return Redirect(call, attempt + 1);
+      // Leads itself by now: from the start, as if it had just come in.
+      router_->Route(std::move(call->request_), std::move(call->responder_));
+    });
+  };
   auto leader = meta().Leader();
   const bool elsewhere = leader && leader->id != meta().Self().id && !leader->client_urls.empty();
   if (!elsewhere) {
@@ -188,12 +195,7 @@ void Api::Redirect(const CallPtr& call, int attempt) {
       const std::string why = cluster().trouble();
       return call->Plain(why.empty() ? "no leader" : fmt::format("no leader: {}", why), 503);
     }
-    cluster().host().executor->PostAfter(kPause, [this, call, attempt] {
-      if (!cluster().serving()) return Redirect(call, attempt + 1);
-      // Leads itself by now: from the start, as if it had just come in.
-      router_->Route(std::move(call->request_), std::move(call->responder_));
-    });
-    return;
+    return retry();
   }
   http::ClientRequest out;
   out.method = call->request().method;
@@ -202,12 +204,16 @@ void Api::Redirect(const CallPtr& call, int attempt) {
   out.timeout = std::chrono::seconds(30);
   out.headers = HeadersToForward(call->request().headers);
   out.headers.emplace_back(kRedirector, meta().Self().name);
-  context_.client->FetchAsync(std::move(out), [call](absl::StatusOr<http::Response> r) {
-    if (!r.ok()) return call->Plain(std::string(Message(r.status())), 502);
-    call->Raw(r->status,
-              std::string(http::FindHeader(r->headers, "Content-Type").value_or(kJsonType)),
-              std::move(r->body));
-  });
+  context_.client->FetchAsync(
+      std::move(out), [call, attempt, retry](absl::StatusOr<http::Response> r) {
+        if (!r.ok()) return call->Plain(std::string(Message(r.status())), 502);
+        // That member does not serve yet, or no longer does, and has not run the request.
+        if (r->status == 500 && r->body.starts_with(kNotLeader) && attempt < kAttempts)
+          return retry();
+        call->Raw(r->status,
+                  std::string(http::FindHeader(r->headers, "Content-Type").value_or(kJsonType)),
+                  std::move(r->body));
+      });
 }
 
 }  // namespace tikv::pd
