@@ -194,6 +194,8 @@ void RegionLedger::OnLease(const std::string& store, Clock* clock, const server:
   std::unique_ptr<Lease>& lease = leases_[key];
   if (lease != nullptr && lease->version == range.version && lease->peer == range.peer.value) {
     if (lease->until == until) return;
+    // A quorum has answered, even if its faster timers leave nothing of the lease.
+    if (until > lease->until) led_.insert(range.id.value);
     lease->until = until;
     return CheckRivals(*lease);
   }

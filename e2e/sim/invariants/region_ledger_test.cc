@@ -132,6 +132,9 @@ TEST_F(RegionLedgerTest, ALeaseTellsThatARegionIsLed) {
   clock_.Advance(Duration(100));
   Lease("s1", 1, "", "", 100);
   EXPECT_NE(ledger_.Leaderless(), "") << "a lease that is over";
+  clock_.Advance(Duration(100));
+  Lease("s1", 1, "", "", 150);
+  EXPECT_EQ(ledger_.Leaderless(), "") << "a renewal that is too short to use";
 }
 
 TEST_F(RegionLedgerTest, TheDeadStayDead) {
