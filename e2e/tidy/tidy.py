@@ -45,6 +45,7 @@ EDGES = ("lib/env/posix/", "lib/engine/conformance/", "lib/http/c", "lib/http/de
 NO_EDGES = ("e2e/sim/",)  # But for what is named more exactly above.
 POINTER = r"<\s*(const\s+)?([\w:]+(<[^<>]*>)?(\s+const)?\s*\*|std::(shared|unique)_ptr<)"
 BANNED = [
+    (r"absl::Mutex\b", "use lib/base/mutex.h, which ThreadSanitizer can see"),
     (r"std::(this_thread::)?sleep_|\busleep\(|\bnanosleep\(", "wait for the event, not for time"),
     (r"std::(jthread|thread|async)\b(?!::id)|\bpthread_create\(", "take an Executor (lib/env)"),
     (r"clock::now|\b(gettimeofday|clock_gettime|localtime(_r)?)\("

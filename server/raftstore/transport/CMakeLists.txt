@@ -1,7 +1,7 @@
 tikv_library(NAME server_raftstore_transport
   SOURCES compressor.cc raft_sender.cc raft_service.cc snapshot_receiver.cc snapshot_sender.cc store_addresses.cc
   DEPS lib_base lib_engine lib_env lib_log lib_metrics lib_rpc proto server_pdclient
-       server_raftstore_snapshot absl::flat_hash_map absl::synchronization
+       server_raftstore_snapshot absl::flat_hash_map
   PCH proto)
 
 tikv_test(NAME server_raftstore_transport_test

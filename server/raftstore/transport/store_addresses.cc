@@ -50,7 +50,7 @@ bool StoreAddresses::InSameZone(StoreId a, StoreId b, MonotonicTime now) {
 
 std::string StoreAddresses::ZoneOf(StoreId store, MonotonicTime now) {
   constexpr Duration kRefresh = std::chrono::seconds(10);
-  absl::MutexLock lock(&mutex_);
+  MutexLock lock(&mutex_);
   Zone& zone = zones_[store];
   if (now >= zone.next_refresh) {
     zone.next_refresh = now + kRefresh;
@@ -60,7 +60,7 @@ std::string StoreAddresses::ZoneOf(StoreId store, MonotonicTime now) {
 }
 
 void StoreAddresses::NoteZone(const metapb::Store& store) {
-  absl::MutexLock lock(&mutex_);
+  MutexLock lock(&mutex_);
   std::string& name = zones_[StoreId(store.id())].name;
   name.clear();
   for (const metapb::StoreLabel& label : store.labels()) {

@@ -3,12 +3,12 @@
 
 #include <absl/base/thread_annotations.h>
 #include <absl/status/statusor.h>
-#include <absl/synchronization/mutex.h>
 
 #include <map>
 #include <string>
 
 #include "lib/base/callback.h"
+#include "lib/base/mutex.h"
 #include "lib/base/strong_id.h"
 #include "lib/env/executor.h"
 #include "proto/metapb.pb.h"
@@ -44,7 +44,7 @@ class StoreAddresses {
   PdClient* pd_;
   Executor* strand_;
   std::map<StoreId, std::string> last_;  // On the strand.
-  absl::Mutex mutex_;
+  Mutex mutex_;
   std::map<StoreId, Zone> zones_ ABSL_GUARDED_BY(mutex_);
 };
 
