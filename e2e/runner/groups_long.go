@@ -62,7 +62,7 @@ func longGroups() []Group {
 		Name: "large-upgrade", About: "an upgrade with 3 GB in each store, under 10 MB/s of writes; needs an idle machine", Minutes: 15, ColdMinutes: 1,
 		Targets: servers, Prepare: []string{"e2e/setup/release last"},
 		Suites: []Suite{availability("rolling", "TestRollingRestart",
-			`-measure -data-mb=3000 -rate-mb=10 -away=1m -old-bin="$("$ROOT/e2e/setup/release" last)"`)},
+			`-measure -data-mb=3000 -rate-mb=10 -away=1m -old-bin="$("$ROOT/e2e/setup/release" last)" $ARGS`)},
 	}, {
 		Name: "sql", About: "all SQL tests, through the TiDB at TIDB_SERVER=path", Minutes: 60, ColdMinutes: 1,
 		Debian: words("default-mysql-client"), Targets: servers,

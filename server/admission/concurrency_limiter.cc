@@ -26,6 +26,9 @@ void ConcurrencyLimiter::OnInFlight(size_t before, size_t after) {
 void ConcurrencyLimiter::OnWaited(WaitStage stage, Duration waited, MonotonicTime now,
                                   Duration disk) {
   Samples& samples = samples_[static_cast<size_t>(stage)];
+  // So few writes share a sync: they wait for the disk, and rejecting some would speed up none.
+  constexpr size_t kOneBatch = 64;
+  if (disk > kNormalDisk && in_flight() <= kOneBatch) waited = Duration(0);
   LowerTo(&samples.shortest, waited);
   LowerTo(&samples.disk, disk);
   if (samples.count.fetch_add(1, std::memory_order_relaxed) + 1 < kMinSamples) return;

@@ -51,8 +51,12 @@ PipelineHealth ReadyLoop::Tick(MonotonicTime now) {
   const Duration log = config.tick_interval * log_backlog_.WaitedTicks();
   const Duration apply = config.tick_interval * apply_backlog_.WaitedTicks();
   const Duration patience = std::max<Duration>(config.election_timeout(), std::chrono::seconds(1));
-  // RocksDB stalls on purpose, and recovers by itself; a log has no such reason.
-  if (log >= patience || apply >= std::max(patience, kLongestStall)) return PipelineHealth::kHung;
+  // RocksDB stalls on purpose, and a sync on a saturated disk takes a second now and then.  If both
+  // stop at once, the disk hangs.
+  constexpr Duration kLongestSync = std::chrono::seconds(3);
+  if (std::min(log, apply) >= patience || log >= std::max(patience, kLongestSync) ||
+      apply >= std::max(patience, kLongestStall))
+    return PipelineHealth::kHung;
   return apply >= patience ? PipelineHealth::kStalled : PipelineHealth::kRunning;
 }
 

@@ -298,6 +298,9 @@ void Shard::Tick(MonotonicTime now) {
   stale_.Tick(now);
   replicas_.ForEachAwake([&](Replica* replica) { TickAwake(replica, now); });
   placement_.Tick(now, health_);
+  // A leader's writes would queue behind the backlog of the other regions.
+  if (!readiness_.ready() && context_.disks.own_reluctance() == 0)
+    context_.disks.SetOwnReluctance(1);
   readiness_.Tick(!hibernation_.has_queued_wakes());
   heartbeats_.Tick();
   TickRecent(now);

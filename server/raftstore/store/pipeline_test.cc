@@ -85,7 +85,9 @@ TEST_F(PipelineTest, AStalledEngineGivesUpItsLeadersIfTheOthersAreFast) {
 TEST_F(PipelineTest, AHungLogGivesUpItsLeaders) {
   c_.at(leader_).hold_log = true;
   EXPECT_EQ(c_.Put("a", "2"), "no answer");
-  c_.Tick(c_.config.election_ticks);
+  c_.Tick(15);
+  EXPECT_TRUE(PeerOn(leader_).IsLeader()) << "one slow sync is no hang";
+  c_.Tick(15);
   EXPECT_FALSE(PeerOn(leader_).IsLeader());
   EXPECT_EQ(c_.Put("b", "1"), "");
   c_.at(leader_).hold_log = false;
