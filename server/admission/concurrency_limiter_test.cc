@@ -104,6 +104,17 @@ TEST_F(ConcurrencyLimiterTest, ASlowDiskIsNoCrowd) {
   }
 }
 
+TEST_F(ConcurrencyLimiterTest, AFewWritersOnAnUnevenDiskAreAdmitted) {
+  for (int round = 0; round < 10; ++round) {
+    for (int i = 0; i < 32; ++i) ASSERT_TRUE(Take(0)) << round;
+    now_ = now_ + seconds(1);
+    for (int i = 0; i < 32; ++i) {
+      disk_ = milliseconds(i % 2 == 0 ? 10 : 800);
+      Answer();
+    }
+  }
+}
+
 TEST_F(ConcurrencyLimiterTest, TakesAllAgainSoonAfter) {
   Offer(4 * kAble, seconds(10));
   Offer(kAble / 2, seconds(1));

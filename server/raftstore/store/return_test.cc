@@ -82,6 +82,27 @@ TEST_F(ReturnTest, EverybodyKnowsThatItIsBehind) {
   EXPECT_EQ(View().lagging_size() + View().unavailable_size(), 0);
 }
 
+TEST_F(ReturnTest, LeadsNoRegionWhileAnotherIsBehind) {
+  const RegionId cold(c_.Split({"m"})[0].id());
+  c_.Tick(5);
+  ReturnBehind();
+  const Peer& returned = *c_.at(away_).store().FindPeer(cold);
+  ASSERT_FALSE(returned.IsBehind());
+  pdpb::RegionHeartbeatResponse order;
+  order.set_region_id(cold.value);
+  *order.mutable_region_epoch() = returned.region().region_epoch();
+  *order.mutable_transfer_leader()->mutable_peer() = returned.Self();
+  const auto transfers = [&] {
+    c_.at(leader_).store().OnPdOrder(order);
+    c_.Tick(5);
+    return returned.IsLeader();
+  };
+  EXPECT_FALSE(transfers());
+  c_.at(leader_).hold_background = false;
+  c_.Tick(20);
+  EXPECT_TRUE(transfers());
+}
+
 TEST_F(ReturnTest, RefusesFollowerReadsAtOnce) {
   ReturnBehind();
   RequestHeader header = c_.Header(away_);
