@@ -22,8 +22,9 @@ func (t *Txn) PrepareFlashback(ctx context.Context, f *Flashback) (err error) {
 	if f.StartTS, err = t.KV.GetTimestamp(ctx); err != nil {
 		return err
 	}
+	from, to := t.wireRange(f)
 	return t.sendToRegions(ctx, f, tikvrpc.CmdPrepareFlashbackToVersion,
-		&kvrpcpb.PrepareFlashbackToVersionRequest{StartKey: f.From, EndKey: f.To, Version: f.Version, StartTs: f.StartTS})
+		&kvrpcpb.PrepareFlashbackToVersionRequest{StartKey: from, EndKey: to, Version: f.Version, StartTs: f.StartTS})
 }
 
 // FinishFlashback commits the old values, and thaws the regions.
@@ -32,8 +33,14 @@ func (t *Txn) FinishFlashback(ctx context.Context, f *Flashback) error {
 	if err != nil {
 		return err
 	}
+	from, to := t.wireRange(f)
 	return t.sendToRegions(ctx, f, tikvrpc.CmdFlashbackToVersion,
-		&kvrpcpb.FlashbackToVersionRequest{StartKey: f.From, EndKey: f.To, Version: f.Version, StartTs: f.StartTS, CommitTs: commitTS})
+		&kvrpcpb.FlashbackToVersionRequest{StartKey: from, EndKey: to, Version: f.Version, StartTs: f.StartTS, CommitTs: commitTS})
+}
+
+// wireRange adds the keyspace's prefix, which client-go leaves out of these two requests.
+func (t *Txn) wireRange(f *Flashback) (from, to []byte) {
+	return t.KV.GetPDClient().(*tikv.CodecPDClient).GetCodec().EncodeRange(f.From, f.To)
 }
 
 func (t *Txn) sendToRegions(ctx context.Context, f *Flashback, command tikvrpc.CmdType, request any) error {
