@@ -178,8 +178,12 @@ func badPutStore(v *variant) error {
 			s.PeerAddress = long
 		case 2:
 			s.GitHash = long
-		case 3:
-			s.DeployPath = long
+		case 3: // With a path and no format, it would be refused as a store of the first release.
+			known, err := v.pdc.GetStore(v.ctx, &pdpb.GetStoreRequest{Header: v.header(), StoreId: v.peer.StoreId})
+			if err != nil {
+				return err
+			}
+			s.DeployPath, s.GitHash = long, known.GetStore().GetGitHash()
 		case 4:
 			s.Version = "8.5.0-" + long
 		}
