@@ -93,7 +93,7 @@ var basicGroups = []Group{{
 	Name: "unit", About: "unit tests of the libraries, the store, PD and the client", Minutes: 2, ColdMinutes: 5,
 	Unit: "^(proto|lib|raft|server|pd|client)_",
 }, {
-	Name: "core", About: "real servers through client-go and tikv-ctl", Minutes: 3, ColdMinutes: 2,
+	Name: "core", About: "real servers through client-go and tikv-ctl", Minutes: 5, ColdMinutes: 2,
 	Targets: servers,
 	Suites: []Suite{
 		kv("txn", "txn pessimistic client copr", threeStores).sharded(),
@@ -115,7 +115,7 @@ var basicGroups = []Group{{
 		{Name: "wire", Packages: "wire"},
 	},
 }, {
-	Name: "sim", About: "the deterministic simulator", Minutes: 4, ColdMinutes: 4,
+	Name: "sim", About: "the deterministic simulator", Minutes: 5, ColdMinutes: 4,
 	Debian: words("python3"), Targets: words("sim sim-mutants"),
 	Suites: slices.Concat([]Suite{
 		sim("specs", "--specs sim/specs", Alone),
@@ -132,7 +132,7 @@ var basicGroups = []Group{{
 		regressionSeeds("", 1798365954, 9405952, 44100253, 44100552),
 		regressionSeeds("--disaster", 227, 305)),
 }, {
-	Name: "mutants", About: "that the simulator finds an injected bug in each layer", Minutes: 5, ColdMinutes: 4,
+	Name: "mutants", About: "that the simulator finds an injected bug in each layer", Minutes: 2, ColdMinutes: 4,
 	Paths: words("e2e/sim/ lib/sim/"), Debian: words("python3"), Targets: words("sim-mutants"),
 	Suites: []Suite{{Name: "mutants", Load: Alone, Command: `"$BIN/sim-mutants" --jobs "$JOBS" ` + quote(
 		"raft: half of the acknowledgements suffices",
@@ -145,7 +145,7 @@ var basicGroups = []Group{{
 		"gc: drops the last put like a delete",
 		"placement: no split at a rule's boundary")}},
 }, {
-	Name: "operator", About: "unit tests of the operator, and the Helm charts", Minutes: 2, ColdMinutes: 4,
+	Name: "operator", About: "unit tests of the operator, and the Helm charts", Minutes: 3, ColdMinutes: 4,
 	Paths:  words("operator/ charts/ lib/http/ VERSION"),
 	Unit:   "^operator_",
 	Suites: []Suite{{Name: "charts", Packages: "k8s", Run: "TestCharts|TestMake"}},
@@ -176,7 +176,7 @@ func regressionSeeds(flags string, seeds ...int) (suites []Suite) {
 }
 
 var processGroups = []Group{{
-	Name: "store", About: "the store's features, settings and TLS", Minutes: 5, ColdMinutes: 1,
+	Name: "store", About: "the store's features, settings and TLS", Minutes: 3, ColdMinutes: 1,
 	Paths: words("server/ lib/engine/ lib/config/ docs/configuration docs/limits.md"), Targets: servers,
 	Suites: []Suite{
 		process("raftstore", "TestStalled|TestHibernation|TestPoolSizes|TestMerge", "-test.parallel=4").with(Core),
@@ -192,7 +192,7 @@ var processGroups = []Group{{
 		{Name: "limits", Packages: "overload", Run: "TestBounds|TestMemoryLimit", Args: bin, Load: Core},
 	},
 }, {
-	Name: "pd", About: "PD's failover, membership, settings and placement; one test needs root", Minutes: 4, ColdMinutes: 1,
+	Name: "pd", About: "PD's failover, membership, settings and placement; one test needs root", Minutes: 3, ColdMinutes: 1,
 	Paths: words("pd/ lib/raft lib/pdchannel/ docs/configuration-pd.md"), Debian: words("etcd-client"), Targets: servers,
 	Suites: []Suite{
 		process("placement", "TestPlacementRules|TestZones", "-test.parallel=3").sharded(),
@@ -202,7 +202,7 @@ var processGroups = []Group{{
 		pd("ha", "-test.parallel=3"),
 	},
 }, {
-	Name: "faults", About: "chaos, power cuts, damaged and full disks; one test needs root", Minutes: 5, ColdMinutes: 1,
+	Name: "faults", About: "chaos, power cuts, damaged and full disks; one test needs root", Minutes: 4, ColdMinutes: 1,
 	Paths:   words("server/raftstore/ server/storage/ lib/raft lib/engine/ lib/env/ e2e/shim/ e2e/process/chaos/"),
 	Targets: serversAnd("check-list-append"), GoPrograms: words("process/chaos"),
 	Suites: []Suite{
@@ -214,7 +214,7 @@ var processGroups = []Group{{
 		process("stop", "TestStop").sharded(),
 	},
 }, {
-	Name: "availability", About: "restarts with a backlog, slow stores, broken links and the comparison of replicas", Minutes: 8, ColdMinutes: 1,
+	Name: "availability", About: "restarts with a backlog, slow stores, broken links and the comparison of replicas", Minutes: 4, ColdMinutes: 1,
 	Paths: words("server/raftstore/ lib/raft pd/cluster/stop_check client/ctl/check_command"), Targets: servers,
 	Suites: []Suite{
 		availability("return", "TestCatchUp|TestColdRegions|TestNextStore|TestFollowerRead", "-test.parallel=2").with(Core),
@@ -225,7 +225,7 @@ var processGroups = []Group{{
 		availability("churn", "TestChurn").with(Alone),
 	},
 }, {
-	Name: "backup", About: "backups, S3, migration, recovery and encryption; needs root, and minio or micromamba", Minutes: 4, ColdMinutes: 1,
+	Name: "backup", About: "backups, S3, migration, recovery and encryption; needs root, and minio or micromamba", Minutes: 3, ColdMinutes: 1,
 	Paths:   words("client/backup/ server/backup/ server/importer/ pd/recovery/ lib/objstore/ lib/encryption/ docs/lost-"),
 	Targets: servers,
 	Suites:  []Suite{{Name: "backup", Packages: "backup", Skip: coreBackup, Args: bin + "-test.parallel=4", Load: Alone}},
@@ -240,7 +240,7 @@ var processGroups = []Group{{
 		process("bad_start", "TestBrokenConfig|TestPortTaken|TestFolderInUse|TestForeignFolder"),
 	},
 }, {
-	Name: "upgrade", About: "upgrading from the last release under load, and going back", Minutes: 3, ColdMinutes: 11,
+	Name: "upgrade", About: "upgrading from the last release under load, and going back", Minutes: 4, ColdMinutes: 11,
 	Paths:   words("proto/ server/codec/ server/raftstore/apply/ lib/raftlog/ lib/base/cluster_format pd/cluster/ pd/meta/"),
 	Targets: servers, Prepare: []string{"e2e/setup/release last"},
 	Suites: []Suite{{Name: "upgrade", Packages: "released", Run: upgrades,

@@ -5,7 +5,7 @@ import "slices"
 var allPrograms = serversAnd("tikv-operator kubectl-tikv")
 
 var deploymentGroups = []Group{{
-	Name: "monitoring", About: "dashboards, alerts and runbooks with Prometheus; the status page in Chromium", Minutes: 3, ColdMinutes: 3,
+	Name: "monitoring", About: "dashboards, alerts and runbooks with Prometheus; the status page in Chromium", Minutes: 2, ColdMinutes: 3,
 	Paths:  words("deploy/alerts/ deploy/grafana/ docs/runbooks/ lib/metrics/ pd/dashboard/"),
 	Debian: words("chromium chromium-driver curl etcd-client python3"), Targets: allPrograms, Prepare: []string{"e2e/setup/prometheus"},
 	Suites: []Suite{
@@ -14,7 +14,7 @@ var deploymentGroups = []Group{{
 		{Name: "status_page", Packages: "statuspage", Args: bin, Load: Core},
 	},
 }, {
-	Name: "deploy", About: "the packages, Compose and the systemd guide; needs root", Minutes: 3, ColdMinutes: 3,
+	Name: "deploy", About: "the packages, Compose and the systemd guide; needs root", Minutes: 4, ColdMinutes: 3,
 	Paths:  words("deploy/ cmake/ deps.txt Dockerfile e2e/systemd/ docs/installing.md docs/systemd.md docs/compose.md"),
 	Debian: words("curl file iproute2 python3 systemd"), Targets: allPrograms, Prepare: []string{"e2e/setup/prometheus"},
 	Suites: []Suite{
@@ -33,18 +33,18 @@ var deploymentGroups = []Group{{
 var kubernetesGroups = []Group{
 	kubernetes("k8s", "the README's steps, and installing from a registry", 6, "Smoke Push TiDB",
 		"operator/ charts/ deploy/images deploy/push Dockerfile README.md e2e/k8s/"),
-	kubernetes("k8s-operations", "restarts and scaling under load", 8, "Operations", "operator/reconcile/"),
-	kubernetes("k8s-owner", "drains, lost disks, the plugin and Helm", 8, "Owner", "operator/kubectl/"),
-	kubernetes("k8s-troubles", "missing images, quotas and permissions", 8, "Troubles", "operator/kube/"),
-	kubernetes("k8s-slips", "mistakes in a spec", 8, "Slips", "operator/reconcile/check_spec operator/reconcile/watch_rollout"),
-	kubernetes("k8s-machines", "failing nodes", 8, "Machines", ""),
+	kubernetes("k8s-operations", "restarts and scaling under load", 9, "Operations", "operator/reconcile/"),
+	kubernetes("k8s-owner", "drains, lost disks, the plugin and Helm", 6, "Owner", "operator/kubectl/"),
+	kubernetes("k8s-troubles", "missing images, quotas and permissions", 7, "Troubles", "operator/kube/"),
+	kubernetes("k8s-slips", "mistakes in a spec", 9, "Slips", "operator/reconcile/check_spec operator/reconcile/watch_rollout"),
+	kubernetes("k8s-machines", "failing nodes", 5, "Machines", ""),
 	kubernetes("k8s-zones", "placement and a lost zone", 8, "Zones", "operator/reconcile/placement"),
-	kubernetes("k8s-volumes", "restored, wiped and deleted volumes", 8, "Volumes", ""),
-	kubernetes("k8s-tls", "certificates and their renewal", 8, "Certificates IssuedCertificates", "operator/node/certificates"),
+	kubernetes("k8s-volumes", "restored, wiped and deleted volumes", 5, "Volumes", ""),
+	kubernetes("k8s-tls", "certificates and their renewal", 13, "Certificates IssuedCertificates", "operator/node/certificates"),
 	kubernetes("k8s-places", "external clients, private registries and IPv6", 8, "ManagedCloud OwnMachines", "operator/spec/"),
-	kubernetes("k8s-backups", "backups and encryption", 8, "Backups", "docs/backup.md"),
-	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 8, "Recoveries", "docs/lost-"),
-	fromRelease(kubernetes("k8s-upgrade", "upgrading from the last release", 5, "FromRelease", "operator/api/ operator/spec/ charts/")),
+	kubernetes("k8s-backups", "backups and encryption", 10, "Backups", "docs/backup.md"),
+	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 11, "Recoveries", "docs/lost-"),
+	fromRelease(kubernetes("k8s-upgrade", "upgrading from the last release", 13, "FromRelease", "operator/api/ operator/spec/ charts/")),
 }
 
 // kubernetes is a group of tests of e2e/k8s, each on a test bed of its own.
