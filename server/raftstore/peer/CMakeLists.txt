@@ -6,6 +6,6 @@ tikv_library(NAME server_raftstore_peer
   PCH proto)
 
 tikv_test(NAME server_raftstore_peer_test
-  SOURCES proposal_queue_test.cc read_context_test.cc read_queue_test.cc replica_log_test.cc request_check_test.cc
+  SOURCES member_table_test.cc proposal_queue_test.cc read_context_test.cc read_queue_test.cc replica_log_test.cc request_check_test.cc
   DEPS server_raftstore_peer
   PCH proto)

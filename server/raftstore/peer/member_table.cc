@@ -23,6 +23,10 @@ std::optional<MonotonicTime> MemberTable::LastAlive(uint64_t peer) const {
   return it != members_.end() ? it->last_alive : std::nullopt;
 }
 
+void MemberTable::NoteApplied(uint64_t peer, uint64_t index) {
+  Of(peer).slow_apply = index != 0 && index < due_;
+}
+
 void MemberTable::Retain(const metapb::Region& region) {
   std::erase_if(members_, [&](const Member& m) { return FindPeerById(region, m.id) == nullptr; });
 }
@@ -30,7 +34,7 @@ void MemberTable::Retain(const metapb::Region& region) {
 void MemberTable::Expect(uint64_t index) {
   due_ = next_due_ = index;
   ticks_ = 0;
-  for (Member& member : members_) member.applied = 0;
+  for (Member& member : members_) member.slow_apply = false;
 }
 
 void MemberTable::Tick(uint64_t announced, int period_ticks) {
@@ -42,8 +46,7 @@ void MemberTable::Tick(uint64_t announced, int period_ticks) {
 
 bool MemberTable::Lags(uint64_t peer, uint64_t match) const {
   const auto it = std::ranges::find(members_, peer, &Member::id);
-  const bool slow_apply = it != members_.end() && it->applied != 0 && it->applied < due_;
-  return match == 0 || match < due_ || slow_apply;
+  return match == 0 || match < due_ || (it != members_.end() && it->slow_apply);
 }
 
 }  // namespace tikv::server

@@ -16,8 +16,8 @@ class MemberTable {
  public:
   void NoteAlive(uint64_t peer, MonotonicTime when);
   std::optional<MonotonicTime> LastAlive(uint64_t peer) const;
-  // 0: it does not say, like a store of 0.1.0.
-  void NoteApplied(uint64_t peer, uint64_t index) { Of(peer).applied = index; }
+  // Judged by what is due now.  0: it does not say, like a store of 0.1.0.
+  void NoteApplied(uint64_t peer, uint64_t index);
   // Forgets those that the region does not list.
   void Retain(const metapb::Region& region);
 
@@ -34,7 +34,7 @@ class MemberTable {
   struct Member {
     uint64_t id = 0;
     std::optional<MonotonicTime> last_alive;
-    uint64_t applied = 0;
+    bool slow_apply = false;
   };
   Member& Of(uint64_t peer);
 
