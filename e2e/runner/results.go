@@ -23,7 +23,7 @@ type Case struct {
 	Suite  string
 	Name   string // Go tests begin with their package
 	Status Status
-	Reason string // of a skip, or of a failure outside any test
+	Reason string // of a skip or a failure, if known
 }
 
 // allowedSkips matches the only reasons for which CI accepts a skip: TiDB and BR cannot be installed from packages.
@@ -32,6 +32,7 @@ var allowedSkips = regexp.MustCompile(`\bset (TIDB_[A-Z]+|BR)\b`)
 var (
 	goSwitch     = regexp.MustCompile(`^=== (?:RUN|CONT|NAME) +(\S+)`)
 	goLog        = regexp.MustCompile(`^ +\S+\.go:\d+: (.+)`)
+	goAssertion  = regexp.MustCompile(`^ +\t(?:Error Trace|Error|Messages| ):? *\t+(?:/\S+/)?(.+)`)
 	goResult     = regexp.MustCompile(`--- (PASS|FAIL|SKIP): (\S+) \([\d.]+s\)$`)
 	gtestResult  = regexp.MustCompile(`\[ +(OK|FAILED|SKIPPED) +\] ([^\s,]+).* \(\d+ ms\)$`)
 	pythonResult = regexp.MustCompile(`^\w+ \((\S+)\) \.\.\. (ok|FAIL|ERROR|skipped) ?(.*)`)
@@ -53,7 +54,7 @@ func parseCases(suite, output string) []Case {
 		cases = append(cases, c)
 	}
 	var pkg, running, previous string
-	lastLog := map[string]string{}
+	lastLog, assertions := map[string]string{}, map[string][]string{}
 	for line := range strings.SplitSeq(output, "\n") {
 		if name, ok := strings.CutPrefix(line, packageMarker); ok {
 			pkg = name + "."
@@ -62,8 +63,13 @@ func parseCases(suite, output string) []Case {
 			running = m[1]
 		} else if m := goLog.FindStringSubmatch(line); m != nil {
 			lastLog[running] = m[1]
+		} else if m := goAssertion.FindStringSubmatch(line); m != nil {
+			assertions[pkg+running] = append(assertions[pkg+running], m[1])
 		} else if m := goResult.FindStringSubmatch(line); m != nil {
 			add(pkg+m[2], m[1], lastLog[m[2]])
+			if c := &cases[len(cases)-1]; c.Status == Failed {
+				c.Reason = fmt.Sprintf("%.600s", cmp.Or(strings.Join(assertions[c.Name], " "), lastLog[m[2]]))
+			}
 		} else if m := gtestResult.FindStringSubmatch(line); m != nil {
 			add(m[2], m[1], previous)
 		} else if m := pythonResult.FindStringSubmatch(line); m != nil {

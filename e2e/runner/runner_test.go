@@ -60,6 +60,13 @@ func TestSkipsAreShownAndFailCI(t *testing.T) {
 	}
 }
 
+func TestFailuresNameTheirAssertion(t *testing.T) {
+	cases := parseCases("s", "=== RUN   TestA\n    a_test.go:5: \n        \tError Trace:\t/src/a_test.go:5\n"+
+		"        \tError:      \tReceived unexpected error:\n        \t            \tno leader\n        \tTest:       \tTestA\n"+
+		"    a_test.go:9: cleaning up\n--- FAIL: TestA (0.10s)\n")
+	require.Equal(t, []Case{{"s", "TestA", Failed, "a_test.go:5 Received unexpected error: no leader"}}, cases)
+}
+
 func TestGoTestsAreReportedOneByOne(t *testing.T) {
 	r, _ := testRunner(t, map[string]string{"p/p_test.go": `package p
 		import ("os"; "testing")
@@ -77,7 +84,7 @@ func TestGoTestsAreReportedOneByOne(t *testing.T) {
 		{"ttl", "p.TestSome", Passed, ""},
 		{"plain", "p.TestNested", Failed, ""},
 		{"plain", "p.TestNested/a", Skipped, "no disk"},
-		{"plain", "p.TestNested/b", Failed, ""},
+		{"plain", "p.TestNested/b", Failed, "wrong"},
 		{"empty", "empty", Failed, "ran no test of p"},
 	}, r.cases)
 }
