@@ -12,7 +12,7 @@ namespace {
 
 // What is rewritten in one record (see Pin::cost).  Readers wait while that record is indexed.
 constexpr uint64_t kRewriteStepCost = 128 << 10;
-// Deleting a large file takes tens of milliseconds, for which no write is acknowledged.
+// Each costs a sync of the folder, during which no write is acknowledged.
 constexpr uint32_t kDropsPerAppend = 2;
 
 }  // namespace
@@ -85,7 +85,11 @@ absl::StatusOr<bool> RaftLog::Impl::DropDeadSegments(uint32_t most) {
     // One by one and durable: a hole in the sequence always means damage.
     if (s.ok()) s = fs_->SyncDir(options_.dir);
     if (!s.ok()) return Fail(s);
-    if (keep) spare_paths_.push_back(spare);
+    if (keep) {
+      spare_paths_.push_back(spare);
+    } else if (options_.closer != nullptr) {
+      options_.closer->Post([dead = std::move(dead)] {});
+    }
   }
   const WriterLock lock(&mutex_);
   stats_.spare_segments = spare_paths_.size();

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "lib/env/clock.h"
+#include "lib/env/executor.h"
 #include "lib/env/file_system.h"
 #include "lib/env/random.h"
 
@@ -97,6 +98,9 @@ struct Options {
   UpkeepObserver* observer = nullptr;
   Clock* clock = nullptr;
   encryption::KeyRing* keys = nullptr;  // Must outlive the log.  Null: no encryption.
+  // Closes deleted segments.  That frees their blocks, which can take a second on a busy disk.
+  // Must outlive the log's last Append.  Null: Append does it.
+  TaskRunner* closer = nullptr;
 };
 
 // For metrics and tests; counters count from Open.

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 #include <stdlib.h>
 
+#include <filesystem>
 #include <thread>
 
 #include "lib/base/status.h"
@@ -178,6 +179,29 @@ TEST_F(RaftLogTest, RotatesAndReusesFiles) {
   Reopen();
   EXPECT_EQ(log_->LastIndex(1), next - 1);
   EXPECT_EQ(log_->FirstIndex(1), next - 5);
+}
+
+TEST_F(RaftLogTest, LeavesDeletedSegmentsToItsCloser) {
+  struct Closer : TaskRunner {
+    void Post(Task task) override { tasks.push_back(std::move(task)); }
+    bool TryPost(Task&& /*task*/) override { return false; }
+    std::vector<Task> tasks;
+  } closer;
+  const auto open_files = [] {
+    return std::ranges::distance(std::filesystem::directory_iterator("/proc/self/fd"));
+  };
+  options_.closer = &closer;
+  options_.spare_segments = 0;
+  Reopen();
+  for (uint64_t i = 1; i <= 3; ++i) AppendEntries(1, i, i, 1, 10 << 10);
+  batch_.CompactTo(1, 3, 1);
+  AppendEntries(1, 4, 4, 1, 10 << 10);
+  EXPECT_FALSE(fs_.Exists(JoinPath(options_.dir, SegmentName(2))));
+  const auto before = open_files();
+  closer.tasks.clear();
+  EXPECT_EQ(open_files(), before - 2);
+  Reopen();
+  EXPECT_EQ(ReadAll(1, 4, 5), "4@1");
 }
 
 TEST_F(RaftLogTest, TellsOfItsUpkeep) {

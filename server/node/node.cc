@@ -263,6 +263,7 @@ absl::Status Node::Impl::OpenData() {
   log_options.observer = &disk_inspector_;
   log_options.clock = &clock_;
   log_options.keys = keys_.get();
+  log_options.closer = &background_;
   auto raft_log =
       raftlog::RaftLog::Open(&log_files_, std::move(log_options), Random(EntropySeed(), "raftlog"));
   if (!raft_log.ok()) return ExplainOpen(raft_log.status(), "cannot open the raft log");
