@@ -56,6 +56,9 @@ struct RaftSender::Connection {
   Duration backoff = kFirstBackoff;
   MonotonicTime last_open{INT64_MIN / 2};
   MonotonicTime last_report{INT64_MIN / 2};
+  // A store that is down is tried several times a second, so only changes are logged.
+  std::string logged_address;
+  std::optional<absl::Status> logged_end;
 
   void Add(const raft_serverpb::RaftMessage& message, size_t size) {
     constexpr uint32_t kTag =
@@ -231,7 +234,8 @@ void RaftSender::OnAddress(StoreId store, const std::shared_ptr<Connection>& con
   connection->stream =
       streams_->Open(*address, kBatchRaft, std::move(options),
                      std::make_unique<Handler>(this, store, connection), kStreamOptions);
-  LOG_INFO(log_, "raft stream to store", {"store_id", store.value}, {"address", *address});
+  if (std::exchange(connection->logged_address, *address) != *address)
+    LOG_INFO(log_, "raft stream to store", {"store_id", store.value}, {"address", *address});
   std::vector<std::string> waiting = std::exchange(connection->waiting, {});
   connection->waiting_messages = connection->waiting_bytes = 0;
   for (std::string& batch : waiting) connection->stream->Queue(&batch);
@@ -241,7 +245,8 @@ void RaftSender::OnAddress(StoreId store, const std::shared_ptr<Connection>& con
 
 void RaftSender::OnClosed(StoreId store, const std::shared_ptr<Connection>& connection,
                           const absl::Status& status) {
-  LOG_INFO(log_, "raft stream ended", {"store_id", store.value}, {"reason", Message(status)});
+  if (std::exchange(connection->logged_end, status) != status)
+    LOG_INFO(log_, "raft stream ended", {"store_id", store.value}, {"reason", Message(status)});
   connection->stream = nullptr;
   Lost(store, connection.get());
 }
