@@ -310,6 +310,7 @@ class Peer : private raft::CommitLimit, private raft::EventLog {
   MonotonicTime leader_seen_;
   MemberTable members_;                  // Empty unless it leads.
   std::optional<uint64_t> due_index_;    // As a follower was last told.
+  bool leader_tells_due_ = true;         // One of 0.1.0 does not.
   std::vector<metapb::Peer> outsiders_;  // Not in region(), but they may have to be answered.
 };
 

@@ -43,9 +43,18 @@ void Peer::ReadStatus(eraftpb::Message* message) {
   if (message->term() < node_->term()) return;
   const eraftpb::MessageType type = message->msg_type();
   if (type == eraftpb::MsgHeartbeat) {
-    due_index_ = message->index();
-    // A leader of 0.1.0 would hold a lease of unknown length on the answer.
-    if (message->index() == 0) raft::BackdateStamp(kNoLease, message);
+    leader_tells_due_ = message->index() != 0;
+    if (leader_tells_due_) {
+      due_index_ = message->index();
+    } else {
+      // A leader of 0.1.0 would hold a lease of unknown length on the answer.
+      raft::BackdateStamp(kNoLease, message);
+    }
+  }
+  if (type == eraftpb::MsgAppend && !leader_tells_due_) {
+    // A follower that keeps up is sent entries before they are committed.
+    const bool catching_up = message->index() < message->commit();
+    if (catching_up || !due_index_.has_value()) due_index_ = message->commit();
   }
   if (type == eraftpb::MsgHeartbeatResponse) {
     const uint64_t cut = LeaseCut(context_.config->vote_delay(), message->log_term());

@@ -82,6 +82,25 @@ TEST_F(ReturnTest, EverybodyKnowsThatItIsBehind) {
   EXPECT_EQ(View().lagging_size() + View().unavailable_size(), 0);
 }
 
+TEST_F(ReturnTest, KnowsThatItIsBehindALeaderOfTheLastRelease) {
+  c_.at(away_).Stop();
+  Fill("z", 1, 3, 10);
+  c_.Tick(20);
+  bool slow = true;
+  c_.rewrite = [&](raft_serverpb::RaftMessage* m) {
+    if (m->to_peer().store_id() != away_ || !m->has_message()) return;
+    if (m->message().msg_type() == eraftpb::MsgHeartbeat) m->mutable_message()->set_index(0);
+    if (slow && m->message().entries_size() > 0) c_.at(away_).hold_log = true;
+  };
+  c_.at(away_).Start();
+  c_.Tick(8);
+  EXPECT_TRUE(PeerOn(away_).IsBehind());
+  EXPECT_FALSE(c_.at(away_).store().caught_up());
+  c_.at(away_).hold_log = slow = false;
+  EXPECT_TRUE(c_.Until([&] { return c_.at(away_).store().caught_up(); }));
+  EXPECT_EQ(c_.Stored(away_, "z"), "last");
+}
+
 TEST_F(ReturnTest, LeadsNoRegionWhileAnotherIsBehind) {
   const RegionId cold(c_.Split({"m"})[0].id());
   c_.Tick(5);
