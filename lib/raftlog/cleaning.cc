@@ -12,6 +12,9 @@ namespace {
 
 // What is rewritten in one record (see Pin::cost).  Readers wait while that record is indexed.
 constexpr uint64_t kRewriteStepCost = 128 << 10;
+// A group is read from disk and rewritten in one piece, while appends wait.  One that is larger
+// holds a follower's backlog, which its owner will drop.
+constexpr uint64_t kLargestRewrite = 5 << 20;
 // Each costs a sync of the folder, during which no write is acknowledged.
 constexpr uint32_t kDropsPerAppend = 2;
 
@@ -118,6 +121,10 @@ absl::Status RaftLog::Impl::Clean(uint64_t budget) {
     if (emptying_ != oldest) emptying_ = IsWorthEmptying(oldest) ? oldest : 0;
     if (emptying_ == 0 || spent >= budget) return absl::OkStatus();
     ASSIGN_OR_RETURN(const uint64_t cost, RewriteSome(oldest));
+    if (cost == 0) {
+      emptying_ = 0;
+      return absl::OkStatus();
+    }
     spent += cost;
     rewrite_credit_ -= std::min(rewrite_credit_, cost);
   }
@@ -137,7 +144,8 @@ bool RaftLog::Impl::IsWorthEmptying(uint32_t segment) const {
   return cost <= std::min(worth, rewrite_credit_);
 }
 
-// Writes some of what pins `segment` once more, as one record.  Returns the cost.
+// Writes some of what pins `segment` once more, as one record.  Returns the cost, or 0 if the next
+// group is too large.
 absl::StatusOr<uint64_t> RaftLog::Impl::RewriteSome(uint32_t segment) {
   PROBE("raftlog: moves what lives in the oldest segment");
   CHECK_LT(segment, active().sequence);
@@ -146,6 +154,7 @@ absl::StatusOr<uint64_t> RaftLog::Impl::RewriteSome(uint32_t segment) {
   {
     const ReaderLock lock(&mutex_);
     groups = index_.GroupsPinning(segment, kRewriteStepCost);
+    if (groups.cost > kLargestRewrite && !groups.by_entries.empty()) return 0;
     for (const GroupId id : groups.by_metadata_only) index_.Find(id)->RestateMetadata(id, &batch);
   }
   for (const GroupId id : groups.by_entries) RETURN_IF_ERROR(AddImage(id, &batch));

@@ -204,6 +204,26 @@ TEST_F(RaftLogTest, LeavesDeletedSegmentsToItsCloser) {
   EXPECT_EQ(ReadAll(1, 4, 5), "4@1");
 }
 
+TEST_F(RaftLogTest, ALargeBacklogIsNotRewritten) {
+  options_.segment_bytes = 1 << 20;
+  Reopen();
+  for (uint64_t i = 1; i <= 8; ++i) AppendEntries(1, i, i, 1, 700 << 10);
+  uint64_t next = 1;
+  const auto fill = [&](uint64_t segments) {
+    for (const uint64_t end = next + segments; next < end; ++next) {
+      if (next > 1) batch_.CompactTo(2, next - 1, 1);
+      AppendEntries(2, next, next, 1, 700 << 10);
+    }
+  };
+  fill(50);
+  EXPECT_EQ(log_->Stats().rewritten_bytes, 0u);
+  batch_.CompactTo(1, 7, 1);
+  fill(60);
+  EXPECT_LE(log_->Stats().segments, 16u);
+  Reopen();
+  EXPECT_EQ(ReadAll(1, 8, 9), "8@1");
+}
+
 TEST_F(RaftLogTest, TellsOfItsUpkeep) {
   struct Upkeep : UpkeepObserver {
     void OnRotated(Duration took) override { rotated += took.count() > 0; }
