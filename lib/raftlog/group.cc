@@ -9,8 +9,6 @@
 namespace tikv::raftlog {
 namespace {
 
-// What rewriting an item costs besides its bytes: its encoding, and the time to index it.
-constexpr uint64_t kItemCost = 64;
 // Up to this many entries, as idle groups have, get no spare capacity.
 constexpr size_t kFewEntries = 4;
 

@@ -47,6 +47,9 @@ class PackedValues {
   absl::InlinedVector<char, 24> packed_;
 };
 
+// What rewriting an item costs besides its bytes: its encoding, and the time to index it.
+inline constexpr uint64_t kItemCost = 64;
+
 // A part of a group that keeps a segment from being retired.
 struct Pin {
   uint32_t segment = 0;  // The oldest that holds some of it; 0: the group has no such part.

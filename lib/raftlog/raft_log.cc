@@ -178,7 +178,7 @@ uint64_t RaftLog::IndexBeforeLast(GroupId group, uint64_t bytes) const {
   return impl_->OfGroup(group, uint64_t{0}, [bytes](const Group& g) {
     uint64_t index = g.last_index();
     for (uint64_t taken = 0; index >= g.first_index(); --index) {
-      taken += sizeof(EntryRef) + g.entry(index).size;
+      taken += kItemCost + g.entry(index).size;
       if (taken > bytes) break;
     }
     return index;
