@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	dataMB = flag.Int("data-mb", 3000, "data in each store in TestBacklog")
+	dataMB = flag.Int("data-mb", 750, "data in each store in TestBacklog; two cores cannot compact much more beside Kubernetes")
 	rateMB = flag.Float64("rate-mb", 10, "its writes per second")
 )
 

@@ -99,7 +99,7 @@ func strictOperations() Group {
 }
 
 func largeKubernetes() Group {
-	g := kubernetes("large-k8s", "restarts with 3 GB in each store, under 10 MB/s of writes; needs an idle machine", 15, "Backlog", "")
+	g := kubernetes("large-k8s", "restarts with a backlog, under 10 MB/s of writes; needs an idle machine", 9, "Backlog", "")
 	g.Suites[0].Args = "$ARGS"
 	return g
 }
