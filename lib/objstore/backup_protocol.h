@@ -26,6 +26,9 @@ inline constexpr std::string_view kBackupConfigPath = "/global/config/tikv-backu
 // Gets a new value before an import or a range deletion is acknowledged, and at a recovery.
 // Increments cannot see those.
 inline constexpr std::string_view kUnversionedChangeItem = "unversioned-change";
+// The identity of the cluster's history.  Whatever rewinds or forks its data sets a value that was
+// never used before.
+inline constexpr std::string_view kHistoryItem = "history";
 // The progress of the restore or migration into this cluster.
 inline constexpr std::string_view kRestoreItem = "restore";
 
