@@ -6,25 +6,52 @@
 
 namespace tikv::objstore {
 
+// A raw backup to the noop backend may name the column family "write" or "lock", to count a range's
+// records or locks.  Its range is in stored keys under API V1, and in plain keys of any kind under
+// V2.
 inline constexpr std::string_view kBackupPath = "/backup.Backup/backup";
+
+// ---- restore fences ----
+// A fence keeps clients out of a region until a restore is complete.  Its token is this bit plus a
+// timestamp from PD.  KvPrepareFlashbackToVersion sets it and KvFlashbackToVersion lifts it, with
+// the token as start_ts; of their other fields, only the context's region, peer and epoch count.
+//   - Both may be repeated, and lifting succeeds where there is no fence.
+//   - A higher token replaces or lifts a lower one.  A lower one gets FlashbackInProgress, as does
+//     any token during a real flashback.  A lifted fence leaves no trace, so a stalled restore can
+//     set its own again: after setting one, check that the restore has not been taken over.
+//   - Clients get FlashbackInProgress, with the token as flashback_start_ts.  Backups and the
+//     scanning and resolving of locks pass.
+//   - The region never merges.  The parts of a split inherit its fence.
+inline constexpr uint64_t kRestoreFenceBit = uint64_t{1} << 63;
 
 // ---- gRPC metadata ----
 // On an incremental backup: keep every version, not only the newest.  Each file of the write column
 // family then has one table_meta, which holds the change to the checksum of the visible data.  Its
 // counts wrap around when they fall.
 inline constexpr std::string_view kAllVersionsHeader = "tikv-all-versions";
-// On a full backup of transactional data under API V1: fail if there are raw keys too.
+// On a backup of transactional data under API V1: fail if there are raw keys too.
 inline constexpr std::string_view kRefuseRawKeysHeader = "tikv-refuse-raw-keys";
 // On a download: the file's SHA-256 in hex, to be checked before anything is staged.
 inline constexpr std::string_view kSha256Header = "tikv-sha256";
+// On a download of type Keyspace with a new_timestamp: of each key, keep only the newest write
+// record at or before ignore_after_timestamp (if not 0), even a deletion.  Download the write file
+// first and then, unless that was empty, the default file with the same uuid, region, epoch and
+// rule.  After a temporary error, start again with the write file.
+// With or without this header, a response's ssts[0].total_kvs is the number of pairs staged.
+inline constexpr std::string_view kNewestVersionsHeader = "tikv-newest-versions";
+// On Ingest, MultiIngest, and unary KvDeleteRange and RawDeleteRange: a token in decimal.  Unless
+// the region has exactly that fence, the error is FlashbackInProgress or FlashbackNotPrepared.
+inline constexpr std::string_view kRestoreFenceHeader = "tikv-restore-fence";
 
 // A store's error with this prefix may pass if the request is repeated.
 inline constexpr std::string_view kTemporaryPrefix = "temporary failure: ";
 
 // ---- items of PD's global configuration ----
 inline constexpr std::string_view kBackupConfigPath = "/global/config/tikv-backup/";
-// Gets a new value before an import or a range deletion is acknowledged, and at a recovery.
-// Increments cannot see those.
+// Each item below this path is a RangeChange (range_change.h).  Their names mean nothing.
+inline constexpr std::string_view kRangeChangesPath = "/global/config/tikv-backup/changes/";
+// Gets a new value before a RangeChange is acknowledged, and at a recovery.  Release 0.1.0 knows
+// only this item.
 inline constexpr std::string_view kUnversionedChangeItem = "unversioned-change";
 // The identity of the cluster's history.  Whatever rewinds or forks its data sets a value that was
 // never used before.
