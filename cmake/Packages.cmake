@@ -36,5 +36,5 @@ set(CPACK_STRIP_FILES OFF)  # Profiles and crash reports name functions.
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SECTION database)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-set(CPACK_DEBIAN_PACKAGE_DEPENDS tzdata)  # SQL requests name their time zones.
+set(CPACK_DEBIAN_PACKAGE_DEPENDS "ca-certificates, tzdata")  # For S3 over HTTPS, and the time zones of SQL requests.
 include(CPack)

@@ -7,6 +7,7 @@ tikv_library(NAME lib_objstore COLD
   SOURCES aws.cc folder_store.cc s3_store.cc
   DEPS lib_objstore_location lib_encryption absl::time pugixml::pugixml
   PCH proto)
+target_link_libraries(lib_objstore PRIVATE CURL::libcurl)
 tikv_test(NAME lib_objstore_test
   SOURCES objstore_test.cc
   DEPS lib_objstore lib_sim
