@@ -20,9 +20,11 @@ inline constexpr std::string_view kBackupPath = "/backup.Backup/backup";
 //     any token during a real flashback.  A lifted fence leaves no trace, so a stalled restore can
 //     set its own again: after setting one, check that the restore has not been taken over.
 //   - Clients get FlashbackInProgress, with the token as flashback_start_ts.  Backups and the
-//     scanning and resolving of locks pass.
+//     scanning and resolving of locks pass, so a lock from before the fence may still commit.
+//   - Each change of the fence raises the version in the region's epoch.
 //   - The region never merges.  The parts of a split inherit its fence.
 inline constexpr uint64_t kRestoreFenceBit = uint64_t{1} << 63;
+constexpr bool IsRestoreFence(uint64_t start_ts) { return start_ts >= kRestoreFenceBit; }
 
 // ---- gRPC metadata ----
 // On an incremental backup: keep every version, not only the newest.  Each file of the write column

@@ -56,7 +56,8 @@ class ReplicatedEngine {
 
   // Freezes the region for the flashback that `header` names, or thaws it.  A frozen region serves
   // only that flashback and older reads, and neither splits nor merges.  Freezing may be repeated.
-  // REQUIRES: every store knows flashback.
+  // With the token of a restore fence, it sets or lifts that instead.
+  // REQUIRES: the cluster format allows it.
   virtual void SetFlashback(const RequestHeader& header, bool frozen,
                             Callback<WriteResult> done) = 0;
 

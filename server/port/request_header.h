@@ -24,6 +24,7 @@ struct WriteStages {
 struct RequestTrace {
   MonotonicTime begin;
   MonotonicTime deadline = MonotonicTime::Max();  // Of the call that brought it.
+  uint64_t restore_fence = 0;                     // The token that the call has shown, if any.
   // Bytes of answers that its client has yet to take; null: nobody counts them.
   const std::atomic<size_t>* unread = nullptr;
   WriteStages write;
@@ -55,11 +56,14 @@ struct RequestHeader {
   bool replica_read = false;  // A follower may answer, after a read index.
   // Of a transactional replica read; else null.  Lives until the request is answered.
   const ReadFence* fence = nullptr;
-  bool stale_read = false;    // A follower answers DataIsNotReady, unless the read is `closed`.
-  bool closed = false;        // It reads at or below `closed_ts`, so any replica answers by itself.
-  uint64_t closed_ts = 0;     // Of this replica (server/resolved_ts).
-  uint64_t read_ts = 0;       // Of a read that a follower could serve; else 0.
-  uint64_t flashback_ts = 0;  // Not 0: it is a step of the flashback with this start timestamp.
+  bool stale_read = false;  // A follower answers DataIsNotReady, unless the read is `closed`.
+  bool closed = false;      // It reads at or below `closed_ts`, so any replica answers by itself.
+  uint64_t closed_ts = 0;   // Of this replica (server/resolved_ts).
+  uint64_t read_ts = 0;     // Of a read that a follower could serve; else 0.
+  // Not 0: it is a step of the flashback with this start timestamp, or of the restore whose fence
+  // has this token (lib/objstore/backup_protocol.h).
+  uint64_t flashback_ts = 0;
+  bool passes_restore_fence = false;  // Whatever its token.
   // A leader without a lease may grant an unconfirmed view.  What is read from it counts only once
   // a write with its term as `expected_term` has succeeded, which proves the leadership.
   bool for_write = false;

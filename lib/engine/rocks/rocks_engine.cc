@@ -224,6 +224,10 @@ absl::Status RocksEngine::Open() {
       cf_options.table_properties_collector_factories.push_back(
           NewSummaryCollectorFactory(options_.write_summarizer));
     }
+    if (cf == Cf::kDefault && options_.default_summarizer) {
+      cf_options.table_properties_collector_factories.push_back(
+          NewSummaryCollectorFactory(options_.default_summarizer));
+    }
     families.emplace_back(std::string(CfName(cf)), cf_options);
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;

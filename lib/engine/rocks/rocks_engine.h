@@ -46,7 +46,8 @@ struct RocksOptions {
   // As SetCompactionFilter, but in time for the files that opening writes.  Indexed by Cf.
   std::array<std::shared_ptr<CompactionFilterFactory>, kCfCount> filters;
 
-  SummarizerFactory write_summarizer;  // For the files of the write family; may be empty.
+  SummarizerFactory write_summarizer;    // For the files of the write family; may be empty.
+  SummarizerFactory default_summarizer;  // The same for the default family.
   // A damaged table file does not stop writes.  The owner must attend to RocksKvEngine::damage.
   bool tolerate_damage = false;
   encryption::KeyRing* keys = nullptr;  // Must outlive the engine.  Null: no encryption.
