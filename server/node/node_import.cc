@@ -37,6 +37,7 @@ void Node::Impl::RegisterImport() {
       {.importer = &*importer_,
        .gate = &*gate_,
        .engine = regions_.get(),
+       .regions = regions_.get(),
        .admission = &admission_,
        .clock = &clock_,
        .pool = &import_pool_,

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/await.h"
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
 #include "proto/import_sstpb_service.pb.h"
@@ -42,6 +43,7 @@ class ImportUpload {
   absl::Status Add(std::string_view message) {
     // TiDB gives up on this code and word instead of retrying.
     if (deps_->disk_full()) return Unknown("DiskSpaceNotEnough: the store's disk is almost full");
+    if (!raw_ && writer_ != nullptr) RETURN_IF_ERROR(CheckEpochIfDue(message.size()));
     return raw_ ? AddMessage<sst::RawWriteRequest>(message)
                 : AddMessage<sst::WriteRequest>(message);
   }
@@ -68,7 +70,24 @@ class ImportUpload {
     return InvalidArgument("a {} stream must be one meta followed by batches", method());
   }
 
+  // After a split the file cannot be ingested, so the rest of it need not be sent.  TiDB then looks
+  // its regions up again.  Raw clients expect to hear of a split only when they ingest.
+  absl::Status CheckEpochIfDue(size_t bytes) {
+    constexpr size_t kBytesPerCheck = 4 << 20;
+    if ((unchecked_bytes_ += bytes) < kBytesPerCheck) return absl::OkStatus();
+    unchecked_bytes_ = 0;
+    const auto replica = Await<absl::StatusOr<RegionDetails>>(
+        [this](auto done) { deps_->regions->DescribeRegion(region_, std::move(done)); });
+    if (!replica.ok()) return absl::OkStatus();  // It may be about to be created.
+    const uint64_t version = replica->region_local_state.region().region_epoch().version();
+    if (version <= version_) return absl::OkStatus();
+    return Unknown("RequestTooOld: region {} has version {}, but the file is written for {}",
+                   region_.value, version, version_);
+  }
+
   absl::Status Begin(const sst::SSTMeta& meta) {
+    region_ = RegionId(meta.region_id());
+    version_ = meta.region_epoch().version();
     api_.set_api_version(meta.api_version());
     RETURN_IF_ERROR(ImportRefusal(raw_ ? deps_->gate->CheckRaw(method(), api_)
                                        : deps_->gate->CheckTxn(method(), api_, {})));
@@ -95,6 +114,9 @@ class ImportUpload {
   const bool raw_;
   kvrpcpb::Context api_;  // Holds only the meta's API version.
   std::unique_ptr<ImportWriter> writer_;
+  RegionId region_;
+  uint64_t version_ = 0;
+  size_t unchecked_bytes_ = 0;
 };
 
 // Hands the messages of a stream from the event loop to the pool, in order, and pauses the client

@@ -7,6 +7,7 @@
 #include "lib/env/executor.h"
 #include "lib/rpc/server.h"
 #include "server/admission/admission_controller.h"
+#include "server/port/region_admin.h"
 #include "server/port/replicated_engine.h"
 #include "server/service/request_gate.h"
 #include "server/service/unversioned_change.h"
@@ -20,6 +21,7 @@ struct ImportServiceDependencies {
   Importer* importer = nullptr;
   const RequestGate* gate = nullptr;
   ReplicatedEngine* engine = nullptr;
+  RegionAdmin* regions = nullptr;
   AdmissionController* admission = nullptr;
   Clock* clock = nullptr;
   TaskRunner* pool = nullptr;  // Its tasks block on the disk.
