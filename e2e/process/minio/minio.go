@@ -28,22 +28,30 @@ type Server struct {
 	Endpoint string
 }
 
-// Start listens on address.  It skips the test on a machine that cannot get MinIO.
-func Start(t testing.TB, address string, env ...string) *Server {
+// Install returns the program of "minio", "seaweedfs" or "rclone".  It skips the test on a machine that cannot get it.
+func Install(t testing.TB, name string) string {
 	t.Helper()
 	_, source, _, _ := runtime.Caller(0)
-	path, err := exec.Command(filepath.Join(filepath.Dir(source), "../../setup/minio")).Output()
+	path, err := exec.Command(filepath.Join(filepath.Dir(source), "../../setup/s3-server"), name).Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 3 {
 		t.Skip(string(exit.Stderr))
 	} else if ok {
 		t.Fatal(string(exit.Stderr))
+	} else if err != nil {
+		t.Fatal(err)
 	}
+	return strings.TrimSpace(string(path))
+}
+
+// Start listens on address.
+func Start(t testing.TB, address string, env ...string) *Server {
+	t.Helper()
 	dir := t.TempDir()
-	if err := errors.Join(err, os.MkdirAll(filepath.Join(dir, "data", Bucket), 0o755)); err != nil {
+	if err := os.MkdirAll(filepath.Join(dir, "data", Bucket), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	s := &Server{Endpoint: "http://" + address}
-	s.Process = cluster.Command("minio", dir, strings.TrimSpace(string(path)), "server", "--quiet", "--address", address, filepath.Join(dir, "data"))
+	s.Process = cluster.Command("minio", dir, Install(t, "minio"), "server", "--quiet", "--address", address, filepath.Join(dir, "data"))
 	s.SetEnv("HOME="+dir, "MINIO_ROOT_USER="+AccessKey, "MINIO_ROOT_PASSWORD="+SecretKey, "MINIO_UPDATE=off", "MINIO_BROWSER=off")
 	s.SetEnv(env...)
 	t.Cleanup(s.Kill)
