@@ -8,7 +8,8 @@ namespace tikv::server {
 Plan PlanOf(const kvrpcpb::CheckSecondaryLocksRequest& request) {
   return {.access = Access::kSettle,
           .keys = KeysOf(request.keys()),
-          .written_ts = request.start_version()};
+          .written_ts = request.start_version(),
+          .disk_full_opt = kvrpcpb::AllowedOnAlreadyFull};
 }
 
 Refusal Execute(const kvrpcpb::CheckSecondaryLocksRequest& request, Scope* scope,

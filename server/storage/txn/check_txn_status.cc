@@ -62,7 +62,8 @@ Plan PlanOf(const CheckTxnStatusRequest& request) {
   return {.access = Access::kSettle,
           .keys = {request.primary_key()},
           .read_ts = std::max(Finite(request.caller_start_ts()), Finite(CurrentTs(request))),
-          .written_ts = request.lock_ts()};
+          .written_ts = request.lock_ts(),
+          .disk_full_opt = kvrpcpb::AllowedOnAlreadyFull};
 }
 
 Refusal Execute(const CheckTxnStatusRequest& request, Scope* scope,

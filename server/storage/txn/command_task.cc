@@ -40,9 +40,7 @@ CommandTask::CommandTask(TxnStorage* storage, const RequestHeader& header,
     header_.busy_threshold = Duration(0);
     header_.for_write = !plan_.sweep;
   }
-  if (plan_.access == Access::kSettle) {
-    header_.disk_full_opt = std::max<uint8_t>(header_.disk_full_opt, kvrpcpb::AllowedOnAlmostFull);
-  }
+  header_.disk_full_opt = std::max<uint8_t>(header_.disk_full_opt, plan_.disk_full_opt);
   if (plan_.sweep) sweep_from_.emplace();
 }
 

@@ -152,7 +152,8 @@ Plan PlanOf(const FlushRequest& request) {
           .read_ts = request.start_ts(),
           .history_ts = request.start_ts(),
           .written_ts = std::max(request.start_ts(), request.min_commit_ts()),
-          .needs_new_format = true};
+          .needs_new_format = true,
+          .disk_full_opt = DiskFullOptOf(request.mutations())};
 }
 
 Refusal Execute(const FlushRequest& request, Scope* scope, kvrpcpb::FlushResponse* response) {

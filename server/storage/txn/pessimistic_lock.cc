@@ -153,7 +153,8 @@ Plan PlanOf(const PessimisticLockRequest& request) {
             .history_ts = request.start_version(),
             .written_ts = std::max(
                 {request.start_version(), request.for_update_ts(), request.min_commit_ts()}),
-            .needs_new_format = InShareMode(request)};
+            .needs_new_format = InShareMode(request),
+            .disk_full_opt = kvrpcpb::AllowedOnAlmostFull};
   if (request.wait_timeout() >= 0) {
     plan.wait = {request.start_version(),  request.wait_timeout(),
                  !request.is_first_lock(), Forces(request),

@@ -76,6 +76,11 @@ struct Plan {
   std::optional<WaitRule> wait;
   std::optional<FlashbackStep> flashback;
   bool needs_new_format = false;  // It writes records of kNewLocksFormat.
+  // How full a disk it may write to, even if the client does not ask for that.  Steps of a delete
+  // may use half of the reserve.  Resolving locks may use all: reads and backups wait for it, and
+  // it writes only about as much as the locks hold.
+  kvrpcpb::DiskFullOpt disk_full_opt =
+      access == Access::kSettle ? kvrpcpb::AllowedOnAlmostFull : kvrpcpb::NotAllowedOnFull;
 
   // Whether it only reads values at a timestamp, which a follower can do too.
   bool reads_snapshot() const {
@@ -83,6 +88,15 @@ struct Plan {
            history_ts == read_ts;
   }
 };
+
+// Plan::disk_full_opt of a command that prewrites these.
+inline kvrpcpb::DiskFullOpt DiskFullOptOf(
+    const google::protobuf::RepeatedPtrField<kvrpcpb::Mutation>& mutations) {
+  const bool adds_data = std::ranges::any_of(mutations, [](const kvrpcpb::Mutation& mutation) {
+    return mutation.op() == kvrpcpb::Put || mutation.op() == kvrpcpb::Insert;
+  });
+  return adds_data ? kvrpcpb::NotAllowedOnFull : kvrpcpb::AllowedOnAlmostFull;
+}
 
 // How far a sweep has come through the versions of its batch.
 struct Unfinished {

@@ -305,7 +305,8 @@ Plan PlanOf(const PrewriteRequest& request) {
           .written_ts = std::max(read_ts, request.min_commit_ts()),
           .picks_commit_ts = request.use_async_commit() || request.try_one_pc(),
           .repeatable = true,
-          .retried = request.context().is_retry_request()};
+          .retried = request.context().is_retry_request(),
+          .disk_full_opt = DiskFullOptOf(request.mutations())};
 }
 
 Refusal Execute(const PrewriteRequest& request, Scope* scope, PrewriteResponse* response) {

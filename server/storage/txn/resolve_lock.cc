@@ -59,7 +59,8 @@ Refusal Execute(const kvrpcpb::ScanLockRequest& request, Scope* scope,
 Plan PlanOf(const kvrpcpb::ResolveLockRequest& request) {
   Plan plan{.access = Access::kSettle,
             .keys = KeysOf(request.keys()),
-            .written_ts = std::max(request.start_version(), request.commit_version())};
+            .written_ts = std::max(request.start_version(), request.commit_version()),
+            .disk_full_opt = kvrpcpb::AllowedOnAlreadyFull};
   if (!plan.keys.empty()) return plan;
   for (const kvrpcpb::TxnInfo& info : request.txn_infos()) {
     plan.written_ts = std::max(plan.written_ts, info.status());

@@ -48,8 +48,10 @@ Refusal Execute(const kvrpcpb::PessimisticRollbackRequest& request, Scope* scope
 }
 
 Plan PlanOf(const kvrpcpb::CleanupRequest& request) {
-  return {
-      .access = Access::kSettle, .keys = {request.key()}, .written_ts = request.start_version()};
+  return {.access = Access::kSettle,
+          .keys = {request.key()},
+          .written_ts = request.start_version(),
+          .disk_full_opt = kvrpcpb::AllowedOnAlreadyFull};
 }
 
 // What older clients ask of a primary instead of CheckTxnStatus.
