@@ -156,8 +156,20 @@ void Resolver::EndRound(absl::Status result) {
     LOG_WARN(deps_.log, "the safe timestamp is stuck; see /safe-ts on the status address",
              {"held_by", Status().held_by});
   }
-  deps_.strand->PostAfter(std::max(round_began_ + interval - now, interval / 4),
-                          [this] { BeginRound(); });
+  AwaitNextRound(now);
+}
+
+// Waits in steps, because the interval may be lowered meanwhile.
+void Resolver::AwaitNextRound(MonotonicTime round_ended) {
+  constexpr Duration kStep = std::chrono::seconds(1);
+  const Duration interval = settings_.interval;
+  const MonotonicTime now = deps_.clock->Now();
+  const Duration left = std::max({round_began_ + interval, round_ended + interval / 4, now}) - now;
+  if (left > kStep) {
+    deps_.strand->PostAfter(kStep, [this, round_ended] { AwaitNextRound(round_ended); });
+  } else {
+    deps_.strand->PostAfter(left, [this] { BeginRound(); });
+  }
 }
 
 // In the last round before the report is due.

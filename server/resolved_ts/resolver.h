@@ -78,6 +78,7 @@ class Resolver final : private RegionObserver {
   void Advance(uint64_t now, uint64_t ts, const std::vector<ReplicaPosition>& positions);
   absl::Status AdvanceSafeTs();
   void EndRound(absl::Status result);
+  void AwaitNextRound(MonotonicTime round_ended);
   void Report(MonotonicTime now);
   SafeTsStatus Status() const;
 
