@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/base/bytes.h"
+#include "lib/base/status.h"
 #include "lib/encryption/config.h"
 #include "lib/encryption/encrypted_files.h"
 #include "lib/sim/file_system.h"
@@ -63,6 +64,54 @@ TEST(KeyRingTest, RotationsLoseNothingWhereverThePowerGoes) {
     EXPECT_EQ(ReadFile(&files, "/d/new").value_or(written ? "lost" : "secret"), "secret");
     EXPECT_EQ(ReadFile(&fs, "/d/old").value().find("secret"), std::string::npos);
     EXPECT_GE(ring->size(), written ? 2u : 1u);
+  }
+}
+
+// A ring with one data key, under the master key /d/a.
+class UsedKeyRingTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(fs_.CreateDirs("/d").ok());
+    Write("/d/a", std::string(64, 'a'));
+    Write("/d/b", std::string(64, 'b'));
+    ASSERT_TRUE(Open("/d/a").value()->NewFileKey().ok());
+    saved_ = ReadFile(&fs_, "/d/key.dict").value();
+  }
+  void Write(const std::string& path, const std::string& text) {
+    ASSERT_TRUE(WriteFileAtomic(&fs_, path, text).ok());
+  }
+  absl::StatusOr<std::unique_ptr<KeyRing>> Open(const std::string& master_key) {
+    return KeyRing::Open(
+        &fs_, &clock_, "/d",
+        {.data_encryption_method = "aes256-ctr", .master_key = {"file", master_key}});
+  }
+
+  sim::SimFileSystem fs_{Random(1)};
+  sim::ManualClock clock_;
+  std::string saved_;
+};
+
+TEST_F(UsedKeyRingTest, AnOldMasterKeyOpensNoLaterFile) {
+  for (const char* method : {"aes256-ctr", "plaintext"}) {
+    const Config change{.data_encryption_method = method,
+                        .master_key = {"file", "/d/b"},
+                        .previous_master_key = {"file", "/d/a"}};
+    for (int start = 0; start < 2; ++start)
+      EXPECT_EQ(KeyRing::Open(&fs_, &clock_, "/d", change).value()->size(), 2u);
+    const std::string tag = Open("/d/b").value()->NewFileKey().value()->tag;
+    Write("/d/key.dict", saved_);
+    EXPECT_TRUE(absl::IsDataLoss(Open("/d/a").value()->StreamOf(tag).status())) << method;
+  }
+}
+
+TEST_F(UsedKeyRingTest, ATruncatedFileIsCalledDamaged) {
+  EXPECT_TRUE(absl::IsFailedPrecondition(Open("/d/b").status()));
+  for (size_t cut = 1; cut <= saved_.size(); ++cut) {
+    Write("/d/key.dict", saved_.substr(0, saved_.size() - cut));
+    const absl::Status status = Open("/d/a").status();
+    EXPECT_THAT(std::string(Message(status)), testing::HasSubstr("damaged"));
+    // A file with a shorter key has these two sizes.
+    EXPECT_EQ(absl::IsDataLoss(status), cut != 8 && cut != 16) << cut;
   }
 }
 

@@ -13,7 +13,18 @@ constexpr std::string_view kRingMagic = "TIKVKEY1";
 // No plain file can begin like this: as a varint it overflows, and it is no type of log record.
 constexpr std::string_view kTagMagic = "\xff\xff\xff\xff\xff\xff\xff\xffTIKVENC1";
 constexpr size_t kKeyIdBytes = 8;
+constexpr size_t kKeyHeadBytes = kKeyIdBytes + 8 + 1;  // Id, creation time and method.
 static_assert(kTagMagic.size() + kKeyIdBytes + kIvBytes == kKeyTagBytes);
+
+// Whether some list of keys is sealed into so many bytes.  Secrets have 16, 24 or 32.
+bool IsSizeOfSealedKeys(size_t bytes) {
+  constexpr size_t kNonceAndTagBytes = 12 + 16;
+  for (size_t keys = 1;; ++keys) {
+    const size_t least = kNonceAndTagBytes + keys * (kKeyHeadBytes + 16);
+    if (bytes < least) return false;
+    if ((bytes - least) % 8 == 0 && bytes - least <= keys * 16) return true;
+  }
+}
 
 }  // namespace
 
@@ -67,6 +78,11 @@ absl::StatusOr<std::unique_ptr<KeyRing>> KeyRing::Open(FileSystem* fs, Clock* cl
   if (ring->sealed_by_previous_) {
     KeyRing& opened = *ring;
     const MutexLock lock(&opened.mutex_);
+    // The old master key and a copy of the old file must not open later files, even if encryption
+    // is only turned on again later.  One write makes both changes, so no crash separates them.
+    const Method method = opened.encrypts() ? opened.method_ : opened.keys_.back().method;
+    opened.keys_.push_back(
+        {SecureRandom(kKeyIdBytes), clock->Wall(), method, SecureRandom(KeyBytes(method))});
     RETURN_IF_ERROR(opened.Save());
   }
   return ring;
@@ -79,6 +95,9 @@ absl::Status KeyRing::Read(const Config& config) {
   if (!file->starts_with(kRingMagic))
     return DataLoss("{} is damaged, or was written by another program", path_);
   const std::string_view sealed = std::string_view(*file).substr(kRingMagic.size());
+  if (!IsSizeOfSealedKeys(sealed.size()))
+    return DataLoss("{} is truncated or damaged: no list of keys has {} bytes", path_,
+                    file->size());
   std::optional<std::string> records = Unseal(master_key_, sealed);
   if (!records && config.previous_master_key.type == "file") {
     ASSIGN_OR_RETURN(const std::string previous, ReadKeyFile(fs_, config.previous_master_key.path));
@@ -88,21 +107,20 @@ absl::Status KeyRing::Read(const Config& config) {
   if (records) return Decode(*records);
   return FailedPrecondition(
       "wrong master key: {} does not open {}; to change keys, name the old one as "
-      "previous-master-key",
+      "previous-master-key; if the key is right, the file is damaged",
       config.master_key.path, path_);
 }
 
 absl::Status KeyRing::Decode(std::string_view records) {
-  constexpr size_t kHead = kKeyIdBytes + 8 + 1;
   const MutexLock lock(&mutex_);
-  while (records.size() > kHead) {
-    const auto method = static_cast<Method>(records[kHead - 1]);
+  while (records.size() > kKeyHeadBytes) {
+    const auto method = static_cast<Method>(records[kKeyHeadBytes - 1]);
     const size_t bytes = KeyBytes(method);
-    if (bytes == 0 || records.size() < kHead + bytes) break;
+    if (bytes == 0 || records.size() < kKeyHeadBytes + bytes) break;
     keys_.push_back({std::string(records.substr(0, kKeyIdBytes)),
                      WallTime{static_cast<int64_t>(GetBig64(records.substr(kKeyIdBytes)))}, method,
-                     std::string(records.substr(kHead, bytes))});
-    records.remove_prefix(kHead + bytes);
+                     std::string(records.substr(kKeyHeadBytes, bytes))});
+    records.remove_prefix(kKeyHeadBytes + bytes);
   }
   return records.empty() ? absl::OkStatus() : DataLoss("{} has a key of an unknown kind", path_);
 }
