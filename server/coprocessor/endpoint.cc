@@ -68,9 +68,10 @@ struct Endpoint::Call {
 };
 
 Endpoint::Endpoint(EndpointDependencies deps)
-    : deps_(deps),
-      metrics_(std::make_unique<RequestMetrics>(deps.metrics)),
-      next_seed_(deps.random_seed) {}
+    : deps_(std::move(deps)),
+      settings_{deps_.reads->limits().max_result_bytes, Session::kDefaultSqlMode, 0},
+      metrics_(std::make_unique<RequestMetrics>(deps_.metrics)),
+      next_seed_(deps_.random_seed) {}
 
 Endpoint::~Endpoint() = default;
 
@@ -88,8 +89,7 @@ void Endpoint::Run(const server::RequestHeader& header, coprocessor::Request req
 void Endpoint::RunBatchedTasks(std::shared_ptr<Call> call) {
   const int next = call->response.batch_responses_size();
   if (next == std::min(call->request.tasks_size(), kMaxBatchedTasks) ||
-      call->response.has_region_error() ||
-      call->reply_bytes > deps_.reads->limits().max_result_bytes / 4) {
+      call->response.has_region_error() || call->reply_bytes > settings_.memory_limit / 4) {
     return std::move(call->done)(std::move(call->response));
   }
   const coprocessor::StoreBatchTask& task = call->request.tasks(next);
@@ -113,14 +113,21 @@ void Endpoint::RunBatchedTasks(std::shared_ptr<Call> call) {
 void Endpoint::RunRegion(std::shared_ptr<Call> call, const server::RequestHeader& header,
                          const google::protobuf::RepeatedPtrField<coprocessor::KeyRange>& ranges,
                          Callback<coprocessor::Response> done) {
-  const size_t memory = deps_.reads->limits().max_result_bytes;
+  const size_t memory = settings_.memory_limit;
   RegionTask::Spec spec{
       .request = &call->request,
       .header = header,
       .options = {deps_.clock, next_seed_++, memory, std::min(4 * memory, kMaxReplyBytes)},
       .reads = deps_.reads,
       .metrics = metrics_.get(),
-      .done = std::move(done)};
+  };
+  spec.options.sql_mode = settings_.sql_mode;
+  spec.options.week_format = settings_.week_format;
+  spec.done = [this, header, done = std::move(done)](coprocessor::Response response,
+                                                     const std::string& split_key) mutable {
+    if (split_key.empty() || !deps_.split) return std::move(done)(std::move(response));
+    SplitForRetry(header, split_key, std::move(response), std::move(done));
+  };
   // The reply to a batched task has no field that says where a page ends.
   if (&ranges == &call->request.ranges()) spec.options.page_rows = call->request.paging_size();
   server::KeyRange covered;
@@ -138,6 +145,31 @@ void Endpoint::RunRegion(std::shared_ptr<Call> call, const server::RequestHeader
   deps_.storage->Run(header, std::make_unique<SnapshotCommand>(
                                  std::make_unique<RegionTask>(std::move(spec)), covered,
                                  std::bind_front(&Endpoint::Suspend, this)));
+}
+
+// After a region error, the client sends the request again to each part.  From a follower, the
+// error is NotLeader, which takes the request to the replica that can split.
+void Endpoint::SplitForRetry(server::RequestHeader header, std::string_view key,
+                             coprocessor::Response failure,
+                             Callback<coprocessor::Response> done) const {
+  header.replica_read = header.stale_read = false;
+  header.trace = nullptr;
+  auto reply = [failure = std::move(failure),
+                done = std::move(done)](server::SplitResult split) mutable {
+    RegionError error =
+        split.error
+            ? std::move(split.error)
+            : RegionError::EpochNotMatch(
+                  "the region was too large for the request, and has been split", split.regions);
+    const errorpb::Error& kind = error.proto();
+    if (!kind.has_epoch_not_match() && !kind.has_not_leader() && !kind.has_server_is_busy()) {
+      return std::move(done)(std::move(failure));
+    }
+    coprocessor::Response retry;
+    retry.set_allocated_region_error(error.Release());
+    std::move(done)(std::move(retry));
+  };
+  deps_.split(header, {server::TxnKey(key).encoded}, std::move(reply));
 }
 
 void Endpoint::SetThreads(size_t threads) {

@@ -23,9 +23,11 @@ using server::WriteRecord;
 // Time passes with every look at it, so that long requests need several slices.
 class TickingClock final : public Clock {
  public:
-  MonotonicTime Now() override { return now_ = now_ + std::chrono::microseconds(200); }
+  MonotonicTime Now() override { return now_ = now_ + tick; }
   MonotonicTime CoarseNow() override { return now_; }
   WallTime Wall() override { return {now_.nanos}; }
+
+  Duration tick = std::chrono::microseconds(200);
 
  private:
   MonotonicTime now_{1};
@@ -177,7 +179,13 @@ class EndpointTest : public testing::Test, protected Store {
   metrics::Registry metrics_;
   server::TxnStorage storage_{{&engine, &reads, &clock, strand_.get(), &metrics_,
                                [](auto done) { std::move(done)(uint64_t{1} << 40); }}};
-  Endpoint endpoint_{{&storage_, &reads, &pool, &clock, &metrics_}};
+  std::vector<std::string> split_keys_;
+  server::RegionError split_error_;
+  Endpoint endpoint_{
+      {&storage_, &reads, &pool, &clock, &metrics_, 0, [this](const auto&, auto keys, auto done) {
+         split_keys_ = std::move(keys);
+         std::move(done)({std::move(split_error_), {}});
+       }}};
   std::vector<coprocessor::Response> replies_;
 };
 
@@ -255,6 +263,39 @@ TEST_F(EndpointTest, AnswersEachBatchedTaskOnItsOwn) {
   EXPECT_EQ(ReplyText(reply.batch_responses(0).data()), "3");
   EXPECT_EQ(reply.batch_responses(1).locked().key(), RowKey(8));
   EXPECT_TRUE(reply.batch_responses(2).region_error().has_key_not_in_region());
+}
+
+TEST_F(EndpointTest, APageEndsLongBeforeTheDeadline) {
+  Fill(6000);
+  coprocessor::Request request = Query(count_, 0, 6000);
+  request.set_paging_size(50'000);
+  EXPECT_FALSE(Call(request).has_range());
+  clock.tick = std::chrono::milliseconds(200);
+  EXPECT_TRUE(Call(request).has_range());
+}
+
+TEST_F(EndpointTest, SplitsARegionThatDoesNotFitAReply) {
+  for (int id = 0; id < 3000; ++id)
+    Commit(id, 10, RecordType::kPut, RowValue(id, std::string(1000, 's')));
+  endpoint_.settings().memory_limit = 256 << 10;
+  for (const bool reverse : {false, true}) {
+    tipb::DAGRequest plan = Plan({}, {2});
+    plan.mutable_executors(0)->mutable_tbl_scan()->set_desc(reverse);
+    EXPECT_TRUE(Call(Query(plan, 0, 3000)).region_error().has_epoch_not_match());
+    ASSERT_EQ(split_keys_.size(), 1u);
+    EXPECT_GT(split_keys_[0], TxnKey(RowKey(reverse ? 1950 : 400)).encoded);
+    EXPECT_LT(split_keys_[0], TxnKey(RowKey(reverse ? 2600 : 1050)).encoded);
+  }
+  split_error_ = server::RegionError::FromMessage("cannot allocate ids for a split");
+  EXPECT_THAT(Call(Query(Plan({}, {2}), 0, 3000)).data(), testing::HasSubstr("memory-usage-limit"));
+}
+
+TEST_F(EndpointTest, DoesNotSplitForAQueryThatFailsOnFewRows) {
+  Fill(2000);
+  endpoint_.settings().memory_limit = 256 << 10;
+  const tipb::DAGRequest wide = Plan({}, std::vector<uint32_t>(1000, 1));
+  EXPECT_EQ(ReplyText(Call(Query(wide, 0, 2000)).data()), "error 1041");
+  EXPECT_TRUE(split_keys_.empty());
 }
 
 }  // namespace

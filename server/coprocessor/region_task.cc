@@ -9,6 +9,10 @@ namespace tikv::copr {
 namespace {
 
 constexpr Duration kSlice = std::chrono::milliseconds(1);
+// TiDB does not tell a store that a query was killed; it only asks for no further page.
+constexpr Duration kMaxPageWork = std::chrono::seconds(2);
+// A query that fails on less than this must not cut its table into tiny regions.
+constexpr uint64_t kMinSplitBytes = 16 << 20;
 
 HandlerOr MakeHandler(const coprocessor::Request& request, const HandlerOptions& options) {
   switch (request.tp()) {
@@ -82,10 +86,14 @@ bool RegionTask::Scan(MonotonicTime now) {
   // A page holds at least one batch, or the client would ask for it for ever.
   for (bool page_full = false; !scanner_->stopped() && !handler_->done() && !page_full;) {
     const MonotonicTime begin = clock_->Now();
+    const uint64_t bytes_before = scanner_->bytes();
     const std::span<const Record> records = scanner_->Next(handler_->NextBatchRows());
     const MonotonicTime scanned = clock_->Now();
     scan_time_ += scanned - begin;
-    if (!records.empty()) handler_->Consume(records);
+    if (!records.empty()) {
+      NoteSplitKey(records.front().key, bytes_before);
+      handler_->Consume(records);
+    }
     page_full = handler_->page_full() || PageIsDue(scanned);
     if (!page_full && scanned - now >= kSlice && !scanner_->stopped()) return true;
   }
@@ -93,10 +101,22 @@ bool RegionTask::Scan(MonotonicTime now) {
   return false;
 }
 
+bool RegionTask::paged() const {
+  return spec_.options.page_rows > 0 && spec_.request->tp() == kQueryRequest;
+}
+
+// Keeps a key in the second half of what has been read.
+void RegionTask::NoteSplitKey(std::string_view key, uint64_t bytes_before) {
+  const uint64_t least = std::min<uint64_t>(kMinSplitBytes, spec_.options.memory_limit / 2);
+  if (paged() || bytes_before < std::max(least, 2 * bytes_before_split_key_)) return;
+  split_key_ = key;
+  bytes_before_split_key_ = bytes_before;
+}
+
 // A slow query then makes progress page by page, where a missed deadline would start it again.
 bool RegionTask::PageIsDue(MonotonicTime now) const {
-  return spec_.options.page_rows > 0 && spec_.request->tp() == kQueryRequest &&
-         now - *started_ > spec_.header.deadline - now;
+  return paged() && (busy_time_ + (now - *slice_started_) > kMaxPageWork ||
+                     now - *started_ > spec_.header.deadline - now);
 }
 
 void RegionTask::Finish() {
@@ -157,11 +177,12 @@ void RegionTask::Reply(std::string_view failure_reason) {
   if (server::RequestTrace* trace = spec_.header.trace; trace != nullptr) {
     trace->read_end = trace->read_end + busy_time_;
   }
+  if (handler_ == nullptr || !handler_->out_of_memory()) split_key_.clear();
   // The request goes away with the reply, and the snapshot should not wait for the task to.
   scanner_.reset();
   handler_.reset();
   view_ = server::RegionView();
-  std::move(spec_.done)(std::move(response_));
+  std::move(spec_.done)(std::move(response_), std::move(split_key_));
 }
 
 }  // namespace tikv::copr

@@ -22,7 +22,8 @@ class RegionTask {
     HandlerOptions options;
     server::ReadScheduler* reads = nullptr;
     RequestMetrics* metrics = nullptr;
-    Callback<coprocessor::Response> done;
+    // A `split_key` (plain) means that the reply is a failure which a split there may avoid.
+    Callback<coprocessor::Response, std::string /*split_key*/> done;
   };
 
   explicit RegionTask(Spec spec);
@@ -41,6 +42,8 @@ class RegionTask {
   bool Prepare();
   bool Scan(MonotonicTime now);
   server::RegionError CheckRanges() const;
+  bool paged() const;
+  void NoteSplitKey(std::string_view key, uint64_t bytes_before);
   bool PageIsDue(MonotonicTime now) const;
   void Finish();
   void ReportConflict(const server::KeyError& conflict);
@@ -54,6 +57,8 @@ class RegionTask {
   std::unique_ptr<Handler> handler_;
   std::optional<RangeScanner> scanner_;
   std::string first_position_;
+  std::string split_key_;
+  uint64_t bytes_before_split_key_ = 0;
   coprocessor::Response response_;
 
   std::optional<MonotonicTime> started_;

@@ -76,6 +76,7 @@ class RowSampler final : public Handler {
   }
 
   bool done() const override { return context_.failed(); }
+  bool out_of_memory() const override { return context_.out_of_memory(); }
 
   absl::StatusOr<std::string> Finish(Duration) override {
     if (context_.failed()) return Aborted("{}", context_.error().message);

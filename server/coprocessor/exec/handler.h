@@ -19,6 +19,9 @@ struct HandlerOptions {
   MonotonicTime deadline = MonotonicTime::Max();
   uint64_t page_rows =
       0;  // The client takes partial results of about so many rows.  0: it does not.
+  // TiDB does not send these two.
+  uint64_t sql_mode = Session::kDefaultSqlMode;
+  int week_format = 0;
 };
 
 // How a handler wants its ranges read.
@@ -45,6 +48,8 @@ class Handler {
   virtual bool page_full() const { return false; }
   // Called once.  `scan_time` is how long reading the records took.
   virtual absl::StatusOr<std::string> Finish(Duration scan_time) = 0;
+  // After Finish: the request has failed at a limit that fewer records might have kept.
+  virtual bool out_of_memory() const { return false; }
 };
 
 }  // namespace tikv::copr

@@ -77,6 +77,21 @@ absl::StatusOr<FieldType> MakeFieldType(int code, uint32_t flags, int length, in
       {members.begin(), members.end()}};
 }
 
+// Corrects the assumed mode where the flags of an UPDATE or DELETE contradict it.  TiDB leaves
+// kIgnoreZeroInDate out only under a strict mode that forbids all zero and invalid dates.  If
+// truncation is a warning too, the cause may be IGNORE, which says nothing about the mode.
+uint64_t ModeByFlags(const Session& assumed) {
+  constexpr uint64_t kNoZeros = Session::kNoZeroDate | Session::kNoZeroInDate;
+  constexpr uint64_t kDateModes = kNoZeros | Session::kAllowInvalidDates;
+  if (!assumed.has_flag(Session::kInUpdateOrDelete) ||
+      assumed.has_flag(Session::kIgnoreTruncate | Session::kTruncateAsWarning)) {
+    return assumed.sql_mode;
+  }
+  const uint64_t mode = assumed.sql_mode | Session::kStrictTransTables;
+  if (!assumed.has_flag(Session::kIgnoreZeroInDate)) return (mode & ~kDateModes) | kNoZeros;
+  return (mode & kDateModes) == kNoZeros ? mode & ~kNoZeros : mode;
+}
+
 }  // namespace
 
 absl::Status ParsePlan(std::string_view bytes, size_t memory_limit,
@@ -102,9 +117,9 @@ absl::Status CheckListSize(int size) {
   return InvalidArgument("a list of {} columns or expressions; the limit is {}", size, kMaxColumns);
 }
 
-absl::StatusOr<Session> SessionOf(const tipb::DAGRequest& request) {
-  Session session{.flags = request.flags()};
-  if (request.has_sql_mode()) session.sql_mode = request.sql_mode();
+absl::StatusOr<Session> SessionOf(const tipb::DAGRequest& request, uint64_t sql_mode) {
+  Session session{.flags = request.flags(), .sql_mode = sql_mode};
+  session.sql_mode = request.has_sql_mode() ? request.sql_mode() : ModeByFlags(session);
   if (request.has_div_precision_increment()) {
     session.div_precision_increment = std::min(request.div_precision_increment(), 30u);
   }

@@ -25,8 +25,8 @@ absl::Status ParsePlan(std::string_view bytes, size_t memory_limit,
                        google::protobuf::Message* plan);
 // Fails if a list of columns or expressions is longer than kMaxColumns.
 absl::Status CheckListSize(int size);
-// Fails for an unknown time zone.
-absl::StatusOr<Session> SessionOf(const tipb::DAGRequest& request);
+// `sql_mode` applies as far as the request does not say otherwise.  Fails for an unknown time zone.
+absl::StatusOr<Session> SessionOf(const tipb::DAGRequest& request, uint64_t sql_mode);
 absl::StatusOr<std::vector<ScanColumn>> ScanColumnsOf(const Repeated<tipb::ColumnInfo>& columns);
 absl::StatusOr<FieldType> FieldTypeOf(const tipb::FieldType& type);
 

@@ -40,6 +40,7 @@ class QueryHandler final : public Handler {
   bool done() const override;
   bool page_full() const override;
   absl::StatusOr<std::string> Finish(Duration scan_time) override;
+  bool out_of_memory() const override { return context_.out_of_memory(); }
 
  private:
   absl::Status BuildScan(const tipb::Executor& plan);
@@ -194,9 +195,10 @@ bool QueryHandler::done() const {
 
 // A page also ends when groups or TopN rows take much of the memory.
 bool QueryHandler::page_full() const {
+  const size_t fixed = context_.fixed_memory();
   return page_rows_ > 0 && (writer_->rows() >= page_rows_ ||
                             writer_->bytes() >= std::min(kMaxPageBytes, reply_limit_ / 4) ||
-                            context_.memory_used() > context_.memory_limit() / 4);
+                            context_.memory_used() - fixed > (context_.memory_limit() - fixed) / 4);
 }
 
 absl::StatusOr<std::string> QueryHandler::Finish(Duration scan_time) {
@@ -244,7 +246,8 @@ absl::StatusOr<std::unique_ptr<Handler>> MakeQueryHandler(std::string_view plan,
                                                           const HandlerOptions& options) {
   tipb::DAGRequest request;
   RETURN_IF_ERROR(ParsePlan(plan, options.memory_limit, &request));
-  ASSIGN_OR_RETURN(const Session session, SessionOf(request));
+  ASSIGN_OR_RETURN(Session session, SessionOf(request, options.sql_mode));
+  session.week_format = options.week_format;
   auto handler = std::make_unique<QueryHandler>(session, options);
   RETURN_IF_ERROR(handler->Build(request));
   return handler;

@@ -7,6 +7,7 @@
 #include "lib/sim/manual_clock.h"
 #include "server/coprocessor/exec/testing.h"
 #include "server/coprocessor/expr/signature.h"
+#include "server/coprocessor/types/sql_mode.h"
 
 namespace tikv::copr {
 namespace {
@@ -243,6 +244,41 @@ TEST_F(QueryTest, LimitsMemory) {
   options_.page_rows = 50'000;
   EXPECT_THAT(run(groups), StartsWith("1 1 1"));
   EXPECT_LT(consumed_, pairs_.size());
+}
+
+TEST_F(QueryTest, ZeroDatesFollowTheAssumedModeUnlessTheFlagsContradictIt) {
+  Insert(1, "0000-00-00");
+  const std::string year = Function("Year", {Function("CastStringAsTime", {Ref(2)}, 10)});
+  tipb::DAGRequest plan = Plan({"tp: TypeProjection Projection {exprs " + year + "}"}, {0});
+  const auto run = [&](std::string_view mode, uint64_t flags) {
+    options_.sql_mode = ParseSqlMode(mode).value();
+    plan.set_flags(flags);
+    return Run(plan);
+  };
+  EXPECT_EQ(run("ansi_quotes, no_zero_date", Session().flags), "NULL");
+  EXPECT_EQ(run("", Session().flags), "0");
+  EXPECT_EQ(run("", Session::kInUpdateOrDelete), "error 1292");
+  constexpr uint64_t kStrictWithZeros = Session::kInUpdateOrDelete | Session::kIgnoreZeroInDate;
+  EXPECT_EQ(run("TRADITIONAL", kStrictWithZeros), "0");
+  constexpr uint64_t kLaxOrIgnore = kStrictWithZeros | Session::kTruncateAsWarning;
+  EXPECT_EQ(run("TRADITIONAL", kLaxOrIgnore), "NULL");
+  EXPECT_EQ(run("", kLaxOrIgnore), "0");
+  plan.set_sql_mode(0);
+  EXPECT_EQ(run("TRADITIONAL", Session().flags), "0");
+}
+
+TEST_F(QueryTest, ALargeRegexpRunsAndDoesNotEndThePage) {
+  Insert(1, "abc 1");
+  Insert(2, "a!");
+  Insert(3, std::string(1000, 'a'));
+  options_.memory_limit = 64 << 20;
+  options_.page_rows = 100;
+  const std::string pattern = "{tp: String val: " + Quoted(R"(^[\p{L}\p{N} ]{1,1000}$)") +
+                              " field_type {tp: 15 collate: -46}}";
+  const tipb::DAGRequest plan = Plan({"tp: TypeSelection selection {conditions " +
+                                      Function("RegexpLikeSig", {Ref(2), pattern}) + "}"},
+                                     {1});
+  EXPECT_EQ(RunInBatchesOf(1, plan.SerializeAsString()), "1 3");
 }
 
 }  // namespace

@@ -52,11 +52,7 @@ void ResultWriter::Push(Batch& batch) {
   for (const uint32_t column : columns_) {
     values.push_back(&batch.column(column));
     size += EncodedSize(*values.back(), rows, schema()[column]);
-    if (bytes_ + size > max_bytes_) {
-      context().Fail(ErrorCode::kOutOfResources,
-                     "the result for one region is larger than {}, which is this store's limit",
-                     HumanBytes(max_bytes_));
-    }
+    if (bytes_ + size > max_bytes_) context().FailForMemory("result", max_bytes_);
     if (context().failed()) return;
   }
   std::string* out = chunks_->Add()->mutable_rows_data();

@@ -185,16 +185,18 @@ bool Regexp::Compile(std::string_view pattern, std::string_view match_type) {
 bool Regexp::Build(const std::string& source) {
   constexpr size_t kSmallMemory = 512 << 10;
   constexpr size_t kLargeMemory = 8 << 20;
+  // RE2 expands a Unicode class into bytes at each repetition.  This holds [\pL\pN]{1000}.
+  constexpr size_t kMaxMemory = 24 << 20;
   constexpr int kSmallProgram = 200;
   RE2::Options options(RE2::Quiet);
   std::unique_ptr<RE2> compiled;
-  for (const size_t memory : {kSmallMemory, kLargeMemory}) {
-    if (memory > charged_ && !context_.Charge(memory - std::exchange(charged_, memory)))
+  for (const size_t memory : {kSmallMemory, kLargeMemory, kMaxMemory}) {
+    if (memory > charged_ && !context_.ChargeFixed(memory - std::exchange(charged_, memory)))
       return false;
     options.set_max_mem(memory);
     compiled = std::make_unique<RE2>(source, options);
     const bool large = compiled->error_code() == RE2::ErrorPatternTooLarge ||
-                       compiled->ProgramSize() > kSmallProgram;
+                       (memory == kSmallMemory && compiled->ProgramSize() > kSmallProgram);
     if (!large) break;
   }
   if (!compiled->ok()) {

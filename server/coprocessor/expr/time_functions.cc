@@ -45,9 +45,8 @@ std::optional<int64_t> WeekWithMode(const Call& call, DateTime time, std::option
   return time.has_zero_in_date() ? 0 : WeekOf(time.date(), mode.value_or(0)).week;
 }
 
-// Requests do not carry default_week_format.
 std::optional<int64_t> WeekWithoutMode(const Call& call, DateTime time) {
-  return WeekWithMode(call, time, 0);
+  return WeekWithMode(call, time, call.context().session().week_format);
 }
 
 std::optional<int64_t> IsoWeek(const Call& call, DateTime time) {

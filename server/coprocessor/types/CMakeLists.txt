@@ -29,7 +29,7 @@ tikv_library(NAME server_coprocessor_types
     json_value.cc
     like_pattern.cc
     number_text.cc
-    time_convert.cc
+    sql_mode.cc time_convert.cc
     time_format.cc
     time_text.cc
     utf8.cc

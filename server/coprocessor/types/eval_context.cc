@@ -11,6 +11,15 @@ std::nullopt_t EvalContext::DivisionByZero() {
                 {});
 }
 
+void EvalContext::FailForMemory(std::string_view what, size_t limit) {
+  if (failed()) return;
+  out_of_memory_ = true;
+  Fail(ErrorCode::kOutOfResources,
+       "the {} needs more than {} of memory for one region, which is this store's limit; raise its "
+       "memory-usage-limit, or make regions smaller with SPLIT TABLE",
+       what, HumanBytes(limit));
+}
+
 void EvalContext::CheckDeadline() {
   unchecked_work_ = 0;
   if (clock_->Now() < deadline_) return;
@@ -31,15 +40,18 @@ std::string_view EvalContext::Keep(std::string_view bytes) {
 
 bool EvalContext::Fits(size_t bytes) {
   if (bytes <= memory_limit_ && memory_used() <= memory_limit_ - bytes) return true;
-  Fail(ErrorCode::kOutOfResources,
-       "the query needs more than {} of memory for one region, which is this store's limit",
-       HumanBytes(memory_limit_));
+  FailForMemory("query", memory_limit_);
   return false;
 }
 
 bool EvalContext::Charge(size_t bytes) {
   charged_ += bytes;
   return Fits(0);
+}
+
+bool EvalContext::ChargeFixed(size_t bytes) {
+  fixed_ += bytes;
+  return Charge(bytes);
 }
 
 void EvalContext::Release(size_t bytes) {

@@ -48,6 +48,7 @@ struct Session {
   uint64_t flags = kTruncateAsWarning | kInSelect | kOverflowAsWarning | kIgnoreZeroInDate |
                    kDivisionByZeroAsWarning;
   uint64_t sql_mode = kDefaultSqlMode;
+  int week_format = 0;  // default_week_format
   absl::TimeZone zone = absl::UTCTimeZone();
   int div_precision_increment = 4;       // From 0 to 30.
   size_t max_allowed_packet = 64 << 20;  // A function whose result is longer returns NULL.
@@ -84,9 +85,12 @@ class EvalContext {
   }
   // A warning or an error, as the statement decides.
   std::nullopt_t DivisionByZero();
+  // Fails the request because `what` needs more than `limit` bytes.
+  void FailForMemory(std::string_view what, size_t limit);
 
   bool failed() const { return error_.has_value(); }
-  const SqlError& error() const { return *error_; }  // REQUIRES: failed().
+  bool out_of_memory() const { return out_of_memory_; }  // That is why it failed.
+  const SqlError& error() const { return *error_; }      // REQUIRES: failed().
   // For the few functions that turn an error in their argument into a value.
   void ForgetError() { error_.reset(); }
   const std::vector<SqlError>& warnings() const { return warnings_; }
@@ -116,6 +120,9 @@ class EvalContext {
   // it over the limit.
   bool Charge(size_t bytes);
   void Release(size_t bytes);
+  // As Charge, for memory that is never released, and that the next page would need again.
+  bool ChargeFixed(size_t bytes);
+  size_t fixed_memory() const { return fixed_; }
   size_t memory_used() const { return charged_ + scratch_.capacity(); }
   size_t memory_limit() const { return memory_limit_; }
 
@@ -133,6 +140,8 @@ class EvalContext {
   MonotonicTime deadline_ = MonotonicTime::Max();
   size_t unchecked_work_ = 0;
   size_t charged_ = 0;
+  size_t fixed_ = 0;  // A part of charged_.
+  bool out_of_memory_ = false;
   size_t batch_rows_ = 1;
   Arena scratch_;
   std::optional<SqlError> error_;
