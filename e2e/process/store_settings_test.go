@@ -144,6 +144,7 @@ log.level = "ERROR"
 log.format = "json"
 storage.max-key-size = 16384
 coprocessor.region-split-size = "96MiB"
+resolved-ts.advance-ts-interval = "1h"
 cdc.min-ts-interval = "1s"
 raftstore.prevot = true
 `})
@@ -165,9 +166,21 @@ raftstore.prevot = true
 		wants(t, storeSetting(t, store, "coprocessor", "region-max-size"), "768MiB")
 	})
 	t.Run("OnlineChangesSayWhatTheyDo", func(t *testing.T) {
-		wants(t, changeStoreConfig(t, store, `{"backup.batch-size":2}`), "200 backup.batch-size has no effect")
+		wants(t, changeStoreConfig(t, store, `{"backup.batch-size":2}`), "400", "backup.batch-size has no effect")
 		wants(t, changeStoreConfig(t, store, `{"security.encryption.data-encryption-method":"aes256-ctr"}`),
 			"400", "data-encryption-method")
+	})
+	t.Run("ALowerIntervalEndsTheWait", func(t *testing.T) {
+		safeTS := func() uint64 {
+			var status safeTSStatus
+			succeed(t, cluster.Call("GET", store.Addrs[1], "/safe-ts", "", &status))
+			return status.SafeTS
+		}
+		wants(t, changeStoreConfig(t, store, `{"resolved-ts.advance-ts-interval":"100ms"}`), "200")
+		for range 2 { // One change may come from the round at startup.
+			before := safeTS()
+			await(t, "the safe timestamp to advance", func() bool { return safeTS() > before })
+		}
 	})
 	t.Run("ModifyTikvConfig", func(t *testing.T) {
 		conn, err := grpc.NewClient(store.Addrs[0], grpc.WithTransportCredentials(insecure.NewCredentials()))

@@ -1,7 +1,7 @@
 # Apart, for the fuzz target that needs nothing else.
 tikv_library(NAME server_node_config COLD
   SOURCES config.cc config_keys.cc config_keys_no_effect.cc config_limits.cc
-  DEPS lib_config lib_encryption lib_objstore_location server_storage_raw
+  DEPS lib_config lib_encryption lib_objstore_location server_coprocessor_types server_storage_raw
   PCH proto)
 
 tikv_library(NAME server_node

@@ -5,6 +5,7 @@
 
 #include "lib/base/status.h"
 #include "lib/objstore/location.h"
+#include "server/coprocessor/types/sql_mode.h"
 
 namespace tikv::server {
 namespace {
@@ -151,6 +152,7 @@ void StorageConfig::BlockCache::Visit(config::Visitor& v, uint64_t machine_memor
 
 void StorageConfig::Visit(config::Visitor& v, uint64_t machine_memory) {
   v.Field("data-dir", data_dir);
+  v.Field("engine", engine, kOnline);
   v.Field("api-version", api_version, {.min = 1, .max = 2});
   v.Field("enable-ttl", enable_ttl);
   v.Field("max-key-size", max_key_size, {.min = 1, .max = 8 << 20});
@@ -210,6 +212,8 @@ void CoprocessorConfig::Visit(config::Visitor& v) {
   v.Field("region-split-size", region_split_size, {.online = true, .min = 1});
   v.Field("region-max-keys", region_max_keys, kOnline);
   v.Field("region-split-keys", region_split_keys, kOnline);
+  v.Field("sql-mode", sql_mode, kOnline);
+  v.Field("default-week-format", default_week_format, {.online = true, .max = 7});
 }
 
 void RocksCfConfig::Visit(config::Visitor& v) {
@@ -394,6 +398,8 @@ absl::Status NodeConfig::Validate() const {
   if (coprocessor.region_split_size > Effective().coprocessor.region_max_size) {
     return InvalidArgument("coprocessor.region-split-size must not exceed region-max-size");
   }
+  RETURN_IF_ERROR(
+      Annotate(copr::ParseSqlMode(coprocessor.sql_mode).status(), "coprocessor.sql-mode"));
   RETURN_IF_ERROR(CheckTriggers("defaultcf", rocksdb.defaultcf));
   RETURN_IF_ERROR(CheckTriggers("lockcf", rocksdb.lockcf));
   RETURN_IF_ERROR(CheckTriggers("writecf", rocksdb.writecf));

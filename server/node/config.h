@@ -42,6 +42,8 @@ struct OpenFileShares {
 // The largest parts of the store's memory limit that these may take.
 constexpr uint64_t MaxBlockCacheBytes(uint64_t memory) { return memory / 5 * 3; }
 constexpr uint64_t MaxMemtableBytes(uint64_t memory) { return memory / 32; }
+// The block cache's size for a value of storage.block-cache.capacity.
+uint64_t BlockCacheBytes(Size capacity, uint64_t memory);
 
 // [log] and [log.file].
 struct LogConfig {
@@ -88,6 +90,7 @@ struct ServerConfig {
 // [storage] and [storage.block-cache].
 struct StorageConfig {
   std::string data_dir = "./";
+  std::string engine = "raft-kv";
   uint32_t api_version = 1;
   bool enable_ttl = false;
   uint64_t max_key_size = 8 << 10;
@@ -144,7 +147,8 @@ struct RaftstoreSection {
   void Visit(config::Visitor& v);
 };
 
-// [coprocessor]: what TiKV keeps there, the size of regions.
+// [coprocessor]: the size of regions, as in TiKV, and the session variables that TiDB does not
+// send.
 struct CoprocessorConfig {
   bool split_region_on_table = false;
   uint64_t batch_split_limit = 10;
@@ -153,6 +157,8 @@ struct CoprocessorConfig {
   Size region_max_size;
   uint64_t region_max_keys = 0;
   uint64_t region_split_keys = 0;
+  std::string sql_mode = "STRICT_TRANS_TABLES,NO_ZERO_IN_DATE,NO_ZERO_DATE";
+  uint32_t default_week_format = 0;
   void Visit(config::Visitor& v);
 };
 
@@ -230,7 +236,7 @@ struct GcConfig {
   double ratio_threshold = 1.1;
   uint64_t batch_keys = 512;
   Size max_write_bytes_per_sec;
-  bool enable_compaction_filter = true;
+  bool enable_compaction_filter = false;
   void Visit(config::Visitor& v);
 };
 
@@ -312,7 +318,8 @@ struct NodeConfig {
   // Fills what is left open: advertised addresses, and what older keys stand for.
   void Complete();
 
-  // This configuration with the values that follow from others: limits of regions, a safe lease.
+  // This configuration with the values that follow from others: limits of regions, the cache's
+  // size, a safe lease.
   NodeConfig Effective() const;
   // A sentence for each value that cannot be used as it is given.
   std::vector<std::string> Adjustments() const;

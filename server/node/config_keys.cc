@@ -166,6 +166,11 @@ std::vector<KeyRule> WorkingRegionKeys() {
       Works("raftstore.peer-stale-state-check-interval",
             "a replica that has had no leader for this long asks PD whether it was removed"),
 
+      Works(
+          "coprocessor.sql-mode",
+          "the `sql_mode` of [pushed-down expressions](sql.md#sql-mode), which TiDB does not send"),
+      Works("coprocessor.default-week-format",
+            "the `default_week_format` of pushed-down expressions, from 0 to 7"),
       Works("coprocessor.region-split-size", "target size of the regions created by a split"),
       Works("coprocessor.region-max-size",
             "regions larger than this are split; 0: 1.5 times `region-split-size`"),

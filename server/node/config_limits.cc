@@ -34,6 +34,10 @@ Duration SafeLease(const RaftstoreSection& c) {
 
 }  // namespace
 
+uint64_t BlockCacheBytes(Size capacity, uint64_t memory) {
+  return capacity.bytes != 0 ? std::min(capacity.bytes, MaxBlockCacheBytes(memory)) : memory / 4;
+}
+
 void NodeConfig::SetMachine(const MachineLimits& limits) {
   machine = limits;
   const ThreadCounts threads = ThreadCountsFor(limits.cores);
@@ -51,6 +55,11 @@ void NodeConfig::SetMachine(const MachineLimits& limits) {
 NodeConfig NodeConfig::Effective() const {
   NodeConfig out = *this;
   DeriveRegionLimits(&out.coprocessor);
+  out.memory_usage_limit.bytes = memory_limit();
+  out.storage.block_cache.capacity.bytes =
+      BlockCacheBytes(storage.block_cache.capacity, memory_limit());
+  out.storage.engine = StorageConfig().engine;
+  out.gc.enable_compaction_filter = false;
   out.raftstore.raft_store_max_leader_lease = SafeLease(raftstore);
   return out;
 }

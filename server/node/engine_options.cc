@@ -44,8 +44,7 @@ uint64_t MaxLogBytes(const NodeConfig& config, uint64_t disk) {
 engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory) {
   engine::RocksOptions out;
   out.dir = JoinPath(config.storage.data_dir, "db");
-  const uint64_t cache = config.storage.block_cache.capacity.bytes;
-  out.block_cache_bytes = cache != 0 ? std::min(cache, MaxBlockCacheBytes(memory)) : memory / 4;
+  out.block_cache_bytes = BlockCacheBytes(config.storage.block_cache.capacity, memory);
   out.row_cache_ratio = config.storage.block_cache.row_ratio;
   out.background_threads = static_cast<int>(config.rocksdb.max_background_jobs);
   out.max_open_files = static_cast<int>(config.open_file_shares().table_files);

@@ -1,11 +1,27 @@
 #include "server/node/live_config.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
 
 namespace tikv::server {
+namespace {
+
+// TiDB's SET CONFIG shows a reply only if it is an error.
+absl::Status CheckChangesHaveEffect(std::string_view changes, NodeConfig config) {
+  std::vector<std::string> no_effect;
+  RETURN_IF_ERROR(config::ChangeByJson(changes, /*online_only=*/true, &config, &no_effect));
+  // BR sets this key around a restore, and reads it back.
+  std::erase_if(no_effect,
+                [](const std::string& s) { return s.starts_with("gc.ratio-threshold "); });
+  if (no_effect.empty()) return absl::OkStatus();
+  return FailedPrecondition("{}", fmt::join(no_effect, "; "));
+}
+
+}  // namespace
 
 void LiveConfig::Observe(config::Live<NodeConfig>::Observer observer) {
   live_.Observe([observer = std::move(observer)](const NodeConfig& given) {
@@ -33,6 +49,7 @@ absl::Status LiveConfig::WriteLast() {
 
 absl::StatusOr<std::string> LiveConfig::Change(std::string_view changes, bool persist) {
   std::lock_guard lock(change_mutex_);
+  RETURN_IF_ERROR(CheckChangesHaveEffect(changes, *live_.Get()));
   ASSIGN_OR_RETURN(const std::vector<std::string> remarks, Apply(changes));
   std::string text = Publish(remarks);
   const absl::Status kept = persist ? Persist(changes) : absl::OkStatus();

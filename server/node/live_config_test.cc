@@ -65,7 +65,8 @@ TEST_F(LiveConfigTest, RefusesWhatIsFixedOrDoesNotFit) {
         R"({"server.labels": {}})", R"({"rocksdb.defaultcf.block-size": "1KB"})",
         R"({"raftstore.raft-store-max-leader-lease": "20s"})",
         R"({"rocksdb.writecf.level0-file-num-compaction-trigger": 21})",
-        R"({"coprocessor.region-max-size": "1MB"})", R"({"no-such-key": 1})"}) {
+        R"({"coprocessor.region-max-size": "1MB"})", R"({"no-such-key": 1})",
+        R"({"coprocessor.sql-mode": "NO_ZERO"})", R"({"coprocessor.default-week-format": 8})"}) {
     EXPECT_EQ(live.Change(change, true).status().code(), absl::StatusCode::kInvalidArgument)
         << change;
   }
@@ -79,9 +80,27 @@ TEST_F(LiveConfigTest, DerivedLimitsFollowAChange) {
 
 TEST_F(LiveConfigTest, SaysWhatAChangeDoesNotDo) {
   LiveConfig live(config_, "", &files_);
-  EXPECT_THAT(*live.Change(R"({"split.key-threshold": 5})", false), HasSubstr("has no effect"));
+  EXPECT_THAT(*live.Change(R"({"gc.ratio-threshold": -1})", false), HasSubstr("has no effect"));
   EXPECT_THAT(*live.Change(R"({"memory-usage-limit": "1PB"})", false), HasSubstr("is lowered"));
   EXPECT_EQ(*live.Change(R"({"log.level": "WARN"})", false), "");
+}
+
+TEST_F(LiveConfigTest, AKeyWithoutEffectFailsTheWholeChange) {
+  LiveConfig live(config_, "", &files_);
+  const auto changed =
+      live.Change(R"({"gc.enable-compaction-filter": true, "log.level": "warn"})", false);
+  EXPECT_TRUE(absl::IsFailedPrecondition(changed.status()));
+  EXPECT_EQ(live.Get()->log.level, "info");
+  EXPECT_TRUE(live.Change(R"({"gc.enable-compaction-filter": false})", false).ok());
+}
+
+TEST_F(LiveConfigTest, ShowsTheValuesInUse) {
+  config_.storage.engine = "partitioned-raft-kv";
+  LiveConfig live(config_, "", &files_);
+  EXPECT_THAT(live.Json(), HasSubstr(R"("engine": "raft-kv")"));
+  EXPECT_THAT(live.Json(), HasSubstr(R"("capacity": "192MiB")"));
+  ASSERT_TRUE(live.Change(R"({"memory-usage-limit": "400MiB"})", false).ok());
+  EXPECT_THAT(live.Json(), HasSubstr(R"("capacity": "100MiB")"));
 }
 
 TEST_F(LiveConfigTest, ReloadingNamesWhatNeedsARestart) {

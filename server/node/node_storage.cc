@@ -2,21 +2,41 @@
 #include <algorithm>
 
 #include "lib/env/posix/clock.h"
+#include "server/coprocessor/types/sql_mode.h"
 #include "server/node/node_impl.h"
 
 namespace tikv::server {
+namespace {
+
+size_t RequestMemoryLimit(const NodeConfig& config) {
+  return std::min<uint64_t>(StorageLimits().max_result_bytes, config.memory_limit() / 16);
+}
+
+void ConfigureCoprocessor(const NodeConfig& config, copr::EndpointSettings* settings) {
+  settings->memory_limit = RequestMemoryLimit(config);
+  settings->sql_mode = copr::ParseSqlMode(config.coprocessor.sql_mode).value();  // Validated.
+  settings->week_format = static_cast<int>(config.coprocessor.default_week_format);
+}
+
+}  // namespace
 
 void Node::Impl::StartStorage() {
   StorageLimits limits;
   limits.max_key_bytes = config_.storage.max_key_size;
-  limits.max_result_bytes = std::min<uint64_t>(limits.max_result_bytes, memory_limit_ / 16);
+  limits.max_result_bytes = RequestMemoryLimit(config_);
   reads_.emplace(regions_.get(), &read_pool_, &clock_, limits, &admission_);
   raw_storage_.emplace(identity_.api, regions_.get(), &*reads_, &clock_);
   raw_commands_.emplace(&*gate_, &*raw_storage_);
   StartTransactions();
-  coprocessor_.emplace(copr::EndpointDependencies{&transactions_->storage, &*reads_, &read_pool_,
-                                                  &clock_, &metrics_, EntropySeed()});
+  coprocessor_.emplace(copr::EndpointDependencies{
+      &transactions_->storage, &*reads_, &read_pool_, &clock_, &metrics_, EntropySeed(),
+      std::bind_front(&RegionAdmin::SplitRegion, regions_.get())});
   coprocessor_->SetThreads(config_.readpool.unified.max_thread_count);
+  ConfigureCoprocessor(config_, &coprocessor_->settings());
+  live_config_.Observe([this](const NodeConfig& config) {
+    ConfigureCoprocessor(config, &coprocessor_->settings());
+    return absl::OkStatus();
+  });
 }
 
 void Node::Impl::StartTransactions() {

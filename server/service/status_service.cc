@@ -132,7 +132,8 @@ void StatusService::RegisterConfig(http::Router* router) {
     const absl::StatusOr<std::string> remarks = deps_.config->Change(request.body, persist);
     if (remarks.ok()) return responder.Send(FromText(remarks));
     const absl::Status& status = remarks.status();
-    responder.Send(Response::Text(absl::IsInvalidArgument(status) ? 400 : 500,
+    const bool refused = absl::IsInvalidArgument(status) || absl::IsFailedPrecondition(status);
+    responder.Send(Response::Text(refused ? 400 : 500,
                                   fmt::format("failed to update, error: {}\n", Message(status))));
   });
   router->Handle("PUT", "/config/reload", [this](Request, Responder responder) {

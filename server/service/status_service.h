@@ -26,7 +26,8 @@ class ConfigAccess {
   virtual std::string Json() = 0;
   // `changes`: a JSON object of "section.key": value.  All are applied, or none and InvalidArgument
   // with the reason.  `persist`: also into the configuration file, where there is one.
-  // Returns a line for each key that does not do what it says.
+  // FailedPrecondition for a key without effect, unless BR sets it.  Returns a line for each
+  // accepted key that does not do what it says.
   virtual absl::StatusOr<std::string> Change(std::string_view changes, bool persist) = 0;
   // Reads the configuration file again and applies what may change online.  Returns as Change.
   virtual absl::StatusOr<std::string> Reload() = 0;
