@@ -60,6 +60,7 @@ Json ScopeJson(const ClusterState& s, const GcScope& scope, const GcConfig& conf
           {"run_by", lifetime_ms > 0 ? "pd" : "nobody"},
           {"tidb_key", ""},
           {"lifetime", FormatDuration(lifetime_ms * kNanosPerMs)},
+          {"has_own_lifetime", state.lifetime_ms().has_value()},
           {"txn_safe_point", state.txn_safe_point()},
           {"txn_safe_point_time", DateOfTimestamp(state.txn_safe_point())},
           {"gc_safe_point", state.gc_safe_point()},
