@@ -17,6 +17,15 @@ class RangeSet {
     bool operator==(const Range&) const = default;
   };
 
+  static bool Before(const std::string& key, const std::string& end) {
+    return end.empty() || key < end;
+  }
+  static bool EndsBefore(const std::string& a, const std::string& b) {
+    return !a.empty() && Before(a, b);
+  }
+
+  static RangeSet All() { return RangeSet(Range()); }
+  RangeSet() = default;
   explicit RangeSet(const Range& initial) { ends_[initial.start] = initial.end; }
 
   bool empty() const { return ends_.empty(); }
@@ -48,14 +57,27 @@ class RangeSet {
     return removed;
   }
 
- private:
-  static bool Before(const std::string& key, const std::string& end) {
-    return end.empty() || key < end;
-  }
-  static bool EndsBefore(const std::string& a, const std::string& b) {
-    return !a.empty() && Before(a, b);
+  // Joins it with the ranges that it overlaps or touches.
+  void Add(Range range) {
+    if (!Before(range.start, range.end)) return;
+    Remove(range);
+    if (!range.end.empty()) {
+      if (auto next = ends_.extract(range.end)) range.end = std::move(next.mapped());
+    }
+    const auto after = ends_.lower_bound(range.start);
+    if (after != ends_.begin() && std::prev(after)->second == range.start)
+      range.start = std::prev(after)->first;
+    ends_[range.start] = std::move(range.end);
   }
 
+  RangeSet Without(const RangeSet& other) const {
+    RangeSet left = *this;
+    for (const auto& [start, end] : other.ends_) left.Remove({start, end});
+    return left;
+  }
+  RangeSet Intersection(const RangeSet& other) const { return Without(Without(other)); }
+
+ private:
   std::map<std::string, std::string> ends_;
 };
 

@@ -197,7 +197,7 @@ RecoveryRound RecoveryPlanner::Plan(const ReplicaReports& reports, int64_t now_m
     if (group.state == Group::State::kLost) lost.insert(id);
   }
   RecoveryRound round;
-  RangeSet unowned({});
+  RangeSet unowned = RangeSet::All();
   std::vector<const Group*> obsolete;
   std::set<uint64_t> held_back, replace_first;
   for (const auto& [rank, group] : by_rank) {
