@@ -45,6 +45,9 @@ func TestMain(m *testing.M) {
 			os.Unsetenv(name)
 		}
 	}
+	os.Setenv("AWS_CONFIG_FILE", os.DevNull)
+	os.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
+	os.Setenv("no_proxy", "127.0.0.0/8,127.0.0.1,localhost,"+os.Getenv("no_proxy")+","+os.Getenv("NO_PROXY"))
 	os.Exit(m.Run())
 }
 
