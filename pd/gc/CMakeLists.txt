@@ -1,7 +1,7 @@
 tikv_library(NAME pd_gc PCH proto
-  SOURCES collector.cc lock_resolver.cc policy.cc
+  SOURCES collector.cc lock_resolver.cc policy.cc range_changes.cc
   DEPS pd_cluster pd_tso lib_metrics lib_rpc proto)
 
 tikv_test(NAME pd_gc_test PCH proto
-  SOURCES collector_test.cc
+  SOURCES collector_test.cc range_changes_test.cc
   DEPS pd_gc lib_sim)

@@ -10,6 +10,7 @@
 #include "pd/cluster/cluster.h"
 #include "pd/cluster/region_mirror.h"
 #include "pd/gc/collector.h"
+#include "pd/gc/range_changes.h"
 #include "pd/meta/replica/peer_transport.h"
 #include "pd/meta/replicated_store.h"
 #include "pd/node/health.h"
@@ -62,6 +63,7 @@ struct Member::Impl {
   std::unique_ptr<Cluster> cluster;
   std::unique_ptr<RegionMirror> mirror;  // Null without a region cache.
   std::unique_ptr<GarbageCollector> collector;
+  std::unique_ptr<RangeChangeTrimmer> trimmer;
   std::unique_ptr<etcd::EtcdServices> etcd_services;
   std::unique_ptr<TsoService> tso_service;
   std::unique_ptr<GrpcServices> grpc_services;
@@ -152,6 +154,8 @@ void Member::Impl::CreateCluster() {
   }
   collector = std::make_unique<GarbageCollector>(cluster.get(), ports.channels);
   store->AddLeaderListener(collector.get());
+  trimmer = std::make_unique<RangeChangeTrimmer>(cluster.get());
+  store->AddLeaderListener(trimmer.get());
   store->SetServes([this] { return tso->IsServing() && cluster->serving(); });
 }
 
