@@ -5,6 +5,7 @@
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "lib/engine/write_batch.h"
+#include "lib/objstore/backup_protocol.h"
 #include "proto/raft_serverpb.pb.h"
 #include "server/codec/keys.h"
 #include "server/port/write_command.h"
@@ -23,6 +24,10 @@ ApplyOutcome RefusedForMerge() { return Refused(FailedPrecondition("the region i
 
 ApplyOutcome RefusedForFlashback() {
   return Refused(FailedPrecondition("the region is in a flashback"));
+}
+
+bool IsFenced(const metapb::Region& region) {
+  return objstore::IsRestoreFence(region.flashback_start_ts());
 }
 
 bool IsOfEpoch(const AdminEntry& entry, const metapb::Region& region) {
@@ -139,7 +144,7 @@ ApplyOutcome Applier::ApplyPeers(const raft_cmdpb::AdminRequest& request,
 ApplyOutcome Applier::ApplySplit(const raft_cmdpb::BatchSplitRequest& request,
                                  engine::WriteBatch* batch) {
   if (merge_ != nullptr) return RefusedForMerge();
-  if (region_->is_in_flashback()) return RefusedForFlashback();
+  if (region_->is_in_flashback() && !IsFenced(*region_)) return RefusedForFlashback();
   absl::StatusOr<std::vector<metapb::Region>> regions = SplitRegions(*region_, request);
   if (!regions.ok()) return Refused(regions.status());
   SetRegion(regions->back(), nullptr, batch);
@@ -193,14 +198,19 @@ ApplyOutcome Applier::ApplyFlashback(const raft_cmdpb::AdminRequest& request,
                                      engine::WriteBatch* batch) {
   if (merge_ != nullptr) return RefusedForMerge();
   const uint64_t start_ts = request.prepare_flashback().start_ts();
-  if (region_->is_in_flashback() && region_->flashback_start_ts() != start_ts) {
+  const bool takes_over = IsFenced(*region_) && start_ts > region_->flashback_start_ts();
+  if (region_->is_in_flashback() && region_->flashback_start_ts() != start_ts && !takes_over) {
     return RefusedForFlashback();
   }
   const bool frozen = request.cmd_type() == raft_cmdpb::AdminCmdType::PrepareFlashback;
-  if (frozen == region_->is_in_flashback()) return {};
+  if (frozen == region_->is_in_flashback() && !takes_over) return {};
   metapb::Region region = *region_;
   region.set_is_in_flashback(frozen);
   region.set_flashback_start_ts(frozen ? start_ts : 0);
+  // This voids the writes that were let in under the old fence but follow in the log, also those of
+  // a new leader that had not applied this entry yet.
+  if (objstore::IsRestoreFence(start_ts))
+    region.mutable_region_epoch()->set_version(region.region_epoch().version() + 1);
   SetRegion(std::move(region), nullptr, batch);
   return {.effect = FlashbackChanged{}};
 }

@@ -5,6 +5,7 @@
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "lib/engine/engine.h"
+#include "lib/objstore/backup_protocol.h"
 #include "server/codec/keys.h"
 #include "server/raftstore/apply/entry_data.h"
 #include "server/raftstore/peer/peer.h"
@@ -96,13 +97,19 @@ void Peer::Write(const RequestHeader& header, WriteCommand command, Callback<Wri
 RegionError Peer::CheckAdmin(const RequestHeader& header) {
   if (RegionError e = CheckReplica(header, State(), CheckKind::kLeaderRequest)) return e;
   if (!VersionMatches(header, region())) return EpochNotMatch(header.version);
-  return merge() == nullptr ? CheckFlashback(header, region()) : RegionError::Merging(region_id());
+  if (merge() != nullptr) return RegionError::Merging(region_id());
+  // A restore fence lets splits through, and gives way to a higher token.
+  RequestHeader admin = header;
+  admin.passes_restore_fence =
+      header.flashback_ts == 0 || header.flashback_ts > region().flashback_start_ts();
+  return CheckFlashback(admin, region());
 }
 
 void Peer::SetFlashback(const RequestHeader& header, bool frozen, Callback<WriteResult> done) {
   CHECK_NE(header.flashback_ts, 0U);
   RequestHeader expected = header;
-  if (frozen && !region().is_in_flashback()) expected.flashback_ts = 0;
+  const bool is_fence = objstore::IsRestoreFence(header.flashback_ts);
+  if ((frozen || is_fence) && !region().is_in_flashback()) expected.flashback_ts = 0;
   if (RegionError error = CheckAdmin(expected)) return std::move(done)({std::move(error), 0});
   raft_cmdpb::AdminRequest request;
   request.set_cmd_type(frozen ? raft_cmdpb::AdminCmdType::PrepareFlashback
@@ -225,8 +232,7 @@ RegionError Peer::CheckRead(const RequestHeader& header) const {
   if (RegionError e = CheckReplica(header, State(), kind)) return e;
   if (!VersionMatches(header, region())) return EpochNotMatch(header.version);
   if (applier_.frozen()) return RegionError::Merging(region_id());
-  if (header.closed) return {};
-  if (IsLeader()) return CheckFlashback(header, region());
+  if (header.closed || IsLeader()) return CheckFlashback(header, region());
   if (header.stale_read) return RegionError::DataIsNotReady(region_id(), id_, header.closed_ts);
   if (node_->leader() == 0) return RegionError::NotLeader(region_id(), nullptr);
   // One that has the entries gets until its next tick to apply them.

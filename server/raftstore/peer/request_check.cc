@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "lib/objstore/backup_protocol.h"
+
 namespace tikv::server {
 
 RegionError CheckReplica(const RequestHeader& header, const ReplicaState& state, CheckKind kind) {
@@ -22,7 +24,11 @@ RegionError CheckReplica(const RequestHeader& header, const ReplicaState& state,
 
 RegionError CheckFlashback(const RequestHeader& header, const metapb::Region& region) {
   if (header.flashback_ts == region.flashback_start_ts()) return {};
-  if (header.read_ts != 0 && header.read_ts < region.flashback_start_ts()) return {};
+  const bool passes =
+      objstore::IsRestoreFence(region.flashback_start_ts())
+          ? header.passes_restore_fence
+          : header.closed || (header.read_ts != 0 && header.read_ts < region.flashback_start_ts());
+  if (passes) return {};
   const RegionId id(region.id());
   return region.is_in_flashback()
              ? RegionError::FlashbackInProgress(id, region.flashback_start_ts())

@@ -27,7 +27,7 @@ enum class CheckKind : uint8_t { kLeaderRequest, kReplicaRead };
 RegionError CheckReplica(const RequestHeader& header, const ReplicaState& state, CheckKind kind);
 
 // A region in a flashback serves only its steps and reads from before it, by which TiDB loads its
-// schema.
+// schema.  Behind a restore fence, it serves only that restore and what may pass any fence.
 RegionError CheckFlashback(const RequestHeader& header, const metapb::Region& region);
 
 // Whether the client's idea of the region's range is current (conf_ver is not looked at).

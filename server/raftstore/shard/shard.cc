@@ -7,6 +7,7 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
+#include "lib/objstore/backup_protocol.h"
 #include "server/codec/keys.h"
 #include "server/raftstore/shard/leader_view.h"
 
@@ -371,6 +372,8 @@ void Shard::OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task)
     context_.metrics->CountAdmin(
         peer.region().is_in_flashback() ? "prepare_flashback" : "finish_flashback", "success");
     context_.regions->Replace(before, {peer.applier().shared_region()});
+    context_.observer->OnRegion(peer.id(), peer.region());
+    replica->peer->storage().DropSnapshot();
     replica->peer->RequestHeartbeat();
   } else if (const auto* check = std::get_if<ChecksumRequested>(&task->effect)) {
     replica_check_.OnApplied(peer, *check);
@@ -425,7 +428,9 @@ void Shard::CollectPositions(std::vector<ReplicaPosition>* positions) {
       positions->push_back({.id = id});
       continue;
     }
-    const bool frozen = peer->applier().frozen() || peer->region().is_in_flashback();
+    const bool frozen = peer->applier().frozen() ||
+                        (peer->region().is_in_flashback() &&
+                         !objstore::IsRestoreFence(peer->region().flashback_start_ts()));
     positions->push_back({.id = id,
                           .region = peer->applier().shared_region(),
                           .term = peer->node().term(),

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "lib/objstore/backup_protocol.h"
 #include "server/raftstore/testing/cluster.h"
 
 namespace tikv::server {
@@ -117,6 +118,28 @@ TEST_F(ObserverTest, AFlashbackFreezesTheRegionAcrossLeaders) {
   EXPECT_EQ(c_.at(leader_).delegates().Find(c_.Header(leader_), c_.now), nullptr);
   EXPECT_EQ(SetFlashback(7, false), "");
   EXPECT_EQ(c_.Put("a", "2"), "");
+}
+
+TEST_F(ObserverTest, ARestoreFenceVoidsTheWritesBehindItInTheLog) {
+  RequestHeader client = c_.Header(leader_), restore = client;
+  restore.flashback_ts = objstore::kRestoreFenceBit + 7;
+  c_.at(leader_).store().SetFlashback(restore, true, [](const WriteResult&) {});
+  WriteCommand command;
+  command.Put(engine::Cf::kDefault, "late", "v");
+  bool refused = false;
+  c_.at(leader_).store().Write(client, std::move(command), [&](const WriteResult& result) {
+    refused = static_cast<bool>(result.error);
+  });
+  c_.Settle();
+  EXPECT_TRUE(refused);
+  EXPECT_NE(c_.Stored(leader_, "late"), "v");
+  EXPECT_TRUE(Positions().at(0).leads);
+  for (const bool closed : {false, true}) {
+    ReadOnFollower(closed);
+    if (!closed) std::move(fenced_)(true);
+    c_.Settle();
+    EXPECT_THAT(answer_.value(), testing::HasSubstr("restore into this range is unfinished"));
+  }
 }
 
 }  // namespace

@@ -1,12 +1,15 @@
 #include "server/storage/txn/flashback_task.h"
 
 #include "lib/base/status.h"
+#include "lib/objstore/backup_protocol.h"
 #include "proto/errorpb.pb.h"
+#include "server/codec/keys.h"
 
 namespace tikv::server {
 namespace {
 
-// Reads nothing, but is refused like a command with these timestamps on this range.
+// Reads nothing, but is refused like a command with these timestamps on this range, and if the
+// range lies outside the region.
 class TimestampCheck final : public Command {
  public:
   TimestampCheck(const Plan& of, Callback<Refusal, StorageError> done)
@@ -16,7 +19,14 @@ class TimestampCheck final : public Command {
         done_(std::move(done)) {}
 
   const Plan& plan() const override { return plan_; }
-  Refusal Run(Scope*) override { return {}; }
+  Refusal Run(Scope* scope) override {
+    const RegionView& view = scope->reader.view();
+    const std::string& first = std::max(scope->span.lower, view.region().start);
+    if (view.Contains(first) && InRange(first, "", scope->span.upper)) return {};
+    return Abort("InvalidReqRange", fmt::format("the flashback's range has no key in region {}; "
+                                                "under API V2, its keys need the keyspace's prefix",
+                                                view.region().id.value));
+  }
   void Finish() override { std::move(done_)(Refusal(), StorageError()); }
   void Refuse(KeyError error) override { std::move(done_)(std::move(error), StorageError()); }
   void Fail(StorageError error) override { std::move(done_)(Refusal(), std::move(error)); }
@@ -38,10 +48,13 @@ void FlashbackTask::Start(TxnStorage* storage, const RequestHeader& header,
                           std::unique_ptr<Command> command) {
   const Plan& plan = command->plan();
   const FlashbackStep& step = *plan.flashback;
-  if (step.last && step.start_ts != 0 && plan.history_ts == step.start_ts) {
-    FlashbackTask abandon(storage, header, std::move(command));
-    abandon.header_.flashback_ts = step.start_ts;
-    return abandon.Finish();
+  const bool is_fence = objstore::IsRestoreFence(step.start_ts);
+  if (is_fence && !storage->RequireFormat("a restore fence", kRestoreFenceFormat, command.get()))
+    return;
+  if (is_fence || (step.last && step.start_ts != 0 && plan.history_ts == step.start_ts)) {
+    FlashbackTask task(storage, header, std::move(command));
+    task.header_.flashback_ts = step.start_ts;
+    return task.SetFrozenAndFinish(!step.last);
   }
   if (plan.history_ts == 0 || plan.history_ts >= step.start_ts ||
       (step.last && plan.written_ts <= step.start_ts)) {
@@ -82,10 +95,13 @@ void FlashbackTask::Freeze(Self self, int times) {
 void FlashbackTask::Finish() {
   if (!plan().flashback->last)
     return AwaitTimestampAbove(storage_->max_ts(), TimestampOracle::kSlack, storage_, command_);
-  storage_->deps_.engine->SetFlashback(
-      header_, /*frozen=*/false, [command = command_](WriteResult result) {
-        result.error ? command->Fail(std::move(result.error)) : command->Finish();
-      });
+  SetFrozenAndFinish(false);
+}
+
+void FlashbackTask::SetFrozenAndFinish(bool frozen) {
+  storage_->deps_.engine->SetFlashback(header_, frozen, [command = command_](WriteResult result) {
+    result.error ? command->Fail(std::move(result.error)) : command->Finish();
+  });
 }
 
 // A commit just before the freeze may lie at max_ts + 1, ahead of PD.  The flashback's must lie

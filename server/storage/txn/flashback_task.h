@@ -5,6 +5,8 @@
 //
 // All that could make a flashback impossible is checked before the region freezes.  If GC
 // overtakes it all the same, a last step whose version is its start_ts only thaws the region.
+//
+// For the token of a restore fence, the steps only set and lift the fence.
 #pragma once
 
 #include <memory>
@@ -31,6 +33,7 @@ class FlashbackTask final : public Command {
 
   FlashbackTask(TxnStorage* storage, const RequestHeader& header, std::unique_ptr<Command> command);
 
+  void SetFrozenAndFinish(bool frozen);
   void CheckHistory(Self self);
   void Freeze(Self self, int times);
   static void AwaitTimestampAbove(uint64_t ts, Duration patience, TxnStorage* storage,
