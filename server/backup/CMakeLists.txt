@@ -1,5 +1,5 @@
 tikv_library(NAME server_backup
-  SOURCES backup_job.cc downloader.cc external_storage.cc file_writer.cc rewriter.cc scan.cc
+  SOURCES backup_job.cc downloader.cc external_storage.cc file_writer.cc raw_keys.cc rewriter.cc scan.cc value_references.cc
   DEPS server_importer server_storage_gc server_storage_txn lib_engine_rocks lib_objstore
   PCH proto)
 

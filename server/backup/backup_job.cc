@@ -6,6 +6,8 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/env/posix/sleep.h"
+#include "server/backup/raw_keys.h"
+#include "server/codec/key_shapes.h"
 #include "server/codec/keys.h"
 #include "server/storage/txn/txn_storage.h"
 
@@ -94,10 +96,15 @@ absl::Status BackupJob::Configure() {
   if (request_.is_raw_kv()) {
     const std::optional<engine::Cf> cf =
         engine::CfByName(request_.cf().empty() ? "default" : request_.cf());
-    if (cf != engine::Cf::kDefault && (cf != engine::Cf::kWrite || deps_.api == ApiVersion::kV2)) {
+    const bool restorable =
+        cf == engine::Cf::kDefault || (cf == engine::Cf::kWrite && deps_.api != ApiVersion::kV2);
+    const bool counts = request_.storage_backend().has_noop() &&
+                        (cf == engine::Cf::kWrite || cf == engine::Cf::kLock);
+    if (!restorable && !counts) {
       return InvalidArgument("raw backups of this column family are not supported");
     }
     raw_.cf = *cf;
+    txn_.refuse_raw_keys = false;
     raw_.now_seconds = static_cast<uint64_t>(deps_.clock->Wall().seconds());
     // V1 is also what a client sends that knows of no versions.
     if (request_.dst_api_version() == kvrpcpb::V2) raw_.wanted = ApiVersion::kV2;
@@ -111,7 +118,7 @@ absl::Status BackupJob::Configure() {
   txn_.after_ts = request_.start_version();
   txn_.until_ts = request_.end_version();
   txn_.all_versions &= txn_.after_ts != 0;
-  txn_.refuse_raw_keys &= txn_.after_ts == 0 && deps_.api == ApiVersion::kV1;
+  txn_.refuse_raw_keys &= deps_.api == ApiVersion::kV1;
   if (txn_.after_ts < txn_.until_ts && txn_.until_ts != kMaxTimestamp) return absl::OkStatus();
   return InvalidArgument("end_version must be a timestamp above start_version");
 }
@@ -122,12 +129,36 @@ absl::Status BackupJob::AddSpan(const std::string& start, const std::string& end
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> BackupJob::UserKey(std::string_view bound) const {
-  if (!encodes_keys() || bound.empty()) return std::string(bound);
-  std::optional<std::string> key = DecodeMemcomparable(&bound);
-  if (key && bound.empty()) return *std::move(key);
-  return FailedPrecondition(
-      "a region begins or ends at a raw key, so its data cannot be backed up as transactional");
+std::string BackupJob::UserKey(std::string_view bound) const {
+  return encodes_keys() ? PlainBound(bound) : std::string(bound);
+}
+
+absl::Status BackupJob::CheckNoRawKeys(const RegionView& view, const KeySpan& span) const {
+  if (!txn_.refuse_raw_keys) return absl::OkStatus();
+  // A client that asks again for a region with a raw start can only name the plain key after it.
+  const bool from_start = PlainBound(view.region().start) == PlainBound(span.lower);
+  const KeySpan searched{from_start ? "" : span.lower, span.upper};
+  for (const engine::Cf cf : {engine::Cf::kDefault, engine::Cf::kWrite, engine::Cf::kLock}) {
+    ASSIGN_OR_RETURN(const std::optional<std::string> key, FindRawKey(view, cf, searched));
+    if (!key) continue;
+    return FailedPrecondition(
+        "region {} holds raw keys in column family {}, such as {}: under API V1, a backup has "
+        "either transactional or raw data.  Delete the raw keys, or choose one kind with --only "
+        "(spec.backup.only on Kubernetes)",
+        view.region().id.value, engine::CfName(cf), deps_.show_key(*key));
+  }
+  return absl::OkStatus();
+}
+
+// Between two raw bounds there may be no room for an encoded key.  Such a span has no range that
+// the client could ask for again, so only an error is worth an answer.
+absl::Status BackupJob::CheckBetweenKeys(const RequestHeader& header, const KeySpan& span) const {
+  if (!txn_.refuse_raw_keys) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const ReadResult read,
+                   AwaitUnless<ReadResult>(output_.cancelled, [&](auto done) {
+                     deps_.engine->AsyncRead(header, std::move(done));
+                   }));
+  return read.error ? Unavailable("{}", read.error.message()) : CheckNoRawKeys(read.view, span);
 }
 
 std::optional<BackupJob::Part> BackupJob::TakePart() {
@@ -162,21 +193,24 @@ std::optional<backup::BackupResponse> BackupJob::Next() {
                                .store = deps_.store,
                                .conf_ver = region.region_epoch().conf_ver(),
                                .version = region.region_epoch().version(),
+                               .passes_restore_fence = true,
                                .deadline = now + std::chrono::seconds(5),
                                .begin = now};
     backup::BackupResponse response;
     response.set_api_version(WireVersion(raw_.wanted));
-    if (const absl::Status s = BackUp(header, span, &response); !s.ok())
-      response.mutable_error()->set_msg(ErrorText(s));
-    return response;
+    response.set_start_key(UserKey(span.lower));
+    response.set_end_key(UserKey(span.upper));
+    const bool has_range = span.upper.empty() || response.start_key() < response.end_key();
+    const absl::Status status =
+        has_range ? BackUp(header, span, &response) : CheckBetweenKeys(header, span);
+    if (!status.ok()) response.mutable_error()->set_msg(ErrorText(status));
+    if (has_range || !status.ok()) return response;
   }
   return std::nullopt;
 }
 
 absl::Status BackupJob::BackUp(const RequestHeader& header, const KeySpan& span,
                                backup::BackupResponse* response) {
-  ASSIGN_OR_RETURN(*response->mutable_start_key(), UserKey(span.lower));
-  ASSIGN_OR_RETURN(*response->mutable_end_key(), UserKey(span.upper));
   // Without a quorum, a commit in flight can hold the snapshot up indefinitely.
   ASSIGN_OR_RETURN(ReadResult read, AwaitUnless<ReadResult>(output_.cancelled, [&](auto done) {
                      if (request_.is_raw_kv())
@@ -190,6 +224,7 @@ absl::Status BackupJob::BackUp(const RequestHeader& header, const KeySpan& span,
     return absl::OkStatus();
   }
   if (!request_.is_raw_kv()) {
+    RETURN_IF_ERROR(CheckNoRawKeys(read.view, span));
     ASSIGN_OR_RETURN(Refusal locked,
                      FindBlockingLock(read.view, span, txn_.until_ts, request_.context()));
     if (locked) {

@@ -25,6 +25,7 @@ struct BackupDependencies {
   TxnStorage* transactions = nullptr;
   const ExternalStorage* storage = nullptr;
   Clock* clock = nullptr;
+  std::function<std::string(std::string_view key)> show_key;  // In an error, which is logged too.
   std::function<uint64_t()> max_file_bytes;
 };
 
@@ -52,8 +53,10 @@ class BackupJob {
   absl::Status Configure();
   absl::Status AddSpan(const std::string& start, const std::string& end);
   bool encodes_keys() const { return !request_.is_raw_kv() || deps_.api == ApiVersion::kV2; }
-  absl::StatusOr<std::string> UserKey(std::string_view bound) const;
+  std::string UserKey(std::string_view bound) const;
+  absl::Status CheckNoRawKeys(const RegionView& view, const KeySpan& span) const;
   std::optional<Part> TakePart();
+  absl::Status CheckBetweenKeys(const RequestHeader& header, const KeySpan& span) const;
   absl::Status BackUp(const RequestHeader& header, const KeySpan& span,
                       backup::BackupResponse* response);
   absl::Status WriteFiles(const RegionView& view, const KeySpan& span,

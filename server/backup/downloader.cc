@@ -3,12 +3,20 @@
 #include "lib/base/await.h"
 #include "lib/base/status.h"
 #include "lib/engine/rocks/portable_table.h"
+#include "lib/objstore/backup_protocol.h"
 #include "server/backup/rewriter.h"
+#include "server/backup/value_references.h"
+#include "server/codec/timestamp.h"
 
 namespace tikv::server {
 namespace {
 
-absl::Status CheckDownload(const import_sstpb::DownloadRequest& request) {
+absl::Status CheckDownload(const import_sstpb::DownloadRequest& request, bool newest_only) {
+  const import_sstpb::RewriteRule& rule = request.rewrite_rule();
+  if (newest_only && (rule.new_timestamp() == 0 || rule.ignore_before_timestamp() != 0)) {
+    return InvalidArgument("{} needs a new_timestamp and no ignore_before_timestamp",
+                           objstore::kNewestVersionsHeader);
+  }
   if (!request.ssts().empty() || !request.sorted_rewrite_rules().empty() ||
       !import_sstpb::DownloadRequestType_IsValid(request.request_type())) {
     return Unimplemented("a download takes one file and one rewrite rule, of a known type");
@@ -20,17 +28,49 @@ absl::Status CheckDownload(const import_sstpb::DownloadRequest& request) {
   return objstore::CheckName(request.name());
 }
 
+// Passes the pairs of one file through the rewriter to the writer.
+struct PairCopier {
+  // Returns whether more pairs are wanted.
+  absl::StatusOr<bool> Copy(std::string_view key, std::string_view value) {
+    if (wanted && key != wanted->key()) return key < wanted->key();
+    ASSIGN_OR_RETURN(const Rewriter::Verdict verdict, rewriter.Rewrite(key, value));
+    if (verdict != Rewriter::Verdict::kKeep) return verdict == Rewriter::Verdict::kSkip;
+    RETURN_IF_ERROR(writer->AddStored(rewriter.cf(), rewriter.key(), rewriter.value()));
+    if (wanted) RETURN_IF_ERROR(wanted->Next());
+    if (const std::optional<uint64_t> ts = rewriter.long_value_ts(); ts && found) {
+      std::string value_key(key.substr(0, key.size() - kTimestampBytes));
+      AppendTimestamp(&value_key, *ts);
+      RETURN_IF_ERROR(found->Add(value_key));
+    }
+    return true;
+  }
+
+  absl::Status Finish() {
+    if (wanted && !wanted->key().empty())
+      return DataLoss("it lacks a value that its write file refers to");
+    return found && !writer->keys().last.empty() ? found->Seal() : absl::OkStatus();
+  }
+
+  Rewriter rewriter;
+  ImportWriter* writer;
+  // If only the newest versions are kept, a write file has the first and a default file the second.
+  std::optional<ValueReferences> found;
+  std::optional<ValueReferences> wanted;
+};
+
 }  // namespace
 
 absl::StatusOr<import_sstpb::DownloadResponse> Downloader::Download(
-    const import_sstpb::DownloadRequest& request, std::string_view sha256,
+    const import_sstpb::DownloadRequest& request, std::string_view sha256, bool newest_only,
     const CancelCheck& cancelled) {
-  RETURN_IF_ERROR(CheckDownload(request));
+  newest_only &= !request.is_raw_kv();
+  RETURN_IF_ERROR(CheckDownload(request, newest_only));
   const std::string context = "cannot restore " + request.name();
   const auto table = Fetch(request, sha256, cancelled);
   RETURN_IF_ERROR(Annotate(table.status(), context));
   ASSIGN_OR_RETURN(const auto writer, deps_.importer->NewDownloadWriter(request.sst()));
-  const absl::Status written = Annotate(Stage(request, **table, cancelled, writer.get()), context);
+  const absl::Status written =
+      Annotate(Stage(request, **table, newest_only, cancelled, writer.get()), context);
   // The staging area has room again once other files are ingested.
   if (absl::IsResourceExhausted(written) && !deps_.disk_full())
     return absl::UnavailableError(written.message());
@@ -39,6 +79,7 @@ absl::StatusOr<import_sstpb::DownloadResponse> Downloader::Download(
   import_sstpb::DownloadResponse response;
   response.set_is_empty(!staged.has_value());
   response.set_length(staged ? staged->length() : 0);
+  response.add_ssts()->set_total_kvs(staged ? staged->total_kvs() : 0);
   response.mutable_range()->set_start(writer->keys().first);
   response.mutable_range()->set_end(writer->keys().last);
   return response;
@@ -76,22 +117,25 @@ absl::StatusOr<std::unique_ptr<File>> Downloader::Fetch(
 }
 
 absl::Status Downloader::Stage(const import_sstpb::DownloadRequest& request, const File& table,
-                               const CancelCheck& cancelled, ImportWriter* writer) const {
+                               bool newest_only, const CancelCheck& cancelled,
+                               ImportWriter* writer) const {
   const auto region = Await<absl::StatusOr<RegionDetails>>([&](auto done) {
     deps_.regions->DescribeRegion(RegionId(request.sst().region_id()), std::move(done));
   });
-  Rewriter rewriter(&request, deps_.api,
-                    region.ok() ? region->region_local_state.region().end_key() : "");
+  const std::string region_end = region.ok() ? region->region_local_state.region().end_key() : "";
+  PairCopier copier{Rewriter(&request, deps_.api, region_end, newest_only), writer};
+  if (newest_only && copier.rewriter.cf() == engine::Cf::kWrite) {
+    ASSIGN_OR_RETURN(copier.found, ValueReferences::Create(deps_.staging, request.sst()));
+  } else if (newest_only) {
+    ASSIGN_OR_RETURN(copier.wanted, ValueReferences::Open(deps_.staging, request.sst()));
+  }
   uint64_t pairs = 0;
-  return engine::ScanPortableTable(
-      table, [&](std::string_view key, std::string_view value) -> absl::StatusOr<bool> {
-        if (++pairs % 1024 == 0)
-          RETURN_IF_ERROR(cancelled() ? Cancelled("interrupted") : CheckDisk());
-        ASSIGN_OR_RETURN(const Rewriter::Verdict verdict, rewriter.Rewrite(key, value));
-        if (verdict == Rewriter::Verdict::kKeep)
-          RETURN_IF_ERROR(writer->AddStored(rewriter.cf(), rewriter.key(), rewriter.value()));
-        return verdict != Rewriter::Verdict::kPastEnd;
-      });
+  const auto copy = [&](std::string_view key, std::string_view value) -> absl::StatusOr<bool> {
+    if (++pairs % 1024 == 0) RETURN_IF_ERROR(cancelled() ? Cancelled("interrupted") : CheckDisk());
+    return copier.Copy(key, value);
+  };
+  RETURN_IF_ERROR(engine::ScanPortableTable(table, copy));
+  return copier.Finish();
 }
 
 // BR gives up on this word instead of retrying.

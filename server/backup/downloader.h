@@ -29,9 +29,10 @@ class Downloader {
       : deps_(std::move(deps)), limiter_(deps_.clock, 0) {}
 
   // Stages all that the request selects, or nothing.  `sha256` is checked unless it is empty.
+  // For `newest_only`, see objstore::kNewestVersionsHeader.
   // Blocks.
   absl::StatusOr<import_sstpb::DownloadResponse> Download(
-      const import_sstpb::DownloadRequest& request, std::string_view sha256,
+      const import_sstpb::DownloadRequest& request, std::string_view sha256, bool newest_only,
       const CancelCheck& cancelled);
 
   // All downloads together keep to the lowest limit of any task.
@@ -47,7 +48,7 @@ class Downloader {
                                               std::string_view sha256,
                                               const CancelCheck& cancelled);
   absl::Status Stage(const import_sstpb::DownloadRequest& request, const File& table,
-                     const CancelCheck& cancelled, ImportWriter* writer) const;
+                     bool newest_only, const CancelCheck& cancelled, ImportWriter* writer) const;
   absl::Status CheckDisk() const;
   void UpdateRate();
 

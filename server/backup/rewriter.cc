@@ -20,12 +20,13 @@ bool IsVersioned(std::string_view key) {
 }  // namespace
 
 Rewriter::Rewriter(const import_sstpb::DownloadRequest* request, ApiVersion api,
-                   std::string_view region_end)
+                   std::string_view region_end, bool newest_only)
     : rule_(request->rewrite_rule()),
       api_(api),
       cf_(request->sst().cf_name() == engine::CfName(engine::Cf::kWrite) ? engine::Cf::kWrite
                                                                          : engine::Cf::kDefault),
       plain_(request->request_type() == import_sstpb::Keyspace),
+      newest_only_(newest_only),
       start_(request->sst().range().start()),
       end_(request->sst().range().end()) {
   // An encoded end sorts before all versions of its key, so it makes no difference whether it is
@@ -81,17 +82,20 @@ absl::StatusOr<Rewriter::Verdict> Rewriter::RewriteVersion() {
       (rule_.ignore_after_timestamp() != 0 && ts > rule_.ignore_after_timestamp()))
     return Verdict::kSkip;
   if (rule_.new_timestamp() == 0) return Verdict::kKeep;
-  // The newest value in one file need not belong to the newest record in the other.
-  if (!SetTimestamp(rule_.new_timestamp()))
-    return InvalidArgument(
-        "it has several versions of a key, which cannot all get the new timestamp");
   if (cf_ == engine::Cf::kWrite) {
     const std::optional<WriteRecord> old = WriteRecord::Decode(value_);
     if (!old) return Unreadable("a damaged write record");
+    if (newest_only_ && !ChangesValue(old->type)) return Verdict::kSkip;
+    long_value_ts_.reset();
+    if (old->type == RecordType::kPut && !old->short_value) long_value_ts_ = old->start_ts;
     record_ = WriteRecord{old->type, rule_.new_timestamp(), old->short_value}.Encode();
     value_ = record_;
   }
-  return Verdict::kKeep;
+  if (SetTimestamp(rule_.new_timestamp())) return Verdict::kKeep;
+  if (newest_only_ && cf_ == engine::Cf::kWrite) return Verdict::kSkip;
+  // The newest value in one file need not belong to the newest record in the other.
+  return InvalidArgument(
+      "it has several versions of a key, which cannot all get the new timestamp");
 }
 
 // Upstream keeps versions of raw keys; this store keeps one, at timestamp 0.

@@ -3,6 +3,7 @@
 
 #include <absl/status/statusor.h>
 
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -18,8 +19,10 @@ class Rewriter {
   enum class Verdict : uint8_t { kKeep, kSkip, kPastEnd };
 
   // `request` must outlive it.  `region_end` is the end of the file's region, or "" if unknown.
+  // With `newest_only`, older records of a key are skipped instead of refused when there is a new
+  // timestamp.
   Rewriter(const import_sstpb::DownloadRequest* request, ApiVersion api,
-           std::string_view region_end);
+           std::string_view region_end, bool newest_only = false);
 
   engine::Cf cf() const { return cf_; }
   // Takes the pairs in the file's order.  InvalidArgument for one that this store could not read.
@@ -27,6 +30,9 @@ class Rewriter {
   // After kKeep: the pair in its stored form.  Valid as long as the arguments of that call.
   std::string_view key() const { return key_; }
   std::string_view value() const { return value_; }
+  // After kKeep of a record with a new timestamp: the old timestamp of its long value, if it has
+  // one.
+  std::optional<uint64_t> long_value_ts() const { return long_value_ts_; }
 
  private:
   absl::StatusOr<Verdict> RewriteKey(std::string_view key);
@@ -39,6 +45,7 @@ class Rewriter {
   const ApiVersion api_;
   const engine::Cf cf_;
   const bool plain_;  // The rule and the range speak of decoded keys.
+  const bool newest_only_;
   const std::string& start_;
   std::string end_;  // Excluded; "" = no bound.
 
@@ -46,6 +53,7 @@ class Rewriter {
   std::string previous_key_;
   std::string_view value_;
   std::string record_;
+  std::optional<uint64_t> long_value_ts_;
 };
 
 }  // namespace tikv::server

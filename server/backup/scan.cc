@@ -17,13 +17,6 @@ constexpr engine::ReadOptions kUncached{.fill_cache = false};
 // So many steps cost about as much as a seek.
 constexpr int kStepsBeforeSeek = 16;
 
-absl::Status NotTransactional(const RegionView& view, Cf cf) {
-  return FailedPrecondition(
-      "region {} holds raw keys in column family {}: under API V1, a backup has either "
-      "transactional or raw data",
-      view.region().id.value, engine::CfName(cf));
-}
-
 // nullopt unless it is an encoded key followed by `suffix_bytes`.
 std::optional<std::string> PlainKey(std::string_view data_key, size_t suffix_bytes) {
   std::string_view rest = StripDataPrefix(data_key);
@@ -50,15 +43,17 @@ class TxnScan {
   absl::Status Run() {
     if (!incremental()) values_->SeekToFirst();
     for (writes_->SeekToFirst(); writes_->Valid();) RETURN_IF_ERROR(ScanKey());
-    RETURN_IF_ERROR(writes_->status());
-    return options_.refuse_raw_keys ? AdvanceValues(kDataEnd) : absl::OkStatus();
+    return writes_->status();
   }
 
  private:
   bool incremental() const { return options_.after_ts != 0; }
-  bool OnKey(const engine::Iterator& it) const {
-    return it.Valid() && it.key().size() == prefix_.size() + kTimestampBytes &&
-           it.key().starts_with(prefix_);
+  // Steps over raw keys that sort among the versions.
+  bool OnKey(engine::Iterator& it) const {
+    for (; it.Valid() && it.key().starts_with(prefix_); it.Next()) {
+      if (it.key().size() == prefix_.size() + kTimestampBytes) return true;
+    }
+    return false;
   }
   const std::string& At(uint64_t ts) {
     AppendTimestamp(&versioned_.assign(prefix_), ts);
@@ -78,7 +73,10 @@ class TxnScan {
 
   absl::Status ScanKey() {
     std::optional<std::string> key = PlainKey(writes_->key(), kTimestampBytes);
-    if (!key) return NotTransactional(view_, Cf::kWrite);
+    if (!key) {
+      writes_->Next();
+      return absl::OkStatus();
+    }
     key_ = *std::move(key);
     prefix_ = writes_->key().substr(0, writes_->key().size() - kTimestampBytes);
     RETURN_IF_ERROR(out_.BeginKey(key_));
@@ -145,10 +143,7 @@ class TxnScan {
 
   absl::Status AdvanceValues(std::string_view target) {
     for (int steps = 1; values_->Valid() && values_->key() < target; ++steps) {
-      if (options_.refuse_raw_keys && !PlainKey(values_->key(), kTimestampBytes))
-        return NotTransactional(view_, Cf::kDefault);
-      steps == kStepsBeforeSeek && !options_.refuse_raw_keys ? values_->Seek(target)
-                                                             : values_->Next();
+      steps == kStepsBeforeSeek ? values_->Seek(target) : values_->Next();
     }
     return values_->status();
   }
@@ -193,7 +188,8 @@ absl::StatusOr<Refusal> FindBlockingLock(const RegionView& view, const KeySpan& 
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     const std::optional<LockRecord> lock = LockRecord::Decode(it->value());
     const std::optional<std::string> key = PlainKey(it->key(), 0);
-    if (!lock || !key) return NotTransactional(view, Cf::kLock);
+    if (!key) continue;
+    if (!lock) return DataLoss("region {} has a damaged lock", view.region().id.value);
     if (ChangesValue(lock->type) && lock->start_ts <= ts && lock->min_commit_ts <= ts &&
         std::ranges::count(context.resolved_locks(), lock->start_ts) == 0) {
       return KeyIsLocked(TxnKey(*key), *lock);
@@ -210,6 +206,9 @@ absl::Status ScanTxnData(const RegionView& view, const KeySpan& span,
 
 absl::Status ScanRawData(const RegionView& view, const KeySpan& span,
                          const RawBackupOptions& options, BackupFileWriter* out) {
+  // Records and locks are taken as they are.
+  if (options.stored == ApiVersion::kV2 && options.cf != Cf::kDefault)
+    return ScanRawData(view, span, {.cf = options.cf}, out);
   const RawCodec stored(options.stored), wanted(options.wanted);
   const bool converts = options.stored != options.wanted;
   KeySpan raw = span;

@@ -21,7 +21,8 @@ struct TxnBackupOptions {
   bool all_versions = false;
   bool refuse_raw_keys = false;
 };
-// Skips the table files that have no such version.  REQUIRES: there is no blocking lock.
+// Skips the table files that have no such version, and raw keys (see raw_keys.h).  REQUIRES: there
+// is no blocking lock.
 absl::Status ScanTxnData(const RegionView& view, const KeySpan& span,
                          const TxnBackupOptions& options, BackupFileWriter* out);
 

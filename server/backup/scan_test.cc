@@ -10,6 +10,7 @@
 #include "lib/objstore/folder_store.h"
 #include "lib/sim/file_system.h"
 #include "lib/sim/manual_clock.h"
+#include "server/backup/raw_keys.h"
 #include "server/codec/keys.h"
 #include "server/codec/records.h"
 #include "server/codec/timestamp.h"
@@ -78,10 +79,20 @@ TEST_F(BackupScanTest, AnIncrementHasDeletionsAndOnRequestAllVersions) {
   EXPECT_EQ(BackUp({30, 40, true}).value(), "");
 }
 
+TEST_F(BackupScanTest, RawKeysAreFoundInEveryFamilyAndLeftOut) {
+  const RegionView view(std::make_shared<RegionRange>(), engine_.get(), nullptr);
+  const std::string among_versions = TxnKey("a").At(25) + "raw";
+  for (const engine::Cf cf : {engine::Cf::kDefault, engine::Cf::kWrite, engine::Cf::kLock}) {
+    EXPECT_EQ(FindRawKey(view, cf, {}).value(), std::nullopt);
+    Put(cf, among_versions, "v");
+    Put(cf, "raw", "v");
+    EXPECT_EQ(FindRawKey(view, cf, {}).value(), among_versions);
+  }
+  EXPECT_EQ(BackUp({.until_ts = 40}).value(), "default: a15 write: a30 ");
+  EXPECT_FALSE(FindBlockingLock(view, {}, 40, {}).value());
+}
+
 TEST_F(BackupScanTest, FailsRatherThanLeaveSomethingOut) {
-  Put(engine::Cf::kDefault, "raw", "v");
-  EXPECT_TRUE(
-      absl::IsFailedPrecondition(BackUp({.until_ts = 40, .refuse_raw_keys = true}).status()));
   Put(engine::Cf::kWrite, TxnKey("c").At(10), WriteRecord{RecordType::kPut, 9}.Encode());
   EXPECT_TRUE(absl::IsDataLoss(BackUp({.until_ts = 40}).status()));
 }

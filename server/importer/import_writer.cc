@@ -101,6 +101,7 @@ absl::StatusOr<std::optional<import_sstpb::SSTMeta>> ImportWriter::Finish() {
   std::optional<import_sstpb::SSTMeta> result;
   if (pairs_ > 0) {
     RETURN_IF_ERROR(FlushChunk());
+    keys_.has_records = meta_.cf_name() == engine::CfName(engine::Cf::kWrite);
     RETURN_IF_ERROR(file_->Seal(keys_));
     meta_.set_length(staged_bytes_);
     meta_.set_total_kvs(pairs_);

@@ -50,7 +50,7 @@ void Importer::Ingest(RequestHeader header, std::vector<import_sstpb::SSTMeta> f
   };
   RunIngest({header, std::move(files), interruption, deps_.tables(),
              deps_.writer_options().max_entry_bytes},
-            {deps_.staging, deps_.engine, deps_.pool, deps_.timers},
+            {deps_.staging, deps_.engine, deps_.pool, deps_.timers, deps_.changes},
             [this, region = header.region, done = std::move(done)](IngestOutcome outcome) mutable {
               --running_ingests_;
               if (!outcome.obsolete_files.empty()) {

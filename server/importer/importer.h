@@ -30,6 +30,7 @@ struct ImporterDependencies {
   std::function<void(RegionId, std::vector<std::string>)> clear_on_peers;
   // Returns IngestJob::new_table.
   std::function<TableFactory()> tables = [] { return TableFactory(); };
+  const RangeChangeLog* changes = nullptr;
 };
 
 // Thread-safe.

@@ -133,9 +133,21 @@ class ImporterTest : public testing::Test {
   StagingArea staging_{&fs_, &clock_, "/staging", {.max_bytes = 1 << 20}};
   ImportWriterOptions options_{.max_key_bytes = 16, .max_entry_bytes = 1000};
   std::vector<std::string> cleared_on_peers_;
+  uint64_t pd_time_ = 0;
+  int pd_writes_left_ = INT_MAX;
+  std::string recorded_;
+  const RangeChangeLog changes_{{&clock_, [this](auto done) { std::move(done)(++pd_time_); },
+                                 [this](const RangeChangeLog::Item& item, auto done) {
+                                   if (pd_writes_left_-- <= 0)
+                                     return std::move(done)(Unavailable("PD is down"));
+                                   recorded_ = item.payload;
+                                   std::move(done)(absl::OkStatus());
+                                 },
+                                 [] { return "name"; }}};
   Importer importer_{
       {&staging_, &engine_, &clock_, &pool_, &timers_, [this] { return options_; },
-       [this](RegionId, std::vector<std::string> names) { cleared_on_peers_ = std::move(names); }}};
+       [this](RegionId, std::vector<std::string> names) { cleared_on_peers_ = std::move(names); },
+       [] { return TableFactory(); }, &changes_}};
   bool cancelled_ = false;
   int uuids_ = 0;
 };
@@ -166,6 +178,27 @@ TEST_F(ImporterTest, WritesCommittedVersions) {
   EXPECT_EQ(staging_.files(), 0u);
   EXPECT_THAT(cleared_on_peers_, testing::ElementsAre(StagedName(meta).value()));
   EXPECT_TRUE(Ingest({meta}).has_stale_command());
+}
+
+TEST_F(ImporterTest, PdLearnsOfTheRangeBeforeAndAfter) {
+  const SSTMeta meta = Stage(BatchOf({"c", "d"})).value();
+  pd_writes_left_ = 0;
+  EXPECT_TRUE(Ingest({meta}).has_server_is_busy());
+  EXPECT_EQ(engine_.writes, 0);
+  pd_writes_left_ = 3;
+  EXPECT_EQ(Ingest({meta}).message(), "");
+  EXPECT_EQ(recorded_, (objstore::RangeChange{"c", {'d', 0}, false, 2, 3}.Encode()));
+  EXPECT_TRUE(Ingest({Stage(BatchOf({"e"})).value()}).has_server_is_busy());
+}
+
+TEST_F(ImporterTest, TheRecordOfAFailureStaysOnlyIfKeysMayHaveChanged) {
+  const SSTMeta meta = Stage(BatchOf({"c"})).value();
+  engine_.error = RegionError::NotLeader(RegionId(7), nullptr);
+  EXPECT_TRUE(Ingest({meta}).has_not_leader());
+  EXPECT_EQ(recorded_, "");
+  engine_.loses_writes = true;
+  EXPECT_TRUE(Ingest({meta}).has_stale_command());
+  EXPECT_GT(objstore::RangeChange::Decode(recorded_).value().end_ts, pd_time_);
 }
 
 TEST_F(ImporterTest, RawPairsFollowTheApiVersion) {

@@ -3,10 +3,13 @@
 #include <algorithm>
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <utility>
 
+#include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "proto/errorpb.pb.h"
+#include "server/codec/key_shapes.h"
 #include "server/codec/keys.h"
 #include "server/importer/chunk.h"
 #include "server/importer/import_writer.h"
@@ -63,7 +66,37 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
     for (const std::string& name : names_) {
       if (RegionError error = OpenFile(name, read.view)) return Fail(std::move(error));
     }
-    WriteNextChunk();
+    std::optional<objstore::RangeChange> change = ChangeOfFiles();
+    if (ports_.changes == nullptr || change == announced_) return WriteNextChunk();
+    if (announced_)
+      return Fail(RegionError::ServerIsBusy("a file was replaced during its ingestion"));
+    announced_ = std::move(change);
+    Announce();
+  }
+
+  // nullopt without write records: values alone are invisible, and raw data has no increments.
+  std::optional<objstore::RangeChange> ChangeOfFiles() const {
+    std::optional<objstore::RangeChange> change;
+    for (const auto& file : files_) {
+      if (!file->keys().has_records) continue;
+      const std::string start = PlainBound(WithoutVersionSuffix(file->keys().first));
+      const std::string end = PlainBound(WithoutVersionSuffix(file->keys().last)) + '\0';
+      if (!change) change = objstore::RangeChange{start, end};
+      change->start = std::min(change->start, start);
+      change->end = std::max(change->end, end);
+    }
+    return change;
+  }
+
+  // Closes the files and starts over, because a call to PD may outlive the staging area.
+  void Announce() {
+    files_.clear();
+    ports_.changes->Begin(
+        *announced_, [self = shared_from_this()](RegionError error, RangeChangeLog::Entry entry) {
+          if (error) return std::move(self->done_)({std::move(error), {}});
+          self->recorded_ = std::move(entry);
+          self->ports_.pool->Post([self] { self->Start(); });
+        });
   }
 
   RegionError NameFiles() {
@@ -121,6 +154,8 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
       if (!command.ok()) return Finish(MustBeWrittenAgain(command.status()), true);
       if (command->empty()) continue;
       if (RegionError error = job_.interruption()) return Fail(std::move(error));
+      if (RegionError late = recorded_ ? ports_.changes->CheckInTime(*recorded_) : RegionError())
+        return Fail(std::move(late));
       next_key_ = command->first_key();
       return ports_.engine->AsyncWrite(
           job_.header, *std::move(command), [self = shared_from_this()](WriteResult result) {
@@ -136,9 +171,11 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
     if (!error) {
       files_[current_]->Consume();
       busy_retries_ = 0;
+      outcome_ = RangeChangeLog::Outcome::kChanged;
     } else if (error.proto().has_server_is_busy() && ++busy_retries_ <= kMaxBusyRetries) {
       return RetryLater();
     } else if (!FollowSplit(error)) {
+      if (error.proto().has_stale_command()) outcome_ = RangeChangeLog::Outcome::kUnknown;
       return Fail(std::move(error));
     }
     WriteNextChunk();
@@ -190,7 +227,13 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
     if (discard_files) outcome.obsolete_files = std::move(names_);
     for (const std::string& name : outcome.obsolete_files) ports_.staging->RemoveByPrefix(name);
     files_.clear();  // Before the answer, or an immediate retry would find them in use.
-    std::move(done_)(std::move(outcome));
+    if (!recorded_) return std::move(done_)(std::move(outcome));
+    ports_.changes->End(
+        *std::move(recorded_), outcome_,
+        [outcome = std::move(outcome), done = std::move(done_)](RegionError unreported) mutable {
+          if (!outcome.error) outcome.error = std::move(unreported);
+          std::move(done)(std::move(outcome));
+        });
   }
 
   IngestJob job_;
@@ -202,6 +245,10 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
   size_t current_ = 0;                                       // Index of the file being replayed.
   std::string next_key_;  // The first key of the chunk being written.
   int busy_retries_ = 0;  // Of that chunk.
+
+  std::optional<objstore::RangeChange> announced_;
+  std::optional<RangeChangeLog::Entry> recorded_;
+  RangeChangeLog::Outcome outcome_ = RangeChangeLog::Outcome::kUnchanged;
 };
 
 }  // namespace

@@ -14,6 +14,7 @@
 #include "lib/env/executor.h"
 #include "proto/import_sstpb.pb.h"
 #include "server/importer/chunk.h"
+#include "server/importer/range_change_log.h"
 #include "server/importer/staging_area.h"
 #include "server/port/replicated_engine.h"
 
@@ -35,6 +36,7 @@ struct IngestPorts {
   ReplicatedEngine* engine = nullptr;
   TaskRunner* pool = nullptr;  // Its tasks block on the disk.
   Executor* timers = nullptr;
+  const RangeChangeLog* changes = nullptr;  // Null: nothing is recorded.
 };
 
 // How an IngestJob ended.
@@ -48,7 +50,8 @@ struct IngestOutcome {
 // Nothing is written unless this store leads the region, all files were staged for the region's
 // current version, and all their keys are inside it.  A missing or damaged file is StaleCommand,
 // which makes clients write it again; a file in use is ServerIsBusy.  A chunk that the store is too
-// busy to take is retried for about 30 seconds.  `done` runs on the pool.
+// busy to take is retried for about 30 seconds.  Write records are reported to `changes`.  `done`
+// runs on any thread.
 void RunIngest(IngestJob job, IngestPorts ports, Callback<IngestOutcome> done);
 
 }  // namespace tikv::server

@@ -191,4 +191,6 @@ absl::StatusOr<std::vector<std::string>> StagingArea::Handle::Peek(size_t max_by
 
 void StagingArea::Handle::Consume() { entry_->consumed += std::exchange(peeked_bytes_, 0); }
 
+void StagingArea::Handle::Rewind() { entry_->consumed = peeked_bytes_ = 0; }
+
 }  // namespace tikv::server

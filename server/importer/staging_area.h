@@ -33,6 +33,7 @@ struct StagingLimits {
 struct StagedKeys {
   std::string first;
   std::string last;
+  bool has_records = false;  // Some are in the write column family.
 };
 
 // Thread-safe.  Calls may block on the disk, and so may destroying a Handle.
@@ -103,6 +104,8 @@ class StagingArea::Handle {
   absl::StatusOr<std::vector<std::string>> Peek(size_t max_bytes);
   // Moves past the chunks that Peek returned.  Later handles of the file continue from there.
   void Consume();
+  // Goes back to the first chunk.
+  void Rewind();
 
  private:
   StagingArea* const area_;

@@ -17,6 +17,7 @@
 #include "lib/log/file_output.h"
 #include "lib/metrics/process.h"
 #include "lib/rpc/library_log.h"
+#include "server/backup/raw_keys.h"
 #include "server/node/node_impl.h"
 #include "server/node/recovery_info.h"
 #include "server/raftstore/transport/snapshot_receiver.h"
@@ -249,6 +250,7 @@ absl::Status Node::Impl::OpenData() {
 
   engine::RocksOptions options = RocksOptionsOf(config_, memory_limit_);
   options.write_summarizer = NewVersionSummarizer;
+  if (config_.api() == ApiVersion::kV1) options.default_summarizer = NewRawKeySummarizer;
   options.tolerate_damage = true;
   options.keys = keys_.get();
   if (config_.api() != ApiVersion::kV1) AddTtlFilter(&options);

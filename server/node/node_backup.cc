@@ -1,4 +1,6 @@
 // The node's backups and downloads.
+#include <absl/strings/escaping.h>
+
 #include <algorithm>
 
 #include "lib/base/bytes.h"
@@ -15,6 +17,34 @@ namespace {
 // Earlier releases accepted any value for the keys of [backup].
 size_t BackupThreads(const NodeConfig& config) {
   return std::clamp<size_t>(config.backup.num_threads, 1, 256);
+}
+
+// As security.redact-info-log says.
+std::string ShownKey(const std::string& redaction, std::string_view key) {
+  constexpr size_t kMaxBytes = 256;
+  if (redaction == "true") return "?";
+  const std::string text =
+      fmt::format("\"{}\"{}", absl::CHexEscape(std::string(key.substr(0, kMaxBytes))),
+                  key.size() > kMaxBytes ? "..." : "");
+  return redaction == "marker" ? "‹" + text + "›" : text;
+}
+
+std::string RandomName() { return Hex(encryption::SecureRandom(12)); }
+
+std::string StoreItemRequest(const RangeChangeLog::Item& item, ClusterId) {
+  pdpb::StoreGlobalConfigRequest request;
+  request.set_config_path(std::string(objstore::kBackupConfigPath));
+  pdpb::GlobalConfigItem* change = request.add_changes();
+  change->set_name(item.name);
+  change->set_payload(item.payload);
+  if (item.payload.empty()) change->set_kind(pdpb::DELETE);
+  if (item.changed) {
+    // Each attempt has a new value: a late one must not bring back what a backup has already seen.
+    change = request.add_changes();
+    change->set_name(std::string(objstore::kUnversionedChangeItem));
+    change->set_payload(RandomName());
+  }
+  return request.SerializeAsString();
 }
 
 }  // namespace
@@ -35,6 +65,7 @@ void Node::Impl::RegisterBackup() {
       .transactions = &transactions_->storage,
       .storage = &*external_storage_,
       .clock = &clock_,
+      .show_key = std::bind_front(ShownKey, config_.security.redact_info_log),
       .max_file_bytes = [this] {
         return std::max<uint64_t>(live_config_.Get()->backup.sst_max_size.bytes, 64 << 10);
       }};
@@ -59,24 +90,18 @@ void Node::Impl::ResizeBackupPools(const NodeConfig& config) {
   download_pool_.Resize(config.importer.num_threads, kMaxQueued);
 }
 
-UnversionedChangeReporter Node::Impl::ChangeReporter() {
-  // Each attempt has a new value: a late one must not bring back what a backup has already seen.
-  const auto request = [](ClusterId) {
-    pdpb::StoreGlobalConfigRequest store;
-    store.set_config_path(std::string(objstore::kBackupConfigPath));
-    pdpb::GlobalConfigItem* item = store.add_changes();
-    item->set_name(std::string(objstore::kUnversionedChangeItem));
-    item->set_payload(Hex(encryption::SecureRandom(8)));
-    return store.SerializeAsString();
+RangeChangeLog::Dependencies Node::Impl::RangeChangePorts() {
+  const auto timestamp = [this](Callback<absl::StatusOr<uint64_t>> done) {
+    transactions_->storage.SyncMaxTs(std::move(done));
   };
-  return [this, request](Callback<RegionError> done) {
-    pd_channel_->Unary("/pdpb.PD/StoreGlobalConfig", request, std::chrono::seconds(10),
+  const auto store = [this](const RangeChangeLog::Item& item, Callback<absl::Status> done) {
+    pd_channel_->Unary("/pdpb.PD/StoreGlobalConfig", std::bind_front(StoreItemRequest, item),
+                       std::chrono::seconds(10),
                        [done = std::move(done)](const absl::StatusOr<std::string>& reply) mutable {
-                         if (reply.ok()) return std::move(done)({});
-                         std::move(done)(RegionError::ServerIsBusy(fmt::format(
-                             "cannot report the change to PD: {}", Message(reply.status()))));
+                         std::move(done)(reply.status());
                        });
   };
+  return {&clock_, timestamp, store, RandomName};
 }
 
 }  // namespace tikv::server

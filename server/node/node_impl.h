@@ -107,7 +107,8 @@ class Node::Impl {
   void RegisterImport();
   void RegisterBackup();
   void ResizeBackupPools(const NodeConfig& config);
-  UnversionedChangeReporter ChangeReporter();
+  RangeChangeLog::Dependencies RangeChangePorts();
+  const RangeChangeLog* ChangeReporter() const { return &range_changes_; }
   std::string ImportDir() const;
   void RegisterStatus();
   std::unique_ptr<http::Server> NewStatusServer(http::Router* router);
@@ -219,6 +220,7 @@ class Node::Impl {
   std::optional<RawCommands> raw_commands_;
   std::optional<Transactions> transactions_;
   std::optional<copr::Endpoint> coprocessor_;
+  const RangeChangeLog range_changes_{RangeChangePorts()};
   std::optional<StagingArea> staging_;
   std::optional<PeerCleaner> peer_cleaner_;
   std::optional<Importer> importer_;

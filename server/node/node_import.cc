@@ -30,7 +30,7 @@ void Node::Impl::RegisterImport() {
   };
   importer_.emplace(ImporterDependencies{
       &*staging_, regions_.get(), &clock_, &import_pool_, &completions_, writer_options,
-      std::bind_front(&PeerCleaner::Clear, &*peer_cleaner_), tables});
+      std::bind_front(&PeerCleaner::Clear, &*peer_cleaner_), tables, &range_changes_});
   importer_->StartExpiry();
   RegisterImportService(
       server_.get(),
@@ -42,8 +42,7 @@ void Node::Impl::RegisterImport() {
        .clock = &clock_,
        .pool = &import_pool_,
        .disk_full = [this] { return disk_usage_ != DiskUsage::kNormal; },
-       .max_batch_bytes = config_.raftstore.raft_entry_max_size.bytes + (size_t{8} << 20),
-       .report_change = ChangeReporter()});
+       .max_batch_bytes = config_.raftstore.raft_entry_max_size.bytes + (size_t{8} << 20)});
 }
 
 std::string Node::Impl::ImportDir() const {

@@ -135,9 +135,11 @@ void ServeDownload(const BackupState& state, const import_sstpb::DownloadRequest
     return responder.Fail(s);
   const std::optional<std::string> sha256 = Unhex(call.Find(objstore::kSha256Header).value_or(""));
   if (!sha256) return responder.Fail(InvalidArgument("{} must be in hex", objstore::kSha256Header));
+  const bool newest_only = call.Find(objstore::kNewestVersionsHeader).has_value();
   const auto reply = std::make_shared<decltype(responder)>(std::move(responder));
-  const bool posted = state->download_pool->TryPost([state, request, call, sha256, reply] {
-    const auto staged = state->downloader->Download(request, *sha256, state->CancelCheckOf(call));
+  const bool posted = state->download_pool->TryPost([=] {
+    const auto staged =
+        state->downloader->Download(request, *sha256, newest_only, state->CancelCheckOf(call));
     import_sstpb::DownloadResponse response = staged.value_or(import_sstpb::DownloadResponse());
     if (!staged.ok()) response.mutable_error()->set_message(ErrorText(staged.status()));
     state->downloaded.Add(response.length());

@@ -27,8 +27,10 @@ absl::Status DeleteLocks(std::string lower, std::string upper, engine::KvEngine*
   return engine->Write(&batch, {.sync = true});
 }
 
-absl::Status Destroy(const UnsafeDestroyRangeRequest& request, const RequestGate& gate,
-                     engine::KvEngine* engine) {
+absl::Status CheckDestroy(const UnsafeDestroyRangeRequest& request, const RequestGate& gate) {
+  constexpr size_t kMaxRequestBytes = 32 << 10;
+  if (request.ByteSizeLong() > kMaxRequestBytes)
+    return InvalidArgument("the start or end key is too long");
   RETURN_IF_ERROR(gate.CheckCluster(request.context()));
   const std::string& start = request.start_key();
   const std::string& end = request.end_key();
@@ -37,6 +39,10 @@ absl::Status Destroy(const UnsafeDestroyRangeRequest& request, const RequestGate
   if (const StorageError error = gate.CheckTxnRange("UnsafeDestroyRange", start, end)) {
     return InvalidArgument("{}", error.AbortText());
   }
+  return absl::OkStatus();
+}
+
+absl::Status Destroy(const std::string& start, const std::string& end, engine::KvEngine* engine) {
   RETURN_IF_ERROR(
       DeleteLocks(DataKey(EncodeMemcomparable(start)), DataKey(EncodeMemcomparable(end)), engine));
   // Values last: a record must not outlive its own.
@@ -47,32 +53,63 @@ absl::Status Destroy(const UnsafeDestroyRangeRequest& request, const RequestGate
   return engine->Sync();
 }
 
+// One request: tells PD, deletes in the background, tells PD again, and answers.
+struct DestroyRangeTask : std::enable_shared_from_this<DestroyRangeTask> {
+  using Outcome = RangeChangeLog::Outcome;
+
+  DestroyRangeTask(UnsafeDestroyRangeRequest asked,
+                   rpc::Responder<UnsafeDestroyRangeResponse> reply, const RangeChangeLog* log)
+      : request(std::move(asked)), responder(std::move(reply)), changes(log) {}
+
+  void Start(engine::KvEngine* engine, TaskRunner* background) {
+    changes->Begin({request.start_key(), request.end_key(), /*deletion=*/true},
+                   [self = shared_from_this(), engine, background](const RegionError& error,
+                                                                   RangeChangeLog::Entry entry) {
+                     if (error) return self->Answer(error.message());
+                     self->recorded = std::move(entry);
+                     if (!background->TryPost([self, engine] { self->Run(engine); }))
+                       self->End(Outcome::kUnchanged, "gc worker is busy");
+                   });
+  }
+
+  void Run(engine::KvEngine* engine) {
+    if (const RegionError late = changes->CheckInTime(recorded))
+      return End(Outcome::kUnchanged, late.message());
+    End(Outcome::kChanged, Message(Destroy(request.start_key(), request.end_key(), engine)));
+  }
+
+  void End(Outcome outcome, std::string_view error) {
+    changes->End(
+        recorded, outcome,
+        [self = shared_from_this(), error = std::string(error)](const RegionError& unreported) {
+          self->Answer(error.empty() && unreported ? unreported.message() : error);
+        });
+  }
+
+  void Answer(std::string_view error) {
+    UnsafeDestroyRangeResponse response;
+    response.set_error(std::string(error));
+    responder.Reply(response);
+  }
+
+  const UnsafeDestroyRangeRequest request;
+  rpc::Responder<UnsafeDestroyRangeResponse> responder;
+  const RangeChangeLog* const changes;
+  RangeChangeLog::Entry recorded;
+};
+
 }  // namespace
 
 void RegisterDestroyRange(rpc::Server* server, const RequestGate* gate, engine::KvEngine* engine,
-                          TaskRunner* background, const UnversionedChangeReporter& report_change) {
+                          TaskRunner* background, const RangeChangeLog* changes) {
   using Responder = rpc::Responder<UnsafeDestroyRangeResponse>;
   rpc::Unary<UnsafeDestroyRangeRequest, UnsafeDestroyRangeResponse>(
       *server, "/tikvpb.Tikv/UnsafeDestroyRange",
       [=](const UnsafeDestroyRangeRequest& request, const rpc::CallContext&, Responder responder) {
-        const auto answer = [responder = std::make_shared<Responder>(std::move(responder))](
-                                std::string_view error) {
-          UnsafeDestroyRangeResponse response;
-          response.set_error(std::string(error));
-          responder->Reply(response);
-        };
-        constexpr size_t kMaxRequestBytes = 32 << 10;
-        if (request.ByteSizeLong() > kMaxRequestBytes)
-          return answer("the start or end key is too long");
-        const auto destroy = [=] {
-          if (const absl::Status s = Destroy(request, *gate, engine); !s.ok())
-            return answer(Message(s));
-          report_change(
-              [answer](const RegionError& error) { answer(error ? error.message() : ""); });
-        };
-        if (!background->TryPost(destroy)) {
-          answer("gc worker is busy");
-        }
+        const auto task =
+            std::make_shared<DestroyRangeTask>(request, std::move(responder), changes);
+        const absl::Status status = CheckDestroy(request, *gate);
+        status.ok() ? task->Start(engine, background) : task->Answer(Message(status));
       });
 }
 

@@ -5,13 +5,13 @@
 #include "lib/engine/engine.h"
 #include "lib/env/executor.h"
 #include "lib/rpc/server.h"
+#include "server/importer/range_change_log.h"
 #include "server/service/request_gate.h"
-#include "server/service/unversioned_change.h"
 
 namespace tikv::server {
 
 // All must outlive the server; the work is done on `background`.
 void RegisterDestroyRange(rpc::Server* server, const RequestGate* gate, engine::KvEngine* engine,
-                          TaskRunner* background, const UnversionedChangeReporter& report_change);
+                          TaskRunner* background, const RangeChangeLog* changes);
 
 }  // namespace tikv::server

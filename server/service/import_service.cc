@@ -15,6 +15,7 @@
 #include "proto/import_sstpb_service.pb.h"
 #include "server/importer/duplicate_scanner.h"
 #include "server/importer/importer.h"
+#include "server/service/restore_fence.h"
 
 namespace tikv::server {
 namespace {
@@ -318,18 +319,17 @@ void AddImportCall(rpc::Server* server, std::string_view method, Handler handler
 void ServeIngest(const ImportDeps& deps, const kvrpcpb::Context& context,
                  std::vector<sst::SSTMeta> files, rpc::Responder<sst::IngestResponse> responder) {
   if (absl::Status s = deps->gate->CheckCluster(context); !s.ok()) return responder.Fail(s);
+  const absl::StatusOr<uint64_t> fence = RestoreFenceOf(responder.context());
+  if (!fence.ok()) return responder.Fail(fence.status());
+  RequestHeader header = deps->gate->Header(context);
+  header.flashback_ts = *fence;
   const auto cancelled = [call = responder.context()] { return call.cancelled(); };
   auto reply = [responder = std::move(responder)](RegionError error) mutable {
     sst::IngestResponse response;
     response.set_allocated_error(error.Release());
     responder.Reply(response);
   };
-  const bool is_probe = files.empty();
-  deps->importer->Ingest(deps->gate->Header(context), std::move(files), cancelled,
-                         [deps, is_probe, reply = std::move(reply)](RegionError error) mutable {
-                           error || is_probe ? reply(std::move(error))
-                                             : deps->report_change(std::move(reply));
-                         });
+  deps->importer->Ingest(header, std::move(files), cancelled, std::move(reply));
 }
 
 void ServeClearFiles(const ImportDeps& deps, const std::string& prefix,

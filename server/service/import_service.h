@@ -10,7 +10,6 @@
 #include "server/port/region_admin.h"
 #include "server/port/replicated_engine.h"
 #include "server/service/request_gate.h"
-#include "server/service/unversioned_change.h"
 
 namespace tikv::server {
 
@@ -27,7 +26,6 @@ struct ImportServiceDependencies {
   TaskRunner* pool = nullptr;  // Its tasks block on the disk.
   std::function<bool()> disk_full;
   size_t max_batch_bytes = 0;  // Of one message of a Write or RawWrite stream.
-  UnversionedChangeReporter report_change;
 };
 
 void RegisterImportService(rpc::Server* server, ImportServiceDependencies dependencies);

@@ -107,6 +107,7 @@ RequestHeader RequestGate::Header(const kvrpcpb::Context& context, RequestTrace*
   if (trace != nullptr) {
     header.begin = trace->begin;
     header.deadline = trace->deadline;
+    header.flashback_ts = trace->restore_fence;
   }
   header.region = RegionId(context.region_id());
   header.peer = PeerId(context.peer().id());

@@ -10,6 +10,7 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "server/codec/keys.h"
+#include "server/service/restore_fence.h"
 #include "server/service/undetermined.h"
 
 // A PairsResponse serializes itself.
@@ -40,6 +41,11 @@ RegionError CheckSplitKeys(const kvrpcpb::SplitRegionRequest& request) {
       fmt::format("split key too long: {} bytes, limit: {}", longest, kMaxKeyBytes));
 }
 
+absl::StatusOr<uint64_t> FenceFor(Method method, const rpc::CallContext& call) {
+  if (method != Method::kDeleteRange && method != Method::kRawDeleteRange) return 0;
+  return RestoreFenceOf(call);
+}
+
 std::string TikvPath(std::string_view name) { return fmt::format("/tikvpb.Tikv/{}", name); }
 
 }  // namespace
@@ -53,6 +59,8 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
         if (absl::Status s = CheckCall(method, request.context()); !s.ok()) {
           return responder.Fail(std::move(s));
         }
+        const absl::StatusOr<uint64_t> fence = FenceFor(method, context);
+        if (!fence.ok()) return responder.Fail(fence.status());
         const MonotonicTime now = deps_.clock->Now();
         const StreamLoad load{.in_flight = unary_calls_, .socket_wait = context.behind()};
         if (RegionError busy = deps_.admission->AdmitMessage(load, now)) {
@@ -69,6 +77,7 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
         call->trace.Describe(request);
         CallTrace* trace = &call->trace;
         RequestTrace* stages = &trace->stages;
+        stages->restore_fence = *fence;
         stages->unread = &context.unread();
         if (const auto left = context.time_left()) stages->deadline = now + *left;
         CountUnary(true);

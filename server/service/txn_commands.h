@@ -2,10 +2,11 @@
 #pragma once
 
 #include "server/service/request_gate.h"
-#include "server/service/unversioned_change.h"
 #include "server/storage/txn/txn_storage.h"
 
 namespace tikv::server {
+
+class RangeChangeLog;
 
 // Thread-safe; as RawCommands, but `trace` must not be null.
 class TxnCommands {
@@ -22,28 +23,40 @@ class TxnCommands {
       };
     }
     if constexpr (std::is_same_v<Request, kvrpcpb::DeleteRangeRequest>) {
-      if (report_change_ && !request.notify_only()) done = AfterReport(std::move(done));
+      if (changes_ != nullptr) return DeleteRange(request, trace, std::move(done));
     }
     Start(Request::descriptor()->name(), request.context(), trace,
-          NewCommand(request, std::move(done)));
+          NewCommand(request, std::move(done)), kResolvesLocks<Request>);
   }
 
-  // Before the first request.
-  void ReportRangeDeletions(UnversionedChangeReporter report) {
-    report_change_ = std::move(report);
-  }
+  // Before the first request.  `changes` must outlive the requests.
+  void ReportRangeDeletions(const RangeChangeLog* changes) { changes_ = changes; }
   LockWaits& waits() { return storage_->waits(); }
 
  private:
+  // These pass restore fences: GC and backups need them, as do transactions outside the fence whose
+  // primary key is inside.
+  template <class Request>
+  static constexpr bool kResolvesLocks =
+      std::is_same_v<Request, kvrpcpb::ScanLockRequest> ||
+      std::is_same_v<Request, kvrpcpb::CheckTxnStatusRequest> ||
+      std::is_same_v<Request, kvrpcpb::CheckSecondaryLocksRequest> ||
+      std::is_same_v<Request, kvrpcpb::CleanupRequest> ||
+      std::is_same_v<Request, kvrpcpb::ResolveLockRequest> ||
+      std::is_same_v<Request, kvrpcpb::PessimisticRollbackRequest>;
+
+  StorageError Check(std::string_view name, const kvrpcpb::Context& context,
+                     const Plan& plan) const;
   void Start(std::string_view name, const kvrpcpb::Context& context, RequestTrace* trace,
-             std::unique_ptr<Command> command);
-  Callback<kvrpcpb::DeleteRangeResponse> AfterReport(Callback<kvrpcpb::DeleteRangeResponse> done);
+             std::unique_ptr<Command> command, bool passes_restore_fence = false);
+  void DeleteRange(const kvrpcpb::DeleteRangeRequest& request, RequestTrace* trace,
+                   Callback<kvrpcpb::DeleteRangeResponse> done);
   void TellTime(const RequestTrace& trace, kvrpcpb::ExecDetailsV2* details) const;
 
   const RequestGate* const gate_;
   TxnStorage* const storage_;
   Clock* const clock_;
-  UnversionedChangeReporter report_change_;
+  const RangeChangeLog* changes_ = nullptr;
 };
 
 }  // namespace tikv::server

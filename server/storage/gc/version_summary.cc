@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/bytes.h"
+#include "server/codec/key_shapes.h"
 #include "server/codec/keys.h"
 #include "server/codec/records.h"
 #include "server/codec/timestamp.h"
@@ -55,6 +56,7 @@ class VersionSummarizer final : public engine::FileSummarizer {
  public:
   void Add(std::string_view data_key, std::string_view value) override {
     const std::string_view key = KeyOfVersion(data_key);
+    only_versions_ = only_versions_ && !key.empty() && IsEncodedKey(key, 0);
     if (key.empty() || value.empty()) return;
     if (key != key_) {
       key_ = key;
@@ -72,7 +74,7 @@ class VersionSummarizer final : public engine::FileSummarizer {
   }
 
   std::string Finish() override {
-    return VersionSummary{records_.Finish(), garbage_.Finish()}.Encode();
+    return VersionSummary{records_.Finish(), garbage_.Finish(), only_versions_}.Encode();
   }
 
  private:
@@ -80,6 +82,7 @@ class VersionSummarizer final : public engine::FileSummarizer {
   std::optional<uint64_t> replaced_at_;  // Of the oldest put or delete of key_ so far.
   SpreadBuilder records_;
   SpreadBuilder garbage_;
+  bool only_versions_ = true;
 };
 
 bool DecodeSpread(std::string_view* in, TimestampSpread* spread) {
@@ -104,6 +107,7 @@ uint64_t TimestampSpread::Estimate(uint64_t from, uint64_t to) const {
 std::optional<VersionSummary> VersionSummary::Decode(std::string_view bytes) {
   VersionSummary summary;
   if (DecodeSpread(&bytes, &summary.records) && DecodeSpread(&bytes, &summary.garbage)) {
+    summary.only_versions = bytes.starts_with('\1');
     return summary;
   }
   return std::nullopt;
@@ -115,6 +119,7 @@ std::string VersionSummary::Encode() const {
     PutVarint(&out, spread->count);
     for (const uint64_t ts : spread->quantiles) PutVarint(&out, ts);
   }
+  if (only_versions) out.push_back('\1');
   return out;
 }
 

@@ -1,6 +1,7 @@
 // VersionSummary: when the records in one file of the write column family can become garbage.
 //
 // Stored form: `records`, then `garbage`; each is its count and its quantiles, as varints.
+// A byte 1 follows if `only_versions` is set; release 0.1.0 neither writes nor reads it.
 #pragma once
 
 #include <cstdint>
@@ -40,6 +41,7 @@ struct VersionSummary {
   TimestampSpread records;
   // For each record that this file alone shows to become garbage, the commit_ts that makes it so.
   TimestampSpread garbage;
+  bool only_versions = false;  // The file is known to have no raw keys.
 };
 
 // For engine::RocksOptions::write_summarizer.
