@@ -228,7 +228,10 @@ var processGroups = []Group{{
 	Name: "backup", About: "backups, S3, migration, recovery and encryption; needs root, and micromamba for S3 servers", Minutes: 3, ColdMinutes: 1,
 	Paths:   words("client/backup/ server/backup/ server/importer/ pd/recovery/ lib/objstore/ lib/encryption/ docs/lost-"),
 	Targets: servers,
-	Suites:  []Suite{{Name: "backup", Packages: "backup", Skip: coreBackup, Args: bin + "-test.parallel=4", Load: Alone}},
+	Suites: []Suite{
+		{Name: "backup", Packages: "backup", Skip: coreBackup, Args: bin + "-test.parallel=4", Load: Alone},
+		{Name: "model", Packages: "backup/model", Args: bin + "-test.parallel=4", Load: Core},
+	},
 }, {
 	Name: "bad-input", About: "malformed requests, floods and wrong start-ups", Minutes: 5, ColdMinutes: 2,
 	Paths:   words("lib/rpc/ lib/http/ server/service/ pd/service/"),

@@ -18,6 +18,10 @@ func longGroups() []Group {
 			{Name: "bad_rows", Packages: "badinput", Exec: "env VARIANTS=100 SEED=20", Args: bin, Load: Alone},
 		},
 	}, {
+		Name: "long-backup", About: "100 random sequences of backups, restores and recoveries, against a model", Minutes: 8, ColdMinutes: 1,
+		Targets: servers,
+		Suites:  []Suite{{Name: "model", Packages: "backup/model", Args: bin + "-sequences=100 -test.parallel=10 $ARGS", Load: Alone}},
+	}, {
 		Name: "long-sim", About: "more simulator seeds, and RocksDB against its double", Minutes: 20, ColdMinutes: 8,
 		Debian: words("python3"), Targets: words("sim lib_engine_conformance_test"),
 		Unit: "^fuzz_",
