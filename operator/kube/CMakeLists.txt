@@ -1,7 +1,7 @@
 tikv_library(NAME operator_kube COLD
   SOURCES client.cc config.cc controller.cc events.cc exec_plugin.cc lease.cc object.cc
           reflector.cc status.cc token.cc transport.cc work_queue.cc
-  DEPS operator_api lib_base lib_env lib_http lib_http_rest lib_log lib_metrics absl::strings
+  DEPS operator_api lib_base lib_env_posix lib_http lib_http_rest lib_log lib_metrics absl::strings
        absl::time yaml-cpp)
 tikv_library(NAME operator_kube_fake COLD
   SOURCES fake/api_server.cc fake/apply.cc fake/object_store.cc

@@ -1,0 +1,17 @@
+// Folders in which several users write.
+#pragma once
+
+#include <string>
+
+namespace tikv {
+
+// Opens a file or folder that this process has just created to all who may write in its parent,
+// whatever the umask: they may read a file, and write in a folder.  It takes the parent's group if
+// that may write, and the parent's owner if we are root.  Best effort, since many network file
+// systems have fixed owners and modes.
+void ShareLikeParent(const std::string& path);
+
+// Whether it has the sticky bit, as /tmp does.
+bool IsStickyFolder(const std::string& path);
+
+}  // namespace tikv
