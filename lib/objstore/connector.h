@@ -1,28 +1,42 @@
 // Connector: opens the ObjectStore at a location.
 #pragma once
 
-#include "lib/objstore/folder_store.h"
-#include "lib/objstore/s3_store.h"
+#include "lib/env/posix/file_system.h"
+#include "lib/objstore/aws_config.h"
+#include "lib/objstore/credential_cache.h"
+#include "lib/objstore/location.h"
+#include "lib/objstore/object_store.h"
 
 namespace tikv::objstore {
 
-// Must outlive the stores that it opens.  Thread-safe.
+// One for a process.  It must outlive the stores that it opens, which share its connections and
+// credentials.  All locations must be normalized.  Thread-safe.
 class Connector {
  public:
-  // `fs` and `clock` must outlive it.
-  Connector(FileSystem* fs, Clock* clock, Environment environment)
-      : fs_(fs), aws_(fs, clock, std::move(environment)) {}
+  // Reads AWS's configuration files; an error in them fails only what uses S3.  `fs` and `clock`
+  // must outlive it.
+  Connector(PosixFileSystem* fs, Clock* clock, Environment environment);
 
-  // Does no I/O.  REQUIRES: the location is normalized.
-  std::unique_ptr<ObjectStore> Open(const Location& location, CancelCheck cancelled) {
-    if (location.has_local()) return NewFolderStore(fs_, location.local().path());
-    return NewS3Store(&aws_, location.s3(), std::move(cancelled));
-  }
-  const AwsClient& aws() const { return aws_; }
+  // Does no I/O.  S3 requests are repeated for `retry_for` after a failure that may pass, and end
+  // with Cancelled soon after `cancelled` returns true.
+  std::unique_ptr<ObjectStore> Open(const Location& location, CancelCheck cancelled,
+                                    Duration retry_for = std::chrono::seconds(4));
+  // What Open takes it for: with this process's region and endpoint, unless it has its own.
+  Location Resolve(Location location) const;
+  // Resolves a location that will be sent to stores, and adds this process's credentials if they
+  // are fixed keys, since a store could not renew others.  Without `send_credentials`, it removes
+  // the location's own.
+  absl::Status PrepareForStores(Location* location, bool send_credentials) const;
 
  private:
-  FileSystem* const fs_;
-  AwsClient aws_;
+  absl::StatusOr<Credentials> Fetch(const CancelCheck& cancelled) const;
+
+  PosixFileSystem* const fs_;
+  Clock* const clock_;
+  const Environment environment_;
+  const absl::StatusOr<AwsConfig> config_;
+  const std::unique_ptr<Transport> transport_;
+  CredentialCache credentials_;
 };
 
 }  // namespace tikv::objstore

@@ -17,9 +17,9 @@ class FolderWriter final : public ObjectWriter {
     if (file_ != nullptr) fs_->Remove(temporary_).IgnoreError();
   }
 
-  absl::Status Open() {
-    RETURN_IF_ERROR(fs_->CreateDirs(DirName(path_)));
+  absl::Status Open(const OnCreated& on_created) {
     ASSIGN_OR_RETURN(file_, fs_->Open(temporary_, OpenOptions::CreateNew()));
+    on_created(temporary_);
     return absl::OkStatus();
   }
 
@@ -50,13 +50,22 @@ class FolderWriter final : public ObjectWriter {
 
 class FolderStore final : public ObjectStore {
  public:
-  FolderStore(FileSystem* fs, std::string root) : fs_(fs), root_(std::move(root)) {}
+  FolderStore(FileSystem* fs, std::string root, OnCreated on_created)
+      : fs_(fs), root_(std::move(root)), on_created_(std::move(on_created)) {}
 
   absl::StatusOr<std::unique_ptr<ObjectWriter>> Create(const std::string& name) override {
     RETURN_IF_ERROR(CheckName(name));
-    auto writer = std::make_unique<FolderWriter>(fs_, JoinPath(root_, name));
-    RETURN_IF_ERROR(writer->Open());
+    const std::string path = JoinPath(root_, name);
+    RETURN_IF_ERROR(CreatePath(DirName(path)));
+    auto writer = std::make_unique<FolderWriter>(fs_, path);
+    RETURN_IF_ERROR(writer->Open(on_created_));
     return writer;
+  }
+
+  absl::Status Put(const std::string& name, std::string_view bytes) override {
+    ASSIGN_OR_RETURN(const std::unique_ptr<ObjectWriter> writer, Create(name));
+    RETURN_IF_ERROR(writer->Append(bytes));
+    return writer->Commit();
   }
 
   absl::Status Read(const std::string& name, Sink sink) override {
@@ -84,21 +93,48 @@ class FolderStore final : public ObjectStore {
     return entries;
   }
 
+  absl::Status CreateFolder(const std::string& folder) override {
+    RETURN_IF_ERROR(CheckName(folder));
+    return CreatePath(JoinPath(root_, folder));
+  }
+
   absl::Status Remove(const std::string& name) override {
     RETURN_IF_ERROR(CheckName(name));
     const absl::Status removed = fs_->Remove(JoinPath(root_, name));
     return absl::IsNotFound(removed) ? absl::OkStatus() : removed;
   }
 
+  absl::Status RemoveFolder(const std::string& folder) override {
+    RETURN_IF_ERROR(CheckName(folder));
+    Remove(folder).IgnoreError();  // A symbolic link goes here, so its target is not emptied.
+    ASSIGN_OR_RETURN(const std::vector<Entry> entries, List(folder));
+    for (const Entry& entry : entries) {
+      const std::string name = folder + "/" + entry.name;
+      RETURN_IF_ERROR(entry.is_folder ? RemoveFolder(name) : Remove(name));
+    }
+    return Remove(folder);
+  }
+
  private:
+  absl::Status CreatePath(const std::string& path) {
+    const bool is_new = !fs_->Exists(path);
+    const std::string parent = DirName(path);
+    if (is_new && parent.size() > 1 && !fs_->Exists(parent)) RETURN_IF_ERROR(CreatePath(parent));
+    RETURN_IF_ERROR(fs_->CreateDirs(path));  // Also makes an existing one durable.
+    if (is_new) on_created_(path);
+    return absl::OkStatus();
+  }
+
   FileSystem* const fs_;
   const std::string root_;
+  const OnCreated on_created_;
 };
 
 }  // namespace
 
-std::unique_ptr<ObjectStore> NewFolderStore(FileSystem* fs, std::string root) {
-  return std::make_unique<FolderStore>(fs, std::move(root));
+std::unique_ptr<ObjectStore> NewFolderStore(FileSystem* fs, std::string root,
+                                            OnCreated on_created) {
+  return std::make_unique<FolderStore>(fs, std::move(root), std::move(on_created));
 }
 
 }  // namespace tikv::objstore

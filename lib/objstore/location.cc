@@ -41,18 +41,12 @@ absl::Status CheckPath(const std::string& path) {
 absl::Status NormalizeS3(backup::S3* s3) {
   if (s3->bucket().size() < 3 || !ConsistsOf(s3->bucket(), ".-_"))
     return InvalidArgument("the S3 bucket's name is missing or invalid");
-  if (!ConsistsOf(s3->region(), "-_")) return InvalidArgument("the S3 region is invalid");
-  s3->set_endpoint(TrimSlashes(s3->endpoint()));
-  const std::string_view endpoint = s3->endpoint();
-  const bool has_scheme = endpoint.starts_with("http://") || endpoint.starts_with("https://");
-  if (!endpoint.empty() &&
-      (!has_scheme || !ConsistsOf(endpoint.substr(endpoint.find("//") + 2), ".-_:[]"))) {
-    return InvalidArgument("the S3 endpoint must be http://HOST[:PORT] or https://HOST[:PORT]");
-  }
+  RETURN_IF_ERROR(CheckRegion(s3->region()));
+  ASSIGN_OR_RETURN(*s3->mutable_endpoint(), NormalizeEndpoint(s3->endpoint()));
   if (!s3->role_arn().empty() || !s3->external_id().empty() || !s3->profile().empty()) {
     return Unimplemented(
-        "the S3 settings role-arn, external-id and profile are not supported; use access keys or "
-        "web identity");
+        "a request cannot choose role-arn, external-id or profile; set AWS_PROFILE for the stores "
+        "instead");
   }
   if (s3->access_key().empty() != s3->secret_access_key().empty())
     return InvalidArgument("access-key and secret-access-key must be given together");
@@ -133,6 +127,24 @@ absl::StatusOr<Location> Normalize(Location location) {
   RETURN_IF_ERROR(CheckPath(path));
   location.mutable_local()->set_path("/" + path);
   return location;
+}
+
+absl::StatusOr<std::string> NormalizeEndpoint(std::string_view url) {
+  std::string endpoint = TrimSlashes(url);
+  if (endpoint.empty()) return endpoint;
+  if (endpoint.starts_with("http://") || endpoint.starts_with("https://")) {
+    const std::string rest = endpoint.substr(endpoint.find("//") + 2);
+    const std::string host = rest.substr(0, rest.find('/'));
+    if (CheckName(rest).ok() && ConsistsOf(host, ".-_:[]") &&
+        ConsistsOf(rest.substr(host.size()), "/.-_~"))
+      return endpoint;
+  }
+  return InvalidArgument(
+      "the endpoint must be http://HOST[:PORT][/PATH] or https://HOST[:PORT][/PATH]");
+}
+
+absl::Status CheckRegion(std::string_view region) {
+  return ConsistsOf(region, "-_") ? absl::OkStatus() : InvalidArgument("the S3 region is invalid");
 }
 
 std::string Describe(const Location& location) {

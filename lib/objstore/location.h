@@ -19,6 +19,9 @@ absl::StatusOr<Location> ParseLocation(std::string_view url);
 // Checks a location from outside, and removes needless slashes.  Unimplemented for a kind of
 // storage or a setting that is not supported.
 absl::StatusOr<Location> Normalize(Location location);
+// The same for its parts, which may be empty.
+absl::StatusOr<std::string> NormalizeEndpoint(std::string_view url);
+absl::Status CheckRegion(std::string_view region);
 
 // The rest REQUIRES normalized locations.
 // A URL with the endpoint, but no other setting.

@@ -6,12 +6,6 @@
 
 namespace tikv::objstore {
 
-absl::Status ObjectStore::Put(const std::string& name, std::string_view bytes) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<ObjectWriter> writer, Create(name));
-  RETURN_IF_ERROR(writer->Append(bytes));
-  return writer->Commit();
-}
-
 absl::StatusOr<std::string> ObjectStore::Get(const std::string& name, size_t max_bytes) {
   std::string bytes;
   RETURN_IF_ERROR(Read(name, [&](std::string_view piece) {
@@ -19,16 +13,6 @@ absl::StatusOr<std::string> ObjectStore::Get(const std::string& name, size_t max
     return DataLoss("{} is larger than {} bytes", name, max_bytes);
   }));
   return bytes;
-}
-
-absl::Status ObjectStore::RemoveFolder(const std::string& folder) {
-  Remove(folder).IgnoreError();  // A symbolic link goes here, so its target is not emptied.
-  ASSIGN_OR_RETURN(const std::vector<Entry> entries, List(folder));
-  for (const Entry& entry : entries) {
-    const std::string name = folder + "/" + entry.name;
-    RETURN_IF_ERROR(entry.is_folder ? RemoveFolder(name) : Remove(name));
-  }
-  return Remove(folder);
 }
 
 absl::Status CheckName(std::string_view name) {

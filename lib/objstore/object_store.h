@@ -29,8 +29,9 @@ struct Entry {
 };
 
 // Names are relative paths (see CheckName).  Calls block, and take a bounded amount of memory.
-// Errors: NotFound, PermissionDenied, ResourceExhausted for lack of space, and Unavailable for
-// what may pass.  They never contain credentials.  Thread-safe.
+// Errors: NotFound, PermissionDenied, ResourceExhausted for lack of space, FailedPrecondition for
+// an archived object, InvalidArgument for wrong settings, and Unavailable for what may pass.  They
+// never contain credentials.  Thread-safe.
 class ObjectStore {
  public:
   using Sink = absl::FunctionRef<absl::Status(std::string_view)>;
@@ -41,12 +42,17 @@ class ObjectStore {
   virtual absl::Status Read(const std::string& name, Sink sink) = 0;
   // What is directly in `folder` ("": at the top); nothing if it is missing.
   virtual absl::StatusOr<std::vector<Entry>> List(const std::string& folder) = 0;
-  // An object or an empty folder; OK if it is missing.
+  // An object; OK if it is missing.
   virtual absl::Status Remove(const std::string& name) = 0;
+  // With its parents, so that all who may write at the top may write in it.  Create does the same,
+  // but a second user could find the folder before it is open to them.  Does nothing on S3.
+  virtual absl::Status CreateFolder(const std::string& folder) = 0;
+  // With all that is in it; OK if it is missing.
+  virtual absl::Status RemoveFolder(const std::string& folder) = 0;
 
-  absl::Status Put(const std::string& name, std::string_view bytes);
+  // For metadata, which must stay readable: the location's storage class does not apply.
+  virtual absl::Status Put(const std::string& name, std::string_view bytes) = 0;
   absl::StatusOr<std::string> Get(const std::string& name, size_t max_bytes);
-  absl::Status RemoveFolder(const std::string& folder);
 };
 
 // InvalidArgument unless it is a relative path without "." or "..", empty parts or control

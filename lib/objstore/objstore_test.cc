@@ -1,7 +1,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lib/objstore/aws.h"
 #include "lib/objstore/folder_store.h"
 #include "lib/objstore/location.h"
 #include "lib/sim/file_system.h"
@@ -19,12 +18,14 @@ TEST(LocationTest, AllowsOnlyWhatIsBelowItOnTheSameServer) {
   EXPECT_FALSE(Allows("/mnt/a", "/mnt/ab"));
   EXPECT_FALSE(Allows("s3://bucket/a", "s3://bucket"));
   EXPECT_FALSE(Allows("s3://bucket", "s3://bucket?endpoint=http://other.invalid"));
+  EXPECT_FALSE(Allows("s3://bucket?endpoint=http://a", "s3://bucket?endpoint=http://a/other"));
 }
 
 TEST(LocationTest, RefusesWhatCouldLeadElsewhere) {
   for (const char* url :
        {"", "/", "relative", "/a/../b", "gcs://bucket", "s3://bucket/a/%2e%2e/b", "s3://a@b#c",
-        "s3://bucket?region=a.b/", "s3://bucket?endpoint=http://a/b"}) {
+        "s3://bucket?region=a.b/", "s3://bucket?endpoint=http://a/b/..",
+        "s3://bucket?endpoint=http://a@b", "s3://bucket?endpoint=http:///b"}) {
     EXPECT_FALSE(ParseLocation(url).ok()) << url;
   }
 }
@@ -40,17 +41,6 @@ TEST(LocationTest, NeverShowsCredentials) {
     EXPECT_FALSE(refusal.ok()) << url;
     EXPECT_THAT(refusal.ToString(), testing::Not(testing::HasSubstr("hidden")));
   }
-}
-
-TEST(SignTest, TextStaysInItsPlace) {
-  const Credentials credentials{"key", "secret"};
-  EXPECT_EQ(Sign({"GET", "/a b?c", {{"prefix", "d&e"}}}, "http://s3.invalid", "eu", credentials, {})
-                .value()
-                .url,
-            "http://s3.invalid/a%20b%3Fc?prefix=d%26e");
-  EXPECT_FALSE(Sign({"PUT", "/a", {}, {{"x-amz-acl", "a\r\nb: c"}}}, "http://s3.invalid", "eu",
-                    credentials, {})
-                   .ok());
 }
 
 TEST(FolderStoreTest, AnObjectIsDurableAtCommitAndAbsentBefore) {

@@ -12,13 +12,21 @@ ExternalStorage::ExternalStorage(objstore::Connector* connector,
   for (const std::string& url : allowed_urls) {
     const auto location = objstore::ParseLocation(url);
     CHECK_OK(location);
-    allowed_.push_back(*location);
+    allowed_.push_back(connector->Resolve(*location));
   }
 }
 
 absl::StatusOr<std::unique_ptr<objstore::ObjectStore>> ExternalStorage::Open(
     const objstore::Location& requested, CancelCheck cancelled) const {
-  ASSIGN_OR_RETURN(const objstore::Location location, objstore::Normalize(requested));
+  ASSIGN_OR_RETURN(const objstore::Location named, objstore::Normalize(requested));
+  const objstore::Location location = connector_->Resolve(named);
+  // A client's credentials go only where the client meant them to.
+  if (!named.s3().access_key().empty() && named.s3().endpoint() != location.s3().endpoint()) {
+    return PermissionDenied(
+        "this store's default S3 endpoint is {}, so a request with credentials must name its "
+        "endpoint",
+        location.s3().endpoint());
+  }
   for (const objstore::Location& allowed : allowed_) {
     if (objstore::Contains(allowed, location))
       return connector_->Open(location, std::move(cancelled));
