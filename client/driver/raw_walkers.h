@@ -23,6 +23,9 @@ struct ScanWalker {
   kvrpcpb::RawScanRequest Build(const RangePart& part) const {
     kvrpcpb::RawScanRequest request;
     request.set_start_key(reverse ? part.end : part.start);
+    // Upstream stores take an empty start for the smallest key, even in a reverse scan.
+    constexpr size_t kAboveMaxKeyBytes = (8 << 10) + 1;
+    if (reverse && part.end.empty()) request.set_start_key(std::string(kAboveMaxKeyBytes, '\xff'));
     request.set_end_key(reverse ? part.start : part.end);
     request.set_limit(limit - static_cast<uint32_t>(output.size()));
     request.set_key_only(key_only);
