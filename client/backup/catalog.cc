@@ -41,18 +41,21 @@ absl::StatusOr<Chain> Catalog::ChainOf(const Manifest& last) const {
   Chain chain = {&last};
   while (chain.back()->incremental()) {
     const Manifest* parent = ParentOf(*chain.back());
-    if (parent == nullptr)
-      return DataLoss("backup {} needs backup {}, which is missing or damaged", last.name,
-                      chain.back()->parent);
+    if (parent == nullptr) {
+      const auto why = damaged.find(chain.back()->parent);
+      return DataLoss("backup {} needs backup {}: {}", last.name, chain.back()->parent,
+                      why == damaged.end() ? "it is missing" : Message(why->second));
+    }
     chain.push_back(parent);
   }
   std::ranges::reverse(chain);
   return chain;
 }
 
-std::map<std::string, const Manifest*> Catalog::Bases() const {
+std::map<std::string, const Manifest*> Catalog::Bases(bool with_marked) const {
   std::map<std::string, const Manifest*> bases;
   for (const Manifest* backup : ByTime()) {
+    if (!with_marked && IsMarked(*backup)) continue;
     if (!backup->incremental()) {
       bases[backup->name] = backup;
     } else if (ParentOf(*backup) != nullptr && bases.contains(backup->parent)) {
@@ -62,14 +65,83 @@ std::map<std::string, const Manifest*> Catalog::Bases() const {
   return bases;
 }
 
+bool Catalog::IsMarked(const Manifest& backup) const {
+  return std::ranges::count(marked, backup.Id()) > 0;
+}
+
+std::vector<const Manifest*> Catalog::Descendants(const std::string& name) const {
+  std::set<std::string> names = {name};
+  std::vector<const Manifest*> found;
+  for (const Manifest* backup : ByTime()) {
+    const bool linked = ParentOf(*backup) != nullptr || damaged.contains(backup->parent);
+    if (!linked || !names.contains(backup->parent)) continue;
+    names.insert(backup->name);
+    found.push_back(backup);
+  }
+  std::ranges::reverse(found);
+  return found;
+}
+
+// The time of a damaged backup is unknown, so it may be the latest unless another is announced.
+absl::Status Catalog::CheckNotDamaged(const std::string& name) const {
+  const BackupId latest = complete.empty() ? BackupId() : ByTime().back()->Id();
+  const bool knows_latest = std::ranges::count(announced, latest) > 0;
+  for (const auto& bad : damaged) {
+    const bool later = std::ranges::any_of(
+        announced, [&](const BackupId& id) { return id.name == bad.first && id.ts > latest.ts; });
+    if (name.empty() ? knows_latest && !later : name != bad.first) continue;
+    return DataLoss(
+        "backup {} cannot be used: {}; choose another one by its name or time, or delete it",
+        bad.first, Message(bad.second));
+  }
+  return absl::OkStatus();
+}
+
+const Manifest* Catalog::LatestWith(const std::string& part, uint64_t ts) const {
+  const Manifest* latest = nullptr;
+  for (const Manifest* backup : ByTime()) {
+    if (backup->ts <= ts && backup->parts.contains(part)) latest = backup;
+  }
+  return latest;
+}
+
+absl::StatusOr<RestoreSource> Catalog::ChooseSource(const std::string& name,
+                                                    std::optional<uint64_t> ts,
+                                                    const std::string& only) const {
+  RestoreSource source;
+  ASSIGN_OR_RETURN(source.point, Choose(name, ts));
+  const Manifest& last = *source.point.chain.back();
+  const bool combines = name.empty() && (!last.only.empty() || !only.empty());
+  const Manifest* raw = LatestWith(kRawPart, source.point.ts);
+  // An increment that closes a chain leaves the raw data to the full backup of its timestamp.
+  if (raw != nullptr && (combines || (raw->ts == source.point.ts &&
+                                      raw->key_check == last.key_check && !IsMarked(*raw)))) {
+    source.raw = raw;
+  } else {
+    for (const Manifest* backup : source.point.chain) {
+      if (backup->parts.contains(kRawPart) && backup->ts <= source.point.ts) source.raw = backup;
+    }
+  }
+  const Manifest* txn = LatestWith(kTxnPart, source.point.ts);
+  if (combines && !ts && only != kRawPart && txn != nullptr) {
+    ASSIGN_OR_RETURN(source.point, Choose(txn->name, std::nullopt));
+  }
+  source.has_txn = only != kRawPart && source.point.chain.front()->parts.contains(kTxnPart);
+  if (only == kTxnPart) source.raw = nullptr;
+  if (source.has_txn || source.raw != nullptr) return source;
+  return NotFound("backup {} has no {} data", last.name, only);
+}
+
+std::vector<const Manifest*> RestoreSource::Backups() const {
+  std::vector<const Manifest*> backups = point.chain;
+  if (raw != nullptr && std::ranges::count(backups, raw) == 0) backups.push_back(raw);
+  return backups;
+}
+
 absl::StatusOr<RestorePoint> Catalog::Choose(const std::string& name,
                                              std::optional<uint64_t> ts) const {
   if (ts) return ChooseByTime(*ts);
-  // A damaged backup may be the latest.
-  if (const auto bad = name.empty() ? damaged.begin() : damaged.find(name); bad != damaged.end()) {
-    return DataLoss("backup {} cannot be used: {}; choose another one by its name or time",
-                    bad->first, Message(bad->second));
-  }
+  RETURN_IF_ERROR(CheckNotDamaged(name));
   const Manifest* last = name.empty() && !complete.empty() ? ByTime().back() : Find(name);
   if (last == nullptr)
     return NotFound("there is no complete backup{}{}", name.empty() ? "" : " named ", name);
@@ -78,14 +150,14 @@ absl::StatusOr<RestorePoint> Catalog::Choose(const std::string& name,
 }
 
 absl::StatusOr<RestorePoint> Catalog::ChooseByTime(uint64_t ts) const {
-  const auto bases = Bases();
+  const auto bases = Bases(/*with_marked=*/false);
   const Manifest* last = nullptr;
   for (const Manifest* backup : ByTime()) {
     if (!bases.contains(backup->name) || ts < FirstRestorable(*backup)) continue;
     // The time that is shown for the end of a window must be accepted.
     const bool ends_then = ts == (backup->ts | ((uint64_t{1} << kLogicalBits) - 1));
     if (ts <= backup->ts || ends_then) last = backup;
-    if (ts <= backup->ts) break;
+    if (ts <= backup->ts && backup->Kind() == kTxnPart) break;
   }
   if (last != nullptr) return RestorePoint{*ChainOf(*last), std::min(ts, last->ts)};
   std::string windows;
@@ -96,7 +168,7 @@ absl::StatusOr<RestorePoint> Catalog::ChooseByTime(uint64_t ts) const {
 }
 
 std::vector<Window> Catalog::Windows() const {
-  const auto bases = Bases();
+  const auto bases = Bases(/*with_marked=*/false);
   std::vector<Window> windows;
   for (const Manifest* backup : ByTime()) {
     if (!bases.contains(backup->name)) continue;
@@ -111,9 +183,14 @@ std::vector<Window> Catalog::Windows() const {
 std::vector<const Manifest*> Catalog::Expired(
     const Retention& retention, WallTime now,
     absl::FunctionRef<bool(const Manifest&)> is_intact) const {
-  const auto bases = Bases();
+  const auto bases = Bases(/*with_marked=*/true);
   std::vector<const Manifest*> newest_first = ByTime();
   std::ranges::reverse(newest_first);
+  // The old chain may have gone on while a new full backup ran.  Then both stay.
+  const Manifest* latest = newest_first.empty() ? nullptr : newest_first.front();
+  std::ranges::stable_sort(newest_first, std::greater(), [&](const Manifest* backup) {
+    return bases.contains(backup->name) ? bases.at(backup->name)->ts : backup->ts;
+  });
   const int64_t keep_from_ms = (now - retention.keep_for).millis();
   std::set<std::string> kept;  // Full backups.
   uint64_t oldest_kept = UINT64_MAX;
@@ -121,7 +198,7 @@ std::vector<const Manifest*> Catalog::Expired(
   size_t intact = 0;
   std::map<std::string, size_t> intact_parts;  // A backup of one kind does not replace the other.
   const auto is_scarce = [&](const auto& part) {
-    return part.second.size > 0 && intact_parts[part.first] < wanted;
+    return part.first != kChangedPart && part.second.size > 0 && intact_parts[part.first] < wanted;
   };
   for (const Manifest* backup : newest_first) {
     const auto base = bases.find(backup->name);
@@ -129,11 +206,12 @@ std::vector<const Manifest*> Catalog::Expired(
     const bool needed = intact < wanted || std::ranges::any_of(backup->parts, is_scarce);
     const bool recent = retention.keep_for > Duration::zero() &&
                         std::cmp_greater_equal(PhysicalMs(backup->ts), keep_from_ms);
-    if (!(needed || recent) || !kept.insert(base->second->name).second) continue;
+    if (!(needed || recent || backup == latest) || !kept.insert(base->second->name).second)
+      continue;
     oldest_kept = std::min(oldest_kept, base->second->ts);
-    const Chain chain = needed ? *ChainOf(*backup) : Chain();
-    if (!needed ||
-        !std::ranges::all_of(chain, [&](const Manifest* link) { return is_intact(*link); }))
+    if (!needed || (!base->second->requested && retention.keep_last > 0)) continue;
+    const Chain chain = *ChainOf(*backup);
+    if (!std::ranges::all_of(chain, [&](const Manifest* link) { return is_intact(*link); }))
       continue;
     ++intact;
     for (const auto& [name, part] : base->second->parts) ++intact_parts[name];

@@ -20,6 +20,17 @@ struct RestorePoint {
   uint64_t ts = 0;  // Later commits of the last increment are left out.
 };
 
+// Both kinds of data.  Raw data has no history, and comes from one backup.
+struct RestoreSource {
+  std::vector<const Manifest*> Backups() const;
+  // Of the newest data in it.
+  uint64_t Time() const { return std::max(point.ts, raw == nullptr ? 0 : raw->ts); }
+
+  RestorePoint point;
+  bool has_txn = false;
+  const Manifest* raw = nullptr;
+};
+
 // All moments from `from_ts` to `to_ts` can be restored.
 struct Window {
   uint64_t from_ts = 0;
@@ -43,9 +54,16 @@ struct Catalog {
   absl::StatusOr<Chain> ChainOf(const Manifest& last) const;
   // By name, by time, or else the latest.  Never an older state than was asked for.
   absl::StatusOr<RestorePoint> Choose(const std::string& name, std::optional<uint64_t> ts) const;
+  // Without a name, backups that were each made of one part are combined.  `only`: a part, or "".
+  absl::StatusOr<RestoreSource> ChooseSource(const std::string& name, std::optional<uint64_t> ts,
+                                             const std::string& only) const;
+  // Without the backups that are marked, or that build on one.
   std::vector<Window> Windows() const;
-  // What may be removed, each before its parent.  A chain counts towards `keep_last`, which
-  // is at least 1, only if each of its backups `is_intact`.
+  bool IsMarked(const Manifest& backup) const;
+  // The complete increments that need the backup `name`, each before its parent.
+  std::vector<const Manifest*> Descendants(const std::string& name) const;
+  // What may be removed, each before its parent.  A chain counts towards `keep_last` only if its
+  // full backup was requested, and each of its backups `is_intact`.  One intact chain always stays.
   std::vector<const Manifest*> Expired(const Retention& retention, WallTime now,
                                        absl::FunctionRef<bool(const Manifest&)> is_intact) const;
 
@@ -53,12 +71,17 @@ struct Catalog {
   // All by name.
   std::map<std::string, Manifest> complete;
   std::map<std::string, Manifest> unfinished;
-  std::map<std::string, absl::Status> damaged;
+  std::map<std::string, absl::Status> damaged;  // Their manifests cannot be read.
+  std::vector<BackupId> marked;                 // Their files have failed a check.
+  std::vector<BackupId> announced;  // The latest is among these, unless 0.1.0 has made it.
 
  private:
   const Manifest* ParentOf(const Manifest& backup) const;
   // The full backup of each complete one that has all its ancestors, by the name of the latter.
-  std::map<std::string, const Manifest*> Bases() const;
+  std::map<std::string, const Manifest*> Bases(bool with_marked) const;
+  // Of the backups up to `ts` that have this part.
+  const Manifest* LatestWith(const std::string& part, uint64_t ts) const;
+  absl::Status CheckNotDamaged(const std::string& name) const;
   absl::StatusOr<RestorePoint> ChooseByTime(uint64_t ts) const;
 };
 

@@ -68,6 +68,46 @@ TEST_F(CatalogTest, RawDataDoesNotReplaceTransactionalData) {
   EXPECT_EQ(Expired({}), "a2 a1 a ");
 }
 
+TEST_F(CatalogTest, OnlyRequestedFullBackupsCount) {
+  for (const auto& [name, second] : {std::pair("c", 52), {"d", 54}}) {
+    Add(name, second);
+    catalog_.complete[name].requested = false;
+  }
+  EXPECT_EQ(Expired({.keep_last = 2}), "");
+  EXPECT_EQ(Expired({.keep_last = 1}), "a2 a1 a ");
+  EXPECT_EQ(Expired({.keep_last = 0, .keep_for = std::chrono::seconds(1)}), "c b1 b a2 a1 a ");
+}
+
+TEST_F(CatalogTest, AFullBackupOutlivesIncrementsThatOvertookIt) {
+  Add("c", 45);
+  EXPECT_EQ(Expired({}), "a2 a1 a ");
+}
+
+TEST_F(CatalogTest, AMarkEndsTheWindow) {
+  catalog_.marked = {catalog_.complete["a1"].Id()};
+  EXPECT_EQ(catalog_.Windows().front(), (Window{Second(10), Second(10)}));
+  EXPECT_EQ(At(21), "refused");
+  EXPECT_EQ(Names(catalog_.Descendants("a")), "a2 a1 ");
+}
+
+TEST_F(CatalogTest, ADamagedBackupBlocksOnlyIfItMayBeTheLatest) {
+  catalog_.damaged["x"] = absl::DataLossError("");
+  EXPECT_FALSE(catalog_.Choose("", std::nullopt).ok());
+  catalog_.announced = {catalog_.complete["b1"].Id()};
+  EXPECT_TRUE(catalog_.Choose("", std::nullopt).ok());
+  catalog_.announced.push_back({"x", Second(51)});
+  EXPECT_FALSE(catalog_.Choose("", std::nullopt).ok());
+}
+
+TEST_F(CatalogTest, HalvesAreCombined) {
+  Add("c", 55, "", kRawPart);
+  EXPECT_FALSE(catalog_.ChooseSource("", std::nullopt, "")->has_txn) << "c has all data";
+  catalog_.complete["c"].only = kRawPart;
+  EXPECT_EQ(Names(catalog_.ChooseSource("", std::nullopt, "")->Backups()), "b b1 c ");
+  EXPECT_EQ(Names(catalog_.ChooseSource("", std::nullopt, kTxnPart)->Backups()), "b b1 ");
+  EXPECT_EQ(Names(catalog_.ChooseSource("c", std::nullopt, "")->Backups()), "c ");
+}
+
 TEST_F(CatalogTest, AnyChangeToAManifestIsNoticed) {
   const std::string text = catalog_.complete["a1"].Encode();
   EXPECT_EQ(Manifest::Decode(text).value().Encode(), text);

@@ -2,14 +2,47 @@
 
 #include <algorithm>
 
+#include "client/backup/manifest.h"
 #include "client/txn/lock_resolver.h"
 #include "lib/base/bytes.h"
+#include "lib/base/cluster_format.h"
+#include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "lib/env/posix/sleep.h"
 #include "lib/objstore/backup_protocol.h"
 #include "proto/debugpb.pb.h"
+#include "proto/etcdserverpb.pb.h"
 
 namespace tikv::client {
+namespace {
+
+std::string ItemKey(std::string_view name) {
+  return std::string(objstore::kBackupConfigPath).append(name);
+}
+
+etcdserverpb::TxnRequest ItemWrite(std::string_view name, const std::string& value) {
+  etcdserverpb::TxnRequest txn;
+  etcdserverpb::RequestOp* op = txn.add_success();
+  if (value.empty()) {
+    op->mutable_request_delete_range()->set_key(ItemKey(name));
+  } else {
+    op->mutable_request_put()->set_key(ItemKey(name));
+    op->mutable_request_put()->set_value(value);
+  }
+  return txn;
+}
+
+constexpr char kEtcdRange[] = "/etcdserverpb.KV/Range", kEtcdTxn[] = "/etcdserverpb.KV/Txn";
+
+}  // namespace
+
+kvrpcpb::Context RegionLeader::Context() const {
+  kvrpcpb::Context context;
+  context.set_region_id(region.id());
+  *context.mutable_region_epoch() = region.region_epoch();
+  *context.mutable_peer() = peer;
+  return context;
+}
 
 void Pause(Duration time) {
   SleepUnless([] { return false; }, time).IgnoreError();
@@ -45,17 +78,42 @@ absl::Status ClusterLink::LearnVersions() {
   ASSIGN_OR_RETURN(const std::vector<metapb::Store> stores, Stores());
   has_extensions_ = std::ranges::any_of(
       stores, [](const metapb::Store& store) { return store.git_hash().starts_with("format-"); });
+  if (has_extensions_) {
+    ASSIGN_OR_RETURN(const nlohmann::json format, ReadIfServed("/pd/api/v1/cluster/format"));
+    is_current_ = MemberOf(format, "usable") > kLegacyFormat;
+  }
   absl::Status failure = FailedPrecondition("the cluster has no stores");
   for (const metapb::Store& store : stores) {
-    const auto info = rpc::CallUnaryAndWait<debugpb::GetStoreInfoResponse>(
-        *ChannelTo(store.address()), "/debugpb.Debug/GetStoreInfo", debugpb::GetStoreInfoRequest(),
-        {.timeout = options_.timeout()});
-    failure = Annotate(info.status(), "no store answers; the last is " + store.address());
-    if (!info.ok()) continue;
-    api_ = info->api_version();
+    const auto api = AskApiVersion(store);
+    failure = Annotate(api.status(), "no store answers; the last is " + store.address());
+    if (!api.ok()) continue;
+    api_ = *api;
     break;
   }
   return failure;
+}
+
+absl::StatusOr<kvrpcpb::APIVersion> ClusterLink::AskApiVersion(const metapb::Store& store) {
+  ASSIGN_OR_RETURN(const auto info,
+                   rpc::CallUnaryAndWait<debugpb::GetStoreInfoResponse>(
+                       *ChannelTo(store.address()), "/debugpb.Debug/GetStoreInfo",
+                       debugpb::GetStoreInfoRequest(), {.timeout = options_.timeout()}));
+  return info.api_version();
+}
+
+bool ClusterLink::IsAlive(const metapb::Store& store) { return AskApiVersion(store).ok(); }
+
+absl::StatusOr<nlohmann::json> ClusterLink::ReadIfServed(const std::string& path) {
+  absl::StatusOr<nlohmann::json> reply;
+  const absl::Status status =
+      RetryWhileUnavailable(std::chrono::ceil<std::chrono::milliseconds>(patience_), [&] {
+        reply = rest_.Read(path);
+        return reply.status();
+      });
+  for (const int code : {404, 412, 501}) {
+    if (Message(status).starts_with(fmt::format("PD answered {}", code))) return nlohmann::json();
+  }
+  return reply;
 }
 
 absl::StatusOr<std::vector<metapb::Store>> ClusterLink::Stores() {
@@ -85,6 +143,57 @@ absl::StatusOr<RegionLeader> ClusterLink::Locate(const std::string& key) {
   return RegionLeader{found->region(), found->leader(), store.store().address()};
 }
 
+absl::StatusOr<std::vector<std::string>> ClusterLink::Boundaries(const RangeSet::Range& range) {
+  pdpb::ScanRegionsRequest request;
+  request.set_start_key(range.start);
+  request.set_end_key(range.end);
+  request.set_limit(1024);
+  std::vector<std::string> keys;
+  for (;;) {
+    ASSIGN_OR_RETURN(const auto page, CallPd<pdpb::ScanRegionsResponse>("ScanRegions", request));
+    const size_t before = keys.size();
+    for (const pdpb::Region& found : page.regions()) {
+      for (const std::string& key : {found.region().start_key(), found.region().end_key()}) {
+        if (key > request.start_key() && RangeSet::Before(key, range.end))
+          request.set_start_key(keys.emplace_back(key));
+      }
+    }
+    if (keys.size() == before) return keys;
+  }
+}
+
+bool ClusterLink::EncodesKeys(const std::string& part) const {
+  return part != kRawPart || api_ == kvrpcpb::V2;
+}
+
+RangeSet::Range ClusterLink::StoredRange(const std::string& part,
+                                         const RangeSet::Range& range) const {
+  const auto stored = [&](const std::string& key) {
+    return key.empty() || !EncodesKeys(part) ? key : EncodeMemcomparable(key);
+  };
+  return {stored(range.start), stored(range.end)};
+}
+
+absl::StatusOr<RangeSet::Range> ClusterLink::UserRange(const std::string& part,
+                                                       RangeSet::Range range) const {
+  for (std::string* bound : {&range.start, &range.end}) {
+    if (bound->empty() || !EncodesKeys(part)) continue;
+    std::string_view rest = *bound;
+    std::optional<std::string> key = DecodeMemcomparable(&rest);
+    if (!key) return FailedPrecondition("a region ends at the raw key \"{}\"", Printable(*bound));
+    *bound = *std::move(key);
+  }
+  return range;
+}
+
+absl::StatusOr<uint64_t> ClusterLink::ReserveTimestamps(size_t count) {
+  pdpb::TsoRequest request;
+  request.set_count(static_cast<uint32_t>(count));
+  ASSIGN_OR_RETURN(const auto response, CallPd<pdpb::TsoResponse>("Tso", request));
+  const pdpb::Timestamp& last = response.timestamp();
+  return static_cast<uint64_t>((last.physical() << kLogicalBits) + last.logical()) - count + 1;
+}
+
 absl::StatusOr<uint64_t> ClusterLink::Timestamp() { return TxnClient(runtime_).CurrentTimestamp(); }
 
 absl::Status ClusterLink::RaiseTimestamp(uint64_t ts) {
@@ -100,34 +209,56 @@ absl::Status ClusterLink::RaiseTimestamp(uint64_t ts) {
   return now > ts ? absl::OkStatus() : Internal("cannot raise PD's timestamp: {}", Message(reset));
 }
 
-absl::StatusOr<std::string> ClusterLink::CallPdWithoutHeader(std::string_view method,
-                                                             const std::string& request) {
-  return Await<absl::StatusOr<std::string>>([&](auto done) {
-    pd_.Unary(
-        std::string("/pdpb.PD/").append(method), [request](ClusterId) { return request; },
-        patience_, std::move(done));
-  });
+absl::Status ClusterLink::CallPdService(const std::string& path,
+                                        const google::protobuf::MessageLite& request,
+                                        google::protobuf::MessageLite* response) {
+  const auto make = [bytes = request.SerializeAsString()](ClusterId) { return bytes; };
+  ASSIGN_OR_RETURN(const std::string bytes, Await<absl::StatusOr<std::string>>([&](auto done) {
+                     pd_.Unary(path, make, patience_, std::move(done));
+                   }));
+  return response->ParseFromString(bytes) ? absl::OkStatus()
+                                          : Internal("PD's answer to {} is malformed", path);
 }
 
 absl::StatusOr<std::string> ClusterLink::ReadItem(std::string_view name) {
-  pdpb::LoadGlobalConfigRequest request;
-  request.set_config_path(std::string(objstore::kBackupConfigPath));
-  request.add_names(std::string(name));
-  ASSIGN_OR_RETURN(const std::string bytes,
-                   CallPdWithoutHeader("LoadGlobalConfig", request.SerializeAsString()));
-  pdpb::LoadGlobalConfigResponse response;
-  if (!response.ParseFromString(bytes) || response.items_size() != 1)
-    return Internal("PD's answer to LoadGlobalConfig is malformed");
-  return response.items(0).payload();
+  etcdserverpb::RangeRequest request;
+  request.set_key(ItemKey(name));
+  ASSIGN_OR_RETURN(const auto found,
+                   CallPdService<etcdserverpb::RangeResponse>(kEtcdRange, request));
+  return found.kvs().empty() ? "" : found.kvs(0).value();
+}
+
+absl::StatusOr<std::map<std::string, std::string>> ClusterLink::ReadItems(std::string_view folder) {
+  etcdserverpb::RangeRequest request;
+  request.set_key(ItemKey(folder));
+  request.set_range_end(PrefixEnd(request.key()));
+  ASSIGN_OR_RETURN(const auto found,
+                   CallPdService<etcdserverpb::RangeResponse>(kEtcdRange, request));
+  std::map<std::string, std::string> items;
+  for (const auto& item : found.kvs()) {
+    if (item.key().starts_with(request.key()))
+      items[item.key().substr(request.key().size())] = item.value();
+  }
+  return items;
 }
 
 absl::Status ClusterLink::WriteItem(std::string_view name, const std::string& value) {
-  pdpb::StoreGlobalConfigRequest request;
-  request.set_config_path(std::string(objstore::kBackupConfigPath));
-  pdpb::GlobalConfigItem* item = request.add_changes();
-  item->set_name(std::string(name));
-  item->set_payload(value);
-  return CallPdWithoutHeader("StoreGlobalConfig", request.SerializeAsString()).status();
+  return CallPdService<etcdserverpb::TxnResponse>(kEtcdTxn, ItemWrite(name, value)).status();
+}
+
+absl::StatusOr<bool> ClusterLink::SwapItem(std::string_view name, const std::string& expected,
+                                           const std::string& value) {
+  etcdserverpb::TxnRequest txn = ItemWrite(name, value);
+  etcdserverpb::Compare* compare = txn.add_compare();
+  compare->set_key(ItemKey(name));
+  compare->set_target(expected.empty() ? etcdserverpb::Compare::VERSION
+                                       : etcdserverpb::Compare::VALUE);
+  expected.empty() ? compare->set_version(0) : compare->set_value(expected);
+  ASSIGN_OR_RETURN(const auto outcome, CallPdService<etcdserverpb::TxnResponse>(kEtcdTxn, txn));
+  if (outcome.succeeded()) return true;
+  ASSIGN_OR_RETURN(const std::string now,
+                   ReadItem(name));  // An earlier attempt may have succeeded.
+  return now == value;
 }
 
 absl::Status ClusterLink::HoldGc(const std::string& holder, uint64_t ts, Duration ttl) {
@@ -141,7 +272,7 @@ absl::Status ClusterLink::HoldGc(const std::string& holder, uint64_t ts, Duratio
                                       "GetGCSafePoint", pdpb::GetGCSafePointRequest()));
   absl::Status passed = OutOfRange("garbage collection has passed timestamp {}", ts);
   if (std::max(held.min_safe_point(), gc.safe_point()) > ts) return passed;
-  if (api_ != kvrpcpb::V2 || !has_extensions_) return absl::OkStatus();
+  if (api_ != kvrpcpb::V2 || lacks_global_barriers_) return absl::OkStatus();
   // Keyspaces may have safe points of their own.
   pdpb::SetGlobalGCBarrierRequest barrier;
   barrier.set_barrier_id(holder);
@@ -149,6 +280,13 @@ absl::Status ClusterLink::HoldGc(const std::string& holder, uint64_t ts, Duratio
   barrier.set_ttl_seconds(service.ttl());
   const absl::Status set =
       CallPd<pdpb::SetGlobalGCBarrierResponse>("SetGlobalGCBarrier", barrier).status();
+  if (absl::IsUnimplemented(set)) {
+    lacks_global_barriers_ = true;
+    fmt::print(stderr,
+               "warning: this PD has no global GC barriers, so GC is not held in keyspaces that "
+               "have their own safe points\n");
+    return absl::OkStatus();
+  }
   return Message(set).find("BehindTxnSafePoint") != std::string_view::npos ? passed : set;
 }
 
@@ -157,21 +295,25 @@ void ClusterLink::ReleaseGc(const std::string& holder) {
   pdpb::UpdateServiceGCSafePointRequest service;
   service.set_service_id(holder);
   CallPd<pdpb::UpdateServiceGCSafePointResponse>("UpdateServiceGCSafePoint", service).IgnoreError();
-  if (api_ != kvrpcpb::V2 || !has_extensions_) return;
+  if (api_ != kvrpcpb::V2 || lacks_global_barriers_) return;
   pdpb::DeleteGlobalGCBarrierRequest barrier;
   barrier.set_barrier_id(holder);
   CallPd<pdpb::DeleteGlobalGCBarrierResponse>("DeleteGlobalGCBarrier", barrier).IgnoreError();
 }
 
-absl::StatusOr<std::vector<std::string>> ClusterLink::SampleDefaultCf() {
-  constexpr uint32_t kKeys = 1000;
-  ASSIGN_OR_RETURN(const auto raw, options_.Connect());
-  std::vector<std::string> keys;
-  for (const bool reverse : {false, true}) {
-    ASSIGN_OR_RETURN(const auto pairs, reverse ? raw->ReverseScan("", "", kKeys, {.key_only = true})
-                                               : raw->Scan("", "", kKeys, {.key_only = true}));
-    for (const auto& pair : pairs) keys.push_back(pair.first);
+absl::StatusOr<std::vector<std::string>> ClusterLink::ScanStoredKeys(const std::string& cf,
+                                                                     const std::string& start,
+                                                                     uint32_t limit) {
+  if (raw_ == nullptr) {
+    ASSIGN_OR_RETURN(raw_, options_.Connect());
   }
+  const RawOptions options{.column_family = cf,
+                           .timeout = std::chrono::ceil<std::chrono::milliseconds>(patience_),
+                           .key_only = true};
+  ASSIGN_OR_RETURN(auto pairs, raw_->Scan(start, "", limit, options));
+  std::vector<std::string> keys;
+  keys.reserve(pairs.size());
+  for (auto& pair : pairs) keys.push_back(std::move(pair.first));
   return keys;
 }
 

@@ -1,6 +1,7 @@
 // ClusterLink: the calls that backups, restores and migrations make to one cluster.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <optional>
@@ -11,18 +12,22 @@
 #include "client/ctl/pd_api.h"
 #include "client/txn/runtime.h"
 #include "lib/base/await.h"
+#include "lib/base/range_set.h"
+#include "lib/base/status.h"
 #include "lib/pdchannel/pd_channel.h"
 
 namespace tikv::client {
 
 // A region and the address of its leader.
 struct RegionLeader {
+  kvrpcpb::Context Context() const;
+
   metapb::Region region;
   metapb::Peer peer;
   std::string address;
 };
 
-// Calls block.  Thread-safe, except for ResolveLock.
+// Calls block.  Thread-safe, except for ResolveLock and ScanStoredKeys.
 class ClusterLink {
  public:
   // `patience`: how long work goes on being retried while it makes no progress.
@@ -34,8 +39,11 @@ class ClusterLink {
 
   uint64_t id() const { return pd_.cluster_id().value; }
   kvrpcpb::APIVersion api() const { return api_; }
+  void set_api(kvrpcpb::APIVersion api) { api_ = api; }
   // False for upstream TiKV, which ignores lib/objstore/backup_protocol.h.
   bool has_extensions() const { return has_extensions_; }
+  // Whether all servers have fences and record range changes, which came with 0.2.0.
+  bool is_current() const { return has_extensions_ && is_current_; }
   // From now on, treats the cluster as upstream TiKV.
   void AvoidExtensions() { has_extensions_ = false; }
   Duration patience() const { return patience_; }
@@ -52,24 +60,52 @@ class ClusterLink {
                                 std::move(done));
     });
   }
+  // For requests without PD's header.
+  template <class Response>
+  absl::StatusOr<Response> CallPdService(const std::string& path,
+                                         const google::protobuf::MessageLite& request) {
+    Response response;
+    RETURN_IF_ERROR(CallPdService(path, request, &response));
+    return response;
+  }
+  // From PD's REST API.  Null if PD lacks the route, or has its feature turned off.
+  absl::StatusOr<nlohmann::json> ReadIfServed(const std::string& path);
+
   // Those that are not removed, without TiFlash's.
   absl::StatusOr<std::vector<metapb::Store>> Stores();
   // `key` is in the form of region boundaries.  Unavailable while PD knows no leader.
   absl::StatusOr<RegionLeader> Locate(const std::string& key);
+  // Those strictly within the range, ascending.
+  absl::StatusOr<std::vector<std::string>> Boundaries(const RangeSet::Range& range);
+  bool IsAlive(const metapb::Store& store);
+
+  // Between the user keys of a backup's part and the form of region boundaries.
+  bool EncodesKeys(const std::string& part) const;
+  RangeSet::Range StoredRange(const std::string& part, const RangeSet::Range& range) const;
+  absl::StatusOr<RangeSet::Range> UserRange(const std::string& part, RangeSet::Range range) const;
+
   absl::StatusOr<uint64_t> Timestamp();
+  // Returns the first of so many consecutive ones.
+  absl::StatusOr<uint64_t> ReserveTimestamps(size_t count);
   // Makes all later timestamps higher than `ts`.
   absl::Status RaiseTimestamp(uint64_t ts);
 
-  // Items of backup_protocol.h; "" if there is none.
+  // Items of backup_protocol.h; "" stands for none.
   absl::StatusOr<std::string> ReadItem(std::string_view name);
   absl::Status WriteItem(std::string_view name, const std::string& value);
+  // False if the item was not as `expected`.
+  absl::StatusOr<bool> SwapItem(std::string_view name, const std::string& expected,
+                                const std::string& value);
+  // By their names within the folder, which ends with a slash.
+  absl::StatusOr<std::map<std::string, std::string>> ReadItems(std::string_view folder);
 
   // Keeps the versions from `ts` on for `ttl`.  OutOfRange if GC may have passed it.
   absl::Status HoldGc(const std::string& holder, uint64_t ts, Duration ttl);
   void ReleaseGc(const std::string& holder);
 
-  // The first and last keys of that column family, as they are stored.  REQUIRES: API V1.
-  absl::StatusOr<std::vector<std::string>> SampleDefaultCf();
+  // REQUIRES: API V1 or V1TTL.
+  absl::StatusOr<std::vector<std::string>> ScanStoredKeys(const std::string& cf,
+                                                          const std::string& start, uint32_t limit);
 
   // Ends the lock's transaction if it is abandoned.  True if it goes on, but can only commit after
   // `ts`.
@@ -79,8 +115,9 @@ class ClusterLink {
   ClusterLink(Common options, Duration patience);
   absl::Status LearnVersions();
   TxnRuntime* RuntimeFor(std::string_view key);
-  absl::StatusOr<std::string> CallPdWithoutHeader(std::string_view method,
-                                                  const std::string& request);
+  absl::Status CallPdService(const std::string& path, const google::protobuf::MessageLite& request,
+                             google::protobuf::MessageLite* response);
+  absl::StatusOr<kvrpcpb::APIVersion> AskApiVersion(const metapb::Store& store);
 
   Common options_;
   const Duration patience_;
@@ -92,6 +129,9 @@ class ClusterLink {
   const PdApi rest_;
   kvrpcpb::APIVersion api_ = kvrpcpb::V1;
   bool has_extensions_ = false;
+  bool is_current_ = false;
+  std::atomic<bool> lacks_global_barriers_{false};
+  std::unique_ptr<RawClient> raw_;
   std::shared_ptr<TxnRuntime> runtime_;  // Without a keyspace.
   // Of the keyspace whose lock was met last.
   std::string keyspace_prefix_;

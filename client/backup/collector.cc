@@ -65,7 +65,8 @@ class Collector {
         collection_(*collection),
         meta_(*meta),
         request_(collection->request),
-        missing_({request_.start_key(), request_.end_key()}) {
+        missing_(RangeSet(RangeSet::Range{request_.start_key(), request_.end_key()})
+                     .Intersection(collection->ranges)) {
     for (const backup::BackupRange& range : meta_.ranges())
       missing_.Remove({range.start_key(), range.end_key()});
   }
@@ -80,6 +81,12 @@ class Collector {
       RETURN_IF_ERROR(Round());
       if (!missing_.empty() && !outdated_store_.empty())
         return FailedPrecondition("{} cannot make backups: upgrade it first", outdated_store_);
+      // The same request could take down the next leader too, and with it the quorum.
+      if (!missing_.empty() && !lost_store_.empty())
+        return Aborted(
+            "{} went away while it served the backup; see in its log whether it crashed, before "
+            "you repeat the command",
+            lost_store_);
     }
     return absl::OkStatus();
   }
@@ -99,8 +106,26 @@ class Collector {
     return request_.SerializeAsString();
   }
 
+  // An upstream store panics if it cannot decode a boundary of a region that it is to back up.
+  absl::Status CheckBoundaries() {
+    const RangeSet::Range hull{missing_.ranges().begin()->first,
+                               missing_.ranges().rbegin()->second};
+    ASSIGN_OR_RETURN(const auto keys, cluster_.Boundaries(cluster_.StoredRange(kTxnPart, hull)));
+    for (const std::string& key : keys) {
+      RETURN_IF_ERROR(Annotate(cluster_.UserRange(kTxnPart, {key, ""}).status(),
+                               "a transactional backup would crash the source's stores; first "
+                               "merge the regions at each raw boundary"));
+    }
+    return absl::OkStatus();
+  }
+
   absl::Status Round() {
-    ASSIGN_OR_RETURN(const std::vector<metapb::Store> stores, cluster_.Stores());
+    ASSIGN_OR_RETURN(std::vector<metapb::Store> stores, cluster_.Stores());
+    if (!cluster_.has_extensions()) {
+      std::erase_if(stores,
+                    [this](const metapb::Store& store) { return !cluster_.IsAlive(store); });
+      if (!request_.is_raw_kv()) RETURN_IF_ERROR(CheckBoundaries());
+    }
     const std::string request = NextRequest();
     const auto queue = std::make_shared<EventQueue>();
     std::vector<std::shared_ptr<rpc::ClientStream>> streams;  // Dropping them cancels them.
@@ -130,6 +155,7 @@ class Collector {
 
   void OnEnd(const StoreEvent& event) {
     if (absl::IsUnimplemented(event.end)) outdated_store_ = event.store;
+    if (!event.end.ok() && !cluster_.has_extensions()) lost_store_ = event.store;
     if (!event.end.ok()) obstacle_ = fmt::format("{}: {}", event.store, Message(event.end));
   }
 
@@ -167,6 +193,10 @@ class Collector {
                             error.kv_error().abort());
     if (error.has_region_error() || error.msg().starts_with(objstore::kTemporaryPrefix))
       return absl::OkStatus();
+    // Upstream's errors name no path.
+    if (const auto& backend = request_.storage_backend();
+        backend.has_local() && !cluster_.has_extensions())
+      obstacle_ += fmt::format(" (the folder is {})", backend.local().path());
     return absl::FailedPreconditionError(obstacle_);
   }
 
@@ -179,6 +209,7 @@ class Collector {
   MonotonicTime last_progress_ = cluster_.clock().Now();
   std::string obstacle_ = "their regions have no leader";
   std::string outdated_store_;  // One without the service.  It matters only if it leads a region.
+  std::string lost_store_;      // Of an upstream cluster.
 };
 
 }  // namespace
@@ -202,7 +233,7 @@ backup::BackupRequest NewBackupRequest(const ClusterLink& cluster, const std::st
 }
 
 absl::Status Collect(ClusterLink* cluster, const Collection& collection, backup::BackupMeta* meta) {
-  if (collection.progress != nullptr) {
+  if (collection.progress != nullptr && !collection.ranges.empty()) {
     const nlohmann::json count =
         MemberOf(cluster->rest().Read("/pd/api/v1/regions/count").value_or(nullptr), "count");
     collection.progress->Begin(collection.phase,
@@ -212,32 +243,36 @@ absl::Status Collect(ClusterLink* cluster, const Collection& collection, backup:
   return Collector(cluster, &collection, meta).Run();
 }
 
-absl::StatusOr<Checksum> ComputeChecksum(ClusterLink* cluster, const backup::BackupRequest& request,
-                                         Progress* progress) {
+absl::StatusOr<ChecksumMap> ComputeChecksums(ClusterLink* cluster, Collection collection) {
   backup::BackupMeta meta;
-  RETURN_IF_ERROR(Collect(
-      cluster, {.request = request, .progress = progress, .phase = "computing the checksum"},
-      &meta));
-  Checksum sum;
-  for (const backup::File& file : meta.files()) sum.Add(file);
-  return sum;
+  collection.phase = "computing the checksum";
+  RETURN_IF_ERROR(Collect(cluster, collection, &meta));
+  ChecksumMap checksums;
+  for (const backup::File& file : meta.files())
+    checksums.Add({file.start_key(), file.end_key()}, Checksum::Of(file));
+  return checksums;
 }
 
-absl::StatusOr<bool> FindsData(ClusterLink* cluster, const backup::BackupRequest& request) {
+absl::StatusOr<bool> FindsData(ClusterLink* cluster, Collection collection) {
   backup::BackupMeta meta;
-  const auto stop_at_data = [&meta] {
+  collection.tick = [&meta] {
     return meta.files().empty() ? absl::OkStatus() : absl::CancelledError();
   };
-  const absl::Status status = Collect(cluster, {.request = request, .tick = stop_at_data}, &meta);
+  const absl::Status status = Collect(cluster, collection, &meta);
   if (!meta.files().empty()) return true;
   RETURN_IF_ERROR(status);
   return false;
 }
 
-absl::StatusOr<bool> HasWriteRecords(ClusterLink* cluster) {
+absl::StatusOr<bool> HasRecords(ClusterLink* cluster, const std::string& cf,
+                                const RangeSet::Range& range) {
+  const RangeSet::Range keys =
+      cluster->EncodesKeys(kRawPart) ? range : cluster->StoredRange(kTxnPart, range);
   backup::BackupRequest request = NewBackupRequest(*cluster, kRawPart, 0);
-  request.set_cf("write");
-  return FindsData(cluster, request);
+  request.set_cf(cf);
+  request.set_start_key(keys.start);
+  request.set_end_key(keys.end);
+  return FindsData(cluster, {request});
 }
 
 }  // namespace tikv::client

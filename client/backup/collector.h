@@ -17,23 +17,25 @@ backup::BackupRequest NewBackupRequest(const ClusterLink& cluster, const std::st
 // One backup of one part.
 struct Collection {
   backup::BackupRequest request;
-  rpc::Metadata headers;
+  RangeSet ranges = RangeSet::All();  // Within those of the request.
+  rpc::Metadata headers = {};
   // Called after each answer, and at least once a second.  An error ends the collection.
   std::function<absl::Status()> tick = absl::OkStatus;
   Progress* progress = nullptr;  // May be null.
-  std::string phase;
+  std::string phase = {};
 };
 
 // Adds to the `files` and `ranges` of `meta`, and does not ask for the ranges that it has. Resolves
 // locks, and follows splits, merges and leaders.  Blocks.
 absl::Status Collect(ClusterLink* cluster, const Collection& collection, backup::BackupMeta* meta);
 
-// Of what such a request finds.
-absl::StatusOr<Checksum> ComputeChecksum(ClusterLink* cluster, const backup::BackupRequest& request,
-                                         Progress* progress);
+// Of what it finds.
+absl::StatusOr<ChecksumMap> ComputeChecksums(ClusterLink* cluster, Collection collection);
 // Whether it finds anything.  Stops at the first region that has something.
-absl::StatusOr<bool> FindsData(ClusterLink* cluster, const backup::BackupRequest& request);
-// Whether a transaction has left a record, even of a deletion.  REQUIRES: API V1.
-absl::StatusOr<bool> HasWriteRecords(ClusterLink* cluster);
+absl::StatusOr<bool> FindsData(ClusterLink* cluster, Collection collection);
+// Whether the column family "write" or "lock" has anything for these transactional keys, even a
+// deletion.  REQUIRES: the cluster is_current(), or it is "write" under API V1.
+absl::StatusOr<bool> HasRecords(ClusterLink* cluster, const std::string& cf,
+                                const RangeSet::Range& range);
 
 }  // namespace tikv::client

@@ -13,6 +13,8 @@ namespace tikv::client {
 struct BackupCommand {
   std::string url;
   std::string key_file;
+  std::string previous_key_file;
+  bool allow_plain = false;
   bool send_credentials = true;
   std::string retry_for = "2m";
   std::string rate_limit;
@@ -21,11 +23,13 @@ struct BackupCommand {
   std::string name;
   std::string time;
   std::string cluster_id;
+  std::string only;
+  bool once = false;
 
   // create
   bool incremental = false;
   bool new_chain = false;
-  std::string only;
+  bool compare = false;
   std::string compression = "zstd";
   std::string hold_gc = "25h";
 
@@ -34,7 +38,17 @@ struct BackupCommand {
   std::string keep_for;
   bool dry_run = false;
 
-  bool once = false;  // restore
+  bool with_increments = false;  // delete
+
+  // restore
+  std::string keyspace, to_keyspace;
+  std::string prefix, to_prefix;
+  std::string start, end;
+  bool hex = false;
+  bool settings_only = false;
+  bool abort = false;
+  bool keep_data = false;
+  bool drop_history = false;
 
   // migrate
   std::string from;
@@ -47,6 +61,7 @@ absl::StatusOr<std::string> RunBackupCreate(const Common& common, const BackupCo
 absl::StatusOr<std::string> RunBackupList(const Common& common, const BackupCommand& command);
 absl::StatusOr<std::string> RunBackupVerify(const Common& common, const BackupCommand& command);
 absl::StatusOr<std::string> RunBackupPrune(const Common& common, const BackupCommand& command);
+absl::StatusOr<std::string> RunBackupDelete(const Common& common, const BackupCommand& command);
 absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand& command);
 absl::StatusOr<std::string> RunMigrate(const Common& common, const BackupCommand& command);
 

@@ -1,39 +1,32 @@
 #include "client/backup/create.h"
 
-#include <absl/strings/ascii.h>
+#include <algorithm>
 
-#include "client/backup/collector.h"
-#include "lib/base/build_info.h"
-#include "lib/base/bytes.h"
+#include "client/backup/backup_writer.h"
+#include "client/backup/history.h"
+#include "client/backup/settings.h"
+#include "client/backup/source_checks.h"
 #include "lib/base/status.h"
-#include "lib/base/version.h"
-#include "lib/encryption/crypto.h"
-#include "lib/objstore/backup_protocol.h"
 
 namespace tikv::client {
 namespace {
 
 using Kind = BackupOptions::Kind;
 
-// So long, at least, an interrupted backup can be resumed.
-constexpr Duration kRunningHold = std::chrono::hours(1);
-constexpr char kGapSuffix[] = "-increment";
-
-std::string ShortHash(const std::string& text) {
-  return Hex(encryption::Sha256::Of(text).substr(0, 4));
+std::string TimeName(uint64_t ts) {
+  std::string name = TimeText(ts);
+  std::erase_if(name, [](char c) { return c == '-' || c == ':'; });
+  return name;
 }
 
-absl::Status CheckBackupName(const std::string& name) {
-  const auto allowed = [](unsigned char c) {
-    return absl::ascii_isalnum(c) || c == '-' || c == '_' || c == '.';
-  };
-  if (name.size() <= 128 && !name.starts_with('.') && std::ranges::all_of(name, allowed))
-    return absl::OkStatus();
-  return InvalidArgument(
-      "a backup's name has up to 128 letters, digits, dashes, underscores and dots, and does not "
-      "begin with a dot");
+// Files that are damaged or archived end a chain.  Other errors may pass.
+absl::Status AsEndOfChain(const absl::Status& status) {
+  const bool lasting = absl::IsDataLoss(status) || absl::IsFailedPrecondition(status);
+  return lasting ? absl::OutOfRangeError(status.message()) : status;
 }
 
+// Decides what to write, and commits it.  Throughout, OutOfRange says why a backup cannot be
+// resumed or continued.
 class BackupRun {
  public:
   BackupRun(ClusterLink* cluster, Repository* repository, const BackupOptions* options,
@@ -41,258 +34,240 @@ class BackupRun {
       : cluster_(*cluster), repository_(*repository), options_(*options), progress_(*progress) {}
 
   absl::StatusOr<Manifest> Run() {
-    RETURN_IF_ERROR(CheckBackupName(options_.name));
-    ASSIGN_OR_RETURN(catalog_, repository_.Load(cluster_.id()));
-    if (const Manifest* done = catalog_.Find(options_.name)) {
-      progress_.Note(fmt::format("backup {} exists already", done->name));
+    const std::string& name = options_.name;
+    if (name.empty()) return Start();
+    RETURN_IF_ERROR(CheckBackupName(name));
+    ASSIGN_OR_RETURN(const Catalog named, catalog_.Load(cluster_.id(), name));
+    if (const Manifest* done = named.Find(name)) {
+      if (!options_.once)
+        return AlreadyExists("backup {} exists already: another run has completed it as of {}",
+                             name, TimeText(done->ts));
+      progress_.Note(fmt::format("backup {} exists already", name));
       return *done;
     }
-    if (catalog_.damaged.contains(options_.name))
-      return AlreadyExists("there is a damaged backup named {}", options_.name);
-    absl::StatusOr<Manifest> backup =
-        catalog_.unfinished.contains(options_.name) ? Resume() : Start();
-    // Start sees the same obstacle, and makes a full backup.
+    if (named.damaged.contains(name))
+      return AlreadyExists("cannot use the name of backup {}: {}", name,
+                           Message(named.damaged.at(name)));
+    if (!named.unfinished.contains(name)) return Start();
+    absl::StatusOr<Manifest> backup = Resume(named.unfinished.at(name));
     if (!absl::IsOutOfRange(backup.status())) return backup;
     progress_.Note(fmt::format("starting over: {}", Message(backup.status())));
     return Start();
   }
 
  private:
-  absl::StatusOr<std::string> UnversionedChange() {
-    return cluster_.has_extensions() ? cluster_.ReadItem(objstore::kUnversionedChangeItem) : "";
-  }
-  std::string Holder(const Manifest& backup) const {
-    return "backup-" + ShortHash(repository_.Url() + backup.name);
-  }
-  absl::Status HoldGc(const Manifest& backup) {
-    return cluster_.HoldGc(Holder(backup), backup.incremental() ? backup.parent_ts : backup.ts,
-                           kRunningHold);
-  }
-
-  absl::StatusOr<Manifest> Resume() {
-    const Manifest& backup = catalog_.unfinished.at(options_.name);
+  absl::StatusOr<Manifest> Resume(const Manifest& backup) {
     RETURN_IF_ERROR(repository_.CheckKey(backup));
+    if (backup.only != options_.only) return OutOfRange("--only has changed");
+    std::optional<Manifest> parent;
+    if (backup.incremental()) {
+      if (options_.kind == Kind::kFull || options_.kind == Kind::kNewChain)
+        return OutOfRange("the unfinished backup is an increment");
+      ASSIGN_OR_RETURN(parent, ReadAncestor(backup.ParentId()));
+    }
     RETURN_IF_ERROR(repository_.Claim(backup));
     progress_.Note(fmt::format("resuming backup {}, as of {}", backup.name, TimeText(backup.ts)));
-    return Finish(backup);
+    return Finish(backup, parent ? &*parent : nullptr);
   }
 
   absl::StatusOr<Manifest> Start() {
-    ASSIGN_OR_RETURN(const Manifest full, Describe());
-    Manifest increment = full;
-    if (options_.kind == Kind::kNewChain) increment.name = TimeName(full.ts) + kGapSuffix;
-    if (options_.kind == Kind::kFull || catalog_.complete.empty()) return Write(full);
-    if (const absl::Status s = MakeIncremental(&increment); !s.ok()) {
-      if (!absl::IsOutOfRange(s)) return s;
-      if (options_.kind == Kind::kMigration)
-        return FailedPrecondition("the migration must start over with an empty cluster: {}",
-                                  Message(s));
-      progress_.Note(fmt::format("making a full backup: {}", Message(s)));
-      return Write(full);
-    }
-    if (options_.kind != Kind::kNewChain) return Write(increment);
-    increment.parts.erase(kRawPart);
-    RETURN_IF_ERROR(HoldGc(full));
-    RETURN_IF_ERROR(Write(increment).status());
-    return Write(full);
+    ASSIGN_OR_RETURN(latest_, catalog_.Latest(cluster_.id()));
+    RETURN_IF_ERROR(PrepareToFollow());
+    ASSIGN_OR_RETURN(Manifest full, Describe());
+    if (options_.kind == Kind::kFull || latest_.empty()) return Write(full, nullptr);
+    full.requested = options_.kind == Kind::kNewChain;
+    absl::StatusOr<Manifest> increment = WriteIncrement(full);
+    if (increment.ok() && increment->name != full.name) return WriteAfter(*increment, full);
+    if (!absl::IsOutOfRange(increment.status())) return increment;
+    const std::string_view why = Message(increment.status());
+    if (options_.kind == Kind::kMigration)
+      return FailedPrecondition("the migration must start over with an empty cluster: {}", why);
+    progress_.Note(fmt::format("making a full backup: {}", why));
+    ASSIGN_OR_RETURN(Manifest substitute, Describe());
+    substitute.requested = full.requested;
+    return Write(substitute, nullptr);
   }
 
-  static std::string TimeName(uint64_t ts) {
-    std::string name = TimeText(ts);
-    std::erase_if(name, [](char c) { return c == '-' || c == ':'; });
-    return name;
+  absl::Status PrepareToFollow() {
+    if (latest_.empty()) return absl::OkStatus();
+    const Manifest& last = std::ranges::max_element(latest_, {}, [](const auto& of_kind) {
+                             return of_kind.second.ts;
+                           })->second;
+    if (!last.key_check.empty() && repository_.KeyCheck().empty() && !options_.allow_plain) {
+      return FailedPrecondition(
+          "backup {} is encrypted: pass --encryption-key-file, or --allow-plain to go on without "
+          "encryption",
+          last.name);
+    }
+    // A PD that was put back from a copy may be behind, and the new backup must be the latest.
+    return cluster_.has_extensions() ? cluster_.RaiseTimestamp(last.ts) : absl::OkStatus();
   }
 
   absl::StatusOr<Manifest> Describe() {
     Manifest backup{.cluster_id = cluster_.id(),
                     .api_version = kvrpcpb::APIVersion_Name(cluster_.api()),
-                    .key_check = repository_.KeyCheck()};
-    ASSIGN_OR_RETURN(backup.unversioned_change, UnversionedChange());
+                    .key_check = repository_.KeyCheck(),
+                    .only = options_.only};
+    RETURN_IF_ERROR(DescribeHistory(&cluster_, &backup));
     ASSIGN_OR_RETURN(backup.ts, cluster_.Timestamp());
     backup.name = options_.name.empty() ? TimeName(backup.ts) : options_.name;
-    ASSIGN_OR_RETURN(const std::vector<std::string> parts, ChooseParts());
+    ASSIGN_OR_RETURN(const std::vector<std::string> parts, Parts());
     for (const std::string& part : parts) backup.parts[part];
-    if (cluster_.api() == kvrpcpb::V2) {
-      ASSIGN_OR_RETURN(const nlohmann::json list, cluster_.rest().Read("/pd/api/v2/keyspaces"));
-      backup.keyspaces = MemberOf(list, "keyspaces");
-    }
+    ASSIGN_OR_RETURN(backup.keyspaces, ReadKeyspaces(&cluster_));
     return backup;
   }
 
-  absl::StatusOr<std::vector<std::string>> ChooseParts() {
-    if (!options_.only.empty()) return std::vector{options_.only};
-    // Finding out reads a region on each store, which may be more than an increment does.
-    const bool continues_txn = options_.kind == Kind::kIncremental && !catalog_.complete.empty() &&
-                               catalog_.ByTime().back()->parts.contains(kTxnPart);
-    return cluster_.api() == kvrpcpb::V1 && continues_txn ? std::vector<std::string>{kTxnPart}
-                                                          : PartsOf(&cluster_);
+  // Finding out reads a region on each store, which may be more than an increment does.
+  absl::StatusOr<std::vector<std::string>> Parts() {
+    const bool continues_txn = options_.kind == Kind::kIncremental && options_.only.empty() &&
+                               cluster_.api() == kvrpcpb::V1 && !latest_.contains(kRawPart) &&
+                               latest_.contains(kTxnPart) && latest_.at(kTxnPart).Keys() > 0;
+    if (continues_txn || options_.kind == Kind::kMigration)
+      return std::vector<std::string>{kTxnPart};
+    return ChooseParts(&cluster_, options_.only);
   }
 
-  // OutOfRange says why the latest backup cannot be continued.
-  absl::Status MakeIncremental(Manifest* backup) {
-    const Manifest* parent = nullptr;
-    for (const Manifest* earlier : catalog_.ByTime()) {
-      if (earlier->parts.contains(kTxnPart)) parent = earlier;
-    }
-    if (parent == nullptr || !backup->parts.contains(kTxnPart))
+  // If a full backup is to follow, the increment closes its chain under a name of its own.
+  absl::StatusOr<Manifest> WriteIncrement(Manifest full) {
+    if (full.Kind() != kTxnPart || !latest_.contains(kTxnPart))
       return OutOfRange("raw data has no increments");
-    if (parent->key_check != backup->key_check) return OutOfRange("the encryption key has changed");
-    backup->parent = parent->name;
-    backup->parent_ts = parent->ts;
-    backup->exact = parent->exact && cluster_.has_extensions();
-    RETURN_IF_ERROR(CheckStillPossible(*backup));
-    ASSIGN_OR_RETURN(const Chain ancestors, catalog_.ChainOf(*parent));
-    for (const Manifest* ancestor : ancestors) RETURN_IF_ERROR(CheckAncestor(*ancestor));
-    return absl::OkStatus();
+    const Manifest& parent = latest_.at(kTxnPart);
+    if (!repository_.CheckKey(parent).ok())
+      return OutOfRange(
+          "the encryption key has changed; {} would have avoided a gap",
+          parent.key_check.empty() ? "--allow-plain" : "--previous-encryption-key-file");
+    RETURN_IF_ERROR(registry_.Check(parent));
+    Manifest increment = full;
+    increment.requested = true;
+    increment.parent = parent.name;
+    increment.parent_ts = parent.ts;
+    increment.base = parent.incremental() ? parent.base : parent.Id();
+    increment.exact = parent.exact && cluster_.has_extensions();
+    increment.key_check = parent.key_check;
+    ASSIGN_OR_RETURN(increment.check_next, CheckAncestors(parent, increment.base));
+    if (options_.kind != Kind::kNewChain && parent.key_check == full.key_check)
+      return Write(increment, &parent);
+    increment.name = TimeName(full.ts) + "-increment";
+    increment.parts.erase(kRawPart);
+    return Write(increment, &parent);
+  }
+
+  // Checks the files of both ends of the chain and of one backup between them, so that the cost
+  // does not grow with the chain.  Returns whose turn is next.
+  absl::StatusOr<BackupId> CheckAncestors(const Manifest& parent, const BackupId& base) {
+    ASSIGN_OR_RETURN(const std::vector<BackupId> marked, catalog_.Marked(cluster_.id()));
+    for (const BackupId& id : marked) {
+      if (id == base || (base.ts < id.ts && id.ts <= parent.ts))
+        return OutOfRange("backup {} is damaged", id.name);
+    }
+    RETURN_IF_ERROR(CheckAncestor(parent));
+    if (!parent.incremental() || base.name.empty()) return BackupId();
+    RETURN_IF_ERROR(ReadAncestor(base).status());
+    ASSIGN_OR_RETURN(
+        const Manifest checked,
+        ReadAncestor(parent.check_next.ts > base.ts ? parent.check_next : parent.ParentId()));
+    return checked.ParentId();
+  }
+
+  absl::StatusOr<Manifest> ReadAncestor(const BackupId& id) {
+    absl::StatusOr<Manifest> ancestor = catalog_.Read(cluster_.id(), id);
+    RETURN_IF_ERROR(ancestor.ok() ? CheckAncestor(*ancestor) : AsEndOfChain(ancestor.status()));
+    return ancestor;
   }
 
   absl::Status CheckAncestor(const Manifest& ancestor) {
     const absl::Status present = repository_.CheckPresent(ancestor);
-    return absl::IsDataLoss(present) ? absl::OutOfRangeError(present.message()) : present;
+    if (absl::IsDataLoss(present)) catalog_.Mark(ancestor, present).IgnoreError();
+    return AsEndOfChain(present);
   }
 
-  absl::Status CheckStillPossible(const Manifest& backup) {
-    ASSIGN_OR_RETURN(const std::string change, UnversionedChange());
-    // A range deletion hides its keys from every snapshot, so a full backup may lack them too.
-    if (change != backup.unversioned_change && change.starts_with("recovery"))
-      return OutOfRange("there was a recovery during the backup");
-    if (backup.incremental()) {
-      if (const auto chain = catalog_.ChainOf(backup); !chain.ok())
-        return absl::OutOfRangeError(chain.status().message());
-      if (change != catalog_.Find(backup.parent)->unversioned_change)
-        return OutOfRange("there was an import, a range deletion or a recovery since backup {}",
-                          backup.parent);
-    }
-    return HoldGc(backup);
+  // Both are of one timestamp, so this compares the old chain with the cluster at no cost.
+  absl::StatusOr<Manifest> WriteAfter(const Manifest& increment, const Manifest& full) {
+    ASSIGN_OR_RETURN(Manifest written, Write(full, nullptr));
+    if (!increment.exact) return written;
+    ASSIGN_OR_RETURN(const BackupDetails chain, repository_.ReadDetails(increment));
+    ASSIGN_OR_RETURN(BackupDetails source, repository_.ReadDetails(written));
+    source.changes.insert(source.changes.end(), chain.changes.begin(), chain.changes.end());
+    if (chain.checksums.Matches(source.checksums, source.ChangedAfter(full.ts))) return written;
+    progress_.Warn(fmt::format(
+        "the chain of backup {} adds up to {}, but the cluster has {}: do not rely on its "
+        "increments, "
+        "and run `tikv-ctl check`",
+        increment.base.name, chain.checksums.Total().Text(), source.checksums.Total().Text()));
+    RETURN_IF_ERROR(repository_.Remove(increment));
+    return written;
   }
 
-  absl::StatusOr<Manifest> Write(const Manifest& backup) {
+  absl::StatusOr<Manifest> Write(const Manifest& backup, const Manifest* parent) {
     RETURN_IF_ERROR(repository_.Claim(backup));
+    RETURN_IF_ERROR(
+        registry_.Add(backup, latest_.contains(kTxnPart) ? latest_.at(kTxnPart).ts : 0));
     RETURN_IF_ERROR(repository_.Begin(backup));
     if (options_.name.empty())
       progress_.Note(fmt::format(
           "{} backup as of {}; if it is interrupted, resume it with --name {}",
           backup.incremental() ? "incremental" : "full", TimeText(backup.ts), backup.name));
-    return Finish(backup);
+    return Finish(backup, parent);
   }
 
-  absl::StatusOr<Manifest> Finish(Manifest backup) {
-    const absl::Status status = WriteAndCommit(&backup);
+  absl::StatusOr<Manifest> Finish(Manifest backup, const Manifest* parent) {
+    BackupWriter writer(&cluster_, &repository_, &options_, parent, &backup, &progress_);
+    absl::Status status = CheckHistory(backup, parent);
+    if (status.ok()) status = writer.Write();
+    if (status.ok()) status = Commit(backup, parent);
+    if (absl::IsAlreadyExists(status)) return status;  // The files and the hold are another run's.
     // Nothing of it is worth resuming.
     const bool hopeless = absl::IsOutOfRange(status) || absl::IsDataLoss(status) ||
-                          (absl::IsFailedPrecondition(status) && !has_files_);
+                          (absl::IsFailedPrecondition(status) && !writer.has_files());
     if (hopeless) {
       absl::Status claim = repository_.CheckClaim(backup);
-      if (absl::IsAlreadyExists(claim))
-        return claim;  // The files and the hold are the other run's.
+      if (absl::IsAlreadyExists(claim)) return claim;
       if (claim.ok()) repository_.Remove(backup).IgnoreError();
     }
-    if (status.ok() || hopeless) cluster_.ReleaseGc(Holder(backup));
+    // Increments that keep failing must not hold GC at their parent for ever.
+    if (status.ok() || hopeless || parent != nullptr) writer.ReleaseGc();
     RETURN_IF_ERROR(status);
     return backup;
   }
 
-  absl::Status WriteAndCommit(Manifest* backup) {
-    RETURN_IF_ERROR(CheckStillPossible(*backup));
-    for (auto& [name, part] : backup->parts) {
-      ASSIGN_OR_RETURN(backup::BackupMeta meta, CollectPart(*backup, name));
-      ASSIGN_OR_RETURN(part, SavePart(*backup, name, std::move(meta)));
-    }
-    RETURN_IF_ERROR(repository_.CheckPresent(*backup));
-    RETURN_IF_ERROR(CheckStillPossible(*backup));
-    if (backup->incremental()) RETURN_IF_ERROR(CheckAncestor(*catalog_.Find(backup->parent)));
-    RETURN_IF_ERROR(repository_.Commit(*backup));
-    if (options_.kind == Kind::kFull || !backup->parts.contains(kTxnPart)) return absl::OkStatus();
-    if (const absl::Status s =
-            cluster_.HoldGc(ChainHolder(repository_), backup->ts, options_.hold_gc);
-        !s.ok()) {
-      progress_.Note(fmt::format("cannot hold GC for the next increment: {}", Message(s)));
-    }
+  absl::Status CheckHistory(const Manifest& backup, const Manifest* parent) {
+    RETURN_IF_ERROR(registry_.Check(backup));
+    return parent != nullptr ? CheckChangesKnown(&cluster_, *parent) : absl::OkStatus();
+  }
+
+  absl::Status Commit(const Manifest& backup, const Manifest* parent) {
+    RETURN_IF_ERROR(CheckHistory(backup, parent));
+    // Other runs may have removed the parent, or committed later backups.
+    if (parent != nullptr)
+      RETURN_IF_ERROR(AsEndOfChain(catalog_.Read(cluster_.id(), parent->Id()).status()));
+    ASSIGN_OR_RETURN(auto latest, catalog_.Latest(cluster_.id()));
+    const BackupId previous = latest[backup.Kind()].Id();
+    const bool leads =
+        backup.ts >= previous.ts || (parent == nullptr && options_.kind == Kind::kNewChain);
+    RETURN_IF_ERROR(repository_.CheckClaim(backup));
+    if (leads) RETURN_IF_ERROR(catalog_.Announce(backup, previous));
+    if (parent == nullptr && backup.requested) catalog_.DropSummary(cluster_.id());
+    RETURN_IF_ERROR(repository_.Commit(backup));
+    if (leads) registry_.Remove(latest[backup.Kind()].ParentId());
+    if (leads && options_.kind != Kind::kFull && backup.Kind() == kTxnPart)
+      HoldForNextIncrement(backup);
     return absl::OkStatus();
   }
 
-  Collection PlanCollection(const Manifest& backup, const std::string& part) {
-    Collection collection{.request = NewBackupRequest(cluster_, part, backup.ts),
-                          .progress = &progress_,
-                          .phase = "backing up " + part};
-    backup::BackupRequest& request = collection.request;
-    *request.mutable_storage_backend() = repository_.LocationOf(backup, part);
-    *request.mutable_cipher_info() = repository_.Cipher();
-    request.set_rate_limit(options_.rate_limit);
-    request.set_compression_type(options_.compression);
-    if (part == kTxnPart) request.set_start_version(backup.parent_ts);
-    if (backup.incremental() && backup.exact)
-      collection.headers.emplace_back(objstore::kAllVersionsHeader, "1");
-    if (options_.only.empty() && cluster_.has_extensions())
-      collection.headers.emplace_back(objstore::kRefuseRawKeysHeader, "1");
-    return collection;
-  }
-
-  absl::StatusOr<backup::BackupMeta> CollectPart(const Manifest& backup, const std::string& part) {
-    ASSIGN_OR_RETURN(backup::BackupMeta meta, repository_.ReadCheckpoint(backup, part));
-    if (meta.end_version() != backup.ts) meta.Clear();  // Of an earlier backup with this name.
-    meta.set_end_version(backup.ts);
-    Collection collection = PlanCollection(backup, part);
-    Clock& clock = cluster_.clock();
-    MonotonicTime next_checkpoint = clock.Now() + std::chrono::seconds(1);
-    collection.tick = [&] {
-      const MonotonicTime begin = clock.Now();
-      if (begin < next_checkpoint) return absl::OkStatus();
-      // The stores report a failing bucket.
-      absl::Status saved = repository_.WriteCheckpoint(backup, part, meta);
-      if (absl::IsAlreadyExists(saved)) return saved;
-      // Checkpoints grow with the backup, and are to take a small share of the time.
-      next_checkpoint =
-          clock.Now() + std::clamp<Duration>(50 * (clock.Now() - begin), std::chrono::seconds(2),
-                                             kRunningHold / 6);
-      return HoldGc(backup);
-    };
-    const absl::Status status = Collect(&cluster_, collection, &meta);
-    has_files_ |= !meta.files().empty();
-    if (!meta.files().empty()) repository_.WriteCheckpoint(backup, part, meta).IgnoreError();
-    RETURN_IF_ERROR(status);
-    if (collection.request.is_raw_kv()) {
-      backup::RawRange* range = meta.add_raw_ranges();
-      range->set_start_key(collection.request.start_key());
-      range->set_end_key(collection.request.end_key());
-      range->set_cf(collection.request.cf());
-    }
-    return meta;
-  }
-
-  absl::StatusOr<BackupPart> SavePart(const Manifest& backup, const std::string& name,
-                                      backup::BackupMeta meta) {
-    const bool changes = backup.incremental() && name == kTxnPart;
-    BackupPart part;
-    if (changes && backup.exact)
-      part.checksum = catalog_.Find(backup.parent)->parts.at(kTxnPart).checksum;
-    for (backup::File& file : *meta.mutable_files()) {
-      part.size += file.size();
-      if (!changes) part.checksum.Add(file);
-      if (changes && backup.exact && file.table_metas_size() == 1)
-        part.checksum.Add(file.table_metas(0));
-      file.clear_table_metas();
-    }
-    meta.clear_ranges();
-    meta.set_cluster_id(backup.cluster_id);
-    meta.set_cluster_version(
-        cluster_.rest().Read("/pd/api/v1/config/cluster-version").value_or("").dump());
-    meta.set_br_version("tikv-ctl " + BuildVersion());
-    meta.set_start_version(changes ? backup.parent_ts : 0);
-    meta.set_is_raw_kv(name == kRawPart);
-    meta.set_is_txn_kv(name == kTxnPart);
-    meta.set_api_version(cluster_.api());
-    meta.set_ddls("[]");
-    ASSIGN_OR_RETURN(part.meta_sha256, repository_.WriteMeta(backup, name, meta));
-    return part;
+  void HoldForNextIncrement(const Manifest& backup) {
+    const absl::Status held =
+        cluster_.HoldGc(ChainHolder(repository_), backup.ts, options_.hold_gc);
+    if (!held.ok())
+      progress_.Warn(fmt::format("cannot hold GC for the next increment: {}", Message(held)));
   }
 
   ClusterLink& cluster_;
   Repository& repository_;
   const BackupOptions& options_;
   Progress& progress_;
-  Catalog catalog_;
-  bool has_files_ = false;
+  CatalogStore& catalog_ = repository_.catalog();
+  BackupRegistry registry_{&cluster_, repository_.Id()};
+  std::map<std::string, Manifest> latest_;  // When this run began.
 };
 
 }  // namespace
@@ -302,16 +277,6 @@ absl::StatusOr<Manifest> CreateBackup(ClusterLink* cluster, Repository* reposito
   return BackupRun(cluster, repository, &options, progress).Run();
 }
 
-std::string ChainHolder(const Repository& repository) {
-  return "backup-chain-" + ShortHash(repository.Url());
-}
-
-absl::StatusOr<std::vector<std::string>> PartsOf(ClusterLink* cluster) {
-  using Parts = std::vector<std::string>;
-  if (cluster->api() == kvrpcpb::V2) return Parts({std::string(kTxnPart), std::string(kRawPart)});
-  if (cluster->api() == kvrpcpb::V1TTL) return Parts{kRawPart};
-  ASSIGN_OR_RETURN(const bool transactional, HasWriteRecords(cluster));
-  return Parts{transactional ? kTxnPart : kRawPart};
-}
+std::string ChainHolder(const Repository& repository) { return "backup-chain-" + repository.Id(); }
 
 }  // namespace tikv::client

@@ -20,18 +20,18 @@ struct BackupOptions {
   std::string only;         // kTxnPart or kRawPart; empty: what the cluster has.
   uint64_t rate_limit = 0;  // Bytes of files per second and store; 0: none.
   backup::CompressionType compression = backup::ZSTD;
+  bool once = false;         // A complete backup of this name counts as success.
+  bool compare = false;      // Read all data, to compare its checksum with the backup's.
+  bool allow_plain = false;  // Even if the latest backup is encrypted.
   // Unless kFull: how long GC is held afterwards, for the next increment.
   Duration hold_gc = std::chrono::hours(25);
 };
 
-// Returns the finished backup, at once if there is one of that name.  After an error, none appears
-// complete.  Blocks.
+// Returns the finished backup.  Blocks.
 absl::StatusOr<Manifest> CreateBackup(ClusterLink* cluster, Repository* repository,
                                       const BackupOptions& options, Progress* progress);
 
 // Who holds GC between the increments of a repository.
 std::string ChainHolder(const Repository& repository);
-// The parts that a backup of all data has.
-absl::StatusOr<std::vector<std::string>> PartsOf(ClusterLink* cluster);
 
 }  // namespace tikv::client

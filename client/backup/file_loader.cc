@@ -1,12 +1,11 @@
 #include "client/backup/file_loader.h"
 
 #include <algorithm>
-#include <set>
 
 #include "client/backup/manifest.h"
 #include "client/backup/parallel.h"
+#include "client/backup/regions.h"
 #include "lib/base/bytes.h"
-#include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "lib/encryption/crypto.h"
 #include "lib/objstore/backup_protocol.h"
@@ -23,33 +22,26 @@ constexpr size_t kGroupsPerBatch = 512;
 
 class FileLoader {
  public:
-  FileLoader(ClusterLink* cluster, const LoadPlan* plan, Progress* progress)
-      : cluster_(*cluster), plan_(*plan), progress_(*progress), loaded_(plan->loaded) {}
+  FileLoader(ClusterLink* cluster, const LoadPlan* plan, RestoreClaim* claim, Progress* progress)
+      : cluster_(*cluster), plan_(*plan), claim_(*claim), progress_(*progress) {}
 
   absl::Status Run() {
-    for (size_t first = plan_.loaded; first < plan_.groups.size(); first += kGroupsPerBatch) {
+    for (size_t first = claim_.state().loaded; first < plan_.groups.size();
+         first += kGroupsPerBatch) {
       const size_t count = std::min(kGroupsPerBatch, plan_.groups.size() - first);
       ASSIGN_OR_RETURN(const std::vector<metapb::Store> stores, cluster_.Stores());
       RETURN_IF_ERROR(PrepareRegions(first, count));
-      const absl::Status status =
-          ParallelFor(count, std::clamp<size_t>(2 * stores.size(), 4, 128), [&](size_t i) {
-            RETURN_IF_ERROR(LoadGroup(plan_.groups[first + i]));
-            return OnLoaded(first + i);
-          });
+      const absl::Status status = ParallelFor(count, std::clamp<size_t>(2 * stores.size(), 4, 128),
+                                              [&](size_t i) { return LoadGroup(first + i); });
       for (const metapb::Store& store : stores) {
         if (plan_.rate_limit != 0) SetRate(store.address(), 0).IgnoreError();
       }
       RETURN_IF_ERROR(status);
     }
-    return absl::OkStatus();
+    return claim_.Save();
   }
 
  private:
-  std::string Boundary(const std::string& user_key) const {
-    const bool plain = plan_.download.is_raw_kv() && cluster_.api() != kvrpcpb::V2;
-    return plain || user_key.empty() ? user_key : EncodeMemcomparable(user_key);
-  }
-
   // Where this falls short, the stores split by size and PD balances later.
   absl::Status PrepareRegions(size_t first, size_t count) {
     pdpb::SplitAndScatterRegionsRequest request;
@@ -57,9 +49,9 @@ class FileLoader {
     request.set_group("restore");
     Checksum region;
     for (size_t i = first; i < first + count && i + 1 < plan_.groups.size(); ++i) {
-      for (const backup::File* file : plan_.groups[i]) region.Add(*file);
+      region += plan_.groups[i].Contents();
       if (region.bytes < kRegionBytes && region.keys < kRegionKeys) continue;
-      request.add_split_keys(Boundary(plan_.groups[i + 1].front()->start_key()));
+      request.add_split_keys(cluster_.StoredRange(plan_.part, plan_.groups[i + 1].range).start);
       region = {};
     }
     if (request.split_keys().empty()) return absl::OkStatus();
@@ -80,83 +72,88 @@ class FileLoader {
     return found.ok() && found->status() == pdpb::RUNNING;
   }
 
-  absl::Status LoadGroup(const FileGroup& group) {
-    std::string start = Boundary(group.front()->start_key());
-    const std::string end = Boundary(group.front()->end_key());
-    MonotonicTime failing_since;
-    int failures = 0;
-    for (;;) {
-      const absl::StatusOr<std::string> reached = LoadIntoRegion(group, start, end);
-      if (reached.ok()) {
-        if (*reached == end) return absl::OkStatus();
-        start = *reached;
-        failures = 0;
-        continue;
-      }
-      const MonotonicTime now = cluster_.clock().Now();
-      if (failures++ == 0) failing_since = now;
-      if (!absl::IsUnavailable(reached.status()) || now - failing_since > cluster_.patience())
-        return reached.status();
-      Pause(std::clamp<Duration>(now - failing_since, std::chrono::milliseconds(50),
-                                 std::chrono::seconds(1)));
-    }
+  absl::Status LoadGroup(size_t index) {
+    const FileGroup& group = plan_.groups[index];
+    uint64_t records = 0;
+    const auto load = [&](const RegionLeader& leader, const RangeSet::Range& share) {
+      const absl::StatusOr<uint64_t> loaded = LoadIntoRegion(group, leader, share);
+      records += loaded.value_or(0);
+      return loaded.status();
+    };
+    RETURN_IF_ERROR(VisitRegions(&cluster_, cluster_.StoredRange(plan_.part, group.range), load));
+    progress_.Advance(group.Size(), group.Contents().bytes);
+    return OnLoaded(index, records);
   }
 
-  // Loads the keys from `start` on that are in one region, and returns where they end.
-  absl::StatusOr<std::string> LoadIntoRegion(const FileGroup& group, const std::string& start,
-                                             const std::string& end) {
-    ASSIGN_OR_RETURN(const RegionLeader leader, cluster_.Locate(start));
-    const std::string& region_end = leader.region.end_key();
+  // Returns the number of records.
+  absl::StatusOr<uint64_t> LoadIntoRegion(const FileGroup& group, const RegionLeader& leader,
+                                          const RangeSet::Range& share) {
     sst::SSTMeta meta;
     meta.set_uuid(encryption::SecureRandom(16));
     meta.set_region_id(leader.region.id());
     *meta.mutable_region_epoch() = leader.region.region_epoch();
-    meta.mutable_range()->set_start(start);
-    meta.mutable_range()->set_end(
-        end.empty() || (!region_end.empty() && region_end < end) ? region_end : end);
+    meta.mutable_range()->set_start(share.start);
+    meta.mutable_range()->set_end(share.end);
     meta.set_end_key_exclusive(true);
     meta.set_api_version(cluster_.api());
-    const absl::Status status = DownloadAndIngest(leader, group, meta);
-    if (status.ok()) return meta.range().end();
+    absl::StatusOr<uint64_t> records = DownloadAndIngest(leader, group, meta);
+    if (records.ok()) return records;
     sst::ClearRequest clear;
     clear.set_prefix(Hex(meta.uuid()));
     Call<sst::ClearResponse>(leader.address, "ClearFiles", clear).IgnoreError();
-    return Annotate(status, fmt::format("store {} at {}", leader.peer.store_id(), leader.address));
+    return records;
   }
 
-  absl::Status DownloadAndIngest(const RegionLeader& leader, const FileGroup& group,
-                                 const sst::SSTMeta& meta) {
+  absl::StatusOr<uint64_t> DownloadAndIngest(const RegionLeader& leader, const FileGroup& group,
+                                             sst::SSTMeta meta) {
     sst::MultiIngestRequest ingest;
-    ingest.mutable_context()->set_cluster_id(cluster_.id());
-    for (const backup::File* file : group) {
-      // Each time: a store may have restarted, or still have the limit of an interrupted run.
-      RETURN_IF_ERROR(SetRate(leader.address, plan_.rate_limit));
-      sst::DownloadRequest download = plan_.download;
-      download.set_name(file->name());
-      *download.mutable_sst() = meta;
-      download.mutable_sst()->set_cf_name(file->cf());
-      download.mutable_sst()->set_length(file->size());
-      download.mutable_sst()->set_cipher_iv(file->cipher_iv());
-      ASSIGN_OR_RETURN(const auto staged,
-                       Call<sst::DownloadResponse>(
-                           leader.address, "Download", download,
-                           {{std::string(objstore::kSha256Header), Hex(file->sha256())}}));
-      if (const std::string& error = staged.error().message(); staged.has_error()) {
-        return error.starts_with(objstore::kTemporaryPrefix) ? absl::UnavailableError(error)
-                                                             : absl::FailedPreconditionError(error);
-      }
-      if (!staged.is_empty()) *ingest.add_ssts() = download.sst();
+    uint64_t records = 0;
+    for (const backup::File* file : group.files) {
+      meta.set_cf_name(file->cf());
+      meta.set_length(file->size());
+      meta.set_cipher_iv(file->cipher_iv());
+      ASSIGN_OR_RETURN(const auto staged, Download(leader.address, *file, meta));
+      if (staged.is_empty() && file->cf() == "write") break;  // No record needs the values.
+      if (staged.is_empty()) continue;
+      if (ingest.ssts().empty() && !staged.ssts().empty()) records = staged.ssts(0).total_kvs();
+      *ingest.add_ssts() = meta;
     }
-    if (ingest.ssts().empty()) return absl::OkStatus();
-    ingest.mutable_context()->set_region_id(leader.region.id());
-    *ingest.mutable_context()->mutable_region_epoch() = leader.region.region_epoch();
-    *ingest.mutable_context()->mutable_peer() = leader.peer;
+    if (ingest.ssts().empty()) return 0;
+    if (claim_.fence() == 0) RETURN_IF_ERROR(claim_.Check());
+    *ingest.mutable_context() = leader.Context();
+    ingest.mutable_context()->set_cluster_id(cluster_.id());
     ASSIGN_OR_RETURN(const auto ingested,
-                     Call<sst::IngestResponse>(leader.address, "MultiIngest", ingest));
-    if (ingested.error().has_disk_full())
-      return ResourceExhausted("a disk is full: {}", ingested.error().message());
-    return ingested.has_error() ? absl::UnavailableError(ingested.error().message())
-                                : absl::OkStatus();
+                     Call<sst::IngestResponse>(leader.address, "MultiIngest", ingest,
+                                               FenceHeaders(claim_.fence())));
+    if (ingested.has_error()) return StatusOf(ingested.error());
+    return records;
+  }
+
+  absl::StatusOr<sst::DownloadResponse> Download(const std::string& address,
+                                                 const backup::File& file,
+                                                 const sst::SSTMeta& meta) {
+    // Each time: a store may have restarted, or still have the limit of an interrupted run.
+    RETURN_IF_ERROR(SetRate(address, plan_.rate_limit));
+    sst::DownloadRequest download = plan_.download;
+    download.set_name(file.name());
+    download.set_is_raw_kv(plan_.part == kRawPart);
+    *download.mutable_sst() = meta;
+    if (download.request_type() == sst::Keyspace) {
+      sst::Range& range = *download.mutable_sst()->mutable_range();
+      ASSIGN_OR_RETURN(const auto keys,
+                       cluster_.UserRange(plan_.part, {range.start(), range.end()}));
+      range.set_start(keys.start);
+      range.set_end(keys.end);
+    }
+    rpc::Metadata headers = {{std::string(objstore::kSha256Header), Hex(file.sha256())}};
+    if (download.rewrite_rule().new_timestamp() != 0)
+      headers.emplace_back(objstore::kNewestVersionsHeader, "1");
+    ASSIGN_OR_RETURN(auto staged, Call<sst::DownloadResponse>(address, "Download", download,
+                                                              std::move(headers)));
+    if (!staged.has_error()) return staged;
+    const std::string& error = staged.error().message();
+    return error.starts_with(objstore::kTemporaryPrefix) ? absl::UnavailableError(error)
+                                                         : absl::FailedPreconditionError(error);
   }
 
   absl::Status SetRate(const std::string& address, uint64_t rate) {
@@ -182,46 +179,58 @@ class FileLoader {
     return absl::UnavailableError(response.status().message());
   }
 
-  absl::Status OnLoaded(size_t index) {
-    Checksum data;
-    for (const backup::File* file : plan_.groups[index]) data.Add(*file);
-    progress_.Advance(SizeOf(plan_.groups[index]), data.bytes);
+  absl::Status OnLoaded(size_t index, uint64_t records) {
     const MutexLock lock(&mutex_);
-    loaded_early_.insert(index);
-    while (loaded_early_.erase(loaded_) > 0) ++loaded_;
+    RestoreState& state = claim_.state();
+    loaded_early_[index] = records;
+    for (; const auto next = loaded_early_.extract(state.loaded); ++state.loaded)
+      state.records += next.mapped();
     if (cluster_.clock().Now() < next_checkpoint_) return absl::OkStatus();
     next_checkpoint_ = cluster_.clock().Now() + std::chrono::seconds(1);
-    return plan_.checkpoint(loaded_);
+    return claim_.Save();
   }
 
   ClusterLink& cluster_;
   const LoadPlan& plan_;
+  RestoreClaim& claim_;
   Progress& progress_;
-  Mutex mutex_;
-  size_t loaded_ ABSL_GUARDED_BY(mutex_);
-  std::set<size_t> loaded_early_ ABSL_GUARDED_BY(mutex_);
+  Mutex mutex_;  // Also for changes to the claim.
+  std::map<size_t, uint64_t> loaded_early_ ABSL_GUARDED_BY(mutex_);  // Their records, by index.
   MonotonicTime next_checkpoint_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace
 
-std::vector<FileGroup> GroupFiles(const backup::BackupMeta& meta) {
-  std::map<std::string_view, FileGroup> by_start;
-  for (const backup::File& file : meta.files()) by_start[file.start_key()].push_back(&file);
-  std::vector<FileGroup> groups;
-  groups.reserve(by_start.size());
-  for (auto& [start, group] : by_start) groups.push_back(std::move(group));
-  return groups;
-}
-
-uint64_t SizeOf(const FileGroup& group) {
+uint64_t FileGroup::Size() const {
   uint64_t size = 0;
-  for (const backup::File* file : group) size += file->size();
+  for (const backup::File* file : files) size += file->size();
   return size;
 }
 
-absl::Status LoadFiles(ClusterLink* cluster, const LoadPlan& plan, Progress* progress) {
-  return FileLoader(cluster, &plan, progress).Run();
+Checksum FileGroup::Contents() const {
+  Checksum sum;
+  for (const backup::File* file : files) sum += Checksum::Of(*file);
+  return sum;
+}
+
+std::vector<FileGroup> GroupFiles(const backup::BackupMeta& meta, const RangeSet& ranges) {
+  std::map<std::string, std::vector<const backup::File*>> by_start;
+  for (const backup::File& file : meta.files()) {
+    auto& files = by_start[file.start_key()];
+    files.insert(file.cf() == "write" ? files.begin() : files.end(), &file);
+  }
+  std::vector<FileGroup> groups;
+  RangeSet left = ranges;
+  for (const auto& [start, files] : by_start) {
+    for (RangeSet::Range& range : left.Remove({start, files.front()->end_key()}))
+      groups.push_back({files, std::move(range)});
+  }
+  return groups;
+}
+
+absl::Status LoadFiles(ClusterLink* cluster, const LoadPlan& plan, RestoreClaim* claim,
+                       Progress* progress) {
+  return FileLoader(cluster, &plan, claim, progress).Run();
 }
 
 }  // namespace tikv::client

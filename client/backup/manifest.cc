@@ -1,5 +1,6 @@
 #include "client/backup/manifest.h"
 
+#include <absl/strings/ascii.h>
 #include <absl/strings/numbers.h>
 #include <absl/time/time.h>
 
@@ -10,18 +11,16 @@
 
 namespace tikv::client {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Checksum, crc64xor, keys, bytes)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupPart, meta_sha256, size, checksum)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Manifest, cluster_id, name, api_version, ts, parent, parent_ts,
-                                   exact, unversioned_change, key_check, keyspaces, parts)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Manifest, cluster_id, name, api_version, ts, parent,
+                                                parent_ts, exact, unversioned_change, key_check,
+                                                keyspaces, parts, only, requested, details_sha256,
+                                                last_deletion_ts, base, check_next, history,
+                                                logs_changes, store_starts, restored_from)
 
 namespace {
 
-constexpr int kManifestFormat = 1;
-
-std::string JsonText(const nlohmann::json& json, int indent) {
-  return json.dump(indent, ' ', false, nlohmann::json::error_handler_t::replace);
-}
+constexpr int kManifestFormat = 2;
 
 std::string DigestOf(const nlohmann::json& body) {
   return Hex(encryption::Sha256::Of(JsonText(body, -1)));
@@ -29,8 +28,24 @@ std::string DigestOf(const nlohmann::json& body) {
 
 }  // namespace
 
-std::string Checksum::Text() const {
-  return fmt::format("{} keys, {} bytes, CRC {:016x}", keys, bytes, crc64xor);
+std::string JsonText(const nlohmann::json& json, int indent) {
+  return json.dump(indent, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+nlohmann::json ParseShallow(const std::string& text) {
+  return nlohmann::json::parse(text, [](int depth, auto, const auto&) { return depth < 16; });
+}
+
+absl::Status CheckBackupName(const std::string& name) {
+  const auto allowed = [](unsigned char c) {
+    return absl::ascii_isalnum(c) || c == '-' || c == '_' || c == '.';
+  };
+  if (!name.empty() && name.size() <= 128 && !name.starts_with('.') &&
+      std::ranges::all_of(name, allowed))
+    return absl::OkStatus();
+  return InvalidArgument(
+      "a backup's name has up to 128 letters, digits, dashes, underscores and dots, and does not "
+      "begin with a dot");
 }
 
 std::string Manifest::Encode() const {
@@ -40,11 +55,9 @@ std::string Manifest::Encode() const {
 }
 
 absl::StatusOr<Manifest> Manifest::Decode(const std::string& text) {
-  // Printing and copying recurse, so what lies deeper is dropped.
-  const auto shallow = [](int depth, auto, const auto&) { return depth < 16; };
   try {
-    const nlohmann::json json = nlohmann::json::parse(text, shallow);
-    if (json.at("format") != kManifestFormat)
+    const nlohmann::json json = ParseShallow(text);
+    if (json.at("format") != 1 && json.at("format") != kManifestFormat)
       return Unimplemented("its manifest has a format that this version does not know");
     if (json.at("sha256") != DigestOf(json.at("backup")))
       return DataLoss("its manifest was altered");
@@ -58,6 +71,12 @@ uint64_t Manifest::Size() const {
   uint64_t size = 0;
   for (const auto& [kind, part] : parts) size += part.size;
   return size;
+}
+
+uint64_t Manifest::Keys() const {
+  uint64_t keys = 0;
+  for (const auto& [kind, part] : parts) keys += kind == kChangedPart ? 0 : part.checksum.keys;
+  return keys;
 }
 
 std::string TimeText(uint64_t ts) {

@@ -8,29 +8,27 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "client/backup/checksum.h"
+
 namespace tikv::client {
-
-// Of a set of pairs, as BR computes it.  Sums wrap around, so one may also stand for a difference.
-struct Checksum {
-  uint64_t crc64xor = 0;
-  uint64_t keys = 0;
-  uint64_t bytes = 0;
-
-  // Takes a backup::File or a backup::TableMeta.
-  void Add(const auto& more) {
-    crc64xor ^= more.crc64xor();
-    keys += more.total_kvs();
-    bytes += more.total_bytes();
-  }
-  std::string Text() const;
-  bool operator==(const Checksum&) const = default;
-};
 
 // The names of a backup's parts, each of which is a folder that BR can restore.
 inline constexpr char kTxnPart[] = "txn";
 inline constexpr char kRawPart[] = "raw";
+// Of an increment: the ranges of imports and range deletions, as of its parent's timestamp.
+inline constexpr char kChangedPart[] = "changed";
 
-// One of those folders.
+// A name may be used again after its backup was removed.
+struct BackupId {
+  std::string name;
+  uint64_t ts = 0;
+  bool operator==(const BackupId&) const = default;
+};
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(BackupId, name, ts)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Checksum, crc64xor, keys, bytes)
+
+// One of the parts.
 struct BackupPart {
   std::string meta_sha256;  // Of its backupmeta, in hex; "" while it is unfinished.
   uint64_t size = 0;        // Of its table files.
@@ -46,7 +44,13 @@ struct Manifest {
 
   bool incremental() const { return !parent.empty(); }
   std::string Folder() const { return std::to_string(cluster_id) + "/" + name; }
+  BackupId Id() const { return {name, ts}; }
+  BackupId ParentId() const { return {parent, parent_ts}; }
+  // kTxnPart if it has that part, or else kRawPart.
+  std::string Kind() const { return parts.contains(kTxnPart) ? kTxnPart : kRawPart; }
   uint64_t Size() const;
+  // That a restore gives, if it is exact.
+  uint64_t Keys() const;
 
   uint64_t cluster_id = 0;
   std::string name;
@@ -61,7 +65,37 @@ struct Manifest {
   std::string key_check;  // Tells whether a key is the one that encrypted it; "": none did.
   nlohmann::json keyspaces = nlohmann::json::array();  // As PD lists them.
   std::map<std::string, BackupPart> parts;
+
+  // ---- since format 2 ----
+  std::string only;       // The part that the user chose; "": it has all data.
+  bool requested = true;  // False for a full backup in place of an increment.
+  std::string details_sha256;
+  uint64_t last_deletion_ts = 0;  // Restores to earlier times have BackupDetails::DeletedAfter.
+  BackupId base;                  // Of an increment: its chain's full backup,
+  BackupId check_next;            // and the ancestor whose files the next one is to check.
+  std::string history;            // PD's item of that name, from before `ts`.
+  bool logs_changes = false;      // By then, all stores recorded their range changes.
+  std::map<std::string, int64_t> store_starts;  // In Unix seconds, by store id.
+  uint64_t restored_from = 0;                   // The cluster that this one was filled from.
 };
+
+absl::Status CheckBackupName(const std::string& name);
+
+// Replaces invalid UTF-8.
+std::string JsonText(const nlohmann::json& json, int indent = -1);
+// Printing and copying recurse, so this drops what is nested too deeply.  Throws as the library
+// does.
+nlohmann::json ParseShallow(const std::string& text);
+// False, with `value` unchanged, if the text does not fit.
+template <class T>
+bool DecodeJson(const std::string& text, T* value) {
+  try {
+    *value = ParseShallow(text).get<T>();
+    return true;
+  } catch (const nlohmann::json::exception&) {
+    return false;
+  }
+}
 
 // In UTC, to the millisecond.
 std::string TimeText(uint64_t ts);

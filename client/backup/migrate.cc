@@ -2,7 +2,8 @@
 
 #include "client/backup/collector.h"
 #include "client/backup/restore.h"
-#include "lib/base/memcomparable.h"
+#include "client/backup/settings.h"
+#include "client/backup/source_checks.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {
@@ -10,27 +11,37 @@ namespace {
 
 class Migration {
  public:
-  Migration(ClusterLink* from, ClusterLink* to, Repository* repository,
+  Migration(ClusterLink* from, ClusterLink* to, Repository* repository, RestoreClaim* claim,
             const MigrationOptions* options, Progress* progress)
       : from_(*from),
         to_(*to),
         repository_(*repository),
+        claim_(*claim),
         options_(*options),
         progress_(*progress),
-        restorer_(to, repository, /*rate_limit=*/0, progress) {}
+        restorer_(to, repository, claim, /*rate_limit=*/0, progress) {}
 
   absl::StatusOr<MigrationResult> Run() {
     if (from_.id() == to_.id()) return InvalidArgument("--from and --to are the same cluster");
-    RETURN_IF_ERROR(restorer_.Begin(
-        {.job = fmt::format("migration from cluster {}", from_.id()), .source = from_.id()},
-        kvrpcpb::APIVersion_Name(from_.api())));
-    std::vector<std::string> parts = {options_.backup.only};
-    if (options_.backup.only.empty()) {
-      ASSIGN_OR_RETURN(parts, PartsOf(&from_));
-      if (from_.api() == kvrpcpb::V1 && parts.front() == kTxnPart) RETURN_IF_ERROR(CheckNotMixed());
+    RETURN_IF_ERROR(DetectTtl(&from_));
+    ASSIGN_OR_RETURN(const std::vector<std::string> parts,
+                     ChooseParts(&from_, options_.backup.only));
+    RETURN_IF_ERROR(ClaimCluster(
+        &to_, {.job = fmt::format("migration from cluster {}", from_.id()), .source = from_.id()},
+        kvrpcpb::APIVersion_Name(from_.api()), &claim_));
+    if (claim_.state().sealed) {
+      RETURN_IF_ERROR(claim_.Finish());
+      from_.ReleaseGc(ChainHolder(repository_));
+      return AlreadyExists(
+          "an earlier run has verified the migration, and the cluster is now open");
     }
     const bool has_txn_part = std::ranges::count(parts, kTxnPart) > 0;
     result_.has_raw_part = std::ranges::count(parts, kRawPart) > 0;
+    if (has_txn_part && from_.api() == kvrpcpb::V1)
+      progress_.Note("copying transactional data; under API V1, raw keys are not copied with it");
+    if (!has_txn_part && claim_.state().txn_ts != 0)
+      return FailedPrecondition(
+          "earlier runs have copied transactional data, which this one would leave outdated");
     if (has_txn_part) RETURN_IF_ERROR(CatchUp());
     if (!options_.finish) return result_;
 
@@ -39,22 +50,24 @@ class Migration {
     if (has_txn_part) RETURN_IF_ERROR(VerifyTxn());
     ASSIGN_OR_RETURN(const uint64_t now, from_.Timestamp());
     RETURN_IF_ERROR(to_.RaiseTimestamp(now));
-    RETURN_IF_ERROR(restorer_.Finish());
+    ASSIGN_OR_RETURN(const nlohmann::json settings, ReadSettings(&from_));
+    RETURN_IF_ERROR(RestoreSettings(&to_, settings, &progress_));
+    RETURN_IF_ERROR(OpenCluster(&to_, result_.ts, &claim_));
     from_.ReleaseGc(ChainHolder(repository_));
     return result_;
   }
 
  private:
-  // Upstream stores cannot be asked for raw keys alone, so this is a sample.
-  absl::Status CheckNotMixed() {
-    ASSIGN_OR_RETURN(const std::vector<std::string> keys, from_.SampleDefaultCf());
-    for (std::string_view key : keys) {
-      if (DecodeMemcomparable(&key) && key.size() == sizeof(uint64_t)) continue;
-      return FailedPrecondition(
-          "the source has both raw and transactional data; under API V1, choose one with --only");
-    }
-    progress_.Note("copying transactional data; under API V1, raw keys are not copied with it");
-    return absl::OkStatus();
+  absl::Status PrepareTarget(const Manifest& backup) {
+    RETURN_IF_ERROR(RestoreKeyspaces(&to_, backup.keyspaces));
+    return to_.RaiseTimestamp(backup.ts);
+  }
+
+  absl::StatusOr<Checksum> MeasureSource(const std::string& part) {
+    const Collection all{.request = NewBackupRequest(from_, part, result_.ts),
+                         .progress = &progress_};
+    ASSIGN_OR_RETURN(const ChecksumMap checksums, ComputeChecksums(&from_, all));
+    return checksums.Total();
   }
 
   // Until increments are short, or stop getting shorter.  The first round may resume an old backup.
@@ -70,10 +83,9 @@ class Migration {
   }
 
   absl::Status CopyChanges() {
-    ASSIGN_OR_RETURN(Catalog catalog, repository_.Load(from_.id()));
-    ASSIGN_OR_RETURN(const RestoreState state, RestoreState::Read(&to_));
+    ASSIGN_OR_RETURN(Catalog catalog, repository_.catalog().Load(from_.id()));
     // A second full copy would not delete what has gone since the first.
-    if (catalog.complete.empty() && !state.part.empty())
+    if (catalog.complete.empty() && !claim_.state().part.empty())
       return FailedPrecondition("the earlier files of this migration are not at {}",
                                 repository_.Url());
     BackupOptions backup = options_.backup;
@@ -85,37 +97,37 @@ class Migration {
                      CreateBackup(&from_, &repository_, backup, &progress_));
     ASSIGN_OR_RETURN(const RestorePoint point, catalog.Choose(backup.name, std::nullopt));
     result_.ts = point.ts;
-    return restorer_.LoadTxn(point);
+    RETURN_IF_ERROR(PrepareTarget(*point.chain.back()));
+    ASSIGN_OR_RETURN(const auto details, repository_.ReadDetails(point.chain));
+    return restorer_.LoadTxn(RestorePlan::Of(point, details, {}), {});
   }
 
   absl::Status CheckNoCommits() {
     ASSIGN_OR_RETURN(const uint64_t now, from_.Timestamp());
     backup::BackupRequest request = NewBackupRequest(from_, kTxnPart, now);
     request.set_start_version(result_.ts);
-    ASSIGN_OR_RETURN(const bool written, FindsData(&from_, request));
+    ASSIGN_OR_RETURN(const bool written, FindsData(&from_, {request}));
     return written ? FailedPrecondition(
                          "clients still write to the source: stop them, and run this again")
                    : absl::OkStatus();
   }
 
   absl::Status VerifyTxn() {
-    ASSIGN_OR_RETURN(
-        const Checksum source,
-        ComputeChecksum(&from_, NewBackupRequest(from_, kTxnPart, result_.ts), &progress_));
-    if (const absl::Status s = restorer_.Compare(kTxnPart, source); !s.ok()) {
+    ASSIGN_OR_RETURN(const Checksum source, MeasureSource(kTxnPart));
+    if (const absl::Status s = restorer_.Compare(kTxnPart, RangeSet::All(), source); !s.ok()) {
       return absl::IsDataLoss(s) ? DataLoss(
-                                       "{} Imports and range deletions in the source have this "
-                                       "effect too. Start over with an empty cluster.",
+                                       "{}. Imports and range deletions in the source have this "
+                                       "effect. Start over with an empty cluster.",
                                        Message(s))
                                  : s;
     }
-    Count(source);
+    result_.verified += source;
     return CheckNoCommits();
   }
 
   absl::Status CopyRaw() {
     // Writers may have run since an earlier attempt, and raw keys have no versions to show it.
-    ASSIGN_OR_RETURN(const Catalog catalog, repository_.Load(from_.id()));
+    ASSIGN_OR_RETURN(const Catalog catalog, repository_.catalog().Load(from_.id()));
     for (const auto* backups : {&catalog.complete, &catalog.unfinished}) {
       if (backups->contains(kRawPart)) RETURN_IF_ERROR(repository_.Remove(backups->at(kRawPart)));
     }
@@ -125,8 +137,7 @@ class Migration {
     ASSIGN_OR_RETURN(const Manifest backup,
                      CreateBackup(&from_, &repository_, options, &progress_));
     const Checksum& copied = backup.parts.at(kRawPart).checksum;
-    ASSIGN_OR_RETURN(const Checksum now,
-                     ComputeChecksum(&from_, NewBackupRequest(from_, kRawPart, 0), &progress_));
+    ASSIGN_OR_RETURN(const Checksum now, MeasureSource(kRawPart));
     if (from_.api() != kvrpcpb::V1 && now.keys < copied.keys) {
       progress_.Note(
           "raw keys have expired or were deleted during the copy, so it cannot be checked that "
@@ -135,23 +146,20 @@ class Migration {
       return FailedPrecondition(
           "clients still write raw keys to the source: stop them, and run this again");
     }
-    Count(copied);
-    absl::Status loaded = restorer_.LoadRaw(backup);
+    result_.verified += copied;
+    RETURN_IF_ERROR(PrepareTarget(backup));
+    absl::Status loaded = restorer_.LoadRaw(backup, {});
     if (!absl::IsDataLoss(loaded)) return loaded;
     return DataLoss(
-        "{} Raw keys that were deleted in the source between two attempts have this effect too. "
+        "{}. Raw keys that were deleted in the source between two attempts have this effect. "
         "Start over with an empty cluster.",
         Message(loaded));
-  }
-
-  void Count(const Checksum& part) {
-    result_.verified.keys += part.keys;
-    result_.verified.bytes += part.bytes;
   }
 
   ClusterLink& from_;
   ClusterLink& to_;
   Repository& repository_;
+  RestoreClaim& claim_;
   const MigrationOptions& options_;
   Progress& progress_;
   Restorer restorer_;
@@ -163,7 +171,8 @@ class Migration {
 absl::StatusOr<MigrationResult> Migrate(ClusterLink* from, ClusterLink* to, Repository* repository,
                                         const MigrationOptions& options, Progress* progress) {
   from->AvoidExtensions();
-  return Migration(from, to, repository, &options, progress).Run();
+  ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(to, RestoreClaim::Scope::kWhole));
+  return Migration(from, to, repository, &claim, &options, progress).Run();
 }
 
 }  // namespace tikv::client

@@ -26,6 +26,20 @@ void Progress::Note(const std::string& text) {
   fmt::print(stderr, "{}{}\n", terminal_ ? kClearLine : "", text);
 }
 
+void Progress::Warn(const std::string& text) {
+  // Kubernetes keeps only a few KiB of a job's result.
+  constexpr size_t kMaxBytes = 1000;
+  Note("warning: " + text);
+  const MutexLock lock(&mutex_);
+  warnings_ += (warnings_.empty() ? "" : "; ") + text;
+  if (warnings_.size() > kMaxBytes) warnings_.replace(kMaxBytes, std::string::npos, "...");
+}
+
+std::string Progress::Warnings() {
+  const MutexLock lock(&mutex_);
+  return warnings_;
+}
+
 void Progress::Begin(std::string phase, uint64_t total, uint64_t done) {
   const MutexLock lock(&mutex_);
   phase_ = {.name = std::move(phase), .total = total, .resumed = done, .began = clock_->Now()};

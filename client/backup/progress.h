@@ -17,6 +17,10 @@ class Progress {
   ~Progress();
 
   void Note(const std::string& text);
+  // A note that JSON output repeats.
+  void Warn(const std::string& text);
+  // All so far, as one line; "" if there were none.
+  std::string Warnings();
   // A phase has `total` units of work, of which an earlier run has `done` some.
   void Begin(std::string phase, uint64_t total, uint64_t done = 0);
   void Advance(uint64_t units, uint64_t bytes);
@@ -27,6 +31,7 @@ class Progress {
   Clock* const clock_;
   const bool terminal_;
   Mutex mutex_;
+  std::string warnings_ ABSL_GUARDED_BY(mutex_);
   struct Phase {
     std::string name;
     uint64_t total = 0;

@@ -1,7 +1,6 @@
 #include "client/backup/repository.h"
 
-#include <absl/strings/numbers.h>
-
+#include <algorithm>
 #include <set>
 
 #include "client/backup/parallel.h"
@@ -14,11 +13,8 @@ namespace {
 
 using encryption::KeyStream, encryption::Sha256, encryption::kIvBytes;
 
-constexpr char kManifestFile[] = "/manifest.json", kUnfinishedFile[] = "/unfinished.json";
-constexpr char kWriterFile[] = "/writer";
-constexpr char kMetaFile[] = "backupmeta", kCheckpointFile[] = "checkpoint";
-constexpr size_t kMaxManifestBytes = 64 << 20, kMaxMetaBytes = INT32_MAX;
-constexpr size_t kReaders = 16;
+constexpr char kWriterFile[] = "/writer", kCheckpointFile[] = "checkpoint";
+constexpr size_t kMaxMetaBytes = INT32_MAX;
 
 std::string PathIn(const Manifest& backup, const std::string& part, std::string_view file) {
   return fmt::format("{}/{}/{}", backup.Folder(), part, file);
@@ -29,110 +25,81 @@ std::string MetaCopyPath(const Manifest& backup, const std::string& part, std::s
   return PathIn(backup, part, fmt::format("meta-{}", sha256));
 }
 
-}  // namespace
-
-Repository::Repository(std::unique_ptr<objstore::ObjectStore> store, objstore::Location location,
-                       std::string key)
-    : store_(std::move(store)),
-      location_(std::move(location)),
-      key_(std::move(key)),
-      writer_id_(Hex(encryption::SecureRandom(8))) {}
-
-backup::CipherInfo Repository::Cipher() const {
-  backup::CipherInfo cipher;
-  cipher.set_cipher_type(key_.empty() ? encryptionpb::PLAINTEXT : encryptionpb::AES256_CTR);
-  cipher.set_cipher_key(key_);
-  return cipher;
+std::string DetailsPath(const Manifest& backup, std::string_view sha256) {
+  return fmt::format("{}/details-{}", backup.Folder(), sha256);
 }
 
-std::string Repository::KeyCheck() const {
-  return key_.empty() ? ""
-                      : Hex(encryption::HmacSha256(key_, "tikv backup key check").substr(0, 8));
-}
-
-absl::Status Repository::CheckKey(const Manifest& backup) const {
-  if (backup.key_check == KeyCheck()) return absl::OkStatus();
-  if (key_.empty())
-    return FailedPrecondition("backup {} is encrypted: pass --encryption-key-file", backup.name);
-  return FailedPrecondition(
-      "wrong key: backup {} is {}", backup.name,
-      backup.key_check.empty() ? "not encrypted" : "encrypted with another one");
-}
-
-absl::StatusOr<std::vector<uint64_t>> Repository::Clusters() {
-  ASSIGN_OR_RETURN(const auto entries, store_->List(""));
-  std::vector<uint64_t> ids;
-  for (const objstore::Entry& entry : entries) {
-    if (uint64_t id = 0; entry.is_folder && absl::SimpleAtoi(entry.name, &id)) ids.push_back(id);
-  }
-  std::ranges::sort(ids);
-  return ids;
-}
-
-absl::StatusOr<Catalog> Repository::Load(uint64_t cluster_id) {
-  ASSIGN_OR_RETURN(const auto entries, store_->List(std::to_string(cluster_id)));
-  Catalog catalog{.cluster_id = cluster_id};
-  Mutex mutex;
-  RETURN_IF_ERROR(ParallelFor(entries.size(), kReaders, [&](size_t i) {
-    return entries[i].is_folder ? LoadBackup(entries[i].name, &mutex, &catalog) : absl::OkStatus();
-  }));
-  return catalog;
-}
-
-// Begin and Commit may run meanwhile, so the manifest is looked for before and after the other
-// file.
-absl::Status Repository::LoadBackup(const std::string& name, Mutex* mutex, Catalog* catalog) {
-  const std::string folder = fmt::format("{}/{}", catalog->cluster_id, name);
-  for (const bool complete : {true, false, true}) {
-    const auto text =
-        store_->Get(folder + (complete ? kManifestFile : kUnfinishedFile), kMaxManifestBytes);
-    if (absl::IsNotFound(text.status())) continue;
-    RETURN_IF_ERROR(text.status());
-    absl::StatusOr<Manifest> backup = Manifest::Decode(*text);
-    if (backup.ok() && backup->Folder() != folder)
-      backup = DataLoss("it was moved here from {}", backup->Folder());
-    const MutexLock lock(mutex);
-    if (backup.ok()) {
-      (complete ? catalog->complete : catalog->unfinished)[name] = *std::move(backup);
-    } else {
-      catalog->damaged[name] = backup.status();
-    }
-    return absl::OkStatus();
-  }
-  // Without a backupmeta, it is only what a store wrote after the backup was removed.
-  for (const char* part : {kTxnPart, kRawPart}) {
-    ASSIGN_OR_RETURN(const auto entries, store_->List(folder + "/" + part));
-    const MutexLock lock(mutex);
-    if (std::ranges::count(entries, kMetaFile, &objstore::Entry::name) > 0)
-      catalog->damaged[name] = DataLoss("its manifest is missing");
-  }
-  return absl::OkStatus();
+std::string KeyCheckOf(const std::string& key) {
+  return key.empty() ? "" : Hex(encryption::HmacSha256(key, "tikv backup key check").substr(0, 8));
 }
 
 // As BR does it: the IV, and then the ciphertext.
-absl::StatusOr<std::string> Repository::Encode(const backup::BackupMeta& meta) const {
-  std::string bytes;
-  if (!meta.SerializeToString(&bytes))
-    return ResourceExhausted("the backup has too many files; raise backup.sst-max-size");
-  if (key_.empty()) return bytes;
+absl::StatusOr<std::string> Encrypt(const std::string& key, std::string bytes) {
+  if (key.empty()) return bytes;
   const std::string iv = encryption::SecureRandom(kIvBytes);
-  ASSIGN_OR_RETURN(const KeyStream stream,
-                   KeyStream::Create(encryption::Method::kAes256, key_, iv));
+  ASSIGN_OR_RETURN(const KeyStream stream, KeyStream::Create(encryption::Method::kAes256, key, iv));
   stream.Apply(0, bytes, bytes.data());
   return iv + bytes;
 }
 
-absl::StatusOr<backup::BackupMeta> Repository::Decode(std::string bytes,
-                                                      const std::string& path) const {
-  if (!key_.empty()) {
-    ASSIGN_OR_RETURN(const KeyStream stream, KeyStream::Create(encryption::Method::kAes256, key_,
-                                                               bytes.substr(0, kIvBytes)));
-    bytes.erase(0, kIvBytes);
-    stream.Apply(0, bytes, bytes.data());
-  }
+absl::StatusOr<std::string> Decrypt(const std::string& key, std::string bytes) {
+  if (key.empty()) return bytes;
+  ASSIGN_OR_RETURN(const KeyStream stream,
+                   KeyStream::Create(encryption::Method::kAes256, key, bytes.substr(0, kIvBytes)));
+  bytes.erase(0, kIvBytes);
+  stream.Apply(0, bytes, bytes.data());
+  return bytes;
+}
+
+absl::StatusOr<std::string> EncodeMeta(const std::string& key, const backup::BackupMeta& meta) {
+  std::string bytes;
+  if (meta.SerializeToString(&bytes)) return Encrypt(key, std::move(bytes));
+  return ResourceExhausted("the backup has too many files; raise backup.sst-max-size");
+}
+
+absl::StatusOr<backup::BackupMeta> DecodeMeta(const std::string& key, std::string bytes,
+                                              const std::string& path) {
+  ASSIGN_OR_RETURN(bytes, Decrypt(key, std::move(bytes)));
   backup::BackupMeta meta;
   if (!meta.ParseFromString(bytes)) return DataLoss("{} is damaged", path);
   return meta;
+}
+
+}  // namespace
+
+Repository::Repository(std::unique_ptr<objstore::ObjectStore> store, objstore::Location location,
+                       std::vector<std::string> keys)
+    : store_(std::move(store)),
+      location_(std::move(location)),
+      keys_(std::move(keys)),
+      writer_id_(Hex(encryption::SecureRandom(8))) {}
+
+std::string Repository::Id(const std::string& backup_name) const {
+  return Hex(Sha256::Of(Url() + backup_name).substr(0, 4));
+}
+
+std::string Repository::KeyCheck() const { return KeyCheckOf(keys_.front()); }
+
+std::string Repository::KeyOf(const Manifest& backup) const {
+  const auto key = std::ranges::find(keys_, backup.key_check, KeyCheckOf);
+  return key == keys_.end() ? "" : *key;
+}
+
+backup::CipherInfo Repository::Cipher(const Manifest& backup) const {
+  backup::CipherInfo cipher;
+  cipher.set_cipher_type(backup.key_check.empty() ? encryptionpb::PLAINTEXT
+                                                  : encryptionpb::AES256_CTR);
+  cipher.set_cipher_key(KeyOf(backup));
+  return cipher;
+}
+
+absl::Status Repository::CheckKey(const Manifest& backup) const {
+  if (std::ranges::count(keys_, backup.key_check, KeyCheckOf) > 0) return absl::OkStatus();
+  if (keys_.front().empty())
+    return FailedPrecondition("backup {} is encrypted: pass --encryption-key-file", backup.name);
+  return FailedPrecondition(
+      "wrong key: backup {} is {}", backup.name,
+      backup.key_check.empty() ? "not encrypted" : "encrypted with another one");
 }
 
 absl::Status Repository::CheckUncommitted(const Manifest& backup) {
@@ -161,6 +128,10 @@ absl::Status Repository::Begin(const Manifest& backup) {
   return store_->Put(backup.Folder() + kUnfinishedFile, backup.Encode());
 }
 
+absl::Status Repository::CreateFolder(const Manifest& backup, const std::string& part) {
+  return store_->CreateFolder(backup.Folder() + "/" + part);
+}
+
 // It begins with its SHA-256.  A damaged one only costs the work that it recorded.
 absl::StatusOr<backup::BackupMeta> Repository::ReadCheckpoint(const Manifest& backup,
                                                               const std::string& part) {
@@ -171,23 +142,32 @@ absl::StatusOr<backup::BackupMeta> Repository::ReadCheckpoint(const Manifest& ba
   if (!bytes.ok() || bytes->size() < kDigestBytes ||
       !bytes->starts_with(Sha256::Of(std::string_view(*bytes).substr(kDigestBytes))))
     return backup::BackupMeta();
-  return Decode(bytes->substr(kDigestBytes), path);
+  return DecodeMeta(KeyOf(backup), bytes->substr(kDigestBytes), path)
+      .value_or(backup::BackupMeta());
 }
 
 absl::Status Repository::WriteCheckpoint(const Manifest& backup, const std::string& part,
                                          const backup::BackupMeta& meta) {
-  ASSIGN_OR_RETURN(const std::string bytes, Encode(meta));
+  ASSIGN_OR_RETURN(const std::string bytes, EncodeMeta(KeyOf(backup), meta));
   RETURN_IF_ERROR(CheckClaim(backup));
   return store_->Put(PathIn(backup, part, kCheckpointFile), Sha256::Of(bytes) + bytes);
 }
 
 absl::StatusOr<std::string> Repository::WriteMeta(const Manifest& backup, const std::string& part,
                                                   const backup::BackupMeta& meta) {
-  ASSIGN_OR_RETURN(const std::string bytes, Encode(meta));
+  ASSIGN_OR_RETURN(const std::string bytes, EncodeMeta(KeyOf(backup), meta));
   std::string sha256 = Hex(Sha256::Of(bytes));
   RETURN_IF_ERROR(store_->Put(MetaCopyPath(backup, part, sha256), bytes));
   RETURN_IF_ERROR(CheckClaim(backup));
   RETURN_IF_ERROR(store_->Put(PathIn(backup, part, kMetaFile), bytes));
+  return sha256;
+}
+
+absl::StatusOr<std::string> Repository::WriteDetails(const Manifest& backup,
+                                                     const BackupDetails& details) {
+  ASSIGN_OR_RETURN(const std::string bytes, Encrypt(KeyOf(backup), details.Encode()));
+  std::string sha256 = Hex(Sha256::Of(bytes));
+  RETURN_IF_ERROR(store_->Put(DetailsPath(backup, sha256), bytes));
   return sha256;
 }
 
@@ -206,7 +186,8 @@ absl::Status Repository::Remove(const Manifest& backup) {
   // Removing backups is the way out of a full disk.
   if (absl::Status s = Begin(backup); !s.ok() && !absl::IsResourceExhausted(s)) return s;
   RETURN_IF_ERROR(store_->Remove(backup.Folder() + kManifestFile));
-  for (const auto& [part, unused] : backup.parts)
+  RETURN_IF_ERROR(catalog_.Unmark(backup));
+  for (const char* part : {kTxnPart, kRawPart, kChangedPart})
     RETURN_IF_ERROR(store_->RemoveFolder(backup.Folder() + "/" + part));
   return store_->RemoveFolder(backup.Folder());
 }
@@ -227,31 +208,79 @@ absl::StatusOr<backup::BackupMeta> Repository::ReadMeta(const Manifest& backup,
     if (!bytes.ok() || Hex(Sha256::Of(*bytes)) != expected)
       return DataLoss("{} is truncated or altered", path);
   }
-  return Decode(*std::move(bytes), path);
+  return DecodeMeta(KeyOf(backup), *std::move(bytes), path);
+}
+
+absl::StatusOr<BackupDetails> Repository::ReadDetails(const Manifest& backup) {
+  RETURN_IF_ERROR(CheckKey(backup));
+  if (backup.details_sha256.empty()) {  // Format 1 has one checksum for all keys.
+    BackupDetails details;
+    if (backup.parts.contains(kTxnPart))
+      details.checksums.Add({}, backup.parts.at(kTxnPart).checksum);
+    return details;
+  }
+  const std::string path = DetailsPath(backup, backup.details_sha256);
+  absl::StatusOr<std::string> bytes = store_->Get(path, kMaxMetaBytes);
+  if (!bytes.ok())
+    return absl::IsNotFound(bytes.status()) ? DataLoss("{} is missing", path) : bytes.status();
+  if (Hex(Sha256::Of(*bytes)) != backup.details_sha256)
+    return DataLoss("{} is truncated or altered", path);
+  ASSIGN_OR_RETURN(const std::string text, Decrypt(KeyOf(backup), *std::move(bytes)));
+  return BackupDetails::Decode(text);
+}
+
+absl::StatusOr<std::vector<BackupDetails>> Repository::ReadDetails(const Chain& chain) {
+  std::vector<BackupDetails> all;
+  for (const Manifest* backup : chain) {
+    ASSIGN_OR_RETURN(all.emplace_back(), ReadDetails(*backup));
+    all.back().settings.clear();
+  }
+  return all;
 }
 
 absl::Status Repository::CheckPresent(const Manifest& backup) {
+  RangeSet lost;
   for (const auto& [part, unused] : backup.parts) {
     ASSIGN_OR_RETURN(const backup::BackupMeta meta, ReadMeta(backup, part));
-    std::set<std::string> listed;
-    std::map<std::string, uint64_t> sizes;
-    for (const backup::File& file : meta.files()) {
-      const std::string path = PathIn(backup, part, file.name());
-      if (const std::string folder = path.substr(0, path.rfind('/'));
-          listed.insert(folder).second) {
-        ASSIGN_OR_RETURN(const auto entries, store_->List(folder));
-        for (const objstore::Entry& entry : entries) sizes[folder + "/" + entry.name] = entry.size;
-      }
-      const auto found = sizes.find(path);
-      if (found == sizes.end())
-        return DataLoss(
-            "{} is missing{}", path,
-            location_.has_local() ? "; all stores and tikv-ctl must see the same folder" : "");
-      if (found->second != file.size())
-        return DataLoss("{} has {} bytes instead of {}", path, found->second, file.size());
-    }
+    RETURN_IF_ERROR(CheckFiles(backup, part, meta, &lost));
   }
-  return absl::OkStatus();
+  return ReadDetails(backup).status();
+}
+
+absl::Status Repository::CheckFiles(const Manifest& backup, const std::string& part,
+                                    const backup::BackupMeta& meta, RangeSet* lost) {
+  std::set<std::string> listed;
+  std::map<std::string, uint64_t> sizes;
+  absl::Status first_loss;
+  for (const backup::File& file : meta.files()) {
+    const std::string path = PathIn(backup, part, file.name());
+    if (const std::string folder = path.substr(0, path.rfind('/')); listed.insert(folder).second) {
+      ASSIGN_OR_RETURN(const auto entries, store_->List(folder));
+      for (const objstore::Entry& entry : entries) sizes[folder + "/" + entry.name] = entry.size;
+    }
+    if (const auto found = sizes.find(path); found != sizes.end() && found->second == file.size())
+      continue;
+    absl::Status checked = CheckSize(path, file.size());  // The listing may be stale.
+    if (checked.ok()) continue;
+    if (!absl::IsDataLoss(checked)) return checked;
+    first_loss.Update(checked);
+    lost->Add({file.start_key(), file.end_key()});
+  }
+  return first_loss;
+}
+
+absl::Status Repository::CheckSize(const std::string& path, uint64_t expected) {
+  uint64_t size = 0;
+  absl::Status read = store_->Read(path, [&size](std::string_view piece) {
+    size += piece.size();
+    return absl::OkStatus();
+  });
+  if (absl::IsNotFound(read))
+    return DataLoss(
+        "{} is missing{}", path,
+        location_.has_local() ? "; all stores and tikv-ctl must see the same folder" : "");
+  if (!read.ok() || size == expected) return read;
+  return DataLoss("{} has {} bytes instead of {}", path, size, expected);
 }
 
 absl::Status Repository::Verify(const Manifest& backup, Progress* progress) {

@@ -1,217 +1,293 @@
 #include "client/backup/restore.h"
 
 #include "client/backup/collector.h"
-#include "client/backup/file_loader.h"
+#include "client/backup/settings.h"
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/objstore/backup_protocol.h"
 
 namespace tikv::client {
-
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(RestoreState, job, source, ts, txn_ts, part, loaded, finished)
-
 namespace {
 
-constexpr char kKeyspacesPath[] = "/pd/api/v2/keyspaces";
+constexpr size_t kKeyspacePrefixBytes = 4;
 
-// A state that was recorded after the point may be the very mistake that the restore is to undo.
-nlohmann::json KeyspacesAt(const RestorePoint& point) {
-  nlohmann::json keyspaces = point.chain.back()->keyspaces;
-  if (point.ts == point.chain.back()->ts) return keyspaces;
-  std::map<nlohmann::json, nlohmann::json> earlier;
-  for (const nlohmann::json& keyspace : point.chain[point.chain.size() - 2]->keyspaces)
-    earlier[MemberOf(keyspace, "id")] = MemberOf(keyspace, "state");
-  for (nlohmann::json& keyspace : keyspaces) {
-    if (keyspace.is_object())
-      keyspace["state"] = earlier.try_emplace(MemberOf(keyspace, "id"), "ENABLED").first->second;
-  }
-  return keyspaces;
+absl::Status CheckTarget(const ClusterLink& cluster, const std::string& api_version) {
+  if (!cluster.has_extensions())
+    return FailedPrecondition(
+        "the stores are upstream TiKV's or too old; restore into those with br");
+  const std::string& own = kvrpcpb::APIVersion_Name(cluster.api());
+  if (own == api_version) return absl::OkStatus();
+  return FailedPrecondition(
+      "the data has API version {}, but the cluster has {}: see storage.api-version and "
+      "storage.enable-ttl",
+      api_version, own);
 }
 
-// The keys in a backup begin with the id of their keyspace, so the id must stay.
-absl::Status RestoreKeyspace(const PdApi& pd, const nlohmann::json& wanted) {
-  const std::string name = CellOf(MemberOf(wanted, "name"));
-  const std::string path = fmt::format("{}/{}", kKeyspacesPath, http::PercentEncode(name));
-  absl::StatusOr<nlohmann::json> found = pd.Read(path);
-  if (!found.ok()) found = pd.Call("POST", std::string(kKeyspacesPath) + "/id", wanted);
-  if (!found.ok() || MemberOf(*found, "id") != MemberOf(wanted, "id")) {
-    return FailedPrecondition("cannot create keyspace {} with id {}: {}", name,
-                              CellOf(MemberOf(wanted, "id")),
-                              found.ok() ? "it exists with another id" : Message(found.status()));
+// A deletion or a lock counts, because it would hide what is restored.
+absl::StatusOr<bool> HasData(ClusterLink* cluster) {
+  ASSIGN_OR_RETURN(const bool raw, FindsData(cluster, {NewBackupRequest(*cluster, kRawPart, 0)}));
+  if (raw || cluster->api() == kvrpcpb::V1TTL) return raw;
+  if (cluster->is_current()) {
+    ASSIGN_OR_RETURN(const bool locked, HasRecords(cluster, "lock", {}));
+    if (locked) return true;
   }
-  // A keyspace passes through its states in this order.  PD refuses those that it has left behind.
-  for (const char* state : {"ENABLED", "DISABLED", "ARCHIVED", "TOMBSTONE"}) {
-    if (MemberOf(*found, "state") == MemberOf(wanted, "state")) break;
-    const auto changed = pd.Call("PUT", path + "/state", {{"state", state}});
-    if (changed.ok()) found = changed;
-    if (absl::IsUnavailable(changed.status()) || MemberOf(wanted, "state") == state)
-      return changed.status();
-  }
-  return absl::OkStatus();
+  if (cluster->is_current() || cluster->api() == kvrpcpb::V1)
+    return HasRecords(cluster, "write", {});
+  ASSIGN_OR_RETURN(const uint64_t now, cluster->Timestamp());
+  return FindsData(cluster, {NewBackupRequest(*cluster, kTxnPart, now)});
 }
+
+absl::Status CheckRangeEmpty(ClusterLink* cluster, const std::string& part,
+                             const RangeSet::Range& range) {
+  if (part == kTxnPart) {
+    ASSIGN_OR_RETURN(const bool locked, HasRecords(cluster, "lock", range));
+    if (locked) return FailedPrecondition("the destination has locks; see `tikv-ctl locks --help`");
+  }
+  ASSIGN_OR_RETURN(const uint64_t now, cluster->Timestamp());
+  Collection search{NewBackupRequest(*cluster, part, now), RangeSet(range)};
+  search.headers.emplace_back(objstore::kRefuseRawKeysHeader, "1");
+  ASSIGN_OR_RETURN(const bool found, FindsData(cluster, search));
+  if (!found) return absl::OkStatus();
+  return FailedPrecondition(
+      "the destination is not empty: delete its {} keys, or choose another with --to-prefix or "
+      "--to-keyspace",
+      part == kRawPart ? "raw" : "transactional");
+}
+
+absl::Status RaiseSafePoints(ClusterLink* cluster, uint64_t ts) {
+  if (cluster->is_current()) {
+    const nlohmann::json body = {{"timestamp", std::to_string(ts)}};
+    return cluster->rest().Call("POST", "/pd/api/v1/admin/history-start", body).status();
+  }
+  pdpb::UpdateGCSafePointRequest request;
+  request.set_safe_point(ts);
+  return cluster->CallPd<pdpb::UpdateGCSafePointResponse>("UpdateGCSafePoint", request).status();
+}
+
+// Between two backups, an item of either may be in use.  The earlier one wins, since a later change
+// may be the mistake that the restore is to undo.
+absl::StatusOr<nlohmann::json> SettingsAt(Repository* repository, const RestorePoint& point) {
+  ASSIGN_OR_RETURN(BackupDetails last, repository->ReadDetails(*point.chain.back()));
+  if (point.ts == point.chain.back()->ts) return last.settings;
+  ASSIGN_OR_RETURN(const BackupDetails earlier,
+                   repository->ReadDetails(*point.chain[point.chain.size() - 2]));
+  for (const auto& kind : earlier.settings.items()) last.settings[kind.key()].update(kind.value());
+  return last.settings;
+}
+
+// Without the byte that tells raw keys from transactional ones.
+absl::StatusOr<std::string> IdBytesOf(const nlohmann::json& keyspace) {
+  const nlohmann::json& id = MemberOf(keyspace, "id");
+  if (!id.is_number_unsigned()) return DataLoss("a keyspace has no id");
+  std::string bytes;
+  PutBig64(&bytes, id.get<uint64_t>());
+  return bytes.substr(bytes.size() - (kKeyspacePrefixBytes - 1));
+}
+
+class RestoreRun {
+ public:
+  RestoreRun(ClusterLink* cluster, Repository* repository, RestoreClaim* claim,
+             const RestoreOptions* options, Progress* progress)
+      : cluster_(*cluster),
+        repository_(*repository),
+        claim_(*claim),
+        options_(*options),
+        progress_(*progress),
+        restorer_(cluster, repository, claim, options->rate_limit, progress) {
+    if (options_.source.has_txn) keys_[kTxnPart];
+    if (options_.source.raw != nullptr) keys_[kRawPart];
+  }
+
+  absl::StatusOr<RestoreResult> Run() {
+    for (const Manifest* backup : options_.source.Backups())
+      RETURN_IF_ERROR(repository_.CheckPresent(*backup));
+    RETURN_IF_ERROR(options_.selection
+                        ? ClaimSelection(*options_.selection)
+                        : ClaimCluster(&cluster_, Job(), base_.api_version, &claim_));
+    const absl::Status status = options_.selection ? FillSelection() : FillCluster();
+    if (status.ok()) return result_;
+    if (absl::Status claimed = claim_.Check(); absl::IsAborted(claimed)) return claimed;
+    return Aborted(
+        "{}\nThe {} is incomplete. The same command resumes the restore, and --abort gives it up.",
+        Message(status), options_.selection ? "destination" : "cluster");
+  }
+
+ private:
+  RestoreState Job() const {
+    const RestoreSource& source = options_.source;
+    std::string what = base_.Folder();
+    if (source.Backups().size() > point_.chain.size()) what += " and " + source.raw->name;
+    if (keys_.size() < base_.parts.size()) what += "/" + keys_.begin()->first;
+    if (options_.selection) what = options_.selection->Text() + " from " + what;
+    return {.job = fmt::format("restore of {} to {}", what, TimeText(point_.ts)),
+            .request = options_.request,
+            .source = base_.cluster_id,
+            .ts = source.Time()};
+  }
+
+  absl::Status ClaimSelection(const KeySelection& selection) {
+    RETURN_IF_ERROR(CheckTarget(cluster_, base_.api_version));
+    if (!cluster_.is_current())
+      return FailedPrecondition(
+          "a partial restore needs the cluster format of 0.2.0; see `tikv-ctl format`");
+    RestoreState job = Job();
+    if (claim_.state().unfinished() && !claim_.CanResume(job))
+      return FailedPrecondition("the {} is unfinished: {}give it up with --abort",
+                                claim_.state().job,
+                                claim_.state().aborted ? "" : "repeat its command, or ");
+    RETURN_IF_ERROR(cluster_.api() == kvrpcpb::V2 ? MapKeyspace(selection) : MapPrefix(selection));
+    for (const auto& [part, keys] : keys_) job.destinations[part] = RangeSet(keys.to);
+    if (keys_.contains(kTxnPart)) {
+      ASSIGN_OR_RETURN(job.had_versions, HasRecords(&cluster_, "write", keys_.at(kTxnPart).to));
+    }
+    return claim_.Acquire(job, [this] {
+      for (const auto& [part, keys] : keys_)
+        RETURN_IF_ERROR(CheckRangeEmpty(&cluster_, part, keys.to));
+      return absl::OkStatus();
+    });
+  }
+
+  absl::Status MapPrefix(const KeySelection& selection) {
+    if (!selection.to_keyspace.empty()) return InvalidArgument("keyspaces need API V2");
+    if (keys_.size() > 1)
+      return InvalidArgument(
+          "there are backups of both raw and transactional data; choose with --only");
+    keys_.begin()->second =
+        KeyMapping::Of(selection.prefix, selection.to_prefix, selection.range, 0);
+    return absl::OkStatus();
+  }
+
+  absl::Status MapKeyspace(const KeySelection& selection) {
+    const auto or_default = [](const std::string& name) { return name.empty() ? "DEFAULT" : name; };
+    const std::string name = or_default(selection.keyspace);
+    const nlohmann::json& all = point_.chain.back()->keyspaces;
+    const auto from = std::find_if(all.begin(), all.end(), [&](const nlohmann::json& keyspace) {
+      return MemberOf(keyspace, "name") == name;
+    });
+    if (from == all.end()) return NotFound("the backup has no keyspace {}", Printable(name));
+    ASSIGN_OR_RETURN(const nlohmann::json settings, SettingsAt(&repository_, point_));
+    ASSIGN_OR_RETURN(
+        const nlohmann::json to,
+        FindOrCreateKeyspace(&cluster_, or_default(selection.to_keyspace), *from, settings));
+    if (const std::string state = CellOf(MemberOf(to, "state"));
+        state != "ENABLED" && state != "DISABLED")
+      return FailedPrecondition("the destination's state is {}; choose another with --to-keyspace",
+                                state);
+    ASSIGN_OR_RETURN(const std::string old_id, IdBytesOf(*from));
+    ASSIGN_OR_RETURN(const std::string new_id, IdBytesOf(to));
+    for (auto& [part, keys] : keys_) {
+      const char mode = part == kRawPart ? 'r' : 'x';
+      keys = KeyMapping::Of(mode + old_id + selection.prefix, mode + new_id + selection.to_prefix,
+                            selection.range, kKeyspacePrefixBytes);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status FillSelection() {
+    ASSIGN_OR_RETURN(const RestorePlan plan, Plan());
+    if (!claim_.state().sealed) RETURN_IF_ERROR(Load(plan));
+    for (const auto& [part, keys] : keys_) {
+      ASSIGN_OR_RETURN(const Checksum found, restorer_.Measure(part, RangeSet(keys.to)));
+      result_.keys += found.keys;
+    }
+    return claim_.Finish();
+  }
+
+  absl::Status FillCluster() {
+    ASSIGN_OR_RETURN(const RestorePlan plan, Plan());
+    if (claim_.state().sealed) return claim_.Finish();
+    // Rules come first, so that the data is loaded where it belongs.
+    RETURN_IF_ERROR(RestoreSettingsAt(&cluster_, &repository_, point_, &progress_));
+    if (const Manifest* raw = options_.source.raw; raw != nullptr && raw->ts > point_.ts)
+      RETURN_IF_ERROR(RestoreKeyspaces(&cluster_, raw->keyspaces));
+    RETURN_IF_ERROR(cluster_.RaiseTimestamp(options_.source.Time()));
+    RETURN_IF_ERROR(Load(plan));
+    return OpenCluster(&cluster_, plan.history_start_ts, &claim_);
+  }
+
+  absl::StatusOr<RestorePlan> Plan() {
+    if (const Manifest* raw = options_.source.raw) {
+      ASSIGN_OR_RETURN(const BackupDetails details, repository_.ReadDetails(*raw));
+      result_.inexact = details.incomplete.Intersection(RangeSet(keys_.at(kRawPart).from));
+    }
+    if (!options_.source.has_txn) return RestorePlan();
+    ASSIGN_OR_RETURN(const auto details, repository_.ReadDetails(point_.chain));
+    RestorePlan plan = RestorePlan::Of(point_, details, keys_.at(kTxnPart));
+    for (const auto& [start, end] : plan.inexact.ranges()) result_.inexact.Add({start, end});
+    return plan;
+  }
+
+  // Raw data comes first: under API V1, the long values of transactions would count as raw keys.
+  absl::Status Load(const RestorePlan& plan) {
+    if (const Manifest* raw = options_.source.raw; raw != nullptr && !claim_.state().raw_done) {
+      if (raw->ts != point_.ts && raw->parts.at(kRawPart).size > 0)
+        progress_.Note(
+            fmt::format("raw data has no history, and is restored as of {}", TimeText(raw->ts)));
+      RETURN_IF_ERROR(restorer_.LoadRaw(*raw, keys_.at(kRawPart)));
+      claim_.state().raw_done = true;
+    }
+    return plan.steps.empty() ? absl::OkStatus() : restorer_.LoadTxn(plan, keys_.at(kTxnPart));
+  }
+
+  ClusterLink& cluster_;
+  Repository& repository_;
+  RestoreClaim& claim_;
+  const RestoreOptions& options_;
+  const RestorePoint& point_ = options_.source.point;
+  const Manifest& base_ = *point_.chain.front();
+  Progress& progress_;
+  Restorer restorer_;
+  std::map<std::string, KeyMapping> keys_;  // By part.
+  RestoreResult result_;
+};
 
 }  // namespace
 
-absl::StatusOr<RestoreState> RestoreState::Read(ClusterLink* cluster) {
-  ASSIGN_OR_RETURN(const std::string text, cluster->ReadItem(objstore::kRestoreItem));
-  try {
-    return text.empty() ? RestoreState() : nlohmann::json::parse(text).get<RestoreState>();
-  } catch (const nlohmann::json::exception&) {
-    return DataLoss("PD's record {}{} is damaged", objstore::kBackupConfigPath,
-                    objstore::kRestoreItem);
-  }
+std::string KeySelection::Text() const {
+  const auto quoted = [](const std::string& key) { return '"' + Printable(key) + '"'; };
+  std::string text = "the keys";
+  if (!prefix.empty()) text += " with prefix " + quoted(prefix);
+  if (!range.start.empty()) text += " from " + quoted(range.start);
+  if (!range.end.empty()) text += " before " + quoted(range.end);
+  if (!keyspace.empty()) text += " of keyspace " + quoted(keyspace);
+  if (to_prefix != prefix) text += " under prefix " + quoted(to_prefix);
+  if (to_keyspace != keyspace) text += " into keyspace " + quoted(to_keyspace);
+  return text;
 }
 
-absl::Status Restorer::Save() {
-  return cluster_.WriteItem(objstore::kRestoreItem, nlohmann::json(state_).dump());
+absl::StatusOr<RestoreResult> Restore(ClusterLink* cluster, Repository* repository,
+                                      RestoreClaim* claim, const RestoreOptions& options,
+                                      Progress* progress) {
+  return RestoreRun(cluster, repository, claim, &options, progress).Run();
 }
 
-absl::Status Restorer::Begin(const RestoreState& job, const std::string& api_version) {
-  if (!cluster_.has_extensions())
-    return FailedPrecondition(
-        "the stores are upstream TiKV's or too old; restore into those with br");
-  if (const std::string& own = kvrpcpb::APIVersion_Name(cluster_.api()); own != api_version) {
-    return FailedPrecondition(
-        "the data has API version {}, but the cluster has {}: see storage.api-version and "
-        "storage.enable-ttl",
-        api_version, own);
-  }
-  ASSIGN_OR_RETURN(state_, RestoreState::Read(&cluster_));
-  const bool same = state_.job == job.job && state_.ts == job.ts;
-  if (same && !state_.finished) return absl::OkStatus();
-  ASSIGN_OR_RETURN(const bool has_data, HasData());
-  if (has_data && same)
-    return AlreadyExists("the cluster has data: the {} has finished already", job.job);
-  if (has_data) {
-    const bool partial = !state_.job.empty() && !state_.finished;
+absl::Status RestoreSettingsAt(ClusterLink* cluster, Repository* repository,
+                               const RestorePoint& point, Progress* progress) {
+  ASSIGN_OR_RETURN(const nlohmann::json settings, SettingsAt(repository, point));
+  if (settings.empty()) progress->Warn("backups of 0.1.0 have no resource groups or rules");
+  RETURN_IF_ERROR(RestoreKeyspaces(cluster, KeyspacesAt(point)));
+  return RestoreSettings(cluster, settings, progress);
+}
+
+absl::Status ClaimCluster(ClusterLink* cluster, RestoreState job, const std::string& api_version,
+                          RestoreClaim* claim) {
+  RETURN_IF_ERROR(CheckTarget(*cluster, api_version));
+  job.destinations[kTxnPart] = RangeSet::All();
+  const RestoreState earlier = claim->state();
+  return claim->Acquire(job, [&]() -> absl::Status {
+    ASSIGN_OR_RETURN(const bool has_data, HasData(cluster));
+    if (!has_data) return absl::OkStatus();
+    if (earlier.finished && earlier.job == job.job && earlier.ts == job.ts)
+      return AlreadyExists("the cluster has data: the {} has finished already", job.job);
     return FailedPrecondition("the cluster has data{}; use a new cluster",
-                              partial ? " from the unfinished " + state_.job : "");
-  }
-  state_ = job;
-  return Save();
+                              earlier.unfinished() ? " from the unfinished " + earlier.job : "");
+  });
 }
 
-absl::StatusOr<bool> Restorer::HasData() {
-  ASSIGN_OR_RETURN(const bool raw, FindsData(&cluster_, NewBackupRequest(cluster_, kRawPart, 0)));
-  if (raw || cluster_.api() == kvrpcpb::V1TTL) return raw;
-  // A deletion counts, because it would hide what is restored.
-  if (cluster_.api() == kvrpcpb::V1) return HasWriteRecords(&cluster_);
-  ASSIGN_OR_RETURN(const uint64_t now, cluster_.Timestamp());
-  return FindsData(&cluster_, NewBackupRequest(cluster_, kTxnPart, now));
-}
-
-absl::Status Restorer::Prepare(const nlohmann::json& keyspaces, uint64_t ts) {
-  for (const nlohmann::json& keyspace : keyspaces)
-    RETURN_IF_ERROR(RestoreKeyspace(cluster_.rest(), keyspace));
-  total_bytes_ = done_bytes_ = 0;
-  return cluster_.RaiseTimestamp(ts);
-}
-
-absl::Status Restorer::LoadTxn(const RestorePoint& point) {
-  RETURN_IF_ERROR(Prepare(KeyspacesAt(point), point.ts));
-  Chain left;
-  const Manifest* last_known = nullptr;  // The last whose checksum is that of a state on the way.
-  for (const Manifest* backup : point.chain) {
-    if (!backup->parts.contains(kTxnPart))
-      return DataLoss("backup {} has no transactional data", backup->name);
-    if (std::min(backup->ts, point.ts) <= state_.txn_ts) continue;
-    left.push_back(backup);
-    total_bytes_ += backup->parts.at(kTxnPart).size;
-    if (backup->exact && backup->ts <= point.ts) last_known = backup;
-  }
-  for (const Manifest* backup : left) {
-    RETURN_IF_ERROR(LoadPart(*backup, kTxnPart, point.ts));
-    if (backup == last_known)
-      RETURN_IF_ERROR(Compare(kTxnPart, backup->parts.at(kTxnPart).checksum));
-    state_.txn_ts = std::min(backup->ts, point.ts);
-    RETURN_IF_ERROR(Save());
-  }
-  return absl::OkStatus();
-}
-
-absl::Status Restorer::LoadRaw(const Manifest& backup) {
-  total_bytes_ = done_bytes_ = 0;
-  // After LoadTxn, this backup's keyspaces may be out of date.
-  if (state_.txn_ts < backup.ts) RETURN_IF_ERROR(Prepare(backup.keyspaces, backup.ts));
-  total_bytes_ = backup.parts.at(kRawPart).size;
-  RETURN_IF_ERROR(LoadPart(backup, kRawPart, backup.ts));
-  return Compare(kRawPart, backup.parts.at(kRawPart).checksum);
-}
-
-absl::Status Restorer::LoadPart(const Manifest& backup, const std::string& part, uint64_t ts) {
-  ASSIGN_OR_RETURN(const backup::BackupMeta meta, repository_.ReadMeta(backup, part));
-  const std::string& id = backup.parts.at(part).meta_sha256;
-  if (std::exchange(state_.part, id) != id) state_.loaded = 0;
-  LoadPlan plan{.groups = GroupFiles(meta), .loaded = state_.loaded, .rate_limit = rate_limit_};
-  *plan.download.mutable_storage_backend() = repository_.LocationOf(backup, part);
-  *plan.download.mutable_cipher_info() = repository_.Cipher();
-  plan.download.set_is_raw_kv(part == kRawPart);
-  if (ts < backup.ts) plan.download.mutable_rewrite_rule()->set_ignore_after_timestamp(ts);
-  plan.checkpoint = [this](size_t loaded) {
-    state_.loaded = loaded;
-    return Save();
-  };
-  uint64_t resumed = 0;
-  for (size_t i = 0; i < std::min(plan.loaded, plan.groups.size()); ++i)
-    resumed += SizeOf(plan.groups[i]);
-  if (resumed > 0) progress_.Note(fmt::format("resuming the {}", state_.job));
-  progress_.Begin(fmt::format("restoring {}/{}", backup.name, part), total_bytes_,
-                  done_bytes_ + resumed);
-  RETURN_IF_ERROR(LoadFiles(&cluster_, plan, &progress_));
-  done_bytes_ += backup.parts.at(part).size;
-  return plan.checkpoint(plan.groups.size());
-}
-
-absl::Status Restorer::Compare(const std::string& part, const Checksum& expected) {
-  const std::string holder = "restore";
-  ASSIGN_OR_RETURN(const uint64_t now, cluster_.Timestamp());
-  RETURN_IF_ERROR(cluster_.HoldGc(holder, now, std::chrono::hours(24)));
-  const absl::StatusOr<Checksum> found =
-      ComputeChecksum(&cluster_, NewBackupRequest(cluster_, part, now), &progress_);
-  cluster_.ReleaseGc(holder);
-  if (!found.ok() || *found == expected) return found.status();
-  if (part == kRawPart && cluster_.api() != kvrpcpb::V1 && found->keys < expected.keys) {
-    progress_.Note(
-        fmt::format("{} of {} raw keys are not visible, as is expected of keys whose TTL has run "
-                    "out; so only the files' checksums were compared",
-                    expected.keys - found->keys, expected.keys));
-    return absl::OkStatus();
-  }
-  return DataLoss(
-      "checksum mismatch: the cluster has {}, but should have {}; has a client written to it?",
-      found->Text(), expected.Text());
-}
-
-absl::Status Restorer::Finish() {
-  state_.finished = true;
-  return Save();
-}
-
-absl::Status Restore(ClusterLink* cluster, Repository* repository, const RestorePoint& point,
-                     uint64_t rate_limit, Progress* progress) {
-  const Manifest& base = *point.chain.front();
-  const Manifest* raw = nullptr;
-  for (const Manifest* backup : point.chain) {
-    RETURN_IF_ERROR(repository->CheckPresent(*backup));
-    if (backup->parts.contains(kRawPart) && backup->ts <= point.ts) raw = backup;
-  }
-  if (raw != nullptr && raw->ts != point.ts && raw->parts.at(kRawPart).size > 0) {
-    progress->Note(
-        fmt::format("raw data has no history, and is restored as of {}", TimeText(raw->ts)));
-  }
-  if (base.api_version == "V2" && base.parts.size() == 1) {
-    progress->Note(fmt::format("warning: backup {} was made with --only {}", base.name,
-                               base.parts.begin()->first));
-  }
-  Restorer restorer(cluster, repository, rate_limit, progress);
-  const std::string job = fmt::format("restore of {} to {}", base.Folder(), TimeText(point.ts));
-  RETURN_IF_ERROR(
-      restorer.Begin({.job = job, .source = base.cluster_id, .ts = point.ts}, base.api_version));
-  absl::Status status = base.parts.contains(kTxnPart) ? restorer.LoadTxn(point) : absl::OkStatus();
-  if (status.ok() && raw != nullptr) status = restorer.LoadRaw(*raw);
-  if (status.ok()) return restorer.Finish();
-  return Aborted(
-      "{}\nThe cluster is incomplete: do not use it. The same command resumes the restore.",
-      Message(status));
+absl::Status OpenCluster(ClusterLink* cluster, uint64_t history_start_ts, RestoreClaim* claim) {
+  RETURN_IF_ERROR(claim->Check());
+  if (history_start_ts != 0) RETURN_IF_ERROR(RaiseSafePoints(cluster, history_start_ts));
+  return claim->Finish();
 }
 
 }  // namespace tikv::client

@@ -8,6 +8,9 @@ namespace {
 
 constexpr char kDefaultBackupRate[] = "64MiB";
 
+// An unset shell variable must not select the latest backup, all keys, or no encryption.
+std::string NotEmpty(const std::string& text) { return text.empty() ? "it is empty" : ""; }
+
 // One command, and the groups of options that several share.
 struct BackupVerb {
   using Action = absl::StatusOr<std::string> (*)(const Common&, const BackupCommand&);
@@ -26,23 +29,33 @@ struct BackupVerb {
   }
   void AddKey() const {
     app->add_option("--encryption-key-file", c->key_file,
-                    "File with the backups' AES-256 key, as 64 hex digits");
+                    "File with the backups' AES-256 key, as 64 hex digits")
+        ->check(NotEmpty);
+    app->add_option("--previous-encryption-key-file", c->previous_key_file,
+                    "The same for backups from before a change of the key")
+        ->check(NotEmpty);
+    app->add_flag("--allow-plain", c->allow_plain, "Accept plain backups beside encrypted ones");
   }
   void AddClusterId() const {
     app->add_option("--cluster-id", c->cluster_id,
                     "The cluster that was backed up, if the URL has several");
   }
   void AddChoice() const {
-    // An unset shell variable must not select the latest backup.
-    const auto not_empty = [](const std::string& text) {
-      return text.empty() ? "it is empty" : "";
-    };
     CLI::Option* name =
-        app->add_option("--name", c->name, "A backup (default: the latest)")->check(not_empty);
+        app->add_option("--name", c->name, "A backup (default: the latest)")->check(NotEmpty);
     app->add_option("--time", c->time, "A time such as 2026-01-02T15:04:05Z, or a timestamp")
-        ->check(not_empty)
+        ->check(NotEmpty)
         ->excludes(name);
     AddClusterId();
+  }
+  void AddRetry(const char* default_time) const {
+    c->retry_for = default_time;
+    app->add_option("--retry-for", c->retry_for, "How long to retry without progress")
+        ->capture_default_str();
+  }
+  void AddOnly() const {
+    app->add_option("--only", c->only, "Only this kind of data")
+        ->check(CLI::IsMember({"txn", "raw"}));
   }
   void AddTransfer(const char* default_rate) const {
     AddKey();
@@ -50,16 +63,14 @@ struct BackupVerb {
     app->add_option("--rate-limit", c->rate_limit,
                     "Bytes of files per second and store; 0: no limit")
         ->capture_default_str();
-    app->add_option("--retry-for", c->retry_for, "How long to retry without progress")
-        ->capture_default_str();
+    AddRetry("2m");
     app->add_flag_callback(
         "--no-send-credentials", [command = c] { command->send_credentials = false; },
         "The stores use their own S3 credentials");
   }
   void AddSource() const {
     AddTransfer(kDefaultBackupRate);
-    app->add_option("--only", c->only, "Only this kind of data")
-        ->check(CLI::IsMember({"txn", "raw"}));
+    AddOnly();
     app->add_option("--compression", c->compression, "Of the files")
         ->check(CLI::IsMember({"zstd", "lz4", "snappy"}))
         ->capture_default_str();
@@ -68,7 +79,8 @@ struct BackupVerb {
         ->capture_default_str();
   }
   void AddRetention() const {
-    app->add_option("--keep-last", c->keep_last, "Keep so many full backups, with their increments")
+    app->add_option("--keep-last", c->keep_last,
+                    "Keep so many requested full backups, with all that follow them")
         ->check(CLI::Range(1, 1'000'000));
     app->add_option("--keep-for", c->keep_for,
                     "Keep what is needed to go back so far, such as 30d");
@@ -77,6 +89,56 @@ struct BackupVerb {
   CLI::App* const app;
   const std::shared_ptr<BackupCommand> c = std::make_shared<BackupCommand>();
 };
+
+void AddDelete(CLI::App* group, Common* common, absl::Status* result) {
+  const BackupVerb v(group, "delete", "Remove one backup, even a damaged one or the last",
+                     RunBackupDelete, common, result);
+  v.AddUrl();
+  v.app->add_option("--name", v.c->name, "The backup")->required();
+  v.app->add_flag("--with-increments", v.c->with_increments, "Also those that build on it");
+  v.app->add_flag("--dry-run", v.c->dry_run, "Only show what would be removed");
+  v.AddClusterId();
+  v.AddRetry("5s");
+}
+
+void AddRestore(CLI::App& app, Common* common, absl::Status* result) {
+  const BackupVerb v(&app, "restore", "Fill an empty cluster, range or keyspace from backups",
+                     RunRestore, common, result);
+  v.AddUrl();
+  v.app->get_option("url")->required(false);  // --abort needs none.
+  v.AddChoice();
+  v.AddOnly();
+  v.AddTransfer("0");
+  CLI::Option* once =
+      v.app->add_flag("--once", v.c->once, "Succeed at once if the same restore has finished");
+  CLI::Option* settings = v.app
+                              ->add_flag("--settings-only", v.c->settings_only,
+                                         "Only keyspaces, resource groups and rules")
+                              ->excludes(once);
+  v.app->add_flag("--abort", v.c->abort, "Give up an unfinished restore, and let clients in")
+      ->excludes(settings);
+  v.app->add_flag("--keep-data", v.c->keep_data, "Leave what was restored so far")
+      ->needs("--abort");
+  v.app
+      ->add_flag("--drop-history", v.c->drop_history,
+                 "Remove it, and with it the range's older versions")
+      ->needs("--abort")
+      ->excludes("--keep-data");
+  const auto select = [&](const char* name, std::string& value, const char* help) {
+    return v.app->add_option(name, value, help)
+        ->check(NotEmpty)
+        ->excludes(once, settings)
+        ->group("A part, into a live cluster");
+  };
+  CLI::Option* keyspace = select("--keyspace", v.c->keyspace, "Only this keyspace");
+  select("--to-keyspace", v.c->to_keyspace, "Into this one, which is created if need be")
+      ->needs(keyspace);
+  CLI::Option* prefix = select("--prefix", v.c->prefix, "Only the keys that begin with this");
+  select("--to-prefix", v.c->to_prefix, "Replace the prefix with this one")->needs(prefix);
+  select("--start", v.c->start, "Only the keys from this one on")->excludes(prefix);
+  select("--end", v.c->end, "Only the keys before this one")->excludes(prefix);
+  v.app->add_flag("--hex", v.c->hex, "Prefixes and keys are in hex")->group(prefix->get_group());
+}
 
 void AddMigrate(CLI::App& app, Common* common, absl::Status* result) {
   const BackupVerb v(&app, "migrate", "Copy a running TiKV cluster into an empty one", RunMigrate,
@@ -121,36 +183,37 @@ void AddBackup(CLI::App& app, Common* common, absl::Status* result) {
       ->excludes(incremental);
   create.app->add_option("--name", create.c->name,
                          "Its name (default: the time); an unfinished one is resumed");
+  create.app->add_flag("--once", create.c->once, "Succeed at once if that backup is complete")
+      ->needs("--name");
+  create.app->add_flag("--compare", create.c->compare,
+                       "Also read all data, and compare its checksum with the chain's");
   create.AddSource();
   create.AddRetention();
 
   const BackupVerb list(group, "list", "Show the backups and the times that they cover",
                         RunBackupList, common, result);
   list.AddUrl();
+  list.AddRetry("5s");
   list.AddClusterId();
 
   const BackupVerb verify(group, "verify", "Read and check every file that a restore would need",
                           RunBackupVerify, common, result);
   verify.AddUrl();
+  verify.AddRetry("5s");
   verify.AddChoice();
   verify.AddKey();
 
   const BackupVerb prune(group, "prune", "Remove old backups, but never the last good one",
                          RunBackupPrune, common, result);
   prune.AddUrl();
+  prune.AddRetry("5s");
   prune.AddRetention();
   prune.app->add_flag("--dry-run", prune.c->dry_run, "Only show what would be removed");
   prune.AddClusterId();
   prune.AddKey();
 
-  const BackupVerb restore(&app, "restore", "Fill an empty cluster from backups", RunRestore,
-                           common, result);
-  restore.AddUrl();
-  restore.AddChoice();
-  restore.AddTransfer("0");
-  restore.app->add_flag("--once", restore.c->once,
-                        "Succeed at once if a restore into this cluster has finished");
-
+  AddDelete(group, common, result);
+  AddRestore(app, common, result);
   AddMigrate(app, common, result);
 }
 

@@ -170,9 +170,9 @@ func TestDamagedBackup(t *testing.T) {
 	contains(t, target.ctl("cluster"), "has not finished")
 	target.refuses("from the unfinished restore", "restore", url, "--name", "base")
 
-	target.ctl("txn", "put", "intruder", "1")
-	contains(t, target.refuses("checksum mismatch", "restore", url), "The cluster is incomplete")
-	target.ctl("txn", "delete", "intruder")
+	target.refuses("restore", "txn", "put", "intruder", "1")
+	target.ctl("backup", "verify", url)
+	contains(t, target.list(url)[1].State, "complete")
 	target.ctl("restore", url)
 	target.holds(table, target.txn())
 }
@@ -271,14 +271,15 @@ func TestChains(t *testing.T) {
 	}
 
 	must(t, table.DeleteRange(source.ctx, 100, 200))
-	increment("full")
+	increment("incremental")
 
 	last := increment("incremental", "--hold-gc", "1s")
 	source.await("GC to pass the last increment", func() bool {
 		source.command("gc", "run", "--to", "0s", "--force").Run()
 		return source.safePoint() > last.Timestamp
 	})
-	full = increment("full")
+	increment("full")
+	full = source.backUp(url)
 
 	must(t, table.Put(source.ctx, dataset.Span(0, 10)))
 	newest := source.backUp(url, "--new-chain")
@@ -289,12 +290,12 @@ func TestChains(t *testing.T) {
 	must(t, os.Remove(files[0]))
 	source.ctl("backup", "prune", url, "--keep-for", "1h")
 	source.ctl("backup", "prune", url, "--keep-last", "1", "--dry-run")
-	if left := source.list(url); len(left) != 7 {
+	if left := source.list(url); len(left) != 8 {
 		t.Fatalf("left: %v", left)
 	}
 	source.ctl("backup", "prune", url, "--keep-last", "1")
 	left := source.list(url)
-	if folders, _ := os.ReadDir(filepath.Join(url, full.Cluster)); len(left) != 3 || len(folders) != 3 || left[0].Name != full.Name {
+	if folders, _ := filepath.Glob(filepath.Join(url, full.Cluster, "[^.]*")); len(left) != 3 || len(folders) != 3 || left[0].Name != full.Name {
 		t.Fatalf("left: %v in %v", left, folders)
 	}
 	target := single(t, allow(url))

@@ -29,7 +29,9 @@ func writeSample(t *testing.T) {
 	s, url, key := sampleSite(t)
 	s.ctl("--api-version=v2", "raw", "put", "raw", "kept")
 	s.ctl("--api-version=v2", "txn", "put", "changed", "before", "deleted", "before", "long", longValue)
+	dropped := s.fill(s.txn(), 1)
 	s.backUp(url, key, "--incremental")
+	must(t, dropped.DeleteRange(s.ctx, 0, 1))
 	s.ctl("--api-version=v2", "txn", "put", "changed", "after")
 	s.ctl("--api-version=v2", "txn", "delete", "deleted")
 	must(t, released.Pack(*newSample, url, []string{s.backUp(url, key, "--incremental").Cluster}))
@@ -49,8 +51,8 @@ func TestSamples(t *testing.T) {
 		must(t, released.Unpack(archive, url))
 		s.ctl("restore", url, key)
 		contains(t, s.ctl("--api-version=v2", "raw", "get", "raw"), "kept")
-		values, err := s.txn().BatchGet(s.ctx, [][]byte{[]byte("changed"), []byte("deleted"), []byte("long")})
+		values, err := s.txn().BatchGet(s.ctx, [][]byte{[]byte("changed"), []byte("deleted"), []byte("long"), []byte("rows/000000000")})
 		must(t, err)
-		contains(t, fmt.Sprintf("%q", values), fmt.Sprintf(`["after" "" %q]`, longValue))
+		contains(t, fmt.Sprintf("%q", values), fmt.Sprintf(`["after" "" %q ""]`, longValue))
 	}
 }

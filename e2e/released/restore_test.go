@@ -71,3 +71,43 @@ func TestFirstReleaseRestore(t *testing.T) {
 	upgrade(target, target.Stores[2])
 	require.Contains(t, ctl(target, "backup", "create"), "is complete")
 }
+
+// TestRollingUpgradeKeepsBackups follows one location through an upgrade, with both tikv-ctls.
+func TestRollingUpgradeKeepsBackups(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
+	defer cancel()
+	older, newer, url := lastRelease(t), absolute(t, *bin), t.TempDir()
+	start := func(programs string) *cluster.Cluster {
+		c, err := cluster.Start(ctx, cluster.Options{Bin: programs, Dir: scratch(t), PDs: 1, Stores: 1,
+			StoreConfig: fmt.Sprintf("backup.allowed-locations = [%q]\n", url)})
+		require.NoError(t, err)
+		t.Cleanup(c.Kill)
+		return c
+	}
+	ctl := func(programs string, c *cluster.Cluster, args ...string) string {
+		out, err := exec.CommandContext(ctx, filepath.Join(programs, "tikv-ctl"), append(args, "--pd", c.PDAddrs())...).CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		return string(out)
+	}
+	source := start(older)
+	backUp := func(programs, name string) string {
+		ctl(programs, source, "txn", "put", "last", name)
+		return ctl(programs, source, "backup", "create", url, "--incremental", "--rate-limit=0", "--name", name)
+	}
+	backUp(older, "first")
+	backUp(older, "old")
+	require.Contains(t, backUp(newer, "anew"), "made by 0.1.0")
+	for _, p := range append(source.PDs, source.Stores...) {
+		require.NoError(t, p.Stop(time.Minute))
+		p.UseBinaries(newer)
+		require.NoError(t, source.StartStopped(ctx))
+		require.Contains(t, backUp(newer, p.Name), "complete: incremental")
+	}
+	for _, c := range []struct{ tool, servers, name string }{
+		{newer, newer, "old"}, {older, newer, "old"}, {newer, older, source.Stores[0].Name},
+	} {
+		target := start(c.servers)
+		ctl(c.tool, target, "restore", url, "--name", c.name)
+		require.Contains(t, ctl(c.tool, target, "txn", "get", "last"), c.name)
+	}
+}

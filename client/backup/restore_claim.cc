@@ -1,0 +1,165 @@
+#include "client/backup/restore_claim.h"
+
+#include "client/backup/details.h"
+#include "client/backup/manifest.h"
+#include "client/backup/regions.h"
+#include "lib/base/bytes.h"
+#include "lib/base/status.h"
+#include "lib/encryption/crypto.h"
+#include "lib/objstore/backup_protocol.h"
+
+template <>
+struct nlohmann::adl_serializer<tikv::RangeSet> {
+  static void to_json(json& out, const tikv::RangeSet& set) { out = tikv::client::RangesJson(set); }
+  static void from_json(const json& in, tikv::RangeSet& set) {
+    set = tikv::client::RangesFromJson(in);
+  }
+};
+
+namespace tikv::client {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestoreState, job, request, source, ts,
+                                                destinations, history, had_versions, token,
+                                                commit_ts, raw_done, txn_ts, part, loaded, records,
+                                                aborted, sealed, finished)
+
+namespace {
+
+absl::Status TakenOver() { return Aborted("another run has taken over"); }
+
+}  // namespace
+
+std::string_view RestoreClaim::Item() const {
+  return partial() ? "partial-restore" : objstore::kRestoreItem;
+}
+
+absl::StatusOr<RestoreClaim> RestoreClaim::Read(ClusterLink* cluster, Scope scope) {
+  RestoreClaim claim(cluster, scope);
+  ASSIGN_OR_RETURN(claim.stored_, cluster->ReadItem(claim.Item()));
+  if (claim.stored_.empty() || DecodeJson(claim.stored_, &claim.state_)) return claim;
+  return DataLoss("PD's record {}{} is damaged", objstore::kBackupConfigPath, claim.Item());
+}
+
+bool RestoreClaim::CanResume(const RestoreState& job) const {
+  return state_.unfinished() && !state_.aborted && state_.job == job.job && state_.ts == job.ts;
+}
+
+absl::Status RestoreClaim::Check() const {
+  ASSIGN_OR_RETURN(RestoreClaim now, Read(cluster_, scope_));
+  return now.state_.token == state_.token ? absl::OkStatus() : TakenOver();
+}
+
+absl::Status RestoreClaim::Save() {
+  std::string text = state_.job.empty() ? "" : JsonText(state_);
+  ASSIGN_OR_RETURN(const bool swapped, cluster_->SwapItem(Item(), stored_, text));
+  if (!swapped) return TakenOver();
+  stored_ = std::move(text);
+  return absl::OkStatus();
+}
+
+absl::Status RestoreClaim::Acquire(const RestoreState& job,
+                                   absl::FunctionRef<absl::Status()> check_empty) {
+  // Each would take over the other's fence.
+  ASSIGN_OR_RETURN(const RestoreClaim other,
+                   Read(cluster_, partial() ? Scope::kWhole : Scope::kPartial));
+  if (other.state_.loading())
+    return FailedPrecondition(
+        "the {} is unfinished: repeat its command, or give it up with `restore --abort`",
+        other.state_.job);
+  if (!CanResume(job)) {
+    RETURN_IF_ERROR(check_empty());  // A mistaken command must not lock clients out.
+    RETURN_IF_ERROR(Begin(job));
+  }
+  if (state_.sealed) return absl::OkStatus();
+  RETURN_IF_ERROR(CheckHistory());
+  state_.request = job.request;
+  state_.destinations = job.destinations;
+  RETURN_IF_ERROR(TakeOver());
+  if (!state_.part.empty()) return absl::OkStatus();
+  absl::Status empty = check_empty();
+  if (!empty.ok()) RETURN_IF_ERROR(Abort(/*clear=*/false));
+  return empty;
+}
+
+absl::Status RestoreClaim::Begin(const RestoreState& job) {
+  state_ = job;
+  if (!partial())
+    RETURN_IF_ERROR(
+        cluster_->WriteItem(objstore::kHistoryItem, "restore-" + Hex(encryption::SecureRandom(8))));
+  ASSIGN_OR_RETURN(state_.history, cluster_->ReadItem(objstore::kHistoryItem));
+  return absl::OkStatus();
+}
+
+// A forced PD may have missed the job's end, and an unsafe recovery may have lost its data.
+absl::Status RestoreClaim::CheckHistory() {
+  ASSIGN_OR_RETURN(const std::string history, cluster_->ReadItem(objstore::kHistoryItem));
+  if (state_.part.empty()) state_.history = history;
+  if (history == state_.history) return absl::OkStatus();
+  return FailedPrecondition(
+      "there was a recovery since the {} began, so its state is unknown: give it up with `restore "
+      "--abort --keep-data`",
+      state_.job);
+}
+
+absl::Status RestoreClaim::TakeOver() {
+  ASSIGN_OR_RETURN(const uint64_t now, cluster_->Timestamp());
+  state_.token = objstore::kRestoreFenceBit | now;
+  RETURN_IF_ERROR(Save());
+  absl::Status fenced = ForEachRange([this](const std::string&, const RangeSet::Range& range) {
+    return SetFence(cluster_, range, fence(), [this] { return Check(); });
+  });
+  ASSIGN_OR_RETURN(const RestoreClaim latest, Read(cluster_, scope_));
+  if (latest.state_.token == state_.token) return fenced;
+  // This run has stalled, and may have fenced a region after the other one was done with it.
+  if (!latest.CanResume(state_) || latest.state_.sealed) RETURN_IF_ERROR(Lift());
+  return TakenOver();
+}
+
+absl::Status RestoreClaim::Finish() {
+  state_.sealed = true;
+  RETURN_IF_ERROR(Save());
+  RETURN_IF_ERROR(Lift());
+  state_.finished = true;
+  return Save();
+}
+
+absl::Status RestoreClaim::Abort(bool clear) {
+  if (state_.sealed && !state_.aborted) {
+    RETURN_IF_ERROR(Finish());
+    return FailedPrecondition("the {} was already complete, and its data stays", state_.job);
+  }
+  const bool written = !state_.part.empty();
+  if (!state_.sealed) {
+    if (clear) RETURN_IF_ERROR(CheckHistory());
+    state_.aborted = true;
+    RETURN_IF_ERROR(TakeOver());
+    if (clear && written) {
+      RETURN_IF_ERROR(ForEachRange([this](const std::string& part, const RangeSet::Range& range) {
+        return ClearFenced(cluster_, part, range, fence());
+      }));
+    }
+    state_.sealed = true;
+    RETURN_IF_ERROR(Save());
+  }
+  RETURN_IF_ERROR(Lift());
+  if (partial() || !written) state_ = {};
+  return Save();
+}
+
+absl::Status RestoreClaim::Lift() {
+  return ForEachRange([this](const std::string&, const RangeSet::Range& range) {
+    return LiftFence(cluster_, range, fence());
+  });
+}
+
+absl::Status RestoreClaim::ForEachRange(
+    absl::FunctionRef<absl::Status(const std::string&, const RangeSet::Range&)> action) {
+  if (fence() == 0) return absl::OkStatus();
+  for (const auto& [part, ranges] : state_.destinations) {
+    for (const auto& [start, end] : ranges.ranges())
+      RETURN_IF_ERROR(action(part, cluster_->StoredRange(part, {start, end})));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace tikv::client

@@ -1,0 +1,83 @@
+#include "client/backup/restore_plan.h"
+
+#include <algorithm>
+
+#include "lib/base/bytes.h"
+#include "lib/base/check.h"
+
+namespace tikv::client {
+namespace {
+
+// A segment has one checksum, so it is compared whole or not at all.
+void PlanComparison(const BackupDetails& details, RestorePlan* plan) {
+  RestoreStep& step = plan->steps.back();
+  const RangeSet known = step.backup->incremental()
+                             ? step.ranges.Without(details.ChangedAfter(step.until_ts))
+                             : step.ranges;
+  ChecksumMap checksums = details.checksums;
+  plan->compared = known.Without(checksums.Remove(RangeSet::All().Without(known)));
+  plan->compared_ts = step.until_ts;
+  step.checksum = checksums.Total();
+}
+
+}  // namespace
+
+KeyMapping KeyMapping::Of(const std::string& old_prefix, const std::string& new_prefix,
+                          const RangeSet::Range& range, size_t min_end_bytes) {
+  const auto below = [&](const std::string& prefix) {
+    std::string end = range.end.empty() ? PrefixEnd(prefix) : prefix + range.end;
+    end.resize(std::max(end.size(), min_end_bytes));
+    return RangeSet::Range{prefix + range.start, end};
+  };
+  return {old_prefix, new_prefix, below(old_prefix), below(new_prefix)};
+}
+
+RangeSet::Range KeyMapping::Apply(const RangeSet::Range& range) const {
+  const auto move = [this](const std::string& key) {
+    return key.starts_with(old_prefix) ? new_prefix + key.substr(old_prefix.size()) : to.end;
+  };
+  return {move(range.start), range.end == from.end ? to.end : move(range.end)};
+}
+
+RangeSet KeyMapping::Apply(const RangeSet& ranges) const {
+  RangeSet moved;
+  for (const auto& [start, end] : ranges.ranges()) moved.Add(Apply({start, end}));
+  return moved;
+}
+
+// Works backwards: a range that a backup has copied anew is not needed from those before it.
+RestorePlan RestorePlan::Of(const RestorePoint& point, const std::vector<BackupDetails>& details,
+                            const KeyMapping& keys) {
+  CHECK_EQ(point.chain.size(), details.size());
+  RangeSet needed(keys.from);
+  RestorePlan plan;
+  RangeSet exact =
+      needed.Without(details.back().DeletedAfter(point.ts)).Without(details.back().incomplete);
+  if (point.ts < point.chain.back()->ts)
+    exact = exact.Without(details[details.size() - 2].incomplete);
+  plan.inexact = needed.Without(exact);
+  const bool same_keys = keys.old_prefix == keys.new_prefix;
+  for (size_t i = details.size(); i-- > 0 && !needed.empty();) {
+    const Manifest& backup = *point.chain[i];
+    const uint64_t ts = std::min(backup.ts, point.ts);
+    plan.steps.push_back({&backup, kTxnPart, needed, ts, std::nullopt});
+    if (plan.compared_ts == 0 && same_keys && backup.exact && ts == backup.ts)
+      PlanComparison(details[i], &plan);
+    if (!backup.incremental() || !backup.exact)
+      plan.history_start_ts = std::max(plan.history_start_ts, ts);
+
+    const RangeSet replaced = details[i].ReplacedAt(ts).Intersection(needed);
+    if (replaced.empty()) continue;
+    plan.steps.push_back({&backup, kChangedPart, replaced, ts, std::nullopt});
+    plan.history_start_ts = std::max(plan.history_start_ts, backup.parent_ts);
+    needed = needed.Without(replaced);
+  }
+  std::ranges::reverse(plan.steps);
+  return plan;
+}
+
+bool RestorePlan::Compares(const RestoreStep& step) const {
+  return step.until_ts <= compared_ts && step.ranges.Without(compared).empty();
+}
+
+}  // namespace tikv::client

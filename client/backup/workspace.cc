@@ -1,0 +1,108 @@
+#include "client/backup/workspace.h"
+
+#include "lib/base/status.h"
+#include "lib/config/units.h"
+#include "lib/encryption/key_ring.h"
+
+namespace tikv::client {
+
+absl::StatusOr<Duration> DurationOption(const char* option, const std::string& text) {
+  const absl::StatusOr<Duration> duration = config::ParseDuration(text);
+  if (duration.ok() && *duration > Duration::zero() && *duration < std::chrono::years(100))
+    return *duration;
+  return InvalidArgument("{} takes a duration such as 90s, 12h or 7d, not \"{}\"", option, text);
+}
+
+absl::StatusOr<uint64_t> RateOf(const BackupCommand& command) {
+  const absl::StatusOr<config::Size> rate = config::ParseSize(command.rate_limit);
+  // BR's flag counts in MB, and a bare 64 would be 64 bytes here.
+  if (rate.ok() && (rate->bytes == 0 || rate->bytes >= 16 << 10)) return rate->bytes;
+  return InvalidArgument(
+      "--rate-limit takes a size per second of at least 16KiB, such as 64MiB, or 0 for no limit");
+}
+
+absl::StatusOr<BackupOptions> OptionsOf(const BackupCommand& command) {
+  BackupOptions options{.name = command.name, .only = command.only};
+  options.once = command.once;
+  options.compare = command.compare;
+  options.allow_plain = command.allow_plain;
+  if (command.incremental) options.kind = BackupOptions::Kind::kIncremental;
+  if (command.new_chain) options.kind = BackupOptions::Kind::kNewChain;
+  if (command.compression != "zstd")
+    options.compression = command.compression == "lz4" ? backup::LZ4 : backup::SNAPPY;
+  ASSIGN_OR_RETURN(options.rate_limit, RateOf(command));
+  ASSIGN_OR_RETURN(options.hold_gc, DurationOption("--hold-gc", command.hold_gc));
+  return options;
+}
+
+absl::StatusOr<RestoreSource> SourceOf(const Catalog& catalog, const BackupCommand& command) {
+  if (command.time.empty()) return catalog.ChooseSource(command.name, std::nullopt, command.only);
+  ASSIGN_OR_RETURN(const uint64_t ts, ParseTime(command.time));
+  return catalog.ChooseSource("", ts, command.only);
+}
+
+absl::StatusOr<std::unique_ptr<ClusterLink>> ConnectTo(const Common& common,
+                                                       const BackupCommand& command) {
+  ASSIGN_OR_RETURN(const Duration patience, DurationOption("--retry-for", command.retry_for));
+  return ClusterLink::Connect(common, patience);
+}
+
+absl::Status Workspace::Open(const BackupCommand& command, const std::string& folder) {
+  ASSIGN_OR_RETURN(const Duration patience, DurationOption("--retry-for", command.retry_for));
+  ASSIGN_OR_RETURN(objstore::Location location, objstore::ParseLocation(command.url));
+  location = objstore::Below(std::move(location), folder);
+  auto store = connector.Open(
+      location, [] { return false; }, patience);
+  RETURN_IF_ERROR(connector.PrepareForStores(&location, command.send_credentials));
+  std::vector<std::string> keys(1);
+  if (!command.key_file.empty()) {
+    ASSIGN_OR_RETURN(keys.front(), encryption::ReadKeyFile(&files, command.key_file));
+  }
+  if (!command.previous_key_file.empty()) {
+    ASSIGN_OR_RETURN(keys.emplace_back(),
+                     encryption::ReadKeyFile(&files, command.previous_key_file));
+  }
+  if (command.allow_plain) keys.emplace_back();
+  repository.emplace(std::move(store), std::move(location), std::move(keys));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::vector<Catalog>> Workspace::Catalogs(const std::string& cluster_id) {
+  ASSIGN_OR_RETURN(const std::vector<uint64_t> ids, repository->catalog().Clusters());
+  std::vector<Catalog> catalogs;
+  for (const uint64_t id : ids) {
+    if (!cluster_id.empty() && cluster_id != std::to_string(id)) continue;
+    ASSIGN_OR_RETURN(Catalog catalog, repository->catalog().Load(id));
+    if (catalog.complete.size() + catalog.unfinished.size() + catalog.damaged.size() > 0)
+      catalogs.push_back(std::move(catalog));
+  }
+  return catalogs;
+}
+
+absl::StatusOr<Catalog> Workspace::OneCatalog(const BackupCommand& command) {
+  ASSIGN_OR_RETURN(std::vector<Catalog> catalogs, Catalogs(command.cluster_id));
+  std::erase_if(catalogs, [&name = command.name](const Catalog& c) {
+    return name.empty() ? c.complete.empty() && c.damaged.empty()
+                        : !c.complete.contains(name) && !c.damaged.contains(name) &&
+                              !c.unfinished.contains(name);
+  });
+  if (catalogs.empty())
+    return NotFound("there is no {}complete backup at {}",
+                    command.name.empty() && command.cluster_id.empty() ? "" : "such ",
+                    repository->Url());
+  if (catalogs.size() == 1) return std::move(catalogs.front());
+  std::string choices;
+  for (const Catalog& c : catalogs)
+    choices += fmt::format("\n  {}, last backed up {}", c.cluster_id,
+                           c.complete.empty() ? "never" : TimeText(c.ByTime().back()->ts));
+  return FailedPrecondition("{} has backups of several clusters; choose one by its cluster id:{}",
+                            repository->Url(), choices);
+}
+
+std::string Workspace::JsonOutput(nlohmann::json result) {
+  if (const std::string warnings = progress.Warnings(); !warnings.empty())
+    result["warning"] = warnings;
+  return Indented(result);
+}
+
+}  // namespace tikv::client
