@@ -10,6 +10,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
+#include "lib/env/posix/clock.h"
 #include "lib/pdchannel/pd_recovery.h"
 #include "lib/rpc/typed.h"
 #include "proto/etcdserverpb.pb.h"
@@ -91,6 +92,7 @@ absl::StatusOr<pdchannel::RecoveryInfo> AskStore(http::Client* http, const std::
     const auto json = nlohmann::json::parse(response.body);
     auto info = json.get<pdchannel::RecoveryInfo>();
     info.cluster_format = json.value("cluster_format", 0);  // Stores of 0.1.0 have none.
+    info.max_keyspace_id = json.value("max_keyspace_id", 0U);
     return info;
   } catch (const nlohmann::json::exception&) {
     return FailedPrecondition(
@@ -185,7 +187,8 @@ absl::StatusOr<std::string> RecoverPd(const Common& common, const RecoveryComman
   }
   ASSIGN_OR_RETURN(
       const auto metadata,
-      pdchannel::RecoverMetadata(stores, {command.lost_stores.begin(), command.lost_stores.end()}));
+      pdchannel::RecoverMetadata(stores, {command.lost_stores.begin(), command.lost_stores.end()},
+                                 EntropySeed()));
   uint64_t existing = 0;
   if (command.confirmed) {
     RETURN_IF_ERROR(WaitFor(command.wait_seconds, [&]() -> absl::Status {
@@ -209,9 +212,12 @@ absl::StatusOr<std::string> RecoverPd(const Common& common, const RecoveryComman
                      {"changed", command.confirmed && existing == 0}});
   if (existing != 0)
     return fmt::format("PD serves cluster {} already; nothing was changed.\n", existing);
-  return fmt::format("{} cluster {} from {} stores, with ids above {} and timestamps above {}.\n",
-                     command.confirmed ? "Rebuilt" : "Dry run: would rebuild", metadata.cluster_id,
-                     stores.size(), metadata.last_id, metadata.last_ts);
+  return fmt::format(
+      "{} cluster {} from {} stores, with ids above {} and timestamps above {}.\n"
+      "A rebuilt PD has no keyspaces, and runs no GC until `tikv-ctl gc lifetime` sets a "
+      "lifetime.\n",
+      command.confirmed ? "Rebuilt" : "Dry run: would rebuild", metadata.cluster_id, stores.size(),
+      metadata.last_id, metadata.last_ts);
 }
 
 }  // namespace tikv::client

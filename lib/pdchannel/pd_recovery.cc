@@ -14,9 +14,6 @@
 namespace tikv::pdchannel {
 namespace {
 
-// For what PD handed out, but no store has applied yet.
-constexpr uint64_t kIdMargin = 100'000'000;
-constexpr uint64_t kTimeMarginMs = 5'000;
 constexpr int kLogicalBits = 18;
 
 absl::StatusOr<RecoveryInfo> Combine(const std::vector<RecoveryInfo>& stores,
@@ -30,6 +27,7 @@ absl::StatusOr<RecoveryInfo> Combine(const std::vector<RecoveryInfo>& stores,
       return FailedPrecondition("store {} is not lost: it has answered", store.store_id);
     all.max_id = std::max(all.max_id, store.max_id);
     all.cluster_format = std::max(all.cluster_format, store.cluster_format);
+    all.max_keyspace_id = std::max(all.max_keyspace_id, store.max_keyspace_id);
     all.max_ts = std::max(all.max_ts, store.max_ts);
     all.gc_safe_point = std::max(all.gc_safe_point, store.gc_safe_point);
     all.peer_stores.insert(store.peer_stores.begin(), store.peer_stores.end());
@@ -45,8 +43,16 @@ absl::StatusOr<RecoveryInfo> Combine(const std::vector<RecoveryInfo>& stores,
 
 }  // namespace
 
+std::map<std::string, std::string> NewHistoryRecords(uint64_t now_ms, uint64_t nonce) {
+  const std::string path(objstore::kBackupConfigPath);
+  const std::string value = fmt::format("recovery-{}-{:016x}", now_ms, nonce);
+  // The tikv-ctl of 0.1.0 reads only the second.
+  return {{path + std::string(objstore::kHistoryItem), value},
+          {path + std::string(objstore::kUnversionedChangeItem), value}};
+}
+
 absl::StatusOr<RecoveredMetadata> RecoverMetadata(const std::vector<RecoveryInfo>& stores,
-                                                  const std::set<uint64_t>& lost) {
+                                                  const std::set<uint64_t>& lost, uint64_t nonce) {
   CHECK(!stores.empty());
   ASSIGN_OR_RETURN(const RecoveryInfo all, Combine(stores, lost));
   const uint64_t last_ms = (all.max_ts >> kLogicalBits) + kTimeMarginMs;
@@ -63,8 +69,12 @@ absl::StatusOr<RecoveredMetadata> RecoverMetadata(const std::vector<RecoveryInfo
   out.records[root + "raft/status/raft_bootstrap_time"] = std::to_string(all.cluster_id >> 32);
   out.records[root + "gc/safe_point"] = std::to_string(all.gc_safe_point);
   out.records[root + "gc/txn_safe_point"] = std::to_string(all.gc_safe_point);
-  out.records[std::string(objstore::kBackupConfigPath).append(objstore::kUnversionedChangeItem)] =
-      fmt::format("recovery-{}", last_ms);
+  out.records[root + "gc/history_start"] = std::to_string(all.gc_safe_point);
+  // The lifetime in PD's file may be shorter than the one that was in force.
+  out.records[root + "config"] = R"({"gc": {"lifetime": "0s"}})";
+  out.records[root + "keyspaces/last_id"] = std::to_string(all.max_keyspace_id + kKeyspaceIdMargin);
+  out.records[root + "cluster/markers/" + kKeyspacesLostMarker] = "";
+  out.records.merge(NewHistoryRecords(last_ms, nonce));
   // Every store that can report understands kLegacyFormat.
   const int format = all.cluster_format > 0 ? all.cluster_format : kLegacyFormat;
   out.records[root + kClusterFormatRecord] = std::to_string(format);

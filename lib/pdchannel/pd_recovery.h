@@ -11,6 +11,11 @@
 
 namespace tikv::pdchannel {
 
+// What a rebuilt or forced PD skips, because the lost one may have given it out.
+inline constexpr uint64_t kIdMargin = 100'000'000;
+inline constexpr uint64_t kTimeMarginMs = 5'000;
+inline constexpr uint64_t kKeyspaceIdMargin = 16'384;
+
 // What one store knows.  It serves this as JSON at /recovery-info.
 struct RecoveryInfo {
   uint64_t cluster_id = 0;
@@ -20,6 +25,7 @@ struct RecoveryInfo {
   uint64_t gc_safe_point = 0;      // 0 if it has not heard from PD since its start.
   std::set<uint64_t> peer_stores;  // Those that share regions with it.
   int cluster_format = 0;          // The highest that PD has told it; 0 if none.
+  uint32_t max_keyspace_id = 0;    // Of its data.
 };
 
 // The first contents of the new PD.
@@ -35,10 +41,16 @@ inline constexpr char kClusterIdRecord[] = "/pd/cluster_id";
 // removed ones.
 inline constexpr char kExpectedStoresMarker[] = "rebuilt-from,";
 inline constexpr char kRegisterAgain[] = "PD was rebuilt: register again";
+// A marker in PD: the names in keyspace.pre-alloc may belong to keyspaces that it has forgotten.
+inline constexpr char kKeyspacesLostMarker[] = "keyspaces-lost";
+
+// The records that give the cluster's history a new identity, which ends every chain of backups.
+// `nonce` is random.
+std::map<std::string, std::string> NewHistoryRecords(uint64_t now_ms, uint64_t nonce);
 
 // FailedPrecondition if the stores are of different clusters, or share regions with one that is
 // neither among them nor `lost`.  REQUIRES: there is a store.
 absl::StatusOr<RecoveredMetadata> RecoverMetadata(const std::vector<RecoveryInfo>& stores,
-                                                  const std::set<uint64_t>& lost);
+                                                  const std::set<uint64_t>& lost, uint64_t nonce);
 
 }  // namespace tikv::pdchannel

@@ -49,6 +49,28 @@ absl::StatusOr<uint64_t> GcScope::AdvanceGc(uint64_t target, Ops* ops) const {
   return old;
 }
 
+absl::StatusOr<uint64_t> GcScope::AdvanceGcForClient(uint64_t target, Ops* ops) const {
+  const bool rises = target > state_->gc_safe_point() && target <= state_->txn_safe_point();
+  if (!rises || !unified() || !cluster_->api_v2()) return AdvanceGc(target, ops);
+  run().client_target = std::max(run().client_target, target);
+  return state_->gc_safe_point();
+}
+
+absl::StatusOr<GcState::ServiceUpdate> GcScope::UpdateService(const std::string& id, int64_t ttl_s,
+                                                              uint64_t safe_point, int64_t now_s,
+                                                              Ops* ops) const {
+  ASSIGN_OR_RETURN(auto update, state_->UpdateService(id, ttl_s, safe_point, now_s));
+  for (const std::string& expired : state_->DropExpiredServices(now_s)) {
+    ops->push_back(meta::Op::Delete(BarrierKey(GcState::Barrier::kOfKeyspace, expired)));
+  }
+  if (!update.changed) return update;
+  const std::string key = BarrierKey(GcState::Barrier::kOfKeyspace, id);
+  const auto kept = state_->services().find(id);
+  ops->push_back(kept == state_->services().end() ? meta::Op::Delete(key)
+                                                  : ServiceSafePointOp(key, id, kept->second));
+  return update;
+}
+
 absl::StatusOr<ServiceSafePoint> GcScope::SetBarrier(GcState::Barrier kind, const std::string& id,
                                                      uint64_t ts, int64_t ttl_s, int64_t now_s,
                                                      Ops* ops) const {
@@ -89,6 +111,18 @@ std::string GcScope::BarrierKey(GcState::Barrier kind, const std::string& id) co
   if (kind == GcState::Barrier::kGlobal) return keys_->GlobalBarriers() + id;
   if (unified()) return keys_->ServiceSafePoints() + id;
   return keys_->KeyspaceGc(Keys::kBarriers, id_) + "/" + id;
+}
+
+// One record stands for the keyspaces, of which there may be too many for a transaction.
+GcScope::Ops StartHistoryAt(ClusterState* cluster, const Keys& keys, uint64_t ts) {
+  cluster->history_start = std::max(cluster->history_start, ts);
+  cluster->gc.RaiseTo(ts);
+  for (auto& [id, state] : cluster->keyspace_gc) state.RaiseTo(ts);
+  const std::string txn_point = std::to_string(cluster->gc.txn_safe_point());
+  return {meta::Op::Put(keys.HistoryStart(), std::to_string(cluster->history_start)),
+          meta::Op::Put(keys.GcSafePoint(), std::to_string(cluster->gc.gc_safe_point())),
+          meta::Op::Put(keys.TxnSafePoint(), txn_point),
+          meta::Op::Put(SavedSafePointKey(kNullKeyspace), txn_point)};
 }
 
 meta::Op ServiceSafePointOp(const std::string& key, const std::string& id,

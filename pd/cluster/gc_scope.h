@@ -41,6 +41,13 @@ class GcScope {
                                                  Ops* ops) const;
   // Returns the old GC safe point.
   absl::StatusOr<uint64_t> AdvanceGc(uint64_t target, Ops* ops) const;
+  // The same for a client.  Under API V2 that has resolved only the locks of its own keyspace, so
+  // in the unified scope this only sets GcRun::client_target.
+  absl::StatusOr<uint64_t> AdvanceGcForClient(uint64_t target, Ops* ops) const;
+
+  absl::StatusOr<GcState::ServiceUpdate> UpdateService(const std::string& id, int64_t ttl_s,
+                                                       uint64_t safe_point, int64_t now_s,
+                                                       Ops* ops) const;
 
   // REQUIRES for a global barrier: unified().
   absl::StatusOr<ServiceSafePoint> SetBarrier(GcState::Barrier kind, const std::string& id,
@@ -63,6 +70,10 @@ class GcScope {
   uint32_t id_;
   GcState* state_;
 };
+
+// The cluster has no complete state from before `ts`: raises the safe points of all scopes, present
+// and future, to at least that.  It ignores barriers, and no lock may be older.
+GcScope::Ops StartHistoryAt(ClusterState* cluster, const Keys& keys, uint64_t ts);
 
 // The record of a barrier or service safe point.
 meta::Op ServiceSafePointOp(const std::string& key, const std::string& id,

@@ -28,10 +28,9 @@ void GcState::Load(uint64_t gc_safe_point, uint64_t txn_safe_point) {
   txn_safe_point_ = std::max(txn_safe_point, gc_safe_point);
 }
 
-uint64_t GcState::UpdateGcSafePoint(uint64_t safe_point) {
+void GcState::RaiseTo(uint64_t safe_point) {
   gc_safe_point_ = std::max(gc_safe_point_, safe_point);
   txn_safe_point_ = std::max(txn_safe_point_, gc_safe_point_);
-  return gc_safe_point_;
 }
 
 GcState::ServiceUpdate GcState::Min(int64_t now_s) const {

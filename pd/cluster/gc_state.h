@@ -35,6 +35,8 @@ struct GcRun {
   int64_t waiting_since_ms = 0;
   std::string blocker;  // What kept the latest run from its target.
   std::string error;    // Of the latest run that has ended.
+  // A client's GC safe point that waits for PD to resolve the locks.  Independent of the phase.
+  uint64_t client_target = 0;
 };
 
 // The safe points of one scope (gc_scope.h).  Pure; the owner persists what changed.  Not
@@ -56,8 +58,8 @@ class GcState {
   void Load(uint64_t gc_safe_point, uint64_t txn_safe_point);
   void LoadService(const std::string& id, ServiceSafePoint point) { services_[id] = point; }
 
-  // The old interface: raises the GC safe point; a smaller one leaves it.
-  uint64_t UpdateGcSafePoint(uint64_t safe_point);
+  // Raises both safe points to at least this, past every barrier: for data that is gone already.
+  void RaiseTo(uint64_t safe_point);
 
   struct ServiceUpdate {
     std::string min_service;

@@ -29,8 +29,9 @@ TEST(GcState, BarriersHoldTheTransactionSafePoint) {
 TEST(GcState, SafePointsRiseAndServicesHoldThem) {
   GcState gc;
   const int64_t forever = std::numeric_limits<int64_t>::max();
-  EXPECT_EQ(gc.UpdateGcSafePoint(100), 100u);
-  EXPECT_EQ(gc.UpdateGcSafePoint(50), 100u);
+  gc.RaiseTo(100);
+  gc.RaiseTo(50);
+  EXPECT_EQ(gc.gc_safe_point(), 100u);
   EXPECT_EQ(gc.UpdateService("gc_worker", forever, 110, 0)->min.safe_point, 110u);
   EXPECT_EQ(gc.UpdateService("br", 1000, 120, 0)->min_service, "gc_worker");
   auto held = gc.UpdateService("gc_worker", forever, 130, 0);

@@ -23,6 +23,7 @@ class Keys {
 
   const std::string& root() const { return root_; }
   std::string AllocId() const { return root_ + "alloc_id"; }
+  std::string Timestamp() const { return root_ + "timestamp"; }
   std::string Config() const { return root_ + "config"; }
   std::string Cluster() const { return root_ + "raft"; }
   std::string BootstrapTime() const { return root_ + "raft/status/raft_bootstrap_time"; }
@@ -39,10 +40,12 @@ class Keys {
   std::string Scheduler(const std::string& name) const { return Schedulers() + name; }
   std::string GcSafePoint() const { return root_ + "gc/safe_point"; }
   std::string TxnSafePoint() const { return root_ + "gc/txn_safe_point"; }
+  std::string HistoryStart() const { return root_ + "gc/history_start"; }
   std::string ServiceSafePoints() const { return root_ + "gc/safe_point/service/"; }
   std::string GlobalBarriers() const { return root_ + "gc/global_gc_barriers/"; }
   std::string Keyspaces() const { return root_ + "keyspaces/meta/"; }
   std::string Keyspace(uint32_t id) const;
+  std::string LastKeyspaceId() const { return root_ + "keyspaces/last_id"; }
   std::string KeyspaceRecords() const { return root_ + "keyspaces/"; }
   std::string KeyspaceGc(const char* kind, uint32_t id) const;
   std::string Merges() const { return root_ + "merged_regions/"; }

@@ -1,13 +1,26 @@
 // Keyspaces of a Cluster.
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "lib/base/status.h"
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
+#include "lib/pdchannel/pd_recovery.h"
 #include "pd/cluster/cluster.h"
 #include "pd/core/gc_config.h"
 
 namespace tikv::pd {
+namespace {
+
+std::vector<std::string> MissingKeyspaces(const ClusterState& state,
+                                          const KeyspaceOptions& options) {
+  std::vector<std::string> names = options.pre_alloc;
+  std::erase_if(names, [&](const std::string& name) { return state.keyspaces.ByName(name).ok(); });
+  return names;
+}
+
+}  // namespace
 
 void Cluster::NoteApiV2() {
   std::lock_guard lock(mu_);
@@ -22,8 +35,18 @@ meta::Op Cluster::KeyspaceOp(const Keyspace& keyspace) const {
 }
 
 void Cluster::CreatePreallocatedKeyspaces() {
-  for (const std::string& name : host_.keyspace.pre_alloc) {
-    if (name == "DEFAULT") continue;  // Every cluster has it.
+  const std::vector<std::string> missing = MissingKeyspaces(state_, host_.keyspace);
+  if (!missing.empty() && state_.markers.contains(pdchannel::kKeyspacesLostMarker)) {
+    return Warn(
+        {fmt::format("keyspace.pre-alloc does not create {} after a recovery of PD, because they "
+                     "may have data: create each with its old id through /pd/api/v2/keyspaces/id",
+                     fmt::join(missing, ", "))});
+  }
+  if (state_.markers.erase(pdchannel::kKeyspacesLostMarker) > 0) {
+    writer_.Write(term_, {meta::Op::Delete(keys_->Marker(pdchannel::kKeyspacesLostMarker))},
+                  nullptr);
+  }
+  for (const std::string& name : missing) {
     const absl::StatusOr<Keyspace> created = state_.keyspaces.Create(name, {}, NowMs() / 1000);
     if (created.ok()) {
       writer_.Write(term_, {KeyspaceOp(*created)}, nullptr);
@@ -39,12 +62,18 @@ void Cluster::ChangeKeyspace(const std::function<absl::StatusOr<Keyspace>(Keyspa
   Change(
       [&](ClusterState& state) -> absl::StatusOr<std::vector<meta::Op>> {
         ASSIGN_OR_RETURN(*changed, change(state.keyspaces));
-        if (HasOwnSafePoints(*changed)) state.keyspace_gc.try_emplace(changed->id());
+        if (HasOwnSafePoints(*changed))
+          state.keyspace_gc[changed->id()].RaiseTo(state.history_start);
         for (const std::string& bound : KeyspaceBounds(changed->id())) {
           state.patrol.RequestSplitAt(state.regions, bound);
         }
         state.patrol.Hurry();
-        return std::vector<meta::Op>{KeyspaceOp(*changed)};
+        std::vector<meta::Op> ops = {KeyspaceOp(*changed)};
+        if (MissingKeyspaces(state, host_.keyspace).empty() &&
+            state.markers.erase(pdchannel::kKeyspacesLostMarker) > 0) {
+          ops.push_back(meta::Op::Delete(keys_->Marker(pdchannel::kKeyspacesLostMarker)));
+        }
+        return ops;
       },
       [changed, done = std::move(done)](absl::Status s) mutable {
         s.ok() ? std::move(done)(std::move(*changed)) : std::move(done)(std::move(s));

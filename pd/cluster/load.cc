@@ -185,6 +185,7 @@ void Cluster::FinishRestore(uint64_t term) {
   state_.patrol.Recheck();
   state_.gc = std::move(fresh.gc);
   state_.keyspace_gc = std::move(fresh.keyspace_gc);
+  state_.history_start = fresh.history_start;
   state_.external_ts = fresh.external_ts;
   state_.markers = std::move(fresh.markers);
   bootstrapped_ = state_.bootstrapped;
@@ -281,6 +282,7 @@ absl::Status Cluster::LoadRecords(ClusterState* state, std::string* first_region
     (kv.key == keys_->LeaderWeight(s->meta.id()) ? s->leader_weight : s->region_weight) =
         Fraction(kv.value);
   }
+  for (auto& [id, gc] : state->keyspace_gc) gc.RaiseTo(state->history_start);
   LoadSchedulers(state, schedulers);
   LoadLabelRules(all.kvs, state);
   RETURN_IF_ERROR(LoadRules(all.kvs, state));
@@ -310,6 +312,10 @@ absl::Status Cluster::LoadRecord(const meta::KeyValue& kv, ClusterState* state) 
     RETURN_IF_ERROR(state->dr.Load(kv.value));
   } else if (kv.key == keys_->ExternalTimestamp()) {
     state->external_ts = Number(kv.value);
+  } else if (kv.key == keys_->LastKeyspaceId()) {
+    state->keyspaces.Reserve(static_cast<uint32_t>(Number(kv.value)));
+  } else if (kv.key == keys_->HistoryStart()) {
+    state->history_start = Number(kv.value);
   } else if (kv.key == keys_->GcSafePoint()) {
     state->gc.Load(Number(kv.value), state->gc.txn_safe_point());
   } else if (kv.key == keys_->TxnSafePoint()) {

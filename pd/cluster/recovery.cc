@@ -2,7 +2,6 @@
 #include <algorithm>
 
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
 #include "lib/pdchannel/pd_recovery.h"
 #include "pd/cluster/cluster.h"
 #include "pd/cluster/format.h"
@@ -60,6 +59,14 @@ absl::StatusOr<std::set<uint64_t>> Survivors(const ClusterState& state,
   return survivors;
 }
 
+std::vector<meta::Op> NewHistoryOps(int64_t now_ms, Random* random) {
+  std::vector<meta::Op> ops;
+  for (const auto& [key, value] : pdchannel::NewHistoryRecords(now_ms, random->Next())) {
+    ops.push_back(meta::Op::Put(key, value));
+  }
+  return ops;
+}
+
 }  // namespace
 
 // Heartbeats are answered only once this change is durable, so no store acts while a failed one
@@ -100,9 +107,7 @@ void Cluster::StartUnsafeRecovery(const RecoveryRequest& request, Done done) {
       store.set_physically_destroyed(true);
       ops.push_back(meta::Op::Put(keys_->Store(id), store.SerializeAsString()));
     }
-    ops.push_back(meta::Op::Put(
-        std::string(objstore::kBackupConfigPath).append(objstore::kUnversionedChangeItem),
-        fmt::format("recovery-{}", NowMs())));
+    std::ranges::move(NewHistoryOps(NowMs(), &random_), std::back_inserter(ops));
     return ops;
   };
   Change(start, std::move(done));
@@ -138,6 +143,8 @@ void Cluster::AdvanceRecovery(const pdpb::StoreHeartbeatRequest& request,
       cache_->Remove(RegionId(id));
   }
   if (recovery.state() != UnsafeRecovery::State::kFinished || recovery.request().dry_run) return;
+  // A backup may have begun since the start.
+  writer_.Write(term_, NewHistoryOps(NowMs(), &random_), nullptr);
   Warn({fmt::format("unsafe recovery has finished; {} ranges may have lost writes",
                     recovery.damaged().size())});
   state_.patrol.Recheck();

@@ -234,11 +234,16 @@ void Cluster::AskBatchSplit(const metapb::Region& region, uint32_t count,
   if (count == 0) return std::move(done)(std::vector<pdpb::SplitID>());
   const uint64_t peers = region.peers_size();
   AllocIds(count * (1 + peers),
-           [count, peers, done = std::move(done)](absl::StatusOr<uint64_t> last) mutable {
+           [this, count, peers, done = std::move(done)](absl::StatusOr<uint64_t> last) mutable {
              if (!last.ok()) return std::move(done)(last.status());
              uint64_t next = *last - count * (1 + peers) + 1;
              std::vector<pdpb::SplitID> ids(count);
              for (pdpb::SplitID& id : ids) {
+               // Only if PD's data was put back from an older copy.
+               if (WithRegions([next](const RegionTable& t) { return t.ById(RegionId(next)); })) {
+                 return std::move(done)(FailedPrecondition(
+                     "region id {} is in use: PD's data is older than the stores'", next));
+               }
                id.set_new_region_id(next++);
                for (uint64_t i = 0; i < peers; ++i) id.add_new_peer_ids(next++);
              }

@@ -69,6 +69,7 @@ struct ClusterState {
   GcState gc;                               // The unified scope, with the global barriers.
   std::map<uint32_t, GcState> keyspace_gc;  // Has every keyspace with keyspace-level GC.
   std::map<uint32_t, GcRun> gc_runs;        // By scope.
+  uint64_t history_start = 0;               // No safe point is lower; see StartHistoryAt.
   RemovalProgress removals;
   MinResolvedTs min_resolved_ts;
   uint64_t external_ts = 0;

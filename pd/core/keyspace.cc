@@ -93,8 +93,9 @@ absl::StatusOr<Keyspace> KeyspaceTable::Create(const std::string& name, const Co
                                                int64_t now_s, std::optional<uint64_t> wanted_id) {
   RETURN_IF_ERROR(CheckKeyspaceName(name));
   if (id_by_name_.contains(name)) return AlreadyExists("keyspace already exists");
-  const uint64_t id = wanted_id.value_or(uint64_t{by_id_.rbegin()->first} + 1);
-  if (id >= kMaxKeyspaces) {
+  const uint64_t id = wanted_id.value_or(uint64_t{std::max(by_id_.rbegin()->first, reserved_)} + 1);
+  if (id > kMaxId) return FailedPrecondition("a keyspace id is at most {}, got {}", kMaxId, id);
+  if (by_id_.size() >= kMaxKeyspaces) {
     return FailedPrecondition("a cluster may have at most {} keyspaces", kMaxKeyspaces);
   }
   if (by_id_.contains(static_cast<uint32_t>(id))) return AlreadyExists("keyspace already exists");

@@ -33,6 +33,7 @@ absl::Status CheckKeyspaceName(std::string_view name);
 class KeyspaceTable {
  public:
   static constexpr size_t kMaxKeyspaces = 16'384;
+  static constexpr uint32_t kMaxId = 0xFF'FFFE;  // Its end must fit into three bytes too.
   static constexpr size_t kMaxConfigBytes = 2'048;
   // nullopt removes the item.
   using ConfigChanges = std::map<std::string, std::optional<std::string>>;
@@ -43,6 +44,8 @@ class KeyspaceTable {
   void SetBootstrapTime(int64_t seconds);
   // Takes a persisted record.
   void Load(Keyspace keyspace);
+  // Ids up to `last` may belong to forgotten keyspaces, and are given out only when asked for.
+  void Reserve(uint32_t last) { reserved_ = last; }
 
   // Without `wanted_id`, it gets the one after the highest.
   absl::StatusOr<Keyspace> Create(const std::string& name, const ConfigChanges& config,
@@ -64,6 +67,7 @@ class KeyspaceTable {
   std::map<uint32_t, Keyspace> by_id_;
   std::map<std::string, uint32_t> id_by_name_;
   std::set<std::string, std::less<>> bounds_;
+  uint32_t reserved_ = 0;
 };
 
 }  // namespace tikv::pd

@@ -61,5 +61,13 @@ TEST(KeyspaceTable, StatesChangeInOrder) {
   EXPECT_TRUE(absl::IsNotFound(table.SetState(2, keyspacepb::DISABLED, 5).status()));
 }
 
+TEST(KeyspaceTable, ReservedIdsMustBeAskedFor) {
+  KeyspaceTable table;
+  table.Reserve(20'000);
+  EXPECT_EQ(table.Create("old", {}, 1, 7)->id(), 7u);
+  EXPECT_EQ(table.Create("new", {}, 1)->id(), 20'001u);
+  EXPECT_FALSE(table.Create("beyond", {}, 1, KeyspaceTable::kMaxId + 1).ok());
+}
+
 }  // namespace
 }  // namespace tikv::pd

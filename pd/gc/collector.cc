@@ -31,6 +31,14 @@ uint64_t LifetimeLimit(const GcScope& scope, const GcConfig& config, uint64_t no
   return lifetime_ms == 0 ? 0 : TimestampBefore(now, lifetime_ms);
 }
 
+absl::StatusOr<GcScope::Ops> RaiseGcSafePoint(const GcScope& scope, uint64_t target) {
+  GcScope::Ops ops;
+  if (target > scope.state().gc_safe_point()) {
+    RETURN_IF_ERROR(scope.AdvanceGc(target, &ops).status());
+  }
+  return ops;
+}
+
 }  // namespace
 
 GarbageCollector::GarbageCollector(Cluster* cluster, rpc::ChannelPool* channels)
@@ -88,7 +96,8 @@ void GarbageCollector::StartDueRuns() {
              .target = run.requested,
              .on_request = run.requested != 0,
              .started_ms = now_ms,
-             .error = run.error};
+             .error = run.error,
+             .client_target = run.client_target};
       due.push_back(scope.id());
     }
   });
@@ -141,15 +150,8 @@ void GarbageCollector::OnTxnSafePoint(uint32_t id, const absl::Status& status) {
 void GarbageCollector::ResolveNextScope() {
   if (resolver_ != nullptr) return;
   const int64_t now_ms = cluster_->NowMs();
-  LockResolverPorts ports{cluster_->host().executor, channels_, cluster_->cluster_id()};
-  ports.locate = [cluster = cluster_](const std::string& key) {
-    return cluster->With([&](ClusterState& s) { return RouteOf(s, key); });
-  };
-  ports.on_resolved = [counter = resolved_locks_](size_t locks) {
-    if (counter != nullptr) counter->Add(locks);
-  };
   uint32_t id = 0;
-  cluster_->With([&](ClusterState& s) {
+  const uint64_t target = cluster_->With([&](ClusterState& s) -> uint64_t {
     GcRun* oldest = nullptr;
     for (auto& [scope, run] : s.gc_runs) {
       if (run.phase != Phase::kWaiting) continue;
@@ -158,17 +160,45 @@ void GarbageCollector::ResolveNextScope() {
       id = scope;
     }
     if (oldest == nullptr || now_ms - oldest->waiting_since_ms < GcConfigOf(s).client_wait_ms) {
-      return;
+      return 0;
     }
     oldest->phase = Phase::kResolving;
-    resolver_ = std::make_shared<LockResolver>(std::move(ports), TransactionalRanges(s, id),
-                                               oldest->target);
+    return oldest->target;
   });
-  if (resolver_ == nullptr) return;
-  resolver_->Start([this, id, term = term_](absl::Status status) {
+  if (target == 0) return ResolveForClient();
+  Resolve(id, target, [this, id](const absl::Status& status) {
+    status.ok() ? AdvanceGcSafePoint(id) : EndRun(id, status);
+  });
+}
+
+void GarbageCollector::ResolveForClient() {
+  const uint64_t target = cluster_->With(
+      [](ClusterState& s) { return std::exchange(s.gc_runs[kNullKeyspace].client_target, 0); });
+  if (target == 0) return;
+  Resolve(kNullKeyspace, target, [this, target](const absl::Status& status) {
+    cluster_->Change(
+        [&](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
+          RETURN_IF_ERROR(status);
+          return RaiseGcSafePoint(GcScope::Unified(&s, cluster_->keys()), target);
+        },
+        Then(&GarbageCollector::Report, kNullKeyspace));
+  });
+}
+
+void GarbageCollector::Resolve(uint32_t id, uint64_t target, Callback<absl::Status> done) {
+  LockResolverPorts ports{cluster_->host().executor, channels_, cluster_->cluster_id()};
+  ports.locate = [cluster = cluster_](const std::string& key) {
+    return cluster->With([&](ClusterState& s) { return RouteOf(s, key); });
+  };
+  ports.on_resolved = [counter = resolved_locks_](size_t locks) {
+    if (counter != nullptr) counter->Add(locks);
+  };
+  auto ranges = cluster_->With([id](ClusterState& s) { return TransactionalRanges(s, id); });
+  resolver_ = std::make_shared<LockResolver>(std::move(ports), std::move(ranges), target);
+  resolver_->Start([this, term = term_, done = std::move(done)](absl::Status status) mutable {
     resolver_ = nullptr;
     if (cluster_->host().meta->leader_term() != term) return;
-    status.ok() ? AdvanceGcSafePoint(id) : EndRun(id, Annotate(status, "cannot resolve locks"));
+    std::move(done)(status.ok() ? status : Annotate(status, "cannot resolve locks"));
     ResolveNextScope();
   });
 }
@@ -184,20 +214,19 @@ void GarbageCollector::AdvanceGcSafePoint(uint32_t id) {
         if (!scope.run().on_request) {
           target = std::min(target, LifetimeLimit(scope, GcConfigOf(s), now->Compose()));
         }
-        GcScope::Ops ops;
-        if (target > scope.state().gc_safe_point()) {
-          RETURN_IF_ERROR(scope.AdvanceGc(target, &ops).status());
-        }
-        return ops;
+        return RaiseGcSafePoint(scope, target);
       },
       Then(&GarbageCollector::EndRun, id));
 }
 
+// The error comes first: whoever waits for the run reads it as soon as the phase is idle.
 void GarbageCollector::EndRun(uint32_t id, const absl::Status& status) {
-  cluster_->With([&](ClusterState& s) {
-    s.gc_runs[id].phase = Phase::kIdle;
-    s.gc_runs[id].error = Message(status);
-  });
+  Report(id, status);
+  cluster_->With([&](ClusterState& s) { s.gc_runs[id].phase = Phase::kIdle; });
+}
+
+void GarbageCollector::Report(uint32_t id, const absl::Status& status) {
+  cluster_->With([&](ClusterState& s) { s.gc_runs[id].error = Message(status); });
   if (completed_runs_ != nullptr) (status.ok() ? completed_runs_ : failed_runs_)->Add();
   if (status.ok() || !cluster_->host().report) return;
   cluster_->host().report(id == kNullKeyspace

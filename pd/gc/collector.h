@@ -6,6 +6,8 @@
 //   3. resolves all older locks (LockResolver);
 //   4. advances the GC safe point, which lets the stores delete versions.
 //
+// For a client's GC that cannot reach all locks (GcRun::client_target), it does steps 3 and 4.
+//
 // Only the safe points are persisted.  A new leader starts over, and waits the whole time again.
 // Scopes wait side by side, but resolve their locks one after the other.
 #pragma once
@@ -43,8 +45,12 @@ class GarbageCollector : public meta::LeaderListener {
   void AdvanceTxnSafePoint(uint32_t scope);
   void OnTxnSafePoint(uint32_t scope, const absl::Status& status);
   void ResolveNextScope();
+  void ResolveForClient();
+  // `done` runs on the executor, unless the term has ended.
+  void Resolve(uint32_t scope, uint64_t target, Callback<absl::Status> done);
   void AdvanceGcSafePoint(uint32_t scope);
   void EndRun(uint32_t scope, const absl::Status& status);
+  void Report(uint32_t scope, const absl::Status& status);
   void StopResolver();
 
   // Runs `step` on the executor, unless the term has ended.

@@ -394,5 +394,39 @@ TEST_F(CollectorTest, ScansOnlyTheRegionsThatAreNotKnownToBeLockFree) {
   EXPECT_EQ(store_->calls, 2);
 }
 
+TEST_F(CollectorTest, AClientsSafePointWaitsForTheLocksOfOtherKeyspaces) {
+  Start("");
+  CreateKeyspace("b", "unified");
+  PutKey(TidbMarkKey(kNullKeyspace));
+  const std::string key("x\0\0\1k", 5);
+  store_->locks[key] = 101;
+  for (const bool down : {true, false}) {
+    store_->down = down;
+    Change(kNullKeyspace, [](const GcScope& scope, GcScope::Ops* ops) {
+      EXPECT_TRUE(scope.AdvanceTxn(500, 0, {}, ops).ok());
+      EXPECT_TRUE(scope.AdvanceGcForClient(500, ops).ok());
+    });
+    sim_.RunFor(minutes(1));
+    EXPECT_EQ(State().gc_safe_point(), down ? 0u : 500u);
+    EXPECT_EQ(LastRun().error.empty(), !down);
+  }
+  EXPECT_EQ(store_->committed[key], 102u);
+}
+
+TEST_F(CollectorTest, TheStartOfHistoryHoldsForEveryKeyspace) {
+  Start("");
+  CreateKeyspace("before", "keyspace_level");
+  cluster_->Change([&](ClusterState& s) { return StartHistoryAt(&s, cluster_->keys(), 500); },
+                   [](absl::Status s) { EXPECT_TRUE(s.ok()); });
+  CreateKeyspace("after", "keyspace_level");
+  for (int leader = 0; leader < 2; ++leader) {
+    for (const uint32_t scope : {kNullKeyspace, 1U, 2U}) {
+      EXPECT_EQ(State(scope).gc_safe_point(), 500u);
+      EXPECT_EQ(State(scope).txn_safe_point(), 500u);
+    }
+    ChangeLeader();
+  }
+}
+
 }  // namespace
 }  // namespace tikv::pd

@@ -244,11 +244,14 @@ TEST(StorageTest, ForcingANewClusterKeepsWhatTheLogHoldsAsCommitted) {
   batch.SetHardState(kRaftGroup, {1, 0, 2});
   ASSERT_TRUE(storage->log()->Append(&batch, true).ok());
 
-  ASSERT_TRUE(storage->ForceNewCluster().ok());
+  const auto amend = [](const Storage::Records& records) {
+    return Storage::Records{{"k", records.at("k") + " and amended"}};
+  };
+  ASSERT_TRUE(storage->ForceNewCluster("k", amend).ok());
   auto state = storage->machine()->TakeSnapshot();
   auto kv = View(*state.snapshot, state.revision).Get("k");
   ASSERT_TRUE(kv.ok() && kv->has_value());
-  EXPECT_EQ((*kv)->value, "committed");
+  EXPECT_EQ((*kv)->value, "committed and amended");
   EXPECT_EQ(storage->log()->LastIndex(kRaftGroup), 2u);
   EXPECT_EQ(storage->machine()->conf_state().voters_size(), 1);
 }

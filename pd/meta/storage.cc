@@ -6,6 +6,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "pd/meta/mvcc/command.h"
+#include "pd/meta/mvcc/view.h"
 #include "pd/meta/replica/log_storage.h"
 #include "pd/meta/replica/snapshot_file.h"
 
@@ -34,6 +35,32 @@ absl::StatusOr<Identity> DecodeIdentity(std::string_view bytes) {
   }
   return Identity{
       GetBig64(bytes), GetBig64(bytes.substr(8)), {list.members().begin(), list.members().end()}};
+}
+
+absl::StatusOr<Storage::Records> ReadRecords(const StateMachine& machine,
+                                             const std::string& prefix) {
+  const StateMachine::ReadView state = machine.TakeSnapshot();
+  Storage::Records records;
+  const auto keep = [&records](KeyValue kv) {
+    records[std::move(kv.key)] = std::move(kv.value);
+    return true;
+  };
+  RETURN_IF_ERROR(
+      View(*state.snapshot, state.revision).Scan(KeyRange::Prefix(prefix), false, keep));
+  return records;
+}
+
+// For a member that is alone: those that join it begin with a snapshot.
+absl::Status PutWithoutLog(const Storage::Records& records, StateMachine* machine) {
+  etcdserverpb::TxnRequest txn;
+  for (const auto& [key, value] : records) {
+    etcdserverpb::PutRequest* put = txn.add_success()->mutable_request_put();
+    put->set_key(key);
+    put->set_value(value);
+  }
+  const Command command{.type = CommandType::kTxn, .payload = txn.SerializeAsString()};
+  ASSIGN_OR_RETURN(const Applied applied, machine->Apply(machine->applied_index(), command));
+  return applied.response.status();
 }
 
 }  // namespace
@@ -153,9 +180,12 @@ absl::Status Storage::ApplyCommitted() {
   return absl::OkStatus();
 }
 
-absl::Status Storage::ForceNewCluster() {
+absl::Status Storage::ForceNewCluster(const std::string& prefix,
+                                      const std::function<Records(const Records&)>& amend) {
   RETURN_IF_ERROR(ApplyCommitted());
   RETURN_IF_ERROR(machine_->ForceSingle(identity_->member_id));
+  ASSIGN_OR_RETURN(const Records records, ReadRecords(*machine_, prefix));
+  RETURN_IF_ERROR(PutWithoutLog(amend(records), machine_.get()));
   RETURN_IF_ERROR(engine_->Sync());
   // What is not known to be committed was perhaps never agreed on by anybody; the survivor decides
   // without it.

@@ -5,6 +5,7 @@
 #include <absl/status/statusor.h>
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -55,8 +56,11 @@ class Storage {
   // The first start.  `bootstrap`: one of the first members of a new cluster, whose list it is;
   // else the state comes from the leader.  Durable when it returns.
   absl::Status Initialize(Identity identity, bool bootstrap);
-  // Disaster recovery: this member alone goes on with what it has, as the only voter.
-  absl::Status ForceNewCluster();
+  // Disaster recovery: this member alone goes on with what it has, as the only voter.  `amend` gets
+  // the records below `prefix`, and returns those to put.
+  using Records = std::map<std::string, std::string>;
+  absl::Status ForceNewCluster(const std::string& prefix,
+                               const std::function<Records(const Records&)>& amend);
 
   engine::KvEngine* engine() { return engine_.get(); }
   raftlog::RaftLog* log() { return log_.get(); }

@@ -7,6 +7,7 @@
 #include "lib/rpc/members_only.h"
 #include "lib/rpc/stream_client.h"
 #include "lib/rpc/typed.h"
+#include "pd/cluster/forced_records.h"
 #include "pd/meta/replica/peer_transport.h"
 
 namespace tikv::pd {
@@ -84,7 +85,8 @@ ForceGuard::ForceGuard(const NodeConfig& config, FileSystem* fs, Executor* timer
       tls_(std::move(tls)),
       marker_(JoinPath(config.data_dir, "force-new-cluster.done")) {}
 
-absl::StatusOr<std::string> ForceGuard::Apply(meta::Storage* storage) {
+absl::StatusOr<std::string> ForceGuard::Apply(meta::Storage* storage, Clock* clock,
+                                              uint64_t nonce) {
   const bool marked = fs_->Exists(marker_);
   if (!config_.force_new_cluster) {
     if (marked) RETURN_IF_ERROR(fs_->Remove(marker_));
@@ -113,9 +115,12 @@ absl::StatusOr<std::string> ForceGuard::Apply(meta::Storage* storage) {
     return ignored(objection.reason);
   }
   // In this order: after a crash in between, the member is alone and forcing again does no harm.
-  RETURN_IF_ERROR(storage->ForceNewCluster());
+  RETURN_IF_ERROR(storage->ForceNewCluster("/pd/", [&](const meta::Storage::Records& records) {
+    return ForcedRecords(records, clock->Wall().millis(), nonce);
+  }));
   RETURN_IF_ERROR(Mark());
-  return "force-new-cluster made this member the only one of its cluster; remove the setting";
+  return "force-new-cluster made this member the only one of its cluster; remove the setting. The "
+         "global barrier force-new-cluster holds GC for a day";
 }
 
 // Each member listens before it asks, so of two that start together at least one sees the other.

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "lib/env/clock.h"
 #include "lib/env/executor.h"
 #include "lib/env/file_system.h"
 #include "lib/rpc/server.h"
@@ -30,7 +31,8 @@ class ForceGuard {
   // Forces a new cluster if the configuration asks for it and the rules allow it. Returns a warning
   // for the log, "" without the setting. Call it before an empty `storage` is initialized. May
   // block for seconds, and listens on the peer URLs from then until this object is destroyed.
-  absl::StatusOr<std::string> Apply(meta::Storage* storage);
+  // `clock` and `nonce` are for ForcedRecords.
+  absl::StatusOr<std::string> Apply(meta::Storage* storage, Clock* clock, uint64_t nonce);
 
  private:
   // Why not to force; `reason` is "" when nothing speaks against it.

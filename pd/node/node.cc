@@ -252,7 +252,8 @@ absl::Status Node::Impl::OpenStorage() {
   RETURN_IF_ERROR(CheckIdentity({meta::ReadClusterId(*storage->machine()),
                                  storage->identity() ? storage->identity()->member_id : 0}));
   force_guard.emplace(config, &fs, file_strand.get(), Tls());
-  ASSIGN_OR_RETURN(const std::string warning, force_guard->Apply(storage.get()));
+  ASSIGN_OR_RETURN(const std::string warning,
+                   force_guard->Apply(storage.get(), &clock, EntropySeed()));
   if (!warning.empty()) LOG_WARN_ALWAYS(log, warning);
   if (storage->identity()) return absl::OkStatus();
   auto found = std::make_shared<std::promise<absl::StatusOr<meta::Identity>>>();

@@ -132,6 +132,7 @@ void Node::Impl::RegisterGrpc() {
   RegisterReplicaService(server_.get(), identity_.cluster, regions_.get());
   RegisterLockFreeRegions(server_.get(), {identity_.cluster, identity_.store, engine_.get(),
                                           &transactions_->resolver, &background_});
+  RegisterSafePointRefresh(server_.get(), &transactions_->storage.safe_points());
   regions_->RegisterServices(server_.get());
   for (const std::string_view path : kStoreToStoreMethods) {
     rpc::RestrictToMembers(server_.get(), path, config_.security.member_cn);

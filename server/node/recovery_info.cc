@@ -59,12 +59,30 @@ absl::Status RaiseToStoredTimestamps(const engine::Reader& engine, uint64_t* ts)
   return writes->status();
 }
 
+// Under API V2 a key begins with 'r' or 'x', and three bytes of its keyspace's id.
+absl::Status RaiseToStoredKeyspaces(const engine::Reader& engine, uint32_t* id) {
+  for (const engine::Cf cf : {engine::Cf::kDefault, engine::Cf::kLock, engine::Cf::kWrite}) {
+    for (const auto& [first, end] : {std::pair("r", "s"), std::pair("x", "y")}) {
+      const auto it = engine.NewIterator(cf, {DataKey(first), DataKey(end)});
+      it->SeekToLast();
+      RETURN_IF_ERROR(it->status());
+      if (!it->Valid()) continue;
+      uint32_t last = 0;
+      for (const unsigned char byte : StripDataPrefix(it->key()).substr(1, 3))
+        last = last << 8 | byte;
+      *id = std::max(*id, last);
+    }
+  }
+  return absl::OkStatus();
+}
+
 http::Response RecoveryResponse(const absl::StatusOr<pdchannel::RecoveryInfo>& info) {
   if (!info.ok()) return http::Response::Text(500, fmt::format("{}\n", Message(info.status())));
   const nlohmann::json json = {{"cluster_id", info->cluster_id},
                                {"store_id", info->store_id},
                                {"max_id", info->max_id},
                                {"max_ts", info->max_ts},
+                               {"max_keyspace_id", info->max_keyspace_id},
                                {"gc_safe_point", info->gc_safe_point},
                                {"cluster_format", info->cluster_format},
                                {"peer_stores", info->peer_stores}};
@@ -92,6 +110,9 @@ absl::StatusOr<pdchannel::RecoveryInfo> ReadRecoveryInfo(const engine::Reader& e
   ASSIGN_OR_RETURN(info.cluster_format, ReadRecordedFormat(engine));
   RETURN_IF_ERROR(AddRegionIds(engine, &info));
   RETURN_IF_ERROR(RaiseToStoredTimestamps(engine, &info.max_ts));
+  if (ident.api_version() == kvrpcpb::V2) {
+    RETURN_IF_ERROR(RaiseToStoredKeyspaces(engine, &info.max_keyspace_id));
+  }
   return info;
 }
 

@@ -76,4 +76,15 @@ void RegisterReplicaService(rpc::Server* server, ClusterId cluster, RaftStore* r
       });
 }
 
+void RegisterSafePointRefresh(rpc::Server* server, SafePointGuard* guard) {
+  rpc::Unary<replicapb::RefreshRequest, replicapb::RefreshResponse>(
+      *server, "/replicapb.Replicas/RefreshSafePoints",
+      [guard](const replicapb::RefreshRequest&, const rpc::CallContext&,
+              rpc::Responder<replicapb::RefreshResponse> responder) {
+        guard->Refresh([responder = std::move(responder)](absl::Status s) mutable {
+          s.ok() ? responder.Reply(replicapb::RefreshResponse()) : responder.Fail(std::move(s));
+        });
+      });
+}
+
 }  // namespace tikv::server

@@ -28,7 +28,7 @@ std::string RebuildPd(Cluster* cluster) {
     // One that has not joined yet knows nothing.
     if (const auto info = store->node.ReadRecoveryInfo(); info.ok()) stores.push_back(*info);
   }
-  const auto metadata = pdchannel::RecoverMetadata(stores, {});
+  const auto metadata = pdchannel::RecoverMetadata(stores, {}, /*nonce=*/0);
   if (!metadata.ok()) return std::string(Message(metadata.status()));
   pd::meta::Txn txn;
   txn.when.push_back(pd::meta::Compare::Missing(pdchannel::kClusterIdRecord));

@@ -116,6 +116,12 @@ class PdService {
                          Reply<pdpb::UpdateGCSafePointResponse>);
   void UpdateServiceGCSafePoint(const pdpb::UpdateServiceGCSafePointRequest&,
                                 Reply<pdpb::UpdateServiceGCSafePointResponse>);
+  void GetGCSafePointV2(const pdpb::GetGCSafePointV2Request&,
+                        Reply<pdpb::GetGCSafePointV2Response>);
+  void UpdateGCSafePointV2(const pdpb::UpdateGCSafePointV2Request&,
+                           Reply<pdpb::UpdateGCSafePointV2Response>);
+  void UpdateServiceSafePointV2(const pdpb::UpdateServiceSafePointV2Request&,
+                                Reply<pdpb::UpdateServiceSafePointV2Response>);
   void GetGCState(const pdpb::GetGCStateRequest&, Reply<pdpb::GetGCStateResponse>);
   void AdvanceTxnSafePoint(const pdpb::AdvanceTxnSafePointRequest&,
                            Reply<pdpb::AdvanceTxnSafePointResponse>);

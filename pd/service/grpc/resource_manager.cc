@@ -73,16 +73,15 @@ void List(Cluster* cluster, const resource_manager::ListResourceGroupsRequest&,
 }
 
 template <class Response>
-void Commit(Cluster* cluster, meta::Txn txn, absl::Status otherwise,
-            rpc::Responder<Response> responder) {
-  cluster->host().meta->Commit(std::move(txn), [otherwise, responder = std::move(responder)](
-                                                   absl::StatusOr<meta::TxnResult> result) mutable {
-    if (!result.ok()) return responder.Fail(result.status());
-    if (!result->succeeded) return responder.Fail(otherwise);
-    Response r;
-    r.set_body("Success!");
-    responder.Reply(r);
-  });
+void Commit(Cluster* cluster, meta::Op op, rpc::Responder<Response> responder) {
+  cluster->host().meta->Commit(
+      {.then = {std::move(op)}},
+      [responder = std::move(responder)](absl::StatusOr<meta::TxnResult> result) mutable {
+        if (!result.ok()) return responder.Fail(result.status());
+        Response r;
+        r.set_body("Success!");
+        responder.Reply(r);
+      });
 }
 
 absl::Status CheckGroup(const resource_manager::ResourceGroup& g) {
@@ -94,24 +93,14 @@ absl::Status CheckGroup(const resource_manager::ResourceGroup& g) {
   return absl::OkStatus();
 }
 
-void Add(Cluster* cluster, const resource_manager::PutResourceGroupRequest& request,
-         rpc::Responder<resource_manager::PutResourceGroupResponse> responder) {
-  if (absl::Status s = CheckGroup(request.group()); !s.ok()) return responder.Fail(s);
-  const std::string key = kSettings + request.group().name();
-  meta::Txn txn;
-  // Replaces a group of that name, so that a client can repeat the call.
-  txn.then = {meta::Op::Put(key, request.group().SerializeAsString())};
-  Commit(cluster, std::move(txn), absl::OkStatus(), std::move(responder));
-}
-
-void Modify(Cluster* cluster, const resource_manager::PutResourceGroupRequest& request,
-            rpc::Responder<resource_manager::PutResourceGroupResponse> responder) {
-  if (absl::Status s = CheckGroup(request.group()); !s.ok()) return responder.Fail(s);
-  const std::string key = kSettings + request.group().name();
-  meta::Txn txn;
-  if (request.group().name() != "default") txn.when = {meta::Compare::Exists(key)};
-  txn.then = {meta::Op::Put(key, request.group().SerializeAsString())};
-  Commit(cluster, std::move(txn), NoSuchGroup(request.group().name()), std::move(responder));
+// Adding, modifying and deleting succeed whether or not the group exists.  So a client can repeat
+// a call, and TiDB can repair a group that is in its schema but not in a recovered PD.
+void PutGroup(Cluster* cluster, const resource_manager::PutResourceGroupRequest& request,
+              rpc::Responder<resource_manager::PutResourceGroupResponse> responder) {
+  const resource_manager::ResourceGroup& group = request.group();
+  if (absl::Status s = CheckGroup(group); !s.ok()) return responder.Fail(s);
+  Commit(cluster, meta::Op::Put(kSettings + group.name(), group.SerializeAsString()),
+         std::move(responder));
 }
 
 void Delete(Cluster* cluster, const resource_manager::DeleteResourceGroupRequest& request,
@@ -120,11 +109,8 @@ void Delete(Cluster* cluster, const resource_manager::DeleteResourceGroupRequest
     return responder.Fail(
         Unknown("[PD:resourcemanager:ErrDeleteReservedGroup]cannot delete reserved group"));
   }
-  const std::string key = kSettings + request.resource_group_name();
-  meta::Txn txn;
-  txn.when = {meta::Compare::Exists(key)};
-  txn.then = {meta::Op::Delete(key)};
-  Commit(cluster, std::move(txn), NoSuchGroup(request.resource_group_name()), std::move(responder));
+  Commit(cluster, meta::Op::Delete(kSettings + request.resource_group_name()),
+         std::move(responder));
 }
 
 // Grants what is asked for: nothing is throttled here.  Stays open, as TiKV demands.
@@ -167,9 +153,9 @@ void RegisterResourceManager(Cluster* cluster, const Forwarder* forwarder, rpc::
   LeaderCall<resource_manager::GetResourceGroupRequest, resource_manager::GetResourceGroupResponse>(
       cluster, forwarder, server, path + "GetResourceGroup", Get);
   LeaderCall<resource_manager::PutResourceGroupRequest, resource_manager::PutResourceGroupResponse>(
-      cluster, forwarder, server, path + "AddResourceGroup", Add);
+      cluster, forwarder, server, path + "AddResourceGroup", PutGroup);
   LeaderCall<resource_manager::PutResourceGroupRequest, resource_manager::PutResourceGroupResponse>(
-      cluster, forwarder, server, path + "ModifyResourceGroup", Modify);
+      cluster, forwarder, server, path + "ModifyResourceGroup", PutGroup);
   LeaderCall<resource_manager::DeleteResourceGroupRequest,
              resource_manager::DeleteResourceGroupResponse>(cluster, forwarder, server,
                                                             path + "DeleteResourceGroup", Delete);

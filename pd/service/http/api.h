@@ -133,6 +133,7 @@ void RegisterRecoveryRoutes(Api& api);
 void RegisterStopRoutes(Api& api);
 void RegisterFormatRoutes(Api& api);
 void RegisterGcRoutes(Api& api);
+void RegisterHistoryRoutes(Api& api);
 void RegisterProbeRoutes(Api& api);
 void RegisterKeyspaceRoutes(Api& api);
 void RegisterMaintenanceRoutes(Api& api);

@@ -121,7 +121,8 @@ void ListKeyspaces(Api& api, const CallPtr& call) {
   constexpr uint64_t kAll = KeyspaceTable::kMaxKeyspaces;
   const size_t limit = *asked == 0 ? kAll : std::min(*asked, kAll);
   const std::vector<Keyspace> found = api.cluster().With([&](ClusterState& s) {
-    return s.keyspaces.From(static_cast<uint32_t>(std::min(*first, kAll)), limit + 1);
+    return s.keyspaces.From(static_cast<uint32_t>(std::min<uint64_t>(*first, UINT32_MAX)),
+                            limit + 1);
   });
   Json page = Json::array();
   for (size_t i = 0; i < std::min(limit, found.size()); ++i) page.push_back(KeyspaceJson(found[i]));

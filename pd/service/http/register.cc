@@ -23,6 +23,7 @@ class Services : public HttpServices {
     RegisterRuleChangeRoutes(api_);
     RegisterLabelRoutes(api_);
     RegisterAdminRoutes(api_);
+    RegisterHistoryRoutes(api_);
     RegisterRecoveryRoutes(api_);
     RegisterFormatRoutes(api_);
     RegisterStopRoutes(api_);

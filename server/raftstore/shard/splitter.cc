@@ -6,6 +6,7 @@
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "server/codec/keys.h"
+#include "server/raftstore/pipeline/records.h"
 
 namespace tikv::server {
 namespace {
@@ -23,6 +24,20 @@ raft_cmdpb::AdminRequest SplitRequest(const std::vector<std::string>& keys,
     for (const uint64_t id : ids[i].new_peer_ids()) part->add_new_peer_ids(id);
   }
   return request;
+}
+
+// A PD that has gone back to older data gives out ids again.  A replica that finds a child's id
+// taken drops the child's keys, and all replicas must apply an entry alike, so only the leader can
+// refuse.
+RegionError CheckIdsAreNew(const engine::Reader& engine, const std::vector<pdpb::SplitID>& ids) {
+  for (const pdpb::SplitID& id : ids) {
+    const auto state = ReadRegionState(engine, RegionId(id.new_region_id()));
+    // Anybody's message can make up a replica, which never gets an epoch.
+    if (!state || state->region().region_epoch().version() == 0) continue;
+    return RegionError::FromMessage(
+        fmt::format("cannot split: PD gave out region id {} a second time", id.new_region_id()));
+  }
+  return {};
 }
 
 }  // namespace
@@ -69,6 +84,11 @@ void Splitter::OnIds(uint64_t token, absl::StatusOr<std::vector<pdpb::SplitID>> 
         {RegionError::FromMessage(
              fmt::format("cannot allocate ids for a split: {}", Message(ids.status()))),
          {}});
+  }
+  if (RegionError error = CheckIdsAreNew(context_.engine(), *ids)) {
+    context_.events.Write(log::Level::kWarn, split.header.region, split.header.peer,
+                          error.message());
+    return std::move(split.done)({std::move(error), {}});
   }
   split.ids = *std::move(ids);
   ProposeOrDefer(std::move(split));

@@ -103,6 +103,18 @@ TEST(Split, ChildrenOfConcurrentSplitsElectTheirLeadersWithoutATimeout) {
   }
 }
 
+TEST(Split, AnIdThatIsInUseIsRefused) {
+  TestCluster c(3, 3);
+  const uint64_t leader = c.Leader();
+  c.next_id = c.Split({"c"}).front().id();
+  std::string error;
+  c.at(leader).store().SplitRegion(c.Header(leader, 1), {"p"},
+                                   [&](SplitResult result) { error = result.error.message(); });
+  c.Settle();
+  EXPECT_THAT(error, testing::HasSubstr("a second time"));
+  EXPECT_EQ(c.Split({"p"}).size(), 2u);
+}
+
 class RegionReporterTest : public testing::Test {
  protected:
   void Heartbeat(uint64_t region) {
