@@ -95,6 +95,18 @@ func TestChartsRender(t *testing.T) {
 	}
 }
 
+func TestChartsTestWithTheStoresAPIVersion(t *testing.T) {
+	for config, api := range map[string]string{
+		`# storage.api-version = 2`:                     "v1",
+		`storage.enable-ttl = true`:                     "v1ttl",
+		`[storage]\nenable-ttl = true\napi-version = 2`: "v2",
+	} {
+		out := helm(t, "template", "release", charts+"tikv-cluster", "--kube-version=1.34.0",
+			`--set-json=cluster.tikv=[{"name": "tikv", "config": "`+config+`"}]`)
+		require.Contains(t, out, "--api-version="+api+", raw, delete, helm-test")
+	}
+}
+
 // Dashboards and alerts reach Kubernetes as deploy/ has them.
 func TestChartsBringDashboardsAndAlerts(t *testing.T) {
 	out := helm(t, "template", "release", charts+"tikv-operator", "--kube-version=1.34.0",
@@ -141,9 +153,12 @@ func TestChartsBringDashboardsAndAlerts(t *testing.T) {
 
 // The registry reaches every image, the cluster, and the CRD's default for clusters that name none.
 func TestChartsBringTheRegistry(t *testing.T) {
-	for _, chart := range []struct{ name, ownKey, field, image string }{
-		{"tikv-operator", "image.registry", "default", "tikv-operator"},
-		{"tikv-cluster", "cluster.registry", "registry", "tikv-ctl"},
+	for _, chart := range []struct {
+		name, ownKey, field, image string
+		containers                 int
+	}{
+		{"tikv-operator", "image.registry", "default", "tikv-operator", 2},
+		{"tikv-cluster", "cluster.registry", "registry", "tikv-ctl", 3},
 	} {
 		for values, registry := range map[string]string{
 			"global=null":                       "localhost",
@@ -153,7 +168,7 @@ func TestChartsBringTheRegistry(t *testing.T) {
 		} {
 			out := helm(t, "template", "release", charts+chart.name, "--kube-version=1.34.0", "--set="+values)
 			require.Equal(t, 1, strings.Count(out, chart.field+": "+registry+"\n"), "%s with %s", chart.name, values)
-			require.Equal(t, 2, strings.Count(out, "image: "+registry+"/"+chart.image+":"+version+"\n"), "%s with %s", chart.name, values)
+			require.Equal(t, chart.containers, strings.Count(out, "image: "+registry+"/"+chart.image+":"+version+"\n"), "%s with %s", chart.name, values)
 		}
 	}
 }

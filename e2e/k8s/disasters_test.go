@@ -47,6 +47,7 @@ func TestBackups(t *testing.T) {
 	k.Setenv("AWS_SECRET_ACCESS_KEY", minio.SecretKey)
 	k.sh("kubectl create namespace shop; kubectl config set-context --current --namespace=shop")
 	k.sh(readme(t, "Run it on Kubernetes")[0])
+	k.sh(readme(t, "Run it on Kubernetes")[1]) // It must leave no raw key.
 	table := k.fillTable("basic-pd.shop.svc:2379")
 	require.Contains(t, k.follow("backup.md", "Back up on Kubernetes"), "is complete: full")
 
@@ -54,7 +55,8 @@ func TestBackups(t *testing.T) {
 	k.check(table.Put(k.ctx, dataset.Span(50, 500)))
 	last := k.sh("kubectl get tikvbackupschedule nightly -o jsonpath='{.status.restorableTo}'")
 	require.NotEmpty(t, last)
-	k.sh(`kubectl patch tikvbackupschedule nightly --type=merge -p '{"spec": {"incrementalEvery": "10s"}}'`)
+	require.NotEmpty(t, k.sh("kubectl get tikvbackupschedule nightly -o jsonpath='{.status.lastFullSuccessTime}'"))
+	k.sh(`kubectl patch tikvbackupschedule nightly --type=merge -p '{"spec": {"incrementalEvery": "10s", "schedule": "@yearly", "timeZone": "Europe/Berlin"}}'`)
 	k.sh("until kubectl get tikvbackups | grep 'Complete *incremental'; do sleep 1; done")
 	t.Log(k.sh("kubectl get tikvbackups,tikvbackupschedules"))
 
@@ -64,6 +66,14 @@ func TestBackups(t *testing.T) {
 	k.expectField("tikvcluster/basic", ".status.restore.phase", "Complete")
 	table.Client = k.txnClient(pdAddress)
 	k.check(table.CheckScans(k.ctx, false))
+
+	// A cluster of the same name finds the volumes of the first restore.
+	k.sh(edit(`{"deletionPolicy": "Delete"}`) + "; kubectl delete tikvcluster/basic secret/bucket --cascade=foreground --timeout=4m")
+	create, _, _ := strings.Cut(commandsOf(t, "docs/backup.md", "Restore on Kubernetes")[0], "kubectl wait")
+	k.sh(strings.Replace(create, "restore: {", `restore: {time: "`+strings.TrimSpace(last)+`", `, 1))
+	k.complains("Blocked", "the kept claims")
+	k.sh(edit(`{"bootstrap": {"restore": {"time": null}}}`) + "; kubectl wait tikvcluster/basic --for=condition=Ready --timeout=4m")
+	require.Contains(t, k.sh("kubectl get tikvcluster/basic -o jsonpath='{.status.restore.message}'"), "nothing was restored")
 }
 
 // TestRecoveries follows both runbooks on a cluster with TLS and encryption, and rotates its key.

@@ -119,7 +119,7 @@ func (k *kubernetes) installCharts(operatorSettings, spec string) {
 		"--set 'replicas=1" + operatorSettings + "'")
 	k.sh("helm install basic charts/tikv-cluster --values=- <<END\ncluster:" + strings.ReplaceAll(spec, "\n", "\n  ") + "\nEND")
 	k.stores(1)
-	for release, logged := range map[string]string{"tikv-operator --namespace=tikv-operator": "permissions", "basic": "works"} {
+	for release, logged := range map[string]string{"tikv-operator --namespace=tikv-operator": "permissions", "basic": "ok"} {
 		if _, logs, _ := strings.Cut(k.sh("helm test --logs "+release), "POD LOGS"); !strings.Contains(logs, logged) {
 			k.Errorf("the logs of helm test %s lack %q: %s", release, logged, logs)
 		}

@@ -32,7 +32,8 @@ func TestPush(t *testing.T) {
 	k.sh(install[0] + " --set 'imagePullSecrets[0].name=registry'")
 	k.sh(install[1] + " --set 'cluster.imagePullSecrets[0].name=registry'")
 	k.stores(3)
-	require.Contains(t, k.sh("helm test --logs basic"), "works")
+	require.Contains(t, k.sh("helm test --logs basic"), "\nok")
+	require.Contains(t, k.sh("! kubectl exec basic-pd-0 -- tikv-ctl raw get helm-test 2>&1"), "does not exist")
 	require.Contains(t, k.follow("kubernetes-install.md", "The kubectl plugin"), "basic-tikv-2")
 }
 

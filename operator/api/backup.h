@@ -79,7 +79,8 @@ struct BackupRetention {
 // When backups are made.
 struct ScheduleSpec {
   std::string cluster;
-  std::string schedule;  // Of full backups: five cron fields, in UTC.
+  std::string schedule;  // Of full backups: see NextCronTime.
+  std::string time_zone;
   bool suspend = false;
   std::optional<absl::Duration> incremental_every;
   BackupRetention retention;
@@ -89,6 +90,7 @@ struct ScheduleSpec {
   void Fields(F& f) {
     f("cluster", cluster);
     f("schedule", schedule);
+    f("timeZone", time_zone);
     f("suspend", suspend);
     f("incrementalEvery", incremental_every);
     f("retention", retention);
@@ -104,6 +106,7 @@ struct ScheduleStatus {
   absl::Time last_full_run = kNever;
   absl::Time next_run = kNever;
   absl::Time last_success = kNever;
+  absl::Time last_full_success = kNever;
   std::string restorable_from;
   std::string restorable_to;
 
@@ -114,6 +117,7 @@ struct ScheduleStatus {
     f("lastFullScheduleTime", last_full_run);
     f("nextScheduleTime", next_run);
     f("lastSuccessTime", last_success);
+    f("lastFullSuccessTime", last_full_success);
     f("restorableFrom", restorable_from);
     f("restorableTo", restorable_to);
   }

@@ -188,7 +188,7 @@ struct ClusterSpec {
   GarbageCollection gc;
   std::optional<Tls> tls;
   std::optional<Encryption> encryption;
-  std::optional<BackupStorage> backup;
+  std::optional<BackupTarget> backup;
   Bootstrap bootstrap;
   std::string cluster_domain;    // Of Kubernetes' DNS; if set, advertised names include it.
   std::string ip_family_policy;  // Of the services.

@@ -17,6 +17,8 @@ struct BackupStorage {
   std::string secret_name;           // With AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
   std::string service_account_name;  // For web identity; the stores get it too.
   std::string encryption_secret_name;
+  std::string previous_encryption_secret_name;
+  std::optional<bool> allow_plain;
   std::string rate_limit;  // Empty: tikv-ctl's default.
   RawJson pod;             // For the pods that run tikv-ctl.
 
@@ -28,10 +30,24 @@ struct BackupStorage {
     f("secretName", secret_name);
     f("serviceAccountName", service_account_name);
     f("encryptionSecretName", encryption_secret_name);
+    f("previousEncryptionSecretName", previous_encryption_secret_name);
+    f("allowPlain", allow_plain);
     f("rateLimit", rate_limit);
     f("podTemplate", pod);
   }
   friend bool operator==(const BackupStorage&, const BackupStorage&) = default;
+};
+
+// Where a cluster's own backups go, and what they hold.
+struct BackupTarget : BackupStorage {
+  std::string only;  // "txn" or "raw"; empty: all data.
+
+  template <class F>
+  void Fields(F& f) {
+    BackupStorage::Fields(f);
+    f("only", only);
+  }
+  friend bool operator==(const BackupTarget&, const BackupTarget&) = default;
 };
 
 // What a new cluster is filled from.

@@ -16,6 +16,26 @@ std::map<std::string, int> CountStates(const std::vector<T>& instances) {
   return states;
 }
 
+void AddScheduleSamples(const reconcile::Observed& seen, const api::TikvBackupSchedule& schedule,
+                        const Labels& labels, tikv::metrics::Samples* samples) {
+  const auto age = [&](absl::Time success) {
+    return absl::ToDoubleSeconds(seen.now - std::max(success, schedule.meta.created));
+  };
+  samples->AddGauge("tikv_cluster_backup_age_seconds",
+                    "Time since a schedule's last successful backup, or since its creation.",
+                    labels, age(schedule.status.last_success));
+  samples->AddGauge("tikv_cluster_full_backup_age_seconds",
+                    "Time since a schedule's last successful full backup, or since its creation.",
+                    labels, age(schedule.status.last_full_success));
+  if (schedule.spec.suspend || seen.cluster.spec.stopped) return;
+  samples->AddGauge("tikv_cluster_backup_allowed_age_seconds",
+                    "The age at which the second run after that backup is due.", labels,
+                    absl::ToDoubleSeconds(reconcile::AllowedBackupAge(schedule)));
+  samples->AddGauge("tikv_cluster_full_backup_allowed_age_seconds",
+                    "The age at which the second full backup after that one is due.", labels,
+                    absl::ToDoubleSeconds(reconcile::AllowedFullBackupAge(schedule)));
+}
+
 }  // namespace
 
 void AddClusterSamples(const reconcile::Observed& seen, tikv::metrics::Samples* samples) {
@@ -25,15 +45,7 @@ void AddClusterSamples(const reconcile::Observed& seen, tikv::metrics::Samples* 
     return more;
   };
   for (const api::TikvBackupSchedule& schedule : seen.schedules) {
-    const Labels labels = with({{"schedule", schedule.meta.name}});
-    const absl::Time since = std::max(schedule.status.last_success, schedule.meta.created);
-    samples->AddGauge("tikv_cluster_backup_age_seconds",
-                      "Time since a schedule's last successful backup, or since its creation.",
-                      labels, absl::ToDoubleSeconds(seen.now - since));
-    if (schedule.spec.suspend || cluster.spec.stopped) continue;
-    samples->AddGauge("tikv_cluster_backup_allowed_age_seconds",
-                      "The age at which the second run after that backup is due.", labels,
-                      absl::ToDoubleSeconds(reconcile::AllowedBackupAge(schedule)));
+    AddScheduleSamples(seen, schedule, with({{"schedule", schedule.meta.name}}), samples);
   }
   if (cluster.meta.uid.empty()) return;
   for (const api::Condition& condition : cluster.status.conditions) {

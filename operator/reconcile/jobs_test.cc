@@ -3,6 +3,7 @@
 
 #include "operator/reconcile/steps.h"
 #include "operator/reconcile/testing/world.h"
+#include "operator/spec/pods.h"
 
 namespace tikv_operator::reconcile {
 namespace {
@@ -21,8 +22,10 @@ class Jobs : public testing::Test {
       T& made = objects->emplace_back(T::Parse(a->object).value());
       made.meta.uid = "made-" + std::to_string(++made_);
       made.meta.created = seen_.now;
-      if constexpr (std::is_same_v<T, api::Pod>)
+      if constexpr (std::is_same_v<T, api::Pod>) {
         args_ = a->object["spec"]["containers"][0]["args"].dump();
+        pod_ = a->object.dump();
+      }
     }
     if (const auto* a = std::get_if<Delete>(&action))
       std::erase_if(*objects, [a](const T& object) { return object.meta.uid == a->uid; });
@@ -79,6 +82,7 @@ class Jobs : public testing::Test {
       R"({"version": "1", "pd": {"replicas": 1}, "backup": {"url": "s3://bucket"}, "encryption": {"secretName": "old"}})"};
   Observed seen_;
   std::string args_;  // Of the latest pod.
+  std::string pod_;
   int made_ = 0;
 };
 
@@ -126,6 +130,56 @@ TEST_F(Jobs, AFailedBackupIsTriedAgain) {
   After(absl::Hours(24));
   EXPECT_EQ(seen_.backups.at(1).status.message, "its deadline has passed");
   EXPECT_TRUE(Running().empty());
+}
+
+TEST_F(Jobs, IncrementsDoNotHideAFailedFullBackup) {
+  Schedule("yearly", "0 0 1 7 *").incremental_every = absl::Minutes(4);
+  const api::ScheduleStatus& status = seen_.schedules[0].status;
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    After(absl::Minutes(1));
+    End(1, "tikv-ctl: raw keys\n");
+  }
+  for (int i = 0; i < 12; ++i) {
+    After(absl::Minutes(4));
+    End(0);
+  }
+  EXPECT_EQ(status.last_success, seen_.now);
+  EXPECT_EQ(status.last_full_success, api::kNever);
+  After(absl::Hours(1));
+  EXPECT_THAT(status.message, testing::EndsWith("raw keys"));
+  End(0);
+  EXPECT_EQ(status.last_full_success, seen_.now);
+  EXPECT_EQ(status.message, "");
+}
+
+TEST_F(Jobs, BackupFlagsFollowTheSpecAndTheImage) {
+  world_.EditSpec(R"({"version": "0.2.0", "backup": {"only": "txn", "allowPlain": true,
+      "previousEncryptionSecretName": "first"}})");
+  SetUp();
+  Schedule("daily", "@daily");
+  After(absl::Seconds(1));
+  EXPECT_THAT(args_, testing::ContainsRegex(
+                         "--once.*--only=txn.*--previous-encryption-key.*--allow-plain"));
+  EXPECT_THAT(pod_, testing::HasSubstr(R"("secretName":"first")"));
+  for (const auto& [image, knows_once] : {std::pair("pd:0.1.0", false),
+                                          {"host:5000/pd", false},
+                                          {"host:5000/pd:v0.10.0@sha256:ab", true}}) {
+    seen_.cluster.spec.pd.instance.image = image;
+    EXPECT_EQ(spec::CtlIsAtLeast(seen_.cluster, {0, 2, 0}), knows_once) << image;
+  }
+}
+
+TEST_F(Jobs, ARestoreOnKeptVolumesSaysSo) {
+  seen_.cluster.spec.bootstrap.restore.emplace().url = "s3://bucket";
+  seen_.cluster.meta.created = seen_.now;
+  After(absl::Seconds(1));
+  End(1, "tikv-ctl: the cluster has data from another restore\n");
+  EXPECT_THAT(Shown("Blocked"), testing::ContainsRegex(seen_.claims.at(0).meta.name +
+                                                       ".*another name.*without spec.bootstrap"));
+  After(absl::Minutes(1));
+  End(0, "{\n  \"already_restored\": true\n}\n");
+  EXPECT_EQ(Shown("Ready"), "True: ");
+  EXPECT_THAT(seen_.cluster.status.restore.message, testing::HasSubstr("nothing was restored"));
 }
 
 TEST_F(Jobs, ARestoreNeverFallsBackToAnEmptyCluster) {

@@ -1,5 +1,8 @@
+#include <fmt/format.h>
+
 #include "operator/reconcile/jobs.h"
 #include "operator/reconcile/steps.h"
+#include "operator/spec/pods.h"
 
 namespace tikv_operator::reconcile {
 namespace {
@@ -24,6 +27,53 @@ std::string WhyNotRestore(const Pass& pass, const api::RestoreSource& source) {
   return WhyNotTransfer(pass, source);
 }
 
+// Those that an earlier cluster of this name has left, as a list for people; empty if none.
+std::string KeptClaims(const Pass& pass) {
+  constexpr size_t kMaxNamed = 12;
+  std::vector<std::string> names;
+  for (const api::Claim& claim : pass.seen.claims) {
+    if (claim.meta.created < pass.cluster.meta.created) names.push_back(claim.meta.name);
+  }
+  std::ranges::sort(names);
+  const size_t named = std::min(names.size(), kMaxNamed);
+  const std::string rest =
+      named < names.size() ? fmt::format(" and {} more", names.size() - named) : "";
+  names.resize(named);
+  return fmt::format("{}{}", fmt::join(names, ", "), rest);
+}
+
+void FinishRestore(Pass& pass, const Job& job) {
+  api::RestoreStatus& status = pass.cluster.status.restore;
+  status = {{api::kComplete}, job.Text("time")};
+  const std::string kept = KeptClaims(pass);
+  if (job.result.contains("already_restored") && job.result["already_restored"] == true) {
+    status.message =
+        "the volumes were reused and nothing was restored: they hold this restore already, with "
+        "all writes since";
+  } else if (!kept.empty() && !spec::CtlIsAtLeast(pass.cluster, {0, 2, 0})) {
+    status.message =
+        "the volumes were reused: if they were restored before, version 0.1.0 has restored "
+        "nothing, so check status.restore.time";
+  } else {
+    return pass.Announce(
+        {api::RefTo(pass.cluster), false, "Restored", "the data is restored and verified"});
+  }
+  if (!kept.empty()) status.message += fmt::format(" (kept claims: {})", kept);
+  pass.Announce({api::RefTo(pass.cluster), true, "VolumesReused", status.message});
+}
+
+void BlockRestore(Pass& pass, const std::string& error) {
+  const std::string kept = KeptClaims(pass);
+  if (kept.empty() || error.find("the cluster has data") == std::string::npos)
+    return pass.Block("RestoreFailed", error);
+  pass.Block("VolumesReused",
+             fmt::format("nothing was restored, because the kept claims {} have data. To restore, "
+                         "create a TikvCluster of another name, or delete this one and those "
+                         "claims and create it again. To use their data, delete only this "
+                         "TikvCluster and create it without spec.bootstrap ({})",
+                         kept, error));
+}
+
 }  // namespace
 
 void RestoreData(Pass& pass) {
@@ -36,16 +86,12 @@ void RestoreData(Pass& pass) {
     return pass.Step(kRestoreStep, pass.cluster.meta.name, why);
   }
   const Job job = RunJob(pass, "restore", "", RestoreArgs(*source), &*source);
-  if (job.phase == api::kComplete) {
-    status = {{api::kComplete}, job.Text("time")};
-    return pass.Announce(
-        {api::RefTo(pass.cluster), false, "Restored", "the data is restored and verified"});
-  }
+  if (job.phase == api::kComplete) return FinishRestore(pass, job);
   status.phase = job.finished() ? api::kPending : api::kRunning;
   status.progress = job.progress;
   // An error stays until the next attempt gets somewhere.
   if (!job.message.empty() || !job.progress.empty()) status.message = job.message;
-  if (!status.message.empty()) pass.Block("RestoreFailed", status.message);
+  if (!status.message.empty()) BlockRestore(pass, status.message);
   if (job.finished() && pass.now >= job.pod->meta.created + kRestoreRetry)
     pass.job_pods.erase(job.name);
   pass.Step(kRestoreStep, pass.cluster.meta.name,

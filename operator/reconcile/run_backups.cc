@@ -5,6 +5,7 @@
 #include "operator/reconcile/jobs.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/backup_storage.h"
+#include "operator/spec/pods.h"
 #include "operator/spec/revision.h"
 
 namespace tikv_operator::reconcile {
@@ -13,9 +14,13 @@ namespace {
 constexpr int64_t kBackupAttempts = 3;  // Each resumes the one before.
 constexpr absl::Duration kBackupRetry = absl::Seconds(30);
 
-std::vector<std::string> BackupArgs(const Pass& pass, const api::TikvBackup& backup) {
+std::vector<std::string> BackupArgs(const Pass& pass, const api::BackupTarget& target,
+                                    const api::TikvBackup& backup) {
   std::vector<std::string> args = {"--output=json", "backup", "create",
                                    "--name=" + backup.status.name};
+  // A repeated pod may find its backup complete.  0.1.0 accepts that, and does not know the flag.
+  if (spec::CtlIsAtLeast(pass.cluster, {0, 2, 0})) args.emplace_back("--once");
+  if (!target.only.empty()) args.push_back("--only=" + target.only);
   if (backup.spec.incremental) args.emplace_back("--incremental");
   for (const api::TikvBackupSchedule& schedule : pass.seen.schedules) {
     // A full backup by hand must not leave a gap between the schedule's increments either.
@@ -54,13 +59,13 @@ void RecordResult(const Job& job, api::BackupStatus* status) {
     status->bytes = size;
 }
 
-void RunBackup(Pass& pass, const api::BackupStorage& storage, api::TikvBackup* backup) {
+void RunBackup(Pass& pass, const api::BackupTarget& target, api::TikvBackup* backup) {
   api::BackupStatus& status = backup->status;
-  status.url = spec::UrlOf(storage);
+  status.url = spec::UrlOf(target);
   // An object that reuses a name must not find the earlier one's backup.
   status.name = backup->meta.name + "." + spec::HashOf(backup->meta.uid).substr(8);
-  const Job job =
-      RunJob(pass, "backup", std::to_string(status.failures), BackupArgs(pass, *backup), &storage);
+  const Job job = RunJob(pass, "backup", std::to_string(status.failures),
+                         BackupArgs(pass, target, *backup), &target);
   status.phase = job.finished() ? job.phase : api::kRunning;
   status.progress = job.progress;
   if (status.failures == 0 || !job.message.empty()) status.message = job.message;

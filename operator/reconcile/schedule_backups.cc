@@ -34,6 +34,15 @@ History HistoryOf(const Observed& seen, const api::TikvBackupSchedule& schedule)
   return history;
 }
 
+// Null if there is none.
+const api::TikvBackup* LastFinishedFull(const History& history) {
+  const api::TikvBackup* last = nullptr;
+  for (const api::TikvBackup* backup : history) {
+    if (!backup->spec.incremental && backup->status.finished()) last = backup;
+  }
+  return last;
+}
+
 // A run counts once its object exists, so the operator may stop anywhere.
 void Summarize(const History& history, api::ScheduleStatus* status) {
   status->message.clear();
@@ -44,11 +53,17 @@ void Summarize(const History& history, api::ScheduleStatus* status) {
       status->last_full_run = std::max(status->last_full_run, ScheduledAt(backup));
     status->message =
         run.message.empty() ? "" : fmt::format("{}: {}", backup->meta.name, run.message);
+    if (run.phase == api::kComplete && !backup->spec.incremental)
+      status->last_full_success = std::max(status->last_full_success, run.completed);
     if (run.phase != api::kComplete || run.completed < status->last_success) continue;
     status->last_success = run.completed;
     status->restorable_from = run.restorable_from;
     status->restorable_to = run.time;
   }
+  const api::TikvBackup* full = LastFinishedFull(history);
+  // Increments that succeed must not hide it.
+  if (full != nullptr && full->status.phase == api::kFailed)
+    status->message = fmt::format("{}: {}", full->meta.name, full->status.message);
 }
 
 // Only objects: tikv-ctl has pruned the files.
@@ -60,8 +75,10 @@ void TrimHistory(Pass& pass, const History& history, absl::Time last_full_run) {
     const api::TikvBackup& backup = *history[i];
     const bool pruned = !backup.status.time.empty() && backup.status.time < oldest_kept;
     const bool old = backup.status.finished() && i + kBackupObjectsKept < history.size();
-    // The latest full one tells whether another is due.
-    const bool last_full = !backup.spec.incremental && ScheduledAt(&backup) == last_full_run;
+    // The latest full one tells whether another is due, and the latest finished one has the
+    // message.
+    const bool last_full = &backup == LastFinishedFull(history) ||
+                           (!backup.spec.incremental && ScheduledAt(&backup) == last_full_run);
     if (pruned || (old && !last_full)) pass.Do(Delete{api::RefTo(backup), backup.meta.uid});
   }
 }
@@ -80,11 +97,20 @@ void CreateBackup(Pass& pass, const api::TikvBackupSchedule& schedule, bool incr
   pass.Do(Apply{std::move(backup)});
 }
 
+absl::Duration UntilSecondFullRun(const api::TikvBackupSchedule& schedule, absl::Time success) {
+  const absl::Time since = std::max(success, schedule.meta.created);
+  const auto next = [&spec = schedule.spec](absl::Time after) {
+    return spec::NextCronTime(spec.schedule, spec.time_zone, after).value_or(after);
+  };
+  return next(next(since)) - since;
+}
+
 // Due times count from the last run, so any number of missed runs makes one.
 absl::Status StartIfDue(Pass& pass, const api::TikvBackupSchedule& schedule, const History& history,
                         api::ScheduleStatus* status) {
-  ASSIGN_OR_RETURN(absl::Time next_full,
-                   spec::NextCronTime(schedule.spec.schedule, status->last_full_run));
+  ASSIGN_OR_RETURN(
+      absl::Time next_full,
+      spec::NextCronTime(schedule.spec.schedule, schedule.spec.time_zone, status->last_full_run));
   if (schedule.spec.suspend) return absl::OkStatus();
   if (const api::TikvBackupSchedule* active = ActiveSchedule(pass.seen); active != &schedule) {
     return tikv::FailedPrecondition("a cluster follows one schedule, and this one has {}",
@@ -121,12 +147,12 @@ const api::TikvBackupSchedule* ActiveSchedule(const Observed& seen) {
 }
 
 absl::Duration AllowedBackupAge(const api::TikvBackupSchedule& schedule) {
-  const absl::Time since = std::max(schedule.status.last_success, schedule.meta.created);
-  const auto next = [&](absl::Time after) {
-    return spec::NextCronTime(schedule.spec.schedule, after).value_or(after);
-  };
-  return std::min(next(next(since)) - since,
+  return std::min(UntilSecondFullRun(schedule, schedule.status.last_success),
                   2 * schedule.spec.incremental_every.value_or(absl::InfiniteDuration()));
+}
+
+absl::Duration AllowedFullBackupAge(const api::TikvBackupSchedule& schedule) {
+  return UntilSecondFullRun(schedule, schedule.status.last_full_success);
 }
 
 void ScheduleBackups(Pass& pass) {

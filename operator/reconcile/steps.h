@@ -95,6 +95,8 @@ void ScheduleBackups(Pass& pass);
 const api::TikvBackupSchedule* ActiveSchedule(const Observed& seen);
 // The time from its last success until two more runs are due.
 absl::Duration AllowedBackupAge(const api::TikvBackupSchedule& schedule);
+// The same for its full backups.
+absl::Duration AllowedFullBackupAge(const api::TikvBackupSchedule& schedule);
 // Runs the TikvBackups, one at a time.
 void RunBackups(Pass& pass);
 // Deletes the pods of tikv-ctl that no earlier step has asked for.

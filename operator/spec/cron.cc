@@ -24,6 +24,11 @@ constexpr std::array<CronField, 5> kCronFields = {
      {"month", 1, 12, "janfebmaraprmayjunjulaugsepoctnovdec"},
      {"day of the week", 0, 7, "sunmontuewedthufrisat"}}};
 
+constexpr std::pair<const char*, const char*> kCronShorthands[] = {
+    {"@yearly", "0 0 1 1 *"}, {"@annually", "0 0 1 1 *"}, {"@monthly", "0 0 1 * *"},
+    {"@weekly", "0 0 * * 0"}, {"@daily", "0 0 * * *"},    {"@midnight", "0 0 * * *"},
+    {"@hourly", "0 * * * *"}};
+
 bool ParseCronValue(const CronField& field, const std::string& text, int* value) {
   for (size_t i = 0; i < field.names.size(); i += 3) {
     *value = field.min + static_cast<int>(i / 3);
@@ -31,6 +36,8 @@ bool ParseCronValue(const CronField& field, const std::string& text, int* value)
   }
   return absl::SimpleAtoi(text, value) && *value >= field.min && *value <= field.max;
 }
+
+bool IsWildcard(const std::string& text) { return text == "*" || text == "?"; }
 
 // "*", "5" or "1-5", each with an optional "/step".
 bool AddCronItem(const CronField& field, const std::string& item, std::set<int>* values) {
@@ -40,7 +47,7 @@ bool AddCronItem(const CronField& field, const std::string& item, std::set<int>*
   const bool stepped = parts.size() == 2;
   if (stepped && (!absl::SimpleAtoi(parts[1], &step) || step < 1 || step > field.max + 1))
     return false;
-  if (parts[0] != "*") {
+  if (!IsWildcard(parts[0])) {
     if (!ParseCronValue(field, ends.front(), &first) || !ParseCronValue(field, ends.back(), &last))
       return false;
     if (stepped && ends.size() == 1) last = field.max;
@@ -65,9 +72,14 @@ struct Cron {
 absl::StatusOr<Cron> ParseCron(const std::string& schedule) {
   const std::vector<std::string> fields =
       absl::StrSplit(schedule, absl::ByAnyChar(" \t\r\n"), absl::SkipEmpty());
+  for (const auto& [shorthand, meaning] : kCronShorthands) {
+    if (fields.size() == 1 && fields[0] == shorthand) return ParseCron(meaning);
+  }
   if (fields.size() != kCronFields.size())
-    return tikv::InvalidArgument("the schedule needs five fields, such as \"0 2 * * *\"");
-  Cron cron{.either_day = fields[2] != "*" && fields[4] != "*"};
+    return tikv::InvalidArgument(
+        "the schedule needs five fields, such as \"0 2 * * *\", or one of @hourly, @daily, "
+        "@weekly, @monthly and @yearly");
+  Cron cron{.either_day = !IsWildcard(fields[2]) && !IsWildcard(fields[4])};
   for (size_t i = 0; i < fields.size(); ++i) {
     for (const auto item : absl::StrSplit(fields[i], ',')) {
       if (AddCronItem(kCronFields[i], std::string(item), &cron.values[i])) continue;
@@ -78,19 +90,31 @@ absl::StatusOr<Cron> ParseCron(const std::string& schedule) {
   return cron;
 }
 
+absl::StatusOr<absl::TimeZone> LoadCronZone(const std::string& name) {
+  absl::TimeZone zone = absl::UTCTimeZone();
+  // The library would also open any path, and knows "localtime".
+  if (name.empty() || (absl::ascii_isupper(name[0]) && name.find('.') == std::string::npos &&
+                       absl::LoadTimeZone(name, &zone))) {
+    return zone;
+  }
+  return tikv::InvalidArgument("the time zone {} is unknown: give a name such as Europe/Berlin",
+                               name);
+}
+
 }  // namespace
 
-absl::StatusOr<absl::Time> NextCronTime(const std::string& schedule, absl::Time after) {
+absl::StatusOr<absl::Time> NextCronTime(const std::string& schedule, const std::string& time_zone,
+                                        absl::Time after) {
   constexpr int kDaysBetweenLeapDays = 8 * 366;
   ASSIGN_OR_RETURN(const Cron cron, ParseCron(schedule));
-  const absl::TimeZone utc = absl::UTCTimeZone();
-  absl::CivilDay day = absl::ToCivilDay(std::max(after, absl::UnixEpoch()), utc);
+  ASSIGN_OR_RETURN(const absl::TimeZone zone, LoadCronZone(time_zone));
+  absl::CivilDay day = absl::ToCivilDay(std::max(after, absl::UnixEpoch()), zone);
   for (int i = 0; i < kDaysBetweenLeapDays; ++i, ++day) {
     if (!cron.Matches(day)) continue;
     for (const int hour : cron.values[1]) {
       for (const int minute : cron.values[0]) {
-        const absl::Time time =
-            absl::FromCivil(day, utc) + absl::Hours(hour) + absl::Minutes(minute);
+        const absl::Time time = absl::FromCivil(
+            absl::CivilMinute(day.year(), day.month(), day.day(), hour, minute), zone);
         if (time > after) return time;
       }
     }

@@ -272,6 +272,8 @@ std::string Origin(const api::TikvCluster& cluster, const std::vector<std::strin
 
 void UseStorage(const api::BackupStorage& storage, Json* pod) {
   MountSecret("backup-key", storage.encryption_secret_name, kKeyDir, &(*pod)["spec"]);
+  MountSecret("previous-backup-key", storage.previous_encryption_secret_name, kPreviousKeyDir,
+              &(*pod)["spec"]);
   Json& container = (*pod)["spec"]["containers"][0];
   if (!storage.secret_name.empty())
     container["envFrom"][0]["secretRef"]["name"] = storage.secret_name;
@@ -280,6 +282,9 @@ void UseStorage(const api::BackupStorage& storage, Json* pod) {
   if (!storage.rate_limit.empty()) args.push_back("--rate-limit=" + storage.rate_limit);
   if (!storage.encryption_secret_name.empty())
     args.push_back(fmt::format("--encryption-key-file={}/key", kKeyDir));
+  if (!storage.previous_encryption_secret_name.empty())
+    args.push_back(fmt::format("--previous-encryption-key-file={}/key", kPreviousKeyDir));
+  if (storage.allow_plain.value_or(false)) args.push_back("--allow-plain");
   if (storage.pod.text.empty()) return;
   const Json labels = (*pod)["metadata"]["labels"];
   *pod = Overlay(std::move(*pod), Json::parse(storage.pod.text, nullptr, false));
@@ -412,6 +417,13 @@ Json WithoutDefaultRequests(Json pod) {
     if (added.find(name) != std::string::npos && requests.is_object()) requests.erase(name);
   }
   return pod;
+}
+
+bool CtlIsAtLeast(const api::TikvCluster& cluster, const tikv::Version& version) {
+  const std::string image = TemplateOf(cluster, kPd, cluster.spec.pd).image;
+  const std::string tagged = image.substr(0, image.find('@'));
+  const auto tag = tikv::Version::Parse(tagged.substr(tagged.rfind(':') + 1));
+  return tag.ok() && !(*tag < version);
 }
 
 }  // namespace tikv_operator::spec

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/version.h"
 #include "operator/api/cluster.h"
 
 namespace tikv_operator::spec {
@@ -77,5 +78,8 @@ api::Json CtlPod(const api::TikvCluster& cluster, const std::string& name,
 // `pod` without the requests that the operator filled in, for namespaces whose LimitRange rejects
 // them.  Null if there are none.
 api::Json WithoutDefaultRequests(api::Json pod);
+
+// Whether the tag of CtlPod's image is this version or a later one.  False if it is no version.
+bool CtlIsAtLeast(const api::TikvCluster& cluster, const tikv::Version& version);
 
 }  // namespace tikv_operator::spec

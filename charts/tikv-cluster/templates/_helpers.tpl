@@ -21,6 +21,16 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ .Values.cluster.version | default .Chart.AppVersion }}
 {{- end }}
 
+{{/* The stores' API version as tikv-ctl names it.  Older releases of Helm 3 cannot parse TOML. */}}
+{{- define "cluster.apiVersion" -}}
+{{- $config := "" }}
+{{- range .Values.cluster.tikv }}{{ $config = print $config "\n" (.config | default "") }}{{ end }}
+{{- if regexMatch `(?m)^[^#\n]*api-version["']?\s*=\s*2` $config }}v2
+{{- else if regexMatch `(?m)^[^#\n]*enable-ttl["']?\s*=\s*true` $config }}v1ttl
+{{- else }}v1
+{{- end }}
+{{- end }}
+
 {{/* The secret with a client certificate; empty without TLS.  `tls: {}` counts as false in a condition. */}}
 {{- define "cluster.clientSecret" -}}
 {{- if kindIs "map" .Values.cluster.tls }}

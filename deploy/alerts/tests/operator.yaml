@@ -149,3 +149,22 @@ tests:
               summary: 'Cluster kv/a has had no backup for 1h 5m 0s.'
               runbook: docs/runbooks/TikvBackupTooOld.md
       - {alertname: TikvBackupTooOld, eval_time: 75m}
+  - name: TikvFullBackupTooOld
+    interval: 1m
+    input_series:
+      - {series: 'tikv_cluster_full_backup_age_seconds{namespace="kv", cluster="a", schedule="s"}', values: 0+60x70 0+60x10}
+      - {series: 'tikv_cluster_full_backup_allowed_age_seconds{namespace="kv", cluster="a", schedule="s"}', values: 1800x80}
+      - {series: 'tikv_cluster_backup_age_seconds{namespace="kv", cluster="a", schedule="s"}', values: 6x80}
+      - {series: 'tikv_cluster_full_backup_age_seconds{namespace="kv", cluster="no-increments", schedule="s"}', values: 0+60x80}
+      - {series: 'tikv_cluster_full_backup_allowed_age_seconds{namespace="kv", cluster="no-increments", schedule="s"}', values: 1800x80}
+      - {series: 'tikv_cluster_backup_age_seconds{namespace="kv", cluster="no-increments", schedule="s"}', values: 0+60x80}
+    alert_rule_test:
+      - {alertname: TikvFullBackupTooOld, eval_time: 59m}
+      - alertname: TikvFullBackupTooOld
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: kv, cluster: a, schedule: s}
+            exp_annotations:
+              summary: 'Cluster kv/a has had no full backup for 1h 5m 0s.'
+              runbook: docs/runbooks/TikvFullBackupTooOld.md
+      - {alertname: TikvFullBackupTooOld, eval_time: 75m}

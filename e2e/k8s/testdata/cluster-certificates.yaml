@@ -98,9 +98,20 @@ spec:
     runAsNonRoot: true
     runAsUser: 65532
     seccompProfile: {type: RuntimeDefault}
+  # Every API version takes raw keys, and a deleted one does not hinder backups of transactional data.
   initContainers:
     - name: write
-      args: [raw, put, helm-test, works]
+      args: [--api-version=v1, raw, put, helm-test, works]
+      image: localhost/tikv-ctl:VERSION
+      env:
+        - {name: TIKV_CTL_PD, value: "release-pd.here.svc:2379"}
+        - {name: TIKV_CTL_CACERT, value: /tls/ca.crt}
+        - {name: TIKV_CTL_CERT, value: /tls/tls.crt}
+        - {name: TIKV_CTL_KEY, value: /tls/tls.key}
+      volumeMounts: [{name: tls, mountPath: /tls, readOnly: true}]
+      securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+    - name: read
+      args: [--api-version=v1, raw, get, helm-test]
       image: localhost/tikv-ctl:VERSION
       env:
         - {name: TIKV_CTL_PD, value: "release-pd.here.svc:2379"}
@@ -110,8 +121,8 @@ spec:
       volumeMounts: [{name: tls, mountPath: /tls, readOnly: true}]
       securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
   containers:
-    - name: read
-      args: [raw, get, helm-test]
+    - name: delete
+      args: [--api-version=v1, raw, delete, helm-test]
       image: localhost/tikv-ctl:VERSION
       env:
         - {name: TIKV_CTL_PD, value: "release-pd.here.svc:2379"}

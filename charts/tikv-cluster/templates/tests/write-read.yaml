@@ -31,13 +31,17 @@ spec:
   {{- with .Values.cluster.imagePullSecrets }}
   imagePullSecrets: {{- toYaml . | nindent 4 }}
   {{- end }}
+  # Every API version takes raw keys, and a deleted one does not hinder backups of transactional data.
   initContainers:
     - name: write
-      args: [raw, put, helm-test, works]
+      args: [--api-version={{ include "cluster.apiVersion" . }}, raw, put, helm-test, works]
+      {{- include "cluster.try" . | nindent 6 }}
+    - name: read
+      args: [--api-version={{ include "cluster.apiVersion" . }}, raw, get, helm-test]
       {{- include "cluster.try" . | nindent 6 }}
   containers:
-    - name: read
-      args: [raw, get, helm-test]
+    - name: delete
+      args: [--api-version={{ include "cluster.apiVersion" . }}, raw, delete, helm-test]
       {{- include "cluster.try" . | nindent 6 }}
   {{- with include "cluster.clientSecret" . }}
   volumes: [{name: tls, secret: {secretName: {{ . }}}}]

@@ -67,3 +67,13 @@ groups:
         annotations:
           summary: 'Cluster {{ $labels.namespace }}/{{ $labels.cluster }} has had no backup for {{ humanizeDuration $value }}.'
           runbook: docs/runbooks/TikvBackupTooOld.md
+      - alert: TikvFullBackupTooOld
+        # Only what TikvBackupTooOld does not report.
+        expr: >-
+          tikv_cluster_full_backup_age_seconds > tikv_cluster_full_backup_allowed_age_seconds
+          unless tikv_cluster_backup_age_seconds == tikv_cluster_full_backup_age_seconds
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Cluster {{ $labels.namespace }}/{{ $labels.cluster }} has had no full backup for {{ humanizeDuration $value }}.'
+          runbook: docs/runbooks/TikvFullBackupTooOld.md

@@ -23,6 +23,7 @@ spec:
         - {name: Schedule, type: string, jsonPath: .spec.schedule}
         - {name: Suspend, type: boolean, jsonPath: .spec.suspend}
         - {name: Last success, type: date, jsonPath: .status.lastSuccessTime}
+        - {name: Last full, type: date, jsonPath: .status.lastFullSuccessTime}
         - {name: Next, type: string, jsonPath: .status.nextScheduleTime}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
         - {name: Message, type: string, jsonPath: .status.message}
@@ -46,7 +47,8 @@ spec:
                 - {rule: "!has(self.incrementalEvery) || duration(self.incrementalEvery) >= duration('10s')", message: incrementalEvery must be at least 10s}
               properties:
                 cluster: {type: string, pattern: '^[a-z0-9][-.a-z0-9]*$', maxLength: 30, description: 'Name of the TikvCluster, whose spec.backup says where backups go.'}
-                schedule: {type: string, maxLength: 256, pattern: '^\s*(\S+\s+){4}\S+\s*$', description: 'When full backups start: five cron fields, in UTC.'}
+                schedule: {type: string, maxLength: 256, pattern: '^\s*((\S+\s+){4}\S+|@(hourly|daily|midnight|weekly|monthly|yearly|annually))\s*$', description: 'When full backups start: five cron fields, or @daily and the like.'}
+                timeZone: {type: string, maxLength: 64, description: 'Time zone of the schedule, such as Europe/Berlin. By default UTC.'}
                 suspend: {type: boolean, default: false, description: 'If true, no more backups start.'}
                 incrementalEvery: {type: string, maxLength: 21, pattern: '^([0-9]{1,6}[hms]){1,3}$', description: 'Time between increments. With them, any moment can be restored.'}
                 retention:
@@ -60,10 +62,11 @@ spec:
               description: Observed state. Written by the operator.
               type: object
               properties:
-                message: {type: string, description: 'What is wrong with the schedule, or with its latest backup.'}
+                message: {type: string, description: 'What is wrong with the schedule, its latest full backup or its latest increment.'}
                 lastScheduleTime: {type: string, format: date-time, description: When the latest backup was created.}
                 lastFullScheduleTime: {type: string, format: date-time, description: When the latest full backup was created.}
                 nextScheduleTime: {type: string, format: date-time, description: When the next backup is due.}
                 lastSuccessTime: {type: string, format: date-time, description: When a backup last completed.}
+                lastFullSuccessTime: {type: string, format: date-time, description: When a scheduled full backup last completed.}
                 restorableFrom: {type: string, description: Start of the latest window in which any time can be restored.}
                 restorableTo: {type: string, description: End of that window.}

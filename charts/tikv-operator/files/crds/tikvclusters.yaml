@@ -206,6 +206,9 @@ spec:
                     secretName: &storageSecretName {type: string, maxLength: 253, description: Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.}
                     serviceAccountName: &storageServiceAccountName {type: string, maxLength: 253, description: Service account with a web identity. The stores run as this account too.}
                     encryptionSecretName: &storageEncryptionSecretName {type: string, maxLength: 253, description: 'Secret whose entry "key", 64 hex digits, encrypts the backups.'}
+                    previousEncryptionSecretName: &storagePreviousSecretName {type: string, maxLength: 253, description: 'While the key changes, the secret with the old one, so that every moment stays restorable. Needs version 0.2.0.'}
+                    allowPlain: &storageAllowPlain {type: boolean, description: Allows unencrypted backups beside encrypted ones. Needs version 0.2.0.}
+                    only: {type: string, enum: [txn, raw], description: 'Backs up only this kind of data, and leaves the other out.'}
                     rateLimit: &storageRateLimit {type: string, pattern: '^(0|[0-9]{1,6}[KMG]iB)$', description: 'Bytes of files per second and store; "0" is no limit. By default 64MiB for backups and none for a restore.'}
                     podTemplate: &storagePodTemplate {type: object, x-kubernetes-preserve-unknown-fields: true, description: 'Merged into the pods that run tikv-ctl, whose container is "ctl".'}
                 bootstrap:
@@ -226,6 +229,8 @@ spec:
                         secretName: *storageSecretName
                         serviceAccountName: *storageServiceAccountName
                         encryptionSecretName: *storageEncryptionSecretName
+                        previousEncryptionSecretName: *storagePreviousSecretName
+                        allowPlain: *storageAllowPlain
                         rateLimit: *storageRateLimit
                         podTemplate: *storagePodTemplate
                         backup: {type: string, minLength: 1, maxLength: 128, description: "A backup's name in the storage (status.name of its TikvBackup). By default the latest."}
