@@ -106,6 +106,8 @@ def main():
         machines = [Machine(number, folder) for number in (1, 2, 3)]
         for machine in machines:  # Debian's package of Prometheus brings these.
             machine.run("install promtool /usr/local/bin && mkdir -p /etc/prometheus")
+        for machine in machines:  # Stands for NFS.
+            carry_out(machine, None, "sh", "mkdir -p backups /mnt/backups; mount --bind backups /mnt/backups")
         for block in BLOCK.finditer((ROOT / "docs/systemd.md").read_text()):
             if "systemctl restart" in block["text"]:  # Which clients do not notice.
                 load = machines[0].begin(f"tikv-ctl --pd {CLIENTS} bench mixed --clients 8 --keys 1000 --seconds 20 -o json 2>/dev/null")
@@ -114,6 +116,7 @@ def main():
                     carry_out(machine, *block.group("file", "kind", "text"))
         value = machines[2].run("tikv-ctl raw get hello").stdout
         measured = json.loads(load.communicate()[0])
+        carry_out(machines[0], None, "sh", "tikv-ctl backup create /mnt/backups --rate-limit 0")
         for machine in machines:
             machine.process.kill()
             machine.process.wait()

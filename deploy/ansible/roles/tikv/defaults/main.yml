@@ -12,6 +12,9 @@ tikv_store_config: {}
 # The labels of a host's store, such as {zone: a}.
 tikv_labels: {}
 
+# An existing group that may write in the folders of backup.allowed-locations.  The stores join it.
+tikv_backup_group: ""
+
 # PEM files on the control node.  Set all three for mutual TLS.
 tikv_tls_ca: ""
 tikv_tls_cert: ""

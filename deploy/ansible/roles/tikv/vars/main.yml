@@ -49,6 +49,8 @@ tikv_managed_configs:
 tikv_tls_paths: {cert-path: /etc/tikv/tls.crt, key-path: /etc/tikv/tls.key}
 tikv_tls_files: "{{ {'ca.crt': tikv_tls_ca, 'tls.crt': tikv_tls_cert, 'tls.key': tikv_tls_key} if tikv_tls else {} }}"
 tikv_config: "{{ tikv_user_config | combine(tikv_managed_configs[tikv_server], recursive=true) }}"
+tikv_backup_folders: >-
+  {{ tikv_store_config.backup['allowed-locations'] | default([]) | map('regex_replace', '^(local|file)://', '') | select('match', '/') | list }}
 tikv_config_text: "{{ lookup('ansible.builtin.template', 'config.toml.j2') }}"
 
 # A digest of everything that takes a restart to apply.
