@@ -28,6 +28,9 @@ const (
 // FlashbackKey is deleted, and holds itself once the sample's flashback is finished.
 const FlashbackKey = "undone"
 
+// FencedKey lies in the range of an unfinished restore, if the sample is Restoring.
+const FencedKey = "unfinished"
+
 // SampleKey encrypts the samples.  It protects nothing.
 var SampleKey = strings.Repeat("01", 32)
 
@@ -49,6 +52,7 @@ type Manifest struct {
 	PD  PD
 
 	Flashback *dataset.Flashback // Prepared, but not finished; nil if there is none.
+	Restoring bool
 }
 
 // RawPair is the last write to a raw key.

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -39,6 +40,7 @@ func TestSamples(t *testing.T) {
 			s.checkPD()
 			s.startStores()
 			s.finishFlashback()
+			s.abortRestore()
 			s.checkLocks()
 			s.checkEveryStore()
 			s.write()
@@ -122,6 +124,18 @@ func (s *sample) startStores() {
 	s.NoError(s.c.Admin("DELETE", "/pd/api/v1/schedulers/evict-leader-scheduler", "", nil))
 	s.NoError(s.c.WaitReplicated(s.ctx, s.c.Stores))
 	s.connect()
+}
+
+func (s *sample) abortRestore() {
+	if !s.Restoring {
+		return
+	}
+	_, err := s.raw.Get(s.ctx, []byte(FencedKey))
+	s.ErrorContains(err, "flashback")
+	out, err := exec.CommandContext(s.ctx, filepath.Join(*bin, "tikv-ctl"), "restore", "--abort", "--pd", s.c.PDAddrs()).CombinedOutput()
+	s.NoError(err, "%s", out)
+	_, err = s.raw.Get(s.ctx, []byte(FencedKey))
+	s.NoError(err)
 }
 
 func (s *sample) finishFlashback() {

@@ -9,7 +9,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -90,7 +89,8 @@ func (w *writer) writeSample(bin, archive string) error {
 		}
 	}
 	c, err := cluster.Start(ctx, cluster.Options{Bin: bin, Dir: dir, PDs: 1, Stores: 3, NoKeyspaceSplit: true,
-		PDConfig: encryption, StoreConfig: encryption + released.StoreConfig(w.API) + storeConfig})
+		PDConfig: encryption, StoreConfig: encryption + released.StoreConfig(w.API) + storeConfig +
+			fmt.Sprintf("backup.allowed-locations = [%q]\n", dir+"/allowed")})
 	defer c.Kill()
 	if err != nil {
 		return err
@@ -110,6 +110,7 @@ func (w *writer) writeSample(bin, archive string) error {
 		w.unlessSmall(w.writeLayer("level0")),
 		w.restart, // Flushes the memtables.
 		w.unlessSmall(w.writeLayer("wal")),
+		w.failRestore,
 		w.compareReplicas,
 		w.startDRAutoSync,
 		w.leaveThirdStoreBehind,
@@ -135,16 +136,6 @@ func (w *writer) unlessSmall(step func(context.Context) error) func(context.Cont
 		return func(context.Context) error { return nil }
 	}
 	return step
-}
-
-// compareReplicas leaves a request for checksums in each Raft log.
-func (w *writer) compareReplicas(ctx context.Context) error {
-	if w.format < 8 {
-		return nil
-	}
-	check := exec.CommandContext(ctx, filepath.Join(w.c.Opts.Bin, "tikv-ctl"), "--pd", w.c.PDAddrs(), "check")
-	check.Stdout, check.Stderr = os.Stdout, os.Stderr
-	return check.Run()
 }
 
 func (w *writer) connect(context.Context) (err error) {
