@@ -37,6 +37,10 @@ func TestStalledRestoreChangesNothing(t *testing.T) {
 	table := source.fill(source.raw(), 1000)
 	source.backUp(url)
 	stalled := target.stallRestore(url)
+	joined, err := target.AddStore(2) // It gets the fence in a snapshot.
+	must(t, err)
+	must(t, target.WaitReplicated(target.ctx, target.Stores))
+	must(t, target.LeadAll(target.ctx, joined))
 	target.refuses("restore", "raw", "get", "any")
 	target.refuses("has not finished", "backup", "create", url)
 	target.ctl("restore", url)
