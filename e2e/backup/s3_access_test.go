@@ -156,7 +156,7 @@ func TestS3Connections(t *testing.T) {
 	listBucket(t, moved+"/gateway", "", minio.Credentials()...)
 
 	elsewhere := tripwire(t)
-	listBucket(t, mockServer(t, http.RedirectHandler(elsewhere+"/bucket/?hidden", 307).ServeHTTP), "redirects to "+elsewhere, minio.Credentials()...)
+	listBucket(t, mockServer(t, http.RedirectHandler(elsewhere+"/bucket/?hidden", http.StatusTemporaryRedirect).ServeHTTP), "redirects to "+elsewhere, minio.Credentials()...)
 	listBucket(t, mockServer(t, func(w http.ResponseWriter, _ *http.Request) { w.Write(make([]byte, 17<<20)) }), "too large", minio.Credentials()...)
 }
 
