@@ -111,7 +111,8 @@ absl::StatusOr<RestoreSource> Catalog::ChooseSource(const std::string& name,
   RestoreSource source;
   ASSIGN_OR_RETURN(source.point, Choose(name, ts));
   const Manifest& last = *source.point.chain.back();
-  const bool combines = name.empty() && (!last.only.empty() || !only.empty());
+  const Manifest& then = last.ts == source.point.ts ? last : *ParentOf(last);
+  const bool combines = name.empty() && (!last.only.empty() || !then.only.empty() || !only.empty());
   const Manifest* raw = LatestWith(kRawPart, source.point.ts);
   // An increment that closes a chain leaves the raw data to the full backup of its timestamp.
   if (raw != nullptr && (combines || (raw->ts == source.point.ts &&
@@ -192,6 +193,10 @@ std::vector<const Manifest*> Catalog::Expired(
     return bases.contains(backup->name) ? bases.at(backup->name)->ts : backup->ts;
   });
   const int64_t keep_from_ms = (now - retention.keep_for).millis();
+  const auto is_recent = [&](const Manifest& backup) {
+    return retention.keep_for > Duration::zero() &&
+           std::cmp_greater_equal(PhysicalMs(backup.ts), keep_from_ms);
+  };
   std::set<std::string> kept;  // Full backups.
   uint64_t oldest_kept = UINT64_MAX;
   const size_t wanted = std::max<size_t>(retention.keep_last, 1);
@@ -204,9 +209,8 @@ std::vector<const Manifest*> Catalog::Expired(
     const auto base = bases.find(backup->name);
     if (base == bases.end()) continue;
     const bool needed = intact < wanted || std::ranges::any_of(backup->parts, is_scarce);
-    const bool recent = retention.keep_for > Duration::zero() &&
-                        std::cmp_greater_equal(PhysicalMs(backup->ts), keep_from_ms);
-    if (!(needed || recent || backup == latest) || !kept.insert(base->second->name).second)
+    if (!(needed || is_recent(*backup) || backup == latest) ||
+        !kept.insert(base->second->name).second)
       continue;
     oldest_kept = std::min(oldest_kept, base->second->ts);
     if (!needed || (!base->second->requested && retention.keep_last > 0)) continue;
@@ -218,10 +222,15 @@ std::vector<const Manifest*> Catalog::Expired(
   }
   std::vector<const Manifest*> expired;
   if (intact == 0) return expired;
+  std::set<uint64_t> kept_orphans;  // By their full backups, which may be unreadable only for now.
   for (const Manifest* backup : newest_first) {
-    const auto base = bases.find(backup->name);
-    if (base == bases.end() ? backup->ts < oldest_kept : !kept.contains(base->second->name))
+    if (const auto base = bases.find(backup->name); base != bases.end()) {
+      if (!kept.contains(base->second->name)) expired.push_back(backup);
+    } else if (intact < wanted || backup->ts >= oldest_kept || is_recent(*backup)) {
+      kept_orphans.insert(backup->base.ts);
+    } else if (!kept_orphans.contains(backup->base.ts)) {
       expired.push_back(backup);
+    }
   }
   // A later one may still be running.
   for (const auto& [name, backup] : unfinished) {

@@ -99,6 +99,19 @@ TEST_F(CatalogTest, ADamagedBackupBlocksOnlyIfItMayBeTheLatest) {
   EXPECT_FALSE(catalog_.Choose("", std::nullopt).ok());
 }
 
+TEST_F(CatalogTest, IncrementsOfAnUnreadableBackupExpireNoEarlier) {
+  catalog_.complete.erase("a");
+  EXPECT_EQ(Expired({.keep_last = 2}), "");
+  EXPECT_EQ(Expired({.keep_for = std::chrono::seconds(35)}), "");
+  EXPECT_EQ(Expired({}), "a2 a1 ");
+}
+
+TEST_F(CatalogTest, ATimeAtWhichTheClusterWasMixedHasBothHalves) {
+  Add("c", 42, "", kRawPart);
+  catalog_.complete["b"].only = kTxnPart;
+  EXPECT_EQ(Names(catalog_.ChooseSource("", Second(45), "")->Backups()), "b b1 c ");
+}
+
 TEST_F(CatalogTest, HalvesAreCombined) {
   Add("c", 55, "", kRawPart);
   EXPECT_FALSE(catalog_.ChooseSource("", std::nullopt, "")->has_txn) << "c has all data";

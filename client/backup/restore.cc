@@ -197,7 +197,8 @@ class RestoreRun {
     ASSIGN_OR_RETURN(const RestorePlan plan, Plan());
     if (claim_.state().sealed) return claim_.Finish();
     // Rules come first, so that the data is loaded where it belongs.
-    RETURN_IF_ERROR(RestoreSettingsAt(&cluster_, &repository_, point_, &progress_));
+    RETURN_IF_ERROR(
+        RestoreSettingsAt(&cluster_, &repository_, point_, ExistingKeyspaces::kUpdate, &progress_));
     if (const Manifest* raw = options_.source.raw; raw != nullptr && raw->ts > point_.ts)
       RETURN_IF_ERROR(RestoreKeyspaces(&cluster_, raw->keyspaces));
     RETURN_IF_ERROR(cluster_.RaiseTimestamp(options_.source.Time()));
@@ -262,10 +263,11 @@ absl::StatusOr<RestoreResult> Restore(ClusterLink* cluster, Repository* reposito
 }
 
 absl::Status RestoreSettingsAt(ClusterLink* cluster, Repository* repository,
-                               const RestorePoint& point, Progress* progress) {
+                               const RestorePoint& point, ExistingKeyspaces existing,
+                               Progress* progress) {
   ASSIGN_OR_RETURN(const nlohmann::json settings, SettingsAt(repository, point));
   if (settings.empty()) progress->Warn("backups of 0.1.0 have no resource groups or rules");
-  RETURN_IF_ERROR(RestoreKeyspaces(cluster, KeyspacesAt(point)));
+  RETURN_IF_ERROR(RestoreKeyspaces(cluster, KeyspacesAt(point), existing));
   return RestoreSettings(cluster, settings, progress);
 }
 

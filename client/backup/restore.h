@@ -2,6 +2,7 @@
 #pragma once
 
 #include "client/backup/restorer.h"
+#include "client/backup/settings.h"
 
 namespace tikv::client {
 
@@ -35,7 +36,8 @@ absl::StatusOr<RestoreResult> Restore(ClusterLink* cluster, Repository* reposito
                                       Progress* progress);
 // Keyspaces, resource groups and rules, without any data.
 absl::Status RestoreSettingsAt(ClusterLink* cluster, Repository* repository,
-                               const RestorePoint& point, Progress* progress);
+                               const RestorePoint& point, ExistingKeyspaces existing,
+                               Progress* progress);
 
 // The first and the last step of filling a whole cluster, which migrations share.  This gives the
 // cluster's history a new identity.  FailedPrecondition if the cluster has another API version, or

@@ -108,7 +108,7 @@ absl::StatusOr<std::string> AbortRestore(ClusterLink* cluster, const BackupComma
   return json ? Indented({{"aborted", ""}}) : "All ranges are open to clients.\n";
 }
 
-absl::StatusOr<std::string> RestoreOnlySettings(ClusterLink* cluster, const BackupCommand& command,
+absl::StatusOr<std::string> RestoreOnlySettings(ClusterLink* cluster, BackupCommand command,
                                                 bool json, Workspace* work) {
   ASSIGN_OR_RETURN(const Catalog catalog, work->OneCatalog(command));
   ASSIGN_OR_RETURN(RestoreClaim claim, RestoreClaim::Read(cluster, Scope::kWhole));
@@ -116,8 +116,12 @@ absl::StatusOr<std::string> RestoreOnlySettings(ClusterLink* cluster, const Back
   if (catalog.cluster_id != cluster->id() && catalog.cluster_id != claim.state().source)
     return FailedPrecondition("the backups are of cluster {}, whose data this one does not hold",
                               catalog.cluster_id);
+  // The source may have moved on since this cluster was restored from it.
+  if (catalog.cluster_id != cluster->id() && command.name.empty() && command.time.empty())
+    command.time = std::to_string(claim.state().ts);
   ASSIGN_OR_RETURN(const RestoreSource source, SourceOf(catalog, command));
-  RETURN_IF_ERROR(RestoreSettingsAt(cluster, &*work->repository, source.point, &work->progress));
+  RETURN_IF_ERROR(RestoreSettingsAt(cluster, &*work->repository, source.point,
+                                    ExistingKeyspaces::kKeep, &work->progress));
   if (json)
     return work->JsonOutput(RestoredJson({.source = catalog.cluster_id, .ts = source.point.ts}));
   return fmt::format("Restored keyspaces and settings as of {}.\n", TimeText(source.point.ts));

@@ -66,7 +66,9 @@ RestorePlan RestorePlan::Of(const RestorePoint& point, const std::vector<BackupD
     if (!backup.incremental() || !backup.exact)
       plan.history_start_ts = std::max(plan.history_start_ts, ts);
 
-    const RangeSet replaced = details[i].ReplacedAt(ts).Intersection(needed);
+    RangeSet replaced = details[i].ReplacedAt(ts).Intersection(needed);
+    // PD may have merged a later deletion into a record that began earlier.
+    if (ts < backup.ts) replaced = replaced.Without(details[i].DeletedAfter(ts));
     if (replaced.empty()) continue;
     plan.steps.push_back({&backup, kChangedPart, replaced, ts, std::nullopt});
     plan.history_start_ts = std::max(plan.history_start_ts, backup.parent_ts);

@@ -65,6 +65,11 @@ TEST_F(RestorePlanTest, AChangeDuringTheBackupIsNotCompared) {
   EXPECT_EQ(Steps(20), "f/txn[,) i/txn[,)=2 ");
 }
 
+TEST_F(RestorePlanTest, AMergedDeletionAppliesOnlyOnceItHasEnded) {
+  Change({"b", "c", true, 5, 15});
+  EXPECT_EQ(Steps(13), "f/txn[,)=3 i/txn[,) ");
+}
+
 TEST_F(RestorePlanTest, MovedKeysHaveNoChecksum) {
   const KeyMapping keys = KeyMapping::Of("a/", "\xff", {}, 0);
   EXPECT_EQ(Steps(20, keys), "f/txn[a/,a0) i/txn[a/,a0) ");

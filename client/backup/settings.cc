@@ -32,16 +32,18 @@ absl::Status UpdateKeyspaceConfig(const PdApi& pd, const Json& keyspace, const J
 }
 
 // The keys in a backup begin with the id of their keyspace, so the id must stay.
-absl::Status RestoreKeyspace(const PdApi& pd, const Json& wanted) {
+absl::Status RestoreKeyspace(const PdApi& pd, const Json& wanted, ExistingKeyspaces existing) {
   const std::string name = CellOf(MemberOf(wanted, "name"));
   const std::string path = KeyspacePath(name);
   absl::StatusOr<Json> found = pd.Read(path);
+  const bool keep = found.ok() && existing == ExistingKeyspaces::kKeep;
   if (!found.ok()) found = pd.Call("POST", std::string(kKeyspacesPath) + "/id", wanted);
   if (!found.ok() || MemberOf(*found, "id") != MemberOf(wanted, "id")) {
     return FailedPrecondition("cannot create keyspace {} with id {}: {}", name,
                               CellOf(MemberOf(wanted, "id")),
                               found.ok() ? "it exists with another id" : Message(found.status()));
   }
+  if (keep) return absl::OkStatus();
   RETURN_IF_ERROR(UpdateKeyspaceConfig(pd, *found, MemberOf(wanted, "config")));
   // A keyspace passes through its states in this order.  PD refuses those that it has left behind.
   for (const char* state : {"ENABLED", "DISABLED", "ARCHIVED", "TOMBSTONE"}) {
@@ -161,9 +163,10 @@ Json KeyspacesAt(const RestorePoint& point) {
   return keyspaces;
 }
 
-absl::Status RestoreKeyspaces(ClusterLink* cluster, const Json& keyspaces) {
+absl::Status RestoreKeyspaces(ClusterLink* cluster, const Json& keyspaces,
+                              ExistingKeyspaces existing) {
   for (const Json& keyspace : keyspaces)
-    RETURN_IF_ERROR(RestoreKeyspace(cluster->rest(), keyspace));
+    RETURN_IF_ERROR(RestoreKeyspace(cluster->rest(), keyspace, existing));
   return absl::OkStatus();
 }
 

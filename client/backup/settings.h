@@ -11,8 +11,11 @@ namespace tikv::client {
 // As PD lists them; none unless the API version is V2.
 absl::StatusOr<nlohmann::json> ReadKeyspaces(ClusterLink* cluster);
 nlohmann::json KeyspacesAt(const RestorePoint& point);
-// Creates or updates them, under their old ids.
-absl::Status RestoreKeyspaces(ClusterLink* cluster, const nlohmann::json& keyspaces);
+// A change of state cannot be undone, so only a cluster that does not serve yet may update.
+enum class ExistingKeyspaces { kKeep, kUpdate };
+// Creates them under their old ids.
+absl::Status RestoreKeyspaces(ClusterLink* cluster, const nlohmann::json& keyspaces,
+                              ExistingKeyspaces existing = ExistingKeyspaces::kUpdate);
 // The keyspace `name`.  If there is none, it is created with the settings of `original`.
 absl::StatusOr<nlohmann::json> FindOrCreateKeyspace(ClusterLink* cluster, const std::string& name,
                                                     const nlohmann::json& original,

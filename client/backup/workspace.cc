@@ -102,7 +102,12 @@ absl::StatusOr<Catalog> Workspace::OneCatalog(const BackupCommand& command) {
 std::string Workspace::JsonOutput(nlohmann::json result) {
   if (const std::string warnings = progress.Warnings(); !warnings.empty())
     result["warning"] = warnings;
-  return Indented(result);
+  // One line for each member, since the operator reads only the last lines of a log.
+  std::string text;
+  for (const auto& member : result.items())
+    text += fmt::format("{}\n  \"{}\": {}", text.empty() ? "{" : ",", member.key(),
+                        JsonText(member.value()));
+  return text + "\n}\n";
 }
 
 }  // namespace tikv::client

@@ -127,7 +127,12 @@ func TestRestoreKeyspaceAndSettings(t *testing.T) {
 	must(t, target.Admin("GET", "/pd/api/v1/config/rule/app/five", "", nil))
 	const labelRule = "/pd/api/v1/config/region-label/rule/keep"
 	must(t, target.Admin("DELETE", labelRule, "", nil))
+	must(t, source.Admin("PUT", "/pd/api/v2/keyspaces/shop/state", `{"state": "DISABLED"}`, nil))
+	source.backUp(url, "--name=later")
 	target.ctl("restore", url, "--settings-only")
+	require.NotContains(t, target.ctl("gc"), "copy")
+	target.ctl("restore", url, "--settings-only", "--name=later")
+	target.ctl("txn", "get", "--keyspace=shop", "order")
 	must(t, target.Admin("GET", labelRule, "", nil))
 
 	// A deletion would hide the restored key.
