@@ -184,7 +184,7 @@ void AddBackup(CLI::App& app, Common* common, absl::Status* result) {
   create.app->add_option("--name", create.c->name,
                          "Its name (default: the time); an unfinished one is resumed");
   create.app->add_flag("--once", create.c->once, "Succeed at once if that backup is complete")
-      ->needs("--name");
+      ->envname("TIKV_CTL_BACKUP_ONCE");
   create.app->add_flag("--compare", create.c->compare,
                        "Also read all data, and compare its checksum with the chain's");
   create.AddSource();

@@ -158,15 +158,23 @@ TEST_F(Jobs, BackupFlagsFollowTheSpecAndTheImage) {
   SetUp();
   Schedule("daily", "@daily");
   After(absl::Seconds(1));
-  EXPECT_THAT(args_, testing::ContainsRegex(
-                         "--once.*--only=txn.*--previous-encryption-key.*--allow-plain"));
+  EXPECT_THAT(args_,
+              testing::ContainsRegex("--only=txn.*--previous-encryption-key.*--allow-plain"));
   EXPECT_THAT(pod_, testing::HasSubstr(R"("secretName":"first")"));
-  for (const auto& [image, knows_once] : {std::pair("pd:0.1.0", false),
-                                          {"host:5000/pd", false},
-                                          {"host:5000/pd:v0.10.0@sha256:ab", true}}) {
+  EXPECT_THAT(pod_, testing::HasSubstr("TIKV_CTL_BACKUP_ONCE"));
+  for (const auto& [image, is_new] : {std::pair("pd:0.1.0", false),
+                                      {"host:5000/pd", false},
+                                      {"host:5000/pd:v0.10.0@sha256:ab", true}}) {
     seen_.cluster.spec.pd.instance.image = image;
-    EXPECT_EQ(spec::CtlIsAtLeast(seen_.cluster, {0, 2, 0}), knows_once) << image;
+    EXPECT_EQ(spec::CtlIsAtLeast(seen_.cluster, {0, 2, 0}), is_new) << image;
   }
+}
+
+TEST_F(Jobs, ARestoreShowsItsWarnings) {
+  seen_.cluster.spec.bootstrap.restore.emplace().url = "s3://bucket";
+  After(absl::Seconds(1));
+  End(0, "{\n  \"warning\": \"a rule was not restored\"\n}\n");
+  EXPECT_EQ(seen_.cluster.status.restore.message, "a rule was not restored");
 }
 
 TEST_F(Jobs, ARestoreOnKeptVolumesSaysSo) {

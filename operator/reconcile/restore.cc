@@ -45,6 +45,9 @@ std::string KeptClaims(const Pass& pass) {
 void FinishRestore(Pass& pass, const Job& job) {
   api::RestoreStatus& status = pass.cluster.status.restore;
   status = {{api::kComplete}, job.Text("time")};
+  status.message = job.Text("warning");
+  if (!status.message.empty())
+    return pass.Announce({api::RefTo(pass.cluster), true, "RestoredWithWarnings", status.message});
   const std::string kept = KeptClaims(pass);
   if (job.result.contains("already_restored") && job.result["already_restored"] == true) {
     status.message =

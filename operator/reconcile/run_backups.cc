@@ -5,7 +5,6 @@
 #include "operator/reconcile/jobs.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/backup_storage.h"
-#include "operator/spec/pods.h"
 #include "operator/spec/revision.h"
 
 namespace tikv_operator::reconcile {
@@ -18,8 +17,6 @@ std::vector<std::string> BackupArgs(const Pass& pass, const api::BackupTarget& t
                                     const api::TikvBackup& backup) {
   std::vector<std::string> args = {"--output=json", "backup", "create",
                                    "--name=" + backup.status.name};
-  // A repeated pod may find its backup complete.  0.1.0 accepts that, and does not know the flag.
-  if (spec::CtlIsAtLeast(pass.cluster, {0, 2, 0})) args.emplace_back("--once");
   if (!target.only.empty()) args.push_back("--only=" + target.only);
   if (backup.spec.incremental) args.emplace_back("--incremental");
   for (const api::TikvBackupSchedule& schedule : pass.seen.schedules) {
