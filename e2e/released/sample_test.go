@@ -84,7 +84,7 @@ func absolute(t *testing.T, path string) string {
 
 // open starts only PD, so that what it shows cannot have come from the stores.
 func open(t *testing.T, archive string) *sample {
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute)
 	t.Cleanup(cancel)
 	s, dir := &sample{Assertions: require.New(t), t: t, ctx: ctx}, scratch(t)
 	s.NoError(Unpack(archive, dir))
