@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/engine/column_family.h"
 #include "proto/import_sstpb_service.pb.h"
 #include "server/importer/staging_area.h"
 #include "server/storage/raw/raw_codec.h"

@@ -184,6 +184,11 @@ std::vector<KeyRule> WorkingRegionKeys() {
             "split regions where a TiDB table begins, whatever their size; TiDB already does this "
             "for new tables by default"),
 
+  };
+}
+
+std::vector<KeyRule> WorkingStorageKeys() {
+  return {
       Works("rocksdb.max-background-jobs",
             "maximum concurrent flushes and compactions; the default follows the CPU quota"),
       Works("rocksdb.max-open-files",
@@ -281,8 +286,8 @@ std::vector<KeyRule> OlderSpellings() {
 std::vector<KeyRule> AllKeyRules() {
   std::vector<KeyRule> all;
   for (const std::vector<KeyRule>& part :
-       {WorkingProcessKeys(), WorkingRegionKeys(), WorkingPoolKeys(), UnsafeKeys(),
-        OlderSpellings(), KeysWithoutEffect(), encryption::Config::KeyRules()}) {
+       {WorkingProcessKeys(), WorkingRegionKeys(), WorkingStorageKeys(), WorkingPoolKeys(),
+        UnsafeKeys(), OlderSpellings(), KeysWithoutEffect(), encryption::Config::KeyRules()}) {
     all.insert(all.end(), part.begin(), part.end());
   }
   return all;
