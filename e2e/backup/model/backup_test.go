@@ -61,12 +61,19 @@ func (s *sequence) complete(r *request, flags ...string) {
 		s.t.Fatalf("backup %s is not listed", r.name)
 	case made.TS < began:
 		s.seen[sawResumedBackup]++
+		if _, meanwhile := made.history.around(made.TS); len(meanwhile) > 0 && s.oneIn(2) {
+			s.restoreFrom(made)
+		}
 		return
 	case latest == nil || r.kind == plain:
 	case made.parent == nil && made.Requested != (r.kind == newChain):
 		s.t.Fatalf("the full backup has requested = %v", made.Requested)
 	case len(s.backups.covering(latest.TS+1).of(made.Cluster)) > 0 || made.parent != nil:
 		s.seen[sawIncrement]++
+		if chain.mayEnd != "" {
+			s.note("  the chain goes on, although %s", chain.mayEnd)
+			s.restoreFrom(s.backups.covering(made.TS)[0])
+		}
 	case chain.mayEnd == "":
 		s.t.Fatalf("nothing keeps the chain of %s from going on, but there is a gap", latest.Name)
 	case !strings.Contains(run.stderr.String(), "full backup"):
@@ -113,6 +120,7 @@ func (s *sequence) learn(r *request) {
 		case b.Name == r.name && b.parent != nil && r.kind != incremental:
 			s.t.Fatalf("%s is not a full backup", b.Name)
 		}
+		must(s.t, b.checkKeyCount())
 		s.backups = s.backups.with(b)
 	}
 	s.checkListing(l)
@@ -136,13 +144,15 @@ func (s *sequence) checkListing(l listing) {
 	}
 }
 
+func (s *sequence) hasFile(backup, file string) bool {
+	_, err := os.Stat(filepath.Join(s.url, s.source.id(), backup, file))
+	return err == nil
+}
+
 func (s *sequence) interruptBackup() bool {
 	c, r := s.source, s.drawRequest()
 	run := s.create(r)
-	run.runUntil(func() bool {
-		_, err := os.Stat(filepath.Join(s.url, c.id(), r.name, "unfinished.json"))
-		return err == nil
-	})
+	run.runUntil(func() bool { return s.hasFile(r.name, "unfinished.json") })
 	run.kill()
 	s.learn(r)
 	if s.backups.named(r.name) == nil {
@@ -207,19 +217,26 @@ func (s *sequence) prune() bool {
 	if s.oneIn(2) || !s.backups.isOneLineage() {
 		args = append(args, "--cluster-id", s.source.id())
 	}
-	s.ctl(s.source, args...).succeeds(nil)
 	mayGo := s.backups.beyond(keep, func(b *backup) bool { return b.Requested })
 	mustGo := own.beyond(keep, func(b *backup) bool {
 		// Without its key, it cannot be known whether a chain is intact.
 		return b.Requested && b.keyFile == s.keyFile && !slices.ContainsFunc(own, func(link *backup) bool { return link.damaged && link.needs(b) })
 	})
+	if len(mustGo) > 0 && s.oneIn(2) {
+		run := s.ctl(s.source, args...)
+		run.runUntil(func() bool { return !s.hasFile(mustGo.last().Name, "manifest.json") })
+		run.kill()
+	}
+	s.ctl(s.source, args...).succeeds(nil)
 	l := s.list()
 	s.backups = s.backups.where(func(b *backup) bool {
 		kept := slices.ContainsFunc(l.Backups, func(entry listed) bool { return entry.Name == b.Name })
-		if kept && slices.Contains(mustGo, b) || !kept && b.usable() && !slices.Contains(mayGo, b) {
-			s.t.Fatalf("backup %s is kept: %v", b.Name, kept)
-		}
-		if !kept {
+		switch {
+		case kept && slices.Contains(mustGo, b):
+			s.t.Fatalf("backup %s is beyond the retention, but still listed", b.Name)
+		case !kept && b.usable() && !slices.Contains(mayGo, b):
+			s.t.Fatalf("backup %s is needed within the retention, but was removed", b.Name)
+		case !kept:
 			s.note("  removed %s", b.Name)
 			s.seen[sawPruned]++
 		}

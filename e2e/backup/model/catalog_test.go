@@ -14,7 +14,7 @@ type listed struct {
 	Name, Parent, State string
 	TS                  uint64 `json:"timestamp,string"`
 	Data                []string
-	Size                int64
+	Size, Keys          int
 	// Requested is false for a full backup in place of an increment.
 	Requested bool
 }
@@ -57,6 +57,16 @@ func (b *backup) times() []uint64 {
 		}
 	}
 	return times
+}
+
+// checkKeyCount costs no restore.  It cannot judge a backup whose data changed while it was made.
+func (b *backup) checkKeyCount() error {
+	held := b.history.heldAt(b.TS)
+	maps.DeleteFunc(held, func(key, _ string) bool { return isRaw(key) && !slices.Contains(b.Data, "raw") })
+	if _, later := b.history.around(b.TS); len(later)+len(b.fenced) == 0 && b.Keys != len(held) {
+		return fmt.Errorf("%s lists %d keys, but the source held %d", b.Name, b.Keys, len(held))
+	}
+	return nil
 }
 
 // expectTxn is the promise of docs/backup.md for a restore to ts that has reported these inexact ranges.

@@ -93,7 +93,7 @@ func (s *sequence) restorePart() bool {
 	switch {
 	case left.fenced && s.oneIn(4):
 		outcome = s.abortPart(at, p)
-	case left.fenced && s.oneIn(8):
+	case left.fenced && s.oneIn(4):
 		outcome = s.losePDDuringPart(p)
 	case left.fenced && s.oneIn(4):
 		outcome = s.backUpDuringPart(at, p)

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/pingcap/kvproto/pkg/pdpb"
-
 	"e2e/process/cluster"
 )
 
@@ -31,9 +29,9 @@ func (s *sequence) replaceFolder(folder, by string) {
 
 // regions lists all regions with their epochs.
 func (c *site) regions() string {
-	reply, err := c.pd.ScanRegions(c.ctx, &pdpb.ScanRegionsRequest{Header: c.header})
-	must(c.t, err)
-	return fmt.Sprint(reply.RegionMetas)
+	var reply struct{ Regions []struct{ ID, Epoch any } }
+	must(c.t, c.Admin("GET", "/pd/api/v1/regions", "", &reply))
+	return fmt.Sprint(reply.Regions)
 }
 
 // restart kills servers, and starts them again after a change.
@@ -113,6 +111,7 @@ func (s *sequence) forcePD() bool {
 		p.AddFlags("--force-new-cluster")
 	})
 	c.PDs[0].DropFlags("--force-new-cluster")
+	s.ctl(c, "gc", "barrier", "delete", "force-new-cluster", "--global").succeeds(nil)
 	s.afterLossOfPD()
 	return true
 }

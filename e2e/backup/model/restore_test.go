@@ -225,6 +225,8 @@ func (s *sequence) checkOldReads(c *site, p point) {
 	}
 }
 
+func (s *sequence) restoreFrom(b *backup) { s.restore(s.pointIn(b, pick(s, b.times()))).discard() }
+
 func (s *sequence) restoreAside() bool {
 	points := s.offered()
 	if len(points) > 0 {
