@@ -187,8 +187,6 @@ std::vector<const Manifest*> Catalog::Expired(
   const auto bases = Bases(/*with_marked=*/true);
   std::vector<const Manifest*> newest_first = ByTime();
   std::ranges::reverse(newest_first);
-  // The old chain may have gone on while a new full backup ran.  Then both stay.
-  const Manifest* latest = newest_first.empty() ? nullptr : newest_first.front();
   std::ranges::stable_sort(newest_first, std::greater(), [&](const Manifest* backup) {
     return bases.contains(backup->name) ? bases.at(backup->name)->ts : backup->ts;
   });
@@ -209,9 +207,7 @@ std::vector<const Manifest*> Catalog::Expired(
     const auto base = bases.find(backup->name);
     if (base == bases.end()) continue;
     const bool needed = intact < wanted || std::ranges::any_of(backup->parts, is_scarce);
-    if (!(needed || is_recent(*backup) || backup == latest) ||
-        !kept.insert(base->second->name).second)
-      continue;
+    if (!(needed || is_recent(*backup)) || !kept.insert(base->second->name).second) continue;
     oldest_kept = std::min(oldest_kept, base->second->ts);
     if (!needed || (!base->second->requested && retention.keep_last > 0)) continue;
     const Chain chain = *ChainOf(*backup);
@@ -225,6 +221,8 @@ std::vector<const Manifest*> Catalog::Expired(
   std::set<uint64_t> kept_orphans;  // By their full backups, which may be unreadable only for now.
   for (const Manifest* backup : newest_first) {
     if (const auto base = bases.find(backup->name); base != bases.end()) {
+      // A chain that went on while a kept full backup ran may be the only one with those times.
+      if (backup->ts > oldest_kept) kept.insert(base->second->name);
       if (!kept.contains(base->second->name)) expired.push_back(backup);
     } else if (intact < wanted || backup->ts >= oldest_kept || is_recent(*backup)) {
       kept_orphans.insert(backup->base.ts);
@@ -234,7 +232,8 @@ std::vector<const Manifest*> Catalog::Expired(
   }
   // A later one may still be running.
   for (const auto& [name, backup] : unfinished) {
-    if (backup.ts < oldest_kept) expired.push_back(&backup);
+    if (backup.ts < oldest_kept || (backup.ts == oldest_kept && backup.incremental()))
+      expired.push_back(&backup);
   }
   return expired;
 }

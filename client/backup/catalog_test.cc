@@ -81,6 +81,14 @@ TEST_F(CatalogTest, OnlyRequestedFullBackupsCount) {
 TEST_F(CatalogTest, AFullBackupOutlivesIncrementsThatOvertookIt) {
   Add("c", 45);
   EXPECT_EQ(Expired({}), "a2 a1 a ");
+  Add("d", 50);
+  EXPECT_EQ(Expired({.keep_last = 2}), "a2 a1 a ") << "only b1 has the times from c to d";
+}
+
+TEST_F(CatalogTest, AnInterruptedRemovalIsFinished) {
+  Add("a3", 40, "a2");
+  catalog_.unfinished.insert(catalog_.complete.extract("a3"));
+  EXPECT_EQ(Expired({}), "a2 a1 a a3 ");
 }
 
 TEST_F(CatalogTest, AMarkEndsTheWindow) {
