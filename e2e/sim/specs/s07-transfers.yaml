@@ -5,8 +5,8 @@ options: {stores: 4, storm: 40s, region-split-size: 4KiB}
 workloads:
   - {what: register, clients: 16, pause: 5ms, keys: 20, any-replica: 0.3}
 faults:
-  - {what: reorder, at: 3s, lasts: 38s, rate: 0.1, amount: 1s, stream: 1}
-  - {what: duplicate, at: 3s, lasts: 38s, rate: 0.1, stream: 2}
+  - {what: reorder, at: 3s, lasts: 38s, rate: 0.25, amount: 1s, stream: 1}
+  - {what: duplicate, at: 3s, lasts: 38s, rate: 0.25, stream: 2}
   - {what: transfer-leader, at: 4s, count: 4, stream: 3}
   - {what: transfer-leader, at: 4s200ms, count: 4, stream: 4}
   - {what: split, at: 5s, count: 4, stream: 17}
