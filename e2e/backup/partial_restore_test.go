@@ -140,3 +140,20 @@ func TestRestoreKeyspaceAndSettings(t *testing.T) {
 	used.ctl("--api-version=v2", "txn", "delete", "k")
 	used.refuses("the cluster has data", "restore", url)
 }
+
+// With enough -rows, regions split and scatter behind the fence.
+func TestUndoRangeDeletionTwice(t *testing.T) {
+	t.Parallel()
+	url := t.TempDir()
+	s := start(t, kvrpcpb.APIVersion_V1, cluster.Options{Stores: 3, StoreConfig: allow(url)})
+	client := s.txn()
+	table := s.fill(client, *rows)
+	good := s.backUp(url, "--new-chain")
+	for range 2 {
+		must(t, dataset.NewTable(table.Name, client, table.Len(), dataset.Mixed).DeleteRange(s.ctx, 0, table.Len()))
+		s.ctl("restore", url, "--prefix=rows/", "--name", good.Name)
+		good = s.backUp(url, "--incremental")
+		require.Equal(t, "incremental", good.Type)
+	}
+	s.holds(table, client)
+}

@@ -225,7 +225,7 @@ var processGroups = []Group{{
 		availability("churn", "TestChurn").with(Alone),
 	},
 }, {
-	Name: "backup", About: "backups, S3, migration, recovery and encryption; needs root, and micromamba for S3 servers", Minutes: 3, ColdMinutes: 1,
+	Name: "backup", About: "backups, S3, migration, recovery and encryption; needs root, and micromamba for S3 servers", Minutes: 5, ColdMinutes: 1,
 	Paths:   words("client/backup/ server/backup/ server/importer/ pd/recovery/ lib/objstore/ lib/encryption/ docs/lost-"),
 	Targets: servers,
 	Suites: []Suite{
