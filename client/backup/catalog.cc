@@ -111,7 +111,7 @@ absl::StatusOr<RestoreSource> Catalog::ChooseSource(const std::string& name,
   RestoreSource source;
   ASSIGN_OR_RETURN(source.point, Choose(name, ts));
   const Manifest& last = *source.point.chain.back();
-  const Manifest& then = last.ts == source.point.ts ? last : *ParentOf(last);
+  const Manifest& then = last.ts == source.point.ts ? last : complete.at(last.parent);
   const bool combines = name.empty() && (!last.only.empty() || !then.only.empty() || !only.empty());
   const Manifest* raw = LatestWith(kRawPart, source.point.ts);
   // An increment that closes a chain leaves the raw data to the full backup of its timestamp.
