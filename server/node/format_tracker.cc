@@ -48,9 +48,16 @@ absl::Status FormatTracker::OnReply(int format) {
   return absl::OkStatus();
 }
 
+void FormatTracker::OnPeer(const metapb::Store& store) {
+  if (next_poll_ == TimerId::kNone || store.state() == metapb::Tombstone) return;
+  oldest_peer_ = std::min(oldest_peer_, FormatOfStore(store.git_hash()));
+  SetUsable(std::min(usable(), oldest_peer_));
+}
+
 void FormatTracker::PollStores() {
   next_poll_ = strand_->PostAfter(std::chrono::seconds(1), [this] { PollStores(); });
   if (std::exchange(listing_, true)) return SetUsable(0);  // The last list is too old to trust.
+  oldest_peer_ = kLegacyFormat;
   list_stores_([this](const Stores& stores) { OnStores(stores); });
 }
 
@@ -58,7 +65,7 @@ void FormatTracker::OnStores(const Stores& stores) {
   listing_ = false;
   if (next_poll_ == TimerId::kNone) return;
   if (!stores.ok()) return SetUsable(0);
-  int format = kLegacyFormat;
+  int format = oldest_peer_;
   for (const metapb::Store& store : *stores) {
     if (store.state() == metapb::Tombstone) continue;
     format = std::min(format, FormatOfStore(store.git_hash()));

@@ -37,6 +37,8 @@ class FormatTracker {
   // Takes the format in a reply, 0 if it has none.  Fails if this store is too old for it (see
   // IsServerTooOld) or cannot record it.
   absl::Status OnReply(int format);
+  // Takes a store that is about to get Raft messages.  It may have joined since the last look.
+  void OnPeer(const metapb::Store& store);
 
  private:
   void PollStores();
@@ -51,6 +53,7 @@ class FormatTracker {
   int recorded_;
   TimerId next_poll_ = TimerId::kNone;  // Set while PD names no format.
   bool listing_ = false;
+  int oldest_peer_ = 0;  // The lowest format in OnPeer since the latest list was asked for.
 };
 
 }  // namespace tikv::server

@@ -59,5 +59,18 @@ TEST_F(FormatTrackerTest, FollowsTheOldestStoreUnderALegacyLeader) {
   EXPECT_TRUE(calls_.empty());
 }
 
+TEST_F(FormatTrackerTest, HeedsAnOldPeerThatTheListLacks) {
+  ASSERT_TRUE(tracker_.OnReply(0).ok());
+  Answer(StoreAnnouncement());
+  Tick();
+  tracker_.OnPeer({});
+  EXPECT_EQ(tracker_.usable(), 1);
+  Answer(StoreAnnouncement());  // From before it joined.
+  EXPECT_EQ(tracker_.usable(), 1);
+  Tick();
+  Answer(StoreAnnouncement());  // It has been upgraded.
+  EXPECT_EQ(tracker_.usable(), kLegacyFormat);
+}
+
 }  // namespace
 }  // namespace tikv::server

@@ -404,6 +404,7 @@ absl::Status Node::Impl::StartRegions() {
                            [this] { OnRemoved(); }, std::bind_front(&Impl::LeaveCluster, this)},
       store_, config_.storage.data_dir, config_.raftstore.capacity.bytes,
       config_.raftstore.pd_store_heartbeat_tick_interval);
+  pd_->ObserveStores([this](const metapb::Store& store) { reporter_->OnPeer(store); });
   if (ttl_filter_ != nullptr) {
     ttl_checker_.emplace(engine_.get(), &regions_->stats(), &clock_, &completions_, &compactions_,
                          log_, &metrics_);

@@ -66,6 +66,8 @@ class StoreReporter {
   bool connected() const { return connected_; }
   // See FormatTracker::usable.  From any thread.
   int cluster_format() const { return format_.usable(); }
+  // See FormatTracker::OnPeer.
+  void OnPeer(const metapb::Store& store) { format_.OnPeer(store); }
 
  private:
   void Register();

@@ -130,7 +130,8 @@ void PdClientGrpc::GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> 
   request.set_store_id(id.value);
   Call<pdpb::GetStoreResponse>(
       "get_store", "GetStore", std::move(request),
-      [id, done = std::move(done)](absl::StatusOr<pdpb::GetStoreResponse> reply) mutable {
+      [id, observer = store_observer_,
+       done = std::move(done)](absl::StatusOr<pdpb::GetStoreResponse> reply) mutable {
         // PD has no type for this error.
         if (absl::IsUnknown(reply.status()) &&
             absl::StrContains(reply.status().message(), "not found")) {
@@ -139,6 +140,7 @@ void PdClientGrpc::GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> 
         if (!reply.ok()) return std::move(done)(reply.status());
         if (!reply->has_store())
           return std::move(done)(NotFound("store {} not found in PD", id.value));
+        if (observer) observer(reply->store());
         std::move(done)(std::move(*reply->mutable_store()));
       });
 }

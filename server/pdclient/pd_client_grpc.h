@@ -24,6 +24,10 @@ class PdClientGrpc final : public PdClient {
 
   // Tells PD with every call that this store uses API V2.  REQUIRES: no call has been made yet.
   void AnnounceApiV2() { api_v2_ = true; }
+  // `observer` sees each answer of GetStore before its caller does.  REQUIRES: none is under way.
+  void ObserveStores(std::function<void(const metapb::Store&)> observer) {
+    store_observer_ = std::move(observer);
+  }
 
   ClusterId cluster_id() const override { return channel_->cluster_id(); }
 
@@ -57,6 +61,7 @@ class PdClientGrpc final : public PdClient {
   pdchannel::PdChannel* const channel_;
   Clock* const clock_;
   const PdRequestObserver observer_;
+  std::function<void(const metapb::Store&)> store_observer_;
   bool api_v2_ = false;
   std::mutex mutex_;
   std::shared_ptr<pdchannel::PdStream> heartbeats_;  // Guarded by mutex_.
