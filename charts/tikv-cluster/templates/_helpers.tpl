@@ -1,4 +1,4 @@
-{{- define "cluster.labels" -}}
+{{- define "tikv-cluster.labels" -}}
 app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
@@ -12,17 +12,17 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 
 {{/* "localhost" counts as unset, and `global` may be missing: --reuse-values brings an older chart's defaults. */}}
-{{- define "cluster.registry" -}}
+{{- define "tikv-cluster.registry" -}}
 {{- $own := .Values.cluster.registry }}
 {{- ternary ((.Values.global).imageRegistry | default $own) $own (eq $own "localhost") }}
 {{- end }}
 
-{{- define "cluster.version" -}}
+{{- define "tikv-cluster.version" -}}
 {{ .Values.cluster.version | default .Chart.AppVersion }}
 {{- end }}
 
 {{/* The stores' API version as tikv-ctl names it.  Older releases of Helm 3 cannot parse TOML. */}}
-{{- define "cluster.apiVersion" -}}
+{{- define "tikv-cluster.apiVersion" -}}
 {{- $config := "" }}
 {{- range .Values.cluster.tikv }}{{ $config = print $config "\n" (.config | default "") }}{{ end }}
 {{- if regexMatch `(?m)^[^#\n]*api-version["']?\s*=\s*2` $config }}v2
@@ -32,7 +32,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 
 {{/* The secret with a client certificate; empty without TLS.  `tls: {}` counts as false in a condition. */}}
-{{- define "cluster.clientSecret" -}}
+{{- define "tikv-cluster.clientSecret" -}}
 {{- if kindIs "map" .Values.cluster.tls }}
 {{- .Values.cluster.tls.secretName | default (printf "%s-client" .Release.Name) }}
 {{- end }}
@@ -45,7 +45,7 @@ Changing resources restarts pods, perhaps under a limit that is too small for th
 once, for a cluster that is known to be new, and upgrades read them back from an annotation.  Listing clusters
 tells the two empty cases apart: an API server returns a list without items, and `helm template` returns nothing.
 */}}
-{{- define "cluster.defaultResources" -}}
+{{- define "tikv-cluster.defaultResources" -}}
 {{- $chosen := dict }}
 {{- $listed := dict }}
 {{- if .Capabilities.APIVersions.Has "tikv.org/v1alpha2" }}
@@ -53,7 +53,7 @@ tells the two empty cases apart: an API server returns a list without items, and
 {{- end }}
 {{- if $listed }}
 {{- $defaults := .Files.Get "files/resources.yaml" | fromYaml }}
-{{- range $group := include "cluster.groups" . | fromJsonArray }}
+{{- range $group := include "tikv-cluster.groups" . | fromJsonArray }}
 {{- /* A limit could contradict memory settings that the values make elsewhere. */}}
 {{- if not (regexMatch "\"resources\"|memory-usage-limit|block-cache" (toJson $group)) }}
 {{- $_ := set $chosen $group.name (ternary $defaults.pd $defaults.tikv (eq $group.name "pd")) }}
@@ -69,7 +69,7 @@ tells the two empty cases apart: an API server returns a list without items, and
 {{- end }}
 
 {{/* PD and the groups of stores, as one JSON list. */}}
-{{- define "cluster.groups" -}}
+{{- define "tikv-cluster.groups" -}}
 {{- $pd := set (deepCopy (.Values.cluster.pd | default dict)) "name" "pd" }}
 {{- prepend (.Values.cluster.tikv | default list) $pd | toJson }}
 {{- end }}

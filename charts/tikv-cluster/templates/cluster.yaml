@@ -1,6 +1,6 @@
-{{- $spec := set (deepCopy .Values.cluster) "version" (include "cluster.version" .) }}
-{{- $_ := set $spec "registry" (include "cluster.registry" .) }}
-{{- $defaults := include "cluster.defaultResources" . | fromJson }}
+{{- $spec := set (deepCopy .Values.cluster) "version" (include "tikv-cluster.version" .) }}
+{{- $_ := set $spec "registry" (include "tikv-cluster.registry" .) }}
+{{- $defaults := include "tikv-cluster.defaultResources" . | fromJson }}
 {{- range $group := prepend ($spec.tikv | default list) ($spec.pd | default dict) }}
 {{- $resources := get $defaults ($group.name | default "pd") }}
 {{- if and $resources (not (hasKey $group "resources")) }}
@@ -12,7 +12,7 @@ kind: TikvCluster
 metadata:
   name: {{ .Release.Name }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "cluster.labels" . | nindent 4 }}
+  labels: {{- include "tikv-cluster.labels" . | nindent 4 }}
   {{- with $defaults }}
   annotations:
     tikv.org/default-resources: {{ toJson . | quote }}

@@ -6,7 +6,7 @@ metadata:
   name: {{ $.Release.Name }}
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "cluster.labels" $ | nindent 4 }}
+    {{- include "tikv-cluster.labels" $ | nindent 4 }}
     {{- with .labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   selector:
@@ -16,7 +16,7 @@ spec:
     {{- range $component, $port := dict "pd" "client" "tikv" "status" }}
     - port: {{ $port }}
       interval: {{ $.Values.metrics.podMonitor.interval }}
-      {{- with include "cluster.clientSecret" $ }}
+      {{- with include "tikv-cluster.clientSecret" $ }}
       scheme: https
       tlsConfig:
         serverName: {{ $.Release.Name }}-pd.{{ $.Release.Namespace }}.svc

@@ -1,15 +1,15 @@
-{{- define "operator.name" -}}
+{{- define "tikv-operator.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-%s" .Release.Name .Chart.Name) (contains .Chart.Name .Release.Name) }}
 {{- $name | trunc 52 | trimSuffix "-" }}
 {{- end }}
 
-{{- define "operator.selector" -}}
+{{- define "tikv-operator.selector" -}}
 app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
-{{- define "operator.labels" -}}
-{{ include "operator.selector" . }}
+{{- define "tikv-operator.labels" -}}
+{{ include "tikv-operator.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/component: operator
 app.kubernetes.io/part-of: tikv
@@ -20,22 +20,22 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 {{- end }}
 
-{{- define "operator.account" -}}
-{{- .Values.serviceAccount.name | default (ternary (include "operator.name" .) "default" .Values.serviceAccount.create) }}
+{{- define "tikv-operator.account" -}}
+{{- .Values.serviceAccount.name | default (ternary (include "tikv-operator.name" .) "default" .Values.serviceAccount.create) }}
 {{- end }}
 
 {{/* "localhost" counts as unset, and `global` may be missing: --reuse-values brings an older chart's defaults. */}}
-{{- define "operator.registry" -}}
+{{- define "tikv-operator.registry" -}}
 {{- $own := .Values.image.registry }}
 {{- ternary ((.Values.global).imageRegistry | default $own) $own (eq $own "localhost") }}
 {{- end }}
 
-{{- define "operator.image" -}}
-{{ include "operator.registry" . }}/tikv-operator:{{ .Values.image.tag | default .Chart.AppVersion }}
+{{- define "tikv-operator.image" -}}
+{{ include "tikv-operator.registry" . }}/tikv-operator:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
 
 {{/* What "restricted" of the Pod Security Standards asks for. */}}
-{{- define "operator.podSecurity" -}}
+{{- define "tikv-operator.podSecurity" -}}
 runAsNonRoot: true
 {{- if not .Values.arbitraryUID }}
 runAsUser: 65532
@@ -44,7 +44,7 @@ runAsGroup: 65532
 seccompProfile: {type: RuntimeDefault}
 {{- end }}
 
-{{- define "operator.containerSecurity" -}}
+{{- define "tikv-operator.containerSecurity" -}}
 allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true
 capabilities: {drop: [ALL]}

@@ -1,10 +1,10 @@
 {{- if .Values.crds.create }}
 {{- range $path, $text := .Files.Glob "files/crds/*.yaml" }}
 {{- $crd := fromYaml (toString $text) }}
-{{- $labels := merge (fromYaml (include "operator.labels" $)) ($crd.metadata.labels | default dict) }}
+{{- $labels := merge (fromYaml (include "tikv-operator.labels" $)) ($crd.metadata.labels | default dict) }}
 {{- if eq $crd.spec.names.kind "TikvCluster" }}
 {{- $spec := (first $crd.spec.versions).schema.openAPIV3Schema.properties.spec }}
-{{- $_ := set $spec.properties.registry "default" (include "operator.registry" $) }}
+{{- $_ := set $spec.properties.registry "default" (include "tikv-operator.registry" $) }}
 {{- end }}
 {{- $keep := dict "helm.sh/resource-policy" "keep" }}
 {{- $_ := set $crd.metadata "labels" $labels }}

@@ -1,12 +1,12 @@
 {{- if .Values.deletionGuard.enabled }}
-{{- $name := printf "%s-deletion" (include "operator.name" .) }}
+{{- $name := printf "%s-deletion" (include "tikv-operator.name" .) }}
 # A finalizer alone would come too late: a deletion cannot be undone, and Kubernetes deletes the pods
 # first when a namespace is deleted or with --cascade=foreground.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: {{ $name }}
-  labels: {{- include "operator.labels" . | nindent 4 }}
+  labels: {{- include "tikv-operator.labels" . | nindent 4 }}
 spec:
   failurePolicy: Fail
   matchConstraints:
@@ -21,7 +21,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: {{ $name }}-of-namespaces
-  labels: {{- include "operator.labels" . | nindent 4 }}
+  labels: {{- include "tikv-operator.labels" . | nindent 4 }}
 spec:
   failurePolicy: Ignore  # Without the definition of TikvClusters, namespaces can still be deleted.
   paramKind: {apiVersion: tikv.org/v1alpha2, kind: TikvCluster}
@@ -39,7 +39,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: {{ $name }}-of-claims
-  labels: {{- include "operator.labels" . | nindent 4 }}
+  labels: {{- include "tikv-operator.labels" . | nindent 4 }}
 spec:
   failurePolicy: Ignore  # Without the definition of TikvClusters, claims can still be deleted.
   paramKind: {apiVersion: tikv.org/v1alpha2, kind: TikvCluster}
@@ -55,7 +55,7 @@ spec:
         params.?status.?clusterID.orValue('') != '' && params.spec.deletionPolicy != 'Delete'
     - name: exempt
       expression: >-
-        request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "operator.account" . }}' ||
+        request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:{{ include "tikv-operator.account" . }}' ||
         oldObject.?status.?phase.orValue('') != 'Bound' ||
         oldObject.metadata.?annotations[?'tikv.org/retired'].hasValue() ||
         oldObject.metadata.?annotations[?'tikv.org/allow-deletion'].orValue('') == 'true'
@@ -72,7 +72,7 @@ apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: {{ $policy }}
-  labels: {{- include "operator.labels" $ | nindent 4 }}
+  labels: {{- include "tikv-operator.labels" $ | nindent 4 }}
 spec:
   policyName: {{ $policy }}
   validationActions: [Deny]

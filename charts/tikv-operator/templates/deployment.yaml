@@ -1,24 +1,24 @@
 apiVersion: apps/v1
 kind: Deployment
 metadata:
-  name: {{ include "operator.name" . }}
+  name: {{ include "tikv-operator.name" . }}
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "operator.labels" . | nindent 4 }}
+  labels: {{- include "tikv-operator.labels" . | nindent 4 }}
 spec:
   replicas: {{ .Values.replicas }}
   selector:
-    matchLabels: {{- include "operator.selector" . | nindent 6 }}
+    matchLabels: {{- include "tikv-operator.selector" . | nindent 6 }}
   template:
     metadata:
       labels:
-        {{- include "operator.labels" . | nindent 8 }}
+        {{- include "tikv-operator.labels" . | nindent 8 }}
         {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      serviceAccountName: {{ include "operator.account" . }}
-      securityContext: {{- include "operator.podSecurity" . | nindent 8 }}
+      serviceAccountName: {{ include "tikv-operator.account" . }}
+      securityContext: {{- include "tikv-operator.podSecurity" . | nindent 8 }}
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -42,11 +42,11 @@ spec:
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {{- include "operator.selector" . | nindent 14 }}
+            matchLabels: {{- include "tikv-operator.selector" . | nindent 14 }}
         {{- end }}
       containers:
         - name: operator
-          image: {{ include "operator.image" . }}
+          image: {{ include "tikv-operator.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args:
             - --http-addr=[::]:8080  # IPv4 too.
@@ -67,7 +67,7 @@ spec:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 5
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext: {{- include "operator.containerSecurity" . | nindent 12 }}
+          securityContext: {{- include "tikv-operator.containerSecurity" . | nindent 12 }}
           {{- with .Values.extraVolumeMounts }}
           volumeMounts: {{- toYaml . | nindent 12 }}
           {{- end }}

@@ -3,15 +3,15 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "operator.name" $ }}-metrics
+  name: {{ include "tikv-operator.name" $ }}-metrics
   namespace: {{ $.Release.Namespace }}
-  labels: {{- include "operator.labels" $ | nindent 4 }}
+  labels: {{- include "tikv-operator.labels" $ | nindent 4 }}
   {{- with .service.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
   ipFamilyPolicy: PreferDualStack
-  selector: {{- include "operator.selector" $ | nindent 4 }}
+  selector: {{- include "tikv-operator.selector" $ | nindent 4 }}
   ports:
     - {name: http, port: 8080, targetPort: http}
 {{- end }}
@@ -20,14 +20,14 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ include "operator.name" $ }}
+  name: {{ include "tikv-operator.name" $ }}
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "operator.labels" $ | nindent 4 }}
+    {{- include "tikv-operator.labels" $ | nindent 4 }}
     {{- with .podMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   selector:
-    matchLabels: {{- include "operator.selector" $ | nindent 6 }}
+    matchLabels: {{- include "tikv-operator.selector" $ | nindent 6 }}
   podMetricsEndpoints:
     - port: http
       interval: {{ .podMonitor.interval }}
@@ -41,10 +41,10 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ include "operator.name" $ }}-clusters
+  name: {{ include "tikv-operator.name" $ }}-clusters
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "operator.labels" $ | nindent 4 }}
+    {{- include "tikv-operator.labels" $ | nindent 4 }}
     {{- with .clusterPodMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   namespaceSelector: {{ if $.Values.watchNamespaces }}{matchNames: {{ toJson $.Values.watchNamespaces }}}{{ else }}{any: true}{{ end }}
@@ -72,10 +72,10 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ include "operator.name" $ }}
+  name: {{ include "tikv-operator.name" $ }}
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "operator.labels" $ | nindent 4 }}
+    {{- include "tikv-operator.labels" $ | nindent 4 }}
     {{- with .prometheusRule.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   groups:
@@ -89,10 +89,10 @@ spec:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "operator.name" $ }}-dashboard-{{ base $path | trimSuffix ".json" }}
+  name: {{ include "tikv-operator.name" $ }}-dashboard-{{ base $path | trimSuffix ".json" }}
   namespace: {{ $.Release.Namespace }}
   labels:
-    {{- include "operator.labels" $ | nindent 4 }}
+    {{- include "tikv-operator.labels" $ | nindent 4 }}
     {{- with $.Values.metrics.dashboards.labels }}{{ toYaml . | nindent 4 }}{{ end }}
   {{- with $.Values.metrics.dashboards.annotations }}
   annotations: {{- toYaml . | nindent 4 }}

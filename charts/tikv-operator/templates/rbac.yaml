@@ -1,11 +1,11 @@
-{{- $name := include "operator.name" . }}
-{{- $labels := include "operator.labels" . }}
+{{- $name := include "tikv-operator.name" . }}
+{{- $labels := include "tikv-operator.labels" . }}
 {{- $kinds := list "tikvclusters" "pdgroups" "tikvgroups" "pdmembers" "tikvstores" "tikvbackups" "tikvbackupschedules" }}
 {{- if .Values.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ include "operator.account" . }}
+  name: {{ include "tikv-operator.account" . }}
   namespace: {{ .Release.Namespace }}
   labels: {{- $labels | nindent 4 }}
   {{- with .Values.serviceAccount.annotations }}
@@ -13,7 +13,7 @@ metadata:
   {{- end }}
 {{- end }}
 {{- if .Values.rbac.create }}
-{{- $subject := dict "kind" "ServiceAccount" "name" (include "operator.account" .) "namespace" .Release.Namespace }}
+{{- $subject := dict "kind" "ServiceAccount" "name" (include "tikv-operator.account" .) "namespace" .Release.Namespace }}
 {{- $subjects := list $subject | toYaml }}
 ---
 # Leader election.

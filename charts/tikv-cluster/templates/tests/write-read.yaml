@@ -1,8 +1,8 @@
-{{- define "cluster.try" -}}
-image: {{ include "cluster.registry" . }}/tikv-ctl:{{ include "cluster.version" . }}
+{{- define "tikv-cluster.try" -}}
+image: {{ include "tikv-cluster.registry" . }}/tikv-ctl:{{ include "tikv-cluster.version" . }}
 env:
   - {name: TIKV_CTL_PD, value: "{{ .Release.Name }}-pd.{{ .Release.Namespace }}.svc:2379"}
-  {{- if include "cluster.clientSecret" . }}
+  {{- if include "tikv-cluster.clientSecret" . }}
   - {name: TIKV_CTL_CACERT, value: /tls/ca.crt}
   - {name: TIKV_CTL_CERT, value: /tls/tls.crt}
   - {name: TIKV_CTL_KEY, value: /tls/tls.key}
@@ -15,7 +15,7 @@ kind: Pod
 metadata:
   name: {{ .Release.Name }}-write-read
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "cluster.labels" . | nindent 4 | replace "component: cluster" "component: test" }}
+  labels: {{- include "tikv-cluster.labels" . | nindent 4 | replace "component: cluster" "component: test" }}
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation  # `helm test --logs` needs the finished pod.
@@ -34,15 +34,15 @@ spec:
   # Every API version takes raw keys, and a deleted one does not hinder backups of transactional data.
   initContainers:
     - name: write
-      args: [--api-version={{ include "cluster.apiVersion" . }}, raw, put, helm-test, works]
-      {{- include "cluster.try" . | nindent 6 }}
+      args: [--api-version={{ include "tikv-cluster.apiVersion" . }}, raw, put, helm-test, works]
+      {{- include "tikv-cluster.try" . | nindent 6 }}
     - name: read
-      args: [--api-version={{ include "cluster.apiVersion" . }}, raw, get, helm-test]
-      {{- include "cluster.try" . | nindent 6 }}
+      args: [--api-version={{ include "tikv-cluster.apiVersion" . }}, raw, get, helm-test]
+      {{- include "tikv-cluster.try" . | nindent 6 }}
   containers:
     - name: delete
-      args: [--api-version={{ include "cluster.apiVersion" . }}, raw, delete, helm-test]
-      {{- include "cluster.try" . | nindent 6 }}
-  {{- with include "cluster.clientSecret" . }}
+      args: [--api-version={{ include "tikv-cluster.apiVersion" . }}, raw, delete, helm-test]
+      {{- include "tikv-cluster.try" . | nindent 6 }}
+  {{- with include "tikv-cluster.clientSecret" . }}
   volumes: [{name: tls, secret: {secretName: {{ . }}}}]
   {{- end }}
