@@ -20,7 +20,8 @@ k8s: k8s-prerequisites  ## run a local three-node Kubernetes with these images u
 	  PATH="$(CURDIR)/build/$(BUILD)/bin:$$PATH" exec e2e/k8s/run build/k8s-up -dir "$(CURDIR)/build/k8s" $(ARGS)
 
 e2e-k8s: k8s-prerequisites  ## the tests on such a Kubernetes (select with ARGS='-run TestSmoke')
-	@$(TOOLS) && go test -C e2e -exec "$(CURDIR)/e2e/k8s/run" -count=1 -v -timeout 3h $(K8S_TESTS) ./k8s $(ARGS)
+	@$(TOOLS) && K8S_TOOLS="$(if $(K8S_TESTS),,helm4 kube-router)" \
+	  go test -C e2e -exec "$(CURDIR)/e2e/k8s/run" -count=1 -v -timeout 3h $(K8S_TESTS) ./k8s $(ARGS)
 
 e2e-k8s-smoke: K8S_TESTS = -run 'Charts|Smoke'
 e2e-k8s-smoke: e2e-k8s

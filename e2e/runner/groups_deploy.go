@@ -44,6 +44,10 @@ var kubernetesGroups = []Group{
 	kubernetes("k8s-places", "external clients, private registries and IPv6", 8, "ManagedCloud OwnMachines", "operator/spec/"),
 	kubernetes("k8s-backups", "backups and encryption", 10, "Backups", "docs/backup.md"),
 	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 11, "Recoveries", "docs/lost-"),
+	fromRelease(kubernetes("k8s-helm3", "the charts' life cycle with Helm 3", 9, "Helm3 Helm3InOtherTools", "charts/ docs/upgrading.md")),
+	withTool("helm4", fromRelease(kubernetes("k8s-helm4", "the charts' life cycle with Helm 4", 9, "Helm4 Helm4InOtherTools", "charts/"))),
+	withTool("kube-router", kubernetes("k8s-production", "the production example and its network policy", 5, "Production",
+		"charts/tikv-cluster/ docs/production.md docs/network-policy.md")),
 	fromRelease(kubernetes("k8s-upgrade", "upgrading from the last release", 13, "FromRelease", "operator/api/ operator/spec/ charts/")),
 }
 
@@ -62,5 +66,14 @@ func kubernetes(name, about string, minutes int, tests, paths string) Group {
 func fromRelease(g Group) Group {
 	g.Prepare = slices.Concat(g.Prepare, []string{"e2e/setup/release last"})
 	g.Suites[0].Args = `-released-bin="$(../setup/release last)"`
+	return g
+}
+
+// withTool gives a Kubernetes group a program of e2e/k8s/components/tool.
+func withTool(name string, g Group) Group {
+	g.Prepare = slices.Concat(g.Prepare, []string{"! e2e/k8s/possible || e2e/k8s/components/tool " + name})
+	for i := range g.Suites {
+		g.Suites[i].Exec = "K8S_TOOLS=" + name + " " + g.Suites[i].Exec
+	}
 	return g
 }
