@@ -77,6 +77,7 @@ func TestClientGCKeepsTransactionsOfOtherKeyspacesWhole(t *testing.T) {
 	send(tikvrpc.CmdCommit, &kvrpcpb.CommitRequest{StartVersion: began, CommitVersion: now(), Keys: [][]byte{primary}})
 	s.ctl("txn", "put", "--keyspace=DEFAULT", "p", "later")
 
+	now() // A one-phase commit may have taken this timestamp, and GC keeps what was visible just before its safe point.
 	_, err = collector.GC(s.ctx, now())
 	must(t, err)
 	s.await("the primary's commit to be collected", func() bool {
