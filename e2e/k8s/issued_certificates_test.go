@@ -29,7 +29,7 @@ func TestIssuedCertificates(t *testing.T) {
 	k.renewCertificates("1")
 	first.progress(t)
 
-	// Any edit makes the operator look at its secrets at once.
+	k.sh("kubectl annotate secret basic-ca tikv.org/allow-deletion=true")
 	k.sh("kubectl delete secret basic-ca; " + edit(`{"tls": {"clients": ["app"]}}`))
 	k.sh("kubectl wait secret/basic-client-app --for=create --timeout=1m")
 	k.awaitServed("basic-client-app") // Which the new CA has signed.

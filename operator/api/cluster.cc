@@ -42,6 +42,9 @@ TikvCluster WithAcceptedSpec(TikvCluster cluster) {
   accepted->claim_retention = wanted.claim_retention;
   accepted->evict_timeout = wanted.evict_timeout;
   accepted->failover = wanted.failover;
+  const Condition* ready = FindCondition(cluster.status.conditions, "Ready");
+  const bool stopped = ready != nullptr && ready->reason == "Stopped";
+  if (stopped && accepted->tls.has_value() != wanted.tls.has_value()) accepted->tls = wanted.tls;
   accepted->maintenance_windows = wanted.maintenance_windows;
   cluster.spec = *std::move(accepted);
   return cluster;

@@ -20,13 +20,30 @@ struct GroupTemplate {
   friend bool operator==(const GroupTemplate&, const GroupTemplate&) = default;
 };
 
+// How far the operator may enlarge a group of stores as it fills.
+struct Autoscaling {
+  int64_t used_percent = 80;    // Of the space that a store may use before it refuses writes.
+  std::string max_volume_size;  // Empty: volumes do not grow.
+  std::optional<int64_t> max_stores;
+
+  template <class F>
+  void Fields(F& f) {
+    f("usedPercent", used_percent);
+    f("maxVolumeSize", max_volume_size);
+    f("maxStores", max_stores);
+  }
+  friend bool operator==(const Autoscaling&, const Autoscaling&) = default;
+};
+
 // A group of stores within a TikvCluster.
 struct StoreGroupTemplate : GroupTemplate {
   std::string name = "tikv";
+  std::optional<Autoscaling> autoscaling;
 
   template <class F>
   void Fields(F& f) {
     f("name", name);
+    f("autoscaling", autoscaling);
     GroupTemplate::Fields(f);
   }
   friend bool operator==(const StoreGroupTemplate&, const StoreGroupTemplate&) = default;
@@ -309,6 +326,10 @@ struct ClusterStatus {
   ColocationRepair colocation_repair;
   RestoreStatus restore;
   RecoveryStatus recovery;
+  std::vector<std::string> master_keys;  // Fingerprints of those that volumes need, newest last.
+  std::vector<std::string> guarded_secrets;  // For the chart's admission policy.
+  bool fields_recorded =
+      false;  // Lost with an older CRD or operator; see reconcile/lost_fields.cc.
   // Ready, Available, Progressing, Degraded, Blocked, ReplicasColocated, PlacementMet.
   std::vector<Condition> conditions;
 
@@ -330,6 +351,9 @@ struct ClusterStatus {
     f("colocationRepair", colocation_repair);
     f("restore", restore);
     f("recovery", recovery);
+    f("masterKeys", master_keys);
+    f("guardedSecrets", guarded_secrets);
+    f("fieldsRecorded", fields_recorded);
     f("conditions", conditions);
   }
   friend bool operator==(const ClusterStatus&, const ClusterStatus&) = default;
@@ -349,7 +373,8 @@ std::string SerializeSpec(const ClusterSpec& spec);
 std::optional<ClusterSpec> ParseSpec(const std::string& text);
 
 // `cluster` with the spec that is in effect: status.rollout.accepted, if there is one.  Fields that
-// only govern what the operator may do, such as `paused`, always come from the user's spec.
+// only govern what the operator may do, such as `paused`, always come from the user's spec.  So
+// does whether there is TLS, which the CRD lets change only while the cluster is stopped.
 TikvCluster WithAcceptedSpec(TikvCluster cluster);
 
 }  // namespace tikv_operator::api

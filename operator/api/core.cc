@@ -140,10 +140,12 @@ struct Taint {
 struct Port {
   std::string name;
   int64_t port = 0;
+  RawJson target;
   template <class F>
   void Fields(F& f) {
     f("name", name);
     f("port", port);
+    f("targetPort", target);
   }
 };
 
@@ -175,6 +177,11 @@ absl::StatusOr<Pod> Pod::Parse(const Json& object) {
     out.serves = c.ready;
     out.restarts = c.restarts;
     if (const ContainerState* exit = c.LastExit()) out.exit_code = exit->exit_code;
+  }
+  for (const Json& volume : At(object, "spec/volumes")) {
+    const Json& secret = At(volume, "secret/secretName");
+    if (At(volume, "name") == kMasterKeyVolume && secret.is_string())
+      out.master_key_secret = secret;
   }
   out.images_present =
       !containers.empty() && std::ranges::all_of(containers, &ContainerStatus::HasImage);
@@ -242,7 +249,11 @@ absl::StatusOr<Service> Service::Parse(const Json& object) {
       .Take("spec", "ipFamilies", families)
       .Take("spec", "publishNotReadyAddresses", out.spec.unready);
   RETURN_IF_ERROR(pick.status());
-  for (const Port& port : ports) out.spec.ports[port.name] = port.port;
+  for (const Port& port : ports) {
+    out.spec.ports[port.name] = port.port;
+    out.spec.target_ports[port.name] =
+        port.target.text.empty() ? RawJson{std::to_string(port.port)} : port.target;
+  }
   out.ipv6 = std::ranges::count(families, "IPv6") > 0;
   return out;
 }

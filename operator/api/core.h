@@ -8,6 +8,8 @@
 
 namespace tikv_operator::api {
 
+constexpr char kMasterKeyVolume[] = "master-key";
+
 // A running instance.
 struct Pod {
   static constexpr const Resource& kResource = kPods;
@@ -21,6 +23,7 @@ struct Pod {
   int64_t restarts = 0;
   std::optional<int64_t> exit_code;  // Of its last run, while it does not run.
   std::string trouble;  // Why it does not run: "ImagePullBackOff: ...", "Unschedulable: ...".
+  std::string master_key_secret;  // Of its kMasterKeyVolume.
   bool unschedulable = false;
   bool images_present = false;  // The node has created all of its containers, or tried to.
 
@@ -66,7 +69,8 @@ struct Service {
   struct Spec {
     std::map<std::string, std::string> selector;
     std::map<std::string, int64_t> ports;  // By name.
-    bool unready = false;                  // Leads to pods that are not ready, too.
+    std::map<std::string, RawJson> target_ports;
+    bool unready = false;  // Leads to pods that are not ready, too.
     friend bool operator==(const Spec&, const Spec&) = default;
   } spec;
   bool ipv6 = false;  // Kubernetes gave it such an address.

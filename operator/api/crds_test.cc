@@ -23,6 +23,8 @@ class Comparison {
   void operator()(const char* name, T& value) {
     const YAML::Node member = schema_["properties"][name];
     const std::string path = path_ + "." + name;
+    const bool of_pd = path_ == "TikvCluster.spec.pd" || path_ == "PDGroup.spec";
+    if (of_pd && name == std::string_view("raftLogStorage")) return;  // Only stores have it.
     if (!member) return Note(path, "is missing in the CRD");
     if (!member["description"]) Note(path, "is not described");
     Compare(member, path, value);
@@ -112,7 +114,7 @@ TYPED_TEST(Crd, HasWhatTheStructHas) {
   const YAML::Node members = version["schema"]["openAPIV3Schema"]["properties"];
   std::vector<std::string> differences;
   TypeParam object;
-  Comparison spec(members["spec"], "spec", &differences);
+  Comparison spec(members["spec"], std::string(TypeParam::kResource.kind) + ".spec", &differences);
   object.spec.Fields(spec);
   Comparison status(members["status"], "status", &differences);
   object.status.Fields(status);

@@ -26,6 +26,7 @@ struct Template {
   RawJson resources;   // {requests, limits} of the container, as Kubernetes has them.
   Storage storage;
   RawJson pod;  // {metadata, spec} of a pod: laid over what the operator makes.
+  std::optional<Storage> raft_log_storage;  // Of stores; unset: the log is on `storage`.
 
   template <class F>
   void Fields(F& f) {
@@ -34,6 +35,7 @@ struct Template {
     f("resources", resources);
     f("storage", storage);
     f("podTemplate", pod);
+    f("raftLogStorage", raft_log_storage);
   }
   friend bool operator==(const Template&, const Template&) = default;
 };

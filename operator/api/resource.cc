@@ -14,8 +14,8 @@ std::string Text(const Json& object, const char* name) {
 const Resource* FindResource(std::string_view kind) {
   for (const Resource* resource :
        {&kTikvClusters, &kPDGroups, &kTiKVGroups, &kPDMembers, &kTikvStores, &kTikvBackups,
-        &kTikvBackupSchedules, &kPods, &kClaims, &kConfigMaps, &kServices, &kSecrets, &kNodes,
-        &kDisruptionBudgets}) {
+        &kTikvBackupSchedules, &kPods, &kClaims, &kConfigMaps, &kServices, &kSecrets,
+        &kServiceAccounts, &kNodes, &kDisruptionBudgets}) {
     if (resource->kind == kind) return resource;
   }
   return nullptr;

@@ -31,6 +31,7 @@ inline constexpr Resource kClaims{"v1", "PersistentVolumeClaim", "persistentvolu
 inline constexpr Resource kConfigMaps{"v1", "ConfigMap", "configmaps"};
 inline constexpr Resource kSecrets{"v1", "Secret", "secrets"};
 inline constexpr Resource kServices{"v1", "Service", "services"};
+inline constexpr Resource kServiceAccounts{"v1", "ServiceAccount", "serviceaccounts"};
 inline constexpr Resource kNodes{"v1", "Node", "nodes", false};
 inline constexpr Resource kDisruptionBudgets{"policy/v1", "PodDisruptionBudget",
                                              "poddisruptionbudgets"};

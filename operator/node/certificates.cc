@@ -7,6 +7,7 @@
 #include <set>
 
 #include "lib/base/status.h"
+#include "operator/api/core.h"
 #include "operator/node/ownership.h"
 #include "operator/spec/objects.h"
 
@@ -36,6 +37,18 @@ absl::StatusOr<Credentials> ReadUsersSecret(kube::Client* client, const api::Tik
   }
   RETURN_IF_ERROR(tikv::Annotate(CheckCredentials(out), fmt::format("secret {}", name)));
   return out;
+}
+
+// Servers would load such a certificate, and then refuse each other.
+absl::Status CheckUsable(const Credentials& own, const api::TikvCluster& cluster, absl::Time now) {
+  const auto refuse = [&](const std::string& why) {
+    return tikv::InvalidArgument("the certificate in secret {} {}",
+                                 spec::TlsSecretName(cluster, spec::kPd), why);
+  };
+  if (!IsTrusted(own.cert, own.ca)) return refuse("is not signed by its ca.crt");
+  if (now >= ReadCertificates(own.cert)[0].expires) return refuse("has expired");
+  const std::string host = spec::HostOf(cluster, spec::PdServiceName(cluster));
+  return CoversHost(own.cert, host) ? absl::OkStatus() : refuse("is not valid for " + host);
 }
 
 // Whether pods with the user's spec could work beside those that run.
@@ -90,9 +103,18 @@ class Issuer {
  private:
   std::string Named(const std::string& suffix) const { return running_.meta.name + "-" + suffix; }
 
+  // The CA stays as long as the claims, so that clients' certificates fit a cluster that reuses
+  // them.
   api::Json Frame(const std::string& name) const {
-    return spec::Frame(api::kSecrets, running_.meta.ns, name,
-                       spec::GroupLabels(running_, "tls", ""), spec::OwnerOf(running_));
+    const bool kept = name == Named("ca") && running_.spec.claim_retention.when_deleted != "Delete";
+    api::Json secret =
+        spec::Frame(api::kSecrets, running_.meta.ns, name, spec::GroupLabels(running_, "tls", ""),
+                    kept ? api::Owner() : spec::OwnerOf(running_));
+    if (kept) {
+      secret["metadata"]["labels"].erase(api::kAppInstanceLabel);
+      secret["metadata"]["annotations"] = api::PruneGuards();
+    }
+    return secret;
   }
 
   // Null if there is none.
@@ -107,8 +129,11 @@ class Issuer {
                      const char* annotation, const std::string& value) const {
     const bool same = ContentsOf(there) == contents &&
                       kube::TextAt(there, {"metadata", "annotations", annotation}) == value;
-    if (same) return absl::OkStatus();
     api::Json secret = Frame(name);
+    const auto owned = [](const api::Json& object) {
+      return kube::Find(object, {"metadata", "ownerReferences"}) != nullptr;
+    };
+    if (same && owned(there) == owned(secret)) return absl::OkStatus();
     secret["type"] = "kubernetes.io/tls";
     secret["metadata"]["annotations"][annotation] = value;
     for (const auto& [file, member] : kSecretFiles) {
@@ -242,7 +267,13 @@ ClusterCertificates LoadCertificates(kube::Client* client, const api::TikvCluste
   const bool issued = spec::OperatorIssuesCertificates(running);
   absl::StatusOr<Credentials> own = issued ? Issuer(client, cluster, running, now).Run(&out.problem)
                                            : ReadUsersSecret(client, running);
+  if (own.ok() && !issued) {
+    if (const absl::Status usable = CheckUsable(*own, running, now); !usable.ok()) own = usable;
+  }
   if (own.ok()) out.in_use = *own;
+  if (const absl::Status& status = own.status();
+      absl::IsNotFound(status) || absl::IsInvalidArgument(status) || absl::IsAlreadyExists(status))
+    out.lost = status;
   if (issued != spec::OperatorIssuesCertificates(cluster)) {
     out.problem = tikv::InvalidArgument("spec.tls.secretName cannot be added or removed");
     return out;

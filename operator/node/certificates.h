@@ -23,6 +23,7 @@ constexpr char kRenewAnnotation[] = "tikv.org/renew-certificates";
 struct ClusterCertificates {
   std::optional<Credentials> in_use;  // What the pods and the operator use.
   absl::Status problem;               // Why the user's spec cannot be carried out.
+  absl::Status lost;                  // Why the secret in use is certainly unfit for a pod.
 };
 
 // Writes the operator's own secrets if they are missing or due.  REQUIRES: cluster.spec.tls.

@@ -119,6 +119,26 @@ TEST_F(Certificates, CoverANewDomainBeforeItIsAccepted) {
   EXPECT_TRUE(CoversHost(cert, "basic-pd-0.new.example"));
 }
 
+TEST_F(Certificates, KeepTheirAuthorityAsLongAsTheClaims) {
+  for (const std::string retention : {"Retain", "Delete", "Retain"}) {
+    cluster_.spec.claim_retention.when_deleted = retention;
+    Load();
+    EXPECT_EQ(world_.Get(api::kSecrets, "basic-ca")->at("metadata").contains("ownerReferences"),
+              retention == "Delete");
+  }
+}
+
+TEST_F(Certificates, OfTheUserAreLostOnceServersWouldRefuseThem) {
+  const Credentials ca = *IssueCertificate({"ca"}, nullptr, now_, absl::Hours(9));
+  cluster_.spec.tls = api::Tls{.secret_name = "own"};
+  PutUsersSecret("own", ca, "*.prod.svc");
+  EXPECT_THAT(Load().lost.ToString(), testing::HasSubstr("is not valid for"));
+  PutUsersSecret("own", ca, "*.default.svc");
+  EXPECT_EQ(Load().lost, absl::OkStatus());
+  now_ += absl::Hours(2);
+  EXPECT_THAT(Load().lost.ToString(), testing::HasSubstr("has expired"));
+}
+
 TEST_F(Certificates, NeverOverwriteAForeignSecret) {
   PutUsersSecret("basic-tls", *IssueCertificate({"ca"}, nullptr, now_, absl::Hours(1)), "x");
   const Credentials before = Secret("basic-tls");

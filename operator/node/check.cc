@@ -23,6 +23,7 @@ std::vector<Right> Needed() {
       {&api::kPods, "log", {"get"}},
       {&api::kTikvBackupSchedules, "", {"get", "list", "watch"}},
       {&api::kSecrets, "", {"get", "create", "patch", "delete"}},  // Of clusters with certificates.
+      {&api::kServiceAccounts, "", {"get"}},
       {&kube::kEvents, "", {"create", "patch"}},
   };
   for (const api::Resource* own :

@@ -15,9 +15,7 @@ namespace {
 
 // Passes that follow one another quickly, as when many pods change, share what PD said.
 constexpr tikv::Duration kPictureLasts = std::chrono::seconds(2);
-// Certificates are renewed long before they end.
-constexpr tikv::Duration kSecretLasts = std::chrono::minutes(10);
-constexpr tikv::Duration kMissingSecretLasts = std::chrono::seconds(10);
+constexpr tikv::Duration kSecretLasts = std::chrono::seconds(2);
 
 template <class... F>
 struct Overloaded : F... {
@@ -86,7 +84,9 @@ kube::Outcome Clusters::Pass(const std::string& cluster) {
   if (IsNothing(seen)) return Forget(cluster);
   Memory& memory = MemoryOf(cluster);
   memory.job_logs.Read(ports_.client, ports_.clock, &seen);
+  LookAtSecrets(&memory, &seen);
   LookAtPd(&memory, &seen);
+  seen.crds_outdated = memory.crds_outdated;
   seen.failures = std::exchange(memory.failures, {});
   seen.configured = std::exchange(memory.configured, {});
   seen.allow_privileged_pods = ports_.allow_privileged_pods;
@@ -130,24 +130,40 @@ kube::Outcome Clusters::Forget(const std::string& cluster) {
   return {};
 }
 
+void Clusters::LookAtSecrets(Memory* memory, reconcile::Observed* seen) const {
+  const bool fresh = ports_.clock->Now() - memory->read_at < kSecretLasts &&
+                     memory->read_for == EditsOf(seen->cluster);
+  if (!fresh && ports_.may_write()) {
+    memory->dependencies = ReadDependencies(ports_.client, seen->cluster, memory->dependencies);
+    RefreshCertificates(*seen, memory);
+    memory->read_at = ports_.clock->Now();
+    memory->read_for = EditsOf(seen->cluster);
+  }
+  seen->dependencies = memory->dependencies;
+  seen->tls_error = memory->tls_error;
+  seen->certificates_lost = memory->certificates_lost;
+  if (memory->credentials) seen->ca = spec::HashOf(memory->credentials->ca);
+}
+
 void Clusters::RefreshCertificates(const reconcile::Observed& seen, Memory* memory) const {
   if (!seen.cluster.spec.tls) {
-    memory->tls_error.clear();
-    return;
+    memory->tls_error = memory->certificates_lost = "";
+    return memory->credentials.reset();
   }
-  // A pod that is not ready may be waiting for its secret.
-  const bool well =
-      memory->tls_error.empty() && memory->pd &&
-      std::ranges::all_of(seen.pods, [](const api::Pod& pod) { return pod.ready || pod.ended(); });
-  const tikv::MonotonicTime now = ports_.clock->Now();
-  const bool fresh = now - memory->read_at < (well ? kSecretLasts : kMissingSecretLasts);
-  if ((fresh && memory->read_for == EditsOf(seen.cluster)) || !ports_.may_write()) return;
-  memory->read_at = now;
-  memory->read_for = EditsOf(seen.cluster);
   ClusterCertificates read = LoadCertificates(ports_.client, seen.cluster, seen.now);
   memory->tls_error = tikv::Message(read.problem);
+  if (read.in_use || !read.lost.ok()) memory->certificates_lost = tikv::Message(read.lost);
   // Without new credentials, the old ones are good for a while yet.
   if (!read.in_use || memory->credentials == read.in_use) return;
+  if (memory->credentials && !IsTrusted(read.in_use->cert, memory->credentials->ca)) {
+    const api::Meta& meta = seen.cluster.meta;
+    ports_.events->Record({{&api::kTikvClusters, meta.ns, meta.name},
+                           meta.uid,
+                           true,
+                           "AuthorityReplaced",
+                           "the servers' certificate is now from a CA that was not trusted before: "
+                           "clients need the new ca.crt"});
+  }
   memory->secure_pd = ports_.secure_pds(*read.in_use);
   memory->credentials = std::move(read.in_use);
 }
@@ -160,9 +176,6 @@ absl::StatusOr<PdPort*> Clusters::Reach(const api::TikvCluster& cluster,
 }
 
 void Clusters::LookAtPd(Memory* memory, reconcile::Observed* seen) const {
-  RefreshCertificates(*seen, memory);
-  seen->tls_error = memory->tls_error;
-  if (memory->credentials) seen->ca = spec::HashOf(memory->credentials->ca);
   const absl::StatusOr<PdPort*> port = Reach(seen->cluster, *memory);
   if (!port.ok()) {
     seen->pd_error = tikv::Message(port.status());
@@ -207,14 +220,10 @@ absl::Status Clusters::Carry(const api::TikvCluster& owner, const reconcile::Act
                  [&](const reconcile::Patch& patch) -> absl::Status {
                    ASSIGN_OR_RETURN(const kube::ObjectRef object, Resolve(patch.ref));
                    api::Json body = patch.patch;
-                   body["metadata"]["uid"] = patch.uid;
+                   if (!patch.uid.empty()) body["metadata"]["uid"] = patch.uid;
                    return OkIfGone(Wrote(cluster, patch.ref, client.Merge(object, body)));
                  },
-                 [&](const reconcile::PutStatus& put) -> absl::Status {
-                   ASSIGN_OR_RETURN(const kube::ObjectRef object, Resolve(put.ref));
-                   return OkIfGone(
-                       Wrote(cluster, put.ref, client.PutStatus(object, put.uid, put.status)));
-                 },
+                 [&](const reconcile::PutStatus& put) { return PutStatus(cluster, put, memory); },
                  [&](const reconcile::SetFinalizers& set) -> absl::Status {
                    ASSIGN_OR_RETURN(const kube::ObjectRef object, Resolve(set.ref));
                    const api::Json patch{{"metadata",
@@ -258,6 +267,20 @@ absl::Status Clusters::Apply(const std::string& cluster, const reconcile::Apply&
     if (second.ok()) made = std::move(second);
   }
   return Wrote(cluster, ref, made);
+}
+
+// An older CRD drops unknown fields without an error, so only the answer tells.
+absl::Status Clusters::PutStatus(const std::string& cluster, const reconcile::PutStatus& put,
+                                 Memory* memory) {
+  ASSIGN_OR_RETURN(const kube::ObjectRef object, Resolve(put.ref));
+  const absl::StatusOr<api::Json> written = ports_.client->PutStatus(object, put.uid, put.status);
+  RETURN_IF_ERROR(OkIfGone(Wrote(cluster, put.ref, written)));
+  if (!written.ok() || object.resource != &api::kTikvClusters) return absl::OkStatus();
+  bool dropped = false;
+  for (const auto& field : put.status.items())
+    dropped |= kube::Find(*written, {"status", field.key().c_str()}) == nullptr;
+  if (std::exchange(memory->crds_outdated, dropped) == dropped) return absl::OkStatus();
+  return absl::CancelledError("the plan was made for other CRDs");
 }
 
 absl::Status Clusters::DryRun(const reconcile::DryRun& dry_run) {

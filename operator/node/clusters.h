@@ -11,6 +11,7 @@
 #include "operator/kube/controller.h"
 #include "operator/kube/events.h"
 #include "operator/node/cache.h"
+#include "operator/node/dependencies.h"
 #include "operator/node/job_logs.h"
 #include "operator/node/x509.h"
 
@@ -70,9 +71,13 @@ class Clusters {
     tikv::MonotonicTime read_at;        // When the secrets were.
     std::string read_for;               // The version of the TikvCluster at that time.
     std::string tls_error;              // What was wrong with them.
+    std::string certificates_lost;
+    Dependencies dependencies;
+    bool crds_outdated = false;
   };
   Memory& MemoryOf(const std::string& cluster);
   kube::Outcome Forget(const std::string& cluster);
+  void LookAtSecrets(Memory* memory, reconcile::Observed* seen) const;
   void RefreshCertificates(const reconcile::Observed& seen, Memory* memory) const;
   // The way to the cluster's PD and stores; what the secret lacks when there is none.
   absl::StatusOr<PdPort*> Reach(const api::TikvCluster& cluster, const Memory& memory) const;
@@ -82,6 +87,8 @@ class Clusters {
   absl::Status Carry(const api::TikvCluster& owner, const reconcile::Action& action,
                      Memory* memory);
   absl::Status Apply(const std::string& cluster, const reconcile::Apply& apply);
+  absl::Status PutStatus(const std::string& cluster, const reconcile::PutStatus& put,
+                         Memory* memory);
   absl::Status DryRun(const reconcile::DryRun& dry_run);
   absl::Status Delete(const std::string& cluster, const reconcile::Delete& del);
   absl::Status Wrote(const std::string& cluster, const api::Ref& ref,

@@ -4,9 +4,6 @@
 #include <absl/strings/escaping.h>
 #include <gtest/gtest.h>
 
-#include <fstream>
-
-#include "lib/http/testing/certificates.h"
 #include "operator/node/quota.h"
 #include "operator/node/testing/world.h"
 
@@ -238,12 +235,6 @@ TEST(AddressOfPd, IsThatOfAMemberWhenNoPodIsReady) {
   EXPECT_EQ(AddressOfPd(seen), "basic-pd.default.svc:2379");
 }
 
-// As a Secret has it.
-std::string Encoded(const std::string& path) {
-  std::ifstream in(path);
-  return absl::Base64Escape(std::string(std::istreambuf_iterator<char>(in), {}));
-}
-
 TEST(ClustersTest, WaitsForItsCertificates) {
   World world;
   world.StartOperator();
@@ -252,23 +243,28 @@ TEST(ClustersTest, WaitsForItsCertificates) {
     return world.Describe().find("CertificatesMissing") != std::string::npos;
   };
   ASSERT_TRUE(world.RunUntil(blocked, minutes(1))) << world.Describe();
-  tikv::http::TestCertificates ours, others;
-  ours.Replace("ca");
-  others.Replace("ca");
+  const absl::Duration century = absl::Hours(100 * 365 * 24);
+  const Credentials ca = *IssueCertificate({"ca"}, nullptr, absl::UnixEpoch(), century);
+  const Credentials own =
+      *IssueCertificate({"own", {"*.default.svc"}}, &ca, absl::UnixEpoch(), century);
   const auto apply = [&](const std::string& key) {
     world.Apply({{"kind", "Secret"},
                  {"metadata", {{"name", "keys"}, {"namespace", "default"}}},
                  {"data",
-                  {{"ca.crt", Encoded(ours.ca_path())},
-                   {"tls.crt", Encoded(ours.cert_path())},
-                   {"tls.key", key}}}});
+                  {{"ca.crt", absl::Base64Escape(ca.cert)},
+                   {"tls.crt", absl::Base64Escape(own.cert)},
+                   {"tls.key", absl::Base64Escape(key)}}}});
   };
-  apply(Encoded(others.key_path()));
+  apply(ca.key);
   world.RunFor(minutes(1));
   EXPECT_EQ(world.Count(api::kPods), 0);
   EXPECT_NE(world.Describe().find("tls.key does not belong to tls.crt"), std::string::npos);
-  apply(Encoded(ours.key_path()));
+  apply(own.key);
   ASSERT_READY(world, minutes(2));
+  world.Delete(api::kSecrets, "keys");
+  world.RunFor(seconds(20));
+  EXPECT_TRUE(blocked());
+  EXPECT_EQ((*world.Get(api::kDisruptionBudgets, "basic-tikv"))["spec"]["minAvailable"], 3);
 }
 
 // Scales in, and takes a new version over.

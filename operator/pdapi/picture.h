@@ -24,6 +24,22 @@ struct Member {
   bool leader = false;
 };
 
+// The space on one of a store's volumes.
+struct Disk {
+  int64_t capacity_bytes = 0, available_bytes = 0;
+  int64_t reserve_bytes = 0;  // With no more than this available, the store refuses writes.
+
+  int64_t usable_bytes() const { return capacity_bytes - reserve_bytes; }
+  int64_t left_bytes() const { return available_bytes - reserve_bytes; }
+  template <class F>
+  void Fields(F& f) {
+    f("capacity_bytes", capacity_bytes);
+    f("available_bytes", available_bytes);
+    f("reserve_bytes", reserve_bytes);
+  }
+};
+constexpr char kDataDisk[] = "data", kRaftLogDisk[] = "raft";
+
 // A store that PD knows.
 struct Store {
   uint64_t id = 0;
@@ -32,8 +48,9 @@ struct Store {
   std::map<std::string, std::string> labels;
   int64_t leaders = 0, regions = 0;
   int64_t capacity_bytes = 0, available_bytes = 0, used_bytes = 0;
-  int64_t last_heartbeat_s = 0;  // Unix time; 0: never.
-  bool busy = false;             // It refuses requests.
+  int64_t last_heartbeat_s = 0;       // Unix time; 0: never.
+  bool busy = false;                  // It refuses requests.
+  std::map<std::string, Disk> disks;  // Those that it has reported.
 };
 
 // How far a store is with giving its data away.

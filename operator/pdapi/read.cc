@@ -122,6 +122,7 @@ struct StoreAnswer {
     std::string capacity, available, used;
     int64_t leaders = 0, regions = 0;
     bool busy = false;
+    std::map<std::string, Disk> disks;
     template <class F>
     void Fields(F& f) {
       f("capacity", capacity);
@@ -130,6 +131,7 @@ struct StoreAnswer {
       f("leader_count", leaders);
       f("region_count", regions);
       f("is_busy", busy);
+      f("disks", disks);
     }
   } status;
   template <class F>
@@ -265,6 +267,11 @@ Store ToStore(const StoreAnswer& answer) {
   out.available_bytes = Bytes(answer.status.available);
   out.used_bytes = Bytes(answer.status.used);
   out.busy = answer.status.busy;
+  out.disks = answer.status.disks;
+  // Servers of 0.1.0 do not report their reserve, so this takes its default.
+  const int64_t reserve = std::min(int64_t{5} << 30, out.capacity_bytes / 5);
+  out.disks.try_emplace(kDataDisk, Disk{out.capacity_bytes, out.available_bytes, reserve});
+  std::erase_if(out.disks, [](const auto& disk) { return disk.second.usable_bytes() <= 0; });
   return out;
 }
 

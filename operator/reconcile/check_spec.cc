@@ -18,6 +18,11 @@ constexpr size_t kMaxGroupName = 52;
 
 constexpr double kMinVolumeBytes = 32 << 20;  // A server's empty files take more.
 
+absl::Status CheckSize(const std::string& group, const char* field, const std::string& size) {
+  if (api::ParseQuantity(size).value_or(0) >= kMinVolumeBytes) return absl::OkStatus();
+  return tikv::InvalidArgument("{}: {} {} is not a usable size, such as 10Gi", group, field, size);
+}
+
 absl::Status CheckGroup(const Pass& pass, const api::TikvCluster& cluster,
                         std::string_view component, const std::string& name,
                         const api::GroupTemplate& group) {
@@ -25,11 +30,7 @@ absl::Status CheckGroup(const Pass& pass, const api::TikvCluster& cluster,
     return tikv::InvalidArgument("{} is longer than {} characters", name, kMaxGroupName);
   }
   if (group.replicas < 0) return tikv::InvalidArgument("{}: replicas must not be negative", name);
-  const std::string& size = group.instance.storage.size;
-  if (api::ParseQuantity(size).value_or(0) < kMinVolumeBytes) {
-    return tikv::InvalidArgument("{}: storage.size {} is not a usable size, such as 10Gi", name,
-                                 size);
-  }
+  RETURN_IF_ERROR(CheckSize(name, "storage.size", group.instance.storage.size));
   api::GroupSpec spec;
   spec.instance = group.instance;
   RETURN_IF_ERROR(spec::ConfigMapObject(cluster, component, name, spec).status());
@@ -58,6 +59,37 @@ absl::Status CheckUpgrade(const std::string& from, const std::string& to) {
 bool IsRelease(const std::string& version, uint64_t major, uint64_t minor) {
   const auto parsed = tikv::Version::Parse(version);
   return parsed.ok() && parsed->major == major && parsed->minor == minor;
+}
+
+absl::Status CheckRaftLogVolume(const Pass& pass, const std::string& version,
+                                const std::string& name, const api::Template& wanted) {
+  const Group* group = FindByName(pass.groups, name);
+  const bool has_data = std::ranges::any_of(pass.stores, [&](const Store& store) {
+    return store.spec.group == name && !store.id.empty();
+  });
+  if (group != nullptr && has_data &&
+      group->spec.instance.raft_log_storage.has_value() != wanted.raft_log_storage.has_value()) {
+    return tikv::InvalidArgument(
+        "{}: stores cannot gain or lose raftLogStorage: also rename the group, which moves its "
+        "data to new stores",
+        name);
+  }
+  if (!wanted.raft_log_storage) return absl::OkStatus();
+  if (IsRelease(version, 0, 1))
+    return tikv::InvalidArgument("{}: raftLogStorage needs version 0.2.0", name);
+  if (spec::ReadSettings(wanted.config).contains("raft-engine.dir"))
+    return tikv::InvalidArgument("{}: raftLogStorage and raft-engine.dir are both set", name);
+  return CheckSize(name, "raftLogStorage.size", wanted.raft_log_storage->size);
+}
+
+absl::Status CheckAutoscaling(const std::string& name, const api::StoreGroupTemplate& group) {
+  if (!group.autoscaling) return absl::OkStatus();
+  const std::string& size = group.autoscaling->max_volume_size;
+  if (!size.empty() && api::ParseQuantity(size) < api::ParseQuantity(group.instance.storage.size))
+    return tikv::InvalidArgument("{}: autoscaling.maxVolumeSize is below storage.size", name);
+  if (group.autoscaling->max_stores.value_or(group.replicas) < group.replicas)
+    return tikv::InvalidArgument("{}: autoscaling.maxStores is below replicas", name);
+  return absl::OkStatus();
 }
 
 // Every member that starts with this key begins a cluster of its own.
@@ -163,6 +195,10 @@ absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
   RETURN_IF_ERROR(CheckProtection(pass, spec));
   RETURN_IF_ERROR(spec::CheckPlacement(spec));
   if (spec.tls) RETURN_IF_ERROR(spec.tls->CheckLifetimes());
+  if (spec.tls.has_value() != pass.cluster.spec.tls.has_value())
+    return tikv::InvalidArgument(
+        "spec.tls can be added or removed only while the cluster is stopped");
+
   RETURN_IF_ERROR(CheckGroup(pass, cluster, spec::kPd, spec::PdGroupName(cluster), spec.pd));
   RETURN_IF_ERROR(CheckNotForced(spec.pd.instance.config));
   std::set<std::string> names;
@@ -172,6 +208,8 @@ absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
     }
     const std::string name = spec::StoreGroupName(cluster, group.name);
     RETURN_IF_ERROR(CheckGroup(pass, cluster, spec::kTikv, name, group));
+    RETURN_IF_ERROR(CheckRaftLogVolume(pass, spec.version, name, group.instance));
+    RETURN_IF_ERROR(CheckAutoscaling(name, group));
   }
   return CheckTidb(pass, cluster);
 }

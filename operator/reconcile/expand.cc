@@ -17,6 +17,16 @@ int64_t ReplicasOf(const Group* group, const api::GroupTemplate& wanted) {
   return taken ? group->spec.replicas : wanted.replicas;
 }
 
+// The size that a deleted group had grown to.
+int64_t CountStoresOnClaims(const Pass& pass, const std::string& group) {
+  return std::ranges::count_if(pass.seen.claims, [&](const api::Claim& claim) {
+    const api::Meta& meta = claim.meta;
+    return meta.Label(api::kGroupLabel) == group &&
+           meta.name == spec::ClaimName(meta.Label(api::kInstanceLabel)) &&
+           meta.Annotation(kRetiredAnnotation).empty() && !meta.being_deleted();
+  });
+}
+
 void EnsureGroup(Pass& pass, const api::GroupTemplate& wanted, api::Json object) {
   object["metadata"]["annotations"][kReplicasAnnotation] = std::to_string(wanted.replicas);
   const bool pd = object["kind"] == api::kPDGroups.kind;
@@ -38,7 +48,10 @@ void EnsureGroups(Pass& pass) {
   for (const api::StoreGroupTemplate& wanted : spec.tikv) {
     const std::string name = spec::StoreGroupName(pass.cluster, wanted.name);
     names.insert(name);
-    const int64_t replicas = ReplicasOf(pass.FindGroup(name), wanted);
+    const Group* group = pass.FindGroup(name);
+    int64_t replicas = ReplicasOf(group, wanted);
+    if (group == nullptr && wanted.autoscaling)
+      replicas = std::max(replicas, CountStoresOnClaims(pass, name));
     EnsureGroup(pass, wanted, spec::StoreGroupObject(pass.cluster, wanted, replicas));
   }
   for (Group& group : pass.groups) {
@@ -57,7 +70,11 @@ void EnsureGroups(Pass& pass) {
 void ExpandCluster(Pass& pass) {
   // The first spec is accepted without a preflight, since nothing runs or it runs already.
   std::string& accepted = pass.cluster.status.rollout.accepted;
-  if (!api::ParseSpec(accepted)) {
+  const std::optional<api::ClusterSpec> before = api::ParseSpec(accepted);
+  if (before && before->tls.has_value() != pass.cluster.spec.tls.has_value()) {
+    accepted = api::SerializeSpec(pass.cluster.spec);
+    pass.cluster.status.rollout.previous.clear();
+  } else if (!before) {
     pass.spec_refused = !CheckSpec(pass, pass.cluster).ok() || !pass.seen.tls_error.empty();
     accepted = pass.spec_refused ? "" : api::SerializeSpec(pass.cluster.spec);
   }

@@ -29,6 +29,7 @@ bool EvictionCostsAQuorum(const Pass& pass) {
 api::Json StoreBudget(Pass& pass) {
   const int64_t stores = std::ranges::count(pass.stores, false, &Store::removed);
   api::Json closed = spec::Budget(pass.cluster, spec::kTikv, stores);
+  if (pass.frozen) return closed;
   if (std::ranges::any_of(pass.stores, [&](const Store& s) {
         return (stores > 1 && MustStay(pass, s)) || (s.volume_doomed() && !s.removed);
       })) {
@@ -54,11 +55,11 @@ int64_t MembersToStay(int64_t members) {
 }  // namespace
 
 // One pod of each component may be away.  A lone one may, too: else its node could not be drained.
-// None may while the data of one would end with it.
+// None may while the data of one would end with it, or while it might not start again.
 void GuardPods(Pass& pass) {
   const int64_t members = std::ssize(pass.members);
-  const bool doomed = std::ranges::any_of(pass.members, &Member::volume_doomed);
-  pass.Ensure(spec::Budget(pass.cluster, spec::kPd, doomed ? members : MembersToStay(members)),
+  const bool closed = pass.frozen || std::ranges::any_of(pass.members, &Member::volume_doomed);
+  pass.Ensure(spec::Budget(pass.cluster, spec::kPd, closed ? members : MembersToStay(members)),
               pass.seen.budgets);
   pass.BeginTask();
   pass.Ensure(StoreBudget(pass), pass.seen.budgets);

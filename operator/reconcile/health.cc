@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "operator/reconcile/capacity.h"
 #include "operator/reconcile/placement.h"
 
 namespace tikv_operator::reconcile {
@@ -11,8 +12,11 @@ namespace {
 
 // Why an instance does not run, with what a pod does not know: which disk is missing.
 std::string TroubleOf(const Instance& instance) {
-  const api::Claim* claim = instance.claim;
-  if (claim == nullptr || claim->phase != "Pending") return instance.pod->trouble;
+  const auto unbound = std::ranges::find_if(instance.volumes, [](const Volume& volume) {
+    return volume.claim != nullptr && volume.claim->phase == "Pending";
+  });
+  if (unbound == instance.volumes.end()) return instance.pod->trouble;
+  const api::Claim* claim = unbound->claim;
   return fmt::format("its volume claim {} for {} of storage class {} is not bound yet; {}",
                      claim->meta.name, claim->requested,
                      claim->storage_class.empty() ? "(default)" : claim->storage_class,
@@ -47,13 +51,14 @@ bool IsDown(const Pass& pass, const Member& member) {
 }  // namespace
 
 Finding IsDegraded(const Pass& pass) {
+  if (pass.frozen) return {true, pass.block_reason, pass.block_message};
   for (const Instance* instance : pass.Instances()) {
     if (instance->volume_doomed() && !instance->gone) {
       return {
           true, "VolumeBeingDeleted",
           fmt::format("claim {} is being deleted: keep its pod until the operator has moved its "
                       "data, or set the reclaim policy of volume {} to Retain",
-                      instance->claim->meta.name, instance->claim->volume)};
+                      instance->deleted_claim()->meta.name, instance->deleted_claim()->volume)};
     }
   }
   if (pass.cluster.spec.stopped) return {false, "Stopped", ""};
@@ -80,6 +85,8 @@ Finding IsDegraded(const Pass& pass) {
       return {true, "StoreDown", store.meta.name + " is down"};
     }
   }
+  if (!pass.missing_dependency.empty()) return {true, "DependencyMissing", pass.missing_dependency};
+  if (Finding space = IsShortOfSpace(pass); space.yes) return space;
   for (const api::Pod* pod : TidbPods(pass)) {
     if (!pod->ready && !pod->trouble.empty()) {
       return {true, "PodInTrouble", pod->meta.name + ": " + pod->trouble};

@@ -46,6 +46,12 @@ void ObserveJob(const Pass& pass, const api::Pod& pod, Job* job) {
   if (pod.runs) job->phase = api::kRunning;
   // By its own container: a sidecar may keep the pod running.
   if (pod.exit_code || pod.ended()) job->phase = pod.exit_code == 0 ? api::kComplete : api::kFailed;
+  if (job->phase == api::kPending) {
+    // A pod that waits for a volume or secret says so only in its events.
+    if (job->message.empty() && pass.now >= pod.meta.created + absl::Minutes(2))
+      job->message = fmt::format("it has not started: see `kubectl describe pod {}`", job->name);
+    job->cannot_start = !job->message.empty();
+  }
   if (const auto log = pass.seen.logs.find(pod.meta.uid); log != pass.seen.logs.end()) {
     ReadJobLog(log->second, job);
   } else if (job->phase == api::kComplete) {
@@ -64,8 +70,10 @@ void StartJob(Pass& pass, const std::string& prefix, const api::Json& pod, Job* 
   }
   pass.BeginTask(job->name);
   pass.Do(Apply{pod, spec::WithoutDefaultRequests(pod)});
-  if (const std::optional<Failure> failure = pass.TakeFailure(job->name))
+  if (const std::optional<Failure> failure = pass.TakeFailure(job->name)) {
     job->message = failure->message;
+    job->cannot_start = true;
+  }
 }
 
 }  // namespace

@@ -10,7 +10,8 @@ namespace tikv_operator::reconcile {
 struct Job : api::JobStatus {
   std::string name;  // Of its pod.
   const api::Pod* pod = nullptr;
-  api::Json result;  // What `-o json` has printed; may be empty.
+  bool cannot_start = false;  // The message says why.
+  api::Json result;           // What `-o json` has printed; may be empty.
 
   // A string in `result`, or "".
   std::string Text(const char* member) const;

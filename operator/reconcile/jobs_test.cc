@@ -116,6 +116,21 @@ TEST_F(Jobs, IncrementsFollowTheFullBackup) {
   EXPECT_THAT(seen_.schedules[1].status.message, testing::HasSubstr("follows one schedule"));
 }
 
+TEST_F(Jobs, ABackupThatCannotStartIsPending) {
+  seen_.cluster.spec.paused = true;
+  seen_.backups.push_back({.meta = {.name = "now", .uid = "now", .created = seen_.now}});
+  After(absl::Seconds(1));
+  EXPECT_EQ(seen_.backups[0].status.message, "waiting for the cluster to be resumed");
+  seen_.cluster.spec.paused = false;
+  After(absl::Seconds(1));
+  Running().at(0)->trouble = "no such secret";
+  After(absl::Seconds(1));
+  EXPECT_EQ(seen_.backups[0].status.phase, api::kPending);
+  EXPECT_EQ(Shown("Blocked"), "True: now: no such secret");
+  End(0);
+  EXPECT_EQ(Shown("Blocked"), "False: ");
+}
+
 TEST_F(Jobs, AFailedBackupIsTriedAgain) {
   Schedule("yearly", "0 0 1 7 *");
   for (int attempt = 0; attempt < 3; ++attempt) {
@@ -128,7 +143,8 @@ TEST_F(Jobs, AFailedBackupIsTriedAgain) {
   After(absl::Hours(1));
   EXPECT_EQ(Running().size(), 1u);
   After(absl::Hours(24));
-  EXPECT_EQ(seen_.backups.at(1).status.message, "its deadline has passed");
+  EXPECT_THAT(seen_.backups.at(1).status.message,
+              testing::StartsWith("its deadline has passed; it has not started"));
   EXPECT_TRUE(Running().empty());
 }
 
@@ -185,9 +201,10 @@ TEST_F(Jobs, ARestoreOnKeptVolumesSaysSo) {
   EXPECT_THAT(Shown("Blocked"), testing::ContainsRegex(seen_.claims.at(0).meta.name +
                                                        ".*another name.*without spec.bootstrap"));
   After(absl::Minutes(1));
-  End(0, "{\n  \"already_restored\": true\n}\n");
+  End(0, "{\n  \"warning\": \"no rules\", \"already_restored\": true\n}\n");
   EXPECT_EQ(Shown("Ready"), "True: ");
-  EXPECT_THAT(seen_.cluster.status.restore.message, testing::HasSubstr("nothing was restored"));
+  EXPECT_THAT(seen_.cluster.status.restore.message,
+              testing::ContainsRegex("nothing was restored.*no rules"));
 }
 
 TEST_F(Jobs, ARestoreNeverFallsBackToAnEmptyCluster) {

@@ -26,7 +26,7 @@ void ReplaceForDoomedVolume(Pass& pass, Instance* instance) {
 
 // A server that is ready has found its IDs on the volume.
 bool ServesFromItsClaim(const Instance& instance) {
-  return instance.ready() && instance.claim != nullptr && !instance.claim->meta.being_deleted() &&
+  return instance.ready() && instance.claim != nullptr && instance.deleted_claim() == nullptr &&
          !LostVolume(instance);
 }
 
@@ -117,7 +117,11 @@ void ReportLostQuorum(Pass& pass) {
 
 bool LostVolume(const Instance& instance) {
   if (instance.claim_uid.empty()) return false;  // It had none yet.
-  if (instance.claim != nullptr && instance.claim->phase == "Lost") return true;
+  bool missing = false;
+  for (const Volume& volume : instance.volumes) {
+    missing |= volume.claim == nullptr;
+    if (volume.claim != nullptr && volume.claim->phase == "Lost") return true;
+  }
   if (instance.pod != nullptr) {
     // Older images cannot say that a volume is empty.  They only keep crashing.
     const bool crashes_on_new_claim =
@@ -125,7 +129,7 @@ bool LostVolume(const Instance& instance) {
         instance.pod->restarts >= 3 && instance.pod->exit_code && !instance.volume_foreign();
     return instance.volume_empty() || crashes_on_new_claim;
   }
-  return instance.claim == nullptr || instance.claim->meta.being_deleted();
+  return missing || instance.deleted_claim() != nullptr;
 }
 
 void ReplaceLostVolumes(Pass& pass) {

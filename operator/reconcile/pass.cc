@@ -56,6 +56,18 @@ bool IsRemoved(const Pass& pass, const Store& store) {
   return pass.seen.pd.has_value() && store.status.removal.has_value();
 }
 
+std::vector<Volume> VolumesOf(const Observed& seen, const Instance& instance) {
+  const api::Template* wanted =
+      instance.group == nullptr ? nullptr : &instance.group->spec.instance;
+  std::vector<Volume> volumes = {{pdapi::kDataDisk, spec::ClaimName(instance.meta.name),
+                                  instance.claim, wanted == nullptr ? nullptr : &wanted->storage}};
+  Volume log{pdapi::kRaftLogDisk, spec::RaftLogClaimName(instance.meta.name)};
+  log.claim = FindByName(seen.claims, log.claim_name);
+  if (wanted != nullptr && wanted->raft_log_storage) log.storage = &*wanted->raft_log_storage;
+  if (log.claim != nullptr || log.storage != nullptr) volumes.push_back(std::move(log));
+  return volumes;
+}
+
 }  // namespace
 
 SetFinalizers Release(const api::Ref& ref, const api::Meta& meta) {
@@ -76,9 +88,16 @@ bool Instance::volume_foreign() const {
   return pod != nullptr && pod->exit_code == spec::kExitForeignData && !template_unproven;
 }
 
+const api::Claim* Instance::deleted_claim() const {
+  for (const Volume& volume : volumes) {
+    if (volume.claim != nullptr && volume.claim->meta.being_deleted()) return volume.claim;
+  }
+  return nullptr;
+}
+
 bool Instance::volume_doomed() const {
-  return claim != nullptr && claim->meta.being_deleted() && pod != nullptr &&
-         !pod->meta.being_deleted() && !pod->node.empty() && !volume_empty() && !volume_foreign();
+  return deleted_claim() != nullptr && pod != nullptr && !pod->meta.being_deleted() &&
+         !pod->node.empty() && !volume_empty() && !volume_foreign();
 }
 
 bool Instance::outdated() const {
@@ -102,6 +121,11 @@ Pass::Pass(const Observed& observed)
     group.refusal = tikv::Message(CheckTemplate(group.meta.name, group.spec.instance));
   }
 
+  for (const api::StoreGroupTemplate& wanted : cluster.spec.tikv) {
+    if (Group* group = FindGroup(spec::StoreGroupName(cluster, wanted.name)))
+      group->autoscaling = wanted.autoscaling;
+  }
+
   const auto fill = [this](const auto& object, std::string_view component, auto* instance) {
     instance->kind = &object.kResource;
     instance->component = component;
@@ -116,6 +140,7 @@ Pass::Pass(const Observed& observed)
     instance->group = FindGroup(object.spec.group);
     instance->pod = FindByName(seen.pods, object.meta.name);
     instance->claim = FindByName(seen.claims, spec::ClaimName(object.meta.name));
+    instance->volumes = VolumesOf(seen, *instance);
     if (instance->group == nullptr) return;
     const std::string restarts = cluster.meta.Annotation(kRestartAnnotation) + "/" +
                                  instance->group->meta.Annotation(kRestartAnnotation) + "/" +
@@ -182,7 +207,8 @@ std::vector<std::string> Pass::Leftover(const Group& group) const {
   };
   for (const api::Claim& claim : seen.claims) {
     const std::string& name = claim.meta.Label(api::kInstanceLabel);
-    const bool left = claim.meta.Label(api::kGroupLabel) == group.meta.name &&
+    const bool left = claim.meta.name == spec::ClaimName(name) &&
+                      claim.meta.Label(api::kGroupLabel) == group.meta.name &&
                       claim.meta.Annotation(kRetiredAnnotation).empty() &&
                       !claim.meta.being_deleted() && !exists(members, name) &&
                       !exists(stores, name);
@@ -249,6 +275,12 @@ void Pass::Block(std::string reason, std::string message) {
   if (!block_reason.empty()) return;
   block_reason = std::move(reason);
   block_message = std::move(message);
+}
+
+void Pass::Freeze(std::string reason, std::string message) {
+  if (std::exchange(frozen, true)) return;
+  block_reason = std::move(reason);
+  block_message = std::move(message) + ". Until then, no pod is restarted or evicted";
 }
 
 bool Pass::Settled(const Instance& instance) const {
@@ -398,7 +430,9 @@ void Pass::PutStatuses() {
         i < pd ? seen.pd_groups[i].status : seen.kv_groups[i - pd].status);
   }
   // Last: it tells of times that the others record.
-  put(api::kTikvClusters, cluster.meta, cluster.status, seen.cluster.status);
+  // Only a write shows that outdated CRDs have been replaced.
+  put(api::kTikvClusters, cluster.meta, cluster.status,
+      seen.crds_outdated ? api::ClusterStatus() : seen.cluster.status);
 }
 
 void Pass::ApplySpecs() {

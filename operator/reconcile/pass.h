@@ -46,7 +46,17 @@ struct Group {
   bool dropped = false;    // The TikvCluster does not name it any more.
   int64_t created = 0;     // Instances that this pass makes.
 
+  std::optional<api::Autoscaling> autoscaling;
+
   int64_t replicas() const { return dropped ? 0 : spec.replicas; }
+};
+
+// One of the volumes that an instance is to have.
+struct Volume {
+  const char* disk;  // As in pdapi::Store::disks.
+  std::string claim_name;
+  const api::Claim* claim;      // Null if there is none.
+  const api::Storage* storage;  // Null while the instance has no group.
 };
 
 // What members and stores have in common.
@@ -57,9 +67,10 @@ struct Instance {
   api::InstanceSpec spec;
   const Group* group = nullptr;  // Null when somebody deleted it.
   const api::Pod* pod = nullptr;
-  const api::Claim* claim = nullptr;
-  std::string id;         // PD's; empty until it has joined.
-  std::string claim_uid;  // Of the claim on which its data was last seen.
+  const api::Claim* claim = nullptr;  // Of its data.
+  std::vector<Volume> volumes;        // That of its data first.
+  std::string id;                     // PD's; empty until it has joined.
+  std::string claim_uid;              // Of the claim on which its data was last seen.
   bool may_colocate = false, without_default_requests = false;
   bool template_unproven = false;  // Its pod may fail because of an edit.
   std::string revision;            // That its pod should have.
@@ -74,7 +85,9 @@ struct Instance {
   // while an edit may be to blame, such as another mount path.
   bool volume_empty() const;
   bool volume_foreign() const;
-  // Its claim is being deleted, so its data ends with its pod.
+  // One of its claims that is being deleted, or null.
+  const api::Claim* deleted_claim() const;
+  // A claim is being deleted, so its data ends with its pod.
   bool volume_doomed() const;
   // Its pod is not what it should be.
   bool outdated() const;
@@ -161,6 +174,8 @@ class Pass {
             absl::Time deadline = api::kNever);
   // What people have to see to; the first in a pass is shown.
   void Block(std::string reason, std::string message);
+  // Blocks, and keeps every pod from being restarted or evicted, since it might not start again.
+  void Freeze(std::string reason, std::string message);
   // Look again after this long at the latest.
   void Wait(absl::Duration time) { again_ = std::min(again_, time); }
 
@@ -202,12 +217,14 @@ class Pass {
   std::vector<Store> stores;
   std::optional<api::CurrentStep> step;
   std::string block_reason, block_message;
-  std::vector<Failure> failures;  // That no step has taken.
-  bool spec_refused = false;      // No spec has been accepted: the groups stay as they are.
-  bool groups_stale = false;      // They show the accepted spec only from the next pass on.
-  bool recovering_pd = false;     // No member may join.
-  std::set<std::string> preflight_configs;  // Config maps that are needed for that.
-  std::set<std::string> job_pods;           // Pods of tikv-ctl that are still needed.
+  std::vector<Failure> failures;   // That no step has taken.
+  bool spec_refused = false;       // No spec has been accepted: the groups stay as they are.
+  bool groups_stale = false;       // They show the accepted spec only from the next pass on.
+  bool frozen = false;             // See Freeze; the reason is `block_reason`.
+  bool recovering_pd = false;      // No member may join.
+  std::string missing_dependency;  // What is wrong with one that pods can start without.
+  std::set<std::string> preflight_pods, preflight_configs;  // Those that are still needed.
+  std::set<std::string> job_pods;  // Pods of tikv-ctl that are still needed.
 
  private:
   void PutStatuses();

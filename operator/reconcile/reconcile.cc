@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "operator/reconcile/preflight.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/objects.h"
 
@@ -55,18 +56,25 @@ void RunSteps(Pass& pass, std::initializer_list<Step> steps) {
 }
 
 void Converge(Pass& pass) {
-  RunSteps(pass, {ExpandCluster, AcceptSpec});
+  if (pass.frozen) {
+    // Nothing that takes a pod down, or that acts on a spec which may have lost fields.
+    RunSteps(pass, {LearnFromPd, GuardPods, RepairMetadata});
+  }
   if (pass.cluster.spec.stopped)
     return RunSteps(pass, {StopPods, MaintainVolumes, RunBackups, DeleteOldJobs});
   // Pods would join whichever PD is behind a foreign service of that name.
   if (FindPdService(pass.seen) == nullptr) return;
+  if (pass.frozen) {
+    return RunSteps(pass, {Recover, RunPods, MaintainVolumes, RestoreData, ScheduleBackups,
+                           RunBackups, DeleteOldJobs});
+  }
   RunSteps(pass, {LearnFromPd,     RecoverPd,        Recover,         ReplaceLostVolumes,
                   ReplaceLost,     RepairColocation, KeepLeadersOff,  GuardPods,
                   ScalePd,         ScaleStores,      LetMembersGo,    LetStoresGo,
                   RunPods,         CompareConfigs,   WatchRollout,    RestartMembers,
                   RestartStores,   TunePd,           WriteRules,      ChangeConfigs,
                   MaintainVolumes, RestoreData,      ScheduleBackups, RunBackups,
-                  DeleteOldJobs,   RunTidb});
+                  DeleteOldJobs,   RunTidb,          RepairMetadata,  AutoscaleStores});
 }
 
 }  // namespace
@@ -93,9 +101,13 @@ Plan Reconcile(const Observed& seen) {
 
   Pass pass(seen);
   if (seen.cluster.spec.paused) {
-    LearnFromPd(pass);
+    SpecIsWhole(pass);
+    RunSteps(pass, {CheckDependencies, LearnFromPd, PostponeBackups});
   } else if (!meta.being_deleted() || !TearDown(pass)) {
-    Converge(pass);
+    const bool whole = SpecIsWhole(pass);
+    CheckDependencies(pass);
+    if (whole) RunSteps(pass, {RecordFields, ExpandCluster, AcceptSpec});
+    RunSteps(pass, {Converge, DeletePreflights});
   }
   ReportStatus(pass);
   return pass.Finish();

@@ -14,6 +14,7 @@
 #include "operator/api/cluster.h"
 #include "operator/api/core.h"
 #include "operator/pdapi/picture.h"
+#include "operator/spec/references.h"
 
 namespace tikv_operator::reconcile {
 
@@ -31,6 +32,12 @@ struct Failure {
 };
 constexpr char kActionFailed[] = "ActionFailed", kNameTaken[] = "NameTaken",
                kUnreachable[] = "NameUnreachable", kPodRejected[] = "PodRejected";
+
+// The state of an object that the cluster names and does not own.
+struct DependencyState {
+  std::string problem;      // Such as "does not exist"; empty if there is none.
+  std::string fingerprint;  // Of the entry, if that is an encryption key.
+};
 
 // What is known now.  All objects carry the label kClusterLabel with the cluster's name, but for
 // the cluster itself, its backups and schedules, and the nodes.  REQUIRES: no older than what the
@@ -56,6 +63,10 @@ struct Observed {
   std::string pd_error;              // Why PD was not reached.
   std::string tls_error;             // What is wrong with the cluster's certificates.
   std::string ca;  // A hash of the CAs that the pods are to trust; empty if not known.
+  std::string certificates_lost;  // Why the secret in use would not let a pod start.
+  // Of DependenciesOf, as far as they could be read.
+  std::map<spec::Reference, DependencyState> dependencies;
+  bool crds_outdated = false;  // The API server dropped fields of the last status.
   std::vector<Configured> configured;
   bool allow_privileged_pods = false;  // Who runs the operator lets people ask for such.
   std::vector<Failure> failures;
@@ -76,7 +87,7 @@ struct DryRun {
   api::Json fallback;  // As in Apply.
 };
 
-// A JSON merge patch for that very object.
+// A JSON merge patch for that very object or, without `uid`, for whichever has the name.
 struct Patch {
   api::Ref ref;
   std::string uid;
@@ -153,6 +164,10 @@ struct Plan {
 };
 
 Plan Reconcile(const Observed& observed);
+
+// What the accepted spec names, but for its certificates.  True for what PD or the stores need to
+// start.
+std::map<spec::Reference, bool> DependenciesOf(const api::TikvCluster& cluster);
 
 // The reason for a Failure of `action` with that error.
 const char* FailureReason(const Action& action, const absl::Status& error);

@@ -26,6 +26,8 @@ const Observed& Settled() {
 std::vector<std::string> Done(const Observed& seen) {
   std::vector<std::string> out;
   for (const Action& action : ActionsOf(seen)) {
+    const auto* patch = std::get_if<Patch>(&action);
+    if (patch != nullptr && patch->patch.dump().find("spec-fields") != std::string::npos) continue;
     const bool report = std::holds_alternative<Event>(action) ||
                         std::holds_alternative<PutStatus>(action) ||
                         std::holds_alternative<DryRun>(action);
@@ -283,6 +285,7 @@ std::string Blocked(const std::string& spec) {
 TEST(Reconcile, TakesNoFaultySpec) {
   for (const auto& [spec, why] : std::vector<std::pair<std::string, std::string>>{
            {R"({})", "spec.version is missing"},
+           {R"({"version": "1", "tls": {}})", "only while the cluster is stopped"},
            {R"({"version": "1", "pd": {"replicas": 0}})", "PD needs at least one member"},
            {R"({"version": "1", "pd": {"replicas": 4}})", "PD cannot have 4 members"},
            {R"({"version": "1", "pd": {"replicas": 9}})", "PD cannot have more than 7 members"},

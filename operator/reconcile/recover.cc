@@ -163,6 +163,8 @@ void RunRecovery(Pass& pass, const api::RecoveryRequest& request) {
   status.pod = job.name;
   status.message = job.message;
   status.progress = job.progress;
+  status.phase = job.cannot_start ? api::kPending : api::kRunning;
+  if (job.cannot_start) pass.Block("RecoveryCannotStart", job.message);
   if (!job.finished()) return pass.Step("Recover", pass.cluster.meta.name, "pod " + job.name);
   status.phase = job.phase;
   AnnounceRecovery(pass);
@@ -179,11 +181,11 @@ void Recover(Pass& pass) {
   const api::RecoveryRequest request = ParseRequest(status.request);
   for (Store& store : pass.stores) NoticeForcedRemoval(pass, request, &store);
   const api::Pod* report = FindByName(pass.seen.pods, status.pod);
-  const bool busy =
-      status.phase == api::kRunning && report != nullptr && (report->runs || report->ended());
+  const bool under_way = !status.phase.empty() && !status.finished();
+  const bool busy = under_way && report != nullptr && (report->runs || report->ended());
   const std::string& asked = pass.cluster.meta.Annotation(api::kRecoverAnnotation);
   if (!asked.empty() && asked != status.request && !busy) return AcceptRequest(pass, asked);
-  if (status.phase == api::kRunning) return RunRecovery(pass, request);
+  if (under_way) return RunRecovery(pass, request);
   if (report != nullptr && pass.now < report->meta.created + kReportKept)
     pass.job_pods.insert(status.pod);
   const auto waits = [&](const Member& member) { return AwaitsRebuild(pass, member); };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "operator/api/quantity.h"
+#include "operator/reconcile/capacity.h"
 #include "operator/reconcile/health.h"
 #include "operator/reconcile/rules.h"
 #include "operator/reconcile/steps.h"
@@ -47,11 +48,11 @@ Finding IsConfigSynced(const Instance& instance) {
 }
 
 // Whether its claim has the size and class of its group.
-Finding IsVolumeSynced(const Instance& instance) {
-  const api::Claim* claim = instance.claim;
-  if (claim == nullptr || instance.group == nullptr) return {false, "NoClaim", ""};
+Finding IsVolumeSynced(const Instance& instance, const Volume& volume) {
+  const api::Claim* claim = volume.claim;
+  if (claim == nullptr || volume.storage == nullptr) return {false, "NoClaim", ""};
   if (claim->phase != "Bound") return {false, "NotBound", ""};
-  const api::Storage& wanted = instance.group->spec.instance.storage;
+  const api::Storage wanted{WantedSize(instance, volume), volume.storage->class_name};
   if (!wanted.class_name.empty() && wanted.class_name != claim->storage_class) {
     return {false, "OtherClass",
             fmt::format("a volume cannot leave its class, {}: decommission the instance to move it",
@@ -77,7 +78,10 @@ void ReportInstance(Pass& pass, const Instance& instance, bool serves,
   };
   set("Ready", IsReady(instance, serves, status->state));
   set("ConfigSynced", IsConfigSynced(instance));
-  const Finding volume = IsVolumeSynced(instance);
+  Finding volume{true};
+  for (const Volume& one : instance.volumes) {
+    if (volume.yes) volume = IsVolumeSynced(instance, one);
+  }
   const api::Condition* before = api::FindCondition(status->conditions, "VolumeSynced");
   const bool stays = volume.reason == "OtherClass" || volume.reason == "LargerThanSpec";
   if (stays && (before == nullptr || before->reason != volume.reason)) {
@@ -225,7 +229,7 @@ void ReportCluster(Pass& pass) {
   const Finding progressing = IsProgressing(pass);
   const Finding degraded = IsDegraded(pass);
   TellIfNew(pass, "Blocked", blocked);
-  TellIfNew(pass, "Degraded", degraded);
+  if (!pass.frozen) TellIfNew(pass, "Degraded", degraded);
   const Finding colocated = AreReplicasColocated(pass);
   const bool storage_done = AllAsWanted(pass) && !pass.groups_stale && !pass.spec_refused;
   // Whatever becomes of TiDB: this is what refuses a downgrade.
@@ -236,7 +240,10 @@ void ReportCluster(Pass& pass) {
                     !pass.IsRestoring(),
                 "AsWanted", ""};
   if (pass.cluster.spec.stopped) {
-    ready = {false, pass.step ? "Stopping" : "Stopped", "spec.stopped is true"};
+    const bool stopping = pass.step || std::ranges::any_of(pass.Instances(), [](const Instance* i) {
+                            return i->pod != nullptr;
+                          });
+    ready = {false, stopping ? "Stopping" : "Stopped", "spec.stopped is true"};
   } else if (!ready.yes) {
     const Finding& why = blocked.yes ? blocked : progressing;
     ready.reason = why.yes ? why.reason : "InstancesNotReady";

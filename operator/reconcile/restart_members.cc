@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "operator/reconcile/preflight.h"
 #include "operator/reconcile/steps.h"
 
 namespace tikv_operator::reconcile {
@@ -61,6 +62,7 @@ void RestartMembers(Pass& pass) {
     pass.Wait(absl::Seconds(5));
     return pass.Step(kRestartMemberStep, name, why);
   }
+  if (!SuccessorCanBeScheduled(pass, *member)) return;
   pass.Do(DryRunSuccessor(pass, *member));
   const Member* successor = pass.Successor(*member);
   if (member->pd != nullptr && member->pd->leader && successor != nullptr) {

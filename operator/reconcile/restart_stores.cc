@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "operator/reconcile/preflight.h"
 #include "operator/reconcile/rules.h"
 #include "operator/reconcile/steps.h"
 
@@ -129,6 +130,7 @@ void Restart(Pass& pass, Store* store) {
     pass.Wait(absl::Seconds(5));
     return pass.Step(kRestartStoreStep, name, why);
   }
+  if (!SuccessorCanBeScheduled(pass, *store)) return;
   pass.Do(DryRunSuccessor(pass, *store));
   if (!IsAnnounced(pass, name)) return;
   if (!LeadersAreEvicted(pass, store)) {

@@ -45,9 +45,7 @@ std::string KeptClaims(const Pass& pass) {
 void FinishRestore(Pass& pass, const Job& job) {
   api::RestoreStatus& status = pass.cluster.status.restore;
   status = {{api::kComplete}, job.Text("time")};
-  status.message = job.Text("warning");
-  if (!status.message.empty())
-    return pass.Announce({api::RefTo(pass.cluster), true, "RestoredWithWarnings", status.message});
+  const std::string warning = job.Text("warning");
   const std::string kept = KeptClaims(pass);
   if (job.result.contains("already_restored") && job.result["already_restored"] == true) {
     status.message =
@@ -57,11 +55,15 @@ void FinishRestore(Pass& pass, const Job& job) {
     status.message =
         "the volumes were reused: if they were restored before, version 0.1.0 has restored "
         "nothing, so check status.restore.time";
+  } else if (!warning.empty()) {
+    status.message = warning;
+    return pass.Announce({api::RefTo(pass.cluster), true, "RestoredWithWarnings", warning});
   } else {
     return pass.Announce(
         {api::RefTo(pass.cluster), false, "Restored", "the data is restored and verified"});
   }
   if (!kept.empty()) status.message += fmt::format(" (kept claims: {})", kept);
+  if (!warning.empty()) status.message += ". " + warning;
   pass.Announce({api::RefTo(pass.cluster), true, "VolumesReused", status.message});
 }
 
@@ -90,7 +92,7 @@ void RestoreData(Pass& pass) {
   }
   const Job job = RunJob(pass, "restore", "", RestoreArgs(*source), &*source);
   if (job.phase == api::kComplete) return FinishRestore(pass, job);
-  status.phase = job.finished() ? api::kPending : api::kRunning;
+  status.phase = job.finished() || job.cannot_start ? api::kPending : api::kRunning;
   status.progress = job.progress;
   // An error stays until the next attempt gets somewhere.
   if (!job.message.empty() || !job.progress.empty()) status.message = job.message;

@@ -14,10 +14,10 @@ bool MachineGone(const Pass& pass, const api::Pod& pod) {
 }
 
 // Only a claim whose data is known to be elsewhere, or to be nothing, is deleted.
-void RetireClaim(Pass& pass, const Instance& instance) {
-  const api::Claim& claim = *instance.claim;
+void RetireClaim(Pass& pass, const Instance& instance, const api::Claim& claim) {
   if (claim.meta.being_deleted()) return;
-  const bool unknown = !instance.id.empty() && claim.meta.uid != instance.claim_uid;
+  const bool unknown = !instance.id.empty() && instance.claim != nullptr &&
+                       instance.claim->meta.uid != instance.claim_uid;
   const bool keep = pass.cluster.spec.claim_retention.when_scaled == "Retain" || unknown ||
                     instance.spec.offline_reason == api::kSuperseded;
   if (!keep) return pass.Do(Delete{api::RefTo(claim), claim.meta.uid});
@@ -36,7 +36,9 @@ void Retire(Pass& pass, Instance* instance) {
     if (!pod->meta.being_deleted()) pass.Do(Delete{api::RefTo(*pod), pod->meta.uid});
     return pass.Step("Retire", instance->meta.name, "its pod to terminate");
   }
-  if (instance->claim != nullptr) RetireClaim(pass, *instance);
+  for (const Volume& volume : instance->volumes) {
+    if (volume.claim != nullptr) RetireClaim(pass, *instance, *volume.claim);
+  }
   const api::Ref ref{std::string(instance->kind->kind), instance->meta.ns, instance->meta.name};
   if (instance->meta.HasFinalizer(spec::kDataFinalizer)) pass.Do(Release(ref, instance->meta));
   if (!instance->meta.being_deleted()) pass.Do(Delete{ref, instance->meta.uid});

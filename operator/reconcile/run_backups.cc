@@ -63,9 +63,13 @@ void RunBackup(Pass& pass, const api::BackupTarget& target, api::TikvBackup* bac
   status.name = backup->meta.name + "." + spec::HashOf(backup->meta.uid).substr(8);
   const Job job = RunJob(pass, "backup", std::to_string(status.failures),
                          BackupArgs(pass, target, *backup), &target);
-  status.phase = job.finished() ? job.phase : api::kRunning;
+  status.phase = job.finished() || job.cannot_start ? job.phase : api::kRunning;
   status.progress = job.progress;
   if (status.failures == 0 || !job.message.empty()) status.message = job.message;
+  // Like a failed action, this shows in Blocked and leaves the cluster Ready.
+  if (job.cannot_start)
+    pass.failures.push_back(
+        {job.name, "BackupCannotStart", backup->meta.name + ": " + job.message});
   if (job.phase == api::kComplete) RecordResult(job, &status);
   if (job.phase != api::kFailed) return;
   if (status.failures + 1 < kBackupAttempts) status.phase = api::kPending;
@@ -92,6 +96,15 @@ void AdvanceBackup(Pass& pass, const std::string& ahead, api::TikvBackup* backup
 }
 
 }  // namespace
+
+void PostponeBackups(Pass& pass) {
+  for (api::TikvBackup backup : pass.seen.backups) {
+    if (!backup.status.phase.empty()) continue;
+    backup.status.phase = api::kPending;
+    backup.status.message = "waiting for the cluster to be resumed";
+    pass.Do(PutStatus{api::RefTo(backup), backup.meta.uid, api::ToJson(backup.status)});
+  }
+}
 
 void RunBackups(Pass& pass) {
   std::vector<api::TikvBackup> queue = pass.seen.backups;

@@ -59,26 +59,33 @@ void DeletePod(Pass& pass, const api::Pod& pod) {
 }
 
 // A claim that was never bound holds nothing, so a corrected size or class can replace it.
-bool IsObsolete(const Instance& instance) {
-  const api::Claim& claim = *instance.claim;
+bool IsObsolete(const Instance& instance, const Volume& volume) {
+  if (volume.claim == nullptr || volume.storage == nullptr) return false;
+  const api::Claim& claim = *volume.claim;
   const bool unused = claim.phase == "Pending" && claim.volume.empty() && !claim.has_source &&
                       instance.id.empty() && !claim.meta.being_deleted();
   if (!unused) return false;
-  const api::Storage& wanted = instance.group->spec.instance.storage;
+  const api::Storage& wanted = *volume.storage;
   const std::string& asked = claim.meta.Annotation(spec::kStorageAnnotation);
   if (!asked.empty()) return asked != spec::StorageText(wanted);
   return !wanted.class_name.empty() && wanted.class_name != claim.storage_class;
 }
 
-// True when the instance has a claim to start on.  The server itself checks whose data is there.
-bool HasClaim(Pass& pass, Instance* instance) {
-  if (instance->claim == nullptr) {
-    if (!instance->claim_uid.empty()) return false;
-    pass.Do(Apply{spec::ClaimObject(pass.cluster, instance->component, instance->spec.group,
-                                    instance->group->spec.instance.storage, instance->meta.name)});
+void CreateClaim(Pass& pass, const Instance& instance, const Volume& volume) {
+  api::Json claim = spec::ClaimObject(pass.cluster, instance.component, instance.spec.group,
+                                      *volume.storage, instance.meta.name);
+  claim["metadata"]["name"] = volume.claim_name;
+  pass.Do(Apply{std::move(claim)});
+}
+
+// True when the instance has its claims to start on.  The server itself checks whose data is there.
+bool HasClaims(Pass& pass, Instance* instance) {
+  for (const Volume& volume : instance->volumes) {
+    if (volume.claim != nullptr) continue;
+    if (instance->claim_uid.empty()) CreateClaim(pass, *instance, volume);
     return false;
   }
-  if (instance->claim->meta.being_deleted()) return false;
+  if (instance->deleted_claim() != nullptr) return false;
   if (instance->id.empty() || instance->claim_uid.empty()) {
     instance->claim_uid = instance->claim->meta.uid;
   }
@@ -91,16 +98,16 @@ bool NeedsPod(Pass& pass, Instance* instance) {
     return false;
   }
   const api::Pod* pod = instance->pod;
-  const api::Claim* claim = instance->claim;
-  if (claim != nullptr && IsObsolete(*instance)) {
+  for (const Volume& volume : instance->volumes) {
+    if (!IsObsolete(*instance, volume)) continue;
     instance->claim_uid.clear();
     if (pod != nullptr) DeletePod(pass, *pod);
-    pass.Do(Delete{api::RefTo(*claim), claim->meta.uid});
+    pass.Do(Delete{api::RefTo(*volume.claim), volume.claim->meta.uid});
     return false;
   }
-  if (pod == nullptr) return HasClaim(pass, instance);
+  if (pod == nullptr) return HasClaims(pass, instance);
   if (instance->volume_doomed()) return false;  // Even a pod that has ended keeps the claim.
-  const bool holds_useless_claim = claim != nullptr && claim->meta.being_deleted();
+  const bool holds_useless_claim = instance->deleted_claim() != nullptr;
   if (pod->ended() || holds_useless_claim || RelaxPlacement(pass, instance)) DeletePod(pass, *pod);
   return false;
 }
@@ -174,9 +181,12 @@ void Run(Pass& pass, Instance* instance, bool wanted) {
   // A new instance waits for its service, whose name may be taken.
   if (FindByName(pass.seen.services, name) == nullptr && instance->id.empty()) return;
   pass.BeginTask(name);
+  if (pass.frozen && instance->id.empty()) return;  // It might encrypt its volume with a wrong key.
   if (!wanted || !NeedsPod(pass, instance)) return;
   AwaitDns(pass, *instance);
-  const api::Json pod = PodOf(pass, *instance);
+  api::Json pod = PodOf(pass, *instance);
+  if (const auto& keys = pass.cluster.status.master_keys; !keys.empty())
+    pod["metadata"]["annotations"][spec::kMasterKeyAnnotation] = keys.back();
   pass.Do(Apply{pod, spec::WithoutDefaultRequests(pod)});
 }
 

@@ -6,6 +6,13 @@
 
 namespace tikv_operator::reconcile {
 
+// Freezes the cluster and returns false if an older CRD has erased fields of the user's spec.
+bool SpecIsWhole(Pass& pass);
+// Notes the spec's fields for that, where such a CRD does not reach.
+void RecordFields(Pass& pass);
+// Freezes the cluster if something that its pods need to start is gone or has changed.
+void CheckDependencies(Pass& pass);
+
 // The accepted spec -> PDGroup, TiKVGroups, PD's services.
 void ExpandCluster(Pass& pass);
 
@@ -60,6 +67,8 @@ void LetMembersGo(Pass& pass);
 // Has PD move the data of leaving stores to others, then takes them away.
 void LetStoresGo(Pass& pass);
 
+// Gives pods and claims back the labels, and pods the owner, that an edit or a restore has taken.
+void RepairMetadata(Pass& pass);
 // Gives each instance its configuration, disk and pod.
 void RunPods(Pass& pass);
 // The pod that the instance would get now, as a precondition of what the task does next.
@@ -84,6 +93,8 @@ void WriteRules(Pass& pass);
 // Has running programs take configuration over, as far as they can.  Late: they may not answer.
 void ChangeConfigs(Pass& pass);
 
+// Adds a store to a group that is too full, within its spec.tikv[].autoscaling.
+void AutoscaleStores(Pass& pass);
 // Guards claims against pruning, and grows them to the size that is wanted.
 void MaintainVolumes(Pass& pass);
 
@@ -99,6 +110,8 @@ absl::Duration AllowedBackupAge(const api::TikvBackupSchedule& schedule);
 absl::Duration AllowedFullBackupAge(const api::TikvBackupSchedule& schedule);
 // Runs the TikvBackups, one at a time.
 void RunBackups(Pass& pass);
+// Tells new TikvBackups of a paused cluster why they wait.
+void PostponeBackups(Pass& pass);
 // Deletes the pods of tikv-ctl that no earlier step has asked for.
 void DeleteOldJobs(Pass& pass);
 

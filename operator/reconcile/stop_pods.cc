@@ -5,6 +5,9 @@
 namespace tikv_operator::reconcile {
 
 void StopPods(Pass& pass) {
+  const auto runs = [](const api::Pod& pod) { return pod.runs || pod.ready; };
+  if (pass.frozen && std::ranges::any_of(pass.seen.pods, runs))
+    return pass.Step("Stop", pass.cluster.meta.name, "its pods to be able to start again");
   for (const Instance* instance : pass.Instances()) {
     if (!instance->volume_doomed()) continue;
     return pass.Block("VolumeBeingDeleted",

@@ -1,4 +1,5 @@
 #include "operator/api/quantity.h"
+#include "operator/reconcile/capacity.h"
 #include "operator/reconcile/steps.h"
 
 namespace tikv_operator::reconcile {
@@ -20,21 +21,24 @@ void Resize(Pass& pass, const api::Claim& claim, const std::string& size) {
   // Kubernetes lets an expansion that has not happened be reduced, though not undone.
   const bool reduce = (*wanted < *requested) && (*capacity < *wanted);
   if (*wanted <= *requested && !reduce) return;
-  pass.BeginTask();
+  pass.BeginTask(claim.meta.name);
   pass.Do(Patch{api::RefTo(claim),
                 claim.meta.uid,
                 {{"spec", {{"resources", {{"requests", {{"storage", size}}}}}}}}});
+  pass.Do(Event{api::RefTo(pass.cluster), false, "GrowingVolume",
+                claim.meta.name + " grows to " + size});
 }
 
 }  // namespace
 
 void MaintainVolumes(Pass& pass) {
   for (const Instance* instance : pass.Instances()) {
-    const api::Claim* claim = instance->claim;
-    if (claim == nullptr || claim->meta.being_deleted() || instance->gone) continue;
-    GuardAgainstPruning(pass, *claim);
-    if (instance->group == nullptr || instance->leaving()) continue;
-    Resize(pass, *claim, instance->group->spec.instance.storage.size);
+    for (const Volume& volume : instance->volumes) {
+      if (volume.claim == nullptr || volume.claim->meta.being_deleted() || instance->gone) continue;
+      GuardAgainstPruning(pass, *volume.claim);
+      if (volume.storage == nullptr || instance->leaving()) continue;
+      Resize(pass, *volume.claim, WantedSize(*instance, volume));
+    }
   }
 }
 

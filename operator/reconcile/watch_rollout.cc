@@ -33,6 +33,7 @@ api::ClusterSpec RolledBack(const api::ClusterSpec& accepted, const api::Cluster
     if (keeps_images) group.instance.image = sizes.instance.image;
     group.replicas = sizes.replicas;
     group.instance.storage = sizes.instance.storage;
+    group.instance.raft_log_storage = sizes.instance.raft_log_storage;
     return group;
   };
   api::ClusterSpec out = previous;

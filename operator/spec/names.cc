@@ -27,6 +27,8 @@ int64_t OrdinalOf(std::string_view instance) {
 
 std::string ClaimName(const std::string& instance) { return "data-" + instance; }
 
+std::string RaftLogClaimName(const std::string& instance) { return "raft-" + instance; }
+
 std::string PdServiceName(const api::TikvCluster& cluster) { return cluster.meta.name + "-pd"; }
 
 std::string SchemeOf(const api::TikvCluster& cluster) {

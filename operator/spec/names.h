@@ -15,6 +15,8 @@ constexpr char kPd[] = "pd", kTikv[] = "tikv", kTidb[] = "tidb";
 constexpr int kPdClientPort = 2379, kPdPeerPort = 2380;
 constexpr int kStorePort = 20160, kStoreStatusPort = 20180;
 constexpr int kTidbPort = 4000, kTidbStatusPort = 10080;
+constexpr int kProbePort =
+    20181;  // With TLS, PD and the stores answer kubelets here in plain HTTP.
 
 using Labels = std::map<std::string, std::string>;
 
@@ -25,7 +27,8 @@ std::string InstanceName(const std::string& group, int64_t ordinal);            
 // The number at the end of an instance's name; -1 when there is none.
 int64_t OrdinalOf(std::string_view instance);
 
-std::string ClaimName(const std::string& instance);  // data-basic-pd-0
+std::string ClaimName(const std::string& instance);         // data-basic-pd-0
+std::string RaftLogClaimName(const std::string& instance);  // raft-basic-tikv-0
 
 // What clients of PD ask.
 std::string PdServiceName(const api::TikvCluster& cluster);

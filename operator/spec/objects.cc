@@ -58,7 +58,8 @@ void AllowStorages(const api::ClusterSpec& cluster, const std::string& config,
 // What the operator adds to a program's own configuration.
 std::vector<tikv::config::TomlEdit> Additions(const TikvCluster& cluster,
                                               std::string_view component,
-                                              const std::string& config) {
+                                              const api::Template& instance) {
+  const std::string& config = instance.config;
   const bool pd = component == kPd;
   std::vector<tikv::config::TomlEdit> out;
   if (pd) {
@@ -78,6 +79,8 @@ std::vector<tikv::config::TomlEdit> Additions(const TikvCluster& cluster,
     if (given.contains(kForce) && given.at(kForce) != false) out.emplace_back(kForce, "false");
   }
   if (!pd) AllowStorages(cluster.spec, config, &out);
+  if (instance.raft_log_storage)
+    out.emplace_back("raft-engine.dir", fmt::format("\"{}/log\"", kRaftLogDir));
   if (cluster.spec.encryption) AddEncryption(*cluster.spec.encryption, &out);
   if (cluster.spec.tls) {
     out.emplace_back(pd ? "security.cacert-path" : "security.ca-path", TlsFile("ca.crt"));
@@ -205,7 +208,7 @@ absl::StatusOr<Json> ConfigMapObject(const TikvCluster& cluster, std::string_vie
                                      const std::string& group, const api::GroupSpec& spec) {
   std::string text = spec.instance.config;
   RETURN_IF_ERROR(tikv::config::ParseToml(text, group + " config").status());
-  if (const auto additions = Additions(cluster, component, text); !additions.empty()) {
+  if (const auto additions = Additions(cluster, component, spec.instance); !additions.empty()) {
     ASSIGN_OR_RETURN(text, tikv::config::EditToml(text, additions));
   }
   return ConfigMapWith(cluster, component, group, text);

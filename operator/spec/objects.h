@@ -18,6 +18,8 @@ constexpr char kTlsDir[] = "/etc/tikv-tls";
 // And the file "key" of secrets with an encryption key.
 constexpr char kKeyDir[] = "/etc/tikv-key", kPreviousKeyDir[] = "/etc/tikv-previous-key";
 constexpr char kPreviousKeyVolume[] = "previous-master-key";
+// Where a store mounts the volume for its Raft log.
+constexpr char kRaftLogDir[] = "/var/lib/tikv-raft";
 
 // While it is there, the object stays though somebody deleted it: its data is moved away first.
 constexpr char kDataFinalizer[] = "tikv.org/data";

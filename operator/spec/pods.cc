@@ -4,6 +4,9 @@
 
 #include <algorithm>
 
+#include "lib/base/cluster_format.h"
+#include "operator/api/core.h"
+#include "operator/api/quantity.h"
 #include "operator/spec/backup_storage.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/overlay.h"
@@ -53,8 +56,8 @@ Json ContainerSecurity(bool read_only) {
 Json Container(const PodInput& input, const Program& program) {
   constexpr int kStartSeconds = 600;  // A store with much data reads its log first.
   const auto probe = [&](const std::string& path, int period_seconds, int failures) {
-    return Probe(input.cluster.spec.tls.has_value(), path, program.probe_port, period_seconds,
-                 failures);
+    const bool tls = input.cluster.spec.tls && program.probe_port != kProbePort;
+    return Probe(tls, path, program.probe_port, period_seconds, failures);
   };
   Json out = {{"name", program.component},
               {"image", input.group.instance.image},
@@ -91,6 +94,11 @@ void AddVolumes(const PodInput& input, const Program& program, Json* spec) {
            {"persistentVolumeClaim", {{"claimName", ClaimName(input.instance.name)}}}},
           {{"mountPath", kDataDir}}, spec);
   }
+  if (input.group.instance.raft_log_storage) {
+    Mount({{"name", "raft-log"},
+           {"persistentVolumeClaim", {{"claimName", RaftLogClaimName(input.instance.name)}}}},
+          {{"mountPath", kRaftLogDir}}, spec);
+  }
   Mount({{"name", "config"}, {"configMap", {{"name", input.config_map}}}},
         {{"mountPath", kConfigDir}}, spec);
   // An emptyDir stops `kubectl drain`, so only pod templates that use it still get one.
@@ -106,7 +114,7 @@ void AddVolumes(const PodInput& input, const Program& program, Json* spec) {
 }
 
 void AddEncryptionKeys(const api::Encryption& encryption, Json* spec) {
-  MountSecret("master-key", encryption.secret_name, kKeyDir, spec);
+  MountSecret(api::kMasterKeyVolume, encryption.secret_name, kKeyDir, spec);
   if (!encryption.previous_secret_name.empty()) {
     MountSecret(kPreviousKeyVolume, encryption.previous_secret_name, kPreviousKeyDir, spec);
     (*spec)["volumes"].back()["secret"]["optional"] = true;  // It may go once it has been replaced.
@@ -253,6 +261,31 @@ std::string AnyAddress(const PodInput& input) {
   return input.ipv6 || dual ? "[::]" : "0.0.0.0";
 }
 
+absl::StatusOr<tikv::Version> VersionOfImage(const std::string& image) {
+  const std::string tagged = image.substr(0, image.find('@'));
+  return tikv::Version::Parse(tagged.substr(tagged.rfind(':') + 1));
+}
+
+// Servers of 0.1.0 refuse the flag.  Users may tag them as they like, so any tag but our own
+// waits for the cluster format to show that none is left.
+void ServeProbesWithoutTls(const PodInput& input, Program* program) {
+  const auto tag = VersionOfImage(input.group.instance.image);
+  const bool supported = (tag.ok() && tag->major == 0 && tag->minor >= 2) ||
+                         input.cluster.status.cluster_format > tikv::kLegacyFormat;
+  // A template's own arguments replace ours, and on the host's network the port may be taken.
+  const Json overlay = Json::parse(input.group.instance.pod.text, nullptr, false);
+  if (!input.cluster.spec.tls || !supported || overlay.contains("/spec/hostNetwork"_json_pointer))
+    return;
+  if (const auto at = "/spec/containers"_json_pointer; overlay.contains(at)) {
+    for (const Json& container : overlay[at]) {
+      if (container.contains("args") && container.value("name", Json()) == program->component)
+        return;
+    }
+  }
+  program->args.push_back(fmt::format("--probe-addr={}:{}", AnyAddress(input), kProbePort));
+  program->probe_port = kProbePort;
+}
+
 std::string Url(const api::TikvCluster& cluster, const std::string& host, int port) {
   return fmt::format("{}://{}:{}", SchemeOf(cluster), host, port);
 }
@@ -291,6 +324,22 @@ void UseStorage(const api::BackupStorage& storage, Json* pod) {
   (*pod)["metadata"]["labels"].update(labels);
 }
 
+// A quota on limits refuses pods without them.  The requests stay small, and `pod`'s own limits
+// win.
+void InheritLimits(const api::RawJson& from, Json* pod) {
+  const auto amount = [](const Json& value) {
+    return api::ParseQuantity(value.is_string() ? value.get<std::string>() : value.dump());
+  };
+  const Json inherited = Json::parse(from.text, nullptr, false);
+  if (!inherited.contains("limits")) return;
+  Json& own = (*pod)["spec"]["containers"][0]["resources"];
+  for (const char* name : {"cpu", "memory"}) {
+    if (!inherited["limits"].contains(name) || own["limits"].contains(name)) continue;
+    const Json &limit = inherited["limits"][name], &request = own["requests"][name];
+    own["limits"][name] = amount(request) > amount(limit) ? request : limit;
+  }
+}
+
 }  // namespace
 
 Json PdPod(const PodInput& input, const std::vector<std::string>& founders,
@@ -321,6 +370,7 @@ Json PdPod(const PodInput& input, const std::vector<std::string>& founders,
   program.default_cpu = "50m";
   program.default_memory = "128Mi";
   if (input.cluster.spec.tls) ConnectCtl(input.cluster, &program);
+  ServeProbesWithoutTls(input, &program);
   ExpectIds("PD_EXPECTED_CLUSTER_ID", "PD_EXPECTED_MEMBER_ID", &program);
   return Pod(input, program);
 }
@@ -348,6 +398,7 @@ Json StorePod(const PodInput& input) {
   program.default_cpu = "100m";
   program.default_memory = "512Mi";
   program.service_account = StoreServiceAccount(input.cluster.spec);
+  ServeProbesWithoutTls(input, &program);
   ExpectIds("TIKV_EXPECTED_CLUSTER_ID", "TIKV_EXPECTED_STORE_ID", &program);
   return Pod(input, program);
 }
@@ -403,9 +454,14 @@ Json CtlPod(const api::TikvCluster& cluster, const std::string& name, std::vecto
                            "/spec/imagePullSecrets"}) {
     if (const Json::json_pointer at(path); overlay.contains(at)) pod[at] = overlay[at];
   }
+  if (const auto at = "/metadata/labels"_json_pointer;
+      overlay.contains(at) && overlay[at].is_object()) {
+    pod[at].insert(overlay[at].begin(), overlay[at].end());  // Admission policies may ask for them.
+  }
   if (cluster.spec.tls) MountSecret("tls", TlsSecretName(cluster, kPd), kTlsDir, &pod["spec"]);
   if (storage != nullptr) UseStorage(*storage, &pod);
   AddDefaultRequests(program, &pod);
+  InheritLimits(pd.resources, &pod);
   return pod;
 }
 
@@ -422,9 +478,7 @@ Json WithoutDefaultRequests(Json pod) {
 }
 
 bool CtlIsAtLeast(const api::TikvCluster& cluster, const tikv::Version& version) {
-  const std::string image = TemplateOf(cluster, kPd, cluster.spec.pd).image;
-  const std::string tagged = image.substr(0, image.find('@'));
-  const auto tag = tikv::Version::Parse(tagged.substr(tagged.rfind(':') + 1));
+  const auto tag = VersionOfImage(TemplateOf(cluster, kPd, cluster.spec.pd).image);
   return tag.ok() && !(*tag < version);
 }
 

@@ -22,6 +22,8 @@ constexpr char kTlsSecretAnnotation[] = "tikv.org/tls-secret";
 constexpr char kExternalHostAnnotation[] = "tikv.org/external-host";
 // The requests that the operator filled in: "cpu,memory,".
 constexpr char kDefaultRequestsAnnotation[] = "tikv.org/default-requests";
+// The fingerprint of the master key that it was started with.
+constexpr char kMasterKeyAnnotation[] = "tikv.org/master-key";
 // A hash of the CAs that it was started with.
 constexpr char kCaAnnotation[] = "tikv.org/ca";
 // Set if it may only be scheduled apart from the others.
@@ -70,8 +72,8 @@ api::Json StorePod(const PodInput& input);
 api::Json TidbPod(const api::TikvCluster& cluster, const std::string& name,
                   const std::string& config_map, const std::string& revision);
 
-// Runs tikv-ctl once, from PD's image and on the nodes that PD may use.  With `storage`, the
-// command also gets its URL, credentials, key and rate limit.
+// Runs tikv-ctl once, with PD's image, limits and labels, on the nodes that PD may use.  With
+// `storage`, the command also gets its URL, credentials, key and rate limit.
 api::Json CtlPod(const api::TikvCluster& cluster, const std::string& name,
                  std::vector<std::string> args, const api::BackupStorage* storage);
 

@@ -81,8 +81,10 @@ rules:
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
   # The progress of backups, restores and recoveries.
   - {apiGroups: [""], resources: [pods/log], verbs: [get]}
-  # TLS secrets that clusters refer to, and those that the operator issues.
+  # The secrets that clusters name, and the certificates that the operator issues.
   - {apiGroups: [""], resources: [secrets], verbs: [get, create, patch, delete]}
+  # Whether those that pods name exist.
+  - {apiGroups: [""], resources: [serviceaccounts], verbs: [get]}
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]

@@ -72,7 +72,8 @@ absl::Status FakeKube::Admit(const Json& object) const {
 
 absl::Status FakeKube::Do(const Patch& action) {
   Json* there = Find(action.ref);
-  if (there == nullptr || Uid(*there) != action.uid) return absl::OkStatus();
+  if (there == nullptr || (!action.uid.empty() && Uid(*there) != action.uid))
+    return absl::OkStatus();
   if (action.patch.contains("spec") && (*there)["spec"].value("storageClassName", "") == "fixed") {
     return absl::PermissionDeniedError("the storage class must support resize");
   }

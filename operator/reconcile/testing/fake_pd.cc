@@ -209,7 +209,10 @@ std::optional<pdapi::Picture> FakePd::Look(absl::Time now, bool with_rules) cons
   out.taken = now;
   out.cluster_id = 7;
   for (const Member& member : members_) out.members.push_back(member.seen);
-  for (const Store& store : stores_) out.stores.push_back(store.seen);
+  for (const Store& store : stores_) {
+    out.stores.push_back(store.seen);
+    if (disks.contains(store.instance)) out.stores.back().disks = disks.at(store.instance);
+  }
   out.evicting = evicting_;
   out.health = pdapi::RegionHealth{kRegions, RegionsHaveQuorum() ? 0 : 1};
   out.maintenance = maintenance_;

@@ -38,6 +38,7 @@ class FakePd {
 
   std::vector<std::string> complaints;
   int64_t cluster_format = 0;
+  std::map<std::string, std::map<std::string, pdapi::Disk>> disks;  // What each instance reports.
   std::map<uint64_t, std::string> stop_obstacles;
   bool format_about_to_rise = false;
   std::map<std::string, pdapi::RuleBundle> rules = {

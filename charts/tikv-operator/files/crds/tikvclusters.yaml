@@ -35,6 +35,10 @@ spec:
             - {rule: size(self.metadata.name) <= 30, message: the name is longer than 30 characters}
             - rule: has(self.spec.bootstrap) || !has(oldSelf.spec.bootstrap) || oldSelf.?status.?restore.?phase.orValue('') == 'Complete'
               message: spec.bootstrap cannot be removed before the restore has finished
+            - rule: >-
+                has(self.spec.tls) == has(oldSelf.spec.tls) || (oldSelf.spec.stopped &&
+                oldSelf.?status.?conditions.orValue([]).exists(c, c.?reason.orValue('') == 'Stopped' && c.type == 'Ready'))
+              message: 'TLS cannot be enabled or disabled while pods run: set spec.stopped, and wait until they are gone'
             - rule: oldSelf.hasValue() || self.metadata.name.matches('^[a-z][-a-z0-9]*$')
               optionalOldSelf: true
               message: the name must start with a letter and have no dots, because services are named after it
@@ -49,7 +53,6 @@ spec:
               type: object
               required: [version]
               x-kubernetes-validations:
-                - {rule: has(self.tls) == has(oldSelf.tls), message: TLS cannot be enabled or disabled after the cluster is created}
                 - {rule: '!has(self.bootstrap) || has(oldSelf.bootstrap)', message: only a new cluster can be restored from a backup}
                 - rule: >-
                     !has(self.externalAccess) || has(self.tls) || self.externalAccess.serviceType == 'ClusterIP' ||
@@ -249,7 +252,7 @@ spec:
                       default: 5m
                       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$'
                 tls:
-                  description: Enables TLS for all connections, both within the cluster and from clients. Cannot be added or removed after the cluster is created.
+                  description: Enables TLS for all connections, both within the cluster and from clients. Can be added or removed only while the cluster is stopped.
                   type: object
                   x-kubernetes-validations:
                     - {rule: has(self.secretName) == has(oldSelf.secretName), message: secretName cannot be added or removed after the cluster is created}
@@ -395,6 +398,21 @@ spec:
                       config: *config
                       resources: *resources
                       storage: *storage
+                      raftLogStorage:
+                        description: A second volume for the Raft log of each store. A group with data cannot gain or lose it.
+                        type: object
+                        properties:
+                          size: {type: string, default: 10Gi, maxLength: 32, pattern: '^[0-9]+(\.[0-9]+)?([KMGTPE]i?|m|k)?$', description: Volume size.}
+                          className: {type: string, maxLength: 253, description: 'Storage class. If unset, the default storage class is used.'}
+                      autoscaling:
+                        description: Lets the operator enlarge the group as it fills, volumes first. It never shrinks the group.
+                        type: object
+                        x-kubernetes-validations:
+                          - {rule: has(self.maxVolumeSize) || has(self.maxStores), message: 'set maxVolumeSize, maxStores or both'}
+                        properties:
+                          maxVolumeSize: {type: string, maxLength: 32, pattern: '^[0-9]+(\.[0-9]+)?([KMGTPE]i?|m|k)?$', description: The size up to which each volume may grow. Its class must allow expansion.}
+                          maxStores: {type: integer, format: int64, minimum: 1, maximum: 1000, description: The number of stores up to which the group may grow.}
+                          usedPercent: {type: integer, format: int64, minimum: 10, maximum: 95, default: 80, description: 'When to grow, where 100 is the point at which a store refuses writes.'}
                       podTemplate: *podTemplate
                 tidb:
                   description: TiDB servers, behind the service <cluster>-tidb on port 4000. If unset, there are none.
@@ -437,6 +455,9 @@ spec:
                     total: {type: integer, format: int64, description: Desired number of instances.}
                     shown: {type: string, description: 'Ready and desired counts, for display.'}
                 tidbAddress: {type: string, description: Address for SQL clients.}
+                masterKeys: {type: array, items: {type: string}, description: Fingerprints of the master keys that the volumes need.}
+                guardedSecrets: {type: array, items: {type: string}, description: Secrets that the operator's chart keeps from being deleted.}
+                fieldsRecorded: {type: boolean, description: Tells the operator that no older CRD has erased fields since it last looked.}
                 gcLifetime: {type: string, description: The GC lifetime that the operator maintains in PD.}
                 restore:
                   description: State of spec.bootstrap.restore.
@@ -484,6 +505,7 @@ spec:
                 conditions:
                   description: Current conditions.
                   type: array
+                  maxItems: 32
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys: [type]
                   items:

@@ -87,6 +87,12 @@ spec:
                       description: Storage class of new instances. If unset, the default storage class is used.
                       type: string
                       maxLength: 253
+                raftLogStorage:
+                  description: A second volume for the Raft log of each store. A group with data cannot gain or lose it.
+                  type: object
+                  properties:
+                    size: {type: string, default: 10Gi, maxLength: 32, pattern: '^[0-9]+(\.[0-9]+)?([KMGTPE]i?|m|k)?$', description: Volume size.}
+                    className: {type: string, maxLength: 253, description: 'Storage class. If unset, the default storage class is used.'}
                 podTemplate:
                   description: Pod metadata and spec to merge into the generated pods, such as a nodeSelector, tolerations or extra containers.
                   type: object

@@ -1,0 +1,15 @@
+// How full the stores are, and how their volumes grow.
+#pragma once
+
+#include "operator/reconcile/health.h"
+
+namespace tikv_operator::reconcile {
+
+// The size that the volume's claim is to ask for: that of the spec or, with autoscaling, more.
+// REQUIRES: volume.claim and volume.storage.
+std::string WantedSize(const Instance& instance, const Volume& volume);
+
+// A store refuses writes, or is about to.  The alert TikvDiskAlmostFull draws the same line.
+Finding IsShortOfSpace(const Pass& pass);
+
+}  // namespace tikv_operator::reconcile

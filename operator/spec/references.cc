@@ -1,0 +1,52 @@
+#include "operator/spec/references.h"
+
+namespace tikv_operator::spec {
+namespace {
+
+// The fields of volumes, projections, env and envFrom that name an object, and its kind.
+constexpr std::pair<const char*, const char*> kSources[] = {
+    {"secret", "Secret"},
+    {"secretRef", "Secret"},
+    {"secretKeyRef", "Secret"},
+    {"configMap", "ConfigMap"},
+    {"configMapRef", "ConfigMap"},
+    {"configMapKeyRef", "ConfigMap"},
+    {"persistentVolumeClaim", "PersistentVolumeClaim"}};
+
+std::string TextIn(const api::Json& object, const char* field) {
+  return object.contains(field) && object[field].is_string() ? object[field].get<std::string>()
+                                                             : "";
+}
+
+void AddSource(const char* kind, const api::Json& source, std::set<Reference>* out) {
+  const std::string name =
+      TextIn(source, "name") + TextIn(source, "secretName") + TextIn(source, "claimName");
+  if (name.empty() || source.value("optional", api::Json()) == true) return;
+  out->insert({kind, name, TextIn(source, "key")});
+  for (const api::Json& item : source.value("items", api::Json()))
+    out->insert({kind, name, TextIn(item, "key")});
+}
+
+}  // namespace
+
+std::set<Reference> RequiredBy(const api::Json& pod) {
+  std::set<Reference> out;
+  if (!pod.contains("spec")) return out;
+  if (const std::string account = TextIn(pod["spec"], "serviceAccountName"); !account.empty())
+    out.insert({"ServiceAccount", account});
+  for (std::vector<const api::Json*> open = {&pod["spec"]}; !open.empty();) {
+    const api::Json& value = *open.back();
+    open.pop_back();
+    if (!value.is_structured()) continue;
+    for (const auto& [field, kind] : kSources) {
+      if (value.contains(field)) AddSource(kind, value[field], &out);
+    }
+    for (const api::Json& child : value) open.push_back(&child);
+  }
+  // The Secrets Store CSI driver creates secrets only once a pod mounts its volume.
+  if (pod.dump().find("secretProviderClass") != std::string::npos)
+    std::erase_if(out, [](const Reference& one) { return one.kind == "Secret"; });
+  return out;
+}
+
+}  // namespace tikv_operator::spec
