@@ -190,12 +190,16 @@ class RestoreRun {
       ASSIGN_OR_RETURN(const Checksum found, restorer_.Measure(part, RangeSet(keys.to)));
       result_.keys += found.keys;
     }
+    RecordWarnings();
     return claim_.Finish();
   }
 
   absl::Status FillCluster() {
     ASSIGN_OR_RETURN(const RestorePlan plan, Plan());
-    if (claim_.state().sealed) return claim_.Finish();
+    if (claim_.state().sealed) {
+      RecordWarnings();
+      return claim_.Finish();
+    }
     // Rules come first, so that the data is loaded where it belongs.
     RETURN_IF_ERROR(
         RestoreSettingsAt(&cluster_, &repository_, point_, ExistingKeyspaces::kUpdate, &progress_));
@@ -203,7 +207,29 @@ class RestoreRun {
       RETURN_IF_ERROR(RestoreKeyspaces(&cluster_, raw->keyspaces));
     RETURN_IF_ERROR(cluster_.RaiseTimestamp(options_.source.Time()));
     RETURN_IF_ERROR(Load(plan));
+    RecordWarnings();
     return OpenCluster(&cluster_, plan.history_start_ts, &claim_);
+  }
+
+  // They are saved with the seal.  A run that finds it skips the steps that warn, and repeats them.
+  void RecordWarnings() {
+    constexpr size_t kMaxRangeBytes = 64 << 10;
+    RestoreState& state = claim_.state();
+    if (state.sealed) {
+      if (!state.warnings.empty()) progress_.Warn(state.warnings);
+      return;
+    }
+    for (const auto& [start, end] : result_.inexact.ranges()) {
+      progress_.Warn(
+          fmt::format("the range [\"{}\", \"{}\") may lack writes: it was deleted before a backup "
+                      "had them, or was being restored",
+                      Printable(start), Printable(end)));
+    }
+    if (claim_.partial() && result_.keys == 0)
+      progress_.Warn("the backup has no such keys at that time");
+    state.warnings = progress_.Warnings();
+    if (JsonText(RangesJson(result_.inexact)).size() <= kMaxRangeBytes)
+      state.inexact = result_.inexact;
   }
 
   absl::StatusOr<RestorePlan> Plan() {

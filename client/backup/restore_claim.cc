@@ -21,7 +21,7 @@ namespace tikv::client {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestoreState, job, request, source, ts,
                                                 destinations, history, had_versions, token,
                                                 commit_ts, raw_done, txn_ts, part, loaded, records,
-                                                aborted, sealed, finished)
+                                                aborted, sealed, finished, warnings, inexact)
 
 namespace {
 
@@ -119,6 +119,7 @@ absl::Status RestoreClaim::Finish() {
   state_.sealed = true;
   RETURN_IF_ERROR(Save());
   RETURN_IF_ERROR(Lift());
+  cluster_->ReleaseGc(kRestoreGcHolder);
   state_.finished = true;
   return Save();
 }
@@ -142,6 +143,7 @@ absl::Status RestoreClaim::Abort(bool clear) {
     RETURN_IF_ERROR(Save());
   }
   RETURN_IF_ERROR(Lift());
+  cluster_->ReleaseGc(kRestoreGcHolder);
   if (partial() || !written) state_ = {};
   return Save();
 }

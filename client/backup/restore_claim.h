@@ -7,6 +7,10 @@
 
 namespace tikv::client {
 
+// Holds the target's GC while a run computes a checksum.  The end of a job releases it too, since
+// that run may have been killed.
+inline constexpr char kRestoreGcHolder[] = "restore";
+
 // How far a restore or migration has come.  The target's PD keeps it, so any machine can resume.
 struct RestoreState {
   bool unfinished() const { return !job.empty() && !finished; }
@@ -32,6 +36,10 @@ struct RestoreState {
   bool aborted = false;  // It cannot be resumed.
   bool sealed = false;   // Nothing more may be written, since clients may be in.
   bool finished = false;
+
+  // ---- what a restore has reported, for runs that find it sealed ----
+  std::string warnings;
+  RangeSet inexact;  // As in RestorePlan; empty if that is too large to keep.
 };
 
 // The latest run wins.  An earlier one can then change neither the state, which is replaced by

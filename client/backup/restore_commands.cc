@@ -68,13 +68,16 @@ Json RestoredJson(const RestoreState& state) {
 
 absl::StatusOr<std::string> ReportEarlierRestore(const RestoreState& state,
                                                  const BackupCommand& command,
-                                                 const std::string& request, bool json) {
+                                                 const std::string& request, bool json,
+                                                 Workspace* work) {
   if (!WasRequested(state, command, request))
     return FailedPrecondition(
         "the cluster has data from another restore, the {}; use a new cluster", state.job);
   Json out = RestoredJson(state);
   out["already_restored"] = true;
-  return json ? Indented(out)
+  if (!state.warnings.empty()) work->progress.Warn(state.warnings);
+  if (!state.inexact.empty()) out["inexact_ranges"] = RangesJson(state.inexact);
+  return json ? work->JsonOutput(out)
               : fmt::format("Nothing was restored: the {} has finished already.\n", state.job);
 }
 
@@ -105,6 +108,7 @@ absl::StatusOr<std::string> AbortRestore(ClusterLink* cluster, const BackupComma
         "no restore into this cluster is unfinished; if PD has lost its record of one, add "
         "--keep-data");
   RETURN_IF_ERROR(LiftFence(cluster, {}, objstore::kRestoreFenceBit | now));
+  cluster->ReleaseGc(kRestoreGcHolder);
   return json ? Indented({{"aborted", ""}}) : "All ranges are open to clients.\n";
 }
 
@@ -141,13 +145,6 @@ void WarnOfMissingPart(const Catalog& catalog, const RestoreSource& source, Prog
 
 std::string ReportRestore(const RestoreState& state, const RestoreResult& result, bool partial,
                           bool json, Workspace* work) {
-  for (const auto& [start, end] : result.inexact.ranges()) {
-    work->progress.Warn(
-        fmt::format("the range [\"{}\", \"{}\") may lack writes: it was deleted before a backup "
-                    "had them, or was being restored",
-                    Printable(start), Printable(end)));
-  }
-  if (partial && result.keys == 0) work->progress.Warn("the backup has no such keys at that time");
   Json out = RestoredJson(state);
   if (!result.inexact.empty()) out["inexact_ranges"] = RangesJson(result.inexact);
   if (partial) out["keys"] = result.keys;
@@ -221,7 +218,7 @@ absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand
   const RestoreState& state = claim.state();
   options.request = RequestOf(command, work.repository->Url());
   if (command.once && state.finished)
-    return ReportEarlierRestore(state, command, options.request, common.json());
+    return ReportEarlierRestore(state, command, options.request, common.json(), &work);
   ASSIGN_OR_RETURN(Catalog catalog, work.OneCatalog(command));
   // "The latest" stays what it was when the restore began.
   if (state.unfinished() && command.name.empty() && command.time.empty() &&
@@ -231,7 +228,9 @@ absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand
     catalog.damaged.clear();
   }
   ASSIGN_OR_RETURN(options.source, SourceOf(catalog, command));
-  if (command.only.empty()) WarnOfMissingPart(catalog, options.source, &work.progress);
+  const bool has_warned = state.sealed && state.unfinished() && !state.aborted;
+  if (command.only.empty() && !has_warned)
+    WarnOfMissingPart(catalog, options.source, &work.progress);
   ASSIGN_OR_RETURN(const RestoreResult result,
                    Restore(cluster.get(), &*work.repository, &claim, options, &work.progress));
   return ReportRestore(state, result, claim.partial(), common.json(), &work);

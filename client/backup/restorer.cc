@@ -115,15 +115,14 @@ absl::StatusOr<Checksum> Restorer::Measure(const std::string& part, const RangeS
 
 absl::StatusOr<Checksum> Restorer::MeasureVersions(const std::string& part, const RangeSet& ranges,
                                                    uint64_t after_ts, uint64_t ts) {
-  const std::string holder = "restore";
   Collection collection{
       .request = NewBackupRequest(cluster_, part, ts), .ranges = ranges, .progress = &progress_};
   collection.request.set_start_version(after_ts);
   collection.headers.emplace_back(objstore::kAllVersionsHeader, "1");
   const absl::Status held =
-      cluster_.HoldGc(holder, after_ts != 0 ? after_ts : ts, std::chrono::hours(24));
+      cluster_.HoldGc(kRestoreGcHolder, after_ts != 0 ? after_ts : ts, std::chrono::hours(24));
   const auto found = held.ok() ? ComputeChecksums(&cluster_, collection) : held;
-  cluster_.ReleaseGc(holder);
+  cluster_.ReleaseGc(kRestoreGcHolder);
   RETURN_IF_ERROR(found.status());
   return found->Total();
 }
