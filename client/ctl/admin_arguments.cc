@@ -1,5 +1,6 @@
-// The arguments of `region`, `store`, `format`, `check` and the recoveries.
+// The arguments of `region`, `store`, `format`, `pd`, `check` and the recoveries.
 #include <CLI/CLI.hpp>
+#include <nlohmann/json.hpp>
 
 #include "client/ctl/check_command.h"
 #include "client/ctl/command_line.h"
@@ -185,6 +186,21 @@ void AddFormat(CLI::App& app, Common* common, absl::Status* result) {
   verb("show", "Show the format and what keeps it from rising");
   verb("hold", "Keep the format as it is, so that an upgrade can be undone");
   verb("release", "Let the format rise; after that, older servers are refused for good");
+}
+
+void AddPd(CLI::App& app, Common* common, absl::Status* result) {
+  auto route = std::make_shared<std::string>();
+  CLI::App* group = app.add_subcommand("pd", "Read from PD's HTTP API")->require_subcommand(1);
+  const auto get = [=](const PdApi& pd, const char*) -> absl::StatusOr<std::string> {
+    if (std::ranges::any_of(*route, [](unsigned char c) { return c <= ' ' || c > '~'; }))
+      return InvalidArgument("percent-encode the route's spaces and special characters");
+    ASSIGN_OR_RETURN(const nlohmann::json answer,
+                     pd.Read(route->starts_with('/') ? *route : "/pd/api/v1/" + *route));
+    return Indented(answer);
+  };
+  AddAdminVerb(group, "get", "Print the JSON of a route", common, result, get)
+      ->add_option("route", *route, "Below /pd/api/v1, such as config/rules, or an absolute path")
+      ->required();
 }
 
 void AddRecovery(CLI::App& app, Common* common, absl::Status* result) {

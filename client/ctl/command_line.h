@@ -57,6 +57,7 @@ void AddRegion(CLI::App& app, Common* common, absl::Status* result);
 void AddStore(CLI::App& app, Common* common, absl::Status* result);
 void AddCheck(CLI::App& app, Common* common, absl::Status* result);
 void AddFormat(CLI::App& app, Common* common, absl::Status* result);
+void AddPd(CLI::App& app, Common* common, absl::Status* result);
 void AddBackup(CLI::App& app, Common* common, absl::Status* result);
 void AddRecovery(CLI::App& app, Common* common, absl::Status* result);
 

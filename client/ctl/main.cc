@@ -285,6 +285,7 @@ int Main(int argc, char** argv) {
   AddStore(app, &common, &result);
   AddRegion(app, &common, &result);
   AddFormat(app, &common, &result);
+  AddPd(app, &common, &result);
   AddGc(app, &common, &result);
   AddCheck(app, &common, &result);
   AddCompact(app, &common, &result);

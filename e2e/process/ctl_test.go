@@ -35,6 +35,10 @@ func TestCtl(t *testing.T) {
 	}{
 		{"raw put hello world", 0, "=ok\n"},
 		{"raw get hello", 0, "=world\n"},
+		{"pd get config/replicate", 0, `"max-replicas": 3`},
+		{"pd get /pd/api/v1/stores", 0, `"count": 3`},
+		{"pd get nothing", 1, "PD answered 404"},
+		{"pd get é", 1, "percent-encode"},
 		{"raw get hello -o json", 0, `={"key":"hello","value":"world"}` + "\n"},
 		{"raw get absent", 1, `key "absent" does not exist`},
 		{"raw get absent -o json", 1, `={"key":"absent","value":null}` + "\n"},
