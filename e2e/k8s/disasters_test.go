@@ -74,6 +74,7 @@ func TestBackups(t *testing.T) {
 	k.complains("Blocked", "the kept claims")
 	k.sh(edit(`{"bootstrap": {"restore": {"time": null}}}`) + "; kubectl wait tikvcluster/basic --for=condition=Ready --timeout=4m")
 	require.Contains(t, k.sh("kubectl get tikvcluster/basic -o jsonpath='{.status.restore.message}'"), "nothing was restored")
+	k.checkReport()
 }
 
 // TestRecoveries follows both runbooks on a cluster with TLS and encryption, and rotates its key.
@@ -93,14 +94,21 @@ func TestRecoveries(t *testing.T) {
 	k.Setenv("LOST", "basic-tikv-1 basic-tikv-2")
 	require.Contains(t, k.sh("! kubectl tikv rebuild-pd --yes"), "PD is serving")
 	require.Contains(t, k.sh("! kubectl tikv recover-quorum $LOST --yes"), "is not lost")
+	require.Contains(t, k.recoverPlainly("rebuild-pd"), "PD is serving")
+	t.Run("plain forms", comparePlainForms)
+	k.useReadingForms()
+	k.checkReport()
 
 	lose("basic-pd-0", "basic-pd-1", "basic-pd-2")
 	k.complains("Blocked", "kubectl tikv rebuild-pd basic")
+	k.checkReportWithoutPD()
 	require.Contains(t, k.follow("lost-pd.md", "On Kubernetes"), "Rebuilt cluster")
 	k.check(table.CheckScans(k.ctx, false))
 
 	lose("basic-tikv-1", "basic-tikv-2")
 	k.complains("Blocked", "kubectl tikv recover-quorum basic-tikv-1 basic-tikv-2")
+	require.Contains(t, k.recoverPlainly("recover-quorum"), "Dry run: nothing was changed")
+	k.report("kubectl tikv report -o report.tar.gz") // That job has printed the regions' boundaries.
 	require.Contains(t, k.follow("lost-quorum.md", "On Kubernetes"), "writes that did not reach store")
 	k.check(table.CheckScans(k.ctx, false))
 

@@ -148,7 +148,7 @@ var basicGroups = []Group{{
 	Name: "operator", About: "unit tests of the operator, and the Helm charts", Minutes: 3, ColdMinutes: 4,
 	Paths:  words("operator/ charts/ lib/http/ VERSION"),
 	Unit:   "^operator_",
-	Suites: []Suite{{Name: "charts", Packages: "k8s", Run: "TestCharts|TestMake"}},
+	Suites: []Suite{{Name: "charts", Packages: "k8s", Run: "TestCharts|TestMake|TestManualHasPlainForms"}},
 }, {
 	Name: "tools", About: "the checkers, lint rules, build scripts and benchmark program", Minutes: 2, ColdMinutes: 4,
 	Paths:  words("e2e/tidy/ e2e/sim/ e2e/bench/ e2e/setup/ cmake/ Makefile"),

@@ -44,8 +44,8 @@ class Commands {
   absl::StatusOr<std::string> RecoverPd(const std::string& member, bool confirmed, absl::Time now);
   // The last lines of an instance's log, or of all instances of a cluster.
   absl::StatusOr<std::string> Logs(const std::string& name, const LogOptions& options);
-  // Every object that has to do with the cluster, what PD says, events and logs: to be sent to who
-  // helps.
+  // Every object that has to do with the cluster, what PD says, events and logs.  Unlike a report
+  // (report.h), it is not redacted.
   absl::StatusOr<std::string> Debug(const std::string& cluster);
 
   // `cluster`, or the only one in the namespace if that is empty.

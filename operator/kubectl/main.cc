@@ -1,4 +1,6 @@
 // kubectl-tikv: with it in the path, `kubectl tikv` works.
+#include <unistd.h>
+
 #include <CLI/CLI.hpp>
 #include <cstdio>
 #include <functional>
@@ -8,8 +10,10 @@
 #include "lib/config/command_line.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
+#include "lib/env/posix/program.h"
 #include "operator/kubectl/commands.h"
 #include "operator/kubectl/jobs.h"
+#include "operator/kubectl/report.h"
 #include "operator/node/connection.h"
 
 namespace tikv_operator::kubectl {
@@ -25,7 +29,10 @@ struct Request {
   std::string name;
   LogOptions logs;
   JobOptions job;
+  ReportOptions report;
+  std::string output;
   bool confirmed = false;
+  bool in_cluster = false;  // This is a pod of the Kubernetes that it talks to.
   Command command;
 };
 
@@ -66,6 +73,64 @@ void AddJobs(CLI::App* app, Request* r) {
   pd->add_flag("--yes", job.confirmed, kYesHelp);
 }
 
+Result RunKubectl(const node::Options& connection, const std::vector<std::string>& args) {
+  tikv::Program program{.arguments = {"kubectl"}, .shares_errors = true};
+  std::vector<std::string>& all = program.arguments;
+  if (!connection.kubeconfig.empty()) all.push_back("--kubeconfig=" + connection.kubeconfig);
+  if (!connection.context.empty()) all.push_back("--context=" + connection.context);
+  all.insert(all.end(), args.begin(), args.end());
+  tikv::PosixClock clock;
+  const tikv::MonotonicTime deadline = clock.Now() + std::chrono::seconds(30);
+  return tikv::OutputOf(program, [&] { return clock.Now() >= deadline; });
+}
+
+PdAccess PdAccessOf(const Request& request) {
+  PdAccess access{.kubectl = std::bind_front(RunKubectl, request.connection)};
+  if (request.in_cluster) {
+    access.fetch = [](const tikv::http::ClientOptions& options, const std::string& url) {
+      return tikv::http::Client(options).Fetch({.url = url});
+    };
+  }
+  return access;
+}
+
+Result WriteReport(Commands* commands, const Request& request, absl::Time now) {
+  tikv::PosixFileSystem fs;
+  ASSIGN_OR_RETURN(const std::string cluster, commands->NameOf(request.name));
+  std::string path = request.output;
+  if (path.empty())
+    path = cluster + absl::FormatTime("-report-%Y%m%d-%H%M%S.tar.gz", now, absl::UTCTimeZone());
+  if (path == "-" && ::isatty(STDOUT_FILENO) == 1)
+    return tikv::InvalidArgument("standard output is a terminal: redirect it to a file");
+  if (path != "-" && fs.Exists(path)) return tikv::AlreadyExists("{} exists already", path);
+  fmt::print(stderr, "collecting the report of {}/{}\n", commands->ns(), cluster);
+  ASSIGN_OR_RETURN(const Report report,
+                   CollectReport(commands->client(), {&api::kTikvClusters, commands->ns(), cluster},
+                                 PdAccessOf(request), request.report, now));
+  for (const std::string& line : report.missing) fmt::print(stderr, "missing: {}\n", line);
+  ASSIGN_OR_RETURN(std::string archive, TarGzip("tikv-report", report.files, now));
+  if (path == "-") return archive;
+  RETURN_IF_ERROR(tikv::WriteFileAtomic(&fs, path, archive));
+  return fmt::format("wrote {} with {} files\n", path, report.files.size());
+}
+
+void AddReport(CLI::App* app, Request* r) {
+  CLI::App* report =
+      Add(app, r, "report",
+          "Archive objects, events, logs and PD's state, without secrets or users' keys", kCluster,
+          false, [r](Commands* c, absl::Time now) { return WriteReport(c, *r, now); });
+  report->add_option("-o,--output", r->output,
+                     "File, or - for standard output [CLUSTER-report-TIME.tar.gz]");
+  report->add_option("--lines", r->report.lines, "Lines per log")
+      ->check(CLI::Range(1, 1'000'000))
+      ->capture_default_str();
+  report->add_option("--max-mib", r->report.max_mib, "Size limit before compression")
+      ->check(CLI::Range(1, 1024))
+      ->capture_default_str();
+  report->add_option("--operator-namespace", r->report.operator_ns,
+                     "Where the operator runs [any namespace]");
+}
+
 void AddCommands(CLI::App* app, Request* r) {
   constexpr char kInstance[] = "Store or PD member, as named by `status`";
   Add(app, r, "status", "Show a cluster's state and what the operator is waiting for", kCluster,
@@ -100,8 +165,9 @@ void AddCommands(CLI::App* app, Request* r) {
   logs->add_option("--lines", r->logs.lines, "Lines per pod")->capture_default_str();
   logs->add_option("-c,--container", r->logs.container, "Container [pd, tikv or tidb]");
   logs->add_flag("-p,--previous", r->logs.previous, "Show the log from before the last restart");
-  Add(app, r, "debug", "Print a support bundle as JSON", kCluster, false,
-      [r](Commands* c, absl::Time) { return c->Debug(r->name); });
+  AddReport(app, r);
+  Add(app, r, "debug", "Print objects and logs as JSON, unredacted; to share them, use `report`",
+      kCluster, false, [r](Commands* c, absl::Time) { return c->Debug(r->name); });
 }
 
 Result Run(Request* request) {
@@ -113,6 +179,9 @@ Result Run(Request* request) {
   ASSIGN_OR_RETURN(const kube::Config config, node::FindCluster(request->connection, &fs));
   ASSIGN_OR_RETURN(const node::Connection connection,
                    node::Connect(config, std::chrono::seconds(30), &fs, &clock, &metrics));
+  const auto own = kube::InClusterConfig(&fs, request->connection.service_host,
+                                         request->connection.service_port);
+  request->in_cluster = own.ok() && own->server.base_url == config.server.base_url;
   Commands commands(connection.client.get(), request->ns.empty() ? config.ns : request->ns);
   return request->command(&commands, absl::FromUnixNanos(clock.Wall().nanos));
 }
@@ -127,7 +196,7 @@ int Main(int argc, char** argv) {
       "Examples:\n"
       "  kubectl tikv status\n"
       "  kubectl tikv decommission basic-tikv-2 -n kv\n"
-      "  kubectl tikv debug basic >bundle.json");
+      "  kubectl tikv report basic");
   app.fallthrough();
   app.require_subcommand(1);
   app.add_option("-n,--namespace", request.ns, "Namespace [the context's namespace]");
@@ -149,10 +218,11 @@ int Main(int argc, char** argv) {
     std::fputs(end->text.c_str(), end->asked ? stdout : stderr);
     return end->asked ? 0 : 2;
   }
-  const Result result = Run(&request);
+  Result result = Run(&request);
   if (result.ok()) {
-    std::fwrite(result->data(), 1, result->size(), stdout);
-    return 0;
+    const size_t written = std::fwrite(result->data(), 1, result->size(), stdout);
+    if (written == result->size() && std::fflush(stdout) == 0) return 0;
+    result = tikv::ErrnoStatus(errno, "writing to standard output");
   }
   const std::string_view why = tikv::Message(result.status());
   std::fprintf(stderr, "kubectl tikv: %.*s\n", static_cast<int>(why.size()), why.data());
