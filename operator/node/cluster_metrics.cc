@@ -1,5 +1,6 @@
 #include "operator/node/cluster_metrics.h"
 
+#include <algorithm>
 #include <map>
 
 #include "operator/reconcile/steps.h"
@@ -16,6 +17,16 @@ std::map<std::string, int> CountStates(const std::vector<T>& instances) {
   return states;
 }
 
+// Whether the schedule's last finished backup has failed, or its last finished full one.
+bool BackupsFail(const reconcile::Observed& seen, const api::TikvBackupSchedule& schedule) {
+  return std::ranges::any_of(seen.backups, [&](const api::TikvBackup& backup) {
+    const absl::Time success =
+        backup.spec.incremental ? schedule.status.last_success : schedule.status.last_full_success;
+    return backup.meta.owner && backup.meta.owner->uid == schedule.meta.uid &&
+           backup.status.phase == api::kFailed && backup.status.completed > success;
+  });
+}
+
 void AddScheduleSamples(const reconcile::Observed& seen, const api::TikvBackupSchedule& schedule,
                         const Labels& labels, tikv::metrics::Samples* samples) {
   const auto age = [&](absl::Time success) {
@@ -28,6 +39,9 @@ void AddScheduleSamples(const reconcile::Observed& seen, const api::TikvBackupSc
                     "Time since a schedule's last successful full backup, or since its creation.",
                     labels, age(schedule.status.last_full_success));
   if (schedule.spec.suspend || seen.cluster.spec.stopped) return;
+  samples->AddGauge("tikv_cluster_backup_failing",
+                    "1 if a schedule's last backup, or its last full backup, has failed.", labels,
+                    BackupsFail(seen, schedule) ? 1 : 0);
   samples->AddGauge("tikv_cluster_backup_allowed_age_seconds",
                     "The age at which the second run after that backup is due.", labels,
                     absl::ToDoubleSeconds(reconcile::AllowedBackupAge(schedule)));
@@ -41,7 +55,9 @@ void AddScheduleSamples(const reconcile::Observed& seen, const api::TikvBackupSc
 void AddClusterSamples(const reconcile::Observed& seen, tikv::metrics::Samples* samples) {
   const api::TikvCluster& cluster = seen.cluster;
   const auto with = [&](Labels more) {
-    more.insert(more.begin(), {{"namespace", cluster.meta.ns}, {"cluster", cluster.meta.name}});
+    more.insert(more.begin(), {{"namespace", cluster.meta.ns},
+                               {"cluster", cluster.meta.name},
+                               {"tidb_cluster", cluster.meta.ns + "-" + cluster.meta.name}});
     return more;
   };
   for (const api::TikvBackupSchedule& schedule : seen.schedules) {
