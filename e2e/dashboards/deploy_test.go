@@ -9,9 +9,6 @@ import (
 	"testing"
 
 	"e2e/process/prometheus"
-
-	"github.com/grafana/grafana-foundation-sdk/go/cog/plugins"
-	"github.com/grafana/grafana-foundation-sdk/go/dashboard"
 )
 
 // TestPanels: the dashboards are what their sources say, and Grafana's own schema knows every field.
@@ -19,21 +16,23 @@ func TestPanels(t *testing.T) {
 	if out, err := exec.Command(deploy+"grafana/render", "--check").CombinedOutput(); err != nil {
 		t.Errorf("run deploy/grafana/render: %s", out)
 	}
-	plugins.RegisterDefaultPlugins()
 	for _, file := range glob(t, "grafana/*.json") {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var d dashboard.Dashboard
-		// An empty list of faults is an error, too, to this library.
-		if err := d.UnmarshalJSONStrict(text); err != nil && err.Error() != "" {
-			t.Errorf("%s: %v", file, err)
-		} else if err := d.Validate(); err != nil {
+		text := read(t, []string{file})
+		if _, err := parseDashboard(text); err != nil {
 			t.Errorf("%s: %v", file, err)
 		}
 		if len(text) >= 1<<20 {
 			t.Errorf("%s does not fit into a ConfigMap: %d bytes", file, len(text))
+		}
+	}
+}
+
+// TestPanelsWithTypos: the check against Grafana's types reaches every level of a dashboard.
+func TestPanelsWithTypos(t *testing.T) {
+	text := read(t, glob(t, "grafana/overview.json"))
+	for _, field := range strings.Fields("graphTooltip includeAll iconColor gridPos instant reduceOptions calcs mappings match steps drawStyle") {
+		if _, err := parseDashboard(strings.Replace(text, `"`+field+`":`, `"typo":`, 1)); err == nil {
+			t.Errorf("a typo in %s goes unnoticed", field)
 		}
 	}
 }
@@ -66,13 +65,16 @@ func TestAlerts(t *testing.T) {
 		if text, err := os.ReadFile("../../docs/" + page); err != nil || !strings.HasPrefix(string(text), "# "+m[1]+"\n") {
 			t.Errorf("%s has no runbook (%v)", m[1], err)
 		}
-		if !strings.Contains(read(t, rules), "runbook: docs/"+page) {
+		if !strings.Contains(read(t, rules), "runbook_url: docs/"+page) {
 			t.Errorf("%s does not name its runbook", m[1])
 		}
 	}
 	for _, file := range glob(t, "../docs/runbooks/*.md") {
 		if page := "runbooks/" + filepath.Base(file); !pages[page] && filepath.Base(file) != "README.md" {
 			t.Errorf("%s is about no alert", page)
+		}
+		if text := read(t, []string{file}); strings.Contains(text, "kubectl tikv") && !strings.Contains(text, "../kubectl-plugin.md") {
+			t.Errorf("%s names a plugin command, but does not link to its plain form", file)
 		}
 	}
 }

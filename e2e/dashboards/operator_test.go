@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,7 +18,7 @@ import (
 )
 
 // What an API server tells the operator: a cluster that is not ready, of which a store leaves.
-const kubernetes = `{
+const shrinkingCluster = `{
 "tikvclusters": {
   "apiVersion": "tikv.org/v1alpha2", "kind": "TikvCluster",
   "metadata": {"name": "basic", "namespace": "kv", "uid": "u1", "resourceVersion": "1", "generation": 1},
@@ -45,9 +46,10 @@ const endOfList = `{"type": "BOOKMARK", "object": {"metadata": {"resourceVersion
 `
 
 // apiServer has these objects, and lets the operator write nothing but its lease: so it tries again and again.
-func apiServer(t *testing.T) *httptest.Server {
+// Its watches also send what arrives on their resource's channel in `added`.
+func apiServer(t *testing.T, objectsByResource string, added map[string]chan string) *httptest.Server {
 	var objects map[string]any
-	if err := json.Unmarshal([]byte(kubernetes), &objects); err != nil {
+	if err := json.Unmarshal([]byte(objectsByResource), &objects); err != nil {
 		t.Fatal(err)
 	}
 	answer := func(w http.ResponseWriter, code int, body any) {
@@ -63,13 +65,19 @@ func apiServer(t *testing.T) *httptest.Server {
 			}
 		}
 		switch {
-		case r.URL.Query().Get("watch") != "": // What there is, then nothing ever changes.
+		case r.URL.Query().Get("watch") != "":
 			if held != nil {
 				answer(w, http.StatusOK, map[string]any{"type": "ADDED", "object": held})
 			}
 			_, _ = io.WriteString(w, endOfList)
-			w.(http.Flusher).Flush()
-			<-r.Context().Done()
+			for r.Context().Err() == nil {
+				w.(http.Flusher).Flush()
+				select {
+				case object := <-added[path.Base(r.URL.Path)]:
+					_ = json.NewEncoder(w).Encode(map[string]any{"type": "ADDED", "object": json.RawMessage(object)})
+				case <-r.Context().Done():
+				}
+			}
 		case strings.Contains(r.URL.Path, "/leases") && r.Method != http.MethodGet:
 			var lease map[string]any
 			_ = json.NewDecoder(r.Body).Decode(&lease)
@@ -88,14 +96,13 @@ func apiServer(t *testing.T) *httptest.Server {
 	return server
 }
 
-// TestOperatorQueries: the same as TestQueries for the operator, which runs against a simple stand-in of
-// an API server.
-func TestOperatorQueries(t *testing.T) {
+// newOperator prepares an operator that is not started yet, and returns the address of its metrics.
+func newOperator(t *testing.T, api *httptest.Server) (*cluster.Process, string) {
 	dir := t.TempDir()
 	config := filepath.Join(dir, "kubeconfig")
 	text := fmt.Sprintf(`{"apiVersion": "v1", "kind": "Config", "current-context": "c",
 "clusters": [{"name": "c", "cluster": {"server": %q}}], "users": [{"name": "u", "user": {"token": "t"}}],
-"contexts": [{"name": "c", "context": {"cluster": "c", "user": "u", "namespace": "tikv-operator"}}]}`, apiServer(t).URL)
+"contexts": [{"name": "c", "context": {"cluster": "c", "user": "u", "namespace": "tikv-operator"}}]}`, api.URL)
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -104,10 +111,17 @@ func TestOperatorQueries(t *testing.T) {
 		t.Fatal(err)
 	}
 	operator := cluster.Command("tikv-operator", dir, filepath.Join(*bin, "tikv-operator"), "--kubeconfig="+config, "--http-addr="+address)
+	t.Cleanup(operator.Kill)
+	return operator, address
+}
+
+// TestOperatorQueries: the same as TestQueries for the operator, which runs against a simple stand-in of
+// an API server.
+func TestOperatorQueries(t *testing.T) {
+	operator, address := newOperator(t, apiServer(t, shrinkingCluster, nil))
 	if err := operator.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(operator.Kill)
 	rules, err := filepath.Abs(deploy + "alerts/operator.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -121,7 +135,7 @@ func TestOperatorQueries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pending := append(panelQueries(t, glob(t, "grafana/operator.json")), alertQueries(t, p)...)
+	pending := append(panelQueries(t, glob(t, "grafana/operator.json"), ""), alertQueries(t, p)...)
 	for end := time.Now().Add(patience); len(pending) > 0; time.Sleep(time.Second) { // The next scrape.
 		if pending = unanswered(t, p, pending); time.Now().After(end) {
 			for _, q := range pending {

@@ -23,6 +23,9 @@ const deploy = "../../deploy/"
 // query is what a panel, a variable, an annotation or an alert asks Prometheus.
 type query struct{ from, text string }
 
+// Series that need TLS, an operator, a second disk or a slow store.  TestOutages has those.
+var leftToOutages = regexp.MustCompile(`_certificate_|tikv_cluster_|disk="raft"|tikv_raftstore_slow_store`)
+
 // TestQueries: on a loaded cluster, scraped by a real Prometheus, every query of our dashboards and
 // every series that our alerts look at returns data.
 func TestQueries(t *testing.T) {
@@ -41,9 +44,11 @@ func TestQueries(t *testing.T) {
 	defer timestamps(t, c)()
 
 	files := slices.DeleteFunc(glob(t, "grafana/*.json"), func(file string) bool {
-		return filepath.Base(file) == "operator.json" // Which is no part of this cluster.
+		return slices.Contains([]string{"operator.json", "transactions.json"}, filepath.Base(file)) // These have their own tests.
 	})
-	pending := append(panelQueries(t, files), alertQueries(t, p)...)
+	pending := slices.DeleteFunc(append(panelQueries(t, files, "test"), alertQueries(t, p)...), func(q query) bool {
+		return leftToOutages.MatchString(q.text)
+	})
 	t.Logf("%d queries", len(pending))
 	administered := make(chan struct{})
 	go func() {
@@ -146,13 +151,10 @@ func unanswered(t *testing.T, p *prometheus.Prometheus, queries []query) []query
 	return left
 }
 
-// Grafana's variables, as it would fill them in here.
-var variables = strings.NewReplacer("$cluster", "test", "$instance", ".*", "$__rate_interval", "10s")
-
 var labelValues = regexp.MustCompile(`^label_values\((.*), \w+\)$`)
 
 // panelQueries are all that these dashboards ask.
-func panelQueries(t *testing.T, files []string) []query {
+func panelQueries(t *testing.T, files []string, clusterName string) []query {
 	var all []query
 	for _, file := range files {
 		var dashboard struct {
@@ -170,7 +172,7 @@ func panelQueries(t *testing.T, files []string) []query {
 			t.Fatalf("%s: %v", file, err)
 		}
 		add := func(from, text string) {
-			all = append(all, query{dashboard.Title + " / " + from, variables.Replace(text)})
+			all = append(all, query{dashboard.Title + " / " + from, interpolate(text, clusterName)})
 		}
 		for _, panel := range dashboard.Panels {
 			for _, target := range panel.Targets {

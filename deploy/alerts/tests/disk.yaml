@@ -4,19 +4,77 @@ tests:
   - name: TikvDiskAlmostFull
     interval: 1m
     input_series:
-      - {series: 'tikv_store_size_bytes{tidb_cluster="a", instance="ill", type="available"}', values: 20x9 5x20}
-      - {series: 'tikv_store_size_bytes{tidb_cluster="a", instance="ill", type="capacity"}', values: 100x30}
-      - {series: 'tikv_store_size_bytes{tidb_cluster="a", instance="well", type="available"}', values: 20x30}
-      - {series: 'tikv_store_size_bytes{tidb_cluster="a", instance="well", type="capacity"}', values: 100x30}
+      - {series: 'tikv_store_disk_bytes{tidb_cluster="a", instance="ill", disk="data", type="available"}', values: 31x30}
+      - {series: 'tikv_store_disk_bytes{tidb_cluster="a", instance="ill", disk="data", type="reserve"}', values: 20x30}
+      - {series: 'tikv_store_disk_bytes{tidb_cluster="a", instance="ill", disk="data", type="capacity"}', values: 100x30}
+      - {series: 'tikv_store_disk_bytes{tidb_cluster="a", instance="ill", disk="raft", type="available"}', values: 31x9 25x20}
+      - {series: 'tikv_store_disk_bytes{tidb_cluster="a", instance="ill", disk="raft", type="reserve"}', values: 20x30}
+      - {series: 'tikv_store_disk_bytes{tidb_cluster="a", instance="ill", disk="raft", type="capacity"}', values: 100x30}
+      - {series: 'tikv_store_disk_bytes{tidb_cluster="a", instance="no-reserve", disk="data", type="available"}', values: 15x30}
+      - {series: 'tikv_store_disk_bytes{tidb_cluster="a", instance="no-reserve", disk="data", type="reserve"}', values: 0x30}
+      - {series: 'tikv_store_disk_bytes{tidb_cluster="a", instance="no-reserve", disk="data", type="capacity"}', values: 100x30}
+      - {series: 'tikv_store_size_bytes{tidb_cluster="a", instance="no-reserve", type="available"}', values: 15x30}
+      - {series: 'tikv_store_size_bytes{tidb_cluster="a", instance="no-reserve", type="capacity"}', values: 100x30}
     alert_rule_test:
-      - {alertname: TikvDiskAlmostFull, eval_time: 14m}
+      - {alertname: TikvDiskAlmostFull, eval_time: 10m}
       - alertname: TikvDiskAlmostFull
-        eval_time: 16m
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, tidb_cluster: a, instance: ill, disk: raft}
+            exp_annotations:
+              summary: 'ill has 5% of its raft disk left before it refuses writes.'
+              runbook_url: docs/runbooks/TikvDiskAlmostFull.md
+  - name: TikvDiskAlmostFull, on 500 GiB and a store that exports no reserve
+    interval: 1m
+    input_series:
+      - {series: 'tikv_store_size_bytes{tidb_cluster="a", instance="ill", type="available"}', values: 60129542144x9 53687091200x20}
+      - {series: 'tikv_store_size_bytes{tidb_cluster="a", instance="ill", type="capacity"}', values: 536870912000x30}
+    alert_rule_test:
+      - {alertname: TikvDiskAlmostFull, eval_time: 10m}
+      - alertname: TikvDiskAlmostFull
+        eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: critical, tidb_cluster: a, instance: ill}
             exp_annotations:
-              summary: 'The disk of ill has 5% free. The store will soon reject writes.'
-              runbook: docs/runbooks/TikvDiskAlmostFull.md
+              summary: 'ill has 9% of its data disk left before it refuses writes.'
+              runbook_url: docs/runbooks/TikvDiskAlmostFull.md
+  - name: TikvDiskFull
+    interval: 1m
+    input_series:
+      - {series: 'tikv_store_disk_state{tidb_cluster="a", disk="data"}', values: 0x9 1x9}
+      - {series: 'tikv_raftstore_disk_full_rejected_total{tidb_cluster="b"}', values: 0x9 4x9}
+      - {series: 'tikv_raftstore_disk_full_rejected_total{tidb_cluster="c"}', values: 4x19}
+    alert_rule_test:
+      - {alertname: TikvDiskFull, eval_time: 9m}
+      - alertname: TikvDiskFull
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, tidb_cluster: a}
+            exp_annotations:
+              summary: 'A store has run out of disk space and refuses writes.'
+              runbook_url: docs/runbooks/TikvDiskFull.md
+          - exp_labels: {severity: critical, tidb_cluster: b}
+            exp_annotations:
+              summary: 'A store has run out of disk space and refuses writes.'
+              runbook_url: docs/runbooks/TikvDiskFull.md
+  - name: TikvDiskFillsUp, as far as its reserve
+    interval: 1m
+    input_series:
+      - {series: 'tikv_store_size_bytes{tidb_cluster="a", instance="ill", type="available"}', values: 22000-1x99}
+      - {series: 'tikv_store_size_bytes{tidb_cluster="a", instance="ill", type="capacity"}', values: 100000x99}
+      - {series: 'tikv_store_disk_bytes{tidb_cluster="a", instance="ill", disk="data", type="reserve"}', values: 20000x99}
+      - {series: 'tikv_store_size_bytes{tidb_cluster="a", instance="well", type="available"}', values: 22000-1x99}
+      - {series: 'tikv_store_size_bytes{tidb_cluster="a", instance="well", type="capacity"}', values: 100000x99}
+      - {series: 'tikv_store_disk_bytes{tidb_cluster="a", instance="well", disk="data", type="reserve"}', values: 1000x99}
+    alert_rule_test:
+      - {alertname: TikvDiskFillsUp, eval_time: 59m}
+      - alertname: TikvDiskFillsUp
+        eval_time: 90m
+        exp_alerts:
+          - exp_labels: {severity: warning, tidb_cluster: a, instance: ill, type: available}
+            exp_annotations:
+              summary: 'The disk of ill will be full within three days at the current rate.'
+              runbook_url: docs/runbooks/TikvDiskFillsUp.md
   - name: TikvDiskFillsUp
     interval: 1m
     input_series:
@@ -34,7 +92,7 @@ tests:
           - exp_labels: {severity: warning, type: available, tidb_cluster: a, instance: ill}
             exp_annotations:
               summary: 'The disk of ill will be full within three days at the current rate.'
-              runbook: docs/runbooks/TikvDiskFillsUp.md
+              runbook_url: docs/runbooks/TikvDiskFillsUp.md
   - name: TikvDiskSlow
     interval: 1m
     input_series:
@@ -51,7 +109,7 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
               summary: 'The p99 latency of synced writes on ill is 398ms.'
-              runbook: docs/runbooks/TikvDiskSlow.md
+              runbook_url: docs/runbooks/TikvDiskSlow.md
   - name: TikvWritesStopped
     interval: 1m
     input_series:
@@ -65,7 +123,7 @@ tests:
           - exp_labels: {severity: critical, tidb_cluster: a, instance: ill}
             exp_annotations:
               summary: 'Writes are stalled on ill: flushes or compactions are too far behind.'
-              runbook: docs/runbooks/TikvWritesStopped.md
+              runbook_url: docs/runbooks/TikvWritesStopped.md
   - name: TikvCompactionBehind
     interval: 1m
     input_series:
@@ -79,7 +137,7 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
               summary: 'ill has 100GiB pending compaction. Scans will slow down, then writes.'
-              runbook: docs/runbooks/TikvCompactionBehind.md
+              runbook_url: docs/runbooks/TikvCompactionBehind.md
   - name: TikvGarbagePilesUp
     interval: 1m
     input_series:
@@ -97,4 +155,18 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill, keyspace: "7"}
             exp_annotations:
               summary: 'ill holds 2M old versions, and the GC safe point (7) does not move.'
-              runbook: docs/runbooks/TikvGarbagePilesUp.md
+              runbook_url: docs/runbooks/TikvGarbagePilesUp.md
+  - name: TikvGcStuck
+    interval: 1m
+    input_series:
+      - {series: 'pd_gc_overdue_seconds{tidb_cluster="a", keyspace="7"}', values: 93600+60x60}
+      - {series: 'pd_gc_overdue_seconds{tidb_cluster="a", keyspace="unified"}', values: 86400+60x60}
+    alert_rule_test:
+      - {alertname: TikvGcStuck, eval_time: 30m}
+      - alertname: TikvGcStuck
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, tidb_cluster: a, keyspace: "7"}
+            exp_annotations:
+              summary: 'Garbage collection (7) is 1d 3h 0m 0s behind.'
+              runbook_url: docs/runbooks/TikvGcStuck.md

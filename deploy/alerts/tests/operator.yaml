@@ -14,7 +14,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: 'No tikv-operator replica is active. Clusters keep serving, but are not repaired, scaled or upgraded.'
-              runbook: docs/runbooks/TikvOperatorAway.md
+              runbook_url: docs/runbooks/TikvOperatorAway.md
   - name: TikvOperatorAway, pods and all
     interval: 1m
     input_series:
@@ -27,7 +27,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: 'No tikv-operator replica is active. Clusters keep serving, but are not repaired, scaled or upgraded.'
-              runbook: docs/runbooks/TikvOperatorAway.md
+              runbook_url: docs/runbooks/TikvOperatorAway.md
   - name: No operator is missed where there was none
     interval: 1m
     input_series:
@@ -47,12 +47,12 @@ tests:
           - exp_labels: {severity: warning, controller: tikvcluster}
             exp_annotations:
               summary: 'Cluster reconciliation is failing repeatedly.'
-              runbook: docs/runbooks/TikvOperatorFails.md
+              runbook_url: docs/runbooks/TikvOperatorFails.md
   - name: TikvOperatorStuck
     interval: 1m
     input_series:
       - {series: 'workqueue_longest_running_processor_seconds{name="tikvcluster"}', values: 0x9 60+60x20}
-      - {series: 'workqueue_longest_running_processor_seconds{name="other"}', values: 0x9 60+60x20}
+      - {series: 'workqueue_longest_running_processor_seconds{name="tikvgroup"}', values: 0x9 60+60x20}
     alert_rule_test:
       - {alertname: TikvOperatorStuck, eval_time: 13m}
       - alertname: TikvOperatorStuck
@@ -61,7 +61,7 @@ tests:
           - exp_labels: {severity: warning, name: tikvcluster}
             exp_annotations:
               summary: 'A cluster reconciliation has been running for three minutes.'
-              runbook: docs/runbooks/TikvOperatorStuck.md
+              runbook_url: docs/runbooks/TikvOperatorStuck.md
   - name: TikvClusterNotReady
     interval: 1m
     input_series:
@@ -78,7 +78,7 @@ tests:
           - exp_labels: {severity: warning, type: Ready, namespace: kv, cluster: a}
             exp_annotations:
               summary: 'Cluster kv/a is not ready.'
-              runbook: docs/runbooks/TikvClusterNotReady.md
+              runbook_url: docs/runbooks/TikvClusterNotReady.md
   - name: TikvClusterNeedsAttention
     interval: 1m
     input_series:
@@ -98,11 +98,11 @@ tests:
           - exp_labels: {severity: warning, type: Degraded, namespace: kv, cluster: a}
             exp_annotations:
               summary: 'Cluster kv/a is Degraded.'
-              runbook: docs/runbooks/TikvClusterNeedsAttention.md
+              runbook_url: docs/runbooks/TikvClusterNeedsAttention.md
           - exp_labels: {severity: warning, type: Blocked, namespace: kv, cluster: c}
             exp_annotations:
               summary: 'Cluster kv/c is Blocked.'
-              runbook: docs/runbooks/TikvClusterNeedsAttention.md
+              runbook_url: docs/runbooks/TikvClusterNeedsAttention.md
   - name: TikvReplicasColocated
     interval: 1m
     input_series:
@@ -117,7 +117,7 @@ tests:
           - exp_labels: {severity: warning, type: ReplicasColocated, namespace: kv, cluster: a}
             exp_annotations:
               summary: 'Cluster kv/a has a majority of replicas on one host or in one zone.'
-              runbook: docs/runbooks/TikvReplicasColocated.md
+              runbook_url: docs/runbooks/TikvReplicasColocated.md
   - name: TikvClusterStepLong
     interval: 1m
     input_series:
@@ -132,7 +132,7 @@ tests:
           - exp_labels: {severity: warning, step: RestartStores, target: a-tikv-0, namespace: kv, cluster: a}
             exp_annotations:
               summary: 'Step RestartStores of kv/a has taken 2h 10m 0s.'
-              runbook: docs/runbooks/TikvClusterStepLong.md
+              runbook_url: docs/runbooks/TikvClusterStepLong.md
   - name: TikvBackupTooOld
     interval: 1m
     input_series:
@@ -147,7 +147,7 @@ tests:
           - exp_labels: {severity: warning, namespace: kv, cluster: a, schedule: s}
             exp_annotations:
               summary: 'Cluster kv/a has had no backup for 1h 5m 0s.'
-              runbook: docs/runbooks/TikvBackupTooOld.md
+              runbook_url: docs/runbooks/TikvBackupTooOld.md
       - {alertname: TikvBackupTooOld, eval_time: 75m}
   - name: TikvFullBackupTooOld
     interval: 1m
@@ -166,5 +166,19 @@ tests:
           - exp_labels: {severity: warning, namespace: kv, cluster: a, schedule: s}
             exp_annotations:
               summary: 'Cluster kv/a has had no full backup for 1h 5m 0s.'
-              runbook: docs/runbooks/TikvFullBackupTooOld.md
+              runbook_url: docs/runbooks/TikvFullBackupTooOld.md
       - {alertname: TikvFullBackupTooOld, eval_time: 75m}
+  - name: TikvBackupFails
+    interval: 1m
+    input_series:
+      - {series: 'tikv_cluster_backup_failing{namespace="kv", cluster="a"}', values: 0x9 1x30}
+      - {series: 'tikv_cluster_backup_failing{namespace="kv", cluster="b"}', values: 0x9 1x5 0x25}
+    alert_rule_test:
+      - {alertname: TikvBackupFails, eval_time: 24m}
+      - alertname: TikvBackupFails
+        eval_time: 26m
+        exp_alerts:
+          - exp_labels: {severity: warning, namespace: kv, cluster: a}
+            exp_annotations:
+              summary: 'A scheduled backup of kv/a has failed.'
+              runbook_url: docs/runbooks/TikvBackupFails.md

@@ -17,7 +17,22 @@ tests:
           - exp_labels: {severity: critical, tidb_cluster: a}
             exp_annotations:
               summary: 'PD has no leader: no timestamps, no routing for new clients and no scheduling.'
-              runbook: docs/runbooks/PdNoLeader.md
+              runbook_url: docs/runbooks/PdNoLeader.md
+  - name: PdNoLeader, when the pods of all members are gone
+    interval: 1m
+    input_series:
+      - {series: 'up{job="a-pd", tidb_cluster="a"}', values: 1x9 stale}
+      - {series: 'service_member_role{job="a-pd", service="PD", tidb_cluster="a"}', values: 1x9 stale}
+      - {series: 'up{job="a-tikv", tidb_cluster="a"}', values: 1x20}
+    alert_rule_test:
+      - {alertname: PdNoLeader, eval_time: 10m}
+      - alertname: PdNoLeader
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: critical, tidb_cluster: a}
+            exp_annotations:
+              summary: 'PD has no leader: no timestamps, no routing for new clients and no scheduling.'
+              runbook_url: docs/runbooks/PdNoLeader.md
   - name: PdMemberAway
     interval: 1m
     input_series:
@@ -32,7 +47,7 @@ tests:
           - exp_labels: {severity: warning, job: pd, tidb_cluster: a, instance: ill}
             exp_annotations:
               summary: 'ill is not responding. PD stops serving if it loses a majority of its members.'
-              runbook: docs/runbooks/PdMemberAway.md
+              runbook_url: docs/runbooks/PdMemberAway.md
   - name: PdLeaderChangesOften
     interval: 1m
     input_series:
@@ -48,7 +63,7 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
               summary: 'The PD leader is changing frequently. Each change delays timestamps for clients.'
-              runbook: docs/runbooks/PdLeaderChangesOften.md
+              runbook_url: docs/runbooks/PdLeaderChangesOften.md
   - name: PdDiskSlow
     interval: 1m
     input_series:
@@ -65,7 +80,7 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
               summary: 'The p99 latency of synced writes on ill is 1.99s. PD may lose its leader.'
-              runbook: docs/runbooks/PdDiskSlow.md
+              runbook_url: docs/runbooks/PdDiskSlow.md
   - name: PdTimestampsSlow
     interval: 1m
     input_series:
@@ -82,7 +97,7 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
               summary: 'The p99 latency of timestamp batches is 199ms.'
-              runbook: docs/runbooks/PdTimestampsSlow.md
+              runbook_url: docs/runbooks/PdTimestampsSlow.md
   - name: PdClockBehind
     interval: 1m
     input_series:
@@ -97,7 +112,7 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
               summary: 'The clock of PD''s leader is behind the timestamps that were handed out.'
-              runbook: docs/runbooks/PdClockBehind.md
+              runbook_url: docs/runbooks/PdClockBehind.md
   - name: PdMetadataFull
     interval: 1m
     input_series:
@@ -113,7 +128,7 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
               summary: 'The metadata of ill uses 90% of its quota. PD rejects writes once the quota is reached.'
-              runbook: docs/runbooks/PdMetadataFull.md
+              runbook_url: docs/runbooks/PdMetadataFull.md
   - name: PdSchedulingHalted
     interval: 1m
     input_series:
@@ -127,7 +142,7 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
               summary: 'PD scheduling is halted. Lost replicas are not being replaced.'
-              runbook: docs/runbooks/PdSchedulingHalted.md
+              runbook_url: docs/runbooks/PdSchedulingHalted.md
   - name: PdStoreNotEmptied
     interval: 1m
     input_series:
@@ -141,4 +156,4 @@ tests:
           - exp_labels: {severity: warning, action: removing, tidb_cluster: a, address: 'kv-4:20160', store: '4'}
             exp_annotations:
               summary: 'The removal of store 4 (kv-4:20160) is making no progress.'
-              runbook: docs/runbooks/PdStoreNotEmptied.md
+              runbook_url: docs/runbooks/PdStoreNotEmptied.md

@@ -15,7 +15,7 @@ tests:
           - exp_labels: {severity: critical, tidb_cluster: a}
             exp_annotations:
               summary: 'Replicas without a leader: 3. Some regions may be down.'
-              runbook: docs/runbooks/TikvRegionsWithoutLeader.md
+              runbook_url: docs/runbooks/TikvRegionsWithoutLeader.md
   - name: TikvReplicasMissing
     interval: 1m
     input_series:
@@ -30,7 +30,7 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
               summary: 'Regions that have been missing replicas for a long time: 7. PD should have replaced them by now.'
-              runbook: docs/runbooks/TikvReplicasMissing.md
+              runbook_url: docs/runbooks/TikvReplicasMissing.md
   - name: TikvSitesNotInSync
     interval: 1m
     input_series:
@@ -45,7 +45,7 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
               summary: DR auto-sync is not in the state sync. Losing a data center now could lose acknowledged writes.
-              runbook: docs/runbooks/TikvSitesNotInSync.md
+              runbook_url: docs/runbooks/TikvSitesNotInSync.md
   - name: TikvReplicasBehind
     interval: 1m
     input_series:
@@ -59,7 +59,7 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a}
             exp_annotations:
               summary: 'Regions with lagging replicas: 5. A lagging replica does not protect against the loss of another.'
-              runbook: docs/runbooks/TikvReplicasBehind.md
+              runbook_url: docs/runbooks/TikvReplicasBehind.md
   - name: TikvRaftThreadFull
     interval: 1m
     input_series:
@@ -76,4 +76,18 @@ tests:
           - exp_labels: {severity: warning, tidb_cluster: a, instance: ill}
             exp_annotations:
               summary: 'A Raft thread of ill uses 95% of a core: the store is at its write throughput limit.'
-              runbook: docs/runbooks/TikvRaftThreadFull.md
+              runbook_url: docs/runbooks/TikvRaftThreadFull.md
+  - name: TikvQuorumLost
+    interval: 1m
+    input_series:
+      - {series: 'pd_regions_without_quorum{tidb_cluster="a"}', values: 0x9 2x9}
+      - {series: 'pd_regions_without_quorum{tidb_cluster="b"}', values: 0x19}
+    alert_rule_test:
+      - {alertname: TikvQuorumLost, eval_time: 10m}
+      - alertname: TikvQuorumLost
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: critical, tidb_cluster: a}
+            exp_annotations:
+              summary: 'Regions that have lost a majority of their replicas: 2. They cannot be read or written.'
+              runbook_url: docs/runbooks/TikvQuorumLost.md

@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 
 	"e2e/process/cluster"
@@ -58,34 +60,45 @@ func Start(ctx context.Context, dir, config string) (*Prometheus, error) {
 		if !p.Running() {
 			return errors.New(p.Tail())
 		}
-		_, err := p.Query("1")
+		_, err := p.Query("vector(1)")
 		return err
 	})
 }
 
-// Query returns how many series the query finds now, those left out whose value is not a number.
-func (p *Prometheus) Query(query string) (int, error) {
+// Sample is the present value of a series.
+type Sample struct {
+	Labels map[string]string
+	Value  float64
+}
+
+// Samples evaluates a query for an instant vector, and leaves out values that are not numbers.
+func (p *Prometheus) Samples(query string) ([]Sample, error) {
 	var found struct {
-		ResultType string
-		Result     json.RawMessage
-	}
-	if err := p.get("query?query="+url.QueryEscape(query), &found); err != nil {
-		return 0, err
-	}
-	if found.ResultType == "scalar" {
-		return 1, nil
-	}
-	var series []struct{ Value [2]any }
-	if err := json.Unmarshal(found.Result, &series); err != nil {
-		return 0, err
-	}
-	numbers := 0
-	for _, s := range series {
-		if s.Value[1] != "NaN" {
-			numbers++
+		Result []struct {
+			Metric map[string]string
+			Value  [2]any
 		}
 	}
-	return numbers, nil
+	if err := p.get("query?query="+url.QueryEscape(query), &found); err != nil {
+		return nil, err
+	}
+	var samples []Sample
+	for _, series := range found.Result {
+		value, err := strconv.ParseFloat(fmt.Sprint(series.Value[1]), 64)
+		if err != nil {
+			return nil, err
+		}
+		if !math.IsNaN(value) {
+			samples = append(samples, Sample{series.Metric, value})
+		}
+	}
+	return samples, nil
+}
+
+// Query returns the number of Samples.
+func (p *Prometheus) Query(query string) (int, error) {
+	samples, err := p.Samples(query)
+	return len(samples), err
 }
 
 // Rule is an alert or a record as Prometheus has read it.
