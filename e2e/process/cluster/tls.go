@@ -60,11 +60,21 @@ func (t *TLS) Sign(commonName string) (cert, key string, err error) {
 
 // SignFor is Sign for a subject with more than a name, and for these DNS names and addresses.
 func (t *TLS) SignFor(subject pkix.Name, hosts ...string) (cert, key string, err error) {
+	return t.sign(certificate(subject), hosts...)
+}
+
+// SignValid is Sign for a given period of validity.
+func (t *TLS) SignValid(commonName string, from, until time.Time) (cert, key string, err error) {
+	template := certificate(pkix.Name{CommonName: commonName})
+	template.NotBefore, template.NotAfter = from, until
+	return t.sign(template, "127.0.0.1")
+}
+
+func (t *TLS) sign(template *x509.Certificate, hosts ...string) (cert, key string, err error) {
 	own, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return "", "", err
 	}
-	template := certificate(subject)
 	for _, host := range hosts {
 		if ip := net.ParseIP(host); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)
@@ -80,7 +90,7 @@ func (t *TLS) SignFor(subject pkix.Name, hosts ...string) (cert, key string, err
 	if err != nil {
 		return "", "", err
 	}
-	file := filepath.Join(t.dir, subject.CommonName)
+	file := filepath.Join(t.dir, template.Subject.CommonName)
 	cert, key = file+".pem", file+"-key.pem"
 	if err := writePEM(cert, "CERTIFICATE", der); err != nil {
 		return "", "", err
