@@ -20,7 +20,7 @@ func init() { plugins.RegisterDefaultPlugins() }
 func parseDashboard(text string) (dashboard.Dashboard, error) {
 	var d dashboard.Dashboard
 	var raw struct {
-		Panels []struct{
+		Panels []struct {
 			FieldConfig json.RawMessage
 			Targets     []json.RawMessage
 		}
