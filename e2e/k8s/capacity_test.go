@@ -34,7 +34,7 @@ func TestCapacity(t *testing.T) {
 	k.complains("Degraded", "will soon refuse writes for lack of space on data-basic-b-0")
 	k.withClient(pdAddress, putMarker)
 	k.sh(group("b", `, "autoscaling": {"maxVolumeSize": "300Mi", "maxStores": 2}`))
-	k.expectField("pvc/data-basic-b-0", ".status.capacity.storage", "300Mi")
+	k.awaitField("pvc/data-basic-b-0", ".status.capacity.storage", "300Mi")
 	k.stores(2)
 	k.sh("kubectl get pvc raft-basic-b-1; kubectl delete pod basic-b-0; kubectl wait pod basic-b-0 --for=create; kubectl wait pod basic-b-0 --for=condition=Ready --timeout=2m")
 	k.withClient(pdAddress, getMarker)

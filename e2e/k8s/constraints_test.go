@@ -27,7 +27,7 @@ func TestConstraints(t *testing.T) {
 	require.Subset(t, k.mustPods(), before)
 	k.sh("kubectl label node $LAST pool=db")
 	k.stores(3)
-	k.expectField("pod/basic-tikv-2", ".spec.nodeSelector.pool", "db")
+	k.awaitField("pod/basic-tikv-2", ".spec.nodeSelector.pool", "db")
 
 	before = k.mustPods()
 	k.sh("kubectl cordon $LAST; kubectl tikv restart basic-tikv-2")
@@ -44,11 +44,11 @@ func TestConstraints(t *testing.T) {
 	k.sh("kubectl create quota pods --hard=pods=3; kubectl wait quota/pods --for=jsonpath='{.status.used.pods}'=3")
 	k.sh(`kubectl annotate tikvcluster/basic tikv.org/recover="$(kubectl get tikvcluster/basic ` +
 		`-o go-template='{"action": "rebuild-pd", "clusterUID": "{{.metadata.uid}}"}')"`)
-	k.expectField("tikvcluster/basic", ".status.recovery.phase", "Pending")
+	k.awaitField("tikvcluster/basic", ".status.recovery.phase", "Pending")
 	k.complains("Blocked", "exceeded quota")
 	k.sh("kubectl delete quota pods")
 	k.stores(3)
-	k.expectField("tikvcluster/basic", ".status.recovery.phase", "Complete")
+	k.awaitField("tikvcluster/basic", ".status.recovery.phase", "Complete")
 	k.withClient(pdAddress, getMarker)
 }
 
@@ -62,7 +62,7 @@ func TestTurningOnTLS(t *testing.T) {
 	k.follow("kubernetes-environments.md", "Turning TLS on or off")
 	certificate := rawkv.WithSecurity(k.securityFromSecret("basic-client"))
 	k.withClient(securePDAddress, getMarker, certificate)
-	k.expectField("pod/basic-tikv-0", ".spec.containers[0].readinessProbe.httpGet.path", "/ready")
+	k.awaitField("pod/basic-tikv-0", ".spec.containers[0].readinessProbe.httpGet.path", "/ready")
 
 	t.Log("a member without a quorum still listens, but is not ready")
 	k.sh(edit(`{"paused": true}`))

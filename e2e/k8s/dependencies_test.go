@@ -72,7 +72,7 @@ func TestNamedObjects(t *testing.T) {
 		load.progress(t)
 		require.Equal(t, before, k.mustPods())
 		k.sh("kubectl apply -f - <<'END'\n" + saved + "END")
-		k.expectField("tikvcluster/basic", `.status.conditions[?(@.type=="Degraded")].status`, "False")
+		k.awaitField("tikvcluster/basic", `.status.conditions[?(@.type=="Degraded")].status`, "False")
 	}
 	k.stores(3)
 	require.NotEqual(t, before["basic-pd-0"], k.mustPods()["basic-pd-0"], "the restart follows once the key is back")
@@ -82,7 +82,7 @@ func TestNamedObjects(t *testing.T) {
 
 func (k *kubernetes) expectNoEviction(group string) {
 	k.Helper()
-	k.expectField("pdb/"+group, ".status.disruptionsAllowed", "0")
+	k.awaitField("pdb/"+group, ".status.disruptionsAllowed", "0")
 	require.Contains(k, k.sh(fmt.Sprintf(`! kubectl create --raw /api/v1/namespaces/default/pods/%[1]s-0/eviction -f - <<END
 {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": "%[1]s-0"}}
 END`, group)), "disruption budget")
@@ -148,4 +148,9 @@ until [ "$(get)" = "$was" ]; do [ $SECONDS -lt 120 ]; sleep 1; done`, object, h.
 	}
 	load.progress(t)
 	load.stop(t)
+}
+
+func (k *kubernetes) awaitField(object, path, want string) {
+	k.Helper()
+	k.sh(fmt.Sprintf("kubectl wait %s --for=jsonpath='{%s}'=%s --timeout=2m", object, path, want))
 }

@@ -5,12 +5,13 @@ import "slices"
 var allPrograms = serversAnd("tikv-operator kubectl-tikv")
 
 var deploymentGroups = []Group{{
-	Name: "monitoring", About: "dashboards, alerts and runbooks with Prometheus; the status page in Chromium", Minutes: 2, ColdMinutes: 3,
-	Paths:  words("deploy/alerts/ deploy/grafana/ docs/runbooks/ lib/metrics/ pd/dashboard/"),
+	Name: "monitoring", About: "dashboards, alerts and runbooks with Prometheus; the status page in Chromium", Minutes: 4, ColdMinutes: 3,
+	Paths:  words("charts/tikv-operator/files/alerts/ deploy/alerts/ deploy/grafana/ docs/runbooks/ lib/metrics/ pd/dashboard/"),
 	Debian: words("chromium chromium-driver curl etcd-client python3"), Targets: allPrograms, Prepare: []string{"e2e/setup/prometheus"},
 	Suites: []Suite{
 		{Name: "ours", Packages: "dashboards", Run: ownPanels, Args: bin},
-		{Name: "upstream", Packages: "dashboards", Skip: ownPanels, Args: bin},
+		{Name: "outages", Packages: "dashboards", Run: "TestOutages", Args: bin},
+		{Name: "upstream", Packages: "dashboards", Skip: ownPanels + "|TestOutages", Args: bin},
 		{Name: "status_page", Packages: "statuspage", Args: bin, Load: Core},
 	},
 }, {
@@ -40,7 +41,10 @@ var kubernetesGroups = []Group{
 	kubernetes("k8s-machines", "failing nodes", 5, "Machines", ""),
 	kubernetes("k8s-zones", "placement and a lost zone", 8, "Zones", "operator/reconcile/placement"),
 	kubernetes("k8s-volumes", "restored, wiped and deleted volumes", 5, "Volumes", ""),
-	kubernetes("k8s-tls", "certificates and their renewal", 13, "Certificates IssuedCertificates", "operator/node/certificates"),
+	kubernetes("k8s-tls", "the user's certificates, and turning TLS on", 8, "Certificates TurningOnTLS", "operator/node/certificates"),
+	kubernetes("k8s-issuer", "issued certificates and their renewal", 8, "IssuedCertificates", "operator/node/certificates"),
+	kubernetes("k8s-objects", "deleting and editing what a cluster owns or names", 8, "OwnedObjects NamedObjects", "operator/reconcile/dependencies"),
+	kubernetes("k8s-capacity", "full disks, quotas and node selectors", 7, "Capacity Constraints", "operator/reconcile/capacity operator/reconcile/preflight"),
 	kubernetes("k8s-places", "external clients, private registries and IPv6", 8, "ManagedCloud OwnMachines", "operator/spec/"),
 	kubernetes("k8s-backups", "backups and encryption", 10, "Backups", "docs/backup.md"),
 	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 11, "Recoveries", "docs/lost-"),

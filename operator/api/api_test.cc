@@ -135,6 +135,23 @@ TEST(Pod, KnowsItsOwnContainerFromThoseThatPeopleAdd) {
   EXPECT_EQ(pod->trouble, "CrashLoopBackOff");
 }
 
+TEST(AcceptedSpec, TakesValidTlsOverWhileStoppedAndExposesNothing) {
+  TikvCluster cluster;
+  cluster.spec.tikv.emplace_back();
+  const ClusterSpec plain = cluster.spec;
+  cluster.status.rollout.accepted = SerializeSpec(plain);
+  cluster.spec.tls.emplace();
+  EXPECT_FALSE(WithAcceptedSpec(cluster).spec.tls);
+  cluster.status.conditions = {{"Ready", "False", "Stopped"}};
+  EXPECT_TRUE(WithAcceptedSpec(cluster).spec.tls);
+  cluster.spec.tls = Tls{.lifetime = absl::Hours(1)};
+  EXPECT_FALSE(WithAcceptedSpec(cluster).spec.tls);
+
+  cluster.spec.external_access = {.domain = "example.org"};
+  cluster.status.rollout.accepted = SerializeSpec(std::exchange(cluster.spec, plain));
+  EXPECT_EQ(WithAcceptedSpec(cluster).spec, plain);
+}
+
 TEST(Service, IsComparedByWhatTheOperatorWrites) {
   const Json wanted = Json::parse(R"({"metadata": {"name": "s"}, "spec": {
       "clusterIP": "None", "selector": {"a": "b"}, "ports": [{"name": "client", "port": 2379}]}})");

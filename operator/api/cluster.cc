@@ -44,7 +44,11 @@ TikvCluster WithAcceptedSpec(TikvCluster cluster) {
   accepted->failover = wanted.failover;
   const Condition* ready = FindCondition(cluster.status.conditions, "Ready");
   const bool stopped = ready != nullptr && ready->reason == "Stopped";
-  if (stopped && accepted->tls.has_value() != wanted.tls.has_value()) accepted->tls = wanted.tls;
+  const bool valid = !wanted.tls || wanted.tls->CheckLifetimes().ok();
+  if (stopped && valid && accepted->tls.has_value() != wanted.tls.has_value()) {
+    accepted->tls = wanted.tls;
+    if (!wanted.tls) accepted->external_access = wanted.external_access;  // It may rely on TLS.
+  }
   accepted->maintenance_windows = wanted.maintenance_windows;
   cluster.spec = *std::move(accepted);
   return cluster;

@@ -88,6 +88,7 @@ TEST_F(EncryptedCluster, NeedsBothKeysUntilARotationHasEnded) {
   world_.Delete(api::kSecrets, "old");
   Edit(R"({"spec": {"maintenanceWindows": null}})");
   ExpectFrozen("Secret old lacks it too");
+  EXPECT_THAT(Status().guarded_secrets, testing::ElementsAre("new"));
   PutKey("old", std::string(64, 'a'));
   ExpectReady();
   EXPECT_THAT(Status().guarded_secrets, testing::ElementsAre("new"));
@@ -96,9 +97,10 @@ TEST_F(EncryptedCluster, NeedsBothKeysUntilARotationHasEnded) {
 }
 
 TEST_F(EncryptedCluster, ThawsWhenItsTemplateDropsWhatIsMissing) {
+  Edit(R"({"spec": {"paused": true}})");
   world_.Delete(api::kConfigMaps, "extra");
   ExpectFrozen("ConfigMap extra does not exist");
-  Edit(R"({"spec": {"pd": {"podTemplate": null}}})");
+  Edit(R"({"spec": {"paused": false, "pd": {"podTemplate": null}}})");
   ExpectReady();
 }
 

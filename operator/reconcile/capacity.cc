@@ -43,6 +43,11 @@ bool IsGrowing(const api::Claim& claim, const pdapi::Disk& disk) {
          static_cast<double>(disk.capacity_bytes) < kLeastVisibleShare * capacity;
 }
 
+// The volume is a folder on a larger file system, so its claim's size means nothing.
+bool IsShared(const api::Claim& claim, const pdapi::Disk& disk) {
+  return static_cast<double>(disk.capacity_bytes) > 2 * BytesOf(claim.capacity);
+}
+
 std::string RoundedUp(double bytes) {
   constexpr double kMi = 1 << 20, kGi = 1 << 30;
   return bytes < kGi ? fmt::format("{:.0f}Mi", std::ceil(bytes / kMi))
@@ -92,13 +97,27 @@ std::string WantedSize(const Instance& instance, const Volume& volume) {
     return volume.storage->size;
   std::string size = claim.requested;
   const pdapi::Disk* disk = ReportedDisk(static_cast<const Store&>(instance), volume.disk);
-  if (disk != nullptr && !IsGrowing(claim, *disk)) {
+  if (disk != nullptr && !IsGrowing(claim, *disk) && !IsShared(claim, *disk)) {
     Space space;
     space.Add(*disk);
     if (space.used_percent() >= scaling->used_percent)
       size = RoundedUp(BytesOf(claim.capacity) * kGrowth);
   }
   return BytesOf(size) < BytesOf(scaling->max_volume_size) ? size : scaling->max_volume_size;
+}
+
+api::Storage InitialStorage(const Pass& pass, const Instance& instance, const Volume& volume) {
+  api::Storage storage = *volume.storage;
+  const double bound =
+      BytesOf(instance.group->autoscaling.value_or(api::Autoscaling()).max_volume_size);
+  for (const Store& store : pass.stores) {
+    for (const Volume& other : store.volumes) {
+      if (other.storage != volume.storage || other.claim == nullptr) continue;
+      const double bytes = BytesOf(other.claim->capacity);
+      if (bytes > BytesOf(storage.size) && bytes <= bound) storage.size = other.claim->capacity;
+    }
+  }
+  return storage;
 }
 
 void AutoscaleStores(Pass& pass) {

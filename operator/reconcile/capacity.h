@@ -9,6 +9,10 @@ namespace tikv_operator::reconcile {
 // REQUIRES: volume.claim and volume.storage.
 std::string WantedSize(const Instance& instance, const Volume& volume);
 
+// What a new claim asks for.  With autoscaling it is as large as the group's largest, whose data it
+// may have to take.  REQUIRES: volume.storage.
+api::Storage InitialStorage(const Pass& pass, const Instance& instance, const Volume& volume);
+
 // A store refuses writes, or is about to.  The alert TikvDiskAlmostFull draws the same line.
 Finding IsShortOfSpace(const Pass& pass);
 

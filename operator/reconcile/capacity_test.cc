@@ -54,6 +54,7 @@ TEST_F(Capacity, GrowsVolumesOneStepAtATimeAndThenAddsStores) {
   EXPECT_EQ(Size("data-basic-tikv-1"), "10Gi");
   EXPECT_EQ(Count("TikvStore"), 3u);
   Report("tikv-0", 20, 66);
+  EXPECT_EQ(Size("data-basic-tikv-3"), "20Gi");
   EXPECT_EQ(Count("TikvStore"), 4u);
   for (const char* store : {"tikv-0", "tikv-1", "tikv-2", "tikv-3"}) Report(store, 20, 79);
   EXPECT_EQ(Size("data-basic-tikv-0"), "20Gi");
@@ -96,6 +97,14 @@ TEST_F(Capacity, OfTheRaftLogComesAndGoesWithItsStore) {
   ASSERT_TRUE(world_.Settle());
   EXPECT_EQ(world_.Instances("TikvStore"), "basic-b-2 basic-b-3 basic-b-4");
   EXPECT_EQ(Count("PersistentVolumeClaim"), 7u);
+
+  world_.EditSpec(R"({"deletionPolicy": "Delete"})");
+  world_.Delete("TikvCluster", "basic");
+  ASSERT_TRUE(world_.Settle());
+  world_.Create(R"({"version": "1", "pd": {"replicas": 1}, "tikv": [{"name": "b"}]})");
+  ASSERT_TRUE(world_.Settle());
+  EXPECT_THAT(world_.Message("Blocked"), testing::HasSubstr("raftLogStorage"));
+  EXPECT_EQ(Count("Pod"), 0u);
 }
 
 }  // namespace

@@ -61,14 +61,24 @@ bool IsRelease(const std::string& version, uint64_t major, uint64_t minor) {
   return parsed.ok() && parsed->major == major && parsed->minor == minor;
 }
 
+// Whether the group's stores have them; nullopt if it has no data yet.
+std::optional<bool> HasRaftLogVolumes(const Pass& pass, const std::string& name) {
+  if (const Group* group = FindByName(pass.groups, name)) {
+    const bool has_data = std::ranges::any_of(
+        pass.stores, [&](const Store& store) { return store.group == group && !store.id.empty(); });
+    return has_data ? std::optional(group->spec.instance.raft_log_storage.has_value())
+                    : std::nullopt;
+  }
+  const std::vector<std::string> kept = pass.Leftover({.meta = {.name = name}});
+  if (kept.empty()) return std::nullopt;
+  return std::ranges::any_of(kept, [&](const std::string& store) {
+    return FindByName(pass.seen.claims, spec::RaftLogClaimName(store)) != nullptr;
+  });
+}
+
 absl::Status CheckRaftLogVolume(const Pass& pass, const std::string& version,
                                 const std::string& name, const api::Template& wanted) {
-  const Group* group = FindByName(pass.groups, name);
-  const bool has_data = std::ranges::any_of(pass.stores, [&](const Store& store) {
-    return store.spec.group == name && !store.id.empty();
-  });
-  if (group != nullptr && has_data &&
-      group->spec.instance.raft_log_storage.has_value() != wanted.raft_log_storage.has_value()) {
+  if (HasRaftLogVolumes(pass, name) == !wanted.raft_log_storage) {
     return tikv::InvalidArgument(
         "{}: stores cannot gain or lose raftLogStorage: also rename the group, which moves its "
         "data to new stores",

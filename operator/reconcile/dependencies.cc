@@ -48,23 +48,28 @@ bool AllStartedWith(const Pass& pass, const std::string& fingerprint) {
   });
 }
 
-// Keeps status.masterKeys, and returns false if the secrets lack one of them.
-bool CheckMasterKeys(Pass& pass, const api::Encryption& encryption) {
+// Keeps status.masterKeys, and freezes the cluster if the secrets lack one of them.
+void CheckMasterKeys(Pass& pass, const api::Encryption& encryption) {
   const DependencyState none;
   const DependencyState* current = StateOf(pass, KeyIn(encryption.secret_name));
   const DependencyState* previous = encryption.previous_secret_name.empty()
                                         ? &none
                                         : StateOf(pass, KeyIn(encryption.previous_secret_name));
-  if (current == nullptr || previous == nullptr) return true;
+  if (current == nullptr || previous == nullptr) return;
   const std::string& key = current->fingerprint;
   if (key.empty()) {
     ReportMissing(
         pass, "DependencyMissing",
         fmt::format("Secret {} holds no key of 64 hex digits: restore it", encryption.secret_name));
-    return false;
+    return;
   }
-  if (pass.cluster.status.cluster_id.empty()) return true;  // No server has accepted it yet.
+  if (pass.cluster.status.cluster_id.empty()) return;  // No server has accepted it yet.
   std::vector<std::string>& needed = pass.cluster.status.master_keys;
+  // An operator of 0.1.0 may have begun a rotation.
+  const bool rotating = !previous->fingerprint.empty() &&
+                        std::ranges::count(pass.seen.pods, encryption.previous_secret_name,
+                                           &api::Pod::master_key_secret) > 0;
+  if (needed.empty() && rotating) needed.push_back(previous->fingerprint);
   if (pass.cluster.meta.Annotation(kAcceptKeyAnnotation) == key || AllStartedWith(pass, key))
     needed.clear();
   for (const std::string& fingerprint : needed) {
@@ -72,26 +77,29 @@ bool CheckMasterKeys(Pass& pass, const api::Encryption& encryption) {
     const std::string other = previous == &none ? ""
                                                 : fmt::format(", and Secret {} lacks it too",
                                                               encryption.previous_secret_name);
-    pass.Freeze("MasterKeyChanged",
-                fmt::format("volumes need the master key with fingerprint {}, but Secret {} holds "
-                            "{}{}: put the old key back or, if it is lost, back the cluster up now",
-                            fingerprint, encryption.secret_name, key, other));
-    return false;
+    pass.Freeze(
+        "MasterKeyChanged",
+        fmt::format(
+            "volumes need the master key with fingerprint {}, but Secret {} holds {}{}: put the "
+            "old key back or, if it is lost, copy the data out while the pods still run",
+            fingerprint, encryption.secret_name, key, other));
+    return;
   }
   std::erase(needed, key);
   needed.push_back(key);
-  return true;
 }
 
 // A key that is wrong is not guarded, so that it can be corrected.
-std::vector<std::string> GuardedSecrets(const Pass& pass, bool keys_are_right) {
+std::vector<std::string> GuardedSecrets(const Pass& pass) {
   const api::TikvCluster& cluster = pass.cluster;
   if (cluster.status.cluster_id.empty()) return {};
   std::vector<std::string> names;
-  if (cluster.spec.encryption && keys_are_right) {
-    names.push_back(cluster.spec.encryption->secret_name);
-    if (cluster.status.master_keys.size() > 1)
-      names.push_back(cluster.spec.encryption->previous_secret_name);
+  const api::Encryption encryption = cluster.spec.encryption.value_or(api::Encryption());
+  for (const std::string& secret : {encryption.secret_name, encryption.previous_secret_name}) {
+    const DependencyState* state = StateOf(pass, KeyIn(secret));
+    const bool needed =
+        state == nullptr || std::ranges::count(cluster.status.master_keys, state->fingerprint) > 0;
+    if (needed && !secret.empty()) names.push_back(secret);
   }
   if (cluster.spec.tls) names.push_back(spec::TlsSecretName(cluster, spec::kPd));
   if (spec::OperatorIssuesCertificates(cluster)) names.push_back(cluster.meta.name + "-ca");
@@ -132,10 +140,10 @@ std::map<spec::Reference, bool> DependenciesOf(const api::TikvCluster& cluster) 
 void CheckDependencies(Pass& pass) {
   CheckPresence(pass);
   const auto& encryption = pass.cluster.spec.encryption;
-  const bool keys_are_right = !encryption || CheckMasterKeys(pass, *encryption);
+  if (encryption) CheckMasterKeys(pass, *encryption);
   if (!pass.seen.certificates_lost.empty())
     ReportMissing(pass, "CertificatesMissing", pass.seen.certificates_lost + ": restore it");
-  pass.cluster.status.guarded_secrets = GuardedSecrets(pass, keys_are_right);
+  pass.cluster.status.guarded_secrets = GuardedSecrets(pass);
 }
 
 }  // namespace tikv_operator::reconcile

@@ -329,6 +329,7 @@ bool Pass::IsReplicating() const {
 
 std::string Pass::WhyNotDisturb(const Instance* target) const {
   if (!seen.pd) return "PD does not answer: " + seen.pd_error;
+  if (frozen) return "pods to be able to start again";
   if (groups_stale) return "the groups to follow the spec";
   if (disturbed_) return "another instance is being restarted or removed";
   for (const pdapi::Member& member : seen.pd->members) {

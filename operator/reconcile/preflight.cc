@@ -37,9 +37,11 @@ void ProbeNewNames(Pass& pass, const std::string& group) {
 
 void StartPreflight(Pass& pass, const std::string& name, const Preflight& preflight) {
   const Draft& draft = preflight.draft;
-  api::Json pod = spec::PreflightPod(
-      pass.cluster, name, draft.pod,
-      preflight.instance == nullptr ? "" : spec::ClaimName(preflight.instance->meta.name));
+  std::vector<std::string> claims;
+  if (preflight.instance != nullptr) {
+    for (const Volume& volume : preflight.instance->volumes) claims.push_back(volume.claim_name);
+  }
+  api::Json pod = spec::PreflightPod(pass.cluster, name, draft.pod, claims);
   pass.BeginTask(name);
   if (preflight.of_edit) {
     pass.Do(DryRun{spec::PdService(pass.seen.cluster)});
@@ -119,8 +121,11 @@ bool NodeStillFits(const api::Node& node, const api::RawJson& pod_template) {
   const auto tolerated = [&](const std::string& taint) {
     return pod_template.text.find('"' + taint + '"') != std::string::npos;
   };
+  api::Json pod = api::Json::parse(pod_template.text, nullptr, false);
+  if (pod.contains("spec") && pod["spec"].is_object())
+    pod["spec"].erase("topologySpreadConstraints");  // They allowed this node.
   return !node.cordoned && std::ranges::all_of(node.taints, tolerated) &&
-         spec::MaySpreadTo(pod_template, node.meta.labels);
+         spec::MaySpreadTo({pod.dump()}, node.meta.labels);
 }
 
 }  // namespace
@@ -145,7 +150,8 @@ bool SuccessorCanBeScheduled(Pass& pass, const Instance& instance) {
   if (!instance.ready() || pass.cluster.meta.Annotation(kSkipPreflightAnnotation) == "true")
     return true;
   const api::Node* node = FindByName(pass.seen.nodes, instance.pod->node);
-  if (node != nullptr && NodeStillFits(*node, instance.group->spec.instance.pod)) return true;
+  // An operator that may not see nodes would need room for a pod before every restart.
+  if (node == nullptr || NodeStillFits(*node, instance.group->spec.instance.pod)) return true;
   const Drafts drafts = DraftsOf(pass.cluster, pass.cluster.spec);
   const auto it = drafts.find(instance.spec.group);
   return it == drafts.end() ||

@@ -65,6 +65,7 @@ void Converge(Pass& pass) {
   // Pods would join whichever PD is behind a foreign service of that name.
   if (FindPdService(pass.seen) == nullptr) return;
   if (pass.frozen) {
+    if (pass.cluster.spec.tidb) RunSteps(pass, {RunTidb});
     return RunSteps(pass, {Recover, RunPods, MaintainVolumes, RestoreData, ScheduleBackups,
                            RunBackups, DeleteOldJobs});
   }
@@ -103,6 +104,7 @@ Plan Reconcile(const Observed& seen) {
   if (seen.cluster.spec.paused) {
     SpecIsWhole(pass);
     RunSteps(pass, {CheckDependencies, LearnFromPd, PostponeBackups});
+    if (pass.frozen) RunSteps(pass, {GuardPods});
   } else if (!meta.being_deleted() || !TearDown(pass)) {
     const bool whole = SpecIsWhole(pass);
     CheckDependencies(pass);

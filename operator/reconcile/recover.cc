@@ -100,7 +100,9 @@ void AcceptRequest(Pass& pass, const std::string& text) {
   status = {{}, text, {}, "", status.founders};
   absl::Status planned = tikv::InvalidArgument(
       "the annotation {} is malformed, or is for another cluster", api::kRecoverAnnotation);
-  if (request.cluster_uid == pass.cluster.meta.uid) {
+  if (pass.frozen) {
+    planned = tikv::FailedPrecondition("{}", pass.block_message);
+  } else if (request.cluster_uid == pass.cluster.meta.uid) {
     if (request.action == api::kRecoverQuorum) planned = PlanQuorumRecovery(pass, request, &status);
     if (request.action == api::kRebuildPd) planned = PlanRebuild(pass, request, &status);
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/status.h"
+#include "operator/reconcile/capacity.h"
 #include "operator/reconcile/placement.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/objects.h"
@@ -59,13 +60,13 @@ void DeletePod(Pass& pass, const api::Pod& pod) {
 }
 
 // A claim that was never bound holds nothing, so a corrected size or class can replace it.
-bool IsObsolete(const Instance& instance, const Volume& volume) {
+bool IsObsolete(const Pass& pass, const Instance& instance, const Volume& volume) {
   if (volume.claim == nullptr || volume.storage == nullptr) return false;
   const api::Claim& claim = *volume.claim;
   const bool unused = claim.phase == "Pending" && claim.volume.empty() && !claim.has_source &&
                       instance.id.empty() && !claim.meta.being_deleted();
   if (!unused) return false;
-  const api::Storage& wanted = *volume.storage;
+  const api::Storage wanted = InitialStorage(pass, instance, volume);
   const std::string& asked = claim.meta.Annotation(spec::kStorageAnnotation);
   if (!asked.empty()) return asked != spec::StorageText(wanted);
   return !wanted.class_name.empty() && wanted.class_name != claim.storage_class;
@@ -73,7 +74,7 @@ bool IsObsolete(const Instance& instance, const Volume& volume) {
 
 void CreateClaim(Pass& pass, const Instance& instance, const Volume& volume) {
   api::Json claim = spec::ClaimObject(pass.cluster, instance.component, instance.spec.group,
-                                      *volume.storage, instance.meta.name);
+                                      InitialStorage(pass, instance, volume), instance.meta.name);
   claim["metadata"]["name"] = volume.claim_name;
   pass.Do(Apply{std::move(claim)});
 }
@@ -99,7 +100,7 @@ bool NeedsPod(Pass& pass, Instance* instance) {
   }
   const api::Pod* pod = instance->pod;
   for (const Volume& volume : instance->volumes) {
-    if (!IsObsolete(*instance, volume)) continue;
+    if (!IsObsolete(pass, *instance, volume)) continue;
     instance->claim_uid.clear();
     if (pod != nullptr) DeletePod(pass, *pod);
     pass.Do(Delete{api::RefTo(*volume.claim), volume.claim->meta.uid});

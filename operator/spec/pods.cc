@@ -266,22 +266,29 @@ absl::StatusOr<tikv::Version> VersionOfImage(const std::string& image) {
   return tikv::Version::Parse(tagged.substr(tagged.rfind(':') + 1));
 }
 
+// A template's own arguments replace ours, a probe takes only one handler, and on the host's
+// network the port may be taken.
+bool ConflictsWithProbePort(const api::RawJson& pod_template, std::string_view component) {
+  const Json overlay = Json::parse(pod_template.text, nullptr, false);
+  if (overlay.contains("/spec/hostNetwork"_json_pointer)) return true;
+  const auto at = "/spec/containers"_json_pointer;
+  return overlay.contains(at) &&
+         std::any_of(overlay[at].begin(), overlay[at].end(), [&](const Json& container) {
+           return container.contains("name") && container["name"] == component &&
+                  (container.contains("args") ||
+                   container.dump().find("tcpSocket") != std::string::npos);
+         });
+}
+
 // Servers of 0.1.0 refuse the flag.  Users may tag them as they like, so any tag but our own
 // waits for the cluster format to show that none is left.
 void ServeProbesWithoutTls(const PodInput& input, Program* program) {
   const auto tag = VersionOfImage(input.group.instance.image);
-  const bool supported = (tag.ok() && tag->major == 0 && tag->minor >= 2) ||
+  const bool supported = (tag.ok() && tag->major == 0 && tag->minor == 2) ||
                          input.cluster.status.cluster_format > tikv::kLegacyFormat;
-  // A template's own arguments replace ours, and on the host's network the port may be taken.
-  const Json overlay = Json::parse(input.group.instance.pod.text, nullptr, false);
-  if (!input.cluster.spec.tls || !supported || overlay.contains("/spec/hostNetwork"_json_pointer))
+  if (!input.cluster.spec.tls || !supported ||
+      ConflictsWithProbePort(input.group.instance.pod, program->component))
     return;
-  if (const auto at = "/spec/containers"_json_pointer; overlay.contains(at)) {
-    for (const Json& container : overlay[at]) {
-      if (container.contains("args") && container.value("name", Json()) == program->component)
-        return;
-    }
-  }
   program->args.push_back(fmt::format("--probe-addr={}:{}", AnyAddress(input), kProbePort));
   program->probe_port = kProbePort;
 }

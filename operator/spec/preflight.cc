@@ -78,7 +78,7 @@ Json Counterpart(const Json& pod, const Json& container) {
 }  // namespace
 
 Json PreflightPod(const api::TikvCluster& cluster, const std::string& name, Json successor,
-                  const std::string& claim) {
+                  const std::vector<std::string>& claims) {
   Json pod = Frame(api::kPods, cluster.meta.ns, name, GroupLabels(cluster, api::kPreflight, ""),
                    OwnerOf(cluster));
   Json& labels = pod["metadata"]["labels"];
@@ -98,9 +98,10 @@ Json PreflightPod(const api::TikvCluster& cluster, const std::string& name, Json
   spec["readinessGates"] = Json::array({{{"conditionType", "tikv.org/never-ready"}}});
   const std::set<Json> dropped = DropClaims(&spec);
   // The scheduler heeds the claim, but the kubelet skips a volume that no container mounts.
-  if (!claim.empty()) {
+  for (const std::string& claim : claims) {
     spec["volumes"].push_back(
-        {{"name", "preflight-placement"}, {"persistentVolumeClaim", {{"claimName", claim}}}});
+        {{"name", fmt::format("preflight-placement-{}", spec["volumes"].size())},
+         {"persistentVolumeClaim", {{"claimName", claim}}}});
   }
   bool is_server = true;
   for (Json& container : spec["containers"]) {

@@ -191,7 +191,7 @@ TEST(PreflightPod, HasNoEffects) {
   group.instance.pod.text = R"({"spec": {"initContainers": [{"name": "format", "image": "mkfs",
       "volumeMounts": [{"name": "data", "mountPath": "/data"}]}]}})";
   const Json pod = WithExtraRequestsOnly(
-      PreflightPod(cluster, "p", StorePod(Input(cluster, group)), "claim"), running);
+      PreflightPod(cluster, "p", StorePod(Input(cluster, group)), {"claim"}), running);
   EXPECT_THAT(pod.dump(), testing::Not(HasSubstr(R"("name":"data")")));
   EXPECT_EQ(pod["metadata"]["labels"][api::kComponentLabel], "preflight");
   EXPECT_FALSE(pod["metadata"]["labels"].contains(api::kInstanceLabel));
@@ -243,6 +243,33 @@ TEST(PrivilegeIn, FindsWhatBaselineForbids) {
       }) {
     EXPECT_EQ(PrivilegeIn({{"spec", Json::parse(spec)}}), privilege) << spec;
   }
+}
+
+TEST(Tls, LeavesProbesInPlainHttpWhereTheServerAndTemplateAllow) {
+  api::TikvCluster cluster = Basic();
+  cluster.spec.tls.emplace();
+  const auto uses_http = [&](const char* image, const char* pod = "") {
+    const api::GroupSpec group{.instance = {.image = image, .pod = {pod}}};
+    return StorePod(Input(cluster, group))["spec"]["containers"][0]["readinessProbe"].contains(
+        "httpGet");
+  };
+  EXPECT_TRUE(uses_http("tikv:0.2.0"));
+  EXPECT_FALSE(uses_http("tikv:0.3.1"));
+  cluster.status.cluster_format = 8;
+  EXPECT_TRUE(uses_http("tikv:latest"));
+  EXPECT_FALSE(uses_http(
+      "tikv:0.2.0",
+      R"({"spec": {"containers": [{"name": "tikv", "readinessProbe": {"tcpSocket": {"port": 1}}}]}})"));
+}
+
+TEST(CtlPod, TakesTheLimitsAndLabelsOfPd) {
+  api::TikvCluster cluster = Basic();
+  cluster.spec.pd.instance.resources.text = R"({"limits": {"cpu": 2, "memory": "4Gi"}})";
+  cluster.spec.pd.instance.pod.text = R"({"metadata": {"labels": {"team": "db"}}})";
+  const Json pod = CtlPod(cluster, "job", {}, nullptr);
+  EXPECT_EQ(pod["metadata"]["labels"]["team"], "db");
+  EXPECT_EQ(pod["spec"]["containers"][0]["resources"].dump(),
+            R"({"limits":{"cpu":2,"memory":"4Gi"},"requests":{"cpu":"50m","memory":"128Mi"}})");
 }
 
 TEST(Tls, ReachesEveryProgram) {

@@ -37,7 +37,8 @@ spec:
               message: spec.bootstrap cannot be removed before the restore has finished
             - rule: >-
                 has(self.spec.tls) == has(oldSelf.spec.tls) || (oldSelf.spec.stopped &&
-                oldSelf.?status.?conditions.orValue([]).exists(c, c.?reason.orValue('') == 'Stopped' && c.type == 'Ready'))
+                has(oldSelf.status) && has(oldSelf.status.conditions) &&
+                oldSelf.status.conditions.exists(c, c.type == 'Ready' && has(c.reason) && c.reason == 'Stopped'))
               message: 'TLS cannot be enabled or disabled while pods run: set spec.stopped, and wait until they are gone'
             - rule: oldSelf.hasValue() || self.metadata.name.matches('^[a-z][-a-z0-9]*$')
               optionalOldSelf: true
