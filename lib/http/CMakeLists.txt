@@ -1,5 +1,5 @@
 tikv_library(NAME lib_http COLD
-  SOURCES admission.cc client.cc exchange.cc message.cc rate_limit.cc router.cc server.cc session.cc
+  SOURCES admission.cc client.cc exchange.cc message.cc probe_server.cc rate_limit.cc router.cc server.cc session.cc
   DEPS lib_base lib_env OpenSSL::SSL Threads::Threads)
 
 tikv_test(NAME lib_http_test

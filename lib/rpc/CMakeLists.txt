@@ -1,5 +1,5 @@
 tikv_library(NAME lib_rpc
-  SOURCES call.cc channel.cc client_stream.cc client_unary.cc connection.cc gzip.cc inflating.cc
+  SOURCES call.cc certificate_validity.cc channel.cc client_stream.cc client_unary.cc connection.cc gzip.cc inflating.cc
           listener.cc loop.cc mailbox.cc members_only.cc message_reader.cc request.cc
           divert.cc request_rules.cc resolver.cc
           response.cc server.cc session.cc stream_client.cc stream_connection.cc stream_output.cc

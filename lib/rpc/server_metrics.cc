@@ -1,6 +1,8 @@
 #include "lib/rpc/server_metrics.h"
 
+#include "lib/rpc/loop.h"
 #include "lib/rpc/server.h"
+#include "lib/rpc/server_state.h"
 
 namespace tikv::rpc {
 namespace {
@@ -79,6 +81,16 @@ void Collect(const ServerStats& stats, const std::string& prefix, const metrics:
   }
 }
 
+void CollectValidity(const ValidityPeriod& period, const std::string& prefix, const char* type,
+                     metrics::Samples* out) {
+  out->AddGauge(prefix + "_certificate_start_timestamp_seconds",
+                "Unix time from which the certificate in use is valid.", {{"type", type}},
+                static_cast<double>(period.start));
+  out->AddGauge(prefix + "_certificate_expiry_timestamp_seconds",
+                "Unix time at which the certificate in use expires.", {{"type", type}},
+                static_cast<double>(period.expiry));
+}
+
 }  // namespace
 
 ServerMetrics::ServerMetrics(const Server* server, std::string prefix, metrics::Labels labels,
@@ -90,5 +102,16 @@ ServerMetrics::ServerMetrics(const Server* server, std::string prefix, metrics::
       })) {}
 
 ServerMetrics::~ServerMetrics() { registry_->RemoveCollector(collector_); }
+
+void ExportCertificates(const Server& server, const std::string& prefix,
+                        metrics::Registry* registry) {
+  registry->AddCollector([weak = std::weak_ptr(server.state()), prefix](metrics::Samples* out) {
+    const std::shared_ptr<ServerState> state = weak.lock();
+    if (state == nullptr || state->tls == nullptr) return;
+    const CertificateValidity validity = state->tls->Current(Loop::SteadyNanos())->validity();
+    CollectValidity(validity.certificate, prefix, "cert", out);
+    if (validity.authority) CollectValidity(*validity.authority, prefix, "ca", out);
+  });
+}
 
 }  // namespace tikv::rpc

@@ -27,4 +27,10 @@ class ServerMetrics {
   const uint64_t collector_;
 };
 
+// Exports <prefix>_certificate_{start,expiry}_timestamp_seconds of the certificates that a new
+// connection would get; nothing without TLS, or once the server is gone.  The registry must not be
+// read during the server's first Listen.
+void ExportCertificates(const Server& server, const std::string& prefix,
+                        metrics::Registry* registry);
+
 }  // namespace tikv::rpc

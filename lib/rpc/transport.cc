@@ -95,6 +95,7 @@ absl::StatusOr<std::shared_ptr<TlsContext>> TlsContext::Load(const TlsFiles& fil
     RETURN_IF_ERROR(UseAuthority(raw, files));
     SSL_CTX_set_verify(raw, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   }
+  context->validity_ = ValidityOf(raw);
   return context;
 }
 

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "lib/rpc/certificate_validity.h"
 #include "lib/rpc/options.h"
 
 typedef struct ssl_st SSL;
@@ -33,12 +34,15 @@ class TlsContext {
   SSL* NewClientSession(int fd, const std::string& host) const;
   // Whether the peer's certificate may be served.
   bool Allows(SSL* ssl) const;
+  // Of a context from Load.
+  const CertificateValidity& validity() const { return validity_; }
 
  private:
   explicit TlsContext(SSL_CTX* context, std::vector<std::string> allowed_names)
       : context_(context), allowed_names_(std::move(allowed_names)) {}
   SSL_CTX* context_;
   std::vector<std::string> allowed_names_;
+  CertificateValidity validity_;
 };
 
 // Owns the socket.  Not thread-safe.

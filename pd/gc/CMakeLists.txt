@@ -1,5 +1,5 @@
 tikv_library(NAME pd_gc PCH proto
-  SOURCES collector.cc lock_resolver.cc policy.cc range_changes.cc
+  SOURCES collector.cc lock_resolver.cc overdue.cc policy.cc range_changes.cc
   DEPS pd_cluster pd_tso lib_metrics lib_rpc proto)
 
 tikv_test(NAME pd_gc_test PCH proto

@@ -17,6 +17,7 @@
 #include "lib/env/posix/room.h"
 #include "lib/env/posix/thread_executor.h"
 #include "lib/http/client.h"
+#include "lib/http/probe_server.h"
 #include "lib/http/server.h"
 #include "lib/log/file_output.h"
 #include "lib/log/logger.h"
@@ -145,6 +146,7 @@ struct Node::Impl {
   std::unique_ptr<HttpServices> http_services;
   std::unique_ptr<HttpServices> status_page;
   std::unique_ptr<http::Server> http_server;
+  std::optional<http::ProbeServer> probe_server;
   std::unique_ptr<rpc::Server> client_server, peer_server;
   std::optional<rpc::ServerMetrics> client_server_metrics, peer_server_metrics;
 };
@@ -349,6 +351,7 @@ void Node::Impl::RegisterServices() {
   client_server = std::make_unique<rpc::Server>(options);
   client_server_metrics.emplace(client_server.get(), "pd_rpc_server",
                                 metrics::Labels{{"port", "client"}}, &registry);
+  rpc::ExportCertificates(*client_server, "pd", &registry);
   member->RegisterClientPort(client_server.get(), &router);
   diagnostics_pool = std::make_unique<ThreadPool>(
       ThreadPool::Options{.name = "pd-diagnose", .threads = 2, .max_queued = 64});
@@ -404,6 +407,10 @@ absl::Status Node::Impl::Listen() {
   for (const std::string& url : SplitCommas(config.client_urls)) {
     RETURN_IF_ERROR(client_server->Listen(HostPort(url)).status());
   }
+  if (!command.probe_addr.empty()) {
+    const auto paths = {"/pd/api/v2/readyz", "/pd/api/v2/livez"};
+    RETURN_IF_ERROR(probe_server.emplace(&router, paths).Listen(command.probe_addr));
+  }
   LOG_INFO(log, "pd-server serves", {"client_urls", config.client_urls},
            {"peer_urls", config.peer_urls});
   return absl::OkStatus();
@@ -442,6 +449,7 @@ void Node::Impl::HandOver() {
 void Node::Impl::Stop() {
   HandOver();
   if (client_server != nullptr) client_server->Drain(kDrainTimeout);
+  if (probe_server) probe_server->Stop();
   if (http_server != nullptr) http_server->Stop();
   if (member != nullptr) member->Stop();
   if (peer_server != nullptr) peer_server->Stop();

@@ -21,6 +21,7 @@ namespace {
 
 // Flags as given; unset ones leave the configuration alone.
 struct Flags : config::CommonFlags {
+  std::string probe_addr;
   std::optional<std::string> name, data_dir, client_urls, advertise_client_urls, peer_urls,
       advertise_peer_urls, initial_cluster, join, metrics_addr, cacert, cert, key, config_info;
   bool force_new_cluster = false;
@@ -48,6 +49,8 @@ void Declare(CLI::App* app, Flags* flags) {
   app->add_option("--cacert", flags->cacert, "PEM file with the trusted CA certificates");
   app->add_option("--cert", flags->cert, "PEM file with this member's certificate");
   app->add_option("--key", flags->key, "PEM file with this member's private key");
+  app->add_option("--probe-addr", flags->probe_addr,
+                  "Address that serves only readyz and livez, without TLS");
   app->add_flag("--await-recovery", flags->await_recovery,
                 "Without data, wait for `tikv-ctl recover-pd` instead of starting a new cluster");
   app->add_flag(
@@ -211,6 +214,7 @@ CommandLine ParseCommandLine(int argc, char** argv) {
       EnvironmentVariable, "PD_EXPECTED_CLUSTER_ID", "PD_EXPECTED_MEMBER_ID");
   if (!expected.ok()) return Failed(expected.status());
   out.expected = *expected;
+  out.probe_addr = flags.probe_addr;
   out.config.Complete();
   return out;
 }

@@ -16,6 +16,7 @@ struct CommandLine {
   std::string text;  // What kPrint and kFail print before the program ends.
 
   config::DataIdentity expected;  // From PD_EXPECTED_CLUSTER_ID and PD_EXPECTED_MEMBER_ID.
+  std::string probe_addr;         // "": none.
   NodeConfig config;
   std::string config_text;            // The file named by --config.
   std::vector<std::string> warnings;  // About it.

@@ -5,6 +5,7 @@
 
 #include "lib/metrics/metrics.h"
 #include "pd/cluster/cluster.h"
+#include "pd/gc/overdue.h"
 #include "pd/schedule/filter.h"
 #include "pd/service/http/hotspot.h"
 
@@ -199,6 +200,17 @@ void CollectRegionHealth(const RegionHealth& health, metrics::Samples* out) {
   }
 }
 
+void CollectLabelRules(const LabelTable& labels, metrics::Samples* out) {
+  const std::vector<const RegionLabelRule*> rules = labels.All();
+  size_t ranges = 0;
+  for (const RegionLabelRule* rule : rules) ranges += rule->ranges.size();
+  for (const auto& [type, count] :
+       {std::pair("rule_count", rules.size()), std::pair("range_count", ranges)}) {
+    out->AddGauge("pd_region_label_status", "Region label rules.", {{"type", type}},
+                  static_cast<double>(count));
+  }
+}
+
 void CollectReplicationMode(const ClusterState& s, metrics::Samples* out) {
   const std::map<std::string_view, double> numbers = {
       {"", 0}, {"sync", 1}, {"async", 3}, {"sync_recover", 4}};
@@ -265,6 +277,7 @@ void CollectLeader(Cluster* cluster, metrics::Samples* out) {
     CollectIsolation(s, out);
     CollectRegions(s, out);
     CollectReplicationMode(s, out);
+    CollectLabelRules(s.labels, out);
     std::map<std::string, double> operators;
     for (const auto& [id, op] : s.operators.running()) ++operators[op.desc];
     for (const auto& [type, n] : operators) {
@@ -292,6 +305,8 @@ void RegisterMetrics(Cluster* cluster, metrics::Registry* registry) {
     }
     if (leads) CollectLeader(cluster, out);
   });
+  registry->AddCollector(
+      [gc = GcOverdue(cluster)](metrics::Samples* out) mutable { gc.Collect(out); });
 }
 
 }  // namespace tikv::pd

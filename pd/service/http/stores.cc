@@ -1,6 +1,7 @@
 // Stores: lists, states, labels, weights, limits.
 #include <absl/strings/numbers.h>
 
+#include <algorithm>
 #include <array>
 #include <set>
 
@@ -23,6 +24,17 @@ std::string ShownSize(uint64_t bytes) {
   size_t unit = 0;
   for (; value >= 1024; ++unit) value /= 1024;
   return fmt::format("{:.4g}{}", value, kUnits[unit]);
+}
+
+// Stores report them as numbers with names such as "disk/data/reserve_bytes".
+void AddDisks(const pdpb::StoreStats& stats, Json* status) {
+  for (const char* disk : {"data", "raft"}) {
+    for (const char* size : {"capacity_bytes", "available_bytes", "reserve_bytes"}) {
+      const auto pair = std::ranges::find(
+          stats.op_latencies(), fmt::format("disk/{}/{}", disk, size), &pdpb::RecordPair::key);
+      if (pair != stats.op_latencies().end()) (*status)["disks"][disk][size] = pair->value();
+    }
+  }
 }
 
 // An object that outgrows its room copies all that it holds.
@@ -70,6 +82,7 @@ Json StoreJson(const ClusterView& view, const StoreInfo& s) {
   status["capacity"] = ShownSize(s.stats.capacity());
   status["available"] = ShownSize(s.stats.available());
   status["used_size"] = ShownSize(s.stats.used_size());
+  AddDisks(s.stats, &status);
   status["leader_count"] = held.leaders.size();
   status["leader_weight"] = s.leader_weight;
   status["leader_score"] = LeaderScore(view, s, 0);
