@@ -202,13 +202,14 @@ var processGroups = []Group{{
 		pd("ha", "-test.parallel=3"),
 	},
 }, {
-	Name: "faults", About: "chaos, power cuts, damaged and full disks; one test needs root", Minutes: 4, ColdMinutes: 1,
+	Name: "faults", About: "chaos, power cuts, damaged and full disks; some tests need root", Minutes: 6, ColdMinutes: 1,
 	Paths:   words("server/raftstore/ server/storage/ lib/raft lib/engine/ lib/env/ e2e/shim/ e2e/process/chaos/"),
 	Targets: serversAnd("check-list-append"), GoPrograms: words("process/chaos"),
 	Suites: []Suite{
 		{Name: "power", Packages: "power", Run: powerCuts, Args: bin + seed + "-cuts=5"},
 		process("damaged_table", "TestDamagedTable", "-test.parallel=4").sharded(),
 		process("disk", "TestFullDisk|TestFaults|TestOlderCopy"),
+		process("full_cluster", "TestFullCluster"),
 		chaos("chaos", "-minutes 1"),
 		chaos("chaos_txn", "-minutes 1 -load txn").sharded(),
 		process("stop", "TestStop").sharded(),

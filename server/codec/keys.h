@@ -42,6 +42,7 @@ inline constexpr std::string_view kPrepareBootstrapKey{"\x01\x02", 2};
 inline constexpr std::string_view kMilestoneKey{"\x01\x04", 2};
 inline constexpr std::string_view kClusterFormatKey{"\x01\x05", 2};
 inline constexpr std::string_view kVoteDelayKey{"\x01\x06", 2};
+inline constexpr std::string_view kStartCountKey{"\x01\x07", 2};
 std::string ApplyStateKey(RegionId region);
 std::string SnapshotRaftStateKey(RegionId region);
 std::string RegionStateKey(RegionId region);

@@ -19,8 +19,12 @@ RequestMetrics::RequestMetrics(metrics::Registry* registry)
     : errors_(registry->AddCounterFamily("tikv_coprocessor_request_error",
                                          "Coprocessor requests that returned no result.",
                                          {"reason"})),
-      reply_bytes_(registry->AddCounter("tikv_coprocessor_response_bytes",
-                                        "Bytes of coprocessor results.")) {
+      reply_bytes_(
+          registry->AddCounter("tikv_coprocessor_response_bytes", "Bytes of coprocessor results.")),
+      queries_(registry
+                   ->AddCounterFamily("tikv_coprocessor_dag_request_count",
+                                      "Coprocessor requests with a query plan.", {"vec_type"})
+                   .With({"batch"})) {
   const std::vector<double> seconds = metrics::ExponentialBounds(0.00001, 2, 26);
   auto& total = registry->AddHistogramFamily(
       "tikv_coprocessor_request_duration_seconds",
@@ -34,10 +38,14 @@ RequestMetrics::RequestMetrics(metrics::Registry* registry)
   auto& rows = registry->AddHistogramFamily("tikv_coprocessor_scan_keys",
                                             "Rows that a coprocessor request read.",
                                             {"req", "kind"}, metrics::ExponentialBounds(1, 2, 20));
+  auto& details =
+      registry->AddCounterFamily("tikv_coprocessor_scan_details",
+                                 "Keys that coprocessor requests have read.", {"req", "cf", "tag"});
   size_t i = 0;
   for (const std::string_view type : {"select", "analyze_table", "checksum_table"}) {
     by_type_[i++] = {&total.With({type}), &busy.With({type}), &waiting.With({type, "all"}),
-                     &rows.With({type, "processed_keys"})};
+                     &rows.With({type, "processed_keys"}),
+                     &details.With({type, "write", "processed_keys"})};
   }
   for (const std::string_view reason : {"bad_request", "meet_lock", "region_error", "other"}) {
     errors_.With({reason});
@@ -54,6 +62,8 @@ void RequestMetrics::Record(int64_t request_type, const RequestFigures& figures,
   of_type.busy->Observe(seconds(figures.busy));
   of_type.waiting->Observe(seconds(figures.waiting));
   of_type.rows->Observe(static_cast<double>(figures.rows));
+  of_type.processed_keys->Add(figures.rows);
+  if (request_type == kQueryRequest) queries_.Add();
   reply_bytes_.Add(figures.reply_bytes);
 }
 

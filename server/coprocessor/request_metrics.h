@@ -43,11 +43,13 @@ class RequestMetrics {
     metrics::Histogram* busy;
     metrics::Histogram* waiting;
     metrics::Histogram* rows;
+    metrics::Counter* processed_keys;
   };
 
   std::array<ByType, 3> by_type_;
   metrics::Family<metrics::Counter>& errors_;
   metrics::Counter& reply_bytes_;
+  metrics::Counter& queries_;
 };
 
 }  // namespace tikv::copr

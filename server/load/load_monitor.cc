@@ -18,6 +18,9 @@ LoadMonitor::LoadMonitor(LoadMonitorDependencies deps)
     : deps_(std::move(deps)),
       events_(deps_.metrics->AddCounterFamily("tikv_load_base_split_event",
                                               "What came of regions that stayed hot.", {"type"})),
+      round_seconds_(deps_.metrics->AddHistogram(
+          "tikv_load_base_split_duration_seconds", "Time to find hot regions and their split keys.",
+          {0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10})),
       splitter_(deps_.encode_raw_keys),
       round_begin_(deps_.clock->Now()) {
   for (const char* type : {"ready_to_split", "no_fit_key", "split_failed"}) events_.With({type});
@@ -41,6 +44,7 @@ void LoadMonitor::RunRound() {
     events_.With({split.key ? "ready_to_split" : "no_fit_key"}).Add();
     if (split.key) Split(std::move(split));
   }
+  round_seconds_.Observe(std::chrono::duration<double>(deps_.clock->Now() - now).count());
   deps_.strand->PostAfter(kLoadRound, [this] { RunRound(); });
 }
 

@@ -44,6 +44,7 @@ class LoadMonitor {
 
   const LoadMonitorDependencies deps_;
   metrics::Family<metrics::Counter>& events_;
+  metrics::Histogram& round_seconds_;
   LoadSplitter splitter_;
   RegionTraffic traffic_;
   MonotonicTime round_begin_;

@@ -221,7 +221,8 @@ std::vector<KeyRule> WorkingStorageKeys() {
       Works("raft-engine.target-file-size", "size of a Raft log segment file"),
       Works("raft-engine.purge-threshold",
             "total Raft log size above which old, applied entries are purged; a replica that still "
-            "needs many of them gets a snapshot; 0: a tenth of the disk, between 256MiB and 32GiB"),
+            "needs many of them gets a snapshot; 0: a tenth of the disk, between 256MiB and 32GiB "
+            "but at most a quarter"),
 
       Works("pessimistic-txn.wait-for-lock-timeout",
             "maximum time that one request waits for a lock before the client has to retry"),

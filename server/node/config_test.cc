@@ -164,6 +164,16 @@ TEST(RaftStoreConfigOf, TheLogFollowsTheDisk) {
   EXPECT_EQ(gib(100), 3U);
 }
 
+TEST(RocksOptionsOf, CompactionsFitASmallDisk) {
+  const auto on = [](uint64_t disk_mib) {
+    return RocksOptionsOf(NodeConfig(), uint64_t{8} << 30, disk_mib << 20);
+  };
+  EXPECT_EQ(on(1000).max_wal_bytes, 50U << 20);
+  EXPECT_EQ(on(1000).cf[0].level_base_bytes, 50U << 20);
+  EXPECT_EQ(on(1000).cf[0].target_file_bytes, 2U << 20);
+  EXPECT_EQ(on(10240).max_wal_bytes, on(0).max_wal_bytes);
+}
+
 TEST(RaftStoreConfigOf, ALowRateLimitsTheSnapshotsInFlight) {
   NodeConfig config;
   config.coprocessor.region_max_size = Size::MiB(384);

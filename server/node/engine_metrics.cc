@@ -226,7 +226,7 @@ bool AddActivity(std::string_view name, double value, metrics::Samples* samples)
 void Collect(const engine::KvEngine& engine, Clock* clock, metrics::Samples* samples) {
   double stopped = 0;
   double cache = 0;
-  std::map<std::string, double, std::less<>> whole;  // Same for each family, or to be added up.
+  std::map<std::string, double, std::less<>> whole;  // The same for each family.
   for (const auto& [name, value] : engine.Stats()) {
     if (AddTicker(name, static_cast<double>(value), samples)) continue;
     if (AddActivity(name, static_cast<double>(value), samples)) continue;
@@ -241,10 +241,10 @@ void Collect(const engine::KvEngine& engine, Clock* clock, metrics::Samples* sam
       whole["tikv_engine_oldest_snapshot_duration"] = value == 0 ? 0 : std::max(0.0, age);
     }
     if (stat == "num-running-flushes") {
-      whole["tikv_engine_num_running_flushes"] += static_cast<double>(value);
+      whole["tikv_engine_num_running_flushes"] = static_cast<double>(value);
     }
     if (stat == "num-running-compactions") {
-      whole["tikv_engine_num_running_compactions"] += static_cast<double>(value);
+      whole["tikv_engine_num_running_compactions"] = static_cast<double>(value);
     }
     AddOne(stat, name.substr(slash + 1), static_cast<double>(value), samples);
   }

@@ -23,6 +23,19 @@ engine::RocksCfOptions CfOptionsOf(const RocksCfConfig& config, uint64_t memory)
   return out;
 }
 
+// A compaction needs room for its output before it frees its input, which may be all of level 0
+// and the level below, or 25 files.  The write-ahead log grows again after each flush.
+void FitToDisk(uint64_t disk, engine::RocksOptions* options) {
+  if (disk >= uint64_t{10} << 30) return;
+  const uint64_t room = disk / 20;  // A quarter of the usual reserve.
+  options->max_wal_bytes = std::min<uint64_t>(options->max_wal_bytes, room);
+  for (engine::RocksCfOptions& cf : options->cf) {
+    cf.write_buffer_bytes = std::min<uint64_t>(cf.write_buffer_bytes, room / 8);
+    cf.level_base_bytes = std::min<uint64_t>(cf.level_base_bytes, room);
+    cf.target_file_bytes = std::min<uint64_t>(cf.target_file_bytes, room / 25);
+  }
+}
+
 // Snapshots share the rate, and fail after ten minutes.  Too many at once would all fail.
 uint64_t SnapshotsAtOnce(const NodeConfig& config, uint64_t limit) {
   constexpr uint64_t kSeconds = 300;
@@ -36,12 +49,12 @@ uint64_t MaxLogBytes(const NodeConfig& config, uint64_t disk) {
   if (disk == 0) return RaftStoreConfig().max_log_bytes;
   const uint64_t granted = config.raftstore.capacity.bytes;
   if (granted != 0 && config.raft_engine.dir.empty()) disk = std::min(disk, granted);
-  return std::clamp(disk / 10, uint64_t{256} << 20, uint64_t{32} << 30);
+  return std::clamp(disk / 10, std::min(disk / 4, uint64_t{256} << 20), uint64_t{32} << 30);
 }
 
 }  // namespace
 
-engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory) {
+engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory, uint64_t disk) {
   engine::RocksOptions out;
   out.dir = JoinPath(config.storage.data_dir, "db");
   out.block_cache_bytes = BlockCacheBytes(config.storage.block_cache.capacity, memory);
@@ -57,6 +70,7 @@ engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory) {
   set(engine::Cf::kLock, config.rocksdb.lockcf);
   set(engine::Cf::kWrite, config.rocksdb.writecf);
   set(engine::Cf::kRaft, config.rocksdb.raftcf);
+  if (disk != 0) FitToDisk(disk, &out);
   return out;
 }
 

@@ -10,7 +10,9 @@ namespace tikv::server {
 
 // `memory`: the limit of the process (memory_limit()).  Caches, memtables and queues are as large
 // as configured, but leave room for each other below it.
-engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory);
+// `disk` is the size of the data's file system, or 0.  Below 10 GiB it bounds the sizes of flushes
+// and compactions, so that they fit into the reserve.
+engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory, uint64_t disk = 0);
 raftlog::Options RaftLogOptionsOf(const NodeConfig& config);
 // `disk`: the size of the Raft log's disk; 0 if it is not known.
 RaftStoreConfig RaftStoreConfigOf(const NodeConfig& config, uint64_t memory, uint64_t disk = 0);

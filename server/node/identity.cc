@@ -148,6 +148,14 @@ class Bootstrap : public std::enable_shared_from_this<Bootstrap> {
 
 }  // namespace
 
+absl::StatusOr<std::optional<StoreIdentity>> ReadIdentity(const engine::Reader& engine) {
+  std::string bytes;
+  ASSIGN_OR_RETURN(const bool found, engine.Get(engine::Cf::kRaft, kStoreIdentKey, &bytes));
+  if (!found) return std::nullopt;
+  ASSIGN_OR_RETURN(const StoreIdentity identity, ParseIdentity(bytes));
+  return identity;
+}
+
 absl::StatusOr<config::DataIdentity> PeekIdentity(const std::string& engine_dir,
                                                   encryption::KeyRing* keys) {
   ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
@@ -160,16 +168,11 @@ absl::StatusOr<config::DataIdentity> PeekIdentity(const std::string& engine_dir,
 void LoadOrCreateIdentity(engine::KvEngine* engine, PdClient* pd, ApiVersion api,
                           const std::string& data_dir,
                           Callback<absl::StatusOr<StoreIdentity>> done) {
-  std::string bytes;
-  const absl::StatusOr<bool> found = engine->Get(engine::Cf::kRaft, kStoreIdentKey, &bytes);
-  if (!found.ok()) return std::move(done)(found.status());
-  if (*found) {
-    absl::StatusOr<StoreIdentity> identity = ParseIdentity(bytes);
-    if (identity.ok()) {
-      const absl::Status fits = CheckIdentity(*identity, pd->cluster_id(), api, data_dir);
-      if (!fits.ok()) identity = fits;
-    }
-    return std::move(done)(std::move(identity));
+  const absl::StatusOr<std::optional<StoreIdentity>> read = ReadIdentity(*engine);
+  if (!read.ok()) return std::move(done)(read.status());
+  if (const std::optional<StoreIdentity>& found = *read) {
+    const absl::Status fits = CheckIdentity(*found, pd->cluster_id(), api, data_dir);
+    return fits.ok() ? std::move(done)(*found) : std::move(done)(fits);
   }
   pd->AllocIds(1, [=, done = std::move(done)](absl::StatusOr<std::vector<uint64_t>> ids) mutable {
     if (!ids.ok()) return std::move(done)(ids.status());

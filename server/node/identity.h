@@ -3,6 +3,7 @@
 
 #include <absl/status/statusor.h>
 
+#include <optional>
 #include <string>
 
 #include "lib/base/callback.h"
@@ -22,6 +23,9 @@ struct StoreIdentity {
   StoreId store;
   ApiVersion api = ApiVersion::kV1;
 };
+
+// nullopt if the engine has none yet.
+absl::StatusOr<std::optional<StoreIdentity>> ReadIdentity(const engine::Reader& engine);
 
 // The identity in the engine directory of a store that is not running; empty when it has none.
 // Changes no file.

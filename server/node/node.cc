@@ -18,6 +18,7 @@
 #include "lib/metrics/process.h"
 #include "lib/rpc/library_log.h"
 #include "server/backup/raw_keys.h"
+#include "server/node/log_owner.h"
 #include "server/node/node_impl.h"
 #include "server/node/recovery_info.h"
 #include "server/raftstore/transport/snapshot_receiver.h"
@@ -68,6 +69,7 @@ absl::Status Node::Impl::Start(std::function<bool()> interrupted) {
   RETURN_IF_ERROR(LockFolder());
   RETURN_IF_ERROR(AwaitDisk(interrupted));
   RETURN_IF_ERROR(OpenData());
+  RETURN_IF_ERROR(OpenRaftLog());
   RETURN_IF_ERROR(ConnectPd(interrupted));
   RETURN_IF_ERROR(Identify());
   RETURN_IF_ERROR(StartRegions());
@@ -248,7 +250,7 @@ absl::Status Node::Impl::OpenData() {
     return ExplainOpen(s, "cannot save the configuration in the data directory");
   }
 
-  engine::RocksOptions options = RocksOptionsOf(config_, memory_limit_);
+  engine::RocksOptions options = EngineOptions(config_);
   options.write_summarizer = NewVersionSummarizer;
   if (config_.api() == ApiVersion::kV1) options.default_summarizer = NewRawKeySummarizer;
   options.tolerate_damage = true;
@@ -258,8 +260,13 @@ absl::Status Node::Impl::OpenData() {
   if (!engine.ok()) return ExplainOpen(engine.status(), "cannot open the storage engine");
   engine_ = *std::move(engine);
   ASSIGN_OR_RETURN(const int format, ReadRecordedFormat(*engine_));
-  RETURN_IF_ERROR(CheckServerFormat("this tikv-server", kCurrentFormat, format));
+  return CheckServerFormat("this tikv-server", kCurrentFormat, format);
+}
 
+absl::Status Node::Impl::OpenRaftLog() {
+  const std::string dir = RaftLogOptionsOf(config_).dir;
+  if (const absl::Status s = CheckLogExists(*engine_, &files_, dir); !s.ok())
+    return ExplainMissingLog(s);
   const MonotonicTime begin = clock_.Now();
   raftlog::Options log_options = RaftLogOptionsOf(config_);
   log_options.observer = &disk_inspector_;
@@ -270,10 +277,29 @@ absl::Status Node::Impl::OpenData() {
       raftlog::RaftLog::Open(&log_files_, std::move(log_options), Random(EntropySeed(), "raftlog"));
   if (!raft_log.ok()) return ExplainOpen(raft_log.status(), "cannot open the raft log");
   raft_log_ = *std::move(raft_log);
+  if (const config::DataIdentity owner = OwnerOf(*raft_log_); !owner.empty()) {
+    RETURN_IF_ERROR(config::CheckDataIdentity(command_.expected, owner, "store", dir));
+  }
+  RETURN_IF_ERROR(CheckLogOwner(*engine_, *raft_log_, dir));
   LOG_INFO(log_, "raft log replayed", {"bytes", raft_log_->Stats().disk_bytes},
            {"took_us", (clock_.Now() - begin) / std::chrono::microseconds(1)});
   engine_metrics_.emplace(engine_.get(), raft_log_.get(), &clock_, &metrics_);
   return absl::OkStatus();
+}
+
+// Whoever expects an identity discards a store whose disk is blank.  That must not happen to one
+// whose log is only elsewhere, because raft-engine.dir has been added or removed.
+absl::Status Node::Impl::ExplainMissingLog(const absl::Status& status) {
+  const std::string& dir = config_.raft_engine.dir;
+  const auto blank = [this](const std::string& folder) {
+    return config::CheckNoData(&files_, folder, config::DataIn::kAnyEntry,
+                               config_.log.file.filename)
+        .ok();
+  };
+  const bool lost = absl::IsFailedPrecondition(status) && !dir.empty() && blank(dir) &&
+                    blank(JoinPath(config_.storage.data_dir, "raft-engine"));
+  if (lost) RETURN_IF_ERROR(config::CheckDataIdentity(command_.expected, {}, "store", dir));
+  return status;
 }
 
 absl::Status Node::Impl::ExplainOpen(const absl::Status& status, std::string_view what) const {
@@ -333,6 +359,7 @@ absl::Status Node::Impl::Identify() {
                      LoadOrCreateIdentity(engine_.get(), &*pd_, config_.api(),
                                           config_.storage.data_dir, std::move(done));
                    }));
+  RETURN_IF_ERROR(ClaimLog(identity_, engine_.get(), raft_log_.get()));
   store_.set_id(identity_.store.value);
   store_.set_address(config_.server.advertise_addr);
   store_.set_peer_address(config_.server.advertise_peer_addr);
@@ -349,6 +376,11 @@ absl::Status Node::Impl::Identify() {
   const absl::Status begun = Await<absl::Status>(
       [this](auto done) { BootstrapCluster(engine_.get(), &*pd_, store_, std::move(done)); });
   return IsServerTooOld(begun) ? begun : Annotate(begun, "cluster bootstrap failed");
+}
+
+engine::RocksOptions Node::Impl::EngineOptions(const NodeConfig& config) {
+  const auto space = files_.Space(config.storage.data_dir);
+  return RocksOptionsOf(config, config.memory_limit(), space.ok() ? space->capacity : 0);
 }
 
 RaftStoreConfig Node::Impl::RegionsConfig(const NodeConfig& config) {
@@ -424,8 +456,9 @@ void Node::Impl::StartSpaceReclaimer() {
       .timers = &completions_,
       .compactions = &compactions_,
       .log = log_,
+      .metrics = &metrics_,
       .interval = [this] { return live_config_.Get()->raftstore.region_compact_check_interval; },
-      .has_room = [this] { return disk_usage_ != DiskUsage::kAlreadyFull; },
+      .has_room = [this] { return room_to_reclaim_.load(); },
       .on_shrunk = std::bind_front(&RaftStore::OnDataShrunk, regions_.get())});
   space_reclaimer_->Start();
 }
@@ -470,7 +503,7 @@ void Node::Impl::FollowConfig() {
     const uint64_t memory = config.memory_limit();
     memory_guard_.SetLimit(memory);
     memory_quota_.Set(static_cast<double>(memory));
-    RETURN_IF_ERROR(engine_->Reconfigure(RocksOptionsOf(config, memory)));
+    RETURN_IF_ERROR(engine_->Reconfigure(EngineOptions(config)));
     regions_->Reconfigure(RegionsConfig(config));
     reporter_->SetInterval(config.raftstore.pd_store_heartbeat_tick_interval);
     ResizeReadPool(config);
@@ -511,6 +544,7 @@ void Node::Impl::Stop() {
   if (reporter_.has_value()) reporter_->Stop();
   calls_.EndTraces();
   if (server_ != nullptr) server_->Stop();
+  if (probe_server_) probe_server_->Stop();
   if (status_server_ != nullptr) status_server_->Stop();
   // Their tasks wait for the threads that are stopped below.
   backup_pool_.Stop();

@@ -87,6 +87,8 @@ void Node::Impl::ResizeBackupPools(const NodeConfig& config) {
   constexpr size_t kMaxQueued = 512;
   backup_pool_.Resize(BackupThreads(config), kMaxQueued);
   idle_backup_pool_.Resize(BackupThreads(config), kMaxQueued);
+  metrics_.AddGauge("tikv_backup_thread_pool_size", "Maximum number of threads of a backup.")
+      .Set(static_cast<double>(BackupThreads(config)));
   download_pool_.Resize(config.importer.num_threads, kMaxQueued);
 }
 

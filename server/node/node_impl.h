@@ -20,6 +20,7 @@
 #include "lib/env/posix/file_system.h"
 #include "lib/env/posix/machine.h"
 #include "lib/env/posix/thread_executor.h"
+#include "lib/http/probe_server.h"
 #include "lib/http/server.h"
 #include "lib/log/logger.h"
 #include "lib/metrics/metrics.h"
@@ -90,6 +91,8 @@ class Node::Impl {
   absl::Status LockFolder();
   absl::Status AwaitDisk(const std::function<bool()>& interrupted);
   absl::Status OpenData();
+  absl::Status OpenRaftLog();
+  absl::Status ExplainMissingLog(const absl::Status& status);
   absl::Status ConnectPd(const std::function<bool()>& interrupted);
   absl::Status Identify();
   absl::Status StartRegions();
@@ -111,19 +114,22 @@ class Node::Impl {
   const RangeChangeLog* ChangeReporter() const { return &range_changes_; }
   std::string ImportDir() const;
   void RegisterStatus();
+  absl::Status ServeProbes();
   std::unique_ptr<http::Server> NewStatusServer(http::Router* router);
   void SampleLoad();
   void FlushDeletedLocks();
-  void WatchDisk(Duration pause);
-  void MeasureDisk();
-  DiskUsage RaftDiskUsage() const;
+  std::vector<WatchedDisk> MeasureDisks();  // Without those that cannot be measured.
+  void WatchDisks();
+  void SetDiskUsage(const WatchedDisk& fullest);
   [[noreturn]] void EndWithoutRoom(const absl::Status& status);
   void CollectRejections(metrics::Samples* samples) const;
+  void CollectEncryption(metrics::Samples* samples);
   void AddLoad(pdpb::StoreStats* stats);
   bool RefuseStranger(http::Request& request, std::unique_ptr<http::Responder>& responder) const;
   void OnRemoved();
   void LeaveCluster(const absl::Status& why);  // On the PD strand.
   void FollowConfig();
+  engine::RocksOptions EngineOptions(const NodeConfig& config);
   RaftStoreConfig RegionsConfig(const NodeConfig& config);
   int32_t ReportedSlowScore() const;
   void ConfigureQuota(const QuotaConfig& config);
@@ -158,7 +164,8 @@ class Node::Impl {
   std::atomic<bool> removed_{false};
   absl::Status why_removed_;                               // Written once, before `removed_`.
   bool serving_ = false;                                   // The start has come to its end.
-  std::atomic<DiskUsage> disk_usage_{DiskUsage::kNormal};  // Written by MeasureDisk only.
+  std::atomic<DiskUsage> disk_usage_{DiskUsage::kNormal};  // Written by WatchDisks only,
+  std::atomic<bool> room_to_reclaim_{true};                // as is this.
   std::array<uint64_t, 16> reported_{};                    // See AddLoad; on the PD strand.
   std::chrono::milliseconds last_vote_delay_{0};
   std::unique_ptr<FileLock> folder_lock_;
@@ -241,6 +248,8 @@ class Node::Impl {
   uint64_t worker_metrics_ = 0;
   uint64_t txn_metrics_ = 0;
   std::unique_ptr<http::Server> status_server_;
+  http::Router probe_routes_;  // Unlike router_, it does not ask for the client's name.
+  std::optional<http::ProbeServer> probe_server_;
 };
 
 }  // namespace tikv::server

@@ -41,6 +41,7 @@ void Node::Impl::RegisterImport() {
        .admission = &admission_,
        .clock = &clock_,
        .pool = &import_pool_,
+       .metrics = ImportMetrics(&metrics_),
        .disk_full = [this] { return disk_usage_ != DiskUsage::kNormal; },
        .max_batch_bytes = config_.raftstore.raft_entry_max_size.bytes + (size_t{8} << 20)});
 }

@@ -43,39 +43,50 @@ void Node::Impl::EndWithoutRoom(const absl::Status& status) {
   _exit(1);
 }
 
-// A disk near its reserve fills within a second: it is looked at more often.
-void Node::Impl::WatchDisk(Duration pause) {
-  completions_.PostAfter(pause, [this] { background_.Post([this] { MeasureDisk(); }); });
-}
-
-void Node::Impl::MeasureDisk() {
-  constexpr Duration kUsual = seconds(1), kNearTheReserve = milliseconds(100);
-  const auto space = files_.Space(config_.storage.data_dir);
-  if (!space.ok()) return WatchDisk(kUsual);
-  const uint64_t granted = config_.raftstore.capacity.bytes;
-  const uint64_t capacity = granted == 0 ? space->capacity : std::min(granted, space->capacity);
-  const uint64_t reserve = ReserveOf(config_.storage.reserve_space.bytes, capacity);
-  const uint64_t available =
-      AvailableOf(capacity, granted == 0 ? 0 : UsedBytes(*engine_, *raft_log_), space->available);
-  const DiskUsage usage = std::max(DiskUsageOf(available, reserve), RaftDiskUsage());
-  if (usage != disk_usage_) {
-    constexpr const char* kNames[] = {"normal", "almost full", "already full"};
-    LOG_WARN(
-        log_, "disk usage state changed", {"from", kNames[static_cast<int>(disk_usage_.load())]},
-        {"to", kNames[static_cast<int>(usage)]}, {"available", available}, {"reserve", reserve});
-    disk_usage_ = usage;
-    regions_->SetDiskUsage(usage);
+std::vector<WatchedDisk> Node::Impl::MeasureDisks() {
+  const StorageConfig& storage = config_.storage;
+  std::vector<WatchedDisk> disks;
+  if (const auto space = files_.Space(storage.data_dir); space.ok()) {
+    const uint64_t granted = config_.raftstore.capacity.bytes;
+    const uint64_t capacity = granted == 0 ? space->capacity : std::min(granted, space->capacity);
+    const uint64_t used = granted == 0 ? 0 : UsedBytes(*engine_, *raft_log_);
+    disks.push_back({"data", capacity, AvailableOf(capacity, used, space->available),
+                     ReserveOf(storage.reserve_space.bytes, capacity)});
   }
-  WatchDisk(available < 4 * reserve ? kNearTheReserve : kUsual);
+  if (config_.raft_engine.dir.empty()) return disks;
+  if (const auto space = files_.Space(config_.raft_engine.dir); space.ok()) {
+    const uint64_t reserve =
+        storage.reserve_space.bytes == 0 ? 0 : storage.reserve_raft_space.bytes;
+    disks.push_back(
+        {"raft", space->capacity, space->available, ReserveOf(reserve, space->capacity)});
+  }
+  return disks;
 }
 
-// Of the disk that the raft log has for itself.
-DiskUsage Node::Impl::RaftDiskUsage() const {
-  if (config_.raft_engine.dir.empty()) return DiskUsage::kNormal;
-  const auto space = PosixFileSystem().Space(config_.raft_engine.dir);
-  if (!space.ok()) return DiskUsage::kNormal;
-  return DiskUsageOf(space->available,
-                     ReserveOf(config_.storage.reserve_raft_space.bytes, space->capacity));
+void Node::Impl::WatchDisks() {
+  const std::vector<WatchedDisk> disks = MeasureDisks();
+  if (!disks.empty()) SetDiskUsage(std::ranges::max(disks, {}, &WatchedDisk::usage));
+  room_to_reclaim_ = std::ranges::all_of(disks, &WatchedDisk::HasRoomToReclaim);
+  // A store that has room itself cannot tell how close to the last byte the others are.
+  transactions_->gc_worker.settings().writes_to_full_disks =
+      disk_usage_ != DiskUsage::kNormal && room_to_reclaim_;
+  // A disk near its reserve fills within a second.
+  const bool near = std::ranges::any_of(
+      disks, [](const WatchedDisk& disk) { return disk.available < 4 * disk.reserve; });
+  completions_.PostAfter(milliseconds(near ? 100 : 1000),
+                         [this] { background_.Post([this] { WatchDisks(); }); });
+}
+
+void Node::Impl::SetDiskUsage(const WatchedDisk& fullest) {
+  constexpr const char* kNames[] = {"normal", "almost full", "already full"};
+  const DiskUsage usage = fullest.usage();
+  const DiskUsage before = disk_usage_.exchange(usage);
+  if (usage == before) return;
+  LOG_WARN(log_, "disk usage state changed", {"from", kNames[static_cast<int>(before)]},
+           {"to", kNames[static_cast<int>(usage)]}, {"disk", fullest.name},
+           {"available", fullest.available}, {"reserve", fullest.reserve});
+  regions_->SetDiskUsage(usage);
+  reporter_->ReportNow();
 }
 
 void Node::Impl::CollectRejections(metrics::Samples* samples) const {
@@ -157,6 +168,7 @@ void Node::Impl::AddLoad(pdpb::StoreStats* stats) {
     return since(sum);
   };
   AddSplitLimits(RaftStoreConfigOf(*live_config_.Get(), memory_limit_), stats);
+  ReportDisks(MeasureDisks(), stats);
   pdpb::QueryStats* queries = stats->mutable_query_stats();
   queries->set_get(served({Method::kRawGet, Method::kRawBatchGet, Method::kRawGetKeyTtl,
                            Method::kGet, Method::kBatchGet}));

@@ -7,6 +7,7 @@
 #include "lib/base/status.h"
 #include "lib/diagnostics/log_search.h"
 #include "lib/rpc/members_only.h"
+#include "lib/rpc/server_metrics.h"
 #include "server/node/config_service.h"
 #include "server/node/heap_profile.h"
 #include "server/node/lock_free_regions.h"
@@ -49,6 +50,8 @@ absl::Status Node::Impl::Serve() {
   RegisterImport();
   RegisterBackup();
   RegisterStatus();
+  ObserveImportCalls(server_.get(), &metrics_);
+  if (config_.storage.reserve_space.bytes > 0) WatchDisks();  // Before the first write arrives.
   if (const auto port = server_->Listen(config_.server.addr); !port.ok()) {
     return ExplainListen(port.status(), config_.server.addr, "--addr");
   }
@@ -57,12 +60,19 @@ absl::Status Node::Impl::Serve() {
       return ExplainListen(port.status(), config_.server.status_addr, "--status-addr");
     }
   }
+  RETURN_IF_ERROR(ServeProbes());
   transport_load_.emplace(&files_, &clock_, kServerThreads);
   SampleLoad();
   FlushDeletedLocks();
-  if (config_.storage.reserve_space.bytes > 0) WatchDisk(seconds(1));
   FollowConfig();
   return absl::OkStatus();
+}
+
+absl::Status Node::Impl::ServeProbes() {
+  if (command_.probe_addr.empty()) return absl::OkStatus();
+  status_service_->Register(&probe_routes_);
+  const auto paths = {"/ready", "/status"};
+  return probe_server_.emplace(&probe_routes_, paths).Listen(command_.probe_addr);
 }
 
 absl::Status Node::Impl::ExplainListen(const absl::Status& status, const std::string& address,
@@ -98,6 +108,7 @@ void Node::Impl::RegisterGrpc() {
       std::chrono::duration_cast<milliseconds>(config_.server.grpc_keepalive_timeout);
   server_ = std::make_unique<rpc::Server>(options);
   rpc_metrics_.emplace(server_.get(), &metrics_);
+  rpc::ExportCertificates(*server_, "tikv", &metrics_);
   config_metrics_.emplace(&live_config_, &metrics_);
 
   BatchDependencies deps{&*gate_,

@@ -60,8 +60,26 @@ void Node::Impl::StartTransactions() {
     samples->AddGauge("tikv_scheduler_writing_bytes",
                       "Bytes being written by transaction commands.", {},
                       static_cast<double>(transactions_->storage.writing_bytes()));
+    samples->AddGauge("tikv_pessimistic_lock_memory_size", "Bytes of pessimistic locks in memory.",
+                      {}, static_cast<double>(transactions_->storage.memory_lock_bytes()));
+    transactions_->resolver.Collect(samples);
+    CollectDisks(MeasureDisks(), samples);
+    CollectEncryption(samples);
     CollectRejections(samples);
   });
+}
+
+void Node::Impl::CollectEncryption(metrics::Samples* samples) {
+  samples->AddGauge("tikv_encryption_is_initialized", "Whether the store has data keys.", {},
+                    keys_ == nullptr ? 0 : 1);
+  if (keys_ == nullptr) return;
+  samples->AddGauge("tikv_encryption_data_key_storage_total", "Data keys.", {},
+                    static_cast<double>(keys_->size()));
+  if (const auto file = ReadFile(&files_, JoinPath(config_.storage.data_dir, "key.dict"));
+      file.ok()) {
+    samples->AddGauge("tikv_encryption_meta_file_size_bytes", "Size of the file of data keys.",
+                      {{"name", "key_dictionary"}}, static_cast<double>(file->size()));
+  }
 }
 
 void Node::Impl::ConfigureTransactions(const NodeConfig& config) {

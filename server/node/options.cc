@@ -20,6 +20,7 @@ namespace {
 
 // Flags as given; unset ones leave the configuration alone.
 struct Flags : config::CommonFlags {
+  std::string probe_addr;
   std::optional<std::string> addr, advertise_addr, advertise_peer_addr, status_addr,
       advertise_status_addr;
   std::optional<std::string> data_dir, capacity, pd, labels, config_info, metrics_addr;
@@ -41,6 +42,8 @@ void Declare(CLI::App* app, Flags* flags) {
   app->add_option("--status-addr", flags->status_addr, "Address of the HTTP status server");
   app->add_option("--advertise-status-addr", flags->advertise_status_addr,
                   "Status address advertised to PD [--status-addr]");
+  app->add_option("--probe-addr", flags->probe_addr,
+                  "Address that serves only /ready and /status, without TLS");
   app->add_option("-s,--data-dir,--store", flags->data_dir, "Data directory");
   app->add_option("--capacity", flags->capacity,
                   "Store capacity, such as 100GiB; 0: the size of the disk");
@@ -201,6 +204,7 @@ CommandLine ParseCommandLine(int argc, char** argv) {
       EnvironmentVariable, "TIKV_EXPECTED_CLUSTER_ID", "TIKV_EXPECTED_STORE_ID");
   if (!expected.ok()) return Ended(Action::kFail, std::string(Message(expected.status())) + "\n");
   out.expected = *expected;
+  out.probe_addr = flags.probe_addr;
   out.config.Complete();
   return out;
 }

@@ -19,6 +19,7 @@ struct CommandLine {
   std::string text;  // What kPrint and kFail print before the program ends.
 
   config::DataIdentity expected;  // From TIKV_EXPECTED_CLUSTER_ID and TIKV_EXPECTED_STORE_ID.
+  std::string probe_addr;         // "": none.
   NodeConfig config;
   std::string config_path;
   std::vector<std::string> warnings;  // About settings that do not do what they say.

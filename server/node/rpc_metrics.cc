@@ -1,5 +1,6 @@
 #include "server/node/rpc_metrics.h"
 
+#include "lib/rpc/method_observer.h"
 #include "lib/rpc/server.h"
 
 namespace tikv::server {
@@ -80,6 +81,32 @@ void Collect(const rpc::ServerStats& stats, metrics::Samples* samples) {
   }
 }
 
+class ImportCallObserver final : public rpc::MethodObserver {
+ public:
+  ImportCallObserver(std::string_view label, metrics::Registry* registry)
+      : label_(label),
+        running_(
+            registry->AddGaugeFamily("tikv_import_rpc_count", "Import calls in progress.", {"type"})
+                .With({label})),
+        seconds_(registry->AddHistogramFamily("tikv_import_rpc_duration",
+                                              "Duration of import calls.", {"request", "result"},
+                                              metrics::ExponentialBounds(0.01, 2, 20))) {}
+
+  void OnBegin() override { running_.Add(1); }
+  void OnReceived() override {}
+  void OnSent() override {}
+  void OnEnd(absl::StatusCode code, std::chrono::nanoseconds took) override {
+    running_.Add(-1);
+    seconds_.With({label_, code == absl::StatusCode::kOk ? "ok" : "error"})
+        .Observe(std::chrono::duration<double>(took).count());
+  }
+
+ private:
+  const std::string label_;
+  metrics::Gauge& running_;
+  metrics::Family<metrics::Histogram>& seconds_;
+};
+
 }  // namespace
 
 RpcMetrics::RpcMetrics(const rpc::Server* server, metrics::Registry* registry)
@@ -88,5 +115,19 @@ RpcMetrics::RpcMetrics(const rpc::Server* server, metrics::Registry* registry)
       })) {}
 
 RpcMetrics::~RpcMetrics() { registry_->RemoveCollector(id_); }
+
+void ObserveImportCalls(rpc::Server* server, metrics::Registry* registry) {
+  const std::map<std::string, std::string_view> labels = {
+      {"/import_sstpb.ImportSST/Download", "download"},
+      {"/import_sstpb.ImportSST/Write", "write"},
+      {"/import_sstpb.ImportSST/RawWrite", "raw_write"},
+      {"/import_sstpb.ImportSST/Ingest", "ingest"},
+      {"/import_sstpb.ImportSST/MultiIngest", "multi-ingest"}};
+  rpc::ObserveMethods(server, [&](const std::string& path, bool) {
+    const auto label = labels.find(path);
+    return label == labels.end() ? nullptr
+                                 : std::make_unique<ImportCallObserver>(label->second, registry);
+  });
+}
 
 }  // namespace tikv::server

@@ -24,4 +24,8 @@ class RpcMetrics {
   uint64_t id_;
 };
 
+// Counts and times the ImportSST calls that move data.  Call it after they are registered, before
+// the server listens.  The registry must outlive the server.
+void ObserveImportCalls(rpc::Server* server, metrics::Registry* registry);
+
 }  // namespace tikv::server

@@ -5,6 +5,13 @@
 
 namespace tikv::server {
 
+SpaceReclaimer::SpaceReclaimer(SpaceReclaimerDependencies deps)
+    : deps_(std::move(deps)),
+      seconds_(deps_.metrics->AddHistogramFamily(
+          "tikv_auto_compaction_duration_seconds",
+          "Time to look for deleted data, and to compact it away.", {"type"},
+          metrics::ExponentialBounds(0.0001, 2, 26))) {}
+
 void SpaceReclaimer::StepAfter(Duration pause) {
   deps_.timers->PostAfter(pause,
                           [this] { deps_.compactions->Post([this] { StepAfter(Step()); }); });
@@ -23,10 +30,12 @@ Duration SpaceReclaimer::Step() {
     }
     return deps_.interval();
   }
+  const Duration took = deps_.clock->Now() - begin;
+  seconds_.With({step->compacted ? "compact" : "initial_evaluation"})
+      .Observe(std::chrono::duration<double>(took).count());
   if (!step->changed.empty()) deps_.on_shrunk(std::move(step->changed));
-  const Duration rest = step->compacted && !step->idle
-                            ? std::min(2 * (deps_.clock->Now() - begin), kLongestRest)
-                            : Duration(0);
+  const Duration rest =
+      step->compacted && !step->idle ? std::min(2 * took, kLongestRest) : Duration(0);
   return step->more ? rest : std::max(rest, deps_.interval());
 }
 

@@ -8,6 +8,7 @@
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
 #include "lib/log/logger.h"
+#include "lib/metrics/metrics.h"
 
 namespace tikv::server {
 
@@ -18,6 +19,7 @@ struct SpaceReclaimerDependencies {
   Executor* timers = nullptr;
   TaskRunner* compactions = nullptr;  // May block for long.
   log::Logger log;
+  metrics::Registry* metrics = nullptr;
   // These run on `compactions`.
   std::function<Duration()> interval;  // Between two passes; 0: none runs.
   std::function<bool()> has_room;      // Whether the disk can take a compaction's output.
@@ -27,7 +29,7 @@ struct SpaceReclaimerDependencies {
 // One step runs at a time.  On a store that takes writes, it rests twice as long as it compacted.
 class SpaceReclaimer {
  public:
-  explicit SpaceReclaimer(SpaceReclaimerDependencies deps) : deps_(std::move(deps)) {}
+  explicit SpaceReclaimer(SpaceReclaimerDependencies deps);
 
   void Start() { StepAfter(deps_.interval()); }
 
@@ -37,6 +39,7 @@ class SpaceReclaimer {
   Duration Step();
 
   SpaceReclaimerDependencies deps_;
+  metrics::Family<metrics::Histogram>& seconds_;
 };
 
 }  // namespace tikv::server

@@ -244,4 +244,18 @@ ClosedTimestamps::Laggard ClosedTimestamps::FindLaggard() const {
   return laggard;
 }
 
+ClosedTimestamps::Summary ClosedTimestamps::Summarize() const {
+  Summary summary;
+  for (const auto& [region, replica] : replicas_) {
+    const uint64_t ts = Of(RegionId(region), PeerId(replica.claim.peer));
+    ++(ts == 0 ? summary.unclosed : summary.closed);
+    if (ts == 0) continue;
+    const bool leads = replica.claim.conf_ver != 0;
+    for (Lowest* lowest : {&summary.any, leads ? &summary.leader : &summary.follower}) {
+      if (lowest->ts == 0 || ts < lowest->ts) *lowest = {RegionId(region), ts};
+    }
+  }
+  return summary;
+}
+
 }  // namespace tikv::server

@@ -26,6 +26,18 @@ class ClosedTimestamps {
     StoreId store;    // Whose timestamp is old; 0: the replica lags, or has no leader or quorum.
   };
 
+  // The replica with the lowest closed timestamp; zeros if none has one.
+  struct Lowest {
+    RegionId region;
+    uint64_t ts = 0;
+  };
+  // The state of all replicas, for metrics.
+  struct Summary {
+    Lowest any, leader, follower;
+    size_t closed = 0;  // Replicas with a closed timestamp.
+    size_t unclosed = 0;
+  };
+
   explicit ClosedTimestamps(StoreId self) : self_(self) {}
 
   // Takes effect in the next round.  Stores that share no region with this one are ignored.
@@ -41,6 +53,7 @@ class ClosedTimestamps {
   // came.
   uint64_t lowest() const { return lowest_; }
   Laggard FindLaggard() const;  // Visits all replicas.
+  Summary Summarize() const;    // Likewise.
 
  private:
   // The voters that have not left the leader's term, and how many of them make a quorum.

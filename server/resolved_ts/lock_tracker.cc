@@ -120,4 +120,14 @@ absl::StatusOr<std::optional<TrackedLock>> LockTracker::Oldest(uint64_t ts) {
   return std::optional<TrackedLock>();
 }
 
+size_t LockTracker::MemoryBytes() {
+  size_t bytes = 0;
+  for (size_t i = 0; i < Sharded<Shard>::kCount; ++i) {
+    Shard& shard = shards_[i];
+    const MutexLock lock(&shard.mutex);
+    bytes += shard.bytes;
+  }
+  return bytes;
+}
+
 }  // namespace tikv::server

@@ -41,6 +41,7 @@ class LockTracker {
   absl::StatusOr<bool> ScanRange(std::string lower, std::string upper);
   // While true, Oldest may miss locks.  True at first.
   bool needs_scan() const { return needs_scan_; }
+  size_t MemoryBytes();
 
   // ---- one thread, which may wait for the disk ----
   absl::Status Scan();

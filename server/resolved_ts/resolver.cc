@@ -34,12 +34,28 @@ bool CollectsGarbage(std::string_view commands) {
   return false;
 }
 
+double AgeMs(uint64_t ts, WallTime now) {
+  return std::max(0.0, static_cast<double>(now.nanos) / 1e6 - static_cast<double>(PhysicalMs(ts)));
+}
+
+void CollectLowest(const std::string& prefix, const ClosedTimestamps::Lowest& lowest, WallTime now,
+                   metrics::Samples* samples) {
+  if (lowest.ts == 0) return;
+  samples->AddGauge(prefix + "_gap_millis", "Age of the lowest closed timestamp in this role.", {},
+                    AgeMs(lowest.ts, now));
+  samples->AddGauge(prefix + "_region", "Region with the lowest closed timestamp in this role.", {},
+                    static_cast<double>(lowest.region.value));
+}
+
 }  // namespace
 
 Resolver::Resolver(ResolverDependencies deps)
     : deps_(std::move(deps)),
       lag_ms_(deps_.metrics->AddGauge("tikv_resolved_ts_min_resolved_ts_gap_millis",
                                       "Age of the store's safe timestamp.")),
+      stalls_(deps_.metrics->AddCounterFamily("tikv_resolved_ts_fail_advance_count",
+                                              "Rounds in which the safe timestamp did not advance.",
+                                              {"reason"})),
       locks_(deps_.engine),
       closed_(deps_.store),
       advanced_(deps_.clock->Now()) {
@@ -146,8 +162,8 @@ void Resolver::EndRound(absl::Status result) {
   last_result_ = std::move(result);
   const MonotonicTime now = deps_.clock->Now();
   if (safe_ts_ != 0) {
-    const double wall_ms = static_cast<double>(deps_.clock->Wall().nanos) / 1e6;
-    lag_ms_.Set(std::max(0.0, wall_ms - static_cast<double>(PhysicalMs(safe_ts_))));
+    lag_ms_.Set(AgeMs(safe_ts_, deps_.clock->Wall()));
+    if (advanced_ < round_began_) stalls_.With({oldest_lock_ ? "lock" : "stale_ts"}).Add();
     Report(now);
   }
   const Duration interval = settings_.interval;
@@ -185,6 +201,27 @@ void Resolver::Report(MonotonicTime now) {
 
 void Resolver::Explain(Callback<SafeTsStatus> done) {
   deps_.strand->Post([this, done = std::move(done)]() mutable { std::move(done)(Status()); });
+}
+
+void Resolver::Collect(metrics::Samples* samples) {
+  if (!started_) return;
+  std::shared_lock lock(closed_mutex_);
+  const ClosedTimestamps::Summary summary = closed_.Summarize();
+  lock.unlock();
+  const WallTime now = deps_.clock->Wall();
+  CollectLowest("tikv_resolved_ts_min_leader_resolved_ts", summary.leader, now, samples);
+  CollectLowest("tikv_resolved_ts_min_follower_safe_ts", summary.follower, now, samples);
+  samples->AddGauge("tikv_resolved_ts_min_resolved_ts_region",
+                    "Region with the lowest closed timestamp.", {},
+                    static_cast<double>(summary.any.region.value));
+  for (const auto& [type, count] :
+       {std::pair("resolved", summary.closed), std::pair("unresolved", summary.unclosed)}) {
+    samples->AddGauge("tikv_resolved_ts_region_resolve_status",
+                      "Replicas, by whether they have a closed timestamp.", {{"type", type}},
+                      static_cast<double>(count));
+  }
+  samples->AddGauge("tikv_resolved_ts_lock_heap_bytes", "Memory for tracking prewritten locks.", {},
+                    static_cast<double>(locks_.MemoryBytes()));
 }
 
 SafeTsStatus Resolver::Status() const {

@@ -63,6 +63,8 @@ class Resolver final : private RegionObserver {
   uint64_t safe_ts() const { return safe_ts_; }
   // `done` runs on the strand.
   void Explain(Callback<SafeTsStatus> done);
+  // For a scrape.  Visits all replicas.
+  void Collect(metrics::Samples* samples);
 
  private:
   static constexpr size_t kMaxInboxBytes = 64 << 20;
@@ -85,6 +87,7 @@ class Resolver final : private RegionObserver {
   const ResolverDependencies deps_;
   ResolverSettings settings_;
   metrics::Gauge& lag_ms_;
+  metrics::Family<metrics::Counter>& stalls_;
   std::atomic<bool> started_{false};
   std::atomic<uint64_t> safe_ts_{0};
   std::atomic<bool> reporting_{false};

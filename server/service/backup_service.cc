@@ -8,6 +8,7 @@
 #include "lib/base/status.h"
 #include "lib/objstore/backup_protocol.h"
 #include "lib/rpc/typed.h"
+#include "server/service/bulk_metrics.h"
 
 namespace tikv::server {
 namespace {
@@ -25,11 +26,8 @@ struct BackupServiceState : BackupServiceDependencies {
   }
 
   std::atomic<int> streams{0};
-  metrics::Counter& backed_up = metrics->AddCounter(
-      "tikv_backup_written_bytes_total", "Bytes of backup files that this store has written.");
-  metrics::Counter& downloaded =
-      metrics->AddCounter("tikv_backup_restored_bytes_total",
-                          "Bytes of keys and values that this store has staged from backups.");
+  const BackupMetrics backup_metrics{metrics};
+  const ImportMetrics import_metrics{metrics};
 };
 using BackupState = std::shared_ptr<BackupServiceState>;
 using BackupOut = rpc::TypedStream<backup::BackupResponse>;
@@ -65,9 +63,10 @@ class BackupStream {
     if (gives_way_) sched_setscheduler(0, SCHED_IDLE, &no_priority);
     if (out_.pending_bytes() > kMaxUnreadBytes)
       return SleepUnless(state_->CancelCheckOf(out_.context()), kCancelCheckInterval).ok();
+    const MonotonicTime begin = state_->jobs.clock->Now();
     const std::optional<backup::BackupResponse> response = failed_ ? std::nullopt : job_->Next();
     if (!response) return false;
-    for (const backup::File& file : response->files()) state_->backed_up.Add(file.size());
+    state_->backup_metrics.OnPart(*response, state_->jobs.clock->Now() - begin);
     // What fails one part, such as a full disk, would fail the others too.
     if (!response->error().msg().empty() && !failed_.exchange(true)) {
       LOG_WARN(state_->log, "a backup failed", {"error", response->error().msg()});
@@ -101,6 +100,7 @@ class BackupHandler final : public rpc::TypedStreamHandler<backup::BackupRequest
     } else {
       return;
     }
+    state_->backup_metrics.OnRefused();
     out_.Send(refusal);
     out_.Finish(absl::OkStatus());
   }
@@ -137,12 +137,19 @@ void ServeDownload(const BackupState& state, const import_sstpb::DownloadRequest
   if (!sha256) return responder.Fail(InvalidArgument("{} must be in hex", objstore::kSha256Header));
   const bool newest_only = call.Find(objstore::kNewestVersionsHeader).has_value();
   const auto reply = std::make_shared<decltype(responder)>(std::move(responder));
+  const MonotonicTime arrived = state->jobs.clock->Now();
   const bool posted = state->download_pool->TryPost([=] {
+    const MonotonicTime begin = state->jobs.clock->Now();
     const auto staged =
         state->downloader->Download(request, *sha256, newest_only, state->CancelCheckOf(call));
     import_sstpb::DownloadResponse response = staged.value_or(import_sstpb::DownloadResponse());
-    if (!staged.ok()) response.mutable_error()->set_message(ErrorText(staged.status()));
-    state->downloaded.Add(response.length());
+    if (staged.ok()) {
+      state->import_metrics.OnDownloaded(response.length(), begin - arrived,
+                                         state->jobs.clock->Now() - begin);
+    } else {
+      state->import_metrics.OnError("download", absl::StatusCodeToString(staged.status().code()));
+      response.mutable_error()->set_message(ErrorText(staged.status()));
+    }
     reply->Reply(response);
   });
   if (!posted) reply->Fail(ResourceExhausted("too many downloads are waiting"));

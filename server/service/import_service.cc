@@ -67,8 +67,15 @@ class ImportUpload {
     RETURN_IF_ERROR(rpc::ParseMessage(message, method(), &request));
     RETURN_IF_ERROR(deps_->gate->CheckCluster(request.context()));
     if (writer_ == nullptr && request.has_meta()) return Begin(request.meta());
-    if (writer_ != nullptr && request.has_batch()) return AddBatch(request.batch());
-    return InvalidArgument("a {} stream must be one meta followed by batches", method());
+    if (writer_ == nullptr || !request.has_batch()) {
+      return InvalidArgument("a {} stream must be one meta followed by batches", method());
+    }
+    RETURN_IF_ERROR(AddBatch(request.batch()));
+    size_t bytes = 0;
+    for (const sst::Pair& pair : request.batch().pairs())
+      bytes += pair.key().size() + pair.value().size();
+    deps_->metrics.OnWritten(raw_ ? "raw" : "txn", request.batch().pairs_size(), bytes);
+    return absl::OkStatus();
   }
 
   // After a split the file cannot be ingested, so the rest of it need not be sent.  TiDB then looks
@@ -324,7 +331,10 @@ void ServeIngest(const ImportDeps& deps, const kvrpcpb::Context& context,
   RequestHeader header = deps->gate->Header(context);
   header.flashback_ts = *fence;
   const auto cancelled = [call = responder.context()] { return call.cancelled(); };
-  auto reply = [responder = std::move(responder)](RegionError error) mutable {
+  auto reply = [deps, begin = deps->clock->Now(),
+                responder = std::move(responder)](RegionError error) mutable {
+    error ? deps->metrics.OnError("ingest", "region_error")
+          : deps->metrics.OnIngested(deps->clock->Now() - begin);
     sst::IngestResponse response;
     response.set_allocated_error(error.Release());
     responder.Reply(response);

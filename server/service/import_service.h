@@ -9,6 +9,7 @@
 #include "server/admission/admission_controller.h"
 #include "server/port/region_admin.h"
 #include "server/port/replicated_engine.h"
+#include "server/service/bulk_metrics.h"
 #include "server/service/request_gate.h"
 
 namespace tikv::server {
@@ -24,6 +25,7 @@ struct ImportServiceDependencies {
   AdmissionController* admission = nullptr;
   Clock* clock = nullptr;
   TaskRunner* pool = nullptr;  // Its tasks block on the disk.
+  ImportMetrics metrics;
   std::function<bool()> disk_full;
   size_t max_batch_bytes = 0;  // Of one message of a Write or RawWrite stream.
 };

@@ -45,6 +45,14 @@ std::string_view LabelOf(raft_cmdpb::AdminCmdType type) {
   }
 }
 
+bool DeletesOnlyRanges(const WriteCommand& command) {
+  std::string_view rest = command.encoded();
+  while (const std::optional<WriteOperation> op = WriteOperation::Take(&rest)) {
+    if (op->kind != WriteOperation::kDeleteRange) return false;
+  }
+  return !command.empty();
+}
+
 }  // namespace
 
 RegionError Peer::CheckWrite(const RequestHeader& header, const WriteCommand& command) const {
@@ -72,6 +80,7 @@ RegionError Peer::CheckWrite(const RequestHeader& header, const WriteCommand& co
 RegionError Peer::CheckDisks(const RequestHeader& header, const WriteCommand& command) const {
   const DiskTable& disks = *context_.disks;
   if (disks.all_normal()) return {};
+  if (DeletesOnlyRanges(command)) return {};  // It takes a few bytes, and may free the disk.
   auto allowed = static_cast<DiskUsage>(header.disk_full_opt);
   if (command.only_deletes()) allowed = std::max(allowed, DiskUsage::kAlmostFull);
   std::vector<uint64_t> full;
@@ -83,6 +92,7 @@ RegionError Peer::CheckDisks(const RequestHeader& header, const WriteCommand& co
     if ((here ? disks.own() : disks.Of(peer.store_id())) > allowed) full.push_back(peer.store_id());
   }
   if (disks.own() <= allowed && static_cast<int>(full.size()) * 2 < voters) return {};
+  context_.metrics->disk_full_writes.Add();
   return RegionError::DiskFull(full, "writes are rejected until disk space is freed");
 }
 

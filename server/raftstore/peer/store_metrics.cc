@@ -229,6 +229,8 @@ StoreMetrics::StoreMetrics(metrics::Registry* registry, Clock* clock)
       stale_reads_served(
           registry->AddCounter("tikv_raftstore_local_read_executed_stale_read_requests",
                                "Those that the replica served by itself.")),
+      disk_full_writes(registry->AddCounter("tikv_raftstore_disk_full_rejected_total",
+                                            "Writes rejected because disks are full.")),
       dropped_messages(Dropped(registry).With({"disk_full"})),
       refused_messages(Dropped(registry).With({"stale_msg"})),
       rejected_messages(registry->AddCounter("tikv_server_raft_append_rejects",

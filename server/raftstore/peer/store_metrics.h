@@ -109,6 +109,7 @@ class StoreMetrics {
   metrics::Counter& follower_reads_served;  // Here, by a follower.
   metrics::Counter& stale_reads_asked;
   metrics::Counter& stale_reads_served;
+  metrics::Counter& disk_full_writes;
   metrics::Counter& dropped_messages;   // Not sent: the receiver's disk is full.
   metrics::Counter& refused_messages;   // Not taken: their sender cannot be who it says.
   metrics::Counter& rejected_messages;  // Not taken: too much waits already.

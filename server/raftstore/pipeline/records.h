@@ -32,6 +32,7 @@ inline constexpr std::string_view kVoteFloorRecord = "vote-floor";
 // Records of the store itself are with no group.
 inline constexpr raftlog::GroupId kNoGroup = 0;
 inline constexpr std::string_view kMilestoneRecord = "milestone";
+inline constexpr std::string_view kOwnerRecord = "owner";
 
 // The replica that the region's log belongs to; 0 if it does not say.
 PeerId StoredPeer(const raftlog::RaftLog& log, RegionId region);

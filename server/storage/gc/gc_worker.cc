@@ -46,7 +46,8 @@ class GcWorker::Deletion final : public Command {
   Refusal Run(Scope* scope) override {
     scope->unfinished = from_;
     Refusal refusal = Execute(request_, scope, nullptr);
-    result_ = {{}, scope->writer.byte_size(), std::exchange(scope->unfinished, std::nullopt)};
+    result_ = {
+        {}, scope->writer.command().encoded(), std::exchange(scope->unfinished, std::nullopt)};
     return refusal;
   }
   void Finish() override { std::move(done_)(std::move(result_)); }
@@ -74,18 +75,7 @@ GcWorker::GcWorker(GcDependencies deps, metrics::Registry* registry)
           "tikv_gcworker_waiting_versions",
           "Replaced and deleted versions that the GC safe point has not passed; a low estimate.",
           {"keyspace"})),
-      searches_(
-          registry
-              ->AddCounterFamily("tikv_gcworker_gc_tasks_vec", "GC runs over a region.", {"task"})
-              .With({"gc"})),
-      failures_(registry
-                    ->AddCounterFamily("tikv_gcworker_gc_task_fail_vec",
-                                       "GC runs that did not complete.", {"task"})
-                    .With({"gc"})),
-      read_records_(registry->AddCounter("tikv_gcworker_read_records_total",
-                                         "Records that GC has read to find garbage.")),
-      written_bytes_(registry->AddCounter("tikv_gcworker_written_bytes_total",
-                                          "Bytes of the deletions that GC has replicated.")) {
+      metrics_(registry) {
   // Every store exports these, also one that never starts its worker.
   waiting_versions_.With({"unified"}).Set(0);
   keyspace_safe_points_.With({"unified"}).Set(0);
@@ -118,6 +108,7 @@ void GcWorker::Pause(size_t bytes, void (GcWorker::*step)()) {
 void GcWorker::Rest() {
   files_ = {};
   index_.reset();
+  metrics_.visited_regions.Set(0);
   deps_.strand->PostAfter(settings_.poll_interval, [this] {
     deps_.storage->safe_points().Refresh(Then(&GcWorker::OnPolled));
   });
@@ -181,6 +172,7 @@ void GcWorker::NextRegion() {
   if (left_.empty()) return Rest();
   deps_.regions->DescribeRegion(left_.back(), Then(&GcWorker::OnRegion));
   left_.pop_back();
+  metrics_.visited_regions.Add(1);
 }
 
 void GcWorker::OnRegion(absl::StatusOr<RegionDetails> details) {
@@ -207,16 +199,24 @@ void GcWorker::OnRegion(absl::StatusOr<RegionDetails> details) {
   const uint64_t to = points_->In(start, end).highest;
   if (from >= to || visit_.before.points == points_) return FinishRegion();
   VersionIndex::Search search = index_->Plan(start, end, from, to);
-  if (search.verdict == Verdict::kNotYetWorthIt) return NextRegion();
-  if (search.verdict == Verdict::kNothingDue && all_in_files_) return FinishRegion();
-  searches_.Add();
+  const bool clean = search.verdict == Verdict::kNothingDue && all_in_files_;
+  if (clean || search.verdict == Verdict::kNotYetWorthIt) {
+    metrics_.skipped_regions.Add();
+    return clean ? FinishRegion() : NextRegion();
+  }
+  metrics_.searches.Add();
+  visit_.began = deps_.clock->Now();
   visit_.skipped_files = std::make_shared<std::set<std::string>>(std::move(search.skipped));
   visit_.batch.resume = DataKey(start);
   Search();
 }
 
 void GcWorker::Search() {
-  if (!visit_.batch.resume) return FinishRegion();
+  if (!visit_.batch.resume) {
+    metrics_.search_seconds.Observe(
+        std::chrono::duration<double>(deps_.clock->Now() - visit_.began).count());
+    return FinishRegion();
+  }
   visit_.header.begin = deps_.clock->Now();
   deps_.engine->AsyncRead(visit_.header, Then(&GcWorker::OnView));
 }
@@ -247,12 +247,14 @@ void GcWorker::OnView(ReadResult granted) {
     return NextRegion();
   }
   visit_.batch = *std::move(batch);
-  read_records_.Add(visit_.batch.visits);
+  metrics_.read_records.Add(visit_.batch.visits);
   Pause(0, visit_.batch.keys.empty() ? &GcWorker::Search : &GcWorker::Delete);
 }
 
 void GcWorker::Delete() {
   visit_.header.begin = began_ = deps_.clock->Now();
+  visit_.header.disk_full_opt =
+      settings_.writes_to_full_disks ? kvrpcpb::AllowedOnAlreadyFull : kvrpcpb::AllowedOnAlmostFull;
   deps_.storage->Run(visit_.header, std::make_unique<Deletion>(visit_.batch, visit_.unfinished,
                                                                Then(&GcWorker::OnDeleted)));
 }
@@ -262,9 +264,9 @@ void GcWorker::OnDeleted(Deleted deleted) {
     Fail(deleted.error);
     return NextRegion();
   }
-  written_bytes_.Add(deleted.bytes);
+  metrics_.OnDeleted(deleted.command);
   visit_.unfinished = std::move(deleted.unfinished);
-  Pause(deleted.bytes, visit_.unfinished ? &GcWorker::Delete : &GcWorker::Search);
+  Pause(deleted.command.size(), visit_.unfinished ? &GcWorker::Delete : &GcWorker::Search);
 }
 
 void GcWorker::FinishRegion() {
@@ -275,7 +277,7 @@ void GcWorker::FinishRegion() {
 
 void GcWorker::Fail(const StorageError& error) {
   failed_ = true;
-  failures_.Add();
+  metrics_.failures.Add();
   if (!error.is_region()) LOG_WARN(deps_.log, "garbage collection failed", {"error", error.text()});
 }
 

@@ -29,6 +29,7 @@
 #include "lib/metrics/metrics.h"
 #include "server/port/region_admin.h"
 #include "server/storage/gc/garbage_search.h"
+#include "server/storage/gc/gc_metrics.h"
 #include "server/storage/gc/version_index.h"
 #include "server/storage/txn/txn_storage.h"
 
@@ -57,6 +58,7 @@ struct GcDependencies {
 
 // May change at any time.
 struct GcSettings {
+  std::atomic<bool> writes_to_full_disks{false};  // Otherwise only to almost full ones.
   std::atomic<Duration> poll_interval{std::chrono::seconds(10)};
   std::atomic<size_t> batch_keys{512};
   std::atomic<uint64_t> max_write_bytes_per_sec{0};  // 0: no limit.
@@ -80,7 +82,7 @@ class GcWorker {
   // What one Deletion did.
   struct Deleted {
     StorageError error;
-    size_t bytes = 0;
+    std::string command;  // Encoded.
     std::optional<Unfinished> unfinished;
   };
   // A region, and the safe points up to which it has no garbage.
@@ -92,6 +94,7 @@ class GcWorker {
   struct Visit {
     RequestHeader header;
     Swept before;
+    MonotonicTime began;
     std::shared_ptr<const std::set<std::string>> skipped_files;
     GarbageBatch batch;
     std::optional<Unfinished> unfinished;  // Within the batch.
@@ -140,10 +143,7 @@ class GcWorker {
   metrics::Family<metrics::Gauge>& keyspace_safe_points_;
   metrics::Family<metrics::Gauge>& waiting_versions_;
   std::set<std::string> counted_;  // The label values in use of these two.
-  metrics::Counter& searches_;
-  metrics::Counter& failures_;
-  metrics::Counter& read_records_;
-  metrics::Counter& written_bytes_;
+  GcMetrics metrics_;
 };
 
 }  // namespace tikv::server

@@ -41,6 +41,9 @@ LockWaits::LockWaits(Clock* clock, Executor* strand, Detector detector, metrics:
                    ->AddGaugeFamily("tikv_lock_wait_queue_entries_gauge_vec",
                                     "Requests waiting for a lock.", {"type"})
                    .With({"waiters"})),
+      queue_lengths_(registry->AddHistogram("tikv_lock_wait_queue_length",
+                                            "Length of a key's queue when a request has joined it.",
+                                            metrics::ExponentialBounds(1, 2, 16))),
       seconds_(registry->AddHistogram("tikv_lock_manager_waiter_lifetime_duration",
                                       "Duration of lock waits.",
                                       metrics::ExponentialBounds(0.00001, 2, 26))) {}
@@ -126,6 +129,7 @@ void LockWaits::Enqueue(LockWaiter arrived) {
     if (!waiter.shared) queue->second.holder = waiter.holders.front();
   }
   waits_.Add();
+  queue_lengths_.Observe(static_cast<double>(queue->second.waiters.size()));
   waiters_.Set(static_cast<double>(count_));
   it->second.timer = strand_->PostAfter(waiter.patience, [this, queue, it] {
     End(queue, it, it->second.changed_hands ? WaitEnd(LockChangedHands()) : WaitEnd());

@@ -120,6 +120,7 @@ class LockWaits {
   metrics::Counter& wake_ups_ = tasks_.With({"wake_up"});
   metrics::Counter& deadlocks_;
   metrics::Gauge& waiters_;
+  metrics::Histogram& queue_lengths_;
   metrics::Histogram& seconds_;
 };
 

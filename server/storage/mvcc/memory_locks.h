@@ -58,6 +58,7 @@ class MemoryLocks {
   };
 
   bool empty() const { return bytes_ == 0; }
+  size_t bytes() const { return bytes_; }
 
   // Adds or replaces all of them, or returns false: they are too large, or the region is draining.
   // `header` is that of the request that takes them.

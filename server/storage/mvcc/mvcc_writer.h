@@ -66,6 +66,7 @@ class MvccWriter {
   void DeleteSpan(const KeySpan& span);
 
   size_t byte_size() const { return changes_.command.byte_size(); }
+  const WriteCommand& command() const { return changes_.command; }
   MvccChanges TakeChanges();
   // Forgets all changes so far.
   void Discard();

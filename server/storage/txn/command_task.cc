@@ -221,6 +221,7 @@ void CommandTask::OnRun(Outcome outcome) {
   if (!outcome.refusal) return Write(std::move(outcome.changes));
   if (plan_.wait && outcome.refusal->has_locked()) return WaitForLock(*std::move(outcome.refusal));
   Release();
+  storage_->metrics_.OnRefused(*outcome.refusal);
   command_->Refuse(*std::move(outcome.refusal));
 }
 
@@ -246,7 +247,9 @@ bool CommandTask::KeepInMemory(const MvccChanges& changes) {
   if (locks.empty() || locks.size() != changes.command.operations() ||
       !storage_->settings_.memory_locks)
     return false;
-  if (!storage_->memory_locks_.Add(header_, locks, deps_.clock->Now())) return false;
+  const bool kept = storage_->memory_locks_.Add(header_, locks, deps_.clock->Now());
+  storage_->metrics_.OnMemoryLocking(kept);
+  if (!kept) return false;
   storage_->lock_replicator_.Arm();
   return true;
 }

@@ -13,6 +13,7 @@
 #include "server/storage/txn/lock_replicator.h"
 #include "server/storage/txn/safe_points.h"
 #include "server/storage/txn/timestamp_oracle.h"
+#include "server/storage/txn/txn_metrics.h"
 
 namespace tikv::server {
 
@@ -70,6 +71,7 @@ class TxnStorage {
   // Commands under way, and the bytes of theirs that are being replicated.
   size_t running() const { return running_; }
   size_t writing_bytes() const { return writing_bytes_; }
+  size_t memory_lock_bytes() const { return memory_locks_.bytes(); }
 
  private:
   friend class CommandTask;
@@ -84,6 +86,7 @@ class TxnStorage {
 
   const TxnDependencies deps_;
   TxnSettings settings_;
+  TxnMetrics metrics_{deps_.metrics};
   std::atomic<size_t> running_{0};
   std::atomic<size_t> writing_bytes_{0};
   std::atomic<MonotonicTime> max_ts_asked_{};  // When the latest successful SyncMaxTs began.
