@@ -44,13 +44,17 @@ rbac:
   aggregate: true
 
 metrics:
+  # Labels that Prometheus selects PodMonitors and rules by.  kube-prometheus-stack needs
+  # {release: NAME}, with the name of its own Helm release.
+  labels: {}
   service: {enabled: true, annotations: {}}
   # A PodMonitor for the operator itself (requires the Prometheus operator).
   podMonitor: {enabled: false, interval: 30s, labels: {}, relabelings: []}
   # A PodMonitor for the PD members and stores of all clusters, with the labels that dashboards select by.
   clusterPodMonitor: {enabled: false, interval: 15s, labels: {}}
-  # Alerts about clusters and the operator; each names its runbook in docs/runbooks.
-  prometheusRule: {enabled: false, labels: {}}
+  # Alerts about clusters and the operator; each names its runbook in docs/runbooks.  To make those
+  # names links, set runbookBaseUrl to where you publish that folder.
+  prometheusRule: {enabled: false, labels: {}, runbookBaseUrl: ""}
   # A ConfigMap for each dashboard, for Grafana's sidecar.
   dashboards: {enabled: false, labels: {grafana_dashboard: "1"}, annotations: {grafana_folder: TiKV}}
 
@@ -58,7 +62,8 @@ podDisruptionBudget: {enabled: true}
 
 # The API server refuses to delete clusters that have data, their namespaces and their
 # PersistentVolumeClaims, until their deletionPolicy is "Delete".  To delete one claim anyway, annotate it
-# with tikv.org/allow-deletion=true.
+# with tikv.org/allow-deletion=true.  The CRDs always need that annotation.  With crds.create, a policy named
+# tikv-crds also refuses CRDs that lack a field of the installed ones; it stays until you delete it.
 deletionGuard: {enabled: true}
 
 commonLabels: {}

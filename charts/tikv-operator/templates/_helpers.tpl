@@ -1,23 +1,27 @@
 {{- define "tikv-operator.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-%s" .Release.Name .Chart.Name) (contains .Chart.Name .Release.Name) }}
-{{- $name | trunc 52 | trimSuffix "-" }}
+{{- $name | lower | trunc 52 | trimSuffix "-" }}
 {{- end }}
 
 {{- define "tikv-operator.selector" -}}
 app.kubernetes.io/name: {{ .Chart.Name }}
-app.kubernetes.io/instance: {{ .Release.Name }}
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{/* commonLabels may replace any label but those that pods are selected by.  Flux adds "+REVISION" to the version. */}}
 {{- define "tikv-operator.labels" -}}
-{{ include "tikv-operator.selector" . }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
-app.kubernetes.io/component: operator
-app.kubernetes.io/part-of: tikv
-app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
-{{- with .Values.commonLabels }}
-{{ toYaml . }}
+{{- $fixed := set (include "tikv-operator.selector" . | fromYaml) "app.kubernetes.io/component" "operator" }}
+{{- $defaults := dict "app.kubernetes.io/version" .Chart.AppVersion "app.kubernetes.io/part-of" "tikv" }}
+{{- $_ := set $defaults "app.kubernetes.io/managed-by" .Release.Service }}
+{{- $_ := set $defaults "helm.sh/chart" (printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63) }}
+{{- merge $fixed (.Values.commonLabels | default dict) $defaults | toYaml }}
 {{- end }}
+
+{{/* The labels of an object that Prometheus selects.  Takes a list of the root context and the object's own labels. */}}
+{{- define "tikv-operator.monitoringLabels" -}}
+{{- $root := first . }}
+{{- $common := include "tikv-operator.labels" $root | fromYaml }}
+{{- merge dict (last . | default dict) ($root.Values.metrics.labels | default dict) $common | toYaml }}
 {{- end }}
 
 {{- define "tikv-operator.account" -}}

@@ -66,7 +66,29 @@ spec:
         ': remove its instance with `kubectl tikv decommission`, or, to give up the data, first run `kubectl annotate -n ' +
         oldObject.metadata.namespace + ' pvc/' + oldObject.metadata.name + ' tikv.org/allow-deletion=true`'
       reason: Forbidden
-{{- range $policy := list $name (printf "%s-of-namespaces" $name) (printf "%s-of-claims" $name) }}
+---
+# Deleting a CRD deletes its objects without asking any policy.  This one cannot look for clusters first, because a
+# request without a namespace gets no parameters from namespaces.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: {{ $name }}-of-crds
+  labels: {{- include "tikv-operator.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [apiextensions.k8s.io], apiVersions: ["*"], resources: [customresourcedefinitions], operations: [DELETE]}
+  matchConditions:
+    - {name: ours, expression: oldObject.spec.group == 'tikv.org'}
+  validations:
+    - expression: oldObject.metadata.?annotations[?'tikv.org/allow-deletion'].orValue('') == 'true'
+      messageExpression: >-
+        'this would delete every ' + oldObject.spec.names.kind + ': once `kubectl get tikv -A` shows nothing, uninstall ' +
+        'the operator or run `kubectl annotate crd/' + oldObject.metadata.name + ' tikv.org/allow-deletion=true`'
+      reason: Forbidden
+{{- range $suffix, $perCluster := dict "" false "-of-namespaces" true "-of-claims" true "-of-crds" false }}
+{{- $policy := print $name $suffix }}
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -76,7 +98,7 @@ metadata:
 spec:
   policyName: {{ $policy }}
   validationActions: [Deny]
-  {{- if ne $policy $name }}
+  {{- if $perCluster }}
   paramRef: {selector: {}, parameterNotFoundAction: Allow}  # All clusters in the namespace.
   {{- end }}
   {{- with $.Values.watchNamespaces }}

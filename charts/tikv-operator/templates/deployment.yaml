@@ -10,9 +10,9 @@ spec:
     matchLabels: {{- include "tikv-operator.selector" . | nindent 6 }}
   template:
     metadata:
-      labels:
-        {{- include "tikv-operator.labels" . | nindent 8 }}
-        {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
+      {{- $selector := include "tikv-operator.selector" . | fromYaml }}
+      {{- $labels := merge $selector (.Values.podLabels | default dict) (include "tikv-operator.labels" . | fromYaml) }}
+      labels: {{- toYaml $labels | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}

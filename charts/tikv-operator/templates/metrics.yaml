@@ -22,9 +22,7 @@ kind: PodMonitor
 metadata:
   name: {{ include "tikv-operator.name" $ }}
   namespace: {{ $.Release.Namespace }}
-  labels:
-    {{- include "tikv-operator.labels" $ | nindent 4 }}
-    {{- with .podMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  labels: {{- include "tikv-operator.monitoringLabels" (list $ .podMonitor.labels) | nindent 4 }}
 spec:
   selector:
     matchLabels: {{- include "tikv-operator.selector" $ | nindent 6 }}
@@ -43,9 +41,7 @@ kind: PodMonitor
 metadata:
   name: {{ include "tikv-operator.name" $ }}-clusters
   namespace: {{ $.Release.Namespace }}
-  labels:
-    {{- include "tikv-operator.labels" $ | nindent 4 }}
-    {{- with .clusterPodMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  labels: {{- include "tikv-operator.monitoringLabels" (list $ .clusterPodMonitor.labels) | nindent 4 }}
 spec:
   namespaceSelector: {{ if $.Values.watchNamespaces }}{matchNames: {{ toJson $.Values.watchNamespaces }}}{{ else }}{any: true}{{ end }}
   selector:
@@ -74,13 +70,19 @@ kind: PrometheusRule
 metadata:
   name: {{ include "tikv-operator.name" $ }}
   namespace: {{ $.Release.Namespace }}
-  labels:
-    {{- include "tikv-operator.labels" $ | nindent 4 }}
-    {{- with .prometheusRule.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  labels: {{- include "tikv-operator.monitoringLabels" (list $ .prometheusRule.labels) | nindent 4 }}
 spec:
   groups:
+    {{- $runbooks := .prometheusRule.runbookBaseUrl | default "" | trimSuffix "/" }}
     {{- range $path, $_ := $.Files.Glob "files/alerts/*.yaml" }}
-    {{- ($.Files.Get $path | fromYaml).groups | toYaml | nindent 4 }}
+    {{- range $group := ($.Files.Get $path | fromYaml).groups }}
+    {{- range $rule := $group.rules }}
+    {{- with and $runbooks ($rule.annotations).runbook_url }}
+    {{- $_ := set $rule.annotations "runbook_url" (printf "%s/%s" $runbooks (base .)) }}
+    {{- end }}
+    {{- end }}
+    {{- list $group | toYaml | nindent 4 }}
+    {{- end }}
     {{- end }}
 {{- end }}
 {{- if .dashboards.enabled }}
@@ -91,14 +93,13 @@ kind: ConfigMap
 metadata:
   name: {{ include "tikv-operator.name" $ }}-dashboard-{{ base $path | trimSuffix ".json" }}
   namespace: {{ $.Release.Namespace }}
-  labels:
-    {{- include "tikv-operator.labels" $ | nindent 4 }}
-    {{- with $.Values.metrics.dashboards.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  labels: {{- include "tikv-operator.monitoringLabels" (list $ $.Values.metrics.dashboards.labels) | nindent 4 }}
   {{- with $.Values.metrics.dashboards.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 data:
-  {{ base $path }}: |
+  {{- /* Grafana's sidecar puts the files of all charts into one folder. */}}
+  tikv-{{ base $path }}: |
     {{- $.Files.Get $path | nindent 4 }}
 {{- end }}
 {{- end }}

@@ -6,19 +6,19 @@ metadata:
   name: release-tikv-operator
   namespace: here
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 spec:
   maxUnavailable: 1
   selector:
     matchLabels:
       app.kubernetes.io/name: tikv-operator
-      app.kubernetes.io/instance: release
+      app.kubernetes.io/instance: "release"
 ---
 # Source: tikv-operator/templates/rbac.yaml
 apiVersion: v1
@@ -27,12 +27,12 @@ metadata:
   name: release-tikv-operator
   namespace: here
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 ---
 # Source: tikv-operator/templates/rbac.yaml
@@ -41,12 +41,12 @@ kind: ClusterRole
 metadata:
   name: release-tikv-operator-edit
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -61,12 +61,12 @@ kind: ClusterRole
 metadata:
   name: release-tikv-operator-view
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
@@ -82,12 +82,12 @@ metadata:
   name: release-tikv-operator-lease
   namespace: here
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 rules:
   - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
@@ -102,12 +102,12 @@ metadata:
   name: release-tikv-operator
   namespace: a
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 rules:
   - apiGroups: [tikv.org]
@@ -122,8 +122,10 @@ rules:
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
   # The progress of backups, restores and recoveries.
   - {apiGroups: [""], resources: [pods/log], verbs: [get]}
-  # TLS secrets that clusters refer to, and those that the operator issues.
+  # The secrets that clusters name, and the certificates that the operator issues.
   - {apiGroups: [""], resources: [secrets], verbs: [get, create, patch, delete]}
+  # Whether those that pods name exist.
+  - {apiGroups: [""], resources: [serviceaccounts], verbs: [get]}
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
@@ -139,12 +141,12 @@ metadata:
   name: release-tikv-operator
   namespace: b
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 rules:
   - apiGroups: [tikv.org]
@@ -159,8 +161,10 @@ rules:
   - {apiGroups: [""], resources: [pods/eviction], verbs: [create]}
   # The progress of backups, restores and recoveries.
   - {apiGroups: [""], resources: [pods/log], verbs: [get]}
-  # TLS secrets that clusters refer to, and those that the operator issues.
+  # The secrets that clusters name, and the certificates that the operator issues.
   - {apiGroups: [""], resources: [secrets], verbs: [get, create, patch, delete]}
+  # Whether those that pods name exist.
+  - {apiGroups: [""], resources: [serviceaccounts], verbs: [get]}
   - apiGroups: [policy]
     resources: [poddisruptionbudgets]
     verbs: [get, list, watch, create, update, patch, delete]
@@ -175,12 +179,12 @@ metadata:
   name: release-tikv-operator-lease
   namespace: here
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: release-tikv-operator-lease}
 subjects:
@@ -195,12 +199,12 @@ metadata:
   name: release-tikv-operator
   namespace: a
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: release-tikv-operator}
 subjects:
@@ -215,12 +219,12 @@ metadata:
   name: release-tikv-operator
   namespace: b
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: release-tikv-operator}
 subjects:
@@ -235,18 +239,18 @@ metadata:
   name: release-tikv-operator-metrics
   namespace: here
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 spec:
   ipFamilyPolicy: PreferDualStack
   selector:
     app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
+    app.kubernetes.io/instance: "release"
   ports:
     - {name: http, port: 8080, targetPort: http}
 ---
@@ -257,28 +261,28 @@ metadata:
   name: release-tikv-operator
   namespace: here
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 spec:
   replicas: 2
   selector:
     matchLabels:
       app.kubernetes.io/name: tikv-operator
-      app.kubernetes.io/instance: release
+      app.kubernetes.io/instance: "release"
   template:
     metadata:
       labels:
-        app.kubernetes.io/name: tikv-operator
-        app.kubernetes.io/instance: release
-        app.kubernetes.io/version: "VERSION"
         app.kubernetes.io/component: operator
-        app.kubernetes.io/part-of: tikv
+        app.kubernetes.io/instance: release
         app.kubernetes.io/managed-by: Helm
+        app.kubernetes.io/name: tikv-operator
+        app.kubernetes.io/part-of: tikv
+        app.kubernetes.io/version: VERSION
         helm.sh/chart: tikv-operator-VERSION
     spec:
       serviceAccountName: release-tikv-operator
@@ -295,7 +299,7 @@ spec:
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: tikv-operator
-              app.kubernetes.io/instance: release
+              app.kubernetes.io/instance: "release"
       containers:
         - name: operator
           image: localhost/tikv-operator:VERSION
@@ -333,18 +337,18 @@ metadata:
   name: release-tikv-operator
   namespace: here
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: tikv-operator
-      app.kubernetes.io/instance: release
+      app.kubernetes.io/instance: "release"
   podMetricsEndpoints:
     - port: http
       interval: 30s
@@ -357,12 +361,12 @@ metadata:
   name: release-tikv-operator-clusters
   namespace: here
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 spec:
   namespaceSelector: {matchNames: ["a","b"]}
@@ -401,12 +405,12 @@ kind: ValidatingAdmissionPolicy
 metadata:
   name: release-tikv-operator-deletion
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 spec:
   failurePolicy: Fail
@@ -424,12 +428,12 @@ kind: ValidatingAdmissionPolicy
 metadata:
   name: release-tikv-operator-deletion-of-namespaces
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 spec:
   failurePolicy: Ignore  # Without the definition of TikvClusters, namespaces can still be deleted.
@@ -450,12 +454,12 @@ kind: ValidatingAdmissionPolicy
 metadata:
   name: release-tikv-operator-deletion-of-claims
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 spec:
   failurePolicy: Ignore  # Without the definition of TikvClusters, claims can still be deleted.
@@ -485,17 +489,83 @@ spec:
       reason: Forbidden
 ---
 # Source: tikv-operator/templates/deletion.yaml
+# Deleting a CRD deletes its objects without asking any policy.  This one cannot look for clusters first, because a
+# request without a namespace gets no parameters from namespaces.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: release-tikv-operator-deletion-of-crds
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: release
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: tikv-operator-VERSION
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [apiextensions.k8s.io], apiVersions: ["*"], resources: [customresourcedefinitions], operations: [DELETE]}
+  matchConditions:
+    - {name: ours, expression: oldObject.spec.group == 'tikv.org'}
+  validations:
+    - expression: oldObject.metadata.?annotations[?'tikv.org/allow-deletion'].orValue('') == 'true'
+      messageExpression: >-
+        'this would delete every ' + oldObject.spec.names.kind + ': once `kubectl get tikv -A` shows nothing, uninstall ' +
+        'the operator or run `kubectl annotate crd/' + oldObject.metadata.name + ' tikv.org/allow-deletion=true`'
+      reason: Forbidden
+---
+# Source: tikv-operator/templates/secret-guard.yaml
+# A master key is worth all of a cluster's volumes, and its CA all of its clients' certificates.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: release-tikv-operator-secrets
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: release
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: tikv-operator-VERSION
+spec:
+  failurePolicy: Ignore  # Without the definition of TikvClusters, secrets can still be changed.
+  paramKind: {apiVersion: tikv.org/v1alpha2, kind: TikvCluster}
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [""], apiVersions: ["*"], resources: [secrets], operations: [DELETE, UPDATE]}
+  matchConditions:
+    - name: guarded
+      expression: >-
+        oldObject.metadata.name in params.?status.?guardedSecrets.orValue([]) &&
+        oldObject.metadata.?annotations[?'tikv.org/allow-deletion'].orValue('') != 'true'
+  validations:
+    - expression: request.operation != 'DELETE' || params.spec.deletionPolicy == 'Delete'
+      messageExpression: >-
+        'TikvCluster ' + params.metadata.name + ' needs this secret: to delete it anyway, first run `kubectl annotate -n ' +
+        oldObject.metadata.namespace + ' secret/' + oldObject.metadata.name + ' tikv.org/allow-deletion=true`'
+      reason: Forbidden
+    - expression: request.operation != 'UPDATE' || object.?data[?'key'] == oldObject.?data[?'key']
+      messageExpression: >-
+        'the volumes of TikvCluster ' + params.metadata.name +
+        ' are encrypted with this key: to rotate it, create another secret, and name this one as spec.encryption.previousSecretName'
+      reason: Forbidden
+---
+# Source: tikv-operator/templates/deletion.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
   name: release-tikv-operator-deletion
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 spec:
   policyName: release-tikv-operator-deletion
@@ -508,17 +578,17 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: release-tikv-operator-deletion-of-namespaces
+  name: release-tikv-operator-deletion-of-claims
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 spec:
-  policyName: release-tikv-operator-deletion-of-namespaces
+  policyName: release-tikv-operator-deletion-of-claims
   validationActions: [Deny]
   paramRef: {selector: {}, parameterNotFoundAction: Allow}  # All clusters in the namespace.
   matchResources:
@@ -529,17 +599,58 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: release-tikv-operator-deletion-of-claims
+  name: release-tikv-operator-deletion-of-crds
   labels:
-    app.kubernetes.io/name: tikv-operator
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: operator
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-operator-VERSION
 spec:
-  policyName: release-tikv-operator-deletion-of-claims
+  policyName: release-tikv-operator-deletion-of-crds
+  validationActions: [Deny]
+  matchResources:
+    namespaceSelector:
+      matchExpressions: [{key: kubernetes.io/metadata.name, operator: In, values: ["a","b"]}]
+---
+# Source: tikv-operator/templates/deletion.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: release-tikv-operator-deletion-of-namespaces
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: release
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: tikv-operator-VERSION
+spec:
+  policyName: release-tikv-operator-deletion-of-namespaces
+  validationActions: [Deny]
+  paramRef: {selector: {}, parameterNotFoundAction: Allow}  # All clusters in the namespace.
+  matchResources:
+    namespaceSelector:
+      matchExpressions: [{key: kubernetes.io/metadata.name, operator: In, values: ["a","b"]}]
+---
+# Source: tikv-operator/templates/secret-guard.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: release-tikv-operator-secrets
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: release
+    app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-operator
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
+    helm.sh/chart: tikv-operator-VERSION
+spec:
+  policyName: release-tikv-operator-secrets
   validationActions: [Deny]
   paramRef: {selector: {}, parameterNotFoundAction: Allow}  # All clusters in the namespace.
   matchResources:
@@ -578,6 +689,12 @@ spec:
       args:
         - check
         - --namespaces=a,b
+      resources:
+        limits:
+          memory: 128Mi
+        requests:
+          cpu: 20m
+          memory: 32Mi
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true

@@ -25,4 +25,5 @@ spec:
         {{- with .Values.watchNamespaces }}
         - --namespaces={{ join "," . }}
         {{- end }}
+      resources: {{- toYaml .Values.resources | nindent 8 }}
       securityContext: {{- include "tikv-operator.containerSecurity" . | nindent 8 }}

@@ -1,0 +1,56 @@
+{{/*
+A CEL expression: the schema `new` has every field of the schema `old`, `depth` levels down.  An array stands for its
+items.  CEL has no recursion and no local variables, so this template recurses, and `[VALUE].all(NAME, ...)` names a value.
+*/}}
+{{- define "tikv-operator.keepsFields" -}}
+{{- $old := print "old" .depth }}{{ $new := print "new" .depth }}{{ $field := print "field" .depth -}}
+[{{ .old }}.?items.orValue({{ .old }}).?properties.orValue({})].all({{ $old }},
+[{{ .new }}.?items.orValue({{ .new }}).?properties.orValue({})].all({{ $new }},
+{{ $old }}.all({{ $field }}, {{ $field }} in {{ $new }}
+{{- if gt .depth 1 }} &&
+{{- $next := dict "old" (printf "%s[%s]" $old $field) "new" (printf "%s[%s]" $new $field) "depth" (sub .depth 1) }}
+{{ include "tikv-operator.keepsFields" $next }}
+{{- end }})))
+{{- end }}
+
+{{/*
+As a hook, the policy stays with the CRDs when the release goes back to an older chart or is uninstalled.  It also
+comes only after an upgrade has succeeded, so that --atomic can undo a failed upgrade from a chart without it.
+*/}}
+{{- define "tikv-operator.fieldGuardMetadata" -}}
+name: tikv-crds
+labels: {{- include "tikv-operator.labels" . | nindent 2 }}
+annotations:
+  helm.sh/hook: post-install,post-upgrade,post-rollback
+  helm.sh/hook-delete-policy: before-hook-creation
+{{- end }}
+
+{{- if and .Values.deletionGuard.enabled .Values.crds.create }}
+# When a CRD loses a field, the API server erases it from each object at the next write.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {{- include "tikv-operator.fieldGuardMetadata" . | nindent 2 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [apiextensions.k8s.io], apiVersions: [v1], resources: [customresourcedefinitions], operations: [UPDATE]}
+  matchConditions:
+    - {name: ours, expression: oldObject.spec.group == 'tikv.org'}
+  validations:
+    - expression: |-
+        dyn(oldObject).spec.versions.all(old, dyn(object).spec.versions.all(new, old.name != new.name ||
+        {{- $roots := dict "old" "old.schema.openAPIV3Schema" "new" "new.schema.openAPIV3Schema" "depth" 6 }}
+        {{- include "tikv-operator.keepsFields" $roots | nindent 8 }}))
+      message: >-
+        an older CRD would erase fields of running clusters, so the newer one stays. To go back to an older operator,
+        run `helm upgrade` with its chart and `--set crds.create=false`; see "Rolling back with Helm" in docs/upgrading.md
+      reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {{- include "tikv-operator.fieldGuardMetadata" . | nindent 2 }}
+spec:
+  policyName: tikv-crds
+  validationActions: [Deny]
+{{- end }}
