@@ -2,6 +2,9 @@ global:
   # The registry of all images, as given to `make push`.  Both charts take this value.
   imageRegistry: ""
 
+# The name of the TikvCluster; empty: the release's.  Another name is another cluster.
+fullnameOverride: ""
+
 # The spec of the TikvCluster; `kubectl explain tikvcluster.spec` documents every field.
 cluster:
   # Empty: the chart's appVersion.
@@ -15,6 +18,8 @@ cluster:
     replicas: 3
     storage: {size: 10Gi}
     # resources: {requests: {cpu: 100m, memory: 256Mi}, limits: {memory: 1Gi}}
+  # A list with names replaces this one.  Without names, as in --set 'cluster.tikv[0].replicas=5', it changes
+  # only those fields of the cluster's groups.
   tikv:
     - name: tikv
       replicas: 3
@@ -30,15 +35,32 @@ cluster:
   # The zones of replicas and leaders; each zone needs a store for every replica that it is to hold:
   # maxReplicas: 3
   # placement: {zones: [east, north, west], leaderZone: east, learners: [{zone: overseas}]}
-  # TLS with certificates that the operator issues; only when the cluster is created:
+  # TLS with certificates that the operator issues; an existing cluster must be stopped first:
   # tls: {}
   # For a private registry and for OpenShift; both also apply to the pod of `helm test`:
   # imagePullSecrets: [{name: registry}]
   # arbitraryUID: true
+  # Lets `helm uninstall` delete the cluster, which otherwise keeps running:
+  # deletionPolicy: Delete
   # For SQL:
   # tidb: {image: "pingcap/tidb:TAG", replicas: 2}
 
+# Admits only the cluster's own pods, the operator and the peers below; see docs/network-policy.md.  Each list
+# is the `from` of a NetworkPolicy: entries with podSelector, namespaceSelector or both, or with ipBlock.
+networkPolicy:
+  enabled: false
+  operatorNamespace: tikv-operator
+  # Key-value clients, besides the pods in this namespace that have the label tikv.org/client-of=CLUSTER.
+  clients: []
+  # Clients of TiDB.
+  sqlClients: []
+  # Prometheus, and whoever else needs the HTTP APIs.
+  monitoring: []
+
 metrics:
+  # Labels that Prometheus selects the PodMonitor by.  kube-prometheus-stack needs
+  # {release: NAME}, with the name of its own Helm release.
+  labels: {}
   # A PodMonitor for the Prometheus operator, with the labels that TiKV's own dashboards select by.  Not
   # needed if clusterPodMonitor is enabled in the operator's chart.
   podMonitor: {enabled: false, interval: 15s, labels: {}, k8sCluster: ""}

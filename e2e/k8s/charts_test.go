@@ -65,7 +65,7 @@ func TestChartsKnowTheFields(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const path, marker = charts + "tikv-cluster/values.schema.json", `  "definitions": `
+	const path, marker = charts + "tikv-cluster/values.schema.json", "\n  \"definitions\": "
 	written, _, _ := strings.Cut(fileText(t, path), marker)
 	matchGolden(t, path, written+marker+string(generated)+"\n}\n")
 }
@@ -83,7 +83,9 @@ func TestChartsRender(t *testing.T) {
 		"operator-all": {"tikv-operator", "--set=crds.create=false,watchNamespaces={a,b},metrics.podMonitor.enabled=true",
 			"--set=metrics.clusterPodMonitor.enabled=true,arbitraryUID=true",
 			"--set=priorityClassName=high,imagePullSecrets[0].name=key,extraEnv[0].name=A,extraEnv[0].value=b"},
-		"cluster":              {"tikv-cluster", "--set=metrics.podMonitor.enabled=true"},
+		"cluster": {"tikv-cluster", "--set=metrics.podMonitor.enabled=true"},
+		"cluster-policy": {"tikv-cluster", "--show-only=templates/networkpolicy.yaml", "--set=networkPolicy.enabled=true",
+			"--set=networkPolicy.clients[0].ipBlock.cidr=192.0.2.0/24,networkPolicy.sqlClients[0].podSelector.matchLabels.app=shop"},
 		"cluster-issued":       {"tikv-cluster", "--set=metrics.podMonitor.enabled=true", "--set-json=cluster.tls={}"},
 		"cluster-certificates": {"tikv-cluster", "--set=metrics.podMonitor.enabled=true,cluster.tls.secretName=keys"},
 	}
@@ -133,7 +135,7 @@ func TestChartsBringDashboardsAndAlerts(t *testing.T) {
 		t.Fatal("no dashboards", err)
 	}
 	for _, file := range files {
-		if text, err := os.ReadFile(file); err != nil || brought[filepath.Base(file)] != string(text) {
+		if text, err := os.ReadFile(file); err != nil || brought["tikv-"+filepath.Base(file)] != string(text) {
 			t.Errorf("%s is another one in its ConfigMap (%v)", file, err)
 		}
 	}
@@ -180,6 +182,10 @@ func TestChartsRefuseUnknownValues(t *testing.T) {
 		{"tikv-cluster", "cluster.pasued=true", "pasued"},
 		{"tikv-cluster", "cluster.pd.storage.storageClassName=fast", "storageClassName"},
 		{"tikv-cluster", "cluster.tikv[0].name=a,cluster.tikv[0].resources.limit.memory=1Gi", "limit"},
+		{"tikv-cluster", "cluster.tikv[0].name=a,cluster.tikv[1].replicas=1", "give every group a name"},
+		{"tikv-cluster", "cluster.tikv[1].replicas=1", "cluster.tikv[1] does not exist"},
+		{"tikv-cluster", "networkPolicy.clients[0].podSelector.app=shop", "app"},
+		{"tikv-cluster", "networkPolicy.enabled=true,cluster.externalAccess.domain=kv.example", "needs an ipBlock"},
 	} {
 		out, err := exec.Command(helmPath(t), "template", charts+one.chart, "--kube-version=1.34.0",
 			"--set="+one.setting).CombinedOutput()
@@ -190,6 +196,36 @@ func TestChartsRefuseUnknownValues(t *testing.T) {
 	// Free-form parts stay open.
 	helm(t, "template", charts+"tikv-cluster", "--kube-version=1.34.0",
 		"--set=cluster.pd.podTemplate.spec.nodeSelector.disk=ssd,cluster.pd.resources.limits.hugepages-2Mi=2Mi")
+}
+
+// A label that several values give is rendered once; strict parsers, like this one, refuse a repeated key.
+func TestChartsMergeLabels(t *testing.T) {
+	const label = `{"app.kubernetes.io/part-of": "shop"}`
+	for chart, more := range map[string]string{"tikv-operator": "podLabels=" + label, "tikv-cluster": "networkPolicy.enabled=true"} {
+		out := helm(t, "template", "release", charts+chart, "--kube-version=1.34.0", "--set=metrics.podMonitor.enabled=true",
+			"--set-json=commonLabels="+label+",metrics.labels="+label+",metrics.podMonitor.labels="+label+","+more)
+		for text := range strings.SplitSeq(out, "\n---\n") {
+			require.NoError(t, yaml.Unmarshal([]byte(text), new(any)))
+		}
+		require.Contains(t, out, "part-of: shop")
+		require.NotContains(t, out, "part-of: tikv")
+	}
+}
+
+// This also keeps files/groups.yaml equal to the default in values.yaml.
+func TestChartsSetOneFieldOfAGroup(t *testing.T) {
+	render := func(settings ...string) string {
+		return helm(t, append([]string{"template", "release", charts + "tikv-cluster", "--kube-version=1.34.0"}, settings...)...)
+	}
+	require.Equal(t, render(), render("--set=cluster.tikv[0].replicas=3"))
+	require.Contains(t, render("--set=cluster.tikv[0].replicas=0"), "- name: tikv\n    replicas: 0\n    storage:\n      size: 100Gi")
+}
+
+func TestChartsLinkRunbooks(t *testing.T) {
+	out := helm(t, "template", "release", charts+"tikv-operator", "--kube-version=1.34.0",
+		"--set=metrics.prometheusRule.enabled=true,metrics.prometheusRule.runbookBaseUrl=https://wiki.example/kv/")
+	require.Contains(t, out, "runbook_url: https://wiki.example/kv/PdNoLeader.md")
+	require.NotContains(t, out, "runbook_url: docs/")
 }
 
 type openAPISchema struct {

@@ -49,7 +49,7 @@ func TestOwner(t *testing.T) {
 	t.Log("a cluster by its chart")
 	k.useChart("kv", "")
 	k.refused("delete namespace kv", "", "TikvCluster second has data")
-	k.sh("kubectl patch tikvcluster/second --namespace=kv --type=merge -p '{\"spec\": {\"deletionPolicy\": \"Delete\"}}'")
+	k.sh("helm upgrade second charts/tikv-cluster --namespace=kv --reuse-values --set cluster.deletionPolicy=Delete")
 	k.sh("helm uninstall second --namespace=kv --wait; kubectl delete namespace kv --timeout=2m")
 }
 

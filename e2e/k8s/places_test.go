@@ -133,7 +133,7 @@ func (k *kubernetes) checkChartResources() {
 	k.expectField("tikvcluster/basic", limit, "2Gi")
 
 	// A cluster that was rendered without an API server is like one from an older chart.
-	const release = " older charts/tikv-cluster --set cluster.paused=true"
+	const release = " older charts/tikv-cluster --set cluster.paused=true,cluster.deletionPolicy=Delete"
 	k.sh("helm template --no-hooks --kube-version=1.34.0" + release + " | kubectl create -f -")
 	k.expectField("tikvcluster/older", limit, "")
 	k.sh("helm upgrade --install --take-ownership" + release)

@@ -1,16 +1,15 @@
+{{- $name := include "tikv-cluster.name" . }}
 {{- with .Values.metrics.podMonitor }}
 {{- if .enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
-  name: {{ $.Release.Name }}
+  name: {{ $name }}
   namespace: {{ $.Release.Namespace }}
-  labels:
-    {{- include "tikv-cluster.labels" $ | nindent 4 }}
-    {{- with .labels }}{{ toYaml . | nindent 4 }}{{ end }}
+  labels: {{- include "tikv-cluster.monitoringLabels" (list $ .labels) | nindent 4 }}
 spec:
   selector:
-    matchLabels: {tikv.org/cluster: {{ $.Release.Name }}}
+    matchLabels: {tikv.org/cluster: {{ $name }}}
     matchExpressions: [{key: app.kubernetes.io/component, operator: NotIn, values: [preflight]}]
   podMetricsEndpoints:
     {{- range $component, $port := dict "pd" "client" "tikv" "status" }}
@@ -19,15 +18,15 @@ spec:
       {{- with include "tikv-cluster.clientSecret" $ }}
       scheme: https
       tlsConfig:
-        serverName: {{ $.Release.Name }}-pd.{{ $.Release.Namespace }}.svc
+        serverName: {{ $name }}-pd.{{ $.Release.Namespace }}.svc
         ca: {secret: {name: {{ . }}, key: ca.crt}}
         cert: {secret: {name: {{ . }}, key: tls.crt}}
         keySecret: {name: {{ . }}, key: tls.key}
       {{- end }}
       relabelings:
         - {targetLabel: k8s_cluster, replacement: {{ $.Values.metrics.podMonitor.k8sCluster | quote }}}
-        - {targetLabel: tidb_cluster, replacement: {{ $.Release.Namespace }}-{{ $.Release.Name }}}
-        - {targetLabel: job, replacement: {{ $.Release.Namespace }}-{{ $.Release.Name }}-{{ $component }}}
+        - {targetLabel: tidb_cluster, replacement: {{ $.Release.Namespace }}-{{ $name }}}
+        - {targetLabel: job, replacement: {{ $.Release.Namespace }}-{{ $name }}-{{ $component }}}
         - {targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
     {{- end }}
 {{- end }}

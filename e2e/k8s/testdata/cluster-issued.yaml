@@ -6,12 +6,12 @@ metadata:
   name: release
   namespace: here
   labels:
-    app.kubernetes.io/name: tikv-cluster
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: cluster
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-cluster
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-cluster-VERSION
 spec:
   selector:
@@ -52,13 +52,16 @@ metadata:
   name: release
   namespace: here
   labels:
-    app.kubernetes.io/name: tikv-cluster
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: cluster
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-cluster
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-cluster-VERSION
+  annotations:
+    helm.sh/resource-policy: keep  # A refused deletion would leave the release in the state "uninstalling".
+    tikv.org/helm-values: "{\"cluster\":{\"pd\":{\"replicas\":3,\"storage\":{\"size\":\"10Gi\"}},\"registry\":\"localhost\",\"tikv\":[{\"name\":\"tikv\",\"replicas\":3,\"storage\":{\"size\":\"100Gi\"}}],\"tls\":{},\"version\":\"VERSION\"},\"commonLabels\":{},\"fullnameOverride\":\"\",\"metrics\":{\"labels\":{},\"podMonitor\":{\"enabled\":true,\"interval\":\"15s\",\"k8sCluster\":\"\",\"labels\":{}}},\"networkPolicy\":{\"clients\":[],\"enabled\":false,\"monitoring\":[],\"operatorNamespace\":\"tikv-operator\",\"sqlClients\":[]}}"
 spec:
   pd:
     replicas: 3
@@ -80,13 +83,14 @@ metadata:
   name: release-write-read
   namespace: here
   labels:
-    app.kubernetes.io/name: tikv-cluster
-    app.kubernetes.io/instance: release
-    app.kubernetes.io/version: "VERSION"
     app.kubernetes.io/component: test
-    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/instance: release
     app.kubernetes.io/managed-by: Helm
+    app.kubernetes.io/name: tikv-cluster
+    app.kubernetes.io/part-of: tikv
+    app.kubernetes.io/version: VERSION
     helm.sh/chart: tikv-cluster-VERSION
+    tikv.org/client-of: release
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation  # `helm test --logs` needs the finished pod.

@@ -1,21 +1,27 @@
 {{- define "tikv-cluster.try" -}}
 image: {{ include "tikv-cluster.registry" . }}/tikv-ctl:{{ include "tikv-cluster.version" . }}
 env:
-  - {name: TIKV_CTL_PD, value: "{{ .Release.Name }}-pd.{{ .Release.Namespace }}.svc:2379"}
+  - {name: TIKV_CTL_PD, value: "{{ include "tikv-cluster.name" . }}-pd.{{ .Release.Namespace }}.svc:2379"}
   {{- if include "tikv-cluster.clientSecret" . }}
   - {name: TIKV_CTL_CACERT, value: /tls/ca.crt}
   - {name: TIKV_CTL_CERT, value: /tls/tls.crt}
   - {name: TIKV_CTL_KEY, value: /tls/tls.key}
 volumeMounts: [{name: tls, mountPath: /tls, readOnly: true}]
   {{- end }}
+{{- /* What a quota or a limit range accepts of PD, it accepts here. */}}
+{{- with ((include "tikv-cluster.spec" . | fromJson).pd).resources }}
+resources: {{ toJson . }}
+{{- end }}
 securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
 {{- end }}
+{{- $name := include "tikv-cluster.name" . }}
 apiVersion: v1
 kind: Pod
 metadata:
-  name: {{ .Release.Name }}-write-read
+  name: {{ $name }}-write-read
   namespace: {{ .Release.Namespace }}
-  labels: {{- include "tikv-cluster.labels" . | nindent 4 | replace "component: cluster" "component: test" }}
+  {{- $own := dict "app.kubernetes.io/component" "test" "tikv.org/client-of" $name }}
+  labels: {{- include "tikv-cluster.labels" . | fromYaml | merge $own | toYaml | nindent 4 }}
   annotations:
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation  # `helm test --logs` needs the finished pod.
