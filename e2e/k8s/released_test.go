@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"e2e/k8s/testbed"
 )
 
 var (
@@ -19,21 +21,8 @@ var (
 // TestFromRelease upgrades a release's operator, which must restart nothing and go on serving that release's
 // manifest, and then its servers.
 func TestFromRelease(t *testing.T) {
-	if *releasedBin == "" {
-		t.Skip("needs -released-bin")
-	}
-	bin, err := filepath.Abs(*releasedBin)
-	require.NoError(t, err)
-	k := startKubernetes(t, 20*time.Minute)
-	old := t.TempDir()
-	k.sh("git -c safe.directory=\"$PWD\" archive " + *releasedCommit + " | tar -x -C " + old)
-	k.sh(old + "/deploy/images --bin " + bin + " --out " + old + " pd-server tikv-server tikv-operator")
-	released := strings.TrimSpace(k.sh("sed -n 's/^appVersion: //p' " + old + "/charts/tikv-operator/Chart.yaml"))
-	require.NotEqual(t, version, released, "the release's images would replace this tree's")
+	k, old, released := startWithRelease(t)
 	manifest := strings.Replace(threeMembers, version, released, 1)
-	archives, err := filepath.Glob(filepath.Join(old, "*.tar"))
-	k.check(err)
-	k.check(k.Load(k.ctx, archives...))
 	const namespace = " --namespace=tikv-operator --create-namespace --wait"
 	k.sh("helm install tikv-operator " + old + "/charts/tikv-operator" + namespace)
 	k.sh(manifest)
@@ -71,6 +60,33 @@ func TestFromRelease(t *testing.T) {
 	load.stop(t)
 	watched()
 	k.withClient(pdAddress, getMarker)
+}
+
+// startWithRelease starts a Kubernetes that also has a release's images.  It returns that release's sources and version.
+func startWithRelease(t *testing.T, changes ...func(*testbed.Options)) (k *kubernetes, sources, released string) {
+	t.Helper()
+	if *releasedBin == "" {
+		t.Skip("needs -released-bin")
+	}
+	bin, err := filepath.Abs(*releasedBin)
+	require.NoError(t, err)
+	k = startKubernetes(t, 20*time.Minute, changes...)
+	sources = k.checkOut(*releasedCommit)
+	k.sh(sources + "/deploy/images --bin " + bin + " --out " + sources + " pd-server tikv-server tikv-operator")
+	released = strings.TrimSpace(k.sh("sed -n 's/^appVersion: //p' " + sources + "/charts/tikv-operator/Chart.yaml"))
+	require.NotEqual(t, version, released, "the release's images would replace this tree's")
+	archives, err := filepath.Glob(filepath.Join(sources, "*.tar"))
+	k.check(err)
+	k.check(k.Load(k.ctx, archives...))
+	return k, sources, released
+}
+
+// checkOut returns a temporary folder with the files of a commit.
+func (k *kubernetes) checkOut(commit string) string {
+	k.Helper()
+	dir := k.TempDir()
+	k.sh("git -c safe.directory=\"$PWD\" archive " + commit + " | tar -x -C " + dir)
+	return dir
 }
 
 // expectServers asks the program in each pod for its version.

@@ -42,6 +42,7 @@ type Options struct {
 	IPFamily        IPFamily // Of nodes, pods and services.
 	PrivateRegistry bool     // Nodes must pull Images from Registry, with a password.
 	AssignUIDs      bool     // Pods run as AssignedUID and may ask for no other user, as on OpenShift.
+	NetworkPolicies bool     // Nodes enforce them with kube-router, which must be on the PATH.
 	// LoadBalancer services get addresses, and their external-dns host names under this domain resolve.
 	// This program then acts as an outside client: it resolves those names, but not the cluster's.
 	ExternalDomain string
@@ -72,6 +73,9 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	c.running, c.stop = context.WithCancel(context.Background())
 	if len(c.families()) == 0 {
 		return c, fmt.Errorf("unknown IP family %q: use %s, %s or %s", o.IPFamily, IPv4, IPv6, DualStack)
+	}
+	if _, err := exec.LookPath("kube-router"); o.NetworkPolicies && err != nil {
+		return c, fmt.Errorf("network policies need K8S_TOOLS=kube-router: %w", err)
 	}
 	steps := []func(context.Context) error{
 		c.ownNamespaces, c.certificates, c.network, c.controlPlane, c.startNodes, c.nodesReady, c.addons,
@@ -105,8 +109,18 @@ func (c *Cluster) Stop() error {
 func (c *Cluster) Env() []string {
 	return []string{"KUBECONFIG=" + c.kubeconfigOf("admin"), "HOME=" + c.Opts.Dir,
 		"SSL_CERT_FILE=" + c.PKI("ca.pem"), // For the private registry.
-		"PATH=" + c.Opts.Programs + ":" + os.Getenv("PATH")}
+		"PATH=" + c.overrides() + ":" + c.Opts.Programs + ":" + os.Getenv("PATH")}
 }
+
+// Override makes shells with Env run the program at path under this name, such as another version of helm.
+func (c *Cluster) Override(name, path string) error {
+	if err := os.MkdirAll(c.overrides(), 0o755); err != nil {
+		return err
+	}
+	return os.Symlink(path, filepath.Join(c.overrides(), name))
+}
+
+func (c *Cluster) overrides() string { return filepath.Join(c.Opts.Dir, "bin") }
 
 // Run carries out a command that knows the cluster, with this standard input, and returns what it
 // printed.

@@ -32,6 +32,7 @@ func main() {
 	flag.BoolVar(&o.PrivateRegistry, "private-registry", false, fmt.Sprintf("serve the images at %s to user %s with password %s",
 		testbed.Registry, testbed.RegistryUser, testbed.RegistryPassword))
 	flag.BoolVar(&o.AssignUIDs, "assign-uids", false, "assign user ids to pods and refuse fixed ones, as OpenShift does")
+	flag.BoolVar(&o.NetworkPolicies, "network-policies", false, "enforce network policies for IPv4; needs K8S_TOOLS=kube-router")
 	flag.StringVar(&o.ExternalDomain, "external-domain", "",
 		"provide load balancers with host names under this domain; the cluster's own names then resolve only in pods")
 	flag.Parse()

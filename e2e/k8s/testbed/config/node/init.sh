@@ -50,4 +50,8 @@ keep kubelet "$programs/kubelet" --config="$dir/kubelet.yaml" --root-dir=/var/li
   --hostname-override={{.Name}} --node-ip={{.IPs}}
 {{- if not .Cluster.Opts.NoZones}} --node-labels=topology.kubernetes.io/zone={{.Zone}}{{end}}
 keep kube-proxy "$programs/kube-proxy" --config="$dir/kube-proxy.yaml"
+{{- if .Cluster.Opts.NetworkPolicies}}
+keep kube-router kube-router --run-firewall --run-router=false --run-service-proxy=false --enable-cni=false \
+  --hostname-override={{.Name}} --kubeconfig="{{.Cluster.PKI "admin.kubeconfig"}}"
+{{- end}}
 while :; do wait -n || true; done
