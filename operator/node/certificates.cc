@@ -150,6 +150,7 @@ class Issuer {
   absl::Status EnsureAuthority(const api::Json& secret, const std::string& distributed) {
     authority_ = ContentsOf(secret);
     const std::string trusted = authority_.ca + distributed;
+    authority_.ca = authority_.cert;  // A damaged bundle is no reason for another CA.
     if (!CheckCredentials(authority_).ok() ||
         IsDue(ReadCertificates(authority_.cert)[0], tls_.ca_lifetime)) {
       const Subject subject{fmt::format("{} CA {}", running_.meta.name, api::FormatTime(now_))};

@@ -260,6 +260,11 @@ absl::Status Clusters::Apply(const std::string& cluster, const reconcile::Apply&
   if (kube::TextAt(apply.object, {"metadata", "uid"}).empty()) {
     const absl::StatusOr<api::Json> there = ports_.client->Get(object);
     RETURN_IF_ERROR(there.ok() ? CheckOwnership(*there, apply.object) : OkIfGone(there.status()));
+    // Our pod has lost the labels by which it is watched.  Its spec cannot change.
+    if (there.ok() && object.resource == &api::kPods) {
+      const api::Json patch = {{"metadata", {{"labels", apply.object["metadata"]["labels"]}}}};
+      return Wrote(cluster, ref, ports_.client->Merge(object, patch));
+    }
   }
   absl::StatusOr<api::Json> made = ports_.client->Apply(*object.resource, apply.object);
   if (IsRejection(made.status()) && !apply.fallback.is_null()) {

@@ -145,7 +145,11 @@ void AwaitDns(Pass& pass, const Instance& instance) {
   constexpr absl::Duration kPropagationTime = absl::Minutes(3);
   const std::string& name = instance.meta.name;
   const std::string host = spec::AdvertisedHost(pass.cluster, name);
-  if (!instance.id.empty() || host == spec::HostOf(pass.cluster, name)) return;
+  // PD asks for a store on a kept volume before its service exists, and DNS remembers the miss.
+  const bool taken_up = instance.component == spec::kTikv &&
+                        instance.claim->meta.created < instance.meta.created &&
+                        pass.now < instance.meta.created + absl::Minutes(1);
+  if (!taken_up && (!instance.id.empty() || host == spec::HostOf(pass.cluster, name))) return;
   const int port = instance.component == spec::kPd ? spec::kPdClientPort : spec::kStorePort;
   pass.Do(Probe{fmt::format("{}:{}", host, port)});
   const std::optional<Failure> failure = pass.TakeFailure(name);
