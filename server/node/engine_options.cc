@@ -26,7 +26,7 @@ engine::RocksCfOptions CfOptionsOf(const RocksCfConfig& config, uint64_t memory)
 // A compaction needs room for its output before it frees its input, which may be all of level 0
 // and the level below, or 25 files.  The write-ahead log grows again after each flush.
 void FitToDisk(uint64_t disk, engine::RocksOptions* options) {
-  if (disk >= uint64_t{10} << 30) return;
+  if (disk >= kSmallDiskBytes) return;
   const uint64_t room = disk / 20;  // A quarter of the usual reserve.
   options->max_wal_bytes = std::min<uint64_t>(options->max_wal_bytes, room);
   for (engine::RocksCfOptions& cf : options->cf) {

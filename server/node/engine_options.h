@@ -8,6 +8,9 @@
 
 namespace tikv::server {
 
+// On a smaller disk, RocksOptionsOf caps the sizes of write buffers, files and the write-ahead log.
+inline constexpr uint64_t kSmallDiskBytes = uint64_t{10} << 30;
+
 // `memory`: the limit of the process (memory_limit()).  Caches, memtables and queues are as large
 // as configured, but leave room for each other below it.
 // `disk` is the size of the data's file system, or 0.  Below 10 GiB it bounds the sizes of flushes

@@ -113,7 +113,10 @@ absl::Status ClaimLog(const StoreIdentity& identity, engine::KvEngine* engine,
   std::string owner, count;
   PutBig64(&owner, identity.cluster.value);
   PutBig64(&owner, identity.store.value);
-  PutBig64(&count, starts + 1);
+  // A start on an old copy of the data must not make the log too old for the right data.
+  const std::string before = log->Get(kNoGroup, kOwnerRecord).value_or("");
+  const uint64_t logged_starts = before.size() == kOwnerBytes ? GetBig64(before.substr(16)) : 0;
+  PutBig64(&count, std::max(starts + 1, logged_starts));
   // The log first: after a crash in between, it must not look older than the engine.
   raftlog::LogBatch record;
   record.Put(kNoGroup, kOwnerRecord, owner + count);

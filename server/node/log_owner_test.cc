@@ -51,6 +51,12 @@ TEST(LogOwner, ALogWithoutOwnerIsKnownByItsReplicas) {
   EXPECT_THAT(check_with(8, 30), testing::HasSubstr("none of this store's regions"));
   EXPECT_THAT(check_with(7, 12), testing::HasSubstr("belongs to store 2"));
   EXPECT_EQ(check_with(7, 11), "");
+
+  const StoreIdentity identity = ReadIdentity(*engine)->value();
+  const auto old_copy = engine::NewMemEngine(&fs);
+  for (engine::KvEngine* data : {engine.get(), engine.get(), old_copy.get()})
+    EXPECT_TRUE(ClaimLog(identity, data, log.get()).ok());
+  EXPECT_EQ(check_with(7, 11), "") << "after a start on an old copy of the data";
   EXPECT_TRUE(RemoveAll(&fs, dir).ok());
 }
 

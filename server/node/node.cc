@@ -380,6 +380,10 @@ absl::Status Node::Impl::Identify() {
 
 engine::RocksOptions Node::Impl::EngineOptions(const NodeConfig& config) {
   const auto space = files_.Space(config.storage.data_dir);
+  if (space.ok() && space->capacity < kSmallDiskBytes) {
+    LOG_INFO(log_, "capping RocksDB's buffers and files to fit a small disk",
+             {"capacity", space->capacity});
+  }
   return RocksOptionsOf(config, config.memory_limit(), space.ok() ? space->capacity : 0);
 }
 
