@@ -4,6 +4,9 @@
 {{- $previous := ((include "tikv-cluster.live" . | fromJson).values).cluster }}
 {{- if and .Release.IsInstall $previous (ne (toJson $previous) (toJson $spec)) }}
 {{- $problem := printf "TikvCluster %s exists and has other values. Install with those, then upgrade. This prints them:" $name }}
+{{- if not (((include "tikv-cluster.live" . | fromJson).cluster).status).clusterID }}
+{{- $problem = printf "The cluster has never started, so you may delete it first. %s" $problem }}
+{{- end }}
 {{- $path := `{.metadata.annotations.tikv\.org/helm-values}` }}
 {{- fail (printf "%s\nkubectl -n %s get tikvcluster/%s -o jsonpath='%s'" $problem .Release.Namespace $name $path) }}
 {{- end -}}
