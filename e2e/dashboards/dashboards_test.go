@@ -33,63 +33,61 @@ func TestDashboards(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := cluster.Start(timeout(t, time.Minute), cluster.Options{
-		Bin: *bin, Dir: t.TempDir(), PDs: 3, Stores: 3,
-		StoreConfig: storeConfig,
-	})
-	if c != nil {
-		t.Cleanup(c.Kill)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	stop := load(t, c)
+	seen := &sightings{facts: f, complaints: map[string]bool{}, first: map[string]float64{}, live: map[string]bool{}}
+	t.Run("known work", func(t *testing.T) { doKnownWork(t, seen) })
+	w := startWatched(t, seen, cluster.Options{PDs: 3, Stores: 3, StoreConfig: storeConfig + strainConfig})
+	w.strain()
+	stop := load(t, w.c)
 	defer stop()
-	administer(t, c)
-
-	used := map[string]bool{}
-	for _, r := range f.rows {
-		for _, name := range r.uses {
-			used[name] = true
-		}
+	administer(t, w.c)
+	w.equal(figures{"pd_cluster_placement_status name=zone:here": 4})
+	for end := time.Now().Add(patience); len(f.unproven(seen.live)) > 0 && time.Now().Before(end); {
+		w.look()
+		time.Sleep(200 * time.Millisecond) // Between two scrapes.
 	}
-	shown := map[string]bool{}
-	complaints := map[string]bool{}
-	var missing []string
-	for end := time.Now().Add(patience); ; {
-		for _, family := range scrape(t, c) {
-			if text := f.complaint(used, family); text != "" {
-				complaints[family.GetName()+" "+text] = true
-			}
-			shown[family.GetName()] = true
-		}
-		missing = nil
-		for name, m := range f.have {
-			if !shown[name] && !m.seldom {
-				missing = append(missing, name)
-			}
-		}
-		if len(missing) == 0 || time.Now().After(end) {
-			break
-		}
-		time.Sleep(time.Second) // Between two scrapes, as Prometheus does.
-	}
-	for _, text := range slices.Sorted(maps.Keys(complaints)) {
+	for _, text := range slices.Sorted(maps.Keys(seen.complaints)) {
 		t.Error(text)
 	}
-	slices.Sort(missing)
-	for _, name := range missing {
-		t.Errorf("%s is on the list of what we have, but nobody shows it", name)
+	for _, name := range f.unproven(seen.live) {
+		t.Errorf("%s is on the list of what we have, but it is absent or constant", name)
+	}
+	applicable, proven := f.count(slices.Collect(maps.Keys(f.used)))
+	if proven -= len(f.unproven(seen.live)); 100*proven < 80*applicable {
+		t.Errorf("%d of %d applicable names are live, which is less than 80 %%", proven, applicable)
+	}
+	for name, m := range f.have {
+		if m.seldom && seen.live[name] {
+			t.Logf("%s has moved too, but does not count", name)
+		}
 	}
 	report(t, f)
 }
 
+// unproven lists the names that should be live and are not.
+func (f *facts) unproven(live map[string]bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(f.have)), func(name string) bool { return live[name] || f.have[name].seldom })
+}
+
+// count says how many of the names apply to our features, and how many of those the test requires to be live.
+func (f *facts) count(names []string) (applicable, proven int) {
+	for _, name := range names {
+		if f.excludes(name) {
+			continue
+		}
+		applicable++
+		if m, have := f.have[name]; have && !m.seldom {
+			proven++
+		}
+	}
+	return applicable, proven
+}
+
 // complaint says what is wrong with a family that a process shows; "" if nothing is.
-func (f *facts) complaint(used map[string]bool, family *dto.MetricFamily) string {
+func (f *facts) complaint(family *dto.MetricFamily) string {
 	if m, have := f.have[family.GetName()]; have {
 		return m.differs(family)
 	}
-	if used[family.GetName()] {
+	if f.used[family.GetName()] {
 		return "is shown and used by a dashboard: metrics.txt should say we have it"
 	}
 	return ""
@@ -103,7 +101,9 @@ func scrape(t *testing.T, c *cluster.Cluster) []*dto.MetricFamily {
 		addrs = append(addrs, p.Addrs[0])
 	}
 	for _, p := range c.Stores {
-		addrs = append(addrs, p.Addrs[1])
+		if p.Running() {
+			addrs = append(addrs, p.Addrs[1])
+		}
 	}
 	for _, addr := range addrs {
 		reply, err := http.Get("http://" + addr + "/metrics")
@@ -149,38 +149,16 @@ func report(t *testing.T, f *facts) {
 
 func (f *facts) table() string {
 	var out strings.Builder
-	out.WriteString("| dashboard | row | names used | shown | share |\n|---|---|---:|---:|---:|\n")
-	line := func(dashboard, row string, used, shown int) {
-		share := "-"
-		if used > 0 {
-			share = fmt.Sprintf("%d %%", 100*shown/used)
+	out.WriteString("| dashboard | row | names | applicable | live | share |\n|---|---|---:|---:|---:|---:|\n")
+	line := func(dashboard, row string, names []string) {
+		if applicable, proven := f.count(names); applicable > 0 {
+			fmt.Fprintf(&out, "| %s | %s | %d | %d | %d | %d %% |\n", dashboard, row, len(names), applicable, proven, 100*proven/applicable)
 		}
-		fmt.Fprintf(&out, "| %s | %s | %d | %d | %s |\n", dashboard, row, used, shown, share)
 	}
-	all := map[string]bool{}
 	for _, r := range f.rows {
-		used, shown := 0, 0
-		for _, name := range r.uses {
-			if ofOthers(name) {
-				continue
-			}
-			used++
-			if _, have := f.have[name]; have {
-				shown++
-			}
-			all[name] = true
-		}
-		if used > 0 {
-			line(r.dashboard, r.name, used, shown)
-		}
+		line(r.dashboard, r.name, r.uses)
 	}
-	shown := 0
-	for name := range all {
-		if _, have := f.have[name]; have {
-			shown++
-		}
-	}
-	line("**all**", "each name once", len(all), shown)
+	line("**all**", "each name once", slices.Collect(maps.Keys(f.used)))
 	return out.String()
 }
 

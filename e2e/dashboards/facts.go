@@ -2,7 +2,9 @@ package dashboards
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"slices"
@@ -18,7 +20,7 @@ type metric struct {
 	kind   dto.MetricType
 	labels []string  // sorted
 	bounds []float64 // of a histogram's buckets, the last (infinite) one left out
-	seldom bool      // Counts what a run need not bring about; right when it is shown.
+	seldom bool      // Exported, but a run need not move it, so it does not count as live.
 }
 
 // row is one row of a dashboard, or the alerts or records of a rules file.
@@ -29,8 +31,10 @@ type row struct {
 
 // facts is the content of metrics.txt.
 type facts struct {
-	have map[string]metric
-	rows []row
+	have     map[string]metric
+	rows     []row
+	used     map[string]bool // By any row.
+	excluded []string        // Names, or prefixes with a star.
 }
 
 func readFacts(path string) (*facts, error) {
@@ -39,7 +43,7 @@ func readFacts(path string) (*facts, error) {
 		return nil, err
 	}
 	defer file.Close()
-	f := &facts{have: map[string]metric{}}
+	f := &facts{have: map[string]metric{}, used: map[string]bool{}}
 	scan := bufio.NewScanner(file)
 	scan.Buffer(nil, 1<<20)
 	for scan.Scan() {
@@ -57,9 +61,18 @@ func readFacts(path string) (*facts, error) {
 			title, uses, _ := strings.Cut(rest, ": ")
 			dashboard, name, _ := strings.Cut(title, " / ")
 			f.rows = append(f.rows, row{dashboard, name, strings.Fields(uses)})
+			for _, name := range strings.Fields(uses) {
+				f.used[name] = true
+			}
+		case "exclude":
+			_, patterns, hasReason := strings.Cut(rest, ": ")
+			if !hasReason {
+				return nil, fmt.Errorf("%s: no reason", line)
+			}
+			f.excluded = append(f.excluded, strings.Fields(patterns)...)
 		}
 	}
-	return f, scan.Err()
+	return f, errors.Join(scan.Err(), f.checkExclusions())
 }
 
 func parseMetric(words []string) (metric, error) {
@@ -152,12 +165,28 @@ func differentBounds(histogram *dto.Histogram, want []float64) string {
 	return ""
 }
 
-// others: names of programs that are neither TiKV nor PD, which no TiKV and no PD ever shows.
-func ofOthers(name string) bool {
-	for _, prefix := range []string{"tidb_", "node_", "pd_client_", "tso_server_"} {
-		if strings.HasPrefix(name, prefix) {
-			return true
+func matches(pattern, name string) bool {
+	prefix, open := strings.CutSuffix(pattern, "*")
+	return name == pattern || open && strings.HasPrefix(name, prefix)
+}
+
+// excludes tells whether the name belongs to another program or to a feature that we lack.
+func (f *facts) excludes(name string) bool {
+	return slices.ContainsFunc(f.excluded, func(pattern string) bool { return matches(pattern, name) })
+}
+
+// checkExclusions refuses a pattern that excludes nothing, or something that we export.
+func (f *facts) checkExclusions() error {
+	used := slices.Collect(maps.Keys(f.used))
+	for _, pattern := range f.excluded {
+		if !slices.ContainsFunc(used, func(name string) bool { return matches(pattern, name) }) {
+			return fmt.Errorf("%s is excluded, but no dashboard uses it", pattern)
 		}
 	}
-	return false
+	for name := range f.have {
+		if f.excludes(name) {
+			return fmt.Errorf("%s is both exported and excluded", name)
+		}
+	}
+	return nil
 }

@@ -5,7 +5,7 @@ import "slices"
 var allPrograms = serversAnd("tikv-operator kubectl-tikv")
 
 var deploymentGroups = []Group{{
-	Name: "monitoring", About: "dashboards, alerts and runbooks with Prometheus; the status page in Chromium", Minutes: 4, ColdMinutes: 3,
+	Name: "monitoring", About: "dashboards, alerts and runbooks with Prometheus; the status page in Chromium", Minutes: 6, ColdMinutes: 3,
 	Paths:  words("charts/tikv-operator/files/alerts/ deploy/alerts/ deploy/grafana/ docs/runbooks/ lib/metrics/ pd/dashboard/"),
 	Debian: words("chromium chromium-driver curl etcd-client python3"), Targets: allPrograms, Prepare: []string{"e2e/setup/prometheus"},
 	Suites: []Suite{
