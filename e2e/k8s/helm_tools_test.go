@@ -14,15 +14,23 @@ func TestHelm4InOtherTools(t *testing.T) {
 	helmInOtherTools(t, 4, "kubectl apply --server-side --force-conflicts")
 }
 
-// helmInOtherTools installs the charts in three ways, each on a Kubernetes without the CRDs.
+// helmInOtherTools installs the charts in several ways, each on a Kubernetes without the CRDs.
 func helmInOtherTools(t *testing.T, major int, apply string) {
 	k := startKubernetes(t, 15*time.Minute, singleNode)
 	k.useHelm(major)
 	k.sh("kubectl create namespace tikv-operator; " + createSecrets)
-	for _, install := range []func(){k.installFromFirstRelease, k.installAsDependencies, func() { k.applyRendered(apply) }} {
+	for _, install := range []func(){k.installOverKeptCRDs, k.installFromFirstRelease, k.installAsDependencies, func() { k.applyRendered(apply) }} {
 		install()
 		k.sh("kubectl delete validatingadmissionpolicybindings --all; until kubectl delete crds,pvc --all; do sleep 1; done")
 	}
+}
+
+// installOverKeptCRDs expects an install to upgrade the CRDs that an uninstalled release has left.
+func (k *kubernetes) installOverKeptCRDs() {
+	for _, sources := range []string{k.checkOut(*releasedCommit), "."} {
+		k.sh("helm install" + operatorRelease + sources + "/charts/tikv-operator --set replicas=0; helm uninstall" + operatorRelease)
+	}
+	require.Contains(k, k.sh("kubectl get crd/tikvclusters.tikv.org -o jsonpath='{.spec}'"), "clusterFormat")
 }
 
 // installFromFirstRelease rolls back to a chart that lacks whole CRDs, and the fields encryption, backup and gc.
