@@ -1,3 +1,5 @@
+//lint:file-ignore SA1019 Provisioning from files and config maps takes the classic dashboard schema.
+
 package dashboards
 
 import (

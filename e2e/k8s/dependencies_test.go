@@ -155,3 +155,23 @@ func (k *kubernetes) awaitField(object, path, want string) {
 	k.Helper()
 	k.sh(fmt.Sprintf("kubectl wait %s --for=jsonpath='{%s}'=%s --timeout=2m", object, path, want))
 }
+
+// TestOlderCRDs gets the first release's CRD past the guard, which erases fields of a running cluster.
+func TestOlderCRDs(t *testing.T) {
+	const fields = "pd: {replicas: 1}, encryption: {secretName: key}, gc: {lifetime: 1h}"
+	k := startKubernetes(t, 10*time.Minute)
+	k.installOperator()
+	k.sh(`kubectl create secret generic key --from-literal=key="$(openssl rand -hex 32)"`)
+	k.createCluster(fields)
+	before := k.mustPods()
+	const replace, crd = "kubectl replace -f ", "/charts/tikv-operator/files/crds/tikvclusters.yaml"
+	k.sh("kubectl delete validatingadmissionpolicybinding tikv-crds; until " + replace + k.checkOut("d3736cc") + crd + "; do sleep 1; done")
+	k.sh("while kubectl label --overwrite tikvcluster/basic written=$SECONDS -o jsonpath='{.spec.gc}' | grep .; do sleep 1; done")
+	k.complains("Blocked", "CRDs are older")
+	k.expectNoEviction("basic-pd")
+	k.sh(replace + "." + crd)
+	k.complains("Blocked", "has lost encryption, ")
+	k.createCluster(fields)
+	k.stores(3)
+	require.Equal(t, before, k.mustPods())
+}

@@ -34,25 +34,29 @@ var deploymentGroups = []Group{{
 var kubernetesGroups = []Group{
 	kubernetes("k8s", "the README's steps, and installing from a registry", 6, "Smoke Push TiDB",
 		"operator/ charts/ deploy/images deploy/push Dockerfile README.md e2e/k8s/"),
-	kubernetes("k8s-operations", "restarts and scaling under load", 9, "Operations", "operator/reconcile/"),
+	kubernetes("k8s-operations", "restarts and scaling under load", 8, "Operations", "operator/reconcile/"),
 	kubernetes("k8s-owner", "drains, lost disks, the plugin and Helm", 6, "Owner", "operator/kubectl/"),
 	kubernetes("k8s-troubles", "missing images, quotas and permissions", 7, "Troubles", "operator/kube/"),
-	kubernetes("k8s-slips", "mistakes in a spec", 9, "Slips", "operator/reconcile/check_spec operator/reconcile/watch_rollout"),
+	kubernetes("k8s-slips", "mistakes in a spec", 6, "Slips", "operator/reconcile/check_spec operator/reconcile/watch_rollout"),
 	kubernetes("k8s-machines", "failing nodes", 5, "Machines", ""),
 	kubernetes("k8s-zones", "placement and a lost zone", 8, "Zones", "operator/reconcile/placement"),
 	kubernetes("k8s-volumes", "restored, wiped and deleted volumes", 5, "Volumes", ""),
 	kubernetes("k8s-tls", "the user's certificates, and turning TLS on", 8, "Certificates TurningOnTLS", "operator/node/certificates"),
 	kubernetes("k8s-issuer", "issued certificates and their renewal", 8, "IssuedCertificates", "operator/node/certificates"),
-	kubernetes("k8s-objects", "deleting and editing what a cluster owns or names", 8, "OwnedObjects NamedObjects", "operator/reconcile/dependencies"),
+	kubernetes("k8s-objects", "deleting and editing what a cluster owns", 6, "OwnedObjects", "operator/reconcile/repair_metadata"),
+	kubernetes("k8s-secrets", "deleting and editing what a cluster names", 7, "NamedObjects OlderCRDs",
+		"operator/reconcile/dependencies operator/reconcile/lost_fields"),
 	kubernetes("k8s-capacity", "full disks, quotas and node selectors", 7, "Capacity Constraints", "operator/reconcile/capacity operator/reconcile/preflight"),
 	kubernetes("k8s-places", "external clients, private registries and IPv6", 8, "ManagedCloud OwnMachines", "operator/spec/"),
-	kubernetes("k8s-backups", "backups and encryption", 10, "Backups", "docs/backup.md"),
-	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 11, "Recoveries", "docs/lost-"),
-	fromRelease(kubernetes("k8s-helm3", "the charts' life cycle with Helm 3", 9, "Helm3 Helm3InOtherTools", "charts/ docs/upgrading.md")),
-	withTool("helm4", fromRelease(kubernetes("k8s-helm4", "the charts' life cycle with Helm 4", 9, "Helm4 Helm4InOtherTools", "charts/"))),
+	kubernetes("k8s-backups", "backups and encryption", 6, "Backups", "docs/backup.md"),
+	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 7, "Recoveries", "docs/lost- operator/kubectl/ docs/kubectl-plugin.md"),
+	fromRelease(kubernetes("k8s-helm3", "the charts' life cycle with Helm 3", 6, "Helm3", "charts/ docs/upgrading.md")),
+	withTool("helm4", fromRelease(kubernetes("k8s-helm4", "the charts' life cycle with Helm 4", 6, "Helm4", "charts/"))),
+	withTool("helm4", fromRelease(kubernetes("k8s-gitops", "the charts as dependencies and as rendered manifests", 8,
+		"Helm3InOtherTools Helm4InOtherTools", "charts/"))),
 	withTool("kube-router", kubernetes("k8s-production", "the production example and its network policy", 5, "Production",
 		"charts/tikv-cluster/ docs/production.md docs/network-policy.md")),
-	fromRelease(kubernetes("k8s-upgrade", "upgrading from the last release", 13, "FromRelease", "operator/api/ operator/spec/ charts/")),
+	fromRelease(kubernetes("k8s-upgrade", "upgrading from the last release", 7, "FromRelease", "operator/api/ operator/spec/ charts/")),
 }
 
 // kubernetes is a group of tests of e2e/k8s, each on a test bed of its own.
@@ -69,7 +73,9 @@ func kubernetes(name, about string, minutes int, tests, paths string) Group {
 
 func fromRelease(g Group) Group {
 	g.Prepare = slices.Concat(g.Prepare, []string{"e2e/setup/release last"})
-	g.Suites[0].Args = `-released-bin="$(../setup/release last)"`
+	for i := range g.Suites {
+		g.Suites[i].Args = `-released-bin="$(../setup/release last)"`
+	}
 	return g
 }
 
