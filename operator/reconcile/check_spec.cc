@@ -210,6 +210,8 @@ absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
         "spec.tls can be added or removed only while the cluster is stopped");
 
   RETURN_IF_ERROR(CheckGroup(pass, cluster, spec::kPd, spec::PdGroupName(cluster), spec.pd));
+  if (spec.pd.instance.raft_log_storage)
+    return tikv::InvalidArgument("only stores have raftLogStorage");
   RETURN_IF_ERROR(CheckNotForced(spec.pd.instance.config));
   std::set<std::string> names;
   for (const api::StoreGroupTemplate& group : spec.tikv) {

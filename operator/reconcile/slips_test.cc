@@ -64,6 +64,7 @@ std::vector<Slip> AllSlips() {
       {"/tikv/0/name", "pd", kRefused},
       {"/tikv/0/name", "tikw", kCarriedOut},
       {"/tikv/0/replicas", 0, kRefused},
+      {"/tikv/0/autoscaling", json(R"({"maxVolumeSize": "100"})"), kRefused},
       {"/tikv/0/config", "server.addr = 'x'\nstorage.api-version = 2", kRolledBack},
       {"/tikv/0/podTemplate", json(R"({"spec": {"containers": [{"name": "tikv", "volumeMounts":
            [{"mountPath": "/var/lib/tikv", "subPath": "elsewhere"}]}]}})"),
@@ -98,6 +99,7 @@ std::vector<Slip> AllSlips() {
     }
     add("/image", "crashing", kRolledBack);
     if (group == "/tidb") continue;
+    add("/raftLogStorage", json(R"({"size": "500m"})"));
     add("/storage", json(R"({"size": "500m"})"));
     add("/storage", json(R"({"size": "1Gi", "className": "standrad"})"), kHarmless);
   }
