@@ -60,12 +60,12 @@ func loads(stores int) group {
 
 // groups are all lines.  Those whose cluster is disturbed start one of their own.
 func groups() []group {
-	return slices.Concat([]group{
+	return slices.Concat(largeLines(), []group{
 		{pds: 1, stores: 1, lines: []line{{"idle/store", idleStore}, {"idle/pd", idlePD}}},
 		{lines: []line{{"idle/regions", idleRegions}}},
 		loads(1),
 		loads(3),
-	}, txnLines(1), txnLines(3), scaleLines(), []group{
+	}, txnLines(1), txnLines(3), rawPointLines(), scaleLines(), []group{
 		sqlLines(),
 		{lines: []line{{"backup", backupAndRestore}, {"encryption", encryptedPuts}}},
 		{lines: []line{
@@ -90,13 +90,19 @@ func groups() []group {
 	})
 }
 
+// selection says which lines to measure.
+type selection struct {
+	pattern  *regexp.Regexp
+	compared bool // only those that have a reference figure
+}
+
 // picked are the groups with only the lines that match.
-func picked(filter *regexp.Regexp) []group {
+func picked(filter selection) []group {
 	var out []group
 	for _, g := range groups() {
 		var lines []line
 		for _, l := range g.lines {
-			if filter.MatchString(l.name) {
+			if filter.pattern.MatchString(l.name) && (!filter.compared || isCompared(l.name)) {
 				lines = append(lines, l)
 			}
 		}
@@ -107,7 +113,7 @@ func picked(filter *regexp.Regexp) []group {
 	return out
 }
 
-func printLines(filter *regexp.Regexp) error {
+func printLines(filter selection) error {
 	for _, g := range picked(filter) {
 		for _, l := range g.lines {
 			fmt.Println(l.name)
@@ -118,14 +124,14 @@ func printLines(filter *regexp.Regexp) error {
 
 // measureAll goes through the groups; in each round each build has its turn.  Returns how many
 // lines failed.
-func (e *env) measureAll(ctx context.Context, run *Run, builds []string, rounds int, filter *regexp.Regexp) (int, error) {
+func (e *env) measureAll(ctx context.Context, run *Run, builds []string, rounds int, filter selection) (int, error) {
 	marks, err := loadMarks()
 	if err != nil {
 		return 0, err
 	}
 	chosen := picked(filter)
 	if len(chosen) == 0 {
-		return 0, fmt.Errorf("no line matches %q; --list shows them", filter)
+		return 0, fmt.Errorf("no line matches %q; --list shows them", filter.pattern)
 	}
 	failed := 0
 	for round := range rounds {
@@ -216,6 +222,9 @@ var shown = []struct{ key, format string }{
 	{"cpu_percent", "%.2f %% of a core"}, {"rss_mb", "%.0f MB"}, {"written_bytes_per_op", "%.0f B written"},
 	{"written_bytes_per_second", "%.0f B/s written"}, {"syncs_per_op", "%.3f syncs"}, {"syncs_per_second", "%.2f syncs/s"},
 	{"switches_per_op", "%.2f switches"}, {"threads", "%.0f threads"}, {"binary_mb", "binary %.0f MB"},
+	{"times_written", "%.2f times written"}, {"raft_log_times", "Raft log %.2f"}, {"wal_times", "WAL %.2f"},
+	{"flush_times", "flush %.2f"}, {"compaction_times", "compaction %.2f"}, {"peak_rss_mib", "peak %.0f MiB"},
+	{"table_files", "%.0f table files"}, {"tables_mb", "tables %.0f MB"}, {"folder_mb", "folder %.0f MB"},
 	{"errors", "%.0f ERRORS"}, {"others_percent", "others %.0f %%"},
 }
 

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -85,7 +87,7 @@ func closedLoop(ctx context.Context, clients int, seconds float64,
 	for c := range clients {
 		wg.Go(func() {
 			random := rand.New(rand.NewPCG(uint64(c), 1))
-			for start := time.Now(); start.Before(end); start = time.Now() {
+			for start := time.Now(); start.Before(end) && ctx.Err() == nil; start = time.Now() {
 				if err := one(ctx, random); err != nil {
 					failed[c] = err
 					failures[c]++
@@ -101,14 +103,43 @@ func closedLoop(ctx context.Context, clients int, seconds float64,
 	if len(all) == 0 {
 		return nil, fmt.Errorf("no operation succeeded: %w", failed[0])
 	}
-	slices.Sort(all)
-	v := Values{"operations": float64(len(all)), "ops_per_second": float64(len(all)) / took,
-		"p50_us": quantile(all, .5), "p99_us": quantile(all, .99), "p999_us": quantile(all, .999),
-		"client_cpu_us_per_op": float64(cpu.Microseconds()) / float64(len(all))}
+	v := summary(all, took, cpu)
 	for _, n := range failures {
 		v["errors"] += n
 	}
 	return v, nil
+}
+
+// fixedWork has the clients call `one` once for each number below count.  The first error ends it.
+func fixedWork(ctx context.Context, clients, count int, one func(context.Context, int) error) (Values, error) {
+	latencies, failed := make([]float64, count), make([]error, clients)
+	cpu, begin := ownCPU(), time.Now()
+	var next atomic.Int64
+	var wg sync.WaitGroup
+	for c := range clients {
+		wg.Go(func() {
+			for n := int(next.Add(1)) - 1; n < count; n = int(next.Add(1)) - 1 {
+				start := time.Now()
+				if failed[c] = cmp.Or(one(ctx, n), ctx.Err()); failed[c] != nil {
+					next.Store(int64(count))
+				}
+				latencies[n] = float64(time.Since(start).Nanoseconds()) / 1e3
+			}
+		})
+	}
+	wg.Wait()
+	if err := cmp.Or(failed...); err != nil {
+		return nil, err
+	}
+	return summary(latencies, time.Since(begin).Seconds(), ownCPU()-cpu), nil
+}
+
+// summary describes a load by all its latencies in microseconds, the seconds that it took, and the client's CPU.
+func summary(all []float64, took float64, cpu time.Duration) Values {
+	slices.Sort(all)
+	return Values{"operations": float64(len(all)), "ops_per_second": float64(len(all)) / took,
+		"p50_us": quantile(all, .5), "p99_us": quantile(all, .99), "p999_us": quantile(all, .999),
+		"client_cpu_us_per_op": float64(cpu.Microseconds()) / float64(len(all))}
 }
 
 func quantile(sorted []float64, f float64) float64 {

@@ -48,6 +48,10 @@ type Run struct {
 	Profiled  bool     `json:"profiled"` // Their CPU includes the sampling.
 	Cores     int      `json:"cores"`
 	Results   []Result `json:"results"`
+
+	Rows        int          `json:"rows"` // of the large lines
+	StoreConfig string       `json:"store_config,omitempty"`
+	Comparisons []Comparison `json:"comparisons,omitempty"`
 }
 
 // env is what lines measure with.
@@ -55,19 +59,24 @@ type env struct {
 	seconds     float64 // of a load
 	quick       bool
 	keys        int
+	rows        int // of the large lines
 	versions    int // of the key with a long history
 	binDir, tmp string
 	ycsbProgram string // built when first needed
 	// Cores of servers and of loaders; "" for any.
 	serverCores, clientCores string
 
-	profiles string // folder for samples of the servers; "" for none
+	profiles  string // folder for samples of the servers; "" for none
+	profileHz int
+
+	extraConfig map[string]string // TOML for the stores, by build
 
 	cluster *cluster.Cluster // of the group that runs
 	line    string           // that runs
 	notes   []string         // what it has to say beside its figures
 
 	salesCluster *cluster.Cluster // into which the table of the SQL lines was loaded
+	table        *largeTable      // in the cluster, or nil
 }
 
 func (e *env) bin(name string) string { return filepath.Join(e.binDir, name) }
@@ -90,11 +99,21 @@ func (e *env) startWith(ctx context.Context, pds, stores int, config string, cha
 	for _, change := range changes {
 		change(&options)
 	}
+	options.StoreConfig = overridden(options.StoreConfig, e.extraConfig[e.binDir])
 	e.cluster, err = cluster.Start(ctx, options)
 	if err != nil {
 		return fmt.Errorf("%w; logs are in %s", err, dir)
 	}
 	return e.pinServers()
+}
+
+// overridden adds settings to a configuration and drops those that they replace.  Both have dotted keys.
+func overridden(config, settings string) string {
+	for setting := range strings.Lines(settings) {
+		key, _, _ := strings.Cut(setting, "=")
+		config = regexp.MustCompile(`(?m)^`+regexp.QuoteMeta(strings.TrimSpace(key))+` *=.*\n?`).ReplaceAllString(config, "")
+	}
+	return settings + config
 }
 
 func (e *env) pinServers() error {
@@ -110,6 +129,10 @@ func (e *env) pinServers() error {
 }
 
 func (e *env) stop() {
+	if e.table != nil {
+		e.table.close()
+		e.table = nil
+	}
 	if e.cluster != nil {
 		e.cluster.Kill()
 		os.RemoveAll(e.cluster.Opts.Dir)
@@ -132,8 +155,15 @@ func mainOr() error {
 		return report(os.Args[2:])
 	}
 	bin := flag.String("bin", "build/release/bin", "folder of the programs to measure")
-	versus := flag.String("versus", "", "folder of another build: the two take turns (A B A B ...)")
+	versus := flag.String("versus", "", "folder of another build: the two take turns (A B A B ...); "+referenceCommit+" for that release, which also compares with TiKV")
 	lines := flag.String("lines", "", "regular expression: measure only lines that match")
+	compared := flag.Bool("compared", false, "measure only the lines that --versus "+referenceCommit+" compares with TiKV")
+	rows := flag.Int("rows", largeRows, "transactional rows of the large lines; there are a quarter as many raw ones")
+	var storeConfig string
+	flag.Func("store-config", "a `setting` for the stores of --bin, in TOML with a dotted key; repeatable", func(setting string) error {
+		storeConfig += setting + "\n"
+		return nil
+	})
 	list := flag.Bool("list", false, "print the lines and stop")
 	quick := flag.Bool("quick", false, "a second per line and little data: does it work?  Not to compare")
 	seconds := flag.Float64("seconds", 8, "length of each load")
@@ -141,6 +171,7 @@ func mainOr() error {
 	rounds := flag.Int("rounds", 1, "how often to measure everything; 5 to compare two builds")
 	placement := flag.String("placement", "free", "free: anywhere; pinned: servers on core 0, loaders on the others")
 	profiles := flag.String("profile", "", "folder for profiles of the servers, by perf (its samples cost CPU: not to compare)")
+	profileHz := flag.Int("profile-hz", 299, "samples a second, of 8 KB each; lower it for long lines")
 	out := flag.String("out", "", "file to write; default build/bench/TIME.json")
 	dir := flag.String("dir", "", "folder on the disk under test; default: the temporary one")
 	flag.Usage = printUsage
@@ -148,19 +179,32 @@ func mainOr() error {
 	if flag.NArg() > 0 {
 		return fmt.Errorf("what is %q?  See --help", flag.Arg(0))
 	}
-	filter, err := regexp.Compile(*lines)
+	pattern, err := regexp.Compile(*lines)
 	if err != nil {
 		return fmt.Errorf("--lines: %w", err)
 	}
+	filter := selection{pattern: pattern, compared: *compared}
 	if *list {
 		return printLines(filter)
 	}
 	if *versions < fewVersions {
 		return fmt.Errorf("--versions %d: at least %d", *versions, fewVersions)
 	}
-	e := &env{seconds: *seconds, quick: *quick, keys: 100_000, versions: *versions, profiles: *profiles}
+	if *rows < 1000 {
+		return fmt.Errorf("--rows %d: at least 1000", *rows)
+	}
+	if *versus == referenceCommit {
+		if *versus, err = referencePrograms(); err != nil {
+			return err
+		}
+	}
+	e := &env{seconds: *seconds, quick: *quick, keys: 100_000, versions: *versions, profiles: *profiles,
+		profileHz: *profileHz, rows: *rows, extraConfig: map[string]string{}}
+	for _, build := range builds(*bin) {
+		e.extraConfig[build] = storeConfig
+	}
 	if *quick {
-		e.seconds, e.keys, e.versions = 1, 4_000, min(*versions, 1_000)
+		e.seconds, e.keys, e.versions, e.rows = 1, 4_000, min(*versions, 1_000), min(*rows, 20_000)
 	}
 	if err := e.place(*placement); err != nil {
 		return err
@@ -174,7 +218,8 @@ func mainOr() error {
 			os.RemoveAll(e.tmp)
 		}
 	}()
-	run := Run{Time: time.Now().Format(time.RFC3339), Commit: commit(), Placement: *placement, Quick: *quick, Profiled: *profiles != "", Cores: runtime.NumCPU()}
+	run := Run{Time: time.Now().Format(time.RFC3339), Commit: commit(), Placement: *placement, Quick: *quick, Profiled: *profiles != "", Cores: runtime.NumCPU(),
+		Rows: e.rows, StoreConfig: storeConfig}
 	if *out == "" {
 		*out = filepath.Join("build/bench", time.Now().Format("20060102-150405")+".json")
 	}
@@ -184,6 +229,7 @@ func mainOr() error {
 	if err != nil {
 		return err
 	}
+	run.Comparisons = compare(gather([]Run{run}))
 	if err := write(*out, run); err != nil {
 		return err
 	}
@@ -191,7 +237,12 @@ func mainOr() error {
 	for _, r := range run.Results {
 		verdicts = append(verdicts, r.Verdicts)
 	}
-	fmt.Printf("\n%s\nwritten to %s\n", standing(verdicts), *out)
+	if len(run.Comparisons) > 0 {
+		printComparisons(run.Comparisons, caveat([]Run{run}))
+	} else {
+		fmt.Printf("\n%s\n", standing(verdicts))
+	}
+	fmt.Println("written to", *out)
 	if keep = failed > 0; keep {
 		return fmt.Errorf("%d lines failed", failed)
 	}
@@ -263,7 +314,8 @@ func write(path string, run Run) error {
 func printUsage() {
 	fmt.Fprint(os.Stderr, `Measures a release build and holds it against the original's figures.
 
-  make bench                                    everything, about 30 minutes
+  make bench                                    all but the long lines, about 35 minutes
+  make bench ARGS="--compared --versus f95588e" the comparison with TiKV
   make bench ARGS="--lines 'put/batched'"       some lines
   make bench ARGS="--quick"                     does it work?
   make bench ARGS="--lines X --profile DIR"     where the time of X goes

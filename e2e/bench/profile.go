@@ -33,8 +33,11 @@ func (e *env) profile(processes []*cluster.Process) (*profiler, error) {
 		pids = append(pids, strconv.Itoa(p.Pid()))
 	}
 	p := &profiler{path: filepath.Join(e.profiles, strings.ReplaceAll(e.line, "/", "-"))}
+	if isReference(e.binDir) {
+		p.path += "-" + referenceCommit
+	}
 	// Release builds have no frame pointers: stacks are copied and unwound later.
-	p.cmd = exec.Command("perf", "record", "--call-graph", "dwarf,8192", "-F", "299", "-o", p.path+".data",
+	p.cmd = exec.Command("perf", "record", "--call-graph", "dwarf,8192", "-F", strconv.Itoa(e.profileHz), "-o", p.path+".data",
 		"-p", strings.Join(pids, ","))
 	p.cmd.Stderr = &p.errs
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}

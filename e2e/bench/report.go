@@ -50,6 +50,20 @@ func report(paths []string) error {
 		return err
 	}
 	fmt.Println("written to", out)
+	return reportComparisons(runs, filepath.Join(filepath.Dir(out), "versus-tikv.svg"))
+}
+
+// reportComparisons prints the table and writes the chart, if the runs include the reference release.
+func reportComparisons(runs []Run, path string) error {
+	all := compare(gather(runs))
+	if len(all) == 0 {
+		return nil
+	}
+	printComparisons(all, caveat(runs))
+	if err := os.WriteFile(path, drawComparisons(all, caveat(runs)), 0o644); err != nil {
+		return err
+	}
+	fmt.Println("written to", path)
 	return nil
 }
 

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -160,17 +159,7 @@ func beyondCache(ctx context.Context, e *env, put bool) (Values, error) {
 		return nil, err
 	}
 	defer client.Close()
-	v, err := loadedWithPD(ctx, e, 64, func(ctx context.Context, random *rand.Rand) error {
-		key := []byte(benchKey(random.IntN(rows)))
-		if put {
-			return client.Put(ctx, key, randomValue(random.Uint64()))
-		}
-		value, err := client.Get(ctx, key)
-		if err == nil && len(value) != valueBytes {
-			err = errors.New("a value is missing")
-		}
-		return err
-	})
+	v, err := loadedWithPD(ctx, e, 64, rawPoint(client, rows, put))
 	if err == nil {
 		v["data_mb"] = float64(rows) * valueBytes / 1e6
 	}

@@ -11,7 +11,6 @@ import (
 
 	tikverr "github.com/tikv/client-go/v2/error"
 	"github.com/tikv/client-go/v2/kv"
-	"github.com/tikv/client-go/v2/rawkv"
 	"github.com/tikv/client-go/v2/txnkv"
 	"github.com/tikv/client-go/v2/util/codec"
 )
@@ -69,9 +68,12 @@ func txnLines(stores int) (groups []group) {
 
 // loadedWithPD measures a closed loop, and adds up the CPU of stores and PD.
 func loadedWithPD(ctx context.Context, e *env, clients int, one func(context.Context, *rand.Rand) error) (Values, error) {
-	v, err := loaded(e, func() (Values, error) { return closedLoop(ctx, clients, e.seconds, one) })
+	return withPD(loaded(e, func() (Values, error) { return closedLoop(ctx, clients, e.seconds, one) }))
+}
+
+func withPD(v Values, err error) (Values, error) {
 	if err == nil {
-		v["cpu_with_pd_us_per_op"] = v["cpu_us_per_op"] + v["pd_cpu_us_per_op"]
+		v[cpuWithPD] = v["cpu_us_per_op"] + v["pd_cpu_us_per_op"]
 	}
 	return v, err
 }
@@ -248,29 +250,4 @@ func (t *txnTables) commitPessimistically(ctx context.Context, txn *txnkv.KVTxn,
 		return errors.Join(err, txn.Rollback())
 	}
 	return txn.Commit(ctx)
-}
-
-func rawScan(ctx context.Context, e *env) (Values, error) {
-	rows := min(tableRows, e.keys)
-	r, err := newRouter(ctx, e.cluster.PDAddrs())
-	if err != nil {
-		return nil, err
-	}
-	defer r.close()
-	if err := r.fill(ctx, rows, func(n int) []byte { return rowValue(rand.New(rand.NewPCG(uint64(n), 3))) }); err != nil {
-		return nil, err
-	}
-	client, err := rawkv.NewClientWithOpts(ctx, strings.Split(e.cluster.PDAddrs(), ","))
-	if err != nil {
-		return nil, err
-	}
-	defer client.Close()
-	e.settle()
-	return loadedWithPD(ctx, e, 16, func(ctx context.Context, random *rand.Rand) error {
-		keys, _, err := client.Scan(ctx, []byte(benchKey(random.IntN(rows-rawScanRows))), nil, rawScanRows)
-		if err == nil && len(keys) != rawScanRows {
-			err = fmt.Errorf("the scan returned %d of %d rows", len(keys), rawScanRows)
-		}
-		return err
-	})
 }
