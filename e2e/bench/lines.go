@@ -13,6 +13,7 @@ import (
 type group struct {
 	pds, stores int
 	filled      bool // every key is written first
+	long        bool // too long to run by default
 	lines       []line
 }
 
@@ -87,6 +88,9 @@ func groups() []group {
 			{"failover/pd-killed", func(ctx context.Context, e *env) (Values, error) { return failoverPD(ctx, e, "kill") }},
 			{"failover/pd-resigned", func(ctx context.Context, e *env) (Values, error) { return failoverPD(ctx, e, "resign") }},
 		}},
+		{long: true, lines: []line{{"steady", sustainedWrites}}},
+		{long: true, lines: []line{{"large/files", countFiles}}},
+		{long: true, lines: []line{{"large/tenfold", tenfold}}},
 	})
 }
 
@@ -94,6 +98,7 @@ func groups() []group {
 type selection struct {
 	pattern  *regexp.Regexp
 	compared bool // only those that have a reference figure
+	long     bool // also the long ones
 }
 
 // picked are the groups with only the lines that match.
@@ -106,7 +111,7 @@ func picked(filter selection) []group {
 				lines = append(lines, l)
 			}
 		}
-		if g.lines = lines; len(lines) > 0 {
+		if g.lines = lines; len(lines) > 0 && (filter.long || !g.long) {
 			out = append(out, g)
 		}
 	}
@@ -225,6 +230,10 @@ var shown = []struct{ key, format string }{
 	{"times_written", "%.2f times written"}, {"raft_log_times", "Raft log %.2f"}, {"wal_times", "WAL %.2f"},
 	{"flush_times", "flush %.2f"}, {"compaction_times", "compaction %.2f"}, {"peak_rss_mib", "peak %.0f MiB"},
 	{"table_files", "%.0f table files"}, {"tables_mb", "tables %.0f MB"}, {"folder_mb", "folder %.0f MB"},
+	{"filled_percent", "%.1f %% of the scaled disk"}, {"files_at_4tb", "%.0f files at 4 TB"},
+	{"load_times_the_cpu", "load %.2fx"}, {"get_times_the_cpu", "get %.2fx"}, {"put_times_the_cpu", "put %.2fx"},
+	{"peak_rows_per_second", "peak %.0f rows/s"}, {"rows_per_second", "mean %.0f rows/s"}, {"worst_of_mean", "worst second %.2f of it"},
+	{"tables_times_loaded", "tables %.2fx those after the load"}, {"gc_mb", "GC wrote %.1f MB"},
 	{"errors", "%.0f ERRORS"}, {"others_percent", "others %.0f %%"},
 }
 

@@ -60,6 +60,7 @@ type env struct {
 	quick       bool
 	keys        int
 	rows        int // of the large lines
+	steadyTime  time.Duration
 	versions    int // of the key with a long history
 	binDir, tmp string
 	ycsbProgram string // built when first needed
@@ -159,6 +160,7 @@ func mainOr() error {
 	lines := flag.String("lines", "", "regular expression: measure only lines that match")
 	compared := flag.Bool("compared", false, "measure only the lines that --versus "+referenceCommit+" compares with TiKV")
 	rows := flag.Int("rows", largeRows, "transactional rows of the large lines; there are a quarter as many raw ones")
+	steadyTime := flag.Duration("steady", 15*time.Minute, "how long the line steady holds its rate")
 	var storeConfig string
 	flag.Func("store-config", "a `setting` for the stores of --bin, in TOML with a dotted key; repeatable", func(setting string) error {
 		storeConfig += setting + "\n"
@@ -183,12 +185,15 @@ func mainOr() error {
 	if err != nil {
 		return fmt.Errorf("--lines: %w", err)
 	}
-	filter := selection{pattern: pattern, compared: *compared}
+	filter := selection{pattern: pattern, compared: *compared, long: *lines != "" || *list}
 	if *list {
 		return printLines(filter)
 	}
 	if *versions < fewVersions {
 		return fmt.Errorf("--versions %d: at least %d", *versions, fewVersions)
+	}
+	if *steadyTime < 3*time.Second {
+		return fmt.Errorf("--steady %s: at least 3s", *steadyTime)
 	}
 	if *rows < 1000 {
 		return fmt.Errorf("--rows %d: at least 1000", *rows)
@@ -199,12 +204,13 @@ func mainOr() error {
 		}
 	}
 	e := &env{seconds: *seconds, quick: *quick, keys: 100_000, versions: *versions, profiles: *profiles,
-		profileHz: *profileHz, rows: *rows, extraConfig: map[string]string{}}
+		profileHz: *profileHz, rows: *rows, steadyTime: *steadyTime, extraConfig: map[string]string{}}
 	for _, build := range builds(*bin) {
 		e.extraConfig[build] = storeConfig
 	}
 	if *quick {
 		e.seconds, e.keys, e.versions, e.rows = 1, 4_000, min(*versions, 1_000), min(*rows, 20_000)
+		e.steadyTime = 3 * time.Second
 	}
 	if err := e.place(*placement); err != nil {
 		return err

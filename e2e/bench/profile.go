@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -38,13 +39,33 @@ func (e *env) profile(processes []*cluster.Process) (*profiler, error) {
 	}
 	// Release builds have no frame pointers: stacks are copied and unwound later.
 	p.cmd = exec.Command("perf", "record", "--call-graph", "dwarf,8192", "-F", strconv.Itoa(e.profileHz), "-o", p.path+".data",
-		"-p", strings.Join(pids, ","))
+		"-p", strings.Join(pids, ","), "--control", "fd:0,1")
 	p.cmd.Stderr = &p.errs
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if err := p.cmd.Start(); err != nil {
-		return nil, fmt.Errorf("perf record: %w", err)
+	if err := p.start(); err != nil {
+		return nil, fmt.Errorf("perf record: %w: %s", err, p.errs.String())
 	}
 	return p, nil
+}
+
+// start returns once perf samples, which can take as long as a short line.
+func (p *profiler) start() error {
+	commands, err := p.cmd.StdinPipe()
+	if err != nil {
+		return err
+	}
+	acks, err := p.cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := p.cmd.Start(); err != nil {
+		return err
+	}
+	fmt.Fprintln(commands, "enable")
+	if _, err := acks.Read(make([]byte, 8)); err != nil {
+		return errors.Join(err, p.cmd.Wait())
+	}
+	return nil
 }
 
 // stop writes two tables beside the samples: each function's own share by thread, and with all that

@@ -156,7 +156,7 @@ var basicGroups = []Group{{
 	Unit: "^e2e_",
 	Suites: []Suite{
 		{Name: "bench", Load: Core, Command: `"$GO_BIN/bench" --bin "$BIN" --quick --out "$OUT/bench-smoke/1.json" --lines ` +
-			`'^1store/(get/batched|put/unary|ycsb-a)/16$|^1store/txn/(scan|hot-key)/|^sql/(like|top-n)|^tso/one|^heartbeat|^start/empty' ` +
+			`'^1store/(get/batched|put/unary|ycsb-a)/16$|^1store/txn/(scan|hot-key)/|^sql/(like|top-n)|^tso/one|^heartbeat|^start/empty|^large/txn/get' ` +
 			`&& "$GO_BIN/bench" report "$OUT/bench-smoke/1.json"`},
 		{Name: "go", Packages: "runner bench sql/suite process/history process/network process/ports process/raw process/chaos process/dataset"},
 		{Name: "build_scripts", Packages: "platforms", Skip: "TestDebian"},
