@@ -108,7 +108,8 @@ void LogGc::Want(const Peer& peer, uint64_t index, uint64_t term) {
 }
 
 // The older entries are, the less is kept of them: first what a member may lack, then only so much
-// of that as is cheap for the log to copy forward, and at twice the limit nothing.
+// of that as is cheap for the log to copy forward, and nothing if it keeps growing beyond twice the
+// limit.
 void LogGc::EnforceSizeLimit() {
   constexpr uint64_t kUsualBytes = uint64_t{2} << 30;  // A restart replays the whole log.
   const RaftStoreConfig& config = *context_.config;
@@ -120,7 +121,10 @@ void LogGc::EnforceSizeLimit() {
   if (limit > kUsualBytes) CutOlderThan(kUsualBytes, UINT64_MAX);
   CutOlderThan(limit, little);
   // Many regions that each miss little can fill the memory with the log's index.
-  CutOlderThan(stats.entries > config.max_log_entries / 4 * 5 ? limit : 2 * limit, 0);
+  if (stats.entries > config.max_log_entries / 4 * 5) CutOlderThan(limit, 0);
+  // A burst may pass both limits between two looks, before the log could copy anything forward.
+  const uint64_t before = std::exchange(last_log_bytes_, stats.disk_bytes);
+  if (before > 2 * limit && stats.disk_bytes > before) CutOlderThan(2 * limit, 0);
 }
 
 // A follower does not know how far the others are, but may come to lead one that is away.

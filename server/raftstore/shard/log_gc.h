@@ -45,6 +45,7 @@ class LogGc {
   Period passes_;
   std::map<RegionId, Truncation> wanted_;  // For the next sync.
   bool syncing_ = false;
+  uint64_t last_log_bytes_ = 0;  // At the previous EnforceSizeLimit.
 };
 
 }  // namespace tikv::server

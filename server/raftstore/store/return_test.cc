@@ -177,6 +177,20 @@ TEST_F(ReturnTest, AColdRegionNeedsNoSnapshot) {
   EXPECT_EQ(c_.at(leader_).snapshots_sent, 1);
 }
 
+TEST_F(ReturnTest, AColdRegionNeedsNoSnapshotAfterABurst) {
+  c_.config.max_log_bytes = 4 << 20;
+  const uint64_t cold = c_.Split({"m"})[0].id();
+  c_.Tick(5);
+  c_.at(away_).Stop();
+  Fill("a", cold, 1, 10);
+  Fill("z", 1, 120, 100'000);
+  c_.Tick(100);
+  c_.at(away_).Start();
+  ASSERT_TRUE(
+      c_.Until([&] { return c_.Stored(away_, "a") == "last" && c_.Stored(away_, "z") == "last"; }));
+  EXPECT_EQ(c_.at(leader_).snapshots_sent, 1);
+}
+
 TEST_F(ReturnTest, TheLogIndexIsBoundedWhenEachRegionMissesLittle) {
   c_.config.max_log_entries = 200;
   const uint64_t cold = c_.Split({"m"})[0].id();
