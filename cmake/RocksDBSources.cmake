@@ -12,8 +12,7 @@ function(tikv_trim_rocksdb)
     "options/(cf_|db_|configurable|customizable|options_)"
     "cache/(clock|compressed_secondary|secondary|tiered|charged)"
     "memtable/(hash_|vectorrep|wbwi)"
-    "db/blob/blob_(file_builder|file_reader|file_cache|log|source)"
-    "db/db_impl/(compacted|db_impl_follower|db_impl_open|db_impl_readonly|db_impl_secondary)"
+    "db/db_impl/(compacted|db_impl_follower|db_impl_readonly|db_impl_secondary)"
     "db/(forward_iterator|import_column|db_info_dumper|db_filesnapshot|transaction_log|wal_manager)"
     "db/compaction/compaction_(picker_fifo|picker_universal|service)"
     "env/(env_chroot|env_encryption|file_system_tracer|fs_on_demand|fs_remap|mock_env)")
