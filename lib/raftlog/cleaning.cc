@@ -76,27 +76,38 @@ absl::StatusOr<bool> RaftLog::Impl::DropDeadSegments(uint32_t most) {
       dead = std::move(segments_.begin()->second);
       segments_.erase(segments_.begin());
     }
-    // A file that is still being read must not be overwritten, but may be removed.  No new reader
-    // can find it now.
-    const bool old_plaintext =
-        options_.keys != nullptr && options_.keys->encrypts() && dead->header.key_tag.empty();
-    const bool keep = !old_plaintext && dead.use_count() == 1 &&
-                      spare_paths_.size() < options_.spare_segments &&
-                      dead->file_size == options_.segment_bytes;
-    const std::string spare = JoinPath(options_.dir, SpareName(dead->sequence));
-    absl::Status s = keep ? fs_->Rename(dead->path, spare) : fs_->Remove(dead->path);
+    absl::Status s = fs_->Rename(dead->path, JoinPath(options_.dir, SpareName(dead->sequence)));
     // One by one and durable: a hole in the sequence always means damage.
     if (s.ok()) s = fs_->SyncDir(options_.dir);
     if (!s.ok()) return Fail(s);
-    if (keep) {
-      spare_paths_.push_back(spare);
-    } else if (options_.closer != nullptr) {
-      options_.closer->Post([dead = std::move(dead)] {});
-    }
+    retired_.push_back(std::move(dead));
   }
+  RETURN_IF_ERROR(RecycleRetired());
   const WriterLock lock(&mutex_);
   stats_.spare_segments = spare_paths_.size();
   return segments_.begin()->first < needed;
+}
+
+// Keeps for reuse, or deletes, the retired segments that nobody holds.  Nobody new can find them.
+absl::Status RaftLog::Impl::RecycleRetired() {
+  for (size_t i = retired_.size(); i-- > 0;) {
+    if (retired_[i].use_count() > 1) continue;
+    std::shared_ptr<Segment> dead = std::move(retired_[i]);
+    retired_.erase(retired_.begin() + static_cast<ptrdiff_t>(i));
+    const std::string path = JoinPath(options_.dir, SpareName(dead->sequence));
+    const bool old_plaintext =
+        options_.keys != nullptr && options_.keys->encrypts() && dead->header.key_tag.empty();
+    if (!old_plaintext && spare_paths_.size() < options_.spare_segments &&
+        dead->file_size == options_.segment_bytes) {
+      spare_paths_.insert(spare_paths_.begin(), path);  // The oldest is overwritten first.
+      const WriterLock lock(&mutex_);
+      stats_.spare_segments = spare_paths_.size();
+      continue;
+    }
+    if (const absl::Status s = fs_->Remove(path); !s.ok()) return Fail(s);
+    if (options_.closer != nullptr) options_.closer->Post([dead = std::move(dead)] {});
+  }
+  return absl::OkStatus();
 }
 
 // Each segment that callers fill pays for rewriting a quarter of one.  Without that limit, a long

@@ -15,10 +15,10 @@ absl::Status RaftLog::Impl::Open() {
     segments_.emplace(sequence, std::make_shared<Segment>(std::move(segment)));
   }
   spare_paths_ = std::move(recovered.spare_paths);
-  if (options_.keys != nullptr) {  // They may hold plaintext from before encryption was on.
-    for (const std::string& path : std::exchange(spare_paths_, {}))
-      RETURN_IF_ERROR(fs_->Remove(path));
-  }
+  // Under encryption none is kept: they may hold plaintext from before it was on.
+  const size_t kept = options_.keys != nullptr ? 0 : options_.spare_segments;
+  for (; spare_paths_.size() > kept; spare_paths_.pop_back())
+    RETURN_IF_ERROR(fs_->Remove(spare_paths_.back()));
   {
     const WriterLock lock(&mutex_);
     index_ = std::move(recovered.index);
@@ -45,6 +45,7 @@ absl::Status RaftLog::Impl::Append(LogBatch* batch, bool sync) {
   const uint64_t bytes = batch->byte_size();
   if (!batch->empty()) RETURN_IF_ERROR(WriteRecord(batch));
   if (sync) RETURN_IF_ERROR(SyncActive());
+  RETURN_IF_ERROR(RecycleRetired());
   if (active().sequence != segment_before) {
     EarnRewriteCredit(1);
   } else if (emptying_ == 0) {
@@ -96,6 +97,7 @@ absl::Status RaftLog::Impl::SyncActive() {
   absl::Status synced = active().file->SyncData();
   if (!synced.ok()) return Fail(synced);
   durable_end_ = end_;
+  durable_place_ = (uint64_t{active().sequence} << 32) + end_;
   synced_batches_.fetch_add(1, std::memory_order_relaxed);
   return absl::OkStatus();
 }
@@ -143,6 +145,9 @@ absl::Status RaftLog::Close() { return impl_->Close(); }
 std::vector<GroupId> RaftLog::Groups() const { return impl_->Ids(); }
 std::vector<std::pair<GroupId, uint64_t>> RaftLog::OlderThan(uint64_t bytes) const {
   return impl_->OlderThan(bytes);
+}
+std::optional<PinnedEntry> RaftLog::PinEntry(GroupId group, uint64_t index, uint64_t term) const {
+  return impl_->PinEntry(group, index, term);
 }
 LogStats RaftLog::Stats() const { return impl_->Stats(); }
 

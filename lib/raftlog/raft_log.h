@@ -119,6 +119,22 @@ struct LogStats {
   uint64_t cache_misses = 0;
 };
 
+// Where an entry's data is on disk.
+struct EntryPlace {
+  uint32_t segment = 0;
+  uint32_t offset = 0;
+  uint32_t size = 0;
+  uint32_t checksum = 0;
+};
+
+// While a copy of `file` lives, the data stays at its place, whatever becomes of the entry or its
+// group.  After a crash it stays until the log is opened again: see PlaceReader.
+struct PinnedEntry {
+  EntryPlace place;
+  std::shared_ptr<const void> file;
+  uint64_t file_bytes = 0;
+};
+
 // Thread-safe for readers; one thread at a time appends.  Changes are visible to readers when
 // Append is called and durable when it (or a later synced Append, or Sync) has returned OK.
 //
@@ -161,6 +177,9 @@ class RaftLog {
       absl::FunctionRef<void(uint64_t index, uint64_t term, std::string_view data)>;
   absl::Status Read(GroupId group, uint64_t low, uint64_t high, uint64_t max_bytes,
                     EntryVisitor visit) const;
+
+  // nullopt unless the log has this entry at a place that is durable.
+  std::optional<PinnedEntry> PinEntry(GroupId group, uint64_t index, uint64_t term) const;
 
   // Whether a Read from `index` on would touch no file.
   bool IsCached(GroupId group, uint64_t index) const;

@@ -31,6 +31,7 @@ class RaftLog::Impl {
   absl::Status Read(GroupId id, uint64_t low, uint64_t high, uint64_t max_bytes,
                     EntryVisitor visit) const ABSL_LOCKS_EXCLUDED(mutex_);
   bool IsCached(GroupId id, uint64_t index) const;
+  std::optional<PinnedEntry> PinEntry(GroupId id, uint64_t index, uint64_t term) const;
   std::vector<GroupId> Ids() const;
   std::vector<std::pair<GroupId, uint64_t>> OlderThan(uint64_t bytes) const;
   LogStats Stats() const;
@@ -64,6 +65,7 @@ class RaftLog::Impl {
   absl::Status EnsureRoom(uint64_t bytes) ABSL_LOCKS_EXCLUDED(mutex_);
   absl::Status StartSegment(uint64_t bytes) ABSL_LOCKS_EXCLUDED(mutex_);
   absl::StatusOr<bool> DropDeadSegments(uint32_t most) ABSL_LOCKS_EXCLUDED(mutex_);
+  absl::Status RecycleRetired() ABSL_LOCKS_EXCLUDED(mutex_);
   void EarnRewriteCredit(uint64_t segments);
   absl::Status Clean(uint64_t budget) ABSL_LOCKS_EXCLUDED(mutex_);
   bool IsWorthEmptying(uint32_t segment) const ABSL_LOCKS_EXCLUDED(mutex_);
@@ -88,6 +90,8 @@ class RaftLog::Impl {
   bool needs_new_segment_ = false;  // Before the next record.
   uint32_t records_ = 0;            // Since Open; see UpkeepObserver::OnAppended.
   std::vector<std::string> spare_paths_;
+  // Dead segments that are pinned or being read.  They have the names of spares already.
+  std::vector<std::shared_ptr<Segment>> retired_;
   uint32_t emptying_ = 0;        // The segment at which the next Append goes on cleaning; 0: none.
   uint64_t rewrite_credit_ = 0;  // What rewriting may cost (see Pin) until more is appended.
 
@@ -102,6 +106,9 @@ class RaftLog::Impl {
   // The last is active.  Guarded by the mutex, except that the appending thread reads it without.
   // A reader shares ownership of the segments it is reading from.
   std::map<uint32_t, std::shared_ptr<Segment>> segments_;
+
+  // All before this place is durable: a segment in the upper half, and an offset in the lower.
+  std::atomic<uint64_t> durable_place_ = 0;
 
   // Counters that do not justify an exclusive lock.
   std::atomic<uint64_t> synced_batches_ = 0;

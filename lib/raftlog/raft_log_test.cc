@@ -12,6 +12,7 @@
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
 #include "lib/raftlog/format.h"
+#include "lib/raftlog/place_reader.h"
 #include "lib/raftlog/segment.h"
 
 namespace tikv::raftlog {
@@ -523,6 +524,38 @@ TEST_F(RaftLogTest, SpareSegmentsKeepNoPlaintextOnceEncryptionIsOn) {
   for (uint64_t i = 4; i <= 5; ++i) AppendEntries(1, i, i, 1, 10 << 10);
   EXPECT_FALSE(has_plaintext());
   log_.reset();
+}
+
+TEST_F(RaftLogTest, OnlyADurableEntryOfTheRightTermCanBePinned) {
+  batch_.AppendEntry(1, 1, 7, "data");
+  Write(/*sync=*/false);
+  EXPECT_FALSE(log_->PinEntry(1, 1, 7));
+  ASSERT_TRUE(log_->Sync().ok());
+  EXPECT_TRUE(log_->PinEntry(1, 1, 7));
+  EXPECT_FALSE(log_->PinEntry(1, 1, 8));
+  EXPECT_FALSE(log_->PinEntry(1, 2, 7));
+  EXPECT_FALSE(log_->PinEntry(2, 1, 7));
+}
+
+TEST_F(RaftLogTest, APinnedEntryOutlivesItsGroupUntilItIsReleased) {
+  AppendEntries(1, 1, 1, 1, 1000);
+  PinnedEntry pinned = log_->PinEntry(1, 1, 1).value_or(PinnedEntry());
+  const auto churn = [&] {
+    for (int i = 0; i < 20; ++i) {
+      batch_.RemoveGroup(1);
+      AppendEntries(1, 1, 1, 2, 9000);
+    }
+  };
+  churn();
+  EXPECT_LE(log_->Stats().segments, 3U);
+  EXPECT_EQ(PlaceReader(&fs_, options_).Read(pinned.place).value_or(""), Data(1, 1, 1000));
+  EntryPlace wrong = pinned.place;
+  ++wrong.offset;
+  EXPECT_TRUE(absl::IsDataLoss(PlaceReader(&fs_, options_).Read(wrong).status()));
+
+  pinned.file.reset();
+  churn();
+  EXPECT_TRUE(absl::IsNotFound(PlaceReader(&fs_, options_).Read(pinned.place).status()));
 }
 
 }  // namespace

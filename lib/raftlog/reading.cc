@@ -125,6 +125,21 @@ bool RaftLog::Impl::IsCached(GroupId id, uint64_t index) const {
   return InMemory(group->entry(index)).data() != nullptr;
 }
 
+std::optional<PinnedEntry> RaftLog::Impl::PinEntry(GroupId id, uint64_t index,
+                                                   uint64_t term) const {
+  const ReaderLock lock(&mutex_);
+  const Group* group = index_.Find(id);
+  if (group == nullptr || index < group->first_index() || index > group->last_index())
+    return std::nullopt;
+  const EntryRef& ref = group->entry(index);
+  // Even an entry that was durable may just have been moved by cleaning.
+  const uint64_t end = (uint64_t{ref.segment} << 32) + ref.offset + ref.size;
+  if (ref.term != term || end > durable_place_) return std::nullopt;
+  const std::shared_ptr<Segment>& segment = segments_.at(ref.segment);
+  return PinnedEntry{
+      {ref.segment, ref.offset, ref.size, ref.checksum}, segment, segment->file_size};
+}
+
 // The group, if it has the entries [low, high).
 absl::StatusOr<const Group*> RaftLog::Impl::FindRange(GroupId id, uint64_t low,
                                                       uint64_t high) const {

@@ -48,8 +48,10 @@ std::optional<uint32_t> ParseSegmentName(std::string_view name) {
   return sequence;
 }
 
-absl::StatusOr<Segment> OpenSegment(FileSystem* fs, const Options& options, uint32_t sequence) {
-  Segment segment{.sequence = sequence, .path = JoinPath(options.dir, SegmentName(sequence))};
+absl::StatusOr<Segment> OpenSegment(FileSystem* fs, const Options& options, uint32_t sequence,
+                                    bool retired) {
+  const std::string name = retired ? SpareName(sequence) : SegmentName(sequence);
+  Segment segment{.sequence = sequence, .path = JoinPath(options.dir, name)};
   ASSIGN_OR_RETURN(segment.file, fs->Open(segment.path, OpenOptions::Write()));
   ASSIGN_OR_RETURN(segment.file_size, segment.file->Size());
   std::string bytes(kFirstRecord, '\0');

@@ -26,7 +26,9 @@ struct Segment {
 };
 
 // Opens an existing segment.  DataLoss when its header is not that of `sequence`.
-absl::StatusOr<Segment> OpenSegment(FileSystem* fs, const Options& options, uint32_t sequence);
+// One that is `retired` has the name of a spare.
+absl::StatusOr<Segment> OpenSegment(FileSystem* fs, const Options& options, uint32_t sequence,
+                                    bool retired = false);
 
 // Makes `segment` (sequence and header set) durable in the folder, from `spare_path` if not empty.
 // Takes the name only once the header is durable: a segment with a bad header is never a crash.
