@@ -37,7 +37,8 @@ ADAPTERS = {
 
 # What only the adapters to the machine may do: a seed could not replay a core that did it.  Files
 # and folders, by how their paths begin.  The simulator is held to it as the product is.
-EDGES = ("lib/env/posix/", "lib/engine/conformance/", "lib/http/c", "lib/http/deadline.h", "lib/http/server.cc",
+EDGES = ("lib/env/posix/", "lib/engine/conformance/", "lib/engine/rocks/nonblocking_reads.cc",
+         "lib/http/c", "lib/http/deadline.h", "lib/http/server.cc",
          "lib/log/logger.cc", "lib/log/output.cc", "lib/metrics/process.cc", "lib/rpc/channel", "lib/rpc/client_unary.cc",
          "lib/rpc/listener.cc", "lib/rpc/loop.", "lib/rpc/mailbox.cc", "lib/rpc/resolver.cc",
          "lib/rpc/server.cc", "lib/rpc/stream_c", "lib/rpc/transport.cc",
@@ -47,6 +48,7 @@ NO_EDGES = ("e2e/sim/",)  # But for what is named more exactly above.
 POINTER = r"<\s*(const\s+)?([\w:]+(<[^<>]*>)?(\s+const)?\s*\*|std::(shared|unique)_ptr<)"
 BANNED = [
     (r"absl::Mutex\b", "use lib/base/mutex.h, which ThreadSanitizer can see"),
+    (r"RETURN_IF_ERROR\(.*\bstatus_\b", "the macro's own variable hides status_"),
     (r"std::(this_thread::)?sleep_|\busleep\(|\bnanosleep\(", "wait for the event, not for time"),
     (r"std::(jthread|thread|async)\b(?!::id)|\bpthread_create\(", "take an Executor (lib/env)"),
     (r"clock::now|\b(gettimeofday|clock_gettime|localtime(_r)?)\("

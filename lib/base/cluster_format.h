@@ -27,6 +27,8 @@ inline constexpr int kUnsafeRecoveryFormat = 7;
 inline constexpr int kApplyUnpersistedFormat = 8;
 inline constexpr int kReplicaCheckFormat = 8;
 inline constexpr int kRestoreFenceFormat = 8;
+inline constexpr int kWalReferenceFormat = 8;
+inline constexpr int kBlobFileFormat = 8;
 
 // PD's record of the format, in decimal, below "/pd/<cluster id>/".
 inline constexpr char kClusterFormatRecord[] = "raft/cluster_format";

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -57,8 +58,8 @@ class PinnedValue {
 // How one Get reads.
 struct ReadOptions {
   bool fill_cache = true;
-  // Answer from memory only: a read that would need the disk fails with Unavailable, so that an
-  // event loop can try first and hand over to a thread that may block.
+  // Answer from memory only, which includes the page cache: a read that would need the disk fails
+  // with Unavailable, so that an event loop can try first and hand over to a thread that may block.
   bool cache_only = false;
 };
 
@@ -74,6 +75,9 @@ struct IteratorOptions {
   // A hint that must outlive the iterator.  Keys that a skipped file overwrites or deletes one by
   // one may show again.
   const SummaryFilter* needs_file = nullptr;
+  // Only Seek and Next are used, and only for keys with the target's prefix (see
+  // RocksOptions::write_prefix).  Past those the iterator may end.  Skips files without the prefix.
+  bool within_prefix = false;
 };
 
 // A cursor over one column family, from the moment of its creation (or its snapshot).  Not
@@ -111,10 +115,20 @@ class Reader {
 // The state at one moment; releasing the last reference frees it.  Must not outlive the engine.
 class Snapshot : public Reader {};
 
+// Consecutive changes of a batch that another log already holds durably.
+struct LoggedChanges {
+  WriteBatch::Mark begin{}, end{};
+  std::string reference;             // For RocksOptions::resolve_reference.
+  std::shared_ptr<const void> file;  // The reference stays valid while a copy of this lives.
+  uint64_t file_bytes = 0;
+};
+
 // How durable a write is when it returns.  By default: safe from a kill, not from a power failure.
 struct WriteOptions {
   bool sync = false;         // fsync the write-ahead log before answering.
   bool disable_wal = false;  // Lost by a crash unless flushed.
+  // In batch order.  The write-ahead log may store their references instead of the changes.
+  std::span<const LoggedChanges> logged;
 };
 
 // Writes a sorted file outside the engine, to be ingested here or on another store.
@@ -201,7 +215,7 @@ class KvEngine : public Reader {
   virtual std::vector<EngineStat> Stats() const = 0;
   // OK, or why the engine has turned read-only.
   virtual absl::Status background_error() const = 0;
-  // Flushes nothing, stops background work, releases the folder.  No other call may run or follow;
+  // Stops background work and releases the folder.  No other call may run or follow;
   // snapshots and iterators must be gone.  The destructor closes too.
   virtual absl::Status Close() = 0;
 };

@@ -1,9 +1,12 @@
 // What we assume of RocksDB, tested on real table files.  README.md lists the assumptions.
+#include <fcntl.h>
 #include <rocksdb/advanced_cache.h>
 #include <rocksdb/db.h>
 #include <rocksdb/rate_limiter.h>
 #include <rocksdb/sst_file_reader.h>
 #include <rocksdb/statistics.h>
+#include <sys/uio.h>
+#include <unistd.h>
 
 #include <fstream>
 
@@ -62,6 +65,29 @@ class RocksAssumption : public TableFilesFixture {
     CHECK_OK(db_->IngestSst(kCf, {path}));
   }
 
+  // All files open, and no block in RocksDB's cache.
+  void OpenWithoutBlockCache() {
+    options_.max_open_files = 512;
+    options_.block_cache_bytes = 1;
+    Open();
+    ASSERT_TRUE(Scan().status.ok());
+  }
+
+  bool SupportsNonblockingReads() const {
+    const int fd = open(TableFiles()[0].c_str(), O_RDONLY);
+    char byte = 0;
+    const iovec into{&byte, 1};
+    const bool supported = preadv2(fd, &into, 1, 0, RWF_NOWAIT) == 1 || errno == EAGAIN;
+    close(fd);
+    return supported;
+  }
+
+  static void EvictFromPageCache(const std::string& path) {
+    const int fd = open(path.c_str(), O_RDONLY);
+    posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+    close(fd);
+  }
+
   size_t OpenTableFiles() const {
     size_t count = 0;
     for (const auto& fd : std::filesystem::directory_iterator("/proc/self/fd")) {
@@ -76,7 +102,8 @@ TEST_F(RocksAssumption, CacheOnlyGetOfAClosedFileIsUnavailableNotEmpty) {
   const auto snapshot = db_->GetSnapshot();
   const uint64_t opened = Stat("rocksdb.no.file.opens");
   for (const Reader* reader : std::initializer_list<const Reader*>{db_.get(), snapshot.get()}) {
-    for (int i = 0; i < kRows; i += 50) {
+    // Opening the database opens a few files at the ends.
+    for (int i = kRows / 4; i < kRows / 4 * 3; i += 50) {
       PinnedValue value;
       const auto found = reader->Get(kCf, Key(i), &value, {.cache_only = true});
       ASSERT_TRUE(absl::IsUnavailable(found.status())) << Key(i) << ": " << value.view();
@@ -102,6 +129,56 @@ TEST_F(RocksAssumption, CacheOnlyScanDoesNotSkipFilesUnderNewerKeysAndRangeTombs
   DeleteRange(20, 30);
   ASSERT_TRUE(Scan({.upper = FirstKeyOf(2)}).status.ok());
   ExpectCacheOnlyScanIsAPrefix(/*reverse=*/false);
+}
+
+TEST_F(RocksAssumption, CacheOnlyReadsUseThePageCache) {
+  OpenWithoutBlockCache();
+  PinnedValue value;
+  EXPECT_EQ(db_->Get(kCf, Key(77), &value, {.cache_only = true}).value_or(false),
+            SupportsNonblockingReads());
+  EXPECT_EQ(Scan({.cache_only = true}).keys.size(), SupportsNonblockingReads() ? kRows : 0U);
+}
+
+// A filter, index or data block that cannot be read must not let an older level show through.
+TEST_F(RocksAssumption, CacheOnlyReadsOfEvictedFilesAreRightOrUnavailable) {
+  DeleteEach(0, kRows, 2);
+  ASSERT_TRUE(db_->Flush().ok());
+  OpenWithoutBlockCache();
+  const std::vector<std::string> files = TableFiles();
+  for (int i = 0; i < 200; ++i) {
+    EvictFromPageCache(i % 3 == 0 ? files[i % files.size()] : files.back());
+    PinnedValue value;
+    const auto found = db_->Get(kCf, Key(i * 37), &value, {.cache_only = true});
+    ASSERT_TRUE(found.ok() ? *found == (i % 2 == 1) : absl::IsUnavailable(found.status())) << i;
+    const ScanResult scan =
+        Scan({.lower = Key(i * 20), .upper = Key(i * 20 + 400), .cache_only = true});
+    ASSERT_TRUE(scan.keys.size() == 200 || absl::IsUnavailable(scan.status)) << scan.status;
+    for (int n = 0; n < std::ssize(scan.keys); ++n)
+      ASSERT_EQ(scan.keys[n], Key(i * 20 + 2 * n + 1));
+  }
+}
+
+TEST_F(RocksAssumption, AGetLoadsOnlyAPartOfALargeFilesIndexAndFilter) {
+  cf_options().target_file_bytes = 64 << 20;
+  Open();
+  Fill(10 * kRows);
+  Open();
+  for (const uint64_t bytes : {1, 64 << 20}) {  // Empties the cache.
+    options_.block_cache_bytes = bytes;
+    ASSERT_TRUE(db_->Reconfigure(options_).ok());
+  }
+  std::string value;
+  ASSERT_TRUE(*db_->Get(kCf, Key(kRows), &value));
+  EXPECT_LT(Stat("block-cache-usage"), 32U << 10) << "the whole filter has 100 KB";
+}
+
+TEST_F(RocksAssumption, SubcompactionsKeepEveryKey) {
+  options_.background_threads = 16;
+  ASSERT_TRUE(db_->Reconfigure(options_).ok());
+  DeleteEach(0, kRows, 2);
+  DeleteRange(1'000, 7'000);
+  ASSERT_TRUE(db_->CompactRange(kCf, "", "").ok());
+  EXPECT_EQ(Scan().keys.size(), 1'000U);
 }
 
 TEST_F(RocksAssumption, CacheOnlyScanGivesUpOnALongRunOfTombstones) {

@@ -8,6 +8,7 @@
 #include "lib/base/status.h"
 #include "lib/encryption/encrypted_files.h"
 #include "lib/engine/rocks/iterator.h"
+#include "lib/engine/rocks/nonblocking_reads.h"
 #include "lib/engine/rocks/wal_holes.h"
 
 namespace tikv::engine {
@@ -144,8 +145,8 @@ class EncryptingRandomFile final : public WithCipher<rocksdb::FSRandomRWFile> {
 
 class EncryptingFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  explicit EncryptingFileSystem(encryption::KeyRing* keys)
-      : FileSystemWrapper(rocksdb::FileSystem::Default()), keys_(keys) {}
+  EncryptingFileSystem(const std::shared_ptr<rocksdb::FileSystem>& files, encryption::KeyRing* keys)
+      : FileSystemWrapper(files), keys_(keys) {}
 
   const char* Name() const override { return "tikv.EncryptingFileSystem"; }
   void SupportedOps(int64_t& operations) override { operations = 0; }
@@ -168,8 +169,8 @@ class EncryptingFileSystem final : public rocksdb::FileSystemWrapper {
                                std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                IODebugContext* debug) override {
     std::optional<KeyStream> stream;
-    IOStatus s = FindStream(path, &stream);
-    if (s.ok()) s = target()->NewRandomAccessFile(path, options, file, debug);
+    IOStatus s = target()->NewRandomAccessFile(path, options, file, debug);
+    if (s.ok()) s = FindStream(path, &stream);
     if (s.ok() && stream) *file = std::make_unique<DecryptingRandomFile>(std::move(*file), *stream);
     return s;
   }
@@ -236,8 +237,8 @@ class EncryptingFileSystem final : public rocksdb::FileSystemWrapper {
 }  // namespace
 
 std::unique_ptr<rocksdb::Env> NewEnv(encryption::KeyRing* keys) {
-  std::shared_ptr<rocksdb::FileSystem> files = rocksdb::FileSystem::Default();
-  if (keys != nullptr) files = std::make_shared<EncryptingFileSystem>(keys);
+  std::shared_ptr<rocksdb::FileSystem> files = NewNonblockingFileSystem();
+  if (keys != nullptr) files = std::make_shared<EncryptingFileSystem>(files, keys);
   return rocksdb::NewCompositeEnv(WithVisibleHoles(files));
 }
 

@@ -107,6 +107,7 @@ bool Ingester::MemtableHasKeys(rocksdb::ColumnFamilyHandle* cf, const KeyRange& 
   const rocksdb::Slice end(range.end);
   rocksdb::ReadOptions read;
   read.read_tier = rocksdb::kMemtableTier;
+  read.total_order_seek = true;
   read.iterate_upper_bound = &end;
   const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(read, cf));
   it->Seek(range.begin);

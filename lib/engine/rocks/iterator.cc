@@ -7,6 +7,7 @@
 
 #include "lib/base/status.h"
 #include "lib/engine/rocks/activity.h"
+#include "lib/engine/rocks/nonblocking_reads.h"
 #include "lib/engine/rocks/summarized_files.h"
 #include "lib/engine/rocks/suspect_files.h"
 
@@ -19,10 +20,6 @@ constexpr uint64_t kMostSkipped = 4096;
 void TurnOffPerfCountsOnFirstRead() {
   thread_local bool done = false;
   if (!std::exchange(done, true)) rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
-}
-
-rocksdb::ReadTier Tier(bool cache_only) {
-  return cache_only ? rocksdb::kBlockCacheTier : rocksdb::kReadAllTier;
 }
 
 class RocksIterator final : public Iterator {
@@ -40,7 +37,9 @@ class RocksIterator final : public Iterator {
     if (options_.needs_file != nullptr)
       read.table_filter = std::bind_front(NeedsTable, std::cref(*options_.needs_file));
     read.fill_cache = options_.fill_cache;
-    read.read_tier = Tier(options_.cache_only);
+    read.total_order_seek = !options_.within_prefix;
+    read.prefix_same_as_start = options_.within_prefix;
+    if (options_.cache_only) read.io_timeout = kDoNotWait;
     // A long row of deleted keys keeps the caller as long as a disk does.
     if (options_.cache_only) read.max_skippable_internal_keys = kMostSkipped;
     if (!lower_.empty()) read.iterate_lower_bound = &lower_;
@@ -94,7 +93,7 @@ absl::StatusOr<bool> RocksGet(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
   rocksdb::ReadOptions read;
   read.snapshot = snapshot;
   read.fill_cache = options.fill_cache;
-  read.read_tier = Tier(options.cache_only);
+  if (options.cache_only) read.io_timeout = kDoNotWait;
   auto* pinned = value->Emplace<rocksdb::PinnableSlice>();
   const rocksdb::Status s = db->Get(read, cf, ToSlice(key), pinned);
   if (s.ok()) {

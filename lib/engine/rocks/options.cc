@@ -3,6 +3,7 @@
 #include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/rate_limiter.h>
+#include <rocksdb/slice_transform.h>
 #include <rocksdb/statistics.h>
 #include <rocksdb/table.h>
 
@@ -22,6 +23,26 @@ constexpr uint32_t kMaxRangeDeletionsInMemtable = 100;
 // For a cache that is split into at most 64 shards of equal capacity, none below `min_shard`.
 int ShardBits(uint64_t capacity, uint64_t min_shard) {
   return std::bit_width(std::clamp<uint64_t>(capacity / min_shard, 1, 64)) - 1;
+}
+
+// RocksDB ignores the filter of a file that was written without an extractor of this name.
+class PrefixExtractor final : public rocksdb::SliceTransform {
+ public:
+  explicit PrefixExtractor(PrefixSize size) : size_(size) {}
+
+  const char* Name() const override { return "tikv.VersionPrefix"; }
+  bool InDomain(const rocksdb::Slice& key) const override { return size_(key.ToStringView()) != 0; }
+  rocksdb::Slice Transform(const rocksdb::Slice& key) const override {
+    return {key.data(), size_(key.ToStringView())};
+  }
+
+ private:
+  const PrefixSize size_;
+};
+
+// Only one compaction at a time can empty level 0, so a large machine splits that one.
+int Subcompactions(const RocksOptions& options) {
+  return std::max(options.background_threads / 4, 1);
 }
 
 // Where RocksDB blocks its callers.
@@ -78,6 +99,7 @@ double PressureOf(const RocksCfOptions& options, uint64_t files, uint64_t pendin
 
 OptionChanges ChangeableDbOptions(const RocksOptions& options) {
   return {{"max_background_jobs", std::to_string(options.background_threads)},
+          {"max_subcompactions", std::to_string(Subcompactions(options))},
           {"max_open_files", std::to_string(options.max_open_files)},
           {"max_total_wal_size", std::to_string(options.max_wal_bytes)}};
 }
@@ -104,6 +126,7 @@ rocksdb::DBOptions ToDbOptions(const RocksOptions& options) {
   db.create_if_missing = true;
   db.create_missing_column_families = true;
   db.max_background_jobs = options.background_threads;
+  db.max_subcompactions = Subcompactions(options);
   db.max_open_files = options.max_open_files;
   // Each shard rounds its capacity up, so many shards would exceed a small limit.
   db.table_cache_numshardbits = ShardBits(static_cast<uint64_t>(options.max_open_files), 256);
@@ -132,7 +155,8 @@ rocksdb::DBOptions ToDbOptions(const RocksOptions& options) {
 }
 
 rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
-                                         const std::shared_ptr<rocksdb::Cache>& block_cache) {
+                                         const std::shared_ptr<rocksdb::Cache>& block_cache,
+                                         PrefixSize prefix) {
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = block_cache;
   table.block_size = options.block_bytes;
@@ -144,9 +168,16 @@ rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
   table.cache_index_and_filter_blocks = true;  // Else their memory has no bound.
   table.cache_index_and_filter_blocks_with_high_priority = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
+  table.whole_key_filtering = prefix == nullptr;
+  if (cf == Cf::kDefault || cf == Cf::kWrite) {
+    // Once indexes and filters outgrow the cache, a miss reads one block of them and not megabytes.
+    table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+    table.partition_filters = true;
+  }
 
   rocksdb::ColumnFamilyOptions o;
   o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
+  if (prefix != nullptr) o.prefix_extractor = std::make_shared<PrefixExtractor>(prefix);
   o.write_buffer_size = options.write_buffer_bytes;
   // Most keys that are read are in no memtable, and looking there costs as much as in a file.
   o.memtable_whole_key_filtering = true;

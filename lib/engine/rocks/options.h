@@ -14,7 +14,8 @@ namespace tikv::engine {
 std::shared_ptr<rocksdb::Cache> NewBlockCache(const RocksOptions& options);
 rocksdb::DBOptions ToDbOptions(const RocksOptions& options);
 rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
-                                         const std::shared_ptr<rocksdb::Cache>& block_cache);
+                                         const std::shared_ptr<rocksdb::Cache>& block_cache,
+                                         PrefixSize prefix = nullptr);
 
 // What may change while the database is open, by RocksDB's names.
 using OptionChanges = std::unordered_map<std::string, std::string>;

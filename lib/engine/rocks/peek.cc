@@ -10,18 +10,26 @@
 #include "lib/base/status.h"
 #include "lib/engine/rocks/env.h"
 #include "lib/engine/rocks/status.h"
+#include "lib/engine/rocks/wal_references.h"
 
 namespace tikv::engine {
 namespace {
 
+// Replays nothing, or what comes before the first record with references.
 class SkipWal : public rocksdb::WalFilter {
  public:
+  explicit SkipWal(bool all) : all_(all) {}
+
   WalProcessingOption LogRecordFound(unsigned long long, const std::string&,
-                                     const rocksdb::WriteBatch&, rocksdb::WriteBatch*,
+                                     const rocksdb::WriteBatch& record, rocksdb::WriteBatch*,
                                      bool*) override {
-    return WalProcessingOption::kStopReplay;
+    return all_ || HasReferences(record) ? WalProcessingOption::kStopReplay
+                                         : WalProcessingOption::kContinueProcessing;
   }
   const char* Name() const override { return "SkipWal"; }
+
+ private:
+  const bool all_;
 };
 
 absl::StatusOr<std::optional<std::string>> GetReadOnly(rocksdb::Env* env, const std::string& dir,
@@ -78,11 +86,11 @@ absl::StatusOr<std::optional<std::string>> PeekWriteOnceKey(const std::string& d
   RETURN_IF_ERROR(FromRocks(listed, "open " + dir));
   const std::string family(CfName(cf));
   if (std::ranges::count(names, family) == 0) return std::nullopt;
-  SkipWal skip;
+  SkipWal skip(/*all=*/true), skip_references(/*all=*/false);
   absl::StatusOr<std::optional<std::string>> flushed =
       GetReadOnly(env.get(), dir, family, key, &skip);
   if (flushed.ok() && flushed->has_value()) return flushed;
-  return GetReadOnly(env.get(), dir, family, key, nullptr);
+  return GetReadOnly(env.get(), dir, family, key, &skip_references);
 }
 
 }  // namespace tikv::engine

@@ -10,10 +10,10 @@
 
 #include <algorithm>
 #include <atomic>
-#include <cmath>
 #include <optional>
 
 #include "lib/base/check.h"
+#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "lib/engine/rocks/activity.h"
 #include "lib/engine/rocks/damaged_files.h"
@@ -25,21 +25,17 @@
 #include "lib/engine/rocks/peek.h"
 #include "lib/engine/rocks/properties.h"
 #include "lib/engine/rocks/reclaimer.h"
+#include "lib/engine/rocks/referenced_files.h"
 #include "lib/engine/rocks/row_cache.h"
 #include "lib/engine/rocks/snapshot_tickets.h"
 #include "lib/engine/rocks/sst_writer.h"
 #include "lib/engine/rocks/status.h"
 #include "lib/engine/rocks/summarized_files.h"
+#include "lib/engine/rocks/wal_references.h"
+#include "lib/engine/rocks/write_pressure.h"
 
 namespace tikv::engine {
 namespace {
-
-// Lends our batch's bytes to RocksDB and takes them back: no copy either way.
-class LentBatch final : public rocksdb::WriteBatch {
- public:
-  explicit LentBatch(std::string rep) : rocksdb::WriteBatch(std::move(rep)) {}
-  std::string TakeBack() { return std::move(rep_); }
-};
 
 class RocksSnapshot final : public Snapshot {
  public:
@@ -126,7 +122,8 @@ class RocksEngine final : public RocksKvEngine {
   std::vector<EngineStat> Stats() const override;
   absl::Status Close() override;
   absl::Status Reconfigure(const RocksOptions& options) override;
-  double WritePressure() const override;
+  absl::Status UseFormat(int cluster_format) override;
+  double WritePressure() const override { return pressure_.Measure(db_.get(), handles_); }
   absl::Status FlushIdleTombstones(Cf cf) override;
   absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now) override {
     const auto is_set = [](const auto& filter) { return filter->Get() != nullptr; };
@@ -143,9 +140,11 @@ class RocksEngine final : public RocksKvEngine {
   // A key beyond every key of the range, where a bound is needed and the caller has none.
   absl::StatusOr<std::string> ActualEnd(Cf cf, std::string_view end) const;
   absl::Status DeleteKeys(Cf cf, const KeyRange& range);
+  // Does not wait for compactions to make room first.
+  absl::Status FlushNow(Cf cf, bool wait);
   absl::StatusOr<RangeEstimate> EstimateFiles(Cf cf, const rocksdb::Range& range) const;
 
-  RocksOptions options_;  // Written by Reconfigure only; what others read stays as at the start.
+  RocksOptions options_;  // Reconfigure writes only fields that nothing else reads once open.
   const std::unique_ptr<rocksdb::Env> env_ = NewEnv(options_.keys);
   const std::shared_ptr<rocksdb::Cache> cache_ = NewBlockCache(options_);
   mutable RowCache row_cache_{cache_.get()};
@@ -157,10 +156,11 @@ class RocksEngine final : public RocksKvEngine {
   std::shared_ptr<SealListener> seals_ = std::make_shared<SealListener>(errors_);
   std::shared_ptr<Activity> activity_ = std::make_shared<Activity>();
   std::shared_ptr<GarbageIndex> garbage_ = std::make_shared<GarbageIndex>();
-  // Files in level 0 of each family: a moving average, brought on whenever pressure is asked for.
-  mutable std::array<std::atomic<double>, kCfCount> level0_{};
-  mutable std::array<std::atomic<bool>, kCfCount> pressing_{};  // At the last look.
-  std::array<uint64_t, kCfCount> tombstones_seen_{};            // By FlushIdleTombstones.
+  ReferenceExpander expander_{std::exchange(options_.resolve_reference, nullptr)};
+  std::shared_ptr<ReferencedFiles> referenced_ = std::make_shared<ReferencedFiles>();
+  std::atomic<int> format_{0};
+  mutable PressureGauge pressure_;
+  std::array<uint64_t, kCfCount> tombstones_seen_{};  // By FlushIdleTombstones.
   mutable SnapshotTickets snapshots_;
   std::unique_ptr<rocksdb::DB> db_;
   Handles handles_{};
@@ -206,6 +206,10 @@ absl::Status RocksEngine::Open() {
   db_options.listeners.push_back(seals_);
   db_options.listeners.push_back(activity_);
   db_options.listeners.push_back(garbage_);
+  db_options.listeners.push_back(referenced_);
+  db_options.wal_filter = &expander_;
+  referenced_->SetLimit(options_.max_referenced_bytes);
+  pressure_.Configure(options_);
   rate_limiter_ = db_options.rate_limiter;
   statistics_ = db_options.statistics;
   row_cache_.SetCapacity(options_.block_cache_bytes, options_.row_cache_ratio);
@@ -215,7 +219,8 @@ absl::Status RocksEngine::Open() {
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   for (Cf cf : kAllCfs) {
     const auto i = static_cast<size_t>(cf);
-    auto cf_options = ToCfOptions(cf, options_.cf[i], cache_);
+    auto cf_options =
+        ToCfOptions(cf, options_.cf[i], cache_, cf == Cf::kWrite ? options_.write_prefix : nullptr);
     cf_options.compaction_filter_factory = filters_[i];
     if (cf != Cf::kRaft) {
       cf_options.table_properties_collector_factories = {NewSpanCollectorFactory(filters_[i])};
@@ -233,6 +238,10 @@ absl::Status RocksEngine::Open() {
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
   const rocksdb::Status s = rocksdb::DB::Open(db_options, options_.dir, families, &handles, &db);
+  if (const absl::Status expanded = expander_.Finish(); !expanded.ok()) {
+    CHECK(!s.ok()) << "RocksDB skipped a record with references";
+    return expanded;
+  }
   if (s.IsIOError() && s.ToString().find("lock ") != std::string::npos) {
     return Unavailable("{} is in use by another process ({})", options_.dir, s.ToString());
   }
@@ -286,7 +295,8 @@ absl::Status RocksEngine::Write(WriteBatch* batch, const WriteOptions& options) 
   write.disableWAL = options.disable_wal;
   const RowCache::Change change(&row_cache_, *batch);
   const bool deletes_ranges = batch->has_range_deletions();
-  LentBatch lent(batch->TakeRep());
+  const bool refers = format_ >= kWalReferenceFormat && referenced_->Accepts(options.logged);
+  LentBatch lent(batch, refers ? options.logged : std::span<const LoggedChanges>());
   rocksdb::Status s;
   {
     const SampledTimer timer(&activity_->write);
@@ -298,13 +308,24 @@ absl::Status RocksEngine::Write(WriteBatch* batch, const WriteOptions& options) 
     s = db_->Write(write, &lent);
   }
   if (deletes_ranges) reclaimer_->NoteRangeDeletion();
-  batch->ReturnRep(lent.TakeBack());
+  if (refers) {
+    // A flush that fails makes the next write fail.
+    for (const Cf cf : referenced_->Hold(db_.get(), options.logged))
+      FlushNow(cf, /*wait=*/false).IgnoreError();
+  }
   return s.ok() ? absl::OkStatus() : FromRocks(s, "write");
 }
 
 absl::Status RocksEngine::Flush() {
   return FromRocks(db_->Flush(rocksdb::FlushOptions(), {handles_.begin(), handles_.end()}),
                    "flush");
+}
+
+absl::Status RocksEngine::FlushNow(Cf cf, bool wait) {
+  rocksdb::FlushOptions flush;
+  flush.wait = wait;
+  flush.allow_write_stall = true;
+  return FromRocks(db_->Flush(flush, Handle(cf)), "flush");
 }
 
 absl::StatusOr<std::string> RocksEngine::ActualEnd(Cf cf, std::string_view end) const {
@@ -429,12 +450,8 @@ std::vector<EngineStat> RocksEngine::Stats() const {
     stats.emplace_back(name, statistics_->getTickerCount(ticker));
   }
   activity_->AddTo(&stats);
-  for (Cf cf : kAllCfs) {
-    const double files = level0_[static_cast<size_t>(cf)].load(std::memory_order_relaxed);
-    stats.emplace_back(fmt::format("level0-average/{}", CfName(cf)), std::lround(files));
-    stats.emplace_back(fmt::format("refuses-writes/{}", CfName(cf)),
-                       pressing_[static_cast<size_t>(cf)]);
-  }
+  pressure_.AddTo(&stats);
+  stats.emplace_back("wal-referenced-bytes", referenced_->bytes());
   return stats;
 }
 
@@ -463,28 +480,18 @@ absl::Status RocksEngine::Reconfigure(const RocksOptions& options) {
     if (changes == ChangeableCfOptions(options_.cf[i])) continue;
     RETURN_IF_ERROR(FromRocks(db_->SetOptions(Handle(cf), changes), "change options"));
   }
-  options_ = options;
+  options_.background_threads = options.background_threads;
+  options_.max_open_files = options.max_open_files;
+  options_.max_wal_bytes = options.max_wal_bytes;
+  options_.cf = options.cf;
+  pressure_.Configure(options);
+  referenced_->SetLimit(options.max_referenced_bytes);
   return absl::OkStatus();
 }
 
-double RocksEngine::WritePressure() const {
-  constexpr double kAveragedLooks = 20;
-  double most = 0;
-  for (Cf cf : kAllCfs) {
-    std::string files;
-    uint64_t pending = 0;
-    db_->GetProperty(Handle(cf), rocksdb::DB::Properties::kNumFilesAtLevelPrefix + "0", &files);
-    db_->GetIntProperty(Handle(cf), rocksdb::DB::Properties::kEstimatePendingCompactionBytes,
-                        &pending);
-    const RocksCfOptions& options = options_.cf[static_cast<size_t>(cf)];
-    const uint64_t level0 = std::strtoull(files.c_str(), nullptr, 10);
-    std::atomic<double>& average = level0_[static_cast<size_t>(cf)];
-    average = average + (static_cast<double>(level0) - average) / kAveragedLooks;
-    const double pressure = PressureOf(options, level0, pending);
-    pressing_[static_cast<size_t>(cf)] = pressure > 0;
-    most = std::max(most, pressure);
-  }
-  return most;
+absl::Status RocksEngine::UseFormat(int cluster_format) {
+  format_ = cluster_format;
+  return absl::OkStatus();
 }
 
 absl::Status RocksEngine::FlushIdleTombstones(Cf cf) {
@@ -503,15 +510,20 @@ void RocksEngine::EndManualCompactions() { db_->DisableManualCompaction(); }
 
 absl::Status RocksEngine::Close() {
   if (db_ == nullptr) return absl::OkStatus();
+  absl::Status status;
+  if (referenced_->bytes() > 0) {  // A folder that was closed cleanly needs no other files.
+    rate_limiter_->SetBytesPerSecond(CompactionRate(RocksOptions()));
+    for (const Cf cf : kAllCfs) status.Update(FlushNow(cf, /*wait=*/true));
+  }
   seals_->SetDb(nullptr);
   rocksdb::CancelAllBackgroundWork(db_.get(), /*wait=*/true);
   for (auto*& handle : handles_) {
     if (handle != nullptr) db_->DestroyColumnFamilyHandle(handle).PermitUncheckedError();
     handle = nullptr;
   }
-  const rocksdb::Status s = db_->Close();
+  status.Update(FromRocks(db_->Close(), "close"));
   db_.reset();
-  return FromRocks(s, "close");
+  return status;
 }
 
 }  // namespace

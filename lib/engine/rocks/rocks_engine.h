@@ -31,6 +31,14 @@ struct RocksCfOptions {
   bool disable_auto_compactions = false;
 };
 
+// The length of a key's prefix, or 0 if it has none.  Every key that begins with a prefix must have
+// that prefix.  Table files depend on the function, so it can never change.
+using PrefixSize = size_t (*)(std::string_view key);
+
+// Appends the changes that a LoggedChanges::reference stands for.
+using ReferenceResolver =
+    std::function<absl::Status(std::string_view reference, WriteBatch* batch)>;
+
 // Of the whole database.  The defaults suit a store on a small machine; nothing is reserved.
 struct RocksOptions {
   std::string dir;                            // Created when missing.
@@ -45,6 +53,13 @@ struct RocksOptions {
   std::array<RocksCfOptions, kCfCount> cf;  // Indexed by Cf.
   // As SetCompactionFilter, but in time for the files that opening writes.  Indexed by Cf.
   std::array<std::shared_ptr<CompactionFilterFactory>, kCfCount> filters;
+
+  PrefixSize write_prefix = nullptr;  // If set, the write family's filters hold prefixes.
+  // Called only while opening after a crash.  If it fails, so does opening, and nothing is lost.
+  ReferenceResolver resolve_reference;
+  // Flushes idle families once the write-ahead log refers to files of this total size.  It does not
+  // refer to files larger than a quarter of that.
+  uint64_t max_referenced_bytes = 0;
 
   SummarizerFactory write_summarizer;    // For the files of the write family; may be empty.
   SummarizerFactory default_summarizer;  // The same for the default family.
@@ -71,6 +86,9 @@ class RocksKvEngine : public KvEngine {
   // rate, and of the families all but the block size.  Calls must not overlap.  An error: what
   // RocksDB refused; what came before it is changed.
   virtual absl::Status Reconfigure(const RocksOptions& options) = 0;
+  // Allows the records and files of this cluster format, which must never fall afterwards.  Until
+  // the first call, every release can read what the engine writes.
+  virtual absl::Status UseFormat(int cluster_format) = 0;
   // How far compaction is behind: 0 up to half the way between slow writes and none, 1 where nobody
   // should write.  At twice that RocksDB blocks whoever does, for as long as it takes: who must not
   // be blocked refuses others before.

@@ -191,23 +191,6 @@ TEST_F(RocksEngineTest, ARottenLogLosesWhatFollowsInSilence) {
   EXPECT_EQ(Get("after"), "(none)");
 }
 
-TEST_F(RocksEngineTest, CacheOnlyReadsSayWhenTheyNeedTheDisk) {
-  ASSERT_TRUE(Open().ok());
-  Put("k", "v");
-  ASSERT_TRUE(db_->Flush().ok());
-  ASSERT_TRUE(Open().ok());  // Empty cache.
-  PinnedValue value;
-  EXPECT_EQ(db_->Get(Cf::kWrite, "k", &value, {.cache_only = true}).status().code(),
-            absl::StatusCode::kUnavailable);
-  auto it = db_->NewIterator(Cf::kWrite, {.cache_only = true});
-  it->SeekToFirst();
-  EXPECT_FALSE(it->Valid());
-  EXPECT_EQ(it->status().code(), absl::StatusCode::kUnavailable);
-  EXPECT_TRUE(*db_->Get(Cf::kWrite, "k", &value));
-  EXPECT_TRUE(*db_->Get(Cf::kWrite, "k", &value, {.cache_only = true}));
-  EXPECT_EQ(value.view(), "v");
-}
-
 // A short read is waited for, so that the space comes back at once.
 TEST_F(RocksEngineTest, FilesAreDroppedOnceTheSnapshotGoes) {
   options_.snapshot_patience = std::chrono::hours(1);

@@ -144,6 +144,7 @@ absl::Status SummarizedFiles::Summarize(TableFile* file) {
   if (opened.IsPathNotFound()) return absl::OkStatus();
   RETURN_IF_ERROR(FromRocks(opened, "read " + file->path));
   rocksdb::ReadOptions read;
+  read.total_order_seek = true;
   read.fill_cache = false;
   const std::unique_ptr<rocksdb::Iterator> it(reader.NewIterator(read));
   const std::unique_ptr<FileSummarizer> summarizer = summarizer_();
