@@ -36,7 +36,8 @@ region-split-size = "250KB"
 region-max-keys = 300
 region-split-keys = 200
 [raft-engine]
-target-file-size = "1MB"
+# A quarter of max-total-wal-size, so that the write-ahead log refers to these files.
+target-file-size = "256KiB"
 `
 
 const pdConfig = `

@@ -5,9 +5,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/stretchr/testify/require"
 
 	"e2e/process/cluster"
 )
@@ -80,4 +82,45 @@ func TestIdentityOfTheRaftLog(t *testing.T) {
 	g.NoError(os.RemoveAll(own))
 	ends(1, expected, store.DataDir(), "")
 	ends(66, expected, store.DataDir(), t.TempDir())
+}
+
+// Large writes are only in the Raft log, and the write-ahead log refers to them.
+func TestIdentityOfAReferencedLog(t *testing.T) {
+	keyFile := filepath.Join(t.TempDir(), "key")
+	require.NoError(t, cluster.NewKeyFile(keyFile))
+	config := cluster.Encryption(keyFile) + `raft-engine.target-file-size = "1MiB"
+raftstore.raft-log-gc-tick-interval = "100ms"
+raftstore.raft-log-gc-threshold = 1
+raftstore.pd-store-heartbeat-tick-interval = "100ms"
+`
+	g := startGC(t, cluster.Options{PDs: 1, Stores: 1, StoreConfig: config})
+	store := g.c.Stores[0]
+	id, err := g.c.StoreID(store)
+	g.NoError(err)
+	log, away := filepath.Join(store.DataDir(), "raft-engine"), filepath.Join(store.DataDir(), "away")
+	value := func(row int) string { return strings.Repeat(fmt.Sprintf("%10d", row), 20_000) }
+	rows := 0
+	for range 2 {
+		// Without references, the log keeps at most four spares.
+		await(t, "retired segments that the engine still needs", func() bool {
+			g.put(value(rows), fmt.Sprint(rows))
+			rows++
+			spares, _ := filepath.Glob(log + "/spare-*")
+			return len(spares) > 6
+		})
+		store.Kill()
+
+		g.NoError(os.Rename(log, away))
+		file := filepath.Join(t.TempDir(), "tikv.toml")
+		g.NoError(os.WriteFile(file, fmt.Appendf(nil, "%sraft-engine.dir = %q\n", config, t.TempDir()), 0o644))
+		args := append(storeArgs(t, store.DataDir(), g.c.PDAddrs()), "--config="+file)
+		g.Contains(exitsWith(t, 1, nil, "tikv-server", args...), "lacks writes from before this store's crash")
+		exitsWith(t, 66, []string{fmt.Sprint("TIKV_EXPECTED_STORE_ID=", id)}, "tikv-server", args...)
+		g.NoError(os.Rename(away, log))
+
+		g.NoError(g.c.StartStopped(testContext(t)))
+		for row := range rows {
+			g.True(value(row) == string(g.get(fmt.Sprint(row), g.now()).Value), "row %d", row)
+		}
+	}
 }

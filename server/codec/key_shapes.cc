@@ -27,6 +27,13 @@ bool IsEncodedKey(std::string_view key, size_t suffix_bytes) {
   return key.size() == kGroupBytes + 1 + suffix_bytes && UnpaddedBytes(key) <= MarkedBytes(key);
 }
 
+size_t VersionPrefixSize(std::string_view data_key) {
+  for (size_t marker = 1 + kGroupBytes; marker < data_key.size(); marker += kGroupBytes + 1) {
+    if (data_key[marker] != '\xff') return marker + 1;
+  }
+  return 0;
+}
+
 std::string PlainBound(std::string_view bound) {
   std::string key;
   for (; StartsWithFullGroup(bound); bound.remove_prefix(kGroupBytes + 1))

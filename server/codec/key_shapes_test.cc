@@ -45,5 +45,15 @@ TEST(KeyShapesTest, AgreesWithTheDecoder) {
   }
 }
 
+TEST(VersionPrefixSize, IsTheEncodedKeyWhateverFollows) {
+  for (size_t size = 0; size < 20; ++size) {
+    const std::string key = "z" + EncodeMemcomparable(std::string(size, '\xff'));
+    for (const char* suffix : {"", "raw", "12345678", "a longer raw suffix"})
+      EXPECT_EQ(VersionPrefixSize(key + suffix), key.size());
+    for (size_t cut = 0; cut < key.size(); ++cut)
+      EXPECT_EQ(VersionPrefixSize(key.substr(0, cut)), 0U);
+  }
+}
+
 }  // namespace
 }  // namespace tikv::server

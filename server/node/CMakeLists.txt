@@ -5,7 +5,7 @@ tikv_library(NAME server_node_config COLD
   PCH proto)
 
 tikv_library(NAME server_node
-  SOURCES config_metrics.cc config_service.cc cpu_profiler.cc damage_repair.cc detector_client.cc disk_inspector.cc disk_watch.cc engine_metrics.cc engine_options.cc format_tracker.cc heap_profile.cc identity.cc large_pages.cc live_config.cc lock_free_regions.cc log_owner.cc memory_keeper.cc own_memory.cc node.cc node_backup.cc node_import.cc node_load.cc node_serve.cc node_storage.cc
+  SOURCES config_metrics.cc config_service.cc cpu_profiler.cc damage_repair.cc detector_client.cc disk_inspector.cc disk_watch.cc engine_metrics.cc engine_options.cc format_tracker.cc heap_profile.cc identity.cc large_pages.cc live_config.cc lock_free_regions.cc log_owner.cc memory_keeper.cc own_memory.cc node.cc node_backup.cc node_data.cc node_import.cc node_load.cc node_serve.cc node_storage.cc
     options.cc pool_metrics.cc raft_threads.cc recovery_agent.cc recovery_info.cc region_metrics.cc replica_service.cc replication_mode.cc rpc_metrics.cc service_metrics.cc slow_score.cc start_memory.cc store_reporter.cc
     space_reclaimer.cc timed_files.cc transactions.cc transport_load.cc ttl_checker.cc
   DEPS server_node_config server_service server_service_forwarder lib_diagnostics server_raftstore server_pdclient server_storage_gc server_storage_raw server_port server_codec

@@ -88,7 +88,12 @@ absl::Status CheckTls(const SecurityConfig& config) {
 }
 
 // RocksDB takes this for granted.
-absl::Status CheckTriggers(std::string_view family, const RocksCfConfig& config) {
+absl::Status CheckFamily(std::string_view family, const RocksCfConfig& config) {
+  if (const uint64_t bytes = config.target_file_size_base.bytes; bytes != 0 && bytes < 4 << 10) {
+    return InvalidArgument(
+        "rocksdb.{}.target-file-size-base must be at least 4KiB, or 0 to follow the disk's size",
+        family);
+  }
   if (config.level0_file_num_compaction_trigger <= config.level0_slowdown_writes_trigger &&
       config.level0_slowdown_writes_trigger <= config.level0_stop_writes_trigger) {
     return absl::OkStatus();
@@ -222,7 +227,7 @@ void RocksCfConfig::Visit(config::Visitor& v) {
           {.online = true, .min = 2, .max = 100});
   v.Field("block-size", block_size, {.min = 512, .max = 16 << 20});
   v.Field("max-bytes-for-level-base", max_bytes_for_level_base, {.online = true, .min = 64 << 10});
-  v.Field("target-file-size-base", target_file_size_base, {.online = true, .min = 4 << 10});
+  v.Field("target-file-size-base", target_file_size_base, kOnline);
   v.Field("level0-file-num-compaction-trigger", level0_file_num_compaction_trigger, kFiles);
   v.Field("level0-slowdown-writes-trigger", level0_slowdown_writes_trigger, kFiles);
   v.Field("level0-stop-writes-trigger", level0_stop_writes_trigger, kFiles);
@@ -400,10 +405,10 @@ absl::Status NodeConfig::Validate() const {
   }
   RETURN_IF_ERROR(
       Annotate(copr::ParseSqlMode(coprocessor.sql_mode).status(), "coprocessor.sql-mode"));
-  RETURN_IF_ERROR(CheckTriggers("defaultcf", rocksdb.defaultcf));
-  RETURN_IF_ERROR(CheckTriggers("lockcf", rocksdb.lockcf));
-  RETURN_IF_ERROR(CheckTriggers("writecf", rocksdb.writecf));
-  RETURN_IF_ERROR(CheckTriggers("raftcf", rocksdb.raftcf));
+  RETURN_IF_ERROR(CheckFamily("defaultcf", rocksdb.defaultcf));
+  RETURN_IF_ERROR(CheckFamily("lockcf", rocksdb.lockcf));
+  RETURN_IF_ERROR(CheckFamily("writecf", rocksdb.writecf));
+  RETURN_IF_ERROR(CheckFamily("raftcf", rocksdb.raftcf));
   RETURN_IF_ERROR(Annotate(CheckLocations(backup.allowed_locations), "backup.allowed-locations"));
   RETURN_IF_ERROR(security.encryption.Validate());
   return CheckTls(security);

@@ -166,9 +166,9 @@ struct CoprocessorConfig {
 struct RocksCfConfig {
   Size write_buffer_size = Size::MiB(32);
   uint32_t max_write_buffer_number = 5;
-  Size block_size = Size::KiB(16);
+  Size block_size = Size::KiB(8);
   Size max_bytes_for_level_base = Size::MiB(512);
-  Size target_file_size_base = Size::MiB(8);
+  Size target_file_size_base;  // 0: follows the disk.
   uint32_t level0_file_num_compaction_trigger = 4;
   uint32_t level0_slowdown_writes_trigger = 20;
   uint32_t level0_stop_writes_trigger = 36;
@@ -309,7 +309,7 @@ struct NodeConfig {
   ResourceControlConfig resource_control;
 
   NodeConfig();  // Gives the lock and raft families their own sizes.
-  // Also sets the thread counts that suit the machine, so call it before any key is read.
+  // Also sets the thread counts and sizes that suit the machine, so call it before any key is read.
   void SetMachine(const MachineLimits& limits);
   void Visit(config::Visitor& v);
   static const config::KeyTable& Keys();

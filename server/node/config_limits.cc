@@ -1,6 +1,7 @@
 // The values that a store works with where they differ from those that it was given: what follows
 // from other keys, and what is lowered to fit the machine.
 #include <algorithm>
+#include <bit>
 
 #include "lib/base/status.h"
 #include "server/node/config.h"
@@ -32,6 +33,18 @@ Duration SafeLease(const RaftstoreSection& c) {
   return election - c.raft_base_tick_interval / 20;
 }
 
+Size DefaultMemtableSize(const MachineLimits& machine) {
+  return {std::clamp(std::bit_floor(machine.memory_bytes / 200),
+                     RocksCfConfig().write_buffer_size.bytes, Size::MiB(256).bytes)};
+}
+
+// An open table file takes about 10 KB, and a third of the descriptors is within its share.
+int32_t DefaultOpenFiles(const MachineLimits& machine) {
+  const uint64_t affordable = std::min(machine.memory_bytes >> 19, machine.open_files / 3);
+  return static_cast<int32_t>(
+      std::clamp<uint64_t>(affordable, RocksConfig().max_open_files, 65'536));
+}
+
 }  // namespace
 
 uint64_t BlockCacheBytes(Size capacity, uint64_t memory) {
@@ -48,6 +61,12 @@ void NodeConfig::SetMachine(const MachineLimits& limits) {
   raftstore.apply_pool_size = threads.apply_workers;
   raftstore.snap_generator_pool_size = threads.apply_workers;
   rocksdb.max_background_jobs = static_cast<uint32_t>(threads.rocksdb_jobs);
+  rocksdb.max_open_files = DefaultOpenFiles(limits);
+  for (RocksCfConfig* cf : {&rocksdb.defaultcf, &rocksdb.writecf}) {
+    cf->write_buffer_size = DefaultMemtableSize(limits);
+    cf->max_bytes_for_level_base.bytes =
+        std::max(RocksCfConfig().max_bytes_for_level_base.bytes, 4 * cf->write_buffer_size.bytes);
+  }
   importer.num_threads = threads.importers;
   backup.num_threads = static_cast<uint64_t>(std::clamp(limits.cores / 2 + 1, 1.0, 8.0));
 }
@@ -101,7 +120,9 @@ std::vector<std::string> NodeConfig::Adjustments() const {
                                  {"write", &rocksdb.writecf},
                                  {"raft", &rocksdb.raftcf}}) {
     // The default shrinks with the memory as a matter of course.
-    if (cf->write_buffer_size <= RocksCfConfig().write_buffer_size) continue;
+    if (cf->write_buffer_size <= RocksCfConfig().write_buffer_size ||
+        cf->write_buffer_size == DefaultMemtableSize(machine))
+      continue;
     check_size(fmt::format("rocksdb.{}cf.write-buffer-size", name), cf->write_buffer_size,
                MaxMemtableBytes(memory_limit()), "the maximum is 1/32 of memory-usage-limit");
   }

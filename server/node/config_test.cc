@@ -151,6 +151,35 @@ TEST(NodeConfigTest, PromisesThatTheStoreCannotKeepAreRefused) {
   EXPECT_THAT(RefusalOf("security.cert-allowed-cn = ['a']"), testing::HasSubstr("requires"));
 }
 
+TEST(RocksOptionsOf, SizesFollowTheMachine) {
+  NodeConfig config;
+  MachineLimits machine;
+  machine.cores = 32;
+  machine.memory_bytes = Size::GiB(128).bytes;
+  machine.open_files = 1 << 20;
+  config.SetMachine(machine);
+  constexpr uint64_t kDisk = 4'000'000'000'000;
+  const engine::RocksOptions large = RocksOptionsOf(config, config.memory_limit(), kDisk);
+  EXPECT_EQ(large.cf[0].write_buffer_bytes, Size::MiB(256).bytes);
+  EXPECT_EQ(kDisk / large.cf[0].target_file_bytes, 20'000U);
+  EXPECT_EQ(large.max_open_files, 65'536);
+  EXPECT_EQ(large.background_threads, 16);
+  EXPECT_EQ(RaftLogOptionsOf(config).cache_bytes, Size::MiB(96).bytes);
+  EXPECT_THAT(config.Adjustments(), testing::IsEmpty());
+
+  config.rocksdb.defaultcf.target_file_size_base = Size::MiB(8);
+  EXPECT_EQ(RocksOptionsOf(config, 1 << 30, kDisk).cf[0].target_file_bytes, Size::MiB(8).bytes);
+  EXPECT_THAT(RefusalOf("rocksdb.writecf.target-file-size-base = '1KiB'"),
+              testing::HasSubstr("at least 4KiB"));
+}
+
+TEST(RocksOptionsOf, ASmallDiskHasNoRoomForRetiredLogSegments) {
+  const NodeConfig config;
+  const uint64_t needed = 4 * config.raft_engine.target_file_size.bytes;
+  EXPECT_GE(RocksOptionsOf(config, 1 << 30, Size::GiB(20).bytes).max_referenced_bytes, needed);
+  EXPECT_LT(RocksOptionsOf(config, 1 << 30, Size::GiB(2).bytes).max_referenced_bytes, needed);
+}
+
 TEST(RaftStoreConfigOf, TheLogFollowsTheDisk) {
   NodeConfig config;
   const auto gib = [&](uint64_t disk) {

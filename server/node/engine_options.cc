@@ -9,13 +9,27 @@ namespace {
 using std::chrono::duration_cast;
 using std::chrono::milliseconds;
 
-engine::RocksCfOptions CfOptionsOf(const RocksCfConfig& config, uint64_t memory) {
+// Each flush and compaction takes time in proportion to the number of files.
+uint64_t TargetFileBytes(const RocksCfConfig& config, uint64_t disk) {
+  if (const uint64_t set = config.target_file_size_base.bytes; set != 0) return set;
+  return std::clamp(disk / 20'000, Size::MiB(8).bytes, Size::MiB(256).bytes);
+}
+
+// Enough for the busiest memtable to fill: a transaction logs a short value twice.
+uint64_t MaxReferencedBytes(const NodeConfig& config, const engine::RocksOptions& options) {
+  uint64_t bytes = 4 * config.raft_engine.target_file_size.bytes;
+  for (const engine::RocksCfOptions& cf : options.cf)
+    bytes = std::max(bytes, 3 * cf.write_buffer_bytes);
+  return std::min(bytes, options.max_wal_bytes);
+}
+
+engine::RocksCfOptions CfOptionsOf(const RocksCfConfig& config, uint64_t memory, uint64_t disk) {
   engine::RocksCfOptions out;
   out.write_buffer_bytes = std::min(config.write_buffer_size.bytes, MaxMemtableBytes(memory));
   out.max_write_buffers = static_cast<int>(config.max_write_buffer_number);
   out.block_bytes = config.block_size.bytes;
   out.level_base_bytes = config.max_bytes_for_level_base.bytes;
-  out.target_file_bytes = config.target_file_size_base.bytes;
+  out.target_file_bytes = TargetFileBytes(config, disk);
   out.level0_compaction_trigger = static_cast<int>(config.level0_file_num_compaction_trigger);
   out.level0_slowdown_trigger = static_cast<int>(config.level0_slowdown_writes_trigger);
   out.level0_stop_trigger = static_cast<int>(config.level0_stop_writes_trigger);
@@ -64,13 +78,14 @@ engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory, u
   out.max_wal_bytes = config.rocksdb.max_total_wal_size.bytes;
   out.compaction_bytes_per_sec = config.rocksdb.rate_bytes_per_sec.bytes;
   const auto set = [&](engine::Cf cf, const RocksCfConfig& from) {
-    out.cf[static_cast<size_t>(cf)] = CfOptionsOf(from, memory);
+    out.cf[static_cast<size_t>(cf)] = CfOptionsOf(from, memory, disk);
   };
   set(engine::Cf::kDefault, config.rocksdb.defaultcf);
   set(engine::Cf::kLock, config.rocksdb.lockcf);
   set(engine::Cf::kWrite, config.rocksdb.writecf);
   set(engine::Cf::kRaft, config.rocksdb.raftcf);
   if (disk != 0) FitToDisk(disk, &out);
+  out.max_referenced_bytes = MaxReferencedBytes(config, out);
   return out;
 }
 
@@ -79,6 +94,7 @@ raftlog::Options RaftLogOptionsOf(const NodeConfig& config) {
   out.dir = config.raft_engine.dir.empty() ? JoinPath(config.storage.data_dir, "raft-engine")
                                            : config.raft_engine.dir;
   out.segment_bytes = config.raft_engine.target_file_size.bytes;
+  out.cache_bytes = std::clamp(config.memory_limit() / 1024, out.cache_bytes, Size::MiB(256).bytes);
   return out;
 }
 

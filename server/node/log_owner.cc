@@ -74,6 +74,13 @@ absl::Status CheckLogExists(const engine::Reader& engine, FileSystem* fs, const 
   return WrongLog(dir, "has no log, but this store has run before");
 }
 
+absl::Status ExplainUnresolved(const absl::Status& status, const std::string& dir) {
+  if (!absl::IsNotFound(status) && !absl::IsDataLoss(status))
+    return Annotate(status, "cannot open the raft log");
+  return WrongLog(dir,
+                  fmt::format("lacks writes from before this store's crash ({})", Message(status)));
+}
+
 config::DataIdentity OwnerOf(const raftlog::RaftLog& log) {
   const std::string owner = log.Get(kNoGroup, kOwnerRecord).value_or("");
   if (owner.size() != kOwnerBytes) return {};

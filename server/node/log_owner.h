@@ -31,4 +31,7 @@ absl::Status CheckLogOwner(const engine::Reader& engine, const raftlog::RaftLog&
 absl::Status ClaimLog(const StoreIdentity& identity, engine::KvEngine* engine,
                       raftlog::RaftLog* log);
 
+// For an error in reading an entry that the engine's write-ahead log refers to.
+absl::Status ExplainUnresolved(const absl::Status& status, const std::string& dir);
+
 }  // namespace tikv::server

@@ -101,7 +101,8 @@ void StoreReporter::Register() {
 }
 
 bool StoreReporter::FollowFormat(int format) {
-  const absl::Status status = format_.OnReply(format);
+  absl::Status status = format_.OnReply(format);
+  if (status.ok()) status = deps_.engine->UseFormat(format_.recorded());
   if (IsServerTooOld(status)) {
     deps_.on_too_old(status);
     return false;

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-#include "lib/engine/engine.h"
+#include "lib/engine/rocks/rocks_engine.h"
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
 #include "lib/env/file_system.h"
@@ -24,7 +24,7 @@ namespace tikv::server {
 struct ReporterDependencies {
   PdClient* pd = nullptr;
   RaftStore* regions = nullptr;
-  engine::KvEngine* engine = nullptr;
+  engine::RocksKvEngine* engine = nullptr;
   raftlog::RaftLog* raft_log = nullptr;
   FileSystem* files = nullptr;
   Clock* clock = nullptr;

@@ -59,6 +59,20 @@ absl::StatusOr<bool> RegionView::Get(engine::Cf cf, std::string_view key,
 std::unique_ptr<engine::Iterator> RegionView::NewIterator(
     engine::Cf cf, std::string_view lower, std::string_view upper, const engine::ReadOptions& read,
     const engine::SummaryFilter* needs_file) const {
+  engine::IteratorOptions options = Bounded(lower, upper, read);
+  options.needs_file = needs_file;
+  return reader_->NewIterator(cf, std::move(options));
+}
+
+std::unique_ptr<engine::Iterator> RegionView::NewVersionIterator(
+    std::string_view lower, std::string_view upper, const engine::ReadOptions& read) const {
+  engine::IteratorOptions options = Bounded(lower, upper, read);
+  options.within_prefix = true;
+  return reader_->NewIterator(engine::Cf::kWrite, std::move(options));
+}
+
+engine::IteratorOptions RegionView::Bounded(std::string_view lower, std::string_view upper,
+                                            const engine::ReadOptions& read) const {
   std::string_view end = region_->end;
   if (!upper.empty() && (end.empty() || upper < end)) end = upper;
   engine::IteratorOptions options;
@@ -66,8 +80,7 @@ std::unique_ptr<engine::Iterator> RegionView::NewIterator(
   options.upper = DataEndKey(end);
   options.fill_cache = read.fill_cache;
   options.cache_only = read.cache_only;
-  options.needs_file = needs_file;
-  return reader_->NewIterator(cf, std::move(options));
+  return options;
 }
 
 }  // namespace tikv::server

@@ -93,8 +93,15 @@ class RegionView {
       engine::Cf cf, std::string_view lower, std::string_view upper,
       const engine::ReadOptions& options = {},
       const engine::SummaryFilter* needs_file = nullptr) const;
+  // The same over the write family, for the versions of one key at a time (within_prefix).
+  std::unique_ptr<engine::Iterator> NewVersionIterator(std::string_view lower,
+                                                       std::string_view upper,
+                                                       const engine::ReadOptions& options) const;
 
  private:
+  engine::IteratorOptions Bounded(std::string_view lower, std::string_view upper,
+                                  const engine::ReadOptions& read) const;
+
   std::shared_ptr<const RegionRange> region_;
   const engine::Reader* reader_ = nullptr;
   std::shared_ptr<const engine::Snapshot> snapshot_;  // What `reader_` is, or null in kDirect.

@@ -1,5 +1,5 @@
 tikv_library(NAME server_raftstore_pipeline
-  SOURCES apply_worker.cc log_writer.cc milestones.cc records.cc
+  SOURCES apply_worker.cc log_references.cc log_writer.cc milestones.cc records.cc
   DEPS lib_base lib_engine lib_env lib_raftlog proto server_codec server_raftstore_apply
        server_raftstore_peer server_raftstore_router
   PCH proto)

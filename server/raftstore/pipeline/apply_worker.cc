@@ -8,6 +8,7 @@
 #include "lib/base/status.h"
 #include "server/port/write_command.h"
 #include "server/raftstore/apply/entry_data.h"
+#include "server/raftstore/pipeline/log_references.h"
 #include "server/raftstore/pipeline/records.h"
 
 namespace tikv::server {
@@ -62,10 +63,17 @@ absl::Status ApplyWorker::AddEntries(ApplyTask* task) {
   while (next != task->entries.end() && std::holds_alternative<std::monostate>(task->effect)) {
     // Tables reach the engine at once, and must not overtake the writes in the batch.
     if (!task->applied.empty() && HasTables(*next)) break;
+    const engine::WriteBatch::Mark begin = batch_.Here();
     ASSIGN_OR_RETURN(ApplyOutcome outcome, task->applier.Apply(*next, &batch_));
     if (!outcome.tables.empty()) RETURN_IF_ERROR(Ingest(task->applier, outcome.tables));
     if (!outcome.commands.empty()) {
       commands_.push_back(outcome.commands);
+      if (auto logged =
+              ReferToLog(*context_.log, task->applier.region().id(), *next, outcome.commands)) {
+        logged->begin = begin;
+        logged->end = batch_.Here();
+        logged_.push_back(*std::move(logged));
+      }
       if (RegionObserver* subscriber = *context_.subscriber) {
         subscriber->BeforeApply(RegionId(task->applier.region().id()), outcome.commands);
       }
@@ -161,7 +169,10 @@ void ApplyWorker::WriteDurably(engine::WriteBatch batch, TaskRunner* reply_to, T
 bool ApplyWorker::Write(engine::WriteBatch* batch, bool durably) {
   std::optional<raftlog::LogBatch> record;
   if (durably) milestones_.Add(batch, &record.emplace());
-  if (const absl::Status s = context_.engine->Write(batch, {.sync = durably}); !s.ok()) {
+  CHECK(logged_.empty() || batch == &batch_);
+  const absl::Status s = context_.engine->Write(batch, {.sync = durably, .logged = logged_});
+  logged_.clear();
+  if (!s.ok()) {
     Fail(Annotate(s, "engine"));
     return false;
   }

@@ -72,8 +72,9 @@ std::optional<LockRecord> MvccReader::LockOf(const TxnKey& key, uint64_t start_t
 void MvccReader::WalkVersions(const TxnKey& key, uint64_t ts,
                               absl::FunctionRef<bool(Version&)> visit) {
   if (failure_) return;
-  if (versions_ == nullptr) versions_ = NewIterator(engine::Cf::kWrite);
-  for (SeekNear(versions_.get(), DataKey(key.At(ts))); Visit(*versions_); versions_->Next()) {
+  if (versions_ == nullptr)
+    versions_ = view_->NewVersionIterator(span_.lower, span_.upper, turn_->options);
+  for (versions_->Seek(DataKey(key.At(ts))); Visit(*versions_); versions_->Next()) {
     const std::string_view found = StripDataPrefix(versions_->key());
     if (!found.starts_with(key.encoded)) return;
     if (found.size() != key.encoded.size() + kTimestampBytes) continue;  // A raw client's.
