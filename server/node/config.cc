@@ -4,6 +4,7 @@
 #include <charconv>
 
 #include "lib/base/status.h"
+#include "lib/engine/rocks/rocks_engine.h"
 #include "lib/objstore/location.h"
 #include "server/coprocessor/types/sql_mode.h"
 
@@ -85,6 +86,17 @@ absl::Status CheckTls(const SecurityConfig& config) {
     return InvalidArgument("security.member-cn must not contain an empty name");
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckBlobCompression(std::string_view given) {
+  for (const auto& [name, type] : engine::kBlobCompressions) {
+    if (name == given) return absl::OkStatus();
+  }
+  return InvalidArgument(
+      "rocksdb.defaultcf.titan.blob-file-compression = \"{}\": expected no, snappy, "
+      "lz4, "
+      "lz4hc or zstd",
+      given);
 }
 
 // RocksDB takes this for granted.
@@ -234,11 +246,25 @@ void RocksCfConfig::Visit(config::Visitor& v) {
   v.Field("disable-auto-compactions", disable_auto_compactions, kOnline);
 }
 
+void DefaultCfConfig::Titan::Visit(config::Visitor& v) {
+  v.Field("min-blob-size", min_blob_size, kOnline);
+  v.Field("blob-file-compression", blob_file_compression, kOnline);
+  v.Field("discardable-ratio", discardable_ratio, {.online = true, .min = 0, .max = 1});
+}
+
+void DefaultCfConfig::Visit(config::Visitor& v) {
+  RocksCfConfig::Visit(v);
+  v.Section("titan", titan);
+}
+
+void RocksConfig::Titan::Visit(config::Visitor& v) { v.Field("enabled", enabled, kOnline); }
+
 void RocksConfig::Visit(config::Visitor& v) {
   v.Field("max-background-jobs", max_background_jobs, {.online = true, .min = 1, .max = 256});
   v.Field("max-open-files", max_open_files, {.online = true, .min = -1, .max = 1 << 20});
   v.Field("max-total-wal-size", max_total_wal_size, {.online = true, .min = 1 << 20});
   v.Field("rate-bytes-per-sec", rate_bytes_per_sec, kOnline);
+  v.Section("titan", titan);
   v.Section("defaultcf", defaultcf);
   v.Section("lockcf", lockcf);
   v.Section("writecf", writecf);
@@ -405,6 +431,7 @@ absl::Status NodeConfig::Validate() const {
   }
   RETURN_IF_ERROR(
       Annotate(copr::ParseSqlMode(coprocessor.sql_mode).status(), "coprocessor.sql-mode"));
+  RETURN_IF_ERROR(CheckBlobCompression(rocksdb.defaultcf.titan.blob_file_compression));
   RETURN_IF_ERROR(CheckFamily("defaultcf", rocksdb.defaultcf));
   RETURN_IF_ERROR(CheckFamily("lockcf", rocksdb.lockcf));
   RETURN_IF_ERROR(CheckFamily("writecf", rocksdb.writecf));

@@ -176,13 +176,29 @@ struct RocksCfConfig {
   void Visit(config::Visitor& v);
 };
 
+// [rocksdb.defaultcf].  TiKV's keys for Titan configure RocksDB's own blob files.
+struct DefaultCfConfig : RocksCfConfig {
+  struct Titan {
+    Size min_blob_size = Size::KiB(2);
+    std::string blob_file_compression = "lz4";
+    double discardable_ratio = 0.25;
+    void Visit(config::Visitor& v);
+  } titan;
+  void Visit(config::Visitor& v);
+};
+
 // [rocksdb].
 struct RocksConfig {
   uint32_t max_background_jobs = 2;
   int32_t max_open_files = 4096;  // -1: as many as there is room for.
   Size max_total_wal_size = Size::GiB(1);
   Size rate_bytes_per_sec;
-  RocksCfConfig defaultcf, lockcf, writecf, raftcf;
+  struct Titan {
+    bool enabled = true;
+    void Visit(config::Visitor& v);
+  } titan;
+  DefaultCfConfig defaultcf;
+  RocksCfConfig lockcf, writecf, raftcf;
   void Visit(config::Visitor& v);
 };
 

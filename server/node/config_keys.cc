@@ -192,7 +192,8 @@ std::vector<KeyRule> WorkingStorageKeys() {
       Works("rocksdb.max-background-jobs",
             "maximum concurrent flushes and compactions; the default follows the CPU quota"),
       Works("rocksdb.max-open-files",
-            "maximum open SST files; the default follows the memory, up to 65,536; -1: as many as "
+            "maximum open SST and blob files; the default follows the memory, up to 65,536; -1: as "
+            "many as "
             "the process's open file limit allows"),
       Works("rocksdb.max-total-wal-size",
             "total write-ahead log size above which idle column families are flushed"),
@@ -208,7 +209,7 @@ std::vector<KeyRule> WorkingStorageKeys() {
       Works("rocksdb.{default,lock,write,raft}cf.max-bytes-for-level-base",
             "target size of level 1; the default is at least four default memtables"),
       Works("rocksdb.{default,lock,write,raft}cf.target-file-size-base",
-            "target size of an SST file; 0: 1/20,000 of the disk, between 8MiB and 256MiB"),
+            "target size of an SST or blob file; 0: 1/20,000 of the disk, between 8MiB and 256MiB"),
       Works("rocksdb.{default,lock,write,raft}cf.level0-file-num-compaction-trigger",
             "number of level 0 files that triggers a compaction"),
       Works("rocksdb.{default,lock,write,raft}cf.level0-slowdown-writes-trigger",
@@ -217,6 +218,13 @@ std::vector<KeyRule> WorkingStorageKeys() {
             "number of level 0 files at which writes are stopped"),
       Works("rocksdb.{default,lock,write,raft}cf.disable-auto-compactions",
             "disable RocksDB's automatic compactions"),
+      Works("rocksdb.titan.enabled",
+            "keep [large values](large-values.md) in blob files, on a disk of at least 10GiB"),
+      Works("rocksdb.defaultcf.titan.min-blob-size", "smallest value that goes to a blob file"),
+      Works("rocksdb.defaultcf.titan.blob-file-compression",
+            "compression of each value in a blob file: no, snappy, lz4, lz4hc or zstd"),
+      Works("rocksdb.defaultcf.titan.discardable-ratio",
+            "share of garbage in all blob files together above which the oldest are rewritten"),
 
       Works("raft-engine.dir",
             "directory of the Raft log; empty: `raft-engine` in the data directory"),

@@ -6,7 +6,7 @@ namespace {
 using config::KeyRule;
 using config::NoEffect;
 
-constexpr char kNoTitan[] = "Titan is not built in; all values are kept in RocksDB";
+constexpr char kNoTitan[] = "RocksDB's own blob files replace Titan, in `rocksdb.defaultcf` only";
 constexpr char kNoRaftDb[] = "the Raft log is not kept in RocksDB; see [raft-engine]";
 constexpr char kFixedRocksOption[] = "the store chooses this RocksDB option itself";
 
@@ -256,13 +256,17 @@ std::vector<KeyRule> IneffectiveRocksKeys() {
       NoEffect("rocksdb.{default,lock,write,raft}cf." CF_OPTIONS, kFixedRocksOption),
       NoEffect("rocksdb.{default,lock,write,raft}cf.block-cache-size",
                "all column families share one cache; set storage.block-cache.capacity"),
-      NoEffect("{rocksdb,raftdb}.titan.{enabled,dirname,disable-gc,max-background-gc,"
+      NoEffect("raftdb.titan.enabled", kNoTitan, {"false"}),
+      NoEffect("{rocksdb.lock,rocksdb.write,rocksdb.raft,raftdb.default}cf.titan."
+               "{min-blob-size,blob-file-compression,discardable-ratio}",
+               kNoTitan),
+      NoEffect("{rocksdb,raftdb}.titan.{dirname,disable-gc,max-background-gc,"
                "purge-obsolete-files-period}",
                kNoTitan, {"false"}),
       NoEffect("{rocksdb.default,rocksdb.lock,rocksdb.write,rocksdb.raft,"
-               "raftdb.default}cf.titan.{min-blob-size,blob-file-compression,zstd-dict-size,"
+               "raftdb.default}cf.titan.{zstd-dict-size,"
                "shared-blob-cache,blob-cache-size,min-gc-batch-size,max-gc-batch-size,"
-               "discardable-ratio,merge-small-file-threshold,blob-run-mode,level-merge,"
+               "merge-small-file-threshold,blob-run-mode,level-merge,"
                "range-merge,max-sorted-runs,gc-merge-rewrite,sample-ratio}",
                kNoTitan),
       NoEffect("raftdb.{wal-dir,create-if-missing,max-background-jobs,max-open-files,"

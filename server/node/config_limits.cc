@@ -62,7 +62,8 @@ void NodeConfig::SetMachine(const MachineLimits& limits) {
   raftstore.snap_generator_pool_size = threads.apply_workers;
   rocksdb.max_background_jobs = static_cast<uint32_t>(threads.rocksdb_jobs);
   rocksdb.max_open_files = DefaultOpenFiles(limits);
-  for (RocksCfConfig* cf : {&rocksdb.defaultcf, &rocksdb.writecf}) {
+  for (RocksCfConfig* cf :
+       std::initializer_list<RocksCfConfig*>{&rocksdb.defaultcf, &rocksdb.writecf}) {
     cf->write_buffer_size = DefaultMemtableSize(limits);
     cf->max_bytes_for_level_base.bytes =
         std::max(RocksCfConfig().max_bytes_for_level_base.bytes, 4 * cf->write_buffer_size.bytes);
@@ -115,10 +116,11 @@ std::vector<std::string> NodeConfig::Adjustments() const {
              "that is all the memory of the machine or container");
   check_size("storage.block-cache.capacity", storage.block_cache.capacity,
              MaxBlockCacheBytes(memory_limit()), "the maximum is 60% of memory-usage-limit");
-  for (const auto& [name, cf] : {std::pair("default", &rocksdb.defaultcf),
-                                 {"lock", &rocksdb.lockcf},
-                                 {"write", &rocksdb.writecf},
-                                 {"raft", &rocksdb.raftcf}}) {
+  for (const auto& [name, cf] :
+       {std::pair<const char*, const RocksCfConfig*>("default", &rocksdb.defaultcf),
+        {"lock", &rocksdb.lockcf},
+        {"write", &rocksdb.writecf},
+        {"raft", &rocksdb.raftcf}}) {
     // The default shrinks with the memory as a matter of course.
     if (cf->write_buffer_size <= RocksCfConfig().write_buffer_size ||
         cf->write_buffer_size == DefaultMemtableSize(machine))
@@ -137,6 +139,11 @@ std::vector<std::string> NodeConfig::Adjustments() const {
             config::FormatDuration(lease),
             "the lease must expire before an election can start; raise "
             "raftstore.raft-base-tick-interval to allow a longer one");
+  }
+  if (const std::string& name = rocksdb.defaultcf.titan.blob_file_compression;
+      name == "zlib" || name == "bz2") {
+    out.push_back(fmt::format(
+        "rocksdb.defaultcf.titan.blob-file-compression = {} is replaced by zstd", name));
   }
   if (!security.ca_path.empty() && security.cert_path.empty()) {
     out.push_back(

@@ -28,6 +28,18 @@ TEST(NodeConfigTest, TheTableOfKeysMatchesTheFields) {
   EXPECT_TRUE(page.ok()) << page.status();
 }
 
+TEST(NodeConfigTest, TitanKeysConfigureBlobFilesExceptOnSmallDisks) {
+  const auto blobs = [](std::string_view toml, uint64_t disk = kSmallDiskBytes) {
+    return RocksOptionsOf(*ConfigFrom(toml), 1 << 30, disk).blobs;
+  };
+  EXPECT_TRUE(blobs("").enabled);
+  EXPECT_FALSE(blobs("", kSmallDiskBytes - 1).enabled);
+  EXPECT_FALSE(blobs("rocksdb.titan.enabled = false").enabled);
+  EXPECT_EQ(blobs("rocksdb.defaultcf.titan.min-blob-size = '1KiB'").min_value_bytes, 1024U);
+  EXPECT_THAT(RefusalOf("rocksdb.defaultcf.titan.blob-file-compression = 'zip'"),
+              testing::HasSubstr("expected no,"));
+}
+
 TEST(NodeConfigTest, RegionLimitsFollowTheSplitSizeUnlessGiven) {
   CoprocessorConfig regions = ConfigFrom("")->Effective().coprocessor;
   EXPECT_EQ(regions.region_max_size, Size::MiB(384));

@@ -20,10 +20,14 @@ struct Name {
 };
 
 constexpr Name kPerFamily[] = {
-    {"live-sst-files-size", "tikv_engine_size_bytes", "Size of live files, by column family."},
+    {"live-files-size", "tikv_engine_size_bytes", "Size of live files, by column family."},
     {"estimate-pending-compaction-bytes", "tikv_engine_pending_compaction_bytes",
      "Estimated bytes pending compaction."},
     {"num-immutable-mem-table", "tikv_engine_num_immutable_mem_table", "Memtables to flush."},
+    {"num-blob-files", "tikv_engine_num_blob_files", "Live blob files."},
+    {"live-blob-file-size", "tikv_engine_total_blob_bytes", "Size of live blob files."},
+    {"live-blob-file-garbage-size", "tikv_engine_garbage_blob_bytes",
+     "Bytes in live blob files that no key refers to."},
     {"estimate-num-keys", "tikv_engine_estimate_num_keys", "Estimated number of keys."},
 };
 
@@ -67,6 +71,8 @@ constexpr TickerName kTickers[] = {
     {"rocksdb.block.cache.index.miss", "tikv_engine_cache_efficiency", "block_cache_index_miss"},
     {"rocksdb.block.cache.filter.hit", "tikv_engine_cache_efficiency", "block_cache_filter_hit"},
     {"rocksdb.block.cache.filter.miss", "tikv_engine_cache_efficiency", "block_cache_filter_miss"},
+    {"rocksdb.blobdb.cache.hit", "tikv_engine_cache_efficiency", "blob_cache_hit"},
+    {"rocksdb.blobdb.cache.miss", "tikv_engine_cache_efficiency", "blob_cache_miss"},
     {"rocksdb.row.cache.hit", "tikv_engine_cache_efficiency", "row_cache_hit"},
     {"rocksdb.row.cache.miss", "tikv_engine_cache_efficiency", "row_cache_miss"},
     {"rocksdb.bloom.filter.useful", "tikv_engine_bloom_efficiency", "bloom_useful"},
@@ -173,7 +179,7 @@ void AddOne(std::string_view stat, const std::string& cf, double value, metrics:
   }
   for (const Name& name : kPerFamily) {
     if (name.stat != stat) continue;
-    const bool size = stat == "live-sst-files-size";
+    const bool size = stat == "live-files-size";
     samples->AddGauge(name.metric, name.help, {{"db", "kv"}, {size ? "type" : "cf", cf}}, value);
   }
 }

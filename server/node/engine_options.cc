@@ -41,6 +41,7 @@ engine::RocksCfOptions CfOptionsOf(const RocksCfConfig& config, uint64_t memory,
 // and the level below, or 25 files.  The write-ahead log grows again after each flush.
 void FitToDisk(uint64_t disk, engine::RocksOptions* options) {
   if (disk >= kSmallDiskBytes) return;
+  options->blobs.enabled = false;   // Their garbage lingers, and freeing it takes more room.
   const uint64_t room = disk / 20;  // A quarter of the usual reserve.
   options->max_wal_bytes = std::min<uint64_t>(options->max_wal_bytes, room);
   for (engine::RocksCfOptions& cf : options->cf) {
@@ -84,6 +85,11 @@ engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory, u
   set(engine::Cf::kLock, config.rocksdb.lockcf);
   set(engine::Cf::kWrite, config.rocksdb.writecf);
   set(engine::Cf::kRaft, config.rocksdb.raftcf);
+  const DefaultCfConfig::Titan& titan = config.rocksdb.defaultcf.titan;
+  out.blobs = {.enabled = config.rocksdb.titan.enabled,
+               .min_value_bytes = titan.min_blob_size.bytes,
+               .compression = titan.blob_file_compression,
+               .garbage_ratio = titan.discardable_ratio};
   if (disk != 0) FitToDisk(disk, &out);
   out.max_referenced_bytes = MaxReferencedBytes(config, out);
   return out;

@@ -180,7 +180,7 @@ void Node::Impl::AddTtlFilter(engine::RocksOptions* options) {
 engine::RocksOptions Node::Impl::EngineOptions(const NodeConfig& config) {
   const auto space = files_.Space(config.storage.data_dir);
   if (space.ok() && space->capacity < kSmallDiskBytes) {
-    LOG_INFO(log_, "capping RocksDB's buffers and files to fit a small disk",
+    LOG_INFO(log_, "capping RocksDB's buffers and files to fit a small disk, without blob files",
              {"capacity", space->capacity});
   }
   engine::RocksOptions options =

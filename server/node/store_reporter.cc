@@ -28,7 +28,8 @@ bool SaysTombstone(const absl::Status& status) {
 uint64_t UsedBytes(const engine::KvEngine& engine, const raftlog::RaftLog& raft_log) {
   uint64_t used = raft_log.Stats().disk_bytes;
   for (const auto& [name, value] : engine.Stats()) {
-    if (name.starts_with("total-sst-files-size/") || name.starts_with("cur-size-all-mem-tables/")) {
+    if (name.starts_with("total-sst-files-size/") || name.starts_with("total-blob-file-size/") ||
+        name.starts_with("cur-size-all-mem-tables/")) {
       used += value;
     }
   }

@@ -5,6 +5,8 @@
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
+#include "lib/engine/rocks/blob_file.h"
+#include "lib/engine/rocks/damaged_blobs.h"
 #include "lib/engine/rocks/status.h"
 
 namespace tikv::engine {
@@ -33,7 +35,9 @@ std::vector<DamagedFile> DamagedFiles::Survey() {
   const auto live = LiveFiles();
   std::erase_if(unconfirmed_, [&](const auto& entry) { return !live.contains(entry.first); });
   for (const auto& [name, error] : suspects) {
-    if (!live.contains(name)) {
+    if (name.ends_with(kBlobSuffix)) {
+      VerifyBlobs(name, error);
+    } else if (!live.contains(name)) {
       Forget(name);
     } else if (!verified_.contains(name)) {
       Verify(live.at(name), error);
@@ -62,13 +66,15 @@ absl::StatusOr<bool> DamagedFiles::Discard(const DamagedFile& file) {
   if (!verified.readers) verified.readers = snapshots_->Issued();
   if (!snapshots_->AreBackUpTo(*verified.readers)) return false;
 
-  ASSIGN_OR_RETURN(const bool gone, verified.blankable ? Blank(file) : Drop(file));
-  if (!gone) return false;
+  if (!file.name.ends_with(kBlobSuffix)) {  // A damaged blob is harmless once no key refers to it.
+    ASSIGN_OR_RETURN(const bool gone, verified.blankable ? Blank(file) : Drop(file));
+    if (!gone) return false;
+  }
   Forget(file.name);
   // Among the lost entries may be tombstones and newer values, which hid others.
   RETURN_IF_ERROR(engine_->DeleteFilesInRange(file.cf, file.range.begin, file.range.end));
-  // Moves the rest of the file off that part of the disk.  Another damaged file may prevent it.
-  engine_->CompactRange(file.cf, file.range.begin, file.range.end).IgnoreError();
+  // Moves the rest of a table file off that part of the disk.  Another damaged file may prevent it.
+  compactor_->Compact(file.cf, file.range).IgnoreError();
   return true;
 }
 
@@ -94,7 +100,20 @@ void DamagedFiles::Verify(const rocksdb::LiveFileMetaData& live, const std::stri
   verified_[name] = {.file = {name, *cf, damage.range, error, discardable},
                      .whole = whole,
                      .blankable = damage.blankable};
-  // Without the mark, a restarted engine finds the damage when it next reads there.
+  Mark(name);
+}
+
+void DamagedFiles::VerifyBlobs(const std::string& name, const std::string& error) {
+  if (db_->GetEnv()->FileExists(PathOf(name)).IsNotFound()) return Forget(name);
+  if (verified_.contains(name)) return;
+  const auto lost = FindDamagedBlobs(db_, BlobFileNumber(name)).value_or(std::nullopt);
+  if (!lost) return Forget(name);
+  verified_[name] = {.file = {name, kBlobFamily, *lost, error, /*discardable=*/true}};
+  Mark(name);
+}
+
+// Without the mark, a restarted engine finds the damage when it next reads there.
+void DamagedFiles::Mark(const std::string& name) {
   rocksdb::WriteStringToFile(db_->GetEnv(), "", PathOf(name).append(kMarkSuffix))
       .PermitUncheckedError();
 }

@@ -9,6 +9,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "lib/engine/rocks/compactor.h"
 #include "lib/engine/rocks/damaged_blocks.h"
 #include "lib/engine/rocks/properties.h"
 #include "lib/engine/rocks/snapshot_tickets.h"
@@ -23,8 +24,13 @@ class DamagedFiles final : public TableDamage {
  public:
   // All must outlive this object.
   DamagedFiles(KvEngine* engine, rocksdb::DB* db, const Handles& handles, SuspectFiles* suspects,
-               SnapshotTickets* snapshots)
-      : engine_(engine), db_(db), handles_(handles), suspects_(suspects), snapshots_(snapshots) {}
+               SnapshotTickets* snapshots, Compactor* compactor)
+      : engine_(engine),
+        db_(db),
+        handles_(handles),
+        suspects_(suspects),
+        snapshots_(snapshots),
+        compactor_(compactor) {}
 
   // Before any other call.
   absl::Status LoadMarks();
@@ -45,6 +51,8 @@ class DamagedFiles final : public TableDamage {
   std::string PathOf(const std::string& name) const { return db_->GetName() + "/" + name; }
   std::map<std::string, rocksdb::LiveFileMetaData> LiveFiles() const;
   void Verify(const rocksdb::LiveFileMetaData& live, const std::string& error);
+  void VerifyBlobs(const std::string& name, const std::string& error);
+  void Mark(const std::string& name);
   // These return whether the damage is gone.
   absl::StatusOr<bool> Blank(const DamagedFile& file);
   absl::StatusOr<bool> Drop(const DamagedFile& file);
@@ -57,6 +65,7 @@ class DamagedFiles final : public TableDamage {
   const Handles& handles_;
   SuspectFiles* const suspects_;
   SnapshotTickets* const snapshots_;
+  Compactor* const compactor_;
   std::map<std::string, Verified> verified_;  // All of them are suspects too.
   std::map<std::string, int> unconfirmed_;    // How often verification has found no damage.
   std::map<Cf, std::unordered_map<std::string, std::string>> lifted_;  // The options to restore.

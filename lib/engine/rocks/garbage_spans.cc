@@ -103,6 +103,9 @@ class SpanCollector final : public rocksdb::TablePropertiesCollector {
       AddRangeTombstone(ToView(key), ToView(value));
     } else if (type == rocksdb::kEntryDelete) {
       tombstones_.Add(ToView(key), key.size(), 0);
+    } else if (type == rocksdb::kEntryBlobIndex) {  // StaleBlobs finds out when it expires.
+      tombstones_.Skip();
+      expiring_.Skip();
     } else {
       AddValue(ToView(key), ToView(value));
     }

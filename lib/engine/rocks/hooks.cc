@@ -8,9 +8,12 @@ namespace {
 
 class RocksFilter final : public rocksdb::CompactionFilter {
  public:
-  explicit RocksFilter(std::unique_ptr<engine::CompactionFilter> filter)
-      : filter_(std::move(filter)) {}
+  RocksFilter(std::unique_ptr<engine::CompactionFilter> filter, bool reads_blobs)
+      : filter_(std::move(filter)), reads_blobs_(reads_blobs) {}
 
+  Decision FilterBlobByKey(int, const rocksdb::Slice&, std::string*, std::string*) const override {
+    return reads_blobs_ ? Decision::kUndetermined : Decision::kKeep;
+  }
   bool Filter(int, const rocksdb::Slice& key, const rocksdb::Slice& value, std::string*,
               bool*) const override {
     return filter_->ShouldDrop(ToView(key), ToView(value));
@@ -19,6 +22,7 @@ class RocksFilter final : public rocksdb::CompactionFilter {
 
  private:
   const std::unique_ptr<engine::CompactionFilter> filter_;
+  const bool reads_blobs_;
 };
 
 }  // namespace
@@ -34,10 +38,12 @@ std::shared_ptr<engine::CompactionFilterFactory> FilterSwitch::Get() const {
 }
 
 std::unique_ptr<rocksdb::CompactionFilter> FilterSwitch::CreateCompactionFilter(
-    const rocksdb::CompactionFilter::Context&) {
+    const rocksdb::CompactionFilter::Context& context) {
   const auto factory = Get();
   auto filter = factory == nullptr ? nullptr : factory->NewFilter();
-  return filter == nullptr ? nullptr : std::make_unique<RocksFilter>(std::move(filter));
+  if (filter == nullptr) return nullptr;
+  return std::make_unique<RocksFilter>(std::move(filter),
+                                       context.is_manual_compaction && blob_readers_ > 0);
 }
 
 absl::Status ErrorListener::status() const {

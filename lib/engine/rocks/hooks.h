@@ -19,11 +19,15 @@ class FilterSwitch final : public rocksdb::CompactionFilterFactory {
  public:
   void Set(std::shared_ptr<engine::CompactionFilterFactory> factory);
   std::shared_ptr<engine::CompactionFilterFactory> Get() const;
+  // Only manual compactions that start between these calls read blobs for the filter.  They nest.
+  void BeginReadingBlobs() { ++blob_readers_; }
+  void EndReadingBlobs() { --blob_readers_; }
   std::unique_ptr<rocksdb::CompactionFilter> CreateCompactionFilter(
       const rocksdb::CompactionFilter::Context& context) override;
   const char* Name() const override { return "tikv.FilterSwitch"; }
 
  private:
+  std::atomic<int> blob_readers_{0};
   mutable std::mutex mutex_;
   std::shared_ptr<engine::CompactionFilterFactory> factory_;
 };

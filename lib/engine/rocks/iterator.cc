@@ -50,20 +50,32 @@ class RocksIterator final : public Iterator {
   bool Valid() const override { return it_->Valid(); }
   void SeekToFirst() override {
     const SampledTimer timer(seeks_);
+    const NonblockingBlobs blobs(options_.cache_only);
     it_->SeekToFirst();
   }
-  void SeekToLast() override { it_->SeekToLast(); }
+  void SeekToLast() override {
+    const NonblockingBlobs blobs(options_.cache_only);
+    it_->SeekToLast();
+  }
   void Seek(std::string_view target) override {
     const SampledTimer timer(seeks_);
+    const NonblockingBlobs blobs(options_.cache_only);
     it_->Seek(ToSlice(target));
   }
   void SeekForPrev(std::string_view target) override {
+    const NonblockingBlobs blobs(options_.cache_only);
     // RocksDB leaves a target at or beyond the upper bound to the caller.
     if (!upper_.empty() && target >= ToView(upper_)) return it_->SeekToLast();
     it_->SeekForPrev(ToSlice(target));
   }
-  void Next() override { it_->Next(); }
-  void Prev() override { it_->Prev(); }
+  void Next() override {
+    const NonblockingBlobs blobs(options_.cache_only);
+    it_->Next();
+  }
+  void Prev() override {
+    const NonblockingBlobs blobs(options_.cache_only);
+    it_->Prev();
+  }
   std::string_view key() const override { return ToView(it_->key()); }
   std::string_view value() const override { return ToView(it_->value()); }
   absl::Status status() const override {
@@ -94,6 +106,7 @@ absl::StatusOr<bool> RocksGet(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
   read.snapshot = snapshot;
   read.fill_cache = options.fill_cache;
   if (options.cache_only) read.io_timeout = kDoNotWait;
+  const NonblockingBlobs blobs(options.cache_only);
   auto* pinned = value->Emplace<rocksdb::PinnableSlice>();
   const rocksdb::Status s = db->Get(read, cf, ToSlice(key), pinned);
   if (s.ok()) {

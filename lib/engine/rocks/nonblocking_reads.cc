@@ -7,11 +7,22 @@
 #include <cerrno>
 #include <system_error>
 
+#include "lib/engine/rocks/blob_file.h"
+
 namespace tikv::engine {
 namespace {
 
 // Copying and checking more than this takes longer than handing the read to another thread.
 constexpr size_t kMaxNonblockingBytes = 128 << 10;
+
+thread_local uint64_t last_blob_file = 0;
+thread_local uint64_t written_blob_file = 0;
+
+// A compaction that fails on a blob still asks for the size of its own output, for which encryption
+// reads the start of that file.
+void NoteBlobFile(uint64_t number, bool opening) {
+  if (!opening || number != written_blob_file) last_blob_file = number;
+}
 
 rocksdb::IOStatus ErrnoStatus(const std::string& path) {
   const int error = errno;
@@ -33,7 +44,8 @@ class NonblockingFile final : public rocksdb::FSRandomAccessFile {
                          rocksdb::IODebugContext*) const override {
     *result = {scratch, 0};
     size_t done = 0;
-    if (io.timeout == kDoNotWait) {
+    if (blob_file_ != 0) NoteBlobFile(blob_file_, /*opening=*/offset == 0);
+    if (io.timeout == kDoNotWait || (blob_file_ != 0 && NonblockingBlobs::active())) {
       if (!ReadCached(offset, {scratch, n})) return rocksdb::IOStatus::TimedOut();
       done = n;
     }
@@ -67,6 +79,7 @@ class NonblockingFile final : public rocksdb::FSRandomAccessFile {
 
   const std::string path_;
   const int fd_;
+  const uint64_t blob_file_ = BlobFileNumber(path_);
 };
 
 class NonblockingFileSystem final : public rocksdb::FileSystemWrapper {
@@ -74,6 +87,23 @@ class NonblockingFileSystem final : public rocksdb::FileSystemWrapper {
   NonblockingFileSystem() : FileSystemWrapper(rocksdb::FileSystem::Default()) {}
 
   const char* Name() const override { return "tikv.NonblockingFileSystem"; }
+
+  rocksdb::IOStatus NewWritableFile(const std::string& path, const rocksdb::FileOptions& options,
+                                    std::unique_ptr<rocksdb::FSWritableFile>* file,
+                                    rocksdb::IODebugContext* debug) override {
+    if (const uint64_t number = BlobFileNumber(path); number != 0) written_blob_file = number;
+    return target()->NewWritableFile(path, options, file, debug);
+  }
+
+  // Opening a blob file begins with this.
+  rocksdb::IOStatus GetFileSize(const std::string& path, const rocksdb::IOOptions& io,
+                                uint64_t* size, rocksdb::IODebugContext* debug) override {
+    if (const uint64_t number = BlobFileNumber(path); number != 0) {
+      if (NonblockingBlobs::active()) return rocksdb::IOStatus::TimedOut();
+      NoteBlobFile(number, /*opening=*/true);
+    }
+    return target()->GetFileSize(path, io, size, debug);
+  }
 
   rocksdb::IOStatus NewRandomAccessFile(const std::string& path,
                                         const rocksdb::FileOptions& options,
@@ -93,5 +123,7 @@ class NonblockingFileSystem final : public rocksdb::FileSystemWrapper {
 std::shared_ptr<rocksdb::FileSystem> NewNonblockingFileSystem() {
   return std::make_shared<NonblockingFileSystem>();
 }
+
+uint64_t LastBlobFileRead() { return last_blob_file; }
 
 }  // namespace tikv::engine

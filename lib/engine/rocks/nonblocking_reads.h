@@ -4,6 +4,7 @@
 #include <rocksdb/file_system.h>
 
 #include <chrono>
+#include <cstdint>
 #include <memory>
 
 namespace tikv::engine {
@@ -15,5 +16,24 @@ inline constexpr std::chrono::microseconds kDoNotWait{1};
 // large read, a read that the page cache cannot serve, and any read where RWF_NOWAIT is not
 // supported.
 std::shared_ptr<rocksdb::FileSystem> NewNonblockingFileSystem();
+
+// RocksDB passes no timeout when it opens a blob file, or reads one for an iterator.  While this
+// object lives, both act on its thread as with kDoNotWait, if `enabled`.  It does not nest.
+class NonblockingBlobs {
+ public:
+  explicit NonblockingBlobs(bool enabled) { active_ = enabled; }
+  ~NonblockingBlobs() { active_ = false; }
+  NonblockingBlobs(const NonblockingBlobs&) = delete;
+  NonblockingBlobs& operator=(const NonblockingBlobs&) = delete;
+
+  static bool active() { return active_; }
+
+ private:
+  static inline thread_local bool active_ = false;
+};
+
+// The number of the blob file that this thread last opened or read, or 0.  RocksDB's errors about
+// blobs name no file.
+uint64_t LastBlobFileRead();
 
 }  // namespace tikv::engine

@@ -10,6 +10,8 @@
 #include <algorithm>
 #include <bit>
 
+#include "lib/base/check.h"
+
 namespace tikv::engine {
 namespace {
 
@@ -109,16 +111,31 @@ OptionChanges ChangeableCfOptions(const RocksCfOptions& options) {
           {"max_write_buffer_number", std::to_string(options.max_write_buffers)},
           {"max_bytes_for_level_base", std::to_string(options.level_base_bytes)},
           {"target_file_size_base", std::to_string(options.target_file_bytes)},
+          {"blob_file_size", std::to_string(options.target_file_bytes)},
           {"level0_file_num_compaction_trigger", std::to_string(options.level0_compaction_trigger)},
           {"level0_slowdown_writes_trigger", std::to_string(options.level0_slowdown_trigger)},
           {"level0_stop_writes_trigger", std::to_string(BlockingTrigger(options))},
           {"disable_auto_compactions", options.disable_auto_compactions ? "true" : "false"}};
 }
 
+OptionChanges ChangeableBlobOptions(const RocksBlobOptions& options) {
+  OptionChanges changes = {{"enable_blob_files", options.enabled ? "true" : "false"},
+                           {"min_blob_size", std::to_string(options.min_value_bytes)}};
+  for (const auto& [name, type] : kBlobCompressions) {
+    if (name == options.compression) changes["blob_compression_type"] = type;
+  }
+  CHECK(changes.contains("blob_compression_type")) << options.compression;
+  return changes;
+}
+
 // A block larger than its shard is never cached, and a large file's filter takes megabytes.
 std::shared_ptr<rocksdb::Cache> NewBlockCache(const RocksOptions& options) {
-  return rocksdb::NewLRUCache(options.block_cache_bytes,
-                              ShardBits(options.block_cache_bytes, 16 << 20));
+  rocksdb::LRUCacheOptions cache;
+  cache.capacity = options.block_cache_bytes;
+  cache.num_shard_bits = ShardBits(options.block_cache_bytes, 16 << 20);
+  // Blobs enter below this pool, so those that are read once do not evict blocks of many keys.
+  cache.low_pri_pool_ratio = 0.4;
+  return cache.MakeSharedCache();
 }
 
 rocksdb::DBOptions ToDbOptions(const RocksOptions& options) {
@@ -192,6 +209,8 @@ rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
   if (cf == Cf::kDefault || cf == Cf::kWrite) o.bottommost_file_compaction_delay = 30 * 24 * 3600;
   o.max_bytes_for_level_base = options.level_base_bytes;
   o.target_file_size_base = options.target_file_bytes;
+  o.blob_file_size = options.target_file_bytes;
+  if (cf == kBlobFamily) o.blob_cache = block_cache;
   o.level0_file_num_compaction_trigger = options.level0_compaction_trigger;
   o.level0_slowdown_writes_trigger = options.level0_slowdown_trigger;
   o.level0_stop_writes_trigger = BlockingTrigger(options);

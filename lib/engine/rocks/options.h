@@ -21,6 +21,7 @@ rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
 using OptionChanges = std::unordered_map<std::string, std::string>;
 OptionChanges ChangeableDbOptions(const RocksOptions& options);
 OptionChanges ChangeableCfOptions(const RocksCfOptions& options);
+OptionChanges ChangeableBlobOptions(const RocksBlobOptions& options);
 // See RocksKvEngine::WritePressure; of one family with so many files in level 0 and bytes to
 // compact.
 double PressureOf(const RocksCfOptions& options, uint64_t files, uint64_t pending_bytes);

@@ -64,7 +64,7 @@ absl::Status CheckNoDatabaseFiles(const std::string& dir) {
   if (listed.IsPathNotFound() || listed.IsNotFound()) return absl::OkStatus();
   RETURN_IF_ERROR(FromRocks(listed, "list " + dir));
   for (const std::string& name : names) {
-    if (name.ends_with(".sst") || name.ends_with(".log")) {
+    if (name.ends_with(".sst") || name.ends_with(".blob") || name.ends_with(".log")) {
       return DataLoss("{} is damaged: it holds {}, but its CURRENT or MANIFEST file is missing",
                       dir, name);
     }

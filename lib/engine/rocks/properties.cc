@@ -59,6 +59,10 @@ void AddProperties(rocksdb::DB* db, const Handles& handles, std::vector<EngineSt
                                                "estimate-num-keys",
                                                "total-sst-files-size",
                                                "live-sst-files-size",
+                                               "total-blob-file-size",
+                                               "live-blob-file-size",
+                                               "live-blob-file-garbage-size",
+                                               "num-blob-files",
                                                "estimate-pending-compaction-bytes",
                                                "num-snapshots",
                                                "estimate-table-readers-mem",
@@ -91,6 +95,10 @@ void AddProperties(rocksdb::DB* db, const Handles& handles, std::vector<EngineSt
       }
       stats->emplace_back(fmt::format("{}/{}", name, CfName(cf)), value);
     }
+    uint64_t tables = 0, blobs = 0;
+    db->GetIntProperty(handle, rocksdb::DB::Properties::kLiveSstFilesSize, &tables);
+    db->GetIntProperty(handle, rocksdb::DB::Properties::kLiveBlobFileSize, &blobs);
+    stats->emplace_back(fmt::format("live-files-size/{}", CfName(cf)), tables + blobs);
     AddCompression(db, handle, CfName(cf), stats);
   }
   AddStalls(db, handles, stats);

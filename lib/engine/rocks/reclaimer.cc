@@ -19,8 +19,7 @@ constexpr uint64_t kMaxRewriteRatio = 10;
 // this many bytes more.
 constexpr uint64_t kDeadEntryCost = 4 << 10;
 
-// Counts the tombstones that this thread's iterators step over.  Create it after the iterator,
-// since a thread's first one turns counting off.
+// Counts the tombstones that this thread's iterators step over.
 class TombstoneCounter {
  public:
   TombstoneCounter() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount); }
@@ -39,13 +38,19 @@ class TombstoneCounter {
 
 // What a scan has met.
 struct Census {
-  uint64_t dead = 0, live = 0, live_bytes = 0;
+  uint64_t dead = 0, live = 0, live_bytes = 0, live_blobs = 0;
 
   // A handful of tombstones says nothing about their neighborhood.
   bool DenseByCount() const { return dead >= 16 && dead * kMaxRewriteRatio >= live; }
 
-  // Of compacting the range, which takes `stored` bytes in files; 0 if its garbage is sparse.
-  uint64_t Gain(uint64_t stored) const {
+  // Of compacting the range, which takes so many bytes in table and blob files; 0 if its garbage is
+  // sparse.  Takes the deleted values for blobs of average size.
+  uint64_t Gain(uint64_t tables, uint64_t blobs) const {
+    const bool frees_blobs = dead > 0 && dead * kMaxRewriteRatio >= live_blobs;
+    return TableGain(tables) + (frees_blobs ? blobs / (dead + live_blobs) * dead : 0);
+  }
+
+  uint64_t TableGain(uint64_t stored) const {
     const uint64_t dead_bytes = stored - std::min(stored, live_bytes);  // More, if compressed.
     if (!DenseByCount()) return dead_bytes * kMaxRewriteRatio >= stored ? dead_bytes : 0;
     return std::max(dead_bytes, stored / (dead + live) * dead) + dead * kDeadEntryCost;
@@ -64,8 +69,9 @@ absl::StatusOr<ReclaimStep> Reclaimer::Step(uint64_t now, bool expiring) {
     ASSIGN_OR_RETURN(step.compacted, ReclaimFile(file, now));
   }
   step.more = !pass_.empty();
+  if (pass_.empty()) RETURN_IF_ERROR(ReclaimBlobs(now, &step));
   step.idle = db_->GetLatestSequenceNumber() == sequence_;
-  step.changed = index_->TakeChangedRanges();
+  for (KeyRange& range : index_->TakeChangedRanges()) step.changed.push_back(std::move(range));
   return step;
 }
 
@@ -106,6 +112,18 @@ bool Reclaimer::MemtablesHoldGarbage(bool expiring) const {
          std::ranges::any_of(kDataCfs, [&](Cf cf) { return Property(cf, counted) > 0; });
 }
 
+absl::Status Reclaimer::ReclaimBlobs(uint64_t now, ReclaimStep* step) {
+  rocksdb::ColumnFamilyHandle* const family = Handle(kBlobFamily);
+  if (!HasBlobFiles(db_, family) || db_->GetOptions(family).disable_auto_compactions) {
+    return absl::OkStatus();
+  }
+  ASSIGN_OR_RETURN(const std::optional<KeyRange> stale, stale_blobs_.Step(now));
+  if (stale) step->changed.push_back(*stale);
+  ASSIGN_OR_RETURN(const bool moved, blob_gc_->Step());
+  if (stale || moved) step->compacted = step->more = true;
+  return absl::OkStatus();
+}
+
 absl::StatusOr<bool> Reclaimer::ReclaimFile(const GarbageIndex::File& file, uint64_t now) {
   if (db_->GetOptions(Handle(file.cf)).disable_auto_compactions) return false;
   ASSIGN_OR_RETURN(const auto properties, ReadTableProperties(db_->GetEnv(), file.path));
@@ -129,7 +147,7 @@ absl::StatusOr<bool> Reclaimer::ReclaimFile(const GarbageIndex::File& file, uint
   }
   const std::vector<KeyRange> ranges = ChooseRanges(file.cf, candidates);
   for (const KeyRange& range : ranges) {
-    RETURN_IF_ERROR(engine_->CompactRange(file.cf, range.begin, range.end));
+    RETURN_IF_ERROR(compactor_->Compact(file.cf, range));
   }
   index_->Update(file.path, spans, due);
   return !ranges.empty();
@@ -140,7 +158,9 @@ absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::Measure(
     Cf cf, const GarbageSpan& span) const {
   if (span.kind == GarbageSpan::Kind::kTombstones) return MeasureTombstones(cf, span.range);
   const uint64_t stored = FileBytes(cf, span.range.begin, span.range.end);
-  if (span.kind == GarbageSpan::Kind::kRangeTombstones) return Candidate{span.range, stored};
+  if (span.kind == GarbageSpan::Kind::kRangeTombstones) {
+    return Candidate{span.range, stored + BlobBytes(cf, span.range.begin, span.range.end)};
+  }
   if (span.bytes * kMaxRewriteRatio < stored) return std::nullopt;
   // Between a quarter and all of it has expired.  Counting less would keep files of large values.
   return Candidate{span.range, span.bytes + span.entries * kDeadEntryCost / 4};
@@ -150,28 +170,37 @@ absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::Measure(
 absl::StatusOr<std::optional<Reclaimer::Candidate>> Reclaimer::MeasureTombstones(
     Cf cf, const KeyRange& range) const {
   constexpr uint64_t kEntryOverhead = 16;  // What a file spends on an entry beside key and value.
-  const auto it =
-      engine_->NewIterator(cf, {.lower = range.begin, .upper = range.end, .fill_cache = false});
+  const rocksdb::Slice upper(range.end);
+  rocksdb::ReadOptions read;
+  read.fill_cache = false;
+  read.total_order_seek = true;
+  read.iterate_upper_bound = &upper;
+  read.allow_unprepared_value = true;  // Blobs are not read, and show as empty values.
+  const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(read, Handle(cf)));
+  const auto gain_upto = [&](const Census& census, std::string_view key) {
+    return census.Gain(FileBytes(cf, range.begin, key), BlobBytes(cf, range.begin, key));
+  };
   const TombstoneCounter tombstones;
   Census seen, upto_last_tombstone;
   std::string end;
   uint64_t next_check = 16;
-  for (it->SeekToFirst();; it->Next()) {
+  for (it->Seek(range.begin);; it->Next()) {
     if (tombstones.count() > seen.dead) {
       seen.dead = tombstones.count();
       upto_last_tombstone = seen;
-      end = it->Valid() ? it->key() : range.end;
+      end = it->Valid() ? ToView(it->key()) : range.end;
     }
     if (!it->Valid()) break;
     if (seen.live >= next_check && seen.live > seen.dead * kMaxRewriteRatio) {
-      if (seen.Gain(FileBytes(cf, range.begin, it->key())) == 0) break;
+      if (gain_upto(seen, ToView(it->key())) == 0) break;
       next_check = 2 * seen.live;
     }
     ++seen.live;
+    if (it->value().empty()) ++seen.live_blobs;
     seen.live_bytes += it->key().size() + it->value().size() + kEntryOverhead;
   }
-  RETURN_IF_ERROR(it->status());
-  const uint64_t gain = upto_last_tombstone.Gain(FileBytes(cf, range.begin, end));
+  if (!it->status().ok()) return suspects_->FailRead(it->status(), "iterate");
+  const uint64_t gain = gain_upto(upto_last_tombstone, end);
   if (gain == 0) return std::nullopt;
   return Candidate{{range.begin, std::move(end)}, gain};
 }
@@ -221,6 +250,10 @@ uint64_t Reclaimer::FileBytes(Cf cf, std::string_view begin, std::string_view en
   uint64_t bytes = 0;
   db_->GetApproximateSizes(Handle(cf), &range, 1, &bytes).PermitUncheckedError();
   return bytes;
+}
+
+uint64_t Reclaimer::BlobBytes(Cf cf, std::string_view begin, std::string_view end) const {
+  return BlobsInRange(db_, Handle(cf), begin, end).stored_bytes();
 }
 
 uint64_t Reclaimer::Property(Cf cf, const std::string& name) const {

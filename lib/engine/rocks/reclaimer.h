@@ -8,9 +8,11 @@
 #include <optional>
 #include <vector>
 
+#include "lib/engine/rocks/blob_gc.h"
 #include "lib/engine/rocks/garbage_index.h"
 #include "lib/engine/rocks/properties.h"
 #include "lib/engine/rocks/rocks_engine.h"
+#include "lib/engine/rocks/stale_blobs.h"
 
 namespace tikv::engine {
 
@@ -20,7 +22,8 @@ namespace tikv::engine {
 // 1. flushes memtables that hold garbage, if the store is idle or has held it for kMaxFlushDelay;
 // 2. looks at each file that is new or whose values have expired since (GarbageIndex);
 // 3. measures how much a compaction of each of its spans would free, and joins close spans;
-// 4. compacts the ranges where that is at least a tenth of what must be rewritten.
+// 4. compacts the ranges where that is at least a tenth of what must be rewritten;
+// 5. lets StaleBlobs and BlobGc take a step each.
 //
 // So the work follows what was deleted, not what is stored.  Sparse garbage is left to RocksDB's
 // own compactions, whose output files are looked at in turn.
@@ -30,9 +33,19 @@ class Reclaimer {
  public:
   static constexpr uint64_t kMaxFlushDelay = 120;  // Seconds.
 
-  // `db` and `index` must outlive this object.  `engine` is the one that `db` belongs to.
-  Reclaimer(KvEngine* engine, rocksdb::DB* db, const Handles& handles, GarbageIndex* index)
-      : engine_(engine), db_(db), handles_(handles), index_(index) {}
+  // All must outlive this object.  `engine` is the one that `db` belongs to, and `blob_filter` that
+  // of kBlobFamily.
+  Reclaimer(KvEngine* engine, rocksdb::DB* db, const Handles& handles, GarbageIndex* index,
+            SuspectFiles* suspects, Compactor* compactor, const FilterSwitch* blob_filter,
+            BlobGc* blob_gc)
+      : engine_(engine),
+        db_(db),
+        handles_(handles),
+        index_(index),
+        suspects_(suspects),
+        compactor_(compactor),
+        stale_blobs_(engine, db, blob_filter, compactor),
+        blob_gc_(blob_gc) {}
 
   // RocksDB does not say whether a memtable holds range tombstones.
   void NoteRangeDeletion() { range_deleted_.store(true, std::memory_order_relaxed); }
@@ -50,6 +63,7 @@ class Reclaimer {
   absl::Status BeginPass(uint64_t now, bool expiring);
   void IndexExistingFiles();
   bool MemtablesHoldGarbage(bool expiring) const;
+  absl::Status ReclaimBlobs(uint64_t now, ReclaimStep* step);
   // True if it compacted anything.
   absl::StatusOr<bool> ReclaimFile(const GarbageIndex::File& file, uint64_t now);
   absl::StatusOr<std::optional<Candidate>> Measure(Cf cf, const GarbageSpan& span) const;
@@ -58,6 +72,7 @@ class Reclaimer {
 
   uint64_t OverlappingFileBytes(Cf cf, const KeyRange& range) const;
   uint64_t FileBytes(Cf cf, std::string_view begin, std::string_view end) const;
+  uint64_t BlobBytes(Cf cf, std::string_view begin, std::string_view end) const;
   uint64_t Property(Cf cf, const std::string& name) const;
   rocksdb::ColumnFamilyHandle* Handle(Cf cf) const { return handles_[static_cast<size_t>(cf)]; }
 
@@ -65,6 +80,10 @@ class Reclaimer {
   rocksdb::DB* const db_;
   const Handles handles_;
   GarbageIndex* const index_;
+  SuspectFiles* const suspects_;
+  Compactor* const compactor_;
+  StaleBlobs stale_blobs_;
+  BlobGc* const blob_gc_;
   std::atomic<bool> range_deleted_{false};  // Since the last flush of ours.
 
   bool indexed_ = false;

@@ -14,8 +14,12 @@
 
 #include "lib/base/check.h"
 #include "lib/base/cluster_format.h"
+#include "lib/base/mutex.h"
 #include "lib/base/status.h"
 #include "lib/engine/rocks/activity.h"
+#include "lib/engine/rocks/blob_gc.h"
+#include "lib/engine/rocks/blob_samples.h"
+#include "lib/engine/rocks/compactor.h"
 #include "lib/engine/rocks/damaged_files.h"
 #include "lib/engine/rocks/env.h"
 #include "lib/engine/rocks/hooks.h"
@@ -143,6 +147,7 @@ class RocksEngine final : public RocksKvEngine {
   // Does not wait for compactions to make room first.
   absl::Status FlushNow(Cf cf, bool wait);
   absl::StatusOr<RangeEstimate> EstimateFiles(Cf cf, const rocksdb::Range& range) const;
+  absl::Status ApplyBlobOptions() ABSL_EXCLUSIVE_LOCKS_REQUIRED(blob_mutex_);
 
   RocksOptions options_;  // Reconfigure writes only fields that nothing else reads once open.
   const std::unique_ptr<rocksdb::Env> env_ = NewEnv(options_.keys);
@@ -159,11 +164,16 @@ class RocksEngine final : public RocksKvEngine {
   ReferenceExpander expander_{std::exchange(options_.resolve_reference, nullptr)};
   std::shared_ptr<ReferencedFiles> referenced_ = std::make_shared<ReferencedFiles>();
   std::atomic<int> format_{0};
+  Mutex blob_mutex_;
+  RocksBlobOptions blobs_ ABSL_GUARDED_BY(blob_mutex_) = options_.blobs;
+  OptionChanges applied_blobs_ ABSL_GUARDED_BY(blob_mutex_) = ChangeableBlobOptions({});
   mutable PressureGauge pressure_;
   std::array<uint64_t, kCfCount> tombstones_seen_{};  // By FlushIdleTombstones.
   mutable SnapshotTickets snapshots_;
   std::unique_ptr<rocksdb::DB> db_;
   Handles handles_{};
+  std::optional<Compactor> compactor_;
+  std::optional<BlobGc> blob_gc_;
   std::optional<Reclaimer> reclaimer_;
   std::unique_ptr<TableFiles> write_files_;
   std::unique_ptr<Ingester> ingester_;
@@ -225,6 +235,9 @@ absl::Status RocksEngine::Open() {
     if (cf != Cf::kRaft) {
       cf_options.table_properties_collector_factories = {NewSpanCollectorFactory(filters_[i])};
     }
+    if (cf == kBlobFamily) {
+      cf_options.table_properties_collector_factories.push_back(NewBlobSamplerFactory());
+    }
     if (cf == Cf::kWrite && options_.write_summarizer) {
       cf_options.table_properties_collector_factories.push_back(
           NewSummaryCollectorFactory(options_.write_summarizer));
@@ -249,10 +262,15 @@ absl::Status RocksEngine::Open() {
   db_.reset(db);
   seals_->SetDb(db);
   std::copy(handles.begin(), handles.end(), handles_.begin());
-  reclaimer_.emplace(this, db, handles_, garbage_.get());
+  FilterSwitch* const blob_filter = filters_[static_cast<size_t>(kBlobFamily)].get();
+  compactor_.emplace(db, handles_, &row_cache_, blob_filter);
+  blob_gc_.emplace(db, &*compactor_).set_garbage_ratio(options_.blobs.garbage_ratio);
+  reclaimer_.emplace(this, db, handles_, garbage_.get(), &suspects_, &*compactor_, blob_filter,
+                     &*blob_gc_);
   ingester_ = std::make_unique<Ingester>(db, &suspects_);
   if (options_.tolerate_damage) {
-    damage_ = std::make_unique<DamagedFiles>(this, db, handles_, &suspects_, &snapshots_);
+    damage_ =
+        std::make_unique<DamagedFiles>(this, db, handles_, &suspects_, &snapshots_, &*compactor_);
     RETURN_IF_ERROR(damage_->LoadMarks());
   }
   if (options_.write_summarizer) {
@@ -342,7 +360,9 @@ absl::StatusOr<std::string> RocksEngine::ActualEnd(Cf cf, std::string_view end) 
 absl::Status RocksEngine::DeleteFilesInRange(Cf cf, std::string_view begin, std::string_view end) {
   ASSIGN_OR_RETURN(const std::string actual_end, ActualEnd(cf, end));
   if (begin >= actual_end) return absl::OkStatus();
-  if (snapshots_.WaitForAll(options_.snapshot_patience)) {
+  // RocksDB would never count the blobs of a dropped file as garbage.
+  if (!BlobsInRange(db_.get(), Handle(cf), begin, actual_end).covers_a_table() &&
+      snapshots_.WaitForAll(options_.snapshot_patience)) {
     const RowCache::Change change(&row_cache_, cf);
     const rocksdb::Slice first = ToSlice(begin), last = ToSlice(actual_end);
     RETURN_IF_ERROR(FromRocks(rocksdb::DeleteFilesInRange(db_.get(), Handle(cf), &first, &last,
@@ -370,16 +390,8 @@ absl::Status RocksEngine::DeleteKeys(Cf cf, const KeyRange& range) {
 }
 
 absl::Status RocksEngine::CompactRange(Cf cf, std::string_view begin, std::string_view end) {
-  rocksdb::CompactRangeOptions compact;
-  compact.exclusive_manual_compaction = false;
-  // Without this the last level, where dead values sit, would be left alone.
-  compact.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-  const rocksdb::Slice first = ToSlice(begin), last = ToSlice(end);
-  const rocksdb::Status s = db_->CompactRange(compact, Handle(cf), begin.empty() ? nullptr : &first,
-                                              end.empty() ? nullptr : &last);
-  // For what a filter dropped.  Only now: readers ignore that anyway, and this may take hours.
-  const RowCache::Change change(&row_cache_, cf);
-  return FromRocks(s, "compact");
+  return compactor_->Compact(cf, {std::string(begin), std::string(end)},
+                             {.filter = cf == kBlobFamily});
 }
 
 rocksdb::Options RocksEngine::SstOptions(Cf cf) const {
@@ -432,6 +444,9 @@ absl::StatusOr<RangeEstimate> RocksEngine::Estimate(Cf cf, std::string_view begi
   if (begin >= actual_end) return RangeEstimate{};
   const rocksdb::Range range(ToSlice(begin), ToSlice(actual_end));
   ASSIGN_OR_RETURN(RangeEstimate total, EstimateFiles(cf, range));
+  const RangeEstimate blobs = BlobsInRange(db_.get(), Handle(cf), begin, actual_end).Estimate();
+  total.bytes += blobs.bytes;
+  total.keys = std::max(total.keys, blobs.keys);  // The range may lie within one block of indexes.
   uint64_t keys = 0, bytes = 0;
   db_->GetApproximateMemTableStats(Handle(cf), range, &keys, &bytes);
   total.keys += keys;
@@ -486,11 +501,26 @@ absl::Status RocksEngine::Reconfigure(const RocksOptions& options) {
   options_.cf = options.cf;
   pressure_.Configure(options);
   referenced_->SetLimit(options.max_referenced_bytes);
-  return absl::OkStatus();
+  blob_gc_->set_garbage_ratio(options.blobs.garbage_ratio);
+  const MutexLock lock(&blob_mutex_);
+  blobs_ = options.blobs;
+  return ApplyBlobOptions();
 }
 
 absl::Status RocksEngine::UseFormat(int cluster_format) {
   format_ = cluster_format;
+  const MutexLock lock(&blob_mutex_);
+  return ApplyBlobOptions();
+}
+
+absl::Status RocksEngine::ApplyBlobOptions() {
+  if (format_ < kBlobFileFormat) return absl::OkStatus();
+  OptionChanges changes = ChangeableBlobOptions(blobs_);
+  // A flush or compaction that ends during a change can undo it (README.md).
+  const bool undone = db_->GetOptions(Handle(kBlobFamily)).enable_blob_files != blobs_.enabled;
+  if (changes == applied_blobs_ && !undone) return absl::OkStatus();
+  RETURN_IF_ERROR(FromRocks(db_->SetOptions(Handle(kBlobFamily), changes), "change options"));
+  applied_blobs_ = std::move(changes);
   return absl::OkStatus();
 }
 

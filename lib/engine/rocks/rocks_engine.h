@@ -31,6 +31,23 @@ struct RocksCfOptions {
   bool disable_auto_compactions = false;
 };
 
+// The only family that keeps large values in blob files, where compactions do not rewrite them.
+inline constexpr Cf kBlobFamily = Cf::kDefault;
+
+// Blob files are as large as the family's table files.
+struct RocksBlobOptions {
+  bool enabled = false;  // From kBlobFileFormat on.  Existing blob files are read in any case.
+  uint64_t min_value_bytes = 2 << 10;
+  std::string compression = "lz4";  // One of kBlobCompressions.
+  double garbage_ratio = 0.25;      // Above this share, ReclaimSpace rewrites blob files.
+};
+
+// TiKV's names, and RocksDB's.  With zlib or bzip2, a value that does not shrink fails the flush.
+inline constexpr std::pair<std::string_view, const char*> kBlobCompressions[] = {
+    {"no", "kNoCompression"}, {"snappy", "kSnappyCompression"}, {"zlib", "kZSTD"},
+    {"bz2", "kZSTD"},         {"lz4", "kLZ4Compression"},       {"lz4hc", "kLZ4HCCompression"},
+    {"zstd", "kZSTD"},        {"zstd-not-final", "kZSTD"}};
+
 // The length of a key's prefix, or 0 if it has none.  Every key that begins with a prefix must have
 // that prefix.  Table files depend on the function, so it can never change.
 using PrefixSize = size_t (*)(std::string_view key);
@@ -51,6 +68,7 @@ struct RocksOptions {
   // How long DeleteFilesInRange waits for snapshots to go, before it only deletes the keys.
   std::chrono::milliseconds snapshot_patience{100};
   std::array<RocksCfOptions, kCfCount> cf;  // Indexed by Cf.
+  RocksBlobOptions blobs;
   // As SetCompactionFilter, but in time for the files that opening writes.  Indexed by Cf.
   std::array<std::shared_ptr<CompactionFilterFactory>, kCfCount> filters;
 
@@ -62,7 +80,7 @@ struct RocksOptions {
   uint64_t max_referenced_bytes = 0;
 
   SummarizerFactory write_summarizer;    // For the files of the write family; may be empty.
-  SummarizerFactory default_summarizer;  // The same for the default family.
+  SummarizerFactory default_summarizer;  // For the default family.  Blobs come without values.
   // A damaged table file does not stop writes.  The owner must attend to RocksKvEngine::damage.
   bool tolerate_damage = false;
   encryption::KeyRing* keys = nullptr;  // Must outlive the engine.  Null: no encryption.
@@ -73,7 +91,7 @@ struct RocksOptions {
 // What one call of ReclaimSpace did.
 struct ReclaimStep {
   bool compacted = false;
-  bool more = false;  // The pass has files left to look at.
+  bool more = false;  // There are files left to look at.
   bool idle = false;  // Nothing was written since the pass began.
   // Where any flush or compaction may have removed data since the last call.
   std::vector<KeyRange> changed;
@@ -83,8 +101,8 @@ struct ReclaimStep {
 class RocksKvEngine : public KvEngine {
  public:
   // Takes over, while running: cache sizes, background threads, open files, WAL bound, compaction
-  // rate, and of the families all but the block size.  Calls must not overlap.  An error: what
-  // RocksDB refused; what came before it is changed.
+  // rate, blob options, and of the families all but the block size.  Calls must not overlap.  An
+  // error: what RocksDB refused; what came before it is changed.
   virtual absl::Status Reconfigure(const RocksOptions& options) = 0;
   // Allows the records and files of this cluster format, which must never fall afterwards.  Until
   // the first call, every release can read what the engine writes.

@@ -29,6 +29,7 @@ class SummaryCollector final : public rocksdb::TablePropertiesCollector {
   rocksdb::Status AddUserKey(const rocksdb::Slice& key, const rocksdb::Slice& value,
                              rocksdb::EntryType type, rocksdb::SequenceNumber, uint64_t) override {
     if (type == rocksdb::kEntryPut) summarizer_->Add(ToView(key), ToView(value));
+    if (type == rocksdb::kEntryBlobIndex) summarizer_->Add(ToView(key), "");
     return rocksdb::Status::OK();
   }
   rocksdb::Status Finish(rocksdb::UserCollectedProperties* properties) override {

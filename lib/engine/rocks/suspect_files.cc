@@ -1,16 +1,32 @@
 #include "lib/engine/rocks/suspect_files.h"
 
+#include <absl/strings/ascii.h>
 #include <absl/strings/cord.h>
 
 #include "lib/base/check.h"
+#include "lib/engine/rocks/blob_file.h"
+#include "lib/engine/rocks/nonblocking_reads.h"
 #include "lib/engine/rocks/status.h"
 #include "lib/engine/table_damage.h"
 
 namespace tikv::engine {
+namespace {
+
+// Adds the file's path to an error about a blob.  Errors about other files have theirs already.
+rocksdb::Status WithBlobPath(const rocksdb::Status& error, const std::string& prefix) {
+  if (!error.IsCorruption() || LastBlobFileRead() == 0) return error;
+  const std::string text = error.getState() == nullptr ? "" : error.getState();
+  const bool about_blob = absl::AsciiStrToLower(text).find("blob") != std::string::npos ||
+                          text == "Column family ID mismatch";
+  if (!about_blob || text.find(prefix) != std::string::npos) return error;
+  return rocksdb::Status::Corruption(text + " in " + prefix + BlobFileName(LastBlobFileRead()));
+}
+
+}  // namespace
 
 absl::Status SuspectFiles::FailRead(const rocksdb::Status& error, std::string_view what) {
   CHECK(!error.ok());
-  absl::Status status = FromRocks(error, what);
+  absl::Status status = FromRocks(WithBlobPath(error, prefix_), what);
   if (Note(error) == Response::kRetryElsewhere) {
     status.SetPayload({kRetryElsewhere.data(), kRetryElsewhere.size()}, absl::Cord());
   }
@@ -43,7 +59,7 @@ std::map<std::string, std::string> SuspectFiles::List() const {
 
 SuspectFiles::Response SuspectFiles::Note(const rocksdb::Status& error) {
   if (!enabled_ || !error.IsCorruption()) return Response::kStopWrites;
-  std::string text = error.ToString();
+  std::string text = WithBlobPath(error, prefix_).ToString();
   const std::optional<std::string> name = FileNamedIn(text);
   if (!name) return Response::kStopWrites;
   const MutexLock lock(&mutex_);
@@ -51,13 +67,16 @@ SuspectFiles::Response SuspectFiles::Note(const rocksdb::Status& error) {
 }
 
 std::optional<std::string> SuspectFiles::FileNamedIn(const std::string& text) const {
-  constexpr std::string_view kSuffix = ".sst";
   const size_t path = text.find(prefix_);
   if (path == std::string::npos) return std::nullopt;
   const std::string_view rest = std::string_view(text).substr(path + prefix_.size());
   const size_t digits = rest.find_first_not_of("0123456789");
-  if (digits == std::string::npos || !rest.substr(digits).starts_with(kSuffix)) return std::nullopt;
-  return std::string(rest.substr(0, digits + kSuffix.size()));
+  if (digits == std::string::npos) return std::nullopt;
+  for (const std::string_view suffix : {std::string_view(".sst"), kBlobSuffix}) {
+    if (rest.substr(digits).starts_with(suffix))
+      return std::string(rest.substr(0, digits + suffix.size()));
+  }
+  return std::nullopt;
 }
 
 }  // namespace tikv::engine

@@ -1,4 +1,4 @@
-// SuspectFiles: the table files that errors have named.  Included by this folder only.
+// SuspectFiles: the table and blob files that errors have named.  Included by this folder only.
 #pragma once
 
 #include <absl/status/status.h>
@@ -27,7 +27,8 @@ class SuspectFiles {
   // Unless `enabled`, no file is recorded and every response is kStopWrites.
   SuspectFiles(const std::string& dir, bool enabled) : prefix_(dir + "/"), enabled_(enabled) {}
 
-  // Records the table file that `error` calls corrupt.  Returns whether the engine can go on.
+  // Records the file that `error` calls corrupt; call it on the thread that met the error.  Returns
+  // whether the engine can go on.
   bool Tolerate(const rocksdb::Status& error) { return Note(error) != Response::kStopWrites; }
   // The same for a read.  Returns the error for the reader.
   absl::Status FailRead(const rocksdb::Status& error, std::string_view what);

@@ -102,10 +102,11 @@ class TableFilesFixture : public ::testing::Test {
     return 0;
   }
   // Paths, oldest first.
-  std::vector<std::string> TableFiles() const {
+  std::vector<std::string> TableFiles() const { return FilesWith(".sst"); }
+  std::vector<std::string> FilesWith(std::string_view extension) const {
     std::vector<std::string> paths;
     for (const auto& file : std::filesystem::directory_iterator(options_.dir)) {
-      if (file.path().extension() == ".sst") paths.push_back(file.path());
+      if (file.path().extension() == extension) paths.push_back(file.path());
     }
     std::ranges::sort(paths);
     return paths;
