@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -87,12 +86,12 @@ func (e *env) prepareFill(ctx context.Context, mibPerSecond int) error {
 // shedRaftLogs writes until the stores have deleted the Raft log of the loading. They do so when they
 // begin a new segment, which delays the next writes.
 func (e *env) shedRaftLogs(ctx context.Context, put operation) error {
-	const fewFiles = 14
+	const fewFiles = 9
 	ctx, cancel := context.WithTimeout(ctx, 40*time.Second)
 	defer cancel()
 	return cluster.Poll(ctx, "short Raft logs", func() error {
 		for _, store := range e.cluster.Stores {
-			if files, err := os.ReadDir(filepath.Join(store.DataDir(), "raft-engine")); err != nil || len(files) > fewFiles {
+			if files, err := filepath.Glob(filepath.Join(store.DataDir(), "raft-engine", "*.raftlog")); err != nil || len(files) > fewFiles {
 				_, loadErr := closedLoop(ctx, 16, 1, put)
 				return errors.Join(fmt.Errorf("%s has %d files", store.Name, len(files)), err, loadErr)
 			}

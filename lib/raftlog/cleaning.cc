@@ -75,6 +75,7 @@ absl::StatusOr<bool> RaftLog::Impl::DropDeadSegments(uint32_t most) {
       const WriterLock lock(&mutex_);
       dead = std::move(segments_.begin()->second);
       segments_.erase(segments_.begin());
+      stats_.retired_bytes += dead->file_size;
     }
     absl::Status s = fs_->Rename(dead->path, JoinPath(options_.dir, SpareName(dead->sequence)));
     // One by one and durable: a hole in the sequence always means damage.
@@ -94,6 +95,10 @@ absl::Status RaftLog::Impl::RecycleRetired() {
     if (retired_[i].use_count() > 1) continue;
     std::shared_ptr<Segment> dead = std::move(retired_[i]);
     retired_.erase(retired_.begin() + static_cast<ptrdiff_t>(i));
+    {
+      const WriterLock lock(&mutex_);
+      stats_.retired_bytes -= dead->file_size;
+    }
     const std::string path = JoinPath(options_.dir, SpareName(dead->sequence));
     const bool old_plaintext =
         options_.keys != nullptr && options_.keys->encrypts() && dead->header.key_tag.empty();

@@ -110,6 +110,8 @@ struct LogStats {
   uint64_t segments = 0;
   uint64_t spare_segments = 0;
   uint64_t disk_bytes = 0;
+  // Besides: dead segments that were pinned at the last Append, even an empty one.
+  uint64_t retired_bytes = 0;
   uint64_t cache_bytes = 0;
   uint64_t evicted_bytes = 0;  // Of the cache.
   uint64_t synced_batches = 0;

@@ -553,7 +553,10 @@ TEST_F(RaftLogTest, APinnedEntryOutlivesItsGroupUntilItIsReleased) {
   ++wrong.offset;
   EXPECT_TRUE(absl::IsDataLoss(PlaceReader(&fs_, options_).Read(wrong).status()));
 
+  EXPECT_EQ(log_->Stats().retired_bytes, options_.segment_bytes);
   pinned.file.reset();
+  Write();
+  EXPECT_EQ(log_->Stats().retired_bytes, 0U);
   churn();
   EXPECT_TRUE(absl::IsNotFound(PlaceReader(&fs_, options_).Read(pinned.place).status()));
 }

@@ -37,6 +37,9 @@ void LogGc::Tick(MonotonicTime now) {
     if (replica->peer->IsLeader()) MaybePropose(replica);
   });
   if (!syncing_) EnforceSizeLimit();
+  // Only an append frees the segments that the engine has released, and an idle store has none.
+  if (context_.log().Stats().retired_bytes > 0)
+    context_.log_writer->Append({}, /*sync=*/true, nullptr, nullptr);
   if (!syncing_ && !wanted_.empty()) {
     syncing_ = true;
     Task truncate = [this, covered = std::exchange(wanted_, {})] { Truncate(covered); };
@@ -115,7 +118,8 @@ void LogGc::EnforceSizeLimit() {
   const RaftStoreConfig& config = *context_.config;
   const raftlog::LogStats stats = context_.log().Stats();
   uint64_t limit = config.max_log_bytes;
-  if (context_.disks.own() != DiskUsage::kNormal) limit /= 4;
+  const bool full = context_.disks.own() != DiskUsage::kNormal;
+  if (full) limit /= 4;
   if (stats.entries > config.max_log_entries) limit = std::min(limit, stats.disk_bytes / 8 * 7);
   const uint64_t little = std::min({config.region_split_bytes / 64, limit / 64, uint64_t{4} << 20});
   if (limit > kUsualBytes) CutOlderThan(kUsualBytes, UINT64_MAX);
@@ -124,7 +128,7 @@ void LogGc::EnforceSizeLimit() {
   if (stats.entries > config.max_log_entries / 4 * 5) CutOlderThan(limit, 0);
   // A burst may pass both limits between two looks, before the log could copy anything forward.
   const uint64_t before = std::exchange(last_log_bytes_, stats.disk_bytes);
-  if (before > 2 * limit && stats.disk_bytes > before) CutOlderThan(2 * limit, 0);
+  if (full || (before > 2 * limit && stats.disk_bytes > before)) CutOlderThan(2 * limit, 0);
 }
 
 // A follower does not know how far the others are, but may come to lead one that is away.
