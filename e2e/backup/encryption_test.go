@@ -102,7 +102,7 @@ func TestEncryptionLeavesNoPlaintext(t *testing.T) {
 func TestPlaintextWithoutEncryption(t *testing.T) {
 	t.Parallel()
 	found := strings.Join(spreadSecret(t, ""), "\n") + "\n"
-	for _, kind := range []string{"/db/MANIFEST", ".sst\n", ".log\n", "/raft-engine/", ".staged", ".tmp", "/meta/db/", "/meta/log/", "/region-meta/", "_default.sst"} {
+	for _, kind := range []string{"/db/MANIFEST", ".sst\n", ".blob\n", ".log\n", "/raft-engine/", ".staged", ".tmp", "/meta/db/", "/meta/log/", "/region-meta/", "_default.sst"} {
 		contains(t, found, kind)
 	}
 }

@@ -24,6 +24,8 @@ storage.block-cache.capacity = "1MiB"
 # A lower limit takes hold only after a tenth of a second at the earlier one is used up.
 rocksdb.rate-bytes-per-sec = "20MiB"
 rocksdb.defaultcf.write-buffer-size = "1MiB"
+# Compactions have to rewrite the large values, or they would never fall behind.
+rocksdb.titan.enabled = false
 `
 
 // strain brings three members and three stores into the states that the remaining metrics describe,

@@ -94,8 +94,8 @@ func (w *world) killAndRestart(ctx context.Context) error {
 // verifySize makes sure that the run tests what it claims.  A restart has just flushed the memtables.
 func (w *world) verifySize(context.Context) error {
 	for _, p := range w.c.Stores {
-		if bytes, files := p.TableBytes(), len(p.TableFiles()); bytes < w.size || files < 2*maxOpenFiles {
-			return fmt.Errorf("%s has %d MiB in %d table files, want at least %d MiB in %d", p.Name,
+		if bytes, files := p.TableBytes(), len(p.DataFiles()); bytes < w.size || files < 2*maxOpenFiles {
+			return fmt.Errorf("%s has %d MiB in %d table and blob files, want at least %d MiB in %d", p.Name,
 				bytes>>20, files, w.size>>20, 2*maxOpenFiles)
 		}
 	}

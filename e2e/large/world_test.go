@@ -243,7 +243,7 @@ func (w *world) showProgress() (stop func()) {
 func describe(stores []*cluster.Process) string {
 	var sizes, files []string
 	for _, p := range stores {
-		sizes, files = append(sizes, fmt.Sprint(p.TableBytes()>>20)), append(files, fmt.Sprint(len(p.TableFiles())))
+		sizes, files = append(sizes, fmt.Sprint(p.TableBytes()>>20)), append(files, fmt.Sprint(len(p.DataFiles())))
 	}
-	return fmt.Sprintf("%s MiB in %s table files", strings.Join(sizes, "/"), strings.Join(files, "/"))
+	return fmt.Sprintf("%s MiB in %s table and blob files", strings.Join(sizes, "/"), strings.Join(files, "/"))
 }

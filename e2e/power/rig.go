@@ -19,7 +19,11 @@ import (
 )
 
 // Small files, short logs and early splits: whatever a cut can interrupt happens all the time.
-const storeConfig = cluster.SmallFiles + `
+// The largest values, which are half of all bytes, go to blob files.
+var storeConfig = strings.NewReplacer(
+	`defaultcf = {`, `defaultcf = {titan.min-blob-size = "32KiB", `,
+	`max-total-wal-size = "1MiB"`, `max-total-wal-size = "4MiB"`,
+).Replace(cluster.SmallFiles) + `
 log.level = "warn"
 [raftstore]
 raft-base-tick-interval = "20ms"
@@ -37,7 +41,7 @@ region-max-keys = 300
 region-split-keys = 200
 [raft-engine]
 # A quarter of max-total-wal-size, so that the write-ahead log refers to these files.
-target-file-size = "256KiB"
+target-file-size = "1MiB"
 `
 
 const pdConfig = `

@@ -31,10 +31,10 @@ func tableValue(i int) (value []byte) {
 	return value
 }
 
-func startForDamage(t *testing.T, stores int) *cluster.Cluster {
+func startForDamage(t *testing.T, stores int, settings ...string) *cluster.Cluster {
 	t.Parallel()
 	return startWith(t, cluster.Options{PDs: 1, Stores: stores,
-		StoreConfig: cluster.NoLoadSplit + "rocksdb.defaultcf.write-buffer-size = '256KiB'\n",
+		StoreConfig: cluster.NoLoadSplit + "rocksdb.defaultcf.write-buffer-size = '256KiB'\n" + strings.Join(settings, "\n"),
 		PDConfig:    "schedule.leader-schedule-limit = 0\nschedule.hot-region-schedule-limit = 0\nschedule.merge-schedule-limit = 0\n"})
 }
 
@@ -60,11 +60,11 @@ func writeRows(t *testing.T, c *cluster.Cluster) (check func()) {
 	}
 }
 
-// damageRow overwrites part of one value in a table file of a running store, and returns the path.
+// damageRow overwrites part of one value in a table or blob file of a running store, and returns the path.
 func damageRow(t *testing.T, store *cluster.Process) (path string) {
 	var offset int
 	await(t, "a table file with the row", func() bool {
-		for _, path = range store.TableFiles() {
+		for _, path = range store.DataFiles() {
 			data, _ := os.ReadFile(path)
 			if offset = bytes.Index(data, tableValue(damagedRow)[100:132]); offset >= 0 {
 				return true
@@ -116,6 +116,18 @@ func TestDamagedTableOfALeader(t *testing.T) {
 	if !metricIs(c, store, cluster.SnapshotsApplied, snapshots+1) {
 		t.Error("the repair did not take exactly one snapshot")
 	}
+}
+
+func TestDamagedBlobOfALeader(t *testing.T) {
+	c := startForDamage(t, 3, "rocksdb.defaultcf.titan.min-blob-size = '512B'", "raftstore.region-compact-check-interval = '1s'\n")
+	store := c.Stores[0]
+	succeed(t, c.LeadAll(testContext(t), store))
+	check := writeRows(t, c)
+	path := damageRow(t, store)
+	if !strings.HasSuffix(path, ".blob") {
+		t.Fatalf("the value is in %s", path)
+	}
+	awaitRefill(t, c, store, path, check)
 }
 
 func TestDamagedTableUnderTransactions(t *testing.T) {

@@ -46,6 +46,7 @@ type spaceCase struct {
 	name          string
 	transactional bool
 	expiring      bool // The rows to be removed are written with a TTL.
+	blobs         bool // The values are in blob files.
 	remove        func(*spaceStore) error
 }
 
@@ -75,6 +76,23 @@ func TestSpaceComesBack(t *testing.T) {
 				s := newSpaceStore(t, c, 1, "1h") // No compaction before the restart.
 				s.NoError(c.remove(s))
 				s.restartWith("1s")
+				s.awaitCleanup()
+			})
+		})
+	}
+	cases.Wait()
+}
+
+func TestSpaceOfBlobFilesComesBack(t *testing.T) {
+	t.Parallel()
+	var cases sync.WaitGroup
+	for _, c := range spaceCases {
+		c.blobs = true
+		cases.Go(func() {
+			t.Run(c.name, func(t *testing.T) {
+				s := newSpaceStore(t, c, 1, "1s")
+				s.NotEmpty(s.c.Stores[0].BlobFiles())
+				s.NoError(c.remove(s))
 				s.awaitCleanup()
 			})
 		})
@@ -142,6 +160,9 @@ type spaceStore struct {
 
 func newSpaceStore(t *testing.T, kind spaceCase, stores int, compactCheckInterval string) *spaceStore {
 	config := spaceConfig(compactCheckInterval)
+	if kind.blobs {
+		config += "[rocksdb.defaultcf.titan]\nmin-blob-size = '512B'\n"
+	}
 	if kind.expiring {
 		config += "[storage]\nenable-ttl = true\n"
 	}

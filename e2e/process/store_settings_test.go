@@ -273,8 +273,8 @@ level0-file-num-compaction-trigger = 1
 	written := map[string]string{}
 	for tables := []string{}; len(tables) <= 2*hardLimit; {
 		var keys, values [][]byte
-		for range 50 {
-			key, value := rand.Text(), make([]byte, 4000)
+		for i := range 50 {
+			key, value := rand.Text(), make([]byte, 2000+i%2*2000) // Half go to blob files.
 			rand.Read(value)
 			written[key] = string(value)
 			keys, values = append(keys, []byte(key)), append(values, value)
@@ -282,7 +282,7 @@ level0-file-num-compaction-trigger = 1
 		if err := client.BatchPut(ctx, keys, values); err != nil {
 			t.Fatalf("with %d table files: %v: %s", len(tables), err, store.Tail())
 		}
-		tables, _ = filepath.Glob(filepath.Join(first.DataDir(), "db", "*.sst"))
+		tables = first.DataFiles()
 	}
 	for key, want := range written {
 		if got, err := client.Get(ctx, []byte(key)); err != nil || string(got) != want {

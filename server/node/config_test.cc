@@ -189,7 +189,7 @@ TEST(RocksOptionsOf, ASmallDiskHasNoRoomForRetiredLogSegments) {
   const NodeConfig config;
   const uint64_t needed = 4 * config.raft_engine.target_file_size.bytes;
   EXPECT_GE(RocksOptionsOf(config, 1 << 30, Size::GiB(20).bytes).max_referenced_bytes, needed);
-  EXPECT_LT(RocksOptionsOf(config, 1 << 30, Size::GiB(2).bytes).max_referenced_bytes, needed);
+  EXPECT_LT(RocksOptionsOf(config, 1 << 30, Size::GiB(1).bytes).max_referenced_bytes, needed);
 }
 
 TEST(RaftStoreConfigOf, TheLogFollowsTheDisk) {

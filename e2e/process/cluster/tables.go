@@ -32,19 +32,27 @@ const ManyTables = 200
 func (p *Process) EngineDir() string { return filepath.Join(p.DataDir(), "db") }
 
 // TableFiles lists the paths of a store's table files.
-func (p *Process) TableFiles() (paths []string) {
+func (p *Process) TableFiles() []string { return p.engineFiles(".sst") }
+
+// BlobFiles lists the paths of the files with a store's large values.
+func (p *Process) BlobFiles() []string { return p.engineFiles(".blob") }
+
+// DataFiles lists the paths of a store's table and blob files.
+func (p *Process) DataFiles() []string { return append(p.TableFiles(), p.BlobFiles()...) }
+
+func (p *Process) engineFiles(suffix string) (paths []string) {
 	entries, _ := os.ReadDir(p.EngineDir()) // A store that has not started has none.
 	for _, entry := range entries {
-		if strings.HasSuffix(entry.Name(), ".sst") {
+		if strings.HasSuffix(entry.Name(), suffix) {
 			paths = append(paths, filepath.Join(p.EngineDir(), entry.Name()))
 		}
 	}
 	return paths
 }
 
-// TableBytes is the total size of a store's table files.
+// TableBytes is the total size of a store's table and blob files.
 func (p *Process) TableBytes() (total int64) {
-	for _, path := range p.TableFiles() {
+	for _, path := range p.DataFiles() {
 		if info, err := os.Stat(path); err == nil { // A compaction may just have removed it.
 			total += info.Size()
 		}
