@@ -267,7 +267,8 @@ std::vector<KeyRule> WorkingPoolKeys() {
             "threads for backups, from 1 to 256; the default follows the CPU quota"),
       Works("backup.sst-max-size", "size of a backup's files before compression, at least 64KiB"),
       Works("readpool.unified.max-thread-count",
-            "threads for reads that miss the block cache; the default follows the CPU quota"),
+            "threads for long reads and those that wait for the disk; the default follows the CPU "
+            "quota"),
       Works("readpool.unified.max-tasks-per-worker",
             "maximum queued reads per thread; further ones are rejected with ServerIsBusy"),
   };

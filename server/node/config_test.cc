@@ -176,6 +176,9 @@ TEST(RocksOptionsOf, SizesFollowTheMachine) {
   EXPECT_EQ(kDisk / large.cf[0].target_file_bytes, 20'000U);
   EXPECT_EQ(large.max_open_files, 65'536);
   EXPECT_EQ(large.background_threads, 16);
+  EXPECT_EQ(
+      RocksOptionsOf(config, config.memory_limit(), Size::GiB(20).bytes).cf[0].write_buffer_bytes,
+      Size::MiB(128).bytes);
   EXPECT_EQ(RaftLogOptionsOf(config).cache_bytes, Size::MiB(96).bytes);
   EXPECT_THAT(config.Adjustments(), testing::IsEmpty());
 

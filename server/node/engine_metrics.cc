@@ -76,6 +76,10 @@ constexpr TickerName kTickers[] = {
     {"rocksdb.row.cache.hit", "tikv_engine_cache_efficiency", "row_cache_hit"},
     {"rocksdb.row.cache.miss", "tikv_engine_cache_efficiency", "row_cache_miss"},
     {"rocksdb.bloom.filter.useful", "tikv_engine_bloom_efficiency", "bloom_useful"},
+    {"rocksdb.last.level.seek.filtered", "tikv_engine_bloom_efficiency",
+     "last_level_seek_filtered"},
+    {"rocksdb.non.last.level.seek.filtered", "tikv_engine_bloom_efficiency",
+     "non_last_level_seek_filtered"},
     {"rocksdb.number.db.seek", "tikv_engine_locate", "number_db_seek"},
     {"rocksdb.number.db.seek.found", "tikv_engine_locate", "number_db_seek_found"},
     {"rocksdb.number.db.next", "tikv_engine_locate", "number_db_next"},
@@ -127,7 +131,8 @@ void AddRaftLog(const raftlog::LogStats& stats, metrics::Samples* samples) {
                       {{"db", "raft"}, {"type", "wal_file_bytes"}},
                       static_cast<double>(stats.written_bytes));
   samples->AddGauge("tikv_engine_size_bytes", "Size of live files, by column family.",
-                    {{"db", "raft"}, {"type", "default"}}, static_cast<double>(stats.disk_bytes));
+                    {{"db", "raft"}, {"type", "default"}},
+                    static_cast<double>(stats.disk_bytes + stats.retired_bytes));
   constexpr const char* kFetches = "tikv_raftstore_entry_fetches";
   samples->AddCounter(kFetches, "Entries read from the Raft log.", {{"type", "cache"}},
                       static_cast<double>(stats.cache_hits));

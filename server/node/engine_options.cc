@@ -51,6 +51,19 @@ void FitToDisk(uint64_t disk, engine::RocksOptions* options) {
   }
 }
 
+// The same for the sizes that follow the memory, on a disk of any size.
+void FitDefaultsToDisk(const NodeConfig& config, uint64_t disk, engine::RocksOptions* options) {
+  NodeConfig defaults;
+  defaults.SetMachine(config.machine);
+  const RocksCfConfig& sizes = defaults.rocksdb.writecf;
+  for (engine::RocksCfOptions& cf : options->cf) {
+    if (cf.write_buffer_bytes == sizes.write_buffer_size.bytes)
+      cf.write_buffer_bytes = std::min(cf.write_buffer_bytes, disk / 160);
+    if (cf.level_base_bytes == sizes.max_bytes_for_level_base.bytes)
+      cf.level_base_bytes = std::min(cf.level_base_bytes, disk / 20);
+  }
+}
+
 // Snapshots share the rate, and fail after ten minutes.  Too many at once would all fail.
 uint64_t SnapshotsAtOnce(const NodeConfig& config, uint64_t limit) {
   constexpr uint64_t kSeconds = 300;
@@ -90,7 +103,10 @@ engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory, u
                .min_value_bytes = titan.min_blob_size.bytes,
                .compression = titan.blob_file_compression,
                .garbage_ratio = titan.discardable_ratio};
-  if (disk != 0) FitToDisk(disk, &out);
+  if (disk != 0) {
+    FitDefaultsToDisk(config, disk, &out);
+    FitToDisk(disk, &out);
+  }
   out.max_referenced_bytes = MaxReferencedBytes(config, out);
   return out;
 }

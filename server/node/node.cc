@@ -267,7 +267,8 @@ absl::Status Node::Impl::StartRegions() {
       ReporterDependencies{&*pd_, regions_.get(), engine_.get(), raft_log_.get(), &files_, &clock_,
                            &pd_strand_, log_, &metrics_,
                            [this](pdpb::StoreStats* stats) { AddLoad(stats); },
-                           [this] { OnRemoved(); }, std::bind_front(&Impl::LeaveCluster, this)},
+                           [this] { OnRemoved(); }, std::bind_front(&Impl::LeaveCluster, this),
+                           [this](int format) { return engine_->UseFormat(format); }},
       store_, config_.storage.data_dir, config_.raftstore.capacity.bytes,
       config_.raftstore.pd_store_heartbeat_tick_interval);
   pd_->ObserveStores([this](const metapb::Store& store) { reporter_->OnPeer(store); });
@@ -277,6 +278,7 @@ absl::Status Node::Impl::StartRegions() {
   }
   RETURN_IF_ERROR(regions_->Start(reporter_->initial_commit_rule()));
   disk_inspector_.Start();
+  ReleaseIdleLogSegments();
   StartSpaceReclaimer();
   StartLoadMonitor();
   StartDamageRepair();

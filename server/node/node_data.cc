@@ -70,11 +70,13 @@ absl::Status Node::Impl::AwaitDisk(const std::function<bool()>& interrupted) {
   if (absl::Status s = RemoveAll(&files_, ImportDir()); !s.ok()) {
     return ExplainOpen(s, "cannot clean up the import directory");
   }
-  constexpr uint64_t kRoom = 64 << 20;  // After a crash the engine writes out its journal.
+  uint64_t room = 64 << 20;  // After a crash the engine flushes what its memtables held.
+  for (const engine::RocksCfOptions& cf : EngineOptions(config_).cf)
+    room = std::max(room, 2 * cf.write_buffer_bytes);
   std::vector<std::string> folders = {config_.storage.data_dir};
   if (!config_.raft_engine.dir.empty()) folders.push_back(config_.raft_engine.dir);
   return AwaitRoom(
-      &files_, folders, kRoom, interrupted, [this](const std::string& folder, uint64_t free) {
+      &files_, folders, room, interrupted, [this](const std::string& folder, uint64_t free) {
         constexpr std::string_view kText = "the disk is full, waiting for free space";
         LOG_WARN(log_, kText, {"folder", folder}, {"free_bytes", free});
         if (!config_.log.file.filename.empty()) {  // Which may stand on the same disk.
@@ -175,6 +177,16 @@ void Node::Impl::AddTtlFilter(engine::RocksOptions* options) {
     if (config_.api() == ApiVersion::kV2 && cf != engine::Cf::kDefault) continue;
     options->filters[static_cast<size_t>(cf)] = ttl_filter_;
   }
+}
+
+// A failed flush shows as a background error.
+void Node::Impl::ReleaseIdleLogSegments() {
+  completions_.PostAfter(std::chrono::minutes(1), [this] {
+    background_.Post([this] {
+      engine_->ReleaseIdleReferences().IgnoreError();
+      ReleaseIdleLogSegments();
+    });
+  });
 }
 
 engine::RocksOptions Node::Impl::EngineOptions(const NodeConfig& config) {

@@ -118,6 +118,7 @@ class Node::Impl {
   std::unique_ptr<http::Server> NewStatusServer(http::Router* router);
   void SampleLoad();
   void FlushDeletedLocks();
+  void ReleaseIdleLogSegments();
   std::vector<WatchedDisk> MeasureDisks();  // Without those that cannot be measured.
   void WatchDisks();
   void SetDiskUsage(const WatchedDisk& fullest);

@@ -26,7 +26,8 @@ bool SaysTombstone(const absl::Status& status) {
 }  // namespace
 
 uint64_t UsedBytes(const engine::KvEngine& engine, const raftlog::RaftLog& raft_log) {
-  uint64_t used = raft_log.Stats().disk_bytes;
+  const raftlog::LogStats log = raft_log.Stats();
+  uint64_t used = log.disk_bytes + log.retired_bytes;
   for (const auto& [name, value] : engine.Stats()) {
     if (name.starts_with("total-sst-files-size/") || name.starts_with("total-blob-file-size/") ||
         name.starts_with("cur-size-all-mem-tables/")) {
@@ -103,7 +104,7 @@ void StoreReporter::Register() {
 
 bool StoreReporter::FollowFormat(int format) {
   absl::Status status = format_.OnReply(format);
-  if (status.ok()) status = deps_.engine->UseFormat(format_.recorded());
+  if (status.ok() && deps_.use_format) status = deps_.use_format(format_.recorded());
   if (IsServerTooOld(status)) {
     deps_.on_too_old(status);
     return false;

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-#include "lib/engine/rocks/rocks_engine.h"
+#include "lib/engine/engine.h"
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
 #include "lib/env/file_system.h"
@@ -24,7 +24,7 @@ namespace tikv::server {
 struct ReporterDependencies {
   PdClient* pd = nullptr;
   RaftStore* regions = nullptr;
-  engine::RocksKvEngine* engine = nullptr;
+  engine::KvEngine* engine = nullptr;
   raftlog::RaftLog* raft_log = nullptr;
   FileSystem* files = nullptr;
   Clock* clock = nullptr;
@@ -37,6 +37,8 @@ struct ReporterDependencies {
   std::function<void()> on_removed;
   // This store is too old for the cluster format; no report follows.  On the strand.
   std::function<void(const absl::Status&)> on_too_old;
+  // Gets the recorded cluster format after each of PD's replies.  May be empty.
+  std::function<absl::Status(int)> use_format;
 };
 
 // What the data takes: files and memtables of the engine, files of the Raft log.

@@ -3,7 +3,7 @@ tikv_library(NAME lib_engine_rocks
           env.cc ingester.cc iterator.cc options.cc peek.cc portable_table.cc sst_writer.cc
           properties.cc reclaimer.cc rocks_engine.cc row_cache.cc status.cc summarized_files.cc
           suspect_files.cc wal_holes.cc wal_references.cc referenced_files.cc nonblocking_reads.cc
-          write_pressure.cc blob_file.cc blob_gc.cc blob_samples.cc compactor.cc damaged_blobs.cc
+          write_pressure.cc folder.cc blob_file.cc blob_gc.cc blob_samples.cc compactor.cc damaged_blobs.cc
           stale_blobs.cc
   DEPS lib_encryption lib_engine tikv_rocksdb absl::inlined_vector)
 tikv_test(NAME lib_engine_rocks_test SLOW "ReclaimerTest.Frees*Values*:ReclaimerTest.Frees*Key*:BlobFilesTest.ManyTiny*"

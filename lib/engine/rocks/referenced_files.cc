@@ -27,6 +27,7 @@ std::vector<Cf> ReferencedFiles::Hold(rocksdb::DB* db, std::span<const LoggedCha
     file->last_log = kUnknownLog;  // Finding out takes a system call.
   }
   if (files_.size() == before) return {};
+  grew_ = true;
   NoteCurrentLog(db);
   if (bytes_ <= limit_) return {};
   const auto oldest = std::ranges::min_element(files_, {}, &File::last_write);
@@ -37,6 +38,12 @@ std::vector<Cf> ReferencedFiles::Hold(rocksdb::DB* db, std::span<const LoggedCha
       behind.push_back(cf);
   }
   return behind;
+}
+
+bool ReferencedFiles::CheckIdle(rocksdb::DB* db) {
+  const MutexLock lock(&mutex_);
+  NoteCurrentLog(db);
+  return !std::exchange(grew_, false) && files_.size() > 1;
 }
 
 uint64_t ReferencedFiles::bytes() const {

@@ -27,6 +27,8 @@ class ReferencedFiles final : public rocksdb::EventListener {
   // After such a write, even a failed one.  Returns the families to flush to keep to the limit.
   std::vector<Cf> Hold(rocksdb::DB* db, std::span<const LoggedChanges> logged);
   uint64_t bytes() const;
+  // Whether there are several files, and none is new since the last call.
+  bool CheckIdle(rocksdb::DB* db);
 
   void OnMemTableSealed(const rocksdb::MemTableInfo& memtable) override;
   void OnFlushCompleted(rocksdb::DB* db, const rocksdb::FlushJobInfo& flush) override;
@@ -48,6 +50,7 @@ class ReferencedFiles final : public rocksdb::EventListener {
   mutable Mutex mutex_;
   std::vector<File> files_ ABSL_GUARDED_BY(mutex_);
   uint64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool grew_ ABSL_GUARDED_BY(mutex_) = false;  // Since CheckIdle.
   uint64_t writes_ ABSL_GUARDED_BY(mutex_) = 0;
   // For each family, `writes_` when its latest memtable began.
   std::array<uint64_t, kCfCount> sealed_ ABSL_GUARDED_BY(mutex_){};

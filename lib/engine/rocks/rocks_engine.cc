@@ -22,15 +22,16 @@
 #include "lib/engine/rocks/compactor.h"
 #include "lib/engine/rocks/damaged_files.h"
 #include "lib/engine/rocks/env.h"
+#include "lib/engine/rocks/folder.h"
 #include "lib/engine/rocks/hooks.h"
 #include "lib/engine/rocks/ingester.h"
 #include "lib/engine/rocks/iterator.h"
 #include "lib/engine/rocks/options.h"
-#include "lib/engine/rocks/peek.h"
 #include "lib/engine/rocks/properties.h"
 #include "lib/engine/rocks/reclaimer.h"
 #include "lib/engine/rocks/referenced_files.h"
 #include "lib/engine/rocks/row_cache.h"
+#include "lib/engine/rocks/snapshot.h"
 #include "lib/engine/rocks/snapshot_tickets.h"
 #include "lib/engine/rocks/sst_writer.h"
 #include "lib/engine/rocks/status.h"
@@ -40,44 +41,6 @@
 
 namespace tikv::engine {
 namespace {
-
-class RocksSnapshot final : public Snapshot {
- public:
-  RocksSnapshot(rocksdb::DB* db, const Handles& handles, SnapshotTickets* tickets,
-                Activity* activity, SuspectFiles* suspects)
-      : db_(db),
-        handles_(handles),
-        tickets_(tickets),
-        ticket_(tickets->Take()),
-        snapshot_(db->GetSnapshot()),
-        activity_(activity),
-        suspects_(suspects) {}
-  ~RocksSnapshot() override {
-    db_->ReleaseSnapshot(snapshot_);
-    tickets_->Return(ticket_);
-  }
-  RocksSnapshot(const RocksSnapshot&) = delete;
-  RocksSnapshot& operator=(const RocksSnapshot&) = delete;
-
-  absl::StatusOr<bool> Get(Cf cf, std::string_view key, PinnedValue* value,
-                           const ReadOptions& options) const override {
-    return RocksGet(db_, handles_[static_cast<size_t>(cf)], snapshot_, key, value, options,
-                    activity_, suspects_);
-  }
-  std::unique_ptr<Iterator> NewIterator(Cf cf, IteratorOptions options) const override {
-    return NewRocksIterator(db_, handles_[static_cast<size_t>(cf)], snapshot_, std::move(options),
-                            &activity_->seek, suspects_);
-  }
-
- private:
-  rocksdb::DB* const db_;
-  const Handles& handles_;          // The engine's, which outlives us.
-  SnapshotTickets* const tickets_;  // So do the other pointers.
-  const SnapshotTickets::Ticket ticket_;
-  const rocksdb::Snapshot* const snapshot_;
-  Activity* const activity_;
-  SuspectFiles* const suspects_;
-};
 
 class RocksEngine final : public RocksKvEngine {
  public:
@@ -129,6 +92,7 @@ class RocksEngine final : public RocksKvEngine {
   absl::Status UseFormat(int cluster_format) override;
   double WritePressure() const override { return pressure_.Measure(db_.get(), handles_); }
   absl::Status FlushIdleTombstones(Cf cf) override;
+  absl::Status ReleaseIdleReferences() override;
   absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now) override {
     const auto is_set = [](const auto& filter) { return filter->Get() != nullptr; };
     return reclaimer_->Step(now, /*expiring=*/std::ranges::any_of(filters_, is_set));
@@ -140,7 +104,6 @@ class RocksEngine final : public RocksKvEngine {
  private:
   rocksdb::ColumnFamilyHandle* Handle(Cf cf) const { return handles_[static_cast<size_t>(cf)]; }
   rocksdb::Options SstOptions(Cf cf) const;
-  absl::Status CheckFamilies(const rocksdb::DBOptions& db_options) const;
   // A key beyond every key of the range, where a bound is needed and the caller has none.
   absl::StatusOr<std::string> ActualEnd(Cf cf, std::string_view end) const;
   absl::Status DeleteKeys(Cf cf, const KeyRange& range);
@@ -180,35 +143,6 @@ class RocksEngine final : public RocksKvEngine {
   std::unique_ptr<DamagedFiles> damage_;
 };
 
-// A folder of somebody else, or of a version we do not know, is not ours to change.
-absl::Status RocksEngine::CheckFamilies(const rocksdb::DBOptions& db_options) const {
-  if (!rocksdb::Env::Default()->FileExists(options_.dir + "/CURRENT").ok()) {
-    return CheckNoDatabaseFiles(options_.dir);  // A new database would delete them.
-  }
-  std::vector<std::string> names;
-  RETURN_IF_ERROR(FromRocks(rocksdb::DB::ListColumnFamilies(db_options, options_.dir, &names),
-                            "open " + options_.dir));
-  for (const std::string& name : names) {
-    if (name.empty() || !CfByName(name)) {
-      return FailedPrecondition("{} has a column family '{}' that this version does not know",
-                                options_.dir, name);
-    }
-  }
-  return absl::OkStatus();
-}
-
-// RocksDB makes the folder but leaves its name to chance: after a power cut it could be gone, with
-// all in it.
-absl::Status CreateFolder(const std::string& dir) {
-  rocksdb::Env* const env = rocksdb::Env::Default();
-  RETURN_IF_ERROR(FromRocks(env->CreateDirIfMissing(dir), "create " + dir));
-  const size_t slash = dir.find_last_of('/');
-  const std::string parent = slash == std::string::npos ? "." : dir.substr(0, slash + 1);
-  std::unique_ptr<rocksdb::Directory> folder;
-  RETURN_IF_ERROR(FromRocks(env->NewDirectory(parent, &folder), "open " + parent));
-  return FromRocks(folder->Fsync(), "sync " + parent);
-}
-
 absl::Status RocksEngine::Open() {
   rocksdb::DBOptions db_options = ToDbOptions(options_);
   db_options.env = env_.get();
@@ -223,8 +157,7 @@ absl::Status RocksEngine::Open() {
   rate_limiter_ = db_options.rate_limiter;
   statistics_ = db_options.statistics;
   row_cache_.SetCapacity(options_.block_cache_bytes, options_.row_cache_ratio);
-  RETURN_IF_ERROR(CreateFolder(options_.dir));
-  RETURN_IF_ERROR(CheckFamilies(db_options));
+  RETURN_IF_ERROR(PrepareFolder(options_.dir, db_options));
 
   std::vector<rocksdb::ColumnFamilyDescriptor> families;
   for (Cf cf : kAllCfs) {
@@ -521,6 +454,13 @@ absl::Status RocksEngine::ApplyBlobOptions() {
   if (changes == applied_blobs_ && !undone) return absl::OkStatus();
   RETURN_IF_ERROR(FromRocks(db_->SetOptions(Handle(kBlobFamily), changes), "change options"));
   applied_blobs_ = std::move(changes);
+  return absl::OkStatus();
+}
+
+// One by one: flushes that end together may each keep the log for the other.
+absl::Status RocksEngine::ReleaseIdleReferences() {
+  if (!referenced_->CheckIdle(db_.get())) return absl::OkStatus();
+  for (const Cf cf : kAllCfs) RETURN_IF_ERROR(FlushNow(cf, /*wait=*/true));
   return absl::OkStatus();
 }
 

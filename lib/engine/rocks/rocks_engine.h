@@ -115,6 +115,9 @@ class RocksKvEngine : public KvEngine {
   // since the last call, because reads step over them for as long as it stays.  A busy memtable is
   // left to fill up: sealing one holds writes up.  Calls must not overlap.
   virtual absl::Status FlushIdleTombstones(Cf cf) = 0;
+  // Flushes, and waits, if the write-ahead log keeps several referenced files and has got no new
+  // one since the last call.  Otherwise an idle engine would keep them for good.
+  virtual absl::Status ReleaseIdleReferences() = 0;
   // Goes one step further in a pass that compacts ranges with much deleted or expired data, or
   // begins the next pass (reclaimer.h).  `now` is in Unix seconds.  Blocks for as long as the
   // compaction takes.  Calls must not overlap.

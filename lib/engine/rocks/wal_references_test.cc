@@ -105,6 +105,15 @@ TEST_F(WalReferences, NoneRemainAfterClosingAndNoneAreWrittenInAnOlderFormat) {
   EXPECT_EQ(Scan().keys.size(), 18U);
 }
 
+TEST_F(WalReferences, AnIdleEngineReleasesItsFiles) {
+  WriteLogged(0, file_);
+  WriteLogged(10, std::make_shared<int>());
+  ASSERT_TRUE(db_->ReleaseIdleReferences().ok());
+  EXPECT_EQ(Stat("wal-referenced-bytes"), 2 * kFileBytes);
+  ASSERT_TRUE(db_->ReleaseIdleReferences().ok());
+  while (Stat("wal-referenced-bytes") > 0) std::this_thread::yield();
+}
+
 TEST_F(WalReferences, AFileIsHeldUntilEveryFamilyIsFlushed) {
   WriteLogged(0, file_);
   ASSERT_TRUE(db_->CompactRange(kCf, "", "").ok());
