@@ -81,37 +81,49 @@ absl::StatusOr<bool> RaftLog::Impl::DropDeadSegments(uint32_t most) {
     // One by one and durable: a hole in the sequence always means damage.
     if (s.ok()) s = fs_->SyncDir(options_.dir);
     if (!s.ok()) return Fail(s);
-    retired_.push_back(std::move(dead));
+    // A file that is pinned or being read must not be overwritten.  Nobody new can find it now.
+    if (dead.use_count() > 1) {
+      retired_.push_back(std::move(dead));
+    } else {
+      RETURN_IF_ERROR(Recycle(std::move(dead)));
+    }
   }
-  RETURN_IF_ERROR(RecycleRetired());
-  const WriterLock lock(&mutex_);
-  stats_.spare_segments = spare_paths_.size();
   return segments_.begin()->first < needed;
 }
 
-// Keeps for reuse, or deletes, the retired segments that nobody holds.  Nobody new can find them.
-absl::Status RaftLog::Impl::RecycleRetired() {
-  for (size_t i = retired_.size(); i-- > 0;) {
-    if (retired_[i].use_count() > 1) continue;
-    std::shared_ptr<Segment> dead = std::move(retired_[i]);
-    retired_.erase(retired_.begin() + static_cast<ptrdiff_t>(i));
-    {
-      const WriterLock lock(&mutex_);
-      stats_.retired_bytes -= dead->file_size;
-    }
-    const std::string path = JoinPath(options_.dir, SpareName(dead->sequence));
-    const bool old_plaintext =
-        options_.keys != nullptr && options_.keys->encrypts() && dead->header.key_tag.empty();
-    if (!old_plaintext && spare_paths_.size() < options_.spare_segments &&
-        dead->file_size == options_.segment_bytes) {
-      spare_paths_.insert(spare_paths_.begin(), path);  // The oldest is overwritten first.
-      const WriterLock lock(&mutex_);
-      stats_.spare_segments = spare_paths_.size();
+// Pins go in bursts.  Unless `all` is set, segments wait here until the spares run out,
+// because a new file is slower to sync than a reused one.
+absl::Status RaftLog::Impl::RecycleRetired(bool all) {
+  constexpr size_t kMostWaiting = 64;
+  all |= retired_.size() > kMostWaiting;
+  for (auto it = retired_.begin(); it != retired_.end() && (all || spare_paths_.empty());) {
+    if (it->use_count() > 1) {
+      ++it;
       continue;
     }
+    std::shared_ptr<Segment> dead = std::move(*it);
+    it = retired_.erase(it);
+    RETURN_IF_ERROR(Recycle(std::move(dead)));
+  }
+  return absl::OkStatus();
+}
+
+// Keeps the file as a spare, or deletes it.
+absl::Status RaftLog::Impl::Recycle(std::shared_ptr<Segment> dead) {
+  const std::string path = JoinPath(options_.dir, SpareName(dead->sequence));
+  const uint64_t bytes = dead->file_size;
+  const bool old_plaintext =
+      options_.keys != nullptr && options_.keys->encrypts() && dead->header.key_tag.empty();
+  if (!old_plaintext && spare_paths_.size() < options_.spare_segments &&
+      bytes == options_.segment_bytes) {
+    spare_paths_.insert(spare_paths_.begin(), path);  // The oldest is overwritten first.
+  } else {
     if (const absl::Status s = fs_->Remove(path); !s.ok()) return Fail(s);
     if (options_.closer != nullptr) options_.closer->Post([dead = std::move(dead)] {});
   }
+  const WriterLock lock(&mutex_);
+  stats_.retired_bytes -= bytes;
+  stats_.spare_segments = spare_paths_.size();
   return absl::OkStatus();
 }
 

@@ -43,9 +43,9 @@ absl::Status RaftLog::Impl::Append(LogBatch* batch, bool sync) {
   RETURN_IF_ERROR(failed());
   const uint32_t segment_before = active().sequence;
   const uint64_t bytes = batch->byte_size();
+  RETURN_IF_ERROR(RecycleRetired(/*all=*/batch->empty()));
   if (!batch->empty()) RETURN_IF_ERROR(WriteRecord(batch));
   if (sync) RETURN_IF_ERROR(SyncActive());
-  RETURN_IF_ERROR(RecycleRetired());
   if (active().sequence != segment_before) {
     EarnRewriteCredit(1);
   } else if (emptying_ == 0) {

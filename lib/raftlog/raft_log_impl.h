@@ -65,7 +65,8 @@ class RaftLog::Impl {
   absl::Status EnsureRoom(uint64_t bytes) ABSL_LOCKS_EXCLUDED(mutex_);
   absl::Status StartSegment(uint64_t bytes) ABSL_LOCKS_EXCLUDED(mutex_);
   absl::StatusOr<bool> DropDeadSegments(uint32_t most) ABSL_LOCKS_EXCLUDED(mutex_);
-  absl::Status RecycleRetired() ABSL_LOCKS_EXCLUDED(mutex_);
+  absl::Status RecycleRetired(bool all) ABSL_LOCKS_EXCLUDED(mutex_);
+  absl::Status Recycle(std::shared_ptr<Segment> dead) ABSL_LOCKS_EXCLUDED(mutex_);
   void EarnRewriteCredit(uint64_t segments);
   absl::Status Clean(uint64_t budget) ABSL_LOCKS_EXCLUDED(mutex_);
   bool IsWorthEmptying(uint32_t segment) const ABSL_LOCKS_EXCLUDED(mutex_);
@@ -90,7 +91,7 @@ class RaftLog::Impl {
   bool needs_new_segment_ = false;  // Before the next record.
   uint32_t records_ = 0;            // Since Open; see UpkeepObserver::OnAppended.
   std::vector<std::string> spare_paths_;
-  // Dead segments that are pinned or being read.  They have the names of spares already.
+  // Dead segments that were pinned or being read.  They have the names of spares already.
   std::vector<std::shared_ptr<Segment>> retired_;
   uint32_t emptying_ = 0;        // The segment at which the next Append goes on cleaning; 0: none.
   uint64_t rewrite_credit_ = 0;  // What rewriting may cost (see Pin) until more is appended.

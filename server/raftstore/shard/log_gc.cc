@@ -37,15 +37,24 @@ void LogGc::Tick(MonotonicTime now) {
     if (replica->peer->IsLeader()) MaybePropose(replica);
   });
   if (!syncing_) EnforceSizeLimit();
-  // Only an append frees the segments that the engine has released, and an idle store has none.
-  if (context_.log().Stats().retired_bytes > 0)
-    context_.log_writer->Append({}, /*sync=*/true, nullptr, nullptr);
+  FreeRetiredSegments();
   if (!syncing_ && !wanted_.empty()) {
     syncing_ = true;
     Task truncate = [this, covered = std::exchange(wanted_, {})] { Truncate(covered); };
     context_.output->SyncEngine(std::move(truncate));
   }
   context_.metrics->ObserveSince(now, &context_.metrics->event_log_gc);
+}
+
+// A busy log reuses the segments that the engine has released.  An empty append deletes them.
+void LogGc::FreeRetiredSegments() {
+  constexpr uint64_t kTrickleBytes = 64 << 10;
+  const raftlog::LogStats stats = context_.log().Stats();
+  const uint64_t written =
+      stats.written_bytes - std::exchange(last_written_bytes_, stats.written_bytes);
+  if (stats.retired_bytes > 0 &&
+      (written < kTrickleBytes || context_.disks.own() != DiskUsage::kNormal))
+    context_.log_writer->Append({}, /*sync=*/true, nullptr, nullptr);
 }
 
 void LogGc::MaybePropose(Replica* replica) {
