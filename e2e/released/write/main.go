@@ -28,6 +28,7 @@ func main() {
 	format := flag.Int("format", 8, "their format version, which decides the kinds of records")
 	apis := flag.String("apis", "v1,v1ttl,v2", "the API versions to write samples of")
 	small := flag.Bool("small", false, "write each kind of record once instead of in every place")
+	plain := flag.Bool("plain", false, "do not encrypt, so that the archive is smaller")
 	flag.Parse()
 	if *bin == "" || *commit == "" || *out == "" {
 		flag.Usage()
@@ -40,7 +41,7 @@ func main() {
 			continue
 		}
 		archive := filepath.Join(*out, name+".tar.gz")
-		w := &writer{Manifest: released.Manifest{Commit: *commit, API: api}, format: *format, small: *small}
+		w := &writer{Manifest: released.Manifest{Commit: *commit, API: api, Encrypted: *format >= 7 && !*plain}, format: *format, small: *small}
 		if err := w.writeSample(*bin, archive); err != nil {
 			fmt.Fprintf(os.Stderr, "%s: %v\n", archive, err)
 			os.Exit(1)
@@ -83,7 +84,7 @@ func (w *writer) writeSample(bin, archive string) error {
 	}
 	defer os.RemoveAll(dir)
 	encryption := ""
-	if w.Encrypted = w.format >= 7; w.Encrypted {
+	if w.Encrypted {
 		if encryption, err = released.Encryption(dir); err != nil {
 			return err
 		}
