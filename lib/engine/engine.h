@@ -78,6 +78,8 @@ struct IteratorOptions {
   // Only Seek and Next are used, and only for keys with the target's prefix (see
   // RocksOptions::write_prefix).  Past those the iterator may end.  Skips files without the prefix.
   bool within_prefix = false;
+  // The caller does not use value(), so values in blob files need not be read.
+  bool keys_only = false;
 };
 
 // A cursor over one column family, from the moment of its creation (or its snapshot).  Not
@@ -96,6 +98,9 @@ class Iterator {
   virtual std::string_view key() const = 0;               // REQUIRES: Valid().
   virtual std::string_view value() const = 0;             // REQUIRES: Valid().
   virtual absl::Status status() const = 0;
+  // With `keys_only`, the sizes of values in blob files are sampled, so only their sum is about
+  // right.  A sample that cannot be read ends the iteration.  REQUIRES: Valid().
+  virtual size_t ApproximateValueSize() { return value().size(); }
 };
 
 // What an engine and a snapshot of it have in common.  Thread-safe.

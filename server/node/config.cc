@@ -93,9 +93,18 @@ absl::Status CheckBlobCompression(std::string_view given) {
     if (name == given) return absl::OkStatus();
   }
   return InvalidArgument(
-      "rocksdb.defaultcf.titan.blob-file-compression = \"{}\": expected no, snappy, "
-      "lz4, "
-      "lz4hc or zstd",
+      "rocksdb.defaultcf.titan.blob-file-compression = \"{}\": expected no, snappy, lz4, lz4hc or "
+      "zstd",
+      given);
+}
+
+absl::Status CheckBlobRunMode(std::string_view given) {
+  for (const std::string_view mode :
+       {"normal", "read-only", "fallback", "kNormal", "kReadOnly", "kFallback"}) {
+    if (given == mode) return absl::OkStatus();
+  }
+  return InvalidArgument(
+      "rocksdb.defaultcf.titan.blob-run-mode = \"{}\": expected normal, read-only or fallback",
       given);
 }
 
@@ -248,6 +257,7 @@ void RocksCfConfig::Visit(config::Visitor& v) {
 
 void DefaultCfConfig::Titan::Visit(config::Visitor& v) {
   v.Field("min-blob-size", min_blob_size, kOnline);
+  v.Field("blob-run-mode", blob_run_mode, kOnline);
   v.Field("blob-file-compression", blob_file_compression, kOnline);
   v.Field("discardable-ratio", discardable_ratio, {.online = true, .min = 0, .max = 1});
 }
@@ -432,6 +442,7 @@ absl::Status NodeConfig::Validate() const {
   RETURN_IF_ERROR(
       Annotate(copr::ParseSqlMode(coprocessor.sql_mode).status(), "coprocessor.sql-mode"));
   RETURN_IF_ERROR(CheckBlobCompression(rocksdb.defaultcf.titan.blob_file_compression));
+  RETURN_IF_ERROR(CheckBlobRunMode(rocksdb.defaultcf.titan.blob_run_mode));
   RETURN_IF_ERROR(CheckFamily("defaultcf", rocksdb.defaultcf));
   RETURN_IF_ERROR(CheckFamily("lockcf", rocksdb.lockcf));
   RETURN_IF_ERROR(CheckFamily("writecf", rocksdb.writecf));

@@ -182,6 +182,7 @@ struct DefaultCfConfig : RocksCfConfig {
     Size min_blob_size = Size::KiB(2);
     std::string blob_file_compression = "lz4";
     double discardable_ratio = 0.25;
+    std::string blob_run_mode = "normal";
     void Visit(config::Visitor& v);
   } titan;
   void Visit(config::Visitor& v);

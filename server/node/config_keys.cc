@@ -221,6 +221,8 @@ std::vector<KeyRule> WorkingStorageKeys() {
       Works("rocksdb.titan.enabled",
             "keep [large values](large-values.md) in blob files, on a disk of at least 10GiB"),
       Works("rocksdb.defaultcf.titan.min-blob-size", "smallest value that goes to a blob file"),
+      Works("rocksdb.defaultcf.titan.blob-run-mode",
+            "`read-only` and `fallback` act like `rocksdb.titan.enabled = false`"),
       Works("rocksdb.defaultcf.titan.blob-file-compression",
             "compression of each value in a blob file: no, snappy, lz4, lz4hc or zstd"),
       Works("rocksdb.defaultcf.titan.discardable-ratio",

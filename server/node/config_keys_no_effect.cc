@@ -258,7 +258,7 @@ std::vector<KeyRule> IneffectiveRocksKeys() {
                "all column families share one cache; set storage.block-cache.capacity"),
       NoEffect("raftdb.titan.enabled", kNoTitan, {"false"}),
       NoEffect("{rocksdb.lock,rocksdb.write,rocksdb.raft,raftdb.default}cf.titan."
-               "{min-blob-size,blob-file-compression,discardable-ratio}",
+               "{min-blob-size,blob-run-mode,blob-file-compression,discardable-ratio}",
                kNoTitan),
       NoEffect("{rocksdb,raftdb}.titan.{dirname,disable-gc,max-background-gc,"
                "purge-obsolete-files-period}",
@@ -266,7 +266,7 @@ std::vector<KeyRule> IneffectiveRocksKeys() {
       NoEffect("{rocksdb.default,rocksdb.lock,rocksdb.write,rocksdb.raft,"
                "raftdb.default}cf.titan.{zstd-dict-size,"
                "shared-blob-cache,blob-cache-size,min-gc-batch-size,max-gc-batch-size,"
-               "merge-small-file-threshold,blob-run-mode,level-merge,"
+               "merge-small-file-threshold,level-merge,"
                "range-merge,max-sorted-runs,gc-merge-rewrite,sample-ratio}",
                kNoTitan),
       NoEffect("raftdb.{wal-dir,create-if-missing,max-background-jobs,max-open-files,"

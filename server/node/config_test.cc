@@ -195,6 +195,15 @@ TEST(RocksOptionsOf, ASmallDiskHasNoRoomForRetiredLogSegments) {
   EXPECT_LT(RocksOptionsOf(config, 1 << 30, Size::GiB(1).bytes).max_referenced_bytes, needed);
 }
 
+TEST(RocksOptionsOf, TitansRunModeTurnsBlobFilesOff) {
+  NodeConfig config;
+  EXPECT_TRUE(RocksOptionsOf(config, 1 << 30).blobs.enabled);
+  config.rocksdb.defaultcf.titan.blob_run_mode = "fallback";
+  EXPECT_FALSE(RocksOptionsOf(config, 1 << 30).blobs.enabled);
+  EXPECT_THAT(RefusalOf("rocksdb.defaultcf.titan.blob-run-mode = 'off'"),
+              testing::HasSubstr("expected normal"));
+}
+
 TEST(RaftStoreConfigOf, TheLogFollowsTheDisk) {
   NodeConfig config;
   const auto gib = [&](uint64_t disk) {

@@ -99,7 +99,8 @@ engine::RocksOptions RocksOptionsOf(const NodeConfig& config, uint64_t memory, u
   set(engine::Cf::kWrite, config.rocksdb.writecf);
   set(engine::Cf::kRaft, config.rocksdb.raftcf);
   const DefaultCfConfig::Titan& titan = config.rocksdb.defaultcf.titan;
-  out.blobs = {.enabled = config.rocksdb.titan.enabled,
+  const bool writes_blobs = titan.blob_run_mode == "normal" || titan.blob_run_mode == "kNormal";
+  out.blobs = {.enabled = config.rocksdb.titan.enabled && writes_blobs,
                .min_value_bytes = titan.min_blob_size.bytes,
                .compression = titan.blob_file_compression,
                .garbage_ratio = titan.discardable_ratio};

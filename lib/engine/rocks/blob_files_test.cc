@@ -100,6 +100,21 @@ TEST_F(BlobFilesTest, EstimatesCountValuesBeforeAnyCompression) {
   }
 }
 
+TEST_F(BlobFilesTest, AScanOfKeysSamplesTheirSizes) {
+  double stored = 0, scanned = 0;
+  for (int i = 0; i < 8 * kBlobs; ++i) {
+    const size_t bytes = i % 5 == 0 ? 10 : 2'048 + i;
+    Put(i, std::string(bytes, 'v'));
+    stored += static_cast<double>(bytes);
+  }
+  ASSERT_TRUE(db_->Flush().ok());
+  const auto it = db_->NewIterator(kCf, {.keys_only = true});
+  for (it->SeekToFirst(); it->Valid(); it->Next())
+    scanned += static_cast<double>(it->ApproximateValueSize());
+  EXPECT_NEAR(scanned / stored, 1, 0.02);
+  EXPECT_LT(Read(), Written() / 4);
+}
+
 TEST_F(BlobFilesTest, EstimatesOfPartsOfALargeTable) {
   Load();
   Settle();

@@ -66,7 +66,7 @@ bool BlobGc::RoundIsDue(const Files& files) const {
   // leave one for each table file.
   const rocksdb::Options options = db_->GetOptions();
   const uint64_t small = std::min<uint64_t>(options.blob_file_size, options.write_buffer_size) / 8;
-  return files.blob_files.size() > 64 * totals.tables + totals.bytes / (small + 1);
+  return files.blob_files.size() > 64 + 4 * totals.tables + totals.bytes / (small + 1);
 }
 
 uint64_t BlobGc::PlanRound(const Files& files) const {

@@ -146,7 +146,7 @@ BlobsInRange::BlobsInRange(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf, std
     : db_(db) {
   if (begin >= end || !HasBlobFiles(db, cf)) return;
   const rocksdb::Range range(ToSlice(begin), ToSlice(end));
-  db->GetPropertiesOfTablesInRange(cf, &range, 1, &tables_).PermitUncheckedError();
+  covers_a_table_ = !db->GetPropertiesOfTablesInRange(cf, &range, 1, &tables_).ok();
   for (const auto& [path, table] : tables_) {
     std::vector<BlobSample> samples = BlobSamplesOf(*table);
     const size_t outside =

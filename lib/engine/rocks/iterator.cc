@@ -39,6 +39,7 @@ class RocksIterator final : public Iterator {
     read.fill_cache = options_.fill_cache;
     read.total_order_seek = !options_.within_prefix;
     read.prefix_same_as_start = options_.within_prefix;
+    read.allow_unprepared_value = options_.keys_only;
     if (options_.cache_only) read.io_timeout = kDoNotWait;
     // A long row of deleted keys keeps the caller as long as a disk does.
     if (options_.cache_only) read.max_skippable_internal_keys = kMostSkipped;
@@ -78,6 +79,17 @@ class RocksIterator final : public Iterator {
   }
   std::string_view key() const override { return ToView(it_->key()); }
   std::string_view value() const override { return ToView(it_->value()); }
+  size_t ApproximateValueSize() override {
+    // A blob that has not been read looks like an empty value.
+    if (!options_.keys_only || !it_->value().empty()) return it_->value().size();
+    if (unread_++ >= next_sample_) {
+      const NonblockingBlobs blobs(options_.cache_only);
+      sampled_bytes_ = it_->PrepareValue() ? it_->value().size() : 0;
+      // A sample stands for at most 1/256 of the values so far.
+      next_sample_ = unread_ + unread_ / 256;
+    }
+    return sampled_bytes_;
+  }
   absl::Status status() const override {
     const rocksdb::Status s = it_->status();
     return s.ok() ? absl::OkStatus() : suspects_->FailRead(s, "iterate");
@@ -90,6 +102,7 @@ class RocksIterator final : public Iterator {
   const rocksdb::Slice lower_;  // Of options_; RocksDB keeps pointers to both.
   const rocksdb::Slice upper_;
   std::unique_ptr<rocksdb::Iterator> it_;
+  size_t unread_ = 0, next_sample_ = 0, sampled_bytes_ = 0;  // Of ApproximateValueSize.
 };
 
 }  // namespace

@@ -69,7 +69,8 @@ absl::StatusOr<ReclaimStep> Reclaimer::Step(uint64_t now, bool expiring) {
     ASSIGN_OR_RETURN(step.compacted, ReclaimFile(file, now));
   }
   step.more = !pass_.empty();
-  if (pass_.empty()) RETURN_IF_ERROR(ReclaimBlobs(now, &step));
+  // Blobs must not wait for the end of a long pass, whose compactions make more of them garbage.
+  if (pass_.empty() || step.compacted) RETURN_IF_ERROR(ReclaimBlobs(now, &step));
   step.idle = db_->GetLatestSequenceNumber() == sequence_;
   for (KeyRange& range : index_->TakeChangedRanges()) step.changed.push_back(std::move(range));
   return step;
@@ -117,11 +118,14 @@ absl::Status Reclaimer::ReclaimBlobs(uint64_t now, ReclaimStep* step) {
   if (!HasBlobFiles(db_, family) || db_->GetOptions(family).disable_auto_compactions) {
     return absl::OkStatus();
   }
-  ASSIGN_OR_RETURN(const std::optional<KeyRange> stale, stale_blobs_.Step(now));
-  if (stale) step->changed.push_back(*stale);
-  ASSIGN_OR_RETURN(const bool moved, blob_gc_->Step());
-  if (stale || moved) step->compacted = step->more = true;
-  return absl::OkStatus();
+  // A damaged file that stops one of the two must not stop the other.
+  const absl::StatusOr<std::optional<KeyRange>> stale = stale_blobs_.Step(now);
+  const absl::StatusOr<bool> moved = blob_gc_->Step();
+  const std::optional<KeyRange> range = stale.value_or(std::nullopt);
+  if (range) step->changed.push_back(*range);
+  if (range || moved.value_or(false)) step->compacted = step->more = true;
+  if (step->compacted) return absl::OkStatus();
+  return stale.ok() ? moved.status() : stale.status();
 }
 
 absl::StatusOr<bool> Reclaimer::ReclaimFile(const GarbageIndex::File& file, uint64_t now) {

@@ -294,8 +294,8 @@ absl::Status RocksEngine::DeleteFilesInRange(Cf cf, std::string_view begin, std:
   ASSIGN_OR_RETURN(const std::string actual_end, ActualEnd(cf, end));
   if (begin >= actual_end) return absl::OkStatus();
   // RocksDB would never count the blobs of a dropped file as garbage.
-  if (!BlobsInRange(db_.get(), Handle(cf), begin, actual_end).covers_a_table() &&
-      snapshots_.WaitForAll(options_.snapshot_patience)) {
+  if (snapshots_.WaitForAll(options_.snapshot_patience) &&
+      !BlobsInRange(db_.get(), Handle(cf), begin, actual_end).covers_a_table()) {
     const RowCache::Change change(&row_cache_, cf);
     const rocksdb::Slice first = ToSlice(begin), last = ToSlice(actual_end);
     RETURN_IF_ERROR(FromRocks(rocksdb::DeleteFilesInRange(db_.get(), Handle(cf), &first, &last,

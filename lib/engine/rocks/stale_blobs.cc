@@ -5,7 +5,7 @@
 namespace tikv::engine {
 
 absl::StatusOr<std::optional<KeyRange>> StaleBlobs::Step(uint64_t now) {
-  ListTables();
+  if (!ListTables()) return std::nullopt;
   const Table* expired = FindExpired(now);
   const Table* table = expired != nullptr ? expired : FindOverwriting();
   if (table == nullptr) return std::nullopt;
@@ -13,19 +13,22 @@ absl::StatusOr<std::optional<KeyRange>> StaleBlobs::Step(uint64_t now) {
   return table->range;
 }
 
-void StaleBlobs::ListTables() {
+bool StaleBlobs::ListTables() {
   rocksdb::ColumnFamilyMetaData files;
   db_->GetColumnFamilyMetaData(&files);
+  int reads_left = 256;  // A step cannot be interrupted, so the other new tables wait for the next.
   std::map<uint64_t, Table> known = std::exchange(tables_, {});
   for (const rocksdb::LevelMetaData& level : files.levels) {
     for (const rocksdb::SstFileMetaData& file : level.files) {
       if (file.oldest_blob_file_number == 0) continue;
       const auto found = known.find(file.file_number);
+      if (found == known.end() && reads_left-- <= 0) continue;
       Table& table = tables_[file.file_number];
       table = found != known.end() ? std::move(found->second) : Describe(file);
       table.in_last_level = &level == &files.levels.back();
     }
   }
+  return reads_left >= 0;
 }
 
 StaleBlobs::Table StaleBlobs::Describe(const rocksdb::SstFileMetaData& file) const {

@@ -41,7 +41,7 @@ class StaleBlobs {
     bool in_last_level = false;
   };
 
-  void ListTables();
+  bool ListTables();  // False if the list is not complete yet.
   Table Describe(const rocksdb::SstFileMetaData& file) const;
   uint64_t WhenAQuarterExpires(std::span<const BlobSample> samples) const;
   const Table* FindExpired(uint64_t now) const;

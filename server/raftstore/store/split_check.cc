@@ -81,8 +81,8 @@ absl::Status SampleRegion(const engine::KvEngine& engine, const engine::KeyRange
                           KeySampler* sampler) {
   std::vector<std::unique_ptr<engine::Iterator>> families;
   for (const engine::Cf cf : engine::kDataCfs) {
-    families.push_back(
-        engine.NewIterator(cf, {.lower = range.begin, .upper = range.end, .fill_cache = false}));
+    families.push_back(engine.NewIterator(
+        cf, {.lower = range.begin, .upper = range.end, .fill_cache = false, .keys_only = true}));
     families.back()->SeekToFirst();
   }
   for (;;) {
@@ -91,7 +91,9 @@ absl::Status SampleRegion(const engine::KvEngine& engine, const engine::KeyRange
       if (it->Valid() && (first == nullptr || it->key() < first->key())) first = it.get();
     }
     if (first == nullptr) break;
-    sampler->Add(first->key(), first->key().size() + first->value().size());
+    const size_t value_bytes = first->ApproximateValueSize();
+    if (!first->Valid()) break;
+    sampler->Add(first->key(), first->key().size() + value_bytes);
     first->Next();
   }
   for (const auto& it : families) RETURN_IF_ERROR(it->status());
