@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -76,10 +78,22 @@ func (e *env) measureLoad(ctx context.Context, t *largeTable, order []int) (Valu
 func largeReads(clients, count int, read func(*largeTable, context.Context) error) largeStep {
 	return func(ctx context.Context, e *env) (Values, error) {
 		one := func(ctx context.Context, _ int) error { return read(e.table, ctx) }
+		warmPageCache(e.cluster.Stores[0].EngineDir())
 		if _, err := fixedWork(ctx, clients, e.amount(count)/5, one); err != nil {
 			return nil, err
 		}
 		return withPD(loaded(e, func() (Values, error) { return fixedWork(ctx, clients, e.amount(count), one) }))
+	}
+}
+
+// warmPageCache reads a folder's files, because some virtual machines drop idle pages within a minute.
+func warmPageCache(dir string) {
+	paths, _ := filepath.Glob(filepath.Join(dir, "*"))
+	for _, path := range paths {
+		if file, err := os.Open(path); err == nil { // The store may have deleted it.
+			_, _ = io.Copy(io.Discard, file)
+			file.Close()
+		}
 	}
 }
 
