@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -53,6 +54,9 @@ func startOnSmallDisks(t *testing.T) fullCluster {
 		for _, store := range c.Stores {
 			if !store.Running() || t.Failed() {
 				t.Errorf("%s (running: %v, tables: %d bytes): %s", store.Name, store.Running(), store.TableBytes(), store.Tail())
+				usage, _ := exec.Command("du", "--all", "--threshold=2M", "-m", store.Dir()).CombinedOutput()
+				log := store.Read("tikv.log")
+				t.Logf("%s%s", usage, log[max(0, len(log)-2000):])
 			}
 		}
 	})
@@ -93,8 +97,10 @@ func (f fullCluster) writeUntilRefused(put func(ctx context.Context, keys, value
 }
 
 // squeeze adds other programs' files until every store is in the state, also one that had a little more room.
+// A disk that the writes have overfilled grows instead: a store that alone is in state 2 gets no entries.
 func (f fullCluster) squeeze(state float64, left int64) {
 	await(f.t, "all disks to be full", func() bool {
+		all := true
 		for _, store := range f.c.Stores {
 			now, err := f.c.Metric(store, `tikv_store_disk_state{disk="data"}`)
 			f.NoError(err)
@@ -102,9 +108,13 @@ func (f fullCluster) squeeze(state float64, left int64) {
 			f.NoError(syscall.Statfs(store.Dir(), &space))
 			if excess := int64(space.Bavail)*space.Bsize - left; now < state && excess > 0 {
 				f.NoError(os.WriteFile(filepath.Join(store.Dir(), "filler"+rand.Text()), make([]byte, excess), 0o644))
+			} else if excess < -left/10 {
+				size := int64(space.Blocks)*space.Bsize - excess
+				f.NoError(syscall.Mount("", store.Dir(), "", syscall.MS_REMOUNT, fmt.Sprint("size=", size)))
 			}
+			all = all && now == state
 		}
-		return f.total(`tikv_store_disk_state{disk="data"}`) == 3*state
+		return all
 	})
 }
 
