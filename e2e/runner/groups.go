@@ -207,7 +207,7 @@ var processGroups = []Group{{
 	Targets: serversAnd("check-list-append"), GoPrograms: words("process/chaos"),
 	Suites: []Suite{
 		{Name: "power", Packages: "power", Run: powerCuts, Args: bin + seed + "-cuts=5"},
-		process("damaged_table", "TestDamagedTable", "-test.parallel=4").sharded(),
+		process("damaged_table", "TestDamagedTable|TestDamagedBlob", "-test.parallel=4").sharded(),
 		process("disk", "TestFullDisk|TestFaults|TestOlderCopy"),
 		process("full_cluster", "TestFullCluster"),
 		chaos("chaos", "-minutes 1"),
