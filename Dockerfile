@@ -19,6 +19,8 @@ RUN e2e/setup/install-packages git make deps.txt operator/deps.txt deploy/packag
 COPY . .
 # Compile jobs; by default, as many as the cores and the memory allow.
 ARG JOBS=""
+# `release` builds three times as fast and needs no Go, but its programs are slower.
+ARG BUILD=optimized
 # RocksDB's source archive, as a path in the build context; by default, it is downloaded.
 ARG ROCKSDB_ARCHIVE=""
 # What --version names; by default, the checkout's HEAD.
@@ -26,8 +28,8 @@ ARG TIKV_COMMIT=""
 # Of .git, the context has only the references, and git wants these folders before it reads them.
 RUN --mount=type=cache,target=/root/.cache \
     mkdir -p .git/objects .git/refs; \
-    make programs operator JOBS="${JOBS:-$(deploy/compile-jobs)}" ${ROCKSDB_ARCHIVE:+"ROCKSDB_ARCHIVE=/src/$ROCKSDB_ARCHIVE"} && \
-    deploy/images --files-only --out /images && \
+    make programs operator BUILD="$BUILD" JOBS="${JOBS:-$(deploy/compile-jobs)}" ${ROCKSDB_ARCHIVE:+"ROCKSDB_ARCHIVE=/src/$ROCKSDB_ARCHIVE"} && \
+    deploy/images --files-only --bin "build/$BUILD/bin" --out /images && \
     rm -r build
 
 # The Kubernetes operator, and kubectl-tikv.

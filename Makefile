@@ -8,6 +8,10 @@ TIDB_SERVER ?= $(shell command -v tidb-server)
 PREFIX ?= /usr/local
 PROGRAMS = tikv-server pd-server tikv-ctl
 export BUILD JOBS
+# What ships or is measured is fully optimised, unless BUILD is given.
+ifeq ($(origin BUILD),file)
+bench images package push: BUILD = optimized
+endif
 
 # $(call compile,PRESET,TARGETS)
 compile = cmake/build $(1) $(2)
@@ -126,7 +130,7 @@ install: programs operator  ## the programs and the C++ driver to PREFIX=/usr/lo
 	@cmake --install build/$(BUILD) --prefix $(PREFIX) >build/install.log || { cat build/install.log; exit 1; }
 	@echo "Installed to $(PREFIX)."
 
-package: programs operator  ## a .deb and a tarball of the programs, in build/release/packages
+package: programs operator  ## a .deb and a tarball of the programs, in build/optimized/packages
 	@$(INSTALL) file
 	@cd build/$(BUILD) && cpack
 

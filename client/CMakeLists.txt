@@ -18,4 +18,6 @@ tikv_test(NAME client_txn_test PCH proto
 
 add_subdirectory(backup)
 add_subdirectory(ctl)
-add_subdirectory(package)
+if(NOT TIKV_PGO)  # Those libraries hold no machine code, and only the same compiler could link them.
+  add_subdirectory(package)
+endif()

@@ -1,5 +1,5 @@
-# tikv_rocksdb: RocksDB 9.10, compiled from source into the user's cache.  Every
-# preset links this one library, so sanitizers test the version that ships.
+# tikv_rocksdb: RocksDB 9.10, compiled from source into the user's cache.  Every preset links this one library,
+# so sanitizers test the version that ships; only `optimized` compiles its own.
 #
 # Debian 12's RocksDB 7.8 cannot be used: after a cache miss or a read error it returns empty values and
 # incomplete scans with an OK status (lib/engine/rocks/README.md).  Debian's binaries also keep assertions,
@@ -26,6 +26,9 @@ set(settings
 set(flags "-O2 -DNDEBUG -w")
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
   string(APPEND flags " -msse4.2 -mpclmul")  # Hardware CRC32C.  RocksDB finds arm64's by itself.
+  if(TIKV_PGO)
+    add_compile_options(-msse4.2 -mpclmul)  # Or RocksDB's functions could not be inlined into ours.
+  endif()
 endif()
 
 # The library is kept under a hash of everything that it is made from.
@@ -34,10 +37,17 @@ file(SHA256 ${CMAKE_CURRENT_LIST_DIR}/RocksDBSources.cmake selection)
 string(SHA256 key "${sha256};${selection};${settings};${flags};${compiler};${CMAKE_SYSTEM_PROCESSOR}")
 string(SUBSTRING ${key} 0 16 key)
 set(library ${cache}/${key}/librocksdb.a)
+if(TIKV_PGO)
+  # Both stages build in one folder, where the profile lies beside the objects.
+  set(library ${CMAKE_BINARY_DIR}/rocksdb-${key}/librocksdb.a)
+  list(JOIN TIKV_PGO_FLAGS " " pgo_flags)
+  string(APPEND flags " -fsigned-char ${pgo_flags}")
+  list(APPEND settings -DCMAKE_AR=${CMAKE_AR} -DCMAKE_RANLIB=${CMAKE_RANLIB} -DTIKV_OPTIMIZE_ALL=ON)
+endif()
 add_library(tikv_rocksdb INTERFACE)
-target_include_directories(tikv_rocksdb SYSTEM INTERFACE ${source}/include)
+target_include_directories(tikv_rocksdb SYSTEM INTERFACE ${source}/include ${source})
 target_link_libraries(tikv_rocksdb INTERFACE ${library} snappy lz4 zstd bz2 ZLIB::ZLIB)
-if(EXISTS ${library})
+if(EXISTS ${library} AND NOT TIKV_PGO)
   return()
 endif()
 

@@ -1,5 +1,5 @@
 # Included into RocksDB's own build by RocksDB.cmake, to shorten it: leaves out the tools and the optional
-# layers, and does not optimise what the store links but runs rarely or never.
+# layers.  Without TIKV_OPTIMIZE_ALL, it does not optimise what the store links but runs rarely or never.
 function(tikv_trim_rocksdb)
   set(unused
     tools/ test_util/testutil test_util/transaction db/c.cc db/repair db/experimental
@@ -48,6 +48,8 @@ bool rocksdb::WritePreparedTxnDB::GetCommitEntry(uint64_t, CommitEntry64b*, Comm
   target_link_libraries(rocksdb_hot PRIVATE ${THIRDPARTY_LIBS})
   set_target_properties(rocksdb PROPERTIES SOURCES
     "$<TARGET_OBJECTS:rocksdb_per_key>;$<TARGET_OBJECTS:rocksdb_hot>;${sources}")
-  target_compile_options(rocksdb PRIVATE -O0)
+  if(NOT TIKV_OPTIMIZE_ALL)
+    target_compile_options(rocksdb PRIVATE -O0)
+  endif()
 endfunction()
 cmake_language(DEFER CALL tikv_trim_rocksdb)

@@ -2,7 +2,7 @@
 # tikv_test(NAME lib_raft_test SOURCES a_test.cc DEPS lib_raft)   one test binary per folder
 # tikv_binary(NAME tikv-server SOURCES main.cc DEPS server_node)
 #
-# COLD marks code that is not on the path of a request for data.  It is optimised less, and builds faster.
+# COLD marks code that is not on the path of a request for data.  The preset `release` optimises it less.
 # Target names are folder paths with '_' for '/'.  Each target lists its sources and dependencies.
 
 # Precompiled headers: `std` (standard library, status) for all; `proto` adds protobuf and the
@@ -20,7 +20,7 @@ endfunction()
 
 # Chooses the optimisation level and a header that was precompiled with it; gcc crashes on another.
 function(tikv_optimize target kind cold)
-  if(cold AND CMAKE_BUILD_TYPE STREQUAL "Release")
+  if(cold AND TIKV_QUICK)
     target_compile_options(${target} PRIVATE -O1)
     tikv_pch(${target} "${kind}" _cold)
   else()
@@ -40,7 +40,7 @@ endfunction()
 # Makes all variants of a kind.
 function(tikv_add_pch kind source header)
   tikv_add_one_pch(pch_${kind} ${source} ${header} ${ARGN})
-  if(CMAKE_BUILD_TYPE STREQUAL "Release")
+  if(TIKV_QUICK)
     tikv_add_one_pch(pch_${kind}_cold ${source} ${header} ${ARGN})
     target_compile_options(pch_${kind}_cold PRIVATE -O1)
   endif()

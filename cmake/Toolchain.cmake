@@ -12,6 +12,7 @@ endif()
 
 set(TIKV_SANITIZE "" CACHE STRING "Sanitizers to build with, as given to -fsanitize=")
 option(TIKV_FUZZ "Count edges and comparisons, so that libFuzzer's targets can be linked (clang)" OFF)
+set(TIKV_PGO "" CACHE STRING "The stage of a fully optimised build: generate or use (see cmake/train)")
 
 # Our sources are short, and most of what one costs is the headers that it reads and the templates that
 # it instantiates.  So those of a target are compiled together, and what is local to a file must have
@@ -47,6 +48,30 @@ if(TIKV_SANITIZE)
   add_link_options(-fsanitize=${TIKV_SANITIZE})
   add_compile_definitions(_GLIBCXX_ASSERTIONS)  # indices inside a capacity, empty optionals
 endif()
+
+# TIKV_PGO_FLAGS are for RocksDB too, which is optimised together with our code.  Other release builds save
+# compile time by optimising some code less (TIKV_QUICK).
+set(TIKV_QUICK OFF)
+if(TIKV_PGO)
+  set(TIKV_PGO_FLAGS -flto=auto -fno-plt)
+  if(TIKV_PGO STREQUAL "generate")
+    list(APPEND TIKV_PGO_FLAGS -fprofile-generate -fprofile-update=single)
+  else()
+    # Threads lose some counts, which needs correcting.  Code that the training runs little or not at all is
+    # still compiled for speed, since it may be all that somebody's workload runs.
+    list(APPEND TIKV_PGO_FLAGS -fprofile-use -fprofile-correction -fprofile-partial-training
+         --param=hot-bb-count-ws-permille=999 -Wno-missing-profile)
+  endif()
+  add_compile_options(${TIKV_PGO_FLAGS})
+  add_link_options(${TIKV_PGO_FLAGS})
+  set(CMAKE_AR ${CMAKE_CXX_COMPILER_AR})
+  set(CMAKE_RANLIB ${CMAKE_CXX_COMPILER_RANLIB})
+  set_property(GLOBAL APPEND PROPERTY JOB_POOLS link=1)  # Each link uses all cores.
+  set(CMAKE_JOB_POOL_LINK link)
+elseif(CMAKE_BUILD_TYPE STREQUAL "Release")
+  set(TIKV_QUICK ON)
+endif()
+
 if(TIKV_FUZZ)
   # ccache sees only the list's name, so that has a hash and no path.
   set(source ${CMAKE_CURRENT_LIST_DIR}/sanitizer-ignorelist.txt)
@@ -79,7 +104,7 @@ endif()
 add_link_options(-Wl,--as-needed)
 
 find_program(CCACHE ccache)
-if(CCACHE)
+if(CCACHE AND NOT TIKV_PGO)  # It rewrites the paths by which a profile names functions.
   # PCH_SLOPPINESS lets ccache share objects although they use a precompiled header; BASEDIR lets
   # two checkouts share one cache.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env

@@ -21,7 +21,7 @@ services:
   # One service builds each image; several builds of one tag would collide.
   pd-1:
     <<: *pd
-    build: {context: .., target: pd-server, args: &build-args [BASE_IMAGE, JOBS, ROCKSDB_ARCHIVE]}
+    build: {context: .., target: pd-server, args: &build-args [BASE_IMAGE, "BUILD=${BUILD:-release}", JOBS, ROCKSDB_ARCHIVE]}
     command: [--config=/etc/pd.toml, --name=pd-1, --advertise-client-urls=http://pd-1:2379, --advertise-peer-urls=http://pd-1:2380]
     volumes: [pd-1:/data]
     ports: [127.0.0.1:2379:2379]

@@ -33,13 +33,13 @@ set_target_properties(proto PROPERTIES UNITY_BUILD OFF)  # protoc gives all file
 tikv_add_one_pch(pch_protobuf pch.cc proto/pch_protobuf.h protobuf::libprotobuf)
 tikv_pch(proto protobuf)
 foreach(target IN ITEMS proto pch_protobuf)
-  target_compile_options(${target} PRIVATE -w -g0 $<$<CONFIG:Release>:-O1>)
+  target_compile_options(${target} PRIVATE -w -g0 $<$<BOOL:${TIKV_QUICK}>:-O1>)
   if(TIKV_SANITIZE)
     target_compile_options(${target} PRIVATE -fno-sanitize=undefined)  # halves the time, nothing to find
   endif()
 endforeach()
 # What every request parses is worth optimising further.
-if(CMAKE_BUILD_TYPE STREQUAL "Release")
+if(TIKV_QUICK)
   foreach(name IN ITEMS eraftpb errorpb kvrpcpb kvrpcpb_txn metapb raft_serverpb tikvpb)
     set_source_files_properties(${out}/proto/${name}.pb.cc PROPERTIES COMPILE_OPTIONS -O2 SKIP_PRECOMPILE_HEADERS ON)
   endforeach()

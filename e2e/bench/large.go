@@ -111,7 +111,10 @@ func largeInserts(ctx context.Context, e *env) (Values, error) {
 
 // amount reduces a number of operations for a quick run.
 func (e *env) amount(count int) int {
-	if e.quick {
+	switch {
+	case e.training:
+		return count / 4
+	case e.quick:
 		return count / 50
 	}
 	return count

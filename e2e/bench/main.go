@@ -5,6 +5,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"flag"
@@ -58,6 +59,7 @@ type Run struct {
 type env struct {
 	seconds     float64 // of a load
 	quick       bool
+	training    bool // a quick run for a profile-guided build
 	keys        int
 	rows        int // of the large lines
 	steadyTime  time.Duration
@@ -135,6 +137,9 @@ func (e *env) stop() {
 		e.table = nil
 	}
 	if e.cluster != nil {
+		if e.training {
+			e.saveProfiles()
+		}
 		e.cluster.Kill()
 		os.RemoveAll(e.cluster.Opts.Dir)
 		e.cluster = nil
@@ -168,6 +173,7 @@ func mainOr() error {
 	})
 	list := flag.Bool("list", false, "print the lines and stop")
 	quick := flag.Bool("quick", false, "a second per line and little data: does it work?  Not to compare")
+	train := flag.Bool("train", false, "a short run of the common workloads, from which instrumented servers write their profile")
 	seconds := flag.Float64("seconds", 8, "length of each load")
 	versions := flag.Int("versions", 100_000, "of the key in the line txn/versions; each is one commit")
 	rounds := flag.Int("rounds", 1, "how often to measure everything; 5 to compare two builds")
@@ -180,6 +186,9 @@ func mainOr() error {
 	flag.Parse()
 	if flag.NArg() > 0 {
 		return fmt.Errorf("what is %q?  See --help", flag.Arg(0))
+	}
+	if *train {
+		*quick, *lines = true, cmp.Or(*lines, trainingLines)
 	}
 	pattern, err := regexp.Compile(*lines)
 	if err != nil {
@@ -211,6 +220,9 @@ func mainOr() error {
 	if *quick {
 		e.seconds, e.keys, e.versions, e.rows = 1, 4_000, min(*versions, 1_000), min(*rows, 20_000)
 		e.steadyTime = 3 * time.Second
+	}
+	if *train {
+		e.prepareTraining()
 	}
 	if err := e.place(*placement); err != nil {
 		return err

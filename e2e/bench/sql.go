@@ -57,7 +57,7 @@ func loadSales(ctx context.Context, e *env) (*sales, error) {
 	t := &sales{table{client, 100, []*tipb.FieldType{fieldType(typeBigint, 20, 0), fieldType(typeInt, 11, 0),
 		fieldType(typeDecimal, 12, 2), fieldType(typeChar, 1, 0), fieldType(typeDate, 10, 0), fieldType(typeVarchar, 64, 0)}}, 524_288}
 	if e.quick {
-		t.rows = 10_000
+		t.rows = max(10_000, e.rows/6)
 	}
 	random := rand.New(rand.NewPCG(1, 2))
 	err = t.load(ctx, t.rows, func(int) []byte {

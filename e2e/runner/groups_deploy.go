@@ -63,7 +63,7 @@ var kubernetesGroups = []Group{
 func kubernetes(name, about string, minutes int, tests, paths string) Group {
 	g := Group{Name: name, About: "Kubernetes: " + about, Minutes: minutes, ColdMinutes: 7, Paths: words(paths),
 		// Where Kubernetes cannot run, nothing is built for it, and the suites skip.
-		Prepare: []string{"! e2e/k8s/possible || { make -s images && e2e/setup/install-packages e2e/k8s/packages.txt && e2e/k8s/components/build; }"}}
+		Prepare: []string{`! e2e/k8s/possible || { make -s images BUILD="${BUILD:-release}" && e2e/setup/install-packages e2e/k8s/packages.txt && e2e/k8s/components/build; }`}}
 	for _, test := range words(tests) {
 		g.Suites = append(g.Suites, Suite{Name: test, Packages: "k8s", Run: "^Test" + test + "$", Exec: `PATH="$BIN:$PATH" ./run`,
 			Load: Alone, Timeout: 2 * defaultTimeout})
