@@ -11,6 +11,7 @@
 #include <bit>
 
 #include "lib/base/check.h"
+#include "lib/engine/rocks/tree_memtable.h"
 
 namespace tikv::engine {
 namespace {
@@ -195,9 +196,10 @@ rocksdb::ColumnFamilyOptions ToCfOptions(Cf cf, const RocksCfOptions& options,
   rocksdb::ColumnFamilyOptions o;
   o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   if (prefix != nullptr) o.prefix_extractor = std::make_shared<PrefixExtractor>(prefix);
+  o.memtable_factory = NewTreeMemtableFactory();
   o.write_buffer_size = options.write_buffer_bytes;
-  // Most keys that are read are in no memtable, and looking there costs as much as in a file.
-  o.memtable_whole_key_filtering = true;
+  // Most keys that are read are in no memtable.
+  o.memtable_whole_key_filtering = table.whole_key_filtering;
   o.memtable_prefix_bloom_size_ratio = 0.02;
   o.memtable_max_range_deletions = kMaxRangeDeletionsInMemtable;
   o.max_write_buffer_number = options.max_write_buffers;

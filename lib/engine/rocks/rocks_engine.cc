@@ -6,7 +6,6 @@
 #include <rocksdb/env.h>
 #include <rocksdb/rate_limiter.h>
 #include <rocksdb/statistics.h>
-#include <rocksdb/table_properties.h>
 
 #include <algorithm>
 #include <atomic>
@@ -28,6 +27,7 @@
 #include "lib/engine/rocks/iterator.h"
 #include "lib/engine/rocks/options.h"
 #include "lib/engine/rocks/properties.h"
+#include "lib/engine/rocks/range_estimate.h"
 #include "lib/engine/rocks/reclaimer.h"
 #include "lib/engine/rocks/referenced_files.h"
 #include "lib/engine/rocks/row_cache.h"
@@ -109,7 +109,6 @@ class RocksEngine final : public RocksKvEngine {
   absl::Status DeleteKeys(Cf cf, const KeyRange& range);
   // Does not wait for compactions to make room first.
   absl::Status FlushNow(Cf cf, bool wait);
-  absl::StatusOr<RangeEstimate> EstimateFiles(Cf cf, const rocksdb::Range& range) const;
   absl::Status ApplyBlobOptions() ABSL_EXCLUSIVE_LOCKS_REQUIRED(blob_mutex_);
 
   RocksOptions options_;  // Reconfigure writes only fields that nothing else reads once open.
@@ -345,46 +344,11 @@ absl::Status RocksEngine::IngestSst(Cf cf, const std::vector<std::string>& paths
   return absl::OkStatus();
 }
 
-// RocksDB knows the range's bytes in files; the properties of the files it touches tell how many
-// keys and uncompressed bytes stand behind one of them.
-absl::StatusOr<RangeEstimate> RocksEngine::EstimateFiles(Cf cf, const rocksdb::Range& range) const {
-  rocksdb::SizeApproximationOptions size_options;
-  size_options.include_memtables = false;
-  size_options.include_files = true;
-  uint64_t in_range = 0;
-  RETURN_IF_ERROR(FromRocks(
-      db_->GetApproximateSizes(size_options, Handle(cf), &range, 1, &in_range), "estimate"));
-  if (in_range == 0) return RangeEstimate{};
-  rocksdb::TablePropertiesCollection files;
-  RETURN_IF_ERROR(
-      FromRocks(db_->GetPropertiesOfTablesInRange(Handle(cf), &range, 1, &files), "estimate"));
-  double file_bytes = 0, raw_bytes = 0, keys = 0;
-  for (const auto& [name, p] : files) {
-    file_bytes += static_cast<double>(p->data_size);
-    raw_bytes += static_cast<double>(p->raw_key_size + p->raw_value_size) -
-                 8.0 * static_cast<double>(p->num_entries);  // Sequence number and type.
-    keys += static_cast<double>(p->num_entries - p->num_deletions);
-  }
-  if (file_bytes == 0) return RangeEstimate{};
-  const double part = std::min(1.0, static_cast<double>(in_range) / file_bytes);
-  return RangeEstimate{.bytes = static_cast<uint64_t>(raw_bytes * part),
-                       .keys = static_cast<uint64_t>(keys * part)};
-}
-
 absl::StatusOr<RangeEstimate> RocksEngine::Estimate(Cf cf, std::string_view begin,
                                                     std::string_view end) const {
   ASSIGN_OR_RETURN(const std::string actual_end, ActualEnd(cf, end));
   if (begin >= actual_end) return RangeEstimate{};
-  const rocksdb::Range range(ToSlice(begin), ToSlice(actual_end));
-  ASSIGN_OR_RETURN(RangeEstimate total, EstimateFiles(cf, range));
-  const RangeEstimate blobs = BlobsInRange(db_.get(), Handle(cf), begin, actual_end).Estimate();
-  total.bytes += blobs.bytes;
-  total.keys = std::max(total.keys, blobs.keys);  // The range may lie within one block of indexes.
-  uint64_t keys = 0, bytes = 0;
-  db_->GetApproximateMemTableStats(Handle(cf), range, &keys, &bytes);
-  total.keys += keys;
-  total.bytes += bytes;
-  return total;
+  return EstimateRange(db_.get(), Handle(cf), begin, actual_end);
 }
 
 std::vector<EngineStat> RocksEngine::Stats() const {

@@ -1,0 +1,16 @@
+// How much a range holds.  Included by this folder only.
+#pragma once
+
+#include <rocksdb/db.h>
+
+#include <string_view>
+
+#include "lib/engine/engine.h"
+
+namespace tikv::engine {
+
+// See KvEngine::Estimate.  REQUIRES: begin < end.
+absl::StatusOr<RangeEstimate> EstimateRange(rocksdb::DB* db, rocksdb::ColumnFamilyHandle* cf,
+                                            std::string_view begin, std::string_view end);
+
+}  // namespace tikv::engine
