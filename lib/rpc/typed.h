@@ -94,8 +94,6 @@ template <class Request>
 class TypedStreamHandler {
  public:
   virtual ~TypedStreamHandler() = default;
-  // Comes first; true: the message is dealt with, and need not be parsed.
-  virtual bool OnUnparsed(std::string_view) { return false; }
   virtual void OnMessage(const Request& message) = 0;
   virtual void OnCaughtUp() {}
   virtual void OnHalfClose() = 0;
@@ -113,7 +111,6 @@ class TypedStreamAdapter : public StreamHandler {
       : stream_(std::move(stream)), handler_(std::move(handler)) {}
 
   void OnMessage(std::string_view bytes) override {
-    if (handler_->OnUnparsed(bytes)) return;
     request_.Clear();
     absl::Status s = ParseMessage(bytes, stream_.context().path(), &request_);
     if (s.ok()) return handler_->OnMessage(request_);

@@ -11,6 +11,15 @@ namespace {
 
 constexpr uint8_t kShrinkOnlyFlag = 1;
 
+// With room for `payload` bytes and the usual numbers.
+std::string StartRecord(RecordType type, size_t payload) {
+  constexpr size_t kNumberBytes = 48;
+  std::string out;
+  out.reserve(payload + kNumberBytes);
+  out.push_back(static_cast<char>(type));
+  return out;
+}
+
 void PutKey(std::string* out, std::string_view key) {
   PutVarint(out, key.size() * 2);
   out->append(key);
@@ -138,7 +147,7 @@ bool LockRecord::ExpiredAt(uint64_t ts) const {
 
 std::string LockRecord::Encode() const {
   if (type == RecordType::kShared) return EncodeSharedLock(*this);
-  std::string out(1, static_cast<char>(type));
+  std::string out = StartRecord(type, primary.size() + (short_value ? short_value->size() : 0));
   PutKey(&out, primary);
   PutVarint(&out, start_ts);
   PutVarint(&out, ttl_ms);
@@ -161,6 +170,14 @@ std::optional<LockRecord> LockRecord::Decode(std::string_view bytes) {
   return is_shared ? DecodeSharedLock(in) : DecodeSingleLock(in);
 }
 
+uint64_t LockRecord::PeekPrewriteStartTs(std::string_view bytes) {
+  Fields in(bytes);
+  if (!ChangesValue(in.Type(RecordType::kPessimistic))) return 0;
+  in.Framed();
+  const uint64_t start_ts = in.Varint();
+  return in.ok() ? start_ts : 0;
+}
+
 WriteRecord WriteRecord::Rollback(uint64_t start_ts, bool is_protected) {
   WriteRecord write{.type = RecordType::kRollback, .start_ts = start_ts};
   if (is_protected) write.short_value = "p";
@@ -168,7 +185,7 @@ WriteRecord WriteRecord::Rollback(uint64_t start_ts, bool is_protected) {
 }
 
 std::string WriteRecord::Encode() const {
-  std::string out(1, static_cast<char>(type));
+  std::string out = StartRecord(type, short_value ? short_value->size() : 0);
   PutVarint(&out, start_ts);
   PutShortValue(&out, short_value);
   if (overlapped_rollback) out.push_back('R');

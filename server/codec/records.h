@@ -75,6 +75,8 @@ struct LockRecord {
 
   std::string Encode() const;
   static std::optional<LockRecord> Decode(std::string_view bytes);  // nullopt: damaged.
+  // Of the lock of a put or a delete, and otherwise 0.  It does not check the rest of the record.
+  static uint64_t PeekPrewriteStartTs(std::string_view bytes);
 };
 
 // Where the newest put or delete below a write record is, so that readers can skip the records in

@@ -27,6 +27,7 @@ struct RequestTrace {
   uint64_t restore_fence = 0;                     // The token that the call has shown, if any.
   // Bytes of answers that its client has yet to take; null: nobody counts them.
   const std::atomic<size_t>* unread = nullptr;
+  bool may_read_inline = true;  // False: the thread that brought it has others waiting.
   WriteStages write;
   size_t keys = 1;           // That it took latches for...
   MonotonicTime latched;     // ...and when it had them.

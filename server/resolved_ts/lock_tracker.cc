@@ -29,7 +29,7 @@ LockTracker::Shard& LockTracker::ShardOf(std::string_view data_key) {
 void LockTracker::OnApplied(const WriteOperation& operation) {
   CHECK(operation.cf == engine::Cf::kLock);
   if (operation.kind == WriteOperation::kPut)
-    Add(operation.data_key, PrewriteStartTs(operation.value));
+    Add(operation.data_key, LockRecord::PeekPrewriteStartTs(operation.value));
   if (operation.kind == WriteOperation::kDelete) Remove(operation.data_key);
 }
 

@@ -10,8 +10,6 @@
 
 namespace tikv::server {
 
-using tikvpb::BatchCommandsRequest;
-
 namespace {
 
 // Their dispatch holds the loop up; clients send some hundreds.
@@ -25,8 +23,8 @@ void Fill(Reply* reply, Slot slot, Response response) {
 }
 
 // On the wire, an unknown field is the same as the message that has its number.
-template <class Reply>
-void Fill(Reply* reply, int field, PairsResponse response) {
+template <class Reply, class Message>
+void Fill(Reply* reply, int field, PairsResponse<Message> response) {
   *reply->GetReflection()->MutableUnknownFields(reply)->AddLengthDelimited(field) =
       std::move(response).Serialize();
 }
@@ -43,38 +41,52 @@ void RunCoprocessor(const BatchDependencies& deps, const coprocessor::Request& r
   deps.coprocessor->Run(deps.gate->Header(request.context(), trace), request, std::move(done));
 }
 
-BatchStream::BatchStream(rpc::TypedStream<tikvpb::BatchCommandsResponse> stream,
-                         const BatchDependencies& deps)
-    : deps_(deps), replies_(std::make_shared<BatchReplies>(std::move(stream), deps)) {}
+BatchStream::BatchStream(rpc::ServerStream stream, const BatchDependencies& deps)
+    : deps_(deps),
+      stream_(std::move(stream)),
+      replies_(
+          std::make_shared<BatchReplies>(rpc::TypedStream<BatchReplies::Message>(stream_), deps)) {}
 
 BatchStream::~BatchStream() = default;
 
-bool BatchStream::OnUnparsed(std::string_view message) {
+void BatchStream::OnMessage(std::string_view bytes) {
+  if (RefuseUnparsed(bytes)) return;
+  message_.Clear();
+  absl::Status status = rpc::ParseMessage(bytes, stream_.context().path(), &message_);
+  if (status.ok()) {
+    status = DispatchMessage();
+  } else {
+    stream_.context().CountDecodeError();
+  }
+  if (!status.ok()) replies_->Fail(std::move(status));
+}
+
+bool BatchStream::RefuseUnparsed(std::string_view bytes) {
   if (replies_->AdmitMessage()) return false;
-  std::optional<std::string> answer = RefuseBatch(message, kMaxCommands);
+  std::optional<std::string> answer = RefuseBatch(bytes, kMaxCommands);
   if (!answer.has_value()) return false;
   deps_.observer->OnBusy();
   replies_->SendRefusal(*std::move(answer), kRefuseTogether);
   return true;
 }
 
-void BatchStream::OnMessage(const BatchCommandsRequest& message) {
+absl::Status BatchStream::DispatchMessage() {
   // Ids without a request are ignored; a request without an id could not be answered.
-  const int count = std::min(message.requests_size(), message.request_ids_size());
-  if (count > kMaxCommands) {
-    return replies_->Fail(
-        ResourceExhausted("{} commands in one message, limit: {}", count, kMaxCommands));
-  }
+  const int count = std::min(message_.requests_size(), message_.request_ids_size());
+  if (count > kMaxCommands)
+    return ResourceExhausted("{} commands in one message, limit: {}", count, kMaxCommands);
   deps_.observer->OnBatchRequest(static_cast<size_t>(count));
   replies_->BeginMessage(static_cast<size_t>(count));
-  for (int i = 0; i < count; ++i) {
-    absl::Status status = Dispatch(message.requests(i), message.request_ids(i));
-    if (!status.ok()) return replies_->Fail(std::move(status));
-  }
+  for (int i = 0; i < count; ++i)
+    RETURN_IF_ERROR(Dispatch(message_.mutable_requests(i), message_.request_ids(i)));
   replies_->EndMessage();
+  return absl::OkStatus();
 }
 
-void BatchStream::OnCaughtUp() { replies_->EndMessages(); }
+void BatchStream::OnCaughtUp() {
+  dispatch_began_.reset();
+  replies_->EndMessages();
+}
 
 void BatchStream::OnHalfClose() { replies_->HalfClose(); }
 
@@ -83,25 +95,29 @@ void BatchStream::OnDrained() { replies_->OnDrained(); }
 void BatchStream::OnClosed(const absl::Status&) { replies_->Abandon(); }
 
 template <class Response, class Command, class Slot>
-absl::Status BatchStream::Run(Method method, const Command& command, uint64_t id, Slot slot) {
-  if (absl::Status s = deps_.gate->CheckCluster(command.context()); !s.ok()) return s;
+absl::Status BatchStream::Run(Method method, Command* command, uint64_t id, Slot slot) {
+  RETURN_IF_ERROR(deps_.gate->CheckCluster(command->context()));
   struct Call {
     CallTrace trace;
     uint64_t id;
     std::shared_ptr<BatchReplies> replies;
   };
-  auto call = std::make_unique<Call>(Call{CallTrace(method, deps_.clock->Now()), id, replies_});
-  call->trace.Describe(command);
-  call->trace.stages.unread = &replies_->unread();
-  replies_->SetPatience(command.context().max_execution_duration_ms());
+  const MonotonicTime now = deps_.clock->Now();
+  if (!dispatch_began_) dispatch_began_ = now;
+  auto call = std::make_unique<Call>(Call{CallTrace(method, now), id, replies_});
   CallTrace* trace = &call->trace;
-  RunCommand<Response>(deps_, command, trace, [call = std::move(call), slot](Response response) {
-    Conclude(call->replies->deps(), call->trace, [&] { return call->replies->peer(); });
-    if (IsUndetermined(response)) return call->replies->Add(call->id, 0, [](Reply*) {});
-    const size_t bytes = response.ByteSizeLong();
-    call->replies->Add(call->id, bytes,
-                       [&](Reply* reply) { Fill(reply, slot, std::move(response)); });
-  });
+  trace->Describe(*command);
+  trace->stages.unread = &replies_->unread();
+  trace->stages.may_read_inline = now - *dispatch_began_ < kInlineBudget;
+  replies_->SetPatience(command->context().max_execution_duration_ms());
+  RunCommand<Response>(
+      deps_, std::move(*command), trace, [call = std::move(call), slot](Response response) {
+        Conclude(call->replies->deps(), call->trace, [&] { return call->replies->peer(); });
+        if (IsUndetermined(response)) return call->replies->Add(call->id, 0, [](Reply*) {});
+        const size_t bytes = response.ByteSizeLong();
+        call->replies->Add(call->id, bytes,
+                           [&](Reply* reply) { Fill(reply, slot, std::move(response)); });
+      });
   return absl::OkStatus();
 }
 
@@ -125,32 +141,32 @@ void BatchStream::RunEmpty(const tikvpb::BatchCommandsEmptyRequest& command, uin
 }
 
 // One line per command: its name, and its field in the request and in the reply.
-#define SERVED_COMMAND(Name, field)                                           \
-  case Request::k##Name:                                                      \
-    return Run<kvrpcpb::Name##Response>(Method::k##Name, request.field(), id, \
+#define SERVED_COMMAND(Name, field)                                                      \
+  case Request::k##Name:                                                                 \
+    return Run<kvrpcpb::Name##Response>(Method::k##Name, request->mutable_##field(), id, \
                                         [](Reply* r) { return r->mutable_##field(); });
-#define PAIRS_COMMAND(Name, field)                                  \
-  case Request::k##Name:                                            \
-    return Run<PairsResponse>(Method::k##Name, request.field(), id, \
-                              int{Reply::k##Name##FieldNumber});
+#define PAIRS_COMMAND(Name, field, Response)                              \
+  case Request::k##Name:                                                  \
+    return Run<Response>(Method::k##Name, request->mutable_##field(), id, \
+                         int{Reply::k##Name##FieldNumber});
 #define REFUSED_COMMAND(Name, field) \
   case Request::k##Name:             \
-    return Refuse(#Name, request.field(), id, [](Reply* r) { return r->mutable_##field(); });
+    return Refuse(#Name, request->field(), id, [](Reply* r) { return r->mutable_##field(); });
 
-absl::Status BatchStream::Dispatch(const Request& request, uint64_t id) {
-  switch (request.cmd_case()) {
+absl::Status BatchStream::Dispatch(Request* request, uint64_t id) {
+  switch (request->cmd_case()) {
     SERVED_COMMAND(RawGet, rawget)
-    PAIRS_COMMAND(RawBatchGet, rawbatchget)
+    PAIRS_COMMAND(RawBatchGet, rawbatchget, RawPairsResponse)
     SERVED_COMMAND(RawPut, rawput)
     SERVED_COMMAND(RawBatchPut, rawbatchput)
     SERVED_COMMAND(RawDelete, rawdelete)
     SERVED_COMMAND(RawBatchDelete, rawbatchdelete)
-    PAIRS_COMMAND(RawScan, rawscan)
+    PAIRS_COMMAND(RawScan, rawscan, RawPairsResponse)
     SERVED_COMMAND(RawDeleteRange, rawdeleterange)
-    PAIRS_COMMAND(RawBatchScan, rawbatchscan)
+    PAIRS_COMMAND(RawBatchScan, rawbatchscan, RawPairsResponse)
     SERVED_COMMAND(RawCoprocessor, rawcoprocessor)
     SERVED_COMMAND(Get, get)
-    SERVED_COMMAND(Scan, scan)
+    PAIRS_COMMAND(Scan, scan, ScanPairsResponse)
     SERVED_COMMAND(Prewrite, prewrite)
     SERVED_COMMAND(Commit, commit)
     SERVED_COMMAND(Cleanup, cleanup)
@@ -168,12 +184,12 @@ absl::Status BatchStream::Dispatch(const Request& request, uint64_t id) {
     SERVED_COMMAND(FlashbackToVersion, flashbacktoversion)
     SERVED_COMMAND(PrepareFlashbackToVersion, prepareflashbacktoversion)
     case Request::kCoprocessor:
-      return Run<coprocessor::Response>(Method::kCoprocessor, request.coprocessor(), id,
+      return Run<coprocessor::Response>(Method::kCoprocessor, request->mutable_coprocessor(), id,
                                         [](Reply* r) { return r->mutable_coprocessor(); });
       SERVED_COMMAND(Flush, flush)
       SERVED_COMMAND(BufferBatchGet, bufferbatchget)
     case Request::kBroadcastTxnStatus:  // Only acknowledged: see TikvService::RegisterTxn.
-      RETURN_IF_ERROR(deps_.gate->CheckCluster(request.broadcasttxnstatus().context()));
+      RETURN_IF_ERROR(deps_.gate->CheckCluster(request->broadcasttxnstatus().context()));
       replies_->Add(id, 0, [](Reply* reply) { reply->mutable_broadcasttxnstatus(); });
       return absl::OkStatus();
     case Request::kImport:
@@ -185,7 +201,7 @@ absl::Status BatchStream::Dispatch(const Request& request, uint64_t id) {
       replies_->AddHealthFeedback(id);
       return absl::OkStatus();
     case Request::kEmpty:
-      RunEmpty(request.empty(), id);
+      RunEmpty(request->empty(), id);
       return absl::OkStatus();
     case Request::CMD_NOT_SET:
       // A command of a newer client: an unset reply tells that it was not understood.

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <memory>
 #include <mutex>
+#include <optional>
 
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
@@ -71,7 +72,7 @@ Callback<Response> Throttled(const BatchDependencies& deps, size_t request_bytes
 
 // Hands a request to the API that it is of; as RawCommands::Run.
 template <class Response, class Request>
-void RunCommand(const BatchDependencies& deps, const Request& request, CallTrace* call,
+void RunCommand(const BatchDependencies& deps, Request&& request, CallTrace* call,
                 Callback<Response> done) {
   const bool limited = deps.admission->has_quota();
   if (limited) done = Throttled(deps, request.ByteSizeLong(), call, std::move(done));
@@ -81,8 +82,8 @@ void RunCommand(const BatchDependencies& deps, const Request& request, CallTrace
   }
   RequestTrace* trace = &call->stages;
   if constexpr (requires { PlanOf(request); }) {
-    deps.txn->Run(request, trace, std::move(done));
-  } else if constexpr (std::is_same_v<Request, coprocessor::Request>) {
+    deps.txn->Run(std::forward<Request>(request), trace, std::move(done));
+  } else if constexpr (std::is_same_v<std::remove_cvref_t<Request>, coprocessor::Request>) {
     RunCoprocessor(deps, request, trace, std::move(done));
   } else {
     deps.raw->Run(request, trace, std::move(done));
@@ -211,15 +212,18 @@ class BatchReplies : public std::enable_shared_from_this<BatchReplies> {
   MonotonicTime next_health_{INT64_MIN};
 };
 
-// The receiving side.
-class BatchStream : public rpc::TypedStreamHandler<tikvpb::BatchCommandsRequest> {
+// The receiving side.  It parses messages itself, so that it can refuse one unparsed, and move the
+// requests out of the others.
+class BatchStream : public rpc::StreamHandler {
  public:
-  BatchStream(rpc::TypedStream<tikvpb::BatchCommandsResponse> stream,
-              const BatchDependencies& deps);
+  // For how long the messages that came together may keep the event loop.  Their remaining reads go
+  // to the pool, because Raft's messages and other clients are waiting.
+  static constexpr Duration kInlineBudget = std::chrono::milliseconds(10);
+
+  BatchStream(rpc::ServerStream stream, const BatchDependencies& deps);
   ~BatchStream() override;
 
-  bool OnUnparsed(std::string_view message) override;
-  void OnMessage(const tikvpb::BatchCommandsRequest& message) override;
+  void OnMessage(std::string_view bytes) override;
   void OnCaughtUp() override;
   void OnHalfClose() override;
   void OnDrained() override;
@@ -229,16 +233,22 @@ class BatchStream : public rpc::TypedStreamHandler<tikvpb::BatchCommandsRequest>
   using Request = tikvpb::BatchCommandsRequest::Request;
   using Reply = tikvpb::BatchCommandsResponse::Response;
 
-  // OK, or why the stream must end.
-  absl::Status Dispatch(const Request& request, uint64_t id);
+  // False if the message is admitted, or has to be parsed to be answered.
+  bool RefuseUnparsed(std::string_view bytes);
+  // These return OK, or why the stream must end.
+  absl::Status DispatchMessage();
+  absl::Status Dispatch(Request* request, uint64_t id);
   template <class Response, class Command, class Slot>
-  absl::Status Run(Method method, const Command& command, uint64_t id, Slot slot);
+  absl::Status Run(Method method, Command* command, uint64_t id, Slot slot);
   template <class Command, class Slot>
   absl::Status Refuse(std::string_view name, const Command& command, uint64_t id, Slot slot);
   void RunEmpty(const tikvpb::BatchCommandsEmptyRequest& command, uint64_t id);
 
   const BatchDependencies deps_;
-  std::shared_ptr<BatchReplies> replies_;
+  const rpc::ServerStream stream_;
+  const std::shared_ptr<BatchReplies> replies_;
+  tikvpb::BatchCommandsRequest message_;         // Reused: its allocations are worth keeping.
+  std::optional<MonotonicTime> dispatch_began_;  // Of the messages that came together.
 };
 
 }  // namespace tikv::server

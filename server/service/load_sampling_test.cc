@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "proto/coprocessor.pb.h"
-#include "server/service/pairs_response.h"
+#include "server/storage/scheduler/pairs_response.h"
 
 namespace tikv::server {
 namespace {
@@ -41,7 +41,7 @@ TEST(LoadSampling, AWriteCountsItsKeysAndItsRequest) {
 TEST(LoadSampling, AReadCountsWhatItReturnsOrScans) {
   kvrpcpb::RawScanRequest scan;
   scan.set_start_key("c");
-  PairsResponse pairs;
+  RawPairsResponse pairs;
   for (const char* key : {"c", "d"}) pairs.pairs.Add(key, std::string(100, 'v'));
   LoadSample sample = SamplesOfCall(Method::kRawScan, scan, std::move(pairs)).at(0);
   EXPECT_TRUE(sample.raw);

@@ -14,7 +14,7 @@ void SetError(StorageError error, Response* response) {
 }
 
 // These have no text field, so an error goes into the only pair.
-void SetError(StorageError error, PairsResponse* response) {
+void SetError(StorageError error, RawPairsResponse* response) {
   if (error.is_region()) return response->set_allocated_region_error(error.region().Release());
   response->errors.add_kvs()->mutable_error()->set_abort(error.AbortText());
 }
@@ -51,9 +51,9 @@ void AddFatalRegionError(const StorageError& cause, errorpb::Error* error) {
   error->mutable_raft_entry_too_large();
 }
 
-Callback<RawPairsResult> AnswerPairs(Callback<PairsResponse> done) {
+Callback<RawPairsResult> AnswerPairs(Callback<RawPairsResponse> done) {
   return [done = std::move(done)](RawPairsResult result) mutable {
-    PairsResponse response;
+    RawPairsResponse response;
     if (result.error.is_failed_read())
       AddFatalRegionError(result.error, response.errors.mutable_region_error());
     if (result.error) {
@@ -153,7 +153,7 @@ void RawCommands::Run(const kvrpcpb::RawGetKeyTTLRequest& request, RequestTrace*
 }
 
 void RawCommands::Run(const kvrpcpb::RawBatchGetRequest& request, RequestTrace* trace,
-                      Callback<PairsResponse> done) {
+                      Callback<RawPairsResponse> done) {
   constexpr std::string_view kName = "RawBatchGet";
   StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
                                   [&] { return CheckKeys(*gate_, kName, request.keys()); });
@@ -217,7 +217,7 @@ void RawCommands::Run(const kvrpcpb::RawDeleteRangeRequest& request, RequestTrac
 }
 
 void RawCommands::Run(const kvrpcpb::RawScanRequest& request, RequestTrace* trace,
-                      Callback<PairsResponse> done) {
+                      Callback<RawPairsResponse> done) {
   StorageError error = FirstError(
       [&] { return gate_->CheckRaw("RawScan", request.context()); },
       [&] { return gate_->CheckRawRange("RawScan", request.start_key(), request.end_key()); });
@@ -229,7 +229,7 @@ void RawCommands::Run(const kvrpcpb::RawScanRequest& request, RequestTrace* trac
 }
 
 void RawCommands::Run(const kvrpcpb::RawBatchScanRequest& request, RequestTrace* trace,
-                      Callback<PairsResponse> done) {
+                      Callback<RawPairsResponse> done) {
   constexpr std::string_view kName = "RawBatchScan";
   StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
                                   [&] { return CheckRanges(*gate_, kName, request.ranges()); });

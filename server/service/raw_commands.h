@@ -4,9 +4,9 @@
 
 #include "lib/base/callback.h"
 #include "proto/kvrpcpb.pb.h"
-#include "server/service/pairs_response.h"
 #include "server/service/request_gate.h"
 #include "server/storage/raw/raw_storage.h"
+#include "server/storage/scheduler/pairs_response.h"
 
 namespace tikv::server {
 
@@ -20,7 +20,7 @@ class RawCommands {
   void Run(const kvrpcpb::RawGetRequest& request, RequestTrace* trace,
            Callback<kvrpcpb::RawGetResponse> done);
   void Run(const kvrpcpb::RawBatchGetRequest& request, RequestTrace* trace,
-           Callback<PairsResponse> done);
+           Callback<RawPairsResponse> done);
   void Run(const kvrpcpb::RawPutRequest& request, RequestTrace* trace,
            Callback<kvrpcpb::RawPutResponse> done);
   void Run(const kvrpcpb::RawBatchPutRequest& request, RequestTrace* trace,
@@ -32,9 +32,9 @@ class RawCommands {
   void Run(const kvrpcpb::RawDeleteRangeRequest& request, RequestTrace* trace,
            Callback<kvrpcpb::RawDeleteRangeResponse> done);
   void Run(const kvrpcpb::RawScanRequest& request, RequestTrace* trace,
-           Callback<PairsResponse> done);
+           Callback<RawPairsResponse> done);
   void Run(const kvrpcpb::RawBatchScanRequest& request, RequestTrace* trace,
-           Callback<PairsResponse> done);
+           Callback<RawPairsResponse> done);
   void Run(const kvrpcpb::RawGetKeyTTLRequest& request, RequestTrace* trace,
            Callback<kvrpcpb::RawGetKeyTTLResponse> done);
   void Run(const kvrpcpb::RawCASRequest& request, RequestTrace* trace,

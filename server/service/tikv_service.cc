@@ -14,11 +14,11 @@
 #include "server/service/undetermined.h"
 
 // A PairsResponse serializes itself.
-template <>
-class tikv::rpc::Responder<tikv::server::PairsResponse> : public RawResponder {
+template <class Message>
+class tikv::rpc::Responder<tikv::server::PairsResponse<Message>> : public RawResponder {
  public:
   explicit Responder(RawResponder raw) : RawResponder(std::move(raw)) {}
-  void Reply(server::PairsResponse response) {
+  void Reply(server::PairsResponse<Message> response) {
     RawResponder::Reply(std::move(response).Serialize());
   }
 };
@@ -107,17 +107,16 @@ void TikvService::Register(rpc::Server* server) {
   RegisterTxn(server);
   Serve<coprocessor::Request, coprocessor::Response>(server, "Coprocessor", Method::kCoprocessor);
   RegisterRegionCalls(server);
-  rpc::Stream<tikvpb::BatchCommandsRequest, tikvpb::BatchCommandsResponse>(
-      *server, TikvPath("BatchCommands"),
-      [this](rpc::TypedStream<tikvpb::BatchCommandsResponse> stream, const rpc::CallContext&) {
-        return std::make_unique<BatchStream>(std::move(stream), deps_);
-      });
+  server->RegisterStream(TikvPath("BatchCommands"),
+                         [this](rpc::ServerStream stream, const rpc::CallContext&) {
+                           return std::make_unique<BatchStream>(std::move(stream), deps_);
+                         });
 }
 
 void TikvService::RegisterRaw(rpc::Server* server) {
   using namespace kvrpcpb;  // NOLINT: a table of message names.
   Serve<RawGetRequest, RawGetResponse>(server, "RawGet", Method::kRawGet);
-  Serve<RawBatchGetRequest, PairsResponse>(server, "RawBatchGet", Method::kRawBatchGet);
+  Serve<RawBatchGetRequest, RawPairsResponse>(server, "RawBatchGet", Method::kRawBatchGet);
   Serve<RawPutRequest, RawPutResponse>(server, "RawPut", Method::kRawPut);
   Serve<RawBatchPutRequest, RawBatchPutResponse>(server, "RawBatchPut", Method::kRawBatchPut);
   Serve<RawDeleteRequest, RawDeleteResponse>(server, "RawDelete", Method::kRawDelete);
@@ -125,8 +124,8 @@ void TikvService::RegisterRaw(rpc::Server* server) {
                                                        Method::kRawBatchDelete);
   Serve<RawDeleteRangeRequest, RawDeleteRangeResponse>(server, "RawDeleteRange",
                                                        Method::kRawDeleteRange);
-  Serve<RawScanRequest, PairsResponse>(server, "RawScan", Method::kRawScan);
-  Serve<RawBatchScanRequest, PairsResponse>(server, "RawBatchScan", Method::kRawBatchScan);
+  Serve<RawScanRequest, RawPairsResponse>(server, "RawScan", Method::kRawScan);
+  Serve<RawBatchScanRequest, RawPairsResponse>(server, "RawBatchScan", Method::kRawBatchScan);
   Serve<RawGetKeyTTLRequest, RawGetKeyTTLResponse>(server, "RawGetKeyTTL", Method::kRawGetKeyTtl);
   Serve<RawCASRequest, RawCASResponse>(server, "RawCompareAndSwap", Method::kRawCompareAndSwap);
   Serve<RawChecksumRequest, RawChecksumResponse>(server, "RawChecksum", Method::kRawChecksum);
@@ -138,7 +137,7 @@ void TikvService::RegisterTxn(rpc::Server* server) {
   using namespace kvrpcpb;  // NOLINT: a table of message names.
   Serve<GetRequest, GetResponse>(server, "KvGet", Method::kGet);
   Serve<BatchGetRequest, BatchGetResponse>(server, "KvBatchGet", Method::kBatchGet);
-  Serve<ScanRequest, ScanResponse>(server, "KvScan", Method::kScan);
+  Serve<ScanRequest, ScanPairsResponse>(server, "KvScan", Method::kScan);
   Serve<PessimisticLockRequest, PessimisticLockResponse>(server, "KvPessimisticLock",
                                                          Method::kPessimisticLock);
   Serve<PrewriteRequest, PrewriteResponse>(server, "KvPrewrite", Method::kPrewrite);

@@ -229,7 +229,7 @@ TEST_F(TikvServiceTest, AFailedRawScanIsAlsoARegionError) {
   kvrpcpb::RawScanRequest scan;
   scan.set_limit(1);
   kvrpcpb::RawScanResponse reply;  // Comes inside the call: the scan is short and in memory.
-  RawCommands(&gate_, &storage).Run(scan, nullptr, [&](PairsResponse r) { reply = r.errors; });
+  RawCommands(&gate_, &storage).Run(scan, nullptr, [&](RawPairsResponse r) { reply = r.errors; });
   EXPECT_TRUE(reply.region_error().has_raft_entry_too_large());
   EXPECT_THAT(reply.region_error().message(), testing::HasSubstr("ask for fewer pairs"));
 }

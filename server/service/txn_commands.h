@@ -14,8 +14,10 @@ class TxnCommands {
   TxnCommands(const RequestGate* gate, TxnStorage* storage, Clock* clock)
       : gate_(gate), storage_(storage), clock_(clock) {}
 
-  template <class Request, class Response>
-  void Run(const Request& request, RequestTrace* trace, Callback<Response> done) {
+  // A request that is not an rvalue is copied.
+  template <class Source, class Response>
+  void Run(Source&& request, RequestTrace* trace, Callback<Response> done) {
+    using Request = std::remove_cvref_t<Source>;
     if constexpr (requires(Response r) { r.exec_details_v2(); }) {
       done = [this, trace, done = std::move(done)](Response response) mutable {
         TellTime(*trace, response.mutable_exec_details_v2());
@@ -25,8 +27,10 @@ class TxnCommands {
     if constexpr (std::is_same_v<Request, kvrpcpb::DeleteRangeRequest>) {
       if (changes_ != nullptr) return DeleteRange(request, trace, std::move(done));
     }
-    Start(Request::descriptor()->name(), request.context(), trace,
-          NewCommand(request, std::move(done)), kResolvesLocks<Request>);
+    auto command = NewCommand(std::forward<Source>(request), std::move(done));
+    const kvrpcpb::Context& context = command->context();
+    Start(Request::descriptor()->name(), context, trace, std::move(command),
+          kResolvesLocks<Request>);
   }
 
   // Before the first request.  `changes` must outlive the requests.

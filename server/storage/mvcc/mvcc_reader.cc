@@ -74,7 +74,9 @@ void MvccReader::WalkVersions(const TxnKey& key, uint64_t ts,
   if (failure_) return;
   if (versions_ == nullptr)
     versions_ = view_->NewVersionIterator(span_.lower, span_.upper, turn_->options);
-  for (versions_->Seek(DataKey(key.At(ts))); Visit(*versions_); versions_->Next()) {
+  seek_key_.reserve(1 + key.encoded.size() + kTimestampBytes);
+  AppendTimestamp(&seek_key_.assign(1, kDataPrefix).append(key.encoded), ts);
+  for (versions_->Seek(seek_key_); Visit(*versions_); versions_->Next()) {
     const std::string_view found = StripDataPrefix(versions_->key());
     if (!found.starts_with(key.encoded)) return;
     if (found.size() != key.encoded.size() + kTimestampBytes) continue;  // A raw client's.

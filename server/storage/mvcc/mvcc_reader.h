@@ -84,7 +84,8 @@ class MvccReader {
   // The total size of the shared locks read so far.  Changing one rewrites all of it.
   size_t shared_lock_bytes() const { return shared_lock_bytes_; }
   bool failed() const { return static_cast<bool>(failure_); }
-  void Fail(StorageError error);  // An empty one changes nothing.
+  void Fail(StorageError error);           // An empty one changes nothing.
+  void Check(const absl::Status& status);  // Fails with the engine's error, or with a cache miss.
   StorageError TakeFailure() { return std::move(failure_); }
 
  private:
@@ -97,7 +98,6 @@ class MvccReader {
   std::unique_ptr<engine::Iterator> NewIterator(engine::Cf cf) const;
   // Whether it stands at an entry, and the turn has time for that.
   bool Visit(const engine::Iterator& it);
-  void Check(const absl::Status& status);
 
   const RegionView* const view_;
   const KeySpan span_;
@@ -105,6 +105,7 @@ class MvccReader {
   ReadTurn* const turn_;
   const std::span<const MemoryLock> memory_locks_;
   std::unique_ptr<engine::Iterator> versions_;  // Made when needed.
+  std::string seek_key_;                        // Reused.
   size_t visits_ = 0;
   size_t given_bytes_ = 0;
   size_t shared_lock_bytes_ = 0;

@@ -30,7 +30,7 @@ Refusal MvccWriter::Commit(const TxnKey& key, uint64_t start_ts, uint64_t commit
     return {};
   }
   if (commit_ts < lock->min_commit_ts) return CommitTsExpired(key, *lock, commit_ts);
-  PutVersion(key, *lock, commit_ts);
+  PutVersion(key, *lock, commit_ts, /*may_overlap=*/lock->async_commit);
   Unlock(key, *lock, commit_ts);
   return {};
 }
@@ -142,9 +142,11 @@ void MvccWriter::PutValue(const TxnKey& key, std::string_view value, LockRecord*
   lock->short_value = value;
 }
 
-void MvccWriter::PutVersion(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts) {
+void MvccWriter::PutVersion(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts,
+                            bool may_overlap) {
   // A commit_ts that stores picked may be the start_ts of another, which must stay rolled back.
-  const std::optional<WriteRecord> there = reader_->WriteAt(key, commit_ts);
+  const std::optional<WriteRecord> there =
+      may_overlap ? reader_->WriteAt(key, commit_ts) : std::nullopt;
   const bool overlaps = there && there->type == RecordType::kRollback;
   WriteRecord write{lock.type, lock.start_ts, lock.short_value, overlaps};
   // The lock has kept other writers out, and later ones commit above: the hint stays true.

@@ -59,8 +59,9 @@ class MvccWriter {
   // Replaces the transaction's `earlier` lock, and drops that lock's value unless it is
   // overwritten.
   void ReplaceLock(const TxnKey& key, const LockRecord& earlier, const LockRecord& lock);
-  // What the lock intends becomes a version.
-  void PutVersion(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts);
+  // What the lock intends becomes a version.  `may_overlap`: the key may have the rollback record
+  // of a transaction that began at `commit_ts`.  It cannot if PD gave that timestamp to this one.
+  void PutVersion(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts, bool may_overlap);
   void DeleteVersion(const TxnKey& key, const Version& version);
   // REQUIRES: not empty, and with both bounds.
   void DeleteSpan(const KeySpan& span);

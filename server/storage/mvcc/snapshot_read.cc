@@ -1,8 +1,45 @@
 #include "server/storage/mvcc/snapshot_read.h"
 
 #include <algorithm>
+#include <memory>
 
 namespace tikv::server {
+
+// The rows of one window of a scan, in one buffer.
+class SnapshotRead::Rows {
+ public:
+  // A window ends at this size, so that a large result is not held twice.
+  static constexpr size_t kMaxBytes = 1 << 20;
+
+  void Reset(size_t expected) {
+    rows_.clear();
+    rows_.reserve(expected);
+    bytes_.clear();
+  }
+  void Add(std::string_view key, std::string_view value, std::unique_ptr<KeyError> error = {}) {
+    if (rows_.empty())
+      bytes_.reserve(std::min(kMaxBytes / 8, (key.size() + value.size()) * rows_.capacity()));
+    rows_.push_back({bytes_.size(), key.size(), value.size(), std::move(error)});
+    bytes_.append(key).append(value);
+  }
+
+  size_t size() const { return rows_.size(); }
+  bool full() const { return bytes_.size() >= kMaxBytes; }
+  ScannedPair operator[](size_t index) const {
+    const Row& row = rows_[index];
+    const char* const key = bytes_.data() + row.offset;
+    return {{key, row.key_size}, {key + row.key_size, row.value_size}, row.error.get()};
+  }
+
+ private:
+  struct Row {
+    size_t offset, key_size, value_size;
+    std::unique_ptr<KeyError> error;
+  };
+
+  std::vector<Row> rows_;
+  std::string bytes_;
+};
 
 SnapshotRead::SnapshotRead(MvccReader* reader, const kvrpcpb::Context& context,
                            SnapshotOptions options)
@@ -15,14 +52,12 @@ SnapshotRead::SnapshotRead(MvccReader* reader, const kvrpcpb::Context& context,
 // Every commit leaves a tombstone in the lock family, and an iterator steps over all of them until
 // it finds a lock.  So the rows are read first, and locks are looked for only as far as the rows
 // reach.
-void SnapshotRead::Scan(bool reverse, uint64_t wanted,
-                        absl::FunctionRef<bool(kvrpcpb::KvPair&)> take) {
+void SnapshotRead::Scan(bool reverse, uint64_t wanted, Take take) {
   constexpr uint64_t kMaxWindowRows = 1024;
   KeySpan rest = reader_->span();
   VersionCursor cursor(reader_, rest, reader_->options(), options_.ts, reverse);
-  std::vector<kvrpcpb::KvPair> rows;
+  Rows rows;
   for (bool more = true; more;) {
-    rows.clear();
     more = ReadRows(&cursor, std::clamp<uint64_t>(wanted, 1, kMaxWindowRows), &rows);
     wanted -= std::min<uint64_t>(wanted, rows.size());
     KeySpan window = rest;
@@ -33,23 +68,23 @@ void SnapshotRead::Scan(bool reverse, uint64_t wanted,
 }
 
 // Reads without regard to locks.  False if the cursor has reached its end.
-bool SnapshotRead::ReadRows(VersionCursor* cursor, size_t count,
-                            std::vector<kvrpcpb::KvPair>* rows) {
-  rows->reserve(count);
+bool SnapshotRead::ReadRows(VersionCursor* cursor, size_t count, Rows* rows) {
+  rows->Reset(count);
   constexpr size_t kMaxInvisibleKeys = 1024;  // A lock before them may already end the scan.
-  for (size_t visits = 0; rows->size() < count && visits < count + kMaxInvisibleKeys; ++visits) {
+  for (size_t visits = 0;
+       rows->size() < count && !rows->full() && visits < count + kMaxInvisibleKeys; ++visits) {
     if (!cursor->Next()) return false;
     const std::string_view key = cursor->key();
     std::string_view value;
     if (level_ == kvrpcpb::RCCheckTS && cursor->has_newer_version()) {
-      if (auto conflict = Read(TxnKey(key), std::nullopt))
-        rows->emplace_back(*std::move(conflict)).set_key(std::string(key));
+      if (auto pair = Read(TxnKey(key), std::nullopt)) {
+        rows->Add(key, pair->value(),
+                  std::unique_ptr<KeyError>(pair->has_error() ? pair->release_error() : nullptr));
+      }
     } else if (cursor->exists()) {
       if (!options_.key_only) value = cursor->value();
       reader_->GiveOut(key.size() + value.size());
-      kvrpcpb::KvPair& pair = rows->emplace_back();
-      pair.set_key(key.data(), key.size());
-      pair.set_value(value.data(), value.size());
+      rows->Add(key, value);
     }
     if (!reader_->Spend(value.size())) return false;
   }
@@ -57,16 +92,15 @@ bool SnapshotRead::ReadRows(VersionCursor* cursor, size_t count,
 }
 
 // Passes the rows to `take`, but for a key with a lock that matters, what the lock says.
-bool SnapshotRead::MergeLocks(KeySpan window, bool reverse, std::span<kvrpcpb::KvPair> rows,
-                              absl::FunctionRef<bool(kvrpcpb::KvPair&)> take) {
+bool SnapshotRead::MergeLocks(KeySpan window, bool reverse, const Rows& rows, Take take) {
   MvccReader locks = reader_->Narrow(std::move(window));
-  auto row = rows.begin();
+  size_t next = 0;
   bool more = !reader_->failed();
   const auto take_rows_before = [&](const TxnKey* key) {
-    for (; more && row != rows.end(); ++row) {
-      if (key != nullptr && (reverse ? row->key() <= key->plain : row->key() >= key->plain)) break;
-      if (row->has_error()) row->clear_key();  // It was set only for this merge.
-      more = take(*row);
+    for (; more && next < rows.size(); ++next) {
+      const ScannedPair row = rows[next];
+      if (key != nullptr && (reverse ? row.key <= key->plain : row.key >= key->plain)) break;
+      more = take(row);
     }
   };
   for (KeyCursor cursor(&locks, engine::Cf::kLock, reverse); cursor.key() != nullptr;
@@ -75,8 +109,11 @@ bool SnapshotRead::MergeLocks(KeySpan window, bool reverse, std::span<kvrpcpb::K
     take_rows_before(&key);
     const std::optional<LockRecord> lock = locks.StoredLock(key);
     if (more && lock && Matters(key, *lock)) {
-      if (row != rows.end() && row->key() == key.plain) ++row;
-      if (auto pair = ReadLocked(key, *lock)) more = take(*pair) && !reader_->failed();
+      if (next < rows.size() && rows[next].key == key.plain) ++next;
+      if (const auto pair = ReadLocked(key, *lock)) {
+        more = take({pair->key(), pair->value(), pair->has_error() ? &pair->error() : nullptr}) &&
+               !reader_->failed();
+      }
     }
     if (!more) break;
   }

@@ -20,6 +20,13 @@ struct SnapshotOptions {
   bool need_commit_ts = false;
 };
 
+// What a scan finds at one key: its value, or only an error.  Valid during the call that gets it.
+struct ScannedPair {
+  std::string_view key;
+  std::string_view value;
+  const KeyError* error = nullptr;
+};
+
 // Snapshot isolation: the newest version committed at or before the timestamp; a lock that may yet
 // commit there is an error, unless the client has found out what becomes of it.  Level RC ignores
 // locks; RCCheckTS wants nothing newer to exist.  Not thread-safe.
@@ -33,12 +40,14 @@ class SnapshotRead {
   }
   // The same for all keys of the reader's span, while `take` says true.  It is expected to take
   // `wanted` pairs.
-  void Scan(bool reverse, uint64_t wanted, absl::FunctionRef<bool(kvrpcpb::KvPair&)> take);
+  using Take = absl::FunctionRef<bool(const ScannedPair&)>;
+  void Scan(bool reverse, uint64_t wanted, Take take);
 
  private:
-  bool ReadRows(VersionCursor* cursor, size_t count, std::vector<kvrpcpb::KvPair>* rows);
-  bool MergeLocks(KeySpan window, bool reverse, std::span<kvrpcpb::KvPair> rows,
-                  absl::FunctionRef<bool(kvrpcpb::KvPair&)> take);
+  class Rows;
+
+  bool ReadRows(VersionCursor* cursor, size_t count, Rows* rows);
+  bool MergeLocks(KeySpan window, bool reverse, const Rows& rows, Take take);
   std::optional<kvrpcpb::KvPair> Read(const TxnKey& key, const std::optional<LockRecord>& lock);
   std::optional<kvrpcpb::KvPair> ReadLocked(const TxnKey& key, const LockRecord& lock);
   bool Matters(const TxnKey& key, const LockRecord& lock) const;

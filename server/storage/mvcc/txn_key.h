@@ -16,7 +16,7 @@ struct TxnKey {
   // Where its record or value of that time stands.
   std::string At(uint64_t ts) const {
     std::string key;
-    key.reserve(encoded.size() + kTimestampBytes);
+    key.reserve(encoded.size() + kTimestampBytes + 1);  // For End too.
     AppendTimestamp(&key.append(encoded), ts);
     return key;
   }

@@ -72,8 +72,8 @@ bool VersionCursor::Load() {
   if (valid_) {
     entry_ = writes_->key();
     ++versions_seen_;
-  } else if (const absl::Status status = writes_->status(); !status.ok()) {
-    reader_->Fail(StorageError::Engine(status));
+  } else {
+    reader_->Check(writes_->status());
   }
   return valid_;
 }
@@ -172,7 +172,7 @@ std::string_view VersionCursor::LongValue() {
   absl::Status status = values_->status();
   status.Update(DataLoss("DefaultNotFound: key {} has no value for start_ts {}", Hex(key()),
                          write_.start_ts));
-  reader_->Fail(StorageError::Engine(status));
+  reader_->Check(status);
   return {};
 }
 

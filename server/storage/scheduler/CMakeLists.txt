@@ -1,6 +1,6 @@
 tikv_library(NAME server_storage_scheduler
-  SOURCES latches.cc read_scheduler.cc storage_error.cc
-  DEPS server_admission server_port lib_env
+  SOURCES encoded_pairs.cc latches.cc read_scheduler.cc storage_error.cc
+  DEPS server_admission server_port lib_env absl::flat_hash_map
   PCH proto)
 
 tikv_test(NAME server_storage_scheduler_test

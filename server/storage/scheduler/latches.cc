@@ -64,16 +64,16 @@ void Latches::Unlock(ShardSet set) {
 }
 
 bool Latches::MustWait(const Command& command) {
-  size_t held = 0;
-  for (const size_t slot : command.slots) held += shards_[ShardOf(slot)].slots.count(slot);
-  return held > 0;
+  size_t taken = 0;
+  for (const size_t slot : command.slots) taken += shards_[ShardOf(slot)].held.count(slot);
+  return taken > 0;
 }
 
 // Takes the free slots and queues in the others, whose number it returns.
 size_t Latches::Enqueue(const std::shared_ptr<Command>& command) {
   size_t missing = 0;
   for (const size_t slot : command->slots) {
-    const auto [it, was_free] = shards_[ShardOf(slot)].slots.try_emplace(slot);
+    const auto [it, was_free] = shards_[ShardOf(slot)].held.try_emplace(slot);
     if (was_free) continue;
     it->second.push_back(command);
     ++missing;
@@ -97,11 +97,11 @@ void Latches::Release(const Command& command) {
 }
 
 void Latches::PassOn(Shard* shard, size_t slot) {
-  const auto it = shard->slots.find(slot);
-  CHECK(it != shard->slots.end()) << "released a latch that nobody holds";
+  const auto it = shard->held.find(slot);
+  CHECK(it != shard->held.end()) << "released a latch that nobody holds";
   Queue& queue = it->second;
   if (queue.empty()) {
-    shard->slots.erase(it);
+    shard->held.erase(it);
     return;
   }
   // If it misses other slots, their queues keep it alive.

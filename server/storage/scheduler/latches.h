@@ -1,12 +1,13 @@
 // Latches: makes read-then-write commands on the same keys take turns within this store.
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
+
 #include <atomic>
 #include <cstdint>
 #include <list>
 #include <memory>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 #include "lib/base/callback.h"
@@ -72,7 +73,7 @@ class Latches {
 
     Mutex mutex;
     // The slots that are held, each with the commands behind its holder.
-    std::unordered_map<size_t, Queue> slots ABSL_GUARDED_BY(mutex);
+    absl::flat_hash_map<size_t, Queue> held ABSL_GUARDED_BY(mutex);
     Queue ready ABSL_GUARDED_BY(mutex);           // They got their last slot here.
     bool running ABSL_GUARDED_BY(mutex) = false;  // Some thread has the turn to empty `ready`.
   };

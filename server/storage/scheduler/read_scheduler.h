@@ -108,6 +108,7 @@ void ReadScheduler::Read(const RequestHeader& header, ReadMode mode, bool inline
     result.error = std::move(busy);
     return std::move(done)(std::move(result));
   }
+  inline_allowed &= header.trace == nullptr || header.trace->may_read_inline;
   RegionView view;
   if (!engine_->TryLocalRead(header, inline_allowed ? mode : ReadMode::kSnapshot, &view)) {
     return ReadByQuorum<Result>(header, std::move(body), std::move(done));

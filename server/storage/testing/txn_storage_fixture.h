@@ -85,8 +85,17 @@ class TxnStorageTest : public testing::Test {
   template <class Response, class Request>
   std::shared_ptr<std::optional<Response>> Send(const Request& request) {
     auto reply = std::make_shared<std::optional<Response>>();
+    std::unique_ptr<Command> command;
+    if constexpr (std::is_same_v<Request, ScanRequest>) {
+      command =
+          NewCommand(request, Callback<ScanPairsResponse>([reply](ScanPairsResponse r) {
+                       EXPECT_TRUE(reply->emplace().ParseFromString(std::move(r).Serialize()));
+                     }));
+    } else {
+      command = NewCommand(request, Callback<Response>([reply](Response r) { *reply = r; }));
+    }
     storage_.Run({.region = region_, .replica_read = replica_read_, .stale_read = stale_read_},
-                 NewCommand(request, Callback<Response>([reply](Response r) { *reply = r; })));
+                 std::move(command));
     scheduler_.RunReady();
     return reply;
   }

@@ -4,9 +4,11 @@
 #pragma once
 
 #include <memory>
+#include <type_traits>
 #include <utility>
 
 #include "proto/kvrpcpb_txn.pb.h"
+#include "server/storage/scheduler/pairs_response.h"
 #include "server/storage/txn/plan.h"
 
 namespace tikv::server {
@@ -18,7 +20,6 @@ namespace tikv::server {
 
 TIKV_COMMAND(Get);                        // read.cc
 TIKV_COMMAND(BatchGet);                   // read.cc
-TIKV_COMMAND(Scan);                       // read.cc
 TIKV_COMMAND(PessimisticLock);            // pessimistic_lock.cc
 TIKV_COMMAND(Prewrite);                   // prewrite.cc
 TIKV_COMMAND(Flush);                      // flush.cc
@@ -41,6 +42,14 @@ TIKV_COMMAND(FlashbackToVersion);         // flashback.cc
 
 #undef TIKV_COMMAND
 
+// In read.cc too.
+using ScanPairsResponse = PairsResponse<kvrpcpb::ScanResponse>;
+Plan PlanOf(const kvrpcpb::ScanRequest& request);
+Refusal Execute(const kvrpcpb::ScanRequest& request, Scope* scope, ScanPairsResponse* response);
+inline void SetKeyError(KeyError error, ScanPairsResponse* response) {
+  SetKeyError(std::move(error), &response->errors);
+}
+
 // One request and who waits for its reply.  Ends with one call of Finish, Refuse or Fail.
 class Command {
  public:
@@ -52,13 +61,15 @@ class Command {
   virtual void Fail(StorageError error) = 0;
 };
 
-// The command of a request, of which it keeps a copy.
+// The command of a request, which it owns.
 template <class Request, class Response>
 class CommandOf final : public Command {
  public:
-  CommandOf(Request request, Callback<Response> done)
-      : request_(std::move(request)), plan_(PlanOf(request_)), done_(std::move(done)) {}
+  template <class Source>
+  CommandOf(Source&& request, Callback<Response> done)
+      : request_(std::forward<Source>(request)), plan_(PlanOf(request_)), done_(std::move(done)) {}
 
+  const kvrpcpb::Context& context() const { return request_.context(); }
   const Plan& plan() const override { return plan_; }
   Refusal Run(Scope* scope) override {
     response_.Clear();
@@ -90,8 +101,9 @@ class CommandOf final : public Command {
 };
 
 template <class Request, class Response>
-std::unique_ptr<Command> NewCommand(const Request& request, Callback<Response> done) {
-  return std::make_unique<CommandOf<Request, Response>>(request, std::move(done));
+auto NewCommand(Request&& request, Callback<Response> done) {
+  return std::make_unique<CommandOf<std::remove_cvref_t<Request>, Response>>(
+      std::forward<Request>(request), std::move(done));
 }
 
 }  // namespace tikv::server

@@ -146,7 +146,9 @@ void CommandTask::Read() {
     memory_locks_ =
         plan_.range ? all.Copy(header_.region, Span()) : all.Copy(header_.region, keys_);
   }
-  const bool brief = !plan_.range && keys_.size() <= deps_.reads->limits().max_inline_keys;
+  const StorageLimits& limits = deps_.reads->limits();
+  const bool brief = plan_.range ? plan_.range_rows <= limits.max_inline_scan
+                                 : keys_.size() <= limits.max_inline_keys;
   deps_.reads->Read<Outcome>(header_, ReadMode::kSnapshot, on_caller_ && brief,
                              std::bind_front(&CommandTask::RunOn, this),
                              std::bind_front(&CommandTask::OnRun, shared_from_this()));

@@ -70,7 +70,7 @@ Refusal Execute(const kvrpcpb::FlashbackToVersionRequest& request, Scope* scope,
       change.type = RecordType::kPut;
       writer.PutValue(key, value, &change);
     }
-    writer.PutVersion(key, change, request.commit_ts());
+    writer.PutVersion(key, change, request.commit_ts(), /*may_overlap=*/true);
   }
   return {};
 }

@@ -62,6 +62,7 @@ struct Plan {
   std::vector<std::string_view> keys;
   std::optional<KeyRange> range;
   std::optional<Sweep> sweep;
+  uint64_t range_rows = UINT64_MAX;  // The most that it reads of its range.
   // What it finds must stay true up to this time: see ReadBarrier.
   uint64_t read_ts = 0;
   // It depends on the keys' history from this time on, and is refused if GC may have taken some.

@@ -268,7 +268,9 @@ class Prewriter {
     if (type == RecordType::kPut) writer.PutValue(target.key, target.mutation.value(), &lock);
     if (commit_ts != 0 && request_.try_one_pc()) {
       if (target.lock) writer.Unlock(target.key, *target.lock, commit_ts);
-      return writer.PutVersion(target.key, lock, commit_ts);
+      // Without a lock it has read the key's history, and commits above all of that.
+      return writer.PutVersion(target.key, lock, commit_ts,
+                               /*may_overlap=*/target.lock.has_value());
     }
     if (lock.async_commit && lock.primary == target.key.plain) {
       lock.secondaries.assign(request_.secondaries().begin(), request_.secondaries().end());

@@ -3,6 +3,17 @@
 #include "server/storage/txn/command.h"
 
 namespace tikv::server {
+namespace {
+
+uint64_t SampleStep(const kvrpcpb::ScanRequest& request) {
+  return std::max<uint64_t>(request.sample_step(), 1);
+}
+
+uint64_t RowsToRead(const kvrpcpb::ScanRequest& request) {
+  return request.limit() == 0 ? 0 : (request.limit() - 1) * SampleStep(request) + 1;
+}
+
+}  // namespace
 
 Plan PlanOf(const kvrpcpb::GetRequest& request) {
   return {.keys = {request.key()}, .read_ts = request.version(), .history_ts = request.version()};
@@ -39,21 +50,28 @@ Refusal Execute(const kvrpcpb::BatchGetRequest& request, Scope* scope,
 Plan PlanOf(const kvrpcpb::ScanRequest& request) {
   KeyRange range{request.start_key(), request.end_key()};
   if (request.reverse()) std::swap(range.lower, range.upper);
-  return {.range = range, .read_ts = request.version(), .history_ts = request.version()};
+  return {.range = range,
+          .range_rows = RowsToRead(request),
+          .read_ts = request.version(),
+          .history_ts = request.version()};
 }
 
-Refusal Execute(const kvrpcpb::ScanRequest& request, Scope* scope,
-                kvrpcpb::ScanResponse* response) {
+Refusal Execute(const kvrpcpb::ScanRequest& request, Scope* scope, ScanPairsResponse* response) {
   MvccReader& reader = scope->reader;
   reader.Fail(reader.view().CheckScan(scope->span.lower, scope->span.upper, request.reverse()));
   if (request.limit() == 0) return {};
   SnapshotRead read(&reader, request.context(),
                     {.ts = request.version(), .key_only = request.key_only()});
-  const uint64_t step = std::max<uint64_t>(request.sample_step(), 1);
+  EncodedPairs& pairs = response->pairs;
   uint64_t found = 0;
-  read.Scan(request.reverse(), (request.limit() - 1) * step + 1, [&](kvrpcpb::KvPair& pair) {
-    if (pair.has_error() || found++ % step == 0) *response->add_pairs() = std::move(pair);
-    return static_cast<uint32_t>(response->pairs_size()) < request.limit();
+  read.Scan(request.reverse(), RowsToRead(request), [&](const ScannedPair& pair) {
+    if (pair.error != nullptr) {
+      pairs.AddError(*pair.error);
+    } else if (found++ % SampleStep(request) == 0) {
+      pairs.Add(pair.key, pair.value);
+      if (found == 1) pairs.Expect(request.limit());
+    }
+    return pairs.size() < request.limit();
   });
   return {};
 }

@@ -1,17 +1,18 @@
-// PairsResponse: a response to RawScan, RawBatchScan or RawBatchGet, which have one wire format.
+// PairsResponse: a response whose pairs are already encoded.
 #pragma once
 
 #include <string>
 #include <utility>
 
 #include "proto/kvrpcpb.pb.h"
-#include "server/storage/raw/encoded_pairs.h"
+#include "server/storage/scheduler/encoded_pairs.h"
 
 namespace tikv::server {
 
-// Offers as much of a protobuf message as the services use.  Either part is empty.
+// Stands for a `Message`, and offers as much of it as the services use.  Either part is empty.
+template <class Message>
 struct PairsResponse {
-  kvrpcpb::RawScanResponse errors;
+  Message errors;
   EncodedPairs pairs;
 
   bool has_region_error() const { return errors.has_region_error(); }
@@ -19,10 +20,14 @@ struct PairsResponse {
   void set_allocated_region_error(errorpb::Error* error) {
     errors.set_allocated_region_error(error);
   }
+  void Clear() { *this = {}; }
   size_t ByteSizeLong() const { return errors.ByteSizeLong() + pairs.bytes().size(); }
   std::string Serialize() && {
     return pairs.size() > 0 ? std::move(pairs).TakeBytes() : errors.SerializeAsString();
   }
 };
+
+// For RawScan, RawBatchScan and RawBatchGet, which have one wire format.
+using RawPairsResponse = PairsResponse<kvrpcpb::RawScanResponse>;
 
 }  // namespace tikv::server

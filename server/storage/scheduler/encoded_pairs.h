@@ -1,18 +1,23 @@
-// EncodedPairs: the pairs of a raw read, already in the form in which they are sent.
+// EncodedPairs: the pairs of a read, already in the form in which they are sent.
 #pragma once
 
 #include <string>
 #include <string_view>
 #include <utility>
 
+namespace kvrpcpb {
+class KeyError;
+}
+
 namespace tikv::server {
 
-// The protobuf encoding of `repeated KvPair` as field 2, which is where the responses to RawScan,
-// RawBatchScan and RawBatchGet have it.  Message objects would cost five allocations a pair, more
-// than reading it does.
+// The protobuf encoding of `repeated KvPair` as field 2, which is where the responses to Scan,
+// RawScan, RawBatchScan and RawBatchGet have it.  Message objects would cost five allocations a
+// pair, more than reading it does.
 class EncodedPairs {
  public:
   void Add(std::string_view key, std::string_view value);
+  void AddError(const kvrpcpb::KeyError& error);
   // Makes room for `count` pairs that are about as large as those so far, up to a bound.
   void Expect(size_t count);
 

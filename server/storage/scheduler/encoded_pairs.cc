@@ -1,15 +1,17 @@
-#include "server/storage/raw/encoded_pairs.h"
+#include "server/storage/scheduler/encoded_pairs.h"
 
 #include <algorithm>
 #include <bit>
 
 #include "lib/base/bytes.h"
+#include "proto/kvrpcpb.pb.h"
 
 namespace tikv::server {
 namespace {
 
 // Field numbers, with the wire type of length-delimited fields.
 constexpr char kPairTag = 2 << 3 | 2;
+constexpr char kErrorTag = 1 << 3 | 2;
 constexpr char kKeyTag = 2 << 3 | 2;
 constexpr char kValueTag = 3 << 3 | 2;
 
@@ -35,6 +37,13 @@ void EncodedPairs::Add(std::string_view key, std::string_view value) {
   AppendHead(kPairTag, FieldBytes(key.size()) + FieldBytes(value.size()), &bytes_);
   AppendField(kKeyTag, key, &bytes_);
   AppendField(kValueTag, value, &bytes_);
+  ++size_;
+}
+
+void EncodedPairs::AddError(const kvrpcpb::KeyError& error) {
+  const std::string encoded = error.SerializeAsString();
+  AppendHead(kPairTag, FieldBytes(encoded.size()), &bytes_);
+  AppendField(kErrorTag, encoded, &bytes_);
   ++size_;
 }
 
