@@ -54,6 +54,15 @@ TEST(LockRecord, DamageIsTold) {
   }
 }
 
+TEST(LockRecord, OnlyAPrewritesStartTsIsPeeked) {
+  LockRecord lock{.type = RecordType::kDelete, .primary = "p", .start_ts = uint64_t{1} << 58};
+  EXPECT_EQ(LockRecord::PeekPrewriteStartTs(lock.Encode()), lock.start_ts);
+  EXPECT_EQ(LockRecord::PeekPrewriteStartTs(lock.Encode().substr(0, 5)), 0u);
+  EXPECT_EQ(LockRecord::PeekPrewriteStartTs(""), 0u);
+  lock.type = RecordType::kPessimistic;
+  EXPECT_EQ(LockRecord::PeekPrewriteStartTs(lock.Encode()), 0u);
+}
+
 TEST(LockRecord, TheLongestLifeEndsOnlyAtTheEndOfTime) {
   const LockRecord lock{.start_ts = uint64_t{1} << 58, .ttl_ms = UINT64_MAX};
   EXPECT_FALSE(lock.ExpiredAt(0));

@@ -4,7 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <atomic>
 #include <condition_variable>
+#include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -24,9 +26,24 @@ namespace {
 using tikvpb::BatchCommandsRequest;
 using tikvpb::BatchCommandsResponse;
 
-class IgnoreCalls : public CallObserver {
+// Real time, plus what the test skips.
+class SkippingClock final : public Clock {
  public:
-  void OnCall(Method, Duration, const RequestTrace&) override {}
+  MonotonicTime Now() override { return real_.Now() + skipped_.load(); }
+  MonotonicTime CoarseNow() override { return real_.CoarseNow() + skipped_.load(); }
+  WallTime Wall() override { return real_.Wall(); }
+  void Skip(Duration time) { skipped_ = skipped_.load() + time; }
+
+ private:
+  PosixClock real_;
+  std::atomic<Duration> skipped_{};
+};
+
+class WatchCalls : public CallObserver {
+ public:
+  std::function<void(const RequestTrace&)> on_call = [](const RequestTrace&) {};
+
+  void OnCall(Method, Duration, const RequestTrace& stages) override { on_call(stages); }
   void OnFailed(Method) override {}
   void OnBatchRequest(size_t) override {}
   void OnBatchResponse(size_t, Duration) override {}
@@ -99,7 +116,7 @@ class TikvServiceTest : public testing::Test {
                                 std::make_unique<Receiver>(replies_));
   }
 
-  PosixClock clock_;
+  SkippingClock clock_;
   ThreadExecutor completions_{{.name = "completions"}, &clock_};
   ThreadPool pool_{{.name = "pool"}};
   FakeReplicatedEngine engine_;
@@ -113,7 +130,7 @@ class TikvServiceTest : public testing::Test {
   TxnCommands txn_{&gate_, &transactions_, &clock_};
   copr::Endpoint coprocessor_{{&transactions_, &reads_, &pool_, &clock_, &metrics_}};
   HealthFeedbackSource feedback_{StoreId(3), &clock_};
-  IgnoreCalls observer_;
+  WatchCalls observer_;
   CallRecorder recorder_{&clock_, &completions_};
   TikvService service_{{.gate = &gate_,
                         .raw = &raw_,
@@ -179,6 +196,40 @@ TEST_F(TikvServiceTest, BatchAnswersEveryId) {
   EXPECT_EQ(replies_->by_id[15].flush().errors_size(), 1);
   EXPECT_TRUE(replies_->by_id[16].has_broadcasttxnstatus());
   EXPECT_EQ(replies_->with_health, 1) << "at most once a second";
+}
+
+TEST_F(TikvServiceTest, ReadsGoToThePoolOnceAMessageHasUsedUpItsTimeOnTheLoop) {
+  std::atomic<int> on_loop = 0;
+  observer_.on_call = [&](const RequestTrace& stages) {
+    if (stages.read_begin != MonotonicTime()) return;
+    ++on_loop;
+    clock_.Skip(BatchStream::kInlineBudget);
+  };
+  auto stream = Open();
+  for (int round = 1, id = 0; round <= 2; ++round) {
+    BatchCommandsRequest message;
+    kvrpcpb::ScanRequest* scan = message.add_requests()->mutable_scan();
+    scan->set_version(1);
+    scan->set_limit(10);
+    message.add_requests()->mutable_rawget()->set_key("a");
+    message.add_requests()->mutable_get()->set_key("a");
+    for (int i = 0; i < 3; ++i) message.add_request_ids(id++);
+    ASSERT_TRUE(stream->Send(message.SerializeAsString()));
+    replies_->Wait(id);
+    EXPECT_EQ(on_loop, round);
+    EXPECT_TRUE(replies_->by_id[id - 3].has_scan());
+    EXPECT_TRUE(replies_->by_id[id - 2].rawget().not_found());
+    EXPECT_TRUE(replies_->by_id[id - 1].get().not_found());
+  }
+  stream->HalfClose();
+  replies_->WaitClosed();
+}
+
+TEST_F(TikvServiceTest, AMessageThatDoesNotParseEndsTheStream) {
+  auto stream = Open();
+  ASSERT_TRUE(stream->Send("\xff"));
+  replies_->WaitClosed();
+  EXPECT_TRUE(absl::IsInvalidArgument(replies_->status)) << replies_->status;
 }
 
 TEST_F(TikvServiceTest, AWriteThatMayHaveCommittedFailsItsRpc) {

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include <fstream>
+#include <thread>
 
 #include "lib/engine/rocks/options.h"
 #include "lib/engine/rocks/testing/rocks_fixture.h"
@@ -179,6 +180,28 @@ TEST_F(RocksAssumption, SubcompactionsKeepEveryKey) {
   DeleteRange(1'000, 7'000);
   ASSERT_TRUE(db_->CompactRange(kCf, "", "").ok());
   EXPECT_EQ(Scan().keys.size(), 1'000U);
+}
+
+// RocksDB lets the writers of a group insert at once, while readers and flushes use the memtables.
+TEST_F(RocksAssumption, OurMemtablesTakeConcurrentWriters) {
+  constexpr int kWriters = 4, kEnd = 3 * kRows, kBatch = 40;
+  cf_options().write_buffer_bytes = 1 << 20;
+  Open();
+  std::vector<std::jthread> writers;
+  for (int w = 0; w < kWriters; ++w) {
+    writers.emplace_back([this, w] {
+      for (int first = kRows + w; first < kEnd; first += kBatch) {
+        PutRange(first, first - w + kBatch, kWriters);
+        std::string value;
+        EXPECT_TRUE(db_->Get(kCf, Key(first), &value).value_or(false));
+        EXPECT_EQ(value, Value(first));
+      }
+    });
+  }
+  writers.clear();
+  for (const bool reverse : {false, true}) EXPECT_EQ(Scan({}, reverse).keys.size(), size_t{kEnd});
+  Open();
+  EXPECT_EQ(Scan().keys.size(), size_t{kEnd});
 }
 
 TEST_F(RocksAssumption, CacheOnlyScanGivesUpOnALongRunOfTombstones) {

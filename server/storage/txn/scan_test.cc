@@ -1,6 +1,8 @@
 #include <fmt/core.h>
 
 #include "lib/env/random.h"
+#include "lib/sim/file_system.h"
+#include "server/storage/mvcc/snapshot_read.h"
 #include "server/storage/testing/txn_storage_fixture.h"
 
 namespace tikv::server::txn_testing {
@@ -64,6 +66,60 @@ TEST_F(ScanTest, ReturnsWhatGetsReturn) {
     std::vector<std::string> pairs;
     for (const KvPair& pair : response.pairs()) pairs.push_back(Describe(pair));
     ASSERT_EQ(pairs, Expected(request, from, to)) << request.ShortDebugString();
+  }
+}
+
+TEST_F(ScanTest, LargeRowsSpanSeveralWindows) {
+  const std::string value(400 << 10, 'v');
+  for (int i = 0; i < 8; ++i) Write(11, KeyOf(i), value);
+  Call<PrewriteResponse>(Puts(50, {KeyOf(3)}));
+  ReadScheduler reads(&engine_, strand_.get(), machine_.clock());
+  const RequestHeader header;
+  RegionView view;
+  ASSERT_TRUE(engine_.TryLocalRead(header, ReadMode::kSnapshot, &view));
+  for (const bool reverse : {false, true}) {
+    ReadTurn turn{&header};
+    MvccReader reader(&view, {}, &reads, &turn);
+    std::string seen;
+    SnapshotRead(&reader, {}, {.ts = kReadTs}).Scan(reverse, 100, [&](const ScannedPair& pair) {
+      EXPECT_TRUE(pair.error != nullptr || pair.value == value);
+      seen += pair.error != nullptr ? 'L' : pair.key.back();
+      return true;
+    });
+    EXPECT_FALSE(reader.failed());
+    EXPECT_EQ(seen, reverse ? "7654L210" : "012L4567");
+  }
+}
+
+// An engine error would reach the client, whereas a cache miss sends the scan to the pool.
+TEST_F(ScanTest, AReadThatNeedsTheDiskIsACacheMissAtEveryStep) {
+  sim::SimFileSystem files(Random(1));
+  int hits = 0;
+  const auto kv =
+      engine::OpenMemEngine(&files, "/db", {.misses_cache = [&] { return hits-- <= 0; }});
+  ASSERT_TRUE(kv.ok());
+  engine::WriteBatch batch;
+  batch.Put(engine::Cf::kWrite, DataKey(TxnKey("a").At(11)),
+            WriteRecord{RecordType::kPut, 10}.Encode());
+  batch.Put(engine::Cf::kDefault, DataKey(TxnKey("a").At(10)), "long");
+  ASSERT_TRUE((*kv)->Write(&batch).ok());
+  const RegionView view(std::make_shared<RegionRange>(), kv->get(), nullptr);
+  const RequestHeader header;
+  for (int allowed = 0;; ++allowed) {
+    hits = allowed;
+    ReadTurn turn{&header, {.cache_only = true}};
+    MvccReader reader(&view, {}, &reads_, &turn);
+    std::string values;
+    SnapshotRead(&reader, {}, {.ts = kReadTs}).Scan(false, 9, [&](const ScannedPair& pair) {
+      values += pair.value;
+      return true;
+    });
+    if (!reader.failed()) {
+      EXPECT_GE(allowed, 3) << "versions, values and locks";
+      EXPECT_EQ(values, "long");
+      break;
+    }
+    ASSERT_TRUE(reader.TakeFailure().is_cache_miss()) << allowed;
   }
 }
 

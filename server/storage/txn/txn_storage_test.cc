@@ -108,12 +108,36 @@ TEST_F(TxnStorageTest, ALeftOverLockOnThePrimaryDoesNotStopItsResolver) {
   EXPECT_EQ(Entries(engine::Cf::kLock), 0);
 }
 
+// Only a commit_ts that a store has picked can be another transaction's start_ts.
 TEST_F(TxnStorageTest, ACommitInThePlaceOfARollbackKeepsThat) {
-  Call<PrewriteResponse>(Puts(10, {"a"}));
+  PrewriteRequest prewrite = Puts(10, {"a"});
+  prewrite.set_use_async_commit(true);
+  ASSERT_EQ(Call<PrewriteResponse>(prewrite).min_commit_ts(), 11);
   EXPECT_EQ(Check(11, "a").action(), LockNotExistRollback);
   Commit(10, 11, "a");
   EXPECT_EQ(Get(11, "a"), "v");
   EXPECT_EQ(Call<PrewriteResponse>(Puts(11, {"a"})).errors_size(), 1);
+}
+
+TEST_F(TxnStorageTest, AOnePhaseCommitLeavesALaterRollbackInForce) {
+  for (const bool locked : {false, true}) {
+    const std::string key = locked ? "locked" : "free";
+    const uint64_t start_ts = locked ? 20 : 10;
+    PrewriteRequest prewrite = OnePc(Puts(start_ts, {key}));
+    prewrite.set_skip_constraint_check(true);
+    if (locked) {
+      Call<PessimisticLockResponse>(LockOf(start_ts, key));
+      prewrite.set_for_update_ts(start_ts);
+      prewrite.add_pessimistic_actions(PrewriteRequest::DO_PESSIMISTIC_CHECK);
+    }
+    EXPECT_EQ(Check(start_ts + 1, key).action(), LockNotExistRollback);
+    const uint64_t commit_ts = Call<PrewriteResponse>(prewrite).one_pc_commit_ts();
+    ASSERT_GT(commit_ts, start_ts);
+    EXPECT_EQ(Get(commit_ts, key), "v");
+    const auto late = Call<PrewriteResponse>(Puts(start_ts + 1, {key}));
+    ASSERT_EQ(late.errors_size(), 1) << key;
+    EXPECT_EQ(late.errors(0).conflict().reason(), kvrpcpb::WriteConflict::SelfRolledBack) << key;
+  }
 }
 
 TEST_F(TxnStorageTest, ALiveLockWithoutTtlIsNotToldAsRolledBack) {
