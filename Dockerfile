@@ -19,7 +19,7 @@ RUN e2e/setup/install-packages git make deps.txt operator/deps.txt deploy/packag
 COPY . .
 # Compile jobs; by default, as many as the cores and the memory allow.
 ARG JOBS=""
-# `release` builds three times as fast and needs no Go, but its programs are slower.
+# `release` builds faster and needs no Go, but its programs are slower.
 ARG BUILD=optimized
 # RocksDB's source archive, as a path in the build context; by default, it is downloaded.
 ARG ROCKSDB_ARCHIVE=""

@@ -63,7 +63,7 @@ if(TIKV_PGO)
          --param=hot-bb-count-ws-permille=999 -Wno-missing-profile)
   endif()
   add_compile_options(${TIKV_PGO_FLAGS})
-  add_link_options(${TIKV_PGO_FLAGS})
+  add_link_options(${TIKV_PGO_FLAGS} -g0)  # g++ 12 crashes on -g1 here.  Function names remain.
   set(CMAKE_AR ${CMAKE_CXX_COMPILER_AR})
   set(CMAKE_RANLIB ${CMAKE_CXX_COMPILER_RANLIB})
   set_property(GLOBAL APPEND PROPERTY JOB_POOLS link=1)  # Each link uses all cores.

@@ -330,7 +330,7 @@ func write(path string, run Run) error {
 }
 
 func printUsage() {
-	fmt.Fprint(os.Stderr, `Measures a release build and holds it against the original's figures.
+	fmt.Fprint(os.Stderr, `Measures a build and holds it against the original's figures.
 
   make bench                                    all but the long lines, about 35 minutes
   make bench ARGS="--compared --versus f95588e" the comparison with TiKV

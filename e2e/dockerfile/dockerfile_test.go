@@ -35,7 +35,7 @@ func TestDockerfile(t *testing.T) {
 			flags += fmt.Sprintf(" --volume=%s:/root/.cache/%s", filepath.Join(*caches, name), name)
 		}
 	}
-	sh(t, fmt.Sprintf("make push REGISTRY=%s PLAIN_HTTP=1 BUILDER=podman BUILD_FLAGS=%q >&2", registry, flags))
+	sh(t, fmt.Sprintf("make push BUILD=optimized REGISTRY=%s PLAIN_HTTP=1 BUILDER=podman BUILD_FLAGS=%q >&2", registry, flags))
 	sh(t, "podman rmi --all --force")
 
 	const run = "podman run --pull=never --read-only --cap-drop=all "

@@ -79,7 +79,7 @@ func longGroups() []Group {
 			process("install", "TestInstallFromClone", "-install-from-clone").with(Alone),
 		},
 	}, {
-		Name: "dockerfile", About: "every image built from source by Podman; needs root", Minutes: 25, ColdMinutes: 2,
+		Name: "dockerfile", About: "every image built from source by Podman; needs root", Minutes: 45, ColdMinutes: 2,
 		Debian: words("e2e/dockerfile/packages.txt"),
 		Suites: []Suite{{Name: "dockerfile", Packages: "dockerfile", Args: "$ARGS"}},
 	}, {
