@@ -293,12 +293,13 @@ TEST_F(TikvServiceTest, AClientWithoutAKeyspaceMayResolveLocksInAnyButNotReadThe
   check.set_primary_key("x123a");
   kvrpcpb::CheckTxnStatusResponse status;
   commands.Run<kvrpcpb::CheckTxnStatusRequest, kvrpcpb::CheckTxnStatusResponse>(
-      check, &trace, [&](auto r) { status = r; });
+      std::move(check), &trace, [&](auto r) { status = r; });
   EXPECT_TRUE(status.error().has_txn_not_found());
   kvrpcpb::GetRequest get;
   get.set_key("x123a");
   kvrpcpb::GetResponse got;
-  commands.Run<kvrpcpb::GetRequest, kvrpcpb::GetResponse>(get, &trace, [&](auto r) { got = r; });
+  commands.Run<kvrpcpb::GetRequest, kvrpcpb::GetResponse>(std::move(get), &trace,
+                                                          [&](auto r) { got = r; });
   EXPECT_THAT(got.error().abort(), testing::HasSubstr("InvalidKeyMode"));
 }
 
