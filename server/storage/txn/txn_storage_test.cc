@@ -120,6 +120,7 @@ TEST_F(TxnStorageTest, ACommitInThePlaceOfARollbackKeepsThat) {
 }
 
 TEST_F(TxnStorageTest, AOnePhaseCommitLeavesALaterRollbackInForce) {
+  pd_time_ = 15;
   for (const bool locked : {false, true}) {
     const std::string key = locked ? "locked" : "free";
     const uint64_t start_ts = locked ? 20 : 10;
