@@ -90,6 +90,9 @@ func (rec *recorder) recordExpressions(r *rand.Rand) {
 			rec.recordProbe(p, r, func(o outcome) bool {
 				var features []string
 				for _, e := range o.exchanges {
+					if recording.DependsOnYear(e.Request) {
+						return false
+					}
 					features = append(features, relay.Features(e.Request)...)
 				}
 				if !readsClock.MatchString(signature) && slices.ContainsFunc(features, readsClock.MatchString) {

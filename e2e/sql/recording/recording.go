@@ -9,7 +9,10 @@ import (
 	"os"
 	"path/filepath"
 
+	"e2e/sql/relay"
+
 	"github.com/pingcap/kvproto/pkg/coprocessor"
+	"github.com/pingcap/tipb/go-tipb"
 )
 
 // File is the committed recording, relative to this folder.
@@ -35,6 +38,17 @@ type Recording struct {
 func (c Case) Decode() (*coprocessor.Request, error) {
 	request := new(coprocessor.Request)
 	return request, request.Unmarshal(c.Request)
+}
+
+// DependsOnYear says whether the request casts a TIME to a YEAR, which adds today's date.  Its reply would not stay right.
+func DependsOnYear(request *coprocessor.Request) (found bool) {
+	const typeYear = 13
+	if plan := relay.Plan(request); plan != nil {
+		relay.Walk(plan, func(e *tipb.Expr) {
+			found = found || (e.Sig == tipb.ScalarFuncSig_CastDurationAsInt && e.FieldType.GetTp() == typeYear)
+		})
+	}
+	return found
 }
 
 // Read loads a recording.

@@ -34,6 +34,16 @@ func TestCoverage(t *testing.T) {
 	assert.Empty(t, missing, "not covered; ../README.md tells how to record again")
 }
 
+func TestNoReplyDependsOnTheYear(t *testing.T) {
+	recorded, err := Read(File)
+	require.NoError(t, err)
+	for _, c := range recorded.Cases {
+		request, err := c.Decode()
+		require.NoError(t, err)
+		assert.False(t, DependsOnYear(request), c.SQL)
+	}
+}
+
 // A store that was given the recorded data, and restarted, gives the recorded answers.
 func TestReplay(t *testing.T) {
 	recorded, err := Read(File)
