@@ -43,6 +43,7 @@ if(TIKV_PGO)
   list(JOIN TIKV_PGO_FLAGS " " pgo_flags)
   string(APPEND flags " -fsigned-char ${pgo_flags}")
   list(APPEND settings -DCMAKE_AR=${CMAKE_AR} -DCMAKE_RANLIB=${CMAKE_RANLIB} -DTIKV_OPTIMIZE_ALL=ON)
+  list(APPEND settings -DCMAKE_CXX_STANDARD=${CMAKE_CXX_STANDARD})  # The link compares the standard library's types.
 endif()
 add_library(tikv_rocksdb INTERFACE)
 target_include_directories(tikv_rocksdb SYSTEM INTERFACE ${source}/include ${source})

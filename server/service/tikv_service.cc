@@ -14,11 +14,11 @@
 #include "server/service/undetermined.h"
 
 // A PairsResponse serializes itself.
-template <class Message>
-class tikv::rpc::Responder<tikv::server::PairsResponse<Message>> : public RawResponder {
+template <class Proto>
+class tikv::rpc::Responder<tikv::server::PairsResponse<Proto>> : public RawResponder {
  public:
   explicit Responder(RawResponder raw) : RawResponder(std::move(raw)) {}
-  void Reply(server::PairsResponse<Message> response) {
+  void Reply(server::PairsResponse<Proto> response) {
     RawResponder::Reply(std::move(response).Serialize());
   }
 };
