@@ -95,7 +95,7 @@ void RangeScanner::ReadPartOfRange() {
   const size_t first_record = records_.size();
   const size_t bytes_before = batch_bytes_;
   border_ = ReadVersions();
-  source_.reads->CountRead(*source_.view, records_.size() - first_record,
+  source_.reads->CountRead(*source_.view, source_.turn, records_.size() - first_record,
                            batch_bytes_ - bytes_before);
   if (border_) (options_.reverse ? window.lower : window.upper) = EncodeMemcomparable(*border_);
   ApplyLocks(std::move(window), first_record);

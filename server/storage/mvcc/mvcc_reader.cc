@@ -153,7 +153,7 @@ TxnHistory MvccReader::History(const TxnKey& key, uint64_t start_ts) {
 
 void MvccReader::GiveOut(size_t bytes) {
   if (failure_) return;
-  reads_->CountRead(*view_, 1, bytes);
+  reads_->CountRead(*view_, turn_, 1, bytes);
   given_bytes_ += bytes + kPairOverhead;
   const size_t most = reads_->limits().max_result_bytes;
   if (given_bytes_ > most) Fail(StorageError::ResultTooLarge(most));

@@ -22,16 +22,16 @@ StoredRange StoredRangeOf(const RawCodec& codec, const RawRange& range, bool rev
 }  // namespace
 
 RawGetResult RawStorage::GetFrom(const RegionView& view, engine::Cf cf, std::string_view key,
-                                 const engine::ReadOptions& options) const {
+                                 ReadTurn* turn) const {
   RawGetResult result;
   if (!view.Contains(key)) {
     result.error = view.KeyNotInRegion(key);
     return result;
   }
   engine::PinnedValue stored;
-  const absl::StatusOr<bool> found = view.Get(cf, key, &stored, options);
+  const absl::StatusOr<bool> found = view.Get(cf, key, &stored, turn->options);
   if (!found.ok()) {
-    result.error = options.cache_only && absl::IsUnavailable(found.status())
+    result.error = turn->options.cache_only && absl::IsUnavailable(found.status())
                        ? StorageError::CacheMiss()
                        : StorageError::Engine(found.status());
     return result;
@@ -46,7 +46,7 @@ RawGetResult RawStorage::GetFrom(const RegionView& view, engine::Cf cf, std::str
   if (!value->VisibleAt(now)) return result;
   result.found = true;
   result.value = value->value;
-  reads_->CountRead(view, 1, key.size() + value->value.size());
+  reads_->CountRead(view, turn, 1, key.size() + value->value.size());
   if (value->expires_at != 0) result.ttl_seconds = value->expires_at - now;
   return result;
 }
@@ -86,7 +86,7 @@ StorageError RawStorage::ScanInto(const RegionView& view, engine::Cf cf, const R
   if (turn->options.cache_only && absl::IsUnavailable(it->status()))
     return StorageError::CacheMiss();
   if (!it->status().ok()) return StorageError::Engine(it->status());
-  reads_->CountRead(view, taken, *bytes - before - taken * kPairOverhead);
+  reads_->CountRead(view, turn, taken, *bytes - before - taken * kPairOverhead);
   return {};
 }
 

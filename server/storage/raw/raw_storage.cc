@@ -60,7 +60,7 @@ void RawStorage::Get(const RequestHeader& header, std::string_view cf_name, std:
   reads_->Read<RawGetResult>(
       header, ReadMode::kDirect, true,
       [this, cf, stored = codec_.Key(key)](const RegionView& view, ReadTurn* turn) {
-        return GetFrom(view, cf, stored, turn->options);
+        return GetFrom(view, cf, stored, turn);
       },
       std::move(done));
 }
@@ -89,7 +89,7 @@ void RawStorage::BatchGet(const RequestHeader& header, std::string_view cf_name,
         RawPairsResult result;
         size_t bytes = 0;
         for (const std::string& key : keys) {
-          RawGetResult got = GetFrom(view, cf, codec_.Key(key), turn->options);
+          RawGetResult got = GetFrom(view, cf, codec_.Key(key), turn);
           if (got.error) return Failed<RawPairsResult>(std::move(got.error));
           if (RegionError e = reads_->MayGoOn(turn, got.value.size())) {
             return Failed<RawPairsResult>(std::move(e));
@@ -284,7 +284,7 @@ void RawStorage::SwapLatched(const RequestHeader& header, engine::Cf cf, RawSwap
   ReadBody<Present> body = [this, cf, stored = codec_.Key(swap.key)](const RegionView& view,
                                                                      ReadTurn* turn) {
     Present present;
-    present.got = GetFrom(view, cf, stored, turn->options);
+    present.got = GetFrom(view, cf, stored, turn);
     present.error = std::move(present.got.error);
     present.term = view.term();
     return present;

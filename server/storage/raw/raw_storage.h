@@ -122,7 +122,7 @@ class RawStorage {
 
  private:
   RawGetResult GetFrom(const RegionView& view, engine::Cf cf, std::string_view stored_key,
-                       const engine::ReadOptions& options) const;
+                       ReadTurn* turn) const;
   StorageError ScanInto(const RegionView& view, engine::Cf cf, const RawRange& range,
                         const RawScanOptions& options, ReadTurn* turn, size_t* bytes,
                         EncodedPairs* pairs) const;

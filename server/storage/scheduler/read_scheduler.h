@@ -42,7 +42,8 @@ inline constexpr size_t kPairOverhead = 128;
 struct ReadTurn {
   const RequestHeader* header = nullptr;
   engine::ReadOptions options;
-  size_t spent = 0;  // See MayGoOn.
+  size_t spent = 0;                                  // See MayGoOn.
+  uint64_t uncounted_keys = 0, uncounted_bytes = 0;  // See CountRead.
 };
 
 // Makes a Result, which has a StorageError `error`.  May run twice; the last result counts.
@@ -81,12 +82,19 @@ class ReadScheduler {
   // Asked after each value of so many bytes: an error once nobody waits for the result any more, or
   // memory has run short.
   RegionError MayGoOn(ReadTurn* turn, size_t bytes) const;
-  void CountRead(const RegionView& view, uint64_t keys, uint64_t bytes) {
-    flow_.Add(keys, bytes);
-    view.CountRead(keys, bytes);
+  // Adds to the read flow.  A cache-only turn may start over, so it counts only once it has
+  // finished.
+  void CountRead(const RegionView& view, ReadTurn* turn, uint64_t keys, uint64_t bytes) {
+    if (!turn->options.cache_only) return AddToFlow(view, keys, bytes);
+    turn->uncounted_keys += keys;
+    turn->uncounted_bytes += bytes;
   }
 
  private:
+  void AddToFlow(const RegionView& view, uint64_t keys, uint64_t bytes) {
+    flow_.Add(keys, bytes);
+    view.CountRead(keys, bytes);
+  }
   template <class Result>
   void ReadByQuorum(const RequestHeader& header, ReadBody<Result> body, Callback<Result> done);
 
@@ -122,7 +130,10 @@ void ReadScheduler::Read(const RequestHeader& header, ReadMode mode, bool inline
   if (!view.StillCurrent()) {
     return ReadByQuorum<Result>(header, std::move(body), std::move(done));
   }
-  if (!miss) return std::move(done)(std::move(result));
+  if (!miss) {
+    if (turn.uncounted_keys > 0) AddToFlow(view, turn.uncounted_keys, turn.uncounted_bytes);
+    return std::move(done)(std::move(result));
+  }
   // A direct view counts only while the region stays as it is, so the pool reads a snapshot.
   if (mode == ReadMode::kDirect && !engine_->TryLocalRead(header, ReadMode::kSnapshot, &view)) {
     return ReadByQuorum<Result>(header, std::move(body), std::move(done));

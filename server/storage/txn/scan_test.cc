@@ -91,6 +91,17 @@ TEST_F(ScanTest, LargeRowsSpanSeveralWindows) {
   }
 }
 
+TEST_F(ScanTest, AScanThatStartsOverOnThePoolIsCountedOnce) {
+  for (int i = 0; i < kKeys; ++i) Write(11, KeyOf(i), "value");
+  for (size_t i = 0; i < reads_.limits().max_inline_visits; ++i)
+    WriteLockRecord(21, fmt::format("l{}", i));
+  ScanRequest request;
+  request.set_version(kReadTs);
+  request.set_limit(256);
+  ASSERT_EQ(Call<ScanResponse>(request).pairs_size(), kKeys);
+  EXPECT_EQ(reads_.flow().keys(), kKeys);
+}
+
 // An engine error would reach the client, whereas a cache miss sends the scan to the pool.
 TEST_F(ScanTest, AReadThatNeedsTheDiskIsACacheMissAtEveryStep) {
   sim::SimFileSystem files(Random(1));
