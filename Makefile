@@ -130,7 +130,8 @@ install: programs operator  ## the programs and the C++ driver to PREFIX=/usr/lo
 	@cmake --install build/$(BUILD) --prefix $(PREFIX) >build/install.log || { cat build/install.log; exit 1; }
 	@echo "Installed to $(PREFIX)."
 
-package: programs operator  ## a .deb and a tarball of the programs, in build/optimized/packages
+package:  ## a .deb and a tarball of the programs, in build/optimized/packages
+	@$(MAKE) --no-print-directory programs operator BUILD=$(BUILD)
 	@$(INSTALL) file
 	@cd build/$(BUILD) && cpack
 

@@ -1,7 +1,8 @@
 # Images and Kubernetes; the Makefile includes this.  `push` has to work with the make 3.81 of macOS.
 .PHONY: images push k8s-prerequisites k8s e2e-k8s e2e-k8s-smoke
 
-images: programs operator  ## OCI archives of the programs in build/images, and kubectl-tikv; needs no Docker
+images:  ## OCI archives of the programs in build/images, and kubectl-tikv; needs no Docker
+	@$(MAKE) --no-print-directory programs operator BUILD=$(BUILD)
 	@e2e/setup/install-packages deploy/packages.txt
 	@deploy/images --bin build/$(BUILD)/bin --out build/images
 	@echo "The kubectl plugin is build/$(BUILD)/bin/kubectl-tikv."

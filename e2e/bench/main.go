@@ -230,6 +230,9 @@ func mainOr() error {
 	if e.tmp, err = os.MkdirTemp(*dir, "bench-"); err != nil {
 		return err
 	}
+	if e.tmp, err = filepath.Abs(e.tmp); err != nil { // The loader is built from another folder.
+		return err
+	}
 	keep := false // The logs of what failed.
 	defer func() {
 		if !keep {

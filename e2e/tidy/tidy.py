@@ -210,6 +210,8 @@ def check_mutants(root, files):
 def findings(root):
     files = tracked(root)
     for path in files:
+        if os.path.getsize(os.path.join(root, path)) > 2 << 20:
+            yield path, 1, "is larger than 2 MiB: build output does not belong in the repository"
         if not path.endswith(SOURCE):
             continue
         lines = read(root, path).splitlines()
