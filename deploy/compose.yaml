@@ -1,4 +1,4 @@
-# Three members of PD, three stores, TiDB, Prometheus and Grafana on one machine.  How to use it: docs/compose.md.
+# Three members of PD, three stores, TiDB, Prometheus and Grafana on one machine.  How to use it: docs/deploy/compose.md.
 name: tikv
 
 x-server: &server

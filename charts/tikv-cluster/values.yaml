@@ -45,7 +45,7 @@ cluster:
   # For SQL:
   # tidb: {image: "pingcap/tidb:TAG", replicas: 2}
 
-# Admits only the cluster's own pods, the operator and the peers below; see docs/network-policy.md.  Each list
+# Admits only the cluster's own pods, the operator and the peers below; see docs/deploy/network-policy.md.  Each list
 # is the `from` of a NetworkPolicy: entries with podSelector, namespaceSelector or both, or with ipBlock.
 networkPolicy:
   enabled: false

@@ -17,7 +17,7 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// The commands of docs/ansible.md.
+// The commands of docs/deploy/ansible.md.
 const (
 	copyExample  = "cp inventory.example.yml inventory.yml"
 	deploy       = "ansible-playbook deploy.yml"
@@ -27,7 +27,7 @@ const (
 )
 
 func TestDocumentedCommands(t *testing.T) {
-	page, err := os.ReadFile("../../docs/ansible.md")
+	page, err := os.ReadFile("../../docs/deploy/ansible.md")
 	require.NoError(t, err)
 	var commands []string
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)\n```").FindAllSubmatch(page, -1) {

@@ -77,7 +77,7 @@ func TestRebuiltPDAssumesNothing(t *testing.T) {
 	member.Kill()
 	must(t, os.RemoveAll(member.DataDir()))
 	must(t, member.EditConfig("'shop'", "'billing', 'shop'"))
-	s.follow("lost-pd.md", "STORES="+s.Stores[0].Addrs[1])
+	s.follow("recover/lost-pd.md", "STORES="+s.Stores[0].Addrs[1])
 	contains(t, s.historyIdentity(), "recovery-")
 
 	require.Greater(t, s.postKeyspace("keyspaces", `{"name": "new"}`), uint32(70000))

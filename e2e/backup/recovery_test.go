@@ -98,7 +98,7 @@ func TestLostQuorum(t *testing.T) {
 	lost[2].Kill()
 	s.Stores = s.Stores[:2]
 
-	printed := s.follow("lost-quorum.md", "LOST="+ids)
+	printed := s.follow("recover/lost-quorum.md", "LOST="+ids)
 	contains(t, printed, "Dry run: nothing was changed. Ranges that may lose writes: 1; that would lose all data: 1.")
 	contains(t, printed, fmt.Sprintf("%s  %s  writes that did not reach store %s", key(300), key(600), s.idsOf(s.Stores[1])))
 	contains(t, printed, "Every region has a leader again")
@@ -145,7 +145,7 @@ func TestLostPD(t *testing.T) {
 			must(t, store.Start())
 		}
 		s.refuses("share regions with others", "recover-pd", "--stores", addresses[0], "--dry-run")
-		contains(t, s.follow("lost-pd.md", "STORES="+stores), "Rebuilt cluster")
+		contains(t, s.follow("recover/lost-pd.md", "STORES="+stores), "Rebuilt cluster")
 
 		s.holds(table, table.Client) // The client has not been restarted.
 		must(t, table.Put(s.ctx, dataset.Span(0, 100)))
@@ -166,7 +166,7 @@ func TestLostPrimarySite(t *testing.T) {
 	for i, zone := range []string{"east", "east", "east", "west", "west"} {
 		must(t, s.Admin("POST", "/pd/api/v1/store/"+s.idsOf(s.Stores[i])+"/label", fmt.Sprintf(`{"zone": %q}`, zone), nil))
 	}
-	s.followSection("zones.md", "Two data centers", "PD=http://"+s.PDs[0].Addrs[0])
+	s.followSection("operate/zones.md", "Two data centers", "PD=http://"+s.PDs[0].Addrs[0])
 	must(t, s.Split(s.ctx, boundary(account(100))))
 	s.await("the state sync", func() bool {
 		var status any
@@ -184,7 +184,7 @@ func TestLostPrimarySite(t *testing.T) {
 	must(t, s.PDs[0].Start())
 	s.await("PD", func() bool { return s.command("store", "list").Run() == nil })
 	s.refuses("set replication-mode to majority", "recover-quorum", "--lost", lost, "--yes")
-	s.followSection("zones.md", "Losing the primary site", "PD=http://"+s.PDs[0].Addrs[0], "LOST="+lost)
+	s.followSection("operate/zones.md", "Losing the primary site", "PD=http://"+s.PDs[0].Addrs[0], "LOST="+lost)
 	b.awaitTransfers(100)
 	b.close()
 	must(t, s.WaitReplicated(s.ctx, s.Stores))

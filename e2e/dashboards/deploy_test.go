@@ -73,7 +73,7 @@ func TestAlerts(t *testing.T) {
 		if page := "runbooks/" + filepath.Base(file); !pages[page] && filepath.Base(file) != "README.md" {
 			t.Errorf("%s is about no alert", page)
 		}
-		if text := read(t, []string{file}); strings.Contains(text, "kubectl tikv") && !strings.Contains(text, "../kubectl-plugin.md") {
+		if text := read(t, []string{file}); strings.Contains(text, "kubectl tikv") && !strings.Contains(text, "../reference/kubectl-plugin.md") {
 			t.Errorf("%s names a plugin command, but does not link to its plain form", file)
 		}
 	}

@@ -59,7 +59,7 @@ func TestTurningOnTLS(t *testing.T) {
 	k.sh(threeMembers)
 	k.withClient(pdAddress, putMarker)
 	k.refused(`patch tikvcluster/basic --type=merge -p {"spec":{"stopped":true,"tls":{}}}`, "", "while pods run")
-	k.follow("kubernetes-environments.md", "Turning TLS on or off")
+	k.follow("deploy/kubernetes-environments.md", "Turning TLS on or off")
 	certificate := rawkv.WithSecurity(k.securityFromSecret("basic-client"))
 	k.withClient(securePDAddress, getMarker, certificate)
 	k.awaitField("pod/basic-tikv-0", ".spec.containers[0].readinessProbe.httpGet.path", "/ready")
@@ -76,6 +76,6 @@ func TestTurningOnTLS(t *testing.T) {
 	k.createCluster("tls: {}")
 	k.withClient(securePDAddress, getMarker, certificate)
 
-	k.sh(strings.Replace(commandsOf(t, "docs/kubernetes-environments.md", "Turning TLS on or off")[0], "tls: {}", "tls: null", 1))
+	k.sh(strings.Replace(commandsOf(t, "docs/deploy/kubernetes-environments.md", "Turning TLS on or off")[0], "tls: {}", "tls: null", 1))
 	k.withClient(pdAddress, getMarker)
 }

@@ -49,7 +49,7 @@ func TestBackups(t *testing.T) {
 	k.sh(readme(t, "Run it on Kubernetes")[0])
 	k.sh(readme(t, "Run it on Kubernetes")[1]) // It must leave no raw key.
 	table := k.fillTable("basic-pd.shop.svc:2379")
-	require.Contains(t, k.follow("backup.md", "Back up on Kubernetes"), "is complete: full")
+	require.Contains(t, k.follow("recover/backup.md", "Back up on Kubernetes"), "is complete: full")
 
 	k.check(table.Delete(k.ctx, dataset.Span(0, 100)))
 	k.check(table.Put(k.ctx, dataset.Span(50, 500)))
@@ -62,14 +62,14 @@ func TestBackups(t *testing.T) {
 
 	k.sh(edit(`{"deletionPolicy": "Delete"}`) + "; kubectl annotate pvc --all tikv.org/allow-deletion=true")
 	k.sh("kubectl delete namespace shop --timeout=4m; kubectl config set-context --current --namespace=default")
-	k.follow("backup.md", "Restore on Kubernetes")
+	k.follow("recover/backup.md", "Restore on Kubernetes")
 	k.expectField("tikvcluster/basic", ".status.restore.phase", "Complete")
 	table.Client = k.txnClient(pdAddress)
 	k.check(table.CheckScans(k.ctx, false))
 
 	// A cluster of the same name finds the volumes of the first restore.
 	k.sh(edit(`{"deletionPolicy": "Delete"}`) + "; kubectl delete tikvcluster/basic secret/bucket --cascade=foreground --timeout=4m")
-	create, _, _ := strings.Cut(commandsOf(t, "docs/backup.md", "Restore on Kubernetes")[0], "kubectl wait")
+	create, _, _ := strings.Cut(commandsOf(t, "docs/recover/backup.md", "Restore on Kubernetes")[0], "kubectl wait")
 	k.sh(strings.Replace(create, "restore: {", `restore: {time: "`+strings.TrimSpace(last)+`", `, 1))
 	k.complains("Blocked", "the kept claims")
 	k.sh(edit(`{"bootstrap": {"restore": {"time": null}}}`) + "; kubectl wait tikvcluster/basic --for=condition=Ready --timeout=4m")
@@ -102,14 +102,14 @@ func TestRecoveries(t *testing.T) {
 	lose("basic-pd-0", "basic-pd-1", "basic-pd-2")
 	k.complains("Blocked", "kubectl tikv rebuild-pd basic")
 	k.checkReportWithoutPD()
-	require.Contains(t, k.follow("lost-pd.md", "On Kubernetes"), "Rebuilt cluster")
+	require.Contains(t, k.follow("recover/lost-pd.md", "On Kubernetes"), "Rebuilt cluster")
 	k.check(table.CheckScans(k.ctx, false))
 
 	lose("basic-tikv-1", "basic-tikv-2")
 	k.complains("Blocked", "kubectl tikv recover-quorum basic-tikv-1 basic-tikv-2")
 	require.Contains(t, k.recoverPlainly("recover-quorum"), "Dry run: nothing was changed")
 	k.report("kubectl tikv report -o report.tar.gz") // That job has printed the regions' boundaries.
-	require.Contains(t, k.follow("lost-quorum.md", "On Kubernetes"), "writes that did not reach store")
+	require.Contains(t, k.follow("recover/lost-quorum.md", "On Kubernetes"), "writes that did not reach store")
 	k.check(table.CheckScans(k.ctx, false))
 
 	k.sh(edit(`{"encryption": {"secretName": "key-2"}}`))

@@ -141,7 +141,7 @@ func (k *kubernetes) awaitReconciled() {
 func (k *kubernetes) rollOperatorBack(old string) {
 	k.Setenv("REVISION", "1")
 	k.Setenv("OLD_CHART", old+"/charts/tikv-operator")
-	commands := commandsOf(k.T, "docs/upgrading.md", "Rolling back with Helm")
+	commands := commandsOf(k.T, "docs/operate/upgrading.md", "Rolling back with Helm")
 	back, forward := commands[0], commands[1]
 	spec := k.storedSpec()
 

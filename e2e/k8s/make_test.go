@@ -28,7 +28,7 @@ func TestMakeK8sRefusesCgroupV2(t *testing.T) {
 	out, _ := onCgroupV2(t, "make -j2 k8s BUILD=no-such-preset")
 	require.True(t, strings.HasPrefix(out, reason), out)
 	require.NotContains(t, out, "no-such-preset")
-	require.Contains(t, out, commandsOf(t, "docs/kubernetes-install.md", "kind")[0])
+	require.Contains(t, out, commandsOf(t, "docs/deploy/kubernetes-install.md", "kind")[0])
 
 	out, status := onCgroupV2(t, "e2e/k8s/run /bin/true")
 	require.Equal(t, reason, out)

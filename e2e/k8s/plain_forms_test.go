@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	pluginPage    = "docs/kubectl-plugin.md"
+	pluginPage    = "docs/reference/kubectl-plugin.md"
 	formVariables = "CLUSTER=basic STORE=basic-tikv-0 MEMBER=basic-pd-0 LOST='basic-tikv-1 basic-tikv-2'\n"
 )
 

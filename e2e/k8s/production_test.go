@@ -13,7 +13,7 @@ import (
 	"e2e/process/minio"
 )
 
-// TestProduction installs the example of docs/production.md as printed, on nodes that enforce network policies.
+// TestProduction installs the example of docs/deploy/production.md as printed, on nodes that enforce network policies.
 func TestProduction(t *testing.T) {
 	k := startKubernetes(t, 15*time.Minute, func(o *testbed.Options) { o.NetworkPolicies = true })
 	for name, value := range map[string]string{
@@ -24,7 +24,7 @@ func TestProduction(t *testing.T) {
 		k.Setenv(name, value)
 	}
 	k.imitatePrometheusStack()
-	const page = "docs/production.md"
+	const page = "docs/deploy/production.md"
 	k.sh(commandsOf(t, page, "Install the operator")[0] + "\n" + commandsOf(t, page, "Install the cluster")[0])
 	k.sh("kubectl config set-context --current --namespace=kv")
 	k.sh("kubectl wait tikvcluster/prod --for=condition=ReplicasColocated=false; kubectl get secret prod-client-shop")
@@ -74,7 +74,7 @@ func (k *kubernetes) checkNetworkPolicy(prometheus peer) {
 	k.awaitOpenPorts(k.startPeer("default", "other-namespace", allLabels), servers)
 	k.scrapeAsPodMonitor(prometheus)
 
-	k.sh(commandsOf(k.T, "docs/network-policy.md", "Without a Helm release")[0])
+	k.sh(commandsOf(k.T, "docs/deploy/network-policy.md", "Without a Helm release")[0])
 	k.awaitOpenPorts(reports, servers, 4000)
 	k.awaitOpenPorts(shop, servers)
 	k.sh("helm upgrade prod charts/tikv-cluster --reuse-values --set networkPolicy.enabled=false")

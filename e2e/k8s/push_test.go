@@ -34,7 +34,7 @@ func TestPush(t *testing.T) {
 	k.stores(3)
 	require.Contains(t, k.sh("helm test --logs basic"), "\nok")
 	require.Contains(t, k.sh("! kubectl exec basic-pd-0 -- tikv-ctl raw get helm-test 2>&1"), "does not exist")
-	require.Contains(t, k.follow("kubernetes-install.md", "The kubectl plugin"), "basic-tikv-2")
+	require.Contains(t, k.follow("deploy/kubernetes-install.md", "The kubectl plugin"), "basic-tikv-2")
 }
 
 // createPullSecrets creates the secret "registry" in the namespaces of the operator and of the cluster.

@@ -140,7 +140,7 @@ var figure = regexp.MustCompile(`\b\d+(?:,\d{3})*(?: [KMG]iB)?(?: m?s\b)?`)
 
 // TestBounds holds the figures of the guide's tables of bounds against the code.
 func TestBounds(t *testing.T) {
-	text, err := os.ReadFile("../../docs/limits.md")
+	text, err := os.ReadFile("../../docs/reference/limits.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,7 +33,7 @@ func (r bareRoot) checkPutAndGet(user, start, use string) {
 
 // The packages and the copied programs start with no libraries but those that their guides install.
 func TestDebianPackages(t *testing.T) {
-	const guide = "docs/installing.md"
+	const guide = "docs/start/installing.md"
 	files := t.TempDir()
 	run(t, "env", "-C", filepath.Dir(*bin), "cpack", "-B", files)
 	run(t, "rm", "-r", files+"/_CPack_Packages")
@@ -41,7 +41,7 @@ func TestDebianPackages(t *testing.T) {
 	for name, install := range map[string]string{
 		"Deb":     commands(t, guide, "## From the .deb", "\n## ") + "kubectl-tikv --version",
 		"Tarball": commands(t, guide, "## From the tarball", "\n## ") + "kubectl-tikv --version",
-		"Systemd": between(t, "docs/systemd.md", "```sh\n", "```"),
+		"Systemd": between(t, "docs/deploy/systemd.md", "```sh\n", "```"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newBareRoot(t, "bookworm")

@@ -66,12 +66,12 @@ func restartOnlyPD(t *testing.T, c *cluster.Cluster) {
 }
 
 func TestPDSettingsReferenceIsCurrent(t *testing.T) {
-	committed, err := os.ReadFile("../../docs/configuration-pd.md")
+	committed, err := os.ReadFile("../../docs/reference/configuration-pd.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if string(committed) != pdOutput(t, "--config-info", "markdown") {
-		t.Error("run: pd-server --config-info markdown > docs/configuration-pd.md")
+		t.Error("run: pd-server --config-info markdown > docs/reference/configuration-pd.md")
 	}
 }
 

@@ -76,8 +76,8 @@ func TestConfigReferenceIsCurrent(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v: %s", err, want)
 	}
-	if got, _ := os.ReadFile("../../docs/configuration-store.md"); string(got) != string(want) {
-		t.Error("run: tikv-server --config-info markdown > docs/configuration-store.md")
+	if got, _ := os.ReadFile("../../docs/reference/configuration-store.md"); string(got) != string(want) {
+		t.Error("run: tikv-server --config-info markdown > docs/reference/configuration-store.md")
 	}
 }
 

@@ -177,7 +177,7 @@ func regressionSeeds(flags string, seeds ...int) (suites []Suite) {
 
 var processGroups = []Group{{
 	Name: "store", About: "the store's features, settings and TLS", Minutes: 3, ColdMinutes: 1,
-	Paths: words("server/ lib/engine/ lib/config/ docs/configuration docs/limits.md"), Targets: servers,
+	Paths: words("server/ lib/engine/ lib/config/ docs/reference/configuration docs/operate/configuration.md docs/reference/limits.md"), Targets: servers,
 	Suites: []Suite{
 		process("raftstore", "TestStalled|TestHibernation|TestPoolSizes|TestMerge", "-test.parallel=4").with(Core),
 		process("gc", "TestGarbage", "-test.parallel=5").except(coreGC).sharded(),
@@ -193,7 +193,7 @@ var processGroups = []Group{{
 	},
 }, {
 	Name: "pd", About: "PD's failover, membership, settings and placement; one test needs root", Minutes: 3, ColdMinutes: 1,
-	Paths: words("pd/ lib/raft lib/pdchannel/ docs/configuration-pd.md"), Debian: words("etcd-client"), Targets: servers,
+	Paths: words("pd/ lib/raft lib/pdchannel/ docs/reference/configuration-pd.md"), Debian: words("etcd-client"), Targets: servers,
 	Suites: []Suite{
 		process("placement", "TestPlacementRules|TestZones", "-test.parallel=3").sharded(),
 		process("faults", "TestPDMembers|TestPDForce|TestPDQuota|TestPDFull|TestPDFailed|TestDeadConnectionsToPD"),
@@ -227,7 +227,7 @@ var processGroups = []Group{{
 	},
 }, {
 	Name: "backup", About: "backups, S3, migration, recovery and encryption; needs root, and micromamba for S3 servers", Minutes: 5, ColdMinutes: 1,
-	Paths:   words("client/backup/ server/backup/ server/importer/ pd/recovery/ lib/objstore/ lib/encryption/ docs/lost-"),
+	Paths:   words("client/backup/ server/backup/ server/importer/ pd/recovery/ lib/objstore/ lib/encryption/ docs/recover/lost-"),
 	Targets: servers,
 	Suites: []Suite{
 		{Name: "backup", Packages: "backup", Skip: coreBackup, Args: bin + "-test.parallel=4", Load: Alone},
@@ -261,7 +261,7 @@ const withRust = `eval "$("$ROOT/e2e/setup/toolchains" rust)" && `
 
 var clientGroups = []Group{{
 	Name: "clients", About: "the Rust, Java and Python clients, their gRPC stacks and the manual's examples", Minutes: 5, ColdMinutes: 6,
-	Paths:   words("server/service/ server/storage/ lib/rpc/ client/package/ e2e/interop/ docs/clients.md"),
+	Paths:   words("server/service/ server/storage/ lib/rpc/ client/package/ e2e/interop/ docs/develop/clients.md"),
 	Debian:  words("curl default-jdk-headless maven python3 python3-pip python3-venv"),
 	Targets: serversAnd("rpc-test-server"),
 	Prepare: []string{withRust + "cd e2e/interop && for client in rust java python rpc/{rust,java,core}; do ./install $client || exit; done"},

@@ -16,7 +16,7 @@ var deploymentGroups = []Group{{
 	},
 }, {
 	Name: "deploy", About: "the packages, Compose and the systemd guide; needs root", Minutes: 4, ColdMinutes: 3,
-	Paths:  words("deploy/ cmake/ deps.txt Dockerfile e2e/systemd/ docs/installing.md docs/systemd.md docs/compose.md"),
+	Paths:  words("deploy/ cmake/ deps.txt Dockerfile e2e/systemd/ docs/start/installing.md docs/deploy/systemd.md docs/deploy/compose.md"),
 	Debian: words("curl file iproute2 python3 systemd"), Targets: allPrograms, Prepare: []string{"e2e/setup/prometheus"},
 	Suites: []Suite{
 		{Name: "bare_root", Packages: "platforms", Run: "TestDebianPackages", Args: bin},
@@ -26,7 +26,7 @@ var deploymentGroups = []Group{{
 	},
 }, {
 	Name: "ansible", About: "the playbooks, on machines made of namespaces; needs root", Minutes: 10, ColdMinutes: 2,
-	Paths:  words("deploy/ansible/ deploy/systemd/ docs/ansible.md"),
+	Paths:  words("deploy/ansible/ deploy/systemd/ docs/deploy/ansible.md"),
 	Debian: words("file iproute2 python3 python3-venv systemd"), Targets: allPrograms, Prepare: []string{"e2e/setup/ansible"},
 	Suites: []Suite{{Name: "ansible", Packages: "ansible", Args: bin, Timeout: 2 * defaultTimeout}},
 }}
@@ -48,14 +48,14 @@ var kubernetesGroups = []Group{
 		"operator/reconcile/dependencies operator/reconcile/lost_fields"),
 	kubernetes("k8s-capacity", "full disks, quotas and node selectors", 7, "Capacity Constraints", "operator/reconcile/capacity operator/reconcile/preflight"),
 	kubernetes("k8s-places", "external clients, private registries and IPv6", 8, "ManagedCloud OwnMachines", "operator/spec/"),
-	kubernetes("k8s-backups", "backups and encryption", 6, "Backups", "docs/backup.md"),
-	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 7, "Recoveries", "docs/lost- operator/kubectl/ docs/kubectl-plugin.md"),
-	fromRelease(kubernetes("k8s-helm3", "the charts' life cycle with Helm 3", 6, "Helm3", "charts/ docs/upgrading.md")),
+	kubernetes("k8s-backups", "backups and encryption", 6, "Backups", "docs/recover/backup.md"),
+	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 7, "Recoveries", "docs/recover/lost- operator/kubectl/ docs/reference/kubectl-plugin.md"),
+	fromRelease(kubernetes("k8s-helm3", "the charts' life cycle with Helm 3", 6, "Helm3", "charts/ docs/operate/upgrading.md")),
 	withTool("helm4", fromRelease(kubernetes("k8s-helm4", "the charts' life cycle with Helm 4", 6, "Helm4", "charts/"))),
 	withTool("helm4", fromRelease(kubernetes("k8s-gitops", "the charts as dependencies and as rendered manifests", 8,
 		"Helm3InOtherTools Helm4InOtherTools", "charts/"))),
 	withTool("kube-router", kubernetes("k8s-production", "the production example and its network policy", 5, "Production",
-		"charts/tikv-cluster/ docs/production.md docs/network-policy.md")),
+		"charts/tikv-cluster/ docs/deploy/production.md docs/deploy/network-policy.md")),
 	fromRelease(kubernetes("k8s-upgrade", "upgrading from the last release", 7, "FromRelease", "operator/api/ operator/spec/ charts/")),
 }
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Does what docs/systemd.md tells, word for word, on three machines that each run a systemd.
+"""Does what docs/deploy/systemd.md tells, word for word, on three machines that each run a systemd.
 
     guide.py --bin build/release/bin
 
@@ -108,7 +108,7 @@ def main():
             machine.run("install promtool /usr/local/bin && mkdir -p /etc/prometheus")
         for machine in machines:  # Stands for NFS.
             carry_out(machine, None, "sh", "mkdir -p backups /mnt/backups; mount --bind backups /mnt/backups")
-        for block in BLOCK.finditer((ROOT / "docs/systemd.md").read_text()):
+        for block in BLOCK.finditer((ROOT / "docs/deploy/systemd.md").read_text()):
             if "systemctl restart" in block["text"]:  # Which clients do not notice.
                 load = machines[0].begin(f"tikv-ctl --pd {CLIENTS} bench mixed --clients 8 --keys 1000 --seconds 20 -o json 2>/dev/null")
             if block["kind"] != "console":  # That happens elsewhere.
@@ -124,7 +124,7 @@ def main():
         raise SystemExit(f"after all of it `hello` is {value!r}")
     if measured["errors"]:
         raise SystemExit(f"clients noticed the restarts: {measured}")
-    print(f"docs/systemd.md works as it stands; while all was restarted, clients saw {measured}")
+    print(f"docs/deploy/systemd.md works as it stands; while all was restarted, clients saw {measured}")
 
 
 if __name__ == "__main__":

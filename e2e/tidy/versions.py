@@ -14,7 +14,7 @@ COPY = re.compile(
     re.MULTILINE,
 )
 PLACES = ("README.md", "Dockerfile", "charts/", "deploy/", "docs/")
-ABOUT_OLD_RELEASES = Path("docs/upgrading.md")
+ABOUT_OLD_RELEASES = Path("docs/operate/upgrading.md")
 
 
 def main() -> int:

@@ -1,5 +1,6 @@
-// The cluster format: which records, Raft entries and messages servers may use (docs/upgrading.md).
+// The cluster format: which records, Raft entries and messages servers may use.
 // PD keeps one number for the cluster and only ever raises it.  A release adds at most one format.
+// docs/reference/releases.md lists them.
 #pragma once
 
 #include <absl/status/status.h>

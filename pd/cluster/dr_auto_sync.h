@@ -1,4 +1,5 @@
-// DrAutoSync: the state machine of the replication mode for two data centers (docs/zones.md).
+// DrAutoSync: the state machine of the replication mode for two data centers
+// (docs/operate/zones.md).
 #pragma once
 
 #include <absl/status/status.h>

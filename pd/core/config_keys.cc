@@ -112,9 +112,9 @@ std::vector<KeyRule> ClusterRules() {
             "narrowest"),
       Works("replication.isolation-level",
             "replicas must differ in this label, even if that leaves a region short of replicas"),
-      Works(
-          "replication.enable-placement-rules",
-          "apply [placement rules](placement.md); `false`: the three keys above place all regions"),
+      Works("replication.enable-placement-rules",
+            "apply [placement rules](../operate/placement.md); `false`: the three keys above place "
+            "all regions"),
       Works("replication.strictly-match-label",
             "reject store registrations (including restarts) and label changes unless the labels "
             "are exactly `location-labels`"),
@@ -181,14 +181,15 @@ std::vector<KeyRule> ClusterRules() {
             "refuse UpdateGCSafePoint and UpdateServiceGCSafePoint"),
       Works("gc.lifetime",
             "how long old versions stay readable before PD [collects "
-            "them](deleting-data.md#garbage-collection); empty or `0s`: off"),
+            "them](../operate/deleting-data.md#garbage-collection); empty or `0s`: off"),
       Works("gc.min-lifetime", "the shortest lifetime that PD accepts; lower it only for tests"),
       Works("gc.run-interval", "time between the starts of two runs; at most the lifetime"),
       Works("gc.client-wait-time",
             "how long a run waits for clients to learn of a new safe point; client-go needs up to "
             "100 s"),
       Works("replication-mode.replication-mode",
-            "`majority`, or `dr-auto-sync` for [two data centers](zones.md#two-data-centers)"),
+            "`majority`, or `dr-auto-sync` for [two data "
+            "centers](../operate/zones.md#two-data-centers)"),
       Works("replication-mode.dr-auto-sync.label-key", "the store label that names the site"),
       Works("replication-mode.dr-auto-sync.primary", "its value in the primary site"),
       Works("replication-mode.dr-auto-sync.dr", "its value in the disaster recovery site"),

@@ -62,7 +62,7 @@ struct StoreInfo {
   }
   // "" when the store has no such label.  Label keys are compared without case.
   std::string_view Label(std::string_view key) const;
-  // See docs/upgrading.md.
+  // See docs/reference/releases.md.
   int format_version() const;
   // Seconds since it started; 0 before its first heartbeat.
   int64_t uptime_s() const;

@@ -16,7 +16,7 @@ namespace {
 
 constexpr char kIntroduction[] = R"(# Configuration of pd-server
 
-This page is the output of `pd-server --config-info markdown`. [Configuration](configuration.md) has the general rules, and [Limits](limits.md) lists the fixed bounds.
+This page is the output of `pd-server --config-info markdown`. [Configuration](../operate/configuration.md) has the general rules, and [Limits](limits.md) lists the fixed bounds.
 
 `pd-server --config FILE` reads TOML with upstream PD's keys; flags (`pd-server --help`) override the file. Each key is either supported, refused, or accepted without effect and named in a warning at startup. An unknown key also causes a warning, and fails `--config-check`.
 
@@ -28,7 +28,7 @@ curl -X POST http://127.0.0.1:2379/pd/api/v1/config -d '{"replication.max-replic
 
 If an online change has no effect, the response and the log say so; if the request only repeats the current settings, the warning may appear only in the log.
 
-With API V2, PD splits regions at the boundaries of `DEFAULT`, of the keyspaces in `keyspace.pre-alloc` and of those created with `POST /pd/api/v2/keyspaces`. A keyspace can have [its own GC safe points](deleting-data.md#keyspaces).
+With API V2, PD splits regions at the boundaries of `DEFAULT`, of the keyspaces in `keyspace.pre-alloc` and of those created with `POST /pd/api/v2/keyspaces`. A keyspace can have [its own GC safe points](../operate/deleting-data.md#keyspaces).
 
 SIGTERM and SIGINT stop a member after it has transferred leadership. A member ignores SIGHUP, SIGUSR1 and SIGUSR2, and raises its soft open file limit to the hard limit.
 )";

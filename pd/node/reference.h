@@ -1,4 +1,4 @@
-// The reference page of pd-server's configuration, docs/configuration-pd.md.
+// The reference page of pd-server's configuration, docs/reference/configuration-pd.md.
 #pragma once
 
 #include <absl/status/statusor.h>

@@ -20,8 +20,8 @@ absl::StatusOr<Operator> MergeInto(const ClusterView& view, RegionPtr source, Re
                                    std::string desc, uint32_t kind);
 
 // The merge checker: merges a small region into the smaller of its neighbors that qualify, under
-// the conditions in docs/scheduling.md.  A region that is too large or too young costs only a few
-// comparisons.
+// the conditions in docs/operate/scheduling.md.  A region that is too large or too young costs only
+// a few comparisons.
 std::optional<Operator> CheckMerge(const ClusterView& view, const OperatorController& running,
                                    const RegionPtr& region);
 

@@ -1,5 +1,5 @@
 // AdmissionController: decides whether a store admits, slows or rejects the work of its clients.
-// docs/overload.md describes the rules for operators.
+// docs/operate/overload.md describes the rules for operators.
 #pragma once
 
 #include <array>

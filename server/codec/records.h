@@ -15,7 +15,7 @@
 //                'l' last change: commit_ts (8 bytes, big endian), varint distance
 //                'g' generation (8 bytes, big endian)
 // An unknown tag ends a record, so that later versions can add some.  Shared locks and generations
-// belong to format version 2 (docs/upgrading.md).
+// belong to format version 2 (docs/reference/releases.md).
 #pragma once
 
 #include <cstdint>

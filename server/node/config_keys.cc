@@ -1,5 +1,6 @@
-// What this store does with each of TiKV's configuration keys.  docs/configuration-store.md
-// is generated from this table: tikv-server --config-info markdown.
+// What this store does with each of TiKV's configuration keys.
+// docs/reference/configuration-store.md is generated from this table:
+// tikv-server --config-info markdown.
 #include "lib/config/key_table.h"
 #include "server/node/config.h"
 #include "server/node/config_keys_no_effect.h"
@@ -49,7 +50,7 @@ std::vector<KeyRule> WorkingProcessKeys() {
       Works("server.grpc-stream-initial-window-size", "HTTP/2 flow control window of each stream"),
       Works("server.grpc-compression-type",
             "`gzip` or `deflate`: compress Raft messages and snapshots [for other "
-            "zones](zones.md#traffic-between-zones) with gzip"),
+            "zones](../operate/zones.md#traffic-between-zones) with gzip"),
       Works("server.grpc-min-message-size-to-compress",
             "the smallest batch of Raft messages to compress, in bytes"),
       Works("server.grpc-keepalive-time", "idle time after which a connection is pinged"),
@@ -166,9 +167,9 @@ std::vector<KeyRule> WorkingRegionKeys() {
       Works("raftstore.peer-stale-state-check-interval",
             "a replica that has had no leader for this long asks PD whether it was removed"),
 
-      Works(
-          "coprocessor.sql-mode",
-          "the `sql_mode` of [pushed-down expressions](sql.md#sql-mode), which TiDB does not send"),
+      Works("coprocessor.sql-mode",
+            "the `sql_mode` of [pushed-down expressions](../develop/sql.md#sql-mode), which TiDB "
+            "does not send"),
       Works("coprocessor.default-week-format",
             "the `default_week_format` of pushed-down expressions, from 0 to 7"),
       Works("coprocessor.region-split-size", "target size of the regions created by a split"),
@@ -219,7 +220,8 @@ std::vector<KeyRule> WorkingStorageKeys() {
       Works("rocksdb.{default,lock,write,raft}cf.disable-auto-compactions",
             "disable RocksDB's automatic compactions"),
       Works("rocksdb.titan.enabled",
-            "keep [large values](large-values.md) in blob files, on a disk of at least 10GiB"),
+            "keep [large values](../operate/large-values.md) in blob files, on a disk of at least "
+            "10GiB"),
       Works("rocksdb.defaultcf.titan.min-blob-size", "smallest value that goes to a blob file"),
       Works("rocksdb.defaultcf.titan.blob-run-mode",
             "`read-only` and `fallback` act like `rocksdb.titan.enabled = false`"),

@@ -52,11 +52,12 @@ std::vector<KeyRule> IneffectiveRequestKeys() {
                "forwarded calls share one connection to each store"),
       NoEffect("server.{simplify-metrics,health-feedback-interval,inspect-network-interval}",
                "metrics and health feedback are not tunable"),
-      NoEffect("server.end-point-{recursion-limit,stream-channel-size,batch-row-limit,"
-               "stream-batch-row-limit,enable-batch-if-possible,request-max-handle-duration,"
-               "max-concurrency,max-bg-concurrency,perf-level,memory-quota,slow-log-threshold,"
-               "concurrency,stack-size,max-tasks}",
-               "the coprocessor sizes its batches itself and has fixed limits; see docs/sql.md"),
+      NoEffect(
+          "server.end-point-{recursion-limit,stream-channel-size,batch-row-limit,"
+          "stream-batch-row-limit,enable-batch-if-possible,request-max-handle-duration,"
+          "max-concurrency,max-bg-concurrency,perf-level,memory-quota,slow-log-threshold,"
+          "concurrency,stack-size,max-tasks}",
+          "the coprocessor sizes its batches itself and has fixed limits; see docs/develop/sql.md"),
       NoEffect("coprocessor-v2.coprocessor-plugin-directory",
                "coprocessor plugins are not supported"),
       NoEffect("readpool.unified.{min-thread-count,stack-size,auto-adjust-pool-size,cpu-threshold}",

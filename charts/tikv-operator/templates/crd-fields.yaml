@@ -44,7 +44,7 @@ spec:
         {{- include "tikv-operator.keepsFields" $roots | nindent 8 }}))
       message: >-
         an older CRD would erase fields of running clusters, so the newer one stays. To go back to an older operator,
-        run `helm upgrade` with its chart and `--set crds.create=false`; see "Rolling back with Helm" in docs/upgrading.md
+        run `helm upgrade` with its chart and `--set crds.create=false`; see "Rolling back with Helm" in docs/operate/upgrading.md
       reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

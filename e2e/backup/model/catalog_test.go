@@ -69,7 +69,7 @@ func (b *backup) checkKeyCount() error {
 	return nil
 }
 
-// expectTxn is the promise of docs/backup.md for a restore to ts that has reported these inexact ranges.
+// expectTxn is the promise of docs/recover/backup.md for a restore to ts that has reported these inexact ranges.
 func (b *backup) expectTxn(ts uint64, inexact spans) expectation {
 	expected := exactly(b.history.heldAt(ts))
 	_, later := b.history.around(ts)

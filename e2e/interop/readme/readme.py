@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Does what docs/clients.md tells a newcomer, language by language, against a running cluster.
+"""Does what docs/develop/clients.md tells a newcomer, language by language, against a running cluster.
 
     readme.py --pd ADDRESS --build build/release [LANGUAGE...]
 
@@ -60,9 +60,9 @@ def main():
     cache = os.environ.get("TIKV_CACHE_DIR") or f"{user_cache}/tikv-cpp"
     env = dict(os.environ, CARGO_TARGET_DIR=f"{cache}/interop/cargo",
                CARGO_PROFILE_DEV_DEBUG="false", CARGO_INCREMENTAL="0")
-    found, failed = list(sections((ROOT / "docs/clients.md").read_text())), 0
+    found, failed = list(sections((ROOT / "docs/develop/clients.md").read_text())), 0
     if [name for name, _ in found] != ["Go", "Java", "Python", "Rust", "C++", "C++ with transactions"]:
-        sys.exit(f"docs/clients.md has examples for {[name for name, _ in found]}")
+        sys.exit(f"docs/develop/clients.md has examples for {[name for name, _ in found]}")
     for language, blocks in found:
         if args.languages and language not in args.languages:
             continue

@@ -22,7 +22,7 @@ var (
 	awayTime = flag.Duration("away", 5*time.Second, "how long each of its stores is away")
 )
 
-// Each store is away in turn under checked writes, by the steps of docs/upgrading.md.
+// Each store is away in turn under checked writes, by the steps of docs/operate/upgrading.md.
 func TestRollingRestart(t *testing.T) {
 	r := newRig(t, rigOptions{bin: *oldBin, stores: times(3, "memory-usage-limit = '1GiB'\n")})
 	r.splitInto(dataset.PacedRanges)
