@@ -16,7 +16,7 @@ import (
 	"e2e/process/cluster"
 )
 
-// TestCertificates has a cluster whose connections are all encrypted, by docs/operate/kubernetes.md.  It says
+// TestCertificates has a cluster whose connections are all encrypted, by docs/deploy/kubernetes-environments.md.  It says
 // what it waits for while there are no certificates, and takes up renewed ones.
 func TestCertificates(t *testing.T) {
 	k := startKubernetes(t, 20*time.Minute)
@@ -62,7 +62,7 @@ func TestCertificates(t *testing.T) {
 	k.useChart("default", ",cluster.tls.secretName=basic-tls")
 }
 
-// secret holds a new certificate with the names that docs/operate/kubernetes.md tells; returns its serial number.
+// secret holds a new certificate with the names that docs/deploy/kubernetes-environments.md tells; returns its serial number.
 func (k *kubernetes) secret(authority *cluster.TLS) *big.Int {
 	k.Helper()
 	cert, key, err := authority.SignFor(pkix.Name{CommonName: "basic"}, "basic-pd", "basic-pd.default.svc", "*.default.svc")

@@ -12,7 +12,7 @@ import (
 	"github.com/tikv/client-go/v2/txnkv"
 )
 
-// TestGarbageGoes moves the safe point as docs/develop/transactions.md says, and sees the stores follow.
+// TestGarbageGoes moves the safe point as docs/operate/deleting-data.md says, and sees the stores follow.
 func TestGarbageGoes(t *testing.T) {
 	client, err := txnkv.NewClient(strings.Split(start(t, 1, 3).PDAddrs(), ","))
 	if err != nil {
