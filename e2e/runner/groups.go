@@ -163,6 +163,7 @@ var basicGroups = []Group{{
 		{Name: "power_model", Packages: "power", Skip: powerCuts + "|TestReplay"},
 		{Name: "sql_families", Packages: "sql", Run: "TestFamilies"},
 		{Name: "tidy", Command: "python3 -B tidy/tidy_test.py -v"},
+		{Name: "links", Command: "python3 -B tidy/lint_docs_test.py -v"},
 		{Name: "mutant_patches", Command: "python3 -B sim/mutants/patch_test.py -v"},
 	},
 }}
@@ -227,7 +228,7 @@ var processGroups = []Group{{
 	},
 }, {
 	Name: "backup", About: "backups, S3, migration, recovery and encryption; needs root, and micromamba for S3 servers", Minutes: 5, ColdMinutes: 1,
-	Paths:   words("client/backup/ server/backup/ server/importer/ pd/recovery/ lib/objstore/ lib/encryption/ docs/recover/lost-"),
+	Paths:   words("client/backup/ server/backup/ server/importer/ pd/recovery/ lib/objstore/ lib/encryption/ docs/recover/lost- docs/operate/zones.md"),
 	Targets: servers,
 	Suites: []Suite{
 		{Name: "backup", Packages: "backup", Skip: coreBackup, Args: bin + "-test.parallel=4", Load: Alone},

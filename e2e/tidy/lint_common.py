@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import sys
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -20,3 +21,14 @@ def git_paths(*arguments: str) -> list[Path]:
 def tracked_files() -> list[Path]:
     """With those that are new and not ignored."""
     return git_paths("ls-files", "--cached", "--others", "--exclude-standard")
+
+
+def python_tools(packages: list[str]) -> Path:
+    """The `bin` folder of a cached virtual environment with these pinned packages."""
+    folder = CACHE / "-".join(packages).replace("==", "-")
+    if not (folder / "installed").exists():
+        print(f"installing {' and '.join(packages)} ...", flush=True)
+        subprocess.run([sys.executable, "-m", "venv", folder], check=True)
+        subprocess.run([folder / "bin/pip", "install", "-q", *packages], check=True)
+        (folder / "installed").touch()
+    return folder / "bin"

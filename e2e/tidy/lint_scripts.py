@@ -14,7 +14,7 @@ import sys
 from collections import defaultdict
 from pathlib import Path
 
-from lint_common import CACHE, ROOT, tracked_files
+from lint_common import CACHE, ROOT, python_tools, tracked_files
 
 STATICCHECK = "v0.7.0"
 PYTHON_TOOLS = ["ruff==0.14.0", "mypy==1.18.2"]
@@ -43,15 +43,6 @@ def staticcheck() -> Path:
         package = f"honnef.co/go/tools/cmd/staticcheck@{STATICCHECK}"
         subprocess.run(["go", "install", package], env={**os.environ, "GOBIN": str(folder)}, check=True)
     return folder / "staticcheck"
-
-
-def python_tools() -> Path:
-    folder = CACHE / "-".join(PYTHON_TOOLS).replace("==", "-")
-    if not (folder / "bin/mypy").exists():
-        print("installing ruff and mypy ...", flush=True)
-        subprocess.run([sys.executable, "-m", "venv", folder], check=True)
-        subprocess.run([folder / "bin/pip", "install", "-q", *PYTHON_TOOLS], check=True)
-    return folder / "bin"
 
 
 def javascript_tools() -> Path:
@@ -94,7 +85,7 @@ def lint_go(files: list[Path], exempt: set[Path]) -> bool:
 
 
 def lint_python(files: list[Path]) -> bool:
-    tools = python_tools()
+    tools = python_tools(PYTHON_TOOLS)
     clean = succeeds(tools / "ruff", "check", "--quiet", "--no-cache", *files)
     sources = [file for file in files if not file.stem.endswith("_test") and "interop" not in file.parts]
     strict = ["--strict", "--no-error-summary", "--scripts-are-modules", f"--cache-dir={CACHE / 'mypy'}"]
