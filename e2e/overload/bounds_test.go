@@ -107,7 +107,7 @@ var bounds = map[string][]string{
 	"regions queued by `accelerate-schedule`, new keyspaces and label rules": {"pd/schedule/patrol.h:kMaxRequests"},
 	"unread region heartbeat responses":                                      {"pd/service/grpc/pd_streams.cc:kMaxPendingBytes"},
 	"unread QueryRegion responses":                                           {"pd/service/grpc/pd_streams.cc:kMaxPendingBytes#2"},
-	"peers per region; ids per split":                                        {"pd/cluster/regions.cc:kMaxPeers", "pd/cluster/regions.cc:kMaxSplits"},
+	"peers per region; ids per split":                                        {"pd/cluster/region_registry.h:kMaxPeers", "pd/cluster/region_registry.h:kMaxSplits"},
 	"unexpired service safe points":                                          {"pd/cluster/gc_state.cc:kMaxServices"},
 	"members, including those not yet started; size of a store heartbeat": {"pd/meta/replica/replica_calls.cc:kMaxMembers",
 		"pd/service/grpc/pd_stores.cc:kMaxHeartbeatBytes"},
@@ -127,12 +127,12 @@ var bounds = map[string][]string{
 	"placement rules at one key; those in force; their replicas, if there are several rules": {"pd/core/rule_index.h:kMaxOverlap",
 		"pd/core/rule_index.h:kMaxInForce", "pd/core/rule_index.h:kMaxReplicas"},
 	"different ways in which key ranges are placed; kinds of rule in one request": {"pd/core/rule_index.h:kMaxLayouts",
-		"pd/cluster/placement.cc:kMaxShapes"},
+		"pd/cluster/rule_registry.cc:kMaxShapes"},
 	"finished operators kept as history":      {"pd/schedule/controller.cc:kMaxRecords"},
 	"Raft messages queued for another member": {"pd/meta/replica/peer_transport.cc:kMaxPendingBytes"},
 	"Raft log": {"pd/meta/replica/replica.h:max_log_bytes"},
 	"regions per QueryRegion request; per scatter request; per HTTP scan by key": {"pd/service/grpc/pd_streams.cc:kMaxQueries",
-		"pd/cluster/cluster.h:kMaxScattered", "pd/service/http/regions.cc:kMaxLimit"},
+		"pd/cluster/region_jobs.h:kMaxScattered", "pd/service/http/regions.cc:kMaxLimit"},
 }
 
 // figure is a number as the guide writes it; times are followed by their unit and not taken.

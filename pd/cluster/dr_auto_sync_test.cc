@@ -40,7 +40,7 @@ class DrAutoSyncTest : public testing::Test {
       now_ms_ += 1000;
       for (const uint64_t id : running_) ReportStore(id);
       ReportRegion();
-      s_.Counts(now_ms_);
+      RefreshCounts(s_.stores, s_.config, now_ms_, s_.leader_since_ms, &s_.regions);
       s_.dr.Advance(s_.DrView(now_ms_));
     }
     return s_.dr.phase();
@@ -65,7 +65,16 @@ class DrAutoSyncTest : public testing::Test {
     s_.regions.Put(TakeRegion(&heartbeat));
   }
 
-  ClusterState s_;
+  struct {
+    Config config;
+    StoreTable stores;
+    RegionTable regions;
+    DrAutoSync dr;
+    int64_t leader_since_ms = 0;
+    DrAutoSync::View DrView(int64_t now_ms) const {
+      return {config.dr(), stores, regions, now_ms, leader_since_ms, kCurrentFormat};
+    }
+  } s_;
   int64_t now_ms_ = 1'000'000;
   std::set<uint64_t> running_ = {1, 2, 3, 4}, voters_ = {1, 2, 3};
   uint64_t old_store_ = 0;

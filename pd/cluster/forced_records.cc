@@ -6,7 +6,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/pdchannel/pd_recovery.h"
-#include "pd/cluster/gc_scope.h"
+#include "pd/cluster/gc_scopes.h"
 #include "pd/meta/meta_store.h"
 
 namespace tikv::pd {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/check.h"
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 
@@ -14,25 +15,22 @@ int UnderstoodBy(const meta::Member& member) {
 
 }  // namespace
 
-bool IsFormatHeld(const ClusterState& state, const std::vector<meta::Member>& members) {
-  return state.markers.contains(kFormatHoldMarker) ||
-         std::ranges::any_of(members, MemberHoldsFormat, &meta::Member::git_hash);
+bool FormatView::Held() const {
+  return hold_marker || std::ranges::any_of(members, MemberHoldsFormat, &meta::Member::git_hash);
 }
 
-int NextFormat(const ClusterState& state, const std::vector<meta::Member>& members,
-               const std::set<uint64_t>& failed_stores) {
-  if (state.stores.all().empty()) return state.format;
-  int next = state.stores.UsableFormat(kCurrentFormat, failed_stores);
+int FormatView::Next(const std::set<uint64_t>& failed_stores) const {
+  if (stores.all().empty()) return format;
+  int next = stores.UsableFormat(kCurrentFormat, failed_stores);
   for (const meta::Member& member : members) next = std::min(next, UnderstoodBy(member));
-  if (!IsFormatHeld(state, members)) return std::max(state.format, next);
+  if (!Held()) return std::max(format, next);
   // Without a record, the stores have been using whatever they all understand of 0.1.0.
-  return state.format != 0 ? state.format : std::min(next, kLegacyFormat);
+  return format != 0 ? format : std::min(next, kLegacyFormat);
 }
 
-std::vector<std::string> FormatBlockers(const ClusterState& state,
-                                        const std::vector<meta::Member>& members) {
+std::vector<std::string> FormatView::Blockers() const {
   std::vector<std::string> blockers;
-  if (state.markers.contains(kFormatHoldMarker)) {
+  if (hold_marker) {
     blockers.emplace_back("the format is held until `tikv-ctl format release`");
   }
   for (const meta::Member& member : members) {
@@ -45,7 +43,7 @@ std::vector<std::string> FormatBlockers(const ClusterState& state,
           fmt::format("PD member {} runs an older release: upgrade or remove it", member.name));
     }
   }
-  for (const auto& [id, store] : state.stores.all()) {
+  for (const auto& [id, store] : stores.all()) {
     if (store.removed() || store.format_version() >= kCurrentFormat) continue;
     blockers.push_back(fmt::format("store {} at {} has format {}: upgrade or remove it", id,
                                    store.meta.address(), store.format_version()));
@@ -53,17 +51,42 @@ std::vector<std::string> FormatBlockers(const ClusterState& state,
   return blockers;
 }
 
-absl::Status CheckStoreFormat(const ClusterState& state, const metapb::Store& store) {
+absl::Status CheckStoreFormat(const StoreTable& stores, int cluster_format,
+                              const metapb::Store& store) {
   const int format = FormatOfStore(store.git_hash());
   // Our stores of format 1 announce nothing, but always name their folder.  Tools may register
   // stores too; those are admitted, and lower only StoreTable::UsableFormat.
   const bool ours = format > 1 || (store.git_hash().empty() && !store.deploy_path().empty());
   if (!ours) return absl::OkStatus();
-  absl::Status fits = CheckServerFormat(fmt::format("store {}", store.id()), format, state.format);
+  absl::Status fits =
+      CheckServerFormat(fmt::format("store {}", store.id()), format, cluster_format);
   // A store of 0.1.0 is normally refused at its first call.  If a raise came after that, it is
   // serving its replicas by now, and would retry any other error for ever.
-  const bool serves = format <= kLegacyFormat && state.stores.Find(StoreId(store.id())) != nullptr;
+  const bool serves = format <= kLegacyFormat && stores.Find(StoreId(store.id())) != nullptr;
   return !fits.ok() && serves ? OutOfRange("{}", Message(fits)) : fits;
+}
+
+void FormatTracker::Raise(const LockedState& state, int in_use) {
+  if (format_ >= kCurrentFormat) return;
+  const int next = std::max(FormatView::Of(*state, leader_->host().meta->Members()).Next(), in_use);
+  CHECK_GE(next, format_);
+  if (next == format_) return;
+  const int before = std::exchange(format_, next);
+  leader_->Write(state, {meta::Op::Put(leader_->keys().Format(), std::to_string(next))},
+                 [this, before, next](const absl::Status& s) {
+                   if (!s.ok() || before == 0) return;
+                   leader_->Warn({fmt::format(
+                       "the cluster format has risen from {} to {}: older servers are now refused",
+                       before, next)});
+                 });
+}
+
+void FormatTracker::LearnFromStore(const LockedState& state, const StoreInfo& store,
+                                   uint64_t reported) {
+  if (std::cmp_greater(reported, format_) &&
+      std::cmp_less_equal(reported, std::min(kCurrentFormat, store.format_version()))) {
+    Raise(state, static_cast<int>(reported));
+  }
 }
 
 }  // namespace tikv::pd

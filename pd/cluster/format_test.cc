@@ -9,7 +9,7 @@ namespace {
 
 class FormatTest : public ::testing::Test {
  protected:
-  FormatTest() { state_.stores.Load(StoreOf(1, StoreAnnouncement())); }
+  FormatTest() { stores_.Load(StoreOf(1, StoreAnnouncement())); }
 
   static metapb::Store StoreOf(uint64_t id, const std::string& git_hash) {
     metapb::Store store;
@@ -18,43 +18,45 @@ class FormatTest : public ::testing::Test {
     store.set_deploy_path("/data");
     return store;
   }
-  int Next() const { return NextFormat(state_, members_); }
+  int Next() const { return view_.Next(); }
 
-  ClusterState state_;
-  std::vector<meta::Member> members_ = {
-      {.binary_version = "v8", .git_hash = MemberAnnouncement(false)}, {.name = "never started"}};
+  StoreTable stores_;
+  FormatView view_{.stores = stores_,
+                   .members = {{.binary_version = "v8", .git_hash = MemberAnnouncement(false)},
+                               {.name = "never started"}}};
 };
 
 TEST_F(FormatTest, WaitsForEveryServerAndNeverFalls) {
   EXPECT_EQ(Next(), kCurrentFormat);
-  members_[0].git_hash = "pd-format-2";
-  state_.stores.Load(StoreOf(2, ""));
+  view_.members[0].git_hash = "pd-format-2";
+  stores_.Load(StoreOf(2, ""));
   EXPECT_EQ(Next(), 1);
-  EXPECT_EQ(FormatBlockers(state_, members_).size(), 2U);
-  EXPECT_EQ(NextFormat(state_, members_, {2}), kLegacyFormat);
-  state_.format = 5;
+  EXPECT_EQ(view_.Blockers().size(), 2U);
+  EXPECT_EQ(view_.Next({2}), kLegacyFormat);
+  view_.format = 5;
   EXPECT_EQ(Next(), 5);
-  EXPECT_EQ(state_.usable_format(), 1);
-  state_.stores.FindMutable(StoreId(2))->meta.set_state(metapb::Tombstone);
+  EXPECT_EQ(stores_.UsableFormat(view_.format), 1);
+  stores_.FindMutable(StoreId(2))->meta.set_state(metapb::Tombstone);
   EXPECT_EQ(Next(), kLegacyFormat);
 }
 
 TEST_F(FormatTest, AHoldKeepsWhatIsInUse) {
-  members_[0].git_hash = MemberAnnouncement(true);
+  view_.members[0].git_hash = MemberAnnouncement(true);
   EXPECT_EQ(Next(), kLegacyFormat);
-  members_.clear();
-  state_.markers.insert(kFormatHoldMarker);
-  state_.format = 1;
+  view_.members.clear();
+  view_.hold_marker = true;
+  view_.format = 1;
   EXPECT_EQ(Next(), 1);
 }
 
 TEST_F(FormatTest, RefusesOurOlderStores) {
-  state_.format = kCurrentFormat;
-  EXPECT_TRUE(IsServerTooOld(CheckStoreFormat(state_, StoreOf(2, ""))));
-  EXPECT_TRUE(absl::IsFailedPrecondition(CheckStoreFormat(state_, StoreOf(2, "format-7"))));
-  EXPECT_TRUE(absl::IsOutOfRange(CheckStoreFormat(state_, StoreOf(1, "format-7"))));
-  EXPECT_TRUE(CheckStoreFormat(state_, StoreOf(2, "format-99")).ok());
-  EXPECT_TRUE(CheckStoreFormat(state_, StoreOf(2, "0123abc")).ok());
+  EXPECT_TRUE(IsServerTooOld(CheckStoreFormat(stores_, kCurrentFormat, StoreOf(2, ""))));
+  EXPECT_TRUE(absl::IsFailedPrecondition(
+      CheckStoreFormat(stores_, kCurrentFormat, StoreOf(2, "format-7"))));
+  EXPECT_TRUE(
+      absl::IsOutOfRange(CheckStoreFormat(stores_, kCurrentFormat, StoreOf(1, "format-7"))));
+  EXPECT_TRUE(CheckStoreFormat(stores_, kCurrentFormat, StoreOf(2, "format-99")).ok());
+  EXPECT_TRUE(CheckStoreFormat(stores_, kCurrentFormat, StoreOf(2, "0123abc")).ok());
 }
 
 }  // namespace

@@ -39,7 +39,7 @@ struct GcRun {
   uint64_t client_target = 0;
 };
 
-// The safe points of one scope (gc_scope.h).  Pure; the owner persists what changed.  Not
+// The safe points of one scope (gc_scopes.h).  Pure; the owner persists what changed.  Not
 // thread-safe.
 // Invariant: gc_safe_point <= txn_safe_point, and neither goes back.
 class GcState {

@@ -15,7 +15,7 @@ namespace tikv::pd {
 // pd_core_acquire_regions_lock_wait_...  Thread-safe; the registry must outlive it.
 class HeartbeatStages {
  public:
-  enum Stage : size_t { kDecode, kLock, kValidate, kPut, kOrders, kStages };
+  enum Stage : size_t { kDecode, kLock, kValidate, kPut, kCommands, kStages };
 
   explicit HeartbeatStages(metrics::Registry* registry);
   ~HeartbeatStages() { registry_->RemoveCollector(collector_); }

@@ -4,10 +4,15 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "lib/base/cluster_format.h"
+#include "pd/meta/kv.h"
 
 namespace tikv::pd {
+
+// The records that one change writes.
+using MetaOps = std::vector<meta::Op>;
 
 // Every key by what it holds.  A value; thread-safe.
 class Keys {

@@ -141,7 +141,7 @@ ClusterMetrics::OfStore& ClusterMetrics::Of(const StoreInfo& store) {
   of.reports = &heartbeats_.With({of.address, id, "report", "ok"});
   of.refused = &heartbeats_.With({of.address, id, "report", "err"});
   of.bound = &heartbeats_.With({of.address, id, "report", "bind"});
-  of.orders = &heartbeats_.With({of.address, id, "push", "ok"});
+  of.commands = &heartbeats_.With({of.address, id, "push", "ok"});
   of.messages = &messages_.With({of.address, id, "push", "ok"});
   of.region_heartbeat = &region_seconds_.With({of.address, id});
   of.store_heartbeat = &store_seconds_.With({of.address, id});

@@ -31,7 +31,7 @@ class ClusterMetrics : public OperatorObserver, public ScheduleObserver {
     metrics::Counter* reports = nullptr;
     metrics::Counter* refused = nullptr;
     metrics::Counter* bound = nullptr;
-    metrics::Counter* orders = nullptr;    // As region heartbeats...
+    metrics::Counter* commands = nullptr;  // As region heartbeats...
     metrics::Counter* messages = nullptr;  // ...and as messages of the stream.
     metrics::Histogram* region_heartbeat = nullptr;
     metrics::Histogram* store_heartbeat = nullptr;

@@ -5,7 +5,6 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "lib/env/executor.h"
-#include "pd/cluster/cluster.h"
 #include "pd/schedule/builder.h"
 
 namespace tikv::pd {
@@ -26,12 +25,11 @@ struct RegionJobs::SplitJob {
   Callback<absl::StatusOr<SplitResult>> done;
 };
 
-namespace {
-
 // Returns the regions that start at one of the keys, and orders splits at the other keys.  Every
 // attempt looks at all keys, because a split gives the region's id to its last part.
-SplitResult AdvanceSplits(const ClusterView& view, OperatorController* operators,
-                          const std::vector<std::string>& split_keys) {
+SplitResult RegionJobs::AdvanceSplits(const std::vector<std::string>& split_keys) {
+  const LockedState state = leader_->Lock();
+  const ClusterView view = dispatcher_->View(state);
   SplitResult result;
   std::map<RegionId, std::vector<std::string>> by_region;
   for (const std::string& key : split_keys) {
@@ -50,13 +48,11 @@ SplitResult AdvanceSplits(const ClusterView& view, OperatorController* operators
                           "region-splitter", kOpAdmin);
     op.priority = OperatorPriority::kHigh;
     // Refused while an earlier operator of this job, or a repair, is still running.
-    operators->Add(view, std::move(op)).IgnoreError();
+    dispatcher_->Start(state, view, std::move(op)).IgnoreError();
   }
   if (!split_keys.empty()) result.percentage = 100 * result.regions.size() / split_keys.size();
   return result;
 }
-
-}  // namespace
 
 void RegionJobs::Scatter(std::vector<uint64_t> regions, ScatterOptions options,
                          uint64_t retry_limit, Callback<absl::StatusOr<ScatterResult>> done) {
@@ -70,15 +66,15 @@ void RegionJobs::Scatter(std::vector<uint64_t> regions, ScatterOptions options,
 
 void RegionJobs::RunScatter(ScatterJob job) {
   constexpr std::chrono::milliseconds kMaxPause{1'000};
-  if (!cluster_->serving()) return std::move(job.done)(Unavailable("not leader"));
+  if (!leader_->serving()) return std::move(job.done)(Unavailable("not leader"));
   for (uint64_t id : std::exchange(job.pending, {})) {
     job.result.failures.erase(id);
-    absl::Status status = cluster_->Scatter(RegionId(id), job.options);
+    absl::Status status = dispatcher_->Scatter(RegionId(id), job.options);
     if (status.ok()) continue;
     if (!absl::IsNotFound(status)) job.pending.push_back(id);
     job.result.failures[id] = std::move(status);
   }
-  cluster_->SendDueOrders();
+  dispatcher_->SendDueCommands();
   if (job.pending.empty() || job.retries_left == 0 || !ReserveWait()) {
     const size_t scattered = job.total - job.result.failures.size();
     if (job.total > 0) job.result.percentage = 100 * scattered / job.total;
@@ -86,7 +82,7 @@ void RegionJobs::RunScatter(ScatterJob job) {
   }
   --job.retries_left;
   const auto pause = std::exchange(job.pause, std::min(2 * job.pause, kMaxPause));
-  cluster_->host().executor->PostAfter(pause, [this, job = std::move(job)]() mutable {
+  leader_->host().executor->PostAfter(pause, [this, job = std::move(job)]() mutable {
     --waiting_;
     RunScatter(std::move(job));
   });
@@ -99,28 +95,25 @@ void RegionJobs::Split(std::vector<std::string> keys, uint64_t retry_limit,
   if (keys.size() > kMaxSplitKeys) {
     return std::move(done)(InvalidArgument("more than {} split keys", kMaxSplitKeys));
   }
-  if (!cluster_->With([](ClusterState& s) { return s.config.schedule().allow_split; })) {
+  if (!leader_->Lock()->config.schedule().allow_split) {
     return std::move(done)(FailedPrecondition("schedule.enable-tikv-split-region is false"));
   }
   for (std::string& key : keys) key.resize(WithoutVersionSuffix(key).size());  // As stores do.
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   const auto attempts = static_cast<int64_t>(1 + std::min(retry_limit, kMaxRetries));
-  RunSplit({std::move(keys), cluster_->NowMs() + attempts * kAttemptMs, std::move(done)});
+  RunSplit({std::move(keys), leader_->NowMs() + attempts * kAttemptMs, std::move(done)});
 }
 
 void RegionJobs::RunSplit(SplitJob job) {
   constexpr std::chrono::milliseconds kPollInterval{100};
-  if (!cluster_->serving()) return std::move(job.done)(Unavailable("not leader"));
-  SplitResult result;
-  cluster_->WithView([&](ClusterState& state, const ClusterView& view) {
-    result = AdvanceSplits(view, &state.operators, job.keys);
-  });
-  cluster_->SendDueOrders();
-  if (result.percentage == 100 || cluster_->NowMs() >= job.deadline_ms || !ReserveWait()) {
+  if (!leader_->serving()) return std::move(job.done)(Unavailable("not leader"));
+  SplitResult result = AdvanceSplits(job.keys);
+  dispatcher_->SendDueCommands();
+  if (result.percentage == 100 || leader_->NowMs() >= job.deadline_ms || !ReserveWait()) {
     return std::move(job.done)(std::move(result));
   }
-  cluster_->host().executor->PostAfter(kPollInterval, [this, job = std::move(job)]() mutable {
+  leader_->host().executor->PostAfter(kPollInterval, [this, job = std::move(job)]() mutable {
     --waiting_;
     RunSplit(std::move(job));
   });

@@ -9,11 +9,12 @@
 #include <vector>
 
 #include "lib/base/callback.h"
-#include "pd/schedule/scatter.h"
+#include "pd/cluster/operator_dispatcher.h"
 
 namespace tikv::pd {
 
-class Cluster;
+// The most regions that one request may scatter: each one looks at all operators under way.
+inline constexpr size_t kMaxScattered = 4'096;
 
 // What became of a request to scatter regions.
 struct ScatterResult {
@@ -36,7 +37,8 @@ class RegionJobs {
   // Beyond this many waiting jobs, a job reports the outcome of its first attempt.
   static constexpr int kMaxWaitingJobs = 128;
 
-  explicit RegionJobs(Cluster* cluster) : cluster_(cluster) {}
+  RegionJobs(Leadership* leader, OperatorDispatcher* dispatcher)
+      : leader_(leader), dispatcher_(dispatcher) {}
 
   // Answers once the operators exist; it does not wait for them to finish. Regions that fail for a
   // temporary reason are tried `retry_limit` more times (at most 30), with growing pauses.
@@ -54,10 +56,12 @@ class RegionJobs {
 
   void RunScatter(ScatterJob job);
   void RunSplit(SplitJob job);
+  SplitResult AdvanceSplits(const std::vector<std::string>& split_keys);
   // Takes one of the kMaxWaitingJobs slots. The job gives it back when it runs again.
   bool ReserveWait();
 
-  Cluster* const cluster_;
+  Leadership* const leader_;
+  OperatorDispatcher* const dispatcher_;
   std::atomic<int> waiting_{0};
 };
 

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "pd/core/region_health.h"
+
 namespace tikv::pd {
 
-SchedulerEntry* ClusterState::FindScheduler(std::string_view name) {
-  auto it = std::find_if(schedulers.begin(), schedulers.end(),
-                         [&](const SchedulerEntry& e) { return e.scheduler->name() == name; });
+const SchedulerEntry* ClusterState::FindScheduler(std::string_view name) const {
+  const auto it = std::ranges::find_if(
+      schedulers, [&](const SchedulerEntry& e) { return e.scheduler->name() == name; });
   return it == schedulers.end() ? nullptr : &*it;
 }
 
@@ -17,7 +19,17 @@ bool ClusterState::Initialized() const {
          static_cast<uint64_t>(only->meta.peers_size()) >= rules.index().At("").Voters();
 }
 
-const RegionCounts& ClusterState::Counts(int64_t now_ms) {
+uint64_t ClusterState::SingleGcSafePoint() const {
+  // Later formats announce themselves in this field.
+  const auto of_format_1 = [](const auto& store) {
+    return !store.second.removed() && store.second.meta.git_hash().empty();
+  };
+  return std::ranges::any_of(stores.all(), of_format_1) ? gc.LowestGcSafePoint()
+                                                        : gc.unified().gc_safe_point();
+}
+
+void RefreshCounts(const StoreTable& stores, const Config& config, int64_t now_ms,
+                   int64_t leader_since_ms, RegionTable* regions) {
   const std::vector<std::string>& location_labels = config.replication().location_labels;
   std::map<uint64_t, StoreFacts> facts = DescribeStores(
       stores, location_labels, config.schedule().max_store_down_ms, now_ms, leader_since_ms);
@@ -27,13 +39,7 @@ const RegionCounts& ClusterState::Counts(int64_t now_ms) {
       facts[id].timed_out = store.silent_ms(now_ms) > config.dr().wait_store_ms;
     }
   }
-  regions.SetStores(facts, location_labels.size());
-  return regions.counts();
-}
-
-RegionHealth ClusterState::Health(int64_t now_ms) {
-  Counts(now_ms);
-  return SummarizeHealth(regions, config.replication().location_labels);
+  regions->SetStores(facts, location_labels.size());
 }
 
 }  // namespace tikv::pd

@@ -1,5 +1,7 @@
 #include "pd/core/json.h"
 
+#include <cmath>
+
 #include "lib/base/status.h"
 
 namespace tikv::pd {
@@ -16,6 +18,14 @@ absl::StatusOr<nlohmann::ordered_json> ParseJson(std::string_view text) {
   if (deep) return OutOfRange("exceeded max depth");
   if (json.is_discarded()) return InvalidArgument("invalid JSON");
   return json;
+}
+
+std::optional<uint64_t> AsUint(const nlohmann::ordered_json& value) {
+  if (value.is_number_unsigned()) return value.get<uint64_t>();
+  if (!value.is_number_float()) return std::nullopt;
+  const double d = value.get<double>();
+  if (!(d >= 0 && d < 9e15) || d != std::floor(d)) return std::nullopt;
+  return static_cast<uint64_t>(d);
 }
 
 }  // namespace tikv::pd

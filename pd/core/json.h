@@ -4,6 +4,7 @@
 #include <absl/status/statusor.h>
 
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <string_view>
 #include <type_traits>
 
@@ -12,6 +13,9 @@ namespace tikv::pd {
 // InvalidArgument for what is no JSON, OutOfRange for what is nested more than 64 deep: copying and
 // writing recurse, so that a text of brackets only would exhaust the stack.
 absl::StatusOr<nlohmann::ordered_json> ParseJson(std::string_view text);
+
+// Whole, not negative, below 2^64; floats that are whole count.
+std::optional<uint64_t> AsUint(const nlohmann::ordered_json& value);
 
 // A member of an object; `missing` when it is not there or of another type.  The library's own
 // value() throws for the latter.

@@ -140,6 +140,12 @@ absl::StatusOr<StoreInfo*> StoreTable::Get(StoreId id) {
   return s;
 }
 
+absl::StatusOr<const StoreInfo*> StoreTable::Get(StoreId id) const {
+  const StoreInfo* s = Find(id);
+  if (s == nullptr) return NoSuchStore(id);
+  return s;
+}
+
 size_t StoreTable::up_count() const {
   return std::count_if(stores_.begin(), stores_.end(), [](const auto& s) { return s.second.up(); });
 }

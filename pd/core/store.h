@@ -127,6 +127,7 @@ class StoreTable {
   StoreInfo* FindMutable(StoreId id);
   // NotFound "[PD:core:ErrStoreNotFound]store 7 not found".
   absl::StatusOr<StoreInfo*> Get(StoreId id);
+  absl::StatusOr<const StoreInfo*> Get(StoreId id) const;
   const std::map<uint64_t, StoreInfo>& all() const { return stores_; }
   size_t up_count() const;
   // The lowest version among stores that are not tombstones; nullopt without any.

@@ -69,7 +69,7 @@ Json OperatorsJson(const OperatorController& controller, int64_t now_ms) {
 TrafficByRegion HotTraffic(Cluster& cluster, const std::vector<StoreId>& stores) {
   TrafficByRegion traffic;
   for (const StoreId store : stores) {
-    cluster.With([&](const ClusterState& state) {
+    cluster.Read([&](const ClusterState& state) {
       for (const RegionId region : state.hot.Of(store).leaders) {
         const LoadRates& load = state.hot.Find(region)->load;
         traffic[region.value] = {
@@ -103,9 +103,9 @@ Json OverviewJson(Cluster& cluster) {
               {"leader", cluster.host().meta->Self().name},
               {"version", cluster.host().own_version},
               {"now_ms", now_ms}};
-  cluster.With([&](ClusterState& state) {
+  cluster.ReadCounts([&](const ClusterState& state, const ClusterView&) {
     const std::string label = ZoneLabel(state.stores, state.config.replication().location_labels);
-    const RegionCounts& counts = state.Counts(now_ms);
+    const RegionCounts& counts = state.regions.counts();
     out["bootstrapped"] = state.bootstrapped;
     out["zone_label"] = label;
     out["regions"] = {{"count", state.regions.size()},
@@ -126,7 +126,7 @@ Json OverviewJson(Cluster& cluster) {
 Json KeyMapJson(Cluster& cluster, const KeyRange& range) {
   const int64_t now_ms = cluster.NowMs();
   std::vector<StoreId> reporting;
-  const MapRows rows = cluster.With([&](const ClusterState& state) {
+  const MapRows rows = cluster.Read([&](const ClusterState& state) {
     for (const auto& [id, store] : state.stores.all()) {
       if (!store.disconnected(now_ms)) reporting.push_back(store.id());
     }
@@ -136,7 +136,7 @@ Json KeyMapJson(Cluster& cluster, const KeyRange& range) {
   const TrafficByRegion hot = HotTraffic(cluster, reporting);
   Json buckets = Json::array();
   for (const Bucket& bucket :
-       SumRegions(cluster.ScanRegions(range.first, range.second, 0), rows, hot, now_ms / 1000)) {
+       SumRegions(cluster.regions().Scan(range.first, range.second, 0), rows, hot, now_ms / 1000)) {
     buckets.push_back(BucketJson(bucket));
   }
   return {{"rows", rows.names}, {"buckets", std::move(buckets)}};

@@ -31,12 +31,9 @@ uint64_t LifetimeLimit(const GcScope& scope, const GcConfig& config, uint64_t no
   return lifetime_ms == 0 ? 0 : TimestampBefore(now, lifetime_ms);
 }
 
-absl::StatusOr<GcScope::Ops> RaiseGcSafePoint(const GcScope& scope, uint64_t target) {
-  GcScope::Ops ops;
-  if (target > scope.state().gc_safe_point()) {
-    RETURN_IF_ERROR(scope.AdvanceGc(target, &ops).status());
-  }
-  return ops;
+absl::Status RaiseGcSafePoint(GcScopes& gc, uint32_t scope, uint64_t target, MetaOps* ops) {
+  if (target <= gc.Get(scope).state.gc_safe_point()) return absl::OkStatus();
+  return gc.AdvanceGc(scope, target, ops);
 }
 
 }  // namespace
@@ -87,18 +84,18 @@ void GarbageCollector::StartDueRuns() {
   constexpr size_t kMaxStartsPerTick = 16;
   const int64_t now_ms = cluster_->NowMs();
   std::vector<uint32_t> due;
-  cluster_->With([&](ClusterState& s) {
+  cluster_->safe_points().UpdateRuns([&](const ClusterState& s, GcScopes& gc) {
     const GcConfig config = GcConfigOf(s);
-    for (const GcScope& scope : GcScope::All(&s, cluster_->keys())) {
+    for (const GcScope& scope : gc.All()) {
       if (due.size() == kMaxStartsPerTick || !IsRunDue(scope, config, now_ms)) continue;
-      GcRun& run = scope.run();
+      GcRun& run = gc.MutableRun(scope.id);
       run = {.phase = Phase::kAdvancing,
              .target = run.requested,
              .on_request = run.requested != 0,
              .started_ms = now_ms,
              .error = run.error,
              .client_target = run.client_target};
-      due.push_back(scope.id());
+      due.push_back(scope.id);
     }
   });
   for (const uint32_t scope : due) AdvanceTxnSafePoint(scope);
@@ -108,42 +105,41 @@ void GarbageCollector::AdvanceTxnSafePoint(uint32_t id) {
   const absl::StatusOr<std::string> tidb = FindTidbMark(cluster_, id);
   if (!tidb.ok()) return EndRun(id, tidb.status());
   if (!tidb->empty()) {
-    return cluster_->With([&](ClusterState& s) {
-      s.gc_runs[id].phase = Phase::kIdle;
-      s.gc_runs[id].error.clear();
+    return cluster_->safe_points().UpdateRuns([&](const ClusterState&, GcScopes& gc) {
+      gc.MutableRun(id).phase = Phase::kIdle;
+      gc.MutableRun(id).error.clear();
     });
   }
-  cluster_->Change(
-      [&, transactions = OldestTidbTransactions(cluster_->host().meta, id),
-       now = cluster_->host().tso->Allocate(1)](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
-        RETURN_IF_ERROR(transactions.status());
-        RETURN_IF_ERROR(now.status());
-        ASSIGN_OR_RETURN(const GcScope scope, GcScope::Of(&s, cluster_->keys(), id));
-        GcRun& run = scope.run();
-        if (!run.on_request) run.target = LifetimeLimit(scope, GcConfigOf(s), now->Compose());
-        GcScope::Ops ops;
-        // A client may have advanced it further; the lifetime still limits the GC safe point.
-        if (run.target <= scope.state().txn_safe_point()) return ops;
-        ASSIGN_OR_RETURN(
-            GcState::TxnAdvance advance,
-            scope.AdvanceTxn(run.target, cluster_->NowMs() / 1000, *transactions, &ops));
-        run.target = advance.new_point;
-        run.blocker = std::move(advance.blocker);
-        return ops;
-      },
-      Then(&GarbageCollector::OnTxnSafePoint, id));
+  const auto transactions = OldestTidbTransactions(cluster_->host().meta, id);
+  const auto now = cluster_->host().tso->Allocate(1);
+  const auto advance = [&](const ClusterState& s, GcScopes& gc, MetaOps* ops) -> absl::Status {
+    RETURN_IF_ERROR(transactions.status());
+    RETURN_IF_ERROR(now.status());
+    GcRun& run = gc.MutableRun(id);
+    if (!run.on_request) run.target = LifetimeLimit(gc.Get(id), GcConfigOf(s), now->Compose());
+    // A client may have advanced it further; the lifetime still limits the GC safe point.
+    if (run.target <= gc.Get(id).state.txn_safe_point()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(GcState::TxnAdvance advanced,
+                     gc.AdvanceTxn(id, run.target, cluster_->NowMs() / 1000, *transactions, ops));
+    run.target = advanced.new_point;
+    run.blocker = std::move(advanced.blocker);
+    return absl::OkStatus();
+  };
+  cluster_->safe_points().UpdateScope(id, advance, Then(&GarbageCollector::OnTxnSafePoint, id));
 }
 
 // The wait begins only now that the safe point is durable, and so visible to clients.
 void GarbageCollector::OnTxnSafePoint(uint32_t id, const absl::Status& status) {
   const int64_t now_ms = cluster_->NowMs();
-  const bool waits = status.ok() && cluster_->With([&](ClusterState& s) {
-    const absl::StatusOr<GcScope> scope = GcScope::Of(&s, cluster_->keys(), id);
-    if (!scope.ok() || scope->run().target <= scope->state().gc_safe_point()) return false;
-    scope->run().phase = Phase::kWaiting;
-    scope->run().waiting_since_ms = now_ms;
+  const auto start_waiting = [&](const ClusterState& s, GcScopes& gc) {
+    GcRun& run = gc.MutableRun(id);
+    const absl::StatusOr<GcScope> scope = gc.Find(s.keyspaces, id);
+    if (!scope.ok() || run.target <= scope->state.gc_safe_point()) return false;
+    run.phase = Phase::kWaiting;
+    run.waiting_since_ms = now_ms;
     return true;
-  });
+  };
+  const bool waits = status.ok() && cluster_->safe_points().UpdateRuns(start_waiting);
   if (!waits) EndRun(id, status);
 }
 
@@ -151,9 +147,9 @@ void GarbageCollector::ResolveNextScope() {
   if (resolver_ != nullptr) return;
   const int64_t now_ms = cluster_->NowMs();
   uint32_t id = 0;
-  const uint64_t target = cluster_->With([&](ClusterState& s) -> uint64_t {
-    GcRun* oldest = nullptr;
-    for (auto& [scope, run] : s.gc_runs) {
+  const auto take_oldest = [&](const ClusterState& s, GcScopes& gc) -> uint64_t {
+    const GcRun* oldest = nullptr;
+    for (const auto& [scope, run] : gc.runs()) {
       if (run.phase != Phase::kWaiting) continue;
       if (oldest != nullptr && oldest->waiting_since_ms <= run.waiting_since_ms) continue;
       oldest = &run;
@@ -162,9 +158,10 @@ void GarbageCollector::ResolveNextScope() {
     if (oldest == nullptr || now_ms - oldest->waiting_since_ms < GcConfigOf(s).client_wait_ms) {
       return 0;
     }
-    oldest->phase = Phase::kResolving;
+    gc.MutableRun(id).phase = Phase::kResolving;
     return oldest->target;
-  });
+  };
+  const uint64_t target = cluster_->safe_points().UpdateRuns(take_oldest);
   if (target == 0) return ResolveForClient();
   Resolve(id, target, [this, id](const absl::Status& status) {
     status.ok() ? AdvanceGcSafePoint(id) : EndRun(id, status);
@@ -172,28 +169,29 @@ void GarbageCollector::ResolveNextScope() {
 }
 
 void GarbageCollector::ResolveForClient() {
-  const uint64_t target = cluster_->With(
-      [](ClusterState& s) { return std::exchange(s.gc_runs[kNullKeyspace].client_target, 0); });
+  const uint64_t target =
+      cluster_->safe_points().UpdateRuns([&](const ClusterState&, GcScopes& gc) {
+        return std::exchange(gc.MutableRun(kNullKeyspace).client_target, 0);
+      });
   if (target == 0) return;
   Resolve(kNullKeyspace, target, [this, target](const absl::Status& status) {
-    cluster_->Change(
-        [&](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
-          RETURN_IF_ERROR(status);
-          return RaiseGcSafePoint(GcScope::Unified(&s, cluster_->keys()), target);
-        },
-        Then(&GarbageCollector::Report, kNullKeyspace));
+    const auto raise = [&](const ClusterState&, GcScopes& gc, MetaOps* ops) {
+      return status.ok() ? RaiseGcSafePoint(gc, kNullKeyspace, target, ops) : status;
+    };
+    cluster_->safe_points().UpdateScope(kNullKeyspace, raise,
+                                        Then(&GarbageCollector::Report, kNullKeyspace));
   });
 }
 
 void GarbageCollector::Resolve(uint32_t id, uint64_t target, Callback<absl::Status> done) {
   LockResolverPorts ports{cluster_->host().executor, channels_, cluster_->cluster_id()};
   ports.locate = [cluster = cluster_](const std::string& key) {
-    return cluster->With([&](ClusterState& s) { return RouteOf(s, key); });
+    return cluster->Read([&](const ClusterState& s) { return RouteOf(s, key); });
   };
   ports.on_resolved = [counter = resolved_locks_](size_t locks) {
     if (counter != nullptr) counter->Add(locks);
   };
-  auto ranges = cluster_->With([id](ClusterState& s) { return TransactionalRanges(s, id); });
+  auto ranges = cluster_->Read([id](const ClusterState& s) { return TransactionalRanges(s, id); });
   resolver_ = std::make_shared<LockResolver>(std::move(ports), std::move(ranges), target);
   resolver_->Start([this, term = term_, done = std::move(done)](absl::Status status) mutable {
     resolver_ = nullptr;
@@ -204,29 +202,30 @@ void GarbageCollector::Resolve(uint32_t id, uint64_t target, Callback<absl::Stat
 }
 
 void GarbageCollector::AdvanceGcSafePoint(uint32_t id) {
-  cluster_->Change(
-      [&,
-       now = cluster_->host().tso->Allocate(1)](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
-        RETURN_IF_ERROR(now.status());
-        ASSIGN_OR_RETURN(const GcScope scope, GcScope::Of(&s, cluster_->keys(), id));
-        uint64_t target = scope.run().target;
-        // Whoever raised the lifetime or turned it off during the run wants to keep the data.
-        if (!scope.run().on_request) {
-          target = std::min(target, LifetimeLimit(scope, GcConfigOf(s), now->Compose()));
-        }
-        return RaiseGcSafePoint(scope, target);
-      },
-      Then(&GarbageCollector::EndRun, id));
+  const auto now = cluster_->host().tso->Allocate(1);
+  const auto raise = [&](const ClusterState& s, GcScopes& gc, MetaOps* ops) -> absl::Status {
+    RETURN_IF_ERROR(now.status());
+    const GcScope scope = gc.Get(id);
+    uint64_t target = scope.run.target;
+    // Whoever raised the lifetime or turned it off during the run wants to keep the data.
+    if (!scope.run.on_request) {
+      target = std::min(target, LifetimeLimit(scope, GcConfigOf(s), now->Compose()));
+    }
+    return RaiseGcSafePoint(gc, id, target, ops);
+  };
+  cluster_->safe_points().UpdateScope(id, raise, Then(&GarbageCollector::EndRun, id));
 }
 
 // The error comes first: whoever waits for the run reads it as soon as the phase is idle.
 void GarbageCollector::EndRun(uint32_t id, const absl::Status& status) {
   Report(id, status);
-  cluster_->With([&](ClusterState& s) { s.gc_runs[id].phase = Phase::kIdle; });
+  cluster_->safe_points().UpdateRuns(
+      [&](const ClusterState&, GcScopes& gc) { gc.MutableRun(id).phase = Phase::kIdle; });
 }
 
 void GarbageCollector::Report(uint32_t id, const absl::Status& status) {
-  cluster_->With([&](ClusterState& s) { s.gc_runs[id].error = Message(status); });
+  cluster_->safe_points().UpdateRuns(
+      [&](const ClusterState&, GcScopes& gc) { gc.MutableRun(id).error = Message(status); });
   if (completed_runs_ != nullptr) (status.ok() ? completed_runs_ : failed_runs_)->Add();
   if (status.ok() || !cluster_->host().report) return;
   cluster_->host().report(id == kNullKeyspace

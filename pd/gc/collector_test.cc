@@ -131,8 +131,8 @@ class CollectorTest : public testing::Test, public rpc::ChannelPool {
     metapb::Store store;
     store.set_id(1);
     store.set_address("s1:1");
-    cluster_->Bootstrap(store, Region(2, "", "")->meta,
-                        [](absl::Status s) { ASSERT_TRUE(s.ok()); });
+    cluster_->bootstrapper().Run(store, Region(2, "", "")->meta,
+                                 [](absl::Status s) { ASSERT_TRUE(s.ok()); });
     Report(Region(2, "", ""));
   }
 
@@ -146,8 +146,11 @@ class CollectorTest : public testing::Test, public rpc::ChannelPool {
     *region->meta.add_peers() = region->leader;
     return region;
   }
-  void Report(std::shared_ptr<RegionInfo> region) {
-    cluster_->With([&](ClusterState& s) { s.regions.Put(std::move(region)); });
+  void Report(const std::shared_ptr<RegionInfo>& region) {
+    pdpb::RegionHeartbeatRequest heartbeat;
+    *heartbeat.mutable_region() = region->meta;
+    *heartbeat.mutable_leader() = region->leader;
+    ASSERT_EQ(cluster_->heartbeats().FromRegion(&heartbeat, nullptr).rejection, "");
   }
   void ChangeLeader() {
     meta_.Lead(false);
@@ -156,31 +159,23 @@ class CollectorTest : public testing::Test, public rpc::ChannelPool {
     Report(Region(2, "", ""));
   }
 
-  void Change(uint32_t scope, const std::function<void(const GcScope&, GcScope::Ops*)>& change) {
-    cluster_->Change(
-        [&](ClusterState& s) {
-          GcScope::Ops ops;
-          change(*GcScope::Of(&s, cluster_->keys(), scope), &ops);
-          return ops;
-        },
-        [](absl::Status s) { EXPECT_TRUE(s.ok()); });
+  void SetLifetime(uint32_t scope, int64_t ms) {
+    cluster_->safe_points().SetLifetime(scope, ms, [](absl::Status s) { EXPECT_TRUE(s.ok()); });
     sim_.RunReady();
   }
   void SetBarrier(uint32_t scope, GcState::Barrier kind, uint64_t ts) {
-    Change(scope, [&](const GcScope& s, GcScope::Ops* ops) {
-      EXPECT_TRUE(s.SetBarrier(kind, "backup/1", ts, INT64_MAX, 0, ops).ok());
-    });
+    cluster_->safe_points().SetBarrier(scope, kind, "backup/1", ts, INT64_MAX, 0,
+                                       [](const auto& set) { EXPECT_TRUE(set.ok()); });
+    sim_.RunReady();
   }
   void CreateKeyspace(const std::string& name, const std::string& kind) {
-    cluster_->NoteApiV2();
+    cluster_->keyspaces().NoteApiV2();
     CreateKeyspaceOnOldStores(name, kind);
   }
   // Those of commit d3736cc do not announce API V2.
   void CreateKeyspaceOnOldStores(const std::string& name, const std::string& kind) {
-    cluster_->ChangeKeyspace(
-        [&](KeyspaceTable& table) {
-          return table.Create(name, {{"gc_management_type", kind}}, 0);
-        },
+    cluster_->keyspaces().Create(
+        name, {{"gc_management_type", kind}}, std::nullopt,
         [](absl::StatusOr<Keyspace> created) { EXPECT_TRUE(created.ok()); });
     sim_.RunReady();
   }
@@ -192,11 +187,10 @@ class CollectorTest : public testing::Test, public rpc::ChannelPool {
     return TimestampBefore(tso_.Allocate(1)->Compose(), age / std::chrono::milliseconds(1));
   }
   GcState State(uint32_t scope = kNullKeyspace) {
-    return cluster_->With(
-        [&](ClusterState& s) { return GcScope::Of(&s, cluster_->keys(), scope)->state(); });
+    return cluster_->Read([&](const ClusterState& s) { return s.gc.Get(scope).state; });
   }
   GcRun LastRun() {
-    return cluster_->With([](ClusterState& s) { return s.gc_runs[kNullKeyspace]; });
+    return cluster_->Read([](const ClusterState& s) { return s.gc.Get(kNullKeyspace).run; });
   }
 
   sim::Scheduler sim_;
@@ -214,7 +208,7 @@ TEST_F(CollectorTest, RunsOnlyOnRequestWithoutALifetime) {
   sim_.RunFor(minutes(11));
   EXPECT_EQ(State().txn_safe_point(), 0u);
   EXPECT_EQ(store_->calls, 0);
-  cluster_->With([](ClusterState& s) { s.gc_runs[kNullKeyspace].requested = 500; });
+  cluster_->safe_points().RequestRun(kNullKeyspace, 500);
   sim_.RunFor(minutes(2));
   EXPECT_EQ(State().gc_safe_point(), 500u);
 }
@@ -266,7 +260,7 @@ TEST_F(CollectorTest, ANewLeaderWaitsAgain) {
 TEST_F(CollectorTest, TurningItOffKeepsTheData) {
   Start(kHourLifetime);
   sim_.RunFor(seconds(50));
-  cluster_->ChangeConfig(
+  cluster_->settings().Change(
       [](Config& c) {
         return c.Update({{"gc.lifetime", "0s"}});
       },
@@ -305,9 +299,9 @@ TEST_F(CollectorTest, LeavesTheScopesOfTidbAlone) {
 TEST_F(CollectorTest, KeyspacesHaveTheirOwnLifetimesBarriersAndLocks) {
   Start(kHourLifetime);
   for (const char* name : {"off", "held", "long"}) CreateKeyspace(name, "keyspace_level");
-  Change(1, [](const GcScope& s, GcScope::Ops* ops) { s.SetLifetime(0, ops); });
+  SetLifetime(1, 0);
   SetBarrier(2, GcState::Barrier::kOfKeyspace, 900);
-  Change(3, [](const GcScope& s, GcScope::Ops* ops) { s.SetLifetime(7'200'000, ops); });
+  SetLifetime(3, 7'200'000);
   ChangeLeader();
   const auto key = [](char keyspace) { return std::string{'x', 0, 0, keyspace, 'k'}; };
   store_->locks = {{key(0), 10}, {key(1), 12}, {key(2), 1000}, {key(3), 14}, {key(4), 16}};
@@ -320,13 +314,13 @@ TEST_F(CollectorTest, KeyspacesHaveTheirOwnLifetimesBarriersAndLocks) {
   EXPECT_GT(State(3).gc_safe_point(), Ago(minutes(123)));
   EXPECT_LT(State(3).gc_safe_point(), Ago(minutes(120)));
   // Store 1 announces no format, so it would apply this to keyspace 1 too.
-  EXPECT_EQ(cluster_->With([](ClusterState& s) { return SingleGcSafePoint(s); }), 0u);
+  EXPECT_EQ(cluster_->Read([](const ClusterState& s) { return s.SingleGcSafePoint(); }), 0u);
 }
 
 TEST_F(CollectorTest, ResolvesAKeyspacesLocksBeforeAStoreAnnouncesApiV2) {
   Start("");
   CreateKeyspaceOnOldStores("own", "keyspace_level");
-  Change(1, [](const GcScope& s, GcScope::Ops* ops) { s.SetLifetime(3'600'000, ops); });
+  SetLifetime(1, 3'600'000);
   store_->locks = {{std::string{'x', 0, 0, 1, 'k'}, 11}, {"outside", 13}};
   sim_.RunFor(minutes(2));
   EXPECT_GT(State(1).gc_safe_point(), 0u);
@@ -402,10 +396,8 @@ TEST_F(CollectorTest, AClientsSafePointWaitsForTheLocksOfOtherKeyspaces) {
   store_->locks[key] = 101;
   for (const bool down : {true, false}) {
     store_->down = down;
-    Change(kNullKeyspace, [](const GcScope& scope, GcScope::Ops* ops) {
-      EXPECT_TRUE(scope.AdvanceTxn(500, 0, {}, ops).ok());
-      EXPECT_TRUE(scope.AdvanceGcForClient(500, ops).ok());
-    });
+    cluster_->safe_points().AdvanceBoth(kNullKeyspace, 500, {},
+                                        [](const auto& advance) { EXPECT_TRUE(advance.ok()); });
     sim_.RunFor(minutes(1));
     EXPECT_EQ(State().gc_safe_point(), down ? 0u : 500u);
     EXPECT_EQ(LastRun().error.empty(), !down);
@@ -416,8 +408,7 @@ TEST_F(CollectorTest, AClientsSafePointWaitsForTheLocksOfOtherKeyspaces) {
 TEST_F(CollectorTest, TheStartOfHistoryHoldsForEveryKeyspace) {
   Start("");
   CreateKeyspace("before", "keyspace_level");
-  cluster_->Change([&](ClusterState& s) { return StartHistoryAt(&s, cluster_->keys(), 500); },
-                   [](absl::Status s) { EXPECT_TRUE(s.ok()); });
+  cluster_->safe_points().StartHistoryAt(500, [](absl::Status s) { EXPECT_TRUE(s.ok()); });
   CreateKeyspace("after", "keyspace_level");
   for (int leader = 0; leader < 2; ++leader) {
     for (const uint32_t scope : {kNullKeyspace, 1U, 2U}) {

@@ -22,17 +22,17 @@ void GcOverdue::Collect(metrics::Samples* out) {
 std::map<uint32_t, int64_t> GcOverdue::OverdueMsByScope() {
   const int64_t now_ms = cluster_->NowMs();
   std::map<uint32_t, int64_t> overdue, waited = std::exchange(waiting_since_ms_, {});
-  cluster_->With([&](ClusterState& s) {
+  cluster_->Read([&](const ClusterState& s) {
     const GcConfig config = GcConfig::Of(s.config.Section("gc"));
-    for (const GcScope& scope : GcScope::All(&s, cluster_->keys())) {
-      int64_t& ms = overdue[scope.id()];
+    for (const GcScope& scope : s.gc.All()) {
+      int64_t& ms = overdue[scope.id];
       const int64_t lifetime_ms = LifetimeMs(scope, config);
       if (lifetime_ms == 0) continue;
-      const uint64_t point = scope.state().gc_safe_point();
+      const uint64_t point = scope.state.gc_safe_point();
       int64_t last_run_ms = tso::Timestamp::Decompose(point).physical + lifetime_ms;
       if (point == 0) {
-        const int64_t since_ms = waited.try_emplace(scope.id(), now_ms).first->second;
-        waiting_since_ms_[scope.id()] = since_ms;
+        const int64_t since_ms = waited.try_emplace(scope.id, now_ms).first->second;
+        waiting_since_ms_[scope.id] = since_ms;
         last_run_ms = std::max(last_run_ms, since_ms);
       }
       // The next run begins only after this one's wait for the clients, and then waits itself.

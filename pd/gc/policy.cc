@@ -17,7 +17,7 @@ std::string TransactionalPrefix(uint32_t keyspace) {
 }  // namespace
 
 int64_t LifetimeMs(const GcScope& scope, const GcConfig& config) {
-  const int64_t ms = scope.state().lifetime_ms().value_or(config.lifetime_ms);
+  const int64_t ms = scope.state.lifetime_ms().value_or(config.lifetime_ms);
   // The minimum may have been raised since the keyspace got its lifetime.
   return ms == 0 ? 0 : std::max(ms, config.min_lifetime_ms);
 }
@@ -29,7 +29,7 @@ uint64_t TimestampBefore(uint64_t ts, int64_t ms) {
 
 bool IsRunDue(const GcScope& scope, const GcConfig& config, int64_t now_ms) {
   constexpr int64_t kRetryMs = 60'000;
-  const GcRun& run = scope.run();
+  const GcRun& run = scope.run;
   if (run.phase != GcRun::Phase::kIdle) return false;
   if (run.requested != 0) return true;
   const int64_t lifetime_ms = LifetimeMs(scope, config);
@@ -46,7 +46,7 @@ std::vector<KeyRange> TransactionalRanges(const ClusterState& cluster, uint32_t 
   }
   if (!cluster.api_v2()) return {KeyRange()};
   std::vector<KeyRange> ranges = {KeyRange("", "r"), KeyRange("s", "")};  // Raw keys are between.
-  for (const auto& [id, state] : cluster.keyspace_gc) {
+  for (const auto& [id, state] : cluster.gc.of_keyspaces()) {
     ranges.back().second = TransactionalPrefix(id);
     if (ranges.back().first == ranges.back().second) ranges.pop_back();
     ranges.emplace_back(TransactionalPrefix(id + 1), "");
@@ -57,7 +57,7 @@ std::vector<KeyRange> TransactionalRanges(const ClusterState& cluster, uint32_t 
 absl::StatusOr<std::string> FindTidbMark(Cluster* cluster, uint32_t scope) {
   std::vector<uint32_t> keyspaces = {scope};
   if (scope == kNullKeyspace) {
-    cluster->With([&](ClusterState& s) {
+    cluster->Read([&](const ClusterState& s) {
       for (const Keyspace& keyspace : s.keyspaces.From(0, 0)) {
         if (!HasOwnSafePoints(keyspace)) keyspaces.push_back(keyspace.id());
       }

@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "pd/cluster/cluster.h"
-#include "pd/cluster/gc_scope.h"
 #include "pd/core/gc_config.h"
 
 namespace tikv::pd {

@@ -115,11 +115,8 @@ void RangeChangeTrimmer::Trim(uint64_t term) {
       store->RangeLocal(meta::KeyRange::Prefix(std::string(objstore::kRangeChangesPath)),
                         {.limit = 20 * kMaxRangeChanges});
   if (!records.ok()) return;
-  const uint64_t safe_point = cluster_->With([](const ClusterState& s) {
-    uint64_t lowest = s.gc.gc_safe_point();
-    for (const auto& [id, scope] : s.keyspace_gc) lowest = std::min(lowest, scope.gc_safe_point());
-    return lowest;
-  });
+  const uint64_t safe_point =
+      cluster_->Read([](const ClusterState& s) { return s.gc.LowestGcSafePoint(); });
   for (meta::Txn& txn : TrimRangeChanges(*records, safe_point)) {
     txn.leader_term = term;
     store->Commit(std::move(txn), [](const absl::StatusOr<meta::TxnResult>&) {});

@@ -149,7 +149,7 @@ void Member::Impl::CreateCluster() {
   host.report = ports.report;
   host.warn = ports.warn;
   cluster = Cluster::Open(host, ports.new_region_engine);
-  if (RegionCache* cache = cluster->region_cache()) {
+  if (RegionCache* cache = cluster->regions().cache()) {
     mirror = std::make_unique<RegionMirror>(&host, cache, std::bind_front(&Impl::ScanLeader, this));
   }
   collector = std::make_unique<GarbageCollector>(cluster.get(), ports.channels);

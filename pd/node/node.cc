@@ -280,7 +280,7 @@ void Node::Impl::TrimMemory() {
   constexpr size_t kMaxRegions = 100'000;
   file_strand->PostAfter(std::chrono::seconds(5), [this] {
     const size_t regions =
-        member->cluster().WithRegions([](const RegionTable& table) { return table.size(); });
+        member->cluster().regions().Lookup([](const RegionTable& table) { return table.size(); });
     if (regions <= kMaxRegions && mallinfo2().fordblks > kWorthIt) malloc_trim(0);
     TrimMemory();
   });

@@ -19,7 +19,7 @@ namespace {
 constexpr int64_t kStepsPerSecond = 10;
 constexpr int64_t kCopySteps = 3 * kStepsPerSecond;
 
-class Inbox : public pd::OrderSink {
+class Inbox : public pd::CommandStream {
  public:
   void Send(const pdpb::RegionHeartbeatResponse& order) override { orders.push_back(order); }
   std::vector<pdpb::RegionHeartbeatResponse> orders;
@@ -41,12 +41,9 @@ class Simulation {
     cluster_ = std::make_unique<pd::Cluster>(host_, nullptr);
     meta_.AddLeaderListener(cluster_.get());
     scheduler_.RunReady();
-    cluster_->Bootstrap(Fleet::StoreMeta(1), Fleet::FirstRegion(), MustSucceed);
-    cluster_->ChangeSchedulers(
-        [](pd::ClusterState& s) {
-          return s.FindScheduler("balance-leader-scheduler")->scheduler->Configure({{"batch", 64}});
-        },
-        MustSucceed);
+    cluster_->bootstrapper().Run(Fleet::StoreMeta(1), Fleet::FirstRegion(), MustSucceed);
+    cluster_->schedulers().Configure("balance-leader-scheduler", {{"batch", 64}},
+                                     [](const auto& notes) { CHECK_OK(notes.status()); });
     for (uint64_t store = 1; store <= fleet_.stores(); ++store) Register(store);
     for (size_t region = 0; region < fleet_.regions(); ++region) Report(region);
     Settle();
@@ -72,21 +69,21 @@ class Simulation {
   int64_t now_s() const { return cluster_->NowMs() / 1'000; }
 
   void Register(uint64_t store) {
-    cluster_->PutStore(Fleet::StoreMeta(store), MustSucceed);
+    cluster_->stores().Put(Fleet::StoreMeta(store), MustSucceed);
     scheduler_.RunReady();
     Beat(store);
   }
 
   void Beat(uint64_t store) {
     pdpb::StoreHeartbeatResponse reply;
-    CHECK_OK(cluster_->StoreHeartbeat(fleet_.StoreHeartbeat(store, now_s()), &reply));
+    CHECK_OK(cluster_->heartbeats().FromStore(fleet_.StoreHeartbeat(store, now_s()), &reply));
   }
 
   void Report(size_t region) {
     fleet_.FillHeartbeat(region, now_s(), &heartbeat_);
-    const auto outcome = cluster_->RegionHeartbeat(&heartbeat_, inbox_);
+    const auto outcome = cluster_->heartbeats().FromRegion(&heartbeat_, inbox_);
     CHECK(outcome.end.ok() && outcome.rejection.empty()) << outcome.end << outcome.rejection;
-    if (outcome.order) inbox_->Send(*outcome.order);
+    if (outcome.command) inbox_->Send(*outcome.command);
   }
 
   // Returns whether PD had any order.

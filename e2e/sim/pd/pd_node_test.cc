@@ -303,7 +303,7 @@ class PdOrdersTest : public PdNodeTest {
     op.kind = pd::kOpAdmin;
     op.priority = pd::OperatorPriority::kUrgent;
     op.steps = {pd::RemovePeer{{StoreId(3), PeerId(3)}}};
-    EXPECT_EQ(Leader()->pd.member().cluster().AddOperator([&](auto&&...) { return op; }),
+    EXPECT_EQ(Leader()->pd.member().cluster().operators().Add([&](auto&&...) { return op; }),
               absl::OkStatus());
     scheduler_.RunFor(seconds(1));
   }

@@ -323,7 +323,7 @@ bool Cluster::IsLost(const std::string& address) const {
 std::string Cluster::Unsettled() {
   pd::Cluster* const cluster = pd();
   if (cluster == nullptr || !cluster->bootstrapped()) return "PD does not serve";
-  return cluster->With([&](pd::ClusterState& state) -> std::string {
+  return cluster->Read([&](const pd::ClusterState& state) -> std::string {
     const std::vector<pd::RegionPtr> regions = state.regions.Scan("", "", 0);
     if (regions.empty() || !state.regions.Holes().empty()) return "keys without a region";
     for (const pd::RegionPtr& region : regions) {

@@ -30,7 +30,7 @@ std::string LostStores::RunRecovery(bool dry_run) {
   pd::Cluster* const pd = cluster_->pd();
   if (pd == nullptr) return "PD does not serve";
   pd::RecoveryRequest request{.dry_run = dry_run};
-  const auto waits_for = pd->With([&](pd::ClusterState& state) -> std::optional<std::string> {
+  const auto waits_for = pd->Read([&](const pd::ClusterState& state) -> std::optional<std::string> {
     const pd::UnsafeRecovery& recovery = state.recovery;
     for (const auto& [id, store] : state.stores.all()) {
       if (lost_addresses_.contains(store.meta.address())) request.failed_stores.insert(id);
@@ -45,7 +45,7 @@ std::string LostStores::RunRecovery(bool dry_run) {
     }
     return "";
   });
-  if (!waits_for) pd->StartUnsafeRecovery(request, [](const absl::Status&) {});
+  if (!waits_for) pd->recovery().Start(request, [](const absl::Status&) {});
   return waits_for.value_or("unsafe recovery does not start");
 }
 
@@ -60,7 +60,7 @@ std::string LostStores::DryRun() {
 void LostStores::CutPowerNowAndThen() {
   if (recovered_ || power_cuts_ == kPowerCutsInRecovery) return;
   cluster_->strand()->PostAfter(std::chrono::milliseconds(2), [this] { CutPowerNowAndThen(); });
-  const auto is_time = [this](pd::ClusterState& state) {
+  const auto is_time = [this](const pd::ClusterState& state) {
     return state.recovery.halts_scheduling() &&
            random_.Uniform(state.recovery.damaged().empty() ? 1000 : 10) == 0;
   };

@@ -14,8 +14,8 @@ using pd::RegionPtr;
 
 constexpr char kBy[] = "simulation";
 
-RegionPtr AnyRegion(const pd::ClusterState& state, Random* random) {
-  const std::vector<RegionPtr> regions = state.regions.Scan("", "", 0);
+RegionPtr AnyRegion(const ClusterView& view, Random* random) {
+  const std::vector<RegionPtr> regions = view.regions.Scan("", "", 0);
   return regions.empty() ? nullptr : regions[random->Uniform(regions.size())];
 }
 
@@ -80,9 +80,10 @@ void Nemesis::Order(const ActivePtr& active) {
     for (const auto& store : cluster_->stores()) {
       if (std::ranges::count(active->whom, &store->machine) == 0) continue;
       const uint64_t id = store->node.store_id();
-      cluster->RemoveStore(StoreId(id), /*destroyed=*/false, [this](const absl::Status& removed) {
-        if (removed.ok()) cluster_->Count("stores removed");
-      });
+      cluster->stores().Remove(StoreId(id), /*destroyed=*/false,
+                               [this](const absl::Status& removed) {
+                                 if (removed.ok()) cluster_->Count("stores removed");
+                               });
     }
     return;
   }
@@ -101,9 +102,9 @@ void Nemesis::Order(const ActivePtr& active) {
     return;
   }
   for (uint32_t i = 0; i < e.count; ++i) {
-    const absl::Status added = cluster->AddOperator(
-        [&](const ClusterView& view, pd::ClusterState& state) -> absl::StatusOr<Operator> {
-          const RegionPtr region = AnyRegion(state, random);
+    const absl::Status added =
+        cluster->operators().Add([&](const ClusterView& view) -> absl::StatusOr<Operator> {
+          const RegionPtr region = AnyRegion(view, random);
           if (region == nullptr) return absl::NotFoundError("no region");
           absl::StatusOr<Operator> op = OperatorFor(e.what, view, region, random);
           if (op.ok()) op->priority = pd::OperatorPriority::kUrgent;

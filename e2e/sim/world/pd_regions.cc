@@ -42,7 +42,7 @@ std::string PdRegionWatch::Check(Cluster* cluster) {
   if (leader == nullptr) return "";
   const uint64_t term = leader->node.member().store().leader_term();
   if (std::exchange(term_, term) != term) regions_.clear();
-  return leader->node.member().cluster().With([this](pd::ClusterState& state) {
+  return leader->node.member().cluster().Read([this](const pd::ClusterState& state) {
     return FindOlderReport(state.regions, std::exchange(regions_, state.regions.Scan("", "", 0)));
   });
 }

@@ -34,7 +34,7 @@ constexpr const char* kNoPd = "PD does not serve";
 std::optional<std::vector<pd::RegionPtr>> RegionsOfPd(Cluster* cluster) {
   pd::Cluster* const pd = cluster->pd();
   if (pd == nullptr) return std::nullopt;
-  return pd->With([](pd::ClusterState& state) { return state.regions.Scan("", "", 0); });
+  return pd->Read([](const pd::ClusterState& state) { return state.regions.Scan("", "", 0); });
 }
 
 // Null: the store does not run.

@@ -11,7 +11,7 @@ std::string TwoSites::WhyNotInSync() {
   if (!cluster_->plan().options.two_sites) return "";
   pd::Cluster* const leader = cluster_->pd();
   if (leader == nullptr) return "PD has no leader";
-  return leader->WithView([](pd::ClusterState& s, const pd::ClusterView& view) {
+  return leader->ReadView([](const pd::ClusterState& s, const pd::ClusterView& view) {
     return s.dr.state() == "sync"
                ? ""
                : "dr-auto-sync waits for " + s.dr.WaitingFor(s.DrView(view.now_ms));

@@ -80,24 +80,26 @@ std::string ZoneRules::FindMisplaced() {
   if (cluster_->plan().options.rule_changes == 0) return "";
   pd::Cluster* const leader = cluster_->pd();
   if (leader == nullptr || !acknowledged()) return "PD has not accepted the placement rules";
-  return leader->WithView([&](pd::ClusterState& state, const pd::ClusterView& view) -> std::string {
-    for (const pd::RegionPtr& region : state.regions.Scan("", "", 0)) {
-      const bool before = region->start() < boundary_;
-      if (before && region->Contains(boundary_)) return "no region starts at the rules' boundary";
-      const std::string& zones = zones_[before ? 0 : 1];
-      if (IsInZones(state, *region, zones)) continue;
-      return fmt::format("region {}, led by store {}, is not in the zones {}",
-                         region->meta.ShortDebugString(), region->leader.store_id(), zones);
-    }
-    placed_ = pd::ReadPlacementStatus(state, view, 0).satisfied;
-    return placed_ ? "" : "PD does not report that the rules are met";
-  });
+  return leader->ReadView(
+      [&](const pd::ClusterState& state, const pd::ClusterView& view) -> std::string {
+        for (const pd::RegionPtr& region : state.regions.Scan("", "", 0)) {
+          const bool before = region->start() < boundary_;
+          if (before && region->Contains(boundary_))
+            return "no region starts at the rules' boundary";
+          const std::string& zones = zones_[before ? 0 : 1];
+          if (IsInZones(state, *region, zones)) continue;
+          return fmt::format("region {}, led by store {}, is not in the zones {}",
+                             region->meta.ShortDebugString(), region->leader.store_id(), zones);
+        }
+        placed_ = pd::ReadPlacementStatus(state, view, 0).satisfied;
+        return placed_ ? "" : "PD does not report that the rules are met";
+      });
 }
 
 std::string ZoneRules::FindStrayOperator() {
   pd::Cluster* const leader = placed_ ? cluster_->pd() : nullptr;
   if (leader == nullptr) return "";
-  return leader->With([&](pd::ClusterState& state) -> std::string {
+  return leader->Read([&](const pd::ClusterState& state) -> std::string {
     const auto zone = [&](StoreId store) { return ZoneOfStore(state, store.value); };
     for (const auto& [id, op] : state.operators.running()) {
       const pd::RegionPtr region = state.regions.ById(id);

@@ -48,15 +48,16 @@ void LoadKeyspace(Cluster* cluster, const keyspacepb::LoadKeyspaceRequest& reque
   static constexpr Duration kSplitTimeout = std::chrono::milliseconds(1'500);
   keyspacepb::LoadKeyspaceResponse reply;
   if (!Admit(cluster, request, &responder, &reply)) return;
-  auto found = cluster->With([&](ClusterState& s) { return s.keyspaces.ByName(request.name()); });
+  auto found =
+      cluster->Read([&](const ClusterState& s) { return s.keyspaces.ByName(request.name()); });
   cluster->WhenDurable([cluster, found, reply,
                         responder = std::move(responder)](absl::Status durable) mutable {
     if (!durable.ok()) found = durable;
     if (!found.ok()) return SendKeyspace(found, reply, std::move(responder));
-    cluster->AwaitKeyspaceRegions(found->id(), kSplitTimeout,
-                                  [found, reply, responder = std::move(responder)](bool) mutable {
-                                    SendKeyspace(found, reply, std::move(responder));
-                                  });
+    cluster->keyspaces().AwaitRegions(
+        found->id(), kSplitTimeout, [found, reply, responder = std::move(responder)](bool) mutable {
+          SendKeyspace(found, reply, std::move(responder));
+        });
   });
 }
 
@@ -64,8 +65,8 @@ void GetAllKeyspaces(Cluster* cluster, const keyspacepb::GetAllKeyspacesRequest&
                      rpc::Responder<keyspacepb::GetAllKeyspacesResponse> responder) {
   keyspacepb::GetAllKeyspacesResponse reply;
   if (!Admit(cluster, request, &responder, &reply)) return;
-  auto found = cluster->With(
-      [&](ClusterState& s) { return s.keyspaces.From(request.start_id(), request.limit()); });
+  auto found = cluster->Read(
+      [&](const ClusterState& s) { return s.keyspaces.From(request.start_id(), request.limit()); });
   for (Keyspace& keyspace : found) *reply.add_keyspaces() = std::move(keyspace);
   cluster->WhenDurable(
       [reply = std::move(reply), responder = std::move(responder)](absl::Status durable) mutable {
@@ -77,10 +78,8 @@ void UpdateKeyspaceState(Cluster* cluster, const keyspacepb::UpdateKeyspaceState
                          rpc::Responder<keyspacepb::UpdateKeyspaceStateResponse> responder) {
   keyspacepb::UpdateKeyspaceStateResponse reply;
   if (!Admit(cluster, request, &responder, &reply)) return;
-  cluster->ChangeKeyspace(
-      [&](KeyspaceTable& table) {
-        return table.SetState(request.id(), request.state(), cluster->NowMs() / 1000);
-      },
+  cluster->keyspaces().SetState(
+      request.id(), request.state(),
       [reply, responder = std::move(responder)](absl::StatusOr<Keyspace> changed) mutable {
         SendKeyspace(changed, reply, std::move(responder));
       });
@@ -104,7 +103,7 @@ class KeyspaceWatch : public rpc::StreamHandler {
     const uint64_t id = cluster_->cluster_id();
     std::vector<Keyspace> all;
     if (cluster_->bootstrapped()) {
-      all = cluster_->With([](ClusterState& state) { return state.keyspaces.From(0, 0); });
+      all = cluster_->Read([](const ClusterState& state) { return state.keyspaces.From(0, 0); });
     }
     Send(stream_, id, std::move(all));
     watch_ = cluster_->host().meta->Watch(

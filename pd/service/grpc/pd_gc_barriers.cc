@@ -2,7 +2,6 @@
 #include <limits>
 
 #include "lib/base/status.h"
-#include "pd/cluster/gc_scope.h"
 #include "pd/service/grpc/pd_service.h"
 
 namespace tikv::pd {
@@ -18,8 +17,8 @@ void Fill(const std::string& id, const ServiceSafePoint& point, int64_t now_s, I
 }
 
 void FillState(const GcScope& scope, int64_t now_s, pdpb::GCState* out) {
-  const GcState& gc = scope.state();
-  out->mutable_keyspace_scope()->set_keyspace_id(scope.id());
+  const GcState& gc = scope.state;
+  out->mutable_keyspace_scope()->set_keyspace_id(scope.id);
   out->set_is_keyspace_level_gc(!scope.unified());
   out->set_txn_safe_point(gc.txn_safe_point());
   out->set_gc_safe_point(gc.gc_safe_point());
@@ -33,17 +32,13 @@ template <class Response>
 void Set(Cluster* cluster, GcState::Barrier kind, uint32_t keyspace, const std::string& id,
          uint64_t ts, int64_t ttl_s, Reply<Response> reply) {
   const int64_t now_s = cluster->NowMs() / 1000;
-  auto r = std::make_shared<Response>();
-  cluster->Change(
-      [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
-        ASSIGN_OR_RETURN(const GcScope scope, GcScope::Of(&s, cluster->keys(), keyspace));
-        GcScope::Ops ops;
-        ASSIGN_OR_RETURN(auto point, scope.SetBarrier(kind, id, ts, ttl_s, now_s, &ops));
-        Fill(id, point, now_s, r->mutable_new_barrier_info());
-        return ops;
-      },
-      [r, reply = std::move(reply)](absl::Status s) mutable {
-        s.ok() ? reply.Send(*r) : reply.Error(s);
+  cluster->safe_points().SetBarrier(
+      keyspace, kind, id, ts, ttl_s, now_s,
+      [id, now_s, reply = std::move(reply)](absl::StatusOr<ServiceSafePoint> point) mutable {
+        if (!point.ok()) return reply.Error(point.status());
+        Response r;
+        Fill(id, *point, now_s, r.mutable_new_barrier_info());
+        reply.Send(std::move(r));
       });
 }
 
@@ -51,17 +46,14 @@ template <class Response>
 void Delete(Cluster* cluster, GcState::Barrier kind, uint32_t keyspace, const std::string& id,
             Reply<Response> reply) {
   const int64_t now_s = cluster->NowMs() / 1000;
-  auto r = std::make_shared<Response>();
-  cluster->Change(
-      [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
-        ASSIGN_OR_RETURN(const GcScope scope, GcScope::Of(&s, cluster->keys(), keyspace));
-        GcScope::Ops ops;
-        const auto gone = scope.DeleteBarrier(kind, id, &ops);
-        if (gone) Fill(id, *gone, now_s, r->mutable_deleted_barrier_info());
-        return ops;
-      },
-      [r, reply = std::move(reply)](absl::Status s) mutable {
-        s.ok() ? reply.Send(*r) : reply.Error(s);
+  cluster->safe_points().DeleteBarrier(
+      keyspace, kind, id,
+      [id, now_s,
+       reply = std::move(reply)](absl::StatusOr<std::optional<ServiceSafePoint>> gone) mutable {
+        if (!gone.ok()) return reply.Error(gone.status());
+        Response r;
+        if (gone->has_value()) Fill(id, **gone, now_s, r.mutable_deleted_barrier_info());
+        reply.Send(std::move(r));
       });
 }
 
@@ -80,9 +72,9 @@ void PdService::GetGCState(const pdpb::GetGCStateRequest& request,
                            Reply<pdpb::GetGCStateResponse> reply) {
   pdpb::GetGCStateResponse r;
   const int64_t now_s = cluster_->NowMs() / 1000;
-  const absl::Status found = cluster_->With([&](ClusterState& s) -> absl::Status {
+  const absl::Status found = cluster_->Read([&](const ClusterState& s) -> absl::Status {
     ASSIGN_OR_RETURN(const GcScope scope,
-                     GcScope::Of(&s, cluster_->keys(), request.keyspace_scope().keyspace_id()));
+                     s.gc.Find(s.keyspaces, request.keyspace_scope().keyspace_id()));
     FillState(scope, now_s, r.mutable_gc_state());
     return absl::OkStatus();
   });
@@ -94,11 +86,11 @@ void PdService::GetAllKeyspacesGCStates(const pdpb::GetAllKeyspacesGCStatesReque
                                         Reply<pdpb::GetAllKeyspacesGCStatesResponse> reply) {
   pdpb::GetAllKeyspacesGCStatesResponse r;
   const int64_t now_s = cluster_->NowMs() / 1000;
-  cluster_->With([&](ClusterState& s) {
-    for (const GcScope& scope : GcScope::All(&s, cluster_->keys())) {
+  cluster_->Read([&](const ClusterState& s) {
+    for (const GcScope& scope : s.gc.All()) {
       FillState(scope, now_s, r.add_gc_states());
     }
-    for (const auto& [id, point] : s.gc.global_barriers()) {
+    for (const auto& [id, point] : s.gc.unified().global_barriers()) {
       if (point.expired_at_s >= now_s) Fill(id, point, now_s, r.add_global_gc_barriers());
     }
   });

@@ -84,14 +84,14 @@ void PdService::GetClusterInfo(const pdpb::GetClusterInfoRequest&,
 
 void PdService::AllocID(const pdpb::AllocIDRequest& request, Reply<pdpb::AllocIDResponse> reply) {
   const uint32_t count = std::max<uint32_t>(1, request.count());
-  cluster_->AllocIds(count,
-                     [count, reply = std::move(reply)](absl::StatusOr<uint64_t> last) mutable {
-                       if (!last.ok()) return reply.Error(last.status());
-                       pdpb::AllocIDResponse r;
-                       r.set_id(*last);
-                       if (count > 1) r.set_count(count);
-                       reply.Send(std::move(r));
-                     });
+  cluster_->ids().Allocate(
+      count, [count, reply = std::move(reply)](absl::StatusOr<uint64_t> last) mutable {
+        if (!last.ok()) return reply.Error(last.status());
+        pdpb::AllocIDResponse r;
+        r.set_id(*last);
+        if (count > 1) r.set_count(count);
+        reply.Send(std::move(r));
+      });
 }
 
 void PdService::GetMinTS(const pdpb::GetMinTSRequest&, Reply<pdpb::GetMinTSResponse> reply) {
@@ -104,12 +104,8 @@ void PdService::GetMinTS(const pdpb::GetMinTSRequest&, Reply<pdpb::GetMinTSRespo
 
 void PdService::ReportMinResolvedTS(const pdpb::ReportMinResolvedTsRequest& request,
                                     Reply<pdpb::ReportMinResolvedTsResponse> reply) {
-  const bool known = cluster_->With([&](ClusterState& s) {
-    const StoreInfo* store = s.stores.Find(StoreId(request.store_id()));
-    if (store == nullptr || store->removed()) return false;
-    s.min_resolved_ts.Report(store->id(), request.min_resolved_ts());
-    return true;
-  });
+  const bool known = cluster_->stores().ReportMinResolvedTs(StoreId(request.store_id()),
+                                                            request.min_resolved_ts());
   if (!known) {
     return reply.HeaderError(pdpb::UNKNOWN, fmt::format("store {} not found", request.store_id()));
   }
@@ -120,23 +116,8 @@ void PdService::SetExternalTimestamp(const pdpb::SetExternalTimestampRequest& re
                                      Reply<pdpb::SetExternalTimestampResponse> reply) {
   auto now = cluster_->host().tso->Allocate(1);
   if (!now.ok()) return reply.Fail(now.status());
-  const uint64_t limit = now->Compose();
-  const uint64_t ts = request.timestamp();
-  const std::string key = cluster_->keys().ExternalTimestamp();
-  cluster_->Change(
-      [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
-        if (ts <= s.external_ts) {
-          return InvalidArgument(
-              "the external timestamp {} should be larger than current external timestamp {}", ts,
-              s.external_ts);
-        }
-        if (ts > limit)
-          return InvalidArgument("the external timestamp {} should not be larger than global ts {}",
-                                 ts, limit);
-        s.external_ts = ts;
-        return std::vector<meta::Op>{meta::Op::Put(key, std::to_string(ts))};
-      },
-      [reply = std::move(reply)](absl::Status s) mutable {
+  cluster_->markers().SetExternalTimestamp(
+      request.timestamp(), now->Compose(), [reply = std::move(reply)](absl::Status s) mutable {
         s.ok() ? reply.Send() : reply.Error(s, pdpb::INVALID_VALUE);
       });
 }
@@ -144,7 +125,7 @@ void PdService::SetExternalTimestamp(const pdpb::SetExternalTimestampRequest& re
 void PdService::GetExternalTimestamp(const pdpb::GetExternalTimestampRequest&,
                                      Reply<pdpb::GetExternalTimestampResponse> reply) {
   pdpb::GetExternalTimestampResponse r;
-  r.set_timestamp(cluster_->With([](ClusterState& s) { return s.external_ts; }));
+  r.set_timestamp(cluster_->Read([](const ClusterState& s) { return s.external_ts; }));
   SendRead(std::move(reply), std::move(r));
 }
 

@@ -35,28 +35,28 @@ void SendRegion(const RegionPtr& region, Reply<pdpb::GetRegionResponse> reply) {
 
 void PdService::GetRegion(const pdpb::GetRegionRequest& request,
                           Reply<pdpb::GetRegionResponse> reply) {
-  SendRegion(
-      cluster_->WithRegions([&](const RegionTable& t) { return t.ByKey(request.region_key()); }),
-      std::move(reply));
+  SendRegion(cluster_->regions().Lookup(
+                 [&](const RegionTable& t) { return t.ByKey(request.region_key()); }),
+             std::move(reply));
 }
 
 void PdService::GetPrevRegion(const pdpb::GetRegionRequest& request,
                               Reply<pdpb::GetRegionResponse> reply) {
-  SendRegion(
-      cluster_->WithRegions([&](const RegionTable& t) { return t.Prev(request.region_key()); }),
-      std::move(reply));
+  SendRegion(cluster_->regions().Lookup(
+                 [&](const RegionTable& t) { return t.Prev(request.region_key()); }),
+             std::move(reply));
 }
 
 void PdService::GetRegionByID(const pdpb::GetRegionByIDRequest& request,
                               Reply<pdpb::GetRegionResponse> reply) {
-  SendRegion(cluster_->WithRegions(
+  SendRegion(cluster_->regions().Lookup(
                  [&](const RegionTable& t) { return t.ById(RegionId(request.region_id())); }),
              std::move(reply));
 }
 
 void PdService::ScanRegions(const pdpb::ScanRegionsRequest& request,
                             Reply<pdpb::ScanRegionsResponse> reply) {
-  auto regions = cluster_->ScanRegions(request.start_key(), request.end_key(), request.limit());
+  auto regions = cluster_->regions().Scan(request.start_key(), request.end_key(), request.limit());
   pdpb::ScanRegionsResponse r;
   for (const RegionPtr& region : regions) {
     *r.add_region_metas() = region->meta;
@@ -71,7 +71,7 @@ void PdService::BatchScanRegions(const pdpb::BatchScanRegionsRequest& request,
   std::vector<KeyRange> ranges;
   for (const auto& range : request.ranges())
     ranges.emplace_back(range.start_key(), range.end_key());
-  auto regions = cluster_->WithRegions([&](const RegionTable& t) {
+  auto regions = cluster_->regions().Lookup([&](const RegionTable& t) {
     return t.BatchScan(ranges, request.limit(), request.contain_all_key_range());
   });
   if (!regions.ok()) {
@@ -89,7 +89,7 @@ void PdService::AskSplit(const pdpb::AskSplitRequest& request,
   if (!request.has_region()) {
     return reply.HeaderError(pdpb::REGION_NOT_FOUND, "missing region for split");
   }
-  cluster_->AskBatchSplit(
+  cluster_->regions().AllocateSplitIds(
       request.region(), 1,
       [reply = std::move(reply)](absl::StatusOr<std::vector<pdpb::SplitID>> ids) mutable {
         if (!ids.ok()) return reply.Error(ids.status());
@@ -105,7 +105,7 @@ void PdService::AskBatchSplit(const pdpb::AskBatchSplitRequest& request,
   if (!request.has_region()) {
     return reply.HeaderError(pdpb::REGION_NOT_FOUND, "missing region for split");
   }
-  cluster_->AskBatchSplit(
+  cluster_->regions().AllocateSplitIds(
       request.region(), request.split_count(),
       [reply = std::move(reply)](absl::StatusOr<std::vector<pdpb::SplitID>> ids) mutable {
         if (!ids.ok()) return reply.Error(ids.status());
@@ -125,7 +125,7 @@ absl::Status TakeSplit(Cluster* cluster, const std::vector<metapb::Region>& regi
                              regions[i - 1].id());
     }
   }
-  cluster->ReportSplit(regions);
+  cluster->regions().ReportSplit(regions);
   return absl::OkStatus();
 }
 
@@ -215,7 +215,7 @@ void PdService::SplitAndScatterRegions(const pdpb::SplitAndScatterRegionsRequest
 void PdService::GetOperator(const pdpb::GetOperatorRequest& request,
                             Reply<pdpb::GetOperatorResponse> reply) {
   pdpb::GetOperatorResponse r;
-  const bool found = cluster_->With([&](ClusterState& s) {
+  const bool found = cluster_->Read([&](const ClusterState& s) {
     const Operator* op = s.operators.Latest(RegionId(request.region_id()));
     if (op == nullptr) return false;
     r.set_region_id(op->region.value);

@@ -27,7 +27,7 @@ void PdService::RegisterStores(rpc::Server* server) {
 namespace {
 
 void NoteApiVersion(Cluster* cluster, const pdpb::RequestHeader& header) {
-  if (header.caller_component() == pdchannel::kApiV2Store) cluster->NoteApiV2();
+  if (header.caller_component() == pdchannel::kApiV2Store) cluster->keyspaces().NoteApiV2();
 }
 
 absl::Status CheckBootstrap(const pdpb::BootstrapRequest& request) {
@@ -61,7 +61,7 @@ absl::Status PdService::CheckCallerFormat(const rpc::CallContext& call) {
   const std::optional<int> format = FormatOfCaller(call.Find("user-agent").value_or(""));
   if (!format) return absl::OkStatus();
   absl::Status fits = CheckServerFormat(
-      "this tikv-server", *format, cluster_->With([](const ClusterState& s) { return s.format; }));
+      "this tikv-server", *format, cluster_->Read([](const ClusterState& s) { return s.format; }));
   if (!fits.ok()) cluster_->Warn({fmt::format("refused {}: {}", call.peer(), Message(fits))});
   return fits;
 }
@@ -73,7 +73,7 @@ void PdService::Bootstrap(const pdpb::BootstrapRequest& request,
   }
   if (absl::Status s = CheckBootstrap(request); !s.ok()) return reply.Error(s);
   NoteApiVersion(cluster_, request.header());
-  cluster_->Bootstrap(
+  cluster_->bootstrapper().Run(
       request.store(), request.region(), [reply = std::move(reply)](absl::Status s) mutable {
         if (s.ok()) return reply.Send();
         reply.Error(s, absl::IsAlreadyExists(s) ? pdpb::ALREADY_BOOTSTRAPPED : pdpb::UNKNOWN);
@@ -90,15 +90,15 @@ void PdService::IsBootstrapped(const pdpb::IsBootstrappedRequest&,
 void PdService::IsSnapshotRecovering(const pdpb::IsSnapshotRecoveringRequest&,
                                      Reply<pdpb::IsSnapshotRecoveringResponse> reply) {
   pdpb::IsSnapshotRecoveringResponse r;
-  r.set_marked(
-      cluster_->With([](ClusterState& s) { return s.markers.contains("snapshot-recovering"); }));
+  r.set_marked(cluster_->Read(
+      [](const ClusterState& s) { return s.markers.contains("snapshot-recovering"); }));
   SendRead(std::move(reply), std::move(r));
 }
 
 void PdService::GetClusterConfig(const pdpb::GetClusterConfigRequest&,
                                  Reply<pdpb::GetClusterConfigResponse> reply) {
   pdpb::GetClusterConfigResponse r;
-  *r.mutable_cluster() = cluster_->With([](ClusterState& s) { return s.meta; });
+  *r.mutable_cluster() = cluster_->Read([](const ClusterState& s) { return s.meta; });
   SendRead(std::move(reply), std::move(r));
 }
 
@@ -111,7 +111,7 @@ void PdService::PutClusterConfig(const pdpb::PutClusterConfigRequest& request,
                                          request.cluster().id(), reply.cluster_id()));
   }
   const uint32_t replicas = request.cluster().max_peer_count();
-  cluster_->ChangeConfig(
+  cluster_->settings().Change(
       [replicas](Config& c) {
         return c.UpdateSection("replication", {{"max-replicas", replicas}});
       },
@@ -120,12 +120,13 @@ void PdService::PutClusterConfig(const pdpb::PutClusterConfigRequest& request,
 
 void PdService::PutStore(const pdpb::PutStoreRequest& request,
                          Reply<pdpb::PutStoreResponse> reply) {
-  cluster_->PutStore(request.store(), [this, reply = std::move(reply)](absl::Status s) mutable {
+  cluster_->stores().Put(request.store(), [this, reply = std::move(reply)](absl::Status s) mutable {
     if (absl::IsOutOfRange(s)) return reply.Error(s, pdpb::STORE_TOMBSTONE);
     if (!s.ok())
       return reply.Error(s, IsServerTooOld(s) ? pdpb::INCOMPATIBLE_VERSION : pdpb::UNKNOWN);
     pdpb::PutStoreResponse r;
-    r.set_cluster_format(cluster_->With([](ClusterState& state) { return state.usable_format(); }));
+    r.set_cluster_format(
+        cluster_->Read([](const ClusterState& state) { return state.usable_format(); }));
     SendRead(std::move(reply), std::move(r));
   });
 }
@@ -133,7 +134,7 @@ void PdService::PutStore(const pdpb::PutStoreRequest& request,
 void PdService::GetStore(const pdpb::GetStoreRequest& request,
                          Reply<pdpb::GetStoreResponse> reply) {
   pdpb::GetStoreResponse r;
-  const bool found = cluster_->With([&](ClusterState& s) {
+  const bool found = cluster_->Read([&](const ClusterState& s) {
     const StoreInfo* store = s.stores.Find(StoreId(request.store_id()));
     if (store == nullptr) return false;
     *r.mutable_store() = store->meta;
@@ -150,7 +151,7 @@ void PdService::GetStore(const pdpb::GetStoreRequest& request,
 void PdService::GetAllStores(const pdpb::GetAllStoresRequest& request,
                              Reply<pdpb::GetAllStoresResponse> reply) {
   pdpb::GetAllStoresResponse r;
-  cluster_->With([&](ClusterState& s) {
+  cluster_->Read([&](const ClusterState& s) {
     for (const auto& [id, store] : s.stores.all()) {
       if (store.removed() && request.exclude_tombstone_stores()) continue;
       *r.add_stores() = store.meta;
@@ -166,7 +167,7 @@ void PdService::StoreHeartbeat(const pdpb::StoreHeartbeatRequest& request,
                               request.ShortDebugString().substr(0, 256)));
   }
   pdpb::StoreHeartbeatResponse r;
-  absl::Status s = cluster_->StoreHeartbeat(request, &r);
+  absl::Status s = cluster_->heartbeats().FromStore(request, &r);
   if (s.ok()) {
     NoteApiVersion(cluster_, request.header());
     return SendRead(std::move(reply), std::move(r));

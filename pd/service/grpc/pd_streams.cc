@@ -16,7 +16,7 @@ absl::Status CheckServed(const Cluster& cluster, uint64_t cluster_id) {
 // One store's region heartbeats up, orders down.  While the cluster is busy, heartbeats wait for
 // its executor instead of holding up the loop.
 class HeartbeatStream : public rpc::StreamHandler,
-                        public OrderSink,
+                        public CommandStream,
                         public std::enable_shared_from_this<HeartbeatStream> {
  public:
   HeartbeatStream(Cluster* cluster, rpc::ServerStream stream)
@@ -39,8 +39,9 @@ class HeartbeatStream : public rpc::StreamHandler,
     backlog_->Push(0, [stream = stream_] { stream.Finish(absl::OkStatus()); });
   }
   void OnClosed(const absl::Status&) override {
-    if (backlog_->empty() && !cluster_->Busy()) return cluster_->CloseStream(this);
-    backlog_->Push(0, [self = shared_from_this()] { self->cluster_->CloseStream(self.get()); });
+    if (backlog_->empty() && !cluster_->Busy()) return cluster_->operators().CloseStream(this);
+    backlog_->Push(
+        0, [self = shared_from_this()] { self->cluster_->operators().CloseStream(self.get()); });
   }
 
   void End() override { stream_.Finish(Unavailable("not leader")); }
@@ -69,16 +70,16 @@ class HeartbeatStream : public rpc::StreamHandler,
     RETURN_IF_ERROR(rpc::ParseMessage(bytes, "/pdpb.PD/RegionHeartbeat", &request));
     const uint64_t cluster_id = request.header().cluster_id();
     if (absl::Status s = CheckServed(*cluster_, cluster_id); !s.ok()) {
-      if (cluster_id == cluster_->cluster_id()) cluster_->KeepRefusedHeartbeat(&request);
+      if (cluster_id == cluster_->cluster_id()) cluster_->heartbeats().KeepRefused(&request);
       return s;
     }
     if (!cluster_->bootstrapped()) {
       Reject(pdpb::NOT_BOOTSTRAPPED, "cluster is not bootstrapped");
       return true;
     }
-    auto outcome = cluster_->RegionHeartbeat(&request, shared_from_this(), wait);
+    auto outcome = cluster_->heartbeats().FromRegion(&request, shared_from_this(), wait);
     if (!outcome.rejection.empty()) Reject(pdpb::UNKNOWN, outcome.rejection);
-    if (outcome.order) Send(*outcome.order);
+    if (outcome.command) Send(*outcome.command);
     RETURN_IF_ERROR(outcome.end);
     return !outcome.busy;
   }
@@ -182,7 +183,7 @@ class QueryStream : public rpc::StreamHandler {
 
   void Answer(pdpb::QueryRegionResponse* r) {
     std::vector<RegionPtr> by_key, by_prev_key, by_id;
-    cluster_->WithRegions([&](const RegionTable& regions) {
+    cluster_->regions().Lookup([&](const RegionTable& regions) {
       LookUp(request_.keys(), metrics_->by_key, &by_key,
              [&](const std::string& key) { return regions.ByKey(key); });
       LookUp(request_.prev_keys(), metrics_->by_prev_key, &by_prev_key,

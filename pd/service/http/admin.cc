@@ -2,7 +2,6 @@
 #include <charconv>
 #include <set>
 
-#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/config/literal.h"
 #include "pd/service/http/api.h"
@@ -12,10 +11,10 @@ namespace tikv::pd {
 namespace {
 
 void SafePoints(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().With([](ClusterState& s) {
+  call->Reply(api.cluster().Read([](const ClusterState& s) {
     Json list = Json::array();
     bool worker = false;
-    for (const auto& [id, p] : s.gc.services()) {
+    for (const auto& [id, p] : s.gc.unified().services()) {
       worker |= id == GcState::kGcWorker;
       list.push_back(
           {{"service_id", id}, {"expired_at", p.expired_at_s}, {"safe_point", p.safe_point}});
@@ -24,45 +23,28 @@ void SafePoints(Api& api, const CallPtr& call) {
     if (!worker) {
       list.push_back({{"service_id", GcState::kGcWorker},
                       {"expired_at", std::numeric_limits<int64_t>::max()},
-                      {"safe_point", s.gc.txn_safe_point()}});
+                      {"safe_point", s.gc.unified().txn_safe_point()}});
     }
     return Json{{"service_gc_safe_points", list},
                 {"min_service_gc_safe_point", nullptr},
-                {"gc_safe_point", s.gc.gc_safe_point()}};
+                {"gc_safe_point", s.gc.unified().gc_safe_point()}};
   }));
 }
 
 void DeleteSafePoint(Api& api, const CallPtr& call) {
-  const std::string id = call->Param("id");
-  api.cluster().Change(
-      [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
-        if (id == GcState::kGcWorker || !s.gc.services().contains(id)) {
-          return std::vector<meta::Op>();
-        }
-        s.gc.RemoveService(id);
-        return std::vector<meta::Op>{
-            meta::Op::Delete(api.cluster().keys().ServiceSafePoints() + id)};
-      },
-      call->Then("Delete service GC safepoint successfully."));
+  api.cluster().safe_points().RemoveService(
+      call->Param("id"), call->Then("Delete service GC safepoint successfully."));
 }
 
 void GetMarker(Api& api, const CallPtr& call, const std::string& name) {
-  const bool marked = api.cluster().With([&](ClusterState& s) { return s.markers.contains(name); });
+  const bool marked =
+      api.cluster().Read([&](const ClusterState& s) { return s.markers.contains(name); });
   call->Reply({{"marked", marked}});
 }
 
 void SetMarker(Api& api, const CallPtr& call, const std::string& name, bool marked) {
-  const std::string key = api.cluster().keys().Marker(name);
-  api.cluster().Change(
-      [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
-        if (!marked) {
-          s.markers.erase(name);
-          return std::vector<meta::Op>{meta::Op::Delete(key)};
-        }
-        s.markers.insert(name);
-        return std::vector<meta::Op>{meta::Op::Put(key, "")};
-      },
-      [call](absl::Status s) { s.ok() ? call->Plain("", 200) : call->Error(s); });
+  api.cluster().markers().Set(
+      name, marked, [call](absl::Status s) { s.ok() ? call->Plain("", 200) : call->Error(s); });
 }
 
 // A restored cluster goes on above the ids of its backup.
@@ -77,19 +59,13 @@ void RaiseIds(Api& api, const CallPtr& call) {
   if (error != std::errc() || end != text.data() + text.size() || base >= uint64_t{1} << 62) {
     return call->Plain("invalid id value", 400);
   }
-  const bool recovering =
-      api.cluster().With([](ClusterState& s) { return s.markers.contains("snapshot-recovering"); });
+  const bool recovering = api.cluster().Read(
+      [](const ClusterState& s) { return s.markers.contains("snapshot-recovering"); });
   if (!recovering) {
     return call->Plain("can only recover alloc id when recovering mark marked", 403);
   }
-  api.cluster().Change(
-      [&](ClusterState& s) -> absl::StatusOr<std::vector<meta::Op>> {
-        s.ids.RaiseTo(base);
-        std::string value;
-        PutBig64(&value, s.ids.bound());
-        return std::vector<meta::Op>{meta::Op::Put(api.cluster().keys().AllocId(), value)};
-      },
-      [call](absl::Status s) { s.ok() ? call->Plain("", 200) : call->Error(s); });
+  api.cluster().ids().RaiseTo(
+      base, [call](absl::Status s) { s.ok() ? call->Plain("", 200) : call->Error(s); });
 }
 
 void ResetTs(Api& api, const CallPtr& call) {
@@ -108,9 +84,9 @@ void ResetTs(Api& api, const CallPtr& call) {
     if (!it->is_boolean()) return call->Message("invalid force-use-larger value", 400);
     force = it->get<bool>();
   }
-  const int64_t max_gap_ms =
-      force ? INT64_MAX
-            : api.cluster().With([](ClusterState& s) { return s.config.max_reset_ts_gap_ms(); });
+  const int64_t max_gap_ms = force ? INT64_MAX : api.cluster().Read([](const ClusterState& s) {
+    return s.config.max_reset_ts_gap_ms();
+  });
   api.cluster().host().tso->Reset(ts, max_gap_ms, [call](absl::Status s) {
     if (s.ok()) return call->Message("Reset ts successfully.");
     call->Message(Message(s), absl::IsPermissionDenied(s) ? 403 : 500);

@@ -112,14 +112,6 @@ std::string GoNumberError(std::string_view function, std::string_view text) {
   return fmt::format("strconv.{}: parsing \"{}\": invalid syntax", function, text.substr(0, 128));
 }
 
-std::optional<uint64_t> AsUint(const Json& value) {
-  if (value.is_number_unsigned()) return value.get<uint64_t>();
-  if (!value.is_number_float()) return std::nullopt;
-  const double d = value.get<double>();
-  if (!(d >= 0 && d < 9e15) || d != std::floor(d)) return std::nullopt;
-  return static_cast<uint64_t>(d);
-}
-
 std::optional<Json> HttpCall::Body(bool typed) {
   absl::StatusOr<Json> json = ParseJson(request_.body);
   if (json.ok()) return *std::move(json);
@@ -192,7 +184,7 @@ void Api::Redirect(const CallPtr& call, int attempt) {
   const bool elsewhere = leader && leader->id != meta().Self().id && !leader->client_urls.empty();
   if (!elsewhere) {
     if (attempt >= kAttempts) {
-      const std::string why = cluster().trouble();
+      const std::string why = cluster().load_error();
       return call->Plain(why.empty() ? "no leader" : fmt::format("no leader: {}", why), 503);
     }
     return retry();

@@ -15,6 +15,7 @@
 #include "lib/http/router.h"
 #include "lib/metrics/concurrency.h"
 #include "pd/cluster/cluster.h"
+#include "pd/core/json.h"
 #include "pd/service/http/register.h"
 
 namespace tikv::pd {
@@ -75,8 +76,6 @@ using CallPtr = std::shared_ptr<HttpCall>;
 std::string GoJsonError(std::string_view body);
 // strconv's error for text that is no number.
 std::string GoNumberError(std::string_view function, std::string_view text);
-// Whole, not negative, below 2^64; floats that are whole count.
-std::optional<uint64_t> AsUint(const Json& value);
 
 // Who answers a route.
 enum class Served {

@@ -100,7 +100,7 @@ class RoutesTest : public testing::Test {
     region.set_id(2);
     region.add_peers()->set_id(3);
     region.mutable_peers(0)->set_store_id(1);
-    cluster_->Bootstrap(store, region, [](absl::Status s) { EXPECT_TRUE(s.ok()) << s; });
+    cluster_->bootstrapper().Run(store, region, [](absl::Status s) { EXPECT_TRUE(s.ok()) << s; });
     sim_.RunReady();
   }
 
@@ -111,7 +111,7 @@ class RoutesTest : public testing::Test {
     report.mutable_leader()->set_id(3);
     report.mutable_leader()->set_store_id(1);
     *report.mutable_region()->add_peers() = report.leader();
-    ASSERT_EQ(cluster_->RegionHeartbeat(&report, nullptr).rejection, "");
+    ASSERT_EQ(cluster_->heartbeats().FromRegion(&report, nullptr).rejection, "");
   }
   Json Read(const std::string& path) { return Json::parse(Ask("GET", "/pd/api/v1/" + path).body); }
 
@@ -148,8 +148,9 @@ TEST_F(RoutesTest, ARefusedChangeLeavesTheLogLevelToo) {
   EXPECT_EQ(Ask("POST", config + "?ttlSecond=5", R"({"log.level": "debug", "x": 1})").status, 400);
   EXPECT_EQ(Ask("POST", config, R"({"log.level": "loud", "max-replicas": 5})").status, 400);
   EXPECT_EQ(log_level_, "");
-  EXPECT_EQ(cluster_->With([](ClusterState& s) { return s.config.replication().max_replicas; }),
-            3u);
+  EXPECT_EQ(
+      cluster_->Read([](const ClusterState& s) { return s.config.replication().max_replicas; }),
+      3u);
   EXPECT_EQ(Ask("POST", config, R"({"log.level": "debug", "max-replicas": 5})").status, 200);
   EXPECT_EQ(log_level_, "debug");
   EXPECT_EQ(Ask("POST", config, R"({"log.level": "warn"})").status, 200);
@@ -163,7 +164,7 @@ TEST_F(RoutesTest, MetricsTellHotPeersAndAnAverageStore) {
   report.mutable_region()->add_peers()->set_id(3);
   report.mutable_region()->mutable_peers(0)->set_store_id(1);
   *report.mutable_leader() = report.region().peers(0);
-  EXPECT_EQ(cluster_->RegionHeartbeat(&report, nullptr).rejection, "");
+  EXPECT_EQ(cluster_->heartbeats().FromRegion(&report, nullptr).rejection, "");
   pdpb::StoreHeartbeatRequest heartbeat;
   heartbeat.mutable_stats()->set_store_id(1);
   heartbeat.mutable_stats()->mutable_interval()->set_end_timestamp(10);
@@ -172,7 +173,7 @@ TEST_F(RoutesTest, MetricsTellHotPeersAndAnAverageStore) {
   load->set_written_bytes(40'960);
   load->set_read_bytes(100);
   pdpb::StoreHeartbeatResponse reply;
-  ASSERT_TRUE(cluster_->StoreHeartbeat(heartbeat, &reply).ok());
+  ASSERT_TRUE(cluster_->heartbeats().FromStore(heartbeat, &reply).ok());
 
   const auto hot = [this](const std::string& traffic) {
     return Json::parse(Ask("GET", "/pd/api/v1/hotspot/regions/" + traffic).body)["as_leader"]["1"];
@@ -307,15 +308,15 @@ TEST_F(RoutesTest, MinResolvedTsLeavesOutStoresWithoutLeaders) {
   Bootstrap();
   metapb::Store idle;
   idle.set_id(7);
-  cluster_->With([&](ClusterState& s) {
-    s.stores.Load(idle);
-    s.min_resolved_ts.Report(StoreId(1), 50);
-  });
+  idle.set_address("idle:1");
+  idle.set_version("8.5.0");
+  cluster_->stores().Put(idle, [](const absl::Status& s) { EXPECT_TRUE(s.ok()) << s; });
+  cluster_->stores().ReportMinResolvedTs(StoreId(1), 50);
   EXPECT_EQ(Read("min-resolved-ts")["min_resolved_ts"], 0) << "store 7 may lead the region";
   ReportFirstRegion();
   EXPECT_EQ(Read("min-resolved-ts")["min_resolved_ts"], 50);
   EXPECT_EQ(Read("min-resolved-ts/7")["min_resolved_ts"], MinResolvedTs::kNone);
-  cluster_->With([](ClusterState& s) { s.min_resolved_ts.Report(StoreId(1), 40); });
+  cluster_->stores().ReportMinResolvedTs(StoreId(1), 40);
   EXPECT_EQ(Read("min-resolved-ts?scope=1,7")["min_resolved_ts"], 40);
   EXPECT_EQ(Read("min-resolved-ts?scope=cluster")["min_resolved_ts"], 50);
 }
@@ -380,7 +381,7 @@ TEST_F(RoutesTest, ListsAndSumsAllRegionsOfARange) {
     *report.mutable_region()->add_peers() = report.leader();
     report.set_bytes_written(50);
     report.mutable_interval()->set_end_timestamp(10);
-    ASSERT_EQ(cluster_->RegionHeartbeat(&report, nullptr).rejection, "");
+    ASSERT_EQ(cluster_->heartbeats().FromRegion(&report, nullptr).rejection, "");
   }
   const auto get = [&](const std::string& path) {
     return Json::parse(Ask("GET", "/pd/api/v1/" + path).body);

@@ -60,7 +60,7 @@ Json WholeConfig(Api& api, const Json& sections) {
 
 void GetAll(Api& api, const CallPtr& call) {
   const Json sections =
-      api.cluster().With([](ClusterState& s) { return Json(s.config.document()); });
+      api.cluster().Read([](const ClusterState& s) { return Json(s.config.document()); });
   call->Reply(WholeConfig(api, sections));
 }
 
@@ -134,7 +134,7 @@ void Set(Api& api, const CallPtr& call) {
   if (!log_level.empty() && body->empty()) return finish(kUpdated, absl::OkStatus());
   const std::string ttl_text = call->Query("ttlSecond");
   if (ttl_text.empty()) {
-    return api.cluster().ChangeConfig(
+    return api.cluster().settings().Change(
         [&](Config& c) {
           const Json before = c.document();
           RETURN_IF_ERROR(c.Update(*body, notes.get()));
@@ -146,13 +146,13 @@ void Set(Api& api, const CallPtr& call) {
   auto ttl = Ttl(call, ttl_text);
   if (!ttl) return;
   const int64_t until = *ttl == 0 ? 0 : api.cluster().NowMs() + *ttl * 1000;
-  finish("The ttl config is updated.", api.cluster().With([&](ClusterState& state) {
-    return state.config.SetTemporary(*body, until, notes.get());
-  }));
+  finish("The ttl config is updated.",
+         api.cluster().settings().SetTemporary(*body, until, notes.get()));
 }
 
 void GetSection(Api& api, const CallPtr& call, const std::string& section) {
-  call->Reply(api.cluster().With([&](ClusterState& s) { return Json(s.config.Section(section)); }));
+  call->Reply(
+      api.cluster().Read([&](const ClusterState& s) { return Json(s.config.Section(section)); }));
 }
 
 void SetSection(Api& api, const CallPtr& call, const std::string& section) {
@@ -160,7 +160,7 @@ void SetSection(Api& api, const CallPtr& call, const std::string& section) {
   if (!body || RefuseSchedulerList(call, *body)) return;
   const auto notes = std::make_shared<Config::Notes>();
   const auto changed = std::make_shared<bool>(true);
-  api.cluster().ChangeConfig(
+  api.cluster().settings().Change(
       [&](Config& c) {
         const Json before = c.document();
         RETURN_IF_ERROR(c.UpdateSection(section, *body, notes.get()));
@@ -183,7 +183,7 @@ void SetVersion(Api& api, const CallPtr& call) {
   auto it = body->find("cluster-version");
   if (it == body->end() || !it->is_string()) return call->Message("not set cluster-version", 400);
   const std::string version = it->get<std::string>();
-  api.cluster().ChangeConfig(
+  api.cluster().settings().Change(
       [&](Config& c) -> absl::Status {
         absl::Status s = c.SetClusterVersion(version);
         return s.ok() ? s
@@ -204,7 +204,7 @@ void SetLabelProperty(Api& api, const CallPtr& call) {
     fields[name] = it->get<std::string>();
   }
   const auto notes = std::make_shared<Config::Notes>();
-  api.cluster().ChangeConfig(
+  api.cluster().settings().Change(
       [&](Config& c) {
         return c.SetLabelProperty(fields["type"], fields["action"], fields["label-key"],
                                   fields["label-value"], notes.get());
@@ -215,10 +215,9 @@ void SetLabelProperty(Api& api, const CallPtr& call) {
 }
 
 void ReplicationStatus(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().WithView([](ClusterState& s, const ClusterView& view) -> Json {
+  call->Reply(api.cluster().ReadCounts([](const ClusterState& s, const ClusterView& view) -> Json {
     Json dr = {{"label_key", ""}, {"state", ""}, {"state_id", 0}, {"total_regions", 0}};
     if (s.config.dr().enabled) {
-      s.Counts(view.now_ms);
       dr = {{"label_key", s.config.dr().label_key},
             {"state", s.dr.state()},
             {"state_id", s.dr.state_id()},

@@ -10,22 +10,18 @@ namespace {
 
 void ShowFormat(Api& api, const CallPtr& call) {
   const std::vector<meta::Member> members = api.meta().Members();
-  call->Reply(api.cluster().With([&](const ClusterState& s) -> Json {
+  call->Reply(api.cluster().Read([&](const ClusterState& s) -> Json {
+    const FormatView view = FormatView::Of(s, members);
     return {{"format", s.format},
             {"usable", s.usable_format()},
             {"newest", kCurrentFormat},
-            {"held", IsFormatHeld(s, members)},
-            {"blockers", FormatBlockers(s, members)}};
+            {"held", view.Held()},
+            {"blockers", view.Blockers()}};
   }));
 }
 
 void HoldFormat(Api& api, const CallPtr& call) {
-  api.cluster().Change(
-      [&](ClusterState& s) {
-        s.markers.insert(kFormatHoldMarker);
-        return std::vector{meta::Op::Put(api.cluster().keys().Marker(kFormatHoldMarker), "")};
-      },
-      call->Then("The cluster format is held."));
+  api.cluster().markers().Set(kFormatHoldMarker, true, call->Then("The cluster format is held."));
 }
 
 void ReleaseFormat(Api& api, const CallPtr& call) {
@@ -36,11 +32,8 @@ void ReleaseFormat(Api& api, const CallPtr& call) {
                                      member.name),
                          409);
   }
-  api.cluster().Change(
-      [&](ClusterState& s) {
-        s.markers.erase(kFormatHoldMarker);
-        return std::vector{meta::Op::Delete(api.cluster().keys().Marker(kFormatHoldMarker))};
-      },
+  api.cluster().markers().Set(
+      kFormatHoldMarker, false,
       call->Then(
           "The hold is released. The format rises once every server understands a newer one."));
 }

@@ -52,11 +52,11 @@ const char* PhaseName(const GcRun& run) {
 }
 
 Json ScopeJson(const ClusterState& s, const GcScope& scope, const GcConfig& config, int64_t now_s) {
-  const GcState& state = scope.state();
-  const GcRun& run = scope.run();
+  const GcState& state = scope.state;
+  const GcRun& run = scope.run;
   const int64_t lifetime_ms = std::min(LifetimeMs(scope, config), INT64_MAX / kNanosPerMs);
-  return {{"keyspace", s.keyspaces.ById(scope.id()).value_or(Keyspace()).name()},
-          {"keyspace_id", scope.id()},
+  return {{"keyspace", s.keyspaces.ById(scope.id).value_or(Keyspace()).name()},
+          {"keyspace_id", scope.id},
           {"run_by", lifetime_ms > 0 ? "pd" : "nobody"},
           {"tidb_key", ""},
           {"lifetime", FormatDuration(lifetime_ms * kNanosPerMs)},
@@ -75,15 +75,15 @@ Json ScopeJson(const ClusterState& s, const GcScope& scope, const GcConfig& conf
 void GetGcStatus(Api& api, const CallPtr& call) {
   Cluster& cluster = api.cluster();
   const int64_t now_s = cluster.NowMs() / 1000;
-  Json status = cluster.With([&](ClusterState& s) -> Json {
+  Json status = cluster.Read([&](const ClusterState& s) -> Json {
     const GcConfig config = GcConfig::Of(s.config.Section("gc"));
     Json scopes = Json::array();
-    for (const GcScope& scope : GcScope::All(&s, cluster.keys())) {
+    for (const GcScope& scope : s.gc.All()) {
       scopes.push_back(ScopeJson(s, scope, config, now_s));
     }
     return {{"config", s.config.Section("gc")},
             {"scopes", std::move(scopes)},
-            {"global_barriers", BarriersJson(s.gc.global_barriers(), now_s)}};
+            {"global_barriers", BarriersJson(s.gc.unified().global_barriers(), now_s)}};
   });
   for (Json& scope : status["scopes"]) {
     const auto mark = FindTidbMark(&cluster, scope["keyspace_id"].get<uint32_t>());
@@ -118,10 +118,11 @@ std::optional<GcFields> ReadGcFields(const CallPtr& call, GcFields known) {
 }
 
 // "" names the unified scope.
-absl::StatusOr<GcScope> ScopeNamed(ClusterState* s, const Keys& keys, const std::string& name) {
-  if (name.empty()) return GcScope::Unified(s, keys);
-  ASSIGN_OR_RETURN(const Keyspace keyspace, s->keyspaces.ByName(name));
-  if (HasOwnSafePoints(keyspace)) return GcScope::Of(s, keys, keyspace.id());
+absl::StatusOr<uint32_t> ScopeNamed(Api& api, const std::string& name) {
+  if (name.empty()) return kNullKeyspace;
+  const auto find = [&](const ClusterState& s) { return s.keyspaces.ByName(name); };
+  ASSIGN_OR_RETURN(const Keyspace keyspace, api.cluster().Read(find));
+  if (HasOwnSafePoints(keyspace)) return keyspace.id();
   return InvalidArgument(
       "keyspace {} shares the cluster's safe points, because it was not created with "
       "gc_management_type keyspace_level; leave the keyspace out to change them",
@@ -159,28 +160,23 @@ void SetGcLifetime(Api& api, const CallPtr& call) {
   if (!fields) return;
   const std::string& lifetime = fields->at("lifetime");
   if (lifetime.empty()) return call->Message("field \"lifetime\" is missing", 400);
-  Cluster::Done done = call->Then("The GC lifetime is updated.", 400);
+  Callback<absl::Status> done = call->Then("The GC lifetime is updated.", 400);
   if (fields->at("keyspace").empty()) {
-    return api.cluster().ChangeConfig(
+    return api.cluster().settings().Change(
         [&](Config& c) {
           return c.Update({{"gc.lifetime", lifetime}});
         },
         std::move(done));
   }
-  api.cluster().Change(
-      [&](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
-        ASSIGN_OR_RETURN(const GcScope scope,
-                         ScopeNamed(&s, api.cluster().keys(), fields->at("keyspace")));
-        std::optional<int64_t> ms;
-        if (lifetime != "default") {
-          ASSIGN_OR_RETURN(ms, ParseSpan("lifetime", lifetime));
-          RETURN_IF_ERROR(GcConfig::Of(s.config.Section("gc")).CheckLifetime(*ms));
-        }
-        GcScope::Ops ops;
-        scope.SetLifetime(ms, &ops);
-        return ops;
-      },
-      std::move(done));
+  const absl::StatusOr<uint32_t> scope = ScopeNamed(api, fields->at("keyspace"));
+  if (!scope.ok()) return std::move(done)(scope.status());
+  std::optional<int64_t> ms;
+  if (lifetime != "default") {
+    const absl::StatusOr<int64_t> parsed = ParseSpan("lifetime", lifetime);
+    if (!parsed.ok()) return std::move(done)(parsed.status());
+    ms = *parsed;
+  }
+  api.cluster().safe_points().SetLifetime(*scope, ms, std::move(done));
 }
 
 absl::StatusOr<uint64_t> TargetOfRun(const GcFields& fields, const GcScope& scope,
@@ -203,26 +199,19 @@ absl::StatusOr<uint64_t> TargetOfRun(const GcFields& fields, const GcScope& scop
 // Returns the target.
 absl::StatusOr<uint64_t> RequestRun(Api& api, const GcFields& fields) {
   Cluster& cluster = api.cluster();
-  const auto scope_in = [&](ClusterState& s) {
-    return ScopeNamed(&s, cluster.keys(), fields.at("keyspace"));
-  };
-  ASSIGN_OR_RETURN(const uint32_t id,
-                   cluster.With([&](ClusterState& s) -> absl::StatusOr<uint32_t> {
-                     ASSIGN_OR_RETURN(const GcScope scope, scope_in(s));
-                     return scope.id();
-                   }));
+  ASSIGN_OR_RETURN(const uint32_t id, ScopeNamed(api, fields.at("keyspace")));
   ASSIGN_OR_RETURN(const std::string mark, FindTidbMark(&cluster, id));
   if (!mark.empty()) {
     return InvalidArgument("TiDB collects the garbage here, as the etcd key {} shows", mark);
   }
   ASSIGN_OR_RETURN(const uint64_t now, CurrentTimestamp(api));
-  return cluster.With([&](ClusterState& s) -> absl::StatusOr<uint64_t> {
-    ASSIGN_OR_RETURN(const GcScope scope, scope_in(s));
-    ASSIGN_OR_RETURN(const uint64_t target,
-                     TargetOfRun(fields, scope, GcConfig::Of(s.config.Section("gc")), now));
-    scope.run().requested = std::max(scope.run().requested, target);
-    return target;
-  });
+  const auto choose = [&](const ClusterState& s) -> absl::StatusOr<uint64_t> {
+    ASSIGN_OR_RETURN(const GcScope scope, s.gc.Find(s.keyspaces, id));
+    return TargetOfRun(fields, scope, GcConfig::Of(s.config.Section("gc")), now);
+  };
+  ASSIGN_OR_RETURN(const uint64_t target, cluster.Read(choose));
+  cluster.safe_points().RequestRun(id, target);
+  return target;
 }
 
 void PostGcRun(Api& api, const CallPtr& call) {
@@ -233,53 +222,59 @@ void PostGcRun(Api& api, const CallPtr& call) {
   call->Reply({{"target", *target}, {"target_time", DateOfTimestamp(*target)}});
 }
 
-absl::StatusOr<GcState::Barrier> BarrierKind(const GcFields& fields) {
-  if (fields.at("global") != "true") return GcState::Barrier::kOfKeyspace;
-  if (fields.at("keyspace").empty()) return GcState::Barrier::kGlobal;
-  return InvalidArgument("a global barrier has no keyspace");
+// Where a barrier is.
+struct BarrierPlace {
+  GcState::Barrier kind;
+  uint32_t scope;
+};
+
+absl::StatusOr<BarrierPlace> PlaceOfBarrier(Api& api, const GcFields& fields) {
+  const bool global = fields.at("global") == "true";
+  if (global && !fields.at("keyspace").empty()) {
+    return InvalidArgument("a global barrier has no keyspace");
+  }
+  ASSIGN_OR_RETURN(const uint32_t scope, ScopeNamed(api, fields.at("keyspace")));
+  return BarrierPlace{global ? GcState::Barrier::kGlobal : GcState::Barrier::kOfKeyspace, scope};
+}
+
+// Answers the call unless it returns an error.
+absl::Status StartSettingBarrier(Api& api, const CallPtr& call, const GcFields& fields) {
+  ASSIGN_OR_RETURN(const uint64_t now, CurrentTimestamp(api));
+  ASSIGN_OR_RETURN(const BarrierPlace place, PlaceOfBarrier(api, fields));
+  ASSIGN_OR_RETURN(const uint64_t ts, ParseMoment(fields.at("at"), now));
+  int64_t ttl_s = INT64_MAX;
+  if (fields.at("ttl") != "forever") {
+    ASSIGN_OR_RETURN(const int64_t ms, ParseSpan("ttl", fields.at("ttl")));
+    ttl_s = (ms + 999) / 1000;
+  }
+  const std::string& id = fields.at("id");
+  api.cluster().safe_points().SetBarrier(
+      place.scope, place.kind, id, ts, ttl_s, api.cluster().NowMs() / 1000,
+      [call, id](const absl::StatusOr<ServiceSafePoint>& point) {
+        point.ok() ? call->Reply(BarrierJson(id, *point)) : call->Error(point.status());
+      });
+  return absl::OkStatus();
 }
 
 void SetGcBarrier(Api& api, const CallPtr& call) {
   const auto fields = ReadGcFields(
       call, {{"keyspace", ""}, {"global", ""}, {"id", ""}, {"at", "0s"}, {"ttl", "forever"}});
   if (!fields) return;
-  const absl::StatusOr<uint64_t> now = CurrentTimestamp(api);
-  if (!now.ok()) return call->Error(now.status());
-  const auto barrier = std::make_shared<Json>();
-  api.cluster().Change(
-      [&](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
-        ASSIGN_OR_RETURN(const GcState::Barrier kind, BarrierKind(*fields));
-        ASSIGN_OR_RETURN(const GcScope scope,
-                         ScopeNamed(&s, api.cluster().keys(), fields->at("keyspace")));
-        ASSIGN_OR_RETURN(const uint64_t ts, ParseMoment(fields->at("at"), *now));
-        int64_t ttl_s = INT64_MAX;
-        if (fields->at("ttl") != "forever") {
-          ASSIGN_OR_RETURN(const int64_t ms, ParseSpan("ttl", fields->at("ttl")));
-          ttl_s = (ms + 999) / 1000;
-        }
-        GcScope::Ops ops;
-        ASSIGN_OR_RETURN(const ServiceSafePoint point,
-                         scope.SetBarrier(kind, fields->at("id"), ts, ttl_s,
-                                          api.cluster().NowMs() / 1000, &ops));
-        *barrier = BarrierJson(fields->at("id"), point);
-        return ops;
-      },
-      [call, barrier](absl::Status s) { s.ok() ? call->Reply(*barrier) : call->Error(s); });
+  if (const absl::Status s = StartSettingBarrier(api, call, *fields); !s.ok()) call->Error(s);
 }
 
 void DeleteGcBarrier(Api& api, const CallPtr& call) {
-  GcFields fields;
-  for (const char* name : {"keyspace", "global", "id"}) fields[name] = call->Query(name);
-  api.cluster().Change(
-      [&](ClusterState& s) -> absl::StatusOr<GcScope::Ops> {
-        ASSIGN_OR_RETURN(const GcState::Barrier kind, BarrierKind(fields));
-        ASSIGN_OR_RETURN(const GcScope scope,
-                         ScopeNamed(&s, api.cluster().keys(), fields["keyspace"]));
-        GcScope::Ops ops;
-        if (scope.DeleteBarrier(kind, fields["id"], &ops)) return ops;
-        return NotFound("there is no barrier \"{}\"", fields["id"].substr(0, 64));
-      },
-      call->Then("The barrier is deleted."));
+  const absl::StatusOr<BarrierPlace> place = PlaceOfBarrier(
+      api, {{"keyspace", call->Query("keyspace")}, {"global", call->Query("global")}});
+  if (!place.ok()) return call->Error(place.status());
+  const std::string id = call->Query("id");
+  api.cluster().safe_points().DeleteBarrier(
+      place->scope, place->kind, id,
+      [call, id](const absl::StatusOr<std::optional<ServiceSafePoint>>& gone) {
+        if (!gone.ok()) return call->Error(gone.status());
+        if (gone->has_value()) return call->Message("The barrier is deleted.");
+        call->Error(NotFound("there is no barrier \"{}\"", id.substr(0, 64)));
+      });
 }
 
 }  // namespace

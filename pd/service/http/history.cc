@@ -6,7 +6,6 @@
 #include "lib/base/status.h"
 #include "lib/objstore/backup_protocol.h"
 #include "lib/rpc/typed.h"
-#include "pd/cluster/gc_scope.h"
 #include "pd/core/json.h"
 #include "pd/service/http/api.h"
 #include "pd/tso/tso.h"
@@ -33,7 +32,7 @@ absl::Status CheckHistoryMayStart(Api& api, uint64_t ts) {
 void ReplyOnceStoresKnow(Api& api, const CallPtr& call) {
   static constexpr char kDone[] = "The safe points are raised.";
   std::vector<std::string> addresses;
-  api.cluster().With([&](const ClusterState& state) {
+  api.cluster().Read([&](const ClusterState& state) {
     for (const auto& [id, store] : state.stores.all()) {
       if (!store.removed()) addresses.push_back(store.meta.address());
     }
@@ -59,11 +58,9 @@ void SetHistoryStart(Api& api, const CallPtr& call) {
     return call->Message("expected an object with \"timestamp\" as a decimal string", 400);
   }
   if (const absl::Status s = CheckHistoryMayStart(api, ts); !s.ok()) return call->Error(s);
-  api.cluster().Change(
-      [&](ClusterState& s) { return StartHistoryAt(&s, api.cluster().keys(), ts); },
-      [&api, call](const absl::Status& s) {
-        s.ok() ? ReplyOnceStoresKnow(api, call) : call->Error(s);
-      });
+  api.cluster().safe_points().StartHistoryAt(ts, [&api, call](const absl::Status& s) {
+    s.ok() ? ReplyOnceStoresKnow(api, call) : call->Error(s);
+  });
 }
 
 }  // namespace

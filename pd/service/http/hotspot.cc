@@ -67,14 +67,14 @@ void HotRegions(Api& api, const CallPtr& call, LoadKind as_peer, LoadKind as_lea
     if (name != "store_id") continue;
     auto id = call->Id(value);
     if (!id) return;
-    auto known =
-        api.cluster().With([&](ClusterState& s) { return s.stores.Get(StoreId(*id)).status(); });
+    auto known = api.cluster().Read(
+        [&](const ClusterState& s) { return s.stores.Get(StoreId(*id)).status(); });
     if (!known.ok()) return call->Message(Message(known), 500);
     wanted.insert(*id);
   }
   const auto section = [&](LoadKind kind) {
     HotByStore stores =
-        api.cluster().With([&](ClusterState& s) { return CopyHotRegions(s, kind, wanted); });
+        api.cluster().Read([&](const ClusterState& s) { return CopyHotRegions(s, kind, wanted); });
     Json out = Json::object();
     for (auto& [id, regions] : stores) {
       out[std::to_string(id)] = HotStoreJson(id, std::move(regions), kind);
@@ -85,7 +85,7 @@ void HotRegions(Api& api, const CallPtr& call, LoadKind as_peer, LoadKind as_lea
 }
 
 void HotStores(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().With([](ClusterState& s) {
+  call->Reply(api.cluster().Read([](const ClusterState& s) {
     Json out = {{"bytes-write-rate", Json::object()}, {"bytes-read-rate", Json::object()},
                 {"keys-write-rate", Json::object()},  {"keys-read-rate", Json::object()},
                 {"query-write-rate", Json::object()}, {"query-read-rate", Json::object()}};

@@ -52,7 +52,7 @@ std::optional<KeyspaceTable::ConfigChanges> KeyspaceConfig(const CallPtr& call, 
 }
 
 void ReplyOnceSplit(Cluster* cluster, const CallPtr& call, const Keyspace& keyspace) {
-  cluster->AwaitKeyspaceRegions(
+  cluster->keyspaces().AwaitRegions(
       keyspace.id(), cluster->host().keyspace.wait_region_split_timeout,
       [call, keyspace](bool split) {
         if (split) return ReplyKeyspace(call, keyspace);
@@ -73,25 +73,26 @@ void CreateKeyspace(Api& api, const CallPtr& call) {
     if (!id) return call->Message("expected an object with the number \"id\"", 400);
   }
   Cluster* cluster = &api.cluster();
-  cluster->ChangeKeyspace(
-      [&](KeyspaceTable& table) {
-        return table.Create(*name, *config, cluster->NowMs() / 1000, id);
-      },
-      [cluster, call](absl::StatusOr<Keyspace> created) {
+  cluster->keyspaces().Create(
+      *name, *config, id, [cluster, call](absl::StatusOr<Keyspace> created) {
         const bool wait = created.ok() && cluster->host().keyspace.wait_region_split;
         wait ? ReplyOnceSplit(cluster, call, *created) : ReplyKeyspace(call, created);
       });
+}
+
+absl::StatusOr<Keyspace> NamedKeyspace(Api& api, const CallPtr& call) {
+  return api.cluster().Read(
+      [&](const ClusterState& s) { return s.keyspaces.ByName(call->Param("name")); });
 }
 
 void ConfigureKeyspace(Api& api, const CallPtr& call) {
   const auto body = call->Body(false);
   const auto changes = body ? KeyspaceConfig(call, *body) : std::nullopt;
   if (!changes) return;
-  api.cluster().ChangeKeyspace(
-      [&](KeyspaceTable& table) -> absl::StatusOr<Keyspace> {
-        ASSIGN_OR_RETURN(const Keyspace keyspace, table.ByName(call->Param("name")));
-        return table.Configure(keyspace.id(), *changes);
-      },
+  const absl::StatusOr<Keyspace> keyspace = NamedKeyspace(api, call);
+  if (!keyspace.ok()) return ReplyKeyspace(call, keyspace);
+  api.cluster().keyspaces().Configure(
+      keyspace->id(), *changes,
       [call](absl::StatusOr<Keyspace> changed) { ReplyKeyspace(call, changed); });
 }
 
@@ -103,11 +104,10 @@ void SetKeyspaceState(Api& api, const CallPtr& call) {
   if (!keyspacepb::KeyspaceState_Parse(absl::AsciiStrToUpper(*text), &state)) {
     return call->Message(fmt::format("unknown target state: {}", text->substr(0, 64)), 400);
   }
-  api.cluster().ChangeKeyspace(
-      [&](KeyspaceTable& table) -> absl::StatusOr<Keyspace> {
-        ASSIGN_OR_RETURN(const Keyspace keyspace, table.ByName(call->Param("name")));
-        return table.SetState(keyspace.id(), state, api.cluster().NowMs() / 1000);
-      },
+  const absl::StatusOr<Keyspace> keyspace = NamedKeyspace(api, call);
+  if (!keyspace.ok()) return ReplyKeyspace(call, keyspace);
+  api.cluster().keyspaces().SetState(
+      keyspace->id(), state,
       [call](absl::StatusOr<Keyspace> changed) { ReplyKeyspace(call, changed); });
 }
 
@@ -120,7 +120,7 @@ void ListKeyspaces(Api& api, const CallPtr& call) {
   if (!asked) return;
   constexpr uint64_t kAll = KeyspaceTable::kMaxKeyspaces;
   const size_t limit = *asked == 0 ? kAll : std::min(*asked, kAll);
-  const std::vector<Keyspace> found = api.cluster().With([&](ClusterState& s) {
+  const std::vector<Keyspace> found = api.cluster().Read([&](const ClusterState& s) {
     return s.keyspaces.From(static_cast<uint32_t>(std::min<uint64_t>(*first, UINT32_MAX)),
                             limit + 1);
   });
@@ -133,13 +133,12 @@ void ListKeyspaces(Api& api, const CallPtr& call) {
 void GetKeyspaceById(Api& api, const CallPtr& call) {
   const auto id = call->Id(call->Param("id"));
   if (!id) return;
-  ReplyKeyspace(call, api.cluster().With([&](ClusterState& s) { return s.keyspaces.ById(*id); }));
+  ReplyKeyspace(call,
+                api.cluster().Read([&](const ClusterState& s) { return s.keyspaces.ById(*id); }));
 }
 
 void GetKeyspaceByName(Api& api, const CallPtr& call) {
-  const std::string name = call->Param("name");
-  ReplyKeyspace(call,
-                api.cluster().With([&](ClusterState& s) { return s.keyspaces.ByName(name); }));
+  ReplyKeyspace(call, NamedKeyspace(api, call));
 }
 
 }  // namespace

@@ -20,7 +20,7 @@ std::optional<std::vector<std::string>> ReadRuleIds(const CallPtr& call, const J
 }
 
 void ListLabelRules(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().With([](ClusterState& s) {
+  call->Reply(api.cluster().Read([](const ClusterState& s) {
     Json rules = Json::array();
     for (const RegionLabelRule* rule : s.labels.All()) rules.push_back(LabelRuleJson(*rule));
     return rules;
@@ -33,7 +33,7 @@ void LabelRulesByIds(Api& api, const CallPtr& call) {
   if (!ids) return;
   // Each rule once: repeating an id must not multiply the response.
   const std::set<std::string> distinct(ids->begin(), ids->end());
-  call->Reply(api.cluster().With([&](ClusterState& s) {
+  call->Reply(api.cluster().Read([&](const ClusterState& s) {
     Json rules = Json::array();
     for (const std::string& id : distinct) {
       if (const RegionLabelRule* rule = s.labels.Find(id)) rules.push_back(LabelRuleJson(*rule));
@@ -43,7 +43,7 @@ void LabelRulesByIds(Api& api, const CallPtr& call) {
 }
 
 void GetLabelRule(Api& api, const CallPtr& call) {
-  Json found = api.cluster().With([&](ClusterState& s) {
+  Json found = api.cluster().Read([&](const ClusterState& s) {
     const RegionLabelRule* rule = s.labels.Find(call->Param("id"));
     return rule == nullptr ? Json() : LabelRuleJson(*rule);
   });
@@ -56,8 +56,8 @@ void SetLabelRule(Api& api, const CallPtr& call) {
   if (!body) return;
   auto rule = ParseNewLabelRule(*body, api.cluster().NowMs());
   if (!rule.ok()) return call->Error(rule.status());
-  api.cluster().PatchLabelRules({*std::move(rule)}, {},
-                                call->Then("Update region label rule successfully."));
+  api.cluster().labels().Patch({*std::move(rule)}, {},
+                               call->Then("Update region label rule successfully."));
 }
 
 void PatchLabelRules(Api& api, const CallPtr& call) {
@@ -77,15 +77,15 @@ void PatchLabelRules(Api& api, const CallPtr& call) {
     if (!rule.ok()) return call->Error(rule.status());
     rules.push_back(*std::move(rule));
   }
-  api.cluster().PatchLabelRules(std::move(rules), *deletes,
-                                call->Then("Update region label rules successfully."));
+  api.cluster().labels().Patch(std::move(rules), *deletes,
+                               call->Then("Update region label rules successfully."));
 }
 
 void DeleteLabelRule(Api& api, const CallPtr& call) {
   const std::string& id = call->Param("id");
   const bool known =
-      api.cluster().With([&](ClusterState& s) { return s.labels.Find(id) != nullptr; });
-  api.cluster().PatchLabelRules({}, {id}, [call, known](absl::Status s) {
+      api.cluster().Read([&](const ClusterState& s) { return s.labels.Find(id) != nullptr; });
+  api.cluster().labels().Patch({}, {id}, [call, known](absl::Status s) {
     if (!s.ok()) return call->Error(s);
     if (known) return call->Plain("Delete rule successfully.", 200);
     call->Error(NotFound("[PD:region:ErrRegionRuleNotFound]region label rule not found for id {}",
@@ -98,7 +98,7 @@ std::optional<std::map<std::string, std::string>> FindRegionLabels(Api& api, con
   const auto id = call->Id(call->Param("id"));
   if (!id) return std::nullopt;
   std::optional<std::map<std::string, std::string>> labels;
-  api.cluster().With([&](ClusterState& s) {
+  api.cluster().Read([&](const ClusterState& s) {
     if (const RegionPtr region = s.regions.ById(RegionId(*id))) labels = s.labels.LabelsOf(*region);
   });
   if (!labels) call->Reply(nullptr, 404);

@@ -134,13 +134,13 @@ void GetStatus(Api& api, const CallPtr& call) {
 
 void GetCluster(Api& api, const CallPtr& call) {
   const uint64_t id = api.cluster().cluster_id();
-  call->Reply(api.cluster().With([&](ClusterState& s) -> Json {
+  call->Reply(api.cluster().Read([&](const ClusterState& s) -> Json {
     return {{"id", id}, {"max_peer_count", s.config.replication().max_replicas}};
   }));
 }
 
 void GetClusterStatus(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().With([](ClusterState& s) -> Json {
+  call->Reply(api.cluster().Read([](const ClusterState& s) -> Json {
     return {{"raft_bootstrap_time", s.bootstrapped ? FormatTime(s.bootstrap_time_s * 1'000'000'000)
                                                    : "0001-01-01T00:00:00Z"},
             {"is_initialized", s.bootstrapped && s.Initialized()},

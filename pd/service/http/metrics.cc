@@ -5,6 +5,7 @@
 
 #include "lib/metrics/metrics.h"
 #include "pd/cluster/cluster.h"
+#include "pd/core/region_health.h"
 #include "pd/gc/overdue.h"
 #include "pd/schedule/filter.h"
 #include "pd/service/http/hotspot.h"
@@ -259,7 +260,7 @@ void CollectInfluence(const ClusterState& s, metrics::Samples* out) {
 }
 
 void CollectLeader(Cluster* cluster, metrics::Samples* out) {
-  cluster->WithView([&](ClusterState& s, const ClusterView& v) {
+  cluster->ReadCounts([&](const ClusterState& s, const ClusterView& v) {
     const ClusterSums sums = Sum(s, v);
     auto status = [&](const std::string& type, double value) {
       out->AddGauge("pd_cluster_status", "Status of the cluster.",
@@ -273,7 +274,7 @@ void CollectLeader(Cluster* cluster, metrics::Samples* out) {
     CollectHotspots(s, out);
     CollectRemovals(s, out);
     CollectConfig(s, out);
-    CollectRegionHealth(s.Health(v.now_ms), out);  // Also brings the counts up to date.
+    CollectRegionHealth(SummarizeHealth(s.regions, s.config.replication().location_labels), out);
     CollectIsolation(s, out);
     CollectRegions(s, out);
     CollectReplicationMode(s, out);
@@ -298,7 +299,7 @@ void RegisterMetrics(Cluster* cluster, metrics::Registry* registry) {
                   leads ? 1 : 0);
     out->AddGauge("pd_cluster_id", "The cluster's id.", {{"type", "cluster"}},
                   static_cast<double>(cluster->cluster_id()));
-    if (const RegionCache* cache = cluster->region_cache()) {
+    if (const RegionCache* cache = cluster->regions().cache()) {
       out->AddGauge("pd_region_cache_unflushed",
                     "Changed regions that are not yet on this member's disk.", {},
                     static_cast<double>(cache->unflushed()));

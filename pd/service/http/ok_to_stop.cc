@@ -23,7 +23,7 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
   void Start() {
     if (!ReadQuery()) return;
     if (const absl::Status s =
-            api_.cluster().With([this](const ClusterState& state) { return ListStores(state); });
+            api_.cluster().Read([this](const ClusterState& state) { return ListStores(state); });
         !s.ok()) {
       return call_->Error(s);
     }
@@ -100,7 +100,7 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
   }
 
   void Reply() {
-    check_.Complete(api_.cluster().ScanRegions("", "", 0));
+    check_.Complete(api_.cluster().regions().Scan("", "", 0));
     Json reply = stopping_.empty() ? Json{{"stores", Json::array()}} : Judge(stopping_);
     for (size_t i = 0; stopping_.empty() && i < stores_.size(); ++i) {
       reply["stores"].emplace_back(Judge({stores_[i]}))["id"] = stores_[i];

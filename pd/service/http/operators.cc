@@ -44,7 +44,7 @@ void ListOperators(Api& api, const CallPtr& call) {
   }
   const bool all = !call->request().Query("kind");
   const bool objects = call->request().Query("object").has_value();
-  call->Reply(api.cluster().With([&](ClusterState& s) {
+  call->Reply(api.cluster().Read([&](const ClusterState& s) {
     Json out = Json::array();
     for (const auto& [id, op] : s.operators.running()) {
       if (!all && (op.kind & kinds) == 0) continue;
@@ -57,7 +57,7 @@ void ListOperators(Api& api, const CallPtr& call) {
 void Get(Api& api, const CallPtr& call) {
   auto id = call->Id(call->Param("id"));
   if (!id) return;
-  auto text = api.cluster().With([&](ClusterState& s) -> std::optional<std::string> {
+  auto text = api.cluster().Read([&](const ClusterState& s) -> std::optional<std::string> {
     const Operator* op = s.operators.Latest(RegionId(*id));
     if (op == nullptr) return std::nullopt;
     return Shown(*op);
@@ -69,10 +69,8 @@ void Get(Api& api, const CallPtr& call) {
 void Cancel(Api& api, const CallPtr& call) {
   auto id = call->Id(call->Param("id"));
   if (!id) return;
-  const int64_t now = api.cluster().NowMs();
-  absl::Status s = api.cluster().With([&](ClusterState& state) {
-    return state.operators.Cancel(RegionId(*id), now, "cancelled by an administrator");
-  });
+  const absl::Status s =
+      api.cluster().operators().Cancel(RegionId(*id), "cancelled by an administrator");
   s.ok() ? call->Message("The pending operator is canceled.") : call->Error(s);
 }
 
@@ -83,7 +81,7 @@ void Records(Api& api, const CallPtr& call) {
     if (!n) return;
     from_s = *n;
   }
-  call->Reply(api.cluster().With([&](ClusterState& s) {
+  call->Reply(api.cluster().Read([&](const ClusterState& s) {
     Json out = Json::array();
     for (const Operator& op : s.operators.records()) {
       if (static_cast<uint64_t>(op.finished_ms / 1000) >= from_s) out.push_back(ShownRecord(op));
@@ -233,9 +231,9 @@ void AddScatterOperator(Api& api, const CallPtr& call, const Json& body) {
   const uint64_t id = Arguments{body}.Id("region_id");
   if (id == 0) return call->Message("missing region id", 400);
   const absl::Status s =
-      api.cluster().Scatter(RegionId(id), {JsonMember(body, "group", std::string())});
+      api.cluster().operators().Scatter(RegionId(id), {JsonMember(body, "group", std::string())});
   if (!s.ok()) return call->Message(Message(s), 500);
-  api.cluster().SendDueOrders();
+  api.cluster().operators().SendDueCommands();
   call->Message("The operator is created.");
 }
 
@@ -255,8 +253,8 @@ void AddOperator(Api& api, const CallPtr& call) {
   if (id == 0) return call->Message("missing region id", 400);
   auto build = reader->second(arguments);
   if (!build.ok()) return call->Message(Message(build.status()), 400);
-  absl::Status s = api.cluster().AddOperator(
-      [&](const ClusterView& view, ClusterState&) -> absl::StatusOr<Operator> {
+  absl::Status s =
+      api.cluster().operators().Add([&](const ClusterView& view) -> absl::StatusOr<Operator> {
         ASSIGN_OR_RETURN(const RegionPtr region, FindOperand(view, id));
         ASSIGN_OR_RETURN(Operator op, (*build)(view, region));
         op.priority = OperatorPriority::kUrgent;

@@ -52,8 +52,8 @@ Json RecoveryStages(const UnsafeRecovery& recovery, int64_t now_ms) {
 }
 
 void ShowRecovery(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().With(
-      [&](ClusterState& s) { return RecoveryStages(s.recovery, api.cluster().NowMs()); }));
+  call->Reply(api.cluster().Read(
+      [&](const ClusterState& s) { return RecoveryStages(s.recovery, api.cluster().NowMs()); }));
 }
 
 // An unknown field is refused: it may be a misspelled dry-run.
@@ -91,7 +91,7 @@ void StartRecovery(Api& api, const CallPtr& call) {
   // Stores that PD does not know always count as failed, which is all that auto-detect asks for.
   if (request.failed_stores.empty() && !body->value("auto-detect", false))
     return call->Message(fmt::format("{}no store specified", kInvalidRecovery), 500);
-  api.cluster().StartUnsafeRecovery(request, [call](const absl::Status& s) {
+  api.cluster().recovery().Start(request, [call](const absl::Status& s) {
     if (s.ok()) return call->Message("Request has been accepted.");
     if (absl::IsUnavailable(s)) return call->Error(s);
     call->Message(
@@ -104,11 +104,7 @@ void StartRecovery(Api& api, const CallPtr& call) {
 }
 
 void AbortRecovery(Api& api, const CallPtr& call) {
-  const bool aborted = api.cluster().With([&](ClusterState& s) {
-    if (s.recovery.state() != RecoveryState::kRunning) return false;
-    s.recovery.Fail("aborted", api.cluster().NowMs());
-    return true;
-  });
+  const bool aborted = api.cluster().recovery().Abort();
   aborted ? call->Message("Request has been accepted.")
           : call->Message("no ongoing unsafe recovery", 400);
 }

@@ -33,11 +33,11 @@ void Replicated(Api& api, const CallPtr& call) {
   }
   auto range = HexRange(call, call->Query("startKey"), call->Query("endKey"));
   if (!range) return;
-  std::vector<RegionPtr> regions = api.cluster().ScanRegions(range->first, range->second, 0);
+  std::vector<RegionPtr> regions = api.cluster().regions().Scan(range->first, range->second, 0);
   constexpr size_t kPerLock = 256;
   std::string_view state = "REPLICATED";
   for (size_t i = 0; i < regions.size() && state != "PENDING"; i += kPerLock) {
-    api.cluster().WithView([&](ClusterState& s, const ClusterView& view) {
+    api.cluster().ReadView([&](const ClusterState& s, const ClusterView& view) {
       for (size_t j = i; j < std::min(regions.size(), i + kPerLock) && state != "PENDING"; ++j) {
         if (regions[j]->Healthy() && !NeedsRepair(view, *regions[j])) continue;
         state = s.operators.Running(regions[j]->id()) == nullptr ? "PENDING" : "INPROGRESS";
@@ -57,16 +57,11 @@ std::optional<KeyRange> BodyRange(const CallPtr& call, const Json& body) {
   return HexRange(call, body["start_key"].get<std::string>(), body["end_key"].get<std::string>());
 }
 
-void CheckSoon(Api& api, const KeyRange& range) {
-  api.cluster().With(
-      [&](ClusterState& s) { s.patrol.Request(s.regions, range.first, range.second); });
-}
-
 void Accelerate(Api& api, const CallPtr& call) {
   auto body = call->Body();
   auto range = body ? BodyRange(call, *body) : std::nullopt;
   if (!range) return;
-  CheckSoon(api, *range);
+  api.cluster().checkers().CheckSoon(*range);
   call->Plain(fmt::format("\"Accelerate regions scheduling in a given range [{},{})\"\n",
                           Hex(range->first), Hex(range->second)),
               200);
@@ -80,7 +75,7 @@ void AccelerateBatch(Api& api, const CallPtr& call) {
   for (const Json& item : *body) {
     auto range = BodyRange(call, item);
     if (!range) return;
-    CheckSoon(api, *range);
+    api.cluster().checkers().CheckSoon(*range);
     ranges += fmt::format("[{},{})", Hex(range->first), Hex(range->second));
   }
   call->Plain(fmt::format("\"Accelerate regions scheduling in given ranges {}\"\n", ranges), 200);
@@ -93,7 +88,7 @@ std::optional<std::vector<uint64_t>> RegionsToScatter(Api& api, const CallPtr& c
   if (body.contains("start_key") && body.contains("end_key")) {
     const auto range = BodyRange(call, body);
     if (!range) return std::nullopt;
-    const auto regions = api.cluster().With([&](ClusterState& s) {
+    const auto regions = api.cluster().Read([&](const ClusterState& s) {
       return s.regions.Scan(range->first, range->second, kMaxScattered + 1);
     });
     for (const RegionPtr& region : regions) ids.push_back(region->meta.id());
@@ -134,15 +129,14 @@ void Split(Api& api, const CallPtr& call) {
   for (const Json& text : (*body)["split_keys"]) {
     auto key = text.is_string() ? Unhex(text.get<std::string>()) : std::nullopt;
     if (!key) return call->Message("split_keys should be hex strings", 400);
-    RegionPtr r = api.cluster().With([&](ClusterState& s) { return s.regions.ByKey(*key); });
+    RegionPtr r = api.cluster().Read([&](const ClusterState& s) { return s.regions.ByKey(*key); });
     if (r != nullptr && r->start() != *key) by_region[r->meta.id()].push_back(*key);
   }
   size_t ordered = 0;
   for (auto& [id, keys] : by_region) {
-    absl::Status s = api.cluster().AddOperator(
-        [&, id = id, &keys = keys](const ClusterView& view,
-                                   ClusterState& state) -> absl::StatusOr<Operator> {
-          RegionPtr r = state.regions.ById(RegionId(id));
+    absl::Status s = api.cluster().operators().Add(
+        [&, id = id, &keys = keys](const ClusterView& view) -> absl::StatusOr<Operator> {
+          RegionPtr r = view.regions.ById(RegionId(id));
           if (r == nullptr) return NotFound("region {} not found", id);
           return SplitAt(view, *r, pdpb::USEKEY, keys, "admin-split-region", kOpAdmin);
         });
@@ -155,12 +149,12 @@ void Split(Api& api, const CallPtr& call) {
 void DropRegion(Api& api, const CallPtr& call) {
   auto id = call->Id(call->Param("id"));
   if (!id) return;
-  api.cluster().DropRegion(RegionId(*id));
+  api.cluster().regions().Drop(RegionId(*id));
   call->Message("The region is removed from server cache.");
 }
 
 void DropRegions(Api& api, const CallPtr& call) {
-  api.cluster().DropAllRegions();
+  api.cluster().regions().DropAll();
   call->Message("All regions are removed from server cache.");
 }
 

@@ -5,6 +5,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "pd/core/region_health.h"
 #include "pd/service/http/api.h"
 #include "pd/service/http/shapes.h"
 
@@ -76,7 +77,7 @@ void NoSuchRegion(const CallPtr& call, uint64_t id) {
 }
 
 RegionPtr Find(Api& api, uint64_t id) {
-  return api.cluster().WithRegions([&](const RegionTable& t) { return t.ById(RegionId(id)); });
+  return api.cluster().regions().Lookup([&](const RegionTable& t) { return t.ById(RegionId(id)); });
 }
 
 void ById(Api& api, const CallPtr& call) {
@@ -102,12 +103,12 @@ std::optional<std::string> Key(const CallPtr& call, const std::string& text) {
 void ByKey(Api& api, const CallPtr& call) {
   auto key = Key(call, call->Param("key"));
   if (!key) return;
-  RegionPtr r = api.cluster().WithRegions([&](const RegionTable& t) { return t.ByKey(*key); });
+  RegionPtr r = api.cluster().regions().Lookup([&](const RegionTable& t) { return t.ByKey(*key); });
   r != nullptr ? call->Reply(RegionJson(*r)) : call->Reply(nullptr);
 }
 
 void All(Api& api, const CallPtr& call) {
-  call->ReplyCompact(RegionsJson(api.cluster().ScanRegions("", "", 0)));
+  call->ReplyCompact(RegionsJson(api.cluster().regions().Scan("", "", 0)));
 }
 
 void InRange(Api& api, const CallPtr& call) {
@@ -118,7 +119,7 @@ void InRange(Api& api, const CallPtr& call) {
   auto start = Key(call, call->Query("key"));
   auto end = start ? Key(call, call->Query("end_key")) : std::nullopt;
   if (!end) return;
-  call->ReplyCompact(RegionsJson(api.cluster().ScanRegions(*start, *end, *limit)));
+  call->ReplyCompact(RegionsJson(api.cluster().regions().Scan(*start, *end, *limit)));
 }
 
 void OfKeyspace(Api& api, const CallPtr& call) {
@@ -126,7 +127,7 @@ void OfKeyspace(Api& api, const CallPtr& call) {
   const auto limit = id ? Limit(call) : std::nullopt;
   if (!limit) return;
   const auto regions =
-      api.cluster().With([&](ClusterState& s) -> absl::StatusOr<std::vector<RegionPtr>> {
+      api.cluster().Read([&](const ClusterState& s) -> absl::StatusOr<std::vector<RegionPtr>> {
         ASSIGN_OR_RETURN(const Keyspace keyspace, s.keyspaces.ById(*id));
         const auto bounds = KeyspaceBounds(keyspace.id());
         return s.regions.BatchScan({{bounds[0], bounds[1]}, {bounds[2], bounds[3]}}, *limit, false);
@@ -136,14 +137,14 @@ void OfKeyspace(Api& api, const CallPtr& call) {
 }
 
 void Count(Api& api, const CallPtr& call) {
-  const size_t n = api.cluster().WithRegions([](const RegionTable& t) { return t.size(); });
+  const size_t n = api.cluster().regions().Lookup([](const RegionTable& t) { return t.size(); });
   call->ReplyCompact({{"count", n}, {"regions", nullptr}});
 }
 
 void OfStore(Api& api, const CallPtr& call) {
   auto id = call->Id(call->Param("id"));
   if (!id) return;
-  call->ReplyCompact(RegionsJson(api.cluster().With([&](ClusterState& s) {
+  call->ReplyCompact(RegionsJson(api.cluster().Read([&](const ClusterState& s) {
     std::vector<RegionPtr> out;
     const StoreRegions& held = s.regions.OfStore(StoreId(*id));
     for (const RegionIdSet* set : {&held.leaders, &held.followers, &held.learners}) {
@@ -158,7 +159,7 @@ void Siblings(Api& api, const CallPtr& call) {
   if (!id) return;
   RegionPtr r = Find(api, *id);
   if (r == nullptr) return NoSuchRegion(call, *id);
-  call->ReplyCompact(RegionsJson(api.cluster().With([&](ClusterState& s) {
+  call->ReplyCompact(RegionsJson(api.cluster().Read([&](const ClusterState& s) {
     std::vector<RegionPtr> out;
     if (RegionPtr prev = s.regions.Prev(r->start())) out.push_back(prev);
     if (RegionPtr next = s.regions.Next(*r)) out.push_back(next);
@@ -186,7 +187,7 @@ const std::map<std::string, Measure>& Tops() {
 void Top(Api& api, const CallPtr& call, Measure measure) {
   auto limit = Limit(call);
   if (!limit) return;
-  auto all = api.cluster().ScanRegions("", "", 0);
+  auto all = api.cluster().regions().Scan("", "", 0);
   const size_t n = std::min<size_t>(*limit, all.size());
   std::partial_sort(all.begin(), all.begin() + n, all.end(),
                     [&](const auto& a, const auto& b) { return measure(*a) > measure(*b); });
@@ -283,18 +284,20 @@ RegionPtr WithDownPeers(RegionPtr region, const Expected& expected) {
 void Faulty(Api& api, const CallPtr& call, const Fault& fault) {
   Expected expected;
   std::vector<uint64_t> listed;
-  const uint64_t count = api.cluster().WithView([&](ClusterState& s, const ClusterView& view) {
-    const RegionCounts& counts = s.Counts(view.now_ms);
-    expected = ExpectedBy(s, view.now_ms);
-    if (fault.by_rules == nullptr || !s.rules.customized()) return fault.count(counts, expected);
-    listed = (s.patrol.*fault.by_rules)().ids();
-    return uint64_t{0};
-  });
+  const uint64_t count =
+      api.cluster().ReadCounts([&](const ClusterState& s, const ClusterView& view) {
+        const RegionCounts& counts = s.regions.counts();
+        expected = ExpectedBy(s, view.now_ms);
+        if (fault.by_rules == nullptr || !s.rules.customized())
+          return fault.count(counts, expected);
+        listed = (s.patrol.*fault.by_rules)().ids();
+        return uint64_t{0};
+      });
   std::vector<RegionPtr> found;
-  if (count > 0) found = api.cluster().ScanRegions("", "", 0);
+  if (count > 0) found = api.cluster().regions().Scan("", "", 0);
   std::erase_if(found, [&](const RegionPtr& r) { return !fault.has(*r, expected); });
   for (const uint64_t id : listed) {
-    RegionPtr r = api.cluster().WithRegions([&](auto& all) { return all.ById(RegionId(id)); });
+    RegionPtr r = api.cluster().regions().Lookup([&](auto& all) { return all.ById(RegionId(id)); });
     if (r != nullptr) found.push_back(std::move(r));
   }
   if (!listed.empty()) std::ranges::sort(found, {}, &RegionInfo::start);
@@ -304,7 +307,7 @@ void Faulty(Api& api, const CallPtr& call, const Fault& fault) {
 
 // How many regions have a size (in keys or MiB) within each span of `step`.
 void Histogram(Api& api, const CallPtr& call, Measure measure, uint64_t step) {
-  auto all = api.cluster().ScanRegions("", "", 0);
+  auto all = api.cluster().regions().Scan("", "", 0);
   std::map<uint64_t, uint64_t> counts;
   for (const RegionPtr& r : all) ++counts[measure(*r) / step];
   Json out = Json::array();
@@ -316,8 +319,8 @@ void Histogram(Api& api, const CallPtr& call, Measure measure, uint64_t step) {
 
 void Holes(Api& api, const CallPtr& call) {
   std::vector<KeyRange> holes;
-  if (!api.cluster().WithRegions([](const RegionTable& t) { return t.Covered(); })) {
-    holes = HolesBetween(api.cluster().ScanRegions("", "", 0));
+  if (!api.cluster().regions().Lookup([](const RegionTable& t) { return t.Covered(); })) {
+    holes = HolesBetween(api.cluster().regions().Scan("", "", 0));
   }
   Json out = Json::array();
   for (const auto& [start, end] : holes) out.push_back(Json::array({Hex(start), Hex(end)}));
@@ -325,8 +328,10 @@ void Holes(Api& api, const CallPtr& call) {
 }
 
 void HealthOfRegions(Api& api, const CallPtr& call) {
-  const int64_t now_ms = api.cluster().NowMs();
-  const RegionHealth health = api.cluster().With([&](ClusterState& s) { return s.Health(now_ms); });
+  const RegionHealth health =
+      api.cluster().ReadCounts([](const ClusterState& s, const ClusterView&) {
+        return SummarizeHealth(s.regions, s.config.replication().location_labels);
+      });
   Json colocated = Json::array();
   for (const RegionHealth::Colocated& entry : health.colocated) {
     colocated.push_back(

@@ -8,9 +8,8 @@
 namespace tikv::pd {
 namespace {
 
-void EditRules(Api& api, const CallPtr& call, const char* success,
-               const std::function<void(RulePatch&)>& edit) {
-  api.cluster().ChangeRules(edit, /*sets_max_replicas=*/false, call->Then(success));
+void EditRules(Api& api, const CallPtr& call, const char* success, RuleEdit edit) {
+  api.cluster().rules().Change(edit, call->Then(success));
 }
 
 // nullopt after a 400. Go clients send null for an empty list.
@@ -33,7 +32,7 @@ void SetRuleList(Api& api, const CallPtr& call, const Json& list, const char* su
   const auto edit = [&](RulePatch& patch) {
     for (const RulePtr& rule : rules) patch.Set(rule);
   };
-  api.cluster().ChangeRules(edit, /*sets_max_replicas=*/true, call->Then(success));
+  api.cluster().settings().ChangeRulesAndReplicas(edit, call->Then(success));
 }
 
 void SetRule(Api& api, const CallPtr& call) {
@@ -183,7 +182,7 @@ absl::StatusOr<std::vector<std::string>> GroupsMatching(Api& api, const std::str
     return InvalidArgument("the regular expression is too complex");
   }
   std::vector<std::string> ids;
-  api.cluster().With([&](ClusterState& s) {
+  api.cluster().Read([&](const ClusterState& s) {
     for (const auto& [id, group] : s.rules.groups()) ids.push_back(id);
   });
   std::erase_if(ids, [&](const std::string& id) { return !re2::RE2::PartialMatch(id, regexp); });

@@ -24,11 +24,11 @@ Json BundleJson(const std::string& id, const RuleGroup& group) {
 }
 
 RuleGroups CopyGroups(Api& api) {
-  return api.cluster().With([](ClusterState& s) { return s.rules.groups(); });
+  return api.cluster().Read([](const ClusterState& s) { return s.rules.groups(); });
 }
 
 RuleGroup CopyGroup(Api& api, const std::string& id) {
-  return api.cluster().With([&](ClusterState& s) {
+  return api.cluster().Read([&](const ClusterState& s) {
     const auto it = s.rules.groups().find(id);
     return it == s.rules.groups().end() ? RuleGroup() : it->second;
   });
@@ -43,8 +43,8 @@ void GroupRules(Api& api, const CallPtr& call) {
 }
 
 void OneRule(Api& api, const CallPtr& call) {
-  const RulePtr rule = api.cluster().With(
-      [&](ClusterState& s) { return s.rules.Find(call->Param("group"), call->Param("id")); });
+  const RulePtr rule = api.cluster().Read(
+      [&](const ClusterState& s) { return s.rules.Find(call->Param("group"), call->Param("id")); });
   if (rule == nullptr) return call->Message("[PD:placement:ErrRuleNotFound]rule not found", 404);
   call->Reply(RuleJson(*rule));
 }
@@ -69,8 +69,8 @@ RegionPtr RegionOf(Api& api, const CallPtr& call) {
     call->Message("[PD:region:ErrRegionInvalidID]invalid region id", 400);
     return nullptr;
   }
-  RegionPtr r = api.cluster().With(
-      [&](ClusterState& s) { return s.regions.ById(RegionId(std::stoull(text))); });
+  RegionPtr r = api.cluster().Read(
+      [&](const ClusterState& s) { return s.regions.ById(RegionId(std::stoull(text))); });
   if (r == nullptr) {
     call->Message(fmt::format("[PD:region:ErrRegionNotFound]region {} not found", text), 404);
   }
@@ -80,8 +80,8 @@ RegionPtr RegionOf(Api& api, const CallPtr& call) {
 void RegionRules(Api& api, const CallPtr& call) {
   const RegionPtr region = RegionOf(api, call);
   if (region == nullptr) return;
-  call->Reply(RuleListJson(api.cluster().With(
-      [&](ClusterState& s) { return s.rules.index().At(region->start()).rules; })));
+  call->Reply(RuleListJson(api.cluster().Read(
+      [&](const ClusterState& s) { return s.rules.index().At(region->start()).rules; })));
 }
 
 Json FittedPeerJson(const RegionInfo& region, const RegionFit::Replica& replica) {
@@ -114,7 +114,7 @@ Json RuleFitJson(const RegionInfo& region, const RegionFit& fit, const Placement
 void GetRegionFit(Api& api, const CallPtr& call) {
   const RegionPtr region = RegionOf(api, call);
   if (region == nullptr) return;
-  call->Reply(api.cluster().WithView([&](ClusterState&, const ClusterView& view) -> Json {
+  call->Reply(api.cluster().ReadView([&](const ClusterState&, const ClusterView& view) -> Json {
     const RegionFit fit(view, *region);
     Json fits, orphans;
     for (const RulePtr& rule : fit.range().rules) fits.push_back(RuleFitJson(*region, fit, *rule));
@@ -155,7 +155,7 @@ void GetPlacementStatus(Api& api, const CallPtr& call) {
   if (!limit) return;
   const size_t listed = std::min(*limit, kMaxListed);
   const PlacementStatus status =
-      api.cluster().WithView([&](ClusterState& s, const ClusterView& view) {
+      api.cluster().ReadView([&](const ClusterState& s, const ClusterView& view) {
         return ReadPlacementStatus(s, view, listed);
       });
   Json rules = Json::array(), regions = Json::array();

@@ -3,8 +3,6 @@
 #include <cmath>
 
 #include "lib/base/status.h"
-#include "pd/core/config_keys.h"
-#include "pd/schedule/scheduler_keys.h"
 #include "pd/service/http/api.h"
 
 namespace tikv::pd {
@@ -31,7 +29,7 @@ void ListSchedulers(Api& api, const CallPtr& call) {
   const std::string status = call->Query("status");
   const bool times = call->request().Query("timestamp").has_value();
   const int64_t now = api.cluster().NowMs();
-  call->Reply(api.cluster().With([&](ClusterState& s) {
+  call->Reply(api.cluster().Read([&](const ClusterState& s) {
     Json out = Json::array();
     for (const SchedulerEntry& e : s.schedulers) {
       if (status == "disabled" || !s.prepared) continue;
@@ -48,15 +46,6 @@ void ListSchedulers(Api& api, const CallPtr& call) {
   }));
 }
 
-// Adds the store to a scheduler that acts on stores.  NotFound for an unknown store.
-absl::Status AddStore(ClusterState& s, SchedulerEntry* e, uint64_t store) {
-  RETURN_IF_ERROR(s.stores.Get(StoreId(store)).status());
-  e->scheduler->AddStore(StoreId(store));
-  e->next_run_ms = 0;
-  e->interval_ms = 0;
-  return absl::OkStatus();
-}
-
 void AddScheduler(Api& api, const CallPtr& call) {
   auto body = call->Body();
   if (!body) return;
@@ -67,29 +56,16 @@ void AddScheduler(Api& api, const CallPtr& call) {
   if (name.empty()) return call->Message("missing scheduler name", 400);
   auto fresh = std::shared_ptr<Scheduler>(NewScheduler(name));
   if (fresh == nullptr) return call->Message("unknown scheduler", 400);
-  std::optional<uint64_t> store;
+  std::optional<StoreId> store;
   if (fresh->PerStore()) {
-    store = body->contains("store_id") ? AsUint((*body)["store_id"]) : std::nullopt;
-    if (!store) return call->Message("missing store id", 400);
+    const auto id = body->contains("store_id") ? AsUint((*body)["store_id"]) : std::nullopt;
+    if (!id) return call->Message("missing store id", 400);
+    store.emplace(*id);
   }
-  const bool there =
-      api.cluster().With([&](ClusterState& s) { return s.FindScheduler(name) != nullptr; });
-  if (there && !store) {
-    return call->Message("[PD:scheduler:ErrSchedulerExisted]scheduler existed", 400);
-  }
-  api.cluster().ChangeSchedulers(
-      [&](ClusterState& s) -> absl::Status {
-        SchedulerEntry* e = s.FindScheduler(name);
-        SchedulerEntry made;
-        if (e == nullptr) made.scheduler = NewScheduler(name);
-        if (store) {
-          absl::Status added = AddStore(s, e != nullptr ? e : &made, *store);
-          if (!added.ok()) return Internal("{}", Message(added));
-        }
-        if (e == nullptr) s.schedulers.push_back(std::move(made));
-        return absl::OkStatus();
-      },
-      call->Then(there ? kApplied : "The scheduler is created."));
+  api.cluster().schedulers().Add(name, store, [call](const absl::StatusOr<bool>& is_new) {
+    if (is_new.ok()) return call->Message(*is_new ? "The scheduler is created." : kApplied);
+    call->Error(is_new.status(), absl::IsAlreadyExists(is_new.status()) ? 400 : 500);
+  });
 }
 
 // "evict-leader-scheduler-7" names one store of a scheduler.
@@ -107,31 +83,15 @@ std::optional<std::pair<std::string, uint64_t>> StoreForm(const std::string& nam
   return std::nullopt;
 }
 
-// Takes a store off; without stores left the scheduler ends.
-absl::Status RemoveStore(ClusterState& s, const std::string& name, uint64_t store) {
-  SchedulerEntry* e = s.FindScheduler(name);
-  if (e == nullptr || !e->scheduler->RemoveStore(StoreId(store))) {
-    return NotFound("[PD:scheduler:ErrScheduleConfigNotExist]the config does not exist");
-  }
-  if (e->scheduler->Stores().empty()) {
-    std::erase_if(s.schedulers, [&](const auto& x) { return x.scheduler->name() == name; });
-  }
-  return absl::OkStatus();
-}
-
 void Remove(Api& api, const CallPtr& call) {
   const std::string name = call->Param("name");
-  api.cluster().ChangeSchedulers(
-      [&](ClusterState& s) -> absl::Status {
-        if (auto form = StoreForm(name)) {
-          absl::Status removed = RemoveStore(s, form->first, form->second);
-          return removed.ok() ? removed : NotFound("{}", kNotFound);
-        }
-        const size_t gone =
-            std::erase_if(s.schedulers, [&](const auto& e) { return e.scheduler->name() == name; });
-        return gone > 0 ? absl::OkStatus() : NotFound("{}", kNotFound);
-      },
-      call->Then("The scheduler is removed."));
+  auto done = [call](const absl::Status& s) {
+    if (s.ok()) return call->Message("The scheduler is removed.");
+    absl::IsNotFound(s) ? call->Message(kNotFound, 404) : call->Error(s);
+  };
+  const auto form = StoreForm(name);
+  if (!form) return api.cluster().schedulers().Remove(name, std::move(done));
+  api.cluster().schedulers().RemoveStore(form->first, StoreId(form->second), std::move(done));
 }
 
 void Pause(Api& api, const CallPtr& call) {
@@ -139,18 +99,7 @@ void Pause(Api& api, const CallPtr& call) {
   if (!body) return;
   auto delay = Delay(call, *body);
   if (!delay) return;
-  const std::string name = call->Param("name");
-  const int64_t now = api.cluster().NowMs();
-  const bool found = api.cluster().With([&](ClusterState& s) {
-    bool any = name == "all";
-    for (SchedulerEntry& e : s.schedulers) {
-      if (name != "all" && e.scheduler->name() != name) continue;
-      any = true;
-      e.paused_at_ms = now;
-      e.paused_until_ms = now + *delay * 1000;
-    }
-    return any;
-  });
+  const bool found = api.cluster().schedulers().Pause(call->Param("name"), *delay * 1000);
   found ? call->Message("Pause or resume the scheduler successfully.")
         : call->Message(kNotFound, 500);
 }
@@ -165,8 +114,8 @@ void Diagnostic(Api& api, const CallPtr& call) {
                     name.substr(0, 64)),
         500);
   }
-  call->Reply(api.cluster().With([&](ClusterState& s) -> Json {
-    SchedulerEntry* e = s.FindScheduler(name);
+  call->Reply(api.cluster().Read([&](const ClusterState& s) -> Json {
+    const SchedulerEntry* e = s.FindScheduler(name);
     std::string status = "disabled", summary;
     if (e != nullptr) {
       status = e->Paused(now) ? "paused" : e->found_work ? "scheduling" : "normal";
@@ -180,89 +129,36 @@ void NoRoute(const CallPtr& call) { call->Plain("404 page not found\n", 404); }
 
 void GetConfig(Api& api, const CallPtr& call) {
   const std::string name = call->Param("name");
-  auto config = api.cluster().With([&](ClusterState& s) -> std::optional<Json> {
-    SchedulerEntry* e = s.FindScheduler(name);
+  auto config = api.cluster().Read([&](const ClusterState& s) -> std::optional<Json> {
+    const SchedulerEntry* e = s.FindScheduler(name);
     if (e == nullptr) return std::nullopt;
     return e->scheduler->ConfigJson();
   });
   config ? call->Reply(*config) : NoRoute(call);
 }
 
-// Whether a list of start and end keys leaves out any key.
-bool LimitsKeys(const Json& ranges) {
-  return std::any_of(ranges.begin(), ranges.end(), [](const Json& key) { return key != ""; });
-}
-
-// `items` may be what GET showed, with the members that cannot be set.
-absl::Status ConfigureScheduler(ClusterState& s, SchedulerEntry* e, Json items,
-                                Config::Notes* notes) {
-  Scheduler& scheduler = *e->scheduler;
-  const Json shown = scheduler.ConfigJson();
-  if (!items.is_object() || (items.empty() && !shown.empty())) return scheduler.Configure(items);
-  const bool whole = items.size() * 2 > shown.size();
-  items.erase("name");
-  for (const char* key : {"store-id-ranges", "evicted-stores", "ranges"}) {
-    if (!shown.contains(key) || !items.contains(key)) continue;
-    // The order of members does not count.
-    if (nlohmann::json(items[key]) != nlohmann::json(shown[key])) {
-      return InvalidArgument("{} cannot be changed here", key);
-    }
-    items.erase(key);
-  }
-  std::optional<uint64_t> store;
-  if (scheduler.PerStore() && items.contains("store_id")) {
-    store = AsUint(items["store_id"]);
-    if (!store) return InvalidArgument("please input a right store id");
-    RETURN_IF_ERROR(s.stores.Get(StoreId(*store)).status());
-    items.erase("store_id");
-  }
-  if (scheduler.PerStore() && items.contains("ranges")) {
-    if (LimitsKeys(items["ranges"])) {
-      if (store)
-        return InvalidArgument("ranges are not supported: all leaders of the store would move");
-      notes->push_back("ranges has no effect: the scheduler acts on all keys of its stores");
-    }
-    items.erase("ranges");
-  }
-  if (!items.empty()) RETURN_IF_ERROR(scheduler.Configure(items));
-  if (store) RETURN_IF_ERROR(AddStore(s, e, *store));
-  return ReviewChanges(SchedulerKeys(), fmt::format("{}.", scheduler.name()),
-                       whole ? shown : Json(), items, notes);
-}
-
 void SetConfig(Api& api, const CallPtr& call) {
   const std::string name = call->Param("name");
-  const bool known =
-      api.cluster().With([&](ClusterState& s) { return s.FindScheduler(name) != nullptr; });
-  if (!known) return NoRoute(call);
-  auto body = call->Body();
+  const auto per_store = api.cluster().Read([&](const ClusterState& s) -> std::optional<bool> {
+    const SchedulerEntry* e = s.FindScheduler(name);
+    if (e == nullptr) return std::nullopt;
+    return e->scheduler->PerStore();
+  });
+  if (!per_store) return NoRoute(call);
+  const auto body = call->Body();
   if (!body) return;
-  const bool per_store = api.cluster().With(
-      [&](ClusterState& s) { return s.FindScheduler(name)->scheduler->PerStore(); });
-  const auto notes = std::make_shared<Config::Notes>();
-  api.cluster().ChangeSchedulers(
-      [&](ClusterState& s) -> absl::Status {
-        SchedulerEntry* e = s.FindScheduler(name);
-        if (e == nullptr) return NotFound("{}", kNotFound);
-        return ConfigureScheduler(s, e, *body, notes.get());
-      },
-      [&api, call, notes, per_store](absl::Status s) {
-        if (!s.ok()) return call->Error(s);
-        ReplyChanged(api, call, per_store ? kApplied : "Config is updated.", *notes);
+  const char* text = *per_store ? kApplied : "Config is updated.";
+  api.cluster().schedulers().Configure(
+      name, *body, [&api, call, text](const absl::StatusOr<Config::Notes>& notes) {
+        notes.ok() ? ReplyChanged(api, call, text, *notes) : call->Error(notes.status());
       });
 }
 
 void DeleteConfig(Api& api, const CallPtr& call) {
   auto store = call->Id(call->Param("store"));
   if (!store) return;
-  const std::string name = call->Param("name");
-  api.cluster().ChangeSchedulers(
-      [&](ClusterState& s) -> absl::Status {
-        if (s.FindScheduler(name) == nullptr) {
-          return NotFound("[PD:scheduler:ErrScheduleConfigNotExist]the config does not exist");
-        }
-        return RemoveStore(s, name, *store);
-      },
+  api.cluster().schedulers().RemoveStore(
+      call->Param("name"), StoreId(*store),
       call->Then("The scheduler has been removed from the store."));
 }
 
@@ -273,7 +169,7 @@ void GetChecker(Api& api, const CallPtr& call) {
   }
   const int64_t now = api.cluster().NowMs();
   const bool paused =
-      api.cluster().With([&](ClusterState& s) { return s.checker.Paused(name, now); });
+      api.cluster().Read([&](const ClusterState& s) { return s.checker.Paused(name, now); });
   call->Reply({{"paused", paused}});
 }
 
@@ -287,7 +183,7 @@ void PauseChecker(Api& api, const CallPtr& call) {
     return call->Message("[PD:checker:ErrCheckerNotFound]checker not found", 500);
   }
   const int64_t until = api.cluster().NowMs() + *delay * 1000;
-  api.cluster().With([&](ClusterState& s) { s.checker.Pause(name, *delay == 0 ? 0 : until); });
+  api.cluster().checkers().Pause(name, *delay == 0 ? 0 : until);
   call->Message(*delay == 0 ? "Resume the checker successfully."
                             : "Pause the checker successfully.");
 }

@@ -38,7 +38,7 @@ void AddTraffic(const RegionInfo& r, uint64_t store, StoreSums* sums) {
 }
 
 Json StoreEngines(Api& api) {
-  return api.cluster().With([](ClusterState& s) {
+  return api.cluster().Read([](const ClusterState& s) {
     Json engines = Json::object();
     for (const auto& [id, store] : s.stores.all()) {
       const std::string engine(store.Label("engine"));
@@ -52,7 +52,7 @@ Json StoreEngines(Api& api) {
 void RangeStats(Api& api, const CallPtr& call) {
   const std::string start = call->Query("start_key"), end = call->Query("end_key");
   const bool with_traffic = call->request().Query("use_hot").has_value();
-  auto regions = api.cluster().ScanRegions(start, end, 0);
+  auto regions = api.cluster().regions().Scan(start, end, 0);
   StoreSums sums = {{"store_leader_count", {}}, {"store_leader_size", {}},
                     {"store_leader_keys", {}},  {"store_peer_count", {}},
                     {"store_peer_size", {}},    {"store_peer_keys", {}}};
@@ -81,7 +81,8 @@ void RangeStats(Api& api, const CallPtr& call) {
 // The minimum is that of `stores`, or of the whole cluster if `of_cluster`.
 void MinResolved(Api& api, const CallPtr& call, const std::vector<uint64_t>& stores,
                  bool of_cluster, bool per_store) {
-  call->Reply(api.cluster().With([&](ClusterState& s) {
+  const uint64_t lowest = of_cluster ? api.cluster().stores().ClusterMinResolvedTs() : 0;
+  call->Reply(api.cluster().Read([&](const ClusterState& s) {
     auto of = [&](uint64_t id) {
       return s.min_resolved_ts.OfStore(s.stores, s.regions, StoreId(id));
     };
@@ -91,18 +92,17 @@ void MinResolved(Api& api, const CallPtr& call, const std::vector<uint64_t>& sto
       least = std::min(least, of(id));
       list[std::to_string(id)] = of(id);
     }
-    Json out = {
-        {"is_real_time", true},
-        {"min_resolved_ts", of_cluster ? s.min_resolved_ts.OfCluster(s.stores, s.regions) : least},
-        {"persist_interval",
-         s.config.Section("pd-server").at("min-resolved-ts-persistence-interval")}};
+    Json out = {{"is_real_time", true},
+                {"min_resolved_ts", of_cluster ? lowest : least},
+                {"persist_interval",
+                 s.config.Section("pd-server").at("min-resolved-ts-persistence-interval")}};
     out["stores_min_resolved_ts"] = per_store ? list : Json();
     return out;
   }));
 }
 
 std::vector<uint64_t> LiveStores(Api& api) {
-  return api.cluster().With([](ClusterState& s) {
+  return api.cluster().Read([](const ClusterState& s) {
     std::vector<uint64_t> out;
     for (const auto& [id, store] : s.stores.all()) {
       if (!store.removed()) out.push_back(id);

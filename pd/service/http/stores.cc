@@ -117,7 +117,7 @@ namespace {
 
 template <class F>
 Json StoreList(Api& api, F fits) {
-  return api.cluster().WithView([&](ClusterState& state, const ClusterView& view) {
+  return api.cluster().ReadView([&](const ClusterState& state, const ClusterView& view) {
     Json list = Json::array();
     for (const auto& [id, s] : state.stores.all()) {
       if (fits(s, view)) list.push_back(StoreJson(view, s));
@@ -175,9 +175,9 @@ void CheckStores(Api& api, const CallPtr& call) {
 void GetStore(Api& api, const CallPtr& call) {
   auto id = call->Id(call->Param("id"), true);
   if (!id) return;
-  auto found = api.cluster().WithView(
-      [&](ClusterState& state, const ClusterView& view) -> absl::StatusOr<Json> {
-        ASSIGN_OR_RETURN(StoreInfo * s, state.stores.Get(StoreId(*id)));
+  auto found = api.cluster().ReadView(
+      [&](const ClusterState& state, const ClusterView& view) -> absl::StatusOr<Json> {
+        ASSIGN_OR_RETURN(const StoreInfo* s, state.stores.Get(StoreId(*id)));
         return StoreJson(view, *s);
       });
   found.ok() ? call->Reply(*found) : call->Error(found.status());
@@ -188,8 +188,8 @@ void DeleteStore(Api& api, const CallPtr& call) {
   if (!id) return;
   const std::string force = call->Query("force");
   const bool destroyed = call->request().Query("force") && force != "false" && force != "0";
-  api.cluster().RemoveStore(StoreId(*id), destroyed,
-                            call->Then("The store is set as Offline.", 400));
+  api.cluster().stores().Remove(StoreId(*id), destroyed,
+                                call->Then("The store is set as Offline.", 400));
 }
 
 void SetState(Api& api, const CallPtr& call) {
@@ -197,16 +197,22 @@ void SetState(Api& api, const CallPtr& call) {
   if (!id) return;
   const std::string state = call->Query("state");
   const bool up = Lower(state) == "up", offline = Lower(state) == "offline";
-  const bool known =
-      api.cluster().With([&](ClusterState& s) { return s.stores.Find(StoreId(*id)) != nullptr; });
+  const bool known = api.cluster().Read(
+      [&](const ClusterState& s) { return s.stores.Find(StoreId(*id)) != nullptr; });
   if (known && !up && !offline) {
     return call->Message(fmt::format("invalid state {}", state.substr(0, 64)), 400);
   }
   const StoreId store(*id);
   auto done = call->Then("The store's state is updated.", 400);
-  if (!up) return api.cluster().RemoveStore(store, false, std::move(done));
-  api.cluster().ChangeStore(
-      store, [store](ClusterState& s) { return s.stores.Restore(store); }, std::move(done));
+  if (!up) return api.cluster().stores().Remove(store, false, std::move(done));
+  api.cluster().stores().CancelRemoval(store, std::move(done));
+}
+
+// The original answers these routes with 500 for an unknown store.
+Callback<absl::Status> ThenOr500(const CallPtr& call, std::string text) {
+  return [done = call->Then(std::move(text))](const absl::Status& s) mutable {
+    std::move(done)(absl::IsNotFound(s) ? Internal("{}", Message(s)) : s);
+  };
 }
 
 void SetLabels(Api& api, const CallPtr& call) {
@@ -222,14 +228,8 @@ void SetLabels(Api& api, const CallPtr& call) {
     labels[key] = value.get<std::string>();
   }
   const bool replace = call->Query("force") == "true";
-  api.cluster().ChangeStore(
-      StoreId(*id),
-      [id = *id, labels, replace](ClusterState& s) {
-        absl::Status status =
-            s.stores.SetLabels(StoreId(id), labels, replace, s.config.replication().label_rule());
-        return absl::IsNotFound(status) ? Internal("{}", Message(status)) : status;
-      },
-      call->Then("The store's label is updated."));
+  api.cluster().stores().SetLabels(StoreId(*id), labels, replace,
+                                   ThenOr500(call, "The store's label is updated."));
 }
 
 void DeleteLabel(Api& api, const CallPtr& call) {
@@ -238,14 +238,9 @@ void DeleteLabel(Api& api, const CallPtr& call) {
   if (!body) return;
   if (!body->is_string()) return call->InputError("json: cannot unmarshal into string");
   const std::string key = body->get<std::string>();
-  api.cluster().ChangeStore(
-      StoreId(*id),
-      [id = *id, key](ClusterState& s) {
-        absl::Status status =
-            s.stores.DeleteLabel(StoreId(id), key, s.config.replication().label_rule());
-        return absl::IsNotFound(status) ? Internal("{}", Message(status)) : status;
-      },
-      call->Then(fmt::format("The label {} is deleted for store {}.", key, *id)));
+  api.cluster().stores().DeleteLabel(
+      StoreId(*id), key,
+      ThenOr500(call, fmt::format("The label {} is deleted for store {}.", key, *id)));
 }
 
 // A number of the body, at least 0; nullopt after a 400.
@@ -272,13 +267,8 @@ void SetWeight(Api& api, const CallPtr& call) {
   if (!leader) return;
   auto region = Number(call, *body, "region", "region weight unset", "bad format region weight");
   if (!region) return;
-  api.cluster().ChangeStore(
-      StoreId(*id),
-      [id = *id, leader = *leader, region = *region](ClusterState& s) {
-        absl::Status status = s.stores.SetWeight(StoreId(id), leader, region);
-        return absl::IsNotFound(status) ? Internal("{}", Message(status)) : status;
-      },
-      call->Then("The store's weight is updated."));
+  api.cluster().stores().SetWeight(StoreId(*id), *leader, *region,
+                                   ThenOr500(call, "The store's weight is updated."));
 }
 
 struct LimitRequest {
@@ -329,19 +319,17 @@ void SetTemporaryLimit(Api& api, const CallPtr& call, const std::vector<StoreId>
                        const LimitRequest& limit) {
   const int64_t ttl_ms = int64_t{*limit.ttl_seconds} * 1000;
   const int64_t until_ms = ttl_ms == 0 ? 0 : api.cluster().NowMs() + ttl_ms;
-  const absl::Status status = api.cluster().With([&](ClusterState& s) -> absl::Status {
-    Json items = Json::object();
-    for (const StoreId store : stores) {
-      if (absl::Status found = s.stores.Get(store).status(); !found.ok()) {
-        return Internal("{}", Message(found));
-      }
-      for (const char* type : {"add-peer", "remove-peer"}) {
-        if (!limit.type.empty() && limit.type != type) continue;
-        items[fmt::format("{}-{}", type, store.value)] = limit.rate;
-      }
+  Json items = Json::object();
+  for (const StoreId store : stores) {
+    const absl::Status found =
+        api.cluster().Read([&](const ClusterState& s) { return s.stores.Get(store).status(); });
+    if (!found.ok()) return call->Message(Message(found), 500);
+    for (const char* type : {"add-peer", "remove-peer"}) {
+      if (!limit.type.empty() && limit.type != type) continue;
+      items[fmt::format("{}-{}", type, store.value)] = limit.rate;
     }
-    return s.config.SetTemporary(items, until_ms);
-  });
+  }
+  const absl::Status status = api.cluster().settings().SetTemporary(items, until_ms);
   status.ok() ? call->Message("The store's limit is updated.") : call->Error(status);
 }
 
@@ -351,22 +339,14 @@ void SetLimit(Api& api, const CallPtr& call) {
   auto limit = ReadLimit(call);
   if (!limit) return;
   if (limit->ttl_seconds) return SetTemporaryLimit(api, call, {StoreId(*id)}, *limit);
-  api.cluster().ChangeStore(
-      StoreId(*id),
-      [id = *id, limit = *limit](ClusterState& s) -> absl::Status {
-        if (absl::Status found = s.stores.Get(StoreId(id)).status(); !found.ok()) {
-          return Internal("{}", Message(found));
-        }
-        s.config.SetStoreLimit(StoreId(id), limit.type, limit.rate);
-        return absl::OkStatus();
-      },
-      call->Then("The store's limit is updated."));
+  api.cluster().stores().SetLimit(StoreId(*id), limit->type, limit->rate,
+                                  ThenOr500(call, "The store's limit is updated."));
 }
 
 void SetAllLimits(Api& api, const CallPtr& call) {
   auto limit = ReadLimit(call);
   if (!limit) return;
-  const auto ids = api.cluster().With([&](ClusterState& s) {
+  const auto ids = api.cluster().Read([&](const ClusterState& s) {
     std::vector<StoreId> out;
     for (const auto& [id, store] : s.stores.all()) {
       const auto has = [&store = store](const auto& label) {
@@ -377,7 +357,7 @@ void SetAllLimits(Api& api, const CallPtr& call) {
     return out;
   });
   if (limit->ttl_seconds) return SetTemporaryLimit(api, call, ids, *limit);
-  api.cluster().ChangeConfig(
+  api.cluster().settings().Change(
       [&](Config& c) {
         for (StoreId id : ids) c.SetStoreLimit(id, limit->type, limit->rate);
         return absl::OkStatus();
@@ -386,7 +366,7 @@ void SetAllLimits(Api& api, const CallPtr& call) {
 }
 
 void GetLimits(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().With([](ClusterState& s) {
+  call->Reply(api.cluster().Read([](const ClusterState& s) {
     Json out = Json::object();
     for (const auto& [id, store] : s.stores.all()) {
       if (store.removed()) continue;
@@ -398,7 +378,7 @@ void GetLimits(Api& api, const CallPtr& call) {
 }
 
 void RemoveTombstones(Api& api, const CallPtr& call) {
-  api.cluster().RemoveTombstones(call->Then("Remove tombstone successfully."));
+  api.cluster().stores().ForgetTombstones(call->Then("Remove tombstone successfully."));
 }
 
 // Stores are taken into service at once, so that only removals have a progress.
@@ -414,18 +394,18 @@ void GetProgress(Api& api, const CallPtr& call) {
   if (!id_text.empty()) {
     auto id = call->Id(id_text);
     if (!id) return;
-    auto p = api.cluster().With([&](ClusterState& s) { return s.removals.Of(StoreId(*id)); });
+    auto p = api.cluster().Read([&](const ClusterState& s) { return s.removals.Of(StoreId(*id)); });
     if (p) return call->Reply(json(*p, {{"action", "removing"}, {"store_id", *id}}));
     return call->Message(fmt::format("{}given store ID: {}", kError, *id), 404);
   }
   if (action.empty()) return call->Message("need query parameters", 400);
-  auto p = api.cluster().With([&](ClusterState& s) { return s.removals.Overall(); });
+  auto p = api.cluster().Read([&](const ClusterState& s) { return s.removals.Overall(); });
   if (p && action == "removing") return call->Reply(json(*p, {{"action", action}}));
   call->Message(fmt::format("{}action: {}", kError, action.substr(0, 64)), 404);
 }
 
 void GetLabels(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().With([](ClusterState& s) {
+  call->Reply(api.cluster().Read([](const ClusterState& s) {
     std::set<std::pair<std::string, std::string>> seen;
     for (const auto& [id, store] : s.stores.all()) {
       for (const auto& l : store.meta.labels()) seen.emplace(l.key(), l.value());

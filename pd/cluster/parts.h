@@ -1,0 +1,42 @@
+// ClusterParts: the classes that own the leader's state, wired together.
+#pragma once
+
+#include "pd/cluster/keyspace_registry.h"
+#include "pd/cluster/label_registry.h"
+#include "pd/cluster/recovery_runner.h"
+#include "pd/cluster/scheduler_registry.h"
+
+namespace tikv::pd {
+
+// A part reads all state through ClusterState, but changes only its own, and calls only the parts
+// above it.  Flows that cross all of them (loading, bootstrap, heartbeats, the scheduling loop) get
+// this struct, and own none of the state.
+struct ClusterParts {
+  // See Leadership and RegionRegistry for the arguments.
+  ClusterParts(const Host& host, std::unique_ptr<RegionCache> cache,
+               std::function<void()> on_failed_write);
+
+  Leadership leader;
+  IdSequence ids{&leader};
+  Markers markers{&leader};
+  FormatTracker format{&leader};
+  ReplicationMode mode{&leader};
+  SafePointRegistry safe_points{&leader};
+  RegionRegistry regions;
+  OperatorDispatcher dispatcher{&leader, &ids};
+  Checkers checkers{&leader, &dispatcher};
+  RuleRegistry rules{&leader, &checkers};
+  LabelRegistry labels{&leader, &checkers};
+  KeyspaceRegistry keyspaces{&leader, &markers, &checkers, &safe_points};
+  Settings settings{&leader, &checkers, &rules, &mode};
+  StoreRegistry stores{&leader, &dispatcher, &checkers, &settings, &mode, &format};
+  SchedulerRegistry schedulers{&leader, &dispatcher, &settings, &stores};
+  RecoveryRunner recovery{&leader, &dispatcher, &checkers, &regions, &stores};
+
+ private:
+  ClusterState Describe(const LockedState& lock) const;
+
+  const ClusterState state_;
+};
+
+}  // namespace tikv::pd

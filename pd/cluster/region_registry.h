@@ -1,0 +1,99 @@
+// RegionRegistry: the routing table, its copy on the local disk, and the regions' load.
+#pragma once
+
+#include <memory>
+#include <shared_mutex>
+#include <string>
+#include <vector>
+
+#include "pd/cluster/id_sequence.h"
+#include "pd/cluster/region_cache.h"
+#include "pd/core/merge_history.h"
+
+namespace tikv::pd {
+
+// Thread-safe.  Lookups take only the routing lock, which writers hold while they store one region.
+// Invariants: a region is never replaced by an older one, and a merged region never comes back.
+class RegionRegistry {
+ public:
+  // What a region of sane size never exceeds; bounds what one message can make us keep.
+  static constexpr int kMaxPeers = 256;
+  static constexpr uint32_t kMaxSplits = 10'000;  // Of one region at a time.
+
+  static bool IsWellFormed(const metapb::Region& region);
+
+  // Without a `cache`, a new leader knows no region until stores report.
+  RegionRegistry(Leadership* leader, IdSequence* ids, std::unique_ptr<RegionCache> cache)
+      : leader_(leader), ids_(ids), cache_(std::move(cache)) {}
+
+  RegionCache* cache() const { return cache_.get(); }
+  // Runs f(const RegionTable&), which may look regions up by key or id, scan them, and ask for
+  // size() and Covered().
+  template <class F>
+  auto Lookup(F f) const {
+    const std::shared_lock routing(routing_mu_);
+    return f(regions_);
+  }
+  // As RegionTable::Scan, but lets heartbeats through after every page.  The regions of a long scan
+  // are in order and do not overlap, but are not all of one moment.
+  std::vector<RegionPtr> Scan(std::string_view start, std::string_view end, int64_t limit) const;
+
+  // One entry per new region.  NotFound, or InvalidArgument "invalid region epoch, ...".
+  void AllocateSplitIds(const metapb::Region& region, uint32_t count,
+                        Callback<absl::StatusOr<std::vector<pdpb::SplitID>>> done);
+  // A store has applied a split.  See RegionTable::PutSplit.
+  void ReportSplit(const std::vector<metapb::Region>& parts);
+  void Drop(RegionId id) { Drop(leader_->Lock(), id); }
+  void DropAll();
+
+  const RegionTable& table(const LockedState&) const { return regions_; }
+  const HotStatistics& hot(const LockedState&) const { return hot_; }
+  const bool& loading(const LockedState&) const { return loading_; }
+  const bool& prepared(const LockedState&) const { return prepared_; }
+  // FailedPrecondition "region is stale: ..." unless Put may take it.
+  absl::Status CheckFresh(const LockedState&, const RegionInfo& region) const;
+  RegionTable::Change Put(const LockedState& state, std::shared_ptr<RegionInfo> region,
+                          int64_t now_ms);
+  void PutFirst(const LockedState&, const metapb::Region& region);
+  void Drop(const LockedState&, RegionId id);
+  void NoteLoad(const LockedState&, const pdpb::StoreStats& stats) {
+    hot_.OnStoreHeartbeat(stats, regions_);
+  }
+  void RefreshCounts(const LockedState& state);
+  void UpdatePrepared(const LockedState& state);
+
+  // The saved regions that are read before a leader serves.  Blocks on the disk.
+  RegionCache::Page ReadFirstPage();
+  // Starts over from `page`, and reads the rest on the pool.  `first_region` is the bootstrap's,
+  // which stands in if nothing else covers its range.  REQUIRES: the stores are loaded.
+  void Load(const LockedState& state, uint64_t term, MergeHistory merges, RegionCache::Page page,
+            const std::string& first_region);
+  // Empties the table.  Free the result outside the lock.
+  RegionTable TakeAll(const LockedState&);
+  // Writes some of the changed regions to the cache.  Only on the executor.
+  void Flush();
+
+ private:
+  absl::Status CheckSplit(const metapb::Region& region, uint32_t count) const;
+  void RecordMerges(const LockedState& state, const RegionInfo& target,
+                    const std::vector<RegionPtr>& replaced);
+  RegionCache::Page ReadPage(const std::string& from, size_t limit);
+  void AddPage(const LockedState&, uint64_t term, RegionCache::Page page,
+               const std::string& first_region);
+
+  Leadership* const leader_;
+  IdSequence* const ids_;
+  const std::unique_ptr<RegionCache> cache_;
+  // Changing which regions the table holds, or any of them, takes the cluster's lock and then this
+  // one.  Either is enough for a lookup.
+  mutable std::shared_mutex routing_mu_;
+  RegionTable regions_;
+  MergeHistory merges_;
+  HotStatistics hot_;
+  bool loading_ = false;
+  bool prepared_ = false;
+  int64_t last_first_report_ms_ = 0;  // When a region last reported for the first time.
+  int64_t next_flush_ms_ = 0;         // Of the executor.
+};
+
+}  // namespace tikv::pd

@@ -1,0 +1,65 @@
+#include "pd/cluster/safe_point_registry.h"
+
+#include "pd/cluster/testing/cluster_fixture.h"
+
+namespace tikv::pd::cluster_testing {
+namespace {
+
+class SafePointTest : public ClusterTest {
+ protected:
+  using GcAdvance = SafePointRegistry::GcAdvance;
+
+  absl::StatusOr<GcAdvance> AdvanceBoth(uint32_t keyspace, uint64_t target) {
+    return AskFor<GcAdvance>([&](auto done) {
+      cluster_->safe_points().AdvanceBoth(keyspace, target, {}, std::move(done));
+    });
+  }
+};
+
+TEST_F(SafePointTest, StopsAtABarrierAndNeverGoesBack) {
+  Bootstrap();
+  const auto barrier = AskFor<ServiceSafePoint>([&](auto done) {
+    cluster_->safe_points().SetBarrier(kNullKeyspace, GcState::Barrier::kOfKeyspace, "backup", 300,
+                                       INT64_MAX, 0, std::move(done));
+  });
+  ASSERT_TRUE(barrier.ok());
+  Reelect();
+  EXPECT_EQ(AdvanceBoth(kNullKeyspace, 500)->new_point, 300u);
+  EXPECT_EQ(AdvanceBoth(kNullKeyspace, 100)->new_point, 300u);
+  Reelect();
+  EXPECT_EQ(cluster_->safe_points().GcSafePoint(kNullKeyspace).value(), 300u);
+  EXPECT_TRUE(absl::IsInvalidArgument(AdvanceBoth(77, 100).status()));
+}
+
+TEST_F(SafePointTest, UnderApiV2TheSharedGcSafePointIsLeftToTheCollector) {
+  Bootstrap();
+  cluster_->keyspaces().NoteApiV2();
+  std::optional<GcAdvance> answer;
+  cluster_->safe_points().AdvanceBoth(kNullKeyspace, 500, {},
+                                      [&](absl::StatusOr<GcAdvance> a) { answer = a.value(); });
+  sim_.RunFor(seconds(1));
+  EXPECT_FALSE(answer.has_value());
+  sim_.RunFor(seconds(1));
+  EXPECT_EQ(answer.value_or(GcAdvance{1, 1}).new_point, 0u);
+  cluster_->Read(
+      [](const ClusterState& s) { EXPECT_EQ(s.gc.Get(kNullKeyspace).run.client_target, 500u); });
+}
+
+TEST_F(SafePointTest, OnlyAKeyspaceWithItsOwnSafePointsHasALifetime) {
+  Bootstrap();
+  cluster_->keyspaces().Create("own", {{"gc_management_type", "keyspace_level"}}, 1,
+                               [](const auto&) {});
+  const auto set = [&](uint32_t keyspace, int64_t ms) {
+    return Ask(
+        [&](auto done) { cluster_->safe_points().SetLifetime(keyspace, ms, std::move(done)); });
+  };
+  EXPECT_TRUE(absl::IsInvalidArgument(set(0, 3'600'000)));
+  EXPECT_TRUE(absl::IsFailedPrecondition(set(1, 1))) << "below gc.min-lifetime";
+  ASSERT_TRUE(set(1, 3'600'000).ok());
+  Reelect();
+  cluster_->Read(
+      [](const ClusterState& s) { EXPECT_EQ(s.gc.Get(1).state.lifetime_ms(), 3'600'000); });
+}
+
+}  // namespace
+}  // namespace tikv::pd::cluster_testing
