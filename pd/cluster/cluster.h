@@ -11,7 +11,6 @@
 #include "pd/cluster/region_jobs.h"
 #include "pd/cluster/scheduling_loop.h"
 #include "pd/meta/meta_store.h"
-#include "pd/meta/storage.h"
 
 namespace tikv::pd {
 
@@ -24,12 +23,9 @@ namespace tikv::pd {
 // nobody sees what a failover takes back.
 class Cluster : public meta::LeaderListener {
  public:
-  // `cache` may be null.  What the host names must outlive the cluster.
+  // `cache` may be null.  What the host names must outlive the cluster.  Add it to the
+  // metadata store's leader listeners.
   Cluster(const Host& host, std::unique_ptr<RegionCache> cache);
-
-  // Opens the region cache below the host's data directory and listens for leadership.  A cache
-  // that does not open is reported and done without.
-  static std::unique_ptr<Cluster> Open(const Host& host, const meta::EngineFactory& new_engine);
 
   void OnBecomeLeader(uint64_t term) override;
   void OnLoseLeadership(uint64_t term) override;

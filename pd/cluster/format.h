@@ -40,7 +40,7 @@ absl::Status CheckStoreFormat(const StoreTable& stores, int cluster_format,
                               const metapb::Store& store);
 
 // Raises and persists the format.  Registrations take the same lock and are written in the same
-// order, so an old store either blocks a raise or is refused.  Invariant: the format never falls.
+// order, so an old store either blocks a raise or is refused.  Once durable, it never falls.
 class FormatTracker {
  public:
   explicit FormatTracker(Leadership* leader) : leader_(leader) {}

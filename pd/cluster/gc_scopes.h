@@ -32,6 +32,7 @@ class GcScopes {
  public:
   // Who needs data from when on; see OldestTidbTransactions.
   using Transactions = std::map<std::string, uint64_t>;
+  using Runs = std::map<uint32_t, GcRun>;  // By scope.
 
   GcScopes() : GcScopes(Keys(""), {}, {}, 0) {}
   // `unified` has the global barriers.
@@ -40,7 +41,6 @@ class GcScopes {
 
   const GcState& unified() const { return unified_; }
   const std::map<uint32_t, GcState>& of_keyspaces() const { return of_keyspaces_; }
-  const std::map<uint32_t, GcRun>& runs() const { return runs_; }
   GcScope Get(uint32_t scope) const;
   // The scope that holds `keyspace`.  InvalidArgument if there is no such keyspace.
   absl::StatusOr<GcScope> Find(const KeyspaceTable& keyspaces, uint32_t keyspace) const;
@@ -49,8 +49,7 @@ class GcScopes {
 
   // Does nothing if the scope exists.
   void AddScope(uint32_t keyspace) { of_keyspaces_[keyspace].RaiseTo(history_start_); }
-  GcRun& MutableRun(uint32_t scope) { return runs_[scope]; }
-  void KeepRunsOf(GcScopes* old) { runs_ = std::move(old->runs_); }
+  Runs& mutable_runs() { return runs_; }
 
   absl::StatusOr<GcState::TxnAdvance> AdvanceTxn(uint32_t scope, uint64_t target, int64_t now_s,
                                                  Transactions transactions, MetaOps* ops);
@@ -82,7 +81,7 @@ class GcScopes {
   GcState unified_;
   std::map<uint32_t, GcState> of_keyspaces_;
   uint64_t history_start_;
-  std::map<uint32_t, GcRun> runs_;  // Not persisted.
+  Runs runs_;  // Not persisted.
 };
 
 // The record of a barrier or service safe point.

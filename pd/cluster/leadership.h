@@ -24,7 +24,7 @@
 
 namespace tikv::pd {
 
-// Holds the cluster's lock, which guards the members of all parts, and reads their state.  A method
+// Holds the cluster's lock, which guards the state of all parts, and reads that state.  A method
 // that takes one requires the lock.  Only Leadership makes them, so services cannot call those.
 class LockedState {
  public:

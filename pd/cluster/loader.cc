@@ -51,7 +51,7 @@ void Loader::Unload(uint64_t term) {
     regions = parts_.regions.TakeAll(state);
   }
   parts_.dispatcher.EndStreams();
-  if (RegionCache* cache = parts_.regions.cache()) cache->Flush().IgnoreError();
+  parts_.regions.FlushAll();
 }
 
 void Loader::Restore() {

@@ -15,7 +15,7 @@ namespace tikv::pd {
 // etcd API still works for repairing them.
 class Loader {
  public:
-  // `on_serving` runs on the executor, once in each term.
+  // `on_serving` runs once in each term, on the executor and under the cluster's lock.
   Loader(ClusterParts* parts, std::function<void(uint64_t term)> on_serving)
       : parts_(*parts), on_serving_(std::move(on_serving)) {}
 

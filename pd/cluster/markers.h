@@ -9,7 +9,7 @@
 namespace tikv::pd {
 
 // Stores the values without interpreting them.  Thread-safe.
-// Invariant: the external timestamp only rises.
+// Invariant: the durable external timestamp only rises.
 class Markers {
  public:
   explicit Markers(Leadership* leader) : leader_(leader) {}

@@ -25,7 +25,7 @@ struct RegionJobs::SplitJob {
   Callback<absl::StatusOr<SplitResult>> done;
 };
 
-// Returns the regions that start at one of the keys, and orders splits at the other keys.  Every
+// Returns the regions that start at one of the keys, and starts splits at the other keys.  Every
 // attempt looks at all keys, because a split gives the region's id to its last part.
 SplitResult RegionJobs::AdvanceSplits(const std::vector<std::string>& split_keys) {
   const LockedState state = leader_->Lock();

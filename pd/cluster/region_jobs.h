@@ -44,7 +44,7 @@ class RegionJobs {
   // temporary reason are tried `retry_limit` more times (at most 30), with growing pauses.
   void Scatter(std::vector<uint64_t> regions, ScatterOptions options, uint64_t retry_limit,
                Callback<absl::StatusOr<ScatterResult>> done);
-  // Orders splits until a region starts at each key and has sent a heartbeat. Gives up after 20 s
+  // Asks for splits until a region starts at each key and has sent a heartbeat. Gives up after 20 s
   // plus 20 s for each of `retry_limit` retries (at most 5). FailedPrecondition if splitting is
   // switched off.
   void Split(std::vector<std::string> keys, uint64_t retry_limit,

@@ -223,6 +223,10 @@ RegionTable RegionRegistry::TakeAll(const LockedState&) {
   return std::exchange(regions_, RegionTable());
 }
 
+void RegionRegistry::FlushAll() {
+  if (cache_ != nullptr) cache_->Flush().IgnoreError();
+}
+
 void RegionRegistry::Flush() {
   constexpr size_t kPerTick = 4'096;
   const int64_t now_ms = leader_->NowMs();

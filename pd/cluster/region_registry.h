@@ -13,7 +13,7 @@
 namespace tikv::pd {
 
 // Thread-safe.  Lookups take only the routing lock, which writers hold while they store one region.
-// Invariants: a region is never replaced by an older one, and a merged region never comes back.
+// Invariants: a region is never replaced by an older one, and those in the MergeHistory stay gone.
 class RegionRegistry {
  public:
   // What a region of sane size never exceeds; bounds what one message can make us keep.
@@ -26,7 +26,7 @@ class RegionRegistry {
   RegionRegistry(Leadership* leader, IdSequence* ids, std::unique_ptr<RegionCache> cache)
       : leader_(leader), ids_(ids), cache_(std::move(cache)) {}
 
-  RegionCache* cache() const { return cache_.get(); }
+  const RegionCache* cache() const { return cache_.get(); }
   // Runs f(const RegionTable&), which may look regions up by key or id, scan them, and ask for
   // size() and Covered().
   template <class F>
@@ -70,8 +70,9 @@ class RegionRegistry {
             const std::string& first_region);
   // Empties the table.  Free the result outside the lock.
   RegionTable TakeAll(const LockedState&);
-  // Writes some of the changed regions to the cache.  Only on the executor.
+  // These write some or all of the changed regions to the cache.  Only on the executor.
   void Flush();
+  void FlushAll();
 
  private:
   absl::Status CheckSplit(const metapb::Region& region, uint32_t count) const;

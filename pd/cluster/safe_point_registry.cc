@@ -71,7 +71,7 @@ void SafePointRegistry::AdvanceGcTo(
     ASSIGN_OR_RETURN(const uint64_t point, target(scope, ops));
     const bool rises = point > old_point && point <= scope.state.txn_safe_point();
     if (rises && scope.unified() && state->api_v2()) {
-      GcRun& run = scopes_.MutableRun(scope.id);
+      GcRun& run = scopes_.mutable_runs()[scope.id];
       run.client_target = std::max(run.client_target, point);
       return Outcome{{old_point, point}, true};
     }
@@ -163,12 +163,12 @@ void SafePointRegistry::SetLifetime(uint32_t keyspace, std::optional<int64_t> ms
 
 void SafePointRegistry::RequestRun(uint32_t scope, uint64_t target) {
   const LockedState state = leader_->Lock();
-  GcRun& run = scopes_.MutableRun(scope);
+  GcRun& run = scopes_.mutable_runs()[scope];
   run.requested = std::max(run.requested, target);
 }
 
 void SafePointRegistry::Load(const LockedState&, GcScopes scopes) {
-  scopes.KeepRunsOf(&scopes_);
+  scopes.mutable_runs().swap(scopes_.mutable_runs());
   scopes_ = std::move(scopes);
 }
 

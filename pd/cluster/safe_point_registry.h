@@ -53,12 +53,12 @@ class SafePointRegistry {
   void AddScope(const LockedState&, uint32_t keyspace) { scopes_.AddScope(keyspace); }
 
  private:
-  // It drives the runs, through the two Update methods.
+  // It drives the runs, and must judge and advance a safe point under one hold of the lock.
   friend class GarbageCollector;
   template <class F>
   auto UpdateRuns(F f) {
     const LockedState state = leader_->Lock();
-    return f(*state, scopes_);
+    return f(*state, scopes_.mutable_runs());
   }
   void UpdateScope(uint32_t scope,
                    absl::FunctionRef<absl::Status(const ClusterState&, GcScopes&, MetaOps*)> change,

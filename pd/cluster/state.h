@@ -40,8 +40,8 @@ struct SchedulerEntry {
   bool Paused(int64_t now_ms) const { return paused_until_ms > now_ms; }
 };
 
-// Valid under the cluster's lock.  Each member belongs to the class named above it, and only that
-// class changes it.
+// Valid under the cluster's lock.  Each member belongs to the class named above it, and changes
+// only through it.
 struct ClusterState {
   // Leadership:
   const int64_t& leader_since_ms;

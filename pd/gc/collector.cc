@@ -84,11 +84,11 @@ void GarbageCollector::StartDueRuns() {
   constexpr size_t kMaxStartsPerTick = 16;
   const int64_t now_ms = cluster_->NowMs();
   std::vector<uint32_t> due;
-  cluster_->safe_points().UpdateRuns([&](const ClusterState& s, GcScopes& gc) {
+  cluster_->safe_points().UpdateRuns([&](const ClusterState& s, GcScopes::Runs& runs) {
     const GcConfig config = GcConfigOf(s);
-    for (const GcScope& scope : gc.All()) {
+    for (const GcScope& scope : s.gc.All()) {
       if (due.size() == kMaxStartsPerTick || !IsRunDue(scope, config, now_ms)) continue;
-      GcRun& run = gc.MutableRun(scope.id);
+      GcRun& run = runs[scope.id];
       run = {.phase = Phase::kAdvancing,
              .target = run.requested,
              .on_request = run.requested != 0,
@@ -105,9 +105,9 @@ void GarbageCollector::AdvanceTxnSafePoint(uint32_t id) {
   const absl::StatusOr<std::string> tidb = FindTidbMark(cluster_, id);
   if (!tidb.ok()) return EndRun(id, tidb.status());
   if (!tidb->empty()) {
-    return cluster_->safe_points().UpdateRuns([&](const ClusterState&, GcScopes& gc) {
-      gc.MutableRun(id).phase = Phase::kIdle;
-      gc.MutableRun(id).error.clear();
+    return cluster_->safe_points().UpdateRuns([&](const ClusterState&, GcScopes::Runs& runs) {
+      runs[id].phase = Phase::kIdle;
+      runs[id].error.clear();
     });
   }
   const auto transactions = OldestTidbTransactions(cluster_->host().meta, id);
@@ -115,7 +115,7 @@ void GarbageCollector::AdvanceTxnSafePoint(uint32_t id) {
   const auto advance = [&](const ClusterState& s, GcScopes& gc, MetaOps* ops) -> absl::Status {
     RETURN_IF_ERROR(transactions.status());
     RETURN_IF_ERROR(now.status());
-    GcRun& run = gc.MutableRun(id);
+    GcRun& run = gc.mutable_runs()[id];
     if (!run.on_request) run.target = LifetimeLimit(gc.Get(id), GcConfigOf(s), now->Compose());
     // A client may have advanced it further; the lifetime still limits the GC safe point.
     if (run.target <= gc.Get(id).state.txn_safe_point()) return absl::OkStatus();
@@ -131,9 +131,9 @@ void GarbageCollector::AdvanceTxnSafePoint(uint32_t id) {
 // The wait begins only now that the safe point is durable, and so visible to clients.
 void GarbageCollector::OnTxnSafePoint(uint32_t id, const absl::Status& status) {
   const int64_t now_ms = cluster_->NowMs();
-  const auto start_waiting = [&](const ClusterState& s, GcScopes& gc) {
-    GcRun& run = gc.MutableRun(id);
-    const absl::StatusOr<GcScope> scope = gc.Find(s.keyspaces, id);
+  const auto start_waiting = [&](const ClusterState& s, GcScopes::Runs& runs) {
+    GcRun& run = runs[id];
+    const absl::StatusOr<GcScope> scope = s.gc.Find(s.keyspaces, id);
     if (!scope.ok() || run.target <= scope->state.gc_safe_point()) return false;
     run.phase = Phase::kWaiting;
     run.waiting_since_ms = now_ms;
@@ -147,9 +147,9 @@ void GarbageCollector::ResolveNextScope() {
   if (resolver_ != nullptr) return;
   const int64_t now_ms = cluster_->NowMs();
   uint32_t id = 0;
-  const auto take_oldest = [&](const ClusterState& s, GcScopes& gc) -> uint64_t {
+  const auto take_oldest = [&](const ClusterState& s, GcScopes::Runs& runs) -> uint64_t {
     const GcRun* oldest = nullptr;
-    for (const auto& [scope, run] : gc.runs()) {
+    for (const auto& [scope, run] : runs) {
       if (run.phase != Phase::kWaiting) continue;
       if (oldest != nullptr && oldest->waiting_since_ms <= run.waiting_since_ms) continue;
       oldest = &run;
@@ -158,7 +158,7 @@ void GarbageCollector::ResolveNextScope() {
     if (oldest == nullptr || now_ms - oldest->waiting_since_ms < GcConfigOf(s).client_wait_ms) {
       return 0;
     }
-    gc.MutableRun(id).phase = Phase::kResolving;
+    runs[id].phase = Phase::kResolving;
     return oldest->target;
   };
   const uint64_t target = cluster_->safe_points().UpdateRuns(take_oldest);
@@ -170,8 +170,8 @@ void GarbageCollector::ResolveNextScope() {
 
 void GarbageCollector::ResolveForClient() {
   const uint64_t target =
-      cluster_->safe_points().UpdateRuns([&](const ClusterState&, GcScopes& gc) {
-        return std::exchange(gc.MutableRun(kNullKeyspace).client_target, 0);
+      cluster_->safe_points().UpdateRuns([&](const ClusterState&, GcScopes::Runs& runs) {
+        return std::exchange(runs[kNullKeyspace].client_target, 0);
       });
   if (target == 0) return;
   Resolve(kNullKeyspace, target, [this, target](const absl::Status& status) {
@@ -220,12 +220,12 @@ void GarbageCollector::AdvanceGcSafePoint(uint32_t id) {
 void GarbageCollector::EndRun(uint32_t id, const absl::Status& status) {
   Report(id, status);
   cluster_->safe_points().UpdateRuns(
-      [&](const ClusterState&, GcScopes& gc) { gc.MutableRun(id).phase = Phase::kIdle; });
+      [&](const ClusterState&, GcScopes::Runs& runs) { runs[id].phase = Phase::kIdle; });
 }
 
 void GarbageCollector::Report(uint32_t id, const absl::Status& status) {
   cluster_->safe_points().UpdateRuns(
-      [&](const ClusterState&, GcScopes& gc) { gc.MutableRun(id).error = Message(status); });
+      [&](const ClusterState&, GcScopes::Runs& runs) { runs[id].error = Message(status); });
   if (completed_runs_ != nullptr) (status.ok() ? completed_runs_ : failed_runs_)->Add();
   if (status.ok() || !cluster_->host().report) return;
   cluster_->host().report(id == kNullKeyspace

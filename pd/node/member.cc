@@ -2,7 +2,9 @@
 
 #include "lib/base/status.h"
 #include "lib/config/config.h"
+#include "lib/engine/engine.h"
 #include "lib/env/clock.h"
+#include "lib/env/file_system.h"
 #include "lib/http/router.h"
 #include "lib/metrics/metrics.h"
 #include "lib/rpc/members_only.h"
@@ -148,9 +150,18 @@ void Member::Impl::CreateCluster() {
   host.keyspace = options.config.keyspace;
   host.report = ports.report;
   host.warn = ports.warn;
-  cluster = Cluster::Open(host, ports.new_region_engine);
-  if (RegionCache* cache = cluster->regions().cache()) {
-    mirror = std::make_unique<RegionMirror>(&host, cache, std::bind_front(&Impl::ScanLeader, this));
+  std::unique_ptr<RegionCache> cache;
+  if (auto engine = ports.new_region_engine(JoinPath(host.data_dir, "region-meta")); engine.ok()) {
+    cache = std::make_unique<RegionCache>(*std::move(engine));
+  } else if (host.report) {
+    host.report("continuing without the region cache", Message(engine.status()));
+  }
+  RegionCache* const mirrored = cache.get();
+  cluster = std::make_unique<Cluster>(host, std::move(cache));
+  store->AddLeaderListener(cluster.get());
+  if (mirrored != nullptr) {
+    mirror =
+        std::make_unique<RegionMirror>(&host, mirrored, std::bind_front(&Impl::ScanLeader, this));
   }
   collector = std::make_unique<GarbageCollector>(cluster.get(), ports.channels);
   store->AddLeaderListener(collector.get());

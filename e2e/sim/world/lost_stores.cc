@@ -64,7 +64,7 @@ void LostStores::CutPowerNowAndThen() {
     return state.recovery.halts_scheduling() &&
            random_.Uniform(state.recovery.damaged().empty() ? 1000 : 10) == 0;
   };
-  if (cluster_->pd() == nullptr || !cluster_->pd()->With(is_time)) return;
+  if (cluster_->pd() == nullptr || !cluster_->pd()->Read(is_time)) return;
   const std::vector<Host*> hosts = cluster_->hosts();
   Host* host = hosts[random_.Uniform(hosts.size())];
   if (host->removed) return;

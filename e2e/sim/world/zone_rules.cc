@@ -72,8 +72,7 @@ void ZoneRules::Send() {
       }
     }
   };
-  leader->ChangeRules(edit, /*sets_max_replicas=*/false,
-                      [done = acknowledged_](const absl::Status& s) { *done |= s.ok(); });
+  leader->rules().Change(edit, [done = acknowledged_](const absl::Status& s) { *done |= s.ok(); });
 }
 
 std::string ZoneRules::FindMisplaced() {

@@ -13,7 +13,7 @@ absl::Status CheckServed(const Cluster& cluster, uint64_t cluster_id) {
   return CheckClusterId(cluster.cluster_id(), cluster_id);
 }
 
-// One store's region heartbeats up, orders down.  While the cluster is busy, heartbeats wait for
+// One store's region heartbeats up, commands down.  While the cluster is busy, heartbeats wait for
 // its executor instead of holding up the loop.
 class HeartbeatStream : public rpc::StreamHandler,
                         public CommandStream,
@@ -45,13 +45,13 @@ class HeartbeatStream : public rpc::StreamHandler,
   }
 
   void End() override { stream_.Finish(Unavailable("not leader")); }
-  void Send(const pdpb::RegionHeartbeatResponse& order) override {
-    // Orders repeat, so a store that does not read loses nothing by missing some.
+  void Send(const pdpb::RegionHeartbeatResponse& command) override {
+    // Commands repeat, so a store that does not read loses nothing by missing some.
     constexpr size_t kMaxPendingBytes = 4 << 20;
     if (stream_.pending_bytes() > kMaxPendingBytes) {
       return stream_.Finish(DeadlineExceeded("send heartbeat timeout"));
     }
-    pdpb::RegionHeartbeatResponse r = order;
+    pdpb::RegionHeartbeatResponse r = command;
     r.mutable_header()->set_cluster_id(cluster_->cluster_id());
     stream_.SendFramed(rpc::SerializeFramed(r));
   }

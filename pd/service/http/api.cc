@@ -160,7 +160,7 @@ void Api::Route(std::string_view method, std::string_view path, Served served, H
                     }
                     // What changes the state is answered when the change is durable.
                     const bool reads = served != Served::kHere && call->request().method == "GET";
-                    call->read_ = reads ? &cluster() : nullptr;
+                    if (reads) call->DependOn(&cluster());
                     handler(*this, call);
                   });
 }

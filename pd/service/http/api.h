@@ -54,6 +54,9 @@ class HttpCall {
   void Error(const absl::Status& s, int other = 500);
   void Raw(int status, std::string content_type, std::string body);
 
+  // The answer depends on what Cluster::Read has shown, so it waits until that is durable.
+  void DependOn(Cluster* cluster) { read_ = cluster; }
+
   // The body as JSON.  nullopt after an input error (`typed`) or a 400 with Go's decoder's text.
   std::optional<Json> Body(bool typed = true);
   // A {name} part or query value as an id; nullopt after a 400.
@@ -66,8 +69,7 @@ class HttpCall {
   http::Request request_;
   http::Responder responder_;
   std::weak_ptr<HttpCall> self_;
-  // Set for what reads the cluster's state: the answer goes when all that it may show is durable.
-  Cluster* read_ = nullptr;
+  Cluster* read_ = nullptr;  // See DependOn.
   metrics::Concurrency::Held under_way_;
 };
 using CallPtr = std::shared_ptr<HttpCall>;

@@ -117,6 +117,12 @@ std::optional<GcFields> ReadGcFields(const CallPtr& call, GcFields known) {
   return known;
 }
 
+// For a change that is refused before it reaches the cluster.
+void RefuseGcChange(Api& api, const CallPtr& call, const absl::Status& why) {
+  call->DependOn(&api.cluster());
+  call->Error(why);
+}
+
 // "" names the unified scope.
 absl::StatusOr<uint32_t> ScopeNamed(Api& api, const std::string& name) {
   if (name.empty()) return kNullKeyspace;
@@ -169,11 +175,11 @@ void SetGcLifetime(Api& api, const CallPtr& call) {
         std::move(done));
   }
   const absl::StatusOr<uint32_t> scope = ScopeNamed(api, fields->at("keyspace"));
-  if (!scope.ok()) return std::move(done)(scope.status());
+  if (!scope.ok()) return RefuseGcChange(api, call, scope.status());
   std::optional<int64_t> ms;
   if (lifetime != "default") {
     const absl::StatusOr<int64_t> parsed = ParseSpan("lifetime", lifetime);
-    if (!parsed.ok()) return std::move(done)(parsed.status());
+    if (!parsed.ok()) return RefuseGcChange(api, call, parsed.status());
     ms = *parsed;
   }
   api.cluster().safe_points().SetLifetime(*scope, ms, std::move(done));
@@ -260,13 +266,15 @@ void SetGcBarrier(Api& api, const CallPtr& call) {
   const auto fields = ReadGcFields(
       call, {{"keyspace", ""}, {"global", ""}, {"id", ""}, {"at", "0s"}, {"ttl", "forever"}});
   if (!fields) return;
-  if (const absl::Status s = StartSettingBarrier(api, call, *fields); !s.ok()) call->Error(s);
+  if (const absl::Status s = StartSettingBarrier(api, call, *fields); !s.ok()) {
+    RefuseGcChange(api, call, s);
+  }
 }
 
 void DeleteGcBarrier(Api& api, const CallPtr& call) {
   const absl::StatusOr<BarrierPlace> place = PlaceOfBarrier(
       api, {{"keyspace", call->Query("keyspace")}, {"global", call->Query("global")}});
-  if (!place.ok()) return call->Error(place.status());
+  if (!place.ok()) return RefuseGcChange(api, call, place.status());
   const std::string id = call->Query("id");
   api.cluster().safe_points().DeleteBarrier(
       place->scope, place->kind, id,

@@ -81,8 +81,10 @@ void CreateKeyspace(Api& api, const CallPtr& call) {
 }
 
 absl::StatusOr<Keyspace> NamedKeyspace(Api& api, const CallPtr& call) {
-  return api.cluster().Read(
+  absl::StatusOr<Keyspace> found = api.cluster().Read(
       [&](const ClusterState& s) { return s.keyspaces.ByName(call->Param("name")); });
+  if (!found.ok()) call->DependOn(&api.cluster());
+  return found;
 }
 
 void ConfigureKeyspace(Api& api, const CallPtr& call) {
