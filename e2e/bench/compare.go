@@ -10,9 +10,9 @@ import (
 	"text/tabwriter"
 )
 
-// referenceCommit is the release that was measured side by side with TiKV.  A build's gain over it
+// referenceRelease is the release that was measured side by side with TiKV.  A build's gain over it
 // in one run, times its ratio to TiKV, compares that build with TiKV on any machine.
-const referenceCommit = "f95588e"
+const referenceRelease, referenceCommit = "0.1.0", "f95588e"
 
 const cpuWithPD = "cpu_with_pd_us_per_op"
 

@@ -32,7 +32,7 @@ func countFiles(ctx context.Context, e *env) (Values, error) {
 	// Batches come in shuffled order, so that compactions cut the files.  The rows of a batch are
 	// adjacent, because a transaction over a hundred regions would only add cost.
 	var order []int
-	for _, batch := range shuffled(e.rows / loadBatchRows) {
+	for _, batch := range shuffled(e.rows / 4 / loadBatchRows) { // With such small memtables, more rows take too long.
 		for row := range loadBatchRows {
 			order = append(order, batch*loadBatchRows+row)
 		}

@@ -161,9 +161,9 @@ func mainOr() error {
 		return report(os.Args[2:])
 	}
 	bin := flag.String("bin", "build/release/bin", "folder of the programs to measure")
-	versus := flag.String("versus", "", "folder of another build: the two take turns (A B A B ...); "+referenceCommit+" for that release, which also compares with TiKV")
+	versus := flag.String("versus", "", "folder of another build: the two take turns (A B A B ...); "+referenceRelease+" for that release, which also compares with TiKV")
 	lines := flag.String("lines", "", "regular expression: measure only lines that match")
-	compared := flag.Bool("compared", false, "measure only the lines that --versus "+referenceCommit+" compares with TiKV")
+	compared := flag.Bool("compared", false, "measure only the lines that --versus "+referenceRelease+" compares with TiKV")
 	rows := flag.Int("rows", largeRows, "transactional rows of the large lines; there are a quarter as many raw ones")
 	steadyTime := flag.Duration("steady", 15*time.Minute, "how long the line steady holds its rate")
 	var storeConfig string
@@ -207,7 +207,7 @@ func mainOr() error {
 	if *rows < 1000 {
 		return fmt.Errorf("--rows %d: at least 1000", *rows)
 	}
-	if *versus == referenceCommit {
+	if *versus == referenceRelease || *versus == referenceCommit {
 		if *versus, err = referencePrograms(); err != nil {
 			return err
 		}
@@ -336,7 +336,7 @@ func printUsage() {
 	fmt.Fprint(os.Stderr, `Measures a build and holds it against the original's figures.
 
   make bench                                    all but the long lines, about 35 minutes
-  make bench ARGS="--compared --versus f95588e" the comparison with TiKV
+  make bench ARGS="--compared --versus 0.1.0"   the comparison with TiKV
   make bench ARGS="--lines 'put/batched'"       some lines
   make bench ARGS="--quick"                     does it work?
   make bench ARGS="--lines X --profile DIR"     where the time of X goes
