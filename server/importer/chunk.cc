@@ -105,6 +105,7 @@ void AppendChange(std::string* chunk, engine::Cf cf, std::string_view key,
 absl::StatusOr<WriteCommand> DecodeChunk(std::string_view chunk) {
   if (chunk.empty()) return DataLoss("a staged chunk is empty");
   WriteCommand command;
+  command.kind = CommandKind::kImport;
   while (!chunk.empty()) {
     if (!TakeChange(&chunk, &command)) return DataLoss("a staged chunk is malformed");
   }

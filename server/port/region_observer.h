@@ -10,26 +10,40 @@
 #include "lib/base/callback.h"
 #include "proto/metapb.pb.h"
 #include "server/port/request_header.h"
+#include "server/port/write_command.h"
 
 namespace tikv::server {
 
-// Called on the raftstore's threads, several at once, which it must not hold up.  `commands` are
-// encoded WriteCommands; every replica reports them, and does so again when it replays its log.
+// The encoded WriteCommands of one entry, valid during the call that shows them.
+struct CommittedCommands {
+  RegionId region;
+  CommandKind kind = CommandKind::kUnknown;
+  std::string_view encoded;
+};
+
+// Called on the raftstore's threads, several at once, which it must not hold up.  Every replica
+// reports its commands in the order of its log, and does so again when it replays the log.
 class RegionObserver {
  public:
   virtual ~RegionObserver() = default;
 
-  // The commands are committed, and no reader sees them yet.
-  virtual void BeforeApply(RegionId region, std::string_view commands) = 0;
+  // No reader sees the commands yet.
+  virtual void BeforeApply(const CommittedCommands&) {}
   // The engine holds them, and no ReplicaPosition includes them yet.
-  virtual void AfterApply(std::string_view commands) = 0;
+  virtual void AfterApply(const CommittedCommands&) {}
   // The engine has taken a region's data from a snapshot; likewise.  This one may read the disk.
-  virtual void OnSnapshotInstalled(const metapb::Region& region) = 0;
-  // A follower wants a read index from this store.  It gets one if `done`, which may run on any
-  // thread, says true.
-  virtual void OnFollowerRead(RegionId region, ReadFence fence, Callback<bool> done) = 0;
-  // What another store's observer has sent.  Neither argument has been checked.
-  virtual void OnStoreMessage(StoreId from, std::string message) = 0;
+  virtual void OnSnapshotInstalled(const metapb::Region&) {}
+  // What another store has sent with RegionFeed::SendToStores.  Neither argument has been checked.
+  virtual void OnStoreMessage(StoreId, std::string_view) {}
+};
+
+// Prepares a leader for its followers' transactional reads.  Called like a RegionObserver.
+class ReadFencer {
+ public:
+  virtual ~ReadFencer() = default;
+
+  // The follower gets its read index if `done`, which may run on any thread, says true.
+  virtual void Fence(RegionId region, ReadFence fence, Callback<bool> done) = 0;
 };
 
 // A replica's role, range and progress at one moment.
@@ -43,19 +57,22 @@ struct ReplicaPosition {
   bool leads = false;
 };
 
-// For the observer on another store.
+// For the observers on another store.
 struct StoreMessage {
   StoreId to;
   std::string bytes;
 };
 
-// What the raftstore offers its observer.  Thread-safe.
+// What the raftstore offers its observers.  Thread-safe.
 class RegionFeed {
  public:
   virtual ~RegionFeed() = default;
 
-  // At most once.  The raftstore's threads must be stopped before the observer is destroyed.
+  // Observers are called in the order in which they subscribed.  The raftstore's threads must be
+  // stopped before an observer or the fencer is destroyed.
   virtual void Subscribe(RegionObserver* observer) = 0;
+  // Without one, followers send their transactional reads to the leader.
+  virtual void SetReadFencer(ReadFencer* fencer) = 0;
   // The replicas that may have changed since the last call, or all at the first, each as of a
   // moment after this call.  It wakes none.  `done` runs on a Raft thread.  One call at a time.
   virtual void CollectPositions(Callback<std::vector<ReplicaPosition>> done) = 0;

@@ -78,7 +78,7 @@ class RegionView {
 
   bool StillCurrent() const {
     if (snapshot_ != nullptr) return true;
-    // What was read before must not be read after the flag; the other half is in Peer::EndLease.
+    // What was read before must not be read after the flag; the other half is in Lease::End.
     std::atomic_thread_fence(std::memory_order_acquire);
     return region_->current.load(std::memory_order_relaxed);
   }

@@ -85,6 +85,7 @@ void WriteCommand::Ingest(engine::Cf cf, std::string_view first, std::string_vie
   CHECK(empty() || has_tables_);
   CHECK(cf != engine::Cf::kLock) << "observers would miss the locks";
   has_puts_ = has_tables_ = true;
+  kind = CommandKind::kImport;
   AppendKind(&encoded_, kIngest, cf);
   AppendDataKey(&encoded_, first);
   PutVarint(&encoded_, table.size());

@@ -23,6 +23,16 @@ class WriteBatch;
 
 namespace tikv::server {
 
+// What a command is for, which its operations do not always show.  The numbers are stored.
+enum class CommandKind : uint8_t {
+  kUnknown = 0,      // It was proposed before the cluster had format 8.
+  kTransaction = 1,  // Locks and their versions, also those of a flashback; range deletions.
+  kRaw = 2,
+  kGc = 3,      // Deletes versions that no read at or above the safe point can see.
+  kImport = 4,  // Brings versions or raw pairs from outside, with whatever timestamps they have.
+  kLast = kImport,
+};
+
 // One operation of an encoded command.  Its views point into the command.
 struct WriteOperation {
   enum Kind : uint8_t { kPut = 1, kDelete = 2, kDeleteRange = 3, kIngest = 4 };
@@ -62,6 +72,7 @@ class WriteCommand {
   bool has_tables() const { return has_tables_; }
   size_t operations() const { return operations_; }
 
+  CommandKind kind = CommandKind::kTransaction;
   // When not 0, the command is proposed in exactly this term or refused with NotLeader: the
   // guard of read-then-write (compare and swap), whose latch is worth nothing once another store
   // has led in between.

@@ -17,23 +17,6 @@ constexpr Duration kStuckAfter = std::chrono::minutes(1);
 constexpr int kScanPauseFactor = 4;  // Scans take at most a fifth of the time.
 constexpr size_t kStoreMessageOverhead = 128;
 
-std::string_view WithoutTimestamp(std::string_view key) {
-  return key.substr(0, key.size() - std::min(key.size(), kTimestampBytes));
-}
-
-// Besides GC, only a rollback deletes a write record, and then puts its own on the same key.
-bool CollectsGarbage(std::string_view commands) {
-  while (const std::optional<WriteOperation> op = WriteOperation::Take(&commands)) {
-    if (op->cf != engine::Cf::kWrite || op->kind != WriteOperation::kDelete) continue;
-    const std::optional<WriteOperation> next = WriteOperation::Take(&commands);
-    if (!next.has_value() || next->cf != engine::Cf::kWrite || next->kind != WriteOperation::kPut ||
-        WithoutTimestamp(next->data_key) != WithoutTimestamp(op->data_key)) {
-      return true;
-    }
-  }
-  return false;
-}
-
 double AgeMs(uint64_t ts, WallTime now) {
   return std::max(0.0, static_cast<double>(now.nanos) / 1e6 - static_cast<double>(PhysicalMs(ts)));
 }
@@ -73,12 +56,9 @@ uint64_t Resolver::ClosedTs(RegionId region, PeerId peer) const {
   return closed_.Of(region, peer);
 }
 
-void Resolver::BeforeApply(RegionId region, std::string_view commands) {
-  if (CollectsGarbage(commands)) deps_.storage->safe_points().OnCollecting(region);
-}
-
-void Resolver::AfterApply(std::string_view commands) {
+void Resolver::AfterApply(const CommittedCommands& applied) {
   if (!started_) return;
+  std::string_view commands = applied.encoded;
   while (const std::optional<WriteOperation> op = WriteOperation::Take(&commands)) {
     if (op->cf == engine::Cf::kLock) locks_.OnApplied(*op);
   }
@@ -93,16 +73,12 @@ void Resolver::OnSnapshotInstalled(const metapb::Region& region) {
   }
 }
 
-void Resolver::OnFollowerRead(RegionId region, ReadFence fence, Callback<bool> done) {
-  deps_.storage->Fence(region, std::move(fence), std::move(done));
-}
-
-void Resolver::OnStoreMessage(StoreId from, std::string message) {
+void Resolver::OnStoreMessage(StoreId from, std::string_view message) {
   const size_t bytes = message.size() + kStoreMessageOverhead;
   const MutexLock lock(&inbox_mutex_);
   if (!started_ || inbox_bytes_ + bytes > kMaxInboxBytes) return;
   inbox_bytes_ += bytes;
-  inbox_.emplace_back(from, std::move(message));
+  inbox_.emplace_back(from, message);
 }
 
 // The order matters: a commit that Close does not wait for is in the positions.

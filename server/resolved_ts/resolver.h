@@ -47,10 +47,9 @@ struct SafeTsStatus {
   std::string lock_primary;
 };
 
-// The store's RegionObserver.  Thread-safe.
+// Thread-safe.
 class Resolver final : private RegionObserver {
  public:
-  // Subscribes, which is all that follower reads need.
   explicit Resolver(ResolverDependencies deps);
 
   // Begins the rounds.  Without them, no timestamp is closed.
@@ -70,11 +69,9 @@ class Resolver final : private RegionObserver {
   static constexpr size_t kMaxInboxBytes = 64 << 20;
 
   // RegionObserver
-  void BeforeApply(RegionId region, std::string_view commands) override;
-  void AfterApply(std::string_view commands) override;
+  void AfterApply(const CommittedCommands& applied) override;
   void OnSnapshotInstalled(const metapb::Region& region) override;
-  void OnFollowerRead(RegionId region, ReadFence fence, Callback<bool> done) override;
-  void OnStoreMessage(StoreId from, std::string message) override;
+  void OnStoreMessage(StoreId from, std::string_view message) override;
 
   void BeginRound();
   void Advance(uint64_t now, uint64_t ts, const std::vector<ReplicaPosition>& positions);

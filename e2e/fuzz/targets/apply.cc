@@ -176,7 +176,7 @@ std::vector<std::string> Seeds() {
   return {entry(0, EncodeAdminEntry(5, 5, split)) + entry(0, EncodeAdminEntry(5, 5, split)),
           entry(0, EncodeAdminEntry(5, 5, compact)),
           entry(0, WriteEntryHead(5) + command.encoded()),
-          entry(0, WriteEntryHead(5, /*tables=*/true) + tables.encoded()),
+          entry(0, WriteEntryHead(5, {}, /*tables=*/true) + tables.encoded()),
           std::string("\3\0\0\0\0\xff", 6) + entry(0, conf.SerializeAsString()).substr(1),
           "\2\1\2\3\4\5\6\7"};
 }

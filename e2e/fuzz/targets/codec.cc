@@ -173,15 +173,16 @@ std::vector<std::string> Seeds() {
     out.append(a).push_back(static_cast<char>(b.size()));
     return out.append(b);
   };
-  return {std::string(1, '\1') + command.encoded(),
-          std::string(1, '\0') + server::WriteEntryHead(300) + command.encoded(),
-          std::string(1, '\0') + server::WriteEntryHead(300, /*tables=*/true) + tables.encoded(),
-          std::string(1, '\0') + server::EncodeAdminEntry(2, 3, split),
-          pair("abcdefgh", "abcdefg"),
-          pair(key, "value"),
-          pair(region, region),
-          pair("96.5MiB", "7A00FF"),
-          pair("\xff\xff", std::string(9, '\xff'))};
+  return {
+      std::string(1, '\1') + command.encoded(),
+      std::string(1, '\0') + server::WriteEntryHead(300) + command.encoded(),
+      std::string(1, '\0') + server::WriteEntryHead(300, {}, /*tables=*/true) + tables.encoded(),
+      std::string(1, '\0') + server::EncodeAdminEntry(2, 3, split),
+      pair("abcdefgh", "abcdefg"),
+      pair(key, "value"),
+      pair(region, region),
+      pair("96.5MiB", "7A00FF"),
+      pair("\xff\xff", std::string(9, '\xff'))};
 }
 
 }  // namespace tikv::fuzz

@@ -91,11 +91,11 @@ absl::StatusOr<ApplyOutcome> Applier::ApplyWrite(std::string_view data, engine::
   }
   if (frozen()) return RefusedForMerge();
   written_bytes_ += entry.commands.size();
-  if (entry.tables) return ApplyOutcome{.tables = entry.commands};
+  if (entry.tables) return ApplyOutcome{.kind = entry.kind, .tables = entry.commands};
   const uint32_t before = batch->count();
   RETURN_IF_ERROR(WriteCommand::AppendTo(entry.commands, batch));
   written_keys_ += batch->count() - before;
-  return ApplyOutcome{.commands = entry.commands};
+  return ApplyOutcome{.kind = entry.kind, .commands = entry.commands};
 }
 
 absl::StatusOr<ApplyOutcome> Applier::ApplyAdmin(std::string_view data, engine::WriteBatch* batch) {

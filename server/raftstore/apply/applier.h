@@ -13,6 +13,7 @@
 #include "proto/metapb.pb.h"
 #include "proto/raft_cmdpb.pb.h"
 #include "server/port/region_error.h"
+#include "server/port/write_command.h"
 #include "server/raftstore/apply/merge.h"
 #include "server/raftstore/apply/region_change.h"
 
@@ -69,6 +70,7 @@ struct ApplyOutcome {
   ApplyVerdict verdict = ApplyVerdict::kDone;
   std::string reason;  // When refused.
   ApplyEffect effect;
+  CommandKind kind = CommandKind::kUnknown;  // Of one of these two:
   std::string_view commands;  // The WriteCommands that it added to the batch; into the entry.
   std::string_view tables;    // A WriteCommand that must be ingested before the batch is written.
 };

@@ -94,5 +94,14 @@ TEST_F(ApplierTest, GarbageStopsTheReplica) {
   EXPECT_EQ(applier_.state().applied, 5u);
 }
 
+TEST(WriteEntryTest, HasTheDocumentedBytes) {
+  EXPECT_EQ(WriteEntryHead(5), "w\x05");
+  EXPECT_EQ(WriteEntryHead(5, CommandKind::kGc), "k\x03\x05");
+  EXPECT_EQ(WriteEntryHead(5, CommandKind::kImport, /*tables=*/true), "i\x05");
+  EXPECT_EQ(DecodeWriteEntry("k\x03\x05")->kind, CommandKind::kGc);
+  EXPECT_EQ(DecodeWriteEntry("i\x05")->kind, CommandKind::kImport);
+  for (const char* bad : {"k", "k\x03", "k\x7F\x05"}) EXPECT_FALSE(DecodeWriteEntry(bad).ok());
+}
+
 }  // namespace
 }  // namespace tikv::server

@@ -7,6 +7,7 @@
 namespace tikv::server {
 namespace {
 constexpr char kWriteTag = 'w';
+constexpr char kWriteOfKindTag = 'k';
 constexpr char kIngestTag = 'i';
 constexpr char kAdminTag = 'a';
 }  // namespace
@@ -15,6 +16,7 @@ absl::StatusOr<EntryKind> KindOfEntry(std::string_view data) {
   if (data.empty()) return EntryKind::kEmpty;
   switch (data.front()) {
     case kWriteTag:
+    case kWriteOfKindTag:
       return EntryKind::kWrite;
     case kIngestTag:
       return EntryKind::kIngest;
@@ -25,19 +27,27 @@ absl::StatusOr<EntryKind> KindOfEntry(std::string_view data) {
   }
 }
 
-std::string WriteEntryHead(uint64_t version, bool tables) {
+std::string WriteEntryHead(uint64_t version, CommandKind kind, bool tables) {
   std::string data(1, tables ? kIngestTag : kWriteTag);
+  if (!tables && kind != CommandKind::kUnknown) data = {kWriteOfKindTag, static_cast<char>(kind)};
   PutVarint(&data, version);
   return data;
 }
 
 absl::StatusOr<WriteEntry> DecodeWriteEntry(std::string_view data) {
   const bool tables = data.starts_with(kIngestTag);
-  if (!tables && !data.starts_with(kWriteTag)) return InvalidArgument("not a write entry");
+  CommandKind kind = tables ? CommandKind::kImport : CommandKind::kUnknown;
+  if (data.size() > 1 && data.front() == kWriteOfKindTag) {
+    data.remove_prefix(1);
+    kind = static_cast<CommandKind>(data.front());
+    if (kind > CommandKind::kLast) return InvalidArgument("commands of an unknown kind");
+  } else if (!tables && !data.starts_with(kWriteTag)) {
+    return InvalidArgument("not a write entry");
+  }
   data.remove_prefix(1);
   const auto version = GetVarint(&data);
   if (!version.has_value()) return InvalidArgument("write entry without version");
-  return WriteEntry{*version, data, tables};
+  return WriteEntry{*version, data, tables, kind};
 }
 
 std::string EncodeAdminEntry(uint64_t version, uint64_t conf_ver,

@@ -3,6 +3,7 @@
 // Format of eraftpb::Entry::data (of ConfChangeV2::context for membership changes):
 //   empty                          the no-op of a new leader
 //   'w' varint(version) commands   writes of one round, each as server/port/write_command.h says
+//   'k' kind varint(version) commands   the same, all of one CommandKind (1 byte; since format 8)
 //   'i' varint(version) command    one command of table files to ingest (since format 7)
 //   'a' varint(version) varint(conf_ver) raft_cmdpb::AdminRequest
 // version and conf_ver are those of the region when it was proposed; an entry that meets another
@@ -14,6 +15,8 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+
+#include "server/port/write_command.h"
 
 namespace raft_cmdpb {
 class AdminRequest;
@@ -27,12 +30,14 @@ enum class EntryKind : uint8_t { kEmpty, kWrite, kIngest, kAdmin };
 absl::StatusOr<EntryKind> KindOfEntry(std::string_view data);
 
 // The head of a write or ingest entry; commands are appended to it.
-std::string WriteEntryHead(uint64_t version, bool tables = false);
+std::string WriteEntryHead(uint64_t version, CommandKind kind = CommandKind::kUnknown,
+                           bool tables = false);
 // Either kind taken apart; views into its data.
 struct WriteEntry {
   uint64_t version = 0;
   std::string_view commands;  // Into the data.
   bool tables = false;
+  CommandKind kind = CommandKind::kUnknown;
 };
 absl::StatusOr<WriteEntry> DecodeWriteEntry(std::string_view data);
 

@@ -65,17 +65,20 @@ absl::Status ApplyWorker::AddEntries(ApplyTask* task) {
     if (!task->applied.empty() && HasTables(*next)) break;
     const engine::WriteBatch::Mark begin = batch_.Here();
     ASSIGN_OR_RETURN(ApplyOutcome outcome, task->applier.Apply(*next, &batch_));
+    if (!outcome.commands.empty() || !outcome.tables.empty()) {
+      const CommittedCommands& commands = commands_.emplace_back(
+          CommittedCommands{RegionId(task->applier.region().id()), outcome.kind,
+                            outcome.tables.empty() ? outcome.commands : outcome.tables});
+      context_.observers->ForEach(
+          [&](RegionObserver* observer) { observer->BeforeApply(commands); });
+    }
     if (!outcome.tables.empty()) RETURN_IF_ERROR(Ingest(task->applier, outcome.tables));
     if (!outcome.commands.empty()) {
-      commands_.push_back(outcome.commands);
       if (auto logged =
               ReferToLog(*context_.log, task->applier.region().id(), *next, outcome.commands)) {
         logged->begin = begin;
         logged->end = batch_.Here();
         logged_.push_back(*std::move(logged));
-      }
-      if (RegionObserver* subscriber = *context_.subscriber) {
-        subscriber->BeforeApply(RegionId(task->applier.region().id()), outcome.commands);
       }
     }
     task->applied.push_back(
@@ -117,9 +120,9 @@ absl::Status ApplyWorker::Ingest(const Applier& applier, std::string_view tables
 }
 
 void ApplyWorker::FinishEntries(std::vector<ApplyTask>* tasks) {
-  if (RegionObserver* subscriber = *context_.subscriber) {
-    for (const std::string_view commands : commands_) subscriber->AfterApply(commands);
-  }
+  context_.observers->ForEach([this](RegionObserver* observer) {
+    for (const CommittedCommands& commands : commands_) observer->AfterApply(commands);
+  });
   commands_.clear();
   for (ApplyTask& task : *tasks) {
     task.entries.erase(task.entries.begin(), task.entries.begin() + std::ssize(task.applied));

@@ -43,7 +43,7 @@ class ApplyWorker {
   // On the strand.
   Milestones milestones_;
   engine::WriteBatch batch_;
-  std::vector<std::string_view> commands_;     // Those in the batch.
+  std::vector<CommittedCommands> commands_;    // Those in the batch.
   std::vector<engine::LoggedChanges> logged_;  // Those of them that the Raft log holds.
   bool failed_ = false;
 };

@@ -3,15 +3,14 @@
 
 #include <absl/status/status.h>
 
-#include <atomic>
 #include <functional>
 
 #include "lib/base/strong_id.h"
 #include "lib/engine/engine.h"
 #include "lib/env/clock.h"
 #include "lib/raftlog/raft_log.h"
-#include "server/port/region_observer.h"
 #include "server/raftstore/peer/store_metrics.h"
+#include "server/raftstore/pipeline/observer_list.h"
 #include "server/raftstore/router/region_map.h"
 
 namespace tikv::server {
@@ -24,7 +23,7 @@ struct PipelineContext {
   RegionMap* regions = nullptr;
   StoreMetrics* metrics = nullptr;
   Clock* clock = nullptr;
-  const std::atomic<RegionObserver*>* subscriber = nullptr;  // Holds null until one subscribes.
+  const ObserverList* observers = nullptr;
   // The disk failed or the data is damaged.  Called on the thread that found out; the work that
   // failed is never answered.
   std::function<void(const absl::Status&)> fatal;

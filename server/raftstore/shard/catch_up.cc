@@ -49,23 +49,22 @@ Replica* CatchUp::FindLeader(const Batch& batch) const {
   Replica* replica = replicas_.Find(batch.to.region);
   if (replica == nullptr) return nullptr;
   const Peer& peer = *replica->peer;
-  const bool leads = peer.IsLeader() && !peer.asleep() && peer.node().term() == batch.term;
-  return leads && peer.HeardOfLately(batch.to.peer) ? replica : nullptr;
+  const bool leads = peer.IsLeader() && !peer.asleep() && peer.term() == batch.term;
+  return leads && peer.members().HeardOfLately(batch.to.peer) ? replica : nullptr;
 }
 
 bool CatchUp::IsInFlight(const Batch& batch) const {
   if (batch.last_index == 0) return true;
   const Replica* replica = FindLeader(batch);
-  return replica != nullptr && replica->peer->node().IsInFlight(batch.to.peer, batch.last_index);
+  return replica != nullptr && replica->peer->raft().IsInFlight(batch.to.peer, batch.last_index);
 }
 
 uint64_t CatchUp::StartRead(const Follower& to, Destination* destination) {
   Replica* replica = replicas_.Find(to.region);
   if (replica == nullptr) return 0;
   Peer& peer = *replica->peer;
-  const Batch planned{to, peer.node().term(),
-                      context_.ShareOf(context_.config->catch_up_bytes / 4)};
-  const uint64_t low = peer.node().Next(to.peer), high = peer.node().persisted() + 1;
+  const Batch planned{to, peer.term(), context_.ShareOf(context_.config->catch_up_bytes / 4)};
+  const uint64_t low = peer.raft().Next(to.peer), high = peer.raft().persisted() + 1;
   if (FindLeader(planned) == nullptr || low == 0 || low >= high) {
     peer.storage().EndFetch(to.peer);  // The follower's next answer makes Raft ask again.
     return 0;
@@ -92,8 +91,7 @@ void CatchUp::Send(Batch* batch, FetchedEntries fetched) {
   peer.storage().EndFetch(batch->to.peer);
   if (FindLeader(*batch) == nullptr) return;
   context_.metrics->catch_up_bytes.Add(batch->bytes);
-  peer.storage().WithFetched(std::move(fetched),
-                             [&] { peer.node().ResumeAppends(batch->to.peer); });
+  peer.SendFetched(batch->to.peer, std::move(fetched));
   replicas_.MarkDirty(replica);
 }
 

@@ -15,9 +15,9 @@ bool DrReplication::SetRule(CommitRule rule, MonotonicTime now) {
   if (before.waits_for_both_sites()) {
     // A leader with uncommitted entries does not sleep.
     replicas_.ForEachAwake([this](Replica* replica) {
-      raft::RawNode& node = replica->peer->node();
+      const raft::RawNode& node = replica->peer->raft();
       if (!replica->peer->IsLeader() || node.commit() == node.last_index()) return;
-      node.RetryCommit();
+      replica->peer->RetryCommit();
       replicas_.MarkDirty(replica);
     });
   }
@@ -55,10 +55,10 @@ replication_modepb::RegionReplicationState DrReplication::Measure(Replica* repli
                                                                   MonotonicTime now) const {
   CHECK(replica->peer->IsLeader());
   const CommitRule& rule = context_.commit_rule;
-  const raft::RawNode& node = replica->peer->node();
+  const raft::RawNode& node = replica->peer->raft();
   Replica::SiteLag& lag = replica->site_lag;
-  const std::optional<uint64_t> acked =
-      rule.AckedInBothSites(replica->peer->region(), replica->peer->proposed_members(), node);
+  const std::optional<uint64_t> acked = rule.AckedInBothSites(
+      replica->peer->region(), replica->peer->proposer().proposed_members(), node);
   if (!acked.has_value()) {
     lag = {};
     return replication_modepb::UNKNOWN;
@@ -86,7 +86,7 @@ bool DrReplication::HasStalled(const Peer& leader, Duration waited) const {
   // A site's only voter can have its damaged log replaced only while a majority is enough.
   const auto all_withheld = [&](const std::vector<uint64_t>& site) {
     int voters = 0, withheld = 0;
-    for (const raft::PeerStatus& status : leader.node().GetStatus().peers) {
+    for (const raft::PeerStatus& status : leader.raft().GetStatus().peers) {
       const metapb::Peer* member = FindPeerById(leader.region(), status.id);
       if (member == nullptr || status.learner ||
           !std::ranges::binary_search(site, member->store_id()))

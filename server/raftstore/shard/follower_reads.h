@@ -8,9 +8,8 @@
 
 namespace tikv::server {
 
-// Has the observer carry out a request's ReadFence, and then answers it.  The answer needs no round
-// of heartbeats if the leader has a lease, or forms a quorum with the asker, so the read costs one
-// round trip.  A request that is dropped is repeated by its sender.
+// Has the ReadFencer carry out a request's ReadFence, and then the leader answer it.  A request
+// that is dropped is repeated by its sender.
 class FollowerReads {
  public:
   static constexpr size_t kMaxFencing = 4096;
@@ -27,7 +26,7 @@ class FollowerReads {
   ShardContext& context_;
   ReplicaSet& replicas_;
   Hibernation& hibernation_;
-  size_t fencing_ = 0;  // Requests that are with the observer.
+  size_t fencing_ = 0;  // Requests that are with the fencer.
 };
 
 }  // namespace tikv::server

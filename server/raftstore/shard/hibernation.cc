@@ -36,13 +36,13 @@ void Hibernation::WakeForRead(Replica* replica, MonotonicTime now) {
 
 void Hibernation::WakeFor(Replica* replica, const eraftpb::Message& message) {
   const Peer& peer = *replica->peer;
-  const bool same_term = message.term() == peer.node().term();
-  const bool from_leader = same_term && message.from() == peer.node().leader();
+  const bool same_term = message.term() == peer.term();
+  const bool from_leader = same_term && message.from() == peer.raft().leader();
   // A leader that is awake for its readers needs its heartbeats answered, and nothing more.
   const bool keep_alive = peer.IsLeader()
                               ? message.msg_type() == eraftpb::MsgHeartbeatResponse && same_term &&
                                     !message.reject() &&
-                                    (!peer.asleep() || peer.node().IsCaughtUp(message.from()))
+                                    (!peer.asleep() || peer.raft().IsCaughtUp(message.from()))
                               : message.msg_type() == eraftpb::MsgHeartbeat && from_leader;
   if (keep_alive) return;
   std::erase(replica->rest.agreed, message.from());
@@ -88,7 +88,7 @@ void Hibernation::Sleep(Replica* replica, MonotonicTime now) {
   replica->rest.agreed = std::vector<uint64_t>();
   const Peer& peer = *replica->peer;
   if (!peer.IsLeader()) return;
-  const auto lags = [&](const metapb::Peer& member) { return peer.Lags(member.id()); };
+  const auto lags = [&](const metapb::Peer& member) { return peer.members().Lags(member.id()); };
   if (replica->reported.pending_peers == 0 && std::ranges::none_of(peer.region().peers(), lags))
     return;
   replica->peer
@@ -108,7 +108,7 @@ void Hibernation::TickAwake(Replica* replica, MonotonicTime now) {
   if (AllAgreed(*replica)) return Sleep(replica, now);
   if ((rest.idle_ticks - kIdleTicks) % context_.config->heartbeat_ticks != 0) return;
   for (const metapb::Peer& member : peer.region().peers()) {
-    if (liveness_.IsLive(StoreId(member.store_id())) && peer.node().IsCaughtUp(member.id()) &&
+    if (liveness_.IsLive(StoreId(member.store_id())) && peer.raft().IsCaughtUp(member.id()) &&
         std::ranges::find(rest.agreed, member.id()) == rest.agreed.end()) {
       Send(peer, member, raft_serverpb::MsgHibernateRequest);
     }
@@ -118,14 +118,15 @@ void Hibernation::TickAwake(Replica* replica, MonotonicTime now) {
 // Reads under the lease pass the shard by.  Without a lease each would cost a round trip.
 bool Hibernation::LeaderIsIdle(Replica* replica, MonotonicTime now) const {
   Replica::Rest& rest = replica->rest;
-  const uint64_t read_keys = replica->peer->read_flow().keys();
+  const uint64_t read_keys = replica->peer->lease().read_flow().keys();
   if (std::exchange(rest.read_keys, read_keys) != read_keys) rest.last_read = now;
   return now - rest.last_read >= 2 * context_.config->election_timeout() && replica->peer->IsIdle();
 }
 
 // Its store is down.  When it returns, this leader wakes.
 bool Hibernation::IsExcused(const Peer& leader, const metapb::Peer& member) const {
-  return !liveness_.IsLive(StoreId(member.store_id())) && !leader.HeardOfLately(member.id());
+  return !liveness_.IsLive(StoreId(member.store_id())) &&
+         !leader.members().HeardOfLately(member.id());
 }
 
 bool Hibernation::AllAgreed(const Replica& replica) const {
@@ -148,15 +149,15 @@ void Hibernation::OnExtraMessage(Replica* replica, const raft_serverpb::RaftMess
                                  MonotonicTime now) {
   Peer& peer = *replica->peer;
   const uint64_t from = message.from_peer().id();
-  const bool current = message.message().term() == peer.node().term() &&
-                       message.extra_msg().index() == peer.node().last_index();
+  const bool current = message.message().term() == peer.term() &&
+                       message.extra_msg().index() == peer.raft().last_index();
   switch (message.extra_msg().type()) {
     case raft_serverpb::MsgRegionWakeUp:
       if (!peer.IsLeader()) return;
       Wake(replica);
-      return peer.node().Ping();
+      return peer.Ping();
     case raft_serverpb::MsgHibernateRequest:
-      if (current && from == peer.node().leader() && !peer.IsLeader()) {
+      if (current && from == peer.raft().leader() && !peer.IsLeader()) {
         OnSleepRequest(replica, message, now);
       }
       return;
@@ -175,7 +176,7 @@ void Hibernation::OnExtraMessage(Replica* replica, const raft_serverpb::RaftMess
 
 void Hibernation::OnSleepRequest(Replica* replica, const raft_serverpb::RaftMessage& request,
                                  MonotonicTime now) {
-  CHECK_EQ(request.from_peer().id(), replica->peer->node().leader());
+  CHECK_EQ(request.from_peer().id(), replica->peer->raft().leader());
   const Peer& peer = *replica->peer;
   const bool watched = liveness_.IsLive(StoreId(request.from_peer().store_id()));
   if (!enabled() || !watched || !peer.IsIdle() || replica->doubt.raised) return;
@@ -187,9 +188,9 @@ void Hibernation::OnSleepRequest(Replica* replica, const raft_serverpb::RaftMess
 void Hibernation::Send(const Peer& peer, const metapb::Peer& to,
                        raft_serverpb::ExtraMessageType type) {
   raft_serverpb::RaftMessage message = peer.Envelope(to);
-  message.mutable_message()->set_term(peer.node().term());
+  message.mutable_message()->set_term(peer.term());
   message.mutable_extra_msg()->set_type(type);
-  message.mutable_extra_msg()->set_index(peer.node().last_index());
+  message.mutable_extra_msg()->set_index(peer.raft().last_index());
   context_.output->Send(std::move(message));
 }
 

@@ -60,7 +60,7 @@ size_t LeaderPlacement::Evict(DiskUsage fullest) {
     if (to == PeerId()) return;
     ++movable;
     hibernation_.Wake(replica);
-    replica->peer->TransferLeader(to).IgnoreError();  // It is tried again.
+    replica->peer->transfer().Start(to).IgnoreError();  // It is tried again.
   });
   return movable;
 }
@@ -73,9 +73,11 @@ PeerId LeaderPlacement::Successor(const Replica& replica, DiskUsage fullest,
   PeerId best;
   std::tuple<bool, int, uint64_t>
       best_rank;  // Whether it keeps up; its readiness; how much of the log it has.
-  for (const raft::PeerStatus& other : peer.node().GetStatus().peers) {
-    if (other.id == peer.id().value || other.learner || !peer.HeardOfLately(other.id)) continue;
-    if (peer.asleep() && now - *peer.LastAlive(other.id) >= context_.config->election_timeout()) {
+  for (const raft::PeerStatus& other : peer.raft().GetStatus().peers) {
+    if (other.id == peer.id().value || other.learner || !peer.members().HeardOfLately(other.id))
+      continue;
+    if (peer.asleep() &&
+        now - *peer.members().LastAlive(other.id) >= context_.config->election_timeout()) {
       continue;
     }
     const metapb::Peer* meta = FindPeerById(peer.region(), other.id);
@@ -83,7 +85,7 @@ PeerId LeaderPlacement::Successor(const Replica& replica, DiskUsage fullest,
     const Reluctance reluctance = context_.disks.ReluctanceOf(meta->store_id());
     // Two slow stores would pass the region back and forth.
     if (reluctance >= std::max(kSlow, context_.disks.own_reluctance())) continue;
-    const std::tuple rank(!peer.Lags(other.id), -reluctance, other.match);
+    const std::tuple rank(!peer.members().Lags(other.id), -reluctance, other.match);
     if (best == PeerId() || rank > best_rank) {
       best = PeerId(other.id);
       best_rank = rank;
@@ -101,8 +103,8 @@ void LeaderPlacement::TransferByOrder(Replica* replica, const pdpb::TransferLead
     // It would hand the region on at once, or not be reached by all clients.
     const bool unfit = context_.disks.Of(candidate.store_id()) != DiskUsage::kNormal ||
                        context_.disks.ReluctanceOf(candidate.store_id()) != 0;
-    if (unfit || !peer.HeardOfLately(candidate.id())) continue;
-    if (peer.TransferLeader(PeerId(candidate.id())).ok()) return;
+    if (unfit || !peer.members().HeardOfLately(candidate.id())) continue;
+    if (peer.transfer().Start(PeerId(candidate.id())).ok()) return;
   }
 }
 

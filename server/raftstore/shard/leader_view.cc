@@ -20,17 +20,17 @@ replicapb::LeaderView LeaderViewOf(const Peer& leader, const ShardContext& conte
   view.set_region_id(leader.region().id());
   AddVoterSet(leader.region(), metapb::IncomingVoter, &view);
   if (InJointState(leader.region())) AddVoterSet(leader.region(), metapb::DemotingVoter, &view);
-  if (const metapb::Region* next = leader.proposed_members())
+  if (const metapb::Region* next = leader.proposer().proposed_members())
     AddVoterSet(*next, metapb::IncomingVoter, &view);
   const MonotonicTime now = context.Now();
   for (const metapb::Peer& member : leader.region().peers()) {
     const bool self = member.id() == leader.id().value;
-    const std::optional<MonotonicTime> alive = self ? now : leader.LastAlive(member.id());
+    const std::optional<MonotonicTime> alive = self ? now : leader.members().LastAlive(member.id());
     const Reluctance reluctance =
         self ? context.disks.own_reluctance() : context.disks.ReluctanceOf(member.store_id());
     if (!alive || now - *alive >= context.config->election_timeout() || reluctance == kLeaving) {
       view.add_unavailable(member.store_id());
-    } else if (leader.Lags(member.id())) {
+    } else if (leader.members().Lags(member.id())) {
       view.add_lagging(member.store_id());
     }
   }

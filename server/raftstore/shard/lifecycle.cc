@@ -79,8 +79,8 @@ void Lifecycle::AdoptChild(SplitChild child) {
   raftlog::HardState promised = context_.log().GetHardState(region.value);
   // A replica that a message created gives way to the real one, which keeps its promises.
   if (Replica* old = replicas_.Find(region)) {
-    CHECK(old->peer->phase() == PeerPhase::kUninitialized && old->peer->id() == id);
-    const eraftpb::HardState hard = old->peer->node().hard_state();
+    CHECK(!old->peer->initialized() && !old->peer->installing() && old->peer->id() == id);
+    const eraftpb::HardState hard = old->peer->raft().hard_state();
     promised = {hard.term(), hard.vote(), hard.commit()};
     replicas_.Remove(old);
   }
@@ -111,7 +111,7 @@ void Lifecycle::StartChild(const SplitChild& child, PeerId id) {
   replica->size.bytes = child.approximate_bytes;
   replica->size.keys = child.approximate_keys;
   // The others wait for their time-out: the parent's leader is the natural first leader.
-  if (child.parent_leads && !restarted) replica->peer->node().Campaign();
+  if (child.parent_leads && !restarted) replica->peer->Campaign();
   on_child_(replica);
 }
 
@@ -119,7 +119,7 @@ void Lifecycle::StartChild(const SplitChild& child, PeerId id) {
 // last.
 bool Lifecycle::Destroy(Replica* replica) {
   const Peer& peer = *replica->peer;
-  if (peer.installing() || peer.apply_in_flight() ||
+  if (peer.installing() || peer.progress().in_flight() ||
       !context_.regions->BeginDestroy(peer.region_id())) {
     return false;
   }
@@ -151,7 +151,7 @@ void Lifecycle::Replace(Replica* replica, std::vector<RegionPtr> successors) {
   const Peer& peer = *replica->peer;
   CHECK(peer.initialized() && !successors.empty());
   engine::WriteBatch batch;
-  if (peer.installing() || peer.apply_in_flight() || !Reserve(successors, &batch)) return;
+  if (peer.installing() || peer.progress().in_flight() || !Reserve(successors, &batch)) return;
   const bool begun = context_.regions->BeginDestroy(peer.region_id());
   CHECK(begun) << "region " << peer.region_id();
   const RegionPtr old = peer.applier().shared_region();

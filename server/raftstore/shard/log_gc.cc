@@ -18,8 +18,9 @@ uint64_t NeededAfterSnapshots(const Peer& leader, const raft::Status& status) {
   for (const raft::PeerStatus& member : status.peers) {
     const bool streams = member.state == raft::ReplicationState::kReplicate;
     const uint64_t next = streams ? member.match + 1 : member.next;
-    const std::optional<MonotonicTime> alive = leader.LastAlive(member.id);
-    if (member.refilling && alive.has_value() && leader.leader_seen() - *alive < kLongestInstall &&
+    const std::optional<MonotonicTime> alive = leader.members().LastAlive(member.id);
+    if (member.refilling && alive.has_value() &&
+        leader.members().leader_seen() - *alive < kLongestInstall &&
         next > leader.apply_state().truncated_index) {
       needed = std::min(needed, next);
     }
@@ -68,8 +69,8 @@ void LogGc::MaybePropose(Replica* replica) {
   if (state.applied <= state.truncated_index + threshold) {
     return context_.metrics->log_gc_skipped.Add();
   }
-  uint64_t replicated = peer.node().last_index();
-  const raft::Status status = peer.node().GetStatus();
+  uint64_t replicated = peer.raft().last_index();
+  const raft::Status status = peer.raft().GetStatus();
   for (const raft::PeerStatus& member : status.peers) {
     if (member.id != peer.id().value) replicated = std::min(replicated, member.match);
   }
@@ -95,7 +96,7 @@ void LogGc::MaybePropose(Replica* replica) {
   request.mutable_compact_log()->set_compact_index(last_dropped);
   request.mutable_compact_log()->set_compact_term(*term);
   hibernation_.Wake(replica);
-  peer.ProposeAdmin(request, [](const WriteResult&) {});
+  peer.proposer().ProposeAdmin(request, [](const WriteResult&) {});
 }
 
 // About how many bytes the log holds beyond what all replicas have, since this one led.
@@ -146,7 +147,7 @@ uint64_t LogGc::ReplicatedIndex(const Peer& peer) const {
   for (const metapb::Peer& member : peer.region().peers()) {
     if (member.id() == peer.id().value) continue;
     if (peer.IsLeader() || !hibernation_.IsLive(StoreId(member.store_id()))) {
-      index = std::min(index, peer.node().Match(member.id()));
+      index = std::min(index, peer.raft().Match(member.id()));
     }
   }
   return index;

@@ -26,11 +26,11 @@ bool IsPast(const metapb::Region& now, const metapb::Region& then) {
 
 // Whether each has answered this leader lately, and lacks at most `max_lag` committed entries.
 bool AllMembersFollow(const Peer& leader, uint64_t max_lag) {
-  const uint64_t commit = leader.node().commit();
+  const uint64_t commit = leader.raft().commit();
   const uint64_t least = commit > max_lag ? commit - max_lag : 1;
-  return std::ranges::all_of(leader.node().GetStatus().peers, [&](const raft::PeerStatus& member) {
+  return std::ranges::all_of(leader.raft().GetStatus().peers, [&](const raft::PeerStatus& member) {
     return member.id == leader.id().value ||
-           (leader.HeardOfLately(member.id) && member.match >= least);
+           (leader.members().HeardOfLately(member.id) && member.match >= least);
   });
 }
 
@@ -40,8 +40,8 @@ MergeStatus StatusInMerge(const Peer& peer, const MergeProgress& progress) {
     return peer.merge()->stage == MergeStage::kSourceCommitted ? MergeStatus::kCommitted
                                                                : MergeStatus::kPrepared;
   }
-  if (peer.merge_commit() == Peer::MergeCommit::kImpossible) return MergeStatus::kLeft;
-  if (peer.merge_commit() != Peer::MergeCommit::kNone) return MergeStatus::kCommitted;
+  if (peer.progress().merge_commit() == MergeCommit::kImpossible) return MergeStatus::kLeft;
+  if (peer.progress().merge_commit() != MergeCommit::kNone) return MergeStatus::kCommitted;
   return progress.skips_commit ? MergeStatus::kSkipped : MergeStatus::kPrepared;
 }
 
@@ -62,11 +62,12 @@ void Merger::StartOrDefer(RegionId source, Order order) {
   hibernation_.Wake(replica);
   Peer& peer = *replica->peer;
   if (!CanStart(peer, order)) return;
-  if (!peer.MayHandOver(order.waited_ticks++)) {
+  if (!peer.transfer().MayHandOver(order.waited_ticks++)) {
     deferred_.emplace(source, std::move(order));
     return;
   }
-  peer.ProposeAdmin(PrepareMergeRequest(peer.region(), order.target), [](const WriteResult&) {});
+  peer.proposer().ProposeAdmin(PrepareMergeRequest(peer.region(), order.target),
+                               [](const WriteResult&) {});
 }
 
 // The source serves nothing until every member has prepared, so none may be silent or far behind.
@@ -124,7 +125,7 @@ void Merger::AdvanceSource(Replica* replica, MergeProgress* progress) {
   Peer& peer = *replica->peer;
   if (progress->partner == MergeStatus::kCommitted) {
     // Its worker would write over the tombstone.
-    if (!peer.apply_in_flight()) peer.Stop();
+    if (!peer.progress().in_flight()) peer.Stop();
     return replicas_.CountRole(replica);
   }
   if (peer.merge()->stage == MergeStage::kSourceCommitted) return;
@@ -138,28 +139,30 @@ void Merger::AdvanceSource(Replica* replica, MergeProgress* progress) {
 }
 
 void Merger::AdvanceTarget(Replica* replica, MergeProgress* progress) {
-  const Peer& peer = *replica->peer;
-  if (peer.merge_commit() != Peer::MergeCommit::kNone) return TakeOverSource(replica, *progress);
+  Peer& peer = *replica->peer;
+  if (peer.progress().merge_commit() != MergeCommit::kNone)
+    return TakeOverSource(replica, *progress);
   // A source that has committed never changes again, so one witness of a later state is proof.
   if (progress->partner == MergeStatus::kLeft) Vote(peer, progress);
   if (!peer.IsLeader()) return;
   if (progress->partner == MergeStatus::kCommitted) {
-    if (peer.MayHandOver(progress->handover_ticks)) Propose(replica, AdminCmdType::CommitMerge);
+    if (peer.transfer().MayHandOver(progress->handover_ticks))
+      Propose(replica, AdminCmdType::CommitMerge);
   } else if (!progress->votes.empty()) {
     Propose(replica, AdminCmdType::RollbackMerge);
   }
 }
 
 void Merger::TakeOverSource(Replica* replica, const MergeProgress& progress) {
-  CHECK(replica->peer->applying() && !progress.merge->is_source());
+  CHECK(replica->peer->progress().applying() && !progress.merge->is_source());
   Peer& peer = *replica->peer;
-  if (peer.merge_commit() != Peer::MergeCommit::kWaiting) return;
+  if (peer.progress().merge_commit() != MergeCommit::kWaiting) return;
   if (progress.partner == MergeStatus::kStopped) {
-    peer.DecideMergeCommit(Peer::MergeCommit::kAllowed);
+    peer.DecideMergeCommit(MergeCommit::kAllowed);
   } else if (progress.partner_is_absent()) {
     // This store has lost the source's keys since it voted, and the log cannot bring them back.
     context_.metrics->CountAdmin("commit_merge", "source_lost");
-    peer.DecideMergeCommit(Peer::MergeCommit::kImpossible);
+    peer.DecideMergeCommit(MergeCommit::kImpossible);
   } else {
     return;
   }
@@ -183,11 +186,12 @@ void Merger::TickAwake(Replica* replica) {
   progress->voted = false;
   if (progress->partner == MergeStatus::kCommitted) ++progress->handover_ticks;
   // Asking keeps new locks out of memory, however long the commit takes.
-  if (progress->handover_ticks > 0 && peer.IsLeader()) peer.MayHandOver(/*waited_ticks=*/0);
+  if (progress->handover_ticks > 0 && peer.IsLeader())
+    peer.transfer().MayHandOver(/*waited_ticks=*/0);
   replicas_.MarkDirty(replica);
   if (++progress->ticks % context_.config->election_ticks != 0) return;
   stale_.Doubt(replica);  // The others may have finished the merge long ago.
-  if (peer.merge_commit() == Peer::MergeCommit::kImpossible) AskForRemoval(&peer);
+  if (peer.progress().merge_commit() == MergeCommit::kImpossible) AskForRemoval(&peer);
 }
 
 void Merger::OnNotice(const MergeNotice& notice) {
@@ -220,7 +224,8 @@ void Merger::PrepareTarget(Replica* replica, const MergeState& merge) {
   }
   hibernation_.Wake(replica);
   if (!peer.IsLeader()) return;
-  peer.ProposeAdmin(PrepareMergeRequest(merge.source, merge.target), [](const WriteResult&) {});
+  peer.proposer().ProposeAdmin(PrepareMergeRequest(merge.source, merge.target),
+                               [](const WriteResult&) {});
 }
 
 MergeStatus Merger::StatusOf(RegionId region, const MergeState& merge) const {
@@ -242,8 +247,8 @@ MergeStatus Merger::StatusOf(RegionId region, const MergeState& merge) const {
 void Merger::OnSnapshotOffered(Replica* replica, const eraftpb::Message& offer) {
   MergeProgress* progress = Track(replica);
   const Peer& peer = *replica->peer;
-  if (progress == nullptr || peer.merge()->is_source() || peer.applying() ||
-      offer.from() != peer.node().leader() || offer.term() != peer.node().term()) {
+  if (progress == nullptr || peer.merge()->is_source() || peer.progress().applying() ||
+      offer.from() != peer.raft().leader() || offer.term() != peer.term()) {
     return;
   }
   const absl::StatusOr<Applier> state = DecodeSnapshotHeader(offer.snapshot());
@@ -271,7 +276,9 @@ void Merger::AskForRemoval(Peer* peer) {
   if (peer->Leader() == nullptr) return;
   if (!peer->IsLeader()) return Send(*peer, *peer->Leader(), raft_serverpb::MsgGcPeerRequest);
   for (const metapb::Peer& member : peer->region().peers()) {
-    if (peer->HeardOfLately(member.id()) && peer->TransferLeader(PeerId(member.id())).ok()) return;
+    if (peer->members().HeardOfLately(member.id()) &&
+        peer->transfer().Start(PeerId(member.id())).ok())
+      return;
   }
 }
 
@@ -279,7 +286,7 @@ void Merger::AskForRemoval(Peer* peer) {
 void Merger::OnRemovalRequest(Replica* replica, const raft_serverpb::RaftMessage& message) {
   Peer& peer = *replica->peer;
   const metapb::Peer& member = message.from_peer();
-  if (!peer.IsLeader() || message.message().term() != peer.node().term() ||
+  if (!peer.IsLeader() || message.message().term() != peer.term() ||
       message.region_epoch().version() >= peer.region().region_epoch().version()) {
     return;
   }
@@ -289,7 +296,7 @@ void Merger::OnRemovalRequest(Replica* replica, const raft_serverpb::RaftMessage
   request.set_cmd_type(AdminCmdType::ChangePeer);
   request.mutable_change_peer()->set_change_type(eraftpb::RemoveNode);
   *request.mutable_change_peer()->mutable_peer() = member;
-  peer.ProposePeersWhenSafe(request, context_.Now());
+  peer.proposer().ProposePeersWhenSafe(request, context_.Now());
 }
 
 void Merger::Announce(const Peer& peer, const MergePtr& merge, MergeStatus status) {
@@ -309,13 +316,13 @@ void Merger::Vote(const Peer& peer, MergeProgress* progress) {
 void Merger::Propose(Replica* replica, AdminCmdType step) {
   CHECK(step == AdminCmdType::CommitMerge || step == AdminCmdType::RollbackMerge);
   Peer& peer = *replica->peer;
-  const raft::RawNode& node = peer.node();
+  const raft::RawNode& node = peer.raft();
   raft::LogPosition& proposed = replica->merge->proposed;
   if (!peer.IsLeader() || (proposed.term == node.term() && node.applied() < proposed.index)) return;
   const uint64_t last_index = node.last_index();
   raft_cmdpb::AdminRequest request;
   request.set_cmd_type(step);
-  peer.ProposeAdmin(request, [](const WriteResult&) {});
+  peer.proposer().ProposeAdmin(request, [](const WriteResult&) {});
   if (node.last_index() == last_index) return;  // Refused; the next tick tries again.
   proposed = {node.term(), node.last_index()};
   replicas_.MarkDirty(replica);
@@ -323,7 +330,7 @@ void Merger::Propose(Replica* replica, AdminCmdType step) {
 
 void Merger::Send(const Peer& peer, const metapb::Peer& to, raft_serverpb::ExtraMessageType type) {
   raft_serverpb::RaftMessage message = peer.Envelope(to);
-  message.mutable_message()->set_term(peer.node().term());
+  message.mutable_message()->set_term(peer.term());
   message.mutable_extra_msg()->set_type(type);
   context_.output->Send(std::move(message));
 }

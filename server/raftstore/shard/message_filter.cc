@@ -87,7 +87,7 @@ bool MessageFilter::IsPlausible(const raft_serverpb::RaftMessage& message,
   const uint64_t term = message.message().term();
   if (replica == nullptr || !replica->peer->initialized()) return term <= kMaxFirstTerm;
   const Peer& peer = *replica->peer;
-  if (term > peer.node().term() + kMaxTermJump) return false;
+  if (term > peer.term() + kMaxTermJump) return false;
   if (const metapb::Peer* sender = FindPeerById(peer.region(), message.from_peer().id())) {
     return sender->store_id() == message.from_peer().store_id();
   }

@@ -10,7 +10,7 @@ namespace {
 uint64_t LaggingMembers(const Peer& leader) {
   uint64_t bits = 0;
   for (const metapb::Peer& member : leader.region().peers()) {
-    bits = std::rotl(bits, 1) | (leader.Lags(member.id()) ? 1 : 0);
+    bits = std::rotl(bits, 1) | (leader.members().Lags(member.id()) ? 1 : 0);
   }
   return bits;
 }
@@ -37,7 +37,7 @@ bool PdHeartbeats::IsSettled(const Replica& replica) {
   const Peer& peer = *replica.peer;
   const Replica::Reported& reported = replica.reported;
   const bool no_news = reported.written_keys == peer.applier().written_keys() &&
-                       reported.read_keys == peer.read_flow().keys();
+                       reported.read_keys == peer.lease().read_flow().keys();
   return !peer.IsLeader() ||
          (reported.at > replica.size.measured_at && (no_news || reported.at > replica.rest.since));
 }
@@ -64,7 +64,7 @@ void PdHeartbeats::SendIfRequested(Replica* replica, MonotonicTime now) {
   pdpb::RegionHeartbeatRequest heartbeat;
   *heartbeat.mutable_region() = peer.region();
   *heartbeat.mutable_leader() = peer.Self();
-  heartbeat.set_term(peer.node().term());
+  heartbeat.set_term(peer.term());
   heartbeat.set_approximate_size(replica->size.bytes);
   heartbeat.set_approximate_keys(replica->size.keys);
   AddMembers(&peer, now, &heartbeat);
@@ -83,16 +83,16 @@ void PdHeartbeats::SendIfRequested(Replica* replica, MonotonicTime now) {
 
 void PdHeartbeats::AddMembers(Peer* peer, MonotonicTime now,
                               pdpb::RegionHeartbeatRequest* heartbeat) const {
-  const raft::Status status = peer->node().GetStatus();
+  const raft::Status status = peer->raft().GetStatus();
   for (const raft::PeerStatus& other : status.peers) {
     const metapb::Peer* meta = FindPeerById(peer->region(), other.id);
     if (meta == nullptr || other.id == peer->id().value) continue;
     if (status.last_index >= other.match) {
       context_.metrics->log_lag.Observe(static_cast<double>(status.last_index - other.match));
     }
-    if (peer->Lags(other.id)) *heartbeat->add_pending_peers() = *meta;
-    if (!peer->LastAlive(other.id).has_value()) peer->NoteAlive(other.id, now);
-    const Duration silence = now - *peer->LastAlive(other.id);
+    if (peer->members().Lags(other.id)) *heartbeat->add_pending_peers() = *meta;
+    if (!peer->members().LastAlive(other.id).has_value()) peer->NoteAlive(other.id, now);
+    const Duration silence = now - *peer->members().LastAlive(other.id);
     if (silence >= context_.config->max_peer_down && (peer->asleep() || !other.recent_active)) {
       auto* down = heartbeat->add_down_peers();
       *down->mutable_peer() = *meta;
@@ -110,8 +110,8 @@ void PdHeartbeats::AddFlow(Replica* replica, pdpb::RegionHeartbeatRequest* heart
   Replica::Reported& last = replica->reported;
   heartbeat->set_bytes_written(since(&last.written_bytes, peer.applier().written_bytes()));
   heartbeat->set_keys_written(since(&last.written_keys, peer.applier().written_keys()));
-  heartbeat->set_bytes_read(since(&last.read_bytes, peer.read_flow().bytes()));
-  heartbeat->set_keys_read(since(&last.read_keys, peer.read_flow().keys()));
+  heartbeat->set_bytes_read(since(&last.read_bytes, peer.lease().read_flow().bytes()));
+  heartbeat->set_keys_read(since(&last.read_keys, peer.lease().read_flow().keys()));
   context_.metrics->region_written_bytes.Observe(static_cast<double>(heartbeat->bytes_written()));
   context_.metrics->region_written_keys.Observe(static_cast<double>(heartbeat->keys_written()));
 }

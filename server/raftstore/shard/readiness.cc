@@ -19,11 +19,13 @@ bool Readiness::HasCaughtUp(Replica* replica) const {
   constexpr int kElectionsToWait = 5;
   const Peer& peer = *replica->peer;
   if (peer.IsLeader())
-    return peer.node().applied() >= peer.node().commit() || peer.IsEstablishedLeader();
+    return peer.raft().applied() >= peer.raft().commit() || peer.IsEstablishedLeader();
   if (replica->start.learner || peer.Self().role() == metapb::PeerRole::Learner) return true;
   if (context_.disks.own() == DiskUsage::kAlreadyFull) return true;  // It is sent no entries.
-  const bool led = context_.Now() - peer.leader_seen() < context_.config->election_timeout();
-  if (peer.installing() || (led && peer.knows_due_index())) return !peer.IsBehind();
+  const bool led =
+      context_.Now() - peer.members().leader_seen() < context_.config->election_timeout();
+  if (peer.installing() || (led && peer.members().due_index().has_value()))
+    return !peer.members().IsBehind();
   return ++replica->start.leaderless_ticks > kElectionsToWait * context_.config->election_ticks;
 }
 

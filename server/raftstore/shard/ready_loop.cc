@@ -89,7 +89,7 @@ void ReadyLoop::Process(Replica* replica, MonotonicTime now) {
   const bool has_budget = HasApplyBudget() && !(apply_backlog_.bytes() > 0 &&
                                                 BUGGIFY("shard: has no apply budget left"));
   if (peer.HasReady(has_budget)) TakeReady(replica, now);
-  if (!has_budget && peer.node().applied() < peer.node().commit() &&
+  if (!has_budget && peer.raft().applied() < peer.raft().commit() &&
       !std::exchange(replica->waits_for_apply_budget, true)) {
     PROBE("shard: committed entries wait in the log for the apply workers");
     waiting_for_budget_.push_back(peer.region_id());
@@ -106,7 +106,7 @@ void ReadyLoop::Process(Replica* replica, MonotonicTime now) {
 
 void ReadyLoop::TakeReady(Replica* replica, MonotonicTime now) {
   Peer& peer = *replica->peer;
-  const bool earlier_writes = peer.persisting();
+  const bool earlier_writes = peer.progress().persisting();
   raft::Ready ready = peer.TakeReady();
   Send(&peer, std::move(ready.messages));
   if (ready.snapshot.has_value()) return listener_.OnSnapshot(replica, std::move(ready));
@@ -117,7 +117,7 @@ void ReadyLoop::TakeReady(Replica* replica, MonotonicTime now) {
     peer.SkipPersist();
   } else if (ready.must_sync || earlier_writes) {
     unpersisted_.push_back(
-        {peer.region_id(), std::move(ready.after_persist), peer.node().last_index()});
+        {peer.region_id(), std::move(ready.after_persist), peer.raft().last_index()});
   } else {
     Send(&peer, peer.OnPersisted(std::move(ready.after_persist), 0, now, now));
   }
@@ -127,7 +127,7 @@ void ReadyLoop::TakeReady(Replica* replica, MonotonicTime now) {
 // While no apply task is in flight, the engine holds exactly the state of the applied index.
 void ReadyLoop::ProvideSnapshot(const Replica& replica) {
   Peer& peer = *replica.peer;
-  if (!peer.storage().snapshot_wanted() || peer.apply_in_flight()) return;
+  if (!peer.storage().snapshot_wanted() || peer.progress().in_flight()) return;
   if (peer.installing() || peer.stopped()) return;
   OutgoingSnapshot out{EncodeSnapshotHeader(peer.applier(), replica.size.bytes),
                        context_.engine().GetSnapshot()};
@@ -216,13 +216,13 @@ void ReadyLoop::SendOne(Peer* peer, eraftpb::Message message) {
   if (!wrapped.has_value()) return;
   if (HeldBackByDisk(*peer, *wrapped)) {
     context_.metrics->dropped_messages.Add();
-    if (snapshot) peer->node().ReportSnapshot(to, false);
+    if (snapshot) peer->ReportSnapshot(to, false);
     return;
   }
   context_.metrics->CountSent(wrapped->message().msg_type());
   if (!snapshot) return context_.output->Send(*std::move(wrapped));
   if (listener_.DelegateSnapshot(*peer, *wrapped)) return;
-  if (data == nullptr) return peer->node().ReportSnapshot(to, false);
+  if (data == nullptr) return peer->ReportSnapshot(to, false);
   context_.output->SendSnapshot(*std::move(wrapped), std::move(data));
 }
 

@@ -60,7 +60,7 @@ void ReplicaCheck::Start(RegionId region, Done done) {
   if (runs_.contains(region) || runs_.size() >= kMaxRuns) {
     return std::move(done)(Unavailable("other checks are running"));
   }
-  Run& run = runs_[region] = {.done = std::move(done), .term = replica->peer->node().term()};
+  Run& run = runs_[region] = {.done = std::move(done), .term = replica->peer->term()};
   Propose(replica, &run);
 }
 
@@ -73,14 +73,14 @@ void ReplicaCheck::Propose(Replica* replica, Run* run) {
       request.mutable_compute_hash()->mutable_context(),
       static_cast<uint64_t>(context_.pipeline->clock->Wall().seconds() + kExpiryMarginSeconds));
   hibernation_.Wake(replica);
-  replica->peer->ProposeAdmin(
+  replica->peer->proposer().ProposeAdmin(
       request, [this, region = replica->peer->region_id()](const WriteResult& result) {
         if (result.error) Finish(region, Unavailable("{}", result.error.message()));
       });
 }
 
 void ReplicaCheck::OnApplied(const Peer& peer, const ChecksumRequested& request) {
-  CHECK(!peer.apply_in_flight());
+  CHECK(!peer.progress().in_flight());
   const RegionId region = peer.region_id();
   const uint64_t index = peer.apply_state().applied;
   if (const auto run = runs_.find(region); run != runs_.end() && run->second.region == nullptr) {
@@ -137,8 +137,7 @@ void ReplicaCheck::Take(RegionId region, uint64_t index, const ReplicaChecksum& 
 void ReplicaCheck::Poll(RegionId region, MonotonicTime now) {
   Run& run = runs_.at(region);
   Replica* replica = replicas_.Find(region);
-  if (replica == nullptr || !replica->peer->IsLeader() ||
-      replica->peer->node().term() != run.term) {
+  if (replica == nullptr || !replica->peer->IsLeader() || replica->peer->term() != run.term) {
     return Finish(region, Unavailable("region {} has another leader now", region.value));
   }
   if (run.repeat_at && now >= *run.repeat_at) return Propose(replica, &run);
@@ -152,7 +151,8 @@ void ReplicaCheck::Poll(RegionId region, MonotonicTime now) {
   hibernation_.RefreshMembers(*replica);
   bool waits = !run.answers.contains(context_.store.value);
   for (const metapb::Peer& member : run.region->peers()) {
-    if (run.answers.contains(member.store_id()) || !peer.HeardOfLately(member.id())) continue;
+    if (run.answers.contains(member.store_id()) || !peer.members().HeardOfLately(member.id()))
+      continue;
     waits = true;
     context_.output->Send(ChecksumMessage(peer, member, kAskChecksum, run.index));
   }

@@ -21,7 +21,7 @@ Replica* ReplicaSet::Add(std::unique_ptr<Peer> peer) {
 }
 
 void ReplicaSet::Remove(Replica* replica) {
-  CHECK(!replica->peer->apply_in_flight() && !replica->peer->installing());
+  CHECK(!replica->peer->progress().in_flight() && !replica->peer->installing());
   CHECK_EQ(visitors_, 0);
   MarkChanged(replica);
   if (replica->dirty_) std::erase(dirty_, replica);

@@ -43,13 +43,13 @@ bool IsReadForFollower(const Peer* leader, const RequestHeader& header) {
 
 // A joint state that nobody leaves blocks every later change: its leader sees to it.
 void LeaveJointState(Peer* peer) {
-  if (!peer->IsLeader() || !InJointState(peer->region()) || peer->node().HasPendingConfChange()) {
+  if (!peer->IsLeader() || !InJointState(peer->region()) || peer->raft().HasPendingConfChange()) {
     return;
   }
   raft_cmdpb::AdminRequest leave;
   leave.set_cmd_type(raft_cmdpb::AdminCmdType::ChangePeerV2);
   leave.mutable_change_peer_v2();
-  peer->ProposePeers(leave, [](const WriteResult&) {});
+  peer->proposer().ProposePeers(leave);
 }
 
 }  // namespace
@@ -69,7 +69,7 @@ absl::Status Shard::Load(const Applier& state, MonotonicTime now) {
   context_.regions->Replace(nullptr, {region});
   context_.observer->OnRegion(self, *region);
   const bool alone = region->peers_size() == 1;
-  if (alone) peer->node().Campaign();  // Nobody else votes: no need to wait.
+  if (alone) peer->Campaign();  // Nobody else votes: no need to wait.
   if (!alone && state.merge() == nullptr) {
     hibernation_.AddDormant(std::move(peer), now);
   } else {
@@ -117,7 +117,7 @@ void Shard::Write(const RequestHeader& header, WriteCommand command, Callback<Wr
     PROBE("store: refuses a write, since the log or the engine is stalled");
     return std::move(done)({context_.admission->Reject(Overload::kRaftStall), 0});
   }
-  replica->peer->Write(header, std::move(command), std::move(done));
+  replica->peer->proposer().Write(header, std::move(command), std::move(done));
 }
 
 void Shard::Read(const RequestHeader& header, MonotonicTime now, Callback<ReadResult> done) {
@@ -130,9 +130,9 @@ void Shard::Read(const RequestHeader& header, MonotonicTime now, Callback<ReadRe
   RegionError error;
   Replica* replica = FindTarget(header, &error);
   if (replica == nullptr) return std::move(done)({std::move(error), {}});
-  if (header.closed) return std::move(done)(replica->peer->ReadClosed(header));
+  if (header.closed) return std::move(done)(replica->peer->reads().ReadClosed(header));
   header.for_write ? hibernation_.Wake(replica) : hibernation_.WakeForRead(replica, now);
-  replica->peer->Read(header, now, std::move(done));
+  replica->peer->reads().Read(header, now, std::move(done));
 }
 
 void Shard::SplitRegion(const RequestHeader& header, std::vector<std::string> keys,
@@ -149,7 +149,7 @@ void Shard::SetFlashback(const RequestHeader& header, bool frozen, Callback<Writ
   Replica* replica = FindTarget(header, &error);
   if (replica == nullptr) return std::move(done)({std::move(error), 0});
   hibernation_.Wake(replica);
-  replica->peer->SetFlashback(header, frozen, std::move(done));
+  replica->peer->proposer().SetFlashback(header, frozen, std::move(done));
 }
 
 // It belongs to no region, and is no ping.
@@ -166,11 +166,9 @@ void Shard::OnMessage(raft_serverpb::RaftMessage message, std::shared_ptr<Snapsh
   if (message.to_peer().store_id() != context_.store.value) return;
   if (Hibernation::IsPing(message)) return hibernation_.OnPing(message, now);
   if (message.region_id() == 0) {
-    if (RegionObserver* subscriber = *context_.pipeline->subscriber) {
-      subscriber->OnStoreMessage(StoreId(message.from_peer().store_id()),
-                                 std::move(*message.mutable_extra_ctx()));
-    }
-    return;
+    return context_.pipeline->observers->ForEach([&](RegionObserver* observer) {
+      observer->OnStoreMessage(StoreId(message.from_peer().store_id()), message.extra_ctx());
+    });
   }
   if (message.to_peer().id() == 0 || message.from_peer().id() == 0) return;
   const RegionId region(message.region_id());
@@ -236,7 +234,7 @@ void Shard::OnUnreachable(StoreId store) {
     Peer& peer = *replica->peer;
     if (!peer.IsLeader()) return;
     if (const metapb::Peer* other = FindPeerOnStore(peer.region(), store.value)) {
-      peer.node().ReportUnreachable(other->id());
+      peer.ReportUnreachable(other->id());
     }
   });
   context_.metrics->ObserveSince(begin, &context_.metrics->unreachable);
@@ -247,7 +245,7 @@ void Shard::OnSnapshotSent(RegionId region, PeerId to, bool success) {
   Replica* replica = replicas_.Find(region);
   if (replica == nullptr) return;
   hibernation_.Wake(replica);
-  replica->peer->node().ReportSnapshot(to.value, success);
+  replica->peer->ReportSnapshot(to.value, success);
 }
 
 // An order that is refused or lost shows in the next heartbeat, and PD decides again.
@@ -259,7 +257,7 @@ void Shard::OnPdOrder(const pdpb::RegionHeartbeatResponse& order) {
   if (!peer.IsLeader()) return;
   if (order.has_change_peer() || order.has_change_peer_v2()) {
     if (order.region_epoch().conf_ver() != peer.region().region_epoch().conf_ver()) return;
-    peer.ProposePeersWhenSafe(ChangePeersRequest(order), context_.Now());
+    peer.proposer().ProposePeersWhenSafe(ChangePeersRequest(order), context_.Now());
   } else if (order.has_transfer_leader()) {
     placement_.TransferByOrder(replica, order.transfer_leader());
   } else if (order.has_merge()) {
@@ -433,7 +431,7 @@ void Shard::CollectPositions(std::vector<ReplicaPosition>* positions) {
                          !objstore::IsRestoreFence(peer->region().flashback_start_ts()));
     positions->push_back({.id = id,
                           .region = peer->applier().shared_region(),
-                          .term = peer->node().term(),
+                          .term = peer->term(),
                           .applied = peer->apply_state().applied,
                           .leads = peer->IsEstablishedLeader() && !frozen});
   }

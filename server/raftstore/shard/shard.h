@@ -70,6 +70,7 @@ class Shard : private ReadyLoop::Listener {
   // Likewise for those of snapshot delegation.
   void AllowSnapshotDelegation() { delegation_.Allow(); }
   // Every release that may open this store recovers from an engine that is ahead of the log.
+  void AllowCommandKinds() { context_.peer.command_kinds = true; }
   void AllowApplyUnpersisted() { context_.peer.apply_unpersisted = true; }
   void SetCommitRule(CommitRule rule);
   UnsafeRecovery& unsafe_recovery() { return unsafe_recovery_; }

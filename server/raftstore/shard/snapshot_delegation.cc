@@ -37,10 +37,10 @@ const metapb::Peer* SnapshotDelegation::FindDelegate(const Peer& leader,
   };
   if (leader.merge() != nullptr || is_near(context_.store.value)) return nullptr;
   std::vector<const metapb::Peer*> candidates;
-  for (const raft::PeerStatus& status : leader.node().GetStatus().peers) {
+  for (const raft::PeerStatus& status : leader.raft().GetStatus().peers) {
     const metapb::Peer* member = FindPeerById(leader.region(), status.id);
     if (member != nullptr && status.state == raft::ReplicationState::kReplicate &&
-        leader.HeardOfLately(status.id) && is_near(member->store_id())) {
+        leader.members().HeardOfLately(status.id) && is_near(member->store_id())) {
       candidates.push_back(member);
     }
   }
@@ -65,7 +65,7 @@ bool SnapshotDelegation::TickOrder(const Recipient& to, Order* order) {
   if (leader == nullptr || !leader->peer->IsLeader()) return false;
   const bool silent = ++order->silent_ticks > 2 * context_.config->election_ticks;
   if (!order->request.has_value()) return !silent;
-  if (order->request->message().term() != leader->peer->node().term()) return false;
+  if (order->request->message().term() != leader->peer->term()) return false;
   if (silent) {
     PROBE("store: the delegate for a snapshot does not answer");
     order->attempts = kMaxAttempts;
@@ -79,14 +79,14 @@ bool SnapshotDelegation::TickOrder(const Recipient& to, Order* order) {
 void SnapshotDelegation::EndAttempt(Replica* leader, PeerId to, Order* order, bool success) {
   CHECK(order->request.has_value());
   *order = {.attempts = order->attempts};
-  leader->peer->node().ReportSnapshot(to.value, success);
+  leader->peer->ReportSnapshot(to.value, success);
 }
 
 void SnapshotDelegation::OnExtraMessage(Replica* replica,
                                         const raft_serverpb::RaftMessage& message) {
   const raft_serverpb::ExtraMessage& extra = message.extra_msg();
   const Peer& peer = *replica->peer;
-  if (extra.check_peers_size() != 1 || message.message().term() != peer.node().term()) return;
+  if (extra.check_peers_size() != 1 || message.message().term() != peer.term()) return;
   const Recipient to(peer.region_id(), PeerId(extra.check_peers(0).id()));
   if (extra.type() == raft_serverpb::MsgSnapGenPrecheckRequest) OnRequest(replica, to, message);
   if (extra.type() == raft_serverpb::MsgSnapGenPrecheckResponse) OnResponse(replica, to, message);
@@ -106,7 +106,7 @@ void SnapshotDelegation::OnResponse(Replica* leader, const Recipient& to,
 void SnapshotDelegation::OnRequest(Replica* replica, const Recipient& to,
                                    const raft_serverpb::RaftMessage& request) {
   Peer& peer = *replica->peer;
-  if (request.from_peer().id() != peer.node().leader() || to.second == peer.id() ||
+  if (request.from_peer().id() != peer.raft().leader() || to.second == peer.id() ||
       FindPeerById(peer.region(), to.second.value) == nullptr) {
     return;
   }
@@ -124,7 +124,7 @@ void SnapshotDelegation::OnRequest(Replica* replica, const Recipient& to,
     return replicas_.MarkDirty(replica);
   }
   raft_serverpb::RaftMessage response = peer.Envelope(request.from_peer());
-  response.mutable_message()->set_term(peer.node().term());
+  response.mutable_message()->set_term(peer.term());
   raft_serverpb::ExtraMessage& extra = *response.mutable_extra_msg() = request.extra_msg();
   extra.set_type(raft_serverpb::MsgSnapGenPrecheckResponse);
   extra.set_wait_data(transfer.state == Transfer::State::kSending);
@@ -145,7 +145,7 @@ void SnapshotDelegation::TrySend(Peer* peer, Transfer* transfer) {
   CHECK(transfer->state == Transfer::State::kWaiting);
   const raft_serverpb::RaftMessage& request = transfer->request;
   const metapb::Peer* to = FindPeerById(peer->region(), request.extra_msg().check_peers(0).id());
-  if (to == nullptr || peer->node().term() != request.message().term() || peer->installing() ||
+  if (to == nullptr || peer->term() != request.message().term() || peer->installing() ||
       peer->merge() != nullptr || peer->apply_state().applied < request.message().index()) {
     return;
   }

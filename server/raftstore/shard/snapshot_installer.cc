@@ -15,7 +15,7 @@ bool SnapshotInstaller::MayAccept(const raft_serverpb::RaftMessage& message) con
   const RegionPtr& region = state->shared_region();
   if (const Replica* replica = replicas_.Find(RegionId(region->id()))) {
     const Peer& peer = *replica->peer;
-    if (peer.applying() || peer.id().value > message.to_peer().id()) return false;
+    if (peer.progress().applying() || peer.id().value > message.to_peer().id()) return false;
   }
   return context_.regions->MayClaim(*region);
 }
@@ -28,7 +28,7 @@ bool SnapshotInstaller::Accept(const Peer& peer, const raft_serverpb::RaftMessag
   if (region->id() != peer.region_id().value || FindPeerById(*region, peer.id().value) == nullptr) {
     return false;
   }
-  if (peer.applying()) return false;  // Its worker would write over the snapshot.
+  if (peer.progress().applying()) return false;  // Its worker would write over the snapshot.
   if (!context_.regions->Claim(region)) {
     PROBE("store: a snapshot waits for a neighbour to shrink");
     return false;
@@ -58,7 +58,7 @@ void SnapshotInstaller::Begin(Replica* replica, raft::Ready ready) {
                    .old_start = peer.region().start_key(),
                    .old_end = peer.region().end_key(),
                    .files = std::move(accepted.mapped().files)};
-  const eraftpb::HardState hard = peer.node().hard_state();
+  const eraftpb::HardState hard = peer.raft().hard_state();
   auto install = std::make_unique<Install>(
       Install{replica, snapshot, {hard.term(), hard.vote(), hard.commit()}, std::move(ready)});
   peer.BeginInstall();

@@ -46,7 +46,7 @@ RegionError CheckIdsAreNew(const engine::Reader& engine, const std::vector<pdpb:
 RegionError Splitter::Check(const RequestHeader& header, std::vector<std::string>* keys) const {
   const Replica* replica = replicas_.Find(header.region);
   if (replica == nullptr) return RegionError::RegionNotFound(header.region);
-  if (RegionError error = replica->peer->CheckAdmin(header)) return error;
+  if (RegionError error = replica->peer->proposer().CheckAdmin(header)) return error;
   const metapb::Region& region = replica->peer->region();
   for (const std::string& key : *keys) {
     if (!InRange(key, region.start_key(), region.end_key())) {
@@ -101,7 +101,7 @@ void Splitter::Tick() {
 void Splitter::ProposeOrDefer(Pending split) {
   const Replica* replica = replicas_.Find(split.header.region);
   if (replica != nullptr && replica->peer->IsLeader() &&
-      !replica->peer->MayHandOver(split.waited_ticks++)) {
+      !replica->peer->transfer().MayHandOver(split.waited_ticks++)) {
     return deferred_.push_back(std::move(split));
   }
   if (RegionError error = Propose(&split)) std::move(split.done)({std::move(error), {}});
@@ -119,11 +119,12 @@ RegionError Splitter::Propose(Pending* split) {
   auto regions = SplitRegions(replica->peer->region(), request.splits());
   if (!regions.ok()) return RegionError::FromMessage(std::string(Message(regions.status())));
   hibernation_.Wake(replica);
-  replica->peer->ProposeAdmin(request, [regions = *std::move(regions),
-                                        done = std::move(split->done)](WriteResult result) mutable {
-    if (result.error) return std::move(done)({std::move(result.error), {}});
-    std::move(done)({{}, std::move(regions)});
-  });
+  replica->peer->proposer().ProposeAdmin(
+      request,
+      [regions = *std::move(regions), done = std::move(split->done)](WriteResult result) mutable {
+        if (result.error) return std::move(done)({std::move(result.error), {}});
+        std::move(done)({{}, std::move(regions)});
+      });
   return {};
 }
 

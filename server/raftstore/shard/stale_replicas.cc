@@ -55,7 +55,8 @@ void StaleReplicaCheck::Tick(MonotonicTime now) {
   if (!leaderless_check_.Due(now, patience)) return;
   size_t leaderless = 0;
   replicas_.ForEachAwake([&](Replica* replica) {
-    if (replica->peer->IsLeader() || now - replica->peer->leader_seen() < patience) return;
+    if (replica->peer->IsLeader() || now - replica->peer->members().leader_seen() < patience)
+      return;
     ++leaderless;
     replica->doubt.raised = true;
   });
@@ -156,7 +157,7 @@ bool StaleReplicaCheck::IsStale(const Replica& replica,
   // yet: then it may have voted, and would be missing forever.  So it goes only where many such
   // replicas take the room of others.
   if (absl::IsNotFound(known.status())) {
-    return !peer.initialized() && peer.node().leader() == 0 &&
+    return !peer.initialized() && peer.raft().leader() == 0 &&
            context_.regions->uninitialized() > RegionMap::kMaxUninitialized / 2;
   }
   if (!known.ok()) return false;

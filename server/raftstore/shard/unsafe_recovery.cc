@@ -68,8 +68,8 @@ void UnsafeRecovery::CommitLog(Replica* replica) {
   Peer& peer = *replica->peer;
   if (!peer.initialized() || peer.installing() || peer.stopped()) return;
   hibernation_.Wake(replica);
-  if (!IsLeaderless(peer) || peer.persisting()) return;
-  peer.node().ForceCommit(LastUsableIndex(peer));
+  if (!IsLeaderless(peer) || peer.progress().persisting()) return;
+  peer.ForceCommit(LastUsableIndex(peer));
   replicas_.MarkDirty(replica);
 }
 
@@ -89,17 +89,17 @@ void UnsafeRecovery::CreateEmpty(const RegionPtr& region) {
 }
 
 bool UnsafeRecovery::IsLeaderless(const Peer& peer) const {
-  return !peer.node().IsLeader() &&
-         context_.Now() - peer.leader_seen() >= context_.config->election_timeout();
+  return !peer.raft().IsLeader() &&
+         context_.Now() - peer.members().leader_seen() >= context_.config->election_timeout();
 }
 
 // A replica that applied its own removal would destroy what may be the last copy.
 uint64_t UnsafeRecovery::LastUsableIndex(const Peer& peer) const {
   const uint64_t applied = peer.apply_state().applied;
-  if (peer.merge_commit() == Peer::MergeCommit::kImpossible) return applied;
-  uint64_t index = peer.node().commit();
+  if (peer.progress().merge_commit() == MergeCommit::kImpossible) return applied;
+  uint64_t index = peer.raft().commit();
   CHECK_LE(applied, index);
-  for (; index < peer.node().last_index(); ++index) {
+  for (; index < peer.raft().last_index(); ++index) {
     const auto entry = ReadStoredEntry(context_.log(), peer.region().id(), index + 1);
     if (!entry.ok() || RemovesPeer(*entry, peer.id())) break;
   }
@@ -119,7 +119,7 @@ void UnsafeRecovery::Report(pdpb::StoreReport* report) const {
       out.set_has_commit_merge(peer.merge()->stage == MergeStage::kSourceCommitted);
     }
     out.set_applied_index(peer.apply_state().applied);
-    out.set_is_force_leader(peer.IsEstablishedLeader() && !peer.node().HasPendingConfChange());
+    out.set_is_force_leader(peer.IsEstablishedLeader() && !peer.raft().HasPendingConfChange());
     const uint64_t last = peer.installing() ? out.applied_index() : LastUsableIndex(peer);
     out.mutable_raft_state()->set_last_index(last);
     out.mutable_raft_state()->mutable_hard_state()->set_term(

@@ -74,7 +74,8 @@ TEST_F(TwoSites, AVoterStaysUntilAnotherOfItsSiteHasCaughtUp) {
   c_.at(lagging).hold_log = true;
   EXPECT_EQ(c_.Put("k", "v"), "");
   EXPECT_NE(c_.Change(eraftpb::RemoveNode, dr_), "");
-  ASSERT_TRUE(c_.at(leader_).store().FindPeer(RegionId(1))->TransferLeader(PeerId(100 + dr_)).ok());
+  ASSERT_TRUE(
+      c_.at(leader_).store().FindPeer(RegionId(1))->transfer().Start(PeerId(100 + dr_)).ok());
   c_.Tick(5);
   const Peer* leaving = c_.at(dr_).store().FindPeer(RegionId(1));
   EXPECT_TRUE(leaving != nullptr && leaving->IsLeader()) << "a new leader waits too";

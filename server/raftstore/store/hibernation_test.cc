@@ -100,11 +100,11 @@ TEST_F(HibernationTest, TheReadOfAWriteCostsNoRoundTripAndKeepsNobodyAwake) {
 }
 
 TEST_F(HibernationTest, AFollowerThatWakesDoesNotDeposeItsLeader) {
-  const uint64_t term = PeerOn(leader_).node().term();
+  const uint64_t term = PeerOn(leader_).term();
   c_.Tick(100);
   EXPECT_NE(c_.PutAt(follower_, c_.Header(follower_), "a", "2"), "");
   EXPECT_TRUE(c_.Until([&] { return AllSleep(); }));
-  EXPECT_EQ(PeerOn(follower_).node().term(), term);
+  EXPECT_EQ(PeerOn(follower_).term(), term);
 }
 
 TEST_F(HibernationTest, TheLeadersStoreDies) {

@@ -21,14 +21,14 @@ class MixedTimingTest : public testing::Test {
     Restart(1, 80);
     const uint64_t leader = c_.Leader();
     c_.Tick(5);
-    ASSERT_TRUE(PeerOn(leader).TransferLeader(PeerOn(1).id()).ok());
+    ASSERT_TRUE(PeerOn(leader).transfer().Start(PeerOn(1).id()).ok());
     c_.Tick(5);
     ASSERT_TRUE(PeerOn(1).IsEstablishedLeader());
   }
   void ExpectLeaseEndsFirst() {
     c_.Isolate(1);
     ASSERT_TRUE(c_.Until([&] { return PeerOn(2).IsLeader() || PeerOn(3).IsLeader(); }));
-    EXPECT_FALSE(PeerOn(1).HasLease(c_.now));
+    EXPECT_FALSE(PeerOn(1).lease().IsValid(c_.now));
   }
 
   TestCluster c_{3, 3};
@@ -36,14 +36,14 @@ class MixedTimingTest : public testing::Test {
 
 TEST_F(MixedTimingTest, TheLeaseFollowsFasterFollowers) {
   LeadSlowly();
-  EXPECT_TRUE(PeerOn(1).HasLease(c_.now));
+  EXPECT_TRUE(PeerOn(1).lease().IsValid(c_.now));
   ExpectLeaseEndsFirst();
 }
 
 TEST_F(MixedTimingTest, APromiseOutlastsARestartWithFasterTimers) {
   Restart(2, 80);
   LeadSlowly();
-  EXPECT_TRUE(PeerOn(1).HasLease(c_.now + std::chrono::seconds(7)));
+  EXPECT_TRUE(PeerOn(1).lease().IsValid(c_.now + std::chrono::seconds(7)));
   Restart(2, 10);
   ExpectLeaseEndsFirst();
 }
@@ -54,7 +54,7 @@ TEST_F(MixedTimingTest, FollowersOfTheLastReleaseGrantNone) {
       m->mutable_message()->clear_log_term();
   };
   LeadSlowly();
-  EXPECT_FALSE(PeerOn(1).HasLease(c_.now));
+  EXPECT_FALSE(PeerOn(1).lease().IsValid(c_.now));
 }
 
 // Such a leader acts as if its followers had its own timing.

@@ -88,7 +88,7 @@ TEST(Membership, AReplicaThatLostHalfASnapshotVotesOnlyForWhoHasIt) {
            c.at(2).store().FindPeer(RegionId(1))->installing();
   }));
   const metapb::Peer self = c.at(2).store().FindPeer(RegionId(1))->Self();
-  const raft::RawNode& leader = c.at(1).store().FindPeer(RegionId(1))->node();
+  const raft::RawNode& leader = c.at(1).store().FindPeer(RegionId(1))->raft();
   const uint64_t term = leader.term(), last = leader.last_index();
   c.at(2).Stop();
   c.at(2).hold_background = false;
@@ -159,7 +159,7 @@ TEST(Membership, EntriesThatComeWithASnapshotAreKept) {
   answer.mutable_message()->set_msg_type(eraftpb::MessageType::MsgHeartbeatResponse);
   answer.mutable_message()->set_from(answer.from_peer().id());
   answer.mutable_message()->set_to(leader->id().value);
-  answer.mutable_message()->set_term(leader->node().term());
+  answer.mutable_message()->set_term(leader->term());
   c.at(1).store().OnMessage(answer, nullptr, c.now);
   c.Settle();
   c.Heal();
@@ -339,10 +339,10 @@ TEST(Split, AChildThatComesLateKnowsItsLeaderBeforeAnyHeartbeat) {
   c.at(slow).hold_rounds = false;
   c.Settle();  // No time passes.
   ASSERT_NE(c.at(slow).store().FindPeer(child), nullptr);
-  EXPECT_EQ(c.at(slow).store().FindPeer(child)->node().leader(),
+  EXPECT_EQ(c.at(slow).store().FindPeer(child)->raft().leader(),
             c.at(leader).store().FindPeer(child)->id().value);
-  EXPECT_EQ(c.at(slow).store().FindPeer(child)->node().commit(),
-            c.at(leader).store().FindPeer(child)->node().commit());
+  EXPECT_EQ(c.at(slow).store().FindPeer(child)->raft().commit(),
+            c.at(leader).store().FindPeer(child)->raft().commit());
 }
 
 TEST(Split, AFollowerThatMissedTheSplitGetsSnapshotsOfBoth) {

@@ -188,7 +188,7 @@ TEST_F(Merge, ATargetThatLostItsSourceIsReplaced) {
   MergeWithoutFollower();
   RaftMessage offer = Find(leader, 1)->Envelope(Find(follower, 1)->Self());
   offer.mutable_message()->set_from(offer.from_peer().id());
-  offer.mutable_message()->set_term(Find(leader, 1)->node().term());
+  offer.mutable_message()->set_term(Find(leader, 1)->term());
   *offer.mutable_message()->mutable_snapshot() =
       EncodeSnapshotHeader(Find(leader, 1)->applier(), 0);
   EXPECT_FALSE(c.at(follower).store().MayTakeSnapshot(offer));
@@ -197,7 +197,7 @@ TEST_F(Merge, ATargetThatLostItsSourceIsReplaced) {
   c.at(leader).Stop();
   c.Tick(80);
   EXPECT_EQ(c.Put("y", "it still counts for the quorum"), "");
-  EXPECT_EQ(Find(follower, 1)->merge_commit(), Peer::MergeCommit::kImpossible);
+  EXPECT_EQ(Find(follower, 1)->progress().merge_commit(), MergeCommit::kImpossible);
   c.at(leader).Start();
   ASSERT_TRUE(c.Until([&] { return Find(follower, 1) == nullptr; }));
   ASSERT_EQ(c.Change(eraftpb::AddNode, follower), "");

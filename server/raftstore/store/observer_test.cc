@@ -8,26 +8,26 @@
 namespace tikv::server {
 namespace {
 
-class ObserverTest : public testing::Test, public RegionObserver {
+class ObserverTest : public testing::Test, public RegionObserver, public ReadFencer {
  protected:
   ObserverTest() {
     c_.AllowHibernation();
     leader_ = c_.Leader();
     follower_ = leader_ % 3 + 1;
-    c_.at(leader_).subscriber = this;
+    c_.at(leader_).observers.Add(this);
+    c_.at(leader_).observers.SetFencer(this);
     EXPECT_EQ(c_.Put("a", "1"), "");
     c_.Tick(40);  // All sleep, and the lease is over.
   }
 
-  void BeforeApply(RegionId, std::string_view) override { seen_ += c_.Stored(leader_, "a"); }
-  void AfterApply(std::string_view) override { seen_ += c_.Stored(leader_, "a"); }
-  void OnSnapshotInstalled(const metapb::Region&) override {}
-  void OnFollowerRead(RegionId, ReadFence fence, Callback<bool> done) override {
+  void BeforeApply(const CommittedCommands&) override { seen_ += c_.Stored(leader_, "a"); }
+  void AfterApply(const CommittedCommands&) override { seen_ += c_.Stored(leader_, "a"); }
+  void Fence(RegionId, ReadFence fence, Callback<bool> done) override {
     EXPECT_EQ(fence, fence_);
     fenced_ = std::move(done);
   }
-  void OnStoreMessage(StoreId from, std::string message) override {
-    seen_ = std::to_string(from.value) + message;
+  void OnStoreMessage(StoreId from, std::string_view message) override {
+    seen_ = std::to_string(from.value).append(message);
   }
 
   void ReadOnFollower(bool closed = false) {
@@ -72,6 +72,34 @@ TEST_F(ObserverTest, SeesCommandsOnBothSidesOfTheWriteAndMessagesOfOtherStores) 
   EXPECT_EQ(seen_, std::to_string(follower_) + "hello");
 }
 
+TEST_F(ObserverTest, EachObserverOfEachReplicaLearnsTheKindOnceTheFormatAllowsIt) {
+  struct Kinds : RegionObserver {
+    void AfterApply(const CommittedCommands& commands) override {
+      EXPECT_EQ(commands.region, RegionId(1));
+      seen.push_back(commands.kind);
+    }
+    std::vector<CommandKind> seen;
+  } second, remote;
+  c_.at(leader_).observers.Add(&second);
+  c_.at(follower_).observers.Add(&remote);
+  using enum CommandKind;
+  const auto write_in_one_round = [this] {
+    for (const CommandKind kind : {kGc, kRaw, kRaw}) {
+      WriteCommand command;
+      command.kind = kind;
+      command.Put(engine::Cf::kDefault, "a", "2");
+      c_.at(leader_).store().Write(c_.Header(leader_), std::move(command), [](auto) {});
+    }
+    c_.Tick(2);
+  };
+  write_in_one_round();
+  c_.at(leader_).store().AllowCommandKinds();
+  write_in_one_round();
+  EXPECT_THAT(second.seen, testing::ElementsAre(kUnknown, kGc, kRaw));
+  EXPECT_EQ(remote.seen, second.seen);
+  EXPECT_NE(seen_, "-1");  // The first observer saw them too.
+}
+
 TEST_F(ObserverTest, PositionsListOnlyWhatHasChanged) {
   const ReplicaPosition before = Positions().at(0);
   EXPECT_TRUE(before.leads);
@@ -91,7 +119,7 @@ TEST_F(ObserverTest, AFollowerReadWaitsForTheFenceButNotForHeartbeats) {
 }
 
 TEST_F(ObserverTest, ALeaderThatIgnoresFencesGetsTheReadItself) {
-  c_.at(leader_).subscriber = nullptr;
+  c_.at(leader_).observers.SetFencer(nullptr);
   ReadOnFollower();
   EXPECT_THAT(answer_.value(), testing::HasSubstr("leader"));
 }

@@ -25,7 +25,7 @@ class PipelineTest : public testing::Test {
 };
 
 TEST_F(PipelineTest, AStalledEngineCostsNeitherLeaderNorLease) {
-  const uint64_t term = PeerOn(leader_).node().term();
+  const uint64_t term = PeerOn(leader_).term();
   c_.at(leader_).hold_apply = true;
   EXPECT_EQ(c_.Put("a", "2"), "no answer");
   for (int tick = 0; tick < 100; ++tick) {
@@ -37,13 +37,13 @@ TEST_F(PipelineTest, AStalledEngineCostsNeitherLeaderNorLease) {
   c_.Tick(2);
   EXPECT_EQ(c_.Put("b", "1"), "");
   EXPECT_EQ(c_.Stored(follower_, "a"), "2");
-  EXPECT_EQ(PeerOn(leader_).node().term(), term);
+  EXPECT_EQ(PeerOn(leader_).term(), term);
 }
 
 TEST_F(PipelineTest, FollowersApplyNothingBeforeTheirLeader) {
   c_.at(leader_).hold_apply = true;
   c_.Put("a", "2");
-  ASSERT_EQ(PeerOn(leader_).node().commit(), PeerOn(leader_).node().last_index());
+  ASSERT_EQ(PeerOn(leader_).raft().commit(), PeerOn(leader_).raft().last_index());
   bool read = false;
   RequestHeader header = c_.Header(follower_);
   header.replica_read = true;
@@ -67,7 +67,7 @@ TEST_F(PipelineTest, AWriteNeedsNoLogOfTheLeaderAndSurvivesItsCrash) {
   c_.at(leader_).Stop();
   c_.at(leader_).hold_log = false;
   c_.at(leader_).Start();
-  EXPECT_EQ(PeerOn(leader_).node().last_index(), applied);
+  EXPECT_EQ(PeerOn(leader_).raft().last_index(), applied);
   c_.Tick(100);
   EXPECT_EQ(c_.Put("b", "1"), "");
   EXPECT_TRUE(c_.Until([&] { return c_.Stored(leader_, "b") == "1"; }));
@@ -105,9 +105,9 @@ TEST_F(PipelineTest, AnEngineThatHangsForGoodGivesUpItsLeaders) {
 // It would forget the term in a crash, win it again, and write other entries at the same places.
 TEST_F(PipelineTest, ACandidateLeadsOnlyOnceItsOwnVoteIsDurable) {
   c_.at(follower_).hold_log = true;
-  ASSERT_TRUE(PeerOn(leader_).TransferLeader(PeerOn(follower_).id()).ok());
+  ASSERT_TRUE(PeerOn(leader_).transfer().Start(PeerOn(follower_).id()).ok());
   c_.Tick(3);
-  EXPECT_EQ(PeerOn(follower_).node().role(), raft::Role::kCandidate);
+  EXPECT_EQ(PeerOn(follower_).raft().role(), raft::Role::kCandidate);
   c_.at(follower_).hold_log = false;
   c_.Settle();
   EXPECT_TRUE(PeerOn(follower_).IsLeader());
@@ -131,7 +131,7 @@ TEST_F(PipelineTest, ATransfereeCampaignsAsSoonAsItHasAppliedAMembershipChange) 
 TEST_F(PipelineTest, NothingIsAcknowledgedBeforeItIsWritten) {
   for (uint64_t store = 1; store <= 3; ++store) c_.at(store).hold_log = store != leader_;
   EXPECT_EQ(c_.Put("a", "2"), "no answer");
-  EXPECT_LT(PeerOn(leader_).node().commit(), PeerOn(leader_).node().last_index());
+  EXPECT_LT(PeerOn(leader_).raft().commit(), PeerOn(leader_).raft().last_index());
   c_.at(follower_).hold_log = false;
   c_.Settle();
   EXPECT_EQ(c_.Stored(leader_, "a"), "2");
@@ -141,7 +141,7 @@ TEST_F(PipelineTest, AFollowerWithAFullLogBacklogTakesNoMoreEntries) {
   c_.config.max_inbox_bytes = 64 << 10;
   c_.at(follower_).hold_log = true;
   for (int i = 0; i < 100; ++i) ASSERT_EQ(c_.Put("a", std::string(4 << 10, 'x')), "");
-  EXPECT_LT(PeerOn(follower_).node().last_index(), PeerOn(leader_).node().last_index() - 80);
+  EXPECT_LT(PeerOn(follower_).raft().last_index(), PeerOn(leader_).raft().last_index() - 80);
   c_.at(follower_).hold_log = false;
   EXPECT_EQ(c_.Put("a", "last"), "");
   EXPECT_TRUE(c_.Until([&] { return c_.Stored(follower_, "a") == "last"; }));
@@ -157,7 +157,7 @@ TEST_F(PipelineTest, RegionsThatWaitedForTheApplyBudgetGoOn) {
   c_.Tick(3);
   int applying = 0;
   for (const metapb::Region& region : regions) {
-    applying += c_.at(follower_).store().FindPeer(RegionId(region.id()))->applying() ? 1 : 0;
+    applying += c_.at(follower_).store().FindPeer(RegionId(region.id()))->progress().applying() ? 1 : 0;
   }
   EXPECT_EQ(applying, 1);
   c_.at(follower_).hold_apply = false;

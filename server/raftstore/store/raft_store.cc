@@ -104,6 +104,7 @@ void RaftStore::EnableFeatures(int format) {
     if (format >= kHibernationFormat) shard.AllowHibernation();
     if (format >= kSnapshotDelegationFormat) shard.AllowSnapshotDelegation();
     if (format >= kApplyUnpersistedFormat) shard.AllowApplyUnpersisted();
+    if (format >= kCommandKindFormat) shard.AllowCommandKinds();
     if (format >= kReplicaCheckFormat) shard.replica_check().Allow();
   });
 }
@@ -267,10 +268,9 @@ void RaftStore::SetFlashback(const RequestHeader& header, bool frozen, Callback<
   });
 }
 
-void RaftStore::Subscribe(RegionObserver* observer) {
-  CHECK(services_->subscriber == nullptr);
-  services_->subscriber = observer;
-}
+void RaftStore::Subscribe(RegionObserver* observer) { services_->observers.Add(observer); }
+
+void RaftStore::SetReadFencer(ReadFencer* fencer) { services_->observers.SetFencer(fencer); }
 
 void RaftStore::CollectPositions(Callback<std::vector<ReplicaPosition>> done) {
   CollectFromShards<ReplicaPosition>(services_.get(), &Shard::CollectPositions, std::move(done));

@@ -81,6 +81,7 @@ class RaftStore : public ReplicatedEngine, public RegionAdmin, public RegionFeed
   void SetFlashback(const RequestHeader& header, bool frozen, Callback<WriteResult> done) override;
   // RegionFeed
   void Subscribe(RegionObserver* observer) override;
+  void SetReadFencer(ReadFencer* fencer) override;
   void CollectPositions(Callback<std::vector<ReplicaPosition>> done) override;
   void SendToStores(std::vector<StoreMessage> messages) override;
   // RegionAdmin

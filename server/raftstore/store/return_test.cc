@@ -94,7 +94,7 @@ TEST_F(ReturnTest, KnowsThatItIsBehindALeaderOfTheLastRelease) {
   };
   c_.at(away_).Start();
   c_.Tick(8);
-  EXPECT_TRUE(PeerOn(away_).IsBehind());
+  EXPECT_TRUE(PeerOn(away_).members().IsBehind());
   EXPECT_FALSE(c_.at(away_).store().caught_up());
   c_.at(away_).hold_log = slow = false;
   EXPECT_TRUE(c_.Until([&] { return c_.at(away_).store().caught_up(); }));
@@ -106,7 +106,7 @@ TEST_F(ReturnTest, LeadsNoRegionWhileAnotherIsBehind) {
   c_.Tick(5);
   ReturnBehind();
   const Peer& returned = *c_.at(away_).store().FindPeer(cold);
-  ASSERT_FALSE(returned.IsBehind());
+  ASSERT_FALSE(returned.members().IsBehind());
   pdpb::RegionHeartbeatResponse order;
   order.set_region_id(cold.value);
   *order.mutable_region_epoch() = returned.region().region_epoch();
@@ -137,10 +137,10 @@ TEST_F(ReturnTest, LeadsOnlyOnceItHasAppliedItsLog) {
   Fill("z", 1, 1, 10);
   c_.Tick(22);
   EXPECT_EQ(PendingPeers(), 1);
-  EXPECT_FALSE(PeerOn(leader_).TransferLeader(PeerOn(away_).id()).ok());
+  EXPECT_FALSE(PeerOn(leader_).transfer().Start(PeerOn(away_).id()).ok());
   c_.at(away_).hold_apply = false;
   c_.Tick(3);
-  EXPECT_TRUE(PeerOn(leader_).TransferLeader(PeerOn(away_).id()).ok());
+  EXPECT_TRUE(PeerOn(leader_).transfer().Start(PeerOn(away_).id()).ok());
 }
 
 TEST_F(ReturnTest, ASleepingLeaderKnowsOfADeadStore) {

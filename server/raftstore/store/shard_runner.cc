@@ -267,8 +267,8 @@ void ShardRunner::Install(InstallTask task, Task done) {
         metrics_.CountSnapshot("apply", status.ok() ? "success" : "fail");
         --services_.stats.applying_snapshots;
         task.files.reset();
-        if (RegionObserver* subscriber = services_.subscriber)
-          subscriber->OnSnapshotInstalled(task.region);
+        services_.observers.ForEach(
+            [&](RegionObserver* observer) { observer->OnSnapshotInstalled(task.region); });
         LOG_INFO(options_.logger, "installed a snapshot", {"region_id", task.region.id()},
                  {"index", task.state.applied}, {"result", status.ok() ? "ok" : Message(status)});
         status.ok() ? Post(std::move(done)) : services_.Fatal(Annotate(status, "snapshot"));

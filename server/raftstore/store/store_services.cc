@@ -21,7 +21,7 @@ StoreServices::StoreServices(RaftStoreOptions given)
                .regions = &regions,
                .metrics = &metrics,
                .clock = options.clock,
-               .subscriber = &subscriber,
+               .observers = &observers,
                .fatal = std::bind_front(&StoreServices::Fatal, this),
                .files = options.fs,
                .scratch_dir = options.config.snapshot_dir},

@@ -51,7 +51,7 @@ class StoreServices {
   ReplicaObserver* const observer;
   RegionMap regions;
   ReadDelegates delegates;
-  std::atomic<RegionObserver*> subscriber{nullptr};
+  ObserverList observers;
   const PipelineContext pipeline;
   LogWriter log_writer;
   std::vector<std::unique_ptr<ApplyWorker>> apply_workers;

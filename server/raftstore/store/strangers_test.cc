@@ -30,7 +30,7 @@ class Strangers : public testing::Test {
     m.mutable_message()->set_msg_type(type);
     m.mutable_message()->set_to(m.to_peer().id());
     m.mutable_message()->set_from(m.from_peer().id());
-    m.mutable_message()->set_term(Victim()->node().term());
+    m.mutable_message()->set_term(Victim()->term());
     return m;
   }
   void Tell(const raft_serverpb::RaftMessage& message) {
@@ -44,15 +44,15 @@ class Strangers : public testing::Test {
 };
 
 TEST_F(Strangers, CannotUseUpTheTerms) {
-  const uint64_t term = Victim()->node().term();
+  const uint64_t term = Victim()->term();
   auto m = Message(eraftpb::MessageType::MsgHeartbeat);
   m.mutable_message()->set_term(UINT64_MAX);
   Tell(m);
-  EXPECT_EQ(Victim()->node().term(), term);
+  EXPECT_EQ(Victim()->term(), term);
 }
 
 TEST_F(Strangers, AreNoMembers) {
-  const uint64_t term = Victim()->node().term();
+  const uint64_t term = Victim()->term();
   for (const auto type : {eraftpb::MessageType::MsgAppend, eraftpb::MessageType::MsgRequestVote}) {
     auto m = Message(type);
     m.mutable_from_peer()->set_id(999);
@@ -64,7 +64,7 @@ TEST_F(Strangers, AreNoMembers) {
     elsewhere.mutable_message()->set_term(term + 5);
     Tell(elsewhere);
   }
-  EXPECT_EQ(Victim()->node().term(), term);
+  EXPECT_EQ(Victim()->term(), term);
 }
 
 TEST_F(Strangers, CannotEndAReplicaWithData) {

@@ -61,7 +61,7 @@ void TestStore::Start() {
                .regions = regions_.get(),
                .metrics = &cluster_->metrics_,
                .clock = cluster_,
-               .subscriber = &subscriber,
+               .observers = &observers,
                .fatal = [this](const absl::Status& status) { fatal_ = status; },
                .files = &cluster_->fs,
                .scratch_dir = dir_};
@@ -333,10 +333,10 @@ uint64_t TestCluster::Leader(uint64_t region) {
     uint64_t term = 0;
     for (auto& [id, store] : stores_) {
       Peer* peer = store->running() ? store->store().FindPeer(RegionId(region)) : nullptr;
-      if (peer == nullptr || !peer->IsLeader() || peer->node().term() < term) continue;
-      if (!peer->node().CommittedInTerm()) continue;
+      if (peer == nullptr || !peer->IsLeader() || peer->term() < term) continue;
+      if (!peer->raft().CommittedInTerm()) continue;
       leader = id;
-      term = peer->node().term();
+      term = peer->term();
     }
     return leader != 0;
   })) << "no leader of region "

@@ -57,7 +57,7 @@ class TestStore : public ShardOutput {
   const absl::Status& fatal() const { return fatal_; }
 
   AdmissionController admission;
-  std::atomic<RegionObserver*> subscriber{nullptr};
+  ObserverList observers;
   // Background work that waits; run by TestCluster::Settle unless `hold_background`.
   ManualStrand background;
   bool hold_background = false;

@@ -159,6 +159,11 @@ void MvccWriter::DeleteVersion(const TxnKey& key, const Version& version) {
   DeleteValue(key, version);
 }
 
+void MvccWriter::CollectVersion(const TxnKey& key, const Version& version) {
+  changes_.command.kind = CommandKind::kGc;
+  DeleteVersion(key, version);
+}
+
 void MvccWriter::DeleteSpan(const KeySpan& span) {
   for (const engine::Cf cf : engine::kDataCfs)
     changes_.command.DeleteRange(cf, span.lower, span.upper);

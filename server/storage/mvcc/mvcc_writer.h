@@ -62,7 +62,8 @@ class MvccWriter {
   // What the lock intends becomes a version.  `may_overlap`: the key may have the rollback record
   // of a transaction that began at `commit_ts`.  It cannot if PD gave that timestamp to this one.
   void PutVersion(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts, bool may_overlap);
-  void DeleteVersion(const TxnKey& key, const Version& version);
+  // Deletes garbage, which makes this a command of CommandKind::kGc.
+  void CollectVersion(const TxnKey& key, const Version& version);
   // REQUIRES: not empty, and with both bounds.
   void DeleteSpan(const KeySpan& span);
 
@@ -75,6 +76,7 @@ class MvccWriter {
  private:
   // The key's shared lock as this command has left it; without holders if there is none.
   LockRecord& SharedLock(const TxnKey& key);
+  void DeleteVersion(const TxnKey& key, const Version& version);
   void PutRollback(const TxnKey& key, uint64_t start_ts, bool protect);
   template <class Record>
   void DeleteValue(const TxnKey& key, const Record& record);

@@ -215,6 +215,7 @@ void RawStorage::Write(const RequestHeader& header, WriteCommand command,
                        const std::vector<std::string_view>& keys, bool atomic,
                        Callback<StorageError> done) {
   if (command.empty()) return std::move(done)(StorageError());
+  command.kind = CommandKind::kRaw;
   if (RegionError busy = reads_->CheckMemory(header, header.begin))
     return std::move(done)(std::move(busy));
   if (!atomic) {
@@ -313,6 +314,7 @@ void RawStorage::FinishSwap(const RequestHeader& header, engine::Cf cf, RawSwap 
     return std::move(done)(std::move(result));
   }
   WriteCommand command;
+  command.kind = CommandKind::kRaw;
   // Another leader may have written since we read: its term differs, and the write is refused.
   command.expected_term = term;
   const std::string key = codec_.Key(swap.key);

@@ -40,7 +40,7 @@ Refusal Execute(const kvrpcpb::GCRequest& request, Scope* scope, kvrpcpb::GCResp
   Unfinished at = std::exchange(scope->unfinished, std::nullopt)
                       .value_or(Unfinished{.ts = request.safe_point()});
   const auto drop = [&](const Version& version) {
-    scope->writer.DeleteVersion(scope->keys[at.key], version);
+    scope->writer.CollectVersion(scope->keys[at.key], version);
     return scope->writer.byte_size() < Sweep::kBatchBytes;
   };
   while (at.key < scope->keys.size() &&
