@@ -3,7 +3,7 @@ set(protos
   # stores and clients
   brpb coprocessor deadlock debugpb diagnosticspb disaggregated disk_usage encryptionpb eraftpb errorpb
   import_sstpb import_sstpb_service kvrpcpb kvrpcpb_txn metapb mpp raft_cmdpb raft_serverpb tikvpb
-  replicapb tipb tracepb
+  extensions tipb tracepb
   # the placement driver
   keyspacepb meta_storagepb pdpb replication_modepb resource_manager
   # etcd v3

@@ -6,7 +6,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
-#include "proto/replicapb.pb.h"
+#include "proto/extensions.pb.h"
 
 namespace tikv::client {
 namespace {

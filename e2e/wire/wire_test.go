@@ -64,11 +64,10 @@ var leftOut = map[protoreflect.FullName]bool{
 	"import_sstpb.ImportSST.Upload":        true,
 }
 
-// Our own fields.  Their numbers are far above the reference's, which must not use them.
-var extensions = map[protoreflect.FullName]bool{
-	"pdpb.PutStoreResponse.cluster_format":       true,
-	"pdpb.StoreHeartbeatRequest.cluster_format":  true,
-	"pdpb.StoreHeartbeatResponse.cluster_format": true,
+// The messages of extensions.proto that add fields, and the messages that they add them to.
+var extended = map[protoreflect.Name][]protoreflect.FullName{
+	"FormatFields":     {"pdpb.PutStoreResponse", "pdpb.StoreHeartbeatRequest", "pdpb.StoreHeartbeatResponse"},
+	"DrAutoSyncFields": {"replication_modepb.DRAutoSync"},
 }
 
 const firstExtension = 2000
@@ -153,11 +152,7 @@ func (c *checker) message(ours protoreflect.MessageDescriptor) {
 		c.fields++
 		a := ours.Fields().Get(i)
 		b := theirs.Fields().ByNumber(a.Number())
-		if extensions[a.FullName()] {
-			if b != nil || a.Number() < firstExtension {
-				c.Errorf("%s: number %d may clash with the reference", a.FullName(), a.Number())
-			}
-		} else if b == nil {
+		if b == nil {
 			c.Errorf("%s: field %d is not in the reference", ours.FullName(), a.Number())
 		} else if fieldText(a) != fieldText(b) {
 			c.Errorf("%s:\n  ours   %s\n  theirs %s", ours.FullName(), fieldText(a), fieldText(b))
@@ -240,6 +235,31 @@ func TestDeclaredTypesEqualTheReference(t *testing.T) {
 		return true
 	})
 	t.Logf("%d messages, %d fields, %d enum values, %d methods", c.messages, c.fields, c.values, c.methods)
+}
+
+func TestExtensionsDoNotClashWithTheReference(t *testing.T) {
+	file, err := declared(t).FindFileByPath("proto/extensions.proto")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range file.Messages().Len() {
+		ours := file.Messages().Get(i)
+		if strings.HasSuffix(string(ours.Name()), "Fields") != (extended[ours.Name()] != nil) {
+			t.Errorf("%s: say which messages it extends", ours.Name())
+		}
+		for _, name := range extended[ours.Name()] {
+			theirs, err := protoregistry.GlobalFiles.FindDescriptorByName(name)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for j := range ours.Fields().Len() {
+				number := ours.Fields().Get(j).Number()
+				if number < firstExtension || theirs.(protoreflect.MessageDescriptor).Fields().ByNumber(number) != nil {
+					t.Errorf("%s: number %d may clash with %s", ours.Name(), number, name)
+				}
+			}
+		}
+	}
 }
 
 // Of the packages that are ours whole, nothing is left out by mistake.

@@ -6,8 +6,8 @@
 #include "lib/base/cluster_format.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
-#include "lib/pdchannel/dr_stores.h"
 #include "pd/core/json.h"
+#include "proto/extension_fields.h"
 
 namespace tikv::pd {
 
@@ -134,10 +134,11 @@ replication_modepb::ReplicationStatus DrAutoSync::Status(const View& view) const
   dr.set_state_id(state_id_);
   dr.set_wait_sync_timeout_hint(
       static_cast<int32_t>(std::min<int64_t>(view.config.wait_store_ms / 1000, INT32_MAX)));
+  replicapb::DrAutoSyncFields sites;
   for (const auto& [id, store] : view.stores.all()) {
-    view.config.SiteOf(store) == Site::kDr ? pdchannel::AddDrStore(id, &dr)
-                                           : dr.add_available_stores(id);
+    view.config.SiteOf(store) == Site::kDr ? sites.add_dr_stores(id) : dr.add_available_stores(id);
   }
+  Extend(&dr, sites);
   return status;
 }
 

@@ -4,7 +4,6 @@
 
 #include <nlohmann/json.hpp>
 
-#include "lib/pdchannel/dr_stores.h"
 #include "pd/cluster/state.h"
 
 namespace tikv::pd {
@@ -84,8 +83,11 @@ class DrAutoSyncTest : public testing::Test {
 
 TEST_F(DrAutoSyncTest, FallsBackAndCatchesUpAsConfigured) {
   ASSERT_EQ(After(3), Phase::kSync);
-  EXPECT_EQ(pdchannel::DrStoresOf(s_.dr.Status(s_.DrView(now_ms_)).dr_auto_sync()),
-            std::vector<uint64_t>{3});
+  // Field 2000 with the value 3, not packed, as stores of 0.1.0 read it.
+  EXPECT_TRUE(s_.dr.Status(s_.DrView(now_ms_))
+                  .dr_auto_sync()
+                  .SerializeAsString()
+                  .ends_with("\x80\x7D\x03"));
   running_.erase(3);
   region_state_ = replication_modepb::UNKNOWN;
   EXPECT_EQ(After(60), Phase::kSync);

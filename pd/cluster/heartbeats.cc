@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/env/clock.h"
+#include "proto/extension_fields.h"
 
 namespace tikv::pd {
 namespace {
@@ -54,9 +55,9 @@ absl::Status Heartbeats::ApplyStoreReport(const LockedState& state,
   if (!repeats) parts_.regions.NoteLoad(state, stats);
   parts_.dispatcher.OnStoreHeartbeat(state, id);
   parts_.mode.OnStoreHeartbeat(state, request, reply);
-  parts_.format.LearnFromStore(state, *store, request.cluster_format());
+  parts_.format.LearnFromStore(state, *store, ClusterFormatIn(request));
   reply->set_cluster_version(state->config.cluster_version().Text());
-  reply->set_cluster_format(state->usable_format());
+  AddClusterFormat(reply, state->usable_format());
   reply->set_state(store->meta.node_state());
   parts_.recovery.OnStoreHeartbeat(state, request, reply);
   return absl::OkStatus();

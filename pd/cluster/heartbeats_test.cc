@@ -1,6 +1,7 @@
 #include "pd/cluster/heartbeats.h"
 
 #include "pd/cluster/testing/cluster_fixture.h"
+#include "proto/extension_fields.h"
 
 namespace tikv::pd::cluster_testing {
 namespace {
@@ -40,7 +41,7 @@ TEST_F(ClusterTest, LearnsALostRaiseFromTheStores) {
   const auto format_after = [&](uint64_t store_id, int reported) {
     pdpb::StoreHeartbeatRequest beat;
     beat.mutable_stats()->set_store_id(store_id);
-    beat.set_cluster_format(reported);
+    AddClusterFormat(&beat, reported);
     pdpb::StoreHeartbeatResponse reply;
     EXPECT_TRUE(cluster_->heartbeats().FromStore(beat, &reply).ok());
     sim_.RunReady();

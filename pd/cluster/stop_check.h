@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "pd/core/region.h"
-#include "proto/replicapb.pb.h"
+#include "proto/extensions.pb.h"
 
 namespace tikv::pd {
 

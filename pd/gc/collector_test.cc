@@ -13,7 +13,7 @@
 #include "pd/gc/lock_resolver.h"
 #include "pd/gc/policy.h"
 #include "pd/tso/tso.h"
-#include "proto/replicapb.pb.h"
+#include "proto/extensions.pb.h"
 
 namespace tikv::pd {
 namespace {

@@ -7,7 +7,7 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
-#include "proto/replicapb.pb.h"
+#include "proto/extensions.pb.h"
 
 namespace tikv::pd {
 namespace {

@@ -5,7 +5,7 @@
 
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
-#include "proto/replicapb.pb.h"
+#include "proto/extensions.pb.h"
 #include "server/codec/keys.h"
 #include "server/raftstore/pipeline/records.h"
 

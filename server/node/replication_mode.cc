@@ -3,18 +3,19 @@
 #include <algorithm>
 
 #include "lib/base/status.h"
-#include "lib/pdchannel/dr_stores.h"
+#include "proto/extension_fields.h"
 
 namespace tikv::server {
 namespace {
 
 CommitRule RuleOf(const replication_modepb::DRAutoSync& status, MonotonicTime sent) {
   const Duration timeout = std::chrono::seconds(status.wait_sync_timeout_hint());
+  const auto sites = ExtensionOf<replicapb::DrAutoSyncFields>(status);
   CommitRule rule{
       .mode = CommitRule::Mode::kSync,
       .state_id = status.state_id(),
       .primary_stores = {status.available_stores().begin(), status.available_stores().end()},
-      .dr_stores = pdchannel::DrStoresOf(status),
+      .dr_stores = {sites.dr_stores().begin(), sites.dr_stores().end()},
       .wait_timeout = timeout,
       .expires = sent + timeout};
   if (status.state() == replication_modepb::ASYNC) rule.mode = CommitRule::Mode::kAsync;

@@ -7,6 +7,7 @@
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "lib/pdchannel/pd_recovery.h"
+#include "proto/extension_fields.h"
 #include "server/node/disk_watch.h"
 
 namespace tikv::server {
@@ -121,7 +122,7 @@ void StoreReporter::EnableFeatures(int format) {
 
 void StoreReporter::Report() {
   pdpb::StoreHeartbeatRequest heartbeat;
-  heartbeat.set_cluster_format(format_.recorded());
+  AddClusterFormat(&heartbeat, format_.recorded());
   replication_.Acknowledge(&heartbeat);  // True by the time that the shards have counted.
   deps_.regions->CountRegions([this, heartbeat](size_t count) {
     // Answered on the raft thread; collecting touches the disk.
@@ -158,7 +159,7 @@ void StoreReporter::OnReply(const absl::StatusOr<pdpb::StoreHeartbeatResponse>& 
       deps_.pd->cluster_id() == cluster_)
     return Register();
   if (reply.ok()) {
-    if (!FollowFormat(static_cast<int>(reply->cluster_format()))) return;
+    if (!FollowFormat(ClusterFormatIn(*reply))) return;
     FollowReplicationMode(reply->replication_status(), sent);
   } else {
     LOG_WARN(deps_.log, "store heartbeat failed", {"error", reply.status()});

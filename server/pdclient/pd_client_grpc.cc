@@ -8,6 +8,7 @@
 
 #include "lib/base/status.h"
 #include "lib/pdchannel/caller.h"
+#include "proto/extension_fields.h"
 #include "server/pdclient/tso_batcher.h"
 
 namespace tikv::server {
@@ -121,7 +122,7 @@ void PdClientGrpc::PutStore(metapb::Store store, Callback<absl::StatusOr<int>> d
       "put_store", "PutStore", std::move(request),
       [done = std::move(done)](absl::StatusOr<pdpb::PutStoreResponse> reply) mutable {
         if (!reply.ok()) return std::move(done)(reply.status());
-        std::move(done)(static_cast<int>(reply->cluster_format()));
+        std::move(done)(ClusterFormatIn(*reply));
       });
 }
 

@@ -4,6 +4,7 @@
 #include "lib/base/status.h"
 #include "lib/pdchannel/caller.h"
 #include "pd/service/grpc/pd_service.h"
+#include "proto/extension_fields.h"
 
 namespace tikv::pd {
 
@@ -125,8 +126,8 @@ void PdService::PutStore(const pdpb::PutStoreRequest& request,
     if (!s.ok())
       return reply.Error(s, IsServerTooOld(s) ? pdpb::INCOMPATIBLE_VERSION : pdpb::UNKNOWN);
     pdpb::PutStoreResponse r;
-    r.set_cluster_format(
-        cluster_->Read([](const ClusterState& state) { return state.usable_format(); }));
+    AddClusterFormat(
+        &r, cluster_->Read([](const ClusterState& state) { return state.usable_format(); }));
     SendRead(std::move(reply), std::move(r));
   });
 }

@@ -9,7 +9,7 @@
 #include "pd/core/json.h"
 #include "pd/service/http/api.h"
 #include "pd/tso/tso.h"
-#include "proto/replicapb.pb.h"
+#include "proto/extensions.pb.h"
 
 namespace tikv::pd {
 namespace {

@@ -102,7 +102,8 @@ class PeerTest : public testing::Test {
     WriteCommand command;
     command.Put(engine::Cf::kDefault, "k", "v");
     peer_->proposer().Write(header, std::move(command), [this](const WriteResult& result) {
-      results_.push_back(result.error ? std::string(result.error.message()) : std::to_string(result.index));
+      results_.push_back(result.error ? std::string(result.error.message())
+                                      : std::to_string(result.index));
     });
   }
   void Read() {

@@ -5,6 +5,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
+#include "server/raftstore/shard/extra_messages.h"
 
 namespace tikv::server {
 namespace {
@@ -213,8 +214,8 @@ void Hibernation::OnPing(const raft_serverpb::RaftMessage& ping, MonotonicTime n
   // Anybody can invent stores, so nothing is kept about those that share no region with this one.
   if (!context_.regions->HasStore(store)) {
     // It may lead a region that this store has yet to hear of, and wait for a sign of life.
-    if (context_.index == 0 && ping.extra_msg().type() == raft_serverpb::MsgAvailabilityRequest) {
-      SendPing(store, raft_serverpb::MsgAvailabilityResponse);
+    if (context_.index == 0 && ping.extra_msg().type() == TypeFor(replicapb::PING)) {
+      SendPing(store, TypeFor(replicapb::PING_REPLY));
     }
     return;
   }
@@ -235,8 +236,7 @@ void Hibernation::Tick(MonotonicTime now) {
     ticks_since_ping_ = 0;
     const bool running = context_.output->AllShardsRun();
     for (const StoreId store : context_.regions->Stores()) {
-      if (running && store != context_.store)
-        SendPing(store, raft_serverpb::MsgAvailabilityRequest);
+      if (running && store != context_.store) SendPing(store, TypeFor(replicapb::PING));
     }
   }
   QueueDependents(liveness_.Tick(context_.config->election_ticks));

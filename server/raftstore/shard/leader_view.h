@@ -1,7 +1,7 @@
 // Which members a region's leader can count on at the moment.
 #pragma once
 
-#include "proto/replicapb.pb.h"
+#include "proto/extensions.pb.h"
 #include "server/raftstore/shard/context.h"
 
 namespace tikv::server {

@@ -7,6 +7,7 @@
 #include "lib/base/probe.h"
 #include "server/raftstore/apply/snapshot_header.h"
 #include "server/raftstore/pipeline/records.h"
+#include "server/raftstore/shard/extra_messages.h"
 
 namespace tikv::server {
 namespace {
@@ -15,7 +16,7 @@ using raft_cmdpb::AdminCmdType;
 
 // A source's members vote to commit, and a target's to roll back.
 raft_serverpb::ExtraMessageType VoteTypeOf(const MergeState& merge) {
-  return merge.is_source() ? raft_serverpb::MsgAvailabilityResponse
+  return merge.is_source() ? TypeFor(replicapb::MERGE_COMMIT_VOTE)
                            : raft_serverpb::MsgWantRollbackMerge;
 }
 
@@ -260,7 +261,7 @@ void Merger::OnSnapshotOffered(Replica* replica, const eraftpb::Message& offer) 
 
 void Merger::OnExtraMessage(Replica* replica, const raft_serverpb::RaftMessage& message) {
   const raft_serverpb::ExtraMessageType type = message.extra_msg().type();
-  if (type == raft_serverpb::MsgGcPeerRequest) {
+  if (type == TypeFor(replicapb::MERGE_SOURCE_LOST)) {
     return OnRemovalRequest(replica, message);
   }
   MergeProgress* progress = Track(replica);
@@ -274,7 +275,7 @@ void Merger::OnExtraMessage(Replica* replica, const raft_serverpb::RaftMessage& 
 
 void Merger::AskForRemoval(Peer* peer) {
   if (peer->Leader() == nullptr) return;
-  if (!peer->IsLeader()) return Send(*peer, *peer->Leader(), raft_serverpb::MsgGcPeerRequest);
+  if (!peer->IsLeader()) return Send(*peer, *peer->Leader(), TypeFor(replicapb::MERGE_SOURCE_LOST));
   for (const metapb::Peer& member : peer->region().peers()) {
     if (peer->members().HeardOfLately(member.id()) &&
         peer->transfer().Start(PeerId(member.id())).ok())

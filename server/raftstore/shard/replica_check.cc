@@ -6,16 +6,15 @@
 #include "lib/base/bytes.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
+#include "server/raftstore/shard/extra_messages.h"
 
 namespace tikv::server {
 namespace {
 
 using replicapb::ReplicaChecksum;
 
-// The protocol has no message types for this, and no other use for these.  The answer's extra_ctx
-// holds a ReplicaChecksum after its first byte.
-constexpr auto kAskChecksum = raft_serverpb::MsgVoterReplicatedIndexRequest;
-constexpr auto kTellChecksum = raft_serverpb::MsgVoterReplicatedIndexResponse;
+constexpr auto kAskChecksum = TypeFor(replicapb::CHECKSUM_REQUEST);
+constexpr auto kTellChecksum = TypeFor(replicapb::CHECKSUM_RESPONSE);
 
 constexpr size_t kMaxRuns = 8;
 constexpr size_t kMaxComputing = 32;  // Each one pins a snapshot of the engine.

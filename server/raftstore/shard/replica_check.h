@@ -6,7 +6,7 @@
 #include <set>
 #include <vector>
 
-#include "proto/replicapb.pb.h"
+#include "proto/extensions.pb.h"
 #include "server/raftstore/shard/context.h"
 #include "server/raftstore/shard/hibernation.h"
 #include "server/raftstore/shard/replica_set.h"

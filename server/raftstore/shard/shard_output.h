@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "lib/base/callback.h"
+#include "proto/extensions.pb.h"
 #include "proto/metapb.pb.h"
 #include "proto/pdpb.pb.h"
 #include "proto/raft_serverpb.pb.h"
-#include "proto/replicapb.pb.h"
 #include "server/raftstore/apply/applier.h"
 #include "server/raftstore/shard/merge_progress.h"
 #include "server/raftstore/snapshot/snapshot_files.h"

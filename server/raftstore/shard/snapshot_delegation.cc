@@ -4,6 +4,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
+#include "server/raftstore/shard/extra_messages.h"
 
 // A request and its responses carry the leader's term and the snapshot's lowest useful index in
 // `message`, and the recipient and a random id of the attempt in `extra_msg`.
@@ -22,7 +23,7 @@ bool SnapshotDelegation::Delegate(const Peer& leader, const raft_serverpb::RaftM
   raft_serverpb::RaftMessage request = leader.Envelope(*delegate);
   request.mutable_message()->set_term(snapshot.message().term());
   request.mutable_message()->set_index(snapshot.message().snapshot().metadata().index());
-  request.mutable_extra_msg()->set_type(raft_serverpb::MsgSnapGenPrecheckRequest);
+  request.mutable_extra_msg()->set_type(TypeFor(replicapb::DELEGATE_SNAPSHOT));
   request.mutable_extra_msg()->set_index(context_.random->Next());
   *request.mutable_extra_msg()->add_check_peers() = snapshot.to_peer();
   context_.output->Send(request);
@@ -88,8 +89,9 @@ void SnapshotDelegation::OnExtraMessage(Replica* replica,
   const Peer& peer = *replica->peer;
   if (extra.check_peers_size() != 1 || message.message().term() != peer.term()) return;
   const Recipient to(peer.region_id(), PeerId(extra.check_peers(0).id()));
-  if (extra.type() == raft_serverpb::MsgSnapGenPrecheckRequest) OnRequest(replica, to, message);
-  if (extra.type() == raft_serverpb::MsgSnapGenPrecheckResponse) OnResponse(replica, to, message);
+  if (extra.type() == TypeFor(replicapb::DELEGATE_SNAPSHOT)) OnRequest(replica, to, message);
+  if (extra.type() == TypeFor(replicapb::DELEGATED_SNAPSHOT_RESULT))
+    OnResponse(replica, to, message);
 }
 
 void SnapshotDelegation::OnResponse(Replica* leader, const Recipient& to,
@@ -126,7 +128,7 @@ void SnapshotDelegation::OnRequest(Replica* replica, const Recipient& to,
   raft_serverpb::RaftMessage response = peer.Envelope(request.from_peer());
   response.mutable_message()->set_term(peer.term());
   raft_serverpb::ExtraMessage& extra = *response.mutable_extra_msg() = request.extra_msg();
-  extra.set_type(raft_serverpb::MsgSnapGenPrecheckResponse);
+  extra.set_type(TypeFor(replicapb::DELEGATED_SNAPSHOT_RESULT));
   extra.set_wait_data(transfer.state == Transfer::State::kSending);
   extra.set_snap_gen_precheck_passed(transfer.state == Transfer::State::kSent);
   context_.output->Send(std::move(response));

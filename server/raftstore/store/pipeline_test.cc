@@ -157,7 +157,8 @@ TEST_F(PipelineTest, RegionsThatWaitedForTheApplyBudgetGoOn) {
   c_.Tick(3);
   int applying = 0;
   for (const metapb::Region& region : regions) {
-    applying += c_.at(follower_).store().FindPeer(RegionId(region.id()))->progress().applying() ? 1 : 0;
+    applying +=
+        c_.at(follower_).store().FindPeer(RegionId(region.id()))->progress().applying() ? 1 : 0;
   }
   EXPECT_EQ(applying, 1);
   c_.at(follower_).hold_apply = false;

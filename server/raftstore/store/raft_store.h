@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "proto/replicapb.pb.h"
+#include "proto/extensions.pb.h"
 #include "server/port/region_admin.h"
 #include "server/port/region_observer.h"
 #include "server/port/replicated_engine.h"

@@ -1,0 +1,37 @@
+// Reads and writes the fields that extensions.proto adds to the protocol's messages.
+#pragma once
+
+#include <google/protobuf/message.h>
+#include <google/protobuf/unknown_field_set.h>
+
+#include <string>
+
+#include "proto/extensions.pb.h"
+
+namespace tikv {
+
+// Empty if the sender does not know the extension, or has sent something else under its numbers.
+template <class Fields>
+Fields ExtensionOf(const google::protobuf::Message& message) {
+  std::string bytes;
+  message.GetReflection()->GetUnknownFields(message).SerializeToString(&bytes);
+  Fields fields;
+  if (!fields.ParseFromString(bytes)) fields.Clear();
+  return fields;
+}
+
+inline void Extend(google::protobuf::Message* message, const google::protobuf::Message& fields) {
+  message->MergeFromString(fields.SerializeAsString());
+}
+
+inline int ClusterFormatIn(const google::protobuf::Message& message) {
+  return static_cast<int>(ExtensionOf<replicapb::FormatFields>(message).cluster_format());
+}
+
+inline void AddClusterFormat(google::protobuf::Message* message, int format) {
+  replicapb::FormatFields fields;
+  fields.set_cluster_format(static_cast<uint32_t>(format));
+  Extend(message, fields);
+}
+
+}  // namespace tikv
