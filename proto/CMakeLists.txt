@@ -1,7 +1,7 @@
 # Wire types: compiled once, with flags of their own; nobody debugs generated code.
 set(protos
   # stores and clients
-  brpb coprocessor deadlock debugpb diagnosticspb disaggregated disk_usage encryptionpb eraftpb errorpb
+  brpb cdcpb coprocessor deadlock debugpb diagnosticspb disaggregated disk_usage encryptionpb eraftpb errorpb
   import_sstpb import_sstpb_service kvrpcpb kvrpcpb_txn metapb mpp raft_cmdpb raft_serverpb tikvpb
   extensions tipb tracepb
   # the placement driver

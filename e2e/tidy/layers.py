@@ -25,7 +25,7 @@ LAYERS = {
         server/raftstore/shard server/storage/txn
         server/raftstore/store server/storage/gc
         server/coprocessor server/importer server/resolved_ts
-        server/backup
+        server/backup server/cdc
         server/service
         server/node
     """,
@@ -56,7 +56,7 @@ LAYERS = {
 USERS = {
     "server/raftstore/": ("server/node/",),
     "server/coprocessor/": ("server/service/", "server/node/"),
-    "server/storage/": tuple(f"server/{name}/" for name in "backup coprocessor importer node resolved_ts service".split()),
+    "server/storage/": tuple(f"server/{name}/" for name in "backup cdc coprocessor importer node resolved_ts service".split()),
 }
 PLACE = {
     folder: (part, rank, unit)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	_ "github.com/pingcap/kvproto/pkg/cdcpb"
 	_ "github.com/pingcap/kvproto/pkg/debugpb"
 	_ "github.com/pingcap/kvproto/pkg/diagnosticspb"
 	_ "github.com/pingcap/kvproto/pkg/keyspacepb"
@@ -67,6 +68,7 @@ var leftOut = map[protoreflect.FullName]bool{
 // The messages of extensions.proto that add fields, and the messages that they add them to.
 var extended = map[protoreflect.Name][]protoreflect.FullName{
 	"FormatFields":     {"pdpb.PutStoreResponse", "pdpb.StoreHeartbeatRequest", "pdpb.StoreHeartbeatResponse"},
+	"SubscriptionFields": {"cdcpb.ChangeDataRequest"},
 	"DrAutoSyncFields": {"replication_modepb.DRAutoSync"},
 }
 

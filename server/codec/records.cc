@@ -37,6 +37,12 @@ void PutNumber(std::string* out, char tag, uint64_t number) {
   PutBig64(out, number);
 }
 
+void PutSource(std::string* out, char tag, uint64_t txn_source) {
+  if (txn_source == 0) return;
+  out->push_back(tag);
+  PutVarint(out, txn_source);
+}
+
 // Takes fields from the front of a record; what is cut off reads as nothing and clears ok().
 class Fields {
  public:
@@ -110,6 +116,7 @@ std::optional<LockRecord> DecodeSingleLock(Fields in) {
     lock.secondaries.push_back(in.Key());
   }
   lock.generation = in.Number('g');
+  lock.txn_source = in.Tag('s') ? in.Varint() : 0;
   if (!in.ok()) return std::nullopt;
   return lock;
 }
@@ -161,6 +168,7 @@ std::string LockRecord::Encode() const {
     for (const std::string& key : secondaries) PutKey(&out, key);
   }
   PutNumber(&out, 'g', generation);
+  PutSource(&out, 's', txn_source);
   return out;
 }
 
@@ -194,6 +202,7 @@ std::string WriteRecord::Encode() const {
     PutBig64(&out, last_change->commit_ts);
     PutVarint(&out, last_change->distance);
   }
+  PutSource(&out, 'S', txn_source);
   return out;
 }
 
@@ -203,7 +212,8 @@ std::optional<WriteRecord> WriteRecord::Decode(std::string_view bytes) {
                     .start_ts = in.Varint(),
                     .short_value = in.ShortValue(),
                     .overlapped_rollback = in.Tag('R'),
-                    .last_change = in.LastChangeHint()};
+                    .last_change = in.LastChangeHint(),
+                    .txn_source = in.Tag('S') ? in.Varint() : 0};
   if (!in.ok()) return std::nullopt;
   return write;
 }

@@ -14,6 +14,7 @@
 //                'a' async commit: varint count, secondaries as the primary
 //                'l' last change: commit_ts (8 bytes, big endian), varint distance
 //                'g' generation (8 bytes, big endian)
+//                's' in a lock, 'S' in a write record: txn_source (varint)
 // An unknown tag ends a record, so that later versions can add some.  Shared locks and generations
 // belong to format version 2 (docs/reference/releases.md).
 #pragma once
@@ -58,6 +59,7 @@ struct LockRecord {
   bool async_commit = false;
   std::vector<std::string> secondaries;  // On the primary of an async commit.
   uint64_t generation = 0;  // Of the flush that wrote it; 0: the transaction is not pipelined.
+  uint64_t txn_source = 0;  // The client's mark for change feeds (kvrpcpb.Context).
 
   std::vector<LockRecord> holders;  // Of type kPessimistic or kLock; oldest first, never empty.
   bool shrink_only = false;         // A writer has waited for the key, so no holder may join.
@@ -97,6 +99,7 @@ struct WriteRecord {
   bool overlapped_rollback = false;
   // Only on type kLock.  A rollback has none, because a commit may still land below it.
   std::optional<LastChange> last_change;
+  uint64_t txn_source = 0;  // As in its lock.
 
   // A later rollback on the key replaces this one, unless it is protected.
   static WriteRecord Rollback(uint64_t start_ts, bool is_protected);

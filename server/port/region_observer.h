@@ -21,6 +21,13 @@ struct CommittedCommands {
   std::string_view encoded;
 };
 
+// Why a replica's commands no longer tell the whole story of its range.
+enum class ReplicaChange : uint8_t {
+  kNewVersion,  // By a split, a step of a merge or a restore fence.
+  kDataGone,    // It is about to be destroyed, merged away, or replaced by a snapshot.
+  kFollows,     // It does not lead, or no longer does.
+};
+
 // Called on the raftstore's threads, several at once, which it must not hold up.  Every replica
 // reports its commands in the order of its log, and does so again when it replays the log.
 class RegionObserver {
@@ -33,6 +40,8 @@ class RegionObserver {
   virtual void AfterApply(const CommittedCommands&) {}
   // The engine has taken a region's data from a snapshot; likewise.  This one may read the disk.
   virtual void OnSnapshotInstalled(const metapb::Region&) {}
+  // On the region's Raft thread, before data is deleted or a ReplicaPosition shows the change.
+  virtual void OnReplicaChanged(RegionId, ReplicaChange) {}
   // What another store has sent with RegionFeed::SendToStores.  Neither argument has been checked.
   virtual void OnStoreMessage(StoreId, std::string_view) {}
 };

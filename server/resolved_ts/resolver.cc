@@ -148,6 +148,7 @@ void Resolver::EndRound(absl::Status result) {
     LOG_WARN(deps_.log, "the safe timestamp is stuck; see /safe-ts on the status address",
              {"held_by", Status().held_by});
   }
+  deps_.after_round();
   AwaitNextRound(now);
 }
 

@@ -27,6 +27,7 @@ struct ResolverDependencies {
   metrics::Registry* metrics = nullptr;
   log::Logger log;
   std::function<void(uint64_t safe_ts, Callback<absl::Status>)> report;  // To PD.
+  std::function<void()> after_round = [] {};  // On the strand, also when it has failed.
 };
 
 // May change at any time.

@@ -69,6 +69,10 @@ class ShardContext : public ShardOptions {
   MonotonicTime Now() const { return pipeline->clock->Now(); }
   const raftlog::RaftLog& log() const { return *pipeline->log; }
   const engine::KvEngine& engine() const { return *pipeline->engine; }
+  void Announce(const Peer& changed, ReplicaChange change) const {
+    pipeline->observers->ForEach(
+        [&](RegionObserver* o) { o->OnReplicaChanged(changed.region_id(), change); });
+  }
   // The workers take turns.
   ApplyWorker& NextWorker() { return *apply_workers[(index + turn_++) % apply_workers.size()]; }
   // This shard's part of a limit on the whole store; at least 1.

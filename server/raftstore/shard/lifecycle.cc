@@ -128,6 +128,7 @@ bool Lifecycle::Destroy(Replica* replica) {
   context_.events.Write(log::Level::kInfo, peer.region_id(), id, "destroying the replica");
   engine::WriteBatch tombstone;
   AddTombstone(*region, peer.Self(), &tombstone);
+  context_.Announce(peer, ReplicaChange::kDataGone);
   replicas_.Remove(replica);
   context_.NextWorker().WriteDurably(std::move(tombstone), context_.strand, [this, id, region] {
     context_.observer->OnDestroyed(id, *region);
@@ -142,6 +143,7 @@ void Lifecycle::DropMerged(Replica* source) {
   const bool begun = context_.regions->BeginDestroy(region);
   CHECK(begun) << "region " << region;
   context_.events.Write(log::Level::kInfo, region, source->peer->id(), "merged into its neighbour");
+  context_.Announce(*source->peer, ReplicaChange::kDataGone);
   replicas_.Remove(source);
   RemoveLog(region, nullptr);
 }
@@ -157,6 +159,7 @@ void Lifecycle::Replace(Replica* replica, std::vector<RegionPtr> successors) {
   const RegionPtr old = peer.applier().shared_region();
   const PeerId id = peer.id();
   AddTombstone(*old, peer.Self(), &batch);
+  context_.Announce(peer, ReplicaChange::kDataGone);
   replicas_.Remove(replica);
   context_.NextWorker().WriteDurably(std::move(batch), context_.strand,
                                      [this, id, old, successors = std::move(successors)] {

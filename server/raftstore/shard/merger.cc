@@ -261,7 +261,7 @@ void Merger::OnSnapshotOffered(Replica* replica, const eraftpb::Message& offer) 
 
 void Merger::OnExtraMessage(Replica* replica, const raft_serverpb::RaftMessage& message) {
   const raft_serverpb::ExtraMessageType type = message.extra_msg().type();
-  if (type == TypeFor(replicapb::MERGE_SOURCE_LOST)) {
+  if (type == TypeFor(replicapb::REMOVE_ME)) {
     return OnRemovalRequest(replica, message);
   }
   MergeProgress* progress = Track(replica);
@@ -275,7 +275,7 @@ void Merger::OnExtraMessage(Replica* replica, const raft_serverpb::RaftMessage& 
 
 void Merger::AskForRemoval(Peer* peer) {
   if (peer->Leader() == nullptr) return;
-  if (!peer->IsLeader()) return Send(*peer, *peer->Leader(), TypeFor(replicapb::MERGE_SOURCE_LOST));
+  if (!peer->IsLeader()) return Send(*peer, *peer->Leader(), TypeFor(replicapb::REMOVE_ME));
   for (const metapb::Peer& member : peer->region().peers()) {
     if (peer->members().HeardOfLately(member.id()) &&
         peer->transfer().Start(PeerId(member.id())).ok())

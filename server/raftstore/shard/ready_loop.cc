@@ -109,6 +109,7 @@ void ReadyLoop::TakeReady(Replica* replica, MonotonicTime now) {
   const bool earlier_writes = peer.progress().persisting();
   raft::Ready ready = peer.TakeReady();
   Send(&peer, std::move(ready.messages));
+  if (ready.soft_state && !peer.IsLeader()) context_.Announce(peer, ReplicaChange::kFollows);
   if (ready.snapshot.has_value()) return listener_.OnSnapshot(replica, std::move(ready));
   PeerStorage::AddTo(peer.region_id().value, ready, &log_batch_);
   must_sync_ |= ready.must_sync;

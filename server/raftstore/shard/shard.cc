@@ -347,6 +347,7 @@ void Shard::Round(MonotonicTime now) {
 }
 
 void Shard::OnSnapshot(Replica* replica, raft::Ready ready) {
+  context_.Announce(*replica->peer, ReplicaChange::kDataGone);
   installer_.Begin(replica, std::move(ready));
 }
 
@@ -354,6 +355,9 @@ void Shard::OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task)
   CHECK_GE(replica->peer->region().region_epoch().version(), before->region_epoch().version());
   CHECK_GE(replica->peer->region().region_epoch().conf_ver(), before->region_epoch().conf_ver());
   const Peer& peer = *replica->peer;
+  if (peer.region().region_epoch().version() != before->region_epoch().version()) {
+    context_.Announce(peer, ReplicaChange::kNewVersion);
+  }
   if (const auto* split = std::get_if<RegionSplit>(&task->effect)) {
     context_.metrics->CountAdmin("batch-split", "success");
     SplitChecker::OnSplit(replica, split->regions.size());

@@ -130,7 +130,8 @@ class Flusher {
         .ttl_ms = std::max(request_.lock_ttl(), earlier.ttl_ms),
         .txn_size = UINT64_MAX,  // Unknown; makes clients resolve whole regions at once.
         .min_commit_ts = std::max({start_ts_ + 1, request_.min_commit_ts(), earlier.min_commit_ts}),
-        .generation = request_.generation()};
+        .generation = request_.generation(),
+        .txn_source = request_.context().txn_source()};
     if (type == RecordType::kPut) scope_->writer.PutValue(key, mutation.value(), &lock);
     scope_->writer.ReplaceLock(key, earlier, lock);
   }

@@ -262,6 +262,7 @@ class Prewriter {
         .txn_size = request_.txn_size(),
         .min_commit_ts = std::max({commit_ts, request_.min_commit_ts(), before.min_commit_ts}),
         .async_commit = commit_ts != 0,
+        .txn_source = request_.context().txn_source(),
         .shared = before.shared,
         .in_memory = before.in_memory};
     MvccWriter& writer = scope_->writer;

@@ -1,0 +1,61 @@
+#include "server/cdc/inbox.h"
+
+#include <utility>
+
+#include "lib/base/probe.h"
+
+namespace tikv::server::cdc {
+
+void Inbox::Watch(RegionId region) {
+  const MutexLock lock(&mutex_);
+  watched_.emplace(region.value, 0);
+  watching_ = true;
+}
+
+void Inbox::Unwatch(RegionId region) {
+  const MutexLock lock(&mutex_);
+  watched_.erase(region.value);
+  watching_ = !watched_.empty();
+}
+
+std::vector<RegionEvent> Inbox::Take() {
+  const MutexLock lock(&mutex_);
+  ++next_take_;
+  bytes_ = 0;
+  return std::exchange(events_, {});
+}
+
+void Inbox::AfterApply(const CommittedCommands& commands) {
+  // Either this sees the Watch, or the snapshot after it sees the commands.
+  std::atomic_thread_fence(std::memory_order_seq_cst);
+  if (!watching_ || commands.kind == CommandKind::kGc) return;
+  Add({.region = commands.region, .kind = commands.kind},
+      commands.kind == CommandKind::kImport ? std::string_view() : commands.encoded);
+}
+
+void Inbox::OnReplicaChanged(RegionId region, ReplicaChange change) {
+  if (watching_) Add({.region = region, .change = change}, {});
+}
+
+void Inbox::Add(RegionEvent event, std::string_view commands) {
+  {
+    const MutexLock lock(&mutex_);
+    const auto watched = watched_.find(event.region.value);
+    if (watched == watched_.end()) return;
+    if (!event.change) {
+      if (watched->second == next_take_) return;
+      event.overflowed = bytes_ > limit_ || BUGGIFY("cdc: the inbox overflows");
+      if (event.overflowed) {
+        watched->second = next_take_;
+      } else {
+        event.commands = commands;
+      }
+    }
+    bytes_ += sizeof event + event.commands.size();
+    events_.push_back(std::move(event));
+    if (events_.size() > 1) return;
+  }
+  on_first_();
+}
+
+}  // namespace tikv::server::cdc

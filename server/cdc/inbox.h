@@ -1,0 +1,57 @@
+// Inbox: carries what happens to watched regions from the raftstore's threads to the feed's.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include <atomic>
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/base/mutex.h"
+#include "server/port/region_observer.h"
+
+namespace tikv::server::cdc {
+
+// One of three things.
+struct RegionEvent {
+  RegionId region;
+  std::optional<ReplicaChange> change;
+  bool overflowed = false;  // Commands are missing from here on.
+  CommandKind kind = CommandKind::kUnknown;
+  std::string commands;  // They are in the engine.  Empty for an import.
+};
+
+// Never makes the raftstore wait: commands beyond the limit are dropped.  While nothing is watched,
+// an entry costs one atomic load.  Thread-safe.
+class Inbox final : public RegionObserver {
+ public:
+  // `on_first` is called, on any thread, when an event comes to an empty inbox.
+  explicit Inbox(std::function<void()> on_first) : on_first_(std::move(on_first)) {}
+
+  void SetLimit(size_t bytes) { limit_ = bytes; }
+  // What is not in a snapshot of the engine that is taken after Watch will be in an event.
+  void Watch(RegionId region);
+  void Unwatch(RegionId region);
+  // A region's commands are in the order of its log.
+  std::vector<RegionEvent> Take();
+
+  void AfterApply(const CommittedCommands& commands) override;
+  void OnReplicaChanged(RegionId region, ReplicaChange change) override;
+
+ private:
+  void Add(RegionEvent event, std::string_view commands);
+
+  const std::function<void()> on_first_;
+  std::atomic<size_t> limit_{0};
+  std::atomic<bool> watching_{false};
+  Mutex mutex_;
+  // For each watched region, the Take before which it last overflowed.
+  absl::flat_hash_map<uint64_t, uint64_t> watched_ ABSL_GUARDED_BY(mutex_);
+  uint64_t next_take_ ABSL_GUARDED_BY(mutex_) = 1;
+  std::vector<RegionEvent> events_ ABSL_GUARDED_BY(mutex_);
+  size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace tikv::server::cdc
