@@ -6,7 +6,7 @@
 #include "client/backup/settings.h"
 #include "lib/base/build_info.h"
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
@@ -85,7 +85,7 @@ absl::Status BackupWriter::WriteTxn() {
 absl::Status BackupWriter::CopyChangedRanges(const BackupDetails& parent, bool whole_segments) {
   ASSIGN_OR_RETURN(details_.changes, RangeChangesAfter(&cluster_, parent_->ts));
   // The parent does not vouch for these, whatever PD's log says of them by now.
-  for (objstore::RangeChange change : parent.changes) {
+  for (protocol::RangeChange change : parent.changes) {
     if (change.end_ts <= parent_->ts) continue;
     change.end_ts = std::max(change.begin_ts, parent_->ts);
     details_.changes.push_back(std::move(change));
@@ -106,10 +106,10 @@ absl::Status BackupWriter::CopyChangedRanges(const BackupDetails& parent, bool w
 
 absl::Status BackupWriter::AddLateChanges() {
   ASSIGN_OR_RETURN(const auto late, RangeChangesAfter(&cluster_, backup_.ts));
-  for (const objstore::RangeChange& change : late) {
+  for (const protocol::RangeChange& change : late) {
     if (std::ranges::count(details_.changes, change) == 0) details_.changes.push_back(change);
   }
-  for (const objstore::RangeChange& change : details_.changes) {
+  for (const protocol::RangeChange& change : details_.changes) {
     if (change.deletion)
       backup_.last_deletion_ts = std::max(backup_.last_deletion_ts, change.end_ts);
   }
@@ -139,9 +139,9 @@ Collection BackupWriter::PlanCollection(const std::string& part, const RangeSet&
   request.set_compression_type(options_.compression);
   if (part == kTxnPart) request.set_start_version(backup_.parent_ts);
   if (backup_.incremental() && backup_.exact)
-    collection.headers.emplace_back(objstore::kAllVersionsHeader, "1");
+    collection.headers.emplace_back(protocol::kAllVersionsHeader, "1");
   if (backup_.only.empty() && cluster_.has_extensions())
-    collection.headers.emplace_back(objstore::kRefuseRawKeysHeader, "1");
+    collection.headers.emplace_back(protocol::kRefuseRawKeysHeader, "1");
   return collection;
 }
 

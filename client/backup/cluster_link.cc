@@ -9,15 +9,15 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "lib/env/posix/sleep.h"
-#include "lib/objstore/backup_protocol.h"
 #include "proto/debugpb.pb.h"
 #include "proto/etcdserverpb.pb.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
 
 std::string ItemKey(std::string_view name) {
-  return std::string(objstore::kBackupConfigPath).append(name);
+  return std::string(protocol::kBackupConfigPath).append(name);
 }
 
 etcdserverpb::TxnRequest ItemWrite(std::string_view name, const std::string& value) {

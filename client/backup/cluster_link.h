@@ -40,7 +40,7 @@ class ClusterLink {
   uint64_t id() const { return pd_.cluster_id().value; }
   kvrpcpb::APIVersion api() const { return api_; }
   void set_api(kvrpcpb::APIVersion api) { api_ = api; }
-  // False for upstream TiKV, which ignores lib/objstore/backup_protocol.h.
+  // False for upstream TiKV, which ignores protocol/backup.h.
   bool has_extensions() const { return has_extensions_; }
   // Whether all servers have fences and record range changes, which came with 0.2.0.
   bool is_current() const { return has_extensions_ && is_current_; }

@@ -7,7 +7,7 @@
 
 #include "lib/base/range_set.h"
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
@@ -45,7 +45,7 @@ class StoreListener final : public rpc::ClientStreamHandler {
 
   void OnMessage(std::string_view message) override {
     backup::BackupResponse response;
-    if (!rpc::ParseMessage(message, objstore::kBackupPath, &response).ok())
+    if (!rpc::ParseMessage(message, protocol::kBackupPath, &response).ok())
       response.mutable_error()->set_msg("its answer is malformed");
     queue_->Push({store_, std::move(response), {}});
   }
@@ -133,7 +133,7 @@ class Collector {
       auto listener = std::make_unique<StoreListener>(
           queue, fmt::format("store {} at {}", store.id(), store.address()));
       streams.push_back(cluster_.ChannelTo(store.address())
-                            ->OpenStream(objstore::kBackupPath, {.metadata = collection_.headers},
+                            ->OpenStream(protocol::kBackupPath, {.metadata = collection_.headers},
                                          std::move(listener)));
       streams.back()->Send(request);
       streams.back()->HalfClose();
@@ -191,7 +191,7 @@ class Collector {
     }
     obstacle_ = fmt::format("{}: {}{}{}", store, error.msg(), error.region_error().message(),
                             error.kv_error().abort());
-    if (error.has_region_error() || error.msg().starts_with(objstore::kTemporaryPrefix))
+    if (error.has_region_error() || error.msg().starts_with(protocol::kTemporaryPrefix))
       return absl::OkStatus();
     // Upstream's errors name no path.
     if (const auto& backend = request_.storage_backend();

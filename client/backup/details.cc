@@ -18,9 +18,9 @@ RangeSet::Range RangeFromJson(const nlohmann::json& json) {
   return {key("start"), key("end")};
 }
 
-RangeSet RangesWhere(const std::vector<objstore::RangeChange>& changes, const auto& matches) {
+RangeSet RangesWhere(const std::vector<protocol::RangeChange>& changes, const auto& matches) {
   RangeSet ranges;
-  for (const objstore::RangeChange& change : changes) {
+  for (const protocol::RangeChange& change : changes) {
     if (matches(change)) ranges.Add({change.start, change.end});
   }
   return ranges;
@@ -48,7 +48,7 @@ std::string BackupDetails::Encode() const {
                          {"settings", settings}};
   for (const auto& [start, segment] : checksums.segments())
     json["checksums"].emplace_back(RangeJson(start, segment.end))["checksum"] = segment.sum;
-  for (const objstore::RangeChange& change : changes) {
+  for (const protocol::RangeChange& change : changes) {
     nlohmann::json& item = json["changes"].emplace_back(RangeJson(change.start, change.end));
     item["deletion"] = change.deletion;
     item["begin_ts"] = change.begin_ts;

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/backup/checksum.h"
-#include "lib/objstore/range_change.h"
+#include "protocol/range_change.h"
 
 namespace tikv::client {
 
@@ -29,7 +29,7 @@ struct BackupDetails {
   // segments that overlap ChangedAfter(that timestamp) may be wrong.
   ChecksumMap checksums;
   // Imports and range deletions, from the parent's timestamp until the backup's last read.
-  std::vector<objstore::RangeChange> changes;
+  std::vector<protocol::RangeChange> changes;
   RangeSet copied;                                     // What kChangedPart covers.
   RangeSet incomplete;                                 // A partial restore was filling these.
   nlohmann::json settings = nlohmann::json::object();  // From ReadSettings.

@@ -8,7 +8,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/encryption/crypto.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
@@ -145,14 +145,14 @@ class FileLoader {
       range.set_start(keys.start);
       range.set_end(keys.end);
     }
-    rpc::Metadata headers = {{std::string(objstore::kSha256Header), Hex(file.sha256())}};
+    rpc::Metadata headers = {{std::string(protocol::kSha256Header), Hex(file.sha256())}};
     if (download.rewrite_rule().new_timestamp() != 0)
-      headers.emplace_back(objstore::kNewestVersionsHeader, "1");
+      headers.emplace_back(protocol::kNewestVersionsHeader, "1");
     ASSIGN_OR_RETURN(auto staged, Call<sst::DownloadResponse>(address, "Download", download,
                                                               std::move(headers)));
     if (!staged.has_error()) return staged;
     const std::string& error = staged.error().message();
-    return error.starts_with(objstore::kTemporaryPrefix) ? absl::UnavailableError(error)
+    return error.starts_with(protocol::kTemporaryPrefix) ? absl::UnavailableError(error)
                                                          : absl::FailedPreconditionError(error);
   }
 

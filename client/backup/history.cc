@@ -4,7 +4,7 @@
 
 #include "client/backup/restore_claim.h"
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
@@ -16,8 +16,8 @@ std::string RecordName(uint64_t ts) { return fmt::format("{:020}", ts); }
 absl::Status DescribeHistory(ClusterLink* cluster, Manifest* backup) {
   if (!cluster->has_extensions()) return absl::OkStatus();
   backup->logs_changes = cluster->is_current();
-  ASSIGN_OR_RETURN(backup->history, cluster->ReadItem(objstore::kHistoryItem));
-  ASSIGN_OR_RETURN(backup->unversioned_change, cluster->ReadItem(objstore::kUnversionedChangeItem));
+  ASSIGN_OR_RETURN(backup->history, cluster->ReadItem(protocol::kHistoryItem));
+  ASSIGN_OR_RETURN(backup->unversioned_change, cluster->ReadItem(protocol::kUnversionedChangeItem));
   ASSIGN_OR_RETURN(RestoreClaim restore, RestoreClaim::Read(cluster, RestoreClaim::Scope::kWhole));
   if (restore.state().loading())
     return FailedPrecondition("the cluster is incomplete: the {} has not finished",
@@ -58,9 +58,9 @@ absl::Status AddRangesBeingRestored(ClusterLink* cluster, RangeSet* ranges) {
 absl::Status BackupRegistry::Check(const Manifest& backup) {
   if (!cluster_.has_extensions()) return absl::OkStatus();
   if (backup.store_starts.empty()) return OutOfRange("backup {} was made by 0.1.0", backup.name);
-  ASSIGN_OR_RETURN(const std::string history, cluster_.ReadItem(objstore::kHistoryItem));
+  ASSIGN_OR_RETURN(const std::string history, cluster_.ReadItem(protocol::kHistoryItem));
   // A PD of 0.1.0 sets only this item.
-  ASSIGN_OR_RETURN(const std::string change, cluster_.ReadItem(objstore::kUnversionedChangeItem));
+  ASSIGN_OR_RETURN(const std::string change, cluster_.ReadItem(protocol::kUnversionedChangeItem));
   if (history != backup.history ||
       (change != backup.unversioned_change && change.starts_with("recovery")))
     return OutOfRange("there was a recovery or a restore since backup {} began", backup.name);
@@ -74,7 +74,7 @@ absl::Status BackupRegistry::Check(const Manifest& backup) {
 absl::Status CheckChangesKnown(ClusterLink* cluster, const Manifest& parent) {
   if (!cluster->has_extensions() || (parent.logs_changes && cluster->is_current()))
     return absl::OkStatus();
-  ASSIGN_OR_RETURN(const std::string change, cluster->ReadItem(objstore::kUnversionedChangeItem));
+  ASSIGN_OR_RETURN(const std::string change, cluster->ReadItem(protocol::kUnversionedChangeItem));
   if (change == parent.unversioned_change) return absl::OkStatus();
   return OutOfRange(
       "there was an import or a range deletion since backup {}, which is from before "
@@ -82,17 +82,17 @@ absl::Status CheckChangesKnown(ClusterLink* cluster, const Manifest& parent) {
       parent.name);
 }
 
-absl::StatusOr<std::vector<objstore::RangeChange>> RangeChangesAfter(ClusterLink* cluster,
+absl::StatusOr<std::vector<protocol::RangeChange>> RangeChangesAfter(ClusterLink* cluster,
                                                                      uint64_t ts) {
-  std::vector<objstore::RangeChange> changes;
+  std::vector<protocol::RangeChange> changes;
   if (!cluster->has_extensions()) return changes;
   ASSIGN_OR_RETURN(
       const auto items,
-      cluster->ReadItems(objstore::kRangeChangesPath.substr(objstore::kBackupConfigPath.size())));
+      cluster->ReadItems(protocol::kRangeChangesPath.substr(protocol::kBackupConfigPath.size())));
   for (const auto& [name, payload] : items) {
-    auto change = objstore::RangeChange::Decode(payload);
+    auto change = protocol::RangeChange::Decode(payload);
     RETURN_IF_ERROR(Annotate(change.status(),
-                             fmt::format("PD's record {}{}", objstore::kRangeChangesPath, name)));
+                             fmt::format("PD's record {}{}", protocol::kRangeChangesPath, name)));
     if (change->end_ts > ts) changes.push_back(*std::move(change));
   }
   return changes;

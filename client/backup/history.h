@@ -4,7 +4,7 @@
 
 #include "client/backup/cluster_link.h"
 #include "client/backup/manifest.h"
-#include "lib/objstore/range_change.h"
+#include "protocol/range_change.h"
 
 namespace tikv::client {
 
@@ -34,7 +34,7 @@ class BackupRegistry {
 // That every import and range deletion since `parent` is among the RangeChangesAfter it.
 absl::Status CheckChangesKnown(ClusterLink* cluster, const Manifest& parent);
 // Those that had not ended at `ts`.  REQUIRES: GC is held there.
-absl::StatusOr<std::vector<objstore::RangeChange>> RangeChangesAfter(ClusterLink* cluster,
+absl::StatusOr<std::vector<protocol::RangeChange>> RangeChangesAfter(ClusterLink* cluster,
                                                                      uint64_t ts);
 
 // The destination of a partial restore, if one is unfinished.

@@ -5,8 +5,8 @@
 #include "client/backup/manifest.h"
 #include "client/backup/parallel.h"
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
 #include "proto/kvrpcpb_txn.pb.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
@@ -78,7 +78,7 @@ absl::Status VisitRegions(ClusterLink* cluster, RangeSet::Range range, RegionVis
 
 rpc::Metadata FenceHeaders(uint64_t token) {
   if (token == 0) return {};
-  return {{std::string(objstore::kRestoreFenceHeader), std::to_string(token)}};
+  return {{std::string(protocol::kRestoreFenceHeader), std::to_string(token)}};
 }
 
 absl::Status StatusOf(const errorpb::Error& error) {

@@ -4,7 +4,7 @@
 #include "client/backup/settings.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
@@ -45,7 +45,7 @@ absl::Status CheckRangeEmpty(ClusterLink* cluster, const std::string& part,
   }
   ASSIGN_OR_RETURN(const uint64_t now, cluster->Timestamp());
   Collection search{NewBackupRequest(*cluster, part, now), RangeSet(range)};
-  search.headers.emplace_back(objstore::kRefuseRawKeysHeader, "1");
+  search.headers.emplace_back(protocol::kRefuseRawKeysHeader, "1");
   ASSIGN_OR_RETURN(const bool found, FindsData(cluster, search));
   if (!found) return absl::OkStatus();
   return FailedPrecondition(

@@ -6,7 +6,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/encryption/crypto.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 
 template <>
 struct nlohmann::adl_serializer<tikv::RangeSet> {
@@ -30,14 +30,14 @@ absl::Status TakenOver() { return Aborted("another run has taken over"); }
 }  // namespace
 
 std::string_view RestoreClaim::Item() const {
-  return partial() ? "partial-restore" : objstore::kRestoreItem;
+  return partial() ? "partial-restore" : protocol::kRestoreItem;
 }
 
 absl::StatusOr<RestoreClaim> RestoreClaim::Read(ClusterLink* cluster, Scope scope) {
   RestoreClaim claim(cluster, scope);
   ASSIGN_OR_RETURN(claim.stored_, cluster->ReadItem(claim.Item()));
   if (claim.stored_.empty() || DecodeJson(claim.stored_, &claim.state_)) return claim;
-  return DataLoss("PD's record {}{} is damaged", objstore::kBackupConfigPath, claim.Item());
+  return DataLoss("PD's record {}{} is damaged", protocol::kBackupConfigPath, claim.Item());
 }
 
 bool RestoreClaim::CanResume(const RestoreState& job) const {
@@ -85,14 +85,14 @@ absl::Status RestoreClaim::Begin(const RestoreState& job) {
   state_ = job;
   if (!partial())
     RETURN_IF_ERROR(
-        cluster_->WriteItem(objstore::kHistoryItem, "restore-" + Hex(encryption::SecureRandom(8))));
-  ASSIGN_OR_RETURN(state_.history, cluster_->ReadItem(objstore::kHistoryItem));
+        cluster_->WriteItem(protocol::kHistoryItem, "restore-" + Hex(encryption::SecureRandom(8))));
+  ASSIGN_OR_RETURN(state_.history, cluster_->ReadItem(protocol::kHistoryItem));
   return absl::OkStatus();
 }
 
 // A forced PD may have missed the job's end, and an unsafe recovery may have lost its data.
 absl::Status RestoreClaim::CheckHistory() {
-  ASSIGN_OR_RETURN(const std::string history, cluster_->ReadItem(objstore::kHistoryItem));
+  ASSIGN_OR_RETURN(const std::string history, cluster_->ReadItem(protocol::kHistoryItem));
   if (state_.part.empty()) state_.history = history;
   if (history == state_.history) return absl::OkStatus();
   return FailedPrecondition(
@@ -103,7 +103,7 @@ absl::Status RestoreClaim::CheckHistory() {
 
 absl::Status RestoreClaim::TakeOver() {
   ASSIGN_OR_RETURN(const uint64_t now, cluster_->Timestamp());
-  state_.token = objstore::kRestoreFenceBit | now;
+  state_.token = protocol::kRestoreFenceBit | now;
   RETURN_IF_ERROR(Save());
   absl::Status fenced = ForEachRange([this](const std::string&, const RangeSet::Range& range) {
     return SetFence(cluster_, range, fence(), [this] { return Check(); });

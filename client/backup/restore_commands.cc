@@ -7,7 +7,7 @@
 #include "client/backup/workspace.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 namespace {
@@ -107,7 +107,7 @@ absl::StatusOr<std::string> AbortRestore(ClusterLink* cluster, const BackupComma
     return FailedPrecondition(
         "no restore into this cluster is unfinished; if PD has lost its record of one, add "
         "--keep-data");
-  RETURN_IF_ERROR(LiftFence(cluster, {}, objstore::kRestoreFenceBit | now));
+  RETURN_IF_ERROR(LiftFence(cluster, {}, protocol::kRestoreFenceBit | now));
   cluster->ReleaseGc(kRestoreGcHolder);
   return json ? Indented({{"aborted", ""}}) : "All ranges are open to clients.\n";
 }

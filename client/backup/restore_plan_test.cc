@@ -21,7 +21,7 @@ class RestorePlanTest : public testing::Test {
       details.checksums.Add({"m", ""}, {2, 2, 2});
     }
   }
-  void Change(const objstore::RangeChange& change) {
+  void Change(const protocol::RangeChange& change) {
     details_[1].changes.push_back(change);
     details_[1].copied.Add({change.start, change.end});
     details_[1] = BackupDetails::Decode(details_[1].Encode()).value();

@@ -3,7 +3,7 @@
 #include "client/backup/collector.h"
 #include "client/backup/file_loader.h"
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 
 namespace tikv::client {
 
@@ -118,7 +118,7 @@ absl::StatusOr<Checksum> Restorer::MeasureVersions(const std::string& part, cons
   Collection collection{
       .request = NewBackupRequest(cluster_, part, ts), .ranges = ranges, .progress = &progress_};
   collection.request.set_start_version(after_ts);
-  collection.headers.emplace_back(objstore::kAllVersionsHeader, "1");
+  collection.headers.emplace_back(protocol::kAllVersionsHeader, "1");
   const absl::Status held =
       cluster_.HoldGc(kRestoreGcHolder, after_ts != 0 ? after_ts : ts, std::chrono::hours(24));
   const auto found = held.ok() ? ComputeChecksums(&cluster_, collection) : held;

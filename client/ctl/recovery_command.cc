@@ -11,9 +11,9 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "lib/env/posix/clock.h"
-#include "lib/pdchannel/pd_recovery.h"
 #include "lib/rpc/typed.h"
 #include "proto/etcdserverpb.pb.h"
+#include "protocol/pd_recovery.h"
 
 namespace tikv::pdchannel {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(RecoveryInfo, cluster_id, store_id, max_id, max_ts,
@@ -84,13 +84,13 @@ absl::Status StartRecovery(const PdApi& pd, const RecoveryCommand& command) {
   });
 }
 
-absl::StatusOr<pdchannel::RecoveryInfo> AskStore(http::Client* http, const std::string& url) {
+absl::StatusOr<protocol::RecoveryInfo> AskStore(http::Client* http, const std::string& url) {
   ASSIGN_OR_RETURN(
       const http::Response response,
       http->Fetch({.url = url + "/recovery-info", .timeout = std::chrono::minutes(5)}));
   try {
     const auto json = nlohmann::json::parse(response.body);
-    auto info = json.get<pdchannel::RecoveryInfo>();
+    auto info = json.get<protocol::RecoveryInfo>();
     info.cluster_format = json.value("cluster_format", 0);  // Stores of 0.1.0 have none.
     info.max_keyspace_id = json.value("max_keyspace_id", 0U);
     return info;
@@ -103,13 +103,13 @@ absl::StatusOr<pdchannel::RecoveryInfo> AskStore(http::Client* http, const std::
 
 // Returns the id of the cluster that PD had already, or 0.
 absl::StatusOr<uint64_t> PutIfEmpty(const Common& common,
-                                    const pdchannel::RecoveredMetadata& metadata) {
+                                    const protocol::RecoveredMetadata& metadata) {
   etcdserverpb::TxnRequest txn;
   etcdserverpb::Compare* missing = txn.add_compare();
-  missing->set_key(pdchannel::kClusterIdRecord);
+  missing->set_key(protocol::kClusterIdRecord);
   missing->set_target(etcdserverpb::Compare::CREATE);
   missing->set_create_revision(0);
-  txn.add_failure()->mutable_request_range()->set_key(pdchannel::kClusterIdRecord);
+  txn.add_failure()->mutable_request_range()->set_key(protocol::kClusterIdRecord);
   for (const auto& [key, value] : metadata.records) {
     etcdserverpb::PutRequest* put = txn.add_success()->mutable_request_put();
     put->set_key(key);
@@ -138,8 +138,8 @@ absl::StatusOr<uint64_t> PutIfEmpty(const Common& common,
 }
 
 absl::Status CheckStoresAreBack(const PdApi& pd,
-                                const std::vector<pdchannel::RecoveryInfo>& stores) {
-  for (const pdchannel::RecoveryInfo& store : stores) {
+                                const std::vector<protocol::RecoveryInfo>& stores) {
+  for (const protocol::RecoveryInfo& store : stores) {
     if (!pd.Read(fmt::format("/pd/api/v1/store/{}", store.store_id)).ok())
       return Unavailable("PD is rebuilt; waiting for store {} to register", store.store_id);
   }
@@ -174,7 +174,7 @@ absl::StatusOr<std::string> RecoverQuorum(const Common& common, const RecoveryCo
 
 absl::StatusOr<std::string> RecoverPd(const Common& common, const RecoveryCommand& command) {
   http::Client http(common.Http());
-  std::vector<pdchannel::RecoveryInfo> stores;
+  std::vector<protocol::RecoveryInfo> stores;
   for (const std::string& address : command.status_addresses) {
     const std::string scheme = address.find("://") != std::string::npos ? ""
                                : common.ca.empty()                      ? "http://"
@@ -187,8 +187,8 @@ absl::StatusOr<std::string> RecoverPd(const Common& common, const RecoveryComman
   }
   ASSIGN_OR_RETURN(
       const auto metadata,
-      pdchannel::RecoverMetadata(stores, {command.lost_stores.begin(), command.lost_stores.end()},
-                                 EntropySeed()));
+      protocol::RecoverMetadata(stores, {command.lost_stores.begin(), command.lost_stores.end()},
+                                EntropySeed()));
   uint64_t existing = 0;
   if (command.confirmed) {
     RETURN_IF_ERROR(WaitFor(command.wait_seconds, [&]() -> absl::Status {

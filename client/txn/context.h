@@ -13,6 +13,7 @@
 #include "client/driver/region_task.h"
 #include "client/txn_client.h"
 #include "lib/base/callback.h"
+#include "protocol/timestamp.h"
 
 namespace tikv::client {
 
@@ -29,9 +30,8 @@ class TimestampSource {
   virtual void Next(Callback<absl::StatusOr<uint64_t>> done) = 0;
 };
 
-// A timestamp is milliseconds since 1970 followed by 18 bits of counter.
-constexpr int kLogicalBits = 18;
-constexpr uint64_t PhysicalMs(uint64_t timestamp) { return timestamp >> kLogicalBits; }
+using protocol::kLogicalBits;
+using protocol::PhysicalMs;
 
 // Longer timeouts are refused, so that deadlines cannot overflow.
 constexpr std::chrono::hours kMaxTimeout{24 * 365};

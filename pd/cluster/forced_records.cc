@@ -5,9 +5,9 @@
 #include <algorithm>
 
 #include "lib/base/bytes.h"
-#include "lib/pdchannel/pd_recovery.h"
 #include "pd/cluster/gc_scopes.h"
 #include "pd/meta/meta_store.h"
+#include "protocol/pd_recovery.h"
 
 namespace tikv::pd {
 namespace {
@@ -38,17 +38,17 @@ uint64_t HighestKeyspaceId(const Records& records, const Keys& keys) {
 Records ForcedRecords(const Records& records, int64_t now_ms, uint64_t nonce) {
   constexpr char kBarrier[] = "force-new-cluster";
   constexpr int64_t kBarrierSeconds = 86'400;
-  const uint64_t cluster_id = BigEndianRecord(records, pdchannel::kClusterIdRecord);
+  const uint64_t cluster_id = BigEndianRecord(records, protocol::kClusterIdRecord);
   if (cluster_id == 0) return {};
   const Keys keys(meta::KeyRoot(cluster_id));
-  Records out = pdchannel::NewHistoryRecords(now_ms, nonce);
-  PutBig64(&out[keys.AllocId()], BigEndianRecord(records, keys.AllocId()) + pdchannel::kIdMargin);
+  Records out = protocol::NewHistoryRecords(now_ms, nonce);
+  PutBig64(&out[keys.AllocId()], BigEndianRecord(records, keys.AllocId()) + protocol::kIdMargin);
   const uint64_t last_ms =
       std::max<uint64_t>(now_ms, BigEndianRecord(records, keys.Timestamp()) / 1'000'000);
-  PutBig64(&out[keys.Timestamp()], (last_ms + pdchannel::kTimeMarginMs) * 1'000'000);
+  PutBig64(&out[keys.Timestamp()], (last_ms + protocol::kTimeMarginMs) * 1'000'000);
   out[keys.LastKeyspaceId()] =
-      std::to_string(HighestKeyspaceId(records, keys) + pdchannel::kKeyspaceIdMargin);
-  out[keys.Marker(pdchannel::kKeyspacesLostMarker)] = "";
+      std::to_string(HighestKeyspaceId(records, keys) + protocol::kKeyspaceIdMargin);
+  out[keys.Marker(protocol::kKeyspacesLostMarker)] = "";
   // At 0, so that every scope stays where it is.
   const meta::Op barrier = ServiceSafePointOp(keys.GlobalBarriers() + kBarrier, kBarrier,
                                               {0, now_ms / 1000 + kBarrierSeconds});

@@ -6,8 +6,8 @@
 
 #include "lib/base/check.h"
 #include "lib/env/executor.h"
-#include "lib/pdchannel/pd_recovery.h"
 #include "pd/core/gc_config.h"
+#include "protocol/pd_recovery.h"
 
 namespace tikv::pd {
 
@@ -47,14 +47,14 @@ void KeyspaceRegistry::AwaitRegions(uint32_t id, Duration timeout, Callback<bool
 void KeyspaceRegistry::CreatePreallocated(const LockedState& state) {
   CHECK(state->bootstrapped);
   const std::vector<std::string> missing = MissingPreallocated();
-  if (state->markers.contains(pdchannel::kKeyspacesLostMarker)) {
+  if (state->markers.contains(protocol::kKeyspacesLostMarker)) {
     if (!missing.empty()) {
       return leader_->Warn(
           {fmt::format("keyspace.pre-alloc does not create {} after a recovery of PD, because they "
                        "may have data: create each with its old id through /pd/api/v2/keyspaces/id",
                        fmt::join(missing, ", "))});
     }
-    leader_->Write(state, {markers_->Remove(state, pdchannel::kKeyspacesLostMarker)});
+    leader_->Write(state, {markers_->Remove(state, protocol::kKeyspacesLostMarker)});
   }
   for (const std::string& name : missing) {
     const absl::StatusOr<Keyspace> created = keyspaces_.Create(name, {}, leader_->NowMs() / 1000);
@@ -76,9 +76,9 @@ void KeyspaceRegistry::Change(absl::FunctionRef<absl::StatusOr<Keyspace>()> chan
         }
         checkers_->Hurry(state);
         ops->push_back(KeyspaceOp(changed));
-        if (state->markers.contains(pdchannel::kKeyspacesLostMarker) &&
+        if (state->markers.contains(protocol::kKeyspacesLostMarker) &&
             MissingPreallocated().empty()) {
-          ops->push_back(markers_->Remove(state, pdchannel::kKeyspacesLostMarker));
+          ops->push_back(markers_->Remove(state, protocol::kKeyspacesLostMarker));
         }
         return changed;
       },

@@ -2,14 +2,14 @@
 
 #include <algorithm>
 
-#include "lib/pdchannel/pd_recovery.h"
+#include "protocol/pd_recovery.h"
 
 namespace tikv::pd {
 namespace {
 
 bool WasRebuiltFrom(const ClusterState& state, uint64_t store) {
   return std::ranges::any_of(state.markers, [store](const std::string& marker) {
-    return marker.starts_with(pdchannel::kExpectedStoresMarker) &&
+    return marker.starts_with(protocol::kExpectedStoresMarker) &&
            marker.find(fmt::format(",{},", store)) != std::string::npos;
   });
 }
@@ -146,7 +146,7 @@ absl::Status RecoveryRunner::CheckMayGoOn(const ClusterState& state,
 MetaOps RecoveryRunner::NewHistoryOps(const LockedState& state) {
   MetaOps ops;
   for (const auto& [key, value] :
-       pdchannel::NewHistoryRecords(leader_->NowMs(), leader_->random(state)->Next())) {
+       protocol::NewHistoryRecords(leader_->NowMs(), leader_->random(state)->Next())) {
     ops.push_back(meta::Op::Put(key, value));
   }
   return ops;
@@ -154,7 +154,7 @@ MetaOps RecoveryRunner::NewHistoryOps(const LockedState& state) {
 
 absl::Status AskToRegisterAgain(const ClusterState& state, StoreId id) {
   if (!WasRebuiltFrom(state, id.value)) return absl::OkStatus();
-  return NotFound("store {} not found; {}", id.value, pdchannel::kRegisterAgain);
+  return NotFound("store {} not found; {}", id.value, protocol::kRegisterAgain);
 }
 
 }  // namespace tikv::pd

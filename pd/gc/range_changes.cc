@@ -7,9 +7,9 @@
 #include <tuple>
 
 #include "lib/env/executor.h"
-#include "lib/objstore/backup_protocol.h"
-#include "lib/objstore/range_change.h"
 #include "pd/cluster/cluster.h"
+#include "protocol/backup.h"
+#include "protocol/range_change.h"
 
 namespace tikv::pd {
 namespace {
@@ -18,7 +18,7 @@ constexpr size_t kMaxRecordsPerTxn = 100;
 // Merging leaves the newest records as they are, and makes about kHulls of the others.
 constexpr size_t kKeptExact = kMaxRangeChanges / 2, kHulls = kMaxRangeChanges / 4;
 
-struct StoredChange : objstore::RangeChange {
+struct StoredChange : protocol::RangeChange {
   const meta::KeyValue* record;
 };
 
@@ -34,7 +34,7 @@ meta::Txn DeleteIfUnchanged(std::span<const StoredChange> changes) {
 
 // The hull gets a new name, because a store may still rewrite or delete a record of its own.
 meta::Txn ReplaceByHull(std::span<const StoredChange> changes, const std::string& name) {
-  objstore::RangeChange hull{changes[0].start, changes[0].end, changes[0].deletion, UINT64_MAX, 0};
+  protocol::RangeChange hull{changes[0].start, changes[0].end, changes[0].deletion, UINT64_MAX, 0};
   for (const StoredChange& change : changes) {
     hull.end = hull.end.empty() || change.end.empty() ? "" : std::max(hull.end, change.end);
     hull.begin_ts = std::min(hull.begin_ts, change.begin_ts);
@@ -75,7 +75,7 @@ std::vector<meta::Txn> MergeOldChanges(std::vector<StoredChange> changes, int64_
         changes[end].deletion == changes[first].deletion)
       continue;
     const std::string name =
-        fmt::format("{}merged-{}-{}", objstore::kRangeChangesPath, revision, first);
+        fmt::format("{}merged-{}-{}", protocol::kRangeChangesPath, revision, first);
     if (end - first > 1)
       txns.push_back(ReplaceByHull(std::span(changes).subspan(first, end - first), name));
     first = end;
@@ -88,7 +88,7 @@ std::vector<meta::Txn> MergeOldChanges(std::vector<StoredChange> changes, int64_
 std::vector<meta::Txn> TrimRangeChanges(const meta::RangeResult& records, uint64_t safe_point) {
   std::vector<StoredChange> expired, needed;
   for (const meta::KeyValue& record : records.kvs) {
-    const auto change = objstore::RangeChange::Decode(record.value);
+    const auto change = protocol::RangeChange::Decode(record.value);
     if (change.ok()) (change->end_ts < safe_point ? expired : needed).push_back({*change, &record});
   }
   std::vector<meta::Txn> txns;
@@ -112,7 +112,7 @@ void RangeChangeTrimmer::Schedule(uint64_t term) {
 void RangeChangeTrimmer::Trim(uint64_t term) {
   meta::MetaStore* store = cluster_->host().meta;
   const auto records =
-      store->RangeLocal(meta::KeyRange::Prefix(std::string(objstore::kRangeChangesPath)),
+      store->RangeLocal(meta::KeyRange::Prefix(std::string(protocol::kRangeChangesPath)),
                         {.limit = 20 * kMaxRangeChanges});
   if (!records.ok()) return;
   const uint64_t safe_point =

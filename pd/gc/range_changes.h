@@ -1,4 +1,4 @@
-// Keeps the stores' records of imports and range deletions (lib/objstore/range_change.h) few,
+// Keeps the stores' records of imports and range deletions (protocol/range_change.h) few,
 // whether or not anybody makes backups.  The stores limit the size of each.
 #pragma once
 

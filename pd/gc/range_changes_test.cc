@@ -6,12 +6,12 @@
 #include <algorithm>
 #include <map>
 
-#include "lib/objstore/range_change.h"
+#include "protocol/range_change.h"
 
 namespace tikv::pd {
 namespace {
 
-using objstore::RangeChange;
+using protocol::RangeChange;
 
 class RangeChangesTest : public testing::Test {
  protected:

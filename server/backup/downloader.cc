@@ -3,7 +3,7 @@
 #include "lib/base/await.h"
 #include "lib/base/status.h"
 #include "lib/engine/rocks/portable_table.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 #include "server/backup/rewriter.h"
 #include "server/backup/value_references.h"
 #include "server/codec/timestamp.h"
@@ -15,7 +15,7 @@ absl::Status CheckDownload(const import_sstpb::DownloadRequest& request, bool ne
   const import_sstpb::RewriteRule& rule = request.rewrite_rule();
   if (newest_only && (rule.new_timestamp() == 0 || rule.ignore_before_timestamp() != 0)) {
     return InvalidArgument("{} needs a new_timestamp and no ignore_before_timestamp",
-                           objstore::kNewestVersionsHeader);
+                           protocol::kNewestVersionsHeader);
   }
   if (!request.ssts().empty() || !request.sorted_rewrite_rules().empty() ||
       !import_sstpb::DownloadRequestType_IsValid(request.request_type())) {

@@ -29,7 +29,7 @@ class Downloader {
       : deps_(std::move(deps)), limiter_(deps_.clock, 0) {}
 
   // Stages all that the request selects, or nothing.  `sha256` is checked unless it is empty.
-  // For `newest_only`, see objstore::kNewestVersionsHeader.
+  // For `newest_only`, see protocol::kNewestVersionsHeader.
   // Blocks.
   absl::StatusOr<import_sstpb::DownloadResponse> Download(
       const import_sstpb::DownloadRequest& request, std::string_view sha256, bool newest_only,

@@ -2,7 +2,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 
 namespace tikv::server {
 
@@ -47,7 +47,7 @@ absl::StatusOr<std::optional<encryption::KeyStream>> FileCipher(const backup::Ci
 std::string ErrorText(const absl::Status& status) {
   std::string_view prefix;
   if (absl::IsPermissionDenied(status)) prefix = "PermissionDenied: ";
-  if (absl::IsUnavailable(status) || absl::IsCancelled(status)) prefix = objstore::kTemporaryPrefix;
+  if (absl::IsUnavailable(status) || absl::IsCancelled(status)) prefix = protocol::kTemporaryPrefix;
   return std::string(prefix).append(Message(status));
 }
 

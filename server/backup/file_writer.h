@@ -37,7 +37,7 @@ class BackupFileWriter {
   absl::Status Add(engine::Cf cf, std::string_view data_key, std::string_view value);
   // Of the file that the last pair of this column family went to.
   RawDigest& digest(engine::Cf cf);
-  // See objstore::kAllVersionsHeader.  REQUIRES: a write record of this key was added.
+  // See protocol::kAllVersionsHeader.  REQUIRES: a write record of this key was added.
   void NoteChange(std::string_view user_key, std::optional<std::string_view> before,
                   std::optional<std::string_view> after);
   // The last call.

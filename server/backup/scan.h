@@ -17,7 +17,7 @@ absl::StatusOr<Refusal> FindBlockingLock(const RegionView& view, const KeySpan& 
 struct TxnBackupOptions {
   uint64_t after_ts = 0;  // If 0, deletions are left out.
   uint64_t until_ts = 0;
-  // As the headers of lib/objstore/backup_protocol.h.
+  // As the headers of protocol/backup.h.
   bool all_versions = false;
   bool refuse_raw_keys = false;
 };

@@ -187,7 +187,7 @@ TEST_F(ImporterTest, PdLearnsOfTheRangeBeforeAndAfter) {
   EXPECT_EQ(engine_.writes, 0);
   pd_writes_left_ = 3;
   EXPECT_EQ(Ingest({meta}).message(), "");
-  EXPECT_EQ(recorded_, (objstore::RangeChange{"c", {'d', 0}, false, 2, 3}.Encode()));
+  EXPECT_EQ(recorded_, (protocol::RangeChange{"c", {'d', 0}, false, 2, 3}.Encode()));
   EXPECT_TRUE(Ingest({Stage(BatchOf({"e"})).value()}).has_server_is_busy());
 }
 
@@ -198,7 +198,7 @@ TEST_F(ImporterTest, TheRecordOfAFailureStaysOnlyIfKeysMayHaveChanged) {
   EXPECT_EQ(recorded_, "");
   engine_.loses_writes = true;
   EXPECT_TRUE(Ingest({meta}).has_stale_command());
-  EXPECT_GT(objstore::RangeChange::Decode(recorded_).value().end_ts, pd_time_);
+  EXPECT_GT(protocol::RangeChange::Decode(recorded_).value().end_ts, pd_time_);
 }
 
 TEST_F(ImporterTest, RawPairsFollowTheApiVersion) {

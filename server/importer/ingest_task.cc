@@ -66,7 +66,7 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
     for (const std::string& name : names_) {
       if (RegionError error = OpenFile(name, read.view)) return Fail(std::move(error));
     }
-    std::optional<objstore::RangeChange> change = ChangeOfFiles();
+    std::optional<protocol::RangeChange> change = ChangeOfFiles();
     if (ports_.changes == nullptr || change == announced_) return WriteNextChunk();
     if (announced_)
       return Fail(RegionError::ServerIsBusy("a file was replaced during its ingestion"));
@@ -75,13 +75,13 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
   }
 
   // nullopt without write records: values alone are invisible, and raw data has no increments.
-  std::optional<objstore::RangeChange> ChangeOfFiles() const {
-    std::optional<objstore::RangeChange> change;
+  std::optional<protocol::RangeChange> ChangeOfFiles() const {
+    std::optional<protocol::RangeChange> change;
     for (const auto& file : files_) {
       if (!file->keys().has_records) continue;
       const std::string start = PlainBound(WithoutVersionSuffix(file->keys().first));
       const std::string end = PlainBound(WithoutVersionSuffix(file->keys().last)) + '\0';
-      if (!change) change = objstore::RangeChange{start, end};
+      if (!change) change = protocol::RangeChange{start, end};
       change->start = std::min(change->start, start);
       change->end = std::max(change->end, end);
     }
@@ -246,7 +246,7 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
   std::string next_key_;  // The first key of the chunk being written.
   int busy_retries_ = 0;  // Of that chunk.
 
-  std::optional<objstore::RangeChange> announced_;
+  std::optional<protocol::RangeChange> announced_;
   std::optional<RangeChangeLog::Entry> recorded_;
   RangeChangeLog::Outcome outcome_ = RangeChangeLog::Outcome::kUnchanged;
 };

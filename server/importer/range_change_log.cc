@@ -1,7 +1,8 @@
 #include "server/importer/range_change_log.h"
 
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
+#include "protocol/timestamp.h"
 
 namespace tikv::server {
 namespace {
@@ -13,17 +14,16 @@ RegionError NotReported(const absl::Status& status) {
 
 }  // namespace
 
-void RangeChangeLog::Begin(objstore::RangeChange change, Callback<RegionError, Entry> done) const {
+void RangeChangeLog::Begin(protocol::RangeChange change, Callback<RegionError, Entry> done) const {
   change.start = change.start.substr(0, kMaxKeyBytes);
   if (change.end.size() > kMaxKeyBytes) change.end = PrefixEnd(change.end.substr(0, kMaxKeyBytes));
-  const std::string folder(objstore::kRangeChangesPath.substr(objstore::kBackupConfigPath.size()));
+  const std::string folder(protocol::kRangeChangesPath.substr(protocol::kBackupConfigPath.size()));
   Entry entry{folder + deps_.unique_name(), std::move(change), deps_.clock->Now() + kBound / 2};
   deps_.timestamp([this, entry = std::move(entry),
                    done = std::move(done)](const absl::StatusOr<uint64_t>& now) mutable {
     if (!now.ok()) return std::move(done)(NotReported(now.status()), {});
-    constexpr int kLogicalBits = 18;
     entry.change.begin_ts = *now;
-    entry.change.end_ts = *now + (uint64_t{kBound.count()} << kLogicalBits);
+    entry.change.end_ts = *now + (uint64_t{kBound.count()} << protocol::kLogicalBits);
     Record(std::move(entry), std::move(done));
   });
 }

@@ -6,7 +6,7 @@
 
 #include "lib/base/callback.h"
 #include "lib/env/clock.h"
-#include "lib/objstore/range_change.h"
+#include "protocol/range_change.h"
 #include "server/port/region_error.h"
 
 namespace tikv::server {
@@ -20,9 +20,9 @@ class RangeChangeLog {
   static constexpr std::chrono::milliseconds kBound = std::chrono::minutes(5);
 
   struct Item {
-    std::string name;      // Below objstore::kBackupConfigPath.
+    std::string name;      // Below protocol::kBackupConfigPath.
     std::string payload;   // Empty: the item is deleted.
-    bool changed = false;  // objstore::kUnversionedChangeItem gets a new value with it.
+    bool changed = false;  // protocol::kUnversionedChangeItem gets a new value with it.
   };
   struct Dependencies {
     Clock* clock = nullptr;
@@ -34,7 +34,7 @@ class RangeChangeLog {
   // A change that PD knows to have begun.
   struct Entry {
     std::string name;
-    objstore::RangeChange change;
+    protocol::RangeChange change;
     MonotonicTime deadline;
   };
   enum class Outcome : uint8_t { kUnchanged, kChanged, kUnknown };
@@ -42,7 +42,7 @@ class RangeChangeLog {
   explicit RangeChangeLog(Dependencies deps) : deps_(std::move(deps)) {}
 
   // Fills in the timestamps.  No key may change unless this succeeds; End must then follow.
-  void Begin(objstore::RangeChange change, Callback<RegionError, Entry> done) const;
+  void Begin(protocol::RangeChange change, Callback<RegionError, Entry> done) const;
   // An error if a write that starts now might end after the recorded bound.
   RegionError CheckInTime(const Entry& entry) const;
   // The change may be acknowledged only if this succeeds.  It can fail only for kChanged.

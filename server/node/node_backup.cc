@@ -6,7 +6,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/env/posix/environment.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 #include "server/node/node_impl.h"
 #include "server/raftstore/router/region_map.h"
 #include "server/service/backup_service.h"
@@ -33,7 +33,7 @@ std::string RandomName() { return Hex(encryption::SecureRandom(12)); }
 
 std::string StoreItemRequest(const RangeChangeLog::Item& item, ClusterId) {
   pdpb::StoreGlobalConfigRequest request;
-  request.set_config_path(std::string(objstore::kBackupConfigPath));
+  request.set_config_path(std::string(protocol::kBackupConfigPath));
   pdpb::GlobalConfigItem* change = request.add_changes();
   change->set_name(item.name);
   change->set_payload(item.payload);
@@ -41,7 +41,7 @@ std::string StoreItemRequest(const RangeChangeLog::Item& item, ClusterId) {
   if (item.changed) {
     // Each attempt has a new value: a late one must not bring back what a backup has already seen.
     change = request.add_changes();
-    change->set_name(std::string(objstore::kUnversionedChangeItem));
+    change->set_name(std::string(protocol::kUnversionedChangeItem));
     change->set_payload(RandomName());
   }
   return request.SerializeAsString();

@@ -15,7 +15,7 @@
 namespace tikv::server {
 namespace {
 
-absl::Status AddRegionIds(const engine::Reader& engine, pdchannel::RecoveryInfo* info) {
+absl::Status AddRegionIds(const engine::Reader& engine, protocol::RecoveryInfo* info) {
   const auto it = engine.NewIterator(
       engine::Cf::kRaft, {std::string(kRegionStateFirst), std::string(kRegionStateLast)});
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
@@ -76,7 +76,7 @@ absl::Status RaiseToStoredKeyspaces(const engine::Reader& engine, uint32_t* id) 
   return absl::OkStatus();
 }
 
-http::Response RecoveryResponse(const absl::StatusOr<pdchannel::RecoveryInfo>& info) {
+http::Response RecoveryResponse(const absl::StatusOr<protocol::RecoveryInfo>& info) {
   if (!info.ok()) return http::Response::Text(500, fmt::format("{}\n", Message(info.status())));
   const nlohmann::json json = {{"cluster_id", info->cluster_id},
                                {"store_id", info->store_id},
@@ -91,17 +91,17 @@ http::Response RecoveryResponse(const absl::StatusOr<pdchannel::RecoveryInfo>& i
 
 }  // namespace
 
-absl::StatusOr<pdchannel::RecoveryInfo> ReadRecoveryInfo(const engine::Reader& engine,
-                                                         TxnStorage* running, WallTime now) {
+absl::StatusOr<protocol::RecoveryInfo> ReadRecoveryInfo(const engine::Reader& engine,
+                                                        TxnStorage* running, WallTime now) {
   std::string bytes;
   ASSIGN_OR_RETURN(const bool found, engine.Get(engine::Cf::kRaft, kStoreIdentKey, &bytes));
   raft_serverpb::StoreIdent ident;
   if (!found || !ident.ParseFromString(bytes))
     return FailedPrecondition("this store has never joined a cluster");
-  pdchannel::RecoveryInfo info{.cluster_id = ident.cluster_id(),
-                               .store_id = ident.store_id(),
-                               .max_id = ident.store_id(),
-                               .max_ts = static_cast<uint64_t>(now.millis()) << 18};
+  protocol::RecoveryInfo info{.cluster_id = ident.cluster_id(),
+                              .store_id = ident.store_id(),
+                              .max_id = ident.store_id(),
+                              .max_ts = static_cast<uint64_t>(now.millis()) << 18};
   if (running != nullptr) {
     // The new PD has one for all keyspaces.
     info.gc_safe_point = running->safe_points().current()->In("", "").lowest;

@@ -3,7 +3,7 @@
 
 #include "lib/engine/engine.h"
 #include "lib/env/executor.h"
-#include "lib/pdchannel/pd_recovery.h"
+#include "protocol/pd_recovery.h"
 
 namespace tikv::http {
 class Router;
@@ -15,8 +15,8 @@ class TxnStorage;
 
 // `running` is null while the store still waits for PD.  Reads the locks, and those table files
 // that have versions from after `now`.  FailedPrecondition if the store has no identity yet.
-absl::StatusOr<pdchannel::RecoveryInfo> ReadRecoveryInfo(const engine::Reader& engine,
-                                                         TxnStorage* running, WallTime now);
+absl::StatusOr<protocol::RecoveryInfo> ReadRecoveryInfo(const engine::Reader& engine,
+                                                        TxnStorage* running, WallTime now);
 
 // GET /recovery-info.  The pointers must outlive the tasks of `background`.
 void RegisterRecoveryInfo(http::Router* router, const engine::Reader* engine, TxnStorage* running,

@@ -6,8 +6,8 @@
 
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
-#include "lib/pdchannel/pd_recovery.h"
 #include "proto/extension_fields.h"
+#include "protocol/pd_recovery.h"
 #include "server/node/disk_watch.h"
 
 namespace tikv::server {
@@ -155,7 +155,7 @@ void StoreReporter::OnReply(const absl::StatusOr<pdpb::StoreHeartbeatResponse>& 
     return deps_.on_removed();
   }
   if (stopped_) return;
-  if (!reply.ok() && Message(reply.status()).ends_with(pdchannel::kRegisterAgain) &&
+  if (!reply.ok() && Message(reply.status()).ends_with(protocol::kRegisterAgain) &&
       deps_.pd->cluster_id() == cluster_)
     return Register();
   if (reply.ok()) {

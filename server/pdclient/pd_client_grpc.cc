@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "lib/base/status.h"
-#include "lib/pdchannel/caller.h"
 #include "proto/extension_fields.h"
+#include "protocol/caller.h"
 #include "server/pdclient/tso_batcher.h"
 
 namespace tikv::server {
@@ -69,7 +69,7 @@ PdClientGrpc::~PdClientGrpc() = default;
 template <class Response, class Request>
 void PdClientGrpc::Call(std::string_view type, std::string_view method, Request request,
                         Callback<absl::StatusOr<Response>> done) {
-  if (api_v2_) request.mutable_header()->set_caller_component(pdchannel::kApiV2Store);
+  if (api_v2_) request.mutable_header()->set_caller_component(protocol::kApiV2Store);
   const MonotonicTime start = clock_->Now();
   pdchannel::Call<Response>(
       *channel_, fmt::format("/pdpb.PD/{}", method), std::move(request), kCallTimeout,

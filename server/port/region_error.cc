@@ -4,8 +4,8 @@
 #include <fmt/ranges.h>
 
 #include "lib/base/bytes.h"
-#include "lib/objstore/backup_protocol.h"
 #include "proto/errorpb.pb.h"
+#include "protocol/backup.h"
 
 namespace tikv::server {
 
@@ -163,7 +163,7 @@ RegionError RegionError::DiskFull(const std::vector<uint64_t>& stores, std::stri
 RegionError RegionError::FlashbackInProgress(RegionId region, uint64_t start_ts) {
   RegionError e = FromMessage(fmt::format("region {} is in the flashback progress with start_ts {}",
                                           region.value, start_ts));
-  if (objstore::IsRestoreFence(start_ts)) {
+  if (protocol::IsRestoreFence(start_ts)) {
     e.error_->set_message(
         fmt::format("region {} is closed: a restore into this range is unfinished", region.value));
   }

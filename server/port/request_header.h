@@ -62,7 +62,7 @@ struct RequestHeader {
   uint64_t closed_ts = 0;   // Of this replica (server/resolved_ts).
   uint64_t read_ts = 0;     // Of a read that a follower could serve; else 0.
   // Not 0: it is a step of the flashback with this start timestamp, or of the restore whose fence
-  // has this token (lib/objstore/backup_protocol.h).
+  // has this token (protocol/backup.h).
   uint64_t flashback_ts = 0;
   bool passes_restore_fence = false;  // Whatever its token.
   // A leader without a lease may grant an unconfirmed view.  What is read from it counts only once

@@ -6,8 +6,8 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
 #include "lib/rpc/typed.h"
+#include "protocol/backup.h"
 #include "server/service/bulk_metrics.h"
 
 namespace tikv::server {
@@ -113,8 +113,8 @@ class BackupHandler final : public rpc::TypedStreamHandler<backup::BackupRequest
   absl::Status Start(const backup::BackupRequest& request) {
     const rpc::CallContext call = out_.context();
     const TxnBackupOptions options{
-        .all_versions = call.Find(objstore::kAllVersionsHeader).has_value(),
-        .refuse_raw_keys = call.Find(objstore::kRefuseRawKeysHeader).has_value()};
+        .all_versions = call.Find(protocol::kAllVersionsHeader).has_value(),
+        .refuse_raw_keys = call.Find(protocol::kRefuseRawKeysHeader).has_value()};
     ASSIGN_OR_RETURN(
         auto job, BackupJob::Create(&state_->jobs, request, options, state_->CancelCheckOf(call)));
     const auto stream =
@@ -133,9 +133,9 @@ void ServeDownload(const BackupState& state, const import_sstpb::DownloadRequest
                    rpc::Responder<import_sstpb::DownloadResponse> responder) {
   if (absl::Status s = state->gate->CheckCluster(request.context()); !s.ok())
     return responder.Fail(s);
-  const std::optional<std::string> sha256 = Unhex(call.Find(objstore::kSha256Header).value_or(""));
-  if (!sha256) return responder.Fail(InvalidArgument("{} must be in hex", objstore::kSha256Header));
-  const bool newest_only = call.Find(objstore::kNewestVersionsHeader).has_value();
+  const std::optional<std::string> sha256 = Unhex(call.Find(protocol::kSha256Header).value_or(""));
+  if (!sha256) return responder.Fail(InvalidArgument("{} must be in hex", protocol::kSha256Header));
+  const bool newest_only = call.Find(protocol::kNewestVersionsHeader).has_value();
   const auto reply = std::make_shared<decltype(responder)>(std::move(responder));
   const MonotonicTime arrived = state->jobs.clock->Now();
   const bool posted = state->download_pool->TryPost([=] {
@@ -159,7 +159,7 @@ void ServeDownload(const BackupState& state, const import_sstpb::DownloadRequest
 
 void RegisterBackupService(rpc::Server* server, BackupServiceDependencies dependencies) {
   const auto state = std::make_shared<BackupServiceState>(std::move(dependencies));
-  const std::string backup_path(objstore::kBackupPath);
+  const std::string backup_path(protocol::kBackupPath);
   rpc::Stream<backup::BackupRequest, backup::BackupResponse>(
       *server, backup_path, [state](const BackupOut& out, const rpc::CallContext&) {
         return std::make_unique<BackupHandler>(state, out);

@@ -1,6 +1,6 @@
 #include "server/service/txn_commands.h"
 
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 #include "server/codec/keys.h"
 #include "server/importer/range_change_log.h"
 
@@ -33,7 +33,7 @@ DeleteRangeDone AfterReport(const RangeChangeLog* changes, RangeChangeLog::Entry
 StorageError TxnCommands::Check(std::string_view name, const kvrpcpb::Context& context,
                                 const Plan& plan) const {
   // A fence is about its region, whatever kind of data that holds.
-  if (plan.flashback && objstore::IsRestoreFence(plan.flashback->start_ts)) return {};
+  if (plan.flashback && protocol::IsRestoreFence(plan.flashback->start_ts)) return {};
   // A collector of garbage without a keyspace resolves the locks of all keyspaces.
   const std::span<const std::string_view> keys = plan.keys;
   StorageError error =

@@ -22,16 +22,16 @@ std::string RebuildPd(Cluster* cluster) {
     };
     return std::ranges::all_of(cluster->stores(), serves) ? "" : "a store does not serve";
   }
-  std::vector<pdchannel::RecoveryInfo> stores;
+  std::vector<protocol::RecoveryInfo> stores;
   for (const auto& store : cluster->stores()) {
     if (!store->running()) return store->name() + " does not run";
     // One that has not joined yet knows nothing.
     if (const auto info = store->node.ReadRecoveryInfo(); info.ok()) stores.push_back(*info);
   }
-  const auto metadata = pdchannel::RecoverMetadata(stores, {}, /*nonce=*/0);
+  const auto metadata = protocol::RecoverMetadata(stores, {}, /*nonce=*/0);
   if (!metadata.ok()) return std::string(Message(metadata.status()));
   pd::meta::Txn txn;
-  txn.when.push_back(pd::meta::Compare::Missing(pdchannel::kClusterIdRecord));
+  txn.when.push_back(pd::meta::Compare::Missing(protocol::kClusterIdRecord));
   for (const auto& [key, value] : metadata->records)
     txn.then.push_back(pd::meta::Op::Put(key, value));
   if (const PdNode& member = cluster->pds().front()->node; member.running()) {

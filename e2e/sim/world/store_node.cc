@@ -393,7 +393,7 @@ std::set<std::string> StoreNode::RawKeys(const metapb::Region& range) {
   return keys;
 }
 
-absl::StatusOr<pdchannel::RecoveryInfo> StoreNode::ReadRecoveryInfo() {
+absl::StatusOr<protocol::RecoveryInfo> StoreNode::ReadRecoveryInfo() {
   process_->inspected = true;
   auto info = server::ReadRecoveryInfo(*process_->engine,
                                        serving() ? &process_->transactions->storage : nullptr,

@@ -14,10 +14,10 @@
 #include "lib/engine/mem/mem_engine.h"
 #include "lib/env/file_system.h"
 #include "lib/log/logger.h"
-#include "lib/pdchannel/pd_recovery.h"
 #include "lib/sim/file_system.h"
 #include "lib/sim/network.h"
 #include "proto/metapb.pb.h"
+#include "protocol/pd_recovery.h"
 #include "server/raftstore/config.h"
 #include "server/raftstore/peer/observer.h"
 
@@ -95,7 +95,7 @@ class StoreNode {
   // What it holds in the range, read without stalls.  REQUIRES: it has a process.
   size_t HashKeys(const metapb::Region& range);
   std::set<std::string> RawKeys(const metapb::Region& range);
-  absl::StatusOr<pdchannel::RecoveryInfo> ReadRecoveryInfo();  // Likewise.
+  absl::StatusOr<protocol::RecoveryInfo> ReadRecoveryInfo();  // Likewise.
 
  private:
   struct Process;

@@ -2,9 +2,9 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
-#include "lib/pdchannel/caller.h"
 #include "pd/service/grpc/pd_service.h"
 #include "proto/extension_fields.h"
+#include "protocol/caller.h"
 
 namespace tikv::pd {
 
@@ -28,7 +28,7 @@ void PdService::RegisterStores(rpc::Server* server) {
 namespace {
 
 void NoteApiVersion(Cluster* cluster, const pdpb::RequestHeader& header) {
-  if (header.caller_component() == pdchannel::kApiV2Store) cluster->keyspaces().NoteApiV2();
+  if (header.caller_component() == protocol::kApiV2Store) cluster->keyspaces().NoteApiV2();
 }
 
 absl::Status CheckBootstrap(const pdpb::BootstrapRequest& request) {

@@ -4,18 +4,18 @@
 #include <atomic>
 
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
 #include "lib/rpc/typed.h"
 #include "pd/core/json.h"
 #include "pd/service/http/api.h"
 #include "pd/tso/tso.h"
 #include "proto/extensions.pb.h"
+#include "protocol/backup.h"
 
 namespace tikv::pd {
 namespace {
 
 absl::Status CheckHistoryMayStart(Api& api, uint64_t ts) {
-  const auto key = std::string(objstore::kBackupConfigPath).append(objstore::kRestoreItem);
+  const auto key = std::string(protocol::kBackupConfigPath).append(protocol::kRestoreItem);
   ASSIGN_OR_RETURN(const meta::RangeResult found,
                    api.meta().RangeLocal(meta::KeyRange::Single(key)));
   const Json restore = found.kvs.empty() ? Json() : ParseJson(found.kvs[0].value).value_or(Json());

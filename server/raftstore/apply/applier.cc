@@ -5,8 +5,8 @@
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "lib/engine/write_batch.h"
-#include "lib/objstore/backup_protocol.h"
 #include "proto/raft_serverpb.pb.h"
+#include "protocol/backup.h"
 #include "server/codec/keys.h"
 #include "server/port/write_command.h"
 #include "server/raftstore/apply/entry_data.h"
@@ -27,7 +27,7 @@ ApplyOutcome RefusedForFlashback() {
 }
 
 bool IsFenced(const metapb::Region& region) {
-  return objstore::IsRestoreFence(region.flashback_start_ts());
+  return protocol::IsRestoreFence(region.flashback_start_ts());
 }
 
 bool IsOfEpoch(const AdminEntry& entry, const metapb::Region& region) {
@@ -209,7 +209,7 @@ ApplyOutcome Applier::ApplyFlashback(const raft_cmdpb::AdminRequest& request,
   region.set_flashback_start_ts(frozen ? start_ts : 0);
   // This voids the writes that were let in under the old fence but follow in the log, also those of
   // a new leader that had not applied this entry yet.
-  if (objstore::IsRestoreFence(start_ts))
+  if (protocol::IsRestoreFence(start_ts))
     region.mutable_region_epoch()->set_version(region.region_epoch().version() + 1);
   SetRegion(std::move(region), nullptr, batch);
   return {.effect = FlashbackChanged{}};

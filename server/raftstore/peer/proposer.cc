@@ -6,7 +6,7 @@
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 #include "server/raftstore/apply/entry_data.h"
 
 namespace tikv::server {
@@ -136,7 +136,7 @@ RegionError Proposer::CheckAdmin(const RequestHeader& header) const {
 void Proposer::SetFlashback(const RequestHeader& header, bool frozen, Callback<WriteResult> done) {
   CHECK_NE(header.flashback_ts, 0U);
   RequestHeader expected = header;
-  const bool is_fence = objstore::IsRestoreFence(header.flashback_ts);
+  const bool is_fence = protocol::IsRestoreFence(header.flashback_ts);
   if ((frozen || is_fence) && !peer_.region().is_in_flashback()) expected.flashback_ts = 0;
   if (RegionError error = CheckAdmin(expected)) return std::move(done)({std::move(error), 0});
   raft_cmdpb::AdminRequest request;

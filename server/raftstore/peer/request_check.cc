@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 
 namespace tikv::server {
 
@@ -25,7 +25,7 @@ RegionError CheckReplica(const RequestHeader& header, const ReplicaState& state,
 RegionError CheckFlashback(const RequestHeader& header, const metapb::Region& region) {
   if (header.flashback_ts == region.flashback_start_ts()) return {};
   const bool passes =
-      objstore::IsRestoreFence(region.flashback_start_ts())
+      protocol::IsRestoreFence(region.flashback_start_ts())
           ? header.passes_restore_fence
           : header.closed || (header.read_ts != 0 && header.read_ts < region.flashback_start_ts());
   if (passes) return {};

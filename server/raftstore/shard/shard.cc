@@ -7,7 +7,7 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 #include "server/codec/keys.h"
 #include "server/raftstore/shard/leader_view.h"
 
@@ -432,7 +432,7 @@ void Shard::CollectPositions(std::vector<ReplicaPosition>* positions) {
     }
     const bool frozen = peer->applier().frozen() ||
                         (peer->region().is_in_flashback() &&
-                         !objstore::IsRestoreFence(peer->region().flashback_start_ts()));
+                         !protocol::IsRestoreFence(peer->region().flashback_start_ts()));
     positions->push_back({.id = id,
                           .region = peer->applier().shared_region(),
                           .term = peer->term(),

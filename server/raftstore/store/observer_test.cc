@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "lib/objstore/backup_protocol.h"
+#include "protocol/backup.h"
 #include "server/raftstore/testing/cluster.h"
 
 namespace tikv::server {
@@ -150,7 +150,7 @@ TEST_F(ObserverTest, AFlashbackFreezesTheRegionAcrossLeaders) {
 
 TEST_F(ObserverTest, ARestoreFenceVoidsTheWritesBehindItInTheLog) {
   RequestHeader client = c_.Header(leader_), restore = client;
-  restore.flashback_ts = objstore::kRestoreFenceBit + 7;
+  restore.flashback_ts = protocol::kRestoreFenceBit + 7;
   c_.at(leader_).store().SetFlashback(restore, true, [](const WriteResult&) {});
   WriteCommand command;
   command.Put(engine::Cf::kDefault, "late", "v");

@@ -1,8 +1,8 @@
 #include "server/storage/txn/flashback_task.h"
 
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
 #include "proto/errorpb.pb.h"
+#include "protocol/backup.h"
 #include "server/codec/keys.h"
 
 namespace tikv::server {
@@ -48,7 +48,7 @@ void FlashbackTask::Start(TxnStorage* storage, const RequestHeader& header,
                           std::unique_ptr<Command> command) {
   const Plan& plan = command->plan();
   const FlashbackStep& step = *plan.flashback;
-  const bool is_fence = objstore::IsRestoreFence(step.start_ts);
+  const bool is_fence = protocol::IsRestoreFence(step.start_ts);
   if (is_fence && !storage->RequireFormat("a restore fence", kRestoreFenceFormat, command.get()))
     return;
   if (is_fence || (step.last && step.start_ts != 0 && plan.history_ts == step.start_ts)) {

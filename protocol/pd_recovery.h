@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace tikv::pdchannel {
+namespace tikv::protocol {
 
 // What a rebuilt or forced PD skips, because the lost one may have given it out.
 inline constexpr uint64_t kIdMargin = 100'000'000;
@@ -53,4 +53,4 @@ std::map<std::string, std::string> NewHistoryRecords(uint64_t now_ms, uint64_t n
 absl::StatusOr<RecoveredMetadata> RecoverMetadata(const std::vector<RecoveryInfo>& stores,
                                                   const std::set<uint64_t>& lost, uint64_t nonce);
 
-}  // namespace tikv::pdchannel
+}  // namespace tikv::protocol

@@ -1,4 +1,4 @@
-#include "lib/pdchannel/pd_recovery.h"
+#include "protocol/pd_recovery.h"
 
 #include <fmt/format.h>
 
@@ -8,13 +8,12 @@
 #include "lib/base/check.h"
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
-#include "lib/objstore/backup_protocol.h"
 #include "proto/metapb.pb.h"
+#include "protocol/backup.h"
+#include "protocol/timestamp.h"
 
-namespace tikv::pdchannel {
+namespace tikv::protocol {
 namespace {
-
-constexpr int kLogicalBits = 18;
 
 absl::StatusOr<RecoveryInfo> Combine(const std::vector<RecoveryInfo>& stores,
                                      const std::set<uint64_t>& lost) {
@@ -44,18 +43,18 @@ absl::StatusOr<RecoveryInfo> Combine(const std::vector<RecoveryInfo>& stores,
 }  // namespace
 
 std::map<std::string, std::string> NewHistoryRecords(uint64_t now_ms, uint64_t nonce) {
-  const std::string path(objstore::kBackupConfigPath);
+  const std::string path(kBackupConfigPath);
   const std::string value = fmt::format("recovery-{}-{:016x}", now_ms, nonce);
   // The tikv-ctl of 0.1.0 reads only the second.
-  return {{path + std::string(objstore::kHistoryItem), value},
-          {path + std::string(objstore::kUnversionedChangeItem), value}};
+  return {{path + std::string(kHistoryItem), value},
+          {path + std::string(kUnversionedChangeItem), value}};
 }
 
 absl::StatusOr<RecoveredMetadata> RecoverMetadata(const std::vector<RecoveryInfo>& stores,
                                                   const std::set<uint64_t>& lost, uint64_t nonce) {
   CHECK(!stores.empty());
   ASSIGN_OR_RETURN(const RecoveryInfo all, Combine(stores, lost));
-  const uint64_t last_ms = (all.max_ts >> kLogicalBits) + kTimeMarginMs;
+  const uint64_t last_ms = PhysicalMs(all.max_ts) + kTimeMarginMs;
   if (last_ms > INT64_MAX / 2'000'000 || all.max_id > INT64_MAX / 2)
     return FailedPrecondition("a store has an id or a timestamp that no PD can have given out");
   RecoveredMetadata out{all.cluster_id, all.max_id + kIdMargin, last_ms << kLogicalBits, {}};
@@ -96,4 +95,4 @@ absl::StatusOr<RecoveredMetadata> RecoverMetadata(const std::vector<RecoveryInfo
   return out;
 }
 
-}  // namespace tikv::pdchannel
+}  // namespace tikv::protocol

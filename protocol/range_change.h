@@ -10,7 +10,7 @@
 
 #include "lib/base/bytes.h"
 
-namespace tikv::objstore {
+namespace tikv::protocol {
 
 // Keys in [start, end) may have changed at any moment from begin_ts to end_ts.  The record exists
 // before the first key changes, with an end_ts some minutes ahead; that is corrected before the
@@ -48,4 +48,4 @@ struct RangeChange {
   bool operator==(const RangeChange&) const = default;
 };
 
-}  // namespace tikv::objstore
+}  // namespace tikv::protocol

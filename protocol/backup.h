@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace tikv::objstore {
+namespace tikv::protocol {
 
 // A raw backup to the noop backend may name the column family "write" or "lock", to count a range's
 // records or locks.  Its range is in stored keys under API V1, and in plain keys of any kind under
@@ -61,4 +61,4 @@ inline constexpr std::string_view kHistoryItem = "history";
 // The progress of the restore or migration into this cluster.
 inline constexpr std::string_view kRestoreItem = "restore";
 
-}  // namespace tikv::objstore
+}  // namespace tikv::protocol
