@@ -1,5 +1,5 @@
 tikv_library(NAME client PCH proto
-  SOURCES raw_client.cc txn_client.cc driver/batch_stream.cc driver/grpc_pd.cc driver/grpc_stores.cc
+  SOURCES driver/raw_client.cc txn/txn_client.cc driver/batch_stream.cc driver/grpc_pd.cc driver/grpc_stores.cc
           driver/key_codec.cc driver/locator.cc driver/raw_driver.cc driver/region_cache.cc driver/region_task.cc
           driver/replica_selector.cc txn/stale_timestamps.cc
           txn/async_snapshot.cc txn/async_txn.cc txn/batches.cc txn/commit.cc txn/errors.cc txn/inspect.cc txn/lock_cleanup.cc
@@ -13,7 +13,7 @@ tikv_test(NAME client_test PCH proto
 
 tikv_test(NAME client_txn_test PCH proto
   SOURCES txn/async_txn_test.cc txn/commit_test.cc txn/lock_resolver_test.cc txn/pessimistic_lock_test.cc
-          txn/replica_read_test.cc txn/scripted_cluster.cc txn/tso_stream_test.cc txn/write_buffer_test.cc
+          txn/replica_read_test.cc txn/testing/scripted_cluster.cc txn/tso_stream_test.cc txn/write_buffer_test.cc
   DEPS client lib_sim)
 
 add_subdirectory(backup)

@@ -4,7 +4,7 @@ tikv_library(NAME client_ctl COLD
   DEPS client lib_base lib_http)
 
 tikv_binary(NAME tikv-ctl COLD
-  SOURCES main.cc admin_arguments.cc backup_arguments.cc gc_arguments.cc txn_arguments.cc
+  SOURCES main/main.cc main/admin_arguments.cc main/backup_arguments.cc main/gc_arguments.cc main/txn_arguments.cc
   DEPS client_backup client_ctl)
 
 tikv_test(NAME client_ctl_test

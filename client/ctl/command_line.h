@@ -13,10 +13,6 @@
 #include "client/txn_client.h"
 #include "lib/http/client.h"
 
-namespace CLI {
-class App;
-}
-
 namespace tikv::client {
 
 // The global options.
@@ -40,25 +36,8 @@ struct Common {
   absl::StatusOr<std::shared_ptr<TxnRuntime>> ConnectForTxn(const std::string& keyspace) const;
 };
 
-inline constexpr const char* kCommonFooter =
-    "--pd, -o json, --timeout and the other global options are accepted here too; see\ntikv-ctl "
-    "--help.";
-inline constexpr const char* kKeyspaceHelp = "Name of a keyspace; implies API version 2";
-
 absl::Status Print(const absl::StatusOr<std::string>& text);
 // An output that is not `done` gives an error without a message: all has been said.
 absl::Status PrintRaw(const absl::StatusOr<RawOutput>& output, bool json);
-
-// Each adds commands to `app`.  The one that runs leaves its outcome in `result`.
-void AddTxn(CLI::App& app, Common* common, absl::Status* result);
-void AddMvccAndLocks(CLI::App& app, Common* common, absl::Status* result);
-void AddGc(CLI::App& app, Common* common, absl::Status* result);
-void AddRegion(CLI::App& app, Common* common, absl::Status* result);
-void AddStore(CLI::App& app, Common* common, absl::Status* result);
-void AddCheck(CLI::App& app, Common* common, absl::Status* result);
-void AddFormat(CLI::App& app, Common* common, absl::Status* result);
-void AddPd(CLI::App& app, Common* common, absl::Status* result);
-void AddBackup(CLI::App& app, Common* common, absl::Status* result);
-void AddRecovery(CLI::App& app, Common* common, absl::Status* result);
 
 }  // namespace tikv::client

@@ -1,5 +1,5 @@
 // How a transaction's scans cut a range into pages.
-#include "client/txn/scripted_cluster.h"
+#include "client/txn/testing/scripted_cluster.h"
 
 namespace tikv::client {
 namespace {

@@ -1,5 +1,5 @@
 // What a commit sends, and what it reports, when stores refuse, fall back or go silent.
-#include "client/txn/scripted_cluster.h"
+#include "client/txn/testing/scripted_cluster.h"
 
 namespace tikv::client {
 namespace {

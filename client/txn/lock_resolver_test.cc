@@ -1,5 +1,5 @@
 // What reads and writes do about other transactions' locks.
-#include "client/txn/scripted_cluster.h"
+#include "client/txn/testing/scripted_cluster.h"
 
 namespace tikv::client {
 namespace {

@@ -1,5 +1,5 @@
 // Pessimistic locks against scripted stores.
-#include "client/txn/scripted_cluster.h"
+#include "client/txn/testing/scripted_cluster.h"
 
 namespace tikv::client {
 namespace {

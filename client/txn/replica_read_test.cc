@@ -1,6 +1,6 @@
 // Where follower and stale reads go, and when they fall back to the leader.
-#include "client/txn/scripted_cluster.h"
 #include "client/txn/stale_timestamps.h"
+#include "client/txn/testing/scripted_cluster.h"
 
 namespace tikv::client {
 namespace {

@@ -40,12 +40,16 @@ LAYERS = {
         pd/node
     """,
     "client": """
-        client+client/driver+client/txn
-        client/backup+client/ctl
+        client
+        client/driver
+        client/txn
+        client/ctl
+        client/backup
+        client/ctl/main
     """,
     "operator": """
         operator/api
-        operator/kube+operator/kube/fake operator/pdapi
+        operator/kube operator/pdapi
         operator/spec
         operator/reconcile
         operator/node

@@ -3,11 +3,11 @@ tikv_library(NAME operator_kube COLD
           reflector.cc status.cc token.cc transport.cc work_queue.cc
   DEPS operator_api lib_base lib_env_posix lib_http lib_http_rest lib_log lib_metrics absl::strings
        absl::time yaml-cpp)
-tikv_library(NAME operator_kube_fake COLD
-  SOURCES fake/api_server.cc fake/apply.cc fake/object_store.cc
+tikv_library(NAME operator_kube_testing COLD
+  SOURCES testing/api_server.cc testing/apply.cc testing/object_store.cc
   DEPS operator_kube)
 tikv_test(NAME operator_kube_test
   SOURCES client_test.cc config_test.cc controller_test.cc events_test.cc informer_test.cc
           lease_test.cc transport_test.cc
-  DEPS operator_kube operator_kube_fake lib_env_posix lib_sim
+  DEPS operator_kube operator_kube_testing lib_env_posix lib_sim
   ENVIRONMENT "LSAN_OPTIONS=print_suppressions=0:suppressions=${CMAKE_SOURCE_DIR}/cmake/lsan.supp")

@@ -4,7 +4,7 @@
 
 #include "lib/base/status.h"
 #include "operator/kube/status.h"
-#include "operator/kube/testing.h"
+#include "operator/kube/testing/test_cluster.h"
 
 namespace tikv_operator::kube {
 namespace {

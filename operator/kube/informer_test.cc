@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/base/status.h"
-#include "operator/kube/testing.h"
+#include "operator/kube/testing/test_cluster.h"
 
 namespace tikv_operator::kube {
 namespace {

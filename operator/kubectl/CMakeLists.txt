@@ -4,4 +4,4 @@ tikv_library(NAME operator_kubectl COLD
 tikv_binary(NAME kubectl-tikv COLD SOURCES main.cc DEPS operator_kubectl operator_node)
 tikv_test(NAME operator_kubectl_test
   SOURCES archive_test.cc commands_test.cc redact_test.cc report_test.cc
-  DEPS operator_kubectl operator_kube_fake lib_sim)
+  DEPS operator_kubectl operator_kube_testing lib_sim)

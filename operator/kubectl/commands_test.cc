@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "operator/kube/testing.h"
+#include "operator/kube/testing/test_cluster.h"
 
 namespace tikv_operator::kubectl {
 namespace {

@@ -13,4 +13,4 @@ tikv_binary(NAME tikv-operator COLD SOURCES main.cc DEPS operator_node)
 
 tikv_test(NAME operator_node_test SLOW "*SurvivesItsDeathAtAnyWrite:*ADeadMachinesStoreIsReplaced:*StaleCachesDoNoHarm:*NothingIsWrittenWhile*"
   SOURCES certificates_test.cc clusters_test.cc command_test.cc dependencies_test.cc testing/world.cc ../reconcile/testing/fake_pd.cc
-  DEPS operator_node operator_kube_fake lib_sim)
+  DEPS operator_node operator_kube_testing lib_sim)

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "operator/kube/testing.h"
+#include "operator/kube/testing/test_cluster.h"
 #include "operator/node/check.h"
 #include "operator/node/options.h"
 

@@ -11,7 +11,7 @@
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "operator/kube/controller.h"
-#include "operator/kube/fake/apply.h"
+#include "operator/kube/testing/apply.h"
 #include "operator/spec/names.h"
 
 namespace tikv_operator::node {

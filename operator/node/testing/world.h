@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "lib/sim/scheduler.h"
-#include "operator/kube/fake/api_server.h"
+#include "operator/kube/testing/api_server.h"
 #include "operator/node/clusters.h"
 #include "operator/reconcile/testing/fake_pd.h"
 

@@ -1,4 +1,4 @@
-#include "operator/kube/fake/api_server.h"
+#include "operator/kube/testing/api_server.h"
 
 #include <absl/strings/numbers.h>
 #include <absl/strings/str_split.h>
@@ -8,7 +8,7 @@
 #include <set>
 
 #include "lib/base/status.h"
-#include "operator/kube/fake/apply.h"
+#include "operator/kube/testing/apply.h"
 
 namespace tikv_operator::kube {
 namespace {

@@ -1,7 +1,7 @@
 // The arguments of `txn`, `mvcc` and `locks`.
 #include <CLI/CLI.hpp>
 
-#include "client/ctl/command_line.h"
+#include "client/ctl/main/arguments.h"
 #include "client/ctl/txn_command.h"
 
 namespace tikv::client {

@@ -1,4 +1,4 @@
-#include "operator/kube/fake/apply.h"
+#include "operator/kube/testing/apply.h"
 
 #include <absl/strings/str_split.h>
 

@@ -10,7 +10,7 @@
 
 #include "lib/env/executor.h"
 #include "lib/http/rest_client.h"
-#include "operator/kube/fake/object_store.h"
+#include "operator/kube/testing/object_store.h"
 
 namespace tikv_operator::kube {
 

@@ -1,11 +1,10 @@
-// What the tests of this folder stand on: a pretended API server and one client of it, in one
-// thread.
+// A fake API server and one client of it, in one thread.
 #pragma once
 
 #include "lib/sim/file_system.h"
 #include "lib/sim/scheduler.h"
 #include "operator/kube/client.h"
-#include "operator/kube/fake/api_server.h"
+#include "operator/kube/testing/api_server.h"
 
 namespace tikv_operator::kube {
 

@@ -1,4 +1,4 @@
-#include "client/txn/scripted_cluster.h"
+#include "client/txn/testing/scripted_cluster.h"
 
 #include <google/protobuf/text_format.h>
 

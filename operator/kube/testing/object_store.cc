@@ -1,4 +1,4 @@
-#include "operator/kube/fake/object_store.h"
+#include "operator/kube/testing/object_store.h"
 
 #include <absl/time/time.h>
 #include <fmt/core.h>

@@ -3,8 +3,8 @@
 
 #include <CLI/CLI.hpp>
 
-#include "client/ctl/command_line.h"
 #include "client/ctl/gc_command.h"
+#include "client/ctl/main/arguments.h"
 
 namespace tikv::client {
 namespace {

@@ -3,8 +3,8 @@
 #include <nlohmann/json.hpp>
 
 #include "client/ctl/check_command.h"
-#include "client/ctl/command_line.h"
 #include "client/ctl/format_command.h"
+#include "client/ctl/main/arguments.h"
 #include "client/ctl/recovery_command.h"
 #include "client/ctl/region_command.h"
 #include "client/ctl/store_command.h"

@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 
 #include "client/backup/commands.h"
+#include "client/ctl/main/arguments.h"
 
 namespace tikv::client {
 namespace {
