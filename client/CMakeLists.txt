@@ -5,7 +5,7 @@ tikv_library(NAME client PCH proto
           txn/async_snapshot.cc txn/async_txn.cc txn/batches.cc txn/commit.cc txn/errors.cc txn/inspect.cc txn/lock_cleanup.cc
           txn/lock_resolver.cc txn/pessimistic_lock.cc txn/prewrite.cc txn/runtime.cc txn/store_call.cc
           txn/tso_stream.cc txn/txn_driver.cc txn/txn_state.cc txn/write_buffer.cc
-  DEPS lib_base lib_env lib_env_posix lib_rpc lib_pdchannel proto)
+  DEPS lib_base lib_env lib_env_posix lib_rpc lib_pdchannel proto protocol)
 
 tikv_test(NAME client_test PCH proto
   SOURCES driver/adapters_test.cc driver/region_cache_test.cc driver/raw_codec_test.cc driver/region_task_test.cc

@@ -9,20 +9,14 @@
 #include "client/txn/errors.h"
 #include "client/txn/lock_cleanup.h"
 #include "lib/base/status.h"
+#include "protocol/lock_decision.h"
 
 namespace tikv::client {
 namespace {
 
 using kvrpcpb::LockInfo;
-
-bool HasExpired(uint64_t start_ts, uint64_t ttl_ms, uint64_t now) {
-  return PhysicalMs(now) > PhysicalMs(start_ts) && PhysicalMs(now) - PhysicalMs(start_ts) > ttl_ms;
-}
-
-void SortUnique(std::vector<std::string>* keys) {
-  std::ranges::sort(*keys);
-  keys->erase(std::unique(keys->begin(), keys->end()), keys->end());
-}
+using protocol::IsPessimistic;
+using protocol::LockDecision;
 
 }  // namespace
 
@@ -55,11 +49,10 @@ class LockResolver::Inquiry : public std::enable_shared_from_this<Inquiry> {
       : resolver_(resolver),
         context_(resolver->context_),
         round_(std::move(round)),
-        start_ts_(locks[0].lock_version()),
-        primary_(locks[0].primary_lock()),
-        pessimistic_(IsPessimistic(locks[0])) {
+        lock_(locks[0]),
+        start_ts_(lock_.lock_version()) {
     for (LockInfo& lock : locks) {
-      ttl_ms_ = std::max(ttl_ms_, lock.lock_ttl());
+      lock_.set_lock_ttl(std::max(lock_.lock_ttl(), lock.lock_ttl()));
       for_update_ts_ = std::max(for_update_ts_, lock.lock_for_update_ts());
       keys_.push_back(std::move(*lock.mutable_key()));
     }
@@ -69,120 +62,75 @@ class LockResolver::Inquiry : public std::enable_shared_from_this<Inquiry> {
     if (const auto outcome = resolver_->KnownOutcome(start_ts_)) return Decided(*outcome);
     context_->timestamps->Next([self = shared_from_this()](const absl::StatusOr<uint64_t>& now) {
       if (!now.ok()) return self->round_->InquiryDone(now.status());
-      self->now_ = *now;
-      self->CheckPrimary();
+      self->decision_.emplace(self->lock_,
+                              LockDecision::Caller{*now, self->round_->options.reader_ts});
+      self->Advance();
     });
   }
 
  private:
+  void Advance() {
+    switch (decision_->state()) {
+      case LockDecision::State::kCheckPrimary:
+        return CheckPrimary();
+      case LockDecision::State::kCheckSecondaries:
+        return CheckSecondaries();
+      case LockDecision::State::kEnded:
+        return Decided(decision_->commit_ts());
+      case LockDecision::State::kStaleLock:
+        return RemovePessimisticLocks();
+      case LockDecision::State::kPushed:
+        round_->resolution.invisible.push_back(start_ts_);
+        break;
+      case LockDecision::State::kAlive:
+        round_->resolution.blocked = true;
+        break;
+    }
+    round_->InquiryDone(absl::OkStatus());
+  }
+
   void CheckPrimary() {
     const auto build = [this](const Region&, StoreRequest* out) {
-      kvrpcpb::CheckTxnStatusRequest* request = out->mutable_checktxnstatus();
-      request->set_primary_key(primary_);
-      request->set_lock_ts(start_ts_);
-      request->set_caller_start_ts(round_->options.reader_ts);
-      request->set_current_ts(now_);
-      request->set_rollback_if_not_exist(rollback_if_missing_);
-      request->set_force_sync_commit(fell_back_);
-      request->set_resolving_pessimistic_lock(pessimistic_);
-      request->set_verify_is_primary(true);
+      *out->mutable_checktxnstatus() = decision_->PrimaryRequest();
     };
-    CallStore(context_, {.key = primary_, .build = build},
+    CallStore(context_, {.key = lock_.primary_lock(), .build = build},
               [self = shared_from_this()](const absl::StatusOr<StoreResponse>& response) {
                 if (!response.ok()) return self->round_->InquiryDone(response.status());
-                self->OnStatus(response->checktxnstatus());
+                const kvrpcpb::CheckTxnStatusResponse& status = response->checktxnstatus();
+                if (self->decision_->OnPrimary(status)) return self->Advance();
+                self->round_->InquiryDone(StatusOf(status.error(), *self->context_->codec));
               });
   }
 
-  void OnStatus(const kvrpcpb::CheckTxnStatusResponse& status) {
-    if (status.has_error()) return OnStatusError(status.error());
-    if (status.lock_ttl() == 0) {
-      // Without its pessimistic primary lock, a transaction may still go on with another primary.
-      const bool undecided = status.action() == kvrpcpb::TTLExpirePessimisticRollback ||
-                             status.action() == kvrpcpb::LockNotExistDoNothing;
-      return undecided ? RemovePessimisticLocks() : Decided(status.commit_version());
-    }
-    if (status.lock_info().use_async_commit() && !fell_back_ &&
-        HasExpired(start_ts_, status.lock_ttl(), now_)) {
-      return CheckSecondaries(status.lock_info());
-    }
-    if (status.action() != kvrpcpb::MinCommitTSPushed || round_->options.reader_ts == 0) {
-      return Blocked();
-    }
-    round_->resolution.invisible.push_back(start_ts_);
-    round_->InquiryDone(absl::OkStatus());
-  }
-
-  void OnStatusError(const kvrpcpb::KeyError& error) {
-    if (error.has_primary_mismatch() && pessimistic_) return RemovePessimisticLocks();
-    if (!error.has_txn_not_found() || rollback_if_missing_) {
-      return round_->InquiryDone(StatusOf(error, *context_->codec));
-    }
-    // Keys are locked in parallel, so the primary's request may still be on its way.
-    if (!HasExpired(start_ts_, ttl_ms_, now_)) return Blocked();
-    rollback_if_missing_ = true;
-    CheckPrimary();
-  }
-
-  void CheckSecondaries(const LockInfo& primary) {
-    std::vector<std::string> secondaries(primary.secondaries().begin(),
-                                         primary.secondaries().end());
-    SortUnique(&secondaries);
-    const auto keys = std::make_shared<const std::vector<std::string>>(std::move(secondaries));
-    min_commit_ts_ = primary.min_commit_ts();
-    BatchPlan plan = PlanForKeys(keys);
-    plan.build = [this, keys](Batch batch, StoreRequest* out) {
-      out->mutable_checksecondarylocks()->set_start_version(start_ts_);
-      for (size_t i = batch.begin; i < batch.end; ++i) {
-        out->mutable_checksecondarylocks()->add_keys((*keys)[i]);
-      }
+  void CheckSecondaries() {
+    BatchPlan plan = PlanForKeys(SharedKeys(shared_from_this(), &decision_->secondaries()));
+    plan.build = [this](Batch batch, StoreRequest* out) {
+      *out->mutable_checksecondarylocks() = decision_->SecondariesRequest(batch.begin, batch.end);
     };
     plan.handle = [this](Batch batch, StoreResponse& response, NextStepCallback next) {
-      std::move(next)(NoteSecondaries(batch.size(), response.checksecondarylocks()));
+      const kvrpcpb::CheckSecondaryLocksResponse& locks = response.checksecondarylocks();
+      const absl::Status status = locks.has_error() ? StatusOf(locks.error(), *context_->codec)
+                                                    : decision_->OnSecondaries(batch.size(), locks);
+      status.ok() ? std::move(next)(NextStep::kDone) : std::move(next)(status);
     };
-    RunBatches(context_, std::move(plan),
-               [self = shared_from_this(), keys](const absl::Status& status) {
-                 if (!status.ok()) return self->round_->InquiryDone(status);
-                 self->OnSecondariesChecked(*keys);
-               });
+    RunBatches(context_, std::move(plan), [self = shared_from_this()](const absl::Status& status) {
+      status.ok() ? self->Advance() : self->round_->InquiryDone(status);
+    });
   }
 
-  absl::StatusOr<NextStep> NoteSecondaries(size_t asked,
-                                           const kvrpcpb::CheckSecondaryLocksResponse& response) {
-    if (response.has_error()) return StatusOf(response.error(), *context_->codec);
-    if (static_cast<size_t>(response.locks_size()) < asked) {
-      if (recorded_outcome_.value_or(response.commit_ts()) != response.commit_ts()) {
-        return Internal("the keys of transaction {} disagree on its commit timestamp: {} and {}",
-                        start_ts_, *recorded_outcome_, response.commit_ts());
-      }
-      recorded_outcome_ = response.commit_ts();
-    }
-    for (const LockInfo& lock : response.locks()) {
-      fell_back_ |= !lock.use_async_commit();
-      min_commit_ts_ = std::max(min_commit_ts_, lock.min_commit_ts());
-    }
-    return NextStep::kDone;
-  }
-
-  void OnSecondariesChecked(const std::vector<std::string>& secondaries) {
-    if (!recorded_outcome_ && fell_back_) return CheckPrimary();
-    // Finishes the whole transaction, so that the next reader need not check every key again.
-    // A pessimistic lock on a key that the commit did without stays until the caller's next try.
-    keys_ = secondaries;
-    keys_.push_back(primary_);
-    recovered_ = true;
-    Decided(recorded_outcome_.value_or(min_commit_ts_));
-  }
-
-  void Blocked() {
-    round_->resolution.blocked = true;
-    round_->InquiryDone(absl::OkStatus());
-  }
+  bool recovered() const { return decision_ && decision_->recovered(); }
 
   // `commit_ts`: 0 after a rollback.
   void Decided(uint64_t commit_ts) {
     resolver_->Remember(start_ts_, commit_ts);
-    if (pessimistic_ && !recovered_) return RemovePessimisticLocks();
+    if (recovered()) {
+      // Finishes the whole transaction, so that the next reader need not check every key again.
+      // A pessimistic lock on a key that the commit did without stays until the caller's next try.
+      keys_ = decision_->secondaries();
+      keys_.push_back(lock_.primary_lock());
+    } else if (IsPessimistic(lock_)) {
+      return RemovePessimisticLocks();
+    }
     const bool visible = commit_ts != 0 && commit_ts <= round_->options.reader_ts;
     (visible ? round_->resolution.visible : round_->resolution.invisible).push_back(start_ts_);
     Remove({.kind = Cleanup::Kind::kResolve, .start_ts = start_ts_, .ts = commit_ts});
@@ -195,13 +143,14 @@ class LockResolver::Inquiry : public std::enable_shared_from_this<Inquiry> {
   }
 
   void Remove(const Cleanup& cleanup) {
-    SortUnique(&keys_);
+    std::ranges::sort(keys_);
+    keys_.erase(std::unique(keys_.begin(), keys_.end()), keys_.end());
     if (round_->options.reader_ts != 0) {
       CleanUpKeys(context_, cleanup, std::move(keys_), context_->background->Begin());
       return round_->InquiryDone(absl::OkStatus());
     }
     auto done = [round = round_](const absl::Status& status) { round->InquiryDone(status); };
-    if (!round_->options.whole_region || recovered_) {
+    if (!round_->options.whole_region || recovered()) {
       return CleanUpKeys(context_, cleanup, std::move(keys_), std::move(done));
     }
     CleanUpRegions(context_, cleanup, {keys_.front(), keys_.back() + '\0'}, std::move(done));
@@ -210,20 +159,11 @@ class LockResolver::Inquiry : public std::enable_shared_from_this<Inquiry> {
   LockResolver* const resolver_;
   TxnContext* const context_;
   const std::shared_ptr<Round> round_;
+  LockInfo lock_;  // One of the locks, with the longest TTL of all.
   const uint64_t start_ts_;
-  const std::string primary_;
-  const bool pessimistic_;
   std::vector<std::string> keys_;  // Whose locks are to be removed.
-  uint64_t ttl_ms_ = 0;
   uint64_t for_update_ts_ = 0;
-  uint64_t now_ = 0;
-  bool rollback_if_missing_ = false;
-
-  // The recovery of an async commit.
-  uint64_t min_commit_ts_ = 0;                // The largest of its locks'.
-  std::optional<uint64_t> recorded_outcome_;  // At a key that is no longer locked.
-  bool fell_back_ = false;
-  bool recovered_ = false;
+  std::optional<LockDecision> decision_;  // None if the outcome was remembered.
 };
 
 void AppendLocks(const kvrpcpb::KeyError& error, std::vector<LockInfo>* locks) {

@@ -28,17 +28,10 @@ struct Resolution {
   bool blocked = false;             // The caller must wait for a live transaction.
 };
 
-inline bool IsPessimistic(const kvrpcpb::LockInfo& lock) {
-  return lock.lock_type() == kvrpcpb::PessimisticLock ||
-         lock.lock_type() == kvrpcpb::SharedPessimisticLock;
-}
-
 // Appends the lock of `error`, or each holder of a shared lock.  REQUIRES: error.has_locked().
 void AppendLocks(const kvrpcpb::KeyError& error, std::vector<kvrpcpb::LockInfo>* locks);
 
-// A transaction is decided by its primary key (CheckTxnStatus), which also rolls it back if its TTL
-// has passed.  An expired async commit is decided by all its keys (CheckSecondaryLocks): it is
-// committed if each is locked, unless one lock shows that it fell back to two phases.
+// Sends what a LockDecision asks for, acts on its verdict, and remembers recent outcomes.
 class LockResolver {
  public:
   explicit LockResolver(TxnContext* context) : context_(context) {}

@@ -6,6 +6,7 @@
 #include "client/txn/errors.h"
 #include "client/txn/lock_resolver.h"
 #include "lib/base/status.h"
+#include "protocol/lock_decision.h"
 
 namespace tikv::client {
 namespace {
@@ -46,7 +47,7 @@ void HandleWriteErrors(const TxnState& txn, const KeyErrors& errors, NextStepCal
   absl::Status if_blocked;
   for (const kvrpcpb::LockInfo& lock : locks) {
     if (lock.lock_version() > txn.start_ts) return std::move(next)(LockConflict(lock, codec));
-    if (IsPessimistic(lock) && if_blocked.ok()) if_blocked = LockConflict(lock, codec);
+    if (protocol::IsPessimistic(lock) && if_blocked.ok()) if_blocked = LockConflict(lock, codec);
   }
   txn.context->resolver->Resolve(
       std::move(locks), {},

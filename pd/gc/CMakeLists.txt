@@ -1,6 +1,6 @@
 tikv_library(NAME pd_gc PCH proto
   SOURCES collector.cc lock_resolver.cc overdue.cc policy.cc range_changes.cc
-  DEPS pd_cluster pd_tso lib_metrics lib_rpc proto)
+  DEPS pd_cluster pd_tso lib_metrics lib_rpc proto protocol)
 
 tikv_test(NAME pd_gc_test PCH proto
   SOURCES collector_test.cc range_changes_test.cc

@@ -12,6 +12,8 @@
 namespace tikv::pd {
 namespace {
 
+using protocol::LockDecision;
+
 constexpr std::chrono::seconds kStoreTimeout{20};
 // Between two pages.  It keeps a run over many idle regions from waking them all at once.
 constexpr std::chrono::milliseconds kPagePause{2};
@@ -121,10 +123,11 @@ void LockResolver::AskForLockFree(const std::string& address) {
 void LockResolver::OnScanned(const kvrpcpb::ScanLockResponse& response, uint32_t limit) {
   const auto add = [this](const std::string& key, const kvrpcpb::LockInfo& lock) {
     ++page_.locks;
-    if (lock.lock_type() == kvrpcpb::PessimisticLock) {
+    LockDecision decision(lock, {.now = LockDecision::kEndOfTime});
+    if (decision.state() == LockDecision::State::kStaleLock) {
       page_.pessimistic[lock.lock_version()].push_back(key);
     } else {
-      page_.undecided.try_emplace(lock.lock_version(), lock.primary_lock());
+      page_.undecided.try_emplace(lock.lock_version(), std::move(decision));
     }
   };
   for (const kvrpcpb::LockInfo& lock : response.locks()) {
@@ -139,7 +142,7 @@ void LockResolver::OnScanned(const kvrpcpb::ScanLockResponse& response, uint32_t
 
 void LockResolver::NextStep() {
   if (!page_.pessimistic.empty()) return Unlock();
-  if (!page_.undecided.empty()) return CheckPrimary(/*force_sync_commit=*/false);
+  if (!page_.undecided.empty()) return Check();
   page_.decided.empty() ? FinishPage(kPagePause) : Resolve();
 }
 
@@ -154,74 +157,47 @@ void LockResolver::Unlock() {
                                              [this](const auto&) { NextStep(); });
 }
 
-void LockResolver::CheckPrimary(bool force_sync_commit) {
-  const auto& [start_ts, primary] = *page_.undecided.begin();
-  const absl::StatusOr<RegionRoute> route = ports_.locate(EncodeMemcomparable(primary));
+void LockResolver::Check() {
+  const uint64_t start_ts = page_.undecided.begin()->first;
+  switch (decision().state()) {
+    case LockDecision::State::kCheckPrimary:
+      return CheckPrimary();
+    case LockDecision::State::kCheckSecondaries:
+      return CheckSecondaries(0);
+    case LockDecision::State::kEnded:
+      page_.decided[start_ts] = decision().commit_ts();
+      page_.undecided.erase(start_ts);
+      return NextStep();
+    default:
+      return Retry(Internal("the primary lock of transaction {} was not rolled back", start_ts));
+  }
+}
+
+void LockResolver::CheckPrimary() {
+  kvrpcpb::CheckTxnStatusRequest request = decision().PrimaryRequest();
+  const auto route = ports_.locate(EncodeMemcomparable(request.primary_key()));
   if (!route.ok()) return Retry(route.status());
-  kvrpcpb::CheckTxnStatusRequest request;
-  request.set_primary_key(primary);
-  request.set_lock_ts(start_ts);
-  request.set_current_ts(UINT64_MAX);  // The lock has expired, whatever its TTL.
-  request.set_rollback_if_not_exist(true);
-  request.set_verify_is_primary(true);
-  request.set_force_sync_commit(force_sync_commit);
   Call<kvrpcpb::CheckTxnStatusResponse>(
-      *route, "KvCheckTxnStatus", std::move(request),
-      [this, force_sync_commit](const kvrpcpb::CheckTxnStatusResponse& response) {
-        OnPrimary(response, force_sync_commit);
+      *route, "KvCheckTxnStatus", std::move(request), [this](const auto& response) {
+        decision().OnPrimary(response) ? Check() : Retry(KeyErrorStatus(response.error()));
       });
 }
 
-void LockResolver::OnPrimary(const kvrpcpb::CheckTxnStatusResponse& response,
-                             bool force_sync_commit) {
-  if (response.lock_ttl() == 0) return Decide(response.commit_version());
-  const kvrpcpb::LockInfo& lock = response.lock_info();
-  if (force_sync_commit || !lock.use_async_commit()) {
-    return Retry(Internal("the primary lock of transaction {} was not rolled back",
-                          page_.undecided.begin()->first));
-  }
-  async_.unchecked.assign(lock.secondaries().begin(), lock.secondaries().end());
-  std::ranges::sort(async_.unchecked, std::greater());
-  async_.commit_ts = lock.min_commit_ts();
-  CheckSecondaries();
-}
-
-void LockResolver::CheckSecondaries() {
-  std::vector<std::string>& keys = async_.unchecked;
-  if (keys.empty()) return Decide(async_.commit_ts);
-  const absl::StatusOr<RegionRoute> route = ports_.locate(EncodeMemcomparable(keys.back()));
+void LockResolver::CheckSecondaries(size_t begin) {
+  const std::vector<std::string>& keys = decision().secondaries();
+  const auto route = ports_.locate(EncodeMemcomparable(keys[begin]));
   if (!route.ok()) return Retry(route.status());
-  kvrpcpb::CheckSecondaryLocksRequest request;
-  request.set_start_version(page_.undecided.begin()->first);
-  do {
-    request.add_keys(std::move(keys.back()));
-    keys.pop_back();
-  } while (!keys.empty() && request.keys_size() < int{kPageLocks} &&
-           route->region->Contains(EncodeMemcomparable(keys.back())));
-  const int count = request.keys_size();
+  const size_t limit = std::min<size_t>(keys.size(), begin + kPageLocks);
+  size_t end = begin + 1;
+  while (end < limit && route->region->Contains(EncodeMemcomparable(keys[end]))) ++end;
   Call<kvrpcpb::CheckSecondaryLocksResponse>(
-      *route, "KvCheckSecondaryLocks", std::move(request),
-      [this, count](const kvrpcpb::CheckSecondaryLocksResponse& response) {
-        OnSecondaries(response, count);
+      *route, "KvCheckSecondaryLocks", decision().SecondariesRequest(begin, end),
+      [this, begin, end](const auto& response) {
+        const absl::Status status = decision().OnSecondaries(end - begin, response);
+        if (!status.ok()) return Retry(status);
+        const bool more = decision().state() == LockDecision::State::kCheckSecondaries;
+        more ? CheckSecondaries(end) : Check();
       });
-}
-
-void LockResolver::OnSecondaries(const kvrpcpb::CheckSecondaryLocksResponse& response, int keys) {
-  // A key without its lock was committed, or is rolled back now.
-  if (response.locks_size() < keys) return Decide(response.commit_ts());
-  for (const kvrpcpb::LockInfo& lock : response.locks()) {
-    // The transaction fell back to two phases, so its primary alone decides.
-    if (!lock.use_async_commit()) return CheckPrimary(/*force_sync_commit=*/true);
-    async_.commit_ts = std::max(async_.commit_ts, lock.min_commit_ts());
-  }
-  CheckSecondaries();
-}
-
-void LockResolver::Decide(uint64_t commit_ts) {
-  page_.decided[page_.undecided.begin()->first] = commit_ts;
-  page_.undecided.erase(page_.undecided.begin());
-  async_ = {};
-  NextStep();
 }
 
 // With the epoch of the scan, so that it fails if a split has moved some of the locks away.

@@ -6,8 +6,7 @@
 //
 //   Scan       ScanLock
 //   Unlock     PessimisticRollback.  These locks hold no data and may name an outdated primary.
-//   Check      CheckTxnStatus on each primary, which rolls back a transaction that is undecided;
-//              for an async commit, CheckSecondaryLocks on all its other keys instead
+//   Check      what each transaction's LockDecision asks for; one that is undecided is rolled back
 //   Resolve    ResolveLock for all of these transactions in the whole region
 //
 // Every step can be repeated, so after any failure it pauses and scans the page again, with what PD
@@ -28,6 +27,7 @@
 #include "lib/rpc/channel.h"
 #include "pd/core/region_table.h"
 #include "proto/kvrpcpb_txn.pb.h"
+#include "protocol/lock_decision.h"
 
 namespace tikv::pd {
 
@@ -69,13 +69,8 @@ class LockResolver : public std::enable_shared_from_this<LockResolver> {
     std::string next_key;  // Plain; "" if the region has no more locks.
     size_t locks = 0;
     std::map<uint64_t, std::vector<std::string>> pessimistic;  // Their keys.
-    std::map<uint64_t, std::string> undecided;                 // Their primary keys.
+    std::map<uint64_t, protocol::LockDecision> undecided;      // Worked off from the first.
     std::map<uint64_t, uint64_t> decided;                      // Their commit_ts; 0: rolled back.
-  };
-  // Of the first undecided transaction.
-  struct AsyncCommit {
-    std::vector<std::string> unchecked;  // Secondary keys, in descending order.
-    uint64_t commit_ts = 0;              // If all keys turn out to be prewritten.
   };
 
   void BeginRange();
@@ -84,11 +79,10 @@ class LockResolver : public std::enable_shared_from_this<LockResolver> {
   void OnScanned(const kvrpcpb::ScanLockResponse& response, uint32_t limit);
   void NextStep();
   void Unlock();
-  void CheckPrimary(bool force_sync_commit);
-  void OnPrimary(const kvrpcpb::CheckTxnStatusResponse& response, bool force_sync_commit);
-  void CheckSecondaries();
-  void OnSecondaries(const kvrpcpb::CheckSecondaryLocksResponse& response, int keys);
-  void Decide(uint64_t commit_ts);
+  void Check();
+  void CheckPrimary();
+  void CheckSecondaries(size_t begin);
+  protocol::LockDecision& decision() { return page_.undecided.begin()->second; }
   void Resolve();
   void FinishPage(Duration pause);
 
@@ -112,7 +106,6 @@ class LockResolver : public std::enable_shared_from_this<LockResolver> {
   std::set<std::pair<uint64_t, uint64_t>> lock_free_;  // Ids and versions of regions.
   int failures_ = 0;
   Page page_;
-  AsyncCommit async_;
 };
 
 }  // namespace tikv::pd
