@@ -5,8 +5,8 @@
 #include "client/txn/background.h"
 #include "client/txn/errors.h"
 #include "client/txn/lock_resolver.h"
-#include "client/txn/tso_stream.h"
 #include "lib/base/status.h"
+#include "lib/pdchannel/tso_batcher.h"
 #include "proto/keyspacepb.pb.h"
 
 namespace tikv::client {
@@ -41,6 +41,17 @@ class StoresOnStrand final : public StoreTransport {
   Executor* const strand_;
 };
 
+class PdTimestamps final : public TimestampSource {
+ public:
+  PdTimestamps(pdchannel::PdChannel* pd, pdchannel::TsoOptions::Timeout timeout)
+      : batcher_(std::make_shared<pdchannel::TsoBatcher>(
+            pdchannel::TsoBatcher::Channel::Of(pd), pdchannel::TsoOptions{.timeout = timeout})) {}
+  void Next(Callback<absl::StatusOr<uint64_t>> done) override { batcher_->Next(std::move(done)); }
+
+ private:
+  const std::shared_ptr<pdchannel::TsoBatcher> batcher_;
+};
+
 absl::StatusOr<uint32_t> KeyspaceIdOf(const std::string& name,
                                       const absl::StatusOr<keyspacepb::LoadKeyspaceResponse>& r) {
   if (!r.ok()) return Annotate(r.status(), fmt::format("cannot open keyspace {}", Quoted(name)));
@@ -64,11 +75,7 @@ struct TxnDriver::Parts {
         random(r),
         pd_channel({.endpoints = o.pd_endpoints}, pools.front(), strand, clock),
         pd(&pd_channel, o.timeout),
-        timestamps({[this](std::unique_ptr<pdchannel::PdStreamHandler> handler) {
-                      return pd_channel.OpenStream("/pdpb.PD/Tso", std::move(handler));
-                    },
-                    [this] { return pd_channel.cluster_id(); }},
-                   strand, clock, o.timeout),
+        timestamps(&pd_channel, {o.timeout, strand, clock}),
         stale_timestamps(&timestamps, clock),
         replicas(o.replicas, &pd, clock, Random(r.Next(), "replicas")),
         stores(std::move(pools), strand, clock),
@@ -94,7 +101,7 @@ struct TxnDriver::Parts {
   KeyCodec codec = KeyCodec::ForTransactions(std::nullopt);  // Connect sets the keyspace.
   pdchannel::PdChannel pd_channel;
   GrpcPd pd;
-  TsoStream timestamps;
+  PdTimestamps timestamps;
   StaleTimestamps stale_timestamps;
   ReplicaSelector replicas;
   Locator locator{&pd, &codec};

@@ -85,7 +85,7 @@ var bounds = map[string][]string{
 		"server/service/call_recorder.h:kMostTraced"},
 	"log search; symbol lookup; delay of a batch response": {"lib/diagnostics/log_search.cc:kMaxPatterns",
 		"lib/diagnostics/diagnostics_service.cc:kMaxPendingBytes", "server/service/symbols.cc:kMaxAddresses"},
-	"pending timestamp requests": {"server/pdclient/tso_batcher.cc:kMaxQueued"},
+	"pending timestamp requests": {"server/pdclient/pd_client_grpc.cc:kMaxPendingTimestamps"},
 	// pd-server.
 	"calls that one client cancels before their response": {"lib/rpc/connection.cc:kGivenUp"},
 	"unprocessed messages from other members":             {"pd/meta/replica/replica.h:max_waiting_bytes"},

@@ -9,7 +9,6 @@
 #include "lib/base/status.h"
 #include "proto/extension_fields.h"
 #include "protocol/caller.h"
-#include "server/pdclient/tso_batcher.h"
 
 namespace tikv::server {
 namespace {
@@ -17,6 +16,7 @@ namespace {
 using std::chrono::seconds;
 
 constexpr Duration kCallTimeout = seconds(10);
+constexpr size_t kMaxPendingTimestamps = 100'000;
 
 // Receives orders on the heartbeat stream.
 class HeartbeatHandler : public pdchannel::PdStreamHandler {
@@ -62,9 +62,12 @@ Callback<absl::StatusOr<pdpb::GetRegionResponse>> TakeRegion(
 }  // namespace
 
 PdClientGrpc::PdClientGrpc(pdchannel::PdChannel* channel, Clock* clock, PdRequestObserver observer)
-    : channel_(channel), clock_(clock), observer_(std::move(observer)) {}
-
-PdClientGrpc::~PdClientGrpc() = default;
+    : channel_(channel),
+      clock_(clock),
+      observer_(std::move(observer)),
+      tso_(std::make_shared<pdchannel::TsoBatcher>(
+          pdchannel::TsoBatcher::Channel::Of(channel),
+          pdchannel::TsoOptions{.max_waiting = kMaxPendingTimestamps})) {}
 
 template <class Response, class Request>
 void PdClientGrpc::Call(std::string_view type, std::string_view method, Request request,
@@ -235,17 +238,8 @@ void PdClientGrpc::GetRegionById(RegionId id, Callback<absl::StatusOr<PdRegion>>
 }
 
 void PdClientGrpc::Tso(Callback<absl::StatusOr<Timestamp>> done) {
-  std::shared_ptr<TsoBatcher> tso;
-  {
-    std::lock_guard lock(mutex_);
-    if (tso_ == nullptr) {
-      tso_ = std::make_shared<TsoBatcher>([channel = channel_] { return channel->cluster_id(); });
-      tso_->Start(std::bind_front(&pdchannel::PdChannel::OpenStream, channel_));
-    }
-    tso = tso_;
-  }
   const MonotonicTime start = clock_->Now();
-  tso->Get([this, start, done = std::move(done)](absl::StatusOr<Timestamp> ts) mutable {
+  tso_->Next([this, start, done = std::move(done)](absl::StatusOr<Timestamp> ts) mutable {
     if (observer_) observer_("tso", clock_->Now() - start);
     std::move(done)(std::move(ts));
   });

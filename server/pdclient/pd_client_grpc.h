@@ -7,11 +7,10 @@
 #include <string_view>
 
 #include "lib/pdchannel/pd_channel.h"
+#include "lib/pdchannel/tso_batcher.h"
 #include "server/pdclient/pd_client.h"
 
 namespace tikv::server {
-
-class TsoBatcher;
 
 // What a call took, by the original's label (tikv_pd_request_duration_seconds{type}).  Thread-safe.
 using PdRequestObserver = std::function<void(std::string_view type, Duration took)>;
@@ -20,7 +19,6 @@ using PdRequestObserver = std::function<void(std::string_view type, Duration too
 class PdClientGrpc final : public PdClient {
  public:
   PdClientGrpc(pdchannel::PdChannel* channel, Clock* clock, PdRequestObserver observer = {});
-  ~PdClientGrpc() override;
 
   // Tells PD with every call that this store uses API V2.  REQUIRES: no call has been made yet.
   void AnnounceApiV2() { api_v2_ = true; }
@@ -61,11 +59,11 @@ class PdClientGrpc final : public PdClient {
   pdchannel::PdChannel* const channel_;
   Clock* const clock_;
   const PdRequestObserver observer_;
+  const std::shared_ptr<pdchannel::TsoBatcher> tso_;
   std::function<void(const metapb::Store&)> store_observer_;
   bool api_v2_ = false;
   std::mutex mutex_;
   std::shared_ptr<pdchannel::PdStream> heartbeats_;  // Guarded by mutex_.
-  std::shared_ptr<TsoBatcher> tso_;                  // Made by the first Tso(); guarded by mutex_.
 };
 
 }  // namespace tikv::server
