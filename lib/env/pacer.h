@@ -1,12 +1,11 @@
 // Pacer: spreads pieces of work evenly over time, at a rate in bytes.
 #pragma once
 
-#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 
-#include "lib/env/clock.h"
+#include "lib/env/token_bucket.h"
 
 namespace tikv {
 
@@ -17,26 +16,27 @@ class Pacer {
   static constexpr Duration kMaxCatchUp = std::chrono::milliseconds(20);
 
   // 0: no limit.
-  explicit Pacer(uint64_t bytes_per_second) : bytes_per_second_(bytes_per_second) {}
+  explicit Pacer(uint64_t bytes_per_second)
+      : bucket_(static_cast<double>(bytes_per_second),
+                static_cast<double>(bytes_per_second) *
+                    std::chrono::duration<double>(kMaxCatchUp).count()) {}
 
   // Turns that were given out at another rate do not hold up later ones.
   void SetRate(uint64_t bytes_per_second) {
-    if (bytes_per_second != bytes_per_second_) *this = Pacer(bytes_per_second);
+    if (static_cast<double>(bytes_per_second) != bucket_.per_second())
+      *this = Pacer(bytes_per_second);
   }
 
   // Takes the next turn for `bytes`, and returns how long it is until then.
   Duration Reserve(size_t bytes, MonotonicTime now) {
-    if (bytes_per_second_ == 0) return Duration::zero();
-    const Duration wait = std::max<Duration>(next_ - now, -kMaxCatchUp);
-    const std::chrono::duration<double> length(static_cast<double>(bytes) /
-                                               static_cast<double>(bytes_per_second_));
-    next_ = now + (wait + std::chrono::duration_cast<Duration>(length));
-    return std::max(wait, Duration::zero());
+    if (bucket_.per_second() == 0) return Duration::zero();
+    const Duration wait = bucket_.Debt(now);
+    bucket_.Take(static_cast<double>(bytes), now);
+    return wait;
   }
 
  private:
-  uint64_t bytes_per_second_;
-  MonotonicTime next_;
+  TokenBucket<MonotonicTime> bucket_;
 };
 
 }  // namespace tikv

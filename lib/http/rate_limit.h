@@ -8,11 +8,13 @@
 #include <string_view>
 #include <unordered_map>
 
+#include "lib/env/token_bucket.h"
+
 namespace tikv::http {
 
 // A refusal costs a good part of what a small answer does.  A server that spent all its time on
 // such answers would have none to refuse the rest, whose clients would then give up and connect
-// anew, which is dearer still.  So a route has a rate (by the generic cell rate algorithm): beyond
+// anew, which is dearer still.  So a route has a rate: beyond
 // it a few requests wait, so that a client that asks one after the other is only slowed, and the
 // others are refused.  Not thread-safe.
 class RateLimit {
@@ -34,8 +36,8 @@ class RateLimit {
  private:
   const std::function<double()> cores_;
   uint64_t requests_ = 0;
-  Time::duration interval_{};  // Between two requests for a route.
-  std::unordered_map<std::string_view, Time> next_free_;
+  double per_second_ = 0;  // For each route.
+  std::unordered_map<std::string_view, TokenBucket<Time>> buckets_;
 };
 
 }  // namespace tikv::http

@@ -1,39 +1,35 @@
-// A rate with a burst.
+// A connection's allowance for frames of one kind.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
+
+#include "lib/env/token_bucket.h"
 
 namespace tikv::rpc {
 
-// Not thread-safe.
+// A token bucket on the loop's nanoseconds that is refilled only when it has run empty, so a peer
+// that has long been quiet gets up to two bursts.  Not thread-safe.
 class TokenBucket {
  public:
   TokenBucket(uint64_t burst, uint64_t per_second)
-      : burst_(static_cast<double>(burst)), per_ns_(per_second / 1e9), tokens_(burst_) {}
+      : bucket_(static_cast<double>(per_second), static_cast<double>(burst)) {}
 
+  // Once, before the others: starts with this share of the burst.
+  void Start(int64_t now_ns, double share) {
+    refilled_ = {now_ns};
+    const double burst = bucket_.Level(refilled_);
+    bucket_.Take(burst - burst * share, refilled_);
+  }
   // False when there is no token left.
   bool Take(int64_t now_ns) {
-    if (tokens_ < 1) {
-      tokens_ = std::min(burst_, tokens_ + static_cast<double>(now_ns - refilled_ns_) * per_ns_);
-      refilled_ns_ = now_ns;
-      if (tokens_ < 1) return false;
-    }
-    --tokens_;
-    return true;
+    if (bucket_.Level(refilled_) < 1) refilled_ = {now_ns};
+    return bucket_.TryTake(refilled_);
   }
-  void Give(double n) { tokens_ = std::min(burst_, tokens_ + n); }
-  // With this share of the burst.
-  void Start(int64_t now_ns, double share) {
-    tokens_ = burst_ * share;
-    refilled_ns_ = now_ns;
-  }
+  void Give(double n) { bucket_.Give(n); }
 
  private:
-  const double burst_;
-  const double per_ns_;
-  double tokens_;
-  int64_t refilled_ns_ = 0;
+  tikv::TokenBucket<MonotonicTime> bucket_;
+  MonotonicTime refilled_;
 };
 
 }  // namespace tikv::rpc

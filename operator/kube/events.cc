@@ -42,13 +42,7 @@ std::optional<EventCounter::Line> EventCounter::Count(const Happening& h, tikv::
 }
 
 bool EventCounter::Allowed(const std::string& uid, tikv::WallTime now) {
-  Allowance& allowance = allowances_.try_emplace(uid, Allowance{kBurst, now}).first->second;
-  const double passed = std::chrono::duration<double>(now - allowance.at).count();
-  allowance.left = std::min(kBurst, allowance.left + std::max(0.0, passed) * kPerSecond);
-  allowance.at = now;
-  if (allowance.left < 1) return false;
-  allowance.left -= 1;
-  return true;
+  return allowances_.try_emplace(uid, kPerSecond, kBurst).first->second.TryTake(now);
 }
 
 bool EventCounter::TooSimilar(const std::string& key, tikv::WallTime now) {
@@ -60,7 +54,7 @@ bool EventCounter::TooSimilar(const std::string& key, tikv::WallTime now) {
 void EventCounter::ForgetOld(tikv::WallTime now) {
   std::erase_if(lines_, [now](const auto& l) { return now - l.second.last > kServerKeeps; });
   std::erase_if(similar_, [now](const auto& s) { return now - s.second.since > kSimilarWithin; });
-  std::erase_if(allowances_, [now](const auto& a) { return now - a.second.at > 3 * kServerKeeps; });
+  std::erase_if(allowances_, [now](const auto& a) { return a.second.Level(now) >= kBurst; });
   if (lines_.size() >= kMostLines) lines_.clear();  // They are counted from 1 again: no harm.
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "lib/env/executor.h"
+#include "lib/env/token_bucket.h"
 #include "lib/log/logger.h"
 #include "operator/kube/client.h"
 
@@ -40,17 +41,13 @@ class EventCounter {
     tikv::WallTime since;
     int texts = 0;
   };
-  struct Allowance {
-    double left;
-    tikv::WallTime at;
-  };
   bool Allowed(const std::string& uid, tikv::WallTime now);
   bool TooSimilar(const std::string& key, tikv::WallTime now);
   void ForgetOld(tikv::WallTime now);
 
   std::map<std::string, Line> lines_;  // By object, type, reason and text.
   std::map<std::string, Similar> similar_;
-  std::map<std::string, Allowance> allowances_;
+  std::map<std::string, tikv::TokenBucket<tikv::WallTime>> allowances_;
   int64_t made_ = 0;  // Names differ even within one moment.
 };
 

@@ -101,14 +101,15 @@ Operator ReserveTarget(const Operator& merge) {
 
 }  // namespace
 
-double OperatorController::Level(const ClusterView& view, const TokenKey& key) const {
+OperatorController::Tokens OperatorController::TokensOf(const ClusterView& view,
+                                                        const TokenKey& key) const {
   const StoreLimit limit = view.config.schedule().LimitOf(key.first);
-  const double rate = key.second ? limit.add_peer : limit.remove_peer;
-  const double capacity = std::max(1.0, rate / 60);
-  auto it = tokens_.find(key);
-  if (it == tokens_.end()) return capacity;
-  const double minutes = (view.now_ms - it->second.updated_ms) / 60'000.0;
-  return std::min(capacity, it->second.level + rate * std::max(0.0, minutes));
+  const double per_second = (key.second ? limit.add_peer : limit.remove_peer) / 60;
+  const double burst = std::max(1.0, per_second);
+  const auto it = tokens_.find(key);
+  Tokens tokens = it != tokens_.end() ? it->second : Tokens(per_second, burst);
+  tokens.SetRate(per_second, burst);
+  return tokens;
 }
 
 bool OperatorController::HasLimit(const ClusterView& view, StoreId store, bool add,
@@ -117,7 +118,8 @@ bool OperatorController::HasLimit(const ClusterView& view, StoreId store, bool a
   // A store that is to be emptied gives away as fast as the others can take.
   if (!add && s != nullptr && s->removing()) return true;
   const double cost = Cost(region_size_mib);
-  return cost == 0 || Level(view, {store, add}) >= cost;
+  return cost == 0 ||
+         TokensOf(view, {store, add}).Level(std::chrono::milliseconds(view.now_ms)) >= cost;
 }
 
 absl::Status OperatorController::CheckLimits(const ClusterView& view, const Operator& op) const {
@@ -136,8 +138,9 @@ absl::Status OperatorController::CheckLimits(const ClusterView& view, const Oper
 void OperatorController::TakeTokens(const ClusterView& view, const Operator& op) {
   for (const PeerMove& m : Moves(op)) {
     const TokenKey key{m.store, m.add};
-    const double level = Level(view, key);
-    tokens_[key] = {level - Cost(op.region_size_mib), view.now_ms};
+    Tokens tokens = TokensOf(view, key);
+    tokens.Take(Cost(op.region_size_mib), std::chrono::milliseconds(view.now_ms));
+    tokens_.insert_or_assign(key, tokens);
   }
 }
 

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/env/token_bucket.h"
 #include "pd/schedule/observer.h"
 #include "pd/schedule/operator.h"
 #include "pd/schedule/view.h"
@@ -57,10 +58,7 @@ class OperatorController {
   bool HasLimit(const ClusterView& view, StoreId store, bool add, uint64_t region_size_mib) const;
 
  private:
-  struct Tokens {
-    double level = 1;
-    int64_t updated_ms = 0;
-  };
+  using Tokens = TokenBucket<std::chrono::milliseconds>;
   using TokenKey = std::pair<StoreId, bool>;  // true: peers added.
 
   absl::Status Admit(const ClusterView& view, const Operator& op) const;
@@ -69,7 +67,8 @@ class OperatorController {
   void End(std::map<RegionId, Operator>::iterator it, OperatorStatus status, int64_t now_ms,
            std::string why);
   void Apply(const Operator& op, int sign);
-  double Level(const ClusterView& view, const TokenKey& key) const;
+  // A copy of the bucket, at the store's present limit.
+  Tokens TokensOf(const ClusterView& view, const TokenKey& key) const;
   void TakeTokens(const ClusterView& view, const Operator& op);
   absl::Status CheckLimits(const ClusterView& view, const Operator& op) const;
 

@@ -7,7 +7,9 @@ namespace tikv::server {
 void Quota::SetLimits(const QuotaLimits& limits) {
   constexpr Duration kLongestDelay = std::chrono::minutes(1);
   const auto set = [](Bucket* bucket, uint64_t per_second) {
-    if (bucket->per_second != per_second) *bucket = {per_second, MonotonicTime()};
+    const auto rate = static_cast<double>(per_second);
+    if (bucket->per_second() == rate) return;
+    *bucket = Bucket(rate, rate * std::chrono::duration<double>(kBurst).count());
   };
   const MutexLock lock(&mutex_);
   set(&cpu_, limits.cpu_millis);
@@ -21,21 +23,19 @@ void Quota::SetLimits(const QuotaLimits& limits) {
 Duration Quota::Charge(const QuotaUsage& usage, MonotonicTime now) {
   const double cpu_millis = std::chrono::duration<double, std::milli>(usage.cpu).count();
   const MutexLock lock(&mutex_);
-  const auto charge = [now, max_delay = max_delay_](Bucket* bucket, uint64_t bytes) {
-    return bytes == 0 ? Duration(0) : bucket->Charge(static_cast<double>(bytes), now, max_delay);
+  // Threads read the clock before they get the mutex; no span of time may count twice.
+  latest_ = std::max(latest_, now);
+  const auto charge = [at = latest_, max_delay = max_delay_](Bucket* bucket, double amount) {
+    if (bucket->per_second() == 0) return Duration(0);
+    bucket->Take(amount, at);
+    bucket->LimitDebt(max_delay);
+    return bucket->Debt(at);
   };
-  return std::max({cpu_.Charge(cpu_millis, now, max_delay_), charge(&write_, usage.write_bytes),
-                   charge(&read_, usage.read_bytes)});
-}
-
-Duration Quota::Bucket::Charge(double amount, MonotonicTime now, Duration max_delay) {
-  if (per_second == 0) return Duration(0);
-  // Cut off while it is a double: a huge request at a tiny rate would overflow a Duration.
-  const double nanos = std::min(amount * 1e9 / static_cast<double>(per_second),
-                                static_cast<double>((max_delay + kBurst).count()));
-  const Duration debt = std::max(paid_until - now, -kBurst) + Duration(static_cast<int64_t>(nanos));
-  paid_until = now + std::min(debt, max_delay);
-  return std::clamp(debt, Duration(0), max_delay);
+  const auto charge_bytes = [&charge](Bucket* bucket, uint64_t bytes) {
+    return bytes == 0 ? Duration(0) : charge(bucket, static_cast<double>(bytes));
+  };
+  return std::max({charge(&cpu_, cpu_millis), charge_bytes(&write_, usage.write_bytes),
+                   charge_bytes(&read_, usage.read_bytes)});
 }
 
 }  // namespace tikv::server

@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "lib/base/mutex.h"
-#include "lib/env/clock.h"
+#include "lib/env/token_bucket.h"
 
 namespace tikv::server {
 
@@ -42,18 +42,14 @@ class Quota {
   Duration Charge(const QuotaUsage& usage, MonotonicTime now);
 
  private:
-  struct Bucket {
-    uint64_t per_second = 0;
-    MonotonicTime paid_until;
-
-    Duration Charge(double amount, MonotonicTime now, Duration max_delay);
-  };
+  using Bucket = TokenBucket<MonotonicTime>;  // Its rate is 0 without a limit.
 
   std::atomic<bool> enabled_{false};
   Mutex mutex_;
-  Bucket cpu_ ABSL_GUARDED_BY(mutex_);
-  Bucket write_ ABSL_GUARDED_BY(mutex_);
-  Bucket read_ ABSL_GUARDED_BY(mutex_);
+  Bucket cpu_ ABSL_GUARDED_BY(mutex_) = Bucket(0, 0);
+  Bucket write_ ABSL_GUARDED_BY(mutex_) = Bucket(0, 0);
+  Bucket read_ ABSL_GUARDED_BY(mutex_) = Bucket(0, 0);
+  MonotonicTime latest_ ABSL_GUARDED_BY(mutex_);  // Of all charges.
   Duration max_delay_ ABSL_GUARDED_BY(mutex_) = Duration(0);
 };
 

@@ -65,8 +65,7 @@ std::string ToJson(const std::vector<RecordedCall>& calls) {
   return out.dump();
 }
 
-CallRecorder::CallRecorder(Clock* clock, Executor* executor)
-    : clock_(clock), executor_(executor), refilled_(clock->Now()) {}
+CallRecorder::CallRecorder(Clock* clock, Executor* executor) : clock_(clock), executor_(executor) {}
 
 void CallRecorder::SetSlowLog(log::Logger log, Duration threshold) {
   std::lock_guard lock(mutex_);
@@ -124,17 +123,8 @@ void CallRecorder::Record(const CallTrace& call, MonotonicTime end, std::string_
   }
 }
 
-bool CallRecorder::AdmitLine(MonotonicTime now) {
-  const double seconds = std::chrono::duration<double>(now - refilled_).count();
-  refilled_ = now;
-  lines_ = std::min(5 * kLinesPerSecond, lines_ + seconds * kLinesPerSecond);
-  if (lines_ < 1) return false;
-  --lines_;
-  return true;
-}
-
 void CallRecorder::LogSlow(const RecordedCall& call) {
-  if (!AdmitLine(clock_->Now())) {
+  if (!lines_.TryTake(clock_->Now())) {
     ++suppressed_;
     return;
   }

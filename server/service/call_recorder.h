@@ -17,6 +17,7 @@
 #include "lib/base/callback.h"
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
+#include "lib/env/token_bucket.h"
 #include "lib/log/logger.h"
 #include "server/port/request_header.h"
 #include "server/service/method.h"
@@ -149,7 +150,6 @@ class CallRecorder {
   };
 
   void UpdateLeast();  // REQUIRES: mutex_ held.
-  bool AdmitLine(MonotonicTime now);
   void LogSlow(const RecordedCall& call);
   void EndTrace(uint64_t id);
 
@@ -163,8 +163,7 @@ class CallRecorder {
   // Guarded by mutex_.
   log::Logger slow_log_;
   Duration threshold_{0};
-  double lines_ = 5 * kLinesPerSecond;
-  MonotonicTime refilled_;
+  TokenBucket<MonotonicTime> lines_{kLinesPerSecond, 5 * kLinesPerSecond};
   uint64_t suppressed_ = 0;
   uint64_t next_trace_ = 1;
   std::vector<std::pair<uint64_t, Running>> traces_;
