@@ -90,7 +90,7 @@ class ClusterLink {
   // Makes all later timestamps higher than `ts`.
   absl::Status RaiseTimestamp(uint64_t ts);
 
-  // Items of backup_protocol.h; "" stands for none.
+  // Items of protocol/backup.h; "" stands for none.
   absl::StatusOr<std::string> ReadItem(std::string_view name);
   absl::Status WriteItem(std::string_view name, const std::string& value);
   // False if the item was not as `expected`.

@@ -24,7 +24,6 @@ class Child {
 
   const std::string& name() const { return spec_.name; }
   bool running() const { return pid_ > 0; }
-  pid_t pid() const { return pid_; }
 
   // NotFound or PermissionDenied when the program cannot be run.
   absl::Status Start();

@@ -58,8 +58,7 @@ StoreStatus ParseStore(const json& entry) {
           .leaders = Field<uint64_t>(status, "leader_count", 0),
           .regions = Field<uint64_t>(status, "region_count", 0),
           .used = Field<std::string>(status, "used_size", ""),
-          .capacity = Field<std::string>(status, "capacity", ""),
-          .region_size_mib = Field<uint64_t>(status, "region_size", 0)};
+          .capacity = Field<std::string>(status, "capacity", "")};
 }
 
 std::vector<MemberStatus> ParseMembers(const json& reply, const json& health) {

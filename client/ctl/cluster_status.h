@@ -21,7 +21,6 @@ struct StoreStatus {
   uint64_t leaders = 0;
   uint64_t regions = 0;
   std::string used, capacity;  // "1.5GiB"
-  uint64_t region_size_mib = 0;
 };
 
 // One PD member; without a name while it has never started.

@@ -15,7 +15,7 @@
 #include "proto/etcdserverpb.pb.h"
 #include "protocol/pd_recovery.h"
 
-namespace tikv::pdchannel {
+namespace tikv::protocol {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(RecoveryInfo, cluster_id, store_id, max_id, max_ts,
                                    gc_safe_point, peer_stores)
 }

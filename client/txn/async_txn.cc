@@ -219,7 +219,6 @@ AsyncTxn::AsyncTxn(TxnContext* context, const TxnOptions& options, uint64_t star
 AsyncTxn::~AsyncTxn() = default;
 
 uint64_t AsyncTxn::start_ts() const { return state_->start_ts; }
-uint64_t AsyncTxn::for_update_ts() const { return state_->for_update_ts; }
 uint64_t AsyncTxn::buffered_bytes() const { return state_->buffer.bytes(); }
 bool AsyncTxn::ended() const { return state_->phase == TxnState::Phase::kEnded; }
 

@@ -46,8 +46,6 @@ class AsyncTxn : public std::enable_shared_from_this<AsyncTxn> {
   ~AsyncTxn();
 
   uint64_t start_ts() const;
-  // The timestamp that the last successful pessimistic lock call read at; 0 before the first.
-  uint64_t for_update_ts() const;
   // Whether Commit, Rollback or Abandon was called.
   bool ended() const;
 

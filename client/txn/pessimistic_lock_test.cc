@@ -47,11 +47,12 @@ TEST_F(PessimisticTest, ANewerVersionIsReadAtANewTimestampAndLockedOnlyOnce) {
   Once("lock a", Reply("PessimisticLock {errors {conflict {reason: PessimisticRetry}}}"));
   Once("lock a", Reply("PessimisticLock {values: 'new' not_founds: false}"));
   EXPECT_EQ(ReadForUpdate("a"), "new");
-  EXPECT_GT(txn_->for_update_ts(), Sent("lock a")[0].pessimisticlock().for_update_ts());
+  const uint64_t locked_at = Sent("lock a").at(1).pessimisticlock().for_update_ts();
+  EXPECT_GT(locked_at, Sent("lock a")[0].pessimisticlock().for_update_ts());
   Once("get a", Reply("Get {value: 'new'}"));
   EXPECT_EQ(ReadForUpdate("a"), "new");
   EXPECT_THAT(log_, ElementsAre("lock a", "lock a", "get a"));
-  EXPECT_EQ(Sent("get a")[0].get().version(), txn_->for_update_ts());
+  EXPECT_EQ(Sent("get a")[0].get().version(), locked_at);
   EXPECT_EQ(ErrorOf(txn_->Insert("a", "v")), TxnError::kKeyExists);
 }
 

@@ -91,7 +91,7 @@ func allGroups() []Group {
 
 var basicGroups = []Group{{
 	Name: "unit", About: "unit tests of the libraries, the store, PD and the client", Minutes: 2, ColdMinutes: 5,
-	Unit: "^(proto|lib|raft|server|pd|client)_",
+	Unit: "^(proto|protocol|lib|raft|server|pd|client)_",
 }, {
 	Name: "core", About: "real servers through client-go and tikv-ctl", Minutes: 5, ColdMinutes: 2,
 	Targets: servers,
@@ -228,7 +228,7 @@ var processGroups = []Group{{
 	},
 }, {
 	Name: "backup", About: "backups, S3, migration, recovery and encryption; needs root, and micromamba for S3 servers", Minutes: 5, ColdMinutes: 1,
-	Paths:   words("client/backup/ server/backup/ server/importer/ pd/recovery/ lib/objstore/ lib/encryption/ docs/recover/lost- docs/operate/zones.md"),
+	Paths:   words("client/backup/ server/backup/ server/importer/ pd/recovery/ protocol/ lib/objstore/ lib/encryption/ docs/recover/lost- docs/operate/zones.md"),
 	Targets: servers,
 	Suites: []Suite{
 		{Name: "backup", Packages: "backup", Skip: coreBackup, Args: bin + "-test.parallel=4", Load: Alone},
@@ -305,7 +305,7 @@ var clientGroups = []Group{{
 var sanitizerGroups = []Group{{
 	Name: "sanitizers", About: "unit tests of the libraries and the store under ASan and UBSan", Minutes: 4, ColdMinutes: 9,
 	Paths: words("lib/ server/ cmake/"), Debian: clang, Preset: "asan",
-	Unit: "^(proto|lib|raft|server)_",
+	Unit: "^(proto|protocol|lib|raft|server)_",
 }, {
 	Name: "sanitizers-rest", About: "the same for PD, the client, the operator and the simulator", Minutes: 4, ColdMinutes: 10,
 	Paths: words("pd/ client/ operator/"), Debian: clang, Preset: "asan",

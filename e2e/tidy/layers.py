@@ -9,7 +9,7 @@ LAYERS = {
     "shared": """
         lib/base
         proto
-        lib/env
+        lib/env protocol
         lib/env/posix lib/config lib/engine lib/log lib/metrics lib/raft lib/sim
         lib/encryption lib/engine/mem lib/http lib/raft/scripts
         lib/engine/rocks lib/objstore lib/raftlog lib/rpc
@@ -78,7 +78,7 @@ def is_fixture(path: str) -> bool:
 
 def part_of(path: str) -> str:
     top = path.split("/")[0]
-    return "shared" if top in ("lib", "proto") else top
+    return "shared" if top in ("lib", "proto", "protocol") else top
 
 
 def is_known(path: str) -> bool:

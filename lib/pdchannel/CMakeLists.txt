@@ -1,6 +1,6 @@
 tikv_library(NAME lib_pdchannel
-  SOURCES leader_stream.cc pd_channel.cc pd_channel_impl.cc tso_batcher.cc pd_recovery.cc
-  DEPS lib_rpc lib_env proto
+  SOURCES leader_stream.cc pd_channel.cc pd_channel_impl.cc tso_batcher.cc
+  DEPS lib_rpc lib_env proto protocol
   PCH proto)
 
 tikv_test(NAME lib_pdchannel_test

@@ -5,7 +5,7 @@ tikv_library(NAME pd_cluster PCH proto
     recovery_runner.cc region_cache.cc region_jobs.cc region_mirror.cc region_registry.cc replication_mode.cc
     rule_registry.cc safe_point_registry.cc scheduler_registry.cc scheduling_loop.cc settings.cc state.cc stop_check.cc
     store_registry.cc stored_state.cc tidb_keys.cc writer.cc
-  DEPS pd_recovery pd_schedule pd_meta pd_port lib_config lib_env lib_engine lib_metrics lib_pdchannel)
+  DEPS pd_recovery pd_schedule pd_meta pd_port lib_config lib_env lib_engine lib_metrics lib_pdchannel protocol)
 
 tikv_test(NAME pd_cluster_test PCH proto
   SOURCES checkers_test.cc cluster_test.cc dr_auto_sync_test.cc forced_records_test.cc format_test.cc

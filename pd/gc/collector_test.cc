@@ -65,7 +65,10 @@ class ScriptedStore : public rpc::Channel {
   replicapb::LockFreeResponse lock_free;
   std::map<std::string, uint64_t> locks;      // Their start_ts.
   std::map<std::string, uint64_t> committed;  // Their commit_ts.
-  std::string split_key;                      // Region 2 ends at this plain key; "": it has all.
+  // The secondaries of async commits, by an even start_ts.  A min_commit_ts is the length of its
+  // key.
+  std::map<uint64_t, std::vector<std::string>> async;
+  std::string split_key;  // Region 2 ends at this plain key; "": it has all.
 
  private:
   bool InRegion(const kvrpcpb::Context& context, const std::string& key) const {
@@ -81,8 +84,15 @@ class ScriptedStore : public rpc::Channel {
       EXPECT_TRUE(request.ParseFromString(bytes));
       kvrpcpb::CheckTxnStatusResponse response;
       if (request.lock_ts() % 2 == 1) response.set_commit_version(request.lock_ts() + 1);
+      if (const auto it = async.find(request.lock_ts()); it != async.end()) {
+        response.set_lock_ttl(1);
+        response.mutable_lock_info()->set_use_async_commit(true);
+        response.mutable_lock_info()->mutable_secondaries()->Add(it->second.begin(),
+                                                                 it->second.end());
+      }
       return response.SerializeAsString();
     }
+    if (path.ends_with("KvCheckSecondaryLocks")) return CheckSecondaries(bytes);
     EXPECT_TRUE(path.ends_with("KvResolveLock")) << path;
     kvrpcpb::ResolveLockRequest request;
     EXPECT_TRUE(request.ParseFromString(bytes));
@@ -94,6 +104,25 @@ class ScriptedStore : public rpc::Channel {
       });
     }
     return std::string();
+  }
+
+  std::string CheckSecondaries(const std::string& bytes) const {
+    kvrpcpb::CheckSecondaryLocksRequest request;
+    EXPECT_TRUE(request.ParseFromString(bytes));
+    EXPECT_LE(request.keys_size(), int{LockResolver::kPageLocks});
+    kvrpcpb::CheckSecondaryLocksResponse response;
+    for (const std::string& key : request.keys()) {
+      EXPECT_TRUE(InRegion(request.context(), key)) << key;
+      if (!locks.contains(key)) {
+        response.clear_locks();
+        if (committed.contains(key)) response.set_commit_ts(committed.at(key));
+        break;
+      }
+      kvrpcpb::LockInfo* lock = response.add_locks();
+      lock->set_use_async_commit(true);
+      lock->set_min_commit_ts(key.size());
+    }
+    return response.SerializeAsString();
   }
 
   std::string ScanLock(const std::string& bytes) const {
@@ -233,6 +262,21 @@ TEST_F(CollectorTest, WaitsForClientsAndResolvesAllPagesOfAllRegions) {
   EXPECT_THAT(store_->locks, ElementsAre(testing::Key("at the safe point")));
   EXPECT_EQ(store_->committed.size(), 500u);
   EXPECT_EQ(store_->committed["k1999"], 2000u);
+}
+
+TEST_F(CollectorTest, AsksAllSecondariesOfAnAsyncCommitRegionByRegion) {
+  Start(kHourLifetime);
+  store_->split_key = "m";
+  Report(Region(2, "", EncodeMemcomparable("m")));
+  Report(Region(3, EncodeMemcomparable("m"), ""));
+  store_->async = {{2, {"z is the longest"}}, {4, {"b", "never prewritten"}}};
+  for (int i = 100; i < 400; ++i) store_->async[2].push_back(fmt::format("k{}", i));
+  for (const std::string& key : store_->async[2]) store_->locks[key] = 2;
+  store_->locks["b"] = 4;
+  sim_.RunFor(seconds(110));
+  EXPECT_TRUE(store_->locks.empty());
+  EXPECT_EQ(store_->committed.size(), 301u);
+  EXPECT_THAT(store_->committed, testing::Each(testing::Pair(testing::_, 16u)));
 }
 
 TEST_F(CollectorTest, ADeadStoreHoldsTheGcSafePoint) {

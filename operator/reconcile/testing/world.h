@@ -51,7 +51,6 @@ class World {
   void FailSidecars(const std::string& image) { failing_sidecar_ = image; }
   // As `kubectl drain` does it: no new pods, and those that are there are evicted once they may.
   void DrainNode(const std::string& instance);
-  void Uncordon() { cordoned_.clear(); }
   // A claim made from a copy of what `from` has now, or an empty one.
   std::string CopyDisk(const std::string& from) { return DiskOf(from); }
   void RestoreDisk(const std::string& instance, const std::string& copy);
