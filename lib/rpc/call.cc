@@ -63,11 +63,11 @@ void OutQueue::Clear() {
 }
 
 Call::Call(std::shared_ptr<ServerState> server, std::shared_ptr<Mailbox> mailbox, const Loop* loop,
-           Connection* connection, int32_t stream_id)
+           Session* session, int32_t stream_id)
     : server(std::move(server)),
       mailbox(std::move(mailbox)),
       loop(loop),
-      connection(connection),
+      session(session),
       stream_id(stream_id) {
   this->server->stats.calls.fetch_add(1, std::memory_order_relaxed);
 }
@@ -81,7 +81,7 @@ void Call::Deliver(Completion completion) {
   if (loop == nullptr) return outlet->Take(std::move(completion));
   // What other threads have posted comes first: an answer must not overtake the messages before it.
   if (loop->InThread() && posted.load(std::memory_order_acquire) == 0) {
-    Connection::Apply(std::move(completion));
+    Session::Apply(std::move(completion));
   } else {
     posted.fetch_add(1, std::memory_order_acq_rel);
     mailbox->Post(std::move(completion));
@@ -119,7 +119,7 @@ void Call::DropCancelTask() {
 }
 
 void Call::OnTimer() {
-  if (connection != nullptr) connection->OnDeadline(*this);
+  if (session != nullptr) session->responses().OnDeadline(*this);
 }
 
 // --- The handles of server.h.
@@ -146,11 +146,11 @@ std::optional<std::chrono::nanoseconds> CallContext::time_left() const {
 bool CallContext::cancelled() const { return call_->cancelled.load(std::memory_order_acquire); }
 bool CallContext::message_compressed() const { return call_->message_compressed; }
 std::chrono::nanoseconds CallContext::behind() const {
-  if (call_->connection == nullptr) return std::chrono::nanoseconds(0);
-  return std::chrono::nanoseconds(call_->connection->behind_ns());
+  if (call_->session == nullptr) return std::chrono::nanoseconds(0);
+  return std::chrono::nanoseconds(call_->session->connection().behind_ns());
 }
 void CallContext::LetGather(std::chrono::nanoseconds time) const {
-  if (call_->connection != nullptr) call_->connection->loop().LetGather(time.count());
+  if (call_->session != nullptr) call_->session->connection().loop().LetGather(time.count());
 }
 void CallContext::CountDecodeError() const {
   call_->server->stats.decode_errors.fetch_add(1, std::memory_order_relaxed);

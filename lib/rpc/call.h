@@ -21,14 +21,14 @@
 
 namespace tikv::rpc {
 
-class Connection;
+class Session;
 struct ServerState;
 
 // What calls know of who made them, also when the connection is gone.
 struct Caller {
   explicit Caller(std::string address) : address(std::move(address)) {}
   std::string address;
-  std::atomic<size_t> unread{0};  // Connection::shared_output_bytes().
+  std::atomic<size_t> unread{0};  // OutputBudget::shared_bytes().
 };
 
 // What a path leads to.
@@ -77,9 +77,11 @@ struct OutMessage {
 class OutQueue {
  public:
   bool empty() const { return messages_.empty(); }
-  void Push(OutMessage message) { messages_.Push(std::move(message)); }
+  void Push(OutMessage message) {
+    bytes_ += message.size();
+    messages_.Push(std::move(message));
+  }
   size_t bytes() const { return bytes_; }
-  void AddBytes(size_t n) { bytes_ += n; }
   // Appends the next n bytes to `out`.  REQUIRES: n <= bytes().
   void Take(size_t n, std::string* out);
   void Clear();
@@ -101,7 +103,7 @@ class CallOutlet {
 class Call final : public Timer {
  public:
   Call(std::shared_ptr<ServerState> server, std::shared_ptr<Mailbox> mailbox, const Loop* loop,
-       Connection* connection, int32_t stream_id);
+       Session* session, int32_t stream_id);
 
   uint32_t refs() const { return refs_.load(std::memory_order_acquire); }
   void AddRef() { refs_.fetch_add(1, std::memory_order_relaxed); }
@@ -141,9 +143,9 @@ class Call final : public Timer {
   std::atomic<size_t> compress_from{SIZE_MAX};  // Messages of at least this size go out as gzip.
 
   // --- The loop.
-  Connection* connection;  // Null once the stream is closed.
+  Session* session;  // Null once the stream is closed.
   const int32_t stream_id;
-  Call* previous = nullptr;  // The connection's list.
+  Call* previous = nullptr;  // The session's list.
   Call* next = nullptr;
   const Method* method = nullptr;
   int64_t begun_ns = 0;  // Of the steady clock.
@@ -168,7 +170,7 @@ class Call final : public Timer {
   bool needs_check = false;      // Unary: Method::check_others applies.
   bool paused = false;
   bool delivering = false;  // The handler is being given messages, further up the stack.
-  bool unstable = false;    // In the connection's list of the same name.
+  bool unstable = false;    // In RequestDispatcher's list of the same name.
   bool fed = false;         // Likewise.
   bool parked = false;
   bool gzip = false;
@@ -190,7 +192,7 @@ class Call final : public Timer {
 
   // Response side.
   OutQueue out;
-  bool own_budget = false;    // `out` counts against this stream alone: see Connection::Overloaded.
+  bool own_budget = false;    // `out` counts against this stream alone: see OutputBudget.
   bool headers_sent = false;  // Submitted.
   bool announce_gzip = false;
   bool deferred = false;  // nghttp2 waits for more output.

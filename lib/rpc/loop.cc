@@ -124,7 +124,7 @@ void Loop::Run() {
     FlushDirty();
     retired_.clear();
   }
-  while (!connections_.empty()) connections_.back()->Close(Connection::CloseReason::kServerStopped);
+  while (!connections_.empty()) connections_.back()->Close();
   mailbox_->Close();
   retired_.clear();
 }
@@ -166,7 +166,7 @@ void Loop::TakeMail() {
   for (Completion& completion : completions_) {
     // One on the way out keeps its call alive; those delivered meanwhile queue up behind the rest.
     const CallRef call = completion.call;
-    Connection::Apply(std::move(completion));
+    Session::Apply(std::move(completion));
     call->posted.fetch_sub(1, std::memory_order_acq_rel);
   }
   completions_.clear();

@@ -41,7 +41,7 @@ void EvictOldestIdle(Loop* loop, ServerStats* stats, const std::string& ip) {
       idle.push_back(c);
     }
   }
-  for (Connection* c : lingering) c->Close(Connection::CloseReason::kLimit);
+  for (Connection* c : lingering) c->Close();
   const size_t n = std::min(idle.size(), std::max<size_t>(1, all / kEvictFraction));
   std::partial_sort(
       idle.begin(), idle.begin() + static_cast<long>(n), idle.end(),
@@ -113,13 +113,6 @@ void ObserveMethods(Server* server,
   for (auto& [path, method] : server->state()->methods) {
     method.observer = make(path, method.unary != nullptr);
   }
-}
-
-bool Server::InLoopThread() const {
-  for (const auto& loop : impl_->loops) {
-    if (loop->InThread()) return true;
-  }
-  return false;
 }
 
 void Server::Impl::StartLoops() {

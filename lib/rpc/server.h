@@ -235,8 +235,6 @@ class Server {
   void Stop();
 
   const ServerStats& stats() const;
-  // Whether the caller runs on one of the loops, where nothing may block.
-  bool InLoopThread() const;
   // For sim/, which serves the same methods to a simulated network.
   std::shared_ptr<ServerState> state() const;
 

@@ -29,7 +29,7 @@ struct ServerState {
   ServerStats stats;
   std::atomic<uint64_t> abandoned{0};      // Calls at work whose stream is gone.
   std::atomic<uint64_t> granted_bytes{0};  // Held of messages larger than their window.
-  std::atomic<int64_t> next_away_ns{0};    // When the next client may be sent away.
+  std::atomic<int64_t> next_shed_ns{0};    // When the next connection may be shed.
 
   // Fixed before Listen.
   std::unordered_map<std::string, Method, StringHash, std::equal_to<>> methods;
@@ -42,9 +42,9 @@ struct ServerState {
   std::unordered_map<std::string, size_t> connections_by_peer;  // Guarded by mutex; by IP.
 
   // One client in 10 ms: each comes back with a handshake.
-  bool MaySendAway(int64_t now_ns) {
-    int64_t due_ns = next_away_ns.load(std::memory_order_relaxed);
-    return now_ns >= due_ns && next_away_ns.compare_exchange_strong(due_ns, now_ns + 10'000'000);
+  bool MayShed(int64_t now_ns) {
+    int64_t due_ns = next_shed_ns.load(std::memory_order_relaxed);
+    return now_ns >= due_ns && next_shed_ns.compare_exchange_strong(due_ns, now_ns + 10'000'000);
   }
 
   const Method* Find(std::string_view path) const {

@@ -1,25 +1,15 @@
 #include "lib/rpc/wire.h"
 
+#include <absl/strings/escaping.h>
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 
 #include "lib/base/percent.h"
 
 namespace tikv::rpc {
 namespace {
-
-constexpr char kAlphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-constexpr std::array<int8_t, 256> MakeReverse() {
-  std::array<int8_t, 256> reverse{};
-  reverse.fill(-1);
-  for (int8_t i = 0; i < 64; ++i) reverse[static_cast<unsigned char>(kAlphabet[i])] = i;
-  return reverse;
-}
-constexpr std::array<int8_t, 256> kReverse = MakeReverse();
 
 std::optional<int64_t> UnitNanos(char unit) {
   switch (unit) {
@@ -91,31 +81,18 @@ std::string FormatTimeout(std::chrono::milliseconds timeout) {
 }
 
 std::string Base64Encode(std::string_view bytes) {
-  std::string out;
-  out.reserve((bytes.size() * 4 + 2) / 3);
-  uint32_t bits = 0;
-  int count = 0;
-  for (char c : bytes) {
-    bits = bits << 8 | static_cast<unsigned char>(c);
-    for (count += 8; count >= 6;) out.push_back(kAlphabet[bits >> (count -= 6) & 63]);
-  }
-  if (count > 0) out.push_back(kAlphabet[bits << (6 - count) & 63]);
+  std::string out = absl::Base64Escape({bytes.data(), bytes.size()});
+  while (out.ends_with('=')) out.pop_back();
   return out;
 }
 
 std::optional<std::string> Base64Decode(std::string_view text) {
-  for (int i = 0; i < 2 && !text.empty() && text.back() == '='; ++i) text.remove_suffix(1);
-  if (text.size() % 4 == 1) return std::nullopt;
+  for (int i = 0; i < 2 && text.ends_with('='); ++i) text.remove_suffix(1);
+  // Abseil would skip white space, take dots for padding, and stop at a NUL.
+  if (std::ranges::any_of(text, [](char c) { return c <= ' ' || c == '.' || c == '='; }))
+    return std::nullopt;
   std::string out;
-  out.reserve(text.size() * 3 / 4);
-  uint32_t bits = 0;
-  int count = 0;
-  for (char c : text) {
-    int8_t value = kReverse[static_cast<unsigned char>(c)];
-    if (value < 0) return std::nullopt;
-    bits = bits << 6 | static_cast<uint32_t>(value);
-    if ((count += 6) >= 8) out.push_back(static_cast<char>(bits >> (count -= 8)));
-  }
+  if (!absl::Base64Unescape({text.data(), text.size()}, &out)) return std::nullopt;
   return out;
 }
 

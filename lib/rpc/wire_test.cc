@@ -48,8 +48,10 @@ TEST(WireTest, Base64WithAndWithoutPadding) {
     EXPECT_EQ(Base64Decode(Base64Encode(s)), s);
   }
   EXPECT_EQ(Base64Decode("YQ=="), "a");
-  EXPECT_EQ(Base64Decode("a"), std::nullopt);
-  EXPECT_EQ(Base64Decode("a!bc"), std::nullopt);
+  EXPECT_EQ(Base64Encode("a"), "YQ");
+  for (std::string_view bad : {"a", "a!bc", "Y Q", "YQ..", "YQ====", "YQ-_"}) {
+    EXPECT_EQ(Base64Decode(bad), std::nullopt) << bad;
+  }
 }
 
 TEST(GzipTest, RoundTripAndLimits) {
@@ -210,7 +212,6 @@ TEST(OutQueueTest, KeepsNothingOfWhatIsSent) {
   std::string out;
   for (int i = 0; i < 1'500; ++i) {
     queue.Push({.bytes = std::string(kMessage, 'x'), .raw = true});
-    queue.AddBytes(kMessage);
     out.clear();
     queue.Take(i == 0 ? kMessage / 2 : kMessage, &out);
     ASSERT_FALSE(queue.empty());
