@@ -28,7 +28,7 @@ ADAPTERS = {
     r"grpc(pp)?/": ("lib/rpc",),
     r"nghttp2/": ("lib/rpc", "lib/http"),
     r"(boost/(beast|asio)|cpprest)": ("lib/http",),
-    r"curl/": ("lib/objstore",),
+    r"curl/": ("lib/http", "lib/objstore"),
     r"rocksdb/": ("lib/engine/rocks", "lib/engine/mem"),
     r"prometheus/": ("lib/metrics",),
     r"spdlog/": ("lib/log",),
