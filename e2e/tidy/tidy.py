@@ -29,6 +29,7 @@ ADAPTERS = {
     r"nghttp2/": ("lib/rpc", "lib/http"),
     r"(boost/(beast|asio)|cpprest)": ("lib/http",),
     r"curl/": ("lib/http", "lib/objstore"),
+    r"lzma\.h": ("server/storage/raw",),
     r"rocksdb/": ("lib/engine/rocks", "lib/engine/mem"),
     r"prometheus/": ("lib/metrics",),
     r"spdlog/": ("lib/log",),
