@@ -87,9 +87,6 @@ class GrpcChannel final : public Channel {
     return StartStream(state_.lock(), channel_, path, std::move(options), std::move(handler),
                        stream_options);
   }
-  void ResetBackoff() override {
-    grpc::experimental::ChannelResetConnectionBackoff(channel_.get());
-  }
 
  private:
   const std::weak_ptr<ChannelState> state_;

@@ -100,8 +100,6 @@ class Channel {
   virtual std::shared_ptr<ClientStream> OpenStream(std::string_view path, CallOptions options,
                                                    std::unique_ptr<ClientStreamHandler> handler,
                                                    StreamOptions stream_options = {}) = 0;
-  // Forgets reconnect backoff, for example when the peer is known to be back.
-  virtual void ResetBackoff() {}
 
  private:
   const std::string address_;

@@ -75,14 +75,6 @@ absl::StatusOr<bool> Inflater::Step(size_t max_output) {
   return false;
 }
 
-absl::StatusOr<std::string> Gunzip(std::string compressed, const InflateLimits& limits) {
-  Inflater inflater(std::move(compressed), limits);
-  for (;;) {
-    ASSIGN_OR_RETURN(bool done, inflater.Step(limits.max_bytes));
-    if (done) return inflater.TakeOutput();
-  }
-}
-
 std::string Gzip(std::string_view plain) {
   z_stream z{};
   CHECK_EQ(

@@ -46,7 +46,6 @@ class Inflater {
 };
 
 // All at once.
-absl::StatusOr<std::string> Gunzip(std::string compressed, const InflateLimits& limits);
 std::string Gzip(std::string_view plain);
 // Compresses a message for OutgoingStream::Queue and marks it so, unless that saves nothing or a
 // server would refuse the ratio.  The stream needs the metadata "grpc-encoding: gzip".

@@ -120,7 +120,6 @@ TEST_F(TlsTest, ReplacedCertificatesAreTakenUp) {
   for (int i = 0; i < 3'000; ++i) {
     last = Echo(pool);
     if (last.ok()) break;
-    pool.Get(address_)->ResetBackoff();
     usleep(20'000);
   }
   EXPECT_EQ(last, absl::OkStatus());

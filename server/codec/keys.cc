@@ -34,7 +34,6 @@ std::string_view StripDataPrefix(std::string_view data_key) {
 }
 
 std::string ApplyStateKey(RegionId region) { return LocalKey('\x02', region, '\x03'); }
-std::string SnapshotRaftStateKey(RegionId region) { return LocalKey('\x02', region, '\x04'); }
 std::string RegionStateKey(RegionId region) { return LocalKey('\x03', region, '\x01'); }
 
 std::optional<RegionId> ParseRegionStateKey(std::string_view key) {

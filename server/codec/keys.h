@@ -44,7 +44,6 @@ inline constexpr std::string_view kClusterFormatKey{"\x01\x05", 2};
 inline constexpr std::string_view kVoteDelayKey{"\x01\x06", 2};
 inline constexpr std::string_view kStartCountKey{"\x01\x07", 2};
 std::string ApplyStateKey(RegionId region);
-std::string SnapshotRaftStateKey(RegionId region);
 std::string RegionStateKey(RegionId region);
 // [first, last) holds all RegionStateKeys.
 inline constexpr std::string_view kRegionStateFirst{"\x01\x03", 2};

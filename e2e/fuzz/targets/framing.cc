@@ -3,9 +3,9 @@
 #include "e2e/fuzz/input.h"
 #include "e2e/fuzz/target.h"
 #include "lib/base/check.h"
-#include "lib/rpc/gzip.h"
 #include "lib/rpc/message_reader.h"
 #include "lib/rpc/request_rules.h"
+#include "lib/rpc/testing_gzip.h"
 #include "lib/rpc/transport.h"
 #include "lib/rpc/wire.h"
 

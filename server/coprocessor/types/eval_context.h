@@ -28,7 +28,6 @@ struct Session {
   static constexpr uint64_t kOverflowAsWarning = 1 << 6;
   static constexpr uint64_t kIgnoreZeroInDate = 1 << 7;
   static constexpr uint64_t kDivisionByZeroAsWarning = 1 << 8;
-  static constexpr uint64_t kInLoadData = 1 << 10;
 
   // The bits of `sql_mode`.
   static constexpr uint64_t kNoUnsignedSubtraction = 1 << 6;

@@ -60,13 +60,10 @@ struct FieldType {
 
   // The bits of `flags`.
   static constexpr uint32_t kNotNull = 1 << 0;
-  static constexpr uint32_t kPrimaryKey = 1 << 1;
   static constexpr uint32_t kUnsigned = 1 << 5;
-  static constexpr uint32_t kZeroFill = 1 << 6;
   static constexpr uint32_t kBinary = 1 << 7;
   static constexpr uint32_t kParseToJson = 1 << 18;
   static constexpr uint32_t kIsBoolean = 1 << 19;
-  static constexpr uint32_t kEnumSetAsInt = 1 << 21;
 
   bool has(uint32_t flag) const { return (flags & flag) != 0; }
   bool is_unsigned() const { return has(kUnsigned); }
