@@ -14,7 +14,7 @@ import (
 	"e2e/process/cluster"
 )
 
-// sixteenCores are the thread counts that a store chooses on 16 cores (server/node/thread_counts.h).
+// sixteenCores are the thread counts that a store chooses on 16 cores (server/config/thread_counts.h).
 const sixteenCores = `server.grpc-concurrency = 8
 server.background-thread-count = 4
 readpool.unified.max-thread-count = 12

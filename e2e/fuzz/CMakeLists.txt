@@ -43,7 +43,7 @@ tikv_fuzz_target(targets/codec.cc DEPS server_codec server_storage_raw server_po
 tikv_fuzz_target(targets/framing.cc DEPS lib_rpc proto)
 tikv_fuzz_target(targets/raftlog.cc DEPS lib_raftlog lib_sim proto)
 tikv_fuzz_target(targets/snapshot.cc DEPS server_raftstore_snapshot lib_engine_mem lib_sim proto)
-tikv_fuzz_target(targets/config.cc DEPS server_node_config pd_node_config)
+tikv_fuzz_target(targets/config.cc DEPS server_config pd_node_config)
 tikv_fuzz_target(targets/plan.cc DEPS server_coprocessor_analyze)
 tikv_fuzz_target(targets/raft.cc DEPS lib_raft_testing)
 

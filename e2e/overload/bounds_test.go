@@ -32,7 +32,7 @@ var bounds = map[string][]string{
 		"lib/rpc/options.h:control_burst", "lib/rpc/options.h:controls_per_second"},
 	// Every HTTP port.
 	"header; body": {"lib/http/server.h:max_header_bytes", "lib/http/server.h:max_body_bytes",
-		"server/node/node_serve.cc:max_body_bytes"},
+		"server/node/process.cc:max_body_bytes"},
 	"requests per second to one route; requests waiting beyond that rate": {
 		"lib/http/rate_limit.h:kPerSecondAndCore", "lib/http/rate_limit.h:kMayWait"},
 	"a chunk's size line or the trailers, beyond the header limit": {"lib/http/bounded_parse.h:kMaxUnparsedBytes"},
@@ -60,7 +60,7 @@ var bounds = map[string][]string{
 		"server/storage/txn/txn_storage.h:kMaxKeys", "server/storage/txn/txn_storage.h:kMaxLockedKeys"},
 	"requests waiting for a lock": {"server/storage/locks/lock_waits.h:kMaxWaiters"},
 	"deadlock detection: wait-for graph; steps per search; unreported waits": {"server/storage/locks/wait_for_graph.h:kMaxBytes",
-		"server/storage/locks/wait_for_graph.h:kMaxSteps", "server/node/detector_client.h:kMaxUntold"},
+		"server/storage/locks/wait_for_graph.h:kMaxSteps", "server/control/detector_client.h:kMaxUntold"},
 	"raw and transactional commands waiting for latches": {"server/storage/scheduler/latches.h:max_waiting"},
 	"result of a scan or batch get":                      {"server/storage/scheduler/read_scheduler.h:max_result_bytes"},
 	"ranges in a batch scan or checksum":                 {"server/service/raw_commands.cc:kMaxRanges"},

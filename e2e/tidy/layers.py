@@ -27,6 +27,9 @@ LAYERS = {
         server/coprocessor server/importer server/resolved_ts
         server/backup server/cdc
         server/service
+        server/config server/disk server/process
+        server/metrics
+        server/control
         server/node
     """,
     "pd": """
@@ -58,9 +61,11 @@ LAYERS = {
 }
 # Trees that only these others may include, whatever the layers allow.  The rest use the raftstore through server/port.
 USERS = {
-    "server/raftstore/": ("server/node/",),
-    "server/coprocessor/": ("server/service/", "server/node/"),
-    "server/storage/": tuple(f"server/{name}/" for name in "backup cdc coprocessor importer node resolved_ts service".split()),
+    "server/raftstore/": ("server/control/", "server/node/"),
+    "server/coprocessor/": ("server/service/", "server/config/", "server/node/"),
+    "server/storage/": tuple(
+        f"server/{name}/" for name in "backup cdc config control coprocessor importer metrics node resolved_ts service".split()
+    ),
 }
 PLACE = {
     folder: (part, rank, unit)

@@ -43,7 +43,7 @@ EDGES = ("lib/env/posix/", "lib/engine/conformance/", "lib/engine/rocks/nonblock
          "lib/log/logger.cc", "lib/log/output.cc", "lib/metrics/process.cc", "lib/rpc/channel", "lib/rpc/client_unary.cc",
          "lib/rpc/listener.cc", "lib/rpc/loop.", "lib/rpc/mailbox.cc", "lib/rpc/resolver.cc",
          "lib/rpc/server.cc", "lib/rpc/stream_c", "lib/rpc/transport.cc",
-         "client/ctl/", "server/node/cpu_profiler.cc", "pd/node/join.cc", "lib/raft/scripts/", "e2e/",
+         "client/ctl/", "server/process/cpu_profiler.cc", "pd/node/join.cc", "lib/raft/scripts/", "e2e/",
          "e2e/sim/main.cc", "e2e/sim/runner/child.cc")
 NO_EDGES = ("e2e/sim/",)  # But for what is named more exactly above.
 POINTER = r"<\s*(const\s+)?([\w:]+(<[^<>]*>)?(\s+const)?\s*\*|std::(shared|unique)_ptr<)"

@@ -1,5 +1,7 @@
 #include "server/backup/backup_job.h"
 
+#include <absl/strings/escaping.h>
+
 #include <algorithm>
 
 #include "lib/base/await.h"
@@ -13,6 +15,15 @@
 
 namespace tikv::server {
 namespace {
+
+std::string ShownKey(const std::string& redaction, std::string_view key) {
+  constexpr size_t kMaxBytes = 256;
+  if (redaction == "true") return "?";
+  const std::string text =
+      fmt::format("\"{}\"{}", absl::CHexEscape(std::string(key.substr(0, kMaxBytes))),
+                  key.size() > kMaxBytes ? "..." : "");
+  return redaction == "marker" ? "‹" + text + "›" : text;
+}
 
 kvrpcpb::APIVersion WireVersion(ApiVersion api) {
   if (api == ApiVersion::kV1) return kvrpcpb::V1;
@@ -145,7 +156,7 @@ absl::Status BackupJob::CheckNoRawKeys(const RegionView& view, const KeySpan& sp
         "region {} holds raw keys in column family {}, such as {}: under API V1, a backup has "
         "either transactional or raw data.  Delete the raw keys, or choose one kind with --only "
         "(spec.backup.only on Kubernetes)",
-        view.region().id.value, engine::CfName(cf), deps_.show_key(*key));
+        view.region().id.value, engine::CfName(cf), ShownKey(deps_.redaction, *key));
   }
   return absl::OkStatus();
 }

@@ -25,7 +25,7 @@ struct BackupDependencies {
   TxnStorage* transactions = nullptr;
   const ExternalStorage* storage = nullptr;
   Clock* clock = nullptr;
-  std::function<std::string(std::string_view key)> show_key;  // In an error, which is logged too.
+  std::string redaction;  // security.redact-info-log.  It applies to errors, which are logged too.
   std::function<uint64_t()> max_file_bytes;
 };
 

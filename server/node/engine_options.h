@@ -3,7 +3,7 @@
 
 #include "lib/engine/rocks/rocks_engine.h"
 #include "lib/raftlog/raft_log.h"
-#include "server/node/config.h"
+#include "server/config/config.h"
 #include "server/raftstore/config.h"
 
 namespace tikv::server {

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "lib/log/logger.h"
-#include "server/node/detector_client.h"
+#include "server/control/detector_client.h"
 #include "server/raftstore/store/raft_store.h"
 #include "server/resolved_ts/resolver.h"
 #include "server/service/deadlock_service.h"

@@ -7,7 +7,7 @@ tikv_library(NAME server_service
   PCH proto)
 
 tikv_test(NAME server_service_test
-  SOURCES batch_refusal_test.cc call_recorder_test.cc debug_service_test.cc request_gate_test.cc scan_mvcc_test.cc symbols_test.cc tikv_service_test.cc
+  SOURCES batch_refusal_test.cc call_recorder_test.cc debug_service_test.cc request_gate_test.cc scan_mvcc_test.cc status_service_test.cc symbols_test.cc tikv_service_test.cc
     load_sampling_test.cc
   DEPS server_service lib_engine_mem lib_env_posix lib_sim
   PCH proto)

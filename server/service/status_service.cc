@@ -86,6 +86,13 @@ json RegionJson(const RegionDetails& details) {
 
 }  // namespace
 
+bool CheckCommonName(const Request& request, const std::vector<std::string>& allowed) {
+  if (std::ranges::count(allowed, request.common_name) > 0) return true;
+  constexpr std::string_view kOpen[] = {"/metrics", "/status", "/config", "/debug/pprof/profile"};
+  const std::string path = request.target.substr(0, request.target.find('?'));
+  return request.method == "GET" && std::ranges::count(kOpen, path) > 0;
+}
+
 void StatusService::Register(http::Router* router) {
   RegisterState(router);
   RegisterConfig(router);

@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/base/callback.h"
 #include "lib/env/executor.h"
@@ -49,6 +50,10 @@ struct StatusDependencies {
   CallRecorder* recorder = nullptr;
   std::string command_line;  // Arguments separated by NUL.
 };
+
+// Whether the client's certificate has one of the `allowed` names.  Other clients may only read
+// what monitoring needs.
+bool CheckCommonName(const http::Request& request, const std::vector<std::string>& allowed);
 
 // Fills a router.  Must outlive the HTTP server that uses it.
 class StatusService {

@@ -8,7 +8,7 @@
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "pd/node/config.h"
-#include "server/node/config.h"
+#include "server/config/config.h"
 
 namespace tikv::fuzz {
 namespace {

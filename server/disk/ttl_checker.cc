@@ -1,0 +1,61 @@
+#include "server/disk/ttl_checker.h"
+
+#include <chrono>
+
+namespace tikv::server {
+
+TtlChecker::TtlChecker(engine::KvEngine* engine, std::function<uint64_t()> count_regions,
+                       Clock* clock, Executor* timers, TaskRunner* background, log::Logger log,
+                       metrics::Registry* registry)
+    : engine_(engine),
+      count_regions_(std::move(count_regions)),
+      clock_(clock),
+      timers_(timers),
+      background_(background),
+      log_(std::move(log)),
+      interval_gauge_(registry->AddGauge("tikv_ttl_checker_poll_interval",
+                                         "Interval between TTL checks, in milliseconds.")),
+      checked_regions_(registry->AddGauge("tikv_ttl_checker_processed_regions",
+                                          "Regions compacted by the last TTL check.")),
+      actions_(registry->AddCounterFamily("tikv_ttl_checker_actions",
+                                          "TTL checks, by action taken.", {"type"})),
+      seconds_(registry->AddHistogram("tikv_ttl_checker_compact_duration",
+                                      "Duration of the TTL checker's compactions.",
+                                      metrics::ExponentialBounds(0.00001, 2, 26))) {}
+
+void TtlChecker::SetInterval(Duration interval) {
+  timers_->Post([this, interval] {
+    if (interval == interval_) return;  // A change of another setting must not postpone it.
+    interval_ = interval;
+    interval_gauge_.Set(std::chrono::duration<double, std::milli>(interval).count());
+    Wait();
+  });
+}
+
+void TtlChecker::Wait() {
+  timers_->Cancel(timer_);
+  if (interval_ == Duration::zero()) return;
+  timer_ = timers_->PostAfter(interval_, [this] {
+    if (!rewriting_.exchange(true)) {
+      background_->Post([this] {
+        Rewrite();
+        rewriting_ = false;
+      });
+    }
+    Wait();
+  });
+}
+
+void TtlChecker::Rewrite() {
+  const MonotonicTime begun = clock_->Now();
+  const absl::Status status = engine_->CompactRange(engine::Cf::kDefault, "", "");
+  if (!status.ok()) {
+    LOG_WARN(log_, "expired values could not be dropped", {"error", status});
+    return actions_.With({"error"}).Add();
+  }
+  seconds_.Observe(std::chrono::duration<double>(clock_->Now() - begun).count());
+  checked_regions_.Set(static_cast<double>(count_regions_()));
+  actions_.With({"compact"}).Add();
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,21 @@
+#include "server/service/status_service.h"
+
+#include <gtest/gtest.h>
+
+namespace tikv::server {
+namespace {
+
+TEST(CheckCommonName, OtherNamesMayOnlyReadWhatMonitoringNeeds) {
+  const auto passes = [](const char* name, const char* method, const char* target) {
+    return CheckCommonName({.method = method, .target = target, .common_name = name}, {"admin"});
+  };
+  EXPECT_TRUE(passes("admin", "POST", "/config"));
+  EXPECT_TRUE(passes("other", "GET", "/config?full=true"));
+  EXPECT_TRUE(passes("", "GET", "/metrics"));
+  EXPECT_FALSE(passes("other", "POST", "/config"));
+  EXPECT_FALSE(passes("other", "GET", "/config/reload"));
+  EXPECT_FALSE(passes("", "GET", "/debug/pprof/heap"));
+}
+
+}  // namespace
+}  // namespace tikv::server
