@@ -334,6 +334,10 @@ void PessimisticTxnConfig::Visit(config::Visitor& v) {
   v.Field("in-memory", in_memory, kOnline);
 }
 
+void CdcConfig::Visit(config::Visitor& v) {
+  v.Field("sink-memory-quota", sink_memory_quota, {.online = true, .min = 1 << 20});
+}
+
 void ResolvedTsConfig::Visit(config::Visitor& v) {
   v.Field("enable", enable);
   v.Field("advance-ts-interval", advance_ts_interval, {.online = true, .min = kMilli});
@@ -385,6 +389,7 @@ void NodeConfig::Visit(config::Visitor& v) {
   v.Section("gc", gc);
   v.Section("pessimistic-txn", pessimistic_txn);
   v.Section("resolved-ts", resolved_ts);
+  v.Section("cdc", cdc);
   v.Section("split", split);
   v.Section("quota", quota);
   v.Section("resource-control", resource_control);

@@ -273,6 +273,12 @@ struct ResolvedTsConfig {
   void Visit(config::Visitor& v);
 };
 
+// [cdc].
+struct CdcConfig {
+  Size sink_memory_quota = Size::MiB(512);
+  void Visit(config::Visitor& v);
+};
+
 // [split]: splitting by load.
 struct SplitConfig {
   uint64_t qps_threshold = 3000;
@@ -321,6 +327,7 @@ struct NodeConfig {
   GcConfig gc;
   PessimisticTxnConfig pessimistic_txn;
   ResolvedTsConfig resolved_ts;
+  CdcConfig cdc;
   SplitConfig split;
   QuotaConfig quota;
   ResourceControlConfig resource_control;

@@ -146,6 +146,8 @@ std::vector<KeyRule> WorkingRegionKeys() {
       Works("resolved-ts.enable", "advance the timestamps up to which followers serve stale reads"),
       Works("resolved-ts.advance-ts-interval",
             "how often they advance; they lag by about three intervals"),
+      Works("cdc.sink-memory-quota",
+            "memory of all change feeds; at most an eighth of the memory limit is used"),
       Works("raftstore.pd-report-min-resolved-ts-interval",
             "how often the store's safe timestamp is reported to PD; 0: never"),
       Works("raftstore.pd-store-heartbeat-tick-interval",

@@ -310,9 +310,10 @@ std::vector<KeyRule> IneffectiveServiceKeys() {
       NoEffect("cdc.{min-ts-interval,hibernate-regions-compatible,incremental-scan-threads,"
                "incremental-scan-concurrency,incremental-scan-concurrency-limit,"
                "incremental-scan-speed-limit,incremental-fetch-speed-limit,"
-               "incremental-scan-ts-filter-ratio,tso-worker-threads,sink-memory-quota,"
+               "incremental-scan-ts-filter-ratio,tso-worker-threads,"
                "old-value-cache-memory-quota,old-value-cache-size}",
-               "there is no change data capture"),
+               "change feeds follow resolved-ts.advance-ts-interval, scan on one thread as fast as "
+               "their consumers read, and have no cache"),
       NoEffect("resolved-ts.{scan-lock-pool-size,memory-quota,"
                "incremental-scan-concurrency,memory-quota-active-check-interval,"
                "memory-quota-exceeded-backoff-duration}",

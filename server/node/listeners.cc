@@ -15,6 +15,7 @@
 #include "server/control/replica_service.h"
 #include "server/metrics/rpc_metrics.h"
 #include "server/process/heap_profile.h"
+#include "server/service/change_data_service.h"
 #include "server/service/destroy_range.h"
 #include "server/service/safe_ts_service.h"
 
@@ -138,6 +139,7 @@ void Listeners::RegisterGrpc() {
   apis_.transactions->commands.ReportRangeDeletions(bulk_.range_changes());
   apis_.transactions->deadlocks.Register(server_.get(), process_.config.storage.max_key_size);
   RegisterSafeTs(server_.get(), &apis_.transactions->resolver);
+  RegisterChangeData(server_.get(), &apis_.transactions->feed);
   health_.Register(server_.get());
   debug_.emplace(DebugDependencies{
       engines_.kv.get(), replication_.regions.get(), &threads_.background, &threads_.compactions,

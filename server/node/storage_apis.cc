@@ -43,17 +43,18 @@ void StorageApis::Start() {
 }
 
 void StorageApis::StartTransactions() {
+  const bool has_transactions = replication.identity.api != ApiVersion::kV1Ttl;
+  const bool closes_timestamps = has_transactions && process.config.resolved_ts.enable;
   transactions.emplace(TransactionsDependencies{
       replication.regions.get(), &*reads, &*gate, &*replication.pd, &replication.streams,
       &process.clock, &threads.completions, &process.metrics, process.log,
       replication.identity.store, engines.kv.get(), &threads.resolver,
       [this] { return replication.reporter->cluster_format(); }, replication.identity.api,
-      &threads.gc, engines.kv->write_files()});
+      &threads.gc, engines.kv->write_files(), closes_timestamps, &threads.feed,
+      &threads.feed_scans});
   ConfigureTransactions(process.config);
-  if (replication.identity.api != ApiVersion::kV1Ttl) {
-    transactions->gc_worker.Start();
-    if (process.config.resolved_ts.enable) transactions->resolver.Start();
-  }
+  if (has_transactions) transactions->gc_worker.Start();
+  if (closes_timestamps) transactions->resolver.Start();
   process.AddCollector([this](metrics::Samples* samples) {
     CollectTransactions(&transactions->storage, samples);
     transactions->resolver.Collect(samples);
@@ -70,6 +71,8 @@ void StorageApis::ConfigureTransactions(const NodeConfig& config) {
   ResolverSettings& resolver = transactions->resolver.settings();
   resolver.interval = config.resolved_ts.advance_ts_interval;
   resolver.report_interval = config.raftstore.pd_report_min_resolved_ts_interval;
+  transactions->feed.SetMemoryQuota(
+      std::min(config.cdc.sink_memory_quota.bytes, config.memory_limit() / 8));
   GcSettings& gc = transactions->gc_worker.settings();
   gc.batch_keys = config.gc.batch_keys;
   gc.max_write_bytes_per_sec = config.gc.max_write_bytes_per_sec.bytes;

@@ -33,6 +33,8 @@ void Threads::StopRequestThreads() {
   downloads.Stop();
   gc.Stop();
   resolver.Stop();
+  feed_scans.Stop();
+  feed.Stop();
   completions.Stop();
   memory.Stop();
   imports.Stop();

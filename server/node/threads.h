@@ -36,6 +36,8 @@ struct Threads {
   ThreadExecutor completions{{.name = "grpc-batch"}, &process.clock};
   ThreadExecutor gc{{.name = "gc-worker"}, &process.clock};
   ThreadExecutor resolver{{.name = "resolved-ts"}, &process.clock};
+  ThreadExecutor feed{{.name = "cdc"}, &process.clock};
+  ThreadPool feed_scans{{.name = "cdc-scan", .threads = 1}};
   ThreadExecutor memory{{.name = "memory-keeper"}, &process.clock};
   MemoryKeeper memory_keeper{&memory, LargePagesAllowed(&process.files)};
   ThreadPool reads{Measured({.name = "unified-read-po"}, &process.clock, &process.metrics)};

@@ -20,9 +20,20 @@ Transactions::Transactions(const TransactionsDependencies& deps)
       gc_worker(GcDependencies{&storage, deps.regions, deps.regions, deps.clock, deps.gc_strand,
                                deps.write_files, deps.log},
                 deps.metrics),
-      resolver(ResolverDependencies{
-          deps.store, deps.regions, &storage, deps.engine, deps.clock, deps.resolver_strand,
-          deps.metrics, deps.log, std::bind_front(&PdClient::ReportSafeTs, deps.pd, deps.store)}) {}
+      replica_reads(deps.regions, &storage),
+      feed(cdc::FeedDependencies{deps.pd->cluster_id().value, deps.store, deps.api, deps.regions,
+                                 deps.engine, &storage.safe_points(),
+                                 deps.closes_timestamps
+                                     ? std::bind_front(&Resolver::ClosedTs, &resolver)
+                                     : std::function<uint64_t(RegionId, PeerId)>(),
+                                 deps.cluster_format, deps.clock, deps.feed_strand,
+                                 deps.feed_scanner, deps.metrics, deps.log}),
+      resolver(ResolverDependencies{deps.store, deps.regions, &storage, deps.engine, deps.clock,
+                                    deps.resolver_strand, deps.metrics, deps.log,
+                                    std::bind_front(&PdClient::ReportSafeTs, deps.pd, deps.store),
+                                    [this] { feed.OnRound(); }}) {
+  deps.regions->Subscribe(feed.observer());
+}
 
 void Transactions::SetMaxLockWait(Duration wait) {
   storage.settings().max_lock_wait = wait;

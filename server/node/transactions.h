@@ -3,8 +3,10 @@
 #pragma once
 
 #include "lib/log/logger.h"
+#include "server/cdc/change_feed.h"
 #include "server/control/detector_client.h"
 #include "server/raftstore/store/raft_store.h"
+#include "server/resolved_ts/replica_read_guard.h"
 #include "server/resolved_ts/resolver.h"
 #include "server/service/deadlock_service.h"
 #include "server/service/txn_commands.h"
@@ -24,12 +26,15 @@ struct TransactionsDependencies {
   metrics::Registry* metrics = nullptr;
   log::Logger log;
   StoreId store;
-  const engine::Reader* engine = nullptr;
+  const engine::KvEngine* engine = nullptr;
   Executor* resolver_strand = nullptr;  // May wait for the disk.
   std::function<int()> cluster_format;  // As in TxnDependencies.
   ApiVersion api = ApiVersion::kV1;
   Executor* gc_strand = strand;               // May wait for the disk.
   engine::TableFiles* write_files = nullptr;  // As in GcDependencies.
+  bool closes_timestamps = true;              // Whether the resolver will be started.
+  Executor* feed_strand = resolver_strand;    // As in cdc::FeedDependencies.
+  TaskRunner* feed_scanner = feed_strand;
 };
 
 // Owns the parts and connects them.  The GC worker and the resolver wait for their Start().
@@ -44,6 +49,8 @@ struct Transactions {
   DeadlockService deadlocks;
   TxnCommands commands;
   GcWorker gc_worker;
+  ReplicaReadGuard replica_reads;
+  cdc::ChangeFeed feed;
   Resolver resolver;
 };
 

@@ -20,6 +20,7 @@
 #include "server/node/transactions.h"
 #include "server/pdclient/pd_client_grpc.h"
 #include "server/raftstore/store/raft_store.h"
+#include "server/service/change_data_service.h"
 #include "server/service/tikv_service.h"
 
 namespace tikv::sim {
@@ -291,6 +292,7 @@ absl::Status StoreNode::Process::Serve() {
   transactions->deadlocks.Register(server.get());
   server::RegisterLockFreeRegions(server.get(), {pd->cluster_id(), id, engine.get(),
                                                  &transactions->resolver, background.get()});
+  server::RegisterChangeData(server.get(), &transactions->feed);
   regions->RegisterServices(server.get());
   service.emplace(home, server.get());
   node->network_->Listen(&machine, node->address(), &*service);
