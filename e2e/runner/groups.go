@@ -261,13 +261,14 @@ var processGroups = []Group{{
 const withRust = `eval "$("$ROOT/e2e/setup/toolchains" rust)" && `
 
 var clientGroups = []Group{{
-	Name: "clients", About: "the Rust, Java and Python clients, their gRPC stacks and the manual's examples", Minutes: 5, ColdMinutes: 6,
-	Paths:   words("server/service/ server/storage/ lib/rpc/ client/package/ e2e/interop/ docs/develop/clients.md"),
+	Name: "clients", About: "the Rust, Java and Python clients, their gRPC stacks, and the examples", Minutes: 5, ColdMinutes: 6,
+	Paths:   words("server/service/ server/storage/ lib/rpc/ client/package/ e2e/interop/ examples/ docs/develop/clients.md"),
 	Debian:  words("curl default-jdk-headless maven python3 python3-pip python3-venv"),
 	Targets: serversAnd("rpc-test-server"),
 	Prepare: []string{withRust + "cd e2e/interop && for client in rust java python rpc/{rust,java,core}; do ./install $client || exit; done"},
 	Suites: []Suite{
 		{Name: "readme", Cluster: "-stores 1", Command: withRust + `cd interop/readme && ./readme.py --pd @PD --build "$OUT"`, Load: Core},
+		{Name: "examples", Packages: "interop", Run: "TestExamples", Exec: withRust, Args: bin + `-build="$OUT"`, Load: Core},
 		{Name: "clients_txn", Packages: "interop", Run: "TestTransactions", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
 		{Name: "clients_raw", Packages: "interop", Run: "TestRaw", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
 		{Name: "clients_v2", Packages: "interop", Run: "TestAPIV2", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},

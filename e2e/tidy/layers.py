@@ -4,7 +4,7 @@ import os
 
 # Each part lists all its folders, one layer to a line and the lowest first.  A folder may include those of lower
 # layers, but not the others of its own.  Folders joined by "+" count as one.  Every program may include all of
-# "shared" and nothing of another program; e2e may include anything.
+# "shared" and nothing of another program; e2e may include anything, and an example only the INSTALLED headers.
 LAYERS = {
     "shared": """
         lib/base
@@ -58,7 +58,9 @@ LAYERS = {
         operator/node
         operator/kubectl
     """,
+    "examples": "examples/cpp",
 }
+INSTALLED = ("client/raw_client.h", "client/txn_client.h")
 # Trees that only these others may include, whatever the layers allow.  The rest use the raftstore through server/port.
 USERS = {
     "server/raftstore/": ("server/control/", "server/node/"),
@@ -95,6 +97,8 @@ def objection(path: str, header: str) -> str | None:
     mine, its = part_of(path), part_of(header)
     if mine == "e2e" or its not in (*LAYERS, "e2e"):
         return None
+    if mine == "examples":
+        return None if header in INSTALLED else f"examples must not include {header}, which is not installed"
     if its not in (mine, "shared"):
         return f"{path.split('/')[0]} must not include {its}"
     folder, other = os.path.dirname(path), os.path.dirname(header)

@@ -46,6 +46,10 @@ class TidyTest(unittest.TestCase):
                                ("server/raftstore/store", "server/storage/raw"), ("pd/node", "pd/meta/testing")):
             self.expect(f"{folder}/a.cc", f'#include "{header}/x.h"\n', "must not include")
 
+    def test_examples_see_only_installed_headers(self):
+        self.assertEqual(self.found({"examples/cpp/a.cc": '#include "client/txn_client.h"\n'}), [])
+        self.expect("examples/cpp/a.cc", '#include "lib/base/status.h"\n', "not installed")
+
     def test_adapter(self):
         self.expect("server/node/a.cc", "#include <rocksdb/db.h>\n", "may only be included")
 

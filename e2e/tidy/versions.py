@@ -1,5 +1,8 @@
 #!/usr/bin/env python3
-"""Checks the files that cannot read VERSION, such as charts and examples, against it.  --write updates them."""
+"""Checks the files that cannot read VERSION, such as charts and examples, against it.  --write updates them.
+
+Also checks that the examples use the client versions that the tests do.
+"""
 
 import re
 import sys
@@ -15,11 +18,26 @@ COPY = re.compile(
 )
 PLACES = ("README.md", "Dockerfile", "charts/", "deploy/", "docs/")
 ABOUT_OLD_RELEASES = Path("docs/operate/upgrading.md")
+# An example's build file, that of the tests, and the client's version in both.
+CLIENTS = (
+    ("examples/go/go.mod", "e2e/go.mod", r"tikv/client-go/v2 (\S+)"),
+    ("examples/java/pom.xml", "e2e/interop/java/pom.xml", r"tikv-client-java</artifactId>\s*<version>(.+)<"),
+    ("examples/python/requirements.txt", "e2e/interop/python/requirements.txt", r"tikv-client==(\S+)"),
+    ("examples/rust/Cargo.toml", "e2e/interop/rust/Cargo.toml", r'tikv-client = "(.+)"'),
+)
+
+
+def client_findings() -> list[str]:
+    return [
+        f"{example}: use the client version of {tested}"
+        for example, tested, pattern in CLIENTS
+        if len({re.findall(pattern, (ROOT / name).read_text())[0] for name in (example, tested)}) > 1
+    ]
 
 
 def main() -> int:
     version = (ROOT / "VERSION").read_text().strip()
-    findings = []
+    findings = client_findings()
     if f"\n## {version}\n" not in (ROOT / "CHANGELOG.md").read_text():
         findings.append(f"CHANGELOG.md has no section for {version}")
     for path in tracked_files():

@@ -7,3 +7,8 @@ tikv_binary(NAME driver-test COLD
 tikv_binary(NAME txn-driver-test COLD PCH proto
   SOURCES abandon.cc txn_driver_test.cc
   DEPS client GTest::gtest GTest::gmock)
+
+# Gives the example our warnings and clang-tidy's checks; ../examples_test.go builds it as a user would.
+tikv_binary(NAME example-transfer COLD
+  SOURCES ${CMAKE_SOURCE_DIR}/examples/cpp/transfer.cc
+  DEPS client)

@@ -61,7 +61,7 @@ def main():
     env = dict(os.environ, CARGO_TARGET_DIR=f"{cache}/interop/cargo",
                CARGO_PROFILE_DEV_DEBUG="false", CARGO_INCREMENTAL="0")
     found, failed = list(sections((ROOT / "docs/develop/clients.md").read_text())), 0
-    if [name for name, _ in found] != ["Go", "Java", "Python", "Rust", "C++", "C++ with transactions"]:
+    if [name for name, _ in found] != ["Go", "Java", "Python", "Rust", "C++"]:
         sys.exit(f"docs/develop/clients.md has examples for {[name for name, _ in found]}")
     for language, blocks in found:
         if args.languages and language not in args.languages:

@@ -1,0 +1,5 @@
+cmake_minimum_required(VERSION 3.25)
+project(transfer LANGUAGES CXX)
+find_package(TikvClient REQUIRED)
+add_executable(transfer transfer.cc)
+target_link_libraries(transfer tikv::client)
