@@ -140,11 +140,15 @@ var figure = regexp.MustCompile(`\b\d+(?:,\d{3})*(?: [KMG]iB)?(?: m?s\b)?`)
 
 // TestBounds holds the figures of the guide's tables of bounds against the code.
 func TestBounds(t *testing.T) {
-	text, err := os.ReadFile("../../docs/reference/limits.md")
-	if err != nil {
-		t.Fatal(err)
+	var tables string
+	for _, page := range []string{"../../docs/reference/limits.md", "bounds.md"} {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, part, _ := strings.Cut(string(text), "\n## Bounds\n")
+		tables += part
 	}
-	_, tables, _ := strings.Cut(string(text), "\n## Bounds\n")
 	guide := map[string][]string{}
 	for _, m := range regexp.MustCompile(`(?m)^\| (.+?) \| (.*?) \|`).FindAllStringSubmatch(tables, -1) {
 		for _, n := range figure.FindAllString(regexp.MustCompile("`[^`]*`").ReplaceAllString(m[2], ""), -1) {

@@ -20,7 +20,7 @@ import (
 )
 
 // TestFirstReleasePDLeader lets a PD member of format version 1 lead a cluster that has the records
-// of version 2.  It must behave as docs/operate/upgrading-from-0.1.md says, and leave the records intact.
+// of version 2.  It must behave as CHANGELOG.md says of the first 0.1.0, and leave the records intact.
 func TestFirstReleasePDLeader(t *testing.T) {
 	m := startMixedPD(t, firstRelease(t))
 	m.lead(m.newer)
