@@ -3,7 +3,7 @@
 
 Usage: tidy.py [ROOT].  Prints one line per finding, "path:line: what and what to do", and exits
 with 1 when there is any.  Rules: include directions, libraries behind their adapters, banned
-calls, file sizes, comments on public types, sources listed in a CMakeLists.txt, marks
+calls, file and class sizes, comments on public types, sources listed in a CMakeLists.txt, marks
 where the simulator finds them, mutants that still apply, no unfinished work, no machine
 paths.
 """
@@ -16,6 +16,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[1] / "sim/mutants"))
+import class_size
 import layers
 import patch
 
@@ -216,7 +217,7 @@ def findings(root):
         if not path.endswith(SOURCE):
             continue
         lines = read(root, path).splitlines()
-        for rule in (check_includes, check_text, check_comments):
+        for rule in (check_includes, check_text, check_comments, class_size.check_class_sizes):
             for number, text in rule(path, lines):
                 yield path, number, text
     yield from check_listed(root, files)

@@ -50,6 +50,13 @@ class TidyTest(unittest.TestCase):
         self.assertEqual(self.found({"examples/cpp/a.cc": '#include "client/txn_client.h"\n'}), [])
         self.expect("examples/cpp/a.cc", '#include "lib/base/status.h"\n', "not installed")
 
+    def test_class_size(self):
+        def header(methods):
+            members = "".join(f"  void M{i}();\n  std::function<void(int)> f{i}_;\n" for i in range(methods))
+            return f"// A class.\nclass A {{\n  A();\n{members}}};\n"
+        self.assertEqual(self.found({"lib/raft/a.h": header(40)}), [])
+        self.expect("lib/raft/a.h", header(41), "A has 41 methods")
+
     def test_adapter(self):
         self.expect("server/node/a.cc", "#include <rocksdb/db.h>\n", "may only be included")
 
