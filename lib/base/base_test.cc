@@ -42,12 +42,6 @@ TEST(Bytes, FixedIntegers) {
 TEST(Bytes, Sizes) {
   EXPECT_EQ(HumanBytes(1536), "1.5KiB");
   EXPECT_EQ(HumanBytes(96 << 20), "96MiB");
-  EXPECT_EQ(ParseBytes("96MB"), 96u << 20);
-  EXPECT_EQ(ParseBytes("1.5GiB"), 3ull << 29);
-  EXPECT_EQ(ParseBytes("7"), 7u);
-  EXPECT_EQ(ParseBytes("MiB"), std::nullopt);
-  EXPECT_EQ(ParseBytes("1XB"), std::nullopt);
-  EXPECT_EQ(ParseBytes("99999999PiB"), std::nullopt);
 }
 
 TEST(Bytes, PrefixEnd) {

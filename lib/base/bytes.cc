@@ -3,8 +3,6 @@
 #include <fmt/core.h>
 
 #include <array>
-#include <cmath>
-#include <cstdlib>
 #include <cstring>
 
 namespace tikv {
@@ -17,16 +15,6 @@ int Nibble(char c) {
   if (c >= 'A' && c <= 'F') return c - 'A' + 10;
   if (c >= 'a' && c <= 'f') return c - 'a' + 10;
   return -1;
-}
-
-// The power of 1024 of "MiB", "MB", "M"...; -1 when unknown.
-int UnitPower(std::string_view unit) {
-  if (unit.empty() || unit == "B") return 0;
-  constexpr std::string_view kLetters = "KMGTP";
-  const size_t at = kLetters.find(unit.front());
-  if (at == std::string_view::npos) return -1;
-  const std::string_view rest = unit.substr(1);
-  return rest.empty() || rest == "B" || rest == "iB" ? static_cast<int>(at) + 1 : -1;
 }
 
 }  // namespace
@@ -115,20 +103,6 @@ std::string HumanBytes(uint64_t bytes) {
   while (number.back() == '0') number.pop_back();
   if (number.back() == '.') number.pop_back();
   return number + std::string(kUnits[unit]);
-}
-
-std::optional<uint64_t> ParseBytes(std::string_view text) {
-  const size_t digits = std::min(text.find_first_not_of("0123456789."), text.size());
-  if (digits == 0) return std::nullopt;
-  std::string_view unit = text.substr(digits);
-  while (!unit.empty() && unit.front() == ' ') unit.remove_prefix(1);
-  const int power = UnitPower(unit);
-  char* end = nullptr;
-  const std::string number(text.substr(0, digits));
-  const double value = std::strtod(number.c_str(), &end);
-  const double bytes = std::ldexp(value, 10 * power);
-  if (power < 0 || *end != '\0' || !(bytes < 1.8e19)) return std::nullopt;
-  return static_cast<uint64_t>(bytes);
 }
 
 std::string PrefixEnd(std::string_view prefix) {

@@ -32,8 +32,6 @@ std::optional<uint64_t> GetVarint(std::string_view* bytes);
 
 // "1.5GiB", "96MiB": at most two decimals, binary units, as TiKV and PD print sizes.
 std::string HumanBytes(uint64_t bytes);
-// "96MiB", "96MB" (both binary, as in TiKV's configuration), "1024", "1.5GiB"; nullopt otherwise.
-std::optional<uint64_t> ParseBytes(std::string_view text);
 
 // The smallest string greater than every string that begins with `prefix`; "" means no bound.
 std::string PrefixEnd(std::string_view prefix);

@@ -25,7 +25,6 @@ bool Before(int order) { return order < 0; }
 void Texts(std::string_view text) {
   CHECK(Unhex(Hex(text)) == text);
   if (const auto bytes = Unhex(text)) CHECK_EQ(bytes->size() * 2, text.size());
-  if (const auto n = ParseBytes(text)) HumanBytes(*n);
   std::string_view rest = text;
   if (const auto n = GetVarint(&rest)) {
     std::string again;
