@@ -29,7 +29,7 @@ ADAPTERS = {
     r"grpc(pp)?/": ("lib/rpc",),
     r"nghttp2/": ("lib/rpc", "lib/http"),
     r"(boost/(beast|asio)|cpprest)": ("lib/http",),
-    r"curl/": ("lib/http", "lib/objstore"),
+    r"curl/": ("lib/objstore",),
     r"lzma\.h": ("server/storage/raw",),
     r"rocksdb/": ("lib/engine/rocks", "lib/engine/mem"),
     r"prometheus/": ("lib/metrics",),

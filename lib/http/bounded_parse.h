@@ -1,4 +1,4 @@
-// Bounds that Beast's parser lacks.
+// Bounds that Beast's parser lacks, for requests and for answers.
 #pragma once
 
 #include <boost/beast/core/flat_buffer.hpp>
@@ -14,8 +14,9 @@ inline constexpr size_t kMaxUnparsedBytes = 64 << 10;
 // Takes from `buffer` what it has of a message's head.  need_more: read and call again;
 // header_limit: it is longer than `*room`, which is counted down.  Beast's own limit is only of
 // what it is given at once.
-inline boost::system::error_code ParseHead(boost::beast::http::basic_parser<true>& parser,
-                                           boost::beast::flat_buffer& buffer, size_t* room) {
+template <bool kIsRequest>
+boost::system::error_code ParseHead(boost::beast::http::basic_parser<kIsRequest>& parser,
+                                    boost::beast::flat_buffer& buffer, size_t* room) {
   namespace bhttp = boost::beast::http;
   boost::system::error_code error;
   const size_t parsed = parser.put(buffer.data(), error);

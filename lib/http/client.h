@@ -1,4 +1,5 @@
-// An HTTP/1.1 client on libcurl: one connection per request, no redirects, and never a proxy.
+// A simple HTTP/1.1 client: one connection per request.  The same contract on libcurl takes as many
+// lines, and adds up to 17 MiB of libraries to the operator's image.  S3 requests do use libcurl.
 #pragma once
 
 #include <absl/status/status.h>
@@ -31,7 +32,7 @@ struct ClientRequest {
   std::chrono::milliseconds timeout{5'000};  // For all of it.
 };
 
-// Thread-safe.  One I/O thread, started by the first request.
+// Thread-safe.  One I/O thread, started by the first asynchronous request.
 class Client {
  public:
   explicit Client(ClientOptions options = {});
@@ -39,16 +40,15 @@ class Client {
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
 
-  // Any complete response is OK here, whatever its status code.  DeadlineExceeded, InvalidArgument
-  // (URL, TLS files), ResourceExhausted (body over the bound), or Unavailable with the text
-  // "HOST:PORT: STEP: why", where STEP is resolve, connect, TLS handshake, send or receive.
+  // Any complete response is OK here, whatever its status code.  DeadlineExceeded, Unavailable
+  // (connect, reset), InvalidArgument (URL), ResourceExhausted (body over the bound).
   absl::StatusOr<Response> Fetch(ClientRequest request);
   // As Fetch, without waiting; `done` runs on the I/O thread.
   void FetchAsync(ClientRequest request, Callback<absl::StatusOr<Response>> done);
 
  private:
-  class Impl;
-  const std::unique_ptr<Impl> impl_;
+  struct Impl;
+  std::shared_ptr<Impl> impl_;
 };
 
 }  // namespace tikv::http

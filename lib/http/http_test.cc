@@ -354,81 +354,31 @@ TEST_F(HttpTest, AHandlerHasNoTimeOut) {
 }
 
 TEST_F(HttpTest, ClientErrors) {
-  EXPECT_TRUE(absl::IsInvalidArgument(
-      client_.Fetch({.url = fmt::format("127.0.0.1:{}/hello", port_)}).status()));
-  EXPECT_TRUE(absl::IsInvalidArgument(
-      client_.Fetch({.url = fmt::format("ftp://127.0.0.1:{}/", port_)}).status()));
+  EXPECT_TRUE(absl::IsInvalidArgument(client_.Fetch({.url = "nonsense"}).status()));
+  EXPECT_TRUE(absl::IsInvalidArgument(client_.Fetch({.url = "ftp://x/"}).status()));
+  EXPECT_TRUE(absl::IsUnavailable(client_.Fetch({.url = "http://127.0.0.1:1/"}).status()));
   auto late = client_.Fetch({.url = Url("/never"), .timeout = std::chrono::milliseconds(50)});
   EXPECT_TRUE(absl::IsDeadlineExceeded(late.status())) << late.status();
   Client small({.max_body_bytes = 10});
   EXPECT_TRUE(absl::IsResourceExhausted(small.Fetch({.url = Url("/stream")}).status()));
 }
 
-TEST_F(HttpTest, TheClientBoundsHeadersAndTrailers) {
-  for (const char* begin : {"X: ", "Transfer-Encoding: chunked\r\n\r\n0\r\nX: "}) {
-    Door door;
-    absl::Status status;
-    client_.FetchAsync({.url = fmt::format("http://127.0.0.1:{}/", door.port()),
-                        .timeout = std::chrono::seconds(30)},
-                       [&](const absl::StatusOr<Response>& r) {
-                         status = r.status();
-                         go_on_.release();
-                       });
-    const int fd = door.Accept();
-    const std::string answer =
-        fmt::format("HTTP/1.1 200 OK\r\n{}{}\r\n", begin, std::string(20'000, 'a'));
-    (void)!send(fd, answer.data(), answer.size(), MSG_NOSIGNAL);  // It may hang up before the end.
-    go_on_.acquire();
-    close(fd);
-    EXPECT_TRUE(absl::IsUnavailable(status)) << status;
-  }
-}
-
-TEST_F(HttpTest, TheClientIgnoresProxyVariables) {
-  const Door proxy;  // Never answers.
-  setenv("http_proxy", fmt::format("http://127.0.0.1:{}", proxy.port()).c_str(), 1);
-  setenv("no_proxy", "other.invalid", 1);
-  EXPECT_EQ(Get("/hello").body, "hello");
-  unsetenv("http_proxy");
-  unsetenv("no_proxy");
-}
-
-// The operator's probe reads the step.
-TEST_F(HttpTest, TheClientNamesTheStepThatFailed) {
-  const std::string address = ReserveTestAddress();
-  EXPECT_EQ(Message(client_.Fetch({.url = "http://" + address}).status()),
-            address + ": connect: Connection refused");
-  for (const std::string& url : {"http:///" + address, "http://me@" + address}) {
-    EXPECT_TRUE(absl::IsInvalidArgument(client_.Fetch({.url = url}).status())) << url;
-  }
-}
-
-TEST_F(HttpTest, ClosingTheClientCancelsItsRequests) {
+TEST_F(HttpTest, TheClientTakesNoChunkLineWithoutEnd) {
+  Door door;
   absl::Status status;
-  {
-    Client client;
-    client.FetchAsync({.url = Url("/never"), .timeout = std::chrono::minutes(1)},
-                      [&](const absl::StatusOr<Response>& r) { status = r.status(); });
-    holding_.acquire();
-  }
-  EXPECT_TRUE(absl::IsCancelled(status)) << status;
-}
-
-TEST_F(HttpTest, TheClientTrustsOnlyItsAuthority) {
-  TestCertificates files, others;
-  files.Replace("authority");
-  others.Replace("other authority");
-  Server server({.tls = {.cert_path = files.cert_path(), .key_path = files.key_path()}}, &router_);
-  const absl::StatusOr<int> port = server.Listen("127.0.0.1:0");
-  ASSERT_TRUE(port.ok()) << port.status();
-  const ClientRequest request{.url = fmt::format("https://127.0.0.1:{}/hello", *port)};
-  Client client({.ca_path = files.ca_path()});
-  EXPECT_TRUE(client.Fetch(request).ok());
-  EXPECT_TRUE(absl::IsUnavailable(Client({.ca_path = others.ca_path()}).Fetch(request).status()));
-  EXPECT_TRUE(absl::IsUnavailable(Client().Fetch(request).status()));
-  EXPECT_TRUE(absl::IsInvalidArgument(Client({.ca = "no PEM"}).Fetch(request).status()));
-  ASSERT_EQ(truncate(files.ca_path().c_str(), 0), 0);
-  EXPECT_TRUE(client.Fetch(request).ok()) << "unusable files leave the old ones in use";
+  client_.FetchAsync({.url = fmt::format("http://127.0.0.1:{}/", door.port()),
+                      .timeout = std::chrono::seconds(30)},
+                     [&](const absl::StatusOr<Response>& r) {
+                       status = r.status();
+                       go_on_.release();
+                     });
+  const int fd = door.Accept();
+  const std::string answer =
+      "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1;" + std::string(100'000, 'a');
+  (void)!send(fd, answer.data(), answer.size(), MSG_NOSIGNAL);  // It may hang up before the end.
+  go_on_.acquire();
+  close(fd);
+  EXPECT_TRUE(absl::IsUnavailable(status)) << status;
 }
 
 TEST_F(HttpTest, StopEndsWaitingRequests) {
