@@ -6,7 +6,6 @@
 #include <functional>
 #include <vector>
 
-#include "lib/env/posix/machine.h"
 #include "lib/env/posix/thread_executor.h"
 #include "server/metrics/pool_metrics.h"
 #include "server/node/process.h"
@@ -39,7 +38,7 @@ struct Threads {
   ThreadExecutor feed{{.name = "cdc"}, &process.clock};
   ThreadPool feed_scans{{.name = "cdc-scan", .threads = 1}};
   ThreadExecutor memory{{.name = "memory-keeper"}, &process.clock};
-  MemoryKeeper memory_keeper{&memory, LargePagesAllowed(&process.files)};
+  MemoryKeeper memory_keeper{&memory};
   ThreadPool reads{Measured({.name = "unified-read-po"}, &process.clock, &process.metrics)};
   // With one thread, a long debug request would hold up log truncation.
   ThreadPool background{

@@ -1,5 +1,5 @@
 tikv_library(NAME server_process
-  SOURCES cpu_profiler.cc heap_profile.cc large_pages.cc memory_keeper.cc own_memory.cc start_memory.cc
+  SOURCES cpu_profiler.cc heap_profile.cc memory_keeper.cc own_memory.cc start_memory.cc
   DEPS server_port lib_env)
 
 # Less memory and heap profiles; sanitizers bring their own allocator.
@@ -10,5 +10,5 @@ if(TCMALLOC AND NOT TIKV_SANITIZE)
 endif()
 
 tikv_test(NAME server_process_test UNSANITIZED "LargePages.WhatIsGivenBackStaysAway:Heap.GivesBack*"
-  SOURCES cpu_profiler_test.cc heap_profile_test.cc large_pages_test.cc own_memory_test.cc
+  SOURCES cpu_profiler_test.cc heap_profile_test.cc own_memory_test.cc
   DEPS server_process lib_env_posix)

@@ -10,7 +10,6 @@ namespace tikv::server {
 void MemoryKeeper::Start() {
   executor_->PostAfter(std::chrono::seconds(1), [this] {
     Tick();
-    if (large_pages_.has_value()) large_pages_->Step();
     Start();
   });
 }

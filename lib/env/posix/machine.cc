@@ -97,10 +97,4 @@ double MachineCores(FileSystem* files, const std::string& root) {
   return cores;
 }
 
-bool LargePagesAllowed(FileSystem* files, const std::string& root) {
-  const std::string choice =
-      ReadShort(files, JoinPath(root, "sys/kernel/mm/transparent_hugepage/enabled"));
-  return !choice.empty() && choice.find("[never]") == std::string::npos;
-}
-
 }  // namespace tikv

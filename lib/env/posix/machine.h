@@ -14,7 +14,4 @@ uint64_t MachineMemory(FileSystem* files, const std::string& root = "/");
 // The same of its cores, of which a group may leave a fraction.
 double MachineCores(FileSystem* files, const std::string& root = "/");
 
-// False where transparent huge pages are switched off, or unknown.
-bool LargePagesAllowed(FileSystem* files, const std::string& root = "/");
-
 }  // namespace tikv

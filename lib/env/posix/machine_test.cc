@@ -60,13 +60,5 @@ TEST_F(MachineTest, CoresAreWhatQuotasOfEitherVersionLeave) {
   EXPECT_EQ(MachineCores(&files_, root_), 0.25);
 }
 
-TEST_F(MachineTest, HasLargePagesUnlessTheyAreSwitchedOff) {
-  EXPECT_FALSE(LargePagesAllowed(&files_, root_));
-  Put("sys/kernel/mm/transparent_hugepage/enabled", "always [madvise] never\n");
-  EXPECT_TRUE(LargePagesAllowed(&files_, root_));
-  Put("sys/kernel/mm/transparent_hugepage/enabled", "always madvise [never]\n");
-  EXPECT_FALSE(LargePagesAllowed(&files_, root_));
-}
-
 }  // namespace
 }  // namespace tikv
