@@ -13,7 +13,7 @@
 #include "lib/sim/network.h"
 #include "lib/sim/scheduler.h"
 #include "pd/cluster/cluster.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 #include "pd/node/join.h"
 #include "pd/node/member.h"
 #include "pd/service/http/register.h"

@@ -34,7 +34,10 @@ LAYERS = {
     """,
     "pd": """
         pd/core pd/port
-        pd/meta+pd/meta/mvcc+pd/meta/replica pd/recovery pd/schedule
+        pd/meta pd/recovery pd/schedule
+        pd/meta/mvcc
+        pd/meta/replica
+        pd/meta/store
         pd/cluster
         pd/tso
         pd/gc

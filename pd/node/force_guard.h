@@ -10,7 +10,7 @@
 #include "lib/env/executor.h"
 #include "lib/env/file_system.h"
 #include "lib/rpc/server.h"
-#include "pd/meta/storage.h"
+#include "pd/meta/store/storage.h"
 #include "pd/node/config.h"
 
 namespace tikv::pd {

@@ -5,7 +5,7 @@
 
 #include "lib/base/callback.h"
 #include "lib/env/executor.h"
-#include "pd/meta/storage.h"
+#include "pd/meta/store/storage.h"
 #include "pd/node/config.h"
 
 namespace tikv::rpc {

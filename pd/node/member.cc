@@ -14,7 +14,7 @@
 #include "pd/gc/collector.h"
 #include "pd/gc/range_changes.h"
 #include "pd/meta/replica/peer_transport.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 #include "pd/node/health.h"
 #include "pd/node/metrics.h"
 #include "pd/port/host.h"
@@ -218,7 +218,7 @@ void Member::RegisterPeerPort(rpc::Server* server) {
       [store = impl_->store.get()](const etcdserverpb::MemberListRequest&, const rpc::CallContext&,
                                    rpc::Responder<etcdserverpb::MemberListResponse> responder) {
         etcdserverpb::MemberListResponse response;
-        for (const auto& [id, member] : store->replica().Members()) {
+        for (const auto& [id, member] : store->replica().directory().Members()) {
           *response.add_members() = member;
         }
         store->FillHeader(response.mutable_header());

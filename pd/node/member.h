@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "pd/meta/storage.h"
+#include "pd/meta/store/storage.h"
 #include "pd/node/config.h"
 
 namespace tikv {

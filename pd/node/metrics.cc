@@ -3,7 +3,7 @@
 #include <fmt/core.h>
 
 #include "lib/env/clock.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 #include "pd/tso/allocator.h"
 
 namespace tikv::pd {

@@ -31,7 +31,7 @@
 #include "lib/rpc/server_metrics.h"
 #include "pd/cluster/cluster.h"
 #include "pd/dashboard/register.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 #include "pd/node/force_guard.h"
 #include "pd/node/join.h"
 #include "pd/node/member.h"

@@ -6,7 +6,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "pd/cluster/cluster.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 #include "pd/tso/timestamp.h"
 
 namespace tikv::sim {

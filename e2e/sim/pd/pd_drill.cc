@@ -5,7 +5,7 @@
 #include <array>
 
 #include "lib/engine/mem/mem_engine.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 
 namespace tikv::sim {
 namespace {

@@ -1,6 +1,6 @@
 // What befalls PD's members in a drill.
 #include "e2e/sim/pd/pd_drill.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 
 namespace tikv::sim {
 

@@ -10,7 +10,7 @@
 #include "lib/engine/mem/mem_engine.h"
 #include "lib/rpc/sim/channels.h"
 #include "pd/cluster/cluster.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 #include "server/pdclient/pd_client_grpc.h"
 
 namespace tikv::sim {

@@ -6,7 +6,7 @@
 #include "e2e/sim/pd/pd_node.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 
 namespace tikv::sim {
 namespace {

@@ -6,7 +6,7 @@
 #include "lib/base/memcomparable.h"
 #include "lib/engine/mem/mem_engine.h"
 #include "pd/cluster/cluster.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 #include "server/codec/keys.h"
 #include "server/raftstore/store/raft_store.h"
 #include "server/resolved_ts/resolver.h"

@@ -13,7 +13,7 @@
 #include "e2e/sim/world/store_node.h"
 #include "lib/sim/file_system.h"
 #include "lib/sim/scheduler.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 
 namespace tikv::sim {
 

@@ -1,7 +1,7 @@
 // What people and programs tell a cluster to do, by PD's own means.
 #include "e2e/sim/world/nemesis.h"
 #include "pd/cluster/cluster.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 #include "pd/schedule/builder.h"
 #include "pd/schedule/merge.h"
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "pd/cluster/cluster.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 
 namespace tikv::sim {
 namespace {

@@ -1,178 +1,285 @@
 #include "pd/meta/replica/replica.h"
 
-#include "lib/base/bytes.h"
+#include <algorithm>
+
 #include "lib/base/check.h"
 #include "lib/base/status.h"
-#include "lib/raft/raft.h"
 #include "pd/meta/errors.h"
-#include "pd/meta/replica/snapshot_file.h"
 
 namespace tikv::pd::meta {
 namespace {
 
-using std::chrono::seconds;
+// Of changes in one write of the log.  Those behind them can still be left out when their clients
+// give up meanwhile.
+constexpr size_t kMaxPerRound = 48;
 
-constexpr Duration kAliveTimeout = seconds(3);
-constexpr uint64_t kTicksPerHousekeeping = 10;
-
-// Clocks of two machines may run apart by this much over an election's time.
-constexpr double kClockDrift = 0.05;
-
-// Terms count elections: none rises by more within the time of one.  Forged messages would use up
-// those that elections need.
-constexpr uint64_t kMaxTermJump = uint64_t{1} << 24;
-
-// For at least this long after a heartbeat, a member votes for nobody else.  Members may differ in
-// it, so answers to heartbeats carry it, in nanoseconds as `log_term`, and the Raft log records it.
-Duration VoteDelay(const ReplicaOptions& options) {
-  return options.tick * (options.election_ticks - 1);
-}
-constexpr std::string_view kVoteDelayRecord = "vote_delay";
-
-int64_t LeaseNanos(Duration vote_delay) {
-  return static_cast<int64_t>(static_cast<double>(vote_delay.count()) * (1 - kClockDrift));
-}
-
-// A member of 0.1.0 tells none.  PD cannot serve without a lease, so it is taken to have ours.
-void FitLeaseToFollower(Duration own_delay, eraftpb::Message* answer) {
-  if (answer->log_term() == 0 || std::cmp_greater_equal(answer->log_term(), own_delay.count()))
-    return;
-  raft::BackdateStamp(static_cast<uint64_t>(LeaseNanos(own_delay - Duration(answer->log_term()))),
-                      answer);
+bool RemovesMember(CallMethod method, const std::string& payload, uint64_t member) {
+  if (method != CallMethod::kMembership) return false;
+  absl::StatusOr<MembershipEntry> entry = DecodeMembership(payload);
+  return entry.ok() && entry->op == MembershipOp::kRemove && entry->member.id() == member;
 }
 
 }  // namespace
 
 Replica::Replica(ReplicaOptions options, ReplicaDeps deps, uint64_t seed)
-    : options_(options),
+    : options_(std::move(options)),
       deps_(deps),
-      unanswered_(options.max_waiting_bytes),
-      received_(options.max_waiting_bytes),
       random_(seed, "meta-replica"),
-      storage_(deps.log, deps.engine, deps.machine) {
-  request_prefix_ = random_.Next() << 40;
-}
-
-Replica::~Replica() = default;
+      request_prefix_(random_.Next() << 40),
+      unanswered_(options_.max_waiting_bytes),
+      received_(options_.max_waiting_bytes),
+      directory_(member_id(), deps.clock),
+      raft_(&options_, &deps_,
+            [this](uint64_t to, bool success) {
+              deps_.strand->Post([this, to, success] {
+                if (!failed_) raft_.node().ReportSnapshot(to, success);
+                Drive();
+              });
+            }),
+      calls_(member_id(), deps.transport, std::bind_front(&Replica::ServeCall, this)),
+      reads_(request_prefix_ ^ member_id(),
+             [this](std::string context) { raft_.node().ReadIndex(std::move(context)); }) {}
 
 absl::StatusOr<std::unique_ptr<Replica>> Replica::Create(ReplicaOptions options, ReplicaDeps deps,
                                                          uint64_t seed) {
-  const uint64_t applied = deps.machine->applied_index();
-  if (applied < deps.log->TruncatedIndex(kRaftGroup)) {
-    return DataLoss(
-        "the metadata ends at entry {}, but the log begins after entry {}: the data "
-        "directory is damaged",
-        applied, deps.log->TruncatedIndex(kRaftGroup));
-  }
-  std::unique_ptr<Replica> replica(new Replica(options, deps, seed));
-  raft::Config config;
-  config.id = options.member_id;
-  config.applied = applied;
-  config.election_tick = options.election_ticks;
-  config.heartbeat_tick = options.heartbeat_ticks;
-  // What the clients of three members may have waiting.
-  config.max_uncommitted_size = 3 * options.max_waiting_bytes;
-  // With the largest entry on top it still fits into what may wait at the follower.
-  config.max_inflight_bytes = options.max_waiting_bytes / 4;
-  config.async_storage = false;
-  config.observer = deps.observer;
-  config.group = kRaftGroup;
-  // A member that comes back may have acknowledged a heartbeat just before it went.
-  config.restarted = deps.log->GetHardState(kRaftGroup).term != 0;
-  ASSIGN_OR_RETURN(replica->node_,
-                   raft::RawNode::Create(config, &replica->storage_, &replica->random_));
-  replica->term_limit_ = replica->node_->term() + kMaxTermJump;
+  std::unique_ptr<Replica> replica(new Replica(std::move(options), deps, seed));
+  RETURN_IF_ERROR(replica->raft_.Open(&replica->random_));
   replica->PublishMembers();
-  const std::string record = deps.log->Get(kRaftGroup, kVoteDelayRecord).value_or("");
-  const Duration excess = Duration(record.size() == 8 ? GetBig64(record) : 0) - VoteDelay(options);
-  if (excess > Duration(0)) replica->held_ticks_ = excess / options.tick + 1;
-  if (excess < Duration(0)) RETURN_IF_ERROR(replica->RecordVoteDelay());
   return replica;
-}
-
-absl::Status Replica::RecordVoteDelay() {
-  std::string record;
-  PutBig64(&record, static_cast<uint64_t>(VoteDelay(options_).count()));
-  raftlog::LogBatch batch;
-  batch.Put(kRaftGroup, kVoteDelayRecord, record);
-  return deps_.log->Append(&batch, /*sync=*/true);
 }
 
 void Replica::Start() {
   deps_.strand->Post([this] {
-    PublishPeers();
-    Stamp();
-    // A cluster of one need not wait for anybody.
-    const auto& conf = node_->conf_state();
-    if (conf.voters_size() == 1 && conf.voters(0) == options_.member_id) node_->Campaign();
+    raft_.Start();
     Drive();
-    deps_.strand->PostAfter(options_.tick, [this] { OnTick(); });
+    TickLater();
   });
 }
 
-void Replica::OnTick() {
-  if (failed_ || removed_self_) return;
-  deps_.strand->PostAfter(options_.tick, [this] { OnTick(); });
-  Stamp();
-  if (held_ticks_ == 0 || node_->IsLeader()) node_->Tick();
-  if (held_ticks_ > 0 && --held_ticks_ == 0) {
-    if (const absl::Status s = RecordVoteDelay(); !s.ok()) return Fail(s);
-  }
-  if (++ticks_ % static_cast<uint64_t>(options_.election_ticks) == 0) {
-    term_limit_ = node_->term() + kMaxTermJump;
-  }
-  if (!waiting_reads_.empty() || !asked_reads_.empty()) AskReadIndex();
-  if (leading()) {
-    RevokeExpiredLeases();
-    PromoteCaughtUp();
-  }
-  if (ticks_ % kTicksPerHousekeeping == 0) Housekeeping();
-  if (history_pending_) CompactHistory();
-  ExpireWaiting();
-  Drive();
-}
-
-void Replica::Housekeeping() {
-  const Frame alive{.type = FrameType::kAlive};
-  for (const auto& [id, member] : deps_.machine->members()) {
-    if (id != options_.member_id) deps_.transport->Send(id, alive);
-  }
-  // One that joins and has no list yet may have been removed again: whom it knows will say so.
-  if (deps_.machine->members().empty()) {
-    for (uint64_t id : options_.first_known) deps_.transport->Send(id, alive);
-  }
-  CompactHistory();
-  TruncateLog();
-  if (!leading()) return;
-  CheckQuota();
-}
-
-void Replica::Stamp() {
-  // Not 0, which means none.
-  node_->SetStamp(static_cast<uint64_t>(deps_.clock->Now().nanos) + 1);
-}
-
 void Replica::Fail(const absl::Status& status) {
+  CHECK(!status.ok());
   if (std::exchange(failed_, true)) return;
   // Not a promise more: whoever fails to write must not be believed to lead.
-  LoseLeadership();
+  leader_.StepDown();
   deps_.events->OnFailed(status);
 }
 
-// --- Messages -----------------------------------------------------------------------------------
+// --- The clock ----------------------------------------------------------------------------------
+
+void Replica::TickLater() {
+  deps_.strand->PostAfter(options_.tick, [this] {
+    if (stopped()) return;
+    TickLater();
+    if (const absl::Status status = Tick(); !status.ok()) return Fail(status);
+    Drive();
+  });
+}
+
+absl::Status Replica::Tick() {
+  constexpr uint64_t kTicksPerHousekeeping = 10;
+  RETURN_IF_ERROR(raft_.Tick());
+  const bool housekeeping = raft_.ticks() % kTicksPerHousekeeping == 0;
+  if (housekeeping) {
+    raft_.SendAlive();
+    RETURN_IF_ERROR(raft_.TruncateLog());
+  }
+  if (housekeeping || compactor_.pending()) RETURN_IF_ERROR(compactor_.RemoveSome());
+  if (view_.leading()) ProposeWhatIsDue(housekeeping);
+  const MonotonicTime now = deps_.clock->Now();
+  proposals_.Expire(now);
+  calls_.Expire(now);
+  reads_.Tick(now);
+  return absl::OkStatus();
+}
+
+void Replica::ProposeWhatIsDue(bool housekeeping) {
+  for (const int64_t id : leader_.TakeExpiredLeases()) {
+    etcdserverpb::LeaseRevokeRequest revoke;
+    revoke.set_id(id);
+    ProposeOwn(CommandType::kLeaseRevoke, revoke);
+  }
+  if (const etcdserverpb::Member* learner = leader_.LearnerToPromote()) {
+    const uint64_t id = NextRequestId();
+    Propose(id, CallMethod::kMembership, EncodeMembership({id, MembershipOp::kPromote, *learner}),
+            0, [](absl::StatusOr<Response>) {});
+  }
+  if (!housekeeping) return;
+  etcdserverpb::CompactionRequest compaction;
+  compaction.set_revision(compactor_.Target(view_.leader_term, deps_.clock->Now()));
+  if (compaction.revision() != 0) ProposeOwn(CommandType::kCompaction, compaction);
+  if (!leader_.ExceedsQuota()) return;
+  etcdserverpb::AlarmRequest alarm;
+  alarm.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
+  alarm.set_memberid(member_id());
+  alarm.set_alarm(etcdserverpb::NOSPACE);
+  ProposeOwn(CommandType::kAlarm, alarm);
+}
+
+// --- Requests -----------------------------------------------------------------------------------
+
+void Replica::Submit(CommandType type, const google::protobuf::MessageLite& request,
+                     uint64_t leader_term, Callback<absl::StatusOr<Response>> done,
+                     std::function<Duration()> time_left) {
+  const uint64_t id = NextRequestId();
+  std::string payload = EncodeCommand(id, type, request);
+  // PD's own changes go on: they are small, and timestamps rest on them.
+  if (leader_term == 0) {
+    const size_t bytes = payload.size();
+    if (!unanswered_.Take(bytes)) return std::move(done)(ErrTooManyRequests());
+    done = [this, bytes, done = std::move(done)](absl::StatusOr<Response> response) mutable {
+      unanswered_.Return(bytes);
+      std::move(done)(std::move(response));
+    };
+  }
+  deps_.strand->Post([this, id, leader_term, payload = std::move(payload), done = std::move(done),
+                      time_left = std::move(time_left)]() mutable {
+    if (time_left) {
+      const absl::Status late = proposals_.CheckInTime(time_left());
+      if (!late.ok()) return std::move(done)(late);
+    }
+    Propose(id, CallMethod::kPropose, std::move(payload), leader_term, std::move(done));
+    if (++submitted_ >= kMaxPerRound) Drive();
+  });
+}
+
+void Replica::ChangeMembership(MembershipOp op, const etcdserverpb::Member& member,
+                               Callback<absl::Status> done) {
+  const uint64_t id = NextRequestId();
+  deps_.strand->Post(
+      [this, id, payload = EncodeMembership({id, op, member}), done = std::move(done)]() mutable {
+        Propose(id, CallMethod::kMembership, std::move(payload), 0,
+                [done = std::move(done)](absl::StatusOr<Response> response) mutable {
+                  std::move(done)(response.status());
+                });
+      });
+}
+
+void Replica::ProposeOwn(CommandType type, const google::protobuf::MessageLite& request) {
+  const uint64_t id = NextRequestId();
+  Propose(id, CallMethod::kPropose, EncodeCommand(id, type, request), 0,
+          [](absl::StatusOr<Response>) {});
+}
+
+void Replica::Propose(uint64_t request_id, CallMethod method, std::string payload,
+                      uint64_t leader_term, Callback<absl::StatusOr<Response>> done) {
+  if (stopped()) return std::move(done)(ErrStopped());
+  const raft::RawNode& node = raft_.node();
+  // Raft is asked too: it may have stepped down with the view not yet updated, and the command
+  // would go to the next leader, who would take it for one of its own term.
+  if (leader_term != 0 &&
+      (view_.leader_term != leader_term || !node.IsLeader() || node.term() != leader_term)) {
+    return std::move(done)(ErrPdNotLeader());
+  }
+  if (proposals_.full()) return std::move(done)(ErrTooManyRequests());
+  const MonotonicTime now = deps_.clock->Now();
+  proposals_.Add(request_id, RemovesMember(method, payload, member_id()), now, std::move(done));
+  const auto on_proposed = [this, request_id](const absl::StatusOr<std::string>& position) {
+    proposals_.OnProposed(request_id, position, deps_.machine->applied_index());
+  };
+  if (leader_term != 0) {
+    on_proposed(leader_.Propose(payload, /*own=*/true));
+  } else {
+    calls_.Send(node.leader(), {method, std::move(payload), now + kRequestTimeout, on_proposed});
+  }
+  DriveSoon();
+}
+
+void Replica::Linearize(Callback<absl::Status> done) {
+  // Order: the commit index is read before the lease, so that a lease which still holds covers it.
+  const uint64_t commit = view_.commit.load(std::memory_order_acquire);
+  if (view_.leading() && view_.applied.load(std::memory_order_acquire) >= commit &&
+      view_.HoldsLease(deps_.clock)) {
+    return std::move(done)(absl::OkStatus());
+  }
+  deps_.strand->Post([this, done = std::move(done)]() mutable {
+    if (stopped()) return std::move(done)(ErrStopped());
+    reads_.Add(deps_.clock->Now(), std::move(done));
+    DriveSoon();
+  });
+}
+
+void Replica::AskLease(CallMethod method, int64_t id, Callback<absl::StatusOr<int64_t>> seconds) {
+  CHECK(method == CallMethod::kRenewLease || method == CallMethod::kLeaseRemaining);
+  auto done = [seconds = std::move(seconds)](absl::StatusOr<std::string> reply) mutable {
+    uint64_t left, unused;
+    if (!reply.ok()) return std::move(seconds)(reply.status());
+    if (!DecodeNumbers(*reply, &left, &unused)) return std::move(seconds)(ErrNotCapable());
+    std::move(seconds)(static_cast<int64_t>(left));
+  };
+  deps_.strand->Post([this, method, id, done = std::move(done)]() mutable {
+    if (stopped()) return done(ErrStopped());
+    calls_.Send(raft_.node().leader(), {method, EncodeNumbers(static_cast<uint64_t>(id)),
+                                        deps_.clock->Now() + kRequestTimeout, std::move(done)});
+  });
+}
+
+void Replica::TransferLeader(std::optional<uint64_t> to, Callback<absl::Status> done) {
+  deps_.strand->Post([this, to, done = std::move(done)]() mutable {
+    if (failed_ || !raft_.node().IsLeader()) return std::move(done)(ErrPdNotLeader());
+    const uint64_t best = leader_.BestTransferee();
+    if (!to && best == 0) {
+      return std::move(done)(FailedPrecondition("no other member can take over the leadership"));
+    }
+    leader_.Transfer(to.value_or(best), std::move(done));
+    Drive();  // The lease is void from this moment, and so must be what others see of it.
+  });
+}
+
+void Replica::AwaitCompaction(Callback<absl::Status> done) {
+  deps_.strand->Post([this, done = std::move(done)]() mutable {
+    if (stopped()) return std::move(done)(ErrStopped());
+    compactor_.Await(std::move(done));
+  });
+}
+
+void Replica::ServeCall(CallMethod method, const std::string& payload, LeaderCalls::Done done) {
+  const raft::RawNode& node = raft_.node();
+  if (!node.IsLeader() || !RemovesMember(method, payload, member_id()) ||
+      node.conf_state().voters_size() <= 1) {
+    return std::move(done)(leader_.Serve(method, payload));
+  }
+  // Our own removal: another leads first, so that it costs no election, and removes us then.
+  const absl::Status allowed = CheckMembership(node, *deps_.machine, MembershipOp::kRemove,
+                                               DecodeMembership(payload)->member);
+  if (!allowed.ok()) return std::move(done)(allowed);
+  const uint64_t to = leader_.BestTransferee();
+  if (to == 0) return std::move(done)(ErrUnhealthy());
+  leader_.Transfer(to, [this, payload, done = std::move(done)](absl::Status status) mutable {
+    if (!status.ok()) return std::move(done)(std::move(status));
+    AskNextLeader(payload, deps_.clock->Now() + kRequestTimeout, std::move(done));
+  });
+  Drive();
+}
+
+void Replica::AskNextLeader(std::string payload, MonotonicTime deadline, LeaderCalls::Done done) {
+  static constexpr Duration kPause = std::chrono::milliseconds(50);
+  auto retry = [this, payload, deadline,
+                done = std::move(done)](absl::StatusOr<std::string> position) mutable {
+    // It may not have heard from a majority yet, nor applied what it inherited.
+    if (!absl::IsUnavailable(position.status()) || deps_.clock->Now() >= deadline) {
+      return std::move(done)(std::move(position));
+    }
+    deps_.strand->PostAfter(kPause, [this, payload, deadline, done = std::move(done)]() mutable {
+      if (stopped()) return std::move(done)(ErrStopped());
+      AskNextLeader(payload, deadline, std::move(done));
+      DriveSoon();
+    });
+  };
+  calls_.Send(raft_.node().leader(),
+              {CallMethod::kMembership, std::move(payload), deadline, std::move(retry)});
+}
+
+// --- Other members ------------------------------------------------------------------------------
 
 void Replica::OnFrame(uint64_t from, Frame frame) {
-  {
-    std::lock_guard lock(mutex_);
-    if (members_.empty() || members_.contains(from)) heard_[from] = deps_.clock->Now();
-  }
+  directory_.OnHeard(from);
   if (frame.type == FrameType::kAlive) return;
   // Past either bound frames are lost, as on any network.
   const size_t bytes = frame.payload.size();
   if (!received_.Take(bytes)) return;
   Task task = [this, from, bytes, frame = std::move(frame)]() mutable {
     received_.Return(bytes);
-    if (!failed_ && !removed_self_) HandleFrame(from, std::move(frame));
+    if (!stopped()) HandleFrame(from, std::move(frame));
   };
   if (!deps_.strand->TryPost(std::move(task))) received_.Return(bytes);
 }
@@ -183,10 +290,10 @@ void Replica::HandleFrame(uint64_t from, Frame frame) {
     if (!message.ParseFromString(frame.payload) || message.from() != from) return;
     // Snapshots come with their file, by OnSnapshot; one without could not be installed.
     if (message.msg_type() == eraftpb::MsgSnapshot) return;
-    StepRaft(std::move(message));
+    raft_.Step(std::move(message));
     DriveSoon();
   } else if (frame.type == FrameType::kCall) {
-    if (!Hears(from)) return;
+    if (!raft_.Hears(from)) return;
     ServeCall(frame.method, frame.payload,
               [this, from, id = frame.id](absl::StatusOr<std::string> result) {
                 Frame reply{.type = FrameType::kReply, .id = id, .status = result.status()};
@@ -195,130 +302,36 @@ void Replica::HandleFrame(uint64_t from, Frame frame) {
               });
     DriveSoon();
   } else if (frame.type == FrameType::kReply) {
-    auto call = calls_.extract(frame.id);
-    if (call.empty()) return;
-    if (frame.status.ok()) {
-      std::move(call.mapped().done)(std::move(frame.payload));
-    } else {
-      std::move(call.mapped().done)(frame.status);
-    }
+    calls_.OnReply(std::move(frame));
   }
 }
 
-// Who joined while this member was away is a stranger to it, and may lead by now: strangers are
-// heard as soon as the leader is not.
-bool Replica::Hears(uint64_t from) const {
-  const auto& members = deps_.machine->members();
-  if (members.empty() || members.contains(from) || from == node_->leader()) return true;
-  const auto silent_ticks = static_cast<int>(ticks_ - leader_heard_tick_);
-  return !node_->IsLeader() && (node_->leader() == 0 || silent_ticks >= options_.election_ticks);
-}
-
-// Anybody who reaches the peer port can send one.
-void Replica::StepRaft(eraftpb::Message message) {
-  Stamp();
-  const uint64_t from = message.from();
-  if (!Hears(from)) return;
-  if (leading() && message.msg_type() == eraftpb::MsgHeartbeatResponse) TimeRoundTrip(message);
-  if (message.msg_type() == eraftpb::MsgHeartbeatResponse)
-    FitLeaseToFollower(VoteDelay(options_), &message);
-  if (message.term() > term_limit_) {
-    if (node_->term() >= term_limit_) return;
-    // It lifts the term up to the limit and does nothing else, so that members which were lifted
-    // apart come together again.  A transfer in a term that has no leader does just that.
-    message.Clear();
-    message.set_msg_type(eraftpb::MsgTransferLeader);
-    message.set_from(options_.member_id);
-    message.set_to(options_.member_id);
-    message.set_term(term_limit_);
-  }
-  node_->Step(std::move(message)).IgnoreError();  // Unusable messages are the network's.
-  if (from == node_->leader()) leader_heard_tick_ = ticks_;
-}
-
-// A heartbeat's answer brings back the stamp that the heartbeat went with.
-void Replica::TimeRoundTrip(const eraftpb::Message& answer) {
-  const std::optional<raft::Round> round = raft::DecodeRound(answer.context());
-  if (!round || round->stamp == 0) return;
-  const Duration took = deps_.clock->Now() - MonotonicTime{static_cast<int64_t>(round->stamp - 1)};
-  if (took >= Duration::zero()) deps_.timings->OnRoundTrip(answer.from(), took);
+void Replica::OnSnapshot(eraftpb::Message message, std::string path) {
+  deps_.strand->Post([this, message = std::move(message), path = std::move(path)]() mutable {
+    if (stopped()) return;
+    raft_.StepSnapshot(std::move(message), std::move(path));
+    Drive();
+    raft_.DiscardSnapshot();
+  });
 }
 
 void Replica::OnUnreachable(uint64_t peer) {
   deps_.strand->Post([this, peer] {
-    if (failed_) return;
-    node_->ReportUnreachable(peer);
+    if (!failed_) raft_.node().ReportUnreachable(peer);
     Drive();
   });
 }
 
 void Replica::OnRemoved() {
   deps_.strand->Post([this] {
-    if (std::exchange(removed_self_, true)) return;
-    LoseLeadership();
-    // The last entry need not have reached us, but whoever asked for our removal has it now.
-    std::vector<uint64_t> leaving;
-    for (const auto& [id, waiter] : waiters_) {
-      if (waiter.own_removal) leaving.push_back(id);
-    }
-    for (uint64_t id : leaving) Complete(id, Response());
+    if (std::exchange(removed_, true)) return;
+    leader_.StepDown();
+    proposals_.OnRemoved();
     deps_.events->OnRemoved();
   });
 }
 
-bool Replica::WasRemoved(uint64_t member) {
-  std::lock_guard lock(mutex_);
-  return removed_.contains(member);
-}
-
-bool Replica::IsAlive(uint64_t member) const {
-  if (member == options_.member_id) return true;
-  std::lock_guard lock(mutex_);
-  auto it = heard_.find(member);
-  return it != heard_.end() && deps_.clock->Now() - it->second < kAliveTimeout;
-}
-
-void Replica::SendAll(std::vector<eraftpb::Message> messages) {
-  for (eraftpb::Message& message : messages) {
-    if (message.msg_type() == eraftpb::MsgHeartbeatResponse)
-      message.set_log_term(static_cast<uint64_t>(VoteDelay(options_).count()));
-    if (message.to() == options_.member_id) {
-      node_->Step(std::move(message)).IgnoreError();
-    } else if (message.msg_type() == eraftpb::MsgSnapshot) {
-      SendSnapshot(message);
-    } else {
-      deps_.transport->Send(
-          message.to(), Frame{.type = FrameType::kRaft, .payload = message.SerializeAsString()});
-    }
-  }
-}
-
-void Replica::SendSnapshot(const eraftpb::Message& message) {
-  const uint64_t to = message.to();
-  auto report = [this, to](bool success) {
-    deps_.strand->Post([this, to, success] {
-      if (failed_) return;
-      node_->ReportSnapshot(to, success);
-      Drive();
-    });
-  };
-  std::shared_ptr<const engine::Snapshot> state = storage_.TakeState(to);
-  if (state == nullptr) return report(false);
-  deps_.transport->SendSnapshot(message, std::move(state), std::move(report));
-}
-
-void Replica::OnSnapshot(eraftpb::Message message, std::string path) {
-  deps_.strand->Post([this, message = std::move(message), path = std::move(path)]() mutable {
-    if (failed_ || removed_self_) return;
-    snapshot_files_[message.snapshot().metadata().index()] = path;
-    StepRaft(std::move(message));
-    Drive();
-    for (auto& [index, unused] : snapshot_files_) deps_.fs->Remove(unused).IgnoreError();
-    snapshot_files_.clear();
-  });
-}
-
-// --- Raft's wishes ------------------------------------------------------------------------------
+// --- Raft's output ------------------------------------------------------------------------------
 
 void Replica::DriveSoon() {
   if (std::exchange(drive_posted_, true)) return;
@@ -330,118 +343,121 @@ void Replica::Drive() {
   submitted_ = 0;
   // Applying may call back into us; one loop takes it all.
   if (failed_ || std::exchange(driving_, true)) return;
-  while (!failed_ && node_->HasReady()) {
-    if (absl::Status status = CarryOut(node_->TakeReady()); !status.ok()) Fail(status);
+  while (!failed_ && raft_.node().HasReady()) {
+    if (absl::Status status = CarryOut(raft_.node().TakeReady()); !status.ok()) Fail(status);
   }
   driving_ = false;
   if (failed_) return;
-  UpdateLeadership();
-  PublishLease();
-  ReleaseReads();
-  FlushUnsent();
-  FinishTransfers();
+  leader_.Update(/*may_lead=*/!removed_);
+  reads_.OnApplied(deps_.machine->applied_index());
+  if (calls_.Flush(raft_.node().leader())) DriveSoon();
+  leader_.FinishTransfers();
 }
 
 absl::Status Replica::CarryOut(raft::Ready ready) {
   // Published before messages leave: whoever learns of a commit from us, and then reads here,
   // must find that we know of it too.
-  view_.commit.store(node_->commit(), std::memory_order_release);
+  view_.commit.store(raft_.node().commit(), std::memory_order_release);
   // So is the lease: with an order to take over that leaves now it is void, and the write below
   // may take longer than the other needs to serve.
-  PublishLease();
-  SendAll(std::move(ready.messages));
-  if (ready.snapshot) RETURN_IF_ERROR(InstallSnapshot(*ready.snapshot));
-  RETURN_IF_ERROR(Persist(ready));
-  SendAll(node_->OnPersisted(std::move(ready.after_persist)));
-  if (ready.snapshot) node_->OnApplied(ready.snapshot->metadata().index());
+  leader_.PublishLease();
+  raft_.Send(std::move(ready.messages));
+  if (ready.snapshot) {
+    RETURN_IF_ERROR(raft_.InstallSnapshot(ready.snapshot->metadata()));
+    deps_.hub->OnReplaced();
+    OnMembersChanged();
+  }
+  RETURN_IF_ERROR(raft_.Persist(&ready));
+  if (ready.snapshot) raft_.node().OnApplied(ready.snapshot->metadata().index());
   for (const eraftpb::Entry& entry : ready.committed_entries) {
     RETURN_IF_ERROR(ApplyEntry(entry));
   }
-  if (!ready.committed_entries.empty()) node_->OnApplied(ready.committed_entries.back().index());
+  if (!ready.committed_entries.empty())
+    raft_.node().OnApplied(ready.committed_entries.back().index());
   view_.applied.store(deps_.machine->applied_index(), std::memory_order_release);
-  view_.commit.store(node_->commit(), std::memory_order_release);
-  for (const raft::ReadState& state : ready.read_states) OnReadState(state);
+  view_.commit.store(raft_.node().commit(), std::memory_order_release);
+  for (const raft::ReadState& state : ready.read_states) reads_.OnReadState(state);
   return absl::OkStatus();
 }
 
-absl::Status Replica::Persist(const raft::Ready& ready) {
-  if (ready.NothingToWrite()) return absl::OkStatus();
-  batch_.Clear();
-  if (ready.snapshot) {
-    const auto& metadata = ready.snapshot->metadata();
-    BeginLogAt(*deps_.log, metadata.index(), metadata.term(), &batch_);
-  }
-  for (const eraftpb::Entry& entry : ready.entries) {
-    batch_.AppendEntry(kRaftGroup, entry.index(), entry.term(), entry.SerializeAsString());
-  }
-  if (ready.hard_state) {
-    batch_.SetHardState(kRaftGroup, {ready.hard_state->term(), ready.hard_state->vote(),
-                                     ready.hard_state->commit()});
-  }
-  const bool sync = ready.must_sync || ready.snapshot.has_value();
+absl::Status Replica::ApplyEntry(const eraftpb::Entry& entry) {
+  CHECK_GT(entry.index(), deps_.machine->applied_index()) << "Raft starts from the engine's index";
+  proposals_.OnCommitted(entry.index(), entry.term());
+  if (entry.entry_type() == eraftpb::EntryConfChange) return ApplyMembership(entry);
+  CHECK(entry.entry_type() == eraftpb::EntryNormal) << "nobody proposes joint changes here";
+  if (entry.data().empty()) return deps_.machine->ApplyNothing(entry.index());
+  return ApplyCommand(entry);
+}
+
+absl::Status Replica::ApplyCommand(const eraftpb::Entry& entry) {
+  ASSIGN_OR_RETURN(Command command, DecodeCommand(entry.data()));
   const MonotonicTime begun = deps_.clock->Now();
-  RETURN_IF_ERROR(deps_.log->Append(&batch_, sync));
-  if (sync) deps_.timings->OnLogWritten(deps_.clock->Now() - begun);
+  ASSIGN_OR_RETURN(Applied applied, deps_.machine->Apply(entry.index(), command));
+  deps_.timings->OnApplied(deps_.clock->Now() - begun);
+  // Read by others when they see the completion.
+  view_.applied.store(deps_.machine->applied_index(), std::memory_order_release);
+  if (!applied.events.empty()) {
+    const int64_t revision = applied.events[0].kv.mod_revision;
+    deps_.events->OnApplied(applied.events);
+    deps_.hub->OnApplied(revision, std::move(applied.events));
+  }
+  if (applied.response.ok()) {
+    if (command.type == CommandType::kLeaseGrant) {
+      const auto& granted = std::get<etcdserverpb::LeaseGrantResponse>(*applied.response);
+      leader_.lessor().Grant(granted.id(), granted.ttl(), deps_.clock->Now());
+    } else if (command.type == CommandType::kLeaseRevoke) {
+      etcdserverpb::LeaseRevokeRequest request;
+      if (request.ParseFromString(command.payload)) leader_.lessor().Remove(request.id());
+    } else if (command.type == CommandType::kCompaction) {
+      compactor_.OnCompactionApplied();
+    } else if (command.type == CommandType::kMemberUpdate) {
+      OnMembersChanged();
+    } else if (command.type == CommandType::kAlarm) {
+      PublishMembers();
+    }
+  }
+  proposals_.OnApplied(command.request_id, std::move(applied.response), deps_.clock->Now());
   return absl::OkStatus();
 }
 
-absl::Status Replica::InstallSnapshot(const eraftpb::Snapshot& snapshot) {
-  const auto& metadata = snapshot.metadata();
-  auto file = snapshot_files_.extract(metadata.index());
-  if (file.empty()) return Internal("snapshot {} has no file", metadata.index());
-  RETURN_IF_ERROR(deps_.machine->Replace([&] {
-    return InstallSnapshotFile(deps_.fs, deps_.engine, file.mapped(), metadata.index(),
-                               metadata.term());
-  }));
-  deps_.fs->Remove(file.mapped()).IgnoreError();
-  deps_.hub->OnReplaced();
+absl::Status Replica::ApplyMembership(const eraftpb::Entry& entry) {
+  eraftpb::ConfChange change;
+  if (!change.ParseFromString(entry.data())) {
+    return DataLoss("cannot parse a membership change in the log");
+  }
+  ASSIGN_OR_RETURN(MembershipEntry decoded, DecodeMembership(change.context()));
+  ASSIGN_OR_RETURN(eraftpb::ConfState conf, raft_.node().ApplyConfChange(change));
+  MembershipChange effect;
+  const uint64_t id = decoded.member.id();
+  if (decoded.op == MembershipOp::kRemove) {
+    effect.remove = id;
+  } else if (decoded.op == MembershipOp::kPromote) {
+    // What the member has told of itself meanwhile stays.
+    if (auto it = deps_.machine->members().find(id); it != deps_.machine->members().end()) {
+      effect.add = it->second;
+      effect.add->set_islearner(false);
+    }
+  } else {
+    effect.add = decoded.member;
+  }
+  RETURN_IF_ERROR(deps_.machine->ApplyMembership(entry.index(), conf, effect));
+  OnMembersChanged();
+  proposals_.OnApplied(decoded.request_id, Response(), deps_.clock->Now());
+  if (effect.remove == options_.member_id) OnRemoved();
+  return absl::OkStatus();
+}
+
+void Replica::PublishMembers() {
+  const eraftpb::ConfState conf = raft_.node().conf_state();
+  view_.voter.store(std::ranges::count(conf.voters(), member_id()) > 0, std::memory_order_release);
+  directory_.Publish(*deps_.machine);
+  view_.no_space.store(!deps_.machine->alarms().empty(), std::memory_order_release);
+}
+
+void Replica::OnMembersChanged() {
   PublishMembers();
-  PublishPeers();
+  raft_.PublishPeers();
   deps_.events->OnMembersChanged();
-  return absl::OkStatus();
-}
-
-// --- Leadership ---------------------------------------------------------------------------------
-
-void Replica::UpdateLeadership() {
-  const uint64_t leader = node_->leader(), term = node_->term();
-  view_.term.store(term, std::memory_order_release);
-  if (view_.leader.exchange(leader, std::memory_order_acq_rel) != leader) {
-    deps_.events->OnLeaderChanged(leader);
-  }
-  const uint64_t announced = view_.leader_term.load(std::memory_order_relaxed);
-  if (announced != 0 && (!node_->IsLeader() || announced != term)) LoseLeadership();
-  // Every entry of earlier terms lies below the first one of ours, and all that is committed has
-  // been applied by now.
-  if (!leading() && node_->IsLeader() && node_->CommittedInTerm() && !removed_self_) {
-    lessor_.Promote(deps_.machine->leases(), deps_.clock->Now(),
-                    options_.tick * options_.election_ticks);
-    revision_samples_.clear();
-    view_.leader_term.store(term, std::memory_order_release);
-    PublishLease();
-    deps_.events->OnBecomeLeader(term);
-  }
-}
-
-void Replica::LoseLeadership() {
-  view_.lease_expiry.store(0, std::memory_order_release);
-  lessor_.Demote();
-  if (const uint64_t term = view_.leader_term.exchange(0); term != 0) {
-    deps_.events->OnLoseLeadership(term);
-  }
-}
-
-void Replica::PublishLease() {
-  int64_t expiry = 0;
-  const uint64_t stamp = leading() && !failed_ ? node_->LeaseStamp() : 0;
-  // BackdateStamp stops at 1, which is not old enough just after the machine has booted.
-  if (stamp > 1) expiry = static_cast<int64_t>(stamp - 1) + LeaseNanos(VoteDelay(options_));
-  view_.lease_expiry.store(expiry, std::memory_order_release);
-}
-
-bool Replica::HoldsLease() const {
-  const int64_t expiry = view_.lease_expiry.load(std::memory_order_acquire);
-  return expiry != 0 && deps_.clock->Now().nanos < expiry;
 }
 
 }  // namespace tikv::pd::meta

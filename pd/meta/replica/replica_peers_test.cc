@@ -91,7 +91,7 @@ TEST_F(ReplicaPeersTest, WhatNobodyCanApplyIsNotProposed) {
   somebody.set_id(4);
   call(CallMethod::kMembership, EncodeMembership({1, MembershipOp::kAdd, nobody}));
   call(CallMethod::kMembership, EncodeMembership({1, MembershipOp{9}, somebody}));
-  EXPECT_EQ(leader->store->replica().Members().size(), 3u);
+  EXPECT_EQ(leader->store->replica().directory().Members().size(), 3u);
   call(CallMethod::kPropose, good);
   EXPECT_EQ(Value(leader, "k"), "v");
 }

@@ -13,7 +13,7 @@
 #include "lib/engine/mem/mem_engine.h"
 #include "lib/sim/file_system.h"
 #include "lib/sim/scheduler.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 
 namespace tikv::pd::meta {
 
@@ -33,9 +33,11 @@ class Network {
         network_->on_lost(to, frame);
       }
     }
-    void SendSnapshot(const eraftpb::Message&, std::shared_ptr<const engine::Snapshot>,
+    void SendSnapshot(const eraftpb::Message& message,
+                      std::shared_ptr<const engine::Snapshot> state,
                       std::function<void(bool)> done) override {
-      done(false);
+      if (network_->on_snapshot) network_->on_snapshot(message, std::move(state));
+      done(network_->on_snapshot != nullptr);
     }
 
    private:
@@ -45,6 +47,8 @@ class Network {
   std::map<uint64_t, TransportReceiver*> receivers;
   std::map<uint64_t, size_t> sent_bytes;  // By receiver.
   std::function<void(uint64_t to, const Frame& frame)> on_lost;
+  // Delivers snapshots; without it they are lost.
+  std::function<void(const eraftpb::Message&, std::shared_ptr<const engine::Snapshot>)> on_snapshot;
 };
 
 // What a member told of its times.

@@ -35,7 +35,7 @@ absl::Status CheckUrls(const Urls& urls) {
 
 template <class Response>
 void FillMembers(EtcdContext* context, Response* response) {
-  for (const auto& [id, member] : context->store->replica().Members()) {
+  for (const auto& [id, member] : context->store->replica().directory().Members()) {
     *response->add_members() = member;
   }
   context->store->FillHeader(response->mutable_header());
@@ -89,7 +89,7 @@ void Change(EtcdContext* context, MembershipOp op, uint64_t id, Reply<Response> 
 void Update(EtcdContext* context, const MemberUpdateRequest& request,
             Reply<MemberUpdateResponse> reply) {
   if (absl::Status bad = CheckUrls(request.peerurls()); !bad.ok()) return std::move(reply)(bad);
-  for (const auto& [id, other] : context->store->replica().Members()) {
+  for (const auto& [id, other] : context->store->replica().directory().Members()) {
     if (id == request.id()) continue;
     for (const std::string& url : other.peerurls()) {
       if (std::ranges::find(request.peerurls(), url) != request.peerurls().end()) {

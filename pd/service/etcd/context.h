@@ -18,7 +18,7 @@
 #include "lib/rpc/members_only.h"
 #include "lib/rpc/typed.h"
 #include "pd/meta/bound.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 
 namespace tikv::pd::etcd {
 

@@ -46,8 +46,9 @@ void TimeToLive(EtcdContext* context, const LeaseTimeToLiveRequest& request,
     context->store->FillHeader(response.mutable_header());
     std::move(reply)(std::move(response));
   };
-  context->store->replica().LeaseRemaining(
-      request.id(), [context, answer = std::move(answer)](absl::StatusOr<int64_t> seconds) mutable {
+  context->store->replica().AskLease(
+      meta::CallMethod::kLeaseRemaining, request.id(),
+      [context, answer = std::move(answer)](absl::StatusOr<int64_t> seconds) mutable {
         // The leader may know of a lease whose grant has not reached us yet.
         ReadWhenReady(
             context, false,
@@ -73,14 +74,15 @@ using KeepAliveStream = rpc::TypedStream<LeaseKeepAliveResponse>;
 
 // TTL 0 in the answer: there is no such lease.
 void KeepAlive(EtcdContext* context, int64_t id, KeepAliveStream stream) {
-  context->store->replica().RenewLease(id, [context, id, stream](absl::StatusOr<int64_t> ttl) {
+  auto reply = [context, id, stream](absl::StatusOr<int64_t> ttl) {
     if (!ttl.ok() && !absl::IsNotFound(ttl.status())) return stream.Finish(ttl.status());
     LeaseKeepAliveResponse response;
     response.set_id(id);
     response.set_ttl(ttl.ok() ? *ttl : 0);
     context->store->FillHeader(response.mutable_header());
     stream.Send(response);
-  });
+  };
+  context->store->replica().AskLease(meta::CallMethod::kRenewLease, id, std::move(reply));
 }
 
 class KeepAliveHandler : public rpc::TypedStreamHandler<LeaseKeepAliveRequest> {

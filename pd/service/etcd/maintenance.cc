@@ -29,7 +29,7 @@ StatusResponse Status(EtcdContext* context) {
   response.set_raftappliedindex(view.applied);
   if (view.leader == 0) response.add_errors(std::string(Message(meta::ErrNoLeader())));
   if (view.no_space) response.add_errors(std::string(Message(meta::ErrNoSpace())));
-  const auto members = context->store->replica().Members();
+  const auto members = context->store->replica().directory().Members();
   auto self = members.find(context->store->replica().member_id());
   response.set_islearner(self != members.end() && self->second.islearner());
   context->store->FillHeader(response.mutable_header());
@@ -69,7 +69,7 @@ void Alarm(EtcdContext* context, const AlarmRequest& request, Reply<AlarmRespons
     return Submit<AlarmResponse>(context, meta::CommandType::kAlarm, request, std::move(reply));
   }
   AlarmResponse response;
-  for (uint64_t member : context->store->replica().Alarms()) {
+  for (uint64_t member : context->store->replica().directory().Alarms()) {
     auto* alarm = response.add_alarms();
     alarm->set_memberid(member);
     alarm->set_alarm(NOSPACE);

@@ -3,7 +3,7 @@
 #include "lib/base/status.h"
 #include "lib/rpc/members_only.h"
 #include "lib/rpc/typed.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 #include "proto/meta_storagepb.pb.h"
 #include "proto/v3electionpb.pb.h"
 #include "proto/v3lockpb.pb.h"

@@ -1,4 +1,4 @@
-#include "pd/meta/lessor.h"
+#include "pd/meta/mvcc/lessor.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

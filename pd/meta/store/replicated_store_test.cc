@@ -1,5 +1,5 @@
 // Three members: who may change what around a change of leadership.
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 
 #include <gtest/gtest.h>
 

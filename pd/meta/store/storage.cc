@@ -1,4 +1,4 @@
-#include "pd/meta/storage.h"
+#include "pd/meta/store/storage.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>

@@ -2,7 +2,7 @@
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "pd/meta/errors.h"
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 
 namespace tikv::pd::meta {
 namespace {
@@ -74,7 +74,8 @@ int ReplicatedStore::NewestAnnouncedFormat() {
 
 std::vector<Member> ReplicatedStore::Members() const {
   std::vector<Member> members;
-  for (const auto& [id, member] : replica_->Members()) members.push_back(ToMember(member));
+  for (const auto& [id, member] : replica_->directory().Members())
+    members.push_back(ToMember(member));
   ReadAttributes(&members);
   for (Member& member : members) {
     if (member.id == options_.replica.member_id) SetBuild(&member);
@@ -121,7 +122,7 @@ std::optional<Member> ReplicatedStore::Leader() const {
   return introduced ? found : std::nullopt;
 }
 
-bool ReplicatedStore::IsHealthy(MemberId id) const { return replica_->IsAlive(id); }
+bool ReplicatedStore::IsHealthy(MemberId id) const { return replica_->directory().IsAlive(id); }
 
 void ReplicatedStore::RemoveMember(MemberId id, Callback<absl::Status> done) {
   etcdserverpb::Member member;
@@ -158,7 +159,7 @@ void ReplicatedStore::OnTimer() {
 // Tells the others name and URLs, until the list of members has them.
 void ReplicatedStore::Introduce() {
   if (introducing_ || replica_->view().leader == 0) return;
-  const auto members = replica_->Members();
+  const auto members = replica_->directory().Members();
   auto it = members.find(options_.replica.member_id);
   if (it == members.end()) return;
   const etcdserverpb::Member& known = it->second;

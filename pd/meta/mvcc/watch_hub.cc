@@ -1,4 +1,4 @@
-#include "pd/meta/watch_hub.h"
+#include "pd/meta/mvcc/watch_hub.h"
 
 #include "pd/meta/mvcc/history.h"
 #include "pd/meta/mvcc/state_machine.h"

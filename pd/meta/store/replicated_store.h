@@ -9,7 +9,7 @@
 
 #include "pd/meta/meta_store.h"
 #include "pd/meta/replica/replica.h"
-#include "pd/meta/storage.h"
+#include "pd/meta/store/storage.h"
 
 namespace tikv::pd::meta {
 

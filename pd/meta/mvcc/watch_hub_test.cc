@@ -1,4 +1,4 @@
-#include "pd/meta/watch_hub.h"
+#include "pd/meta/mvcc/watch_hub.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "pd/meta/replicated_store.h"
+#include "pd/meta/store/replicated_store.h"
 
 #include <absl/strings/numbers.h>
 
@@ -220,7 +220,8 @@ int64_t ReplicatedStore::revision() const { return deps_.storage->machine()->rev
 // --- Leadership ---------------------------------------------------------------------------------
 
 bool ReplicatedStore::IsLeader() const {
-  return announced_term_.load(std::memory_order_acquire) != 0 && replica_->HoldsLease();
+  return announced_term_.load(std::memory_order_acquire) != 0 &&
+         replica_->view().HoldsLease(deps_.clock);
 }
 
 uint64_t ReplicatedStore::leader_term() const {
@@ -242,7 +243,9 @@ void ReplicatedStore::TransferLeader(MemberId to, Callback<absl::Status> done) {
   replica_->TransferLeader(to, std::move(done));
 }
 
-void ReplicatedStore::Resign(Callback<absl::Status> done) { replica_->Resign(std::move(done)); }
+void ReplicatedStore::Resign(Callback<absl::Status> done) {
+  replica_->TransferLeader(std::nullopt, std::move(done));
+}
 
 void ReplicatedStore::OnBecomeLeader(uint64_t term) {
   next_priority_check_ = deps_.clock->Now() + options_.priority_check_interval;
