@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <charconv>
 #include <cmath>
 
@@ -28,13 +29,13 @@ constexpr Unit kDurationUnits[] = {{"d", 86'400'000'000'000},
                                    {"ns", 1}};
 
 bool IsDigit(char c) { return c >= '0' && c <= '9'; }
+bool StartsWithDigit(std::string_view text) { return !text.empty() && IsDigit(text.front()); }
 
-// Takes a decimal number without sign off the front of `text`; false when there is none.
+// Takes a decimal number that is not negative off the front of `text`; false when there is none.
 bool TakeNumber(std::string_view* text, double* number) {
-  if (text->empty() || !IsDigit(text->front())) return false;
   const auto [end, error] =
       std::from_chars(text->data(), text->data() + text->size(), *number, std::chars_format::fixed);
-  if (error != std::errc()) return false;
+  if (error != std::errc() || !(*number >= 0)) return false;
   text->remove_prefix(static_cast<size_t>(end - text->data()));
   return true;
 }
@@ -66,7 +67,7 @@ const Unit* FindSizeUnit(std::string_view word) {
 absl::StatusOr<Size> ParseSize(std::string_view text) {
   std::string_view rest = text;
   double number = 0;
-  const bool has_number = TakeNumber(&rest, &number);
+  const bool has_number = StartsWithDigit(rest) && TakeNumber(&rest, &number);
   while (!rest.empty() && rest.front() == ' ') rest.remove_prefix(1);
   const Unit* unit = FindSizeUnit(rest);
   if (!has_number || unit == nullptr) return InvalidArgument("not a size: \"{}\"", text);
@@ -90,35 +91,46 @@ std::string FormatSize(Size size) {
   return {};
 }
 
-absl::StatusOr<Duration> ParseDuration(std::string_view text) {
+absl::StatusOr<Duration> ParseDuration(std::string_view text, DurationStyle style) {
+  const bool go = style == DurationStyle::kGo;
+  if (go && text == "0") return Duration(0);
   std::string_view rest = text;
   double nanos = 0;
-  size_t next = 0;  // Units must come in descending order.
+  const Unit* allowed = std::begin(kDurationUnits);  // This unit and the smaller ones.
   const auto bad = [&] { return InvalidArgument("not a duration: \"{}\"", text); };
-  if (rest.empty()) return bad();
-  while (!rest.empty()) {
+  do {
     double number = 0;
-    if (!TakeNumber(&rest, &number)) return bad();
+    if (!(go || StartsWithDigit(rest)) || !TakeNumber(&rest, &number)) return bad();
     std::string_view word = TakeWord(&rest);
     if (word == "\xC2\xB5s") word = "us";  // Go writes the sign for micro.
-    while (next < std::size(kDurationUnits) && kDurationUnits[next].name != word) ++next;
-    if (next == std::size(kDurationUnits)) return bad();
-    nanos += number * static_cast<double>(kDurationUnits[next].count);
-    ++next;
-  }
-  if (nanos >= 0x1p63) return InvalidArgument("duration too long: \"{}\"", text);
-  return Duration(static_cast<int64_t>(std::round(nanos)));
+    const Unit* unit = std::ranges::find(allowed, std::end(kDurationUnits), word, &Unit::name);
+    if (unit == std::end(kDurationUnits)) return bad();
+    nanos += number * static_cast<double>(unit->count);
+    if (!go) allowed = unit + 1;
+  } while (!rest.empty());
+  if (nanos >= (go ? 9.2e18 : 0x1p63)) return InvalidArgument("duration too long: \"{}\"", text);
+  return Duration(std::llround(nanos));
 }
 
 namespace {
 
+// `value` in units of 10^`digits`, without trailing zeros.
+std::string Decimal(int64_t value, int digits) {
+  std::string text = fmt::format("{:0{}}", value, digits + 1);
+  text.insert(text.size() - digits, ".");
+  text.erase(text.find_last_not_of('0') + 1);
+  if (text.back() == '.') text.pop_back();
+  return text;
+}
+
 std::string FormatGo(int64_t nanos) {
+  if (nanos < 0) return "-" + FormatGo(-std::max(nanos, -INT64_MAX));
   if (nanos == 0) return "0s";
   if (nanos < 1000) return fmt::format("{}ns", nanos);
-  if (nanos < 1'000'000) return fmt::format("{}\xC2\xB5s", static_cast<double>(nanos) / 1e3);
-  if (nanos < 1'000'000'000) return fmt::format("{}ms", static_cast<double>(nanos) / 1e6);
+  if (nanos < 1'000'000) return Decimal(nanos, 3) + "\xC2\xB5s";
+  if (nanos < 1'000'000'000) return Decimal(nanos, 6) + "ms";
   const int64_t minutes = nanos / 60'000'000'000;
-  const std::string seconds = fmt::format("{}s", static_cast<double>(nanos % 60'000'000'000) / 1e9);
+  const std::string seconds = Decimal(nanos % 60'000'000'000, 9) + "s";
   if (minutes == 0) return seconds;
   if (minutes < 60) return fmt::format("{}m{}", minutes, seconds);
   return fmt::format("{}h{}m{}", minutes / 60, minutes % 60, seconds);

@@ -27,12 +27,14 @@ absl::StatusOr<Size> ParseSize(std::string_view text);
 // In the largest unit that loses nothing: "96MiB", "1025B", "0KiB".
 std::string FormatSize(Size size);
 
-// How a duration is shown: TiKV's "1h30m" and "1s500ms", or Go's (PD's) "1h30m0s" and "1.5s".
+// How a duration is written: TiKV's "1h30m" and "1s500ms", or Go's (PD's) "1h30m0s" and "1.5s".
 enum class DurationStyle { kTikv, kGo };
 
 // "1h30m", "1.5s", "10ms", "2d", "0s"; units d h m s ms us ns, at most once each.  InvalidArgument
-// for anything else, a bare number among it, or beyond 290 years.
-absl::StatusOr<Duration> ParseDuration(std::string_view text);
+// for anything else, a bare number among it, or beyond 290 years.  Go's style also takes "0",
+// ".5s", and units in any order.
+absl::StatusOr<Duration> ParseDuration(std::string_view text,
+                                       DurationStyle style = DurationStyle::kTikv);
 std::string FormatDuration(Duration duration, DurationStyle style = DurationStyle::kTikv);
 
 }  // namespace tikv::config

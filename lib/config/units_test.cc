@@ -54,6 +54,18 @@ TEST(DurationTest, RefusesTheRest) {
   }
 }
 
+TEST(DurationTest, GosStyleTakesMore) {
+  const std::pair<const char*, Duration> cases[] = {
+      {"0", Duration(0)}, {".5s", milliseconds(500)}, {"1m1h", minutes(61)}, {"1s1s", seconds(2)}};
+  for (const auto& [text, duration] : cases) {
+    EXPECT_FALSE(ParseDuration(text).ok()) << text;
+    EXPECT_EQ(*ParseDuration(text, DurationStyle::kGo), duration) << text;
+  }
+  for (const char* text : {"", "1", "s", "-1s", "1 s", "1e3s", "infs", "nans", "999999999999d"}) {
+    EXPECT_FALSE(ParseDuration(text, DurationStyle::kGo).ok()) << text;
+  }
+}
+
 TEST(DurationTest, FormatsInTikvsStyle) {
   EXPECT_EQ(FormatDuration(Duration(0)), "0s");
   EXPECT_EQ(FormatDuration(minutes(90)), "1h30m");
@@ -69,6 +81,8 @@ TEST(DurationTest, FormatsInGosStyle) {
   EXPECT_EQ(go(hours(24)), "24h0m0s");
   EXPECT_EQ(go(milliseconds(1500)), "1.5s");
   EXPECT_EQ(go(milliseconds(50)), "50ms");
+  EXPECT_EQ(go(-seconds(10)), "-10s");
+  EXPECT_EQ(go(minutes(1) + Duration(1)), "1m0.000000001s");
   EXPECT_EQ(go(Duration(1500)), "1.5\xC2\xB5s");
 }
 

@@ -1,5 +1,5 @@
 tikv_library(NAME pd_core PCH proto
-  SOURCES config.cc config_file.cc config_items.cc config_keys.cc config_ranges.cc dr_config.cc duration.cc gc_config.cc json.cc keyspace.cc
+  SOURCES config.cc config_file.cc config_items.cc config_keys.cc config_ranges.cc dr_config.cc gc_config.cc json.cc keyspace.cc
     label_rule.cc label_table.cc merge_history.cc region.cc region_counts.cc region_health.cc region_table.cc
     min_resolved_ts.cc placement_rule.cc rule_index.cc rule_table.cc store.cc
   DEPS lib_base lib_config lib_encryption proto absl::flat_hash_map absl::btree absl::strings absl::time)

@@ -42,6 +42,8 @@ TEST(Duration, RoundTrips) {
     EXPECT_FALSE(ParseDuration(bad).has_value()) << bad;
   }
   EXPECT_EQ(FormatTime(1'700'000'000'500'000'000), "2023-11-14T22:13:20.5Z");
+  EXPECT_EQ(FormatTime(0), "1970-01-01T00:00:00Z");
+  EXPECT_EQ(FormatTime(-1), "1969-12-31T23:59:59.999999999Z");
 }
 
 TEST(StoreTable, RegistersAndMerges) {
