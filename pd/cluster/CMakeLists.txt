@@ -12,6 +12,7 @@ tikv_test(NAME pd_cluster_test PCH proto
     gc_scopes_test.cc gc_state_test.cc heartbeat_stages_test.cc heartbeats_test.cc id_sequence_test.cc
     keyspace_registry_test.cc label_registry_test.cc loader_test.cc markers_test.cc metrics_test.cc
     operator_dispatcher_test.cc progress_test.cc recovery_runner_test.cc region_jobs_test.cc region_mirror_test.cc
-    region_registry_test.cc rule_registry_test.cc safe_point_registry_test.cc scheduler_registry_test.cc
+    region_cache_test.cc region_registry_test.cc replication_mode_test.cc
+    rule_registry_test.cc safe_point_registry_test.cc scheduler_registry_test.cc
     scheduling_loop_test.cc settings_test.cc stop_check_test.cc store_registry_test.cc writer_test.cc
   DEPS pd_cluster lib_engine_mem lib_sim)

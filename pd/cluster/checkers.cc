@@ -7,8 +7,7 @@ void Checkers::Pause(const std::string& name, int64_t until_ms) {
   checker_.Pause(name, until_ms);
 }
 
-void Checkers::Run(int64_t tick_ms) {
-  const LockedState state = leader_->Lock();
+void Checkers::Run(const LockedState& state, int64_t tick_ms) {
   if (!state->prepared) return;
   const ClusterView view = dispatcher_->View(state);
   const std::optional<int64_t> sweep_ms = patrol_.Run(

@@ -20,12 +20,12 @@ class Checkers {
   // See RegionChecker::Pause.
   void Pause(const std::string& name, int64_t until_ms);
   void CheckSoon(const KeyRange& range) { CheckSoon(leader_->Lock(), range); }
-  // One tick's share of the patrol.
-  void Run(int64_t tick_ms);
 
   const RegionChecker& checker(const LockedState&) const { return checker_; }
   const Patrol& patrol(const LockedState&) const { return patrol_; }
   void Reset(const LockedState& state);
+  // One tick's share of the patrol.
+  void Run(const LockedState& state, int64_t tick_ms);
   // These are Patrol's Request, RequestSplitAt, Hurry, Recheck and NoticeStores.
   void CheckSoon(const LockedState& state, const KeyRange& range) {
     patrol_.Request(state->regions, range.first, range.second);

@@ -6,8 +6,20 @@ namespace tikv::pd {
 namespace {
 
 constexpr std::chrono::seconds kReadAgainAfter{1};
+constexpr size_t kRegionsPerRead = 16'384;
+constexpr size_t kRegionsPerAdd = 1'024;  // Under the cluster's lock.
+constexpr int kDecodingThreads = 3;       // Adding, which is serial, takes a third of the time.
 
 }  // namespace
+
+// The saved regions behind the first page.
+struct Loader::RegionLoad {
+  uint64_t term = 0;
+  std::string first_region;
+  RegionRecords records;
+  std::atomic<size_t> claimed{0};  // Batches of kRegionsPerAdd records.
+  size_t added = 0;                // Likewise; under the cluster's lock.
+};
 
 void Loader::Load(uint64_t term) {
   Leadership& leader = parts_.leader;
@@ -18,7 +30,9 @@ void Loader::Load(uint64_t term) {
     leader.host().executor->PostAfter(kReadAgainAfter, [this, term] { Load(term); });
     return;
   }
-  RegionCache::Page saved = parts_.regions.ReadFirstPage();
+  RegionRecords page;
+  const std::optional<std::string> next = ReadRegions("", &page);
+  std::vector<std::shared_ptr<RegionInfo>> saved = page.Decode(0, page.size());
   parts_.dispatcher.EndStreams();  // A heartbeat may have overtaken Unload.
   const LockedState state = leader.Lock();
   if (leader.host().meta->leader_term() != term) return;
@@ -31,13 +45,55 @@ void Loader::Load(uint64_t term) {
   parts_.schedulers.Reset(state);
   parts_.recovery.Reset(state);
   Adopt(state, &*stored);
-  parts_.regions.Load(state, term, std::move(stored->merges), std::move(saved),
-                      stored->first_region);
+  parts_.regions.BeginLoad(state, std::move(stored->merges));
+  parts_.regions.AddSaved(state, std::move(saved), page.size());
+  if (!next) parts_.regions.FinishLoad(state, stored->first_region);
   leader.Serve(state, term);
+  if (next) {
+    const auto load = std::make_shared<RegionLoad>();
+    load->term = term;
+    load->first_region = std::move(stored->first_region);
+    pool()->Post([this, load, from = *next] { ReadMoreRegions(load, from); });
+  }
   Resume(state);
   parts_.labels.Expire(state);
   parts_.format.Raise(state);
   on_serving_(term);
+}
+
+TaskRunner* Loader::pool() const {
+  const Host& host = parts_.leader.host();
+  return host.pool != nullptr ? host.pool : host.executor;
+}
+
+std::optional<std::string> Loader::ReadRegions(const std::string& from, RegionRecords* out) {
+  if (parts_.cache == nullptr) return std::nullopt;
+  const auto next = parts_.cache->Read(from, kRegionsPerRead, out);
+  // Heartbeats bring what the cache cannot.
+  if (!next.ok()) parts_.leader.Report("the region cache cannot be read", Message(next.status()));
+  return next.value_or(std::nullopt);
+}
+
+void Loader::ReadMoreRegions(const std::shared_ptr<RegionLoad>& load, const std::string& from) {
+  if (parts_.leader.term() != load->term) return;
+  if (const std::optional<std::string> next = ReadRegions(from, &load->records)) {
+    return pool()->Post([this, load, from = *next] { ReadMoreRegions(load, from); });
+  }
+  load->records.SortByKey();
+  for (int i = 0; i < kDecodingThreads; ++i) pool()->Post([this, load] { AddMoreRegions(load); });
+}
+
+void Loader::AddMoreRegions(const std::shared_ptr<RegionLoad>& load) {
+  // The last batch may be empty, so there always is one to finish the load.
+  const size_t total = load->records.size(), batches = total / kRegionsPerAdd + 1;
+  const size_t batch = load->claimed++;
+  if (batch >= batches) return;
+  auto regions = load->records.Decode(batch * kRegionsPerAdd, kRegionsPerAdd);
+  const LockedState state = parts_.leader.Lock();
+  if (parts_.leader.term() != load->term || !state->loading) return;
+  parts_.regions.AddSaved(state, std::move(regions), kRegionsPerRead + total);
+  if (++load->added == batches) return parts_.regions.FinishLoad(state, load->first_region);
+  pool()->Post([this, load] { AddMoreRegions(load); });
 }
 
 void Loader::Unload(uint64_t term) {
@@ -51,7 +107,7 @@ void Loader::Unload(uint64_t term) {
     regions = parts_.regions.TakeAll(state);
   }
   parts_.dispatcher.EndStreams();
-  parts_.regions.FlushAll();
+  if (parts_.cache != nullptr) parts_.cache->Flush().IgnoreError();
 }
 
 void Loader::Restore() {

@@ -2,10 +2,10 @@
 
 namespace tikv::pd {
 
-ClusterParts::ClusterParts(const Host& host, std::unique_ptr<RegionCache> cache,
+ClusterParts::ClusterParts(const Host& host, std::unique_ptr<RegionCache> region_cache,
                            std::function<void()> on_failed_write)
-    : leader(host, &state_, std::move(on_failed_write)),
-      regions(&leader, &ids, std::move(cache)),
+    : cache(std::move(region_cache)),
+      leader(host, &state_, std::move(on_failed_write)),
       state_(Describe(leader.Lock())) {}
 
 ClusterState ClusterParts::Describe(const LockedState& lock) const {

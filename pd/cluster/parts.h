@@ -13,16 +13,17 @@ namespace tikv::pd {
 // this struct, and own none of the state.
 struct ClusterParts {
   // See Leadership and RegionRegistry for the arguments.
-  ClusterParts(const Host& host, std::unique_ptr<RegionCache> cache,
+  ClusterParts(const Host& host, std::unique_ptr<RegionCache> region_cache,
                std::function<void()> on_failed_write);
 
+  const std::unique_ptr<RegionCache> cache;  // May be null.
   Leadership leader;
   IdSequence ids{&leader};
   Markers markers{&leader};
   FormatTracker format{&leader};
   ReplicationMode mode{&leader};
   SafePointRegistry safe_points{&leader};
-  RegionRegistry regions;
+  RegionRegistry regions{&leader, &ids, cache.get()};
   OperatorDispatcher dispatcher{&leader, &ids};
   Checkers checkers{&leader, &dispatcher};
   RuleRegistry rules{&leader, &checkers};

@@ -1,5 +1,9 @@
 #include "pd/cluster/region_cache.h"
 
+#include <google/protobuf/io/coded_stream.h>
+
+#include <algorithm>
+
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
@@ -26,7 +30,59 @@ std::string Encode(const RegionInfo& region) {
   return r.SerializeAsString();
 }
 
+// Encode's output begins with the region, and that with its id and start key.  "" for any other
+// record, which is then merely out of order.
+std::string_view StartKeyOf(std::string_view record) {
+  constexpr uint32_t kRegionTag = 2 << 3 | 2, kIdTag = 1 << 3, kStartKeyTag = 2 << 3 | 2;
+  google::protobuf::io::CodedInputStream in(reinterpret_cast<const uint8_t*>(record.data()),
+                                            static_cast<int>(record.size()));
+  uint64_t value = 0;
+  for (const uint32_t tag : {kRegionTag, kIdTag, kStartKeyTag}) {
+    if (in.ReadTag() != tag || !in.ReadVarint64(&value)) return {};
+  }
+  return record.substr(in.CurrentPosition(), value);
+}
+
 }  // namespace
+
+void RegionRecords::Add(std::string_view record) {
+  constexpr size_t kFirstBlockBytes = 64 << 10, kBlockBytes = 4 << 20;
+  if (blocks_.empty() || blocks_.back().size() + record.size() > blocks_.back().capacity()) {
+    const size_t bytes = std::max(record.size(), blocks_.empty() ? kFirstBlockBytes : kBlockBytes);
+    blocks_.emplace_back().reserve(bytes);
+  }
+  const std::string_view block = blocks_.back().append(record);
+  entries_.push_back({HeadOf(StartKeyOf(record)), block.substr(block.size() - record.size())});
+}
+
+void RegionRecords::SortByKey() {
+  std::sort(entries_.begin(), entries_.end(), [](const Entry& a, const Entry& b) {
+    for (size_t i = 0; i < a.head.size(); ++i) {
+      if (a.head[i] != b.head[i]) return a.head[i] < b.head[i];
+    }
+    return StartKeyOf(a.record) < StartKeyOf(b.record);
+  });
+}
+
+std::vector<std::shared_ptr<RegionInfo>> RegionRecords::Decode(size_t first, size_t limit) const {
+  CHECK_LE(first, size());
+  constexpr size_t kAhead = 4, kCacheLine = 64;
+  const size_t end = first + std::min(limit, size() - first);
+  std::vector<std::shared_ptr<RegionInfo>> regions;
+  pdpb::RegionHeartbeatRequest r;
+  for (size_t i = first; i < end; ++i) {
+    // Sorted records are scattered over the blocks.
+    const std::string_view later = entries_[std::min(i + kAhead, end - 1)].record;
+    for (size_t at = 0; at < later.size(); at += kCacheLine) __builtin_prefetch(&later[at]);
+    const std::string_view record = entries_[i].record;
+    if (!r.ParseFromArray(record.data(), static_cast<int>(record.size()))) continue;
+    auto region = TakeRegion(&r);
+    region->reported = false;
+    region->measured_bytes = 0;
+    if (region->id() && region->HasValidRange()) regions.push_back(std::move(region));
+  }
+  return regions;
+}
 
 RegionCache::RegionCache(std::unique_ptr<engine::KvEngine> engine) : engine_(std::move(engine)) {}
 RegionCache::~RegionCache() { Flush().IgnoreError(); }
@@ -71,22 +127,14 @@ absl::Status RegionCache::Flush(size_t limit) {
   return engine_->Write(&batch);
 }
 
-RegionCache::Page RegionCache::Load(const std::string& from, size_t limit) {
+absl::StatusOr<std::optional<std::string>> RegionCache::Read(const std::string& from, size_t limit,
+                                                             RegionRecords* out) {
   CHECK_GT(limit, 0u);
-  Page page;
   auto it = engine_->NewIterator(
       Cf::kDefault, {.lower = from.empty() ? "r" : from, .upper = "s", .fill_cache = false});
-  pdpb::RegionHeartbeatRequest r;
-  for (it->SeekToFirst(); it->Valid() && limit > 0; it->Next(), --limit) {
-    if (!r.ParseFromArray(it->value().data(), static_cast<int>(it->value().size()))) continue;
-    auto region = TakeRegion(&r);
-    region->reported = false;
-    region->measured_bytes = 0;
-    if (region->id() && region->HasValidRange()) page.regions.push_back(std::move(region));
-  }
-  if (it->Valid()) page.next = std::string(it->key());
-  page.status = it->status();
-  return page;
+  for (it->SeekToFirst(); it->Valid() && limit > 0; it->Next(), --limit) out->Add(it->value());
+  RETURN_IF_ERROR(it->status());
+  return it->Valid() ? std::optional(std::string(it->key())) : std::nullopt;
 }
 
 absl::Status RegionCache::Clear() {

@@ -36,10 +36,13 @@ void RegionMirror::RestartAfter(std::chrono::seconds delay) {
 
 void RegionMirror::ReadSaved(const std::string& from) {
   if (Leads()) return RestartAfter(kPassRetryDelay);
-  const RegionCache::Page page = cache_->Load(from, kPage);
-  for (const auto& region : page.regions) pass_.unmet[region->meta.id()] = Fingerprint(*region);
-  if (!page.next) return RequestPage();
-  host_->executor->Post([this, next = *page.next] { ReadSaved(next); });
+  RegionRecords page;
+  const std::optional<std::string> next = cache_->Read(from, kPage, &page).value_or(std::nullopt);
+  for (const auto& region : page.Decode(0, kPage)) {
+    pass_.unmet[region->meta.id()] = Fingerprint(*region);
+  }
+  if (!next) return RequestPage();
+  host_->executor->Post([this, next = *next] { ReadSaved(next); });
 }
 
 void RegionMirror::RequestPage() {

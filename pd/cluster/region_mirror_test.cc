@@ -41,7 +41,9 @@ class RegionMirrorTest : public testing::Test {
 
   std::vector<std::shared_ptr<RegionInfo>> SavedAfterAPass() {
     sim_.RunFor(RegionMirror::kInterval + std::chrono::seconds(1));
-    return cache_.Load("", kCount).regions;
+    RegionRecords records;
+    EXPECT_TRUE(cache_.Read("", kCount, &records).ok());
+    return records.Decode(0, kCount);
   }
 
   sim::Scheduler sim_;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "lib/base/check.h"
-#include "lib/env/executor.h"
 
 namespace tikv::pd {
 
@@ -164,78 +163,52 @@ void RegionRegistry::UpdatePrepared(const LockedState& state) {
   prepared_ = (reported && !arriving) || now_ms - state->leader_since_ms > kMaxWaitMs;
 }
 
-RegionCache::Page RegionRegistry::ReadFirstPage() { return ReadPage("", 16'384); }
-
-RegionCache::Page RegionRegistry::ReadPage(const std::string& from, size_t limit) {
-  if (cache_ == nullptr) return {};
-  RegionCache::Page page = cache_->Load(from, limit);
-  // Heartbeats bring what the cache cannot.
-  if (!page.status.ok()) leader_->Report("the region cache cannot be read", Message(page.status));
-  return page;
-}
-
-void RegionRegistry::Load(const LockedState& state, uint64_t term, MergeHistory merges,
-                          RegionCache::Page page, const std::string& first_region) {
+void RegionRegistry::BeginLoad(const LockedState& state, MergeHistory merges) {
+  constexpr int64_t kMaxDeferMs = 15'000;  // A slow disk must not keep heartbeats out for good.
   TakeAll(state);
   merges_ = std::move(merges);
   hot_ = HotStatistics();
+  loading_ = true;
+  defer_until_ms_ = leader_->NowMs() + kMaxDeferMs;
   prepared_ = false;
-  last_first_report_ms_ = next_flush_ms_ = 0;
+  last_first_report_ms_ = 0;
   RefreshCounts(state);  // Before there are regions to count again.
-  AddPage(state, term, std::move(page), first_region);
 }
 
-void RegionRegistry::AddPage(const LockedState&, uint64_t term, RegionCache::Page page,
-                             const std::string& first_region) {
-  loading_ = page.next.has_value();
-  if (page.next) {
-    // The next page is read while this one is added.  On the executor, each page would wait behind
-    // the heartbeats that all stores send to a new leader.
-    const Host& host = leader_->host();
-    TaskRunner* loader = host.pool != nullptr ? host.pool : host.executor;
-    loader->Post([this, term, from = *std::move(page.next), first_region] {
-      RegionCache::Page next = ReadPage(from, 4'096);
-      const LockedState state = leader_->Lock();
-      if (leader_->term() == term) AddPage(state, term, std::move(next), first_region);
-    });
-  }
-  for (std::shared_ptr<RegionInfo>& region : page.regions) {
-    if (merges_.Outdates(*region)) {
-      cache_->Remove(region->id());
-      continue;
-    }
+void RegionRegistry::AddSaved(const LockedState&, std::vector<std::shared_ptr<RegionInfo>> saved,
+                              size_t total) {
+  constexpr size_t kPerLock = 32;
+  CHECK(loading_);
+  std::erase_if(saved, [this](const std::shared_ptr<RegionInfo>& region) {
+    const bool merged = merges_.Outdates(*region);
+    if (merged) cache_->Remove(region->id());
+    return merged;
+  });
+  for (size_t i = 0; i < saved.size(); i += kPerLock) {
     const std::lock_guard routing(routing_mu_);
-    for (const RegionPtr& outdated : regions_.PutSaved(std::move(region))) {
-      cache_->Remove(outdated->id());
-    }
+    regions_.Reserve(total);
+    const std::span some(&saved[i], std::min(kPerLock, saved.size() - i));
+    for (const RegionPtr& outdated : regions_.PutSaved(some)) cache_->Remove(outdated->id());
   }
-  if (loading_) return;
+}
+
+void RegionRegistry::FinishLoad(const LockedState&, const std::string& first_region) {
+  CHECK(loading_);
+  loading_ = false;
+  defer_until_ms_ = 0;
   auto region = std::make_shared<RegionInfo>();
   if (region->meta.ParseFromString(first_region) && region->id() && region->HasValidRange() &&
       !merges_.Outdates(*region) && regions_.Scan(region->start(), region->end(), 1).empty()) {
     const std::lock_guard routing(routing_mu_);
-    regions_.PutSaved(std::move(region));
+    regions_.PutSaved({&region, 1});
   }
 }
 
 RegionTable RegionRegistry::TakeAll(const LockedState&) {
+  loading_ = false;
+  defer_until_ms_ = 0;
   const std::lock_guard routing(routing_mu_);
   return std::exchange(regions_, RegionTable());
-}
-
-void RegionRegistry::FlushAll() {
-  if (cache_ != nullptr) cache_->Flush().IgnoreError();
-}
-
-void RegionRegistry::Flush() {
-  constexpr size_t kPerTick = 4'096;
-  const int64_t now_ms = leader_->NowMs();
-  if (cache_ == nullptr || now_ms < next_flush_ms_) return;
-  const bool more = cache_->unflushed() > kPerTick;
-  // A new leader's first heartbeats go first: clients wait for them.
-  if (more && !leader_->Lock()->prepared) return;
-  cache_->Flush(kPerTick).IgnoreError();  // What is lost comes again with heartbeats.
-  if (!more) next_flush_ms_ = now_ms + 3'000;
 }
 
 }  // namespace tikv::pd

@@ -1,6 +1,7 @@
 // RegionRegistry: the routing table, its copy on the local disk, and the regions' load.
 #pragma once
 
+#include <atomic>
 #include <memory>
 #include <shared_mutex>
 #include <string>
@@ -12,7 +13,8 @@
 
 namespace tikv::pd {
 
-// Thread-safe.  Lookups take only the routing lock, which writers hold while they store one region.
+// Thread-safe.  Lookups take only the routing lock, which writers hold while they store one
+// region, or a few saved ones.
 // Invariants: a region is never replaced by an older one, and those in the MergeHistory stay gone.
 class RegionRegistry {
  public:
@@ -23,10 +25,16 @@ class RegionRegistry {
   static bool IsWellFormed(const metapb::Region& region);
 
   // Without a `cache`, a new leader knows no region until stores report.
-  RegionRegistry(Leadership* leader, IdSequence* ids, std::unique_ptr<RegionCache> cache)
-      : leader_(leader), ids_(ids), cache_(std::move(cache)) {}
+  RegionRegistry(Leadership* leader, IdSequence* ids, RegionCache* cache)
+      : leader_(leader), ids_(ids), cache_(cache) {}
 
-  const RegionCache* cache() const { return cache_.get(); }
+  const RegionCache* cache() const { return cache_; }
+  // Whether region heartbeats should wait.  They would take the CPU from loading, which makes
+  // regions routable several times faster.
+  bool DefersHeartbeats() const {
+    const int64_t until_ms = defer_until_ms_;
+    return until_ms != 0 && leader_->NowMs() < until_ms;
+  }
   // Runs f(const RegionTable&), which may look regions up by key or id, scan them, and ask for
   // size() and Covered().
   template <class F>
@@ -62,29 +70,25 @@ class RegionRegistry {
   void RefreshCounts(const LockedState& state);
   void UpdatePrepared(const LockedState& state);
 
-  // The saved regions that are read before a leader serves.  Blocks on the disk.
-  RegionCache::Page ReadFirstPage();
-  // Starts over from `page`, and reads the rest on the pool.  `first_region` is the bootstrap's,
-  // which stands in if nothing else covers its range.  REQUIRES: the stores are loaded.
-  void Load(const LockedState& state, uint64_t term, MergeHistory merges, RegionCache::Page page,
-            const std::string& first_region);
+  // Starts over with an empty table.  `loading` lasts until FinishLoad or TakeAll.
+  // REQUIRES: the stores are loaded.
+  void BeginLoad(const LockedState& state, MergeHistory merges);
+  // `total`: how many saved regions there are, as far as known.
+  void AddSaved(const LockedState&, std::vector<std::shared_ptr<RegionInfo>> saved, size_t total);
+  // `first_region` is the bootstrap's, which stands in if nothing else covers its range.
+  void FinishLoad(const LockedState&, const std::string& first_region);
   // Empties the table.  Free the result outside the lock.
   RegionTable TakeAll(const LockedState&);
-  // These write some or all of the changed regions to the cache.  Only on the executor.
-  void Flush();
-  void FlushAll();
 
  private:
   absl::Status CheckSplit(const metapb::Region& region, uint32_t count) const;
   void RecordMerges(const LockedState& state, const RegionInfo& target,
                     const std::vector<RegionPtr>& replaced);
-  RegionCache::Page ReadPage(const std::string& from, size_t limit);
-  void AddPage(const LockedState&, uint64_t term, RegionCache::Page page,
-               const std::string& first_region);
 
   Leadership* const leader_;
   IdSequence* const ids_;
-  const std::unique_ptr<RegionCache> cache_;
+  RegionCache* const cache_;
+  std::atomic<int64_t> defer_until_ms_{0};  // 0 unless loading.
   // Changing which regions the table holds, or any of them, takes the cluster's lock and then this
   // one.  Either is enough for a lookup.
   mutable std::shared_mutex routing_mu_;
@@ -94,7 +98,6 @@ class RegionRegistry {
   bool loading_ = false;
   bool prepared_ = false;
   int64_t last_first_report_ms_ = 0;  // When a region last reported for the first time.
-  int64_t next_flush_ms_ = 0;         // Of the executor.
 };
 
 }  // namespace tikv::pd

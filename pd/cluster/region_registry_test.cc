@@ -15,8 +15,10 @@ TEST_F(ClusterTest, ANewLeaderServesWhileItLoadsManyRegions) {
   meta_.Lead(true);
   ASSERT_TRUE(sim_.RunUntil([&] { return cluster_->bootstrapped(); }, seconds(1)));
   EXPECT_TRUE(cluster_->Read([](const ClusterState& s) { return s.loading; }));
+  EXPECT_TRUE(cluster_->regions().DefersHeartbeats());
   ReportRegion(kRegions - 1, kRegions, 7);
   sim_.RunReady();
+  EXPECT_FALSE(cluster_->regions().DefersHeartbeats());
   cluster_->Read([&](const ClusterState& s) {
     EXPECT_FALSE(s.loading);
     EXPECT_TRUE(s.regions.Covered());
@@ -25,6 +27,28 @@ TEST_F(ClusterTest, ANewLeaderServesWhileItLoadsManyRegions) {
   EXPECT_EQ(cluster_->regions().Scan("", "", 0).size(), kRegions);
   EXPECT_EQ(cluster_->regions().Scan("00100", "", 2'048).back()->start(), "02147");
   EXPECT_EQ(cluster_->regions().Scan("00100", "01124", 0).size(), 1'024u);
+}
+
+TEST_F(ClusterTest, LoadingEndsWithTheTermOrWhenAllRegionsAreDropped) {
+  constexpr uint64_t kRegions = 16'384 + 2 * 1'024;  // The last batch is empty.
+  Bootstrap();
+  for (uint64_t n = 0; n < kRegions; ++n) ReportRegion(n, kRegions);
+  const auto size = [&] { return cluster_->regions().Lookup(std::mem_fn(&RegionTable::size)); };
+  const auto load_one_batch = [&] {
+    meta_.Lead(false);
+    sim_.RunReady();
+    meta_.Lead(true);
+    ASSERT_TRUE(sim_.RunUntil([&] { return size() == kRegions - 1'024; }, seconds(1)));
+  };
+  load_one_batch();
+  Reelect();
+  EXPECT_EQ(size(), kRegions);
+  EXPECT_FALSE(cluster_->regions().DefersHeartbeats());
+  load_one_batch();
+  cluster_->regions().DropAll();
+  sim_.RunReady();
+  EXPECT_EQ(size(), 0u);
+  EXPECT_FALSE(cluster_->regions().DefersHeartbeats());
 }
 
 TEST_F(ClusterTest, SchedulingWaitsWhileRegionsAreStillArriving) {

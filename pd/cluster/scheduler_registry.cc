@@ -141,9 +141,8 @@ bool SchedulerRegistry::Pause(const std::string& name, int64_t for_ms) {
   return name == "all" || Find(name) != nullptr;
 }
 
-void SchedulerRegistry::Run() {
+void SchedulerRegistry::Run(const LockedState& state) {
   constexpr int64_t kMinMs = 100, kMaxMs = 5'000;
-  const LockedState state = leader_->Lock();
   stores_->UpdateLeaderPauses(state);
   if (!state->prepared || state->halted()) return;
   ClusterMetrics* metrics = leader_->metrics();

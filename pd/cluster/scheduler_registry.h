@@ -29,12 +29,12 @@ class SchedulerRegistry {
                  Callback<absl::StatusOr<Config::Notes>> done);
   // `name` may be "all".  False for an unknown scheduler.
   bool Pause(const std::string& name, int64_t for_ms);
-  // Runs those that are due.
-  void Run();
 
   const std::vector<SchedulerEntry>& entries(const LockedState&) const { return entries_; }
   void Reset(const LockedState&) { entries_.clear(); }
   void Load(const LockedState&, std::vector<SchedulerEntry> entries);  // Keeps the pauses.
+  // Runs those that are due.
+  void Run(const LockedState& state);
 
  private:
   SchedulerEntry* Find(std::string_view name);

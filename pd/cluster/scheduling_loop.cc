@@ -10,7 +10,7 @@ constexpr std::chrono::milliseconds kTick{100};
 }  // namespace
 
 void SchedulingLoop::Start(uint64_t term) {
-  next_store_check_ms_ = 0;
+  next_store_check_ms_ = next_flush_ms_ = 0;
   TickLater(term);
 }
 
@@ -27,15 +27,24 @@ void SchedulingLoop::Tick() {
   const int64_t now_ms = parts_.leader.NowMs();
   if (parts_.leader.bootstrapped() && parts_.leader.serving()) {
     Prepare();
-    parts_.checkers.Run(kTick.count());
-    parts_.schedulers.Run();
+    parts_.checkers.Run(parts_.leader.Lock(), kTick.count());
+    parts_.schedulers.Run(parts_.leader.Lock());
     parts_.dispatcher.SendDueCommands();
     if (now_ms >= next_store_check_ms_) {
       next_store_check_ms_ = now_ms + 1'000;
       CheckStores();
     }
   }
-  parts_.regions.Flush();
+  if (parts_.cache != nullptr && now_ms >= next_flush_ms_) FlushRegions(now_ms);
+}
+
+void SchedulingLoop::FlushRegions(int64_t now_ms) {
+  constexpr size_t kPerTick = 4'096;
+  const bool more = parts_.cache->unflushed() > kPerTick;
+  // A new leader's first heartbeats go first: clients wait for them.
+  if (more && !parts_.leader.Lock()->prepared) return;
+  parts_.cache->Flush(kPerTick).IgnoreError();  // What is lost comes again with heartbeats.
+  if (!more) next_flush_ms_ = now_ms + 3'000;
 }
 
 void SchedulingLoop::Prepare() {

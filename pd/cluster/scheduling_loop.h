@@ -19,9 +19,11 @@ class SchedulingLoop {
   void Tick();
   void Prepare();
   void CheckStores();
+  void FlushRegions(int64_t now_ms);
 
   ClusterParts& parts_;
   int64_t next_store_check_ms_ = 0;
+  int64_t next_flush_ms_ = 0;
 };
 
 }  // namespace tikv::pd

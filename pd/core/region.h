@@ -77,8 +77,14 @@ inline bool IsLearner(const metapb::Peer& p) { return p.role() == metapb::Learne
 std::shared_ptr<RegionInfo> TakeRegion(pdpb::RegionHeartbeatRequest* heartbeat);
 
 // Fills what region queries answer: descriptor, leader, down and pending peers.
-void FillRegion(const RegionInfo& region, pdpb::Region* out);
-void FillRegion(const RegionInfo& region, pdpb::GetRegionResponse* out);
+// pdpb has three messages with these fields.
+template <class Message>
+void FillRegion(const RegionInfo& region, Message* out) {
+  *out->mutable_region() = region.meta;
+  if (region.leader.id() != 0) *out->mutable_leader() = region.leader;
+  for (const auto& d : region.down_peers) *out->add_down_peers() = d;
+  for (const auto& p : region.pending_peers) *out->add_pending_peers() = p;
+}
 
 // "id:7 start:... version:2 conf_ver:3", for error texts and logs.
 std::string Describe(const RegionInfo& region);

@@ -71,7 +71,7 @@ TEST_F(RegionHealthTest, OnlyVotersOnStoresThatSendHeartbeatsMakeAQuorum) {
   regions_.Remove(RegionId(3));
   EXPECT_EQ(After().without_quorum, 1u);
   EXPECT_EQ(After().regions, 2u);
-  regions_.Clear();
+  regions_ = RegionTable();
   EXPECT_EQ(After().regions, 0u);
 }
 

@@ -76,9 +76,11 @@ absl::Status Stale(const RegionInfo& region, const RegionInfo& origin) {
 
 }  // namespace
 
-RegionTable::Probe::Probe(std::string_view wanted) : key(wanted) {
+KeyHead HeadOf(std::string_view key) {
+  KeyHead head{};
   if (!key.empty()) std::memcpy(head.data(), key.data(), std::min(key.size(), sizeof(head)));
   for (uint64_t& word : head) word = __builtin_bswap64(word);
+  return head;
 }
 
 bool RegionTable::Entry::StartsBefore(std::string_view end) const {
@@ -170,18 +172,24 @@ RegionTable::Change RegionTable::Put(std::shared_ptr<RegionInfo> region) {
   return change;
 }
 
-std::vector<RegionPtr> RegionTable::PutSaved(std::shared_ptr<RegionInfo> region) {
-  CHECK(!region->reported);
-  if (by_id_.contains(region->meta.id())) return {};
-  const auto next = Seek(region->start());
-  if (next == by_key_.end() || !next->StartsBefore(region->end())) {
-    region->approximate_size_mib = std::max<uint64_t>(1, region->approximate_size_mib);
-    Insert(std::move(region), next);
-    return {};
+std::vector<RegionPtr> RegionTable::PutSaved(std::span<std::shared_ptr<RegionInfo>> regions) {
+  for (const auto& region : regions) by_id_.prefetch(region->meta.id());
+  std::vector<RegionPtr> outdated;
+  for (std::shared_ptr<RegionInfo>& region : regions) {
+    CHECK(!region->reported);
+    if (by_id_.contains(region->meta.id())) continue;
+    const auto next = Seek(region->start());
+    if (next == by_key_.end() || !next->StartsBefore(region->end())) {
+      region->approximate_size_mib = std::max<uint64_t>(1, region->approximate_size_mib);
+      Insert(std::move(region), next);
+    } else if (std::ranges::any_of(Overlapping(*region), &RegionInfo::reported) ||
+               !Check(*region).ok()) {
+      outdated.push_back(std::move(region));
+    } else {
+      for (RegionPtr& gone : Put(std::move(region)).removed) outdated.push_back(std::move(gone));
+    }
   }
-  const bool outdated = std::ranges::any_of(Overlapping(*region), &RegionInfo::reported);
-  if (outdated || !Check(*region).ok()) return {std::move(region)};
-  return Put(std::move(region)).removed;
+  return outdated;
 }
 
 void RegionTable::Insert(std::shared_ptr<RegionInfo> region, Ordered::const_iterator next) {
@@ -189,7 +197,7 @@ void RegionTable::Insert(std::shared_ptr<RegionInfo> region, Ordered::const_iter
   AddSizes(*region, +1);
   Count(*region, +1);
   reported_ += region->reported;
-  seams_ += SeamsAt(by_key_.insert(next, Entry{Probe(region->start()).head, region}));
+  seams_ += SeamsAt(by_key_.insert(next, Entry{HeadOf(region->start()), region}));
   const uint64_t id = region->meta.id();
   by_id_.emplace(id, std::move(region));
   CHECK_EQ(by_id_.size(), by_key_.size()) << "region " << id << " was there already";

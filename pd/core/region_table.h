@@ -8,6 +8,7 @@
 
 #include <array>
 #include <map>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -48,6 +49,11 @@ struct StoreRegions {
 // [start, end) without a region; "" as end means no bound.
 using KeyRange = std::pair<std::string, std::string>;
 
+// The first bytes of a key, padded with zeros, as big-endian words.  They decide most comparisons,
+// which then need not follow a pointer to memory that is rarely in the CPU's cache.
+using KeyHead = std::array<uint64_t, 3>;
+KeyHead HeadOf(std::string_view key);
+
 // The ranges that `regions`, which are in key order, leave uncovered.
 std::vector<KeyRange> HolesBetween(const std::vector<RegionPtr>& regions);
 
@@ -70,9 +76,10 @@ class RegionTable {
   // Stores it without checking.  Unknown sizes are taken over from the region's predecessor,
   // and so is split_at_ms unless the region has shrunk.
   Change Put(std::shared_ptr<RegionInfo> region);
-  // Stores a region that was saved earlier, unless the table knows better.  Returns the saved
-  // regions that have turned out to be outdated and whose ids the table does not hold.
-  std::vector<RegionPtr> PutSaved(std::shared_ptr<RegionInfo> region);
+  // Takes regions that were saved earlier, unless the table knows better; fastest in key order.
+  // Returns the saved regions that have turned out to be outdated and whose ids it does not hold.
+  std::vector<RegionPtr> PutSaved(std::span<std::shared_ptr<RegionInfo>> regions);
+  void Reserve(size_t regions) { by_id_.reserve(regions); }
   // What a split report changed.
   struct Split {
     std::vector<RegionPtr> added, removed;
@@ -84,7 +91,6 @@ class RegionTable {
   Split PutSplit(const std::vector<metapb::Region>& parts);
   // nullptr when it was not there.
   RegionPtr Remove(RegionId id);
-  void Clear() { *this = RegionTable(); }
   // Tells the counts about the stores, by id, and the number of location labels.  Visits the
   // regions of the stores whose facts have changed.  Touches nothing that lookups and scans read.
   void SetStores(const std::map<uint64_t, StoreFacts>& stores, size_t levels);
@@ -120,21 +126,18 @@ class RegionTable {
   }
 
  private:
-  // The first bytes of a key, padded with zeros, as big-endian words.  They decide most
-  // comparisons, which then need not follow a pointer to memory that is rarely in the CPU's cache.
-  using Head = std::array<uint64_t, 3>;
   struct Probe {
-    explicit Probe(std::string_view wanted);
+    explicit Probe(std::string_view wanted) : head(HeadOf(wanted)), key(wanted) {}
     std::string_view start() const { return key; }
-    Head head{};
+    KeyHead head;
     std::string_view key;
   };
   struct Entry {
     std::string_view start() const { return region->start(); }
-    bool StartsAt(std::string_view key) const { return head == Probe(key).head && start() == key; }
+    bool StartsAt(std::string_view key) const { return head == HeadOf(key) && start() == key; }
     // "" is no bound.
     bool StartsBefore(std::string_view end) const;
-    Head head;
+    KeyHead head;
     mutable RegionPtr region;  // May be replaced by one with the same start.
   };
   struct ByStart {

@@ -296,7 +296,7 @@ TEST(RegionTable, SavedRegionsGiveWayToReportedAndNewerOnes) {
   RegionTable t;
   const auto load = [&](std::shared_ptr<RegionInfo> r) {
     r->reported = false;
-    t.PutSaved(std::move(r));
+    t.PutSaved({&r, 1});
   };
   t.Put(Make(1, "", "b", 2));
   load(Make(1, "x", "y", 3));

@@ -19,7 +19,7 @@ class MergeTest : public World {
   }
 
   void Reset() {
-    regions_.Clear();
+    regions_ = RegionTable();
     Measure(1, 100);
     Measure(2, 10);
     Measure(3, 200);
@@ -224,7 +224,7 @@ TEST_F(MergeTest, BothOperatorsEndTogether) {
       [&] { SetEpoch(2, 3, 6); },  // Rolled back.
       [&] { SetEpoch(3, 1, 6); },
       [&] { Edit(2, [](RegionInfo& r) { r.meta.set_start_key("000025"); }); },
-      [&] { regions_.Clear(); },
+      [&] { regions_ = RegionTable(); },
       [&] { controller_.Cancel(RegionId(3), now_ms_, "test").IgnoreError(); },
   };
   for (const auto& mishap : mishaps) {

@@ -23,13 +23,15 @@ class HeartbeatStream : public rpc::StreamHandler,
       : cluster_(cluster),
         stream_(std::move(stream)),
         backlog_(std::make_shared<StreamBacklog>(
-            cluster->host().executor,
-            [s = stream_](bool pause) { pause ? s.Pause() : s.Resume(); })) {}
+            cluster->host().executor, [s = stream_](bool pause) { pause ? s.Pause() : s.Resume(); },
+            [cluster] { return cluster->regions().DefersHeartbeats(); })) {}
 
   void OnMessage(std::string_view bytes) override {
     // A message that fills the backlog alone is no ordinary heartbeat, and is not worth copying.
     const bool large = bytes.size() > StreamBacklog::kMaxBytes;
-    if (backlog_->empty() && (large || !cluster_->Busy()) && Handle(bytes, /*wait=*/large)) return;
+    const bool now = backlog_->empty() &&
+                     (large || !(cluster_->regions().DefersHeartbeats() || cluster_->Busy()));
+    if (now && Handle(bytes, /*wait=*/large)) return;
     backlog_->Push(bytes.size(), [self = shared_from_this(), copy = std::string(bytes)] {
       self->Handle(copy, /*wait=*/true);
     });
@@ -220,12 +222,7 @@ class QueryStream : public rpc::StreamHandler {
     if (region == nullptr) return 0;
     const uint64_t id = region->meta.id();
     auto [it, fresh] = r->mutable_regions_by_id()->insert({id, {}});
-    if (fresh) {
-      *it->second.mutable_region() = region->meta;
-      if (region->leader.id() != 0) *it->second.mutable_leader() = region->leader;
-      for (const auto& d : region->down_peers) *it->second.add_down_peers() = d;
-      for (const auto& p : region->pending_peers) *it->second.add_pending_peers() = p;
-    }
+    if (fresh) FillRegion(*region, &it->second);
     return id;
   }
 

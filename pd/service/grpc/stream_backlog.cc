@@ -30,7 +30,7 @@ void StreamBacklog::Push(size_t bytes, Task task) {
   PostTurn();
 }
 
-void StreamBacklog::PostTurn() {
+void StreamBacklog::PostTurn(bool later) {
   // Tasks own their stream, which owns the backlog.  If a stopped executor drops the turn, they
   // have to go with it.
   absl::Cleanup drop_tasks = [self = shared_from_this()] {
@@ -38,13 +38,16 @@ void StreamBacklog::PostTurn() {
     MutexLock lock(&self->mu_);
     dropped.swap(self->tasks_);
   };
-  executor_->Post([self = shared_from_this(), drop_tasks = std::move(drop_tasks)]() mutable {
+  Task turn = [self = shared_from_this(), drop_tasks = std::move(drop_tasks)]() mutable {
     std::move(drop_tasks).Cancel();
     self->RunTurn();
-  });
+  };
+  if (!later) return executor_->Post(std::move(turn));
+  executor_->PostAfter(std::chrono::milliseconds(100), std::move(turn));
 }
 
 void StreamBacklog::RunTurn() {
+  if (defer_ && defer_()) return PostTurn(/*later=*/true);
   for (size_t n = 0; n < kTasksPerTurn; ++n) {
     Task task;
     {

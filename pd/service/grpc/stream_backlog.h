@@ -22,8 +22,10 @@ class StreamBacklog : public std::enable_shared_from_this<StreamBacklog> {
   static constexpr size_t kTasksPerTurn = 16;
 
   // `pause` pauses (true) or resumes the stream.  It is called under a lock and must not call back.
-  StreamBacklog(Executor* executor, std::function<void(bool)> pause)
-      : executor_(executor), pause_(std::move(pause)) {}
+  // No turn begins while `defer`, if given, returns true.
+  StreamBacklog(Executor* executor, std::function<void(bool)> pause,
+                std::function<bool()> defer = nullptr)
+      : executor_(executor), pause_(std::move(pause)), defer_(std::move(defer)) {}
 
   // Whether all tasks have finished, so that the next one may run without being pushed.
   bool empty() const;
@@ -36,11 +38,12 @@ class StreamBacklog : public std::enable_shared_from_this<StreamBacklog> {
     Task task;
   };
 
-  void PostTurn();
+  void PostTurn(bool later = false);
   void RunTurn();
 
   Executor* const executor_;
   const std::function<void(bool)> pause_;
+  const std::function<bool()> defer_;
   mutable Mutex mu_;
   std::deque<Waiting> tasks_ ABSL_GUARDED_BY(mu_);  // Including the one that is running.
   size_t bytes_ ABSL_GUARDED_BY(mu_) = 0;

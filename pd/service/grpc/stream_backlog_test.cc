@@ -15,8 +15,10 @@ class StreamBacklogTest : public testing::Test {
   sim::Machine machine_{&sim_, "pd"};
   std::unique_ptr<Executor> strand_ = machine_.NewStrand("pd");
   std::vector<bool> pauses_;
+  bool deferred_ = false;
   std::shared_ptr<StreamBacklog> backlog_ = std::make_shared<StreamBacklog>(
-      strand_.get(), [this](bool pause) { pauses_.push_back(pause); });
+      strand_.get(), [this](bool pause) { pauses_.push_back(pause); },
+      [this] { return deferred_; });
 };
 
 TEST_F(StreamBacklogTest, KeepsTheOrderAndIsNotEmptyUntilTheLastTaskHasRun) {
@@ -43,6 +45,16 @@ TEST_F(StreamBacklogTest, PausesTheStreamWhileItIsFull) {
     sim_.RunReady();
     EXPECT_EQ(pauses_, (std::vector<bool>{true, false}));
   }
+}
+
+TEST_F(StreamBacklogTest, RunsNothingWhileItIsDeferred) {
+  deferred_ = true;
+  backlog_->Push(1, [] {});
+  sim_.RunFor(std::chrono::seconds(1));
+  EXPECT_FALSE(backlog_->empty());
+  deferred_ = false;
+  sim_.RunFor(std::chrono::milliseconds(100));
+  EXPECT_TRUE(backlog_->empty());
 }
 
 TEST_F(StreamBacklogTest, OtherWorkWaitsForOneTurnOnly) {

@@ -35,7 +35,6 @@ class HttpCall {
       : request_(std::move(request)), responder_(std::move(responder)) {}
 
   const http::Request& request() const { return request_; }
-  http::Request& mutable_request() { return request_; }
   const std::string& Param(const std::string& name) const { return request_.Param(name); }
   std::string Query(std::string_view name) const {
     return std::string(request_.Query(name).value_or(""));
