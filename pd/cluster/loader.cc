@@ -8,7 +8,7 @@ namespace {
 constexpr std::chrono::seconds kReadAgainAfter{1};
 constexpr size_t kRegionsPerRead = 16'384;
 constexpr size_t kRegionsPerAdd = 1'024;  // Under the cluster's lock.
-constexpr int kDecodingThreads = 3;       // Adding, which is serial, takes a third of the time.
+constexpr int kDecodingThreads = 3;       // Leaves one of the pool's four to other work.
 
 }  // namespace
 
