@@ -1,10 +1,12 @@
 #include "pd/core/config_items.h"
 
+#include <absl/strings/str_join.h>
+
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "lib/base/status.h"
-#include "lib/config/literal.h"
+#include "lib/config/bind_value.h"
 #include "pd/core/config_keys.h"
 #include "pd/core/duration.h"
 
@@ -30,69 +32,53 @@ absl::Status WrongType(const Json& got, std::string_view section, std::string_vi
                          shown, section, item, want);
 }
 
-bool IsSwitch(const Json& v) { return v.is_string() && (v == "true" || v == "false"); }
-
-bool IsDuration(std::string_view item, const Json& v) {
-  if (!v.is_string()) return false;
-  auto ends = [&](std::string_view e) {
-    return item.size() >= e.size() && item.substr(item.size() - e.size()) == e;
-  };
-  return ends("-interval") || ends("time") || ends("-timeout") || ends("-reset-ts");
+bool IsDuration(std::string_view item) {
+  return item.ends_with("-interval") || item.ends_with("time") || item.ends_with("-timeout") ||
+         item.ends_with("-reset-ts");
 }
 
-// A float where an unsigned integer is wanted is a wrong type, unless it is whole.
-std::optional<uint64_t> Unsigned(const Json& v) {
-  if (v.is_number_unsigned()) return v.get<uint64_t>();
-  if (v.is_number_integer() && v.get<int64_t>() >= 0) return v.get<uint64_t>();
-  return std::nullopt;
+bool Bind(const Json& value, config::FieldRef field, const config::FieldOptions& options = {}) {
+  const absl::StatusOr<config::Table> table = config::ParseJson(
+      Json{{"value", value}}.dump(-1, ' ', false, Json::error_handler_t::replace));
+  return table.ok() && config::BindValue(table->front().literal, field, options,
+                                         {.durations = config::DurationStyle::kGo})
+                           .empty();
 }
 
 absl::StatusOr<Json> ConvertString(std::string_view section, std::string_view item,
                                    const Json& current, const Json& value) {
-  if (IsSwitch(current)) {
-    if (value.is_boolean()) return Json(value.get<bool>() ? "true" : "false");
-    const Json word = value.is_string() ? Json(config::Lowercase(value.get<std::string>())) : value;
-    if (IsSwitch(word)) return word;
+  std::string word;
+  if (current == "true" || current == "false") {
+    if (Bind(value, &word, {.one_of = {"true", "false"}, .or_bool = true})) return Json(word);
     return WrongType(value, section, item, "bool");
   }
-  if ((item == "location-labels" || item == "runtime-services") && value.is_array()) {
-    std::string joined;
-    for (const Json& label : value) {
-      if (!label.is_string()) return WrongType(label, section, item, "string");
-      joined += (joined.empty() ? "" : ",") + label.get<std::string>();
-    }
-    return Json(joined);
+  const bool is_list = item == "location-labels" || item == "runtime-services";
+  if (std::vector<std::string> list; is_list && Bind(value, &list)) {
+    return Json(absl::StrJoin(list, ","));
   }
-  if (!value.is_string()) return WrongType(value, section, item, "string");
-  if (IsDuration(item, current) && (current != "" || value != "")) {  // Unset may stay unset.
-    auto nanos = ParseDuration(value.get_ref<const std::string&>());
-    if (!nanos) {
-      return InvalidArgument("time: invalid duration \"{}\"",
-                             value.get_ref<const std::string&>().substr(0, 64));
-    }
-    return Json(FormatDuration(*nanos));
+  if (!Bind(value, &word)) return WrongType(value, section, item, "string");
+  if (IsDuration(item) && (current != "" || value != "")) {  // Unset may stay unset.
+    if (Duration duration; Bind(value, &duration)) return Json(FormatDuration(duration.count()));
+    return InvalidArgument("time: invalid duration \"{}\"", word.substr(0, 64));
   }
-  if (item == "leader-schedule-policy" || item == "replication-mode") {
-    std::string word = config::Lowercase(value.get<std::string>());
-    std::replace(word.begin(), word.end(), '_', '-');
-    return word.empty() ? Config::Defaults().at(std::string(section)).at(std::string(item))
-                        : Json(word);
-  }
-  return value;
+  if (item != "leader-schedule-policy" && item != "replication-mode") return value;
+  std::ranges::replace(word, '_', '-');
+  return word.empty() ? Config::Defaults().at(std::string(section)).at(std::string(item))
+                      : Json(config::Lowercase(word));
 }
 
-// `value` in the kind that `current` has.
+// `value` in the type that `current` has.
 absl::StatusOr<Json> Convert(std::string_view section, std::string_view item, const Json& current,
                              const Json& value) {
   if (current.is_string()) return ConvertString(section, item, current, value);
   if (current.is_number_float()) {
-    if (!value.is_number()) return WrongType(value, section, item, "float64");
-    return Json(value.get<double>());
+    if (double number = 0; Bind(value, &number)) return Json(number);
+    return WrongType(value, section, item, "float64");
   }
   if (current.is_number()) {
-    auto n = Unsigned(value);
-    if (!n) return WrongType(value, section, item, "uint64");
-    return Json(*n);
+    if (value.is_number_unsigned()) return value;  // Also above what TOML can say.
+    if (uint64_t number = 0; Bind(value, &number)) return Json(number);
+    return WrongType(value, section, item, "uint64");
   }
   const bool fits = current.is_null() || value.type() == current.type();
   if (!fits) return WrongType(value, section, item, TypeName(current));

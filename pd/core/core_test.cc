@@ -161,6 +161,8 @@ TEST(Config, RefusesWithoutChangingAnything) {
       {{{"max-replicas", 7}, {"low-space-ratio", 3}}, "low-space-ratio should between 0 and 1"},
       {{{"isolation-level", "rack"}}, "isolation-level must be one of location-labels or empty"},
       {{{"max-store-down-time", "x"}}, "invalid duration"},
+      {{{"location-labels", {"zone", 1}}}, "of type string"},
+      {{{"enable-one-way-merge", "maybe"}}, "of type bool"},
       {{{"max-replicas", 0}}, "max-replicas"},
       {{{"store-limit", {{"x", 1}}}}, "store-limit is invalid"},
       {Json::array(), "cannot unmarshal array"},
