@@ -22,7 +22,7 @@ std::string SerializeSpec(const ClusterSpec& spec) {
   // Empty values are not written, and these would be read back as their defaults.
   json["registry"] = spec.registry;
   if (spec.topology.empty()) json["topology"] = Json::array();
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return ToText(json);
 }
 
 std::optional<ClusterSpec> ParseSpec(const std::string& text) {

@@ -7,13 +7,6 @@
 namespace tikv_operator::api {
 namespace {
 
-// What is at a path such as "status/capacity"; null when any part of it is missing.
-const Json& At(const Json& object, const char* path) {
-  static const Json* const kNull = new Json();
-  const Json::json_pointer pointer(std::string("/") + path);
-  return object.contains(pointer) ? object[pointer] : *kNull;
-}
-
 // Reads single values from an object whose other contents do not matter.
 class Picker {
  public:
@@ -21,7 +14,9 @@ class Picker {
 
   template <class T>
   Picker& Take(const char* parent, const char* name, T& value) {
-    Reader reader(At(object_, parent), parent, &status_);
+    const Json::json_pointer at(std::string("/") + parent);
+    if (!object_.contains(at)) return *this;
+    Reader reader(object_[at], parent, &status_);
     reader(name, value);
     return *this;
   }
@@ -178,9 +173,9 @@ absl::StatusOr<Pod> Pod::Parse(const Json& object) {
     out.restarts = c.restarts;
     if (const ContainerState* exit = c.LastExit()) out.exit_code = exit->exit_code;
   }
-  for (const Json& volume : At(object, "spec/volumes")) {
-    const Json& secret = At(volume, "secret/secretName");
-    if (At(volume, "name") == kMasterKeyVolume && secret.is_string())
+  for (const Json& volume : At(object, {"spec", "volumes"})) {
+    const Json& secret = At(volume, {"secret", "secretName"});
+    if (At(volume, {"name"}) == kMasterKeyVolume && secret.is_string())
       out.master_key_secret = secret;
   }
   out.images_present =
@@ -220,8 +215,8 @@ absl::StatusOr<Claim> Claim::Parse(const Json& object) {
       .Take("spec", "storageClassName", out.storage_class)
       .Take("spec", "volumeName", out.volume);
   RETURN_IF_ERROR(pick.status());
-  for (const char* source : {"spec/dataSource", "spec/dataSourceRef", "spec/selector"}) {
-    out.has_source |= !At(object, source).is_null();
+  for (const char* source : {"dataSource", "dataSourceRef", "selector"}) {
+    out.has_source |= !At(object, {"spec", source}).is_null();
   }
   return out;
 }

@@ -4,6 +4,37 @@
 
 namespace tikv_operator::api {
 
+const Json* Find(const Json& object, std::initializer_list<const char*> path) {
+  const Json* at = &object;
+  for (const char* name : path) {
+    if (!at->is_object()) return nullptr;
+    const auto it = at->find(name);
+    if (it == at->end()) return nullptr;
+    at = &*it;
+  }
+  return at;
+}
+
+const Json& At(const Json& object, std::initializer_list<const char*> path) {
+  static const Json* const kNull = new Json();
+  const Json* found = Find(object, path);
+  return found != nullptr ? *found : *kNull;
+}
+
+std::string TextAt(const Json& object, std::initializer_list<const char*> path) {
+  const Json& found = At(object, path);
+  return found.is_string() ? found.get<std::string>() : std::string();
+}
+
+std::optional<int64_t> IntegerAt(const Json& object, std::initializer_list<const char*> path) {
+  const Json& found = At(object, path);
+  return found.is_number_integer() ? std::optional(found.get<int64_t>()) : std::nullopt;
+}
+
+std::string ToText(const Json& json) {
+  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
 std::string FormatTime(absl::Time time) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone());
 }
@@ -52,7 +83,7 @@ void Reader::Read(const Json& json, const std::string& path, absl::Duration& val
 }
 
 void Reader::Read(const Json& json, const std::string& path, RawJson& value) {
-  value.text = json.empty() ? "" : json.dump(-1, ' ', false, Json::error_handler_t::replace);
+  value.text = json.empty() ? "" : ToText(json);
 }
 
 std::optional<Json> Writer::Write(const std::string& value) {

@@ -26,6 +26,17 @@ namespace tikv_operator::api {
 
 using Json = nlohmann::json;
 
+// The member at `path` ("metadata", "name") of an object that may be anything; null: none.
+const Json* Find(const Json& object, std::initializer_list<const char*> path);
+// The same, but a JSON null when there is none.
+const Json& At(const Json& object, std::initializer_list<const char*> path);
+// "" or nullopt when it is missing or of another type.
+std::string TextAt(const Json& object, std::initializer_list<const char*> path);
+std::optional<int64_t> IntegerAt(const Json& object, std::initializer_list<const char*> path);
+
+// As the API server takes it; text that is no UTF-8 is mended rather than refused.
+std::string ToText(const Json& json);
+
 // JSON whose form is not ours to know, such as a patch for pods: its text, which takes a tenth of
 // a tree's memory.
 struct RawJson {

@@ -51,11 +51,9 @@ absl::StatusOr<ExecCredential> ParseCredential(const std::string& output,
   if (!IsHeaderValue(out.token)) {
     return tikv::InvalidArgument("returned a token with control characters");
   }
-  const Json* expiry = Find(json, {"status", "expirationTimestamp"});
-  std::string error;
-  if (expiry != nullptr && !expiry->is_null() &&
+  if (!api::At(json, {"status", "expirationTimestamp"}).is_null() &&
       !absl::ParseTime(absl::RFC3339_full, TextAt(json, {"status", "expirationTimestamp"}),
-                       &out.expiry, &error)) {
+                       &out.expiry, nullptr)) {
     return tikv::InvalidArgument("returned an expirationTimestamp that is not an RFC 3339 time");
   }
   return out;

@@ -84,11 +84,8 @@ bool Lease::IsFree(const Json& lease) {
     seen_at_ = ports_.clock->Now();
   }
   // Theirs may be longer than ours.
-  const Json* theirs = Find(lease, {"spec", "leaseDurationSeconds"});
-  tikv::Duration duration = options_.duration;
-  if (theirs != nullptr && theirs->is_number_integer()) {
-    duration = std::max<tikv::Duration>(duration, std::chrono::seconds(theirs->get<int64_t>()));
-  }
+  const std::chrono::seconds theirs(IntegerAt(lease, {"spec", "leaseDurationSeconds"}).value_or(0));
+  const tikv::Duration duration = std::max<tikv::Duration>(options_.duration, theirs);
   return ports_.clock->Now() - seen_at_ >= duration;
 }
 
@@ -100,9 +97,7 @@ absl::Status Lease::Write(Json lease, const std::string& holder) {
   if (!spec.is_object()) spec = Json::object();
   if (TextAt(lease, {"spec", "holderIdentity"}) != holder && !holder.empty()) {
     spec["acquireTime"] = time;
-    const Json* changes = Find(lease, {"spec", "leaseTransitions"});
-    const bool known = changes != nullptr && changes->is_number_integer();
-    spec["leaseTransitions"] = known ? changes->get<int64_t>() + 1 : 0;
+    spec["leaseTransitions"] = IntegerAt(spec, {"leaseTransitions"}).value_or(-1) + 1;
   }
   spec["holderIdentity"] = holder;
   spec["renewTime"] = time;

@@ -32,24 +32,4 @@ std::string ObjectPath(const ObjectRef& ref, std::string_view subresource) {
   return path;
 }
 
-const Json* Find(const Json& object, std::initializer_list<const char*> path) {
-  const Json* at = &object;
-  for (const char* name : path) {
-    if (!at->is_object()) return nullptr;
-    const auto it = at->find(name);
-    if (it == at->end()) return nullptr;
-    at = &*it;
-  }
-  return at;
-}
-
-std::string TextAt(const Json& object, std::initializer_list<const char*> path) {
-  const Json* found = Find(object, path);
-  return found != nullptr && found->is_string() ? found->get<std::string>() : std::string();
-}
-
-std::string ToText(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace);
-}
-
 }  // namespace tikv_operator::kube

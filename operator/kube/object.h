@@ -1,7 +1,6 @@
-// Where the API server has an object, and members of objects as they come from it.
+// Where the API server has an object.
 #pragma once
 
-#include <nlohmann/json.hpp>
 #include <string>
 #include <string_view>
 
@@ -9,8 +8,7 @@
 
 namespace tikv_operator::kube {
 
-using Json = nlohmann::json;
-using api::Resource;
+using api::Find, api::IntegerAt, api::Json, api::Resource, api::TextAt, api::ToText;
 
 // Kinds that only this folder deals with.
 inline constexpr Resource kEvents{"v1", "Event", "events"};
@@ -34,13 +32,5 @@ ObjectRef RefOf(const Resource& resource, const Json& object);
 std::string CollectionPath(const Resource& resource, std::string_view ns);
 // "/api/v1/namespaces/default/pods/basic-tikv-0/eviction"; `subresource` may be empty.
 std::string ObjectPath(const ObjectRef& ref, std::string_view subresource = {});
-
-// The member at `path` ("metadata", "name") of an object that may be anything; null: none.
-const Json* Find(const Json& object, std::initializer_list<const char*> path);
-// Its text; "" when there is none.
-std::string TextAt(const Json& object, std::initializer_list<const char*> path);
-
-// As the API server takes it; text that is no UTF-8 is mended rather than refused.
-std::string ToText(const Json& json);
 
 }  // namespace tikv_operator::kube

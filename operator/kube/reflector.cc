@@ -131,9 +131,7 @@ class Reflector::Impl final : public tikv::http::ResponseReceiver {
       return;
     }
     if (type == "ERROR") {
-      const Json* code = Find(*object, {"code"});
-      verdict_ =
-          ToStatus(code != nullptr && code->is_number_integer() ? code->get<int>() : 500, *object);
+      verdict_ = ToStatus(static_cast<int>(IntegerAt(*object, {"code"}).value_or(500)), *object);
       return;
     }
     ++events_;

@@ -42,10 +42,7 @@ absl::Status ToStatus(int code, const Json& body) {
   std::string text = TextAt(body, {"message"});
   if (text.empty()) text = fmt::format("the API server answered {}", code);
   absl::Status status(CodeOf(code, TextAt(body, {"reason"})), text);
-  const Json* seconds = Find(body, {"details", "retryAfterSeconds"});
-  if (seconds != nullptr && seconds->is_number_integer()) {
-    SetRetryAfter(seconds->get<int64_t>(), &status);
-  }
+  SetRetryAfter(IntegerAt(body, {"details", "retryAfterSeconds"}).value_or(0), &status);
   return status;
 }
 

@@ -18,11 +18,6 @@ std::string ComponentOf(const Json& pod) {
   return TextAt(pod, {"metadata", "labels", api::kComponentLabel});
 }
 
-bool SpecFlag(const Json& object, const char* name) {
-  const Json* flag = kube::Find(object, {"spec", name});
-  return flag != nullptr && *flag == true;
-}
-
 // The kubelet's routine events about preflight containers would crowd out the cluster's own.
 bool IsPreflightRoutine(const Json& event) {
   return TextAt(event, {"type"}) == "Normal" &&
@@ -37,13 +32,9 @@ absl::Time TimeAt(const Json& object, const char* name) {
 }
 
 View::Event ToEvent(const Json& object) {
-  const Json* count = kube::Find(object, {"count"});
-  return {TimeAt(object, "lastTimestamp"),
-          count != nullptr && count->is_number() ? count->get<int64_t>() : 1,
-          TextAt(object, {"type"}),
-          TextAt(object, {"involvedObject", "name"}),
-          TextAt(object, {"reason"}),
-          TextAt(object, {"message"})};
+  return {TimeAt(object, "lastTimestamp"), api::IntegerAt(object, {"count"}).value_or(1),
+          TextAt(object, {"type"}),        TextAt(object, {"involvedObject", "name"}),
+          TextAt(object, {"reason"}),      TextAt(object, {"message"})};
 }
 
 template <class T>
@@ -171,10 +162,10 @@ absl::StatusOr<std::string> Commands::SetStopped(const std::string& given, bool 
   const Json patch{{"spec", {{"stopped", stopped}}}};
   ASSIGN_OR_RETURN(const Json object, client_->Merge({&api::kTikvClusters, ns_, cluster}, patch));
   // The API server silently drops fields that the installed definition does not know.
-  if (stopped && !SpecFlag(object, "stopped")) {
+  if (stopped && api::At(object, {"spec", "stopped"}) != true) {
     return tikv::FailedPrecondition("this operator has no spec.stopped: upgrade it and its CRDs");
   }
-  if (SpecFlag(object, "paused")) {
+  if (api::At(object, {"spec", "paused"}) == true) {
     return fmt::format("{0} is paused; it will {1} after `kubectl tikv resume {0}`\n", cluster,
                        stopped ? "stop" : "start");
   }

@@ -53,11 +53,9 @@ absl::StatusOr<std::string> RequestRecovery(Commands* commands, const std::strin
                                     earlier.pod);
   }
   const std::string name = cluster.meta.name;
-  const std::string request =
-      api::ToJson(api::RecoveryRequest{action, cluster.meta.uid,
-                                       absl::FormatTime(now, absl::UTCTimeZone()),
-                                       options.lost_stores, options.dry_run})
-          .dump(-1, ' ', false, api::Json::error_handler_t::replace);
+  const std::string request = api::ToText(api::ToJson(
+      api::RecoveryRequest{action, cluster.meta.uid, absl::FormatTime(now, absl::UTCTimeZone()),
+                           options.lost_stores, options.dry_run}));
   const api::Json patch = {{"metadata", {{"annotations", {{api::kRecoverAnnotation, request}}}}}};
   RETURN_IF_ERROR(
       commands->client()->Merge({&api::kTikvClusters, commands->ns(), name}, patch).status());

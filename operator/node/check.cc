@@ -63,8 +63,7 @@ std::string WhyNot(kube::Client* client, const std::string& ns, const Right& rig
                              {"name", name}}}}}};
   const absl::StatusOr<api::Json> answer = client->Create(kReviews, review);
   if (!answer.ok()) return std::string(tikv::Message(answer.status()));
-  const api::Json* allowed = kube::Find(*answer, {"status", "allowed"});
-  return allowed != nullptr && *allowed == true ? "" : fmt::format("may not {}", verb);
+  return api::At(*answer, {"status", "allowed"}) == true ? "" : fmt::format("may not {}", verb);
 }
 
 Finding CheckRight(kube::Client* client, const std::string& ns, const Right& right) {

@@ -78,11 +78,6 @@ void StartJob(Pass& pass, const std::string& prefix, const api::Json& pod, Job* 
 
 }  // namespace
 
-std::string Job::Text(const char* member) const {
-  return result.contains(member) && result[member].is_string() ? result[member].get<std::string>()
-                                                               : "";
-}
-
 Job RunJob(Pass& pass, const std::string& kind, const std::string& identity,
            const std::vector<std::string>& args, const api::BackupStorage* storage) {
   const api::Json wanted =

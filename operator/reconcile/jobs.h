@@ -14,7 +14,7 @@ struct Job : api::JobStatus {
   api::Json result;           // What `-o json` has printed; may be empty.
 
   // A string in `result`, or "".
-  std::string Text(const char* member) const;
+  std::string Text(const char* member) const { return api::TextAt(result, {member}); }
 };
 
 // Keeps a pod for this command in this pass.  Another `identity`, command or storage gets another

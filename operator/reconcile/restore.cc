@@ -47,7 +47,7 @@ void FinishRestore(Pass& pass, const Job& job) {
   status = {{api::kComplete}, job.Text("time")};
   const std::string warning = job.Text("warning");
   const std::string kept = KeptClaims(pass);
-  if (job.result.contains("already_restored") && job.result["already_restored"] == true) {
+  if (api::At(job.result, {"already_restored"}) == true) {
     status.message =
         "the volumes were reused and nothing was restored: they hold this restore already, with "
         "all writes since";

@@ -50,9 +50,7 @@ void Disarm(const std::set<Json>& dropped_volumes, bool is_server, Json* contain
 
 // 0 if there is none.
 double AmountOf(const Json& container, const char* kind, const char* resource) {
-  const Json::json_pointer path(fmt::format("/resources/{}/{}", kind, resource));
-  if (!container.contains(path)) return 0;
-  const Json& value = container[path];
+  const Json& value = api::At(container, {"resources", kind, resource});
   if (value.is_number()) return value.get<double>();
   return value.is_string() ? api::ParseQuantity(value.get<std::string>()).value_or(0) : 0;
 }

@@ -3,20 +3,14 @@
 namespace tikv_operator::spec {
 namespace {
 
-using api::Json;
-
-// Null when there is no such member.
-const Json& At(const Json& object, const char* name) {
-  static const Json* const kNull = new Json();
-  return object.is_object() && object.contains(name) ? object[name] : *kNull;
-}
+using api::At, api::Json;
 
 std::string InContainer(const Json& container) {
-  const Json& context = At(container, "securityContext");
-  if (At(context, "privileged") == true) return "privileged";
-  if (!At(At(context, "capabilities"), "add").empty()) return "capabilities";
-  for (const Json& port : At(container, "ports")) {
-    if (!At(port, "hostPort").is_null()) return "hostPort";
+  const Json& context = At(container, {"securityContext"});
+  if (At(context, {"privileged"}) == true) return "privileged";
+  if (!At(context, {"capabilities", "add"}).empty()) return "capabilities";
+  for (const Json& port : At(container, {"ports"})) {
+    if (!At(port, {"hostPort"}).is_null()) return "hostPort";
   }
   return "";
 }
@@ -24,15 +18,15 @@ std::string InContainer(const Json& container) {
 }  // namespace
 
 std::string PrivilegeIn(const Json& pod) {
-  const Json& spec = At(pod, "spec");
+  const Json& spec = At(pod, {"spec"});
   for (const char* name : {"hostNetwork", "hostPID", "hostIPC"}) {
-    if (At(spec, name) == true) return name;
+    if (At(spec, {name}) == true) return name;
   }
-  for (const Json& volume : At(spec, "volumes")) {
-    if (!At(volume, "hostPath").is_null()) return "hostPath";
+  for (const Json& volume : At(spec, {"volumes"})) {
+    if (!At(volume, {"hostPath"}).is_null()) return "hostPath";
   }
   for (const char* kind : {"containers", "initContainers", "ephemeralContainers"}) {
-    for (const Json& container : At(spec, kind)) {
+    for (const Json& container : At(spec, {kind})) {
       if (std::string found = InContainer(container); !found.empty()) return found;
     }
   }

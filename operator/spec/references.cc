@@ -13,18 +13,13 @@ constexpr std::pair<const char*, const char*> kSources[] = {
     {"configMapKeyRef", "ConfigMap"},
     {"persistentVolumeClaim", "PersistentVolumeClaim"}};
 
-std::string TextIn(const api::Json& object, const char* field) {
-  return object.contains(field) && object[field].is_string() ? object[field].get<std::string>()
-                                                             : "";
-}
-
 void AddSource(const char* kind, const api::Json& source, std::set<Reference>* out) {
-  const std::string name =
-      TextIn(source, "name") + TextIn(source, "secretName") + TextIn(source, "claimName");
+  const std::string name = api::TextAt(source, {"name"}) + api::TextAt(source, {"secretName"}) +
+                           api::TextAt(source, {"claimName"});
   if (name.empty() || source.value("optional", api::Json()) == true) return;
-  out->insert({kind, name, TextIn(source, "key")});
+  out->insert({kind, name, api::TextAt(source, {"key"})});
   for (const api::Json& item : source.value("items", api::Json()))
-    out->insert({kind, name, TextIn(item, "key")});
+    out->insert({kind, name, api::TextAt(item, {"key"})});
 }
 
 }  // namespace
@@ -32,7 +27,8 @@ void AddSource(const char* kind, const api::Json& source, std::set<Reference>* o
 std::set<Reference> RequiredBy(const api::Json& pod) {
   std::set<Reference> out;
   if (!pod.contains("spec")) return out;
-  if (const std::string account = TextIn(pod["spec"], "serviceAccountName"); !account.empty())
+  if (const std::string account = api::TextAt(pod["spec"], {"serviceAccountName"});
+      !account.empty())
     out.insert({"ServiceAccount", account});
   for (std::vector<const api::Json*> open = {&pod["spec"]}; !open.empty();) {
     const api::Json& value = *open.back();
