@@ -65,36 +65,51 @@ class Reader {
       : json_(json), path_(std::move(path)), status_(status) {}
 
   // The whole of it.
-  template <HasFields T>
-  void ReadAll(T& value) {
+  template <class T>
+  T As() const {
+    T value{};
     Read(json_, path_, value);
+    return value;
   }
 
   template <class T>
-  void operator()(const char* name, T& value) {
-    if (!json_.is_object()) return;
-    auto it = json_.find(name);
-    if (it != json_.end() && !it->is_null()) Read(*it, path_ + "." + name, value);
+  void operator()(const char* name, T& value) const {
+    if (const Json* member = Member(name)) Read(*member, path_ + "." + name, value);
   }
 
+  // For documents of which only a few members matter: `answer["header"].Get<uint64_t>("id")`.
+  // What is missing or null reads as T(), as an empty object or as an empty list.
+  template <class T = std::string>
+  T Get(const char* name) const {
+    T value{};
+    (*this)(name, value);
+    return value;
+  }
+  Reader operator[](const char* name) const;
+  std::vector<Reader> Items(const char* name) const;
+  std::vector<Reader> Items() const;  // Of a bare list.
+  bool Has(const char* name) const { return Member(name) != nullptr; }
+
  private:
-  void Read(const Json& json, const std::string& path, std::string& value);
-  void Read(const Json& json, const std::string& path, int64_t& value);
-  void Read(const Json& json, const std::string& path, uint64_t& value);
-  void Read(const Json& json, const std::string& path, double& value);
-  void Read(const Json& json, const std::string& path, bool& value);
-  void Read(const Json& json, const std::string& path, absl::Time& value);
-  void Read(const Json& json, const std::string& path, absl::Duration& value);
-  void Read(const Json& json, const std::string& path, RawJson& value);
+  // Null if it is missing or null.
+  const Json* Member(const char* name) const;
+
+  void Read(const Json& json, const std::string& path, std::string& value) const;
+  void Read(const Json& json, const std::string& path, int64_t& value) const;
+  void Read(const Json& json, const std::string& path, uint64_t& value) const;
+  void Read(const Json& json, const std::string& path, double& value) const;
+  void Read(const Json& json, const std::string& path, bool& value) const;
+  void Read(const Json& json, const std::string& path, absl::Time& value) const;
+  void Read(const Json& json, const std::string& path, absl::Duration& value) const;
+  void Read(const Json& json, const std::string& path, RawJson& value) const;
 
   template <HasFields T>
-  void Read(const Json& json, const std::string& path, T& value) {
-    if (!json.is_object()) return Fail(path, "an object");
-    Reader inner(json, path, status_);
+  void Read(const Json& json, const std::string& path, T& value) const {
+    const Reader inner(json, path, status_);
     value.Fields(inner);
   }
   template <class T>
-  void Read(const Json& json, const std::string& path, std::vector<T>& value) {
+  void Read(const Json& json, const std::string& path, std::vector<T>& value) const {
     if (!json.is_array()) return Fail(path, "a list");
     value.clear();
     for (const Json& item : json) {
@@ -103,17 +118,17 @@ class Reader {
     }
   }
   template <class T>
-  void Read(const Json& json, const std::string& path, std::map<std::string, T>& value) {
+  void Read(const Json& json, const std::string& path, std::map<std::string, T>& value) const {
     if (!json.is_object()) return Fail(path, "an object");
     value.clear();
     for (const auto& [name, item] : json.items()) Read(item, path + "." + name, value[name]);
   }
   template <class T>
-  void Read(const Json& json, const std::string& path, std::optional<T>& value) {
+  void Read(const Json& json, const std::string& path, std::optional<T>& value) const {
     Read(json, path, value.emplace());
   }
 
-  void Fail(const std::string& path, const char* wanted);
+  void Fail(const std::string& path, const char* wanted) const;
 
   const Json& json_;
   const std::string path_;
@@ -185,9 +200,7 @@ Json ToJson(const T& value) {
 template <class T>
 absl::StatusOr<T> FromJson(const Json& json, const std::string& path) {
   absl::Status status;
-  T value;
-  Reader reader(json, path, &status);
-  reader.ReadAll(value);
+  T value = Reader(json, path, &status).As<T>();
   if (!status.ok()) return status;
   return value;
 }

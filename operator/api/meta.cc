@@ -7,41 +7,6 @@
 namespace tikv_operator::api {
 namespace {
 
-// One of metadata.ownerReferences.
-struct OwnerReference {
-  Owner owner;
-  bool controller = false;
-
-  template <class F>
-  void Fields(F& f) {
-    f("kind", owner.kind);
-    f("name", owner.name);
-    f("uid", owner.uid);
-    f("controller", controller);
-  }
-};
-
-// An object's metadata as Kubernetes sends it.
-struct RawMeta {
-  Meta meta;
-  std::vector<OwnerReference> owners;
-
-  template <class F>
-  void Fields(F& f) {
-    f("name", meta.name);
-    f("namespace", meta.ns);
-    f("uid", meta.uid);
-    f("resourceVersion", meta.resource_version);
-    f("generation", meta.generation);
-    f("labels", meta.labels);
-    f("annotations", meta.annotations);
-    f("finalizers", meta.finalizers);
-    f("creationTimestamp", meta.created);
-    f("deletionTimestamp", meta.deleted);
-    f("ownerReferences", owners);
-  }
-};
-
 const std::string& Find(const std::map<std::string, std::string>& values, const std::string& name) {
   static const auto* const kNone = new std::string();
   const auto it = values.find(name);
@@ -54,11 +19,25 @@ absl::StatusOr<Meta> Meta::Parse(const Json& object) {
   if (!object.is_object() || !object.contains("metadata")) {
     return tikv::InvalidArgument("not a Kubernetes object: it has no metadata");
   }
-  ASSIGN_OR_RETURN(RawMeta raw, FromJson<RawMeta>(object["metadata"], "metadata"));
-  for (OwnerReference& reference : raw.owners) {
-    if (reference.controller) raw.meta.owner = std::move(reference.owner);
+  Meta out;
+  absl::Status status;
+  const Reader meta(object["metadata"], "metadata", &status);
+  meta("name", out.name);
+  meta("namespace", out.ns);
+  meta("uid", out.uid);
+  meta("resourceVersion", out.resource_version);
+  meta("generation", out.generation);
+  meta("labels", out.labels);
+  meta("annotations", out.annotations);
+  meta("finalizers", out.finalizers);
+  meta("creationTimestamp", out.created);
+  meta("deletionTimestamp", out.deleted);
+  for (const Reader& owner : meta.Items("ownerReferences")) {
+    if (owner.Get<bool>("controller"))
+      out.owner = {owner.Get("kind"), owner.Get("name"), owner.Get("uid")};
   }
-  return std::move(raw.meta);
+  RETURN_IF_ERROR(status);
+  return out;
 }
 
 void Meta::Trim() {

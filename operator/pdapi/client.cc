@@ -104,7 +104,11 @@ class Look {
   }
 
   absl::StatusOr<Picture> Take(bool with_rules) {
-    RETURN_IF_ERROR(Get("members", ReadMembers));
+    bool has_leader = false;
+    RETURN_IF_ERROR(Get("members", [&](const api::Reader& answer, Picture* picture) {
+      has_leader = ReadMembers(answer, picture);
+    }));
+    if (!has_leader) return tikv::Unavailable("PD has no leader");
     RETURN_IF_ERROR(Get("health", ReadHealth));
     RETURN_IF_ERROR(Get("config", ReadConfig));
     const absl::Status stores = Get("stores?state=0&state=1&state=2", ReadStores);
@@ -128,7 +132,7 @@ class Look {
   }
 
  private:
-  using Read = std::function<absl::Status(const Json&, Picture*)>;
+  using Read = std::function<void(const api::Reader&, Picture*)>;
 
   // Without an answer no store may stop, but everything else can go on.
   void TakeStopObstacles() {
@@ -144,10 +148,8 @@ class Look {
     for (const Store& store : picture_.stores) {
       all_up &= store.state == "Up" || store.state == "Tombstone";
       if (store.state != "Offline") continue;
-      const uint64_t id = store.id;
-      RETURN_IF_ERROR(GetIfThere(
-          fmt::format("stores/progress?id={}", id),
-          [id](const Json& json, Picture* picture) { return ReadProgress(json, id, picture); }));
+      RETURN_IF_ERROR(GetIfThere(fmt::format("stores/progress?id={}", store.id),
+                                 std::bind_front(ReadProgress, store.id)));
     }
     // With a store away that would be a long list, and nothing is done then anyway.
     return all_up ? Get("regions/check/down-peer", ReadDownPeers) : absl::OkStatus();
@@ -161,7 +163,9 @@ class Look {
     }
     const Json json = Json::parse(response.body, nullptr, false);
     if (json.is_discarded()) return Refusal(request, response);
-    return read(json, &picture_);
+    absl::Status status;
+    read(api::Reader(json, request.path, &status), &picture_);
+    return status;
   }
   absl::Status Get(const std::string& path, const Read& read) {
     return Get(Request{"GET", path, nullptr}, read);

@@ -127,6 +127,38 @@ TEST_F(PdApi, SeesTheHealthOfRegionsIfPdReportsIt) {
   EXPECT_EQ(health.colocated[0].value, "a");
 }
 
+TEST_F(PdApi, SeesWhatKeepsStoresFromStopping) {
+  pd_.Answer("GET stores?state=0&state=1&state=2",
+             R"({"stores": [{"store": {"id": 4, "state_name": "Up"},
+      "status": {"is_busy": true, "used_size": "1KiB", "disks": {"raft": {"capacity_bytes": 9}}}}]})");
+  pd_.Answer("GET config", R"({"gc": {"lifetime": "10m"}})");
+  pd_.Answer("GET v2/maintenance", "null");
+  pd_.Answer("GET cluster/format", R"({"format": 2, "held": false, "blockers": ["a"]})");
+  pd_.Answer("GET regions/check/down-peer",
+             R"({"regions": [{"down_peers": [{"peer": {"store_id": 4}}]}, {}]})");
+  pd_.Answer("GET stores/ok-to-stop?ignore-unreplicated=true", R"({"stores": [{"id": 5},
+      {"id": 4, "count": 2, "regions": [{"id": 7, "reason": "no quorum"}]}]})");
+  const Picture picture = client_.Look(absl::Now()).value();
+  EXPECT_TRUE(picture.stores.at(0).busy);
+  EXPECT_EQ(picture.stores.at(0).used_bytes, 1024);
+  EXPECT_EQ(picture.stores.at(0).disks.at(kRaftLogDisk).capacity_bytes, 9);
+  EXPECT_EQ(picture.gc_lifetime, absl::Minutes(10));
+  EXPECT_FALSE(picture.maintenance.has_value());
+  EXPECT_TRUE(picture.format_about_to_rise);
+  EXPECT_EQ(picture.down_peers.at(4), 1);
+  EXPECT_THAT(picture.stop_obstacles,
+              ElementsAre(testing::Pair(4, "2 regions need this store; in region 7, no quorum")));
+}
+
+TEST_F(PdApi, RefusesAnAnswerOfAnotherForm) {
+  pd_.Answer("GET regions/check/down-peer", "{}");
+  for (const char* answer : {"null", "[]", R"({"stores": {}})", R"({"stores": [null]})",
+                             R"({"stores": [{"store": {"id": "4"}}]})"}) {
+    pd_.Answer("GET stores?state=0&state=1&state=2", answer);
+    EXPECT_TRUE(absl::IsInvalidArgument(client_.Look(absl::Now()).status())) << answer;
+  }
+}
+
 TEST_F(PdApi, SeesPlacementRulesOnRequest) {
   pd_.Answer("GET stores?state=0&state=1&state=2", R"({"stores": []})");
   pd_.Answer("GET regions/check/down-peer", "{}");

@@ -1,28 +1,25 @@
 // PD's answers, read into a Picture.  Pure.
 #pragma once
 
-#include <absl/status/status.h>
-
 #include "operator/api/fields.h"
 #include "operator/pdapi/picture.h"
 
 namespace tikv_operator::pdapi {
 
-// Each takes the JSON of one path below /pd/api/v1 and adds to *picture.  InvalidArgument when it
-// has another form.
-absl::Status ReadMembers(const api::Json& json,
-                         Picture* picture);  // members; Unavailable: no leader.
-absl::Status ReadHealth(const api::Json& json, Picture* picture);     // health, after members.
-absl::Status ReadConfig(const api::Json& json, Picture* picture);     // config
-absl::Status ReadStores(const api::Json& json, Picture* picture);     // stores
-absl::Status ReadEvicting(const api::Json& json, Picture* picture);   // That scheduler's settings.
-absl::Status ReadDownPeers(const api::Json& json, Picture* picture);  // regions/check/down-peer
-absl::Status ReadMaintenance(const api::Json& json, Picture* picture);    // v2: maintenance
-absl::Status ReadRegionHealth(const api::Json& json, Picture* picture);   // v2: regions/health
-absl::Status ReadPlacement(const api::Json& json, Picture* picture);      // config/placement-status
-absl::Status ReadRules(const api::Json& json, Picture* picture);          // config/placement-rule
-absl::Status ReadStopObstacles(const api::Json& json, Picture* picture);  // stores/ok-to-stop
-absl::Status ReadFormat(const api::Json& json, Picture* picture);         // cluster/format
-absl::Status ReadProgress(const api::Json& json, uint64_t store, Picture* picture);
+// Each takes the answer for one path below /pd/api/v1 and adds to *picture.  One of another form
+// fails the reader.
+bool ReadMembers(const api::Reader& answer, Picture* picture);        // members; false: no leader.
+void ReadHealth(const api::Reader& answer, Picture* picture);         // health, after members.
+void ReadConfig(const api::Reader& answer, Picture* picture);         // config
+void ReadStores(const api::Reader& answer, Picture* picture);         // stores
+void ReadEvicting(const api::Reader& answer, Picture* picture);       // That scheduler's settings.
+void ReadDownPeers(const api::Reader& answer, Picture* picture);      // regions/check/down-peer
+void ReadMaintenance(const api::Reader& answer, Picture* picture);    // v2: maintenance
+void ReadRegionHealth(const api::Reader& answer, Picture* picture);   // v2: regions/health
+void ReadPlacement(const api::Reader& answer, Picture* picture);      // config/placement-status
+void ReadRules(const api::Reader& answer, Picture* picture);          // config/placement-rule
+void ReadStopObstacles(const api::Reader& answer, Picture* picture);  // stores/ok-to-stop
+void ReadFormat(const api::Reader& answer, Picture* picture);         // cluster/format
+void ReadProgress(uint64_t store, const api::Reader& answer, Picture* picture);
 
 }  // namespace tikv_operator::pdapi
