@@ -1,5 +1,5 @@
 tikv_library(NAME operator_api COLD
-  SOURCES backup.cc cluster.cc core.cc fields.cc group.cc meta.cc quantity.cc resource.cc
+  SOURCES cluster.cc core.cc fields.cc meta.cc quantity.cc resource.cc
   DEPS lib_base absl::time absl::strings)
 
 tikv_test(NAME operator_api_test

@@ -1,9 +1,8 @@
 // TikvBackup and TikvBackupSchedule.
 #pragma once
 
-#include "operator/api/meta.h"
+#include "operator/api/custom.h"
 #include "operator/api/protection.h"
-#include "operator/api/resource.h"
 
 namespace tikv_operator::api {
 
@@ -55,13 +54,7 @@ struct BackupStatus : JobStatus {
 };
 
 // One backup.  Deleting the object leaves its files.
-struct TikvBackup {
-  static constexpr const Resource& kResource = kTikvBackups;
-  Meta meta;
-  BackupSpec spec;
-  BackupStatus status;
-  static absl::StatusOr<TikvBackup> Parse(const Json& object);
-};
+using TikvBackup = Custom<kTikvBackups, BackupSpec, BackupStatus>;
 
 // A backup stays if either rule keeps it, or if there is no rule.
 struct BackupRetention {
@@ -125,12 +118,6 @@ struct ScheduleStatus {
 };
 
 // Creates TikvBackups.
-struct TikvBackupSchedule {
-  static constexpr const Resource& kResource = kTikvBackupSchedules;
-  Meta meta;
-  ScheduleSpec spec;
-  ScheduleStatus status;
-  static absl::StatusOr<TikvBackupSchedule> Parse(const Json& object);
-};
+using TikvBackupSchedule = Custom<kTikvBackupSchedules, ScheduleSpec, ScheduleStatus>;
 
 }  // namespace tikv_operator::api

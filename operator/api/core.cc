@@ -2,30 +2,10 @@
 
 #include <algorithm>
 
-#include "lib/base/status.h"
+#include "operator/api/custom.h"
 
 namespace tikv_operator::api {
 namespace {
-
-// Reads single values from an object whose other contents do not matter.
-class Picker {
- public:
-  explicit Picker(const Json& object) : object_(object) {}
-
-  template <class T>
-  Picker& Take(const char* parent, const char* name, T& value) {
-    const Json::json_pointer at(std::string("/") + parent);
-    if (!object_.contains(at)) return *this;
-    Reader reader(object_[at], parent, &status_);
-    reader(name, value);
-    return *this;
-  }
-  const absl::Status& status() const { return status_; }
-
- private:
-  const Json& object_;
-  absl::Status status_;
-};
 
 struct ContainerState {
   std::string reason, message;
@@ -123,45 +103,15 @@ std::string TroubleOf(const Meta& pod, const std::vector<ContainerStatus>& init_
   return "";
 }
 
-struct Taint {
-  std::string key, effect;
-  template <class F>
-  void Fields(F& f) {
-    f("key", key);
-    f("effect", effect);
-  }
-};
+void ReadPod(const Reader& pod, Pod& out) {
+  const Reader status = pod["status"];
+  pod["spec"]("nodeName", out.node);
+  status("phase", out.phase);
+  const auto conditions = status.Get<std::vector<Condition>>("conditions");
+  const auto init_containers = status.Get<std::vector<ContainerStatus>>("initContainerStatuses");
+  const auto containers = status.Get<std::vector<ContainerStatus>>("containerStatuses");
+  const std::string reason = status.Get("reason"), message = status.Get("message");
 
-struct Port {
-  std::string name;
-  int64_t port = 0;
-  RawJson target;
-  template <class F>
-  void Fields(F& f) {
-    f("name", name);
-    f("port", port);
-    f("targetPort", target);
-  }
-};
-
-}  // namespace
-
-absl::StatusOr<Pod> Pod::Parse(const Json& object) {
-  Pod out;
-  ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
-  out.meta.Trim();
-  std::vector<Condition> conditions;
-  std::vector<ContainerStatus> init_containers, containers;
-  std::string reason, message;
-  Picker pick(object);
-  pick.Take("spec", "nodeName", out.node)
-      .Take("status", "phase", out.phase)
-      .Take("status", "conditions", conditions)
-      .Take("status", "reason", reason)
-      .Take("status", "message", message)
-      .Take("status", "initContainerStatuses", init_containers)
-      .Take("status", "containerStatuses", containers);
-  RETURN_IF_ERROR(pick.status());
   if (const Condition* ready = FindCondition(conditions, "Ready")) {
     out.ready = ready->status == "True";
     out.ready_since = ready->last_transition;
@@ -173,10 +123,9 @@ absl::StatusOr<Pod> Pod::Parse(const Json& object) {
     out.restarts = c.restarts;
     if (const ContainerState* exit = c.LastExit()) out.exit_code = exit->exit_code;
   }
-  for (const Json& volume : At(object, {"spec", "volumes"})) {
-    const Json& secret = At(volume, {"secret", "secretName"});
-    if (At(volume, {"name"}) == kMasterKeyVolume && secret.is_string())
-      out.master_key_secret = secret;
+  for (const Reader& volume : pod["spec"].Items("volumes")) {
+    if (volume.Get("name") == kMasterKeyVolume)
+      volume["secret"]("secretName", out.master_key_secret);
   }
   out.images_present =
       !containers.empty() && std::ranges::all_of(containers, &ContainerStatus::HasImage);
@@ -189,8 +138,11 @@ absl::StatusOr<Pod> Pod::Parse(const Json& object) {
   } else {
     out.trouble = TroubleOf(out.meta, init_containers, containers);
   }
-  return out;
 }
+
+}  // namespace
+
+absl::StatusOr<Pod> Pod::Parse(const Json& object) { return ParseObject<Pod>(object, ReadPod); }
 
 const std::map<std::string, std::string>& PruneGuards() {
   static const auto* const kGuards = new std::map<std::string, std::string>{
@@ -201,89 +153,64 @@ const std::map<std::string, std::string>& PruneGuards() {
 }
 
 absl::StatusOr<Claim> Claim::Parse(const Json& object) {
-  Claim out;
-  ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
-  out.prunable = out.meta.labels.contains(kAppInstanceLabel) ||
-                 !std::ranges::all_of(PruneGuards(), [&](const auto& guard) {
-                   return out.meta.annotations.contains(guard.first);
-                 });
-  out.meta.Trim();
-  Picker pick(object);
-  pick.Take("status", "phase", out.phase)
-      .Take("spec/resources/requests", "storage", out.requested)
-      .Take("status/capacity", "storage", out.capacity)
-      .Take("spec", "storageClassName", out.storage_class)
-      .Take("spec", "volumeName", out.volume);
-  RETURN_IF_ERROR(pick.status());
-  for (const char* source : {"dataSource", "dataSourceRef", "selector"}) {
-    out.has_source |= !At(object, {"spec", source}).is_null();
-  }
-  return out;
+  return ParseObject<Claim>(object, [](const Reader& claim, Claim& out) {
+    out.prunable = out.meta.labels.contains(kAppInstanceLabel) ||
+                   !std::ranges::all_of(PruneGuards(), [&](const auto& guard) {
+                     return out.meta.annotations.contains(guard.first);
+                   });
+    const Reader spec = claim["spec"];
+    claim["status"]("phase", out.phase);
+    claim["status"]["capacity"]("storage", out.capacity);
+    spec["resources"]["requests"]("storage", out.requested);
+    spec("storageClassName", out.storage_class);
+    spec("volumeName", out.volume);
+    out.has_source = spec.Has("dataSource") || spec.Has("dataSourceRef") || spec.Has("selector");
+  });
 }
 
 absl::StatusOr<ConfigMap> ConfigMap::Parse(const Json& object) {
-  ConfigMap out;
-  ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
-  out.meta.Trim();
-  absl::Status status;
-  Reader reader(object, "ConfigMap", &status);
-  reader("data", out.spec.data);
-  RETURN_IF_ERROR(status);
-  return out;
+  return ParseObject<ConfigMap>(
+      object, [](const Reader& map, ConfigMap& out) { map("data", out.spec.data); });
 }
 
 absl::StatusOr<Service> Service::Parse(const Json& object) {
-  Service out;
-  ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
-  out.meta.Trim();
-  std::vector<Port> ports;
-  std::vector<std::string> families;
-  Picker pick(object);
-  pick.Take("spec", "selector", out.spec.selector)
-      .Take("spec", "ports", ports)
-      .Take("spec", "ipFamilies", families)
-      .Take("spec", "publishNotReadyAddresses", out.spec.unready);
-  RETURN_IF_ERROR(pick.status());
-  for (const Port& port : ports) {
-    out.spec.ports[port.name] = port.port;
-    out.spec.target_ports[port.name] =
-        port.target.text.empty() ? RawJson{std::to_string(port.port)} : port.target;
-  }
-  out.ipv6 = std::ranges::count(families, "IPv6") > 0;
-  return out;
+  return ParseObject<Service>(object, [](const Reader& service, Service& out) {
+    const Reader spec = service["spec"];
+    spec("selector", out.spec.selector);
+    spec("publishNotReadyAddresses", out.spec.unready);
+    for (const Reader& port : spec.Items("ports")) {
+      const std::string name = port.Get("name");
+      const auto number = port.Get<int64_t>("port");
+      const auto target = port.Get<RawJson>("targetPort");
+      out.spec.ports[name] = number;
+      out.spec.target_ports[name] = target.text.empty() ? RawJson{std::to_string(number)} : target;
+    }
+    out.ipv6 = std::ranges::count(spec.Get<std::vector<std::string>>("ipFamilies"), "IPv6") > 0;
+  });
 }
 
 absl::StatusOr<DisruptionBudget> DisruptionBudget::Parse(const Json& object) {
-  DisruptionBudget out;
-  ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
-  out.meta.Trim();
-  Picker pick(object);
-  pick.Take("spec", "minAvailable", out.spec.min_available)
-      .Take("spec/selector", "matchLabels", out.spec.selector);
-  RETURN_IF_ERROR(pick.status());
-  return out;
+  return ParseObject<DisruptionBudget>(object, [](const Reader& budget, DisruptionBudget& out) {
+    budget["spec"]("minAvailable", out.spec.min_available);
+    budget["spec"]["selector"]("matchLabels", out.spec.selector);
+  });
 }
 
 absl::StatusOr<Node> Node::Parse(const Json& object) {
-  Node out;
-  ASSIGN_OR_RETURN(out.meta, Meta::Parse(object));
-  std::vector<Condition> conditions;
-  std::vector<Taint> taints;
-  Picker pick(object);
-  pick.Take("spec", "unschedulable", out.cordoned)
-      .Take("spec", "taints", taints)
-      .Take("status", "conditions", conditions);
-  RETURN_IF_ERROR(pick.status());
-  for (const Taint& taint : taints) {
-    if (taint.effect != "PreferNoSchedule") out.taints.push_back(taint.key);
-    // Autoscalers announce a drain this way.
-    out.cordoned |=
-        taint.key == "ToBeDeletedByClusterAutoscaler" || taint.key == "karpenter.sh/disrupted";
-  }
-  std::ranges::sort(out.taints);
-  const Condition* ready = FindCondition(conditions, "Ready");
-  out.ready = ready != nullptr && ready->status == "True";
-  return out;
+  const auto read = [](const Reader& node, Node& out) {
+    node["spec"]("unschedulable", out.cordoned);
+    for (const Reader& taint : node["spec"].Items("taints")) {
+      const std::string key = taint.Get("key");
+      if (taint.Get("effect") != "PreferNoSchedule") out.taints.push_back(key);
+      // Autoscalers announce a drain this way.
+      out.cordoned |= key == "ToBeDeletedByClusterAutoscaler" || key == "karpenter.sh/disrupted";
+    }
+    std::ranges::sort(out.taints);
+    const auto conditions = node["status"].Get<std::vector<Condition>>("conditions");
+    const Condition* ready = FindCondition(conditions, "Ready");
+    out.ready = ready != nullptr && ready->status == "True";
+  };
+  return ParseObject<Node>(object, read, /*trim=*/false);
 }
 
 }  // namespace tikv_operator::api

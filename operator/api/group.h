@@ -1,8 +1,7 @@
 // Groups of instances of one kind, and the instances: PD's members and the stores.
 #pragma once
 
-#include "operator/api/meta.h"
-#include "operator/api/resource.h"
+#include "operator/api/custom.h"
 
 namespace tikv_operator::api {
 
@@ -101,22 +100,10 @@ struct GroupStatus {
 };
 
 // PD's members of a cluster.
-struct PDGroup {
-  static constexpr const Resource& kResource = kPDGroups;
-  Meta meta;
-  GroupSpec spec;
-  GroupStatus status;
-  static absl::StatusOr<PDGroup> Parse(const Json& object);
-};
+using PDGroup = Custom<kPDGroups, GroupSpec, GroupStatus>;
 
 // Stores of one form.
-struct TiKVGroup {
-  static constexpr const Resource& kResource = kTiKVGroups;
-  Meta meta;
-  GroupSpec spec;
-  GroupStatus status;
-  static absl::StatusOr<TiKVGroup> Parse(const Json& object);
-};
+using TiKVGroup = Custom<kTiKVGroups, GroupSpec, GroupStatus>;
 
 // Why an instance is to leave:
 //   Scaled     there are more than wanted
@@ -198,13 +185,7 @@ struct MemberStatus : InstanceStatus {
 };
 
 // A member of PD.
-struct PDMember {
-  static constexpr const Resource& kResource = kPDMembers;
-  Meta meta;
-  MemberSpec spec;
-  MemberStatus status;
-  static absl::StatusOr<PDMember> Parse(const Json& object);
-};
+using PDMember = Custom<kPDMembers, MemberSpec, MemberStatus>;
 
 // Leaders are being moved off a store, before it is restarted or removed.  While this is there, the
 // scheduler that does it in PD is the operator's to remove.
@@ -273,12 +254,6 @@ struct StoreStatus : InstanceStatus {
 };
 
 // A store.
-struct TikvStore {
-  static constexpr const Resource& kResource = kTikvStores;
-  Meta meta;
-  InstanceSpec spec;
-  StoreStatus status;
-  static absl::StatusOr<TikvStore> Parse(const Json& object);
-};
+using TikvStore = Custom<kTikvStores, InstanceSpec, StoreStatus>;
 
 }  // namespace tikv_operator::api
