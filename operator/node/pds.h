@@ -23,10 +23,10 @@ class HttpPds final : public PdPort {
 
   absl::StatusOr<pdapi::Picture> Look(const std::string& address, bool with_rules) override {
     const absl::Time now = absl::FromUnixNanos(clock_->Wall().nanos);
-    return pdapi::Client(&http_, {scheme_ + address}).Look(now, with_rules);
+    return pdapi::Look(&http_, scheme_ + address, now, with_rules);
   }
   absl::Status Do(const std::string& address, const pdapi::Call& call) override {
-    return pdapi::Client(&http_, {scheme_ + address}).Do(call);
+    return pdapi::Do(&http_, scheme_ + address, call);
   }
   absl::StatusOr<std::string> Post(const std::string& url, const std::string& body) override {
     return pdapi::Post(&http_, url, body);

@@ -69,23 +69,17 @@ Request ToRequest(const EndMaintenance& c) {
   return {"DELETE", PathOf(c.task), nullptr, 404, "v2"};
 }
 
-// The answer of the first endpoint that gives one.
-absl::StatusOr<Response> Send(tikv::http::Client* http, const std::vector<std::string>& endpoints,
+absl::StatusOr<Response> Send(tikv::http::Client* http, const std::string& pd,
                               const Request& request) {
-  absl::Status last = tikv::InvalidArgument("no PD address");
-  for (const std::string& endpoint : endpoints) {
-    tikv::http::ClientRequest out;
-    out.method = request.method;
-    out.url = fmt::format("{}/pd/api/{}/{}", endpoint, request.api, request.path);
-    if (!request.body.is_null()) {
-      out.body = request.body.dump();
-      out.headers = {{"Content-Type", "application/json"}};
-    }
-    absl::StatusOr<Response> response = http->Fetch(std::move(out));
-    if (response.ok()) return response;
-    last = tikv::Annotate(response.status(), endpoint);
+  tikv::http::ClientRequest out{request.method,
+                                fmt::format("{}/pd/api/{}/{}", pd, request.api, request.path)};
+  if (!request.body.is_null()) {
+    out.body = request.body.dump();
+    out.headers = {{"Content-Type", "application/json"}};
   }
-  return last;
+  absl::StatusOr<Response> response = http->Fetch(std::move(out));
+  if (response.ok()) return response;
+  return tikv::Annotate(response.status(), pd);
 }
 
 constexpr size_t kShown = 300;  // Of an answer.
@@ -96,10 +90,10 @@ absl::Status Refusal(const Request& request, const Response& response) {
 }
 
 // A look at PD, request by request.
-class Look {
+class PictureReader {
  public:
-  Look(tikv::http::Client* http, const std::vector<std::string>& endpoints, absl::Time now)
-      : http_(http), endpoints_(endpoints) {
+  PictureReader(tikv::http::Client* http, const std::string& pd, absl::Time now)
+      : http_(http), pd_(pd) {
     picture_.taken = now;
   }
 
@@ -157,7 +151,7 @@ class Look {
 
   // `also_good`: there is nothing to read.
   absl::Status Get(const Request& request, const Read& read) {
-    ASSIGN_OR_RETURN(const Response response, Send(http_, endpoints_, request));
+    ASSIGN_OR_RETURN(const Response response, Send(http_, pd_, request));
     if (response.status != 200) {
       return response.status == request.also_good ? absl::OkStatus() : Refusal(request, response);
     }
@@ -175,33 +169,27 @@ class Look {
   }
 
   tikv::http::Client* const http_;
-  const std::vector<std::string>& endpoints_;
+  const std::string& pd_;
   Picture picture_;
 };
 
 }  // namespace
 
-Client::Client(tikv::http::Client* http, std::vector<std::string> endpoints)
-    : http_(http), endpoints_(std::move(endpoints)) {}
-
-absl::StatusOr<Picture> Client::Look(absl::Time now, bool with_rules) const {
-  return pdapi::Look(http_, endpoints_, now).Take(with_rules);
+absl::StatusOr<Picture> Look(tikv::http::Client* http, const std::string& pd, absl::Time now,
+                             bool with_rules) {
+  return PictureReader(http, pd, now).Take(with_rules);
 }
 
-absl::Status Client::Do(const Call& call) const {
+absl::Status Do(tikv::http::Client* http, const std::string& pd, const Call& call) {
   const Request request = std::visit([](const auto& c) { return ToRequest(c); }, call);
-  ASSIGN_OR_RETURN(const Response response, Send(http_, endpoints_, request));
+  ASSIGN_OR_RETURN(const Response response, Send(http, pd, request));
   if (response.status == 200 || response.status == request.also_good) return absl::OkStatus();
   return Refusal(request, response);
 }
 
 absl::StatusOr<std::string> Post(tikv::http::Client* http, const std::string& url,
                                  const std::string& body) {
-  tikv::http::ClientRequest request;
-  request.method = "POST";
-  request.url = url;
-  request.body = body;
-  request.headers = {{"Content-Type", "application/json"}};
+  tikv::http::ClientRequest request{"POST", url, {{"Content-Type", "application/json"}}, body};
   ASSIGN_OR_RETURN(const Response response, http->Fetch(std::move(request)));
   if (response.status == 200) return std::string();
   // An answer of another kind than a refusal, such as 503 while PD has no leader, may change.

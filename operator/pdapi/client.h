@@ -6,31 +6,22 @@
 #include <absl/time/time.h>
 
 #include <string>
-#include <vector>
 
 #include "lib/http/client.h"
 #include "operator/pdapi/picture.h"
 
 namespace tikv_operator::pdapi {
 
-// One cluster's PD.  Blocks: a call takes a few milliseconds, and some seconds when PD does not
-// answer. Thread-safe.
-class Client {
- public:
-  // `http` must outlive the client.  `endpoints` are URLs such as
-  // "http://basic-pd.default.svc:2379", tried in this order.
-  Client(tikv::http::Client* http, std::vector<std::string> endpoints);
+// All calls block: for a few milliseconds, and for some seconds when nobody answers.  `pd` is a URL
+// such as "http://basic-pd.default.svc:2379".
 
-  // All that PD says; `now` is when it was asked.  Unavailable while it has no leader.
-  // The placement rules are read only on request, because TiDB may have thousands.
-  absl::StatusOr<Picture> Look(absl::Time now, bool with_rules = false) const;
-  // FailedPrecondition, with PD's words, when it refuses.
-  absl::Status Do(const Call& call) const;
+// All that PD says; `now` is when it was asked.  Unavailable while it has no leader.
+// The placement rules are read only on request, because TiDB may have thousands.
+absl::StatusOr<Picture> Look(tikv::http::Client* http, const std::string& pd, absl::Time now,
+                             bool with_rules = false);
 
- private:
-  tikv::http::Client* const http_;
-  const std::vector<std::string> endpoints_;
-};
+// FailedPrecondition, with PD's words, when it refuses.
+absl::Status Do(tikv::http::Client* http, const std::string& pd, const Call& call);
 
 // Posts JSON to a program of the cluster.  What it says when it refuses, "" when it does not.
 absl::StatusOr<std::string> Post(tikv::http::Client* http, const std::string& url,

@@ -72,14 +72,12 @@ class PdApi : public testing::Test {
 
   FakePd pd_;
   tikv::http::Client http_;
-  // Nobody listens at the first address.
-  const Client client_{&http_, {"http://127.0.0.1:1", pd_.url()}};
 };
 
 TEST_F(PdApi, SeesMembersBeforeAnyStoreHasCome) {
   pd_.Answer("GET stores?state=0&state=1&state=2",
              "\"[PD:cluster:ErrNotBootstrapped]TiKV cluster not bootstrapped\"", 500);
-  const auto picture = client_.Look(absl::FromUnixSeconds(7));
+  const auto picture = Look(&http_, pd_.url(), absl::FromUnixSeconds(7));
   ASSERT_TRUE(picture.ok()) << picture.status();
   EXPECT_EQ(picture->cluster_id, 18446744073709551615u);
   ASSERT_EQ(picture->members.size(), 2u);
@@ -100,7 +98,7 @@ TEST_F(PdApi, SeesStores) {
              R"({"store-id-ranges": {"5": [{"start-key": "", "end-key": ""}]}, "batch": 3})");
   pd_.Answer("GET stores/progress?id=5", R"({"progress": 0.25, "left_seconds": 90})");
   pd_.Answer("GET v2/maintenance", R"([{"type": "tikv-rolling", "id": "s4"}])");
-  const auto picture = client_.Look(absl::FromUnixSeconds(7));
+  const auto picture = Look(&http_, pd_.url(), absl::FromUnixSeconds(7));
   ASSERT_TRUE(picture.ok()) << picture.status();
   ASSERT_TRUE(picture->maintenance.has_value());
   EXPECT_EQ(picture->maintenance->id, "s4");
@@ -117,11 +115,10 @@ TEST_F(PdApi, SeesStores) {
 TEST_F(PdApi, SeesTheHealthOfRegionsIfPdReportsIt) {
   pd_.Answer("GET stores?state=0&state=1&state=2", R"({"stores": []})");
   pd_.Answer("GET regions/check/down-peer", "{}");
-  const Client client(&http_, {pd_.url()});
-  EXPECT_FALSE(client.Look(absl::Now())->health.has_value());
+  EXPECT_FALSE(Look(&http_, pd_.url(), absl::Now())->health.has_value());
   pd_.Answer("GET v2/regions/health", R"({"regions": 9, "without_quorum": 2,
       "colocated": [{"label": "host", "value": "a", "regions": 4}]})");
-  const RegionHealth health = client.Look(absl::Now())->health.value_or(RegionHealth());
+  const RegionHealth health = Look(&http_, pd_.url(), absl::Now())->health.value_or(RegionHealth());
   EXPECT_EQ(health.without_quorum, 2);
   ASSERT_EQ(health.colocated.size(), 1u);
   EXPECT_EQ(health.colocated[0].value, "a");
@@ -138,7 +135,7 @@ TEST_F(PdApi, SeesWhatKeepsStoresFromStopping) {
              R"({"regions": [{"down_peers": [{"peer": {"store_id": 4}}]}, {}]})");
   pd_.Answer("GET stores/ok-to-stop?ignore-unreplicated=true", R"({"stores": [{"id": 5},
       {"id": 4, "count": 2, "regions": [{"id": 7, "reason": "no quorum"}]}]})");
-  const Picture picture = client_.Look(absl::Now()).value();
+  const Picture picture = Look(&http_, pd_.url(), absl::Now()).value();
   EXPECT_TRUE(picture.stores.at(0).busy);
   EXPECT_EQ(picture.stores.at(0).used_bytes, 1024);
   EXPECT_EQ(picture.stores.at(0).disks.at(kRaftLogDisk).capacity_bytes, 9);
@@ -155,29 +152,28 @@ TEST_F(PdApi, RefusesAnAnswerOfAnotherForm) {
   for (const char* answer : {"null", "[]", R"({"stores": {}})", R"({"stores": [null]})",
                              R"({"stores": [{"store": {"id": "4"}}]})"}) {
     pd_.Answer("GET stores?state=0&state=1&state=2", answer);
-    EXPECT_TRUE(absl::IsInvalidArgument(client_.Look(absl::Now()).status())) << answer;
+    EXPECT_TRUE(absl::IsInvalidArgument(Look(&http_, pd_.url(), absl::Now()).status())) << answer;
   }
 }
 
 TEST_F(PdApi, SeesPlacementRulesOnRequest) {
   pd_.Answer("GET stores?state=0&state=1&state=2", R"({"stores": []})");
   pd_.Answer("GET regions/check/down-peer", "{}");
-  const Client client(&http_, {pd_.url()});
-  EXPECT_FALSE(client.Look(absl::Now(), true).value().placement.has_value());
+  EXPECT_FALSE(Look(&http_, pd_.url(), absl::Now(), true).value().placement.has_value());
 
   pd_.Answer("GET config/placement-status?limit=1", R"({"satisfied": false, "violating_regions": 2,
       "unsatisfiable_rules": [{"group_id": "g", "id": "a", "reason": "no store"}],
       "regions": [{"region_id": 7, "group_id": "g", "rule_id": "a", "reason": "no voter"}]})");
   pd_.Answer("GET config/placement-rule", R"([{"group_id": "g", "rules": [
       {"id": "a", "index": 2}, {"id": "b", "index": 1, "start_key": "7A", "version": 3}]}])");
-  EXPECT_FALSE(client.Look(absl::Now()).value().rules.has_value());
-  const Picture picture = client.Look(absl::Now(), true).value();
+  EXPECT_FALSE(Look(&http_, pd_.url(), absl::Now()).value().rules.has_value());
+  const Picture picture = Look(&http_, pd_.url(), absl::Now(), true).value();
   EXPECT_EQ(picture.placement.value().unsatisfiable.at(0).reason, "no store");
   EXPECT_EQ(picture.placement.value().examples.at(0).region, 7u);
   EXPECT_EQ(picture.rules.value().at(0).rules.at(0).start_key, "7a");
 
   pd_.Answer("GET config", R"({"replication": {"enable-placement-rules": "false"}})");
-  EXPECT_FALSE(client.Look(absl::Now(), true).value().rules.has_value());
+  EXPECT_FALSE(Look(&http_, pd_.url(), absl::Now(), true).value().rules.has_value());
 }
 
 TEST_F(PdApi, ProbesTellANameThatResolvesFromAPortThatListens) {
@@ -189,9 +185,9 @@ TEST_F(PdApi, ProbesTellANameThatResolvesFromAPortThatListens) {
 
 TEST_F(PdApi, SaysWhyThereIsNoPicture) {
   pd_.Answer("GET members", R"({"header": {"cluster_id": 1}, "members": []})");
-  EXPECT_TRUE(absl::IsUnavailable(client_.Look(absl::Now()).status()));
+  EXPECT_TRUE(absl::IsUnavailable(Look(&http_, pd_.url(), absl::Now()).status()));
   pd_.Answer("GET members", "<html>");
-  EXPECT_THAT(std::string(tikv::Message(client_.Look(absl::Now()).status())),
+  EXPECT_THAT(std::string(tikv::Message(Look(&http_, pd_.url(), absl::Now()).status())),
               HasSubstr("GET members with 200: <html>"));
 }
 
@@ -221,15 +217,15 @@ TEST_F(PdApi, AsksAndMayRepeatItself) {
        }) {
     pd_.TakeAsked();
     pd_.Answer(c.request, "\"ok\"");
-    EXPECT_TRUE(client_.Do(c.call).ok()) << c.request;
+    EXPECT_TRUE(Do(&http_, pd_.url(), c.call).ok()) << c.request;
     std::string wanted = FakePd::Target(c.request);
     if (!c.body.empty()) wanted += " " + c.body;
     EXPECT_THAT(pd_.TakeAsked(), ElementsAre(wanted));
     pd_.Answer(c.request, "\"so it is\"", c.again);
-    EXPECT_TRUE(client_.Do(c.call).ok()) << c.request;
+    EXPECT_TRUE(Do(&http_, pd_.url(), c.call).ok()) << c.request;
   }
   pd_.Answer("DELETE store/4", "\"not enough stores\"", 400);
-  EXPECT_THAT(std::string(tikv::Message(client_.Do(RemoveStore{4}))),
+  EXPECT_THAT(std::string(tikv::Message(Do(&http_, pd_.url(), RemoveStore{4}))),
               HasSubstr("not enough stores"));
 }
 
