@@ -128,9 +128,7 @@ void AutoscaleStores(Pass& pass) {
     const std::optional<int64_t> percent = UsedPercent(pass, group);
     if (!percent || *percent < scaling->used_percent) continue;
     pass.BeginTask();
-    pass.Do(Patch{{std::string(group.kind->kind), group.meta.ns, group.meta.name},
-                  group.meta.uid,
-                  {{"spec", {{"replicas", group.replicas() + 1}}}}});
+    pass.Do(Patch{group.ref(), group.meta.uid, {{"spec", {{"replicas", group.replicas() + 1}}}}});
     pass.Do(Event{api::RefTo(pass.cluster), false, "AddingStore",
                   fmt::format("{} is {}% full", group.meta.name, *percent)});
   }

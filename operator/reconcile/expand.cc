@@ -60,8 +60,7 @@ void EnsureGroups(Pass& pass) {
                                   [&](const Store& s) { return s.spec.group == group.meta.name; });
     if (!group.dropped || used || group.meta.being_deleted()) continue;
     pass.BeginTask();
-    pass.Do(
-        Delete{{std::string(group.kind->kind), group.meta.ns, group.meta.name}, group.meta.uid});
+    pass.Do(Delete{group.ref(), group.meta.uid});
   }
 }
 

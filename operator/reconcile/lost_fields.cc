@@ -82,9 +82,8 @@ void RecordFields(Pass& pass) {
   const Group* pd = pass.FindGroup(spec::PdGroupName(pass.cluster));
   const std::string fields = absl::StrJoin(FieldsOf(pass.seen.cluster.spec), ",");
   if (pd == nullptr || pd->meta.Annotation(kFieldsAnnotation) == fields) return;
-  pass.Do(Patch{{std::string(pd->kind->kind), pd->meta.ns, pd->meta.name},
-                pd->meta.uid,
-                {{"metadata", {{"annotations", {{kFieldsAnnotation, fields}}}}}}});
+  pass.Do(Patch{
+      pd->ref(), pd->meta.uid, {{"metadata", {{"annotations", {{kFieldsAnnotation, fields}}}}}}});
 }
 
 }  // namespace tikv_operator::reconcile

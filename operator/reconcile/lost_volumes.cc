@@ -9,19 +9,15 @@
 namespace tikv_operator::reconcile {
 namespace {
 
-void Replace(Pass& pass, Instance* instance, const char* reason, std::string message) {
-  instance->spec.offline = true;
-  instance->spec.offline_reason = reason;
-  pass.Tell(*instance, reason, std::move(message), true);
-}
-
 void ReplaceForLostVolume(Pass& pass, Instance* instance) {
-  Replace(pass, instance, api::kDataLost, "its volume is lost; replacing the instance");
+  instance->Leave(api::kDataLost);
+  pass.Tell(*instance, api::kDataLost, "its volume is lost; replacing the instance", true);
 }
 
 void ReplaceForDoomedVolume(Pass& pass, Instance* instance) {
-  Replace(pass, instance, api::kVolumeDeleted,
-          "its claim is being deleted; moving its data to a new instance");
+  instance->Leave(api::kVolumeDeleted);
+  pass.Tell(*instance, api::kVolumeDeleted,
+            "its claim is being deleted; moving its data to a new instance", true);
 }
 
 // A server that is ready has found its IDs on the volume.
@@ -69,10 +65,7 @@ void CheckMember(Pass& pass, Member* member) {
 
 void CheckStore(Pass& pass, Store* store) {
   if (store->spec.offline_reason == api::kDataLost && !store->removed) {
-    if (ServesFromItsClaim(*store)) {
-      store->spec.offline = false;
-      store->spec.offline_reason.clear();
-    }
+    if (ServesFromItsClaim(*store)) store->Stay();
   } else if (!store->leaving() && LostVolume(*store)) {
     ReplaceForLostVolume(pass, store);
   } else if (!store->leaving() && store->volume_doomed()) {

@@ -238,10 +238,7 @@ void Pass::Create(Group* group, const std::string& name, const std::vector<std::
 }
 
 void Pass::Tell(const Instance& about, std::string reason, std::string message, bool warning) {
-  Do(Event{{std::string(about.kind->kind), about.meta.ns, about.meta.name},
-           warning,
-           std::move(reason),
-           std::move(message)});
+  Do(Event{about.ref(), warning, std::move(reason), std::move(message)});
 }
 
 absl::Status Pass::CheckTemplate(const std::string& group, const api::Template& instance) const {

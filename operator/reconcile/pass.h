@@ -48,6 +48,7 @@ struct Group {
 
   std::optional<api::Autoscaling> autoscaling;
 
+  api::Ref ref() const { return {std::string(kind->kind), meta.ns, meta.name}; }
   int64_t replicas() const { return dropped ? 0 : spec.replicas; }
 };
 
@@ -78,6 +79,11 @@ struct Instance {
   std::string needs_restart;              // For its configuration, and why.
   std::optional<Configure> to_take_over;  // Configuration that it may take without one.
   bool gone = false;                      // The object ends with this pass.
+
+  api::Ref ref() const { return {std::string(kind->kind), meta.ns, meta.name}; }
+  // Decides that it is to leave, for one of the reasons in api/group.h, or that it stays after all.
+  void Leave(const char* reason) { spec = {spec.cluster, spec.group, /*offline=*/true, reason}; }
+  void Stay() { spec = {spec.cluster, spec.group}; }
 
   bool leaving() const { return spec.offline || meta.being_deleted(); }
   bool ready() const { return pod != nullptr && pod->ready && !pod->meta.being_deleted(); }
@@ -153,6 +159,11 @@ class Pass {
   // What is done from here on does not depend on what was done before.
   void BeginTask(std::string subject = "") { tasks_.push_back({.subject = std::move(subject)}); }
   void Do(Action action) { tasks_.back().actions.push_back(std::move(action)); }
+  // Deletes the object, unless that has been asked for already.
+  template <class T>
+  void EnsureDeleted(const T& object) {
+    if (!object.meta.being_deleted()) Do(Delete{api::RefTo(object), object.meta.uid});
+  }
   // The failure of that task in the last pass, which the caller then has to report.
   std::optional<Failure> TakeFailure(const std::string& subject);
   // Comes before all that may fail: the next pass sees it in the conditions and does not repeat it.

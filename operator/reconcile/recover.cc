@@ -112,11 +112,6 @@ void AcceptRequest(Pass& pass, const std::string& text) {
   AnnounceRecovery(pass);
 }
 
-void Supersede(Instance* instance) {
-  instance->spec.offline = true;
-  instance->spec.offline_reason = api::kSuperseded;
-}
-
 // Also by a recovery that bypassed the operator.
 void NoticeForcedRemoval(const Pass& pass, const api::RecoveryRequest& request, Store* store) {
   if (!store->removed || !pass.seen.pd) return;
@@ -125,7 +120,7 @@ void NoticeForcedRemoval(const Pass& pass, const api::RecoveryRequest& request, 
   // Its claim is kept, since its data was not moved.
   if (IsAmong(request.lost_stores, *store) || quorum_lost ||
       (!store->leaving() && !store->status.removal))
-    Supersede(store);
+    store->Leave(api::kSuperseded);
   // PD removes it at the start, but a recovery that fails is repeated by its name.
   store->awaits_recovery = store->spec.offline_reason == api::kSuperseded && quorum_lost;
 }
@@ -136,15 +131,13 @@ void RestartEmpty(Pass& pass, Member* member) {
     member->claim_uid.clear();
   }
   if (!member->id.empty()) return;
-  member->spec.offline = false;
-  member->spec.offline_reason.clear();
+  member->Stay();
   pass.BeginTask();
   const api::Claim* claim = member->claim;
-  if (claim != nullptr && claim->phase == "Lost" && !claim->meta.being_deleted())
-    pass.Do(Delete{api::RefTo(*claim), claim->meta.uid});
+  if (claim != nullptr && claim->phase == "Lost") pass.EnsureDeleted(*claim);
   const api::Pod* pod = member->pod;
   const bool expects_data = pod != nullptr && !pod->meta.Annotation(spec::kIdAnnotation).empty();
-  if (expects_data && !pod->meta.being_deleted()) pass.Do(Delete{api::RefTo(*pod), pod->meta.uid});
+  if (expects_data) pass.EnsureDeleted(*pod);
 }
 
 void PrepareRebuild(Pass& pass) {
@@ -152,7 +145,7 @@ void PrepareRebuild(Pass& pass) {
   if (pass.seen.pd) return;
   for (Member& member : pass.members) {
     IsAmong(pass.cluster.status.recovery.founders, member) ? RestartEmpty(pass, &member)
-                                                           : Supersede(&member);
+                                                           : member.Leave(api::kSuperseded);
   }
   // Or a leaving store that the new PD does not know yet would count as removed.
   for (Store& store : pass.stores) store.status.removal.reset();

@@ -18,8 +18,7 @@ std::string ForcedBy(const Member& member) {
 }
 
 void EndPod(Pass& pass, const Member& member) {
-  if (member.pod == nullptr || member.pod->meta.being_deleted()) return;
-  pass.Do(Delete{api::RefTo(*member.pod), member.pod->meta.uid});
+  if (member.pod != nullptr) pass.EnsureDeleted(*member.pod);
 }
 
 // Empty if the member may go on alone.
@@ -50,9 +49,7 @@ void Force(Pass& pass, Member* survivor, const std::string& request) {
   pass.recovering_pd = true;
   pass.Wait(absl::Seconds(2));
   for (Member& other : pass.members) {
-    if (&other == survivor) continue;
-    other.spec.offline = true;
-    other.spec.offline_reason = api::kSuperseded;
+    if (&other != survivor) other.Leave(api::kSuperseded);
   }
   // The others go first: together they could still form a quorum of the old cluster.
   if (pass.members.size() > 1) {

@@ -24,10 +24,8 @@ void CancelIfNoRoom(Pass& pass, Instance* colocated) {
                        other->pod != nullptr && other->pod->unschedulable &&
                        pass.now >= other->pod->meta.created + kSchedulingTime;
     if (!stuck) continue;
-    other->spec.offline = true;
-    other->spec.offline_reason = api::kScaled;
-    colocated->spec.offline = false;
-    colocated->spec.offline_reason.clear();
+    other->Leave(api::kScaled);
+    colocated->Stay();
     Postpone(pass, kAfterFailedRepair);
     return pass.Tell(*colocated, "RepairPostponed",
                      "no node has room for its replacement. " + other->pod->trouble, true);
@@ -58,8 +56,7 @@ void RepairColocation(Pass& pass) {
         pass.WhyNotDisturb(nullptr).empty() && pass.WhyNotMaintain().empty() &&
         std::ranges::count(all, instance->group, &Instance::group) == instance->group->replicas();
     if (!at_rest) return;
-    instance->spec.offline = true;
-    instance->spec.offline_reason = api::kColocated;
+    instance->Leave(api::kColocated);
     repair.node_label = found.node_label;
     return pass.Tell(*instance, "RepairingColocation", found.message + "; replacing this instance");
   }

@@ -38,19 +38,16 @@ void ReplaceDeadStore(Pass& pass) {
     dead = &store;
   }
   if (dead == nullptr) return;
-  dead->spec.offline = true;
-  dead->spec.offline_reason = api::kDead;
+  dead->Leave(api::kDead);
   pass.Tell(*dead, "StoreDead", "it has been down for too long; replacing the store", true);
 }
 
 void HeedAnnotation(Instance* instance) {
   const bool asked = instance->meta.Annotation(kLeaveAnnotation) == "true";
   if (asked && !instance->spec.offline) {
-    instance->spec.offline = true;
-    instance->spec.offline_reason = api::kRequested;
+    instance->Leave(api::kRequested);
   } else if (!asked && instance->spec.offline_reason == api::kRequested) {
-    instance->spec.offline = false;
-    instance->spec.offline_reason.clear();
+    instance->Stay();
   }
 }
 
@@ -58,10 +55,7 @@ void HeedAnnotation(Instance* instance) {
 // what PD says while the member comes up.
 void HeedPd(Pass& pass, Member* member) {
   constexpr absl::Duration kCertain = absl::Minutes(1);
-  if (member->spec.offline_reason == api::kAtPd && member->pd != nullptr) {
-    member->spec.offline = false;
-    member->spec.offline_reason.clear();
-  }
+  if (member->spec.offline_reason == api::kAtPd && member->pd != nullptr) member->Stay();
   const bool joined = !member->status.id.empty();
   const api::Pod* pod = member->pod;
   const bool away = pod != nullptr && !pod->ready &&
@@ -70,8 +64,7 @@ void HeedPd(Pass& pass, Member* member) {
   const bool any_leaving = std::any_of(pass.members.begin(), pass.members.end(),
                                        [](const Member& m) { return m.leaving(); });
   if (any_leaving) return;
-  member->spec.offline = true;
-  member->spec.offline_reason = api::kAtPd;
+  member->Leave(api::kAtPd);
   pass.Tell(*member, "RemovedAtPd", "it was removed from PD; replacing the member", true);
 }
 
@@ -80,13 +73,11 @@ void HeedPd(Pass& pass, Store* store) {
   const bool removing =
       store->pd != nullptr && (store->pd->state == "Offline" || store->pd->state == "Tombstone");
   if (store->spec.offline_reason == api::kAtPd && store->up()) {
-    store->spec.offline = false;
-    store->spec.offline_reason.clear();
+    store->Stay();
     store->status.removal.reset();
   }
   if (!removing || store->leaving() || store->status.removal) return;
-  store->spec.offline = true;
-  store->spec.offline_reason = api::kAtPd;
+  store->Leave(api::kAtPd);
   store->status.removal.emplace().since = pass.now;
 }
 
@@ -98,10 +89,8 @@ void ReplaceLost(Pass& pass) {
   for (Store& store : pass.stores) {
     HeedPd(pass, &store);
     // It came back before its data was given up.
-    if (store.spec.offline_reason == api::kDead && store.up() && !store.status.removal) {
-      store.spec.offline = false;
-      store.spec.offline_reason.clear();
-    }
+    if (store.spec.offline_reason == api::kDead && store.up() && !store.status.removal)
+      store.Stay();
   }
   ReplaceDeadStore(pass);
 }

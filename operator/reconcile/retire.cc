@@ -33,13 +33,13 @@ void Retire(Pass& pass, Instance* instance) {
   if (const api::Pod* pod = instance->pod) {
     const bool stuck = pod->meta.being_deleted() && MachineGone(pass, *pod);
     if (stuck) pass.Do(Delete{api::RefTo(*pod), pod->meta.uid, absl::ZeroDuration()});
-    if (!pod->meta.being_deleted()) pass.Do(Delete{api::RefTo(*pod), pod->meta.uid});
+    pass.EnsureDeleted(*pod);
     return pass.Step("Retire", instance->meta.name, "its pod to terminate");
   }
   for (const Volume& volume : instance->volumes) {
     if (volume.claim != nullptr) RetireClaim(pass, *instance, *volume.claim);
   }
-  const api::Ref ref{std::string(instance->kind->kind), instance->meta.ns, instance->meta.name};
+  const api::Ref ref = instance->ref();
   if (instance->meta.HasFinalizer(spec::kDataFinalizer)) pass.Do(Release(ref, instance->meta));
   if (!instance->meta.being_deleted()) pass.Do(Delete{ref, instance->meta.uid});
   instance->gone = true;

@@ -55,10 +55,6 @@ void DropOldConfigs(Pass& pass) {
   }
 }
 
-void DeletePod(Pass& pass, const api::Pod& pod) {
-  if (!pod.meta.being_deleted()) pass.Do(Delete{api::RefTo(pod), pod.meta.uid});
-}
-
 // A claim that was never bound holds nothing, so a corrected size or class can replace it.
 bool IsObsolete(const Pass& pass, const Instance& instance, const Volume& volume) {
   if (volume.claim == nullptr || volume.storage == nullptr) return false;
@@ -102,14 +98,15 @@ bool NeedsPod(Pass& pass, Instance* instance) {
   for (const Volume& volume : instance->volumes) {
     if (!IsObsolete(pass, *instance, volume)) continue;
     instance->claim_uid.clear();
-    if (pod != nullptr) DeletePod(pass, *pod);
+    if (pod != nullptr) pass.EnsureDeleted(*pod);
     pass.Do(Delete{api::RefTo(*volume.claim), volume.claim->meta.uid});
     return false;
   }
   if (pod == nullptr) return HasClaims(pass, instance);
   if (instance->volume_doomed()) return false;  // Even a pod that has ended keeps the claim.
   const bool holds_useless_claim = instance->deleted_claim() != nullptr;
-  if (pod->ended() || holds_useless_claim || RelaxPlacement(pass, instance)) DeletePod(pass, *pod);
+  if (pod->ended() || holds_useless_claim || RelaxPlacement(pass, instance))
+    pass.EnsureDeleted(*pod);
   return false;
 }
 

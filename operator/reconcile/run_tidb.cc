@@ -21,8 +21,7 @@ bool IsTidb(const api::Meta& meta) { return meta.Label(api::kComponentLabel) == 
 template <class T>
 void DeleteTidbObjects(Pass& pass, const std::vector<T>& objects) {
   for (const T& object : objects) {
-    if (!IsTidb(object.meta) || object.meta.being_deleted()) continue;
-    pass.Do(Delete{api::RefTo(object), object.meta.uid});
+    if (IsTidb(object.meta)) pass.EnsureDeleted(object);
   }
 }
 

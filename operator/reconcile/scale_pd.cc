@@ -52,8 +52,7 @@ bool KeepOne(Pass& pass) {
     const bool may_stay = member.spec.offline_reason == api::kScaled && member.healthy() &&
                           !member.meta.being_deleted();
     if (!may_stay) continue;
-    member.spec.offline = false;
-    member.spec.offline_reason.clear();
+    member.Stay();
     return true;
   }
   return false;
@@ -121,10 +120,7 @@ void ScalePd(Pass& pass) {
   }
   if (staying < wanted) return Add(pass, group);
   if (staying == wanted || any_leaving) return;
-  if (Member* member = PickLeaving(pass)) {
-    member->spec.offline = true;
-    member->spec.offline_reason = api::kScaled;
-  }
+  if (Member* member = PickLeaving(pass)) member->Leave(api::kScaled);
 }
 
 }  // namespace tikv_operator::reconcile

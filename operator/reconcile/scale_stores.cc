@@ -32,8 +32,7 @@ bool KeepOne(Pass& pass, const Group& group) {
     const bool may_stay = store.spec.group == group.meta.name && !store.removed &&
                           store.spec.offline_reason == api::kScaled && !store.meta.being_deleted();
     if (!may_stay) continue;
-    store.spec.offline = false;
-    store.spec.offline_reason.clear();
+    store.Stay();
     return true;
   }
   return false;
@@ -76,8 +75,7 @@ void ScaleStores(Pass& pass) {
       AddStores(pass, &group, missing);
     } else if (missing < 0 && !any_leaving) {
       Store* store = PickLeaving(pass, staying);
-      store->spec.offline = true;
-      store->spec.offline_reason = api::kScaled;
+      store->Leave(api::kScaled);
       any_leaving = true;
     }
   }
