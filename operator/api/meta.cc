@@ -59,8 +59,7 @@ const std::string& Meta::Annotation(const std::string& annotation) const {
 }
 
 const Condition* FindCondition(const std::vector<Condition>& conditions, std::string_view type) {
-  const auto it = std::find_if(conditions.begin(), conditions.end(),
-                               [&](const Condition& c) { return c.type == type; });
+  const auto it = std::ranges::find(conditions, type, &Condition::type);
   return it == conditions.end() ? nullptr : &*it;
 }
 

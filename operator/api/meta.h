@@ -63,6 +63,15 @@ struct Meta {
   const std::string& Annotation(const std::string& name) const;
 };
 
+// Null if there is none.
+template <class T>
+const T* FindByName(const std::vector<T>& objects, const std::string& name) {
+  for (const T& object : objects) {
+    if (object.meta.name == name) return &object;
+  }
+  return nullptr;
+}
+
 // One line of an object's status, as `kubectl wait --for=condition=Ready` knows them.
 struct Condition {
   std::string type;

@@ -144,9 +144,7 @@ absl::StatusOr<std::string> Commands::Restart(const std::string& name, absl::Tim
   ASSIGN_OR_RETURN(const kube::ObjectRef ref,
                    Find(name, {&api::kTikvClusters, &api::kTiKVGroups, &api::kPDGroups,
                                &api::kTikvStores, &api::kPDMembers}));
-  const Json patch{
-      {"metadata", {{"annotations", {{reconcile::kRestartAnnotation, api::FormatTime(now)}}}}}};
-  RETURN_IF_ERROR(client_->Merge(ref, patch).status());
+  RETURN_IF_ERROR(Annotate(ref, reconcile::kRestartAnnotation, api::FormatTime(now)));
   return fmt::format("restarting {}, one instance at a time\n", ref.ToString());
 }
 

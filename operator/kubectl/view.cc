@@ -36,21 +36,15 @@ std::string Age(absl::Duration d) {
                              : fmt::format("{}d", seconds / 86400);
 }
 
-const api::Pod* PodOf(const View& view, const std::string& instance) {
-  const auto it = std::find_if(view.pods.begin(), view.pods.end(),
-                               [&](const api::Pod& pod) { return pod.meta.name == instance; });
-  return it == view.pods.end() ? nullptr : &*it;
-}
-
 std::string NodeOf(const View& view, const std::string& instance) {
-  const api::Pod* pod = PodOf(view, instance);
+  const api::Pod* pod = api::FindByName(view.pods, instance);
   return pod == nullptr || pod->node.empty() ? "-" : pod->node;
 }
 
 // Why an instance is not as it should be, or what happens to it.
 std::string NoteOn(const View& view, const std::string& instance,
                    const std::vector<api::Condition>& conditions) {
-  const api::Pod* pod = PodOf(view, instance);
+  const api::Pod* pod = api::FindByName(view.pods, instance);
   if (pod == nullptr) return "no pod";
   if (!pod->trouble.empty()) return pod->trouble;
   const api::Condition* ready = api::FindCondition(conditions, "Ready");

@@ -194,24 +194,18 @@ std::optional<Failure> Pass::TakeFailure(const std::string& subject) {
 }
 
 Group* Pass::FindGroup(std::string_view name) {
-  const auto it = std::find_if(groups.begin(), groups.end(),
-                               [&](const Group& group) { return group.meta.name == name; });
-  return it == groups.end() ? nullptr : &*it;
+  return const_cast<Group*>(FindByName(groups, std::string(name)));
 }
 
 std::vector<std::string> Pass::Leftover(const Group& group) const {
   std::vector<std::string> names;
-  const auto exists = [](const auto& instances, const std::string& name) {
-    return std::any_of(instances.begin(), instances.end(),
-                       [&](const Instance& i) { return i.meta.name == name; });
-  };
   for (const api::Claim& claim : seen.claims) {
     const std::string& name = claim.meta.Label(api::kInstanceLabel);
     const bool left = claim.meta.name == spec::ClaimName(name) &&
                       claim.meta.Label(api::kGroupLabel) == group.meta.name &&
                       claim.meta.Annotation(kRetiredAnnotation).empty() &&
-                      !claim.meta.being_deleted() && !exists(members, name) &&
-                      !exists(stores, name);
+                      !claim.meta.being_deleted() && FindByName(members, name) == nullptr &&
+                      FindByName(stores, name) == nullptr;
     if (left) names.push_back(name);
   }
   std::sort(names.begin(), names.end());
@@ -287,10 +281,9 @@ bool Pass::Settled(const Instance& instance) const {
 }
 
 bool Pass::IsCordoned(const Instance& instance) const {
-  return instance.pod != nullptr &&
-         std::any_of(seen.nodes.begin(), seen.nodes.end(), [&](const api::Node& node) {
-           return node.meta.name == instance.pod->node && node.cordoned;
-         });
+  const api::Node* node =
+      instance.pod == nullptr ? nullptr : FindByName(seen.nodes, instance.pod->node);
+  return node != nullptr && node->cordoned;
 }
 
 bool Pass::IsDraining(const Store& store) const {
@@ -376,8 +369,7 @@ std::string Pass::WhyNotStop(const Store& store) const {
 
 void Pass::TakeDown(const Instance& target, std::optional<absl::Duration> grace) {
   // The budget counts pods with an unready sidecar as unavailable, and would never allow it.
-  const std::vector<Instance*> all = Instances();
-  const bool evict = std::none_of(all.begin(), all.end(), [&](const Instance* i) {
+  const bool evict = std::ranges::none_of(Instances(), [&](const Instance* i) {
     return i->component == target.component && i->hampered();
   });
   Do(Delete{api::RefTo(*target.pod), target.pod->meta.uid, grace, evict});
@@ -404,24 +396,15 @@ void Pass::PutStatuses() {
     if (status == before) return;
     Do(PutStatus{{std::string(kind.kind), meta.ns, meta.name}, meta.uid, api::ToJson(status)});
   };
-  const auto keep = [](auto& instance) {
+  const auto put_instance = [&](auto& instance, const auto& before) {
     instance.status.claim_uid = instance.claim_uid;
     instance.status.may_colocate = instance.may_colocate;
     instance.status.without_default_requests = instance.without_default_requests;
     instance.status.config = instance.config;
+    if (!instance.gone) put(*instance.kind, instance.meta, instance.status, before.status);
   };
-  std::for_each(members.begin(), members.end(), keep);
-  std::for_each(stores.begin(), stores.end(), keep);
-  for (size_t i = 0; i < members.size(); ++i) {
-    if (!members[i].gone) {
-      put(*members[i].kind, members[i].meta, members[i].status, seen.pd_members[i].status);
-    }
-  }
-  for (size_t i = 0; i < stores.size(); ++i) {
-    if (!stores[i].gone) {
-      put(*stores[i].kind, stores[i].meta, stores[i].status, seen.stores[i].status);
-    }
-  }
+  for (size_t i = 0; i < members.size(); ++i) put_instance(members[i], seen.pd_members[i]);
+  for (size_t i = 0; i < stores.size(); ++i) put_instance(stores[i], seen.stores[i]);
   for (size_t i = 0; i < groups.size(); ++i) {
     const size_t pd = seen.pd_groups.size();
     put(*groups[i].kind, groups[i].meta, groups[i].status,

@@ -16,6 +16,8 @@
 
 namespace tikv_operator::reconcile {
 
+using api::FindByName;
+
 // Asks for a restart, with any text that was not there before: of all instances when it is on the
 // TikvCluster, of a group's on the group, of one on the instance.
 constexpr char kRestartAnnotation[] = "tikv.org/restarted-at";
@@ -135,14 +137,6 @@ SetFinalizers Release(const api::Ref& ref, const api::Meta& meta);
 
 // Null if the cluster has no such service of its own.
 const api::Service* FindPdService(const Observed& seen);
-
-// Null if there is none.
-template <class T>
-const T* FindByName(const std::vector<T>& objects, const std::string& name) {
-  const auto it = std::find_if(objects.begin(), objects.end(),
-                               [&](const T& object) { return object.meta.name == name; });
-  return it == objects.end() ? nullptr : &*it;
-}
 
 // Not thread-safe; lives as long as one call of Reconcile.
 class Pass {

@@ -61,9 +61,7 @@ void HeedPd(Pass& pass, Member* member) {
   const bool away = pod != nullptr && !pod->ready &&
                     pass.now >= std::max(pod->meta.created, pod->ready_since) + kCertain;
   if (!pass.seen.pd || !joined || member->pd != nullptr || !away) return;
-  const bool any_leaving = std::any_of(pass.members.begin(), pass.members.end(),
-                                       [](const Member& m) { return m.leaving(); });
-  if (any_leaving) return;
+  if (std::ranges::any_of(pass.members, &Member::leaving)) return;
   member->Leave(api::kAtPd);
   pass.Tell(*member, "RemovedAtPd", "it was removed from PD; replacing the member", true);
 }

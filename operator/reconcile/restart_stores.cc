@@ -65,14 +65,10 @@ Store* PickOutdatedStore(Pass& pass) {
   return next;
 }
 
-int64_t CountUp(const Pass& pass) {
-  return std::count_if(pass.stores.begin(), pass.stores.end(),
-                       [](const Store& store) { return store.up(); });
-}
-
 // True once the leaders are away, for long enough, or have nowhere to go.
 bool LeadersAreEvicted(Pass& pass, Store* store) {
-  if (store->pd == nullptr || CountUp(pass) < 2 || WantedVoters(pass).most == 1) return true;
+  const int64_t up = std::ranges::count_if(pass.stores, &Store::up);
+  if (store->pd == nullptr || up < 2 || WantedVoters(pass).most == 1) return true;
   std::optional<api::Eviction>& eviction = store->status.eviction;
   if (!eviction) {
     eviction = api::Eviction{.since = pass.now, .leaders = store->pd->leaders};
@@ -151,8 +147,7 @@ void RestartStores(Pass& pass) {
   for (Store& store : pass.stores) Release(pass, &store);
   EndMaintenance(pass);
   pass.BeginTask();
-  const bool pd_first = std::any_of(pass.members.begin(), pass.members.end(),
-                                    [](const Member& member) { return member.outdated(); });
+  const bool pd_first = std::ranges::any_of(pass.members, &Member::outdated);
   Store* store = PickOutdatedStore(pass);
   if (store == nullptr) return;
   // One whose restart has begun is brought to its end: PD waits for it.

@@ -39,9 +39,7 @@ void Found(Pass& pass, Group* group) {
   }
   const std::vector<std::string> founders = Founders(pass, *group);
   for (const std::string& name : founders) {
-    const bool there = std::any_of(pass.members.begin(), pass.members.end(),
-                                   [&](const Member& member) { return member.meta.name == name; });
-    if (!there) pass.Create(group, name, founders);
+    if (FindByName(pass.members, name) == nullptr) pass.Create(group, name, founders);
   }
   pass.Step("FoundCluster", group->meta.name, "the initial PD members to elect a leader");
 }
@@ -79,9 +77,7 @@ Member* PickLeaving(Pass& pass) {
   const auto worth = [](const Member& m) {
     return std::tuple(m.healthy(), m.pd != nullptr && m.pd->leader, -spec::OrdinalOf(m.meta.name));
   };
-  const auto it =
-      std::min_element(pass.members.begin(), pass.members.end(),
-                       [&](const Member& a, const Member& b) { return worth(a) < worth(b); });
+  const auto it = std::ranges::min_element(pass.members, {}, worth);
   return it == pass.members.end() ? nullptr : &*it;
 }
 
@@ -112,14 +108,10 @@ void ScalePd(Pass& pass) {
     if (!pass.groups_stale) Found(pass, group);
     return;
   }
-  int64_t staying = 0;
-  bool any_leaving = false;
-  for (const Member& member : pass.members) {
-    staying += member.leaving() ? 0 : 1;
-    any_leaving |= member.leaving();
-  }
+  const int64_t leaving = std::ranges::count_if(pass.members, &Member::leaving);
+  const int64_t staying = std::ssize(pass.members) - leaving;
   if (staying < wanted) return Add(pass, group);
-  if (staying == wanted || any_leaving) return;
+  if (staying == wanted || leaving > 0) return;
   if (Member* member = PickLeaving(pass)) member->Leave(api::kScaled);
 }
 

@@ -57,16 +57,14 @@ Store* PickLeaving(const Pass& pass, const std::vector<Store*>& staying) {
     return std::tuple(!WhyRulesNeed(pass, *s).empty(), s->ready(), -zones[ZoneOf(pass, *s)],
                       -spec::OrdinalOf(s->meta.name));
   };
-  return *std::min_element(staying.begin(), staying.end(),
-                           [&](const Store* a, const Store* b) { return worth(a) < worth(b); });
+  return *std::ranges::min_element(staying, {}, worth);
 }
 
 }  // namespace
 
 void ScaleStores(Pass& pass) {
   if (pass.cluster.status.cluster_id.empty()) return;  // They would find no PD.
-  bool any_leaving = std::any_of(pass.stores.begin(), pass.stores.end(),
-                                 [](const Store& store) { return store.leaving(); });
+  bool any_leaving = std::ranges::any_of(pass.stores, &Store::leaving);
   for (Group& group : pass.groups) {
     if (group.component != spec::kTikv) continue;
     const std::vector<Store*> staying = Staying(pass, group);
