@@ -7,9 +7,8 @@
 #include "lib/base/status.h"
 #include "operator/reconcile/rules.h"
 #include "operator/spec/objects.h"
-#include "operator/spec/overlay.h"
+#include "operator/spec/pod_template.h"
 #include "operator/spec/pods.h"
-#include "operator/spec/privileges.h"
 #include "operator/spec/revision.h"
 #include "operator/spec/windows.h"
 

@@ -6,7 +6,7 @@
 #include <map>
 
 #include "operator/reconcile/rules.h"
-#include "operator/spec/node_selection.h"
+#include "operator/spec/pod_template.h"
 #include "operator/spec/rules.h"
 
 namespace tikv_operator::reconcile {

@@ -2,8 +2,8 @@
 
 #include <fmt/core.h>
 
-#include "operator/spec/node_selection.h"
 #include "operator/spec/objects.h"
+#include "operator/spec/pod_template.h"
 #include "operator/spec/pods.h"
 #include "operator/spec/preflight.h"
 #include "operator/spec/revision.h"

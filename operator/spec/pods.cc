@@ -9,7 +9,7 @@
 #include "operator/api/quantity.h"
 #include "operator/spec/backup_storage.h"
 #include "operator/spec/objects.h"
-#include "operator/spec/overlay.h"
+#include "operator/spec/pod_template.h"
 
 namespace tikv_operator::spec {
 namespace {

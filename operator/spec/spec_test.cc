@@ -2,12 +2,10 @@
 #include <gtest/gtest.h>
 
 #include "lib/base/status.h"
-#include "operator/spec/node_selection.h"
 #include "operator/spec/objects.h"
-#include "operator/spec/overlay.h"
+#include "operator/spec/pod_template.h"
 #include "operator/spec/pods.h"
 #include "operator/spec/preflight.h"
-#include "operator/spec/privileges.h"
 #include "operator/spec/revision.h"
 #include "operator/spec/settings.h"
 #include "operator/spec/windows.h"

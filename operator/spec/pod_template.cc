@@ -1,4 +1,4 @@
-#include "operator/spec/overlay.h"
+#include "operator/spec/pod_template.h"
 
 #include <algorithm>
 
@@ -7,7 +7,7 @@
 namespace tikv_operator::spec {
 namespace {
 
-using api::Json;
+using api::At, api::Json;
 
 // By which member the items of both lists can be told apart; null when they cannot.
 const char* KeyOf(const Json& base, const Json& patch) {
@@ -80,6 +80,32 @@ absl::Status CheckContainerOverlay(const Json& container) {
                     Json::value_t::object);
 }
 
+std::string InContainer(const Json& container) {
+  const Json& context = At(container, {"securityContext"});
+  if (At(context, {"privileged"}) == true) return "privileged";
+  if (!At(context, {"capabilities", "add"}).empty()) return "capabilities";
+  for (const Json& port : At(container, {"ports"})) {
+    if (!At(port, {"hostPort"}).is_null()) return "hostPort";
+  }
+  return "";
+}
+
+bool MeetsRequirement(const api::Reader& requirement, const Labels& node) {
+  const std::string op = requirement.Get("operator");
+  const auto values = requirement.Get<std::vector<std::string>>("values");
+  const auto label = node.find(requirement.Get("key"));
+  const bool listed = label != node.end() && std::ranges::count(values, label->second) > 0;
+  if (op == "In" || op == "NotIn") return listed == (op == "In");
+  return op == (label != node.end() ? "Exists" : "DoesNotExist");
+}
+
+bool MatchesTerm(const api::Reader& term, const Labels& node) {
+  bool all = term.Items("matchFields").empty();
+  for (const api::Reader& requirement : term.Items("matchExpressions"))
+    all &= MeetsRequirement(requirement, node);
+  return all;
+}
+
 }  // namespace
 
 absl::Status CheckPodOverlay(const Json& patch) {
@@ -122,6 +148,38 @@ Json Overlay(Json base, const Json& patch) {
     }
   }
   return base;
+}
+
+std::string PrivilegeIn(const Json& pod) {
+  const Json& spec = At(pod, {"spec"});
+  for (const char* name : {"hostNetwork", "hostPID", "hostIPC"}) {
+    if (At(spec, {name}) == true) return name;
+  }
+  for (const Json& volume : At(spec, {"volumes"})) {
+    if (!At(volume, {"hostPath"}).is_null()) return "hostPath";
+  }
+  for (const char* kind : {"containers", "initContainers", "ephemeralContainers"}) {
+    for (const Json& container : At(spec, {kind})) {
+      if (std::string found = InContainer(container); !found.empty()) return found;
+    }
+  }
+  return "";
+}
+
+bool MaySpreadTo(const api::RawJson& pod_template, const Labels& node) {
+  const api::Json pod = api::Json::parse(pod_template.text, nullptr, false);
+  if (!pod.is_object() || !pod.contains("spec")) return true;
+  const api::Json& spec = pod["spec"];
+  if (spec.contains("topologySpreadConstraints") || spec.contains("nodeName")) return false;
+  absl::Status status;
+  const api::Reader reader(spec, "spec", &status);
+  const auto selector = reader.Get<Labels>("nodeSelector");
+  const std::vector<api::Reader> terms =
+      reader["affinity"]["nodeAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"].Items(
+          "nodeSelectorTerms");
+  bool any = terms.empty();
+  for (const api::Reader& term : terms) any |= MatchesTerm(term, node);
+  return status.ok() && any && std::ranges::includes(node, selector);
 }
 
 }  // namespace tikv_operator::spec
