@@ -2,6 +2,7 @@
 
 #include <link.h>
 #include <malloc.h>
+#include <signal.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
 #include "lib/env/posix/machine.h"
+#include "lib/env/posix/stop_signals.h"
 #include "lib/env/posix/thread_executor.h"
 #include "lib/http/server.h"
 #include "lib/log/logger.h"
@@ -61,17 +63,18 @@ bool Drain(tikv::Executor* strand, std::chrono::seconds limit) {
   return future.wait_for(limit) == std::future_status::ready;
 }
 
-}  // namespace
-
 // Clusters that are looked after together: those of one namespace, or all.
 struct Scope {
   std::unique_ptr<Cache> cache;
   std::unique_ptr<Clusters> clusters;
 };
 
-struct Operator::Impl {
-  Impl(Options o, std::function<void()> l) : options(std::move(o)), lost(std::move(l)) {}
+struct Operator {
+  explicit Operator(Options o) : options(std::move(o)) {}
+  ~Operator() { Stop(); }
 
+  absl::Status Start();
+  void Stop();
   absl::Status Connect();
   void MakeParts();
   absl::Status Serve();
@@ -87,7 +90,6 @@ struct Operator::Impl {
   }
 
   const Options options;
-  const std::function<void()> lost;
   std::string home;  // Our own namespace.
 
   // Destroyed from below: what is used after what uses it.
@@ -112,12 +114,12 @@ struct Operator::Impl {
 
   tikv::http::Router router;
   std::unique_ptr<tikv::http::Server> server;
-  std::atomic<bool> leads = false, stopping = false;
+  std::atomic<bool> leads = false, lost = false, stopping = false;
   std::atomic<int64_t> last_beat = 0;
   uint64_t collector = 0;
 };
 
-absl::Status Operator::Impl::Connect() {
+absl::Status Operator::Connect() {
   ASSIGN_OR_RETURN(kube::Config config, FindCluster(options, &fs));
   home = config.ns;
   ASSIGN_OR_RETURN(connection, node::Connect(config, kCallTimeout, &fs, &clock, &metrics));
@@ -127,7 +129,7 @@ absl::Status Operator::Impl::Connect() {
   return absl::OkStatus();
 }
 
-void Operator::Impl::MakeParts() {
+void Operator::MakeParts() {
   kube::Client* client = connection.client.get();
   events =
       std::make_unique<kube::EventRecorder>(client, &events_strand, &clock, "tikv-operator", log);
@@ -149,10 +151,14 @@ void Operator::Impl::MakeParts() {
       kube::LeasePorts{lease_connection.client.get(), &lease_strand, &clock, &lease_random,
                        &metrics, log},
       kube::LeaseOptions{.ns = home, .name = "tikv-operator", .holder = holder},
-      [this] { leads = true; }, [this] { lost(); });
+      [this] { leads = true; },
+      [this] {
+        lost = true;
+        kill(getpid(), SIGTERM);
+      });
 }
 
-Scope Operator::Impl::MakeScope(const std::string& ns) {
+Scope Operator::MakeScope(const std::string& ns) {
   kube::Client* client = connection.client.get();
   Scope scope;
   scope.cache = std::make_unique<Cache>(
@@ -165,24 +171,24 @@ Scope Operator::Impl::MakeScope(const std::string& ns) {
   return scope;
 }
 
-kube::Outcome Operator::Impl::Pass(const std::string& cluster) {
+kube::Outcome Operator::Pass(const std::string& cluster) {
   const auto own = scopes.find(cluster.substr(0, cluster.find('/')));
   return (own != scopes.end() ? own : scopes.begin())->second.clusters->Pass(cluster);
 }
 
 // --- Probes.
 
-void Operator::Impl::Beat() {
+void Operator::Beat() {
   last_beat = clock.Now().nanos;
   strand.PostAfter(kBeat, [this] { Beat(); });
 }
 
-Response Operator::Impl::Health() {
+Response Operator::Health() {
   const tikv::Duration since = clock.Now() - tikv::MonotonicTime{last_beat};
   return since < kHung ? Response::Text(200, "ok\n") : Response::Text(500, "a thread hangs\n");
 }
 
-Response Operator::Impl::Readiness() {
+Response Operator::Readiness() {
   if (stopping) return Response::Text(503, "stopping\n");
   if (Synced()) return Response::Text(200, "ok\n");
   absl::Status why;
@@ -191,22 +197,20 @@ Response Operator::Impl::Readiness() {
                                          why.ok() ? "" : ": ", tikv::Message(why)));
 }
 
-absl::Status Operator::Impl::Serve() {
+absl::Status Operator::Serve() {
   using tikv::http::Request;
   using tikv::http::Responder;
   router.Handle("GET", "/healthz", [this](Request, Responder r) { r.Send(Health()); });
   router.Handle("GET", "/readyz", [this](Request, Responder r) { r.Send(Readiness()); });
-  router.Handle("GET", "/metrics", [this](Request, Responder r) {
-    Response response = Response::Text(200, metrics.Text());
-    r.Send(std::move(response));
-  });
+  router.Handle("GET", "/metrics",
+                [this](Request, Responder r) { r.Send(Response::Text(200, metrics.Text())); });
   const tikv::http::ServerOptions bounds{.cores = [this] { return tikv::MachineCores(&fs); }};
   server = std::make_unique<tikv::http::Server>(bounds, &router);
   return server->Listen(options.http_address).status();
 }
 
 // A pass over half-filled caches would take what it does not see for gone.
-void Operator::Impl::BeginWhenReady() {
+void Operator::BeginWhenReady() {
   if (Synced() && (leads || !options.elect)) {
     LOG_INFO(log, "working");
     malloc_trim(0);  // Of the lists that filled the caches.
@@ -218,46 +222,52 @@ void Operator::Impl::BeginWhenReady() {
 
 // --- Life.
 
-Operator::Operator(Options options, std::function<void()> lost)
-    : impl_(std::make_unique<Impl>(std::move(options), std::move(lost))) {}
-
-Operator::~Operator() { Stop(); }
-
 absl::Status Operator::Start() {
-  Impl& me = *impl_;
-  me.log.InstallFatalHook();
-  tikv::metrics::AddProcessMetrics(&me.metrics);
-  RETURN_IF_ERROR(me.Connect());
-  me.MakeParts();
-  RETURN_IF_ERROR(me.Serve());
-  LOG_INFO(me.log, "started", {"version", tikv::BuildVersion()}, {"commit", tikv::BuildCommit()},
-           {"address", me.options.http_address});
-  me.strand.Post([&me] {
-    me.Beat();
-    for (auto& [ns, scope] : me.scopes) scope.cache->Start();
-    me.BeginWhenReady();
+  log.InstallFatalHook();
+  tikv::metrics::AddProcessMetrics(&metrics);
+  RETURN_IF_ERROR(Connect());
+  MakeParts();
+  RETURN_IF_ERROR(Serve());
+  LOG_INFO(log, "started", {"version", tikv::BuildVersion()}, {"commit", tikv::BuildCommit()},
+           {"address", options.http_address});
+  strand.Post([this] {
+    Beat();
+    for (auto& [ns, scope] : scopes) scope.cache->Start();
+    BeginWhenReady();
   });
-  if (me.options.elect) me.lease->Start();
+  if (options.elect) lease->Start();
   return absl::OkStatus();
 }
 
 void Operator::Stop() {
-  Impl& me = *impl_;
-  if (me.stopping.exchange(true) || me.lease == nullptr) return;
-  LOG_INFO(me.log, "stopping");
+  if (stopping.exchange(true) || lease == nullptr) return;
+  LOG_INFO(log, "stopping");
   auto idle = std::make_shared<std::promise<void>>();
   std::future<void> passes_ended = idle->get_future();
-  me.controller->Stop([idle] { idle->set_value(); });
+  controller->Stop([idle] { idle->set_value(); });
   passes_ended.wait_for(std::chrono::seconds(30));
-  Drain(&me.events_strand, std::chrono::seconds(5));
-  me.lease_strand.Post([&me] { me.lease->Release(); });
-  Drain(&me.lease_strand, std::chrono::seconds(5));
-  if (me.server != nullptr) me.server->Stop();
-  me.workers.Stop();
-  me.lease_strand.Stop();
-  me.events_strand.Stop();
-  me.strand.Stop();
-  LOG_INFO(me.log, "stopped");
+  Drain(&events_strand, std::chrono::seconds(5));
+  lease_strand.Post([this] { lease->Release(); });
+  Drain(&lease_strand, std::chrono::seconds(5));
+  if (server != nullptr) server->Stop();
+  workers.Stop();
+  lease_strand.Stop();
+  events_strand.Stop();
+  strand.Stop();
+  LOG_INFO(log, "stopped");
+}
+
+}  // namespace
+
+absl::StatusOr<int> RunOperator(Options options) {
+  mallopt(M_ARENA_MAX, 2);  // A dozen threads that mostly sleep need no heap each.
+  const sigset_t signals = tikv::BlockSignals({SIGTERM, SIGINT});
+  Operator op(std::move(options));
+  RETURN_IF_ERROR(op.Start());
+  int signal = 0;
+  sigwait(&signals, &signal);
+  op.Stop();
+  return op.lost ? 1 : 0;
 }
 
 }  // namespace tikv_operator::node
