@@ -1,5 +1,6 @@
 #include "lib/log/format.h"
 
+#include <chrono>
 #include <cmath>
 #include <cstdlib>
 #include <iterator>
@@ -66,28 +67,6 @@ void AppendEscaped(char c, std::string* line) {
   }
 }
 
-struct CivilDay {
-  int64_t year;
-  int month, day;
-};
-
-// Days since 1970-01-01 to the Gregorian calendar, by the well-known era arithmetic: 400 years are
-// 146097 days and years start in March, so that the leap day comes last.
-CivilDay CivilFromDays(int64_t days) {
-  days += 719468;
-  const int64_t era = (days >= 0 ? days : days - 146096) / 146097;
-  const int64_t day_of_era = days - era * 146097;
-  const int64_t year_of_era =
-      (day_of_era - day_of_era / 1460 + day_of_era / 36524 - day_of_era / 146096) / 365;
-  const int64_t day_of_year =
-      day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-  const int64_t month_from_march = (5 * day_of_year + 2) / 153;
-  const int day = static_cast<int>(day_of_year - (153 * month_from_march + 2) / 5 + 1);
-  const int month =
-      static_cast<int>(month_from_march < 10 ? month_from_march + 3 : month_from_march - 9);
-  return {year_of_era + era * 400 + (month <= 2 ? 1 : 0), month, day};
-}
-
 std::string_view FileName(const char* path) {
   std::string_view name(path);
   return name.substr(name.rfind('/') + 1);  // npos + 1 == 0
@@ -120,13 +99,15 @@ std::string DurationText(Duration duration) {
 }
 
 std::string TimeText(WallTime time, int utc_offset_minutes) {
-  const int64_t millis = time.millis() + int64_t{utc_offset_minutes} * 60'000;
-  const int64_t days = (millis >= 0 ? millis : millis - 86'399'999) / 86'400'000;
-  const int64_t rest = millis - days * 86'400'000;
-  const CivilDay date = CivilFromDays(days);
-  return fmt::format("{:04}/{:02}/{:02} {:02}:{:02}:{:02}.{:03} {}{:02}:{:02}", date.year,
-                     date.month, date.day, rest / 3'600'000, rest / 60'000 % 60, rest / 1000 % 60,
-                     rest % 1000, utc_offset_minutes < 0 ? '-' : '+',
+  const std::chrono::sys_time<std::chrono::milliseconds> local{
+      std::chrono::milliseconds(time.millis()) + std::chrono::minutes(utc_offset_minutes)};
+  const auto midnight = std::chrono::floor<std::chrono::days>(local);
+  const std::chrono::year_month_day date(midnight);
+  const int64_t rest = (local - midnight).count();
+  return fmt::format("{:04}/{:02}/{:02} {:02}:{:02}:{:02}.{:03} {}{:02}:{:02}",
+                     static_cast<int>(date.year()), static_cast<unsigned>(date.month()),
+                     static_cast<unsigned>(date.day()), rest / 3'600'000, rest / 60'000 % 60,
+                     rest / 1000 % 60, rest % 1000, utc_offset_minutes < 0 ? '-' : '+',
                      std::abs(utc_offset_minutes) / 60, std::abs(utc_offset_minutes) % 60);
 }
 
