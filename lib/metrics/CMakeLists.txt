@@ -1,6 +1,7 @@
 tikv_library(NAME lib_metrics
   SOURCES concurrency.cc metrics.cc process.cc
   DEPS lib_base prometheus-cpp::core)
+target_link_libraries(lib_metrics PRIVATE absl::strings)
 
 tikv_test(NAME lib_metrics_test
   SOURCES concurrency_test.cc metrics_test.cc

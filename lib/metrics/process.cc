@@ -1,5 +1,7 @@
 #include "lib/metrics/process.h"
 
+#include <absl/strings/numbers.h>
+#include <absl/strings/str_split.h>
 #include <dirent.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -131,41 +133,18 @@ bool ParseProcStat(std::string_view line, ProcStat* stat) {
   }
   stat->name = line.substr(open + 1, close - open - 1);
   line.remove_prefix(close + 1);
-  if (line.size() > 1) stat->state = line[1];
-  uint64_t utime = 0;
-  uint64_t stime = 0;
-  const auto field = [&](int number) -> uint64_t* {  // Numbers as in proc(5).
-    switch (number) {
-      case 14:
-        return &utime;
-      case 15:
-        return &stime;
-      case 20:
-        return &stat->threads;
-      case 22:
-        return &stat->start_ticks;
-      case 23:
-        return &stat->virtual_bytes;
-      case 24:
-        return &stat->resident_pages;
-      default:
-        return nullptr;
-    }
+  const std::vector<absl::string_view> fields =
+      absl::StrSplit(absl::string_view(line.data(), line.size()), ' ', absl::SkipEmpty());
+  constexpr size_t kFirst = 3;  // Numbers as in proc(5).
+  const auto read = [&](size_t number, uint64_t* value) {
+    return number - kFirst < fields.size() && absl::SimpleAtoi(fields[number - kFirst], value);
   };
-  for (int number = 3; number <= 24; ++number) {
-    const size_t begin = line.find_first_not_of(' ');
-    if (begin == std::string_view::npos) return false;
-    line.remove_prefix(begin);
-    const std::string_view word = line.substr(0, line.find(' '));
-    if (uint64_t* value = field(number)) {
-      if (std::from_chars(word.data(), word.data() + word.size(), *value).ec != std::errc()) {
-        return false;
-      }
-    }
-    line.remove_prefix(word.size());
-  }
+  uint64_t utime = 0, stime = 0;
+  if (!read(14, &utime) || !read(15, &stime)) return false;
+  stat->state = fields[0][0];
   stat->cpu_ticks = utime + stime;
-  return true;
+  return read(20, &stat->threads) && read(22, &stat->start_ticks) &&
+         read(23, &stat->virtual_bytes) && read(24, &stat->resident_pages);
 }
 
 uint64_t ProcField(std::string_view text, std::string_view key) {
