@@ -58,7 +58,6 @@ class InformerBase : public ObjectSink {
 template <class T>
 class Informer final : public InformerBase {
  public:
-  using Object = T;
   using Group = std::function<std::string(const T&)>;
   // Something of this group is other than before, or gone.  On the reflector's strand.
   using Changed = std::function<void(const std::string& group, Lane lane)>;

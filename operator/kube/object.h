@@ -13,8 +13,6 @@ using api::Find, api::IntegerAt, api::Json, api::Resource, api::TextAt, api::ToT
 // Kinds that only this folder deals with.
 inline constexpr Resource kEvents{"v1", "Event", "events"};
 inline constexpr Resource kLeases{"coordination.k8s.io/v1", "Lease", "leases"};
-inline constexpr Resource kDefinitions{"apiextensions.k8s.io/v1", "CustomResourceDefinition",
-                                       "customresourcedefinitions", false};
 
 // One object.
 struct ObjectRef {

@@ -18,6 +18,14 @@ void Flatten(const Json& section, const std::string& prefix, Settings* out) {
   }
 }
 
+bool IsSharedByPd(std::string_view key) {
+  for (const std::string_view section :
+       {"schedule.", "replication.", "pd-server.", "gc.", "replication-mode."}) {
+    if (key.starts_with(section)) return true;
+  }
+  return key == "label-property.reject-leader";
+}
+
 }  // namespace
 
 Settings ReadSettings(const std::string& toml) {
@@ -25,14 +33,6 @@ Settings ReadSettings(const std::string& toml) {
   const auto table = tikv::config::ParseToml(toml, "config");
   if (table.ok()) Flatten(Json::parse(tikv::config::WriteJson(*table)), "", &out);
   return out;
-}
-
-bool IsSharedByPd(std::string_view key) {
-  for (const std::string_view section :
-       {"schedule.", "replication.", "pd-server.", "gc.", "replication-mode."}) {
-    if (key.starts_with(section)) return true;
-  }
-  return key == "label-property.reject-leader";
 }
 
 Settings TakeSharedByPd(Settings* all) {

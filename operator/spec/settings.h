@@ -3,7 +3,6 @@
 
 #include <map>
 #include <string>
-#include <string_view>
 
 #include "operator/api/fields.h"
 
@@ -15,17 +14,14 @@ using Settings = std::map<std::string, api::Json>;
 // Of a TOML text; comments and order do not count.  Empty when it is not TOML.
 Settings ReadSettings(const std::string& toml);
 
-// PD keeps these for all of its members: its file only counts when a cluster begins.
-bool IsSharedByPd(std::string_view key);
-// Moves those out of `all`, but for what follows from the TikvCluster's own fields.
+// Moves out of `all` what PD keeps for all of its members, for which its file only counts when a
+// cluster begins.  What follows from the TikvCluster's own fields is dropped.
 Settings TakeSharedByPd(Settings* all);
 
 // From one configuration to another.
 struct SettingsChange {
   Settings changed;     // With their new values.
   std::string dropped;  // A key that the new one lacks: only a restart brings its default back.
-
-  bool empty() const { return changed.empty() && dropped.empty(); }
 };
 SettingsChange Compare(const Settings& from, const Settings& to);
 

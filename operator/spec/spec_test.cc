@@ -62,9 +62,10 @@ TEST(Revision, ChangesOnlyWithWhatMatters) {
 TEST(Settings, AreComparedByKeyAndValue) {
   const Settings from =
       ReadSettings("slow-log-threshold = \"1s\"\n[server]\ngrpc-concurrency = 4\n");
-  EXPECT_TRUE(Compare(from, ReadSettings("# fewer words\nserver.grpc-concurrency = 4\n"
-                                         "slow-log-threshold = '1s'"))
-                  .empty());
+  const SettingsChange none =
+      Compare(from, ReadSettings("# fewer words\nserver.grpc-concurrency = 4\n"
+                                 "slow-log-threshold = '1s'"));
+  EXPECT_TRUE(none.changed.empty() && none.dropped.empty());
   const SettingsChange change = Compare(from, ReadSettings("[server]\ngrpc-concurrency = 5"));
   EXPECT_EQ(change.changed, (Settings{{"server.grpc-concurrency", 5}}));
   EXPECT_EQ(change.dropped, "slow-log-threshold");

@@ -28,7 +28,7 @@ Response Show(const Json& object) { return Response::Json(200, ToText(object)); 
 
 const Resource* ByPlural(std::string_view api_version, std::string_view plural) {
   for (const Resource* resource :
-       {&kEvents, &kLeases, &kDefinitions, &api::kTikvClusters, &api::kPDGroups, &api::kTiKVGroups,
+       {&kEvents, &kLeases, &api::kTikvClusters, &api::kPDGroups, &api::kTiKVGroups,
         &api::kPDMembers, &api::kTikvStores, &api::kTikvBackups, &api::kTikvBackupSchedules,
         &api::kPods, &api::kClaims, &api::kConfigMaps, &api::kServices, &api::kSecrets,
         &api::kNodes, &api::kDisruptionBudgets}) {
