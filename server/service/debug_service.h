@@ -36,24 +36,24 @@ class DebugService {
   void Register(rpc::Server* server);
 
  private:
-  void RegisterData(rpc::Server* server);
+  template <class Response, class... Inputs>
+  using Work = absl::StatusOr<Response> (*)(const DebugDependencies&, const Inputs&...);
+
+  // Answers the method `name` with `work`, which may block.
+  template <class Request, class Response>
+  void ServeOn(TaskRunner* runner, rpc::Server* server, std::string_view name,
+               Work<Response, Request> work);
+  // The same in the background, if the request's region is here.
+  template <class Request, class Response>
+  void ServeForRegion(rpc::Server* server, std::string_view name,
+                      Work<Response, Request, metapb::Region> work);
   void RegisterRegions(rpc::Server* server);
-  void RegisterRegionFigures(rpc::Server* server);
   void RegisterStore(rpc::Server* server);
 
   template <class Response>
   bool TakePlace(rpc::Responder<Response>* responder);
   template <class Response, class Answer>
   void Describe(uint64_t region, rpc::Responder<Response> responder, Answer answer);
-
-  absl::StatusOr<debugpb::GetResponse> Get(const debugpb::GetRequest& request) const;
-  absl::Status Compact(const debugpb::CompactRequest& request) const;
-  absl::StatusOr<debugpb::RegionSizeResponse> RegionSize(const debugpb::RegionSizeRequest& request,
-                                                         const RegionDetails& region) const;
-  absl::StatusOr<debugpb::GetRegionPropertiesResponse> RegionProperties(
-      const RegionDetails& region) const;
-  absl::StatusOr<debugpb::GetRangePropertiesResponse> RangeProperties(
-      const debugpb::GetRangePropertiesRequest& request) const;
 
   const DebugDependencies deps_;
   std::atomic<size_t> waiting_{0};  // For the raft thread.
