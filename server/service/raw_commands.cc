@@ -26,12 +26,15 @@ void Fail(StorageError error, Callback<Response> done) {
   std::move(done)(std::move(response));
 }
 
-// The first error of checks made in order.
-template <class... Checks>
-StorageError FirstError(Checks... checks) {
-  StorageError error;
-  (void)((error = checks(), static_cast<bool>(error)) || ...);
-  return error;
+// Answers with the result's error, or else with what `Fill`, a lambda without captures, makes of
+// it.
+template <class Result, class Response, class Fill>
+Callback<Result> AnswerResult(Callback<Response> done, Fill) {
+  return [done = std::move(done)](Result result) mutable {
+    Response response;
+    result.error ? SetError(std::move(result.error), &response) : Fill()(result, &response);
+    std::move(done)(std::move(response));
+  };
 }
 
 template <class Response>
@@ -73,22 +76,26 @@ std::vector<RawRange> RangesOf(
   return out;
 }
 
-StorageError CheckKeys(const RequestGate& gate, std::string_view command,
-                       const google::protobuf::RepeatedPtrField<std::string>& keys) {
-  for (const std::string& key : keys) {
-    if (StorageError e = gate.CheckRawKey(command, key)) return e;
-  }
-  return {};
-}
-
-StorageError CheckRanges(const RequestGate& gate, std::string_view command,
-                         const google::protobuf::RepeatedPtrField<kvrpcpb::KeyRange>& ranges) {
-  constexpr int kMaxRanges = 16'384;
-  if (ranges.size() > kMaxRanges) {
-    return StorageError::TooManyRanges(static_cast<size_t>(ranges.size()), kMaxRanges);
-  }
-  for (const kvrpcpb::KeyRange& range : ranges) {
-    if (StorageError e = gate.CheckRawRange(command, range.start_key(), range.end_key())) return e;
+// The API version first, then the keys or ranges that the request names.
+template <class Request>
+StorageError CheckRequest(const RequestGate& gate, std::string_view name, const Request& request) {
+  if (StorageError e = gate.CheckRaw(name, request.context())) return e;
+  if constexpr (requires { request.key(); }) {
+    return gate.CheckRawKey(name, request.key());
+  } else if constexpr (requires { request.start_key(); }) {
+    return gate.CheckRawRange(name, request.start_key(), request.end_key());
+  } else if constexpr (requires { request.keys(); }) {
+    for (const std::string& key : request.keys()) {
+      if (StorageError e = gate.CheckRawKey(name, key)) return e;
+    }
+  } else {
+    constexpr int kMaxRanges = 16'384;
+    if (request.ranges_size() > kMaxRanges) {
+      return StorageError::TooManyRanges(static_cast<size_t>(request.ranges_size()), kMaxRanges);
+    }
+    for (const kvrpcpb::KeyRange& range : request.ranges()) {
+      if (StorageError e = gate.CheckRawRange(name, range.start_key(), range.end_key())) return e;
+    }
   }
   return {};
 }
@@ -115,48 +122,29 @@ StorageError TtlsOf(const kvrpcpb::RawBatchPutRequest& request, std::vector<RawP
 
 void RawCommands::Run(const kvrpcpb::RawGetRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawGetResponse> done) {
-  StorageError error = FirstError([&] { return gate_->CheckRaw("RawGet", request.context()); },
-                                  [&] { return gate_->CheckRawKey("RawGet", request.key()); });
+  StorageError error = CheckRequest(*gate_, "RawGet", request);
   if (error) return Fail(std::move(error), std::move(done));
+  auto answer = AnswerResult<RawGetResult>(std::move(done), [](auto& result, auto* response) {
+    result.found ? response->set_value(std::move(result.value)) : response->set_not_found(true);
+  });
   storage_->Get(gate_->Header(request.context(), trace), request.cf(), request.key(),
-                [done = std::move(done)](RawGetResult result) mutable {
-                  kvrpcpb::RawGetResponse response;
-                  if (result.error) {
-                    SetError(std::move(result.error), &response);
-                  } else if (result.found) {
-                    response.set_value(std::move(result.value));
-                  } else {
-                    response.set_not_found(true);
-                  }
-                  std::move(done)(std::move(response));
-                });
+                std::move(answer));
 }
 
 void RawCommands::Run(const kvrpcpb::RawGetKeyTTLRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawGetKeyTTLResponse> done) {
-  constexpr std::string_view kName = "RawGetKeyTTL";
-  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                                  [&] { return gate_->CheckRawKey(kName, request.key()); });
+  StorageError error = CheckRequest(*gate_, "RawGetKeyTTL", request);
   if (error) return Fail(std::move(error), std::move(done));
+  auto answer = AnswerResult<RawGetResult>(std::move(done), [](auto& result, auto* response) {
+    result.found ? response->set_ttl(result.ttl_seconds) : response->set_not_found(true);
+  });
   storage_->GetTtl(gate_->Header(request.context(), trace), request.cf(), request.key(),
-                   [done = std::move(done)](RawGetResult result) mutable {
-                     kvrpcpb::RawGetKeyTTLResponse response;
-                     if (result.error) {
-                       SetError(std::move(result.error), &response);
-                     } else if (result.found) {
-                       response.set_ttl(result.ttl_seconds);
-                     } else {
-                       response.set_not_found(true);
-                     }
-                     std::move(done)(std::move(response));
-                   });
+                   std::move(answer));
 }
 
 void RawCommands::Run(const kvrpcpb::RawBatchGetRequest& request, RequestTrace* trace,
                       Callback<RawPairsResponse> done) {
-  constexpr std::string_view kName = "RawBatchGet";
-  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                                  [&] { return CheckKeys(*gate_, kName, request.keys()); });
+  StorageError error = CheckRequest(*gate_, "RawBatchGet", request);
   if (error) return Fail(std::move(error), std::move(done));
   storage_->BatchGet(gate_->Header(request.context(), trace), request.cf(), Views(request.keys()),
                      AnswerPairs(std::move(done)));
@@ -164,8 +152,7 @@ void RawCommands::Run(const kvrpcpb::RawBatchGetRequest& request, RequestTrace* 
 
 void RawCommands::Run(const kvrpcpb::RawPutRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawPutResponse> done) {
-  StorageError error = FirstError([&] { return gate_->CheckRaw("RawPut", request.context()); },
-                                  [&] { return gate_->CheckRawKey("RawPut", request.key()); });
+  StorageError error = CheckRequest(*gate_, "RawPut", request);
   if (error) return Fail(std::move(error), std::move(done));
   storage_->Put(gate_->Header(request.context(), trace), request.cf(),
                 {{request.key(), request.value(), request.ttl()}}, request.for_cas(),
@@ -176,8 +163,8 @@ void RawCommands::Run(const kvrpcpb::RawBatchPutRequest& request, RequestTrace* 
                       Callback<kvrpcpb::RawBatchPutResponse> done) {
   constexpr std::string_view kName = "RawBatchPut";
   std::vector<RawPair> pairs;
-  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                                  [&] { return TtlsOf(request, &pairs); });
+  StorageError error = gate_->CheckRaw(kName, request.context());
+  if (!error) error = TtlsOf(request, &pairs);
   for (const RawPair& pair : pairs) {
     if (!error) error = gate_->CheckRawKey(kName, pair.key);
   }
@@ -188,8 +175,7 @@ void RawCommands::Run(const kvrpcpb::RawBatchPutRequest& request, RequestTrace* 
 
 void RawCommands::Run(const kvrpcpb::RawDeleteRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawDeleteResponse> done) {
-  StorageError error = FirstError([&] { return gate_->CheckRaw("RawDelete", request.context()); },
-                                  [&] { return gate_->CheckRawKey("RawDelete", request.key()); });
+  StorageError error = CheckRequest(*gate_, "RawDelete", request);
   if (error) return Fail(std::move(error), std::move(done));
   storage_->Delete(gate_->Header(request.context(), trace), request.cf(), {request.key()},
                    request.for_cas(), AnswerStatus(std::move(done)));
@@ -197,9 +183,7 @@ void RawCommands::Run(const kvrpcpb::RawDeleteRequest& request, RequestTrace* tr
 
 void RawCommands::Run(const kvrpcpb::RawBatchDeleteRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawBatchDeleteResponse> done) {
-  constexpr std::string_view kName = "RawBatchDelete";
-  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                                  [&] { return CheckKeys(*gate_, kName, request.keys()); });
+  StorageError error = CheckRequest(*gate_, "RawBatchDelete", request);
   if (error) return Fail(std::move(error), std::move(done));
   storage_->Delete(gate_->Header(request.context(), trace), request.cf(), Views(request.keys()),
                    request.for_cas(), AnswerStatus(std::move(done)));
@@ -207,10 +191,7 @@ void RawCommands::Run(const kvrpcpb::RawBatchDeleteRequest& request, RequestTrac
 
 void RawCommands::Run(const kvrpcpb::RawDeleteRangeRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawDeleteRangeResponse> done) {
-  constexpr std::string_view kName = "RawDeleteRange";
-  StorageError error = FirstError(
-      [&] { return gate_->CheckRaw(kName, request.context()); },
-      [&] { return gate_->CheckRawRange(kName, request.start_key(), request.end_key()); });
+  StorageError error = CheckRequest(*gate_, "RawDeleteRange", request);
   if (error) return Fail(std::move(error), std::move(done));
   storage_->DeleteRange(gate_->Header(request.context(), trace), request.cf(), request.start_key(),
                         request.end_key(), AnswerStatus(std::move(done)));
@@ -218,9 +199,7 @@ void RawCommands::Run(const kvrpcpb::RawDeleteRangeRequest& request, RequestTrac
 
 void RawCommands::Run(const kvrpcpb::RawScanRequest& request, RequestTrace* trace,
                       Callback<RawPairsResponse> done) {
-  StorageError error = FirstError(
-      [&] { return gate_->CheckRaw("RawScan", request.context()); },
-      [&] { return gate_->CheckRawRange("RawScan", request.start_key(), request.end_key()); });
+  StorageError error = CheckRequest(*gate_, "RawScan", request);
   if (error) return Fail(std::move(error), std::move(done));
   storage_->Scan(gate_->Header(request.context(), trace), request.cf(),
                  {request.start_key(), request.end_key()},
@@ -230,9 +209,7 @@ void RawCommands::Run(const kvrpcpb::RawScanRequest& request, RequestTrace* trac
 
 void RawCommands::Run(const kvrpcpb::RawBatchScanRequest& request, RequestTrace* trace,
                       Callback<RawPairsResponse> done) {
-  constexpr std::string_view kName = "RawBatchScan";
-  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                                  [&] { return CheckRanges(*gate_, kName, request.ranges()); });
+  StorageError error = CheckRequest(*gate_, "RawBatchScan", request);
   if (error) return Fail(std::move(error), std::move(done));
   storage_->BatchScan(
       gate_->Header(request.context(), trace), request.cf(), RangesOf(request.ranges()),
@@ -241,9 +218,7 @@ void RawCommands::Run(const kvrpcpb::RawBatchScanRequest& request, RequestTrace*
 
 void RawCommands::Run(const kvrpcpb::RawCASRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawCASResponse> done) {
-  constexpr std::string_view kName = "RawCompareAndSwap";
-  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                                  [&] { return gate_->CheckRawKey(kName, request.key()); });
+  StorageError error = CheckRequest(*gate_, "RawCompareAndSwap", request);
   if (error) return Fail(std::move(error), std::move(done));
   RawSwap swap{request.key(),
                request.value(),
@@ -251,41 +226,29 @@ void RawCommands::Run(const kvrpcpb::RawCASRequest& request, RequestTrace* trace
                request.previous_not_exist(),
                request.previous_value(),
                request.delete_()};
+  auto answer = AnswerResult<RawSwapResult>(std::move(done), [](auto& result, auto* response) {
+    response->set_succeed(result.swapped);
+    response->set_previous_not_exist(!result.previous_exists);
+    response->set_previous_value(std::move(result.previous));
+  });
   storage_->CompareAndSwap(gate_->Header(request.context(), trace), request.cf(), std::move(swap),
-                           [done = std::move(done)](RawSwapResult result) mutable {
-                             kvrpcpb::RawCASResponse response;
-                             if (result.error) {
-                               SetError(std::move(result.error), &response);
-                             } else {
-                               response.set_succeed(result.swapped);
-                               response.set_previous_not_exist(!result.previous_exists);
-                               response.set_previous_value(std::move(result.previous));
-                             }
-                             std::move(done)(std::move(response));
-                           });
+                           std::move(answer));
 }
 
 void RawCommands::Run(const kvrpcpb::RawChecksumRequest& request, RequestTrace* trace,
                       Callback<kvrpcpb::RawChecksumResponse> done) {
-  constexpr std::string_view kName = "RawChecksum";
   if (request.algorithm() != kvrpcpb::Crc64_Xor) {
     return Fail(StorageError::UnknownChecksum(request.algorithm()), std::move(done));
   }
-  StorageError error = FirstError([&] { return gate_->CheckRaw(kName, request.context()); },
-                                  [&] { return CheckRanges(*gate_, kName, request.ranges()); });
+  StorageError error = CheckRequest(*gate_, "RawChecksum", request);
   if (error) return Fail(std::move(error), std::move(done));
+  auto answer = AnswerResult<RawDigestResult>(std::move(done), [](auto& result, auto* response) {
+    response->set_checksum(result.digest.crc64_xor);
+    response->set_total_kvs(result.digest.pairs);
+    response->set_total_bytes(result.digest.bytes);
+  });
   storage_->Checksum(gate_->Header(request.context(), trace), RangesOf(request.ranges()),
-                     [done = std::move(done)](RawDigestResult result) mutable {
-                       kvrpcpb::RawChecksumResponse response;
-                       if (result.error) {
-                         SetError(std::move(result.error), &response);
-                       } else {
-                         response.set_checksum(result.digest.crc64_xor);
-                         response.set_total_kvs(result.digest.pairs);
-                         response.set_total_bytes(result.digest.bytes);
-                       }
-                       std::move(done)(std::move(response));
-                     });
+                     std::move(answer));
 }
 
 void RawCommands::Run(const kvrpcpb::RawCoprocessorRequest& request, RequestTrace* trace,
