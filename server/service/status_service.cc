@@ -38,7 +38,6 @@ int HttpCode(const absl::Status& status) {
 }
 
 Response FromStatus(const absl::Status& status) {
-  if (status.ok()) return Response::Text(200, "");
   return Response::Text(HttpCode(status), std::string(Message(status)) + "\n");
 }
 
@@ -84,6 +83,48 @@ json RegionJson(const RegionDetails& details) {
   return out;
 }
 
+// For an answer that needs no waiting.
+void HandleNow(http::Router* router, std::string_view method, std::string_view path,
+               std::function<Response(const Request&)> answer) {
+  router->Handle(method, path, [answer](Request r, Responder to) { to.Send(answer(r)); });
+}
+
+Response WithContentType(const char* type, std::string body) {
+  Response response = Response::Text(200, std::move(body));
+  response.headers = {{"Content-Type", type}};
+  return response;
+}
+
+Response ChangeConfig(ConfigAccess* config, const Request& request) {
+  const bool persist = request.Query("persist").value_or("true") != "false";
+  // The beginnings of the texts are the original's, whose code is 500 whoever is at fault.
+  if (!json::accept(request.body))
+    return Response::Text(400, "failed to decode, error: not JSON\n");
+  const absl::StatusOr<std::string> remarks = config->Change(request.body, persist);
+  if (remarks.ok()) return FromText(remarks);
+  const absl::Status& status = remarks.status();
+  const bool refused = absl::IsInvalidArgument(status) || absl::IsFailedPrecondition(status);
+  return Response::Text(refused ? 400 : 500,
+                        fmt::format("failed to update, error: {}\n", Message(status)));
+}
+
+void RegisterFixedAnswers(http::Router* router) {
+  const Response gone = Response::Text(410, "heap profiles need no activation: GET heap\n");
+  const std::pair<const char*, Response> answers[] = {
+      {"/status", Response::Text(200, "")},
+      {"/engine_type", Response::Text(200, "raft-kv")},
+      {"/resource_groups", Response::Json(200, "[]")},  // No request belongs to one here.
+      {"/async_tasks", Response::Text(200, "")},
+      // pprof asks whether there are names, then for them.
+      {"/debug/pprof/symbol", Response::Text(200, "num_symbols: 1\n")},
+      {"/debug/pprof/heap_list", gone},
+      {"/debug/pprof/heap_activate", gone},
+      {"/debug/pprof/heap_deactivate", gone}};
+  for (const auto& fixed : answers) {
+    HandleNow(router, "GET", fixed.first, [fixed](auto&) { return fixed.second; });
+  }
+}
+
 }  // namespace
 
 bool CheckCommonName(const Request& request, const std::vector<std::string>& allowed) {
@@ -94,58 +135,19 @@ bool CheckCommonName(const Request& request, const std::vector<std::string>& all
 }
 
 void StatusService::Register(http::Router* router) {
-  RegisterState(router);
-  RegisterConfig(router);
+  RegisterFixedAnswers(router);
+  HandleNow(router, "GET", "/ready",
+            [this](auto& r) { return Ready(r.Query("verbose").has_value()); });
+  HandleNow(router, "GET", "/metrics", [this](auto&) {
+    return WithContentType("text/plain; version=0.0.4; charset=utf-8", deps_.metrics->Text());
+  });
+  router->Handle("GET", "/region/{id}", std::bind_front(&StatusService::Region, this));
+  HandleNow(router, "PUT", "/log-level", std::bind_front(&StatusService::SetLogLevel, this));
+  ConfigAccess* const config = deps_.config;
+  HandleNow(router, "GET", "/config", [=](auto&) { return Response::Json(200, config->Json()); });
+  HandleNow(router, "POST", "/config", std::bind_front(ChangeConfig, config));
+  HandleNow(router, "PUT", "/config/reload", [=](auto&) { return FromText(config->Reload()); });
   RegisterProfiles(router);
-}
-
-void StatusService::RegisterState(http::Router* router) {
-  router->Handle("GET", "/status",
-                 [](Request, Responder responder) { responder.Send(Response::Text(200, "")); });
-  router->Handle("GET", "/ready", [this](Request request, Responder responder) {
-    responder.Send(Ready(request.Query("verbose").has_value()));
-  });
-  router->Handle("GET", "/engine_type", [](Request, Responder responder) {
-    responder.Send(Response::Text(200, "raft-kv"));
-  });
-  router->Handle("GET", "/metrics", [this](Request, Responder responder) {
-    Response response = Response::Text(200, deps_.metrics->Text());
-    response.headers = {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}};
-    responder.Send(std::move(response));
-  });
-  // No request belongs to a resource group here.
-  router->Handle("GET", "/resource_groups",
-                 [](Request, Responder responder) { responder.Send(Response::Json(200, "[]")); });
-  router->Handle("GET", "/async_tasks",
-                 [](Request, Responder responder) { responder.Send(Response::Text(200, "")); });
-  router->Handle("GET", "/region/{id}", [this](Request request, Responder responder) {
-    Region(request, std::move(responder));
-  });
-  router->Handle("PUT", "/log-level", [this](Request request, Responder responder) {
-    responder.Send(SetLogLevel(request));
-  });
-}
-
-void StatusService::RegisterConfig(http::Router* router) {
-  router->Handle("GET", "/config", [this](Request, Responder responder) {
-    responder.Send(Response::Json(200, deps_.config->Json()));
-  });
-  router->Handle("POST", "/config", [this](Request request, Responder responder) {
-    const bool persist = request.Query("persist").value_or("true") != "false";
-    // The beginnings of the texts are the original's, whose code is 500 whoever is at fault.
-    if (!json::accept(request.body)) {
-      return responder.Send(Response::Text(400, "failed to decode, error: not JSON\n"));
-    }
-    const absl::StatusOr<std::string> remarks = deps_.config->Change(request.body, persist);
-    if (remarks.ok()) return responder.Send(FromText(remarks));
-    const absl::Status& status = remarks.status();
-    const bool refused = absl::IsInvalidArgument(status) || absl::IsFailedPrecondition(status);
-    responder.Send(Response::Text(refused ? 400 : 500,
-                                  fmt::format("failed to update, error: {}\n", Message(status))));
-  });
-  router->Handle("PUT", "/config/reload", [this](Request, Responder responder) {
-    responder.Send(FromText(deps_.config->Reload()));
-  });
 }
 
 void StatusService::RegisterProfiles(http::Router* router) {
@@ -162,27 +164,15 @@ void StatusService::RegisterProfiles(http::Router* router) {
                 Response::Text(409, std::string(Message(profile.status())) + "\n"));
           }
           if (!profile.ok()) return responder.Send(FromStatus(profile.status()));
-          Response response = Response::Text(200, *std::move(profile));
-          response.headers = {{"Content-Type", "application/octet-stream"}};
-          responder.Send(std::move(response));
+          responder.Send(WithContentType("application/octet-stream", *std::move(profile)));
         });
   });
   // Not of the original: where the time of the next requests goes.
-  router->Handle("POST", "/debug/trace", [this](Request request, Responder responder) {
-    Trace(request, std::move(responder));
-  });
-  router->Handle("GET", "/debug/pprof/heap", [this](Request, Responder responder) {
-    absl::StatusOr<std::string> profile = deps_.heap_profile();
-    if (!profile.ok()) return responder.Send(FromStatus(profile.status()));
-    responder.Send(Response::Text(200, *std::move(profile)));
-  });
-  router->Handle("GET", "/debug/pprof/cmdline", [this](Request, Responder responder) {
-    responder.Send(Response::Text(200, deps_.command_line));
-  });
-  // pprof asks whether there are names, then for them.
-  router->Handle("GET", "/debug/pprof/symbol", [](Request, Responder responder) {
-    responder.Send(Response::Text(200, "num_symbols: 1\n"));
-  });
+  router->Handle("POST", "/debug/trace", std::bind_front(&StatusService::Trace, this));
+  HandleNow(router, "GET", "/debug/pprof/heap",
+            [this](auto&) { return FromText(deps_.heap_profile()); });
+  HandleNow(router, "GET", "/debug/pprof/cmdline",
+            [this](auto&) { return Response::Text(200, deps_.command_line); });
   router->Handle("POST", "/debug/pprof/symbol", [this](Request request, Responder responder) {
     auto shared = std::make_shared<Responder>(std::move(responder));
     const bool accepted =
@@ -191,11 +181,6 @@ void StatusService::RegisterProfiles(http::Router* router) {
         });
     if (!accepted) shared->Send(Response::Text(503, "too many background tasks\n"));
   });
-  for (const char* gone : {"heap_list", "heap_activate", "heap_deactivate"}) {
-    router->Handle("GET", fmt::format("/debug/pprof/{}", gone), [](Request, Responder responder) {
-      responder.Send(Response::Text(410, "heap profiles need no activation: GET heap\n"));
-    });
-  }
 }
 
 // ?count=100&type=raw_put&slower_us=5000&seconds=10

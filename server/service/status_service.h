@@ -62,8 +62,6 @@ class StatusService {
   void Register(http::Router* router);
 
  private:
-  void RegisterState(http::Router* router);
-  void RegisterConfig(http::Router* router);
   void RegisterProfiles(http::Router* router);
   void Trace(const http::Request& request, http::Responder responder);
   void Region(const http::Request& request, http::Responder responder);
