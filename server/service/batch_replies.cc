@@ -76,12 +76,7 @@ void BatchReplies::HalfClose() {
 
 void BatchReplies::Fail(absl::Status status) {
   Flush();  // Answers to messages before.
-  {
-    std::lock_guard lock(mutex_);
-    finished_ = true;
-    SetInFlight(0);
-    pending_.Clear();
-  }
+  Abandon();
   stream_.Finish(std::move(status));
 }
 

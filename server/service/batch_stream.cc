@@ -47,8 +47,6 @@ BatchStream::BatchStream(rpc::ServerStream stream, const BatchDependencies& deps
       replies_(
           std::make_shared<BatchReplies>(rpc::TypedStream<BatchReplies::Message>(stream_), deps)) {}
 
-BatchStream::~BatchStream() = default;
-
 void BatchStream::OnMessage(std::string_view bytes) {
   if (RefuseUnparsed(bytes)) return;
   message_.Clear();

@@ -221,7 +221,6 @@ class BatchStream : public rpc::StreamHandler {
   static constexpr Duration kInlineBudget = std::chrono::milliseconds(10);
 
   BatchStream(rpc::ServerStream stream, const BatchDependencies& deps);
-  ~BatchStream() override;
 
   void OnMessage(std::string_view bytes) override;
   void OnCaughtUp() override;

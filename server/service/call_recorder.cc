@@ -144,7 +144,7 @@ bool CallRecorder::Trace(TraceOrder order, Callback<std::vector<RecordedCall>> d
     std::lock_guard lock(mutex_);
     if (traces_.size() >= kMostTraces) return false;
     id = next_trace_++;
-    traces_.emplace_back(id, Running{order, {}, std::move(done)});
+    traces_.emplace(id, Running{order, {}, std::move(done)});
     UpdateLeast();
   }
   executor_->PostAfter(patience, [this, id] { EndTrace(id); });
@@ -152,7 +152,7 @@ bool CallRecorder::Trace(TraceOrder order, Callback<std::vector<RecordedCall>> d
 }
 
 void CallRecorder::EndTraces() {
-  std::vector<std::pair<uint64_t, Running>> traces;
+  std::map<uint64_t, Running> traces;
   {
     std::lock_guard lock(mutex_);
     traces = std::exchange(traces_, {});
@@ -162,17 +162,12 @@ void CallRecorder::EndTraces() {
 }
 
 void CallRecorder::EndTrace(uint64_t id) {
-  std::optional<Running> ended;
-  {
-    std::lock_guard lock(mutex_);
-    const auto it = std::find_if(traces_.begin(), traces_.end(),
-                                 [&](const auto& trace) { return trace.first == id; });
-    if (it == traces_.end()) return;
-    ended = std::move(it->second);
-    traces_.erase(it);
-    UpdateLeast();
-  }
-  std::move(ended->done)(std::move(ended->calls));
+  std::unique_lock lock(mutex_);
+  const auto ended = traces_.extract(id);
+  if (ended.empty()) return;
+  UpdateLeast();
+  lock.unlock();
+  std::move(ended.mapped().done)(std::move(ended.mapped().calls));
 }
 
 }  // namespace tikv::server

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdint>
 #include <cstring>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -166,7 +167,7 @@ class CallRecorder {
   TokenBucket<MonotonicTime> lines_{kLinesPerSecond, 5 * kLinesPerSecond};
   uint64_t suppressed_ = 0;
   uint64_t next_trace_ = 1;
-  std::vector<std::pair<uint64_t, Running>> traces_;
+  std::map<uint64_t, Running> traces_;
 };
 
 }  // namespace tikv::server
