@@ -53,7 +53,6 @@ class FakePd : public PdClient {
   void PutStore(metapb::Store, Callback<absl::StatusOr<int>>) override {}
   void GetStore(StoreId, Callback<absl::StatusOr<metapb::Store>>) override {}
   void GetAllStores(Callback<absl::StatusOr<std::vector<metapb::Store>>>) override {}
-  void GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>>) override {}
   void StoreHeartbeat(pdpb::StoreHeartbeatRequest,
                       Callback<absl::StatusOr<pdpb::StoreHeartbeatResponse>>) override {}
   void SetRegionHeartbeatHandler(std::function<void(const pdpb::RegionHeartbeatResponse&)>,

@@ -51,7 +51,6 @@ class PdClient {
   virtual void PutStore(metapb::Store store, Callback<absl::StatusOr<int>> done) = 0;
   virtual void GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> done) = 0;
   virtual void GetAllStores(Callback<absl::StatusOr<std::vector<metapb::Store>>> done) = 0;
-  virtual void GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>> done) = 0;
   virtual void StoreHeartbeat(pdpb::StoreHeartbeatRequest request,
                               Callback<absl::StatusOr<pdpb::StoreHeartbeatResponse>> done) = 0;
 

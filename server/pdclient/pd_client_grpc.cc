@@ -158,15 +158,6 @@ void PdClientGrpc::GetAllStores(Callback<absl::StatusOr<std::vector<metapb::Stor
       });
 }
 
-void PdClientGrpc::GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>> done) {
-  Call<pdpb::GetClusterConfigResponse>(
-      "get_cluster_config", "GetClusterConfig", pdpb::GetClusterConfigRequest(),
-      [done = std::move(done)](absl::StatusOr<pdpb::GetClusterConfigResponse> reply) mutable {
-        if (!reply.ok()) return std::move(done)(reply.status());
-        std::move(done)(std::move(*reply->mutable_cluster()));
-      });
-}
-
 void PdClientGrpc::StoreHeartbeat(pdpb::StoreHeartbeatRequest request,
                                   Callback<absl::StatusOr<pdpb::StoreHeartbeatResponse>> done) {
   Call<pdpb::StoreHeartbeatResponse>("store_heartbeat", "StoreHeartbeat", std::move(request),

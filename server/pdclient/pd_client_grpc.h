@@ -35,7 +35,6 @@ class PdClientGrpc final : public PdClient {
   void PutStore(metapb::Store store, Callback<absl::StatusOr<int>> done) override;
   void GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> done) override;
   void GetAllStores(Callback<absl::StatusOr<std::vector<metapb::Store>>> done) override;
-  void GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>> done) override;
   void StoreHeartbeat(pdpb::StoreHeartbeatRequest request,
                       Callback<absl::StatusOr<pdpb::StoreHeartbeatResponse>> done) override;
   void SetRegionHeartbeatHandler(

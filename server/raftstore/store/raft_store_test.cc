@@ -72,9 +72,6 @@ class FakePd : public PdClient {
   void GetAllStores(Callback<absl::StatusOr<std::vector<metapb::Store>>> done) override {
     std::move(done)(std::vector<metapb::Store>());
   }
-  void GetClusterConfig(Callback<absl::StatusOr<metapb::Cluster>> done) override {
-    std::move(done)(metapb::Cluster());
-  }
   void StoreHeartbeat(pdpb::StoreHeartbeatRequest,
                       Callback<absl::StatusOr<pdpb::StoreHeartbeatResponse>> done) override {
     std::move(done)(pdpb::StoreHeartbeatResponse());
