@@ -40,23 +40,21 @@ class HeartbeatHandler : public pdchannel::PdStreamHandler {
   pdpb::RegionHeartbeatResponse response_;
 };
 
-template <class Response>
-Callback<absl::StatusOr<Response>> OnlyStatus(Callback<absl::Status> done) {
-  return [done = std::move(done)](absl::StatusOr<Response> reply) mutable {
-    std::move(done)(reply.status());
+// A callback for a reply: `done` gets its error, or what `take` makes of it.
+template <class Result, class Take>
+auto Taking(Callback<Result> done, Take take) {
+  return [done = std::move(done), take](auto reply) mutable {
+    std::move(done)(reply.ok() ? Result(take(*reply)) : Result(reply.status()));
   };
 }
 
-Callback<absl::StatusOr<pdpb::GetRegionResponse>> TakeRegion(
-    Callback<absl::StatusOr<PdRegion>> done) {
-  return [done = std::move(done)](absl::StatusOr<pdpb::GetRegionResponse> reply) mutable {
-    if (!reply.ok()) return std::move(done)(reply.status());
-    if (!reply->has_region()) return std::move(done)(NotFound("region not found in PD"));
-    PdRegion out;
-    out.region = std::move(*reply->mutable_region());
-    if (reply->leader().id() != 0) out.leader = reply->leader();
-    std::move(done)(std::move(out));
-  };
+constexpr auto kNothing = [](const auto&) { return absl::OkStatus(); };
+
+absl::StatusOr<PdRegion> RegionIn(pdpb::GetRegionResponse& reply) {
+  if (!reply.has_region()) return NotFound("region not found in PD");
+  PdRegion out{std::move(*reply.mutable_region()), std::nullopt};
+  if (reply.leader().id() != 0) out.leader = reply.leader();
+  return out;
 }
 
 }  // namespace
@@ -85,10 +83,7 @@ void PdClientGrpc::Call(std::string_view type, std::string_view method, Request 
 void PdClientGrpc::IsBootstrapped(Callback<absl::StatusOr<bool>> done) {
   Call<pdpb::IsBootstrappedResponse>(
       "is_cluster_bootstrapped", "IsBootstrapped", pdpb::IsBootstrappedRequest(),
-      [done = std::move(done)](absl::StatusOr<pdpb::IsBootstrappedResponse> reply) mutable {
-        if (!reply.ok()) return std::move(done)(reply.status());
-        std::move(done)(reply->bootstrapped());
-      });
+      Taking(std::move(done), [](auto& reply) { return reply.bootstrapped(); }));
 }
 
 void PdClientGrpc::Bootstrap(metapb::Store store, metapb::Region region,
@@ -97,7 +92,7 @@ void PdClientGrpc::Bootstrap(metapb::Store store, metapb::Region region,
   *request.mutable_store() = std::move(store);
   *request.mutable_region() = std::move(region);
   Call<pdpb::BootstrapResponse>("bootstrap_cluster", "Bootstrap", std::move(request),
-                                OnlyStatus<pdpb::BootstrapResponse>(std::move(done)));
+                                Taking(std::move(done), kNothing));
 }
 
 void PdClientGrpc::AllocIds(uint32_t count, Callback<absl::StatusOr<std::vector<uint64_t>>> done) {
@@ -123,10 +118,7 @@ void PdClientGrpc::PutStore(metapb::Store store, Callback<absl::StatusOr<int>> d
   *request.mutable_store() = std::move(store);
   Call<pdpb::PutStoreResponse>(
       "put_store", "PutStore", std::move(request),
-      [done = std::move(done)](absl::StatusOr<pdpb::PutStoreResponse> reply) mutable {
-        if (!reply.ok()) return std::move(done)(reply.status());
-        std::move(done)(ClusterFormatIn(*reply));
-      });
+      Taking(std::move(done), [](auto& reply) { return ClusterFormatIn(reply); }));
 }
 
 void PdClientGrpc::GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> done) {
@@ -150,12 +142,11 @@ void PdClientGrpc::GetStore(StoreId id, Callback<absl::StatusOr<metapb::Store>> 
 }
 
 void PdClientGrpc::GetAllStores(Callback<absl::StatusOr<std::vector<metapb::Store>>> done) {
-  Call<pdpb::GetAllStoresResponse>(
-      "get_all_stores", "GetAllStores", pdpb::GetAllStoresRequest(),
-      [done = std::move(done)](absl::StatusOr<pdpb::GetAllStoresResponse> reply) mutable {
-        if (!reply.ok()) return std::move(done)(reply.status());
-        std::move(done)(std::vector<metapb::Store>(reply->stores().begin(), reply->stores().end()));
-      });
+  Call<pdpb::GetAllStoresResponse>("get_all_stores", "GetAllStores", pdpb::GetAllStoresRequest(),
+                                   Taking(std::move(done), [](auto& reply) {
+                                     return std::vector<metapb::Store>(reply.stores().begin(),
+                                                                       reply.stores().end());
+                                   }));
 }
 
 void PdClientGrpc::StoreHeartbeat(pdpb::StoreHeartbeatRequest request,
@@ -189,12 +180,11 @@ void PdClientGrpc::AskBatchSplit(metapb::Region region, uint32_t count,
   pdpb::AskBatchSplitRequest request;
   *request.mutable_region() = std::move(region);
   request.set_split_count(count);
-  Call<pdpb::AskBatchSplitResponse>(
-      "ask_batch_split", "AskBatchSplit", std::move(request),
-      [done = std::move(done)](absl::StatusOr<pdpb::AskBatchSplitResponse> reply) mutable {
-        if (!reply.ok()) return std::move(done)(reply.status());
-        std::move(done)(std::vector<pdpb::SplitID>(reply->ids().begin(), reply->ids().end()));
-      });
+  Call<pdpb::AskBatchSplitResponse>("ask_batch_split", "AskBatchSplit", std::move(request),
+                                    Taking(std::move(done), [](auto& reply) {
+                                      return std::vector<pdpb::SplitID>(reply.ids().begin(),
+                                                                        reply.ids().end());
+                                    }));
 }
 
 void PdClientGrpc::ReportBatchSplit(std::vector<metapb::Region> regions,
@@ -202,30 +192,29 @@ void PdClientGrpc::ReportBatchSplit(std::vector<metapb::Region> regions,
   pdpb::ReportBatchSplitRequest request;
   for (metapb::Region& region : regions) *request.add_regions() = std::move(region);
   Call<pdpb::ReportBatchSplitResponse>("report_batch_split", "ReportBatchSplit", std::move(request),
-                                       OnlyStatus<pdpb::ReportBatchSplitResponse>(std::move(done)));
+                                       Taking(std::move(done), kNothing));
 }
 
 void PdClientGrpc::ReportSafeTs(StoreId store, Timestamp safe_ts, Callback<absl::Status> done) {
   pdpb::ReportMinResolvedTsRequest request;
   request.set_store_id(store.value);
   request.set_min_resolved_ts(safe_ts);
-  Call<pdpb::ReportMinResolvedTsResponse>(
-      "min_resolved_ts", "ReportMinResolvedTS", std::move(request),
-      OnlyStatus<pdpb::ReportMinResolvedTsResponse>(std::move(done)));
+  Call<pdpb::ReportMinResolvedTsResponse>("min_resolved_ts", "ReportMinResolvedTS",
+                                          std::move(request), Taking(std::move(done), kNothing));
 }
 
 void PdClientGrpc::GetRegion(std::string key, Callback<absl::StatusOr<PdRegion>> done) {
   pdpb::GetRegionRequest request;
   request.set_region_key(std::move(key));
   Call<pdpb::GetRegionResponse>("get_region", "GetRegion", std::move(request),
-                                TakeRegion(std::move(done)));
+                                Taking(std::move(done), RegionIn));
 }
 
 void PdClientGrpc::GetRegionById(RegionId id, Callback<absl::StatusOr<PdRegion>> done) {
   pdpb::GetRegionByIDRequest request;
   request.set_region_id(id.value);
   Call<pdpb::GetRegionResponse>("get_region_by_id", "GetRegionByID", std::move(request),
-                                TakeRegion(std::move(done)));
+                                Taking(std::move(done), RegionIn));
 }
 
 void PdClientGrpc::Tso(Callback<absl::StatusOr<Timestamp>> done) {
