@@ -8,25 +8,8 @@
 namespace tikv::server {
 namespace {
 
-// The counters that raftstore has registered.
-struct LocalReads {
-  explicit LocalReads(metrics::Registry* registry)
-      : executed(&registry->AddCounter("tikv_raftstore_local_read_executed_requests", "")),
-        rejected(
-            &registry->AddCounterFamily("tikv_raftstore_local_read_reject_total", "", {"reason"})
-                 .With({"lease_expire"})) {}
-  const metrics::Counter* executed;
-  const metrics::Counter* rejected;
-};
-
 double Value(const std::atomic<uint64_t>& counter) {
   return static_cast<double>(counter.load(std::memory_order_relaxed));
-}
-
-// Reads that came are those that were served under the lease and those that were not.
-void CollectReads(const LocalReads& reads, metrics::Samples* samples) {
-  samples->AddCounter("tikv_raftstore_local_read_received_requests", "Read requests received.", {},
-                      static_cast<double>(reads.executed->value() + reads.rejected->value()));
 }
 
 void Collect(const RaftStoreStats& stats, metrics::Samples* samples) {
@@ -64,9 +47,16 @@ void Collect(const RaftStoreStats& stats, metrics::Samples* samples) {
 
 metrics::Registry::Collect RegionCollector(const RaftStoreStats* stats,
                                            metrics::Registry* registry) {
-  return [stats, reads = LocalReads(registry)](metrics::Samples* samples) {
+  // Raftstore has registered these two.
+  const auto& executed = registry->AddCounter("tikv_raftstore_local_read_executed_requests", "");
+  const auto& rejected =
+      registry->AddCounterFamily("tikv_raftstore_local_read_reject_total", "", {"reason"})
+          .With({"lease_expire"});
+  return [stats, &executed, &rejected](metrics::Samples* samples) {
     Collect(*stats, samples);
-    CollectReads(reads, samples);
+    // Reads that came are those that were served under the lease and those that were not.
+    samples->AddCounter("tikv_raftstore_local_read_received_requests", "Read requests received.",
+                        {}, static_cast<double>(executed.value() + rejected.value()));
   };
 }
 
