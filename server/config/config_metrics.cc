@@ -1,5 +1,6 @@
 #include "server/config/config_metrics.h"
 
+#include <algorithm>
 #include <chrono>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -33,9 +34,7 @@ void AddSection(const json& section, const char* metric, const metrics::Labels& 
     const std::optional<double> number = NumberOf(value);
     if (!number.has_value()) continue;
     std::string name = key;
-    for (char& c : name) {
-      if (c == '-') c = '_';
-    }
+    std::ranges::replace(name, '-', '_');
     metrics::Labels all = labels;
     all.emplace_back("name", std::move(name));
     samples->AddGauge(metric, "The running configuration.", std::move(all), *number);

@@ -1,7 +1,8 @@
 #include "server/config/options.h"
 
+#include <absl/strings/str_split.h>
+
 #include <CLI/CLI.hpp>
-#include <sstream>
 #include <utility>
 
 #include "lib/base/build_info.h"
@@ -56,12 +57,7 @@ void Declare(CLI::App* app, Flags* flags) {
 }
 
 std::vector<std::string> SplitCommas(const std::string& text) {
-  std::vector<std::string> parts;
-  std::istringstream in(text);
-  for (std::string part; std::getline(in, part, ',');) {
-    if (!part.empty()) parts.push_back(part);
-  }
-  return parts;
+  return absl::StrSplit(text, ',', absl::SkipEmpty());
 }
 
 absl::Status ApplyFlags(const Flags& flags, NodeConfig* config) {
