@@ -153,14 +153,14 @@ std::vector<KeyRule> WorkingRegionKeys() {
       Works("raftstore.pd-store-heartbeat-tick-interval",
             "interval between store heartbeats to PD"),
       Works("raftstore.store-pool-size",
-            "Raft threads, 1 to 256; the default follows the CPU quota, and a change takes effect "
-            "at the next start"),
+            "Raft threads, 1 to 256; the default follows the CPU quota; an online change is "
+            "accepted, but takes effect at the next start"),
       Works("raftstore.apply-pool-size",
-            "apply threads, 1 to 256; the default follows the CPU quota, and a change takes effect "
-            "at the next start"),
+            "apply threads, 1 to 256; the default follows the CPU quota; an online change is "
+            "accepted, but takes effect at the next start"),
       Works("raftstore.snap-generator-pool-size",
-            "threads that send and receive snapshots, 1 to 64; the default follows the CPU quota, "
-            "and a change takes effect at the next start"),
+            "threads that send and receive snapshots, 1 to 64; the default follows the CPU quota; "
+            "an online change is accepted, but takes effect at the next start"),
       Works("raftstore.hibernate-regions", "idle regions neither tick nor send heartbeats"),
       Works("raftstore.max-peer-down-duration",
             "an unresponsive replica is reported as down after this time"),

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/config/config.h"
+#include "server/config/options.h"
 
 namespace tikv::server {
 namespace {
@@ -25,6 +26,18 @@ std::string RefusalOf(std::string_view toml) {
 TEST(NodeConfigTest, TheTableOfKeysMatchesTheFields) {
   const auto page = NodeConfig::Keys().Reference(config::ListKeys(NodeConfig()));
   EXPECT_TRUE(page.ok()) << page.status();
+}
+
+TEST(NodeConfigTest, RaftPoolSizesAreAcceptedOnlineButNotListedAsOnline) {
+  const char* argv[] = {"tikv-server", "--config-info", "markdown"};
+  const std::string page = ParseCommandLine(3, const_cast<char**>(argv)).text;
+  EXPECT_NE(page.find("| `raftstore.hibernate-regions` | `true` | yes |"), std::string::npos);
+  for (const std::string pool : {"store", "apply", "snap-generator"}) {
+    const std::string key = "raftstore." + pool + "-pool-size";
+    EXPECT_NE(page.find("| `" + key + "` | `1` |  |"), std::string::npos) << key;
+    NodeConfig config;
+    EXPECT_TRUE(config::ChangeByJson("{\"" + key + "\": 2}", /*online_only=*/true, &config).ok());
+  }
 }
 
 TEST(NodeConfigTest, RegionLimitsFollowTheSplitSizeUnlessGiven) {

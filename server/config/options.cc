@@ -135,8 +135,12 @@ std::string SampleConfig() {
 CommandLine ConfigInfo(const std::string& format) {
   using Action = CommandLine::Action;
   if (format != "markdown") return Ended(Action::kPrint, config::ToJson(NodeConfig().Effective()));
-  const absl::StatusOr<std::string> sections =
-      NodeConfig::Keys().Reference(config::ListKeys(NodeConfig()));
+  std::vector<config::KeyInfo> keys = config::ListKeys(NodeConfig());
+  for (config::KeyInfo& info : keys) {
+    // These pools are not resized: an online change is accepted, but waits for the next start.
+    if (info.key.starts_with("raftstore.") && info.key.ends_with("-pool-size")) info.online = false;
+  }
+  const absl::StatusOr<std::string> sections = NodeConfig::Keys().Reference(keys);
   if (!sections.ok()) return Ended(Action::kFail, fmt::format("{}\n", Message(sections.status())));
   return Ended(
       Action::kPrint,
