@@ -1,5 +1,7 @@
 #include "server/coprocessor/types/tables/packed_tables.h"
 
+#include <array>
+
 // The assembler copies the file, which is much faster than compiling it as an array.
 #define TIKV_PACKED_TABLE(name)                                     \
   asm(".pushsection .rodata\n"                                      \
@@ -32,39 +34,13 @@ TIKV_PACKED_TABLE(gb18030_upper)
 TIKV_PACKED_TABLE(gb18030_lower)
 
 std::string_view PackedCodeTable(CodeTableId id) {
-  switch (id) {
-    case CodeTableId::kGeneralCi:
-      return general_ci();
-    case CodeTableId::kUnicodeCi:
-      return unicode_ci();
-    case CodeTableId::kUca0900AiCi:
-      return uca0900_ai_ci();
-    case CodeTableId::kGbkChineseCi:
-      return gbk_chinese_ci();
-    case CodeTableId::kGb18030ChineseCi:
-      return gb18030_chinese_ci();
-    case CodeTableId::kGbkEncode:
-      return gbk_encode();
-    case CodeTableId::kGbkDecode:
-      return gbk_decode();
-    case CodeTableId::kGb18030Encode:
-      return gb18030_encode();
-    case CodeTableId::kGb18030Decode:
-      return gb18030_decode();
-    case CodeTableId::kUnicodeUpper:
-      return unicode_upper();
-    case CodeTableId::kUnicodeLower:
-      return unicode_lower();
-    case CodeTableId::kGbkUpper:
-      return gbk_upper();
-    case CodeTableId::kGbkLower:
-      return gbk_lower();
-    case CodeTableId::kGb18030Upper:
-      return gb18030_upper();
-    case CodeTableId::kGb18030Lower:
-      break;
-  }
-  return gb18030_lower();
+  // In the order of CodeTableId.
+  constexpr std::array kFiles = {general_ci,         unicode_ci,    uca0900_ai_ci, gbk_chinese_ci,
+                                 gb18030_chinese_ci, gbk_encode,    gbk_decode,    gb18030_encode,
+                                 gb18030_decode,     unicode_upper, unicode_lower, gbk_upper,
+                                 gbk_lower,          gb18030_upper, gb18030_lower};
+  static_assert(kFiles.size() == kCodeTableCount);
+  return kFiles[static_cast<size_t>(id)]();
 }
 
 }  // namespace tikv::copr
