@@ -11,7 +11,6 @@ LARGE_CLASSES = {
     "lib/rpc/stream_connection.h:StreamConnection": 44,
     "lib/sim/file_system.h:SimFileSystem": 42,
     "pd/meta/store/replicated_store.h:ReplicatedStore": 48,
-    "pd/service/grpc/pd_service.h:PdService": 56,  # One for each RPC.
     "server/coprocessor/types/decimal.h:Decimal": 43,
     "server/raftstore/shard/shard.h:Shard": 50,
 }

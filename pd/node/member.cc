@@ -20,7 +20,7 @@
 #include "pd/port/host.h"
 #include "pd/service/etcd/protected_keys.h"
 #include "pd/service/etcd/register.h"
-#include "pd/service/grpc/register.h"
+#include "pd/service/grpc/pd_service.h"
 #include "pd/service/tso/register.h"
 #include "pd/tso/allocator.h"
 
@@ -68,7 +68,7 @@ struct Member::Impl {
   std::unique_ptr<RangeChangeTrimmer> trimmer;
   std::unique_ptr<etcd::EtcdServices> etcd_services;
   std::unique_ptr<TsoService> tso_service;
-  std::unique_ptr<GrpcServices> grpc_services;
+  std::optional<PdService> grpc_services;
 };
 
 absl::StatusOr<meta::StoreOptions> Member::Impl::StoreOptions() const {
@@ -202,7 +202,7 @@ void Member::RegisterClientPort(rpc::Server* server, http::Router* router) {
   etcd_options.pool = ports.pool;
   etcd_options.seed = impl_->options.seed;
   impl_->etcd_services = etcd::RegisterEtcdServices(etcd_options, server, router);
-  impl_->grpc_services = RegisterGrpcServices(impl_->cluster.get(), ports.channels, server);
+  impl_->grpc_services.emplace(impl_->cluster.get(), ports.channels, server);
   impl_->tso_service = RegisterTsoService(&impl_->host, ports.channels, ports.registry, server);
   RegisterHealth(server);
   etcd::ProtectKeys(impl_->store.get(), member_names, server);

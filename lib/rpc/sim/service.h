@@ -1,7 +1,7 @@
 // Serves the methods of a Server to a simulated network.
 //
 //   Server server({});
-//   RegisterGrpcServices(..., &server);              // As for a real one.
+//   PdService pd(..., &server);                      // As for a real one.
 //   SimService service(SimProcess(&network, &machine), &server);
 //   network.Listen(&machine, "pd-1:2379", &service);  // In place of server.Listen().
 #pragma once

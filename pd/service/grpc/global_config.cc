@@ -1,7 +1,7 @@
 // pdpb.PD: settings that programs share, below one prefix of the metadata store.
 #include "lib/base/status.h"
 #include "pd/meta/meta_store.h"
-#include "pd/service/grpc/other_services.h"
+#include "pd/service/grpc/pd_service.h"
 #include "proto/pdpb.pb.h"
 
 namespace tikv::pd {
@@ -18,8 +18,8 @@ absl::StatusOr<std::string> PathOf(const std::string& asked) {
   return asked.ends_with('/') ? asked : asked + "/";
 }
 
-void Store(Cluster* cluster, const pdpb::StoreGlobalConfigRequest& request,
-           rpc::Responder<pdpb::StoreGlobalConfigResponse> responder) {
+void StoreGlobalConfig(Cluster* cluster, const pdpb::StoreGlobalConfigRequest& request,
+                       rpc::Responder<pdpb::StoreGlobalConfigResponse> responder) {
   auto path = PathOf(request.config_path());
   if (!path.ok()) return responder.Fail(path.status());
   meta::Txn txn;
@@ -37,8 +37,8 @@ void Store(Cluster* cluster, const pdpb::StoreGlobalConfigRequest& request,
 }
 
 // By names: one item each, with an error where there is none.  Else all of the path.
-void Load(Cluster* cluster, const pdpb::LoadGlobalConfigRequest& request,
-          rpc::Responder<pdpb::LoadGlobalConfigResponse> responder) {
+void LoadGlobalConfig(Cluster* cluster, const pdpb::LoadGlobalConfigRequest& request,
+                      rpc::Responder<pdpb::LoadGlobalConfigResponse> responder) {
   // Resource controllers of older clients read their settings this way, and the original allows it.
   const bool controller =
       request.config_path() == "resource_group/controller" && request.names().empty();
@@ -77,74 +77,47 @@ void Load(Cluster* cluster, const pdpb::LoadGlobalConfigRequest& request,
       });
 }
 
+void SendConfigChanges(const rpc::ServerStream& stream, uint64_t id,
+                       const meta::WatchBatch& batch) {
+  constexpr size_t kMaxPendingBytes = 64 << 20;
+  if (stream.pending_bytes() > kMaxPendingBytes) {
+    return stream.Finish(ResourceExhausted("the watcher is too slow"));
+  }
+  pdpb::WatchGlobalConfigResponse r;
+  r.mutable_header()->set_cluster_id(id);
+  r.set_revision(batch.compact_revision != 0 ? batch.compact_revision : batch.revision);
+  if (batch.compact_revision != 0) {
+    r.mutable_header()->mutable_error()->set_type(pdpb::DATA_COMPACTED);
+    r.mutable_header()->mutable_error()->set_message("required watch revision is compacted");
+  }
+  for (const meta::Event& e : batch.events) {
+    auto* item = r.add_changes();
+    item->set_name(e.kv.key);
+    item->set_kind(e.is_delete ? pdpb::DELETE : pdpb::PUT);
+    item->set_payload(e.is_delete ? e.prev.value : e.kv.value);
+  }
+  stream.SendFramed(rpc::SerializeFramed(r));
+  if (batch.compact_revision != 0) stream.Finish(absl::OkStatus());
+}
+
 // Sends changes from the revision asked for, or from the next one, as they happen.
-class GlobalConfigWatch : public rpc::StreamHandler {
- public:
-  GlobalConfigWatch(Cluster* cluster, rpc::ServerStream stream)
-      : cluster_(cluster), stream_(std::move(stream)) {}
-
-  void OnMessage(std::string_view bytes) override {
-    pdpb::WatchGlobalConfigRequest request;
-    absl::Status s = rpc::ParseMessage(bytes, "/pdpb.PD/WatchGlobalConfig", &request);
-    auto path = PathOf(request.config_path());
-    if (s.ok()) s = path.status();
-    if (!s.ok()) return stream_.Finish(s);
-    meta::WatchOptions options;
-    options.range = meta::KeyRange::Prefix(*path);
-    options.start_revision = request.revision();
-    options.prev_kv = true;
-    watch_ = cluster_->host().meta->Watch(std::move(options),
-                                          [stream = stream_, id = cluster_->cluster_id()](
-                                              meta::WatchBatch batch) { Send(stream, id, batch); });
-  }
-  void OnHalfClose() override {}
-  void OnClosed(const absl::Status&) override { watch_.reset(); }
-
- private:
-  static void Send(const rpc::ServerStream& stream, uint64_t id, const meta::WatchBatch& batch) {
-    constexpr size_t kMaxPendingBytes = 64 << 20;
-    if (stream.pending_bytes() > kMaxPendingBytes) {
-      return stream.Finish(ResourceExhausted("the watcher is too slow"));
-    }
-    pdpb::WatchGlobalConfigResponse r;
-    r.mutable_header()->set_cluster_id(id);
-    r.set_revision(batch.compact_revision != 0 ? batch.compact_revision : batch.revision);
-    if (batch.compact_revision != 0) {
-      r.mutable_header()->mutable_error()->set_type(pdpb::DATA_COMPACTED);
-      r.mutable_header()->mutable_error()->set_message("required watch revision is compacted");
-    }
-    for (const meta::Event& e : batch.events) {
-      auto* item = r.add_changes();
-      item->set_name(e.kv.key);
-      item->set_kind(e.is_delete ? pdpb::DELETE : pdpb::PUT);
-      item->set_payload(e.is_delete ? e.prev.value : e.kv.value);
-    }
-    stream.SendFramed(rpc::SerializeFramed(r));
-    if (batch.compact_revision != 0) stream.Finish(absl::OkStatus());
-  }
-
-  Cluster* cluster_;
-  rpc::ServerStream stream_;
-  std::unique_ptr<meta::WatchHandle> watch_;
-};
+absl::StatusOr<MetaWatch> WatchGlobalConfig(Cluster* cluster,
+                                            const pdpb::WatchGlobalConfigRequest& request,
+                                            const rpc::ServerStream& stream) {
+  ASSIGN_OR_RETURN(const std::string path, PathOf(request.config_path()));
+  return cluster->host().meta->Watch(
+      {.range = meta::KeyRange::Prefix(path),
+       .start_revision = request.revision(),
+       .prev_kv = true},
+      std::bind_front(SendConfigChanges, stream, cluster->cluster_id()));
+}
 
 }  // namespace
 
-void RegisterGlobalConfig(Cluster* cluster, const Forwarder* forwarder, rpc::Server* server) {
-  LeaderUnary<pdpb::StoreGlobalConfigRequest, pdpb::StoreGlobalConfigResponse>(
-      cluster, forwarder, server, "/pdpb.PD/StoreGlobalConfig",
-      [cluster](const auto& request, auto responder) {
-        Store(cluster, request, std::move(responder));
-      });
-  LeaderUnary<pdpb::LoadGlobalConfigRequest, pdpb::LoadGlobalConfigResponse>(
-      cluster, forwarder, server, "/pdpb.PD/LoadGlobalConfig",
-      [cluster](const auto& request, auto responder) {
-        Load(cluster, request, std::move(responder));
-      });
-  LeaderStream(cluster, forwarder, server, "/pdpb.PD/WatchGlobalConfig",
-               [cluster](rpc::ServerStream s) -> std::unique_ptr<rpc::StreamHandler> {
-                 return std::make_unique<GlobalConfigWatch>(cluster, std::move(s));
-               });
+void PdService::RegisterGlobalConfig() {
+  LeaderUnary("/pdpb.PD/StoreGlobalConfig", StoreGlobalConfig);
+  LeaderUnary("/pdpb.PD/LoadGlobalConfig", LoadGlobalConfig);
+  Watch("/pdpb.PD/WatchGlobalConfig", WatchGlobalConfig);
 }
 
 }  // namespace tikv::pd

@@ -1,14 +1,11 @@
 #include "lib/base/status.h"
 #include "pd/core/resource_controller.h"
 #include "pd/meta/meta_store.h"
-#include "pd/service/grpc/other_services.h"
 #include "pd/service/grpc/pd_service.h"
 #include "proto/meta_storagepb.pb.h"
 
 namespace tikv::pd {
 namespace {
-
-constexpr char kMetaStoragePath[] = "/meta_storagepb.MetaStorage/";
 
 void Fill(const meta::KeyValue& kv, meta_storagepb::KeyValue* out) {
   out->set_key(kv.key);
@@ -24,66 +21,48 @@ void FillHeader(uint64_t cluster_id, int64_t revision, meta_storagepb::ResponseH
   out->set_revision(revision);
 }
 
-meta::KeyRange RangeOf(const std::string& key, const std::string& end) { return {key, end}; }
-
 // The Go client looks for services here before it knows the cluster, with id 0, and waits five
 // seconds when it is refused.
-absl::Status CheckCluster(const Cluster& cluster, uint64_t id) {
-  return id == 0 ? absl::OkStatus() : CheckClusterId(cluster.cluster_id(), id);
+absl::Status CheckCluster(Cluster* cluster, const meta_storagepb::RequestHeader& header) {
+  const uint64_t id = header.cluster_id();
+  return id == 0 ? absl::OkStatus() : CheckClusterId(cluster->cluster_id(), id);
+}
+
+void SendEvents(const rpc::ServerStream& stream, uint64_t id, const meta::WatchBatch& batch) {
+  meta_storagepb::WatchResponse r;
+  FillHeader(id, batch.revision, r.mutable_header());
+  if (batch.compact_revision != 0) {
+    r.set_compact_revision(batch.compact_revision);
+    r.mutable_header()->mutable_error()->set_type(meta_storagepb::DATA_COMPACTED);
+    r.mutable_header()->mutable_error()->set_message(
+        "required watch revision is smaller than current compact/min revision");
+  }
+  for (const meta::Event& e : batch.events) {
+    meta_storagepb::Event* out = r.add_events();
+    out->set_type(e.is_delete ? meta_storagepb::Event::DELETE : meta_storagepb::Event::PUT);
+    Fill(e.kv, out->mutable_kv());
+    if (e.has_prev) Fill(e.prev, out->mutable_prev_kv());
+  }
+  // Whoever does not read is cut off and watches again from where it was.
+  constexpr size_t kMaxPendingBytes = 64 << 20;
+  if (stream.pending_bytes() > kMaxPendingBytes) {
+    return stream.Finish(ResourceExhausted("the watcher is too slow"));
+  }
+  stream.SendFramed(rpc::SerializeFramed(r));
+  if (batch.compact_revision != 0) stream.Finish(absl::OkStatus());
 }
 
 // Sends the changes of a range as they happen.
-class MetaStorageWatch : public rpc::StreamHandler {
- public:
-  MetaStorageWatch(Cluster* cluster, rpc::ServerStream stream)
-      : cluster_(cluster), stream_(std::move(stream)) {}
-
-  void OnMessage(std::string_view bytes) override {
-    meta_storagepb::WatchRequest request;
-    absl::Status s = rpc::ParseMessage(bytes, "/meta_storagepb.MetaStorage/Watch", &request);
-    if (s.ok()) s = CheckCluster(*cluster_, request.header().cluster_id());
-    if (!s.ok()) return stream_.Finish(s);
-    meta::WatchOptions options;
-    options.range = RangeOf(request.key(), request.range_end());
-    options.start_revision = request.start_revision();
-    options.prev_kv = request.prev_kv();
-    const uint64_t id = cluster_->cluster_id();
-    watch_ = cluster_->host().meta->Watch(
-        std::move(options),
-        [stream = stream_, id](meta::WatchBatch batch) { Send(stream, id, batch); });
-  }
-  void OnHalfClose() override {}
-  void OnClosed(const absl::Status&) override { watch_.reset(); }
-
- private:
-  static void Send(const rpc::ServerStream& stream, uint64_t id, const meta::WatchBatch& batch) {
-    meta_storagepb::WatchResponse r;
-    FillHeader(id, batch.revision, r.mutable_header());
-    if (batch.compact_revision != 0) {
-      r.set_compact_revision(batch.compact_revision);
-      r.mutable_header()->mutable_error()->set_type(meta_storagepb::DATA_COMPACTED);
-      r.mutable_header()->mutable_error()->set_message(
-          "required watch revision is smaller than current compact/min revision");
-    }
-    for (const meta::Event& e : batch.events) {
-      meta_storagepb::Event* out = r.add_events();
-      out->set_type(e.is_delete ? meta_storagepb::Event::DELETE : meta_storagepb::Event::PUT);
-      Fill(e.kv, out->mutable_kv());
-      if (e.has_prev) Fill(e.prev, out->mutable_prev_kv());
-    }
-    // Whoever does not read is cut off and watches again from where it was.
-    constexpr size_t kMaxPendingBytes = 64 << 20;
-    if (stream.pending_bytes() > kMaxPendingBytes) {
-      return stream.Finish(ResourceExhausted("the watcher is too slow"));
-    }
-    stream.SendFramed(rpc::SerializeFramed(r));
-    if (batch.compact_revision != 0) stream.Finish(absl::OkStatus());
-  }
-
-  Cluster* cluster_;
-  rpc::ServerStream stream_;
-  std::unique_ptr<meta::WatchHandle> watch_;
-};
+absl::StatusOr<MetaWatch> WatchRange(Cluster* cluster, const meta_storagepb::WatchRequest& request,
+                                     const rpc::ServerStream& stream) {
+  RETURN_IF_ERROR(CheckCluster(cluster, request.header()));
+  meta::WatchOptions options;
+  options.range = {request.key(), request.range_end()};
+  options.start_revision = request.start_revision();
+  options.prev_kv = request.prev_kv();
+  return cluster->host().meta->Watch(std::move(options),
+                                     std::bind_front(SendEvents, stream, cluster->cluster_id()));
+}
 
 // Reads the range, then makes the change: the reply shows what was there before.
 template <class Response>
@@ -111,7 +90,7 @@ void ReadRange(Cluster* cluster, const meta_storagepb::GetRequest& request,
   meta::RangeOptions options;
   options.revision = request.revision();
   options.limit = request.limit();
-  cluster->host().meta->Range(RangeOf(request.key(), request.range_end()), options,
+  cluster->host().meta->Range({request.key(), request.range_end()}, options,
                               [id = cluster->cluster_id(), responder = std::move(responder)](
                                   absl::StatusOr<meta::RangeResult> result) mutable {
                                 if (!result.ok()) return responder.Fail(result.status());
@@ -126,8 +105,9 @@ void ReadRange(Cluster* cluster, const meta_storagepb::GetRequest& request,
 
 // TiDB expects the controller's settings to exist and warns otherwise, so the first reader stores
 // the defaults. If that fails, for example on a full disk, the read still works.
-void Get(Cluster* cluster, const meta_storagepb::GetRequest& request,
-         rpc::Responder<meta_storagepb::GetResponse> responder) {
+void GetRange(Cluster* cluster, const meta_storagepb::GetRequest& request,
+              rpc::Responder<meta_storagepb::GetResponse> responder) {
+  if (auto s = CheckCluster(cluster, request.header()); !s.ok()) return responder.Fail(s);
   if (request.key() != kControllerKey) return ReadRange(cluster, request, std::move(responder));
   meta::Txn txn;
   txn.when = {meta::Compare::Missing(kControllerKey)};
@@ -138,8 +118,9 @@ void Get(Cluster* cluster, const meta_storagepb::GetRequest& request,
   });
 }
 
-void Put(Cluster* cluster, const meta_storagepb::PutRequest& request,
-         rpc::Responder<meta_storagepb::PutResponse> responder) {
+void PutKey(Cluster* cluster, const meta_storagepb::PutRequest& request,
+            rpc::Responder<meta_storagepb::PutResponse> responder) {
+  if (auto s = CheckCluster(cluster, request.header()); !s.ok()) return responder.Fail(s);
   meta::Txn txn;
   txn.then = {meta::Op::Put(request.key(), request.value(), request.lease())};
   ReadThenCommit<meta_storagepb::PutResponse>(
@@ -152,12 +133,13 @@ void Put(Cluster* cluster, const meta_storagepb::PutRequest& request,
       });
 }
 
-void Delete(Cluster* cluster, const meta_storagepb::DeleteRequest& request,
-            rpc::Responder<meta_storagepb::DeleteResponse> responder) {
+void DeleteRange(Cluster* cluster, const meta_storagepb::DeleteRequest& request,
+                 rpc::Responder<meta_storagepb::DeleteResponse> responder) {
+  if (auto s = CheckCluster(cluster, request.header()); !s.ok()) return responder.Fail(s);
   meta::Txn txn;
-  txn.then = {meta::Op::DeleteRange(RangeOf(request.key(), request.range_end()))};
+  txn.then = {meta::Op::DeleteRange({request.key(), request.range_end()})};
   ReadThenCommit<meta_storagepb::DeleteResponse>(
-      cluster, RangeOf(request.key(), request.range_end()), std::move(txn), std::move(responder),
+      cluster, {request.key(), request.range_end()}, std::move(txn), std::move(responder),
       [id = cluster->cluster_id(), prev = request.prev_kv()](const meta::RangeResult& before,
                                                              const meta::TxnResult& result,
                                                              meta_storagepb::DeleteResponse* r) {
@@ -168,33 +150,14 @@ void Delete(Cluster* cluster, const meta_storagepb::DeleteRequest& request,
       });
 }
 
-template <class Request, class Response>
-void Register(Cluster* cluster, const Forwarder* forwarder, rpc::Server* server,
-              const std::string& name,
-              void (*handle)(Cluster*, const Request&, rpc::Responder<Response>)) {
-  LeaderUnary<Request, Response>(
-      cluster, forwarder, server, kMetaStoragePath + name,
-      [cluster, handle](const Request& request, rpc::Responder<Response> responder) {
-        if (absl::Status s = CheckCluster(*cluster, request.header().cluster_id()); !s.ok()) {
-          return responder.Fail(s);
-        }
-        handle(cluster, request, std::move(responder));
-      });
-}
-
 }  // namespace
 
-void RegisterMetaStorage(Cluster* cluster, const Forwarder* forwarder, rpc::Server* server) {
-  Register<meta_storagepb::GetRequest, meta_storagepb::GetResponse>(cluster, forwarder, server,
-                                                                    "Get", Get);
-  Register<meta_storagepb::PutRequest, meta_storagepb::PutResponse>(cluster, forwarder, server,
-                                                                    "Put", Put);
-  Register<meta_storagepb::DeleteRequest, meta_storagepb::DeleteResponse>(cluster, forwarder,
-                                                                          server, "Delete", Delete);
-  LeaderStream(cluster, forwarder, server, std::string(kMetaStoragePath) + "Watch",
-               [cluster](rpc::ServerStream s) -> std::unique_ptr<rpc::StreamHandler> {
-                 return std::make_unique<MetaStorageWatch>(cluster, std::move(s));
-               });
+void PdService::RegisterMetaStorage() {
+  const std::string path = "/meta_storagepb.MetaStorage/";
+  LeaderUnary(path + "Get", GetRange);
+  LeaderUnary(path + "Put", PutKey);
+  LeaderUnary(path + "Delete", DeleteRange);
+  Watch(path + "Watch", WatchRange);
 }
 
 }  // namespace tikv::pd

@@ -37,13 +37,9 @@ void UpdateBothSafePoints(Cluster* cluster, uint32_t keyspace, uint64_t wanted,
   const auto sql = cluster->safe_points().TidbTransactions(keyspace);
   if (!sql.ok()) return reply.Fail(sql.status());
   cluster->safe_points().AdvanceBoth(
-      keyspace, wanted, *sql,
-      [reply = std::move(reply)](absl::StatusOr<GcAdvance> advance) mutable {
-        if (!advance.ok()) return reply.Error(advance.status());
-        Response r;
-        r.set_new_safe_point(advance->new_point);
-        reply.Send(std::move(r));
-      });
+      keyspace, wanted, *sql, std::move(reply).Then([](const GcAdvance& advance, Response* r) {
+        r->set_new_safe_point(advance.new_point);
+      }));
 }
 
 template <class Request, class Response>
@@ -64,91 +60,85 @@ void UpdateServiceSafePoint(Cluster* cluster, uint32_t keyspace, const Request& 
       });
 }
 
-}  // namespace
-
-void PdService::RegisterGc(rpc::Server* server) {
-  Unary(server, "GetGCSafePoint", kOrdinary, &PdService::GetGCSafePoint);
-  Unary(server, "UpdateGCSafePoint", kOrdinary, &PdService::UpdateGCSafePoint);
-  Unary(server, "UpdateServiceGCSafePoint", kOrdinary, &PdService::UpdateServiceGCSafePoint);
-  Unary(server, "AdvanceTxnSafePoint", kOrdinary, &PdService::AdvanceTxnSafePoint);
-  Unary(server, "AdvanceGCSafePoint", kOrdinary, &PdService::AdvanceGCSafePoint);
-  Unary(server, "GetGCSafePointV2", kOrdinary, &PdService::GetGCSafePointV2);
-  Unary(server, "UpdateGCSafePointV2", kOrdinary, &PdService::UpdateGCSafePointV2);
-  Unary(server, "UpdateServiceSafePointV2", kOrdinary, &PdService::UpdateServiceSafePointV2);
-  RegisterBarriers(server);
-  Refuse(server, "GetAllGCSafePointV2");
-}
-
-void PdService::GetGCSafePoint(const pdpb::GetGCSafePointRequest&,
-                               Reply<pdpb::GetGCSafePointResponse> reply) {
+void GetGCSafePoint(Cluster* cluster, const pdpb::GetGCSafePointRequest&,
+                    Reply<pdpb::GetGCSafePointResponse> reply) {
   pdpb::GetGCSafePointResponse r;
-  r.set_safe_point(cluster_->Read([](const ClusterState& s) { return s.SingleGcSafePoint(); }));
-  SendRead(std::move(reply), std::move(r));
+  r.set_safe_point(cluster->Read([](const ClusterState& s) { return s.SingleGcSafePoint(); }));
+  SendRead(cluster, std::move(reply), std::move(r));
 }
 
-void PdService::GetGCSafePointV2(const pdpb::GetGCSafePointV2Request& request,
-                                 Reply<pdpb::GetGCSafePointV2Response> reply) {
-  const absl::StatusOr<uint64_t> point = cluster_->safe_points().GcSafePoint(request.keyspace_id());
+void GetGCSafePointV2(Cluster* cluster, const pdpb::GetGCSafePointV2Request& request,
+                      Reply<pdpb::GetGCSafePointV2Response> reply) {
+  const absl::StatusOr<uint64_t> point = cluster->safe_points().GcSafePoint(request.keyspace_id());
   if (!point.ok()) return reply.Error(point.status());
   pdpb::GetGCSafePointV2Response r;
   r.set_safe_point(*point);
-  SendRead(std::move(reply), std::move(r));
+  SendRead(cluster, std::move(reply), std::move(r));
 }
 
-void PdService::UpdateGCSafePoint(const pdpb::UpdateGCSafePointRequest& request,
-                                  Reply<pdpb::UpdateGCSafePointResponse> reply) {
-  if (const absl::Status s = CheckSafePointV1(cluster_); !s.ok()) return reply.Error(s);
-  UpdateBothSafePoints(cluster_, kNullKeyspace, request.safe_point(), std::move(reply));
+void UpdateGCSafePoint(Cluster* cluster, const pdpb::UpdateGCSafePointRequest& request,
+                       Reply<pdpb::UpdateGCSafePointResponse> reply) {
+  if (const absl::Status s = CheckSafePointV1(cluster); !s.ok()) return reply.Error(s);
+  UpdateBothSafePoints(cluster, kNullKeyspace, request.safe_point(), std::move(reply));
 }
 
-void PdService::UpdateGCSafePointV2(const pdpb::UpdateGCSafePointV2Request& request,
-                                    Reply<pdpb::UpdateGCSafePointV2Response> reply) {
-  UpdateBothSafePoints(cluster_, request.keyspace_id(), request.safe_point(), std::move(reply));
+void UpdateGCSafePointV2(Cluster* cluster, const pdpb::UpdateGCSafePointV2Request& request,
+                         Reply<pdpb::UpdateGCSafePointV2Response> reply) {
+  UpdateBothSafePoints(cluster, request.keyspace_id(), request.safe_point(), std::move(reply));
 }
 
-void PdService::UpdateServiceGCSafePoint(const pdpb::UpdateServiceGCSafePointRequest& request,
-                                         Reply<pdpb::UpdateServiceGCSafePointResponse> reply) {
-  if (const absl::Status s = CheckSafePointV1(cluster_); !s.ok()) {
+void UpdateServiceGCSafePoint(Cluster* cluster,
+                              const pdpb::UpdateServiceGCSafePointRequest& request,
+                              Reply<pdpb::UpdateServiceGCSafePointResponse> reply) {
+  if (const absl::Status s = CheckSafePointV1(cluster); !s.ok()) {
     return reply.Fail(Unknown("{}", Message(s)));
   }
-  UpdateServiceSafePoint(cluster_, kNullKeyspace, request, std::move(reply));
+  UpdateServiceSafePoint(cluster, kNullKeyspace, request, std::move(reply));
 }
 
-void PdService::UpdateServiceSafePointV2(const pdpb::UpdateServiceSafePointV2Request& request,
-                                         Reply<pdpb::UpdateServiceSafePointV2Response> reply) {
-  UpdateServiceSafePoint(cluster_, request.keyspace_id(), request, std::move(reply));
+void UpdateServiceSafePointV2(Cluster* cluster,
+                              const pdpb::UpdateServiceSafePointV2Request& request,
+                              Reply<pdpb::UpdateServiceSafePointV2Response> reply) {
+  UpdateServiceSafePoint(cluster, request.keyspace_id(), request, std::move(reply));
 }
 
-void PdService::AdvanceTxnSafePoint(const pdpb::AdvanceTxnSafePointRequest& request,
-                                    Reply<pdpb::AdvanceTxnSafePointResponse> reply) {
-  const absl::Status has_come = CheckSafePointHasCome(cluster_->host().tso, request.target());
+void AdvanceTxnSafePoint(Cluster* cluster, const pdpb::AdvanceTxnSafePointRequest& request,
+                         Reply<pdpb::AdvanceTxnSafePointResponse> reply) {
+  const absl::Status has_come = CheckSafePointHasCome(cluster->host().tso, request.target());
   if (!has_come.ok()) return reply.Error(has_come);
   const uint32_t keyspace = request.keyspace_scope().keyspace_id();
-  const auto sql = cluster_->safe_points().TidbTransactions(keyspace);
+  const auto sql = cluster->safe_points().TidbTransactions(keyspace);
   if (!sql.ok()) return reply.Fail(sql.status());
-  cluster_->safe_points().AdvanceTxn(
+  cluster->safe_points().AdvanceTxn(
       keyspace, request.target(), *sql,
-      [reply = std::move(reply)](absl::StatusOr<GcState::TxnAdvance> advance) mutable {
-        if (!advance.ok()) return reply.Error(advance.status());
-        pdpb::AdvanceTxnSafePointResponse r;
-        r.set_old_txn_safe_point(advance->old_point);
-        r.set_new_txn_safe_point(advance->new_point);
-        r.set_blocker_description(advance->blocker);
-        reply.Send(std::move(r));
-      });
+      std::move(reply).Then([](const GcState::TxnAdvance& advance, auto* r) {
+        r->set_old_txn_safe_point(advance.old_point);
+        r->set_new_txn_safe_point(advance.new_point);
+        r->set_blocker_description(advance.blocker);
+      }));
 }
 
-void PdService::AdvanceGCSafePoint(const pdpb::AdvanceGCSafePointRequest& request,
-                                   Reply<pdpb::AdvanceGCSafePointResponse> reply) {
-  cluster_->safe_points().AdvanceGc(
-      request.keyspace_scope().keyspace_id(), request.target(),
-      [reply = std::move(reply)](absl::StatusOr<GcAdvance> advance) mutable {
-        if (!advance.ok()) return reply.Error(advance.status());
-        pdpb::AdvanceGCSafePointResponse r;
-        r.set_old_gc_safe_point(advance->old_point);
-        r.set_new_gc_safe_point(advance->new_point);
-        reply.Send(std::move(r));
-      });
+void AdvanceGCSafePoint(Cluster* cluster, const pdpb::AdvanceGCSafePointRequest& request,
+                        Reply<pdpb::AdvanceGCSafePointResponse> reply) {
+  cluster->safe_points().AdvanceGc(request.keyspace_scope().keyspace_id(), request.target(),
+                                   std::move(reply).Then([](const GcAdvance& advance, auto* r) {
+                                     r->set_old_gc_safe_point(advance.old_point);
+                                     r->set_new_gc_safe_point(advance.new_point);
+                                   }));
+}
+
+}  // namespace
+
+void PdService::RegisterGc() {
+  Unary("GetGCSafePoint", kOrdinary, GetGCSafePoint);
+  Unary("UpdateGCSafePoint", kOrdinary, UpdateGCSafePoint);
+  Unary("UpdateServiceGCSafePoint", kOrdinary, UpdateServiceGCSafePoint);
+  Unary("AdvanceTxnSafePoint", kOrdinary, AdvanceTxnSafePoint);
+  Unary("AdvanceGCSafePoint", kOrdinary, AdvanceGCSafePoint);
+  Unary("GetGCSafePointV2", kOrdinary, GetGCSafePointV2);
+  Unary("UpdateGCSafePointV2", kOrdinary, UpdateGCSafePointV2);
+  Unary("UpdateServiceSafePointV2", kOrdinary, UpdateServiceSafePointV2);
+  Refuse("GetAllGCSafePointV2");
 }
 
 }  // namespace tikv::pd

@@ -34,12 +34,9 @@ void Set(Cluster* cluster, GcState::Barrier kind, uint32_t keyspace, const std::
   const int64_t now_s = cluster->NowMs() / 1000;
   cluster->safe_points().SetBarrier(
       keyspace, kind, id, ts, ttl_s, now_s,
-      [id, now_s, reply = std::move(reply)](absl::StatusOr<ServiceSafePoint> point) mutable {
-        if (!point.ok()) return reply.Error(point.status());
-        Response r;
-        Fill(id, *point, now_s, r.mutable_new_barrier_info());
-        reply.Send(std::move(r));
-      });
+      std::move(reply).Then([id, now_s](const ServiceSafePoint& point, Response* r) {
+        Fill(id, point, now_s, r->mutable_new_barrier_info());
+      }));
 }
 
 template <class Response>
@@ -47,46 +44,30 @@ void Delete(Cluster* cluster, GcState::Barrier kind, uint32_t keyspace, const st
             Reply<Response> reply) {
   const int64_t now_s = cluster->NowMs() / 1000;
   cluster->safe_points().DeleteBarrier(
-      keyspace, kind, id,
-      [id, now_s,
-       reply = std::move(reply)](absl::StatusOr<std::optional<ServiceSafePoint>> gone) mutable {
-        if (!gone.ok()) return reply.Error(gone.status());
-        Response r;
-        if (gone->has_value()) Fill(id, **gone, now_s, r.mutable_deleted_barrier_info());
-        reply.Send(std::move(r));
-      });
+      keyspace, kind, id, std::move(reply).Then([id, now_s](const auto& gone, Response* r) {
+        if (gone) Fill(id, *gone, now_s, r->mutable_deleted_barrier_info());
+      }));
 }
 
-}  // namespace
-
-void PdService::RegisterBarriers(rpc::Server* server) {
-  Unary(server, "GetGCState", kOrdinary, &PdService::GetGCState);
-  Unary(server, "GetAllKeyspacesGCStates", kOrdinary, &PdService::GetAllKeyspacesGCStates);
-  Unary(server, "SetGCBarrier", kOrdinary, &PdService::SetGCBarrier);
-  Unary(server, "DeleteGCBarrier", kOrdinary, &PdService::DeleteGCBarrier);
-  Unary(server, "SetGlobalGCBarrier", kOrdinary, &PdService::SetGlobalGCBarrier);
-  Unary(server, "DeleteGlobalGCBarrier", kOrdinary, &PdService::DeleteGlobalGCBarrier);
-}
-
-void PdService::GetGCState(const pdpb::GetGCStateRequest& request,
-                           Reply<pdpb::GetGCStateResponse> reply) {
+void GetGCState(Cluster* cluster, const pdpb::GetGCStateRequest& request,
+                Reply<pdpb::GetGCStateResponse> reply) {
   pdpb::GetGCStateResponse r;
-  const int64_t now_s = cluster_->NowMs() / 1000;
-  const absl::Status found = cluster_->Read([&](const ClusterState& s) -> absl::Status {
+  const int64_t now_s = cluster->NowMs() / 1000;
+  const absl::Status found = cluster->Read([&](const ClusterState& s) -> absl::Status {
     ASSIGN_OR_RETURN(const GcScope scope,
                      s.gc.Find(s.keyspaces, request.keyspace_scope().keyspace_id()));
     FillState(scope, now_s, r.mutable_gc_state());
     return absl::OkStatus();
   });
   if (!found.ok()) return reply.Error(found);
-  SendRead(std::move(reply), std::move(r));
+  SendRead(cluster, std::move(reply), std::move(r));
 }
 
-void PdService::GetAllKeyspacesGCStates(const pdpb::GetAllKeyspacesGCStatesRequest&,
-                                        Reply<pdpb::GetAllKeyspacesGCStatesResponse> reply) {
+void GetAllKeyspacesGCStates(Cluster* cluster, const pdpb::GetAllKeyspacesGCStatesRequest&,
+                             Reply<pdpb::GetAllKeyspacesGCStatesResponse> reply) {
   pdpb::GetAllKeyspacesGCStatesResponse r;
-  const int64_t now_s = cluster_->NowMs() / 1000;
-  cluster_->Read([&](const ClusterState& s) {
+  const int64_t now_s = cluster->NowMs() / 1000;
+  cluster->Read([&](const ClusterState& s) {
     for (const GcScope& scope : s.gc.All()) {
       FillState(scope, now_s, r.add_gc_states());
     }
@@ -94,31 +75,41 @@ void PdService::GetAllKeyspacesGCStates(const pdpb::GetAllKeyspacesGCStatesReque
       if (point.expired_at_s >= now_s) Fill(id, point, now_s, r.add_global_gc_barriers());
     }
   });
-  SendRead(std::move(reply), std::move(r));
+  SendRead(cluster, std::move(reply), std::move(r));
 }
 
-void PdService::SetGCBarrier(const pdpb::SetGCBarrierRequest& request,
-                             Reply<pdpb::SetGCBarrierResponse> reply) {
-  Set(cluster_, GcState::Barrier::kOfKeyspace, request.keyspace_scope().keyspace_id(),
+void SetGCBarrier(Cluster* cluster, const pdpb::SetGCBarrierRequest& request,
+                  Reply<pdpb::SetGCBarrierResponse> reply) {
+  Set(cluster, GcState::Barrier::kOfKeyspace, request.keyspace_scope().keyspace_id(),
       request.barrier_id(), request.barrier_ts(), request.ttl_seconds(), std::move(reply));
 }
 
-void PdService::DeleteGCBarrier(const pdpb::DeleteGCBarrierRequest& request,
-                                Reply<pdpb::DeleteGCBarrierResponse> reply) {
-  Delete(cluster_, GcState::Barrier::kOfKeyspace, request.keyspace_scope().keyspace_id(),
+void DeleteGCBarrier(Cluster* cluster, const pdpb::DeleteGCBarrierRequest& request,
+                     Reply<pdpb::DeleteGCBarrierResponse> reply) {
+  Delete(cluster, GcState::Barrier::kOfKeyspace, request.keyspace_scope().keyspace_id(),
          request.barrier_id(), std::move(reply));
 }
 
-void PdService::SetGlobalGCBarrier(const pdpb::SetGlobalGCBarrierRequest& request,
-                                   Reply<pdpb::SetGlobalGCBarrierResponse> reply) {
-  Set(cluster_, GcState::Barrier::kGlobal, kNullKeyspace, request.barrier_id(),
-      request.barrier_ts(), request.ttl_seconds(), std::move(reply));
+void SetGlobalGCBarrier(Cluster* cluster, const pdpb::SetGlobalGCBarrierRequest& request,
+                        Reply<pdpb::SetGlobalGCBarrierResponse> reply) {
+  Set(cluster, GcState::Barrier::kGlobal, kNullKeyspace, request.barrier_id(), request.barrier_ts(),
+      request.ttl_seconds(), std::move(reply));
 }
 
-void PdService::DeleteGlobalGCBarrier(const pdpb::DeleteGlobalGCBarrierRequest& request,
-                                      Reply<pdpb::DeleteGlobalGCBarrierResponse> reply) {
-  Delete(cluster_, GcState::Barrier::kGlobal, kNullKeyspace, request.barrier_id(),
-         std::move(reply));
+void DeleteGlobalGCBarrier(Cluster* cluster, const pdpb::DeleteGlobalGCBarrierRequest& request,
+                           Reply<pdpb::DeleteGlobalGCBarrierResponse> reply) {
+  Delete(cluster, GcState::Barrier::kGlobal, kNullKeyspace, request.barrier_id(), std::move(reply));
+}
+
+}  // namespace
+
+void PdService::RegisterBarriers() {
+  Unary("GetGCState", kOrdinary, GetGCState);
+  Unary("GetAllKeyspacesGCStates", kOrdinary, GetAllKeyspacesGCStates);
+  Unary("SetGCBarrier", kOrdinary, SetGCBarrier);
+  Unary("DeleteGCBarrier", kOrdinary, DeleteGCBarrier);
+  Unary("SetGlobalGCBarrier", kOrdinary, SetGlobalGCBarrier);
+  Unary("DeleteGlobalGCBarrier", kOrdinary, DeleteGlobalGCBarrier);
 }
 
 }  // namespace tikv::pd

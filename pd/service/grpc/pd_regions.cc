@@ -5,23 +5,6 @@
 #include "pd/service/grpc/pd_service.h"
 
 namespace tikv::pd {
-
-void PdService::RegisterRegions(rpc::Server* server) {
-  Unary(server, "GetRegion", kRegionLookup, &PdService::GetRegion);
-  Unary(server, "GetPrevRegion", kRegionLookup, &PdService::GetPrevRegion);
-  Unary(server, "GetRegionByID", kRegionLookup, &PdService::GetRegionByID);
-  Unary(server, "ScanRegions", kRegionLookup, &PdService::ScanRegions);
-  Unary(server, "BatchScanRegions", kRegionLookup, &PdService::BatchScanRegions);
-  Unary(server, "AskSplit", kOrdinary, &PdService::AskSplit);
-  Unary(server, "AskBatchSplit", kOrdinary, &PdService::AskBatchSplit);
-  Unary(server, "ReportSplit", kOrdinary, &PdService::ReportSplit);
-  Unary(server, "ReportBatchSplit", kOrdinary, &PdService::ReportBatchSplit);
-  Unary(server, "ScatterRegion", kOrdinary, &PdService::ScatterRegion);
-  Unary(server, "GetOperator", kOrdinary, &PdService::GetOperator);
-  Unary(server, "SplitRegions", kOrdinary, &PdService::SplitRegions);
-  Unary(server, "SplitAndScatterRegions", kOrdinary, &PdService::SplitAndScatterRegions);
-}
-
 namespace {
 
 // A region that is not known is a success without one.
@@ -31,32 +14,30 @@ void SendRegion(const RegionPtr& region, Reply<pdpb::GetRegionResponse> reply) {
   reply.Send(std::move(r));
 }
 
-}  // namespace
-
-void PdService::GetRegion(const pdpb::GetRegionRequest& request,
-                          Reply<pdpb::GetRegionResponse> reply) {
-  SendRegion(cluster_->regions().Lookup(
+void GetRegion(Cluster* cluster, const pdpb::GetRegionRequest& request,
+               Reply<pdpb::GetRegionResponse> reply) {
+  SendRegion(cluster->regions().Lookup(
                  [&](const RegionTable& t) { return t.ByKey(request.region_key()); }),
              std::move(reply));
 }
 
-void PdService::GetPrevRegion(const pdpb::GetRegionRequest& request,
-                              Reply<pdpb::GetRegionResponse> reply) {
-  SendRegion(cluster_->regions().Lookup(
-                 [&](const RegionTable& t) { return t.Prev(request.region_key()); }),
-             std::move(reply));
+void GetPrevRegion(Cluster* cluster, const pdpb::GetRegionRequest& request,
+                   Reply<pdpb::GetRegionResponse> reply) {
+  SendRegion(
+      cluster->regions().Lookup([&](const RegionTable& t) { return t.Prev(request.region_key()); }),
+      std::move(reply));
 }
 
-void PdService::GetRegionByID(const pdpb::GetRegionByIDRequest& request,
-                              Reply<pdpb::GetRegionResponse> reply) {
-  SendRegion(cluster_->regions().Lookup(
+void GetRegionByID(Cluster* cluster, const pdpb::GetRegionByIDRequest& request,
+                   Reply<pdpb::GetRegionResponse> reply) {
+  SendRegion(cluster->regions().Lookup(
                  [&](const RegionTable& t) { return t.ById(RegionId(request.region_id())); }),
              std::move(reply));
 }
 
-void PdService::ScanRegions(const pdpb::ScanRegionsRequest& request,
-                            Reply<pdpb::ScanRegionsResponse> reply) {
-  auto regions = cluster_->regions().Scan(request.start_key(), request.end_key(), request.limit());
+void ScanRegions(Cluster* cluster, const pdpb::ScanRegionsRequest& request,
+                 Reply<pdpb::ScanRegionsResponse> reply) {
+  auto regions = cluster->regions().Scan(request.start_key(), request.end_key(), request.limit());
   pdpb::ScanRegionsResponse r;
   for (const RegionPtr& region : regions) {
     *r.add_region_metas() = region->meta;
@@ -66,12 +47,12 @@ void PdService::ScanRegions(const pdpb::ScanRegionsRequest& request,
   reply.Send(std::move(r));
 }
 
-void PdService::BatchScanRegions(const pdpb::BatchScanRegionsRequest& request,
-                                 Reply<pdpb::BatchScanRegionsResponse> reply) {
+void BatchScanRegions(Cluster* cluster, const pdpb::BatchScanRegionsRequest& request,
+                      Reply<pdpb::BatchScanRegionsResponse> reply) {
   std::vector<KeyRange> ranges;
   for (const auto& range : request.ranges())
     ranges.emplace_back(range.start_key(), range.end_key());
-  auto regions = cluster_->regions().Lookup([&](const RegionTable& t) {
+  auto regions = cluster->regions().Lookup([&](const RegionTable& t) {
     return t.BatchScan(ranges, request.limit(), request.contain_all_key_range());
   });
   if (!regions.ok()) {
@@ -84,38 +65,29 @@ void PdService::BatchScanRegions(const pdpb::BatchScanRegionsRequest& request,
   reply.Send(std::move(r));
 }
 
-void PdService::AskSplit(const pdpb::AskSplitRequest& request,
-                         Reply<pdpb::AskSplitResponse> reply) {
+void AskSplit(Cluster* cluster, const pdpb::AskSplitRequest& request,
+              Reply<pdpb::AskSplitResponse> reply) {
   if (!request.has_region()) {
     return reply.HeaderError(pdpb::REGION_NOT_FOUND, "missing region for split");
   }
-  cluster_->regions().AllocateSplitIds(
-      request.region(), 1,
-      [reply = std::move(reply)](absl::StatusOr<std::vector<pdpb::SplitID>> ids) mutable {
-        if (!ids.ok()) return reply.Error(ids.status());
-        pdpb::AskSplitResponse r;
-        r.set_new_region_id(ids->front().new_region_id());
-        *r.mutable_new_peer_ids() = ids->front().new_peer_ids();
-        reply.Send(std::move(r));
-      });
+  cluster->regions().AllocateSplitIds(
+      request.region(), 1, std::move(reply).Then([](const auto& ids, pdpb::AskSplitResponse* r) {
+        r->set_new_region_id(ids.front().new_region_id());
+        *r->mutable_new_peer_ids() = ids.front().new_peer_ids();
+      }));
 }
 
-void PdService::AskBatchSplit(const pdpb::AskBatchSplitRequest& request,
-                              Reply<pdpb::AskBatchSplitResponse> reply) {
+void AskBatchSplit(Cluster* cluster, const pdpb::AskBatchSplitRequest& request,
+                   Reply<pdpb::AskBatchSplitResponse> reply) {
   if (!request.has_region()) {
     return reply.HeaderError(pdpb::REGION_NOT_FOUND, "missing region for split");
   }
-  cluster_->regions().AllocateSplitIds(
+  cluster->regions().AllocateSplitIds(
       request.region(), request.split_count(),
-      [reply = std::move(reply)](absl::StatusOr<std::vector<pdpb::SplitID>> ids) mutable {
-        if (!ids.ok()) return reply.Error(ids.status());
-        pdpb::AskBatchSplitResponse r;
-        for (auto& id : *ids) *r.add_ids() = std::move(id);
-        reply.Send(std::move(r));
-      });
+      std::move(reply).Then([](auto& ids, pdpb::AskBatchSplitResponse* r) {
+        for (auto& id : ids) *r->add_ids() = std::move(id);
+      }));
 }
-
-namespace {
 
 absl::Status TakeSplit(Cluster* cluster, const std::vector<metapb::Region>& regions) {
   if (regions.size() < 2) return InvalidArgument("invalid split region");
@@ -129,22 +101,18 @@ absl::Status TakeSplit(Cluster* cluster, const std::vector<metapb::Region>& regi
   return absl::OkStatus();
 }
 
-}  // namespace
-
-void PdService::ReportSplit(const pdpb::ReportSplitRequest& request,
-                            Reply<pdpb::ReportSplitResponse> reply) {
+void ReportSplit(Cluster* cluster, const pdpb::ReportSplitRequest& request,
+                 Reply<pdpb::ReportSplitResponse> reply) {
   std::vector<metapb::Region> both;
   if (request.has_left()) both.push_back(request.left());
   if (request.has_right()) both.push_back(request.right());
-  reply.Finish(TakeSplit(cluster_, both));
+  reply.Finish(TakeSplit(cluster, both));
 }
 
-void PdService::ReportBatchSplit(const pdpb::ReportBatchSplitRequest& request,
-                                 Reply<pdpb::ReportBatchSplitResponse> reply) {
-  reply.Finish(TakeSplit(cluster_, {request.regions().begin(), request.regions().end()}));
+void ReportBatchSplit(Cluster* cluster, const pdpb::ReportBatchSplitRequest& request,
+                      Reply<pdpb::ReportBatchSplitResponse> reply) {
+  reply.Finish(TakeSplit(cluster, {request.regions().begin(), request.regions().end()}));
 }
-
-namespace {
 
 // `single`: the request has the older field region_id, whose failure is an error of the call.
 void SendScatterResult(const ScatterResult& result, bool single,
@@ -164,14 +132,12 @@ void SendScatterResult(const ScatterResult& result, bool single,
   reply.Send(std::move(response));
 }
 
-}  // namespace
-
-void PdService::ScatterRegion(const pdpb::ScatterRegionRequest& request,
-                              Reply<pdpb::ScatterRegionResponse> reply) {
+void ScatterRegion(Cluster* cluster, const pdpb::ScatterRegionRequest& request,
+                   Reply<pdpb::ScatterRegionResponse> reply) {
   std::vector<uint64_t> ids(request.regions_id().begin(), request.regions_id().end());
   const bool single = ids.empty();
   if (single) ids.push_back(request.region_id());
-  cluster_->jobs().Scatter(
+  cluster->jobs().Scatter(
       std::move(ids), {request.group(), request.skip_store_limit()}, request.retry_limit(),
       [single, reply = std::move(reply)](absl::StatusOr<ScatterResult> result) mutable {
         if (!result.ok()) return reply.Error(result.status());
@@ -179,28 +145,25 @@ void PdService::ScatterRegion(const pdpb::ScatterRegionRequest& request,
       });
 }
 
-void PdService::SplitRegions(const pdpb::SplitRegionsRequest& request,
-                             Reply<pdpb::SplitRegionsResponse> reply) {
-  cluster_->jobs().Split(
+void SplitRegions(Cluster* cluster, const pdpb::SplitRegionsRequest& request,
+                  Reply<pdpb::SplitRegionsResponse> reply) {
+  cluster->jobs().Split(
       {request.split_keys().begin(), request.split_keys().end()}, request.retry_limit(),
-      [reply = std::move(reply)](absl::StatusOr<SplitResult> split) mutable {
-        if (!split.ok()) return reply.Error(split.status());
-        pdpb::SplitRegionsResponse response;
-        response.set_finished_percentage(split->percentage);
-        response.mutable_regions_id()->Add(split->regions.begin(), split->regions.end());
-        reply.Send(std::move(response));
-      });
+      std::move(reply).Then([](const SplitResult& split, pdpb::SplitRegionsResponse* r) {
+        r->set_finished_percentage(split.percentage);
+        r->mutable_regions_id()->Add(split.regions.begin(), split.regions.end());
+      }));
 }
 
-void PdService::SplitAndScatterRegions(const pdpb::SplitAndScatterRegionsRequest& request,
-                                       Reply<pdpb::SplitAndScatterRegionsResponse> reply) {
-  auto scatter = [this, group = request.group(), retry_limit = request.retry_limit(),
+void SplitAndScatterRegions(Cluster* cluster, const pdpb::SplitAndScatterRegionsRequest& request,
+                            Reply<pdpb::SplitAndScatterRegionsResponse> reply) {
+  auto scatter = [cluster, group = request.group(), retry_limit = request.retry_limit(),
                   reply = std::move(reply)](absl::StatusOr<SplitResult> split) mutable {
     if (!split.ok()) return reply.Error(split.status());
     pdpb::SplitAndScatterRegionsResponse response;
     response.set_split_finished_percentage(split->percentage);
     response.mutable_regions_id()->Add(split->regions.begin(), split->regions.end());
-    cluster_->jobs().Scatter(
+    cluster->jobs().Scatter(
         std::move(split->regions), {std::move(group)}, retry_limit,
         [response, reply = std::move(reply)](absl::StatusOr<ScatterResult> result) mutable {
           if (!result.ok()) return reply.Error(result.status());
@@ -208,14 +171,14 @@ void PdService::SplitAndScatterRegions(const pdpb::SplitAndScatterRegionsRequest
           reply.Send(std::move(response));
         });
   };
-  cluster_->jobs().Split({request.split_keys().begin(), request.split_keys().end()},
-                         request.retry_limit(), std::move(scatter));
+  cluster->jobs().Split({request.split_keys().begin(), request.split_keys().end()},
+                        request.retry_limit(), std::move(scatter));
 }
 
-void PdService::GetOperator(const pdpb::GetOperatorRequest& request,
-                            Reply<pdpb::GetOperatorResponse> reply) {
+void GetOperator(Cluster* cluster, const pdpb::GetOperatorRequest& request,
+                 Reply<pdpb::GetOperatorResponse> reply) {
   pdpb::GetOperatorResponse r;
-  const bool found = cluster_->Read([&](const ClusterState& s) {
+  const bool found = cluster->Read([&](const ClusterState& s) {
     const Operator* op = s.operators.Latest(RegionId(request.region_id()));
     if (op == nullptr) return false;
     r.set_region_id(op->region.value);
@@ -226,6 +189,24 @@ void PdService::GetOperator(const pdpb::GetOperatorRequest& request,
   });
   if (!found) return reply.HeaderError(pdpb::REGION_NOT_FOUND, "Not Found");
   reply.Send(std::move(r));
+}
+
+}  // namespace
+
+void PdService::RegisterRegions() {
+  Unary("GetRegion", kRegionLookup, GetRegion);
+  Unary("GetPrevRegion", kRegionLookup, GetPrevRegion);
+  Unary("GetRegionByID", kRegionLookup, GetRegionByID);
+  Unary("ScanRegions", kRegionLookup, ScanRegions);
+  Unary("BatchScanRegions", kRegionLookup, BatchScanRegions);
+  Unary("AskSplit", kOrdinary, AskSplit);
+  Unary("AskBatchSplit", kOrdinary, AskBatchSplit);
+  Unary("ReportSplit", kOrdinary, ReportSplit);
+  Unary("ReportBatchSplit", kOrdinary, ReportBatchSplit);
+  Unary("ScatterRegion", kOrdinary, ScatterRegion);
+  Unary("GetOperator", kOrdinary, GetOperator);
+  Unary("SplitRegions", kOrdinary, SplitRegions);
+  Unary("SplitAndScatterRegions", kOrdinary, SplitAndScatterRegions);
 }
 
 }  // namespace tikv::pd

@@ -1,7 +1,9 @@
-// pdpb.PD.
+// PD's gRPC services on one server: which member serves a call, and what is checked first.
 #pragma once
 
 #include <atomic>
+#include <functional>
+#include <memory>
 #include <string>
 
 #include "lib/env/executor.h"
@@ -17,195 +19,179 @@ namespace tikv::pd {
 // What must hold before a handler is called.
 enum CallRule : unsigned {
   kAnyMember = 0,
-  kLeader = 1,         // Unavailable "not leader" on a follower.
-  kClusterId = 2,      // FailedPrecondition "mismatch cluster id, ..." for another.
-  kBootstrapped = 4,   // Header error NOT_BOOTSTRAPPED before.
-  kFollowerReads = 8,  // A follower may serve it when the caller says so.
-  kRoutingOnly = 16,   // Does not take the cluster's lock, and so is never deferred.
-  kNoOldStores = 32,   // Header error INCOMPATIBLE_VERSION for a store below the cluster format.
+  kLeader = 1,          // Unavailable "not leader" on a follower.
+  kClusterId = 2,       // FailedPrecondition "mismatch cluster id, ..." for another.
+  kBootstrapped = 4,    // Header error NOT_BOOTSTRAPPED before.
+  kFollowerReads = 8,   // A follower may serve it when the caller says so.
+  kNeverDeferred = 16,  // Stays on the loop even while the cluster's lock is taken.
+  kNoOldStores = 32,    // Header error INCOMPATIBLE_VERSION for a store below the cluster format.
   kOrdinary = kLeader | kClusterId | kBootstrapped,
   kRegionRead = kOrdinary | kFollowerReads,
-  kRegionLookup = kRegionRead | kRoutingOnly,
-};
-
-// One method per rpc: decodes, asks the cluster, encodes.  Decides nothing.  Handlers run on the
-// server's loops, or on the cluster's executor if they would have to wait for its lock: a loop that
-// waits holds up timestamps and lookups too.
-class PdService {
- public:
-  // Both must outlive the service, which must outlive the server.  The cluster's host has metrics.
-  PdService(Cluster* cluster, const Forwarder* forwarder)
-      : cluster_(cluster),
-        forwarder_(forwarder),
-        metrics_(cluster->host().metrics),
-        concurrency_(ApiConcurrency(cluster->host().metrics, "grpc")) {}
-
-  void Register(rpc::Server* server);
-
- private:
-  template <class Request, class Response>
-  using Method = void (PdService::*)(const Request&, Reply<Response>);
-
-  template <class Request, class Response>
-  void Unary(rpc::Server* server, const std::string& name, unsigned rules,
-             Method<Request, Response> method);
-  template <class Request, class Response>
-  void Handle(unsigned rules, CallCounts counts, Method<Request, Response> method,
-              rpc::UnaryCall& call, rpc::RawResponder responder);
-  // Whether a call of this size goes to the executor; if so, it has been counted in `deferred_`.
-  bool Defers(unsigned rules, size_t request_bytes);
-  absl::Status CheckCallerFormat(const rpc::CallContext& call);
-  void Refuse(rpc::Server* server, const std::string& name);
-  // Sends what was read of the cluster's state once all that it may show is durable.
-  template <class Response>
-  void SendRead(Reply<Response> reply, Response response);
-  void RegisterMembers(rpc::Server* server);
-  void RegisterStores(rpc::Server* server);
-  void RegisterRegions(rpc::Server* server);
-  void RegisterGc(rpc::Server* server);
-  void RegisterBarriers(rpc::Server* server);
-  void RegisterStreams(rpc::Server* server);
-
-  // Members, ids and time.
-  void GetMembers(const pdpb::GetMembersRequest&, Reply<pdpb::GetMembersResponse>);
-  void GetClusterInfo(const pdpb::GetClusterInfoRequest&, Reply<pdpb::GetClusterInfoResponse>);
-  void AllocID(const pdpb::AllocIDRequest&, Reply<pdpb::AllocIDResponse>);
-  void GetMinTS(const pdpb::GetMinTSRequest&, Reply<pdpb::GetMinTSResponse>);
-  void ReportMinResolvedTS(const pdpb::ReportMinResolvedTsRequest&,
-                           Reply<pdpb::ReportMinResolvedTsResponse>);
-  void SetExternalTimestamp(const pdpb::SetExternalTimestampRequest&,
-                            Reply<pdpb::SetExternalTimestampResponse>);
-  void GetExternalTimestamp(const pdpb::GetExternalTimestampRequest&,
-                            Reply<pdpb::GetExternalTimestampResponse>);
-
-  // Cluster and stores.
-  void Bootstrap(const pdpb::BootstrapRequest&, Reply<pdpb::BootstrapResponse>);
-  void IsBootstrapped(const pdpb::IsBootstrappedRequest&, Reply<pdpb::IsBootstrappedResponse>);
-  void IsSnapshotRecovering(const pdpb::IsSnapshotRecoveringRequest&,
-                            Reply<pdpb::IsSnapshotRecoveringResponse>);
-  void GetClusterConfig(const pdpb::GetClusterConfigRequest&,
-                        Reply<pdpb::GetClusterConfigResponse>);
-  void PutClusterConfig(const pdpb::PutClusterConfigRequest&,
-                        Reply<pdpb::PutClusterConfigResponse>);
-  void PutStore(const pdpb::PutStoreRequest&, Reply<pdpb::PutStoreResponse>);
-  void GetStore(const pdpb::GetStoreRequest&, Reply<pdpb::GetStoreResponse>);
-  void GetAllStores(const pdpb::GetAllStoresRequest&, Reply<pdpb::GetAllStoresResponse>);
-  void StoreHeartbeat(const pdpb::StoreHeartbeatRequest&, Reply<pdpb::StoreHeartbeatResponse>);
-
-  // Regions and operators.
-  void GetRegion(const pdpb::GetRegionRequest&, Reply<pdpb::GetRegionResponse>);
-  void GetPrevRegion(const pdpb::GetRegionRequest&, Reply<pdpb::GetRegionResponse>);
-  void GetRegionByID(const pdpb::GetRegionByIDRequest&, Reply<pdpb::GetRegionResponse>);
-  void ScanRegions(const pdpb::ScanRegionsRequest&, Reply<pdpb::ScanRegionsResponse>);
-  void BatchScanRegions(const pdpb::BatchScanRegionsRequest&,
-                        Reply<pdpb::BatchScanRegionsResponse>);
-  void AskSplit(const pdpb::AskSplitRequest&, Reply<pdpb::AskSplitResponse>);
-  void AskBatchSplit(const pdpb::AskBatchSplitRequest&, Reply<pdpb::AskBatchSplitResponse>);
-  void ReportSplit(const pdpb::ReportSplitRequest&, Reply<pdpb::ReportSplitResponse>);
-  void ReportBatchSplit(const pdpb::ReportBatchSplitRequest&,
-                        Reply<pdpb::ReportBatchSplitResponse>);
-  void ScatterRegion(const pdpb::ScatterRegionRequest&, Reply<pdpb::ScatterRegionResponse>);
-  void SplitRegions(const pdpb::SplitRegionsRequest&, Reply<pdpb::SplitRegionsResponse>);
-  void SplitAndScatterRegions(const pdpb::SplitAndScatterRegionsRequest&,
-                              Reply<pdpb::SplitAndScatterRegionsResponse>);
-  void GetOperator(const pdpb::GetOperatorRequest&, Reply<pdpb::GetOperatorResponse>);
-
-  // Garbage collection.
-  void GetGCSafePoint(const pdpb::GetGCSafePointRequest&, Reply<pdpb::GetGCSafePointResponse>);
-  void UpdateGCSafePoint(const pdpb::UpdateGCSafePointRequest&,
-                         Reply<pdpb::UpdateGCSafePointResponse>);
-  void UpdateServiceGCSafePoint(const pdpb::UpdateServiceGCSafePointRequest&,
-                                Reply<pdpb::UpdateServiceGCSafePointResponse>);
-  void GetGCSafePointV2(const pdpb::GetGCSafePointV2Request&,
-                        Reply<pdpb::GetGCSafePointV2Response>);
-  void UpdateGCSafePointV2(const pdpb::UpdateGCSafePointV2Request&,
-                           Reply<pdpb::UpdateGCSafePointV2Response>);
-  void UpdateServiceSafePointV2(const pdpb::UpdateServiceSafePointV2Request&,
-                                Reply<pdpb::UpdateServiceSafePointV2Response>);
-  void GetGCState(const pdpb::GetGCStateRequest&, Reply<pdpb::GetGCStateResponse>);
-  void AdvanceTxnSafePoint(const pdpb::AdvanceTxnSafePointRequest&,
-                           Reply<pdpb::AdvanceTxnSafePointResponse>);
-  void AdvanceGCSafePoint(const pdpb::AdvanceGCSafePointRequest&,
-                          Reply<pdpb::AdvanceGCSafePointResponse>);
-
-  void SetGCBarrier(const pdpb::SetGCBarrierRequest&, Reply<pdpb::SetGCBarrierResponse>);
-  void DeleteGCBarrier(const pdpb::DeleteGCBarrierRequest&, Reply<pdpb::DeleteGCBarrierResponse>);
-  void SetGlobalGCBarrier(const pdpb::SetGlobalGCBarrierRequest&,
-                          Reply<pdpb::SetGlobalGCBarrierResponse>);
-  void DeleteGlobalGCBarrier(const pdpb::DeleteGlobalGCBarrierRequest&,
-                             Reply<pdpb::DeleteGlobalGCBarrierResponse>);
-  void GetAllKeyspacesGCStates(const pdpb::GetAllKeyspacesGCStatesRequest&,
-                               Reply<pdpb::GetAllKeyspacesGCStatesResponse>);
-
-  Cluster* cluster_;
-  const Forwarder* forwarder_;
-  const RegionMetrics metrics_;
-  const metrics::ConcurrencyFamily concurrency_;
-  std::atomic<size_t> deferred_{0};
+  kRegionLookup = kRegionRead | kNeverDeferred,
 };
 
 // FailedPrecondition "mismatch cluster id, need N but got M" unless they are equal.
 absl::Status CheckClusterId(uint64_t ours, uint64_t theirs);
 
+// One function per rpc: decodes, asks the cluster, encodes.  Decides nothing.
 template <class Request, class Response>
-void PdService::Handle(unsigned rules, CallCounts counts, Method<Request, Response> method,
-                       rpc::UnaryCall& call, rpc::RawResponder responder) {
-  auto target = forwarder_->Target(call.context());
-  if (!target.ok()) return responder.Fail(target.status());
-  if (*target) return forwarder_->Unary(**target, call.TakeRequest(), std::move(responder));
-  if ((rules & kLeader) != 0 && !cluster_->serving()) {
-    if ((rules & kFollowerReads) != 0) {
-      if (auto leader = forwarder_->LeaderForReads(call.context())) {
-        return forwarder_->Unary(*leader, call.TakeRequest(), std::move(responder));
-      }
-    }
-    return responder.Fail(absl::UnavailableError("not leader"));
-  }
-  Request request;
-  if (absl::Status s = rpc::ParseMessage(call.request(), call.context().path(), &request);
-      !s.ok()) {
-    return responder.Fail(std::move(s));
-  }
-  const uint64_t id = cluster_->cluster_id();
-  if ((rules & kClusterId) != 0) {
-    if (absl::Status s = CheckClusterId(id, request.header().cluster_id()); !s.ok()) {
-      return responder.Fail(std::move(s));
-    }
-  }
-  Reply<Response> reply(rpc::Responder<Response>(std::move(responder)), id, counts);
-  if ((rules & kBootstrapped) != 0 && !cluster_->bootstrapped()) {
-    return reply.HeaderError(pdpb::NOT_BOOTSTRAPPED, "cluster is not bootstrapped");
-  }
-  if ((rules & kNoOldStores) != 0) {
-    if (const absl::Status s = CheckCallerFormat(call.context()); !s.ok()) {
-      return reply.Error(s, pdpb::INCOMPATIBLE_VERSION);
-    }
-  }
-  if (!Defers(rules, call.request().size())) return (this->*method)(request, std::move(reply));
-  cluster_->host().executor->Post(
-      [this, method, request = std::move(request), reply = std::move(reply)]() mutable {
-        --deferred_;
-        if (!cluster_->serving()) return reply.Fail(absl::UnavailableError("not leader"));
-        (this->*method)(request, std::move(reply));
-      });
-}
+using RpcHandler = void (*)(Cluster*, const Request&, Reply<Response>);
 
+using MetaWatch = std::unique_ptr<meta::WatchHandle>;
+// Starts to send changes of the metadata store.  An error ends the stream.
+template <class Request>
+using WatchStarter = absl::StatusOr<MetaWatch> (*)(Cluster*, const Request&,
+                                                   const rpc::ServerStream&);
+
+// Forwards each call, refuses it, or gives it to its handler.  Handlers run on the
+// server's loops, or on the cluster's executor if they would have to wait for its lock: a loop that
+// waits holds up timestamps and lookups too.
+class PdService {
+ public:
+  using StreamFactory = std::function<std::unique_ptr<rpc::StreamHandler>(rpc::ServerStream)>;
+
+  // Registers all the services below; call it before Server::Listen.  `channels` reaches the other
+  // members. Cluster and channels must outlive the service, which must outlive the server's calls.
+  // The cluster's host has metrics.
+  PdService(Cluster* cluster, rpc::ChannelPool* channels, rpc::Server* server);
+
+  // A method of pdpb.PD.  `rules` is a set of CallRule.
+  template <class Request, class Response>
+  void Unary(const std::string& name, unsigned rules, RpcHandler<Request, Response> handler) {
+    CallCounts counts = (rules & kFollowerReads) != 0 ? metrics_.Of(name) : CallCounts();
+    counts.under_way = &concurrency_.Of(name);
+    UnaryAt("/pdpb.PD/" + name, rules, handler, counts);
+  }
+  // A method of any service whose messages have pdpb's headers.
+  template <class Request, class Response>
+  void UnaryAt(const std::string& path, unsigned rules, RpcHandler<Request, Response> handler,
+               CallCounts counts = {});
+  // A method without those headers, which only the leader serves.
+  template <class Request, class Response>
+  void LeaderUnary(const std::string& path,
+                   void (*handler)(Cluster*, const Request&, rpc::Responder<Response>));
+  // Of `rules`, only kLeader and kFollowerReads apply.
+  void Stream(const std::string& path, unsigned rules, StreamFactory make);
+  // A stream that only the leader serves.  The watch ends with it.
+  template <class Request>
+  void Watch(const std::string& path, WatchStarter<Request> start);
+  // A method of pdpb.PD that answers UNIMPLEMENTED.
+  void Refuse(const std::string& name);
+
+ private:
+  // The member that the call is forwarded to; nullopt if it is served here.
+  absl::StatusOr<std::optional<std::string>> Destination(unsigned rules,
+                                                         const rpc::CallContext& context) const;
+  // Parses a request that is served here.  False if the call has been forwarded or answered.
+  bool Admit(unsigned rules, rpc::UnaryCall& call, rpc::RawResponder* responder,
+             google::protobuf::MessageLite* request) const;
+  // Whether a call of this size goes to the executor; if so, it has been counted in `deferred_`.
+  bool Defers(unsigned rules, size_t request_bytes);
+  absl::Status CheckCallerFormat(const rpc::CallContext& call);
+
+  // pdpb.PD, but for Tso.
+  void RegisterMembers();
+  void RegisterStores();
+  void RegisterRegions();
+  void RegisterGc();
+  void RegisterBarriers();
+  void RegisterStreams();
+  // pdpb.PD's Store-, Load- and WatchGlobalConfig: settings below /global/config/ that programs
+  // share.
+  void RegisterGlobalConfig();
+  // keyspacepb.Keyspace: reads, watches and state changes.  Keyspaces are created over HTTP.
+  void RegisterKeyspace();
+  // meta_storagepb.MetaStorage: a thin view of the metadata store.
+  void RegisterMetaStorage();
+  // resource_manager.ResourceManager: groups are kept and listed; tokens are granted as asked for.
+  void RegisterResourceManager();
+
+  Cluster* const cluster_;
+  rpc::Server* const server_;
+  const Forwarder forwarder_;
+  const RegionMetrics metrics_;
+  const metrics::ConcurrencyFamily concurrency_;
+  std::atomic<size_t> deferred_{0};
+};
+
+// Sends what was read of the cluster's state once all that it may show is durable.
 template <class Response>
-void PdService::SendRead(Reply<Response> reply, Response response) {
-  cluster_->WhenDurable(
+void SendRead(Cluster* cluster, Reply<Response> reply, Response response) {
+  cluster->WhenDurable(
       [reply = std::move(reply), response = std::move(response)](absl::Status s) mutable {
         s.ok() ? reply.Send(std::move(response)) : reply.Fail(std::move(s));
       });
 }
 
 template <class Request, class Response>
-void PdService::Unary(rpc::Server* server, const std::string& name, unsigned rules,
-                      Method<Request, Response> method) {
-  CallCounts counts = (rules & kFollowerReads) != 0 ? metrics_.Of(name) : CallCounts();
-  counts.under_way = &concurrency_.Of(name);
-  server->RegisterUnary("/pdpb.PD/" + name, [this, rules, counts, method](
-                                                rpc::UnaryCall& call, rpc::RawResponder responder) {
-    Handle<Request, Response>(rules, counts, method, call, std::move(responder));
+void PdService::UnaryAt(const std::string& path, unsigned rules,
+                        RpcHandler<Request, Response> handler, CallCounts counts) {
+  server_->RegisterUnary(path, [=, this](rpc::UnaryCall& call, rpc::RawResponder responder) {
+    Request request;
+    if (!Admit(rules, call, &responder, &request)) return;
+    const uint64_t id = cluster_->cluster_id();
+    if ((rules & kClusterId) != 0) {
+      if (absl::Status s = CheckClusterId(id, request.header().cluster_id()); !s.ok()) {
+        return responder.Fail(std::move(s));
+      }
+    }
+    Reply<Response> reply(rpc::Responder<Response>(std::move(responder)), id, counts);
+    if ((rules & kBootstrapped) != 0 && !cluster_->bootstrapped()) {
+      return reply.HeaderError(pdpb::NOT_BOOTSTRAPPED, "cluster is not bootstrapped");
+    }
+    if ((rules & kNoOldStores) != 0) {
+      if (const absl::Status s = CheckCallerFormat(call.context()); !s.ok()) {
+        return reply.Error(s, pdpb::INCOMPATIBLE_VERSION);
+      }
+    }
+    if (!Defers(rules, call.request().size())) return handler(cluster_, request, std::move(reply));
+    cluster_->host().executor->Post(
+        [this, handler, request = std::move(request), reply = std::move(reply)]() mutable {
+          --deferred_;
+          if (!cluster_->serving()) return reply.Fail(absl::UnavailableError("not leader"));
+          handler(cluster_, request, std::move(reply));
+        });
+  });
+}
+
+template <class Request, class Response>
+void PdService::LeaderUnary(const std::string& path,
+                            void (*handler)(Cluster*, const Request&, rpc::Responder<Response>)) {
+  server_->RegisterUnary(path, [this, handler](rpc::UnaryCall& call, rpc::RawResponder responder) {
+    Request request;
+    if (!Admit(kLeader, call, &responder, &request)) return;
+    handler(cluster_, request, rpc::Responder<Response>(std::move(responder)));
+  });
+}
+
+// See PdService::Watch.
+template <class Request>
+class MetaWatchStream : public rpc::StreamHandler {
+ public:
+  MetaWatchStream(Cluster* cluster, WatchStarter<Request> start, rpc::ServerStream stream)
+      : cluster_(cluster), start_(start), stream_(std::move(stream)) {}
+
+  void OnMessage(std::string_view bytes) override {
+    Request request;
+    const absl::Status s = rpc::ParseMessage(bytes, stream_.context().path(), &request);
+    absl::StatusOr<MetaWatch> watch = s.ok() ? start_(cluster_, request, stream_) : s;
+    if (!watch.ok()) return stream_.Finish(watch.status());
+    watch_ = *std::move(watch);
+  }
+  void OnHalfClose() override {}
+  void OnClosed(const absl::Status&) override { watch_.reset(); }
+
+ private:
+  Cluster* const cluster_;
+  const WatchStarter<Request> start_;
+  const rpc::ServerStream stream_;
+  MetaWatch watch_;
+};
+
+template <class Request>
+void PdService::Watch(const std::string& path, WatchStarter<Request> start) {
+  Stream(path, kLeader, [this, start](rpc::ServerStream stream) {
+    return std::make_unique<MetaWatchStream<Request>>(cluster_, start, std::move(stream));
   });
 }
 

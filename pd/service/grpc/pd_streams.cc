@@ -236,41 +236,23 @@ class QueryStream : public rpc::StreamHandler {
 
 }  // namespace
 
-void PdService::RegisterStreams(rpc::Server* server) {
-  using Handler = std::unique_ptr<rpc::StreamHandler>;
-  auto stream = [&](const std::string& name, bool reads, auto make) {
-    server->RegisterStream(
-        "/pdpb.PD/" + name,
-        [this, reads, make](rpc::ServerStream s, const rpc::CallContext& context) -> Handler {
-          auto target = forwarder_->Target(context);
-          if (!target.ok()) {
-            s.Finish(target.status());
-            return nullptr;
-          }
-          if (*target) return forwarder_->Stream(**target, std::move(s));
-          if (reads && !cluster_->serving()) {
-            if (auto leader = forwarder_->LeaderForReads(context)) {
-              return forwarder_->Stream(*leader, std::move(s));
-            }
-          }
-          return make(cluster_, std::move(s));
-        });
-  };
-  stream("RegionHeartbeat", false, [](Cluster* c, rpc::ServerStream s) -> Handler {
-    return std::make_unique<SharedHandler>(std::make_shared<HeartbeatStream>(c, std::move(s)));
+void PdService::RegisterStreams() {
+  Stream("/pdpb.PD/RegionHeartbeat", kAnyMember, [this](rpc::ServerStream s) {
+    return std::make_unique<SharedHandler>(
+        std::make_shared<HeartbeatStream>(cluster_, std::move(s)));
   });
-  stream("ReportBuckets", false, [](Cluster* c, rpc::ServerStream s) -> Handler {
-    return std::make_unique<BucketStream>(c, std::move(s));
+  Stream("/pdpb.PD/ReportBuckets", kAnyMember, [this](rpc::ServerStream s) {
+    return std::make_unique<BucketStream>(cluster_, std::move(s));
   });
-  stream("QueryRegion", true, [this](Cluster* c, rpc::ServerStream s) -> Handler {
-    return std::make_unique<QueryStream>(c, &metrics_, std::move(s));
+  Stream("/pdpb.PD/QueryRegion", kFollowerReads, [this](rpc::ServerStream s) {
+    return std::make_unique<QueryStream>(cluster_, &metrics_, std::move(s));
   });
   auto refuse = [&](const std::string& name, const std::string& text) {
-    server->RegisterStream("/pdpb.PD/" + name,
-                           [text](rpc::ServerStream s, const rpc::CallContext&) -> Handler {
-                             s.Finish(Unimplemented("{}", text));
-                             return nullptr;
-                           });
+    server_->RegisterStream("/pdpb.PD/" + name,
+                            [text](rpc::ServerStream s, const rpc::CallContext&) {
+                              s.Finish(Unimplemented("{}", text));
+                              return nullptr;
+                            });
   };
   refuse("SyncRegions", "SyncRegions is not supported");
   refuse("WatchGCSafePointV2", "WatchGCSafePointV2 is obsolete");

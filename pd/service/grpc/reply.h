@@ -45,6 +45,16 @@ class Reply {
   }
   // Sends success or the error.
   void Finish(const absl::Status& status) { status.ok() ? Send() : Error(status); }
+  // A callback for a StatusOr.  Sends the error, or what fill(value, Response*) makes of the value.
+  template <class Fill>
+  auto Then(Fill fill) && {
+    return [reply = std::move(*this), fill = std::move(fill)](auto result) mutable {
+      if (!result.ok()) return reply.Error(result.status());
+      Response response;
+      fill(*result, &response);
+      reply.Send(std::move(response));
+    };
+  }
 
   uint64_t cluster_id() const { return cluster_id_; }
 

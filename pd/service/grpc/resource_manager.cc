@@ -1,6 +1,6 @@
 #include "lib/base/status.h"
 #include "pd/meta/meta_store.h"
-#include "pd/service/grpc/other_services.h"
+#include "pd/service/grpc/pd_service.h"
 #include "proto/resource_manager.pb.h"
 
 namespace tikv::pd {
@@ -42,8 +42,8 @@ void Load(Cluster* cluster, meta::KeyRange range, Callback<Groups> done) {
       });
 }
 
-void Get(Cluster* cluster, const resource_manager::GetResourceGroupRequest& request,
-         rpc::Responder<resource_manager::GetResourceGroupResponse> responder) {
+void GetGroup(Cluster* cluster, const resource_manager::GetResourceGroupRequest& request,
+              rpc::Responder<resource_manager::GetResourceGroupResponse> responder) {
   const std::string& name = request.resource_group_name();
   Load(cluster, meta::KeyRange::Single(kSettings + name),
        [name, responder = std::move(responder)](Groups groups) mutable {
@@ -56,8 +56,8 @@ void Get(Cluster* cluster, const resource_manager::GetResourceGroupRequest& requ
        });
 }
 
-void List(Cluster* cluster, const resource_manager::ListResourceGroupsRequest&,
-          rpc::Responder<resource_manager::ListResourceGroupsResponse> responder) {
+void ListGroups(Cluster* cluster, const resource_manager::ListResourceGroupsRequest&,
+                rpc::Responder<resource_manager::ListResourceGroupsResponse> responder) {
   Load(cluster, meta::KeyRange::Prefix(kSettings),
        [responder = std::move(responder)](Groups groups) mutable {
          if (!groups.ok()) return responder.Fail(groups.status());
@@ -103,8 +103,8 @@ void PutGroup(Cluster* cluster, const resource_manager::PutResourceGroupRequest&
          std::move(responder));
 }
 
-void Delete(Cluster* cluster, const resource_manager::DeleteResourceGroupRequest& request,
-            rpc::Responder<resource_manager::DeleteResourceGroupResponse> responder) {
+void DeleteGroup(Cluster* cluster, const resource_manager::DeleteResourceGroupRequest& request,
+                 rpc::Responder<resource_manager::DeleteResourceGroupResponse> responder) {
   if (request.resource_group_name() == "default") {
     return responder.Fail(
         Unknown("[PD:resourcemanager:ErrDeleteReservedGroup]cannot delete reserved group"));
@@ -145,25 +145,15 @@ class TokenStream : public rpc::StreamHandler {
 
 }  // namespace
 
-void RegisterResourceManager(Cluster* cluster, const Forwarder* forwarder, rpc::Server* server) {
+void PdService::RegisterResourceManager() {
   const std::string path = kResourceManagerPath;
-  LeaderCall<resource_manager::ListResourceGroupsRequest,
-             resource_manager::ListResourceGroupsResponse>(cluster, forwarder, server,
-                                                           path + "ListResourceGroups", List);
-  LeaderCall<resource_manager::GetResourceGroupRequest, resource_manager::GetResourceGroupResponse>(
-      cluster, forwarder, server, path + "GetResourceGroup", Get);
-  LeaderCall<resource_manager::PutResourceGroupRequest, resource_manager::PutResourceGroupResponse>(
-      cluster, forwarder, server, path + "AddResourceGroup", PutGroup);
-  LeaderCall<resource_manager::PutResourceGroupRequest, resource_manager::PutResourceGroupResponse>(
-      cluster, forwarder, server, path + "ModifyResourceGroup", PutGroup);
-  LeaderCall<resource_manager::DeleteResourceGroupRequest,
-             resource_manager::DeleteResourceGroupResponse>(cluster, forwarder, server,
-                                                            path + "DeleteResourceGroup", Delete);
-  LeaderStream(cluster, forwarder, server,
-               std::string(kResourceManagerPath) + "AcquireTokenBuckets",
-               [](rpc::ServerStream s) -> std::unique_ptr<rpc::StreamHandler> {
-                 return std::make_unique<TokenStream>(std::move(s));
-               });
+  LeaderUnary(path + "ListResourceGroups", ListGroups);
+  LeaderUnary(path + "GetResourceGroup", GetGroup);
+  LeaderUnary(path + "AddResourceGroup", PutGroup);
+  LeaderUnary(path + "ModifyResourceGroup", PutGroup);
+  LeaderUnary(path + "DeleteResourceGroup", DeleteGroup);
+  Stream(path + "AcquireTokenBuckets", kLeader,
+         [](rpc::ServerStream s) { return std::make_unique<TokenStream>(std::move(s)); });
 }
 
 }  // namespace tikv::pd
