@@ -67,7 +67,6 @@ struct Member::Impl {
   std::unique_ptr<GarbageCollector> collector;
   std::unique_ptr<RangeChangeTrimmer> trimmer;
   std::unique_ptr<etcd::EtcdServices> etcd_services;
-  std::unique_ptr<TsoService> tso_service;
   std::optional<PdService> grpc_services;
 };
 
@@ -203,7 +202,7 @@ void Member::RegisterClientPort(rpc::Server* server, http::Router* router) {
   etcd_options.seed = impl_->options.seed;
   impl_->etcd_services = etcd::RegisterEtcdServices(etcd_options, server, router);
   impl_->grpc_services.emplace(impl_->cluster.get(), ports.channels, server);
-  impl_->tso_service = RegisterTsoService(&impl_->host, ports.channels, ports.registry, server);
+  RegisterTsoService(&impl_->host, ports.channels, ports.registry, server);
   RegisterHealth(server);
   etcd::ProtectKeys(impl_->store.get(), member_names, server);
   for (const char* method : kStoreMethods) {

@@ -19,14 +19,13 @@ constexpr char kTsoPath[] = "/pdpb.PD/Tso";
 struct TsoMetrics {
   metrics::Histogram* duration = nullptr;
   metrics::Histogram* batch = nullptr;
-  metrics::Counter* forwarded = nullptr;
 };
 
 // One client's stream.  A request is answered within OnMessage, so that replies keep the order of
 // requests and cost no hop.
 class TsoStream : public rpc::StreamHandler {
  public:
-  TsoStream(const Host* host, const TsoMetrics* metrics, rpc::ServerStream stream)
+  TsoStream(const Host* host, TsoMetrics metrics, rpc::ServerStream stream)
       : host_(host), metrics_(metrics), stream_(std::move(stream)) {}
 
   void OnMessage(std::string_view bytes) override {
@@ -51,62 +50,43 @@ class TsoStream : public rpc::StreamHandler {
     response_.mutable_timestamp()->set_physical(last.physical);
     response_.mutable_timestamp()->set_logical(last.logical);
     stream_.SendFramed(rpc::SerializeFramed(response_));
-    metrics_->duration->Observe(std::chrono::duration<double>(host_->clock->Now() - begun).count());
-    metrics_->batch->Observe(request_.count());
+    metrics_.duration->Observe(std::chrono::duration<double>(host_->clock->Now() - begun).count());
+    metrics_.batch->Observe(request_.count());
     return absl::OkStatus();
   }
 
   const Host* const host_;
-  const TsoMetrics* const metrics_;
+  const TsoMetrics metrics_;
   const rpc::ServerStream stream_;
   pdpb::TsoRequest request_;  // Both reused: their allocations are worth keeping.
   pdpb::TsoResponse response_;
 };
 
-class Service : public TsoService {
- public:
-  Service(const Host* host, rpc::ChannelPool* channels, metrics::Registry* registry)
-      : host_(host), forwarder_(host->meta, channels) {
-    metrics_.duration = &registry->AddHistogram("pd_server_handle_tso_duration_seconds",
-                                                "Duration of timestamp requests.",
-                                                metrics::ExponentialBounds(0.0005, 2, 13));
-    metrics_.batch =
-        &registry->AddHistogram("pd_server_handle_tso_batch_size", "Timestamps per request.",
-                                metrics::ExponentialBounds(1, 2, 13));
-    metrics_.forwarded = &registry->AddCounter("pd_server_tso_forward_stream_total",
-                                               "Timestamp streams forwarded to another member.");
-  }
-
-  std::unique_ptr<rpc::StreamHandler> Open(rpc::ServerStream stream,
-                                           const rpc::CallContext& context) const {
-    absl::StatusOr<std::optional<std::string>> target = forwarder_.Target(context);
-    if (!target.ok()) {
-      stream.Finish(target.status());
-      return nullptr;
-    }
-    if (*target) {
-      metrics_.forwarded->Add();
-      return forwarder_.Stream(**target, std::move(stream));
-    }
-    return std::make_unique<TsoStream>(host_, &metrics_, std::move(stream));
-  }
-
- private:
-  const Host* const host_;
-  const Forwarder forwarder_;
-  TsoMetrics metrics_;
-};
-
 }  // namespace
 
-std::unique_ptr<TsoService> RegisterTsoService(const Host* host, rpc::ChannelPool* channels,
-                                               metrics::Registry* registry, rpc::Server* server) {
-  auto service = std::make_unique<Service>(host, channels, registry);
+void RegisterTsoService(const Host* host, rpc::ChannelPool* channels, metrics::Registry* registry,
+                        rpc::Server* server) {
+  const TsoMetrics histograms{
+      &registry->AddHistogram("pd_server_handle_tso_duration_seconds",
+                              "Duration of timestamp requests.",
+                              metrics::ExponentialBounds(0.0005, 2, 13)),
+      &registry->AddHistogram("pd_server_handle_tso_batch_size", "Timestamps per request.",
+                              metrics::ExponentialBounds(1, 2, 13))};
+  metrics::Counter* forwarded = &registry->AddCounter(
+      "pd_server_tso_forward_stream_total", "Timestamp streams forwarded to another member.");
+  const Forwarder forwarder(host->meta, channels);
+  using Handler = std::unique_ptr<rpc::StreamHandler>;
   server->RegisterStream(
-      kTsoPath, [s = service.get()](rpc::ServerStream stream, const rpc::CallContext& context) {
-        return s->Open(std::move(stream), context);
+      kTsoPath, [=](rpc::ServerStream s, const rpc::CallContext& call) -> Handler {
+        const absl::StatusOr<std::optional<std::string>> target = forwarder.Target(call);
+        if (!target.ok()) {
+          s.Finish(target.status());
+          return nullptr;
+        }
+        if (!*target) return std::make_unique<TsoStream>(host, histograms, std::move(s));
+        forwarded->Add();
+        return forwarder.Stream(**target, std::move(s));
       });
-  return service;
 }
 
 }  // namespace tikv::pd
