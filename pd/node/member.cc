@@ -66,7 +66,7 @@ struct Member::Impl {
   std::unique_ptr<RegionMirror> mirror;  // Null without a region cache.
   std::unique_ptr<GarbageCollector> collector;
   std::unique_ptr<RangeChangeTrimmer> trimmer;
-  std::unique_ptr<etcd::EtcdServices> etcd_services;
+  std::shared_ptr<etcd::EtcdContext> etcd_services;
   std::optional<PdService> grpc_services;
 };
 

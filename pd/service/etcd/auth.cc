@@ -9,56 +9,46 @@ namespace {
 
 using namespace etcdserverpb;
 
-template <class Request, class Response>
-void Refuse(rpc::Server& server, http::Router& router, const std::string& method,
-            absl::Status status) {
-  Serve<Request, Response>(
-      server, router, "/etcdserverpb.Auth/" + method, {},
-      [status](const Request&, Reply<Response> reply) { std::move(reply)(status); });
+template <class Request>
+void RefuseAuth(EtcdContext* context, const std::string& method, absl::Status status) {
+  rpc::Unary<Request, AuthStatusResponse>(*context->server, "/etcdserverpb.Auth/" + method,
+                                          [status](const Request&, const rpc::CallContext&,
+                                                   auto responder) { responder.Fail(status); });
 }
 
 template <class Request, class Response>
-void AnswerEmpty(EtcdContext* context, rpc::Server& server, http::Router& router,
-                 const std::string& method) {
-  Serve<Request, Response>(server, router, "/etcdserverpb.Auth/" + method, {},
-                           [context](const Request&, Reply<Response> reply) {
-                             Response response;
-                             context->store->FillHeader(response.mutable_header());
-                             std::move(reply)(std::move(response));
-                           });
+void AnswerEmpty(EtcdContext* context, const Request&, Reply<Response> reply) {
+  Response response;
+  context->store->FillHeader(response.mutable_header());
+  std::move(reply)(std::move(response));
 }
 
 }  // namespace
 
-void RegisterAuth(EtcdContext* context, rpc::Server& server, http::Router& router) {
-  AnswerEmpty<AuthStatusRequest, AuthStatusResponse>(context, server, router, "AuthStatus");
-  AnswerEmpty<AuthDisableRequest, AuthDisableResponse>(context, server, router, "AuthDisable");
-  AnswerEmpty<AuthUserListRequest, AuthUserListResponse>(context, server, router, "UserList");
-  AnswerEmpty<AuthRoleListRequest, AuthRoleListResponse>(context, server, router, "RoleList");
+void RegisterAuth(EtcdContext* context) {
+  const std::string path = "/etcdserverpb.Auth/";
+  Serve(context, path + "AuthStatus", {}, AnswerEmpty<AuthStatusRequest, AuthStatusResponse>);
+  Serve(context, path + "AuthDisable", {}, AnswerEmpty<AuthDisableRequest, AuthDisableResponse>);
+  Serve(context, path + "UserList", {}, AnswerEmpty<AuthUserListRequest, AuthUserListResponse>);
+  Serve(context, path + "RoleList", {}, AnswerEmpty<AuthRoleListRequest, AuthRoleListResponse>);
 
-  Refuse<AuthEnableRequest, AuthEnableResponse>(
-      server, router, "AuthEnable", FailedPrecondition("etcdserver: root user does not exist"));
-  Refuse<AuthenticateRequest, AuthenticateResponse>(server, router, "Authenticate",
-                                                    meta::ErrAuthNotEnabled());
+  RefuseAuth<AuthEnableRequest>(context, "AuthEnable",
+                                FailedPrecondition("etcdserver: root user does not exist"));
+  RefuseAuth<AuthenticateRequest>(context, "Authenticate", meta::ErrAuthNotEnabled());
   const absl::Status no_user = FailedPrecondition("etcdserver: user name not found");
   const absl::Status no_role = FailedPrecondition("etcdserver: role name not found");
-  Refuse<AuthUserGetRequest, AuthUserGetResponse>(server, router, "UserGet", no_user);
-  Refuse<AuthUserDeleteRequest, AuthUserDeleteResponse>(server, router, "UserDelete", no_user);
-  Refuse<AuthUserChangePasswordRequest, AuthUserChangePasswordResponse>(
-      server, router, "UserChangePassword", no_user);
-  Refuse<AuthUserGrantRoleRequest, AuthUserGrantRoleResponse>(server, router, "UserGrantRole",
-                                                              no_user);
-  Refuse<AuthUserRevokeRoleRequest, AuthUserRevokeRoleResponse>(server, router, "UserRevokeRole",
-                                                                no_user);
-  Refuse<AuthRoleGetRequest, AuthRoleGetResponse>(server, router, "RoleGet", no_role);
-  Refuse<AuthRoleDeleteRequest, AuthRoleDeleteResponse>(server, router, "RoleDelete", no_role);
-  Refuse<AuthRoleGrantPermissionRequest, AuthRoleGrantPermissionResponse>(
-      server, router, "RoleGrantPermission", no_role);
-  Refuse<AuthRoleRevokePermissionRequest, AuthRoleRevokePermissionResponse>(
-      server, router, "RoleRevokePermission", no_role);
+  RefuseAuth<AuthUserGetRequest>(context, "UserGet", no_user);
+  RefuseAuth<AuthUserDeleteRequest>(context, "UserDelete", no_user);
+  RefuseAuth<AuthUserChangePasswordRequest>(context, "UserChangePassword", no_user);
+  RefuseAuth<AuthUserGrantRoleRequest>(context, "UserGrantRole", no_user);
+  RefuseAuth<AuthUserRevokeRoleRequest>(context, "UserRevokeRole", no_user);
+  RefuseAuth<AuthRoleGetRequest>(context, "RoleGet", no_role);
+  RefuseAuth<AuthRoleDeleteRequest>(context, "RoleDelete", no_role);
+  RefuseAuth<AuthRoleGrantPermissionRequest>(context, "RoleGrantPermission", no_role);
+  RefuseAuth<AuthRoleRevokePermissionRequest>(context, "RoleRevokePermission", no_role);
   const absl::Status off = meta::ErrAuthNotEnabled();
-  Refuse<AuthUserAddRequest, AuthUserAddResponse>(server, router, "UserAdd", off);
-  Refuse<AuthRoleAddRequest, AuthRoleAddResponse>(server, router, "RoleAdd", off);
+  RefuseAuth<AuthUserAddRequest>(context, "UserAdd", off);
+  RefuseAuth<AuthRoleAddRequest>(context, "RoleAdd", off);
 }
 
 }  // namespace tikv::pd::etcd

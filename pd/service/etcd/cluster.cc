@@ -33,61 +33,53 @@ absl::Status CheckUrls(const Urls& urls) {
   return absl::OkStatus();
 }
 
+// A callback that sends the error, or `response` with the members as they are by then.
 template <class Response>
-void FillMembers(EtcdContext* context, Response* response) {
-  for (const auto& [id, member] : context->store->replica().directory().Members()) {
-    *response->add_members() = member;
-  }
-  context->store->FillHeader(response->mutable_header());
+Callback<absl::Status> ReplyWithMembers(EtcdContext* context, Reply<Response> reply,
+                                        Response response = {}) {
+  return [context, response, reply = std::move(reply)](absl::Status status) mutable {
+    if (!status.ok()) return std::move(reply)(status);
+    for (const auto& [id, member] : context->store->replica().directory().Members()) {
+      *response.add_members() = member;
+    }
+    context->store->FillHeader(response.mutable_header());
+    std::move(reply)(std::move(response));
+  };
 }
 
-void List(EtcdContext* context, const MemberListRequest& request, Reply<MemberListResponse> reply) {
-  ReadWhenReady(context, !request.linearizable(),
-                [context, reply = std::move(reply)](absl::Status ready) mutable {
-                  if (!ready.ok()) return std::move(reply)(ready);
-                  MemberListResponse response;
-                  FillMembers(context, &response);
-                  std::move(reply)(std::move(response));
-                });
+void MemberList(EtcdContext* context, const MemberListRequest& request,
+                Reply<MemberListResponse> reply) {
+  ReadWhenReady(context, !request.linearizable(), ReplyWithMembers(context, std::move(reply)));
 }
 
-void Add(EtcdContext* context, const MemberAddRequest& request, Reply<MemberAddResponse> reply) {
+void MemberAdd(EtcdContext* context, const MemberAddRequest& request,
+               Reply<MemberAddResponse> reply) {
   if (absl::Status bad = CheckUrls(request.peerurls()); !bad.ok()) return std::move(reply)(bad);
   const absl::Status fits =
       CheckServerFormat("this pd-server", reply.caller_format.value_or(kCurrentFormat),
                         context->store->cluster_format());
   // A joining member would retry FailedPrecondition.
   if (!fits.ok()) return std::move(reply)(InvalidArgument("{}", Message(fits)));
-  Member member;
+  MemberAddResponse response;
+  Member& member = *response.mutable_member();
   member.set_id(context->RandomId() | 1);
   *member.mutable_peerurls() = request.peerurls();
   member.set_islearner(request.islearner());
   context->store->replica().ChangeMembership(
       request.islearner() ? MembershipOp::kAddLearner : MembershipOp::kAdd, member,
-      [context, member, reply = std::move(reply)](absl::Status status) mutable {
-        if (!status.ok()) return std::move(reply)(status);
-        MemberAddResponse response;
-        *response.mutable_member() = member;
-        FillMembers(context, &response);
-        std::move(reply)(std::move(response));
-      });
+      ReplyWithMembers(context, std::move(reply), response));
 }
 
-template <class Response>
-void Change(EtcdContext* context, MembershipOp op, uint64_t id, Reply<Response> reply) {
+template <MembershipOp op, class Request, class Response>
+void ChangeMember(EtcdContext* context, const Request& request, Reply<Response> reply) {
   Member member;
-  member.set_id(id);
-  context->store->replica().ChangeMembership(
-      op, member, [context, reply = std::move(reply)](absl::Status status) mutable {
-        if (!status.ok()) return std::move(reply)(status);
-        Response response;
-        FillMembers(context, &response);
-        std::move(reply)(std::move(response));
-      });
+  member.set_id(request.id());
+  context->store->replica().ChangeMembership(op, member,
+                                             ReplyWithMembers(context, std::move(reply)));
 }
 
-void Update(EtcdContext* context, const MemberUpdateRequest& request,
-            Reply<MemberUpdateResponse> reply) {
+void MemberUpdate(EtcdContext* context, const MemberUpdateRequest& request,
+                  Reply<MemberUpdateResponse> reply) {
   if (absl::Status bad = CheckUrls(request.peerurls()); !bad.ok()) return std::move(reply)(bad);
   for (const auto& [id, other] : context->store->replica().directory().Members()) {
     if (id == request.id()) continue;
@@ -102,45 +94,23 @@ void Update(EtcdContext* context, const MemberUpdateRequest& request,
   *member.mutable_peerurls() = request.peerurls();
   context->store->replica().Submit(
       meta::CommandType::kMemberUpdate, member, 0,
-      [context, reply = std::move(reply)](absl::StatusOr<meta::Response> done) mutable {
-        if (!done.ok()) return std::move(reply)(done.status());
-        MemberUpdateResponse response;
-        FillMembers(context, &response);
-        std::move(reply)(std::move(response));
+      [done = ReplyWithMembers(context, std::move(reply))](const auto& result) mutable {
+        std::move(done)(result.status());
       });
 }
 
 }  // namespace
 
-void RegisterCluster(EtcdContext* context, rpc::Server& server, http::Router& router) {
-  Serve<MemberListRequest, MemberListResponse>(
-      server, router, "/etcdserverpb.Cluster/MemberList", "/v3/cluster/member/list",
-      [context](const MemberListRequest& request, Reply<MemberListResponse> reply) {
-        List(context, request, std::move(reply));
-      });
-  Serve<MemberAddRequest, MemberAddResponse>(
-      server, router, "/etcdserverpb.Cluster/MemberAdd", "/v3/cluster/member/add",
-      [context](const MemberAddRequest& request, Reply<MemberAddResponse> reply) {
-        Add(context, request, std::move(reply));
-      },
-      context->member_names);
-  Serve<MemberRemoveRequest, MemberRemoveResponse>(
-      server, router, "/etcdserverpb.Cluster/MemberRemove", "/v3/cluster/member/remove",
-      [context](const MemberRemoveRequest& request, Reply<MemberRemoveResponse> reply) {
-        Change(context, MembershipOp::kRemove, request.id(), std::move(reply));
-      });
-  Serve<MemberUpdateRequest, MemberUpdateResponse>(
-      server, router, "/etcdserverpb.Cluster/MemberUpdate", "/v3/cluster/member/update",
-      [context](const MemberUpdateRequest& request, Reply<MemberUpdateResponse> reply) {
-        Update(context, request, std::move(reply));
-      },
-      context->member_names);
-  Serve<MemberPromoteRequest, MemberPromoteResponse>(
-      server, router, "/etcdserverpb.Cluster/MemberPromote", "/v3/cluster/member/promote",
-      [context](const MemberPromoteRequest& request, Reply<MemberPromoteResponse> reply) {
-        Change(context, MembershipOp::kPromote, request.id(), std::move(reply));
-      },
-      context->member_names);
+void RegisterCluster(EtcdContext* context) {
+  const std::string grpc = "/etcdserverpb.Cluster/", http = "/v3/cluster/member/";
+  Serve(context, grpc + "MemberList", http + "list", MemberList);
+  Serve(context, grpc + "MemberAdd", http + "add", MemberAdd, context->member_names);
+  Serve(context, grpc + "MemberRemove", http + "remove",
+        ChangeMember<MembershipOp::kRemove, MemberRemoveRequest, MemberRemoveResponse>);
+  Serve(context, grpc + "MemberUpdate", http + "update", MemberUpdate, context->member_names);
+  Serve(context, grpc + "MemberPromote", http + "promote",
+        ChangeMember<MembershipOp::kPromote, MemberPromoteRequest, MemberPromoteResponse>,
+        context->member_names);
 }
 
 }  // namespace tikv::pd::etcd

@@ -19,6 +19,7 @@
 #include "lib/rpc/typed.h"
 #include "pd/meta/bound.h"
 #include "pd/meta/store/replicated_store.h"
+#include "pd/service/etcd/register.h"
 
 namespace tikv::pd::etcd {
 
@@ -26,12 +27,9 @@ namespace tikv::pd::etcd {
 inline constexpr size_t kMaxWatches = 100'000;
 
 // Thread-safe.  Everything outlives the servers.
-struct EtcdContext {
-  meta::ReplicatedStore* store = nullptr;
-  Executor* strand = nullptr;  // The replica's, on which nothing may read.
-  TaskRunner* pool = nullptr;
-  std::string version;                    // Of etcd, as reported to clients: "3.5.15".
-  std::vector<std::string> member_names;  // security.member-cn.
+struct EtcdContext : EtcdOptions {
+  rpc::Server* server = nullptr;
+  http::Router* router = nullptr;
   std::mutex random_mutex;
   std::unique_ptr<Random> random;
   std::atomic<bool> defragmenting{false};
@@ -60,7 +58,7 @@ struct Reply {
 
 // One unary method, on gRPC and on the JSON gateway.
 template <class Request, class Response>
-using Method = std::function<void(const Request& request, Reply<Response> reply)>;
+using Method = void (*)(EtcdContext*, const Request&, Reply<Response>);
 
 absl::StatusOr<std::string> MessageToJson(const google::protobuf::Message& message);
 absl::Status JsonToMessage(const std::string& json, google::protobuf::Message* message);
@@ -70,14 +68,13 @@ http::Response JsonError(const absl::Status& status);
 // Registers a method; `http_path` may be empty. With `member_names`, only those may call it.
 // `check_http` may refuse a request on the gateway, given the caller's common name.
 template <class Request, class Response>
-void Serve(rpc::Server& server, http::Router& router, const std::string& grpc_path,
-           const std::string& http_path, Method<Request, Response> method,
-           const std::vector<std::string>& member_names = {},
-           std::function<absl::Status(const Request&, std::string_view)> check_http = {}) {
+void Serve(EtcdContext* context, const std::string& grpc_path, const std::string& http_path,
+           Method<Request, Response> method, const std::vector<std::string>& member_names = {},
+           absl::Status (*check_http)(EtcdContext*, const Request&, std::string_view) = nullptr) {
   rpc::Unary<Request, Response>(
-      server, grpc_path,
-      [method](const Request& request, const rpc::CallContext& call,
-               rpc::Responder<Response> responder) {
+      *context->server, grpc_path,
+      [context, method](const Request& request, const rpc::CallContext& call,
+                        rpc::Responder<Response> responder) {
         Reply<Response> reply =
             [responder = std::move(responder)](absl::StatusOr<Response> response) mutable {
               responder.Finish(response);
@@ -86,34 +83,25 @@ void Serve(rpc::Server& server, http::Router& router, const std::string& grpc_pa
           return call.cancelled() ? Duration::zero() : call.time_left().value_or(Duration::max());
         };
         reply.caller_format = FormatOfCaller(call.Find("user-agent").value_or(""));
-        method(request, std::move(reply));
+        method(context, request, std::move(reply));
       });
-  if (!member_names.empty()) rpc::RestrictToMembers(&server, grpc_path, member_names);
+  if (!member_names.empty()) rpc::RestrictToMembers(context->server, grpc_path, member_names);
   if (http_path.empty()) return;
-  router.Handle(
-      "POST", http_path,
-      [method, member_names, check_http, http_path](http::Request request,
-                                                    http::Responder responder) {
-        if (absl::Status s = rpc::CheckMember(member_names, request.common_name, http_path);
-            !s.ok()) {
-          return responder.Send(JsonError(s));
-        }
-        Request message;
-        if (absl::Status bad = JsonToMessage(request.body, &message); !bad.ok()) {
-          return responder.Send(JsonError(bad));
-        }
-        if (absl::Status s =
-                check_http ? check_http(message, request.common_name) : absl::OkStatus();
-            !s.ok()) {
-          return responder.Send(JsonError(s));
-        }
-        method(message, [responder = std::make_shared<http::Responder>(std::move(responder))](
-                            absl::StatusOr<Response> response) {
+  context->router->Handle("POST", http_path, [=](http::Request request, http::Responder responder) {
+    Request message;
+    absl::Status s = rpc::CheckMember(member_names, request.common_name, http_path);
+    if (s.ok()) s = JsonToMessage(request.body, &message);
+    if (s.ok() && check_http != nullptr) s = check_http(context, message, request.common_name);
+    if (!s.ok()) return responder.Send(JsonError(s));
+    method(
+        context, message,
+        [responder = std::make_shared<http::Responder>(std::move(responder))](
+            absl::StatusOr<Response> response) {
           absl::StatusOr<std::string> json =
               response.ok() ? MessageToJson(*response) : response.status();
           responder->Send(json.ok() ? http::Response::Json(200, *json) : JsonError(json.status()));
         });
-      });
+  });
 }
 
 // Runs `read` once reads here are up to date: on the caller's thread when that is so already, else
@@ -137,13 +125,13 @@ void Submit(EtcdContext* context, meta::CommandType type,
 }
 
 // One file each.
-void RegisterKv(EtcdContext* context, rpc::Server& server, http::Router& router);
-void RegisterWatch(EtcdContext* context, rpc::Server& server, Executor* watch_strand);
-void RegisterLease(EtcdContext* context, rpc::Server& server, http::Router& router);
-void RegisterCluster(EtcdContext* context, rpc::Server& server, http::Router& router);
-void RegisterMaintenance(EtcdContext* context, rpc::Server& server, http::Router& router);
-void RegisterAuth(EtcdContext* context, rpc::Server& server, http::Router& router);
-void RegisterElection(EtcdContext* context, rpc::Server& server);
-void RegisterLock(EtcdContext* context, rpc::Server& server);
+void RegisterKv(EtcdContext* context);
+void RegisterWatch(EtcdContext* context);
+void RegisterLease(EtcdContext* context);
+void RegisterCluster(EtcdContext* context);
+void RegisterMaintenance(EtcdContext* context);
+void RegisterAuth(EtcdContext* context);
+void RegisterElection(EtcdContext* context);
+void RegisterLock(EtcdContext* context);
 
 }  // namespace tikv::pd::etcd

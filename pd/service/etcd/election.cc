@@ -150,31 +150,14 @@ void DoCampaign(EtcdContext* context, const CampaignRequest& request, const rpc:
 
 }  // namespace
 
-void RegisterElection(EtcdContext* context, rpc::Server& server) {
-  http::Router none;  // The recipes are not on the JSON gateway.
-  rpc::Unary<CampaignRequest, CampaignResponse>(
-      server, "/v3electionpb.Election/Campaign",
-      [context](const CampaignRequest& request, const rpc::CallContext& call,
-                rpc::Responder<CampaignResponse> responder) {
-        DoCampaign(context, request, call, std::move(responder));
-      });
-  Serve<ProclaimRequest, ProclaimResponse>(
-      server, none, "/v3electionpb.Election/Proclaim", {},
-      [context](const ProclaimRequest& request, Reply<ProclaimResponse> reply) {
-        DoProclaim(context, request, std::move(reply));
-      });
-  Serve<LeaderRequest, LeaderResponse>(
-      server, none, "/v3electionpb.Election/Leader", {},
-      [context](const LeaderRequest& request, Reply<LeaderResponse> reply) {
-        DoLeader(context, request, std::move(reply));
-      });
-  Serve<ResignRequest, ResignResponse>(
-      server, none, "/v3electionpb.Election/Resign", {},
-      [context](const ResignRequest& request, Reply<ResignResponse> reply) {
-        DoResign(context, request, std::move(reply));
-      });
+void RegisterElection(EtcdContext* context) {
+  rpc::Unary<CampaignRequest, CampaignResponse>(*context->server, "/v3electionpb.Election/Campaign",
+                                                std::bind_front(DoCampaign, context));
+  Serve(context, "/v3electionpb.Election/Proclaim", {}, DoProclaim);
+  Serve(context, "/v3electionpb.Election/Leader", {}, DoLeader);
+  Serve(context, "/v3electionpb.Election/Resign", {}, DoResign);
   rpc::Stream<LeaderRequest, LeaderResponse>(
-      server, "/v3electionpb.Election/Observe",
+      *context->server, "/v3electionpb.Election/Observe",
       [context](ObserveStream stream, const rpc::CallContext&) {
         return std::make_unique<ObserveHandler>(context, std::move(stream));
       });

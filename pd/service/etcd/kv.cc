@@ -42,57 +42,60 @@ bool IsSerializable(const TxnRequest& request) {
   return all(request.success()) && all(request.failure());
 }
 
+// For the gateway; ProtectKeys covers gRPC.
+template <class Request>
+absl::Status CheckWrite(EtcdContext* context, const Request& request,
+                        std::string_view common_name) {
+  if (rpc::CheckMember(context->member_names, common_name, "").ok()) return absl::OkStatus();
+  return CheckClientWrite(context->store->cluster_id(), request);
+}
+
+void ServeRange(EtcdContext* context, const RangeRequest& request, Reply<RangeResponse> reply) {
+  if (absl::Status bad = meta::CheckRange(request); !bad.ok()) return std::move(reply)(bad);
+  ReadWhenReady(context, request.serializable(),
+                [context, request, reply = std::move(reply)](absl::Status ready) mutable {
+                  if (!ready.ok()) return std::move(reply)(ready);
+                  std::move(reply)(ReadRange(context, request));
+                });
+}
+
+void ServePut(EtcdContext* context, const PutRequest& request, Reply<PutResponse> reply) {
+  if (absl::Status bad = meta::CheckPut(request); !bad.ok()) return std::move(reply)(bad);
+  Submit<PutResponse>(context, CommandType::kPut, request, std::move(reply));
+}
+
+void ServeDeleteRange(EtcdContext* context, const DeleteRangeRequest& request,
+                      Reply<DeleteRangeResponse> reply) {
+  if (absl::Status bad = meta::CheckDelete(request); !bad.ok()) return std::move(reply)(bad);
+  Submit<DeleteRangeResponse>(context, CommandType::kDeleteRange, request, std::move(reply));
+}
+
+void ServeTxn(EtcdContext* context, const TxnRequest& request, Reply<TxnResponse> reply) {
+  if (absl::Status bad = meta::CheckTxn(request); !bad.ok()) return std::move(reply)(bad);
+  if (!meta::IsReadOnly(request)) {
+    return Submit<TxnResponse>(context, CommandType::kTxn, request, std::move(reply));
+  }
+  ReadWhenReady(context, IsSerializable(request),
+                [context, request, reply = std::move(reply)](absl::Status ready) mutable {
+                  if (!ready.ok()) return std::move(reply)(ready);
+                  std::move(reply)(ReadTxn(context, request));
+                });
+}
+
+void ServeCompact(EtcdContext* context, const CompactionRequest& request,
+                  Reply<CompactionResponse> reply) {
+  Submit<CompactionResponse>(context, CommandType::kCompaction, request, std::move(reply));
+}
+
 }  // namespace
 
-void RegisterKv(EtcdContext* context, rpc::Server& server, http::Router& router) {
-  // For the gateway; ProtectKeys covers gRPC.
-  const auto check_write = [context](const auto& request, std::string_view common_name) {
-    if (rpc::CheckMember(context->member_names, common_name, "").ok()) return absl::OkStatus();
-    return CheckClientWrite(context->store->cluster_id(), request);
-  };
-  Serve<RangeRequest, RangeResponse>(
-      server, router, "/etcdserverpb.KV/Range", "/v3/kv/range",
-      [context](const RangeRequest& request, Reply<RangeResponse> reply) {
-        if (absl::Status bad = meta::CheckRange(request); !bad.ok()) return std::move(reply)(bad);
-        ReadWhenReady(context, request.serializable(),
-                      [context, request, reply = std::move(reply)](absl::Status ready) mutable {
-                        if (!ready.ok()) return std::move(reply)(ready);
-                        std::move(reply)(ReadRange(context, request));
-                      });
-      });
-  Serve<PutRequest, PutResponse>(
-      server, router, "/etcdserverpb.KV/Put", "/v3/kv/put",
-      [context](const PutRequest& request, Reply<PutResponse> reply) {
-        if (absl::Status bad = meta::CheckPut(request); !bad.ok()) return std::move(reply)(bad);
-        Submit<PutResponse>(context, CommandType::kPut, request, std::move(reply));
-      },
-      {}, check_write);
-  Serve<DeleteRangeRequest, DeleteRangeResponse>(
-      server, router, "/etcdserverpb.KV/DeleteRange", "/v3/kv/deleterange",
-      [context](const DeleteRangeRequest& request, Reply<DeleteRangeResponse> reply) {
-        if (absl::Status bad = meta::CheckDelete(request); !bad.ok()) return std::move(reply)(bad);
-        Submit<DeleteRangeResponse>(context, CommandType::kDeleteRange, request, std::move(reply));
-      },
-      {}, check_write);
-  Serve<TxnRequest, TxnResponse>(
-      server, router, "/etcdserverpb.KV/Txn", "/v3/kv/txn",
-      [context](const TxnRequest& request, Reply<TxnResponse> reply) {
-        if (absl::Status bad = meta::CheckTxn(request); !bad.ok()) return std::move(reply)(bad);
-        if (!meta::IsReadOnly(request)) {
-          return Submit<TxnResponse>(context, CommandType::kTxn, request, std::move(reply));
-        }
-        ReadWhenReady(context, IsSerializable(request),
-                      [context, request, reply = std::move(reply)](absl::Status ready) mutable {
-                        if (!ready.ok()) return std::move(reply)(ready);
-                        std::move(reply)(ReadTxn(context, request));
-                      });
-      },
-      {}, check_write);
-  Serve<CompactionRequest, CompactionResponse>(
-      server, router, "/etcdserverpb.KV/Compact", "/v3/kv/compaction",
-      [context](const CompactionRequest& request, Reply<CompactionResponse> reply) {
-        Submit<CompactionResponse>(context, CommandType::kCompaction, request, std::move(reply));
-      });
+void RegisterKv(EtcdContext* context) {
+  Serve(context, "/etcdserverpb.KV/Range", "/v3/kv/range", ServeRange);
+  Serve(context, "/etcdserverpb.KV/Put", "/v3/kv/put", ServePut, {}, CheckWrite<PutRequest>);
+  Serve(context, "/etcdserverpb.KV/DeleteRange", "/v3/kv/deleterange", ServeDeleteRange, {},
+        CheckWrite<DeleteRangeRequest>);
+  Serve(context, "/etcdserverpb.KV/Txn", "/v3/kv/txn", ServeTxn, {}, CheckWrite<TxnRequest>);
+  Serve(context, "/etcdserverpb.KV/Compact", "/v3/kv/compaction", ServeCompact);
 }
 
 }  // namespace tikv::pd::etcd

@@ -13,7 +13,8 @@ using meta::CommandType;
 // As etcd: one and a half elections, in whole seconds.
 constexpr int64_t kMinTtlSeconds = 2;
 
-void Grant(EtcdContext* context, LeaseGrantRequest request, Reply<LeaseGrantResponse> reply) {
+void Grant(EtcdContext* context, const LeaseGrantRequest& asked, Reply<LeaseGrantResponse> reply) {
+  LeaseGrantRequest request = asked;
   if (request.id() == 0) request.set_id(static_cast<int64_t>(context->RandomId()));
   request.set_ttl(std::max(request.ttl(), kMinTtlSeconds));
   Submit<LeaseGrantResponse>(context, CommandType::kLeaseGrant, request, std::move(reply));
@@ -58,7 +59,7 @@ void TimeToLive(EtcdContext* context, const LeaseTimeToLiveRequest& request,
       });
 }
 
-void List(EtcdContext* context, Reply<LeaseLeasesResponse> reply) {
+void ListLeases(EtcdContext* context, const LeaseLeasesRequest&, Reply<LeaseLeasesResponse> reply) {
   ReadWhenReady(context, false, [context, reply = std::move(reply)](absl::Status ready) mutable {
     if (!ready.ok()) return std::move(reply)(ready);
     auto leases = meta::ReadLeases(*context->store->machine().TakeSnapshot().snapshot);
@@ -100,31 +101,20 @@ class KeepAliveHandler : public rpc::TypedStreamHandler<LeaseKeepAliveRequest> {
   const KeepAliveStream stream_;
 };
 
+void Revoke(EtcdContext* context, const LeaseRevokeRequest& request,
+            Reply<LeaseRevokeResponse> reply) {
+  Submit<LeaseRevokeResponse>(context, CommandType::kLeaseRevoke, request, std::move(reply));
+}
+
 }  // namespace
 
-void RegisterLease(EtcdContext* context, rpc::Server& server, http::Router& router) {
-  Serve<LeaseGrantRequest, LeaseGrantResponse>(
-      server, router, "/etcdserverpb.Lease/LeaseGrant", "/v3/lease/grant",
-      [context](const LeaseGrantRequest& request, Reply<LeaseGrantResponse> reply) {
-        Grant(context, request, std::move(reply));
-      });
-  Serve<LeaseRevokeRequest, LeaseRevokeResponse>(
-      server, router, "/etcdserverpb.Lease/LeaseRevoke", "/v3/lease/revoke",
-      [context](const LeaseRevokeRequest& request, Reply<LeaseRevokeResponse> reply) {
-        Submit<LeaseRevokeResponse>(context, CommandType::kLeaseRevoke, request, std::move(reply));
-      });
-  Serve<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse>(
-      server, router, "/etcdserverpb.Lease/LeaseTimeToLive", "/v3/lease/timetolive",
-      [context](const LeaseTimeToLiveRequest& request, Reply<LeaseTimeToLiveResponse> reply) {
-        TimeToLive(context, request, std::move(reply));
-      });
-  Serve<LeaseLeasesRequest, LeaseLeasesResponse>(
-      server, router, "/etcdserverpb.Lease/LeaseLeases", "/v3/lease/leases",
-      [context](const LeaseLeasesRequest&, Reply<LeaseLeasesResponse> reply) {
-        List(context, std::move(reply));
-      });
+void RegisterLease(EtcdContext* context) {
+  Serve(context, "/etcdserverpb.Lease/LeaseGrant", "/v3/lease/grant", Grant);
+  Serve(context, "/etcdserverpb.Lease/LeaseRevoke", "/v3/lease/revoke", Revoke);
+  Serve(context, "/etcdserverpb.Lease/LeaseTimeToLive", "/v3/lease/timetolive", TimeToLive);
+  Serve(context, "/etcdserverpb.Lease/LeaseLeases", "/v3/lease/leases", ListLeases);
   rpc::Stream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
-      server, "/etcdserverpb.Lease/LeaseKeepAlive",
+      *context->server, "/etcdserverpb.Lease/LeaseKeepAlive",
       [context](KeepAliveStream stream, const rpc::CallContext&) {
         return std::make_unique<KeepAliveHandler>(context, std::move(stream));
       });

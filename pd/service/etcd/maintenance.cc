@@ -17,7 +17,7 @@ int64_t SizeOf(EtcdContext* context) {
   return size.ok() ? static_cast<int64_t>(std::max<uint64_t>(size->bytes, 4096)) : 4096;
 }
 
-StatusResponse Status(EtcdContext* context) {
+void ServeStatus(EtcdContext* context, const StatusRequest&, Reply<StatusResponse> reply) {
   const auto& view = context->store->replica().view();
   StatusResponse response;
   response.set_version(context->version);
@@ -33,7 +33,7 @@ StatusResponse Status(EtcdContext* context) {
   auto self = members.find(context->store->replica().member_id());
   response.set_islearner(self != members.end() && self->second.islearner());
   context->store->FillHeader(response.mutable_header());
-  return response;
+  std::move(reply)(std::move(response));
 }
 
 // Of the keys as they are at a revision, all members alike.
@@ -80,7 +80,7 @@ void Alarm(EtcdContext* context, const AlarmRequest& request, Reply<AlarmRespons
 
 // Frees what compaction left: without it the quota counts dead data until the engine happens to
 // compact the files that hold it.
-void Defragment(EtcdContext* context, Reply<DefragmentResponse> reply) {
+void Defragment(EtcdContext* context, const DefragmentRequest&, Reply<DefragmentResponse> reply) {
   // It occupies a thread of the pool, which reads need too.
   if (context->defragmenting.exchange(true)) {
     return std::move(reply)(Unavailable("this member is being defragmented already"));
@@ -101,12 +101,13 @@ void Defragment(EtcdContext* context, Reply<DefragmentResponse> reply) {
       });
 }
 
-void MoveLeader(EtcdContext* context, uint64_t to, Reply<MoveLeaderResponse> reply) {
+void MoveLeader(EtcdContext* context, const MoveLeaderRequest& request,
+                Reply<MoveLeaderResponse> reply) {
   if (context->store->replica().view().leader_term == 0) {
     return std::move(reply)(meta::ErrNotLeader());
   }
   context->store->replica().TransferLeader(
-      to, [context, reply = std::move(reply)](absl::Status status) mutable {
+      request.targetid(), [context, reply = std::move(reply)](absl::Status status) mutable {
         if (!status.ok()) return std::move(reply)(status);
         MoveLeaderResponse response;
         context->store->FillHeader(response.mutable_header());
@@ -114,56 +115,38 @@ void MoveLeader(EtcdContext* context, uint64_t to, Reply<MoveLeaderResponse> rep
       });
 }
 
+void ServeHash(EtcdContext* context, const HashRequest&, Reply<HashResponse> reply) {
+  context->pool->Post([context, reply = std::move(reply)]() mutable {
+    absl::StatusOr<HashKVResponse> kv = HashKv(context, 0);
+    if (!kv.ok()) return std::move(reply)(kv.status());
+    HashResponse response;
+    *response.mutable_header() = kv->header();
+    response.set_hash(kv->hash());
+    std::move(reply)(std::move(response));
+  });
+}
+
+void ServeHashKv(EtcdContext* context, const HashKVRequest& request, Reply<HashKVResponse> reply) {
+  context->pool->Post([context, revision = request.revision(), reply = std::move(reply)]() mutable {
+    std::move(reply)(HashKv(context, revision));
+  });
+}
+
+void Downgrade(EtcdContext*, const DowngradeRequest&, Reply<DowngradeResponse> reply) {
+  std::move(reply)(Unimplemented("downgrade is not supported: there is no older storage format"));
+}
+
 }  // namespace
 
-void RegisterMaintenance(EtcdContext* context, rpc::Server& server, http::Router& router) {
-  Serve<StatusRequest, StatusResponse>(
-      server, router, "/etcdserverpb.Maintenance/Status", "/v3/maintenance/status",
-      [context](const StatusRequest&, Reply<StatusResponse> reply) {
-        std::move(reply)(Status(context));
-      });
-  Serve<AlarmRequest, AlarmResponse>(
-      server, router, "/etcdserverpb.Maintenance/Alarm", "/v3/maintenance/alarm",
-      [context](const AlarmRequest& request, Reply<AlarmResponse> reply) {
-        Alarm(context, request, std::move(reply));
-      });
-  Serve<DefragmentRequest, DefragmentResponse>(
-      server, router, "/etcdserverpb.Maintenance/Defragment", "/v3/maintenance/defragment",
-      [context](const DefragmentRequest&, Reply<DefragmentResponse> reply) {
-        Defragment(context, std::move(reply));
-      });
-  Serve<HashRequest, HashResponse>(
-      server, router, "/etcdserverpb.Maintenance/Hash", {},
-      [context](const HashRequest&, Reply<HashResponse> reply) {
-        context->pool->Post([context, reply = std::move(reply)]() mutable {
-          absl::StatusOr<HashKVResponse> kv = HashKv(context, 0);
-          if (!kv.ok()) return std::move(reply)(kv.status());
-          HashResponse response;
-          *response.mutable_header() = kv->header();
-          response.set_hash(kv->hash());
-          std::move(reply)(std::move(response));
-        });
-      });
-  Serve<HashKVRequest, HashKVResponse>(
-      server, router, "/etcdserverpb.Maintenance/HashKV", {},
-      [context](const HashKVRequest& request, Reply<HashKVResponse> reply) {
-        context->pool->Post(
-            [context, revision = request.revision(), reply = std::move(reply)]() mutable {
-              std::move(reply)(HashKv(context, revision));
-            });
-      });
-  Serve<MoveLeaderRequest, MoveLeaderResponse>(
-      server, router, "/etcdserverpb.Maintenance/MoveLeader", {},
-      [context](const MoveLeaderRequest& request, Reply<MoveLeaderResponse> reply) {
-        MoveLeader(context, request.targetid(), std::move(reply));
-      });
-  Serve<DowngradeRequest, DowngradeResponse>(
-      server, router, "/etcdserverpb.Maintenance/Downgrade", {},
-      [](const DowngradeRequest&, Reply<DowngradeResponse> reply) {
-        std::move(reply)(
-            Unimplemented("downgrade is not supported: there is no older storage format"));
-      });
-  server.RegisterStream(
+void RegisterMaintenance(EtcdContext* context) {
+  Serve(context, "/etcdserverpb.Maintenance/Status", "/v3/maintenance/status", ServeStatus);
+  Serve(context, "/etcdserverpb.Maintenance/Alarm", "/v3/maintenance/alarm", Alarm);
+  Serve(context, "/etcdserverpb.Maintenance/Defragment", "/v3/maintenance/defragment", Defragment);
+  Serve(context, "/etcdserverpb.Maintenance/Hash", {}, ServeHash);
+  Serve(context, "/etcdserverpb.Maintenance/HashKV", {}, ServeHashKv);
+  Serve(context, "/etcdserverpb.Maintenance/MoveLeader", {}, MoveLeader);
+  Serve(context, "/etcdserverpb.Maintenance/Downgrade", {}, Downgrade);
+  context->server->RegisterStream(
       "/etcdserverpb.Maintenance/Snapshot",
       [](rpc::ServerStream stream, const rpc::CallContext&) -> std::unique_ptr<rpc::StreamHandler> {
         stream.Finish(

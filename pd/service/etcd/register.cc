@@ -7,11 +7,6 @@
 namespace tikv::pd::etcd {
 namespace {
 
-class Services : public EtcdServices {
- public:
-  EtcdContext context;
-};
-
 void RegisterProbes(EtcdContext* context, http::Router& router) {
   router.Handle("GET", "/version", [context](http::Request, http::Responder responder) {
     const std::string minor = context->version.substr(0, context->version.rfind('.')) + ".0";
@@ -29,26 +24,20 @@ void RegisterProbes(EtcdContext* context, http::Router& router) {
 
 }  // namespace
 
-std::unique_ptr<EtcdServices> RegisterEtcdServices(const EtcdOptions& options, rpc::Server* server,
-                                                   http::Router* router) {
-  auto services = std::make_unique<Services>();
-  EtcdContext* context = &services->context;
-  context->store = options.store;
-  context->strand = options.strand;
-  context->pool = options.pool;
-  context->version = options.version;
-  context->member_names = options.member_names;
+std::shared_ptr<EtcdContext> RegisterEtcdServices(const EtcdOptions& options, rpc::Server* server,
+                                                  http::Router* router) {
+  std::shared_ptr<EtcdContext> context(new EtcdContext{options, server, router});
   context->random = std::make_unique<Random>(options.seed, "etcd-ids");
-  RegisterKv(context, *server, *router);
-  RegisterWatch(context, *server, options.watch_strand);
-  RegisterLease(context, *server, *router);
-  RegisterCluster(context, *server, *router);
-  RegisterMaintenance(context, *server, *router);
-  RegisterAuth(context, *server, *router);
-  RegisterElection(context, *server);
-  RegisterLock(context, *server);
-  RegisterProbes(context, *router);
-  return services;
+  RegisterKv(context.get());
+  RegisterWatch(context.get());
+  RegisterLease(context.get());
+  RegisterCluster(context.get());
+  RegisterMaintenance(context.get());
+  RegisterAuth(context.get());
+  RegisterElection(context.get());
+  RegisterLock(context.get());
+  RegisterProbes(context.get(), *router);
+  return context;
 }
 
 }  // namespace tikv::pd::etcd

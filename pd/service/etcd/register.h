@@ -19,16 +19,12 @@ class ReplicatedStore;
 
 namespace tikv::pd::etcd {
 
-// Holds what the services share; must outlive both servers.
-class EtcdServices {
- public:
-  virtual ~EtcdServices() = default;
-};
+struct EtcdContext;
 
 // What the services work with; all outlive them.
 struct EtcdOptions {
   meta::ReplicatedStore* store = nullptr;
-  Executor* strand = nullptr;        // The replica's.
+  Executor* strand = nullptr;        // The replica's, on which nothing may read.
   Executor* watch_strand = nullptr;  // Of the watches.
   TaskRunner* pool = nullptr;
   std::string version = "3.5.15";  // Of etcd, as clients see it.
@@ -38,8 +34,8 @@ struct EtcdOptions {
   std::vector<std::string> member_names;
 };
 
-// Before the servers start.
-std::unique_ptr<EtcdServices> RegisterEtcdServices(const EtcdOptions& options, rpc::Server* server,
-                                                   http::Router* router);
+// Before the servers start.  The result holds what the services share, and must outlive both.
+std::shared_ptr<EtcdContext> RegisterEtcdServices(const EtcdOptions& options, rpc::Server* server,
+                                                  http::Router* router);
 
 }  // namespace tikv::pd::etcd

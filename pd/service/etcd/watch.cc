@@ -118,14 +118,11 @@ class Sink : public meta::WatchSink {
 // The watches of one stream.  The handler calls it on the loop, the timer on the watch strand.
 class Watches : public std::enable_shared_from_this<Watches> {
  public:
-  Watches(EtcdContext* context, Executor* strand, WatchStream stream, bool require_leader)
-      : context_(context),
-        strand_(strand),
-        stream_(std::move(stream)),
-        require_leader_(require_leader) {}
+  Watches(EtcdContext* context, WatchStream stream, bool require_leader)
+      : context_(context), stream_(std::move(stream)), require_leader_(require_leader) {}
 
   void StartTimer() {
-    strand_->PostAfter(kTick, [weak = weak_from_this()] {
+    context_->watch_strand->PostAfter(kTick, [weak = weak_from_this()] {
       if (auto self = weak.lock()) self->OnTick();
     });
   }
@@ -227,7 +224,6 @@ class Watches : public std::enable_shared_from_this<Watches> {
   }
 
   EtcdContext* const context_;
-  Executor* const strand_;
   const WatchStream stream_;
   const bool require_leader_;
   int ticks_ = 0;
@@ -265,17 +261,17 @@ class Handler : public rpc::TypedStreamHandler<WatchRequest> {
 
 }  // namespace
 
-void RegisterWatch(EtcdContext* context, rpc::Server& server, Executor* watch_strand) {
+void RegisterWatch(EtcdContext* context) {
   rpc::Stream<WatchRequest, WatchResponse>(
-      server, "/etcdserverpb.Watch/Watch",
-      [context, watch_strand](WatchStream stream, const rpc::CallContext& call)
+      *context->server, "/etcdserverpb.Watch/Watch",
+      [context](WatchStream stream, const rpc::CallContext& call)
           -> std::unique_ptr<rpc::TypedStreamHandler<WatchRequest>> {
         const bool require_leader = call.Find("hasleader") == "true";
         if (require_leader && context->store->replica().view().leader.load() == 0) {
           stream.Finish(meta::ErrNoLeader());
           return nullptr;
         }
-        auto watches = std::make_shared<Watches>(context, watch_strand, stream, require_leader);
+        auto watches = std::make_shared<Watches>(context, stream, require_leader);
         watches->StartTimer();
         return std::make_unique<Handler>(std::move(watches), std::move(stream));
       });

@@ -69,7 +69,7 @@ class WatchTest : public meta::MembersTest {
   sim::Machine client_{&sim_, "client"};
   http::Router router_;
   rpc::Server server_{rpc::ServerOptions()};
-  std::unique_ptr<EtcdServices> services_;
+  std::shared_ptr<EtcdContext> services_;
   rpc::SimService service_{rpc::SimProcess(&net_, &node_.machine), &server_};
   rpc::SimChannelPool channels_{rpc::SimProcess(&net_, &client_)};
 };
