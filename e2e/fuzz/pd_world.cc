@@ -16,7 +16,7 @@
 #include "pd/meta/store/replicated_store.h"
 #include "pd/node/join.h"
 #include "pd/node/member.h"
-#include "pd/service/http/register.h"
+#include "pd/service/http/api.h"
 #include "pd/tso/allocator.h"
 
 namespace tikv::fuzz {
@@ -87,7 +87,7 @@ struct PdWorld::Process {
   http::Client http_client;
   std::unique_ptr<pd::Member> member;
   http::Router router;
-  std::unique_ptr<pd::HttpServices> http_services;
+  std::unique_ptr<pd::Api> http_services;
   rpc::Server server{rpc::ServerOptions()}, peer_server{rpc::ServerOptions()};
   rpc::SimService service{home, &server}, peer_service{home, &peer_server};
 };

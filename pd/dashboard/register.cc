@@ -83,39 +83,29 @@ class KeyMapQueue {
   std::deque<Job> jobs_;  // The first holds the place of the one that runs.
 };
 
-class Routes : public HttpServices {
- public:
-  Routes(const HttpContext& context, http::Router* router)
-      : api_(context, router), maps_(context.cluster) {
-    router->Handle("GET", "/dashboard", ServeIndex);
-    router->Handle("GET", "/dashboard/{file}",
-                   [](http::Request request, http::Responder responder) {
-                     responder.Send(AssetResponse(request.Param("file")));
-                   });
-    api_.Route("GET", "/dashboard/api/overview", Served::kLeader,
-               [](Api& api, const CallPtr& call) { SendJson(call, OverviewJson(api.cluster())); });
-    api_.Route("GET", "/dashboard/api/keys", Served::kLeader,
-               [this](Api&, const CallPtr& call) { GetKeyMap(call); });
-  }
-
- private:
-  void GetKeyMap(const CallPtr& call) {
-    const std::optional<std::string> start = Unhex(call->Query("start"));
-    const std::optional<std::string> end = Unhex(call->Query("end"));
-    if (!start || !end) return call->Message("start and end must be keys in hex", 400);
-    if (!end->empty() && *end <= *start) return call->Message("start must be below end", 400);
-    if (!maps_.Add({*start, *end}, call)) call->Message("too many requests for the map", 429);
-  }
-
-  Api api_;
-  KeyMapQueue maps_;
-};
+void GetKeyMap(KeyMapQueue* maps, const CallPtr& call) {
+  const std::optional<std::string> start = Unhex(call->Query("start"));
+  const std::optional<std::string> end = Unhex(call->Query("end"));
+  if (!start || !end) return call->Message("start and end must be keys in hex", 400);
+  if (!end->empty() && *end <= *start) return call->Message("start must be below end", 400);
+  if (!maps->Add({*start, *end}, call)) call->Message("too many requests for the map", 429);
+}
 
 }  // namespace
 
-std::unique_ptr<HttpServices> RegisterRoutes(HttpContext context, http::Router* router) {
+std::unique_ptr<Api> RegisterRoutes(HttpContext context, http::Router* router) {
   context.registry = nullptr;  // The REST API has registered the metrics of HTTP requests.
-  return std::make_unique<Routes>(context, router);
+  router->Handle("GET", "/dashboard", ServeIndex);
+  router->Handle("GET", "/dashboard/{file}", [](http::Request request, http::Responder responder) {
+    responder.Send(AssetResponse(request.Param("file")));
+  });
+  auto routes = std::make_unique<Api>(context, router);
+  routes->Route("GET", "/dashboard/api/overview", Served::kLeader,
+                [](Api& api, const CallPtr& call) { SendJson(call, OverviewJson(api.cluster())); });
+  const auto maps = std::make_shared<KeyMapQueue>(context.cluster);
+  routes->Route("GET", "/dashboard/api/keys", Served::kLeader,
+                [maps](Api&, const CallPtr& call) { GetKeyMap(maps.get(), call); });
+  return routes;
 }
 
 }  // namespace tikv::pd::dashboard

@@ -35,7 +35,7 @@
 #include "pd/node/force_guard.h"
 #include "pd/node/join.h"
 #include "pd/node/member.h"
-#include "pd/service/http/register.h"
+#include "pd/service/http/api.h"
 
 namespace tikv::pd {
 namespace {
@@ -143,8 +143,8 @@ struct Node::Impl {
   std::unique_ptr<LeadershipLog> leadership_log;
   std::unique_ptr<Member> member;
   http::Router router;
-  std::unique_ptr<HttpServices> http_services;
-  std::unique_ptr<HttpServices> status_page;
+  std::unique_ptr<Api> http_services;
+  std::unique_ptr<Api> status_page;
   std::unique_ptr<http::Server> http_server;
   std::optional<http::ProbeServer> probe_server;
   std::unique_ptr<rpc::Server> client_server, peer_server;

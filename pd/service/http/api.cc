@@ -6,7 +6,6 @@
 
 #include "lib/base/status.h"
 #include "lib/env/executor.h"
-#include "lib/http/client.h"
 #include "pd/core/json.h"
 
 namespace tikv::pd {
@@ -23,10 +22,6 @@ http::Headers BrowserHeaders(std::string content_type) {
           {"Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE"},
           {"Access-Control-Allow-Headers", "accept, content-type, authorization"}};
 }
-
-}  // namespace
-
-namespace {
 
 // Go prints a float that is whole without a fraction.
 void WholeNumbers(Json* json) {

@@ -12,15 +12,26 @@
 #include <string>
 #include <string_view>
 
+#include "lib/http/client.h"
 #include "lib/http/router.h"
 #include "lib/metrics/concurrency.h"
+#include "lib/rpc/channel.h"
 #include "pd/cluster/cluster.h"
 #include "pd/core/json.h"
-#include "pd/service/http/register.h"
 
 namespace tikv::pd {
 
 using Json = nlohmann::ordered_json;
+
+// What the routes use; everything must outlive the router.
+struct HttpContext {
+  Cluster* cluster = nullptr;
+  http::Client* client = nullptr;         // Reaches the other members.
+  metrics::Registry* registry = nullptr;  // Null: no /metrics here.
+  // Applies a log level ("debug" ... "fatal"); empty: the level cannot change.
+  std::function<void(const std::string& level)> set_log_level;
+  rpc::ChannelPool* channels = nullptr;  // Reaches the stores.
+};
 
 // Indented as the original does; bytes that are no UTF-8 are replaced.
 std::string Dump(Json json, bool indent = true);
@@ -115,6 +126,15 @@ void ReplyChanged(Api& api, const CallPtr& call, std::string text, const Config:
 absl::Status CheckLogLevel(Api& api, const std::string& level);
 absl::Status ChangeLogLevel(Api& api, const std::string& level);
 
+// Registers /pd/api/v1, /pd/api/v2, /pd/health, /pd/ping and /metrics, and the answer to unknown
+// paths.  Before the server starts.  etcd's own paths are registered elsewhere.  The result must
+// outlive the router's use.
+std::unique_ptr<Api> RegisterHttpRoutes(const HttpContext& context, http::Router* router);
+
+// Registers a collector that reads the cluster whenever metrics are asked for.  The cluster must
+// outlive the registry.
+void RegisterMetrics(Cluster* cluster, metrics::Registry* registry);
+
 // The routes by subject.
 void RegisterMemberRoutes(Api& api);
 void RegisterStoreRoutes(Api& api);
@@ -133,7 +153,6 @@ void RegisterRecoveryRoutes(Api& api);
 void RegisterStopRoutes(Api& api);
 void RegisterFormatRoutes(Api& api);
 void RegisterGcRoutes(Api& api);
-void RegisterHistoryRoutes(Api& api);
 void RegisterProbeRoutes(Api& api);
 void RegisterKeyspaceRoutes(Api& api);
 void RegisterMaintenanceRoutes(Api& api);

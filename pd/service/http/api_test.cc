@@ -6,7 +6,6 @@
 #include "lib/metrics/metrics.h"
 #include "lib/sim/scheduler.h"
 #include "pd/cluster/testing/fake_meta_store.h"
-#include "pd/service/http/metrics.h"
 
 namespace tikv::pd {
 namespace {
@@ -122,7 +121,7 @@ class RoutesTest : public testing::Test {
   Host host_;
   std::unique_ptr<Cluster> cluster_;
   http::Router router_;
-  std::unique_ptr<HttpServices> services_;
+  std::unique_ptr<Api> services_;
   std::string log_level_;
 };
 

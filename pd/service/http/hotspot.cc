@@ -1,12 +1,10 @@
-// The load of stores and of their hot regions: /hotspot routes and metrics.
-#include "pd/service/http/hotspot.h"
+// The load of stores and of their hot regions.
 
 #include <algorithm>
 #include <set>
 
 #include "lib/base/status.h"
 #include "pd/service/http/api.h"
-#include "pd/service/http/shapes.h"
 
 namespace tikv::pd {
 namespace {
@@ -114,72 +112,7 @@ void HotHistory(Api&, const CallPtr& call) {
   call->Reply({{"history_hot_region", Json::array()}});
 }
 
-void CollectHotCache(StoreId store, const char* type, LoadKind kind, size_t regions,
-                     metrics::Samples* out) {
-  const auto gauge = [&](const char* name, double value) {
-    out->AddGauge("pd_hotcache_status", "Hot peers and their load.",
-                  {{"name", name}, {"store", fmt::format("store-{}", store.value)}, {"type", type}},
-                  value);
-  };
-  gauge("total_length", static_cast<double>(regions));
-  gauge("byte-rate-threshold", static_cast<double>(HotFloor({kind, LoadDimension::kByte})));
-}
-
-// A rate of leaders, by its names in pd_hotspot_status and pd_scheduler_hot_peers_summary.
-struct ShownRate {
-  LoadMeasure measure;
-  const char* of_store;
-  const char* of_mean;
-};
-constexpr ShownRate kShownRates[] = {
-    {{LoadKind::kWriteLeader, LoadDimension::kByte},
-     "total_write_bytes_as_leader",
-     "exp-byte-rate-write-leader"},
-    {{LoadKind::kWriteLeader, LoadDimension::kKey},
-     "total_write_keys_as_leader",
-     "exp-key-rate-write-leader"},
-    {{LoadKind::kWriteLeader, LoadDimension::kQuery},
-     "total_write_query_as_leader",
-     "exp-query-rate-write-leader"},
-    {{LoadKind::kReadLeader, LoadDimension::kByte},
-     "total_read_bytes_as_leader",
-     "exp-byte-rate-read-leader"},
-    {{LoadKind::kReadLeader, LoadDimension::kKey},
-     "total_read_keys_as_leader",
-     "exp-key-rate-read-leader"},
-    {{LoadKind::kReadLeader, LoadDimension::kQuery},
-     "total_read_query_as_leader",
-     "exp-query-rate-read-leader"},
-};
-
 }  // namespace
-
-void CollectHotspots(const ClusterState& state, metrics::Samples* out) {
-  LoadRates total;
-  for (const auto& [id, store] : state.stores.all()) {
-    if (store.removed()) continue;
-    const StoreLoad& carried = state.hot.Of(store.id());
-    CollectHotCache(store.id(), "write", LoadKind::kWritePeer, carried.write_hot_peers, out);
-    CollectHotCache(store.id(), "read", LoadKind::kReadLeader, carried.read_hot_leaders, out);
-    LoadRates load = carried.hot;
-    load.AddLeader(carried.rest, 1);
-    total.AddLeader(load, 1);
-    for (const ShownRate& rate : kShownRates) {
-      out->AddGauge("pd_hotspot_status", "Traffic of each store.",
-                    {{"address", store.meta.address()},
-                     {"store", std::to_string(id)},
-                     {"type", rate.of_store}},
-                    static_cast<double>(load[rate.measure]));
-    }
-  }
-  const size_t stores = state.stores.up_count();
-  if (stores == 0) return;
-  for (const ShownRate& rate : kShownRates) {
-    out->AddGauge("pd_scheduler_hot_peers_summary", "Traffic of an average store.",
-                  {{"type", rate.of_mean}, {"store", "tikv"}},
-                  static_cast<double>(total[rate.measure]) / static_cast<double>(stores));
-  }
-}
 
 void RegisterHotspotRoutes(Api& api) {
   const Served c = Served::kCluster;

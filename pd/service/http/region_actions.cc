@@ -4,7 +4,6 @@
 #include "pd/core/json.h"
 #include "pd/schedule/builder.h"
 #include "pd/service/http/api.h"
-#include "pd/service/http/shapes.h"
 
 namespace tikv::pd {
 namespace {

@@ -7,7 +7,6 @@
 #include "lib/base/status.h"
 #include "pd/core/region_health.h"
 #include "pd/service/http/api.h"
-#include "pd/service/http/shapes.h"
 
 namespace tikv::pd {
 namespace {
@@ -22,8 +21,6 @@ Json PeerJson(const metapb::Peer& p) {
   if (p.is_witness()) j["is_witness"] = true;
   return j;
 }
-
-}  // namespace
 
 Json RegionJson(const RegionInfo& r) {
   Json peers = Json::array(), down = Json::array(), pending = Json::array();
@@ -57,8 +54,6 @@ Json RegionsJson(const std::vector<RegionPtr>& regions) {
   for (const RegionPtr& r : regions) list.push_back(RegionJson(*r));
   return {{"count", regions.size()}, {"regions", list}};
 }
-
-namespace {
 
 // ?limit=, within [1, kMaxLimit]; nullopt after a 400.
 std::optional<int64_t> Limit(const CallPtr& call) {

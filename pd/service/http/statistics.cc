@@ -3,7 +3,6 @@
 
 #include "lib/base/status.h"
 #include "pd/service/http/api.h"
-#include "pd/service/http/shapes.h"
 
 namespace tikv::pd {
 namespace {

@@ -10,7 +10,6 @@
 #include "pd/core/duration.h"
 #include "pd/schedule/filter.h"
 #include "pd/service/http/api.h"
-#include "pd/service/http/shapes.h"
 
 namespace tikv::pd {
 
@@ -71,8 +70,6 @@ Json MetaJson(const metapb::Store& meta) {
   return out;
 }
 
-}  // namespace
-
 Json StoreJson(const ClusterView& view, const StoreInfo& s) {
   Json store = MetaJson(s.meta);
   store["state_name"] = s.StateName(view.now_ms, view.config.schedule().max_store_down_ms);
@@ -112,8 +109,6 @@ Json StoreJson(const ClusterView& view, const StoreInfo& s) {
   out["status"] = std::move(status);
   return out;
 }
-
-namespace {
 
 template <class F>
 Json StoreList(Api& api, F fits) {
