@@ -1,5 +1,4 @@
 // Administration: safe points, markers, ids, timestamps, log level.
-#include <charconv>
 #include <set>
 
 #include "lib/base/status.h"
@@ -10,25 +9,23 @@
 namespace tikv::pd {
 namespace {
 
-void SafePoints(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().Read([](const ClusterState& s) {
-    Json list = Json::array();
-    bool worker = false;
-    for (const auto& [id, p] : s.gc.unified().services()) {
-      worker |= id == GcState::kGcWorker;
-      list.push_back(
-          {{"service_id", id}, {"expired_at", p.expired_at_s}, {"safe_point", p.safe_point}});
-    }
-    // gc_worker is there from the start and holds everything back until it has reported.
-    if (!worker) {
-      list.push_back({{"service_id", GcState::kGcWorker},
-                      {"expired_at", std::numeric_limits<int64_t>::max()},
-                      {"safe_point", s.gc.unified().txn_safe_point()}});
-    }
-    return Json{{"service_gc_safe_points", list},
-                {"min_service_gc_safe_point", nullptr},
-                {"gc_safe_point", s.gc.unified().gc_safe_point()}};
-  }));
+Json SafePoints(const ClusterState& s) {
+  Json list = Json::array();
+  bool worker = false;
+  for (const auto& [id, p] : s.gc.unified().services()) {
+    worker |= id == GcState::kGcWorker;
+    list.push_back(
+        {{"service_id", id}, {"expired_at", p.expired_at_s}, {"safe_point", p.safe_point}});
+  }
+  // gc_worker is there from the start and holds everything back until it has reported.
+  if (!worker) {
+    list.push_back({{"service_id", GcState::kGcWorker},
+                    {"expired_at", std::numeric_limits<int64_t>::max()},
+                    {"safe_point", s.gc.unified().txn_safe_point()}});
+  }
+  return Json{{"service_gc_safe_points", list},
+              {"min_service_gc_safe_point", nullptr},
+              {"gc_safe_point", s.gc.unified().gc_safe_point()}};
 }
 
 void DeleteSafePoint(Api& api, const CallPtr& call) {
@@ -48,39 +45,23 @@ void SetMarker(Api& api, const CallPtr& call, const std::string& name, bool mark
 }
 
 // A restored cluster goes on above the ids of its backup.
-void RaiseIds(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  const bool given = body->is_object() && body->contains("id") && (*body)["id"].is_string();
-  if (!given) return call->Plain("invalid id value", 400);
-  const std::string text = (*body)["id"].get<std::string>();
-  uint64_t base = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), base);
-  if (error != std::errc() || end != text.data() + text.size() || base >= uint64_t{1} << 62) {
-    return call->Plain("invalid id value", 400);
-  }
+void RaiseIds(Api& api, const CallPtr& call, Json& body) {
+  const std::optional<uint64_t> base = ParseDecimal(JsonMember(body, "id", std::string()));
+  if (!base || *base >= uint64_t{1} << 62) return call->Plain("invalid id value", 400);
   const bool recovering = api.cluster().Read(
       [](const ClusterState& s) { return s.markers.contains("snapshot-recovering"); });
   if (!recovering) {
     return call->Plain("can only recover alloc id when recovering mark marked", 403);
   }
   api.cluster().ids().RaiseTo(
-      base, [call](absl::Status s) { s.ok() ? call->Plain("", 200) : call->Error(s); });
+      *base, [call](absl::Status s) { s.ok() ? call->Plain("", 200) : call->Error(s); });
 }
 
-void ResetTs(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  const bool given = body->is_object() && body->contains("tso") && (*body)["tso"].is_string();
-  if (!given) return call->Message("invalid tso value", 400);
-  const std::string text = (*body)["tso"].get<std::string>();
-  uint64_t ts = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ts);
-  if (error != std::errc() || end != text.data() + text.size() || ts == 0) {
-    return call->Message("invalid tso value", 400);
-  }
+void ResetTs(Api& api, const CallPtr& call, Json& body) {
+  const uint64_t ts = ParseDecimal(JsonMember(body, "tso", std::string())).value_or(0);
+  if (ts == 0) return call->Message("invalid tso value", 400);
   bool force = false;
-  if (auto it = body->find("force-use-larger"); it != body->end()) {
+  if (auto it = body.find("force-use-larger"); it != body.end()) {
     if (!it->is_boolean()) return call->Message("invalid force-use-larger value", 400);
     force = it->get<bool>();
   }
@@ -93,11 +74,9 @@ void ResetTs(Api& api, const CallPtr& call) {
   });
 }
 
-void SetLogLevel(Api& api, const CallPtr& call) {
-  auto body = call->Body(false);
-  if (!body) return;
-  if (!body->is_string()) return call->Message("json: cannot unmarshal into string", 400);
-  absl::Status s = ChangeLogLevel(api, body->get<std::string>());
+void SetLogLevel(Api& api, const CallPtr& call, Json& body) {
+  if (!body.is_string()) return call->Message("json: cannot unmarshal into string", 400);
+  absl::Status s = ChangeLogLevel(api, body.get<std::string>());
   if (s.ok()) return call->Message("The log level is updated.");
   call->Message(Message(s), absl::IsInvalidArgument(s) ? 400 : 501);
 }
@@ -139,7 +118,7 @@ absl::Status ChangeLogLevel(Api& api, const std::string& level) {
 
 void RegisterAdminRoutes(Api& api) {
   const Served c = Served::kCluster, l = Served::kLeader;
-  api.Route("GET", "gc/safepoint", c, SafePoints);
+  api.Route("GET", "gc/safepoint", c, ShowState(SafePoints));
   api.Route("DELETE", "gc/safepoint/{id}", c, DeleteSafePoint);
   for (const std::string name : {"snapshot-recovering", "pitr-restore-mode"}) {
     const std::string path = "admin/cluster/markers/" + name;
@@ -149,9 +128,9 @@ void RegisterAdminRoutes(Api& api) {
     api.Route("DELETE", path, l,
               [name](Api& a, const CallPtr& call) { SetMarker(a, call, name, false); });
   }
-  api.Route("POST", "admin/base-alloc-id", l, RaiseIds);
-  api.Route("POST", "admin/reset-ts", l, ResetTs);
-  api.Route("POST", "admin/log", Served::kHere, SetLogLevel);
+  api.Route("POST", "admin/base-alloc-id", l, WithBody(RaiseIds));
+  api.Route("POST", "admin/reset-ts", l, WithBody(ResetTs));
+  api.Route("POST", "admin/log", Served::kHere, WithBody(SetLogLevel, /*typed=*/false));
   api.Route("GET", "debug/pprof/{name}", Served::kHere, Profile);
   api.Route("GET", "service-middleware/config", l, Middleware);
   api.Route("POST", "service-middleware/config", l, RefuseMiddleware);

@@ -1,6 +1,5 @@
 #include "pd/service/http/api.h"
 
-#include <charconv>
 #include <chrono>
 #include <cmath>
 
@@ -31,6 +30,15 @@ void WholeNumbers(Json* json) {
     const double d = json->get<double>();
     if (std::abs(d) < 9e15 && d == std::floor(d)) *json = static_cast<int64_t>(d);
   }
+}
+
+// Why Go's decoder would refuse the text.
+std::string GoJsonError(std::string_view body) {
+  const size_t at = body.find_first_not_of(" \t\r\n");
+  if (at == body.npos) return "unexpected end of JSON input";
+  const bool opens = body[at] == '{' || body[at] == '[' || body[at] == '"';
+  if (opens) return "unexpected end of JSON input";
+  return fmt::format("invalid character '{}' looking for beginning of value", body[at]);
 }
 
 }  // namespace
@@ -74,6 +82,11 @@ void HttpCall::Reply(Json json, int status) {
   Raw(status, kJsonType, Dump(std::move(json)) + "\n");
 }
 
+std::nullopt_t HttpCall::Refuse(std::string_view text, int status) {
+  Message(text, status);
+  return std::nullopt;
+}
+
 void HttpCall::ReplyCompact(Json json) {
   Raw(200, "application/octet-stream", Dump(std::move(json), false));
 }
@@ -95,14 +108,6 @@ void HttpCall::Error(const absl::Status& s, int other) {
   Message(tikv::Message(s), status);
 }
 
-std::string GoJsonError(std::string_view body) {
-  const size_t at = body.find_first_not_of(" \t\r\n");
-  if (at == body.npos) return "unexpected end of JSON input";
-  const bool opens = body[at] == '{' || body[at] == '[' || body[at] == '"';
-  if (opens) return "unexpected end of JSON input";
-  return fmt::format("invalid character '{}' looking for beginning of value", body[at]);
-}
-
 std::string GoNumberError(std::string_view function, std::string_view text) {
   return fmt::format("strconv.{}: parsing \"{}\": invalid syntax", function, text.substr(0, 128));
 }
@@ -117,10 +122,15 @@ std::optional<Json> HttpCall::Body(bool typed) {
   return std::nullopt;
 }
 
+std::optional<Json> HttpCall::Object() {
+  std::optional<Json> body = Body();
+  if (!body || body->is_object()) return body;
+  InputError("json: cannot unmarshal into map");
+  return std::nullopt;
+}
+
 std::optional<uint64_t> HttpCall::Id(const std::string& text, bool typed) {
-  uint64_t id = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
-  if (error == std::errc() && end == text.data() + text.size() && !text.empty()) return id;
+  if (const std::optional<uint64_t> id = ParseDecimal(text)) return id;
   const std::string why = GoNumberError("ParseUint", text);
   typed ? InputError(why) : Message(why, 400);
   return std::nullopt;
@@ -130,6 +140,28 @@ Callback<absl::Status> HttpCall::Then(std::string text, int other) {
   return [call = self_.lock(), text = std::move(text), other](absl::Status s) {
     s.ok() ? call->Message(text) : call->Error(s, other);
   };
+}
+
+Api::Handler WithId(void (*handler)(Api&, const CallPtr&, uint64_t), bool typed) {
+  return [handler, typed](Api& api, const CallPtr& call) {
+    if (const auto id = call->Id(call->Param("id"), typed)) handler(api, call, *id);
+  };
+}
+
+Api::Handler WithBody(void (*handler)(Api&, const CallPtr&, Json&), bool typed) {
+  return [handler, typed](Api& api, const CallPtr& call) {
+    if (auto body = call->Body(typed)) handler(api, call, *body);
+  };
+}
+
+Api::Handler WithObject(void (*handler)(Api&, const CallPtr&, Json&)) {
+  return [handler](Api& api, const CallPtr& call) {
+    if (auto body = call->Object()) handler(api, call, *body);
+  };
+}
+
+Api::Handler ShowState(Json (*show)(const ClusterState&)) {
+  return [show](Api& api, const CallPtr& call) { call->Reply(api.cluster().Read(show)); };
 }
 
 Api::Api(const HttpContext& context, http::Router* router) : context_(context), router_(router) {

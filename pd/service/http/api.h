@@ -4,6 +4,7 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
+#include <charconv>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -54,6 +55,8 @@ class HttpCall {
   void Reply(Json json, int status = 200);
   // The body is a JSON string: how the original tells success and most errors.
   void Message(std::string_view text, int status = 200) { Reply(Json(text), status); }
+  // Message, for a function whose result is nullopt once it has answered.
+  std::nullopt_t Refuse(std::string_view text, int status = 400);
   // Region lists: no indentation, and the content type that the original has there.
   void ReplyCompact(Json json);
   void Plain(std::string body, int status);
@@ -69,6 +72,8 @@ class HttpCall {
 
   // The body as JSON.  nullopt after an input error (`typed`) or a 400 with Go's decoder's text.
   std::optional<Json> Body(bool typed = true);
+  // As Body, but anything else than an object is an input error too.
+  std::optional<Json> Object();
   // A {name} part or query value as an id; nullopt after a 400.
   std::optional<uint64_t> Id(const std::string& text, bool typed = false);
   // A callback that sends `text` on success and else the error.
@@ -84,8 +89,15 @@ class HttpCall {
 };
 using CallPtr = std::shared_ptr<HttpCall>;
 
-// Why Go's decoder would refuse the text.
-std::string GoJsonError(std::string_view body);
+// nullopt unless all of `text` is a decimal number of this type.
+template <class T = uint64_t>
+std::optional<T> ParseDecimal(std::string_view text) {
+  T value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  return error == std::errc() && end == text.data() + text.size() ? std::optional(value)
+                                                                  : std::nullopt;
+}
+
 // strconv's error for text that is no number.
 std::string GoNumberError(std::string_view function, std::string_view text);
 
@@ -117,6 +129,14 @@ class Api {
   http::Router* router_;
   std::optional<metrics::ConcurrencyFamily> concurrency_;  // Where there are metrics.
 };
+
+// These run `handler` with the {id} of the path, or with the body, unless HttpCall's Id, Body or
+// Object refuses it.
+Api::Handler WithId(void (*handler)(Api&, const CallPtr&, uint64_t id), bool typed = false);
+Api::Handler WithBody(void (*handler)(Api&, const CallPtr&, Json& body), bool typed = true);
+Api::Handler WithObject(void (*handler)(Api&, const CallPtr&, Json& body));
+// Answers with what `show` makes of the state, under the cluster's lock.
+Api::Handler ShowState(Json (*show)(const ClusterState&));
 
 // Answers a change of settings that succeeded with `text` and the notes on what has no effect,
 // which are logged too.

@@ -1,6 +1,5 @@
 // The run-time configuration.
 #include <algorithm>
-#include <charconv>
 
 #include "lib/base/status.h"
 #include "lib/config/units.h"
@@ -68,17 +67,6 @@ void GetDefault(Api& api, const CallPtr& call) {
   call->Reply(WholeConfig(api, Config::Defaults()));
 }
 
-// ?ttlSecond=: whole seconds, 0 drops the value again.  nullopt after a 400.
-std::optional<int64_t> Ttl(const CallPtr& call, const std::string& text) {
-  int64_t ttl = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), ttl);
-  const bool whole =
-      error == std::errc() && end == text.data() + text.size() && ttl >= 0 && ttl < 1'000'000'000;
-  if (whole) return ttl;
-  call->Message(GoNumberError("Atoi", text), 400);
-  return std::nullopt;
-}
-
 // The file's spelling of the list would replace the schedulers that were added since.
 bool RefuseSchedulerList(const CallPtr& call, const Json& body) {
   if (!body.contains("schedulers") && !body.contains("schedule.schedulers")) return false;
@@ -143,9 +131,9 @@ void Set(Api& api, const CallPtr& call) {
         },
         [finish](absl::Status s) { finish(kUpdated, s); });
   }
-  auto ttl = Ttl(call, ttl_text);
-  if (!ttl) return;
-  const int64_t until = *ttl == 0 ? 0 : api.cluster().NowMs() + *ttl * 1000;
+  const int64_t ttl = ParseDecimal<int64_t>(ttl_text).value_or(-1);  // 0 drops the value again.
+  if (ttl < 0 || ttl >= 1'000'000'000) return call->Message(GoNumberError("Atoi", ttl_text), 400);
+  const int64_t until = ttl == 0 ? 0 : api.cluster().NowMs() + ttl * 1000;
   finish("The ttl config is updated.",
          api.cluster().settings().SetTemporary(*body, until, notes.get()));
 }
@@ -176,12 +164,9 @@ void SetSection(Api& api, const CallPtr& call, const std::string& section) {
       });
 }
 
-void SetVersion(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  if (!body->is_object()) return call->InputError("json: cannot unmarshal into map");
-  auto it = body->find("cluster-version");
-  if (it == body->end() || !it->is_string()) return call->Message("not set cluster-version", 400);
+void SetVersion(Api& api, const CallPtr& call, Json& body) {
+  auto it = body.find("cluster-version");
+  if (it == body.end() || !it->is_string()) return call->Message("not set cluster-version", 400);
   const std::string version = it->get<std::string>();
   api.cluster().settings().Change(
       [&](Config& c) -> absl::Status {
@@ -192,14 +177,11 @@ void SetVersion(Api& api, const CallPtr& call) {
       call->Then(kUpdated));
 }
 
-void SetLabelProperty(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  if (!body->is_object()) return call->InputError("json: cannot unmarshal into map");
+void SetLabelProperty(Api& api, const CallPtr& call, Json& body) {
   std::map<std::string, std::string> fields;
   for (const char* name : {"type", "action", "label-key", "label-value"}) {
-    auto it = body->find(name);
-    if (it == body->end()) continue;
+    auto it = body.find(name);
+    if (it == body.end()) continue;
     if (!it->is_string()) return call->InputError("json: cannot unmarshal into string");
     fields[name] = it->get<std::string>();
   }
@@ -259,8 +241,8 @@ void RegisterConfigRoutes(Api& api) {
     api.Route("GET", "config/" + name, l,
               [name](Api& a, const CallPtr& c) { GetSection(a, c, name); });
   }
-  api.Route("POST", "config/cluster-version", l, SetVersion);
-  api.Route("POST", "config/label-property", l, SetLabelProperty);
+  api.Route("POST", "config/cluster-version", l, WithObject(SetVersion));
+  api.Route("POST", "config/label-property", l, WithObject(SetLabelProperty));
   api.Route("GET", "replication_mode/status", l, ReplicationStatus);
 }
 

@@ -108,15 +108,11 @@ using GcFields = std::map<std::string, std::string>;
 std::optional<GcFields> ReadGcFields(const CallPtr& call, GcFields known) {
   const std::optional<Json> body = call->Body(false);
   if (!body) return std::nullopt;
-  if (!body->is_object()) {
-    call->Message("expected a JSON object", 400);
-    return std::nullopt;
-  }
+  if (!body->is_object()) return call->Refuse("expected a JSON object");
   for (const auto& [name, value] : body->items()) {
     if (!known.contains(name) || !value.is_string()) {
-      call->Message(fmt::format("field \"{}\" is unknown or not a string", name.substr(0, 64)),
-                    400);
-      return std::nullopt;
+      return call->Refuse(
+          fmt::format("field \"{}\" is unknown or not a string", name.substr(0, 64)));
     }
     known[name] = value.get<std::string>();
   }
@@ -327,11 +323,9 @@ void ReplyOnceStoresKnow(Api& api, const CallPtr& call) {
 }
 
 // A restore tells PD from which timestamp on the cluster's data is complete.
-void SetHistoryStart(Api& api, const CallPtr& call) {
-  const std::optional<Json> body = call->Body(false);
-  if (!body) return;
+void SetHistoryStart(Api& api, const CallPtr& call, Json& body) {
   uint64_t ts = 0;
-  if (!absl::SimpleAtoi(JsonMember(*body, "timestamp", std::string()), &ts)) {
+  if (!absl::SimpleAtoi(JsonMember(body, "timestamp", std::string()), &ts)) {
     return call->Message("expected an object with \"timestamp\" as a decimal string", 400);
   }
   if (const absl::Status s = CheckHistoryMayStart(api, ts); !s.ok()) return call->Error(s);
@@ -348,7 +342,8 @@ void RegisterGcRoutes(Api& api) {
   api.Route("POST", "gc/run", Served::kCluster, PostGcRun);
   api.Route("POST", "gc/barriers", Served::kCluster, SetGcBarrier);
   api.Route("DELETE", "gc/barriers", Served::kCluster, DeleteGcBarrier);
-  api.Route("POST", "admin/history-start", Served::kCluster, SetHistoryStart);
+  api.Route("POST", "admin/history-start", Served::kCluster,
+            WithBody(SetHistoryStart, /*typed=*/false));
 }
 
 }  // namespace tikv::pd

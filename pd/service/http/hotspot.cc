@@ -82,28 +82,26 @@ void HotRegions(Api& api, const CallPtr& call, LoadKind as_peer, LoadKind as_lea
   call->Reply(Json{{"as_peer", section(as_peer)}, {"as_leader", section(as_leader)}});
 }
 
-void HotStores(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().Read([](const ClusterState& s) {
-    Json out = {{"bytes-write-rate", Json::object()}, {"bytes-read-rate", Json::object()},
-                {"keys-write-rate", Json::object()},  {"keys-read-rate", Json::object()},
-                {"query-write-rate", Json::object()}, {"query-read-rate", Json::object()}};
-    for (const auto& [id, store] : s.stores.all()) {
-      const auto& st = store.stats;
-      const double seconds =
-          st.interval().end_timestamp() > st.interval().start_timestamp()
-              ? static_cast<double>(st.interval().end_timestamp() - st.interval().start_timestamp())
-              : 10;
-      const std::string key = std::to_string(id);
-      out["bytes-write-rate"][key] = st.bytes_written() / seconds;
-      out["bytes-read-rate"][key] = st.bytes_read() / seconds;
-      out["keys-write-rate"][key] = st.keys_written() / seconds;
-      out["keys-read-rate"][key] = st.keys_read() / seconds;
-      const auto& q = st.query_stats();
-      out["query-write-rate"][key] = (q.put() + q.delete_() + q.prewrite() + q.commit()) / seconds;
-      out["query-read-rate"][key] = (q.get() + q.scan() + q.coprocessor()) / seconds;
-    }
-    return out;
-  }));
+Json HotStores(const ClusterState& s) {
+  Json out = {{"bytes-write-rate", Json::object()}, {"bytes-read-rate", Json::object()},
+              {"keys-write-rate", Json::object()},  {"keys-read-rate", Json::object()},
+              {"query-write-rate", Json::object()}, {"query-read-rate", Json::object()}};
+  for (const auto& [id, store] : s.stores.all()) {
+    const auto& st = store.stats;
+    const double seconds =
+        st.interval().end_timestamp() > st.interval().start_timestamp()
+            ? static_cast<double>(st.interval().end_timestamp() - st.interval().start_timestamp())
+            : 10;
+    const std::string key = std::to_string(id);
+    out["bytes-write-rate"][key] = st.bytes_written() / seconds;
+    out["bytes-read-rate"][key] = st.bytes_read() / seconds;
+    out["keys-write-rate"][key] = st.keys_written() / seconds;
+    out["keys-read-rate"][key] = st.keys_read() / seconds;
+    const auto& q = st.query_stats();
+    out["query-write-rate"][key] = (q.put() + q.delete_() + q.prewrite() + q.commit()) / seconds;
+    out["query-read-rate"][key] = (q.get() + q.scan() + q.coprocessor()) / seconds;
+  }
+  return out;
 }
 
 // Hot regions are not recorded over time.
@@ -123,7 +121,7 @@ void RegisterHotspotRoutes(Api& api) {
     HotRegions(a, call, LoadKind::kReadLeader, LoadKind::kReadLeader);
   });
   api.Route("GET", "hotspot/regions/history", c, HotHistory);
-  api.Route("GET", "hotspot/stores", c, HotStores);
+  api.Route("GET", "hotspot/stores", c, ShowState(HotStores));
   api.Route("GET", "hotspot/buckets", c,
             [](Api&, const CallPtr& call) { call->Reply(Json::object()); });
 }

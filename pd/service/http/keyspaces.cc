@@ -30,8 +30,7 @@ void ReplyKeyspace(const CallPtr& call, const absl::StatusOr<Keyspace>& keyspace
 std::optional<std::string> KeyspaceText(const CallPtr& call, const Json& body, const char* name) {
   const auto it = body.find(name);
   if (it != body.end() && it->is_string()) return it->get<std::string>();
-  call->Message(fmt::format("expected an object with the string \"{}\"", name), 400);
-  return std::nullopt;
+  return call->Refuse(fmt::format("expected an object with the string \"{}\"", name));
 }
 
 // The body's "config"; nullopt after a 400.
@@ -42,8 +41,7 @@ std::optional<KeyspaceTable::ConfigChanges> KeyspaceConfig(const CallPtr& call, 
   const auto fits = [](const Json& value) { return value.is_string() || value.is_null(); };
   if (!body.is_object() || !config->is_object() ||
       !std::all_of(config->begin(), config->end(), fits)) {
-    call->Message("expected \"config\" to be an object of strings", 400);
-    return std::nullopt;
+    return call->Refuse("expected \"config\" to be an object of strings");
   }
   for (const auto& [key, value] : config->items()) {
     changes[key] = value.is_null() ? std::nullopt : std::optional(value.get<std::string>());
@@ -62,14 +60,13 @@ void ReplyOnceSplit(Cluster* cluster, const CallPtr& call, const Keyspace& keysp
       });
 }
 
-void CreateKeyspace(Api& api, const CallPtr& call) {
-  const auto body = call->Body(false);
-  const auto name = body ? KeyspaceText(call, *body, "name") : std::nullopt;
-  const auto config = name ? KeyspaceConfig(call, *body) : std::nullopt;
+void CreateKeyspace(Api& api, const CallPtr& call, Json& body) {
+  const auto name = KeyspaceText(call, body, "name");
+  const auto config = name ? KeyspaceConfig(call, body) : std::nullopt;
   if (!config) return;
   std::optional<uint64_t> id;
   if (call->request().path.ends_with("/id")) {
-    if (body->contains("id")) id = AsUint(body->at("id"));
+    if (body.contains("id")) id = AsUint(body.at("id"));
     if (!id) return call->Message("expected an object with the number \"id\"", 400);
   }
   Cluster* cluster = &api.cluster();
@@ -87,9 +84,8 @@ absl::StatusOr<Keyspace> NamedKeyspace(Api& api, const CallPtr& call) {
   return found;
 }
 
-void ConfigureKeyspace(Api& api, const CallPtr& call) {
-  const auto body = call->Body(false);
-  const auto changes = body ? KeyspaceConfig(call, *body) : std::nullopt;
+void ConfigureKeyspace(Api& api, const CallPtr& call, Json& body) {
+  const auto changes = KeyspaceConfig(call, body);
   if (!changes) return;
   const absl::StatusOr<Keyspace> keyspace = NamedKeyspace(api, call);
   if (!keyspace.ok()) return ReplyKeyspace(call, keyspace);
@@ -98,9 +94,8 @@ void ConfigureKeyspace(Api& api, const CallPtr& call) {
       [call](absl::StatusOr<Keyspace> changed) { ReplyKeyspace(call, changed); });
 }
 
-void SetKeyspaceState(Api& api, const CallPtr& call) {
-  const auto body = call->Body(false);
-  const auto text = body ? KeyspaceText(call, *body, "state") : std::nullopt;
+void SetKeyspaceState(Api& api, const CallPtr& call, Json& body) {
+  const auto text = KeyspaceText(call, body, "state");
   if (!text) return;
   keyspacepb::KeyspaceState state;
   if (!keyspacepb::KeyspaceState_Parse(absl::AsciiStrToUpper(*text), &state)) {
@@ -132,11 +127,9 @@ void ListKeyspaces(Api& api, const CallPtr& call) {
                {"next_page_token", found.size() > limit ? std::to_string(found.back().id()) : ""}});
 }
 
-void GetKeyspaceById(Api& api, const CallPtr& call) {
-  const auto id = call->Id(call->Param("id"));
-  if (!id) return;
+void GetKeyspaceById(Api& api, const CallPtr& call, uint64_t id) {
   ReplyKeyspace(call,
-                api.cluster().Read([&](const ClusterState& s) { return s.keyspaces.ById(*id); }));
+                api.cluster().Read([&](const ClusterState& s) { return s.keyspaces.ById(id); }));
 }
 
 void GetKeyspaceByName(Api& api, const CallPtr& call) {
@@ -149,12 +142,12 @@ void RegisterKeyspaceRoutes(Api& api) {
   const Served c = Served::kCluster;
   const std::string path = "/pd/api/v2/keyspaces";
   api.Route("GET", path, c, ListKeyspaces);
-  api.Route("POST", path, c, CreateKeyspace);
-  api.Route("POST", path + "/id", c, CreateKeyspace);
-  api.Route("GET", path + "/id/{id}", c, GetKeyspaceById);
+  api.Route("POST", path, c, WithBody(CreateKeyspace, /*typed=*/false));
+  api.Route("POST", path + "/id", c, WithBody(CreateKeyspace, /*typed=*/false));
+  api.Route("GET", path + "/id/{id}", c, WithId(GetKeyspaceById));
   api.Route("GET", path + "/{name}", c, GetKeyspaceByName);
-  api.Route("PATCH", path + "/{name}/config", c, ConfigureKeyspace);
-  api.Route("PUT", path + "/{name}/state", c, SetKeyspaceState);
+  api.Route("PATCH", path + "/{name}/config", c, WithBody(ConfigureKeyspace, /*typed=*/false));
+  api.Route("PUT", path + "/{name}/state", c, WithBody(SetKeyspaceState, /*typed=*/false));
 }
 
 }  // namespace tikv::pd

@@ -19,12 +19,10 @@ std::optional<std::vector<std::string>> ReadRuleIds(const CallPtr& call, const J
   return ids;
 }
 
-void ListLabelRules(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().Read([](const ClusterState& s) {
-    Json rules = Json::array();
-    for (const RegionLabelRule* rule : s.labels.All()) rules.push_back(LabelRuleJson(*rule));
-    return rules;
-  }));
+Json ListLabelRules(const ClusterState& s) {
+  Json rules = Json::array();
+  for (const RegionLabelRule* rule : s.labels.All()) rules.push_back(LabelRuleJson(*rule));
+  return rules;
 }
 
 void LabelRulesByIds(Api& api, const CallPtr& call) {
@@ -51,22 +49,18 @@ void GetLabelRule(Api& api, const CallPtr& call) {
   call->Reply(std::move(found), status);
 }
 
-void SetLabelRule(Api& api, const CallPtr& call) {
-  const auto body = call->Body();
-  if (!body) return;
-  auto rule = ParseNewLabelRule(*body, api.cluster().NowMs());
+void SetLabelRule(Api& api, const CallPtr& call, Json& body) {
+  auto rule = ParseNewLabelRule(body, api.cluster().NowMs());
   if (!rule.ok()) return call->Error(rule.status());
   api.cluster().labels().Patch({*std::move(rule)}, {},
                                call->Then("Update region label rule successfully."));
 }
 
-void PatchLabelRules(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  if (!body->is_object()) return call->InputError("expected an object with sets and deletes");
-  const auto deletes = ReadRuleIds(call, (*body)["deletes"]);
+void PatchLabelRules(Api& api, const CallPtr& call, Json& body) {
+  if (!body.is_object()) return call->InputError("expected an object with sets and deletes");
+  const auto deletes = ReadRuleIds(call, body["deletes"]);
   if (!deletes) return;
-  const Json& sets = (*body)["sets"];
+  const Json& sets = body["sets"];
   if (!sets.is_null() && !sets.is_array()) return call->InputError("sets must be a list of rules");
   if (sets.size() > LabelTable::kMaxRules) {
     return call->Message("too many region label rules", 400);
@@ -121,10 +115,10 @@ void GetRegionLabel(Api& api, const CallPtr& call) {
 
 void RegisterLabelRoutes(Api& api) {
   const Served c = Served::kCluster;
-  api.Route("GET", "config/region-label/rules", c, ListLabelRules);
-  api.Route("PATCH", "config/region-label/rules", c, PatchLabelRules);
+  api.Route("GET", "config/region-label/rules", c, ShowState(ListLabelRules));
+  api.Route("PATCH", "config/region-label/rules", c, WithBody(PatchLabelRules));
   api.Route("GET", "config/region-label/rules/ids", c, LabelRulesByIds);
-  api.Route("POST", "config/region-label/rule", c, SetLabelRule);
+  api.Route("POST", "config/region-label/rule", c, WithBody(SetLabelRule));
   api.Route("GET", "config/region-label/rule/{id}", c, GetLabelRule);
   api.Route("DELETE", "config/region-label/rule/{id}", c, DeleteLabelRule);
   api.Route("GET", "region/id/{id}/labels", c, GetRegionLabels);

@@ -71,18 +71,16 @@ void DeleteByName(Api& api, const CallPtr& call) {
   RemoveMember(api, call, m->id, name);
 }
 
-void DeleteById(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"));
-  if (id) RemoveMember(api, call, *id, std::to_string(*id));
+void DeleteById(Api& api, const CallPtr& call, uint64_t id) {
+  RemoveMember(api, call, id, std::to_string(id));
 }
 
 void SetPriority(Api& api, const CallPtr& call) {
   const std::string& name = call->Param("name");
   auto m = ByName(api, name);
   if (!m) return call->Message(fmt::format("not found, pd: {}", name), 404);
-  auto body = call->Body();
+  auto body = call->Object();
   if (!body) return;
-  if (!body->is_object()) return call->InputError("json: cannot unmarshal into map");
   auto it = body->find("leader-priority");
   if (it == body->end()) return call->Message("success");
   const bool fits = it->is_number() && std::abs(it->get<double>()) < 1e9;
@@ -139,13 +137,11 @@ void GetCluster(Api& api, const CallPtr& call) {
   }));
 }
 
-void GetClusterStatus(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().Read([](const ClusterState& s) -> Json {
-    return {{"raft_bootstrap_time", s.bootstrapped ? FormatTime(s.bootstrap_time_s * 1'000'000'000)
-                                                   : "0001-01-01T00:00:00Z"},
-            {"is_initialized", s.bootstrapped && s.Initialized()},
-            {"replication_status", ""}};
-  }));
+Json GetClusterStatus(const ClusterState& s) {
+  return {{"raft_bootstrap_time", s.bootstrapped ? FormatTime(s.bootstrap_time_s * 1'000'000'000)
+                                                 : "0001-01-01T00:00:00Z"},
+          {"is_initialized", s.bootstrapped && s.Initialized()},
+          {"replication_status", ""}};
 }
 
 }  // namespace
@@ -153,7 +149,7 @@ void GetClusterStatus(Api& api, const CallPtr& call) {
 void RegisterMemberRoutes(Api& api) {
   api.Route("GET", "members", Served::kHere, GetMembers);
   api.Route("DELETE", "members/name/{name}", Served::kLeader, DeleteByName);
-  api.Route("DELETE", "members/id/{id}", Served::kLeader, DeleteById);
+  api.Route("DELETE", "members/id/{id}", Served::kLeader, WithId(DeleteById));
   api.Route("POST", "members/name/{name}", Served::kLeader, SetPriority);
   api.Route("GET", "leader", Served::kHere, GetLeader);
   api.Route("POST", "leader/resign", Served::kLeader, Resign);
@@ -165,7 +161,7 @@ void RegisterMemberRoutes(Api& api) {
   api.Route("GET", "version", Served::kHere, GetVersion);
   api.Route("GET", "status", Served::kHere, GetStatus);
   api.Route("GET", "cluster", Served::kLeader, GetCluster);
-  api.Route("GET", "cluster/status", Served::kLeader, GetClusterStatus);
+  api.Route("GET", "cluster/status", Served::kLeader, ShowState(GetClusterStatus));
 }
 
 }  // namespace tikv::pd

@@ -1,4 +1,6 @@
 // Operators: lists, adding by hand, cancelling.
+#include <absl/strings/ascii.h>
+
 #include <map>
 #include <set>
 
@@ -54,11 +56,9 @@ void ListOperators(Api& api, const CallPtr& call) {
   }));
 }
 
-void Get(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"));
-  if (!id) return;
+void Get(Api& api, const CallPtr& call, uint64_t id) {
   auto text = api.cluster().Read([&](const ClusterState& s) -> std::optional<std::string> {
-    const Operator* op = s.operators.Latest(RegionId(*id));
+    const Operator* op = s.operators.Latest(RegionId(id));
     if (op == nullptr) return std::nullopt;
     return Shown(*op);
   });
@@ -66,11 +66,9 @@ void Get(Api& api, const CallPtr& call) {
        : call->Message("[PD:operator:ErrOperatorNotFound]operator not found", 500);
 }
 
-void Cancel(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"));
-  if (!id) return;
+void Cancel(Api& api, const CallPtr& call, uint64_t id) {
   const absl::Status s =
-      api.cluster().operators().Cancel(RegionId(*id), "cancelled by an administrator");
+      api.cluster().operators().Cancel(RegionId(id), "cancelled by an administrator");
   s.ok() ? call->Message("The pending operator is canceled.") : call->Error(s);
 }
 
@@ -171,13 +169,9 @@ absl::StatusOr<Build> ReadMoveRegion(const Arguments& a) {
 }
 
 absl::StatusOr<Build> ReadSplit(const Arguments& a) {
-  const std::string policy = a.body.value("policy", Json("")).is_string()
-                                 ? a.body.value("policy", Json("")).get<std::string>()
-                                 : "";
-  std::string upper;
-  for (char c : policy) upper += static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
+  const std::string policy = absl::AsciiStrToUpper(JsonMember(a.body, "policy", std::string()));
   pdpb::CheckPolicy how;
-  if (!pdpb::CheckPolicy_Parse(upper, &how)) {
+  if (!pdpb::CheckPolicy_Parse(policy, &how)) {
     return InvalidArgument("check policy is not supported");
   }
   std::vector<std::string> keys;
@@ -237,18 +231,15 @@ void AddScatterOperator(Api& api, const CallPtr& call, const Json& body) {
   call->Message("The operator is created.");
 }
 
-void AddOperator(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  if (!body->is_object()) return call->InputError("json: cannot unmarshal into map");
-  auto name = body->find("name");
-  if (name == body->end() || !name->is_string()) {
+void AddOperator(Api& api, const CallPtr& call, Json& body) {
+  auto name = body.find("name");
+  if (name == body.end() || !name->is_string()) {
     return call->Message("missing operator name", 400);
   }
-  if (*name == "scatter-region") return AddScatterOperator(api, call, *body);
+  if (*name == "scatter-region") return AddScatterOperator(api, call, body);
   auto reader = Readers().find(name->get<std::string>());
   if (reader == Readers().end()) return call->Message("unknown operator", 400);
-  const Arguments arguments{*body};
+  const Arguments arguments{body};
   const uint64_t id = arguments.Id(*name == "merge-region" ? "source_region_id" : "region_id");
   if (id == 0) return call->Message("missing region id", 400);
   auto build = reader->second(arguments);
@@ -262,7 +253,7 @@ void AddOperator(Api& api, const CallPtr& call) {
       });
   if (!s.ok()) return call->Message(Message(s), 500);
   Config::Notes notes;
-  const Json roles = body->value("peer_roles", Json());
+  const Json roles = body.value("peer_roles", Json());
   if (std::any_of(roles.begin(), roles.end(), [](const Json& role) { return role != "voter"; })) {
     notes.push_back("peer_roles has no effect: new replicas become voters, and any voter may lead");
   }
@@ -274,10 +265,10 @@ void AddOperator(Api& api, const CallPtr& call) {
 void RegisterOperatorRoutes(Api& api) {
   const Served c = Served::kCluster;
   api.Route("GET", "operators", c, ListOperators);
-  api.Route("POST", "operators", c, AddOperator);
+  api.Route("POST", "operators", c, WithObject(AddOperator));
   api.Route("GET", "operators/records", c, Records);
-  api.Route("GET", "operators/{id}", c, Get);
-  api.Route("DELETE", "operators/{id}", c, Cancel);
+  api.Route("GET", "operators/{id}", c, WithId(Get));
+  api.Route("DELETE", "operators/{id}", c, WithId(Cancel));
 }
 
 }  // namespace tikv::pd

@@ -17,6 +17,12 @@ void LocalRead(Api& api, Done done) {
   std::move(done)(api.meta().RangeLocal(meta::KeyRange::Single("health")).ok());
 }
 
+// A follower needs a leader to follow, the leader must have loaded its state.
+bool HasLeader(Api& api) {
+  const auto leader = api.meta().Leader();
+  return leader && (leader->id != api.meta().Self().id || api.cluster().serving());
+}
+
 // In alphabetical order, as they are listed.
 constexpr Check kReady[] = {
     {"etcd-data-corruption", [](Api&, Done done) { std::move(done)(true); }},
@@ -30,13 +36,7 @@ constexpr Check kReady[] = {
     {"etcd-non-learner",
      [](Api& api, Done done) { std::move(done)(!api.meta().Self().is_learner); }},
     {"etcd-serializable-read", LocalRead},
-    // A follower needs a leader to follow, the leader must have loaded its state.
-    {"leader-promotion",
-     [](Api& api, Done done) {
-       auto leader = api.meta().Leader();
-       const bool self = leader && leader->id == api.meta().Self().id;
-       std::move(done)(leader.has_value() && (!self || api.cluster().serving()));
-     }},
+    {"leader-promotion", [](Api& api, Done done) { std::move(done)(HasLeader(api)); }},
 };
 constexpr Check kLive[] = {{"etcd-serializable-read", LocalRead}};
 
@@ -81,10 +81,7 @@ void RunAll(Api& api, const CallPtr& call, std::vector<Check> checks) {
 }
 
 void Ready(Api& api, const CallPtr& call) {
-  auto leader = api.meta().Leader();
-  const bool self = leader && leader->id == api.meta().Self().id;
-  const bool ready = leader && (!self || api.cluster().serving());
-  ready ? call->Plain("", 200) : call->Plain("no leader or not loaded", 500);
+  HasLeader(api) ? call->Plain("", 200) : call->Plain("no leader or not loaded", 500);
 }
 
 // Timestamps come from PD itself.
@@ -99,21 +96,14 @@ void NoMicroservice(Api&, const CallPtr& call) { call->Message("not support micr
 void RegisterProbeRoutes(Api& api) {
   const Served here = Served::kHere;
   const std::string v2 = "/pd/api/v2/";
-  const std::vector<Check> ready(std::begin(kReady), std::end(kReady));
-  const std::vector<Check> live(std::begin(kLive), std::end(kLive));
   api.Route("GET", v2 + "ready", here, Ready);
-  api.Route("GET", v2 + "readyz", here,
-            [ready](Api& a, const CallPtr& call) { RunAll(a, call, ready); });
-  api.Route("GET", v2 + "livez", here,
-            [live](Api& a, const CallPtr& call) { RunAll(a, call, live); });
-  for (const Check& c : ready) {
-    api.Route("GET", v2 + "readyz/" + c.name, here,
-              [c](Api& a, const CallPtr& call) { RunAll(a, call, {c}); });
-  }
-  for (const Check& c : live) {
-    api.Route("GET", v2 + "livez/" + c.name, here,
-              [c](Api& a, const CallPtr& call) { RunAll(a, call, {c}); });
-  }
+  const auto route = [&](const std::string& path, const std::vector<Check>& checks) {
+    api.Route("GET", v2 + path, here, [checks](Api& a, const CallPtr& c) { RunAll(a, c, checks); });
+  };
+  route("readyz", {std::begin(kReady), std::end(kReady)});
+  route("livez", {std::begin(kLive), std::end(kLive)});
+  for (const Check& check : kReady) route(fmt::format("readyz/{}", check.name), {check});
+  for (const Check& check : kLive) route(fmt::format("livez/{}", check.name), {check});
   api.Route("GET", v2 + "tso/keyspace-groups", here, NoKeyspaceGroups);
   api.Route("POST", v2 + "tso/keyspace-groups", here, NoKeyspaceGroups);
   api.Route("GET", v2 + "tso/keyspace-groups/{id}", here, NoKeyspaceGroups);

@@ -79,17 +79,15 @@ absl::Status ReadRecoveryField(const std::string& name, const Json& value,
   return absl::OkStatus();
 }
 
-void StartRecovery(Api& api, const CallPtr& call) {
-  const auto body = call->Body();
-  if (!body) return;
-  if (!body->is_object()) return call->Message("Store ids are invalid", 400);
+void StartRecovery(Api& api, const CallPtr& call, Json& body) {
+  if (!body.is_object()) return call->Message("Store ids are invalid", 400);
   RecoveryRequest request;
-  for (const auto& [name, value] : body->items()) {
+  for (const auto& [name, value] : body.items()) {
     if (const absl::Status s = ReadRecoveryField(name, value, &request); !s.ok())
       return call->Message(Message(s), 400);
   }
   // Stores that PD does not know always count as failed, which is all that auto-detect asks for.
-  if (request.failed_stores.empty() && !body->value("auto-detect", false))
+  if (request.failed_stores.empty() && !body.value("auto-detect", false))
     return call->Message(fmt::format("{}no store specified", kInvalidRecovery), 500);
   api.cluster().recovery().Start(request, [call](const absl::Status& s) {
     if (s.ok()) return call->Message("Request has been accepted.");
@@ -113,7 +111,7 @@ void AbortRecovery(Api& api, const CallPtr& call) {
 
 void RegisterRecoveryRoutes(Api& api) {
   const std::string path = "admin/unsafe/remove-failed-stores";
-  api.Route("POST", path, Served::kCluster, StartRecovery);
+  api.Route("POST", path, Served::kCluster, WithBody(StartRecovery));
   api.Route("GET", path + "/show", Served::kCluster, ShowRecovery);
   api.Route("POST", path + "/abort", Served::kCluster, AbortRecovery);
 }

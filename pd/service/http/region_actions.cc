@@ -19,10 +19,7 @@ std::string HexError(std::string_view text) {
 std::optional<KeyRange> HexRange(const CallPtr& call, const std::string& start,
                                  const std::string& end) {
   auto s = Unhex(start), e = Unhex(end);
-  if (!s || !e) {
-    call->Message(HexError(s ? end : start), 400);
-    return std::nullopt;
-  }
+  if (!s || !e) return call->Refuse(HexError(s ? end : start));
   return KeyRange(*s, *e);
 }
 
@@ -50,15 +47,13 @@ void Replicated(Api& api, const CallPtr& call) {
 std::optional<KeyRange> BodyRange(const CallPtr& call, const Json& body) {
   if (!body.is_object() || !body.contains("start_key") || !body["start_key"].is_string() ||
       !body.contains("end_key") || !body["end_key"].is_string()) {
-    call->Message("start_key or end_key is not string", 400);
-    return std::nullopt;
+    return call->Refuse("start_key or end_key is not string");
   }
   return HexRange(call, body["start_key"].get<std::string>(), body["end_key"].get<std::string>());
 }
 
-void Accelerate(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  auto range = body ? BodyRange(call, *body) : std::nullopt;
+void Accelerate(Api& api, const CallPtr& call, Json& body) {
+  auto range = BodyRange(call, body);
   if (!range) return;
   api.cluster().checkers().CheckSoon(*range);
   call->Plain(fmt::format("\"Accelerate regions scheduling in a given range [{},{})\"\n",
@@ -66,12 +61,10 @@ void Accelerate(Api& api, const CallPtr& call) {
               200);
 }
 
-void AccelerateBatch(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  if (!body->is_array()) return call->InputError("json: cannot unmarshal into array");
+void AccelerateBatch(Api& api, const CallPtr& call, Json& body) {
+  if (!body.is_array()) return call->InputError("json: cannot unmarshal into array");
   std::string ranges;
-  for (const Json& item : *body) {
+  for (const Json& item : body) {
     auto range = BodyRange(call, item);
     if (!range) return;
     api.cluster().checkers().CheckSoon(*range);
@@ -97,20 +90,18 @@ std::optional<std::vector<uint64_t>> RegionsToScatter(Api& api, const CallPtr& c
   const auto is_id = [](const Json& id) { return AsUint(id).has_value(); };
   if (list == body.end() || !list->is_array() || list->empty() ||
       !std::all_of(list->begin(), list->end(), is_id)) {
-    call->Message("regions_id is invalid", 500);
-    return std::nullopt;
+    return call->Refuse("regions_id is invalid", 500);
   }
   for (const Json& id : *list) ids.push_back(*AsUint(id));
   return ids;
 }
 
-void Scatter(Api& api, const CallPtr& call) {
+void Scatter(Api& api, const CallPtr& call, Json& body) {
   constexpr uint64_t kDefaultRetries = 5;
-  const auto body = call->Body();
-  auto ids = body ? RegionsToScatter(api, call, *body) : std::nullopt;
+  auto ids = RegionsToScatter(api, call, body);
   if (!ids) return;
-  api.cluster().jobs().Scatter(*std::move(ids), {JsonMember(*body, "group", std::string())},
-                               JsonMember(*body, "retry_limit", kDefaultRetries),
+  api.cluster().jobs().Scatter(*std::move(ids), {JsonMember(body, "group", std::string())},
+                               JsonMember(body, "retry_limit", kDefaultRetries),
                                [call](absl::StatusOr<ScatterResult> result) {
                                  if (!result.ok()) return call->Error(result.status());
                                  call->Reply({{"processed-percentage", result->percentage}});
@@ -118,14 +109,12 @@ void Scatter(Api& api, const CallPtr& call) {
 }
 
 // Orders splits; the stores carry them out, which the region lists show.
-void Split(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  const bool given = body->is_object() && body->contains("split_keys") &&
-                     (*body)["split_keys"].is_array() && !(*body)["split_keys"].empty();
+void Split(Api& api, const CallPtr& call, Json& body) {
+  const bool given = body.is_object() && body.contains("split_keys") &&
+                     body["split_keys"].is_array() && !body["split_keys"].empty();
   if (!given) return call->Message("split_keys should be provided.", 400);
   std::map<uint64_t, std::vector<std::string>> by_region;
-  for (const Json& text : (*body)["split_keys"]) {
+  for (const Json& text : body["split_keys"]) {
     auto key = text.is_string() ? Unhex(text.get<std::string>()) : std::nullopt;
     if (!key) return call->Message("split_keys should be hex strings", 400);
     RegionPtr r = api.cluster().Read([&](const ClusterState& s) { return s.regions.ByKey(*key); });
@@ -141,14 +130,12 @@ void Split(Api& api, const CallPtr& call) {
         });
     ordered += s.ok() ? keys.size() : 0;
   }
-  call->Reply({{"processed-percentage", 100 * ordered / (*body)["split_keys"].size()},
+  call->Reply({{"processed-percentage", 100 * ordered / body["split_keys"].size()},
                {"regions-id", Json::array()}});
 }
 
-void DropRegion(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"));
-  if (!id) return;
-  api.cluster().regions().Drop(RegionId(*id));
+void DropRegion(Api& api, const CallPtr& call, uint64_t id) {
+  api.cluster().regions().Drop(RegionId(id));
   call->Message("The region is removed from server cache.");
 }
 
@@ -162,11 +149,11 @@ void DropRegions(Api& api, const CallPtr& call) {
 void RegisterRegionActionRoutes(Api& api) {
   const Served c = Served::kCluster;
   api.Route("GET", "regions/replicated", c, Replicated);
-  api.Route("POST", "regions/accelerate-schedule", c, Accelerate);
-  api.Route("POST", "regions/accelerate-schedule/batch", c, AccelerateBatch);
-  api.Route("POST", "regions/scatter", c, Scatter);
-  api.Route("POST", "regions/split", c, Split);
-  api.Route("DELETE", "admin/cache/region/{id}", c, DropRegion);
+  api.Route("POST", "regions/accelerate-schedule", c, WithBody(Accelerate));
+  api.Route("POST", "regions/accelerate-schedule/batch", c, WithBody(AccelerateBatch));
+  api.Route("POST", "regions/scatter", c, WithBody(Scatter));
+  api.Route("POST", "regions/split", c, WithBody(Split));
+  api.Route("DELETE", "admin/cache/region/{id}", c, WithId(DropRegion));
   api.Route("DELETE", "admin/cache/regions", c, DropRegions);
 }
 

@@ -60,8 +60,7 @@ std::optional<int64_t> Limit(const CallPtr& call) {
   const std::string text = call->Query("limit");
   if (text.empty()) return kDefaultLimit;
   if (text.find_first_not_of("-0123456789") != text.npos || text.size() > 18) {
-    call->Message(GoNumberError("Atoi", text), 400);
-    return std::nullopt;
+    return call->Refuse(GoNumberError("Atoi", text));
   }
   const int64_t n = std::atoll(text.c_str());
   return n <= 0 ? kDefaultLimit : std::min(n, kMaxLimit);
@@ -75,11 +74,9 @@ RegionPtr Find(Api& api, uint64_t id) {
   return api.cluster().regions().Lookup([&](const RegionTable& t) { return t.ById(RegionId(id)); });
 }
 
-void ById(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"));
-  if (!id) return;
-  RegionPtr r = Find(api, *id);
-  r != nullptr ? call->Reply(RegionJson(*r)) : NoSuchRegion(call, *id);
+void ById(Api& api, const CallPtr& call, uint64_t id) {
+  RegionPtr r = Find(api, id);
+  r != nullptr ? call->Reply(RegionJson(*r)) : NoSuchRegion(call, id);
 }
 
 // A key as the caller wrote it; nullopt after a 400.
@@ -117,13 +114,12 @@ void InRange(Api& api, const CallPtr& call) {
   call->ReplyCompact(RegionsJson(api.cluster().regions().Scan(*start, *end, *limit)));
 }
 
-void OfKeyspace(Api& api, const CallPtr& call) {
-  const auto id = call->Id(call->Param("id"));
-  const auto limit = id ? Limit(call) : std::nullopt;
+void OfKeyspace(Api& api, const CallPtr& call, uint64_t id) {
+  const auto limit = Limit(call);
   if (!limit) return;
   const auto regions =
       api.cluster().Read([&](const ClusterState& s) -> absl::StatusOr<std::vector<RegionPtr>> {
-        ASSIGN_OR_RETURN(const Keyspace keyspace, s.keyspaces.ById(*id));
+        ASSIGN_OR_RETURN(const Keyspace keyspace, s.keyspaces.ById(id));
         const auto bounds = KeyspaceBounds(keyspace.id());
         return s.regions.BatchScan({{bounds[0], bounds[1]}, {bounds[2], bounds[3]}}, *limit, false);
       });
@@ -136,12 +132,10 @@ void Count(Api& api, const CallPtr& call) {
   call->ReplyCompact({{"count", n}, {"regions", nullptr}});
 }
 
-void OfStore(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"));
-  if (!id) return;
+void OfStore(Api& api, const CallPtr& call, uint64_t id) {
   call->ReplyCompact(RegionsJson(api.cluster().Read([&](const ClusterState& s) {
     std::vector<RegionPtr> out;
-    const StoreRegions& held = s.regions.OfStore(StoreId(*id));
+    const StoreRegions& held = s.regions.OfStore(StoreId(id));
     for (const RegionIdSet* set : {&held.leaders, &held.followers, &held.learners}) {
       for (uint64_t region : set->ids()) out.push_back(s.regions.ById(RegionId(region)));
     }
@@ -149,11 +143,9 @@ void OfStore(Api& api, const CallPtr& call) {
   })));
 }
 
-void Siblings(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"));
-  if (!id) return;
-  RegionPtr r = Find(api, *id);
-  if (r == nullptr) return NoSuchRegion(call, *id);
+void Siblings(Api& api, const CallPtr& call, uint64_t id) {
+  RegionPtr r = Find(api, id);
+  if (r == nullptr) return NoSuchRegion(call, id);
   call->ReplyCompact(RegionsJson(api.cluster().Read([&](const ClusterState& s) {
     std::vector<RegionPtr> out;
     if (RegionPtr prev = s.regions.Prev(r->start())) out.push_back(prev);
@@ -342,14 +334,14 @@ void HealthOfRegions(Api& api, const CallPtr& call) {
 
 void RegisterRegionRoutes(Api& api) {
   const Served c = Served::kCluster;
-  api.Route("GET", "region/id/{id}", c, ById);
+  api.Route("GET", "region/id/{id}", c, WithId(ById));
   api.Route("GET", "region/key/{key}", c, ByKey);
   api.Route("GET", "regions", c, All);
   api.Route("GET", "regions/key", c, InRange);
   api.Route("GET", "regions/count", c, Count);
-  api.Route("GET", "regions/store/{id}", c, OfStore);
-  api.Route("GET", "regions/keyspace/id/{id}", c, OfKeyspace);
-  api.Route("GET", "regions/sibling/{id}", c, Siblings);
+  api.Route("GET", "regions/store/{id}", c, WithId(OfStore));
+  api.Route("GET", "regions/keyspace/id/{id}", c, WithId(OfKeyspace));
+  api.Route("GET", "regions/sibling/{id}", c, WithId(Siblings));
   api.Route("GET", "regions/range-holes", c, Holes);
   api.Route("GET", "/pd/api/v2/regions/health", Served::kLeader, HealthOfRegions);
   for (const auto& [name, measure] : Tops()) {

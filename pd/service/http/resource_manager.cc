@@ -45,12 +45,10 @@ void ShowControllerConfig(Api& api, const CallPtr& call) {
                    });
 }
 
-void SetControllerConfig(Api& api, const CallPtr& call) {
-  auto body = call->Body(false);
-  if (!body) return;
-  if (!body->is_object()) return call->Message("json: cannot unmarshal into map", 400);
+void SetControllerConfig(Api& api, const CallPtr& call, Json& body) {
+  if (!body.is_object()) return call->Message("json: cannot unmarshal into map", 400);
   api.meta().Range(meta::KeyRange::Single(kControllerKey), {},
-                   [&api, call, items = *std::move(body)](absl::StatusOr<meta::RangeResult> found) {
+                   [&api, call, items = std::move(body)](absl::StatusOr<meta::RangeResult> found) {
                      if (!found.ok()) return call->Error(found.status());
                      Json config = Stored(found);
                      for (const auto& [key, value] : items.items()) {
@@ -71,7 +69,7 @@ void SetControllerConfig(Api& api, const CallPtr& call) {
 void RegisterResourceManagerRoutes(Api& api) {
   const std::string path = "/resource-manager/api/v1/config/controller";
   api.Route("GET", path, Served::kLeader, ShowControllerConfig);
-  api.Route("POST", path, Served::kLeader, SetControllerConfig);
+  api.Route("POST", path, Served::kLeader, WithBody(SetControllerConfig, /*typed=*/false));
 }
 
 }  // namespace tikv::pd

@@ -35,9 +35,8 @@ void SetRuleList(Api& api, const CallPtr& call, const Json& list, const char* su
   api.cluster().settings().ChangeRulesAndReplicas(edit, call->Then(success));
 }
 
-void SetRule(Api& api, const CallPtr& call) {
-  const auto body = call->Body();
-  if (body) SetRuleList(api, call, Json::array({*body}), "Update rule successfully.");
+void SetRule(Api& api, const CallPtr& call, Json& body) {
+  SetRuleList(api, call, Json::array({body}), "Update rule successfully.");
 }
 
 void SetRules(Api& api, const CallPtr& call) {
@@ -101,14 +100,12 @@ void ReplaceGroupSettings(RuleGroup settings, RuleGroup* group) {
   *group = std::move(settings);
 }
 
-void SetGroup(Api& api, const CallPtr& call) {
-  const auto body = call->Body();
-  if (!body) return;
-  const std::string id = JsonMember(*body, "id", std::string());
+void SetGroup(Api& api, const CallPtr& call, Json& body) {
+  const std::string id = JsonMember(body, "id", std::string());
   RuleGroup settings;
   settings.configured = true;
   absl::Status valid = CheckGroupId(id);
-  valid.Update(ParseGroupSettings(*body, "", &settings));
+  valid.Update(ParseGroupSettings(body, "", &settings));
   if (!valid.ok()) return call->Error(valid);
   EditRules(api, call, "Update rule group successfully.",
             [&](RulePatch& patch) { ReplaceGroupSettings(settings, &patch.Edit(id)); });
@@ -158,16 +155,14 @@ void SetBundles(Api& api, const CallPtr& call) {
   });
 }
 
-void SetBundle(Api& api, const CallPtr& call) {
-  const auto body = call->Body();
-  if (!body) return;
+void SetBundle(Api& api, const CallPtr& call, Json& body) {
   const std::string& id = call->Param("group");
-  if (const std::string named = JsonMember(*body, "group_id", id); !named.empty() && named != id) {
+  if (const std::string named = JsonMember(body, "group_id", id); !named.empty() && named != id) {
     return call->Message(fmt::format("group id {} does not match request URI {}",
                                      named.substr(0, 256), id.substr(0, 256)),
                          400);
   }
-  absl::StatusOr<RuleGroup> group = ParseBundle(*body, id);
+  absl::StatusOr<RuleGroup> group = ParseBundle(body, id);
   if (!group.ok()) return call->Error(group.status());
   EditRules(api, call, "Update group and rules successfully.",
             [&](RulePatch& patch) { patch.Edit(id) = *std::move(group); });
@@ -204,12 +199,12 @@ void RegisterRuleChangeRoutes(Api& api) {
   const Served c = Served::kCluster;
   api.Route("POST", "config/rules", c, SetRules);
   api.Route("POST", "config/rules/batch", c, BatchRules);
-  api.Route("POST", "config/rule", c, SetRule);
+  api.Route("POST", "config/rule", c, WithBody(SetRule));
   api.Route("DELETE", "config/rule/{group}/{id}", c, DeleteRule);
-  api.Route("POST", "config/rule_group", c, SetGroup);
+  api.Route("POST", "config/rule_group", c, WithBody(SetGroup));
   api.Route("DELETE", "config/rule_group/{id}", c, DeleteGroup);
   api.Route("POST", "config/placement-rule", c, SetBundles);
-  api.Route("POST", "config/placement-rule/{group}", c, SetBundle);
+  api.Route("POST", "config/placement-rule/{group}", c, WithBody(SetBundle));
   api.Route("DELETE", "config/placement-rule/{group}", c, DeleteBundles);
 }
 

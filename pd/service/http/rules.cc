@@ -63,14 +63,13 @@ void KeyRules(Api& api, const CallPtr& call) {
 // nullptr after a 400 or 404.
 RegionPtr RegionOf(Api& api, const CallPtr& call) {
   const std::string text = call->Param("id");
-  const bool digits =
-      !text.empty() && text.size() < 20 && text.find_first_not_of("0123456789") == text.npos;
-  if (!digits) {
+  const std::optional<uint64_t> id = text.size() < 20 ? ParseDecimal(text) : std::nullopt;
+  if (!id) {
     call->Message("[PD:region:ErrRegionInvalidID]invalid region id", 400);
     return nullptr;
   }
-  RegionPtr r = api.cluster().Read(
-      [&](const ClusterState& s) { return s.regions.ById(RegionId(std::stoull(text))); });
+  RegionPtr r =
+      api.cluster().Read([&](const ClusterState& s) { return s.regions.ById(RegionId(*id)); });
   if (r == nullptr) {
     call->Message(fmt::format("[PD:region:ErrRegionNotFound]region {} not found", text), 404);
   }

@@ -13,16 +13,11 @@ constexpr char kApplied[] = "The scheduler has been applied to the store.";
 
 // Seconds of a pause, bounded to what a time can hold.
 std::optional<int64_t> Delay(const CallPtr& call, const Json& body) {
-  if (!body.is_object() || !body.contains("delay")) {
-    call->Message("missing pause time", 400);
-    return std::nullopt;
+  const auto d = body.find("delay");
+  if (d == body.end() || !d->is_number() || !(d->get<double>() >= 0) || d->get<double>() > 1e9) {
+    return call->Refuse("missing pause time");
   }
-  const Json& d = body["delay"];
-  if (!d.is_number() || !(d.get<double>() >= 0) || d.get<double>() > 1e9) {
-    call->Message("missing pause time", 400);
-    return std::nullopt;
-  }
-  return static_cast<int64_t>(d.get<double>());
+  return static_cast<int64_t>(d->get<double>());
 }
 
 void ListSchedulers(Api& api, const CallPtr& call) {
@@ -46,19 +41,14 @@ void ListSchedulers(Api& api, const CallPtr& call) {
   }));
 }
 
-void AddScheduler(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  if (!body->is_object()) return call->InputError("json: cannot unmarshal into map");
-  const std::string name = body->contains("name") && (*body)["name"].is_string()
-                               ? (*body)["name"].get<std::string>()
-                               : "";
+void AddScheduler(Api& api, const CallPtr& call, Json& body) {
+  const std::string name = JsonMember(body, "name", std::string());
   if (name.empty()) return call->Message("missing scheduler name", 400);
   auto fresh = std::shared_ptr<Scheduler>(NewScheduler(name));
   if (fresh == nullptr) return call->Message("unknown scheduler", 400);
   std::optional<StoreId> store;
   if (fresh->PerStore()) {
-    const auto id = body->contains("store_id") ? AsUint((*body)["store_id"]) : std::nullopt;
+    const auto id = body.contains("store_id") ? AsUint(body["store_id"]) : std::nullopt;
     if (!id) return call->Message("missing store id", 400);
     store.emplace(*id);
   }
@@ -74,11 +64,8 @@ std::optional<std::pair<std::string, uint64_t>> StoreForm(const std::string& nam
     const std::string prefix = std::string(base) + "-";
     if (!name.starts_with(prefix)) continue;
     const std::string digits = name.substr(prefix.size());
-    if (digits.empty() || digits.size() > 19 ||
-        digits.find_first_not_of("0123456789") != digits.npos) {
-      return std::nullopt;
-    }
-    return std::pair(std::string(base), std::stoull(digits));
+    const std::optional<uint64_t> id = digits.size() < 20 ? ParseDecimal(digits) : std::nullopt;
+    if (id) return std::pair(std::string(base), *id);
   }
   return std::nullopt;
 }
@@ -94,10 +81,8 @@ void Remove(Api& api, const CallPtr& call) {
   api.cluster().schedulers().RemoveStore(form->first, StoreId(form->second), std::move(done));
 }
 
-void Pause(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  auto delay = Delay(call, *body);
+void Pause(Api& api, const CallPtr& call, Json& body) {
+  auto delay = Delay(call, body);
   if (!delay) return;
   const bool found = api.cluster().schedulers().Pause(call->Param("name"), *delay * 1000);
   found ? call->Message("Pause or resume the scheduler successfully.")
@@ -173,10 +158,8 @@ void GetChecker(Api& api, const CallPtr& call) {
   call->Reply({{"paused", paused}});
 }
 
-void PauseChecker(Api& api, const CallPtr& call) {
-  auto body = call->Body();
-  if (!body) return;
-  auto delay = Delay(call, *body);
+void PauseChecker(Api& api, const CallPtr& call, Json& body) {
+  auto delay = Delay(call, body);
   if (!delay) return;
   const std::string name = call->Param("name");
   if (!RegionChecker::Known(name)) {
@@ -193,16 +176,16 @@ void PauseChecker(Api& api, const CallPtr& call) {
 void RegisterSchedulerRoutes(Api& api) {
   const Served c = Served::kCluster;
   api.Route("GET", "schedulers", c, ListSchedulers);
-  api.Route("POST", "schedulers", c, AddScheduler);
+  api.Route("POST", "schedulers", c, WithObject(AddScheduler));
   api.Route("DELETE", "schedulers/{name}", c, Remove);
-  api.Route("POST", "schedulers/{name}", c, Pause);
+  api.Route("POST", "schedulers/{name}", c, WithBody(Pause));
   api.Route("GET", "schedulers/diagnostic/{name}", c, Diagnostic);
   api.Route("GET", "scheduler-config/{name}/list", c, GetConfig);
   api.Route("GET", "scheduler-config/{name}/config", c, GetConfig);
   api.Route("POST", "scheduler-config/{name}/config", c, SetConfig);
   api.Route("DELETE", "scheduler-config/{name}/delete/{store}", c, DeleteConfig);
   api.Route("GET", "checker/{name}", c, GetChecker);
-  api.Route("POST", "checker/{name}", c, PauseChecker);
+  api.Route("POST", "checker/{name}", c, WithBody(PauseChecker));
 }
 
 }  // namespace tikv::pd

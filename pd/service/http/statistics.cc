@@ -1,4 +1,6 @@
 // Sums over regions, and resolved timestamps.
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 
 #include "lib/base/status.h"
@@ -115,19 +117,16 @@ void MinResolvedOfCluster(Api& api, const CallPtr& call) {
   if (scope.empty()) return MinResolved(api, call, {}, true, false);
   if (scope == "cluster") return MinResolved(api, call, LiveStores(api), true, true);
   std::vector<uint64_t> ids;
-  for (size_t at = 0; at <= scope.size();) {
-    const size_t comma = std::min(scope.find(',', at), scope.size());
-    auto id = call->Id(scope.substr(at, comma - at));
+  for (const auto text : absl::StrSplit(scope, ',')) {
+    auto id = call->Id(std::string(text));
     if (!id) return;
     ids.push_back(*id);
-    at = comma + 1;
   }
   MinResolved(api, call, ids, false, true);
 }
 
-void MinResolvedOfStore(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"));
-  if (id) MinResolved(api, call, {*id}, false, false);
+void MinResolvedOfStore(Api& api, const CallPtr& call, uint64_t id) {
+  MinResolved(api, call, {id}, false, false);
 }
 
 }  // namespace
@@ -136,7 +135,7 @@ void RegisterStatisticRoutes(Api& api) {
   const Served c = Served::kCluster;
   api.Route("GET", "stats/region", c, RangeStats);
   api.Route("GET", "min-resolved-ts", c, MinResolvedOfCluster);
-  api.Route("GET", "min-resolved-ts/{id}", c, MinResolvedOfStore);
+  api.Route("GET", "min-resolved-ts/{id}", c, WithId(MinResolvedOfStore));
 }
 
 }  // namespace tikv::pd

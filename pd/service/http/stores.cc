@@ -7,6 +7,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "lib/config/literal.h"
 #include "pd/core/duration.h"
 #include "pd/schedule/filter.h"
 #include "pd/service/http/api.h"
@@ -143,11 +144,7 @@ void GetStores(Api& api, const CallPtr& call) {
   }));
 }
 
-std::string Lower(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-  return out;
-}
+using config::Lowercase;
 
 void CheckStores(Api& api, const CallPtr& call) {
   static const std::set<std::string>* const kStates =
@@ -156,48 +153,43 @@ void CheckStores(Api& api, const CallPtr& call) {
   std::set<std::string> wanted;
   for (const auto& [name, value] : call->request().query) {
     if (name != "state") continue;
-    if (!kStates->contains(Lower(value))) {
+    if (!kStates->contains(Lowercase(value))) {
       return call->Message(fmt::format("unknown StoreState: {}", value.substr(0, 64)), 400);
     }
-    wanted.insert(Lower(value));
+    wanted.insert(Lowercase(value));
   }
   call->Reply(StoreList(api, [&](const StoreInfo& s, const ClusterView& v) {
-    return wanted.contains(Lower(s.StateName(v.now_ms, v.config.schedule().max_store_down_ms))) ||
-           wanted.contains(Lower(metapb::NodeState_Name(s.meta.node_state())));
+    return wanted.contains(
+               Lowercase(s.StateName(v.now_ms, v.config.schedule().max_store_down_ms))) ||
+           wanted.contains(Lowercase(metapb::NodeState_Name(s.meta.node_state())));
   }));
 }
 
-void GetStore(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"), true);
-  if (!id) return;
+void GetStore(Api& api, const CallPtr& call, uint64_t id) {
   auto found = api.cluster().ReadView(
       [&](const ClusterState& state, const ClusterView& view) -> absl::StatusOr<Json> {
-        ASSIGN_OR_RETURN(const StoreInfo* s, state.stores.Get(StoreId(*id)));
+        ASSIGN_OR_RETURN(const StoreInfo* s, state.stores.Get(StoreId(id)));
         return StoreJson(view, *s);
       });
   found.ok() ? call->Reply(*found) : call->Error(found.status());
 }
 
-void DeleteStore(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"), true);
-  if (!id) return;
+void DeleteStore(Api& api, const CallPtr& call, uint64_t id) {
   const std::string force = call->Query("force");
   const bool destroyed = call->request().Query("force") && force != "false" && force != "0";
-  api.cluster().stores().Remove(StoreId(*id), destroyed,
+  api.cluster().stores().Remove(StoreId(id), destroyed,
                                 call->Then("The store is set as Offline.", 400));
 }
 
-void SetState(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"), true);
-  if (!id) return;
+void SetState(Api& api, const CallPtr& call, uint64_t id) {
   const std::string state = call->Query("state");
-  const bool up = Lower(state) == "up", offline = Lower(state) == "offline";
+  const bool up = Lowercase(state) == "up", offline = Lowercase(state) == "offline";
   const bool known = api.cluster().Read(
-      [&](const ClusterState& s) { return s.stores.Find(StoreId(*id)) != nullptr; });
+      [&](const ClusterState& s) { return s.stores.Find(StoreId(id)) != nullptr; });
   if (known && !up && !offline) {
     return call->Message(fmt::format("invalid state {}", state.substr(0, 64)), 400);
   }
-  const StoreId store(*id);
+  const StoreId store(id);
   auto done = call->Then("The store's state is updated.", 400);
   if (!up) return api.cluster().stores().Remove(store, false, std::move(done));
   api.cluster().stores().CancelRemoval(store, std::move(done));
@@ -210,9 +202,8 @@ Callback<absl::Status> ThenOr500(const CallPtr& call, std::string text) {
   };
 }
 
-void SetLabels(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"), true);
-  auto body = id ? call->Body() : std::nullopt;
+void SetLabels(Api& api, const CallPtr& call, uint64_t id) {
+  auto body = call->Body();
   if (!body) return;
   std::map<std::string, std::string> labels;
   if (!body->is_object()) return call->InputError("json: cannot unmarshal into map[string]string");
@@ -223,46 +214,39 @@ void SetLabels(Api& api, const CallPtr& call) {
     labels[key] = value.get<std::string>();
   }
   const bool replace = call->Query("force") == "true";
-  api.cluster().stores().SetLabels(StoreId(*id), labels, replace,
+  api.cluster().stores().SetLabels(StoreId(id), labels, replace,
                                    ThenOr500(call, "The store's label is updated."));
 }
 
-void DeleteLabel(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"), true);
-  auto body = id ? call->Body() : std::nullopt;
+void DeleteLabel(Api& api, const CallPtr& call, uint64_t id) {
+  auto body = call->Body();
   if (!body) return;
   if (!body->is_string()) return call->InputError("json: cannot unmarshal into string");
   const std::string key = body->get<std::string>();
   api.cluster().stores().DeleteLabel(
-      StoreId(*id), key,
-      ThenOr500(call, fmt::format("The label {} is deleted for store {}.", key, *id)));
+      StoreId(id), key,
+      ThenOr500(call, fmt::format("The label {} is deleted for store {}.", key, id)));
 }
 
 // A number of the body, at least 0; nullopt after a 400.
 std::optional<double> Number(const CallPtr& call, const Json& body, const char* name,
                              const char* unset, const char* bad) {
   auto it = body.find(name);
-  if (it == body.end()) {
-    call->Message(unset, 400);
-    return std::nullopt;
-  }
+  if (it == body.end()) return call->Refuse(unset);
   if (!it->is_number() || it->get<double>() < 0 || it->get<double>() > 1e12) {
-    call->Message(bad, 400);
-    return std::nullopt;
+    return call->Refuse(bad);
   }
   return it->get<double>();
 }
 
-void SetWeight(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"), true);
-  auto body = id ? call->Body() : std::nullopt;
+void SetWeight(Api& api, const CallPtr& call, uint64_t id) {
+  auto body = call->Object();
   if (!body) return;
-  if (!body->is_object()) return call->InputError("json: cannot unmarshal into map");
   auto leader = Number(call, *body, "leader", "leader weight unset", "bad format leader weight");
   if (!leader) return;
   auto region = Number(call, *body, "region", "region weight unset", "bad format region weight");
   if (!region) return;
-  api.cluster().stores().SetWeight(StoreId(*id), *leader, *region,
+  api.cluster().stores().SetWeight(StoreId(id), *leader, *region,
                                    ThenOr500(call, "The store's weight is updated."));
 }
 
@@ -275,36 +259,27 @@ struct LimitRequest {
 
 // nullopt after a 400.
 std::optional<LimitRequest> ReadLimit(const CallPtr& call) {
-  auto body = call->Body();
+  auto body = call->Object();
   if (!body) return std::nullopt;
-  if (!body->is_object()) {
-    call->InputError("json: cannot unmarshal into map");
-    return std::nullopt;
-  }
   auto rate =
       Number(call, *body, "rate", "rate unset", "invalid rate which should be larger than 0");
   if (!rate) return std::nullopt;
   LimitRequest out{.rate = *rate};
   if (const std::string ttl = call->Query("ttlSecond"); !ttl.empty()) {
     if (!absl::SimpleAtoi(ttl, &out.ttl_seconds.emplace()) || *out.ttl_seconds < 0) {
-      call->Message(GoNumberError("Atoi", ttl), 400);
-      return std::nullopt;
+      return call->Refuse(GoNumberError("Atoi", ttl));
     }
   }
   if (auto labels = body->find("labels"); labels != body->end() && !labels->is_null()) {
     const auto is_string = [](const Json& value) { return value.is_string(); };
     if (!labels->is_object() || !std::all_of(labels->begin(), labels->end(), is_string)) {
-      call->Message("labels should be an object of strings", 400);
-      return std::nullopt;
+      return call->Refuse("labels should be an object of strings");
     }
     for (const auto& [key, value] : labels->items()) out.labels[key] = value.get<std::string>();
   }
   if (auto type = body->find("type"); type != body->end()) {
     if (type->is_string()) out.type = type->get<std::string>();
-    if (out.type != "add-peer" && out.type != "remove-peer") {
-      call->Message("unknown type", 400);
-      return std::nullopt;
-    }
+    if (out.type != "add-peer" && out.type != "remove-peer") return call->Refuse("unknown type");
   }
   return out;
 }
@@ -328,13 +303,11 @@ void SetTemporaryLimit(Api& api, const CallPtr& call, const std::vector<StoreId>
   status.ok() ? call->Message("The store's limit is updated.") : call->Error(status);
 }
 
-void SetLimit(Api& api, const CallPtr& call) {
-  auto id = call->Id(call->Param("id"), true);
-  if (!id) return;
+void SetLimit(Api& api, const CallPtr& call, uint64_t id) {
   auto limit = ReadLimit(call);
   if (!limit) return;
-  if (limit->ttl_seconds) return SetTemporaryLimit(api, call, {StoreId(*id)}, *limit);
-  api.cluster().stores().SetLimit(StoreId(*id), limit->type, limit->rate,
+  if (limit->ttl_seconds) return SetTemporaryLimit(api, call, {StoreId(id)}, *limit);
+  api.cluster().stores().SetLimit(StoreId(id), limit->type, limit->rate,
                                   ThenOr500(call, "The store's limit is updated."));
 }
 
@@ -360,16 +333,14 @@ void SetAllLimits(Api& api, const CallPtr& call) {
       call->Then("The store's limit is updated."));
 }
 
-void GetLimits(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().Read([](const ClusterState& s) {
-    Json out = Json::object();
-    for (const auto& [id, store] : s.stores.all()) {
-      if (store.removed()) continue;
-      const StoreLimit l = s.config.schedule().LimitOf(store.id());
-      out[std::to_string(id)] = {{"add-peer", l.add_peer}, {"remove-peer", l.remove_peer}};
-    }
-    return out;
-  }));
+Json GetLimits(const ClusterState& s) {
+  Json out = Json::object();
+  for (const auto& [id, store] : s.stores.all()) {
+    if (store.removed()) continue;
+    const StoreLimit l = s.config.schedule().LimitOf(store.id());
+    out[std::to_string(id)] = {{"add-peer", l.add_peer}, {"remove-peer", l.remove_peer}};
+  }
+  return out;
 }
 
 void RemoveTombstones(Api& api, const CallPtr& call) {
@@ -399,16 +370,14 @@ void GetProgress(Api& api, const CallPtr& call) {
   call->Message(fmt::format("{}action: {}", kError, action.substr(0, 64)), 404);
 }
 
-void GetLabels(Api& api, const CallPtr& call) {
-  call->Reply(api.cluster().Read([](const ClusterState& s) {
-    std::set<std::pair<std::string, std::string>> seen;
-    for (const auto& [id, store] : s.stores.all()) {
-      for (const auto& l : store.meta.labels()) seen.emplace(l.key(), l.value());
-    }
-    Json out = Json::array();
-    for (const auto& [key, value] : seen) out.push_back({{"key", key}, {"value", value}});
-    return out;
-  }));
+Json GetLabels(const ClusterState& s) {
+  std::set<std::pair<std::string, std::string>> seen;
+  for (const auto& [id, store] : s.stores.all()) {
+    for (const auto& l : store.meta.labels()) seen.emplace(l.key(), l.value());
+  }
+  Json out = Json::array();
+  for (const auto& [key, value] : seen) out.push_back({{"key", key}, {"value", value}});
+  return out;
 }
 
 void StoresByLabel(Api& api, const CallPtr& call) {
@@ -426,17 +395,17 @@ void RegisterStoreRoutes(Api& api) {
   api.Route("GET", "stores", c, GetStores);
   api.Route("GET", "stores/check", c, CheckStores);
   api.Route("GET", "stores/progress", c, GetProgress);
-  api.Route("GET", "stores/limit", c, GetLimits);
+  api.Route("GET", "stores/limit", c, ShowState(GetLimits));
   api.Route("POST", "stores/limit", c, SetAllLimits);
   api.Route("DELETE", "stores/remove-tombstone", c, RemoveTombstones);
-  api.Route("GET", "store/{id}", c, GetStore);
-  api.Route("DELETE", "store/{id}", c, DeleteStore);
-  api.Route("POST", "store/{id}/state", c, SetState);
-  api.Route("POST", "store/{id}/label", c, SetLabels);
-  api.Route("DELETE", "store/{id}/label", c, DeleteLabel);
-  api.Route("POST", "store/{id}/weight", c, SetWeight);
-  api.Route("POST", "store/{id}/limit", c, SetLimit);
-  api.Route("GET", "labels", c, GetLabels);
+  api.Route("GET", "store/{id}", c, WithId(GetStore, /*typed=*/true));
+  api.Route("DELETE", "store/{id}", c, WithId(DeleteStore, /*typed=*/true));
+  api.Route("POST", "store/{id}/state", c, WithId(SetState, /*typed=*/true));
+  api.Route("POST", "store/{id}/label", c, WithId(SetLabels, /*typed=*/true));
+  api.Route("DELETE", "store/{id}/label", c, WithId(DeleteLabel, /*typed=*/true));
+  api.Route("POST", "store/{id}/weight", c, WithId(SetWeight, /*typed=*/true));
+  api.Route("POST", "store/{id}/limit", c, WithId(SetLimit, /*typed=*/true));
+  api.Route("GET", "labels", c, ShowState(GetLabels));
   api.Route("GET", "labels/stores", c, StoresByLabel);
 }
 
