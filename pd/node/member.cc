@@ -60,7 +60,6 @@ struct Member::Impl {
   std::unique_ptr<meta::PeerTransport> transport;
   std::unique_ptr<meta::ReplicatedStore> store;
   std::unique_ptr<tso::Allocator> tso;
-  std::unique_ptr<NodeMetrics> metrics;
   Host host;
   std::unique_ptr<Cluster> cluster;
   std::unique_ptr<RegionMirror> mirror;  // Null without a region cache.
@@ -127,7 +126,7 @@ absl::Status Member::Impl::CreateStore() {
   tso_options.update_interval = options.config.tso_update_physical_interval;
   tso_options.oracle.window_ms = options.config.tso_save_interval / milliseconds(1);
   tso = std::make_unique<tso::Allocator>(tso_options, ports.clock, ports.tso, store.get());
-  metrics = std::make_unique<NodeMetrics>(ports.registry, store.get(), tso.get(), ports.clock);
+  RegisterNodeMetrics(ports.registry, store.get(), tso.get(), ports.clock);
   return absl::OkStatus();
 }
 

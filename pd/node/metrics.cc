@@ -21,11 +21,9 @@ void CollectStore(meta::ReplicatedStore* store, metrics::Samples* out) {
   out->AddGauge("etcd_mvcc_db_total_size_in_use_in_bytes", "Size of the metadata.", {}, bytes);
   out->AddGauge("etcd_debugging_mvcc_current_revision", "Revision of the metadata.", {},
                 static_cast<double>(store->revision()));
-  for (const char* name : {"committedIndex", "appliedIndex", "term"}) {
-    const std::string type = name;
-    const uint64_t value = type == "term"           ? view.term.load()
-                           : type == "appliedIndex" ? view.applied.load()
-                                                    : view.commit.load();
+  for (const auto& [type, value] :
+       {std::pair("committedIndex", view.commit.load()),
+        std::pair("appliedIndex", view.applied.load()), std::pair("term", view.term.load())}) {
     out->AddGauge("pd_server_etcd_state", "State of the metadata's Raft group.", {{"type", type}},
                   static_cast<double>(value));
   }
@@ -89,7 +87,7 @@ void MetaTimings::OnCommitted(bool ok, Duration took) {
   Observe(took, ok ? &committed_ : &refused_);
 }
 
-NodeMetrics::NodeMetrics(metrics::Registry* registry, meta::ReplicatedStore* store,
+void RegisterNodeMetrics(metrics::Registry* registry, meta::ReplicatedStore* store,
                          tso::Allocator* tso, Clock* clock) {
   registry->AddCollector([store, tso, clock](metrics::Samples* out) {
     CollectStore(store, out);

@@ -32,10 +32,7 @@ class MetaTimings : public meta::Timings {
 };
 
 // Everything passed in must outlive the registry's last use.
-class NodeMetrics {
- public:
-  NodeMetrics(metrics::Registry* registry, meta::ReplicatedStore* store, tso::Allocator* tso,
-              Clock* clock);
-};
+void RegisterNodeMetrics(metrics::Registry* registry, meta::ReplicatedStore* store,
+                         tso::Allocator* tso, Clock* clock);
 
 }  // namespace tikv::pd

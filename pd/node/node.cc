@@ -1,11 +1,12 @@
 #include "pd/node/node.h"
 
 #include <malloc.h>
+#include <signal.h>
 #include <unistd.h>
 
-#include <condition_variable>
 #include <future>
 
+#include "lib/base/await.h"
 #include "lib/base/status.h"
 #include "lib/diagnostics/diagnostics_service.h"
 #include "lib/diagnostics/log_search.h"
@@ -14,7 +15,9 @@
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/file_system.h"
 #include "lib/env/posix/machine.h"
+#include "lib/env/posix/open_files.h"
 #include "lib/env/posix/room.h"
+#include "lib/env/posix/stop_signals.h"
 #include "lib/env/posix/thread_executor.h"
 #include "lib/http/client.h"
 #include "lib/http/probe_server.h"
@@ -97,19 +100,18 @@ std::string AbsolutePath(const std::string& path) {
   return getcwd(cwd, sizeof(cwd)) != nullptr ? JoinPath(cwd, path) : path;
 }
 
-}  // namespace
-
 // Declared in the order in which the parts are made; what is destroyed later may be used by what
 // is destroyed earlier.
-struct Node::Impl {
-  explicit Impl(CommandLine c)
+struct Node {
+  explicit Node(CommandLine c)
       : command(std::move(c)), config(command.config), seed(EntropySeed()) {}
 
+  absl::Status Start();
   absl::Status OpenLog();
   absl::Status CheckIdentity(const config::DataIdentity& found) const;
   absl::Status CheckClusterId(uint64_t id) const;
   absl::Status LockDataDir();
-  absl::Status AwaitDisk(absl::FunctionRef<bool()> interrupted);
+  absl::Status AwaitDisk();
   absl::Status OpenStorage();
   absl::Status CreateMember();
   void TrimMemory();
@@ -151,12 +153,12 @@ struct Node::Impl {
   std::optional<rpc::ServerMetrics> client_server_metrics, peer_server_metrics;
 };
 
-rpc::TlsFiles Node::Impl::Tls() const {
+rpc::TlsFiles Node::Tls() const {
   return {config.security.cacert_path, config.security.cert_path, config.security.key_path,
           rpc::AdmittedNames(config.security.cert_allowed_cn, config.security.member_cn)};
 }
 
-absl::Status Node::Impl::OpenLog() {
+absl::Status Node::OpenLog() {
   std::shared_ptr<log::Output> output = log::StderrOutput();
   if (const std::string& path = config.log.file.filename; !path.empty()) {
     RETURN_IF_ERROR(fs.CreateDirs(DirName(path)));
@@ -172,33 +174,33 @@ absl::Status Node::Impl::OpenLog() {
                     config.log.style());
   log.InstallFatalHook();
   rpc::SendLibraryLogTo(log);
-  rpc::SendLibraryLogTo(log);
   for (const std::string& warning : command.warnings) LOG_WARN_ALWAYS(log, warning);
   LOG_INFO(log, "starting pd-server", {"version", OwnVersion()}, {"name", config.name},
            {"data_dir", config.data_dir});
   return absl::OkStatus();
 }
 
-absl::Status Node::Impl::AwaitDisk(absl::FunctionRef<bool()> interrupted) {
+absl::Status Node::AwaitDisk() {
   constexpr uint64_t kRoom = 32 << 20;  // A segment of the log, and what was only in memory.
-  return AwaitRoom(
-      &fs, {config.data_dir}, kRoom, interrupted, [this](const std::string& folder, uint64_t free) {
-        constexpr std::string_view kText = "the disk is full, waiting for free space";
-        LOG_WARN(log, kText, {"folder", folder}, {"free_bytes", free});
-        if (!config.log.file.filename.empty()) {  // Perhaps on the same disk.
-          log::PrintToStderr("pd-server", fmt::format("{} (directory {})", kText, folder),
-                             log.style());
-        }
-      });
+  return AwaitRoom(&fs, {config.data_dir}, kRoom, &StopSignalPending,
+                   [this](const std::string& folder, uint64_t free) {
+                     constexpr std::string_view kText = "the disk is full, waiting for free space";
+                     LOG_WARN(log, kText, {"folder", folder}, {"free_bytes", free});
+                     if (!config.log.file.filename.empty()) {  // Perhaps on the same disk.
+                       log::PrintToStderr("pd-server",
+                                          fmt::format("{} (directory {})", kText, folder),
+                                          log.style());
+                     }
+                   });
 }
 
-absl::Status Node::Impl::CheckIdentity(const config::DataIdentity& found) const {
+absl::Status Node::CheckIdentity(const config::DataIdentity& found) const {
   return config::CheckDataIdentity(command.expected, found, "member", config.data_dir);
 }
 
 // A member that stopped right after its first start learns its cluster's id only later. It must
 // not learn another than the expected one, nor choose a new one (`id` 0).
-absl::Status Node::Impl::CheckClusterId(uint64_t id) const {
+absl::Status Node::CheckClusterId(uint64_t id) const {
   if (command.expected.cluster_id == 0) return absl::OkStatus();
   if (id != 0) return CheckIdentity({.cluster_id = id});
   return FailedPrecondition(
@@ -206,7 +208,7 @@ absl::Status Node::Impl::CheckClusterId(uint64_t id) const {
       config.data_dir, command.expected.cluster_id);
 }
 
-absl::Status Node::Impl::LockDataDir() {
+absl::Status Node::LockDataDir() {
   if (!command.expected.empty() && !meta::Storage::Exists(&fs, config.data_dir)) {
     RETURN_IF_ERROR(config::CheckNoData(&fs, config.data_dir, config::DataIn::kSubfolders,
                                         config.log.file.filename));
@@ -232,7 +234,7 @@ absl::Status Node::Impl::LockDataDir() {
   return absl::OkStatus();
 }
 
-absl::Status Node::Impl::OpenStorage() {
+absl::Status Node::OpenStorage() {
   rpc::ChannelPoolOptions options;
   options.tls = Tls();
   options.thread_name = "pd-channels";
@@ -258,10 +260,10 @@ absl::Status Node::Impl::OpenStorage() {
                    force_guard->Apply(storage.get(), &clock, EntropySeed()));
   if (!warning.empty()) LOG_WARN_ALWAYS(log, warning);
   if (storage->identity()) return absl::OkStatus();
-  auto found = std::make_shared<std::promise<absl::StatusOr<meta::Identity>>>();
-  FindIdentity(config, channels.get(), file_strand.get(),
-               [found](absl::StatusOr<meta::Identity> i) { found->set_value(std::move(i)); });
-  ASSIGN_OR_RETURN(meta::Identity identity, found->get_future().get());
+  const auto find = [this](auto done) {
+    FindIdentity(config, channels.get(), file_strand.get(), done);
+  };
+  ASSIGN_OR_RETURN(meta::Identity identity, Await<absl::StatusOr<meta::Identity>>(find));
   return storage->Initialize(std::move(identity), /*bootstrap=*/config.join.empty());
 }
 
@@ -275,7 +277,7 @@ void KeepHeapsSmall() {
 // malloc keeps what a burst left free unless it lies at the end of its heap.  How much of that is
 // backed by memory it does not tell, so it is asked again and again.  Asking walks the heaps and
 // stops all allocation meanwhile, for tens of milliseconds once they hold many regions.
-void Node::Impl::TrimMemory() {
+void Node::TrimMemory() {
   constexpr size_t kWorthIt = 4 << 20;
   constexpr size_t kMaxRegions = 100'000;
   file_strand->PostAfter(std::chrono::seconds(5), [this] {
@@ -286,7 +288,7 @@ void Node::Impl::TrimMemory() {
   });
 }
 
-absl::Status Node::Impl::CreateMember() {
+absl::Status Node::CreateMember() {
   pool = std::make_unique<ThreadPool>(ThreadPool::Options{.name = "pd-pool", .threads = 4});
   meta_strand = std::make_unique<ThreadExecutor>(Named("pd-meta"), &clock);
   watch_strand = std::make_unique<ThreadExecutor>(Named("pd-watch"), &clock);
@@ -332,7 +334,7 @@ absl::Status Node::Impl::CreateMember() {
   return absl::OkStatus();
 }
 
-void Node::Impl::RegisterServices() {
+void Node::RegisterServices() {
   rpc::ServerOptions options;
   options.tls = Tls();
   options.on_tls_reload = [this](const absl::Status& s) {
@@ -398,7 +400,7 @@ void Node::Impl::RegisterServices() {
   member->RegisterPeerPort(peer_server.get());
 }
 
-absl::Status Node::Impl::Listen() {
+absl::Status Node::Listen() {
   force_guard.reset();
   for (const std::string& url : SplitCommas(config.peer_urls)) {
     RETURN_IF_ERROR(peer_server->Listen(HostPort(url)).status());
@@ -417,7 +419,7 @@ absl::Status Node::Impl::Listen() {
 }
 
 // On a strand of ours, which cannot stop itself: what is durable is so already.
-void Node::Impl::OnFatal(const absl::Status& status) {
+void Node::OnFatal(const absl::Status& status) {
   std::string reason(Message(status));
   if (reason.find("No space left on device") != reason.npos) {
     reason +=
@@ -429,24 +431,16 @@ void Node::Impl::OnFatal(const absl::Status& status) {
   _exit(config::ExitCodeOf(status));
 }
 
-void Node::Impl::HandOver() {
+void Node::HandOver() {
   if (member == nullptr || !member->store().IsLeader()) return;
-  struct Waiter {
-    std::mutex mutex;
-    std::condition_variable changed;
-    bool done = false;
-  };
-  auto waiter = std::make_shared<Waiter>();
-  member->store().Resign([waiter](absl::Status) {
-    std::lock_guard guard(waiter->mutex);
-    waiter->done = true;
-    waiter->changed.notify_all();
-  });
-  std::unique_lock guard(waiter->mutex);
-  waiter->changed.wait_for(guard, kResignTimeout, [&] { return waiter->done; });
+  const auto resigned = std::make_shared<std::promise<void>>();
+  const std::future<void> done = resigned->get_future();
+  member->store().Resign([resigned](absl::Status) { resigned->set_value(); });
+  done.wait_for(kResignTimeout);
 }
 
-void Node::Impl::Stop() {
+void Node::Stop() {
+  LOG_INFO(log, "stopping");
   HandOver();
   if (client_server != nullptr) client_server->Drain(kDrainTimeout);
   if (probe_server) probe_server->Stop();
@@ -461,32 +455,37 @@ void Node::Impl::Stop() {
   if (diagnostics_pool != nullptr) diagnostics_pool->Stop();
 }
 
-Node::Node(CommandLine command) : impl_(std::make_unique<Impl>(std::move(command))) {}
-
-Node::~Node() { Stop(); }
-
-absl::Status Node::Start(absl::FunctionRef<bool()> interrupted) {
-  RETURN_IF_ERROR(impl_->OpenLog());
-  const auto start = [&]() -> absl::Status {
-    RETURN_IF_ERROR(impl_->LockDataDir());
-    RETURN_IF_ERROR(impl_->AwaitDisk(interrupted));
-    RETURN_IF_ERROR(impl_->OpenStorage());
-    RETURN_IF_ERROR(impl_->CreateMember());
-    impl_->RegisterServices();
-    return impl_->Listen();
-  };
-  absl::Status status = start();
-  if (!status.ok() && !interrupted()) {
-    LOG_ERROR(impl_->log, "pd-server cannot start", {"reason", std::string(Message(status))});
-  }
-  return status;
+absl::Status Node::Start() {
+  RETURN_IF_ERROR(OpenLog());
+  RETURN_IF_ERROR(LockDataDir());
+  RETURN_IF_ERROR(AwaitDisk());
+  RETURN_IF_ERROR(OpenStorage());
+  RETURN_IF_ERROR(CreateMember());
+  RegisterServices();
+  return Listen();
 }
 
-void Node::Stop() {
-  if (impl_ == nullptr) return;
-  LOG_INFO(impl_->log, "stopping");
-  impl_->Stop();
-  impl_ = nullptr;
+}  // namespace
+
+int RunNode(CommandLine command) {
+  RaiseOpenFilesLimit();
+  // Service managers and log rotation send these; PD has nothing to reload.
+  for (const int ignored : {SIGHUP, SIGUSR1, SIGUSR2}) signal(ignored, SIG_IGN);
+  const sigset_t signals = BlockSignals({SIGTERM, SIGINT});
+  const log::Style style = command.config.log.style();
+  auto node = std::make_unique<Node>(std::move(command));
+  const absl::Status status = node->Start();
+  if (int received = 0; status.ok()) {
+    sigwait(&signals, &received);
+  } else if (!StopSignalPending()) {
+    LOG_ERROR(node->log, "pd-server cannot start", {"reason", std::string(Message(status))});
+  }
+  node->Stop();
+  node = nullptr;  // It logs, and the reason is to be the last line.
+  // Cancelled: asked to stop before it had begun.
+  if (status.ok() || (absl::IsCancelled(status) && StopSignalPending())) return 0;
+  log::PrintToStderr("pd-server", Message(status), style);
+  return config::ExitCodeOf(status);
 }
 
 }  // namespace tikv::pd
