@@ -17,44 +17,11 @@ using Json = Scheduler::Json;
 // How many regions of a store one run looks at.
 constexpr size_t kMaxCandidates = 1'024;
 
-const Json& WholeRange() {
-  static const Json* const kRange =
-      new Json(Json::array({Json{{"start-key", ""}, {"end-key", ""}}}));
-  return *kRange;
-}
-
-Json RangesOf(const std::vector<StoreId>& stores) {
-  Json out = Json::object();
-  for (StoreId s : stores) out[std::to_string(s.value)] = WholeRange();
-  return out;
-}
-
-std::vector<StoreId> StoresIn(const Json& config) {
-  std::vector<StoreId> out;
-  if (!config.is_object()) return out;
-  auto ranges = config.find("store-id-ranges");
-  if (ranges == config.end() || !ranges->is_object()) return out;
-  for (const auto& [id, range] : ranges->items()) {
-    if (id.size() < 20 && id.find_first_not_of("0123456789") == id.npos && !id.empty()) {
-      out.push_back(StoreId(std::stoull(id)));
-    }
-  }
-  return out;
-}
-
 absl::StatusOr<int> EvictionBatch(const Json& batch) {
   if (!batch.is_number() || batch.get<double>() < 1 || batch.get<double>() > 100) {
     return InvalidArgument("invalid batch size which should be an integer between 1 and 100");
   }
   return static_cast<int>(batch.get<double>());
-}
-
-bool EraseStore(std::vector<StoreId>* stores, StoreId store) {
-  return std::erase(*stores, store) > 0;
-}
-
-void InsertStore(std::vector<StoreId>* stores, StoreId store) {
-  if (std::find(stores->begin(), stores->end(), store) == stores->end()) stores->push_back(store);
 }
 
 }  // namespace
@@ -82,6 +49,28 @@ std::vector<Operator> EvictLeaders(const ClusterView& view, const OperatorContro
   return out;
 }
 
+Json PerStoreScheduler::ConfigJson() const {
+  const Json whole_range = Json::array({Json{{"start-key", ""}, {"end-key", ""}}});
+  Json ranges = Json::object();
+  for (StoreId s : stores_) ranges[std::to_string(s.value)] = whole_range;
+  return {{"store-id-ranges", ranges}};
+}
+
+void PerStoreScheduler::Load(const Json& config) {
+  stores_.clear();
+  const auto ranges = config.find("store-id-ranges");
+  if (ranges == config.end() || !ranges->is_object()) return;
+  for (const auto& [id, range] : ranges->items()) {
+    if (id.size() < 20 && id.find_first_not_of("0123456789") == id.npos && !id.empty()) {
+      stores_.push_back(StoreId(std::stoull(id)));
+    }
+  }
+}
+
+void PerStoreScheduler::AddStore(StoreId store) {
+  if (std::ranges::count(stores_, store) == 0) stores_.push_back(store);
+}
+
 std::vector<Operator> EvictLeader::Schedule(const ClusterView& view,
                                             const OperatorController& running) {
   std::vector<Operator> out;
@@ -93,7 +82,9 @@ std::vector<Operator> EvictLeader::Schedule(const ClusterView& view,
 }
 
 Json EvictLeader::ConfigJson() const {
-  return {{"store-id-ranges", RangesOf(stores_)}, {"batch", batch_}};
+  Json config = PerStoreScheduler::ConfigJson();
+  config["batch"] = batch_;
+  return config;
 }
 
 absl::Status EvictLeader::Configure(const Json& items) {
@@ -105,12 +96,9 @@ absl::Status EvictLeader::Configure(const Json& items) {
 }
 
 void EvictLeader::Load(const Json& config) {
-  stores_ = StoresIn(config);
+  PerStoreScheduler::Load(config);
   if (config.contains("batch")) batch_ = EvictionBatch(config["batch"]).value_or(batch_);
 }
-
-void EvictLeader::AddStore(StoreId store) { InsertStore(&stores_, store); }
-bool EvictLeader::RemoveStore(StoreId store) { return EraseStore(&stores_, store); }
 
 std::vector<Operator> GrantLeader::Schedule(const ClusterView& view,
                                             const OperatorController& running) {
@@ -143,11 +131,6 @@ std::vector<Operator> GrantLeader::Schedule(const ClusterView& view,
   }
   return out;
 }
-
-Json GrantLeader::ConfigJson() const { return {{"store-id-ranges", RangesOf(stores_)}}; }
-void GrantLeader::Load(const Json& config) { stores_ = StoresIn(config); }
-void GrantLeader::AddStore(StoreId store) { InsertStore(&stores_, store); }
-bool GrantLeader::RemoveStore(StoreId store) { return EraseStore(&stores_, store); }
 
 std::vector<Operator> EvictSlowStore::Schedule(const ClusterView& view,
                                                const OperatorController& running) {

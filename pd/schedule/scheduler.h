@@ -88,8 +88,22 @@ class BalanceHotRegion : public Scheduler {
   uint64_t round_ = 0;
 };
 
+// Keeps the chosen stores, in the order in which they were added.
+class PerStoreScheduler : public Scheduler {
+ public:
+  Json ConfigJson() const override;
+  void Load(const Json& config) override;
+  bool PerStore() const override { return true; }
+  std::vector<StoreId> Stores() const override { return stores_; }
+  void AddStore(StoreId store) override;
+  bool RemoveStore(StoreId store) override { return std::erase(stores_, store) > 0; }
+
+ protected:
+  std::vector<StoreId> stores_;
+};
+
 // Empties chosen stores of leaders and keeps them empty.
-class EvictLeader : public Scheduler {
+class EvictLeader : public PerStoreScheduler {
  public:
   std::string name() const override { return "evict-leader-scheduler"; }
   std::string type() const override { return "evict-leader"; }
@@ -98,32 +112,18 @@ class EvictLeader : public Scheduler {
   Json ConfigJson() const override;
   absl::Status Configure(const Json& items) override;
   void Load(const Json& config) override;
-  bool PerStore() const override { return true; }
-  std::vector<StoreId> Stores() const override { return stores_; }
-  void AddStore(StoreId store) override;
-  bool RemoveStore(StoreId store) override;
 
  private:
-  std::vector<StoreId> stores_;
   int batch_ = 3;
 };
 
 // Gathers on chosen stores the lead of all regions that have a peer there.
-class GrantLeader : public Scheduler {
+class GrantLeader : public PerStoreScheduler {
  public:
   std::string name() const override { return "grant-leader-scheduler"; }
   std::string type() const override { return "grant-leader"; }
   std::vector<Operator> Schedule(const ClusterView& view,
                                  const OperatorController& running) override;
-  Json ConfigJson() const override;
-  void Load(const Json& config) override;
-  bool PerStore() const override { return true; }
-  std::vector<StoreId> Stores() const override { return stores_; }
-  void AddStore(StoreId store) override;
-  bool RemoveStore(StoreId store) override;
-
- private:
-  std::vector<StoreId> stores_;
 };
 
 // Evicts the leaders of the one store that reports itself as very slow, until it has recovered.
