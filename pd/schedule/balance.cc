@@ -190,10 +190,7 @@ Scheduler::Json BalanceLeader::ConfigJson() const {
   return {{"ranges", {{{"start-key", ""}, {"end-key", ""}}}}, {"batch", batch_}};
 }
 
-namespace {
-
-// Shared by the schedulers that work in batches.
-absl::Status SetBatch(const nlohmann::ordered_json& items, int* batch) {
+absl::Status BalanceLeader::Configure(const Json& items) {
   if (!items.is_object() || items.empty()) return InvalidArgument("Config item is not found.");
   for (const auto& [key, value] : items.items()) {
     if (key == "ranges") {
@@ -203,19 +200,13 @@ absl::Status SetBatch(const nlohmann::ordered_json& items, int* batch) {
     if (!value.is_number_integer() || value.get<double>() < 1 || value.get<double>() > 100) {
       return InvalidArgument("invalid batch size which should be an integer between 1 and 100");
     }
-    *batch = value.get<int>();
+    batch_ = value.get<int>();
   }
   return absl::OkStatus();
 }
 
-}  // namespace
-
-absl::Status BalanceLeader::Configure(const Json& items) { return SetBatch(items, &batch_); }
-
 void BalanceLeader::Load(const Json& config) {
-  if (config.is_object() && config.contains("batch")) {
-    SetBatch({{"batch", config["batch"]}}, &batch_).IgnoreError();
-  }
+  if (config.contains("batch")) Configure({{"batch", config["batch"]}}).IgnoreError();
 }
 
 namespace {

@@ -54,34 +54,25 @@ OperatorBuilder& OperatorBuilder::AddTo(std::vector<PeerAt>* list, StoreId store
 }
 
 OperatorBuilder& OperatorBuilder::RemovePeerOn(StoreId store) {
-  const metapb::Peer* p = region_->PeerOn(store);
-  if (p == nullptr) {
-    error_ =
-        FailedPrecondition("region {} has no peer on store {}", region_->meta.id(), store.value);
-  } else {
-    removes_.push_back({store, PeerId(p->id())});
-  }
-  return *this;
+  return AddExisting(&removes_, store, "peer", [](const metapb::Peer&) { return true; });
 }
 
 OperatorBuilder& OperatorBuilder::Promote(StoreId store) {
-  const metapb::Peer* p = region_->PeerOn(store);
-  if (p == nullptr || !IsLearner(*p)) {
-    error_ =
-        FailedPrecondition("region {} has no learner on store {}", region_->meta.id(), store.value);
-  } else {
-    promotes_.push_back({store, PeerId(p->id())});
-  }
-  return *this;
+  return AddExisting(&promotes_, store, "learner", IsLearner);
 }
 
 OperatorBuilder& OperatorBuilder::Demote(StoreId store) {
-  const metapb::Peer* p = region_->PeerOn(store);
-  if (p == nullptr || !IsVoter(*p)) {
-    error_ =
-        FailedPrecondition("region {} has no voter on store {}", region_->meta.id(), store.value);
+  return AddExisting(&demotes_, store, "voter", IsVoter);
+}
+
+OperatorBuilder& OperatorBuilder::AddExisting(std::vector<PeerAt>* list, StoreId store,
+                                              const char* role,
+                                              bool (*has_role)(const metapb::Peer&)) {
+  if (const metapb::Peer* p = region_->PeerOn(store); p != nullptr && has_role(*p)) {
+    list->push_back({store, PeerId(p->id())});
   } else {
-    demotes_.push_back({store, PeerId(p->id())});
+    error_ = FailedPrecondition("region {} has no {} on store {}", region_->meta.id(), role,
+                                store.value);
   }
   return *this;
 }

@@ -38,6 +38,8 @@ class OperatorBuilder {
 
  private:
   OperatorBuilder& AddTo(std::vector<PeerAt>* list, StoreId store);
+  OperatorBuilder& AddExisting(std::vector<PeerAt>* list, StoreId store, const char* role,
+                               bool (*has_role)(const metapb::Peer&));
   absl::Status Prepare();
   // No voter that works may go when those left would not be a majority of themselves.
   absl::Status CheckMajority() const;

@@ -34,38 +34,6 @@ uint32_t KindByName(std::string_view name) {
   return 0;
 }
 
-const char* StatusText(OperatorStatus status) {
-  switch (status) {
-    case OperatorStatus::kRunning:
-      return "RUNNING";
-    case OperatorStatus::kSuccess:
-      return "SUCCESS";
-    case OperatorStatus::kCanceled:
-      return "CANCEL";
-    case OperatorStatus::kReplaced:
-      return "REPLACE";
-    case OperatorStatus::kTimeout:
-      return "TIMEOUT";
-  }
-  return "UNKNOWN";
-}
-
-pdpb::OperatorStatus WireStatus(OperatorStatus status) {
-  switch (status) {
-    case OperatorStatus::kRunning:
-      return pdpb::RUNNING;
-    case OperatorStatus::kSuccess:
-      return pdpb::SUCCESS;
-    case OperatorStatus::kCanceled:
-      return pdpb::CANCEL;
-    case OperatorStatus::kReplaced:
-      return pdpb::REPLACE;
-    case OperatorStatus::kTimeout:
-      return pdpb::TIMEOUT;
-  }
-  return pdpb::CANCEL;
-}
-
 bool Operator::Explains(const metapb::RegionEpoch& now) const {
   CHECK(!finished());
   uint64_t version = epoch.version(), conf_ver = epoch.conf_ver();

@@ -26,10 +26,21 @@ std::string KindText(uint32_t kind);
 uint32_t KindByName(std::string_view name);
 
 enum class OperatorPriority { kLow, kMedium, kHigh, kUrgent };
-enum class OperatorStatus { kRunning, kSuccess, kCanceled, kReplaced, kTimeout };
+// With the values of pdpb::OperatorStatus.
+enum class OperatorStatus {
+  kRunning = pdpb::RUNNING,
+  kSuccess = pdpb::SUCCESS,
+  kCanceled = pdpb::CANCEL,
+  kReplaced = pdpb::REPLACE,
+  kTimeout = pdpb::TIMEOUT,
+};
+inline pdpb::OperatorStatus WireStatus(OperatorStatus status) {
+  return static_cast<pdpb::OperatorStatus>(status);
+}
 // "RUNNING", "SUCCESS", "CANCEL", "REPLACE", "TIMEOUT".
-const char* StatusText(OperatorStatus status);
-pdpb::OperatorStatus WireStatus(OperatorStatus status);
+inline std::string StatusText(OperatorStatus status) {
+  return pdpb::OperatorStatus_Name(WireStatus(status));
+}
 
 // A plain value; OperatorController moves it through its steps.
 struct Operator {
