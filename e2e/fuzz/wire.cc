@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "lib/base/check.h"
-#include "lib/rpc/testing_http2.h"
+#include "lib/rpc/testing/http2.h"
 
 namespace tikv::fuzz {
 namespace {

@@ -5,8 +5,8 @@
 #include <thread>
 
 #include "lib/rpc/server_state.h"
-#include "lib/rpc/testing.h"
-#include "lib/rpc/testing_http2.h"
+#include "lib/rpc/testing/fixtures.h"
+#include "lib/rpc/testing/http2.h"
 
 namespace tikv::rpc {
 namespace {

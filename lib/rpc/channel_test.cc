@@ -9,7 +9,7 @@
 #include "lib/base/status.h"
 #include "lib/base/testing_ports.h"
 #include "lib/env/executor.h"
-#include "lib/rpc/testing.h"
+#include "lib/rpc/testing/fixtures.h"
 
 namespace tikv::rpc {
 namespace {

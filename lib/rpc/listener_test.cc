@@ -4,7 +4,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#include "lib/rpc/testing_http2.h"
+#include "lib/rpc/testing/http2.h"
 
 namespace tikv::rpc {
 namespace {

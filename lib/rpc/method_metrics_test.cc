@@ -4,7 +4,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
-#include "lib/rpc/testing.h"
+#include "lib/rpc/testing/fixtures.h"
 
 namespace tikv::rpc {
 namespace {

@@ -9,8 +9,8 @@
 #include <thread>
 
 #include "lib/rpc/gzip.h"
-#include "lib/rpc/testing.h"
-#include "lib/rpc/testing_http2.h"
+#include "lib/rpc/testing/fixtures.h"
+#include "lib/rpc/testing/http2.h"
 
 namespace tikv::rpc {
 namespace {

@@ -10,7 +10,7 @@
 
 #include "lib/base/status.h"
 #include "lib/base/testing_ports.h"
-#include "lib/rpc/testing.h"
+#include "lib/rpc/testing/fixtures.h"
 
 namespace tikv::rpc {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "lib/base/status.h"
 #include "lib/rpc/stream_client.h"
-#include "lib/rpc/testing.h"
-#include "lib/rpc/testing_http2.h"
+#include "lib/rpc/testing/fixtures.h"
+#include "lib/rpc/testing/http2.h"
 
 namespace tikv::rpc {
 namespace {

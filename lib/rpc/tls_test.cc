@@ -8,7 +8,7 @@
 
 #include "lib/http/testing/certificates.h"
 #include "lib/rpc/stream_client.h"
-#include "lib/rpc/testing.h"
+#include "lib/rpc/testing/fixtures.h"
 
 namespace tikv::rpc {
 namespace {

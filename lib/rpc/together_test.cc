@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 #include <unistd.h>
 
-#include "lib/rpc/testing.h"
-#include "lib/rpc/testing_http2.h"
+#include "lib/rpc/testing/fixtures.h"
+#include "lib/rpc/testing/http2.h"
 
 namespace tikv::rpc {
 namespace {

@@ -8,7 +8,7 @@
 #include "lib/rpc/fifo.h"
 #include "lib/rpc/frame_tracker.h"
 #include "lib/rpc/message_reader.h"
-#include "lib/rpc/testing_gzip.h"
+#include "lib/rpc/testing/gzip.h"
 #include "lib/rpc/timer_heap.h"
 #include "lib/rpc/token_bucket.h"
 #include "lib/rpc/transport.h"

@@ -5,7 +5,7 @@
 #include "lib/base/status.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/thread_executor.h"
-#include "lib/rpc/testing.h"
+#include "lib/rpc/testing/fixtures.h"
 #include "lib/sim/manual_clock.h"
 
 namespace tikv::server {

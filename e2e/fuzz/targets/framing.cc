@@ -5,7 +5,7 @@
 #include "lib/base/check.h"
 #include "lib/rpc/message_reader.h"
 #include "lib/rpc/request_rules.h"
-#include "lib/rpc/testing_gzip.h"
+#include "lib/rpc/testing/gzip.h"
 #include "lib/rpc/transport.h"
 #include "lib/rpc/wire.h"
 

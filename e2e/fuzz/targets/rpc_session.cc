@@ -7,8 +7,8 @@
 #include "e2e/fuzz/wire.h"
 #include "lib/base/check.h"
 #include "lib/rpc/gzip.h"
-#include "lib/rpc/testing.h"
-#include "lib/rpc/testing_http2.h"
+#include "lib/rpc/testing/fixtures.h"
+#include "lib/rpc/testing/http2.h"
 
 namespace tikv::fuzz {
 namespace {
