@@ -118,14 +118,14 @@ void ChannelState::Run() {
   }
 }
 
-bool ChannelState::Register(CancellableCall* call) {
+bool ChannelState::Register(ClientCall* call) {
   std::lock_guard lock(mutex);
   if (closing) return false;
   live.insert(call);
   return true;
 }
 
-void ChannelState::Unregister(CancellableCall* call) {
+void ChannelState::Unregister(ClientCall* call) {
   std::lock_guard lock(mutex);
   live.erase(call);
   if (live.empty()) all_done.notify_all();
@@ -140,7 +140,7 @@ GrpcChannelPool::~GrpcChannelPool() {
   {
     std::unique_lock lock(state_->mutex);
     state_->closing = true;
-    for (CancellableCall* call : state_->live) call->TryCancel();
+    for (ClientCall* call : state_->live) call->Cancel();
     state_->all_done.wait(lock, [this] { return state_->live.empty(); });
   }
   state_->queue.Shutdown();

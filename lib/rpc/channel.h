@@ -15,6 +15,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "lib/base/callback.h"
 #include "lib/rpc/metadata.h"
@@ -74,6 +75,12 @@ class ClientStream {
   virtual void Cancel() = 0;
   virtual size_t pending_bytes() const = 0;
 };
+
+// What a channel hands out for a stream that it refers to itself: the last copy cancels it.
+inline std::shared_ptr<ClientStream> CancelWhenDropped(std::shared_ptr<ClientStream> stream) {
+  ClientStream* const raw = stream.get();
+  return {raw, [kept = std::move(stream)](auto*) mutable { std::exchange(kept, {})->Cancel(); }};
+}
 
 // What a stream has beyond its call.
 struct StreamOptions {

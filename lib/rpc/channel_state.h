@@ -21,21 +21,14 @@ class CompletionTag {
   virtual void Run(bool ok) = 0;
 };
 
-// A call that the pool can end.  TryCancel is thread-safe.
-class CancellableCall {
- public:
-  virtual ~CancellableCall() = default;
-  virtual void TryCancel() = 0;
-};
-
 // Thread-safe; lives as long as the pool or a call under way.
 struct ChannelState {
   explicit ChannelState(ChannelPoolOptions o);
 
   void Run();
   // False when the pool is going: start nothing.
-  bool Register(CancellableCall* call);
-  void Unregister(CancellableCall* call);
+  bool Register(ClientCall* call);
+  void Unregister(ClientCall* call);
 
   const ChannelPoolOptions options;
   const std::shared_ptr<grpc::ChannelCredentials> credentials;
@@ -45,7 +38,7 @@ struct ChannelState {
   std::mutex mutex;
   std::condition_variable all_done;
   bool closing = false;  // Guarded by mutex, as the rest.
-  std::set<CancellableCall*> live;
+  std::set<ClientCall*> live;
   std::map<std::string, std::shared_ptr<Channel>> channels;
 };
 

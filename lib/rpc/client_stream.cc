@@ -11,7 +11,9 @@ namespace {
 // Drives one outgoing stream: at most one read and one write under way.  Keeps itself alive while
 // gRPC holds any of its tags.  The next read starts only when the handler has seen the message
 // before, so a slow handler slows the server down instead of filling memory.
-class StreamCall final : public CancellableCall, public std::enable_shared_from_this<StreamCall> {
+class StreamCall final : public ClientStream,
+                         public ClientCall,
+                         public std::enable_shared_from_this<StreamCall> {
  public:
   StreamCall(std::shared_ptr<ChannelState> state, std::shared_ptr<grpc::Channel> channel,
              CallOptions options, std::unique_ptr<ClientStreamHandler> handler,
@@ -39,7 +41,7 @@ class StreamCall final : public CancellableCall, public std::enable_shared_from_
     });
   }
 
-  bool Send(std::string message) {
+  bool Send(std::string message) override {
     std::lock_guard lock(mutex_);
     if (closed_ || half_close_wanted_) return false;
     size_t size = message.size();
@@ -50,15 +52,15 @@ class StreamCall final : public CancellableCall, public std::enable_shared_from_
     return true;
   }
 
-  void HalfClose() {
+  void HalfClose() override {
     std::lock_guard lock(mutex_);
     half_close_wanted_ = true;
     PumpLocked();
   }
 
-  void TryCancel() override { context_.TryCancel(); }
+  void Cancel() override { context_.TryCancel(); }
 
-  size_t pending_bytes() const {
+  size_t pending_bytes() const override {
     std::lock_guard lock(mutex_);
     return pending_;
   }
@@ -84,7 +86,7 @@ class StreamCall final : public CancellableCall, public std::enable_shared_from_
     Delivery(Delivery&&) = default;
     ~Delivery() {
       if (call_ == nullptr) return;
-      call_->TryCancel();
+      call_->Cancel();
       call_->Finish();
     }
 
@@ -207,21 +209,6 @@ class StreamCall final : public CancellableCall, public std::enable_shared_from_
   std::shared_ptr<StreamCall> self_;
 };
 
-// What the caller holds: dropping it cancels the stream.
-class StreamCallHandle final : public ClientStream {
- public:
-  explicit StreamCallHandle(std::shared_ptr<StreamCall> call) : call_(std::move(call)) {}
-  ~StreamCallHandle() override { call_->TryCancel(); }
-
-  bool Send(std::string message) override { return call_->Send(std::move(message)); }
-  void HalfClose() override { call_->HalfClose(); }
-  void Cancel() override { call_->TryCancel(); }
-  size_t pending_bytes() const override { return call_->pending_bytes(); }
-
- private:
-  std::shared_ptr<StreamCall> call_;
-};
-
 }  // namespace
 
 std::shared_ptr<ClientStream> StartStream(std::shared_ptr<ChannelState> state,
@@ -236,7 +223,7 @@ std::shared_ptr<ClientStream> StartStream(std::shared_ptr<ChannelState> state,
   } else {
     call->Start(path);
   }
-  return std::make_shared<StreamCallHandle>(call);
+  return CancelWhenDropped(std::move(call));
 }
 
 }  // namespace tikv::rpc

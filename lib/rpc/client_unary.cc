@@ -50,7 +50,6 @@ namespace {
 // Lives until its one completion has run.
 class UnaryClientCall final : public ClientCall,
                               public CompletionTag,
-                              public CancellableCall,
                               public std::enable_shared_from_this<UnaryClientCall> {
  public:
   UnaryClientCall(std::shared_ptr<ChannelState> state, std::shared_ptr<grpc::Channel> channel,
@@ -78,7 +77,6 @@ class UnaryClientCall final : public ClientCall,
   }
 
   void Cancel() override { context_.TryCancel(); }
-  void TryCancel() override { context_.TryCancel(); }
 
   void Run(bool) override {
     std::shared_ptr<UnaryClientCall> self = std::move(self_);

@@ -98,7 +98,7 @@ class UnaryState final : public ClientCall, public std::enable_shared_from_this<
 
 // --- Streams.
 
-class StreamState final : public std::enable_shared_from_this<StreamState> {
+class StreamState final : public ClientStream, public std::enable_shared_from_this<StreamState> {
  public:
   StreamState(Runner runner, std::unique_ptr<ClientStreamHandler> handler, size_t max_pending)
       : runner_(runner), max_pending_(max_pending), handler_(std::move(handler)) {}
@@ -118,7 +118,7 @@ class StreamState final : public std::enable_shared_from_this<StreamState> {
     });
   }
 
-  bool Send(std::string message) {
+  bool Send(std::string message) override {
     if (over_ || half_closed_) return false;
     const size_t pending = stream_.pending_bytes();
     if (pending > 0 && pending + message.size() > max_pending_) return false;
@@ -132,11 +132,11 @@ class StreamState final : public std::enable_shared_from_this<StreamState> {
     }
     return true;
   }
-  void HalfClose() {
+  void HalfClose() override {
     if (!over_ && !std::exchange(half_closed_, true)) stream_.HalfClose();
   }
-  void Cancel() { End(Cancelled("the caller has cancelled")); }
-  size_t pending_bytes() const { return over_ ? 0 : stream_.pending_bytes(); }
+  void Cancel() override { End(Cancelled("the caller has cancelled")); }
+  size_t pending_bytes() const override { return over_ ? 0 : stream_.pending_bytes(); }
 
  private:
   class Ears final : public sim::StreamHandler {
@@ -195,21 +195,6 @@ class StreamState final : public std::enable_shared_from_this<StreamState> {
   bool told_closed_ = false;
 };
 
-// What the caller holds: dropping it cancels the stream.
-class StreamHandle final : public ClientStream {
- public:
-  explicit StreamHandle(std::shared_ptr<StreamState> state) : state_(std::move(state)) {}
-  ~StreamHandle() override { state_->Cancel(); }
-
-  bool Send(std::string message) override { return state_->Send(std::move(message)); }
-  void HalfClose() override { state_->HalfClose(); }
-  void Cancel() override { state_->Cancel(); }
-  size_t pending_bytes() const override { return state_->pending_bytes(); }
-
- private:
-  const std::shared_ptr<StreamState> state_;
-};
-
 class SimChannel final : public Channel {
  public:
   SimChannel(SimProcess process, std::string address)
@@ -227,7 +212,7 @@ class SimChannel final : public Channel {
     auto state = std::make_shared<StreamState>(Runner(process_, options.runner), std::move(handler),
                                                stream_options.max_pending_bytes);
     state->Start(address(), HeadOf(path, &options));
-    return std::make_shared<StreamHandle>(std::move(state));
+    return CancelWhenDropped(std::move(state));
   }
 
  private:
