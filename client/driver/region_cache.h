@@ -24,7 +24,7 @@ struct Region {
 
 using RegionPtr = std::shared_ptr<const Region>;
 
-// Regions by their end, without overlaps.  Thread-safe.
+// Regions by their start, without overlaps.  Thread-safe.
 class RegionCache {
  public:
   // The region that holds `key`; with `before`, the one that holds what sorts just before `key`
@@ -38,12 +38,8 @@ class RegionCache {
   bool SwitchLeader(const RegionPtr& region, const metapb::Peer& leader);
 
  private:
-  using Map = std::map<std::string, RegionPtr, std::less<>>;  // By end; "" stands for the last.
-  Map::const_iterator Locate(std::string_view key, bool before) const;
-
   mutable std::mutex mutex_;
-  Map by_end_;
-  RegionPtr last_;  // The region without an end.
+  std::map<std::string, RegionPtr, std::less<>> by_start_;
 };
 
 }  // namespace tikv::client
