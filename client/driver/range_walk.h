@@ -9,12 +9,6 @@
 
 namespace tikv::client {
 
-// The part of a range that lies in one region, as wire keys.
-struct RangePart {
-  std::string start;
-  std::string end;  // "": the end of the key space.
-};
-
 // Walks [start, end), upwards or from the end downwards.  `Walker` provides Method, Output,
 // Build(part), and Take(response): false when enough has been seen.
 template <class Walker>
@@ -22,7 +16,7 @@ class RangeWalk : public std::enable_shared_from_this<RangeWalk<Walker>> {
  public:
   using Result = Callback<absl::StatusOr<typename Walker::Output>>;
 
-  RangeWalk(DriverContext* driver, MonotonicTime deadline, RangePart range, bool downwards,
+  RangeWalk(DriverContext* driver, MonotonicTime deadline, KeyRange range, bool downwards,
             Walker walker, Result done)
       : driver_(driver),
         deadline_(deadline),
@@ -32,7 +26,7 @@ class RangeWalk : public std::enable_shared_from_this<RangeWalk<Walker>> {
         done_(std::move(done)) {}
 
   void Start() {
-    if (!left_.end.empty() && left_.start >= left_.end) return Finish(absl::OkStatus());
+    if (left_.empty()) return Finish();
     std::string key = downwards_ ? left_.end : left_.start;
     std::make_shared<Task>(this->shared_from_this(), std::move(key))->RegionTask::Start();
   }
@@ -47,7 +41,7 @@ class RangeWalk : public std::enable_shared_from_this<RangeWalk<Walker>> {
 
    private:
     typename Walker::Method::Request Build(const Target& target) override {
-      part_ = walk_->Clip(*target.region);
+      part_ = walk_->left_.Within(*target.region);
       return walk_->walker_.Build(part_);
     }
     void Done(absl::Status status) override {
@@ -55,31 +49,20 @@ class RangeWalk : public std::enable_shared_from_this<RangeWalk<Walker>> {
     }
 
     std::shared_ptr<RangeWalk> walk_;
-    RangePart part_;
+    KeyRange part_;
   };
 
-  RangePart Clip(const Region& region) const {
-    const bool ends_here = region.end.empty() || (!left_.end.empty() && left_.end <= region.end);
-    return {std::max(left_.start, region.start), ends_here ? left_.end : region.end};
-  }
-
-  void TaskDone(absl::Status status, const RangePart& part,
+  void TaskDone(absl::Status status, const KeyRange& part,
                 typename Walker::Method::Response* response) {
-    if (!status.ok()) return Finish(std::move(status));
-    const bool last = downwards_ ? part.start <= left_.start : part.end == left_.end;
-    if (!walker_.Take(response) || last) return Finish(absl::OkStatus());
-    downwards_ ? left_.end = part.start : left_.start = part.end;
-    Start();
+    if (!status.ok()) return done_.Give(std::move(status));
+    walker_.Take(response) && left_.Skip(part, downwards_) ? Start() : Finish();
   }
 
-  void Finish(absl::Status status) {
-    if (!status.ok()) return done_.Give(std::move(status));
-    done_.Give(std::move(walker_.output));
-  }
+  void Finish() { done_.Give(std::move(walker_.output)); }
 
   DriverContext* driver_;
   const MonotonicTime deadline_;
-  RangePart left_;
+  KeyRange left_;
   const bool downwards_;
   Walker walker_;
   Owed<typename Walker::Output> done_;

@@ -110,7 +110,7 @@ class RawClient::Impl {
                                                bool downwards, Walker walker, const RawOptions& o) {
     return Await<absl::StatusOr<typename Walker::Output>>([&](auto done) {
       std::make_shared<RangeWalk<Walker>>(driver.context(), Deadline(o),
-                                          RangePart{codec.Key(start), codec.RangeEnd(end)},
+                                          KeyRange{codec.Key(start), codec.RangeEnd(end)},
                                           downwards, std::move(walker), std::move(done))
           ->Start();
     });

@@ -20,7 +20,7 @@ struct ScanWalker {
   std::string cf;
   Output output;
 
-  kvrpcpb::RawScanRequest Build(const RangePart& part) const {
+  kvrpcpb::RawScanRequest Build(const KeyRange& part) const {
     kvrpcpb::RawScanRequest request;
     request.set_start_key(reverse ? part.end : part.start);
     // Upstream stores take an empty start for the smallest key, even in a reverse scan.
@@ -48,7 +48,7 @@ struct DeleteWalker {
   std::string cf;
   Output output;
 
-  kvrpcpb::RawDeleteRangeRequest Build(const RangePart& part) const {
+  kvrpcpb::RawDeleteRangeRequest Build(const KeyRange& part) const {
     kvrpcpb::RawDeleteRangeRequest request;
     request.set_start_key(part.start);
     request.set_end_key(part.end);
@@ -64,7 +64,7 @@ struct ChecksumWalker {
   using Output = RawChecksum;
   Output output;
 
-  kvrpcpb::RawChecksumRequest Build(const RangePart& part) const {
+  kvrpcpb::RawChecksumRequest Build(const KeyRange& part) const {
     kvrpcpb::RawChecksumRequest request;
     request.set_algorithm(kvrpcpb::Crc64_Xor);
     auto* range = request.add_ranges();

@@ -24,6 +24,18 @@ struct Region {
 
 using RegionPtr = std::shared_ptr<const Region>;
 
+// The wire keys [start, end) that a walk over regions has yet to visit.
+struct KeyRange {
+  std::string start;
+  std::string end;  // "": the end of the key space.
+
+  bool empty() const { return !end.empty() && start >= end; }
+  // The part that lies in `region`.
+  KeyRange Within(const Region& region) const;
+  // Drops `part`, the first one in the walk's direction.  False when nothing is left.
+  bool Skip(const KeyRange& part, bool reverse);
+};
+
 // Regions by their start, without overlaps.  Thread-safe.
 class RegionCache {
  public:

@@ -120,17 +120,6 @@ void CallStore(TxnContext* context, StoreCall call, Callback<absl::StatusOr<Stor
   std::make_shared<StoreCallTask>(context, std::move(call), std::move(done))->Start();
 }
 
-KeyRange KeyRange::Within(const Region& region) const {
-  const bool ends_here = region.end.empty() || (!end.empty() && end <= region.end);
-  return {std::max(start, region.start), ends_here ? end : region.end};
-}
-
-bool KeyRange::Skip(const KeyRange& part, bool reverse) {
-  if (reverse ? part.start <= start : part.end == end) return false;
-  reverse ? end = part.start : start = part.end;
-  return true;
-}
-
 Duration LockBackoff::Next(TxnContext* context) {
   std::lock_guard lock(*context->driver->random_mutex);
   return backoff_.Next(context->driver->random);

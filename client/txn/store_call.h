@@ -33,18 +33,6 @@ struct StoreCall {
 // after the client's timeout, with Cancelled, or with kTooLarge.
 void CallStore(TxnContext* context, StoreCall call, Callback<absl::StatusOr<StoreResponse>> done);
 
-// The wire keys [start, end) that a walk over regions has yet to visit.
-struct KeyRange {
-  std::string start;
-  std::string end;  // "": the end of the key space.
-
-  bool empty() const { return !end.empty() && start >= end; }
-  // The part that lies in `region`.
-  KeyRange Within(const Region& region) const;
-  // Drops `part`, the first one in the walk's direction.  False when nothing is left.
-  bool Skip(const KeyRange& part, bool reverse);
-};
-
 // The pause before a request that met a live lock is sent again.
 class LockBackoff {
  public:

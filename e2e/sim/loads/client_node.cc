@@ -212,7 +212,7 @@ void ClientNode::Scan(const std::string& start, const std::string& end, uint32_t
   using Pairs = std::vector<client::KeyValue>;
   client::ScanWalker walker{.limit = limit, .key_only = true, .reverse = reversed};
   std::make_shared<client::RangeWalk<client::ScanWalker>>(
-      process_->driver.context(), process_->Deadline(), client::RangePart{start, end}, reversed,
+      process_->driver.context(), process_->Deadline(), client::KeyRange{start, end}, reversed,
       std::move(walker),
       [done = std::move(done)](absl::StatusOr<Pairs> pairs) mutable {
         if (!pairs.ok()) return std::move(done)(pairs.status());
