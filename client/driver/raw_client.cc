@@ -53,14 +53,6 @@ struct BatchDeleteTraits {
   static void Collect(kvrpcpb::RawBatchDeleteResponse*, Output*) {}
 };
 
-rpc::ChannelPoolOptions PoolOptions(const ClientOptions& options) {
-  rpc::ChannelPoolOptions pool;
-  pool.tls.ca_path = options.ca_path;
-  pool.tls.cert_path = options.cert_path;
-  pool.tls.key_path = options.key_path;
-  return pool;
-}
-
 }  // namespace
 
 // Declared in the order in which things may outlive one another: users last.
@@ -69,8 +61,8 @@ class RawClient::Impl {
   explicit Impl(ClientOptions o)
       : options(std::move(o)),
         timers({.name = "client-timer"}, &clock),
-        pools(MakePools(options)),
-        driver(options, Pointers(pools), &timers, &clock,
+        pools(OpenPools(options)),
+        driver(options, Borrow(pools), &timers, &clock,
                Random(static_cast<uint64_t>(clock.Wall().nanos), "client")),
         codec(driver.codec()) {}
 
@@ -137,20 +129,6 @@ class RawClient::Impl {
     std::sort(wire.begin(), wire.end());
     wire.erase(std::unique(wire.begin(), wire.end()), wire.end());
     return wire;
-  }
-
-  static std::vector<std::unique_ptr<rpc::ChannelPool>> MakePools(const ClientOptions& options) {
-    std::vector<std::unique_ptr<rpc::ChannelPool>> pools;
-    for (int i = 0; i < std::max(1, options.connections_per_store); ++i) {
-      pools.push_back(std::make_unique<rpc::GrpcChannelPool>(PoolOptions(options)));
-    }
-    return pools;
-  }
-  static std::vector<rpc::ChannelPool*> Pointers(
-      const std::vector<std::unique_ptr<rpc::ChannelPool>>& pools) {
-    std::vector<rpc::ChannelPool*> pointers;
-    for (const auto& pool : pools) pointers.push_back(pool.get());
-    return pointers;
   }
 
   const ClientOptions options;

@@ -1,5 +1,6 @@
 #include "client/txn/runtime.h"
 
+#include "client/driver/grpc_stores.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {
@@ -17,25 +18,6 @@ absl::Status CheckClientOptions(const TxnClientOptions& options) {
     return InvalidArgument("connections_per_store must be between 1 and 64");
   }
   return CheckReplicaOptions(options.replicas);
-}
-
-std::vector<std::unique_ptr<rpc::ChannelPool>> OpenPools(const TxnClientOptions& options) {
-  rpc::ChannelPoolOptions pool;
-  pool.tls.ca_path = options.ca_path;
-  pool.tls.cert_path = options.cert_path;
-  pool.tls.key_path = options.key_path;
-  std::vector<std::unique_ptr<rpc::ChannelPool>> pools;
-  for (int i = 0; i < options.connections_per_store; ++i) {
-    pools.push_back(std::make_unique<rpc::GrpcChannelPool>(pool));
-  }
-  return pools;
-}
-
-std::vector<rpc::ChannelPool*> Borrow(const std::vector<std::unique_ptr<rpc::ChannelPool>>& pools) {
-  std::vector<rpc::ChannelPool*> pointers;
-  pointers.reserve(pools.size());
-  for (const auto& pool : pools) pointers.push_back(pool.get());
-  return pointers;
 }
 
 }  // namespace
