@@ -78,12 +78,22 @@ class RawClient::Impl {
     return clock.Now() + (o.timeout.count() > 0 ? o.timeout : options.timeout);
   }
 
+  // Adds the key and the column family to `request`.
   template <class Method>
-  void Point(std::string key, typename Method::Request request, const RawOptions& o,
+  void Point(std::string_view key, typename Method::Request request, const RawOptions& o,
              typename PointTask<Method>::Result done) {
-    std::make_shared<PointTask<Method>>(driver.context(), std::move(key), Deadline(o),
+    std::string wire = codec.Key(key);
+    request.set_key(wire);
+    request.set_cf(o.column_family);
+    std::make_shared<PointTask<Method>>(driver.context(), std::move(wire), Deadline(o),
                                         std::move(request), std::move(done))
         ->Start();
+  }
+
+  template <class Method>
+  auto PointAndWait(std::string_view key, typename Method::Request request, const RawOptions& o) {
+    return Await<absl::StatusOr<typename Method::Response>>(
+        [&](auto done) { Point<Method>(key, std::move(request), o, std::move(done)); });
   }
 
   template <class Traits>
@@ -160,12 +170,8 @@ uint64_t RawClient::cluster_id() const { return impl_->driver.pd().cluster_id().
 
 void RawClient::GetAsync(std::string key, RawOptions o,
                          Callback<absl::StatusOr<std::optional<std::string>>> done) {
-  kvrpcpb::RawGetRequest request;
-  std::string wire = impl_->codec.Key(key);
-  request.set_key(wire);
-  request.set_cf(o.column_family);
   impl_->Point<RawGetMethod>(
-      std::move(wire), std::move(request), o,
+      key, {}, o,
       [done = std::move(done)](absl::StatusOr<kvrpcpb::RawGetResponse> response) mutable {
         if (!response.ok()) return std::move(done)(response.status());
         if (response->not_found()) return std::move(done)(std::nullopt);
@@ -176,14 +182,11 @@ void RawClient::GetAsync(std::string key, RawOptions o,
 void RawClient::PutAsync(std::string key, std::string value, RawOptions o,
                          Callback<absl::Status> done) {
   kvrpcpb::RawPutRequest request;
-  std::string wire = impl_->codec.Key(key);
-  request.set_key(wire);
   request.set_value(std::move(value));
-  request.set_cf(o.column_family);
   request.set_ttl(static_cast<uint64_t>(o.ttl.count()));
   request.set_for_cas(o.atomic);
   impl_->Point<RawPutMethod>(
-      std::move(wire), std::move(request), o,
+      key, std::move(request), o,
       [done = std::move(done)](const absl::StatusOr<kvrpcpb::RawPutResponse>& response) mutable {
         std::move(done)(response.status());
       });
@@ -202,14 +205,8 @@ absl::Status RawClient::Put(std::string_view key, std::string_view value, const 
 
 absl::Status RawClient::Delete(std::string_view key, const RawOptions& o) {
   kvrpcpb::RawDeleteRequest request;
-  std::string wire = impl_->codec.Key(key);
-  request.set_key(wire);
-  request.set_cf(o.column_family);
   request.set_for_cas(o.atomic);
-  return Await<absl::StatusOr<kvrpcpb::RawDeleteResponse>>([&](auto done) {
-           impl_->Point<RawDeleteMethod>(std::move(wire), std::move(request), o, std::move(done));
-         })
-      .status();
+  return impl_->PointAndWait<RawDeleteMethod>(key, std::move(request), o).status();
 }
 
 absl::StatusOr<std::vector<KeyValue>> RawClient::BatchGet(const std::vector<std::string>& keys,
@@ -270,16 +267,11 @@ absl::StatusOr<SwapResult> RawClient::CompareAndSwap(std::string_view key,
                                                      std::optional<std::string> expected,
                                                      std::string_view value, const RawOptions& o) {
   kvrpcpb::RawCASRequest request;
-  std::string wire = impl_->codec.Key(key);
-  request.set_key(wire);
   request.set_value(std::string(value));
-  request.set_cf(o.column_family);
   request.set_ttl(static_cast<uint64_t>(o.ttl.count()));
   request.set_previous_not_exist(!expected.has_value());
   if (expected.has_value()) request.set_previous_value(*std::move(expected));
-  auto response = Await<absl::StatusOr<kvrpcpb::RawCASResponse>>([&](auto done) {
-    impl_->Point<RawCompareAndSwapMethod>(std::move(wire), std::move(request), o, std::move(done));
-  });
+  auto response = impl_->PointAndWait<RawCompareAndSwapMethod>(key, std::move(request), o);
   if (!response.ok()) return response.status();
   SwapResult result{.swapped = response->succeed()};
   if (!response->previous_not_exist())
@@ -289,16 +281,9 @@ absl::StatusOr<SwapResult> RawClient::CompareAndSwap(std::string_view key,
 
 absl::StatusOr<std::optional<std::chrono::seconds>> RawClient::GetKeyTtl(std::string_view key,
                                                                          const RawOptions& o) {
-  kvrpcpb::RawGetKeyTTLRequest request;
-  std::string wire = impl_->codec.Key(key);
-  request.set_key(wire);
-  request.set_cf(o.column_family);
-  auto response = Await<absl::StatusOr<kvrpcpb::RawGetKeyTTLResponse>>([&](auto done) {
-    impl_->Point<RawGetKeyTTLMethod>(std::move(wire), std::move(request), o, std::move(done));
-  });
-  if (!response.ok()) return response.status();
-  if (response->not_found()) return std::optional<std::chrono::seconds>();
-  return std::optional<std::chrono::seconds>(response->ttl());
+  ASSIGN_OR_RETURN(const auto response, impl_->PointAndWait<RawGetKeyTTLMethod>(key, {}, o));
+  if (response.not_found()) return std::optional<std::chrono::seconds>();
+  return std::optional<std::chrono::seconds>(response.ttl());
 }
 
 }  // namespace tikv::client
