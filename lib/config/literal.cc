@@ -28,21 +28,6 @@ absl::Status InsertDotted(std::string_view key, Literal literal, Table* table) {
   return InvalidArgument("too many dots in a key");
 }
 
-std::string_view TypeMismatch(const Literal& given, const Literal& model) {
-  constexpr std::string_view kExpected[] = {"",
-                                            "expected true or false",
-                                            "expected an integer",
-                                            "expected a number",
-                                            "expected a string",
-                                            "expected an array",
-                                            "expected a table"};
-  static_assert(std::size(kExpected) == std::variant_size_v<decltype(model.value)>);
-  const bool whole_number =
-      std::holds_alternative<int64_t>(given.value) && std::holds_alternative<double>(model.value);
-  const bool fits = whole_number || given.value.index() == model.value.index();
-  return fits ? "" : kExpected[model.value.index()];
-}
-
 std::string Place(std::string_view source, int line) {
   if (source.empty()) return {};
   return line > 0 ? fmt::format("{}:{}: ", source, line) : fmt::format("{}: ", source);

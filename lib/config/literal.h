@@ -38,10 +38,6 @@ Literal* Find(Table* table, std::string_view name);
 // taken.
 absl::Status InsertDotted(std::string_view key, Literal literal, Table* table);
 
-// "expected an integer" and the like when `given` is not of the type of `model`, else empty.  An
-// integer is a number too.
-std::string_view TypeMismatch(const Literal& given, const Literal& model);
-
 // How a message about a file begins, "tikv.toml:3: ".  Empty for a request, whose `source` is.
 std::string Place(std::string_view source, int line);
 
