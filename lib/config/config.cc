@@ -35,25 +35,24 @@ void Collect(const Table& named, Table* now, const std::string& path, std::vecto
   }
 }
 
-// Stores `table` into the fields.  With `keys` it is they that tell what is unknown.
+// Stores `table` into the fields.  With its `keys` it is they that tell what is unknown.
 absl::StatusOr<Findings> BindAll(Table table, std::string_view source, bool online_only,
-                                 const KeyTable* keys, const internal::VisitFn& visit,
-                                 absl::Status* fixed) {
+                                 const AnyConfig& config, absl::Status* fixed) {
   Findings findings;
-  if (keys != nullptr) {
-    ASSIGN_OR_RETURN(findings, keys->Review(source, &table));
+  if (config.keys != nullptr) {
+    ASSIGN_OR_RETURN(findings, config.keys->Review(source, &table));
   }
   Binder binder(std::move(table), std::string(source), online_only);
-  visit(&binder);
+  config.visit(&binder);
   RETURN_IF_ERROR(binder.status());
-  if (keys == nullptr) findings.unknown = binder.UnknownKeys();
+  if (config.keys == nullptr) findings.unknown = binder.UnknownKeys();
   if (fixed != nullptr) *fixed = binder.fixed();
   return findings;
 }
 
-Table Dump(Dumper::Options options, const internal::VisitFn& visit) {
+Table Dump(Dumper::Options options, const AnyConfig& config) {
   Dumper dumper(options);
-  visit(&dumper);
+  config.visit(&dumper);
   return std::move(dumper).Take();
 }
 
@@ -62,11 +61,10 @@ Table Dump(Dumper::Options options, const internal::VisitFn& visit) {
 namespace internal {
 
 absl::StatusOr<std::vector<std::string>> Load(std::string_view text, std::string_view name,
-                                              bool strict, const KeyTable* keys,
-                                              const VisitFn& visit) {
+                                              bool strict, const AnyConfig& config) {
   ASSIGN_OR_RETURN(Table table, ParseToml(text, name));
   ASSIGN_OR_RETURN(Findings findings,
-                   BindAll(std::move(table), name, /*online_only=*/false, keys, visit, nullptr));
+                   BindAll(std::move(table), name, /*online_only=*/false, config, nullptr));
   std::vector<std::string> warnings = std::move(findings.unknown);
   if (strict && !warnings.empty()) return InvalidArgument("{}", fmt::join(warnings, "\n"));
   warnings.insert(warnings.end(), findings.no_effect.begin(), findings.no_effect.end());
@@ -74,11 +72,10 @@ absl::StatusOr<std::vector<std::string>> Load(std::string_view text, std::string
 }
 
 absl::StatusOr<std::vector<std::string>> Change(std::string_view json, bool online_only,
-                                                const KeyTable* keys, const VisitFn& visit) {
+                                                const AnyConfig& config) {
   ASSIGN_OR_RETURN(Table nested, Nested(json));
   absl::Status fixed;
-  ASSIGN_OR_RETURN(Findings findings,
-                   BindAll(std::move(nested), "", online_only, keys, visit, &fixed));
+  ASSIGN_OR_RETURN(Findings findings, BindAll(std::move(nested), "", online_only, config, &fixed));
   // What is wrong in itself comes first: who reads of a restart would restart for nothing.
   RETURN_IF_ERROR(FirstOf(findings.unknown));
   if (fixed.ok()) return std::move(findings.no_effect);
@@ -86,30 +83,31 @@ absl::StatusOr<std::vector<std::string>> Change(std::string_view json, bool onli
   return InvalidArgument("{}; {}", Message(fixed), fmt::join(findings.no_effect, "; "));
 }
 
+}  // namespace internal
+
 absl::StatusOr<std::string> PutIntoToml(std::string_view text, std::string_view json,
-                                        DurationStyle durations, const KeyTable* keys,
-                                        const VisitFn& visit) {
+                                        const AnyConfig& config, DurationStyle durations) {
   ASSIGN_OR_RETURN(Table named, Nested(json));
-  if (keys != nullptr) RETURN_IF_ERROR(keys->Review("", &named).status());  // Today's spellings.
-  Table now = Dump({.durations = durations, .for_json = false}, visit);
+  if (config.keys != nullptr)
+    RETURN_IF_ERROR(config.keys->Review("", &named).status());  // Today's spellings.
+  Table now = Dump({.durations = durations, .for_json = false}, config);
   std::vector<TomlEdit> edits;
   Collect(named, &now, "", &edits);
   return EditToml(text, edits);
 }
 
-std::string ToToml(DurationStyle durations, const VisitFn& visit) {
-  return WriteToml(Dump({.durations = durations, .for_json = false}, visit));
+std::string ToToml(const AnyConfig& config, DurationStyle durations) {
+  return WriteToml(Dump({.durations = durations, .for_json = false}, config));
 }
 
-std::string ToJson(DurationStyle durations, const VisitFn& visit) {
-  return WriteJson(Dump({.durations = durations, .for_json = true}, visit));
+std::string ToJson(const AnyConfig& config, DurationStyle durations) {
+  return WriteJson(Dump({.durations = durations, .for_json = true}, config));
 }
 
-std::vector<KeyInfo> ListKeys(DurationStyle durations, const VisitFn& visit) {
+std::vector<KeyInfo> ListKeys(const AnyConfig& config, DurationStyle durations) {
   Lister lister(durations);
-  visit(&lister);
+  config.visit(&lister);
   return std::move(lister.entries);
 }
 
-}  // namespace internal
 }  // namespace tikv::config

@@ -20,35 +20,26 @@
 
 namespace tikv::config {
 
+// Any such C, without its type.  Only for parameters: it refers to the configuration.
+struct AnyConfig {
+  // Visit is not const since readers store through it; the writers only look.
+  template <class C>
+  requires requires(C& c, Visitor& v) { c.Visit(v); }
+  AnyConfig(const C& config) : visit([c = const_cast<C*>(&config)](Visitor* v) { c->Visit(*v); }) {
+    if constexpr (requires { C::Keys(); }) keys = &C::Keys();
+  }
+
+  std::function<void(Visitor*)> visit;
+  const KeyTable* keys = nullptr;
+};
+
 namespace internal {
-using VisitFn = std::function<void(Visitor*)>;
+
 absl::StatusOr<std::vector<std::string>> Load(std::string_view text, std::string_view name,
-                                              bool strict, const KeyTable* keys,
-                                              const VisitFn& visit);
+                                              bool strict, const AnyConfig& config);
 absl::StatusOr<std::vector<std::string>> Change(std::string_view json, bool online_only,
-                                                const KeyTable* keys, const VisitFn& visit);
-absl::StatusOr<std::string> PutIntoToml(std::string_view text, std::string_view json,
-                                        DurationStyle durations, const KeyTable* keys,
-                                        const VisitFn& visit);
-std::string ToToml(DurationStyle durations, const VisitFn& visit);
-std::string ToJson(DurationStyle durations, const VisitFn& visit);
-std::vector<KeyInfo> ListKeys(DurationStyle durations, const VisitFn& visit);
+                                                const AnyConfig& config);
 
-template <class C>
-const KeyTable* KeysOf() {
-  if constexpr (requires { C::Keys(); }) return &C::Keys();
-  return nullptr;
-}
-
-template <class C>
-VisitFn VisitOf(C* config) {
-  return [config](Visitor* v) { config->Visit(*v); };
-}
-// Visit is not const since readers store through it; the writers only look.
-template <class C>
-VisitFn VisitOf(const C* config) {
-  return VisitOf(const_cast<C*>(config));
-}
 }  // namespace internal
 
 // Stores what the TOML text says into *config, whose other fields keep their values.  Returns one
@@ -60,20 +51,14 @@ VisitFn VisitOf(const C* config) {
 template <class C>
 absl::StatusOr<std::vector<std::string>> LoadToml(std::string_view text, std::string_view file_name,
                                                   bool strict, C* config) {
-  return internal::Load(text, file_name, strict, internal::KeysOf<C>(), internal::VisitOf(config));
+  return internal::Load(text, file_name, strict, *config);
 }
 
 // Text that LoadToml reads back.
-template <class C>
-std::string ToToml(const C& config, DurationStyle durations = DurationStyle::kTikv) {
-  return internal::ToToml(durations, internal::VisitOf(&config));
-}
+std::string ToToml(const AnyConfig& config, DurationStyle durations = DurationStyle::kTikv);
 
 // What GET /config answers.
-template <class C>
-std::string ToJson(const C& config, DurationStyle durations = DurationStyle::kTikv) {
-  return internal::ToJson(durations, internal::VisitOf(&config));
-}
+std::string ToJson(const AnyConfig& config, DurationStyle durations = DurationStyle::kTikv);
 
 // Applies what POST /config carries, {"raftstore.raft-log-gc-threshold": 77} or the same nested:
 // all of it or, on an error, nothing.  Numbers and booleans may be given as strings.
@@ -84,9 +69,8 @@ template <class C>
 absl::Status ChangeByJson(std::string_view json, bool online_only, C* config,
                           std::vector<std::string>* no_effect = nullptr) {
   C changed = *config;
-  ASSIGN_OR_RETURN(
-      std::vector<std::string> sentences,
-      internal::Change(json, online_only, internal::KeysOf<C>(), internal::VisitOf(&changed)));
+  ASSIGN_OR_RETURN(std::vector<std::string> sentences,
+                   internal::Change(json, online_only, changed));
   RETURN_IF_ERROR(changed.Validate());
   *config = std::move(changed);
   if (no_effect != nullptr) *no_effect = std::move(sentences);
@@ -95,19 +79,13 @@ absl::Status ChangeByJson(std::string_view json, bool online_only, C* config,
 
 // The TOML text with the keys that a change (as ChangeByJson takes it) names, at the values they
 // have in `config`; all else in the text stays.  Errors as EditToml.
-template <class C>
 absl::StatusOr<std::string> PutIntoToml(std::string_view text, std::string_view json,
-                                        const C& config,
-                                        DurationStyle durations = DurationStyle::kTikv) {
-  return internal::PutIntoToml(text, json, durations, internal::KeysOf<C>(),
-                               internal::VisitOf(&config));
-}
+                                        const AnyConfig& config,
+                                        DurationStyle durations = DurationStyle::kTikv);
 
 // All fields with their values, in the order of declaration.
-template <class C>
-std::vector<KeyInfo> ListKeys(const C& config, DurationStyle durations = DurationStyle::kTikv) {
-  return internal::ListKeys(durations, internal::VisitOf(&config));
-}
+std::vector<KeyInfo> ListKeys(const AnyConfig& config,
+                              DurationStyle durations = DurationStyle::kTikv);
 
 // The configuration of a running program: read from any thread, changed by one at a time.
 template <class C>
