@@ -234,10 +234,9 @@ backup::BackupRequest NewBackupRequest(const ClusterLink& cluster, const std::st
 
 absl::Status Collect(ClusterLink* cluster, const Collection& collection, backup::BackupMeta* meta) {
   if (collection.progress != nullptr && !collection.ranges.empty()) {
-    const nlohmann::json count =
-        MemberOf(cluster->rest().Read("/pd/api/v1/regions/count").value_or(nullptr), "count");
-    collection.progress->Begin(collection.phase,
-                               count.is_number_unsigned() ? count.get<uint64_t>() : 0,
+    const nlohmann::json regions =
+        cluster->rest().Read("/pd/api/v1/regions/count").value_or(nullptr);
+    collection.progress->Begin(collection.phase, NumberAt(regions, "count"),
                                static_cast<uint64_t>(meta->ranges_size()));
   }
   return Collector(cluster, &collection, meta).Run();

@@ -14,11 +14,6 @@ namespace {
 using nlohmann::json;
 using replicapb::ReplicaChecksum;
 
-uint64_t NumberAt(const json& object, const char* name) {
-  const json& value = MemberOf(object, name);
-  return value.is_number_unsigned() ? value.get<uint64_t>() : 0;
-}
-
 uint64_t LeaderStoreOf(const json& region) {
   return NumberAt(MemberOf(region, "leader"), "store_id");
 }

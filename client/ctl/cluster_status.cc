@@ -1,7 +1,9 @@
 #include "client/ctl/cluster_status.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "client/ctl/pd_api.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 
@@ -29,49 +31,36 @@ absl::StatusOr<json> Get(http::Client* client, const std::vector<std::string>& e
   return Unavailable("no PD member answers{}", errors);
 }
 
-// A field of an object or the default, also where PD sends null or another type.
-template <class T>
-T Field(const json& object, const char* name, T fallback) {
-  const auto it = object.find(name);
-  if (it == object.end()) return fallback;
-  if constexpr (std::is_same_v<T, std::string>) {
-    return it->is_string() ? it->template get<std::string>() : fallback;
-  } else if constexpr (std::is_same_v<T, bool>) {
-    return it->is_boolean() ? it->template get<bool>() : fallback;
-  } else {
-    return it->is_number() ? it->template get<T>() : fallback;
-  }
-}
-
-json Sub(const json& object, const char* name) {
-  const auto it = object.find(name);
-  return it == object.end() || it->is_null() ? json::object() : *it;
+// A member of an object, or "" where PD sends null or another type.
+std::string TextAt(const json& object, const char* name) {
+  const json& value = MemberOf(object, name);
+  return value.is_string() ? value.get<std::string>() : "";
 }
 
 StoreStatus ParseStore(const json& entry) {
-  const json store = Sub(entry, "store");
-  const json status = Sub(entry, "status");
-  return {.id = Field<uint64_t>(store, "id", 0),
-          .address = Field<std::string>(store, "address", ""),
-          .state = Field<std::string>(store, "state_name", ""),
-          .version = Field<std::string>(store, "version", ""),
-          .leaders = Field<uint64_t>(status, "leader_count", 0),
-          .regions = Field<uint64_t>(status, "region_count", 0),
-          .used = Field<std::string>(status, "used_size", ""),
-          .capacity = Field<std::string>(status, "capacity", "")};
+  const json& store = MemberOf(entry, "store");
+  const json& status = MemberOf(entry, "status");
+  return {.id = NumberAt(store, "id"),
+          .address = TextAt(store, "address"),
+          .state = TextAt(store, "state_name"),
+          .version = TextAt(store, "version"),
+          .leaders = NumberAt(status, "leader_count"),
+          .regions = NumberAt(status, "region_count"),
+          .used = TextAt(status, "used_size"),
+          .capacity = TextAt(status, "capacity")};
 }
 
 std::vector<MemberStatus> ParseMembers(const json& reply, const json& health) {
-  const std::string leader = Field<std::string>(Sub(reply, "leader"), "name", "");
+  const std::string leader = TextAt(MemberOf(reply, "leader"), "name");
   std::vector<MemberStatus> members;
-  for (const json& m : Sub(reply, "members")) {
-    MemberStatus member{.name = Field<std::string>(m, "name", "")};
-    const json urls = Sub(m, "client_urls");
+  for (const json& m : MemberOf(reply, "members")) {
+    MemberStatus member{.name = TextAt(m, "name")};
+    const json& urls = MemberOf(m, "client_urls");
     if (urls.is_array() && !urls.empty() && urls[0].is_string()) member.url = urls[0];
     member.leader = !member.name.empty() && member.name == leader;
     for (const json& h : health) {
-      if (h.is_object() && Field<std::string>(h, "name", "") == member.name) {
-        member.healthy = Field<bool>(h, "health", false);
+      if (h.is_object() && TextAt(h, "name") == member.name) {
+        member.healthy = MemberOf(h, "health") == true;
       }
     }
     members.push_back(std::move(member));
@@ -87,14 +76,13 @@ absl::StatusOr<ClusterStatus> FetchClusterStatus(http::Client* client,
   ASSIGN_OR_RETURN(const json members, Get(client, endpoints, "/pd/api/v1/members", timeout));
   ASSIGN_OR_RETURN(const json health, Get(client, endpoints, "/pd/api/v1/health", timeout));
   ClusterStatus status;
-  status.cluster_id = Field<uint64_t>(Sub(members, "header"), "cluster_id", 0);
+  status.cluster_id = NumberAt(MemberOf(members, "header"), "cluster_id");
   status.members = ParseMembers(members, health);
   // Before the first store has come PD answers 500 here: a cluster without stores.
   const auto stores = Get(client, endpoints, "/pd/api/v1/stores", timeout);
   if (!stores.ok()) return status;
-  for (const json& entry : Sub(*stores, "stores")) status.stores.push_back(ParseStore(entry));
-  std::sort(status.stores.begin(), status.stores.end(),
-            [](const StoreStatus& a, const StoreStatus& b) { return a.id < b.id; });
+  for (const json& entry : MemberOf(*stores, "stores")) status.stores.push_back(ParseStore(entry));
+  std::ranges::sort(status.stores, {}, &StoreStatus::id);
   return status;
 }
 
@@ -109,11 +97,9 @@ absl::StatusOr<std::vector<RegionSize>> FetchRegionSizes(http::Client* client,
         "/pd/api/v1/regions/key?format=hex&limit=1000&key={}&end_key={}", Hex(start), Hex(end));
     ASSIGN_OR_RETURN(const json page, Get(client, endpoints, path, kPageTimeout));
     std::string next;
-    for (const json& region : Sub(page, "regions")) {
-      const auto key = [&](const char* name) {
-        return Unhex(Field<std::string>(region, name, "")).value_or("");
-      };
-      regions.push_back({key("start_key"), Field<uint64_t>(region, "approximate_size", 0)});
+    for (const json& region : MemberOf(page, "regions")) {
+      const auto key = [&](const char* name) { return Unhex(TextAt(region, name)).value_or(""); };
+      regions.push_back({key("start_key"), NumberAt(region, "approximate_size")});
       next = key("end_key");
     }
     if (next <= start || (!end.empty() && next >= end)) return regions;

@@ -61,6 +61,11 @@ const nlohmann::json& MemberOf(const nlohmann::json& object, const char* name) {
   return it == object.end() ? *kNull : *it;
 }
 
+uint64_t NumberAt(const nlohmann::json& object, const char* name) {
+  const nlohmann::json& value = MemberOf(object, name);
+  return value.is_number_unsigned() ? value.get<uint64_t>() : 0;
+}
+
 std::string CellOf(const nlohmann::json& value) {
   if (value.is_null()) return "-";
   return value.is_string() ? Printable(value.get<std::string>()) : DumpJson(value, -1);

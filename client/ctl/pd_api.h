@@ -35,6 +35,8 @@ absl::Status RetryWhileUnavailable(std::chrono::milliseconds limit,
 
 // The member `name` of an object; null if there is none, or if `object` is something else.
 const nlohmann::json& MemberOf(const nlohmann::json& object, const char* name);
+// The same as an unsigned number; 0 if it is none.
+uint64_t NumberAt(const nlohmann::json& object, const char* name);
 // A value for a table: a string without quotes, "-" for null.
 std::string CellOf(const nlohmann::json& value);
 // Indented, with a final newline.
