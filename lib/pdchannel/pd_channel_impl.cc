@@ -9,9 +9,9 @@ namespace {
 
 constexpr std::string_view kGetMembers = "/pdpb.PD/GetMembers";
 
-std::chrono::milliseconds Millis(Duration d) {
-  return std::max(std::chrono::milliseconds(1),
-                  std::chrono::duration_cast<std::chrono::milliseconds>(d));
+rpc::CallOptions OptionsFor(Duration timeout, Executor* strand) {
+  const auto millis = std::chrono::duration_cast<std::chrono::milliseconds>(timeout);
+  return {.timeout = std::max(std::chrono::milliseconds(1), millis), .runner = strand};
 }
 
 // Failures that another leader, or the same one a moment later, may not repeat.
@@ -93,11 +93,9 @@ void PdChannel::Impl::Send(std::shared_ptr<PendingCall> call) {
     return call->Finish(DeadlineExceeded("timed out waiting for PD to serve {}; last error: {}",
                                          call->path, Message(call->last_error)));
   }
-  rpc::CallOptions options;
-  options.timeout = Millis(std::min(left, options_.attempt_timeout));
-  options.runner = strand_;
   channel_->Unary(
-      call->path, call->request(cluster_id()), options,
+      call->path, call->request(cluster_id()),
+      OptionsFor(std::min(left, options_.attempt_timeout), strand_),
       [self = shared_from_this(), call, leader = channel_url_](absl::StatusOr<std::string> reply) {
         self->OnReply(call, leader, std::move(reply));
       });
@@ -126,11 +124,8 @@ void PdChannel::Impl::StartProbe() {
   probe->missing = urls_.size();
   pdpb::GetMembersRequest request;
   for (const std::string& url : urls_) {
-    rpc::CallOptions options;
-    options.timeout = Millis(options_.probe_timeout);
-    options.runner = strand_;
     rpc::CallUnary<pdpb::GetMembersResponse>(
-        *pool_->Get(url), kGetMembers, request, options,
+        *pool_->Get(url), kGetMembers, request, OptionsFor(options_.probe_timeout, strand_),
         [self = shared_from_this(), probe, url](absl::StatusOr<pdpb::GetMembersResponse> reply) {
           self->OnMembers(probe, url, std::move(reply));
         });
@@ -221,11 +216,9 @@ void PdChannel::Impl::Refresh() {
   if (closed_) return;
   RefreshLater();
   if (channel_ == nullptr) return;  // Whoever needs a leader is looking for it.
-  rpc::CallOptions options;
-  options.timeout = Millis(options_.probe_timeout);
-  options.runner = strand_;
   rpc::CallUnary<pdpb::GetMembersResponse>(
-      *channel_, kGetMembers, pdpb::GetMembersRequest(), options,
+      *channel_, kGetMembers, pdpb::GetMembersRequest(),
+      OptionsFor(options_.probe_timeout, strand_),
       [self = shared_from_this(),
        leader = channel_url_](const absl::StatusOr<pdpb::GetMembersResponse>& reply) {
         self->OnRefreshed(leader, reply);
