@@ -90,54 +90,6 @@ void NetworkState::OnKill(Machine* machine) {
   }
   hosts[machine->number()].strand.reset();
 }
-// --- Unary calls
-
-namespace {
-
-class CallHandler final : public StreamHandler {
- public:
-  explicit CallHandler(Callback<absl::StatusOr<std::string>> done) : done_(std::move(done)) {}
-
-  void OnMessage(std::string message) override { reply_ = std::move(message); }
-  void OnClosed(const absl::Status& status) override {
-    if (timer_ != TimerId::kNone) strand_->Cancel(timer_);
-    if (!status.ok()) return std::move(done_)(status);
-    if (!reply_) return std::move(done_)(Internal("the call ended without an answer"));
-    std::move(done_)(*std::move(reply_));
-  }
-  Callback<absl::StatusOr<std::string>> Take() { return std::move(done_); }
-  void SetTimer(Executor* strand, TimerId timer) {
-    strand_ = strand;
-    timer_ = timer;
-  }
-
- private:
-  Callback<absl::StatusOr<std::string>> done_;
-  std::optional<std::string> reply_;
-  Executor* strand_ = nullptr;
-  TimerId timer_ = TimerId::kNone;
-};
-
-}  // namespace
-
-void Network::Call(Machine* from, const std::string& address, StreamHead head, std::string request,
-                   Callback<absl::StatusOr<std::string>> done) {
-  const Duration timeout = head.timeout;
-  auto owned = std::make_unique<CallHandler>(std::move(done));
-  CallHandler* handler = owned.get();
-  const Stream stream = Open(from, address, std::move(head), std::move(owned));
-  stream.Send(std::move(request));
-  stream.HalfClose();
-  if (timeout <= Duration(0)) return;
-  Executor* strand = StrandOf(from);
-  // The timer is cancelled when the handler hears of the end, so it lives when the timer fires.
-  handler->SetTimer(strand, strand->PostAfter(timeout, [stream, handler] {
-    Callback<absl::StatusOr<std::string>> expired = handler->Take();
-    stream.Close(absl::CancelledError("the caller's deadline has passed"));
-    std::move(expired)(DeadlineExceeded("no answer in time"));
-  }));
-}
-
 // --- Network
 
 Network::Network(Scheduler* scheduler, Random random, NetworkTimeouts timeouts)

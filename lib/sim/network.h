@@ -4,7 +4,6 @@
 //   network.Listen(&store, "store-1:20160", &service);          // A NetworkService.
 //   auto stream = network.Open(&client, "store-1:20160", {.path = "/p"}, std::move(handler));
 //   stream->Send(bytes);
-//   network.Call(&client, "store-1:20160", {.path = "/q"}, bytes, seconds(2), done);
 //
 // Everything is a stream, a unary call too, since TCP and HTTP/2 know nothing else: messages keep
 // their order, none is lost or altered unless the stream breaks, and who is told of that, and when,
@@ -123,11 +122,6 @@ class Network {
 
   Stream Open(Machine* from, const std::string& address, StreamHead head,
               std::unique_ptr<StreamHandler> handler);
-  // One message there, one back.  `done` runs once, on the caller's network strand, unless its
-  // process dies: with Unavailable when nobody knows what became of the call, DeadlineExceeded
-  // after `timeout` of the caller's clock (zero: none), or the server's own error.
-  void Call(Machine* from, const std::string& address, StreamHead head, std::string request,
-            Callback<absl::StatusOr<std::string>> done);
   // Streams of this path carry messages that may be repeated and reordered, as Raft's may: several
   // connections after one another, seen as one.
   void SetLoose(std::string path);

@@ -2,6 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <optional>
+
+#include "lib/base/status.h"
+
 namespace tikv::sim {
 namespace {
 
@@ -52,6 +56,51 @@ class Service : public NetworkService {
   std::vector<Stream> streams;
 };
 
+class CallHandler final : public StreamHandler {
+ public:
+  explicit CallHandler(Callback<absl::StatusOr<std::string>> done) : done_(std::move(done)) {}
+
+  void OnMessage(std::string message) override { reply_ = std::move(message); }
+  void OnClosed(const absl::Status& status) override {
+    if (timer_ != TimerId::kNone) strand_->Cancel(timer_);
+    if (!status.ok()) return std::move(done_)(status);
+    if (!reply_) return std::move(done_)(Internal("the call ended without an answer"));
+    std::move(done_)(*std::move(reply_));
+  }
+  Callback<absl::StatusOr<std::string>> Take() { return std::move(done_); }
+  void SetTimer(Executor* strand, TimerId timer) {
+    strand_ = strand;
+    timer_ = timer;
+  }
+
+ private:
+  Callback<absl::StatusOr<std::string>> done_;
+  std::optional<std::string> reply_;
+  Executor* strand_ = nullptr;
+  TimerId timer_ = TimerId::kNone;
+};
+
+// One message there, one back.  `done` runs once, on the caller's network strand, unless its
+// process dies: with Unavailable when nobody knows what became of the call, DeadlineExceeded
+// after `timeout` of the caller's clock (zero: none), or the server's own error.
+void CallUnary(Network* network, Machine* from, const std::string& address, StreamHead head,
+               std::string request, Callback<absl::StatusOr<std::string>> done) {
+  const Duration timeout = head.timeout;
+  auto owned = std::make_unique<CallHandler>(std::move(done));
+  CallHandler* handler = owned.get();
+  const Stream stream = network->Open(from, address, std::move(head), std::move(owned));
+  stream.Send(std::move(request));
+  stream.HalfClose();
+  if (timeout <= Duration(0)) return;
+  Executor* strand = network->StrandOf(from);
+  // The timer is cancelled when the handler hears of the end, so it lives when the timer fires.
+  handler->SetTimer(strand, strand->PostAfter(timeout, [stream, handler] {
+    Callback<absl::StatusOr<std::string>> expired = handler->Take();
+    stream.Close(absl::CancelledError("the caller's deadline has passed"));
+    std::move(expired)(DeadlineExceeded("no answer in time"));
+  }));
+}
+
 class NetworkTest : public ::testing::Test {
  protected:
   NetworkTest() { network_.Listen(&server_, kAddress, &service_); }
@@ -63,10 +112,10 @@ class NetworkTest : public ::testing::Test {
   // The result's text, or its code.
   std::string Call(std::string path, Duration timeout = seconds(5)) {
     std::string result = "none";
-    network_.Call(&client_, kAddress, {.path = std::move(path), .timeout = timeout}, "hello",
-                  [&](absl::StatusOr<std::string> reply) {
-                    result = reply.ok() ? *reply : absl::StatusCodeToString(reply.status().code());
-                  });
+    CallUnary(&network_, &client_, kAddress, {.path = std::move(path), .timeout = timeout}, "hello",
+              [&](absl::StatusOr<std::string> reply) {
+                result = reply.ok() ? *reply : absl::StatusCodeToString(reply.status().code());
+              });
     scheduler_.RunUntil([&] { return result != "none"; }, seconds(60));
     return result;
   }
