@@ -77,8 +77,10 @@ class ClientStream {
 };
 
 // What a channel hands out for a stream that it refers to itself: the last copy cancels it.
-inline std::shared_ptr<ClientStream> CancelWhenDropped(std::shared_ptr<ClientStream> stream) {
-  ClientStream* const raw = stream.get();
+// `Stream` is the interface that the caller gets.
+template <class Stream>
+std::shared_ptr<Stream> CancelWhenDropped(std::shared_ptr<Stream> stream) {
+  Stream* const raw = stream.get();
   return {raw, [kept = std::move(stream)](auto*) mutable { std::exchange(kept, {})->Cancel(); }};
 }
 

@@ -223,7 +223,7 @@ std::shared_ptr<ClientStream> StartStream(std::shared_ptr<ChannelState> state,
   } else {
     call->Start(path);
   }
-  return CancelWhenDropped(std::move(call));
+  return CancelWhenDropped<ClientStream>(std::move(call));
 }
 
 }  // namespace tikv::rpc

@@ -61,7 +61,7 @@ std::shared_ptr<OutgoingStream> Http2StreamClient::Open(
       std::make_shared<StreamConnection>(state_.get(), std::string(address), std::string(path),
                                          std::move(options), std::move(handler), stream_options);
   state_->loop.mailbox()->Post(Task([connection] { connection->Start(); }));
-  return std::make_shared<StreamHandle>(std::move(connection));
+  return CancelWhenDropped<OutgoingStream>(std::move(connection));
 }
 
 }  // namespace tikv::rpc

@@ -54,12 +54,7 @@ class StreamClient {
   virtual std::shared_ptr<OutgoingStream> Open(std::string_view address, std::string_view path,
                                                CallOptions options,
                                                std::unique_ptr<ClientStreamHandler> handler,
-                                               StreamOptions stream_options) = 0;
-  std::shared_ptr<OutgoingStream> Open(std::string_view address, std::string_view path,
-                                       CallOptions options,
-                                       std::unique_ptr<ClientStreamHandler> handler) {
-    return Open(address, path, std::move(options), std::move(handler), StreamOptions());
-  }
+                                               StreamOptions stream_options = {}) = 0;
 };
 
 // Whether a stream ended because the TLS handshake with a listening peer failed on either side.
@@ -78,11 +73,10 @@ class Http2StreamClient final : public StreamClient {
   Http2StreamClient(const Http2StreamClient&) = delete;
   Http2StreamClient& operator=(const Http2StreamClient&) = delete;
 
-  using StreamClient::Open;
   std::shared_ptr<OutgoingStream> Open(std::string_view address, std::string_view path,
                                        CallOptions options,
                                        std::unique_ptr<ClientStreamHandler> handler,
-                                       StreamOptions stream_options) override;
+                                       StreamOptions stream_options = {}) override;
 
  private:
   std::unique_ptr<StreamClientState> state_;

@@ -30,6 +30,7 @@ struct StreamClientState;
 //   stream_output.cc      from Queue to the socket
 class StreamConnection final : public EventSource,
                                public Timer,
+                               public OutgoingStream,
                                public std::enable_shared_from_this<StreamConnection> {
  public:
   StreamConnection(StreamClientState* client, std::string address, std::string path,
@@ -44,12 +45,12 @@ class StreamConnection final : public EventSource,
   void OnTimer() override;
 
   // Any thread.
-  bool Queue(std::string* framed);
-  bool Send(std::string_view message);
-  void Flush();
-  void HalfClose();
-  void Cancel();
-  size_t pending_bytes() const;
+  bool Queue(std::string* framed) override;
+  bool Send(std::string message) override;
+  void Flush() override;
+  void HalfClose() override;
+  void Cancel() override;
+  size_t pending_bytes() const override;
 
  private:
   friend struct StreamCallbacks;
@@ -148,23 +149,6 @@ class StreamConnection final : public EventSource,
   int64_t last_read_ns_ = 0;
   int64_t last_progress_ns_ = 0;  // Of left-over output.
   int64_t ping_sent_ns_ = 0;      // 0: none under way.
-};
-
-// What the caller holds: dropping it cancels the stream.
-class StreamHandle final : public OutgoingStream {
- public:
-  explicit StreamHandle(std::shared_ptr<StreamConnection> stream) : stream_(std::move(stream)) {}
-  ~StreamHandle() override { stream_->Cancel(); }
-
-  bool Queue(std::string* framed) override { return stream_->Queue(framed); }
-  void Flush() override { stream_->Flush(); }
-  bool Send(std::string message) override { return stream_->Send(message); }
-  void HalfClose() override { stream_->HalfClose(); }
-  void Cancel() override { stream_->Cancel(); }
-  size_t pending_bytes() const override { return stream_->pending_bytes(); }
-
- private:
-  std::shared_ptr<StreamConnection> stream_;
 };
 
 }  // namespace tikv::rpc

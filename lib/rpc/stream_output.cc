@@ -46,7 +46,7 @@ bool StreamConnection::Queue(std::string* framed) {
   return true;
 }
 
-bool StreamConnection::Send(std::string_view message) {
+bool StreamConnection::Send(std::string message) {
   {
     std::lock_guard lock(mutex_);
     if (!Admit(kPrefix + message.size())) return false;

@@ -212,7 +212,7 @@ class SimChannel final : public Channel {
     auto state = std::make_shared<StreamState>(Runner(process_, options.runner), std::move(handler),
                                                stream_options.max_pending_bytes);
     state->Start(address(), HeadOf(path, &options));
-    return CancelWhenDropped(std::move(state));
+    return CancelWhenDropped<ClientStream>(std::move(state));
   }
 
  private:

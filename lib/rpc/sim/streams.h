@@ -14,11 +14,10 @@ class SimStreamClient final : public StreamClient {
  public:
   explicit SimStreamClient(SimProcess process) : channels_(process) {}
 
-  using StreamClient::Open;
   std::shared_ptr<OutgoingStream> Open(std::string_view address, std::string_view path,
                                        CallOptions options,
                                        std::unique_ptr<ClientStreamHandler> handler,
-                                       StreamOptions stream_options) override;
+                                       StreamOptions stream_options = {}) override;
 
  private:
   SimChannelPool channels_;
