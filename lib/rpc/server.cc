@@ -3,10 +3,10 @@
 #include <google/protobuf/stubs/logging.h>
 #include <unistd.h>
 
-#include <condition_variable>
 #include <csignal>
 #include <thread>
 
+#include "lib/base/await.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/rpc/connection.h"
@@ -152,18 +152,13 @@ absl::StatusOr<int> Server::Listen(const std::string& address) {
 // Runs `task` on the loop and waits for it.
 void Server::Impl::RunOnLoop(Loop& loop, Task task) {
   if (loop.InThread()) return std::move(task)();
-  std::mutex done_mutex;
-  std::condition_variable done_cv;
-  bool done = false;
-  bool posted = loop.mailbox()->Post(Task([&] {
-    std::move(task)();
-    std::lock_guard lock(done_mutex);
-    done = true;
-    done_cv.notify_one();
-  }));
-  if (!posted) return;
-  std::unique_lock lock(done_mutex);
-  done_cv.wait(lock, [&] { return done; });
+  Await<bool>([&](auto done) {
+    const bool posted = loop.mailbox()->Post(Task([&task, done] {
+      std::move(task)();
+      done(true);
+    }));
+    if (!posted) done(false);
+  });
 }
 
 // The caller's loop makes room at once: others may be slow to come to it, and who connects next

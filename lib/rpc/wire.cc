@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "lib/base/bytes.h"
 #include "lib/base/percent.h"
 
 namespace tikv::rpc {
@@ -28,12 +29,6 @@ std::optional<int64_t> UnitNanos(char unit) {
     default:
       return std::nullopt;
   }
-}
-
-int HexDigit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
 }
 
 }  // namespace
@@ -61,14 +56,9 @@ std::string DecodeMessage(std::string_view text) {
   out.reserve(text.size());
   for (size_t i = 0; i < text.size(); ++i) {
     const bool escape = text[i] == '%' && i + 2 < text.size();
-    const int high = escape ? HexDigit(text[i + 1]) : -1;
-    const int low = escape ? HexDigit(text[i + 2]) : -1;
-    if (high >= 0 && low >= 0) {
-      out.push_back(static_cast<char>(high << 4 | low));
-      i += 2;
-    } else {
-      out.push_back(text[i]);
-    }
+    const std::optional<std::string> byte = escape ? Unhex(text.substr(i + 1, 2)) : std::nullopt;
+    out.push_back(byte ? byte->front() : text[i]);
+    if (byte) i += 2;
   }
   return out;
 }
