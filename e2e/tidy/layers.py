@@ -49,6 +49,7 @@ LAYERS = {
         client
         client/driver
         client/txn
+        client/watch
         client/ctl
         client/backup
         client/ctl/main

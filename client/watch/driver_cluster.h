@@ -1,0 +1,35 @@
+// WatchCluster over the transactional driver.
+#pragma once
+
+#include "client/txn/txn_driver.h"
+#include "client/watch/context.h"
+
+namespace tikv::client {
+
+// The driver must be connected, and outlive it.  Calls under way may outlive this object.
+class DriverCluster final : public WatchCluster {
+ public:
+  explicit DriverCluster(TxnDriver* driver) : pd_(driver->pd()), txn_(*driver->context()) {}
+
+  uint64_t id() const override { return pd_.cluster_id().value; }
+  void Timestamp(Callback<absl::StatusOr<uint64_t>> done) override;
+  void ScanRegions(const WatchRange& range, int limit,
+                   Callback<absl::StatusOr<std::vector<PdRegion>>> done) override;
+  void StoreAddress(uint64_t store_id, Callback<absl::StatusOr<std::string>> done) override;
+  void ReadChangeLog(int64_t min_revision, Callback<absl::StatusOr<ChangeLogPage>> done) override;
+  void GcSafePoint(Callback<absl::StatusOr<uint64_t>> done) override;
+  void HoldGc(const std::string& name, uint64_t ts, Duration ttl,
+              Callback<absl::Status> done) override;
+  void Scan(const WatchRange& range, uint64_t ts, uint32_t limit,
+            Callback<absl::StatusOr<std::vector<KeyValue>>> done) override;
+  void ResolveLocks(const WatchRange& range, uint64_t max_ts, Callback<absl::Status> done) override;
+
+  // Ends what HoldGc has begun.
+  void ReleaseGc(const std::string& name, Callback<absl::Status> done);
+
+ private:
+  pdchannel::PdChannel& pd_;
+  TxnContext& txn_;
+};
+
+}  // namespace tikv::client
