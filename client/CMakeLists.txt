@@ -4,7 +4,9 @@ tikv_library(NAME client PCH proto
           driver/replica_selector.cc txn/stale_timestamps.cc
           txn/async_snapshot.cc txn/async_txn.cc txn/batches.cc txn/commit.cc txn/errors.cc txn/inspect.cc txn/lock_cleanup.cc
           txn/lock_resolver.cc txn/pessimistic_lock.cc txn/prewrite.cc txn/runtime.cc txn/store_call.cc
-          txn/txn_driver.cc txn/txn_state.cc txn/write_buffer.cc
+          txn/txn_driver.cc txn/txn_state.cc txn/write_buffer.cc txn/gc_hold.cc
+          watch/async_watch.cc watch/change_log.cc watch/driver_cluster.cc watch/event_queue.cc watch/row_buffer.cc
+          watch/span_map.cc watch/subscriptions.cc watch/watcher.cc
   DEPS lib_base lib_env lib_env_posix lib_rpc lib_pdchannel proto protocol)
 
 tikv_test(NAME client_test PCH proto
@@ -14,6 +16,11 @@ tikv_test(NAME client_test PCH proto
 tikv_test(NAME client_txn_test PCH proto
   SOURCES txn/async_txn_test.cc txn/commit_test.cc txn/lock_resolver_test.cc txn/pessimistic_lock_test.cc
           txn/replica_read_test.cc txn/testing/scripted_cluster.cc txn/write_buffer_test.cc
+  DEPS client lib_sim)
+
+tikv_test(NAME client_watch_test PCH proto
+  SOURCES watch/async_watch_test.cc watch/change_log_test.cc watch/event_queue_test.cc watch/row_buffer_test.cc
+          watch/span_map_test.cc
   DEPS client lib_sim)
 
 add_subdirectory(backup)

@@ -121,7 +121,7 @@ class Watcher {
   Watcher(const Watcher&) = delete;
   Watcher& operator=(const Watcher&) = delete;
 
-  // The next events, about 1 MiB at most; none if `timeout` passes first.  Errors are final:
+  // The next events, in batches of about 1 MiB; none if `timeout` passes first.  Errors are final:
   //   TxnError::kTooOld   garbage collection has passed the position
   //   FailedPrecondition  the cluster was restored, recovered or replaced, or cannot serve a watch
   //   Unimplemented       a store has no change feed

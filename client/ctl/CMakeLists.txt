@@ -1,10 +1,12 @@
 tikv_library(NAME client_ctl COLD
   SOURCES bench_command.cc check_command.cc child.cc cluster_status.cc compact_command.cc latency.cc playground.cc raw_command.cc trace_command.cc
           command_line.cc format_command.cc gc_command.cc pd_api.cc recovery_command.cc region_command.cc store_command.cc txn_command.cc txn_load.cc
+          watch_command.cc
   DEPS client lib_base lib_http protocol)
 
 tikv_binary(NAME tikv-ctl COLD
   SOURCES main/main.cc main/admin_arguments.cc main/backup_arguments.cc main/gc_arguments.cc main/txn_arguments.cc
+          main/watch_arguments.cc
   DEPS client_backup client_ctl)
 
 tikv_test(NAME client_ctl_test

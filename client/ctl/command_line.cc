@@ -47,31 +47,44 @@ std::vector<std::string> Common::Urls() const {
   return urls;
 }
 
+ClientOptions Common::ForRaw() const {
+  return {.pd_endpoints = Endpoints(),
+          .api_version = api(),
+          .connect_timeout = kConnectLimit,
+          .timeout = timeout(),
+          .ca_path = ca,
+          .cert_path = cert,
+          .key_path = key};
+}
+
+absl::StatusOr<TxnClientOptions> Common::ForTxn(const std::string& keyspace) const {
+  if (api() == ApiVersion::kV1Ttl) return InvalidArgument("API version v1ttl has no transactions");
+  return TxnClientOptions{
+      .pd_endpoints = Endpoints(),
+      .keyspace = keyspace.empty() && api() == ApiVersion::kV2 ? "DEFAULT" : keyspace,
+      .connect_timeout = kConnectLimit,
+      .timeout = timeout(),
+      .attempt_timeout = ClientOptions().attempt_timeout,
+      .ca_path = ca,
+      .cert_path = cert,
+      .key_path = key};
+}
+
+absl::Status Common::Explain(const absl::Status& status) const {
+  return absl::IsUnavailable(status) ? NoPd(pd, status) : status;
+}
+
 absl::StatusOr<std::unique_ptr<RawClient>> Common::Connect() const {
-  auto client = RawClient::Connect({.pd_endpoints = Endpoints(),
-                                    .api_version = api(),
-                                    .connect_timeout = kConnectLimit,
-                                    .timeout = timeout(),
-                                    .ca_path = ca,
-                                    .cert_path = cert,
-                                    .key_path = key});
-  if (client.ok() || absl::IsInvalidArgument(client.status())) return client;
-  return NoPd(pd, client.status());
+  auto client = RawClient::Connect(ForRaw());
+  if (!client.ok()) return Explain(client.status());
+  return client;
 }
 
 absl::StatusOr<std::shared_ptr<TxnRuntime>> Common::ConnectForTxn(
     const std::string& keyspace) const {
-  if (api() == ApiVersion::kV1Ttl) return InvalidArgument("API version v1ttl has no transactions");
-  auto runtime = TxnRuntime::Connect(
-      {.pd_endpoints = Endpoints(),
-       .keyspace = keyspace.empty() && api() == ApiVersion::kV2 ? "DEFAULT" : keyspace,
-       .connect_timeout = kConnectLimit,
-       .timeout = timeout(),
-       .attempt_timeout = ClientOptions().attempt_timeout,
-       .ca_path = ca,
-       .cert_path = cert,
-       .key_path = key});
-  if (absl::IsUnavailable(runtime.status())) return NoPd(pd, runtime.status());
+  ASSIGN_OR_RETURN(const TxnClientOptions options, ForTxn(keyspace));
+  auto runtime = TxnRuntime::Connect(options);
+  if (!runtime.ok()) return Explain(runtime.status());
   return runtime;
 }
 

@@ -12,6 +12,7 @@ target_compile_features(client INTERFACE cxx_std_20)
 install(TARGETS client lib_pdchannel lib_rpc lib_env_posix lib_env lib_base proto protocol
         EXPORT TikvClient ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR}/tikv-client)
 install(FILES ${CMAKE_SOURCE_DIR}/client/raw_client.h ${CMAKE_SOURCE_DIR}/client/txn_client.h
+              ${CMAKE_SOURCE_DIR}/client/watcher.h
         DESTINATION ${headers}/client)
 install(FILES ${CMAKE_SOURCE_DIR}/lib/base/callback.h DESTINATION ${headers}/lib/base)
 install(EXPORT TikvClient NAMESPACE tikv:: DESTINATION ${package})

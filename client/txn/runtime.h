@@ -22,6 +22,8 @@ class TxnRuntime {
   // Gives background work up to the client's timeout to finish.
   ~TxnRuntime();
 
+  TxnDriver& driver() { return driver_; }
+  rpc::ChannelPool& channels() { return *pools_.front(); }
   TxnContext* context() { return driver_.context(); }
   StaleTimestamps& stale_timestamps() { return driver_.stale_timestamps(); }
   Executor& strand() { return strand_; }

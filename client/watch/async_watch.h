@@ -15,7 +15,8 @@
 namespace tikv::client {
 
 // client/watcher.h describes options, events and errors.  Use it on the strand.  Destroy it there,
-// even from one of its callbacks, or after the strand has stopped; pending callbacks are dropped.
+// even from one of its callbacks, or after the strand has stopped, but before the pool of channels.
+// Pending callbacks are then dropped.
 class AsyncWatch {
  public:
   enum class Keys { kTransactional, kRaw };

@@ -15,6 +15,7 @@ inline constexpr const char* kKeyspaceHelp = "Name of a keyspace; implies API ve
 // Each adds commands to `app`.  The one that runs leaves its outcome in `result`.
 void AddTxn(CLI::App& app, Common* common, absl::Status* result);
 void AddMvccAndLocks(CLI::App& app, Common* common, absl::Status* result);
+void AddWatch(CLI::App& app, Common* common, absl::Status* result);
 void AddGc(CLI::App& app, Common* common, absl::Status* result);
 void AddRegion(CLI::App& app, Common* common, absl::Status* result);
 void AddStore(CLI::App& app, Common* common, absl::Status* result);

@@ -281,6 +281,7 @@ int Main(int argc, char** argv) {
   AddRaw(app, &common, &result);
   AddTxn(app, &common, &result);
   AddMvccAndLocks(app, &common, &result);
+  AddWatch(app, &common, &result);
   AddCluster(app, &common, &result);
   AddStore(app, &common, &result);
   AddRegion(app, &common, &result);
