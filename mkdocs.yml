@@ -26,6 +26,7 @@ nav:
   - Develop:
       - Clients: develop/clients.md
       - Transactions: develop/transactions.md
+      - Watching keys: develop/watch.md
       - API versions and keyspaces: develop/keyspaces.md
       - Follower reads, stale reads and flashback: develop/replica-reads.md
       - SQL with TiDB: develop/sql.md

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/backup/manifest.h"
+#include "client/txn/gc_hold.h"
 #include "client/txn/lock_resolver.h"
 #include "lib/base/bytes.h"
 #include "lib/base/cluster_format.h"
@@ -262,43 +263,20 @@ absl::StatusOr<bool> ClusterLink::SwapItem(std::string_view name, const std::str
 }
 
 absl::Status ClusterLink::HoldGc(const std::string& holder, uint64_t ts, Duration ttl) {
-  pdpb::UpdateServiceGCSafePointRequest service;
-  service.set_service_id(holder);
-  service.set_safe_point(ts);
-  service.set_ttl(std::chrono::ceil<std::chrono::seconds>(ttl).count());
-  ASSIGN_OR_RETURN(const auto held, CallPd<pdpb::UpdateServiceGCSafePointResponse>(
-                                        "UpdateServiceGCSafePoint", service));
-  ASSIGN_OR_RETURN(const auto gc, CallPd<pdpb::GetGCSafePointResponse>(
-                                      "GetGCSafePoint", pdpb::GetGCSafePointRequest()));
-  absl::Status passed = OutOfRange("garbage collection has passed timestamp {}", ts);
-  if (std::max(held.min_safe_point(), gc.safe_point()) > ts) return passed;
-  if (api_ != kvrpcpb::V2 || lacks_global_barriers_) return absl::OkStatus();
-  // Keyspaces may have safe points of their own.
-  pdpb::SetGlobalGCBarrierRequest barrier;
-  barrier.set_barrier_id(holder);
-  barrier.set_barrier_ts(ts);
-  barrier.set_ttl_seconds(service.ttl());
-  const absl::Status set =
-      CallPd<pdpb::SetGlobalGCBarrierResponse>("SetGlobalGCBarrier", barrier).status();
-  if (absl::IsUnimplemented(set)) {
-    lacks_global_barriers_ = true;
-    fmt::print(stderr,
-               "warning: this PD has no global GC barriers, so GC is not held in keyspaces that "
-               "have their own safe points\n");
-    return absl::OkStatus();
-  }
-  return Message(set).find("BehindTxnSafePoint") != std::string_view::npos ? passed : set;
+  const GcHold hold{&pd_, patience_, holder, api_ == kvrpcpb::V2 && !lacks_global_barriers_};
+  absl::Status set = Await<absl::Status>([&](auto done) { hold.Set(ts, ttl, std::move(done)); });
+  if (!hold.keyspaces || !absl::IsUnimplemented(set)) return set;
+  lacks_global_barriers_ = true;
+  fmt::print(stderr,
+             "warning: this PD has no global GC barriers, so GC is not held in keyspaces that "
+             "have their own safe points\n");
+  return absl::OkStatus();
 }
 
 // A hold that stays expires.
 void ClusterLink::ReleaseGc(const std::string& holder) {
-  pdpb::UpdateServiceGCSafePointRequest service;
-  service.set_service_id(holder);
-  CallPd<pdpb::UpdateServiceGCSafePointResponse>("UpdateServiceGCSafePoint", service).IgnoreError();
-  if (api_ != kvrpcpb::V2 || lacks_global_barriers_) return;
-  pdpb::DeleteGlobalGCBarrierRequest barrier;
-  barrier.set_barrier_id(holder);
-  CallPd<pdpb::DeleteGlobalGCBarrierResponse>("DeleteGlobalGCBarrier", barrier).IgnoreError();
+  const GcHold hold{&pd_, patience_, holder, api_ == kvrpcpb::V2 && !lacks_global_barriers_};
+  Await<absl::Status>([&](auto done) { hold.Release(std::move(done)); }).IgnoreError();
 }
 
 absl::StatusOr<std::vector<std::string>> ClusterLink::ScanStoredKeys(const std::string& cf,

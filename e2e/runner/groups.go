@@ -286,6 +286,7 @@ var clientGroups = []Group{{
 			coprocessor.region-split-size = '128KiB'
 			raftstore.split-region-check-tick-interval = '200ms'"`},
 		process("txn_driver", "TestTxnDriver$|TestCtlTxn"),
+		process("watch", "TestWatch", "-test.parallel=4").with(Core),
 		{Name: "ycsb", Cluster: "-stores 3", Command: `"$GO_BIN/ycsb" -pd @PD`},
 		// Workloads A and E hold every kind of request that the others send.
 		{Name: "ycsb_v2", Cluster: withAPIV2, Command: `"$GO_BIN/ycsb" -v2 -workload ae -pd @PD`},

@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "client/txn_client.h"
+#include "client/watcher.h"
 #include "e2e/interop/driver/abandon.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
@@ -299,6 +300,21 @@ TEST_F(Txn, ATransactionOutlivesItsClient) {
   client = nullptr;
   CHECK_OK(txn.Put(Low(), "v"));
   CHECK_OK(txn.Commit());
+}
+
+TEST_F(Txn, AWatcherGivesATransactionOfTwoRegionsWhole) {
+  const uint64_t from = Write({{Low(), "old"}});
+  const uint64_t commit_ts = Write({{Low(), "new"}, {High(), ""}});
+  const auto watcher = Must(Watcher::Open(client_options, {.from = from, .old_values = true}));
+  std::vector<WatchEvent> events;
+  while (events.empty()) {
+    events = Must(watcher->Next(milliseconds(10)));
+    std::erase_if(events, [](const auto& e) { return e.kind == WatchEvent::Kind::kProgress; });
+  }
+  ASSERT_EQ(events.size(), 1);
+  const uint64_t start_ts = events[0].rows[0].start_ts;
+  EXPECT_THAT(events[0].rows, ElementsAre(WatchRow{Low(), "new", "old", start_ts, commit_ts},
+                                          WatchRow{High(), "", "", start_ts, commit_ts}));
 }
 
 using TxnLong = Txn;
