@@ -256,7 +256,7 @@ func TestWatchOptions(t *testing.T) {
 		{"watch --start b --end a", 1, "range is empty"},
 		{"watch --hex --prefix zz", 1, "not hex"},
 		{"watch --api-version v2", 1, "API version"},
-		{"watch --raw --api-version v2", 1, "ApiVersionNotMatched"},
+		{"watch --raw --api-version v2", 1, "does not match"},
 		{"watch --hold a --hold-ttl 0", 1, "TTL"},
 		{"watch --raw --from 1", 2, "excludes"},
 		{"watch --spill-dir /absent", 2, "--spill-dir"},
