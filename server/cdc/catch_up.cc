@@ -41,7 +41,7 @@ CatchUp::CatchUp(const FeedDependencies* deps, Registry* registry, std::function
                                                "Bytes of rows that catch-up scans have found.")) {}
 
 void CatchUp::Advance(FeedStream* stream) {
-  if (!registry_.HasRoom(*stream, kMaxPendingForScans)) return;
+  if (!registry_.HasRoom(*stream, kMaxPendingForScans, FeedStream::kMessageBytes)) return;
   for (SubscriptionPtr& s : std::exchange(stream->parked, {})) runnable_.push_back(std::move(s));
   std::erase_if(stream->started, [](const SubscriptionPtr& s) { return s->phase >= Phase::kLive; });
   for (; stream->started.size() < kMaxStartedPerStream && !stream->waiting.empty();
@@ -97,7 +97,7 @@ void CatchUp::Scan() {
   for (; scanning_ < kMaxScanning && !runnable_.empty(); runnable_.pop_front()) {
     const SubscriptionPtr& s = runnable_.front();
     if (s->phase == Phase::kEnded) continue;
-    if (!registry_.HasRoom(*s->stream, kMaxPendingForScans)) {
+    if (!registry_.HasRoom(*s->stream, kMaxPendingForScans, FeedStream::kMessageBytes)) {
       PROBE("cdc: a catch-up waits for its consumer");
       s->stream->parked.push_back(s);
       continue;

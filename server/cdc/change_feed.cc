@@ -176,7 +176,7 @@ void ChangeFeed::OnRawCommands(const SubscriptionPtr& s, const RegionEvent& even
 }
 
 bool ChangeFeed::Send(const SubscriptionPtr& s, Row row) {
-  if (!registry_.HasRoom(*s->stream, kMaxPendingForRows)) {
+  if (!registry_.HasRoom(*s->stream, kMaxPendingForRows, WireBytes(row))) {
     OnCongested(s);
     return false;
   }

@@ -313,6 +313,32 @@ TEST_F(ChangeFeedTest, AConsumerThatStopsReadingIsDroppedAndOthersAreNot) {
   EXPECT_EQ(other_.lines.size(), 101U);
 }
 
+TEST_F(ChangeFeedTest, ManyStreamsTogetherStayWithinTheQuota) {
+  feed_.SetMemoryQuota(4 << 20);
+  std::vector<Consumer> consumers(100, Consumer{.reads = false});
+  const auto unread = [&consumers] {
+    size_t bytes = 0;
+    for (Consumer& consumer : consumers) bytes += std::exchange(consumer.pending, 0);
+    return bytes;
+  };
+  std::vector<uint64_t> streams;
+  for (Consumer& consumer : consumers) streams.push_back(Subscribe(Request(10), &consumer));
+  Apply(Commit("a", std::string(100'000, 'v'), 20));
+  EXPECT_LT(unread(), 2U << 20) << "of a live row";
+  EXPECT_THAT(consumers.back().lines, ElementsAre("init", HasSubstr("congested")));
+
+  ChangeDataRequest again = Request(10);
+  again.set_request_id(1);
+  Close(5);
+  for (const uint64_t stream : streams) feed_.OnRequests(stream, {again});
+  scheduler_.RunFor(10ms);
+  for (int round = 0; round < 12; ++round) {
+    EXPECT_LT(unread(), 2U << 20) << "of catch-ups";
+    Close(6 + round);
+  }
+  EXPECT_THAT(consumers.back().lines, testing::Contains("a=<100000>@20"));
+}
+
 TEST_F(ChangeFeedTest, ACatchUpWaitsForItsReaderAndAdvancesEvenIfCongested) {
   for (int i = 0; i < 50; ++i) Apply(Commit(fmt::format("k{}", i), std::string(100'000, 'v'), 20));
   closed_ts_ = 25;

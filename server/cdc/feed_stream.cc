@@ -26,6 +26,7 @@ cdcpb::Event* FeedStream::AddEvent(uint64_t request_id, RegionId region) {
   event->set_region_id(region.value);
   event->set_request_id(request_id);
   unsent_bytes_ += kEventBytes;
+  sent_bytes_ += kEventBytes;
   return event;
 }
 
@@ -69,12 +70,13 @@ void FeedStream::SendResolved(const std::vector<const Subscription*>& live) {
 
 void FeedStream::Count(size_t bytes) {
   unsent_bytes_ += bytes;
+  sent_bytes_ += bytes;
   if (unsent_bytes_ >= kMessageBytes) Flush();
 }
 
 void FeedStream::Flush() {
   if (unsent_.events().empty()) return;
-  sent_bytes_ += sink_->Send(unsent_);
+  sink_->Send(unsent_);
   unsent_ = {};  // Clear would keep the largest message's memory for each stream.
   unsent_bytes_ = 0;
 }

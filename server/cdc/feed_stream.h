@@ -30,7 +30,7 @@ class FeedStream {
  public:
   static constexpr size_t kMessageBytes = 256 << 10;
 
-  // `sent_bytes` is increased by all that it sends.
+  // `sent_bytes` is increased by each event as soon as it is added.
   FeedStream(std::unique_ptr<FeedSink> sink, bool multiplexed, size_t* sent_bytes)
       : sink_(std::move(sink)), multiplexed_(multiplexed), sent_bytes_(*sent_bytes) {}
 

@@ -115,7 +115,8 @@ std::optional<cdcpb::Error> Registry::Check(const FeedStream& stream,
   const auto others = by_region_.find(region.value);
   // Locks may fill the budget, but cannot keep all subscribers out.
   if (state_.used + kSubscriptionBytes + key_bytes > state_.limit + state_.limit / 4 ||
-      OutputIsFull() || (others != by_region_.end() && others->second.size() == kMaxPerRegion)) {
+      OutputExceeds(output_.limit) ||
+      (others != by_region_.end() && others->second.size() == kMaxPerRegion)) {
     return Busy("too many subscriptions, or cdc.sink-memory-quota is used up");
   }
   return std::nullopt;
@@ -192,21 +193,28 @@ FeedStream& Registry::Output(FeedStream* stream) {
   return *stream;
 }
 
-// A consumer that keeps up is served even when slow ones have filled the budget.
-bool Registry::HasRoom(const FeedStream& stream, size_t max_pending) {
-  constexpr size_t kKeepsUpBytes = 16 << 10;
+// Slow consumers leave half of the budget to those that keep up.  These are bounded too, because
+// each stream gets its own copy of a row.
+bool Registry::HasRoom(const FeedStream& stream, size_t max_pending, size_t bytes) {
+  constexpr size_t kAlwaysAllowedBytes = 16 << 10;
   const size_t pending = stream.pending_bytes();
-  return pending < kKeepsUpBytes || (pending < max_pending && !OutputIsFull());
+  if (pending + bytes < kAlwaysAllowedBytes) return true;
+  const bool keeps_up = pending < 2 * FeedStream::kMessageBytes;
+  return pending < max_pending && !OutputExceeds(keeps_up ? output_.limit : output_.limit / 2);
 }
 
-bool Registry::OutputIsFull() {
-  if (!output_.Fits(0) && deps_.clock->Now() >= next_measurement_) MeasureOutput();
-  return !output_.Fits(0);
+bool Registry::OutputExceeds(size_t bytes) {
+  if (output_.used > bytes &&
+      (output_.used >= next_measurement_bytes_ || deps_.clock->Now() >= next_measurement_)) {
+    MeasureOutput();
+  }
+  return output_.used > bytes;
 }
 
 void Registry::MeasureOutput() {
   output_.used = 0;
-  for (auto& [id, stream] : streams_) output_.used += stream.sink().pending_bytes();
+  for (auto& [id, stream] : streams_) output_.used += stream.pending_bytes();
+  next_measurement_bytes_ = output_.used + (streams_.size() << 10);
   next_measurement_ = deps_.clock->Now() + streams_.size() * std::chrono::microseconds(1);
 }
 

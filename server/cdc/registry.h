@@ -65,22 +65,24 @@ class Registry {
   // The stream of a subscription that has not ended.  What is added to it is sent after the tasks
   // that are on the strand now.
   FeedStream& Output(const Subscription& subscription) { return Output(subscription.stream); }
-  // Whether more may be sent to a consumer that may be `max_pending` bytes behind.
-  bool HasRoom(const FeedStream& stream, size_t max_pending);
+  // Whether about `bytes` more may be sent to a consumer that may be `max_pending` bytes behind.
+  bool HasRoom(const FeedStream& stream, size_t max_pending, size_t bytes = 0);
   void UpdateMetrics();
 
  private:
   FeedStream& Output(FeedStream* stream);
   std::optional<cdcpb::Error> Check(const FeedStream& stream,
                                     const cdcpb::ChangeDataRequest& request, bool raw);
-  bool OutputIsFull();
+  bool OutputExceeds(size_t bytes);
   void MeasureOutput();
 
   const FeedDependencies& deps_;
   Inbox& inbox_;
   MemoryBudget state_;
-  MemoryBudget output_;  // Raised by each message, and lowered only by MeasureOutput.
+  MemoryBudget output_;  // Raised by each event, and lowered only by MeasureOutput.
+  // MeasureOutput visits every stream, so it waits for one of these.
   MonotonicTime next_measurement_;
+  size_t next_measurement_bytes_ = 0;
   std::map<uint64_t, FeedStream> streams_;
   std::unordered_map<uint64_t, std::vector<SubscriptionPtr>> by_region_;
   size_t size_ = 0;
