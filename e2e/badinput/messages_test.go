@@ -16,7 +16,8 @@ import (
 var storeMethods = []string{rawGet, "/tikvpb.Tikv/RawPut", "/tikvpb.Tikv/RawBatchPut", "/tikvpb.Tikv/RawDelete",
 	"/tikvpb.Tikv/RawDeleteRange", "/tikvpb.Tikv/RawScan", "/tikvpb.Tikv/RawCompareAndSwap", "/tikvpb.Tikv/RawChecksum",
 	"/tikvpb.Tikv/KvGet", "/tikvpb.Tikv/KvPrewrite", "/tikvpb.Tikv/SplitRegion", "/tikvpb.Tikv/BatchCommands",
-	"/tikvpb.Tikv/BatchRaft", "/tikvpb.Tikv/Raft", "/tikvpb.Tikv/Snapshot", "/grpc.health.v1.Health/Check"}
+	"/tikvpb.Tikv/BatchRaft", "/tikvpb.Tikv/Raft", "/tikvpb.Tikv/Snapshot", "/grpc.health.v1.Health/Check",
+	"/cdcpb.ChangeData/EventFeed", "/cdcpb.ChangeData/EventFeedV2"}
 
 var pdMethods = []string{"/pdpb.PD/GetRegion", "/pdpb.PD/PutStore", "/pdpb.PD/StoreHeartbeat", "/pdpb.PD/RegionHeartbeat",
 	"/pdpb.PD/Tso", "/pdpb.PD/Bootstrap", "/pdpb.PD/AskBatchSplit", "/pdpb.PD/ScanRegions", "/pdpb.PD/QueryRegion",

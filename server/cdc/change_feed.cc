@@ -68,6 +68,15 @@ void ChangeFeed::OnRequests(uint64_t stream, std::vector<cdcpb::ChangeDataReques
   });
 }
 
+void ChangeFeed::OnHalfClose(uint64_t stream) {
+  deps_.strand->Post([this, stream] {
+    FeedStream* const open = registry_.Find(stream);
+    if (open == nullptr) return;
+    open->half_closed = true;
+    Proceed(open);
+  });
+}
+
 void ChangeFeed::OnDrained(uint64_t stream) {
   deps_.strand->Post([this, stream] {
     if (FeedStream* open = registry_.Find(stream)) Proceed(open);
@@ -100,6 +109,10 @@ void ChangeFeed::Proceed(FeedStream* stream) {
   if (stream->paused && registry_.HasRoom(*stream, kMaxPendingForRequests)) {
     stream->paused = false;
     stream->sink().Resume();
+  }
+  if (stream->subscriptions.empty() && std::exchange(stream->half_closed, false)) {
+    stream->Flush();
+    stream->sink().Finish();
   }
 }
 

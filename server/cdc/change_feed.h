@@ -26,6 +26,8 @@ class ChangeFeed {
   uint64_t Open(std::unique_ptr<FeedSink> sink, bool multiplexed);
   // FeedSink::Resume says when the next ones are welcome.
   void OnRequests(uint64_t stream, std::vector<cdcpb::ChangeDataRequest> requests);
+  // No more requests follow.  The stream is finished once it has no subscription.
+  void OnHalfClose(uint64_t stream);
   // The consumer has taken all that was sent.
   void OnDrained(uint64_t stream);
   void Close(uint64_t stream);

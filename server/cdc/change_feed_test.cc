@@ -50,6 +50,7 @@ class FakeSink : public FeedSink {
   }
   size_t pending_bytes() const override { return consumer_.pending; }
   void Resume() override { ++consumer_.resumed; }
+  void Finish() override { Add("finished"); }
 
  private:
   static std::string Describe(const Row& row) {
@@ -268,6 +269,18 @@ TEST_F(ChangeFeedTest, AChangeOfTheReplicaEndsItBeforeTheNextTimestamp) {
   Close(30);
   EXPECT_THAT(other_.Take(), ElementsAre("init", HasSubstr("not_leader")));
   EXPECT_THAT(consumer_.Take(), ElementsAre("init", "R20", HasSubstr("epoch_not_match")));
+}
+
+TEST_F(ChangeFeedTest, AHalfClosedStreamEndsAfterItsLastSubscription) {
+  feed_.OnHalfClose(Subscribe(Request(10, 404), &other_));
+  feed_.OnHalfClose(Subscribe(Request(10)));
+  Close(20);
+  feed_.observer()->OnReplicaChanged(RegionId(1), ReplicaChange::kNewVersion);
+  Close(30);
+  Close(40);
+  EXPECT_THAT(other_.Take(), ElementsAre(HasSubstr("region_not_found"), "finished"));
+  EXPECT_THAT(consumer_.Take(),
+              ElementsAre("init", "R20", HasSubstr("epoch_not_match"), "finished"));
 }
 
 // tikv/tikv 16741: a feed stayed on a store that was cut off.

@@ -23,6 +23,8 @@ class FeedSink {
   virtual size_t pending_bytes() const = 0;
   // The feed is ready for the next requests.
   virtual void Resume() = 0;
+  // Ends the call after what was sent.
+  virtual void Finish() = 0;
 };
 
 // Events leave in the order in which they are added.  Belongs to the feed's strand.
@@ -59,6 +61,7 @@ class FeedStream {
   std::vector<SubscriptionPtr> started;
   std::vector<SubscriptionPtr> parked;  // Their scans wait until the consumer reads.
   bool paused = false;                  // Its next requests wait until the consumer reads.
+  bool half_closed = false;             // It is to be finished after its last subscription.
   bool dirty = false;                   // It is due for a Flush.
 
  private:

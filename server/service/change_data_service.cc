@@ -23,6 +23,7 @@ class RpcFeedSink final : public cdc::FeedSink {
   }
   size_t pending_bytes() const override { return stream_.pending_bytes(); }
   void Resume() override { stream_.Resume(); }
+  void Finish() override { stream_.Finish(absl::OkStatus()); }
 
  private:
   const rpc::ServerStream stream_;
@@ -46,8 +47,10 @@ class FeedHandler final : public rpc::TypedStreamHandler<ChangeDataRequest> {
     stream_.Pause();
     feed_.OnRequests(id_, std::exchange(requests_, {}));
   }
-  // The subscriptions go on: a consumer may have nothing more to ask.
-  void OnHalfClose() override {}
+  void OnHalfClose() override {
+    OnCaughtUp();
+    feed_.OnHalfClose(id_);
+  }
   void OnDrained() override { feed_.OnDrained(id_); }
   void OnClosed(const absl::Status&) override { feed_.Close(id_); }
 
