@@ -30,6 +30,7 @@ const (
 	ownPanels  = "TestPanels|TestAlerts|Queries|TestRunbooks"
 	otherGRPC  = "TestGrpcJava|TestTonic|TestGrpcCore"
 	coreGC     = "TestGarbageGoes|TestGarbageCollectorResolvesLocks"
+	coreFeed   = "TestFeedOfEveryCommitMode"
 	coreBackup = "TestRestoreToAnyTime|TestSamples"
 	slowStores = "TestSlow|TestEquallySlow"
 	upgrades   = "TestRollingUpgrade|TestHold|TestOldServers"
@@ -103,6 +104,7 @@ var basicGroups = []Group{{
 		process("ctl", "TestCtl|TestDriver").except("TestCtlTxn").sharded(),
 		process("kill", "TestKill", seed, "-rounds=8").sharded(),
 		process("gc", coreGC).sharded(),
+		process("feed", coreFeed),
 		{Name: "backup", Packages: "backup", Run: coreBackup, Args: bin, Sharded: true},
 		{Name: "released", Packages: "released", Skip: upgrades + "|TestFirstRelease", Args: bin},
 		kv("reported", "reported", "-stores 1", bin, "-test.parallel=3"),
@@ -158,7 +160,7 @@ var basicGroups = []Group{{
 		{Name: "bench", Load: Core, Command: `"$GO_BIN/bench" --bin "$BIN" --quick --out "$OUT/bench-smoke/1.json" --lines ` +
 			`'^1store/(get/batched|put/unary|ycsb-a)/16$|^1store/txn/(scan|hot-key)/|^sql/(like|top-n)|^tso/one|^heartbeat|^start/empty|^large/txn/get' ` +
 			`&& "$GO_BIN/bench" report "$OUT/bench-smoke/1.json"`},
-		{Name: "go", Packages: "runner bench sql/suite process/history process/network process/ports process/raw process/chaos process/dataset"},
+		{Name: "go", Packages: "runner bench sql/suite process/history process/network process/ports process/raw process/chaos process/dataset process/feed"},
 		{Name: "build_scripts", Packages: "platforms", Skip: "TestDebian"},
 		{Name: "power_model", Packages: "power", Skip: powerCuts + "|TestReplay"},
 		{Name: "sql_families", Packages: "sql", Run: "TestFamilies"},
@@ -192,6 +194,10 @@ var processGroups = []Group{{
 		process("config", "TestConfig|TestStoreSignals|TestStoreRemoved"),
 		{Name: "limits", Packages: "overload", Run: "TestBounds|TestMemoryLimit", Args: bin, Load: Core},
 	},
+}, {
+	Name: "feed", About: "the stores' change feed under region changes, faults and overload", Minutes: 1, ColdMinutes: 1,
+	Paths: words("server/cdc/ server/resolved_ts/ server/service/change_data e2e/process/feed"), Targets: servers,
+	Suites: []Suite{process("feed", "TestFeed", "-test.parallel=3").except(coreFeed).with(Core).sharded()},
 }, {
 	Name: "pd", About: "PD's failover, membership, settings and placement; one test needs root", Minutes: 3, ColdMinutes: 1,
 	Paths: words("pd/ lib/raft lib/pdchannel/ docs/reference/configuration-pd.md"), Debian: words("etcd-client"), Targets: servers,
@@ -265,13 +271,14 @@ var clientGroups = []Group{{
 	Paths:   words("server/service/ server/storage/ lib/rpc/ client/package/ e2e/interop/ examples/ docs/develop/clients.md"),
 	Debian:  words("curl default-jdk-headless maven python3 python3-pip python3-venv"),
 	Targets: serversAnd("rpc-test-server"),
-	Prepare: []string{withRust + "cd e2e/interop && for client in rust java python rpc/{rust,java,core}; do ./install $client || exit; done"},
+	Prepare: []string{withRust + "cd e2e/interop && for client in rust java java-cdc python rpc/{rust,java,core}; do ./install $client || exit; done"},
 	Suites: []Suite{
 		{Name: "readme", Cluster: "-stores 1", Command: withRust + `cd interop/readme && ./readme.py --pd @PD --build "$OUT"`, Load: Core},
 		{Name: "examples", Packages: "interop", Run: "TestExamples", Exec: withRust, Args: bin + `-build="$OUT"`, Load: Core},
 		{Name: "clients_txn", Packages: "interop", Run: "TestTransactions", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
 		{Name: "clients_raw", Packages: "interop", Run: "TestRaw", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
 		{Name: "clients_v2", Packages: "interop", Run: "TestAPIV2", Exec: withRust, Args: bin + "-test.parallel=5", Load: Core},
+		{Name: "java_feed", Packages: "interop", Run: "TestChangeFeed", Args: bin},
 		{Name: "rpc_stacks", Packages: "interop/rpc", Run: otherGRPC, Exec: withRust, Args: `-server="$BIN/rpc-test-server"`},
 	},
 }, {
