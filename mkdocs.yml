@@ -30,6 +30,7 @@ nav:
       - API versions and keyspaces: develop/keyspaces.md
       - Follower reads, stale reads and flashback: develop/replica-reads.md
       - SQL with TiDB: develop/sql.md
+      - Change feed protocol: develop/change-feed.md
   - Deploy:
       - Sizing: deploy/sizing.md
       - Installing on Kubernetes: deploy/kubernetes-install.md
