@@ -39,6 +39,7 @@ type run struct {
 	load    *load     // Unless transactional.
 	txns    *txnLoad  // If so.
 	lists   *listLoad // Beside txns.
+	watcher *watcher  // Of the lists.
 	clocks  *clocks
 	ballast *dataset.Ballast // With small files.
 	tables  string           // Its summary.
@@ -165,6 +166,8 @@ func start(bin, dir string, stores int, seed int64, think, patience time.Duratio
 		r.load = startLoad(r.client, r.record, seed, think)
 	} else if r.txns, err = startTxnLoad(r.cluster.PDAddrs(), r.record, seed, think, patience); err != nil {
 		return nil, err
+	} else if r.watcher, err = startWatcher(ctx, r.cluster.PDAddrs(), r.record); err != nil {
+		return nil, err
 	} else if r.lists, err = startListLoad(r.cluster.PDAddrs(), lists, r.record, seed, think); err != nil {
 		return nil, err
 	}
@@ -185,6 +188,7 @@ func (r *run) finish() {
 		loads.Go(r.txns.stop)
 		loads.Go(r.lists.stop)
 		loads.Wait()
+		r.watcher.stop()
 	} else {
 		r.load.stop()
 	}

@@ -114,6 +114,7 @@ func (r *run) summary() bool {
 		p.Length, p.OK, p.NotDone, p.Unknown, p.Undecided, p.Histories, len(p.Events))
 	if r.transactional {
 		fmt.Println(r.txns.summary())
+		fmt.Println("change feed:", r.watcher.checker)
 		fmt.Println(p.ListAppend)
 	}
 	for _, m := range p.ListModes {

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"e2e/process/feed"
+
+	"github.com/tikv/client-go/v2/txnkv"
+)
+
+// watcher follows the change feed of the lists, and compares it with snapshots.
+type watcher struct {
+	client  *txnkv.Client
+	checker *feed.Checker
+	record  *recorder
+}
+
+func startWatcher(ctx context.Context, pdAddrs string, record *recorder) (*watcher, error) {
+	client, err := txnkv.NewClient(strings.Split(pdAddrs, ","))
+	if err != nil {
+		return nil, err
+	}
+	from, err := client.GetTimestamp(ctx)
+	if err != nil {
+		return nil, err
+	}
+	options := feed.Options{Start: []byte(listRegionKey(0)), End: []byte(listRegionKey(listRegions)), From: from}
+	return &watcher{client, feed.Check(client, options, time.Second), record}, nil
+}
+
+// stop waits for the last commit.  There are no faults any more.
+func (w *watcher) stop() {
+	ctx, cancel := context.WithTimeout(context.Background(), lastChance)
+	defer cancel()
+	now, err := w.client.GetTimestamp(ctx)
+	if err == nil {
+		err = w.checker.Await(ctx, now)
+	}
+	if err != nil {
+		w.record.violate("change feed: %v", err)
+	} else if w.checker.Counts().Rows == 0 {
+		w.record.violate("change feed: no row has arrived")
+	}
+	_ = w.checker.Close() // Await has returned its error.
+	w.client.Close()
+}
