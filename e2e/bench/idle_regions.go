@@ -17,7 +17,7 @@ import (
 	"github.com/tikv/client-go/v2/txnkv"
 )
 
-var idleRegionCount = flag.Int("regions", 100_000, "of the line idle/regions; each store has a replica of all")
+var idleRegionCount = flag.Int("regions", 100_000, "of the lines idle/regions and feed/idle-regions; each store has a replica of all")
 
 const (
 	idleStores = 3
@@ -40,6 +40,27 @@ type idleCluster struct {
 
 // idleRegions measures what regions cost that nobody uses, and how soon they serve when somebody does.
 func idleRegions(ctx context.Context, e *env) (Values, error) {
+	return withIdleCluster(ctx, e, func(ctx context.Context, c *idleCluster) error {
+		for _, step := range []func(context.Context) error{
+			c.spreadLeaders,
+			c.timeSplits,
+			func(ctx context.Context) error { return c.watch(ctx, "") },
+			c.timeSleepingWrites,
+			c.timeFailover,
+			func(ctx context.Context) error { return c.watch(ctx, "down_") },
+			c.timeRestart,
+			c.timeLockResolution,
+		} {
+			if err := step(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// withIdleCluster starts the stores, with one region, and returns the figures that measure has noted.
+func withIdleCluster(ctx context.Context, e *env, measure func(context.Context, *idleCluster) error) (Values, error) {
 	regions := *idleRegionCount
 	if regions < minIdleRegions || regions > maxIdleRegions {
 		return nil, fmt.Errorf("--regions %d: from %d to %d", regions, minIdleRegions, maxIdleRegions)
@@ -67,21 +88,7 @@ func idleRegions(ctx context.Context, e *env) (Values, error) {
 	defer c.client.Close()
 
 	c.note("regions", float64(regions))
-	for _, step := range []func(context.Context) error{
-		c.spreadLeaders,
-		c.timeSplits,
-		func(ctx context.Context) error { return c.watch(ctx, "") },
-		c.timeSleepingWrites,
-		c.timeFailover,
-		func(ctx context.Context) error { return c.watch(ctx, "down_") },
-		c.timeRestart,
-		c.timeLockResolution,
-	} {
-		if err := step(ctx); err != nil {
-			return nil, err
-		}
-	}
-	return c.values, nil
+	return c.values, measure(ctx, c)
 }
 
 // note prints a figure at once, because the whole line takes minutes.

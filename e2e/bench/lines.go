@@ -66,7 +66,7 @@ func groups() []group {
 		{lines: []line{{"idle/regions", idleRegions}}},
 		loads(1),
 		loads(3),
-	}, txnLines(1), txnLines(3), rawPointLines(), scaleLines(), []group{
+	}, txnLines(1), txnLines(3), rawPointLines(), scaleLines(), feedLines(), []group{
 		sqlLines(),
 		{lines: []line{{"backup", backupAndRestore}, {"encryption", encryptedPuts}}},
 		{lines: []line{
@@ -234,6 +234,7 @@ var shown = []struct{ key, format string }{
 	{"load_times_the_cpu", "load %.2fx"}, {"get_times_the_cpu", "get %.2fx"}, {"put_times_the_cpu", "put %.2fx"},
 	{"peak_rows_per_second", "peak %.0f rows/s"}, {"rows_per_second", "mean %.0f rows/s"}, {"worst_of_mean", "worst second %.2f of it"},
 	{"tables_times_loaded", "tables %.2fx those after the load"}, {"gc_mb", "GC wrote %.1f MB"},
+	{"commit_p50_ms", "commit p50 %.1f ms"}, {"few_cpu_ms", "few rows %.1f ms of CPU"}, {"all_cpu_ms", "all rows %.0f ms"},
 	{"errors", "%.0f ERRORS"}, {"others_percent", "others %.0f %%"},
 }
 
