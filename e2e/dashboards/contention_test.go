@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"e2e/process/cluster"
+	"e2e/process/feed"
 
 	"github.com/stretchr/testify/require"
 	"github.com/tikv/client-go/v2/kv"
 	"github.com/tikv/client-go/v2/txnkv"
 )
 
-// TestTransactionQueries: under conflicts, lock waits and GC, every query of the transactions dashboard has data, and
+// TestTransactionQueries: under conflicts, lock waits, GC and change feeds, every query of the transactions dashboard has data, and
 // the panels rise above 0.
 func TestTransactionQueries(t *testing.T) {
 	c := startOnVolumes(t, cluster.Options{Stores: 1})
@@ -32,8 +33,17 @@ func TestTransactionQueries(t *testing.T) {
 			pending = append(pending, q)
 		}
 	}
+	from, err := client.GetTimestamp(t.Context())
+	require.NoError(t, err)
+	defer feed.Start(client, feed.Options{End: []byte("z"), From: from}).Close()
 	untilScraped(t, func() error {
+		from, err := client.GetTimestamp(t.Context())
+		require.NoError(t, err)
 		contend(t, client)
+		for _, from := range []uint64{from, 1} { // A catch-up, and one that GC has made impossible.
+			consumer := feed.Start(client, feed.Options{End: []byte("z"), From: from})
+			_, _ = consumer.Await(timeout(t, time.Minute), from+1), consumer.Close()
+		}
 		runCtl(t, c, "gc run --to 1s --force")
 		if pending = unanswered(t, p, pending); len(pending) > 0 {
 			return fmt.Errorf("no data for %q", pending)
