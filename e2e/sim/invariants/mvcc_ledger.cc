@@ -376,6 +376,17 @@ std::map<std::string, std::string> MvccLedger::RangeAt(const std::string& start,
   return pairs;
 }
 
+void MvccLedger::ForEachChange(
+    uint64_t after, uint64_t until,
+    const std::function<void(const std::string&, uint64_t, const KeyVersion&)>& visit) const {
+  for (const auto& [name, key] : keys_) {
+    for (auto it = key.versions.upper_bound(after); it != key.versions.end() && it->first <= until;
+         ++it) {
+      if (server::ChangesValue(it->second.type)) visit(name, it->first, it->second);
+    }
+  }
+}
+
 std::vector<std::string> MvccLedger::LockedKeys() const {
   std::vector<std::string> locked;
   for (const auto& [key, state] : keys_) {

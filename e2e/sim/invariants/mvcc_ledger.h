@@ -63,6 +63,10 @@ class MvccLedger {
   // The keys of [start, end) that have a value at `ts`, with it.  An empty `end` is no bound.
   std::map<std::string, std::string> RangeAt(const std::string& start, const std::string& end,
                                              uint64_t ts) const;
+  // The puts and deletes that are committed in (after, until].
+  void ForEachChange(uint64_t after, uint64_t until,
+                     const std::function<void(const std::string& key, uint64_t commit_ts,
+                                              const KeyVersion&)>& visit) const;
   // The keys that have a replicated lock of any type.
   std::vector<std::string> LockedKeys() const;
   uint64_t collected() const { return collected_; }  // Commit records that GC has removed.

@@ -467,6 +467,7 @@ Plan DrawBasePlan(uint64_t seed, bool beyond_tolerance, Api api) {
 Plan DrawPlan(uint64_t seed, bool beyond_tolerance, Api api) {
   Plan plan = DrawBasePlan(seed, beyond_tolerance, api);
   DrawReplicaReads(&plan);
+  plan.options.watch = CanWatch(plan) && !Random(seed, "plan/watch").OneIn(3);
   return plan;
 }
 

@@ -123,6 +123,7 @@ void Options::Visit(config::Visitor& v) {
   v.Field("batch-keys", batch_keys, {.min = 1});
   v.Field("async-commit-window", async_commit_window, {.min = 1e6});
   v.Field("resolved-ts-interval", resolved_ts_interval);
+  v.Field("watch", watch);
   v.Field("memory-locks", memory_locks);
   v.Field("gc-lifetime", gc_lifetime);
   v.Field("gc-interval", gc_interval, {.min = 1e8});

@@ -116,8 +116,17 @@ absl::Status Validate(const Plan& plan) {
       return InvalidArgument("safe-points would collect versions that transactions still need");
     }
   }
+  if (o.watch && !CanWatch(plan)) {
+    return InvalidArgument("watch needs transactions and resolved timestamps, and no lost data");
+  }
   for (const Episode& e : plan.faults) RETURN_IF_ERROR(ValidateEpisode(plan, e));
   return o.beyond_tolerance ? absl::OkStatus() : CheckTolerance(plan);
+}
+
+bool CanWatch(const Plan& plan) {
+  const Options& o = plan.options;
+  return plan.transactional() && o.resolved_ts_interval != Duration(0) && !o.beyond_tolerance &&
+         o.disaster == Disaster::kNone;
 }
 
 absl::Status CheckTolerance(const Plan& plan) {

@@ -22,4 +22,7 @@ absl::Status Validate(const Plan& plan);
 // are, or of PD's members.
 absl::Status CheckTolerance(const Plan& plan);
 
+// Whether the plan may set `watch`.
+bool CanWatch(const Plan& plan);
+
 }  // namespace tikv::sim

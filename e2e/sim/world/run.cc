@@ -6,6 +6,7 @@
 #include "e2e/sim/world/replicas_agree.h"
 #include "e2e/sim/world/sessions.h"
 #include "e2e/sim/world/two_sites.h"
+#include "e2e/sim/world/watching.h"
 #include "e2e/sim/world/zone_rules.h"
 #include "lib/sim/probes.h"
 #include "server/raftstore/store/raft_store.h"
@@ -87,6 +88,7 @@ class Run {
     nemesis_.Begin();
     zone_rules_.Begin();
     sessions_.Begin();
+    watching_.Begin();
     Pass(plan_.options.warm_up + plan_.options.storm);
     // 3. Everything is whole again, and soon well.
     probes_.Calm();
@@ -123,6 +125,8 @@ class Run {
     if (!Await("I45", "what was written cannot be read", Left(kRepair), [&read] { return read; })) {
       return Finish();
     }
+    Demand("I49", Left(kRepair), [this] { return watching_.FindLag(); });
+    watching_.End();
     Judge();
     Mark("reads");
     // 5. PD has brought every region to where the rules want it.
@@ -442,6 +446,9 @@ class Run {
   PdRegionWatch pd_regions_;
   ZoneRules zone_rules_{&cluster_};
   TwoSites two_sites_{&cluster_};
+  Watching watching_{&cluster_, [this](std::string_view invariant, const std::string& what) {
+                       Violate(std::string(invariant), what);
+                     }};
   LostStores lost_stores_{&cluster_};
   MonotonicTime healed_;
   uint64_t stormed_ = 0;  // Operations that were answered before all was well again.

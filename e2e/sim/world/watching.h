@@ -1,0 +1,33 @@
+// A program that watches keys through the C++ driver, and is checked against the stores' records.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "e2e/sim/world/cluster.h"
+
+namespace tikv::sim {
+
+// I49 of ../invariants/README.md.  It has a machine of its own.  Now and then it stops reading, or
+// starts a new watch with other options at its last position.  Does nothing unless the plan says
+// `watch`.
+class Watching {
+ public:
+  Watching(Cluster* cluster, Violate violate);
+  ~Watching();
+
+  void Begin();
+  // "" once the position has passed every acknowledged commit.
+  std::string FindLag() const;
+  // Checks that nothing was committed below a position after that was given, and ends the program.
+  void End();
+
+ private:
+  class Program;
+
+  Cluster& cluster_;
+  const Violate violate_;
+  std::unique_ptr<Program> program_;
+};
+
+}  // namespace tikv::sim
