@@ -38,7 +38,7 @@ void LockSet::Apply(const WriteOperation& operation) {
 void LockSet::Add(std::string_view data_key, uint64_t start_ts) {
   if (start_ts == 0) return;
   const size_t bytes = kLockOverheadBytes + data_key.size();
-  if (!budget_.Fits(bytes)) {
+  if (!budget_.Fits(bytes) || BUGGIFY("cdc: the budget for locks is used up")) {
     PROBE("cdc: a lock exceeds the budget");
     if (untracked_ == nullptr || start_ts <= untracked_->start_ts) {
       untracked_ = std::make_unique<Lock>(Lock{std::string(data_key), start_ts});
