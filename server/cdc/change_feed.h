@@ -31,6 +31,9 @@ class ChangeFeed {
   // The consumer has taken all that was sent.
   void OnDrained(uint64_t stream);
   void Close(uint64_t stream);
+  // Releases the snapshots of catch-ups, before the engine closes.  REQUIRES: the strand has
+  // stopped.
+  void Shutdown() { registry_.CloseAll(); }
 
  private:
   struct Resolved {

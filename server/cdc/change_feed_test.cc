@@ -370,6 +370,17 @@ TEST_F(ChangeFeedTest, ACatchUpWaitsForItsReaderAndAdvancesEvenIfCongested) {
   EXPECT_THAT(consumer_.Take(), ElementsAre("init", "R25", HasSubstr("congested")));
 }
 
+TEST_F(ChangeFeedTest, ShutdownEndsACatchUpWhoseStreamWasNeverClosed) {
+  for (int i = 0; i < 50; ++i) Apply(Commit(fmt::format("k{}", i), std::string(100'000, 'v'), 20));
+  consumer_.reads = false;
+  Subscribe(Request(10));
+  Close(30);
+  EXPECT_THAT(metrics_.Text(), HasSubstr("\ntikv_cdc_captured_region_total 1"));
+  machine_.Kill();
+  feed_.Shutdown();
+  EXPECT_THAT(metrics_.Text(), HasSubstr("\ntikv_cdc_captured_region_total 0"));
+}
+
 TEST_F(ChangeFeedTest, AFullInboxEndsTheSubscriptionInsteadOfLosingRows) {
   feed_.SetMemoryQuota(8 << 10);
   Subscribe(Request(10));

@@ -55,8 +55,7 @@ Registry::Registry(const FeedDependencies* deps, Inbox* inbox)
                                               "Subscriptions that were refused or ended.",
                                               {"type"})) {}
 
-// Tasks that never ran may outlive the budget with their subscriptions.
-Registry::~Registry() {
+void Registry::CloseAll() {
   while (!streams_.empty()) Close(streams_.begin()->first);
 }
 

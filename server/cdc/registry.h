@@ -45,12 +45,14 @@ uint64_t SafePointAbove(const SafePointGuard& safe_points, const RowSelection& r
 class Registry {
  public:
   Registry(const FeedDependencies* deps, Inbox* inbox);
-  ~Registry();
+  // Tasks that never ran may outlive the budget with their subscriptions.
+  ~Registry() { CloseAll(); }
 
   void SetMemoryQuota(size_t bytes);
 
   void Open(uint64_t id, std::unique_ptr<FeedSink> sink, bool multiplexed);
   void Close(uint64_t id);
+  void CloseAll();
   FeedStream* Find(uint64_t id);  // Null once it is closed.
   std::map<uint64_t, FeedStream>& streams() { return streams_; }
 

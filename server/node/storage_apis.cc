@@ -89,7 +89,9 @@ void StorageApis::ResizeReadPool(const NodeConfig& config) {
 
 void StorageApis::DropWaiters() {
   if (coprocessor) coprocessor->DropSuspended();
-  if (transactions) transactions->storage.safe_points().DropWaiters();
+  if (!transactions) return;
+  transactions->storage.safe_points().DropWaiters();
+  transactions->feed.Shutdown();
 }
 
 }  // namespace tikv::server
