@@ -21,7 +21,8 @@ void PendingReads::Ask() {
 
 void PendingReads::OnReadState(const raft::ReadState& state) {
   uint64_t owner, sequence;
-  if (!DecodeNumbers(state.context, &owner, &sequence) || sequence != sequence_) return;
+  if (!DecodeNumbers(state.context, &owner, &sequence)) return;
+  if (owner != owner_ || sequence != sequence_) return;
   for (Read& read : std::exchange(asked_, {})) confirmed_.emplace(state.index, std::move(read));
   if (!waiting_.empty()) Ask();
 }

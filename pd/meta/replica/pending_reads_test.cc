@@ -39,6 +39,15 @@ TEST_F(PendingReadsTest, AReadNeverUsesAnEarlierRequest) {
   EXPECT_EQ(requests_.size(), 2u);
 }
 
+TEST_F(PendingReadsTest, AnAnswerToTheLastProcessConfirmsNothing) {
+  PendingReads last(2, [this](std::string context) { requests_.push_back(std::move(context)); });
+  last.Add(now_, [](const absl::Status&) {});
+  Add();
+  Confirm(0, 5);
+  reads_.OnApplied(9);
+  EXPECT_TRUE(answers_.empty());
+}
+
 TEST_F(PendingReadsTest, AsksAgainAndExpiresAtEveryStage) {
   Add();
   for (int tick = 0; tick < 5; ++tick) reads_.Tick(now_);
