@@ -54,7 +54,8 @@ absl::StatusOr<Json> ConvertString(std::string_view section, std::string_view it
   }
   const bool is_list = item == "location-labels" || item == "runtime-services";
   if (std::vector<std::string> list; is_list && Bind(value, &list)) {
-    return Json(absl::StrJoin(list, ","));
+    const auto first = std::ranges::find_if_not(list, [](const auto& s) { return s.empty(); });
+    return Json(absl::StrJoin(first, list.end(), ","));
   }
   if (!Bind(value, &word)) return WrongType(value, section, item, "string");
   if (IsDuration(item) && (current != "" || value != "")) {  // Unset may stay unset.

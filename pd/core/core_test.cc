@@ -152,6 +152,12 @@ TEST(Config, TakesValuesOfTheRightKind) {
   EXPECT_EQ(c.replication().location_labels, (std::vector<std::string>{"zone", "host"}));
 }
 
+TEST(Config, TakesAListThatBeginsWithEmptyLabels) {
+  Config c;
+  ASSERT_TRUE(c.Update({{"location-labels", Json::array({"", "zone"})}}).ok());
+  EXPECT_EQ(c.replication().location_labels, std::vector<std::string>{"zone"});
+}
+
 TEST(Config, RefusesWithoutChangingAnything) {
   const std::pair<Json, const char*> cases[] = {
       {{{"nosuch", 4}}, "config item nosuch not found"},
