@@ -47,7 +47,8 @@ func connectFeedRig(t *testing.T, c *cluster.Cluster, options ...txnkv.ClientOpt
 	client, err := txnkv.NewClient(strings.Split(c.PDAddrs(), ","), options...)
 	require.NoError(t, err)
 	t.Cleanup(func() { go client.Close() }) // Waits for seconds after a pipelined transaction.
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	// Not the test's context, whose end would abandon the load's transactions before the load has stopped.
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	t.Cleanup(cancel)
 	return &feedRig{require.New(t), t, ctx, c, client}
 }
