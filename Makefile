@@ -21,7 +21,7 @@ TOOLS = tools=$$(e2e/setup/toolchains go) && eval "$$tools"
 RUNNER = exec e2e/run
 
 help:  ## show this list
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / {printf "  make %-15s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 run: programs  ## start one PD and three stores on this machine (data in ./data, or DATA=dir)
 	@exec build/$(BUILD)/bin/tikv-ctl playground --data-dir $(DATA) $(if $(TIDB_SERVER),--tidb $(TIDB_SERVER))
@@ -50,7 +50,7 @@ test-list:  ## list the other groups of tests; `make test-NAME` runs one (ONLY=r
 	@$(RUNNER) -list
 
 test-%:
-	@$(RUNNER) -only "$$ONLY" $*
+	@$(RUNNER) -only "$${ONLY// /|}" $*
 
 test-all:  ## every group but the long ones
 	@$(RUNNER) all
@@ -125,6 +125,18 @@ lint: test-deps  ## check formatting and repository rules, and run the linters
 fmt:  ## format the C++ sources in place
 	@$(INSTALL) clang-format
 	@git ls-files '*.cc' '*.h' | xargs clang-format -i
+
+generate-docs: deps  ## rewrite the servers' settings references in docs/reference
+	@$(call compile,$(BUILD),tikv-server pd-server)
+# By way of build/, so that a server that fails leaves the pages as they were.
+	@build/$(BUILD)/bin/tikv-server --config-info markdown >build/configuration-store.md
+	@build/$(BUILD)/bin/pd-server --config-info markdown >build/configuration-pd.md
+	@mv build/configuration-store.md build/configuration-pd.md docs/reference/
+
+generate-charts:  ## rewrite the dashboards, the cluster chart's list of fields and the charts' expected output
+	@$(INSTALL) python3
+	@deploy/grafana/render
+	@$(TOOLS) && go test -C e2e -count=1 ./k8s -run 'TestChartsKnowTheFields|TestChartsRender' -update
 
 install: programs operator  ## the programs and the C++ driver to PREFIX=/usr/local
 	@cmake --install build/$(BUILD) --prefix $(PREFIX) >build/install.log || { cat build/install.log; exit 1; }

@@ -45,9 +45,9 @@ func helm(t *testing.T, args ...string) string {
 	return string(out)
 }
 
-// The cluster chart's schema lists the fields of the CRD, because Helm would only warn about an unknown one.
-// This test comes first, so that the others see what -update writes.
-func TestChartsKnowTheFields(t *testing.T) {
+// clusterSpecSchema is the schema of a TikvCluster's spec in its CRD.
+func clusterSpecSchema(t *testing.T) openAPISchema {
+	t.Helper()
 	var crd struct {
 		Spec struct {
 			Versions []struct {
@@ -60,7 +60,13 @@ func TestChartsKnowTheFields(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(fileText(t, charts+"tikv-operator/files/crds/tikvclusters.yaml")), &crd); err != nil {
 		t.Fatal(err)
 	}
-	fields := crd.Spec.Versions[0].Schema.Root.Properties["spec"].fieldNames()
+	return crd.Spec.Versions[0].Schema.Root.Properties["spec"]
+}
+
+// The cluster chart's schema lists the fields of the CRD, because Helm would only warn about an unknown one.
+// This test comes first, so that the others see what -update writes.
+func TestChartsKnowTheFields(t *testing.T) {
+	fields := clusterSpecSchema(t).fieldNames()
 	generated, err := json.MarshalIndent(map[string]any{"fields": fields}, "  ", "  ")
 	if err != nil {
 		t.Fatal(err)
@@ -68,6 +74,16 @@ func TestChartsKnowTheFields(t *testing.T) {
 	const path, marker = charts + "tikv-cluster/values.schema.json", "\n  \"definitions\": "
 	written, _, _ := strings.Cut(fileText(t, path), marker)
 	matchGolden(t, path, written+marker+string(generated)+"\n}\n")
+}
+
+func TestChartsHaveTheirFieldsInTheManual(t *testing.T) {
+	const page = "docs/reference/custom-resources.md"
+	text := fileText(t, "../../"+page)
+	for name := range clusterSpecSchema(t).Properties {
+		if !strings.Contains(text, "| `"+name+"`") && !strings.Contains(text, "| `"+name+".") {
+			t.Errorf("spec.%s needs a row in %s", name, page)
+		}
+	}
 }
 
 func TestChartsAreClean(t *testing.T) {
@@ -257,7 +273,7 @@ func matchGolden(t *testing.T, path, text string) {
 			t.Fatal(err)
 		}
 	} else if fileText(t, path) != text {
-		t.Errorf("%s differs; look at it with -update and git diff", path)
+		t.Errorf("%s is out of date; run `make generate-charts` and read the diff", path)
 	}
 }
 

@@ -71,7 +71,7 @@ func TestPDSettingsReferenceIsCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(committed) != pdOutput(t, "--config-info", "markdown") {
-		t.Error("run: pd-server --config-info markdown > docs/reference/configuration-pd.md")
+		t.Error("docs/reference/configuration-pd.md is out of date; run `make generate-docs`")
 	}
 }
 

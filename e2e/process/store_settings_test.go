@@ -77,7 +77,7 @@ func TestConfigReferenceIsCurrent(t *testing.T) {
 		t.Fatalf("%v: %s", err, want)
 	}
 	if got, _ := os.ReadFile("../../docs/reference/configuration-store.md"); string(got) != string(want) {
-		t.Error("run: tikv-server --config-info markdown > docs/reference/configuration-store.md")
+		t.Error("docs/reference/configuration-store.md is out of date; run `make generate-docs`")
 	}
 }
 
