@@ -3,5 +3,5 @@ tikv_library(NAME operator_spec COLD
   DEPS operator_api operator_pdapi_picture lib_config lib_objstore_location)
 
 tikv_test(NAME operator_spec_test
-  SOURCES cron_test.cc rules_test.cc spec_test.cc
+  SOURCES cron_test.cc revision_test.cc rules_test.cc spec_test.cc
   DEPS operator_spec)
