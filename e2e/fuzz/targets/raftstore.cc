@@ -74,10 +74,10 @@ class World {
 
   void Forge(Peer* peer, eraftpb::Message* m) {
     if (in_.Flip()) m->set_msg_type(static_cast<eraftpb::MessageType>(in_.Below(20)));
-    if (in_.Flip()) m->set_term(Near(peer != nullptr ? peer->node().term() : 5));
-    if (in_.Flip()) m->set_index(Near(peer != nullptr ? peer->node().last_index() : 5));
-    if (in_.Flip()) m->set_log_term(Near(peer != nullptr ? peer->node().term() : 5));
-    if (in_.Flip()) m->set_commit(Near(peer != nullptr ? peer->node().commit() : 5));
+    if (in_.Flip()) m->set_term(Near(peer != nullptr ? peer->raft().term() : 5));
+    if (in_.Flip()) m->set_index(Near(peer != nullptr ? peer->raft().last_index() : 5));
+    if (in_.Flip()) m->set_log_term(Near(peer != nullptr ? peer->raft().term() : 5));
+    if (in_.Flip()) m->set_commit(Near(peer != nullptr ? peer->raft().commit() : 5));
     // Their data would be taken for real: a store believes its leader.
     for (auto& e : *m->mutable_entries()) {
       e.set_entry_type(eraftpb::EntryType::EntryNormal);
