@@ -9,9 +9,10 @@ namespace tikv::client {
 // The driver must be connected, and outlive it.  Calls under way may outlive this object.
 class DriverCluster final : public WatchCluster {
  public:
-  explicit DriverCluster(TxnDriver* driver) : pd_(driver->pd()), txn_(*driver->context()) {}
+  explicit DriverCluster(TxnDriver* driver)
+      : pd_(driver->pd()), txn_(*driver->context()), id_(pd_.cluster_id().value) {}
 
-  uint64_t id() const override { return pd_.cluster_id().value; }
+  uint64_t id() const override { return id_; }
   void Timestamp(Callback<absl::StatusOr<uint64_t>> done) override;
   void ScanRegions(const WatchRange& range, int limit,
                    Callback<absl::StatusOr<std::vector<PdRegion>>> done) override;
@@ -30,6 +31,7 @@ class DriverCluster final : public WatchCluster {
  private:
   pdchannel::PdChannel& pd_;
   TxnContext& txn_;
+  const uint64_t id_;  // The channel would take on that of a cluster that replaces this one.
 };
 
 }  // namespace tikv::client

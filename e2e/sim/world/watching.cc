@@ -47,7 +47,7 @@ class Watching::Program {
                 Random(cluster->plan().seed, "watcher/driver")) {
     files_.CreateDirs("/tmp").IgnoreError();
     holds_gc_ = random_.OneIn(2);
-    strand_->Post([this] { driver_.Connect([this](const absl::Status&) { Restart(); }); });
+    strand_->Post([this] { Connect(); });
   }
   ~Program() {
     machine_.Kill();
@@ -76,6 +76,14 @@ class Watching::Program {
 
   void Fail(const std::string& what) { violate_("I49", what); }
 
+  void Connect() {
+    driver_.Connect([this](const absl::Status& status) {
+      if (!status.ok()) return strand_->Post([this] { Connect(); });
+      ports_.emplace(&driver_);
+      Restart();
+    });
+  }
+
   void Restart() {
     watch_.reset();
     unconfirmed_.clear();
@@ -92,7 +100,7 @@ class Watching::Program {
     }
     const client::WatchTuning tuning{.regions_per_scan = static_cast<int>(random_.Between(1, 20)),
                                      .batch_bytes = random_.OneIn(2) ? size_t{256} : 1 << 20};
-    watch_.emplace(client::WatchContext{strand_.get(), machine_.clock(), &channels_, &ports_,
+    watch_.emplace(client::WatchContext{strand_.get(), machine_.clock(), &channels_, &*ports_,
                                         driver_.context()->codec, &files_, &random_, tuning},
                    options_);
     restart_at_ = machine_.clock()->Now() + std::chrono::seconds(random_.Between(1, 30));
@@ -179,7 +187,7 @@ class Watching::Program {
   SimFileSystem files_{Random(0, "watcher/files")};
   rpc::SimChannelPool channels_;
   client::TxnDriver driver_;
-  client::DriverCluster ports_{&driver_};
+  std::optional<client::DriverCluster> ports_;
   bool holds_gc_ = false;
 
   client::WatchOptions options_;
