@@ -42,6 +42,10 @@ class Cluster {
   // They join the cluster as one more.
   void AddStore();
   void AddPd();
+  // One that no fault is aimed at.  It lasts as long as the network may deliver to it.
+  Machine& AddBystander(std::string name) {
+    return *bystanders_.emplace_back(std::make_unique<Machine>(&scheduler_, std::move(name)));
+  }
   // Its members have lost their disks.
   void ForgetPdHistory() {
     pd_ledger_.Clear();
@@ -110,6 +114,7 @@ class Cluster {
   std::vector<std::unique_ptr<PdHost>> pds_;
   std::vector<std::unique_ptr<StoreHost>> stores_;
   std::vector<std::unique_ptr<Machine>> client_machines_;
+  std::vector<std::unique_ptr<Machine>> bystanders_;
   std::vector<std::unique_ptr<ClientNode>> clients_;
   std::map<std::string, uint64_t> counts_;
 };

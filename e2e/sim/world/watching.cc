@@ -41,7 +41,7 @@ class Watching::Program {
         mvcc_(cluster->txn_ledger().mvcc()),
         violate_(std::move(violate)),
         random_(cluster->plan().seed, "watcher"),
-        machine_(&cluster->scheduler(), "watcher"),
+        machine_(cluster->AddBystander("watcher")),
         channels_(rpc::SimProcess(&cluster->network(), &machine_)),
         driver_(WatcherOptionsFor(cluster), {}, {&channels_}, strand_.get(), machine_.clock(),
                 Random(cluster->plan().seed, "watcher/driver")) {
@@ -182,7 +182,7 @@ class Watching::Program {
   const MvccLedger& mvcc_;
   const Violate violate_;
   Random random_;
-  Machine machine_;
+  Machine& machine_;
   const std::unique_ptr<Executor> strand_ = machine_.NewStrand("client-txn");
   SimFileSystem files_{Random(0, "watcher/files")};
   rpc::SimChannelPool channels_;
