@@ -87,7 +87,7 @@ var bounds = map[string][]string{
 		"lib/diagnostics/diagnostics_service.cc:kMaxPendingBytes", "server/service/symbols.cc:kMaxAddresses"},
 	"pending timestamp requests": {"server/pdclient/pd_client_grpc.cc:kMaxPendingTimestamps"},
 	// pd-server.
-	"calls that one client cancels before their response": {"lib/rpc/connection.cc:kGivenUp"},
+	"calls that one client cancels before their response": {"lib/rpc/flood_guard.h:kCancels"},
 	"unprocessed messages from other members":             {"pd/meta/replica/context.h:max_waiting_bytes"},
 	"metadata writes in flight, when a new one has less time left than one and a half times the last one took": {
 		"pd/meta/replica/pending_proposals.cc:kAlwaysBegun"},
