@@ -11,7 +11,7 @@ namespace tikv::rpc {
 inline constexpr size_t kHeaderOverhead = 32;  // Per field, RFC 9113 section 6.5.2.
 
 // Points into `name` and `value`.
-inline nghttp2_nv Field(std::string_view name, std::string_view value, uint8_t flags = 0) {
+inline nghttp2_nv HeaderField(std::string_view name, std::string_view value, uint8_t flags = 0) {
   auto bytes = [](std::string_view s) {
     return reinterpret_cast<uint8_t*>(const_cast<char*>(s.data()));
   };

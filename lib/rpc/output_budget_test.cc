@@ -29,7 +29,7 @@ class OutputBudgetTest : public ::testing::Test {
   const std::shared_ptr<ServerState> server_ = std::make_shared<ServerState>(ServerOptions{});
   ServerLimits limits_{.max_output_bytes_per_connection = 800,
                        .max_streams_with_own_output_budget = 1};
-  const Method unary_;
+  const Method unary_{};
   const Method stream_{.stream = [](auto&&...) { return std::unique_ptr<StreamHandler>(); }};
   OutputBudget budget_{limits_, server_->stats};
   std::vector<CallRef> calls_;

@@ -15,7 +15,7 @@ constexpr std::string_view kCodes[] = {"0", "1",  "2",  "3",  "4",  "5",  "6",  
                                        "9", "10", "11", "12", "13", "14", "15", "16"};
 
 nghttp2_nv ConstantField(std::string_view name, std::string_view value) {
-  return Field(name, value, NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE);
+  return HeaderField(name, value, NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE);
 }
 
 // Header fields of one submission, with the texts that they point to.
@@ -26,14 +26,14 @@ class Fields {
   }
   void Owned(std::string_view name, std::string value) {
     texts_.push_back(std::move(value));
-    fields_.push_back(Field(name, texts_.back()));
+    fields_.push_back(HeaderField(name, texts_.back()));
   }
   void Add(const Metadata& metadata) {
     for (const auto& [key, value] : metadata) {
       if (key.ends_with("-bin")) {
         Owned(key, Base64Encode(value));
       } else {
-        fields_.push_back(Field(key, value));
+        fields_.push_back(HeaderField(key, value));
       }
     }
   }

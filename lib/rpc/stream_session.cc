@@ -140,15 +140,17 @@ bool StreamConnection::SubmitRequest() {
   const std::string timeout = FormatTimeout(options_.timeout);
   std::vector<std::string> encoded;
   encoded.reserve(options_.metadata.size());  // Fields point into it.
-  std::vector<nghttp2_nv> fields = {
-      Field(":method", "POST"),       Field(":scheme", client_->secure() ? "https" : "http"),
-      Field(":path", path_),          Field(":authority", address_),
-      Field("te", "trailers"),        Field("content-type", "application/grpc"),
-      Field("user-agent", "tikv-cpp")};
-  if (options_.timeout.count() > 0) fields.push_back(Field("grpc-timeout", timeout));
+  std::vector<nghttp2_nv> fields = {HeaderField(":method", "POST"),
+                                    HeaderField(":scheme", client_->secure() ? "https" : "http"),
+                                    HeaderField(":path", path_),
+                                    HeaderField(":authority", address_),
+                                    HeaderField("te", "trailers"),
+                                    HeaderField("content-type", "application/grpc"),
+                                    HeaderField("user-agent", "tikv-cpp")};
+  if (options_.timeout.count() > 0) fields.push_back(HeaderField("grpc-timeout", timeout));
   for (const auto& [key, value] : options_.metadata) {
     if (key.ends_with("-bin")) encoded.push_back(Base64Encode(value));
-    fields.push_back(Field(key, key.ends_with("-bin") ? encoded.back() : value));
+    fields.push_back(HeaderField(key, key.ends_with("-bin") ? encoded.back() : value));
   }
   nghttp2_data_provider provider{};
   provider.source.ptr = this;
