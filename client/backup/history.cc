@@ -26,6 +26,11 @@ absl::Status DescribeHistory(ClusterLink* cluster, Manifest* backup) {
   ASSIGN_OR_RETURN(const std::vector<metapb::Store> stores, cluster->Stores());
   for (const metapb::Store& store : stores)
     backup->store_starts[std::to_string(store.id())] = store.start_timestamp();
+  // Starts are known to the second, so a store that started again in this one would look the same.
+  const int64_t now = cluster->clock().Wall().seconds();
+  if (std::ranges::count(stores, now, &metapb::Store::start_timestamp) > 0) {
+    Pause(WallTime() + std::chrono::seconds(now + 1) - cluster->clock().Wall());
+  }
   return absl::OkStatus();
 }
 
