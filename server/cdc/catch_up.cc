@@ -98,7 +98,6 @@ void CatchUp::Scan() {
     const SubscriptionPtr& s = runnable_.front();
     if (s->phase == Phase::kEnded) continue;
     if (!registry_.HasRoom(*s->stream, kMaxPendingForScans, FeedStream::kMessageBytes)) {
-      PROBE("cdc: a catch-up waits for its consumer");
       s->stream->parked.push_back(s);
       continue;
     }
