@@ -26,6 +26,11 @@ inline constexpr std::string_view kBackupPath = "/backup.Backup/backup";
 inline constexpr uint64_t kRestoreFenceBit = uint64_t{1} << 63;
 constexpr bool IsRestoreFence(uint64_t start_ts) { return start_ts >= kRestoreFenceBit; }
 
+// A standby's fence has this bit too.  It lets snapshot reads and GC pass up to the timestamp in
+// kStandbyPositionItem.  Other transactional commands of clients are aborted.
+inline constexpr uint64_t kStandbyFenceBits = kRestoreFenceBit | (uint64_t{1} << 62);
+constexpr bool IsStandbyFence(uint64_t start_ts) { return start_ts >= kStandbyFenceBits; }
+
 // ---- gRPC metadata ----
 // On an incremental backup: keep every version, not only the newest.  Each file of the write column
 // family then has one table_meta, which holds the change to the checksum of the visible data.  Its
@@ -60,5 +65,17 @@ inline constexpr std::string_view kUnversionedChangeItem = "unversioned-change";
 inline constexpr std::string_view kHistoryItem = "history";
 // The progress of the restore or migration into this cluster.
 inline constexpr std::string_view kRestoreItem = "restore";
+// While a continuous backup is set up: the timestamp, in decimal, up to which its log is in the
+// bucket.
+inline constexpr std::string_view kLogPositionItem = "log-position";
+// Who writes that log.  The writer stops when this item changes or goes.
+inline constexpr std::string_view kLogWriterItem = "log-writer";
+// Its hold on GC (client/txn/gc_hold.h).
+inline constexpr char kLogGcHolder[] = "backup-log";
+// While the cluster is a standby: the timestamp, in decimal, up to which it has all commits; 0
+// until the first backup is loaded.  PD's timestamps follow it in place of the clock, and stay
+// kStandbyReserveMs behind so that they do not overtake it while it stands still.
+inline constexpr std::string_view kStandbyPositionItem = "standby-position";
+inline constexpr int64_t kStandbyReserveMs = 400;
 
 }  // namespace tikv::protocol
