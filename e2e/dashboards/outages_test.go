@@ -1,6 +1,7 @@
 package dashboards
 
 import (
+	"encoding/json"
 	"fmt"
 	"testing"
 	"time"
@@ -27,6 +28,7 @@ func TestOutages(t *testing.T) {
 		{"slow store", s.slowStore},
 		{"store down, then quorum lost", s.storesDown},
 		{"PD down", s.pdDown},
+		{"backup log and standby behind", s.followersBehind},
 	} {
 		if !t.Run(step.name, func(t *testing.T) { step.run(t); s.expect(t) }) {
 			return
@@ -94,6 +96,28 @@ func (s *site) backupsFail(t *testing.T) {
 		"spec": {"cluster": "basic"}, "status": {"phase": "Failed", "completionTime": %q}}`, ago(time.Hour))
 	s.expect(t, "TikvBackupFails", "Failing backups", "Alerts")
 	succeeded(0, 0)
+}
+
+// followersBehind leaves in PD what followers that died an hour ago would have left.
+func (s *site) followersBehind(t *testing.T) {
+	change := func(route, item string, fields map[string][]byte) {
+		fields["key"] = []byte("/global/config/tikv-backup/" + item)
+		body, err := json.Marshal(fields)
+		require.NoError(t, err)
+		require.NoError(t, s.Admin("POST", "/v3/kv/"+route, string(body), nil))
+	}
+	position := fmt.Append(nil, time.Now().Add(-time.Hour).UnixMilli()<<18)
+	change("put", "log-position", map[string][]byte{"value": position})
+	s.expect(t, "TikvBackupLogBehind", "Alerts")
+	change("put", "standby-position", map[string][]byte{"value": position})
+	for _, q := range panelQueries(t, glob(t, "grafana/pd.json"), victim) {
+		if leftToOutages.MatchString(q.text) {
+			s.awaitData(t, q.text+" >= 3600")
+		}
+	}
+	require.NoError(t, s.Admin("DELETE", "/pd/api/v1/backup/log", "", nil))
+	s.expect(t, "TikvStandbyBehind", "Alerts")
+	change("deleterange", "standby-position", map[string][]byte{})
 }
 
 func (s *site) certificateExpires(t *testing.T) {

@@ -23,8 +23,8 @@ const deploy = "../../deploy/"
 // query is what a panel, a variable, an annotation or an alert asks Prometheus.
 type query struct{ from, text string }
 
-// Series that need TLS, an operator, a second disk or a slow store.  TestOutages has those.
-var leftToOutages = regexp.MustCompile(`_certificate_|tikv_cluster_|disk="raft"|tikv_raftstore_slow_store`)
+// Series that need TLS, an operator, a second disk, a slow store or a backup log.  TestOutages has those.
+var leftToOutages = regexp.MustCompile(`_certificate_|tikv_cluster_|disk="raft"|tikv_raftstore_slow_store|pd_(backup_log|standby)_lag`)
 
 // TestQueries: on a loaded cluster, scraped by a real Prometheus, every query of our dashboards and
 // every series that our alerts look at returns data.

@@ -157,3 +157,31 @@ tests:
             exp_annotations:
               summary: 'The removal of store 4 (kv-4:20160) is making no progress.'
               runbook_url: docs/runbooks/PdStoreNotEmptied.md
+  - name: TikvBackupLogBehind
+    interval: 1m
+    input_series:
+      - {series: 'pd_backup_log_lag_seconds{tidb_cluster="a"}', values: 0+60x20}
+      - {series: 'pd_backup_log_lag_seconds{tidb_cluster="b"}', values: 3x7 90x3 3x10}
+    alert_rule_test:
+      - {alertname: TikvBackupLogBehind, eval_time: 6m}
+      - alertname: TikvBackupLogBehind
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, tidb_cluster: a}
+            exp_annotations:
+              summary: 'The continuous backup is 10m 0s behind.'
+              runbook_url: docs/runbooks/TikvBackupLogBehind.md
+  - name: TikvStandbyBehind
+    interval: 1m
+    input_series:
+      - {series: 'pd_standby_lag_seconds{tidb_cluster="a"}', values: 0+60x20}
+      - {series: 'pd_standby_lag_seconds{tidb_cluster="b"}', values: 3x7 90x3 3x10}
+    alert_rule_test:
+      - {alertname: TikvStandbyBehind, eval_time: 6m}
+      - alertname: TikvStandbyBehind
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, tidb_cluster: a}
+            exp_annotations:
+              summary: 'The standby is 10m 0s behind.'
+              runbook_url: docs/runbooks/TikvStandbyBehind.md

@@ -173,6 +173,7 @@ void RegisterRecoveryRoutes(Api& api);
 void RegisterStopRoutes(Api& api);
 void RegisterFormatRoutes(Api& api);
 void RegisterGcRoutes(Api& api);
+void RegisterBackupRoutes(Api& api);  // And their gauges.
 void RegisterProbeRoutes(Api& api);
 void RegisterKeyspaceRoutes(Api& api);
 void RegisterMaintenanceRoutes(Api& api);

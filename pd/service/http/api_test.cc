@@ -6,6 +6,7 @@
 #include "lib/metrics/metrics.h"
 #include "lib/sim/scheduler.h"
 #include "pd/cluster/testing/fake_meta_store.h"
+#include "pd/tso/tso.h"
 
 namespace tikv::pd {
 namespace {
@@ -58,12 +59,22 @@ TEST(ApiTest, AFollowerKeepsWhatIsOfItsOwnConnection) {
   EXPECT_EQ(HeadersToForward(received), (http::Headers{{"Accept", "*/*"}}));
 }
 
+struct FixedTso : tso::Tso {
+  absl::StatusOr<tso::Timestamp> Allocate(uint32_t) override { return next; }
+  void Reset(uint64_t, int64_t, Callback<absl::Status> done) override {
+    std::move(done)(absl::UnimplementedError("not used"));
+  }
+  bool IsServing() const override { return true; }
+  tso::Timestamp next;
+};
+
 // All routes of a member that leads.
 class RoutesTest : public testing::Test {
  protected:
   RoutesTest() {
     host_.clock = machine_.clock();
     host_.meta = &meta_;
+    host_.tso = &tso_;
     host_.executor = strand_.get();
     cluster_ = std::make_unique<Cluster>(host_, nullptr);
     meta_.AddLeaderListener(cluster_.get());
@@ -117,6 +128,7 @@ class RoutesTest : public testing::Test {
   sim::Scheduler sim_;
   sim::Machine machine_{&sim_, "pd"};
   FakeMetaStore meta_{42};
+  FixedTso tso_;
   std::unique_ptr<Executor> strand_ = machine_.NewStrand("pd");
   Host host_;
   std::unique_ptr<Cluster> cluster_;
@@ -366,6 +378,42 @@ TEST_F(RoutesTest, RulesAndGroupsOutliveTheLeader) {
   EXPECT_EQ(Json::parse(Ask("GET", group).body)["index"], 120);
   EXPECT_EQ(Ask("DELETE", group).status, 200);
   EXPECT_EQ(Ask("GET", group).status, 404);
+}
+
+TEST_F(RoutesTest, ShowsHowFarAStandbyIs) {
+  const std::string item = "/global/config/tikv-backup/standby-position";
+  EXPECT_EQ(Read("backup/status").dump(), "{}");
+  for (const char* nothing_yet : {"0", "", "-1", "noon"}) {
+    Store(item, nothing_yet);
+    EXPECT_EQ(Read("backup/status").dump(), R"({"standby":{"timestamp":"0","readable":false}})");
+  }
+  tso_.next = {cluster_->NowMs() - 1500, 7};
+  Store(item, std::to_string(tso_.next.Compose()));
+  EXPECT_EQ(Read("backup/status")["standby"]["lag_seconds"], 1.5);
+  EXPECT_EQ(Read("backup/status")["standby"]["readable"], true);
+  ++tso_.next.logical;
+  EXPECT_EQ(Read("backup/status")["standby"]["readable"], false);
+  Store(item, std::to_string(UINT64_MAX));
+  EXPECT_EQ(Read("backup/status")["standby"]["lag_seconds"], 0);
+}
+
+TEST_F(RoutesTest, EndsAContinuousBackup) {
+  Bootstrap();
+  const std::string items = "/global/config/tikv-backup/log-";
+  Store(items + "writer", "me");
+  Store(items + "position", std::to_string(tso::Timestamp{1250, 0}.Compose()));
+  for (const char* barrier : {R"({"id": "backup-log", "at": "9"})", R"({"id": "other", "at": "9"})",
+                              R"({"id": "backup-log", "at": "9", "global": "true"})"}) {
+    ASSERT_EQ(Ask("POST", "/pd/api/v1/gc/barriers", barrier).status, 200);
+  }
+  EXPECT_EQ(Read("backup/status")["log"]["time"], "1970-01-01T00:00:01.250Z");
+  for (int repeat = 0; repeat < 2; ++repeat) {
+    EXPECT_THAT(Ask("DELETE", "/pd/api/v1/backup/log").body, testing::HasSubstr("is ended"));
+    EXPECT_TRUE(meta_.RangeLocal(meta::KeyRange::Prefix(items), {})->kvs.empty());
+    EXPECT_THAT(Read("gc/status").dump(),
+                testing::AllOf(testing::HasSubstr("other"),
+                               testing::Not(testing::HasSubstr("backup-log"))));
+  }
 }
 
 TEST_F(RoutesTest, ListsAndSumsAllRegionsOfARange) {

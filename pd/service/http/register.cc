@@ -33,6 +33,7 @@ std::unique_ptr<Api> RegisterHttpRoutes(const HttpContext& context, http::Router
   RegisterFormatRoutes(*routes);
   RegisterStopRoutes(*routes);
   RegisterGcRoutes(*routes);
+  RegisterBackupRoutes(*routes);
   RegisterProbeRoutes(*routes);
   RegisterKeyspaceRoutes(*routes);
   RegisterMaintenanceRoutes(*routes);

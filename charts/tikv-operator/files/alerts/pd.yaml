@@ -70,3 +70,17 @@ groups:
         annotations:
           summary: 'The removal of store {{ $labels.store }} ({{ $labels.address }}) is making no progress.'
           runbook_url: docs/runbooks/PdStoreNotEmptied.md
+      - alert: TikvBackupLogBehind
+        expr: max by (tidb_cluster) (pd_backup_log_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The continuous backup is {{ humanizeDuration $value }} behind.'
+          runbook_url: docs/runbooks/TikvBackupLogBehind.md
+      - alert: TikvStandbyBehind
+        expr: max by (tidb_cluster) (pd_standby_lag_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The standby is {{ humanizeDuration $value }} behind.'
+          runbook_url: docs/runbooks/TikvStandbyBehind.md
