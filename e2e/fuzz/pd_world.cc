@@ -53,16 +53,6 @@ class Listener : public sim::StreamHandler {
   const std::shared_ptr<PdWorld::Outcome> outcome_;
 };
 
-class Sink : public http::ResponseSink {
- public:
-  void Send(http::Response response) override { answer = std::move(response); }
-  std::shared_ptr<http::BodyStream> StartStream(int, http::Headers) override {
-    CHECK(false) << "PD has no such routes";
-    return nullptr;
-  }
-  http::Response answer{.status = 0};
-};
-
 }  // namespace
 
 // In the order in which the parts need each other.
@@ -196,12 +186,13 @@ void PdWorld::Bootstrap() {
 }
 
 http::Response PdWorld::Http(http::Request request) {
-  auto sink = std::make_shared<Sink>();
+  auto sink = std::make_shared<http::Response>(http::Response{.status = 0});
   process_->loop->Post([this, sink, request = std::move(request)]() mutable {
-    process_->router.Route(std::move(request), http::Responder(std::move(sink)));
+    process_->router.Route(std::move(request),
+                           http::Responder([sink](http::Response r) { *sink = std::move(r); }));
   });
-  process_->scheduler.RunUntil([&] { return sink->answer.status != 0; }, kPatience);
-  return sink->answer;
+  process_->scheduler.RunUntil([&] { return sink->status != 0; }, kPatience);
+  return *sink;
 }
 
 std::string PdMessage(Input* in, const google::protobuf::Descriptor* type, uint64_t cluster_id) {

@@ -37,7 +37,6 @@ var bounds = map[string][]string{
 		"lib/http/rate_limit.h:kPerSecondAndCore", "lib/http/rate_limit.h:kMayWait"},
 	"a chunk's size line or the trailers, beyond the header limit": {"lib/http/bounded_parse.h:kMaxUnparsedBytes"},
 	"requests queued for one route":                                {"lib/http/admission.h:kMany"},
-	"unread part of a streamed response":                           {"lib/http/server.h:max_pending_bytes"},
 	"partly received bodies, in total":                             {"lib/http/server.h:max_unfinished_bytes"},
 	"JSON nesting":                                                 {"pd/core/json.cc:kMaxDepth"},
 	// Every server.

@@ -108,20 +108,12 @@ class HttpTest : public ::testing::Test {
     });
     router_.Handle("GET", "/store/all",
                    [](Request, Responder r) { r.Send(Response::Text(200, "literal")); });
-    router_.Handle("*", "/files/{path...}", [](Request q, Responder r) {
+    router_.Handle("*", "/files/{path}", [](Request q, Responder r) {
       r.Send(Response::Text(200, q.method + " " + q.Param("path")));
     });
     router_.Handle("GET", "/drop", [](Request, Responder) {});
     router_.Handle("GET", "/later", [](Request, Responder r) {
       std::thread([r = std::move(r)]() mutable { r.Send(Response::Text(200, "later")); }).detach();
-    });
-    router_.Handle("GET", "/stream", [](Request q, Responder r) {
-      auto body = r.StartStream(200, {{"Content-Type", "text/plain"}});
-      std::thread([body] {
-        for (int i = 0; i < 100; ++i)
-          body->Write(std::string(10'000, static_cast<char>('a' + i % 26)));
-        body->Finish();
-      }).detach();
     });
     router_.Handle("GET", "/never", [this](Request, Responder r) {
       held_ = std::make_unique<Responder>(std::move(r));
@@ -171,9 +163,8 @@ TEST_F(HttpTest, RoutesAndBodies) {
   EXPECT_EQ(echoed.body.size(), 3'000'000u);
   EXPECT_EQ(Get("/store/7/label/a%2Fb?x=1&a=b+c%26").body, "7|a/b|b c&");
   EXPECT_EQ(Get("/store/all").body, "literal");
-  EXPECT_EQ(Get("/files/a/b/c", "DELETE").body, "DELETE a/b/c");
+  EXPECT_EQ(Get("/files/a%2Fb%2Fc", "DELETE").body, "DELETE a/b/c");
   EXPECT_EQ(Get("/later").body, "later");
-  EXPECT_EQ(Get("/stream").body.size(), 1'000'000u);
 }
 
 TEST_F(HttpTest, Refusals) {
@@ -227,12 +218,19 @@ TEST_F(HttpTest, KeepsConnectionsAlive) {
   EXPECT_TRUE(both.ends_with("later")) << both;
 }
 
-TEST_F(HttpTest, OldClientsGetUnchunkedStreams) {
-  Wire wire(port_);
-  wire.Say("GET /stream HTTP/1.0\r\n\r\n");
-  std::string all = wire.ReadAll();
-  EXPECT_EQ(all.find("chunked"), std::string::npos);
-  EXPECT_EQ(all.size() - all.find("\r\n\r\n") - 4, 1'000'000u);
+TEST_F(HttpTest, TheClientJoinsChunks) {
+  Door door;
+  int fd = -1;
+  std::thread server([&] {
+    constexpr std::string_view kAnswer =
+        "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\n\r\n";
+    fd = door.Accept();
+    send(fd, kAnswer.data(), kAnswer.size(), MSG_NOSIGNAL);
+  });
+  const auto response = client_.Fetch({.url = fmt::format("http://127.0.0.1:{}/", door.port())});
+  server.join();
+  close(fd);
+  EXPECT_EQ(response.value_or(Response()).body, "abc");
 }
 
 TEST_F(HttpTest, AdoptsConnections) {
@@ -360,7 +358,7 @@ TEST_F(HttpTest, ClientErrors) {
   auto late = client_.Fetch({.url = Url("/never"), .timeout = std::chrono::milliseconds(50)});
   EXPECT_TRUE(absl::IsDeadlineExceeded(late.status())) << late.status();
   Client small({.max_body_bytes = 10});
-  EXPECT_TRUE(absl::IsResourceExhausted(small.Fetch({.url = Url("/stream")}).status()));
+  EXPECT_TRUE(absl::IsResourceExhausted(small.Fetch({.url = Url("/files/long-enough")}).status()));
 }
 
 TEST_F(HttpTest, TheClientTakesNoChunkLineWithoutEnd) {
@@ -414,11 +412,6 @@ TEST_F(HttpTest, StopAmidALongAnswerOverTls) {
 }
 
 TEST(RouterTest, TellsWhatWasAnswered) {
-  struct Sink : ResponseSink {
-    int status = 0;
-    void Send(Response response) override { status = response.status; }
-    std::shared_ptr<BodyStream> StartStream(int, Headers) override { return nullptr; }
-  };
   PosixClock clock;
   Router router;
   std::string seen;
@@ -428,14 +421,14 @@ TEST(RouterTest, TellsWhatWasAnswered) {
   });
   router.Handle("GET", "/store/{id}",
                 [](Request, Responder r) { r.Send(Response::Text(200, "")); });
-  auto sink = std::make_shared<Sink>();
+  auto sink = std::make_shared<http::Response>(http::Response{.status = 0});
   Request request;
   request.method = "GET";
   request.target = "/store/7?x=1";
-  router.Route(request, Responder(sink));
+  router.Route(request, Responder([sink](http::Response r) { *sink = std::move(r); }));
   EXPECT_EQ(sink->status, 200);
   request.target = "/nowhere";
-  router.Route(request, Responder(sink));
+  router.Route(request, Responder([sink](http::Response r) { *sink = std::move(r); }));
   EXPECT_EQ(seen, "GET /store/{id};");
 }
 

@@ -25,7 +25,7 @@ const char* const kRequests[] = {
     "GET /hello HTTP/1.1\r\nHost: x\r\n\r\n",
     "POST /echo HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
     "5\r\nhello\r\n6;x=y\r\n world\r\n0\r\nT: t\r\n\r\n",
-    "PUT /files/a%2Fb/../c HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 3\r\n"
+    "PUT /files/a%2Fb HTTP/1.1\r\nHost: x\r\nExpect: 100-continue\r\nContent-Length: 3\r\n"
     "Connection: close\r\n\r\nabc",
     "HEAD /hello HTTP/1.0\r\n\r\n",
 };
@@ -78,7 +78,7 @@ class HttpMutationTest : public testing::Test {
                    [](Request, Responder r) { r.Send(Response::Text(200, "hi")); });
     router_.Handle("POST", "/echo",
                    [](Request q, Responder r) { r.Send(Response::Text(200, q.body)); });
-    router_.Handle("*", "/files/{path...}",
+    router_.Handle("*", "/files/{path}",
                    [](Request q, Responder r) { r.Send(Response::Text(200, q.Param("path"))); });
     absl::StatusOr<int> port = server_.Listen("127.0.0.1:0");
     ASSERT_TRUE(port.ok()) << port.status();

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/read_until.hpp>
+#include <boost/asio/write.hpp>
 #include <condition_variable>
 #include <fstream>
 #include <mutex>
@@ -61,12 +64,6 @@ class RestClientTest : public ::testing::Test {
                             fmt::format("{} {} {} {}", q.method, q.Query("q").value_or(""),
                                         q.Header("content-type").value_or(""), q.body)));
     });
-    router_.Handle("GET", "/base/watch", [this](Request, Responder r) {
-      std::lock_guard lock(mutex_);
-      stream_ = r.StartStream(200, {});
-      stream_->Write("first\n");
-      opened_.notify_all();
-    });
     server_ = std::make_unique<Server>(ServerOptions{}, &router_);
     auto port = server_->Listen(ReserveTestAddress());
     ASSERT_TRUE(port.ok()) << port.status();
@@ -74,16 +71,8 @@ class RestClientTest : public ::testing::Test {
     ASSERT_TRUE(client.ok()) << client.status();
     client_ = *std::move(client);
   }
-  std::shared_ptr<BodyStream> WaitForStream() {
-    std::unique_lock lock(mutex_);
-    opened_.wait(lock, [this] { return stream_ != nullptr; });
-    return stream_;
-  }
 
   Router router_;
-  std::mutex mutex_;
-  std::condition_variable opened_;
-  std::shared_ptr<BodyStream> stream_;
   std::unique_ptr<Server> server_;
   std::unique_ptr<RestClient> client_;
 };
@@ -102,31 +91,51 @@ TEST_F(RestClientTest, Fetches) {
   EXPECT_EQ(client_->Fetch({.target = "/nowhere"})->status, 404);
 }
 
-TEST_F(RestClientTest, ReadsAnAnswerWhileItComes) {
-  auto collector = std::make_shared<Collector>();
-  auto reading = client_->Stream({.target = "/watch"}, collector);
-  EXPECT_EQ(collector->WaitForBody(6), "first\n");
-  EXPECT_EQ(collector->status(), 200);
-  WaitForStream()->Write(std::string(1'000'000, 'x'));
-  EXPECT_EQ(collector->WaitForBody(1'000'006).size(), 1'000'006u);
-  WaitForStream()->Finish();
-  EXPECT_TRUE(collector->WaitForEnd().ok());
+// The test plays the server, and has sent the first chunk of an answer.
+class RestStreamTest : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    const std::string url = fmt::format("http://127.0.0.1:{}", door_.local_endpoint().port());
+    client_ = NewRestClient({.base_url = url}).value();
+    reading_ = client_->Stream({.target = "/watch"}, collector_);
+    door_.accept(socket_);
+    std::string request;
+    boost::asio::read_until(socket_, boost::asio::dynamic_buffer(request), "\r\n\r\n");
+    Say("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n");
+    SayChunk("first\n");
+    ASSERT_EQ(collector_->WaitForBody(6), "first\n");
+  }
+  void Say(const std::string& text) { boost::asio::write(socket_, boost::asio::buffer(text)); }
+  void SayChunk(const std::string& text) { Say(fmt::format("{:x}\r\n{}\r\n", text.size(), text)); }
+
+  boost::asio::io_context io_;
+  boost::asio::ip::tcp::acceptor door_{io_, {boost::asio::ip::address_v4::loopback(), 0}};
+  boost::asio::ip::tcp::socket socket_{io_};
+  std::shared_ptr<Collector> collector_ = std::make_shared<Collector>();
+  std::unique_ptr<RestClient> client_;
+  std::unique_ptr<ResponseStream> reading_;
+};
+
+TEST_F(RestStreamTest, ReadsAnAnswerWhileItComes) {
+  EXPECT_EQ(collector_->status(), 200);
+  SayChunk(std::string(1'000'000, 'x'));
+  EXPECT_EQ(collector_->WaitForBody(1'000'006).size(), 1'000'006u);
+  SayChunk("");
+  EXPECT_TRUE(collector_->WaitForEnd().ok());
 }
 
-TEST_F(RestClientTest, AClosedStreamEnds) {
-  auto collector = std::make_shared<Collector>();
-  auto reading = client_->Stream({.target = "/watch"}, collector);
-  collector->WaitForBody(6);
-  reading.reset();
-  EXPECT_FALSE(collector->WaitForEnd().ok());
+TEST_F(RestStreamTest, AClosedStreamEnds) {
+  reading_.reset();
+  EXPECT_FALSE(collector_->WaitForEnd().ok());
 }
 
-TEST_F(RestClientTest, AServerThatStopsEndsTheStream) {
-  auto collector = std::make_shared<Collector>();
-  auto reading = client_->Stream({.target = "/watch"}, collector);
-  collector->WaitForBody(6);
+TEST_F(RestStreamTest, AServerThatStopsEndsTheStream) {
+  socket_.close();
+  EXPECT_TRUE(absl::IsUnavailable(collector_->WaitForEnd())) << collector_->WaitForEnd();
+}
+
+TEST_F(RestClientTest, AStoppedServerIsUnavailable) {
   server_->Stop();
-  EXPECT_TRUE(absl::IsUnavailable(collector->WaitForEnd())) << collector->WaitForEnd();
   EXPECT_TRUE(absl::IsUnavailable(client_->Fetch({.target = "/echo"}).status()));
 }
 

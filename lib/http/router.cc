@@ -43,9 +43,8 @@ struct Router::Entry {
 
 struct Router::Node {
   std::map<std::string, std::unique_ptr<Node>, std::less<>> literals;
-  std::unique_ptr<Node> any;        // {name}
-  std::vector<Entry> entries;       // Patterns that end here,
-  std::vector<Entry> rest_entries;  // and those that end here with {name...}.
+  std::unique_ptr<Node> any;   // {name}
+  std::vector<Entry> entries;  // Patterns that end here.
 };
 
 Router::Router() : root_(std::make_unique<Node>()) {}
@@ -69,13 +68,7 @@ void Router::Handle(std::string_view method, std::string_view pattern, Handler h
       node = child.get();
       continue;
     }
-    std::string_view name = part.substr(1, part.size() - 2);
-    if (name.ends_with("...")) {
-      entry.names.emplace_back(name.substr(0, name.size() - 3));
-      node->rest_entries.push_back(std::move(entry));
-      return;
-    }
-    entry.names.emplace_back(name);
+    entry.names.emplace_back(part.substr(1, part.size() - 2));
     if (node->any == nullptr) node->any = std::make_unique<Node>();
     node = node->any.get();
   }
@@ -95,11 +88,7 @@ const std::vector<Router::Entry>* Router::Match(const Node& node,
     if (auto* found = Match(*node.any, parts, at + 1, captured)) return found;
     captured->pop_back();
   }
-  if (node.rest_entries.empty()) return nullptr;
-  const char* begin = parts[at].data();
-  const char* end = parts.back().data() + parts.back().size();
-  captured->emplace_back(begin, static_cast<size_t>(end - begin));
-  return &node.rest_entries;
+  return nullptr;
 }
 
 const std::vector<Router::Entry>* Router::Find(std::string_view path,
@@ -116,25 +105,6 @@ std::string_view Router::PatternOf(std::string_view target) const {
 }
 
 namespace {
-
-// Tells that an answer is on its way, and passes it on.
-class ObservedSink : public ResponseSink {
- public:
-  ObservedSink(Responder inner, std::function<void()> answered)
-      : inner_(std::move(inner)), answered_(std::move(answered)) {}
-  void Send(Response response) override {
-    answered_();
-    inner_.Send(std::move(response));
-  }
-  std::shared_ptr<BodyStream> StartStream(int status, Headers headers) override {
-    answered_();
-    return inner_.StartStream(status, std::move(headers));
-  }
-
- private:
-  Responder inner_;
-  const std::function<void()> answered_;
-};
 
 // The entry for a method: its own, GET's for HEAD, or the one for all.
 template <class Entries>
@@ -167,18 +137,11 @@ void Router::Route(Request request, Responder responder) const {
   size_t question = target.find('?');
   request.path = target.substr(0, question);
   if (question != std::string_view::npos) ParseQuery(target.substr(question + 1), &request.query);
-  if (interceptor_) {
-    auto held = std::make_unique<Responder>(std::move(responder));
-    if (interceptor_(request, held)) return;
-    return Dispatch(std::move(request), std::move(*held));
+  if (std::optional<Response> answer = interceptor_ ? interceptor_(request) : std::nullopt) {
+    return responder.Send(*std::move(answer));
   }
-  Dispatch(std::move(request), std::move(responder));
-}
-
-void Router::Dispatch(Request request, Responder responder) const {
-  std::string path = request.path;
   std::vector<std::string_view> captured;
-  const auto* entries = Find(path, &captured);
+  const auto* entries = Find(request.path, &captured);
   if (entries == nullptr) {
     if (rest_) return rest_(std::move(request), std::move(responder));
     return responder.Send(Response::Text(404, "404 page not found\n"));
@@ -190,11 +153,11 @@ void Router::Dispatch(Request request, Responder responder) const {
   }
   if (!observer_) return entry->handler(std::move(request), std::move(responder));
   const MonotonicTime begin = clock_->Now();
-  auto answered = [this, entry, begin] {
+  auto send = [this, entry, begin, responder = std::move(responder)](Response response) mutable {
     observer_(entry->method, entry->pattern, clock_->Now() - begin);
+    responder.Send(std::move(response));
   };
-  entry->handler(std::move(request), Responder(std::make_shared<ObservedSink>(
-                                         std::move(responder), std::move(answered))));
+  entry->handler(std::move(request), Responder(std::move(send)));
 }
 
 }  // namespace tikv::http

@@ -39,9 +39,8 @@ struct ServerOptions {
   TlsFiles tls;
   // How many the process may use, which bounds how often a route is served (rate_limit.h).
   std::function<double()> cores = [] { return 1.0; };
-  size_t max_header_bytes = 8 << 10;     // Above: 431.
-  size_t max_body_bytes = 16 << 20;      // Above: 413.
-  size_t max_pending_bytes = 256 << 20;  // A streamed body whose peer does not read is cut.
+  size_t max_header_bytes = 8 << 10;  // Above: 431.
+  size_t max_body_bytes = 16 << 20;   // Above: 413.
   // Above, the one goes that has been waiting for its client's request for longest.
   size_t max_connections = 4096;
   size_t max_unfinished_bytes = 256 << 20;  // Of bodies under way, together.  Above: 503.

@@ -14,7 +14,6 @@
 #include "lib/http/bounded_parse.h"
 #include "lib/http/core.h"
 #include "lib/http/deadline.h"
-#include "lib/http/exchange.h"
 
 namespace tikv::http {
 namespace {
@@ -60,9 +59,7 @@ std::string PeerCommonName(SSL* ssl) {
 // Stream: Socket, or TLS over it.  Keeps itself alive through its pending operations and
 // through `self_` while a handler works.
 template <class Stream>
-class Session final : public SessionBase,
-                      public Exchange,
-                      public std::enable_shared_from_this<Session<Stream>> {
+class Session final : public SessionBase, public std::enable_shared_from_this<Session<Stream>> {
  public:
   template <class... Args>
   Session(std::shared_ptr<ServerCore> core, std::string peer, Args&&... args)
@@ -97,22 +94,21 @@ class Session final : public SessionBase,
   void Close() override {
     closed_ = true;
     SetWaiting(false);
-    if (state_ != nullptr) state_->broken = true;
     deadline_.Clear();
     Error ignored;
     socket().close(ignored);
     self_ = nullptr;  // `queue_` stays: TLS may yet go on with a write that is under way.
   }
 
-  // --- Exchange.
-
-  void SendWhole(Response response) override {
+ private:
+  void SendWhole(Response response) {
     if (closed_ || answering_) return;
     answering_ = true;
     std::string out = Head(response.status, response.headers);
     const bool bodyless = response.status == 204 || response.status == 304;
     if (!bodyless) AppendHeader("Content-Length", fmt::format("{}", response.body.size()), &out);
-    FinishHead(&out);
+    if (!keep_alive_) AppendHeader("Connection", "close", &out);
+    out.append("\r\n");
     if (!head_request_ && !bodyless) {
       if (response.body.size() <= kPieceBytes) {
         out.append(response.body);
@@ -122,46 +118,7 @@ class Session final : public SessionBase,
       }
     }
     Enqueue(std::move(out));
-    EndBody();
   }
-
-  void SendHead(int status, Headers headers) override {
-    if (closed_ || answering_) return;
-    answering_ = true;
-    chunked_ = http11_;
-    if (!chunked_) keep_alive_ = false;
-    std::string out = Head(status, headers);
-    if (chunked_) AppendHeader("Transfer-Encoding", "chunked", &out);
-    FinishHead(&out);
-    Enqueue(std::move(out));
-  }
-
-  void SendPiece(std::string piece) override {
-    if (closed_) return;
-    if (state_->broken) return Close();
-    const size_t size = piece.size();
-    if (head_request_) {
-      state_->pending -= size;
-      return;
-    }
-    if (chunked_) piece = fmt::format("{:x}\r\n", size).append(piece).append("\r\n");
-    Enqueue(std::move(piece), size);
-  }
-
-  void EndBody() override {
-    if (closed_ || body_ended_) return;
-    body_ended_ = true;
-    if (chunked_ && !head_request_) return Enqueue("0\r\n\r\n");
-    if (queue_.empty()) FinishExchange();
-  }
-
- private:
-  using Parser = bhttp::request_parser<bhttp::string_body>;
-  struct Piece {
-    std::string bytes;
-    size_t counted;  // Of StreamState::pending.
-    size_t sent = 0;
-  };
 
   bool PeerAllowed() const {
     const std::vector<std::string>& allowed = core_->options.tls.allowed_names;
@@ -206,9 +163,8 @@ class Session final : public SessionBase,
     parser_.emplace();
     parser_->header_limit(static_cast<uint32_t>(core_->options.max_header_bytes));
     parser_->body_limit(core_->options.max_body_bytes);
-    state_ = std::make_shared<StreamState>();
     head_room_ = core_->options.max_header_bytes;
-    answering_ = body_ended_ = chunked_ = false;
+    answering_ = false;
     deadline_.SetIn(core_->options.header_timeout);
     ReadMoreHead();
   }
@@ -293,7 +249,6 @@ class Session final : public SessionBase,
     deadline_.Clear();
     const auto& message = parser_->get();
     keep_alive_ = message.keep_alive() && !core_->closing;
-    http11_ = message.version() >= 11;
     head_request_ = message.method() == bhttp::verb::head;
     AwaitTurn(*core_, View(message.target()),
               [self = this->shared_from_this()](bool admitted) { self->OnTurn(admitted); });
@@ -322,24 +277,24 @@ class Session final : public SessionBase,
     request.peer = peer_;
     request.common_name = common_name_;
     self_ = this->shared_from_this();
-    core_->router->Route(std::move(request), MakeResponder(core_, self_, state_));
+    // The handler may answer on any thread, and after the connection has gone.
+    auto send = [core = core_, weak = this->weak_from_this()](Response response) {
+      asio::dispatch(core->io, [weak, response = std::move(response)]() mutable {
+        if (auto self = weak.lock()) self->SendWhole(std::move(response));
+      });
+    };
+    core_->router->Route(std::move(request), Responder(std::move(send)));
   }
 
-  void FinishHead(std::string* head) {
-    if (!keep_alive_) AppendHeader("Connection", "close", head);
-    head->append("\r\n");
-  }
-
-  void Enqueue(std::string bytes, size_t counted = 0) {
-    queue_.push_back({std::move(bytes), counted});
+  void Enqueue(std::string bytes) {
+    queue_.push_back(std::move(bytes));
     if (queue_.size() == 1) WriteNext();
   }
 
   void WriteNext() {
-    Piece& piece = queue_.front();
     deadline_.SetIn(core_->options.write_timeout);
-    size_t n = std::min(kPieceBytes, piece.bytes.size() - piece.sent);
-    asio::async_write(stream_, asio::buffer(piece.bytes.data() + piece.sent, n),
+    size_t n = std::min(kPieceBytes, queue_.front().size() - sent_);
+    asio::async_write(stream_, asio::buffer(queue_.front().data() + sent_, n),
                       [self = this->shared_from_this()](Error error, size_t written) {
                         self->OnWritten(error, written);
                       });
@@ -348,18 +303,12 @@ class Session final : public SessionBase,
   void OnWritten(Error error, size_t n) {
     if (closed_) return;
     if (error) return Close();
-    Piece& piece = queue_.front();
-    piece.sent += n;
-    if (piece.sent < piece.bytes.size()) return WriteNext();
-    state_->pending -= piece.counted;
+    sent_ += n;
+    if (sent_ < queue_.front().size()) return WriteNext();
+    sent_ = 0;
     queue_.pop_front();
     if (!queue_.empty()) return WriteNext();
     deadline_.Clear();
-    if (body_ended_) FinishExchange();
-  }
-
-  void FinishExchange() {
-    std::shared_ptr<Exchange> done = std::move(self_);
     self_ = nullptr;
     if (!keep_alive_) return Shutdown();
     AwaitRequest();
@@ -387,21 +336,18 @@ class Session final : public SessionBase,
   Stream stream_;
   Deadline deadline_{core_->io, [this] { this->shared_from_this()->Close(); }};
   beast::flat_buffer buffer_;
-  std::optional<Parser> parser_;
-  std::deque<Piece> queue_;
-  std::shared_ptr<StreamState> state_;
-  std::shared_ptr<Exchange> self_;
+  std::optional<bhttp::request_parser<bhttp::string_body>> parser_;
+  std::deque<std::string> queue_;
+  size_t sent_ = 0;  // Of the first in `queue_`.
+  std::shared_ptr<Session> self_;
   std::optional<std::list<SessionBase*>::iterator> waiting_at_;
   size_t head_room_ = 0;  // Of the request that is being read, as the next.
   size_t body_bytes_ = 0;
   bool first_ = true;  // Request; later ones may have waited for the answers before.
   bool closed_ = false;
   bool keep_alive_ = false;
-  bool http11_ = true;
   bool head_request_ = false;
   bool answering_ = false;
-  bool body_ended_ = false;
-  bool chunked_ = false;
 };
 
 }  // namespace

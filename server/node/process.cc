@@ -121,10 +121,9 @@ rpc::TlsFiles Process::Tls() const {
 
 std::unique_ptr<http::Server> Process::NewStatusServer(http::Router* router) {
   if (!config.security.cert_allowed_cn.empty()) {
-    router->Intercept([this](http::Request& request, std::unique_ptr<http::Responder>& responder) {
-      if (CheckCommonName(request, Tls().allowed_names)) return false;
-      responder->Send(http::Response::Text(403, "certificate role error\n"));
-      return true;
+    router->Intercept([this](const http::Request& request) -> std::optional<http::Response> {
+      if (CheckCommonName(request, Tls().allowed_names)) return std::nullopt;
+      return http::Response::Text(403, "certificate role error\n");
     });
   }
   http::ServerOptions options;

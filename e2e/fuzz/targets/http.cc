@@ -71,11 +71,8 @@ class Status {
     router_.Handle("POST", "/echo", [](http::Request q, http::Responder r) {
       r.Send(http::Response::Text(200, q.body));
     });
-    router_.Handle("*", "/files/{path...}", [](http::Request q, http::Responder r) {
-      auto body = r.StartStream(200, {{"X", q.Param("path")}});
-      body->Write(q.Param("path"));
-      body->Write(q.target);
-      body->Finish();
+    router_.Handle("*", "/files/{path}", [](http::Request q, http::Responder r) {
+      r.Send({200, {{"X", q.Param("path")}}, q.target});
     });
   }
   const http::Router* router() const { return &router_; }
@@ -136,7 +133,7 @@ std::vector<std::string> Seeds() {
   for (const char* path :
        {"/status", "/ready?verbose", "/metrics", "/region/3", "/region/4", "/config",
         "/debug/pprof/profile?seconds=1&frequency=9", "/debug/pprof/heap", "/debug/pprof/cmdline",
-        "/debug/pprof/symbol", "/engine_type", "/files/a%2Fb/../c"}) {
+        "/debug/pprof/symbol", "/engine_type", "/files/a%2Fb"}) {
     out.push_back(std::string(1, '\0') + "GET " + path + " HTTP/1.1\r\nHost: x\r\n\r\n");
   }
   for (const char* request :

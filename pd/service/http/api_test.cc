@@ -11,24 +11,18 @@
 namespace tikv::pd {
 namespace {
 
-class RecordingSink : public http::ResponseSink {
- public:
-  void Send(http::Response response) override { answer = std::move(response); }
-  std::shared_ptr<http::BodyStream> StartStream(int, http::Headers) override { return nullptr; }
-  http::Response answer;
-};
-
 std::optional<Json> BodyOf(std::string text, http::Response* answer) {
-  auto sink = std::make_shared<RecordingSink>();
+  auto sink = std::make_shared<http::Response>(http::Response{.status = 0});
   http::Request request;
   request.body = std::move(text);
   std::optional<Json> body;
   {
-    HttpCall call(std::move(request), http::Responder(sink));
+    HttpCall call(std::move(request),
+                  http::Responder([sink](http::Response r) { *sink = std::move(r); }));
     body = call.Body();
     if (body) call.Plain("", 200);
   }
-  *answer = sink->answer;
+  *answer = *sink;
   return body;
 }
 
@@ -86,14 +80,15 @@ class RoutesTest : public testing::Test {
   }
 
   http::Response Ask(const std::string& method, const std::string& target, std::string body = "") {
-    auto sink = std::make_shared<RecordingSink>();
+    auto sink = std::make_shared<http::Response>(http::Response{.status = 0});
     http::Request request;
     request.method = method;
     request.target = target;
     request.body = std::move(body);
-    router_.Route(std::move(request), http::Responder(sink));
+    router_.Route(std::move(request),
+                  http::Responder([sink](http::Response r) { *sink = std::move(r); }));
     sim_.RunReady();
-    return sink->answer;
+    return *sink;
   }
   // As any client of etcd's may.
   void Store(const std::string& key, const std::string& value) {

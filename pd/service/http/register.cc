@@ -4,16 +4,10 @@
 namespace tikv::pd {
 
 std::unique_ptr<Api> RegisterHttpRoutes(const HttpContext& context, http::Router* router) {
-  router->HandleRest([](http::Request, http::Responder responder) {
-    responder.Send(http::Response::Text(404, "404 page not found\n"));
-  });
   // The router does not mind a slash at the end; the original does.
-  router->Intercept([](http::Request& request, std::unique_ptr<http::Responder>& responder) {
-    const std::string_view path =
-        std::string_view(request.target).substr(0, request.target.find('?'));
-    if (!path.starts_with("/pd/api/") || !path.ends_with('/')) return false;
-    responder->Send(http::Response::Text(404, "404 page not found\n"));
-    return true;
+  router->Intercept([](const http::Request& request) -> std::optional<http::Response> {
+    if (!request.path.starts_with("/pd/api/") || !request.path.ends_with('/')) return std::nullopt;
+    return http::Response::Text(404, "404 page not found\n");
   });
   auto routes = std::make_unique<Api>(context, router);
   RegisterMemberRoutes(*routes);
