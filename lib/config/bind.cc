@@ -77,7 +77,7 @@ void Binder::Unknown(const Table& table, const std::string& path,
 namespace {
 
 struct Show {
-  const Dumper::Options& dump;
+  DurationStyle durations;
   const FieldOptions& field;
 
   Literal operator()(const bool* v) { return {*v}; }
@@ -93,13 +93,8 @@ struct Show {
     return {*v};
   }
   Literal operator()(const Size* v) { return {FormatSize(*v)}; }
-  Literal operator()(const Duration* v) { return {FormatDuration(*v, dump.durations)}; }
+  Literal operator()(const Duration* v) { return {FormatDuration(*v, durations)}; }
   Literal operator()(const std::vector<std::string>* v) {
-    if (field.comma_list && dump.for_json) {
-      std::string text;
-      for (const std::string& item : *v) text += (text.empty() ? "" : ",") + item;
-      return {text};
-    }
     List list;
     for (const std::string& item : *v) list.push_back({item});
     return {std::move(list)};
@@ -115,7 +110,7 @@ struct Show {
 
 void Dumper::OnField(std::string_view name, FieldRef field, const FieldOptions& options) {
   if (options.hidden) return;
-  tables_.back().emplace_back(name, std::visit(Show{options_, options}, field));
+  tables_.back().emplace_back(name, std::visit(Show{durations_, options}, field));
 }
 
 bool Dumper::Enter(std::string_view name) {
@@ -132,8 +127,7 @@ void Dumper::Leave() {
 }
 
 void Lister::OnField(std::string_view name, FieldRef field, const FieldOptions& options) {
-  const Dumper::Options style{.durations = durations_};
-  const Literal value = std::visit(Show{style, options}, field);
+  const Literal value = std::visit(Show{durations_, options}, field);
   entries.push_back({prefix_ + std::string(name), options.online, WriteToml(value)});
 }
 

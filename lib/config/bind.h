@@ -49,11 +49,7 @@ class Binder : public Visitor {
 // Collects the fields visited into a table.
 class Dumper : public Visitor {
  public:
-  struct Options {
-    DurationStyle durations = DurationStyle::kTikv;
-    bool for_json = false;
-  };
-  explicit Dumper(Options options) : options_(options) { tables_.push_back({}); }
+  explicit Dumper(DurationStyle durations) : durations_(durations) { tables_.push_back({}); }
 
   Table Take() && { return std::move(tables_.front()); }
 
@@ -63,7 +59,7 @@ class Dumper : public Visitor {
   void Leave() override;
 
  private:
-  Options options_;
+  DurationStyle durations_;
   std::vector<Table> tables_;
   std::vector<std::string> names_;
 };

@@ -143,22 +143,7 @@ Why Store(const Literal& from, Duration* to, const FieldOptions& options, Durati
   return {};
 }
 
-std::vector<std::string> SplitCommas(std::string_view text) {
-  std::vector<std::string> out;
-  while (!text.empty()) {
-    const std::string_view item = text.substr(0, text.find(','));
-    out.emplace_back(item);
-    text.remove_prefix(std::min(item.size() + 1, text.size()));
-  }
-  return out;
-}
-
-Why Store(const Literal& from, std::vector<std::string>* to, const FieldOptions& options) {
-  const auto* text = std::get_if<std::string>(&from.value);
-  if (text != nullptr && options.comma_list) {
-    *to = SplitCommas(*text);
-    return {};
-  }
+Why Store(const Literal& from, std::vector<std::string>* to, const FieldOptions&) {
   const auto* list = std::get_if<List>(&from.value);
   if (list == nullptr) return "expected an array of strings";
   std::vector<std::string> out;

@@ -50,8 +50,8 @@ absl::StatusOr<Findings> BindAll(Table table, std::string_view source, bool onli
   return findings;
 }
 
-Table Dump(Dumper::Options options, const AnyConfig& config) {
-  Dumper dumper(options);
+Table Dump(DurationStyle durations, const AnyConfig& config) {
+  Dumper dumper(durations);
   config.visit(&dumper);
   return std::move(dumper).Take();
 }
@@ -90,18 +90,18 @@ absl::StatusOr<std::string> PutIntoToml(std::string_view text, std::string_view 
   ASSIGN_OR_RETURN(Table named, Nested(json));
   if (config.keys != nullptr)
     RETURN_IF_ERROR(config.keys->Review("", &named).status());  // Today's spellings.
-  Table now = Dump({.durations = durations, .for_json = false}, config);
+  Table now = Dump(durations, config);
   std::vector<TomlEdit> edits;
   Collect(named, &now, "", &edits);
   return EditToml(text, edits);
 }
 
 std::string ToToml(const AnyConfig& config, DurationStyle durations) {
-  return WriteToml(Dump({.durations = durations, .for_json = false}, config));
+  return WriteToml(Dump(durations, config));
 }
 
 std::string ToJson(const AnyConfig& config, DurationStyle durations) {
-  return WriteJson(Dump({.durations = durations, .for_json = true}, config));
+  return WriteJson(Dump(durations, config));
 }
 
 std::vector<KeyInfo> ListKeys(const AnyConfig& config, DurationStyle durations) {

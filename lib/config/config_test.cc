@@ -64,7 +64,7 @@ struct TestConfig {
     v.Field("ratio", ratio, {.online = true, .min = 0});
     v.Section("log", log);
     v.Field("labels", labels);
-    v.Field("location-labels", location_labels, {.online = true, .comma_list = true});
+    v.Field("location-labels", location_labels, {.online = true});
     v.Field("secret", secret, {.hidden = true});
     v.Section("raftstore", raftstore);
   }
@@ -124,7 +124,7 @@ hibernate-regions = false
 
 TEST(LoadTest, UnknownKeysAreWarningsOrErrors) {
   const std::string text =
-      "adr = 1\nlocation-labels = \"zone,host\"\n[labels]\na = \"b\"\n"
+      "adr = 1\nlocation-labels = [\"zone\", \"host\"]\n[labels]\na = \"b\"\n"
       "[log]\nlevle = \"info\"\n[rocksdb.defaultcf]\nx = 1\n";
   TestConfig config;
   EXPECT_THAT(Load(text, &config),
@@ -214,7 +214,10 @@ TEST(DumpTest, JsonHasTheSameNames) {
     }
   },
   "labels": {},
-  "location-labels": "zone,host",
+  "location-labels": [
+    "zone",
+    "host"
+  ],
   "raftstore": {
     "raft-log-gc-threshold": 50,
     "raft-base-tick-interval": "1h30m0s",

@@ -46,9 +46,7 @@ struct FieldOptions {
   // booleans.
   bool or_bool = false;
   uint64_t percent_of = 0;  // A size may be given as "45%" of so many bytes; 0: it may not.
-  // PD's lists: one text with commas in JSON; files may hold either form.
-  bool comma_list = false;
-  bool hidden = false;  // Read, but not shown.
+  bool hidden = false;      // Read, but not shown.
 };
 
 using FieldRef =

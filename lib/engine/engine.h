@@ -130,8 +130,7 @@ struct LoggedChanges {
 
 // How durable a write is when it returns.  By default: safe from a kill, not from a power failure.
 struct WriteOptions {
-  bool sync = false;         // fsync the write-ahead log before answering.
-  bool disable_wal = false;  // Lost by a crash unless flushed.
+  bool sync = false;  // fsync the write-ahead log before answering.
   // In batch order.  The write-ahead log may store their references instead of the changes.
   std::span<const LoggedChanges> logged;
 };
@@ -213,9 +212,6 @@ class KvEngine : public Reader {
   // few per cent; of what is still in memory only the order of magnitude.
   virtual absl::StatusOr<RangeEstimate> Estimate(Cf cf, std::string_view begin,
                                                  std::string_view end) const = 0;
-
-  // Replaces the family's compaction filter (nullptr: none) for compactions that start later.
-  virtual void SetCompactionFilter(Cf cf, std::shared_ptr<CompactionFilterFactory> factory) = 0;
 
   virtual std::vector<EngineStat> Stats() const = 0;
   // OK, or why the engine has turned read-only.

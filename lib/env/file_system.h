@@ -52,9 +52,6 @@ struct OpenOptions {
   bool create = false;     // Create when missing (needs `write`).
   bool exclusive = false;  // With `create`: AlreadyExists when it is there.
   bool truncate = false;   // Empty it first (needs `write`).
-  // O_DIRECT: offsets, sizes and buffers must be multiples of 4096.  Falls back to buffered I/O
-  // where the file system does not support it.
-  bool direct = false;
 
   static OpenOptions Read() { return {}; }
   static OpenOptions Write() { return {.write = true}; }

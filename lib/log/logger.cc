@@ -5,7 +5,6 @@
 #include <ctime>
 
 #include "lib/base/check.h"
-#include "lib/log/stderr_backlog.h"
 
 namespace tikv::log {
 namespace {
@@ -31,19 +30,12 @@ int UtcOffsetMinutes(WallTime time) {
 Logger::Logger(std::shared_ptr<Output> output, Clock* clock, Level level, Style style)
     : core_(std::make_shared<Core>(std::move(output), clock, level, style)) {}
 
-Logger Logger::With(std::initializer_list<Field> fields) const {
-  Logger child = *this;
-  for (const Field& field : fields) AppendField(field, &child.fixed_fields_, style());
-  return child;
-}
-
 void Logger::Write(Level level, Source source, std::string_view message,
                    std::initializer_list<Field> fields) const {
   if (core_ == nullptr) return;
   const WallTime now = core_->clock->Wall();
   std::string line = FormatHead(now, UtcOffsetMinutes(now), level, source, message, core_->style);
   for (const Field& field : fields) AppendField(field, &line, core_->style);
-  line += fixed_fields_;
   FinishLine(&line, core_->style);
   if (level == Level::kFatal) {
     core_->output->WriteLast(line);
@@ -54,10 +46,6 @@ void Logger::Write(Level level, Source source, std::string_view message,
 
 void Logger::SetLevel(Level level) {
   if (core_ != nullptr) core_->level.store(level, std::memory_order_relaxed);
-}
-
-Level Logger::level() const {
-  return core_ == nullptr ? Level::kFatal : core_->level.load(std::memory_order_relaxed);
 }
 
 void Logger::InstallFatalHook() const {

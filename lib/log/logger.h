@@ -25,9 +25,6 @@ class Logger {
   Logger(std::shared_ptr<Output> output, Clock* clock, Level level = Level::kInfo,
          Style style = {});
 
-  // This logger with fields that every line ends with, such as the region.
-  Logger With(std::initializer_list<Field> fields) const;
-
   bool Enabled(Level level) const {
     return core_ != nullptr && level >= core_->level.load(std::memory_order_relaxed);
   }
@@ -39,7 +36,6 @@ class Logger {
 
   // At any time, for all copies.
   void SetLevel(Level level);
-  Level level() const;
 
   // From now on a failed CHECK writes its message here before the process aborts.  One logger per
   // process can have that role.
@@ -56,7 +52,6 @@ class Logger {
   };
 
   std::shared_ptr<Core> core_;
-  std::string fixed_fields_;  // Formatted.
 };
 
 // One line straight to standard error, for what people must see even if there is no log, such as

@@ -65,21 +65,13 @@ TEST_F(LoggerTest, ArgumentsAreNotEvaluatedWhenTheLevelIsOff) {
 }
 
 TEST_F(LoggerTest, TheLevelOfAllCopiesChangesAtRunTime) {
-  const Logger copy = log_.With({{"a", 1}});
+  const Logger copy = log_;
   log_.SetLevel(Level::kDebug);
   LOG_DEBUG(copy, "now shown");
   log_.SetLevel(Level::kError);
   LOG_WARN(copy, "now hidden");
   ASSERT_EQ(lines_.size(), 1u);
-  EXPECT_THAT(lines_[0], HasSubstr("[\"now shown\"] [a=1]"));
-  EXPECT_EQ(copy.level(), Level::kError);
-}
-
-TEST_F(LoggerTest, FixedFieldsNestAndComeLast) {
-  const Logger child = log_.With({{"region_id", 1}}).With({{"peer_id", 2}});
-  LOG_INFO(child, "m", {"k", "v"});
-  ASSERT_EQ(lines_.size(), 1u);
-  EXPECT_THAT(lines_[0], HasSubstr("[m] [k=v] [region_id=1] [peer_id=2]"));
+  EXPECT_THAT(lines_[0], HasSubstr("[\"now shown\"]"));
 }
 
 TEST_F(LoggerTest, SomeWarningsAreWrittenWhateverTheLevel) {
@@ -92,15 +84,14 @@ TEST_F(LoggerTest, SomeWarningsAreWrittenWhateverTheLevel) {
 TEST_F(LoggerTest, LinesAsJson) {
   const auto output = FunctionOutput([this](std::string_view line) { lines_.emplace_back(line); });
   const Logger log(output, &clock_, Level::kInfo, {.json = true, .timestamps = false});
-  log.With({{"region_id", 2}})
-      .Write(
-          Level::kWarn, {"a/peer.cc", 12}, "slow",
-          {{"key", "a\"\n"}, {"took", std::chrono::seconds(1)}, {"ok", true}, {"rate", INFINITY}});
+  log.Write(
+      Level::kWarn, {"a/peer.cc", 12}, "slow",
+      {{"key", "a\"\n"}, {"took", std::chrono::seconds(1)}, {"ok", true}, {"rate", INFINITY}});
   const Logger timed(output, &clock_, Level::kInfo, {.json = true});
   LOG_INFO(timed, "hi");
   ASSERT_EQ(lines_.size(), 2u);
   EXPECT_EQ(lines_[0], R"({"level":"WARN","caller":"peer.cc:12","message":"slow","key":"a\"\n",)"
-                       R"("took":"1s","ok":true,"rate":"inf","region_id":2})");
+                       R"("took":"1s","ok":true,"rate":"inf"})");
   EXPECT_THAT(lines_[1], StartsWith(R"({"time":"2026/11/2)"));
 }
 
@@ -113,7 +104,7 @@ TEST_F(LoggerTest, TheDefaultLoggerIsSilent) {
 TEST_F(LoggerTest, AFileGetsAllLinesOfAllThreads) {
   const std::string path = (dir_ / "tikv.log").string();
   {
-    auto output = FileOutput(path, 0, 0);
+    auto output = FileOutput({path, 0, 0});
     ASSERT_TRUE(output.ok());
     const Logger log(*output, &clock_);
     std::vector<std::thread> threads;
@@ -132,7 +123,7 @@ TEST_F(LoggerTest, AFileGetsAllLinesOfAllThreads) {
 TEST_F(LoggerTest, AFileRotatesBySize) {
   const std::string path = (dir_ / "tikv.log").string();
   {
-    auto output = FileOutput(path, 1000, 2);
+    auto output = FileOutput({path, 1000, 2});
     ASSERT_TRUE(output.ok());
     const Logger log(*output, &clock_);
     for (int i = 0; i < 100; ++i) LOG_INFO(log, "line", {"i", i});
@@ -164,7 +155,7 @@ TEST_F(LoggerTest, OldRotatedFilesAreDeleted) {
 
 TEST_F(LoggerTest, AFileThatCannotBeOpenedIsAnError) {
   std::ofstream(dir_ / "file") << "x";
-  const auto output = FileOutput((dir_ / "file" / "tikv.log").string(), 0, 0);
+  const auto output = FileOutput({(dir_ / "file" / "tikv.log").string(), 0, 0});
   ASSERT_FALSE(output.ok());
   EXPECT_THAT(std::string(output.status().message()), HasSubstr("cannot open the log file"));
 }
@@ -173,7 +164,7 @@ TEST_F(LoggerTest, AFailedCheckReachesTheFile) {
   const std::string path = (dir_ / "fatal.log").string();
   EXPECT_DEATH(
       {
-        auto output = FileOutput(path, 0, 0);
+        auto output = FileOutput({path, 0, 0});
         const Logger log(*output, &clock_);
         log.InstallFatalHook();
         LOG_INFO(log, "before");

@@ -12,7 +12,6 @@
 
 #include "lib/base/status.h"
 #include "lib/log/file_output.h"
-#include "lib/log/stderr_backlog.h"
 
 namespace tikv::log {
 namespace {
@@ -111,11 +110,6 @@ void AwaitStderrBacklog() {
   for (int ms = 0; ms < 1'000 && g_stderr_backlog > 0; ++ms) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
-}
-
-absl::StatusOr<std::shared_ptr<Output>> FileOutput(const std::string& path, uint64_t max_size_bytes,
-                                                   int max_backups) {
-  return FileOutput({path, max_size_bytes, max_backups});
 }
 
 std::string RotatedName(const std::string& path, int number) {

@@ -27,10 +27,8 @@ inline constexpr size_t kQueuedLines = 8192;
 // start.
 std::shared_ptr<Output> StderrOutput(size_t queued_lines = kQueuedLines);
 
-// A file by a thread of its own.  At `max_size_bytes` (0: never) it is renamed to name.1.ext, the
-// older ones to .2 and so on; beyond `max_backups` the oldest is deleted.
-absl::StatusOr<std::shared_ptr<Output>> FileOutput(const std::string& path, uint64_t max_size_bytes,
-                                                   int max_backups);
+// Waits until every line given to a StderrOutput so far has been written, but at most a second.
+void AwaitStderrBacklog();
 
 // Calls `write` with every line, in the thread that logs; for tests and simulation.
 std::shared_ptr<Output> FunctionOutput(std::function<void(std::string_view)> write);

@@ -30,13 +30,6 @@ std::optional<std::string_view> MetadataStore::Find(std::string_view key) const 
   return std::nullopt;
 }
 
-Metadata MetadataStore::Copy() const {
-  Metadata copy;
-  copy.reserve(entries_.size());
-  for (const Entry& e : entries_) copy.emplace_back(Key(e), Value(e));
-  return copy;
-}
-
 void OutQueue::Take(size_t n, std::string* out) {
   bytes_ -= n;
   while (n > 0) {
@@ -138,7 +131,6 @@ const std::atomic<size_t>& CallContext::unread() const { return call_->caller->u
 std::optional<std::string_view> CallContext::Find(std::string_view key) const {
   return call_->metadata.Find(key);
 }
-Metadata CallContext::metadata() const { return call_->metadata.Copy(); }
 std::optional<std::chrono::nanoseconds> CallContext::time_left() const {
   if (call_->deadline_ns == 0) return std::nullopt;
   return std::chrono::nanoseconds(call_->deadline_ns - Loop::SteadyNanos());
@@ -206,29 +198,19 @@ RawResponder::~RawResponder() {
   Fail(Internal("the server dropped the request"));
 }
 
-void RawResponder::Reply(std::string message, Metadata trailers) {
-  bool framed = false;
-  const bool compressed = MaybeCompress(*call_.get(), &message, &framed);
-  Answer(std::exchange(call_, {}), {.kind = Completion::Kind::kReply,
-                                    .compressed = compressed,
-                                    .bytes = std::move(message),
-                                    .end = MakeEnd(absl::OkStatus(), std::move(trailers))});
+void RawResponder::Reply(std::string message) {
+  Answer(std::exchange(call_, {}), {.kind = Completion::Kind::kReply, .bytes = std::move(message)});
 }
 
-void RawResponder::ReplyFramed(std::string message, Metadata trailers) {
-  bool framed = true;
-  const bool compressed = MaybeCompress(*call_.get(), &message, &framed);
-  Answer(std::exchange(call_, {}), {.kind = Completion::Kind::kReply,
-                                    .framed = framed,
-                                    .compressed = compressed,
-                                    .bytes = std::move(message),
-                                    .end = MakeEnd(absl::OkStatus(), std::move(trailers))});
+void RawResponder::ReplyFramed(std::string message) {
+  Answer(std::exchange(call_, {}),
+         {.kind = Completion::Kind::kReply, .framed = true, .bytes = std::move(message)});
 }
 
-void RawResponder::Fail(absl::Status status, Metadata trailers) {
+void RawResponder::Fail(absl::Status status) {
   if (status.ok()) status = Internal("a handler failed with an OK status");
   Answer(std::exchange(call_, {}),
-         {.kind = Completion::Kind::kEnd, .end = MakeEnd(std::move(status), std::move(trailers))});
+         {.kind = Completion::Kind::kEnd, .end = MakeEnd(std::move(status), {})});
 }
 
 namespace {

@@ -46,7 +46,6 @@ class MetadataStore {
  public:
   void Add(std::string_view key, std::string_view value);
   std::optional<std::string_view> Find(std::string_view key) const;
-  Metadata Copy() const;
   size_t size() const { return entries_.size(); }
 
  private:

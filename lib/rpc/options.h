@@ -84,8 +84,6 @@ struct ServerOptions {
   TlsFiles tls;
   // Told, on a loop, when replaced TLS files were taken up, or why not (the old ones stay).
   std::function<void(const absl::Status&)> on_tls_reload;
-  // Messages of at least this size are compressed for clients that accept it (gzip).
-  size_t compress_from_bytes = SIZE_MAX;
   ServerLimits limits;
 
   std::chrono::milliseconds keepalive_interval{10'000};

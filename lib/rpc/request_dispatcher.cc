@@ -76,7 +76,6 @@ void RequestDispatcher::StartCall(Call& call) {
     return Refuse(call, Unavailable("too many cancelled calls are still running"));
   }
   if (call.deadline_ns != 0) connection_.loop().timers().Set(&call, call.deadline_ns);
-  if (call.accepts_gzip) call.compress_from = server_.options.compress_from_bytes;
   if (call.method->unary) {
     if (call.half_closed) Refuse(call, Internal("the request has no message"));
     return;

@@ -68,7 +68,6 @@ class CallContext {
   const std::atomic<size_t>& unread() const;
   // The first value of `key` (lower case).  "-bin" values come decoded.
   std::optional<std::string_view> Find(std::string_view key) const;
-  Metadata metadata() const;
   // Until the caller gives up; negative when it has.  None: it waits for ever.
   std::optional<std::chrono::nanoseconds> time_left() const;
   // True once nobody waits for the answer: cancelled by the client, past its deadline, or the
@@ -103,11 +102,11 @@ class RawResponder {
   ~RawResponder();
 
   // `message` is the serialized message, without gRPC's prefix.
-  void Reply(std::string message, Metadata trailers = {});
+  void Reply(std::string message);
   // `message` starts with five bytes of room that the server fills with gRPC's prefix; see typed.h.
-  void ReplyFramed(std::string message, Metadata trailers = {});
+  void ReplyFramed(std::string message);
   // REQUIRES: !status.ok().
-  void Fail(absl::Status status, Metadata trailers = {});
+  void Fail(absl::Status status);
 
   const CallContext context() const { return CallContext(call_); }
   // Whether this responder can still answer.

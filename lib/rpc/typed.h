@@ -35,12 +35,8 @@ class Responder {
   Responder() = default;
   explicit Responder(RawResponder raw) : raw_(std::move(raw)) {}
 
-  void Reply(const Response& response, Metadata trailers = {}) {
-    raw_.ReplyFramed(SerializeFramed(response), std::move(trailers));
-  }
-  void Fail(absl::Status status, Metadata trailers = {}) {
-    raw_.Fail(std::move(status), std::move(trailers));
-  }
+  void Reply(const Response& response) { raw_.ReplyFramed(SerializeFramed(response)); }
+  void Fail(absl::Status status) { raw_.Fail(std::move(status)); }
   // For the outcome of StatusOr work.
   void Finish(const absl::StatusOr<Response>& result) {
     result.ok() ? Reply(*result) : Fail(result.status());

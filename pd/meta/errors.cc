@@ -26,12 +26,10 @@ ETCD_ERROR(ErrMemberNotFound, NotFound, "member not found")
 ETCD_ERROR(ErrMemberNotLearner, FailedPrecondition, "can only promote a learner member")
 ETCD_ERROR(ErrLearnerNotReady, FailedPrecondition,
            "can only promote a learner member which is in sync with leader")
-ETCD_ERROR(ErrTooManyLearners, FailedPrecondition, "too many learner members in cluster")
 ETCD_ERROR(ErrTooManyMembers, FailedPrecondition, "too many members in cluster")
 ETCD_ERROR(ErrUnhealthy, Unavailable, "unhealthy cluster")
 ETCD_ERROR(ErrNotEnoughStarted, FailedPrecondition,
            "re-configuration failed due to not enough started members")
-ETCD_ERROR(ErrRequestTooLarge, InvalidArgument, "request is too large")
 ETCD_ERROR(ErrNoLeader, Unavailable, "no leader")
 ETCD_ERROR(ErrNotLeader, FailedPrecondition, "not leader")
 ETCD_ERROR(ErrLeaderChanged, Unavailable, "leader changed")

@@ -35,8 +35,6 @@ struct KeyRange {
 struct RangeOptions {
   int64_t revision = 0;  // 0: now.
   int64_t limit = 0;     // 0: no limit.
-  bool keys_only = false;
-  bool reverse = false;  // Descending keys.
 };
 
 // The keys found.
@@ -47,25 +45,20 @@ struct RangeResult {
   std::vector<KeyValue> kvs;  // In key order.
 };
 
-// A condition on the present state of one key.
+// A condition on the present state of one key: that its target equals the number or the value.
 struct Compare {
-  enum class Target { kVersion, kCreateRevision, kModRevision, kValue };
-  enum class Op { kEqual, kGreater, kLess, kNotEqual };
+  enum class Target { kVersion, kModRevision, kValue };
   std::string key;
   Target target = Target::kVersion;
-  Op op = Op::kEqual;
-  int64_t number = 0;  // For the first three targets.
+  int64_t number = 0;  // For the first two targets.
   std::string value;   // For kValue.
 
   static Compare Missing(std::string key) { return {std::move(key)}; }
-  static Compare Exists(std::string key) {
-    return {std::move(key), Target::kVersion, Op::kGreater, 0, {}};
-  }
   static Compare ValueIs(std::string key, std::string value) {
-    return {std::move(key), Target::kValue, Op::kEqual, 0, std::move(value)};
+    return {std::move(key), Target::kValue, 0, std::move(value)};
   }
   static Compare ModRevisionIs(std::string key, int64_t revision) {
-    return {std::move(key), Target::kModRevision, Op::kEqual, revision, {}};
+    return {std::move(key), Target::kModRevision, revision, {}};
   }
 };
 
@@ -86,12 +79,11 @@ struct Op {
   static Op DeleteRange(KeyRange range) { return {Kind::kDelete, std::move(range), {}, 0}; }
 };
 
-// All of `then` when every condition holds, else all of `otherwise`, under one new revision.  A key
+// All of `then` when every condition holds, under one new revision, else nothing.  A key
 // may be changed once only, and at most 128 operations are accepted.
 struct Txn {
   std::vector<Compare> when;
   std::vector<Op> then;
-  std::vector<Op> otherwise;
   // Not 0: refused ("not leader") unless this member still leads in this term.  A change accepted
   // so takes effect before the next leader is told of its leadership, or never.
   uint64_t leader_term = 0;
@@ -101,7 +93,7 @@ struct Txn {
 struct TxnResult {
   bool succeeded = false;  // The conditions held.
   int64_t revision = 0;    // Of the store after it.
-  int64_t deleted = 0;     // Keys deleted by the branch that ran.
+  int64_t deleted = 0;     // Keys deleted.
 };
 
 // One change of one key, as watchers see it.

@@ -343,38 +343,6 @@ TEST_P(EngineTest, EstimatesSizesOfRanges) {
   EXPECT_EQ(db_->Estimate(Cf::kLock, "", "")->bytes, 0u);
 }
 
-// Drops what begins with 'x'.
-class DropX final : public CompactionFilterFactory {
- public:
-  std::unique_ptr<CompactionFilter> NewFilter() override { return std::make_unique<Filter>(); }
-
- private:
-  class Filter final : public CompactionFilter {
-    bool ShouldDrop(std::string_view, std::string_view value) override {
-      return value.substr(0, 1) == "x";
-    }
-  };
-};
-
-TEST_P(EngineTest, CompactionDropsWhatTheFilterSays) {
-  batch_.Put(Cf::kDefault, "a", "x1");
-  batch_.Put(Cf::kDefault, "b", "y");
-  batch_.Put(Cf::kWrite, "w", "x2");
-  Commit();
-  ASSERT_TRUE(db_->CompactRange(Cf::kDefault, "", "").ok());
-  EXPECT_EQ(Contents(*db_, Cf::kDefault), "a=x1 b=y") << "no filter is set yet";
-  db_->SetCompactionFilter(Cf::kDefault, std::make_shared<DropX>());
-  Put("c", "x3");
-  ASSERT_TRUE(db_->CompactRange(Cf::kDefault, "", "").ok());
-  ASSERT_TRUE(db_->CompactRange(Cf::kWrite, "", "").ok());
-  EXPECT_EQ(Contents(*db_, Cf::kDefault), "b=y");
-  EXPECT_EQ(Contents(*db_, Cf::kWrite), "w=x2");
-  db_->SetCompactionFilter(Cf::kDefault, nullptr);
-  Put("d", "x4");
-  ASSERT_TRUE(db_->CompactRange(Cf::kDefault, "", "").ok());
-  EXPECT_EQ(Contents(*db_, Cf::kDefault), "b=y d=x4");
-}
-
 TEST_P(EngineTest, IsHealthyAndCloses) {
   Put("k", "v");
   EXPECT_TRUE(db_->background_error().ok());
@@ -409,13 +377,6 @@ TEST_P(DurableEngineTest, ReopensAsItWas) {
   Put("z", "Z");
   Reopen();
   EXPECT_EQ(Contents(*db_, Cf::kDefault), "z=Z");
-}
-
-TEST_P(DurableEngineTest, ClosingKeepsWhatTheLogNeverHad) {
-  batch_.Put(Cf::kDefault, "k", "v");
-  ASSERT_TRUE(db_->Write(&batch_, {.disable_wal = true}).ok());
-  Reopen();
-  EXPECT_EQ(Get("k"), "v");
 }
 
 INSTANTIATE_TEST_SUITE_P(Bodies, DurableEngineTest, ::testing::Values("files", "rocks"),

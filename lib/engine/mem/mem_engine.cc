@@ -37,9 +37,11 @@ class MemEngine final : public KvEngine {
 
   absl::Status Write(WriteBatch* batch, const WriteOptions& options) override;
   absl::Status Sync() override;
-  absl::Status Flush() override;
+  absl::Status Flush() override { return Sync(); }
   absl::Status DeleteFilesInRange(Cf cf, std::string_view begin, std::string_view end) override;
-  absl::Status CompactRange(Cf cf, std::string_view begin, std::string_view end) override;
+  absl::Status CompactRange(Cf, std::string_view, std::string_view) override {
+    return absl::OkStatus();
+  }
   absl::StatusOr<std::unique_ptr<SstWriter>> NewSstWriter(Cf cf, const std::string& path) override {
     return NewMemSstWriter(fs_, cf, path);
   }
@@ -47,10 +49,6 @@ class MemEngine final : public KvEngine {
   absl::StatusOr<RangeEstimate> Estimate(Cf cf, std::string_view begin,
                                          std::string_view end) const override;
 
-  void SetCompactionFilter(Cf cf, std::shared_ptr<CompactionFilterFactory> factory) override {
-    std::lock_guard lock(mutex_);
-    filters_[static_cast<size_t>(cf)] = std::move(factory);
-  }
   std::vector<EngineStat> Stats() const override { return {}; }
   absl::Status background_error() const override {
     std::lock_guard lock(mutex_);
@@ -71,16 +69,10 @@ class MemEngine final : public KvEngine {
 
   mutable std::mutex mutex_;  // Taken before the store's.  Guards what follows, and orders writes.
   std::unique_ptr<Journal> journal_;  // Null: nothing outlives us.
-  bool has_unlogged_ = false;         // Changes that only the next copy would make durable.
-  std::array<std::shared_ptr<CompactionFilterFactory>, kCfCount> filters_;
 };
 
 absl::Status MemEngine::Log(std::string* changes, const WriteOptions& options) {
   if (journal_ == nullptr) return absl::OkStatus();
-  if (options.disable_wal) {
-    has_unlogged_ = true;
-    return journal_->failed();
-  }
   if (journal_->size() > journal_bytes_ + 3 * journal_->copy_size()) RETURN_IF_ERROR(CopyAll());
   RETURN_IF_ERROR(journal_->Append(changes));
   return options.sync ? journal_->Sync() : absl::OkStatus();
@@ -120,20 +112,12 @@ absl::Status MemEngine::CopyAll() {
     }
   }
   if (!batch.empty()) RETURN_IF_ERROR(append());
-  RETURN_IF_ERROR(journal_->EndCopy());
-  has_unlogged_ = false;
-  return absl::OkStatus();
+  return journal_->EndCopy();
 }
 
 absl::Status MemEngine::Sync() {
   std::lock_guard lock(mutex_);
   return journal_ == nullptr ? absl::OkStatus() : journal_->Sync();
-}
-
-absl::Status MemEngine::Flush() {
-  std::lock_guard lock(mutex_);
-  if (journal_ == nullptr) return absl::OkStatus();
-  return has_unlogged_ ? CopyAll() : journal_->Sync();
 }
 
 // As files of RocksDB go and come: durable at once, whatever becomes of earlier writes.
@@ -160,21 +144,6 @@ absl::Status MemEngine::DeleteFilesInRange(Cf cf, std::string_view begin, std::s
   ends.Delete(cf, keys.front());
   ends.Delete(cf, keys.back());
   return WriteLocked(&ends, {});
-}
-
-absl::Status MemEngine::CompactRange(Cf cf, std::string_view begin, std::string_view end) {
-  std::lock_guard lock(mutex_);
-  const auto& factory = filters_[static_cast<size_t>(cf)];
-  const auto filter = factory == nullptr ? nullptr : factory->NewFilter();
-  if (filter == nullptr) return absl::OkStatus();
-  WriteBatch dropped;
-  {
-    const auto it = NewIterator(cf, {.lower = std::string(begin), .upper = std::string(end)});
-    for (it->SeekToFirst(); it->Valid(); it->Next()) {
-      if (filter->ShouldDrop(it->key(), it->value())) dropped.Delete(cf, it->key());
-    }
-  }
-  return WriteLocked(&dropped, {});
 }
 
 absl::Status MemEngine::IngestSst(Cf cf, const std::vector<std::string>& paths) {
@@ -209,7 +178,7 @@ absl::StatusOr<RangeEstimate> MemEngine::Estimate(Cf cf, std::string_view begin,
 absl::Status MemEngine::Close() {
   std::lock_guard lock(mutex_);
   if (journal_ == nullptr) return absl::OkStatus();
-  const absl::Status s = has_unlogged_ ? CopyAll() : journal_->failed();
+  const absl::Status s = journal_->failed();
   journal_.reset();
   return s;
 }

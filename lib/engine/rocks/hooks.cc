@@ -27,20 +27,9 @@ class RocksFilter final : public rocksdb::CompactionFilter {
 
 }  // namespace
 
-void FilterSwitch::Set(std::shared_ptr<engine::CompactionFilterFactory> factory) {
-  std::lock_guard lock(mutex_);
-  factory_ = std::move(factory);
-}
-
-std::shared_ptr<engine::CompactionFilterFactory> FilterSwitch::Get() const {
-  std::lock_guard lock(mutex_);
-  return factory_;
-}
-
 std::unique_ptr<rocksdb::CompactionFilter> FilterSwitch::CreateCompactionFilter(
     const rocksdb::CompactionFilter::Context& context) {
-  const auto factory = Get();
-  auto filter = factory == nullptr ? nullptr : factory->NewFilter();
+  auto filter = factory_ == nullptr ? nullptr : factory_->NewFilter();
   if (filter == nullptr) return nullptr;
   return std::make_unique<RocksFilter>(std::move(filter),
                                        context.is_manual_compaction && blob_readers_ > 0);

@@ -14,11 +14,12 @@
 
 namespace tikv::engine {
 
-// RocksDB takes its factory once, at open; this one asks whatever factory is set at the moment.
+// Gives RocksDB our compaction filters, and switches their reading of blobs on and off.
 class FilterSwitch final : public rocksdb::CompactionFilterFactory {
  public:
-  void Set(std::shared_ptr<engine::CompactionFilterFactory> factory);
-  std::shared_ptr<engine::CompactionFilterFactory> Get() const;
+  explicit FilterSwitch(std::shared_ptr<engine::CompactionFilterFactory> factory)
+      : factory_(std::move(factory)) {}
+  std::shared_ptr<engine::CompactionFilterFactory> Get() const { return factory_; }
   // Only manual compactions that start between these calls read blobs for the filter.  They nest.
   void BeginReadingBlobs() { ++blob_readers_; }
   void EndReadingBlobs() { --blob_readers_; }
@@ -28,8 +29,7 @@ class FilterSwitch final : public rocksdb::CompactionFilterFactory {
 
  private:
   std::atomic<int> blob_readers_{0};
-  mutable std::mutex mutex_;
-  std::shared_ptr<engine::CompactionFilterFactory> factory_;
+  const std::shared_ptr<engine::CompactionFilterFactory> factory_;
 };
 
 // Remembers why RocksDB stopped writing, and keeps it from stopping for damage that `suspects`

@@ -46,8 +46,7 @@ class RocksEngine final : public RocksKvEngine {
  public:
   explicit RocksEngine(const RocksOptions& options) : options_(options) {
     for (size_t i = 0; i < kCfCount; ++i) {
-      filters_[i] = std::make_shared<FilterSwitch>();
-      filters_[i]->Set(options.filters[i]);
+      filters_[i] = std::make_shared<FilterSwitch>(options.filters[i]);
     }
   }
   ~RocksEngine() override { Close().IgnoreError(); }
@@ -63,9 +62,6 @@ class RocksEngine final : public RocksKvEngine {
   std::shared_ptr<const Snapshot> GetSnapshot() const override {
     return std::make_shared<RocksSnapshot>(db_.get(), handles_, &snapshots_, activity_.get(),
                                            &suspects_);
-  }
-  void SetCompactionFilter(Cf cf, std::shared_ptr<CompactionFilterFactory> factory) override {
-    filters_[static_cast<size_t>(cf)]->Set(std::move(factory));
   }
   absl::Status background_error() const override { return errors_->status(); }
 
@@ -242,7 +238,6 @@ absl::StatusOr<bool> RocksEngine::Get(Cf cf, std::string_view key, PinnedValue* 
 absl::Status RocksEngine::Write(WriteBatch* batch, const WriteOptions& options) {
   rocksdb::WriteOptions write;
   write.sync = options.sync;
-  write.disableWAL = options.disable_wal;
   const RowCache::Change change(&row_cache_, *batch);
   const bool deletes_ranges = batch->has_range_deletions();
   const bool refers = format_ >= kWalReferenceFormat && referenced_->Accepts(options.logged);

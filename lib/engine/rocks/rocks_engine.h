@@ -69,7 +69,7 @@ struct RocksOptions {
   std::chrono::milliseconds snapshot_patience{100};
   std::array<RocksCfOptions, kCfCount> cf;  // Indexed by Cf.
   RocksBlobOptions blobs;
-  // As SetCompactionFilter, but in time for the files that opening writes.  Indexed by Cf.
+  // Compaction filters; null for none.  Indexed by Cf.
   std::array<std::shared_ptr<CompactionFilterFactory>, kCfCount> filters;
 
   PrefixSize write_prefix = nullptr;  // If set, the write family's filters hold prefixes.

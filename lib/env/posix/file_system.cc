@@ -105,7 +105,6 @@ int Flags(const OpenOptions& o) {
   if (o.create) flags |= O_CREAT;
   if (o.exclusive) flags |= O_EXCL;
   if (o.truncate) flags |= O_TRUNC;
-  if (o.direct) flags |= O_DIRECT;
   return flags;
 }
 
@@ -113,11 +112,7 @@ int Flags(const OpenOptions& o) {
 
 absl::StatusOr<std::unique_ptr<File>> PosixFileSystem::Open(const std::string& path,
                                                             OpenOptions options) {
-  int fd = open(path.c_str(), Flags(options), 0644);
-  if (fd < 0 && errno == EINVAL && options.direct) {  // tmpfs, some overlays
-    options.direct = false;
-    fd = open(path.c_str(), Flags(options), 0644);
-  }
+  const int fd = open(path.c_str(), Flags(options), 0644);
   if (fd < 0) return ErrnoStatus(errno, "open", path);
   return std::make_unique<PosixFile>(fd, path);
 }

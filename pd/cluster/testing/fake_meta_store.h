@@ -81,12 +81,10 @@ class FakeMetaStore : public meta::MetaStore {
     {
       std::lock_guard lock(mu_);
       result.succeeded = true;
-      for (const auto& c : txn.when) {
-        const bool exists = data_.contains(c.key);
-        result.succeeded &= c.op == meta::Compare::Op::kGreater ? exists : !exists;
-      }
+      for (const auto& c : txn.when) result.succeeded &= !data_.contains(c.key);
       ++revision_;
-      for (auto& op : result.succeeded ? txn.then : txn.otherwise) Apply(op, &result);
+      if (!result.succeeded) txn.then.clear();
+      for (auto& op : txn.then) Apply(op, &result);
       result.revision = revision_;
     }
     std::move(done)(result);

@@ -20,18 +20,11 @@ constexpr std::string_view kClusterIdKey = "/pd/cluster_id";
 etcdserverpb::Compare ToProtoCompare(Compare c) {
   etcdserverpb::Compare out;
   out.set_key(std::move(c.key));
-  out.set_result(c.op == Compare::Op::kEqual     ? etcdserverpb::Compare::EQUAL
-                 : c.op == Compare::Op::kGreater ? etcdserverpb::Compare::GREATER
-                 : c.op == Compare::Op::kLess    ? etcdserverpb::Compare::LESS
-                                                 : etcdserverpb::Compare::NOT_EQUAL);
+  out.set_result(etcdserverpb::Compare::EQUAL);
   switch (c.target) {
     case Compare::Target::kVersion:
       out.set_target(etcdserverpb::Compare::VERSION);
       out.set_version(c.number);
-      break;
-    case Compare::Target::kCreateRevision:
-      out.set_target(etcdserverpb::Compare::CREATE);
-      out.set_create_revision(c.number);
       break;
     case Compare::Target::kModRevision:
       out.set_target(etcdserverpb::Compare::MOD);
@@ -62,7 +55,6 @@ etcdserverpb::TxnRequest ToProtoTxn(Txn txn) {
   etcdserverpb::TxnRequest request;
   for (Compare& c : txn.when) *request.add_compare() = ToProtoCompare(std::move(c));
   for (Op& op : txn.then) ToProtoOp(std::move(op), request.add_success());
-  for (Op& op : txn.otherwise) ToProtoOp(std::move(op), request.add_failure());
   return request;
 }
 
@@ -170,17 +162,11 @@ absl::StatusOr<RangeResult> ReplicatedStore::RangeLocal(const KeyRange& range,
   const size_t limit = options.limit > 0 ? static_cast<size_t>(options.limit) : SIZE_MAX;
   RangeResult result;
   result.revision = view.revision;
-  RETURN_IF_ERROR(View(*view.snapshot, revision).Scan(range, options.keys_only, [&](KeyValue kv) {
+  RETURN_IF_ERROR(View(*view.snapshot, revision).Scan(range, false, [&](KeyValue kv) {
     ++result.count;
-    if (options.reverse || result.kvs.size() < limit) {
-      result.kvs.push_back(std::move(kv));
-    }
+    if (result.kvs.size() < limit) result.kvs.push_back(std::move(kv));
     return true;
   }));
-  if (options.reverse) {
-    std::reverse(result.kvs.begin(), result.kvs.end());
-    if (result.kvs.size() > limit) result.kvs.resize(limit);
-  }
   result.more = result.count > static_cast<int64_t>(result.kvs.size());
   return result;
 }

@@ -46,7 +46,6 @@ class BytewiseCollation final : public BasicCollation {
     return Trim(text);
   }
   bool is_bin() const override { return true; }
-  bool sorts_bytes() const override { return !pads(); }
 };
 
 // gbk_bin and gb18030_bin: orders the bytes that the text has in that encoding.

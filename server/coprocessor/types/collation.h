@@ -33,8 +33,6 @@ class Collation {
 
   // TiDB's IsBinCollation: the sort key is the text, perhaps without its trailing spaces.
   virtual bool is_bin() const { return false; }
-  // The sort key is exactly the text.
-  virtual bool sorts_bytes() const { return false; }
 
   virtual LikeUnit like_unit() const = 0;
   // Whether LIKE takes two characters for the same.

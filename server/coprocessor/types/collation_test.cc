@@ -90,13 +90,11 @@ TEST(Collation, CaseInsensitiveComparisonStopsAtAnInvalidByte) {
 }
 
 TEST(Collation, SaysWhatItsIndexKeysHold) {
-  std::string bin, raw;
+  std::string bin;
   for (const int32_t id : kAllIds) {
     if (Collation::Find(id)->is_bin()) bin += std::to_string(id) + " ";
-    if (Collation::Find(id)->sorts_bytes()) raw += std::to_string(id) + " ";
   }
   EXPECT_EQ(bin, "-63 -46 -83 -65 -47 -309 46 63 ");
-  EXPECT_EQ(raw, "-63 -309 46 63 ");
   EXPECT_EQ(Collation::Find(28)->charset(), Charset::kGbk);
   EXPECT_EQ(Collation::Find(-8), nullptr);
   EXPECT_EQ(Collation::Find(INT32_MIN), nullptr);

@@ -63,7 +63,6 @@ struct RaftStoreStats {
   std::atomic<uint64_t> reads{0};  // Through a shard.
   std::atomic<uint64_t> writes{0};
   std::atomic<uint64_t> refused{0};  // Requests and messages that found a shard's inbox full.
-  std::atomic<uint64_t> messages_sent{0};
   std::atomic<uint64_t> messages_received{0};
   std::atomic<uint64_t> bytes_written{0};  // By requests that this store proposed; so keys.
   std::atomic<uint64_t> keys_written{0};

@@ -217,9 +217,7 @@ void ShardRunner::Send(raft_serverpb::RaftMessage message) {
 }
 
 void ShardRunner::FlushMessages() {
-  if (unflushed_messages_ == 0) return;
-  services_.stats.messages_sent += std::exchange(unflushed_messages_, 0);
-  sender_.Flush();
+  if (std::exchange(unflushed_messages_, 0) != 0) sender_.Flush();
 }
 
 void ShardRunner::SendSnapshot(raft_serverpb::RaftMessage message,

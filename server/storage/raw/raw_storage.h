@@ -87,8 +87,6 @@ class RawStorage {
  public:
   RawStorage(ApiVersion version, ReplicatedEngine* engine, ReadScheduler* reads, Clock* clock);
 
-  const RawCodec& codec() const { return codec_; }
-
   void Get(const RequestHeader& header, std::string_view cf, std::string_view key,
            Callback<RawGetResult> done);
   // As Get without the value; an error where expiry is not kept.
