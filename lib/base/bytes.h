@@ -1,6 +1,7 @@
 // Bytes as text and numbers as bytes.
 #pragma once
 
+#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -29,6 +30,42 @@ uint32_t GetLittle32(std::string_view bytes);
 void PutVarint(std::string* out, uint64_t v);
 // Reads one from the front and shortens *bytes; nullopt when it ends early or overflows 64 bits.
 std::optional<uint64_t> GetVarint(std::string_view* bytes);
+
+// `bytes` after their length as a varint.
+inline void PutLengthPrefixed(std::string* out, std::string_view bytes) {
+  PutVarint(out, bytes.size());
+  out->append(bytes);
+}
+// Reads such bytes from the front and shortens *in; nullopt when they end early.
+inline std::optional<std::string_view> GetLengthPrefixed(std::string_view* in) {
+  const std::optional<uint64_t> size = GetVarint(in);
+  if (!size || *size > in->size()) return std::nullopt;
+  const std::string_view bytes = in->substr(0, *size);
+  in->remove_prefix(*size);
+  return bytes;
+}
+
+// The decimal number that is all of `text`, without "+" or spaces; nullopt if it does not fit T.
+template <class T = uint64_t>
+std::optional<T> ParseNumber(std::string_view text) {
+  T value = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
+  return value;
+}
+// The decimal number that `text` starts with, or 0.
+template <class T = uint64_t>
+T LeadingNumber(std::string_view text) {
+  T value = 0;
+  std::from_chars(text.data(), text.data() + text.size(), value);
+  return value;
+}
+// Takes the text before the next `delimiter`, or all of it, and drops the delimiter.
+inline std::string_view TakeUntil(std::string_view* text, char delimiter) {
+  const std::string_view taken = text->substr(0, text->find(delimiter));
+  text->remove_prefix(taken.size() + (taken.size() < text->size()));
+  return taken;
+}
 
 // "1.5GiB", "96MiB": at most two decimals, binary units, as TiKV and PD print sizes.
 std::string HumanBytes(uint64_t bytes);

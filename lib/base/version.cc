@@ -1,23 +1,13 @@
 #include "lib/base/version.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <tuple>
 
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 
 namespace tikv {
-namespace {
-
-std::optional<uint64_t> Number(std::string_view text) {
-  uint64_t v = 0;
-  auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), v);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return v;
-}
-
-}  // namespace
 
 absl::StatusOr<Version> Version::Parse(std::string_view text) {
   std::string_view rest = text;
@@ -32,7 +22,7 @@ absl::StatusOr<Version> Version::Parse(std::string_view text) {
   for (int i = 0; i < 3; ++i) {
     auto dot = i < 2 ? rest.find('.') : rest.size();
     if (dot == rest.npos) return InvalidArgument("{} is not in dotted-tri format", text);
-    auto n = Number(rest.substr(0, dot));
+    auto n = ParseNumber(rest.substr(0, dot));
     if (!n) return InvalidArgument("strconv.ParseInt: parsing \"{}\": invalid syntax", text);
     *parts[i] = *n;
     rest.remove_prefix(std::min(rest.size(), dot + 1));

@@ -2,10 +2,11 @@
 
 #include <fmt/core.h>
 
-#include <charconv>
 #include <cmath>
 #include <concepts>
 #include <optional>
+
+#include "lib/base/bytes.h"
 
 namespace tikv::config {
 namespace {
@@ -88,18 +89,9 @@ Why Store(const Literal& from, std::string* to, const FieldOptions& options) {
   return {};
 }
 
-// The whole of `text` as a number.
-template <class T>
-std::optional<T> NumberIn(std::string_view text) {
-  T value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
 // "45%" of `whole`.
 std::optional<Size> ParsePercentage(std::string_view text, uint64_t whole) {
-  const auto percent = NumberIn<double>(text.substr(0, text.find_last_not_of(" %") + 1));
+  const auto percent = ParseNumber<double>(text.substr(0, text.find_last_not_of(" %") + 1));
   if (!percent.has_value() || !(*percent > 0 && *percent <= 100)) return std::nullopt;
   return Size{static_cast<uint64_t>(static_cast<double>(whole) / 100 * *percent)};
 }
@@ -176,8 +168,8 @@ Literal Unquoted(const Literal& literal) {
   if (const std::string word = Lowercase(*text); word == "true" || word == "false") {
     return {word == "true"};
   }
-  if (const auto integer = NumberIn<int64_t>(*text)) return {*integer};
-  if (const auto number = NumberIn<double>(*text)) return {*number};
+  if (const auto integer = ParseNumber<int64_t>(*text)) return {*integer};
+  if (const auto number = ParseNumber<double>(*text)) return {*number};
   return literal;
 }
 

@@ -3,8 +3,7 @@
 #include <absl/strings/cord.h>
 #include <sysexits.h>
 
-#include <charconv>
-
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/env/file_system.h"
 
@@ -16,10 +15,8 @@ constexpr char kNoIdentity[] = "tikv/no-identity";
 constexpr char kOtherIdentity[] = "tikv/other-identity";
 
 absl::StatusOr<uint64_t> ParseExpectedId(const char* variable, const std::string& text) {
-  uint64_t id = 0;
-  if (text.empty()) return id;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
-  if (error == std::errc() && end == text.data() + text.size() && id != 0) return id;
+  const uint64_t id = ParseNumber(text).value_or(0);
+  if (id != 0 || text.empty()) return id;
   return InvalidArgument("{}=\"{}\": expected a positive decimal id", variable, text);
 }
 

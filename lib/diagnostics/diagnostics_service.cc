@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -13,6 +12,7 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/diagnostics/log_search.h"
 
@@ -24,22 +24,22 @@ using diagnosticspb::ServerInfoRequest;
 using diagnosticspb::ServerInfoResponse;
 using diagnosticspb::ServerInfoType;
 
-// Calls f(line) for each line.
-template <class F>
-void ForEachLine(std::string_view text, F f) {
-  while (!text.empty()) {
-    const size_t end = text.find('\n');
-    f(text.substr(0, end));
-    if (end == std::string_view::npos) return;
-    text.remove_prefix(end + 1);
-  }
-}
-
 std::string_view Trim(std::string_view text) {
   const auto blank = [](char c) { return c == ' ' || c == '\t'; };
   while (!text.empty() && blank(text.front())) text.remove_prefix(1);
   while (!text.empty() && blank(text.back())) text.remove_suffix(1);
   return text;
+}
+
+// Calls f(key, value) for each line of the form "key: value".
+template <class F>
+void ForEachField(std::string_view text, F f) {
+  while (!text.empty()) {
+    std::string_view line = TakeUntil(&text, '\n');
+    if (line.find(':') == std::string_view::npos) continue;
+    const std::string key(Trim(TakeUntil(&line, ':')));
+    f(key, Trim(line));
+  }
 }
 
 ServerInfoItem* AddItem(std::string_view type, std::string_view name, ServerInfoResponse* out) {
@@ -55,33 +55,11 @@ void AddPair(std::string_view key, std::string_view value, ServerInfoItem* item)
   pair->set_value(std::string(value));
 }
 
-std::string ReadProc(FileSystem* files, const std::string& path) {
-  absl::StatusOr<std::unique_ptr<File>> file = files->Open(path, OpenOptions::Read());
-  if (!file.ok()) return "";
-  // Files in /proc have no size; they are read until they end.
-  constexpr size_t kMost = 1 << 20;
-  std::string text(kMost, '\0');
-  size_t filled = 0;
-  while (filled < kMost) {
-    const absl::StatusOr<size_t> n = (*file)->ReadAt(filled, text.data() + filled, kMost - filled);
-    if (!n.ok() || *n == 0) break;
-    filled += *n;
-  }
-  text.resize(filled);
-  return text;
-}
-
 // /proc/meminfo in bytes, by name.
 std::map<std::string, uint64_t> MemoryInfo(FileSystem* files) {
   std::map<std::string, uint64_t> out;
-  ForEachLine(ReadProc(files, "/proc/meminfo"), [&](std::string_view line) {
-    const size_t colon = line.find(':');
-    if (colon == std::string_view::npos) return;
-    const std::string_view text = Trim(line.substr(colon + 1));
-    uint64_t kilobytes = 0;
-    std::from_chars(text.data(), text.data() + text.size(), kilobytes);
-    out[std::string(line.substr(0, colon))] = kilobytes << 10;
-  });
+  ForEachField(ReadKernelFile(files, "/proc/meminfo"),
+               [&](const auto& key, auto kilobytes) { out[key] = LeadingNumber(kilobytes) << 10; });
   return out;
 }
 
@@ -168,11 +146,8 @@ void DiagnosticsService::AddHardware(Response* out) const {
   std::map<std::string, std::string> cpu;  // What the last processor says.
   std::set<std::string> physical;
   int logical = 0;
-  ForEachLine(ReadProc(files_, "/proc/cpuinfo"), [&](std::string_view line) {
-    const size_t colon = line.find(':');
-    if (colon == std::string_view::npos) return;
-    const std::string key(Trim(line.substr(0, colon)));
-    cpu[key] = Trim(line.substr(colon + 1));
+  ForEachField(ReadKernelFile(files_, "/proc/cpuinfo"), [&](const auto& key, auto value) {
+    cpu[key] = value;
     if (key == "processor") ++logical;
     if (key == "core id") physical.insert(cpu["physical id"] + "/" + cpu[key]);
   });
@@ -197,13 +172,11 @@ void DiagnosticsService::AddLoad(Response* out) const {
   AddShares(memory["MemTotal"], memory["MemAvailable"], AddItem("memory", "virtual", out));
   AddShares(memory["SwapTotal"], memory["SwapFree"], AddItem("memory", "swap", out));
   ServerInfoItem* cpu = AddItem("cpu", "cpu", out);
-  const std::string load = ReadProc(files_, "/proc/loadavg");
+  const std::string load = ReadKernelFile(files_, "/proc/loadavg");
   std::string_view rest = load;
   for (const char* name : {"load1", "load5", "load15"}) {
-    const size_t space = rest.find(' ');
-    AddPair(name, rest.substr(0, space), cpu);
-    if (space == std::string_view::npos) break;
-    rest.remove_prefix(space + 1);
+    AddPair(name, TakeUntil(&rest, ' '), cpu);
+    if (rest.empty()) break;
   }
 }
 
@@ -211,16 +184,15 @@ void DiagnosticsService::AddSystem(Response* out) const {
   ServerInfoItem* item = AddItem("system", "sysctl", out);
   for (const char* name : {"kernel/osrelease", "kernel/hostname", "vm/swappiness",
                            "vm/overcommit_memory", "fs/file-max", "net/core/somaxconn"}) {
-    std::string value = ReadProc(files_, std::string("/proc/sys/") + name);
+    std::string value = ReadKernelFile(files_, std::string("/proc/sys/") + name);
     while (!value.empty() && value.back() == '\n') value.pop_back();
     std::string key = name;
-    for (char& c : key) {
-      if (c == '/') c = '.';
-    }
+    std::ranges::replace(key, '/', '.');
     AddPair(key, value, item);
   }
   // TiDB's inspection_result warns unless this is "never".
-  const std::string huge_pages = ReadProc(files_, "/sys/kernel/mm/transparent_hugepage/enabled");
+  const std::string huge_pages =
+      ReadKernelFile(files_, "/sys/kernel/mm/transparent_hugepage/enabled");
   if (huge_pages.empty()) return;
   AddPair("transparent_hugepage_enabled", huge_pages.substr(0, huge_pages.find('\n')),
           AddItem("system", "kernel", out));

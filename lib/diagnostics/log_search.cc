@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/log/file_output.h"
 
@@ -21,13 +21,6 @@ constexpr size_t kPieceBytes = 1 << 20;
 constexpr size_t kMaxLineBytes = 256 << 10;  // Of what is longer the rest is another line.
 constexpr size_t kMaxPatterns = 32;
 
-std::optional<int> Number(std::string_view text) {
-  int value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
-
 // "2026/11/24 11:18:46.123 +05:30" in milliseconds since the epoch.
 std::optional<int64_t> ParseTime(std::string_view text) {
   constexpr size_t kLength = 30;
@@ -36,7 +29,7 @@ std::optional<int64_t> ParseTime(std::string_view text) {
       {{0, 4}, {5, 2}, {8, 2}, {11, 2}, {14, 2}, {17, 2}, {20, 3}, {25, 2}, {28, 2}}};
   std::array<int, 9> part{};
   for (size_t i = 0; i < kParts.size(); ++i) {
-    const auto value = Number(text.substr(kParts[i].first, kParts[i].second));
+    const auto value = ParseNumber<int>(text.substr(kParts[i].first, kParts[i].second));
     if (!value.has_value()) return std::nullopt;
     part[i] = *value;
   }

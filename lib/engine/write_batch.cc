@@ -22,11 +22,9 @@ enum Tag : uint8_t {
 
 // Lengths are below 2^32: one more byte than a varint32 needs does not occur.
 std::string_view TakeBytes(std::string_view* in) {
-  const auto size = GetVarint(in);
-  CHECK(size.has_value() && *size <= in->size()) << "malformed write batch";
-  const std::string_view bytes = in->substr(0, *size);
-  in->remove_prefix(*size);
-  return bytes;
+  const auto bytes = GetLengthPrefixed(in);
+  CHECK(bytes.has_value()) << "malformed write batch";
+  return *bytes;
 }
 
 Cf TakeCf(std::string_view* in) {
@@ -49,28 +47,23 @@ void WriteBatch::AddHeader(uint8_t tag_default_cf, uint8_t tag_other_cf, Cf cf) 
   ++count_;
 }
 
-void WriteBatch::AddBytes(std::string_view bytes) {
-  PutVarint(&rep_, bytes.size());
-  rep_.append(bytes);
-}
-
 void WriteBatch::Put(Cf cf, std::string_view key, std::string_view value) {
   AddHeader(kValue, kCfValue, cf);
-  AddBytes(key);
-  AddBytes(value);
+  PutLengthPrefixed(&rep_, key);
+  PutLengthPrefixed(&rep_, value);
 }
 
 void WriteBatch::Delete(Cf cf, std::string_view key) {
   AddHeader(kDeletion, kCfDeletion, cf);
-  AddBytes(key);
+  PutLengthPrefixed(&rep_, key);
 }
 
 void WriteBatch::DeleteRange(Cf cf, std::string_view begin, std::string_view end) {
   CHECK(!end.empty()) << "a range deletion needs an end";
   if (begin >= end) return;  // An engine may refuse an empty range; it deletes nothing.
   AddHeader(kRangeDeletion, kCfRangeDeletion, cf);
-  AddBytes(begin);
-  AddBytes(end);
+  PutLengthPrefixed(&rep_, begin);
+  PutLengthPrefixed(&rep_, end);
   has_range_deletions_ = true;
 }
 

@@ -60,7 +60,6 @@ class WriteBatch {
 
  private:
   void AddHeader(uint8_t tag_default_cf, uint8_t tag_other_cf, Cf cf);
-  void AddBytes(std::string_view bytes);
 
   std::string rep_;
   uint32_t count_ = 0;

@@ -16,6 +16,17 @@ absl::StatusOr<std::string> ReadFile(FileSystem* fs, const std::string& path, ui
   return data;
 }
 
+std::string ReadKernelFile(FileSystem* fs, const std::string& path) {
+  std::string text;
+  const auto file = fs->Open(path, OpenOptions::Read());
+  if (!file.ok()) return text;
+  for (char piece[4096];;) {
+    const size_t n = (*file)->ReadAt(text.size(), piece, sizeof(piece)).value_or(0);
+    text.append(piece, n);
+    if (n < sizeof(piece)) return text;
+  }
+}
+
 absl::Status WriteFileAtomic(FileSystem* fs, const std::string& path, std::string_view data) {
   const std::string temporary = path + ".tmp";
   ASSIGN_OR_RETURN(auto file, fs->Open(temporary, OpenOptions::Replace()));

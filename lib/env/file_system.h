@@ -94,6 +94,8 @@ class FileSystem {
 // The whole file; ResourceExhausted beyond `max_bytes`.
 absl::StatusOr<std::string> ReadFile(FileSystem* fs, const std::string& path,
                                      uint64_t max_bytes = 64 << 20);
+// A file of /proc or /sys, whose size is not known before it is read; "" if it cannot be read.
+std::string ReadKernelFile(FileSystem* fs, const std::string& path);
 // Replaces the file atomically and durably: a crash leaves the old or the new contents.
 absl::Status WriteFileAtomic(FileSystem* fs, const std::string& path, std::string_view data);
 // A folder with everything in it; OK when missing.

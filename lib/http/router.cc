@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/bytes.h"
 #include "lib/base/check.h"
 
 namespace tikv::http {
@@ -20,13 +21,10 @@ std::vector<std::string_view> SplitPath(std::string_view path) {
 
 void ParseQuery(std::string_view text, std::vector<std::pair<std::string, std::string>>* query) {
   while (!text.empty()) {
-    size_t end = std::min(text.find('&'), text.size());
-    std::string_view pair = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
+    std::string_view pair = TakeUntil(&text, '&');
     if (pair.empty()) continue;
-    size_t equals = pair.find('=');
-    std::string_view value = equals == std::string_view::npos ? "" : pair.substr(equals + 1);
-    query->emplace_back(PercentDecode(pair.substr(0, equals), true), PercentDecode(value, true));
+    const std::string_view name = TakeUntil(&pair, '=');
+    query->emplace_back(PercentDecode(name, true), PercentDecode(pair, true));
   }
 }
 

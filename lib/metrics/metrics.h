@@ -6,6 +6,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <initializer_list>
@@ -48,6 +49,10 @@ class alignas(64) Histogram {
 
   // `times`: what it stands for, where only some are measured.
   void Observe(double v, uint64_t times = 1);
+  // In seconds.
+  void Observe(std::chrono::duration<double> time, uint64_t times = 1) {
+    Observe(time.count(), times);
+  }
 
   struct Snapshot {
     std::vector<uint64_t> counts;  // Per bucket, not cumulative; one more than there are bounds.

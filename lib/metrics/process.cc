@@ -7,10 +7,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdio>
 #include <cstdlib>
 #include <memory>
+
+#include "lib/base/bytes.h"
 
 namespace tikv::metrics {
 namespace {
@@ -46,11 +47,7 @@ double TickSeconds() { return 1.0 / static_cast<double>(sysconf(_SC_CLK_TCK)); }
 double BootTime() {
   const std::string stat = ReadProc("/proc/stat");
   const size_t at = stat.find("\nbtime ");
-  uint64_t seconds = 0;
-  if (at != std::string::npos) {
-    std::from_chars(stat.data() + at + 7, stat.data() + stat.size(), seconds);
-  }
-  return static_cast<double>(seconds);
+  return at == std::string::npos ? 0 : LeadingNumber<double>(stat.substr(at + 7));
 }
 
 double UptimeSeconds() { return strtod(ReadProc("/proc/uptime").c_str(), nullptr); }
@@ -149,15 +146,10 @@ bool ParseProcStat(std::string_view line, ProcStat* stat) {
 
 uint64_t ProcField(std::string_view text, std::string_view key) {
   while (!text.empty()) {
-    const std::string_view line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(text.size(), line.size() + 1));
+    const std::string_view line = TakeUntil(&text, '\n');
     if (!line.starts_with(key) || line.substr(key.size(), 1) != ":") continue;
     const size_t digit = line.find_first_of("0123456789", key.size());
-    uint64_t value = 0;
-    if (digit != std::string_view::npos) {
-      std::from_chars(line.data() + digit, line.data() + line.size(), value);
-    }
-    return value;
+    return digit == std::string_view::npos ? 0 : LeadingNumber(line.substr(digit));
   }
   return 0;
 }

@@ -33,11 +33,6 @@ void PutHead(std::string* out, ItemType type, GroupId group) {
   PutVarint(out, group);
 }
 
-void PutBytes(std::string* out, std::string_view bytes) {
-  PutVarint(out, bytes.size());
-  out->append(bytes);
-}
-
 // Reads a payload from the front; remembers whether anything was cut short.
 class Parser {
  public:
@@ -56,12 +51,9 @@ class Parser {
     return v.value_or(0);
   }
   std::string_view Bytes() {
-    const uint64_t size = Number();
-    ok_ = ok_ && size <= in_.size();
-    if (!ok_) return {};
-    const std::string_view bytes = in_.substr(0, size);
-    in_.remove_prefix(size);
-    return bytes;
+    const auto bytes = GetLengthPrefixed(&in_);
+    ok_ = ok_ && bytes.has_value();
+    return bytes.value_or(std::string_view());
   }
 
  private:
@@ -193,13 +185,13 @@ void PutHardStateItem(std::string* out, GroupId group, const HardState& state) {
 
 void PutKeyItem(std::string* out, GroupId group, std::string_view key, std::string_view value) {
   PutHead(out, kKey, group);
-  PutBytes(out, key);
-  PutBytes(out, value);
+  PutLengthPrefixed(out, key);
+  PutLengthPrefixed(out, value);
 }
 
 void PutDeleteKeyItem(std::string* out, GroupId group, std::string_view key) {
   PutHead(out, kDeleteKey, group);
-  PutBytes(out, key);
+  PutLengthPrefixed(out, key);
 }
 
 void PutCompactItem(std::string* out, GroupId group, uint64_t index, uint64_t term) {

@@ -73,7 +73,7 @@ class MethodCounts : public MethodObserver {
   void OnReceived() override { Of(families_.received, &received_).Add(); }
   void OnSent() override { Of(families_.sent, &sent_).Add(); }
   void OnEnd(absl::StatusCode code, std::chrono::nanoseconds took) override {
-    Of(families_.seconds, &seconds_).Observe(std::chrono::duration<double>(took).count());
+    Of(families_.seconds, &seconds_).Observe(took);
     auto at = static_cast<size_t>(code);
     if (at >= std::size(kCodes)) at = static_cast<size_t>(absl::StatusCode::kUnknown);
     metrics::Counter* handled = handled_[at].load(std::memory_order_acquire);

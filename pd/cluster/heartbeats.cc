@@ -19,8 +19,6 @@ bool LeaderIsPeer(const RegionInfo& region) {
   });
 }
 
-double Seconds(Duration time) { return std::chrono::duration<double>(time).count(); }
-
 }  // namespace
 
 absl::Status Heartbeats::FromStore(const pdpb::StoreHeartbeatRequest& request,
@@ -33,7 +31,7 @@ absl::Status Heartbeats::FromStore(const pdpb::StoreHeartbeatRequest& request,
     RETURN_IF_ERROR(ApplyStoreReport(state, request, reply));
     if (ClusterMetrics* metrics = parts_.leader.metrics()) {
       const StoreInfo* store = state->stores.Find(StoreId(request.stats().store_id()));
-      metrics->Of(*store).store_heartbeat->Observe(Seconds(clock->Now() - begin));
+      metrics->Of(*store).store_heartbeat->Observe(clock->Now() - begin);
     }
     if (!was_recovering || state->recovery.halts_scheduling()) return absl::OkStatus();
   }
@@ -106,7 +104,7 @@ Heartbeats::Outcome Heartbeats::FromRegion(pdpb::RegionHeartbeatRequest* request
   }
   if (timed && stream != nullptr) {
     timer.End(HeartbeatStages::kCommands);
-    counted->region_heartbeat->Observe(Seconds(timer.total()), ClusterMetrics::kTimedOneIn);
+    counted->region_heartbeat->Observe(timer.total(), ClusterMetrics::kTimedOneIn);
   }
   return out;
 }

@@ -3,7 +3,6 @@
 #include <absl/strings/str_split.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
@@ -15,15 +14,8 @@
 namespace tikv::pd {
 namespace {
 
-uint64_t Number(std::string_view text) {
-  uint64_t v = 0;
-  std::from_chars(text.data(), text.data() + text.size(), v);
-  return v;
-}
-
 double Weight(std::string_view text) {
-  double v = 1;
-  std::from_chars(text.data(), text.data() + text.size(), v);
+  const auto v = LeadingNumber<double>(text);
   return v > 0 ? v : 1;
 }
 
@@ -40,15 +32,15 @@ void DecodeKeyspaceGc(const std::string& path, const std::string& value,
                       std::map<uint32_t, GcState>* scopes) {
   const std::vector<std::string> parts = absl::StrSplit(path, absl::MaxSplits('/', 2));
   if (parts.size() < 2) return;
-  const auto scope = scopes->find(static_cast<uint32_t>(Number(parts[1])));
+  const auto scope = scopes->find(static_cast<uint32_t>(LeadingNumber(parts[1])));
   if (scope == scopes->end()) return;
   GcState& gc = scope->second;
   if (parts[0] == Keys::kGcSafePoint) {
-    gc.Load(Number(value), gc.txn_safe_point());
+    gc.Load(LeadingNumber(value), gc.txn_safe_point());
   } else if (parts[0] == Keys::kTxnSafePoint) {
-    gc.Load(gc.gc_safe_point(), Number(value));
+    gc.Load(gc.gc_safe_point(), LeadingNumber(value));
   } else if (parts[0] == Keys::kLifetimeMs) {
-    gc.set_lifetime_ms(static_cast<int64_t>(std::min<uint64_t>(Number(value), INT64_MAX)));
+    gc.set_lifetime_ms(static_cast<int64_t>(std::min<uint64_t>(LeadingNumber(value), INT64_MAX)));
   } else if (parts[0] == Keys::kBarriers && parts.size() == 3) {
     if (auto point = ReadSafePoint(value)) gc.LoadService(parts[2], *point);
   }
@@ -79,7 +71,7 @@ class RecordDecoder {
     for (const auto& [slot, value] : Below(keys_.Merges())) out_.merges.Load(value);
     for (const auto& [name, value] : Below(keys_.Marker(""))) out_.markers.insert(name);
     for (const auto& [path, value] : Below(keys_.Weights())) {
-      StoreInfo* store = out_.stores.FindMutable(StoreId(Number(path)));
+      StoreInfo* store = out_.stores.FindMutable(StoreId(LeadingNumber(path)));
       if (store == nullptr) continue;
       const bool of_leaders = keys_.Weights() + path == keys_.LeaderWeight(store->meta.id());
       (of_leaders ? store->leader_weight : store->region_weight) = Weight(value);
@@ -160,7 +152,7 @@ class RecordDecoder {
     if (kv.key == keys_.Cluster()) {
       if (!out_.cluster.emplace().ParseFromString(kv.value)) return bad();
     } else if (kv.key == keys_.Format()) {
-      const uint64_t format = Number(kv.value);
+      const uint64_t format = LeadingNumber(kv.value);
       if (format == 0 || format > kCurrentFormat)
         return DataLoss("it is not a known cluster format");
       out_.format = static_cast<int>(format);
@@ -186,7 +178,7 @@ class RecordDecoder {
   // 0 without such a record.
   uint64_t NumberAt(const std::string& key) const {
     const auto record = std::ranges::find(records_, key, &meta::KeyValue::key);
-    return record == records_.end() ? 0 : Number(record->value);
+    return record == records_.end() ? 0 : LeadingNumber(record->value);
   }
 
   // The values, by the rest of their keys.

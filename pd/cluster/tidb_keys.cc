@@ -1,7 +1,6 @@
 #include "pd/cluster/tidb_keys.h"
 
-#include <charconv>
-
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "pd/cluster/gc_state.h"
 
@@ -36,9 +35,8 @@ absl::StatusOr<std::map<std::string, uint64_t>> OldestTidbTransactions(meta::Met
                    store->RangeLocal(meta::KeyRange::Prefix(prefix)));
   std::map<std::string, uint64_t> out;
   for (const meta::KeyValue& kv : found.kvs) {
-    uint64_t ts = 0;
-    const char* end = kv.value.data() + kv.value.size();
-    if (std::from_chars(kv.value.data(), end, ts).ptr != end || ts == 0) continue;
+    const uint64_t ts = ParseNumber(kv.value).value_or(0);
+    if (ts == 0) continue;
     out["TiDBMinStartTS: " + kv.key.substr(prefix.size())] = ts;
   }
   return out;

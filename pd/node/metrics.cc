@@ -50,10 +50,6 @@ void CollectTso(const tso::Allocator* tso, Clock* clock, metrics::Samples* out) 
   event("logical_overflow", stats.exhausted);
 }
 
-void Observe(Duration took, metrics::Histogram* histogram) {
-  histogram->Observe(std::chrono::duration<double>(took).count());
-}
-
 metrics::Histogram& Commits(metrics::Registry* registry, std::string_view result) {
   return registry
       ->AddHistogramFamily("pd_txn_handle_txns_duration_seconds",
@@ -78,13 +74,13 @@ MetaTimings::MetaTimings(metrics::Registry* registry)
       committed_(Commits(registry, "success")),
       refused_(Commits(registry, "failed")) {}
 
-void MetaTimings::OnLogWritten(Duration took) { Observe(took, &log_write_); }
-void MetaTimings::OnApplied(Duration took) { Observe(took, &apply_); }
+void MetaTimings::OnLogWritten(Duration took) { log_write_.Observe(took); }
+void MetaTimings::OnApplied(Duration took) { apply_.Observe(took); }
 void MetaTimings::OnRoundTrip(uint64_t member, Duration took) {
-  Observe(took, &round_trips_.With({fmt::format("{:x}", member)}));
+  round_trips_.With({fmt::format("{:x}", member)}).Observe(took);
 }
 void MetaTimings::OnCommitted(bool ok, Duration took) {
-  Observe(took, ok ? &committed_ : &refused_);
+  (ok ? committed_ : refused_).Observe(took);
 }
 
 void RegisterNodeMetrics(metrics::Registry* registry, meta::ReplicatedStore* store,

@@ -78,7 +78,7 @@ void DiskInspector::Inspect() {
     under_way_ = true;
     raft_->Post([this, now] {
       const Duration took = clock_->Now() - now;
-      wait_.Observe(std::chrono::duration<double>(took).count());
+      wait_.Observe(took);
       score_.Add(took);
       under_way_ = false;
     });
@@ -91,17 +91,13 @@ void DiskInspector::Inspect() {
   Start();
 }
 
-void DiskInspector::OnRotated(Duration took) {
-  rotate_.Observe(std::chrono::duration<double>(took).count());
-}
+void DiskInspector::OnRotated(Duration took) { rotate_.Observe(took); }
 
-void DiskInspector::OnPurged(Duration took) {
-  purge_.Observe(std::chrono::duration<double>(took).count());
-}
+void DiskInspector::OnPurged(Duration took) { purge_.Observe(took); }
 
 void DiskInspector::OnAppended(Duration sealed, Duration indexed) {
-  seal_.Observe(std::chrono::duration<double>(sealed).count(), kTimedOneIn);
-  index_.Observe(std::chrono::duration<double>(indexed).count(), kTimedOneIn);
+  seal_.Observe(sealed, kTimedOneIn);
+  index_.Observe(indexed, kTimedOneIn);
 }
 
 void DiskInspector::OnDiskWork(DiskWork work, Duration took) {

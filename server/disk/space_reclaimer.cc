@@ -31,8 +31,7 @@ Duration SpaceReclaimer::Step() {
     return deps_.interval();
   }
   const Duration took = deps_.clock->Now() - begin;
-  seconds_.With({step->compacted ? "compact" : "initial_evaluation"})
-      .Observe(std::chrono::duration<double>(took).count());
+  seconds_.With({step->compacted ? "compact" : "initial_evaluation"}).Observe(took);
   if (!step->changed.empty()) deps_.on_shrunk(std::move(step->changed));
   const Duration rest =
       step->compacted && !step->idle ? std::min(2 * took, kLongestRest) : Duration(0);

@@ -53,7 +53,7 @@ void TtlChecker::Rewrite() {
     LOG_WARN(log_, "expired values could not be dropped", {"error", status});
     return actions_.With({"error"}).Add();
   }
-  seconds_.Observe(std::chrono::duration<double>(clock_->Now() - begun).count());
+  seconds_.Observe(clock_->Now() - begun);
   checked_regions_.Set(static_cast<double>(count_regions_()));
   actions_.With({"compact"}).Add();
 }

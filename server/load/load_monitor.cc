@@ -44,7 +44,7 @@ void LoadMonitor::RunRound() {
     events_.With({split.key ? "ready_to_split" : "no_fit_key"}).Add();
     if (split.key) Split(std::move(split));
   }
-  round_seconds_.Observe(std::chrono::duration<double>(deps_.clock->Now() - now).count());
+  round_seconds_.Observe(deps_.clock->Now() - now);
   deps_.strand->PostAfter(kLoadRound, [this] { RunRound(); });
 }
 

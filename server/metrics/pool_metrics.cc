@@ -40,7 +40,7 @@ ThreadPool::Options Measured(ThreadPool::Options options, Clock* clock,
   options.clock = clock;
   options.on_done = [&waits, &runs, &turns, &work](Duration waited, Duration took) {
     const double seconds = std::chrono::duration<double>(took).count();
-    waits.Observe(std::chrono::duration<double>(waited).count());
+    waits.Observe(waited);
     runs.Observe(seconds);
     static thread_local uint32_t passed = 0;
     if (passed++ % kCountedOneIn != 0) return;

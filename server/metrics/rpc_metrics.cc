@@ -79,8 +79,7 @@ class ImportCallObserver final : public rpc::MethodObserver {
   void OnSent() override {}
   void OnEnd(absl::StatusCode code, std::chrono::nanoseconds took) override {
     running_.Add(-1);
-    seconds_.With({label_, code == absl::StatusCode::kOk ? "ok" : "error"})
-        .Observe(std::chrono::duration<double>(took).count());
+    seconds_.With({label_, code == absl::StatusCode::kOk ? "ok" : "error"}).Observe(took);
   }
 
  private:

@@ -90,7 +90,7 @@ void ServiceMetrics::OnCall(Method method, Duration took, const RequestTrace& st
     handles.scheduled_begun->Add();
     if (written) handles.scheduled_written->Add();
     handles.scheduled_duration->Observe(seconds);
-    handles.latch_wait->Observe(std::chrono::duration<double>(waited).count());
+    handles.latch_wait->Observe(waited);
     handles.keys_written->Observe(written ? static_cast<double>(stages.keys) : 0);
   }
   if (handles.engine_requests == nullptr) return;
@@ -112,7 +112,7 @@ void ServiceMetrics::OnBatchResponse(size_t replies, Duration waited) {
   constexpr uint32_t kCountedOneIn = 8;
   static thread_local uint32_t passed = 0;
   if (passed++ % kCountedOneIn != 0) return;
-  batch_wait_->Observe(std::chrono::duration<double>(waited).count(), kCountedOneIn);
+  batch_wait_->Observe(waited, kCountedOneIn);
 }
 
 }  // namespace tikv::server

@@ -40,12 +40,9 @@ uint64_t TransportLoad::CpuTicks() const {
   const auto tasks = files_->List(kTasks);
   if (!tasks.ok()) return 0;
   for (const std::string& task : *tasks) {
-    const auto file = files_->Open(JoinPath(JoinPath(kTasks, task), "stat"), OpenOptions::Read());
-    if (!file.ok()) continue;  // The thread ended.
-    std::array<char, 1024> line;
-    const absl::StatusOr<size_t> n = (*file)->ReadAt(0, line.data(), line.size());
+    const std::string line = ReadKernelFile(files_, JoinPath(JoinPath(kTasks, task), "stat"));
     metrics::ProcStat stat;
-    if (!n.ok() || !metrics::ParseProcStat({line.data(), *n}, &stat)) continue;
+    if (!metrics::ParseProcStat(line, &stat)) continue;  // The thread has ended.
     if (stat.name.rfind(thread_prefix_, 0) == 0) total += stat.cpu_ticks;
   }
   return total;

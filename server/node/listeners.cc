@@ -193,10 +193,10 @@ void Listeners::RegisterStatus(std::string arguments) {
   metrics::Family<metrics::Histogram>& seconds = process_.metrics.AddHistogramFamily(
       "tikv_status_server_request_duration_seconds", "Duration of requests to the status server.",
       {"method", "path"}, metrics::ExponentialBounds(0.0001, 2, 24));
-  router_.Observe(&process_.clock, [&seconds](const std::string& method, const std::string& path,
-                                              Duration took) {
-    seconds.With({method, path}).Observe(std::chrono::duration<double>(took).count());
-  });
+  router_.Observe(&process_.clock,
+                  [&seconds](const std::string& method, const std::string& path, Duration took) {
+                    seconds.With({method, path}).Observe(took);
+                  });
   RegisterRecoveryInfo(&router_, engines_.kv.get(), &apis_.transactions->storage, &process_.clock,
                        &threads_.background);
   status_server_ = process_.NewStatusServer(&router_);

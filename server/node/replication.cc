@@ -30,7 +30,7 @@ absl::Status Replication::ConnectPd(const std::function<bool()>& interrupted) {
       "tikv_pd_request_duration_seconds", "Duration of requests to PD.", {"type"},
       {0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10});
   pd.emplace(&*pd_channel, &process.clock, [&durations](std::string_view type, Duration took) {
-    durations.With({type}).Observe(std::chrono::duration<double>(took).count());
+    durations.With({type}).Observe(took);
   });
   if (process.config.api() == ApiVersion::kV2) pd->AnnounceApiV2();
   http::Router router;

@@ -23,16 +23,8 @@ void AppendDataKey(std::string* out, std::string_view key) {
   out->append(key);
 }
 
-std::optional<std::string_view> ReadBytes(std::string_view* in) {
-  const auto size = GetVarint(in);
-  if (!size.has_value() || *size > in->size()) return std::nullopt;
-  const std::string_view bytes = in->substr(0, *size);
-  in->remove_prefix(*size);
-  return bytes;
-}
-
 std::optional<std::string_view> ReadDataKey(std::string_view* in) {
-  auto key = ReadBytes(in);
+  auto key = GetLengthPrefixed(in);
   if (!key.has_value() || key->empty() || key->front() != kDataPrefix) return std::nullopt;
   return key;
 }
@@ -48,7 +40,7 @@ std::optional<WriteOperation> WriteOperation::Take(std::string_view* encoded) {
   const auto key = ReadDataKey(encoded);
   if (family > static_cast<uint8_t>(engine::Cf::kWrite) || !key.has_value()) return std::nullopt;
   std::optional<std::string_view> value;
-  if (kind == kPut || kind == kIngest) value = ReadBytes(encoded);
+  if (kind == kPut || kind == kIngest) value = GetLengthPrefixed(encoded);
   if (kind == kDelete) value.emplace();
   if (kind == kDeleteRange) value = ReadDataKey(encoded);
   if (!value.has_value() || (kind == kDeleteRange && *value <= *key)) return std::nullopt;
@@ -61,8 +53,7 @@ void WriteCommand::Put(engine::Cf cf, std::string_view key, std::string_view val
   encoded_.reserve(encoded_.size() + kHead + key.size() + value.size());
   AppendKind(&encoded_, kPut, cf);
   AppendDataKey(&encoded_, key);
-  PutVarint(&encoded_, value.size());
-  encoded_.append(value);
+  PutLengthPrefixed(&encoded_, value);
   Extend(key, key, false);
 }
 
@@ -88,8 +79,7 @@ void WriteCommand::Ingest(engine::Cf cf, std::string_view first, std::string_vie
   kind = CommandKind::kImport;
   AppendKind(&encoded_, kIngest, cf);
   AppendDataKey(&encoded_, first);
-  PutVarint(&encoded_, table.size());
-  encoded_.append(table);
+  PutLengthPrefixed(&encoded_, table);
   Extend(first, last, false);
 }
 

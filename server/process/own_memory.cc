@@ -2,9 +2,9 @@
 
 #include <unistd.h>
 
-#include <charconv>
 #include <string_view>
 
+#include "lib/base/bytes.h"
 #include "server/process/heap_profile.h"
 
 namespace tikv::server {
@@ -21,9 +21,7 @@ uint64_t OwnMemory::Resident() {
   const absl::StatusOr<size_t> n = statm_ == nullptr ? 0 : statm_->ReadAt(0, text, sizeof(text));
   if (!n.ok()) return 0;
   const size_t second = std::string_view(text, *n).find(' ') + 1;
-  uint64_t pages = 0;
-  std::from_chars(text + second, text + *n, pages);
-  return pages * page_bytes_;
+  return LeadingNumber({text + second, text + *n}) * page_bytes_;
 }
 
 void OwnMemory::GiveBack(uint64_t bytes) { ReleaseFreeMemory(bytes); }

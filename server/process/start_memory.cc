@@ -7,32 +7,17 @@
 #include <string>
 #include <string_view>
 
+#include "lib/base/bytes.h"
 #include "server/process/heap_profile.h"
 
 namespace tikv::server {
-namespace {
-
-// Files in /proc have no size; they are read until they end.
-std::string ReadMaps(FileSystem* files) {
-  std::string text;
-  const auto file = files->Open("/proc/self/maps", OpenOptions::Read());
-  if (!file.ok()) return text;
-  for (char piece[4096];;) {
-    const absl::StatusOr<size_t> n = (*file)->ReadAt(text.size(), piece, sizeof(piece));
-    if (!n.ok() || *n == 0) return text;
-    text.append(piece, *n);
-  }
-}
-
-}  // namespace
 
 void DropStartMemory(FileSystem* files) {
   ReleaseFreeMemory();
-  const std::string maps = ReadMaps(files);
+  const std::string maps = ReadKernelFile(files, "/proc/self/maps");
   std::string_view rest = maps;
   while (!rest.empty()) {
-    const std::string_view line = rest.substr(0, rest.find('\n'));
-    rest.remove_prefix(std::min(line.size() + 1, rest.size()));
+    const std::string_view line = TakeUntil(&rest, '\n');
     // "begin-end r-xp offset device inode  /path": code of a file, which nobody has written to.
     if (line.find(" r-xp ") == std::string_view::npos || line.find('/') == std::string_view::npos) {
       continue;

@@ -37,8 +37,7 @@ uint32_t BytesTag(int field) {
 
 void PutBytes(std::string* out, int field, std::string_view bytes) {
   PutVarint(out, BytesTag(field));
-  PutVarint(out, bytes.size());
-  out->append(bytes);
+  PutLengthPrefixed(out, bytes);
 }
 
 // An entry of `responses` by the command's field, for each command the same but for that number.

@@ -7,11 +7,6 @@ namespace {
 
 using metrics::ExponentialBounds;
 
-void ObserveStep(std::string_view type, Duration took,
-                 metrics::Family<metrics::Histogram>* seconds) {
-  seconds->With({type}).Observe(std::chrono::duration<double>(took).count());
-}
-
 std::string_view BackupErrorLabel(const backup::Error& error) {
   if (error.has_kv_error()) return "key_is_locked";
   if (!error.has_region_error()) return "other";
@@ -38,7 +33,7 @@ void BackupMetrics::OnPart(const backup::BackupResponse& response, Duration took
     file_bytes_.With({file.cf()}).Observe(static_cast<double>(file.size()));
   }
   if (response.has_error()) return errors_.With({BackupErrorLabel(response.error())}).Add();
-  ObserveStep("scan", took, &seconds_);
+  seconds_.With({"scan"}).Observe(took);
 }
 
 ImportMetrics::ImportMetrics(metrics::Registry* registry)
@@ -67,8 +62,8 @@ ImportMetrics::ImportMetrics(metrics::Registry* registry)
 void ImportMetrics::OnDownloaded(uint64_t staged_bytes, Duration queued, Duration took) const {
   restored_bytes_.Add(staged_bytes);
   download_bytes_.Observe(static_cast<double>(staged_bytes));
-  ObserveStep("queue", queued, &download_seconds_);
-  ObserveStep("read", took, &download_seconds_);
+  download_seconds_.With({"queue"}).Observe(queued);
+  download_seconds_.With({"read"}).Observe(took);
 }
 
 void ImportMetrics::OnWritten(std::string_view type, uint64_t keys, uint64_t bytes) const {
@@ -77,7 +72,7 @@ void ImportMetrics::OnWritten(std::string_view type, uint64_t keys, uint64_t byt
 }
 
 void ImportMetrics::OnIngested(Duration took) const {
-  ObserveStep("ingest", took, &ingest_seconds_);
+  ingest_seconds_.With({"ingest"}).Observe(took);
 }
 
 }  // namespace tikv::server

@@ -49,7 +49,7 @@ std::optional<deadlock::DeadlockResponse> DeadlockService::Apply(
   const MonotonicTime begin = clock_->Now();
   std::optional<deadlock::DeadlockResponse> found = graph_.Apply(request, begin);
   if (request.tp() == deadlock::Detect) {
-    seconds_.Observe(std::chrono::duration<double>(clock_->Now() - begin).count());
+    seconds_.Observe(clock_->Now() - begin);
   }
   return found;
 }

@@ -3,7 +3,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -43,13 +42,6 @@ Response FromStatus(const absl::Status& status) {
 
 Response FromText(const absl::StatusOr<std::string>& text) {
   return text.ok() ? Response::Text(200, *text) : FromStatus(text.status());
-}
-
-std::optional<uint64_t> ParseNumber(std::string_view text) {
-  uint64_t value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
 }
 
 uint64_t NumberOr(std::optional<std::string_view> text, uint64_t fallback) {

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <bit>
-#include <charconv>
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
@@ -42,10 +41,7 @@ std::string BlobFileName(uint64_t number) { return fmt::format("{:06}{}", number
 
 uint64_t BlobFileNumber(std::string_view path) {
   if (!path.ends_with(kBlobSuffix)) return 0;
-  path.remove_prefix(path.rfind('/') + 1);
-  uint64_t number = 0;
-  std::from_chars(path.data(), path.data() + path.size(), number);
-  return number;
+  return LeadingNumber(path.substr(path.rfind('/') + 1));
 }
 
 std::optional<BlobIndex> BlobIndex::Decode(std::string_view* in) {

@@ -36,8 +36,7 @@ class BlobSampler final : public rocksdb::TablePropertiesCollector {
   rocksdb::Status Finish(rocksdb::UserCollectedProperties* properties) override {
     std::string encoded;
     for (const Run& run : runs_) {
-      PutVarint(&encoded, run.key.size());
-      encoded += run.key;
+      PutLengthPrefixed(&encoded, run.key);
       PutVarint(&encoded, run.blobs);
       PutVarint(&encoded, run.bytes);
       encoded += run.index;
@@ -90,14 +89,11 @@ class BlobSamplerFactory final : public rocksdb::TablePropertiesCollectorFactory
 };
 
 std::optional<BlobSample> DecodeSample(std::string_view* in) {
-  const std::optional<uint64_t> key_size = GetVarint(in);
-  if (!key_size || *key_size > in->size()) return std::nullopt;
-  const std::string_view key = in->substr(0, *key_size);
-  in->remove_prefix(*key_size);
+  const auto key = GetLengthPrefixed(in);
   const auto blobs = GetVarint(in), bytes = GetVarint(in);
   const auto index = BlobIndex::Decode(in);
-  if (!blobs || !bytes || !index) return std::nullopt;
-  return BlobSample{key, *blobs, *bytes, *index};
+  if (!key || !blobs || !bytes || !index) return std::nullopt;
+  return BlobSample{*key, *blobs, *bytes, *index};
 }
 
 // 1 if the value cannot be read.

@@ -13,10 +13,8 @@ constexpr char kGarbageProperty[] = "tikv.garbage";
 
 void EncodeSpan(const GarbageSpan& span, std::string* out) {
   out->push_back(static_cast<char>(span.kind));
-  for (const std::string* key : {&span.range.begin, &span.range.end}) {
-    PutVarint(out, key->size());
-    out->append(*key);
-  }
+  PutLengthPrefixed(out, span.range.begin);
+  PutLengthPrefixed(out, span.range.end);
   for (const uint64_t number : {span.entries, span.bytes, span.expires_at}) PutVarint(out, number);
 }
 
@@ -24,10 +22,9 @@ std::optional<GarbageSpan> DecodeSpan(std::string_view* in) {
   GarbageSpan span{.kind = static_cast<GarbageSpan::Kind>(in->front())};
   in->remove_prefix(1);
   for (std::string* key : {&span.range.begin, &span.range.end}) {
-    const std::optional<uint64_t> size = GetVarint(in);
-    if (!size || *size > in->size()) return std::nullopt;
-    key->assign(in->substr(0, *size));
-    in->remove_prefix(*size);
+    const auto bytes = GetLengthPrefixed(in);
+    if (!bytes) return std::nullopt;
+    *key = *bytes;
   }
   for (uint64_t* number : {&span.entries, &span.bytes, &span.expires_at}) {
     const std::optional<uint64_t> value = GetVarint(in);

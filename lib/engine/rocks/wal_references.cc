@@ -12,17 +12,9 @@ namespace {
 constexpr size_t kSequenceBytes = 8;  // At the start of a record; the count of changes follows.
 constexpr char kLogDataTag = 0x3, kBeginPrepareTag = 0x9;
 
-void PutPiece(std::string* out, std::string_view piece) {
-  PutVarint(out, piece.size());
-  out->append(piece);
-}
-
 absl::StatusOr<std::string_view> TakePiece(std::string_view* in) {
-  const std::optional<uint64_t> size = GetVarint(in);
-  if (!size || *size > in->size()) return DataLoss("a write-ahead log record is malformed");
-  const std::string_view piece = in->substr(0, *size);
-  in->remove_prefix(*size);
-  return piece;
+  if (const auto piece = GetLengthPrefixed(in)) return *piece;
+  return DataLoss("a write-ahead log record is malformed");
 }
 
 std::string Abbreviate(std::string_view rep, uint32_t count,
@@ -33,11 +25,11 @@ std::string Abbreviate(std::string_view rep, uint32_t count,
   for (const LoggedChanges& changes : logged) {
     CHECK(from <= changes.begin.size && changes.begin.size <= changes.end.size &&
           changes.end.size <= rep.size());
-    PutPiece(&out, rep.substr(from, changes.begin.size - from));
-    PutPiece(&out, changes.reference);
+    PutLengthPrefixed(&out, rep.substr(from, changes.begin.size - from));
+    PutLengthPrefixed(&out, changes.reference);
     from = changes.end.size;
   }
-  PutPiece(&out, rep.substr(from));
+  PutLengthPrefixed(&out, rep.substr(from));
   return out;
 }
 
@@ -109,7 +101,7 @@ LentBatch::LentBatch(engine::WriteBatch* batch, std::span<const LoggedChanges> l
   constexpr size_t kHeaderBytes = engine::WriteBatch::kRepHeaderSize;
   std::string record(kHeaderBytes, '\0');
   record += {kBeginPrepareTag, kLogDataTag};
-  PutPiece(&record, Abbreviate(rep_, Count(), logged));
+  PutLengthPrefixed(&record, Abbreviate(rep_, Count(), logged));
   // RocksDB logs a batch only up to this point, and the memtables ignore what is before it.
   rep_.swap(record);
   MarkWalTerminationPoint();

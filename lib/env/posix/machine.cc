@@ -4,39 +4,17 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <charconv>
 #include <string_view>
 #include <vector>
+
+#include "lib/base/bytes.h"
 
 namespace tikv {
 namespace {
 
-// Files of the kernel's have no size; these are short.
-std::string ReadShort(FileSystem* files, const std::string& path) {
-  std::string text(8 << 10, '\0');
-  const auto file = files->Open(path, OpenOptions::Read());
-  const absl::StatusOr<size_t> n = file.ok() ? (*file)->ReadAt(0, text.data(), text.size()) : 0;
-  text.resize(n.ok() ? *n : 0);
-  return text;
-}
-
-// What comes before `end`, which goes with it.
-std::string_view Take(std::string_view* text, char end) {
-  const std::string_view taken = text->substr(0, text->find(end));
-  text->remove_prefix(std::min(text->size(), taken.size() + 1));
-  return taken;
-}
-
-// 0 for what does not begin with a number.
-uint64_t Number(std::string_view text) {
-  uint64_t n = 0;
-  std::from_chars(text.data(), text.data() + text.size(), n);
-  return n;
-}
-
 // "max" and a missing file are no limit.
 uint64_t ReadLimit(FileSystem* files, const std::string& path) {
-  const uint64_t bytes = Number(ReadShort(files, path));
+  const uint64_t bytes = LeadingNumber(ReadKernelFile(files, path));
   return bytes > 0 ? bytes : UINT64_MAX;
 }
 
@@ -45,14 +23,14 @@ std::vector<std::string> GroupFolders(FileSystem* files, const std::string& root
                                       const std::string& controller) {
   std::vector<std::string> folders;
   // "4:cpu,cpuacct:/a/b" in version 1 of control groups, "0::/a/b" in version 2.
-  const std::string groups = ReadShort(files, JoinPath(root, "proc/self/cgroup"));
+  const std::string groups = ReadKernelFile(files, JoinPath(root, "proc/self/cgroup"));
   for (std::string_view rest = groups; !rest.empty();) {
-    std::string_view group = Take(&rest, '\n');
-    Take(&group, ':');
-    std::string_view controllers = Take(&group, ':');
+    std::string_view group = TakeUntil(&rest, '\n');
+    TakeUntil(&group, ':');
+    std::string_view controllers = TakeUntil(&group, ':');
     const bool second = controllers.empty();
     bool bounds = second;
-    while (!controllers.empty()) bounds |= Take(&controllers, ',') == controller;
+    while (!controllers.empty()) bounds |= TakeUntil(&controllers, ',') == controller;
     if (!bounds) continue;
     const std::string mount =
         JoinPath(root, second ? "sys/fs/cgroup" : "sys/fs/cgroup/" + controller);
@@ -84,15 +62,16 @@ double MachineCores(FileSystem* files, const std::string& root) {
   auto cores = static_cast<double>(sysconf(_SC_NPROCESSORS_ONLN));
   if (cpu_set_t own; sched_getaffinity(0, sizeof(own), &own) == 0) cores = CPU_COUNT(&own);
   const auto bound = [&](std::string_view quota, std::string_view period) {
-    if (Number(quota) == 0 || Number(period) == 0) return;  // "max", "-1" or no such file.
-    cores =
-        std::min(cores, static_cast<double>(Number(quota)) / static_cast<double>(Number(period)));
+    if (LeadingNumber(quota) == 0 || LeadingNumber(period) == 0)
+      return;  // "max", "-1" or no such file.
+    cores = std::min(cores, static_cast<double>(LeadingNumber(quota)) /
+                                static_cast<double>(LeadingNumber(period)));
   };
   for (const std::string& group : GroupFolders(files, root, "cpu")) {
-    const std::string both = ReadShort(files, group + "/cpu.max");
+    const std::string both = ReadKernelFile(files, group + "/cpu.max");
     bound(both, both.substr(both.find(' ') + 1));
-    bound(ReadShort(files, group + "/cpu.cfs_quota_us"),
-          ReadShort(files, group + "/cpu.cfs_period_us"));
+    bound(ReadKernelFile(files, group + "/cpu.cfs_quota_us"),
+          ReadKernelFile(files, group + "/cpu.cfs_period_us"));
   }
   return cores;
 }

@@ -13,9 +13,7 @@ std::string EncodeFrame(const Frame& frame) {
   if (frame.type == FrameType::kCall) out.push_back(static_cast<char>(frame.method));
   if (frame.type == FrameType::kReply) {
     out.push_back(static_cast<char>(frame.status.code()));
-    std::string_view text = Message(frame.status);
-    PutVarint(&out, text.size());
-    out.append(text);
+    PutLengthPrefixed(&out, Message(frame.status));
   }
   return out.append(frame.payload);
 }
@@ -36,11 +34,9 @@ absl::StatusOr<Frame> DecodeFrame(std::string_view bytes) {
     if (frame.type == FrameType::kCall) {
       frame.method = static_cast<CallMethod>(second);
     } else {
-      std::optional<uint64_t> length = GetVarint(&bytes);
-      if (!length || *length > bytes.size()) return bad;
-      frame.status = absl::Status(static_cast<absl::StatusCode>(second),
-                                  std::string(bytes.substr(0, *length)));
-      bytes.remove_prefix(*length);
+      const auto text = GetLengthPrefixed(&bytes);
+      if (!text) return bad;
+      frame.status = absl::Status(static_cast<absl::StatusCode>(second), std::string(*text));
     }
   }
   frame.payload = std::string(bytes);

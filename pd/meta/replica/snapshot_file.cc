@@ -5,6 +5,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "pd/meta/replica/frame.h"
 
 namespace tikv::pd::meta {
 namespace {
@@ -20,19 +21,6 @@ constexpr uint64_t kMaxChunkBytes = uint64_t{1} << 30;
 // installed, and index and term of the last one that was.
 constexpr std::string_view kInstalling = "meta/installing";
 constexpr std::string_view kInstalled = "meta/installed";
-
-void PutBytes(std::string* out, std::string_view bytes) {
-  PutVarint(out, bytes.size());
-  out->append(bytes);
-}
-
-std::optional<std::string_view> TakeBytes(std::string_view* in) {
-  std::optional<uint64_t> length = GetVarint(in);
-  if (!length || *length > in->size()) return std::nullopt;
-  std::string_view bytes = in->substr(0, *length);
-  in->remove_prefix(*length);
-  return bytes;
-}
 
 std::string WithHeader(const std::string& records) {
   std::string chunk;
@@ -69,20 +57,13 @@ absl::Status Fill(FileSystem* fs, engine::KvEngine* engine, const std::string& p
     if (ChunkIsLast(chunk)) return absl::OkStatus();
     offset += chunk.size();
     for (std::string_view rest = std::string_view(chunk).substr(kHeaderBytes); !rest.empty();) {
-      auto key = TakeBytes(&rest);
-      auto value = key ? TakeBytes(&rest) : std::nullopt;
+      auto key = GetLengthPrefixed(&rest);
+      auto value = key ? GetLengthPrefixed(&rest) : std::nullopt;
       if (!value) return Damaged(path);
       batch.Put(Cf::kDefault, *key, *value);
     }
     RETURN_IF_ERROR(engine->Write(&batch));
   }
-}
-
-std::string Numbers(uint64_t index, uint64_t term) {
-  std::string out;
-  PutBig64(&out, index);
-  PutBig64(&out, term);
-  return out;
 }
 
 absl::Status FillAndMark(FileSystem* fs, engine::KvEngine* engine, const std::string& path,
@@ -105,8 +86,8 @@ ChunkReader::ChunkReader(std::shared_ptr<const engine::Snapshot> state)
 absl::StatusOr<std::string> ChunkReader::Next() {
   std::string records;
   for (; it_->Valid() && records.size() < kChunkBytes; it_->Next()) {
-    PutBytes(&records, it_->key());
-    PutBytes(&records, it_->value());
+    PutLengthPrefixed(&records, it_->key());
+    PutLengthPrefixed(&records, it_->value());
   }
   RETURN_IF_ERROR(it_->status());
   done_ = records.empty();
@@ -125,7 +106,7 @@ bool ChunkIsLast(std::string_view chunk) { return chunk.size() == kHeaderBytes; 
 absl::Status InstallSnapshotFile(FileSystem* fs, engine::KvEngine* engine, const std::string& path,
                                  uint64_t index, uint64_t term) {
   // From here on a crash leaves the engine with a mixture; the mark says where the whole is.
-  const std::string numbers = Numbers(index, term);
+  const std::string numbers = EncodeNumbers(index, term);
   engine::WriteBatch batch;
   batch.Put(Cf::kRaft, kInstalling, numbers + path);
   RETURN_IF_ERROR(engine->Write(&batch));
@@ -136,7 +117,7 @@ absl::Status InstallSnapshotFile(FileSystem* fs, engine::KvEngine* engine, const
 absl::StatusOr<InstalledSnapshot> FinishInstallation(FileSystem* fs, engine::KvEngine* engine) {
   std::string value;
   ASSIGN_OR_RETURN(bool cut_short, engine->Get(Cf::kRaft, kInstalling, &value));
-  if (cut_short && !value.starts_with(Numbers(0, 0))) {
+  if (cut_short && !value.starts_with(EncodeNumbers(0, 0))) {
     if (value.size() < 16) return DataLoss("the marker of a snapshot being installed is damaged");
     RETURN_IF_ERROR(FillAndMark(fs, engine, value.substr(16), value.substr(0, 16)));
   }
@@ -152,7 +133,7 @@ absl::Status LockOutLegacyRelease(engine::KvEngine* engine) {
   if (marked) return absl::OkStatus();
   engine::WriteBatch batch;
   batch.Put(Cf::kRaft, kInstalling,
-            Numbers(0, 0) +
+            EncodeNumbers(0, 0) +
                 "the metadata (this pd-server is too old for this cluster: the cluster format is "
                 "above 7. Start a newer release on the same data directory)");
   RETURN_IF_ERROR(engine->Write(&batch));

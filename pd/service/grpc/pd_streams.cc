@@ -163,7 +163,7 @@ class QueryStream : public rpc::StreamHandler {
     }
     stream_.SendFramed(rpc::SerializeFramed(r));
     (r.header().has_error() ? counts_.failed : counts_.success)->Add();
-    ObserveSince(begun, &metrics_->query_seconds);
+    metrics_->query_seconds.Observe(clock_->Now() - begun);
     // A client that asks and does not read is not asked on.
     constexpr size_t kMaxPendingBytes = 32 << 20;
     if (stream_.pending_bytes() > kMaxPendingBytes) stream_.Pause();
@@ -210,11 +210,7 @@ class QueryStream : public rpc::StreamHandler {
     const MonotonicTime begun = clock_->Now();
     for (const auto& one : wanted) found->push_back(look_up(one));
     counted.asked.Add(static_cast<uint64_t>(wanted.size()));
-    ObserveSince(begun, &counted.seconds);
-  }
-
-  void ObserveSince(MonotonicTime begun, metrics::Histogram* histogram) const {
-    histogram->Observe(std::chrono::duration<double>(clock_->Now() - begun).count());
+    counted.seconds.Observe(clock_->Now() - begun);
   }
 
   // The region's id, 0 without one.

@@ -4,7 +4,6 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
-#include <charconv>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -13,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "lib/base/bytes.h"
 #include "lib/http/client.h"
 #include "lib/http/router.h"
 #include "lib/metrics/concurrency.h"
@@ -88,15 +88,6 @@ class HttpCall {
   metrics::Concurrency::Held under_way_;
 };
 using CallPtr = std::shared_ptr<HttpCall>;
-
-// nullopt unless all of `text` is a decimal number of this type.
-template <class T = uint64_t>
-std::optional<T> ParseDecimal(std::string_view text) {
-  T value = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size() ? std::optional(value)
-                                                                  : std::nullopt;
-}
 
 // strconv's error for text that is no number.
 std::string GoNumberError(std::string_view function, std::string_view text);

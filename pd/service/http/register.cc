@@ -37,11 +37,10 @@ std::unique_ptr<Api> RegisterHttpRoutes(const HttpContext& context, http::Router
   metrics::Family<metrics::Histogram>& seconds = context.registry->AddHistogramFamily(
       "pd_service_audit_handling_seconds", "Duration of REST API requests.", {"service", "method"},
       {0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10});
-  router->Observe(
-      context.cluster->host().clock,
-      [&seconds](const std::string& method, const std::string& pattern, Duration took) {
-        seconds.With({pattern, method}).Observe(std::chrono::duration<double>(took).count());
-      });
+  router->Observe(context.cluster->host().clock,
+                  [&seconds](const std::string& method, const std::string& pattern, Duration took) {
+                    seconds.With({pattern, method}).Observe(took);
+                  });
   routes->Route("GET", "/metrics", Served::kHere, [](Api& api, const CallPtr& call) {
     call->Raw(200, "text/plain; version=0.0.4; charset=utf-8", api.context().registry->Text());
   });

@@ -50,7 +50,7 @@ class TsoStream : public rpc::StreamHandler {
     response_.mutable_timestamp()->set_physical(last.physical);
     response_.mutable_timestamp()->set_logical(last.logical);
     stream_.SendFramed(rpc::SerializeFramed(response_));
-    metrics_.duration->Observe(std::chrono::duration<double>(host_->clock->Now() - begun).count());
+    metrics_.duration->Observe(host_->clock->Now() - begun);
     metrics_.batch->Observe(request_.count());
     return absl::OkStatus();
   }

@@ -98,8 +98,8 @@ StoreMetrics::StoreMetrics(metrics::Registry* registry, Clock* clock)
 
 void StoreMetrics::ObserveLogWrite(Duration waited, Duration took, size_t bytes, bool synced) {
   const double seconds = std::chrono::duration<double>(took).count();
-  write_wait_.Observe(std::chrono::duration<double>(waited).count());
-  write_loop_.Observe(std::chrono::duration<double>(waited + took).count());
+  write_wait_.Observe(waited);
+  write_loop_.Observe(waited + took);
   append_log.Observe(seconds);
   log_write_.Observe(seconds);
   if (synced) log_sync_.Observe(seconds);

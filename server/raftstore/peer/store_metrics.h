@@ -23,7 +23,7 @@ class StoreMetrics {
 
   MonotonicTime Now() const { return clock_->Now(); }
   void ObserveSince(MonotonicTime begin, metrics::Histogram* histogram) const {
-    histogram->Observe(std::chrono::duration<double>(clock_->Now() - begin).count());
+    histogram->Observe(clock_->Now() - begin);
   }
   // `type`: compact, batch-split, conf_change, transfer_leader, {prepare,commit,rollback}_merge;
   // `status`: all, success.

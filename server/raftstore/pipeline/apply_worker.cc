@@ -39,7 +39,7 @@ void ApplyWorker::Apply(std::vector<ApplyTask> tasks, TaskRunner* reply_to,
     CHECK(batch_.empty());
     StoreMetrics& metrics = *context_.metrics;
     const MonotonicTime begin = context_.clock->Now();
-    metrics.apply_wait.Observe(std::chrono::duration<double>(begin - submitted).count());
+    metrics.apply_wait.Observe(begin - submitted);
     bool durably = false;
     for (ApplyTask& task : tasks) {
       if (const absl::Status s = AddEntries(&task); !s.ok()) {

@@ -179,11 +179,10 @@ void LogGc::Truncate(const std::map<RegionId, Truncation>& truncations) {
     batch.CompactTo(region.value, to.index, to.term);
   }
   if (batch.empty()) return;
-  context_.log_writer->Append(
-      std::move(batch), /*sync=*/false, context_.strand, [this](const LogWritten& written) {
-        context_.metrics->log_gc.Observe(
-            std::chrono::duration<double>(written.end - written.begin).count());
-      });
+  context_.log_writer->Append(std::move(batch), /*sync=*/false, context_.strand,
+                              [this](const LogWritten& written) {
+                                context_.metrics->log_gc.Observe(written.end - written.begin);
+                              });
 }
 
 }  // namespace tikv::server

@@ -22,14 +22,6 @@ void Seal(std::string* chunk) {
   chunk->replace(0, 8, sum);
 }
 
-std::optional<std::string_view> TakeBytes(std::string_view* in) {
-  const auto size = GetVarint(in);
-  if (!size.has_value() || *size > in->size()) return std::nullopt;
-  const std::string_view bytes = in->substr(0, *size);
-  in->remove_prefix(*size);
-  return bytes;
-}
-
 }  // namespace
 
 SnapshotReader::SnapshotReader(std::shared_ptr<const engine::Snapshot> data, std::string_view start,
@@ -65,10 +57,8 @@ absl::Status SnapshotReader::FillFrom(std::string* chunk) {
   chunk->assign(8, '\0');
   chunk->push_back(static_cast<char>(engine::kDataCfs[family_]));
   do {  // At least one, however small the chunks are asked to be.
-    PutVarint(chunk, iterator_->key().size());
-    chunk->append(iterator_->key());
-    PutVarint(chunk, iterator_->value().size());
-    chunk->append(iterator_->value());
+    PutLengthPrefixed(chunk, iterator_->key());
+    PutLengthPrefixed(chunk, iterator_->value());
     ++keys_;
     iterator_->Next();
   } while (iterator_->Valid() && chunk->size() < chunk_bytes_);
@@ -113,8 +103,8 @@ absl::Status SnapshotBuilder::Add(std::string_view chunk) {
 
 absl::Status SnapshotBuilder::AddPairs(engine::Cf cf, std::string_view pairs) {
   while (!pairs.empty()) {
-    const auto key = TakeBytes(&pairs);
-    const auto value = key.has_value() ? TakeBytes(&pairs) : std::nullopt;
+    const auto key = GetLengthPrefixed(&pairs);
+    const auto value = key.has_value() ? GetLengthPrefixed(&pairs) : std::nullopt;
     if (!value.has_value()) return InvalidArgument("snapshot chunk {} is malformed", chunks_);
     RETURN_IF_ERROR(AddPair(cf, *key, *value));
   }

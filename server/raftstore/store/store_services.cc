@@ -62,7 +62,7 @@ void StoreServices::OnSnapshotSent(RegionId region, PeerId to, bool success, Dur
   metrics.snapshot_read.Add(bytes);
   metrics.snapshot_sent.Add(bytes);
   if (success) {
-    metrics.snapshot_send.Observe(std::chrono::duration<double>(took).count());
+    metrics.snapshot_send.Observe(took);
   } else {
     metrics.CountSnapshotTask("send_dropped");
   }

@@ -175,7 +175,7 @@ void RaftSender::EndBatch(StoreId store, Connection* connection, metrics::Counte
   if (connection->batch_messages == 0) return;
   reason->Add();
   const Duration waited = clock_->Now() - connection->batch_begin;
-  wait_seconds_.Observe(std::chrono::duration<double>(waited).count(), connection->batch_messages);
+  wait_seconds_.Observe(waited, connection->batch_messages);
   connection->Finish(clock_->Wall());
   if (connection->stream == nullptr) {
     connection->waiting.push_back(std::move(connection->batch));
@@ -215,7 +215,7 @@ void RaftSender::OnAddress(StoreId store, const std::shared_ptr<Connection>& con
                            absl::StatusOr<std::string> address) {
   connection->opening = false;
   const Duration asked = clock_->Now() - connection->last_open;
-  resolve_seconds_.Observe(std::chrono::duration<double>(asked).count());
+  resolve_seconds_.Observe(asked);
   if (!address.ok()) {
     LOG_WARN(log_, "cannot resolve a store's address", {"store_id", store.value},
              {"error", Message(address.status())});

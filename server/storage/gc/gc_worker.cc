@@ -213,8 +213,7 @@ void GcWorker::OnRegion(absl::StatusOr<RegionDetails> details) {
 
 void GcWorker::Search() {
   if (!visit_.batch.resume) {
-    metrics_.search_seconds.Observe(
-        std::chrono::duration<double>(deps_.clock->Now() - visit_.began).count());
+    metrics_.search_seconds.Observe(deps_.clock->Now() - visit_.began);
     return FinishRegion();
   }
   visit_.header.begin = deps_.clock->Now();

@@ -225,7 +225,7 @@ void LockWaits::End(Queues::iterator queue, Waiters::iterator it, WaitEnd end) {
     queues_.erase(queue);
   }
   waiters_.Set(static_cast<double>(--count_));
-  seconds_.Observe(std::chrono::duration<double>(clock_->Now() - waiting.since).count());
+  seconds_.Observe(clock_->Now() - waiting.since);
   strand_->Cancel(waiting.timer);
   std::move(waiting.waiter.done)(std::move(end));
 }
