@@ -79,21 +79,6 @@ void AddShares(uint64_t total, uint64_t free, ServerInfoItem* item) {
 // What may wait for a client that does not read.
 constexpr size_t kMaxPendingBytes = size_t{32} << 20;
 
-// One call of search_log: a request, then answers.
-class SearchHandler : public rpc::TypedStreamHandler<diagnosticspb::SearchLogRequest> {
- public:
-  using Start = std::function<void(const diagnosticspb::SearchLogRequest&)>;
-  explicit SearchHandler(Start start) : start_(std::move(start)) {}
-  void OnMessage(const diagnosticspb::SearchLogRequest& request) override {
-    if (start_) std::exchange(start_, nullptr)(request);
-  }
-  void OnHalfClose() override {}
-  void OnClosed(const absl::Status&) override {}
-
- private:
-  Start start_;
-};
-
 }  // namespace
 
 void DiagnosticsService::Search(const diagnosticspb::SearchLogRequest& request,
@@ -114,13 +99,10 @@ void DiagnosticsService::Search(const diagnosticspb::SearchLogRequest& request,
 }
 
 void DiagnosticsService::Register(rpc::Server* server) {
-  rpc::Stream<diagnosticspb::SearchLogRequest, diagnosticspb::SearchLogResponse>(
-      *server, "/diagnosticspb.Diagnostics/search_log",
-      [this](rpc::TypedStream<diagnosticspb::SearchLogResponse> stream, const rpc::CallContext&) {
-        return std::make_unique<SearchHandler>(
-            [this, stream](const diagnosticspb::SearchLogRequest& request) {
-              Search(request, stream);
-            });
+  rpc::EachMessage<diagnosticspb::SearchLogRequest, diagnosticspb::SearchLogResponse>(
+      *server, "/diagnosticspb.Diagnostics/search_log", rpc::AtHalfClose::kStayOpen,
+      [this, started = false](const auto& request, const auto& stream) mutable {
+        if (!std::exchange(started, true)) Search(request, stream);
       });
   rpc::Unary<ServerInfoRequest, Response>(
       *server, "/diagnosticspb.Diagnostics/server_info",

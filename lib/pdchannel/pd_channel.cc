@@ -23,13 +23,8 @@ std::string PdChannel::leader_url() const { return impl_->leader_url(); }
 bool PdChannel::reaches_leader() const { return impl_->reaches_leader(); }
 
 void PdChannel::WaitForLeader(Duration timeout, Callback<absl::Status> done) {
-  impl_->strand()->Post([impl = impl_, timeout, done = std::move(done)]() mutable {
-    auto call = std::make_shared<PendingCall>();
-    call->deadline = impl->clock()->Now() + timeout;
-    call->done = [done = std::move(done)](absl::StatusOr<std::string> result) mutable {
-      std::move(done)(result.status());
-    };
-    impl->Start(std::move(call));
+  Unary("", nullptr, timeout, [done = std::move(done)](absl::StatusOr<std::string> result) mutable {
+    std::move(done)(result.status());
   });
 }
 

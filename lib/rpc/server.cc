@@ -95,6 +95,13 @@ void Server::RegisterStream(std::string path, StreamFactory factory) {
   impl_->shared->methods[std::move(path)] = Method{.stream = std::move(factory)};
 }
 
+void Server::RegisterRefusal(std::string path, const absl::Status& status) {
+  RegisterStream(std::move(path), [status](ServerStream stream, const CallContext&) {
+    stream.Finish(status);
+    return nullptr;
+  });
+}
+
 void Server::LimitMessages(std::string_view path, size_t max_bytes) {
   impl_->shared->methods.find(path)->second.max_message_bytes = max_bytes;
 }

@@ -187,7 +187,7 @@ class StreamHandler {
   virtual void OnDrained() {}
   // The last call.  OK: finished by us and all sent.  Else why it broke: CANCELLED by the client or
   // with the connection, DEADLINE_EXCEEDED, RESOURCE_EXHAUSTED, ...
-  virtual void OnClosed(const absl::Status& reason) = 0;
+  virtual void OnClosed(const absl::Status& reason) {}
 };
 
 // Makes the handler of a new stream.  May already use `stream`; may return null after Finish.
@@ -215,6 +215,8 @@ class Server {
   // Unknown paths answer UNIMPLEMENTED.  A path may be registered again; the last one counts.
   void RegisterUnary(std::string path, UnaryHandler handler);
   void RegisterStream(std::string path, StreamFactory factory);
+  // Ends every call of the method with `status`, without reading it.
+  void RegisterRefusal(std::string path, const absl::Status& status);
   // Refuses larger messages of this method by their length alone: RESOURCE_EXHAUSTED.  For what is
   // never that large, so that nobody can keep a loop busy with it.  REQUIRES: it is registered.
   void LimitMessages(std::string_view path, size_t max_bytes);

@@ -7,15 +7,7 @@
 namespace tikv::rpc {
 namespace {
 
-using Field = ServerStats::Counter ServerStats::*;
-
-struct Named {
-  const char* name;
-  Field field;
-  const char* help;
-};
-
-constexpr Named kGauges[] = {
+constexpr NamedStat kGauges[] = {
     {"connections", &ServerStats::connections, "Open connections."},
     {"streams", &ServerStats::streams, "Open streams."},
     {"calls", &ServerStats::calls, "Calls whose handler has not finished."},
@@ -23,62 +15,63 @@ constexpr Named kGauges[] = {
      "Bytes received but not yet passed to a handler."},
     {"output_bytes", &ServerStats::output_bytes, "Bytes queued for clients."},
 };
-constexpr Named kTotals[] = {
+constexpr NamedStat kTotals[] = {
     {"requests_total", &ServerStats::requests, "Calls started."},
     {"received_bytes_total", &ServerStats::bytes_in, "Bytes received."},
     {"sent_bytes_total", &ServerStats::bytes_out, "Bytes sent."},
 };
 // What options.h says about each.
-constexpr Named kEvents[] = {
-    {"accepted", &ServerStats::accepted, nullptr},
-    {"accept_errors", &ServerStats::accept_errors, nullptr},
-    {"gave_up", &ServerStats::gave_up, nullptr},
-    {"http_handed_over", &ServerStats::http_handed_over, nullptr},
-    {"sent_away", &ServerStats::sent_away, nullptr},
-    {"refused_connections", &ServerStats::refused_connections, nullptr},
-    {"evicted_idle", &ServerStats::evicted_idle, nullptr},
-    {"unknown_protocol", &ServerStats::unknown_protocol, nullptr},
-    {"tls_errors", &ServerStats::tls_errors, nullptr},
-    {"tls_reloads", &ServerStats::tls_reloads, nullptr},
-    {"tls_reload_errors", &ServerStats::tls_reload_errors, nullptr},
-    {"protocol_errors", &ServerStats::protocol_errors, nullptr},
-    {"header_limit", &ServerStats::header_limit, nullptr},
-    {"continuation_limit", &ServerStats::continuation_limit, nullptr},
-    {"reset_flood", &ServerStats::reset_flood, nullptr},
-    {"control_flood", &ServerStats::control_flood, nullptr},
-    {"message_limit", &ServerStats::message_limit, nullptr},
-    {"inflate_limit", &ServerStats::inflate_limit, nullptr},
-    {"unknown_encoding", &ServerStats::unknown_encoding, nullptr},
-    {"decode_errors", &ServerStats::decode_errors, nullptr},
-    {"unknown_method", &ServerStats::unknown_method, nullptr},
-    {"bad_request", &ServerStats::bad_request, nullptr},
-    {"abandoned_limit", &ServerStats::abandoned_limit, nullptr},
-    {"output_limit", &ServerStats::output_limit, nullptr},
-    {"handshake_timeouts", &ServerStats::handshake_timeouts, nullptr},
-    {"stall_timeouts", &ServerStats::stall_timeouts, nullptr},
-    {"idle_timeouts", &ServerStats::idle_timeouts, nullptr},
-    {"keepalive_timeouts", &ServerStats::keepalive_timeouts, nullptr},
-    {"deadline_exceeded", &ServerStats::deadline_exceeded, nullptr},
-    {"cancelled", &ServerStats::cancelled, nullptr},
-    {"dropped_responders", &ServerStats::dropped_responders, nullptr},
-    {"parked", &ServerStats::parked, nullptr},
+constexpr NamedStat kEvents[] = {
+    {"accepted", &ServerStats::accepted},
+    {"gave_up", &ServerStats::gave_up},
+    {"http_handed_over", &ServerStats::http_handed_over},
+    {"sent_away", &ServerStats::sent_away},
+    {"tls_reloads", &ServerStats::tls_reloads},
+    {"deadline_exceeded", &ServerStats::deadline_exceeded},
+    {"cancelled", &ServerStats::cancelled},
+    {"parked", &ServerStats::parked},
 };
-static_assert(std::size(kGauges) + std::size(kTotals) + std::size(kEvents) ==
+constexpr NamedStat kRefusals[] = {
+    {"accept_errors", &ServerStats::accept_errors},
+    {"refused_connections", &ServerStats::refused_connections},
+    {"evicted_idle", &ServerStats::evicted_idle},
+    {"unknown_protocol", &ServerStats::unknown_protocol},
+    {"tls_errors", &ServerStats::tls_errors},
+    {"tls_reload_errors", &ServerStats::tls_reload_errors},
+    {"protocol_errors", &ServerStats::protocol_errors},
+    {"header_limit", &ServerStats::header_limit},
+    {"continuation_limit", &ServerStats::continuation_limit},
+    {"reset_flood", &ServerStats::reset_flood},
+    {"control_flood", &ServerStats::control_flood},
+    {"message_limit", &ServerStats::message_limit},
+    {"inflate_limit", &ServerStats::inflate_limit},
+    {"unknown_encoding", &ServerStats::unknown_encoding},
+    {"decode_errors", &ServerStats::decode_errors},
+    {"unknown_method", &ServerStats::unknown_method},
+    {"bad_request", &ServerStats::bad_request},
+    {"abandoned_limit", &ServerStats::abandoned_limit},
+    {"output_limit", &ServerStats::output_limit},
+    {"handshake_timeouts", &ServerStats::handshake_timeouts},
+    {"stall_timeouts", &ServerStats::stall_timeouts},
+    {"idle_timeouts", &ServerStats::idle_timeouts},
+    {"keepalive_timeouts", &ServerStats::keepalive_timeouts},
+    {"dropped_responders", &ServerStats::dropped_responders},
+};
+static_assert(std::size(kGauges) + std::size(kTotals) + std::size(kEvents) + std::size(kRefusals) ==
               sizeof(ServerStats) / sizeof(ServerStats::Counter));
 
 void Collect(const ServerStats& stats, const std::string& prefix, const metrics::Labels& labels,
              metrics::Samples* out) {
-  auto value = [&stats](Field field) {
-    return static_cast<double>((stats.*field).load(std::memory_order_relaxed));
-  };
-  for (const Named& n : kGauges) out->AddGauge(prefix + n.name, n.help, labels, value(n.field));
-  for (const Named& n : kTotals) out->AddCounter(prefix + n.name, n.help, labels, value(n.field));
-  for (const Named& n : kEvents) {
+  for (const NamedStat& n : kGauges) out->AddGauge(prefix + n.name, n.help, labels, n.Of(stats));
+  for (const NamedStat& n : kTotals) out->AddCounter(prefix + n.name, n.help, labels, n.Of(stats));
+  const auto add_event = [&](const NamedStat& n) {
     metrics::Labels typed = labels;
     typed.emplace_back("type", n.name);
     out->AddCounter(prefix + "events_total", "Connection events of the gRPC server.",
-                    std::move(typed), value(n.field));
-  }
+                    std::move(typed), n.Of(stats));
+  };
+  for (const NamedStat& n : kEvents) add_event(n);
+  for (const NamedStat& n : kRefusals) add_event(n);
 }
 
 void CollectValidity(const ValidityPeriod& period, const std::string& prefix, const char* type,
@@ -92,6 +85,9 @@ void CollectValidity(const ValidityPeriod& period, const std::string& prefix, co
 }
 
 }  // namespace
+
+std::span<const NamedStat> GaugeStats() { return kGauges; }
+std::span<const NamedStat> RefusalStats() { return kRefusals; }
 
 ServerMetrics::ServerMetrics(const Server* server, std::string prefix, metrics::Labels labels,
                              metrics::Registry* registry)

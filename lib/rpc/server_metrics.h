@@ -2,13 +2,29 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 
 #include "lib/metrics/metrics.h"
+#include "lib/rpc/options.h"
 
 namespace tikv::rpc {
 
 class Server;
+
+// One of ServerStats under its exported name.
+struct NamedStat {
+  double Of(const ServerStats& stats) const {
+    return static_cast<double>((stats.*field).load(std::memory_order_relaxed));
+  }
+
+  const char* name;
+  ServerStats::Counter ServerStats::*field;
+  const char* help = nullptr;
+};
+std::span<const NamedStat> GaugeStats();
+// What the server's limits and checks have turned away.
+std::span<const NamedStat> RefusalStats();
 
 // Has the registry show the server's statistics as <prefix>_..., as long as this object lives:
 // gauges, bytes and requests each under a name of their own, whatever else happened as

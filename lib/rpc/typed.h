@@ -30,22 +30,16 @@ std::string SerializeBytes(const google::protobuf::MessageLite& message);
 
 // RawResponder for messages; the same rules.
 template <class Response>
-class Responder {
+class Responder : public RawResponder {
  public:
   Responder() = default;
-  explicit Responder(RawResponder raw) : raw_(std::move(raw)) {}
+  explicit Responder(RawResponder raw) : RawResponder(std::move(raw)) {}
 
-  void Reply(const Response& response) { raw_.ReplyFramed(SerializeFramed(response)); }
-  void Fail(absl::Status status) { raw_.Fail(std::move(status)); }
+  void Reply(const Response& response) { ReplyFramed(SerializeFramed(response)); }
   // For the outcome of StatusOr work.
   void Finish(const absl::StatusOr<Response>& result) {
     result.ok() ? Reply(*result) : Fail(result.status());
   }
-  CallContext context() const { return raw_.context(); }
-  explicit operator bool() const { return static_cast<bool>(raw_); }
-
- private:
-  RawResponder raw_;
 };
 
 // Handler: void(const Request&, const CallContext&, Responder<Response>).
@@ -65,24 +59,13 @@ void Unary(Server& server, std::string path, Handler handler) {
 
 // ServerStream for messages; the same rules.
 template <class Response>
-class TypedStream {
+class TypedStream : public ServerStream {
  public:
   TypedStream() = default;
-  explicit TypedStream(ServerStream raw) : raw_(std::move(raw)) {}
+  explicit TypedStream(ServerStream raw) : ServerStream(std::move(raw)) {}
 
-  bool Send(const Response& response) const { return raw_.SendFramed(SerializeFramed(response)); }
-  void Finish(absl::Status status, Metadata trailers = {}) const {
-    raw_.Finish(std::move(status), std::move(trailers));
-  }
-  size_t pending_bytes() const { return raw_.pending_bytes(); }
-  void Pause() const { raw_.Pause(); }
-  void Resume() const { raw_.Resume(); }
-  CallContext context() const { return raw_.context(); }
-  const ServerStream& raw() const { return raw_; }
-  explicit operator bool() const { return static_cast<bool>(raw_); }
-
- private:
-  ServerStream raw_;
+  bool Send(const Response& response) const { return SendFramed(SerializeFramed(response)); }
+  const ServerStream& raw() const { return *this; }
 };
 
 // StreamHandler for messages; the same rules.
@@ -94,7 +77,7 @@ class TypedStreamHandler {
   virtual void OnCaughtUp() {}
   virtual void OnHalfClose() = 0;
   virtual void OnDrained() {}
-  virtual void OnClosed(const absl::Status& reason) = 0;
+  virtual void OnClosed(const absl::Status& reason) {}
 };
 
 namespace internal {
@@ -144,6 +127,29 @@ void Stream(Server& server, std::string path, Factory factory) {
                           return std::make_unique<internal::TypedStreamAdapter<Request>>(
                               std::move(stream), std::move(handler));
                         });
+}
+
+// What becomes of a stream once its client has sent everything.
+enum class AtHalfClose { kFinish, kStayOpen };
+
+// A stream that only reacts to messages.  Each stream gets its own copy of the handler:
+// void(const Request&, const TypedStream<Response>&).
+template <class Request, class Response, class Handler>
+void EachMessage(Server& server, std::string path, AtHalfClose end, Handler handler) {
+  struct Each : TypedStreamHandler<Request> {
+    Each(TypedStream<Response> s, AtHalfClose e, Handler h)
+        : stream(std::move(s)), at_end(e), handle(std::move(h)) {}
+    void OnMessage(const Request& request) override { handle(request, stream); }
+    void OnHalfClose() override {
+      if (at_end == AtHalfClose::kFinish) stream.Finish(absl::OkStatus());
+    }
+    const TypedStream<Response> stream;
+    const AtHalfClose at_end;
+    Handler handle;
+  };
+  Stream<Request, Response>(server, std::move(path), [=](auto stream, const CallContext&) {
+    return std::make_unique<Each>(std::move(stream), end, handler);
+  });
 }
 
 // Calls a unary method.  An answer that does not parse is INTERNAL.

@@ -15,23 +15,6 @@ HealthCheckResponse Serving() {
   return response;
 }
 
-class WatchHandler : public rpc::TypedStreamHandler<HealthCheckRequest> {
- public:
-  explicit WatchHandler(rpc::TypedStream<HealthCheckResponse> stream)
-      : stream_(std::move(stream)) {}
-  // The state does not change while the process lives, so one message is all.
-  void OnMessage(const HealthCheckRequest& request) override {
-    HealthCheckResponse response = Serving();
-    if (!request.service().empty()) response.set_status(HealthCheckResponse::SERVICE_UNKNOWN);
-    stream_.Send(response);
-  }
-  void OnHalfClose() override {}
-  void OnClosed(const absl::Status&) override {}
-
- private:
-  const rpc::TypedStream<HealthCheckResponse> stream_;
-};
-
 }  // namespace
 
 void RegisterHealth(rpc::Server* server) {
@@ -42,10 +25,13 @@ void RegisterHealth(rpc::Server* server) {
         if (!request.service().empty()) return responder.Fail(NotFound("unknown service"));
         responder.Reply(Serving());
       });
-  rpc::Stream<HealthCheckRequest, HealthCheckResponse>(
-      *server, "/grpc.health.v1.Health/Watch",
-      [](rpc::TypedStream<HealthCheckResponse> stream, const rpc::CallContext&) {
-        return std::make_unique<WatchHandler>(std::move(stream));
+  // The status never changes, so one message is all; the stream stays open.
+  rpc::EachMessage<HealthCheckRequest, HealthCheckResponse>(
+      *server, "/grpc.health.v1.Health/Watch", rpc::AtHalfClose::kStayOpen,
+      [](const HealthCheckRequest& request, const auto& stream) {
+        HealthCheckResponse response = Serving();
+        if (!request.service().empty()) response.set_status(HealthCheckResponse::SERVICE_UNKNOWN);
+        stream.Send(response);
       });
 }
 

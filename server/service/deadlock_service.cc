@@ -4,24 +4,6 @@
 
 namespace tikv::server {
 
-class DeadlockService::Stream : public rpc::TypedStreamHandler<deadlock::DeadlockRequest> {
- public:
-  Stream(DeadlockService* service, rpc::TypedStream<deadlock::DeadlockResponse> out)
-      : service_(service), out_(std::move(out)) {}
-
-  void OnMessage(const deadlock::DeadlockRequest& request) override {
-    constexpr size_t kMaxUnreadBytes = 1 << 20;
-    if (out_.pending_bytes() > kMaxUnreadBytes) return;
-    if (const auto found = service_->Apply(request)) out_.Send(*found);
-  }
-  void OnHalfClose() override { out_.Finish(absl::OkStatus()); }
-  void OnClosed(const absl::Status&) override {}
-
- private:
-  DeadlockService* const service_;
-  const rpc::TypedStream<deadlock::DeadlockResponse> out_;
-};
-
 DeadlockService::DeadlockService(Clock* clock, metrics::Registry* registry)
     : clock_(clock),
       seconds_(registry->AddHistogram("tikv_lock_manager_detect_duration",
@@ -29,10 +11,12 @@ DeadlockService::DeadlockService(Clock* clock, metrics::Registry* registry)
                                       metrics::ExponentialBounds(0.0001, 2, 20))) {}
 
 void DeadlockService::Register(rpc::Server* server, size_t max_key_bytes) {
-  rpc::Stream<deadlock::DeadlockRequest, deadlock::DeadlockResponse>(
-      *server, std::string(kDetectPath),
-      [this](rpc::TypedStream<deadlock::DeadlockResponse> out, const rpc::CallContext&) {
-        return std::make_unique<Stream>(this, std::move(out));
+  rpc::EachMessage<deadlock::DeadlockRequest, deadlock::DeadlockResponse>(
+      *server, std::string(kDetectPath), rpc::AtHalfClose::kFinish,
+      [this](const deadlock::DeadlockRequest& request, const auto& out) {
+        constexpr size_t kMaxUnreadBytes = 1 << 20;
+        if (out.pending_bytes() > kMaxUnreadBytes) return;
+        if (const auto found = Apply(request)) out.Send(*found);
       });
   // A message holds one key.
   server->LimitMessages(std::string(kDetectPath), max_key_bytes + (8 << 10));

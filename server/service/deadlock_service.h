@@ -22,8 +22,6 @@ class DeadlockService {
   void SetLongestWait(Duration wait);
 
  private:
-  class Stream;
-
   std::optional<deadlock::DeadlockResponse> Apply(const deadlock::DeadlockRequest& request);
 
   Clock* const clock_;

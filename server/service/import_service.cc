@@ -302,7 +302,6 @@ class DuplicateDetectHandler : public rpc::TypedStreamHandler<sst::DuplicateDete
     if (!started_) out_.Finish(InvalidArgument("the stream ended without a request"));
   }
   void OnDrained() override { stream_->OnDrained(); }
-  void OnClosed(const absl::Status&) override {}
 
  private:
   const rpc::TypedStream<sst::DuplicateDetectResponse> out_;
@@ -428,14 +427,11 @@ void AddImportControlCalls(rpc::Server* server, Importer* importer) {
 void AddUnsupportedImportCalls(rpc::Server* server) {
   for (const char* method :
        {"Upload", "BatchDownload", "BatchDownloadLatestMVCC", "Apply", "Compact"}) {
-    server->RegisterStream(ImportPath(method), [method](rpc::ServerStream stream,
-                                                        const rpc::CallContext&) {
-      stream.Finish(Unimplemented(
-          "ImportSST.{} is not supported: this store imports data only through Download, Write or "
-          "RawWrite, followed by Ingest or MultiIngest",
-          method));
-      return std::unique_ptr<rpc::StreamHandler>();
-    });
+    server->RegisterRefusal(ImportPath(method),
+                            Unimplemented("ImportSST.{} is not supported: this store imports data "
+                                          "only through Download, Write or "
+                                          "RawWrite, followed by Ingest or MultiIngest",
+                                          method));
   }
 }
 

@@ -156,7 +156,6 @@ class MessagesHandler : public rpc::StreamHandler {
     if (!welcome.ok()) stream_.Finish(welcome);
   }
   void OnHalfClose() override { stream_.Finish(absl::OkStatus()); }
-  void OnClosed(const absl::Status&) override {}
 
  private:
   const uint64_t from_;

@@ -86,21 +86,6 @@ void KeepAlive(EtcdContext* context, int64_t id, KeepAliveStream stream) {
   context->store->replica().AskLease(meta::CallMethod::kRenewLease, id, std::move(reply));
 }
 
-class KeepAliveHandler : public rpc::TypedStreamHandler<LeaseKeepAliveRequest> {
- public:
-  KeepAliveHandler(EtcdContext* context, KeepAliveStream stream)
-      : context_(context), stream_(std::move(stream)) {}
-  void OnMessage(const LeaseKeepAliveRequest& request) override {
-    KeepAlive(context_, request.id(), stream_);
-  }
-  void OnHalfClose() override { stream_.Finish(absl::OkStatus()); }
-  void OnClosed(const absl::Status&) override {}
-
- private:
-  EtcdContext* const context_;
-  const KeepAliveStream stream_;
-};
-
 void Revoke(EtcdContext* context, const LeaseRevokeRequest& request,
             Reply<LeaseRevokeResponse> reply) {
   Submit<LeaseRevokeResponse>(context, CommandType::kLeaseRevoke, request, std::move(reply));
@@ -113,11 +98,9 @@ void RegisterLease(EtcdContext* context) {
   Serve(context, "/etcdserverpb.Lease/LeaseRevoke", "/v3/lease/revoke", Revoke);
   Serve(context, "/etcdserverpb.Lease/LeaseTimeToLive", "/v3/lease/timetolive", TimeToLive);
   Serve(context, "/etcdserverpb.Lease/LeaseLeases", "/v3/lease/leases", ListLeases);
-  rpc::Stream<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
-      *context->server, "/etcdserverpb.Lease/LeaseKeepAlive",
-      [context](KeepAliveStream stream, const rpc::CallContext&) {
-        return std::make_unique<KeepAliveHandler>(context, std::move(stream));
-      });
+  rpc::EachMessage<LeaseKeepAliveRequest, LeaseKeepAliveResponse>(
+      *context->server, "/etcdserverpb.Lease/LeaseKeepAlive", rpc::AtHalfClose::kFinish,
+      [context](const auto& request, const auto& out) { KeepAlive(context, request.id(), out); });
 }
 
 }  // namespace tikv::pd::etcd

@@ -146,14 +146,10 @@ void RegisterMaintenance(EtcdContext* context) {
   Serve(context, "/etcdserverpb.Maintenance/HashKV", {}, ServeHashKv);
   Serve(context, "/etcdserverpb.Maintenance/MoveLeader", {}, MoveLeader);
   Serve(context, "/etcdserverpb.Maintenance/Downgrade", {}, Downgrade);
-  context->server->RegisterStream(
+  context->server->RegisterRefusal(
       "/etcdserverpb.Maintenance/Snapshot",
-      [](rpc::ServerStream stream, const rpc::CallContext&) -> std::unique_ptr<rpc::StreamHandler> {
-        stream.Finish(
-            Unimplemented("snapshots are not supported: the metadata is not a bbolt file; add a "
-                          "member to get another copy"));
-        return nullptr;
-      });
+      Unimplemented("snapshots are not supported: the metadata is not a bbolt file; add a "
+                    "member to get another copy"));
 }
 
 }  // namespace tikv::pd::etcd

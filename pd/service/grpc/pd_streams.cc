@@ -129,7 +129,6 @@ class BucketStream : public rpc::StreamHandler {
     stream_.SendFramed(rpc::SerializeFramed(r));
     stream_.Finish(absl::OkStatus());
   }
-  void OnClosed(const absl::Status&) override {}
 
  private:
   Cluster* cluster_;
@@ -170,7 +169,6 @@ class QueryStream : public rpc::StreamHandler {
   }
   void OnHalfClose() override { stream_.Finish(absl::OkStatus()); }
   void OnDrained() override { stream_.Resume(); }
-  void OnClosed(const absl::Status&) override {}
 
  private:
   // An id of two bytes costs hundreds in the answer, and heartbeats wait meanwhile.  Clients
@@ -243,15 +241,9 @@ void PdService::RegisterStreams() {
   Stream("/pdpb.PD/QueryRegion", kFollowerReads, [this](rpc::ServerStream s) {
     return std::make_unique<QueryStream>(cluster_, &metrics_, std::move(s));
   });
-  auto refuse = [&](const std::string& name, const std::string& text) {
-    server_->RegisterStream("/pdpb.PD/" + name,
-                            [text](rpc::ServerStream s, const rpc::CallContext&) {
-                              s.Finish(Unimplemented("{}", text));
-                              return nullptr;
-                            });
-  };
-  refuse("SyncRegions", "SyncRegions is not supported");
-  refuse("WatchGCSafePointV2", "WatchGCSafePointV2 is obsolete");
+  server_->RegisterRefusal("/pdpb.PD/SyncRegions", Unimplemented("SyncRegions is not supported"));
+  server_->RegisterRefusal("/pdpb.PD/WatchGCSafePointV2",
+                           Unimplemented("WatchGCSafePointV2 is obsolete"));
 }
 
 }  // namespace tikv::pd

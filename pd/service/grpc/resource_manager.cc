@@ -137,7 +137,6 @@ class TokenStream : public rpc::StreamHandler {
     stream_.SendFramed(rpc::SerializeFramed(r));
   }
   void OnHalfClose() override { stream_.Finish(absl::OkStatus()); }
-  void OnClosed(const absl::Status&) override {}
 
  private:
   rpc::ServerStream stream_;

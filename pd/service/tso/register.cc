@@ -32,7 +32,6 @@ class TsoStream : public rpc::StreamHandler {
     if (absl::Status status = Answer(bytes); !status.ok()) stream_.Finish(std::move(status));
   }
   void OnHalfClose() override { stream_.Finish(absl::OkStatus()); }
-  void OnClosed(const absl::Status&) override {}
 
  private:
   absl::Status Answer(std::string_view bytes) {
