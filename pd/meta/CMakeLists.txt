@@ -1,5 +1,5 @@
 tikv_library(NAME pd_meta_mvcc PCH proto
-  SOURCES errors.cc kv.cc mvcc/checks.cc mvcc/command.cc mvcc/history.cc mvcc/layout.cc mvcc/lessor.cc mvcc/range.cc
+  SOURCES kv.cc mvcc/checks.cc mvcc/command.cc mvcc/history.cc mvcc/layout.cc mvcc/lessor.cc mvcc/range.cc
           mvcc/state_machine.cc mvcc/txn.cc mvcc/view.cc mvcc/writer.cc
   DEPS lib_base lib_engine proto absl::status)
 tikv_library(NAME pd_meta PCH proto

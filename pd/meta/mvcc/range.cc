@@ -90,15 +90,6 @@ bool HoldsFor(const Condition& c, const KeyValue* kv) {
 
 }  // namespace
 
-void ToProto(KeyValue kv, mvccpb::KeyValue* out) {
-  out->set_key(std::move(kv.key));
-  out->set_value(std::move(kv.value));
-  out->set_create_revision(kv.create_revision);
-  out->set_mod_revision(kv.mod_revision);
-  out->set_version(kv.version);
-  out->set_lease(kv.lease);
-}
-
 absl::StatusOr<RangeResponse> ExecuteRange(const View& view, const RangeRequest& r) {
   const size_t limit = r.limit() > 0 ? static_cast<size_t>(r.limit()) : SIZE_MAX;
   std::vector<KeyValue> kvs;

@@ -10,9 +10,6 @@ class Compare;
 class RangeRequest;
 class RangeResponse;
 }  // namespace etcdserverpb
-namespace mvccpb {
-class KeyValue;
-}
 
 namespace tikv::pd::meta {
 
@@ -26,6 +23,15 @@ absl::StatusOr<etcdserverpb::RangeResponse> ExecuteRange(const View& view,
 // and fails every comparison of its value.
 absl::StatusOr<bool> Holds(const View& view, const etcdserverpb::Compare& condition);
 
-void ToProto(KeyValue kv, mvccpb::KeyValue* out);
+// Message: etcd's KeyValue, or its namesake in meta_storagepb.
+template <class Message>
+void ToProto(KeyValue kv, Message* out) {
+  out->set_key(std::move(kv.key));
+  out->set_value(std::move(kv.value));
+  out->set_create_revision(kv.create_revision);
+  out->set_mod_revision(kv.mod_revision);
+  out->set_version(kv.version);
+  out->set_lease(kv.lease);
+}
 
 }  // namespace tikv::pd::meta

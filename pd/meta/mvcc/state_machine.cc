@@ -154,18 +154,19 @@ absl::Status StateMachine::ApplyNothing(uint64_t index) {
 }
 
 absl::StatusOr<Response> StateMachine::Dispatch(const Command& command, Writer* writer) {
+  const auto has_lease = [this](int64_t id) { return HasLease(id); };
   switch (command.type) {
     case CommandType::kPut: {
       ASSIGN_OR_RETURN(auto request, Parse<etcdserverpb::PutRequest>(command));
-      return Put(request, writer);
+      return ExecutePut(request, {compact_revision_, has_lease}, writer);
     }
     case CommandType::kDeleteRange: {
       ASSIGN_OR_RETURN(auto request, Parse<etcdserverpb::DeleteRangeRequest>(command));
-      return DeleteRange(request, writer);
+      return ExecuteDelete(request, writer);
     }
     case CommandType::kTxn: {
       ASSIGN_OR_RETURN(auto request, Parse<etcdserverpb::TxnRequest>(command));
-      return Txn(request, writer);
+      return ExecuteTxn(request, {compact_revision_, has_lease}, writer);
     }
     case CommandType::kCompaction: {
       ASSIGN_OR_RETURN(auto request, Parse<etcdserverpb::CompactionRequest>(command));
@@ -192,23 +193,6 @@ absl::StatusOr<Response> StateMachine::Dispatch(const Command& command, Writer* 
       "the log holds a metadata command of unknown type {}; it was written by a newer "
       "release",
       static_cast<int>(command.type));
-}
-
-absl::StatusOr<Response> StateMachine::Put(const etcdserverpb::PutRequest& request,
-                                           Writer* writer) {
-  auto has_lease = [this](int64_t id) { return HasLease(id); };
-  return ExecutePut(request, {compact_revision_, has_lease}, writer);
-}
-
-absl::StatusOr<Response> StateMachine::DeleteRange(const etcdserverpb::DeleteRangeRequest& request,
-                                                   Writer* writer) {
-  return ExecuteDelete(request, writer);
-}
-
-absl::StatusOr<Response> StateMachine::Txn(const etcdserverpb::TxnRequest& request,
-                                           Writer* writer) {
-  auto has_lease = [this](int64_t id) { return HasLease(id); };
-  return ExecuteTxn(request, {compact_revision_, has_lease}, writer);
 }
 
 absl::StatusOr<Response> StateMachine::Compaction(const etcdserverpb::CompactionRequest& request) {

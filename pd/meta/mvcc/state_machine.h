@@ -100,10 +100,6 @@ class StateMachine {
   absl::Status Load();
   absl::Status LoadTables();
   absl::StatusOr<Response> Dispatch(const Command& command, Writer* writer);
-  absl::StatusOr<Response> Put(const etcdserverpb::PutRequest& request, Writer* writer);
-  absl::StatusOr<Response> DeleteRange(const etcdserverpb::DeleteRangeRequest& request,
-                                       Writer* writer);
-  absl::StatusOr<Response> Txn(const etcdserverpb::TxnRequest& request, Writer* writer);
   absl::StatusOr<Response> Compaction(const etcdserverpb::CompactionRequest& request);
   absl::StatusOr<Response> LeaseGrant(const etcdserverpb::LeaseGrantRequest& request);
   absl::StatusOr<Response> LeaseRevoke(const etcdserverpb::LeaseRevokeRequest& request,

@@ -277,14 +277,8 @@ void ReplicatedStore::ChooseClusterId(uint64_t term) {
 
 uint64_t ReadClusterId(const StateMachine& machine) {
   const StateMachine::ReadView view = machine.TakeSnapshot();
-  uint64_t id = 0;
-  const absl::Status read =
-      View(*view.snapshot, view.revision)
-          .Scan(KeyRange::Single(std::string(kClusterIdKey)), false, [&](const KeyValue& kv) {
-            if (kv.value.size() == 8) id = GetBig64(kv.value);
-            return true;
-          });
-  return read.ok() ? id : 0;
+  const auto kv = View(*view.snapshot, view.revision).Get(kClusterIdKey).value_or(std::nullopt);
+  return kv && kv->value.size() == 8 ? GetBig64(kv->value) : 0;
 }
 
 void ReplicatedStore::LoadClusterId() {

@@ -94,20 +94,18 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
           const bool gone = batch.compact_revision != 0 ||
                             std::any_of(batch.events.begin(), batch.events.end(),
                                         [](const meta::Event& e) { return e.is_delete; });
-          if (gone) self->Again();
+          if (gone && self->StopWatching()) self->Look();
         });
     std::unique_ptr<meta::WatchHandle> old;
     std::lock_guard lock(mutex_);
     old = std::exchange(watch_, done_ ? std::move(watch) : nullptr);
   }
 
-  void Again() {
-    {
-      std::lock_guard lock(mutex_);
-      watch_ = nullptr;
-      if (!done_) return;
-    }
-    Look();
+  // False if the caller has its answer already.
+  bool StopWatching() {
+    std::lock_guard lock(mutex_);
+    watch_ = nullptr;
+    return done_ != nullptr;
   }
 
   void Finish(absl::StatusOr<Place> result) {
@@ -121,11 +119,7 @@ class Waiting : public std::enable_shared_from_this<Waiting> {
   }
 
   void GiveUp() {
-    {
-      std::lock_guard lock(mutex_);
-      watch_ = nullptr;
-      if (!done_) return;
-    }
+    if (!StopWatching()) return;
     Finish(Cancelled("the caller is gone"));
     DeleteRangeRequest request;
     request.set_key(place_.key);

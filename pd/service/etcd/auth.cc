@@ -17,10 +17,8 @@ void RefuseAuth(EtcdContext* context, const std::string& method, absl::Status st
 }
 
 template <class Request, class Response>
-void AnswerEmpty(EtcdContext* context, const Request&, Reply<Response> reply) {
-  Response response;
-  context->store->FillHeader(response.mutable_header());
-  std::move(reply)(std::move(response));
+void AnswerEmpty(EtcdContext*, const Request&, Reply<Response> reply) {
+  std::move(reply)(Response());
 }
 
 }  // namespace

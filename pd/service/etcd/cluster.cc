@@ -42,7 +42,6 @@ Callback<absl::Status> ReplyWithMembers(EtcdContext* context, Reply<Response> re
     for (const auto& [id, member] : context->store->replica().directory().Members()) {
       *response.add_members() = member;
     }
-    context->store->FillHeader(response.mutable_header());
     std::move(reply)(std::move(response));
   };
 }

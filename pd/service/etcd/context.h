@@ -57,6 +57,7 @@ struct Reply {
 };
 
 // One unary method, on gRPC and on the JSON gateway.
+// Serve completes the response's header.
 template <class Request, class Response>
 using Method = void (*)(EtcdContext*, const Request&, Reply<Response>);
 
@@ -76,7 +77,8 @@ void Serve(EtcdContext* context, const std::string& grpc_path, const std::string
       [context, method](const Request& request, const rpc::CallContext& call,
                         rpc::Responder<Response> responder) {
         Reply<Response> reply =
-            [responder = std::move(responder)](absl::StatusOr<Response> response) mutable {
+            [context, responder = std::move(responder)](absl::StatusOr<Response> response) mutable {
+              if (response.ok()) context->store->FillHeader(response->mutable_header());
               responder.Finish(response);
             };
         reply.time_left = [call] {
@@ -95,11 +97,11 @@ void Serve(EtcdContext* context, const std::string& grpc_path, const std::string
     if (!s.ok()) return responder.Send(JsonError(s));
     method(
         context, message,
-        [responder = std::make_shared<http::Responder>(std::move(responder))](
-            absl::StatusOr<Response> response) {
+        [context, responder = std::move(responder)](absl::StatusOr<Response> response) mutable {
+          if (response.ok()) context->store->FillHeader(response->mutable_header());
           absl::StatusOr<std::string> json =
               response.ok() ? MessageToJson(*response) : response.status();
-          responder->Send(json.ok() ? http::Response::Json(200, *json) : JsonError(json.status()));
+          responder.Send(json.ok() ? http::Response::Json(200, *json) : JsonError(json.status()));
         });
   });
 }

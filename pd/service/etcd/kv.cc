@@ -20,17 +20,13 @@ absl::StatusOr<RangeResponse> ReadRange(EtcdContext* context, const RangeRequest
   ASSIGN_OR_RETURN(RangeResponse response,
                    meta::ExecuteRange(meta::View(*state.snapshot, revision), request));
   response.mutable_header()->set_revision(state.revision);
-  context->store->FillHeader(response.mutable_header());
   return response;
 }
 
 absl::StatusOr<TxnResponse> ReadTxn(EtcdContext* context, const TxnRequest& request) {
   auto state = context->store->machine().TakeSnapshot();
-  ASSIGN_OR_RETURN(TxnResponse response,
-                   meta::ExecuteReadOnlyTxn(request, state.compact_revision,
-                                            meta::View(*state.snapshot, state.revision)));
-  context->store->FillHeader(response.mutable_header());
-  return response;
+  return meta::ExecuteReadOnlyTxn(request, state.compact_revision,
+                                  meta::View(*state.snapshot, state.revision));
 }
 
 bool IsSerializable(const TxnRequest& request) {

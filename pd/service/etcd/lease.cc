@@ -44,7 +44,6 @@ void TimeToLive(EtcdContext* context, const LeaseTimeToLiveRequest& request,
       if (!keys.ok()) return std::move(reply)(keys.status());
       for (std::string& key : *keys) response.add_keys(std::move(key));
     }
-    context->store->FillHeader(response.mutable_header());
     std::move(reply)(std::move(response));
   };
   context->store->replica().AskLease(
@@ -66,7 +65,6 @@ void ListLeases(EtcdContext* context, const LeaseLeasesRequest&, Reply<LeaseLeas
     if (!leases.ok()) return std::move(reply)(leases.status());
     LeaseLeasesResponse response;
     for (const auto& [id, ttl] : *leases) response.add_leases()->set_id(id);
-    context->store->FillHeader(response.mutable_header());
     std::move(reply)(std::move(response));
   });
 }

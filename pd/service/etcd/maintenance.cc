@@ -32,7 +32,6 @@ void ServeStatus(EtcdContext* context, const StatusRequest&, Reply<StatusRespons
   const auto members = context->store->replica().directory().Members();
   auto self = members.find(context->store->replica().member_id());
   response.set_islearner(self != members.end() && self->second.islearner());
-  context->store->FillHeader(response.mutable_header());
   std::move(reply)(std::move(response));
 }
 
@@ -60,7 +59,6 @@ absl::StatusOr<HashKVResponse> HashKv(EtcdContext* context, int64_t wanted) {
   response.set_hash(hash);
   response.set_compact_revision(state.compact_revision);
   response.mutable_header()->set_revision(state.revision);
-  context->store->FillHeader(response.mutable_header());
   return response;
 }
 
@@ -74,7 +72,6 @@ void Alarm(EtcdContext* context, const AlarmRequest& request, Reply<AlarmRespons
     alarm->set_memberid(member);
     alarm->set_alarm(NOSPACE);
   }
-  context->store->FillHeader(response.mutable_header());
   std::move(reply)(std::move(response));
 }
 
@@ -88,9 +85,7 @@ void Defragment(EtcdContext* context, const DefragmentRequest&, Reply<Defragment
   Callback<absl::Status> finish = [context, reply = std::move(reply)](absl::Status status) mutable {
     context->defragmenting = false;
     if (!status.ok()) return std::move(reply)(std::move(status));
-    DefragmentResponse response;
-    context->store->FillHeader(response.mutable_header());
-    std::move(reply)(std::move(response));
+    std::move(reply)(DefragmentResponse());
   };
   context->store->replica().AwaitCompaction(
       [context, finish = std::move(finish)](absl::Status status) mutable {
@@ -106,13 +101,11 @@ void MoveLeader(EtcdContext* context, const MoveLeaderRequest& request,
   if (context->store->replica().view().leader_term == 0) {
     return std::move(reply)(meta::ErrNotLeader());
   }
-  context->store->replica().TransferLeader(
-      request.targetid(), [context, reply = std::move(reply)](absl::Status status) mutable {
-        if (!status.ok()) return std::move(reply)(status);
-        MoveLeaderResponse response;
-        context->store->FillHeader(response.mutable_header());
-        std::move(reply)(std::move(response));
-      });
+  context->store->replica().TransferLeader(request.targetid(),
+                                           [reply = std::move(reply)](absl::Status status) mutable {
+                                             if (!status.ok()) return std::move(reply)(status);
+                                             std::move(reply)(MoveLeaderResponse());
+                                           });
 }
 
 void ServeHash(EtcdContext* context, const HashRequest&, Reply<HashResponse> reply) {

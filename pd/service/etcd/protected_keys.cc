@@ -55,16 +55,6 @@ absl::Status CheckClientWrite(uint64_t id, const v3electionpb::ResignRequest& re
   return CheckKeys(id, {request.leader().key(), ""});
 }
 
-template <class Request>
-void ProtectMethod(const meta::ReplicatedStore* store, const std::vector<std::string>& member_names,
-                   rpc::Server* server, const std::string& path) {
-  rpc::CheckRequestsOfOthers(server, path, member_names, [store, path](std::string_view bytes) {
-    Request request;
-    RETURN_IF_ERROR(rpc::ParseMessage(bytes, path, &request));
-    return CheckClientWrite(store->cluster_id(), request);
-  });
-}
-
 }  // namespace
 
 absl::Status CheckClientWrite(uint64_t cluster_id, const etcdserverpb::PutRequest& request) {
@@ -94,7 +84,11 @@ absl::Status CheckClientWrite(uint64_t cluster_id, const etcdserverpb::TxnReques
 void ProtectKeys(const meta::ReplicatedStore* store, const std::vector<std::string>& member_names,
                  rpc::Server* server) {
   const auto protect = [&]<class Request>(const Request&, const std::string& path) {
-    ProtectMethod<Request>(store, member_names, server, path);
+    rpc::CheckRequestsOfOthers(server, path, member_names, [store, path](std::string_view bytes) {
+      Request request;
+      RETURN_IF_ERROR(rpc::ParseMessage(bytes, path, &request));
+      return CheckClientWrite(store->cluster_id(), request);
+    });
   };
   protect(etcdserverpb::PutRequest(), "/etcdserverpb.KV/Put");
   protect(etcdserverpb::DeleteRangeRequest(), "/etcdserverpb.KV/DeleteRange");

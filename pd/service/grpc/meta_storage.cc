@@ -1,20 +1,12 @@
 #include "lib/base/status.h"
 #include "pd/core/resource_controller.h"
 #include "pd/meta/meta_store.h"
+#include "pd/meta/mvcc/range.h"
 #include "pd/service/grpc/pd_service.h"
 #include "proto/meta_storagepb.pb.h"
 
 namespace tikv::pd {
 namespace {
-
-void Fill(const meta::KeyValue& kv, meta_storagepb::KeyValue* out) {
-  out->set_key(kv.key);
-  out->set_value(kv.value);
-  out->set_create_revision(kv.create_revision);
-  out->set_mod_revision(kv.mod_revision);
-  out->set_version(kv.version);
-  out->set_lease(kv.lease);
-}
 
 void FillHeader(uint64_t cluster_id, int64_t revision, meta_storagepb::ResponseHeader* out) {
   out->set_cluster_id(cluster_id);
@@ -40,8 +32,8 @@ void SendEvents(const rpc::ServerStream& stream, uint64_t id, const meta::WatchB
   for (const meta::Event& e : batch.events) {
     meta_storagepb::Event* out = r.add_events();
     out->set_type(e.is_delete ? meta_storagepb::Event::DELETE : meta_storagepb::Event::PUT);
-    Fill(e.kv, out->mutable_kv());
-    if (e.has_prev) Fill(e.prev, out->mutable_prev_kv());
+    ToProto(e.kv, out->mutable_kv());
+    if (e.has_prev) ToProto(e.prev, out->mutable_prev_kv());
   }
   // Whoever does not read is cut off and watches again from where it was.
   constexpr size_t kMaxPendingBytes = 64 << 20;
@@ -98,7 +90,7 @@ void ReadRange(Cluster* cluster, const meta_storagepb::GetRequest& request,
                                 FillHeader(id, result->revision, r.mutable_header());
                                 r.set_count(result->count);
                                 r.set_more(result->more);
-                                for (const auto& kv : result->kvs) Fill(kv, r.add_kvs());
+                                for (const auto& kv : result->kvs) ToProto(kv, r.add_kvs());
                                 responder.Reply(r);
                               });
 }
@@ -129,7 +121,7 @@ void PutKey(Cluster* cluster, const meta_storagepb::PutRequest& request,
                                                              const meta::TxnResult& result,
                                                              meta_storagepb::PutResponse* r) {
         FillHeader(id, result.revision, r->mutable_header());
-        if (prev && !before.kvs.empty()) Fill(before.kvs.front(), r->mutable_prev_kv());
+        if (prev && !before.kvs.empty()) ToProto(before.kvs.front(), r->mutable_prev_kv());
       });
 }
 
@@ -146,7 +138,7 @@ void DeleteRange(Cluster* cluster, const meta_storagepb::DeleteRequest& request,
         FillHeader(id, result.revision, r->mutable_header());
         r->set_deleted(result.deleted);
         if (!prev) return;
-        for (const auto& kv : before.kvs) Fill(kv, r->add_prev_kvs());
+        for (const auto& kv : before.kvs) ToProto(kv, r->add_prev_kvs());
       });
 }
 

@@ -146,13 +146,9 @@ absl::StatusOr<eraftpb::Entry> ReadStoredEntry(const raftlog::RaftLog& log, uint
       index > log.LastIndex(region_id)) {
     return NotFound("region {} has no entry {}", region_id, index);
   }
-  std::optional<eraftpb::Entry> entry;
-  RETURN_IF_ERROR(log.Read(region_id, index, index + 1, 0,
-                           [&](uint64_t at, uint64_t term, std::string_view stored) {
-                             entry = DecodeStoredEntry(at, term, stored);
-                           }));
-  if (!entry.has_value()) return DataLoss("entry {} of region {}", index, region_id);
-  return *std::move(entry);
+  std::vector<eraftpb::Entry> entries;
+  RETURN_IF_ERROR(ReadStoredEntries(log, region_id, index, index + 1, 0, &entries));
+  return std::move(entries.at(0));
 }
 
 std::optional<eraftpb::Entry> DecodeStoredEntry(uint64_t index, uint64_t term,
