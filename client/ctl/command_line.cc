@@ -1,5 +1,7 @@
 #include "client/ctl/command_line.h"
 
+#include <absl/strings/str_split.h>
+
 #include <algorithm>
 #include <cstdio>
 
@@ -30,13 +32,7 @@ std::chrono::milliseconds Common::timeout() const {
 }
 
 std::vector<std::string> Common::Endpoints() const {
-  std::vector<std::string> all;
-  for (size_t at = 0; at <= pd.size();) {
-    const size_t comma = std::min(pd.find(',', at), pd.size());
-    if (comma > at) all.push_back(pd.substr(at, comma - at));
-    at = comma + 1;
-  }
-  return all;
+  return absl::StrSplit(pd, ',', absl::SkipEmpty());
 }
 
 std::vector<std::string> Common::Urls() const {

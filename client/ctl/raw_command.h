@@ -10,26 +10,38 @@
 
 namespace tikv::client {
 
+// What to print; `done` is false when a key is absent (get) or was not swapped (cas).
+struct RawOutput {
+  std::string text;
+  bool done = true;
+};
+
+// How commands read and print keys and values.
+struct DataFormat {
+  absl::StatusOr<std::string> Parse(const std::string& text) const;
+  std::string Show(std::string_view bytes) const;
+  // The output of get, of scan and of a write.
+  RawOutput Value(const std::string& key, const std::optional<std::string>& value) const;
+  RawOutput Pairs(const std::vector<KeyValue>& pairs, bool key_only) const;
+  RawOutput Ok() const;
+
+  bool hex = false;
+  bool json = false;
+};
+
 // One raw command as typed.
-struct RawCommand {
+struct RawCommand : DataFormat {
   std::string verb;  // get, put, delete, scan, cas
   std::string key;
   std::string value;           // put and cas
   std::string end;             // scan
   std::string expected;        // cas
   bool expect_absent = false;  // cas
-  bool hex = false;            // Keys and values are typed and printed in hex.
-  bool json = false;
   bool reverse = false;
   uint32_t limit = 100;
   RawOptions options;
 };
 
-// What to print; `done` is false when a key is absent (get) or was not swapped (cas).
-struct RawOutput {
-  std::string text;
-  bool done = true;
-};
 absl::StatusOr<RawOutput> RunRaw(RawClient* client, const RawCommand& command);
 
 // Bytes for a terminal: printable text as it is, everything else as \xNN.

@@ -47,27 +47,24 @@ class TxnRunner {
 
   absl::StatusOr<RawOutput> Run() {
     if (c_.verb == "put" || c_.verb == "delete") return Write(c_.verb == "put");
-    ASSIGN_OR_RETURN(const std::string key, Parse(c_.key));
-    ASSIGN_OR_RETURN(const std::string end, Parse(c_.end));
+    ASSIGN_OR_RETURN(const std::string key, c_.Parse(c_.key));
+    ASSIGN_OR_RETURN(const std::string end, c_.Parse(c_.end));
     if (c_.verb == "mvcc") return ShowVersions(key);
     if (c_.verb == "locks") return ShowLocks(key, end);
     ASSIGN_OR_RETURN(const Snapshot snapshot,
                      c_.at == 0 ? client_.GetSnapshot() : client_.GetSnapshot(c_.at));
-    return c_.verb == "get" ? ReadKey(snapshot, key) : ReadRange(snapshot, key, end);
+    if (c_.verb == "get") {
+      ASSIGN_OR_RETURN(const std::optional<std::string> value, snapshot.Get(key));
+      return c_.Value(key, value);
+    }
+    ASSIGN_OR_RETURN(const auto pairs,
+                     snapshot.Scan({key, end, c_.reverse, c_.key_only}, c_.limit));
+    return c_.Pairs(pairs, c_.key_only);
   }
 
  private:
-  absl::StatusOr<std::string> Parse(const std::string& text) const {
-    std::optional<std::string> bytes = c_.hex ? Unhex(text) : text;
-    if (!bytes) return InvalidArgument("\"{}\" is not hex", text);
-    return *std::move(bytes);
-  }
-  std::string Show(std::string_view bytes) const { return c_.hex ? Hex(bytes) : Printable(bytes); }
   std::string ShowWireKey(std::string_view key) const {
-    return Show(runtime_->context()->codec->User(key));
-  }
-  std::string OneLine(const json& object, const std::string& text) const {
-    return (c_.json ? object.dump() : text) + "\n";
+    return c_.Show(runtime_->context()->codec->User(key));
   }
 
   absl::StatusOr<RawOutput> Write(bool put) {
@@ -76,7 +73,7 @@ class TxnRunner {
     }
     std::vector<std::string> words;
     for (const std::string& word : c_.words) {
-      ASSIGN_OR_RETURN(words.emplace_back(), Parse(word));
+      ASSIGN_OR_RETURN(words.emplace_back(), c_.Parse(word));
     }
     const auto write = [&](Transaction& txn) {
       for (size_t i = 0; i < words.size(); i += put ? 2 : 1) {
@@ -87,27 +84,7 @@ class TxnRunner {
     const auto patience =
         std::chrono::ceil<std::chrono::milliseconds>(runtime_->context()->timeout);
     RETURN_IF_ERROR(client_.Run(write, {.retry_timeout = patience}));
-    return RawOutput{OneLine({{"ok", true}}, "ok")};
-  }
-
-  absl::StatusOr<RawOutput> ReadKey(const Snapshot& snapshot, const std::string& key) const {
-    ASSIGN_OR_RETURN(const std::optional<std::string> value, snapshot.Get(key));
-    const json object = {{"key", Show(key)}, {"value", value ? json(Show(*value)) : json()}};
-    return RawOutput{
-        OneLine(object, value ? Show(*value) : fmt::format("key \"{}\" does not exist", Show(key))),
-        value.has_value()};
-  }
-
-  absl::StatusOr<RawOutput> ReadRange(const Snapshot& snapshot, const std::string& start,
-                                      const std::string& end) const {
-    ASSIGN_OR_RETURN(const std::vector<KeyValue> pairs,
-                     snapshot.Scan({start, end, c_.reverse, c_.key_only}, c_.limit));
-    RawOutput output;
-    for (const auto& [key, value] : pairs) {
-      output.text += OneLine({{"key", Show(key)}, {"value", Show(value)}},
-                             c_.key_only ? Show(key) : Show(key) + "\t" + Show(value));
-    }
-    return output;
+    return c_.Ok();
   }
 
   // `record`: a lock or a version.  `long_values`: by start_ts.
@@ -117,7 +94,7 @@ class TxnRunner {
     json out = {{"type", NameOfOp(record.type())}, {"start_ts", record.start_ts()}};
     if (record.type() != kvrpcpb::Put) return out;
     const auto it = long_values.find(record.start_ts());
-    out["value"] = it != long_values.end() ? Show(it->second) : Show(record.short_value());
+    out["value"] = it != long_values.end() ? c_.Show(it->second) : c_.Show(record.short_value());
     return out;
   }
 
@@ -128,7 +105,7 @@ class TxnRunner {
     }));
     std::map<uint64_t, std::string_view> long_values;
     for (const kvrpcpb::MvccValue& v : info.values()) long_values[v.start_ts()] = v.value();
-    json out = {{"key", Show(key)}, {"lock", nullptr}, {"versions", json::array()}};
+    json out = {{"key", c_.Show(key)}, {"lock", nullptr}, {"versions", json::array()}};
     std::string text;
     if (info.has_lock()) {
       json& lock = out["lock"] = DescribeRecord(info.lock(), long_values);
@@ -149,7 +126,7 @@ class TxnRunner {
     }
     if (rows.size() > 1) text += Align(rows);
     const bool found = !text.empty();
-    if (!found) text = fmt::format("key \"{}\" has no lock and no versions\n", Show(key));
+    if (!found) text = fmt::format("key \"{}\" has no lock and no versions\n", c_.Show(key));
     return RawOutput{c_.json ? out.dump() + "\n" : text, found};
   }
 

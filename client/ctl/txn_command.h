@@ -14,7 +14,7 @@
 namespace tikv::client {
 
 // One command as typed.
-struct TxnCommand {
+struct TxnCommand : DataFormat {
   std::string verb;                // get, put, delete, scan, mvcc, locks
   std::string key;                 // Or the start of a range.
   std::string end;                 // scan, locks
@@ -24,8 +24,6 @@ struct TxnCommand {
   uint32_t limit = 100;
   bool reverse = false;
   bool key_only = false;
-  bool hex = false;
-  bool json = false;
 };
 
 // The output is not `done` when get or mvcc finds nothing.  mvcc and locks resolve no locks.

@@ -36,15 +36,17 @@ std::string_view TlsHint(const Common& common, const absl::Status& error) {
          "cluster's CA, have not expired, and have a common name that the server allows";
 }
 
+// An option within `range`, whose default the help shows.
+CLI::Option* AddNumber(CLI::App* cmd, const char* name, auto& value, const char* help,
+                       const CLI::Range& range) {
+  return cmd->add_option(name, value, help)->check(range)->capture_default_str();
+}
+
 void AddPlayground(CLI::App& app, Common*, absl::Status* result) {
   auto options = std::make_shared<PlaygroundOptions>();
   CLI::App* cmd = app.add_subcommand("playground", "Run a whole cluster on this machine");
-  cmd->add_option("--pd", options->pds, "Number of PD members")
-      ->check(CLI::Range(1, 7))
-      ->capture_default_str();
-  cmd->add_option("--stores", options->stores, "Number of stores")
-      ->check(CLI::Range(1, 64))
-      ->capture_default_str();
+  AddNumber(cmd, "--pd", options->pds, "Number of PD members", CLI::Range(1, 7));
+  AddNumber(cmd, "--stores", options->stores, "Number of stores", CLI::Range(1, 64));
   cmd->add_option("--data-dir", options->data_dir, "Directory for data and logs")
       ->capture_default_str();
   cmd->add_option("--pd-port", options->pd_port,
@@ -52,24 +54,20 @@ void AddPlayground(CLI::App& app, Common*, absl::Status* result) {
                   "follow consecutively")
       ->check(CLI::Range(1, 65000))
       ->capture_default_str();
-  cmd->add_option("--store-port", options->store_port, "Port of the first store")
-      ->check(CLI::Range(1, 65000))
-      ->capture_default_str();
-  cmd->add_option("--status-port", options->status_port, "Status port of the first store")
-      ->check(CLI::Range(1, 65000))
-      ->capture_default_str();
+  AddNumber(cmd, "--store-port", options->store_port, "Port of the first store",
+            CLI::Range(1, 65000));
+  AddNumber(cmd, "--status-port", options->status_port, "Status port of the first store",
+            CLI::Range(1, 65000));
   cmd->add_option("--store-config", options->store_config, "TOML file for every store")
       ->check(CLI::ExistingFile);
   cmd->add_option("--pd-config", options->pd_config, "TOML file for every PD member")
       ->check(CLI::ExistingFile);
   cmd->add_option("--tidb", options->tidb, "Path of a tidb-server to run on the cluster, for SQL")
       ->check(CLI::ExistingFile);
-  cmd->add_option("--tidb-port", options->tidb_port, "TiDB's port for MySQL clients")
-      ->check(CLI::Range(1, 65535))
-      ->capture_default_str();
-  cmd->add_option("--tidb-status-port", options->tidb_status_port, "TiDB's status port")
-      ->check(CLI::Range(1, 65535))
-      ->capture_default_str();
+  AddNumber(cmd, "--tidb-port", options->tidb_port, "TiDB's port for MySQL clients",
+            CLI::Range(1, 65535));
+  AddNumber(cmd, "--tidb-status-port", options->tidb_status_port, "TiDB's status port",
+            CLI::Range(1, 65535));
   cmd->add_flag_callback(
       "--no-restart", [=] { options->restart = false; },
       "Do not restart servers that exit or are killed");
@@ -180,22 +178,13 @@ void AddBench(CLI::App& app, Common* common, absl::Status* result) {
   CLI::App* cmd = app.add_subcommand("bench", "Put load on the cluster and measure it");
   cmd->add_option("operation", o->operation, "put, get or mixed; with --txn also update")
       ->capture_default_str();
-  cmd->add_option("--clients", o->clients, "Number of concurrent requests")
-      ->check(CLI::Range(1, 100'000))
-      ->capture_default_str();
-  cmd->add_option("--keys", o->keys, "Number of keys")
-      ->check(CLI::Range(uint64_t{1}, uint64_t{1} << 40))
-      ->capture_default_str();
-  cmd->add_option("--value-size", o->value_bytes, "Value size in bytes")
-      ->check(CLI::Range(0, 4 << 20))
-      ->capture_default_str();
-  cmd->add_option("--seconds", o->seconds, "Duration in seconds")
-      ->check(CLI::Range(0.1, 1e6))
-      ->capture_default_str();
+  AddNumber(cmd, "--clients", o->clients, "Number of concurrent requests", CLI::Range(1, 100'000));
+  AddNumber(cmd, "--keys", o->keys, "Number of keys", CLI::Range(uint64_t{1}, uint64_t{1} << 40));
+  AddNumber(cmd, "--value-size", o->value_bytes, "Value size in bytes", CLI::Range(0, 4 << 20));
+  AddNumber(cmd, "--seconds", o->seconds, "Duration in seconds", CLI::Range(0.1, 1e6));
   CLI::Option* txn = cmd->add_flag("--txn", o->txn, "Run transactions instead of raw requests");
-  cmd->add_option("--keys-per-txn", o->keys_per_txn, "Keys that each transaction reads or writes")
-      ->check(CLI::Range(1, 10'000))
-      ->capture_default_str()
+  AddNumber(cmd, "--keys-per-txn", o->keys_per_txn, "Keys that each transaction reads or writes",
+            CLI::Range(1, 10'000))
       ->needs(txn);
   cmd->add_option("--commit", o->commit, "The fastest commit protocol to use")
       ->check(CLI::IsMember({"1pc", "async", "2pc"}))
@@ -222,17 +211,15 @@ void AddTrace(CLI::App& app, Common* common, absl::Status* result) {
   auto seconds = std::make_shared<int>(10);
   CLI::App* cmd =
       app.add_subcommand("trace", "Trace upcoming requests and show the time spent in each stage");
-  cmd->add_option("--count", c->count, "Number of requests to trace per store")
-      ->check(CLI::Range(1, 10'000))
-      ->capture_default_str();
+  AddNumber(cmd, "--count", c->count, "Number of requests to trace per store",
+            CLI::Range(1, 10'000));
   cmd->add_option("--type", c->type,
                   "Trace only this request type: raw_get, raw_put, raw_scan, ...");
   cmd->add_option("--slower", *slower_ms,
                   "Trace only requests that take at least this many milliseconds")
       ->check(CLI::Range(0.0, 3'600'000.0));
-  cmd->add_option("--seconds", *seconds, "Seconds to wait for matching requests")
-      ->check(CLI::Range(1, 600))
-      ->capture_default_str();
+  AddNumber(cmd, "--seconds", *seconds, "Seconds to wait for matching requests",
+            CLI::Range(1, 600));
   cmd->footer(
       "Times are in microseconds.  Read stages: wait (for a thread), read, reply.  Write stages: "
       "queue\n(for the Raft thread), propose (until the log write starts), log (this store's "
