@@ -200,7 +200,7 @@ std::vector<eraftpb::Message> Peer::FinishInstall(const Applier& snapshot,
   CHECK(!progress_.persisting());
   phase_ = PeerPhase::kNormal;
   applier_.Reset(snapshot);
-  storage_.DropSnapshot();
+  snapshot_offer().Drop();
   lease_.RestartViews();
   auto messages = node_->OnPersisted(std::move(after));
   context_.observer->OnApplied(region_id(), id_, apply_state().applied);
@@ -225,7 +225,7 @@ void Peer::Sleep() {
   phase_ = PeerPhase::kAsleep;
   // Those that agreed have applied it all.
   if (IsLeader()) members_.table().Expect(node_->applied());
-  storage_.DropSnapshot();
+  snapshot_offer().Drop();
 }
 
 void Peer::Wake(MonotonicTime now, MonotonicTime leader_alive) {
@@ -243,7 +243,7 @@ void Peer::Wake(MonotonicTime now, MonotonicTime leader_alive) {
 void Peer::Stop() {
   CHECK(phase_ == PeerPhase::kNormal && !progress_.in_flight() && applier_.frozen());
   phase_ = PeerPhase::kStopped;
-  storage_.DropSnapshot();
+  snapshot_offer().Drop();
   FailAll([&] { return RegionError::RegionNotFound(region_id()); });
 }
 

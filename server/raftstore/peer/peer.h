@@ -43,7 +43,8 @@ class Peer : private PeerCore {
   const Proposer& proposer() const { return proposer_; }
   ReadPath& reads() { return reads_; }
   LeaderTransfer& transfer() { return transfer_; }
-  PeerStorage& storage() { return storage_; }
+  FetchRequests& fetches() { return storage_.fetches(); }
+  SnapshotOffer& snapshot_offer() { return storage_.snapshot_offer(); }
   const MemberStatus& members() const { return members_; }
   const ApplyProgress& progress() const { return progress_; }
   const Lease& lease() const { return lease_; }

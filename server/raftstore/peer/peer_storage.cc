@@ -54,21 +54,20 @@ bool PeerStorage::IsCached(uint64_t low) {
   return (fetched_ != nullptr && fetched_->low == low) || log_->IsCached(region_id_, low);
 }
 
-void PeerStorage::RequestFetch(uint64_t to) {
-  if (std::ranges::count(fetch_requests_, to, &FetchRequest::to) == 0)
-    fetch_requests_.push_back({to, false});
+void FetchRequests::Add(uint64_t to) {
+  if (std::ranges::count(requests_, to, &Request::to) == 0) requests_.push_back({to, false});
 }
 
-std::vector<uint64_t> PeerStorage::TakeNewFetchRequests() {
+std::vector<uint64_t> FetchRequests::TakeNew() {
   std::vector<uint64_t> followers;
-  for (FetchRequest& request : fetch_requests_) {
+  for (Request& request : requests_) {
     if (!std::exchange(request.taken, true)) followers.push_back(request.to);
   }
   return followers;
 }
 
-void PeerStorage::EndFetch(uint64_t to) {
-  std::erase_if(fetch_requests_, [to](const FetchRequest& request) { return request.to == to; });
+void FetchRequests::End(uint64_t to) {
+  std::erase_if(requests_, [to](const Request& request) { return request.to == to; });
 }
 
 void PeerStorage::WithFetched(FetchedEntries fetched, absl::FunctionRef<void()> use) {
@@ -83,9 +82,13 @@ absl::Status ReadStoredEntries(const raftlog::RaftLog& log, uint64_t region_id, 
   bool damaged = false;
   RETURN_IF_ERROR(log.Read(region_id, low, high, max_bytes,
                            [&](uint64_t index, uint64_t term, std::string_view stored) {
-                             auto entry = DecodeStoredEntry(index, term, stored);
-                             damaged |= !entry.has_value();
-                             if (!damaged) out->push_back(*std::move(entry));
+                             damaged |= stored.empty();
+                             if (damaged) return;
+                             eraftpb::Entry& entry = out->emplace_back();
+                             entry.set_index(index);
+                             entry.set_term(term);
+                             entry.set_entry_type(static_cast<eraftpb::EntryType>(stored.front()));
+                             entry.set_data(stored.data() + 1, stored.size() - 1);
                            }));
   if (damaged) return DataLoss("empty entry in the log of region {}", region_id);
   return absl::OkStatus();
@@ -96,24 +99,24 @@ absl::StatusOr<uint64_t> PeerStorage::Term(uint64_t index) { return log_->Term(r
 uint64_t PeerStorage::FirstIndex() { return log_->FirstIndex(region_id_); }
 uint64_t PeerStorage::LastIndex() { return log_->LastIndex(region_id_); }
 
-absl::StatusOr<eraftpb::Snapshot> PeerStorage::Snapshot(uint64_t min_index, uint64_t to) {
+absl::StatusOr<eraftpb::Snapshot> SnapshotOffer::Request(uint64_t min_index, uint64_t to) {
   if (snapshot_ != nullptr && snapshot_->header.metadata().index() >= min_index &&
       Includes(snapshot_->header.metadata().conf_state(), to)) {
     used_ = true;
     return snapshot_->header;
   }
   wanted_ = true;
-  return Unavailable("snapshot of region {} is being taken", region_id_);
+  return Unavailable("the snapshot is being taken");
 }
 
-void PeerStorage::ProvideSnapshot(OutgoingSnapshot snapshot) {
+void SnapshotOffer::Provide(OutgoingSnapshot snapshot) {
   CHECK(wanted_ && snapshot.data != nullptr);
   wanted_ = false;
   used_ = true;
   snapshot_ = std::make_unique<OutgoingSnapshot>(std::move(snapshot));
 }
 
-std::shared_ptr<const engine::Snapshot> PeerStorage::DataOf(
+std::shared_ptr<const engine::Snapshot> SnapshotOffer::DataOf(
     const eraftpb::SnapshotMetadata& header) const {
   if (snapshot_ == nullptr) return nullptr;
   const auto& mine = snapshot_->header.metadata();
@@ -121,7 +124,7 @@ std::shared_ptr<const engine::Snapshot> PeerStorage::DataOf(
   return snapshot_->data;
 }
 
-void PeerStorage::DropIdleSnapshot() {
+void SnapshotOffer::DropIfIdle() {
   if (!used_) snapshot_.reset();
   used_ = false;
 }
@@ -149,17 +152,6 @@ absl::StatusOr<eraftpb::Entry> ReadStoredEntry(const raftlog::RaftLog& log, uint
   std::vector<eraftpb::Entry> entries;
   RETURN_IF_ERROR(ReadStoredEntries(log, region_id, index, index + 1, 0, &entries));
   return std::move(entries.at(0));
-}
-
-std::optional<eraftpb::Entry> DecodeStoredEntry(uint64_t index, uint64_t term,
-                                                std::string_view stored) {
-  if (stored.empty()) return std::nullopt;
-  eraftpb::Entry entry;
-  entry.set_index(index);
-  entry.set_term(term);
-  entry.set_entry_type(static_cast<eraftpb::EntryType>(stored.front()));
-  entry.set_data(stored.data() + 1, stored.size() - 1);
-  return entry;
 }
 
 }  // namespace tikv::server

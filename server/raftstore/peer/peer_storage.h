@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "lib/raft/log_storage.h"
@@ -21,6 +20,44 @@ namespace tikv::server {
 struct OutgoingSnapshot {
   eraftpb::Snapshot header;
   std::shared_ptr<const engine::Snapshot> data;
+};
+
+// The one snapshot that a replica holds ready for others.
+class SnapshotOffer {
+ public:
+  // Unavailable until the store has taken one; remembers that one is wanted.
+  absl::StatusOr<eraftpb::Snapshot> Request(uint64_t min_index, uint64_t to);
+  // Whether the store should take one now.
+  bool wanted() const { return wanted_; }
+  void Provide(OutgoingSnapshot snapshot);
+  // The data for a header that the core sends; null when it was replaced meanwhile.
+  std::shared_ptr<const engine::Snapshot> DataOf(const eraftpb::SnapshotMetadata& header) const;
+  // Forgets a snapshot that nobody has asked for since the last call; it pins old data.
+  void DropIfIdle();
+  // For when the region's range changes: a snapshot of the old range would overlap its new
+  // neighbours at the receiver, and be refused each time.
+  void Drop() { snapshot_.reset(); }
+
+ private:
+  bool wanted_ = false;
+  bool used_ = false;
+  std::unique_ptr<OutgoingSnapshot> snapshot_;
+};
+
+// The followers for which the core wants entries read.
+class FetchRequests {
+ public:
+  void Add(uint64_t to);
+  // Each comes once until its End.
+  std::vector<uint64_t> TakeNew();
+  void End(uint64_t to);
+
+ private:
+  struct Request {
+    uint64_t to;
+    bool taken;
+  };
+  std::vector<Request> requests_;
 };
 
 // The result of reading entries from `low` on.
@@ -44,28 +81,17 @@ class PeerStorage : public raft::LogStorage {
   absl::StatusOr<uint64_t> Term(uint64_t index) override;
   uint64_t FirstIndex() override;
   uint64_t LastIndex() override;
-  // Unavailable until the store has taken one; remembers that one is wanted.
-  absl::StatusOr<eraftpb::Snapshot> Snapshot(uint64_t min_index, uint64_t to) override;
+  absl::StatusOr<eraftpb::Snapshot> Snapshot(uint64_t min_index, uint64_t to) override {
+    return snapshot_offer_.Request(min_index, to);
+  }
 
   bool IsCached(uint64_t low) override;
-  void RequestFetch(uint64_t to) override;
-
-  // The followers for which the core wants entries read.  Each comes once until its EndFetch.
-  std::vector<uint64_t> TakeNewFetchRequests();
-  void EndFetch(uint64_t to);
+  void RequestFetch(uint64_t to) override { fetches_.Add(to); }
   // The entries count as cached while `use` runs, and can be read once.
   void WithFetched(FetchedEntries fetched, absl::FunctionRef<void()> use);
 
-  // Whether the core asked for a snapshot that the store should take now.
-  bool snapshot_wanted() const { return wanted_; }
-  void ProvideSnapshot(OutgoingSnapshot snapshot);
-  // The data for a header that the core sends; null when it was replaced meanwhile.
-  std::shared_ptr<const engine::Snapshot> DataOf(const eraftpb::SnapshotMetadata& header) const;
-  // Forgets a snapshot that nobody has asked for since the last call; it pins old data.
-  void DropIdleSnapshot();
-  // For when the region's range changes: a snapshot of the old range would overlap its new
-  // neighbours at the receiver, and be refused each time.
-  void DropSnapshot() { snapshot_.reset(); }
+  FetchRequests& fetches() { return fetches_; }
+  SnapshotOffer& snapshot_offer() { return snapshot_offer_; }
 
   // Adds what a Ready asks to write.
   static void AddTo(uint64_t region_id, const raft::Ready& ready, raftlog::LogBatch* batch);
@@ -75,14 +101,8 @@ class PeerStorage : public raft::LogStorage {
   uint64_t region_id_;
   std::unique_ptr<eraftpb::ConfState> initial_;  // Until the core has read it.
   uint64_t applied_;
-  bool wanted_ = false;
-  bool used_ = false;
-  std::unique_ptr<OutgoingSnapshot> snapshot_;
-  struct FetchRequest {
-    uint64_t to;
-    bool taken;
-  };
-  std::vector<FetchRequest> fetch_requests_;
+  SnapshotOffer snapshot_offer_;
+  FetchRequests fetches_;
   FetchedEntries* fetched_ = nullptr;
 };
 
@@ -92,8 +112,5 @@ absl::Status ReadStoredEntries(const raftlog::RaftLog& log, uint64_t region_id, 
 // NotFound if the log does not hold it.
 absl::StatusOr<eraftpb::Entry> ReadStoredEntry(const raftlog::RaftLog& log, uint64_t region_id,
                                                uint64_t index);
-// One stored entry; nullopt when it is empty (damage).
-std::optional<eraftpb::Entry> DecodeStoredEntry(uint64_t index, uint64_t term,
-                                                std::string_view stored);
 
 }  // namespace tikv::server

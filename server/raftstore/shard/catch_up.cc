@@ -17,13 +17,13 @@ constexpr size_t kMaxBatches = 64;
 
 void CatchUp::Collect(Replica* replica) {
   Peer& peer = *replica->peer;
-  for (const uint64_t id : peer.storage().TakeNewFetchRequests()) {
+  for (const uint64_t id : peer.fetches().TakeNew()) {
     const metapb::Peer* member = FindPeerById(peer.region(), id);
     if (member != nullptr &&
         !WaitsForDiskSpace(context_.disks, peer.region(), member->store_id())) {
       destinations_[StoreId(member->store_id())].waiting.push_back({peer.region_id(), id});
     } else {
-      peer.storage().EndFetch(id);
+      peer.fetches().End(id);
     }
   }
 }
@@ -66,7 +66,7 @@ uint64_t CatchUp::StartRead(const Follower& to, Destination* destination) {
   const Batch planned{to, peer.term(), context_.ShareOf(context_.config->catch_up_bytes / 4)};
   const uint64_t low = peer.raft().Next(to.peer), high = peer.raft().persisted() + 1;
   if (FindLeader(planned) == nullptr || low == 0 || low >= high) {
-    peer.storage().EndFetch(to.peer);  // The follower's next answer makes Raft ask again.
+    peer.fetches().End(to.peer);  // The follower's next answer makes Raft ask again.
     return 0;
   }
   Batch* batch = &destination->in_flight.emplace_back(planned);
@@ -88,7 +88,7 @@ void CatchUp::Send(Batch* batch, FetchedEntries fetched) {
   Replica* replica = replicas_.Find(batch->to.region);
   if (replica == nullptr) return;
   Peer& peer = *replica->peer;
-  peer.storage().EndFetch(batch->to.peer);
+  peer.fetches().End(batch->to.peer);
   if (FindLeader(*batch) == nullptr) return;
   context_.metrics->catch_up_bytes.Add(batch->bytes);
   peer.SendFetched(batch->to.peer, std::move(fetched));

@@ -49,7 +49,7 @@ void Lifecycle::FinishSplit(Replica* parent, const RegionPtr& before, const Regi
   CHECK(split.regions.back().end_key() == before->end_key()) << "StaleReplicaCheck relies on it";
   Peer& peer = *parent->peer;
   context_.observer->OnSplit(peer.id(), split.regions);
-  peer.storage().DropSnapshot();
+  peer.snapshot_offer().Drop();
   // The keys of a child whose place is taken belong to nobody.
   auto child = children.begin();
   for (size_t i = 0; i + 1 < split.regions.size(); ++i) {

@@ -74,7 +74,8 @@ void LogGc::MaybePropose(Replica* replica) {
   for (const raft::PeerStatus& member : status.peers) {
     if (member.id != peer.id().value) replicated = std::min(replicated, member.match);
   }
-  const uint64_t first = std::max(peer.storage().FirstIndex(), state.truncated_index + 1);
+  const uint64_t first =
+      std::max(context_.log().FirstIndex(peer.region_id().value), state.truncated_index + 1);
   uint64_t target = std::min(replicated, state.applied);
   if (state.applied > first + config.log_gc_count_limit ||
       BUGGIFY("peer: leaves a slow replica to a snapshot")) {
@@ -89,7 +90,7 @@ void LogGc::MaybePropose(Replica* replica) {
   target = std::min(target, NeededAfterSnapshots(peer, status));  // EnforceSizeLimit bounds it.
   if (target < first + threshold) return context_.metrics->log_gc_skipped.Add();
   const uint64_t last_dropped = has_tables && target <= replicated ? target : target - 1;
-  const auto term = peer.storage().Term(last_dropped);
+  const auto term = context_.log().Term(peer.region_id().value, last_dropped);
   if (!term.ok() || last_dropped <= state.truncated_index) return;
   raft_cmdpb::AdminRequest request;
   request.set_cmd_type(raft_cmdpb::AdminCmdType::CompactLog);

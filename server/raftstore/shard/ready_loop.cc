@@ -128,12 +128,12 @@ void ReadyLoop::TakeReady(Replica* replica, MonotonicTime now) {
 // While no apply task is in flight, the engine holds exactly the state of the applied index.
 void ReadyLoop::ProvideSnapshot(const Replica& replica) {
   Peer& peer = *replica.peer;
-  if (!peer.storage().snapshot_wanted() || peer.progress().in_flight()) return;
+  if (!peer.snapshot_offer().wanted() || peer.progress().in_flight()) return;
   if (peer.installing() || peer.stopped()) return;
   OutgoingSnapshot out{EncodeSnapshotHeader(peer.applier(), replica.size.bytes),
                        context_.engine().GetSnapshot()};
   *out.header.mutable_metadata()->mutable_conf_state() = ConfStateOf(peer.region());
-  peer.storage().ProvideSnapshot(std::move(out));
+  peer.snapshot_offer().Provide(std::move(out));
 }
 
 void ReadyLoop::SubmitLog(MonotonicTime now) {
@@ -212,7 +212,7 @@ void ReadyLoop::SendOne(Peer* peer, eraftpb::Message message) {
   const bool snapshot = message.msg_type() == eraftpb::MsgSnapshot;
   const uint64_t to = message.to();
   std::shared_ptr<const engine::Snapshot> data;
-  if (snapshot) data = peer->storage().DataOf(message.snapshot().metadata());
+  if (snapshot) data = peer->snapshot_offer().DataOf(message.snapshot().metadata());
   auto wrapped = peer->Wrap(std::move(message));
   if (!wrapped.has_value()) return;
   if (HeldBackByDisk(*peer, *wrapped)) {

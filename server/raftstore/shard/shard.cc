@@ -335,7 +335,7 @@ void Shard::TickRecent(MonotonicTime now) {
   }
   constexpr Duration kExpiry = std::chrono::seconds(30);
   if (expiries_.Due(now, kExpiry)) {
-    replicas_.ForEachAwake([](Replica* replica) { replica->peer->storage().DropIdleSnapshot(); });
+    replicas_.ForEachAwake([](Replica* replica) { replica->peer->snapshot_offer().DropIfIdle(); });
     filter_.ExpireEarly();
   }
 }
@@ -375,7 +375,7 @@ void Shard::OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task)
         peer.region().is_in_flashback() ? "prepare_flashback" : "finish_flashback", "success");
     context_.regions->Replace(before, {peer.applier().shared_region()});
     context_.observer->OnRegion(peer.id(), peer.region());
-    replica->peer->storage().DropSnapshot();
+    replica->peer->snapshot_offer().Drop();
     replica->peer->RequestHeartbeat();
   } else if (const auto* check = std::get_if<ChecksumRequested>(&task->effect)) {
     replica_check_.OnApplied(peer, *check);
@@ -386,7 +386,7 @@ void Shard::OnEffect(Replica* replica, const RegionPtr& before, ApplyTask* task)
 
 void Shard::OnMergeEffect(Replica* replica, const RegionPtr& before, const ApplyEffect& effect) {
   Peer& peer = *replica->peer;
-  peer.storage().DropSnapshot();
+  peer.snapshot_offer().Drop();
   if (!SameEpoch(before->region_epoch(), peer.region().region_epoch())) peer.RequestHeartbeat();
   if (const auto* merged = std::get_if<RegionMerged>(&effect)) {
     context_.metrics->CountAdmin("commit_merge", "success");

@@ -151,7 +151,7 @@ void SnapshotDelegation::TrySend(Peer* peer, Transfer* transfer) {
       peer->merge() != nullptr || peer->apply_state().applied < request.message().index()) {
     return;
   }
-  const auto header = peer->storage().Snapshot(request.message().index(), to->id());
+  const auto header = peer->snapshot_offer().Request(request.message().index(), to->id());
   if (!header.ok()) return;  // The next round takes one.
   raft_serverpb::RaftMessage snapshot = request;
   snapshot.clear_extra_msg();
@@ -163,8 +163,9 @@ void SnapshotDelegation::TrySend(Peer* peer, Transfer* transfer) {
   *inner.mutable_snapshot() = *header;
   PROBE("store: a follower sends a snapshot within its zone");
   transfer->state = Transfer::State::kSending;
-  context_.output->SendSnapshot(std::move(snapshot), peer->storage().DataOf(header->metadata()));
-  peer->storage().DropSnapshot();
+  context_.output->SendSnapshot(std::move(snapshot),
+                                peer->snapshot_offer().DataOf(header->metadata()));
+  peer->snapshot_offer().Drop();
 }
 
 bool SnapshotDelegation::OnSnapshotSent(RegionId region, PeerId to, bool success) {
