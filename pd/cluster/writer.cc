@@ -3,6 +3,7 @@
 #include <atomic>
 #include <unordered_map>
 
+#include "lib/base/mutex.h"
 #include "lib/base/status.h"
 #include "lib/env/executor.h"
 #include "pd/meta/meta_store.h"
@@ -21,15 +22,14 @@ struct MetaWriter::State : std::enable_shared_from_this<MetaWriter::State> {
   std::function<void(uint64_t)> on_failure;
   std::atomic<bool> idle{true};  // Nothing under way, nothing failed.
 
-  std::mutex mu;
-  // Guarded by mu:
-  std::deque<Item> queue;
-  bool busy = false;
-  bool failed = false;
+  Mutex mu;
+  std::deque<Item> queue ABSL_GUARDED_BY(mu);
+  bool busy ABSL_GUARDED_BY(mu) = false;
+  bool failed ABSL_GUARDED_BY(mu) = false;
 
   // The next group: items of one term, without two changes of one key (a transaction may not
   // have them): the later one replaces the earlier.
-  std::vector<Item> Take() {
+  std::vector<Item> Take() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu) {
     constexpr size_t kMaxOps = 128;
     std::vector<Item> group;
     size_t ops = 0;
@@ -51,7 +51,7 @@ struct MetaWriter::State : std::enable_shared_from_this<MetaWriter::State> {
   void Flush() {
     std::vector<Item> group;
     {
-      std::lock_guard lock(mu);
+      MutexLock lock(&mu);
       group = Take();
       if (group.empty()) {
         busy = false;
@@ -84,7 +84,7 @@ struct MetaWriter::State : std::enable_shared_from_this<MetaWriter::State> {
     std::deque<Item> behind;
     if (!status.ok()) {
       {
-        std::lock_guard lock(mu);
+        MutexLock lock(&mu);
         failed = true;
         idle = false;
         behind.swap(queue);
@@ -100,7 +100,8 @@ struct MetaWriter::State : std::enable_shared_from_this<MetaWriter::State> {
     executor->Post([self = shared_from_this()] { self->Flush(); });
   }
 
-  void Queue(uint64_t term, std::vector<meta::Op> ops, Callback<absl::Status> done) {
+  void Queue(uint64_t term, std::vector<meta::Op> ops, Callback<absl::Status> done)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu) {
     idle = false;
     queue.push_back({term, std::move(ops), std::move(done)});
     if (std::exchange(busy, true)) return;
@@ -119,7 +120,7 @@ MetaWriter::MetaWriter(meta::MetaStore* store, Executor* executor,
 MetaWriter::~MetaWriter() = default;
 
 void MetaWriter::Write(uint64_t term, std::vector<meta::Op> ops, Callback<absl::Status> done) {
-  std::lock_guard lock(state_->mu);
+  MutexLock lock(&state_->mu);
   // Term 0 would be no guard at all: the change would reach whoever leads by then.
   if (!state_->failed && term != 0) return state_->Queue(term, std::move(ops), std::move(done));
   if (!done) return;
@@ -131,7 +132,7 @@ void MetaWriter::Settle(Callback<absl::Status> done) {
   if (state_->idle.load(std::memory_order_acquire)) return std::move(done)(absl::OkStatus());
   absl::Status now;
   {
-    std::lock_guard lock(state_->mu);
+    MutexLock lock(&state_->mu);
     if (state_->failed) {
       now = Unavailable("not leader");
     } else if (state_->busy) {
@@ -142,7 +143,7 @@ void MetaWriter::Settle(Callback<absl::Status> done) {
 }
 
 void MetaWriter::Recover() {
-  std::lock_guard lock(state_->mu);
+  MutexLock lock(&state_->mu);
   state_->failed = false;
   state_->idle = !state_->busy;
 }

@@ -1,9 +1,9 @@
 #include "pd/dashboard/register.h"
 
 #include <deque>
-#include <mutex>
 
 #include "lib/base/bytes.h"
+#include "lib/base/mutex.h"
 #include "lib/env/executor.h"
 #include "pd/dashboard/assets.h"
 #include "pd/dashboard/overview.h"
@@ -54,7 +54,7 @@ class KeyMapQueue {
 
   // False if too many are waiting.
   bool Add(KeyRange range, CallPtr call) {
-    std::lock_guard lock(mu_);
+    MutexLock lock(&mu_);
     if (jobs_.size() >= kMaxJobs) return false;
     jobs_.push_back({std::move(range), std::move(call)});
     if (jobs_.size() == 1) StartFront();
@@ -68,19 +68,18 @@ class KeyMapQueue {
     CallPtr call;
   };
 
-  // REQUIRES: mu_ is held.
-  void StartFront() {
+  void StartFront() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu_) {
     cluster_->host().pool->Post([this, job = std::move(jobs_.front())] {
       SendJson(job.call, KeyMapJson(*cluster_, job.range));
-      std::lock_guard lock(mu_);
+      MutexLock lock(&mu_);
       jobs_.pop_front();
       if (!jobs_.empty()) StartFront();
     });
   }
 
   Cluster* const cluster_;
-  std::mutex mu_;
-  std::deque<Job> jobs_;  // The first holds the place of the one that runs.
+  Mutex mu_;
+  std::deque<Job> jobs_ ABSL_GUARDED_BY(mu_);  // The first holds the place of the one that runs.
 };
 
 void GetKeyMap(KeyMapQueue* maps, const CallPtr& call) {

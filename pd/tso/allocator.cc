@@ -28,7 +28,7 @@ void Allocator::Start() {
 absl::StatusOr<Timestamp> Allocator::Allocate(uint32_t count) {
   absl::StatusOr<Timestamp> result;
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(&mutex_);
     if (count > 0 && !oracle_.serving()) return NotLeader();
     result = oracle_.Generate(count);
   }
@@ -43,12 +43,12 @@ absl::StatusOr<Timestamp> Allocator::Allocate(uint32_t count) {
 }
 
 bool Allocator::IsServing() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(&mutex_);
   return oracle_.serving() && clock_->Now() < store_->lease_expiry();
 }
 
 Timestamp Allocator::Current() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(&mutex_);
   return oracle_.current();
 }
 
@@ -58,7 +58,7 @@ void Allocator::OnBecomeLeader(uint64_t term) {
 
 void Allocator::OnLoseLeadership(uint64_t) {
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(&mutex_);
     oracle_.End();
   }
   strand_->Post([this] {
@@ -95,7 +95,7 @@ void Allocator::Begin(uint64_t term) {
   last_tick_ = clock_->Now();
   int64_t bound;
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(&mutex_);
     bound = oracle_.Begin(clock_->Wall().millis(), *saved);
   }
   Enqueue({bound, [](absl::Status) {}});
@@ -108,7 +108,7 @@ void Allocator::GiveUp(uint64_t term) {
     strand_->PostAfter(options_.update_interval, [this, term] {
       bool serving;
       {
-        std::lock_guard lock(mutex_);
+        MutexLock lock(&mutex_);
         serving = oracle_.serving();
       }
       if (!serving) Begin(term);
@@ -124,7 +124,7 @@ void Allocator::Tick() {
   const int64_t now = clock_->Wall().millis();
   std::optional<int64_t> bound;
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(&mutex_);
     if (now < oracle_.current().physical) {
       PROBE("tso: the clock is behind what was handed out");
       stats_.clock_behind.fetch_add(1, std::memory_order_relaxed);
@@ -140,13 +140,13 @@ void Allocator::Reset(uint64_t ts, int64_t max_gap_ms, Callback<absl::Status> do
   strand_->Post([this, ts, max_gap_ms, done = std::move(done)]() mutable {
     absl::StatusOr<int64_t> bound = NotLeader();
     if (term_ != 0) {
-      std::lock_guard lock(mutex_);
+      MutexLock lock(&mutex_);
       bound = oracle_.PrepareReset(ts, max_gap_ms);
     }
     if (!bound.ok()) return std::move(done)(bound.status());
     Enqueue({*bound, [this, ts, done = std::move(done)](absl::Status status) mutable {
                if (status.ok()) {
-                 std::lock_guard lock(mutex_);
+                 MutexLock lock(&mutex_);
                  oracle_.Reset(ts);
                }
                std::move(done)(std::move(status));
@@ -163,7 +163,7 @@ void Allocator::WriteNext() {
   if (saves_.empty()) return;
   // A save that was queued behind a larger one must not take the bound back.
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(&mutex_);
     saves_.front().bound_ms = std::max(saves_.front().bound_ms, oracle_.bound_ms());
   }
   std::string value;
@@ -183,7 +183,7 @@ void Allocator::OnWritten(uint64_t term, absl::Status status) {
   }
   stats_.saves.fetch_add(1, std::memory_order_relaxed);
   if (status.ok()) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(&mutex_);
     // Under the lock, so that OnLoseLeadership's End comes last: an oracle left serving would hand
     // out old timestamps for a moment when this member leads again.
     if (store_->leader_term() == term) {

@@ -4,9 +4,9 @@
 #include <atomic>
 #include <deque>
 #include <memory>
-#include <mutex>
 #include <string>
 
+#include "lib/base/mutex.h"
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"
 #include "pd/meta/meta_store.h"
@@ -72,8 +72,8 @@ class Allocator final : public Tso, public meta::LeaderListener {
   meta::MetaStore* const store_;
   AllocatorStats stats_;
 
-  mutable std::mutex mutex_;  // Guards oracle_.
-  Oracle oracle_;
+  mutable Mutex mutex_;
+  Oracle oracle_ ABSL_GUARDED_BY(mutex_);
 
   // The strand's own.
   uint64_t term_ = 0;       // 0: not leading.

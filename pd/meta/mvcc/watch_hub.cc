@@ -110,7 +110,7 @@ void WatchHub::SchedulePump() {
 void WatchHub::OnApplied(int64_t revision, std::vector<Event> events) {
   if (events.empty()) return;
   const size_t bytes = BytesOf(events);
-  std::lock_guard lock(mutex_);
+  MutexLock lock(&mutex_);
   queued_bytes_ += bytes;
   // Delivery is far behind: it finds them in the engine.  That is slow, so one change always waits.
   if (queued_bytes_ > kQueuedBytes && !queue_.empty()) {
@@ -123,7 +123,7 @@ void WatchHub::OnApplied(int64_t revision, std::vector<Event> events) {
 }
 
 void WatchHub::OnReplaced() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(&mutex_);
   DropQueue();
   SchedulePump();
 }
@@ -138,7 +138,7 @@ void WatchHub::Pump() {
   std::vector<Change> changes;
   bool gap;
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(&mutex_);
     pump_posted_ = false;
     gap = std::exchange(gap_, false);
     changes.assign(std::make_move_iterator(queue_.begin()), std::make_move_iterator(queue_.end()));

@@ -6,12 +6,12 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
+#include "lib/base/mutex.h"
 #include "lib/env/executor.h"
 #include "pd/meta/kv.h"
 
@@ -72,8 +72,8 @@ class WatchHub {
   };
 
   // Under the mutex, on any thread.
-  void SchedulePump();
-  void DropQueue();
+  void SchedulePump() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void DropQueue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // All on the strand.
   void Pump();
@@ -87,11 +87,11 @@ class WatchHub {
   Executor* const strand_;
   std::atomic<WatchId> next_id_{1};
 
-  std::mutex mutex_;  // Guards the four below.
-  std::deque<Change> queue_;
-  size_t queued_bytes_ = 0;
-  bool gap_ = false;  // Before the queue: changes that only the engine has.
-  bool pump_posted_ = false;
+  Mutex mutex_;
+  std::deque<Change> queue_ ABSL_GUARDED_BY(mutex_);
+  size_t queued_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool gap_ ABSL_GUARDED_BY(mutex_) = false;  // Before the queue: changes that only the engine has.
+  bool pump_posted_ ABSL_GUARDED_BY(mutex_) = false;
 
   // The strand's own.
   std::map<WatchId, Watcher> watchers_;

@@ -2,8 +2,8 @@
 #include <absl/strings/str_split.h>
 
 #include <atomic>
-#include <mutex>
 
+#include "lib/base/mutex.h"
 #include "lib/base/status.h"
 #include "lib/env/executor.h"
 #include "lib/rpc/typed.h"
@@ -27,7 +27,6 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
         !s.ok()) {
       return call_->Error(s);
     }
-    missing_ = addresses_.size();
     replicapb::LeaderViewsRequest request;
     request.set_cluster_id(api_.cluster().cluster_id());
     for (const auto& store : addresses_) {
@@ -39,7 +38,9 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
             self->OnViews(id, std::move(views));
           });
     }
-    if (addresses_.empty()) Reply();
+    if (!addresses_.empty()) return;
+    const MutexLock lock(&mutex_);
+    Reply();
   }
 
  private:
@@ -69,6 +70,7 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
     for (const auto& [id, store] : state.stores.all()) {
       if (!store.removed()) stores_.push_back(id);
       if (store.removed() || store.SilentFor(0, now, state.leader_since_ms)) {
+        const MutexLock lock(&mutex_);
         check_.AddUnreachableStore(id, "it sends no heartbeats");
       } else {
         addresses_[id] = store.meta.address();
@@ -78,7 +80,7 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
   }
 
   void OnViews(uint64_t store, absl::StatusOr<replicapb::LeaderViewsResponse> views) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(&mutex_);
     if (views.ok()) {
       check_.AddViews(*std::move(views));
     } else if (absl::IsUnimplemented(views.status())) {
@@ -86,10 +88,10 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
     } else {
       check_.AddUnreachableStore(store, std::string(Message(views.status())));
     }
-    if (--missing_ == 0) Reply();
+    if (++answers_ == addresses_.size()) Reply();
   }
 
-  Json Judge(const std::set<uint64_t>& stopping) const {
+  Json Judge(const std::set<uint64_t>& stopping) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     const StopVerdict verdict = check_.Judge(stopping, ignore_unreplicated_);
     Json regions = Json::array();
     for (const auto& [id, reason] : verdict.reasons)
@@ -99,7 +101,7 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
             {"regions", std::move(regions)}};
   }
 
-  void Reply() {
+  void Reply() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     check_.Complete(api_.cluster().regions().Scan("", "", 0));
     Json reply = stopping_.empty() ? Json{{"stores", Json::array()}} : Judge(stopping_);
     for (size_t i = 0; stopping_.empty() && i < stores_.size(); ++i) {
@@ -116,9 +118,9 @@ class StopSurvey : public std::enable_shared_from_this<StopSurvey> {
   bool ignore_unreplicated_ = false;
   std::vector<uint64_t> stores_;
   std::map<uint64_t, std::string> addresses_;
-  std::mutex mutex_;  // Guards these two once the calls have started.
-  StopCheck check_;
-  size_t missing_ = 0;
+  Mutex mutex_;
+  StopCheck check_ ABSL_GUARDED_BY(mutex_);
+  size_t answers_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace
