@@ -1,6 +1,6 @@
 # xxhash is used as a header (libxxhash-dev), inlined.
 tikv_library(NAME lib_raftlog
-  SOURCES cleaning.cc format.cc group.cc log_batch.cc log_index.cc place_reader.cc raft_log.cc
+  SOURCES cleaning.cc format.cc group.cc log_index.cc place_reader.cc raft_log.cc
           reading.cc recovery.cc segment.cc tail_cache.cc
   DEPS lib_encryption lib_env absl::function_ref absl::inlined_vector)
 tikv_test(NAME lib_raftlog_test SLOW "*ManyLivesUnderEveryFault"

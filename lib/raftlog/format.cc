@@ -167,40 +167,56 @@ bool ChecksumMatches(std::string_view record, uint64_t salt) {
 
 uint32_t EntryChecksum(std::string_view data) { return static_cast<uint32_t>(Hash(data)); }
 
-void PutEntryItem(std::string* out, GroupId group, uint64_t index, uint64_t term,
-                  std::string_view front, std::string_view data) {
-  PutHead(out, kEntry, group);
-  PutVarint(out, index);
-  PutVarint(out, term);
-  PutVarint(out, front.size() + data.size());
-  out->append(front).append(data);
+LogBatch::LogBatch() : record_(kRecordHeaderSize, '\0') {}
+
+void LogBatch::AppendEntry(GroupId group, uint64_t index, uint64_t term, std::string_view data) {
+  AppendEntry(group, index, term, {}, data);
 }
 
-void PutHardStateItem(std::string* out, GroupId group, const HardState& state) {
-  PutHead(out, kHardState, group);
-  PutVarint(out, state.term);
-  PutVarint(out, state.vote);
-  PutVarint(out, state.commit);
+void LogBatch::AppendEntry(GroupId group, uint64_t index, uint64_t term, std::string_view front,
+                           std::string_view data) {
+  PutHead(&record_, kEntry, group);
+  PutVarint(&record_, index);
+  PutVarint(&record_, term);
+  PutVarint(&record_, front.size() + data.size());
+  record_.append(front).append(data);
 }
 
-void PutKeyItem(std::string* out, GroupId group, std::string_view key, std::string_view value) {
-  PutHead(out, kKey, group);
-  PutLengthPrefixed(out, key);
-  PutLengthPrefixed(out, value);
+void LogBatch::SetHardState(GroupId group, const HardState& state) {
+  PutHead(&record_, kHardState, group);
+  PutVarint(&record_, state.term);
+  PutVarint(&record_, state.vote);
+  PutVarint(&record_, state.commit);
 }
 
-void PutDeleteKeyItem(std::string* out, GroupId group, std::string_view key) {
-  PutHead(out, kDeleteKey, group);
-  PutLengthPrefixed(out, key);
+void LogBatch::Put(GroupId group, std::string_view key, std::string_view value) {
+  PutHead(&record_, kKey, group);
+  PutLengthPrefixed(&record_, key);
+  PutLengthPrefixed(&record_, value);
 }
 
-void PutCompactItem(std::string* out, GroupId group, uint64_t index, uint64_t term) {
-  PutHead(out, kCompact, group);
-  PutVarint(out, index);
-  PutVarint(out, term);
+void LogBatch::Delete(GroupId group, std::string_view key) {
+  PutHead(&record_, kDeleteKey, group);
+  PutLengthPrefixed(&record_, key);
 }
 
-void PutRemoveItem(std::string* out, GroupId group) { PutHead(out, kRemove, group); }
+void LogBatch::CompactTo(GroupId group, uint64_t index, uint64_t term) {
+  PutHead(&record_, kCompact, group);
+  PutVarint(&record_, index);
+  PutVarint(&record_, term);
+}
+
+void LogBatch::RemoveGroup(GroupId group) { PutHead(&record_, kRemove, group); }
+
+std::string_view LogBatch::items() const {
+  return std::string_view(record_).substr(kRecordHeaderSize);
+}
+
+void LogBatch::Append(const LogBatch& other) { record_.append(other.items()); }
+
+bool LogBatch::empty() const { return record_.size() <= kRecordHeaderSize; }
+size_t LogBatch::byte_size() const { return record_.size(); }
+void LogBatch::Clear() { record_.resize(kRecordHeaderSize); }
 
 bool VisitItems(std::string_view payload, ItemVisitor* visitor) {
   Parser in(payload);

@@ -52,16 +52,6 @@ bool ChecksumMatches(std::string_view record, uint64_t salt);
 // Of one entry's data, kept in the index to verify single reads.
 uint32_t EntryChecksum(std::string_view data);
 
-// Payload items, appended.
-// The entry's data are `front` and `data`, one after the other.
-void PutEntryItem(std::string* out, GroupId group, uint64_t index, uint64_t term,
-                  std::string_view front, std::string_view data);
-void PutHardStateItem(std::string* out, GroupId group, const HardState& state);
-void PutKeyItem(std::string* out, GroupId group, std::string_view key, std::string_view value);
-void PutDeleteKeyItem(std::string* out, GroupId group, std::string_view key);
-void PutCompactItem(std::string* out, GroupId group, uint64_t index, uint64_t term);
-void PutRemoveItem(std::string* out, GroupId group);
-
 // Receives the items of a payload in order.  Views point into the payload.
 class ItemVisitor {
  public:

@@ -7,30 +7,30 @@ namespace {
 
 using OldEntries = std::vector<std::pair<GroupId, uint64_t>>;
 
-void ApplyItems(LogIndex* index, uint32_t segment, const std::string& items) {
-  const std::string record = std::string(kRecordHeaderSize, '\0') + items;
+void ApplyItems(LogIndex* index, uint32_t segment, const LogBatch& batch) {
+  const std::string record = std::string(kRecordHeaderSize, '\0').append(batch.items());
   ASSERT_TRUE(index->Apply(record, segment, kFirstRecord, LogIndex::Mode::kLive));
 }
 
-std::string RandomItem(const LogIndex& index, Random* random) {
+LogBatch RandomItem(const LogIndex& index, Random* random) {
   const GroupId id = random->Between(1, 20);
   const Group* group = index.Find(id);
   const uint64_t first = group ? group->first_index() : 1, last = group ? group->last_index() : 0;
   const std::string key(random->Uniform(3), 'k'), data(random->Uniform(200), 'x');
-  std::string item;
+  LogBatch item;
   const uint64_t kind = random->Uniform(40);
   if (kind == 0) {
-    PutRemoveItem(&item, id);
+    item.RemoveGroup(id);
   } else if (kind < 4) {
-    PutCompactItem(&item, id, random->Between(first - 1, last + 2), 1);
+    item.CompactTo(id, random->Between(first - 1, last + 2), 1);
   } else if (kind < 7) {
-    PutKeyItem(&item, id, key, data);
+    item.Put(id, key, data);
   } else if (kind < 10) {
-    PutDeleteKeyItem(&item, id, key);
+    item.Delete(id, key);
   } else if (kind < 13) {
-    PutHardStateItem(&item, id, {.term = 1});
+    item.SetHardState(id, {.term = 1});
   } else {
-    PutEntryItem(&item, id, kind < 15 ? random->Between(first, last + 1) : last + 1, 1, "", data);
+    item.AppendEntry(id, kind < 15 ? random->Between(first, last + 1) : last + 1, 1, "", data);
   }
   return item;
 }
@@ -91,14 +91,14 @@ TEST(LogIndexTest, AScanMissesNoGroupWhileOthersAreCompacted) {
   Random random(1);
   LogIndex index;
   for (uint32_t segment = 1; segment <= 3; ++segment) {
-    std::string items;
-    for (GroupId id = 1; id <= 200; ++id) PutEntryItem(&items, id, segment, 1, "", "x");
+    LogBatch items;
+    for (GroupId id = 1; id <= 200; ++id) items.AppendEntry(id, segment, 1, "", "x");
     ApplyItems(&index, segment, items);
   }
   OldEntries scanned;
   for (LogIndex::Cursor cursor; index.ScanEntriesBefore(3, 2, &cursor, &scanned);) {
-    std::string item;
-    PutCompactItem(&item, random.Between(1, 200), random.Between(1, 2), 1);
+    LogBatch item;
+    item.CompactTo(random.Between(1, 200), random.Between(1, 2), 1);
     ApplyItems(&index, 4, item);
   }
   const std::map<GroupId, uint64_t> found(scanned.begin(), scanned.end());

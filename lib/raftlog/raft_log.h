@@ -60,6 +60,7 @@ class LogBatch {
   // All of `other`'s changes after these.
   void Append(const LogBatch& other);
 
+  std::string_view items() const;  // Encoded: the payload of its record.
   bool empty() const;
   size_t byte_size() const;
   void Clear();  // Keeps the memory.

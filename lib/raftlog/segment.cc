@@ -33,9 +33,7 @@ std::string SegmentName(uint32_t sequence) { return fmt::format("{:016x}{}", seq
 std::string SpareName(uint32_t sequence) {
   return fmt::format("{}{:016x}", kSparePrefix, sequence);
 }
-bool IsSpareName(std::string_view name) {
-  return name.substr(0, kSparePrefix.size()) == kSparePrefix;
-}
+bool IsSpareName(std::string_view name) { return name.starts_with(kSparePrefix); }
 
 std::optional<uint32_t> ParseSegmentName(std::string_view name) {
   if (name.size() != kDigits + kSuffix.size() || name.substr(kDigits) != kSuffix) {

@@ -193,17 +193,17 @@ void RunInput(std::string_view bytes) {
 }
 
 std::vector<std::string> Seeds() {
-  std::string items;
-  raftlog::PutEntryItem(&items, 1, 1, 1, "", "1@1:one");
-  raftlog::PutEntryItem(&items, 1, 2, 1, "", "2@1:two");
-  raftlog::PutHardStateItem(&items, 1, {.term = 1, .vote = 2, .commit = 1});
-  std::string more;
-  raftlog::PutEntryItem(&more, 1, 2, 2, "", "again");
-  raftlog::PutKeyItem(&more, 1, "k", "v");
-  raftlog::PutCompactItem(&more, 1, 1, 1);
-  raftlog::PutEntryItem(&more, 2, 1, 1, "", "");
-  raftlog::PutRemoveItem(&more, 2);
-  raftlog::PutDeleteKeyItem(&more, 1, "k");
+  raftlog::LogBatch items;
+  items.AppendEntry(1, 1, 1, "", "1@1:one");
+  items.AppendEntry(1, 2, 1, "", "2@1:two");
+  items.SetHardState(1, {.term = 1, .vote = 2, .commit = 1});
+  raftlog::LogBatch more;
+  more.AppendEntry(1, 2, 2, "", "again");
+  more.Put(1, "k", "v");
+  more.CompactTo(1, 1, 1);
+  more.AppendEntry(2, 1, 1, "", "");
+  more.RemoveGroup(2);
+  more.Delete(1, "k");
   const auto record = [](std::string_view payload, int how) {
     std::string out;
     out.push_back(static_cast<char>(how));
@@ -213,9 +213,10 @@ std::vector<std::string> Seeds() {
   std::string work = "\1\7\x14";
   for (int i = 0; i < 60; ++i)
     work += {static_cast<char>(i), static_cast<char>(i % 9), '\1', '\3', '\x30'};
-  return {std::string(1, '\0') + record(items, 0) + record(more, 0) + record("", 0),
-          std::string(1, '\0') + record(items, 0) + record(more, 255) + record(more, 15), work,
-          work + "\1\1\2\3\4\5"};
+  return {std::string(1, '\0') + record(items.items(), 0) + record(more.items(), 0) + record("", 0),
+          std::string(1, '\0') + record(items.items(), 0) + record(more.items(), 255) +
+              record(more.items(), 15),
+          work, work + "\1\1\2\3\4\5"};
 }
 
 }  // namespace tikv::fuzz
