@@ -67,9 +67,6 @@ struct Config {
   bool disable_proposal_forwarding = true;      // a follower refuses proposals
   bool disable_conf_change_validation = false;  // the proposer takes care of joint rules itself
 
-  // A voter refuses its vote to a candidate of lower priority, unless that one's log is longer.
-  int64_t priority = 0;
-
   const CommitLimit* commit_limit = nullptr;  // not owned; null: a majority is enough
 
   EventLog* log = nullptr;  // not owned; null: silent

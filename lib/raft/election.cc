@@ -83,7 +83,6 @@ void Raft::StartCampaign(CampaignKind kind) {
     request.set_term(term);
     request.set_index(last.index);
     request.set_log_term(last.term);
-    request.set_priority(config_.priority);
     if (kind == CampaignKind::kTransfer) {
       request.set_context(kCampaignTransfer.data(), kCampaignTransfer.size());
     }
@@ -98,8 +97,7 @@ void Raft::OnVoteRequest(const eraftpb::Message& m) {
   const bool may_vote = vote_ == m.from() ||             // said so before
                         (vote_ == 0 && leader_ == 0) ||  // nobody claims this term
                         (pre && m.term() > term_);       // no promise about this term
-  const bool worthy =
-      log_.IsUpToDate(theirs) && (theirs.index > last.index || m.priority() >= config_.priority);
+  const bool worthy = log_.IsUpToDate(theirs);
   // A learner votes too: it may have been made a voter by an entry it has not applied.
   const bool granted = may_vote && worthy;
   RAFT_TELL(config_.log, kInfo,

@@ -30,7 +30,8 @@ absl::Status Raft::StepLeader(eraftpb::Message& m) {
     return InvalidArgument("raft: {} acknowledges entry {} after the last, {}", m.from(), m.index(),
                            log_.last_index());
   }
-  OnAppendResponse(*peer, m);
+  peer->recent_active = true;
+  m.reject() ? OnAppendRejected(*peer, m) : OnAppendAccepted(*peer, m.index());
   return absl::OkStatus();
 }
 
@@ -169,15 +170,6 @@ bool Raft::SendSnapshot(Progress& peer, uint64_t at_least) {
   m.mutable_snapshot()->Swap(&*snapshot);
   Send(std::move(m));
   return true;
-}
-
-void Raft::OnAppendResponse(Progress& peer, const eraftpb::Message& m) {
-  peer.recent_active = true;
-  if (m.reject()) {
-    OnAppendRejected(peer, m);
-  } else {
-    OnAppendAccepted(peer, m.index());
-  }
 }
 
 void Raft::OnAppendRejected(Progress& peer, const eraftpb::Message& m) {

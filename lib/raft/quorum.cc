@@ -1,7 +1,8 @@
 #include "lib/raft/quorum.h"
 
+#include <absl/container/fixed_array.h>
+
 #include <algorithm>
-#include <array>
 
 namespace tikv::raft {
 
@@ -22,17 +23,11 @@ void Erase(IdSet* set, uint64_t id) {
 uint64_t MajorityAcked(const IdSet& voters, AckedFn acked) {
   const size_t n = voters.size();
   if (n == 0) return kUnbounded;
-  std::array<uint64_t, 9> few;  // larger groups pay an allocation
-  std::vector<uint64_t> many;
-  uint64_t* numbers = few.data();
-  if (n > few.size()) {
-    many.resize(n);
-    numbers = many.data();
-  }
+  absl::FixedArray<uint64_t, 9> numbers(n);  // On the stack for a group of any usual size.
   for (size_t i = 0; i < n; ++i) numbers[i] = acked(voters[i]).value_or(0);
   // With the numbers ascending, those from this position on are n/2 + 1 voters.
   const size_t position = n - (n / 2 + 1);
-  std::nth_element(numbers, numbers + position, numbers + n);
+  std::nth_element(numbers.begin(), numbers.begin() + position, numbers.end());
   return numbers[position];
 }
 

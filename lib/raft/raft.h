@@ -122,7 +122,6 @@ class Raft {
   absl::Status StepLeader(eraftpb::Message& m);
   absl::Status ProposeAsLeader(eraftpb::Message& m);
   bool AppendEntries(std::vector<eraftpb::Entry> entries);
-  void OnAppendResponse(Progress& peer, const eraftpb::Message& m);
   void OnAppendRejected(Progress& peer, const eraftpb::Message& m);
   void OnAppendAccepted(Progress& peer, uint64_t index);
   // `last`: where the log ends that cannot be read.

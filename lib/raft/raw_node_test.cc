@@ -269,14 +269,6 @@ TEST(RawNode, AFollowerCommitsOnlyWhatAMessageVouchesFor) {
   EXPECT_EQ(r.node->commit(), 1u);
 }
 
-TEST(RawNode, ACandidateOfLowerPriorityIsRefused) {
-  Cluster c(3, 1, [](Config* config) { config->priority = config->id == 3 ? -1 : 0; });
-  c.Elect(3);
-  EXPECT_EQ(c.leader(), 0u);
-  c.Elect(1);
-  EXPECT_EQ(c.leader(), 1u);
-}
-
 TEST(RawNode, AnIsolatedReplicaDoesNotDisturbTheTerm) {
   Cluster c(3, 1);
   c.Elect(1);
