@@ -1,5 +1,7 @@
 #include "lib/env/random.h"
 
+#include <bit>
+
 #include "lib/base/check.h"
 
 namespace tikv {
@@ -11,8 +13,6 @@ uint64_t SplitMix(uint64_t* x) {
   z = (z ^ (z >> 27)) * 0x94d049bb133111ebull;
   return z ^ (z >> 31);
 }
-
-uint64_t RotateLeft(uint64_t x, int k) { return (x << k) | (x >> (64 - k)); }
 
 // FNV-1a: stable over versions and machines, unlike std::hash.
 uint64_t HashName(std::string_view name) {
@@ -30,14 +30,14 @@ Random::Random(uint64_t seed, std::string_view name) {
 
 uint64_t Random::Next() {
   uint64_t* s = state_;
-  const uint64_t result = RotateLeft(s[1] * 5, 7) * 9;
+  const uint64_t result = std::rotl(s[1] * 5, 7) * 9;
   const uint64_t t = s[1] << 17;
   s[2] ^= s[0];
   s[3] ^= s[1];
   s[1] ^= s[2];
   s[0] ^= s[3];
   s[2] ^= t;
-  s[3] = RotateLeft(s[3], 45);
+  s[3] = std::rotl(s[3], 45);
   return result;
 }
 

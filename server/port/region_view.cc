@@ -1,38 +1,13 @@
 #include "server/port/region_view.h"
 
+#include <absl/container/fixed_array.h>
+
 #include <array>
 #include <cstring>
 
 #include "server/codec/keys.h"
 
 namespace tikv::server {
-namespace {
-
-// A data key on the stack: point reads should not allocate.
-class ShortDataKey {
- public:
-  explicit ShortDataKey(std::string_view key) {
-    if (key.size() + 1 > inline_.size()) {
-      heap_ = DataKey(key);
-      view_ = heap_;
-      return;
-    }
-    inline_[0] = kDataPrefix;
-    std::memcpy(inline_.data() + 1, key.data(), key.size());
-    view_ = {inline_.data(), key.size() + 1};
-  }
-  ShortDataKey(const ShortDataKey&) = delete;
-  ShortDataKey& operator=(const ShortDataKey&) = delete;
-
-  std::string_view view() const { return view_; }
-
- private:
-  std::array<char, 256> inline_;
-  std::string heap_;
-  std::string_view view_;
-};
-
-}  // namespace
 
 bool RegionView::Contains(std::string_view key) const {
   return InRange(key, region_->start, region_->end);
@@ -52,8 +27,10 @@ RegionError RegionView::CheckScan(std::string_view lower, std::string_view upper
 absl::StatusOr<bool> RegionView::Get(engine::Cf cf, std::string_view key,
                                      engine::PinnedValue* value,
                                      const engine::ReadOptions& options) const {
-  const ShortDataKey data_key(key);
-  return reader_->Get(cf, data_key.view(), value, options);
+  absl::FixedArray<char, 256> data_key(1 + key.size());  // Most keys need no allocation.
+  data_key[0] = kDataPrefix;
+  key.copy(data_key.data() + 1, key.size());
+  return reader_->Get(cf, {data_key.data(), data_key.size()}, value, options);
 }
 
 std::unique_ptr<engine::Iterator> RegionView::NewIterator(

@@ -84,9 +84,7 @@ void WriteCommand::Ingest(engine::Cf cf, std::string_view first, std::string_vie
 }
 
 void WriteCommand::Extend(std::string_view first, std::string_view last, bool last_is_end) {
-  ++operations_;
-  const bool fresh = !has_keys_;
-  has_keys_ = true;
+  const bool fresh = operations_++ == 0;
   if (fresh || first < first_key_) first_key_ = first;
   if (fresh || last > last_key_) {
     last_key_ = last;

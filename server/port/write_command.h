@@ -88,7 +88,6 @@ class WriteCommand {
   std::string encoded_;
   std::string first_key_;
   std::string last_key_;
-  bool has_keys_ = false;
   bool last_is_end_ = false;
   bool has_puts_ = false;
   bool has_tables_ = false;

@@ -13,16 +13,16 @@ class Store::Moment {
   explicit Moment(const Store* store) : store_(store) {
     std::lock_guard lock(store_->mutex_);
     sequence_ = store_->sequence_;
-    store_->moments_.Add(sequence_);
+    store_->moments_.insert(sequence_);
   }
   Moment(const Moment& other) : store_(other.store_), sequence_(other.sequence_) {
     std::lock_guard lock(store_->mutex_);
-    store_->moments_.Add(sequence_);
+    store_->moments_.insert(sequence_);
   }
   Moment& operator=(const Moment&) = delete;
   ~Moment() {
     std::lock_guard lock(store_->mutex_);
-    store_->moments_.Remove(sequence_);
+    store_->moments_.erase(store_->moments_.find(sequence_));
     if (!store_->moments_.empty()) return;
     for (Versions& family : store_->families_) family.DropOld();
   }

@@ -6,19 +6,10 @@
 
 namespace tikv::engine {
 
-void Moments::Add(uint64_t sequence) {
-  sorted_.insert(std::upper_bound(sorted_.begin(), sorted_.end(), sequence), sequence);
-}
-
-void Moments::Remove(uint64_t sequence) {
-  const auto it = std::lower_bound(sorted_.begin(), sorted_.end(), sequence);
-  CHECK(it != sorted_.end() && *it == sequence);
-  sorted_.erase(it);
-}
-
-bool Moments::Any(uint64_t from, uint64_t to) const {
-  const auto it = std::lower_bound(sorted_.begin(), sorted_.end(), from);
-  return it != sorted_.end() && *it < to;
+// Whether a moment in [from, to) is held.
+static bool HoldsAny(const Moments& held, uint64_t from, uint64_t to) {
+  const auto it = held.lower_bound(from);
+  return it != held.end() && *it < to;
 }
 
 void Versions::Put(std::string_view key, std::optional<std::string_view> value, uint64_t sequence,
@@ -28,7 +19,7 @@ void Versions::Put(std::string_view key, std::optional<std::string_view> value, 
   if (is_new && !value) return;
   if (is_new) it = map_.emplace_hint(it, key, Entry{std::make_unique<Version>()});
   Entry& entry = it->second;
-  if (!is_new && held.Any(entry.newest->sequence, sequence)) {
+  if (!is_new && HoldsAny(held, entry.newest->sequence, sequence)) {
     auto newest = std::make_unique<Version>();
     newest->older = std::move(entry.newest);
     entry.newest = std::move(newest);
@@ -49,7 +40,7 @@ void Versions::Put(std::string_view key, std::optional<std::string_view> value, 
 
 void Versions::GiveUpUnseen(Version* newest, const Moments& held) {
   for (Version* newer = newest; newer->older != nullptr;) {
-    if (held.Any(newer->older->sequence, newer->sequence)) {
+    if (HoldsAny(held, newer->older->sequence, newer->sequence)) {
       newer = newer->older.get();
     } else {
       newer->older = std::move(newer->older->older);

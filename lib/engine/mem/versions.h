@@ -1,6 +1,8 @@
 // An ordered map that remembers what its snapshots still see.
 #pragma once
 
+#include <absl/container/btree_set.h>
+
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -12,17 +14,7 @@
 namespace tikv::engine {
 
 // The moments that snapshots and iterators look at, one per holder.  Not thread-safe.
-class Moments {
- public:
-  void Add(uint64_t sequence);
-  void Remove(uint64_t sequence);  // REQUIRES: it was added.
-  bool empty() const { return sorted_.empty(); }
-  // Whether anybody looks at a moment in [from, to).
-  bool Any(uint64_t from, uint64_t to) const;
-
- private:
-  std::vector<uint64_t> sorted_;  // Short, and nearly always changed at its end.
-};
+using Moments = absl::btree_multiset<uint64_t>;
 
 // One column family.  Not thread-safe; what a Place shows stays where it is as long as a moment
 // that sees it is held.

@@ -80,14 +80,6 @@ class BlobSampler final : public rocksdb::TablePropertiesCollector {
   uint64_t stride_ = 4 << 10;
 };
 
-class BlobSamplerFactory final : public rocksdb::TablePropertiesCollectorFactory {
- public:
-  rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context) override {
-    return new BlobSampler();
-  }
-  const char* Name() const override { return "tikv.BlobSamplerFactory"; }
-};
-
 std::optional<BlobSample> DecodeSample(std::string_view* in) {
   const auto key = GetLengthPrefixed(in);
   const auto blobs = GetVarint(in), bytes = GetVarint(in);
@@ -107,9 +99,7 @@ double CompressionRatio(rocksdb::DB* db, const BlobIndex& index) {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewBlobSamplerFactory() {
-  return std::make_shared<BlobSamplerFactory>();
-}
+rocksdb::TablePropertiesCollector* NewBlobSampler() { return new BlobSampler(); }
 
 std::vector<BlobSample> BlobSamplesOf(const rocksdb::TableProperties& table) {
   const auto found = table.user_collected_properties.find(kBlobsProperty);

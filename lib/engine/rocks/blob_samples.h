@@ -27,7 +27,7 @@ struct BlobSample {
   BlobIndex index;
 };
 
-std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewBlobSamplerFactory();
+rocksdb::TablePropertiesCollector* NewBlobSampler();
 
 // In key order.
 std::vector<BlobSample> BlobSamplesOf(const rocksdb::TableProperties& table);

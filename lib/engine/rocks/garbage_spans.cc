@@ -143,25 +143,10 @@ class SpanCollector final : public rocksdb::TablePropertiesCollector {
   std::optional<GarbageSpan> range_;
 };
 
-class SpanCollectorFactory final : public rocksdb::TablePropertiesCollectorFactory {
- public:
-  explicit SpanCollectorFactory(std::shared_ptr<const FilterSwitch> filter)
-      : filter_(std::move(filter)) {}
-
-  rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context) override {
-    return new SpanCollector(filter_->Get());
-  }
-  const char* Name() const override { return "tikv.SpanCollectorFactory"; }
-
- private:
-  const std::shared_ptr<const FilterSwitch> filter_;
-};
-
 }  // namespace
 
-std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewSpanCollectorFactory(
-    std::shared_ptr<const FilterSwitch> filter) {
-  return std::make_shared<SpanCollectorFactory>(std::move(filter));
+rocksdb::TablePropertiesCollector* NewSpanCollector(const FilterSwitch& filter) {
+  return new SpanCollector(filter.Get());
 }
 
 std::vector<GarbageSpan> GarbageSpansOf(const rocksdb::TableProperties& properties) {

@@ -31,8 +31,7 @@ struct GarbageSpan {
 };
 
 // Records the spans of every file that RocksDB writes.  `filter` tells when values expire.
-std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewSpanCollectorFactory(
-    std::shared_ptr<const FilterSwitch> filter);
+rocksdb::TablePropertiesCollector* NewSpanCollector(const FilterSwitch& filter);
 
 // Ordered by their first key.  Empty if the file has none, or the property cannot be parsed.
 std::vector<GarbageSpan> GarbageSpansOf(const rocksdb::TableProperties& properties);

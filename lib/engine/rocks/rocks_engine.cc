@@ -42,6 +42,17 @@
 namespace tikv::engine {
 namespace {
 
+// RocksDB owns the collectors that `make` returns.
+struct CollectorFactory final : rocksdb::TablePropertiesCollectorFactory {
+  using Collector = rocksdb::TablePropertiesCollector;
+  CollectorFactory(const char* n, std::function<Collector*()> m) : name(n), make(std::move(m)) {}
+  Collector* CreateTablePropertiesCollector(Context) override { return make(); }
+  const char* Name() const override { return name; }
+
+  const char* const name;
+  const std::function<Collector*()> make;
+};
+
 class RocksEngine final : public RocksKvEngine {
  public:
   explicit RocksEngine(const RocksOptions& options) : options_(options) {
@@ -160,20 +171,16 @@ absl::Status RocksEngine::Open() {
     auto cf_options =
         ToCfOptions(cf, options_.cf[i], cache_, cf == Cf::kWrite ? options_.write_prefix : nullptr);
     cf_options.compaction_filter_factory = filters_[i];
-    if (cf != Cf::kRaft) {
-      cf_options.table_properties_collector_factories = {NewSpanCollectorFactory(filters_[i])};
-    }
-    if (cf == kBlobFamily) {
-      cf_options.table_properties_collector_factories.push_back(NewBlobSamplerFactory());
-    }
-    if (cf == Cf::kWrite && options_.write_summarizer) {
-      cf_options.table_properties_collector_factories.push_back(
-          NewSummaryCollectorFactory(options_.write_summarizer));
-    }
-    if (cf == Cf::kDefault && options_.default_summarizer) {
-      cf_options.table_properties_collector_factories.push_back(
-          NewSummaryCollectorFactory(options_.default_summarizer));
-    }
+    const auto collect = [&all = cf_options.table_properties_collector_factories](auto... args) {
+      all.push_back(std::make_shared<CollectorFactory>(args...));
+    };
+    if (cf != Cf::kRaft)
+      collect("tikv.SpanCollectorFactory", [f = filters_[i]] { return NewSpanCollector(*f); });
+    if (cf == kBlobFamily) collect("tikv.BlobSamplerFactory", NewBlobSampler);
+    const auto& summary =
+        cf == Cf::kWrite ? options_.write_summarizer : options_.default_summarizer;
+    if (summary && (cf == Cf::kWrite || cf == Cf::kDefault))
+      collect("tikv.SummaryCollectorFactory", std::bind_front(NewSummaryCollector, summary));
     families.emplace_back(std::string(CfName(cf)), cf_options);
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;

@@ -45,20 +45,6 @@ class SummaryCollector final : public rocksdb::TablePropertiesCollector {
   std::optional<std::string> summary_;  // RocksDB may ask twice.
 };
 
-class SummaryCollectorFactory final : public rocksdb::TablePropertiesCollectorFactory {
- public:
-  explicit SummaryCollectorFactory(SummarizerFactory summarizer)
-      : summarizer_(std::move(summarizer)) {}
-
-  rocksdb::TablePropertiesCollector* CreateTablePropertiesCollector(Context) override {
-    return new SummaryCollector(summarizer_());
-  }
-  const char* Name() const override { return "tikv.SummaryCollectorFactory"; }
-
- private:
-  const SummarizerFactory summarizer_;
-};
-
 class SummarizedFiles final : public TableFiles {
  public:
   SummarizedFiles(rocksdb::DB* db, const Handles& handles, SummarizerFactory summarizer,
@@ -160,9 +146,8 @@ absl::Status SummarizedFiles::Summarize(TableFile* file) {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewSummaryCollectorFactory(
-    SummarizerFactory summarizer) {
-  return std::make_shared<SummaryCollectorFactory>(std::move(summarizer));
+rocksdb::TablePropertiesCollector* NewSummaryCollector(const SummarizerFactory& summarizer) {
+  return new SummaryCollector(summarizer());
 }
 
 std::unique_ptr<TableFiles> NewSummarizedFiles(rocksdb::DB* db, const Handles& handles,

@@ -18,8 +18,7 @@ class Recent;
 class SuspectFiles;
 
 // Stores a summary in every file that RocksDB writes.
-std::shared_ptr<rocksdb::TablePropertiesCollectorFactory> NewSummaryCollectorFactory(
-    SummarizerFactory summarizer);
+rocksdb::TablePropertiesCollector* NewSummaryCollector(const SummarizerFactory& summarizer);
 
 // For IteratorOptions::needs_file.
 bool NeedsTable(const SummaryFilter& filter, const rocksdb::TableProperties& table);
