@@ -205,10 +205,6 @@ absl::Status BalanceLeader::Configure(const Json& items) {
   return absl::OkStatus();
 }
 
-void BalanceLeader::Load(const Json& config) {
-  if (config.contains("batch")) Configure({{"batch", config["batch"]}}).IgnoreError();
-}
-
 namespace {
 
 // Moves under way count five times, so that many at once do not overshoot.

@@ -101,11 +101,4 @@ absl::Status BalanceHotRegion::Configure(const Json& items) {
   return absl::OkStatus();
 }
 
-void BalanceHotRegion::Load(const Json& config) {
-  if (!config.is_object()) return;
-  for (const auto& [key, value] : config.items()) {
-    Configure(Json::object({{key, value}})).IgnoreError();
-  }
-}
-
 }  // namespace tikv::pd

@@ -57,6 +57,7 @@ Json PerStoreScheduler::ConfigJson() const {
 }
 
 void PerStoreScheduler::Load(const Json& config) {
+  Scheduler::Load(config);
   stores_.clear();
   const auto ranges = config.find("store-id-ranges");
   if (ranges == config.end() || !ranges->is_object()) return;
@@ -93,11 +94,6 @@ absl::Status EvictLeader::Configure(const Json& items) {
   }
   ASSIGN_OR_RETURN(batch_, EvictionBatch(items["batch"]));
   return absl::OkStatus();
-}
-
-void EvictLeader::Load(const Json& config) {
-  PerStoreScheduler::Load(config);
-  if (config.contains("batch")) batch_ = EvictionBatch(config["batch"]).value_or(batch_);
 }
 
 std::vector<Operator> GrantLeader::Schedule(const ClusterView& view,
@@ -188,12 +184,6 @@ absl::Status EvictSlowStore::Configure(const Json& items) {
   batch_ = batch;
   recovery_s_ = recovery_s;
   return absl::OkStatus();
-}
-
-void EvictSlowStore::Load(const Json& config) {
-  for (const char* key : {"batch", "recovery-duration"}) {
-    if (config.contains(key)) Configure(Json::object({{key, config[key]}})).IgnoreError();
-  }
 }
 
 std::vector<StoreId> EvictSlowStore::Stores() const {

@@ -12,7 +12,12 @@ absl::Status Scheduler::Configure(const Json&) {
   return InvalidArgument("Config item is not found.");
 }
 
-void Scheduler::Load(const Json&) {}
+void Scheduler::Load(const Json& config) {
+  if (!config.is_object()) return;
+  for (const auto& [key, value] : config.items()) {
+    Configure(Json::object({{key, value}})).IgnoreError();
+  }
+}
 
 std::unique_ptr<Scheduler> NewScheduler(std::string_view name) {
   if (name == "balance-leader-scheduler") return std::make_unique<BalanceLeader>();

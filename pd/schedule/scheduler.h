@@ -25,7 +25,7 @@ class Scheduler {
   virtual ~Scheduler() = default;
 
   // "balance-leader-scheduler"
-  virtual std::string name() const = 0;
+  virtual std::string name() const { return type() + "-scheduler"; }
   // "balance-leader"
   virtual std::string type() const = 0;
   // At most a handful; empty when all is well or the limits are reached.
@@ -49,13 +49,11 @@ class Scheduler {
 // Moves leaders from the stores with most to those with fewest.
 class BalanceLeader : public Scheduler {
  public:
-  std::string name() const override { return "balance-leader-scheduler"; }
   std::string type() const override { return "balance-leader"; }
   std::vector<Operator> Schedule(const ClusterView& view,
                                  const OperatorController& running) override;
   Json ConfigJson() const override;
   absl::Status Configure(const Json& items) override;
-  void Load(const Json& config) override;
 
  private:
   int batch_ = 4;
@@ -64,7 +62,6 @@ class BalanceLeader : public Scheduler {
 // Moves peers from the stores with the highest region score to those with the lowest.
 class BalanceRegion : public Scheduler {
  public:
-  std::string name() const override { return "balance-region-scheduler"; }
   std::string type() const override { return "balance-region"; }
   std::vector<Operator> Schedule(const ClusterView& view,
                                  const OperatorController& running) override;
@@ -81,7 +78,6 @@ class BalanceHotRegion : public Scheduler {
                                  const OperatorController& running) override;
   Json ConfigJson() const override;
   absl::Status Configure(const Json& items) override;
-  void Load(const Json& config) override;
 
  private:
   std::unique_ptr<Json> config_;
@@ -105,13 +101,11 @@ class PerStoreScheduler : public Scheduler {
 // Empties chosen stores of leaders and keeps them empty.
 class EvictLeader : public PerStoreScheduler {
  public:
-  std::string name() const override { return "evict-leader-scheduler"; }
   std::string type() const override { return "evict-leader"; }
   std::vector<Operator> Schedule(const ClusterView& view,
                                  const OperatorController& running) override;
   Json ConfigJson() const override;
   absl::Status Configure(const Json& items) override;
-  void Load(const Json& config) override;
 
  private:
   int batch_ = 3;
@@ -120,7 +114,6 @@ class EvictLeader : public PerStoreScheduler {
 // Gathers on chosen stores the lead of all regions that have a peer there.
 class GrantLeader : public PerStoreScheduler {
  public:
-  std::string name() const override { return "grant-leader-scheduler"; }
   std::string type() const override { return "grant-leader"; }
   std::vector<Operator> Schedule(const ClusterView& view,
                                  const OperatorController& running) override;
@@ -129,13 +122,11 @@ class GrantLeader : public PerStoreScheduler {
 // Evicts the leaders of the one store that reports itself as very slow, until it has recovered.
 class EvictSlowStore : public Scheduler {
  public:
-  std::string name() const override { return "evict-slow-store-scheduler"; }
   std::string type() const override { return "evict-slow-store"; }
   std::vector<Operator> Schedule(const ClusterView& view,
                                  const OperatorController& running) override;
   Json ConfigJson() const override;
   absl::Status Configure(const Json& items) override;
-  void Load(const Json& config) override;
   std::vector<StoreId> Stores() const override;
 
  private:
@@ -148,7 +139,6 @@ class EvictSlowStore : public Scheduler {
 // Moves leaders about at random; for tests of a cluster's patience.
 class ShuffleLeader : public Scheduler {
  public:
-  std::string name() const override { return "shuffle-leader-scheduler"; }
   std::string type() const override { return "shuffle-leader"; }
   std::vector<Operator> Schedule(const ClusterView& view,
                                  const OperatorController& running) override;
