@@ -214,17 +214,21 @@ Family<Histogram>& Registry::AddHistogramFamily(const std::string& name, const s
   return Get<Histogram>(&entry.family, name, label_names);
 }
 
-Counter& Registry::AddCounter(const std::string& name, const std::string& help) {
-  return AddCounterFamily(name, help, {}).With({});
+Counter& Registry::AddCounter(const std::string& name, const std::string& help, Label label) {
+  if (label.first.empty()) return AddCounterFamily(name, help, {}).With({});
+  return AddCounterFamily(name, help, {std::string(label.first)}).With({label.second});
 }
 
-Gauge& Registry::AddGauge(const std::string& name, const std::string& help) {
-  return AddGaugeFamily(name, help, {}).With({});
+Gauge& Registry::AddGauge(const std::string& name, const std::string& help, Label label) {
+  if (label.first.empty()) return AddGaugeFamily(name, help, {}).With({});
+  return AddGaugeFamily(name, help, {std::string(label.first)}).With({label.second});
 }
 
 Histogram& Registry::AddHistogram(const std::string& name, const std::string& help,
-                                  std::vector<double> bounds) {
-  return AddHistogramFamily(name, help, {}, std::move(bounds)).With({});
+                                  std::vector<double> bounds, Label label) {
+  if (label.first.empty()) return AddHistogramFamily(name, help, {}, std::move(bounds)).With({});
+  return AddHistogramFamily(name, help, {std::string(label.first)}, std::move(bounds))
+      .With({label.second});
 }
 
 void Registry::AddAlias(const std::string& name, const std::string& help, const Histogram& of) {

@@ -117,10 +117,12 @@ class Registry {
   Registry(const Registry&) = delete;
   Registry& operator=(const Registry&) = delete;
 
-  Counter& AddCounter(const std::string& name, const std::string& help);
-  Gauge& AddGauge(const std::string& name, const std::string& help);
+  // With a label, the member of a family that has only this one.
+  using Label = std::pair<std::string_view, std::string_view>;
+  Counter& AddCounter(const std::string& name, const std::string& help, Label label = {});
+  Gauge& AddGauge(const std::string& name, const std::string& help, Label label = {});
   Histogram& AddHistogram(const std::string& name, const std::string& help,
-                          std::vector<double> bounds);
+                          std::vector<double> bounds, Label label = {});
   // The same histogram under one more name, where two of the original's names count one thing here.
   // It must outlive the registry or be of this registry.
   void AddAlias(const std::string& name, const std::string& help, const Histogram& of);

@@ -83,14 +83,7 @@ void Call::Deliver(Completion completion) {
 
 void Call::MarkCancelled() {
   cancelled.store(true, std::memory_order_release);
-  Task task;
-  {
-    std::lock_guard lock(cancel_mutex_);
-    cancel_done_ = true;
-    task = std::move(cancel_task_);
-    cancel_task_ = nullptr;
-  }
-  if (task) std::move(task)();
+  if (Task task = DropCancelTask()) std::move(task)();
 }
 
 void Call::SetCancelTask(Task task) {
@@ -104,11 +97,10 @@ void Call::SetCancelTask(Task task) {
   if (cancelled.load(std::memory_order_acquire)) std::move(task)();
 }
 
-void Call::DropCancelTask() {
-  Task task;
+Task Call::DropCancelTask() {
   std::lock_guard lock(cancel_mutex_);
   cancel_done_ = true;
-  std::swap(task, cancel_task_);
+  return std::exchange(cancel_task_, nullptr);
 }
 
 void Call::OnTimer() {

@@ -117,7 +117,7 @@ class Call final : public Timer {
   // Nobody waits any more: sets `cancelled` and runs the task.
   void MarkCancelled();
   void SetCancelTask(Task task);
-  void DropCancelTask();
+  Task DropCancelTask();
   void OnTimer() override;  // The deadline.
 
   // --- Immutable once the handler has the call.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "lib/base/bytes.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "lib/rpc/options.h"
@@ -34,9 +35,7 @@ absl::Status Inflater::Start() {
   if (compressed_.size() < kMagic.size() + kSizeBytes || !compressed_.starts_with(kMagic)) {
     return BadData();
   }
-  for (size_t i = 0; i < kSizeBytes; ++i) {
-    size_ = size_ << 8 | static_cast<unsigned char>(compressed_[compressed_.size() - 1 - i]);
-  }
+  size_ = GetLittle32(std::string_view(compressed_).substr(compressed_.size() - kSizeBytes));
   const size_t bound =
       std::min(limits_.max_bytes, std::max(kRatioGrace, compressed_.size() * limits_.max_ratio));
   if (size_ > bound) {

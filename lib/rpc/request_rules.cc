@@ -2,8 +2,11 @@
 
 #include <nghttp2/nghttp2.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
+
+#include "lib/base/bytes.h"
 
 namespace tikv::rpc {
 namespace {
@@ -17,10 +20,7 @@ bool IsValue(std::string_view s) { return nghttp2_check_header_value(Bytes(s), s
 bool IsOfConnection(std::string_view name) {
   constexpr std::array<std::string_view, 5> kNames = {
       "connection", "keep-alive", "proxy-connection", "transfer-encoding", "upgrade"};
-  for (std::string_view known : kNames) {
-    if (name == known) return true;
-  }
-  return false;
+  return std::ranges::count(kNames, name) > 0;
 }
 
 }  // namespace
@@ -66,12 +66,9 @@ bool RequestRules::OnTrailer(std::string_view name, std::string_view value) {
 }
 
 bool RequestRules::OnContentLength(std::string_view value) {
-  uint64_t length = 0;
-  const char* end = value.data() + value.size();
-  auto [stop, error] = std::from_chars(value.data(), end, length);
-  if (error != std::errc() || stop != end || content_length_) return false;
-  content_length_ = length;
-  return true;
+  if (content_length_) return false;
+  content_length_ = ParseNumber(value);
+  return content_length_.has_value();
 }
 
 bool RequestRules::OnBody(size_t bytes) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/rpc/header_field.h"
 #include "lib/rpc/stream_client_state.h"
@@ -14,12 +15,6 @@ namespace {
 constexpr size_t kMaxHeaderBytes = 16 << 10;
 constexpr size_t kMaxContinuations = 8;
 constexpr uint32_t kAnswerWindowBytes = 64 << 10;
-
-int ParseNumber(std::string_view text) {
-  int n = -1;
-  std::from_chars(text.data(), text.data() + text.size(), n);
-  return n;
-}
 
 // gRPC's table of HTTP/2 error codes.
 absl::StatusCode OfReset(uint32_t error_code) {
@@ -182,11 +177,11 @@ int StreamConnection::OnHeader(std::string_view name, std::string_view value) {
     return NGHTTP2_ERR_CALLBACK_FAILURE;
   }
   if (name == ":status") {
-    http_status_ = ParseNumber(value);
+    http_status_ = ParseNumber<int>(value).value_or(-1);
   } else if (name == "content-type") {
     is_grpc_ = value.starts_with("application/grpc");
   } else if (name == "grpc-status") {
-    grpc_status_ = ParseNumber(value);
+    grpc_status_ = ParseNumber<int>(value).value_or(-1);
   } else if (name == "grpc-message") {
     grpc_message_ = DecodeMessage(value);
   }

@@ -18,6 +18,12 @@ constexpr unsigned char kAlpnH2[] = "\x02h2";
 constexpr unsigned kAlpnH2Bytes = 3;
 constexpr unsigned char kAlpnHttp1[] = "\x08http/1.1";
 
+long Receive(int fd, char* buffer, size_t size, int flags) {
+  const ssize_t n = recv(fd, buffer, size, flags);
+  if (n > 0) return n;
+  return n < 0 && (errno == EAGAIN || errno == EINTR) ? Transport::kAgain : Transport::kClosed;
+}
+
 std::string TlsErrorText() {
   char text[256] = "unknown";
   if (unsigned long error = ERR_get_error(); error != 0)
@@ -208,12 +214,7 @@ long Transport::Handshake() {
 }
 
 long Transport::Read(char* buffer, size_t size) {
-  if (tls_ == nullptr) {
-    ssize_t n = recv(fd_, buffer, size, 0);
-    if (n > 0) return n;
-    if (n < 0 && (errno == EAGAIN || errno == EINTR)) return kAgain;
-    return kClosed;
-  }
+  if (tls_ == nullptr) return Receive(fd_, buffer, size, 0);
   if (ssl_ == nullptr) return kTlsError;
   if (!handshaken_) {
     if (long result = Handshake(); result != 0) return result;
@@ -257,11 +258,7 @@ long Transport::Write(std::span<const iovec> pieces) {
   return errno == EAGAIN || errno == EINTR ? kAgain : kClosed;
 }
 
-long Transport::Peek(char* buffer, size_t size) {
-  ssize_t n = recv(fd_, buffer, size, MSG_PEEK);
-  if (n > 0) return n;
-  return n < 0 && (errno == EAGAIN || errno == EINTR) ? kAgain : kClosed;
-}
+long Transport::Peek(char* buffer, size_t size) { return Receive(fd_, buffer, size, MSG_PEEK); }
 
 void Transport::CloseWrite() {
   if (handshaken_) SSL_shutdown(ssl_);
@@ -270,11 +267,7 @@ void Transport::CloseWrite() {
   shutdown(fd_, SHUT_WR);
 }
 
-long Transport::Discard(char* buffer, size_t size) {
-  ssize_t n = recv(fd_, buffer, size, 0);
-  if (n > 0) return n;
-  return n < 0 && (errno == EAGAIN || errno == EINTR) ? kAgain : kClosed;
-}
+long Transport::Discard(char* buffer, size_t size) { return Receive(fd_, buffer, size, 0); }
 
 namespace {
 
@@ -301,7 +294,6 @@ class Cursor {
     rest_.remove_prefix(n);
     return true;
   }
-  bool done() const { return rest_.empty(); }
 
  private:
   std::string_view rest_;

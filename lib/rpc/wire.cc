@@ -36,15 +36,11 @@ std::optional<int64_t> UnitNanos(char unit) {
 std::optional<int64_t> ParseTimeout(std::string_view text) {
   if (text.size() < 2 || text.size() > 9) return std::nullopt;
   std::optional<int64_t> unit = UnitNanos(text.back());
-  if (!unit) return std::nullopt;
-  int64_t n = 0;
-  for (char c : text.substr(0, text.size() - 1)) {
-    if (c < '0' || c > '9') return std::nullopt;
-    n = n * 10 + (c - '0');
-  }
+  const auto count = ParseNumber<uint32_t>(text.substr(0, text.size() - 1));
+  if (!unit || !count) return std::nullopt;
   // 99999999 hours do not fit: as good as no deadline.
   constexpr int64_t kFar = INT64_MAX / 4;
-  return n > kFar / *unit ? kFar : n * *unit;
+  return *count > kFar / *unit ? kFar : *count * *unit;
 }
 
 std::string EncodeMessage(std::string_view text) {

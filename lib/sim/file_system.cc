@@ -339,7 +339,7 @@ void SimFileSystem::CrashNames() {
 
 void SimFileSystem::Stop() { stopped_ = true; }
 
-void SimFileSystem::EndProcess() {
+void SimFileSystem::Restart() {
   kinds_since_start_.clear();
   ++generation_;
   locks_.clear();
@@ -352,10 +352,8 @@ void SimFileSystem::StopNoMore() {
   stop_before_kind_.clear();
 }
 
-void SimFileSystem::Restart() { EndProcess(); }
-
 void SimFileSystem::Crash() {
-  EndProcess();
+  Restart();
   CrashNames();
   for (const auto& [name, inode] : names_) inode->image.Crash(&random_);
   CountUsed();

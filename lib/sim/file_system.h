@@ -16,8 +16,6 @@
 
 namespace tikv::sim {
 
-class FileImage;
-
 // One use of the disk, as faults see it.  kNames: creations, renames and removals.
 struct DiskAccess {
   enum Kind { kRead, kWrite, kSync, kNames };
@@ -126,7 +124,6 @@ class SimFileSystem final : public FileSystem {
   void ChangeNames(NameChange change);
   void CountUsed();
   void CrashNames();
-  void EndProcess();
 
   Random random_;
   const std::function<void(Duration)> wait_;

@@ -52,10 +52,8 @@ std::string_view FilterName(std::string_view obstacle) {
 }
 
 metrics::Counter& RegionEvents(metrics::Registry* registry, std::string_view event) {
-  return registry
-      ->AddCounterFamily("pd_cluster_region_event", "Changes caused by region heartbeats.",
-                         {"event"})
-      .With({event});
+  return registry->AddCounter("pd_cluster_region_event", "Changes caused by region heartbeats.",
+                              {"event", event});
 }
 
 }  // namespace

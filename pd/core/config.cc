@@ -96,13 +96,7 @@ const Json& Config::Defaults() {
 
 Config::Config() : document_(std::make_unique<Json>(Defaults())) { Refresh(); }
 Config::~Config() = default;
-Config::Config(const Config& other)
-    : document_(std::make_unique<Json>(*other.document_)),
-      temporary_(other.temporary_),
-      schedule_(other.schedule_),
-      replication_(other.replication_),
-      dr_(other.dr_),
-      reject_leader_(other.reject_leader_) {}
+Config::Config(const Config& other) : document_(std::make_unique<Json>()) { *this = other; }
 Config& Config::operator=(const Config& other) {
   *document_ = *other.document_;
   temporary_ = other.temporary_;

@@ -11,7 +11,6 @@ namespace {
 using config::KeyRule;
 using config::NoEffect;
 using config::Renamed;
-using config::Unsafe;
 using config::Works;
 
 std::vector<KeyRule> MemberRules() {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "pd/core/gc_config.h"
 
@@ -13,15 +14,12 @@ using Json = Config::Json;
 
 // Names of labels, separated by commas: what CheckLabel (store.h) takes for a key.
 absl::Status CheckLocationLabels(std::string_view labels) {
-  while (!labels.empty()) {
-    const size_t comma = labels.find(',');
-    const std::string_view label = labels.substr(0, comma);
-    const bool empty = label.empty() || comma + 1 == labels.size();
-    if (empty || !CheckLabel(label, "").ok()) {
+  for (std::string_view rest = labels; !rest.empty();) {
+    const std::string_view label = TakeUntil(&rest, ',');
+    if ((rest.empty() && labels.ends_with(',')) || !CheckLabel(label, "").ok()) {
       return FailedPrecondition("location-labels: \"{}\" is not a valid label name",
                                 label.substr(0, 64));
     }
-    labels = comma == labels.npos ? std::string_view() : labels.substr(comma + 1);
   }
   return absl::OkStatus();
 }

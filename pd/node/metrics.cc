@@ -51,11 +51,9 @@ void CollectTso(const tso::Allocator* tso, Clock* clock, metrics::Samples* out) 
 }
 
 metrics::Histogram& Commits(metrics::Registry* registry, std::string_view result) {
-  return registry
-      ->AddHistogramFamily("pd_txn_handle_txns_duration_seconds",
-                           "Duration of PD's own metadata transactions.", {"result"},
-                           metrics::ExponentialBounds(0.001, 2, 17))
-      .With({result});
+  return registry->AddHistogram("pd_txn_handle_txns_duration_seconds",
+                                "Duration of PD's own metadata transactions.",
+                                metrics::ExponentialBounds(0.001, 2, 17), {"result", result});
 }
 
 }  // namespace

@@ -9,13 +9,10 @@
 #include "lib/engine/rocks/peek.h"
 #include "proto/raft_serverpb.pb.h"
 #include "server/codec/keys.h"
+#include "server/raftstore/pipeline/records.h"
 
 namespace tikv::server {
 namespace {
-
-// Where the log of a new region begins: behind entries that never existed.
-constexpr uint64_t kFirstIndex = 5;
-constexpr uint64_t kFirstTerm = 5;
 
 constexpr engine::WriteOptions kDurable{.sync = true};
 
@@ -49,15 +46,13 @@ metapb::Region FirstRegion(uint64_t id, uint64_t peer_id, uint64_t store) {
 }
 
 absl::Status PrepareRegion(engine::KvEngine* engine, const metapb::Region& region) {
-  raft_serverpb::RegionLocalState state;
-  *state.mutable_region() = region;
   raft_serverpb::RaftApplyState apply;
-  apply.set_applied_index(kFirstIndex);
-  apply.mutable_truncated_state()->set_index(kFirstIndex);
-  apply.mutable_truncated_state()->set_term(kFirstTerm);
+  apply.set_applied_index(kInitialIndex);
+  apply.mutable_truncated_state()->set_index(kInitialIndex);
+  apply.mutable_truncated_state()->set_term(kInitialTerm);
   engine::WriteBatch batch;
   batch.Put(engine::Cf::kRaft, kPrepareBootstrapKey, region.SerializeAsString());
-  batch.Put(engine::Cf::kRaft, RegionStateKey(RegionId(region.id())), state.SerializeAsString());
+  Applier::SaveLiveRegion(region, nullptr, &batch);
   batch.Put(engine::Cf::kRaft, ApplyStateKey(RegionId(region.id())), apply.SerializeAsString());
   return engine->Write(&batch, kDurable);
 }

@@ -49,9 +49,8 @@ metrics::Registry::Collect RegionCollector(const RaftStoreStats* stats,
                                            metrics::Registry* registry) {
   // Raftstore has registered these two.
   const auto& executed = registry->AddCounter("tikv_raftstore_local_read_executed_requests", "");
-  const auto& rejected =
-      registry->AddCounterFamily("tikv_raftstore_local_read_reject_total", "", {"reason"})
-          .With({"lease_expire"});
+  const auto& rejected = registry->AddCounter("tikv_raftstore_local_read_reject_total", "",
+                                              {"reason", "lease_expire"});
   return [stats, &executed, &rejected](metrics::Samples* samples) {
     Collect(*stats, samples);
     // Reads that came are those that were served under the lease and those that were not.

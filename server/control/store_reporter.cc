@@ -38,16 +38,13 @@ StoreReporter::StoreReporter(ReporterDependencies deps, metapb::Store store, std
       last_load_(deps_.clock->Now()),
       size_(deps_.metrics->AddGaugeFamily(
           "tikv_store_size_bytes", "Size and usage of the data directory's disk.", {"type"})),
-      heartbeats_sent_(deps_.metrics
-                           ->AddCounterFamily("tikv_pd_heartbeat_message_total",
-                                              "Messages on the heartbeat stream.", {"type"})
-                           .With({"send"})),
-      busy_(deps_.metrics
-                ->AddGaugeFamily(
-                    "tikv_raftstore_process_busy",
-                    "Whether the store rejected requests as busy before the last heartbeat.",
-                    {"type"})
-                .With({"raftstore_busy"})),
+      heartbeats_sent_(deps_.metrics->AddCounter("tikv_pd_heartbeat_message_total",
+                                                 "Messages on the heartbeat stream.",
+                                                 {"type", "send"})),
+      busy_(deps_.metrics->AddGauge(
+          "tikv_raftstore_process_busy",
+          "Whether the store rejected requests as busy before the last heartbeat.",
+          {"type", "raftstore_busy"})),
       write_flow_(deps_.metrics->AddGauge(
           "tikv_scheduler_write_flow",
           "Bytes written by clients per second, between the last two heartbeats.")) {}

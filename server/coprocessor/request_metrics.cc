@@ -21,10 +21,9 @@ RequestMetrics::RequestMetrics(metrics::Registry* registry)
                                          {"reason"})),
       reply_bytes_(
           registry->AddCounter("tikv_coprocessor_response_bytes", "Bytes of coprocessor results.")),
-      queries_(registry
-                   ->AddCounterFamily("tikv_coprocessor_dag_request_count",
-                                      "Coprocessor requests with a query plan.", {"vec_type"})
-                   .With({"batch"})) {
+      queries_(registry->AddCounter("tikv_coprocessor_dag_request_count",
+                                    "Coprocessor requests with a query plan.",
+                                    {"vec_type", "batch"})) {
   const std::vector<double> seconds = metrics::ExponentialBounds(0.00001, 2, 26);
   auto& total = registry->AddHistogramFamily(
       "tikv_coprocessor_request_duration_seconds",

@@ -13,11 +13,9 @@ metrics::Histogram& LogSeconds(metrics::Registry* registry, const char* name, co
 }
 
 metrics::Histogram& Inspections(metrics::Registry* registry, const char* type) {
-  return registry
-      ->AddHistogramFamily("tikv_raftstore_inspect_duration_seconds",
-                           "Duration of the disk probes behind the slow score.", {"type"},
-                           ExponentialBounds(0.00001, 2, 26))
-      .With({type});
+  return registry->AddHistogram("tikv_raftstore_inspect_duration_seconds",
+                                "Duration of the disk probes behind the slow score.",
+                                ExponentialBounds(0.00001, 2, 26), {"type", type});
 }
 
 }  // namespace
@@ -27,11 +25,9 @@ DiskInspector::DiskInspector(Clock* clock, Executor* raft, Executor* timers,
     : clock_(clock),
       raft_(raft),
       timers_(timers),
-      score_gauge_(registry
-                       ->AddGaugeFamily("tikv_raftstore_slow_score",
-                                        "Slow score of the store, from 1 (healthy) to 100.",
-                                        {"type"})
-                       .With({"raft"})),
+      score_gauge_(registry->AddGauge("tikv_raftstore_slow_score",
+                                      "Slow score of the store, from 1 (healthy) to 100.",
+                                      {"type", "raft"})),
       wait_(Inspections(registry, "store_wait")),
       commit_(Inspections(registry, "store_commit")),
       write_(LogSeconds(registry, "raft_engine_write_leader_duration_seconds",
@@ -53,11 +49,9 @@ DiskInspector::DiskInspector(Clock* clock, Executor* raft, Executor* timers,
       purge_(registry->AddHistogram("raft_engine_purge_duration_seconds",
                                     "Time to purge old Raft log files.",
                                     ExponentialBounds(0.001, 1.8, 22))),
-      rewritten_(registry
-                     ->AddHistogramFamily("raft_engine_background_rewrite_bytes",
-                                          "Bytes rewritten from old Raft log files, per batch.",
-                                          {"type"}, ExponentialBounds(256, 1.8, 22))
-                     .With({"append"})),
+      rewritten_(registry->AddHistogram("raft_engine_background_rewrite_bytes",
+                                        "Bytes rewritten from old Raft log files, per batch.",
+                                        ExponentialBounds(256, 1.8, 22), {"type", "append"})),
       seal_(LogSeconds(registry, "raft_engine_write_preprocess_duration_seconds",
                        "Time to encode a Raft log record.")),
       index_(LogSeconds(registry, "raft_engine_write_apply_duration_seconds",
@@ -101,19 +95,18 @@ void DiskInspector::OnAppended(Duration sealed, Duration indexed) {
 }
 
 void DiskInspector::OnDiskWork(DiskWork work, Duration took) {
-  const double seconds = std::chrono::duration<double>(took).count();
   switch (work) {
     case DiskWork::kAllocate:
-      return allocate_.Observe(seconds);
+      return allocate_.Observe(took);
     case DiskWork::kWrite:
-      return write_.Observe(seconds);
+      return write_.Observe(took);
     case DiskWork::kSync:
       score_.Add(took);
-      return commit_.Observe(seconds);
+      return commit_.Observe(took);
     case DiskWork::kRead:
-      fetch_.Observe(seconds);
-      fetch_io_.Observe(seconds);
-      return read_.Observe(seconds);
+      fetch_.Observe(took);
+      fetch_io_.Observe(took);
+      return read_.Observe(took);
   }
 }
 

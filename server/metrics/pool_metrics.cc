@@ -32,19 +32,16 @@ ThreadPool::Options Measured(ThreadPool::Options options, Clock* clock,
           ->AddHistogramFamily("tikv_yatp_task_poll_duration",
                                "Duration of one time slice of a task.", {"name", "level"}, bounds)
           .With({options.name, "0"});
-  metrics::Histogram& work =
-      registry
-          ->AddHistogramFamily("tikv_yatp_task_exec_duration",
-                               "Total duration of a task's time slices.", {"name"}, bounds)
-          .With({options.name});
+  metrics::Histogram& work = registry->AddHistogram("tikv_yatp_task_exec_duration",
+                                                    "Total duration of a task's time slices.",
+                                                    bounds, {"name", options.name});
   options.clock = clock;
   options.on_done = [&waits, &runs, &turns, &work](Duration waited, Duration took) {
-    const double seconds = std::chrono::duration<double>(took).count();
     waits.Observe(waited);
-    runs.Observe(seconds);
+    runs.Observe(took);
     static thread_local uint32_t passed = 0;
     if (passed++ % kCountedOneIn != 0) return;
-    for (metrics::Histogram* same : {&turns, &work}) same->Observe(seconds, kCountedOneIn);
+    for (metrics::Histogram* same : {&turns, &work}) same->Observe(took, kCountedOneIn);
   };
   return options;
 }

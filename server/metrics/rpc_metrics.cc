@@ -22,9 +22,8 @@ class ImportCallObserver final : public rpc::MethodObserver {
  public:
   ImportCallObserver(std::string_view label, metrics::Registry* registry)
       : label_(label),
-        running_(
-            registry->AddGaugeFamily("tikv_import_rpc_count", "Import calls in progress.", {"type"})
-                .With({label})),
+        running_(registry->AddGauge("tikv_import_rpc_count", "Import calls in progress.",
+                                    {"type", label})),
         seconds_(registry->AddHistogramFamily("tikv_import_rpc_duration",
                                               "Duration of import calls.", {"request", "result"},
                                               metrics::ExponentialBounds(0.01, 2, 20))) {}

@@ -9,6 +9,7 @@
 #include "server/codec/keys.h"
 #include "server/codec/records.h"
 #include "server/codec/timestamp.h"
+#include "server/storage/mvcc/key_error.h"
 
 namespace tikv::server {
 namespace {
@@ -17,19 +18,11 @@ constexpr size_t kMvccPageSteps = 4096;
 constexpr size_t kMvccPageBytes = 1 << 20;
 constexpr size_t kMaxMvccKeyBytes = 64 << 20;
 
-kvrpcpb::Op ShownOp(RecordType type) {
-  if (type == RecordType::kPut) return kvrpcpb::Put;
-  if (type == RecordType::kDelete) return kvrpcpb::Del;
-  if (type == RecordType::kLock) return kvrpcpb::Lock;
-  if (type == RecordType::kPessimistic) return kvrpcpb::PessimisticLock;
-  return type == RecordType::kShared ? kvrpcpb::SharedLock : kvrpcpb::Rollback;
-}
-
 bool ShowLock(std::string_view bytes, kvrpcpb::MvccLock* out) {
   const std::optional<LockRecord> record = LockRecord::Decode(bytes);
   if (!record) return false;
   const LockRecord& lock = record->PerTransaction().front();  // The message has room for one.
-  out->set_type(ShownOp(record->type));
+  out->set_type(OpOf(record->type));
   out->set_start_ts(lock.start_ts);
   out->set_primary(lock.primary);
   out->set_short_value(lock.short_value.value_or(""));
@@ -44,7 +37,7 @@ bool ShowLock(std::string_view bytes, kvrpcpb::MvccLock* out) {
 bool ShowWrite(std::string_view key, std::string_view bytes, kvrpcpb::MvccWrite* out) {
   const std::optional<WriteRecord> write = WriteRecord::Decode(bytes);
   if (!write) return false;
-  out->set_type(ShownOp(write->type));
+  out->set_type(OpOf(write->type));
   out->set_start_ts(write->start_ts);
   out->set_commit_ts(DecodeTimestamp(key));
   out->set_short_value(write->short_value.value_or(""));

@@ -7,13 +7,11 @@ std::vector<double> Bounds() { return metrics::ExponentialBounds(0.0005, 2, 13);
 
 RegionMetrics::Queries QueriesBy(metrics::Registry* registry, std::string_view count_type,
                                  std::string_view seconds_type) {
-  return {registry->AddCounterFamily("pd_core_query_region_count", "Regions queried.", {"type"})
-              .With({count_type}),
-          registry
-              ->AddHistogramFamily("pd_core_query_region_duration_seconds",
-                                   "Time to look up the regions of a QueryRegion message.",
-                                   {"type"}, Bounds())
-              .With({seconds_type})};
+  return {
+      registry->AddCounter("pd_core_query_region_count", "Regions queried.", {"type", count_type}),
+      registry->AddHistogram("pd_core_query_region_duration_seconds",
+                             "Time to look up the regions of a QueryRegion message.", Bounds(),
+                             {"type", seconds_type})};
 }
 
 }  // namespace

@@ -12,13 +12,6 @@ namespace {
 using metapb::PeerRole;
 using raft_cmdpb::ChangePeerRequest;
 
-metapb::Peer* MutablePeerOnStore(metapb::Region* region, uint64_t store_id) {
-  for (metapb::Peer& peer : *region->mutable_peers()) {
-    if (peer.store_id() == store_id) return &peer;
-  }
-  return nullptr;
-}
-
 bool IsVoter(const metapb::Peer& peer) {
   return peer.role() == PeerRole::Voter || peer.role() == PeerRole::IncomingVoter;
 }
@@ -31,13 +24,14 @@ void RemovePeer(metapb::Region* region, uint64_t peer_id) {
 }
 
 absl::Status SetRole(metapb::Region* region, const metapb::Peer& wanted, PeerRole role) {
-  metapb::Peer* peer = MutablePeerOnStore(region, wanted.store_id());
-  if (peer == nullptr) {
+  auto& peers = *region->mutable_peers();
+  auto peer = std::ranges::find(peers, wanted.store_id(), &metapb::Peer::store_id);
+  if (peer == peers.end()) {
     if (FindPeerById(*region, wanted.id()) != nullptr) {
       return InvalidArgument("region {} has peer {} on another store", region->id(), wanted.id());
     }
-    peer = region->add_peers();
-    *peer = wanted;
+    *peers.Add() = wanted;
+    peer = std::prev(peers.end());
   } else if (peer->id() != wanted.id()) {
     return InvalidArgument("store {} already has peer {} of region {}", wanted.store_id(),
                            peer->id(), region->id());

@@ -36,12 +36,12 @@ metrics::Histogram& StoreMetrics::Histogram(const char* name, const char* help, 
                                             const char* type) {
   const auto bounds = metrics::ExponentialBounds(buckets.first, buckets.factor, buckets.count);
   if (type == nullptr) return registry_->AddHistogram(name, help, bounds);
-  return registry_->AddHistogramFamily(name, help, {"type"}, bounds).With({type});
+  return registry_->AddHistogram(name, help, bounds, {"type", type});
 }
 
 metrics::Counter& StoreMetrics::Counter(const char* name, const char* help, const char* label,
                                         const char* value) {
-  return registry_->AddCounterFamily(name, help, {label}).With({value});
+  return registry_->AddCounter(name, help, {label, value});
 }
 
 metrics::Histogram& StoreMetrics::Process(const char* type) {
@@ -97,28 +97,26 @@ StoreMetrics::StoreMetrics(metrics::Registry* registry, Clock* clock)
 }
 
 void StoreMetrics::ObserveLogWrite(Duration waited, Duration took, size_t bytes, bool synced) {
-  const double seconds = std::chrono::duration<double>(took).count();
   write_wait_.Observe(waited);
   write_loop_.Observe(waited + took);
-  append_log.Observe(seconds);
-  log_write_.Observe(seconds);
-  if (synced) log_sync_.Observe(seconds);
+  append_log.Observe(took);
+  log_write_.Observe(took);
+  if (synced) log_sync_.Observe(took);
   log_write_size_.Observe(static_cast<double>(bytes));
   write_batch_size_.Observe(static_cast<double>(bytes));
 }
 
 void StoreMetrics::ObserveWrite(MonotonicTime begin, const WriteStages& stages, size_t requests) {
-  const auto seconds = [](Duration d) { return std::chrono::duration<double>(d).count(); };
-  until_proposed_.Observe(seconds(stages.proposed - begin));
+  until_proposed_.Observe(stages.proposed - begin);
   // Enough others may have had it before this store's disk.
   const bool others_first = stages.persisted == MonotonicTime();
   const MonotonicTime persisted = others_first ? stages.committed : stages.persisted;
   const MonotonicTime logged = stages.logged == MonotonicTime() ? persisted : stages.logged;
-  until_logged_.Observe(seconds(logged - begin));
-  until_persisted_.Observe(seconds(persisted - begin));
-  until_committed_.Observe(seconds(stages.committed - begin));
-  if (others_first) until_committed_first_.Observe(seconds(stages.committed - begin));
-  commit_log.Observe(seconds(stages.committed - stages.proposed));
+  until_logged_.Observe(logged - begin);
+  until_persisted_.Observe(persisted - begin);
+  until_committed_.Observe(stages.committed - begin);
+  if (others_first) until_committed_first_.Observe(stages.committed - begin);
+  commit_log.Observe(stages.committed - stages.proposed);
   apply_proposals_.Observe(static_cast<double>(requests));
 }
 

@@ -59,11 +59,7 @@ std::optional<ApplyState> ReadApplyState(const engine::Reader& engine, RegionId 
 }
 
 void AddTombstone(metapb::Region region, const metapb::Peer& dead, engine::WriteBatch* batch) {
-  const auto& peers = region.peers();
-  const bool listed = std::any_of(peers.begin(), peers.end(), [&](const metapb::Peer& peer) {
-    return peer.store_id() == dead.store_id();
-  });
-  if (!listed) *region.add_peers() = dead;
+  if (FindPeerOnStore(region, dead.store_id()) == nullptr) *region.add_peers() = dead;
   Applier::SaveRegion(region, raft_serverpb::PeerState::Tombstone, batch);
   batch->Delete(engine::Cf::kRaft, ApplyStateKey(RegionId(region.id())));
 }

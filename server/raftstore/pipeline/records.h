@@ -13,7 +13,6 @@
 #include "server/raftstore/apply/applier.h"
 
 namespace tikv::engine {
-class KvEngine;
 class Reader;
 }  // namespace tikv::engine
 

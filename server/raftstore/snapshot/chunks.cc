@@ -131,8 +131,7 @@ absl::Status SnapshotBuilder::AddPair(engine::Cf cf, std::string_view key, std::
 }
 
 absl::Status SnapshotBuilder::OpenFile(engine::Cf cf) {
-  if (!created_) RETURN_IF_ERROR(files_->fs->CreateDirs(files_->dir));
-  created_ = true;
+  if (files_->files.empty()) RETURN_IF_ERROR(files_->fs->CreateDirs(files_->dir));
   const std::string path =
       JoinPath(files_->dir, fmt::format("{}_{}.sst", CfName(cf), files_->files.size()));
   ASSIGN_OR_RETURN(writer_, engine_->NewSstWriter(cf, path));

@@ -77,7 +77,6 @@ class SnapshotBuilder {
   std::string last_key_;
   uint64_t keys_ = 0;
   uint64_t chunks_ = 0;
-  bool created_ = false;
   bool complete_ = false;
 };
 

@@ -6,11 +6,9 @@ namespace tikv::server {
 namespace {
 
 metrics::Counter& CompressionBytes(metrics::Registry* registry, const char* type) {
-  return registry
-      ->AddCounterFamily("tikv_server_raft_compression_bytes_total",
-                         "Bytes of Raft messages and snapshots before and after compression.",
-                         {"type"})
-      .With({type});
+  return registry->AddCounter("tikv_server_raft_compression_bytes_total",
+                              "Bytes of Raft messages and snapshots before and after compression.",
+                              {"type", type});
 }
 
 }  // namespace

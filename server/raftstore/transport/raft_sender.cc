@@ -35,10 +35,8 @@ using Coded = google::protobuf::io::CodedOutputStream;
 using Wire = google::protobuf::internal::WireFormatLite;
 
 metrics::Counter& Flushes(metrics::Registry* registry, const char* reason) {
-  return registry
-      ->AddCounterFamily("tikv_server_raft_message_flush_total", "Batches of messages sent.",
-                         {"reason"})
-      .With({reason});
+  return registry->AddCounter("tikv_server_raft_message_flush_total", "Batches of messages sent.",
+                              {"reason", reason});
 }
 
 }  // namespace
@@ -117,11 +115,9 @@ RaftSender::RaftSender(rpc::StreamClient* streams, StoreAddresses* addresses, Ex
       resolve_seconds_(registry->AddHistogram("tikv_server_address_resolve_duration_secs",
                                               "Time to resolve a store's address through PD.",
                                               metrics::ExponentialBounds(0.0001, 2, 20))),
-      wait_seconds_(registry
-                        ->AddHistogramFamily("tikv_server_raft_message_duration_seconds",
-                                             "Latency of Raft messages between stores.", {"type"},
-                                             metrics::ExponentialBounds(0.00001, 2, 26))
-                        .With({"send_wait"})),
+      wait_seconds_(registry->AddHistogram(
+          "tikv_server_raft_message_duration_seconds", "Latency of Raft messages between stores.",
+          metrics::ExponentialBounds(0.00001, 2, 26), {"type", "send_wait"})),
       full_(Flushes(registry, "full")),
       complete_(Flushes(registry, "eof")) {}
 

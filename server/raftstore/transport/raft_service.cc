@@ -18,59 +18,37 @@ absl::Status StoreNotMatch(const RaftMessage& message, StoreId mine) {
 }
 
 // Common to both: checks the store and hands over.
-class Intake {
- public:
-  Intake(StoreId store, std::shared_ptr<RaftServiceSinks> sinks, rpc::TypedStream<Done> stream)
-      : store_(store), sinks_(std::move(sinks)), stream_(std::move(stream)) {}
-
-  void Sent(WallTime when) { sinks_->sent(when); }
-  void Take(std::vector<RaftMessage> messages) {
-    for (const RaftMessage& message : messages) {
-      if (message.to_peer().store_id() == store_.value) continue;
-      return stream_.Finish(StoreNotMatch(message, store_));
-    }
-    sinks_->messages(std::move(messages));
+void Intake(StoreId store, const RaftServiceSinks& sinks, const rpc::ServerStream& stream,
+            std::vector<RaftMessage> messages) {
+  for (const RaftMessage& message : messages) {
+    if (message.to_peer().store_id() == store.value) continue;
+    return stream.Finish(StoreNotMatch(message, store));
   }
-  void End() { stream_.Finish(absl::OkStatus()); }
-
- private:
-  const StoreId store_;
-  std::shared_ptr<RaftServiceSinks> sinks_;
-  rpc::TypedStream<Done> stream_;
-};
+  sinks.messages(std::move(messages));
+}
 
 // Parses for itself, so that entries are moved on instead of copied.
 class BatchRaftHandler : public rpc::StreamHandler {
  public:
-  BatchRaftHandler(Intake intake, rpc::ServerStream stream)
-      : intake_(std::move(intake)), stream_(std::move(stream)) {}
+  BatchRaftHandler(StoreId store, std::shared_ptr<RaftServiceSinks> sinks, rpc::ServerStream stream)
+      : store_(store), sinks_(std::move(sinks)), stream_(std::move(stream)) {}
   void OnMessage(std::string_view bytes) override {
     tikvpb::BatchRaftMessage batch;
     absl::Status s = rpc::ParseMessage(bytes, "/tikvpb.Tikv/BatchRaft", &batch);
     if (!s.ok()) return stream_.Finish(std::move(s));
     if (batch.last_observed_time() != 0) {
-      intake_.Sent(WallTime{static_cast<int64_t>(batch.last_observed_time())});
+      sinks_->sent(WallTime{static_cast<int64_t>(batch.last_observed_time())});
     }
-    intake_.Take({std::make_move_iterator(batch.mutable_msgs()->begin()),
-                  std::make_move_iterator(batch.mutable_msgs()->end())});
+    Intake(store_, *sinks_, stream_,
+           {std::make_move_iterator(batch.mutable_msgs()->begin()),
+            std::make_move_iterator(batch.mutable_msgs()->end())});
   }
-  void OnHalfClose() override { intake_.End(); }
-  void OnClosed(const absl::Status&) override {}
+  void OnHalfClose() override { stream_.Finish(absl::OkStatus()); }
 
  private:
-  Intake intake_;
+  const StoreId store_;
+  std::shared_ptr<RaftServiceSinks> sinks_;
   rpc::ServerStream stream_;
-};
-
-class RaftHandler : public rpc::TypedStreamHandler<RaftMessage> {
- public:
-  explicit RaftHandler(Intake intake) : intake_(std::move(intake)) {}
-  void OnMessage(const RaftMessage& message) override { intake_.Take({message}); }
-  void OnHalfClose() override { intake_.End(); }
-  void OnClosed(const absl::Status&) override {}
-
- private:
-  Intake intake_;
 };
 
 class SnapshotHandler : public rpc::TypedStreamHandler<raft_serverpb::SnapshotChunk> {
@@ -114,13 +92,11 @@ void RegisterRaftService(rpc::Server* server, StoreId store, RaftServiceSinks si
   server->RegisterStream(
       "/tikvpb.Tikv/BatchRaft", [=](rpc::ServerStream stream, const rpc::CallContext& context) {
         LOG_INFO(log, "raft stream from a store", {"peer", context.peer()});
-        Intake intake(store, shared, rpc::TypedStream<Done>(stream));
-        return std::make_unique<BatchRaftHandler>(std::move(intake), std::move(stream));
+        return std::make_unique<BatchRaftHandler>(store, shared, std::move(stream));
       });
-  rpc::Stream<RaftMessage, Done>(
-      *server, "/tikvpb.Tikv/Raft", [=](rpc::TypedStream<Done> stream, const rpc::CallContext&) {
-        return std::make_unique<RaftHandler>(Intake(store, shared, std::move(stream)));
-      });
+  rpc::EachMessage<RaftMessage, Done>(
+      *server, "/tikvpb.Tikv/Raft", rpc::AtHalfClose::kFinish,
+      [=](const RaftMessage& message, const auto& out) { Intake(store, *shared, out, {message}); });
   rpc::Stream<raft_serverpb::SnapshotChunk, Done>(
       *server, "/tikvpb.Tikv/Snapshot",
       [=](rpc::TypedStream<Done> stream, const rpc::CallContext&) {

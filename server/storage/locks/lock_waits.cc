@@ -33,14 +33,10 @@ LockWaits::LockWaits(Clock* clock, Executor* strand, Detector detector, metrics:
       detector_(std::move(detector)),
       tasks_(registry->AddCounterFamily("tikv_lock_manager_task_counter",
                                         "Lock waits and wake-ups.", {"type"})),
-      deadlocks_(registry
-                     ->AddCounterFamily("tikv_lock_manager_error_counter",
-                                        "Lock waits that failed.", {"type"})
-                     .With({"deadlock"})),
-      waiters_(registry
-                   ->AddGaugeFamily("tikv_lock_wait_queue_entries_gauge_vec",
-                                    "Requests waiting for a lock.", {"type"})
-                   .With({"waiters"})),
+      deadlocks_(registry->AddCounter("tikv_lock_manager_error_counter", "Lock waits that failed.",
+                                      {"type", "deadlock"})),
+      waiters_(registry->AddGauge("tikv_lock_wait_queue_entries_gauge_vec",
+                                  "Requests waiting for a lock.", {"type", "waiters"})),
       queue_lengths_(registry->AddHistogram("tikv_lock_wait_queue_length",
                                             "Length of a key's queue when a request has joined it.",
                                             metrics::ExponentialBounds(1, 2, 16))),

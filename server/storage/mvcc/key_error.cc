@@ -7,24 +7,6 @@
 namespace tikv::server {
 namespace {
 
-kvrpcpb::Op OpOf(RecordType type) {
-  switch (type) {
-    case RecordType::kPut:
-      return kvrpcpb::Put;
-    case RecordType::kDelete:
-      return kvrpcpb::Del;
-    case RecordType::kLock:
-      return kvrpcpb::Lock;
-    case RecordType::kPessimistic:
-      return kvrpcpb::PessimisticLock;
-    case RecordType::kShared:
-      return kvrpcpb::SharedLock;
-    case RecordType::kRollback:
-      break;
-  }
-  return kvrpcpb::Rollback;
-}
-
 std::string Where(const TxnKey& key, uint64_t start_ts) {
   return fmt::format("key {}, start_ts {}", Hex(key.plain), start_ts);
 }
@@ -44,6 +26,14 @@ void DescribeRecord(MvccReader* reader, const TxnKey& key, const Record& record,
 }
 
 }  // namespace
+
+kvrpcpb::Op OpOf(RecordType type) {
+  if (type == RecordType::kPut) return kvrpcpb::Put;
+  if (type == RecordType::kDelete) return kvrpcpb::Del;
+  if (type == RecordType::kLock) return kvrpcpb::Lock;
+  if (type == RecordType::kPessimistic) return kvrpcpb::PessimisticLock;
+  return type == RecordType::kShared ? kvrpcpb::SharedLock : kvrpcpb::Rollback;
+}
 
 kvrpcpb::LockInfo DescribeLock(const TxnKey& key, const LockRecord& lock) {
   kvrpcpb::LockInfo info;

@@ -15,6 +15,8 @@ using KeyError = kvrpcpb::KeyError;
 // Of a step of a transaction; empty when it is taken.
 using Refusal = std::optional<KeyError>;
 
+kvrpcpb::Op OpOf(RecordType type);
+
 // A shared lock has only its key, its type and its holders in `shared_lock_infos`.
 kvrpcpb::LockInfo DescribeLock(const TxnKey& key, const LockRecord& lock);
 // All that is kept of a key, newest first.

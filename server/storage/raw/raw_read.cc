@@ -24,10 +24,7 @@ StoredRange StoredRangeOf(const RawCodec& codec, const RawRange& range, bool rev
 RawGetResult RawStorage::GetFrom(const RegionView& view, engine::Cf cf, std::string_view key,
                                  ReadTurn* turn) const {
   RawGetResult result;
-  if (!view.Contains(key)) {
-    result.error = view.KeyNotInRegion(key);
-    return result;
-  }
+  if (!view.Contains(key)) return {view.KeyNotInRegion(key)};
   engine::PinnedValue stored;
   const absl::StatusOr<bool> found = view.Get(cf, key, &stored, turn->options);
   if (!found.ok()) {
@@ -38,10 +35,7 @@ RawGetResult RawStorage::GetFrom(const RegionView& view, engine::Cf cf, std::str
   }
   if (!*found) return result;
   const absl::StatusOr<RawValue> value = codec_.Decode(stored.view());
-  if (!value.ok()) {
-    result.error = StorageError::Engine(value.status());
-    return result;
-  }
+  if (!value.ok()) return {StorageError::Engine(value.status())};
   const uint64_t now = codec_.ttl_enabled() ? NowSeconds() : 0;
   if (!value->VisibleAt(now)) return result;
   result.found = true;

@@ -9,13 +9,6 @@
 namespace tikv::server {
 namespace {
 
-template <class Result>
-Result Failed(StorageError error) {
-  Result result;
-  result.error = std::move(error);
-  return result;
-}
-
 void Note(const WriteResult& result, RequestTrace* trace) {
   if (trace != nullptr) trace->write = result.stages;
 }
@@ -53,10 +46,9 @@ void RawStorage::Get(const RequestHeader& header, std::string_view cf_name, std:
                      Callback<RawGetResult> done) {
   engine::Cf cf;
   if (!FindCf(cf_name, &cf)) {
-    return std::move(done)(Failed<RawGetResult>(StorageError::InvalidCf(cf_name)));
+    return std::move(done)({StorageError::InvalidCf(cf_name)});
   }
-  if (StorageError e = limits_.CheckKey(key))
-    return std::move(done)(Failed<RawGetResult>(std::move(e)));
+  if (StorageError e = limits_.CheckKey(key)) return std::move(done)({std::move(e)});
   reads_->Read<RawGetResult>(
       header, ReadMode::kDirect, true,
       [this, cf, stored = codec_.Key(key)](const RegionView& view, ReadTurn* turn) {
@@ -68,7 +60,7 @@ void RawStorage::Get(const RequestHeader& header, std::string_view cf_name, std:
 void RawStorage::GetTtl(const RequestHeader& header, std::string_view cf, std::string_view key,
                         Callback<RawGetResult> done) {
   if (!codec_.ttl_enabled()) {
-    return std::move(done)(Failed<RawGetResult>(StorageError::TtlNotEnabled()));
+    return std::move(done)({StorageError::TtlNotEnabled()});
   }
   Get(header, cf, key, std::move(done));
 }
@@ -78,7 +70,7 @@ void RawStorage::BatchGet(const RequestHeader& header, std::string_view cf_name,
                           Callback<RawPairsResult> done) {
   engine::Cf cf;
   if (!FindCf(cf_name, &cf)) {
-    return std::move(done)(Failed<RawPairsResult>(StorageError::InvalidCf(cf_name)));
+    return std::move(done)({StorageError::InvalidCf(cf_name)});
   }
   // A key that is too long is just absent: client-go would take an error for the absence of all.
   std::vector<std::string> owned(keys.begin(), keys.end());
@@ -90,14 +82,14 @@ void RawStorage::BatchGet(const RequestHeader& header, std::string_view cf_name,
         size_t bytes = 0;
         for (const std::string& key : keys) {
           RawGetResult got = GetFrom(view, cf, codec_.Key(key), turn);
-          if (got.error) return Failed<RawPairsResult>(std::move(got.error));
+          if (got.error) return RawPairsResult{std::move(got.error)};
           if (RegionError e = reads_->MayGoOn(turn, got.value.size())) {
-            return Failed<RawPairsResult>(std::move(e));
+            return RawPairsResult{std::move(e)};
           }
           if (!got.found) continue;
           bytes += key.size() + got.value.size() + kPairOverhead;
           if (bytes > limits_.max_result_bytes) {
-            return Failed<RawPairsResult>(StorageError::ResultTooLarge(limits_.max_result_bytes));
+            return RawPairsResult{StorageError::ResultTooLarge(limits_.max_result_bytes)};
           }
           result.pairs.Add(key, got.value);
         }
@@ -110,7 +102,7 @@ void RawStorage::Scan(const RequestHeader& header, std::string_view cf_name, Raw
                       const RawScanOptions& options, Callback<RawPairsResult> done) {
   engine::Cf cf;
   if (!FindCf(cf_name, &cf)) {
-    return std::move(done)(Failed<RawPairsResult>(StorageError::InvalidCf(cf_name)));
+    return std::move(done)({StorageError::InvalidCf(cf_name)});
   }
   reads_->Read<RawPairsResult>(
       header, ReadMode::kSnapshot, options.limit <= limits_.max_inline_scan,
@@ -128,10 +120,10 @@ void RawStorage::BatchScan(const RequestHeader& header, std::string_view cf_name
                            Callback<RawPairsResult> done) {
   engine::Cf cf;
   if (!FindCf(cf_name, &cf)) {
-    return std::move(done)(Failed<RawPairsResult>(StorageError::InvalidCf(cf_name)));
+    return std::move(done)({StorageError::InvalidCf(cf_name)});
   }
   if (!ArrangeRanges(options.reverse, &ranges)) {
-    return std::move(done)(Failed<RawPairsResult>(StorageError::InvalidKeyRanges()));
+    return std::move(done)({StorageError::InvalidKeyRanges()});
   }
   reads_->Read<RawPairsResult>(
       header, ReadMode::kSnapshot, false,
@@ -151,7 +143,7 @@ void RawStorage::Checksum(const RequestHeader& header, std::vector<RawRange> ran
                           Callback<RawDigestResult> done) {
   // In few bytes a client could have the same data read thousands of times.
   if (!ArrangeRanges(false, &ranges) || Overlap(ranges)) {
-    return std::move(done)(Failed<RawDigestResult>(StorageError::InvalidKeyRanges()));
+    return std::move(done)({StorageError::InvalidKeyRanges()});
   }
   reads_->Read<RawDigestResult>(
       header, ReadMode::kSnapshot, false,
@@ -249,19 +241,18 @@ void RawStorage::CompareAndSwap(const RequestHeader& given, std::string_view cf_
   header.replica_read = header.stale_read = false;
   engine::Cf cf;
   if (!FindCf(cf_name, &cf)) {
-    return std::move(done)(Failed<RawSwapResult>(StorageError::InvalidCf(cf_name)));
+    return std::move(done)({StorageError::InvalidCf(cf_name)});
   }
-  if (StorageError e = limits_.CheckKey(swap.key))
-    return std::move(done)(Failed<RawSwapResult>(std::move(e)));
+  if (StorageError e = limits_.CheckKey(swap.key)) return std::move(done)({std::move(e)});
   if (StorageError e = CheckTtl(swap.ttl_seconds)) {
-    return std::move(done)(Failed<RawSwapResult>(std::move(e)));
+    return std::move(done)({std::move(e)});
   }
   if (swap.expect_absent && !swap.expected.empty()) {
-    return std::move(done)(Failed<RawSwapResult>(StorageError::ContradictorySwap()));
+    return std::move(done)({StorageError::ContradictorySwap()});
   }
   // Before it waits for its key: many large ones may.
   if (RegionError busy = reads_->CheckMemory(header, header.begin)) {
-    return std::move(done)(Failed<RawSwapResult>(std::move(busy)));
+    return std::move(done)({std::move(busy)});
   }
   const std::vector<std::string> latched = {swap.key};
   auto shared = std::make_shared<Callback<RawSwapResult>>(std::move(done));
@@ -271,7 +262,7 @@ void RawStorage::CompareAndSwap(const RequestHeader& given, std::string_view cf_
     SwapLatched(header, cf, std::move(swap), std::move(guard), std::move(*shared));
   });
   if (!accepted) {
-    std::move (*shared)(Failed<RawSwapResult>(reads_->admission().Reject(Overload::kLatchQueue)));
+    std::move (*shared)({reads_->admission().Reject(Overload::kLatchQueue)});
   }
 }
 
