@@ -3,9 +3,7 @@
 
 #include <absl/functional/function_ref.h>
 
-#include <chrono>
 #include <cstdint>
-#include <string>
 
 #include "client/ctl/pd_api.h"
 #include "client/ctl/raw_command.h"

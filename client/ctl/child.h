@@ -4,7 +4,6 @@
 #include <absl/status/status.h>
 #include <sys/types.h>
 
-#include <chrono>
 #include <string>
 #include <vector>
 

@@ -8,7 +8,6 @@
 #include "client/ctl/pd_api.h"
 #include "client/txn/inspect.h"
 #include "client/txn/runtime.h"
-#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {

@@ -1,12 +1,10 @@
 // Finds the region and the store's address for a key: cache first, PD on a miss.
 #pragma once
 
-#include <memory>
 #include <mutex>
 #include <set>
 #include <string>
 #include <unordered_map>
-#include <vector>
 
 #include "client/driver/ports.h"
 #include "client/driver/raw_codec.h"

@@ -1,7 +1,6 @@
 // The reference page of a KeyTable.
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <set>
 
 #include "lib/base/status.h"

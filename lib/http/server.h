@@ -10,7 +10,6 @@
 #include <absl/status/statusor.h>
 
 #include <chrono>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>

@@ -8,7 +8,6 @@
 #include <atomic>
 #include <initializer_list>
 #include <memory>
-#include <string>
 #include <string_view>
 
 #include "lib/log/format.h"

@@ -1,8 +1,6 @@
 #include "lib/pdchannel/pd_channel.h"
 
 #include <algorithm>
-#include <mutex>
-#include <set>
 
 #include "lib/pdchannel/pd_channel_impl.h"
 

@@ -9,7 +9,6 @@
 #include <absl/status/status.h>
 #include <absl/status/statusor.h>
 
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>

@@ -1,5 +1,4 @@
 // Elections: campaigning, voting, counting votes.
-#include "lib/base/check.h"
 #include "lib/base/probe.h"
 #include "lib/env/random.h"
 #include "lib/raft/raft.h"

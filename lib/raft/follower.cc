@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <iterator>
 
-#include "lib/base/check.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "lib/raft/raft.h"

@@ -4,7 +4,6 @@
 #include <absl/status/statusor.h>
 
 #include <cstdint>
-#include <utility>
 #include <vector>
 
 #include "lib/raft/config.h"

@@ -1,5 +1,4 @@
 // What a replica wants done, and the acknowledgements of it.
-#include <algorithm>
 
 #include "lib/base/check.h"
 #include "lib/base/probe.h"

@@ -4,7 +4,6 @@
 #include <absl/status/statusor.h>
 
 #include <functional>
-#include <memory>
 #include <string>
 
 #include "lib/rpc/loop.h"

@@ -6,7 +6,6 @@
 #include <mutex>
 #include <string>
 #include <unordered_map>
-#include <vector>
 
 #include "lib/rpc/call.h"
 #include "lib/rpc/flooders.h"

@@ -1,6 +1,5 @@
 // nghttp2's callbacks, and what the peer's answer means to a gRPC call.
 #include <algorithm>
-#include <charconv>
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"

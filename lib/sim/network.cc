@@ -1,7 +1,5 @@
 #include "lib/sim/network.h"
 
-#include <optional>
-
 #include "lib/base/check.h"
 #include "lib/sim/network_state.h"
 

@@ -3,10 +3,8 @@
 
 #include <absl/status/status.h>
 
-#include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <vector>
 
 #include "lib/base/callback.h"

@@ -3,7 +3,6 @@
 
 #include <atomic>
 #include <deque>
-#include <memory>
 #include <string>
 
 #include "lib/base/mutex.h"

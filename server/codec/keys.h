@@ -13,7 +13,6 @@
 // Raft entries and hard states are not here but in lib/raftlog.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>

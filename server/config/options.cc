@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "lib/base/build_info.h"
-#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/config/command_line.h"
 #include "lib/config/config.h"

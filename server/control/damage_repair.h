@@ -5,7 +5,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "lib/base/mutex.h"
 #include "lib/engine/table_damage.h"

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "lib/base/check.h"
 #include "server/coprocessor/region_task.h"
 
 namespace tikv::copr {

@@ -1,7 +1,5 @@
 #include "server/coprocessor/range_scanner.h"
 
-#include <algorithm>
-
 #include "lib/base/bytes.h"
 #include "lib/base/check.h"
 

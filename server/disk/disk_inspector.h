@@ -2,7 +2,6 @@
 #pragma once
 
 #include <atomic>
-#include <memory>
 
 #include "lib/env/clock.h"
 #include "lib/env/executor.h"

@@ -1,7 +1,5 @@
 #include "server/metrics/pool_metrics.h"
 
-#include <chrono>
-
 namespace tikv::server {
 namespace {
 

@@ -2,9 +2,6 @@
 
 #include <absl/container/fixed_array.h>
 
-#include <array>
-#include <cstring>
-
 #include "server/codec/keys.h"
 
 namespace tikv::server {

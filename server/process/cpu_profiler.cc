@@ -7,7 +7,6 @@
 #include <cerrno>
 #include <cstdio>
 #include <fstream>
-#include <map>
 #include <sstream>
 #include <utility>
 

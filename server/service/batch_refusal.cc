@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <array>
-#include <utility>
 
 #include "lib/base/bytes.h"
 #include "proto/tikvpb.pb.h"

@@ -4,10 +4,8 @@
 #include <absl/functional/function_ref.h>
 
 #include <array>
-#include <functional>
 #include <memory>
 #include <shared_mutex>
-#include <string>
 
 #include "lib/engine/engine.h"
 #include "lib/engine/mem/mem_engine.h"

@@ -1,9 +1,5 @@
 #include "lib/engine/mem/versions.h"
 
-#include <algorithm>
-
-#include "lib/base/check.h"
-
 namespace tikv::engine {
 
 // Whether a moment in [from, to) is held.

@@ -10,7 +10,6 @@
 #include <rocksdb/db.h>
 #include <rocksdb/table_properties.h>
 
-#include <memory>
 #include <span>
 #include <string_view>
 #include <vector>

@@ -10,8 +10,6 @@
 #include <rocksdb/table_properties.h>
 
 #include <cstdint>
-#include <memory>
-#include <string>
 #include <vector>
 
 #include "lib/engine/rocks/hooks.h"

@@ -4,7 +4,6 @@
 #include <rocksdb/db.h>
 
 #include <atomic>
-#include <memory>
 #include <optional>
 #include <vector>
 

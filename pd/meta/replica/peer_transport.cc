@@ -2,7 +2,6 @@
 
 #include <shared_mutex>
 
-#include "lib/base/bytes.h"
 #include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "lib/rpc/channel.h"

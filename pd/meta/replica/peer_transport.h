@@ -8,7 +8,6 @@
 // started with another cluster's addresses harms nobody.
 #pragma once
 
-#include <atomic>
 #include <map>
 #include <memory>
 #include <mutex>

@@ -1,7 +1,6 @@
 // The recipe under elections and locks: whoever's key was created first owns the name.
 #pragma once
 
-#include <memory>
 #include <string>
 
 #include "lib/rpc/server.h"

@@ -6,7 +6,6 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "lib/rpc/channel.h"
 #include "lib/rpc/server.h"

@@ -1,5 +1,4 @@
 // pdpb.PD: region queries, splits, operators.
-#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "pd/schedule/builder.h"
 #include "pd/service/grpc/pd_service.h"

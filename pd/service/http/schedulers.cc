@@ -1,5 +1,4 @@
 // Schedulers, their settings, and pausing of checkers.
-#include <algorithm>
 #include <cmath>
 
 #include "lib/base/status.h"

@@ -3,7 +3,6 @@
 
 #include <algorithm>
 
-#include "lib/base/status.h"
 #include "pd/service/http/api.h"
 
 namespace tikv::pd {

@@ -1,6 +1,5 @@
 #include "server/coprocessor/exec/result_writer.h"
 
-#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "server/coprocessor/codec/chunk.h"
 

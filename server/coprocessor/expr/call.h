@@ -1,7 +1,6 @@
 // Call: an expression that applies a SQL function to its arguments.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>

@@ -3,8 +3,6 @@
 
 #include <memory>
 #include <string>
-#include <string_view>
-#include <vector>
 
 #include "server/coprocessor/types/column.h"
 #include "server/coprocessor/types/eval_context.h"

@@ -6,8 +6,6 @@
 //   Custom<Like>("LikeSig", kInt, {{kString, kString, kInt}})   a subclass of Call or RowCall
 #pragma once
 
-#include <cstdint>
-#include <memory>
 #include <optional>
 #include <string_view>
 #include <type_traits>

@@ -3,7 +3,6 @@
 #include <absl/container/flat_hash_set.h>
 
 #include <algorithm>
-#include <limits>
 
 #include "server/coprocessor/types/json_text.h"
 #include "server/coprocessor/types/utf8.h"

@@ -1,7 +1,5 @@
 #include "server/raftstore/peer/read_queue.h"
 
-#include <algorithm>
-
 #include "server/raftstore/peer/read_context.h"
 
 namespace tikv::server {

@@ -1,8 +1,6 @@
 // The checks between a request and a replica, in the order in which clients expect them to win.
 #pragma once
 
-#include <optional>
-
 #include "proto/metapb.pb.h"
 #include "server/port/region_error.h"
 #include "server/port/request_header.h"

@@ -1,6 +1,5 @@
 #include "server/raftstore/shard/catch_up.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "lib/base/check.h"

@@ -4,7 +4,6 @@
 #include <absl/status/status.h>
 
 #include <cstddef>
-#include <functional>
 #include <vector>
 
 #include "lib/base/check.h"

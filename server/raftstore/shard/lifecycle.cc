@@ -1,9 +1,6 @@
 #include "server/raftstore/shard/lifecycle.h"
 
-#include <algorithm>
-
 #include "lib/base/check.h"
-#include "lib/base/probe.h"
 #include "server/raftstore/pipeline/records.h"
 
 namespace tikv::server {

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <map>
-#include <utility>
 
 #include "server/raftstore/shard/context.h"
 #include "server/raftstore/shard/hibernation.h"

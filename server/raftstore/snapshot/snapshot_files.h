@@ -1,7 +1,6 @@
 // The data of a received snapshot: sorted files in a folder of its own.
 #pragma once
 
-#include <memory>
 #include <string>
 #include <utility>
 #include <vector>

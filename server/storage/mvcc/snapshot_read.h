@@ -5,7 +5,6 @@
 #include <absl/functional/function_ref.h>
 
 #include <optional>
-#include <vector>
 
 #include "server/storage/mvcc/key_error.h"
 #include "server/storage/mvcc/mvcc_reader.h"
