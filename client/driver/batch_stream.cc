@@ -96,30 +96,24 @@ void BatchStream::OnMessage(uint64_t generation, std::string_view bytes) {
   if (!writing_) FlushLocked();
 }
 
-std::vector<BatchStream::Waiting> BatchStream::TakeAllLocked() {
-  std::vector<Waiting> all;
-  all.reserve(waiting_.size());
-  for (auto& [id, waiting] : waiting_) all.push_back(std::move(waiting));
-  waiting_.clear();
+void BatchStream::FailAll(std::unique_lock<std::mutex> lock, const absl::Status& cause) {
+  ++generation_;
+  std::shared_ptr<rpc::ClientStream> old = std::move(stream_);
+  auto lost = std::exchange(waiting_, {});
   queued_.Clear();
-  return all;
+  lock.unlock();
+  if (old != nullptr) old->Cancel();
+  for (auto& [id, waiting] : lost) std::move(waiting.done)(cause);
 }
 
 void BatchStream::OnClosed(uint64_t generation, const absl::Status& status) {
-  std::shared_ptr<rpc::ClientStream> old;
-  std::vector<Waiting> lost;
-  {
-    std::lock_guard lock(mutex_);
-    if (generation != generation_) return;
-    ++generation_;
-    old = std::move(stream_);
-    lost = TakeAllLocked();
-  }
+  std::unique_lock lock(mutex_);
+  if (generation != generation_) return;
   const absl::Status cause =
       status.code() == absl::StatusCode::kInvalidArgument
           ? status
           : Unavailable("the stream to the store broke: {}", Message(status));
-  for (Waiting& waiting : lost) std::move(waiting.done)(cause);
+  FailAll(std::move(lock), cause);
 }
 
 void BatchStream::Expire() {
@@ -142,17 +136,9 @@ void BatchStream::Expire() {
 }
 
 void BatchStream::Close() {
-  std::shared_ptr<rpc::ClientStream> old;
-  std::vector<Waiting> lost;
-  {
-    std::lock_guard lock(mutex_);
-    closed_ = true;
-    ++generation_;
-    old = std::move(stream_);
-    lost = TakeAllLocked();
-  }
-  if (old != nullptr) old->Cancel();
-  for (Waiting& waiting : lost) std::move(waiting.done)(Cancelled("the client is closing"));
+  std::unique_lock lock(mutex_);
+  closed_ = true;
+  FailAll(std::move(lock), Cancelled("the client is closing"));
 }
 
 }  // namespace tikv::client

@@ -45,7 +45,7 @@ class BatchStream : public std::enable_shared_from_this<BatchStream> {
   void OnDrained(uint64_t generation);
   void OpenLocked();
   void FlushLocked();
-  std::vector<Waiting> TakeAllLocked();
+  void FailAll(std::unique_lock<std::mutex> lock, const absl::Status& cause);
 
   std::shared_ptr<rpc::Channel> channel_;
   Clock* clock_;

@@ -43,6 +43,7 @@ TIKV_BATCHED_METHOD(RawDeleteRange, rawdeleterange);
 TIKV_UNARY_METHOD(RawCompareAndSwap, RawCAS, false);
 TIKV_UNARY_METHOD(RawGetKeyTTL, RawGetKeyTTL, true);
 TIKV_UNARY_METHOD(RawChecksum, RawChecksum, true);
+TIKV_UNARY_METHOD(MvccGetByKey, MvccGetByKey, true);
 #undef TIKV_UNARY_METHOD
 
 // Whether a follower may serve the call.

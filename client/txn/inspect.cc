@@ -7,14 +7,6 @@
 namespace tikv::client {
 namespace {
 
-struct MvccGetByKeyMethod {
-  using Request = kvrpcpb::MvccGetByKeyRequest;
-  using Response = kvrpcpb::MvccGetByKeyResponse;
-  static constexpr bool kBatched = false;
-  static constexpr bool kIdempotent = true;
-  static constexpr std::string_view kPath = "/tikvpb.Tikv/MvccGetByKey";
-};
-
 class LockScan : public std::enable_shared_from_this<LockScan> {
  public:
   LockScan(TxnContext* context, KeyRange range, uint64_t max_ts, uint32_t limit,

@@ -35,10 +35,6 @@ class LeaderStream::Receiver : public rpc::ClientStreamHandler {
   std::function<void(absl::Status)> on_broken_;
 };
 
-LeaderStream::~LeaderStream() {
-  if (stream_ != nullptr) stream_->Cancel();
-}
-
 bool LeaderStream::Send(std::string message) {
   std::shared_ptr<rpc::ClientStream> stream;
   {

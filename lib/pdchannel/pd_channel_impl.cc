@@ -16,14 +16,8 @@ rpc::CallOptions OptionsFor(Duration timeout, Executor* strand) {
 
 // Failures that another leader, or the same one a moment later, may not repeat.
 bool WorthAnotherLeader(const absl::Status& status) {
-  switch (status.code()) {
-    case absl::StatusCode::kUnavailable:
-    case absl::StatusCode::kDeadlineExceeded:
-    case absl::StatusCode::kCancelled:
-      return true;
-    default:
-      break;
-  }
+  if (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsCancelled(status))
+    return true;
   const std::string_view text = Message(status);
   for (std::string_view hint : {"not leader", "no leader", "not served", "not primary"}) {
     if (text.find(hint) != std::string_view::npos) return true;

@@ -30,7 +30,6 @@ class LeaderStream : public PdStream, public std::enable_shared_from_this<Leader
  public:
   LeaderStream(std::string path, std::unique_ptr<PdStreamHandler> handler)
       : path_(std::move(path)), handler_(std::move(handler)) {}
-  ~LeaderStream() override;
 
   bool Send(std::string message) override;
 

@@ -17,7 +17,7 @@ using config::Table;
 
 template <class T>
 Table Dump(T value) {  // Visit is not const.
-  config::Dumper dumper(config::DurationStyle::kTikv);
+  config::Dumper dumper({});
   value.Visit(dumper);
   return std::move(dumper).Take();
 }
