@@ -47,7 +47,7 @@ inline std::optional<std::string_view> GetLengthPrefixed(std::string_view* in) {
 
 // The decimal number that is all of `text`, without "+" or spaces; nullopt if it does not fit T.
 template <class T = uint64_t>
-std::optional<T> ParseNumber(std::string_view text) {
+std::optional<T> ParseDecimal(std::string_view text) {
   T value = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;

@@ -22,7 +22,7 @@ absl::StatusOr<Version> Version::Parse(std::string_view text) {
   for (int i = 0; i < 3; ++i) {
     auto dot = i < 2 ? rest.find('.') : rest.size();
     if (dot == rest.npos) return InvalidArgument("{} is not in dotted-tri format", text);
-    auto n = ParseNumber(rest.substr(0, dot));
+    auto n = ParseDecimal(rest.substr(0, dot));
     if (!n) return InvalidArgument("strconv.ParseInt: parsing \"{}\": invalid syntax", text);
     *parts[i] = *n;
     rest.remove_prefix(std::min(rest.size(), dot + 1));

@@ -91,7 +91,7 @@ Why Store(const Literal& from, std::string* to, const FieldOptions& options) {
 
 // "45%" of `whole`.
 std::optional<Size> ParsePercentage(std::string_view text, uint64_t whole) {
-  const auto percent = ParseNumber<double>(text.substr(0, text.find_last_not_of(" %") + 1));
+  const auto percent = ParseDecimal<double>(text.substr(0, text.find_last_not_of(" %") + 1));
   if (!percent.has_value() || !(*percent > 0 && *percent <= 100)) return std::nullopt;
   return Size{static_cast<uint64_t>(static_cast<double>(whole) / 100 * *percent)};
 }
@@ -168,8 +168,8 @@ Literal Unquoted(const Literal& literal) {
   if (const std::string word = Lowercase(*text); word == "true" || word == "false") {
     return {word == "true"};
   }
-  if (const auto integer = ParseNumber<int64_t>(*text)) return {*integer};
-  if (const auto number = ParseNumber<double>(*text)) return {*number};
+  if (const auto integer = ParseDecimal<int64_t>(*text)) return {*integer};
+  if (const auto number = ParseDecimal<double>(*text)) return {*number};
   return literal;
 }
 

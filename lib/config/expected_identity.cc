@@ -15,7 +15,7 @@ constexpr char kNoIdentity[] = "tikv/no-identity";
 constexpr char kOtherIdentity[] = "tikv/other-identity";
 
 absl::StatusOr<uint64_t> ParseExpectedId(const char* variable, const std::string& text) {
-  const uint64_t id = ParseNumber(text).value_or(0);
+  const uint64_t id = ParseDecimal(text).value_or(0);
   if (id != 0 || text.empty()) return id;
   return InvalidArgument("{}=\"{}\": expected a positive decimal id", variable, text);
 }

@@ -29,7 +29,7 @@ std::optional<int64_t> ParseTime(std::string_view text) {
       {{0, 4}, {5, 2}, {8, 2}, {11, 2}, {14, 2}, {17, 2}, {20, 3}, {25, 2}, {28, 2}}};
   std::array<int, 9> part{};
   for (size_t i = 0; i < kParts.size(); ++i) {
-    const auto value = ParseNumber<int>(text.substr(kParts[i].first, kParts[i].second));
+    const auto value = ParseDecimal<int>(text.substr(kParts[i].first, kParts[i].second));
     if (!value.has_value()) return std::nullopt;
     part[i] = *value;
   }

@@ -66,7 +66,7 @@ bool RequestRules::OnTrailer(std::string_view name, std::string_view value) {
 
 bool RequestRules::OnContentLength(std::string_view value) {
   if (content_length_) return false;
-  content_length_ = ParseNumber(value);
+  content_length_ = ParseDecimal(value);
   return content_length_.has_value();
 }
 

@@ -176,11 +176,11 @@ int StreamConnection::OnHeader(std::string_view name, std::string_view value) {
     return NGHTTP2_ERR_CALLBACK_FAILURE;
   }
   if (name == ":status") {
-    http_status_ = ParseNumber<int>(value).value_or(-1);
+    http_status_ = ParseDecimal<int>(value).value_or(-1);
   } else if (name == "content-type") {
     is_grpc_ = value.starts_with("application/grpc");
   } else if (name == "grpc-status") {
-    grpc_status_ = ParseNumber<int>(value).value_or(-1);
+    grpc_status_ = ParseDecimal<int>(value).value_or(-1);
   } else if (name == "grpc-message") {
     grpc_message_ = DecodeMessage(value);
   }

@@ -36,7 +36,7 @@ std::optional<int64_t> UnitNanos(char unit) {
 std::optional<int64_t> ParseTimeout(std::string_view text) {
   if (text.size() < 2 || text.size() > 9) return std::nullopt;
   std::optional<int64_t> unit = UnitNanos(text.back());
-  const auto count = ParseNumber<uint32_t>(text.substr(0, text.size() - 1));
+  const auto count = ParseDecimal<uint32_t>(text.substr(0, text.size() - 1));
   if (!unit || !count) return std::nullopt;
   // 99999999 hours do not fit: as good as no deadline.
   constexpr int64_t kFar = INT64_MAX / 4;

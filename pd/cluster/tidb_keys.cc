@@ -35,7 +35,7 @@ absl::StatusOr<std::map<std::string, uint64_t>> OldestTidbTransactions(meta::Met
                    store->RangeLocal(meta::KeyRange::Prefix(prefix)));
   std::map<std::string, uint64_t> out;
   for (const meta::KeyValue& kv : found.kvs) {
-    const uint64_t ts = ParseNumber(kv.value).value_or(0);
+    const uint64_t ts = ParseDecimal(kv.value).value_or(0);
     if (ts == 0) continue;
     out["TiDBMinStartTS: " + kv.key.substr(prefix.size())] = ts;
   }

@@ -45,7 +45,7 @@ Response FromText(const absl::StatusOr<std::string>& text) {
 }
 
 uint64_t NumberOr(std::optional<std::string_view> text, uint64_t fallback) {
-  return text.has_value() ? ParseNumber(*text).value_or(fallback) : fallback;
+  return text.has_value() ? ParseDecimal(*text).value_or(fallback) : fallback;
 }
 
 json PeerJson(const metapb::Peer& peer) {
@@ -199,7 +199,7 @@ void StatusService::Trace(const Request& request, Responder responder) {
 }
 
 void StatusService::Region(const Request& request, Responder responder) {
-  const std::optional<uint64_t> id = ParseNumber(request.Param("id"));
+  const std::optional<uint64_t> id = ParseDecimal(request.Param("id"));
   if (!id.has_value())
     return responder.Send(Response::Text(400, "the region id must be a number\n"));
   deps_.admin->DescribeRegion(RegionId(*id), [responder = std::move(responder)](

@@ -46,7 +46,7 @@ void SetMarker(Api& api, const CallPtr& call, const std::string& name, bool mark
 
 // A restored cluster goes on above the ids of its backup.
 void RaiseIds(Api& api, const CallPtr& call, Json& body) {
-  const std::optional<uint64_t> base = ParseNumber(JsonMember(body, "id", std::string()));
+  const std::optional<uint64_t> base = ParseDecimal(JsonMember(body, "id", std::string()));
   if (!base || *base >= uint64_t{1} << 62) return call->Plain("invalid id value", 400);
   const bool recovering = api.cluster().Read(
       [](const ClusterState& s) { return s.markers.contains("snapshot-recovering"); });
@@ -58,7 +58,7 @@ void RaiseIds(Api& api, const CallPtr& call, Json& body) {
 }
 
 void ResetTs(Api& api, const CallPtr& call, Json& body) {
-  const uint64_t ts = ParseNumber(JsonMember(body, "tso", std::string())).value_or(0);
+  const uint64_t ts = ParseDecimal(JsonMember(body, "tso", std::string())).value_or(0);
   if (ts == 0) return call->Message("invalid tso value", 400);
   bool force = false;
   if (auto it = body.find("force-use-larger"); it != body.end()) {

@@ -130,7 +130,7 @@ std::optional<Json> HttpCall::Object() {
 }
 
 std::optional<uint64_t> HttpCall::Id(const std::string& text, bool typed) {
-  if (const std::optional<uint64_t> id = ParseNumber(text)) return id;
+  if (const std::optional<uint64_t> id = ParseDecimal(text)) return id;
   const std::string why = GoNumberError("ParseUint", text);
   typed ? InputError(why) : Message(why, 400);
   return std::nullopt;

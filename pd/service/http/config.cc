@@ -131,7 +131,7 @@ void Set(Api& api, const CallPtr& call) {
         },
         [finish](absl::Status s) { finish(kUpdated, s); });
   }
-  const int64_t ttl = ParseNumber<int64_t>(ttl_text).value_or(-1);  // 0 drops the value again.
+  const int64_t ttl = ParseDecimal<int64_t>(ttl_text).value_or(-1);  // 0 drops the value again.
   if (ttl < 0 || ttl >= 1'000'000'000) return call->Message(GoNumberError("Atoi", ttl_text), 400);
   const int64_t until = ttl == 0 ? 0 : api.cluster().NowMs() + ttl * 1000;
   finish("The ttl config is updated.",

@@ -63,7 +63,7 @@ void KeyRules(Api& api, const CallPtr& call) {
 // nullptr after a 400 or 404.
 RegionPtr RegionOf(Api& api, const CallPtr& call) {
   const std::string text = call->Param("id");
-  const std::optional<uint64_t> id = text.size() < 20 ? ParseNumber(text) : std::nullopt;
+  const std::optional<uint64_t> id = text.size() < 20 ? ParseDecimal(text) : std::nullopt;
   if (!id) {
     call->Message("[PD:region:ErrRegionInvalidID]invalid region id", 400);
     return nullptr;

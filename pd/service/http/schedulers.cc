@@ -63,7 +63,7 @@ std::optional<std::pair<std::string, uint64_t>> StoreForm(const std::string& nam
     const std::string prefix = std::string(base) + "-";
     if (!name.starts_with(prefix)) continue;
     const std::string digits = name.substr(prefix.size());
-    const std::optional<uint64_t> id = digits.size() < 20 ? ParseNumber(digits) : std::nullopt;
+    const std::optional<uint64_t> id = digits.size() < 20 ? ParseDecimal(digits) : std::nullopt;
     if (id) return std::pair(std::string(base), *id);
   }
   return std::nullopt;
