@@ -55,11 +55,10 @@ void RequestMetrics::Record(int64_t request_type, const RequestFigures& figures,
                             std::string_view failure_reason) {
   if (!failure_reason.empty()) errors_.With({failure_reason}).Add();
   if (request_type < kQueryRequest || request_type > kChecksumRequest) return;
-  const auto seconds = [](Duration time) { return std::chrono::duration<double>(time).count(); };
   const ByType& of_type = by_type_[request_type - kQueryRequest];
-  of_type.total->Observe(seconds(figures.total));
-  of_type.busy->Observe(seconds(figures.busy));
-  of_type.waiting->Observe(seconds(figures.waiting));
+  of_type.total->Observe(figures.total);
+  of_type.busy->Observe(figures.busy);
+  of_type.waiting->Observe(figures.waiting);
   of_type.rows->Observe(static_cast<double>(figures.rows));
   of_type.processed_keys->Add(figures.rows);
   if (request_type == kQueryRequest) queries_.Add();

@@ -1,11 +1,15 @@
 // Strands and pools on real threads.
 #pragma once
 
+#include <condition_variable>
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <string>
+#include <thread>
 
 #include "lib/env/executor.h"
 
@@ -53,9 +57,9 @@ class ThreadPool final : public TaskRunner {
   };
 
   explicit ThreadPool(Options options);
-  ~ThreadPool() override;
+  ~ThreadPool() override { Stop(); }
 
-  void Post(Task task) override;
+  void Post(Task task) override { Enqueue(std::move(task), SIZE_MAX); }
   bool TryPost(Task&& task) override;
   // Other bounds from now on.  Threads beyond the new number end when they have nothing to do.
   void Resize(size_t threads, size_t max_queued);
@@ -67,8 +71,28 @@ class ThreadPool final : public TaskRunner {
   void Stop();
 
  private:
-  class Impl;
-  std::unique_ptr<Impl> impl_;
+  struct Queued {
+    Task task;
+    MonotonicTime since;
+  };
+
+  MonotonicTime Now() const { return clock_ != nullptr ? clock_->Now() : MonotonicTime(); }
+  bool Enqueue(Task&& task, size_t bound);
+  void StartThread();
+  void Run();
+  void RunOne(Queued next);
+
+  Clock* const clock_;
+  const std::function<void(Duration, Duration)> on_done_;
+  mutable std::mutex mutex_;
+  Options options_;  // Guarded by the mutex, as all that follows.
+  std::condition_variable wake_up_;
+  std::deque<Queued> queue_;
+  uint64_t handled_ = 0;
+  size_t idle_ = 0;
+  size_t running_ = 0;  // Threads that have not ended.
+  bool stopped_ = false;
+  std::vector<std::thread> threads_;  // Grows under the mutex until stopped.
 };
 
 }  // namespace tikv
