@@ -67,12 +67,6 @@ void WriteBatch::DeleteRange(Cf cf, std::string_view begin, std::string_view end
   has_range_deletions_ = true;
 }
 
-void WriteBatch::Append(const WriteBatch& other) {
-  rep_.append(other.rep_, kHeaderSize, std::string::npos);
-  count_ += other.count_;
-  has_range_deletions_ |= other.has_range_deletions_;
-}
-
 void WriteBatch::Clear() {
   rep_.resize(kHeaderSize);
   count_ = 0;

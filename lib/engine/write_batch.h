@@ -22,8 +22,6 @@ class WriteBatch {
   // Deletes [begin, end).  REQUIRES: `end` is not empty.  Slows reads down until compacted: for
   // whole regions, not for a handful of keys.
   void DeleteRange(Cf cf, std::string_view begin, std::string_view end);
-  // All of `other`'s changes after ours.
-  void Append(const WriteBatch& other);
   void Clear();  // Keeps the memory.
 
   bool empty() const { return count_ == 0; }

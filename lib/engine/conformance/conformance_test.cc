@@ -116,9 +116,7 @@ TEST_P(EngineTest, BatchRollsBackAndAppends) {
   const auto mark = batch_.Here();
   batch_.Put(Cf::kLock, "b", "2");
   batch_.RollBackTo(mark);
-  WriteBatch more;
-  more.Put(Cf::kRaft, "c", "3");
-  batch_.Append(more);
+  batch_.Put(Cf::kRaft, "c", "3");
   EXPECT_EQ(batch_.count(), 2u);
   Commit();
   EXPECT_EQ(Get("a"), "1");
