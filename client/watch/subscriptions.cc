@@ -147,6 +147,7 @@ void Subscriptions::Subscribe(const PdRegion& region, Span span) {
   replicapb::SubscriptionFields ours;
   ours.set_leader_only(options_.leader_only);
   ours.set_live_raw(options_.raw);
+  ours.set_all_sources(true);
   Extend(&request, ours);
 
   if (store.subscriptions.empty()) store.silent = {};

@@ -4,6 +4,6 @@ tikv_library(NAME server_cdc
   PCH proto)
 
 tikv_test(NAME server_cdc_test
-  SOURCES change_feed_test.cc lock_set_test.cc
-  DEPS server_cdc lib_engine_mem lib_env_posix lib_sim
+  SOURCES change_feed_test.cc inbox_test.cc lock_set_test.cc rows_test.cc
+  DEPS server_cdc lib_engine_mem lib_engine_rocks lib_env_posix lib_sim
   PCH proto)

@@ -126,6 +126,7 @@ void CatchUp::OnScanned(const SubscriptionPtr& s, absl::StatusOr<ScanStep> step)
   s->scanned_rows |= step->bytes > 0;
   s->resolved_at = deps_.clock->Now();
   if (!step->next) return Finish(s);
+  if (step->bytes == 0) registry_.Output(*s).AddHeartbeat(*s);
   s->scan_from = *std::move(step->next);
   runnable_.push_back(s);
 }

@@ -43,6 +43,7 @@ class FakeSink : public FeedSink {
     for (const cdcpb::Event& event : message.events()) {
       if (event.has_resolved_ts()) Add(fmt::format("r{}", event.resolved_ts()));
       if (event.has_error()) Add(event.error().ShortDebugString());
+      if (event.has_entries() && event.entries().entries().empty()) Add("heartbeat");
       for (const Row& row : event.entries().entries()) Add(Describe(row));
     }
     if (!consumer_.reads) consumer_.pending += message.ByteSizeLong();
@@ -189,7 +190,9 @@ TEST_F(ChangeFeedTest, CatchesUpAndThenFollowsWithOldValues) {
   EXPECT_THAT(consumer_.Take(), ElementsAre("a deleted@30 was <300>", "a=new@40", "R50"));
 }
 
+// CockroachDB's advisory a104309: on followers, a checkpoint came ahead of its rows.
 TEST_F(ChangeFeedTest, NoResolvedTimestampOvertakesACommitOnItsWayToTheInbox) {
+  leads_ = false;
   Prewrite("a", 19);
   Subscribe(Request(10));
   Prewrite("b", 29);
@@ -219,6 +222,23 @@ TEST_F(ChangeFeedTest, LeavesOutWhatIsNoCommitAndWhatItsSourceExcludes) {
   Apply(Commit("lightning", "1", 20, 1 << 16));
   EXPECT_THAT(consumer_.Take(), ElementsAre("init"));
   EXPECT_THAT(other_.Take(), ElementsAre("init", "replicated=1@20"));
+}
+
+TEST_F(ChangeFeedTest, AWatchGetsRowsOfAllSources) {
+  ChangeDataRequest request = Request(10);
+  replicapb::SubscriptionFields fields;
+  fields.set_all_sources(true);
+  Extend(&request, fields);
+  Apply(Commit("column", "1", 20, 1 << 8));
+  Subscribe(request);
+  Apply(Commit("lightning", "", 30, 1 << 16));
+  EXPECT_THAT(consumer_.Take(), ElementsAre("column=1@20", "init", "lightning=@30"));
+}
+
+TEST_F(ChangeFeedTest, ACatchUpThatFindsNoRowsIsNotSilent) {
+  for (uint64_t ts = 2; ts < 20'000; ++ts) WriteToEngine(Commit("a", "old", ts));
+  Subscribe(Request(20'000));
+  EXPECT_THAT(consumer_.Take(), ElementsAre("heartbeat", "init"));
 }
 
 TEST_F(ChangeFeedTest, PlainBoundsMeanTheWholeRegionAndOldConsumersGetOneEventEach) {

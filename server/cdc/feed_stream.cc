@@ -41,6 +41,10 @@ void FeedStream::AddRow(const Subscription& to, Row row) {
   Count(bytes);
 }
 
+void FeedStream::AddHeartbeat(const Subscription& to) {
+  AddEvent(to.request_id, to.region)->mutable_entries();
+}
+
 void FeedStream::AddError(uint64_t request_id, RegionId region, cdcpb::Error error) {
   const size_t bytes = error.ByteSizeLong();
   *AddEvent(request_id, region)->mutable_error() = std::move(error);

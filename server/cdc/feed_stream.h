@@ -41,6 +41,8 @@ class FeedStream {
   bool checks_cluster_id() const { return version_ >= Version{5, 3, 0}; }
 
   void AddRow(const Subscription& to, Row row);
+  // An empty list of rows, which shows the consumer that a catch-up is making progress.
+  void AddHeartbeat(const Subscription& to);
   void AddError(uint64_t request_id, RegionId region, cdcpb::Error error);
   // Sends each subscription's resolved timestamp.
   void SendResolved(const std::vector<const Subscription*>& live);

@@ -144,7 +144,8 @@ SubscriptionPtr Registry::Add(FeedStream* stream, const ChangeDataRequest& reque
              .upper = DataEndKey(bounded ? request.end_key() : ""),
              .after_ts = request.checkpoint_ts(),
              .old_values = request.extra_op() == kvrpcpb::ReadOldValue,
-             .filter_loop = request.filter_loop()};
+             .filter_loop = request.filter_loop(),
+             .all_sources = ours.all_sources()};
   s->charged_bytes = BytesOf(*s);
   state_.used += s->charged_bytes;
   stream->subscriptions.emplace(stream->KeyOf(s->request_id, region), s);

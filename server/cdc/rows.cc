@@ -9,10 +9,10 @@
 namespace tikv::server::cdc {
 namespace {
 
-// The bits of txn_source: a feed's consumer; and TiDB's column changes and Lightning, which no
-// consumer is to replicate.
+// The bits of txn_source: a feed's consumer; and TiDB's column changes and Lightning, which TiKV's
+// consumers are not to replicate.
 constexpr uint64_t kWrittenByConsumer = 0xFF;
-constexpr uint64_t kNeverSent = 0x1FF00;
+constexpr uint64_t kNotReplicated = 0x1FF00;
 
 std::string Versioned(std::string_view key, uint64_t ts) {
   std::string versioned(key);
@@ -45,7 +45,8 @@ absl::StatusOr<bool> RowReader::Read(const RowSelection& wanted, std::string_vie
   const uint64_t commit_ts = DecodeTimestamp(suffix);
   if (commit_ts <= wanted.after_ts) return false;
   ASSIGN_OR_RETURN(WriteRecord write, DecodeWrite(record));
-  const uint64_t unwanted = kNeverSent | (wanted.filter_loop ? kWrittenByConsumer : 0);
+  const uint64_t unwanted =
+      (wanted.all_sources ? 0 : kNotReplicated) | (wanted.filter_loop ? kWrittenByConsumer : 0);
   if (!ChangesValue(write.type) || (write.txn_source & unwanted) != 0) return false;
 
   row->Clear();
@@ -79,8 +80,9 @@ absl::Status RowReader::ReadValue(std::string_view key, WriteRecord* put, std::s
 
 absl::Status RowReader::ReadOldValue(std::string_view key, uint64_t commit_ts, std::string* value) {
   if (versions_ == nullptr) {
-    versions_ = engine_.NewIterator(engine::Cf::kWrite,
-                                    {.fill_cache = options_.fill_cache, .within_prefix = true});
+    versions_ = engine_.NewIterator(engine::Cf::kWrite, {.fill_cache = options_.fill_cache,
+                                                         .cache_only = options_.cache_only,
+                                                         .within_prefix = true});
   }
   engine::Iterator& it = *versions_;
   for (it.Seek(Versioned(key, commit_ts - 1)); it.Valid() && it.key().starts_with(key);) {

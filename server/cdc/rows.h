@@ -25,6 +25,7 @@ struct RowSelection {
   uint64_t after_ts = 0;  // Those that commit above it.
   bool old_values = false;
   bool filter_loop = false;  // Not those that the consumer of another feed has written.
+  bool all_sources = false;  // Also those that TiDB marks as not to be replicated.
 };
 
 // Sees the engine as of some moment after its construction.  Not thread-safe.

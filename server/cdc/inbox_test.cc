@@ -1,0 +1,29 @@
+#include "server/cdc/inbox.h"
+
+#include <gtest/gtest.h>
+
+namespace tikv::server::cdc {
+namespace {
+
+// CockroachDB's rangefeeds slow writes down even if nobody uses them.
+TEST(InboxTest, WritesToUnwatchedRegionsAreNotCopiedAndWakeNobody) {
+  int wake_ups = 0;
+  Inbox inbox([&wake_ups] { ++wake_ups; });
+  inbox.SetLimit(1 << 20);
+  const auto write = [&inbox](uint64_t region) {
+    inbox.AfterApply({RegionId(region), CommandKind::kTransaction, "commands"});
+  };
+  write(1);
+  inbox.Watch(RegionId(1));
+  write(2);
+  EXPECT_EQ(wake_ups, 0);
+  write(1);
+  write(1);
+  inbox.Unwatch(RegionId(1));
+  write(1);
+  EXPECT_EQ(wake_ups, 1);
+  EXPECT_EQ(inbox.Take().size(), 2U);
+}
+
+}  // namespace
+}  // namespace tikv::server::cdc
