@@ -6,7 +6,7 @@ tikv_library(NAME client PCH proto
           txn/lock_resolver.cc txn/pessimistic_lock.cc txn/prewrite.cc txn/runtime.cc txn/store_call.cc
           txn/txn_driver.cc txn/txn_state.cc txn/write_buffer.cc txn/gc_hold.cc
           watch/async_watch.cc watch/change_log.cc watch/driver_cluster.cc watch/event_queue.cc watch/row_buffer.cc
-          watch/span_map.cc watch/subscriptions.cc watch/watcher.cc
+          watch/snapshot_pager.cc watch/span_map.cc watch/subscriptions.cc watch/watcher.cc
   DEPS lib_base lib_env lib_env_posix lib_rpc lib_pdchannel proto protocol)
 
 tikv_test(NAME client_test PCH proto
@@ -20,7 +20,7 @@ tikv_test(NAME client_txn_test PCH proto
 
 tikv_test(NAME client_watch_test PCH proto
   SOURCES watch/async_watch_test.cc watch/change_log_test.cc watch/event_queue_test.cc watch/row_buffer_test.cc
-          watch/span_map_test.cc
+          watch/snapshot_pager_test.cc watch/span_map_test.cc
   DEPS client lib_sim)
 
 add_subdirectory(backup)

@@ -55,6 +55,7 @@ struct WatchOptions {
   // Rows that wait for their turn go to unnamed files in `spill_dir` beyond about this many bytes.
   uint64_t memory_bytes = uint64_t{64} << 20;
   std::string spill_dir = "/tmp";
+  uint64_t spill_bytes = uint64_t{16} << 30;  // The watch fails if those files need more.
 };
 
 // One version of a key.
@@ -125,6 +126,7 @@ class Watcher {
   //   TxnError::kTooOld   garbage collection has passed the position
   //   FailedPrecondition  the cluster was restored, recovered or replaced, or cannot serve a watch
   //   Unimplemented       a store has no change feed
+  //   ResourceExhausted   the waiting rows exceed `spill_bytes`, or the disk is full
   //   others              the spill files failed, or a server broke the protocol
   absl::StatusOr<std::vector<WatchEvent>> Next(std::chrono::milliseconds timeout);
 

@@ -153,20 +153,22 @@ class PointRead : public std::enable_shared_from_this<PointRead> {
 // Reads a range, one request after another.
 class RangeRead : public std::enable_shared_from_this<RangeRead> {
  public:
-  RangeRead(SnapshotState state, const ScanOptions& range, uint32_t limit, PairsCallback done)
+  RangeRead(SnapshotState state, const ScanOptions& range, uint32_t limit, size_t enough_bytes,
+            PairsCallback done)
       : state_(std::move(state)),
         context_(state_->context),
         left_{context_->codec->Key(range.start), context_->codec->RangeEnd(range.end)},
         reverse_(range.reverse),
         key_only_(range.key_only),
         limit_(limit),
+        enough_bytes_(enough_bytes),
         page_(context_->tuning.batch_keys),
         done_(std::move(done)) {
     NoteProgress();
   }
 
   void Send() {
-    if (left_.empty() || pairs_.size() >= limit_) return Finish();
+    if (left_.empty() || pairs_.size() >= limit_ || value_bytes_ >= enough_bytes_) return Finish();
     const auto build = [this](const Region& region, StoreRequest* out) {
       part_ = left_.Within(region);
       asked_ = std::min(page_, limit_ - pairs_.size());
@@ -200,6 +202,7 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
       if (pair.has_error()) errors.Add(pair.error(), codec);
       if (!errors.none()) continue;
       last = &pair.key();
+      value_bytes_ += pair.value().size();
       pairs_.emplace_back(codec.User(pair.key()), std::move(*pair.mutable_value()));
     }
     if (errors.none() && static_cast<size_t>(response->pairs_size()) < asked_) {
@@ -247,9 +250,11 @@ class RangeRead : public std::enable_shared_from_this<RangeRead> {
   const bool reverse_;
   const bool key_only_;
   const size_t limit_;
+  const size_t enough_bytes_;
   size_t page_;  // The most that one request asks for.
   PairsCallback done_;
   std::vector<KeyValue> pairs_;
+  size_t value_bytes_ = 0;
   KeyRange part_;     // Of the request in flight,
   size_t asked_ = 0;  // and its limit.
   MonotonicTime give_up_;
@@ -282,11 +287,12 @@ void AsyncSnapshot::BatchGet(const std::vector<std::string>& keys, PairsCallback
   std::make_shared<PointRead>(state_, keys, /*flushed=*/false)->Start(std::move(done));
 }
 
-void AsyncSnapshot::Scan(const ScanOptions& range, uint32_t limit, PairsCallback done) {
+void AsyncSnapshot::Scan(const ScanOptions& range, uint32_t limit, PairsCallback done,
+                         size_t enough_bytes) {
   if (std::max(range.start.size(), range.end.size()) > kMaxKeyBytes + 1) {
     return std::move(done)(MakeError(TxnError::kTooLarge, "a bound of the range is too long"));
   }
-  std::make_shared<RangeRead>(state_, range, limit, std::move(done))->Send();
+  std::make_shared<RangeRead>(state_, range, limit, enough_bytes, std::move(done))->Send();
 }
 
 void AsyncSnapshot::BatchGetFlushed(const std::vector<std::string>& keys, PairsCallback done) {

@@ -34,8 +34,10 @@ class AsyncSnapshot {
   void Get(const std::string& key, ValueCallback done);
   // The keys that exist, in key order, each once.
   void BatchGet(const std::vector<std::string>& keys, PairsCallback done);
-  // The first `limit` pairs of the range in its direction; fewer only if there are no more.
-  void Scan(const ScanOptions& range, uint32_t limit, PairsCallback done);
+  // The first `limit` pairs of the range in its direction; fewer only if there are no more, or if
+  // their values have reached `enough_bytes`.  Only the last response goes beyond that.
+  void Scan(const ScanOptions& range, uint32_t limit, PairsCallback done,
+            size_t enough_bytes = SIZE_MAX);
 
   // For a pipelined transaction that began at this timestamp: what it has flushed for these keys,
   // with an empty value for a delete.  From then on the other reads ignore its locks.

@@ -158,5 +158,13 @@ TEST_F(ResolverTest, AScanKeepsWhatLiesBeforeALockAndReadsTheRestAgain) {
   EXPECT_EQ(Sent("scan m..").at(1).scan().limit(), 5u);
 }
 
+TEST_F(ResolverTest, AScanEndsWhenItHasEnoughBytes) {
+  Once("scan ..m", Reply("Scan {pairs {key: 'a' value: '1234'}}"));
+  const auto pairs = Wait<absl::StatusOr<std::vector<KeyValue>>>(
+      [&](auto done) { AsyncSnapshot(&context_, NewTimestamp()).Scan({}, 13, done, 4); });
+  EXPECT_THAT(*pairs, ElementsAre(KeyValue("a", "1234")));
+  EXPECT_EQ(log_.back(), "scan ..m");
+}
+
 }  // namespace
 }  // namespace tikv::client

@@ -7,6 +7,7 @@
 #include "client/txn/errors.h"
 #include "client/watch/change_log.h"
 #include "client/watch/event_queue.h"
+#include "client/watch/snapshot_pager.h"
 #include "client/watch/subscriptions.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
@@ -50,7 +51,8 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
         options_(std::move(options)),
         raw_(raw),
         range_{context.codec->Key(options_.start), context.codec->RangeEnd(options_.end)},
-        space_(options_.memory_bytes, context.files, options_.spill_dir, context.random) {
+        space_(options_.memory_bytes, context.files, options_.spill_dir, context.random,
+               options_.spill_bytes) {
     const size_t batch = context.tuning.batch_bytes;
     if (raw || options_.mode == WatchMode::kImmediate) {
       queue_ =
@@ -143,6 +145,7 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
       return;
     }
     if (reader_ == nullptr) return;
+    if (snapshot_.has_rows()) return DeliverSnapshot();
     if (!feed_) return ReadSnapshot();
     Events events = queue_->Take();
     if (!events.ok()) return OnFailure(events.status());
@@ -161,7 +164,8 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
 
   void ReadSnapshot() {
     if (std::exchange(scanning_, true)) return;
-    context_.cluster->Scan({scan_from_, options_.end}, consumed_, scan_limit_,
+    context_.cluster->Scan({snapshot_.next_key(), options_.end}, consumed_, snapshot_.next_limit(),
+                           context_.tuning.batch_bytes,
                            guard_([this](auto pairs) { OnSnapshotPage(std::move(pairs)); }));
   }
 
@@ -174,17 +178,15 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
       return;
     }
     scanning_ = false;
-    if (pairs->size() < scan_limit_) Subscribe();
-    if (pairs->empty()) return Wake();
-    scan_from_ = pairs->back().first + '\0';
-    std::vector<WatchEvent> events = {
-        {.kind = WatchEvent::Kind::kSnapshot, .timestamp = consumed_}};
-    size_t bytes = 0;
-    for (auto& [key, value] : *pairs) {
-      bytes += BytesOf(events[0].rows.emplace_back(WatchRow{std::move(key), std::move(value)}));
-    }
-    scan_limit_ = static_cast<uint32_t>(
-        std::clamp<size_t>(context_.tuning.batch_bytes * pairs->size() / bytes, 1, 1024));
+    snapshot_.AddPage(*std::move(pairs));
+    if (snapshot_.scanned()) Subscribe();
+    Wake();
+  }
+
+  void DeliverSnapshot() {
+    std::vector<WatchEvent> events;
+    events.push_back(
+        {.kind = WatchEvent::Kind::kSnapshot, .timestamp = consumed_, .rows = snapshot_.Take()});
     std::exchange(reader_, nullptr)(std::move(events));
   }
 
@@ -292,9 +294,11 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
   void ResolveLocks() {
     constexpr int kConcurrency = 8;
     while (error_.ok() && !stalled_.empty() && resolving_ < kConcurrency) {
-      ++resolving_;
       Span span = std::move(stalled_.back());
       stalled_.pop_back();
+      // An outage stalls all spans, and looking for their locks after it would wake every region.
+      if (span.resolved_ts < feed_->resolved_ts()) continue;
+      ++resolving_;
       context_.cluster->Timestamp(guard_([this, span = std::move(span)](const auto& now) {
         // Younger locks too, or each transaction of a dead client would stall the span anew.
         const auto patience_ms =
@@ -341,8 +345,7 @@ class AsyncWatch::Impl final : Subscriptions::Listener {
   uint64_t delivered_ = 0;  // The last position given to the reader,
   uint64_t consumed_ = 0;   // and the last one that it has come back from.
 
-  std::string scan_from_ = options_.start;
-  uint32_t scan_limit_ = 16;
+  SnapshotPager snapshot_{options_.start, context_.tuning.batch_bytes};
   bool scanning_ = false;
 
   RowSpace space_;

@@ -175,7 +175,7 @@ class AsyncWatchTest : public testing::Test, protected WatchCluster, rpc::Channe
     held_at_ = ts;
     std::move(done)(ts < safe_point_ ? OutOfRange("passed") : absl::OkStatus());
   }
-  void Scan(const WatchRange& range, uint64_t, uint32_t limit,
+  void Scan(const WatchRange& range, uint64_t, uint32_t limit, size_t,
             Callback<absl::StatusOr<std::vector<KeyValue>>> done) override {
     if (std::exchange(scan_fails_, false)) return std::move(done)(DeadlineExceeded("no leader"));
     std::vector<KeyValue> page(pairs_.lower_bound(range.start), pairs_.end());
@@ -184,6 +184,7 @@ class AsyncWatchTest : public testing::Test, protected WatchCluster, rpc::Channe
   }
   void ResolveLocks(const WatchRange& range, uint64_t ts, Callback<absl::Status> done) override {
     resolved_locks_ += fmt::format("[{},{})@{}", range.start, range.end, ts);
+    if (resolving_hangs_) return resolving_.push_back(std::move(done));
     std::move(done)(absl::OkStatus());
   }
   std::shared_ptr<rpc::Channel> Get(std::string_view) override { return feed_; }
@@ -202,6 +203,8 @@ class AsyncWatchTest : public testing::Test, protected WatchCluster, rpc::Channe
   int scans_ = 0;
   bool scan_fails_ = false, reading_ = false;
   std::string resolved_locks_;
+  bool resolving_hangs_ = false;
+  std::vector<Callback<absl::Status>> resolving_;
   std::vector<WatchEvent> events_;
   absl::Status error_;
   std::optional<AsyncWatch> watch_;
@@ -259,6 +262,34 @@ TEST_F(AsyncWatchTest, ResolvesLocksOfAStalledSpanAndLeavesASilentStore) {
   scheduler_.RunFor(5s);
   EXPECT_EQ(feed_->streams, 2);
   EXPECT_EQ(Requests(), "1[,m)@14 2[m,)@10");
+}
+
+TEST_F(AsyncWatchTest, StopsLookingForLocksOnceThePositionMovesAgain) {
+  std::string all = "1, 2";
+  for (int id = 3; id <= 20; ++id) {
+    regions_[std::to_string(id)] = id;
+    all += fmt::format(", {}", id);
+  }
+  ASSERT_TRUE(Start({.from = 10}).ok());
+  for (int id = 1; id <= 20; ++id) Live(id);
+  resolving_hangs_ = true;
+  scheduler_.RunFor(4s);
+  ASSERT_EQ(resolving_.size(), 8);
+  Resolve(all, 20);
+  for (auto& done : std::exchange(resolving_, {})) std::move(done)(absl::OkStatus());
+  scheduler_.RunFor(1s);
+  EXPECT_TRUE(resolving_.empty());
+}
+
+TEST_F(AsyncWatchTest, WaitsForACatchUpAsLongAsItSendsHeartbeats) {
+  ASSERT_TRUE(Start({.from = 10}).ok());
+  for (int i = 0; i < 6; ++i) {
+    scheduler_.RunFor(10s);
+    Event(1, "entries {}");
+  }
+  EXPECT_EQ(feed_->streams, 1);
+  scheduler_.RunFor(25s);
+  EXPECT_EQ(feed_->streams, 2);
 }
 
 TEST_F(AsyncWatchTest, StopsReadingWhileTheUserDoes) {
@@ -336,7 +367,7 @@ TEST_F(AsyncWatchTest, ASnapshotComesFirst) {
   ASSERT_TRUE(Start({.from = 10, .snapshot = true}).ok());
   EXPECT_EQ(Read(), "");
   EXPECT_EQ(Requests(), "");
-  EXPECT_THAT(Read(), testing::EndsWith("o@0 p@0; snapshot q@0; progress 10"));
+  EXPECT_THAT(Read(), testing::EndsWith("l@0; snapshot m@0 n@0 o@0 p@0 q@0; progress 10"));
   EXPECT_EQ(Requests(), "1[,m)@10 2[m,)@10");
 }
 

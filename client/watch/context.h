@@ -56,8 +56,8 @@ class WatchCluster {
   virtual void HoldGc(const std::string& name, uint64_t ts, Duration ttl,
                       Callback<absl::Status> done) = 0;
 
-  // These two take and give the user's keys.
-  virtual void Scan(const WatchRange& range, uint64_t ts, uint32_t limit,
+  // These two take and give the user's keys.  The limits are as for AsyncSnapshot::Scan.
+  virtual void Scan(const WatchRange& range, uint64_t ts, uint32_t limit, size_t enough_bytes,
                     Callback<absl::StatusOr<std::vector<KeyValue>>> done) = 0;
   // Finishes the abandoned transactions that began at or before `max_ts`.
   virtual void ResolveLocks(const WatchRange& range, uint64_t max_ts,

@@ -144,9 +144,10 @@ void DriverCluster::ReleaseGc(const std::string& name, Callback<absl::Status> do
   WatchHold(&pd_, txn_.timeout, name).Release(std::move(done));
 }
 
-void DriverCluster::Scan(const WatchRange& range, uint64_t ts, uint32_t limit,
+void DriverCluster::Scan(const WatchRange& range, uint64_t ts, uint32_t limit, size_t enough_bytes,
                          Callback<absl::StatusOr<std::vector<KeyValue>>> done) {
-  AsyncSnapshot(&txn_, ts).Scan({.start = range.start, .end = range.end}, limit, std::move(done));
+  AsyncSnapshot(&txn_, ts).Scan({.start = range.start, .end = range.end}, limit, std::move(done),
+                                enough_bytes);
 }
 
 void DriverCluster::ResolveLocks(const WatchRange& range, uint64_t max_ts,

@@ -21,7 +21,7 @@ class DriverCluster final : public WatchCluster {
   void GcSafePoint(Callback<absl::StatusOr<uint64_t>> done) override;
   void HoldGc(const std::string& name, uint64_t ts, Duration ttl,
               Callback<absl::Status> done) override;
-  void Scan(const WatchRange& range, uint64_t ts, uint32_t limit,
+  void Scan(const WatchRange& range, uint64_t ts, uint32_t limit, size_t enough_bytes,
             Callback<absl::StatusOr<std::vector<KeyValue>>> done) override;
   void ResolveLocks(const WatchRange& range, uint64_t max_ts, Callback<absl::Status> done) override;
 

@@ -26,14 +26,32 @@ int64_t SignedBytesOf(const WatchRow& row) { return static_cast<int64_t>(BytesOf
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<RowSpace::SpillFile>> RowSpace::FileToAppendTo() {
-  constexpr uint64_t kFileBytes = 256 << 20;  // Few descriptors, and yet space comes back in time.
-  std::shared_ptr<SpillFile> spill = newest_file_.lock();
-  if (spill != nullptr && spill->size < kFileBytes) return spill;
+  // Few descriptors, and yet space comes back in time.
+  const uint64_t file_bytes = std::min<uint64_t>(256 << 20, file_limit_ / 16);
+  std::erase_if(spill_files_, [](const auto& file) { return file.expired(); });
+  std::shared_ptr<SpillFile> spill = spill_files_.empty() ? nullptr : spill_files_.back().lock();
+  if (spill != nullptr && spill->size < file_bytes) return spill;
   const std::string path = JoinPath(dir_, fmt::format("tikv-watch-{:016x}", random_->Next()));
-  newest_file_ = spill = std::make_shared<SpillFile>();
+  spill = std::make_shared<SpillFile>();
   ASSIGN_OR_RETURN(spill->file, files_->Open(path, OpenOptions::CreateNew()));
   RETURN_IF_ERROR(files_->Remove(path));
+  spill_files_.push_back(spill);
   return spill;
+}
+
+absl::Status RowSpace::Append(SpillFile* spill, std::string_view bytes) {
+  uint64_t total = bytes.size();
+  for (const auto& file : spill_files_) {
+    if (const auto open = file.lock()) total += open->size;
+  }
+  if (total > file_limit_) {
+    return ResourceExhausted(
+        "they exceed the spill limit of {} MiB; raise it, and resume from the last position",
+        file_limit_ >> 20);
+  }
+  RETURN_IF_ERROR(spill->file->WriteAt(spill->size, bytes));
+  spill->size += bytes.size();
+  return absl::OkStatus();
 }
 
 // Reads the sorted rows of one part of a file.
@@ -122,8 +140,7 @@ absl::Status RowBuffer::Spill() {
   while (!rows_.empty()) {
     AppendSpilled(rows_.extract(rows_.begin()).value(), &bytes);
     if (bytes.size() < kWriteBytes && !rows_.empty()) continue;
-    RETURN_IF_ERROR(spill->file->WriteAt(spill->size, bytes));
-    spill->size += bytes.size();
+    RETURN_IF_ERROR(space_.Append(spill.get(), bytes));
     bytes.clear();
   }
   Count(-memory_bytes_, 0);

@@ -25,8 +25,13 @@ inline size_t BytesOf(const WatchRow& row) {
 // The memory limit and the files that the buffers of one watch share.  Must outlive them.
 class RowSpace {
  public:
-  RowSpace(size_t memory_limit, FileSystem* files, std::string dir, Random* random)
-      : memory_limit_(memory_limit), files_(files), dir_(std::move(dir)), random_(random) {}
+  RowSpace(size_t memory_limit, FileSystem* files, std::string dir, Random* random,
+           uint64_t file_limit = UINT64_MAX)
+      : memory_limit_(memory_limit),
+        file_limit_(file_limit),
+        files_(files),
+        dir_(std::move(dir)),
+        random_(random) {}
 
   size_t memory_bytes() const { return memory_bytes_; }
   // Of all rows, in memory or not.
@@ -40,15 +45,18 @@ class RowSpace {
     uint64_t size = 0;
   };
   absl::StatusOr<std::shared_ptr<SpillFile>> FileToAppendTo();
+  // ResourceExhausted if all files together would exceed their limit.
+  absl::Status Append(SpillFile* spill, std::string_view bytes);
 
   const size_t memory_limit_;
+  const uint64_t file_limit_;
   FileSystem* const files_;
   const std::string dir_;
   Random* const random_;
   size_t memory_bytes_ = 0;
   uint64_t bytes_ = 0;
   std::list<RowBuffer*> buffers_;
-  std::weak_ptr<SpillFile> newest_file_;
+  std::vector<std::weak_ptr<SpillFile>> spill_files_;  // The newest is last.
 };
 
 // Gives rows back by (commit_ts, start_ts, key), and drops those equal to another in all three.

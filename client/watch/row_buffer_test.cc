@@ -64,6 +64,18 @@ TEST_F(RowBufferTest, BuffersShareOneLimit) {
   EXPECT_EQ(space_.memory_bytes() + space_.bytes(), 0);
 }
 
+TEST_F(RowBufferTest, TheLimitOnFilesCountsOnlyThoseInUse) {
+  RowSpace space(kLimit, &files_, "/spill", &random_, 5 * kLimit);  // Two rows fit.
+  RowBuffer buffer(&space);
+  ASSERT_TRUE(buffer.Add(RowAt(1, 1)).ok());
+  for (uint64_t ts = 2; ts < 20; ++ts) {
+    ASSERT_TRUE(buffer.Add(RowAt(ts, 1)).ok());
+    ASSERT_EQ(*buffer.Pop(), RowAt(ts - 1, 1));
+  }
+  EXPECT_TRUE(buffer.Add(RowAt(20, 1)).ok());
+  EXPECT_TRUE(absl::IsResourceExhausted(buffer.Add(RowAt(21, 1))));
+}
+
 TEST_F(RowBufferTest, AFullDiskIsAnError) {
   files_.SetCapacity(100);
   const absl::Status status = RowBuffer(&space_).Add(RowAt(1, 1));

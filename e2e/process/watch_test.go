@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"os"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -17,9 +18,11 @@ import (
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
 	"github.com/stretchr/testify/require"
+	"github.com/tikv/client-go/v2/tikvrpc"
 	"github.com/tikv/client-go/v2/txnkv"
 
 	"e2e/process/cluster"
+	"e2e/process/dataset"
 )
 
 type watchRow struct {
@@ -83,6 +86,14 @@ func (w *ctlWatch) nextChange() watchLine {
 			return line
 		}
 	}
+}
+
+// failure waits for the watch to fail, and returns its message.
+func (w *ctlWatch) failure() string {
+	w.t.Helper()
+	_, _ = io.Copy(io.Discard, w.lines)
+	require.EqualError(w.t, w.cmd.Wait(), "exit status 1", "%s", &w.stderr)
+	return w.stderr.String()
 }
 
 const watchedAccounts = 20
@@ -246,6 +257,8 @@ func TestWatchOptions(t *testing.T) {
 	g.Equal([]string{`\x00key`, `"\x5c\xff`}, []string{row.Key, *row.Value})
 	g.NoError(w.stop(syscall.SIGINT))
 
+	checkCtl(t, g.c, []ctlCase{{fmt.Sprint("watch --memory 1 --spill-limit 1 --from ", start), 1, "spill limit of 1 MiB"}})
+
 	g.Contains(g.refused("run", "--to", "0s", "--force"), "watch-test")
 	checkCtl(t, g.c, []ctlCase{
 		{"watch --release-hold test", 0, "="},
@@ -261,6 +274,77 @@ func TestWatchOptions(t *testing.T) {
 		{"watch --raw --from 1", 2, "excludes"},
 		{"watch --spill-dir /absent", 2, "--spill-dir"},
 	})
+}
+
+// Continuous backup needs every version.
+func TestWatchGetsEveryVersion(t *testing.T) {
+	t.Parallel()
+	g := startGC(t, cluster.Options{PDs: 1, Stores: 1})
+	r := connectFeedRig(t, g.c)
+	r.split("k", "l")
+	args := fmt.Sprint("--all-keyspaces --from ", r.now())
+	live := startCtlWatch(t, g.c, args)
+	live.next()
+
+	empty, long := "", strings.Repeat("v", 300)
+	g.send("k1", tikvrpc.CmdPrewrite, &kvrpcpb.PrewriteRequest{Mutations: []*kvrpcpb.Mutation{{Key: []byte("k1")}},
+		PrimaryLock: []byte("k1"), StartVersion: r.now(), TryOnePc: true}) // client-go refuses an empty value.
+	r.NoError(r.write(feedMode{}, 1<<8, map[string][]byte{"k2": []byte(long)})) // A column change.
+	back := &dataset.Flashback{From: []byte("k"), To: []byte("l"), Version: r.now()}
+	r.NoError(r.write(feedMode{onePhase: true}, 1<<16, map[string][]byte{"k1": nil, "k2": nil, "k3": []byte(long)})) // Lightning.
+	txns := &dataset.Txn{KV: r.client}
+	r.NoError(txns.PrepareFlashback(r.ctx, back))
+	r.NoError(txns.FinishFlashback(r.ctx, back))
+
+	for _, w := range []*ctlWatch{live, startCtlWatch(t, g.c, args)} {
+		r.Equal([]watchRow{{Key: "k1", Value: &empty}}, w.nextChange().Rows)
+		r.Equal([]watchRow{{Key: "k2", Value: &long}}, w.nextChange().Rows)
+		r.Equal([]watchRow{{Key: "k1"}, {Key: "k2"}, {Key: "k3", Value: &long}}, w.nextChange().Rows)
+		r.Equal([]watchRow{{Key: "k1", Value: &empty}, {Key: "k2", Value: &long}, {Key: "k3"}}, w.nextChange().Rows)
+	}
+	r.Equal(watchRow{Key: "k1", Value: &empty}, startCtlWatch(t, g.c, "--snapshot").next().watchRow)
+}
+
+// TiKV's log backup misses imports.
+func TestWatchOfAnImport(t *testing.T) {
+	t.Parallel()
+	c := startImportCluster(t)
+	r := connectFeedRig(t, c.Cluster)
+	old := r.now()
+	args := fmt.Sprint("--prefix k --from ", old)
+	ordered, immediate := startCtlWatch(t, c.Cluster, args), startCtlWatch(t, c.Cluster, args+" --immediate")
+	ordered.next()
+	immediate.next()
+	r.NoError(r.write(feedMode{}, 0, map[string][]byte{"k-before": []byte("1")}))
+	r.Nil(c.ingest(t, 0, c.stage(t, old, importPairs("outside", "1", 10))).Error)
+	r.Nil(c.ingest(t, 0, c.stage(t, old, importPairs("k", "1", 2000))).Error)
+	imported := watchLine{Type: "range_imported", Start: "k00000", End: `k01999\x00`}
+	r.Equal("k-before", immediate.nextChange().Key)
+	r.Equal(imported, immediate.nextChange())
+	r.NoError(r.write(feedMode{}, 0, map[string][]byte{"k-after": []byte("1")}))
+	for _, w := range []*ctlWatch{ordered, startCtlWatch(t, c.Cluster, args)} {
+		r.Equal("k-before", w.nextChange().Rows[0].Key)
+		r.Equal(imported, w.nextChange())
+		r.Equal("k-after", w.nextChange().Rows[0].Key)
+	}
+}
+
+func TestWatchEndsWhenItsClusterIsReplacedOrRestored(t *testing.T) {
+	t.Parallel()
+	c, folder := start(t, 1, 1), t.TempDir()
+	checkCtl(t, c, []ctlCase{{"txn put k v", 0, "ok"}, {"backup create " + folder, 0, ""}})
+	w := startCtlWatch(t, c, "")
+	w.next()
+	c.Kill()
+	succeed(t, os.RemoveAll(c.PDs[0].DataDir()))
+	succeed(t, os.RemoveAll(c.Stores[0].DataDir()))
+	succeed(t, c.StartStopped(testContext(t)))
+	require.Contains(t, w.failure(), "a store belongs to cluster")
+
+	w = startCtlWatch(t, c, "")
+	w.next()
+	checkCtl(t, c, []ctlCase{{"restore " + folder, 0, ""}})
+	require.Contains(t, w.failure(), "the cluster was restored")
 }
 
 func TestWatchOfKeyspaces(t *testing.T) {

@@ -11,6 +11,7 @@ void AddWatch(CLI::App& app, Common* common, absl::Status* result) {
   WatchOptions& o = c->options;
   auto ttl = std::make_shared<int64_t>(o.gc_hold_ttl.count());
   auto memory_mib = std::make_shared<uint64_t>(o.memory_bytes >> 20);
+  auto spill_mib = std::make_shared<uint64_t>(o.spill_bytes >> 20);
   const CLI::Validator named([](const std::string& s) { return s.empty() ? "needs a name" : ""; },
                              "");
   CLI::App* cmd = app.add_subcommand("watch", "Print the changes of a range of keys as JSON lines");
@@ -48,6 +49,9 @@ void AddWatch(CLI::App& app, Common* common, absl::Status* result) {
   cmd->add_option("--spill-dir", o.spill_dir, "Directory for the rows beyond that")
       ->check(CLI::ExistingDirectory)
       ->capture_default_str();
+  cmd->add_option("--spill-limit", *spill_mib, "MiB in that directory at which the watch fails")
+      ->check(CLI::Range(0, 1 << 30))
+      ->capture_default_str();
   cmd->footer(
       "Examples:\n"
       "  tikv-ctl watch --prefix orders/ --snapshot --hold billing\n"
@@ -56,6 +60,7 @@ void AddWatch(CLI::App& app, Common* common, absl::Status* result) {
   cmd->callback([=] {
     c->options.gc_hold_ttl = std::chrono::seconds(*ttl);
     c->options.memory_bytes = *memory_mib << 20;
+    c->options.spill_bytes = *spill_mib << 20;
     *result = RunWatch(*common, *c);
   });
 }
