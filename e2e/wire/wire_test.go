@@ -67,9 +67,11 @@ var leftOut = map[protoreflect.FullName]bool{
 
 // The messages of extensions.proto that add fields, and the messages that they add them to.
 var extended = map[protoreflect.Name][]protoreflect.FullName{
-	"FormatFields":     {"pdpb.PutStoreResponse", "pdpb.StoreHeartbeatRequest", "pdpb.StoreHeartbeatResponse"},
+	"FormatFields":       {"pdpb.PutStoreResponse", "pdpb.StoreHeartbeatRequest", "pdpb.StoreHeartbeatResponse"},
+	"StandbyFields":      {"pdpb.GetAllKeyspacesGCStatesResponse"},
+	"VersionFields":      {"import_sstpb.WriteBatch"},
 	"SubscriptionFields": {"cdcpb.ChangeDataRequest"},
-	"DrAutoSyncFields": {"replication_modepb.DRAutoSync"},
+	"DrAutoSyncFields":   {"replication_modepb.DRAutoSync"},
 }
 
 const firstExtension = 2000

@@ -5,6 +5,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
+#include "pd/meta/standby_position.h"
 
 namespace tikv::pd::tso {
 namespace {
@@ -82,10 +83,19 @@ absl::StatusOr<int64_t> Allocator::ReadBound() const {
   return static_cast<int64_t>(GetBig64(found.kvs[0].value) / kNanosPerMilli) + 1;
 }
 
+absl::Status Allocator::FollowStandby() {
+  ASSIGN_OR_RETURN(const std::optional<uint64_t> position, meta::ReadStandbyPosition(store_));
+  std::optional<int64_t> held_ms;
+  if (position) held_ms = Timestamp::Decompose(*position).physical - protocol::kStandbyReserveMs;
+  std::lock_guard lock(mutex_);
+  oracle_.Hold(held_ms, clock_->Wall().millis());
+  return absl::OkStatus();
+}
+
 void Allocator::Begin(uint64_t term) {
   if (store_->leader_term() != term) return;
   absl::StatusOr<int64_t> saved = ReadBound();
-  if (!saved.ok()) {
+  if (!saved.ok() || !FollowStandby().ok()) {
     stats_.save_errors.fetch_add(1, std::memory_order_relaxed);
     return GiveUp(term);
   }
@@ -119,6 +129,7 @@ void Allocator::GiveUp(uint64_t term) {
 void Allocator::Tick() {
   strand_->PostAfter(options_.update_interval, [this] { Tick(); });
   if (term_ == 0) return;
+  FollowStandby().IgnoreError();  // The last answer stays in effect.
   const MonotonicTime tick = clock_->Now();
   const int64_t elapsed = (tick - std::exchange(last_tick_, tick)).count() / kNanosPerMilli;
   const int64_t now = clock_->Wall().millis();

@@ -59,6 +59,7 @@ class Allocator final : public Tso, public meta::LeaderListener {
   void Begin(uint64_t term);
   void GiveUp(uint64_t term);
   void Tick();
+  absl::Status FollowStandby();
   void Enqueue(Save save);
   void WriteNext();
   void OnWritten(uint64_t term, absl::Status status);

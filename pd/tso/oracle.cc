@@ -20,15 +20,24 @@ constexpr int64_t kMaxPhysicalMs = INT64_MAX / 1'000'000 - 86'400'000;
 
 int64_t Oracle::Begin(int64_t now_ms, int64_t saved_ms) {
   serving_ = false;
-  physical_ms_ = std::max(now_ms, saved_ms + kGuardMs);
+  physical_ms_ = std::max(held_ms_.value_or(now_ms), saved_ms + kGuardMs);
   logical_ = 0;
   bound_ms_ = saved_ms;
   followed_ms_ = physical_ms_;
   owed_ms_ = 0;
-  return physical_ms_ + options_.window_ms;
+  return physical_ms_ + WindowMs();
 }
 
 void Oracle::End() { serving_ = false; }
+
+void Oracle::Hold(std::optional<int64_t> held_ms, int64_t now_ms) {
+  if (held_ms_ && !held_ms) followed_ms_ = std::max(followed_ms_, now_ms);
+  if (held_ms) held_ms = std::min(*held_ms, kMaxPhysicalMs);
+  held_ms_ = held_ms;
+}
+
+// A new leader starts above the bound, so a held time saves one that is barely ahead.
+int64_t Oracle::WindowMs() const { return held_ms_ ? 4 * kGuardMs : options_.window_ms; }
 
 void Oracle::OnSaved(int64_t bound_ms) {
   CHECK_GE(bound_ms, bound_ms_) << "the saved bound went back";
@@ -47,12 +56,13 @@ bool Oracle::MoveTo(int64_t physical_ms) {
 
 std::optional<int64_t> Oracle::Tick(int64_t now_ms, int64_t elapsed_ms) {
   if (!serving_) return std::nullopt;
-  owed_ms_ += elapsed_ms;
+  owed_ms_ = held_ms_ ? 0 : owed_ms_ + elapsed_ms;
   const int64_t followed =
-      std::clamp(now_ms, followed_ms_ + owed_ms_ / 2, followed_ms_ + 2 * owed_ms_);
+      held_ms_ ? std::max(*held_ms_, physical_ms_)
+               : std::clamp(now_ms, followed_ms_ + owed_ms_ / 2, followed_ms_ + 2 * owed_ms_);
   int64_t next = followed;
   if (next - physical_ms_ <= kGuardMs) {
-    next = logical_ > kMaxLogical / 2 ? physical_ms_ + 1 : physical_ms_;
+    next = logical_ > kMaxLogical / 2 && !held_ms_ ? physical_ms_ + 1 : physical_ms_;
   }
   MoveTo(next);
   if (followed > followed_ms_ && followed <= physical_ms_) {
@@ -60,8 +70,8 @@ std::optional<int64_t> Oracle::Tick(int64_t now_ms, int64_t elapsed_ms) {
     owed_ms_ = 0;
   }
   // Half a window before the bound is early enough for a save to be repeated.
-  if (next + options_.window_ms / 2 < bound_ms_) return std::nullopt;
-  return std::max(next + options_.window_ms, bound_ms_);
+  if (next + WindowMs() / 2 < bound_ms_) return std::nullopt;
+  return std::max(next + WindowMs(), bound_ms_);
 }
 
 absl::StatusOr<Timestamp> Oracle::Generate(uint32_t count) {
@@ -99,7 +109,7 @@ absl::StatusOr<int64_t> Oracle::PrepareReset(uint64_t ts, int64_t max_gap_ms) co
         "[PD:tso:ErrResetUserTimestamp]reset user timestamp failed, the specified ts is too larger "
         "than now");
   }
-  return std::max(wanted.physical + options_.window_ms, bound_ms_);
+  return std::max(wanted.physical + WindowMs(), bound_ms_);
 }
 
 void Oracle::Reset(uint64_t ts) {

@@ -35,6 +35,11 @@ class Oracle {
   // Leadership ended, or the object is not in use: nothing is handed out any more.
   void End();
 
+  // Of a standby: time follows `held_ms` in place of the clock, and passes it only as timestamps
+  // are used up, and by a few milliseconds for each new leader.  nullopt: it returns to the clock
+  // at once.  Takes effect at the next Begin or Tick.
+  void Hold(std::optional<int64_t> held_ms, int64_t now_ms);
+
   // `bound_ms` is durable.  REQUIRES: it is not below the one before.
   void OnSaved(int64_t bound_ms);
 
@@ -59,11 +64,13 @@ class Oracle {
   int64_t bound_ms() const { return bound_ms_; }
 
  private:
+  int64_t WindowMs() const;
   bool MoveTo(int64_t physical_ms);
   int64_t MostAheadMs(uint32_t count) const;
 
   const OracleOptions options_;
   bool serving_ = false;
+  std::optional<int64_t> held_ms_;
   int64_t physical_ms_ = 0;
   int64_t logical_ = 0;  // The last one handed out within physical_ms_.
   int64_t bound_ms_ = 0;

@@ -189,5 +189,25 @@ TEST_F(OracleTest, RisesThroughEverything) {
   }
 }
 
+TEST_F(OracleTest, AHeldTimeIgnoresTheClockUntilItIsReleased) {
+  constexpr int64_t kLater = kNow + 3'600'000;
+  const auto hold = [this](std::optional<int64_t> ms) {
+    oracle_.Hold(ms, kLater);
+    Tick(kLater);
+    Tick(kLater);
+    return Take().physical;
+  };
+  Lead(kNow);
+  EXPECT_EQ(hold(-400), kNow);
+  EXPECT_EQ(hold(kNow + 60'000), kNow + 60'000);
+  for (int i = 0; i < 100; ++i) {
+    Take(kMaxLogical / 10);
+    Tick(kLater);
+  }
+  Lead(kLater, oracle_.bound_ms());
+  EXPECT_LT(Take().physical, kNow + 60'030);
+  EXPECT_GE(hold(std::nullopt), kLater);
+}
+
 }  // namespace
 }  // namespace tikv::pd::tso

@@ -5,6 +5,7 @@
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
+#include "protocol/backup.h"
 #include "server/codec/keys.h"
 
 namespace tikv::server::cdc {
@@ -24,6 +25,9 @@ std::optional<cdcpb::Error> CheckReplica(const Subscription& s, const RegionDeta
     cdcpb::Error error;
     *error.mutable_epoch_not_match()->add_current_regions() = state.region();
     return error;
+  }
+  if (protocol::IsStandbyFence(state.region().flashback_start_ts())) {
+    return Refused("the cluster is a standby, which has no change feed");
   }
   if (!s.leader_only || replica.is_leader) return std::nullopt;
   cdcpb::Error error = NotLeader(s.region);

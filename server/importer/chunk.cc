@@ -1,6 +1,8 @@
 #include "server/importer/chunk.h"
 
+#include <algorithm>
 #include <array>
+#include <vector>
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
@@ -29,51 +31,48 @@ class TableSet {
  public:
   explicit TableSet(const TableFactory* new_table) : new_table_(*new_table) {}
 
-  void Put(engine::Cf cf, std::string_view key, std::string_view value) {
-    Table& table = Extend(cf, key);
-    first_error_.Update(table.writer->Put(table.last_data_key, value));
+  // The views must last until Finish.
+  void Put(engine::Cf cf, std::string_view key, std::optional<std::string_view> value) {
+    changes_[static_cast<size_t>(cf)].push_back({key, value});
   }
-  void Delete(engine::Cf cf, std::string_view key) {
-    Table& table = Extend(cf, key);
-    first_error_.Update(table.writer->Delete(table.last_data_key));
-  }
+  void Delete(engine::Cf cf, std::string_view key) { Put(cf, key, std::nullopt); }
 
   absl::StatusOr<WriteCommand> Finish() {
-    RETURN_IF_ERROR(first_error_);
     WriteCommand command;
     for (const engine::Cf cf : {engine::Cf::kDefault, engine::Cf::kWrite}) {
-      const Table& table = tables_[static_cast<size_t>(cf)];
-      if (table.writer == nullptr) continue;
-      RETURN_IF_ERROR(table.writer->Finish());
-      command.Ingest(cf, table.first_key, StripDataPrefix(table.last_data_key), table.bytes);
+      std::vector<Change>& changes = changes_[static_cast<size_t>(cf)];
+      if (changes.empty()) continue;
+      // Values are keyed by start_ts, and pessimistic transactions commit in another order.
+      if (!std::ranges::is_sorted(changes, {}, &Change::key))
+        std::ranges::sort(changes, {}, &Change::key);
+      ASSIGN_OR_RETURN(const std::string table, Build(cf, changes));
+      command.Ingest(cf, changes.front().key, changes.back().key, table);
     }
     return command;
   }
 
  private:
-  struct Table {
-    std::string first_key;
-    std::string last_data_key;
-    std::string bytes;
-    std::unique_ptr<engine::SstWriter> writer;
+  struct Change {
+    std::string_view key;
+    std::optional<std::string_view> value;
   };
 
-  Table& Extend(engine::Cf cf, std::string_view key) {
-    Table& table = tables_[static_cast<size_t>(cf)];
-    if (table.writer == nullptr) {
-      table.first_key = key;
-      table.writer = new_table_(cf, [&table](std::string_view bytes) {
-        table.bytes.append(bytes);
-        return absl::OkStatus();
-      });
+  absl::StatusOr<std::string> Build(engine::Cf cf, const std::vector<Change>& changes) const {
+    std::string table, data_key;
+    const auto writer = new_table_(cf, [&table](std::string_view bytes) {
+      table.append(bytes);
+      return absl::OkStatus();
+    });
+    for (const auto& [key, value] : changes) {
+      data_key.assign(1, kDataPrefix).append(key);
+      RETURN_IF_ERROR(value ? writer->Put(data_key, *value) : writer->Delete(data_key));
     }
-    table.last_data_key.assign(1, kDataPrefix).append(key);
+    RETURN_IF_ERROR(writer->Finish());
     return table;
   }
 
   const TableFactory& new_table_;
-  std::array<Table, engine::kCfCount> tables_;
-  absl::Status first_error_;
+  std::array<std::vector<Change>, engine::kCfCount> changes_;
 };
 
 template <class Changes>

@@ -6,6 +6,7 @@
 #include "lib/base/bytes.h"
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
+#include "proto/extension_fields.h"
 #include "server/codec/records.h"
 #include "server/codec/timestamp.h"
 #include "server/importer/chunk.h"
@@ -50,11 +51,19 @@ absl::Status ImportWriter::AddStored(engine::Cf cf, std::string_view key, std::s
 }
 
 absl::Status ImportWriter::Add(const import_sstpb::WriteBatch& batch) {
-  const uint64_t ts = batch.commit_ts();
-  if (ts == 0 || ts == kMaxTimestamp) return InvalidArgument("invalid commit_ts {}", ts);
+  const auto versions = ExtensionOf<replicapb::VersionFields>(batch);
+  const bool versioned = !versions.commit_ts().empty();
+  if (versioned && (versions.commit_ts_size() != batch.pairs_size() ||
+                    versions.start_ts_size() != batch.pairs_size()))
+    return InvalidArgument("a batch with versions needs two timestamps for each pair");
   meta_.set_cf_name(std::string(engine::CfName(engine::Cf::kWrite)));
   std::string key;
-  for (const import_sstpb::Pair& pair : batch.pairs()) {
+  for (int i = 0; i < batch.pairs_size(); ++i) {
+    const import_sstpb::Pair& pair = batch.pairs(i);
+    const uint64_t ts = versioned ? versions.commit_ts(i) : batch.commit_ts();
+    const uint64_t start_ts = versioned ? versions.start_ts(i) : ts;
+    if (ts == 0 || ts == kMaxTimestamp || ts < start_ts)
+      return InvalidArgument("invalid commit_ts {}", ts);
     key.clear();
     AppendMemcomparable(&key, pair.key());
     AppendTimestamp(&key, ts);
@@ -63,14 +72,18 @@ absl::Status ImportWriter::Add(const import_sstpb::WriteBatch& batch) {
     const bool long_value = put && pair.value().size() > kMaxShortValue;
     WriteRecord write;
     write.type = put ? RecordType::kPut : RecordType::kDelete;
-    write.start_ts = ts;
+    write.start_ts = start_ts;
     if (put && !long_value) write.short_value = pair.value();
     const std::string record = write.Encode();
 
     size_t bytes = key.size() + record.size() + kChangeOverhead;
     if (long_value) bytes += key.size() + pair.value().size() + kChangeOverhead;
     RETURN_IF_ERROR(BeginPair(pair, key, bytes));
-    if (long_value) AppendChange(&chunk_, engine::Cf::kDefault, key, pair.value());
+    if (long_value) {
+      std::string value_key = key.substr(0, key.size() - kTimestampBytes);
+      AppendTimestamp(&value_key, start_ts);
+      AppendChange(&chunk_, engine::Cf::kDefault, value_key, pair.value());
+    }
     AppendChange(&chunk_, engine::Cf::kWrite, key, record);
   }
   return absl::OkStatus();

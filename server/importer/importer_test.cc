@@ -8,6 +8,7 @@
 #include "lib/base/status.h"
 #include "lib/sim/file_system.h"
 #include "lib/sim/manual_clock.h"
+#include "proto/extension_fields.h"
 #include "server/codec/keys.h"
 #include "server/codec/records.h"
 #include "server/codec/timestamp.h"
@@ -338,6 +339,22 @@ TEST_F(ImporterTest, SuspensionAndImportModeEndByThemselves) {
   EXPECT_FALSE(importer_.import_mode());
   EXPECT_EQ(Ingest({}).message(), "");
   EXPECT_EQ(Ingest({meta}).message(), "");
+}
+
+TEST_F(ImporterTest, KeepsTheTimestampsOfEachVersion) {
+  import_sstpb::WriteBatch batch = BatchOf({"c", "c"});
+  for (const uint64_t age : {0, 1}) {
+    EXPECT_TRUE(absl::IsInvalidArgument(Stage(batch).status()));
+    replicapb::VersionFields versions;
+    versions.add_commit_ts(kImportTs + 10 - age);
+    versions.add_start_ts(kImportTs + age);
+    Extend(&batch, versions);
+  }
+  ASSERT_EQ(Ingest({Stage(batch).value()}).message(), "");
+  std::string key = EncodeMemcomparable("c");
+  AppendTimestamp(&key, kImportTs + 9);
+  EXPECT_EQ(WriteRecord::Decode(Stored(engine::Cf::kWrite, key).value())->start_ts, kImportTs + 1);
+  EXPECT_EQ(Version(engine::Cf::kDefault, "c"), batch.pairs(0).value());
 }
 
 }  // namespace

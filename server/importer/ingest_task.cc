@@ -9,6 +9,7 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "proto/errorpb.pb.h"
+#include "protocol/backup.h"
 #include "server/codec/key_shapes.h"
 #include "server/codec/keys.h"
 #include "server/importer/chunk.h"
@@ -66,6 +67,8 @@ class IngestTask : public std::enable_shared_from_this<IngestTask> {
     for (const std::string& name : names_) {
       if (RegionError error = OpenFile(name, read.view)) return Fail(std::move(error));
     }
+    // A standby imports all the time, and has neither backups nor watches to tell.
+    if (protocol::IsStandbyFence(job_.header.flashback_ts)) return WriteNextChunk();
     std::optional<protocol::RangeChange> change = ChangeOfFiles();
     if (ports_.changes == nullptr || change == announced_) return WriteNextChunk();
     if (announced_)

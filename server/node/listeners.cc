@@ -135,7 +135,7 @@ void Listeners::RegisterGrpc() {
   tikv_service_.emplace(deps, replication_.regions.get());
   tikv_service_->Register(server_.get());
   RegisterDestroyRange(server_.get(), &*apis_.gate, engines_.kv.get(), &threads_.background,
-                       bulk_.range_changes());
+                       bulk_.range_changes(), &apis_.transactions->storage.safe_points());
   apis_.transactions->commands.ReportRangeDeletions(bulk_.range_changes());
   apis_.transactions->deadlocks.Register(server_.get(), process_.config.storage.max_key_size);
   RegisterSafeTs(server_.get(), &apis_.transactions->resolver);

@@ -163,7 +163,10 @@ RegionError RegionError::DiskFull(const std::vector<uint64_t>& stores, std::stri
 RegionError RegionError::FlashbackInProgress(RegionId region, uint64_t start_ts) {
   RegionError e = FromMessage(fmt::format("region {} is in the flashback progress with start_ts {}",
                                           region.value, start_ts));
-  if (protocol::IsRestoreFence(start_ts)) {
+  if (protocol::IsStandbyFence(start_ts)) {
+    e.error_->set_message(
+        fmt::format("region {} is closed: the cluster is a standby", region.value));
+  } else if (protocol::IsRestoreFence(start_ts)) {
     e.error_->set_message(
         fmt::format("region {} is closed: a restore into this range is unfinished", region.value));
   }

@@ -65,6 +65,7 @@ struct RequestHeader {
   // has this token (protocol/backup.h).
   uint64_t flashback_ts = 0;
   bool passes_restore_fence = false;  // Whatever its token.
+  bool passes_standby_fence = false;  // It concerns only versions up to the standby's position.
   // A leader without a lease may grant an unconfirmed view.  What is read from it counts only once
   // a write with its term as `expected_term` has succeeded, which proves the leadership.
   bool for_write = false;

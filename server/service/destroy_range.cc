@@ -101,13 +101,15 @@ struct DestroyRangeTask : std::enable_shared_from_this<DestroyRangeTask> {
 }  // namespace
 
 void RegisterDestroyRange(rpc::Server* server, const RequestGate* gate, engine::KvEngine* engine,
-                          TaskRunner* background, const RangeChangeLog* changes) {
+                          TaskRunner* background, const RangeChangeLog* changes,
+                          const SafePointGuard* history) {
   using Responder = rpc::Responder<UnsafeDestroyRangeResponse>;
   rpc::Unary<UnsafeDestroyRangeRequest, UnsafeDestroyRangeResponse>(
       *server, "/tikvpb.Tikv/UnsafeDestroyRange",
       [=](const UnsafeDestroyRangeRequest& request, const rpc::CallContext&, Responder responder) {
         const auto task =
             std::make_shared<DestroyRangeTask>(request, std::move(responder), changes);
+        if (history->standby_position() != 0) return task->Answer("the cluster is a standby");
         const absl::Status status = CheckDestroy(request, *gate);
         status.ok() ? task->Start(engine, background) : task->Answer(Message(status));
       });

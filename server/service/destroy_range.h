@@ -7,11 +7,13 @@
 #include "lib/rpc/server.h"
 #include "server/importer/range_change_log.h"
 #include "server/service/request_gate.h"
+#include "server/storage/txn/safe_points.h"
 
 namespace tikv::server {
 
 // All must outlive the server; the work is done on `background`.
 void RegisterDestroyRange(rpc::Server* server, const RequestGate* gate, engine::KvEngine* engine,
-                          TaskRunner* background, const RangeChangeLog* changes);
+                          TaskRunner* background, const RangeChangeLog* changes,
+                          const SafePointGuard* history);
 
 }  // namespace tikv::server

@@ -2,7 +2,9 @@
 #include <limits>
 
 #include "lib/base/status.h"
+#include "pd/meta/standby_position.h"
 #include "pd/service/grpc/pd_service.h"
+#include "proto/extension_fields.h"
 
 namespace tikv::pd {
 namespace {
@@ -75,6 +77,9 @@ void GetAllKeyspacesGCStates(Cluster* cluster, const pdpb::GetAllKeyspacesGCStat
       if (point.expired_at_s >= now_s) Fill(id, point, now_s, r.add_global_gc_barriers());
     }
   });
+  replicapb::StandbyFields standby;
+  standby.set_position(meta::ReadStandbyPosition(cluster->host().meta).value_or(0).value_or(0));
+  Extend(&r, standby);
   SendRead(cluster, std::move(reply), std::move(r));
 }
 

@@ -24,6 +24,10 @@ RegionError CheckReplica(const RequestHeader& header, const ReplicaState& state,
 
 RegionError CheckFlashback(const RequestHeader& header, const metapb::Region& region) {
   if (header.flashback_ts == region.flashback_start_ts()) return {};
+  // A closed timestamp says nothing about what a standby imports.
+  if (header.passes_standby_fence && !header.closed &&
+      protocol::IsStandbyFence(region.flashback_start_ts()))
+    return {};
   const bool passes =
       protocol::IsRestoreFence(region.flashback_start_ts())
           ? header.passes_restore_fence

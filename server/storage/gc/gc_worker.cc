@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/status.h"
+#include "proto/extension_fields.h"
 #include "proto/pdpb.pb.h"
 #include "server/codec/keys.h"
 
@@ -16,6 +17,7 @@ SafePointSource SafePointsFromPd(
             absl::StatusOr<pdpb::GetAllKeyspacesGCStatesResponse> response) mutable {
       if (!response.ok()) return std::move(done)(response.status());
       SafePoints points;
+      points.standby_position = ExtensionOf<replicapb::StandbyFields>(*response).position();
       for (const pdpb::GCState& state : response->gc_states()) {
         const uint32_t id = state.keyspace_scope().keyspace_id();
         if (id == UINT32_MAX) {
@@ -198,6 +200,7 @@ void GcWorker::OnRegion(absl::StatusOr<RegionDetails> details) {
   const uint64_t from = visit_.before.points->In(start, end).lowest;
   const uint64_t to = points_->In(start, end).highest;
   if (from >= to || visit_.before.points == points_) return FinishRegion();
+  visit_.header.passes_standby_fence = to <= deps_.storage->safe_points().standby_position();
   VersionIndex::Search search = index_->Plan(start, end, from, to);
   const bool clean = search.verdict == Verdict::kNothingDue && all_in_files_;
   if (clean || search.verdict == Verdict::kNotYetWorthIt) {

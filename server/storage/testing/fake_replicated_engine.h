@@ -37,6 +37,7 @@ class FakeReplicatedEngine : public ReplicatedEngine {
   RequestHeader last_read;  // Of AsyncRead.
   ReadFence last_fence;
   std::atomic<bool> in_flashback = false;
+  uint64_t standby_fence = 0;  // Its token, which AsyncRead enforces.
 
   bool TryLocalRead(const RequestHeader&, ReadMode mode, RegionView* view) override {
     if (!lease) return false;
@@ -47,6 +48,8 @@ class FakeReplicatedEngine : public ReplicatedEngine {
   void AsyncRead(const RequestHeader& header, Callback<ReadResult> done) override {
     last_read = header;
     ReadResult result;
+    if (standby_fence != 0 && (!header.passes_standby_fence || header.closed))
+      result.error = RegionError::FlashbackInProgress(header.region, standby_fence);
     if (header.fence != nullptr) last_fence = *header.fence;
     const ViewBasis basis = header.replica_read || header.closed ? ViewBasis::kReplica
                             : header.for_write                   ? ViewBasis::kUnconfirmed

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/base/status.h"
+#include "protocol/backup.h"
 
 namespace tikv::server {
 namespace {
@@ -30,6 +31,7 @@ CommandTask::CommandTask(TxnStorage* storage, const RequestHeader& header,
   ++storage_->running_;
   header_.read_ts = plan_.reads_snapshot() ? plan_.read_ts : 0;
   if (header_.read_ts == 0) header_.replica_read = false;
+  header_.passes_standby_fence |= StandbyHasSnapshot();
   if (header_.replica_read) {
     KeySpan span = Span();
     fence_ = {Finite(plan_.read_ts), std::move(span.lower), std::move(span.upper)};
@@ -304,6 +306,29 @@ void CommandTask::RefreshSafePoints(Task then) {
       });
 }
 
+bool CommandTask::StandbyHasSnapshot() const {
+  const uint64_t position = storage_->safe_points_.standby_position();
+  return position != 0 && header_.read_ts != 0 && Finite(header_.read_ts) <= position;
+}
+
+// Clients retry a region error, or drop its text, so this answers with an abort.
+void CommandTask::OnStandbyFence() {
+  if (header_.read_ts == 0) {
+    return command_->Refuse(
+        Abort("ReadOnly", "the cluster is a standby, and serves only reads until it is promoted"));
+  }
+  header_.closed = on_caller_ = false;
+  if (header_.passes_standby_fence) return CheckTimestamps();
+  RefreshSafePoints([this] {
+    header_.passes_standby_fence = StandbyHasSnapshot();
+    if (header_.passes_standby_fence) return CheckTimestamps();
+    command_->Refuse(
+        Abort("StandbyBehind",
+              fmt::format("the standby has not reached timestamp {}; see `tikv-ctl standby status`",
+                          header_.read_ts)));
+  });
+}
+
 // Only a transaction's first lock gives way: it cannot be part of a deadlock.
 bool CommandTask::MustWaitForTurn() const {
   return plan_.wait && !plan_.wait->holds_locks && !plan_.wait->shares && keys_.size() == 1 &&
@@ -401,6 +426,9 @@ void CommandTask::Release() {
 
 void CommandTask::Fail(StorageError error) {
   Release();
+  if (error.is_region() && header_.flashback_ts == 0 &&
+      protocol::IsStandbyFence(error.region().proto().flashbackinprogress().flashback_start_ts()))
+    return OnStandbyFence();
   command_->Fail(std::move(error));
 }
 

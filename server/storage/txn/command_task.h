@@ -57,6 +57,8 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   void SyncMaxTs(std::shared_ptr<const RegionRange> region);
   void RefreshSafePoints(Task then);
   void ReadAgain(RegionView view);
+  bool StandbyHasSnapshot() const;
+  void OnStandbyFence();
   bool MustWaitForTurn() const;
   void WaitForTurn();
   void WaitForLock(KeyError locked);

@@ -1,3 +1,4 @@
+#include "protocol/backup.h"
 #include "server/storage/testing/txn_storage_fixture.h"
 
 namespace tikv::server::txn_testing {
@@ -62,6 +63,24 @@ TEST_F(ReplicaReadTest, AStaleReadNeedsPdOnlyAfterGarbageWasCollected) {
   EXPECT_FALSE(engine_.last_read.closed);
   storage_.safe_points().OnCollecting(region_);
   EXPECT_THAT(Call<GetResponse>(GetAt(20, "a")).error().abort(), HasSubstr("BelowGcSafePoint"));
+}
+
+TEST_F(ReplicaReadTest, AStandbyServesOnlyReadsUpToItsPosition) {
+  Call<PrewriteResponse>(Puts(10, {"a"}));
+  Commit(10, 20, "a");
+  engine_.lease = false;
+  engine_.standby_fence = protocol::kStandbyFenceBits;
+  const auto refusal = [this](uint64_t ts) {
+    return Call<GetResponse>(GetAt(ts, "a")).error().abort();
+  };
+  EXPECT_NE(refusal(kMaxTimestamp).find("has not reached"), std::string::npos);
+  safe_points_->standby_position = 50;
+  EXPECT_EQ(Call<GetResponse>(GetAt(50, "a")).value(), "v");
+  EXPECT_NE(refusal(51).find("has not reached"), std::string::npos);
+  safe_points_ = absl::UnavailableError("PD is not needed for a known position");
+  EXPECT_EQ(Call<GetResponse>(GetAt(40, "a")).value(), "v");
+  EXPECT_NE(Call<PrewriteResponse>(Puts(30, {"b"})).errors(0).abort().find("standby"),
+            std::string::npos);
 }
 
 }  // namespace

@@ -92,6 +92,7 @@ void SafePointGuard::Ask() {
     strand_->Post([this, asked, collections, points = std::move(points)] {
       if (points.ok()) {
         Raise(*points);
+        standby_position_ = points->standby_position;
         asked_ = asked;
         known_collections_ = collections;
       }

@@ -37,6 +37,7 @@ struct SafePoints {
 
   uint64_t unified = 0;
   std::map<uint32_t, uint64_t> by_keyspace;  // Those with keyspace-level GC.
+  uint64_t standby_position = 0;             // Only in a source's answer.
 };
 
 // Asks PD; answers once, on any thread.
@@ -64,6 +65,9 @@ class SafePointGuard {
   uint64_t Above(uint64_t ts, std::string_view lower, std::string_view upper) const {
     return ts >= highest_ ? 0 : SlowAbove(ts, lower, upper);
   }
+  // The other end of a standby's history: it has all commits up to this timestamp.  0 if the
+  // cluster is no standby, or still loads its first backup.
+  uint64_t standby_position() const { return standby_position_; }
   // `done` runs on the strand, after a call to PD that began after this one.  Callers share calls.
   void Refresh(Callback<absl::Status> done);
   // Destroys the callbacks that wait, which may hold snapshots.  REQUIRES: the strand has stopped.
@@ -97,6 +101,7 @@ class SafePointGuard {
   std::atomic<uint64_t> known_collections_{0};
   std::array<std::atomic<uint64_t>, kSlots> collected_{};
   std::atomic<uint64_t> highest_{0};
+  std::atomic<uint64_t> standby_position_{0};
   mutable std::mutex mutex_;  // Guards current_.
   std::shared_ptr<const SafePoints> current_ = std::make_shared<SafePoints>();
   // On the strand:
