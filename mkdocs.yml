@@ -63,6 +63,9 @@ nav:
   - Recover:
       - Choosing a procedure: recover/README.md
       - Backup and restore: recover/backup.md
+      - Continuous backup: recover/continuous-backup.md
+      - A standby cluster: recover/standby.md
+      - A standby on Kubernetes: recover/standby-kubernetes.md
       - Buckets and folders: recover/object-storage.md
       - Volumes from copies: recover/volumes.md
       - A lost quorum: recover/lost-quorum.md

@@ -1,6 +1,7 @@
 // tikv-ctl backup.
 #include <fmt/format.h>
 
+#include "client/backup/log_reader.h"
 #include "client/backup/prune.h"
 #include "client/backup/workspace.h"
 #include "client/ctl/cluster_status.h"
@@ -169,11 +170,19 @@ absl::StatusOr<std::string> RunBackupVerify(const Common& common, const BackupCo
   work.progress.Begin("verifying", size);
   for (const Manifest* backup : source.Backups())
     RETURN_IF_ERROR(VerifyAndMark(catalog, *backup, &work));
-  if (common.json())
-    return Indented(
-        {{"name", point.chain.back()->name}, {"backups", point.chain.size()}, {"size", size}});
-  return fmt::format("Backup {} and all that it needs are intact ({}).\n", point.chain.back()->name,
-                     HumanBytes(size));
+  Json out = {{"name", point.chain.back()->name}, {"backups", point.chain.size()}, {"size", size}};
+  std::string text = fmt::format("Backup {} and all that it needs are intact ({}).\n",
+                                 point.chain.back()->name, HumanBytes(size));
+  if (source.log_ts != 0) {
+    ASSIGN_OR_RETURN(
+        const LogPiece log,
+        LogReader(&*work.repository, catalog.cluster_id).ReadNotes(point.ts, source.log_ts));
+    for (const RangeNote& note : log.ranges)
+      RETURN_IF_ERROR(work.repository->Verify(note.copy, &work.progress));
+    out["log_until"] = TimeText(source.log_ts);
+    text += fmt::format("So is the log up to {}.\n", TimeText(source.log_ts));
+  }
+  return common.json() ? Indented(out) : text;
 }
 
 absl::StatusOr<std::string> RunBackupPrune(const Common& common, const BackupCommand& command) {
@@ -214,6 +223,8 @@ absl::StatusOr<std::string> RunBackupDelete(const Common& common, const BackupCo
     if (!command.dry_run) RETURN_IF_ERROR(work.repository->Remove(*backup));
     removed.push_back(backup->name);
   }
+  if (!command.dry_run && kept == 0)
+    RETURN_IF_ERROR(PruneLog(&*work.repository, catalog.cluster_id));
   return RemovalText(removed, kept, command.dry_run, common.json());
 }
 

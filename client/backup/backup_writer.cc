@@ -60,6 +60,12 @@ absl::Status BackupWriter::Write() {
   return HoldGc();  // It may have lapsed while this run stalled.
 }
 
+absl::Status BackupWriter::WriteRanges(const RangeSet& ranges) {
+  renew_hold_at_ = MonotonicTime::Max();
+  RETURN_IF_ERROR(WritePart(kChangedPart, ranges).status());
+  return WritePart(kTxnPart, ranges).status();
+}
+
 absl::Status BackupWriter::WriteTxn() {
   ASSIGN_OR_RETURN(details_.checksums, WritePart(kTxnPart, RangeSet::All()));
   if (!backup_.exact) return absl::OkStatus();
@@ -129,7 +135,10 @@ Collection BackupWriter::PlanCollection(const std::string& part, const RangeSet&
           NewBackupRequest(cluster_, part, part == kChangedPart ? backup_.parent_ts : backup_.ts),
       .ranges = ranges,
       .tick =
-          [this] { return cluster_.clock().Now() < renew_hold_at_ ? absl::OkStatus() : HoldGc(); },
+          [this] {
+            if (options_.cancelled()) return Cancelled("interrupted");
+            return cluster_.clock().Now() < renew_hold_at_ ? absl::OkStatus() : HoldGc();
+          },
       .progress = &progress_,
       .phase = "backing up " + part};
   backup::BackupRequest& request = collection.request;

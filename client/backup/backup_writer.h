@@ -22,6 +22,9 @@ class BackupWriter {
   // Writes what earlier runs have not, and fills in the manifest, but does not commit it.
   // OutOfRange if GC has passed the backup, or if it differs from the cluster.
   absl::Status Write();
+  // In its place: kChangedPart and kTxnPart of these ranges alone.  REQUIRES: GC is held at the
+  // parent.
+  absl::Status WriteRanges(const RangeSet& ranges);
   // Whether there is work that another run could resume.
   bool has_files() const { return has_files_; }
 

@@ -13,6 +13,9 @@ uint64_t FirstRestorable(const Manifest& backup) {
   return backup.incremental() && backup.exact ? backup.parent_ts : backup.ts;
 }
 
+// The time that is shown for the end of a window must be accepted.
+uint64_t EndOfMillisecond(uint64_t ts) { return ts | ((uint64_t{1} << kLogicalBits) - 1); }
+
 }  // namespace
 
 const Manifest* Catalog::Find(const std::string& name) const {
@@ -108,6 +111,55 @@ const Manifest* Catalog::LatestWith(const std::string& part, uint64_t ts) const 
 absl::StatusOr<RestoreSource> Catalog::ChooseSource(const std::string& name,
                                                     std::optional<uint64_t> ts,
                                                     const std::string& only) const {
+  absl::StatusOr<RestoreSource> source = ChooseBackups(name, ts, only);
+  if (!name.empty() || only == kRawPart) return source;
+  if (!ts) {
+    const Manifest* latest = LatestWith(kTxnPart, UINT64_MAX);
+    if (latest == nullptr || log.End() <= latest->ts) return source;
+    ASSIGN_OR_RETURN(RestoreSource logged, ChooseWithLog(log.End(), only));
+    if (source.ok() && source->raw != nullptr) logged.raw = source->raw;
+    return logged;
+  }
+  // The log has the last writes before a range deletion, which an increment lacks.
+  if (source.ok() && source->has_txn && source->point.chain.back()->last_deletion_ts <= *ts)
+    return source;
+  for (const Window& window : log.Windows()) {
+    if (*ts == EndOfMillisecond(window.to_ts)) ts = window.to_ts;
+  }
+  absl::StatusOr<RestoreSource> logged = ChooseWithLog(*ts, only);
+  return logged.ok() ? logged : source;
+}
+
+absl::StatusOr<RestoreSource> Catalog::ChooseWithLog(uint64_t ts, const std::string& only) const {
+  const auto bases = Bases(/*with_marked=*/false);
+  const Manifest* last = nullptr;
+  for (const Manifest* backup : ByTime()) {
+    if (backup->ts < ts && backup->Kind() == kTxnPart && bases.contains(backup->name))
+      last = backup;
+  }
+  if (last == nullptr) return DataLoss("no intact backup comes before the log");
+  if (const uint64_t reach = log.Reach(last->ts); reach < ts) {
+    return DataLoss(
+        "the log goes on until {}, but lacks the commits after {}; choose that time or an earlier "
+        "one with --time",
+        TimeText(log.End()), TimeText(std::max(reach, last->ts)));
+  }
+  ASSIGN_OR_RETURN(RestoreSource source, ChooseBackups(last->name, std::nullopt, only));
+  if (only.empty() && !last->only.empty()) source.raw = LatestWith(kRawPart, ts);
+  source.log_ts = ts;
+  return source;
+}
+
+void Catalog::DropAfter(uint64_t txn_ts, uint64_t raw_ts) {
+  std::erase_if(complete, [=](const auto& backup) {
+    return backup.second.ts > (backup.second.Kind() == kTxnPart ? txn_ts : raw_ts);
+  });
+  damaged.clear();
+}
+
+absl::StatusOr<RestoreSource> Catalog::ChooseBackups(const std::string& name,
+                                                     std::optional<uint64_t> ts,
+                                                     const std::string& only) const {
   RestoreSource source;
   ASSIGN_OR_RETURN(source.point, Choose(name, ts));
   const Manifest& last = *source.point.chain.back();
@@ -155,9 +207,7 @@ absl::StatusOr<RestorePoint> Catalog::ChooseByTime(uint64_t ts) const {
   const Manifest* last = nullptr;
   for (const Manifest* backup : ByTime()) {
     if (!bases.contains(backup->name) || ts < FirstRestorable(*backup)) continue;
-    // The time that is shown for the end of a window must be accepted.
-    const bool ends_then = ts == (backup->ts | ((uint64_t{1} << kLogicalBits) - 1));
-    if (ts <= backup->ts || ends_then) last = backup;
+    if (ts <= backup->ts || ts == EndOfMillisecond(backup->ts)) last = backup;
     if (ts <= backup->ts && backup->Kind() == kTxnPart) break;
   }
   if (last != nullptr) return RestorePoint{*ChainOf(*last), std::min(ts, last->ts)};
@@ -174,8 +224,10 @@ std::vector<Window> Catalog::Windows() const {
   for (const Manifest* backup : ByTime()) {
     if (!bases.contains(backup->name)) continue;
     Window window{FirstRestorable(*backup), backup->ts};
+    if (backup->Kind() == kTxnPart) window.to_ts = std::max(backup->ts, log.Reach(backup->ts));
     for (; !windows.empty() && windows.back().to_ts >= window.from_ts; windows.pop_back())
-      window.from_ts = std::min(window.from_ts, windows.back().from_ts);
+      window = {std::min(window.from_ts, windows.back().from_ts),
+                std::max(window.to_ts, windows.back().to_ts)};
     windows.push_back(window);
   }
   return windows;

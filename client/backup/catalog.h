@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "client/backup/log_index.h"
 #include "client/backup/manifest.h"
 #include "lib/env/clock.h"
 
@@ -24,18 +25,19 @@ struct RestorePoint {
 struct RestoreSource {
   std::vector<const Manifest*> Backups() const;
   // Of the newest data in it.
-  uint64_t Time() const { return std::max(point.ts, raw == nullptr ? 0 : raw->ts); }
+  uint64_t Time() const { return std::max(TxnTime(), raw == nullptr ? 0 : raw->ts); }
+  uint64_t TxnTime() const { return std::max(point.ts, log_ts); }
 
   RestorePoint point;
+  uint64_t log_ts = 0;  // Not 0: the log leads from the point to here.
   bool has_txn = false;
   const Manifest* raw = nullptr;
 };
 
-// All moments from `from_ts` to `to_ts` can be restored.
-struct Window {
-  uint64_t from_ts = 0;
-  uint64_t to_ts = 0;
-  bool operator==(const Window&) const = default;
+// A standby has taken the cluster's place, with its commits up to `ts`.
+struct Promotion {
+  uint64_t successor = 0;  // Its cluster id; 0: there is none.
+  uint64_t ts = UINT64_MAX;
 };
 
 // A full backup and its increments stay if either rule says so.
@@ -54,9 +56,14 @@ struct Catalog {
   absl::StatusOr<Chain> ChainOf(const Manifest& last) const;
   // By name, by time, or else the latest.  Never an older state than was asked for.
   absl::StatusOr<RestorePoint> Choose(const std::string& name, std::optional<uint64_t> ts) const;
-  // Without a name, backups that were each made of one part are combined.  `only`: a part, or "".
+  // Without a name, backups that were each made of one part are combined, and the log adds
+  // what they lack.  `only`: a part, or "".
   absl::StatusOr<RestoreSource> ChooseSource(const std::string& name, std::optional<uint64_t> ts,
                                              const std::string& only) const;
+  // The last backup before `ts` from which the log leads there.  DataLoss if there is none.
+  absl::StatusOr<RestoreSource> ChooseWithLog(uint64_t ts, const std::string& only) const;
+  // Forgets later backups, so that a restore that is resumed makes the same choice.
+  void DropAfter(uint64_t txn_ts, uint64_t raw_ts);
   // Without the backups that are marked, or that build on one.
   std::vector<Window> Windows() const;
   bool IsMarked(const Manifest& backup) const;
@@ -74,8 +81,12 @@ struct Catalog {
   std::map<std::string, absl::Status> damaged;  // Their manifests cannot be read.
   std::vector<BackupId> marked;                 // Their files have failed a check.
   std::vector<BackupId> announced;  // The latest is among these, unless 0.1.0 has made it.
+  LogIndex log;
+  Promotion promotion;
 
  private:
+  absl::StatusOr<RestoreSource> ChooseBackups(const std::string& name, std::optional<uint64_t> ts,
+                                              const std::string& only) const;
   const Manifest* ParentOf(const Manifest& backup) const;
   // The full backup of each complete one that has all its ancestors, by the name of the latter.
   std::map<std::string, const Manifest*> Bases(bool with_marked) const;

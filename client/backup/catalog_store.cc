@@ -10,6 +10,7 @@ namespace tikv::client {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(CatalogSummary, retention, valid_until_ms, oldest_ts,
                                    window_start_ts, base_ts)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Promotion, successor, ts)
 
 namespace {
 
@@ -18,6 +19,9 @@ std::string LatestPath(uint64_t cluster_id, const std::string& kind) {
   return fmt::format("{}/.latest-{}.json", cluster_id, kind);
 }
 std::string SummaryPath(uint64_t cluster_id) { return fmt::format("{}/.summary.json", cluster_id); }
+std::string PromotionPath(uint64_t cluster_id) {
+  return fmt::format("{}/.promoted.json", cluster_id);
+}
 std::string MarksPath(uint64_t cluster_id) { return fmt::format("{}/.damaged", cluster_id); }
 std::string MarkPath(const Manifest& backup) {
   return fmt::format("{}/{}-{}", MarksPath(backup.cluster_id), backup.ts, backup.name);
@@ -38,6 +42,9 @@ absl::StatusOr<std::vector<uint64_t>> CatalogStore::Clusters() {
 absl::StatusOr<Catalog> CatalogStore::Load(uint64_t cluster_id) {
   constexpr size_t kReaders = 16;
   Catalog catalog{.cluster_id = cluster_id};
+  // First, so that the backup at which the log begins is there too.
+  ASSIGN_OR_RETURN(catalog.log, LoadLog(cluster_id, 0));
+  ASSIGN_OR_RETURN(catalog.promotion, ReadPromotion(cluster_id));
   ASSIGN_OR_RETURN(const auto entries, store_.List(std::to_string(cluster_id)));
   std::set<std::string> names;
   for (const objstore::Entry& entry : entries) {
@@ -152,6 +159,56 @@ absl::Status CatalogStore::Mark(const Manifest& backup, const absl::Status& why)
 absl::Status CatalogStore::Unmark(const Manifest& backup) {
   DropSummary(backup.cluster_id);
   return store_.Remove(MarkPath(backup));
+}
+
+absl::StatusOr<std::vector<PieceId>> CatalogStore::ListPieces(uint64_t cluster_id, uint64_t ts) {
+  const std::string folder = fmt::format("{}/{}", cluster_id, kLogFolder);
+  ASSIGN_OR_RETURN(const auto hours, store_.List(folder));
+  std::vector<PieceId> pieces;
+  for (const objstore::Entry& entry : hours) {
+    uint64_t hour = 0;
+    if (!absl::SimpleAtoi(entry.name, &hour) || hour < PieceId::HourOf(ts)) continue;
+    ASSIGN_OR_RETURN(const auto files, store_.List(folder + "/" + entry.name));
+    for (const objstore::Entry& file : files) {
+      const std::optional<PieceId> id = PieceId::Parse(file.name);
+      if (id && PieceId::HourOf(id->to_ts) == hour) pieces.push_back(*id);
+    }
+  }
+  return pieces;
+}
+
+absl::StatusOr<LogIndex> CatalogStore::LoadLog(uint64_t cluster_id, uint64_t ts) {
+  ASSIGN_OR_RETURN(std::vector<PieceId> pieces, ListPieces(cluster_id, ts));
+  if (pieces.empty()) return LogIndex();
+  // A listing can miss both the inputs and the result of a merge.  The next one has the result.
+  if (LogIndex(pieces).Windows().size() > 1) {
+    ASSIGN_OR_RETURN(const std::vector<PieceId> more, ListPieces(cluster_id, ts));
+    pieces.insert(pieces.end(), more.begin(), more.end());
+  }
+  ASSIGN_OR_RETURN(const Promotion promotion, ReadPromotion(cluster_id));
+  return LogIndex(std::move(pieces), promotion.ts);
+}
+
+absl::StatusOr<Promotion> CatalogStore::ReadPromotion(uint64_t cluster_id) {
+  const auto text = store_.Get(PromotionPath(cluster_id), kMaxManifestBytes);
+  Promotion promotion;
+  if (absl::IsNotFound(text.status())) return promotion;
+  RETURN_IF_ERROR(text.status());
+  if (DecodeJson(*text, &promotion)) return promotion;
+  return DataLoss("{} is damaged; remove it if that cluster is gone", PromotionPath(cluster_id));
+}
+
+absl::Status CatalogStore::WritePromotion(uint64_t cluster_id, const Promotion& promotion) {
+  return store_.Put(PromotionPath(cluster_id), JsonText(promotion));
+}
+
+absl::Status CatalogStore::CheckNotPromoted(uint64_t cluster_id) {
+  ASSIGN_OR_RETURN(const Promotion promotion, ReadPromotion(cluster_id));
+  if (promotion.successor == 0) return absl::OkStatus();
+  return Aborted(
+      "this cluster's backups here end at {}, when its standby, cluster {}, was promoted: keep "
+      "clients away, and use another URL to save its later commits",
+      TimeText(promotion.ts), promotion.successor);
 }
 
 CatalogSummary CatalogStore::ReadSummary(uint64_t cluster_id) {

@@ -10,6 +10,7 @@ namespace tikv::client {
 
 inline constexpr char kManifestFile[] = "/manifest.json", kUnfinishedFile[] = "/unfinished.json";
 inline constexpr char kMetaFile[] = "backupmeta";
+inline constexpr char kLogFolder[] = ".log";
 inline constexpr size_t kMaxManifestBytes = 64 << 20;
 
 // What the last run that loaded a whole catalog has found, so that increments need not.
@@ -45,12 +46,20 @@ class CatalogStore {
   absl::Status Mark(const Manifest& backup, const absl::Status& why);
   absl::Status Unmark(const Manifest& backup);
 
+  // At least the pieces that end at `ts` or later, up to a promotion.
+  absl::StatusOr<LogIndex> LoadLog(uint64_t cluster_id, uint64_t ts);
+  absl::StatusOr<Promotion> ReadPromotion(uint64_t cluster_id);
+  absl::Status WritePromotion(uint64_t cluster_id, const Promotion& promotion);
+  // Aborted if a standby has taken the cluster's place.
+  absl::Status CheckNotPromoted(uint64_t cluster_id);
+
   // The summary is a cache, so errors are ignored.
   CatalogSummary ReadSummary(uint64_t cluster_id);
   void WriteSummary(uint64_t cluster_id, const CatalogSummary& summary);
   void DropSummary(uint64_t cluster_id);
 
  private:
+  absl::StatusOr<std::vector<PieceId>> ListPieces(uint64_t cluster_id, uint64_t ts);
   // Newest first.
   absl::StatusOr<std::vector<BackupId>> Announced(uint64_t cluster_id, const std::string& kind);
 

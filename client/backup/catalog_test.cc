@@ -139,5 +139,25 @@ TEST_F(CatalogTest, AnyChangeToAManifestIsNoticed) {
   }
 }
 
+TEST_F(CatalogTest, TheLogAddsWhatTheBackupsLack) {
+  const auto choice = [this](std::optional<uint64_t> ts) {
+    const auto source = catalog_.ChooseSource("", ts, "");
+    return source.ok() ? Names(source->point.chain) + std::to_string(source->log_ts / Second(1))
+                       : "refused";
+  };
+  catalog_.log = LogIndex({{Second(25), Second(55)}});
+  EXPECT_THAT(catalog_.Windows(), ElementsAre(Window{Second(10), Second(55)}));
+  EXPECT_EQ(choice(std::nullopt), "b b1 55");
+  EXPECT_EQ(choice(Second(35)), "a a1 a2 35");
+  EXPECT_EQ(choice(Second(45)), "b b1 0");
+  EXPECT_EQ(choice(Second(56)), "refused");
+  catalog_.complete["b1"].last_deletion_ts = Second(46);
+  EXPECT_EQ(choice(Second(45)), "b 45");
+  catalog_.marked.push_back(catalog_.complete["b"].Id());
+  EXPECT_EQ(choice(std::nullopt), "a a1 a2 55");
+  catalog_.log = LogIndex({{Second(25), Second(52)}, {Second(53), Second(55)}});
+  EXPECT_EQ(choice(std::nullopt), "refused") << "an older state than the latest";
+}
+
 }  // namespace
 }  // namespace tikv::client

@@ -1,12 +1,20 @@
 #include "client/backup/checksum.h"
 
 #include <fmt/format.h>
+#include <lzma.h>
 
 #include <algorithm>
 
 #include "lib/base/check.h"
 
 namespace tikv::client {
+
+Checksum Checksum::OfPair(std::string_view key, std::string_view value) {
+  uint64_t crc = 0;
+  for (const std::string_view part : {key, value})
+    crc = lzma_crc64(reinterpret_cast<const uint8_t*>(part.data()), part.size(), crc);
+  return {crc, 1, key.size() + value.size()};
+}
 
 Checksum& Checksum::operator+=(const Checksum& more) {
   crc64xor ^= more.crc64xor;

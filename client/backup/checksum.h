@@ -19,6 +19,7 @@ struct Checksum {
   static Checksum Of(const auto& message) {
     return {message.crc64xor(), message.total_kvs(), message.total_bytes()};
   }
+  static Checksum OfPair(std::string_view key, std::string_view value);
   Checksum& operator+=(const Checksum& more);
   Checksum operator-() const { return {crc64xor, -keys, -bytes}; }
   std::string Text() const;

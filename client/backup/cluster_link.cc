@@ -248,8 +248,10 @@ absl::Status ClusterLink::WriteItem(std::string_view name, const std::string& va
 }
 
 absl::StatusOr<bool> ClusterLink::SwapItem(std::string_view name, const std::string& expected,
-                                           const std::string& value) {
+                                           const std::string& value,
+                                           const std::map<std::string_view, std::string>& also) {
   etcdserverpb::TxnRequest txn = ItemWrite(name, value);
+  for (const auto& [other, text] : also) txn.MergeFrom(ItemWrite(other, text));
   etcdserverpb::Compare* compare = txn.add_compare();
   compare->set_key(ItemKey(name));
   compare->set_target(expected.empty() ? etcdserverpb::Compare::VERSION

@@ -93,9 +93,10 @@ class ClusterLink {
   // Items of protocol/backup.h; "" stands for none.
   absl::StatusOr<std::string> ReadItem(std::string_view name);
   absl::Status WriteItem(std::string_view name, const std::string& value);
-  // False if the item was not as `expected`.
+  // False if the item was not as `expected`.  Otherwise `also` is written in the same step.
   absl::StatusOr<bool> SwapItem(std::string_view name, const std::string& expected,
-                                const std::string& value);
+                                const std::string& value,
+                                const std::map<std::string_view, std::string>& also = {});
   // By their names within the folder, which ends with a slash.
   absl::StatusOr<std::map<std::string, std::string>> ReadItems(std::string_view folder);
 

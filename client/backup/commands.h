@@ -1,4 +1,4 @@
-// tikv-ctl backup, restore and migrate.  Each returns what to print.
+// tikv-ctl backup, restore, standby and migrate.  Each returns what to print.
 #pragma once
 
 #include <absl/status/statusor.h>
@@ -40,6 +40,14 @@ struct BackupCommand {
 
   bool with_increments = false;  // delete
 
+  // follow
+  std::string interval = "2s";
+  std::string keep_log = "24h";
+  std::string spill_dir = "/tmp";
+  bool stop = false;
+
+  bool detach = false;  // promote
+
   // restore
   std::string keyspace, to_keyspace;
   std::string prefix, to_prefix;
@@ -62,6 +70,11 @@ absl::StatusOr<std::string> RunBackupList(const Common& common, const BackupComm
 absl::StatusOr<std::string> RunBackupVerify(const Common& common, const BackupCommand& command);
 absl::StatusOr<std::string> RunBackupPrune(const Common& common, const BackupCommand& command);
 absl::StatusOr<std::string> RunBackupDelete(const Common& common, const BackupCommand& command);
+absl::StatusOr<std::string> RunBackupFollow(const Common& common, const BackupCommand& command);
+absl::StatusOr<std::string> RunBackupStatus(const Common& common, const BackupCommand& command);
+absl::StatusOr<std::string> RunStandbyFollow(const Common& common, const BackupCommand& command);
+absl::StatusOr<std::string> RunStandbyStatus(const Common& common, const BackupCommand& command);
+absl::StatusOr<std::string> RunStandbyPromote(const Common& common, const BackupCommand& command);
 absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand& command);
 absl::StatusOr<std::string> RunMigrate(const Common& common, const BackupCommand& command);
 

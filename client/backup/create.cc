@@ -34,6 +34,7 @@ class BackupRun {
       : cluster_(*cluster), repository_(*repository), options_(*options), progress_(*progress) {}
 
   absl::StatusOr<Manifest> Run() {
+    RETURN_IF_ERROR(catalog_.CheckNotPromoted(cluster_.id()));
     const std::string& name = options_.name;
     if (name.empty()) return Start();
     RETURN_IF_ERROR(CheckBackupName(name));
@@ -99,8 +100,10 @@ class BackupRun {
           "encryption",
           last.name);
     }
+    if (!cluster_.has_extensions()) return absl::OkStatus();
     // A PD that was put back from a copy may be behind, and the new backup must be the latest.
-    return cluster_.has_extensions() ? cluster_.RaiseTimestamp(last.ts) : absl::OkStatus();
+    ASSIGN_OR_RETURN(const LogIndex log, catalog_.LoadLog(cluster_.id(), last.ts));
+    return cluster_.RaiseTimestamp(std::max(last.ts, log.End()));
   }
 
   absl::StatusOr<Manifest> Describe() {
@@ -245,6 +248,7 @@ class BackupRun {
     const bool leads =
         backup.ts >= previous.ts || (parent == nullptr && options_.kind == Kind::kNewChain);
     RETURN_IF_ERROR(repository_.CheckClaim(backup));
+    RETURN_IF_ERROR(catalog_.CheckNotPromoted(cluster_.id()));
     if (leads) RETURN_IF_ERROR(catalog_.Announce(backup, previous));
     if (parent == nullptr && backup.requested) catalog_.DropSummary(cluster_.id());
     RETURN_IF_ERROR(repository_.Commit(backup));

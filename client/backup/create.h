@@ -3,6 +3,7 @@
 
 #include "client/backup/cluster_link.h"
 #include "client/backup/repository.h"
+#include "lib/env/posix/sleep.h"
 
 namespace tikv::client {
 
@@ -25,6 +26,7 @@ struct BackupOptions {
   bool allow_plain = false;  // Even if the latest backup is encrypted.
   // Unless kFull: how long GC is held afterwards, for the next increment.
   Duration hold_gc = std::chrono::hours(25);
+  CancelCheck cancelled = [] { return false; };
 };
 
 // Returns the finished backup.  Blocks.

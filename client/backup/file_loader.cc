@@ -20,6 +20,19 @@ constexpr uint64_t kRegionBytes = 64 << 20, kRegionKeys = 640'000;
 // Regions are made for so many groups at a time, since PD merges those that stay empty for long.
 constexpr size_t kGroupsPerBatch = 512;
 
+// A store that stops answering is noticed by keepalives long before the timeout.
+template <class Response>
+absl::StatusOr<Response> CallImporter(ClusterLink* cluster, const std::string& address,
+                                      const std::string& method,
+                                      const google::protobuf::MessageLite& request,
+                                      rpc::Metadata headers = {}) {
+  auto response = rpc::CallUnaryAndWait<Response>(
+      *cluster->ChannelTo(address), "/import_sstpb.ImportSST/" + method, request,
+      {.timeout = std::chrono::hours(3), .metadata = std::move(headers)});
+  RETURN_IF_ERROR(ImportStatus(response.status()));
+  return response;
+}
+
 class FileLoader {
  public:
   FileLoader(ClusterLink* cluster, const LoadPlan* plan, RestoreClaim* claim, Progress* progress)
@@ -88,25 +101,18 @@ class FileLoader {
   // Returns the number of records.
   absl::StatusOr<uint64_t> LoadIntoRegion(const FileGroup& group, const RegionLeader& leader,
                                           const RangeSet::Range& share) {
-    sst::SSTMeta meta;
-    meta.set_uuid(encryption::SecureRandom(16));
-    meta.set_region_id(leader.region.id());
-    *meta.mutable_region_epoch() = leader.region.region_epoch();
+    sst::SSTMeta meta = NewImportMeta(leader, cluster_.api());
     meta.mutable_range()->set_start(share.start);
     meta.mutable_range()->set_end(share.end);
     meta.set_end_key_exclusive(true);
-    meta.set_api_version(cluster_.api());
     absl::StatusOr<uint64_t> records = DownloadAndIngest(leader, group, meta);
-    if (records.ok()) return records;
-    sst::ClearRequest clear;
-    clear.set_prefix(Hex(meta.uuid()));
-    Call<sst::ClearResponse>(leader.address, "ClearFiles", clear).IgnoreError();
+    if (!records.ok()) ClearStaged(&cluster_, leader, meta);
     return records;
   }
 
   absl::StatusOr<uint64_t> DownloadAndIngest(const RegionLeader& leader, const FileGroup& group,
                                              sst::SSTMeta meta) {
-    sst::MultiIngestRequest ingest;
+    std::vector<sst::SSTMeta> files;
     uint64_t records = 0;
     for (const backup::File* file : group.files) {
       meta.set_cf_name(file->cf());
@@ -115,17 +121,12 @@ class FileLoader {
       ASSIGN_OR_RETURN(const auto staged, Download(leader.address, *file, meta));
       if (staged.is_empty() && file->cf() == "write") break;  // No record needs the values.
       if (staged.is_empty()) continue;
-      if (ingest.ssts().empty() && !staged.ssts().empty()) records = staged.ssts(0).total_kvs();
-      *ingest.add_ssts() = meta;
+      if (files.empty() && !staged.ssts().empty()) records = staged.ssts(0).total_kvs();
+      files.push_back(meta);
     }
-    if (ingest.ssts().empty()) return 0;
+    if (files.empty()) return 0;
     if (claim_.fence() == 0) RETURN_IF_ERROR(claim_.Check());
-    *ingest.mutable_context() = leader.Context();
-    ingest.mutable_context()->set_cluster_id(cluster_.id());
-    ASSIGN_OR_RETURN(const auto ingested,
-                     Call<sst::IngestResponse>(leader.address, "MultiIngest", ingest,
-                                               FenceHeaders(claim_.fence())));
-    if (ingested.has_error()) return StatusOf(ingested.error());
+    RETURN_IF_ERROR(IngestStaged(&cluster_, leader, files, claim_.fence()));
     return records;
   }
 
@@ -148,8 +149,9 @@ class FileLoader {
     rpc::Metadata headers = {{std::string(protocol::kSha256Header), Hex(file.sha256())}};
     if (download.rewrite_rule().new_timestamp() != 0)
       headers.emplace_back(protocol::kNewestVersionsHeader, "1");
-    ASSIGN_OR_RETURN(auto staged, Call<sst::DownloadResponse>(address, "Download", download,
-                                                              std::move(headers)));
+    ASSIGN_OR_RETURN(auto staged,
+                     CallImporter<sst::DownloadResponse>(&cluster_, address, "Download", download,
+                                                         std::move(headers)));
     if (!staged.has_error()) return staged;
     const std::string& error = staged.error().message();
     return error.starts_with(protocol::kTemporaryPrefix) ? absl::UnavailableError(error)
@@ -161,22 +163,9 @@ class FileLoader {
     request.set_task_id("tikv-ctl");
     request.set_speed_limit(rate);
     request.set_ttl_seconds(3600);
-    return Call<sst::SetDownloadSpeedLimitResponse>(address, "SetDownloadSpeedLimit", request)
+    return CallImporter<sst::SetDownloadSpeedLimitResponse>(&cluster_, address,
+                                                            "SetDownloadSpeedLimit", request)
         .status();
-  }
-
-  // A store that stops answering is noticed by keepalives long before the timeout.
-  template <class Response>
-  absl::StatusOr<Response> Call(const std::string& address, const std::string& method,
-                                const google::protobuf::MessageLite& request,
-                                rpc::Metadata headers = {}) {
-    auto response = rpc::CallUnaryAndWait<Response>(
-        *cluster_.ChannelTo(address), "/import_sstpb.ImportSST/" + method, request,
-        {.timeout = std::chrono::hours(3), .metadata = std::move(headers)});
-    if (response.ok() || absl::IsInvalidArgument(response.status()) ||
-        absl::IsUnimplemented(response.status()))
-      return response;
-    return absl::UnavailableError(response.status().message());
   }
 
   absl::Status OnLoaded(size_t index, uint64_t records) {
@@ -231,6 +220,39 @@ std::vector<FileGroup> GroupFiles(const backup::BackupMeta& meta, const RangeSet
 absl::Status LoadFiles(ClusterLink* cluster, const LoadPlan& plan, RestoreClaim* claim,
                        Progress* progress) {
   return FileLoader(cluster, &plan, claim, progress).Run();
+}
+
+sst::SSTMeta NewImportMeta(const RegionLeader& leader, kvrpcpb::APIVersion api) {
+  sst::SSTMeta meta;
+  meta.set_uuid(encryption::SecureRandom(16));
+  meta.set_region_id(leader.region.id());
+  *meta.mutable_region_epoch() = leader.region.region_epoch();
+  meta.set_api_version(api);
+  return meta;
+}
+
+absl::Status IngestStaged(ClusterLink* cluster, const RegionLeader& leader,
+                          const std::vector<sst::SSTMeta>& files, uint64_t fence) {
+  sst::MultiIngestRequest ingest;
+  ingest.mutable_ssts()->Add(files.begin(), files.end());
+  *ingest.mutable_context() = leader.Context();
+  ingest.mutable_context()->set_cluster_id(cluster->id());
+  ASSIGN_OR_RETURN(const auto ingested,
+                   CallImporter<sst::IngestResponse>(cluster, leader.address, "MultiIngest", ingest,
+                                                     FenceHeaders(fence)));
+  return ingested.has_error() ? StatusOf(ingested.error()) : absl::OkStatus();
+}
+
+void ClearStaged(ClusterLink* cluster, const RegionLeader& leader, const sst::SSTMeta& meta) {
+  sst::ClearRequest clear;
+  clear.set_prefix(Hex(meta.uuid()));
+  CallImporter<sst::ClearResponse>(cluster, leader.address, "ClearFiles", clear).IgnoreError();
+}
+
+absl::Status ImportStatus(const absl::Status& status) {
+  if (status.ok() || absl::IsInvalidArgument(status) || absl::IsUnimplemented(status))
+    return status;
+  return absl::UnavailableError(status.message());
 }
 
 }  // namespace tikv::client

@@ -34,4 +34,14 @@ struct LoadPlan {
 absl::Status LoadFiles(ClusterLink* cluster, const LoadPlan& plan, RestoreClaim* claim,
                        Progress* progress);
 
+// ---- the steps of any import into one region ----
+import_sstpb::SSTMeta NewImportMeta(const RegionLeader& leader, kvrpcpb::APIVersion api);
+absl::Status IngestStaged(ClusterLink* cluster, const RegionLeader& leader,
+                          const std::vector<import_sstpb::SSTMeta>& files, uint64_t fence);
+// After a failure.
+void ClearStaged(ClusterLink* cluster, const RegionLeader& leader,
+                 const import_sstpb::SSTMeta& meta);
+// The status of a call, as Unavailable if it may be repeated.
+absl::Status ImportStatus(const absl::Status& status);
+
 }  // namespace tikv::client

@@ -19,6 +19,9 @@ absl::Status DescribeHistory(ClusterLink* cluster, Manifest* backup) {
   ASSIGN_OR_RETURN(backup->history, cluster->ReadItem(protocol::kHistoryItem));
   ASSIGN_OR_RETURN(backup->unversioned_change, cluster->ReadItem(protocol::kUnversionedChangeItem));
   ASSIGN_OR_RETURN(RestoreClaim restore, RestoreClaim::Read(cluster, RestoreClaim::Scope::kWhole));
+  if (restore.state().loading() && restore.state().standby)
+    return FailedPrecondition(
+        "the cluster is a standby, and cannot be backed up until it is promoted");
   if (restore.state().loading())
     return FailedPrecondition("the cluster is incomplete: the {} has not finished",
                               restore.state().job);

@@ -20,8 +20,6 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Manifest, cluster_id, name, api_
 
 namespace {
 
-constexpr int kManifestFormat = 2;
-
 std::string DigestOf(const nlohmann::json& body) {
   return Hex(encryption::Sha256::Of(JsonText(body, -1)));
 }
@@ -50,14 +48,14 @@ absl::Status CheckBackupName(const std::string& name) {
 
 std::string Manifest::Encode() const {
   const nlohmann::json body = *this;
-  return JsonText({{"format", kManifestFormat}, {"backup", body}, {"sha256", DigestOf(body)}}, 2) +
+  return JsonText({{"format", kBackupFormat}, {"backup", body}, {"sha256", DigestOf(body)}}, 2) +
          "\n";
 }
 
 absl::StatusOr<Manifest> Manifest::Decode(const std::string& text) {
   try {
     const nlohmann::json json = ParseShallow(text);
-    if (json.at("format") != 1 && json.at("format") != kManifestFormat)
+    if (json.at("format") != 1 && json.at("format") != kBackupFormat)
       return Unimplemented("its manifest has a format that this version does not know");
     if (json.at("sha256") != DigestOf(json.at("backup")))
       return DataLoss("its manifest was altered");

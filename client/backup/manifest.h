@@ -12,6 +12,8 @@
 
 namespace tikv::client {
 
+inline constexpr int kBackupFormat = 2;
+
 // The names of a backup's parts, each of which is a folder that BR can restore.
 inline constexpr char kTxnPart[] = "txn";
 inline constexpr char kRawPart[] = "raw";

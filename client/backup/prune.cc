@@ -42,6 +42,12 @@ absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* 
   return names;
 }
 
+absl::Status PruneLog(Repository* repository, uint64_t cluster_id) {
+  ASSIGN_OR_RETURN(const Catalog left, repository->catalog().Load(cluster_id));
+  if (!left.complete.empty() || !left.damaged.empty()) return absl::OkStatus();
+  return repository->objects().RemoveFolder(fmt::format("{}/{}", cluster_id, kLogFolder));
+}
+
 absl::StatusOr<CatalogSummary> PruneAfter(const Manifest& backup, Repository* repository,
                                           const std::optional<Retention>& retention, WallTime now,
                                           Progress* progress) {

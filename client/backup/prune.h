@@ -16,4 +16,7 @@ absl::StatusOr<CatalogSummary> PruneAfter(const Manifest& backup, Repository* re
                                           const std::optional<Retention>& retention, WallTime now,
                                           Progress* progress);
 
+// Removes the cluster's log if no backup is left that it could continue.
+absl::Status PruneLog(Repository* repository, uint64_t cluster_id);
+
 }  // namespace tikv::client

@@ -102,6 +102,15 @@ absl::Status Repository::CheckKey(const Manifest& backup) const {
       backup.key_check.empty() ? "not encrypted" : "encrypted with another one");
 }
 
+absl::StatusOr<std::string> Repository::Seal(std::string bytes) const {
+  return Encrypt(keys_.front(), std::move(bytes));
+}
+
+absl::StatusOr<std::string> Repository::Unseal(const Manifest& backup, std::string bytes) const {
+  RETURN_IF_ERROR(CheckKey(backup));
+  return Decrypt(KeyOf(backup), std::move(bytes));
+}
+
 absl::Status Repository::CheckUncommitted(const Manifest& backup) {
   const absl::Status read =
       store_->Get(backup.Folder() + kManifestFile, kMaxManifestBytes).status();

@@ -28,6 +28,15 @@ class Repository {
   // For Manifest::key_check.
   std::string KeyCheck() const;
 
+  // ---- for the log ----
+  objstore::ObjectStore& objects() { return *store_; }
+  // Random, and new in each run.
+  const std::string& writer_id() const { return writer_id_; }
+  // Encrypts with the first key, if there is one.
+  absl::StatusOr<std::string> Seal(std::string bytes) const;
+  // Decrypts with the backup's key.  Fails as CheckKey does.
+  absl::StatusOr<std::string> Unseal(const Manifest& backup, std::string bytes) const;
+
   // ---- writing, in this order ----
   // Takes the backup over from any other run that is writing it.  AlreadyExists if it is complete.
   absl::Status Claim(const Manifest& backup);

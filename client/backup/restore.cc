@@ -54,19 +54,13 @@ absl::Status CheckRangeEmpty(ClusterLink* cluster, const std::string& part,
       part == kRawPart ? "raw" : "transactional");
 }
 
-absl::Status RaiseSafePoints(ClusterLink* cluster, uint64_t ts) {
-  if (cluster->is_current()) {
-    const nlohmann::json body = {{"timestamp", std::to_string(ts)}};
-    return cluster->rest().Call("POST", "/pd/api/v1/admin/history-start", body).status();
-  }
-  pdpb::UpdateGCSafePointRequest request;
-  request.set_safe_point(ts);
-  return cluster->CallPd<pdpb::UpdateGCSafePointResponse>("UpdateGCSafePoint", request).status();
-}
-
 // Between two backups, an item of either may be in use.  The earlier one wins, since a later change
 // may be the mistake that the restore is to undo.
-absl::StatusOr<nlohmann::json> SettingsAt(Repository* repository, const RestorePoint& point) {
+absl::StatusOr<nlohmann::json> SettingsAt(Repository* repository, const RestorePoint& point,
+                                          const LogPiece& log) {
+  for (auto note = log.settings.rbegin(); note != log.settings.rend(); ++note) {
+    if (note->ts <= log.to_ts) return note->settings;
+  }
   ASSIGN_OR_RETURN(BackupDetails last, repository->ReadDetails(*point.chain.back()));
   if (point.ts == point.chain.back()->ts) return last.settings;
   ASSIGN_OR_RETURN(const BackupDetails earlier,
@@ -101,6 +95,7 @@ class RestoreRun {
   absl::StatusOr<RestoreResult> Run() {
     for (const Manifest* backup : options_.source.Backups())
       RETURN_IF_ERROR(repository_.CheckPresent(*backup));
+    RETURN_IF_ERROR(ReadLog());
     RETURN_IF_ERROR(options_.selection
                         ? ClaimSelection(*options_.selection)
                         : ClaimCluster(&cluster_, Job(), base_.api_version, &claim_));
@@ -113,16 +108,31 @@ class RestoreRun {
   }
 
  private:
+  absl::Status ReadLog() {
+    if (options_.source.log_ts == 0) return absl::OkStatus();
+    if (!cluster_.is_current())
+      return FailedPrecondition(
+          "restoring the log needs the cluster format of 0.2.0; see `tikv-ctl format`, or choose a "
+          "backup with --name");
+    ASSIGN_OR_RETURN(notes_, log_.ReadNotes(point_.ts, options_.source.log_ts));
+    for (const RangeNote& note : notes_.ranges)
+      RETURN_IF_ERROR(repository_.CheckPresent(note.copy));
+    return absl::OkStatus();
+  }
+
   RestoreState Job() const {
     const RestoreSource& source = options_.source;
     std::string what = base_.Folder();
     if (source.Backups().size() > point_.chain.size()) what += " and " + source.raw->name;
     if (keys_.size() < base_.parts.size()) what += "/" + keys_.begin()->first;
     if (options_.selection) what = options_.selection->Text() + " from " + what;
-    return {.job = fmt::format("restore of {} to {}", what, TimeText(point_.ts)),
+    return {.job = fmt::format("restore of {} to {}", what, TimeText(source.TxnTime())),
             .request = options_.request,
             .source = base_.cluster_id,
-            .ts = source.Time()};
+            .ts = source.Time(),
+            .log_ts = source.log_ts,
+            .backup_ts = source.log_ts == 0 ? 0 : point_.ts,
+            .standby = options_.standby};
   }
 
   absl::Status ClaimSelection(const KeySelection& selection) {
@@ -160,12 +170,12 @@ class RestoreRun {
   absl::Status MapKeyspace(const KeySelection& selection) {
     const auto or_default = [](const std::string& name) { return name.empty() ? "DEFAULT" : name; };
     const std::string name = or_default(selection.keyspace);
-    const nlohmann::json& all = point_.chain.back()->keyspaces;
+    const nlohmann::json all = KeyspacesAt(point_, notes_);
     const auto from = std::find_if(all.begin(), all.end(), [&](const nlohmann::json& keyspace) {
       return MemberOf(keyspace, "name") == name;
     });
     if (from == all.end()) return NotFound("the backup has no keyspace {}", Printable(name));
-    ASSIGN_OR_RETURN(const nlohmann::json settings, SettingsAt(&repository_, point_));
+    ASSIGN_OR_RETURN(const nlohmann::json settings, SettingsAt(&repository_, point_, notes_));
     ASSIGN_OR_RETURN(
         const nlohmann::json to,
         FindOrCreateKeyspace(&cluster_, or_default(selection.to_keyspace), *from, settings));
@@ -201,14 +211,25 @@ class RestoreRun {
       return claim_.Finish();
     }
     // Rules come first, so that the data is loaded where it belongs.
-    RETURN_IF_ERROR(
-        RestoreSettingsAt(&cluster_, &repository_, point_, ExistingKeyspaces::kUpdate, &progress_));
-    if (const Manifest* raw = options_.source.raw; raw != nullptr && raw->ts > point_.ts)
+    RETURN_IF_ERROR(RestoreSettingsAt(&cluster_, &repository_, point_, notes_,
+                                      ExistingKeyspaces::kUpdate, &progress_));
+    if (const Manifest* raw = options_.source.raw;
+        raw != nullptr && raw->ts > options_.source.TxnTime())
       RETURN_IF_ERROR(RestoreKeyspaces(&cluster_, raw->keyspaces));
     RETURN_IF_ERROR(cluster_.RaiseTimestamp(options_.source.Time()));
     RETURN_IF_ERROR(Load(plan));
+    if (options_.standby) return OpenForReads(plan);
     RecordWarnings();
     return OpenCluster(&cluster_, plan.history_start_ts, &claim_);
+  }
+
+  absl::Status OpenForReads(const RestorePlan& plan) {
+    RETURN_IF_ERROR(RaiseSafePoints(&cluster_, plan.history_start_ts));
+    RestoreState& state = claim_.state();
+    state.warnings = progress_.Warnings();
+    state.inexact = InexactAtEnd(notes_);
+    state.position = plan.log_ts;
+    return claim_.Save();
   }
 
   // They are saved with the seal.  A run that finds it skips the steps that warn, and repeats them.
@@ -219,12 +240,7 @@ class RestoreRun {
       if (!state.warnings.empty()) progress_.Warn(state.warnings);
       return;
     }
-    for (const auto& [start, end] : result_.inexact.ranges()) {
-      progress_.Warn(
-          fmt::format("the range [\"{}\", \"{}\") may lack writes: it was deleted before a backup "
-                      "had them, or was being restored",
-                      Printable(start), Printable(end)));
-    }
+    WarnOfInexact(result_.inexact, &progress_);
     if (claim_.partial() && result_.keys == 0)
       progress_.Warn("the backup has no such keys at that time");
     state.warnings = progress_.Warnings();
@@ -239,7 +255,7 @@ class RestoreRun {
     }
     if (!options_.source.has_txn) return RestorePlan();
     ASSIGN_OR_RETURN(const auto details, repository_.ReadDetails(point_.chain));
-    RestorePlan plan = RestorePlan::Of(point_, details, keys_.at(kTxnPart));
+    RestorePlan plan = RestorePlan::Of(point_, details, keys_.at(kTxnPart), notes_);
     for (const auto& [start, end] : plan.inexact.ranges()) result_.inexact.Add({start, end});
     return plan;
   }
@@ -247,13 +263,15 @@ class RestoreRun {
   // Raw data comes first: under API V1, the long values of transactions would count as raw keys.
   absl::Status Load(const RestorePlan& plan) {
     if (const Manifest* raw = options_.source.raw; raw != nullptr && !claim_.state().raw_done) {
-      if (raw->ts != point_.ts && raw->parts.at(kRawPart).size > 0)
+      if (raw->ts != options_.source.TxnTime() && raw->parts.at(kRawPart).size > 0)
         progress_.Note(
             fmt::format("raw data has no history, and is restored as of {}", TimeText(raw->ts)));
       RETURN_IF_ERROR(restorer_.LoadRaw(*raw, keys_.at(kRawPart)));
       claim_.state().raw_done = true;
     }
-    return plan.steps.empty() ? absl::OkStatus() : restorer_.LoadTxn(plan, keys_.at(kTxnPart));
+    if (plan.steps.empty()) return absl::OkStatus();
+    RETURN_IF_ERROR(restorer_.LoadTxn(plan, keys_.at(kTxnPart)));
+    return restorer_.LoadLog(plan, keys_.at(kTxnPart), &log_);
   }
 
   ClusterLink& cluster_;
@@ -264,6 +282,8 @@ class RestoreRun {
   const Manifest& base_ = *point_.chain.front();
   Progress& progress_;
   Restorer restorer_;
+  LogReader log_{&repository_, base_.cluster_id};
+  LogPiece notes_;
   std::map<std::string, KeyMapping> keys_;  // By part.
   RestoreResult result_;
 };
@@ -289,11 +309,11 @@ absl::StatusOr<RestoreResult> Restore(ClusterLink* cluster, Repository* reposito
 }
 
 absl::Status RestoreSettingsAt(ClusterLink* cluster, Repository* repository,
-                               const RestorePoint& point, ExistingKeyspaces existing,
-                               Progress* progress) {
-  ASSIGN_OR_RETURN(const nlohmann::json settings, SettingsAt(repository, point));
+                               const RestorePoint& point, const LogPiece& log,
+                               ExistingKeyspaces existing, Progress* progress) {
+  ASSIGN_OR_RETURN(const nlohmann::json settings, SettingsAt(repository, point, log));
   if (settings.empty()) progress->Warn("backups of 0.1.0 have no resource groups or rules");
-  RETURN_IF_ERROR(RestoreKeyspaces(cluster, KeyspacesAt(point), existing));
+  RETURN_IF_ERROR(RestoreKeyspaces(cluster, KeyspacesAt(point, log), existing));
   return RestoreSettings(cluster, settings, progress);
 }
 
@@ -316,6 +336,25 @@ absl::Status OpenCluster(ClusterLink* cluster, uint64_t history_start_ts, Restor
   RETURN_IF_ERROR(claim->Check());
   if (history_start_ts != 0) RETURN_IF_ERROR(RaiseSafePoints(cluster, history_start_ts));
   return claim->Finish();
+}
+
+absl::Status RaiseSafePoints(ClusterLink* cluster, uint64_t ts) {
+  if (cluster->is_current()) {
+    const nlohmann::json body = {{"timestamp", std::to_string(ts)}};
+    return cluster->rest().Call("POST", "/pd/api/v1/admin/history-start", body).status();
+  }
+  pdpb::UpdateGCSafePointRequest request;
+  request.set_safe_point(ts);
+  return cluster->CallPd<pdpb::UpdateGCSafePointResponse>("UpdateGCSafePoint", request).status();
+}
+
+void WarnOfInexact(const RangeSet& ranges, Progress* progress) {
+  for (const auto& [start, end] : ranges.ranges()) {
+    progress->Warn(
+        fmt::format("the range [\"{}\", \"{}\") may lack writes: it was deleted before a backup "
+                    "had them, or was being restored",
+                    Printable(start), Printable(end)));
+  }
 }
 
 }  // namespace tikv::client

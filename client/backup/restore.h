@@ -21,6 +21,7 @@ struct RestoreOptions {
   std::optional<KeySelection> selection;  // nullopt: the whole cluster.
   std::string request;                    // For RestoreState.
   uint64_t rate_limit = 0;                // Bytes of files per second and store; 0: none.
+  bool standby = false;                   // The fence stays, and lets readers in.
 };
 
 // What the user should know of a finished restore.
@@ -34,10 +35,10 @@ struct RestoreResult {
 absl::StatusOr<RestoreResult> Restore(ClusterLink* cluster, Repository* repository,
                                       RestoreClaim* claim, const RestoreOptions& options,
                                       Progress* progress);
-// Keyspaces, resource groups and rules, without any data.
+// Keyspaces, resource groups and rules, without any data.  `log`: as for RestorePlan.
 absl::Status RestoreSettingsAt(ClusterLink* cluster, Repository* repository,
-                               const RestorePoint& point, ExistingKeyspaces existing,
-                               Progress* progress);
+                               const RestorePoint& point, const LogPiece& log,
+                               ExistingKeyspaces existing, Progress* progress);
 
 // The first and the last step of filling a whole cluster, which migrations share.  This gives the
 // cluster's history a new identity.  FailedPrecondition if the cluster has another API version, or
@@ -45,5 +46,9 @@ absl::Status RestoreSettingsAt(ClusterLink* cluster, Repository* repository,
 absl::Status ClaimCluster(ClusterLink* cluster, RestoreState job, const std::string& api_version,
                           RestoreClaim* claim);
 absl::Status OpenCluster(ClusterLink* cluster, uint64_t history_start_ts, RestoreClaim* claim);
+
+// Makes all stores refuse reads below `ts`.  REQUIRES: a restore is unfinished.
+absl::Status RaiseSafePoints(ClusterLink* cluster, uint64_t ts);
+void WarnOfInexact(const RangeSet& ranges, Progress* progress);
 
 }  // namespace tikv::client

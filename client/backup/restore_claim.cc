@@ -21,13 +21,21 @@ namespace tikv::client {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestoreState, job, request, source, ts,
                                                 destinations, history, had_versions, token,
                                                 commit_ts, raw_done, txn_ts, part, loaded, records,
-                                                aborted, sealed, finished, warnings, inexact)
+                                                aborted, sealed, finished, warnings, inexact,
+                                                log_ts, backup_ts, standby, position, pending_ts,
+                                                promoting)
 
 namespace {
 
 absl::Status TakenOver() { return Aborted("another run has taken over"); }
 
 }  // namespace
+
+nlohmann::json RestoredJson(const RestoreState& state) {
+  return {{"cluster_id", std::to_string(state.source)},
+          {"timestamp", std::to_string(state.ts)},
+          {"time", TimeText(state.ts)}};
+}
 
 std::string_view RestoreClaim::Item() const {
   return partial() ? "partial-restore" : protocol::kRestoreItem;
@@ -41,7 +49,8 @@ absl::StatusOr<RestoreClaim> RestoreClaim::Read(ClusterLink* cluster, Scope scop
 }
 
 bool RestoreClaim::CanResume(const RestoreState& job) const {
-  return state_.unfinished() && !state_.aborted && state_.job == job.job && state_.ts == job.ts;
+  return state_.unfinished() && !state_.aborted && state_.job == job.job && state_.ts == job.ts &&
+         state_.standby == job.standby;
 }
 
 absl::Status RestoreClaim::Check() const {
@@ -51,7 +60,10 @@ absl::Status RestoreClaim::Check() const {
 
 absl::Status RestoreClaim::Save() {
   std::string text = state_.job.empty() ? "" : JsonText(state_);
-  ASSIGN_OR_RETURN(const bool swapped, cluster_->SwapItem(Item(), stored_, text));
+  std::map<std::string_view, std::string> also;
+  if (state_.standby)
+    also[protocol::kStandbyPositionItem] = state_.sealed ? "" : std::to_string(state_.position);
+  ASSIGN_OR_RETURN(const bool swapped, cluster_->SwapItem(Item(), stored_, text, also));
   if (!swapped) return TakenOver();
   stored_ = std::move(text);
   return absl::OkStatus();
@@ -62,6 +74,9 @@ absl::Status RestoreClaim::Acquire(const RestoreState& job,
   // Each would take over the other's fence.
   ASSIGN_OR_RETURN(const RestoreClaim other,
                    Read(cluster_, partial() ? Scope::kWhole : Scope::kPartial));
+  const RestoreState& whole = partial() ? other.state_ : state_;
+  if (whole.standby && whole.loading() && !CanResume(job))
+    return FailedPrecondition("the cluster is a standby: promote it first, or use a new cluster");
   if (other.state_.loading())
     return FailedPrecondition(
         "the {} is unfinished: repeat its command, or give it up with `restore --abort`",
@@ -103,7 +118,7 @@ absl::Status RestoreClaim::CheckHistory() {
 
 absl::Status RestoreClaim::TakeOver() {
   ASSIGN_OR_RETURN(const uint64_t now, cluster_->Timestamp());
-  state_.token = protocol::kRestoreFenceBit | now;
+  state_.token = (state_.standby ? protocol::kStandbyFenceBits : protocol::kRestoreFenceBit) | now;
   RETURN_IF_ERROR(Save());
   absl::Status fenced = ForEachRange([this](const std::string&, const RangeSet::Range& range) {
     return SetFence(cluster_, range, fence(), [this] { return Check(); });

@@ -22,6 +22,9 @@ struct RestoreState {
   uint64_t source = 0;  // The id of the cluster that was backed up.
   uint64_t ts = 0;      // Of a restore: its point in time.
   std::map<std::string, RangeSet> destinations;  // User keys, by part.
+  uint64_t log_ts = 0;                           // If it uses the log: up to where,
+  uint64_t backup_ts = 0;  // and the timestamp of the last backup that it loads.
+  bool standby = false;    // It stays behind its fence, and follows the log.
 
   // ---- its progress ----
   std::string history;        // The target's, when the job began.
@@ -37,10 +40,18 @@ struct RestoreState {
   bool sealed = false;   // Nothing more may be written, since clients may be in.
   bool finished = false;
 
+  // ---- of a standby ----
+  uint64_t position = 0;    // As protocol::kStandbyPositionItem, which is saved with it.
+  uint64_t pending_ts = 0;  // It may have some of the versions up to here.
+  bool promoting = false;   // Or promoted.
+
   // ---- what a restore has reported, for runs that find it sealed ----
   std::string warnings;
   RangeSet inexact;  // As in RestorePlan; empty if that is too large to keep.
 };
+
+// For `-o json`.
+nlohmann::json RestoredJson(const RestoreState& state);
 
 // The latest run wins.  An earlier one can then change neither the state, which is replaced by
 // compare-and-swap, nor the data, which is behind a fence that also keeps clients out.  Clusters of
@@ -65,6 +76,8 @@ class RestoreClaim {
   // Both give Aborted if another run has taken over.
   absl::Status Check() const;
   absl::Status Save();
+  // FailedPrecondition if there was a recovery since the job began.
+  absl::Status CheckHistory();
   // Lets clients in.
   absl::Status Finish();
   // Gives up an unfinished job, and lets clients in.  `clear` first deletes the destination with
@@ -76,7 +89,6 @@ class RestoreClaim {
 
   std::string_view Item() const;
   absl::Status Begin(const RestoreState& job);
-  absl::Status CheckHistory();
   absl::Status TakeOver();
   absl::Status Lift();
   absl::Status ForEachRange(

@@ -60,12 +60,6 @@ bool WasRequested(const RestoreState& state, const BackupCommand& command,
          (command.name.empty() || state.job.find("/" + command.name + " ") != std::string::npos);
 }
 
-Json RestoredJson(const RestoreState& state) {
-  return {{"cluster_id", std::to_string(state.source)},
-          {"timestamp", std::to_string(state.ts)},
-          {"time", TimeText(state.ts)}};
-}
-
 absl::StatusOr<std::string> ReportEarlierRestore(const RestoreState& state,
                                                  const BackupCommand& command,
                                                  const std::string& request, bool json,
@@ -83,6 +77,10 @@ absl::StatusOr<std::string> ReportEarlierRestore(const RestoreState& state,
 
 absl::StatusOr<std::string> AbortJob(RestoreClaim* claim, const BackupCommand& command, bool json) {
   const RestoreState state = claim->state();
+  if (state.position != 0 && state.loading() && !command.keep_data)
+    return FailedPrecondition(
+        "the cluster is a standby: use `tikv-ctl standby promote`, or add --keep-data to open it "
+        "with what may be parts of transactions");
   const bool written = !state.part.empty();
   const bool clear = claim->partial() && !command.keep_data;
   if (clear && written && state.had_versions && !state.sealed && !command.drop_history) {
@@ -107,7 +105,7 @@ absl::StatusOr<std::string> AbortRestore(ClusterLink* cluster, const BackupComma
     return FailedPrecondition(
         "no restore into this cluster is unfinished; if PD has lost its record of one, add "
         "--keep-data");
-  RETURN_IF_ERROR(LiftFence(cluster, {}, protocol::kRestoreFenceBit | now));
+  RETURN_IF_ERROR(LiftFence(cluster, {}, protocol::kStandbyFenceBits | now));
   cluster->ReleaseGc(kRestoreGcHolder);
   return json ? Indented({{"aborted", ""}}) : "All ranges are open to clients.\n";
 }
@@ -124,11 +122,14 @@ absl::StatusOr<std::string> RestoreOnlySettings(ClusterLink* cluster, BackupComm
   if (catalog.cluster_id != cluster->id() && command.name.empty() && command.time.empty())
     command.time = std::to_string(claim.state().ts);
   ASSIGN_OR_RETURN(const RestoreSource source, SourceOf(catalog, command));
-  RETURN_IF_ERROR(RestoreSettingsAt(cluster, &*work->repository, source.point,
+  ASSIGN_OR_RETURN(
+      const LogPiece log,
+      LogReader(&*work->repository, catalog.cluster_id).ReadNotes(source.point.ts, source.log_ts));
+  RETURN_IF_ERROR(RestoreSettingsAt(cluster, &*work->repository, source.point, log,
                                     ExistingKeyspaces::kKeep, &work->progress));
   if (json)
-    return work->JsonOutput(RestoredJson({.source = catalog.cluster_id, .ts = source.point.ts}));
-  return fmt::format("Restored keyspaces and settings as of {}.\n", TimeText(source.point.ts));
+    return work->JsonOutput(RestoredJson({.source = catalog.cluster_id, .ts = source.TxnTime()}));
+  return fmt::format("Restored keyspaces and settings as of {}.\n", TimeText(source.TxnTime()));
 }
 
 // Backups of 0.1.0 do not say whether they were made with --only.
@@ -193,8 +194,10 @@ void WarnIfIncomplete(const Common& common) {
   for (const Scope scope : {Scope::kWhole, Scope::kPartial}) {
     auto claim = RestoreClaim::Read(cluster.get(), scope);
     if (!claim.ok()) return;
-    if (const RestoreState& state = claim->state();
-        state.unfinished() && (state.token != 0 || !state.part.empty()))
+    if (const RestoreState& state = claim->state(); state.position != 0 && state.loading())
+      fmt::print(stderr, "This is a read-only standby of cluster {}, as of {}.\n", state.source,
+                 TimeText(state.position));
+    else if (state.unfinished() && (state.token != 0 || !state.part.empty()))
       fmt::print(stderr, "warning: this cluster may be incomplete, since the {} has not finished\n",
                  state.job);
   }
@@ -221,11 +224,11 @@ absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand
     return ReportEarlierRestore(state, command, options.request, common.json(), &work);
   ASSIGN_OR_RETURN(Catalog catalog, work.OneCatalog(command));
   // "The latest" stays what it was when the restore began.
-  if (state.unfinished() && command.name.empty() && command.time.empty() &&
-      state.source == catalog.cluster_id && WasRequested(state, command, options.request)) {
-    std::erase_if(catalog.complete,
-                  [&](const auto& backup) { return backup.second.ts > state.ts; });
-    catalog.damaged.clear();
+  if (state.unfinished() && state.source == catalog.cluster_id &&
+      WasRequested(state, command, options.request)) {
+    if (state.backup_ts != 0 || (command.name.empty() && command.time.empty()))
+      catalog.DropAfter(state.backup_ts != 0 ? state.backup_ts : state.ts, state.ts);
+    catalog.log = LogIndex(catalog.log.pieces(), state.log_ts);
   }
   ASSIGN_OR_RETURN(options.source, SourceOf(catalog, command));
   const bool has_warned = state.sealed && state.unfinished() && !state.aborted;

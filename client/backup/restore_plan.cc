@@ -20,6 +20,29 @@ void PlanComparison(const BackupDetails& details, RestorePlan* plan) {
   step.checksum = checksums.Total();
 }
 
+RangeSet ReplacedBy(const Manifest& backup, const BackupDetails& details, uint64_t ts) {
+  // PD may have merged a later deletion into a record that began earlier.
+  return details.ReplacedAt(ts).Without(ts < backup.ts ? details.DeletedAfter(ts) : RangeSet());
+}
+
+// Adds steps, newest first, and returns the keys that are still needed from the backups.
+RangeSet PlanLog(const LogPiece& log, RangeSet needed, RestorePlan* plan) {
+  plan->log_ts = log.to_ts;
+  for (auto note = log.ranges.rbegin(); note != log.ranges.rend(); ++note) {
+    const uint64_t ts = std::min(note->copy.ts, log.to_ts);
+    const RangeSet replaced = needed.Intersection(
+        ts == note->copy.ts ? note->details.copied : ReplacedBy(note->copy, note->details, ts));
+    if (replaced.empty()) continue;
+    for (const char* part : {kTxnPart, kChangedPart})
+      plan->steps.push_back({&note->copy, part, replaced, ts, std::nullopt});
+    if (ts < log.to_ts) plan->log_rows[ts] = replaced;
+    plan->history_start_ts = std::max(plan->history_start_ts, note->copy.parent_ts);
+    needed = needed.Without(replaced);
+  }
+  if (!needed.empty()) plan->log_rows[log.from_ts] = needed;
+  return needed;
+}
+
 }  // namespace
 
 KeyMapping KeyMapping::Of(const std::string& old_prefix, const std::string& new_prefix,
@@ -47,7 +70,7 @@ RangeSet KeyMapping::Apply(const RangeSet& ranges) const {
 
 // Works backwards: a range that a backup has copied anew is not needed from those before it.
 RestorePlan RestorePlan::Of(const RestorePoint& point, const std::vector<BackupDetails>& details,
-                            const KeyMapping& keys) {
+                            const KeyMapping& keys, const LogPiece& log) {
   CHECK_EQ(point.chain.size(), details.size());
   RangeSet needed(keys.from);
   RestorePlan plan;
@@ -55,7 +78,10 @@ RestorePlan RestorePlan::Of(const RestorePoint& point, const std::vector<BackupD
       needed.Without(details.back().DeletedAfter(point.ts)).Without(details.back().incomplete);
   if (point.ts < point.chain.back()->ts)
     exact = exact.Without(details[details.size() - 2].incomplete);
+  if (log.to_ts != 0)
+    exact = needed.Without(details.back().DeletedAfter(log.to_ts)).Without(InexactAtEnd(log));
   plan.inexact = needed.Without(exact);
+  if (log.to_ts != 0) needed = PlanLog(log, needed, &plan);
   const bool same_keys = keys.old_prefix == keys.new_prefix;
   for (size_t i = details.size(); i-- > 0 && !needed.empty();) {
     const Manifest& backup = *point.chain[i];
@@ -66,9 +92,7 @@ RestorePlan RestorePlan::Of(const RestorePoint& point, const std::vector<BackupD
     if (!backup.incremental() || !backup.exact)
       plan.history_start_ts = std::max(plan.history_start_ts, ts);
 
-    RangeSet replaced = details[i].ReplacedAt(ts).Intersection(needed);
-    // PD may have merged a later deletion into a record that began earlier.
-    if (ts < backup.ts) replaced = replaced.Without(details[i].DeletedAfter(ts));
+    const RangeSet replaced = ReplacedBy(backup, details[i], ts).Intersection(needed);
     if (replaced.empty()) continue;
     plan.steps.push_back({&backup, kChangedPart, replaced, ts, std::nullopt});
     plan.history_start_ts = std::max(plan.history_start_ts, backup.parent_ts);
@@ -80,6 +104,25 @@ RestorePlan RestorePlan::Of(const RestorePoint& point, const std::vector<BackupD
 
 bool RestorePlan::Compares(const RestoreStep& step) const {
   return step.until_ts <= compared_ts && step.ranges.Without(compared).empty();
+}
+
+RangeSet InexactAtEnd(const LogPiece& log) {
+  RangeSet exact = RangeSet::All();
+  for (const RangeNote& note : log.ranges) {
+    exact = exact.Without(note.details.DeletedAfter(log.to_ts));
+    if (note.copy.ts >= log.to_ts) exact = exact.Without(note.details.incomplete);
+  }
+  constexpr size_t kMaxRanges = 16;  // A standby keeps them in PD.
+  RangeSet inexact = RangeSet::All().Without(exact);
+  if (inexact.ranges().size() > kMaxRanges)
+    inexact.Add({inexact.ranges().begin()->first, inexact.ranges().rbegin()->second});
+  return inexact;
+}
+
+bool HasKey(const RangeSet& ranges, std::string_view key) {
+  if (ranges.empty()) return false;
+  auto range = ranges.ranges().upper_bound(std::string(key));
+  return range != ranges.ranges().begin() && ((--range)->second.empty() || key < range->second);
 }
 
 }  // namespace tikv::client

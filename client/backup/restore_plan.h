@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "client/backup/catalog.h"
-#include "client/backup/details.h"
+#include "client/backup/log_piece.h"
 
 namespace tikv::client {
 
@@ -35,14 +35,18 @@ struct RestoreStep {
 
 // Of transactional data.  All keys are those of the backup.
 struct RestorePlan {
-  // `details` are those of the point's chain.
+  // `details` are those of the point's chain.  `log` has the notes from the point on, if the
+  // restore goes further.  The plan points into the point and the log.
   static RestorePlan Of(const RestorePoint& point, const std::vector<BackupDetails>& details,
-                        const KeyMapping& keys);
+                        const KeyMapping& keys, const LogPiece& log = {});
 
   // Whether a checksum covers all that the step loads.
   bool Compares(const RestoreStep& step) const;
 
   std::vector<RestoreStep> steps;  // Oldest first.
+  // Afterwards, the log's rows up to `log_ts`: for each set of keys, those after a timestamp.
+  std::map<uint64_t, RangeSet> log_rows;
+  uint64_t log_ts = 0;
   RangeSet compared;
   uint64_t compared_ts = 0;
   // Deleted after the point, before a backup had their last writes; or being restored at the time.
@@ -50,5 +54,9 @@ struct RestorePlan {
   // Reads at earlier timestamps would find only a part of the data.
   uint64_t history_start_ts = 0;
 };
+
+// RestorePlan::inexact at the end of these notes.
+RangeSet InexactAtEnd(const LogPiece& log);
+bool HasKey(const RangeSet& ranges, std::string_view key);
 
 }  // namespace tikv::client

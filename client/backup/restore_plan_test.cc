@@ -26,8 +26,8 @@ class RestorePlanTest : public testing::Test {
     details_[1].copied.Add({change.start, change.end});
     details_[1] = BackupDetails::Decode(details_[1].Encode()).value();
   }
-  std::string Steps(uint64_t ts, const KeyMapping& keys = {}) {
-    plan_ = RestorePlan::Of({{&full_, &increment_}, ts}, details_, keys);
+  std::string Steps(uint64_t ts, const KeyMapping& keys = {}, const LogPiece& log = {}) {
+    plan_ = RestorePlan::Of({{&full_, &increment_}, ts}, details_, keys, log);
     std::string text;
     for (const RestoreStep& step : plan_.steps) {
       text += step.backup->name + "/" + step.part + RangesText(step.ranges);
@@ -75,6 +75,21 @@ TEST_F(RestorePlanTest, MovedKeysHaveNoChecksum) {
   EXPECT_EQ(Steps(20, keys), "f/txn[a/,a0) i/txn[a/,a0) ");
   EXPECT_EQ(keys.Apply(RangeSet::Range{"a/x", "a0"}), (RangeSet::Range{"\xffx", ""}));
   EXPECT_EQ(KeyMapping::Of("x\1\1\xff", "", {}, 4).from.end, std::string("x\1\2\0", 4));
+}
+
+TEST_F(RestorePlanTest, ACopyInTheLogReplacesEarlierBackupsAndRows) {
+  LogPiece log{20, 50, {{{.name = "c", .ts = 40, .parent = "log", .parent_ts = 30}}}};
+  log.ranges[0].details.changes.push_back({"m", "", true, 35, 36});
+  log.ranges[0].details.copied.Add({"m", ""});
+  EXPECT_EQ(Steps(20, {}, log), "f/txn[,m) i/txn[,m)=1 c/changed[m,) c/txn[m,) ");
+  EXPECT_EQ(RangesText(plan_.log_rows.at(20)), "[,m)");
+  EXPECT_EQ(RangesText(plan_.log_rows.at(40)), "[m,)");
+  EXPECT_EQ(plan_.history_start_ts, 30U);
+  EXPECT_TRUE(plan_.inexact.empty());
+  log.to_ts = 34;
+  EXPECT_EQ(Steps(20, {}, log), "f/txn[,) i/txn[,)=3 ");
+  EXPECT_EQ(RangesText(plan_.log_rows.at(20)), "[,)");
+  EXPECT_EQ(RangesText(plan_.inexact), "[m,)");
 }
 
 }  // namespace

@@ -9,9 +9,9 @@ namespace tikv::client {
 
 absl::Status Restorer::LoadTxn(const RestorePlan& plan, const KeyMapping& keys) {
   RestoreState& state = claim_.state();
-  // They are consecutive, so that no snapshot lies between two steps.
+  // They are consecutive, so that no snapshot lies between two steps.  The last is the log's.
   if (claim_.partial() && state.commit_ts == 0) {
-    ASSIGN_OR_RETURN(state.commit_ts, cluster_.ReserveTimestamps(plan.steps.size()));
+    ASSIGN_OR_RETURN(state.commit_ts, cluster_.ReserveTimestamps(plan.steps.size() + 1));
   }
   total_bytes_ = done_bytes_ = 0;
   for (const RestoreStep& step : plan.steps) {
@@ -31,6 +31,52 @@ absl::Status Restorer::LoadTxn(const RestorePlan& plan, const KeyMapping& keys) 
     RETURN_IF_ERROR(claim_.Save());
   }
   return absl::OkStatus();
+}
+
+absl::Status Restorer::LoadLog(const RestorePlan& plan, const KeyMapping& keys, LogReader* log) {
+  const RestoreState& state = claim_.state();
+  if (plan.log_rows.empty()) return absl::OkStatus();
+  // From each of these keys on, rows count if they are above the timestamp.
+  std::map<std::string, uint64_t, std::less<>> floors = {{"", UINT64_MAX}};
+  for (const auto& [ts, ranges] : plan.log_rows) {
+    for (const auto& [start, end] : ranges.ranges()) {
+      floors[start] = ts;
+      floors.emplace(end, UINT64_MAX);
+    }
+  }
+  const uint64_t from_ts = plan.log_rows.begin()->first;
+  RowLoader loader = NewRowLoader(claim_.partial() ? state.commit_ts + plan.steps.size() : 0);
+  Checksum loaded;
+  std::string key;
+  progress_.Begin("restoring the log", log->BytesOf(from_ts, plan.log_ts));
+  RETURN_IF_ERROR(log->ReadRows(from_ts, plan.log_ts, [&](LogRow row) {
+    if (row.commit_ts <= std::prev(floors.upper_bound(row.key))->second) return absl::OkStatus();
+    row.key = key.assign(keys.new_prefix)
+                  .append(row.key.substr(std::min(row.key.size(), keys.old_prefix.size())));
+    const Checksum pair = Checksum::OfPair(row.key, row.value.value_or(""));
+    loaded += pair;
+    progress_.Advance(pair.bytes, pair.bytes);
+    return loader.Add(row);
+  }));
+  RETURN_IF_ERROR(loader.Flush());
+  // In a partial restore, a key's rows replace each other.
+  return claim_.partial() ? absl::OkStatus() : CompareLog(plan, loaded);
+}
+
+absl::Status Restorer::CompareLog(const RestorePlan& plan, const Checksum& expected) {
+  Checksum total;
+  for (const auto& [ts, ranges] : plan.log_rows) {
+    const absl::StatusOr<Checksum> found = MeasureVersions(kTxnPart, ranges, ts, plan.log_ts);
+    if (absl::IsOutOfRange(found.status())) {
+      progress_.Note("GC has passed the versions from the log, so only their number was compared");
+      return absl::OkStatus();
+    }
+    RETURN_IF_ERROR(found.status());
+    total += *found;
+  }
+  if (total == expected) return absl::OkStatus();
+  return DataLoss("checksum mismatch: the cluster has {} from the log, but should have {}",
+                  total.Text(), expected.Text());
 }
 
 // A backup's kChangedPart comes before its kTxnPart.

@@ -1,9 +1,10 @@
 // Restorer: loads backups into a claimed destination, and checks what has arrived.
 #pragma once
 
-#include "client/backup/repository.h"
+#include "client/backup/log_reader.h"
 #include "client/backup/restore_claim.h"
 #include "client/backup/restore_plan.h"
+#include "client/backup/row_loader.h"
 
 namespace tikv::client {
 
@@ -24,19 +25,26 @@ class Restorer {
   // new timestamp, so that it wins over deletions and leaves older snapshots as they are.
   absl::Status LoadTxn(const RestorePlan& plan, const KeyMapping& keys);
   absl::Status LoadRaw(const Manifest& backup, const KeyMapping& keys);
+  // After LoadTxn.  It starts over after an interruption.
+  absl::Status LoadLog(const RestorePlan& plan, const KeyMapping& keys, LogReader* log);
 
+  // These two leave the comparison to the caller.  `commit_ts`: the new timestamp, or 0.
+  absl::Status Load(const RestoreStep& step, const KeyMapping& keys, uint64_t commit_ts);
+  RowLoader NewRowLoader(uint64_t commit_ts = 0) {
+    return {&cluster_, {claim_.fence(), commit_ts, rate_limit_}};
+  }
+
+  // Counts each version in (after_ts, ts], or with 0 what is visible at `ts`.
+  absl::StatusOr<Checksum> MeasureVersions(const std::string& part, const RangeSet& ranges,
+                                           uint64_t after_ts, uint64_t ts);
   // Of what is visible now.
   absl::StatusOr<Checksum> Measure(const std::string& part, const RangeSet& ranges);
   absl::Status Compare(const std::string& part, const RangeSet& ranges, const Checksum& expected);
 
  private:
   bool IsLoaded(const RestoreStep& step) const;
-  // `commit_ts`: the step's new timestamp, or 0.
-  absl::Status Load(const RestoreStep& step, const KeyMapping& keys, uint64_t commit_ts);
   absl::Status CountRecords(const RestoreStep& step, const RangeSet& ranges, uint64_t commit_ts);
-  // Counts each version in (after_ts, ts], or with 0 what is visible at `ts`.
-  absl::StatusOr<Checksum> MeasureVersions(const std::string& part, const RangeSet& ranges,
-                                           uint64_t after_ts, uint64_t ts);
+  absl::Status CompareLog(const RestorePlan& plan, const Checksum& expected);
   bool MayHaveExpired(const std::string& part, uint64_t found, uint64_t expected);
 
   ClusterLink& cluster_;

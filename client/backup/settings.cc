@@ -150,11 +150,17 @@ absl::StatusOr<Json> ReadKeyspaces(ClusterLink* cluster) {
 }
 
 // A state that was recorded after the point may be the very mistake that the restore is to undo.
-Json KeyspacesAt(const RestorePoint& point) {
+Json KeyspacesAt(const RestorePoint& point, const LogPiece& log) {
   Json keyspaces = point.chain.back()->keyspaces;
-  if (point.ts == point.chain.back()->ts) return keyspaces;
+  Json before = point.ts == point.chain.back()->ts ? keyspaces
+                                                   : point.chain[point.chain.size() - 2]->keyspaces;
+  for (const SettingsNote& note : log.settings) {
+    keyspaces = note.keyspaces;
+    if (note.ts > log.to_ts) break;
+    before = keyspaces;
+  }
   std::map<Json, Json> earlier;
-  for (const Json& keyspace : point.chain[point.chain.size() - 2]->keyspaces)
+  for (const Json& keyspace : before)
     earlier[MemberOf(keyspace, "id")] = MemberOf(keyspace, "state");
   for (Json& keyspace : keyspaces) {
     if (keyspace.is_object())

@@ -4,13 +4,15 @@
 
 #include "client/backup/catalog.h"
 #include "client/backup/cluster_link.h"
+#include "client/backup/log_piece.h"
 #include "client/backup/progress.h"
 
 namespace tikv::client {
 
 // As PD lists them; none unless the API version is V2.
 absl::StatusOr<nlohmann::json> ReadKeyspaces(ClusterLink* cluster);
-nlohmann::json KeyspacesAt(const RestorePoint& point);
+// `log`: as for RestorePlan.
+nlohmann::json KeyspacesAt(const RestorePoint& point, const LogPiece& log);
 // A change of state cannot be undone, so only a cluster that does not serve yet may update.
 enum class ExistingKeyspaces { kKeep, kUpdate };
 // Creates them under their old ids.

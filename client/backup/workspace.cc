@@ -1,5 +1,7 @@
 #include "client/backup/workspace.h"
 
+#include <set>
+
 #include "lib/base/status.h"
 #include "lib/config/units.h"
 #include "lib/encryption/key_ring.h"
@@ -90,6 +92,13 @@ absl::StatusOr<Catalog> Workspace::OneCatalog(const BackupCommand& command) {
     return NotFound("there is no {}complete backup at {}",
                     command.name.empty() && command.cluster_id.empty() ? "" : "such ",
                     repository->Url());
+  // After a promotion, the successor's backups are the latest.
+  std::set<uint64_t> ids;
+  for (const Catalog& c : catalogs) ids.insert(c.cluster_id);
+  const auto is_current = [&](const Catalog& c) { return !ids.contains(c.promotion.successor); };
+  if (command.name.empty() && command.time.empty() &&
+      std::ranges::count_if(catalogs, is_current) == 1)
+    return std::move(*std::ranges::find_if(catalogs, is_current));
   if (catalogs.size() == 1) return std::move(catalogs.front());
   std::string choices;
   for (const Catalog& c : catalogs)

@@ -34,7 +34,14 @@ func writeSample(t *testing.T) {
 	must(t, dropped.DeleteRange(s.ctx, 0, 1))
 	s.ctl("--api-version=v2", "txn", "put", "changed", "after")
 	s.ctl("--api-version=v2", "txn", "delete", "deleted")
-	must(t, released.Pack(*newSample, url, []string{s.backUp(url, key, "--incremental").Cluster}))
+	dropped = s.fill(s.txn(), 1)
+	s.ctl("--api-version=v2", "txn", "put", "long", "short")
+	writer := s.followInto(url, key)
+	must(t, dropped.DeleteRange(s.ctx, 0, 1))
+	s.ctl("--api-version=v2", "txn", "put", "long", longValue)
+	s.awaitLog(writer)
+	writer.kill()
+	must(t, released.Pack(*newSample, url, []string{s.list(url)[0].Cluster}))
 }
 
 func TestSamples(t *testing.T) {

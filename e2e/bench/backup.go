@@ -64,10 +64,11 @@ func backupAndRestore(ctx context.Context, e *env) (Values, error) {
 }
 
 // The cache is small, so that filling it does not count as growth.
-func (b *backupBench) startEmpty(ctx context.Context) error {
+func (b *backupBench) startEmpty(ctx context.Context, config ...string) error {
 	b.stop()
 	return b.startWith(ctx, 1, 1, "", func(o *cluster.Options) {
-		o.StoreConfig = cluster.NoLoadSplit + fmt.Sprintf("storage.block-cache.capacity = '64MB'\nbackup.allowed-locations = [%q]\n", b.dir)
+		o.StoreConfig = cluster.NoLoadSplit + fmt.Sprintf("storage.block-cache.capacity = '64MB'\nbackup.allowed-locations = [%q]\n", b.dir) +
+			strings.Join(config, "\n")
 	})
 }
 

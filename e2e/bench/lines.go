@@ -88,6 +88,7 @@ func groups() []group {
 			{"failover/pd-killed", func(ctx context.Context, e *env) (Values, error) { return failoverPD(ctx, e, "kill") }},
 			{"failover/pd-resigned", func(ctx context.Context, e *env) (Values, error) { return failoverPD(ctx, e, "resign") }},
 		}},
+		{long: true, lines: []line{{"backup/log", restoreLog}}},
 		{long: true, lines: []line{{"steady", sustainedWrites}}},
 		{long: true, lines: []line{{"large/files", countFiles}}},
 		{long: true, lines: []line{{"large/tenfold", tenfold}}},
@@ -235,6 +236,7 @@ var shown = []struct{ key, format string }{
 	{"peak_rows_per_second", "peak %.0f rows/s"}, {"rows_per_second", "mean %.0f rows/s"}, {"worst_of_mean", "worst second %.2f of it"},
 	{"tables_times_loaded", "tables %.2fx those after the load"}, {"gc_mb", "GC wrote %.1f MB"},
 	{"commit_p50_ms", "commit p50 %.1f ms"}, {"few_cpu_ms", "few rows %.1f ms of CPU"}, {"all_cpu_ms", "all rows %.0f ms"},
+	{"files", "%.0f files"}, {"log_seconds", "log %.2f s"}, {"increment_seconds", "increment %.2f s"},
 	{"errors", "%.0f ERRORS"}, {"others_percent", "others %.0f %%"},
 }
 

@@ -30,7 +30,7 @@ ADAPTERS = {
     r"nghttp2/": ("lib/rpc", "lib/http"),
     r"(boost/(beast|asio)|cpprest)": ("lib/http",),
     r"curl/": ("lib/objstore",),
-    r"lzma\.h": ("server/storage/raw",),
+    r"lzma\.h": ("server/storage/raw", "client/backup"),
     r"rocksdb/": ("lib/engine/rocks", "lib/engine/mem"),
     r"prometheus/": ("lib/metrics",),
     r"spdlog/": ("lib/log",),

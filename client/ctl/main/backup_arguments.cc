@@ -1,4 +1,4 @@
-// The arguments of `backup`, `restore` and `migrate`.
+// The arguments of `backup`, `restore`, `standby` and `migrate`.
 #include <CLI/CLI.hpp>
 
 #include "client/backup/commands.h"
@@ -141,6 +141,47 @@ void AddRestore(CLI::App& app, Common* common, absl::Status* result) {
   v.app->add_flag("--hex", v.c->hex, "Prefixes and keys are in hex")->group(prefix->get_group());
 }
 
+void AddFollow(CLI::App* group, Common* common, absl::Status* result) {
+  const BackupVerb v(group, "follow", "Back up every commit within seconds, until it is stopped",
+                     RunBackupFollow, common, result);
+  v.AddUrl();
+  v.AddSource();
+  v.app->add_option("--interval", v.c->interval, "How often a piece of the log is written")
+      ->capture_default_str();
+  v.app->add_option("--keep-log", v.c->keep_log, "How far behind a standby may fall")
+      ->capture_default_str();
+  v.app->add_option("--spill-dir", v.c->spill_dir, "Where a backlog is sorted")
+      ->check(NotEmpty)
+      ->capture_default_str();
+  v.app->add_flag("--stop", v.c->stop, "End the continuous backup, and release its hold on GC")
+      ->excludes(v.app->get_option("url")->required(false));
+  const BackupVerb status(group, "status", "Show how far the continuous backup is behind",
+                          RunBackupStatus, common, result);
+}
+
+void AddStandby(CLI::App& app, Common* common, absl::Status* result) {
+  CLI::App* group =
+      app.add_subcommand("standby", "Keep a read-only copy of another cluster, and promote it")
+          ->require_subcommand(1);
+  group->footer("--pd names the standby. The other cluster runs `tikv-ctl backup follow URL`.");
+  const BackupVerb follow(group, "follow",
+                          "Fill an empty cluster, and apply the log until it is promoted",
+                          RunStandbyFollow, common, result);
+  follow.AddUrl();
+  follow.AddClusterId();
+  follow.AddTransfer("0");
+  const BackupVerb status(group, "status", "Show how far it is behind", RunStandbyStatus, common,
+                          result);
+  const BackupVerb promote(group, "promote",
+                           "Apply the rest, end the old primary's backups, and take writes",
+                           RunStandbyPromote, common, result);
+  promote.AddUrl();
+  promote.AddTransfer("0");
+  promote.app->add_flag(
+      "--detach", promote.c->detach,
+      "As it is, and let the primary's backups go on: for a drill, or a lost bucket");
+}
+
 void AddMigrate(CLI::App& app, Common* common, absl::Status* result) {
   const BackupVerb v(&app, "migrate", "Copy a running TiKV cluster into an empty one", RunMigrate,
                      common, result);
@@ -214,7 +255,9 @@ void AddBackup(CLI::App& app, Common* common, absl::Status* result) {
   prune.AddKey();
 
   AddDelete(group, common, result);
+  AddFollow(group, common, result);
   AddRestore(app, common, result);
+  AddStandby(app, common, result);
   AddMigrate(app, common, result);
 }
 

@@ -86,6 +86,7 @@ func (s *sequence) rollBackStores() bool {
 		return false
 	}
 	undone := c.history.wipedAfter(c.copies.ts)
+	s.stopFollowing()
 	s.putBack(c.Stores)
 	s.record(c, event{began: c.copies.ts, logged: undone})
 	return true
@@ -97,6 +98,7 @@ func (s *sequence) putBack(stopped []*cluster.Process) {
 	s.restart(stopped, func(p *cluster.Process) { s.replaceFolder(p.DataDir(), copyOf(p)) })
 	c.history, c.importable = c.copies.history, nil
 	c.chain.mayEnd, c.chain.heldAt = "volumes were rolled back", 0
+	c.log.fork()
 }
 
 // forcePD continues from a member that has missed everything since the volumes were copied.
@@ -145,6 +147,7 @@ func (s *sequence) afterLossOfPD() {
 		}
 	}
 	c.copies = nil
+	c.log.fork()
 	c.chain.mayEnd, c.chain.heldAt, c.chain.since = "PD was recovered", 0, c.now()
 	s.split()
 }

@@ -57,9 +57,7 @@ func (p point) loosestReply() restoreReply {
 	return reply
 }
 
-// checkRestored compares what a restore has loaded of these ranges with the model.
-func (s *sequence) checkRestored(p point, reply restoreReply, ranges spans, found pairs) {
-	var inexact spans
+func (s *sequence) inexactOf(reply restoreReply) (inexact spans) {
 	for _, r := range reply.Inexact {
 		start, startErr := hex.DecodeString(r.Start)
 		end, endErr := hex.DecodeString(r.End)
@@ -68,6 +66,12 @@ func (s *sequence) checkRestored(p point, reply restoreReply, ranges spans, foun
 		}
 		inexact = append(inexact, span{string(start), string(end)})
 	}
+	return inexact
+}
+
+// checkRestored compares what a restore has loaded of these ranges with the model.
+func (s *sequence) checkRestored(p point, reply restoreReply, ranges spans, found pairs) {
+	inexact := s.inexactOf(reply)
 	if len(inexact) > 0 {
 		s.seen[sawInexact]++
 	}

@@ -59,6 +59,12 @@ var operations = []operation{
 	{"move-to-restored", 2, (*sequence).moveToRestored},
 	{"restore-part", 9, (*sequence).restorePart},
 
+	{"follow", 8, (*sequence).follow},
+	{"kill-followers", 3, (*sequence).killFollowers},
+	{"restore-log", 5, (*sequence).restoreLog},
+	{"check-standby", 10, (*sequence).checkStandby},
+	{"promote", 3, (*sequence).promote},
+
 	{"copy-volumes", 8, (*sequence).copyVolumes},
 	{"roll-back", 4, (*sequence).rollBack},
 	{"roll-back-stores", 8, (*sequence).rollBackStores},
@@ -114,7 +120,7 @@ func checkCoverage(t *testing.T, seen map[string]int) {
 	if *sequences < 100 || *without != "" {
 		return
 	}
-	wanted := []string{sawIncrement, sawStandIn, sawResumedBackup, sawPruned, sawInexact, sawFence, sawAbort, sawBackupOfFence, sawLostClaim, sawTakeover}
+	wanted := []string{sawIncrement, sawStandIn, sawResumedBackup, sawPruned, sawInexact, sawFence, sawAbort, sawBackupOfFence, sawLostClaim, sawTakeover, sawStrandedStandby}
 	for _, op := range operations {
 		wanted = append(wanted, op.name)
 	}
@@ -126,17 +132,18 @@ func checkCoverage(t *testing.T, seen map[string]int) {
 }
 
 const (
-	sawIncrement     = "an increment"
-	sawStandIn       = "a full backup in place of an increment"
-	sawResumedBackup = "a backup resumed at its old timestamp"
-	sawPruned        = "a pruned backup"
-	sawRestore       = "a restored cluster"
-	sawInexact       = "a restore with inexact ranges"
-	sawFence         = "a restore interrupted behind its fence"
-	sawAbort         = "an aborted restore"
-	sawBackupOfFence = "a backup during a partial restore"
-	sawLostClaim     = "a PD lost during a partial restore"
-	sawTakeover      = "a stalled restore taken over"
+	sawIncrement       = "an increment"
+	sawStandIn         = "a full backup in place of an increment"
+	sawResumedBackup   = "a backup resumed at its old timestamp"
+	sawPruned          = "a pruned backup"
+	sawRestore         = "a restored cluster"
+	sawInexact         = "a restore with inexact ranges"
+	sawFence           = "a restore interrupted behind its fence"
+	sawAbort           = "an aborted restore"
+	sawBackupOfFence   = "a backup during a partial restore"
+	sawLostClaim       = "a PD lost during a partial restore"
+	sawTakeover        = "a stalled restore taken over"
+	sawStrandedStandby = "a standby that refuses another history"
 )
 
 func (s *sequence) run(seed uint64) {

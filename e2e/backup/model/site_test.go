@@ -54,6 +54,7 @@ type site struct {
 	readable, importable []uint64
 
 	chain        chainState
+	log          logState
 	copies       *volumes
 	masterKey    string
 	restoredFrom string
@@ -91,6 +92,7 @@ func (s *sequence) startSite(stores int) *site {
 }
 
 func (c *site) discard() {
+	c.log.discard()
 	for _, p := range servers(c.Cluster) {
 		if tail := p.Tail(); c.t.Failed() && tail != "" {
 			c.t.Logf("%s: %s", p.Name, tail)

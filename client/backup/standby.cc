@@ -1,0 +1,238 @@
+#include "client/backup/standby.h"
+
+#include "client/backup/restore.h"
+#include "client/backup/standby_applier.h"
+#include "lib/base/status.h"
+
+namespace tikv::client {
+namespace {
+
+constexpr Duration kPollInterval = std::chrono::milliseconds(500);
+
+bool MayPass(const absl::Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) ||
+         absl::IsResourceExhausted(status);
+}
+
+class Standby {
+ public:
+  Standby(ClusterLink* cluster, const BackupCommand* command, Workspace* work)
+      : cluster_(*cluster), command_(*command), work_(*work) {}
+
+  absl::Status Follow() {
+    RETURN_IF_ERROR(Open());
+    if (state().promoting) return absl::OkStatus();
+    absl::Status status = IsFollowing() ? Resume() : Fill();
+    if (status.ok()) status = KeepUp();
+    return ReadClaim().ok() && state().promoting ? absl::OkStatus() : status;
+  }
+
+  absl::StatusOr<RestoreState> Promote() {
+    RETURN_IF_ERROR(Open());
+    if (!state().standby || state().aborted)
+      return FailedPrecondition("the cluster is not a standby");
+    if (state().position == 0)
+      return FailedPrecondition(
+          "the standby has not loaded its first backup; run `tikv-ctl standby follow`");
+    if (!state().warnings.empty()) work_.progress.Warn(state().warnings);
+    if (!state().sealed) RETURN_IF_ERROR(ApplyRest());
+    if (!state().finished) RETURN_IF_ERROR(claim_->Finish());
+    return state();
+  }
+
+ private:
+  RestoreState& state() { return claim_->state(); }
+  bool IsFollowing() { return state().position != 0 && !state().aborted; }
+
+  absl::Status Open() {
+    if (!cluster_.is_current())
+      return FailedPrecondition(
+          "a standby needs the cluster format of 0.2.0; see `tikv-ctl format`");
+    ASSIGN_OR_RETURN(rate_limit_, RateOf(command_));
+    return ReadClaim();
+  }
+
+  absl::Status ReadClaim() {
+    ASSIGN_OR_RETURN(claim_, RestoreClaim::Read(&cluster_, RestoreClaim::Scope::kWhole));
+    return absl::OkStatus();
+  }
+
+  absl::Status Fill() {
+    const bool resumes = state().standby && state().loading();
+    BackupCommand choice = command_;
+    if (resumes) choice.cluster_id = std::to_string(state().source);
+    ASSIGN_OR_RETURN(Catalog catalog, work_.OneCatalog(choice));
+    if (catalog.cluster_id == cluster_.id())
+      return InvalidArgument("these are this cluster's own backups; --pd must name the standby");
+    if (catalog.log.End() == 0)
+      return FailedPrecondition("{} has no log of cluster {}: run `tikv-ctl backup follow` there",
+                                repository_.Url(), catalog.cluster_id);
+    if (resumes) catalog.DropAfter(state().backup_ts, state().ts);
+    RestoreOptions options{
+        .request = repository_.Url(), .rate_limit = rate_limit_, .standby = true};
+    ASSIGN_OR_RETURN(options.source,
+                     catalog.ChooseWithLog(resumes ? state().log_ts : catalog.log.End(), ""));
+    if (const Manifest* raw = options.source.raw;
+        raw != nullptr && raw->parts.at(kRawPart).size > 0)
+      work_.progress.Warn(
+          fmt::format("raw data is not followed, and stays as of {}", TimeText(raw->ts)));
+    return Restore(&cluster_, &repository_, &*claim_, options, &work_.progress).status();
+  }
+
+  absl::Status Resume() {
+    if (!command_.cluster_id.empty() && command_.cluster_id != std::to_string(state().source))
+      return InvalidArgument("this is a standby of cluster {}", state().source);
+    RETURN_IF_ERROR(CheckReadable());
+    return TakeOver(/*promoting=*/false);
+  }
+
+  // The run that has the claim changes it every few seconds, which makes an attempt fail.
+  absl::Status TakeOver(bool promoting) {
+    constexpr int kAttempts = 10;
+    for (int attempt = 1;; ++attempt) {
+      RETURN_IF_ERROR(ReadClaim());
+      if (!IsFollowing() || state().sealed || (state().promoting && !promoting))
+        return Aborted("another run has taken over");
+      state().promoting = promoting;
+      absl::Status taken = claim_->Acquire(RestoreState(state()), absl::OkStatus);
+      if (!absl::IsAborted(taken) || attempt == kAttempts) return taken;
+    }
+  }
+
+  // With the pieces from the position on.  A log that ends earlier is another one.
+  absl::StatusOr<LogIndex> List() {
+    const uint64_t position = state().position;
+    for (int attempt = 0; attempt < 3; ++attempt) {  // A listing may miss what is being merged.
+      ASSIGN_OR_RETURN(LogIndex index, catalog_.LoadLog(state().source, position));
+      if (index.Reach(position) > position || index.End() == position) return index;
+    }
+    return FailedPrecondition(
+        "{} has no log of cluster {} that goes on from {}. If the URL is right, the log has "
+        "expired "
+        "or has a gap: make a new standby, or promote this one with --detach",
+        repository_.Url(), state().source, TimeText(position));
+  }
+
+  // A wrong URL or key must not end the run that is following.
+  absl::Status CheckReadable() {
+    ASSIGN_OR_RETURN(const LogIndex index, List());
+    for (const PieceId& piece :
+         index.Within(std::min(state().position, index.End() - 1), index.End()))
+      RETURN_IF_ERROR(repository_.CheckKey({.name = "log", .key_check = piece.key_check}));
+    return absl::OkStatus();
+  }
+
+  absl::Status KeepUp() {
+    work_.progress.Note(fmt::format("following the log of cluster {} from {}", state().source,
+                                    TimeText(state().position)));
+    const uint64_t token = state().token;
+    StandbyApplier applier = NewApplier();
+    const auto poll = [&]() -> absl::Status {
+      RETURN_IF_ERROR(ReadClaim());  // After a failure, only PD knows what was saved.
+      if (state().token != token) return Aborted("another run has taken over");
+      RETURN_IF_ERROR(claim_->CheckHistory());
+      ASSIGN_OR_RETURN(const LogIndex index, List());
+      return applier.AdvanceTo(index, index.Reach(state().position));
+    };
+    for (;; Pause(kPollInterval)) {
+      absl::Status status = poll();
+      if (status.ok()) continue;
+      if (!MayPass(status)) return status;
+      work_.progress.Note(fmt::format("retrying: {}", Message(status)));
+    }
+  }
+
+  StandbyApplier NewApplier() {
+    return {&cluster_, &repository_, &*claim_, rate_limit_, &work_.progress};
+  }
+
+  absl::Status ApplyRest() {
+    uint64_t marked = 0;
+    if (!command_.detach) {
+      ASSIGN_OR_RETURN(marked, EndPrimarysLog());
+    }
+    RETURN_IF_ERROR(TakeOver(/*promoting=*/true));
+    // The last run may have read further before it saw the mark.
+    const uint64_t end = std::max({marked, state().position, state().pending_ts});
+    if (!command_.detach && end > marked)
+      RETURN_IF_ERROR(catalog_.WritePromotion(state().source, {cluster_.id(), end}));
+    if (end > state().position) {
+      ASSIGN_OR_RETURN(const LogIndex index, List());
+      RETURN_IF_ERROR(NewApplier().AdvanceTo(index, end));
+    }
+    if (state().position != end)
+      return DataLoss("the log lacks the commits up to {}", TimeText(end));
+    WarnOfInexact(state().inexact, &work_.progress);
+    state().warnings = work_.progress.Warnings();
+    state().ts = end;
+    return cluster_.RaiseTimestamp(end);
+  }
+
+  // Returns where.
+  absl::StatusOr<uint64_t> EndPrimarysLog() {
+    const uint64_t source = state().source;
+    ASSIGN_OR_RETURN(const Promotion earlier, catalog_.ReadPromotion(source));
+    if (earlier.successor == cluster_.id()) return earlier.ts;
+    if (earlier.successor != 0)
+      return FailedPrecondition(
+          "cluster {} was promoted already; --detach makes this one an independent copy",
+          earlier.successor);
+    RETURN_IF_ERROR(CheckReadable());
+    ASSIGN_OR_RETURN(const LogIndex index, AwaitLastCommits());
+    const uint64_t end = index.Reach(state().position);
+    ASSIGN_OR_RETURN(auto latest, catalog_.Latest(source));
+    if (const uint64_t newest = std::max(latest[kTxnPart].ts, index.End()); newest > end)
+      work_.progress.Warn(
+          fmt::format("the standby cannot follow beyond {}, but a restore would reach {}",
+                      TimeText(end), TimeText(newest)));
+    RETURN_IF_ERROR(catalog_.WritePromotion(source, {cluster_.id(), end}));
+    return end;
+  }
+
+  // If the primary is alive, its log soon has all that was committed before this call.  Its
+  // timestamps may be ahead of this clock, so the log must also grow by more than its usual lag.
+  absl::StatusOr<LogIndex> AwaitLastCommits() {
+    constexpr Duration kUsualLag = std::chrono::seconds(4), kSilence = std::chrono::seconds(6);
+    constexpr Duration kPatience = std::chrono::seconds(15);
+    ASSIGN_OR_RETURN(LogIndex index, List());
+    const auto end = [&index] {
+      return WallTime() + std::chrono::milliseconds(PhysicalMs(index.End()));
+    };
+    const WallTime wanted = std::max(work_.clock.Wall(), end() + kUsualLag);
+    const MonotonicTime begin = work_.clock.Now();
+    for (MonotonicTime grown = begin; end() <= wanted;) {
+      if (work_.clock.Now() > std::min(grown + kSilence, begin + kPatience)) {
+        work_.progress.Warn(
+            fmt::format("the log ends at {}; later commits of the old primary are lost",
+                        TimeText(index.End())));
+        break;
+      }
+      Pause(kPollInterval);
+      const uint64_t before = index.End();
+      ASSIGN_OR_RETURN(index, List());
+      if (index.End() > before) grown = work_.clock.Now();
+    }
+    return index;
+  }
+
+  ClusterLink& cluster_;
+  const BackupCommand& command_;
+  Workspace& work_;
+  Repository& repository_ = *work_.repository;
+  CatalogStore& catalog_ = repository_.catalog();
+  uint64_t rate_limit_ = 0;
+  std::optional<RestoreClaim> claim_;  // Keeps its address when it is read again.
+};
+
+}  // namespace
+
+absl::Status FollowLog(ClusterLink* cluster, const BackupCommand& command, Workspace* work) {
+  return Standby(cluster, &command, work).Follow();
+}
+
+absl::StatusOr<RestoreState> PromoteStandby(ClusterLink* cluster, const BackupCommand& command,
+                                            Workspace* work) {
+  return Standby(cluster, &command, work).Promote();
+}
+
+}  // namespace tikv::client
