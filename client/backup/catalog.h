@@ -52,6 +52,8 @@ struct Catalog {
   const Manifest* Find(const std::string& name) const;
   // Oldest first, and of two at one timestamp the increment first.
   std::vector<const Manifest*> ByTime() const;
+  // Of the backups up to `ts` that have this part.
+  const Manifest* LatestWith(const std::string& part, uint64_t ts) const;
   // DataLoss if an ancestor is missing.
   absl::StatusOr<Chain> ChainOf(const Manifest& last) const;
   // By name, by time, or else the latest.  Never an older state than was asked for.
@@ -90,8 +92,6 @@ struct Catalog {
   const Manifest* ParentOf(const Manifest& backup) const;
   // The full backup of each complete one that has all its ancestors, by the name of the latter.
   std::map<std::string, const Manifest*> Bases(bool with_marked) const;
-  // Of the backups up to `ts` that have this part.
-  const Manifest* LatestWith(const std::string& part, uint64_t ts) const;
   absl::Status CheckNotDamaged(const std::string& name) const;
   absl::StatusOr<RestorePoint> ChooseByTime(uint64_t ts) const;
 };

@@ -281,6 +281,17 @@ absl::StatusOr<Manifest> CreateBackup(ClusterLink* cluster, Repository* reposito
   return BackupRun(cluster, repository, &options, progress).Run();
 }
 
+absl::StatusOr<Manifest> CreateOrResume(const std::string& name, ClusterLink* cluster,
+                                        Repository* repository, BackupOptions options,
+                                        Progress* progress) {
+  ASSIGN_OR_RETURN(const Catalog named, repository->catalog().Load(cluster->id(), name));
+  const bool usable =
+      named.complete.empty() && named.damaged.empty() &&
+      (named.unfinished.empty() || repository->CheckKey(named.unfinished.at(name)).ok());
+  options.name = usable ? name : "";
+  return CreateBackup(cluster, repository, options, progress);
+}
+
 std::string ChainHolder(const Repository& repository) { return "backup-chain-" + repository.Id(); }
 
 }  // namespace tikv::client

@@ -33,6 +33,11 @@ struct BackupOptions {
 absl::StatusOr<Manifest> CreateBackup(ClusterLink* cluster, Repository* repository,
                                       const BackupOptions& options, Progress* progress);
 
+// For a caller that repeats it after an interruption.  Uses the time if the name is taken.
+absl::StatusOr<Manifest> CreateOrResume(const std::string& name, ClusterLink* cluster,
+                                        Repository* repository, BackupOptions options,
+                                        Progress* progress);
+
 // Who holds GC between the increments of a repository.
 std::string ChainHolder(const Repository& repository);
 

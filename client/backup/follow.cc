@@ -43,19 +43,23 @@ class LogWriter {
     if (parts.size() > 1)
       progress_.Note("the log has only transactional data; raw data is in the backups");
     ASSIGN_OR_RETURN(const LogIndex index, store_.List());
-    if (index.End() != 0 && !index.pieces().back().key_check.empty() &&
-        repository_.KeyCheck().empty() && !options_.backup.allow_plain)
-      return FailedPrecondition(
-          "the log is encrypted: pass --encryption-key-file, or --allow-plain to go on without "
-          "encryption");
-    return absl::OkStatus();
+    RETURN_IF_ERROR(lineage_.Load());
+    RETURN_IF_ERROR(lineage_.CheckNoOtherLog());
+    if (index.End() == 0 || lineage_.begin_ts() == 0) return absl::OkStatus();
+    const Manifest last{.name = "log", .key_check = index.pieces().back().key_check};
+    const bool ends_encryption = !last.key_check.empty() && repository_.KeyCheck().empty();
+    if (repository_.CheckKey(last).ok() && (!ends_encryption || options_.backup.allow_plain))
+      return absl::OkStatus();
+    return FailedPrecondition(
+        "the log has another encryption key. To change it, pass the old one with "
+        "--previous-encryption-key-file, and --allow-plain if there is no old or no new one");
   }
 
   absl::Status Attempt() {
     RETURN_IF_ERROR(store_.CheckClaim());
     RETURN_IF_ERROR(lineage_.Load());
     ASSIGN_OR_RETURN(const LogIndex index, store_.List());
-    position_ = index.End();
+    position_ = std::max(index.End(), lineage_.begin_ts());
     RETURN_IF_ERROR(position_ == 0 ? Begin() : ResumeOrBegin());
     ASSIGN_OR_RETURN(
         const auto watcher,
@@ -77,7 +81,8 @@ class LogWriter {
 
   absl::Status Begin() {
     ASSIGN_OR_RETURN(const Manifest backup,
-                     CreateBackup(&cluster_, &repository_, options_.backup, &progress_));
+                     CreateOrResume(fmt::format("log-start-{}", position_), &cluster_, &repository_,
+                                    options_.backup, &progress_));
     position_ = backup.ts;
     RETURN_IF_ERROR(store_.CheckClaim());
     RETURN_IF_ERROR(lineage_.Begin(backup));

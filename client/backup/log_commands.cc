@@ -69,7 +69,7 @@ absl::StatusOr<std::string> RunStandbyFollow(const Common& common, const BackupC
   ASSIGN_OR_RETURN(const auto cluster, ConnectTo(common, command));
   ExitOnSignals();
   RETURN_IF_ERROR(FollowLog(cluster.get(), command, &work));
-  return common.json() ? Indented({{"promoted", true}}) : "A promotion has taken over.\n";
+  return common.json() ? Indented({{"following", false}}) : "A promotion has taken over.\n";
 }
 
 absl::StatusOr<std::string> RunStandbyStatus(const Common& common, const BackupCommand&) {

@@ -51,6 +51,7 @@ class LogIndex {
 
   // 0 if it is empty.
   uint64_t End() const;
+  bool AtLimit() const { return End() == limit_ts_; }
   // The stretches without a gap, ascending.
   std::vector<Window> Windows() const;
   // The end of the stretch that includes `ts`, or else 0.

@@ -2,13 +2,14 @@
 
 #include "client/backup/collector.h"
 #include "client/backup/history.h"
+#include "lib/base/check.h"
 #include "lib/base/status.h"
 #include "protocol/backup.h"
 
 namespace tikv::client {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LogWriterRecord, location, writer, history, ts,
-                                                last_key, last_pair)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(LogWriterRecord, location, writer, history,
+                                                begin_ts, ts, last_key, last_pair)
 
 namespace {
 
@@ -39,7 +40,16 @@ absl::Status LogLineage::Save() {
   return absl::OkStatus();
 }
 
+absl::Status LogLineage::CheckNoOtherLog() {
+  constexpr uint64_t kMinute = uint64_t{60'000} << kLogicalBits;
+  ASSIGN_OR_RETURN(const uint64_t now, cluster_.Timestamp());
+  if (record_.location == location_ || record_.ts + kMinute < now) return absl::OkStatus();
+  return FailedPrecondition(
+      "the cluster has a continuous backup at another URL; end that with --stop");
+}
+
 absl::Status LogLineage::Resume(uint64_t ts) {
+  CHECK_GE(ts, begin_ts());
   if (record_.location != location_ || record_.ts < ts)
     return OutOfRange("PD has no record of its end, as after --stop or a rollback of volumes");
   ASSIGN_OR_RETURN(const std::string history, cluster_.ReadItem(protocol::kHistoryItem));
@@ -52,7 +62,8 @@ absl::Status LogLineage::Resume(uint64_t ts) {
 
 absl::Status LogLineage::Begin(const Manifest& backup) {
   RETURN_IF_ERROR(Load());
-  record_ = {.location = location_, .history = backup.history, .ts = backup.ts};
+  record_ = {
+      .location = location_, .history = backup.history, .begin_ts = backup.ts, .ts = backup.ts};
   position_ = backup.ts;
   return Save();
 }

@@ -11,7 +11,8 @@ struct LogWriterRecord {
   std::string location;  // Repository::Id.
   std::string writer;    // Repository::writer_id.
   std::string history;
-  uint64_t ts = 0;  // No piece ends later.
+  uint64_t begin_ts = 0;  // Earlier pieces may be of another history.
+  uint64_t ts = 0;        // No piece ends later.
   // The last row up to `ts` that was not deleted with a range since: its key in hex, or "" if there
   // is none, and the checksum of what a read finds there.
   std::string last_key;
@@ -28,7 +29,11 @@ class LogLineage {
 
   // Reads PD's record.  Call it first, and again after any error.
   absl::Status Load();
-  // Goes on with a log that ends at `ts`.  REQUIRES: GC is held there.
+  // FailedPrecondition if a log at another location is advancing.
+  absl::Status CheckNoOtherLog();
+  // Where the log at this location last began; 0 if PD knows of none.
+  uint64_t begin_ts() const { return record_.location == location_ ? record_.begin_ts : 0; }
+  // Goes on from `ts`.  REQUIRES: GC is held there, and it is not below begin_ts().
   absl::Status Resume(uint64_t ts);
   // Begins anew after this backup.
   absl::Status Begin(const Manifest& backup);

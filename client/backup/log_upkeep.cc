@@ -59,14 +59,9 @@ bool LogUpkeep::NeedsIncrement(const LogIndex& index, const Manifest& latest) {
 
 void LogUpkeep::WriteIncrement(uint64_t parent_ts) {
   BackupOptions options = options_.backup;
-  options.name = fmt::format("after-{}", parent_ts);
   options.cancelled = [this] { return stopping_.load(); };
-  absl::StatusOr<Manifest> made = CreateBackup(&cluster_, &repository_, options, &progress_);
-  if (absl::IsAlreadyExists(made.status()) &&
-      store_.CheckClaim().ok()) {  // A damaged one has the name.
-    options.name.clear();
-    made = CreateBackup(&cluster_, &repository_, options, &progress_);
-  }
+  const absl::StatusOr<Manifest> made = CreateOrResume(
+      fmt::format("after-{}", parent_ts), &cluster_, &repository_, options, &progress_);
   if (made.ok()) {
     progress_.Note(fmt::format("backup {} is complete, as of {}", made->name, TimeText(made->ts)));
   } else if (!stopping_) {

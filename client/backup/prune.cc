@@ -2,19 +2,22 @@
 
 #include <algorithm>
 
+#include "client/backup/log_store.h"
 #include "client/txn/context.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {
 namespace {
 
+bool IsRetired(uint64_t last_ts, WallTime now) {
+  return std::cmp_less_equal(PhysicalMs(last_ts), (now - std::chrono::days(7)).millis());
+}
+
 // A copy may be restored while the original lives on, and must not prune the original's backups.
 absl::Status PrunePredecessor(uint64_t cluster_id, Repository* repository,
                               const Retention& retention, WallTime now, Progress* progress) {
-  constexpr Duration kRetiredAfter = std::chrono::days(7);
   ASSIGN_OR_RETURN(Catalog catalog, repository->catalog().Load(cluster_id));
-  if (catalog.complete.empty() ||
-      std::cmp_greater(PhysicalMs(catalog.ByTime().back()->ts), (now - kRetiredAfter).millis()))
+  if (catalog.complete.empty() || !IsRetired(catalog.ByTime().back()->ts, now))
     return absl::OkStatus();
   return Prune(repository, &catalog, retention, now, false, progress).status();
 }
@@ -39,6 +42,11 @@ absl::StatusOr<std::vector<std::string>> Prune(Repository* repository, Catalog* 
       RETURN_IF_ERROR(Annotate(repository->Remove(*backup), "cannot remove backup " + name));
     catalog->complete.erase(name);
   }
+  // Until then, the log's writer knows better how far a standby may be behind.
+  const Manifest* latest = catalog->LatestWith(kTxnPart, UINT64_MAX);
+  if (!dry_run && latest != nullptr && IsRetired(catalog->log.End(), now))
+    RETURN_IF_ERROR(
+        LogStore(repository, catalog->cluster_id).RemoveUntil(catalog->log, latest->ts));
   return names;
 }
 

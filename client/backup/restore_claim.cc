@@ -149,6 +149,8 @@ absl::Status RestoreClaim::Abort(bool clear) {
     if (clear) RETURN_IF_ERROR(CheckHistory());
     state_.aborted = true;
     RETURN_IF_ERROR(TakeOver());
+    if (state_.standby)
+      RETURN_IF_ERROR(cluster_->RaiseTimestamp(std::max(state_.position, state_.pending_ts)));
     if (clear && written) {
       RETURN_IF_ERROR(ForEachRange([this](const std::string& part, const RangeSet::Range& range) {
         return ClearFenced(cluster_, part, range, fence());

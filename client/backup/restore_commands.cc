@@ -105,7 +105,7 @@ absl::StatusOr<std::string> AbortRestore(ClusterLink* cluster, const BackupComma
     return FailedPrecondition(
         "no restore into this cluster is unfinished; if PD has lost its record of one, add "
         "--keep-data");
-  RETURN_IF_ERROR(LiftFence(cluster, {}, protocol::kStandbyFenceBits | now));
+  RETURN_IF_ERROR(LiftFence(cluster, {}, protocol::kRestoreFenceBit | now));
   cluster->ReleaseGc(kRestoreGcHolder);
   return json ? Indented({{"aborted", ""}}) : "All ranges are open to clients.\n";
 }
@@ -231,6 +231,10 @@ absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand
     catalog.log = LogIndex(catalog.log.pieces(), state.log_ts);
   }
   ASSIGN_OR_RETURN(options.source, SourceOf(catalog, command));
+  if (catalog.promotion.successor != 0 && command.name.empty() && command.time.empty())
+    work.progress.Warn(
+        fmt::format("cluster {} has taken this one's place, and may have later commits",
+                    catalog.promotion.successor));
   const bool has_warned = state.sealed && state.unfinished() && !state.aborted;
   if (command.only.empty() && !has_warned)
     WarnOfMissingPart(catalog, options.source, &work.progress);

@@ -133,7 +133,7 @@ absl::StatusOr<std::vector<LogRow>> RowLoader::SortedRows() const {
 }
 
 absl::Status RowLoader::Flush() {
-  constexpr size_t kMinSliceRows = 64, kSlicesPerStore = 4, kMaxSlices = 128;
+  constexpr size_t kMinSliceRows = 64, kSlicesPerStore = 12, kMaxSlices = 128;
   if (count_ == 0) return absl::OkStatus();
   const MonotonicTime begin = cluster_.clock().Now();
   ASSIGN_OR_RETURN(const std::vector<LogRow> rows, SortedRows());

@@ -132,7 +132,8 @@ class Standby {
       if (state().token != token) return Aborted("another run has taken over");
       RETURN_IF_ERROR(claim_->CheckHistory());
       ASSIGN_OR_RETURN(const LogIndex index, List());
-      return applier.AdvanceTo(index, index.Reach(state().position));
+      RETURN_IF_ERROR(applier.AdvanceTo(index, index.Reach(state().position)));
+      return index.AtLimit() ? OwnPromotion().status() : absl::OkStatus();
     };
     for (;; Pause(kPollInterval)) {
       absl::Status status = poll();
@@ -152,6 +153,7 @@ class Standby {
       ASSIGN_OR_RETURN(marked, EndPrimarysLog());
     }
     RETURN_IF_ERROR(TakeOver(/*promoting=*/true));
+    if (!command_.detach) RETURN_IF_ERROR(OwnPromotion().status());
     // The last run may have read further before it saw the mark.
     const uint64_t end = std::max({marked, state().position, state().pending_ts});
     if (!command_.detach && end > marked)
@@ -168,23 +170,34 @@ class Standby {
     return cluster_.RaiseTimestamp(end);
   }
 
+  // FailedPrecondition if the bucket has another standby's.
+  absl::StatusOr<Promotion> OwnPromotion() {
+    ASSIGN_OR_RETURN(const Promotion found, catalog_.ReadPromotion(state().source));
+    if (found.successor == 0 || found.successor == cluster_.id()) return found;
+    return FailedPrecondition(
+        "the log has ended, because cluster {} was promoted: make a new standby of that one, or "
+        "promote this one with --detach",
+        found.successor);
+  }
+
   // Returns where.
   absl::StatusOr<uint64_t> EndPrimarysLog() {
     const uint64_t source = state().source;
-    ASSIGN_OR_RETURN(const Promotion earlier, catalog_.ReadPromotion(source));
-    if (earlier.successor == cluster_.id()) return earlier.ts;
-    if (earlier.successor != 0)
-      return FailedPrecondition(
-          "cluster {} was promoted already; --detach makes this one an independent copy",
-          earlier.successor);
+    ASSIGN_OR_RETURN(const Promotion earlier, OwnPromotion());
+    if (earlier.successor != 0) return earlier.ts;
     RETURN_IF_ERROR(CheckReadable());
     ASSIGN_OR_RETURN(const LogIndex index, AwaitLastCommits());
     const uint64_t end = index.Reach(state().position);
+    if (end < index.End())
+      return FailedPrecondition(
+          "the log has a gap after {}: restore it to reach {}, or promote with --detach",
+          TimeText(end), TimeText(index.End()));
     ASSIGN_OR_RETURN(auto latest, catalog_.Latest(source));
-    if (const uint64_t newest = std::max(latest[kTxnPart].ts, index.End()); newest > end)
+    if (const uint64_t newest = latest[kTxnPart].ts; newest > end)
       work_.progress.Warn(
           fmt::format("the standby cannot follow beyond {}, but a restore would reach {}",
                       TimeText(end), TimeText(newest)));
+    RETURN_IF_ERROR(OwnPromotion().status());
     RETURN_IF_ERROR(catalog_.WritePromotion(source, {cluster_.id(), end}));
     return end;
   }

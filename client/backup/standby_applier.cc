@@ -57,8 +57,9 @@ absl::Status StandbyApplier::ApplyRows(LogReader* log, uint64_t ts, const RangeS
 }
 
 absl::Status StandbyApplier::ApplyCopy(const RangeNote& note, uint64_t ts) {
-  // Versions above the copy's start would escape the comparison.
-  const bool aligned = std::max(state_.position, state_.pending_ts) == note.copy.parent_ts;
+  // Versions above the copy's start would escape the comparison, unless they are the copy's own.
+  const bool aligned = state_.position == note.copy.parent_ts &&
+                       (state_.pending_ts <= state_.position || state_.pending_ts == ts);
   RETURN_IF_ERROR(Announce(ts));
   bool equal = false;
   if (aligned) {

@@ -205,7 +205,16 @@ func TestContinuousBackupEndsAtARollback(t *testing.T) {
 			rollBack()
 			source.ctl("txn", "put", "c", "2")
 			source.awaitLog(writer)
+			source.awaitLog(writer)
 			contains(t, writer.kill(), want)
+			// A run that is killed before its first piece must not lead the next one to close the gap.
+			gap := fmt.Sprint(source.list(url)[1].Timestamp)
+			for _, piece := range piecesAt(url) {
+				if filepath.Base(piece) > gap {
+					must(t, os.Remove(piece))
+				}
+			}
+			contains(t, source.followInto(url).kill(), "from "+source.list(url)[1].Time)
 			target.ctl("restore", url)
 			contains(t, target.pairs(), "a 1 b 1 c 2")
 		})
@@ -224,6 +233,8 @@ func TestContinuousBackupUpkeep(t *testing.T) {
 	early := source.awaitLog(first)
 	require.Empty(t, filesWith(t, url, "confidential"))
 	source.refuses("--allow-plain", "backup", "follow", url)
+	source.refuses("another encryption key", "backup", "follow", url, key)
+	source.refuses("another URL", "backup", "follow", url+"/typo")
 	source.awaitWhile(first, "a merge", func() bool { return strings.Contains(fmt.Sprint(piecesAt(url)), "-1-") })
 
 	// A new key calls for a backup, after which the pieces before it expire.

@@ -132,8 +132,13 @@ func TestStandbyRunbook(t *testing.T) {
 	writer = standby.followInto(url)
 	third := single(t, allow(url))
 	third.awaitStandby(third.launch(third.command("standby", "follow", url)), standby.awaitLog(writer))
+	rival := single(t, allow(url))
+	applier = rival.launch(rival.command("standby", "follow", url))
+	rival.awaitStandby(applier, standby.awaitLog(writer))
 	must(t, table.Put(standby.ctx, dataset.Span(0, 120)))
 	require.NotContains(t, third.ctl("standby", "promote", url), "warning")
+	contains(t, applier.output(), "was promoted")
+	rival.refuses("was promoted", "standby", "promote", url)
 	b.check(third, promoted.Timestamp)
 	third.holds(table, third.txn())
 }

@@ -57,6 +57,11 @@ bool CommandTask::IsClosed() {
 
 void CommandTask::Start() {
   if (IsClosed()) return Read();
+  // A standby raises the safe points before it deletes a range that it will load anew.
+  if (protocol::IsStandbyFence(header_.flashback_ts)) {
+    on_caller_ = false;
+    return RefreshSafePoints([this] { CheckTimestamps(); });
+  }
   if (plan_.needs_new_format && !storage_->RequireFormat("a shared lock or a pipelined transaction",
                                                          kNewLocksFormat, command_.get())) {
     return;
@@ -307,8 +312,7 @@ void CommandTask::RefreshSafePoints(Task then) {
 }
 
 bool CommandTask::StandbyHasSnapshot() const {
-  const uint64_t position = storage_->safe_points_.standby_position();
-  return position != 0 && header_.read_ts != 0 && Finite(header_.read_ts) <= position;
+  return header_.read_ts != 0 && header_.read_ts <= storage_->safe_points_.standby_position();
 }
 
 // Clients retry a region error, or drop its text, so this answers with an abort.

@@ -73,10 +73,11 @@ TEST_F(ReplicaReadTest, AStandbyServesOnlyReadsUpToItsPosition) {
   const auto refusal = [this](uint64_t ts) {
     return Call<GetResponse>(GetAt(ts, "a")).error().abort();
   };
-  EXPECT_NE(refusal(kMaxTimestamp).find("has not reached"), std::string::npos);
+  EXPECT_NE(refusal(40).find("has not reached"), std::string::npos);
   safe_points_->standby_position = 50;
   EXPECT_EQ(Call<GetResponse>(GetAt(50, "a")).value(), "v");
-  EXPECT_NE(refusal(51).find("has not reached"), std::string::npos);
+  for (const uint64_t ts : {uint64_t{51}, kMaxTimestamp})
+    EXPECT_NE(refusal(ts).find("has not reached"), std::string::npos);
   safe_points_ = absl::UnavailableError("PD is not needed for a known position");
   EXPECT_EQ(Call<GetResponse>(GetAt(40, "a")).value(), "v");
   EXPECT_NE(Call<PrewriteResponse>(Puts(30, {"b"})).errors(0).abort().find("standby"),
