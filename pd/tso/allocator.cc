@@ -87,7 +87,7 @@ absl::Status Allocator::FollowStandby() {
   ASSIGN_OR_RETURN(const std::optional<uint64_t> position, meta::ReadStandbyPosition(store_));
   std::optional<int64_t> held_ms;
   if (position) held_ms = Timestamp::Decompose(*position).physical - protocol::kStandbyReserveMs;
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(&mutex_);
   oracle_.Hold(held_ms, clock_->Wall().millis());
   return absl::OkStatus();
 }
