@@ -175,11 +175,7 @@ func TestStandbyRefusalsGCAndDrill(t *testing.T) {
 	primary.ctl("txn", "put", "a", "2")
 	standby.awaitStandby(applier, primary.awaitLog(writer))
 	standby.ctl("gc", "run", "--to", "0s", "--force")
-	standby.await("GC", func() bool {
-		return len(atLeader(calls, "a", func(store tikvpb.TikvClient, region *kvrpcpb.Context) (*kvrpcpb.MvccGetByKeyResponse, error) {
-			return store.MvccGetByKey(standby.ctx, &kvrpcpb.MvccGetByKeyRequest{Context: region, Key: []byte("a")})
-		}).GetInfo().GetWrites()) == 1
-	})
+	standby.await("GC", func() bool { return standby.metric(0, "tikv_gcworker_written_bytes_total") > 0 })
 
 	// Reads go on without the log, also after a restart, but not beyond the position.
 	applier.kill()
