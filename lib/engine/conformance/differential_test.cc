@@ -89,8 +89,7 @@ class Differential {
       }
     }
     operations_ += a.count();
-    WriteBatch b;
-    b.Append(a);
+    WriteBatch b = a;
     Demand(rocks_.engine()->Write(&a));
     Demand(mem_.engine()->Write(&b));
   }

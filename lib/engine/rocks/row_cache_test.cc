@@ -61,7 +61,7 @@ TEST_F(RowCacheTest, LastKeyOfAHugeBatchCounts) {
   Keep("k", "old");
   WriteBatch huge;
   for (int i = 0; i < 100'000; ++i) huge.Delete(Cf::kDefault, "other");
-  huge.Append(put_);
+  huge.Put(Cf::kDefault, "k", "new");
   Write(huge);
   EXPECT_EQ(Find("k"), "(none)");
 }
