@@ -111,7 +111,7 @@ geo: programs  ## measure a cluster in three zones with delays between them; nee
 	@$(TOOLS) && go build -C e2e -o ../build/geo/geo ./geo && build/geo/geo -bin build/$(BUILD)/bin $(ARGS)
 
 chaos: test-deps  ## faults on real servers under load: MINUTES=10 SEED=n, or SCENARIO=name ROUNDS=n (ARGS=--help)
-	@$(call compile,$(BUILD),tikv-server pd-server tikv_fault check-list-append)
+	@$(call compile,$(BUILD),$(PROGRAMS) tikv_fault check-list-append)
 	@$(TOOLS) && go build -C e2e -o ../build/chaos/chaos ./process/chaos && \
 	  build/chaos/chaos --bin build/$(BUILD)/bin --out build/chaos/chaos.html $(if $(MINUTES),--minutes $(MINUTES)) \
 	  $(if $(SEED),--seed $(SEED)) $(if $(SCENARIO),--scenario $(SCENARIO)) $(if $(ROUNDS),--rounds $(ROUNDS)) $(ARGS)

@@ -26,17 +26,19 @@ const feedMemoryMiB = 512
 func startSmallFeedRig(t *testing.T, config string) *feedRig {
 	r := startFeedRig(t, cluster.Options{Stores: 1, PDConfig: "schedule.merge-schedule-limit = 0",
 		StoreConfig: fmt.Sprintf("memory-usage-limit = '%dMiB'\n", feedMemoryMiB) + cluster.NoLoadSplit + config})
-	t.Cleanup(func() {
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.c.Stores[0].Pid()))
-		r.NoError(err)
-		_, rest, _ := strings.Cut(string(status), "VmHWM:")
-		var peakKiB int
-		_, err = fmt.Sscan(rest, &peakKiB)
-		r.NoError(err)
-		t.Logf("the store's peak memory is %d MiB", peakKiB>>10)
-		r.Less(peakKiB>>10, feedMemoryMiB)
-	})
+	t.Cleanup(func() { r.Less(r.peakMiB("the store", r.c.Stores[0].Pid()), feedMemoryMiB) })
 	return r
+}
+
+func (r *feedRig) peakMiB(name string, pid int) int {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	r.NoError(err)
+	_, rest, _ := strings.Cut(string(status), "VmHWM:")
+	var peakKiB int
+	_, err = fmt.Sscan(rest, &peakKiB)
+	r.NoError(err)
+	r.t.Logf("the peak memory of %s is %d MiB", name, peakKiB>>10)
+	return peakKiB >> 10
 }
 
 func (r *feedRig) regions() (regions []*metapb.Region) {
@@ -189,16 +191,27 @@ func TestFeedOfALargeTransaction(t *testing.T) {
 	r := startSmallFeedRig(t, fmt.Sprintf("cdc.sink-memory-quota = '%dKiB'", *feedTxnKeys/8))
 	checker := r.check(feed.Options{From: r.now()})
 	r.awaitNow(checker)
+	watch, err := feed.CheckWatch(ctlPath(), r.c.PDAddrs(), []byte("k"), []byte("l"), r.now())
+	r.NoError(err)
+	defer watch.Close()
 	values := map[string][]byte{}
 	for i := range *feedTxnKeys {
 		values[fmt.Sprintf("k%09d", i)] = fmt.Append(nil, i)
 	}
 	committed := make(chan error, 1)
 	go func() { committed <- r.write(feedMode{}, 0, values) }()
+	var slowest time.Duration
 	for i := 0; len(committed) == 0; i++ {
+		begin := time.Now()
 		r.NoError(r.write(feedMode{onePhase: true}, 0, map[string][]byte{"kz": fmt.Append(nil, i)}))
+		slowest = max(slowest, time.Since(begin))
 	}
+	t.Log("the slowest write beside it took", slowest)
 	r.NoError(<-committed)
 	r.awaitNow(checker)
 	r.Greater(checker.Counts().Rows, *feedTxnKeys)
+	end := r.now()
+	r.NoError(watch.Await(r.ctx, end))
+	r.Less(r.peakMiB("the watch", watch.Pid), 160, "it keeps 64 MiB of rows")
+	r.NoError(watch.Finish(r.ctx, r.client, end))
 }

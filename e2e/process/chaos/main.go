@@ -52,7 +52,7 @@ type run struct {
 }
 
 func main() {
-	bin := flag.String("bin", "build/release/bin", "folder of pd-server, tikv-server, check-list-append and libtikv_fault.so")
+	bin := flag.String("bin", "build/release/bin", "folder of pd-server, tikv-server, tikv-ctl, check-list-append and libtikv_fault.so")
 	minutes := flag.Float64("minutes", 10, "how long")
 	seed := flag.Int64("seed", 0, "of the schedule; 0 draws one")
 	kind := flag.String("load", "raw", "raw, or txn for transactions (not with a scenario)")
@@ -166,7 +166,7 @@ func start(bin, dir string, stores int, seed int64, think, patience time.Duratio
 		r.load = startLoad(r.client, r.record, seed, think)
 	} else if r.txns, err = startTxnLoad(r.cluster.PDAddrs(), r.record, seed, think, patience); err != nil {
 		return nil, err
-	} else if r.watcher, err = startWatcher(ctx, r.cluster.PDAddrs(), r.record); err != nil {
+	} else if r.watcher, err = startWatcher(ctx, bin, r.cluster.PDAddrs(), r.record); err != nil {
 		return nil, err
 	} else if r.lists, err = startListLoad(r.cluster.PDAddrs(), lists, r.record, seed, think); err != nil {
 		return nil, err

@@ -115,6 +115,7 @@ func (r *run) summary() bool {
 	if r.transactional {
 		fmt.Println(r.txns.summary())
 		fmt.Println("change feed:", r.watcher.checker)
+		fmt.Println("tikv-ctl watch:", r.watcher.watch.Rows, "rows")
 		fmt.Println(p.ListAppend)
 	}
 	for _, m := range p.ListModes {

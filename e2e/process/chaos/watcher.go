@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -10,14 +11,15 @@ import (
 	"github.com/tikv/client-go/v2/txnkv"
 )
 
-// watcher follows the change feed of the lists, and compares it with snapshots.
+// watcher follows the lists with a consumer of TiKV's protocol and with tikv-ctl watch, and compares both with snapshots.
 type watcher struct {
 	client  *txnkv.Client
 	checker *feed.Checker
+	watch   *feed.WatchChecker
 	record  *recorder
 }
 
-func startWatcher(ctx context.Context, pdAddrs string, record *recorder) (*watcher, error) {
+func startWatcher(ctx context.Context, bin, pdAddrs string, record *recorder) (*watcher, error) {
 	client, err := txnkv.NewClient(strings.Split(pdAddrs, ","))
 	if err != nil {
 		return nil, err
@@ -27,7 +29,11 @@ func startWatcher(ctx context.Context, pdAddrs string, record *recorder) (*watch
 		return nil, err
 	}
 	options := feed.Options{Start: []byte(listRegionKey(0)), End: []byte(listRegionKey(listRegions)), From: from}
-	return &watcher{client, feed.Check(client, options, time.Second), record}, nil
+	watch, err := feed.CheckWatch(filepath.Join(bin, "tikv-ctl"), pdAddrs, options.Start, options.End, from)
+	if err != nil {
+		return nil, err
+	}
+	return &watcher{client, feed.Check(client, options, time.Second), watch, record}, nil
 }
 
 // stop waits for the last commit.  There are no faults any more.
@@ -42,6 +48,9 @@ func (w *watcher) stop() {
 		w.record.violate("change feed: %v", err)
 	} else if w.checker.Counts().Rows == 0 {
 		w.record.violate("change feed: no row has arrived")
+	}
+	if err := w.watch.Finish(ctx, w.client, now); err != nil {
+		w.record.violate("tikv-ctl watch: %v", err)
 	}
 	_ = w.checker.Close() // Await has returned its error.
 	w.client.Close()

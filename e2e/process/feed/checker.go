@@ -50,7 +50,9 @@ func Check(client *txnkv.Client, options Options, pause time.Duration) *Checker 
 func (k *Checker) Checked() uint64 { return k.checked.Load() }
 
 // Await waits until Checked has reached ts, or the checker has stopped.
-func (k *Checker) Await(ctx context.Context, ts uint64) error { return k.await(ctx, ts, k.Checked) }
+func (k *Checker) Await(ctx context.Context, ts uint64) error {
+	return awaitProgress(ctx, k.ctx, ts, k.Checked)
+}
 
 func (k *Checker) String() string {
 	counts := k.Counts()
@@ -76,11 +78,8 @@ func (k *Checker) compareNext() {
 	} else if ts == k.Checked() {
 		return
 	}
-	stored := replica{}
-	if dataset.ScanSnapshot(k.client.GetSnapshot(ts), k.options.Start, k.options.End, false, func(key, value []byte) error {
-		stored[string(key)] = value
-		return k.ctx.Err()
-	}) != nil {
+	stored, err := readReplica(k.ctx, k.client, k.options.Start, k.options.End, ts)
+	if err != nil {
 		return
 	}
 	if k.replayed == nil {
@@ -108,6 +107,14 @@ func (k *Checker) takeUpTo(ts uint64) (rows []*Row) {
 
 // replica is the values of a range at one timestamp.
 type replica map[string][]byte
+
+func readReplica(ctx context.Context, client *txnkv.Client, start, end []byte, ts uint64) (replica, error) {
+	stored := replica{}
+	return stored, dataset.ScanSnapshot(client.GetSnapshot(ts), start, end, false, func(key, value []byte) error {
+		stored[string(key)] = value
+		return ctx.Err()
+	})
+}
 
 func (r replica) apply(rows []*Row) error {
 	slices.SortFunc(rows, func(a, b *Row) int { return cmp.Compare(a.CommitTs, b.CommitTs) })

@@ -1,5 +1,6 @@
 // Package feed consumes the stores' ChangeData service as TiCDC does, and checks what arrives.  It uses
 // only kvproto's messages and client-go, and shares no code with the product's own consumer.
+// Watch runs that one, as a program.
 package feed
 
 import (
@@ -110,17 +111,17 @@ func (c *Consumer) Resolved() uint64 { return c.resolved.Load() }
 
 // Await waits until Resolved has reached ts, or the consumer has stopped.
 func (c *Consumer) Await(ctx context.Context, ts uint64) error {
-	return c.await(ctx, ts, c.Resolved)
+	return awaitProgress(ctx, c.ctx, ts, c.Resolved)
 }
 
-func (c *Consumer) await(ctx context.Context, ts uint64, progress func() uint64) error {
+func awaitProgress(ctx, running context.Context, ts uint64, progress func() uint64) error {
 	err := cluster.Poll(ctx, fmt.Sprint("the feed to reach ", ts), func() error {
-		if at := progress(); at < ts && c.ctx.Err() == nil {
+		if at := progress(); at < ts && running.Err() == nil {
 			return fmt.Errorf("it is at %d", at)
 		}
 		return nil
 	})
-	return errors.Join(err, context.Cause(c.ctx))
+	return errors.Join(err, context.Cause(running))
 }
 
 // Counts returns a copy.

@@ -55,3 +55,11 @@ func TestTheReplayFindsLostRows(t *testing.T) {
 	require.ErrorContains(t, r.compare(replica{}), `"a" is "2"`)
 	require.ErrorContains(t, r.apply([]*Row{put("a", "3", "4", 40)}), "old value")
 }
+
+func TestTheWatchCheckerFindsRepeatedAndUnorderedRows(t *testing.T) {
+	k := &WatchChecker{replayed: replica{}, last: &Row{}}
+	require.NoError(t, k.onRow(put("b", "", "1", 20)))
+	require.ErrorContains(t, k.onRow(put("b", "", "1", 20)), "follows")
+	require.ErrorContains(t, k.onRow(put("c", "", "1", 19)), "follows")
+	require.ErrorContains(t, k.onRow(put("b", "2", "3", 30)), "old value")
+}
