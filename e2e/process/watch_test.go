@@ -331,7 +331,8 @@ func TestWatchOfAnImport(t *testing.T) {
 
 func TestWatchEndsWhenItsClusterIsReplacedOrRestored(t *testing.T) {
 	t.Parallel()
-	c, folder := start(t, 1, 1), t.TempDir()
+	folder := t.TempDir()
+	c := startWith(t, cluster.Options{PDs: 1, Stores: 1, StoreConfig: fmt.Sprintf("backup.allowed-locations = [%q]", folder)})
 	checkCtl(t, c, []ctlCase{{"txn put k v", 0, "ok"}, {"backup create " + folder, 0, ""}})
 	w := startCtlWatch(t, c, "")
 	w.next()
