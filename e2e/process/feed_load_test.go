@@ -196,7 +196,8 @@ func TestFeedOfALargeTransaction(t *testing.T) {
 	defer watch.Close()
 	values := map[string][]byte{}
 	for i := range *feedTxnKeys {
-		values[fmt.Sprintf("k%09d", i)] = fmt.Append(nil, i)
+		// A million pass 32 MiB, below which client-go lets its locks expire after 20 s.
+		values[fmt.Sprintf("k%09d", i)] = fmt.Appendf(nil, "%024d", i)
 	}
 	committed := make(chan error, 1)
 	go func() { committed <- r.write(feedMode{}, 0, values) }()
