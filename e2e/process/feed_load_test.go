@@ -2,6 +2,7 @@ package process
 
 import (
 	"bytes"
+	"context"
 	"flag"
 	"fmt"
 	"os"
@@ -189,6 +190,9 @@ func awaitFeedKeys(call feed.Call, count int, subscribeAgain func(region uint64)
 // The quota is too small for the transaction's locks.
 func TestFeedOfALargeTransaction(t *testing.T) {
 	r := startSmallFeedRig(t, fmt.Sprintf("cdc.sink-memory-quota = '%dKiB'", *feedTxnKeys/8))
+	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Minute) // A million keys take minutes.
+	defer cancel()
+	r.ctx = ctx
 	checker := r.check(feed.Options{From: r.now()})
 	r.awaitNow(checker)
 	watch, err := feed.CheckWatch(ctlPath(), r.c.PDAddrs(), []byte("k"), []byte("l"), r.now())
