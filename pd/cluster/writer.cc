@@ -1,6 +1,7 @@
 #include "pd/cluster/writer.h"
 
 #include <atomic>
+#include <deque>
 #include <unordered_map>
 
 #include "lib/base/mutex.h"

@@ -111,7 +111,7 @@ TEST_P(EngineTest, BatchAppliesInOrderAndIsEmptyAfterwards) {
   EXPECT_EQ(Get("again"), "reused");
 }
 
-TEST_P(EngineTest, BatchRollsBackAndAppends) {
+TEST_P(EngineTest, BatchRollsBack) {
   batch_.Put(Cf::kDefault, "a", "1");
   const auto mark = batch_.Here();
   batch_.Put(Cf::kLock, "b", "2");
