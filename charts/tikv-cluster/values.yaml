@@ -30,6 +30,7 @@ cluster:
   # Where TikvBackups go, and what a new cluster is restored from:
   # backup: {url: "s3://backups/prod", region: eu-west-1, secretName: bucket}
   # bootstrap: {restore: {url: "s3://backups/prod", region: eu-west-1, secretName: bucket}}
+  # With `standby` in place of `restore`, it follows a continuous backup until `promote: true` is added there.
   # Encryption at rest, with the master key in that secret:
   # encryption: {secretName: master-key}
   # The zones of replicas and leaders; each zone needs a store for every replica that it is to hold:

@@ -38,13 +38,18 @@ func (k *kubernetes) fillTable(pd string) *dataset.Table {
 	return table
 }
 
+// startBucket starts an S3 server, and sets the variables that the manual's commands use.
+func (k *kubernetes) startBucket() {
+	k.Setenv("S3_ENDPOINT", minio.Start(k.T, testbed.ControlIP+":9000").Endpoint)
+	k.Setenv("AWS_ACCESS_KEY_ID", minio.AccessKey)
+	k.Setenv("AWS_SECRET_ACCESS_KEY", minio.SecretKey)
+}
+
 // TestBackups deletes a cluster's namespace, and gets every key back from the bucket alone.
 func TestBackups(t *testing.T) {
 	k := startKubernetes(t, 15*time.Minute)
 	k.usePlugin()
-	k.Setenv("S3_ENDPOINT", minio.Start(t, testbed.ControlIP+":9000").Endpoint)
-	k.Setenv("AWS_ACCESS_KEY_ID", minio.AccessKey)
-	k.Setenv("AWS_SECRET_ACCESS_KEY", minio.SecretKey)
+	k.startBucket()
 	k.sh("kubectl create namespace shop; kubectl config set-context --current --namespace=shop")
 	k.sh(readme(t, "Run it on Kubernetes")[0])
 	k.sh(readme(t, "Run it on Kubernetes")[1]) // It must leave no raw key.

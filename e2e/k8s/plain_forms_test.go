@@ -26,7 +26,7 @@ const (
 // changingForms has, for each block of a chapter, the arguments with which the plugin does the same.
 var changingForms = map[string][]string{
 	"decommission": {"$STORE", "$MEMBER"}, "evict": {"$STORE"}, "cancel": {"$STORE"}, "restart": {"$CLUSTER"},
-	"pause": {""}, "resume": {""}, "stop": {""}, "start": {""}, "backup": {"--no-wait"},
+	"pause": {""}, "resume": {""}, "stop": {""}, "start": {""}, "backup": {"--no-wait"}, "promote": {"$CLUSTER"},
 	"recover-pd": {"$MEMBER --yes"}, "rebuild-pd": {"--yes"}, "recover-quorum": {"$LOST --dry-run", "$LOST --yes"},
 }
 
@@ -175,7 +175,7 @@ func mergePatch(object, patch map[string]any) {
 
 const recoveryLog = "the affected ranges\n"
 
-// standInAPI gets, creates and patches objects, and completes every recovery at once.
+// standInAPI gets, creates and patches objects, and completes every recovery and promotion at once.
 type standInAPI struct {
 	sync.Mutex
 	objects map[string]any // By path.
@@ -199,7 +199,7 @@ func newStandInAPI() *standInAPI {
 		for _, name := range strings.Fields(names) {
 			objects[tikvPath+plural+"/"+name] = jsonObject(fmt.Sprintf(`{"apiVersion": "tikv.org/v1alpha2", "kind": %q,
 				"metadata": {"name": %q, "namespace": "default", "uid": "uid-%[2]s"},
-				"spec": {"cluster": "basic", "backup": {"url": "s3://bucket"}}}`, kind, name))
+				"spec": {"cluster": "basic", "backup": {"url": "s3://bucket"}, "bootstrap": {"standby": {"url": "s3://bucket"}}}}`, kind, name))
 		}
 	}
 	objects["/apis/tikv.org/v1alpha2"] = map[string]any{"groupVersion": "tikv.org/v1alpha2", "resources": resources}
@@ -229,6 +229,9 @@ func (s *standInAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	case r.Method == "PATCH":
 		mergePatch(object, body)
+		if spec, _ := body["spec"].(map[string]any); spec["bootstrap"] != nil {
+			object["status"] = jsonObject(`{"standby": {"phase": "Promoted"}}`)
+		}
 		if annotations, _ := metadata["annotations"].(map[string]any); annotations["tikv.org/recover"] != nil {
 			object["status"] = map[string]any{"recovery": map[string]any{"request": annotations["tikv.org/recover"], "phase": "Complete", "pod": "job"}}
 		}

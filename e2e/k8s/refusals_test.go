@@ -38,6 +38,10 @@ var refusedClusters = []struct{ metadata, spec, why string }{
 	{"name: new", "placement: {zones: [a], leaderZone: b}", "must be one of zones"},
 	{"name: new", "placement: {ranges: [{name: r, zones: [a]}]}", "needs a startKey or an endKey"},
 	{"name: new", "placement: {ranges: [{name: r, zones: [a], startKey: user}]}", "should match"},
+	{"name: new", "bootstrap: {}", "either restore or standby"},
+	{"name: new", "bootstrap: {restore: {url: /a}, standby: {url: /a}}", "either restore or standby"},
+	{"name: new", "bootstrap: {standby: {url: /a, detach: true}}", "only together with promote"},
+	{"name: still", "bootstrap: {standby: {url: /a}}", "only a new cluster"},
 	{"name: still", "tls: {secretName: keys}", "TLS cannot be enabled or disabled"},
 }
 

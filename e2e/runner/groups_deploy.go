@@ -49,6 +49,8 @@ var kubernetesGroups = []Group{
 	kubernetes("k8s-capacity", "full disks, quotas and node selectors", 7, "Capacity Constraints", "operator/reconcile/capacity operator/reconcile/preflight"),
 	kubernetes("k8s-places", "external clients, private registries and IPv6", 8, "ManagedCloud OwnMachines", "operator/spec/"),
 	kubernetes("k8s-backups", "backups and encryption", 6, "Backups", "docs/recover/backup.md"),
+	kubernetes("k8s-standby", "a continuous backup, a standby and its promotion", 8, "Standby",
+		"docs/recover/standby-kubernetes.md operator/reconcile/continuous_backup operator/reconcile/follower operator/reconcile/standby"),
 	kubernetes("k8s-recoveries", "a lost quorum and a lost PD", 7, "Recoveries", "docs/recover/lost- operator/kubectl/ docs/reference/kubectl-plugin.md"),
 	fromRelease(kubernetes("k8s-helm3", "the charts' life cycle with Helm 3", 6, "Helm3", "charts/ docs/operate/upgrading.md")),
 	withTool("helm4", fromRelease(kubernetes("k8s-helm4", "the charts' life cycle with Helm 4", 6, "Helm4", "charts/"))),

@@ -78,6 +78,7 @@ struct ScheduleSpec {
   std::optional<absl::Duration> incremental_every;
   BackupRetention retention;
   absl::Duration deadline = absl::Hours(24);
+  bool continuous = false;
 
   template <class F>
   void Fields(F& f) {
@@ -86,6 +87,7 @@ struct ScheduleSpec {
     f("timeZone", time_zone);
     f("suspend", suspend);
     f("incrementalEvery", incremental_every);
+    f("continuous", continuous);
     f("retention", retention);
     f("deadline", deadline);
   }
@@ -102,6 +104,7 @@ struct ScheduleStatus {
   absl::Time last_full_success = kNever;
   std::string restorable_from;
   std::string restorable_to;
+  FollowerStatus continuous;
 
   template <class F>
   void Fields(F& f) {
@@ -113,6 +116,7 @@ struct ScheduleStatus {
     f("lastFullSuccessTime", last_full_success);
     f("restorableFrom", restorable_from);
     f("restorableTo", restorable_to);
+    f("continuous", continuous);
   }
   friend bool operator==(const ScheduleStatus&, const ScheduleStatus&) = default;
 };

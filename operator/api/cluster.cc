@@ -17,6 +17,10 @@ absl::Status Tls::CheckLifetimes() const {
   return tikv::InvalidArgument("spec.tls.caLifetime must be at least three times the lifetime");
 }
 
+bool IsStandby(const TikvCluster& cluster) {
+  return cluster.spec.bootstrap.standby && cluster.status.standby.phase != kPromoted;
+}
+
 std::string SerializeSpec(const ClusterSpec& spec) {
   Json json = ToJson(spec);
   // Empty values are not written, and these would be read back as their defaults.
@@ -50,6 +54,11 @@ TikvCluster WithAcceptedSpec(TikvCluster cluster) {
     if (!wanted.tls) accepted->external_access = wanted.external_access;  // It may rely on TLS.
   }
   accepted->maintenance_windows = wanted.maintenance_windows;
+  // A promotion cannot wait for other edits to pass their checks.
+  if (auto& standby = accepted->bootstrap.standby; standby && wanted.bootstrap.standby) {
+    standby->promote = wanted.bootstrap.standby->promote;
+    standby->detach = wanted.bootstrap.standby->detach;
+  }
   cluster.spec = *std::move(accepted);
   return cluster;
 }

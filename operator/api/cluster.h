@@ -325,6 +325,8 @@ struct ClusterStatus {
   Rollout rollout;
   ColocationRepair colocation_repair;
   RestoreStatus restore;
+  StandbyStatus standby;
+  std::string continuous_backup;  // The schedule whose log the operator has yet to end in PD.
   RecoveryStatus recovery;
   std::vector<std::string> master_keys;  // Fingerprints of those that volumes need, newest last.
   std::vector<std::string> guarded_secrets;  // For the chart's admission policy.
@@ -350,6 +352,8 @@ struct ClusterStatus {
     f("rollout", rollout);
     f("colocationRepair", colocation_repair);
     f("restore", restore);
+    f("standby", standby);
+    f("continuousBackup", continuous_backup);
     f("recovery", recovery);
     f("masterKeys", master_keys);
     f("guardedSecrets", guarded_secrets);
@@ -367,6 +371,9 @@ struct TikvCluster {
   ClusterStatus status;
   static absl::StatusOr<TikvCluster> Parse(const Json& object);
 };
+
+// True until its promotion is complete.
+bool IsStandby(const TikvCluster& cluster);
 
 std::string SerializeSpec(const ClusterSpec& spec);
 // nullopt for an empty or damaged text.

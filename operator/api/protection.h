@@ -8,6 +8,9 @@ namespace tikv_operator::api {
 // Phases of backups, restores and recoveries.
 constexpr char kPending[] = "Pending", kRunning[] = "Running", kComplete[] = "Complete",
                kFailed[] = "Failed";
+// Those of a standby, besides kPending.
+constexpr char kLoading[] = "Loading", kFollowing[] = "Following", kPromoting[] = "Promoting",
+               kPromoted[] = "Promoted";
 
 // Where backups are, and how they are reached.
 struct BackupStorage {
@@ -66,13 +69,31 @@ struct RestoreSource : BackupStorage {
   friend bool operator==(const RestoreSource&, const RestoreSource&) = default;
 };
 
+// The continuous backup that a new cluster follows until it is promoted.
+struct StandbySource : BackupStorage {
+  std::string cluster_id;
+  bool promote = false;
+  bool detach = false;  // The promotion leaves the storage and the primary's backups alone.
+
+  template <class F>
+  void Fields(F& f) {
+    BackupStorage::Fields(f);
+    f("clusterID", cluster_id);
+    f("promote", promote);
+    f("detach", detach);
+  }
+  friend bool operator==(const StandbySource&, const StandbySource&) = default;
+};
+
 // How a new cluster gets its data.
 struct Bootstrap {
   std::optional<RestoreSource> restore;
+  std::optional<StandbySource> standby;
 
   template <class F>
   void Fields(F& f) {
     f("restore", restore);
+    f("standby", standby);
   }
   friend bool operator==(const Bootstrap&, const Bootstrap&) = default;
 };
@@ -118,6 +139,32 @@ struct RestoreStatus : JobStatus {
     f("time", time);
   }
   friend bool operator==(const RestoreStatus&, const RestoreStatus&) = default;
+};
+
+// Of a job that writes or applies a backup log.  Its message is its last error.
+struct FollowerStatus : JobStatus {
+  absl::Time time = kNever;  // Up to which it has all commits.
+  std::optional<int64_t> lag_seconds;
+
+  template <class F>
+  void Fields(F& f) {
+    JobStatus::Fields(f);
+    f("time", time);
+    f("lagSeconds", lag_seconds);
+  }
+  friend bool operator==(const FollowerStatus&, const FollowerStatus&) = default;
+};
+
+// Of spec.bootstrap.standby.
+struct StandbyStatus : FollowerStatus {
+  std::optional<bool> detached;
+
+  template <class F>
+  void Fields(F& f) {
+    FollowerStatus::Fields(f);
+    f("detached", detached);
+  }
+  friend bool operator==(const StandbyStatus&, const StandbyStatus&) = default;
 };
 
 // On a TikvCluster: a RecoveryRequest as JSON.  Each value is carried out once.

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "operator/kube/testing/test_cluster.h"
+#include "operator/kubectl/jobs.h"
 
 namespace tikv_operator::kubectl {
 namespace {
@@ -70,6 +71,18 @@ TEST_F(CommandsTest, TellsTheOperatorByAnnotations) {
   ASSERT_TRUE(commands_.Restart("basic", kNow).ok());
   EXPECT_EQ(Annotation(api::kTikvClusters, "basic", "tikv.org/restarted-at"),
             api::FormatTime(kNow));
+}
+
+TEST_F(CommandsTest, TellsStandbysFromOtherClusters) {
+  EXPECT_TRUE(absl::IsFailedPrecondition(Promote(&commands_, "basic", {}).status()));
+  Json standby = Json::parse(R"({"spec": {"bootstrap": {"standby": {"url": "s3://b"}}}, "status":
+      {"standby": {"phase": "Following", "lagSeconds": 4, "time": "2027-01-15T08:00:00Z"}}})");
+  Put(api::kTikvClusters, "second", standby);
+  EXPECT_NE(commands_.Status("second", kNow).value().find("standby: Following, 4s behind"),
+            std::string::npos);
+  standby["status"]["standby"]["phase"] = "Promoted";
+  Put(api::kTikvClusters, "third", standby);
+  EXPECT_EQ(Promote(&commands_, "third", {}).value(), "third has been promoted already\n");
 }
 
 TEST_F(CommandsTest, NamesWhatIsMissing) {

@@ -72,6 +72,18 @@ absl::StatusOr<std::string> RequestRecovery(Commands* commands, const std::strin
           fmt::format("{}\nThe log of pod {} has the details.\n", status.message, status.pod));
 }
 
+api::JobStatus PromotionOf(const api::TikvCluster& cluster) {
+  const api::StandbyStatus& status = cluster.status.standby;
+  if (status.phase == api::kPromoted) return {api::kComplete};
+  if (status.phase != api::kPromoting) {
+    if (cluster.status.observed_generation < cluster.meta.generation) return {};
+    if (!cluster.spec.bootstrap.standby || !cluster.spec.bootstrap.standby->promote)
+      return {api::kFailed, "an edit has removed spec.bootstrap.standby.promote again"};
+  }
+  return {api::kRunning, status.message.empty() ? "" : status.message + " (the operator retries)",
+          status.progress};
+}
+
 }  // namespace
 
 absl::StatusOr<std::string> BackUp(Commands* commands, const std::string& cluster,
@@ -95,6 +107,30 @@ absl::StatusOr<std::string> BackUp(Commands* commands, const std::string& cluste
   }));
   return fmt::format("backup {} is complete: {}, as of {}, {}\n", status.name, status.type,
                      status.time, tikv::HumanBytes(static_cast<uint64_t>(status.bytes)));
+}
+
+absl::StatusOr<std::string> Promote(Commands* commands, const std::string& cluster,
+                                    const JobOptions& options) {
+  ASSIGN_OR_RETURN(api::TikvCluster standby, ManagedCluster(commands, cluster));
+  const std::string name = standby.meta.name;
+  const api::StandbyStatus& status = standby.status.standby;
+  if (status.phase == api::kPromoted) return name + " has been promoted already\n";
+  if (!api::IsStandby(standby))
+    return tikv::FailedPrecondition("{} is not a standby: it has no spec.bootstrap.standby", name);
+  api::Json patch;
+  patch["spec"]["bootstrap"]["standby"]["promote"] = true;
+  if (options.detach) patch["spec"]["bootstrap"]["standby"]["detach"] = true;
+  RETURN_IF_ERROR(
+      commands->client()->Merge({&api::kTikvClusters, commands->ns(), name}, patch).status());
+  RETURN_IF_ERROR(FollowJob([&]() -> absl::StatusOr<api::JobStatus> {
+    ASSIGN_OR_RETURN(standby, Fetch<api::TikvCluster>(commands, name));
+    return PromotionOf(standby);
+  }));
+  return fmt::format("{} is promoted and accepts writes{}\n{}", name,
+                     status.time == api::kNever
+                         ? ""
+                         : "; it has all commits up to " + api::FormatTime(status.time),
+                     status.message.empty() ? "" : "warning: " + status.message + "\n");
 }
 
 absl::StatusOr<std::string> RecoverQuorum(Commands* commands, const JobOptions& options,

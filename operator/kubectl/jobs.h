@@ -13,10 +13,14 @@ struct JobOptions {
   std::vector<std::string> lost_stores;
   bool dry_run = false;
   bool confirmed = false;
+  bool detach = false;
 };
 
 absl::StatusOr<std::string> BackUp(Commands* commands, const std::string& cluster,
                                    const JobOptions& options, absl::Time now);
+// Succeeds, and changes nothing, if the standby has been promoted already.
+absl::StatusOr<std::string> Promote(Commands* commands, const std::string& cluster,
+                                    const JobOptions& options);
 // REQUIRES: a lost store is named.
 absl::StatusOr<std::string> RecoverQuorum(Commands* commands, const JobOptions& options,
                                           absl::Time now);

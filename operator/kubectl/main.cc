@@ -55,6 +55,11 @@ void AddJobs(CLI::App* app, Request* r) {
   backup->add_flag("--incremental", job.incremental, "Only the changes since the latest backup");
   backup->add_flag("--no-wait", job.no_wait, "Only create the TikvBackup");
 
+  Add(app, r, "promote", "Make a standby accept writes, for good", "The standby's TikvCluster",
+      true, [r](Commands* c, absl::Time) { return Promote(c, r->name, r->job); })
+      ->add_flag("--detach", job.detach,
+                 "Leave the bucket and the primary's backups alone: for a drill, or a lost bucket");
+
   CLI::App* quorum = app->add_subcommand(
       "recover-quorum", "Make regions serve again after most of their replicas are lost");
   quorum->add_option("stores", job.lost_stores, "The lost stores, as named by `status`")

@@ -22,6 +22,7 @@ constexpr std::pair<const char*, const char*> kPdTopics[] = {
     {"placement-status", "/pd/api/v1/config/placement-status"},
     {"replication-mode", "/pd/api/v1/replication_mode/status"},
     {"gc", "/pd/api/v1/gc/status"},
+    {"backup", "/pd/api/v1/backup/status"},
     {"hot-stores", "/pd/api/v1/hotspot/stores"},
     {"region-health", "/pd/api/v2/regions/health"},
     {"first-regions", "/pd/api/v1/regions/key?key=&limit=256"}};

@@ -82,6 +82,14 @@ std::string TidbServers(const View& view) {
   return fmt::format("\nTiDB {}, address {}\n", status.tidb->shown, status.tidb_address);
 }
 
+std::string StandbyLine(const View& view) {
+  const api::StandbyStatus& status = view.cluster.status.standby;
+  if (!api::IsStandby(view.cluster) || status.phase.empty()) return "";
+  if (!status.lag_seconds) return fmt::format("standby: {}\n", status.phase);
+  return fmt::format("standby: {}, {} behind, at {}\n", status.phase,
+                     Age(absl::Seconds(*status.lag_seconds)), api::FormatTime(status.time));
+}
+
 std::string Events(const View& view, absl::Time now) {
   if (view.events.empty()) return "";
   std::vector<View::Event> sorted = view.events;
@@ -141,8 +149,8 @@ std::string Format(const View& view, absl::Time now) {
                      view.cluster.meta.ns, view.cluster.meta.name, is_ready ? "ready" : "not ready",
                      status.version.empty() ? "(none yet)" : status.version, status.pd.shown,
                      status.stores.shown, status.pd_address) +
-         CurrentStep(view, now) + Conditions(view) + "\n" + Members(view) + "\n" +
-         FormatStores(view) + TidbServers(view) + Events(view, now);
+         StandbyLine(view) + CurrentStep(view, now) + Conditions(view) + "\n" + Members(view) +
+         "\n" + FormatStores(view) + TidbServers(view) + Events(view, now);
 }
 
 }  // namespace tikv_operator::kubectl

@@ -38,7 +38,7 @@ void AddScheduleSamples(const reconcile::Observed& seen, const api::TikvBackupSc
   samples->AddGauge("tikv_cluster_full_backup_age_seconds",
                     "Time since a schedule's last successful full backup, or since its creation.",
                     labels, age(schedule.status.last_full_success));
-  if (schedule.spec.suspend || seen.cluster.spec.stopped) return;
+  if (schedule.spec.suspend || seen.cluster.spec.stopped || api::IsStandby(seen.cluster)) return;
   samples->AddGauge("tikv_cluster_backup_failing",
                     "1 if a schedule's last backup, or its last full backup, has failed.", labels,
                     BackupsFail(seen, schedule) ? 1 : 0);

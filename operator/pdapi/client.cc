@@ -56,6 +56,8 @@ Request ToRequest(const SetGcLifetime& c) {
   return {"POST", "gc/lifetime", {{"lifetime", absl::FormatDuration(c.lifetime)}}};
 }
 
+Request ToRequest(const EndBackupLog&) { return {"DELETE", "backup/log", nullptr, 404}; }
+
 Request ToRequest(const SetRules& c) {
   return {"POST", "config/placement-rule/" + c.bundle.group, api::ToJson(c.bundle)};
 }
@@ -116,6 +118,7 @@ class PictureReader {
     RETURN_IF_ERROR(Get({"GET", "maintenance", nullptr, 404, "v2"}, ReadMaintenance));
     RETURN_IF_ERROR(Get({"GET", "regions/health", nullptr, 404, "v2"}, ReadRegionHealth));
     RETURN_IF_ERROR(GetIfThere("cluster/format", ReadFormat));
+    RETURN_IF_ERROR(GetIfThere("backup/status", ReadLogPositions));
     TakeStopObstacles();
     RETURN_IF_ERROR(TakeTroubles());
     RETURN_IF_ERROR(GetIfThere("config/placement-status?limit=1", ReadPlacement));

@@ -124,6 +124,18 @@ TEST_F(PdApi, SeesTheHealthOfRegionsIfPdReportsIt) {
   EXPECT_EQ(health.colocated[0].value, "a");
 }
 
+TEST_F(PdApi, SeesLogPositions) {
+  pd_.Answer("GET stores?state=0&state=1&state=2", R"({"stores": []})");
+  pd_.Answer("GET regions/check/down-peer", "{}");
+  EXPECT_FALSE(Look(&http_, pd_.url(), absl::Now())->standby.has_value());
+  pd_.Answer("GET backup/status", R"({"standby": {"timestamp": "0", "readable": false},
+      "log": {"timestamp": "524288000", "time": "1970-01-01T00:00:02.000Z", "lag_seconds": 1.5}})");
+  const Picture picture = Look(&http_, pd_.url(), absl::Now()).value();
+  EXPECT_EQ(picture.standby.value().time, absl::InfinitePast());
+  EXPECT_EQ(picture.backup_log.value().time, absl::FromUnixSeconds(2));
+  EXPECT_EQ(picture.backup_log.value().lag_seconds, 1.5);
+}
+
 TEST_F(PdApi, SeesWhatKeepsStoresFromStopping) {
   pd_.Answer("GET stores?state=0&state=1&state=2",
              R"({"stores": [{"store": {"id": 4, "state_name": "Up"},
@@ -210,6 +222,7 @@ TEST_F(PdApi, AsksAndMayRepeatItself) {
            Case{EndMaintenance{{"a", "b"}}, "DELETE v2/maintenance/a/b", "", 404},
            Case{SetRules{{"g", 1, true}}, "POST config/placement-rule/g",
                 R"({"group_id":"g","group_index":1,"group_override":true})", 200},
+           Case{EndBackupLog{}, "DELETE backup/log", "", 404},
            Case{DeleteRules{"g"}, "DELETE config/placement-rule/g", "", 200},
            Case{SetGcLifetime{absl::Hours(24)}, "POST gc/lifetime", R"({"lifetime":"24h"})", 200},
            Case{SetReplication{5, {"zone", "host"}}, "POST config/replicate",

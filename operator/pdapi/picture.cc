@@ -26,6 +26,7 @@ struct Describer {
     return "BeginMaintenance " + c.task.id;
   }
   std::string operator()(const EndMaintenance& c) const { return "EndMaintenance " + c.task.id; }
+  std::string operator()(const EndBackupLog&) const { return "EndBackupLog"; }
 
   static std::string Of(const char* name, uint64_t id) { return fmt::format("{} {}", name, id); }
 };

@@ -78,6 +78,20 @@ struct RegionHealth {
   int64_t fewest_voters = 0;                // Of any region.
 };
 
+// How far a backup log has been written, or applied.
+struct LogPosition {
+  absl::Time time = absl::InfinitePast();  // So until there is a first position.
+  double lag_seconds = 0;
+  bool readable = false;  // Of a standby.
+
+  template <class F>
+  void Fields(F& f) {
+    f("time", time);
+    f("lag_seconds", lag_seconds);
+    f("readable", readable);
+  }
+};
+
 // All of it at one time.
 struct Picture {
   absl::Time taken;
@@ -101,6 +115,7 @@ struct Picture {
   std::optional<PlacementStatus> placement;           // Older PDs have no placement rules.
   bool rules_disabled = false;                        // enable-placement-rules is false.
   std::optional<std::vector<RuleBundle>> rules;       // On request, if PD applies them.
+  std::optional<LogPosition> backup_log, standby;     // If the cluster has one, or is one.
 };
 
 // Moves the leaders off a store and keeps them off.
@@ -143,6 +158,9 @@ struct SetGcLifetime {
   absl::Duration lifetime;
 };
 
+// Ends a continuous backup, and with it its hold on garbage collection.
+struct EndBackupLog {};
+
 // Replaces one group of placement rules.
 struct SetRules {
   RuleBundle bundle;
@@ -165,7 +183,7 @@ struct EndMaintenance {
 // BeginMaintenance.
 using Call = std::variant<EvictLeaders, StopEvicting, RemoveStore, KeepStore, SetLabels,
                           RemoveMember, TransferLeader, SetReplication, SetGcLifetime, SetRules,
-                          DeleteRules, BeginMaintenance, EndMaintenance>;
+                          DeleteRules, BeginMaintenance, EndMaintenance, EndBackupLog>;
 
 // "EvictLeaders 4", for logs.
 std::string Describe(const Call& call);

@@ -149,6 +149,11 @@ void ReadRules(const Reader& answer, Picture* picture) {
   }
 }
 
+void ReadLogPositions(const Reader& answer, Picture* picture) {
+  answer("log", picture->backup_log);
+  answer("standby", picture->standby);
+}
+
 void ReadProgress(uint64_t store, const Reader& answer, Picture* picture) {
   picture->removals[store] = {answer.Get<double>("progress"), answer.Get<double>("left_seconds")};
 }

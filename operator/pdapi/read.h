@@ -20,6 +20,7 @@ void ReadPlacement(const api::Reader& answer, Picture* picture);      // config/
 void ReadRules(const api::Reader& answer, Picture* picture);          // config/placement-rule
 void ReadStopObstacles(const api::Reader& answer, Picture* picture);  // stores/ok-to-stop
 void ReadFormat(const api::Reader& answer, Picture* picture);         // cluster/format
+void ReadLogPositions(const api::Reader& answer, Picture* picture);   // backup/status
 void ReadProgress(uint64_t store, const api::Reader& answer, Picture* picture);
 
 }  // namespace tikv_operator::pdapi

@@ -154,6 +154,8 @@ absl::Status CheckProtection(const Pass& pass, const api::ClusterSpec& wanted) {
         "spec.bootstrap.restore cannot be removed before it has finished: correct it, or create "
         "the cluster anew");
   }
+  if (api::IsStandby(pass.cluster) && !wanted.bootstrap.standby)
+    return tikv::InvalidArgument("spec.bootstrap.standby cannot be removed before the promotion");
   RETURN_IF_ERROR(spec::CheckStorages(wanted));
   for (const api::BackupStorage* storage : spec::StoragesOf(wanted)) {
     RETURN_IF_ERROR(pass.CheckTemplate("backup storage", {.pod = storage->pod}));

@@ -128,12 +128,14 @@ std::map<spec::Reference, bool> DependenciesOf(const api::TikvCluster& cluster) 
   // A node may have the image, or credentials of its own.
   for (const auto& secret : wanted.image_pull_secrets) add({"Secret", secret.name}, false);
   if (wanted.tidb) add_template(wanted.tidb->pod, false);
-  if (wanted.backup) {
-    add({"Secret", wanted.backup->secret_name}, false);
-    add(KeyIn(wanted.backup->encryption_secret_name), false);
-    add(KeyIn(wanted.backup->previous_encryption_secret_name), false);
-    add_template(wanted.backup->pod, false);
-  }
+  const auto add_storage = [&](const api::BackupStorage& storage) {
+    add({"Secret", storage.secret_name}, false);
+    add(KeyIn(storage.encryption_secret_name), false);
+    add(KeyIn(storage.previous_encryption_secret_name), false);
+    add_template(storage.pod, false);
+  };
+  if (wanted.backup) add_storage(*wanted.backup);
+  if (wanted.bootstrap.standby && api::IsStandby(cluster)) add_storage(*wanted.bootstrap.standby);
   return out;
 }
 

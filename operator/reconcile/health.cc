@@ -107,6 +107,7 @@ Finding IsAvailable(const Pass& pass) {
   if (pass.cluster.spec.stopped) return {false, "Stopped", "spec.stopped is true"};
   if (pass.IsRestoring()) return {false, "Restoring", "spec.bootstrap.restore has not finished"};
   if (!pass.seen.pd) return {false, "PdUnreachable", pass.seen.pd_error};
+  if (pass.IsUnreadableStandby()) return {false, "StandbyNotReadable", "see status.standby"};
   int64_t up = 0, away = 0;
   for (const Store& store : pass.stores) {
     if (store.pd == nullptr || store.removed) continue;

@@ -60,14 +60,21 @@ void ObserveJob(const Pass& pass, const api::Pod& pod, Job* job) {
   }
 }
 
-void StartJob(Pass& pass, const std::string& prefix, const api::Json& pod, Job* job) {
-  for (const api::Pod& other : pass.seen.pods) {
-    if (!IsJob(other) || !other.meta.name.starts_with(prefix) || other.ended() ||
-        IsStranded(pass, other))
-      continue;
-    job->message = fmt::format("waiting for pod {} to end", other.meta.name);
+std::string JobPrefix(const Pass& pass, const std::string& kind) {
+  return fmt::format("{}-{}-", pass.cluster.meta.name, kind);
+}
+
+void StartJob(Pass& pass, const JobRequest& request, Job* job) {
+  if (!request.awaited.empty()) {
+    job->message = "waiting for " + request.awaited;
     return;
   }
+  if (const api::Pod* other = LiveJobPod(pass, request.kind)) {
+    job->message = fmt::format("waiting for pod {} to end", other->meta.name);
+    return;
+  }
+  const api::Json pod =
+      spec::CtlPod(pass.cluster, job->name, request.args, request.storage, request.role);
   pass.BeginTask(job->name);
   pass.Do(Apply{pod, spec::WithoutDefaultRequests(pod)});
   if (const std::optional<Failure> failure = pass.TakeFailure(job->name)) {
@@ -78,22 +85,30 @@ void StartJob(Pass& pass, const std::string& prefix, const api::Json& pod, Job* 
 
 }  // namespace
 
-Job RunJob(Pass& pass, const std::string& kind, const std::string& identity,
-           const std::vector<std::string>& args, const api::BackupStorage* storage) {
+const api::Pod* LiveJobPod(const Pass& pass, const std::string& kind) {
+  const std::string prefix = JobPrefix(pass, kind);
+  for (const api::Pod& pod : pass.seen.pods) {
+    if (IsJob(pod) && pod.meta.name.starts_with(prefix) && !pod.ended() && !IsStranded(pass, pod))
+      return &pod;
+  }
+  return nullptr;
+}
+
+Job RunJob(Pass& pass, const JobRequest& request) {
   const api::Json wanted =
-      api::Json::array({identity, args, storage == nullptr ? nullptr : api::ToJson(*storage)});
-  const std::string prefix = fmt::format("{}-{}-", pass.cluster.meta.name, kind);
+      api::Json::array({request.identity, request.args,
+                        request.storage == nullptr ? nullptr : api::ToJson(*request.storage)});
   Job job;
   job.phase = api::kPending;
-  job.name = prefix + spec::HashOf(wanted.dump());
+  job.name = JobPrefix(pass, request.kind) + spec::HashOf(wanted.dump());
   job.pod = FindByName(pass.seen.pods, job.name);
   pass.job_pods.insert(job.name);
-  pass.Wait(absl::Seconds(3));
   if (job.pod == nullptr) {
-    StartJob(pass, prefix, spec::CtlPod(pass.cluster, job.name, args, storage), &job);
+    StartJob(pass, request, &job);
   } else if (!job.pod->meta.being_deleted()) {
     ObserveJob(pass, *job.pod, &job);
   }
+  if (!request.endless || job.phase != api::kRunning) pass.Wait(absl::Seconds(3));
   pass.BeginTask();
   return job;
 }
@@ -113,6 +128,20 @@ std::string WhyNotTransfer(const Pass& pass, const api::BackupStorage& storage) 
       return store.meta.name + " to restart, so that it may use the storage";
   }
   return "";
+}
+
+std::string WhyNotLoad(const Pass& pass, const api::BackupStorage& storage) {
+  for (const Store& store : pass.stores) {
+    if (store.id.empty() && !store.leaving()) return store.meta.name + " to be up";
+  }
+  return WhyNotTransfer(pass, storage);
+}
+
+std::string WhyNoBackups(const Pass& pass) {
+  if (!pass.cluster.spec.backup) return "the cluster to have spec.backup";
+  if (pass.cluster.spec.stopped) return "the cluster to be started";
+  if (pass.IsRestoring()) return "the cluster to be restored";
+  return api::IsStandby(pass.cluster) ? "the standby to be promoted" : "";
 }
 
 void DeleteOldJobs(Pass& pass) {

@@ -40,13 +40,14 @@ class Jobs : public testing::Test {
     seen_.now += time;
     for (int pass = 0; pass < 5; ++pass) {
       for (const Action& action : ActionsOf(seen_)) {
+        done_ += Describe(action) + "\n";
         Mirror(action, &seen_.pods);
         Mirror(action, &seen_.backups);
         MirrorStatus(action, &seen_.cluster);
         for (auto& backup : seen_.backups) MirrorStatus(action, &backup);
         for (auto& schedule : seen_.schedules) MirrorStatus(action, &schedule);
       }
-      ASSERT_LE(Running().size(), 1u);
+      ASSERT_LE(Running().size(), max_running_);
     }
   }
   std::vector<api::Pod*> Running() {
@@ -83,6 +84,8 @@ class Jobs : public testing::Test {
   Observed seen_;
   std::string args_;  // Of the latest pod.
   std::string pod_;
+  std::string done_;  // All actions.
+  size_t max_running_ = 1;
   int made_ = 0;
 };
 
@@ -221,6 +224,218 @@ TEST_F(Jobs, ARestoreNeverFallsBackToAnEmptyCluster) {
   EXPECT_THAT(Shown("Available"), testing::StartsWith("False"));
   End(0);
   EXPECT_EQ(Shown("Ready"), "True: ");
+}
+
+class ContinuousBackup : public Jobs {
+ protected:
+  void Begin() {
+    Schedule("yearly", "0 0 1 7 *").continuous = true;
+    After(absl::Seconds(1));
+    EXPECT_EQ(status().progress, "waiting for the first backup");
+    EXPECT_THAT(args_, testing::HasSubstr("--new-chain"));
+    End(0);
+    Running().at(0)->runs = true;
+    Advance(2);
+  }
+  // One second on.
+  void Advance(double lag) {
+    seen_.pd.value().backup_log = {seen_.now - absl::Seconds(lag), lag};
+    After(absl::Seconds(1));
+  }
+  const api::FollowerStatus& status() { return seen_.schedules.at(0).status.continuous; }
+};
+
+TEST_F(ContinuousBackup, ShowsItsLagWithFewWrites) {
+  Begin();
+  EXPECT_EQ(args_, R"(["backup","follow","s3://bucket"])");
+  EXPECT_THAT(pod_, testing::ContainsRegex("512Mi.*/tmp.*emptyDir"));
+  EXPECT_EQ(status().phase, api::kRunning);
+  done_.clear();
+  for (int i = 0; i < 25; ++i) {
+    seen_.logs[Running().at(0)->meta.uid] = "line " + std::to_string(i);
+    Advance(1 + i % 4);
+  }
+  EXPECT_THAT(done_, testing::Not(testing::HasSubstr("TikvBackupSchedule")));
+  EXPECT_EQ(status().lag_seconds, 2);
+  Advance(45);
+  EXPECT_EQ(status().lag_seconds, 45);
+  EXPECT_EQ(status().progress, "line 24");
+}
+
+TEST_F(ContinuousBackup, RunsBesideBackupsAndWithoutPd) {
+  Begin();
+  max_running_ = 2;
+  seen_.backups.push_back({.meta = {.name = "now", .uid = "now", .created = seen_.now}});
+  After(absl::Seconds(1));
+  seen_.pd.reset();
+  After(absl::Seconds(1));
+  EXPECT_EQ(Running().size(), 2u);
+}
+
+TEST_F(ContinuousBackup, ShowsAnErrorUntilItRunsAgain) {
+  Begin();
+  End(1, "tikv-ctl: a standby was promoted\n");
+  EXPECT_TRUE(Running().empty());
+  After(absl::Seconds(15));
+  EXPECT_THAT(seen_.schedules[0].status.message, testing::EndsWith("was promoted"));
+  EXPECT_EQ(Shown("Blocked"), "True: tikv-ctl: a standby was promoted");
+  EXPECT_EQ(Shown("Ready"), "True: ");
+  Running().at(0)->runs = true;
+  Advance(2);
+  EXPECT_EQ(Shown("Blocked"), "False: ");
+}
+
+TEST_F(ContinuousBackup, GetsANewPodForNewSettingsOrALostNode) {
+  Begin();
+  seen_.cluster.spec.backup.value().only = "txn";
+  After(absl::Seconds(1));
+  EXPECT_THAT(args_, testing::ContainsRegex("follow.*--only=txn"));
+  const std::string uid = Running().at(0)->meta.uid;
+  Running().at(0)->node = "lost";
+  seen_.nodes.push_back({.meta = {.name = "lost"}});
+  After(absl::Minutes(1));
+  EXPECT_NE(Running().at(0)->meta.uid, uid);
+  seen_.cluster.spec.version = "2";
+  seen_.cluster.meta.annotations[kSkipPreflightAnnotation] = "true";
+  After(absl::Seconds(1));
+  EXPECT_THAT(pod_, testing::ContainsRegex("follow.*pd-server:2"));
+  EXPECT_THAT(done_, testing::Not(testing::HasSubstr("EndBackupLog")));
+}
+
+TEST_F(ContinuousBackup, OutlastsASuspensionAndAStop) {
+  Begin();
+  seen_.schedules[0].spec.suspend = true;
+  Advance(2);
+  EXPECT_EQ(status().phase, api::kRunning);
+  seen_.cluster.spec.stopped = true;
+  Advance(2);
+  EXPECT_EQ(status().phase, api::kPending);
+  EXPECT_EQ(status().lag_seconds, std::nullopt);
+  EXPECT_THAT(done_, testing::Not(testing::HasSubstr("EndBackupLog")));
+}
+
+TEST_F(ContinuousBackup, EndsOnlyItsOwnLog) {
+  Advance(2);
+  Begin();
+  EXPECT_THAT(done_, testing::Not(testing::HasSubstr("EndBackupLog")));
+  seen_.schedules.clear();
+  After(absl::Seconds(1));
+  EXPECT_TRUE(Running().empty());
+  EXPECT_THAT(done_, testing::HasSubstr("EndBackupLog"));
+  EXPECT_LT(done_.find("Delete Pod default/basic-log-"), done_.find("EndBackupLog"));
+  EXPECT_EQ(seen_.cluster.status.continuous_backup, "yearly");
+  seen_.pd.value().backup_log.reset();
+  After(absl::Seconds(1));
+  EXPECT_EQ(seen_.cluster.status.continuous_backup, "");
+}
+
+constexpr char kTakenOver[] = "{\n  \"following\": false\n}\n";
+
+class Standby : public Jobs {
+ protected:
+  void SetUp() override {
+    Jobs::SetUp();
+    seen_.cluster.spec.bootstrap.standby.emplace().url = "s3://bucket";
+    After(absl::Seconds(1));
+    Running().at(0)->runs = true;
+    Report({});
+  }
+  void Report(const pdapi::LogPosition& position) {
+    seen_.pd.value().standby = position;
+    After(absl::Seconds(1));
+  }
+  api::StandbySource& source() { return seen_.cluster.spec.bootstrap.standby.value(); }
+  const api::StandbyStatus& status() { return seen_.cluster.status.standby; }
+};
+
+TEST_F(Standby, IsReadyWhileItCanBeRead) {
+  EXPECT_EQ(args_, R"(["--output=json","standby","follow","s3://bucket"])");
+  EXPECT_EQ(status().phase, api::kLoading);
+  EXPECT_THAT(Shown("Ready"), testing::StartsWith("False"));
+  Report({seen_.now, 4, true});
+  EXPECT_EQ(status().phase, api::kFollowing);
+  EXPECT_EQ(status().lag_seconds, 4);
+  End(1, "tikv-ctl: wrong key\n");
+  EXPECT_EQ(Shown("Blocked"), "True: tikv-ctl: wrong key");
+  EXPECT_EQ(Shown("Ready"), "True: ");
+  Report({seen_.now, 4, false});
+  EXPECT_THAT(Shown("Ready"), testing::StartsWith("False"));
+  EXPECT_THAT(Shown("Available"), testing::StartsWith("False"));
+  seen_.cluster.spec.bootstrap = {};
+  After(absl::Seconds(1));
+  EXPECT_THAT(Shown("Blocked"), testing::HasSubstr("cannot be removed"));
+}
+
+TEST_F(Standby, BackupsAndTidbWaitForThePromotion) {
+  Schedule("hourly", "0 * * * *").continuous = true;
+  seen_.cluster.spec.tidb.emplace().image = "tidb:8";
+  Report({seen_.now, 4, true});
+  EXPECT_EQ(Shown("Ready"), "True: ");
+  EXPECT_TRUE(seen_.backups.empty());
+  EXPECT_THAT(done_, testing::Not(testing::HasSubstr("basic-tidb")));
+  source().promote = true;
+  After(absl::Seconds(1));
+  End(0, "{\n  \"time\": \"1970-01-01T00:00:09.5Z\"\n}\n");
+  EXPECT_EQ(status().time, absl::FromUnixSeconds(9));
+  EXPECT_EQ(seen_.backups.size(), 1u);
+  EXPECT_THAT(done_, testing::HasSubstr("basic-tidb"));
+}
+
+TEST_F(Standby, APromotionWaitsOnlyForTheFirstBackup) {
+  source().promote = true;
+  seen_.cluster.spec.pd.replicas = 2;  // Refused.
+  After(absl::Seconds(1));
+  EXPECT_EQ(status().phase, api::kLoading);
+  Report({seen_.now, 4, false});
+  EXPECT_EQ(args_, R"(["--output=json","standby","promote","s3://bucket"])");
+}
+
+TEST_F(Standby, TheOldManifestDoesNotUndoAPromotion) {
+  source().promote = source().detach = true;
+  Report({seen_.now, 4, true});
+  source().promote = source().detach = false;
+  End(1, "tikv-ctl: no leader\n");
+  After(absl::Seconds(15));
+  EXPECT_EQ(Shown("Ready"), "False: tikv-ctl: no leader");
+  EXPECT_THAT(args_, testing::HasSubstr(R"("promote","--detach")"));
+  End(0);
+  After(absl::Hours(1));
+  EXPECT_EQ(status().phase, api::kPromoted);
+  EXPECT_TRUE(Running().empty());
+  EXPECT_EQ(Shown("Ready"), "True: ");
+}
+
+TEST_F(Standby, NoticesAPromotionByHandOnceItIsComplete) {
+  Report({seen_.now, 4, true});
+  End(0, kTakenOver);
+  EXPECT_EQ(status().phase, api::kPending);
+  seen_.pd.value().standby.reset();
+  After(absl::Seconds(1));
+  End(0);
+  EXPECT_EQ(status().phase, api::kPromoted);
+}
+
+TEST_F(Standby, NeitherASignalNorKeptVolumesPromoteIt) {
+  seen_.pd.value().standby.reset();
+  End(0, "");
+  After(absl::Seconds(15));
+  EXPECT_THAT(args_, testing::HasSubstr("follow"));
+  End(0, kTakenOver);
+  After(absl::Minutes(1));
+  EXPECT_THAT(Shown("Ready"), testing::StartsWith("False: its volumes are those of a promoted"));
+  source().promote = true;
+  After(absl::Seconds(1));
+  End(0);
+  EXPECT_EQ(Shown("Ready"), "True: ");
+}
+
+TEST_F(Standby, AnAbortEndsADetachedPromotionWithAWarning) {
+  source().promote = source().detach = true;
+  Report({seen_.now, 4, true});
+  seen_.pd.value().standby.reset();
+  End(1, "tikv-ctl: the cluster is not a standby\n");
+  EXPECT_EQ(status().phase, api::kPromoted);
+  EXPECT_THAT(status().message, testing::HasSubstr("may be incomplete"));
 }
 
 TEST_F(Jobs, ARecoveryRunsOnceAndOnlyForWhatIsLost) {

@@ -195,6 +195,9 @@ class Pass {
   bool IsRestoring() const {
     return cluster.spec.bootstrap.restore && cluster.status.restore.phase != api::kComplete;
   }
+  bool IsUnreadableStandby() const {
+    return api::IsStandby(cluster) && !(seen.pd && seen.pd->standby && seen.pd->standby->readable);
+  }
   // Some regions have fewer replicas than the stores that are up could hold.
   bool IsReplicating() const;
   // Why nothing but `target` may be taken down now; empty when it may.

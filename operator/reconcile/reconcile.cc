@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include "operator/reconcile/follower.h"
 #include "operator/reconcile/preflight.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/objects.h"
@@ -61,21 +62,23 @@ void Converge(Pass& pass) {
     RunSteps(pass, {LearnFromPd, GuardPods, RepairMetadata});
   }
   if (pass.cluster.spec.stopped)
-    return RunSteps(pass, {StopPods, MaintainVolumes, RunBackups, DeleteOldJobs});
+    return RunSteps(pass,
+                    {StopPods, MaintainVolumes, RunBackups, ReportStoppedFollowers, DeleteOldJobs});
   // Pods would join whichever PD is behind a foreign service of that name.
   if (FindPdService(pass.seen) == nullptr) return;
   if (pass.frozen) {
     if (pass.cluster.spec.tidb) RunSteps(pass, {RunTidb});
-    return RunSteps(pass, {Recover, RunPods, MaintainVolumes, RestoreData, ScheduleBackups,
-                           RunBackups, DeleteOldJobs});
+    return RunSteps(pass, {Recover, RunPods, MaintainVolumes, RestoreData, RunStandby,
+                           ScheduleBackups, RunBackups, DeleteOldJobs});
   }
-  RunSteps(pass, {LearnFromPd,     RecoverPd,        Recover,         ReplaceLostVolumes,
-                  ReplaceLost,     RepairColocation, KeepLeadersOff,  GuardPods,
-                  ScalePd,         ScaleStores,      LetMembersGo,    LetStoresGo,
-                  RunPods,         CompareConfigs,   WatchRollout,    RestartMembers,
-                  RestartStores,   TunePd,           WriteRules,      ChangeConfigs,
-                  MaintainVolumes, RestoreData,      ScheduleBackups, RunBackups,
-                  DeleteOldJobs,   RunTidb,          RepairMetadata,  AutoscaleStores});
+  RunSteps(pass, {LearnFromPd,     RecoverPd,        Recover,        ReplaceLostVolumes,
+                  ReplaceLost,     RepairColocation, KeepLeadersOff, GuardPods,
+                  ScalePd,         ScaleStores,      LetMembersGo,   LetStoresGo,
+                  RunPods,         CompareConfigs,   WatchRollout,   RestartMembers,
+                  RestartStores,   TunePd,           WriteRules,     ChangeConfigs,
+                  MaintainVolumes, RestoreData,      RunStandby,     ScheduleBackups,
+                  RunBackups,      DeleteOldJobs,    RunTidb,        RepairMetadata,
+                  AutoscaleStores});
 }
 
 }  // namespace
@@ -103,7 +106,7 @@ Plan Reconcile(const Observed& seen) {
   Pass pass(seen);
   if (seen.cluster.spec.paused) {
     SpecIsWhole(pass);
-    RunSteps(pass, {CheckDependencies, LearnFromPd, PostponeBackups});
+    RunSteps(pass, {CheckDependencies, LearnFromPd, ObserveStandby, PostponeBackups});
     if (pass.frozen) RunSteps(pass, {GuardPods});
   } else if (!meta.being_deleted() || !TearDown(pass)) {
     const bool whole = SpecIsWhole(pass);

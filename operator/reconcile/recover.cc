@@ -154,7 +154,7 @@ void PrepareRebuild(Pass& pass) {
 void RunRecovery(Pass& pass, const api::RecoveryRequest& request) {
   api::RecoveryStatus& status = pass.cluster.status.recovery;
   if (request.action == api::kRebuildPd) PrepareRebuild(pass);
-  const Job job = RunJob(pass, "recovery", status.request, status.args, nullptr);
+  const Job job = RunJob(pass, {"recovery", status.request, status.args, nullptr});
   status.pod = job.name;
   status.message = job.message;
   status.progress = job.progress;

@@ -234,10 +234,11 @@ void ReportCluster(Pass& pass) {
   const bool storage_done = AllAsWanted(pass) && !pass.groups_stale && !pass.spec_refused;
   // Whatever becomes of TiDB: this is what refuses a downgrade.
   if (storage_done && !pass.cluster.spec.paused) status.version = pass.cluster.spec.version;
-  const bool tidb_done = !status.tidb || status.tidb->ready == status.tidb->total;
+  const bool tidb_done =
+      !status.tidb || status.tidb->ready == status.tidb->total || api::IsStandby(pass.cluster);
   const bool accepted = pass.cluster.spec == pass.seen.cluster.spec;
   Finding ready{storage_done && tidb_done && accepted && pass.block_reason.empty() && !pass.step &&
-                    !pass.IsRestoring(),
+                    !pass.IsRestoring() && !pass.IsUnreadableStandby(),
                 "AsWanted", ""};
   if (pass.cluster.spec.stopped) {
     const bool stopping = pass.step || std::ranges::any_of(pass.Instances(), [](const Instance* i) {

@@ -18,13 +18,9 @@ std::vector<std::string> RestoreArgs(const api::RestoreSource& source) {
   return args;
 }
 
-// With all stores there, the data is spread as it is loaded.
 std::string WhyNotRestore(const Pass& pass, const api::RestoreSource& source) {
   if (pass.cluster.status.restore.phase == api::kRunning) return "";
-  for (const Store& store : pass.stores) {
-    if (store.id.empty() && !store.leaving()) return store.meta.name + " to be up";
-  }
-  return WhyNotTransfer(pass, source);
+  return WhyNotLoad(pass, source);
 }
 
 // Those that an earlier cluster of this name has left, as a list for people; empty if none.
@@ -90,7 +86,7 @@ void RestoreData(Pass& pass) {
     pass.Wait(absl::Seconds(3));
     return pass.Step(kRestoreStep, pass.cluster.meta.name, why);
   }
-  const Job job = RunJob(pass, "restore", "", RestoreArgs(*source), &*source);
+  const Job job = RunJob(pass, {"restore", "", RestoreArgs(*source), &*source});
   if (job.phase == api::kComplete) return FinishRestore(pass, job);
   status.phase = job.finished() || job.cannot_start ? api::kPending : api::kRunning;
   status.progress = job.progress;

@@ -22,9 +22,9 @@ std::vector<std::string> BackupArgs(const Pass& pass, const api::BackupTarget& t
   for (const api::TikvBackupSchedule& schedule : pass.seen.schedules) {
     // A full backup by hand must not leave a gap between the schedule's increments either.
     if (const auto& every = schedule.spec.incremental_every;
-        every && &schedule == ActiveSchedule(pass.seen)) {
+        (every || schedule.spec.continuous) && &schedule == ActiveSchedule(pass.seen)) {
       if (!backup.spec.incremental) args.emplace_back("--new-chain");
-      args.push_back(fmt::format("--hold-gc={}h", absl::ToInt64Hours(*every) + 25));
+      if (every) args.push_back(fmt::format("--hold-gc={}h", absl::ToInt64Hours(*every) + 25));
     }
     if (!backup.meta.owner || backup.meta.owner->uid != schedule.meta.uid) continue;
     const api::BackupRetention& retention = schedule.spec.retention;
@@ -35,9 +35,7 @@ std::vector<std::string> BackupArgs(const Pass& pass, const api::BackupTarget& t
 }
 
 std::string WhyNotBackUp(const Pass& pass, const api::TikvBackup& backup) {
-  if (!pass.cluster.spec.backup) return "the cluster to have spec.backup";
-  if (pass.cluster.spec.stopped) return "the cluster to be started";
-  if (pass.IsRestoring()) return "the cluster to be restored";
+  if (std::string why = WhyNoBackups(pass); !why.empty() || !pass.cluster.spec.backup) return why;
   // tikv-ctl rides out short failures by itself.
   return backup.status.phase == api::kRunning ? ""
                                               : WhyNotTransfer(pass, *pass.cluster.spec.backup);
@@ -61,8 +59,8 @@ void RunBackup(Pass& pass, const api::BackupTarget& target, api::TikvBackup* bac
   status.url = spec::UrlOf(target);
   // An object that reuses a name must not find the earlier one's backup.
   status.name = backup->meta.name + "." + spec::HashOf(backup->meta.uid).substr(8);
-  const Job job = RunJob(pass, "backup", std::to_string(status.failures),
-                         BackupArgs(pass, target, *backup), &target);
+  const Job job = RunJob(pass, {"backup", std::to_string(status.failures),
+                                BackupArgs(pass, target, *backup), &target});
   status.phase = job.finished() || job.cannot_start ? job.phase : api::kRunning;
   status.progress = job.progress;
   if (status.failures == 0 || !job.message.empty()) status.message = job.message;

@@ -177,7 +177,8 @@ void RunTidb(Pass& pass) {
     return;
   }
   if (!CheckTidb(pass, pass.cluster).ok()) return;  // AcceptSpec has reported it.
-  if (pass.IsRestoring()) return;                   // TiDB would create its system tables.
+  // TiDB would create its system tables, and cannot start without writing.
+  if (pass.IsRestoring() || api::IsStandby(pass.cluster)) return;
   api::Json config_map = *spec::TidbConfigMap(pass.cluster);
   TidbRollout rollout(pass, config_map["metadata"]["name"]);
   pass.Ensure(std::move(config_map), pass.seen.config_maps);

@@ -116,6 +116,8 @@ absl::Status StartIfDue(Pass& pass, const api::TikvBackupSchedule& schedule, con
     return tikv::FailedPrecondition("a cluster follows one schedule, and this one has {}",
                                     active->meta.name);
   }
+  if (api::IsStandby(pass.cluster))
+    return tikv::FailedPrecondition("waiting for the standby to be promoted");
   const bool first = status->last_full_run == api::kNever;
   if (first) next_full = std::min(pass.now, schedule.meta.created);
   absl::Time retry = absl::InfiniteFuture();
@@ -164,11 +166,14 @@ void ScheduleBackups(Pass& pass) {
     status.next_run = api::kNever;
     if (const absl::Status s = StartIfDue(pass, schedule, history, &status); !s.ok())
       status.message = tikv::Message(s);
+    RunContinuousBackup(pass, schedule, &status);
     pass.BeginTask();
     if (status != schedule.status)
       pass.Do(PutStatus{api::RefTo(schedule), schedule.meta.uid, api::ToJson(status)});
     TrimHistory(pass, history, status.last_full_run);
   }
+  pass.BeginTask();
+  if (!pass.frozen) EndContinuousBackup(pass);  // An older CRD may have erased the field.
 }
 
 }  // namespace tikv_operator::reconcile

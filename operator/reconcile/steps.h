@@ -100,8 +100,17 @@ void MaintainVolumes(Pass& pass);
 
 // Carries out spec.bootstrap.restore, and retries until it succeeds.
 void RestoreData(Pass& pass);
-// Creates the TikvBackups that are due.
+// Carries out spec.bootstrap.standby: follows the primary's log, and promotes on request.
+void RunStandby(Pass& pass);
+// Only records the standby's lag.
+void ObserveStandby(Pass& pass);
+// Creates the TikvBackups that are due, and calls the next two.
 void ScheduleBackups(Pass& pass);
+// Carries out the schedule's spec.continuous.
+void RunContinuousBackup(Pass& pass, const api::TikvBackupSchedule& schedule,
+                         api::ScheduleStatus* status);
+// Has PD forget a log that no schedule wants any more.  One that people began themselves stays.
+void EndContinuousBackup(Pass& pass);
 // Two schedules would prune each other's backups, so only one counts.  Null if there is none.
 const api::TikvBackupSchedule* ActiveSchedule(const Observed& seen);
 // The time from its last success until two more runs are due.

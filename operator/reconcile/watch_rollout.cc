@@ -48,6 +48,7 @@ api::ClusterSpec RolledBack(const api::ClusterSpec& accepted, const api::Cluster
   }
   KeepJobSettings(accepted.backup, &out.backup);
   KeepJobSettings(accepted.bootstrap.restore, &out.bootstrap.restore);
+  KeepJobSettings(accepted.bootstrap.standby, &out.bootstrap.standby);
   out.pd = resized(previous.pd, accepted.pd);
   out.tikv = accepted.tikv;
   for (api::StoreGroupTemplate& group : out.tikv) {

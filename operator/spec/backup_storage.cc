@@ -26,6 +26,7 @@ std::vector<const api::BackupStorage*> StoragesOf(const api::ClusterSpec& cluste
   std::vector<const api::BackupStorage*> storages;
   if (cluster.backup) storages.push_back(&*cluster.backup);
   if (cluster.bootstrap.restore) storages.push_back(&*cluster.bootstrap.restore);
+  if (cluster.bootstrap.standby) storages.push_back(&*cluster.bootstrap.standby);
   return storages;
 }
 
@@ -51,6 +52,8 @@ absl::Status CheckStorages(const api::ClusterSpec& cluster) {
   const std::string account = StoreServiceAccount(cluster);
   if (cluster.backup)
     RETURN_IF_ERROR(tikv::Annotate(CheckStorage(*cluster.backup, account), "spec.backup"));
+  if (const auto& standby = cluster.bootstrap.standby)
+    RETURN_IF_ERROR(tikv::Annotate(CheckStorage(*standby, account), "spec.bootstrap.standby"));
   if (!cluster.bootstrap.restore) return absl::OkStatus();
   return tikv::Annotate(CheckStorage(*cluster.bootstrap.restore, account),
                         "spec.bootstrap.restore");

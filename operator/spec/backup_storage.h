@@ -1,4 +1,4 @@
-// What spec.backup and spec.bootstrap.restore mean for the stores and for tikv-ctl.
+// What spec.backup and spec.bootstrap mean for the stores and for tikv-ctl.
 #pragma once
 
 #include "operator/api/cluster.h"

@@ -331,6 +331,16 @@ void UseStorage(const api::BackupStorage& storage, Json* pod) {
   (*pod)["metadata"]["labels"].update(labels);
 }
 
+void EnsureTmp(Json* pod) {
+  Json& spec = (*pod)["spec"];
+  for (const Json& mount : api::At(spec["containers"][0], {"volumeMounts"})) {
+    if (api::TextAt(mount, {"mountPath"}) == "/tmp") return;
+  }
+  Mount({{"name", "spill"}, {"emptyDir", Json::object()}}, {{"mountPath", "/tmp"}}, &spec);
+  (*pod)["metadata"]["annotations"]
+        ["cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes"] = "spill";
+}
+
 // A quota on limits refuses pods without them.  The requests stay small, and `pod`'s own limits
 // win.
 void InheritLimits(const api::RawJson& from, Json* pod) {
@@ -437,8 +447,9 @@ Json TidbPod(const api::TikvCluster& cluster, const std::string& name,
 }
 
 Json CtlPod(const api::TikvCluster& cluster, const std::string& name, std::vector<std::string> args,
-            const api::BackupStorage* storage) {
+            const api::BackupStorage* storage, CtlRole role) {
   Program program{.grace_seconds = 1, .default_cpu = "50m", .default_memory = "128Mi"};
+  if (role != CtlRole::kOrdinary) program.default_memory = "512Mi";
   if (storage != nullptr) program.service_account = storage->service_account_name;
   cluster.spec.tls ? ConnectCtl(cluster, &program)
                    : SetEnv("TIKV_CTL_PD", PdAddress(cluster), &program);
@@ -467,6 +478,7 @@ Json CtlPod(const api::TikvCluster& cluster, const std::string& name, std::vecto
   }
   if (cluster.spec.tls) MountSecret("tls", TlsSecretName(cluster, kPd), kTlsDir, &pod["spec"]);
   if (storage != nullptr) UseStorage(*storage, &pod);
+  if (role == CtlRole::kWritesLog) EnsureTmp(&pod);
   AddDefaultRequests(program, &pod);
   InheritLimits(pd.resources, &pod);
   return pod;

@@ -72,10 +72,14 @@ api::Json StorePod(const PodInput& input);
 api::Json TidbPod(const api::TikvCluster& cluster, const std::string& name,
                   const std::string& config_map, const std::string& revision);
 
+// Commands that handle a backup log need more memory, and its writer needs a /tmp.
+enum class CtlRole { kOrdinary, kAppliesLog, kWritesLog };
+
 // Runs tikv-ctl once, with PD's image, limits and labels, on the nodes that PD may use.  With
 // `storage`, the command also gets its URL, credentials, key and rate limit.
 api::Json CtlPod(const api::TikvCluster& cluster, const std::string& name,
-                 std::vector<std::string> args, const api::BackupStorage* storage);
+                 std::vector<std::string> args, const api::BackupStorage* storage,
+                 CtlRole role = CtlRole::kOrdinary);
 
 // `pod` without the requests that the operator filled in, for namespaces whose LimitRange rejects
 // them.  Null if there are none.

@@ -24,6 +24,7 @@ spec:
         - {name: Suspend, type: boolean, jsonPath: .spec.suspend}
         - {name: Last success, type: date, jsonPath: .status.lastSuccessTime}
         - {name: Last full, type: date, jsonPath: .status.lastFullSuccessTime}
+        - {name: Lag, type: integer, jsonPath: .status.continuous.lagSeconds}
         - {name: Next, type: string, jsonPath: .status.nextScheduleTime}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
         - {name: Message, type: string, jsonPath: .status.message}
@@ -49,8 +50,9 @@ spec:
                 cluster: {type: string, pattern: '^[a-z0-9][-.a-z0-9]*$', maxLength: 30, description: 'Name of the TikvCluster, whose spec.backup says where backups go.'}
                 schedule: {type: string, maxLength: 256, pattern: '^\s*((\S+\s+){4}\S+|@(hourly|daily|midnight|weekly|monthly|yearly|annually))\s*$', description: 'When full backups start: five cron fields, or @daily and the like.'}
                 timeZone: {type: string, maxLength: 64, description: 'Time zone of the schedule, such as Europe/Berlin. By default UTC.'}
-                suspend: {type: boolean, default: false, description: 'If true, no more backups start.'}
+                suspend: {type: boolean, default: false, description: 'If true, no more backups start. A continuous one goes on.'}
                 incrementalEvery: {type: string, maxLength: 21, pattern: '^([0-9]{1,6}[hms]){1,3}$', description: 'Time between increments. With them, any moment can be restored.'}
+                continuous: {type: boolean, description: 'Also writes a log of all commits, so that a restore loses only seconds and a standby can follow. Needs version 0.2.0.'}
                 retention:
                   description: Applied to all of the cluster's backups in the storage after each success. A backup stays if either rule keeps it; by default all do.
                   type: object
@@ -69,4 +71,13 @@ spec:
                 lastSuccessTime: {type: string, format: date-time, description: When a backup last completed.}
                 lastFullSuccessTime: {type: string, format: date-time, description: When a scheduled full backup last completed.}
                 restorableFrom: {type: string, description: Start of the latest window in which any time can be restored.}
-                restorableTo: {type: string, description: End of that window.}
+                restorableTo: {type: string, description: 'End of that window, as of the latest backup. A continuous backup extends it to continuous.time.'}
+                continuous:
+                  description: State of spec.continuous.
+                  type: object
+                  properties:
+                    phase: {type: string, description: Pending or Running.}
+                    message: {type: string, description: Why its pod has failed or cannot start.}
+                    progress: {type: string, description: 'What it waits for or, while it is behind, its latest report.'}
+                    time: {type: string, format: date-time, description: The time up to which it has all commits.}
+                    lagSeconds: {type: integer, format: int64, description: The age of that time when it was recorded. Both are refreshed about twice a minute.}

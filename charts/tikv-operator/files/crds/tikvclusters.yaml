@@ -27,14 +27,18 @@ spec:
         - {name: Waiting, type: string, jsonPath: '.status.currentStep.waitingFor', priority: 1}
         - {name: Address, type: string, jsonPath: '.status.pdAddress', priority: 1}
         - {name: TiDB, type: string, jsonPath: '.status.tidb.shown', priority: 1}
+        - {name: Standby, type: string, jsonPath: '.status.standby.phase', priority: 1}
+        - {name: Lag, type: integer, jsonPath: '.status.standby.lagSeconds', priority: 1}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       schema:
         openAPIV3Schema:
           description: A TiKV cluster. Only spec.version is required.
           x-kubernetes-validations:
             - {rule: size(self.metadata.name) <= 30, message: the name is longer than 30 characters}
-            - rule: has(self.spec.bootstrap) || !has(oldSelf.spec.bootstrap) || oldSelf.?status.?restore.?phase.orValue('') == 'Complete'
-              message: spec.bootstrap cannot be removed before the restore has finished
+            - rule: >-
+                has(self.spec.bootstrap) || !has(oldSelf.spec.bootstrap) || oldSelf.?status.?restore.?phase.orValue('') == 'Complete' ||
+                oldSelf.?status.?standby.?phase.orValue('') == 'Promoted'
+              message: spec.bootstrap cannot be removed before the restore has finished or the standby is promoted
             - rule: >-
                 has(self.spec.tls) == has(oldSelf.spec.tls) || (oldSelf.spec.stopped &&
                 has(oldSelf.status) && has(oldSelf.status.conditions) &&
@@ -54,7 +58,7 @@ spec:
               type: object
               required: [version]
               x-kubernetes-validations:
-                - {rule: '!has(self.bootstrap) || has(oldSelf.bootstrap)', message: only a new cluster can be restored from a backup}
+                - {rule: '!has(self.bootstrap) || has(oldSelf.bootstrap)', message: only a new cluster can be restored from a backup or become a standby}
                 - rule: >-
                     !has(self.externalAccess) || has(self.tls) || self.externalAccess.serviceType == 'ClusterIP' ||
                     has(self.externalAccess.sourceRanges) || has(self.externalAccess.annotations)
@@ -218,7 +222,9 @@ spec:
                 bootstrap:
                   description: How a new cluster gets its data.
                   type: object
-                  required: [restore]
+                  x-kubernetes-validations:
+                    - {rule: has(self.restore) != has(self.standby), message: give either restore or standby}
+                    - {rule: has(self.restore) == has(oldSelf.restore), message: restore and standby cannot replace each other}
                   properties:
                     restore:
                       description: The backups to restore, once. The cluster is not Ready before that has succeeded.
@@ -240,6 +246,26 @@ spec:
                         backup: {type: string, minLength: 1, maxLength: 128, description: "A backup's name in the storage (status.name of its TikvBackup). By default the latest."}
                         time: {type: string, minLength: 1, maxLength: 64, description: 'The time to restore, such as 2026-01-02T15:04:05Z.'}
                         clusterID: {type: string, pattern: '^[0-9]{1,20}$', description: 'The cluster that was backed up, if the storage has several.'}
+                    standby:
+                      description: The continuous backup to follow. The cluster serves reads, and refuses writes until it is promoted. Needs version 0.2.0.
+                      type: object
+                      required: [url]
+                      x-kubernetes-validations:
+                        - {rule: '!self.?detach.orValue(false) || self.?promote.orValue(false)', message: detach applies only together with promote}
+                      properties:
+                        url: *storageUrl
+                        endpoint: *storageEndpoint
+                        region: *storageRegion
+                        secretName: *storageSecretName
+                        serviceAccountName: *storageServiceAccountName
+                        encryptionSecretName: *storageEncryptionSecretName
+                        previousEncryptionSecretName: *storagePreviousSecretName
+                        allowPlain: *storageAllowPlain
+                        rateLimit: *storageRateLimit
+                        podTemplate: *storagePodTemplate
+                        clusterID: {type: string, pattern: '^[0-9]{1,20}$', description: 'The primary, if the storage has backups of several clusters.'}
+                        promote: {type: boolean, description: "Ends the primary's backups in the storage, applies the rest and accepts writes. Removing the field undoes nothing."}
+                        detach: {type: boolean, description: "Makes the promotion leave the storage and the primary's backups alone, for a drill or a lost bucket."}
                 failover:
                   description: Automatic replacement of stores that stay down.
                   type: object
@@ -468,6 +494,17 @@ spec:
                     message: {type: string, description: 'What it waits for, or how it ended.'}
                     progress: {type: string, description: Its latest report of progress.}
                     time: {type: string, description: The time that was restored.}
+                standby:
+                  description: State of spec.bootstrap.standby.
+                  type: object
+                  properties:
+                    phase: {type: string, description: 'Pending, Loading, Following, Promoting or Promoted.'}
+                    message: {type: string, description: "Why its pod has failed or cannot start, or the promotion's warning."}
+                    progress: {type: string, description: 'What it waits for or, while it is behind, its latest report.'}
+                    time: {type: string, format: date-time, description: The time up to which it has all commits.}
+                    lagSeconds: {type: integer, format: int64, description: The age of that time when it was recorded. Both are refreshed about twice a minute.}
+                    detached: {type: boolean, description: The promotion leaves the storage alone.}
+                continuousBackup: {type: string, description: The schedule for which the operator keeps a continuous backup.}
                 recovery:
                   description: State of the latest `kubectl tikv recover-quorum` or `rebuild-pd`.
                   type: object
