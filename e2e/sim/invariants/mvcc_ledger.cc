@@ -57,6 +57,7 @@ class MvccLedger::Mirror final : public engine::WriteBatch::Visitor {
   }
 
   const std::map<std::string, Change>& changes() const { return changes_; }
+  const std::vector<std::string>& imported() const { return imported_; }
 
  private:
   template <class Record>
@@ -72,6 +73,11 @@ class MvccLedger::Mirror final : public engine::WriteBatch::Visitor {
     const std::optional<std::string> plain = DecodeMemcomparable(&rest);
     CHECK(plain && rest.size() == (cf == engine::Cf::kLock ? 0 : server::kTimestampBytes))
         << "a store wrote a malformed key";
+    if (IsImported(*plain)) {
+      CHECK(value.has_value()) << "an imported key's only version is removed";
+      if (cf == engine::Cf::kWrite) imported_.push_back(*plain);
+      return;
+    }
     Key& key = (*keys_)[*plain];
     const auto [it, is_first] = changes_.try_emplace(*plain);
     Change& change = it->second;
@@ -93,11 +99,13 @@ class MvccLedger::Mirror final : public engine::WriteBatch::Visitor {
 
   std::map<std::string, Key>* const keys_;
   std::map<std::string, Change> changes_;
+  std::vector<std::string> imported_;
 };
 
 void MvccLedger::Apply(const engine::WriteBatch& batch) {
   Mirror mirror(&keys_);
   batch.ForEach(&mirror);
+  for (const std::string& key : mirror.imported()) on_import(key);
   for (const auto& [key, change] : mirror.changes()) {
     CheckOldLock(key, change);
     CheckNewLock(key, change);

@@ -22,6 +22,10 @@ struct KeyVersion {
   std::string value;
 };
 
+// Imports bypass transactions, so they have keys of their own, which contain this.
+inline constexpr std::string_view kImportMark = "!import/";
+inline bool IsImported(std::string_view key) { return key.find(kImportMark) != key.npos; }
+
 // I24, I26, I27, I28 and I33 of README.md.  It mirrors the three column families, and keeps every
 // committed version, even after GC.
 //
@@ -73,6 +77,8 @@ class MvccLedger {
 
   // Up to which timestamp some replica would now serve a stale read of the key.
   std::function<uint64_t(const std::string&)> closed_ts = [](const std::string&) { return 0; };
+  // Is told of each imported key as it becomes visible.  The ledger does not keep those.
+  std::function<void(const std::string&)> on_import = [](const std::string&) {};
 
  private:
   using Records = std::map<uint64_t, server::WriteRecord>;  // By commit_ts.

@@ -73,6 +73,7 @@ class PdAudit {
 
   // The newest GC safe point that any member has stored.
   uint64_t gc_safe_point() const { return gc_safe_point_; }
+  uint64_t last_timestamp() const { return last_timestamp_; }
 
   // How much was seen: a run in which nothing happened proves nothing.
   struct Counts {

@@ -124,6 +124,7 @@ void Options::Visit(config::Visitor& v) {
   v.Field("async-commit-window", async_commit_window, {.min = 1e6});
   v.Field("resolved-ts-interval", resolved_ts_interval);
   v.Field("watch", watch);
+  v.Field("imports", imports);
   v.Field("memory-locks", memory_locks);
   v.Field("gc-lifetime", gc_lifetime);
   v.Field("gc-interval", gc_interval, {.min = 1e8});

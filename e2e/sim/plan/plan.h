@@ -86,6 +86,7 @@ struct Options {
   Duration resolved_ts_interval =
       std::chrono::milliseconds(400);  // 0: off, as without transactions.
   bool watch = false;                  // A client watches all keys.
+  bool imports = false;                // It also imports keys.
   bool memory_locks = true;            // Leaders keep young pessimistic locks in memory only.
   Duration gc_lifetime = {};           // PD's gc.lifetime; 0: nothing is collected.
   Duration gc_interval =

@@ -116,6 +116,7 @@ absl::Status Validate(const Plan& plan) {
       return InvalidArgument("safe-points would collect versions that transactions still need");
     }
   }
+  if (o.imports && !o.watch) return InvalidArgument("imports needs watch, which checks them");
   if (o.watch && !CanWatch(plan)) {
     return InvalidArgument("watch needs transactions and resolved timestamps, and no lost data");
   }

@@ -95,6 +95,7 @@ class Run {
     nemesis_.EndAll();
     if (plan_.options.disaster == Disaster::kLostPd) SurviveLostPd();
     sessions_.End();
+    watching_.StopImports();
     if (plan_.options.disaster == Disaster::kLostStores) return SurviveLostStores();
     healed_ = cluster_.scheduler().Now();
     const bool survivable = !plan_.options.beyond_tolerance;

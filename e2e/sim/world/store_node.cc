@@ -12,15 +12,18 @@
 #include "lib/rpc/sim/channels.h"
 #include "lib/rpc/sim/service.h"
 #include "lib/rpc/sim/streams.h"
+#include "server/backup/range_change_items.h"
 #include "server/control/identity.h"
 #include "server/control/lock_free_regions.h"
 #include "server/control/recovery_info.h"
 #include "server/control/store_reporter.h"
+#include "server/importer/importer.h"
 #include "server/metrics/service_metrics.h"
 #include "server/node/transactions.h"
 #include "server/pdclient/pd_client_grpc.h"
 #include "server/raftstore/store/raft_store.h"
 #include "server/service/change_data_service.h"
+#include "server/service/import_service.h"
 #include "server/service/tikv_service.h"
 
 namespace tikv::sim {
@@ -95,6 +98,7 @@ struct StoreNode::Process {
   void Identify();
   void Begin(const server::StoreIdentity& identity);
   absl::Status Serve();
+  void RegisterImport();
   void Stall(engine::MemWait wait);
   // Runs the step if what came before it was fine, else the process ends.
   template <class Step>
@@ -113,6 +117,8 @@ struct StoreNode::Process {
   metrics::Registry registry;
   server::ServiceMetrics service_metrics{&registry};
   server::AdmissionController admission;
+  server::StagingArea staging{
+      node->disk_, machine.clock(), JoinPath(kFolder, "import-staging"), {.max_bytes = 1 << 20}};
 
   std::unique_ptr<Executor> pd_strand = machine.NewStrand("pd-worker");
   Strands shards{&machine, "raftstore_", node->options_.shards};
@@ -144,6 +150,8 @@ struct StoreNode::Process {
   std::optional<server::RawStorage> raw_storage;
   std::optional<server::RawCommands> raw_commands;
   std::optional<server::TikvService> tikv_service;
+  std::optional<server::RangeChangeLog> range_changes;
+  std::optional<server::Importer> importer;
   std::unique_ptr<rpc::Server> server;
   std::optional<rpc::SimService> service;
   bool serving = false;
@@ -293,12 +301,52 @@ absl::Status StoreNode::Process::Serve() {
   server::RegisterLockFreeRegions(server.get(), {pd->cluster_id(), id, engine.get(),
                                                  &transactions->resolver, background.get()});
   server::RegisterChangeData(server.get(), &transactions->feed);
+  RegisterImport();
   regions->RegisterServices(server.get());
   service.emplace(home, server.get());
   node->network_->Listen(&machine, node->address(), &*service);
   reporter->Start();
   serving = true;
   return absl::OkStatus();
+}
+
+// Chunks are so small that an import takes several Raft entries.  Only leaders stage files.
+void StoreNode::Process::RegisterImport() {
+  const auto record = [this](const server::RangeChangeLog::Item& item,
+                             Callback<absl::Status> done) {
+    pd_channel->Unary(
+        "/pdpb.PD/StoreGlobalConfig", [item](ClusterId) { return server::StoreItemRequest(item); },
+        std::chrono::seconds(10),
+        [done = std::move(done)](const absl::StatusOr<std::string>& reply) mutable {
+          std::move(done)(reply.status());
+        });
+  };
+  range_changes.emplace(server::RangeChangeLog::Dependencies{
+      machine.clock(),
+      [this](Callback<absl::StatusOr<uint64_t>> done) {
+        transactions->storage.SyncMaxTs(std::move(done));
+      },
+      record,
+      [names = Random(seed, "imports")]() mutable { return std::to_string(names.Next()); }});
+  importer.emplace(server::ImporterDependencies{
+      .staging = &staging,
+      .engine = regions.get(),
+      .clock = machine.clock(),
+      .pool = &late_background,
+      .timers = completions.get(),
+      .writer_options = [] { return server::ImportWriterOptions{.chunk_bytes = 256}; },
+      .clear_on_peers = [](RegionId, const std::vector<std::string>&) {},
+      .changes = &*range_changes});
+  server::RegisterImportService(server.get(), {.importer = &*importer,
+                                               .gate = &*gate,
+                                               .engine = regions.get(),
+                                               .regions = regions.get(),
+                                               .admission = &admission,
+                                               .clock = machine.clock(),
+                                               .pool = background.get(),
+                                               .metrics = server::ImportMetrics(&registry),
+                                               .disk_full = [] { return false; },
+                                               .max_batch_bytes = 1 << 20});
 }
 
 StoreNode::StoreNode(StoreNodeOptions options, Machine* machine, Network* network,

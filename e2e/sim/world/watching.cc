@@ -7,15 +7,22 @@
 
 #include "client/watch/async_watch.h"
 #include "client/watch/driver_cluster.h"
+#include "e2e/sim/world/importing.h"
 #include "lib/base/status.h"
 #include "lib/rpc/sim/channels.h"
 #include "lib/sim/file_system.h"
+#include "pd/tso/allocator.h"
+#include "server/importer/range_change_log.h"
 
 namespace tikv::sim {
 namespace {
 
 using client::WatchEvent;
 using client::WatchRow;
+
+// How far ahead of its beginning the record of an unfinished import ends, as a timestamp.
+constexpr uint64_t kImportBound = uint64_t{server::RangeChangeLog::kBound.count()}
+                                  << protocol::kLogicalBits;
 
 std::string DescribeRow(const WatchRow& row) {
   return fmt::format("{} = {:.20} (was {:.20}) of transaction {} at {}", row.key,
@@ -47,16 +54,34 @@ class Watching::Program {
                 Random(cluster->plan().seed, "watcher/driver")) {
     files_.CreateDirs("/tmp").IgnoreError();
     holds_gc_ = random_.OneIn(2);
+    mvcc_.on_import = [this](const std::string& key) { OnImported(key); };
     strand_->Post([this] { Connect(); });
   }
   ~Program() {
+    mvcc_.on_import = [](const std::string&) {};
     machine_.Kill();
     watch_.reset();
     driver_.Close();
   }
 
-  uint64_t position() const { return position_; }
-  std::string Obstacle() const { return watch_ ? watch_->Obstacle() : ""; }
+  void StopImports() {
+    imports_ = false;
+    if (importing_) importing_->Stop();
+  }
+
+  std::string FindLag() {
+    if (importing_ && !importing_->stopped()) return "an import does not end";
+    const bool behind = position_ < cluster_.txn_ledger().acknowledged();
+    if (!behind && unreported_.empty()) return "";
+    const std::string obstacle = watch_ ? watch_->Obstacle() : "";
+    if (PdHost* leader = cluster_.pd_leader();
+        leader != nullptr && obstacle.starts_with("an import")) {
+      leader->node.member().tso().Reset(cluster_.pd_audit().last_timestamp() + kImportBound,
+                                        INT32_MAX, [](const absl::Status&) {});
+    }
+    return behind ? fmt::format("the watch stays at {}: {}", position_, obstacle)
+                  : fmt::format("the import of {} is never reported", *unreported_.begin());
+  }
 
   void CheckPast() {
     for (const Stretch& past : past_) {
@@ -76,10 +101,16 @@ class Watching::Program {
 
   void Fail(const std::string& what) { violate_("I49", what); }
 
+  client::WatchContext Context(const client::WatchTuning& tuning) {
+    return {strand_.get(), machine_.clock(), &channels_, &*ports_, driver_.context()->codec,
+            &files_,       &random_,         tuning};
+  }
+
   void Connect() {
     driver_.Connect([this](const absl::Status& status) {
       if (!status.ok()) return strand_->Post([this] { Connect(); });
       ports_.emplace(&driver_);
+      if (imports_) importing_.emplace(&cluster_, Context({}));
       Restart();
     });
   }
@@ -100,9 +131,7 @@ class Watching::Program {
     }
     const client::WatchTuning tuning{.regions_per_scan = static_cast<int>(random_.Between(1, 20)),
                                      .batch_bytes = random_.OneIn(2) ? size_t{256} : 1 << 20};
-    watch_.emplace(client::WatchContext{strand_.get(), machine_.clock(), &channels_, &*ports_,
-                                        driver_.context()->codec, &files_, &random_, tuning},
-                   options_);
+    watch_.emplace(Context(tuning), options_);
     restart_at_ = machine_.clock()->Now() + std::chrono::seconds(random_.Between(1, 30));
     watch_->Start([this](const absl::Status& status) { status.ok() ? Read() : Retry(status); });
   }
@@ -111,6 +140,7 @@ class Watching::Program {
     if (client::ErrorOf(status) == client::TxnError::kTooOld) {
       cluster_.Count("watches below the safe point");
       position_ = 0;
+      unreported_.clear();
     }
     strand_->PostAfter(std::chrono::milliseconds(200), [this] { Restart(); });
   }
@@ -130,16 +160,34 @@ class Watching::Program {
     });
   }
 
+  // A jump of PD's clock can end an import's record before its keys have changed.
+  void OnImported(const std::string& key) {
+    const uint64_t took = cluster_.pd_audit().last_timestamp() - importing_->TimesOf(key).begin_ts;
+    if (position_ != 0 && took < kImportBound) unreported_.insert(key);
+  }
+
   void Take(WatchEvent event) {
     if (event.kind == WatchEvent::Kind::kProgress) return Confirm(event.timestamp);
+    if (event.kind == WatchEvent::Kind::kRangeImported) {
+      const size_t reported = std::erase_if(unreported_, [&event](const std::string& key) {
+        return event.start <= key && RangeSet::Before(key, event.end);
+      });
+      cluster_.Count("watched imported keys", reported);
+    }
     for (WatchRow& row : event.rows) {
       if (row.commit_ts <= position_) Fail("a row follows its position: " + DescribeRow(row));
-      unconfirmed_.push_back(std::move(row));
+      // A catch-up may or may not find an imported row.
+      if (!IsImported(row.key)) unconfirmed_.push_back(std::move(row));
     }
   }
 
   void Confirm(uint64_t position) {
     if (position < position_) return Fail(fmt::format("the position falls to {}", position));
+    for (const std::string& key : unreported_) {
+      if (position < importing_->TimesOf(key).acknowledged_ts) continue;
+      return Fail(
+          fmt::format("position {} passes the import of {} without an event", position, key));
+    }
     std::vector<WatchRow> rows = std::exchange(unconfirmed_, {});
     if (options_.mode == client::WatchMode::kImmediate) {
       std::ranges::sort(rows, InCommitOrder);
@@ -179,7 +227,7 @@ class Watching::Program {
   }
 
   Cluster& cluster_;
-  const MvccLedger& mvcc_;
+  MvccLedger& mvcc_;
   const Violate violate_;
   Random random_;
   Machine& machine_;
@@ -189,6 +237,10 @@ class Watching::Program {
   client::TxnDriver driver_;
   std::optional<client::DriverCluster> ports_;
   bool holds_gc_ = false;
+
+  bool imports_ = cluster_.plan().options.imports;
+  std::optional<Importing> importing_;
+  std::set<std::string> unreported_;  // Imported keys that no event has covered since they changed.
 
   client::WatchOptions options_;
   std::optional<client::AsyncWatch> watch_;
@@ -206,11 +258,11 @@ void Watching::Begin() {
   if (cluster_.plan().options.watch) program_ = std::make_unique<Program>(&cluster_, violate_);
 }
 
-std::string Watching::FindLag() const {
-  if (program_ == nullptr || program_->position() >= cluster_.txn_ledger().acknowledged())
-    return "";
-  return fmt::format("the watch stays at {}: {}", program_->position(), program_->Obstacle());
+void Watching::StopImports() {
+  if (program_ != nullptr) program_->StopImports();
 }
+
+std::string Watching::FindLag() { return program_ != nullptr ? program_->FindLag() : ""; }
 
 void Watching::End() {
   if (program_ != nullptr) program_->CheckPast();

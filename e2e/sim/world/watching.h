@@ -10,15 +10,18 @@ namespace tikv::sim {
 
 // I49 of ../invariants/README.md.  It has a machine of its own.  Now and then it stops reading, or
 // starts a new watch with other options at its last position.  Does nothing unless the plan says
-// `watch`.
+// `watch`.  With `imports`, it also runs those.
 class Watching {
  public:
   Watching(Cluster* cluster, Violate violate);
   ~Watching();
 
   void Begin();
-  // "" once the position has passed every acknowledged commit.
-  std::string FindLag() const;
+  void StopImports();
+  // "" once the position has passed every acknowledged commit, and all imports are reported.  If
+  // one with an unknown outcome holds the watch, it moves PD's timestamps past that, to save
+  // minutes.
+  std::string FindLag();
   // Checks that nothing was committed below a position after that was given, and ends the program.
   void End();
 
