@@ -13,7 +13,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr Duration kGather = 2ms;  // Rows of this time share a wake-up and a message.
+constexpr Duration kGather = 4ms;  // Rows of this time share a wake-up and a message.
 constexpr size_t kMaxPendingForRows = 32 << 20;
 constexpr size_t kMaxPendingForRequests = 1 << 20;
 // Rounds are left out to keep their cost at a few per cent of a core.
