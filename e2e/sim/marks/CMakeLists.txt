@@ -11,6 +11,8 @@ set(patch ${CMAKE_SOURCE_DIR}/e2e/sim/mutants/patch.py)
 file(GLOB mutants CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/e2e/sim/mutants/*.mutants)
 
 add_library(e2e_sim_marks INTERFACE)
+# First, or a template of the standard library that RocksDB needs could be taken from such an archive.
+target_link_options(e2e_sim_marks INTERFACE -lstdc++)
 foreach(library IN LISTS marked)
   get_target_property(sources ${library} SOURCES)
   get_target_property(folder ${library} SOURCE_DIR)
