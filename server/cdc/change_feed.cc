@@ -17,7 +17,8 @@ constexpr Duration kGather = 4ms;  // Rows of this time share a wake-up and a me
 constexpr size_t kMaxPendingForRows = 32 << 20;
 constexpr size_t kMaxPendingForRequests = 1 << 20;
 // Rounds are left out to keep their cost at a few per cent of a core.
-constexpr Duration kRoundIntervalPerSubscription = 10us;
+constexpr Duration kRoundIntervalPerSubscription = 25us;
+constexpr Duration kMaxRoundInterval = 2s;  // Consumers take a longer silence for a stuck lock.
 
 bool Overlaps(const RowSelection& rows, const WriteOperation& range) {
   return range.data_key < rows.upper && rows.lower < range.value;
@@ -221,7 +222,8 @@ void ChangeFeed::Round() {
     in_round_ = false;
     return;
   }
-  next_round_ = now + registry_.size() * kRoundIntervalPerSubscription;
+  next_round_ =
+      now + std::min<Duration>(registry_.size() * kRoundIntervalPerSubscription, kMaxRoundInterval);
   std::vector<Resolved> resolved;
   resolved.reserve(registry_.size());
   for (auto& [id, stream] : registry_.streams()) {
