@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -16,10 +17,15 @@ import (
 	"github.com/tikv/client-go/v2/util/codec"
 )
 
-const logKeys, logRegions = 1_000_000, 16
+const logKeys, logRegions, logRows = 1_000_000, 16, 864_000
+
+var logPieces = flag.Int("log-pieces", 43_200, "in how many commits, and so pieces, the line backup/log writes its rows")
 
 // restoreLog times the restore of a day's pieces against that of one increment with the same rows.
 func restoreLog(ctx context.Context, e *env) (Values, error) {
+	if *logPieces < 1 || *logPieces > logRows {
+		return nil, fmt.Errorf("--log-pieces %d: from 1 to %d", *logPieces, logRows)
+	}
 	ctx, cancel := context.WithTimeout(ctx, 25*time.Minute)
 	defer cancel()
 	dir, err := os.MkdirTemp(e.tmp, "backups-")
@@ -85,7 +91,11 @@ func (b *backupBench) writeLog(ctx context.Context) error {
 	defer writer.Wait()
 	defer writer.Process.Kill()
 	var position uint64
-	for piece := range int(b.pause(24*time.Hour, 20*time.Minute) / (2 * time.Second)) {
+	pieces := *logPieces
+	if b.quick {
+		pieces = min(pieces, 600)
+	}
+	for piece := range pieces {
 		if position, err = b.logBeyond(ctx, position); err != nil {
 			return err
 		}
@@ -94,7 +104,7 @@ func (b *backupBench) writeLog(ctx context.Context) error {
 			return err
 		}
 		txn.SetEnable1PC(true)
-		for range 20 {
+		for range logRows / *logPieces {
 			row := piece%logRegions*logKeys/logRegions + rand.N(logKeys/logRegions)
 			err = errors.Join(err, txn.Set(rowKey(0, row), textValue(rand.Int())[:200]))
 		}

@@ -40,6 +40,8 @@ class BackupFileWriter {
   // See protocol::kAllVersionsHeader.  REQUIRES: a write record of this key was added.
   void NoteChange(std::string_view user_key, std::optional<std::string_view> before,
                   std::optional<std::string_view> after);
+  // False if only checksums are wanted.
+  bool writes_files() const { return output_.store != nullptr; }
   // The last call.
   absl::StatusOr<std::vector<backup::File>> Finish(std::string_view end_key);
 

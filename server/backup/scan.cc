@@ -85,7 +85,8 @@ class TxnScan {
     for (int steps = 1; OnKey(*writes_); ++steps) {
       steps == kStepsBeforeSeek ? writes_->Seek(At(0)) : writes_->Next();
     }
-    if (!changed || !options_.all_versions) return absl::OkStatus();
+    // Only a manifest needs the change, which costs two seeks for each key.
+    if (!changed || !options_.all_versions || !out_.writes_files()) return absl::OkStatus();
     ASSIGN_OR_RETURN(const auto after, ValueAt(options_.until_ts));
     ASSIGN_OR_RETURN(const auto before, ValueAt(options_.after_ts));
     out_.NoteChange(key_, before, after);
