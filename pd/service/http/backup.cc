@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "lib/base/status.h"
+#include "lib/env/executor.h"
 #include "lib/metrics/metrics.h"
 #include "pd/service/http/api.h"
 #include "pd/tso/tso.h"
