@@ -107,15 +107,15 @@ absl::Status LoadSorted(ClusterLink* cluster, uint64_t fence, Rows rows) {
 }  // namespace
 
 absl::Status RowLoader::Add(const LogRow& row) {
-  constexpr size_t kBatchBytes = 60 << 20;
-  row.AppendTo(&rows_);
-  return rows_.size() + ++count_ * sizeof(LogRow) < kBatchBytes ? absl::OkStatus() : Flush();
+  constexpr size_t kBatchBytes = 48 << 20;
+  row.AppendTo(rows_.get());
+  return rows_->size() + ++count_ * sizeof(LogRow) < kBatchBytes ? absl::OkStatus() : StartBatch();
 }
 
 // In the order of the stores' records: each key's newest version comes first.
 absl::StatusOr<std::vector<LogRow>> RowLoader::SortedRows() const {
   std::vector<LogRow> rows(count_);
-  std::string_view rest = rows_;
+  std::string_view rest = *rows_;
   for (LogRow& row : rows) {
     ASSIGN_OR_RETURN(row, LogRow::Take(&rest));
   }
@@ -133,10 +133,26 @@ absl::StatusOr<std::vector<LogRow>> RowLoader::SortedRows() const {
 }
 
 absl::Status RowLoader::Flush() {
+  if (count_ > 0) RETURN_IF_ERROR(StartBatch());
+  return AwaitBatch();
+}
+
+absl::Status RowLoader::StartBatch() {
+  ASSIGN_OR_RETURN(std::vector<LogRow> sorted, SortedRows());
+  RETURN_IF_ERROR(AwaitBatch());
+  std::promise<absl::Status> promise;
+  sent_ = promise.get_future();
+  count_ = 0;
+  sender_.Post(
+      [this, rows = std::move(sorted),
+       bytes = std::exchange(rows_, std::make_unique<std::string>()),
+       done = std::move(promise)]() mutable { done.set_value(Send(rows, bytes->size())); });
+  return absl::OkStatus();
+}
+
+absl::Status RowLoader::Send(const std::vector<LogRow>& rows, size_t bytes) {
   constexpr size_t kMinSliceRows = 64, kSlicesPerStore = 12, kMaxSlices = 128;
-  if (count_ == 0) return absl::OkStatus();
   const MonotonicTime begin = cluster_.clock().Now();
-  ASSIGN_OR_RETURN(const std::vector<LogRow> rows, SortedRows());
   ASSIGN_OR_RETURN(const std::vector<metapb::Store> all_stores, cluster_.Stores());
   const size_t stores = std::max<size_t>(all_stores.size(), 1);
   const size_t slices =
@@ -146,11 +162,9 @@ absl::Status RowLoader::Flush() {
     return LoadSorted(&cluster_, options_.fence, Rows(rows).subspan(first, end - first));
   }));
   if (options_.rate_limit != 0) {
-    const std::chrono::milliseconds due(rows_.size() * 1000 / stores / options_.rate_limit);
+    const std::chrono::milliseconds due(bytes * 1000 / stores / options_.rate_limit);
     Pause(begin + due - cluster_.clock().Now());
   }
-  rows_.clear();
-  count_ = 0;
   return absl::OkStatus();
 }
 

@@ -1,6 +1,8 @@
 // RowLoader: imports rows of a continuous backup into a fenced cluster.
 #pragma once
 
+#include <future>
+
 #include "client/backup/cluster_link.h"
 #include "client/backup/log_piece.h"
 
@@ -27,11 +29,17 @@ class RowLoader {
 
  private:
   absl::StatusOr<std::vector<LogRow>> SortedRows() const;
+  // Waits for the batch before, and sends this one while the caller reads and sorts the next.
+  absl::Status StartBatch();
+  absl::Status AwaitBatch() { return sent_.valid() ? sent_.get() : absl::OkStatus(); }
+  absl::Status Send(const std::vector<LogRow>& rows, size_t bytes);
 
   ClusterLink& cluster_;
   const Options options_;
-  std::string rows_;
+  std::unique_ptr<std::string> rows_ = std::make_unique<std::string>();
   size_t count_ = 0;
+  std::future<absl::Status> sent_;
+  ThreadPool sender_{{.name = "row-sender", .threads = 1}};
 };
 
 }  // namespace tikv::client
