@@ -1,7 +1,7 @@
 tikv_library(NAME protocol PCH proto
-  SOURCES lock_decision.cc pd_recovery.cc
+  SOURCES grants.cc lock_decision.cc pd_recovery.cc
   DEPS lib_base proto)
 
 tikv_test(NAME protocol_test PCH proto
-  SOURCES lock_decision_test.cc
+  SOURCES grants_test.cc lock_decision_test.cc
   DEPS protocol)

@@ -31,6 +31,7 @@ inline constexpr int kRestoreFenceFormat = 8;
 inline constexpr int kWalReferenceFormat = 8;
 inline constexpr int kBlobFileFormat = 8;
 inline constexpr int kCommandKindFormat = 8;
+inline constexpr int kAccessControlFormat = 8;
 
 // PD's record of the format, in decimal, below "/pd/<cluster id>/".
 inline constexpr char kClusterFormatRecord[] = "raft/cluster_format";

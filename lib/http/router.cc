@@ -55,6 +55,16 @@ void Router::Observe(Clock* clock, Observer observer) {
 }
 void Router::Intercept(Interceptor interceptor) { interceptor_ = std::move(interceptor); }
 
+void Router::WrapHandlers(const std::function<void(const std::string&, Handler*)>& visit) {
+  for (std::vector<Node*> left = {root_.get()}; !left.empty();) {
+    Node* node = left.back();
+    left.pop_back();
+    for (Entry& entry : node->entries) visit(entry.method + " " + entry.pattern, &entry.handler);
+    for (const auto& [part, child] : node->literals) left.push_back(child.get());
+    if (node->any != nullptr) left.push_back(node->any.get());
+  }
+}
+
 void Router::Handle(std::string_view method, std::string_view pattern, Handler handler) {
   CHECK(pattern.starts_with('/')) << pattern;
   Node* node = root_.get();

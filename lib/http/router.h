@@ -47,6 +47,9 @@ class Router {
   // Sees each request first, and may answer it in place of its handler.
   using Interceptor = std::function<std::optional<Response>(const Request&)>;
   void Intercept(Interceptor interceptor);
+  // Lets `visit` replace the handler of each route so far.  `route` is its method, a space and its
+  // pattern.  The handler of HandleRest is not among them.
+  void WrapHandlers(const std::function<void(const std::string& route, Handler*)>& visit);
 
   // Is told of each answered request: its method, the pattern it matched and how long the
   // answer took.  The observer must outlive all requests, and so must `clock`.

@@ -127,6 +127,7 @@ void Connection::Sniff(std::string_view bytes) {
   }
   if (n < kPreface.size()) return;
   state_ = State::kOpen;
+  caller_->common_name = transport_.PeerCommonName();
   if (!session_.Open(kPreface)) return Close();
   const std::string first = std::exchange(sniffed_, std::string());
   Receive(std::string_view(first).substr(kPreface.size()));
