@@ -1,4 +1,4 @@
-foreach(folder IN ITEMS codec port admission pdclient raftstore storage coprocessor importer backup cdc load resolved_ts service config process disk metrics control node)
+foreach(folder IN ITEMS codec port admission tenants pdclient raftstore storage coprocessor importer backup cdc load resolved_ts service config process disk metrics control node)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

@@ -10,6 +10,7 @@
 //   01 04                          number of the last change that must never be lost (BE8)
 //   01 05                          highest cluster format that PD has told this store (decimal)
 //   01 06                          vote delay that a restart must keep, in milliseconds (BE8)
+//   01 08                          copy of PD's access table (replicapb.AccessTable)
 // Raft entries and hard states are not here but in lib/raftlog.
 #pragma once
 
@@ -42,6 +43,7 @@ inline constexpr std::string_view kMilestoneKey{"\x01\x04", 2};
 inline constexpr std::string_view kClusterFormatKey{"\x01\x05", 2};
 inline constexpr std::string_view kVoteDelayKey{"\x01\x06", 2};
 inline constexpr std::string_view kStartCountKey{"\x01\x07", 2};
+inline constexpr std::string_view kAccessTableKey{"\x01\x08", 2};
 std::string ApplyStateKey(RegionId region);
 std::string RegionStateKey(RegionId region);
 // [first, last) holds all RegionStateKeys.

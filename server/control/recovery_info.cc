@@ -11,6 +11,7 @@
 #include "server/control/format_tracker.h"
 #include "server/storage/gc/version_summary.h"
 #include "server/storage/txn/txn_storage.h"
+#include "server/tenants/tenant_sync.h"
 
 namespace tikv::server {
 namespace {
@@ -85,6 +86,7 @@ http::Response RecoveryResponse(const absl::StatusOr<protocol::RecoveryInfo>& in
                                {"max_keyspace_id", info->max_keyspace_id},
                                {"gc_safe_point", info->gc_safe_point},
                                {"cluster_format", info->cluster_format},
+                               {"access_mode", info->access_mode},
                                {"peer_stores", info->peer_stores}};
   return http::Response::Json(200, json.dump());
 }
@@ -108,6 +110,8 @@ absl::StatusOr<protocol::RecoveryInfo> ReadRecoveryInfo(const engine::Reader& en
     info.max_ts = std::max({info.max_ts, running->max_ts(), info.gc_safe_point});
   }
   ASSIGN_OR_RETURN(info.cluster_format, ReadRecordedFormat(engine));
+  ASSIGN_OR_RETURN(const protocol::AccessTable table, ReadAccessTable(engine));
+  info.access_mode = table.mode();
   RETURN_IF_ERROR(AddRegionIds(engine, &info));
   RETURN_IF_ERROR(RaiseToStoredTimestamps(engine, &info.max_ts));
   if (ident.api_version() == kvrpcpb::V2) {

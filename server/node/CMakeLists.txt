@@ -1,6 +1,6 @@
 tikv_library(NAME server_node
   SOURCES bulk_data.cc engine_options.cc engines.cc listeners.cc node.cc process.cc raft_threads.cc replication.cc storage_apis.cc
-    threads.cc transactions.cc
+    tenancy.cc threads.cc transactions.cc
   DEPS server_config server_control server_disk server_metrics server_process server_service server_service_forwarder server_storage_gc
     lib_diagnostics lib_rpc_metrics lib_build_info lib_env_posix
   PCH proto)

@@ -54,6 +54,8 @@ void Listeners::Register(std::string arguments) {
   bulk_.RegisterBackup(server_.get());
   RegisterStatus(std::move(arguments));
   ObserveImportCalls(server_.get(), &process_.metrics);
+  tenancy_.authorizer()->Guard(server_.get());
+  tenancy_.authorizer()->Guard(&router_);
 }
 
 absl::Status Listeners::Listen() {
@@ -132,6 +134,7 @@ void Listeners::RegisterGrpc() {
   deps.admission = &process_.admission;
   deps.coprocessor = &*apis_.coprocessor;
   deps.load = &process_.load_sampler;
+  deps.tenants = tenancy_.gates();
   tikv_service_.emplace(deps, replication_.regions.get());
   tikv_service_->Register(server_.get());
   RegisterDestroyRange(server_.get(), &*apis_.gate, engines_.kv.get(), &threads_.background,
@@ -139,7 +142,7 @@ void Listeners::RegisterGrpc() {
   apis_.transactions->commands.ReportRangeDeletions(bulk_.range_changes());
   apis_.transactions->deadlocks.Register(server_.get(), process_.config.storage.max_key_size);
   RegisterSafeTs(server_.get(), &apis_.transactions->resolver);
-  RegisterChangeData(server_.get(), &apis_.transactions->feed);
+  RegisterChangeData(server_.get(), &apis_.transactions->feed, tenancy_.gates());
   health_.Register(server_.get());
   debug_.emplace(DebugDependencies{
       engines_.kv.get(), replication_.regions.get(), &threads_.background, &threads_.compactions,

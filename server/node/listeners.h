@@ -9,6 +9,7 @@
 #include "lib/http/probe_server.h"
 #include "server/metrics/transport_load.h"
 #include "server/node/bulk_data.h"
+#include "server/node/tenancy.h"
 #include "server/service/debug_service.h"
 #include "server/service/forwarder.h"
 #include "server/service/health_service.h"
@@ -18,13 +19,14 @@ namespace tikv::server {
 // For the main thread.  Drain and Stop may also follow a start that failed or never began.
 class Listeners {
  public:
-  Listeners(StorageApis* apis, BulkData* bulk)
+  Listeners(StorageApis* apis, BulkData* bulk, Tenancy* tenancy)
       : process_(apis->process),
         threads_(apis->threads),
         engines_(apis->engines),
         replication_(apis->replication),
         apis_(*apis),
-        bulk_(*bulk) {}
+        bulk_(*bulk),
+        tenancy_(*tenancy) {}
 
   // Creates the servers.  `arguments` are separated by NUL.
   // REQUIRES: the storage APIs have started.
@@ -48,6 +50,7 @@ class Listeners {
   Replication& replication_;
   StorageApis& apis_;
   BulkData& bulk_;
+  Tenancy& tenancy_;
   std::optional<TikvService> tikv_service_;
   HealthService health_;
   std::optional<Forwarder> forwarder_;

@@ -49,9 +49,10 @@ class Node {
   Threads threads_{&process_};
   Engines engines_{&threads_};
   Replication replication_{&engines_};
+  Tenancy tenancy_{&replication_};
   StorageApis apis_{&replication_};
   BulkData bulk_{&apis_};
-  Listeners listeners_{&apis_, &bulk_};
+  Listeners listeners_{&apis_, &bulk_, &tenancy_};
 };
 
 absl::Status Node::Start(std::string arguments, const std::function<bool()>& interrupted) {
@@ -63,8 +64,10 @@ absl::Status Node::Start(std::string arguments, const std::function<bool()>& int
   StartMetrics();
   RETURN_IF_ERROR(process_.directory.Lock());
   RETURN_IF_ERROR(engines_.Open(interrupted));
-  RETURN_IF_ERROR(replication_.ConnectPd(interrupted));
+  RETURN_IF_ERROR(tenancy_.Load());
+  RETURN_IF_ERROR(replication_.ConnectPd(interrupted, tenancy_.authorizer()));
   RETURN_IF_ERROR(replication_.Identify());
+  RETURN_IF_ERROR(tenancy_.FollowPd(interrupted));
   RETURN_IF_ERROR(replication_.StartRegions());
   RETURN_IF_ERROR(Serve(std::move(arguments)));
   serving_ = true;

@@ -18,7 +18,8 @@
 
 namespace tikv::server {
 
-absl::Status Replication::ConnectPd(const std::function<bool()>& interrupted) {
+absl::Status Replication::ConnectPd(const std::function<bool()>& interrupted,
+                                    access::Authorizer* authorizer) {
   pdchannel::PdChannelOptions options;
   options.endpoints = process.config.pd.endpoints;
   options.max_backoff = process.config.pd.retry_interval;
@@ -46,6 +47,7 @@ absl::Status Replication::ConnectPd(const std::function<bool()>& interrupted) {
     if (waiting_server != nullptr || process.config.server.status_addr.empty()) continue;
     // PD may be lost for good, and is rebuilt from what the stores know.
     RegisterRecoveryInfo(&router, engines.kv.get(), nullptr, &process.clock, &threads.background);
+    authorizer->Guard(&router);
     waiting_server = process.NewStatusServer(&router);
     waiting_server->Listen(process.config.server.status_addr).IgnoreError();  // Reported later.
   }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 
+#include "lib/access/authorizer.h"
 #include "lib/pdchannel/pd_channel.h"
 #include "lib/rpc/stream_client.h"
 #include "server/control/damage_repair.h"
@@ -26,7 +27,7 @@ struct Replication {
       : process(all->process), threads(all->threads), engines(*all) {}
 
   // Keeps trying until `interrupted` says to give up (Cancelled).
-  absl::Status ConnectPd(const std::function<bool()>& interrupted);
+  absl::Status ConnectPd(const std::function<bool()>& interrupted, access::Authorizer* authorizer);
   // Bootstraps the cluster too, if this is its first store.
   absl::Status Identify();
   absl::Status StartRegions();

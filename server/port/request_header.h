@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "lib/base/strong_id.h"
 #include "lib/env/clock.h"
@@ -28,6 +29,9 @@ struct RequestTrace {
   // Bytes of answers that its client has yet to take; null: nobody counts them.
   const std::atomic<size_t>* unread = nullptr;
   bool may_read_inline = true;  // False: the thread that brought it has others waiting.
+  // If set, a prewrite is aborted with this text, unless an earlier attempt has done all its work
+  // and so may have committed.
+  std::string_view refusal_unless_repeated;
   WriteStages write;
   size_t keys = 1;           // That it took latches for...
   MonotonicTime latched;     // ...and when it had them.

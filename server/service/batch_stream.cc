@@ -52,7 +52,9 @@ void BatchStream::OnMessage(std::string_view bytes) {
   message_.Clear();
   absl::Status status = rpc::ParseMessage(bytes, stream_.context().path(), &message_);
   if (status.ok()) {
+    OpenGate(deps_.tenants, stream_.context(), &gate_);
     status = DispatchMessage();
+    gate_.reset();
   } else {
     stream_.context().CountDecodeError();
   }
@@ -108,11 +110,13 @@ absl::Status BatchStream::Run(Method method, Command* command, uint64_t id, Slot
   trace->stages.unread = &replies_->unread();
   trace->stages.may_read_inline = now - *dispatch_began_ < kInlineBudget;
   replies_->SetPatience(command->context().max_execution_duration_ms());
-  RunCommand<Response>(
-      deps_, std::move(*command), trace, [call = std::move(call), slot](Response response) {
+  RunGated<Response>(
+      replies_->deps(), gate_, std::move(*command), trace,
+      [call = std::move(call), slot](Response response) {
         Conclude(call->replies->deps(), call->trace, [&] { return call->replies->peer(); });
-        if (IsUndetermined(response)) return call->replies->Add(call->id, 0, [](Reply*) {});
         const size_t bytes = response.ByteSizeLong();
+        if (call->trace.payer != nullptr) ChargeTenant(call->trace, response, bytes);
+        if (IsUndetermined(response)) return call->replies->Add(call->id, 0, [](Reply*) {});
         call->replies->Add(call->id, bytes,
                            [&](Reply* reply) { Fill(reply, slot, std::move(response)); });
       });
@@ -132,7 +136,7 @@ void BatchStream::RunEmpty(const tikvpb::BatchCommandsEmptyRequest& command, uin
   auto answer = [replies = replies_, id, test_id = command.test_id()] {
     replies->Add(id, 0, [&](Reply* reply) { reply->mutable_empty()->set_test_id(test_id); });
   };
-  if (command.delay_time() == 0) return answer();
+  if (command.delay_time() == 0 || (gate_ && gate_->caller().enforced())) return answer();
   constexpr uint64_t kMaxDelayMs = 60'000;
   const std::chrono::milliseconds delay(std::min(command.delay_time(), kMaxDelayMs));
   deps_.completions->PostAfter(delay, std::move(answer));

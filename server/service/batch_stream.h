@@ -20,6 +20,7 @@
 #include "server/service/method.h"
 #include "server/service/raw_commands.h"
 #include "server/service/request_gate.h"
+#include "server/service/tenant_calls.h"
 #include "server/service/txn_commands.h"
 
 namespace tikv::server {
@@ -40,7 +41,8 @@ struct BatchDependencies {
   std::vector<Executor*> rounds;
   AdmissionController* admission = nullptr;  // Null: TikvService uses one of its own.
   copr::Endpoint* coprocessor = nullptr;
-  LoadSampler* load = nullptr;  // Null: load is not measured.
+  LoadSampler* load = nullptr;                  // Null: load is not measured.
+  const TenantDependencies* tenants = nullptr;  // Null: everybody may do everything.
 };
 
 // Checks the request's API version and passes it to the coprocessor.
@@ -92,6 +94,18 @@ void RunCommand(const BatchDependencies& deps, Request&& request, CallTrace* cal
   // The reply may have left already, so later requests wait for the time spent on this thread.
   const MonotonicTime now = deps.clock->Now();
   deps.admission->ChargeQuota({.cpu = now - begin}, now);
+}
+
+// As RunCommand, if and when `gate` lets the request through.  `deps` must live as long as `done`.
+template <class Response, class Request>
+void RunGated(const BatchDependencies& deps, std::optional<TenantGate>& gate, Request&& request,
+              CallTrace* call, Callback<Response> done) {
+  const auto run = [&deps, call](auto& admitted, Callback<Response> answer) {
+    RunCommand<Response>(deps, static_cast<Request&&>(admitted), call, std::move(answer));
+  };
+  if (!gate || AdmitTenantCall(&*gate, deps.clock, request, call, &done, run)) {
+    run(request, std::move(done));
+  }
 }
 
 inline KeyError NotSupported(std::string_view command) {
@@ -248,6 +262,7 @@ class BatchStream : public rpc::StreamHandler {
   const std::shared_ptr<BatchReplies> replies_;
   tikvpb::BatchCommandsRequest message_;         // Reused: its allocations are worth keeping.
   std::optional<MonotonicTime> dispatch_began_;  // Of the messages that came together.
+  std::optional<TenantGate> gate_;  // While a message is dispatched, if its sender needs one.
 };
 
 }  // namespace tikv::server

@@ -21,6 +21,7 @@
 #include "lib/log/logger.h"
 #include "server/port/request_header.h"
 #include "server/service/method.h"
+#include "server/tenants/throttle.h"
 
 namespace tikv::server {
 
@@ -55,7 +56,10 @@ struct CallTrace {
   size_t key_bytes = 0;
   std::array<char, kKeptKeyBytes> key;
   RequestTrace stages;
-  Duration throttled{0};  // For how long a quota held the reply back.
+  Duration throttled{0};            // For how long a quota held the reply back.
+  std::shared_ptr<Throttle> payer;  // Null unless a tenant is charged for it.
+  Charge charge;
+  absl::Status refusal;  // Of the tenant gate, for unary calls whose reply has no place for it.
 
  private:
   template <class Request>

@@ -5,6 +5,8 @@
 
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
+#include "proto/extension_fields.h"
+#include "server/service/tenant_calls.h"
 
 namespace tikv::server {
 namespace {
@@ -29,16 +31,28 @@ class RpcFeedSink final : public cdc::FeedSink {
   const rpc::ServerStream stream_;
 };
 
+cdcpb::ChangeDataEvent StaleRegionEvent(const ChangeDataRequest& request) {
+  cdcpb::ChangeDataEvent message;
+  cdcpb::Event* event = message.add_events();
+  event->set_region_id(request.region_id());
+  event->set_request_id(request.request_id());
+  event->mutable_error()->mutable_epoch_not_match();
+  return message;
+}
+
 // Hands over the requests that came together, and takes no more until the feed has dealt with them.
 class FeedHandler final : public rpc::TypedStreamHandler<ChangeDataRequest> {
  public:
-  FeedHandler(cdc::ChangeFeed* feed, rpc::ServerStream stream, bool multiplexed)
+  FeedHandler(cdc::ChangeFeed* feed, const TenantDependencies* tenants, rpc::ServerStream stream,
+              bool multiplexed)
       : feed_(*feed),
+        tenants_(tenants),
         stream_(stream),
         id_(feed->Open(std::make_unique<RpcFeedSink>(std::move(stream)), multiplexed)) {}
 
   void OnMessage(const ChangeDataRequest& request) override {
     constexpr size_t kMaxBatch = 1024;
+    if (!Admit(request)) return;
     requests_.push_back(request);
     if (requests_.size() == kMaxBatch) OnCaughtUp();
   }
@@ -55,7 +69,22 @@ class FeedHandler final : public rpc::TypedStreamHandler<ChangeDataRequest> {
   void OnClosed(const absl::Status&) override { feed_.Close(id_); }
 
  private:
+  bool Admit(const ChangeDataRequest& request) {
+    std::optional<TenantGate> gate;
+    OpenGate(tenants_, stream_.context(), &gate);
+    if (!gate || request.has_deregister() || request.has_notify_txn_status()) return true;
+    const TenantVerdict verdict =
+        gate->Check({.action = "event_feed",
+                     .region = {request.region_id(), request.region_epoch().version()},
+                     .raw = ExtensionOf<replicapb::SubscriptionFields>(request).live_raw()});
+    if (!verdict.refusal.ok())
+      stream_.Finish(absl::PermissionDeniedError(verdict.refusal.message()));
+    if (verdict.stale) stream_.SendFramed(rpc::SerializeFramed(StaleRegionEvent(request)));
+    return verdict.allowed();
+  }
+
   cdc::ChangeFeed& feed_;
+  const TenantDependencies* const tenants_;
   const rpc::ServerStream stream_;
   const uint64_t id_;
   std::vector<ChangeDataRequest> requests_;
@@ -75,17 +104,18 @@ absl::StatusOr<bool> AsksForMultiplexing(const rpc::CallContext& context) {
 
 }  // namespace
 
-void RegisterChangeData(rpc::Server* server, cdc::ChangeFeed* feed) {
+void RegisterChangeData(rpc::Server* server, cdc::ChangeFeed* feed,
+                        const TenantDependencies* tenants) {
   constexpr size_t kMaxRequestBytes = 128 << 10;
   for (const bool v2 : {false, true}) {
     const std::string path = v2 ? "/cdcpb.ChangeData/EventFeedV2" : "/cdcpb.ChangeData/EventFeed";
     rpc::Stream<ChangeDataRequest, cdcpb::ChangeDataEvent>(
         *server, path,
-        [feed, v2](const rpc::TypedStream<cdcpb::ChangeDataEvent>& stream,
-                   const rpc::CallContext& context) -> std::unique_ptr<FeedHandler> {
+        [feed, tenants, v2](const rpc::TypedStream<cdcpb::ChangeDataEvent>& stream,
+                            const rpc::CallContext& context) -> std::unique_ptr<FeedHandler> {
           const absl::StatusOr<bool> multiplexed = v2 ? AsksForMultiplexing(context) : false;
           if (multiplexed.ok())
-            return std::make_unique<FeedHandler>(feed, stream.raw(), *multiplexed);
+            return std::make_unique<FeedHandler>(feed, tenants, stream.raw(), *multiplexed);
           stream.Finish(multiplexed.status());
           return nullptr;
         });

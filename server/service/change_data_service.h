@@ -6,7 +6,11 @@
 
 namespace tikv::server {
 
-// `feed` must outlive the server.
-void RegisterChangeData(rpc::Server* server, cdc::ChangeFeed* feed);
+struct TenantDependencies;
+
+// `feed` and `tenants` must outlive the server.  A subscription that the tenant gate refuses ends
+// its whole stream.
+void RegisterChangeData(rpc::Server* server, cdc::ChangeFeed* feed,
+                        const TenantDependencies* tenants = nullptr);
 
 }  // namespace tikv::server

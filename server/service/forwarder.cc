@@ -5,6 +5,7 @@
 #include <deque>
 #include <utility>
 
+#include "lib/access/authorizer.h"
 #include "lib/base/status.h"
 #include "lib/env/executor.h"
 #include "lib/rpc/divert.h"
@@ -37,9 +38,10 @@ std::string ForwardedHost(const rpc::CallContext& call) {
   return std::string(call.Find(kForwardedHost).value_or(""));
 }
 
-rpc::CallOptions WithDeadlineOf(const rpc::CallContext& call) {
+rpc::CallOptions OnBehalfOf(const rpc::CallContext& call) {
   using std::chrono::milliseconds;
   rpc::CallOptions options;
+  options.metadata.push_back(access::CallerHeader(call.common_name()));
   if (const auto left = call.time_left()) {
     // Zero would mean no deadline, and centuries would overflow the wall clock.
     options.timeout = std::clamp<milliseconds>(std::chrono::ceil<milliseconds>(*left),
@@ -52,7 +54,8 @@ rpc::CallOptions WithDeadlineOf(const rpc::CallContext& call) {
 // CANCELLED or INTERNAL, which a client may take for a definite failure.
 absl::Status RelayedStatus(const absl::Status& status) {
   if (status.ok() || absl::IsInvalidArgument(status) || absl::IsUnimplemented(status) ||
-      absl::IsDeadlineExceeded(status)) {
+      absl::IsDeadlineExceeded(status) || absl::IsPermissionDenied(status) ||
+      absl::IsFailedPrecondition(status)) {
     return status;
   }
   return Unavailable("the forwarded call failed, outcome unknown: {}", Message(status));
@@ -123,7 +126,7 @@ class Forwarder::StreamRelay final : public TaskRunner,
   }
 
   void Open(rpc::Channel* channel) {
-    rpc::CallOptions options = WithDeadlineOf(client_.context());
+    rpc::CallOptions options = OnBehalfOf(client_.context());
     options.runner = this;
     const auto target = channel->OpenStream(client_.context().path(), std::move(options),
                                             std::make_unique<FromTarget>(shared_from_this()));
@@ -276,7 +279,7 @@ void Forwarder::SendUnary(std::string request, std::unique_ptr<Reservation> rese
   };
   const std::weak_ptr<rpc::ClientCall> outgoing =
       channels_->Get(ForwardedHost(call))
-          ->Unary(call.path(), std::move(request), WithDeadlineOf(call), std::move(on_reply));
+          ->Unary(call.path(), std::move(request), OnBehalfOf(call), std::move(on_reply));
   call.OnCancel([outgoing] {
     if (const auto under_way = outgoing.lock()) under_way->Cancel();
   });

@@ -24,7 +24,8 @@ struct ForwardLimits {
 //
 // - The target must be registered in PD and the method must be one for clients, because the target
 //   sees this store's certificate.
-// - The deadline and cancellation carry over.  Metadata does not, so there is no second hop.
+// - The caller's name, the deadline and cancellation carry over.  Other metadata does not, so there
+//   is no second hop.
 // - Nothing is retried and no response is made up.  A lost answer fails the RPC, which clients
 // treat
 //   as an unknown outcome (undetermined.h).

@@ -3,6 +3,8 @@
 #include <utility>
 #include <vector>
 
+#include "server/service/tenant_calls.h"
+
 namespace tikv::server {
 namespace {
 
@@ -47,18 +49,12 @@ Callback<StorageError> AnswerStatus(Callback<Response> done) {
 }
 
 // client-go and client-java do not look at the error of a raw pair: they would take a failed read
-// for keys that are absent.  This is the one region error that all clients pass to their caller at
-// once.
-void AddFatalRegionError(const StorageError& cause, errorpb::Error* error) {
-  error->set_message(cause.AbortText());
-  error->mutable_raft_entry_too_large();
-}
-
+// for keys that are absent.
 Callback<RawPairsResult> AnswerPairs(Callback<RawPairsResponse> done) {
   return [done = std::move(done)](RawPairsResult result) mutable {
     RawPairsResponse response;
     if (result.error.is_failed_read())
-      AddFatalRegionError(result.error, response.errors.mutable_region_error());
+      response.set_allocated_region_error(FatalRegionError(result.error.AbortText()).Release());
     if (result.error) {
       SetError(std::move(result.error), &response);
     } else {

@@ -46,6 +46,37 @@ absl::StatusOr<uint64_t> FenceFor(Method method, const rpc::CallContext& call) {
   return RestoreFenceOf(call);
 }
 
+// client-java retries everything but a FatalRegionError for up to 40 s, and then drops its text.
+bool IsJavaClient(const rpc::RawResponder& responder) {
+  return responder.context().Find("user-agent").value_or("").starts_with("grpc-java");
+}
+
+// Some replies have no error field that all clients read: the Python client would take a failed raw
+// scan for an empty one.
+template <class Response>
+absl::Status UnaryFailure(const CallTrace& call, const Response& response) {
+  if constexpr (kIsOneOf<Response, RawPairsResponse, kvrpcpb::SplitRegionResponse>) {
+    RETURN_IF_ERROR(call.refusal);
+    if (IsRead(call.method) && response.region_error().has_raft_entry_too_large()) {
+      return absl::FailedPreconditionError(response.region_error().message());
+    }
+  }
+  return absl::OkStatus();
+}
+
+template <class Response>
+void FinishUnary(const CallTrace& call, Response response, rpc::Responder<Response>* responder) {
+  if (call.payer != nullptr) ChargeTenant(call, response, response.ByteSizeLong());
+  if (IsUndetermined(response)) return responder->Fail(UndeterminedStatus());
+  const absl::Status failure = UnaryFailure(call, response);
+  if (!failure.ok() && !IsJavaClient(*responder)) return responder->Fail(failure);
+  const bool refused = !call.refusal.ok() && call.stages.refusal_unless_repeated.empty();
+  if (refused && !response.has_region_error() && IsJavaClient(*responder)) {
+    response.set_allocated_region_error(FatalRegionError(Message(call.refusal)).Release());
+  }
+  responder->Reply(std::move(response));
+}
+
 std::string TikvPath(std::string_view name) { return fmt::format("/tikvpb.Tikv/{}", name); }
 
 }  // namespace
@@ -81,12 +112,13 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
         stages->unread = &context.unread();
         if (const auto left = context.time_left()) stages->deadline = now + *left;
         CountUnary(true);
-        RunCommand<Response>(
-            deps_, request, trace, [this, call = std::move(call)](Response response) mutable {
+        std::optional<TenantGate> gate;
+        OpenGate(deps_.tenants, context, &gate);
+        RunGated<Response>(
+            deps_, gate, request, trace, [this, call = std::move(call)](Response response) mutable {
               Conclude(deps_, call->trace, [&] { return call->responder.context().peer(); });
               CountUnary(false);
-              if (IsUndetermined(response)) return call->responder.Fail(UndeterminedStatus());
-              call->responder.Reply(std::move(response));
+              FinishUnary(call->trace, std::move(response), &call->responder);
             });
       });
 }
@@ -222,10 +254,25 @@ void TikvService::SplitRegion(const kvrpcpb::SplitRegionRequest& request,
   if (absl::Status s = deps_.gate->CheckCluster(request.context()); !s.ok()) {
     return responder.Fail(std::move(s));
   }
+  const rpc::CallContext context = responder.context();
+  const auto call = std::make_shared<CallTrace>(Method::kSplitRegion, deps_.clock->Now());
+  SplitDone done = [call, responder =
+                              std::move(responder)](kvrpcpb::SplitRegionResponse response) mutable {
+    FinishUnary(*call, std::move(response), &responder);
+  };
+  const auto run = std::bind_front(&TikvService::RunSplit, this);
+  std::optional<TenantGate> gate;
+  OpenGate(deps_.tenants, context, &gate);
+  if (!gate || AdmitTenantCall(&*gate, deps_.clock, request, call.get(), &done, run)) {
+    run(request, std::move(done));
+  }
+}
+
+void TikvService::RunSplit(const kvrpcpb::SplitRegionRequest& request, SplitDone done) {
   if (RegionError error = CheckSplitKeys(request)) {
     kvrpcpb::SplitRegionResponse response;
     response.set_allocated_region_error(error.Release());
-    return responder.Reply(response);
+    return std::move(done)(std::move(response));
   }
   // Boundaries are encoded keys, except for the raw API without keyspaces.
   const bool literal = request.is_raw_kv() && deps_.gate->storage_version() != ApiVersion::kV2;
@@ -235,22 +282,20 @@ void TikvService::SplitRegion(const kvrpcpb::SplitRegionRequest& request,
   };
   for (const std::string& key : request.split_keys()) add(key);
   if (keys.empty() && !request.split_key().empty()) add(request.split_key());
-  admin_->SplitRegion(deps_.gate->Header(request.context()), std::move(keys),
-                      [this, start = deps_.clock->Now(),
-                       responder = std::move(responder)](SplitResult result) mutable {
-                        deps_.observer->OnCall(Method::kSplitRegion, deps_.clock->Now() - start,
-                                               {});
-                        kvrpcpb::SplitRegionResponse response;
-                        if (result.error) {
-                          response.set_allocated_region_error(result.error.Release());
-                        } else if (result.regions.size() == 2) {
-                          *response.mutable_left() = result.regions[0];
-                          *response.mutable_right() = result.regions[1];
-                        }
-                        for (metapb::Region& region : result.regions)
-                          *response.add_regions() = std::move(region);
-                        responder.Reply(response);
-                      });
+  admin_->SplitRegion(
+      deps_.gate->Header(request.context()), std::move(keys),
+      [this, start = deps_.clock->Now(), done = std::move(done)](SplitResult result) mutable {
+        deps_.observer->OnCall(Method::kSplitRegion, deps_.clock->Now() - start, {});
+        kvrpcpb::SplitRegionResponse response;
+        if (result.error) {
+          response.set_allocated_region_error(result.error.Release());
+        } else if (result.regions.size() == 2) {
+          *response.mutable_left() = result.regions[0];
+          *response.mutable_right() = result.regions[1];
+        }
+        for (metapb::Region& region : result.regions) *response.add_regions() = std::move(region);
+        std::move(done)(std::move(response));
+      });
 }
 
 }  // namespace tikv::server

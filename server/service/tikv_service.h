@@ -24,6 +24,8 @@ class TikvService {
   const AdmissionController& admission() const { return *deps_.admission; }
 
  private:
+  using SplitDone = Callback<kvrpcpb::SplitRegionResponse>;
+
   template <class Request, class Response>
   void Serve(rpc::Server* server, std::string_view name, Method method);
   void RegisterRaw(rpc::Server* server);
@@ -31,6 +33,7 @@ class TikvService {
   void RegisterRegionCalls(rpc::Server* server);
   void SplitRegion(const kvrpcpb::SplitRegionRequest& request,
                    rpc::Responder<kvrpcpb::SplitRegionResponse> responder);
+  void RunSplit(const kvrpcpb::SplitRegionRequest& request, SplitDone done);
 
   // Why a call that came by itself fails as a whole.
   absl::Status CheckCall(Method method, const kvrpcpb::Context& request);

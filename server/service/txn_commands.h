@@ -24,6 +24,11 @@ class TxnCommands {
         std::move(done)(std::move(response));
       };
     }
+    if constexpr (std::is_same_v<Request, kvrpcpb::GetRequest> ||
+                  std::is_same_v<Request, kvrpcpb::BatchGetRequest>) {
+      if (!request.context().resource_control_context().resource_group_name().empty())
+        done = WithCost(trace, std::move(done));
+    }
     if constexpr (std::is_same_v<Request, kvrpcpb::DeleteRangeRequest>) {
       if (changes_ != nullptr) return DeleteRange(request, trace, std::move(done));
     }
@@ -48,6 +53,19 @@ class TxnCommands {
       std::is_same_v<Request, kvrpcpb::CleanupRequest> ||
       std::is_same_v<Request, kvrpcpb::ResolveLockRequest> ||
       std::is_same_v<Request, kvrpcpb::PessimisticRollbackRequest>;
+
+  // Clients of a resource group price a read by these two fields.
+  template <class Response>
+  static Callback<Response> WithCost(const RequestTrace* trace, Callback<Response> done) {
+    return [trace, done = std::move(done)](Response response) mutable {
+      const size_t bytes = response.ByteSizeLong();
+      const Duration cpu = std::max(trace->read_end - trace->read_begin, Duration(0));
+      kvrpcpb::ExecDetailsV2* details = response.mutable_exec_details_v2();
+      details->mutable_scan_detail_v2()->set_processed_versions_size(bytes);
+      details->mutable_time_detail_v2()->set_process_wall_time_ns(cpu.count());
+      std::move(done)(std::move(response));
+    };
+  }
 
   StorageError Check(std::string_view name, const kvrpcpb::Context& context,
                      const Plan& plan) const;

@@ -37,6 +37,9 @@ void RegionMap::InsertRange(const Region& region) {
       << "region " << region->id() << " overlaps region " << (*next)->id();
   ranges_.insert(region);
   for (const metapb::Peer& peer : region->peers()) ++members_[StoreId(peer.store_id())];
+  Stripe& stripe = StripeOf(region->id());
+  const MutexLock lock(&stripe.mutex);
+  stripe.regions[region->id()] = region;
 }
 
 void RegionMap::EraseRange(const metapb::Region& region) {
@@ -45,7 +48,22 @@ void RegionMap::EraseRange(const metapb::Region& region) {
   for (const metapb::Peer& peer : (*it)->peers()) {
     if (--members_.at(StoreId(peer.store_id())) == 0) members_.erase(StoreId(peer.store_id()));
   }
+  Stripe& stripe = StripeOf(region.id());
+  const MutexLock lock(&stripe.mutex);
+  stripe.regions.erase(region.id());
   ranges_.erase(it);
+}
+
+RegionMap::Region RegionMap::Find(RegionId id) const {
+  const auto look = [&]() -> Region {
+    Stripe& stripe = StripeOf(id.value);
+    const MutexLock lock(&stripe.mutex);
+    const auto it = stripe.regions.find(id.value);
+    return it == stripe.regions.end() ? nullptr : it->second;
+  };
+  if (Region region = look()) return region;
+  const MutexLock lock(&mutex_);  // It may be in the middle of being replaced.
+  return look();
 }
 
 bool RegionMap::Holds(const metapb::Region& region) const {

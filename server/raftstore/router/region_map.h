@@ -5,6 +5,7 @@
 #include <absl/container/btree_set.h>
 #include <absl/container/flat_hash_map.h>
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -23,7 +24,7 @@ inline size_t ShardOf(RegionId region, size_t shards) {
 }
 
 // Arbitrates between shards and apply workers when replicas come, go or change their range.
-// Requests and ordinary Raft messages never use it.  Thread-safe.
+// Ordinary Raft messages never use it, and requests only call Find.  Thread-safe.
 //
 // Invariant: the ranges of replicas with data are disjoint, and a range that is claimed for a
 // snapshot overlaps no other region's range or claim.
@@ -40,6 +41,8 @@ class RegionMap {
   void Replace(const Region& old, const std::vector<Region>& regions);
   // Replaces two neighbours by their union in one step.
   void Merge(const metapb::Region& source, const metapb::Region& target, const Region& merged);
+  // Null if it is not here.  Only then does it take the lock of the whole map.
+  Region Find(RegionId id) const;
   // Whether the region is here with this range and epoch.
   bool Holds(const metapb::Region& region) const;
   // Whether a region other than `except` holds or claims keys in [start, end).
@@ -93,6 +96,12 @@ class RegionMap {
     bool operator()(const auto& a, const auto& b) const { return Key(a) < Key(b); }
   };
   using Ranges = absl::btree_set<Region, ByStart>;
+  struct alignas(64) Stripe {
+    Mutex mutex;
+    absl::flat_hash_map<uint64_t, Region> regions ABSL_GUARDED_BY(mutex);
+  };
+
+  Stripe& StripeOf(uint64_t id) const { return by_id_[ShardOf(RegionId(id), by_id_.size())]; }
 
   void InsertRange(const Region& region) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void EraseRange(const metapb::Region& region) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -105,6 +114,7 @@ class RegionMap {
   void Erase(RegionId region) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool InPhase(RegionId region, Phase phase) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
+  mutable std::array<Stripe, 64> by_id_;  // An index of ranges_, whose writers also hold mutex_.
   mutable Mutex mutex_;
   Ranges ranges_ ABSL_GUARDED_BY(mutex_);
   std::map<StoreId, size_t> members_ ABSL_GUARDED_BY(mutex_);  // Of ranges_, counted by store.

@@ -26,6 +26,17 @@ TEST(RegionMap, FindsOverlaps) {
   EXPECT_EQ(map.Intersecting("c", "g"), (std::vector{RegionId(1), RegionId(2)}));
 }
 
+TEST(RegionMap, FindsRegionsByIdThroughSplitsAndMerges) {
+  RegionMap map;
+  const auto whole = Span(1, "", ""), left = Span(2, "", "m"), right = Span(1, "m", "");
+  map.Replace(nullptr, {whole});
+  map.Replace(whole, {left, right});
+  EXPECT_EQ(map.Find(RegionId(1)), right);
+  map.Merge(*left, *right, whole);
+  EXPECT_EQ(map.Find(RegionId(1)), whole);
+  EXPECT_EQ(map.Find(RegionId(2)), nullptr);
+}
+
 TEST(RegionMap, CountsTheStoresOfMembers) {
   RegionMap map;
   const auto first = Span(1, "", "m", 7);

@@ -109,8 +109,10 @@ void SplitChecker::OnMeasured(const SplitCheckResult& result) {
     size.measured_at = MonotonicTime();
     return;
   }
-  // PD hears of a first figure, or of a mass deletion, at once.
-  if (size.bytes == 0 || result.bytes < size.bytes / 2) {
+  // PD hears at once of a first figure, of a mass deletion, and of changes that matter to a quota.
+  constexpr uint64_t kNotableBytes = uint64_t{8} << 20;
+  const auto [less, more] = std::minmax(size.bytes, result.bytes);
+  if (size.bytes == 0 || result.bytes < size.bytes / 2 || more - less >= kNotableBytes) {
     peer.RequestHeartbeat();
     replicas_.MarkDirty(replica);
   }

@@ -183,6 +183,10 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
   outcome.error = reader.TakeFailure();
   outcome.changes.command.expected_term = view.term();
   if (scope.needs_newer_ts) outcome.unsynced = view.shared_region();
+  if (header_.trace != nullptr && !header_.trace->refusal_unless_repeated.empty() &&
+      !outcome.refusal && !outcome.changes.command.empty()) {
+    outcome.refusal.emplace().set_abort(std::string(header_.trace->refusal_unless_repeated));
+  }
   if (plan_.history_ts != 0) CheckSafePoint(span, &outcome);
   if (view.basis() == ViewBasis::kUnconfirmed) {
     if (outcome.refusal || outcome.changes.command.empty()) return {.unconfirmed = true};

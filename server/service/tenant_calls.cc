@@ -1,0 +1,63 @@
+#include "server/service/tenant_calls.h"
+
+#include "lib/base/status.h"
+
+namespace tikv::server {
+
+void OpenGate(const TenantDependencies* deps, const rpc::CallContext& call,
+              std::optional<TenantGate>* gate) {
+  gate->reset();
+  if (deps == nullptr || !deps->active()) return;
+  if (!gate->emplace(deps, deps->authorizer->Identify(call)).restricts()) gate->reset();
+}
+
+TenantVerdict CheckTenantCall(TenantGate* gate, RequestScope* scope, CallTrace* call) {
+  if (call->stages.restore_fence != 0) {  // Its token is no secret: PD shows it with the region.
+    scope->admin_only = true;
+    scope->when_closed = WhenClosed::kServeAdmins;
+  }
+  TenantVerdict verdict = gate->Check(*scope);
+  call->refusal = verdict.refusal;
+  if (scope->may_commit && !call->refusal.ok() && !absl::IsPermissionDenied(call->refusal)) {
+    call->stages.refusal_unless_repeated = Message(call->refusal);
+    verdict = {};
+  }
+  if (verdict.allowed() && gate->tenant() != nullptr) {
+    call->payer = gate->tenant()->throttle;
+    call->charge.kind = static_cast<uint8_t>(call->method);
+  }
+  return verdict;
+}
+
+TenantVerdict OverRate(CallTrace* call) {
+  constexpr char kReason[] = "the tenant is over its rate limit";
+  call->payer = nullptr;
+  // The Python client takes any region error of a raw scan for its end.
+  if (call->method == Method::kRawScan) call->refusal = absl::ResourceExhaustedError(kReason);
+  return {.stale = RegionError::ServerIsBusy(kReason)};
+}
+
+RegionError FatalRegionError(std::string_view message) {
+  auto error = std::make_unique<errorpb::Error>();
+  error->set_message(std::string(message));
+  error->mutable_raft_entry_too_large();
+  return RegionError(std::move(error));
+}
+
+Callback<kvrpcpb::PessimisticLockResponse> HideForeignKeys(
+    const access::Caller& caller, Callback<kvrpcpb::PessimisticLockResponse> done) {
+  return [rights = std::shared_ptr<const protocol::Rights>(caller.policy, caller.rights),
+          done = std::move(done)](kvrpcpb::PessimisticLockResponse response) mutable {
+    for (KeyError& error : *response.mutable_errors()) {
+      if (!error.has_deadlock()) continue;
+      kvrpcpb::Deadlock& cycle = *error.mutable_deadlock();
+      if (!rights->HasKey(cycle.deadlock_key(), /*raw=*/false)) cycle.clear_deadlock_key();
+      auto& chain = *cycle.mutable_wait_chain();
+      const auto foreign = [&](const auto& wait) { return !rights->HasKey(wait.key(), false); };
+      chain.erase(std::remove_if(chain.begin(), chain.end(), foreign), chain.end());
+    }
+    std::move(done)(std::move(response));
+  };
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,134 @@
+#include "server/tenants/tenant_gate.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/bytes.h"
+#include "lib/base/memcomparable.h"
+#include "lib/base/status.h"
+
+namespace tikv::server {
+
+TenantGate::TenantGate(const TenantDependencies* deps, access::Caller caller)
+    : deps_(*deps),
+      caller_(std::move(caller)),
+      limits_(deps->table->Get()),
+      tenant_(limits_ == nullptr || caller_.rights == nullptr ? nullptr
+                                                              : limits_->Find(caller_.name)) {}
+
+TenantVerdict TenantGate::Check(const RequestScope& scope) {
+  TenantVerdict verdict = caller_.unrestricted ? TenantVerdict() : CheckRights(scope);
+  if (!verdict.allowed() || limits_ == nullptr) return verdict;
+  if (!limits_->closed_keyspaces.empty()) {
+    verdict.refusal = CheckKeyspace(scope, scope.keys.empty() ? scope.lower_bound : scope.keys[0]);
+  }
+  if (scope.adds && tenant_ != nullptr && verdict.refusal.ok()) verdict.refusal = CheckQuota(scope);
+  return verdict;
+}
+
+TenantVerdict TenantGate::CheckRights(const RequestScope& scope) {
+  if (caller_.rights == nullptr || scope.admin_only) return Deny(scope, "it needs the role admin");
+  // Raw writes to the others could forge locks, on which GC would act as an administrator.
+  if (!scope.written_cf.empty() && scope.written_cf != "default") {
+    return Deny(scope, "tenants may write only to the default column family");
+  }
+  for (const RegionVersion& region : scope.more_regions) {
+    if (TenantVerdict v = CheckRegion(scope, region); range_ == nullptr || !v.allowed()) return v;
+  }
+  if (TenantVerdict v = CheckRegion(scope, scope.region); range_ == nullptr || !v.allowed()) {
+    return v;
+  }
+  return CheckKeys(scope);
+}
+
+TenantVerdict TenantGate::CheckRegion(const RequestScope& scope, RegionVersion wanted) {
+  if (range_ == nullptr || region_ != wanted) {
+    range_ = nullptr;
+    const std::shared_ptr<const metapb::Region> region = deps_.find_region(RegionId(wanted.id));
+    // The raftstore must not be left to say so: it may reach that version in the meantime.
+    if (region == nullptr || region->region_epoch().version() != wanted.version) {
+      if (!caller_.enforced()) return {};
+      if (region == nullptr || region->region_epoch().version() < wanted.version) {
+        return {.stale = RegionError::RegionNotFound(RegionId(wanted.id))};
+      }
+      return {.stale = RegionError::EpochNotMatch("the region's range has changed",
+                                                  deps_.regions_around(*region, wanted.version))};
+    }
+    region_ = wanted;
+    range_ = caller_.rights->RangeAround(region->start_key(), region->end_key());
+    if (range_ == nullptr) return OutsideGrant(scope, *region);
+  }
+  if (range_->raw == scope.raw) return {.refusal = CheckKeyspace(scope, range_->prefix)};
+  range_ = nullptr;
+  return Deny(scope, scope.raw ? "the prefix is granted for transactions, not for the raw API"
+                               : "the prefix is granted for the raw API, not for transactions");
+}
+
+TenantVerdict TenantGate::OutsideGrant(const RequestScope& scope,
+                                       const metapb::Region& region) const {
+  if (caller_.rights->Overlaps(region.start_key(), region.end_key())) {
+    return Deny(scope, "the region is not yet split at the bounds of the grant");
+  }
+  const std::string& edge = scope.reverse ? region.end_key() : region.start_key();
+  if (!scope.scans_from || !IsBound(scope, *scope.scans_from, edge)) {
+    return Deny(scope, "the keys are outside the grant");
+  }
+  if (caller_.rights->grant().open_scans()) {
+    if (caller_.enforced()) return {.empty = true};
+    return Deny(scope, "an open scan would find nothing outside the grant");
+  }
+  return Deny(scope, "the scan reaches outside the grant: bound it, or ask for open scans");
+}
+
+// Others follow a lock's primary and secondaries, and latches are taken before the region is asked.
+TenantVerdict TenantGate::CheckKeys(const RequestScope& scope) const {
+  for (const std::string_view key : scope.keys) {
+    if (key.starts_with(range_->prefix) || caller_.rights->HasKey(key, scope.raw)) continue;
+    return Deny(scope, "a key, or a lock's primary or secondary key, is outside the grant");
+  }
+  if (const auto& end = scope.deletes_up_to) {
+    const bool inside = scope.lower_bound.starts_with(range_->prefix) &&
+                        (end->starts_with(range_->prefix) || IsBound(scope, *end, range_->end));
+    if (!inside) return Deny(scope, "the range reaches outside the grant");
+  }
+  return {};
+}
+
+absl::Status TenantGate::CheckKeyspace(const RequestScope& scope, std::string_view key) const {
+  if (!deps_.api_v2 || limits_ == nullptr || key.size() < 4 || (key[0] != 'r' && key[0] != 'x')) {
+    return absl::OkStatus();
+  }
+  uint32_t id = 0;
+  for (const char byte : key.substr(1, 3)) id = id << 8 | static_cast<uint8_t>(byte);
+  if (!std::ranges::binary_search(limits_->closed_keyspaces, id)) return absl::OkStatus();
+  const bool for_admins = scope.when_closed == WhenClosed::kServeAdmins ||
+                          (scope.when_closed == WhenClosed::kServePurge &&
+                           std::ranges::binary_search(limits_->purged_keyspaces, id));
+  if (scope.when_closed == WhenClosed::kServe || (for_admins && !caller_.enforced())) {
+    return absl::OkStatus();
+  }
+  return FailedPrecondition("keyspace {} is not enabled", id);
+}
+
+absl::Status TenantGate::CheckQuota(const RequestScope& scope) const {
+  // A file system that deletes a file also rewrites its directory.
+  const QuotaState most = scope.deletes ? QuotaState::kOver : QuotaState::kWithin;
+  if (tenant_->quota <= most) return absl::OkStatus();
+  tenant_->throttle->CountRefusalForQuota();
+  deps_.authorizer->audit().Refusal(caller_, scope.action, "storage quota exceeded");
+  return ResourceExhausted(
+      "storage quota exceeded: tenant \"{}\" may store {}; delete data, or have the quota raised",
+      caller_.name, HumanBytes(caller_.rights->grant().quota_bytes()));
+}
+
+TenantVerdict TenantGate::Deny(const RequestScope& scope, std::string_view reason) const {
+  return {.refusal = deps_.authorizer->Deny(caller_, scope.action, reason)};
+}
+
+bool TenantGate::IsBound(const RequestScope& scope, std::string_view key,
+                         std::string_view bound) const {
+  const bool literal = key.empty() || (scope.raw && !deps_.api_v2);
+  return literal ? key == bound : EncodeMemcomparable(key) == bound;
+}
+
+}  // namespace tikv::server

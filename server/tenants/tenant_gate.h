@@ -1,0 +1,76 @@
+// TenantGate: decides whether a caller's request may reach its region.
+#pragma once
+
+#include <absl/status/status.h>
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "lib/access/authorizer.h"
+#include "proto/metapb.pb.h"
+#include "server/port/region_error.h"
+#include "server/tenants/request_scope.h"
+#include "server/tenants/tenant_table.h"
+
+namespace tikv::server {
+
+// What all gates of a store share.  Everything is thread-safe, and outlives them.
+struct TenantDependencies {
+  access::Authorizer* authorizer = nullptr;
+  const TenantTable* table = nullptr;
+  bool api_v2 = false;
+  // As RegionMap's Find and Around.
+  std::function<std::shared_ptr<const metapb::Region>(RegionId)> find_region;
+  std::function<std::vector<metapb::Region>(const metapb::Region&, uint64_t)> regions_around;
+
+  // False: every request is allowed, so no gate is needed.
+  bool active() const { return authorizer->enabled() || !table->empty(); }
+};
+
+// At most one of the fields is set.
+struct TenantVerdict {
+  absl::Status refusal;  // Final.
+  RegionError stale;     // The client must look the region up again.
+  bool empty = false;    // A scan of the grant's open_scans: it finds nothing here.
+
+  bool allowed() const { return refusal.ok() && !stale && !empty; }
+};
+
+// Judges the requests of one message by the rights and limits as of its construction.  A tenant's
+// request must name a region within one granted range; the raftstore then keeps it inside that
+// region.  Not thread-safe.
+class TenantGate {
+ public:
+  TenantGate(const TenantDependencies* deps, access::Caller caller);
+
+  const access::Caller& caller() const { return caller_; }
+  // Null unless the caller is a tenant.
+  const TenantLimits::Tenant* tenant() const { return tenant_; }
+  // False: Check allows everything.
+  bool restricts() const {
+    return !caller_.unrestricted || (limits_ != nullptr && !limits_->closed_keyspaces.empty());
+  }
+  TenantVerdict Check(const RequestScope& scope);
+
+ private:
+  TenantVerdict CheckRights(const RequestScope& scope);
+  // Sets `range_`, or else leaves it null.
+  TenantVerdict CheckRegion(const RequestScope& scope, RegionVersion wanted);
+  TenantVerdict OutsideGrant(const RequestScope& scope, const metapb::Region& region) const;
+  TenantVerdict CheckKeys(const RequestScope& scope) const;
+  absl::Status CheckKeyspace(const RequestScope& scope, std::string_view key) const;
+  absl::Status CheckQuota(const RequestScope& scope) const;
+  TenantVerdict Deny(const RequestScope& scope, std::string_view reason) const;
+  bool IsBound(const RequestScope& scope, std::string_view key, std::string_view bound) const;
+
+  const TenantDependencies& deps_;
+  const access::Caller caller_;
+  const std::shared_ptr<const TenantLimits> limits_;
+  const TenantLimits::Tenant* const tenant_;
+  // The last region that was checked, and the granted range that holds it, if any.
+  RegionVersion region_;
+  const protocol::GrantedRange* range_ = nullptr;
+};
+
+}  // namespace tikv::server

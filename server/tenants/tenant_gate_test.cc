@@ -1,0 +1,97 @@
+#include "server/tenants/tenant_gate.h"
+
+#include <google/protobuf/text_format.h>
+#include <gtest/gtest.h>
+
+#include "lib/base/memcomparable.h"
+#include "lib/sim/manual_clock.h"
+#include "proto/errorpb.pb.h"
+
+namespace tikv::server {
+namespace {
+
+// Region N holds the transactional keys that begin with the letter N, at version 5.
+class TenantGateTest : public ::testing::Test {
+ protected:
+  static constexpr RegionVersion kOwn{'a', 5}, kForeign{'b', 5};
+
+  static std::shared_ptr<const metapb::Region> RegionOf(RegionId id) {
+    auto region = std::make_shared<metapb::Region>();
+    region->set_start_key(EncodeMemcomparable(std::string(1, static_cast<char>(id.value))));
+    region->set_end_key(EncodeMemcomparable(std::string(1, static_cast<char>(id.value + 1))));
+    region->mutable_region_epoch()->set_version(5);
+    return region;
+  }
+  void Use(const std::string& text) {
+    ASSERT_TRUE(google::protobuf::TextFormat::MergeFromString(text, &state_));
+    table_.Set(state_.table(), state_.restrictions());
+    authorizer_.SetTable(state_.table());
+  }
+  void SetUp() override { Use("table {mode: ENFORCE grants {name: 'app' prefixes: ['a', 'cc']}}"); }
+  TenantVerdict Check(const RequestScope& scope, const std::string& name = "app") {
+    const http::Request request{.common_name = name};
+    return TenantGate(&deps_, authorizer_.Identify(request)).Check(scope);
+  }
+
+  sim::ManualClock clock_;
+  replicapb::TenantSyncResponse state_;
+  TenantTable table_{&clock_, nullptr};
+  access::Authorizer authorizer_{{"member"}, &clock_, {}};
+  TenantDependencies deps_{&authorizer_, &table_, true, RegionOf,
+                           [](const metapb::Region& r, uint64_t) { return std::vector{r}; }};
+};
+
+TEST_F(TenantGateTest, RefusesWhatLeavesTheGrantUnlessItOnlyLogs) {
+  EXPECT_TRUE(Check({.region = kOwn, .keys = {"a1", "cc"}}).allowed());
+  EXPECT_FALSE(Check({.region = kOwn}, "stranger").allowed());
+  const std::vector<RequestScope> scopes = {
+      {.region = kForeign},
+      {.region = {'c', 5}, .keys = {"cc"}},
+      {.region = kOwn, .more_regions = {kOwn, kForeign}},
+      {.region = kOwn, .raw = true},
+      {.region = kOwn, .admin_only = true},
+      {.region = kOwn, .keys = {"a", "b"}},
+      {.region = kOwn, .lower_bound = "a", .deletes_up_to = ""},
+      {.region = kForeign, .scans_from = "b"}};
+  for (const RequestScope& scope : scopes) {
+    EXPECT_TRUE(absl::IsPermissionDenied(Check(scope).refusal));
+    EXPECT_TRUE(Check(scope, "member").allowed());
+  }
+  Use("table {mode: LOG}");
+  for (const RequestScope& scope : scopes) EXPECT_TRUE(Check(scope).allowed());
+}
+
+TEST_F(TenantGateTest, NoOtherVersionOfARegionPasses) {
+  EXPECT_TRUE(Check({.region = {'a', 4}}).stale.proto().has_epoch_not_match());
+  EXPECT_TRUE(Check({.region = {'a', 6}}).stale.proto().has_region_not_found());
+}
+
+TEST_F(TenantGateTest, OpenScansFindNothingFromARegionsEdge) {
+  Use("table {grants {name: 'open' prefixes: 'a' open_scans: true}}");
+  EXPECT_TRUE(Check({.region = kForeign, .scans_from = "b"}, "open").empty);
+  EXPECT_TRUE(Check({.region = kForeign, .scans_from = "c", .reverse = true}, "open").empty);
+  EXPECT_FALSE(Check({.region = kForeign, .scans_from = "b1"}, "open").refusal.ok());
+}
+
+TEST_F(TenantGateTest, AQuotaLeavesRoomToDelete) {
+  Use("restrictions {over_quota: 'app'}");
+  EXPECT_TRUE(absl::IsResourceExhausted(Check({.region = kOwn, .adds = true}).refusal));
+  EXPECT_TRUE(Check({.region = kOwn, .adds = true, .deletes = true}).allowed());
+  Use("restrictions {far_over_quota: 'app'}");
+  EXPECT_FALSE(Check({.region = kOwn, .adds = true, .deletes = true}).allowed());
+  EXPECT_TRUE(Check({.region = kOwn, .deletes = true}).allowed());
+}
+
+TEST_F(TenantGateTest, AClosedKeyspaceRefusesEverybody) {
+  Use("table {mode: OFF} restrictions {closed_keyspaces: 0x010203}");
+  EXPECT_TRUE(Check({.keys = {"x\1\2\4"}}).allowed());
+  EXPECT_FALSE(Check({.keys = {"x\1\2\3"}}).allowed());
+  EXPECT_TRUE(Check({.keys = {"x\1\2\3"}, .when_closed = WhenClosed::kServe}).allowed());
+  const RequestScope purge{.lower_bound = "r\1\2\3", .when_closed = WhenClosed::kServePurge};
+  EXPECT_FALSE(Check(purge).allowed());
+  Use("restrictions {purged_keyspaces: 0x010203}");
+  EXPECT_TRUE(Check(purge).allowed());
+}
+
+}  // namespace
+}  // namespace tikv::server

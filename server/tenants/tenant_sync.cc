@@ -1,0 +1,82 @@
+#include "server/tenants/tenant_sync.h"
+
+#include <chrono>
+#include <string>
+
+#include "lib/base/status.h"
+#include "server/codec/keys.h"
+
+namespace tikv::server {
+
+absl::StatusOr<protocol::AccessTable> ReadAccessTable(const engine::Reader& engine) {
+  std::string bytes;
+  ASSIGN_OR_RETURN(const bool found, engine.Get(engine::Cf::kRaft, kAccessTableKey, &bytes));
+  protocol::AccessTable table;
+  if (found && !table.ParseFromString(bytes)) {
+    return DataLoss("the store's copy of the access table is damaged");
+  }
+  return table;
+}
+
+absl::Status TenantSync::Load() {
+  ASSIGN_OR_RETURN(table_, ReadAccessTable(*deps_.engine));
+  saved_version_ = table_.version();
+  reported_ = deps_.clock->Now();
+  deps_.table->Set(table_, restrictions_);
+  deps_.authorizer->SetTable(table_);
+  return absl::OkStatus();
+}
+
+void TenantSync::Sync(Callback<absl::Status> done) {
+  const MonotonicTime now = deps_.clock->Now();
+  replicapb::TenantSyncRequest request;
+  request.set_table_version(table_.version());
+  request.set_restrictions_digest(restrictions_digest_);
+  if (pd_is_behind_) *request.mutable_table() = table_;
+  request.set_elapsed_ms(
+      static_cast<uint32_t>((now - std::exchange(reported_, now)) / std::chrono::milliseconds(1)));
+  deps_.table->TakeActivity(&request);
+  deps_.call_pd(std::move(request),
+                [this, done = std::move(done)](const TenantSyncDependencies::Reply& reply) mutable {
+                  if (reply.ok()) Apply(*reply);
+                  // A PD of 0.1.0 knows no tenants.
+                  const bool too_old = absl::IsUnimplemented(reply.status());
+                  std::move(done)(too_old ? absl::OkStatus() : reply.status());
+                });
+}
+
+void TenantSync::Start() {
+  deps_.strand->PostAfter(std::chrono::seconds(1),
+                          [this] { Sync([this](const absl::Status&) { Start(); }); });
+}
+
+void TenantSync::Apply(const replicapb::TenantSyncResponse& response) {
+  constexpr uint64_t kPlaceholderVersion = 1;  // That of a rebuilt PD, which is closed to clients.
+  const bool newer = response.table().version() > table_.version();
+  if (newer) table_ = response.table();
+  pd_is_behind_ = response.table_version() < table_.version();
+  if (response.has_restrictions()) restrictions_ = response.restrictions();
+  restrictions_digest_ = response.restrictions_digest();
+  // Limits first, so that a new tenant never runs without them.
+  if (newer || response.has_restrictions()) deps_.table->Set(table_, restrictions_);
+  deps_.table->SetShares(response);
+  if (newer) {
+    deps_.authorizer->SetTable(table_);
+    LOG_INFO(deps_.log, "a new access table is in force", {"version", table_.version()},
+             {"mode", protocol::AccessTable::Mode_Name(table_.mode())},
+             {"grants", table_.grants_size()});
+  }
+  if (table_.version() > kPlaceholderVersion && table_.version() != saved_version_) Save();
+}
+
+void TenantSync::Save() {
+  engine::WriteBatch batch;
+  batch.Put(engine::Cf::kRaft, kAccessTableKey, table_.SerializeAsString());
+  if (const absl::Status s = deps_.engine->Write(&batch, {.sync = true}); !s.ok()) {
+    LOG_WARN(deps_.log, "cannot save the access table, trying again", {"error", s});
+    return;
+  }
+  saved_version_ = table_.version();
+}
+
+}  // namespace tikv::server

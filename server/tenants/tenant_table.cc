@@ -1,0 +1,73 @@
+#include "server/tenants/tenant_table.h"
+
+#include <utility>
+
+namespace tikv::server {
+namespace {
+
+void MarkQuota(const google::protobuf::RepeatedPtrField<std::string>& names, QuotaState state,
+               TenantLimits* limits) {
+  for (const std::string& name : names) {
+    const auto found = limits->tenants.find(name);
+    if (found != limits->tenants.end()) found->second.quota = state;
+  }
+}
+
+}  // namespace
+
+void TenantTable::Set(const replicapb::AccessTable& table,
+                      const replicapb::Restrictions& restrictions) {
+  const bool enforced = table.mode() == replicapb::AccessTable::ENFORCE;
+  auto next = std::make_shared<TenantLimits>();
+  for (const replicapb::Grant& grant : table.grants()) {
+    if (table.mode() == replicapb::AccessTable::OFF) break;
+    if (grant.role() != replicapb::Grant::TENANT) continue;
+    const TenantLimits::Tenant* known = current_->Find(grant.name());
+    next->tenants[grant.name()] = {
+        .throttle = known != nullptr ? known->throttle : std::make_shared<Throttle>(&shared_),
+        .rate = enforced ? static_cast<double>(grant.rate()) : 0};
+  }
+  if (enforced) {
+    MarkQuota(restrictions.over_quota(), QuotaState::kOver, next.get());
+    MarkQuota(restrictions.far_over_quota(), QuotaState::kFarOver, next.get());
+  }
+  const auto& closed = restrictions.closed_keyspaces();
+  const auto& purged = restrictions.purged_keyspaces();
+  next->closed_keyspaces.assign(closed.begin(), closed.end());
+  next->purged_keyspaces.assign(purged.begin(), purged.end());
+  limits_.Set(next->tenants.empty() && closed.empty() ? nullptr : next);
+
+  // Waiting requests were checked under the old table, and must not write after a purge.
+  const bool states_changed = next->closed_keyspaces != current_->closed_keyspaces;
+  for (const auto& [name, tenant] : current_->tenants) {
+    if (states_changed || next->Find(name) == nullptr) tenant.throttle->RefuseWaiting();
+  }
+  current_ = std::move(next);
+}
+
+void TenantTable::SetShares(const replicapb::TenantSyncResponse& response) {
+  absl::flat_hash_map<std::string, double> shares;
+  for (const auto& share : response.shares()) shares[share.name()] = share.fraction();
+  for (const auto& [name, tenant] : current_->tenants) {
+    const auto found = shares.find(name);
+    const double share = found == shares.end() ? response.default_fraction() : found->second;
+    tenant.throttle->SetRate(tenant.rate * (share > 0 && share < 1 ? share : 1));
+  }
+}
+
+void TenantTable::TakeActivity(replicapb::TenantSyncRequest* request) {
+  for (const auto& [name, tenant] : current_->tenants) {
+    std::optional<replicapb::TenantActivity> activity = tenant.throttle->TakeActivity();
+    if (!activity) continue;
+    activity->set_name(name);
+    *request->add_activity() = *std::move(activity);
+  }
+}
+
+void TenantTable::CountRefusalForRights(std::string_view name) const {
+  const std::shared_ptr<const TenantLimits> limits = Get();
+  const TenantLimits::Tenant* tenant = limits == nullptr ? nullptr : limits->Find(name);
+  if (tenant != nullptr) tenant->throttle->CountRefusalForRights();
+}
+
+}  // namespace tikv::server

@@ -1,0 +1,61 @@
+// TenantTable: the limits that are in force on this store.
+#pragma once
+
+#include <absl/container/flat_hash_map.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/access/published.h"
+#include "server/tenants/throttle.h"
+
+namespace tikv::server {
+
+// How a tenant's data compares with its storage quota.
+enum class QuotaState : uint8_t { kWithin, kOver, kFarOver };
+
+// A snapshot of the table.  Immutable but for the throttles, which later snapshots share.
+struct TenantLimits {
+  struct Tenant {
+    std::shared_ptr<Throttle> throttle;
+    double rate = 0;  // Of the whole cluster.
+    QuotaState quota = QuotaState::kWithin;
+  };
+
+  const Tenant* Find(std::string_view name) const {
+    const auto found = tenants.find(absl::string_view(name.data(), name.size()));
+    return found == tenants.end() ? nullptr : &found->second;
+  }
+
+  absl::flat_hash_map<std::string, Tenant> tenants;
+  std::vector<uint32_t> closed_keyspaces;  // Ascending, as the next.
+  std::vector<uint32_t> purged_keyspaces;
+};
+
+// Rates and quotas apply only in the mode ENFORCE, and the states of keyspaces in every mode.
+// The const methods are thread-safe, and the others are for one thread at a time.
+class TenantTable {
+ public:
+  // Delayed requests start on `strand`, which is stopped before the table is destroyed.
+  TenantTable(Clock* clock, Executor* strand) : shared_{clock, strand} {}
+
+  bool empty() const { return limits_.empty(); }
+  // Null if there is neither a tenant nor a closed keyspace.
+  std::shared_ptr<const TenantLimits> Get() const { return limits_.Get(); }
+  void CountRefusalForRights(std::string_view name) const;
+
+  // New rates take effect with the next SetShares.
+  void Set(const replicapb::AccessTable& table, const replicapb::Restrictions& restrictions);
+  void SetShares(const replicapb::TenantSyncResponse& response);
+  void TakeActivity(replicapb::TenantSyncRequest* request);
+
+ private:
+  Throttle::Shared shared_;
+  std::shared_ptr<const TenantLimits> current_ = std::make_shared<TenantLimits>();
+  access::Published<TenantLimits> limits_;
+};
+
+}  // namespace tikv::server
