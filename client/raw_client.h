@@ -13,6 +13,10 @@
 // member answers.  A write that ended with DeadlineExceeded may or may not have happened, now or
 // later; Put and Delete are safe to repeat.  CompareAndSwap is not: it is sent once it may have
 // arrived, and a lost answer is Aborted ("outcome unknown").
+//
+// Refusals come at once: PermissionDenied for a key outside the certificate's grant,
+// ResourceExhausted for a write over its storage quota, FailedPrecondition for a keyspace that is
+// not enabled.  If they begin during a call, an earlier attempt of it may have taken effect.
 #pragma once
 
 #include <absl/status/status.h>
@@ -64,6 +68,8 @@ struct ClientOptions {
   // PEM files; empty for plain connections.
   std::string ca_path, cert_path, key_path;
   ReplicaOptions replicas = {};
+  // The name of a keyspace, which implies kV2.  Empty: none, or the default one with kV2.
+  std::string keyspace = {};
 };
 
 // How one call differs from the client's defaults.
@@ -94,7 +100,8 @@ struct RawChecksum {
 // Thread-safe.  Blocking calls must not be made from a callback of the Async ones.
 class RawClient {
  public:
-  // Asks PD for the cluster; fails when no endpoint answers within connect_timeout.
+  // Asks PD for the cluster; fails when no endpoint answers within connect_timeout.  NotFound for
+  // an unknown keyspace.
   static absl::StatusOr<std::unique_ptr<RawClient>> Connect(ClientOptions options);
   // Calls under way end with Cancelled; their callbacks have run when it returns.
   ~RawClient();

@@ -14,6 +14,9 @@
 //
 // Keys are any bytes but not empty; values are any bytes.  Every error from Commit or Run means
 // that nothing was committed, with one exception: TxnError::kUndetermined.
+//
+// Refusals because of rights, quotas and keyspace states have the codes that raw_client.h lists.
+// They count as TxnError::kOther, and are not retried.
 #pragma once
 
 #include <absl/status/status.h>

@@ -50,6 +50,7 @@ struct WatchOptions {
   bool all_keyspaces = false;
   // If not empty, garbage collection is held under this name at the last position that Next had
   // returned when it was called again.  The hold expires `gc_hold_ttl` after the watch has ended.
+  // A tenant gets PermissionDenied, unless its keyspace has its own GC.
   std::string gc_hold = {};
   std::chrono::seconds gc_hold_ttl{3600};
   // Rows that wait for their turn go to unnamed files in `spill_dir` beyond about this many bytes.
@@ -124,7 +125,9 @@ class Watcher {
 
   // The next events, in batches of about 1 MiB; none if `timeout` passes first.  Errors are final:
   //   TxnError::kTooOld   garbage collection has passed the position
-  //   FailedPrecondition  the cluster was restored, recovered or replaced, or cannot serve a watch
+  //   FailedPrecondition  the cluster was restored, recovered or replaced, or cannot serve a watch;
+  //                       or the keyspace is not enabled
+  //   PermissionDenied    the range is outside the certificate's grant, or that was revoked
   //   Unimplemented       a store has no change feed
   //   ResourceExhausted   the waiting rows exceed `spill_bytes`, or the disk is full
   //   others              the spill files failed, or a server broke the protocol

@@ -110,7 +110,7 @@ void BatchStream::OnClosed(uint64_t generation, const absl::Status& status) {
   std::unique_lock lock(mutex_);
   if (generation != generation_) return;
   const absl::Status cause =
-      status.code() == absl::StatusCode::kInvalidArgument
+      absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status)
           ? status
           : Unavailable("the stream to the store broke: {}", Message(status));
   FailAll(std::move(lock), cause);

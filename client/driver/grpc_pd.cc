@@ -1,6 +1,9 @@
 #include "client/driver/grpc_pd.h"
 
+#include <absl/strings/escaping.h>
+
 #include "lib/base/status.h"
+#include "proto/keyspacepb.pb.h"
 #include "proto/pdpb.pb.h"
 
 namespace tikv::client {
@@ -16,7 +19,32 @@ absl::StatusOr<PdRegion> ToRegion(pdpb::GetRegionResponse response) {
   return PdRegion{std::move(*response.mutable_region()), std::move(*response.mutable_leader())};
 }
 
+absl::StatusOr<uint32_t> KeyspaceIdOf(const std::string& name,
+                                      const absl::StatusOr<keyspacepb::LoadKeyspaceResponse>& r) {
+  const std::string quoted = '"' + absl::CHexEscape(name.substr(0, 100)) + '"';
+  if (!r.ok()) return Annotate(r.status(), fmt::format("cannot open keyspace {}", quoted));
+  if (r->keyspace().state() != keyspacepb::ENABLED) {
+    return FailedPrecondition("keyspace {} is {}", quoted,
+                              keyspacepb::KeyspaceState_Name(r->keyspace().state()));
+  }
+  if (r->keyspace().id() >> 24 != 0) {
+    return Internal("PD sent the invalid keyspace id {}", r->keyspace().id());
+  }
+  return r->keyspace().id();
+}
+
 }  // namespace
+
+void LookUpKeyspace(pdchannel::PdChannel& pd, const std::string& name, Duration timeout,
+                    Callback<absl::StatusOr<uint32_t>> done) {
+  keyspacepb::LoadKeyspaceRequest request;
+  request.set_name(name);
+  pdchannel::Call<keyspacepb::LoadKeyspaceResponse>(
+      pd, "/keyspacepb.Keyspace/LoadKeyspace", std::move(request), timeout,
+      [name, done = std::move(done)](const auto& response) mutable {
+        std::move(done)(KeyspaceIdOf(name, response));
+      });
+}
 
 void GrpcPd::GetRegion(std::string key, bool before, Callback<absl::StatusOr<PdRegion>> done) {
   // "The region just before a key": the one that holds the last key below it.  GetPrevRegion gives

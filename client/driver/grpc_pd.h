@@ -20,4 +20,8 @@ class GrpcPd final : public PdAccess {
   const Duration timeout_;
 };
 
+// The id of an enabled keyspace.  `done` runs on the channel's strand.
+void LookUpKeyspace(pdchannel::PdChannel& pd, const std::string& name, Duration timeout,
+                    Callback<absl::StatusOr<uint32_t>> done);
+
 }  // namespace tikv::client

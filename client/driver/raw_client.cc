@@ -74,6 +74,15 @@ class RawClient::Impl {
     pools.clear();   // and what runs on a completion thread.
   }
 
+  absl::Status OpenKeyspace() {
+    ASSIGN_OR_RETURN(const uint32_t id, Await<absl::StatusOr<uint32_t>>([&](auto done) {
+                       LookUpKeyspace(driver.pd(), options.keyspace, options.connect_timeout,
+                                      std::move(done));
+                     }));
+    driver.UseKeyspace(id);
+    return absl::OkStatus();
+  }
+
   MonotonicTime Deadline(const RawOptions& o) {
     return clock.Now() + (o.timeout.count() > 0 ? o.timeout : options.timeout);
   }
@@ -158,11 +167,15 @@ absl::StatusOr<std::unique_ptr<RawClient>> RawClient::Connect(ClientOptions opti
   if (!options.replicas.labels.empty() && !options.replicas.follower_reads) {
     return InvalidArgument("a raw client uses replicas.labels only with replicas.follower_reads");
   }
+  if (!options.keyspace.empty() && options.api_version == ApiVersion::kV1Ttl) {
+    return InvalidArgument("a keyspace needs API version 2");
+  }
   auto impl = std::make_unique<Impl>(std::move(options));
   const absl::Status found = Await<absl::Status>([&](auto done) {
     impl->driver.pd().WaitForLeader(impl->options.connect_timeout, std::move(done));
   });
   if (!found.ok()) return Unavailable("no PD member answers: {}", Message(found));
+  if (!impl->options.keyspace.empty()) RETURN_IF_ERROR(impl->OpenKeyspace());
   return std::unique_ptr<RawClient>(new RawClient(std::move(impl)));
 }
 

@@ -6,12 +6,11 @@
 
 namespace tikv::client {
 
-// Keys go bare in V1 and V1TTL.  In V2 they belong to keyspace 0, the default one.
+// Keys go bare in V1 and V1TTL.  In V2 they belong to a keyspace; 0 is the default one.
 class RawCodec : public KeyCodec {
  public:
-  explicit RawCodec(ApiVersion version)
-      : KeyCodec(Mode::kRaw,
-                 version == ApiVersion::kV2 ? std::optional<uint32_t>(0) : std::nullopt),
+  explicit RawCodec(ApiVersion version, uint32_t keyspace = 0)
+      : KeyCodec(Mode::kRaw, version == ApiVersion::kV2 ? std::optional(keyspace) : std::nullopt),
         version_(version) {}
 
   ApiVersion version() const { return version_; }

@@ -34,5 +34,11 @@ TEST(RawCodec, V2BoundariesRoundTripAndMalformedOnesAreRefused) {
   EXPECT_FALSE(codec.FromPd("12345678\x01").ok());
 }
 
+TEST(RawCodec, KeysAndOpenRangesStayInTheKeyspace) {
+  const RawCodec codec(ApiVersion::kV2, 0x1FF);
+  EXPECT_EQ(Hex(codec.Key("k")), "720001FF6B");
+  EXPECT_EQ(Hex(codec.RangeEnd("")), "72000200");
+}
+
 }  // namespace
 }  // namespace tikv::client

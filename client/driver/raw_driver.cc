@@ -22,4 +22,10 @@ RawDriver::RawDriver(const ClientOptions& options, std::vector<rpc::ChannelPool*
                .replicas = &replicas_,
                .follower_reads = options.replicas.follower_reads} {}
 
+void RawDriver::UseKeyspace(uint32_t id) {
+  codec_ = RawCodec(ApiVersion::kV2, id);
+  context_.api_version = ApiVersion::kV2;
+  context_.keyspace_id = id;
+}
+
 }  // namespace tikv::client

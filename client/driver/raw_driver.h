@@ -22,6 +22,8 @@ class RawDriver {
   RawDriver(const ClientOptions& options, std::vector<rpc::ChannelPool*> pools, Executor* timers,
             Clock* clock, Random random);
 
+  // Switches to API V2.  REQUIRES: no task has started.
+  void UseKeyspace(uint32_t id);
   void Close() { stores_.Close(); }
 
   pdchannel::PdChannel& pd() { return pd_channel_; }

@@ -1,5 +1,6 @@
 #include "client/driver/region_task.h"
 
+#include "client/driver/refusal.h"
 #include "lib/base/probe.h"
 #include "lib/base/status.h"
 
@@ -21,15 +22,15 @@ std::chrono::milliseconds RegionTask::Remaining() const {
 }
 
 void RegionTask::Locate() {
-  driver_->locator->Find(key_, before_,
-                         [self = shared_from_this()](absl::StatusOr<Target> target) mutable {
-                           if (target.ok()) return self->Send(*std::move(target));
-                           // PD's word is not in this client's key encoding; that will not change.
-                           if (absl::IsInvalidArgument(target.status())) {
-                             return self->Finish(target.status());
-                           }
-                           self->TryLater(target.status());
-                         });
+  driver_->locator->Find(
+      key_, before_, [self = shared_from_this()](absl::StatusOr<Target> target) mutable {
+        if (target.ok()) return self->Send(*std::move(target));
+        // Neither a foreign key encoding nor a refusal will pass.
+        if (absl::IsInvalidArgument(target.status()) || IsRefusal(target.status())) {
+          return self->Finish(target.status());
+        }
+        self->TryLater(target.status());
+      });
 }
 
 void RegionTask::Send(Target target) {
@@ -49,6 +50,7 @@ kvrpcpb::Context RegionTask::ContextFor(const metapb::Peer& peer) const {
   *context.mutable_region_epoch() = target_.region->meta.region_epoch();
   *context.mutable_peer() = peer;
   context.set_api_version(driver_->api_version == ApiVersion::kV2 ? kvrpcpb::V2 : kvrpcpb::V1);
+  context.set_keyspace_id(driver_->keyspace_id);
   return context;
 }
 
@@ -96,6 +98,7 @@ void RegionTask::SendToLeader() {
 void RegionTask::Judge(const absl::StatusOr<std::optional<errorpb::Error>>& result) {
   if (!result.ok()) {
     const absl::Status& s = result.status();
+    if (auto refusal = RefusalIn(Message(s))) return Finish(*std::move(refusal));
     // InvalidArgument, Unimplemented: the server's word on the request.
     if (s.code() != absl::StatusCode::kUnavailable && s.code() != absl::StatusCode::kCancelled &&
         s.code() != absl::StatusCode::kDeadlineExceeded &&
@@ -117,7 +120,9 @@ void RegionTask::Judge(const absl::StatusOr<std::optional<errorpb::Error>>& resu
   if (error.has_stale_command() && !Idempotent()) {
     return Finish(Aborted("outcome unknown: {}", error.message()));
   }
-  if (Final(error)) return Finish(InvalidArgument("{}", error.message()));
+  if (Final(error)) {
+    return Finish(RefusalIn(error.message()).value_or(InvalidArgument("{}", error.message())));
+  }
   cause_ = Unavailable("region {}: {}", target_.region->meta.id(), error.message());
   if (ActOn(error) && ++immediate_ <= kMaxImmediate) return Again();
   TryLater(cause_);

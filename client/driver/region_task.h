@@ -28,6 +28,7 @@ struct DriverContext {
   Duration attempt_timeout;
   ReplicaSelector* replicas = nullptr;  // Needed only for modes other than kLeader.
   bool follower_reads = false;          // The default of gets, batch gets and scans.
+  uint32_t keyspace_id = 0;
 };
 
 // Locate, Attempt, Judge, and round again after a pause.  Runs on whatever thread completes a step.

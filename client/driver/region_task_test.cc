@@ -288,5 +288,34 @@ TEST_F(RegionTaskTest, ASplitBetweenAttemptsRegroupsTheKeys) {
   EXPECT_EQ(*got, (std::vector<std::string>{"a", "z"}));
 }
 
+TEST_F(RegionTaskTest, RefusalsAreFinalAndKeepTheirCodeInEveryForm) {
+  for (const absl::Status& refusal : {PermissionDenied("permission denied for \"a\": no grant"),
+                                      ResourceExhausted("storage quota exceeded"),
+                                      FailedPrecondition("keyspace 7 is not enabled")}) {
+    const std::string text(Message(refusal));
+    FakeStores::BatchResponse reply;
+    stores_.asked.clear();
+    stores_.answer = [&](const std::string&, const auto&) { return reply; };
+    reply.mutable_rawget()->set_error(text);
+    EXPECT_EQ(Get().status(), refusal);
+
+    reply = Reply({});
+    reply.mutable_rawget()->mutable_region_error()->set_message(text);
+    reply.mutable_rawget()->mutable_region_error()->mutable_raft_entry_too_large();
+    EXPECT_EQ(Get().status(), refusal);
+
+    stores_.unary_answer = absl::PermissionDeniedError(text);
+    EXPECT_EQ(Run<RawCompareAndSwapMethod>({}).status(), refusal);
+    EXPECT_EQ(stores_.asked.size(), 3u);
+  }
+}
+
+TEST(ErrorText, OfAScanIsInItsPair) {
+  kvrpcpb::RawScanResponse response;
+  EXPECT_EQ(ErrorText(response), "");
+  response.add_kvs()->mutable_error()->set_abort("ResultTooLarge");
+  EXPECT_EQ(ErrorText(response), "ResultTooLarge");
+}
+
 }  // namespace
 }  // namespace tikv::client

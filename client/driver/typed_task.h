@@ -6,18 +6,21 @@
 
 #include "client/driver/methods.h"
 #include "client/driver/owed.h"
+#include "client/driver/refusal.h"
 #include "client/driver/region_task.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {
 
-// The text of a reply's own `error` field; replies without one have none.
+// The text of a reply's own `error` field.  A failed scan or batch get has it in its only pair.
 template <class Response>
 std::string ErrorText(const Response& response) {
   if constexpr (requires { response.error(); }) {
     return response.error();
+  } else if constexpr (requires { response.kvs(); }) {
+    return response.kvs().empty() ? "" : response.kvs(0).error().abort();
   } else {
-    return {};
+    return response.pairs().empty() ? "" : response.pairs(0).error().abort();
   }
 }
 
@@ -87,7 +90,8 @@ class TypedTask : public RegionTask {
       if (std::string text = ErrorText(response_); !text.empty()) {
         // As the stores of this tree say it of a swap.
         const bool unknown = text.starts_with("outcome unknown");
-        status = unknown ? Aborted("{}", text) : InvalidArgument("{}", text);
+        status =
+            unknown ? Aborted("{}", text) : RefusalIn(text).value_or(InvalidArgument("{}", text));
       }
     }
     Done(std::move(status));

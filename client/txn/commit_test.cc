@@ -227,5 +227,23 @@ TEST_F(CommitTest, AFailedFlushCannotBeCommitted) {
   EXPECT_THAT(log_, ElementsAre("flush a", "resolve"));
 }
 
+TEST_F(CommitTest, ARefusalIsFinalAndRollsBackWhatWasWritten) {
+  for (const char* form :
+       {"Prewrite {errors {abort: 'permission denied for TooLarge'}}",
+        "Prewrite {region_error {message: 'permission denied for a' raft_entry_too_large {}}}"}) {
+    ClearLog();
+    Once("prewrite z", Reply(form));
+    const absl::Status status = Commit(Begin(kAsync, {"a", "z"})).status();
+    EXPECT_TRUE(absl::IsPermissionDenied(status)) << status;
+    EXPECT_THAT(log_, ElementsAre("prewrite a", "prewrite z", "rollback a", "rollback z"));
+  }
+}
+
+TEST_F(CommitTest, ARefusalSaysNothingOfAnEarlierAttempt) {
+  Once("prewrite a", Lost());
+  Once("prewrite a", Reply("Prewrite {errors {abort: 'storage quota exceeded'}}"));
+  EXPECT_EQ(Outcome({}, {"a"}), TxnError::kUndetermined);
+}
+
 }  // namespace
 }  // namespace tikv::client

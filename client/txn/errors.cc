@@ -2,6 +2,7 @@
 
 #include <absl/strings/cord.h>
 
+#include "client/driver/refusal.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {
@@ -39,6 +40,7 @@ absl::Status RolledBack(std::string_view detail) {
 
 // Stores name these cases only in text.
 absl::Status StatusOfAbort(const std::string& text) {
+  if (auto refusal = RefusalIn(text)) return *std::move(refusal);
   if (Mentions(text, "PessimisticLockNotFound") || Mentions(text, "PessimisticLockRolledBack")) {
     return RolledBack(text);
   }

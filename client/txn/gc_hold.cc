@@ -10,6 +10,36 @@ absl::Status GcHasPassed(uint64_t ts) {
                    fmt::format("garbage collection has passed timestamp {}", ts));
 }
 
+absl::Status BarrierStatus(const absl::Status& status, uint64_t ts) {
+  if (absl::IsPermissionDenied(status)) {
+    return Annotate(status, "a tenant can hold GC only in a keyspace with its own safe points");
+  }
+  return Message(status).find("BehindTxnSafePoint") != std::string::npos ? GcHasPassed(ts) : status;
+}
+
+void SetKeyspaceBarrier(const GcHold& hold, uint32_t keyspace, uint64_t ts, int64_t ttl_seconds,
+                        Callback<absl::Status> done) {
+  pdpb::SetGCBarrierRequest request;
+  request.mutable_keyspace_scope()->set_keyspace_id(keyspace);
+  request.set_barrier_id(hold.name);
+  request.set_barrier_ts(ts);
+  request.set_ttl_seconds(ttl_seconds);
+  pdchannel::Call<pdpb::SetGCBarrierResponse>(
+      *hold.pd, "/pdpb.PD/SetGCBarrier", std::move(request), hold.timeout,
+      [ts, done = std::move(done)](const auto& set) mutable {
+        std::move(done)(BarrierStatus(set.status(), ts));
+      });
+}
+
+void DeleteKeyspaceBarrier(const GcHold& hold, uint32_t keyspace, Callback<absl::Status> done) {
+  pdpb::DeleteGCBarrierRequest request;
+  request.mutable_keyspace_scope()->set_keyspace_id(keyspace);
+  request.set_barrier_id(hold.name);
+  pdchannel::Call<pdpb::DeleteGCBarrierResponse>(
+      *hold.pd, "/pdpb.PD/DeleteGCBarrier", std::move(request), hold.timeout,
+      [done = std::move(done)](const auto& deleted) mutable { std::move(done)(deleted.status()); });
+}
+
 void SetGlobalBarrier(const GcHold& hold, uint64_t ts, int64_t ttl_seconds,
                       Callback<absl::Status> done) {
   pdpb::SetGlobalGCBarrierRequest request;
@@ -19,8 +49,7 @@ void SetGlobalBarrier(const GcHold& hold, uint64_t ts, int64_t ttl_seconds,
   pdchannel::Call<pdpb::SetGlobalGCBarrierResponse>(
       *hold.pd, "/pdpb.PD/SetGlobalGCBarrier", std::move(request), hold.timeout,
       [ts, done = std::move(done)](const auto& set) mutable {
-        const bool passed = Message(set.status()).find("BehindTxnSafePoint") != std::string::npos;
-        std::move(done)(passed ? GcHasPassed(ts) : set.status());
+        std::move(done)(BarrierStatus(set.status(), ts));
       });
 }
 
@@ -41,6 +70,9 @@ void ConfirmHold(const GcHold& hold, uint64_t ts, int64_t ttl_seconds,
 
 void GcHold::Set(uint64_t ts, Duration ttl, Callback<absl::Status> done) const {
   const int64_t seconds = std::chrono::ceil<std::chrono::seconds>(ttl).count();
+  if (own_keyspace && *confined) {
+    return SetKeyspaceBarrier(*this, *own_keyspace, ts, seconds, std::move(done));
+  }
   pdpb::UpdateServiceGCSafePointRequest request;
   request.set_service_id(name);
   request.set_safe_point(ts);
@@ -48,7 +80,11 @@ void GcHold::Set(uint64_t ts, Duration ttl, Callback<absl::Status> done) const {
   pdchannel::Call<pdpb::UpdateServiceGCSafePointResponse>(
       *pd, "/pdpb.PD/UpdateServiceGCSafePoint", std::move(request), timeout,
       [hold = *this, ts, seconds, done = std::move(done)](const auto& held) mutable {
-        if (!held.ok()) return std::move(done)(held.status());
+        if (absl::IsPermissionDenied(held.status()) && hold.own_keyspace) {
+          *hold.confined = true;
+          return SetKeyspaceBarrier(hold, *hold.own_keyspace, ts, seconds, std::move(done));
+        }
+        if (!held.ok()) return std::move(done)(BarrierStatus(held.status(), ts));
         if (held->min_safe_point() > ts) return std::move(done)(GcHasPassed(ts));
         ConfirmHold(hold, ts, seconds, std::move(done));
       });
@@ -60,6 +96,9 @@ void GcHold::Release(Callback<absl::Status> done) const {
   pdchannel::Call<pdpb::UpdateServiceGCSafePointResponse>(
       *pd, "/pdpb.PD/UpdateServiceGCSafePoint", std::move(request), timeout,
       [hold = *this, done = std::move(done)](const auto& released) mutable {
+        if (absl::IsPermissionDenied(released.status()) && hold.own_keyspace) {
+          return DeleteKeyspaceBarrier(hold, *hold.own_keyspace, std::move(done));
+        }
         if (!hold.keyspaces) return std::move(done)(released.status());
         pdpb::DeleteGlobalGCBarrierRequest barrier;
         barrier.set_barrier_id(hold.name);

@@ -1,5 +1,6 @@
 #include "client/txn/store_call.h"
 
+#include "client/driver/refusal.h"
 #include "client/txn/errors.h"
 #include "lib/base/check.h"
 #include "lib/base/status.h"
@@ -58,7 +59,6 @@ class StoreCallTask final : public RegionTask {
     if (call_.cancelled && call_.cancelled()) return Finish(Cancelled("the call was cancelled"));
     StoreRequest request;
     call_.build(*target.region, &request);
-    region.set_keyspace_id(context_->codec->keyspace());
     region.set_is_retry_request(in_doubt_);
     ContextOf(&request)->MergeFrom(region);
     const int command = request.cmd_case();  // A response has the field number of its request.
@@ -97,7 +97,7 @@ class StoreCallTask final : public RegionTask {
   void Finish(absl::Status status) override {
     if (context_->closed) return;
     if (status.ok()) return std::move(done_)(std::move(response_));
-    if (too_large_) {
+    if (too_large_ && !IsRefusal(status)) {
       status =
           MakeError(TxnError::kTooLarge,
                     fmt::format("a write exceeds the stores' raftstore.raft-entry-max-size: {}",

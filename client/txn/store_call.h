@@ -30,7 +30,7 @@ struct StoreCall {
 };
 
 // Gives a response of the request's kind and without a region error.  Fails with DeadlineExceeded
-// after the client's timeout, with Cancelled, or with kTooLarge.
+// after the client's timeout, with Cancelled, with kTooLarge, or with a refusal.
 void CallStore(TxnContext* context, StoreCall call, Callback<absl::StatusOr<StoreResponse>> done);
 
 // The pause before a request that met a live lock is sent again.

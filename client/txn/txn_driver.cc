@@ -3,11 +3,9 @@
 #include "client/driver/grpc_pd.h"
 #include "client/driver/grpc_stores.h"
 #include "client/txn/background.h"
-#include "client/txn/errors.h"
 #include "client/txn/lock_resolver.h"
 #include "lib/base/status.h"
 #include "lib/pdchannel/tso_batcher.h"
-#include "proto/keyspacepb.pb.h"
 
 namespace tikv::client {
 namespace {
@@ -51,19 +49,6 @@ class PdTimestamps final : public TimestampSource {
  private:
   const std::shared_ptr<pdchannel::TsoBatcher> batcher_;
 };
-
-absl::StatusOr<uint32_t> KeyspaceIdOf(const std::string& name,
-                                      const absl::StatusOr<keyspacepb::LoadKeyspaceResponse>& r) {
-  if (!r.ok()) return Annotate(r.status(), fmt::format("cannot open keyspace {}", Quoted(name)));
-  if (r->keyspace().state() != keyspacepb::ENABLED) {
-    return FailedPrecondition("keyspace {} is {}", Quoted(name),
-                              keyspacepb::KeyspaceState_Name(r->keyspace().state()));
-  }
-  if (r->keyspace().id() >> 24 != 0) {
-    return Internal("PD sent the invalid keyspace id {}", r->keyspace().id());
-  }
-  return r->keyspace().id();
-}
 
 }  // namespace
 
@@ -125,17 +110,12 @@ void TxnDriver::Connect(Callback<absl::Status> done) {
         if (!found.ok())
           return std::move(done)(Unavailable("no PD member answers: {}", Message(found)));
         if (p->options.keyspace.empty()) return std::move(done)(absl::OkStatus());
-        keyspacepb::LoadKeyspaceRequest request;
-        request.set_name(p->options.keyspace);
-        using Response = keyspacepb::LoadKeyspaceResponse;
-        pdchannel::Call<Response>(
-            p->pd_channel, "/keyspacepb.Keyspace/LoadKeyspace", std::move(request),
-            p->options.connect_timeout,
-            [p, done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
-              const absl::StatusOr<uint32_t> id = KeyspaceIdOf(p->options.keyspace, response);
-              if (id.ok()) p->codec = KeyCodec::ForTransactions(*id);
-              std::move(done)(id.status());
-            });
+        LookUpKeyspace(p->pd_channel, p->options.keyspace, p->options.connect_timeout,
+                       [p, done = std::move(done)](const absl::StatusOr<uint32_t>& id) mutable {
+                         p->driver.keyspace_id = id.value_or(0);
+                         if (id.ok()) p->codec = KeyCodec::ForTransactions(*id);
+                         std::move(done)(id.status());
+                       });
       });
 }
 

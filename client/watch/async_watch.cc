@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "client/driver/refusal.h"
 #include "client/txn/context.h"
 #include "client/txn/errors.h"
 #include "client/watch/change_log.h"
@@ -36,8 +37,8 @@ absl::Status CheckWatchOptions(const WatchOptions& options) {
 // Whether a failed call to PD or a store would fail again.
 bool EndsWatch(const absl::Status& status) {
   return absl::IsOutOfRange(status) || absl::IsInvalidArgument(status) ||
-         absl::IsDataLoss(status) || absl::IsUnimplemented(status) ||
-         absl::IsPermissionDenied(status) || ErrorOf(status) == TxnError::kTooLarge;
+         absl::IsDataLoss(status) || absl::IsUnimplemented(status) || IsRefusal(status) ||
+         ErrorOf(status) == TxnError::kTooLarge;
 }
 
 }  // namespace

@@ -1,7 +1,6 @@
 #include "client/watch/driver_cluster.h"
 
 #include "client/txn/async_snapshot.h"
-#include "client/txn/gc_hold.h"
 #include "client/txn/inspect.h"
 #include "client/txn/lock_resolver.h"
 #include "lib/base/bytes.h"
@@ -78,12 +77,13 @@ void ResolveLocksIn(TxnContext* txn, const WatchRange& range, uint64_t max_ts,
             });
 }
 
-// The prefix keeps users' names apart from those of PD and of backups.
-GcHold WatchHold(pdchannel::PdChannel* pd, Duration timeout, const std::string& name) {
-  return {.pd = pd, .timeout = timeout, .name = "watch-" + name, .keyspaces = true};
-}
-
 }  // namespace
+
+const GcHold& DriverCluster::HoldNamed(const std::string& name) {
+  hold_.name = "watch-" + name;  // Keeps users' names apart from those of PD and of backups.
+  if (txn_.driver->api_version == ApiVersion::kV2) hold_.own_keyspace = txn_.codec->keyspace();
+  return hold_;
+}
 
 void DriverCluster::Timestamp(Callback<absl::StatusOr<uint64_t>> done) {
   txn_.timestamps->Next(std::move(done));
@@ -137,11 +137,11 @@ void DriverCluster::GcSafePoint(Callback<absl::StatusOr<uint64_t>> done) {
 
 void DriverCluster::HoldGc(const std::string& name, uint64_t ts, Duration ttl,
                            Callback<absl::Status> done) {
-  WatchHold(&pd_, txn_.timeout, name).Set(ts, ttl, std::move(done));
+  HoldNamed(name).Set(ts, ttl, std::move(done));
 }
 
 void DriverCluster::ReleaseGc(const std::string& name, Callback<absl::Status> done) {
-  WatchHold(&pd_, txn_.timeout, name).Release(std::move(done));
+  HoldNamed(name).Release(std::move(done));
 }
 
 void DriverCluster::Scan(const WatchRange& range, uint64_t ts, uint32_t limit, size_t enough_bytes,

@@ -1,6 +1,7 @@
 // WatchCluster over the transactional driver.
 #pragma once
 
+#include "client/txn/gc_hold.h"
 #include "client/txn/txn_driver.h"
 #include "client/watch/context.h"
 
@@ -29,9 +30,12 @@ class DriverCluster final : public WatchCluster {
   void ReleaseGc(const std::string& name, Callback<absl::Status> done);
 
  private:
+  const GcHold& HoldNamed(const std::string& name);
+
   pdchannel::PdChannel& pd_;
   TxnContext& txn_;
   const uint64_t id_;  // The channel would take on that of a cluster that replaces this one.
+  GcHold hold_{.pd = &pd_, .timeout = txn_.timeout, .name = "", .keyspaces = true};
 };
 
 }  // namespace tikv::client

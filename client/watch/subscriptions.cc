@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "client/driver/refusal.h"
 #include "client/txn/errors.h"
 #include "lib/base/status.h"
 #include "proto/extension_fields.h"
@@ -95,6 +96,7 @@ void Subscriptions::Sweep() {
 }
 
 void Subscriptions::OnRegions(const absl::StatusOr<std::vector<PdRegion>>& regions) {
+  if (IsRefusal(regions.status())) return listener_.OnFailure(regions.status());
   if (!regions.ok()) last_failure_ = fmt::format("PD: {}", Message(regions.status()));
   std::string reached = sweep_from_;
   for (size_t i = 0; regions.ok() && i < regions->size(); ++i) {
@@ -170,6 +172,7 @@ Subscriptions::Store& Subscriptions::StoreOf(uint64_t id) {
 }
 
 void Subscriptions::Connect(Store* store, const absl::StatusOr<std::string>& address) {
+  if (IsRefusal(address.status())) return Disconnect(store, address.status());
   if (!address.ok()) return Disconnect(store, Unavailable("PD: {}", Message(address.status())));
   store->address = *address;
   rpc::CallOptions call;
@@ -269,7 +272,9 @@ void Subscriptions::Disconnect(Store* store, const absl::Status& cause) {
   if (absl::IsUnimplemented(cause)) {
     listener_.OnFailure(
         Unimplemented("store {} at {} has no change feed: upgrade it", id, store->address));
-  } else if (absl::IsPermissionDenied(cause) || absl::IsUnauthenticated(cause)) {
+  } else if (IsRefusal(cause)) {
+    listener_.OnFailure(RefusalIn(Message(cause)).value_or(cause));
+  } else if (absl::IsUnauthenticated(cause)) {
     listener_.OnFailure(FailedPrecondition("{}", last_failure_));
   }
   for (auto& [ids, subscription] : store->subscriptions) End(&subscription);

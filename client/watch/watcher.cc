@@ -109,13 +109,15 @@ absl::StatusOr<std::unique_ptr<Watcher>> Watcher::OpenRaw(const ClientOptions& c
       CheckApiVersion(start, [&](const std::string& key) { return raw->Get(key).status(); }));
   ASSIGN_OR_RETURN(std::shared_ptr<TxnRuntime> runtime,
                    TxnRuntime::Connect({.pd_endpoints = client.pd_endpoints,
-                                        .keyspace = "",
+                                        .keyspace = client.keyspace,
                                         .connect_timeout = client.connect_timeout,
                                         .timeout = client.timeout,
                                         .ca_path = client.ca_path,
                                         .cert_path = client.cert_path,
                                         .key_path = client.key_path}));
-  auto impl = std::make_unique<Impl>(std::move(runtime), RawCodec(client.api_version));
+  const RawCodec codec(client.keyspace.empty() ? client.api_version : ApiVersion::kV2,
+                       runtime->context()->codec->keyspace());
+  auto impl = std::make_unique<Impl>(std::move(runtime), codec);
   RETURN_IF_ERROR(impl->Start({.start = start, .end = end}));
   return std::unique_ptr<Watcher>(new Watcher(std::move(impl)));
 }
