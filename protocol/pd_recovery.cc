@@ -10,6 +10,7 @@
 #include "lib/base/status.h"
 #include "proto/metapb.pb.h"
 #include "protocol/backup.h"
+#include "protocol/grants.h"
 #include "protocol/timestamp.h"
 
 namespace tikv::protocol {
@@ -24,6 +25,10 @@ absl::StatusOr<RecoveryInfo> Combine(const std::vector<RecoveryInfo>& stores,
                                 store.store_id);
     if (lost.contains(store.store_id))
       return FailedPrecondition("store {} is not lost: it has answered", store.store_id);
+    if (!AccessTable::Mode_IsValid(store.access_mode))
+      return FailedPrecondition(
+          "store {} has an unknown mode of access control: use a newer tikv-ctl", store.store_id);
+    all.access_mode = std::max(all.access_mode, store.access_mode);
     all.max_id = std::max(all.max_id, store.max_id);
     all.cluster_format = std::max(all.cluster_format, store.cluster_format);
     all.max_keyspace_id = std::max(all.max_keyspace_id, store.max_keyspace_id);
@@ -38,6 +43,14 @@ absl::StatusOr<RecoveryInfo> Combine(const std::vector<RecoveryInfo>& stores,
       "the stores share regions with others, which may have seen higher ids and timestamps: add "
       "their addresses, or pass --lost {} if they are gone for good",
       fmt::join(all.peer_stores, ","));
+}
+
+// Keeps PD closed until it has adopted a store's copy of the table.
+std::string PlaceholderAccessTable(int mode) {
+  AccessTable table;
+  table.set_version(1);
+  table.set_mode(static_cast<AccessTable::Mode>(mode));
+  return table.SerializeAsString();
 }
 
 }  // namespace
@@ -79,6 +92,8 @@ absl::StatusOr<RecoveredMetadata> RecoverMetadata(const std::vector<RecoveryInfo
   out.records[root + kClusterFormatRecord] = std::to_string(format);
   // The user's hold may have been lost, and older stores may be the last to register again.
   if (format < kCurrentFormat) out.records[root + "cluster/markers/" + kFormatHoldMarker] = "";
+  if (all.access_mode != AccessTable::OFF)
+    out.records[root + "raft/access/head"] = PlaceholderAccessTable(all.access_mode);
   // One record for all, because a transaction takes only so many.
   std::string marker = root + "cluster/markers/" + kExpectedStoresMarker;
   for (const RecoveryInfo& store : stores) marker += fmt::format("{},", store.store_id);

@@ -86,6 +86,7 @@ absl::Status ClusterLink::LearnVersions() {
   absl::Status failure = FailedPrecondition("the cluster has no stores");
   for (const metapb::Store& store : stores) {
     const auto api = AskApiVersion(store);
+    if (absl::IsPermissionDenied(api.status())) return api.status();
     failure = Annotate(api.status(), "no store answers; the last is " + store.address());
     if (!api.ok()) continue;
     api_ = *api;
@@ -112,7 +113,7 @@ absl::StatusOr<nlohmann::json> ClusterLink::ReadIfServed(const std::string& path
         return reply.status();
       });
   for (const int code : {404, 412, 501}) {
-    if (Message(status).starts_with(fmt::format("PD answered {}", code))) return nlohmann::json();
+    if (PdAnswered(status, code)) return nlohmann::json();
   }
   return reply;
 }
@@ -135,6 +136,7 @@ absl::StatusOr<RegionLeader> ClusterLink::Locate(const std::string& key) {
   pdpb::GetRegionRequest by_key;
   by_key.set_region_key(key);
   const auto found = CallPd<pdpb::GetRegionResponse>("GetRegion", by_key);
+  if (absl::IsPermissionDenied(found.status())) return found.status();
   if (!found.ok()) return absl::UnavailableError(found.status().message());
   if (found->leader().store_id() == 0)
     return Unavailable("PD knows no leader of region {}", found->region().id());
@@ -230,8 +232,13 @@ absl::StatusOr<std::string> ClusterLink::ReadItem(std::string_view name) {
 }
 
 absl::StatusOr<std::map<std::string, std::string>> ClusterLink::ReadItems(std::string_view folder) {
+  return ReadEtcdFolder(ItemKey(folder));
+}
+
+absl::StatusOr<std::map<std::string, std::string>> ClusterLink::ReadEtcdFolder(
+    std::string_view folder) {
   etcdserverpb::RangeRequest request;
-  request.set_key(ItemKey(folder));
+  request.set_key(std::string(folder));
   request.set_range_end(PrefixEnd(request.key()));
   ASSIGN_OR_RETURN(const auto found,
                    CallPdService<etcdserverpb::RangeResponse>(kEtcdRange, request));

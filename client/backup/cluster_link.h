@@ -99,6 +99,8 @@ class ClusterLink {
                                 const std::map<std::string_view, std::string>& also = {});
   // By their names within the folder, which ends with a slash.
   absl::StatusOr<std::map<std::string, std::string>> ReadItems(std::string_view folder);
+  // The same for any of PD's etcd keys.
+  absl::StatusOr<std::map<std::string, std::string>> ReadEtcdFolder(std::string_view folder);
 
   // Keeps the versions from `ts` on for `ttl`.  OutOfRange if GC may have passed it.
   absl::Status HoldGc(const std::string& holder, uint64_t ts, Duration ttl);

@@ -54,6 +54,8 @@ struct BackupCommand {
   std::string start, end;
   bool hex = false;
   bool settings_only = false;
+  bool regrant = false;
+  bool without_access = false;  // Also of standby and migrate.
   bool abort = false;
   bool keep_data = false;
   bool drop_history = false;

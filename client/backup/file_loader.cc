@@ -250,7 +250,8 @@ void ClearStaged(ClusterLink* cluster, const RegionLeader& leader, const sst::SS
 }
 
 absl::Status ImportStatus(const absl::Status& status) {
-  if (status.ok() || absl::IsInvalidArgument(status) || absl::IsUnimplemented(status))
+  if (status.ok() || absl::IsInvalidArgument(status) || absl::IsUnimplemented(status) ||
+      absl::IsPermissionDenied(status))
     return status;
   return absl::UnavailableError(status.message());
 }

@@ -1,5 +1,6 @@
 #include "client/backup/migrate.h"
 
+#include "client/backup/access_restorer.h"
 #include "client/backup/collector.h"
 #include "client/backup/restore.h"
 #include "client/backup/settings.h"
@@ -26,6 +27,8 @@ class Migration {
     RETURN_IF_ERROR(DetectTtl(&from_));
     ASSIGN_OR_RETURN(const std::vector<std::string> parts,
                      ChooseParts(&from_, options_.backup.only));
+    ASSIGN_OR_RETURN(const RecordedSettings first, ReadSourceSettings());
+    RETURN_IF_ERROR(AccessRestorer(&to_, &progress_).Check(first.access));
     RETURN_IF_ERROR(ClaimCluster(
         &to_, {.job = fmt::format("migration from cluster {}", from_.id()), .source = from_.id()},
         kvrpcpb::APIVersion_Name(from_.api()), &claim_));
@@ -35,6 +38,8 @@ class Migration {
       return AlreadyExists(
           "an earlier run has verified the migration, and the cluster is now open");
     }
+    // The grants come at the end, since they may change until then.
+    RETURN_IF_ERROR(AccessRestorer(&to_, &progress_).AddMode(first.access));
     const bool has_txn_part = std::ranges::count(parts, kTxnPart) > 0;
     result_.has_raw_part = std::ranges::count(parts, kRawPart) > 0;
     if (has_txn_part && from_.api() == kvrpcpb::V1)
@@ -50,16 +55,24 @@ class Migration {
     if (has_txn_part) RETURN_IF_ERROR(VerifyTxn());
     ASSIGN_OR_RETURN(const uint64_t now, from_.Timestamp());
     RETURN_IF_ERROR(to_.RaiseTimestamp(now));
-    ASSIGN_OR_RETURN(const nlohmann::json settings, ReadSettings(&from_));
-    RETURN_IF_ERROR(RestoreSettings(&to_, settings, &progress_));
+    ASSIGN_OR_RETURN(const RecordedSettings last, ReadSourceSettings());
+    RETURN_IF_ERROR(last.Fill(&to_, &progress_));
     RETURN_IF_ERROR(OpenCluster(&to_, result_.ts, &claim_));
     from_.ReleaseGc(ChainHolder(repository_));
     return result_;
   }
 
  private:
+  absl::StatusOr<RecordedSettings> ReadSourceSettings() {
+    SettingsNote now;
+    ASSIGN_OR_RETURN(now.keyspaces, ReadKeyspaces(&from_));
+    ASSIGN_OR_RETURN(now.settings, ReadSettings(&from_));
+    if (options_.without_access) now.settings.erase(kAccessSetting);
+    return RecordedSettings::Of(now);
+  }
+
   absl::Status PrepareTarget(const Manifest& backup) {
-    RETURN_IF_ERROR(RestoreKeyspaces(&to_, backup.keyspaces));
+    RETURN_IF_ERROR(RestoreKeyspaces(&to_, backup.keyspaces, &progress_));
     return to_.RaiseTimestamp(backup.ts);
   }
 

@@ -7,8 +7,9 @@ namespace tikv::client {
 
 // A plain value.
 struct MigrationOptions {
-  bool finish = false;   // The writers have stopped.
-  BackupOptions backup;  // Its kind and name are not used.
+  bool finish = false;          // The writers have stopped.
+  bool without_access = false;  // Ignores the source's grants and mode.
+  BackupOptions backup;         // Its kind and name are not used.
 };
 
 // How far the copy has come.

@@ -3,6 +3,7 @@
 #include "client/backup/backup_writer.h"
 #include "client/backup/history.h"
 #include "client/backup/settings.h"
+#include "client/ctl/access_api.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {
@@ -59,12 +60,16 @@ absl::Status PieceBuilder::NoteRanges() {
   return absl::OkStatus();
 }
 
-// Keyspaces are read for each piece, since its rows may be in a new one.
+// Keyspaces are read for each piece, since its rows may be in a new one.  So is the version of the
+// access table, since a promotion must not miss a revocation.
 absl::Status PieceBuilder::NoteSettings() {
   constexpr Duration kSettingsInterval = std::chrono::seconds(10);
   SettingsNote now{.settings = settings_.settings};
   ASSIGN_OR_RETURN(now.keyspaces, ReadKeyspaces(&cluster_));
-  if (cluster_.clock().Now() >= read_settings_at_ || now.keyspaces != settings_.keyspaces) {
+  ASSIGN_OR_RETURN(const nlohmann::json access, cluster_.ReadIfServed(kAccessSummaryPath));
+  const uint64_t version = NumberAt(access, "version");
+  if (std::exchange(access_version_, version) != version ||
+      cluster_.clock().Now() >= read_settings_at_ || now.keyspaces != settings_.keyspaces) {
     ASSIGN_OR_RETURN(now.settings, ReadSettings(&cluster_));
     read_settings_at_ = cluster_.clock().Now() + kSettingsInterval;
   }

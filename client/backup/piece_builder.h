@@ -40,6 +40,7 @@ class PieceBuilder {
   BackupDetails ranges_;   // For its RangeNote.
   SettingsNote settings_;  // The last that were noted.
   MonotonicTime read_settings_at_;
+  uint64_t access_version_ = 0;
 };
 
 }  // namespace tikv::client

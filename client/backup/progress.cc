@@ -29,6 +29,7 @@ void Progress::Note(const std::string& text) {
 void Progress::Warn(const std::string& text) {
   // Kubernetes keeps only a few KiB of a job's result.
   constexpr size_t kMaxBytes = 1000;
+  if (text.empty()) return;
   Note("warning: " + text);
   const MutexLock lock(&mutex_);
   warnings_ += (warnings_.empty() ? "" : "; ") + text;

@@ -18,7 +18,7 @@ class Progress {
 
   void Note(const std::string& text);
   // A note that JSON output repeats.
-  void Warn(const std::string& text);
+  void Warn(const std::string& text);  // Does nothing if it is empty.
   // All so far, as one line; "" if there were none.
   std::string Warnings();
   // A phase has `total` units of work, of which an earlier run has `done` some.

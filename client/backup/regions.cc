@@ -31,6 +31,7 @@ absl::Status CallLeader(ClusterLink* cluster, const RegionLeader& leader, const 
   const auto response = rpc::CallUnaryAndWait<Response>(
       *cluster->ChannelTo(leader.address), "/tikvpb.Tikv/" + method, request,
       {.timeout = std::chrono::seconds(30), .metadata = FenceHeaders(token)});
+  if (absl::IsPermissionDenied(response.status())) return response.status();
   if (!response.ok()) return absl::UnavailableError(response.status().message());
   if (response->has_region_error()) return StatusOf(response->region_error());
   return response->error().empty() ? absl::OkStatus()

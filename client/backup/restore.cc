@@ -1,5 +1,6 @@
 #include "client/backup/restore.h"
 
+#include "client/backup/access_restorer.h"
 #include "client/backup/collector.h"
 #include "client/backup/settings.h"
 #include "lib/base/bytes.h"
@@ -54,21 +55,6 @@ absl::Status CheckRangeEmpty(ClusterLink* cluster, const std::string& part,
       part == kRawPart ? "raw" : "transactional");
 }
 
-// Between two backups, an item of either may be in use.  The earlier one wins, since a later change
-// may be the mistake that the restore is to undo.
-absl::StatusOr<nlohmann::json> SettingsAt(Repository* repository, const RestorePoint& point,
-                                          const LogPiece& log) {
-  for (auto note = log.settings.rbegin(); note != log.settings.rend(); ++note) {
-    if (note->ts <= log.to_ts) return note->settings;
-  }
-  ASSIGN_OR_RETURN(BackupDetails last, repository->ReadDetails(*point.chain.back()));
-  if (point.ts == point.chain.back()->ts) return last.settings;
-  ASSIGN_OR_RETURN(const BackupDetails earlier,
-                   repository->ReadDetails(*point.chain[point.chain.size() - 2]));
-  for (const auto& kind : earlier.settings.items()) last.settings[kind.key()].update(kind.value());
-  return last.settings;
-}
-
 // Without the byte that tells raw keys from transactional ones.
 absl::StatusOr<std::string> IdBytesOf(const nlohmann::json& keyspace) {
   const nlohmann::json& id = MemberOf(keyspace, "id");
@@ -96,6 +82,9 @@ class RestoreRun {
     for (const Manifest* backup : options_.source.Backups())
       RETURN_IF_ERROR(repository_.CheckPresent(*backup));
     RETURN_IF_ERROR(ReadLog());
+    ASSIGN_OR_RETURN(
+        settings_, RecordedSettings::Read(&repository_, options_.source, notes_, options_.access));
+    RETURN_IF_ERROR(CheckAccess());
     RETURN_IF_ERROR(options_.selection
                         ? ClaimSelection(*options_.selection)
                         : ClaimCluster(&cluster_, Job(), base_.api_version, &claim_));
@@ -118,6 +107,19 @@ class RestoreRun {
     for (const RangeNote& note : notes_.ranges)
       RETURN_IF_ERROR(repository_.CheckPresent(note.copy));
     return absl::OkStatus();
+  }
+
+  absl::Status CheckAccess() {
+    AccessRestorer access(&cluster_, &progress_);
+    const bool is_source = cluster_.id() == base_.cluster_id;
+    if (options_.selection)
+      return is_source ? absl::OkStatus() : access.CheckProtects(settings_.access);
+    const RestoreState& earlier = claim_.state();
+    const bool had_grants = is_source || (earlier.source == base_.cluster_id &&
+                                          (earlier.finished || !earlier.part.empty()));
+    if (had_grants && options_.access == AccessChoice::kRestore && !options_.standby)
+      RETURN_IF_ERROR(access.Withhold(&settings_.access, /*also_mode=*/false));
+    return access.Check(settings_.access);
   }
 
   RestoreState Job() const {
@@ -170,15 +172,14 @@ class RestoreRun {
   absl::Status MapKeyspace(const KeySelection& selection) {
     const auto or_default = [](const std::string& name) { return name.empty() ? "DEFAULT" : name; };
     const std::string name = or_default(selection.keyspace);
-    const nlohmann::json all = KeyspacesAt(point_, notes_);
+    const nlohmann::json& all = settings_.keyspaces;
     const auto from = std::find_if(all.begin(), all.end(), [&](const nlohmann::json& keyspace) {
-      return MemberOf(keyspace, "name") == name;
+      return MemberOf(keyspace, "name") == name && !IsBeingPurged(keyspace);
     });
     if (from == all.end()) return NotFound("the backup has no keyspace {}", Printable(name));
-    ASSIGN_OR_RETURN(const nlohmann::json settings, SettingsAt(&repository_, point_, notes_));
-    ASSIGN_OR_RETURN(
-        const nlohmann::json to,
-        FindOrCreateKeyspace(&cluster_, or_default(selection.to_keyspace), *from, settings));
+    ASSIGN_OR_RETURN(const nlohmann::json to,
+                     FindOrCreateKeyspace(&cluster_, or_default(selection.to_keyspace), *from,
+                                          settings_.settings));
     if (const std::string state = CellOf(MemberOf(to, "state"));
         state != "ENABLED" && state != "DISABLED")
       return FailedPrecondition("the destination's state is {}; choose another with --to-keyspace",
@@ -210,17 +211,25 @@ class RestoreRun {
       RecordWarnings();
       return claim_.Finish();
     }
-    // Rules come first, so that the data is loaded where it belongs.
-    RETURN_IF_ERROR(RestoreSettingsAt(&cluster_, &repository_, point_, notes_,
-                                      ExistingKeyspaces::kUpdate, &progress_));
-    if (const Manifest* raw = options_.source.raw;
-        raw != nullptr && raw->ts > options_.source.TxnTime())
-      RETURN_IF_ERROR(RestoreKeyspaces(&cluster_, raw->keyspaces));
+    // Settings come first, so that the data is loaded where it belongs, and is protected even if
+    // the restore is given up.
+    RETURN_IF_ERROR(options_.standby ? FollowSettings() : settings_.Fill(&cluster_, &progress_));
     RETURN_IF_ERROR(cluster_.RaiseTimestamp(options_.source.Time()));
     RETURN_IF_ERROR(Load(plan));
     if (options_.standby) return OpenForReads(plan);
     RecordWarnings();
     return OpenCluster(&cluster_, plan.history_start_ts, &claim_);
+  }
+
+  // The newest of them, since the log may end here.
+  absl::Status FollowSettings() {
+    RestoreState& state = claim_.state();
+    state.without_access = options_.access == AccessChoice::kSkip;
+    if (notes_.settings.empty() || notes_.settings.back().ts <= notes_.to_ts)
+      return settings_.Follow(&cluster_, &state, &progress_);
+    RecordedSettings newest = RecordedSettings::Of(notes_.settings.back());
+    newest.keyspaces = MergeKeyspaces(settings_.keyspaces, newest.keyspaces);
+    return newest.Follow(&cluster_, &state, &progress_);
   }
 
   absl::Status OpenForReads(const RestorePlan& plan) {
@@ -284,6 +293,7 @@ class RestoreRun {
   Restorer restorer_;
   LogReader log_{&repository_, base_.cluster_id};
   LogPiece notes_;
+  RecordedSettings settings_;
   std::map<std::string, KeyMapping> keys_;  // By part.
   RestoreResult result_;
 };
@@ -306,15 +316,6 @@ absl::StatusOr<RestoreResult> Restore(ClusterLink* cluster, Repository* reposito
                                       RestoreClaim* claim, const RestoreOptions& options,
                                       Progress* progress) {
   return RestoreRun(cluster, repository, claim, &options, progress).Run();
-}
-
-absl::Status RestoreSettingsAt(ClusterLink* cluster, Repository* repository,
-                               const RestorePoint& point, const LogPiece& log,
-                               ExistingKeyspaces existing, Progress* progress) {
-  ASSIGN_OR_RETURN(const nlohmann::json settings, SettingsAt(repository, point, log));
-  if (settings.empty()) progress->Warn("backups of 0.1.0 have no resource groups or rules");
-  RETURN_IF_ERROR(RestoreKeyspaces(cluster, KeyspacesAt(point, log), existing));
-  return RestoreSettings(cluster, settings, progress);
 }
 
 absl::Status ClaimCluster(ClusterLink* cluster, RestoreState job, const std::string& api_version,

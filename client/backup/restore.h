@@ -1,8 +1,8 @@
-// Restoring a whole cluster, a part of one, or its settings.  Calls block.
+// Restoring a whole cluster, or a part of one.  Calls block.
 #pragma once
 
+#include "client/backup/recorded_settings.h"
 #include "client/backup/restorer.h"
-#include "client/backup/settings.h"
 
 namespace tikv::client {
 
@@ -22,6 +22,7 @@ struct RestoreOptions {
   std::string request;                    // For RestoreState.
   uint64_t rate_limit = 0;                // Bytes of files per second and store; 0: none.
   bool standby = false;                   // The fence stays, and lets readers in.
+  AccessChoice access = AccessChoice::kRestore;
 };
 
 // What the user should know of a finished restore.
@@ -35,10 +36,6 @@ struct RestoreResult {
 absl::StatusOr<RestoreResult> Restore(ClusterLink* cluster, Repository* repository,
                                       RestoreClaim* claim, const RestoreOptions& options,
                                       Progress* progress);
-// Keyspaces, resource groups and rules, without any data.  `log`: as for RestorePlan.
-absl::Status RestoreSettingsAt(ClusterLink* cluster, Repository* repository,
-                               const RestorePoint& point, const LogPiece& log,
-                               ExistingKeyspaces existing, Progress* progress);
 
 // The first and the last step of filling a whole cluster, which migrations share.  This gives the
 // cluster's history a new identity.  FailedPrecondition if the cluster has another API version, or

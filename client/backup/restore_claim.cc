@@ -23,7 +23,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(RestoreState, job, request, sour
                                                 commit_ts, raw_done, txn_ts, part, loaded, records,
                                                 aborted, sealed, finished, warnings, inexact,
                                                 log_ts, backup_ts, standby, position, pending_ts,
-                                                promoting)
+                                                promoting, without_access, pending_deletions)
 
 namespace {
 

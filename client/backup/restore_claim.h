@@ -41,9 +41,11 @@ struct RestoreState {
   bool finished = false;
 
   // ---- of a standby ----
-  uint64_t position = 0;    // As protocol::kStandbyPositionItem, which is saved with it.
-  uint64_t pending_ts = 0;  // It may have some of the versions up to here.
-  bool promoting = false;   // Or promoted.
+  uint64_t position = 0;          // As protocol::kStandbyPositionItem, which is saved with it.
+  uint64_t pending_ts = 0;        // It may have some of the versions up to here.
+  bool promoting = false;         // Or promoted.
+  bool without_access = false;    // It ignores the primary's grants and mode.
+  std::string pending_deletions;  // A warning for the promotion.
 
   // ---- what a restore has reported, for runs that find it sealed ----
   std::string warnings;

@@ -1,6 +1,7 @@
 // tikv-ctl restore and migrate.
 #include <fmt/format.h>
 
+#include "client/backup/access_restorer.h"
 #include "client/backup/migrate.h"
 #include "client/backup/regions.h"
 #include "client/backup/restore.h"
@@ -36,6 +37,11 @@ absl::StatusOr<std::optional<KeySelection>> SelectionOf(const BackupCommand& com
   if (keys.to_keyspace.empty()) keys.to_keyspace = keys.keyspace;
   if (keys.to_prefix.empty()) keys.to_prefix = keys.prefix;
   return keys;
+}
+
+AccessChoice AccessChoiceOf(const BackupCommand& command) {
+  if (command.without_access) return AccessChoice::kSkip;
+  return command.regrant ? AccessChoice::kRegrant : AccessChoice::kRestore;
 }
 
 std::string RequestOf(const BackupCommand& command, const std::string& url) {
@@ -125,8 +131,12 @@ absl::StatusOr<std::string> RestoreOnlySettings(ClusterLink* cluster, BackupComm
   ASSIGN_OR_RETURN(
       const LogPiece log,
       LogReader(&*work->repository, catalog.cluster_id).ReadNotes(source.point.ts, source.log_ts));
-  RETURN_IF_ERROR(RestoreSettingsAt(cluster, &*work->repository, source.point, log,
-                                    ExistingKeyspaces::kKeep, &work->progress));
+  ASSIGN_OR_RETURN(RecordedSettings settings, RecordedSettings::Read(&*work->repository, source,
+                                                                     log, AccessChoiceOf(command)));
+  if (!command.regrant)
+    RETURN_IF_ERROR(
+        AccessRestorer(cluster, &work->progress).Withhold(&settings.access, /*also_mode=*/true));
+  RETURN_IF_ERROR(settings.AddTo(cluster, &work->progress));
   if (json)
     return work->JsonOutput(RestoredJson({.source = catalog.cluster_id, .ts = source.TxnTime()}));
   return fmt::format("Restored keyspaces and settings as of {}.\n", TimeText(source.TxnTime()));
@@ -204,7 +214,7 @@ void WarnIfIncomplete(const Common& common) {
 }
 
 absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand& command) {
-  RestoreOptions options;
+  RestoreOptions options{.access = AccessChoiceOf(command)};
   ASSIGN_OR_RETURN(options.rate_limit, RateOf(command));
   ASSIGN_OR_RETURN(options.selection, SelectionOf(command));
   Workspace work;
@@ -244,7 +254,7 @@ absl::StatusOr<std::string> RunRestore(const Common& common, const BackupCommand
 }
 
 absl::StatusOr<std::string> RunMigrate(const Common& common, const BackupCommand& command) {
-  MigrationOptions options{.finish = command.finish};
+  MigrationOptions options{.finish = command.finish, .without_access = command.without_access};
   ASSIGN_OR_RETURN(options.backup, OptionsOf(command));
   Common source = common, target = common;
   source.pd = command.from;

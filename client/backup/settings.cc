@@ -1,7 +1,10 @@
 #include "client/backup/settings.h"
 
 #include <algorithm>
+#include <set>
 
+#include "client/backup/access_plan.h"
+#include "client/ctl/keyspace_command.h"
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "proto/resource_manager.pb.h"
@@ -11,50 +14,10 @@ namespace {
 
 using Json = nlohmann::json;
 
-constexpr char kKeyspacesPath[] = "/pd/api/v2/keyspaces";
 constexpr char kBundlesPath[] = "/pd/api/v1/config/placement-rule";
 constexpr char kLabelRulesPath[] = "/pd/api/v1/config/region-label/rules";
 constexpr char kGcLifetimes[] = "gc_lifetimes";
-
-std::string KeyspacePath(const std::string& name) {
-  return fmt::format("{}/{}", kKeyspacesPath, http::PercentEncode(name));
-}
-
-absl::Status UpdateKeyspaceConfig(const PdApi& pd, const Json& keyspace, const Json& config) {
-  const Json& state = MemberOf(keyspace, "state");
-  if (state != "ENABLED" && state != "DISABLED") return absl::OkStatus();
-  Json changes = config.is_object() ? config : Json::object();
-  if (changes == MemberOf(keyspace, "config")) return absl::OkStatus();
-  for (const auto& old : MemberOf(keyspace, "config").items()) changes.emplace(old.key(), nullptr);
-  const std::string name = CellOf(MemberOf(keyspace, "name"));
-  return Annotate(pd.Call("PATCH", KeyspacePath(name) + "/config", {{"config", changes}}).status(),
-                  "cannot configure keyspace " + name);
-}
-
-// The keys in a backup begin with the id of their keyspace, so the id must stay.
-absl::Status RestoreKeyspace(const PdApi& pd, const Json& wanted, ExistingKeyspaces existing) {
-  const std::string name = CellOf(MemberOf(wanted, "name"));
-  const std::string path = KeyspacePath(name);
-  absl::StatusOr<Json> found = pd.Read(path);
-  const bool keep = found.ok() && existing == ExistingKeyspaces::kKeep;
-  if (!found.ok()) found = pd.Call("POST", std::string(kKeyspacesPath) + "/id", wanted);
-  if (!found.ok() || MemberOf(*found, "id") != MemberOf(wanted, "id")) {
-    return FailedPrecondition("cannot create keyspace {} with id {}: {}", name,
-                              CellOf(MemberOf(wanted, "id")),
-                              found.ok() ? "it exists with another id" : Message(found.status()));
-  }
-  if (keep) return absl::OkStatus();
-  RETURN_IF_ERROR(UpdateKeyspaceConfig(pd, *found, MemberOf(wanted, "config")));
-  // A keyspace passes through its states in this order.  PD refuses those that it has left behind.
-  for (const char* state : {"ENABLED", "DISABLED", "ARCHIVED", "TOMBSTONE"}) {
-    if (MemberOf(*found, "state") == MemberOf(wanted, "state")) break;
-    const auto changed = pd.Call("PUT", path + "/state", {{"state", state}});
-    if (changed.ok()) found = changed;
-    if (absl::IsUnavailable(changed.status()) || MemberOf(wanted, "state") == state)
-      return changed.status();
-  }
-  return absl::OkStatus();
-}
+constexpr char kKeyspaceGroups[] = "keyspace_resource_groups";
 
 absl::Status ReadResourceGroups(ClusterLink* cluster, Json* items) {
   const auto list = cluster->CallPdService<resource_manager::ListResourceGroupsResponse>(
@@ -65,14 +28,50 @@ absl::Status ReadResourceGroups(ClusterLink* cluster, Json* items) {
   return absl::OkStatus();
 }
 
-absl::Status WriteResourceGroup(ClusterLink* cluster, const std::string&, const Json& item) {
+// By "ID/NAME".  Listing them would take a call for each keyspace.  Release 0.1.0 has stored them
+// among those of no keyspace.
+absl::Status ReadKeyspaceGroups(ClusterLink* cluster, Json* items) {
+  if (cluster->api() != kvrpcpb::V2) return absl::OkStatus();
+  for (const std::string_view folder :
+       {"resource_group/settings/", "resource_group/keyspace/settings/"}) {
+    ASSIGN_OR_RETURN(const auto records, cluster->ReadEtcdFolder(folder));
+    for (const auto& [key, value] : records) {
+      resource_manager::ResourceGroup group;
+      if (!group.ParseFromString(value)) continue;
+      if (folder.ends_with("/keyspace/settings/"))
+        group.mutable_keyspace_id()->set_value(LeadingNumber<uint32_t>(key));
+      if (!group.has_keyspace_id() || group.keyspace_id().value() == UINT32_MAX) continue;
+      (*items)[fmt::format("{}/{}", group.keyspace_id().value(), group.name())] =
+          Hex(group.SerializeAsString());
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status AddResourceGroup(ClusterLink* cluster, const Json& item,
+                              std::optional<uint32_t> new_keyspace) {
   resource_manager::PutResourceGroupRequest request;
   if (!request.mutable_group()->ParseFromString(Unhex(CellOf(item)).value_or("")))
     return DataLoss("it is malformed");
+  if (new_keyspace) request.mutable_group()->mutable_keyspace_id()->set_value(*new_keyspace);
   return cluster
       ->CallPdService<resource_manager::PutResourceGroupResponse>(
           "/resource_manager.ResourceManager/AddResourceGroup", request)
       .status();
+}
+
+absl::Status WriteResourceGroup(ClusterLink* cluster, const std::string&, const Json& item) {
+  return AddResourceGroup(cluster, item, std::nullopt);
+}
+
+absl::Status CopyKeyspaceGroups(ClusterLink* cluster, const Json& settings, uint64_t from,
+                                uint64_t to) {
+  for (const auto& group : MemberOf(settings, kKeyspaceGroups).items()) {
+    if (LeadingNumber(group.key()) != from) continue;
+    RETURN_IF_ERROR(Annotate(AddResourceGroup(cluster, group.value(), static_cast<uint32_t>(to)),
+                             "cannot restore resource group " + Printable(group.key())));
+  }
+  return absl::OkStatus();
 }
 
 // That rule only mirrors max-replicas and location-labels, of which each cluster has its own.
@@ -138,53 +137,23 @@ struct SettingKind {
 constexpr SettingKind kSettingKinds[] = {
     {kGcLifetimes, "GC lifetime of keyspace", ReadGcLifetimes, WriteGcLifetime},
     {"resource_groups", "resource group", ReadResourceGroups, WriteResourceGroup},
+    {kKeyspaceGroups, "resource group", ReadKeyspaceGroups, WriteResourceGroup},
     {"placement_rules", "placement rule group", ReadBundles, WriteBundle},
     {"label_rules", "region label rule", ReadLabelRules, WriteLabelRule}};
 
 }  // namespace
 
-absl::StatusOr<Json> ReadKeyspaces(ClusterLink* cluster) {
-  if (cluster->api() != kvrpcpb::V2) return Json::array();
-  ASSIGN_OR_RETURN(const Json list, cluster->rest().Read(kKeyspacesPath));
-  return MemberOf(list, "keyspaces");
-}
-
-// A state that was recorded after the point may be the very mistake that the restore is to undo.
-Json KeyspacesAt(const RestorePoint& point, const LogPiece& log) {
-  Json keyspaces = point.chain.back()->keyspaces;
-  Json before = point.ts == point.chain.back()->ts ? keyspaces
-                                                   : point.chain[point.chain.size() - 2]->keyspaces;
-  for (const SettingsNote& note : log.settings) {
-    keyspaces = note.keyspaces;
-    if (note.ts > log.to_ts) break;
-    before = keyspaces;
-  }
-  std::map<Json, Json> earlier;
-  for (const Json& keyspace : before)
-    earlier[MemberOf(keyspace, "id")] = MemberOf(keyspace, "state");
-  for (Json& keyspace : keyspaces) {
-    if (keyspace.is_object())
-      keyspace["state"] = earlier.try_emplace(MemberOf(keyspace, "id"), "ENABLED").first->second;
-  }
-  return keyspaces;
-}
-
-absl::Status RestoreKeyspaces(ClusterLink* cluster, const Json& keyspaces,
-                              ExistingKeyspaces existing) {
-  for (const Json& keyspace : keyspaces)
-    RETURN_IF_ERROR(RestoreKeyspace(cluster->rest(), keyspace, existing));
-  return absl::OkStatus();
-}
-
 absl::StatusOr<Json> FindOrCreateKeyspace(ClusterLink* cluster, const std::string& name,
                                           const Json& original, const Json& settings) {
   if (auto found = cluster->rest().Read(KeyspacePath(name)); found.ok()) return found;
-  const Json wanted = {{"name", name}, {"config", MemberOf(original, "config")}};
+  const Json wanted = {{"name", name}, {"config", MemberOf(WithoutDeletion(original), "config")}};
   auto created = cluster->rest().Call("POST", kKeyspacesPath, wanted);
   RETURN_IF_ERROR(Annotate(created.status(), "cannot create keyspace " + name));
   const std::string old_name = CellOf(MemberOf(original, "name"));
   const Json& lifetime = MemberOf(MemberOf(settings, kGcLifetimes), old_name.c_str());
   if (!lifetime.is_null()) RETURN_IF_ERROR(WriteGcLifetime(cluster, name, lifetime));
+  RETURN_IF_ERROR(
+      CopyKeyspaceGroups(cluster, settings, NumberAt(original, "id"), NumberAt(*created, "id")));
   return created;
 }
 
@@ -193,6 +162,30 @@ absl::StatusOr<Json> ReadSettings(ClusterLink* cluster) {
   for (const SettingKind& kind : kSettingKinds) {
     Json& items = settings[kind.member] = Json::object();
     RETURN_IF_ERROR(Annotate(kind.read(cluster, &items), "cannot read PD's settings"));
+  }
+  ASSIGN_OR_RETURN(const Json access, cluster->ReadIfServed(kAccessPath));
+  if (NumberAt(access, "version") == 0) return settings;
+  RETURN_IF_ERROR(CheckTableKnown(access));
+  ASSIGN_OR_RETURN(const Json keyspaces, ReadKeyspaces(cluster));
+  settings[kAccessSetting] = AccessRecord::OfCluster(access, keyspaces).Encode();
+  return settings;
+}
+
+Json WithoutOtherKeyspaces(Json settings, const Json& keyspaces) {
+  std::set<std::string> names, ids;
+  for (const Json& keyspace : keyspaces) {
+    if (IsBeingPurged(keyspace)) continue;
+    names.insert(TextAt(keyspace, "name"));
+    ids.insert(CellOf(MemberOf(keyspace, "id")));
+  }
+  for (const auto& [member, owners] : {std::pair(kGcLifetimes, &names), {kKeyspaceGroups, &ids}}) {
+    if (!settings.contains(member)) continue;
+    Json kept = Json::object();
+    for (const auto& item : settings[member].items()) {
+      if (owners->contains(item.key().substr(0, item.key().find('/'))))
+        kept[item.key()] = item.value();
+    }
+    settings[member] = std::move(kept);
   }
   return settings;
 }
@@ -203,7 +196,9 @@ absl::Status RestoreSettings(ClusterLink* cluster, const Json& settings, Progres
       absl::Status written =
           Annotate(kind.write(cluster, item.key(), item.value()),
                    fmt::format("the {} {} was not restored", kind.noun, Printable(item.key())));
-      if (absl::IsUnavailable(written) || absl::IsDeadlineExceeded(written)) return written;
+      if (absl::IsUnavailable(written) || absl::IsDeadlineExceeded(written) ||
+          absl::IsPermissionDenied(written))
+        return written;
       if (!written.ok()) progress->Warn(std::string(Message(written)));
     }
   }

@@ -70,6 +70,8 @@ class Standby {
     if (resumes) catalog.DropAfter(state().backup_ts, state().ts);
     RestoreOptions options{
         .request = repository_.Url(), .rate_limit = rate_limit_, .standby = true};
+    if (command_.without_access || (resumes && state().without_access))
+      options.access = AccessChoice::kSkip;
     ASSIGN_OR_RETURN(options.source,
                      catalog.ChooseWithLog(resumes ? state().log_ts : catalog.log.End(), ""));
     if (const Manifest* raw = options.source.raw;
@@ -94,6 +96,7 @@ class Standby {
       if (!IsFollowing() || state().sealed || (state().promoting && !promoting))
         return Aborted("another run has taken over");
       state().promoting = promoting;
+      state().without_access |= command_.without_access;
       absl::Status taken = claim_->Acquire(RestoreState(state()), absl::OkStatus);
       if (!absl::IsAborted(taken) || attempt == kAttempts) return taken;
     }
@@ -164,6 +167,7 @@ class Standby {
     }
     if (state().position != end)
       return DataLoss("the log lacks the commits up to {}", TimeText(end));
+    work_.progress.Warn(state().pending_deletions);
     WarnOfInexact(state().inexact, &work_.progress);
     state().warnings = work_.progress.Warnings();
     state().ts = end;

@@ -21,8 +21,9 @@ absl::Status StandbyApplier::AdvanceTo(const LogIndex& index, uint64_t ts) {
 absl::Status StandbyApplier::Step(LogReader* log, uint64_t ts) {
   ASSIGN_OR_RETURN(const LogPiece notes, log->ReadNotes(state_.position, ts));
   if (!notes.settings.empty() && notes.settings.back().ts > settings_ts_) {
-    RETURN_IF_ERROR(RestoreKeyspaces(&cluster_, notes.settings.back().keyspaces));
-    RETURN_IF_ERROR(RestoreSettings(&cluster_, notes.settings.back().settings, &progress_));
+    RETURN_IF_ERROR(
+        RecordedSettings::Of(notes.settings.back()).Follow(&cluster_, &state_, &progress_));
+    RETURN_IF_ERROR(claim_.Save());
     settings_ts_ = notes.settings.back().ts;
   }
   state_.inexact = InexactAtEnd(notes);

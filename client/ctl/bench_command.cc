@@ -7,6 +7,7 @@
 
 #include "client/ctl/latency.h"
 #include "client/ctl/txn_load.h"
+#include "client/driver/refusal.h"
 #include "lib/base/status.h"
 #include "lib/env/random.h"
 
@@ -66,7 +67,7 @@ class Bench {
 
   void Next(Loop* loop) {
     loop->sent = Steady::now();
-    if (loop->sent >= end_) return Leave();
+    if (loop->sent >= end_ || refused_) return Leave();
     operation_(&loop->random, [this, loop](const absl::Status& s) { Done(loop, s); });
   }
 
@@ -79,6 +80,7 @@ class Bench {
     } else {
       ++loop->errors;
       loop->last_error = s;
+      if (IsRefusal(s)) refused_ = true;
     }
     Next(loop);
   }
@@ -107,6 +109,7 @@ class Bench {
     uint64_t conflicts = 0;
     absl::Status last_error;
     for (const auto& loop : loops_) {
+      if (IsRefusal(loop->last_error)) return loop->last_error;
       all.Merge(loop->latencies);
       errors += loop->errors;
       conflicts += loop->conflicts;
@@ -152,6 +155,7 @@ class Bench {
   std::vector<std::unique_ptr<Loop>> loops_;
   Steady::time_point begin_, end_;
   std::atomic<uint64_t> finished_{0};
+  std::atomic<bool> refused_{false};
 
   std::mutex mutex_;  // Guards running_.
   std::condition_variable all_left_;
@@ -162,6 +166,7 @@ absl::Status CheckBenchOptions(const BenchOptions& options) {
   if (options.clients == 0 || options.keys == 0) {
     return InvalidArgument("--clients and --keys must be at least 1");
   }
+  if (options.prefix.size() > 1024) return InvalidArgument("--prefix has at most 1024 bytes");
   const std::string& operation = options.operation;
   if (operation != "put" && operation != "get" && operation != "mixed" &&
       (operation != "update" || !options.txn)) {
@@ -177,7 +182,7 @@ absl::Status CheckBenchOptions(const BenchOptions& options) {
 }
 
 std::string DrawBenchKey(const BenchOptions& options, Random* random) {
-  return fmt::format("bench/{:012}", random->Uniform(options.keys));
+  return fmt::format("{}{:012}", options.prefix, random->Uniform(options.keys));
 }
 
 bool DrawIsPut(const BenchOptions& options, Random* random) {

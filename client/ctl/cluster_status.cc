@@ -17,6 +17,7 @@ absl::StatusOr<json> Get(http::Client* client, const std::vector<std::string>& e
   std::string errors;
   for (const std::string& endpoint : endpoints) {
     const auto response = client->Fetch({.url = endpoint + path, .timeout = timeout});
+    if (response.ok() && response->status == 403) return RefusalOf(*response);
     if (response.ok() && response->status == 200) {
       json body = json::parse(response->body, nullptr, /*allow_exceptions=*/false);
       if (!body.is_discarded()) return body;
@@ -29,12 +30,6 @@ absl::StatusOr<json> Get(http::Client* client, const std::vector<std::string>& e
     }
   }
   return Unavailable("no PD member answers{}", errors);
-}
-
-// A member of an object, or "" where PD sends null or another type.
-std::string TextAt(const json& object, const char* name) {
-  const json& value = MemberOf(object, name);
-  return value.is_string() ? value.get<std::string>() : "";
 }
 
 StoreStatus ParseStore(const json& entry) {

@@ -43,14 +43,15 @@ std::vector<std::string> Common::Urls() const {
   return urls;
 }
 
-ClientOptions Common::ForRaw() const {
+ClientOptions Common::ForRaw(const std::string& keyspace) const {
   return {.pd_endpoints = Endpoints(),
           .api_version = api(),
           .connect_timeout = kConnectLimit,
           .timeout = timeout(),
           .ca_path = ca,
           .cert_path = cert,
-          .key_path = key};
+          .key_path = key,
+          .keyspace = keyspace};
 }
 
 absl::StatusOr<TxnClientOptions> Common::ForTxn(const std::string& keyspace) const {
@@ -70,8 +71,8 @@ absl::Status Common::Explain(const absl::Status& status) const {
   return absl::IsUnavailable(status) ? NoPd(pd, status) : status;
 }
 
-absl::StatusOr<std::unique_ptr<RawClient>> Common::Connect() const {
-  auto client = RawClient::Connect(ForRaw());
+absl::StatusOr<std::unique_ptr<RawClient>> Common::Connect(const std::string& keyspace) const {
+  auto client = RawClient::Connect(ForRaw(keyspace));
   if (!client.ok()) return Explain(client.status());
   return client;
 }

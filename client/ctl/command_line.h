@@ -31,13 +31,13 @@ struct Common {
   std::vector<std::string> Urls() const;
   http::ClientOptions Http() const { return {.ca_path = ca, .cert_path = cert, .key_path = key}; }
 
-  ClientOptions ForRaw() const;
+  ClientOptions ForRaw(const std::string& keyspace) const;
   // `keyspace`: as typed.  Empty means none in API V1, and the default one in V2.
   absl::StatusOr<TxnClientOptions> ForTxn(const std::string& keyspace) const;
   // Adds advice to the status of connecting, if PD did not answer.
   absl::Status Explain(const absl::Status& status) const;
 
-  absl::StatusOr<std::unique_ptr<RawClient>> Connect() const;
+  absl::StatusOr<std::unique_ptr<RawClient>> Connect(const std::string& keyspace = "") const;
   absl::StatusOr<std::shared_ptr<TxnRuntime>> ConnectForTxn(const std::string& keyspace) const;
 };
 

@@ -18,7 +18,7 @@ absl::StatusOr<std::string> BoundOf(const CompactCommand& command, const std::st
                                     bool is_end) {
   std::optional<std::string> key = command.hex ? Unhex(typed) : typed;
   if (!key) return InvalidArgument("\"{}\" is not hex", typed);
-  const RawCodec codec(command.api);
+  const RawCodec codec(command.api, command.keyspace.value_or(0));
   std::string wire = is_end ? codec.RangeEnd(*key) : codec.Key(*key);
   if (!command.txn) return codec.ToPd(wire);
   if (command.api == ApiVersion::kV2) wire[0] = 'x';  // The keyspace's transactional half.
@@ -75,7 +75,7 @@ absl::Status CompactInSteps(rpc::Channel& channel, const std::vector<std::string
 }  // namespace
 
 absl::StatusOr<std::pair<std::string, std::string>> RegionKeysOf(const CompactCommand& command) {
-  if (command.from.empty() && command.to.empty() && !command.txn) {
+  if (command.from.empty() && command.to.empty() && !command.txn && !command.keyspace) {
     return std::pair<std::string, std::string>();  // All keyspaces too.
   }
   ASSIGN_OR_RETURN(std::string start, BoundOf(command, command.from, /*is_end=*/false));

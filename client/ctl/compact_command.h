@@ -5,6 +5,7 @@
 #include <absl/status/statusor.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +24,7 @@ struct CompactCommand {
   bool hex = false;
   bool txn = false;  // The keys are those of transactions, which stores keep encoded.
   ApiVersion api = ApiVersion::kV1;
+  std::optional<uint32_t> keyspace = std::nullopt;  // Only with kV2.
 };
 
 // What became of one store.  Sizes are estimates of the range's uncompressed data.

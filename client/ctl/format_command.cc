@@ -32,7 +32,7 @@ absl::StatusOr<std::string> CallFormatApi(const PdApi& pd, std::string_view verb
 
 absl::StatusOr<std::string> RunFormat(const PdApi& pd, std::string_view verb, bool json) {
   absl::StatusOr<std::string> text = CallFormatApi(pd, verb, json);
-  if (!Message(text.status()).starts_with("PD answered 404")) return text;
+  if (!PdAnswered(text.status(), 404)) return text;
   return FailedPrecondition(
       "this PD keeps no cluster format: upgrade all PD members, then run this command again before "
       "you upgrade the stores");

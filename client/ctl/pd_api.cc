@@ -13,15 +13,21 @@ std::string DumpJson(const nlohmann::json& value, int indent) {
   return value.dump(indent, ' ', /*ensure_ascii=*/false, nlohmann::json::error_handler_t::replace);
 }
 
+}  // namespace
+
 // PD's errors are a JSON string, an object with "msg", or plain text.
-absl::Status RefusalOf(const http::Response& response, const nlohmann::json& body) {
+absl::Status RefusalOf(const http::Response& response) {
+  const nlohmann::json body = nlohmann::json::parse(response.body, nullptr, false);
   const nlohmann::json& text = body.is_string() ? body : MemberOf(body, "msg");
   std::string message = text.is_string() ? text.get<std::string>() : response.body.substr(0, 500);
   while (message.ends_with('\n')) message.pop_back();
+  if (response.status == 403) return PermissionDenied("PD answered 403: {}", message);
   return FailedPrecondition("PD answered {}: {}", response.status, message);
 }
 
-}  // namespace
+bool PdAnswered(const absl::Status& status, int http_status) {
+  return Message(status).starts_with(fmt::format("PD answered {}", http_status));
+}
 
 absl::StatusOr<nlohmann::json> PdApi::Call(const std::string& method, const std::string& path,
                                            const nlohmann::json& body) const {
@@ -38,7 +44,7 @@ absl::StatusOr<nlohmann::json> PdApi::Call(const std::string& method, const std:
     nlohmann::json reply = nlohmann::json::parse(response->body, nullptr, false);
     if (response->status == 200 && !reply.is_discarded()) return reply;
     if (response->status == 200) return Internal("{}{} returned invalid JSON", url, path);
-    const absl::Status refusal = RefusalOf(*response, reply);
+    const absl::Status refusal = RefusalOf(*response);
     if (response->status != 503) return refusal;
     errors += fmt::format("; {}: {}", url, Message(refusal));  // This member knows no leader.
   }
@@ -64,6 +70,17 @@ const nlohmann::json& MemberOf(const nlohmann::json& object, const char* name) {
 uint64_t NumberAt(const nlohmann::json& object, const char* name) {
   const nlohmann::json& value = MemberOf(object, name);
   return value.is_number_unsigned() ? value.get<uint64_t>() : 0;
+}
+
+std::string TextAt(const nlohmann::json& object, const char* name) {
+  const nlohmann::json& value = MemberOf(object, name);
+  return value.is_string() ? value.get<std::string>() : "";
+}
+
+std::string ListOf(const nlohmann::json& values) {
+  std::string text;
+  for (const nlohmann::json& value : values) text += (text.empty() ? "" : ", ") + CellOf(value);
+  return text;
 }
 
 std::string CellOf(const nlohmann::json& value) {

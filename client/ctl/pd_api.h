@@ -29,6 +29,10 @@ struct PdApi {
   std::chrono::milliseconds timeout;
 };
 
+// For an answer other than 200: PermissionDenied for 403, else FailedPrecondition.
+absl::Status RefusalOf(const http::Response& response);
+bool PdAnswered(const absl::Status& status, int http_status);
+
 // Returns the first other result, or the last one after `limit`.
 absl::Status RetryWhileUnavailable(std::chrono::milliseconds limit,
                                    absl::FunctionRef<absl::Status()> attempt);
@@ -37,6 +41,10 @@ absl::Status RetryWhileUnavailable(std::chrono::milliseconds limit,
 const nlohmann::json& MemberOf(const nlohmann::json& object, const char* name);
 // The same as an unsigned number; 0 if it is none.
 uint64_t NumberAt(const nlohmann::json& object, const char* name);
+// The same as a string; "" if it is none.
+std::string TextAt(const nlohmann::json& object, const char* name);
+// The elements of an array, with commas between them.
+std::string ListOf(const nlohmann::json& values);
 // A value for a table: a string without quotes, "-" for null.
 std::string CellOf(const nlohmann::json& value);
 // Indented, with a final newline.

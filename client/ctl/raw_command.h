@@ -32,6 +32,7 @@ struct DataFormat {
 // One raw command as typed.
 struct RawCommand : DataFormat {
   std::string verb;  // get, put, delete, scan, cas
+  std::string keyspace;
   std::string key;
   std::string value;           // put and cas
   std::string end;             // scan

@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <thread>
 
+#include "client/ctl/access_api.h"
 #include "client/ctl/cluster_status.h"
 #include "client/ctl/pd_api.h"
 #include "lib/base/bytes.h"
@@ -88,11 +90,14 @@ absl::StatusOr<protocol::RecoveryInfo> AskStore(http::Client* http, const std::s
   ASSIGN_OR_RETURN(
       const http::Response response,
       http->Fetch({.url = url + "/recovery-info", .timeout = std::chrono::minutes(5)}));
+  if (response.status == 403)
+    return PermissionDenied("{} answered 403: {}", url, Printable(response.body.substr(0, 200)));
   try {
     const auto json = nlohmann::json::parse(response.body);
     auto info = json.get<protocol::RecoveryInfo>();
     info.cluster_format = json.value("cluster_format", 0);  // Stores of 0.1.0 have none.
     info.max_keyspace_id = json.value("max_keyspace_id", 0U);
+    info.access_mode = json.value("access_mode", 0);
     return info;
   } catch (const nlohmann::json::exception&) {
     return FailedPrecondition(
@@ -140,10 +145,13 @@ absl::StatusOr<uint64_t> PutIfEmpty(const Common& common,
 absl::Status CheckStoresAreBack(const PdApi& pd,
                                 const std::vector<protocol::RecoveryInfo>& stores) {
   for (const protocol::RecoveryInfo& store : stores) {
-    if (!pd.Read(fmt::format("/pd/api/v1/store/{}", store.store_id)).ok())
+    absl::Status found = pd.Read(fmt::format("/pd/api/v1/store/{}", store.store_id)).status();
+    if (absl::IsPermissionDenied(found)) return found;
+    if (!found.ok())
       return Unavailable("PD is rebuilt; waiting for store {} to register", store.store_id);
   }
-  return absl::OkStatus();
+  if (std::ranges::none_of(stores, &protocol::RecoveryInfo::access_mode)) return absl::OkStatus();
+  return Annotate(AwaitInForce(pd, {}).status(), "waiting for the access table");
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/ctl/cluster_status.h"
+#include "client/ctl/keyspace_command.h"
 #include "client/ctl/raw_command.h"
 #include "client/driver/raw_codec.h"
 #include "lib/base/bytes.h"
@@ -76,14 +77,8 @@ absl::StatusOr<std::optional<uint32_t>> KeyspaceIdFor(const PdApi& pd, const Reg
   if (c.keyspace.empty()) {
     return c.api == ApiVersion::kV2 ? std::optional<uint32_t>(0) : std::nullopt;
   }
-  const auto allowed = [](unsigned char ch) { return std::isalnum(ch) || ch == '_' || ch == '-'; };
-  if (!std::ranges::all_of(c.keyspace, allowed)) {
-    return InvalidArgument("\"{}\" is not a keyspace name", Printable(c.keyspace));
-  }
-  ASSIGN_OR_RETURN(const json keyspace, pd.Read("/pd/api/v2/keyspaces/" + c.keyspace));
-  const json& id = MemberOf(keyspace, "id");
-  if (!id.is_number_unsigned() || id >= 1 << 24) return Internal("PD sent an invalid keyspace id");
-  return std::optional(id.get<uint32_t>());
+  ASSIGN_OR_RETURN(const uint32_t id, FindKeyspaceId(pd, c.keyspace));
+  return std::optional(id);
 }
 
 // The command's key as PD knows it, in hex.
@@ -91,7 +86,8 @@ absl::StatusOr<std::string> RegionKeyOf(const PdApi& pd, const RegionCommand& c)
   const std::optional<std::string> key = c.hex ? Unhex(c.key) : c.key;
   if (!key) return InvalidArgument("\"{}\" is not hex", c.key);
   ASSIGN_OR_RETURN(const std::optional<uint32_t> keyspace, KeyspaceIdFor(pd, c));
-  const KeyCodec codec = c.txn ? KeyCodec::ForTransactions(keyspace) : KeyCodec(RawCodec(c.api));
+  const RawCodec raw(keyspace ? ApiVersion::kV2 : c.api, keyspace.value_or(0));
+  const KeyCodec codec = c.txn ? KeyCodec::ForTransactions(keyspace) : KeyCodec(raw);
   return Hex(codec.ToPd(codec.Key(*key)));
 }
 

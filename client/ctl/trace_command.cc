@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/ctl/cluster_status.h"
+#include "client/ctl/pd_api.h"
 #include "lib/base/status.h"
 
 namespace tikv::client {
@@ -18,6 +19,7 @@ absl::StatusOr<std::vector<std::string>> StatusUrls(http::Client* client,
   absl::Status last = InvalidArgument("no PD endpoint is given");
   for (const std::string& endpoint : endpoints) {
     auto reply = client->Fetch({.url = endpoint + "/pd/api/v1/stores"});
+    if (reply.ok() && reply->status == 403) return RefusalOf(*reply);
     if (!reply.ok() || reply->status != 200) {
       last = reply.ok() ? Unavailable("{} answered {}", endpoint, reply->status) : reply.status();
       continue;

@@ -102,7 +102,7 @@ absl::StatusOr<std::unique_ptr<Watcher>> OpenWatch(const Common& common, const W
     *key = *std::move(bytes);
   }
   if (!c.prefix.empty()) options.end = PrefixEnd(options.start);
-  if (c.raw) return Watcher::OpenRaw(common.ForRaw(), options.start, options.end);
+  if (c.raw) return Watcher::OpenRaw(common.ForRaw(c.keyspace), options.start, options.end);
   ASSIGN_OR_RETURN(TxnClientOptions client, common.ForTxn(c.keyspace));
   if (options.all_keyspaces) client.keyspace.clear();
   return Watcher::Open(client, options);

@@ -63,7 +63,7 @@ func TestCtlTxn(t *testing.T) {
 		{"txn get a --timeout -1", 1, "timeout must be"},
 		{"txn scan --limit 0", 2, "--limit"},
 		{"txn delete", 2, "keys is required"},
-		{"raw get a --keyspace shop", 2, "--keyspace"},
+		{"raw get a --keyspace absent", 1, `cannot open keyspace "absent"`},
 		{"bench update", 1, "update with --txn"},
 		{"bench --pessimistic", 2, "--txn"},
 		{"bench --txn --clients 100000 --keys-per-txn 10000", 1, "4 GiB"},

@@ -36,7 +36,7 @@ void AddRegionKeyArguments(CLI::App* cmd, RegionCommand* c) {
   cmd->add_flag("--hex", c->hex, "The key is given in hex");
   CLI::Option* txn = cmd->add_flag("--txn", c->txn, "The key is transactional");
   cmd->add_flag("--raw", c->raw, "The key is raw")->excludes(txn);
-  cmd->add_option("--keyspace", c->keyspace, kKeyspaceHelp)->needs(txn);
+  cmd->add_option("--keyspace", c->keyspace, kKeyspaceHelp);
 }
 
 void AddOkToStop(CLI::App* group, Common* common, absl::Status* result) {

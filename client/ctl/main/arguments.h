@@ -12,10 +12,15 @@ inline constexpr const char* kCommonFooter =
     "--help.";
 inline constexpr const char* kKeyspaceHelp = "Name of a keyspace; implies API version 2";
 
+// An unset shell variable must not select the latest backup, all keys, or no encryption.
+inline std::string NotEmpty(const std::string& text) { return text.empty() ? "it is empty" : ""; }
+
 // Each adds commands to `app`.  The one that runs leaves its outcome in `result`.
 void AddTxn(CLI::App& app, Common* common, absl::Status* result);
 void AddMvccAndLocks(CLI::App& app, Common* common, absl::Status* result);
 void AddWatch(CLI::App& app, Common* common, absl::Status* result);
+void AddAccess(CLI::App& app, Common* common, absl::Status* result);
+void AddKeyspace(CLI::App& app, Common* common, absl::Status* result);
 void AddGc(CLI::App& app, Common* common, absl::Status* result);
 void AddRegion(CLI::App& app, Common* common, absl::Status* result);
 void AddStore(CLI::App& app, Common* common, absl::Status* result);

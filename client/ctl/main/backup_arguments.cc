@@ -9,9 +9,6 @@ namespace {
 
 constexpr char kDefaultBackupRate[] = "64MiB";
 
-// An unset shell variable must not select the latest backup, all keys, or no encryption.
-std::string NotEmpty(const std::string& text) { return text.empty() ? "it is empty" : ""; }
-
 // One command, and the groups of options that several share.
 struct BackupVerb {
   using Action = absl::StatusOr<std::string> (*)(const Common&, const BackupCommand&);
@@ -79,6 +76,10 @@ struct BackupVerb {
                     "How long old versions are kept for the next increment")
         ->capture_default_str();
   }
+  CLI::Option* AddWithoutAccess() const {
+    return app->add_flag("--without-access-control", c->without_access,
+                         "Ignore the source's grants and mode, even if that leaves its data open");
+  }
   void AddRetention() const {
     app->add_option("--keep-last", c->keep_last,
                     "Keep so many requested full backups, with all that follow them")
@@ -114,7 +115,7 @@ void AddRestore(CLI::App& app, Common* common, absl::Status* result) {
       v.app->add_flag("--once", v.c->once, "Succeed at once if the same restore has finished");
   CLI::Option* settings = v.app
                               ->add_flag("--settings-only", v.c->settings_only,
-                                         "Only keyspaces, resource groups and rules")
+                                         "Only keyspaces, grants, resource groups and rules")
                               ->excludes(once);
   v.app->add_flag("--abort", v.c->abort, "Give up an unfinished restore, and let clients in")
       ->excludes(settings);
@@ -125,10 +126,14 @@ void AddRestore(CLI::App& app, Common* common, absl::Status* result) {
                  "Remove it, and with it the range's older versions")
       ->needs("--abort")
       ->excludes("--keep-data");
+  CLI::Option* regrant = v.app
+                             ->add_flag("--regrant", v.c->regrant,
+                                        "Also restore grants that may have been revoked since")
+                             ->excludes(v.AddWithoutAccess());
   const auto select = [&](const char* name, std::string& value, const char* help) {
     return v.app->add_option(name, value, help)
         ->check(NotEmpty)
-        ->excludes(once, settings)
+        ->excludes(once, settings, regrant)
         ->group("A part, into a live cluster");
   };
   CLI::Option* keyspace = select("--keyspace", v.c->keyspace, "Only this keyspace");
@@ -169,6 +174,7 @@ void AddStandby(CLI::App& app, Common* common, absl::Status* result) {
                           RunStandbyFollow, common, result);
   follow.AddUrl();
   follow.AddClusterId();
+  follow.AddWithoutAccess();
   follow.AddTransfer("0");
   const BackupVerb status(group, "status", "Show how far it is behind", RunStandbyStatus, common,
                           result);
@@ -176,6 +182,7 @@ void AddStandby(CLI::App& app, Common* common, absl::Status* result) {
                            "Apply the rest, end the old primary's backups, and take writes",
                            RunStandbyPromote, common, result);
   promote.AddUrl();
+  promote.AddWithoutAccess();
   promote.AddTransfer("0");
   promote.app->add_flag(
       "--detach", promote.c->detach,
@@ -193,6 +200,7 @@ void AddMigrate(CLI::App& app, Common* common, absl::Status* result) {
       "Folder or bucket that both can reach (default: the first that the target allows)");
   v.app->add_flag("--finish", v.c->finish,
                   "The writers have stopped: copy the rest and compare checksums");
+  v.AddWithoutAccess();
   v.c->hold_gc = "72h";
   v.AddSource();
   CLI::Option* ca = v.app->add_option("--from-cacert", v.c->from_ca,

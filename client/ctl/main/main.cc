@@ -7,6 +7,7 @@
 #include "client/ctl/bench_command.h"
 #include "client/ctl/cluster_status.h"
 #include "client/ctl/compact_command.h"
+#include "client/ctl/keyspace_command.h"
 #include "client/ctl/main/arguments.h"
 #include "client/ctl/playground.h"
 #include "client/ctl/raw_command.h"
@@ -83,6 +84,7 @@ void AddRaw(CLI::App& app, Common* common, absl::Status* result) {
   auto ttl = std::make_shared<int64_t>(0);
   CLI::App* raw = app.add_subcommand("raw", "Read and write raw keys")->require_subcommand(1);
   raw->add_option("--cf", c->options.column_family, "Column family: default, lock or write");
+  raw->add_option("--keyspace", c->keyspace, kKeyspaceHelp)->check(NotEmpty);
   raw->add_flag("--hex", c->hex, "Keys and values are given and printed in hex");
 
   const auto verb = [=](const char* name, const char* help) {
@@ -91,7 +93,7 @@ void AddRaw(CLI::App& app, Common* common, absl::Status* result) {
       c->verb = name;
       c->json = common->json();
       c->options.ttl = std::chrono::seconds(*ttl);
-      auto client = common->Connect();
+      auto client = common->Connect(c->keyspace);
       *result = client.ok() ? PrintRaw(RunRaw(client->get(), *c), c->json) : client.status();
     });
     cmd->footer(kCommonFooter);
@@ -140,8 +142,13 @@ void AddCluster(CLI::App& app, Common* common, absl::Status* result) {
   });
 }
 
-absl::Status Compact(const Common& common, const CompactCommand& command) {
+absl::Status Compact(const Common& common, CompactCommand command, const std::string& keyspace) {
   http::Client http(common.Http());
+  if (!keyspace.empty()) {
+    ASSIGN_OR_RETURN(command.keyspace,
+                     FindKeyspaceId({&http, common.Urls(), common.timeout()}, keyspace));
+    command.api = ApiVersion::kV2;
+  }
   rpc::GrpcChannelPool channels(
       {.tls = {.ca_path = common.ca, .cert_path = common.cert, .key_path = common.key}});
   ASSIGN_OR_RETURN(const std::vector<CompactedStore> stores,
@@ -155,6 +162,7 @@ absl::Status Compact(const Common& common, const CompactCommand& command) {
 
 void AddCompact(CLI::App& app, Common* common, absl::Status* result) {
   auto c = std::make_shared<CompactCommand>();
+  auto keyspace = std::make_shared<std::string>();
   CLI::App* cmd = app.add_subcommand("compact", "Free the space of deleted data now");
   cmd->add_option("--store", c->store, "Only the store with this ID (default: all, one at a time)")
       ->check(CLI::Range(uint64_t{1}, uint64_t{INT64_MAX}).description(""));
@@ -162,6 +170,9 @@ void AddCompact(CLI::App& app, Common* common, absl::Status* result) {
   cmd->add_option("--to", c->to, "End of the range, exclusive (default: no bound)");
   cmd->add_flag("--txn", c->txn, "The keys are transactional, not raw");
   cmd->add_flag("--hex", c->hex, "The keys are given in hex");
+  cmd->add_option("--keyspace", *keyspace,
+                  "Only its raw keys, or with --txn its transactional ones")
+      ->check(NotEmpty);
   cmd->footer(
       "Stores compact deleted and expired data automatically; this command rewrites a whole "
       "range\nimmediately.  Progress goes to standard error.  Sizes are estimates of uncompressed "
@@ -169,7 +180,7 @@ void AddCompact(CLI::App& app, Common* common, absl::Status* result) {
       "logs/2026");
   cmd->callback([=] {
     c->api = common->api();
-    *result = Compact(*common, *c);
+    *result = Compact(*common, *c, *keyspace);
   });
 }
 
@@ -191,7 +202,10 @@ void AddBench(CLI::App& app, Common* common, absl::Status* result) {
       ->capture_default_str()
       ->needs(txn);
   cmd->add_flag("--pessimistic", o->pessimistic, "Lock keys before writing them")->needs(txn);
-  cmd->add_option("--keyspace", o->keyspace, kKeyspaceHelp)->needs(txn);
+  cmd->add_option("--keyspace", o->keyspace, kKeyspaceHelp);
+  cmd->add_option("--prefix", o->prefix, "What all keys begin with")
+      ->check(NotEmpty)
+      ->capture_default_str();
   cmd->footer(kCommonFooter);
   cmd->callback([=] {
     o->json = common->json();
@@ -200,7 +214,7 @@ void AddBench(CLI::App& app, Common* common, absl::Status* result) {
       *result = runtime.ok() ? Print(RunTxnBench(runtime->get(), *o)) : runtime.status();
       return;
     }
-    auto client = common->Connect();
+    auto client = common->Connect(o->keyspace);
     *result = client.ok() ? Print(RunBench(client->get(), *o)) : client.status();
   });
 }
@@ -274,6 +288,8 @@ int Main(int argc, char** argv) {
   AddRegion(app, &common, &result);
   AddFormat(app, &common, &result);
   AddPd(app, &common, &result);
+  AddAccess(app, &common, &result);
+  AddKeyspace(app, &common, &result);
   AddGc(app, &common, &result);
   AddCheck(app, &common, &result);
   AddCompact(app, &common, &result);

@@ -22,7 +22,7 @@ void AddWatch(CLI::App& app, Common* common, absl::Status* result) {
       ->excludes(prefix);
   cmd->add_flag("--hex", c->hex, "Keys and values are given and printed in hex");
   auto* raw = cmd->add_flag("--raw", c->raw, "Watch raw keys, which have no positions");
-  auto* keyspace = cmd->add_option("--keyspace", c->keyspace, kKeyspaceHelp)->excludes(raw);
+  auto* keyspace = cmd->add_option("--keyspace", c->keyspace, kKeyspaceHelp);
   cmd->add_flag("--all-keyspaces", o.all_keyspaces, "Keys include their keyspace's prefix")
       ->excludes(raw, keyspace);
   cmd->add_option("--from", o.from, "Print what commits after this position (default: now)")
