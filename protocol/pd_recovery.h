@@ -26,6 +26,7 @@ struct RecoveryInfo {
   std::set<uint64_t> peer_stores;  // Those that share regions with it.
   int cluster_format = 0;          // The highest that PD has told it; 0 if none.
   uint32_t max_keyspace_id = 0;    // Of its data.
+  int access_mode = 0;             // Of its copy of the access table; a replicapb.AccessTable.Mode.
 };
 
 // The first contents of the new PD.
