@@ -1,6 +1,6 @@
 tikv_library(NAME pd_meta_mvcc PCH proto
-  SOURCES kv.cc mvcc/checks.cc mvcc/command.cc mvcc/history.cc mvcc/layout.cc mvcc/lessor.cc mvcc/range.cc
-          mvcc/state_machine.cc mvcc/txn.cc mvcc/view.cc mvcc/writer.cc
+  SOURCES kv.cc mvcc/checks.cc mvcc/command.cc mvcc/history.cc mvcc/layout.cc mvcc/lease_owners.cc
+          mvcc/lessor.cc mvcc/range.cc mvcc/state_machine.cc mvcc/txn.cc mvcc/view.cc mvcc/writer.cc
   DEPS lib_base lib_engine proto absl::status)
 tikv_library(NAME pd_meta PCH proto
   SOURCES mvcc/watch_hub.cc replica/compactor.cc replica/frame.cc replica/leader_calls.cc replica/leader_role.cc

@@ -80,7 +80,7 @@ struct Op {
 };
 
 // All of `then` when every condition holds, under one new revision, else nothing.  A key
-// may be changed once only, and at most 128 operations are accepted.
+// may be changed once only, and at most 128 operations are accepted, or 16,384 with a leader_term.
 struct Txn {
   std::vector<Compare> when;
   std::vector<Op> then;

@@ -1,5 +1,6 @@
 #include "pd/node/member.h"
 
+#include "lib/access/authorizer.h"
 #include "lib/base/status.h"
 #include "lib/config/config.h"
 #include "lib/engine/engine.h"
@@ -12,6 +13,7 @@
 #include "pd/cluster/cluster.h"
 #include "pd/cluster/region_mirror.h"
 #include "pd/gc/collector.h"
+#include "pd/gc/keyspace_purger.h"
 #include "pd/gc/range_changes.h"
 #include "pd/meta/replica/peer_transport.h"
 #include "pd/meta/store/replicated_store.h"
@@ -21,6 +23,8 @@
 #include "pd/service/etcd/protected_keys.h"
 #include "pd/service/etcd/register.h"
 #include "pd/service/grpc/pd_service.h"
+#include "pd/service/guard/guard.h"
+#include "pd/service/guard/table_follower.h"
 #include "pd/service/tso/register.h"
 #include "pd/tso/allocator.h"
 
@@ -44,7 +48,11 @@ struct Member::Impl {
       : options(std::move(o)),
         ports(std::move(p)),
         storage(std::move(s)),
-        timings(ports.registry) {}
+        timings(ports.registry),
+        authorizer(options.config.security.member_cn, ports.clock, ports.log,
+                   [this](std::string_view name) {
+                     if (cluster->serving()) cluster->tenants().CountRefusal(name);
+                   }) {}
 
   absl::Status CreateStore();
   absl::StatusOr<meta::StoreOptions> StoreOptions() const;
@@ -57,16 +65,20 @@ struct Member::Impl {
   const MemberPorts ports;
   const std::unique_ptr<meta::Storage> storage;
   MetaTimings timings;
+  access::Authorizer authorizer;
   std::unique_ptr<meta::PeerTransport> transport;
   std::unique_ptr<meta::ReplicatedStore> store;
   std::unique_ptr<tso::Allocator> tso;
   Host host;
+  std::optional<guard::TableFollower> access_table;
   std::unique_ptr<Cluster> cluster;
   std::unique_ptr<RegionMirror> mirror;  // Null without a region cache.
   std::unique_ptr<GarbageCollector> collector;
   std::unique_ptr<RangeChangeTrimmer> trimmer;
+  std::unique_ptr<KeyspacePurger> purger;
   std::shared_ptr<etcd::EtcdContext> etcd_services;
   std::optional<PdService> grpc_services;
+  std::optional<guard::Guard> client_guard;
 };
 
 absl::StatusOr<meta::StoreOptions> Member::Impl::StoreOptions() const {
@@ -148,6 +160,10 @@ void Member::Impl::CreateCluster() {
   host.keyspace = options.config.keyspace;
   host.report = ports.report;
   host.warn = ports.warn;
+  host.authorizer = &authorizer;
+  host.member_names = options.config.security.member_cn;
+  host.authenticates = !host.member_names.empty();  // The setting is refused without mutual TLS.
+  access_table.emplace(&host, store.get(), ports.meta);
   std::unique_ptr<RegionCache> cache;
   if (auto engine = ports.new_region_engine(JoinPath(host.data_dir, "region-meta")); engine.ok()) {
     cache = std::make_unique<RegionCache>(*std::move(engine));
@@ -165,6 +181,8 @@ void Member::Impl::CreateCluster() {
   store->AddLeaderListener(collector.get());
   trimmer = std::make_unique<RangeChangeTrimmer>(cluster.get());
   store->AddLeaderListener(trimmer.get());
+  purger = std::make_unique<KeyspacePurger>(cluster.get(), ports.channels);
+  store->AddLeaderListener(purger.get());
   store->SetServes([this] { return tso->IsServing() && cluster->serving(); });
 }
 
@@ -194,6 +212,7 @@ void Member::RegisterClientPort(rpc::Server* server, http::Router* router) {
   const std::vector<std::string>& member_names = impl_->options.config.security.member_cn;
   etcd::EtcdOptions etcd_options;
   etcd_options.member_names = member_names;
+  etcd_options.authorizer = &impl_->authorizer;
   etcd_options.store = impl_->store.get();
   etcd_options.strand = ports.meta;
   etcd_options.watch_strand = ports.watch;
@@ -207,6 +226,17 @@ void Member::RegisterClientPort(rpc::Server* server, http::Router* router) {
   for (const char* method : kStoreMethods) {
     rpc::RestrictToMembers(server, fmt::format("/pdpb.PD/{}", method), member_names);
   }
+  rpc::RestrictToMembers(server, protocol::kTenantSyncPath, member_names);
+}
+
+void Member::GuardClientPort(rpc::Server* server, http::Router* router) {
+  impl_->client_guard.emplace(impl_->cluster.get(), impl_->store.get(),
+                              impl_->options.config.quota_backend_bytes.bytes);
+  // What is installed last sees a request first.
+  impl_->client_guard->Install(server, router);
+  impl_->authorizer.Guard(server);
+  impl_->authorizer.Guard(router);
+  impl_->access_table->Install(server, router);
 }
 
 void Member::RegisterPeerPort(rpc::Server* server) {
@@ -227,6 +257,7 @@ void Member::RegisterPeerPort(rpc::Server* server) {
 
 void Member::Start() {
   impl_->store->Start();
+  impl_->access_table->Start();
   impl_->tso->Start();
   if (impl_->mirror != nullptr) impl_->mirror->Start();
 }

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "lib/log/logger.h"
 #include "pd/meta/store/storage.h"
 #include "pd/node/config.h"
 
@@ -64,6 +65,7 @@ struct MemberPorts {
   Executor* files = nullptr;             // received snapshots.
   TaskRunner* pool = nullptr;            // For what may block.
   metrics::Registry* registry = nullptr;
+  log::Logger log;                     // For refusals and administrative changes.
   raft::Observer* observer = nullptr;  // Of the metadata's replica; null: nobody looks.
   // Opens the folder of the region cache.
   meta::EngineFactory new_region_engine;
@@ -86,6 +88,8 @@ class Member {
 
   // PD's and etcd's services and gRPC's health, on the port for clients.
   void RegisterClientPort(rpc::Server* server, http::Router* router);
+  // Puts access control in front of that port, once all its services and routes are registered.
+  void GuardClientPort(rpc::Server* server, http::Router* router);
   // What members say to each other.
   void RegisterPeerPort(rpc::Server* server);
   // Once both servers can be reached.

@@ -319,6 +319,7 @@ absl::Status Node::CreateMember() {
   registry.AddGauge("pd_service_memory_quota_bytes", "Memory that the process may use.")
       .Set(static_cast<double>(MachineMemory(&fs)));
   ports.registry = &registry;
+  ports.log = log;
   ports.new_region_engine = std::bind_front(OpenRegionEngine, keys.get());
   ports.on_fatal = [this](const absl::Status& status) { OnFatal(status); };
   ports.check_cluster_id = [this](uint64_t id) { return CheckClusterId(id); };
@@ -379,6 +380,7 @@ void Node::RegisterServices() {
   };
   http_services = RegisterHttpRoutes(http_context, &router);
   status_page = dashboard::RegisterRoutes(http_context, &router);
+  member->GuardClientPort(client_server.get(), &router);
   http::ServerOptions http_options;
   http_options.thread_name = "pd-http";
   http_options.cores = [this] { return MachineCores(&fs); };

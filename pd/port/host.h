@@ -14,6 +14,9 @@ class Executor;
 class FileSystem;
 class TaskRunner;
 }  // namespace tikv
+namespace tikv::access {
+class Authorizer;
+}
 namespace tikv::metrics {
 class Registry;
 }
@@ -49,6 +52,10 @@ struct Host {
   Executor* executor = nullptr;  // A strand for PD's state (regions, schedulers): core's own.
   TaskRunner* pool = nullptr;    // For work that may block: disk, other members' HTTP.
   metrics::Registry* metrics = nullptr;  // May be null.
+  // With the access table as this member has applied it.  May be null in tests.
+  access::Authorizer* authorizer = nullptr;
+  std::vector<std::string> member_names;  // security.member-cn.
+  bool authenticates = false;             // This member has mutual TLS and security.member-cn.
   std::string data_dir;
   std::string config_text;  // The configuration file as read; "" without one.
   KeyspaceOptions keyspace;

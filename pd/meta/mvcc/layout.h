@@ -11,7 +11,7 @@ namespace tikv::pd::meta {
 
 inline constexpr char kDataPrefix = 'd';      // key, revision -> record
 inline constexpr char kHistoryPrefix = 'r';   // revision, position -> changed key
-inline constexpr char kLeasePrefix = 'l';     // lease -> ttl
+inline constexpr char kLeasePrefix = 'l';     // lease -> ttl as a varint, then its owner if any
 inline constexpr char kAttachedPrefix = 'a';  // lease, key -> ""
 inline constexpr char kMemberPrefix = 'm';    // member -> etcdserverpb.Member
 inline constexpr char kRemovedPrefix = 'x';   // member -> ""

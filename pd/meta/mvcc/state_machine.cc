@@ -115,6 +115,12 @@ absl::Status StateMachine::LoadTables() {
     return absl::OkStatus();
   }));
   ASSIGN_OR_RETURN(leases_, ReadLeases(*engine_));
+  std::map<int64_t, std::string> owners;
+  RETURN_IF_ERROR(ForEach(*engine_, std::string(1, kLeasePrefix), [&](auto key, auto value) {
+    if (GetVarint(&value)) owners.emplace(static_cast<int64_t>(id_of(key)), value);
+    return absl::OkStatus();
+  }));
+  lease_owners_.Replace(std::move(owners));
   return absl::OkStatus();
 }
 
@@ -210,7 +216,9 @@ absl::StatusOr<Response> StateMachine::LeaseGrant(const etcdserverpb::LeaseGrant
   if (!leases_.emplace(request.id(), request.ttl()).second) return ErrLeaseExist();
   std::string ttl;
   PutVarint(&ttl, static_cast<uint64_t>(request.ttl()));
-  batch_.Put(Cf::kDefault, LeaseKey(request.id()), ttl);
+  std::string owner = LeaseOwnerIn(request);
+  batch_.Put(Cf::kDefault, LeaseKey(request.id()), ttl + owner);
+  lease_owners_.Add(request.id(), std::move(owner));
   etcdserverpb::LeaseGrantResponse response;
   response.mutable_header()->set_revision(revision_);
   response.set_id(request.id());
@@ -226,6 +234,7 @@ absl::StatusOr<Response> StateMachine::LeaseRevoke(const etcdserverpb::LeaseRevo
     RETURN_IF_ERROR(writer->DeleteRange(KeyRange::Single(std::move(key))).status());
   }
   leases_.erase(request.id());
+  lease_owners_.Remove(request.id());
   batch_.Delete(Cf::kDefault, LeaseKey(request.id()));
   etcdserverpb::LeaseRevokeResponse response;
   response.mutable_header()->set_revision(writer->revision());

@@ -17,6 +17,7 @@
 #include "lib/engine/engine.h"
 #include "pd/meta/kv.h"
 #include "pd/meta/mvcc/command.h"
+#include "pd/meta/mvcc/lease_owners.h"
 #include "proto/eraftpb.pb.h"
 #include "proto/etcdserverpb.pb.h"
 
@@ -83,6 +84,7 @@ class StateMachine {
   ReadView TakeSnapshot() const;
   int64_t revision() const { return revision_.load(std::memory_order_acquire); }
   int64_t compact_revision() const { return compact_revision_.load(std::memory_order_acquire); }
+  const LeaseOwners& lease_owners() const { return lease_owners_; }
 
   // Of the thread that applies.
   uint64_t applied_index() const { return applied_index_; }
@@ -123,6 +125,7 @@ class StateMachine {
   std::map<uint64_t, etcdserverpb::Member> members_;
   std::set<uint64_t> removed_;
   std::map<int64_t, int64_t> leases_;
+  LeaseOwners lease_owners_;
   std::set<uint64_t> alarms_;          // Members that ran out of space.
   int64_t next_compact_revision_ = 0;  // Of the command being applied.
 };

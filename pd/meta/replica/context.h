@@ -52,6 +52,8 @@ class ReplicaEvents {
   virtual void OnLeaderChanged(uint64_t leader) = 0;
   // Keys changed; the events are those of one revision.
   virtual void OnApplied(const std::vector<Event>& events) = 0;
+  // A snapshot was installed, and watchers have not been told yet.
+  virtual void OnReplaced() = 0;
   // The list of members changed, or everything (a snapshot was installed).
   virtual void OnMembersChanged() = 0;
   // The disk failed or holds nonsense: nothing works any more, the process should end.

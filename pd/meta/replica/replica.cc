@@ -364,6 +364,7 @@ absl::Status Replica::CarryOut(raft::Ready ready) {
   raft_.Send(std::move(ready.messages));
   if (ready.snapshot) {
     RETURN_IF_ERROR(raft_.InstallSnapshot(ready.snapshot->metadata()));
+    deps_.events->OnReplaced();
     deps_.hub->OnReplaced();
     OnMembersChanged();
   }

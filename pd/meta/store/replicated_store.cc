@@ -146,6 +146,11 @@ void ReplicatedStore::Start() {
   deps_.strand->PostAfter(std::chrono::milliseconds(100), [this] { OnTimer(); });
 }
 
+void ReplicatedStore::Follow(std::string path, std::function<void()> changed) {
+  followed_path_ = std::move(path);
+  on_followed_change_ = std::move(changed);
+}
+
 void ReplicatedStore::FillHeader(etcdserverpb::ResponseHeader* header) const {
   header->set_cluster_id(options_.replica.raft_cluster_id);
   header->set_member_id(options_.replica.member_id);
@@ -183,7 +188,9 @@ void ReplicatedStore::Range(KeyRange range, RangeOptions options,
 void ReplicatedStore::Commit(Txn txn, Callback<absl::StatusOr<TxnResult>> done) {
   const uint64_t term = txn.leader_term;
   etcdserverpb::TxnRequest request = ToProtoTxn(std::move(txn));
-  if (absl::Status bad = CheckTxn(request); !bad.ok()) return std::move(done)(std::move(bad));
+  constexpr int kMaxOwnOps = 16'384;  // A whole access table is replaced at once.
+  absl::Status bad = term == 0 ? CheckTxn(request) : CheckTxn(request, kMaxOwnOps);
+  if (!bad.ok()) return std::move(done)(std::move(bad));
   replica_->Submit(CommandType::kTxn, request, term,
                    [this, begun = deps_.clock->Now(),
                     done = std::move(done)](absl::StatusOr<Response> response) mutable {
@@ -314,10 +321,16 @@ void ReplicatedStore::OnApplied(const std::vector<Event>& events) {
     LoadClusterId();
     PutAttributes();
   }
+  const auto followed = [prefix = KeyRoot(cluster_id()) + followed_path_](const Event& e) {
+    return e.kv.key == kClusterIdKey || e.kv.key.starts_with(prefix);
+  };
+  if (std::ranges::any_of(events, followed)) on_followed_change_();
   const auto sets_format = [](const Event& e) { return e.kv.key.ends_with(kClusterFormatRecord); };
   if (std::ranges::none_of(events, sets_format)) return;
   if (const absl::Status s = LoadFormat(); !s.ok()) OnFailed(s);
 }
+
+void ReplicatedStore::OnReplaced() { on_followed_change_(); }
 
 void ReplicatedStore::OnMembersChanged() {
   LoadClusterId();  // It may have come with a snapshot.

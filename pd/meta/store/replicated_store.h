@@ -61,6 +61,10 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
   // leader expect it to answer.  Before Start; called from any thread.
   void SetServes(std::function<bool()> serves) { serves_ = std::move(serves); }
 
+  // Runs `changed` on the strand whenever the keys with the prefix KeyRoot + `path` may have
+  // changed, before the change is answered or given to watchers.  Once, before Start.
+  void Follow(std::string path, std::function<void()> changed);
+
   // As this member has applied it; 0 if there is none.  From any thread.
   int cluster_format() const { return cluster_format_; }
 
@@ -105,6 +109,7 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
   void OnLoseLeadership(uint64_t term) override;
   void OnLeaderChanged(uint64_t leader) override;
   void OnApplied(const std::vector<Event>& events) override;
+  void OnReplaced() override;
   void OnMembersChanged() override;
   void OnFailed(const absl::Status& status) override;
   void OnRemoved() override;
@@ -120,15 +125,15 @@ class ReplicatedStore final : public MetaStore, private ReplicaEvents {
   void PutAttributes();
   void YieldToPriority();
 
-  std::string MemberRoot(MemberId id) const;
   Member ToMember(const etcdserverpb::Member& member) const;
   void ReadAttributes(std::vector<Member>* members) const;
   int NewestAnnouncedFormat();  // By the stored attributes, which may predate this process.
-  void SetBuild(Member* self) const;
 
   const StoreOptions options_;
   const StoreDeps deps_;
   std::function<bool()> serves_;
+  std::string followed_path_;
+  std::function<void()> on_followed_change_ = [] {};
   std::unique_ptr<WatchHub> hub_;
   std::unique_ptr<Replica> replica_;
   std::atomic<uint64_t> cluster_id_{0};

@@ -30,11 +30,18 @@ void SetAttribute(std::string_view name, const std::string& value, Member* membe
   }
 }
 
-}  // namespace
-
-std::string ReplicatedStore::MemberRoot(MemberId id) const {
-  return fmt::format("{}member/{}/", KeyRoot(cluster_id()), id);
+std::string MemberRoot(uint64_t cluster_id, MemberId id) {
+  return fmt::format("{}member/{}/", KeyRoot(cluster_id), id);
 }
+
+// What this member runs it knows before the others have agreed to note it.
+void SetBuild(const StoreOptions& options, Member* self) {
+  self->binary_version = options.binary_version;
+  self->git_hash = options.git_hash;
+  self->deploy_path = options.deploy_path;
+}
+
+}  // namespace
 
 Member ReplicatedStore::ToMember(const etcdserverpb::Member& m) const {
   Member member;
@@ -78,16 +85,9 @@ std::vector<Member> ReplicatedStore::Members() const {
     members.push_back(ToMember(member));
   ReadAttributes(&members);
   for (Member& member : members) {
-    if (member.id == options_.replica.member_id) SetBuild(&member);
+    if (member.id == options_.replica.member_id) SetBuild(options_, &member);
   }
   return members;
-}
-
-// What this member runs it knows before the others have agreed to note it.
-void ReplicatedStore::SetBuild(Member* self) const {
-  self->binary_version = options_.binary_version;
-  self->git_hash = options_.git_hash;
-  self->deploy_path = options_.deploy_path;
 }
 
 Member ReplicatedStore::Self() const {
@@ -103,7 +103,7 @@ Member ReplicatedStore::Self() const {
     self.peer_urls = std::move(member.peer_urls);
   }
   self.is_learner = self.is_learner || !replica_->view().voter.load(std::memory_order_acquire);
-  SetBuild(&self);
+  SetBuild(options_, &self);
   return self;
 }
 
@@ -131,7 +131,7 @@ void ReplicatedStore::RemoveMember(MemberId id, Callback<absl::Status> done) {
       MembershipOp::kRemove, member, [this, id, done = std::move(done)](absl::Status s) mutable {
         if (s.ok()) {
           Txn txn;
-          txn.then.push_back(Op::DeleteRange(KeyRange::Prefix(MemberRoot(id))));
+          txn.then.push_back(Op::DeleteRange(KeyRange::Prefix(MemberRoot(cluster_id(), id))));
           Commit(std::move(txn), [](absl::StatusOr<TxnResult>) {});
         }
         std::move(done)(std::move(s));
@@ -141,7 +141,8 @@ void ReplicatedStore::RemoveMember(MemberId id, Callback<absl::Status> done) {
 void ReplicatedStore::SetLeaderPriority(MemberId id, int32_t priority,
                                         Callback<absl::Status> done) {
   Txn txn;
-  txn.then.push_back(Op::Put(MemberRoot(id) + std::string(kPriority), std::to_string(priority)));
+  txn.then.push_back(
+      Op::Put(MemberRoot(cluster_id(), id) + std::string(kPriority), std::to_string(priority)));
   Commit(std::move(txn), [done = std::move(done)](absl::StatusOr<TxnResult> result) mutable {
     std::move(done)(result.status());
   });
@@ -182,7 +183,7 @@ void ReplicatedStore::Introduce() {
 void ReplicatedStore::PutAttributes() {
   if (attributes_put_ || cluster_id() == 0 || replica_->view().leader == 0) return;
   attributes_put_ = true;
-  const std::string root = MemberRoot(options_.replica.member_id);
+  const std::string root = MemberRoot(cluster_id(), options_.replica.member_id);
   Txn txn;
   txn.then.push_back(Op::Put(root + std::string(kBinaryVersion), options_.binary_version));
   txn.then.push_back(Op::Put(root + std::string(kGitHash), options_.git_hash));

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/access/authorizer.h"
 #include "lib/base/callback.h"
 #include "lib/base/cluster_format.h"
 #include "lib/env/executor.h"
@@ -54,6 +55,7 @@ struct Reply {
   Callback<absl::StatusOr<Response>> done;
   std::function<Duration()> time_left;  // Until the client gives up; null: it is not known.
   std::optional<int> caller_format;     // See FormatOfCaller.
+  access::Caller caller;                // Its name and address are valid until the method returns.
 };
 
 // One unary method, on gRPC and on the JSON gateway.
@@ -85,6 +87,7 @@ void Serve(EtcdContext* context, const std::string& grpc_path, const std::string
           return call.cancelled() ? Duration::zero() : call.time_left().value_or(Duration::max());
         };
         reply.caller_format = FormatOfCaller(call.Find("user-agent").value_or(""));
+        if (context->authorizer != nullptr) reply.caller = context->authorizer->Identify(call);
         method(context, request, std::move(reply));
       });
   if (!member_names.empty()) rpc::RestrictToMembers(context->server, grpc_path, member_names);
@@ -95,14 +98,15 @@ void Serve(EtcdContext* context, const std::string& grpc_path, const std::string
     if (s.ok()) s = JsonToMessage(request.body, &message);
     if (s.ok() && check_http != nullptr) s = check_http(context, message, request.common_name);
     if (!s.ok()) return responder.Send(JsonError(s));
-    method(
-        context, message,
+    Reply<Response> reply =
         [context, responder = std::move(responder)](absl::StatusOr<Response> response) mutable {
           if (response.ok()) context->store->FillHeader(response->mutable_header());
           absl::StatusOr<std::string> json =
               response.ok() ? MessageToJson(*response) : response.status();
           responder.Send(json.ok() ? http::Response::Json(200, *json) : JsonError(json.status()));
-        });
+        };
+    if (context->authorizer != nullptr) reply.caller = context->authorizer->Identify(request);
+    method(context, message, std::move(reply));
   });
 }
 

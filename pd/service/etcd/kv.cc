@@ -6,6 +6,7 @@
 #include "pd/meta/mvcc/txn.h"
 #include "pd/meta/mvcc/view.h"
 #include "pd/service/etcd/context.h"
+#include "pd/service/etcd/own_changes.h"
 #include "pd/service/etcd/protected_keys.h"
 
 namespace tikv::pd::etcd {
@@ -68,6 +69,13 @@ void ServeDeleteRange(EtcdContext* context, const DeleteRangeRequest& request,
 
 void ServeTxn(EtcdContext* context, const TxnRequest& request, Reply<TxnResponse> reply) {
   if (absl::Status bad = meta::CheckTxn(request); !bad.ok()) return std::move(reply)(bad);
+  if (reply.caller.enforced()) {
+    reply.done = [caller = reply.caller,
+                  done = std::move(reply.done)](absl::StatusOr<TxnResponse> response) mutable {
+      if (response.ok()) KeepOwnRangeChanges(caller.rights, &*response);
+      std::move(done)(std::move(response));
+    };
+  }
   if (!meta::IsReadOnly(request)) {
     return Submit<TxnResponse>(context, CommandType::kTxn, request, std::move(reply));
   }

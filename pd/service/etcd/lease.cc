@@ -1,5 +1,7 @@
 // etcdserverpb.Lease.
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "lib/encryption/crypto.h"
 #include "pd/meta/errors.h"
 #include "pd/meta/mvcc/state_machine.h"
 #include "pd/service/etcd/context.h"
@@ -13,9 +15,25 @@ using meta::CommandType;
 // As etcd: one and a half elections, in whole seconds.
 constexpr int64_t kMinTtlSeconds = 2;
 
+// A member cannot check the owner of a lease before it has applied the grant, so where callers have
+// names, nobody must be able to guess an id.
+int64_t NewLeaseId(EtcdContext* context) {
+  if (context->member_names.empty()) return static_cast<int64_t>(context->RandomId());
+  return static_cast<int64_t>(GetBig64(encryption::SecureRandom(8)) >> 1);
+}
+
+// Also while access control is off, so that sessions survive when it is turned on.
+std::string_view OwnerToRecord(EtcdContext* context, std::string_view name) {
+  const bool recorded = !context->member_names.empty() &&
+                        name.size() <= protocol::kMaxGrantNameBytes &&
+                        context->store->cluster_format() >= kAccessControlFormat;
+  return recorded ? name : "";
+}
+
 void Grant(EtcdContext* context, const LeaseGrantRequest& asked, Reply<LeaseGrantResponse> reply) {
   LeaseGrantRequest request = asked;
-  if (request.id() == 0) request.set_id(static_cast<int64_t>(context->RandomId()));
+  if (request.id() == 0) request.set_id(NewLeaseId(context));
+  meta::SetLeaseOwner(&request, OwnerToRecord(context, reply.caller.name));
   request.set_ttl(std::max(request.ttl(), kMinTtlSeconds));
   Submit<LeaseGrantResponse>(context, CommandType::kLeaseGrant, request, std::move(reply));
 }
@@ -59,14 +77,21 @@ void TimeToLive(EtcdContext* context, const LeaseTimeToLiveRequest& request,
 }
 
 void ListLeases(EtcdContext* context, const LeaseLeasesRequest&, Reply<LeaseLeasesResponse> reply) {
-  ReadWhenReady(context, false, [context, reply = std::move(reply)](absl::Status ready) mutable {
-    if (!ready.ok()) return std::move(reply)(ready);
-    auto leases = meta::ReadLeases(*context->store->machine().TakeSnapshot().snapshot);
-    if (!leases.ok()) return std::move(reply)(leases.status());
-    LeaseLeasesResponse response;
-    for (const auto& [id, ttl] : *leases) response.add_leases()->set_id(id);
-    std::move(reply)(std::move(response));
-  });
+  std::string name(reply.caller.name);
+  ReadWhenReady(
+      context, false,
+      [context, name = std::move(name), reply = std::move(reply)](absl::Status ready) mutable {
+        if (!ready.ok()) return std::move(reply)(ready);
+        auto leases = meta::ReadLeases(*context->store->machine().TakeSnapshot().snapshot);
+        if (!leases.ok()) return std::move(reply)(leases.status());
+        LeaseLeasesResponse response;
+        const meta::LeaseOwners& owners = context->store->machine().lease_owners();
+        for (const auto& [id, ttl] : *leases) {
+          if (!reply.caller.enforced() || owners.Find(id) == name)
+            response.add_leases()->set_id(id);
+        }
+        std::move(reply)(std::move(response));
+      });
 }
 
 using KeepAliveStream = rpc::TypedStream<LeaseKeepAliveResponse>;

@@ -7,6 +7,9 @@
 
 #include "lib/env/executor.h"
 
+namespace tikv::access {
+class Authorizer;
+}
 namespace tikv::http {
 class Router;
 }
@@ -32,6 +35,7 @@ struct EtcdOptions {
   // The common names that may add, update and promote members and write protected keys; empty:
   // everybody.
   std::vector<std::string> member_names;
+  const access::Authorizer* authorizer = nullptr;  // Null: callers have no names.
 };
 
 // Before the servers start.  The result holds what the services share, and must outlive both.

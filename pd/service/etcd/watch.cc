@@ -1,6 +1,7 @@
 // etcdserverpb.Watch: many watches on one stream.
 #include <map>
 
+#include "lib/base/mutex.h"
 #include "lib/base/status.h"
 #include "pd/meta/errors.h"
 #include "pd/meta/mvcc/range.h"
@@ -24,13 +25,32 @@ size_t WeightOf(const WatchCreateRequest& request) {
   return 1 + (request.key().size() + request.range_end().size()) / 1024;
 }
 
+// Gives each restricted name a part of the member's watches, over all its streams.  Thread-safe.
+class WatchShares {
+ public:
+  std::shared_ptr<meta::Bound> Of(const access::Caller& caller) {
+    if (!caller.enforced()) return std::make_shared<meta::Bound>(SIZE_MAX);
+    const MutexLock lock(&mutex_);
+    std::erase_if(shares_, [](const auto& entry) { return entry.second.use_count() == 1; });
+    std::shared_ptr<meta::Bound>& share = shares_[std::string(caller.name)];
+    if (share == nullptr) share = std::make_shared<meta::Bound>(kMaxWatches / 20);
+    return share;
+  }
+
+ private:
+  Mutex mutex_;
+  std::map<std::string, std::shared_ptr<meta::Bound>> shares_ ABSL_GUARDED_BY(mutex_);
+};
+
 // One watch's way to the stream.  Called on the watch strand; Close may come from a loop.
 class Sink : public meta::WatchSink {
  public:
-  // REQUIRES: context->watches has room for it, which ends with the sink.
-  Sink(EtcdContext* context, int64_t id, const WatchCreateRequest& request, WatchStream stream)
+  // REQUIRES: context->watches and `share` have room for it, which ends with the sink.
+  Sink(EtcdContext* context, int64_t id, const WatchCreateRequest& request, WatchStream stream,
+       std::shared_ptr<meta::Bound> share)
       : context_(context),
         bound_(context->watches),
+        share_(std::move(share)),
         weight_(WeightOf(request)),
         id_(id),
         prev_kv_(request.prev_kv()),
@@ -43,7 +63,10 @@ class Sink : public meta::WatchSink {
     }
   }
 
-  ~Sink() override { bound_->Return(weight_); }
+  ~Sink() override {
+    bound_->Return(weight_);
+    share_->Return(weight_);
+  }
 
   void OnCreated(int64_t revision) override {
     WatchResponse response = Make(revision);
@@ -105,7 +128,7 @@ class Sink : public meta::WatchSink {
   }
 
   EtcdContext* const context_;
-  const std::shared_ptr<meta::Bound> bound_;
+  const std::shared_ptr<meta::Bound> bound_, share_;
   const size_t weight_;
   const int64_t id_;
   const bool prev_kv_, fragment_, progress_;
@@ -118,8 +141,12 @@ class Sink : public meta::WatchSink {
 // The watches of one stream.  The handler calls it on the loop, the timer on the watch strand.
 class Watches : public std::enable_shared_from_this<Watches> {
  public:
-  Watches(EtcdContext* context, WatchStream stream, bool require_leader)
-      : context_(context), stream_(std::move(stream)), require_leader_(require_leader) {}
+  Watches(EtcdContext* context, WatchStream stream, bool require_leader,
+          std::shared_ptr<meta::Bound> share)
+      : context_(context),
+        stream_(std::move(stream)),
+        require_leader_(require_leader),
+        share_(std::move(share)) {}
 
   void StartTimer() {
     context_->watch_strand->PostAfter(kTick, [weak = weak_from_this()] {
@@ -140,10 +167,12 @@ class Watches : public std::enable_shared_from_this<Watches> {
     }
     meta::KeyRange range{request.key(), request.range_end()};
     if (range.key.empty()) range.key.assign(1, '\0');
+    if (!share_->Take(WeightOf(request))) return Refuse("this name has too many watches");
     if (!context_->watches->Take(WeightOf(request))) {
+      share_->Return(WeightOf(request));
       return Refuse(std::string(Message(meta::ErrTooManyRequests())));
     }
-    auto sink = std::make_shared<Sink>(context_, id, request, stream_);
+    auto sink = std::make_shared<Sink>(context_, id, request, stream_, share_);
     watches_[id] = {sink,
                     context_->store->hub().Add(std::move(range), request.start_revision(), sink)};
   }
@@ -226,6 +255,7 @@ class Watches : public std::enable_shared_from_this<Watches> {
   EtcdContext* const context_;
   const WatchStream stream_;
   const bool require_leader_;
+  const std::shared_ptr<meta::Bound> share_;
   int ticks_ = 0;
   int ticks_without_leader_ = 0;
   std::mutex mutex_;  // Guards what follows.
@@ -264,14 +294,18 @@ class Handler : public rpc::TypedStreamHandler<WatchRequest> {
 void RegisterWatch(EtcdContext* context) {
   rpc::Stream<WatchRequest, WatchResponse>(
       *context->server, "/etcdserverpb.Watch/Watch",
-      [context](WatchStream stream, const rpc::CallContext& call)
-          -> std::unique_ptr<rpc::TypedStreamHandler<WatchRequest>> {
+      [context, shares = std::make_shared<WatchShares>()](
+          WatchStream stream,
+          const rpc::CallContext& call) -> std::unique_ptr<rpc::TypedStreamHandler<WatchRequest>> {
         const bool require_leader = call.Find("hasleader") == "true";
         if (require_leader && context->store->replica().view().leader.load() == 0) {
           stream.Finish(meta::ErrNoLeader());
           return nullptr;
         }
-        auto watches = std::make_shared<Watches>(context, stream, require_leader);
+        access::Caller caller;
+        if (context->authorizer != nullptr) caller = context->authorizer->Identify(call);
+        auto watches =
+            std::make_shared<Watches>(context, stream, require_leader, shares->Of(caller));
         watches->StartTimer();
         return std::make_unique<Handler>(std::move(watches), std::move(stream));
       });

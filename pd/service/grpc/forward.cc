@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 
+#include "lib/access/authorizer.h"
 #include "lib/base/status.h"
 #include "pd/meta/meta_store.h"
 
@@ -21,6 +22,11 @@ std::string_view WithoutSlash(std::string_view url) {
 bool Has(const meta::Member& m, std::string_view url) {
   return std::any_of(m.client_urls.begin(), m.client_urls.end(),
                      [&](const std::string& u) { return WithoutSlash(u) == WithoutSlash(url); });
+}
+
+// A forwarded call is never forwarded again, so the caller is the one who has connected here.
+rpc::CallOptions OnBehalfOf(const rpc::CallContext& call) {
+  return {.metadata = {access::CallerHeader(call.common_name())}};
 }
 
 // The other half of a forwarded stream: what the target sends goes to our client.
@@ -73,7 +79,7 @@ std::optional<std::string> Forwarder::LeaderForReads(const rpc::CallContext& con
 
 void Forwarder::Unary(const std::string& target, std::string request,
                       rpc::RawResponder responder) const {
-  rpc::CallOptions options;
+  rpc::CallOptions options = OnBehalfOf(responder.context());
   options.timeout = kDefaultTimeout;
   const rpc::CallContext context = responder.context();
   if (const auto left = context.time_left()) {
@@ -88,8 +94,8 @@ void Forwarder::Unary(const std::string& target, std::string request,
 
 std::unique_ptr<rpc::StreamHandler> Forwarder::Stream(const std::string& target,
                                                       rpc::ServerStream stream) const {
-  auto up = channels_->Get(target)->OpenStream(stream.context().path(), {},
-                                               std::make_unique<FromTarget>(stream));
+  auto up = channels_->Get(target)->OpenStream(
+      stream.context().path(), OnBehalfOf(stream.context()), std::make_unique<FromTarget>(stream));
   return std::make_unique<ToTarget>(std::move(up), std::move(stream));
 }
 

@@ -17,7 +17,7 @@ class MetaStore;
 namespace tikv::pd {
 
 // Passes calls on to other members of this cluster, and only to them: the metadata
-// "pd-forwarded-host" names one by its client URL.  Thread-safe.
+// "pd-forwarded-host" names one by its client URL.  The caller's name goes along.  Thread-safe.
 class Forwarder {
  public:
   // Both must outlive the forwarder and its calls.

@@ -1,3 +1,4 @@
+#include "lib/access/authorizer.h"
 #include "lib/base/status.h"
 #include "pd/service/grpc/pd_service.h"
 #include "proto/keyspacepb.pb.h"
@@ -16,6 +17,15 @@ void SendKeyspace(const absl::StatusOr<Keyspace>& keyspace, Reply<Response> repl
   reply.Send(std::move(r));
 }
 
+// Anybody may load a keyspace, since clients would retry a refusal here, but not a store's.
+bool MaySeeConfig(const Host& host, const rpc::CallContext& call, uint32_t keyspace) {
+  if (host.authorizer == nullptr) return true;
+  const access::Caller caller = host.authorizer->Identify(call);
+  if (!caller.enforced()) return true;
+  return caller.rights != nullptr && (caller.rights->HasKeyspace(keyspace) ||
+                                      caller.rights->grant().role() == protocol::Grant::MONITOR);
+}
+
 void LoadKeyspace(Cluster* cluster, const keyspacepb::LoadKeyspaceRequest& request,
                   Reply<keyspacepb::LoadKeyspaceResponse> reply) {
   // client-rust aborts when a scan meets a region without an end key, so a client that comes right
@@ -23,6 +33,9 @@ void LoadKeyspace(Cluster* cluster, const keyspacepb::LoadKeyspaceRequest& reque
   static constexpr Duration kSplitTimeout = std::chrono::milliseconds(1'500);
   auto found =
       cluster->Read([&](const ClusterState& s) { return s.keyspaces.ByName(request.name()); });
+  if (found.ok() && !MaySeeConfig(cluster->host(), reply.context(), found->id())) {
+    found->clear_config();
+  }
   cluster->WhenDurable([cluster, found, reply = std::move(reply)](absl::Status durable) mutable {
     if (!durable.ok()) found = durable;
     if (!found.ok()) return SendKeyspace(found, std::move(reply));
@@ -43,6 +56,12 @@ void GetAllKeyspaces(Cluster* cluster, const keyspacepb::GetAllKeyspacesRequest&
 
 void UpdateKeyspaceState(Cluster* cluster, const keyspacepb::UpdateKeyspaceStateRequest& request,
                          Reply<keyspacepb::UpdateKeyspaceStateResponse> reply) {
+  if (access::Authorizer* authorizer = cluster->host().authorizer) {
+    const rpc::CallContext call = reply.context();
+    authorizer->audit().Change(authorizer->Identify(call), call.path(),
+                               fmt::format("id={} state={}", request.id(),
+                                           keyspacepb::KeyspaceState_Name(request.state())));
+  }
   cluster->keyspaces().SetState(
       request.id(), request.state(),
       [reply = std::move(reply)](absl::StatusOr<Keyspace> changed) mutable {

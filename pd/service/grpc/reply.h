@@ -56,6 +56,7 @@ class Reply {
     };
   }
 
+  rpc::CallContext context() const { return responder_.context(); }  // Until it is answered.
   uint64_t cluster_id() const { return cluster_id_; }
 
  private:

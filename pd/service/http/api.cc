@@ -3,6 +3,7 @@
 #include <chrono>
 #include <cmath>
 
+#include "lib/access/authorizer.h"
 #include "lib/base/status.h"
 #include "lib/env/executor.h"
 #include "pd/core/json.h"
@@ -45,8 +46,8 @@ std::string GoJsonError(std::string_view body) {
 
 http::Headers HeadersToForward(const http::Headers& headers) {
   // Of one connection.  What answers "Expect" comes before the answer and would be taken for it.
-  constexpr const char* kOwn[] = {"Host", "Connection", "Content-Length", "Transfer-Encoding",
-                                  "Expect"};
+  constexpr const char* kOwn[] = {
+      "Host", "Connection", "Content-Length", "Transfer-Encoding", "Expect", access::kCallerHeader};
   http::Headers out;
   for (const auto& [name, value] : headers) {
     const bool own = std::any_of(std::begin(kOwn), std::end(kOwn), [&, &name = name](auto* one) {
@@ -223,6 +224,7 @@ void Api::Redirect(const CallPtr& call, int attempt) {
   out.timeout = std::chrono::seconds(30);
   out.headers = HeadersToForward(call->request().headers);
   out.headers.emplace_back(kRedirector, meta().Self().name);
+  out.headers.push_back(access::CallerHeader(call->request().common_name));
   context_.client->FetchAsync(
       std::move(out), [call, attempt, retry](absl::StatusOr<http::Response> r) {
         if (!r.ok()) return call->Plain(std::string(Message(r.status())), 502);

@@ -1,0 +1,25 @@
+// The keys that steer PD or all of its clients, and that no tenant's etcd prefix can cover.
+#pragma once
+
+#include <string_view>
+
+#include "pd/meta/kv.h"
+
+namespace tikv::pd::meta {
+
+// Whether the range holds a key with the prefix, or starts with one.
+inline bool TouchesPrefix(const KeyRange& range, std::string_view prefix) {
+  return range.key.starts_with(prefix) || range.contains(prefix);
+}
+
+// A reserved prefix that the range touches, or "".
+inline std::string_view ReservedPrefixIn(const KeyRange& range) {
+  for (const std::string_view prefix :
+       {"/pd/", "/ms/", "/tidb/", "/topology/", "/keyspaces/", "/client/url-mapping",
+        "/global/config/", "resource_group/"}) {
+    if (TouchesPrefix(range, prefix)) return prefix;
+  }
+  return "";
+}
+
+}  // namespace tikv::pd::meta
