@@ -1,4 +1,4 @@
-foreach(folder IN ITEMS port core schedule recovery tso meta cluster gc service/grpc service/http service/tso service/etcd dashboard node)
+foreach(folder IN ITEMS port core schedule recovery tso meta cluster gc resource service/grpc service/http service/tso service/etcd service/guard dashboard node)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

@@ -13,12 +13,12 @@ LAYERS = {
         lib/env/posix lib/config lib/engine lib/log lib/metrics lib/raft lib/sim
         lib/encryption lib/engine/mem lib/http lib/raft/scripts
         lib/engine/rocks lib/objstore lib/raftlog lib/rpc
-        lib/diagnostics lib/engine/conformance lib/pdchannel lib/rpc/sim
+        lib/access lib/diagnostics lib/engine/conformance lib/pdchannel lib/rpc/sim
     """,
     "server": """
         server/codec server/pdclient server/coprocessor/types/tables
         server/port server/coprocessor/types
-        server/admission server/load server/raftstore server/coprocessor/codec server/coprocessor/expr
+        server/admission server/tenants server/load server/raftstore server/coprocessor/codec server/coprocessor/expr
         server/raftstore/apply server/raftstore/router server/raftstore/snapshot server/storage/scheduler
         server/raftstore/peer server/raftstore/transport server/storage/mvcc server/storage/raw server/coprocessor/exec
         server/raftstore/pipeline server/storage/locks server/coprocessor/analyze
@@ -40,9 +40,9 @@ LAYERS = {
         pd/meta/store
         pd/cluster
         pd/tso
-        pd/gc
+        pd/gc pd/resource
         pd/service/etcd pd/service/grpc pd/service/http
-        pd/service/tso pd/dashboard
+        pd/service/tso pd/service/guard pd/dashboard
         pd/node
     """,
     "client": """

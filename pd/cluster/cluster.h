@@ -10,6 +10,7 @@
 #include "pd/cluster/loader.h"
 #include "pd/cluster/region_jobs.h"
 #include "pd/cluster/scheduling_loop.h"
+#include "pd/cluster/tenants.h"
 #include "pd/meta/meta_store.h"
 
 namespace tikv::pd {
@@ -68,6 +69,7 @@ class Cluster : public meta::LeaderListener {
 
   Bootstrapper& bootstrapper() { return bootstrapper_; }
   Heartbeats& heartbeats() { return heartbeats_; }
+  Tenants& tenants() { return tenants_; }
   RegionJobs& jobs() { return jobs_; }
   IdSequence& ids() { return parts_.ids; }
   Markers& markers() { return parts_.markers; }
@@ -76,6 +78,7 @@ class Cluster : public meta::LeaderListener {
   RegionRegistry& regions() { return parts_.regions; }
   RuleRegistry& rules() { return parts_.rules; }
   LabelRegistry& labels() { return parts_.labels; }
+  AccessRegistry& access() { return parts_.access; }
   KeyspaceRegistry& keyspaces() { return parts_.keyspaces; }
   SafePointRegistry& safe_points() { return parts_.safe_points; }
   OperatorDispatcher& operators() { return parts_.dispatcher; }
@@ -87,6 +90,7 @@ class Cluster : public meta::LeaderListener {
   ClusterParts parts_;
   Bootstrapper bootstrapper_{&parts_};
   Heartbeats heartbeats_{&parts_};
+  Tenants tenants_{&parts_};
   RegionJobs jobs_{&parts_.leader, &parts_.dispatcher};
   SchedulingLoop loop_{&parts_};
   Loader loader_{&parts_, [this](uint64_t term) { loop_.Start(term); }};

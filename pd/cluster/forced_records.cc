@@ -36,7 +36,6 @@ uint64_t HighestKeyspaceId(const Records& records, const Keys& keys) {
 }  // namespace
 
 Records ForcedRecords(const Records& records, int64_t now_ms, uint64_t nonce) {
-  constexpr char kBarrier[] = "force-new-cluster";
   constexpr int64_t kBarrierSeconds = 86'400;
   const uint64_t cluster_id = BigEndianRecord(records, protocol::kClusterIdRecord);
   if (cluster_id == 0) return {};
@@ -49,9 +48,13 @@ Records ForcedRecords(const Records& records, int64_t now_ms, uint64_t nonce) {
   out[keys.LastKeyspaceId()] =
       std::to_string(HighestKeyspaceId(records, keys) + protocol::kKeyspaceIdMargin);
   out[keys.Marker(protocol::kKeyspacesLostMarker)] = "";
+  for (const auto& [key, value] : records) {
+    if (key.starts_with(keys.KeyspaceDeletions()) && !value.ends_with(Keys::kPurging))
+      out[key] = "";
+  }
   // At 0, so that every scope stays where it is.
-  const meta::Op barrier = ServiceSafePointOp(keys.GlobalBarriers() + kBarrier, kBarrier,
-                                              {0, now_ms / 1000 + kBarrierSeconds});
+  const meta::Op barrier = ServiceSafePointOp(keys.GlobalBarriers() + kForcedBarrier,
+                                              kForcedBarrier, {0, now_ms / 1000 + kBarrierSeconds});
   out[barrier.range.key] = barrier.value;
   return out;
 }

@@ -44,6 +44,16 @@ uint64_t GcScopes::LowestGcSafePoint() const {
   return lowest;
 }
 
+void GcScopes::RemoveScope(uint32_t keyspace, MetaOps* ops) {
+  if (of_keyspaces_.erase(keyspace) == 0) return;
+  runs_.erase(keyspace);
+  for (const char* kind : {Keys::kGcSafePoint, Keys::kTxnSafePoint, Keys::kLifetimeMs}) {
+    ops->push_back(meta::Op::Delete(keys_.KeyspaceGc(kind, keyspace)));
+  }
+  ops->push_back(meta::Op::DeleteRange(
+      meta::KeyRange::Prefix(BarrierKey(keyspace, GcState::Barrier::kOfKeyspace, ""))));
+}
+
 absl::StatusOr<GcState::TxnAdvance> GcScopes::AdvanceTxn(uint32_t scope, uint64_t target,
                                                          int64_t now_s, Transactions transactions,
                                                          MetaOps* ops) {

@@ -49,6 +49,7 @@ class GcScopes {
 
   // Does nothing if the scope exists.
   void AddScope(uint32_t keyspace) { of_keyspaces_[keyspace].RaiseTo(history_start_); }
+  void RemoveScope(uint32_t keyspace, MetaOps* ops);  // If it has one.
   Runs& mutable_runs() { return runs_; }
 
   absl::StatusOr<GcState::TxnAdvance> AdvanceTxn(uint32_t scope, uint64_t target, int64_t now_s,

@@ -23,6 +23,8 @@ class Keys {
   static constexpr char kBarriers[] =
       "service_safe_point";  // Followed by "/" and the barrier's id.
   static constexpr char kLifetimeMs[] = "gc_lifetime_ms";
+  // Ends the record of a deletion that can no longer be undone.
+  static constexpr char kPurging[] = " purging";
 
   explicit Keys(std::string root) : root_(std::move(root)) {}
 
@@ -53,6 +55,13 @@ class Keys {
   std::string LastKeyspaceId() const { return root_ + "keyspaces/last_id"; }
   std::string KeyspaceRecords() const { return root_ + "keyspaces/"; }
   std::string KeyspaceGc(const char* kind, uint32_t id) const;
+  // Followed by an id.  The first holds a Unix time and perhaps kPurging, and the second a name.
+  std::string KeyspaceDeletions() const { return root_ + "raft/keyspace_deletions/"; }
+  std::string PurgedKeyspaces() const { return root_ + "raft/purged_keyspaces/"; }
+  std::string AccessHead() const { return root_ + "raft/access/head"; }
+  // Followed by a name.  The first holds a Grant, and the second a number of bytes.
+  std::string Grants() const { return root_ + "raft/access/grants/"; }
+  std::string OverQuota() const { return root_ + "raft/over_quota/"; }
   std::string Merges() const { return root_ + "merged_regions/"; }
   std::string LabelRules() const { return root_ + "region_label/"; }
   std::string RuleGroups() const { return root_ + "rule_group/"; }

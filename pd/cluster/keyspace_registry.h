@@ -1,9 +1,11 @@
-// KeyspaceRegistry: creates and changes keyspaces.
+// KeyspaceRegistry: creates, changes and deletes keyspaces.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <vector>
 
+#include "pd/cluster/access_registry.h"
 #include "pd/cluster/checkers.h"
 #include "pd/cluster/markers.h"
 #include "pd/cluster/safe_point_registry.h"
@@ -17,8 +19,13 @@ class KeyspaceRegistry {
   using Done = Callback<absl::StatusOr<Keyspace>>;
 
   KeyspaceRegistry(Leadership* leader, Markers* markers, Checkers* checkers,
-                   SafePointRegistry* safe_points)
-      : leader_(leader), markers_(markers), checkers_(checkers), safe_points_(safe_points) {}
+                   SafePointRegistry* safe_points, Enforcement* enforcement, AccessRegistry* access)
+      : leader_(leader),
+        markers_(markers),
+        checkers_(checkers),
+        safe_points_(safe_points),
+        enforcement_(enforcement),
+        access_(access) {}
 
   // A store uses API V2.
   void NoteApiV2();
@@ -26,12 +33,24 @@ class KeyspaceRegistry {
               std::optional<uint64_t> id, Done done);
   void Configure(uint32_t id, const KeyspaceTable::ConfigChanges& changes, Done done);
   void SetState(uint32_t id, keyspacepb::KeyspaceState state, Done done);
+  // Needs cluster format 8.
+  void Delete(uint32_t id, int64_t grace_s, Done done);
+  void Undelete(uint32_t id, Done done);
   // True once regions start at all four bounds of the keyspace, and at once without API V2.  False
   // after `timeout`, or when leadership ends.
   void AwaitRegions(uint32_t id, Duration timeout, Callback<bool> done);
 
+  // For pd/gc/keyspace_purger.h.  Unless this is a `standby` or a connected store is behind, begins
+  // the purges that are due.  `done` gets those begun earlier, which the stores have confirmed.
+  void BeginPurges(bool standby, Callback<absl::StatusOr<std::vector<uint32_t>>> done);
+  void NotePurgeFailure(uint32_t id, const absl::Status& why);
+  // The data is gone.  Removes the keyspace, its etcd keys, resource groups and GC state, and takes
+  // it out of the grants, in one transaction.
+  void FinishPurge(uint32_t id, Callback<absl::Status> done);
+
   const KeyspaceTable& table(const LockedState&) const { return keyspaces_; }
-  void Load(const LockedState&, KeyspaceTable keyspaces) { keyspaces_ = std::move(keyspaces); }
+  // REQUIRES: the markers are loaded.
+  void Load(const LockedState& state, KeyspaceTable keyspaces);
   void SetBootstrapTime(const LockedState&, int64_t seconds) {
     keyspaces_.SetBootstrapTime(seconds);
   }
@@ -39,15 +58,20 @@ class KeyspaceRegistry {
   void CreatePreallocated(const LockedState& state);
 
  private:
-  void Change(absl::FunctionRef<absl::StatusOr<Keyspace>()> change, Done done);
+  void Change(absl::FunctionRef<absl::StatusOr<Keyspace>(const LockedState&, MetaOps*)> change,
+              Done done);
+  std::vector<uint32_t> BeginDuePurges(const LockedState& state, bool standby, MetaOps* ops);
   std::vector<std::string> MissingPreallocated() const;
   bool HasOwnRegions(uint32_t id) const;
   meta::Op KeyspaceOp(const Keyspace& keyspace) const;
+  meta::Op DeletionOp(uint32_t id) const;
 
   Leadership* const leader_;
   Markers* const markers_;
   Checkers* const checkers_;
   SafePointRegistry* const safe_points_;
+  Enforcement* const enforcement_;
+  AccessRegistry* const access_;
   KeyspaceTable keyspaces_;
 };
 

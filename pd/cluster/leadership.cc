@@ -66,7 +66,8 @@ ClusterView Leadership::View(const LockedState& state) {
           &state->labels,
           &state->hot,
           since_ms_,
-          state->format};
+          state->format,
+          &state->access.bounds()};
 }
 
 void Leadership::Change(absl::FunctionRef<absl::Status(const LockedState&, MetaOps*)> change,

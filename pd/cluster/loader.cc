@@ -44,6 +44,8 @@ void Loader::Load(uint64_t term) {
   parts_.stores.Reset(state);
   parts_.schedulers.Reset(state);
   parts_.recovery.Reset(state);
+  parts_.enforcement.Reset(state);
+  parts_.traffic.Reset(state);
   Adopt(state, &*stored);
   parts_.regions.BeginLoad(state, std::move(stored->merges));
   parts_.regions.AddSaved(state, std::move(saved), page.size());
@@ -177,6 +179,8 @@ void Loader::Adopt(const LockedState& state, StoredState* stored) {
   parts_.safe_points.Load(state, std::move(stored->gc));
   parts_.rules.Load(state, std::move(stored->rules));
   parts_.labels.Load(state, std::move(stored->labels));
+  parts_.access.Load(state, std::move(stored->access));
+  parts_.storage.Load(state, stored->over_quota);
   parts_.keyspaces.Load(state, std::move(stored->keyspaces));
   parts_.stores.Load(state, std::move(stored->stores));
   parts_.schedulers.Load(state, std::move(stored->schedulers));

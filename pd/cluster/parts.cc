@@ -28,6 +28,7 @@ ClusterState ClusterParts::Describe(const LockedState& lock) const {
           .labels = labels.table(lock),
           .keyspaces = keyspaces.table(lock),
           .gc = safe_points.scopes(lock),
+          .access = access.table(lock),
           .operators = dispatcher.operators(lock),
           .checker = checkers.checker(lock),
           .patrol = checkers.patrol(lock),

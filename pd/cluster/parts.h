@@ -5,6 +5,7 @@
 #include "pd/cluster/label_registry.h"
 #include "pd/cluster/recovery_runner.h"
 #include "pd/cluster/scheduler_registry.h"
+#include "pd/cluster/traffic_meter.h"
 
 namespace tikv::pd {
 
@@ -28,7 +29,11 @@ struct ClusterParts {
   Checkers checkers{&leader, &dispatcher};
   RuleRegistry rules{&leader, &checkers};
   LabelRegistry labels{&leader, &checkers};
-  KeyspaceRegistry keyspaces{&leader, &markers, &checkers, &safe_points};
+  Enforcement enforcement{&leader};
+  StorageMeter storage{&leader, &enforcement};
+  TrafficMeter traffic{&leader};
+  AccessRegistry access{&leader, &checkers, &enforcement, &storage};
+  KeyspaceRegistry keyspaces{&leader, &markers, &checkers, &safe_points, &enforcement, &access};
   Settings settings{&leader, &checkers, &rules, &mode};
   StoreRegistry stores{&leader, &dispatcher, &checkers, &settings, &mode, &format};
   SchedulerRegistry schedulers{&leader, &dispatcher, &settings, &stores};

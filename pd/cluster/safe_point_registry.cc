@@ -7,6 +7,25 @@
 #include "pd/core/gc_config.h"
 
 namespace tikv::pd {
+namespace {
+
+// Every store fetches the barriers of all scopes, and a tenant sets those of its keyspace.
+absl::Status CheckTenantsBarrier(const ClusterState& state, const GcScope& scope,
+                                 const std::string& id, int64_t now_s) {
+  constexpr int kMaxBarriers = 100;
+  const auto& barriers = scope.state.services();
+  if (scope.unified() || state.access.mode() != AccessTable::ENFORCE || barriers.contains(id))
+    return absl::OkStatus();
+  // An id that is not UTF-8 would keep the stores from parsing the response.
+  if (std::ranges::any_of(id, [](char c) { return c < ' ' || c > '~'; })) {
+    return InvalidArgument("the id of a keyspace's barrier must be printable ASCII");
+  }
+  const auto live = [&](const auto& barrier) { return barrier.second.expired_at_s >= now_s; };
+  if (std::ranges::count_if(barriers, live) < kMaxBarriers) return absl::OkStatus();
+  return InvalidArgument("a keyspace may have at most {} barriers", kMaxBarriers);
+}
+
+}  // namespace
 
 template <class T, class F>
 void SafePointRegistry::Change(uint32_t keyspace, F f, Result<T> done) {
@@ -114,10 +133,13 @@ void SafePointRegistry::StartHistoryAt(uint64_t ts, Callback<absl::Status> done)
 void SafePointRegistry::UpdateService(uint32_t keyspace, const std::string& id, int64_t ttl_s,
                                       uint64_t safe_point, int64_t now_s,
                                       Result<GcState::ServiceUpdate> done) {
-  const auto update = [&](const GcScope& scope, MetaOps* ops) {
+  const auto update = [&](const LockedState& state,
+                          MetaOps* ops) -> absl::StatusOr<GcState::ServiceUpdate> {
+    ASSIGN_OR_RETURN(const GcScope scope, scopes_.Find(state->keyspaces, keyspace));
+    if (ttl_s > 0) RETURN_IF_ERROR(CheckTenantsBarrier(*state, scope, id, now_s));
     return scopes_.UpdateService(scope.id, id, ttl_s, safe_point, now_s, ops);
   };
-  Change<GcState::ServiceUpdate>(keyspace, update, std::move(done));
+  leader_->Change<GcState::ServiceUpdate>(update, std::move(done));
 }
 
 void SafePointRegistry::RemoveService(const std::string& id, Callback<absl::Status> done) {
@@ -132,10 +154,12 @@ void SafePointRegistry::RemoveService(const std::string& id, Callback<absl::Stat
 void SafePointRegistry::SetBarrier(uint32_t keyspace, GcState::Barrier kind, const std::string& id,
                                    uint64_t ts, int64_t ttl_s, int64_t now_s,
                                    Result<ServiceSafePoint> done) {
-  const auto set = [&](const GcScope& scope, MetaOps* ops) {
+  const auto set = [&](const LockedState& state, MetaOps* ops) -> absl::StatusOr<ServiceSafePoint> {
+    ASSIGN_OR_RETURN(const GcScope scope, scopes_.Find(state->keyspaces, keyspace));
+    RETURN_IF_ERROR(CheckTenantsBarrier(*state, scope, id, now_s));
     return scopes_.SetBarrier(scope.id, kind, id, ts, ttl_s, now_s, ops);
   };
-  Change<ServiceSafePoint>(keyspace, set, std::move(done));
+  leader_->Change<ServiceSafePoint>(set, std::move(done));
 }
 
 void SafePointRegistry::DeleteBarrier(uint32_t keyspace, GcState::Barrier kind,

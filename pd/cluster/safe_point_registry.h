@@ -51,6 +51,9 @@ class SafePointRegistry {
   void Reset(const LockedState&) { scopes_ = GcScopes(); }
   void Load(const LockedState&, GcScopes scopes);  // Keeps the runs.
   void AddScope(const LockedState&, uint32_t keyspace) { scopes_.AddScope(keyspace); }
+  void RemoveScope(const LockedState&, uint32_t keyspace, MetaOps* ops) {
+    scopes_.RemoveScope(keyspace, ops);
+  }
 
  private:
   // It drives the runs, and must judge and advance a safe point under one hold of the lock.

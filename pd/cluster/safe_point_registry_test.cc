@@ -1,6 +1,6 @@
 #include "pd/cluster/safe_point_registry.h"
 
-#include "pd/cluster/testing/cluster_fixture.h"
+#include "pd/cluster/testing/tenants_fixture.h"
 
 namespace tikv::pd::cluster_testing {
 namespace {
@@ -59,6 +59,22 @@ TEST_F(SafePointTest, OnlyAKeyspaceWithItsOwnSafePointsHasALifetime) {
   Reelect();
   cluster_->Read(
       [](const ClusterState& s) { EXPECT_EQ(s.gc.Get(1).state.lifetime_ms(), 3'600'000); });
+}
+
+TEST_F(TenantsTest, AKeyspacesBarriersCannotBurdenTheStores) {
+  cluster_->keyspaces().Create("a", {{"gc_management_type", "keyspace_level"}}, 1,
+                               [](const auto&) {});
+  ASSERT_TRUE(Sync().ok() && Change({.mode = AccessTable::ENFORCE}).ok());
+  const auto holds = [&](const std::string& id) {
+    return AskFor<GcState::ServiceUpdate>([&](auto done) {
+             cluster_->safe_points().UpdateService(1, id, 60, 5, 0, std::move(done));
+           })
+        .ok();
+  };
+  EXPECT_FALSE(holds("\xFF"));
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(holds(std::to_string(i)));
+  EXPECT_FALSE(holds("more"));
+  EXPECT_TRUE(holds("7"));
 }
 
 }  // namespace

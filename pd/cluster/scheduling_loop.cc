@@ -27,6 +27,8 @@ void SchedulingLoop::Tick() {
   const int64_t now_ms = parts_.leader.NowMs();
   if (parts_.leader.bootstrapped() && parts_.leader.serving()) {
     Prepare();
+    parts_.access.RequestSplits(parts_.leader.Lock());
+    parts_.storage.Tick(parts_.leader.Lock());
     parts_.checkers.Run(parts_.leader.Lock(), kTick.count());
     parts_.schedulers.Run(parts_.leader.Lock());
     parts_.dispatcher.SendDueCommands();
@@ -59,6 +61,8 @@ void SchedulingLoop::CheckStores() {
   parts_.regions.RefreshCounts(state);
   parts_.recovery.Tick(state);
   parts_.format.Raise(state);
+  parts_.enforcement.Expire(state);
+  parts_.traffic.Expire(state);
   if (state->loading) return;
   parts_.mode.Advance(state);
   parts_.checkers.NoticeStores(state);

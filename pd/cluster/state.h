@@ -11,6 +11,7 @@
 #include "pd/cluster/gc_scopes.h"
 #include "pd/cluster/progress.h"
 #include "pd/core/config.h"
+#include "pd/core/grant_table.h"
 #include "pd/core/keyspace.h"
 #include "pd/core/label_table.h"
 #include "pd/core/min_resolved_ts.h"
@@ -69,6 +70,8 @@ struct ClusterState {
   const LabelTable& labels;
   const KeyspaceTable& keyspaces;
   const GcScopes& gc;
+  // AccessRegistry:
+  const GrantTable& access;
   // OperatorDispatcher, Checkers and SchedulerRegistry:
   const OperatorController& operators;
   const RegionChecker& checker;

@@ -78,6 +78,30 @@ class RecordDecoder {
     }
   }
 
+  void DecodeTenants() {
+    out_.access = GrantTable(std::move(access_));
+    for (const auto& [name, bytes] : Below(keys_.OverQuota()))
+      out_.over_quota[name] = LeadingNumber(bytes);
+  }
+
+  // A damaged record is skipped, which keeps the data.
+  void DecodeKeyspaceDeletions() {
+    for (const auto& [id, value] : Below(keys_.KeyspaceDeletions())) {
+      if (value.empty()) continue;  // Cancelled by ForcedRecords.
+      const size_t suffix = value.find(Keys::kPurging);
+      if (const auto after_s = ParseDecimal<int64_t>(value.substr(0, suffix))) {
+        out_.keyspaces.LoadDeletion(LeadingNumber<uint32_t>(id),
+                                    {*after_s, suffix != std::string::npos});
+      } else {
+        out_.reports.emplace_back("ignoring an invalid deletion of a keyspace",
+                                  keys_.KeyspaceDeletions() + id);
+      }
+    }
+    for (const auto& [id, name] : Below(keys_.PurgedKeyspaces())) {
+      out_.keyspaces.LoadPurged(LeadingNumber<uint32_t>(id), name);
+    }
+  }
+
   void DecodeGc() {
     GcState unified;
     unified.Load(NumberAt(keys_.GcSafePoint()), NumberAt(keys_.TxnSafePoint()));
@@ -171,6 +195,15 @@ class RecordDecoder {
       Keyspace keyspace;
       if (!keyspace.ParseFromString(kv.value) || keyspace.name().empty()) return bad();
       out_.keyspaces.Load(std::move(keyspace));
+    } else if (kv.key == keys_.AccessHead()) {
+      AccessTable head;
+      if (!head.ParseFromString(kv.value) || head.version() == 0) return bad();
+      access_.set_version(head.version());
+      access_.set_mode(head.mode());
+    } else if (kv.key.starts_with(keys_.Grants())) {
+      Grant* grant = access_.add_grants();
+      if (!grant->ParseFromString(kv.value) || kv.key != keys_.Grants() + grant->name())
+        return bad();
     }
     return absl::OkStatus();
   }
@@ -193,6 +226,7 @@ class RecordDecoder {
   const std::vector<meta::KeyValue>& records_;
   const Keys& keys_;
   StoredState& out_;
+  AccessTable access_;
 };
 
 }  // namespace
@@ -209,6 +243,8 @@ absl::StatusOr<StoredState> StoredState::Decode(const std::vector<meta::KeyValue
   RETURN_IF_ERROR(decoder.DecodePlacementRules());
   decoder.DecodeScalars();
   out.keyspaces.SetBootstrapTime(out.bootstrap_time_s);
+  decoder.DecodeTenants();
+  decoder.DecodeKeyspaceDeletions();
   decoder.DecodeGc();
   decoder.DecodeSchedulers();
   decoder.DecodeLabelRules(now_ms);

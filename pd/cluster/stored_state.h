@@ -3,6 +3,7 @@
 
 #include <absl/status/statusor.h>
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -37,6 +38,8 @@ struct StoredState {
   LabelTable labels;
   KeyspaceTable keyspaces;
   GcScopes gc;
+  GrantTable access;
+  std::map<std::string, uint64_t> over_quota;  // Bytes by tenant.
   std::vector<SchedulerEntry> schedulers;
   DrAutoSync dr;
 

@@ -1,5 +1,6 @@
 #include "pd/cluster/writer.h"
 
+#include <algorithm>
 #include <atomic>
 #include <deque>
 #include <unordered_map>
@@ -29,7 +30,8 @@ struct MetaWriter::State : std::enable_shared_from_this<MetaWriter::State> {
   bool failed ABSL_GUARDED_BY(mu) = false;
 
   // The next group: items of one term, without two changes of one key (a transaction may not
-  // have them): the later one replaces the earlier.
+  // have them): the later one replaces the earlier.  An item that deletes a range goes alone,
+  // because another might put a key in it.
   std::vector<Item> Take() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mu) {
     constexpr size_t kMaxOps = 128;
     std::vector<Item> group;
@@ -37,12 +39,15 @@ struct MetaWriter::State : std::enable_shared_from_this<MetaWriter::State> {
     uint64_t term = 0;
     while (!queue.empty()) {
       Item& next = queue.front();
+      const bool alone =
+          std::ranges::any_of(next.ops, [](const meta::Op& op) { return !op.range.end.empty(); });
+      const size_t weight = alone ? kMaxOps : next.ops.size();
       // One that only waits goes with whatever it finds.
-      if (ops > 0 && !next.ops.empty() && (next.term != term || ops + next.ops.size() > kMaxOps)) {
+      if (ops > 0 && !next.ops.empty() && (next.term != term || ops + weight > kMaxOps)) {
         break;
       }
       if (!next.ops.empty()) term = next.term;
-      ops += next.ops.size();
+      ops += weight;
       group.push_back(std::move(next));
       queue.pop_front();
     }

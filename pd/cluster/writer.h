@@ -36,7 +36,8 @@ class MetaWriter {
   ~MetaWriter();
 
   // Refused ("not leader") unless this member still leads in `term`, and in any case when that is
-  // 0, no term.  At most kMaxOpsPerWrite operations.
+  // 0, no term.  The operations are atomic.  Split a change into writes of
+  // kMaxOpsPerWrite unless it has to be; see meta::Txn for the limit.
   // Never calls back inside the call.
   void Write(uint64_t term, std::vector<meta::Op> ops, Callback<absl::Status> done);
   // OK once all that was given before is durable: inside the call when nothing is under way.

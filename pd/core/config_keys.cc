@@ -99,7 +99,7 @@ std::vector<KeyRule> MemberRules() {
                "there is no TiDB Dashboard"),
       NoEffect("controller.{degraded-mode-wait-duration,ltb-max-wait-duration,"
                "ltb-token-rpc-max-delay,enable-controller-trace-log,request-unit}",
-               "resource groups are stored but not throttled"),
+               "set these through /resource-manager/api/v1/config/controller"),
   };
 }
 

@@ -69,5 +69,22 @@ TEST(KeyspaceTable, ReservedIdsMustBeAskedFor) {
   EXPECT_FALSE(table.Create("beyond", {}, 1, KeyspaceTable::kMaxId + 1).ok());
 }
 
+TEST(KeyspaceTable, APurgeFreesThePlaceAndTheBoundsButNotTheId) {
+  KeyspaceTable table;
+  constexpr uint32_t kLast = KeyspaceTable::kMaxKeyspaces - 1;
+  for (uint32_t id = 1; id <= kLast; ++id)
+    ASSERT_TRUE(table.Create(std::to_string(id), {}, 0).ok());
+  EXPECT_FALSE(table.Delete(0, 0, 0).ok());
+  ASSERT_TRUE(table.Delete(kLast, 0, 0).ok());
+  EXPECT_FALSE(table.Create("more", {}, 0).ok());
+  table.BeginPurge(kLast, 0);
+  table.FinishPurge(kLast);
+  EXPECT_TRUE(table.IsBound(KeyspaceBounds(kLast)[0])) << "its neighbor ends there";
+  EXPECT_FALSE(table.IsBound(KeyspaceBounds(kLast)[1]));
+  EXPECT_EQ(table.Create("more", {}, 0)->id(), kLast + 1);
+  ASSERT_TRUE(table.SetState(3, keyspacepb::DISABLED, 0).ok());
+  EXPECT_THAT(table.ClosedIds(), testing::ElementsAre(3, kLast));
+}
+
 }  // namespace
 }  // namespace tikv::pd

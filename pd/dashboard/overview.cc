@@ -1,14 +1,18 @@
 #include "pd/dashboard/overview.h"
 
 #include <algorithm>
+#include <functional>
+#include <tuple>
 
 #include "lib/base/bytes.h"
+#include "pd/core/grant_json.h"
 #include "pd/dashboard/key_map.h"
 
 namespace tikv::pd::dashboard {
 namespace {
 
 constexpr size_t kMaxOperators = 20;
+constexpr size_t kMaxTenants = 20;
 constexpr size_t kMaxStepText = 200;  // The text of a split has all its keys.
 
 // JavaScript's numbers cannot hold every id.
@@ -66,6 +70,34 @@ Json OperatorsJson(const OperatorController& controller, int64_t now_ms) {
   return {{"count", running.size()}, {"oldest", std::move(oldest)}};
 }
 
+Json TenantSummary(const GrantStatus& tenant) {
+  return {{"name", tenant.grant->name()},
+          {"ready", tenant.ready},
+          {"size", tenant.storage.bytes},
+          {"quota", tenant.grant->quota_bytes()},
+          {"over_quota", tenant.storage.level != QuotaLevel::kWithin},
+          {"units_per_second", tenant.traffic.units_per_second},
+          {"rate", tenant.grant->rate()},
+          {"refused",
+           {{"rights", tenant.traffic.refused_for_rights},
+            {"rate", tenant.traffic.refused_for_rate},
+            {"quota", tenant.traffic.refused_for_quota}}}};
+}
+
+Json TenantsJson(AccessStatus status) {
+  std::vector<GrantStatus>& tenants = status.grants;
+  std::erase_if(tenants, [](const GrantStatus& t) { return t.grant->role() != Grant::TENANT; });
+  std::ranges::stable_sort(tenants, std::greater(), [](const GrantStatus& t) {
+    return std::tuple(t.storage.level, t.traffic.refused() > 0, t.storage.bytes);
+  });
+  Json top = Json::array();
+  for (size_t i = 0; i < std::min(tenants.size(), kMaxTenants); ++i)
+    top.push_back(TenantSummary(tenants[i]));
+  return {{"mode", AccessModeName(status.table->mode())},
+          {"count", tenants.size()},
+          {"top", std::move(top)}};
+}
+
 TrafficByRegion HotTraffic(Cluster& cluster, const std::vector<StoreId>& stores) {
   TrafficByRegion traffic;
   for (const StoreId store : stores) {
@@ -102,7 +134,8 @@ Json OverviewJson(Cluster& cluster) {
   Json out = {{"cluster_id", IdText(cluster.cluster_id())},
               {"leader", cluster.host().meta->Self().name},
               {"version", cluster.host().own_version},
-              {"now_ms", now_ms}};
+              {"now_ms", now_ms},
+              {"tenants", TenantsJson(cluster.tenants().Status())}};
   cluster.ReadCounts([&](const ClusterState& state, const ClusterView&) {
     const std::string label = ZoneLabel(state.stores, state.config.replication().location_labels);
     const RegionCounts& counts = state.regions.counts();

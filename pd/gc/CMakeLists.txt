@@ -1,7 +1,7 @@
 tikv_library(NAME pd_gc PCH proto
-  SOURCES collector.cc lock_resolver.cc overdue.cc policy.cc range_changes.cc
+  SOURCES collector.cc keyspace_purger.cc lock_resolver.cc overdue.cc policy.cc range_changes.cc route.cc
   DEPS pd_cluster pd_tso lib_metrics lib_rpc proto protocol)
 
 tikv_test(NAME pd_gc_test PCH proto
-  SOURCES collector_test.cc range_changes_test.cc
-  DEPS pd_gc lib_sim)
+  SOURCES collector_test.cc keyspace_purger_test.cc range_changes_test.cc
+  DEPS pd_gc lib_engine_mem lib_sim)

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/metrics/metrics.h"
 #include "pd/cluster/tidb_keys.h"
@@ -16,14 +15,6 @@ namespace {
 using Phase = GcRun::Phase;
 
 GcConfig GcConfigOf(const ClusterState& s) { return GcConfig::Of(s.config.Section("gc")); }
-
-absl::StatusOr<RegionRoute> RouteOf(const ClusterState& s, const std::string& key) {
-  const RegionPtr region = s.regions.ByKey(key);
-  if (region == nullptr) return Unavailable("no region is known at key {}", Hex(key.substr(0, 64)));
-  const StoreInfo* store = s.stores.Find(StoreId(region->leader.store_id()));
-  if (store == nullptr) return Unavailable("region {} has no known leader", region->meta.id());
-  return RegionRoute{region, store->meta.address()};
-}
 
 // How far the lifetime lets the safe points go at `now`.
 uint64_t LifetimeLimit(const GcScope& scope, const GcConfig& config, uint64_t now) {

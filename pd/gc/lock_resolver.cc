@@ -55,13 +55,7 @@ void LockResolver::Start(Callback<absl::Status> done) {
 template <class Response, class Request>
 void LockResolver::Call(const RegionRoute& route, const char* method, Request request,
                         std::function<void(const Response&)> then) {
-  kvrpcpb::Context* context = request.mutable_context();
-  context->set_cluster_id(ports_.cluster_id);
-  context->set_region_id(route.region->meta.id());
-  *context->mutable_region_epoch() = route.region->meta.region_epoch();
-  *context->mutable_peer() = route.region->leader;
-  context->set_not_fill_cache(true);
-  context->set_request_source("internal_gc");
+  *request.mutable_context() = route.Context(ports_.cluster_id);
   rpc::CallUnary<Response>(
       *ports_.channels->Get(route.address), fmt::format("/tikvpb.Tikv/{}", method), request,
       {.timeout = kStoreTimeout, .runner = ports_.executor},

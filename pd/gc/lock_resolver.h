@@ -26,16 +26,11 @@
 #include "lib/env/executor.h"
 #include "lib/rpc/channel.h"
 #include "pd/core/region_table.h"
+#include "pd/gc/route.h"
 #include "proto/kvrpcpb_txn.pb.h"
 #include "protocol/lock_decision.h"
 
 namespace tikv::pd {
-
-// A region and the address of its leader.
-struct RegionRoute {
-  RegionPtr region;
-  std::string address;
-};
 
 // The pointers must outlive the resolver's calls.
 struct LockResolverPorts {

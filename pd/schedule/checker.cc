@@ -52,6 +52,7 @@ std::optional<Operator> RegionChecker::Check(const ClusterView& view, RegionPtr 
   const RuleChecker rules(view, *controller_, region, &stores_searched_);
   Result op = CheckDamage(view, region, rules);
   if (!op) op = CheckKeyspaceBounds(view, *region);
+  if (!op) op = CheckGrantedBounds(view, *region);
   if (!op) op = CheckRules(view, *region, rules);
   if (!op) op = CheckLeader(view, region);
   // Late, because a rule may name a key at which stores refuse to split: repairs must still run.
@@ -66,6 +67,14 @@ RegionChecker::Result RegionChecker::CheckKeyspaceBounds(const ClusterView& view
   return SplitAtBounds(view, region,
                        view.keyspaces->BoundsInside(region.start(), region.end(), kMaxKeysPerSplit),
                        "keyspace-split-region");
+}
+
+RegionChecker::Result RegionChecker::CheckGrantedBounds(const ClusterView& view,
+                                                        const RegionInfo& region) const {
+  if (view.granted == nullptr || Paused("split", view.now_ms)) return std::nullopt;
+  return SplitAtBounds(view, region,
+                       view.granted->Inside(region.start(), region.end(), kMaxKeysPerSplit),
+                       "tenant-split-region");
 }
 
 RegionChecker::Result RegionChecker::CheckLabelBounds(const ClusterView& view,

@@ -18,9 +18,10 @@ class RuleChecker;
 bool NeedsRepair(const ClusterView& view, const RegionInfo& region);
 
 // Looks at one region at a time; the first thing that is wrong makes the operator:
-// a joint configuration left behind, a damaged peer, a bound of a keyspace inside the region, a
-// placement rule that is not met (rule_checker.h), a leader on a store that rejects leaders, a
-// label rule's boundary inside the region, a size so small that it should be merged (merge.h).
+// a joint configuration left behind, a damaged peer, a bound of a keyspace or a grant inside the
+// region, a placement rule that is not met (rule_checker.h), a leader on a store that rejects
+// leaders, a label rule's boundary inside the region, a size so small that it should be merged
+// (merge.h).
 class RegionChecker {
  public:
   // `controller` must outlive the checker.
@@ -41,6 +42,7 @@ class RegionChecker {
   using Result = std::optional<Operator>;
   bool RulesPaused(int64_t now_ms) const;
   Result CheckKeyspaceBounds(const ClusterView& view, const RegionInfo& region) const;
+  Result CheckGrantedBounds(const ClusterView& view, const RegionInfo& region) const;
   Result CheckLabelBounds(const ClusterView& view, const RegionInfo& region) const;
   Result CheckRules(const ClusterView& view, const RegionInfo& region,
                     const RuleChecker& rules) const;

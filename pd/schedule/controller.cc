@@ -85,6 +85,13 @@ std::optional<std::string> LostTarget(const ClusterView& view, const Step& step)
   return fmt::format("store {} is down", add->at.store.value);
 }
 
+// The grant may be newer than the operator.
+bool MergesAcrossGrant(const ClusterView& view, const Operator& op) {
+  const auto* merge = std::get_if<MergeRegion>(&op.steps.back());
+  return merge != nullptr && view.granted != nullptr &&
+         view.granted->Contains(std::max(merge->source->start(), merge->target->start()));
+}
+
 Operator ReserveTarget(const Operator& merge) {
   CHECK(!merge.steps.empty() && std::holds_alternative<MergeRegion>(merge.steps.back()));
   const RegionInfo& target = *std::get<MergeRegion>(merge.steps.back()).target;
@@ -251,6 +258,7 @@ bool OperatorController::OnHeartbeat(const ClusterView& view, const RegionInfo& 
   }
   auto why = Obstacle(step, region);
   if (!why) why = LostTarget(view, step);
+  if (!why && MergesAcrossGrant(view, op)) why = "the boundary of a grant separates the regions";
   if (why) {
     End(it, OperatorStatus::kCanceled, view.now_ms, *why);
     return false;

@@ -28,6 +28,7 @@ bool HaveFixedBoundary(const ClusterView& view, const RegionInfo& a, const Regio
   const std::string_view key = std::max(a.start(), b.start());
   return view.rules.index().IsBound(key) ||
          (view.keyspaces != nullptr && view.keyspaces->IsBound(key)) ||
+         (view.granted != nullptr && view.granted->Contains(key)) ||
          (view.labels != nullptr && view.labels->IsBound(key));
 }
 
@@ -144,7 +145,8 @@ absl::StatusOr<Operator> MergeInto(const ClusterView& view, RegionPtr source, Re
   RETURN_IF_ERROR(CheckMergeFormat(view));
   if (HaveFixedBoundary(view, *source, *target)) {
     return FailedPrecondition(
-        "the boundary of a keyspace, a placement rule or a label rule separates regions {} and {}",
+        "the boundary of a keyspace, a grant, a placement rule or a label rule separates regions "
+        "{} and {}",
         from, to);
   }
   if (target->InJointState()) return FailedPrecondition("region {} is in joint state", to);

@@ -14,8 +14,8 @@ namespace tikv::pd {
 
 // The operator that moves the source's peers to the target's stores and then merges it into the
 // target, whatever their size, age and load.  FailedPrecondition if the two are not adjacent, a
-// keyspace or a label rule has a boundary between them, either is in a joint configuration, a store
-// is too old to merge, or OperatorBuilder::Build fails.
+// keyspace, a grant or a rule has a boundary between them, either is in a joint configuration, a
+// store is too old to merge, or OperatorBuilder::Build fails.
 absl::StatusOr<Operator> MergeInto(const ClusterView& view, RegionPtr source, RegionPtr target,
                                    std::string desc, uint32_t kind);
 

@@ -167,6 +167,18 @@ TEST_F(MergeTest, KeepsTablesAndKeyspacesApart) {
   EXPECT_FALSE(CheckMerge(view, controller_, Get(2)));
 }
 
+TEST_F(MergeTest, NeverCrossesTheBoundOfAGrant) {
+  ASSERT_TRUE(Request(2, 1).ok());
+  FixedBounds granted;
+  granted.Add(std::string(Get(2)->start()));
+  ClusterView view = View();
+  view.granted = &granted;
+  pdpb::RegionHeartbeatResponse order;
+  EXPECT_FALSE(controller_.OnHeartbeat(view, *Get(2), &order)) << "the running merge ends";
+  EXPECT_FALSE(MergeInto(view, Get(2), Get(1), "manual", 0).ok());
+  EXPECT_EQ(CheckMerge(view, controller_, Get(2)).value().merge_partner, RegionId(3));
+}
+
 TEST_F(MergeTest, ObeysTheLimitAndThePause) {
   for (uint64_t id : {4, 5}) Measure(id, 1);
   ASSERT_TRUE(Request(4, 5).ok());

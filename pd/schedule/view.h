@@ -37,6 +37,7 @@ struct ClusterView {
   const HotStatistics* hot = nullptr;        // Null: no region is hot.
   int64_t leader_since_ms = 0;               // When this PD began to lead.
   int cluster_format = kCurrentFormat;
+  const FixedBounds* granted = nullptr;  // Null: there are no grants.
 
   // Whether the label schedule=deny keeps balancing schedulers away from the region.
   bool Pinned(const RegionInfo& region) const {

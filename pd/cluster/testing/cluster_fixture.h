@@ -35,6 +35,8 @@ class ClusterTest : public ::testing::Test {
     host_.meta = &meta_;
     host_.executor = strand_.get();
     host_.metrics = &metrics_;
+    host_.authenticates = true;
+    host_.member_names = {"member"};
     host_.config_text = toml;
     cluster_ = std::make_unique<Cluster>(
         host_, std::make_unique<RegionCache>(engine::NewMemEngine(nullptr)));

@@ -26,6 +26,18 @@
  */
 
 /**
+ * @typedef {object} Tenant
+ * @property {string} name
+ * @property {boolean} ready
+ * @property {number} size
+ * @property {number} quota 0 if there is no limit, as for `rate`.
+ * @property {boolean} over_quota
+ * @property {number} units_per_second
+ * @property {number} rate
+ * @property {{rights: number, rate: number, quota: number}} refused
+ */
+
+/**
  * @typedef {object} Overview
  * @property {string} cluster_id
  * @property {string} leader
@@ -37,6 +49,7 @@
  * @property {{state: string, waiting_for: string}} replication `state` is empty unless the mode is dr-auto-sync.
  * @property {{count: number, oldest: Operator[]}} operators
  * @property {Store[]} stores
+ * @property {{mode: string, count: number, top: Tenant[]}} [tenants] An older leader sends none.
  */
 
 /**

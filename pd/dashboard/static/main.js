@@ -3,7 +3,7 @@
 import { Failure, getGc, getKeyMap, getOverview, getPlacement } from "./api.js";
 import { div, show } from "./dom.js";
 import { keyMapPanel } from "./key_map.js";
-import { gcPanel, placementPanel, storesPanel, summaryPanel, workPanel } from "./panels.js";
+import { gcPanel, placementPanel, storesPanel, summaryPanel, tenantsPanel, workPanel } from "./panels.js";
 
 const REFRESH_MS = 3000;
 
@@ -29,6 +29,7 @@ async function refresh() {
   show("updated", `Updated ${new Date().toLocaleTimeString()}`);
   show("summary", ...summaryPanel(overview));
   show("work", ...workPanel(overview));
+  show("tenants", ...tenantsPanel(overview));
   if (!overview.bootstrapped) {
     show("stores", div("empty", "No store has joined yet. Start a tikv-server with this PD's address."));
     for (const id of ["map", "placement", "gc"]) show(id, div("empty", "Waiting for the first store."));

@@ -1,6 +1,6 @@
 // Every panel but the map. Each function turns PD's response into elements.
 
-/** @import { Gc, GcScope, Overview, Placement, Store } from "./api.js" */
+/** @import { Gc, GcScope, Overview, Placement, Store, Tenant } from "./api.js" */
 /** @import { Child } from "./dom.js" */
 import { Failure } from "./api.js";
 import { bar, clipped, div, element, span, table } from "./dom.js";
@@ -169,4 +169,46 @@ export function gcPanel(gc, nowMs) {
   if (gc instanceof Failure) return [div("error", gc.message)];
   const rows = gc.scopes.slice(0, MAX_ROWS).map((scope) => gcRow(scope, nowMs));
   return [table(["Scope", "Safe point", "Run by", "State"], rows), showing(rows.length, gc.scopes.length, "scope")];
+}
+
+/**
+ * @param {number} used
+ * @param {number} limit 0 if there is none.
+ * @param {(n: number) => string} format
+ * @returns {Child}
+ */
+function usage(used, limit, format) {
+  if (limit === 0) return format(used);
+  return noted(bar(Math.min(1, used / limit), used >= limit ? "bad" : ""), `${format(used)} of ${format(limit)}`);
+}
+
+/**
+ * @param {Tenant} tenant
+ * @returns {Child[]}
+ */
+function tenantRow(tenant) {
+  const refused = Object.entries(tenant.refused).filter(([, n]) => n > 0);
+  const state = tenant.ready ? "ready" : span("warn", "being applied");
+  return [
+    tenant.name,
+    usage(tenant.size, tenant.quota, bytes),
+    usage(Math.round(tenant.units_per_second), tenant.rate, number),
+    refused.map(([reason, n]) => `${reason}: ${number(n)}`).join(", ") || "none",
+    tenant.over_quota ? span("bad", "over quota") : state,
+  ];
+}
+
+/**
+ * @param {Overview} overview
+ * @returns {Child[]}
+ */
+export function tenantsPanel({ tenants }) {
+  if (!tenants) return [div("empty", "This version of PD does not report on tenants.")];
+  const mode = { enforce: "is enforced", log: "only logs what it would refuse" }[tenants.mode] ?? "is off";
+  if (tenants.count === 0) return [div("empty", `There are no tenants. Access control ${mode}.`)];
+  return [
+    div(tenants.mode === "enforce" ? "muted" : "warn", `Access control ${mode}.`),
+    table(["Tenant", "Storage", "Request units per second", "Refusals", "State"], tenants.top.map(tenantRow)),
+    showing(tenants.top.length, tenants.count, "tenant"),
+  ];
 }

@@ -26,6 +26,7 @@ PdService::PdService(Cluster* cluster, rpc::ChannelPool* channels, rpc::Server* 
   RegisterGlobalConfig();
   RegisterMetaStorage();
   RegisterResourceManager();
+  RegisterTenantSync();
 }
 
 absl::StatusOr<std::optional<std::string>> PdService::Destination(

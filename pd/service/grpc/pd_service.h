@@ -103,8 +103,10 @@ class PdService {
   void RegisterKeyspace();
   // meta_storagepb.MetaStorage: a thin view of the metadata store.
   void RegisterMetaStorage();
-  // resource_manager.ResourceManager: groups are kept and listed; tokens are granted as asked for.
+  // resource_manager.ResourceManager: resource groups and their tokens.
   void RegisterResourceManager();
+  // replicapb.Tenants: what stores enforce.
+  void RegisterTenantSync();
 
   Cluster* const cluster_;
   rpc::Server* const server_;

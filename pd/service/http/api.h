@@ -167,6 +167,7 @@ void RegisterGcRoutes(Api& api);
 void RegisterBackupRoutes(Api& api);  // And their gauges.
 void RegisterProbeRoutes(Api& api);
 void RegisterKeyspaceRoutes(Api& api);
+void RegisterAccessRoutes(Api& api);
 void RegisterMaintenanceRoutes(Api& api);
 void RegisterResourceManagerRoutes(Api& api);
 

@@ -324,7 +324,34 @@ void CollectInfluence(const ClusterState& s, metrics::Samples* out) {
   }
 }
 
+void CollectTenant(const GrantStatus& tenant, metrics::Samples* out) {
+  const std::string& name = tenant.grant->name();
+  const auto gauge = [&](const char* metric, const char* help, uint64_t value) {
+    out->AddGauge(metric, help, {{"tenant", name}}, static_cast<double>(value));
+  };
+  const auto counter = [&](const char* metric, const char* help, auto value) {
+    out->AddCounter(metric, help, {{"tenant", name}}, static_cast<double>(value));
+  };
+  const TenantTraffic& traffic = tenant.traffic;
+  gauge("pd_tenant_storage_bytes", "Estimated size of one replica.", tenant.storage.bytes);
+  gauge("pd_tenant_storage_quota_bytes", "Storage quota; 0: none.", tenant.grant->quota_bytes());
+  gauge("pd_tenant_rate_limit", "Request units allowed per second; 0: any.", tenant.grant->rate());
+  counter("pd_tenant_request_units_total", "Request units used on stores.", traffic.units);
+  counter("pd_tenant_requests_total", "Requests to stores.", traffic.requests);
+  counter("pd_tenant_delayed_total", "Requests that waited for the rate.", traffic.delayed);
+  for (const auto& [reason, count] : {std::pair("rights", traffic.refused_for_rights),
+                                      std::pair("rate", traffic.refused_for_rate),
+                                      std::pair("quota", traffic.refused_for_quota)}) {
+    out->AddCounter("pd_tenant_refusals_total", "Requests that were refused, or would have been.",
+                    {{"tenant", name}, {"reason", reason}}, static_cast<double>(count));
+  }
+}
+
 void CollectLeader(Cluster* cluster, metrics::Samples* out) {
+  const AccessStatus tenants = cluster->tenants().Status();
+  for (const GrantStatus& entry : tenants.grants) {
+    if (entry.grant->role() == Grant::TENANT) CollectTenant(entry, out);
+  }
   cluster->ReadCounts([&](const ClusterState& s, const ClusterView& v) {
     const ClusterSums sums = Sum(s, v);
     auto status = [&](const std::string& type, double value) {

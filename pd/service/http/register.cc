@@ -30,6 +30,7 @@ std::unique_ptr<Api> RegisterHttpRoutes(const HttpContext& context, http::Router
   RegisterBackupRoutes(*routes);
   RegisterProbeRoutes(*routes);
   RegisterKeyspaceRoutes(*routes);
+  RegisterAccessRoutes(*routes);
   RegisterMaintenanceRoutes(*routes);
   RegisterResourceManagerRoutes(*routes);
   if (context.registry == nullptr) return routes;
