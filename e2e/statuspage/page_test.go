@@ -59,6 +59,7 @@ func TestLargeCluster(t *testing.T) {
 	b.open(page)
 	b.awaitText("#stores", "No store has joined yet")
 	b.awaitText("#work", "Nothing is being moved")
+	b.awaitText("#tenants", "There are no tenants")
 	b.screenshot("empty")
 
 	stores := startFakeStores(t, c.PDAddrs())
@@ -180,6 +181,11 @@ func TestFollowerBehindTLS(t *testing.T) {
 	b.awaitText("#map", "1 region in 1 column", "1 leader")
 	b.awaitText("#gc", "Cluster")
 	b.awaitText("#placement", "Every region meets its rules")
+	admin(t, c, "PUT", "access/grants/"+url.PathEscape(markup), `{"prefixes": ["a/"], "rate": 2500, "quota_bytes": 1073741824}`)
+	for i := range 20 {
+		admin(t, c, "PUT", fmt.Sprint("access/grants/team-", i), `{"prefixes": ["b/"]}`)
+	}
+	b.awaitText("#tenants", "Access control is off", markup, "of 1.0 GiB", "0 of 2,500", "ready", "Showing 20 of 21 tenants")
 	assert.Nil(t, b.eval(`document.querySelector("main img")`))
 	b.screenshot("small")
 
