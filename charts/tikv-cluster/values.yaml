@@ -38,6 +38,8 @@ cluster:
   # placement: {zones: [east, north, west], leaderZone: east, learners: [{zone: overseas}]}
   # TLS with certificates that the operator issues; an existing cluster must be stopped first:
   # tls: {}
+  # Rights and limits for TikvTenants, with tls; see docs/operate/tenants-kubernetes.md:
+  # access: {mode: Enforce}
   # For a private registry and for OpenShift; both also apply to the pod of `helm test`:
   # imagePullSecrets: [{name: registry}]
   # arbitraryUID: true

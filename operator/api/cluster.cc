@@ -46,9 +46,11 @@ TikvCluster WithAcceptedSpec(TikvCluster cluster) {
   accepted->claim_retention = wanted.claim_retention;
   accepted->evict_timeout = wanted.evict_timeout;
   accepted->failover = wanted.failover;
+  accepted->access = wanted.access;  // The rollback of another edit must not bring rights back.
   const Condition* ready = FindCondition(cluster.status.conditions, "Ready");
   const bool stopped = ready != nullptr && ready->reason == "Stopped";
-  const bool valid = !wanted.tls || wanted.tls->CheckLifetimes().ok();
+  const bool valid =
+      wanted.tls ? wanted.tls->CheckLifetimes().ok() : !cluster.status.access.enabled();
   if (stopped && valid && accepted->tls.has_value() != wanted.tls.has_value()) {
     accepted->tls = wanted.tls;
     if (!wanted.tls) accepted->external_access = wanted.external_access;  // It may rely on TLS.

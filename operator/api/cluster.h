@@ -1,6 +1,7 @@
 // TikvCluster, what people write: one is enough to get a cluster.
 #pragma once
 
+#include "operator/api/access.h"
 #include "operator/api/group.h"
 #include "operator/api/placement.h"
 #include "operator/api/protection.h"
@@ -204,6 +205,7 @@ struct ClusterSpec {
   Failover failover;
   GarbageCollection gc;
   std::optional<Tls> tls;
+  AccessSpec access;
   std::optional<Encryption> encryption;
   std::optional<BackupTarget> backup;
   Bootstrap bootstrap;
@@ -232,6 +234,7 @@ struct ClusterSpec {
     f("failover", failover);
     f("gc", gc);
     f("tls", tls);
+    f("access", access);
     f("encryption", encryption);
     f("backup", backup);
     f("bootstrap", bootstrap);
@@ -324,6 +327,7 @@ struct ClusterStatus {
   int64_t observed_generation = 0;
   Rollout rollout;
   ColocationRepair colocation_repair;
+  AccessStatus access;
   RestoreStatus restore;
   StandbyStatus standby;
   std::string continuous_backup;  // The schedule whose log the operator has yet to end in PD.
@@ -351,6 +355,7 @@ struct ClusterStatus {
     f("observedGeneration", observed_generation);
     f("rollout", rollout);
     f("colocationRepair", colocation_repair);
+    f("access", access);
     f("restore", restore);
     f("standby", standby);
     f("continuousBackup", continuous_backup);
@@ -381,7 +386,8 @@ std::optional<ClusterSpec> ParseSpec(const std::string& text);
 
 // `cluster` with the spec that is in effect: status.rollout.accepted, if there is one.  Fields that
 // only govern what the operator may do, such as `paused`, always come from the user's spec.  So
-// does whether there is TLS, which the CRD lets change only while the cluster is stopped.
+// do `access`, and whether there is TLS, which the CRD lets change only while the cluster is
+// stopped.
 TikvCluster WithAcceptedSpec(TikvCluster cluster);
 
 }  // namespace tikv_operator::api

@@ -7,6 +7,7 @@
 
 #include "operator/api/backup.h"
 #include "operator/api/cluster.h"
+#include "operator/api/tenant.h"
 
 namespace tikv_operator::api {
 namespace {
@@ -98,7 +99,7 @@ std::string ReadCrd(const Resource& kind) {
 template <class T>
 class Crd : public testing::Test {};
 using Kinds = testing::Types<TikvCluster, PDGroup, TiKVGroup, PDMember, TikvStore, TikvBackup,
-                             TikvBackupSchedule>;
+                             TikvBackupSchedule, TikvTenant>;
 TYPED_TEST_SUITE(Crd, Kinds);
 
 TYPED_TEST(Crd, HasWhatTheStructHas) {

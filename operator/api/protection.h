@@ -58,6 +58,7 @@ struct RestoreSource : BackupStorage {
   std::string backup;  // Its name in the storage; with neither this nor `time`, the latest.
   std::string time;
   std::string cluster_id;
+  std::optional<bool> without_access_control;
 
   template <class F>
   void Fields(F& f) {
@@ -65,6 +66,7 @@ struct RestoreSource : BackupStorage {
     f("backup", backup);
     f("time", time);
     f("clusterID", cluster_id);
+    f("withoutAccessControl", without_access_control);
   }
   friend bool operator==(const RestoreSource&, const RestoreSource&) = default;
 };
@@ -74,6 +76,7 @@ struct StandbySource : BackupStorage {
   std::string cluster_id;
   bool promote = false;
   bool detach = false;  // The promotion leaves the storage and the primary's backups alone.
+  std::optional<bool> without_access_control;
 
   template <class F>
   void Fields(F& f) {
@@ -81,6 +84,7 @@ struct StandbySource : BackupStorage {
     f("clusterID", cluster_id);
     f("promote", promote);
     f("detach", detach);
+    f("withoutAccessControl", without_access_control);
   }
   friend bool operator==(const StandbySource&, const StandbySource&) = default;
 };

@@ -5,7 +5,7 @@ namespace tikv_operator::api {
 const Resource* FindResource(std::string_view kind) {
   for (const Resource* resource :
        {&kTikvClusters, &kPDGroups, &kTiKVGroups, &kPDMembers, &kTikvStores, &kTikvBackups,
-        &kTikvBackupSchedules, &kPods, &kClaims, &kConfigMaps, &kServices, &kSecrets,
+        &kTikvBackupSchedules, &kTikvTenants, &kPods, &kClaims, &kConfigMaps, &kServices, &kSecrets,
         &kServiceAccounts, &kNodes, &kDisruptionBudgets}) {
     if (resource->kind == kind) return resource;
   }

@@ -26,6 +26,7 @@ inline constexpr Resource kTikvStores{kGroupVersion, "TikvStore", "tikvstores"};
 inline constexpr Resource kTikvBackups{kGroupVersion, "TikvBackup", "tikvbackups"};
 inline constexpr Resource kTikvBackupSchedules{kGroupVersion, "TikvBackupSchedule",
                                                "tikvbackupschedules"};
+inline constexpr Resource kTikvTenants{kGroupVersion, "TikvTenant", "tikvtenants"};
 inline constexpr Resource kPods{"v1", "Pod", "pods"};
 inline constexpr Resource kClaims{"v1", "PersistentVolumeClaim", "persistentvolumeclaims"};
 inline constexpr Resource kConfigMaps{"v1", "ConfigMap", "configmaps"};

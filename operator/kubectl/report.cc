@@ -76,11 +76,11 @@ class ObjectCollector {
   }
 
   // People create these, so they need not have the label.
-  void AddBackups() {
+  void AddBackupsAndTenants() {
     const auto ours = [this](const Json& object) {
       return TextAt(object, {"spec", "cluster"}) == cluster_;
     };
-    for (const auto* kind : {&api::kTikvBackups, &api::kTikvBackupSchedules})
+    for (const auto* kind : {&api::kTikvBackups, &api::kTikvBackupSchedules, &api::kTikvTenants})
       Remember(Add({kind, ns_, "", ours}));
   }
 
@@ -279,7 +279,7 @@ absl::StatusOr<Report> CollectReport(kube::Client* client, const kube::ObjectRef
   for (const auto* kind : {&api::kPDGroups, &api::kTiKVGroups, &api::kClaims, &api::kConfigMaps,
                            &api::kServices, &api::kDisruptionBudgets})
     objects.AddOwned(*kind);
-  objects.AddBackups();
+  objects.AddBackupsAndTenants();
   objects.AddEvents();
   for (const auto& [topic, answer] : ReadPdState(client, pd, view.cluster, view.pods))
     report.AddAnswer("pd/" + topic + ".json", answer);

@@ -29,8 +29,9 @@ std::string BySpec(const T& object) {
 // Clusters must keep running under an operator that was upgraded without its new CRDs or rights.
 template <class T>
 bool IsNotInstalled(const kube::Informer<T>& informer) {
-  const bool optional =
-      std::is_same_v<T, api::TikvBackup> || std::is_same_v<T, api::TikvBackupSchedule>;
+  const bool optional = std::is_same_v<T, api::TikvBackup> ||
+                        std::is_same_v<T, api::TikvBackupSchedule> ||
+                        std::is_same_v<T, api::TikvTenant>;
   return optional &&
          (absl::IsNotFound(informer.failing()) || absl::IsPermissionDenied(informer.failing()));
 }
@@ -59,6 +60,7 @@ Cache::Cache(const kube::Reflector::Ports& ports, const std::string& ns, Touched
   Add<api::TikvStore>(ns, ours, ByLabel<api::TikvStore>);
   Add<api::TikvBackup>(ns, "", BySpec<api::TikvBackup>);
   Add<api::TikvBackupSchedule>(ns, "", BySpec<api::TikvBackupSchedule>);
+  Add<api::TikvTenant>(ns, "", BySpec<api::TikvTenant>);
   Add<api::Pod>(ns, ours, ByLabel<api::Pod>);
   Add<api::Claim>(ns, ours, ByLabel<api::Claim>);
   Add<api::ConfigMap>(ns, ours, ByLabel<api::ConfigMap>);
@@ -143,6 +145,9 @@ reconcile::Observed Cache::Observe(const std::string& cluster) const {
   Copy(cluster, &seen.backups);
   // A schedule that cannot see its backups would create them without end.
   if (!IsNotInstalled(Of<api::TikvBackup>())) Copy(cluster, &seen.schedules);
+  // Asked first: a list that arrives in between must not make an empty copy look complete.
+  seen.tenants_known = Of<api::TikvTenant>().synced() && Of<api::TikvTenant>().failing().ok();
+  Copy(cluster, &seen.tenants);
   Copy(cluster, &seen.pods);
   Copy(cluster, &seen.claims);
   Copy(cluster, &seen.config_maps);

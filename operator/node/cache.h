@@ -93,7 +93,7 @@ class Cache {
   std::tuple<Kind<api::TikvCluster>, Kind<api::PDGroup>, Kind<api::TiKVGroup>, Kind<api::PDMember>,
              Kind<api::TikvStore>, Kind<api::Pod>, Kind<api::Claim>, Kind<api::ConfigMap>,
              Kind<api::Service>, Kind<api::DisruptionBudget>, Kind<api::Node>,
-             Kind<api::TikvBackup>, Kind<api::TikvBackupSchedule>>
+             Kind<api::TikvBackup>, Kind<api::TikvBackupSchedule>, Kind<api::TikvTenant>>
       kinds_;
   std::mutex mutex_;
   std::map<std::string, std::vector<Expected>> expected_;  // By cluster; guarded by mutex_.

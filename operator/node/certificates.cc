@@ -9,12 +9,15 @@
 #include "lib/base/status.h"
 #include "operator/api/core.h"
 #include "operator/node/ownership.h"
+#include "operator/spec/grants.h"
 #include "operator/spec/objects.h"
 
 namespace tikv_operator::node {
 namespace {
 
 constexpr char kClientsAnnotation[] = "tikv.org/clients";  // On the CA's secret: "app,shop".
+constexpr char kTenantLabel[] = "tikv.org/tenant";
+constexpr char kEndpointsFile[] = "pd-endpoints";  // In a tenant's secret.
 // How long kubelets may take to update a mounted secret.
 constexpr absl::Duration kPropagationTime = absl::Minutes(3);
 constexpr std::pair<const char*, std::string Credentials::*> kSecretFiles[] = {
@@ -91,13 +94,29 @@ class Issuer {
     ASSIGN_OR_RETURN(Credentials own, Ensure(members, {spec::kMemberCommonName, Hosts()}));
     if (wanted_.spec.tidb || running_.spec.tidb) {
       others->Update(
-          Ensure(spec::TlsSecretName(running_, spec::kTidb), {"tidb", TidbHosts()}).status());
+          Ensure(spec::TlsSecretName(running_, spec::kTidb), {spec::kTidbCommonName, TidbHosts()})
+              .status());
     }
-    others->Update(Ensure(Named("client"), {"client"}).status());
-    for (const std::string& name : tls_.clients) {
-      others->Update(Ensure(Named("client-" + name), {"client-" + name}).status());
+    for (const std::string& name : spec::ClientCommonNames(running_)) {
+      others->Update(Ensure(Named(name), {name}).status());
     }
     return own;
+  }
+
+  // REQUIRES: Run has succeeded.
+  absl::Status EnsureTenant(const api::TikvTenant& tenant) const {
+    const std::string name = spec::TenantSecretName(tenant);
+    const api::Json frame = TenantFrame(name, tenant);
+    ASSIGN_OR_RETURN(const api::Json secret, ReadAny(name));
+    const bool same_tenant =
+        kube::TextAt(secret, {"metadata", "labels", kTenantLabel}) == tenant.meta.name;
+    if (!secret.is_null() && !(same_tenant && CheckOwnership(secret, frame).ok())) {
+      return tikv::AlreadyExists(
+          "Secret {} exists and does not belong to this tenant: remove it, or give the tenant "
+          "another name",
+          name);
+    }
+    return Refresh(frame, secret, {spec::TenantCommonName(running_, tenant)}).status();
   }
 
  private:
@@ -117,19 +136,38 @@ class Issuer {
     return secret;
   }
 
-  // Null if there is none.
-  absl::StatusOr<api::Json> Read(const std::string& name) const {
-    absl::StatusOr<api::Json> secret = client_->Get({&api::kSecrets, running_.meta.ns, name});
-    if (absl::IsNotFound(secret.status())) return api::Json();
-    if (secret.ok()) RETURN_IF_ERROR(CheckOwnership(*secret, Frame(name)));
+  api::Json TenantFrame(const std::string& name, const api::TikvTenant& tenant) const {
+    spec::Labels labels = spec::GroupLabels(running_, "tls", "");
+    labels[kTenantLabel] = tenant.meta.name;
+    api::Json secret =
+        spec::Frame(api::kSecrets, running_.meta.ns, name, labels,
+                    {std::string(api::kTikvTenants.kind), tenant.meta.name, tenant.meta.uid});
+    const std::string host = spec::AdvertisedHost(running_, spec::PdServiceName(running_));
+    secret["data"][kEndpointsFile] =
+        absl::Base64Escape(fmt::format("{}:{}", host, spec::kPdClientPort));
     return secret;
   }
 
-  absl::Status Write(const std::string& name, const api::Json& there, const Credentials& contents,
+  // Null if there is none.
+  absl::StatusOr<api::Json> ReadAny(const std::string& name) const {
+    absl::StatusOr<api::Json> secret = client_->Get({&api::kSecrets, running_.meta.ns, name});
+    if (absl::IsNotFound(secret.status())) return api::Json();
+    return secret;
+  }
+
+  // The same for one that must be the cluster's.
+  absl::StatusOr<api::Json> Read(const std::string& name) const {
+    absl::StatusOr<api::Json> secret = ReadAny(name);
+    if (secret.ok() && !secret->is_null()) RETURN_IF_ERROR(CheckOwnership(*secret, Frame(name)));
+    return secret;
+  }
+
+  absl::Status Write(api::Json secret, const api::Json& there, const Credentials& contents,
                      const char* annotation, const std::string& value) const {
     const bool same = ContentsOf(there) == contents &&
-                      kube::TextAt(there, {"metadata", "annotations", annotation}) == value;
-    api::Json secret = Frame(name);
+                      kube::TextAt(there, {"metadata", "annotations", annotation}) == value &&
+                      (!secret.contains("data") ||
+                       api::At(there, {"data", kEndpointsFile}) == secret["data"][kEndpointsFile]);
     const auto owned = [](const api::Json& object) {
       return kube::Find(object, {"metadata", "ownerReferences"}) != nullptr;
     };
@@ -166,17 +204,25 @@ class Issuer {
       if (keep_older && now_ < ca.expires) bundle.insert(ca.pem);
     }
     authority_.ca = absl::StrJoin(bundle, "");
-    return Write(Named("ca"), secret, authority_, kClientsAnnotation,
+    return Write(Frame(Named("ca")), secret, authority_, kClientsAnnotation,
                  absl::StrJoin(tls_.clients, ","));
   }
 
   absl::StatusOr<Credentials> Ensure(const std::string& name, Subject subject) const {
     ASSIGN_OR_RETURN(const api::Json secret, Read(name));
+    return Refresh(Frame(name), secret, std::move(subject));
+  }
+
+  // `secret` is what exists, and `frame` what it should be apart from the credentials.
+  absl::StatusOr<Credentials> Refresh(const api::Json& frame, const api::Json& secret,
+                                      Subject subject) const {
+    const std::string name = api::RefTo(frame).name;
     const std::string& request = wanted_.meta.Annotation(kRenewAnnotation);
     const std::string done = kube::TextAt(secret, {"metadata", "annotations", kRenewAnnotation});
     Credentials own = ContentsOf(secret);
     own.ca = authority_.ca;
-    bool renew = !CheckCredentials(own).ok() || !IsTrusted(own.cert, own.ca);
+    bool renew = !CheckCredentials(own).ok() || !IsTrusted(own.cert, own.ca) ||
+                 ReadCertificates(own.cert)[0].subject.common_name != subject.common_name;
     if (!renew) {
       const Certificate cert = ReadCertificates(own.cert)[0];
       const bool asked =
@@ -200,7 +246,7 @@ class Issuer {
                                              std::min(tls_.lifetime, authority_expires_ - now_)));
       own.ca = authority_.ca;
     }
-    RETURN_IF_ERROR(Write(name, secret, own, kRenewAnnotation, renew ? request : done));
+    RETURN_IF_ERROR(Write(frame, secret, own, kRenewAnnotation, renew ? request : done));
     return own;
   }
 
@@ -257,17 +303,27 @@ class Issuer {
   absl::Status* postponed_ = nullptr;
 };
 
+// Returns the members' credentials.  A tenant's problem is not the cluster's.
+absl::StatusOr<Credentials> IssueAll(Issuer issuer, const std::vector<api::TikvTenant>& tenants,
+                                     ClusterCertificates* out) {
+  absl::StatusOr<Credentials> own = issuer.Run(&out->problem);
+  for (const api::TikvTenant& tenant : tenants)
+    out->tenants[tenant.meta.uid] = own.ok() ? issuer.EnsureTenant(tenant) : own.status();
+  return own;
+}
+
 }  // namespace
 
 ClusterCertificates LoadCertificates(kube::Client* client, const api::TikvCluster& cluster,
-                                     absl::Time now) {
+                                     absl::Time now, const std::vector<api::TikvTenant>& tenants) {
   api::TikvCluster running = api::WithAcceptedSpec(cluster);
   // Until PD has started there is nothing to stay compatible with.
   if (!running.spec.tls || cluster.status.cluster_id.empty()) running = cluster;
   ClusterCertificates out;
   const bool issued = spec::OperatorIssuesCertificates(running);
-  absl::StatusOr<Credentials> own = issued ? Issuer(client, cluster, running, now).Run(&out.problem)
-                                           : ReadUsersSecret(client, running);
+  absl::StatusOr<Credentials> own =
+      issued ? IssueAll(Issuer(client, cluster, running, now), tenants, &out)
+             : ReadUsersSecret(client, running);
   if (own.ok() && !issued) {
     if (const absl::Status usable = CheckUsable(*own, running, now); !usable.ok()) own = usable;
   }

@@ -22,6 +22,7 @@ std::vector<Right> Needed() {
       {&api::kPods, "eviction", {"create"}},
       {&api::kPods, "log", {"get"}},
       {&api::kTikvBackupSchedules, "", {"get", "list", "watch"}},
+      {&api::kTikvTenants, "", {"get", "list", "watch", "patch"}},
       {&api::kSecrets, "", {"get", "create", "patch", "delete"}},  // Of clusters with certificates.
       {&api::kServiceAccounts, "", {"get"}},
       {&kube::kEvents, "", {"create", "patch"}},
@@ -33,7 +34,7 @@ std::vector<Right> Needed() {
   }
   for (const api::Resource* own :
        {&api::kTikvClusters, &api::kPDGroups, &api::kTiKVGroups, &api::kPDMembers,
-        &api::kTikvStores, &api::kTikvBackups, &api::kTikvBackupSchedules}) {
+        &api::kTikvStores, &api::kTikvBackups, &api::kTikvBackupSchedules, &api::kTikvTenants}) {
     rights.push_back({own, "status", {"patch"}});
   }
   return rights;
@@ -102,7 +103,7 @@ std::vector<Finding> Check(kube::Client* client, const std::vector<std::string>&
   if (!findings.front().wrong.empty()) return findings;  // The rest would say the same.
   for (const api::Resource* kind :
        {&api::kTikvClusters, &api::kPDGroups, &api::kTiKVGroups, &api::kPDMembers,
-        &api::kTikvStores, &api::kTikvBackups, &api::kTikvBackupSchedules}) {
+        &api::kTikvStores, &api::kTikvBackups, &api::kTikvBackupSchedules, &api::kTikvTenants}) {
     findings.push_back(CheckDefinition(client, *kind));
   }
   for (const std::string& ns : namespaces.empty() ? std::vector<std::string>{""} : namespaces) {

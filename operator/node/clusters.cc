@@ -35,7 +35,8 @@ bool IsNothing(const reconcile::Observed& seen) {
   return seen.cluster.meta.uid.empty() && seen.pd_groups.empty() && seen.kv_groups.empty() &&
          seen.pd_members.empty() && seen.stores.empty() && seen.pods.empty() &&
          seen.claims.empty() && seen.config_maps.empty() && seen.services.empty() &&
-         seen.budgets.empty() && seen.backups.empty() && seen.schedules.empty();
+         seen.budgets.empty() && seen.backups.empty() && seen.schedules.empty() &&
+         seen.tenants.empty();
 }
 
 // What is gone needs not be deleted.
@@ -57,6 +58,12 @@ std::string EditsOf(const api::TikvCluster& cluster) {
   return spec::HashOf(fmt::format("{}/{}/{}/{}", cluster.meta.uid, cluster.meta.generation,
                                   cluster.meta.Annotation(kRenewAnnotation),
                                   cluster.status.rollout.accepted));
+}
+
+pdapi::Extras ExtrasFor(const reconcile::Observed& seen) {
+  const auto has_keyspace = [](const api::TikvTenant& t) { return !t.spec.keyspace.empty(); };
+  return {.rules = reconcile::ManagesRules(seen.cluster),
+          .keyspaces = std::ranges::any_of(seen.tenants, has_keyspace)};
 }
 
 }  // namespace
@@ -102,7 +109,7 @@ kube::Outcome Clusters::Pass(const std::string& cluster) {
   for (const reconcile::Task& task : plan.tasks) {
     const absl::Status status = Carry(seen.cluster, task, &memory);
     if (absl::IsCancelled(status)) return {absl::OkStatus(), std::chrono::seconds(1)};
-    outcome.status.Update(status);
+    if (!task.refusable || !absl::IsFailedPrecondition(status)) outcome.status.Update(status);
     if (!status.ok() && task.required) break;
   }
   return outcome;
@@ -140,17 +147,21 @@ void Clusters::LookAtSecrets(Memory* memory, reconcile::Observed* seen) const {
     memory->read_for = EditsOf(seen->cluster);
   }
   seen->dependencies = memory->dependencies;
+  seen->tenant_secrets = memory->tenant_secrets.Problems();
   seen->tls_error = memory->tls_error;
   seen->certificates_lost = memory->certificates_lost;
   if (memory->credentials) seen->ca = spec::HashOf(memory->credentials->ca);
 }
 
 void Clusters::RefreshCertificates(const reconcile::Observed& seen, Memory* memory) const {
+  const tikv::MonotonicTime now = ports_.clock->Now();
+  const std::vector<api::TikvTenant> tenants = memory->tenant_secrets.Due(seen.tenants, now);
   if (!seen.cluster.spec.tls) {
     memory->tls_error = memory->certificates_lost = "";
     return memory->credentials.reset();
   }
-  ClusterCertificates read = LoadCertificates(ports_.client, seen.cluster, seen.now);
+  ClusterCertificates read = LoadCertificates(ports_.client, seen.cluster, seen.now, tenants);
+  for (const auto& [uid, result] : read.tenants) memory->tenant_secrets.Record(uid, result, now);
   memory->tls_error = tikv::Message(read.problem);
   if (read.in_use || !read.lost.ok()) memory->certificates_lost = tikv::Message(read.lost);
   // Without new credentials, the old ones are good for a while yet.
@@ -187,9 +198,10 @@ void Clusters::LookAtPd(Memory* memory, reconcile::Observed* seen) const {
   }
   memory->pd_address = AddressOfPd(*seen);
   const tikv::MonotonicTime now = ports_.clock->Now();
-  if (now - memory->looked_at >= kPictureLasts || !memory->pd) {
-    absl::StatusOr<pdapi::Picture> picture =
-        (*port)->Look(memory->pd_address, reconcile::ManagesRules(seen->cluster));
+  const pdapi::Extras extras = ExtrasFor(*seen);
+  if (now - memory->looked_at >= kPictureLasts || !memory->pd || memory->extras != extras) {
+    absl::StatusOr<pdapi::Picture> picture = (*port)->Look(memory->pd_address, extras);
+    memory->extras = extras;
     memory->looked_at = now;
     memory->pd_error = picture.ok() ? "" : std::string(tikv::Message(picture.status()));
     memory->pd.reset();

@@ -13,6 +13,7 @@
 #include "operator/node/cache.h"
 #include "operator/node/dependencies.h"
 #include "operator/node/job_logs.h"
+#include "operator/node/tenant_secrets.h"
 #include "operator/node/x509.h"
 
 namespace tikv_operator::node {
@@ -22,7 +23,7 @@ class PdPort {
  public:
   virtual ~PdPort() = default;
   // `address` is "host:port" of any member.
-  virtual absl::StatusOr<pdapi::Picture> Look(const std::string& address, bool with_rules) = 0;
+  virtual absl::StatusOr<pdapi::Picture> Look(const std::string& address, pdapi::Extras extras) = 0;
   virtual absl::Status Do(const std::string& address, const pdapi::Call& call) = 0;
   // Posts JSON; what the program says when it refuses, "" when it does not.
   virtual absl::StatusOr<std::string> Post(const std::string& url, const std::string& body) = 0;
@@ -61,6 +62,7 @@ class Clusters {
   struct Memory {
     std::string pd_address;
     std::optional<pdapi::Picture> pd;
+    pdapi::Extras extras;  // That it was asked for.
     std::string pd_error;
     tikv::MonotonicTime looked_at;
     std::vector<reconcile::Failure> failures;  // Of the last pass.
@@ -72,6 +74,7 @@ class Clusters {
     std::string read_for;               // The version of the TikvCluster at that time.
     std::string tls_error;              // What was wrong with them.
     std::string certificates_lost;
+    TenantSecrets tenant_secrets;
     Dependencies dependencies;
     bool crds_outdated = false;
   };

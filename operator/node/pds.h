@@ -21,9 +21,9 @@ class HttpPds final : public PdPort {
         scheme_("https://"),
         http_({.ca = who.ca, .cert = who.cert, .key = who.key}) {}
 
-  absl::StatusOr<pdapi::Picture> Look(const std::string& address, bool with_rules) override {
+  absl::StatusOr<pdapi::Picture> Look(const std::string& address, pdapi::Extras extras) override {
     const absl::Time now = absl::FromUnixNanos(clock_->Wall().nanos);
-    return pdapi::Look(&http_, scheme_ + address, now, with_rules);
+    return pdapi::Look(&http_, scheme_ + address, now, extras);
   }
   absl::Status Do(const std::string& address, const pdapi::Call& call) override {
     return pdapi::Do(&http_, scheme_ + address, call);

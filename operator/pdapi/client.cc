@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "lib/base/status.h"
+#include "lib/http/message.h"
 #include "operator/pdapi/read.h"
 
 namespace tikv_operator::pdapi {
@@ -65,6 +66,21 @@ Request ToRequest(const DeleteRules& c) {
   return {"DELETE", "config/placement-rule/" + c.group, nullptr};
 }
 
+Request ToRequest(const SetAccessMode& c) { return {"PUT", "access/mode", {{"mode", c.mode}}}; }
+Request ToRequest(const SetGrant& c) {
+  return {"PUT", "access/grants/" + tikv::http::PercentEncode(c.name), api::ToJson(c.grant)};
+}
+Request ToRequest(const RevokeGrant& c) {
+  return {"DELETE", "access/grants/" + tikv::http::PercentEncode(c.name), nullptr, 404};
+}
+Request ToRequest(const CreateKeyspace& c) {
+  const Json config = {{"gc_management_type", "keyspace_level"}};
+  return {"POST", "keyspaces", {{"name", c.name}, {"config", config}}, 200, "v2"};
+}
+Request ToRequest(const DeleteKeyspace& c) {
+  return {"DELETE", "keyspaces/" + tikv::http::PercentEncode(c.name), nullptr, 404, "v2"};
+}
+
 // 404: also PDs that know nothing of it.
 Request ToRequest(const BeginMaintenance& c) { return {"PUT", PathOf(c.task), nullptr, 404, "v2"}; }
 Request ToRequest(const EndMaintenance& c) {
@@ -99,7 +115,7 @@ class PictureReader {
     picture_.taken = now;
   }
 
-  absl::StatusOr<Picture> Take(bool with_rules) {
+  absl::StatusOr<Picture> Take(Extras extras) {
     bool has_leader = false;
     RETURN_IF_ERROR(Get("members", [&](const api::Reader& answer, Picture* picture) {
       has_leader = ReadMembers(answer, picture);
@@ -120,9 +136,10 @@ class PictureReader {
     RETURN_IF_ERROR(GetIfThere("cluster/format", ReadFormat));
     RETURN_IF_ERROR(GetIfThere("backup/status", ReadLogPositions));
     TakeStopObstacles();
+    TakeAccess(extras.keyspaces);
     RETURN_IF_ERROR(TakeTroubles());
     RETURN_IF_ERROR(GetIfThere("config/placement-status?limit=1", ReadPlacement));
-    if (with_rules && picture_.placement && !picture_.rules_disabled) {
+    if (extras.rules && picture_.placement && !picture_.rules_disabled) {
       RETURN_IF_ERROR(Get("config/placement-rule", ReadRules));
     }
     return std::move(picture_);
@@ -138,6 +155,17 @@ class PictureReader {
     if (status.ok()) return;
     for (const Store& store : picture_.stores)
       picture_.stop_obstacles[store.id] = tikv::Message(status);
+  }
+
+  // Without an answer no grant changes, but everything else can go on.
+  void TakeAccess(bool with_keyspaces) {
+    absl::Status status = Get("access", ReadAccess);
+    if (status.ok() && with_keyspaces)
+      status = Get({"GET", "keyspaces", nullptr, 200, "v2"}, ReadKeyspaces);
+    if (status.ok()) return;
+    picture_.access.reset();
+    picture_.keyspaces.reset();
+    picture_.access_error = tikv::Message(status);
   }
 
   absl::Status TakeTroubles() {
@@ -179,8 +207,8 @@ class PictureReader {
 }  // namespace
 
 absl::StatusOr<Picture> Look(tikv::http::Client* http, const std::string& pd, absl::Time now,
-                             bool with_rules) {
-  return PictureReader(http, pd, now).Take(with_rules);
+                             Extras extras) {
+  return PictureReader(http, pd, now).Take(extras);
 }
 
 absl::Status Do(tikv::http::Client* http, const std::string& pd, const Call& call) {

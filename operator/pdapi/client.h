@@ -16,9 +16,8 @@ namespace tikv_operator::pdapi {
 // such as "http://basic-pd.default.svc:2379".
 
 // All that PD says; `now` is when it was asked.  Unavailable while it has no leader.
-// The placement rules are read only on request, because TiDB may have thousands.
 absl::StatusOr<Picture> Look(tikv::http::Client* http, const std::string& pd, absl::Time now,
-                             bool with_rules = false);
+                             Extras extras = {});
 
 // FailedPrecondition, with PD's words, when it refuses.
 absl::Status Do(tikv::http::Client* http, const std::string& pd, const Call& call);

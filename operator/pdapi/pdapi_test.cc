@@ -88,6 +88,27 @@ TEST_F(PdApi, SeesMembersBeforeAnyStoreHasCome) {
   EXPECT_EQ(picture->max_store_down, absl::Hours(1));
 }
 
+TEST_F(PdApi, SeesGrantsAndGoesOnWithoutThem) {
+  const auto look = [&] {
+    return Look(&http_, pd_.url(), absl::Now(), {.keyspaces = true}).value();
+  };
+  pd_.Answer("GET stores?state=0&state=1&state=2", "{}");
+  pd_.Answer("GET regions/check/down-peer", "{}");
+  pd_.Answer("GET v2/keyspaces", R"({"keyspaces": [
+      {"id": 3, "name": "k", "state": "ARCHIVED", "deletion": {"after": 1}}]})");
+  EXPECT_FALSE(look().access.has_value());
+  pd_.Answer("GET access", R"({"mode": "enforce", "version": 1})");
+  EXPECT_THAT(look().access_error, HasSubstr("rebuilt"));
+  pd_.Answer("GET access", R"({"mode": "log", "version": 9, "stores_behind": [4], "grants": [
+      {"name": "a", "grant": {"keyspaces": ["k", 7]}, "usage": {"bytes": 5}}]})");
+  const Picture picture = look();
+  ASSERT_TRUE(picture.access && picture.keyspaces) << picture.access_error;
+  EXPECT_TRUE(picture.access->stores_behind);
+  EXPECT_THAT(picture.access->grants.at("a").grant.keyspaces, ElementsAre("k", "#7"));
+  EXPECT_EQ(picture.access->grants.at("a").bytes, 5);
+  EXPECT_TRUE(picture.keyspaces->at("k").deleted);
+}
+
 TEST_F(PdApi, SeesStores) {
   pd_.Answer("GET stores?state=0&state=1&state=2", R"({"count": 2, "stores": [
       {"store": {"id": 4, "address": "s4:20160", "state_name": "Up", "last_heartbeat": 5000000000,
@@ -171,7 +192,7 @@ TEST_F(PdApi, RefusesAnAnswerOfAnotherForm) {
 TEST_F(PdApi, SeesPlacementRulesOnRequest) {
   pd_.Answer("GET stores?state=0&state=1&state=2", R"({"stores": []})");
   pd_.Answer("GET regions/check/down-peer", "{}");
-  EXPECT_FALSE(Look(&http_, pd_.url(), absl::Now(), true).value().placement.has_value());
+  EXPECT_FALSE(Look(&http_, pd_.url(), absl::Now(), {.rules = true}).value().placement.has_value());
 
   pd_.Answer("GET config/placement-status?limit=1", R"({"satisfied": false, "violating_regions": 2,
       "unsatisfiable_rules": [{"group_id": "g", "id": "a", "reason": "no store"}],
@@ -179,13 +200,13 @@ TEST_F(PdApi, SeesPlacementRulesOnRequest) {
   pd_.Answer("GET config/placement-rule", R"([{"group_id": "g", "rules": [
       {"id": "a", "index": 2}, {"id": "b", "index": 1, "start_key": "7A", "version": 3}]}])");
   EXPECT_FALSE(Look(&http_, pd_.url(), absl::Now()).value().rules.has_value());
-  const Picture picture = Look(&http_, pd_.url(), absl::Now(), true).value();
+  const Picture picture = Look(&http_, pd_.url(), absl::Now(), {.rules = true}).value();
   EXPECT_EQ(picture.placement.value().unsatisfiable.at(0).reason, "no store");
   EXPECT_EQ(picture.placement.value().examples.at(0).region, 7u);
   EXPECT_EQ(picture.rules.value().at(0).rules.at(0).start_key, "7a");
 
   pd_.Answer("GET config", R"({"replication": {"enable-placement-rules": "false"}})");
-  EXPECT_FALSE(Look(&http_, pd_.url(), absl::Now(), true).value().rules.has_value());
+  EXPECT_FALSE(Look(&http_, pd_.url(), absl::Now(), {.rules = true}).value().rules.has_value());
 }
 
 TEST_F(PdApi, ProbesTellANameThatResolvesFromAPortThatListens) {
@@ -222,6 +243,9 @@ TEST_F(PdApi, AsksAndMayRepeatItself) {
            Case{EndMaintenance{{"a", "b"}}, "DELETE v2/maintenance/a/b", "", 404},
            Case{SetRules{{"g", 1, true}}, "POST config/placement-rule/g",
                 R"({"group_id":"g","group_index":1,"group_override":true})", 200},
+           Case{SetAccessMode{"log"}, "PUT access/mode", R"({"mode":"log"})", 200},
+           Case{RevokeGrant{"a/b c"}, "DELETE access/grants/a%2Fb%20c", "", 404},
+           Case{DeleteKeyspace{"k"}, "DELETE v2/keyspaces/k", "", 404},
            Case{EndBackupLog{}, "DELETE backup/log", "", 404},
            Case{DeleteRules{"g"}, "DELETE config/placement-rule/g", "", 200},
            Case{SetGcLifetime{absl::Hours(24)}, "POST gc/lifetime", R"({"lifetime":"24h"})", 200},

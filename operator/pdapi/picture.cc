@@ -27,6 +27,11 @@ struct Describer {
   }
   std::string operator()(const EndMaintenance& c) const { return "EndMaintenance " + c.task.id; }
   std::string operator()(const EndBackupLog&) const { return "EndBackupLog"; }
+  std::string operator()(const SetAccessMode& c) const { return "SetAccessMode to " + c.mode; }
+  std::string operator()(const SetGrant& c) const { return "SetGrant " + c.name; }
+  std::string operator()(const RevokeGrant& c) const { return "RevokeGrant " + c.name; }
+  std::string operator()(const CreateKeyspace& c) const { return "CreateKeyspace " + c.name; }
+  std::string operator()(const DeleteKeyspace& c) const { return "DeleteKeyspace " + c.name; }
 
   static std::string Of(const char* name, uint64_t id) { return fmt::format("{} {}", name, id); }
 };

@@ -11,6 +11,7 @@
 #include <variant>
 #include <vector>
 
+#include "operator/pdapi/access.h"
 #include "operator/pdapi/rules.h"
 
 namespace tikv_operator::pdapi {
@@ -116,6 +117,15 @@ struct Picture {
   bool rules_disabled = false;                        // enable-placement-rules is false.
   std::optional<std::vector<RuleBundle>> rules;       // On request, if PD applies them.
   std::optional<LogPosition> backup_log, standby;     // If the cluster has one, or is one.
+  std::optional<AccessTable> access;
+  std::string access_error;                                  // Why there is none.
+  std::optional<std::map<std::string, Keyspace>> keyspaces;  // By name; on request.
+};
+
+// The parts of a Picture that are read only on request, because they may have thousands of items.
+struct Extras {
+  bool rules = false, keyspaces = false;
+  friend bool operator==(const Extras&, const Extras&) = default;
 };
 
 // Moves the leaders off a store and keeps them off.
@@ -179,11 +189,12 @@ struct EndMaintenance {
   Maintenance task;
 };
 
-// One request.  Asking again for what is so already is no error, but for RemoveMember and
-// BeginMaintenance.
+// One request.  Asking again for what is so already is no error, but for RemoveMember,
+// BeginMaintenance and CreateKeyspace.
 using Call = std::variant<EvictLeaders, StopEvicting, RemoveStore, KeepStore, SetLabels,
                           RemoveMember, TransferLeader, SetReplication, SetGcLifetime, SetRules,
-                          DeleteRules, BeginMaintenance, EndMaintenance, EndBackupLog>;
+                          DeleteRules, BeginMaintenance, EndMaintenance, EndBackupLog,
+                          SetAccessMode, SetGrant, RevokeGrant, CreateKeyspace, DeleteKeyspace>;
 
 // "EvictLeaders 4", for logs.
 std::string Describe(const Call& call);

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 
+#include "lib/base/status.h"
 #include "lib/config/units.h"
 
 namespace tikv_operator::pdapi {
@@ -18,6 +19,16 @@ using api::Reader;
 int64_t Bytes(const std::string& shown) {
   const auto size = tikv::config::ParseSize(shown);
   return size.ok() ? static_cast<int64_t>(size->bytes) : 0;
+}
+
+absl::StatusOr<Grant> ToGrant(const api::RawJson& text) {
+  api::Json json = api::Json::parse(text.text, nullptr, false);
+  if (json.contains("keyspaces")) {
+    for (api::Json& keyspace : json["keyspaces"]) {
+      if (keyspace.is_number()) keyspace = "#" + keyspace.dump();
+    }
+  }
+  return api::FromJson<Grant>(json, "grant");
 }
 
 Store ToStore(const Reader& meta, const Reader& status) {
@@ -121,6 +132,35 @@ void ReadFormat(const Reader& answer, Picture* picture) {
   const bool held = answer.Get<bool>("held");
   const auto blockers = answer.Get<std::vector<std::string>>("blockers");
   picture->format_about_to_rise = picture->cluster_format != 0 && !held && blockers.size() <= 1;
+}
+
+void ReadAccess(const Reader& answer, Picture* picture) {
+  constexpr uint64_t kRebuiltVersion = 1;
+  if (answer.Get<uint64_t>("version") == kRebuiltVersion) {
+    picture->access_error = "PD was rebuilt, and waits for a store's copy";
+    return;
+  }
+  AccessTable table{answer.Get("mode"), !answer.Items("stores_behind").empty()};
+  for (const Reader& entry : answer.Items("grants")) {
+    absl::StatusOr<Grant> grant = ToGrant(entry.Get<api::RawJson>("grant"));
+    if (!grant.ok()) {
+      picture->access_error = tikv::Message(grant.status());
+      return;
+    }
+    const Reader usage = entry["usage"];
+    table.grants[entry.Get("name")] = {
+        *std::move(grant), entry.Get<bool>("ready"), usage.Get<int64_t>("bytes"),
+        usage.Get<double>("units_per_second"), usage.Get<bool>("over_quota")};
+  }
+  picture->access = std::move(table);
+}
+
+void ReadKeyspaces(const Reader& answer, Picture* picture) {
+  std::map<std::string, Keyspace>& all = picture->keyspaces.emplace();
+  for (const Reader& item : answer.Items("keyspaces")) {
+    all[item.Get("name")] = {item.Get<int64_t>("id"), item.Get("state") == "ENABLED",
+                             item.Has("deletion")};
+  }
 }
 
 void ReadRegionHealth(const Reader& answer, Picture* picture) {

@@ -21,6 +21,8 @@ void ReadRules(const api::Reader& answer, Picture* picture);          // config/
 void ReadStopObstacles(const api::Reader& answer, Picture* picture);  // stores/ok-to-stop
 void ReadFormat(const api::Reader& answer, Picture* picture);         // cluster/format
 void ReadLogPositions(const api::Reader& answer, Picture* picture);   // backup/status
+void ReadAccess(const api::Reader& answer, Picture* picture);         // access
+void ReadKeyspaces(const api::Reader& answer, Picture* picture);      // v2: keyspaces
 void ReadProgress(uint64_t store, const api::Reader& answer, Picture* picture);
 
 }  // namespace tikv_operator::pdapi

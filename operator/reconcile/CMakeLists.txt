@@ -3,6 +3,7 @@ tikv_library(NAME operator_reconcile COLD
     keep_leaders_off.cc learn.cc leave_member.cc leave_store.cc lost_fields.cc lost_volumes.cc pass.cc placement.cc preflight.cc reconcile.cc recover.cc recover_pd.cc
     repair_colocation.cc repair_metadata.cc replace.cc report.cc restart_members.cc restart_stores.cc restore.cc retire.cc rules.cc run_backups.cc run_pods.cc
     continuous_backup.cc follower.cc standby.cc
+    access.cc tenant_grant.cc tenant_removal.cc tenants.cc
     run_tidb.cc scale_pd.cc scale_stores.cc schedule_backups.cc stop_pods.cc tear_down.cc tune_pd.cc volumes.cc watch_rollout.cc
   DEPS operator_api operator_pdapi_picture operator_spec)
 

@@ -6,6 +6,7 @@
 #include "operator/api/quantity.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/backup_storage.h"
+#include "operator/spec/grants.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/rules.h"
 #include "operator/spec/settings.h"
@@ -206,6 +207,7 @@ absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {
   RETURN_IF_ERROR(CheckGc(spec));
   RETURN_IF_ERROR(CheckProtection(pass, spec));
   RETURN_IF_ERROR(spec::CheckPlacement(spec));
+  RETURN_IF_ERROR(spec::CheckAccess(cluster));
   if (spec.tls) RETURN_IF_ERROR(spec.tls->CheckLifetimes());
   if (spec.tls.has_value() != pass.cluster.spec.tls.has_value())
     return tikv::InvalidArgument(

@@ -50,6 +50,24 @@ bool IsDown(const Pass& pass, const Member& member) {
 
 }  // namespace
 
+void SetCondition(absl::Time now, const api::Meta& meta, std::string_view type, Finding finding,
+                  std::vector<api::Condition>* conditions) {
+  api::Condition next;
+  next.type = type;
+  next.status = finding.yes ? "True" : "False";
+  next.reason = std::move(finding.reason);
+  next.message = std::move(finding.message);
+  next.observed_generation = meta.generation;
+  next.last_transition = now;
+  for (api::Condition& there : *conditions) {
+    if (there.type != type) continue;
+    if (there.status == next.status) next.last_transition = there.last_transition;
+    there = std::move(next);
+    return;
+  }
+  conditions->push_back(std::move(next));
+}
+
 Finding IsDegraded(const Pass& pass) {
   if (pass.frozen) return {true, pass.block_reason, pass.block_message};
   for (const Instance* instance : pass.Instances()) {

@@ -14,6 +14,10 @@ struct Finding {
   std::string reason, message;
 };
 
+// Adds or replaces a condition of the object that has `meta`.
+void SetCondition(absl::Time now, const api::Meta& meta, std::string_view type, Finding finding,
+                  std::vector<api::Condition>* conditions);
+
 // Every region has a majority of its replicas up.
 Finding IsAvailable(const Pass& pass);
 // Something is amiss that the operator did not cause.  REQUIRES: the members' conditions are set.

@@ -152,6 +152,9 @@ class Pass {
 
   // What is done from here on does not depend on what was done before.
   void BeginTask(std::string subject = "") { tasks_.push_back({.subject = std::move(subject)}); }
+  void BeginRefusableTask(std::string subject) {
+    tasks_.push_back({.subject = std::move(subject), .refusable = true});
+  }
   void Do(Action action) { tasks_.back().actions.push_back(std::move(action)); }
   // Deletes the object, unless that has been asked for already.
   template <class T>

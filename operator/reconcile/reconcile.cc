@@ -33,6 +33,7 @@ Plan LetGo(const Observed& seen) {
     backup.status.phase = api::kPending;
     explain(std::move(backup));
   }
+  AbandonTenants(seen, &plan);
   return plan;
 }
 
@@ -104,15 +105,19 @@ Plan Reconcile(const Observed& seen) {
   }
 
   Pass pass(seen);
+  ObserveAccess(pass);
   if (seen.cluster.spec.paused) {
     SpecIsWhole(pass);
-    RunSteps(pass, {CheckDependencies, LearnFromPd, ObserveStandby, PostponeBackups});
+    RunSteps(pass, {CheckDependencies, LearnFromPd, ObserveStandby, PostponeBackups, RunTenants,
+                    ManageAccess});
     if (pass.frozen) RunSteps(pass, {GuardPods});
   } else if (!meta.being_deleted() || !TearDown(pass)) {
     const bool whole = SpecIsWhole(pass);
     CheckDependencies(pass);
     if (whole) RunSteps(pass, {RecordFields, ExpandCluster, AcceptSpec});
-    RunSteps(pass, {Converge, DeletePreflights});
+    RunSteps(pass, {RunTenants, Converge, ManageAccess, DeletePreflights});
+  } else {
+    RunSteps(pass, {RunTenants});
   }
   ReportStatus(pass);
   return pass.Finish();

@@ -13,6 +13,7 @@
 #include "operator/api/backup.h"
 #include "operator/api/cluster.h"
 #include "operator/api/core.h"
+#include "operator/api/tenant.h"
 #include "operator/pdapi/picture.h"
 #include "operator/spec/references.h"
 
@@ -40,8 +41,8 @@ struct DependencyState {
 };
 
 // What is known now.  All objects carry the label kClusterLabel with the cluster's name, but for
-// the cluster itself, its backups and schedules, and the nodes.  REQUIRES: no older than what the
-// last pass wrote; else two stores might be restarted where one was meant.
+// the cluster itself, its backups, schedules and tenants, and the nodes.  REQUIRES: no older than
+// what the last pass wrote; else two stores might be restarted where one was meant.
 struct Observed {
   absl::Time now;
   // Without a uid: it is gone, and what it left behind is let go.
@@ -54,6 +55,10 @@ struct Observed {
   std::map<std::string, std::string> logs;  // The last lines of tikv-ctl's pods, by their UID.
   std::vector<api::TikvBackup> backups;
   std::vector<api::TikvBackupSchedule> schedules;
+  std::vector<api::TikvTenant> tenants;
+  bool tenants_known = false;  // False without their CRD, or the right to watch them.
+  // By the tenant's UID: what is wrong with its secret, or "".  Missing until it has been checked.
+  std::map<std::string, std::string> tenant_secrets;
   std::vector<api::Claim> claims;
   std::vector<api::ConfigMap> config_maps;
   std::vector<api::Service> services;
@@ -153,8 +158,9 @@ using Action = std::variant<Apply, DryRun, Patch, Probe, PutStatus, SetFinalizer
 // Actions that depend on each other: the first that fails ends the task.
 struct Task {
   std::vector<Action> actions;
-  std::string subject;    // By which the next pass recognizes its failure; may be empty.
-  bool required = false;  // It records what later tasks do: its failure ends the pass.
+  std::string subject;     // By which the next pass recognizes its failure; may be empty.
+  bool required = false;   // It records what later tasks do: its failure ends the pass.
+  bool refusable = false;  // PD's refusal is the user's problem, and does not fail the pass.
 };
 
 // What to do now.

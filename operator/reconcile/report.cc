@@ -11,24 +11,6 @@
 namespace tikv_operator::reconcile {
 namespace {
 
-void SetCondition(const Pass& pass, const api::Meta& meta, std::string_view type, Finding finding,
-                  std::vector<api::Condition>* conditions) {
-  api::Condition next;
-  next.type = type;
-  next.status = finding.yes ? "True" : "False";
-  next.reason = std::move(finding.reason);
-  next.message = std::move(finding.message);
-  next.observed_generation = meta.generation;
-  next.last_transition = pass.now;
-  for (api::Condition& there : *conditions) {
-    if (there.type != type) continue;
-    if (there.status == next.status) next.last_transition = there.last_transition;
-    there = std::move(next);
-    return;
-  }
-  conditions->push_back(std::move(next));
-}
-
 // Whether an instance serves, and why not.
 Finding IsReady(const Instance& instance, bool serves, const std::string& state) {
   if (instance.pod == nullptr) return {false, "NoPod", ""};
@@ -74,7 +56,7 @@ void ReportInstance(Pass& pass, const Instance& instance, bool serves,
                     api::InstanceStatus* status) {
   if (pass.cluster.spec.stopped && instance.pod == nullptr) status->state = "Stopped";
   const auto set = [&](std::string_view type, Finding finding) {
-    SetCondition(pass, instance.meta, type, std::move(finding), &status->conditions);
+    SetCondition(pass.now, instance.meta, type, std::move(finding), &status->conditions);
   };
   set("Ready", IsReady(instance, serves, status->state));
   set("ConfigSynced", IsConfigSynced(instance));
@@ -206,7 +188,7 @@ void ReportPlacement(Pass& pass) {
   const bool needs_attention = met->reason == "Unsupported" || met->reason == "ConflictingRules" ||
                                met->reason == "NotEnoughStores" || met->reason == "Unsatisfiable";
   TellIfNew(pass, kPlacementMet, {needs_attention, met->reason, met->message});
-  SetCondition(pass, pass.cluster.meta, kPlacementMet, *met, &conditions);
+  SetCondition(pass.now, pass.cluster.meta, kPlacementMet, *met, &conditions);
 }
 
 void ReportCluster(Pass& pass) {
@@ -254,7 +236,7 @@ void ReportCluster(Pass& pass) {
     if (!why.yes && status.tidb) ready.message += ", and " + status.tidb->shown + " TiDB servers";
   }
   const auto set = [&](std::string_view type, Finding finding) {
-    SetCondition(pass, meta, type, std::move(finding), &status.conditions);
+    SetCondition(pass.now, meta, type, std::move(finding), &status.conditions);
   };
   set("Ready", ready);
   set("Available", IsAvailable(pass));

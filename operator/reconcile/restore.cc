@@ -15,6 +15,7 @@ std::vector<std::string> RestoreArgs(const api::RestoreSource& source) {
   if (!source.backup.empty()) args.push_back("--name=" + source.backup);
   if (!source.time.empty()) args.push_back("--time=" + source.time);
   if (!source.cluster_id.empty()) args.push_back("--cluster-id=" + source.cluster_id);
+  if (source.without_access_control.value_or(false)) args.emplace_back("--without-access-control");
   return args;
 }
 

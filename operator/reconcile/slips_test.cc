@@ -48,6 +48,8 @@ std::vector<Slip> AllSlips() {
       {"/gc", json(R"({"lifetime": "1s"})"), kRefused},
       {"/gc", json(R"({"lifetime": "24h"})"), kHarmless},
       {"/tls", json(R"({"lifetime": "1s"})"), kRefused},
+      {"/access", json(R"({"mode": "Enforce"})"), kRefused},
+      {"/access", json(R"({"mode": "Disabled"})"), kHarmless},
       {"/encryption", json(R"({"secretName": "key", "method": "capacty"})"), kRefused},
       {"/backup", json(R"({"url": "gcs://bucket"})"), kRefused},
       {"/backup", json(R"({"url": "s3://bucket?access-key=a&secret-access-key=b"})"), kRefused},
@@ -246,6 +248,12 @@ TEST(Restart, WaitsUntilTheSuccessorPassesADryRun) {
   }
 }
 
+// Renaming a group creates stores.  World has no data under another mount path, so a store that
+// began there would lose its own right after it has registered, which no real one does.
+bool CanBeSimulated(const std::string& story) {
+  return story.find("tikw") == story.npos || story.find("elsewhere") == story.npos;
+}
+
 // Several slips at once, each edit at any moment of the one before, with operator crashes.
 TEST(RandomSlips, NeverCostAvailability) {
   const std::vector<Slip> all = AllSlips();
@@ -264,7 +272,8 @@ TEST(RandomSlips, NeverCostAvailability) {
         Slip slip;
         do {
           slip = all[random.Uniform(all.size())];
-        } while ((slip.outcome >= Outcome::kCarriedOut) != restarts);
+        } while ((slip.outcome >= Outcome::kCarriedOut) != restarts ||
+                 !CanBeSimulated(story + slip.value.dump()));
         story += "\n" + std::to_string(edit) + ": " + slip.path + " = " + slip.value.dump();
         slips.push_back(std::move(slip));
       }

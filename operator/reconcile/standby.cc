@@ -34,6 +34,8 @@ void PromoteStandby(Pass& pass, const api::StandbySource& source) {
                      .storage = &source,
                      .role = spec::CtlRole::kAppliesLog};
   if (status.detached.value_or(false)) request.args.emplace_back("--detach");
+  if (source.without_access_control.value_or(false))
+    request.args.emplace_back("--without-access-control");
   const Job job = RunJob(pass, request);
   if (job.phase == api::kComplete) return FinishPromotion(pass, job, job.Text("warning"));
   // `tikv-ctl restore --abort --keep-data` is the last resort after --detach.
@@ -76,6 +78,8 @@ void FollowPrimary(Pass& pass, const api::StandbySource& source) {
                      .role = spec::CtlRole::kAppliesLog,
                      .awaited = loaded ? WhyNotTransfer(pass, source) : WhyNotLoad(pass, source)};
   if (!source.cluster_id.empty()) request.args.push_back("--cluster-id=" + source.cluster_id);
+  if (source.without_access_control.value_or(false))
+    request.args.emplace_back("--without-access-control");
   const Job job = RunFollower(pass, std::move(request), &status);
   // It also exits with 0 when it is told to stop.
   if (api::At(job.result, {"following"}) == false) return AdoptPromotion(pass, source);

@@ -27,6 +27,15 @@ int64_t ClusterFormatOf(const Pass& pass);
 // Goes back to the previous spec if the first pod that is made from a new one fails.
 void WatchRollout(Pass& pass);
 
+// Records PD's access mode, whoever has set it.
+void ObserveAccess(Pass& pass);
+// What reading and changing PD's access table has to wait for; empty if nothing.
+std::string WhyNoAccessTable(const Pass& pass);
+// Grants, revokes and reports the TikvTenants.  Changes nothing in a paused cluster.
+void RunTenants(Pass& pass);
+// Releases the tenants of a cluster that is gone, and tells them so.
+void AbandonTenants(const Observed& seen, Plan* plan);
+
 // spec.stopped: ends TiDB's pods, then the stores', then PD's.
 void StopPods(Pass& pass);
 
@@ -128,6 +137,9 @@ void DeleteOldJobs(Pass& pass);
 void RunTidb(Pass& pass);
 // Whether spec.tidb, if there is one, can be carried out.
 absl::Status CheckTidb(const Pass& pass, const api::TikvCluster& cluster);
+
+// Carries out spec.access.  Changes nothing in a paused cluster.
+void ManageAccess(Pass& pass);
 
 // Conditions, counts, the current step.
 void ReportStatus(Pass& pass);

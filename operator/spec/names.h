@@ -50,6 +50,7 @@ bool OperatorIssuesCertificates(const api::TikvCluster& cluster);
 std::string TlsSecretName(const api::TikvCluster& cluster, std::string_view component);
 // The Common Name in the certificates that the operator issues to PD members and stores.
 constexpr char kMemberCommonName[] = "tikv-member";
+constexpr char kTidbCommonName[] = "tidb";
 
 // What selects all pods of a component, and what objects carry besides.
 Labels Selector(const api::TikvCluster& cluster, std::string_view component);

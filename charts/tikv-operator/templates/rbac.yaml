@@ -1,6 +1,6 @@
 {{- $name := include "tikv-operator.name" . }}
 {{- $labels := include "tikv-operator.labels" . }}
-{{- $kinds := list "tikvclusters" "pdgroups" "tikvgroups" "pdmembers" "tikvstores" "tikvbackups" "tikvbackupschedules" }}
+{{- $kinds := list "tikvclusters" "pdgroups" "tikvgroups" "pdmembers" "tikvstores" "tikvbackups" "tikvbackupschedules" "tikvtenants" }}
 {{- if .Values.serviceAccount.create }}
 apiVersion: v1
 kind: ServiceAccount

@@ -68,10 +68,10 @@ metadata:
     helm.sh/chart: tikv-operator-VERSION
 rules:
   - apiGroups: [tikv.org]
-    resources: ["tikvclusters","pdgroups","tikvgroups","pdmembers","tikvstores","tikvbackups","tikvbackupschedules"]
+    resources: ["tikvclusters","pdgroups","tikvgroups","pdmembers","tikvstores","tikvbackups","tikvbackupschedules","tikvtenants"]
     verbs: [get, list, watch, create, update, patch, delete]
   - apiGroups: [tikv.org]
-    resources: [tikvclusters/status, tikvclusters/finalizers, pdgroups/status, pdgroups/finalizers, tikvgroups/status, tikvgroups/finalizers, pdmembers/status, pdmembers/finalizers, tikvstores/status, tikvstores/finalizers, tikvbackups/status, tikvbackups/finalizers, tikvbackupschedules/status, tikvbackupschedules/finalizers]
+    resources: [tikvclusters/status, tikvclusters/finalizers, pdgroups/status, pdgroups/finalizers, tikvgroups/status, tikvgroups/finalizers, pdmembers/status, pdmembers/finalizers, tikvstores/status, tikvstores/finalizers, tikvbackups/status, tikvbackups/finalizers, tikvbackupschedules/status, tikvbackupschedules/finalizers, tikvtenants/status, tikvtenants/finalizers]
     verbs: [get, update, patch]
   - apiGroups: [""]
     resources: [pods, configmaps, services, persistentvolumeclaims]
@@ -107,7 +107,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [tikv.org]
-    resources: [tikvclusters, tikvclusters/scale, pdgroups, pdgroups/scale, tikvgroups, tikvgroups/scale, pdmembers, pdmembers/scale, tikvstores, tikvstores/scale, tikvbackups, tikvbackups/scale, tikvbackupschedules, tikvbackupschedules/scale, tikvclusters/status]
+    resources: [tikvclusters, tikvclusters/scale, pdgroups, pdgroups/scale, tikvgroups, tikvgroups/scale, pdmembers, pdmembers/scale, tikvstores, tikvstores/scale, tikvbackups, tikvbackups/scale, tikvbackupschedules, tikvbackupschedules/scale, tikvtenants, tikvtenants/scale, tikvclusters/status]
     verbs: ["get","list","watch","create","update","patch","delete"]
 ---
 # Source: tikv-operator/templates/rbac.yaml
@@ -126,7 +126,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [tikv.org]
-    resources: [tikvclusters, tikvclusters/scale, pdgroups, pdgroups/scale, tikvgroups, tikvgroups/scale, pdmembers, pdmembers/scale, tikvstores, tikvstores/scale, tikvbackups, tikvbackups/scale, tikvbackupschedules, tikvbackupschedules/scale, tikvclusters/status]
+    resources: [tikvclusters, tikvclusters/scale, pdgroups, pdgroups/scale, tikvgroups, tikvgroups/scale, pdmembers, pdmembers/scale, tikvstores, tikvstores/scale, tikvbackups, tikvbackups/scale, tikvbackupschedules, tikvbackupschedules/scale, tikvtenants, tikvtenants/scale, tikvclusters/status]
     verbs: ["get","list","watch"]
 ---
 # Source: tikv-operator/templates/rbac.yaml

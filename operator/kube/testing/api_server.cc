@@ -31,7 +31,7 @@ const Resource* ByPlural(std::string_view api_version, std::string_view plural) 
        {&kEvents, &kLeases, &api::kTikvClusters, &api::kPDGroups, &api::kTiKVGroups,
         &api::kPDMembers, &api::kTikvStores, &api::kTikvBackups, &api::kTikvBackupSchedules,
         &api::kPods, &api::kClaims, &api::kConfigMaps, &api::kServices, &api::kSecrets,
-        &api::kNodes, &api::kDisruptionBudgets}) {
+        &api::kNodes, &api::kDisruptionBudgets, &api::kTikvTenants}) {
     if (resource->plural == plural && resource->api_version == api_version) return resource;
   }
   return nullptr;

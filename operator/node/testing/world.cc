@@ -53,11 +53,12 @@ void SetCondition(Json* object, const char* type, bool yes, tikv::Clock* clock) 
 
 struct World::PdDoor final : PdPort {
   explicit PdDoor(World* w) : world(w) {}
-  absl::StatusOr<pdapi::Picture> Look(const std::string& address, bool with_rules) override {
+  absl::StatusOr<pdapi::Picture> Look(const std::string& address, pdapi::Extras extras) override {
     ++world->pd_looks_;
     const absl::Time now = Now(world->cluster_.clock());
-    std::optional<pdapi::Picture> picture = world->pd_.Look(now, with_rules);
+    std::optional<pdapi::Picture> picture = world->pd_.Look(now, extras.rules);
     if (!picture) return tikv::Unavailable("connection refused");
+    if (!extras.keyspaces) picture->keyspaces.reset();
     if (world->still_) {
       // "basic-pd.NAMESPACE.svc:2379"
       const std::vector<std::string> parts = absl::StrSplit(address, '.');

@@ -200,6 +200,22 @@ bool FakePd::Do(const pdapi::Call& call) {
   if (const auto* c = std::get_if<pdapi::SetGcLifetime>(&call)) gc_lifetime_ = c->lifetime;
   if (const auto* c = std::get_if<pdapi::SetRules>(&call)) rules[c->bundle.group] = c->bundle;
   if (const auto* c = std::get_if<pdapi::DeleteRules>(&call)) rules.erase(c->group);
+  return ChangeAccess(call);
+}
+
+bool FakePd::ChangeAccess(const pdapi::Call& call) {
+  if (const auto* c = std::get_if<pdapi::SetAccessMode>(&call)) access.mode = c->mode;
+  if (const auto* c = std::get_if<pdapi::SetGrant>(&call)) {
+    if (refuses_grants) return false;
+    access.grants[c->name].grant = c->grant;
+  }
+  if (const auto* c = std::get_if<pdapi::RevokeGrant>(&call)) access.grants.erase(c->name);
+  if (const auto* c = std::get_if<pdapi::CreateKeyspace>(&call))
+    return keyspaces.emplace(c->name, pdapi::Keyspace{static_cast<int64_t>(++last_id_)}).second;
+  if (const auto* c = std::get_if<pdapi::DeleteKeyspace>(&call)) {
+    keyspaces.at(c->name).enabled = false;
+    keyspaces.at(c->name).deleted = true;
+  }
   return true;
 }
 
@@ -223,6 +239,9 @@ std::optional<pdapi::Picture> FakePd::Look(absl::Time now, bool with_rules) cons
   out.format_about_to_rise = format_about_to_rise;
   out.gc_lifetime = gc_lifetime_;
   out.placement = placement;
+  out.access = access;
+  for (auto& [name, grant] : out.access->grants) grant.ready = !access.stores_behind;
+  out.keyspaces = keyspaces;
   if (with_rules && placement) {
     out.rules.emplace();
     for (const auto& [group, bundle] : rules) out.rules->push_back(bundle);

@@ -44,6 +44,9 @@ class FakePd {
   std::map<std::string, pdapi::RuleBundle> rules = {
       {"pd", {.group = "pd", .rules = {{.group = "pd", .id = "default"}}}}};
   std::optional<pdapi::PlacementStatus> placement;  // Unset: a PD without placement rules.
+  pdapi::AccessTable access;
+  std::map<std::string, pdapi::Keyspace> keyspaces;
+  bool refuses_grants = false;
 
  private:
   struct Member {
@@ -60,6 +63,7 @@ class FakePd {
   void Found(const Process& process, const std::string& founders);
   void RunStore(const Process& process, absl::Time now);
   bool RegionsHaveQuorum() const;
+  bool ChangeAccess(const pdapi::Call& call);
   void MoveRegions();
   void MoveLeaders();
   Store* Find(uint64_t id);

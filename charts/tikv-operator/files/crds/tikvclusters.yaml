@@ -27,6 +27,7 @@ spec:
         - {name: Waiting, type: string, jsonPath: '.status.currentStep.waitingFor', priority: 1}
         - {name: Address, type: string, jsonPath: '.status.pdAddress', priority: 1}
         - {name: TiDB, type: string, jsonPath: '.status.tidb.shown', priority: 1}
+        - {name: Access, type: string, jsonPath: '.status.access.mode', priority: 1}
         - {name: Standby, type: string, jsonPath: '.status.standby.phase', priority: 1}
         - {name: Lag, type: integer, jsonPath: '.status.standby.lagSeconds', priority: 1}
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
@@ -44,6 +45,10 @@ spec:
                 has(oldSelf.status) && has(oldSelf.status.conditions) &&
                 oldSelf.status.conditions.exists(c, c.type == 'Ready' && has(c.reason) && c.reason == 'Stopped'))
               message: 'TLS cannot be enabled or disabled while pods run: set spec.stopped, and wait until they are gone'
+            - rule: >-
+                has(self.spec.tls) || !has(oldSelf.spec.tls) ||
+                !(oldSelf.?status.?access.?mode.hasValue() || oldSelf.?status.?access.?pending.hasValue())
+              message: 'without TLS the cluster would refuse everybody: first set spec.access.mode to Disabled while it runs'
             - rule: oldSelf.hasValue() || self.metadata.name.matches('^[a-z][-a-z0-9]*$')
               optionalOldSelf: true
               message: the name must start with a letter and have no dots, because services are named after it
@@ -59,6 +64,7 @@ spec:
               required: [version]
               x-kubernetes-validations:
                 - {rule: '!has(self.bootstrap) || has(oldSelf.bootstrap)', message: only a new cluster can be restored from a backup or become a standby}
+                - {rule: "!has(self.access) || self.access.mode == 'Disabled' || has(self.tls)", message: access control needs tls}
                 - rule: >-
                     !has(self.externalAccess) || has(self.tls) || self.externalAccess.serviceType == 'ClusterIP' ||
                     has(self.externalAccess.sourceRanges) || has(self.externalAccess.annotations)
@@ -246,6 +252,7 @@ spec:
                         backup: {type: string, minLength: 1, maxLength: 128, description: "A backup's name in the storage (status.name of its TikvBackup). By default the latest."}
                         time: {type: string, minLength: 1, maxLength: 64, description: 'The time to restore, such as 2026-01-02T15:04:05Z.'}
                         clusterID: {type: string, pattern: '^[0-9]{1,20}$', description: 'The cluster that was backed up, if the storage has several.'}
+                        withoutAccessControl: {type: boolean, description: "Leaves out the backup's grants and access mode, as a cluster without TLS must."}
                     standby:
                       description: The continuous backup to follow. The cluster serves reads, and refuses writes until it is promoted. Needs version 0.2.0.
                       type: object
@@ -264,6 +271,7 @@ spec:
                         rateLimit: *storageRateLimit
                         podTemplate: *storagePodTemplate
                         clusterID: {type: string, pattern: '^[0-9]{1,20}$', description: 'The primary, if the storage has backups of several clusters.'}
+                        withoutAccessControl: {type: boolean, description: "Leaves out the backup's grants and access mode, as a cluster without TLS must."}
                         promote: {type: boolean, description: "Ends the primary's backups in the storage, applies the rest and accepts writes. Removing the field undoes nothing."}
                         detach: {type: boolean, description: "Makes the promotion leave the storage and the primary's backups alone, for a drill or a lost bucket."}
                 failover:
@@ -300,6 +308,17 @@ spec:
                       description: 'Lifetime of the operator''s CA for this cluster. Default: 87600h (10 years).'
                       type: string
                       pattern: '^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$'
+                access:
+                  description: Access control, which TikvTenants need. If unset, the operator changes neither the mode nor roles.
+                  type: object
+                  required: [mode]
+                  properties:
+                    mode: {type: string, enum: [Disabled, Log, Enforce], description: 'Log only records what Enforce would refuse. It changes without a restart.'}
+                    roles:
+                      description: 'Roles by common name. The issued certificates client, client-<name> and tidb default to Admin.'
+                      type: object
+                      maxProperties: 256
+                      additionalProperties: {type: string, enum: [Admin, Monitor, None]}
                 clusterDomain:
                   description: DNS domain of the Kubernetes cluster, such as cluster.local. If set, instances advertise fully qualified names.
                   type: string
@@ -486,6 +505,13 @@ spec:
                 guardedSecrets: {type: array, items: {type: string}, description: Secrets that the operator's chart keeps from being deleted.}
                 fieldsRecorded: {type: boolean, description: Tells the operator that no older CRD has erased fields since it last looked.}
                 gcLifetime: {type: string, description: The GC lifetime that the operator maintains in PD.}
+                access:
+                  description: State of access control.
+                  type: object
+                  properties:
+                    mode: {type: string, description: 'Log or Enforce, as PD last reported it. Unset while it is disabled.'}
+                    pending: {type: boolean, description: Set until the stores have confirmed the mode.}
+                    roles: {type: object, additionalProperties: {type: string}, description: The roles that the operator maintains in PD.}
                 restore:
                   description: State of spec.bootstrap.restore.
                   type: object
