@@ -2,6 +2,7 @@
 #include "pd/core/resource_controller.h"
 #include "pd/meta/meta_store.h"
 #include "pd/meta/mvcc/range.h"
+#include "pd/resource/group_records.h"
 #include "pd/service/grpc/pd_service.h"
 #include "proto/meta_storagepb.pb.h"
 
@@ -49,7 +50,7 @@ absl::StatusOr<MetaWatch> WatchRange(Cluster* cluster, const meta_storagepb::Wat
                                      const rpc::ServerStream& stream) {
   RETURN_IF_ERROR(CheckCluster(cluster, request.header()));
   meta::WatchOptions options;
-  options.range = {request.key(), request.range_end()};
+  options.range = NarrowToKeyspace({request.key(), request.range_end()});
   options.start_revision = request.start_revision();
   options.prev_kv = request.prev_kv();
   return cluster->host().meta->Watch(std::move(options),
@@ -82,7 +83,7 @@ void ReadRange(Cluster* cluster, const meta_storagepb::GetRequest& request,
   meta::RangeOptions options;
   options.revision = request.revision();
   options.limit = request.limit();
-  cluster->host().meta->Range({request.key(), request.range_end()}, options,
+  cluster->host().meta->Range(NarrowToKeyspace({request.key(), request.range_end()}), options,
                               [id = cluster->cluster_id(), responder = std::move(responder)](
                                   absl::StatusOr<meta::RangeResult> result) mutable {
                                 if (!result.ok()) return responder.Fail(result.status());

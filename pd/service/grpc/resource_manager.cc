@@ -1,158 +1,169 @@
+#include <atomic>
+#include <memory>
+#include <utility>
+
 #include "lib/base/status.h"
-#include "pd/meta/meta_store.h"
+#include "pd/resource/active_groups.h"
+#include "pd/resource/groups.h"
 #include "pd/service/grpc/pd_service.h"
+#include "pd/service/grpc/stream_backlog.h"
 #include "proto/resource_manager.pb.h"
 
 namespace tikv::pd {
 namespace {
 
-constexpr char kResourceManagerPath[] = "/resource_manager.ResourceManager/";
-// Where TiKV and TiDB read the groups, too.
-constexpr char kSettings[] = "resource_group/settings/";
-constexpr size_t kMaxNameBytes = 256;
+namespace rm = resource_manager;
 
-resource_manager::ResourceGroup DefaultGroup() {
-  resource_manager::ResourceGroup g;
-  g.set_name("default");
-  g.set_mode(resource_manager::RUMode);
-  g.set_priority(8);
-  auto* settings = g.mutable_r_u_settings()->mutable_r_u()->mutable_settings();
-  settings->set_fill_rate((uint64_t{1} << 31) - 1);
-  settings->set_burst_limit(-1);
-  return g;
+// The original gives these errors no code.
+absl::Status GroupError(const absl::Status& s) {
+  return absl::IsNotFound(s) || absl::IsInvalidArgument(s) ? Unknown("{}", Message(s)) : s;
 }
 
-absl::Status NoSuchGroup(const std::string& name) {
-  return Unknown("resource group not found, the group {} does not exist", name);
+void GetGroup(Cluster* cluster, const rm::GetResourceGroupRequest& request,
+              rpc::Responder<rm::GetResourceGroupResponse> responder) {
+  const auto groups = OpenResourceGroups(cluster, GroupKeyspace(request));
+  if (!groups.ok()) return responder.Fail(groups.status());
+  auto group = groups->records.Get(request.resource_group_name());
+  if (!group.ok()) return responder.Fail(GroupError(group.status()));
+  rm::GetResourceGroupResponse response;
+  *response.mutable_group() = *std::move(group);
+  responder.Reply(response);
 }
 
-using Groups = absl::StatusOr<std::vector<resource_manager::ResourceGroup>>;
-
-// The stored groups within `range`, and the default one unless it has been changed.
-void Load(Cluster* cluster, meta::KeyRange range, Callback<Groups> done) {
-  cluster->host().meta->Range(
-      std::move(range), {}, [done = std::move(done)](absl::StatusOr<meta::RangeResult> r) mutable {
-        if (!r.ok()) return std::move(done)(r.status());
-        std::vector<resource_manager::ResourceGroup> groups;
-        for (const auto& kv : r->kvs) {
-          resource_manager::ResourceGroup g;
-          if (g.ParseFromString(kv.value)) groups.push_back(std::move(g));
-        }
-        std::move(done)(std::move(groups));
-      });
-}
-
-void GetGroup(Cluster* cluster, const resource_manager::GetResourceGroupRequest& request,
-              rpc::Responder<resource_manager::GetResourceGroupResponse> responder) {
-  const std::string& name = request.resource_group_name();
-  Load(cluster, meta::KeyRange::Single(kSettings + name),
-       [name, responder = std::move(responder)](Groups groups) mutable {
-         if (!groups.ok()) return responder.Fail(groups.status());
-         if (groups->empty() && name == "default") groups->push_back(DefaultGroup());
-         if (groups->empty()) return responder.Fail(NoSuchGroup(name));
-         resource_manager::GetResourceGroupResponse r;
-         *r.mutable_group() = groups->front();
-         responder.Reply(r);
-       });
-}
-
-void ListGroups(Cluster* cluster, const resource_manager::ListResourceGroupsRequest&,
-                rpc::Responder<resource_manager::ListResourceGroupsResponse> responder) {
-  Load(cluster, meta::KeyRange::Prefix(kSettings),
-       [responder = std::move(responder)](Groups groups) mutable {
-         if (!groups.ok()) return responder.Fail(groups.status());
-         resource_manager::ListResourceGroupsResponse r;
-         bool has_default = false;
-         for (auto& g : *groups) {
-           has_default |= g.name() == "default";
-           *r.add_groups() = std::move(g);
-         }
-         if (!has_default) *r.add_groups() = DefaultGroup();
-         responder.Reply(r);
-       });
+void ListGroups(Cluster* cluster, const rm::ListResourceGroupsRequest& request,
+                rpc::Responder<rm::ListResourceGroupsResponse> responder) {
+  const auto groups = OpenResourceGroups(cluster, GroupKeyspace(request));
+  if (!groups.ok()) return responder.Fail(groups.status());
+  auto list = groups->records.List();
+  if (!list.ok()) return responder.Fail(list.status());
+  rm::ListResourceGroupsResponse response;
+  for (ResourceGroup& group : *list) *response.add_groups() = std::move(group);
+  responder.Reply(response);
 }
 
 template <class Response>
-void Commit(Cluster* cluster, meta::Op op, rpc::Responder<Response> responder) {
-  cluster->host().meta->Commit(
-      {.then = {std::move(op)}},
-      [responder = std::move(responder)](absl::StatusOr<meta::TxnResult> result) mutable {
-        if (!result.ok()) return responder.Fail(result.status());
-        Response r;
-        r.set_body("Success!");
-        responder.Reply(r);
-      });
+Callback<absl::Status> AnswerGroupChange(rpc::Responder<Response> responder) {
+  return [responder = std::move(responder)](absl::Status s) mutable {
+    if (!s.ok()) return responder.Fail(absl::IsNotFound(s) ? s : GroupError(s));
+    Response response;
+    response.set_body("Success!");
+    responder.Reply(response);
+  };
 }
 
-absl::Status CheckGroup(const resource_manager::ResourceGroup& g) {
-  if (g.name().empty() || g.name().size() > kMaxNameBytes ||
-      g.name().find('/') != std::string::npos) {
-    return Unknown("invalid group name, the length should be in [1,32]");
+void PutGroup(Cluster* cluster, const rm::PutResourceGroupRequest& request,
+              rpc::Responder<rm::PutResourceGroupResponse> responder) {
+  PutResourceGroup(cluster, request.group(), AnswerGroupChange(std::move(responder)));
+}
+
+void DeleteGroup(Cluster* cluster, const rm::DeleteResourceGroupRequest& request,
+                 rpc::Responder<rm::DeleteResourceGroupResponse> responder) {
+  DeleteResourceGroup(cluster, GroupKeyspace(request), request.resource_group_name(),
+                      AnswerGroupChange(std::move(responder)));
+}
+
+// Handler runs kHandler on the host's pool, whose queue is short: tenants make these calls too.
+template <auto kHandler>
+struct OnHostPool;
+
+template <class Request, class Response,
+          void (*kHandler)(Cluster*, const Request&, rpc::Responder<Response>)>
+struct OnHostPool<kHandler> {
+  static void Handler(Cluster* cluster, const Request& request,
+                      rpc::Responder<Response> responder) {
+    constexpr size_t kMaxRequestBytes = 16 << 10;
+    if (request.ByteSizeLong() > kMaxRequestBytes) {
+      return responder.Fail(InvalidArgument("the request exceeds {} bytes", kMaxRequestBytes));
+    }
+    const auto shared = std::make_shared<rpc::Responder<Response>>(std::move(responder));
+    if (!cluster->host().pool->TryPost(
+            [cluster, request, shared] { kHandler(cluster, request, std::move(*shared)); })) {
+      shared->Fail(ResourceExhausted("PD is too busy"));
+    }
   }
-  if (g.priority() > 16) return Unknown("invalid group priority, the value should be in [0,16]");
-  return absl::OkStatus();
+};
+
+absl::StatusOr<rm::TokenBucketResponse> GrantGroupTokens(Cluster* cluster, ActiveGroups* active,
+                                                         ActiveGroups::Caller caller,
+                                                         const rm::TokenBucketRequest& request) {
+  ASSIGN_OR_RETURN(const KeyspaceGroups groups,
+                   OpenResourceGroups(cluster, GroupKeyspace(request)));
+  ASSIGN_OR_RETURN(const ResourceGroup group, groups.records.Get(request.resource_group_name()));
+  caller.keyspace_name = groups.keyspace_name;
+  return active->Acquire(caller, group, request);
 }
 
-// Adding, modifying and deleting succeed whether or not the group exists.  So a client can repeat
-// a call, and TiDB can repair a group that is in its schema but not in a recovered PD.
-void PutGroup(Cluster* cluster, const resource_manager::PutResourceGroupRequest& request,
-              rpc::Responder<resource_manager::PutResourceGroupResponse> responder) {
-  const resource_manager::ResourceGroup& group = request.group();
-  if (absl::Status s = CheckGroup(group); !s.ok()) return responder.Fail(s);
-  Commit(cluster, meta::Op::Put(kSettings + group.name(), group.SerializeAsString()),
-         std::move(responder));
-}
-
-void DeleteGroup(Cluster* cluster, const resource_manager::DeleteResourceGroupRequest& request,
-                 rpc::Responder<resource_manager::DeleteResourceGroupResponse> responder) {
-  if (request.resource_group_name() == "default") {
-    return responder.Fail(
-        Unknown("[PD:resourcemanager:ErrDeleteReservedGroup]cannot delete reserved group"));
+void GrantTokens(Cluster* cluster, ActiveGroups* active, const rm::TokenBucketsRequest& request,
+                 const rpc::ServerStream& stream) {
+  // Bounds the time on the executor.  A client asks again for the groups that got no answer.
+  constexpr int kMaxGroupsPerReply = 1024;
+  const ActiveGroups::Caller caller{.client = request.client_unique_id(),
+                                    .period_ms = request.target_request_period_ms(),
+                                    .term = cluster->host().meta->leader_term()};
+  rm::TokenBucketsResponse response;
+  for (const rm::TokenBucketRequest& one : request.requests()) {
+    auto grant = GrantGroupTokens(cluster, active, caller, one);
+    if (absl::IsNotFound(grant.status())) grant = GrantWithoutLimit(one);
+    if (!grant.ok()) return stream.Finish(grant.status());
+    *response.add_responses() = *std::move(grant);
+    if (response.responses_size() == kMaxGroupsPerReply) break;
   }
-  Commit(cluster, meta::Op::Delete(kSettings + request.resource_group_name()),
-         std::move(responder));
+  stream.SendFramed(rpc::SerializeFramed(response));
 }
 
-// Grants what is asked for: nothing is throttled here.  Stays open, as TiKV demands.
+// Answers in order, on the cluster's executor.  Ends if it is asked after leadership was lost.
 class TokenStream : public rpc::StreamHandler {
  public:
-  explicit TokenStream(rpc::ServerStream stream) : stream_(std::move(stream)) {}
+  // `fallback_id` stands for a client that sends no id.
+  TokenStream(Cluster* cluster, std::shared_ptr<ActiveGroups> active, uint64_t fallback_id,
+              const rpc::ServerStream& stream)
+      : cluster_(cluster),
+        active_(std::move(active)),
+        fallback_id_(fallback_id),
+        stream_(stream),
+        backlog_(std::make_shared<StreamBacklog>(cluster->host().executor, [stream](bool pause) {
+          pause ? stream.Pause() : stream.Resume();
+        })) {}
 
   void OnMessage(std::string_view bytes) override {
-    resource_manager::TokenBucketsRequest request;
-    absl::Status s = rpc::ParseMessage(
-        bytes, std::string(kResourceManagerPath) + "AcquireTokenBuckets", &request);
+    rm::TokenBucketsRequest request;
+    const absl::Status s = rpc::ParseMessage(bytes, stream_.context().path(), &request);
     if (!s.ok()) return stream_.Finish(s);
-    resource_manager::TokenBucketsResponse r;
-    for (const auto& ask : request.requests()) {
-      auto* grant = r.add_responses();
-      grant->set_resource_group_name(ask.resource_group_name());
-      for (const auto& item : ask.ru_items().request_r_u()) {
-        auto* tokens = grant->add_granted_r_u_tokens();
-        tokens->set_type(item.type());
-        tokens->mutable_granted_tokens()->set_tokens(item.value());
-        tokens->mutable_granted_tokens()->mutable_settings()->set_burst_limit(-1);
-      }
-    }
-    stream_.SendFramed(rpc::SerializeFramed(r));
+    if (request.client_unique_id() == 0) request.set_client_unique_id(fallback_id_);
+    backlog_->Push(sizeof(request) + bytes.size(),
+                   [cluster = cluster_, active = active_, request = std::move(request),
+                    stream = stream_] { GrantTokens(cluster, active.get(), request, stream); });
   }
-  void OnHalfClose() override { stream_.Finish(absl::OkStatus()); }
+  void OnHalfClose() override {
+    backlog_->Push(0, [stream = stream_] { stream.Finish(absl::OkStatus()); });
+  }
 
  private:
-  rpc::ServerStream stream_;
+  Cluster* const cluster_;
+  const std::shared_ptr<ActiveGroups> active_;
+  const uint64_t fallback_id_;
+  const rpc::ServerStream stream_;
+  const std::shared_ptr<StreamBacklog> backlog_;
 };
 
 }  // namespace
 
 void PdService::RegisterResourceManager() {
-  const std::string path = kResourceManagerPath;
-  LeaderUnary(path + "ListResourceGroups", ListGroups);
-  LeaderUnary(path + "GetResourceGroup", GetGroup);
-  LeaderUnary(path + "AddResourceGroup", PutGroup);
-  LeaderUnary(path + "ModifyResourceGroup", PutGroup);
-  LeaderUnary(path + "DeleteResourceGroup", DeleteGroup);
+  const std::string path = "/resource_manager.ResourceManager/";
+  LeaderUnary(path + "ListResourceGroups", OnHostPool<ListGroups>::Handler);
+  LeaderUnary(path + "GetResourceGroup", OnHostPool<GetGroup>::Handler);
+  LeaderUnary(path + "AddResourceGroup", OnHostPool<PutGroup>::Handler);
+  LeaderUnary(path + "ModifyResourceGroup", OnHostPool<PutGroup>::Handler);
+  LeaderUnary(path + "DeleteResourceGroup", OnHostPool<DeleteGroup>::Handler);
+
+  const auto active = std::make_shared<ActiveGroups>(cluster_->host().clock);
+  cluster_->host().metrics->AddCollector([active](metrics::Samples* out) { active->Collect(out); });
+  // Counts down, away from TiDB's server ids.
+  const auto fallback_id = std::make_shared<std::atomic<uint64_t>>(UINT64_MAX);
   Stream(path + "AcquireTokenBuckets", kLeader,
-         [](rpc::ServerStream s) { return std::make_unique<TokenStream>(std::move(s)); });
+         [this, active, fallback_id](const rpc::ServerStream& stream) {
+           return std::make_unique<TokenStream>(cluster_, active, --*fallback_id, stream);
+         });
 }
 
 }  // namespace tikv::pd
