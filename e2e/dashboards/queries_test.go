@@ -47,7 +47,7 @@ func TestQueries(t *testing.T) {
 		return slices.Contains([]string{"operator.json", "transactions.json"}, filepath.Base(file)) // These have their own tests.
 	})
 	pending := slices.DeleteFunc(append(panelQueries(t, files, "test"), alertQueries(t, p)...), func(q query) bool {
-		return leftToOutages.MatchString(q.text)
+		return leftToOutages.MatchString(q.text) || aboutTenants(q)
 	})
 	t.Logf("%d queries", len(pending))
 	administered := make(chan struct{})

@@ -30,6 +30,7 @@ func TestRunbooks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	addTenant(t, c)
 	defer load(t, c)()
 	states, err := c.StoreStates()
 	if err != nil {
@@ -48,7 +49,7 @@ func TestRunbooks(t *testing.T) {
 	store := c.Stores[slices.IndexFunc(c.Stores, func(p *cluster.Process) bool { return states[p.Addrs[0]].ID == holder })]
 	id := fmt.Sprint(holder)
 	env := append(os.Environ(), "PATH="+programs+":"+os.Getenv("PATH"),
-		"PD="+c.PDs[0].Addrs[0], "STORE="+store.Addrs[1], "ID="+id)
+		"PD="+c.PDs[0].Addrs[0], "STORE="+store.Addrs[1], "ID="+id, "TENANT="+tenantName)
 	for _, page := range glob(t, "../docs/runbooks/*.md") {
 		t.Run(strings.TrimSuffix(filepath.Base(page), ".md"), func(t *testing.T) {
 			look, do, _ := strings.Cut(read(t, []string{page}), "\n## Do\n")

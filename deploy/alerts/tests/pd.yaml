@@ -185,3 +185,21 @@ tests:
             exp_annotations:
               summary: 'The standby is 10m 0s behind.'
               runbook_url: docs/runbooks/TikvStandbyBehind.md
+  - name: TikvTenantNearQuota
+    interval: 1m
+    input_series:
+      - {series: 'pd_tenant_storage_bytes{tidb_cluster="a", tenant="shop"}', values: 50x4 95x15}
+      - {series: 'pd_tenant_storage_quota_bytes{tidb_cluster="a", tenant="shop"}', values: 100x20}
+      - {series: 'pd_tenant_storage_bytes{tidb_cluster="a", tenant="unlimited"}', values: 95x20}
+      - {series: 'pd_tenant_storage_quota_bytes{tidb_cluster="a", tenant="unlimited"}', values: 0x20}
+      - {series: 'pd_tenant_storage_bytes{tidb_cluster="b", tenant="shop"}', values: 95x20}
+      - {series: 'pd_tenant_storage_quota_bytes{tidb_cluster="b", tenant="shop"}', values: 200x20}
+    alert_rule_test:
+      - {alertname: TikvTenantNearQuota, eval_time: 8m}
+      - alertname: TikvTenantNearQuota
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, tidb_cluster: a, tenant: shop}
+            exp_annotations:
+              summary: 'Tenant shop uses 95% of its storage quota.'
+              runbook_url: docs/runbooks/TikvTenantNearQuota.md

@@ -84,3 +84,10 @@ groups:
         annotations:
           summary: 'The standby is {{ humanizeDuration $value }} behind.'
           runbook_url: docs/runbooks/TikvStandbyBehind.md
+      - alert: TikvTenantNearQuota
+        expr: max by (tidb_cluster, tenant) (pd_tenant_storage_bytes / (pd_tenant_storage_quota_bytes > 0)) > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Tenant {{ $labels.tenant }} uses {{ humanizePercentage $value }} of its storage quota.'
+          runbook_url: docs/runbooks/TikvTenantNearQuota.md
