@@ -65,13 +65,27 @@ func (w *workload) run(t *testing.T, language string, p program, modes ...string
 	for _, mode := range modes {
 		t.Run(language+"/"+mode, func(t *testing.T) {
 			t.Parallel()
-			prefix := language + "/" + mode + "/"
-			// client-java scans to the end of a region, where it would meet other programs' locks.
-			w.split(t, prefix+"~")
-			w.runWithSplits(t, p, mode, prefix)
-			w.checkOutcome(t, prefix)
+			w.runMode(t, language, p, mode)
 		})
 	}
+}
+
+// runInTurn adds one parallel subtest for all the modes.
+func (w *workload) runInTurn(t *testing.T, language string, p program, modes ...string) {
+	t.Run(language, func(t *testing.T) {
+		t.Parallel()
+		for _, mode := range modes {
+			t.Run(mode, func(t *testing.T) { w.runMode(t, language, p, mode) })
+		}
+	})
+}
+
+func (w *workload) runMode(t *testing.T, language string, p program, mode string) {
+	prefix := language + "/" + mode + "/"
+	// client-java scans to the end of a region, where it would meet other programs' locks.
+	w.split(t, prefix+"~")
+	w.runWithSplits(t, p, mode, prefix)
+	w.checkOutcome(t, prefix)
 }
 
 func (w *workload) split(t *testing.T, key string) {

@@ -40,6 +40,8 @@ var (
 	servers = []string{"tikv-server", "pd-server", "tikv-ctl", "tikv_fault"}
 	clang   = []string{"clang", "libclang-rt-dev", "python3"}
 	words   = strings.Fields
+
+	tenantPaths = words("lib/access/ server/tenants/ server/service/ protocol/grants pd/")
 )
 
 func serversAnd(targets string) []string { return slices.Concat(servers, words(targets)) }
@@ -209,6 +211,10 @@ var processGroups = []Group{{
 		pd("ha", "-test.parallel=3"),
 	},
 }, {
+	Name: "tenants", About: "access control, keyspaces, rate limits and storage quotas", Minutes: 4, ColdMinutes: 1,
+	Paths: tenantPaths, Targets: servers,
+	Suites: []Suite{{Name: "tenants", Packages: "tenants", Args: bin + "-test.parallel=3", Load: Alone}},
+}, {
 	Name: "faults", About: "chaos, power cuts, damaged and full disks; some tests need root", Minutes: 6, ColdMinutes: 1,
 	Paths:   words("server/raftstore/ server/storage/ lib/raft lib/engine/ lib/env/ e2e/shim/ e2e/process/chaos/"),
 	Targets: serversAnd("check-list-append"), GoPrograms: words("process/chaos"),
@@ -266,10 +272,16 @@ var processGroups = []Group{{
 // withRust starts a command with Cargo on its PATH.
 const withRust = `eval "$("$ROOT/e2e/setup/toolchains" rust)" && `
 
+var clientPackages = words("curl default-jdk-headless maven python3 python3-pip python3-venv")
+
+func tenantClients(name, run string) Suite {
+	return Suite{Name: name, Packages: "interop", Run: run, Exec: withRust, Args: bin + `-go-bin="$GO_BIN" -test.parallel=16`, Load: Core}
+}
+
 var clientGroups = []Group{{
 	Name: "clients", About: "the Rust, Java and Python clients, their gRPC stacks, and the examples", Minutes: 5, ColdMinutes: 6,
 	Paths:   words("server/service/ server/storage/ lib/rpc/ client/package/ e2e/interop/ examples/ docs/develop/clients.md"),
-	Debian:  words("curl default-jdk-headless maven python3 python3-pip python3-venv"),
+	Debian:  clientPackages,
 	Targets: serversAnd("rpc-test-server"),
 	Prepare: []string{withRust + "cd e2e/interop && for client in rust java java-cdc python rpc/{rust,java,core}; do ./install $client || exit; done"},
 	Suites: []Suite{
@@ -301,6 +313,17 @@ var clientGroups = []Group{{
 		{Name: "driver_v1ttl", Cluster: withTTL, Command: `"$BIN/driver-test" v1ttl @PD`},
 		{Name: "driver_v2", Cluster: withAPIV2, Command: `"$BIN/driver-test" v2 @PD`},
 		{Name: "etcdctl", Cluster: "-stores 1", Command: "cd interop/etcdctl && ./run @PD"},
+	},
+}, {
+	Name: "tenant-clients", About: "the Go, Rust, Java and Python clients, JuiceFS and Milvus as tenants", Minutes: 4, ColdMinutes: 8,
+	Paths: tenantPaths, Debian: clientPackages, Targets: servers,
+	GoPrograms: words("interop/go-calls"), GoTests: words("conformance/kv/client conformance/kv/raw interop/juicefs"),
+	Prepare: []string{withRust + "cd e2e/interop && for client in rust java python milvus; do ./install $client || exit; done"},
+	Suites: []Suite{
+		tenantClients("tenants_txn", "TestTenantTransactions").with(Alone),
+		tenantClients("milvus", "TestMilvus"),
+		tenantClients("tenants_raw", "TestTenantRaw|TestTenantKeyspaces|TestTenantQuota").sharded(),
+		tenantClients("refusals", "TestRefusals"),
 	},
 }, {
 	Name: "tidb", About: "a first query through the TiDB at TIDB_SERVER=path", Minutes: 1, ColdMinutes: 1,

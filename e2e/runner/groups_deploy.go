@@ -43,6 +43,8 @@ var kubernetesGroups = []Group{
 	kubernetes("k8s-volumes", "restored, wiped and deleted volumes", 5, "Volumes", ""),
 	kubernetes("k8s-tls", "the user's certificates, and turning TLS on", 8, "Certificates TurningOnTLS", "operator/node/certificates"),
 	kubernetes("k8s-issuer", "issued certificates and their renewal", 8, "IssuedCertificates", "operator/node/certificates"),
+	kubernetes("k8s-tenants", "tenants, their certificates and their deletion", 6, "Tenants",
+		"docs/operate/tenants-kubernetes.md operator/reconcile/access operator/reconcile/tenant operator/spec/grants"),
 	kubernetes("k8s-objects", "deleting and editing what a cluster owns", 6, "OwnedObjects", "operator/reconcile/repair_metadata"),
 	kubernetes("k8s-secrets", "deleting and editing what a cluster names", 7, "NamedObjects OlderCRDs",
 		"operator/reconcile/dependencies operator/reconcile/lost_fields"),

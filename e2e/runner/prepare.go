@@ -164,8 +164,8 @@ func (r *Runner) presetEnvironment(name string) (env []string, err error) {
 
 // goBuilds returns the commands that compile each Go program and test binary once.
 func (r *Runner) goBuilds(g Group, suites []Suite) []string {
-	programs := slices.Clone(g.GoPrograms)
-	var packages, commands []string
+	programs, packages := slices.Clone(g.GoPrograms), slices.Clone(g.GoTests)
+	var commands []string
 	for _, s := range suites {
 		packages = append(packages, s.packages()...)
 		if s.Cluster != "" {

@@ -10,7 +10,7 @@ import (
 // Group is what `make test-NAME` runs: suites, and all that they need.
 //
 // Shell commands here and in Suite see $ROOT (the checkout), $OUT (the preset's build folder), $BIN (its
-// programs) and $GO_BIN (GoPrograms).
+// programs) and $GO_BIN (GoPrograms and GoTests).
 type Group struct {
 	Name, About string
 	// Long groups belong to `make test-long` instead of `make test-all` and CI.
@@ -26,6 +26,7 @@ type Group struct {
 	Preset     string   // CMake preset; default: $BUILD
 	Targets    []string // CMake targets
 	GoPrograms []string // main packages, relative to e2e
+	GoTests    []string // packages whose test binaries a suite starts by itself
 	Prepare    []string // shell commands that run after the build, in $ROOT
 
 	// Unit is a regular expression for the ctest entries to build and run.

@@ -9,8 +9,12 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log"
 	"maps"
 	"net/http"
+	"net/url"
+	"os"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -21,13 +25,30 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-var pd = flag.String("pd", "", "PD's client address")
+var (
+	pd         = flag.String("pd", "", "PD's client address")
+	prefix     = flag.String("prefix", "", "start of each volume's name")
+	minRegions = flag.Int("regions", 8, "wait for this many regions; a tenant may not count them, and needs 0")
+)
 
 const (
 	clientCount    = 4
 	workerCount    = 32
 	filesPerWorker = 80
 )
+
+func TestMain(m *testing.M) {
+	calls := flag.Bool("calls", false, "answer commands on standard input instead of running the test")
+	if flag.Parse(); *pd == "" {
+		log.Fatal("-pd is required")
+	}
+	utils.SetLogLevel(logrus.ErrorLevel)
+	if *calls {
+		answerCalls()
+		return
+	}
+	os.Exit(m.Run())
+}
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -36,11 +57,15 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// connect returns a client with connections and caches of its own.
+// connect returns a client with connections and caches of its own. The environment may have TIKV_TLS=CA,CERT,KEY.
 func connect(volume string) meta.Meta {
 	conf := meta.DefaultConf()
 	conf.NoBGJob = true
-	m := meta.NewClient("tikv://"+*pd+"/"+volume, conf)
+	address := "tikv://" + *pd + "/" + *prefix + volume
+	if files := strings.Split(os.Getenv("TIKV_TLS"), ","); len(files) == 3 {
+		address += "?" + url.Values{"ca": {files[0]}, "cert": {files[1]}, "key": {files[2]}}.Encode()
+	}
+	m := meta.NewClient(address, conf)
 	// There is no object store to delete data from.
 	m.OnMsg(meta.DeleteSlice, func(...any) error { return nil })
 	return m
@@ -57,10 +82,6 @@ func mount(t *testing.T, volume string) meta.Meta {
 }
 
 func TestJuiceFS(t *testing.T) {
-	if *pd == "" {
-		t.Fatal("-pd is required")
-	}
-	utils.SetLogLevel(logrus.ErrorLevel)
 	must(t, connect("volume").Init(&meta.Format{Name: "volume", BlockSize: 4096, DirStats: true}, false))
 	var clients []meta.Meta
 	for range clientCount {
@@ -80,7 +101,7 @@ func TestJuiceFS(t *testing.T) {
 	step("populate", func(t *testing.T) {
 		populate(t, clients, model)
 		raceToCreate(t, clients, model)
-		awaitRegions(t, 8)
+		awaitRegions(t, *minRegions)
 		requireTree(t, mount(t, "volume"), model)
 	})
 	step("dump and load JSON", func(t *testing.T) {
@@ -95,6 +116,11 @@ func TestJuiceFS(t *testing.T) {
 		}
 		must(t, first.err)
 		requireTree(t, mount(t, "volume"), model)
+	})
+	// As in `juicefs gc --delete`. It starts with the cluster's GC, and goes on if that is refused.
+	step("collect garbage", func(t *testing.T) {
+		errno := clients[3].ListSlices(meta.Background(), map[meta.Ino][]meta.Slice{}, false, true, nil)
+		must(t, failure(errno, "list slices", "/"))
 	})
 	step("dump and load binary", func(t *testing.T) {
 		var dump bytes.Buffer

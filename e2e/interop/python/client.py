@@ -1,12 +1,14 @@
 """The Python client, unmodified, against a cluster; ../clients_test.go runs it.
 
-client.py raw PD_ADDRESS v1
+client.py raw|raw-prefix|raw-too-large|raw-calls|txn-calls PD_ADDRESS v1
 client.py transactions PD_ADDRESS v1 optimistic|pessimistic PREFIX
 """
 
 import os
 import sys
 import traceback
+from collections.abc import Callable
+from functools import partial
 
 from tikv_client import RawClient, Transaction, TransactionClient
 
@@ -21,7 +23,7 @@ def expect(what: str, got: object, want: object) -> None:
         raise AssertionError(f"{what}: got {got!r}, want {want!r}")
 
 
-def raw(client: RawClient) -> None:
+def raw_prefix(client: RawClient) -> None:
     pairs = [(b"python/%03d" % n, b"value %d" % n) for n in range(300)]
     keys = [key for key, _ in pairs]
     client.batch_put(dict(pairs))
@@ -32,10 +34,59 @@ def raw(client: RawClient) -> None:
     client.delete_range(keys[2], keys[299])
     expect("after range delete", client.scan(b"python/", b"python0", 1000), [pairs[1], pairs[299]])
 
+
+def raw(client: RawClient) -> None:
+    raw_prefix(client)
     keys = [b"y1", b"y2", b"z1", b"\xff\xff"]
     client.batch_put(dict.fromkeys(keys, b"python"))
     client.delete_range(keys[1])
     expect("after range delete without an end", client.batch_get(keys), [(b"y1", b"python")])
+
+
+def raw_too_large(client: RawClient) -> None:
+    keys = [b"large/%02d" % n for n in range(45)]
+    for key in keys:
+        client.put(key, bytes(1_000_000))
+    for read in (partial(client.scan, b"large/", b"large0", 100), partial(client.batch_get, keys)):
+        answer = outcome(lambda read=read: len(read()))
+        expect(f"the store's refusal in {answer!r}", "ask for fewer pairs" in answer, True)
+    expect("smaller scan", [key for key, _ in client.scan(b"large/", b"large0", 2)], keys[:2])
+
+
+def outcome(action: Callable[[], int]) -> str:
+    try:
+        return f"ok {action()}"
+    except Exception as error:  # noqa: BLE001
+        return f"error {error!r}"
+
+
+def call(client: RawClient | Transaction, verb: bytes, key: bytes, end: bytes = b"") -> int:
+    if verb == b"get":
+        return int(client.get(key) is not None)
+    if verb == b"batch-get":
+        return len(client.batch_get([key]))
+    if verb == b"scan":
+        return len(client.scan(key, end, 100))
+    expect("verb", verb, b"put")
+    client.put(key, b"python")
+    return 1
+
+
+def call_in_transaction(client: TransactionClient, *words: bytes) -> int:
+    txn = client.begin()
+    try:
+        count = call(txn, *words)
+    except Exception:
+        txn.rollback()  # The client panics when an open transaction is dropped.
+        raise
+    txn.commit()
+    return count
+
+
+def answer_calls(handler: Callable[..., int]) -> None:
+    """The dialogue that ../refusals_test.go describes."""
+    for line in sys.stdin.buffer:
+        print(outcome(partial(handler, *line.split())), flush=True)
 
 
 def request_split() -> None:
@@ -110,14 +161,18 @@ class Workload:
 
 def main(test: str, pd: str, api: str, *args: str) -> None:
     expect("API version", api, "v1")
-    if test == "raw":
-        raw(RawClient.connect([pd]))
-        return
-    expect("test", test, "transactions")
-    mode, prefix = args
-    workload = Workload(TransactionClient.connect([pd]), mode, prefix.encode())
-    for number in range(1, ROUNDS + 1):
-        workload.round(number)
+    if test == "transactions":
+        mode, prefix = args
+        workload = Workload(TransactionClient.connect([pd]), mode, prefix.encode())
+        for number in range(1, ROUNDS + 1):
+            workload.round(number)
+    elif test == "txn-calls":
+        answer_calls(partial(call_in_transaction, TransactionClient.connect([pd])))
+    elif test == "raw-calls":
+        answer_calls(partial(call, RawClient.connect([pd])))
+    else:
+        tests = {"raw": raw, "raw-prefix": raw_prefix, "raw-too-large": raw_too_large}
+        tests[test](RawClient.connect([pd]))
 
 
 if __name__ == "__main__":

@@ -25,7 +25,8 @@ def sections(page):
     """Yields (language, [(file name or None, kind, text)])."""
     for section in page.split("\n## ")[1:]:
         language, body = section.split("\n", 1)
-        yield language, [m.group("file", "kind", "text") for m in BLOCK.finditer(body)]
+        if blocks := [m.group("file", "kind", "text") for m in BLOCK.finditer(body)]:
+            yield language, blocks
 
 
 def carry_out(blocks, replace, folder, env):

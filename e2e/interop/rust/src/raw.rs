@@ -61,9 +61,14 @@ async fn delete_range_without_end(client: &RawClient) -> Result<()> {
     Ok(())
 }
 
-pub async fn run(client: &RawClient) -> Result<()> {
+/// The cases that touch only keys below `rust/`.
+pub async fn run_in_prefix(client: &RawClient) -> Result<()> {
     points(client).await?;
     batches_and_scans(client).await?;
-    compare_and_swap(client).await?;
+    compare_and_swap(client).await
+}
+
+pub async fn run(client: &RawClient) -> Result<()> {
+    run_in_prefix(client).await?;
     delete_range_without_end(client).await
 }

@@ -8,11 +8,13 @@ import org.tikv.shade.com.google.protobuf.ByteString;
  * client-java, unmodified, against a cluster.
  *
  * <pre>
- * Main raw PD_ADDRESS v1|v2
+ * Main raw|raw-prefix|raw-calls|txn-calls PD_ADDRESS v1|v2
  * Main transactions PD_ADDRESS v1 optimistic|pessimistic|follower-reads PREFIX
  * Main raw-ingest|txn-ingest PD_ADDRESS v1|v2
  * Main deadlines PD_ADDRESS v1 LATE_CALLS_PER_1000
  * </pre>
+ *
+ * The environment may have TIKV_TLS=CA,CERT,KEY.
  */
 public final class Main {
   private static final int PATIENT_MS = 30_000;
@@ -29,12 +31,21 @@ public final class Main {
 
   private static TiConfiguration configure(String test, String pd, String api) {
     TiConfiguration conf =
-        test.equals("transactions") || test.equals("txn-ingest")
+        test.equals("transactions") || test.startsWith("txn-")
             ? TiConfiguration.createDefault(pd)
             : TiConfiguration.createRawDefault(pd);
     conf.setEnableAtomicForCAS(true);
     if (api.equals("v2")) {
       conf.setApiVersion(TiConfiguration.ApiVersion.V2);
+    }
+    if (System.getenv("TIKV_TLS") != null) {
+      String[] files = System.getenv("TIKV_TLS").split(",");
+      conf.setTlsEnable(true);
+      conf.setTrustCertCollectionFile(files[0]);
+      conf.setKeyCertChainFile(files[1]);
+      conf.setKeyFile(files[2]);
+      // The warm-up reads and writes the empty key, which lies in a keyspace but below no prefix.
+      conf.setWarmUpEnable(api.equals("v2"));
     }
     if (!test.equals("deadlines")) { // In the other tests a slow machine is no failure.
       conf.setTimeout(PATIENT_MS);
@@ -66,6 +77,9 @@ public final class Main {
     try (TiSession session = TiSession.create(configure(args[0], args[1], args[2]))) {
       switch (args[0]) {
         case "raw" -> Raw.run(session.createRawClient());
+        case "raw-prefix" -> Raw.runInPrefix(session.createRawClient());
+        case "raw-calls" -> Calls.raw(session.createRawClient());
+        case "txn-calls" -> Calls.transactional(session);
         case "transactions" -> runTransactions(session, args);
         case "raw-ingest" -> Ingest.raw(session);
         case "txn-ingest" -> Ingest.transactional(session);

@@ -16,10 +16,15 @@ import org.tikv.shade.com.google.protobuf.ByteString;
 /** The raw API. */
 final class Raw {
   static void run(RawKVClient client) {
+    runInPrefix(client);
+    rangesWithoutEnd(client);
+  }
+
+  /** The cases that touch only keys below "java/". */
+  static void runInPrefix(RawKVClient client) {
     points(client);
     batchesAndScans(client);
     compareAndSet(client);
-    rangesWithoutEnd(client);
   }
 
   private static void points(RawKVClient client) {
