@@ -13,6 +13,7 @@ import (
 	"e2e/process/cluster"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
+	"github.com/pingcap/kvproto/pkg/pdpb"
 	"github.com/pingcap/kvproto/pkg/tikvpb"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -130,4 +131,15 @@ func TestATenantGetsBackUnderItsQuotaByDeleting(t *testing.T) {
 		}
 		cluster.Await(t, fmt.Sprint("room to write, by range: ", byRange), func() bool { return !full() })
 	}
+}
+
+// A store fetches the barriers with the safe points, before a region serves its first transaction.
+func TestABinaryServiceIDStopsNoStore(t *testing.T) {
+	t.Parallel()
+	c := startEnforcing(t, steadyRegions(1))
+	client := txnAs(t, c, c.Member())
+	_, err := pdpb.NewPDClient(dial(t, c.Member(), c.PDAddrs())).UpdateServiceGCSafePoint(guard(t), &pdpb.UpdateServiceGCSafePointRequest{
+		Header: &pdpb.RequestHeader{ClusterId: client.GetClusterID()}, ServiceId: []byte{0xFF}, TTL: 600, SafePoint: 1})
+	require.NoError(t, err)
+	require.NoError(t, commitValue(t, client, "v", "k"))
 }

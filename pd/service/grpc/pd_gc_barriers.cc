@@ -1,6 +1,9 @@
 // pdpb.PD: the state of garbage collection and the barriers that hold it back.
+#include <google/protobuf/stubs/common.h>
+
 #include <limits>
 
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "pd/meta/standby_position.h"
 #include "pd/service/grpc/pd_service.h"
@@ -13,7 +16,9 @@ constexpr int64_t kForever = std::numeric_limits<int64_t>::max();
 
 template <class Info>
 void Fill(const std::string& id, const ServiceSafePoint& point, int64_t now_s, Info* out) {
-  out->set_barrier_id(id);
+  // A service's id may be any bytes, but stores cannot parse a string field that is not UTF-8.
+  const bool is_text = google::protobuf::internal::IsStructurallyValidUTF8(id);
+  out->set_barrier_id(is_text ? id : Hex(id));
   out->set_barrier_ts(point.safe_point);
   out->set_ttl_seconds(point.expired_at_s == kForever ? kForever : point.expired_at_s - now_s);
 }
