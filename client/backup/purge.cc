@@ -8,6 +8,7 @@
 #include "lib/base/status.h"
 #include "proto/etcdserverpb.pb.h"
 #include "protocol/grants.h"
+#include "protocol/reserved_keys.h"
 
 namespace tikv::client {
 namespace {
@@ -40,8 +41,7 @@ bool ShareKeys(const protocol::Rights& a, const protocol::Rights& b) {
 }
 
 absl::Status CheckUnused(const PdApi& pd, const protocol::Rights& purged) {
-  for (const char* reserved : {"/pd/", "resource_group/", "/ms/", "/tidb/", "/keyspaces/",
-                               "/global/config/", "/topology/", "/client/url-mapping"}) {
+  for (const char* reserved : protocol::kReservedEtcdPrefixes) {
     if (OverlapsEtcdPrefix(purged, reserved))
       return InvalidArgument("the etcd keys below {} belong to the cluster", reserved);
   }

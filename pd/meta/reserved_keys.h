@@ -1,9 +1,10 @@
-// The keys that steer PD or all of its clients, and that no tenant's etcd prefix can cover.
+// Whether a range touches the keys that belong to the cluster.
 #pragma once
 
 #include <string_view>
 
 #include "pd/meta/kv.h"
+#include "protocol/reserved_keys.h"
 
 namespace tikv::pd::meta {
 
@@ -14,9 +15,7 @@ inline bool TouchesPrefix(const KeyRange& range, std::string_view prefix) {
 
 // A reserved prefix that the range touches, or "".
 inline std::string_view ReservedPrefixIn(const KeyRange& range) {
-  for (const std::string_view prefix :
-       {"/pd/", "/ms/", "/tidb/", "/topology/", "/keyspaces/", "/client/url-mapping",
-        "/global/config/", "resource_group/"}) {
+  for (const std::string_view prefix : protocol::kReservedEtcdPrefixes) {
     if (TouchesPrefix(range, prefix)) return prefix;
   }
   return "";

@@ -9,7 +9,7 @@
 namespace tikv::pd::meta {
 namespace {
 
-constexpr int kLeaseOwnerField = 10'000;
+constexpr int kLeaseOwnerField = 10'000;  // Listed in proto/extensions.proto.
 
 }  // namespace
 
