@@ -46,7 +46,7 @@ void TenantTable::Set(const replicapb::AccessTable& table,
 }
 
 void TenantTable::SetShares(const replicapb::TenantSyncResponse& response) {
-  absl::flat_hash_map<std::string, double> shares;
+  std::map<std::string_view, double> shares;
   for (const auto& share : response.shares()) shares[share.name()] = share.fraction();
   for (const auto& [name, tenant] : current_->tenants) {
     const auto found = shares.find(name);

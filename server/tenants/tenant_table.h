@@ -1,9 +1,8 @@
 // TenantTable: the limits that are in force on this store.
 #pragma once
 
-#include <absl/container/flat_hash_map.h>
-
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -26,11 +25,11 @@ struct TenantLimits {
   };
 
   const Tenant* Find(std::string_view name) const {
-    const auto found = tenants.find(absl::string_view(name.data(), name.size()));
+    const auto found = tenants.find(name);
     return found == tenants.end() ? nullptr : &found->second;
   }
 
-  absl::flat_hash_map<std::string, Tenant> tenants;
+  std::map<std::string, Tenant, std::less<>> tenants;
   std::vector<uint32_t> closed_keyspaces;  // Ascending, as the next.
   std::vector<uint32_t> purged_keyspaces;
 };

@@ -12,7 +12,11 @@ void Throttle::SetRate(double rate) {
   const MutexLock lock(&mutex_);
   if (rate == bucket_.per_second()) return;
   now_ = shared_.clock->Now();
-  if (!limited_) bucket_ = {rate, rate * kBurstSeconds};
+  if (!limited_) {
+    bucket_ = {rate, rate * kBurstSeconds};
+    expected_.fill(rate * kBurstSeconds /
+                   16);  // So many may run at once until their cost is known.
+  }
   bucket_.Take(0, now_);
   bucket_.SetRate(rate, rate * kBurstSeconds);
   limited_ = rate > 0;
