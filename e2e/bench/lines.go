@@ -66,7 +66,7 @@ func groups() []group {
 		{lines: []line{{"idle/regions", idleRegions}}},
 		loads(1),
 		loads(3),
-	}, txnLines(1), txnLines(3), rawPointLines(), scaleLines(), feedLines(), []group{
+	}, txnLines(1), txnLines(3), rawPointLines(), scaleLines(), feedLines(), tenantLines(), []group{
 		sqlLines(),
 		{lines: []line{{"backup", backupAndRestore}, {"encryption", encryptedPuts}}},
 		{lines: []line{
