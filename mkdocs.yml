@@ -58,6 +58,8 @@ nav:
       - Scheduling: operate/scheduling.md
       - Hot spots: operate/hot-spots.md
       - Overload: operate/overload.md
+      - Tenants: operate/tenants.md
+      - Tenants on Kubernetes: operate/tenants-kubernetes.md
       - Deleting data and GC: operate/deleting-data.md
       - Large values: operate/large-values.md
   - Recover:
