@@ -27,6 +27,7 @@ void TenantTable::Set(const replicapb::AccessTable& table,
         .throttle = known != nullptr ? known->throttle : std::make_shared<Throttle>(&shared_),
         .rate = enforced ? static_cast<double>(grant.rate()) : 0};
   }
+  for (const auto& [name, tenant] : next->tenants) next->index[name] = &tenant;
   if (enforced) {
     MarkQuota(restrictions.over_quota(), QuotaState::kOver, next.get());
     MarkQuota(restrictions.far_over_quota(), QuotaState::kFarOver, next.get());

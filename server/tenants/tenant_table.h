@@ -1,6 +1,8 @@
 // TenantTable: the limits that are in force on this store.
 #pragma once
 
+#include <absl/container/flat_hash_map.h>
+
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -25,12 +27,13 @@ struct TenantLimits {
   };
 
   const Tenant* Find(std::string_view name) const {
-    const auto found = tenants.find(name);
-    return found == tenants.end() ? nullptr : &found->second;
+    const auto found = index.find(name);
+    return found == index.end() ? nullptr : found->second;
   }
 
   std::map<std::string, Tenant, std::less<>> tenants;
-  std::vector<uint32_t> closed_keyspaces;  // Ascending, as the next.
+  absl::flat_hash_map<std::string_view, const Tenant*> index;  // Of `tenants`, for requests.
+  std::vector<uint32_t> closed_keyspaces;                      // Ascending, as the next.
   std::vector<uint32_t> purged_keyspaces;
 };
 

@@ -17,9 +17,10 @@
 
 namespace tikv::server {
 
-// Request units, with the prices of TiDB's resource groups for one replica.
+// Request units, with the prices of TiDB's resource groups for one replica.  Only time costs more:
+// at TiDB's 3 ms a unit, the rate of a few hundred puts would buy whole cores for scans.
 inline double ReadUnits(size_t bytes, Duration cpu) {
-  return 0.475 + static_cast<double>(bytes) / 65'536 + static_cast<double>(cpu.count()) / 3e6;
+  return 0.475 + static_cast<double>(bytes) / 65'536 + static_cast<double>(cpu.count()) / 2e5;
 }
 inline double WriteUnits(size_t bytes) { return 1.7 + static_cast<double>(bytes) / 1024; }
 
