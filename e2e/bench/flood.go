@@ -87,7 +87,7 @@ func (f *flood) send(stream tikvpb.Tikv_BatchCommandsClient) {
 		var batch tikvpb.BatchCommandsRequest
 		for now := time.Now(); !next.After(now); next = next.Add(time.Second / time.Duration(f.perSecond.Load())) {
 			request := f.request()
-			_ = tikvrpc.SetContext(request, f.target.Meta, f.target.Peer) // All three kinds have a context.
+			tikvrpc.AttachContext(request, kvrpcpb.Context{RegionId: f.target.Meta.Id, RegionEpoch: f.target.Meta.RegionEpoch, Peer: f.target.Peer})
 			batch.Requests, batch.RequestIds = append(batch.Requests, request.ToBatchCommandsRequest()), append(batch.RequestIds, 1)
 		}
 		if stream.Send(&batch) != nil {

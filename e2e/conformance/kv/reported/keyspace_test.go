@@ -110,6 +110,7 @@ func TestServiceSafePointOfAKeyspace(t *testing.T) {
 	scoped, err := pd.NewClientWithKeyspace(background, "test", id, []string{c.PDAddrs()}, pd.SecurityOption{})
 	require.NoError(t, err)
 	defer scoped.Close()
+	//lint:ignore SA1019 Programs still call it.
 	_, err = scoped.UpdateServiceGCSafePoint(background, "export", 60, begin(t, client).StartTS())
 	require.NoError(t, err)
 }
