@@ -28,6 +28,8 @@ func sampleSite(t *testing.T) (s *site, url, key string) {
 func writeSample(t *testing.T) {
 	s, url, key := sampleSite(t)
 	s.ctl("--api-version=v2", "raw", "put", "raw", "kept")
+	s.ctl("keyspace", "create", "shop")
+	s.ctl("access", "grant", "shop", "--keyspace", "shop", "--rate", "500")
 	s.ctl("--api-version=v2", "txn", "put", "changed", "before", "deleted", "before", "long", longValue)
 	dropped := s.fill(s.txn(), 1)
 	s.backUp(url, key, "--incremental")
@@ -37,6 +39,7 @@ func writeSample(t *testing.T) {
 	dropped = s.fill(s.txn(), 1)
 	s.ctl("--api-version=v2", "txn", "put", "long", "short")
 	writer := s.followInto(url, key)
+	s.ctl("access", "limit", "shop", "--rate", "777")
 	must(t, dropped.DeleteRange(s.ctx, 0, 1))
 	s.ctl("--api-version=v2", "txn", "put", "long", longValue)
 	s.awaitLog(writer)
@@ -58,6 +61,9 @@ func TestSamples(t *testing.T) {
 		must(t, released.Unpack(archive, url))
 		s.ctl("restore", url, key)
 		contains(t, s.ctl("--api-version=v2", "raw", "get", "raw"), "kept")
+		if strings.Contains(archive, "tenants") {
+			contains(t, s.ctl("access", "show", "shop"), "777")
+		}
 		values, err := s.txn().BatchGet(s.ctx, [][]byte{[]byte("changed"), []byte("deleted"), []byte("long"), []byte("rows/000000000")})
 		must(t, err)
 		contains(t, fmt.Sprintf("%q", values), fmt.Sprintf(`["after" "" %q ""]`, longValue))

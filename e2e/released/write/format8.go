@@ -7,7 +7,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 
+	"e2e/process/cluster"
 	"e2e/released"
 
 	"github.com/pingcap/kvproto/pkg/kvrpcpb"
@@ -49,4 +51,33 @@ func (w *writer) holdFormat(context.Context) error {
 	}
 	w.PD.Running["/pd/api/v1/cluster/format"] = fmt.Appendf(nil, `{"format":%d,"held":true}`, w.format)
 	return w.c.Admin("POST", "/pd/api/v1/cluster/format/hold", "", nil)
+}
+
+// addTenants leaves grants in PD and in the stores, a keyspace that awaits deletion, and a purged one.
+func (w *writer) addTenants(ctx context.Context) error {
+	if w.format < 8 || w.API != kvrpcpb.APIVersion_V2 {
+		return nil
+	}
+	for _, command := range []string{
+		"keyspace create shop", "keyspace create retired", "keyspace create purged",
+		"keyspace delete retired --grace 80000h --yes", "keyspace delete purged --grace 0s --yes",
+		"access grant ops --role admin", "access grant shop --keyspace shop --etcd-prefix /shop/ --rate 500 --quota 1GiB",
+	} {
+		if err := w.ctl(ctx, strings.Fields(command)...); err != nil {
+			return err
+		}
+	}
+	w.expect(api+"access", `{"mode":"off","grants":[{"name":"ops","grant":{"role":"admin"}},
+		{"name":"shop","grant":{"keyspaces":["shop"],"etcd_prefixes":["/shop/"],"rate":500,"quota_bytes":%d}}]}`, 1<<30)
+	w.expect("/pd/api/v2/keyspaces/retired", `{"name":"retired"}`)
+	return cluster.Poll(ctx, "the purge", func() error {
+		var list struct {
+			Purged []int `json:"purged_ids"`
+		}
+		if err := w.c.Admin("GET", "/pd/api/v2/keyspaces", "", &list); err != nil || len(list.Purged) == 0 {
+			return errors.Join(err, errors.New("no keyspace is purged"))
+		}
+		w.expect("/pd/api/v2/keyspaces", `{"purged_ids":[%d]}`, list.Purged[0])
+		return nil
+	})
 }

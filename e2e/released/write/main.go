@@ -108,6 +108,7 @@ func (w *writer) writeSample(bin, archive string) error {
 		w.unlessSmall(w.writeBottomLevel),
 		w.collectGarbage,
 		w.configureGC,
+		w.addTenants,
 		w.unlessSmall(w.writeLayer("level0")),
 		w.restart, // Flushes the memtables.
 		w.unlessSmall(w.writeLayer("wal")),
