@@ -38,7 +38,9 @@ void RefuseKeyspace(const CallPtr& call, const absl::Status& why, int status = 5
 
 void AuditKeyspace(const Cluster& cluster, const CallPtr& call, std::string_view action,
                    const Keyspace& keyspace) {
-  AuditChange(cluster, *call, action, Dump(KeyspaceJson(cluster, keyspace), false));
+  Json shown = KeyspaceJson(cluster, keyspace);
+  shown.erase("config");  // It may hold secrets, and logs are not encrypted.
+  AuditChange(cluster, *call, action, Dump(std::move(shown), false));
 }
 
 // Logs a change and answers with the keyspace, or with `refusal` if a precondition has failed.
