@@ -17,9 +17,8 @@ bool IsAdmin(const protocol::Rights* rights) {
 }
 
 bool LosesRights(const Policy* before, const Caller& now) {
-  if (!now.enforced()) return false;
   if (before == nullptr || before->mode() == AccessTable::LOG) return true;
-  const protocol::Rights* had = before->Find(now.name);
+  const std::shared_ptr<const protocol::Rights> had = before->Find(now.name);
   return had != nullptr && (now.rights == nullptr || !now.rights->Includes(*had));
 }
 
@@ -53,8 +52,13 @@ Authorizer::Authorizer(std::vector<std::string> member_names, Clock* clock, log:
 void Authorizer::SetTable(const AccessTable& table) {
   const std::shared_ptr<const Policy> before = policy_.Get();
   policy_.Set(table.mode() == AccessTable::OFF ? nullptr : std::make_shared<Policy>(table));
+  EndStreams([&](const Caller& caller) { return LosesRights(before.get(), caller); });
+}
+
+void Authorizer::EndStreams(absl::FunctionRef<bool(const Caller&)> loses_rights) {
   for (const rpc::ServerStream& stream : streams_->List()) {
-    if (!LosesRights(before.get(), Identify(stream.context()))) continue;
+    const Caller caller = Identify(stream.context());
+    if (!caller.enforced() || !loses_rights(caller)) continue;
     stream.Finish(Unavailable("the rights of this certificate have changed: call again"));
   }
 }
@@ -76,11 +80,13 @@ Caller Authorizer::CallerOf(std::string_view name, std::optional<std::string_vie
   if (header && IsMember(name)) {
     name = header->size() < 2 ? "" : header->substr(1, header->size() - 2);
   }
-  Caller caller{.name = name, .address = address, .policy = policy_.Get()};
-  if (caller.policy == nullptr || IsMember(name)) return caller;
-  const protocol::Rights* rights = caller.policy->Find(name);
-  caller.unrestricted = IsAdmin(rights);
-  if (!caller.unrestricted) caller.rights = rights;
+  Caller caller{.name = name, .address = address};
+  const std::shared_ptr<const Policy> policy = policy_.Get();
+  if (policy == nullptr || IsMember(name)) return caller;
+  std::shared_ptr<const protocol::Rights> rights = policy->Find(name);
+  caller.unrestricted = IsAdmin(rights.get());
+  caller.log_only = policy->mode() == AccessTable::LOG;
+  if (!caller.unrestricted) caller.rights = std::move(rights);
   return caller;
 }
 

@@ -1,6 +1,7 @@
 // Authorizer: applies the access table to the calls that a store or a PD member receives.
 #pragma once
 
+#include <absl/functional/function_ref.h>
 #include <absl/status/status.h>
 
 #include <functional>
@@ -36,7 +37,10 @@ class Authorizer {
   // Applies to all later requests.  Streams of callers who lose a right end with UNAVAILABLE,
   // unless anyone may open them.  One thread at a time.
   void SetTable(const protocol::AccessTable& table);
+  // Ends streams in the same way, for a right that is lost by other means.
+  void EndStreams(absl::FunctionRef<bool(const Caller&)> loses_rights);
   bool enabled() const { return !policy_.empty(); }
+  uint64_t stamp() const { return policy_.stamp(); }  // Rises with each SetTable.
 
   Caller Identify(const rpc::CallContext& call) const;
   Caller Identify(const http::Request& request) const;

@@ -15,19 +15,21 @@ namespace tikv::access {
 class Policy {
  public:
   explicit Policy(const protocol::AccessTable& table) : mode_(table.mode()) {
-    for (const protocol::Grant& grant : table.grants()) rights_.try_emplace(grant.name(), grant);
+    for (const protocol::Grant& grant : table.grants()) {
+      rights_.try_emplace(grant.name(), std::make_shared<const protocol::Rights>(grant));
+    }
   }
 
   protocol::AccessTable::Mode mode() const { return mode_; }
   // Null if the name has no grant.
-  const protocol::Rights* Find(std::string_view name) const {
+  std::shared_ptr<const protocol::Rights> Find(std::string_view name) const {
     const auto found = rights_.find(absl::string_view(name.data(), name.size()));
-    return found == rights_.end() ? nullptr : &found->second;
+    return found == rights_.end() ? nullptr : found->second;
   }
 
  private:
   const protocol::AccessTable::Mode mode_;
-  absl::flat_hash_map<std::string, protocol::Rights> rights_;
+  absl::flat_hash_map<std::string, std::shared_ptr<const protocol::Rights>> rights_;
 };
 
 // Valid for as long as the call or HTTP request that it was made from.
@@ -36,11 +38,11 @@ struct Caller {
   std::string_view address;
   // A member, an administrator, or anybody while access control is off.  Nothing is checked then.
   bool unrestricted = true;
-  const protocol::Rights* rights = nullptr;  // Null if unrestricted, or without a grant.
-  std::shared_ptr<const Policy> policy;      // Owns `rights`.  Null while access control is off.
+  bool log_only = false;
+  std::shared_ptr<const protocol::Rights> rights;  // Null if unrestricted, or without a grant.
 
   // False if refusals are only logged.
-  bool enforced() const { return !unrestricted && policy->mode() != protocol::AccessTable::LOG; }
+  bool enforced() const { return !unrestricted && !log_only; }
 };
 
 }  // namespace tikv::access

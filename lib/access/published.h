@@ -19,10 +19,12 @@ class Published {
     static std::atomic<uint64_t> last_stamp{0};  // Of all instances, which share the caches.
     const MutexLock lock(&mutex_);
     value_ = std::move(value);
-    stamp_ = value_ == nullptr ? 0 : ++last_stamp;
+    stamp_ = ++last_stamp * 2 + (value_ == nullptr ? 0 : 1);
   }
 
-  bool empty() const { return stamp_ == 0; }
+  // 0 at first, and higher after each Set.
+  uint64_t stamp() const { return stamp_; }
+  bool empty() const { return stamp_ % 2 == 0; }
   std::shared_ptr<const T> Get() const {
     if (empty()) return nullptr;
     thread_local uint64_t cached_stamp = 0;
@@ -38,7 +40,7 @@ class Published {
  private:
   mutable Mutex mutex_;
   std::shared_ptr<const T> value_ ABSL_GUARDED_BY(mutex_);
-  std::atomic<uint64_t> stamp_{0};  // 0: null.
+  std::atomic<uint64_t> stamp_{0};  // Even while the value is null.
 };
 
 }  // namespace tikv::access

@@ -52,9 +52,8 @@ void BatchStream::OnMessage(std::string_view bytes) {
   message_.Clear();
   absl::Status status = rpc::ParseMessage(bytes, stream_.context().path(), &message_);
   if (status.ok()) {
-    OpenGate(deps_.tenants, stream_.context(), &gate_);
+    RefreshGate();
     status = DispatchMessage();
-    gate_.reset();
   } else {
     stream_.context().CountDecodeError();
   }
@@ -68,6 +67,13 @@ bool BatchStream::RefuseUnparsed(std::string_view bytes) {
   deps_.observer->OnBusy();
   replies_->SendRefusal(*std::move(answer), kRefuseTogether);
   return true;
+}
+
+// The stamp is read first, so the next message notices a change that comes in between.
+void BatchStream::RefreshGate() {
+  const uint64_t stamp = deps_.tenants == nullptr ? 0 : deps_.tenants->stamp();
+  if (std::exchange(gate_stamp_, stamp) == stamp) return;
+  OpenGate(deps_.tenants, stream_.context(), &gate_);
 }
 
 absl::Status BatchStream::DispatchMessage() {

@@ -248,6 +248,7 @@ class BatchStream : public rpc::StreamHandler {
 
   // False if the message is admitted, or has to be parsed to be answered.
   bool RefuseUnparsed(std::string_view bytes);
+  void RefreshGate();
   // These return OK, or why the stream must end.
   absl::Status DispatchMessage();
   absl::Status Dispatch(Request* request, uint64_t id);
@@ -262,7 +263,8 @@ class BatchStream : public rpc::StreamHandler {
   const std::shared_ptr<BatchReplies> replies_;
   tikvpb::BatchCommandsRequest message_;         // Reused: its allocations are worth keeping.
   std::optional<MonotonicTime> dispatch_began_;  // Of the messages that came together.
-  std::optional<TenantGate> gate_;  // While a message is dispatched, if its sender needs one.
+  std::optional<TenantGate> gate_;               // If the client needs one.
+  uint64_t gate_stamp_ = 0;                      // Of the rights and limits that `gate_` goes by.
 };
 
 }  // namespace tikv::server

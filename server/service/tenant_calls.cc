@@ -22,8 +22,8 @@ TenantVerdict CheckTenantCall(TenantGate* gate, RequestScope* scope, CallTrace* 
     call->stages.refusal_unless_repeated = Message(call->refusal);
     verdict = {};
   }
-  if (verdict.allowed() && gate->tenant() != nullptr) {
-    call->payer = gate->tenant()->throttle;
+  if (verdict.allowed() && gate->throttle() != nullptr) {
+    call->payer = gate->throttle();
     call->charge.kind = static_cast<uint8_t>(call->method);
   }
   return verdict;
@@ -46,7 +46,7 @@ RegionError FatalRegionError(std::string_view message) {
 
 Callback<kvrpcpb::PessimisticLockResponse> HideForeignKeys(
     const access::Caller& caller, Callback<kvrpcpb::PessimisticLockResponse> done) {
-  return [rights = std::shared_ptr<const protocol::Rights>(caller.policy, caller.rights),
+  return [rights = caller.rights,
           done = std::move(done)](kvrpcpb::PessimisticLockResponse response) mutable {
     for (KeyError& error : *response.mutable_errors()) {
       if (!error.has_deadlock()) continue;

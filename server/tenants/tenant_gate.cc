@@ -10,19 +10,21 @@
 namespace tikv::server {
 
 TenantGate::TenantGate(const TenantDependencies* deps, access::Caller caller)
-    : deps_(*deps),
-      caller_(std::move(caller)),
-      limits_(deps->table->Get()),
-      tenant_(limits_ == nullptr || caller_.rights == nullptr ? nullptr
-                                                              : limits_->Find(caller_.name)) {}
+    : deps_(*deps), caller_(std::move(caller)) {
+  const std::shared_ptr<const TenantLimits> limits = deps->table->Get();
+  if (limits == nullptr) return;
+  closed_ = limits->closed;
+  if (caller_.rights == nullptr) return;
+  if (const TenantLimits::Tenant* tenant = limits->Find(caller_.name)) tenant_ = *tenant;
+}
 
 TenantVerdict TenantGate::Check(const RequestScope& scope) {
   TenantVerdict verdict = caller_.unrestricted ? TenantVerdict() : CheckRights(scope);
-  if (!verdict.allowed() || limits_ == nullptr) return verdict;
-  if (!limits_->closed_keyspaces.empty()) {
+  if (!verdict.allowed()) return verdict;
+  if (closed_ != nullptr) {
     verdict.refusal = CheckKeyspace(scope, scope.keys.empty() ? scope.lower_bound : scope.keys[0]);
   }
-  if (scope.adds && tenant_ != nullptr && verdict.refusal.ok()) verdict.refusal = CheckQuota(scope);
+  if (scope.adds && verdict.refusal.ok()) verdict.refusal = CheckQuota(scope);
   return verdict;
 }
 
@@ -95,15 +97,15 @@ TenantVerdict TenantGate::CheckKeys(const RequestScope& scope) const {
 }
 
 absl::Status TenantGate::CheckKeyspace(const RequestScope& scope, std::string_view key) const {
-  if (!deps_.api_v2 || limits_ == nullptr || key.size() < 4 || (key[0] != 'r' && key[0] != 'x')) {
+  if (closed_ == nullptr || !deps_.api_v2 || key.size() < 4 || (key[0] != 'r' && key[0] != 'x')) {
     return absl::OkStatus();
   }
   uint32_t id = 0;
   for (const char byte : key.substr(1, 3)) id = id << 8 | static_cast<uint8_t>(byte);
-  if (!std::ranges::binary_search(limits_->closed_keyspaces, id)) return absl::OkStatus();
+  if (!std::ranges::binary_search(closed_->all, id)) return absl::OkStatus();
   const bool for_admins = scope.when_closed == WhenClosed::kServeAdmins ||
                           (scope.when_closed == WhenClosed::kServePurge &&
-                           std::ranges::binary_search(limits_->purged_keyspaces, id));
+                           std::ranges::binary_search(closed_->purged, id));
   if (scope.when_closed == WhenClosed::kServe || (for_admins && !caller_.enforced())) {
     return absl::OkStatus();
   }
@@ -113,8 +115,8 @@ absl::Status TenantGate::CheckKeyspace(const RequestScope& scope, std::string_vi
 absl::Status TenantGate::CheckQuota(const RequestScope& scope) const {
   // A file system that deletes a file also rewrites its directory.
   const QuotaState most = scope.deletes ? QuotaState::kOver : QuotaState::kWithin;
-  if (tenant_->quota <= most) return absl::OkStatus();
-  tenant_->throttle->CountRefusalForQuota();
+  if (tenant_.quota <= most) return absl::OkStatus();
+  tenant_.throttle->CountRefusalForQuota();
   deps_.authorizer->audit().Refusal(caller_, scope.action, "storage quota exceeded");
   return ResourceExhausted(
       "storage quota exceeded: tenant \"{}\" may store {}; delete data, or have the quota raised",

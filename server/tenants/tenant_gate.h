@@ -26,6 +26,8 @@ struct TenantDependencies {
 
   // False: every request is allowed, so no gate is needed.
   bool active() const { return authorizer->enabled() || !table->empty(); }
+  // Rises with each change of rights or limits.  While it is 0, no gate is needed.
+  uint64_t stamp() const { return authorizer->stamp() + table->stamp(); }
 };
 
 // At most one of the fields is set.
@@ -37,20 +39,19 @@ struct TenantVerdict {
   bool allowed() const { return refusal.ok() && !stale && !empty; }
 };
 
-// Judges the requests of one message by the rights and limits as of its construction.  A tenant's
+// Judges one caller's requests by the rights and limits as of its construction.  A tenant's
 // request must name a region within one granted range; the raftstore then keeps it inside that
-// region.  Not thread-safe.
+// region.  It holds only its caller's part of the tables, so an idle stream can keep it.  Not
+// thread-safe.
 class TenantGate {
  public:
   TenantGate(const TenantDependencies* deps, access::Caller caller);
 
   const access::Caller& caller() const { return caller_; }
   // Null unless the caller is a tenant.
-  const TenantLimits::Tenant* tenant() const { return tenant_; }
+  const std::shared_ptr<Throttle>& throttle() const { return tenant_.throttle; }
   // False: Check allows everything.
-  bool restricts() const {
-    return !caller_.unrestricted || (limits_ != nullptr && !limits_->closed_keyspaces.empty());
-  }
+  bool restricts() const { return !caller_.unrestricted || closed_ != nullptr; }
   TenantVerdict Check(const RequestScope& scope);
 
  private:
@@ -66,8 +67,8 @@ class TenantGate {
 
   const TenantDependencies& deps_;
   const access::Caller caller_;
-  const std::shared_ptr<const TenantLimits> limits_;
-  const TenantLimits::Tenant* const tenant_;
+  TenantLimits::Tenant tenant_;                    // Empty unless the caller is one.
+  std::shared_ptr<const ClosedKeyspaces> closed_;  // May be null.
   // The last region that was checked, and the granted range that holds it, if any.
   RegionVersion region_;
   const protocol::GrantedRange* range_ = nullptr;

@@ -82,6 +82,29 @@ TEST_F(TenantGateTest, AQuotaLeavesRoomToDelete) {
   EXPECT_TRUE(Check({.region = kOwn, .deletes = true}).allowed());
 }
 
+TEST_F(TenantGateTest, EveryChangeRaisesTheStamp) {
+  for (const char* change : {"table {mode: OFF}", "table {mode: LOG}", "table {mode: OFF}"}) {
+    const uint64_t before = deps_.stamp();
+    Use(change);
+    EXPECT_GT(deps_.stamp(), before);
+  }
+  EXPECT_FALSE(deps_.active());
+}
+
+TEST_F(TenantGateTest, AKeptGateHoldsNothingOfOtherTenants) {
+  Use("table {grants {name: 'other' prefixes: 'b'}}");
+  const http::Request app{.common_name = "app"}, other{.common_name = "other"};
+  TenantGate gate(&deps_, authorizer_.Identify(app));
+  const std::weak_ptr rights = authorizer_.Identify(other).rights;
+  const std::weak_ptr limits = table_.Get();
+  Use("restrictions {over_quota: 'other'}");
+  EXPECT_TRUE(Check({.region = kOwn}).allowed());  // It renews this thread's caches.
+  EXPECT_TRUE(rights.expired() && limits.expired());
+  for (const RegionVersion region : {kOwn, kForeign, kForeign, kOwn, RegionVersion{'a', 6}}) {
+    EXPECT_EQ(gate.Check({.region = region}).allowed(), region == kOwn);
+  }
+}
+
 TEST_F(TenantGateTest, AClosedKeyspaceRefusesEverybody) {
   Use("table {mode: OFF} restrictions {closed_keyspaces: 0x010203}");
   EXPECT_TRUE(Check({.keys = {"x\1\2\4"}}).allowed());

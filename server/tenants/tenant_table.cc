@@ -13,6 +13,18 @@ void MarkQuota(const google::protobuf::RepeatedPtrField<std::string>& names, Quo
   }
 }
 
+// Returns `known` if nothing has changed, so that the gates of idle streams share one copy.
+std::shared_ptr<const ClosedKeyspaces> ClosedIn(
+    const replicapb::Restrictions& restrictions,
+    const std::shared_ptr<const ClosedKeyspaces>& known) {
+  const auto& all = restrictions.closed_keyspaces();
+  const auto& purged = restrictions.purged_keyspaces();
+  if (all.empty()) return nullptr;
+  ClosedKeyspaces closed{{all.begin(), all.end()}, {purged.begin(), purged.end()}};
+  if (known != nullptr && *known == closed) return known;
+  return std::make_shared<const ClosedKeyspaces>(std::move(closed));
+}
+
 }  // namespace
 
 void TenantTable::Set(const replicapb::AccessTable& table,
@@ -32,14 +44,11 @@ void TenantTable::Set(const replicapb::AccessTable& table,
     MarkQuota(restrictions.over_quota(), QuotaState::kOver, next.get());
     MarkQuota(restrictions.far_over_quota(), QuotaState::kFarOver, next.get());
   }
-  const auto& closed = restrictions.closed_keyspaces();
-  const auto& purged = restrictions.purged_keyspaces();
-  next->closed_keyspaces.assign(closed.begin(), closed.end());
-  next->purged_keyspaces.assign(purged.begin(), purged.end());
-  limits_.Set(next->tenants.empty() && closed.empty() ? nullptr : next);
+  next->closed = ClosedIn(restrictions, current_->closed);
+  limits_.Set(next->tenants.empty() && next->closed == nullptr ? nullptr : next);
 
   // Waiting requests were checked under the old table, and must not write after a purge.
-  const bool states_changed = next->closed_keyspaces != current_->closed_keyspaces;
+  const bool states_changed = next->closed != current_->closed;
   for (const auto& [name, tenant] : current_->tenants) {
     if (states_changed || next->Find(name) == nullptr) tenant.throttle->RefuseWaiting();
   }

@@ -18,6 +18,14 @@ namespace tikv::server {
 // How a tenant's data compares with its storage quota.
 enum class QuotaState : uint8_t { kWithin, kOver, kFarOver };
 
+// Ids of the keyspaces that are not enabled, ascending.
+struct ClosedKeyspaces {
+  std::vector<uint32_t> all;
+  std::vector<uint32_t> purged;  // PD is deleting their data.
+
+  bool operator==(const ClosedKeyspaces&) const = default;
+};
+
 // A snapshot of the table.  Immutable but for the throttles, which later snapshots share.
 struct TenantLimits {
   struct Tenant {
@@ -33,8 +41,7 @@ struct TenantLimits {
 
   std::map<std::string, Tenant, std::less<>> tenants;
   absl::flat_hash_map<std::string_view, const Tenant*> index;  // Of `tenants`, for requests.
-  std::vector<uint32_t> closed_keyspaces;                      // Ascending, as the next.
-  std::vector<uint32_t> purged_keyspaces;
+  std::shared_ptr<const ClosedKeyspaces> closed;               // Null if there are none.
 };
 
 // Rates and quotas apply only in the mode ENFORCE, and the states of keyspaces in every mode.
@@ -45,6 +52,7 @@ class TenantTable {
   TenantTable(Clock* clock, Executor* strand) : shared_{clock, strand} {}
 
   bool empty() const { return limits_.empty(); }
+  uint64_t stamp() const { return limits_.stamp(); }  // Rises with each Set.
   // Null if there is neither a tenant nor a closed keyspace.
   std::shared_ptr<const TenantLimits> Get() const { return limits_.Get(); }
   void CountRefusalForRights(std::string_view name) const;

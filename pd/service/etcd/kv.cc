@@ -72,7 +72,7 @@ void ServeTxn(EtcdContext* context, const TxnRequest& request, Reply<TxnResponse
   if (reply.caller.enforced()) {
     reply.done = [caller = reply.caller,
                   done = std::move(reply.done)](absl::StatusOr<TxnResponse> response) mutable {
-      if (response.ok()) KeepOwnRangeChanges(caller.rights, &*response);
+      if (response.ok()) KeepOwnRangeChanges(caller.rights.get(), &*response);
       std::move(done)(std::move(response));
     };
   }

@@ -152,7 +152,7 @@ absl::Status Guard::Confine(const Request& request, const Needs& needs) {
   if ((!needs.regions.empty() || needs.new_safe_point != 0) && !cluster_->serving()) {
     return request.forwarded ? absl::OkStatus() : meta::ErrPdNotLeader();
   }
-  const std::string_view objection = Objection(caller.rights, needs, facts_);
+  const std::string_view objection = Objection(caller.rights.get(), needs, facts_);
   if (!objection.empty()) return authorizer_->Deny(caller, request.action, objection);
   if (caller.rights == nullptr) return absl::OkStatus();
   if (needs.new_safe_point != 0) {
