@@ -173,10 +173,14 @@ func TestCtlAsATenantWithAKeyspace(t *testing.T) {
 	rawWatch.awaits(`"key":"k","value":"apple"`)
 	watch.awaits("pear")
 
+	otherWatch := shop.starts("watch --keyspace common", "progress")
 	load := shop.starts("bench get --keyspace shop --clients 1 --seconds 86400", "operations/s")
 	admin.does("keyspace disable shop")
 	load.failsWith("is not enabled")
-	watch.failsWith("enabled") // PD refuses to renew its hold.
+	rawWatch.failsWith("is not enabled")
+	watch.failsWith("enabled") // Or PD refuses to renew its hold first.
+	shop.does("txn put k plum --keyspace common")
+	otherWatch.awaits("plum")
 	shop.isRefused("raw get k --keyspace shop", "DISABLED")
 	admin.does("keyspace enable shop", "keyspace delete shop --grace 7d --yes")
 	admin.prints("keyspace list", `shop +ARCHIVED +own +\S+Z +\S+Z`)
@@ -224,6 +228,7 @@ func TestCtlRefusesBadInput(t *testing.T) {
 		"access grant a --prefix a --rate -1":        "--rate",
 		"access grant a --prefix a --quota x":        "--quota",
 		"access limit a":                             "--rate",
+		"access limit a --rate 5":                    "404",
 		"access revoke a":                            "404",
 		"access purge --yes":                         "--prefix",
 		"access purge --etcd-prefix / --yes":         "belong to the cluster",

@@ -1,6 +1,8 @@
 #include "server/tenants/tenant_sync.h"
 
+#include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <string>
 
 #include "lib/base/status.h"
@@ -55,6 +57,9 @@ void TenantSync::Apply(const replicapb::TenantSyncResponse& response) {
   const bool newer = response.table().version() > table_.version();
   if (newer) table_ = response.table();
   pd_is_behind_ = response.table_version() < table_.version();
+  std::vector<uint32_t> newly_closed;
+  std::ranges::set_difference(response.restrictions().closed_keyspaces(),
+                              restrictions_.closed_keyspaces(), std::back_inserter(newly_closed));
   if (response.has_restrictions()) restrictions_ = response.restrictions();
   restrictions_digest_ = response.restrictions_digest();
   // Limits first, so that a new tenant never runs without them.
@@ -66,7 +71,17 @@ void TenantSync::Apply(const replicapb::TenantSyncResponse& response) {
              {"mode", protocol::AccessTable::Mode_Name(table_.mode())},
              {"grants", table_.grants_size()});
   }
+  if (!newly_closed.empty()) EndFeedsOf(newly_closed);
   if (table_.version() > kPlaceholderVersion && table_.version() != saved_version_) Save();
+}
+
+// A feed is checked only when it subscribes.  Those of a tenant's other keyspaces subscribe again.
+void TenantSync::EndFeedsOf(const std::vector<uint32_t>& keyspaces) {
+  const auto listed = [&](uint32_t id) { return std::ranges::binary_search(keyspaces, id); };
+  deps_.authorizer->EndStreams([&](const access::Caller& caller) {
+    return caller.rights != nullptr &&
+           std::ranges::any_of(caller.rights->grant().keyspaces(), listed);
+  });
 }
 
 void TenantSync::Save() {

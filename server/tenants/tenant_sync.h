@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <utility>
+#include <vector>
 
 #include "lib/access/authorizer.h"
 #include "lib/engine/engine.h"
@@ -47,6 +48,7 @@ class TenantSync {
 
  private:
   void Apply(const replicapb::TenantSyncResponse& response);
+  void EndFeedsOf(const std::vector<uint32_t>& keyspaces);  // REQUIRES: they ascend.
   void Save();
 
   const TenantSyncDependencies deps_;
