@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::string_view kStorePrefix = "format-";
 constexpr std::string_view kMemberPrefix = "pd-format-";
+constexpr std::string_view kAuthenticatesMark = ",member-cn";
 constexpr std::string_view kUserAgentPrefix = "tikv-cpp/format-";
 constexpr std::string_view kHoldSuffix = ",hold";
 constexpr std::string_view kTooOld = "is too old for this cluster";
@@ -29,8 +30,9 @@ int FormatOfStore(std::string_view git_hash) {
   return FormatAfter(kStorePrefix, git_hash).value_or(1);
 }
 
-std::string MemberAnnouncement(bool holds) {
-  return fmt::format("{}{}{}", kMemberPrefix, kCurrentFormat, holds ? kHoldSuffix : "");
+std::string MemberAnnouncement(bool holds, bool authenticates) {
+  return fmt::format("{}{}{}{}", kMemberPrefix, kCurrentFormat,
+                     authenticates ? kAuthenticatesMark : "", holds ? kHoldSuffix : "");
 }
 
 int FormatOfMember(std::string_view git_hash) {
@@ -38,6 +40,10 @@ int FormatOfMember(std::string_view git_hash) {
 }
 
 bool MemberHoldsFormat(std::string_view git_hash) { return git_hash.ends_with(kHoldSuffix); }
+
+bool MemberAuthenticates(std::string_view git_hash) {
+  return git_hash.find(kAuthenticatesMark) != std::string_view::npos;
+}
 
 std::string FormatUserAgent() { return fmt::format("{}{}", kUserAgentPrefix, kCurrentFormat); }
 

@@ -43,11 +43,13 @@ inline constexpr char kFormatHoldMarker[] = "hold-cluster-format";
 std::string StoreAnnouncement();
 // 1 for a store that announces none.
 int FormatOfStore(std::string_view git_hash);
-// `holds`: the member's configuration holds the cluster format back.
-std::string MemberAnnouncement(bool holds);
+// `holds`: the member's configuration holds the cluster format back.  `authenticates`: it has
+// security.member-cn.
+std::string MemberAnnouncement(bool holds, bool authenticates = false);
 // At least kLegacyFormat: the formats up to that one depend only on the stores.
 int FormatOfMember(std::string_view git_hash);
 bool MemberHoldsFormat(std::string_view git_hash);
+bool MemberAuthenticates(std::string_view git_hash);
 
 // Our gRPC channels begin their user agent with this, so that PD can refuse a server before it has
 // registered or joined.

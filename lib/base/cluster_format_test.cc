@@ -14,6 +14,10 @@ TEST(ClusterFormat, ReadsAnnouncements) {
   for (const bool holds : {false, true}) {
     EXPECT_EQ(FormatOfMember(MemberAnnouncement(holds)), kCurrentFormat);
     EXPECT_EQ(MemberHoldsFormat(MemberAnnouncement(holds)), holds);
+    const std::string secured = MemberAnnouncement(holds, /*authenticates=*/true);
+    EXPECT_EQ(FormatOfMember(secured), kCurrentFormat);
+    EXPECT_EQ(MemberHoldsFormat(secured), holds);
+    EXPECT_TRUE(MemberAuthenticates(secured) && !MemberAuthenticates(MemberAnnouncement(holds)));
   }
   EXPECT_EQ(FormatOfMember("pd-format-2"), kLegacyFormat);
   EXPECT_EQ(FormatOfMember(""), kLegacyFormat);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/cluster_format.h"
 #include "pd/cluster/forced_records.h"
 
 namespace tikv::pd {
@@ -63,6 +64,12 @@ LaggingStores Enforcement::Lagging(const LockedState& state) const {
 absl::Status Enforcement::CheckAuthentication(const LockedState& state) const {
   constexpr std::string_view kNeeds = "access control needs mutual TLS and security.member-cn";
   if (!leader_->host().authenticates) return FailedPrecondition("{} on PD", kNeeds);
+  for (const meta::Member& member : leader_->host().meta->Members()) {
+    const bool started = !member.binary_version.empty();
+    if (!started || MemberAuthenticates(member.git_hash)) continue;
+    return FailedPrecondition("{} on PD member {}: restart it with them, or remove it", kNeeds,
+                              member.name);
+  }
   for (const auto& [id, store] : state->stores.all()) {
     const Confirmation* last = Of(id);
     if (store.removed() || (last != nullptr && last->authenticates)) continue;

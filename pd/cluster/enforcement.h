@@ -34,7 +34,7 @@ class Enforcement {
   // Drops the confirmations of silent stores that are not registered.
   void Expire(const LockedState& state);
   LaggingStores Lagging(const LockedState& state) const;
-  // FailedPrecondition unless this member and all stores can tell who calls them.  Unavailable if a
+  // FailedPrecondition unless all members and stores can tell who calls them.  Unavailable if a
   // connected store has yet to say.
   absl::Status CheckAuthentication(const LockedState& state) const;
   // Unavailable while a connected store has a newer table, or may have after a forced recovery.  A

@@ -22,7 +22,7 @@ class FakeMetaStore : public meta::MetaStore {
     self_.peer_urls = {"http://127.0.0.1:2380"};
     self_.binary_version = "v8.5.4";
     self_.deploy_path = "/";
-    self_.git_hash = MemberAnnouncement(false);
+    self_.git_hash = MemberAnnouncement(/*holds=*/false, /*authenticates=*/true);
   }
 
   void set_client_url(const std::string& url) { self_.client_urls = {url}; }
