@@ -114,11 +114,11 @@ absl::StatusOr<std::string> DescribeGrantChange(const PdApi& pd, const char* ver
       mode == "enforce" ? "" : " Nothing is refused while the mode is " + mode + ".");
 }
 
-absl::StatusOr<std::string> PutGrant(const PdApi& pd, const AccessCommand& command,
-                                     const json& grant) {
+absl::StatusOr<std::string> SendGrant(const PdApi& pd, const AccessCommand& command,
+                                      const char* method, const json& grant) {
   const std::string path = GrantPath(command.name);
   ASSIGN_OR_RETURN(const std::string sentence, DescribeGrantChange(pd, "Set", command.name));
-  RETURN_IF_ERROR(pd.Call("PUT", path, grant).status());
+  RETURN_IF_ERROR(pd.Call(method, path, grant).status());
   return command.WhenInForce(pd, sentence, {{"name", command.name}, {"grant", grant}}, path);
 }
 
@@ -169,17 +169,13 @@ absl::StatusOr<std::string> SetAccessMode(const PdApi& pd, const AccessCommand& 
 
 absl::StatusOr<std::string> SetGrant(const PdApi& pd, const AccessCommand& command) {
   ASSIGN_OR_RETURN(const json grant, GrantOf(command));
-  return PutGrant(pd, command, grant);
+  return SendGrant(pd, command, "PUT", grant);
 }
 
 absl::StatusOr<std::string> SetGrantLimits(const PdApi& pd, const AccessCommand& command) {
   ASSIGN_OR_RETURN(const json limits, LimitsOf(command));
   if (limits.empty()) return InvalidArgument("give --rate, --quota or both; 0 removes a limit");
-  ASSIGN_OR_RETURN(const json entry, pd.Read(GrantPath(command.name)));
-  json grant = MemberOf(entry, "grant");
-  if (!grant.is_object()) return Internal("PD sent a malformed grant");
-  grant.update(limits);
-  return PutGrant(pd, command, grant);
+  return SendGrant(pd, command, "PATCH", limits);
 }
 
 absl::StatusOr<std::string> RevokeGrant(const PdApi& pd, const AccessCommand& command) {

@@ -72,6 +72,10 @@ func TestRegistryRefusesBadChanges(t *testing.T) {
 		`PUT /grants/b {"etcd_prefixes": ["/pd"]}`:       "400.*must not overlap",
 		`PUT /grants/b {"raw_prefixes": ["app2"]}`:       "400.*overlaps",
 		`POST /grants {"b": {"role": "admin"}, "c": {}}`: "400",
+		`PATCH /grants/a%2Fb {}`:                         "400",
+		`PATCH /grants/a%2Fb {"rate": -1}`:               "400",
+		`PATCH /grants/a%2Fb {"rate": 1, "role": 2}`:     "400",
+		`PATCH /grants/b {"rate": 1}`:                    "404",
 		`GET /grants/b `:                                 "404",
 		`DELETE /grants/b `:                              "404",
 	} {

@@ -173,7 +173,7 @@ constexpr Rule kRules[] = {
      "schedule replicate replication-mode cluster-version label-property region-label/rule rule "
      "rules rules/batch rule_group placement-rule placement-rule/{group}"},
     {kAdminChange, "PUT /pd/api/v1/", "access/mode access/grants/{name}"},
-    {kAdminChange, "PATCH /pd/api/v1/", "config/region-label/rules"},
+    {kAdminChange, "PATCH /pd/api/v1/", "access/grants/{name} config/region-label/rules"},
     {kAdminChange, "DELETE /pd/api/v1/",
      "access/grants/{name} members/name/{name} members/id/{id} cluster/format/hold backup/log "
      "gc/safepoint/{id} gc/barriers store/{id} store/{id}/label stores/remove-tombstone "

@@ -57,6 +57,21 @@ void AccessRegistry::Change(const AccessChange& change, const std::string& calle
       std::move(done));
 }
 
+void AccessRegistry::SetLimits(const LimitChange& limits, const std::string& caller,
+                               Callback<absl::StatusOr<AccessChange>> done) {
+  leader_->Change<AccessChange>(
+      [&](const LockedState& state, MetaOps* ops) {
+        std::optional<Grant> grant;  // Apply answers NotFound if there is none.
+        if (const Grant* old = table_.Find(limits.name)) {
+          grant = *old;
+          grant->set_rate(limits.rate.value_or(old->rate()));
+          grant->set_quota_bytes(limits.quota_bytes.value_or(old->quota_bytes()));
+        }
+        return Apply(state, {.grants = {{limits.name, grant}}}, caller, ops);
+      },
+      std::move(done));
+}
+
 absl::Status AccessRegistry::CheckEnforceable() const {
   const LockedState state = leader_->Lock();
   RETURN_IF_ERROR(CheckWritable(state));

@@ -17,6 +17,12 @@ struct AccessChange {
   GrantChanges grants;
 };
 
+// New limits for a grant.  One that is not set stays as it is.
+struct LimitChange {
+  std::string name;
+  std::optional<uint64_t> rate, quota_bytes;
+};
+
 // Thread-safe.  Each change is one transaction, because every member applies the records as they
 // arrive.  Regions are split at the bounds of all grants, in every mode.
 class AccessRegistry {
@@ -33,6 +39,9 @@ class AccessRegistry {
   //   Unavailable         the table is lost, or a store has yet to report
   void Change(const AccessChange& change, const std::string& caller,
               Callback<absl::StatusOr<AccessChange>> done);
+  // The same, but NotFound if the name has no grant.
+  void SetLimits(const LimitChange& limits, const std::string& caller,
+                 Callback<absl::StatusOr<AccessChange>> done);
   // What would keep a member from turning access control on.
   absl::Status CheckEnforceable() const;
   // Whether the name is in security.member-cn.

@@ -39,6 +39,35 @@ TEST_F(TenantsTest, AChangeIsOneTransactionAndOutlivesTheLeader) {
   EXPECT_EQ(Access().grants.size(), 299U);
 }
 
+TEST_F(TenantsTest, ALimitChangesNothingElseAndRevivesNoGrant) {
+  const auto limit = [&](const LimitChange& limits) {
+    const auto ask = [&](auto done) {
+      cluster_->access().SetLimits(limits, "member", std::move(done));
+    };
+    return AskFor<AccessChange>(ask).status();
+  };
+  Grant grant = Tenant("app");
+  ASSERT_TRUE(Put(grant).ok());
+  ASSERT_TRUE(limit({.name = "app", .rate = 5}).ok());
+  ASSERT_TRUE(limit({.name = "app", .quota_bytes = 7}).ok());
+  grant.set_rate(5);
+  grant.set_quota_bytes(7);
+  EXPECT_EQ(Access().table->grants(0).DebugString(), grant.DebugString());
+  ASSERT_TRUE(Change({.grants = {{"app", std::nullopt}}}).ok());
+  EXPECT_TRUE(absl::IsNotFound(limit({.name = "app", .rate = 6})));
+}
+
+TEST_F(TenantsTest, EnforcingNeedsEveryMemberToAuthenticate) {
+  SyncFor(1);
+  for (const bool authenticates : {false, true}) {
+    meta_.SetOtherMember({.name = "pd-2",
+                          .binary_version = "v8",
+                          .git_hash = MemberAnnouncement(false, authenticates)});
+    EXPECT_THAT(Change({.mode = AccessTable::ENFORCE}).ToString(),
+                testing::HasSubstr(authenticates ? "OK" : "on PD member pd-2"));
+  }
+}
+
 TEST_F(TenantsTest, GrantsMustNotReachOthersKeys) {
   ASSERT_TRUE(Put(Tenant("app")).ok());
   EXPECT_TRUE(absl::IsInvalidArgument(Put(Tenant("app2"))));

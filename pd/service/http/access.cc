@@ -2,6 +2,7 @@
 #include "lib/base/status.h"
 #include "lib/env/executor.h"
 #include "pd/core/grant_json.h"
+#include "pd/core/json.h"
 #include "pd/service/http/api.h"
 #include "pd/service/http/audit.h"
 
@@ -67,16 +68,19 @@ void ReplyAccessChanged(const Cluster& cluster, const CallPtr& call, const Acces
   call->Message(changed ? "The access table is updated." : "The access table is unchanged.");
 }
 
-void ChangeAccess(Api& api, const CallPtr& call, const AccessChange& change) {
-  Cluster* cluster = &api.cluster();
-  const auto reply = [cluster, call](absl::StatusOr<AccessChange> made) {
+Callback<absl::StatusOr<AccessChange>> AccessReply(Cluster* cluster, const CallPtr& call) {
+  return [cluster, call](absl::StatusOr<AccessChange> made) {
     if (!made.ok())
       return call->Error(made.status(), absl::IsFailedPrecondition(made.status()) ? 409 : 503);
     // Thousands of log lines must not hold up the metadata store's thread.
     cluster->host().executor->Post(
         [cluster, call, made = *std::move(made)] { ReplyAccessChanged(*cluster, call, made); });
   };
-  cluster->access().Change(change, CallerName(*cluster, *call), reply);
+}
+
+void ChangeAccess(Api& api, const CallPtr& call, const AccessChange& change) {
+  Cluster& cluster = api.cluster();
+  cluster.access().Change(change, CallerName(cluster, *call), AccessReply(&cluster, call));
 }
 
 void SetAccessMode(Api& api, const CallPtr& call, Json& body) {
@@ -116,6 +120,20 @@ void SetGrant(Api& api, const CallPtr& call, Json& body) {
   SetGrants(api, call, grants);
 }
 
+void SetGrantLimits(Api& api, const CallPtr& call, Json& body) {
+  constexpr char kExpected[] =
+      R"(expected an object with "rate", "quota_bytes" or both, as whole numbers)";
+  if (!body.is_object() || body.empty()) return call->Message(kExpected, 400);
+  LimitChange limits{.name = call->Param("name")};
+  for (const auto& [key, value] : body.items()) {
+    const std::optional<uint64_t> limit = AsUint(value);
+    if (!limit || (key != "rate" && key != "quota_bytes")) return call->Message(kExpected, 400);
+    (key == "rate" ? limits.rate : limits.quota_bytes) = limit;
+  }
+  Cluster& cluster = api.cluster();
+  cluster.access().SetLimits(limits, CallerName(cluster, *call), AccessReply(&cluster, call));
+}
+
 void RevokeGrant(Api& api, const CallPtr& call) {
   ChangeAccess(api, call, {.grants = {{call->Param("name"), std::nullopt}}});
 }
@@ -129,6 +147,7 @@ void RegisterAccessRoutes(Api& api) {
   api.Route("POST", "access/grants", c, WithBody(SetGrants, /*typed=*/false));
   api.Route("GET", "access/grants/{name}", c, ShowGrant);
   api.Route("PUT", "access/grants/{name}", c, WithBody(SetGrant, /*typed=*/false));
+  api.Route("PATCH", "access/grants/{name}", c, WithBody(SetGrantLimits, /*typed=*/false));
   api.Route("DELETE", "access/grants/{name}", c, RevokeGrant);
 }
 
