@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -51,6 +52,23 @@ bool IsJavaClient(const rpc::RawResponder& responder) {
   return responder.context().Find("user-agent").value_or("").starts_with("grpc-java");
 }
 
+// The Python client wraps client-rust, so it counts too.
+bool IsRustClient(const rpc::RawResponder& responder) {
+  return responder.context().Find("user-agent").value_or("").starts_with("tonic/");
+}
+
+// The Python client takes ServerIsBusy for the end of a raw scan.  Others need it to back off.
+template <class Response>
+void ReplyUnary(Method method, std::type_identity_t<Response>&& response,
+                rpc::Responder<Response>* responder) {
+  if (method == Method::kRawScan && response.region_error().has_server_is_busy() &&
+      IsRustClient(*responder)) {
+    return responder->Fail(ResourceExhausted("the store is busy: {}",
+                                             response.region_error().server_is_busy().reason()));
+  }
+  responder->Reply(std::move(response));
+}
+
 // Some replies have no error field that all clients read: the Python client would take a failed raw
 // scan for an empty one.
 template <class Response>
@@ -74,7 +92,7 @@ void FinishUnary(const CallTrace& call, Response response, rpc::Responder<Respon
   if (refused && !response.has_region_error() && IsJavaClient(*responder)) {
     response.set_allocated_region_error(FatalRegionError(Message(call.refusal)).Release());
   }
-  responder->Reply(std::move(response));
+  ReplyUnary(call.method, std::move(response), responder);
 }
 
 std::string TikvPath(std::string_view name) { return fmt::format("/tikvpb.Tikv/{}", name); }
@@ -98,7 +116,7 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
           deps_.observer->OnBusy();
           Response response;
           response.set_allocated_region_error(busy.Release());
-          return responder.Reply(std::move(response));
+          return ReplyUnary(method, std::move(response), &responder);
         }
         struct Call {
           CallTrace trace;

@@ -66,7 +66,7 @@ def call(client: RawClient | Transaction, verb: bytes, key: bytes, end: bytes = 
     if verb == b"batch-get":
         return len(client.batch_get([key]))
     if verb == b"scan":
-        return len(client.scan(key, end, 100))
+        return len(client.scan(key, end, 10_000))
     expect("verb", verb, b"put")
     client.put(key, b"python")
     return 1
