@@ -138,8 +138,12 @@ func TestABinaryServiceIDStopsNoStore(t *testing.T) {
 	t.Parallel()
 	c := startEnforcing(t, steadyRegions(1))
 	client := txnAs(t, c, c.Member())
-	_, err := pdpb.NewPDClient(dial(t, c.Member(), c.PDAddrs())).UpdateServiceGCSafePoint(guard(t), &pdpb.UpdateServiceGCSafePointRequest{
-		Header: &pdpb.RequestHeader{ClusterId: client.GetClusterID()}, ServiceId: []byte{0xFF}, TTL: 600, SafePoint: 1})
+	pd, header := pdpb.NewPDClient(dial(t, c.Member(), c.PDAddrs())), &pdpb.RequestHeader{ClusterId: client.GetClusterID()}
+	_, err := pd.UpdateServiceGCSafePoint(guard(t), &pdpb.UpdateServiceGCSafePointRequest{
+		Header: header, ServiceId: []byte{0xFF}, TTL: 600, SafePoint: 1})
 	require.NoError(t, err)
 	require.NoError(t, commitValue(t, client, "v", "k"))
+	held, err := pd.AdvanceTxnSafePoint(guard(t), &pdpb.AdvanceTxnSafePointRequest{Header: header, Target: 2})
+	require.NoError(t, err)
+	require.Contains(t, held.BlockerDescription, "%FF")
 }

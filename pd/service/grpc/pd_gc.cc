@@ -1,6 +1,7 @@
 // pdpb.PD: garbage collection.
 #include <limits>
 
+#include "lib/base/percent.h"
 #include "lib/base/status.h"
 #include "pd/service/grpc/pd_service.h"
 #include "pd/tso/tso.h"
@@ -114,7 +115,9 @@ void AdvanceTxnSafePoint(Cluster* cluster, const pdpb::AdvanceTxnSafePointReques
       std::move(reply).Then([](const GcState::TxnAdvance& advance, auto* r) {
         r->set_old_txn_safe_point(advance.old_point);
         r->set_new_txn_safe_point(advance.new_point);
-        r->set_blocker_description(advance.blocker);
+        // It may name a service, whose id need not be UTF-8.
+        r->set_blocker_description(
+            PercentEncode(advance.blocker, [](char c) { return c >= ' ' && c <= '~'; }));
       }));
 }
 
