@@ -63,7 +63,8 @@ tikv_fuzz_target(targets/raftstore.cc DEPS server_raftstore_testing WIRE)
 # PD's services, on a whole member in simulated time.
 tikv_library(NAME fuzz_pd_world PCH proto
   SOURCES pd_world.cc
-  DEPS pd_node_member pd_service_http lib_engine_mem lib_rpc_sim lib_sim proto)
+  DEPS pd_node_member pd_service_http lib_access lib_engine_mem lib_rpc_sim lib_sim proto)
 tikv_fuzz_target(targets/pd_service.cc DEPS fuzz_pd_world WIRE)
 tikv_fuzz_target(targets/pd_etcd.cc DEPS fuzz_pd_world WIRE)
 tikv_fuzz_target(targets/pd_http.cc DEPS fuzz_pd_world WIRE)
+tikv_fuzz_target(targets/pd_tenant.cc DEPS fuzz_pd_world WIRE)

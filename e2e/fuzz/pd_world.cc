@@ -1,6 +1,7 @@
 #include "e2e/fuzz/pd_world.h"
 
 #include "e2e/fuzz/fill.h"
+#include "lib/access/authorizer.h"
 #include "lib/base/check.h"
 #include "lib/engine/mem/mem_engine.h"
 #include "lib/http/client.h"
@@ -57,8 +58,8 @@ class Listener : public sim::StreamHandler {
 
 // In the order in which the parts need each other.
 struct PdWorld::Process {
-  Process();
-  void Open(pd::meta::Identity identity);
+  explicit Process(bool guarded);
+  void Open(pd::meta::Identity identity, bool guarded);
 
   sim::Scheduler scheduler{{.seed = 1}};
   sim::Machine machine{&scheduler, "pd"}, client{&scheduler, "client"};
@@ -82,11 +83,11 @@ struct PdWorld::Process {
   rpc::SimService service{home, &server}, peer_service{home, &peer_server};
 };
 
-PdWorld::Process::Process() {
+PdWorld::Process::Process(bool guarded) {
   pd::FindIdentity(Config(), &channels, files.get(),
-                   [this](absl::StatusOr<pd::meta::Identity> identity) {
+                   [this, guarded](absl::StatusOr<pd::meta::Identity> identity) {
                      CHECK_OK(identity);
-                     Open(*std::move(identity));
+                     Open(*std::move(identity), guarded);
                    });
   CHECK(scheduler.RunUntil(
       [this] {
@@ -96,12 +97,13 @@ PdWorld::Process::Process() {
       kPatience));
 }
 
-void PdWorld::Process::Open(pd::meta::Identity identity) {
+void PdWorld::Process::Open(pd::meta::Identity identity, bool guarded) {
   auto storage = pd::meta::Storage::Open(&disk, "/data", NewEngine, 1, {.segment_bytes = 1 << 20});
   CHECK_OK(storage);
   CHECK_OK((*storage)->Initialize(std::move(identity), /*bootstrap=*/true));
   pd::MemberOptions options;
   options.config = Config();
+  if (guarded) options.config.security.member_cn = {""};  // Simulated calls have no certificate.
   options.deploy_path = "/";
   options.reported_version = options.own_version = "v8.5.4";
   options.seed = 1;
@@ -128,12 +130,13 @@ void PdWorld::Process::Open(pd::meta::Identity identity) {
   context.client = &http_client;
   context.registry = &registry;
   http_services = pd::RegisterHttpRoutes(context, &router);
+  if (guarded) member->GuardClientPort(&server, &router);
   network.Listen(&machine, "pd:2380", &peer_service);
   network.Listen(&machine, kAddress, &service);
   member->Start();
 }
 
-PdWorld::PdWorld() : process_(std::make_unique<Process>()) {}
+PdWorld::PdWorld(bool guarded) : process_(std::make_unique<Process>(guarded)) {}
 
 PdWorld::~PdWorld() {
   process_->client.Kill();
@@ -146,8 +149,10 @@ uint64_t PdWorld::cluster_id() const { return process_->member->store().cluster_
 PdWorld::Outcome PdWorld::Call(std::string_view path, std::vector<std::string> messages) {
   Process& p = *process_;
   auto outcome = std::make_shared<Outcome>();
-  const sim::Stream stream = p.network.Open(&p.client, kAddress, {.path = std::string(path)},
-                                            std::make_unique<Listener>(outcome));
+  sim::StreamHead head{.path = std::string(path)};
+  if (!caller_.empty()) head.metadata.push_back(access::CallerHeader(caller_));
+  const sim::Stream stream =
+      p.network.Open(&p.client, kAddress, std::move(head), std::make_unique<Listener>(outcome));
   for (std::string& message : messages) stream.Send(std::move(message));
   stream.HalfClose();
   p.scheduler.RunUntil([&] { return outcome->status.has_value(); }, kPatience);
@@ -226,8 +231,9 @@ std::string CallInput(const std::vector<RpcMethod>& methods, std::string_view me
   return "";
 }
 
-void RunCalls(Input* in, const std::vector<RpcMethod>& methods, PdWorld* pd,
-              bool (*may_wait)(const RpcMethod&)) {
+std::string RunCalls(Input* in, const std::vector<RpcMethod>& methods, PdWorld* pd,
+                     bool (*may_wait)(const RpcMethod&)) {
+  std::string answers;
   for (size_t n = 0; n < kMaxCalls && !in->empty(); ++n) {
     const RpcMethod& method = methods[in->Byte() % methods.size()];
     std::vector<std::string> messages{PdMessage(in, method.request, pd->cluster_id())};
@@ -235,10 +241,13 @@ void RunCalls(Input* in, const std::vector<RpcMethod>& methods, PdWorld* pd,
       messages.push_back(PdMessage(in, method.request, pd->cluster_id()));
     }
     const PdWorld::Outcome outcome = pd->Call(method.path, std::move(messages));
+    for (const std::string& message : outcome.messages) answers += message;
+    if (outcome.status) answers += outcome.status->ToString();
     if (may_wait(method)) continue;
     CHECK(outcome.status.has_value()) << method.path << " does not end";
     CHECK(!method.unary || !outcome.status->ok() || outcome.messages.size() == 1) << method.path;
   }
+  return answers;
 }
 
 }  // namespace tikv::fuzz

@@ -20,7 +20,8 @@ namespace tikv::fuzz {
 // by itself stops the process.
 class PdWorld {
  public:
-  PdWorld();
+  // `guarded`: it applies the access table, and calls come from a member.
+  explicit PdWorld(bool guarded = false);
   ~PdWorld();
   PdWorld(const PdWorld&) = delete;
   PdWorld& operator=(const PdWorld&) = delete;
@@ -28,6 +29,8 @@ class PdWorld {
   // As by a first store: store 1 at "s:20160", which leads region 2 with peer 3.
   void Bootstrap();
   uint64_t cluster_id() const;
+  // Later gRPC calls come from this certificate name; "" is the member again.
+  void ActAs(std::string_view name) { caller_ = name; }
 
   // What came of a call; without a status the server had not ended it when it was given up.
   struct Outcome {
@@ -47,6 +50,7 @@ class PdWorld {
  private:
   struct Process;
   std::unique_ptr<Process> process_;
+  std::string caller_;
 };
 
 // A message of the type: any bytes, or fields that are often of use, the cluster's id among them.
@@ -57,8 +61,8 @@ std::string CallInput(const std::vector<RpcMethod>& methods, std::string_view me
                       const google::protobuf::Message& request);
 
 // Makes the calls that the input spells, one after another; those that `may_wait` names need not be
-// answered.
-void RunCalls(Input* in, const std::vector<RpcMethod>& methods, PdWorld* pd,
-              bool (*may_wait)(const RpcMethod&));
+// answered.  Returns all messages and error texts of the answers, joined.
+std::string RunCalls(Input* in, const std::vector<RpcMethod>& methods, PdWorld* pd,
+                     bool (*may_wait)(const RpcMethod&));
 
 }  // namespace tikv::fuzz
