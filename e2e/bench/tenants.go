@@ -15,7 +15,10 @@ import (
 	"github.com/tikv/client-go/v2/txnkv"
 )
 
-const floodUnits = 1000 // The flooding tenant's rate.
+const (
+	floodUnits = 1000 // The flooding tenant's rate.
+	quietGrant = `{"prefixes": ["table"], "rate": 100000000, "quota_bytes": 100000000000}`
+)
 
 func tenantLines() []group {
 	return []group{{lines: []line{{"tenants/cost", enforcementCost}}}, {lines: []line{{"tenants/flood", besideFloods}}}}
@@ -33,7 +36,7 @@ func (e *env) startEnforcing(ctx context.Context) (*txnTables, error) {
 	if err := e.cluster.SetAccessMode(ctx, "enforce"); err != nil {
 		return nil, err
 	}
-	quiet, err := e.cluster.Grant(ctx, "quiet", `{"prefixes": ["table"], "rate": 100000000, "quota_bytes": 100000000000}`)
+	quiet, err := e.cluster.Grant(ctx, "quiet", quietGrant)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +58,7 @@ func enforcementCost(ctx context.Context, e *env) (Values, error) {
 	defer tenant.client.Close()
 	grants, rounds := make([]string, 999), max(1, int(50*e.seconds))
 	if e.quick {
-		grants, rounds = grants[:20], 2
+		grants, rounds = grants[:20], max(2, e.amount(rounds))
 	}
 	for i := range grants {
 		grants[i] = fmt.Sprintf(`"team%d": {"prefixes": ["other%03d/"], "rate": 1000, "quota_bytes": 1000000000}`, i, i)
@@ -82,7 +85,34 @@ func enforcementCost(ctx context.Context, e *env) (Values, error) {
 	if v["put_more_cpu_percent"], err = e.moreCPU(ctx, "puts", both, rounds, (*txnTables).putInOnePhase); err != nil {
 		return nil, err
 	}
+	if v["revocation_seconds"], err = e.timeRevocation(ctx, both[1]); err != nil {
+		return nil, err
+	}
 	return v, e.noteIdleCPU(ctx)
+}
+
+// timeRevocation is the longest time from a request to revoke until the tenant's open connection is refused.
+func (e *env) timeRevocation(ctx context.Context, quiet *txnTables) (longest float64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, cluster.HangGuard)
+	defer cancel()
+	random := rand.New(rand.NewPCG(1, 1))
+	for range 3 {
+		if err := quiet.get(ctx, random); err != nil {
+			return 0, err
+		}
+		begin := time.Now()
+		for err = e.cluster.Admin("DELETE", "/pd/api/v1/access/grants/quiet", "", nil); err == nil; {
+			err = quiet.get(ctx, random)
+		}
+		longest = max(longest, time.Since(begin).Seconds())
+		if !strings.Contains(err.Error(), "permission denied") {
+			return 0, err
+		}
+		if err := e.cluster.ChangeAccess(ctx, "PUT", "/grants/quiet", quietGrant); err != nil {
+			return 0, err
+		}
+	}
+	return longest, nil
 }
 
 // moreCPU is the median over short rounds of how much more the second client's work costs the store, in per cent.
