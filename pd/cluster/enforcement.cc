@@ -4,6 +4,7 @@
 
 #include "lib/base/cluster_format.h"
 #include "pd/cluster/forced_records.h"
+#include "pd/meta/meta_store.h"
 
 namespace tikv::pd {
 

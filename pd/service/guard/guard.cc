@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "lib/base/bytes.h"
 #include "lib/base/status.h"
 #include "lib/rpc/divert.h"
 #include "lib/rpc/typed.h"
