@@ -16,6 +16,8 @@ import (
 
 var newSample = flag.String("write-sample", "", "first write a sample of today's backups to this archive")
 
+const groupRoute = "/resource-manager/api/v1/config/group"
+
 var longValue = strings.Repeat("long ", 100)
 
 // sampleSite returns a cluster, a folder that it may use, and the flag with the samples' key.
@@ -30,6 +32,7 @@ func writeSample(t *testing.T) {
 	s.ctl("--api-version=v2", "raw", "put", "raw", "kept")
 	s.ctl("keyspace", "create", "shop")
 	s.ctl("access", "grant", "shop", "--keyspace", "shop", "--rate", "500")
+	must(t, s.Admin("POST", groupRoute+"?keyspace_name=shop", `{"name":"reports","mode":1,"r_u_settings":{"r_u":{"settings":{"fill_rate":70}}}}`, nil))
 	s.ctl("--api-version=v2", "txn", "put", "changed", "before", "deleted", "before", "long", longValue)
 	dropped := s.fill(s.txn(), 1)
 	s.backUp(url, key, "--incremental")
@@ -63,6 +66,9 @@ func TestSamples(t *testing.T) {
 		contains(t, s.ctl("--api-version=v2", "raw", "get", "raw"), "kept")
 		if strings.Contains(archive, "tenants") {
 			contains(t, s.ctl("access", "show", "shop"), "777")
+		}
+		if strings.Contains(archive, "groups") {
+			must(t, released.CheckAnswer(s.Cluster, groupRoute+"/reports?keyspace_name=shop", []byte(`{"name":"reports"}`)))
 		}
 		values, err := s.txn().BatchGet(s.ctx, [][]byte{[]byte("changed"), []byte("deleted"), []byte("long"), []byte("rows/000000000")})
 		must(t, err)

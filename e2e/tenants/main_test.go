@@ -39,8 +39,10 @@ func start(t *testing.T, o cluster.Options) *cluster.Cluster {
 	o.PDs, o.Stores = max(o.PDs, 1), max(o.Stores, 1)
 	o.Bin, err = filepath.Abs(*bin)
 	require.NoError(t, err)
-	o.Dir, err = os.MkdirTemp("", "tenants-")
-	require.NoError(t, err)
+	if o.Dir == "" {
+		o.Dir, err = os.MkdirTemp("", "tenants-")
+		require.NoError(t, err)
+	}
 	c, err := cluster.Start(guard(t), o)
 	t.Cleanup(func() {
 		c.Kill()

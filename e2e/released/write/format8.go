@@ -53,7 +53,8 @@ func (w *writer) holdFormat(context.Context) error {
 	return w.c.Admin("POST", "/pd/api/v1/cluster/format/hold", "", nil)
 }
 
-// addTenants leaves grants in PD and in the stores, a keyspace that awaits deletion, and a purged one.
+// addTenants leaves grants in PD and in the stores, a keyspace with a resource group, one that awaits deletion,
+// and a purged one.
 func (w *writer) addTenants(ctx context.Context) error {
 	if w.format < 8 || w.API != kvrpcpb.APIVersion_V2 {
 		return nil
@@ -70,6 +71,11 @@ func (w *writer) addTenants(ctx context.Context) error {
 	w.expect(api+"access", `{"mode":"off","grants":[{"name":"ops","grant":{"role":"admin"}},
 		{"name":"shop","grant":{"keyspaces":["shop"],"etcd_prefixes":["/shop/"],"rate":500,"quota_bytes":%d}}]}`, 1<<30)
 	w.expect("/pd/api/v2/keyspaces/retired", `{"name":"retired"}`)
+	const groups, group = "/resource-manager/api/v1/config/group", `{"name":"reports","mode":1,"r_u_settings":{"r_u":{"settings":{"fill_rate":70}}}}`
+	if err := w.c.Admin("POST", groups+"?keyspace_name=shop", group, nil); err != nil {
+		return err
+	}
+	w.expect(groups+"/reports?keyspace_name=shop", group)
 	return cluster.Poll(ctx, "the purge", func() error {
 		var list struct {
 			Purged []int `json:"purged_ids"`
