@@ -162,6 +162,27 @@ func TestRegistryLogsChangesAndSurvivesAFailover(t *testing.T) {
 	require.NoError(t, client.Put(guard(t), []byte("k"), []byte("v")))
 }
 
+func TestRegistryNeedsMemberNamesOnEveryPDMember(t *testing.T) {
+	t.Parallel()
+	admin := ctlOnSecured(t, cluster.Options{PDs: 3})
+	leader, follower := leaderAndFollower(t, admin.c)
+	restartWith := func(old, new string, members int) {
+		follower.Kill()
+		require.NoError(t, follower.EditConfig(old, new))
+		require.NoError(t, follower.Start())
+		cluster.Await(t, "the member to report its setting", func() bool {
+			var reply struct{ Members json.RawMessage }
+			err := admin.who.Call("GET", leader.Direct(), "/pd/api/v1/members", "", &reply)
+			list := string(reply.Members)
+			return err == nil && strings.Count(list, "pd-format") == 3 && strings.Count(list, "member-cn") == members
+		})
+	}
+	restartWith("member-cn", "#member-cn", 2)
+	admin.exits(1, "access mode enforce", "member-cn on PD")
+	restartWith("#member-cn", "member-cn", 3)
+	admin.does("access mode enforce")
+}
+
 func TestRegistryAdoptsAStoresNewerTable(t *testing.T) {
 	c := start(t, cluster.Options{})
 	require.NoError(t, c.ChangeAccess(guard(t), "PUT", "/grants/app", `{"prefixes": ["app/"]}`))
