@@ -36,9 +36,11 @@ func TestHibernationEndsOnRequest(t *testing.T) {
 	// Awake, each region has 20 messages a second: five heartbeats to two followers, and the answers.
 	await(t, "a second with a fifth of the Raft messages", func() bool {
 		const received = "tikv_server_raft_message_recv_total"
-		before := r.sum(received)
+		begin, before := time.Now(), r.sum(received)
 		time.Sleep(time.Second)
-		return r.sum(received)-before < 4*idleRegions
+		messages, elapsed := r.sum(received)-before, time.Since(begin) // Reading metrics is slow on a busy machine.
+		t.Logf("%d messages in %s; %d replicas are awake", messages, elapsed, r.sum(cluster.RegionsAwake))
+		return float64(messages)/elapsed.Seconds() < 4*idleRegions
 	})
 	for _, request := range []func(region int){r.write, r.check} {
 		await(t, "one region to be awake", func() bool {
