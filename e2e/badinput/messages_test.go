@@ -109,7 +109,13 @@ func nesting(v *variant) error {
 			body = append(body, end...)
 		}
 	}
-	return want(p.call(prefixed(0, body), request(pick(v.Rand, storeMethods...))...), invalid, internal)
+	const maxFeedRequestBytes = 128 << 10
+	method := pick(v.Rand, storeMethods...)
+	answer := p.call(prefixed(0, body), request(method)...)
+	if strings.HasPrefix(method, "/cdcpb.") && len(body) > maxFeedRequestBytes {
+		return want(answer, exhausted)
+	}
+	return want(answer, invalid, internal)
 }
 
 func unknownMethod(v *variant) error {
