@@ -85,24 +85,37 @@ func enforcementCost(ctx context.Context, e *env) (Values, error) {
 	if v["put_more_cpu_percent"], err = e.moreCPU(ctx, "puts", both, rounds, (*txnTables).putInOnePhase); err != nil {
 		return nil, err
 	}
-	if v["revocation_seconds"], err = e.timeRevocation(ctx, both[1]); err != nil {
+	if err := e.timeRevocations(ctx, both[1], v); err != nil {
 		return nil, err
 	}
 	return v, e.noteIdleCPU(ctx)
 }
 
+func (e *env) timeRevocations(ctx context.Context, quiet *txnTables, v Values) (err error) {
+	random := rand.New(rand.NewPCG(1, 1))
+	v["revocation_seconds"], err = e.timeRevocation(ctx, func(ctx context.Context) error { return quiet.get(ctx, random) })
+	if err != nil {
+		return err
+	}
+	atPD, err := e.timeRevocation(ctx, func(ctx context.Context) error {
+		_, err := quiet.client.GetPDClient().GetExternalTimestamp(ctx)
+		return err
+	})
+	e.notes = append(e.notes, fmt.Sprintf("PD refuses an open connection %.3f s after a revocation", atPD))
+	return err
+}
+
 // timeRevocation is the longest time from a request to revoke until the tenant's open connection is refused.
-func (e *env) timeRevocation(ctx context.Context, quiet *txnTables) (longest float64, err error) {
+func (e *env) timeRevocation(ctx context.Context, request func(context.Context) error) (longest float64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.HangGuard)
 	defer cancel()
-	random := rand.New(rand.NewPCG(1, 1))
 	for range 3 {
-		if err := quiet.get(ctx, random); err != nil {
+		if err := request(ctx); err != nil {
 			return 0, err
 		}
 		begin := time.Now()
 		for err = e.cluster.Admin("DELETE", "/pd/api/v1/access/grants/quiet", "", nil); err == nil; {
-			err = quiet.get(ctx, random)
+			err = request(ctx)
 		}
 		longest = max(longest, time.Since(begin).Seconds())
 		if !strings.Contains(err.Error(), "permission denied") {
