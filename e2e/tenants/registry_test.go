@@ -162,6 +162,19 @@ func TestRegistryLogsChangesAndSurvivesAFailover(t *testing.T) {
 	require.NoError(t, client.Put(guard(t), []byte("k"), []byte("v")))
 }
 
+func TestRegistryAdmitsClientsOnceAFollowerIsReady(t *testing.T) {
+	t.Parallel()
+	c := startEnforcing(t, cluster.Options{PDs: 3})
+	ops := grant(t, c, "ops", `{"role": "admin"}`)
+	for i := range 5 {
+		_, follower := leaderAndFollower(t, c)
+		follower.Kill()
+		require.NoError(t, follower.Start())
+		require.NoError(t, c.WaitReady(guard(t)))
+		require.NoError(t, ops.Call("PUT", follower.Direct(), fmt.Sprint(accessRoute, "/grants/m", i), `{"role": "monitor"}`, nil))
+	}
+}
+
 func TestRegistryNeedsMemberNamesOnEveryPDMember(t *testing.T) {
 	t.Parallel()
 	admin := ctlOnSecured(t, cluster.Options{PDs: 3})

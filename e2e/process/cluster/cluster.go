@@ -184,7 +184,7 @@ func (c *Cluster) PDAddrs() string {
 }
 
 // WaitReady waits until every store is Up, serves by its own word, and the first region is fully
-// replicated.
+// replicated.  With member-cn it also waits for every PD member, which refuses clients until it is ready.
 func (c *Cluster) WaitReady(ctx context.Context) error {
 	if len(c.Stores) == 0 {
 		return nil
@@ -204,6 +204,14 @@ func (c *Cluster) WaitReady(ctx context.Context) error {
 			}
 			// PD takes a store that was away for a moment for Up all the time.
 			if _, err := c.fetch(p.Addrs[1], "/ready"); err != nil && !c.Opts.Upstream {
+				return fmt.Errorf("%s is not ready: %w", p.Name, err)
+			}
+		}
+		for _, p := range c.PDs {
+			if c.Opts.TLS == nil || c.Opts.TLS.MemberCN == "" || !p.Running() || p.paused.Load() {
+				continue
+			}
+			if err := call(c.Opts.TLS, "GET", p.Direct(), "/pd/api/v2/readyz", "", nil); err != nil {
 				return fmt.Errorf("%s is not ready: %w", p.Name, err)
 			}
 		}
