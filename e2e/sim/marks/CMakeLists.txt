@@ -26,6 +26,8 @@ foreach(library IN LISTS marked)
     COMMENT "Adding mutants to ${library}" VERBATIM)
   add_library(${library}_marked OBJECT ${copies})
   target_compile_definitions(${library}_marked PRIVATE TIKV_SIM)
+  # A mutant wraps an expression in a lambda, where clang no longer sees the lock.  The originals are checked.
+  target_compile_options(${library}_marked PRIVATE $<$<CXX_COMPILER_ID:Clang>:-Wno-thread-safety>)
   target_link_libraries(${library}_marked PUBLIC ${library} lib_sim proto)
   tikv_optimize(${library}_marked proto TRUE)
   target_sources(e2e_sim_marks INTERFACE $<TARGET_OBJECTS:${library}_marked>)
