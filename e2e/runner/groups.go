@@ -339,9 +339,9 @@ var sanitizerGroups = []Group{{
 	Paths: words("lib/ server/ cmake/"), Debian: clang, Preset: "asan",
 	Unit: "^(proto|protocol|lib|raft|server)_",
 }, {
-	Name: "sanitizers-rest", About: "the same for PD, the client, the operator's libraries and the simulator", Minutes: 4, ColdMinutes: 10,
+	Name: "sanitizers-rest", About: "the same for PD, the client, the operator and the simulator", Minutes: 4, ColdMinutes: 10,
 	Paths: words("pd/ client/ operator/"), Debian: clang, Preset: "asan",
-	Unit: "^(pd|client|operator_(api|kube|kubectl|pdapi|spec)|e2e)_",
+	Unit: "^(pd|client|operator|e2e)_",
 }, {
 	Name: "fuzz", About: "every fuzz target's corpus, and ten seconds of libFuzzer on each", Minutes: 3, ColdMinutes: 9,
 	Paths:  words("e2e/fuzz/ lib/rpc/ lib/http/ lib/config/ server/codec/ server/service/ server/coprocessor/ pd/service/"),

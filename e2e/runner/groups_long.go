@@ -37,9 +37,6 @@ func longGroups() []Group {
 		Debian: clang, Preset: "asan", Targets: words("fuzzers"),
 		Suites: []Suite{{Name: "libfuzzer", Command: `fuzz/run "$OUT" 60`}},
 	}, {
-		Name: "long-sanitizers", About: "all of the operator's unit tests under ASan and UBSan", Minutes: 14, ColdMinutes: 10,
-		Debian: clang, Preset: "asan", Unit: "^operator_",
-	}, {
 		Name: "tsan", About: "all unit tests under ThreadSanitizer", Minutes: 10, ColdMinutes: 20,
 		Debian: words("python3"), Preset: "tsan", Unit: ".",
 	}, {

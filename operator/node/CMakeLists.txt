@@ -11,6 +11,6 @@ tikv_library(NAME operator_node COLD
        lib_http lib_http_rest lib_log lib_metrics OpenSSL::SSL)
 tikv_binary(NAME tikv-operator COLD SOURCES main.cc DEPS operator_node)
 
-tikv_test(NAME operator_node_test TIMEOUT 900 SLOW "*SurvivesItsDeathAtAnyWrite:*ADeadMachinesStoreIsReplaced:*StaleCachesDoNoHarm:*NothingIsWrittenWhile*"
+tikv_test(NAME operator_node_test SLOW "*SurvivesItsDeathAtAnyWrite:*ADeadMachinesStoreIsReplaced:*StaleCachesDoNoHarm:*NothingIsWrittenWhile*"
   SOURCES certificates_test.cc clusters_test.cc command_test.cc dependencies_test.cc tenants_test.cc testing/world.cc ../reconcile/testing/fake_pd.cc
   DEPS operator_node operator_kube_testing lib_sim)
