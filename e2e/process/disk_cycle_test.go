@@ -23,6 +23,7 @@ const (
 	smallDisk     = 300 << 20
 	smallReserve  = smallDisk / 5
 	refusedWrites = "tikv_raftstore_disk_full_rejected_total"
+	level0Files   = `tikv_engine_num_files_at_level{db="kv",cf="default",level="0"}`
 )
 
 func mountSmallDisk(t *testing.T, dir string) {
@@ -161,6 +162,44 @@ func TestFullClusterOfRawData(t *testing.T) {
 	f.NoError(client.DeleteRange(testContext(t), []byte("k"), []byte("l")))
 	f.awaitRoom()
 	f.NoError(client.Put(testContext(t), []byte("again"), []byte("v")))
+}
+
+// Level 0 is about twice the free space, and has to be compacted before deletes can free anything.
+func TestFullClusterWithCompactionBacklog(t *testing.T) {
+	f := startOnSmallDisks(t)
+	client, err := rawkv.NewClientWithOpts(t.Context(), strings.Split(f.c.PDAddrs(), ","))
+	f.NoError(err)
+	defer client.Close()
+	disableCompactions := func(disable bool) {
+		for _, store := range f.c.Stores {
+			f.Regexp("^200", changeStoreConfig(t, store, fmt.Sprintf(`{"rocksdb.defaultcf.disable-auto-compactions": "%v"}`, disable)))
+		}
+	}
+
+	disableCompactions(true)
+	sample := map[string][]byte{}
+	keys := f.writeUntilRefused(func(ctx context.Context, keys, values [][]byte) error {
+		err := client.BatchPut(ctx, keys, values)
+		if err == nil {
+			sample[string(keys[0])] = values[0]
+		}
+		return err
+	})
+	f.almostFull()
+	const usualFiles = 3 * 4.0
+	f.Greater(f.total(level0Files), 5*usualFiles)
+	disableCompactions(false)
+	for left := f.total(level0Files); left > usualFiles; left = f.total(level0Files) {
+		await(t, "level 0 to shrink", func() bool { return f.total(level0Files) < left })
+	}
+	for key, written := range sample {
+		value, err := client.Get(testContext(t), []byte(key))
+		f.NoError(err)
+		f.Equal(written, value)
+	}
+	f.almostFull()
+	f.NoError(client.BatchDelete(testContext(t), keys))
+	f.awaitRoom()
 }
 
 func TestFullClusterOfTransactions(t *testing.T) {

@@ -34,7 +34,22 @@ absl::Status Engines::Open(const std::function<bool()>& interrupted) {
                                      .reserve = config.storage.reserve_space.bytes,
                                      .raft_reserve = config.storage.reserve_raft_space.bytes,
                                      .used_bytes = [this] { return UsedBytes(*kv, *raft_log); }});
+  threads.compaction_pieces.Post([this] { FitCompactions(process.clock.Now()); });
   return absl::OkStatus();
+}
+
+void Engines::FitCompactions(MonotonicTime retry_at) {
+  const bool may_compact = process.clock.Now() >= retry_at;
+  const absl::StatusOr<bool> more = kv->FitCompactions(may_compact);
+  // Unavailable: the store is stopping.
+  if (may_compact && !more.ok() && !absl::IsUnavailable(more.status())) {
+    LOG_WARN(process.log, "cannot compact within the free disk space", {"error", more.status()});
+    // A piece that runs out of space fills the disk for a moment.
+    const bool lacked_space = absl::IsResourceExhausted(more.status());
+    retry_at = process.clock.Now() + std::chrono::seconds(lacked_space ? 30 : 1);
+  }
+  threads.compaction_pieces.PostAfter(std::chrono::milliseconds(more.value_or(false) ? 0 : 250),
+                                      [this, retry_at] { FitCompactions(retry_at); });
 }
 
 absl::Status Engines::PrepareDisks(const std::function<bool()>& interrupted) {
@@ -66,6 +81,10 @@ absl::Status Engines::OpenKv() {
   if (process.config.api() == ApiVersion::kV1) options.default_summarizer = NewRawKeySummarizer;
   options.write_prefix = VersionPrefixSize;
   options.tolerate_damage = true;
+  options.free_bytes = [this, dir = options.dir] {
+    const auto space = process.files.Space(dir);
+    return space.ok() ? space->available : UINT64_MAX;
+  };
   options.keys = process.directory.keys();
   if (process.config.api() != ApiVersion::kV1) AddTtlFilter(&options);
   raftlog::Options log_options = RaftLogOptionsOf(process.config);

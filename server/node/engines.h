@@ -39,6 +39,8 @@ struct Engines {
   std::optional<DiskMonitor> disks;
 
  private:
+  // Repeats itself.  Before `retry_at`, it only pauses and resumes compactions.
+  void FitCompactions(MonotonicTime retry_at);
   absl::Status PrepareDisks(const std::function<bool()>& interrupted);
   absl::Status OpenKv();
   absl::Status OpenRaftLog();

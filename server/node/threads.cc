@@ -43,6 +43,7 @@ void Threads::StopRequestThreads() {
 
 void Threads::StopStoreThreads() {
   compactions.Stop();
+  compaction_pieces.Stop();
   background.Stop();
   checksums.Stop();
   log_reader.Stop();

@@ -52,6 +52,8 @@ struct Threads {
   ThreadPool downloads{{.name = "sst-download"}};
   // Which may take hours, and must not hold up what the regions need.
   ThreadPool compactions{{.name = "compactions", .threads = 1}};
+  // Apart from those, which may be waiting for level 0 to shrink.
+  ThreadExecutor compaction_pieces{{.name = "compact-pieces"}, &process.clock};
 };
 
 }  // namespace tikv::server

@@ -40,9 +40,15 @@ absl::Status ErrorListener::status() const {
   return status_;
 }
 
+void ErrorListener::OnCompactionCompleted(rocksdb::DB*, const rocksdb::CompactionJobInfo& info) {
+  RetryOnThisThread(info.base_input_level == 0);
+}
+
 void ErrorListener::OnBackgroundError(rocksdb::BackgroundErrorReason reason,
                                       rocksdb::Status* error) {
-  if (reason == rocksdb::BackgroundErrorReason::kCompaction && suspects_->Tolerate(*error)) {
+  const bool retried = retries_level0_ && retries_compaction_ && error->IsNoSpace();
+  if (reason == rocksdb::BackgroundErrorReason::kCompaction &&
+      (retried || suspects_->Tolerate(*error))) {
     *error = rocksdb::Status::OK();  // It has changed nothing, and is tried again in a second.
     return;
   }

@@ -36,14 +36,24 @@ class FilterSwitch final : public rocksdb::CompactionFilterFactory {
 // tolerates.
 class ErrorListener final : public rocksdb::EventListener {
  public:
-  explicit ErrorListener(SuspectFiles* suspects) : suspects_(suspects) {}
+  // `retries_level0`: a compaction of level 0 that runs out of space is no error either.  RocksDB
+  // would then demand twice the room for every compaction, even for those that free space.
+  ErrorListener(SuspectFiles* suspects, bool retries_level0)
+      : suspects_(suspects), retries_level0_(retries_level0) {}
   absl::Status status() const;
+  // Has this thread's compactions count as those of level 0, for calls that RocksDB does not
+  // report.
+  static void RetryOnThisThread(bool retry) { retries_compaction_ = retry; }
+  void OnCompactionCompleted(rocksdb::DB* db, const rocksdb::CompactionJobInfo& info) override;
   void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override;
   void OnErrorRecoveryEnd(const rocksdb::BackgroundErrorRecoveryInfo& info) override;
   void Set(absl::Status status);
 
  private:
   SuspectFiles* const suspects_;
+  const bool retries_level0_;
+  // RocksDB reports a compaction's end and then its error, on the same thread.
+  static inline thread_local bool retries_compaction_ = false;
   mutable std::mutex mutex_;
   absl::Status status_;
 };

@@ -115,8 +115,7 @@ OptionChanges ChangeableCfOptions(const RocksCfOptions& options) {
           {"blob_file_size", std::to_string(options.target_file_bytes)},
           {"level0_file_num_compaction_trigger", std::to_string(options.level0_compaction_trigger)},
           {"level0_slowdown_writes_trigger", std::to_string(options.level0_slowdown_trigger)},
-          {"level0_stop_writes_trigger", std::to_string(BlockingTrigger(options))},
-          {"disable_auto_compactions", options.disable_auto_compactions ? "true" : "false"}};
+          {"level0_stop_writes_trigger", std::to_string(BlockingTrigger(options))}};
 }
 
 OptionChanges ChangeableBlobOptions(const RocksBlobOptions& options) {

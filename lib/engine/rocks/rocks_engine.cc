@@ -18,6 +18,7 @@
 #include "lib/engine/rocks/activity.h"
 #include "lib/engine/rocks/blob_gc.h"
 #include "lib/engine/rocks/blob_samples.h"
+#include "lib/engine/rocks/compaction_fitter.h"
 #include "lib/engine/rocks/compactor.h"
 #include "lib/engine/rocks/damaged_files.h"
 #include "lib/engine/rocks/env.h"
@@ -104,6 +105,9 @@ class RocksEngine final : public RocksKvEngine {
     const auto is_set = [](const auto& filter) { return filter->Get() != nullptr; };
     return reclaimer_->Step(now, /*expiring=*/std::ranges::any_of(filters_, is_set));
   }
+  absl::StatusOr<bool> FitCompactions(bool may_compact) override {
+    return fitter_->Step(may_compact);
+  }
   void EndManualCompactions() override;
   TableFiles* write_files() override { return write_files_.get(); }
   TableDamage* damage() override { return damage_.get(); }
@@ -126,7 +130,8 @@ class RocksEngine final : public RocksKvEngine {
   std::shared_ptr<rocksdb::Statistics> statistics_;
   std::array<std::shared_ptr<FilterSwitch>, kCfCount> filters_;
   mutable SuspectFiles suspects_{options_.dir, options_.tolerate_damage};
-  std::shared_ptr<ErrorListener> errors_ = std::make_shared<ErrorListener>(&suspects_);
+  std::shared_ptr<ErrorListener> errors_ = std::make_shared<ErrorListener>(
+      &suspects_, /*retries_level0=*/options_.free_bytes != nullptr);
   std::shared_ptr<SealListener> seals_ = std::make_shared<SealListener>(errors_);
   std::shared_ptr<Activity> activity_ = std::make_shared<Activity>();
   std::shared_ptr<GarbageIndex> garbage_ = std::make_shared<GarbageIndex>();
@@ -142,6 +147,7 @@ class RocksEngine final : public RocksKvEngine {
   std::unique_ptr<rocksdb::DB> db_;
   Handles handles_{};
   std::optional<Compactor> compactor_;
+  std::optional<CompactionFitter> fitter_;
   std::optional<BlobGc> blob_gc_;
   std::optional<Reclaimer> reclaimer_;
   std::unique_ptr<TableFiles> write_files_;
@@ -171,6 +177,8 @@ absl::Status RocksEngine::Open() {
     auto cf_options =
         ToCfOptions(cf, options_.cf[i], cache_, cf == Cf::kWrite ? options_.write_prefix : nullptr);
     cf_options.compaction_filter_factory = filters_[i];
+    if (options_.free_bytes)
+      cf_options.disable_auto_compactions = true;  // Until they are known to fit.
     const auto collect = [&all = cf_options.table_properties_collector_factories](auto... args) {
       all.push_back(std::make_shared<CollectorFactory>(args...));
     };
@@ -219,7 +227,7 @@ absl::Status RocksEngine::Open() {
                                 CfName(cf), Handle(cf)->GetID(), static_cast<int>(cf));
     }
   }
-  return absl::OkStatus();
+  return fitter_.emplace(db, handles_, options_.free_bytes).Configure(options_);
 }
 
 absl::StatusOr<bool> RocksEngine::Get(Cf cf, std::string_view key, PinnedValue* value,
@@ -399,6 +407,7 @@ absl::Status RocksEngine::Reconfigure(const RocksOptions& options) {
   options_.max_wal_bytes = options.max_wal_bytes;
   options_.cf = options.cf;
   pressure_.Configure(options);
+  RETURN_IF_ERROR(fitter_->Configure(options));
   referenced_->SetLimit(options.max_referenced_bytes);
   blob_gc_->set_garbage_ratio(options.blobs.garbage_ratio);
   const MutexLock lock(&blob_mutex_);

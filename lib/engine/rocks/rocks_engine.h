@@ -83,6 +83,8 @@ struct RocksOptions {
   SummarizerFactory default_summarizer;  // For the default family.  Blobs come without values.
   // A damaged table file does not stop writes.  The owner must attend to RocksKvEngine::damage.
   bool tolerate_damage = false;
+  // Measures the disk.  With it, the owner must call RocksKvEngine::FitCompactions.
+  std::function<uint64_t()> free_bytes;
   encryption::KeyRing* keys = nullptr;  // Must outlive the engine.  Null: no encryption.
 
   RocksOptions();  // Fills `cf` with what suits each family.
@@ -122,6 +124,10 @@ class RocksKvEngine : public KvEngine {
   // begins the next pass (reclaimer.h).  `now` is in Unix seconds.  Blocks for as long as the
   // compaction takes.  Calls must not overlap.
   virtual absl::StatusOr<ReclaimStep> ReclaimSpace(uint64_t now) = 0;
+  // Pauses compactions that the free space could not hold and, if `may_compact`, does a piece of
+  // their work (compaction_fitter.h).  Call it again at once if it returns true, otherwise within
+  // the second after which RocksDB retries a failed compaction.  Calls must not overlap.
+  virtual absl::StatusOr<bool> FitCompactions(bool may_compact) = 0;
   // Calls of CompactRange under way return soon, with an error, and so do later ones: a process
   // that is to end need not wait for hours.
   virtual void EndManualCompactions() = 0;
