@@ -339,9 +339,17 @@ var sanitizerGroups = []Group{{
 	Paths: words("lib/ server/ cmake/"), Debian: clang, Preset: "asan",
 	Unit: "^(proto|protocol|lib|raft|server)_",
 }, {
-	Name: "sanitizers-rest", About: "the same for PD, the client, the operator and the simulator", Minutes: 4, ColdMinutes: 10,
-	Paths: words("pd/ client/ operator/"), Debian: clang, Preset: "asan",
-	Unit: "^(pd|client|operator|e2e)_",
+	Name: "sanitizers-rest", About: "the same for PD, the client and the simulator", Minutes: 4, ColdMinutes: 10,
+	Paths: words("pd/ client/"), Debian: clang, Preset: "asan",
+	Unit: "^(pd|client|e2e)_",
+}, {
+	Name: "sanitizers-reconcile", About: "the same for the operator's reconciler", Minutes: 9, ColdMinutes: 5,
+	Paths: words("operator/"), Debian: clang, Preset: "asan",
+	Unit: "^operator_r", UnitParts: 4,
+}, {
+	Name: "sanitizers-operator", About: "the same for the rest of the operator", Minutes: 7, ColdMinutes: 5,
+	Paths: words("operator/"), Debian: clang, Preset: "asan",
+	Unit: "^operator_[^r]", UnitParts: 4,
 }, {
 	Name: "fuzz", About: "every fuzz target's corpus, and ten seconds of libFuzzer on each", Minutes: 3, ColdMinutes: 9,
 	Paths:  words("e2e/fuzz/ lib/rpc/ lib/http/ lib/config/ server/codec/ server/service/ server/coprocessor/ pd/service/"),

@@ -55,13 +55,29 @@ func (r *Runner) prepare(ctx context.Context, g Group) ([]Suite, error) {
 	if err != nil {
 		return nil, err
 	}
-	suites = append(suites, r.selected(g.Suites)...)
+	suites = append(divide(suites, g.UnitParts), r.selected(g.Suites)...)
 	for _, script := range append(r.goBuilds(g, suites), g.Prepare...) {
 		if err := r.step(ctx, g, script); err != nil {
 			return nil, err
 		}
 	}
 	return suites, nil
+}
+
+// divide uses GoogleTest's sharding.
+func divide(unitTests []Suite, parts int) (divided []Suite) {
+	if parts < 2 {
+		return unitTests
+	}
+	for _, whole := range unitTests {
+		for i := range parts {
+			part := whole
+			part.Name = fmt.Sprint(whole.Name, "-", i+1)
+			part.Command = fmt.Sprintf("export GTEST_TOTAL_SHARDS=%d GTEST_SHARD_INDEX=%d; %s", parts, i, whole.Command)
+			divided = append(divided, part)
+		}
+	}
+	return divided
 }
 
 func (r *Runner) selected(suites []Suite) []Suite {

@@ -63,6 +63,9 @@ func parseCases(suite, output string) []Case {
 			running = m[1]
 		} else if m := goLog.FindStringSubmatch(line); m != nil {
 			lastLog[running] = m[1]
+			if strings.HasPrefix(m[1], "not within ") { // From cluster.Await.
+				assertions[pkg+running] = append(assertions[pkg+running], m[1])
+			}
 		} else if m := goAssertion.FindStringSubmatch(line); m != nil {
 			assertions[pkg+running] = append(assertions[pkg+running], m[1])
 		} else if m := goResult.FindStringSubmatch(line); m != nil {

@@ -55,7 +55,7 @@ func (r *Runner) Run(ctx context.Context, g Group, buildBy time.Time) bool {
 		failUnexpectedSkips(cases)
 	}
 	r.cases = append(r.cases, cases...)
-	r.table = append(r.table, fmt.Sprintf("%-18s %5.0f s %5.0f s   %s",
+	r.table = append(r.table, fmt.Sprintf("%-20s %5.0f s %5.0f s   %s",
 		g.Name, built.Sub(start).Seconds(), time.Since(built).Seconds(), counts(cases)))
 	if r.only.String() == "" && ctx.Err() == nil {
 		r.remember(g, cases)
@@ -169,7 +169,7 @@ func (r *Runner) execute(ctx context.Context, g Group, s Suite) (exitCode int, e
 
 // Summarize prints what ran, every skip and failure, and the counts.  It reports whether the run passed.
 func (r *Runner) Summarize() bool {
-	fmt.Fprintf(r.out, "\n%-18s %7s %7s\n%s\n", "Group", "build", "run", strings.Join(r.table, "\n"))
+	fmt.Fprintf(r.out, "\n%-20s %7s %7s\n%s\n", "Group", "build", "run", strings.Join(r.table, "\n"))
 	printCases(r.out, "Skipped", r.cases, Skipped)
 	printCases(r.out, "Failed", r.cases, Failed)
 	fmt.Fprintf(r.out, "\n%s\n", counts(r.cases))

@@ -67,6 +67,18 @@ func TestFailuresNameTheirAssertion(t *testing.T) {
 	require.Equal(t, []Case{{"s", "TestA", Failed, "a_test.go:5 Received unexpected error: no leader"}}, cases)
 }
 
+func TestFailuresNameWhatTheyAwaited(t *testing.T) {
+	cases := parseCases("s", "=== RUN   TestA\n    a_test.go:5: not within 1m0s: a leader\n    a_test.go:9: cleaning up\n--- FAIL: TestA (60s)\n")
+	require.Equal(t, []Case{{"s", "TestA", Failed, "not within 1m0s: a leader"}}, cases)
+}
+
+func TestDividedUnitTestsRunEveryPart(t *testing.T) {
+	r, _ := testRunner(t, nil)
+	whole := Suite{Name: "a", Command: `echo "[ OK ] $GTEST_SHARD_INDEX/$GTEST_TOTAL_SHARDS (1 ms)"`}
+	r.Run(t.Context(), Group{Name: "g", Suites: divide([]Suite{whole}, 2)}, time.Time{})
+	require.ElementsMatch(t, []Case{{"a-1", "0/2", Passed, ""}, {"a-2", "1/2", Passed, ""}}, r.cases)
+}
+
 func TestGoTestsAreReportedOneByOne(t *testing.T) {
 	r, _ := testRunner(t, map[string]string{"p/p_test.go": `package p
 		import ("os"; "testing")

@@ -30,8 +30,10 @@ type Group struct {
 	Prepare    []string // shell commands that run after the build, in $ROOT
 
 	// Unit is a regular expression for the ctest entries to build and run.
-	Unit   string
-	Suites []Suite
+	Unit string
+	// UnitParts divides each entry's cases among this many processes, so that a slow entry uses several cores.
+	UnitParts int
+	Suites    []Suite
 }
 
 // Suite is one process with one log: the tests of some Go packages, or else a command.  Exit code 77 means
