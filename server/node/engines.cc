@@ -44,9 +44,12 @@ void Engines::FitCompactions(MonotonicTime retry_at) {
   const absl::StatusOr<bool> more = kv->FitCompactions(may_compact);
   // Unavailable: the store is stopping.
   if (may_compact && !more.ok() && !absl::IsUnavailable(more.status())) {
-    LOG_WARN(process.log, "cannot compact within the free disk space", {"error", more.status()});
-    // A piece that runs out of space fills the disk for a moment.
     const bool lacked_space = absl::IsResourceExhausted(more.status());
+    LOG_WARN(process.log,
+             lacked_space ? "a compaction ran out of space; if this repeats, enlarge the disk"
+                          : "a compaction failed and will be retried",
+             {"error", more.status()});
+    // A piece that runs out of space fills the disk for a moment.
     retry_at = process.clock.Now() + std::chrono::seconds(lacked_space ? 30 : 1);
   }
   threads.compaction_pieces.PostAfter(std::chrono::milliseconds(more.value_or(false) ? 0 : 250),

@@ -22,7 +22,7 @@ namespace tikv::engine {
 // disable_auto_compactions.
 //
 // An iterator keeps the files that a compaction has replaced.  While those exceed what is left of a
-// nearly full disk, nothing is compacted at all.
+// nearly full disk, both automatic compactions and pieces wait.
 //
 // Thread-safe, but calls of Step must not overlap.
 class CompactionFitter {
