@@ -6,7 +6,7 @@
 # stages below without a container engine, so they may use only the instructions that it knows.
 ARG BASE_IMAGE=docker.io/library/debian:12
 # For the images' label, which cannot be read from the file VERSION.
-ARG VERSION=0.2.0
+ARG VERSION=0.3.0
 
 FROM ${BASE_IMAGE} AS build
 WORKDIR /src

@@ -9,12 +9,12 @@ x-server: &server
 
 x-pd: &pd
   <<: *server
-  image: ${REGISTRY:-localhost}/pd-server:${VERSION:-0.2.0}
+  image: ${REGISTRY:-localhost}/pd-server:${VERSION:-0.3.0}
   configs: [{source: pd, target: /etc/pd.toml}]
 
 x-store: &store
   <<: *server
-  image: ${REGISTRY:-localhost}/tikv-server:${VERSION:-0.2.0}
+  image: ${REGISTRY:-localhost}/tikv-server:${VERSION:-0.3.0}
   configs: [{source: tikv, target: /etc/tikv.toml}]
 
 services:
@@ -58,7 +58,7 @@ services:
 
   # docker compose run --rm ctl cluster
   ctl:
-    image: ${REGISTRY:-localhost}/tikv-ctl:${VERSION:-0.2.0}
+    image: ${REGISTRY:-localhost}/tikv-ctl:${VERSION:-0.3.0}
     build: {context: .., target: tikv-ctl, args: *build-args}
     entrypoint: [/usr/bin/tikv-ctl, "--pd=pd-1:2379,pd-2:2379,pd-3:2379"]
     profiles: [tools]

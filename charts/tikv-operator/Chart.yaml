@@ -2,8 +2,8 @@ apiVersion: v2
 name: tikv-operator
 description: Runs TiKV clusters on Kubernetes - bootstraps, scales, upgrades and repairs them
 type: application
-version: 0.2.0
-appVersion: 0.2.0
+version: 0.3.0
+appVersion: 0.3.0
 kubeVersion: ">=1.30.0-0"
 keywords: [tikv, database, key-value, operator]
 annotations:

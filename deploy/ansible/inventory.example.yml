@@ -7,7 +7,7 @@ all:
     kv-3: {ansible_host: 10.0.0.3, tikv_labels: {zone: c}}
   vars:
     tikv_address: "{{ ansible_host }}"
-    tikv_package: ../../build/optimized/packages/tikv-cpp_0.2.0_amd64.deb
+    tikv_package: ../../build/optimized/packages/tikv-cpp_0.3.0_amd64.deb
     tikv_pd_config:
       replication:
         location-labels: [zone]
