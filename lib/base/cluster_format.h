@@ -12,7 +12,7 @@
 namespace tikv {
 
 // The newest format that this build understands.
-inline constexpr int kCurrentFormat = 8;
+inline constexpr int kCurrentFormat = 9;
 // The newest format of release 0.1.0, whose servers know of no cluster format.
 inline constexpr int kLegacyFormat = 7;
 
@@ -32,6 +32,9 @@ inline constexpr int kWalReferenceFormat = 8;
 inline constexpr int kBlobFileFormat = 8;
 inline constexpr int kCommandKindFormat = 8;
 inline constexpr int kAccessControlFormat = 8;
+inline constexpr int kKeyKindsFormat = 9;
+inline constexpr int kGrantOptionsFormat = 9;
+inline constexpr int kLockCareFormat = 9;
 
 // PD's record of the format, in decimal, below "/pd/<cluster id>/".
 inline constexpr char kClusterFormatRecord[] = "raft/cluster_format";
