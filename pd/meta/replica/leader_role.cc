@@ -38,10 +38,11 @@ void LeaderRole::Update(bool may_lead) {
   }
   const uint64_t announced = view_.leader_term.load(std::memory_order_relaxed);
   if (announced != 0 && (!node().IsLeader() || announced != term)) StepDown();
-  // Every entry of earlier terms lies below the first one of ours, and all that is committed has
-  // been applied by now.
-  if (!view_.leading() && node().IsLeader() && node().CommittedInTerm() && may_lead) {
-    CHECK_EQ(deps_.machine->applied_index(), node().commit());
+  // Every entry of earlier terms lies below the first one of ours.  Applying them pauses while the
+  // log cannot be read, and until then this member would serve from old state.
+  const bool caught_up =
+      node().CommittedInTerm() && deps_.machine->applied_index() == node().commit();
+  if (!view_.leading() && node().IsLeader() && caught_up && may_lead) {
     lessor_.Promote(deps_.machine->leases(), deps_.clock->Now(),
                     options_.tick * options_.election_ticks);
     view_.leader_term.store(term, std::memory_order_release);
