@@ -13,15 +13,28 @@ namespace tikv {
 // Empty if the sender does not know the extension, or has sent something else under its numbers.
 template <class Fields>
 Fields ExtensionOf(const google::protobuf::Message& message) {
-  std::string bytes;
-  message.GetReflection()->GetUnknownFields(message).SerializeToString(&bytes);
   Fields fields;
+  const auto& unknown = message.GetReflection()->GetUnknownFields(message);
+  if (unknown.empty()) return fields;
+  std::string bytes;
+  unknown.SerializeToString(&bytes);
   if (!fields.ParseFromString(bytes)) fields.Clear();
   return fields;
 }
 
 inline void Extend(google::protobuf::Message* message, const google::protobuf::Message& fields) {
   message->MergeFromString(fields.SerializeAsString());
+}
+
+// 0 if the request does not name one.
+inline uint64_t PrimaryHashIn(const google::protobuf::Message& request) {
+  return ExtensionOf<replicapb::PrimaryFields>(request).primary_hash();
+}
+
+inline void AddPrimaryHash(google::protobuf::Message* request, uint64_t hash) {
+  replicapb::PrimaryFields fields;
+  fields.set_primary_hash(hash);
+  Extend(request, fields);
 }
 
 inline int ClusterFormatIn(const google::protobuf::Message& message) {

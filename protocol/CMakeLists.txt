@@ -1,5 +1,5 @@
 tikv_library(NAME protocol PCH proto
-  SOURCES grants.cc lock_decision.cc pd_recovery.cc
+  SOURCES grants.cc lock_decision.cc pd_recovery.cc txn_id.cc
   DEPS lib_base proto)
 
 tikv_test(NAME protocol_test PCH proto

@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 
+#include "proto/extension_fields.h"
 #include "protocol/timestamp.h"
 
 namespace tikv::protocol {
@@ -108,12 +109,52 @@ TEST(LockDecision, AMissingPrimaryIsRolledBackOnlyAfterTheTtl) {
 
 TEST(LockDecision, AnErrorIsNoVerdict) {
   for (const Caller caller : {kWriter, kCollector}) {
-    for (const char* error : {kMismatch, "error {abort: 'disk'}"}) {
-      LockDecision decision = Meet(caller);
-      EXPECT_FALSE(Primary(decision, error));
-      EXPECT_EQ(decision.state(), State::kCheckPrimary);
-    }
+    LockDecision decision = Meet(caller);
+    EXPECT_FALSE(Primary(decision, "error {abort: 'disk'}"));
+    EXPECT_EQ(decision.state(), State::kCheckPrimary);
   }
+}
+
+TEST(LockDecision, APrimaryThatAnotherTransactionHoldsCountsAsMissing) {
+  EXPECT_EQ(After(Meet(kWriter), kMismatch).state(), State::kAlive);
+  EXPECT_EQ(After(Meet(kLateWriter), kMismatch).commit_ts(), 0u);
+  EXPECT_EQ(After(Meet(kCollector), kMismatch).commit_ts(), 0u);
+}
+
+TEST(LockDecision, AnObserverRollsNothingBackWithinItsGrace) {
+  const Caller observer{.now = kLateWriter.now, .grace_ms = 1'000};
+  EXPECT_EQ(PhysicalMs(Meet(observer).PrimaryRequest().current_ts()), 2'001u);
+  for (const char* response : {kNotFound, kMismatch, kAsyncPrimary}) {
+    EXPECT_EQ(After(Meet(observer), response).state(), State::kAlive);
+  }
+  EXPECT_EQ(Meet({.now = kLastAlive, .grace_ms = UINT64_MAX}).PrimaryRequest().current_ts(), 0u);
+}
+
+TEST(LockDecision, APushCountsAsFarAsTheStoreSays) {
+  const Caller patrol{.now = kLastAlive, .push_ts = 90, .cautious_push_ts = 50};
+  LockDecision decision = Meet(patrol);
+  EXPECT_EQ(ExtensionOf<replicapb::PushFields>(decision.PrimaryRequest()).cautious_push_ts(), 50u);
+  auto response = Parsed<kvrpcpb::CheckTxnStatusResponse>("lock_ttl: 3000");
+  EXPECT_EQ(After(Meet(patrol), "lock_ttl: 3000").state(), State::kAlive);
+  Extend(&response, Parsed<replicapb::PushFields>("push_ts: 50"));
+  ASSERT_TRUE(decision.OnPrimary(response));
+  EXPECT_EQ(decision.pushed_ts(), 50u);
+  EXPECT_EQ(After(Meet(patrol), kNotFound).pushed_ts(), 90u);
+}
+
+TEST(LockDecision, ALiveAsyncCommitIsOnlyLookedAt) {
+  const auto probe = [](uint64_t now, const char* last_key) {
+    LockDecision decision =
+        After(Meet({.now = now, .grace_ms = 45'000, .push_ts = 90}), kAsyncPrimary);
+    EXPECT_EQ(ExtensionOf<replicapb::PushFields>(decision.SecondariesRequest(0, 1)).push_ts(), 90u);
+    for (const char* key : {kLockedAt8, kLockedAt20, last_key})
+      EXPECT_TRUE(Secondaries(decision, key).ok());
+    return decision;
+  };
+  EXPECT_EQ(probe(kLastAlive, kNotFound).pushed_ts(), 90u);
+  EXPECT_EQ(probe(kLastAlive, kLockedAt8).state(), State::kAlive);
+  EXPECT_EQ(probe(kLateWriter.now, kLockedAt8).commit_ts(), 20u);
+  EXPECT_TRUE(probe(kLastAlive, kTwoPhaseLock).PrimaryRequest().force_sync_commit());
 }
 
 TEST(LockDecision, AStalePessimisticLockSaysNothingOfItsTransaction) {

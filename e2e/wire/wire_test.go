@@ -71,6 +71,9 @@ var extended = map[protoreflect.Name][]protoreflect.FullName{
 	"StandbyFields":      {"pdpb.GetAllKeyspacesGCStatesResponse"},
 	"VersionFields":      {"import_sstpb.WriteBatch"},
 	"SubscriptionFields": {"cdcpb.ChangeDataRequest"},
+	"KnownLockFields":    {"kvrpcpb.Context"},
+	"PrimaryFields":      {"kvrpcpb.ResolveLockRequest", "kvrpcpb.TxnInfo", "kvrpcpb.PessimisticRollbackRequest"},
+	"PushFields":         {"kvrpcpb.CheckTxnStatusRequest", "kvrpcpb.CheckTxnStatusResponse", "kvrpcpb.CheckSecondaryLocksRequest"},
 	"DrAutoSyncFields":   {"replication_modepb.DRAutoSync"},
 }
 

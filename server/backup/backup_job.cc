@@ -41,6 +41,7 @@ class TakeSnapshot final : public Command {
         end_(std::move(end)),
         plan_{.range = KeyRange{start_, end_},
               .read_ts = options.until_ts,
+              .sealed_ts = options.until_ts,
               .history_ts = options.after_ts != 0 ? options.after_ts : options.until_ts},
         done_(std::move(done)) {}
 
@@ -237,7 +238,8 @@ absl::Status BackupJob::BackUp(const RequestHeader& header, const KeySpan& span,
   if (!request_.is_raw_kv()) {
     RETURN_IF_ERROR(CheckNoRawKeys(read.view, span));
     ASSIGN_OR_RETURN(Refusal locked,
-                     FindBlockingLock(read.view, span, txn_.until_ts, request_.context()));
+                     FindBlockingLock(read.view, span, txn_.until_ts, request_.context(),
+                                      deps_.transactions->pushed()));
     if (locked) {
       *response->mutable_error()->mutable_kv_error() = *std::move(locked);
       return absl::OkStatus();

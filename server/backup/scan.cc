@@ -184,7 +184,8 @@ class TxnScan {
 }  // namespace
 
 absl::StatusOr<Refusal> FindBlockingLock(const RegionView& view, const KeySpan& span, uint64_t ts,
-                                         const kvrpcpb::Context& context) {
+                                         const kvrpcpb::Context& context,
+                                         const PushedTransactions& pushed) {
   const auto it = view.NewIterator(Cf::kLock, span.lower, span.upper, kUncached);
   for (it->SeekToFirst(); it->Valid(); it->Next()) {
     const std::optional<LockRecord> lock = LockRecord::Decode(it->value());
@@ -192,6 +193,7 @@ absl::StatusOr<Refusal> FindBlockingLock(const RegionView& view, const KeySpan& 
     if (!key) continue;
     if (!lock) return DataLoss("region {} has a damaged lock", view.region().id.value);
     if (ChangesValue(lock->type) && lock->start_ts <= ts && lock->min_commit_ts <= ts &&
+        lock->commit_floor < ts && pushed.Limit(lock->txn()) < ts &&
         std::ranges::count(context.resolved_locks(), lock->start_ts) == 0) {
       return KeyIsLocked(TxnKey(*key), *lock);
     }

@@ -4,6 +4,7 @@
 #include "server/backup/file_writer.h"
 #include "server/port/region_view.h"
 #include "server/storage/mvcc/key_error.h"
+#include "server/storage/mvcc/pushed_transactions.h"
 #include "server/storage/mvcc/txn_key.h"
 #include "server/storage/raw/raw_codec.h"
 
@@ -11,7 +12,8 @@ namespace tikv::server {
 
 // A lock whose transaction may still commit at or before `ts`, unless `context` says otherwise.
 absl::StatusOr<Refusal> FindBlockingLock(const RegionView& view, const KeySpan& span, uint64_t ts,
-                                         const kvrpcpb::Context& context);
+                                         const kvrpcpb::Context& context,
+                                         const PushedTransactions& pushed);
 
 // Which versions to keep: of those committed in (after_ts, until_ts], each key's newest.
 struct TxnBackupOptions {

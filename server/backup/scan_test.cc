@@ -89,7 +89,7 @@ TEST_F(BackupScanTest, RawKeysAreFoundInEveryFamilyAndLeftOut) {
     EXPECT_EQ(FindRawKey(view, cf, {}).value(), among_versions);
   }
   EXPECT_EQ(BackUp({.until_ts = 40}).value(), "default: a15 write: a30 ");
-  EXPECT_FALSE(FindBlockingLock(view, {}, 40, {}).value());
+  EXPECT_FALSE(FindBlockingLock(view, {}, 40, {}, PushedTransactions()).value());
 }
 
 TEST_F(BackupScanTest, FailsRatherThanLeaveSomethingOut) {

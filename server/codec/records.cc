@@ -117,6 +117,7 @@ std::optional<LockRecord> DecodeSingleLock(Fields in) {
   }
   lock.generation = in.Number('g');
   lock.txn_source = in.Tag('s') ? in.Varint() : 0;
+  lock.commit_floor = in.Number('m');
   if (!in.ok()) return std::nullopt;
   return lock;
 }
@@ -169,6 +170,7 @@ std::string LockRecord::Encode() const {
   }
   PutNumber(&out, 'g', generation);
   PutSource(&out, 's', txn_source);
+  PutNumber(&out, 'm', commit_floor);
   return out;
 }
 
@@ -178,12 +180,18 @@ std::optional<LockRecord> LockRecord::Decode(std::string_view bytes) {
   return is_shared ? DecodeSharedLock(in) : DecodeSingleLock(in);
 }
 
-uint64_t LockRecord::PeekPrewriteStartTs(std::string_view bytes) {
+std::optional<LockSummary> LockRecord::Peek(std::string_view bytes) {
   Fields in(bytes);
-  if (!ChangesValue(in.Type(RecordType::kPessimistic))) return 0;
-  in.Framed();
+  if (in.Tag(static_cast<char>(RecordType::kShared))) {
+    in.Flags('i');
+    if (!in.Tag('h') || in.Varint() == 0) return std::nullopt;
+    in = Fields(in.Framed());
+  }
+  const RecordType type = in.Type(RecordType::kPessimistic);
+  const std::string_view primary = in.Framed();
   const uint64_t start_ts = in.Varint();
-  return in.ok() ? start_ts : 0;
+  if (!in.ok()) return std::nullopt;
+  return LockSummary{TxnId::Of(start_ts, primary), ChangesValue(type)};
 }
 
 WriteRecord WriteRecord::Rollback(uint64_t start_ts, bool is_protected) {

@@ -15,8 +15,9 @@
 //                'l' last change: commit_ts (8 bytes, big endian), varint distance
 //                'g' generation (8 bytes, big endian)
 //                's' in a lock, 'S' in a write record: txn_source (varint)
+//                'm' commit_floor (8 bytes, big endian), last in a lock
 // An unknown tag ends a record, so that later versions can add some.  Shared locks and generations
-// belong to format version 2 (docs/reference/releases.md).
+// belong to format version 2, and commit floors to version 9 (docs/reference/releases.md).
 #pragma once
 
 #include <cstdint>
@@ -26,7 +27,11 @@
 #include <string_view>
 #include <vector>
 
+#include "protocol/txn_id.h"
+
 namespace tikv::server {
+
+using protocol::TxnId;
 
 // Values up to this size stand in the records themselves.
 inline constexpr size_t kMaxShortValue = 255;
@@ -45,6 +50,15 @@ constexpr bool ChangesValue(RecordType type) {
   return type == RecordType::kPut || type == RecordType::kDelete;
 }
 
+// What resolved timestamps need to know of a lock.  Of a shared lock, it describes the oldest
+// holder.
+struct LockSummary {
+  TxnId txn;
+  bool changes_value = false;
+
+  auto operator<=>(const LockSummary&) const = default;
+};
+
 // A transaction's hold on a key.  Keys in it are plain.  A record of type kShared belongs to no
 // transaction and uses only `holders` and `shrink_only`.
 struct LockRecord {
@@ -60,6 +74,9 @@ struct LockRecord {
   std::vector<std::string> secondaries;  // On the primary of an async commit.
   uint64_t generation = 0;  // Of the flush that wrote it; 0: the transaction is not pipelined.
   uint64_t txn_source = 0;  // The client's mark for change feeds (kvrpcpb.Context).
+  // The commit must lie above it, because a backup, feed or stale read may have passed it.  Clients
+  // do not see it: unlike min_commit_ts, it does not say that readers may push the transaction.
+  uint64_t commit_floor = 0;
 
   std::vector<LockRecord> holders;  // Of type kPessimistic or kLock; oldest first, never empty.
   bool shrink_only = false;         // A writer has waited for the key, so no holder may join.
@@ -71,14 +88,15 @@ struct LockRecord {
   // The one among those that belongs to transaction `txn_start_ts`, or null.
   const LockRecord* HeldBy(uint64_t txn_start_ts) const;
 
+  TxnId txn() const { return TxnId::Of(start_ts, primary); }
   bool pessimistic() const { return type == RecordType::kPessimistic; }
   bool ExpiredAt(uint64_t ts) const;
   bool operator==(const LockRecord&) const = default;
 
   std::string Encode() const;
   static std::optional<LockRecord> Decode(std::string_view bytes);  // nullopt: damaged.
-  // Of the lock of a put or a delete, and otherwise 0.  It does not check the rest of the record.
-  static uint64_t PeekPrewriteStartTs(std::string_view bytes);
+  // nullopt: damaged.  It does not check the rest of the record.
+  static std::optional<LockSummary> Peek(std::string_view bytes);
 };
 
 // Where the newest put or delete below a write record is, so that readers can skip the records in

@@ -54,13 +54,24 @@ TEST(LockRecord, DamageIsTold) {
   }
 }
 
-TEST(LockRecord, OnlyAPrewritesStartTsIsPeeked) {
+TEST(LockRecord, PeekFindsTheTransaction) {
   LockRecord lock{.type = RecordType::kDelete, .primary = "p", .start_ts = uint64_t{1} << 58};
-  EXPECT_EQ(LockRecord::PeekPrewriteStartTs(lock.Encode()), lock.start_ts);
-  EXPECT_EQ(LockRecord::PeekPrewriteStartTs(lock.Encode().substr(0, 5)), 0u);
-  EXPECT_EQ(LockRecord::PeekPrewriteStartTs(""), 0u);
+  EXPECT_EQ(LockRecord::Peek(lock.Encode()), (LockSummary{lock.txn(), true}));
+  EXPECT_EQ(LockRecord::Peek(lock.Encode().substr(0, 5)), std::nullopt);
+  EXPECT_EQ(LockRecord::Peek(""), std::nullopt);
   lock.type = RecordType::kPessimistic;
-  EXPECT_EQ(LockRecord::PeekPrewriteStartTs(lock.Encode()), 0u);
+  EXPECT_EQ(LockRecord::Peek(lock.Encode()), (LockSummary{lock.txn(), false}));
+  const LockRecord shared{.type = RecordType::kShared, .holders = {lock}, .shrink_only = true};
+  EXPECT_EQ(LockRecord::Peek(shared.Encode()), (LockSummary{lock.txn(), false}));
+}
+
+// Older releases stop reading at a tag that they do not know.
+TEST(LockRecord, TheCommitFloorComesLast) {
+  LockRecord lock{.primary = "p", .start_ts = 5, .generation = 1, .txn_source = 2};
+  const std::string without = lock.Encode();
+  lock.commit_floor = 9;
+  EXPECT_EQ(lock.Encode(), without + std::string("m\0\0\0\0\0\0\0\x09", 9));
+  EXPECT_EQ(LockRecord::Decode(lock.Encode()), lock);
 }
 
 TEST(LockRecord, TheLongestLifeEndsOnlyAtTheEndOfTime) {

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 
@@ -28,6 +29,8 @@ struct RequestTrace {
   uint64_t restore_fence = 0;                     // The token that the call has shown, if any.
   // Bytes of answers that its client has yet to take; null: nobody counts them.
   const std::atomic<size_t>* unread = nullptr;
+  // Whether its client has cancelled it or gone away.  Null unless the request can take long.
+  std::function<bool()> cancelled;
   bool may_read_inline = true;  // False: the thread that brought it has others waiting.
   // If set, a prewrite is aborted with this text, unless an earlier attempt has done all its work
   // and so may have committed.

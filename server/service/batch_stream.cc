@@ -115,6 +115,9 @@ absl::Status BatchStream::Run(Method method, Command* command, uint64_t id, Slot
   trace->Describe(*command);
   trace->stages.unread = &replies_->unread();
   trace->stages.may_read_inline = now - *dispatch_began_ < kInlineBudget;
+  if constexpr (kMaySweep<Command>) {
+    trace->stages.cancelled = std::bind_front(&BatchReplies::finished, replies_.get());
+  }
   replies_->SetPatience(command->context().max_execution_duration_ms());
   RunGated<Response>(
       replies_->deps(), gate_, std::move(*command), trace,

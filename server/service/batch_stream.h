@@ -72,6 +72,11 @@ Callback<Response> Throttled(const BatchDependencies& deps, size_t request_bytes
   };
 }
 
+// Whether a request may sweep a whole region, and so needs RequestTrace::cancelled.
+template <class Request>
+inline constexpr bool kMaySweep = std::is_same_v<Request, kvrpcpb::ResolveLockRequest> ||
+                                  std::is_same_v<Request, kvrpcpb::PessimisticRollbackRequest>;
+
 // Hands a request to the API that it is of; as RawCommands::Run.
 template <class Response, class Request>
 void RunCommand(const BatchDependencies& deps, Request&& request, CallTrace* call,
@@ -187,6 +192,12 @@ class BatchReplies : public std::enable_shared_from_this<BatchReplies> {
   const std::atomic<size_t>& unread() const { return unread_; }
   // The client's address.
   std::string peer() const { return std::string(stream_.context().peer()); }
+
+  // Whether replies are dropped.
+  bool finished() {
+    const std::lock_guard lock(mutex_);
+    return finished_;
+  }
 
   void HalfClose();  // Ends the stream once everything is answered.
   void Fail(absl::Status status);

@@ -129,6 +129,11 @@ void TikvService::Serve(rpc::Server* server, std::string_view name, Method metho
         stages->restore_fence = *fence;
         stages->unread = &context.unread();
         if (const auto left = context.time_left()) stages->deadline = now + *left;
+        if constexpr (kMaySweep<Request>) {
+          stages->cancelled = [responder = &call->responder] {
+            return responder->context().cancelled();
+          };
+        }
         CountUnary(true);
         std::optional<TenantGate> gate;
         OpenGate(deps_.tenants, context, &gate);

@@ -138,6 +138,13 @@ Refusal VerifyAssertion(MvccReader* reader, const TxnKey& key, uint64_t start_ts
   return error;
 }
 
+KeyError StartTsInUse(const TxnKey& key, uint64_t start_ts) {
+  return Abort("PrimaryMismatch",
+               fmt::format("{} is locked with another primary key: each transaction needs its own "
+                           "start timestamp from PD",
+                           Where(key, start_ts)));
+}
+
 KeyError TxnNotFound(const TxnKey& primary, uint64_t start_ts) {
   KeyError error;
   error.mutable_txn_not_found()->set_start_ts(start_ts);
@@ -152,13 +159,13 @@ KeyError TxnLockNotFound(const TxnKey& key, uint64_t start_ts) {
   return error;
 }
 
-KeyError CommitTsExpired(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts) {
+KeyError CommitTsExpired(const TxnKey& key, uint64_t start_ts, uint64_t attempted, uint64_t least) {
   KeyError error;
   kvrpcpb::CommitTsExpired* expired = error.mutable_commit_ts_expired();
-  expired->set_start_ts(lock.start_ts);
-  expired->set_attempted_commit_ts(commit_ts);
+  expired->set_start_ts(start_ts);
+  expired->set_attempted_commit_ts(attempted);
   expired->set_key(key.plain);
-  expired->set_min_commit_ts(lock.min_commit_ts);
+  expired->set_min_commit_ts(least);
   return error;
 }
 

@@ -34,9 +34,11 @@ KeyError AlreadyExist(const TxnKey& key);
 // An error if the key's newest value contradicts what the mutation asserts about its existence.
 Refusal VerifyAssertion(MvccReader* reader, const TxnKey& key, uint64_t start_ts,
                         kvrpcpb::Assertion asserted);
+// `key` is prewritten by another transaction with the same start timestamp.
+KeyError StartTsInUse(const TxnKey& key, uint64_t start_ts);
 KeyError TxnNotFound(const TxnKey& primary, uint64_t start_ts);
 KeyError TxnLockNotFound(const TxnKey& key, uint64_t start_ts);
-KeyError CommitTsExpired(const TxnKey& key, const LockRecord& lock, uint64_t commit_ts);
+KeyError CommitTsExpired(const TxnKey& key, uint64_t start_ts, uint64_t attempted, uint64_t least);
 
 // Puts the error where the reply has a place for it: a key error, a list of them, a text.
 template <class Response>

@@ -15,7 +15,8 @@ void MvccWriter::DeleteValue(const TxnKey& key, const Record& record) {
   changes_.command.Delete(engine::Cf::kDefault, key.At(record.start_ts));
 }
 
-Refusal MvccWriter::Commit(const TxnKey& key, uint64_t start_ts, uint64_t commit_ts) {
+Refusal MvccWriter::Commit(const TxnKey& key, uint64_t start_ts, uint64_t commit_ts,
+                           IfPassed if_passed) {
   if (commit_ts <= start_ts) {
     return Abort("InvalidTxnTso",
                  fmt::format("commit_ts {} is not above start_ts {}", commit_ts, start_ts));
@@ -29,8 +30,17 @@ Refusal MvccWriter::Commit(const TxnKey& key, uint64_t start_ts, uint64_t commit
     Unlock(key, *lock);
     return {};
   }
-  if (commit_ts < lock->min_commit_ts) return CommitTsExpired(key, *lock, commit_ts);
-  PutVersion(key, *lock, commit_ts, /*may_overlap=*/lock->async_commit);
+  const uint64_t floor = std::max(lock->commit_floor, pushed_->CommitFloor(*lock));
+  const uint64_t least = std::max(lock->min_commit_ts, floor + 1);
+  const bool passed = commit_ts < least;
+  if (passed && if_passed == IfPassed::kRefuse) {
+    return CommitTsExpired(key, start_ts, commit_ts, least);
+  }
+  if (passed) {
+    PROBE("mvcc: a decided transaction commits a key above its timestamp");
+    commit_ts = least;
+  }
+  PutVersion(key, *lock, commit_ts, /*may_overlap=*/lock->async_commit || passed);
   Unlock(key, *lock, commit_ts);
   return {};
 }

@@ -9,6 +9,7 @@
 #include "server/port/write_command.h"
 #include "server/storage/mvcc/key_error.h"
 #include "server/storage/mvcc/mvcc_reader.h"
+#include "server/storage/mvcc/pushed_transactions.h"
 
 namespace tikv::server {
 
@@ -35,12 +36,20 @@ struct MvccChanges {
 // fails with RaftEntryTooLarge once that exceeds `max_bytes`.  Not thread-safe.
 class MvccWriter {
  public:
-  MvccWriter(MvccReader* reader, size_t max_bytes) : reader_(reader), max_bytes_(max_bytes) {}
+  MvccWriter(MvccReader* reader, const PushedTransactions* pushed, size_t max_bytes)
+      : reader_(reader), pushed_(pushed), max_bytes_(max_bytes) {}
+
+  // What to do with a commit timestamp that a reader or an observer has already passed.
+  enum class IfPassed : bool {
+    kRefuse,  // With CommitTsExpired.
+    // Commit at the lowest timestamp that is left.  For a transaction that is decided: its client
+    // chose the timestamp before it had all its locks, and a refusal would leave them for ever.
+    kPostpone,
+  };
 
   // The ends of a transaction on one key (Percolator, section 2.2); both may be repeated.
-  // TxnLockNotFound when it was rolled back or never came, CommitTsExpired when a reader has pushed
-  // it beyond `commit_ts`.
-  Refusal Commit(const TxnKey& key, uint64_t start_ts, uint64_t commit_ts);
+  // TxnLockNotFound when it was rolled back or never came.
+  Refusal Commit(const TxnKey& key, uint64_t start_ts, uint64_t commit_ts, IfPassed if_passed);
   // Leaves a record that stops a late prewrite.  `protect` where the fate of the transaction hangs
   // on that record.  "Committed" when it is.
   Refusal Rollback(const TxnKey& key, uint64_t start_ts, bool protect);
@@ -83,6 +92,7 @@ class MvccWriter {
   void Put(engine::Cf cf, std::string_view key, std::string_view value);
 
   MvccReader* const reader_;
+  const PushedTransactions* const pushed_;
   const size_t max_bytes_;
   MvccChanges changes_;
   // By encoded key.  Written once, at the end, because a command may change many holders of one.

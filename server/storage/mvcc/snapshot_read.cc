@@ -3,7 +3,24 @@
 #include <algorithm>
 #include <memory>
 
+#include "proto/extension_fields.h"
+
 namespace tikv::server {
+namespace {
+
+template <class Set, class List>
+void AddTransactions(const List& starts, const List& primaries, Set* set) {
+  const bool has_primaries = primaries.size() == starts.size();
+  for (int i = 0; i < starts.size(); ++i) set->emplace(starts[i], has_primaries ? primaries[i] : 0);
+}
+
+template <class Set>
+bool HasTransaction(const Set& set, const LockRecord& lock) {
+  return !set.empty() && (set.contains(std::pair(lock.start_ts, uint64_t{0})) ||
+                          set.contains(std::pair(lock.start_ts, lock.txn().primary_hash)));
+}
+
+}  // namespace
 
 // The rows of one window of a scan, in one buffer.
 class SnapshotRead::Rows {
@@ -43,11 +60,12 @@ class SnapshotRead::Rows {
 
 SnapshotRead::SnapshotRead(MvccReader* reader, const kvrpcpb::Context& context,
                            SnapshotOptions options)
-    : reader_(reader),
-      options_(options),
-      level_(context.isolation_level()),
-      resolved_(context.resolved_locks().begin(), context.resolved_locks().end()),
-      committed_(context.committed_locks().begin(), context.committed_locks().end()) {}
+    : reader_(reader), options_(options), level_(context.isolation_level()) {
+  if (context.resolved_locks().empty() && context.committed_locks().empty()) return;
+  const auto known = ExtensionOf<replicapb::KnownLockFields>(context);
+  AddTransactions(context.resolved_locks(), known.resolved_primaries(), &resolved_);
+  AddTransactions(context.committed_locks(), known.committed_primaries(), &committed_);
+}
 
 // Every commit leaves a tombstone in the lock family, and an iterator steps over all of them until
 // it finds a lock.  So the rows are read first, and locks are looked for only as far as the rows
@@ -152,7 +170,7 @@ std::optional<kvrpcpb::KvPair> SnapshotRead::ReadLocked(const TxnKey& key, const
     return Failed(WriteConflict(kvrpcpb::WriteConflict::RcCheckTs, key, options_.ts, lock.primary,
                                 {{.start_ts = lock.start_ts}}));
   }
-  if (!committed_.contains(lock.start_ts) || options_.need_commit_ts) {
+  if (!HasTransaction(committed_, lock) || options_.need_commit_ts) {
     return Failed(KeyIsLocked(key, lock));
   }
   if (lock.type == RecordType::kDelete) return std::nullopt;
@@ -160,13 +178,14 @@ std::optional<kvrpcpb::KvPair> SnapshotRead::ReadLocked(const TxnKey& key, const
 }
 
 bool SnapshotRead::Matters(const TxnKey& key, const LockRecord& lock) const {
-  if (level_ == kvrpcpb::RC || !ChangesValue(lock.type) || resolved_.contains(lock.start_ts)) {
+  if (level_ == kvrpcpb::RC || !ChangesValue(lock.type) || HasTransaction(resolved_, lock)) {
     return false;
   }
   if (level_ == kvrpcpb::RCCheckTS) return true;
   // While its primary is locked a transaction has not committed, unless it does so asynchronously.
   if (options_.ts == kMaxTimestamp) return lock.primary != key.plain || lock.async_commit;
-  return lock.start_ts <= options_.ts && lock.min_commit_ts <= options_.ts;
+  return lock.start_ts <= options_.ts && lock.min_commit_ts <= options_.ts &&
+         lock.commit_floor < options_.ts;
 }
 
 kvrpcpb::KvPair SnapshotRead::Failed(KeyError error) {

@@ -5,6 +5,7 @@
 #include <absl/functional/function_ref.h>
 
 #include <optional>
+#include <utility>
 
 #include "server/storage/mvcc/key_error.h"
 #include "server/storage/mvcc/mvcc_reader.h"
@@ -44,6 +45,8 @@ class SnapshotRead {
 
  private:
   class Rows;
+  // Start timestamps and hashes of primary keys.  The hash 0 stands for any.
+  using TxnSet = absl::flat_hash_set<std::pair<uint64_t, uint64_t>>;
 
   bool ReadRows(VersionCursor* cursor, size_t count, Rows* rows);
   bool MergeLocks(KeySpan window, bool reverse, const Rows& rows, Take take);
@@ -57,9 +60,9 @@ class SnapshotRead {
   MvccReader* const reader_;
   const SnapshotOptions options_;
   const kvrpcpb::IsolationLevel level_;
-  // By start_ts: transactions that will not commit before the read, and those that have.
-  const absl::flat_hash_set<uint64_t> resolved_;
-  const absl::flat_hash_set<uint64_t> committed_;
+  // Transactions that will not commit before the read, and those that have.
+  TxnSet resolved_;
+  TxnSet committed_;
 };
 
 }  // namespace tikv::server

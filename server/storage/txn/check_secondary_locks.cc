@@ -1,6 +1,7 @@
 // An async commit has happened once all its keys are prewritten.  One that is not is rolled back
-// here, so that the answer stays true.
+// here, so that the answer stays true, unless the caller only pushes it.
 #include "lib/base/probe.h"
+#include "proto/extension_fields.h"
 #include "server/storage/txn/command.h"
 
 namespace tikv::server {
@@ -8,6 +9,7 @@ namespace tikv::server {
 Plan PlanOf(const kvrpcpb::CheckSecondaryLocksRequest& request) {
   return {.access = Access::kSettle,
           .keys = KeysOf(request.keys()),
+          .sealed_ts = ExtensionOf<replicapb::PushFields>(request).push_ts(),
           .written_ts = request.start_version(),
           .disk_full_opt = kvrpcpb::AllowedOnAlreadyFull};
 }
@@ -21,8 +23,11 @@ Refusal Execute(const kvrpcpb::CheckSecondaryLocksRequest& request, Scope* scope
       continue;
     }
     response->clear_locks();
-    response->set_commit_ts(scope->reader.History(key, request.start_version()).commit_ts);
-    if (response->commit_ts() != 0) return {};
+    const TxnHistory history = scope->reader.History(key, request.start_version());
+    response->set_commit_ts(history.commit_ts);
+    if (history.commit_ts != 0) return {};
+    const bool pushes = ExtensionOf<replicapb::PushFields>(request).push_ts() != 0;
+    if (pushes && !history.rolled_back) return TxnNotFound(key, request.start_version());
     PROBE("txn: an async commit is rolled back for a missing secondary");
     return scope->writer.Rollback(key, request.start_version(), /*protect=*/true);
   }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/probe.h"
 #include "lib/base/status.h"
 #include "protocol/backup.h"
 
@@ -44,6 +45,7 @@ CommandTask::CommandTask(TxnStorage* storage, const RequestHeader& header,
   }
   header_.disk_full_opt = std::max<uint8_t>(header_.disk_full_opt, plan_.disk_full_opt);
   if (plan_.sweep) sweep_from_.emplace();
+  surveying_ = plan_.sweep && plan_.sweep->surveys;
 }
 
 CommandTask::~CommandTask() { --storage_->running_; }
@@ -70,16 +72,36 @@ void CommandTask::Start() {
 }
 
 void CommandTask::CheckTimestamps() {
-  const uint64_t newest = std::max(Finite(plan_.read_ts), plan_.written_ts);
-  if (storage_->oracle_.Plausible(newest)) return Begin();
+  const uint64_t newest = std::max({Finite(plan_.read_ts), plan_.written_ts, plan_.sealed_ts});
+  if (storage_->oracle_.Plausible(newest)) return Seal();
   storage_->oracle_.Fetch(OnTimestamp([this, newest](uint64_t now) {
-    storage_->oracle_.Plausible(newest) ? Begin()
-                                        : Fail(StorageError::FutureTimestamp(newest, now));
+    storage_->oracle_.Plausible(newest) ? Seal() : Fail(StorageError::FutureTimestamp(newest, now));
   }));
 }
 
+// Nothing commits on a standby, whose PD stays behind the data.
+uint64_t CommandTask::SealedTs() const {
+  if (storage_->safe_points_.standby_position() != 0) return 0;
+  return header_.stale_read ? Finite(header_.read_ts) : plan_.sealed_ts;
+}
+
+// A stale read that cannot be sealed goes on as an ordinary one.
+void CommandTask::Seal() {
+  if (SealedTs() <= storage_->barrier_.floor()) return Begin();
+  if (header_.stale_read && storage_->oracle_.failing()) return Begin();
+  on_caller_ = false;
+  storage_->SyncMaxTs([this, self = shared_from_this()](const absl::StatusOr<uint64_t>& now) {
+    if (plan_.sealed_ts <= storage_->barrier_.floor()) return Begin();
+    Fail(RegionError::MaxTimestampNotSynced(
+        now.ok() ? fmt::format("PD has not reached timestamp {}", plan_.sealed_ts)
+                 : fmt::format("cannot get a timestamp from PD: {}", Message(now.status()))));
+  });
+}
+
 void CommandTask::Begin() {
-  storage_->barrier_.Raise(plan_.read_ts);
+  ReadBarrier& barrier = storage_->barrier_;
+  plan_.range || plan_.sweep ? barrier.NoteRead(plan_.read_ts, header_.region)
+                             : barrier.NoteRead(plan_.read_ts, header_.region, keys_);
   if (plan_.sweep) return FindKeys();
   if (MustWaitForTurn()) return WaitForTurn();
   plan_.access == Access::kRead ? AwaitCommits() : LatchKeys();
@@ -87,6 +109,9 @@ void CommandTask::Begin() {
 
 void CommandTask::FindKeys() {
   on_caller_ = false;
+  if (HasCallerLeft(header_, deps_.clock->Now())) {
+    return Fail(RegionError::ServerIsBusy("deadline is exceeded"));
+  }
   memory_locks_ = storage_->memory_locks_.Copy(header_.region, {.lower = *sweep_from_});
   deps_.reads->Read<Outcome>(header_, ReadMode::kSnapshot, false,
                              std::bind_front(&CommandTask::FindKeysIn, this),
@@ -97,6 +122,7 @@ void CommandTask::FindKeys() {
 }
 
 CommandTask::Outcome CommandTask::FindKeysIn(const RegionView& view, ReadTurn* turn) {
+  const bool from_start = sweep_from_->empty();
   MvccReader reader(&view, {.lower = *std::exchange(sweep_from_, std::nullopt)}, deps_.reads, turn,
                     memory_locks_);
   keys_.clear();
@@ -109,9 +135,19 @@ CommandTask::Outcome CommandTask::FindKeysIn(const RegionView& view, ReadTurn* t
       sweep_from_ = key.encoded;
       break;
     }
-    if (!plan_.sweep->wants(&reader, key)) continue;
+    if (!plan_.sweep->wants(&reader, key) || (surveying_ && !from_start)) continue;
     keys_.push_back(key);
     bytes += key.encoded.size() + kMaxShortValue;
+  }
+  if (surveying_) {
+    surveying_ = sweep_from_.has_value();
+    if (surveying_) {
+      keys_.clear();
+    } else if (from_start) {  // One batch has covered the region, so it need not be read again.
+      std::erase_if(keys_, [&](const TxnKey& key) { return !plan_.sweep->wants(&reader, key); });
+    } else {
+      sweep_from_.emplace();
+    }
   }
   return {reader.TakeFailure()};
 }
@@ -119,9 +155,10 @@ CommandTask::Outcome CommandTask::FindKeysIn(const RegionView& view, ReadTurn* t
 // Once is enough: who takes these keys afterwards commits above the read.
 void CommandTask::AwaitCommits() {
   const ReadBarrier& barrier = storage_->barrier_;
-  const std::vector<std::string> held = plan_.range
-                                            ? barrier.Held(plan_.read_ts, header_.region, Span())
-                                            : barrier.Held(plan_.read_ts, header_.region, keys_);
+  const bool seals = SealedTs() != 0;
+  std::vector<std::string> held;
+  if (plan_.range || seals) held = barrier.Held(plan_.read_ts, header_.region, Span(), seals);
+  if (!plan_.range && !seals) held = barrier.Held(plan_.read_ts, header_.region, keys_);
   held.empty() ? Read() : Latch(KeysOf(held));
 }
 
@@ -171,18 +208,22 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
              !storage_->IsSynced(view.region())) {
     return {.unsynced = view.shared_region()};
   }
-  if (plan_.picks_commit_ts) {
+  if (plan_.own_ts) {
     if (!storage_->IsSynced(view.region())) return {.unsynced = view.shared_region()};
-    hold_.emplace(&storage_->barrier_, header_.region, keys_);
+    using Timed = ReadBarrier::Timed;
+    const Timed timed = plan_.picks_commit_ts ? Timed::kByStore : Timed::kByClient;
+    if (!hold_) hold_.emplace(&storage_->barrier_, header_.region, keys_, *plan_.own_ts, timed);
   }
   const KeySpan span = Span();
   MvccReader reader(&view, span, deps_.reads, turn, memory_locks_);
-  MvccWriter writer(&reader, storage_->settings_.max_write_bytes);
-  Scope scope{reader, writer, keys_, span, hold_ ? hold_->max_ts() : 0, unfinished_};
+  MvccWriter writer(&reader, &storage_->pushed_, storage_->settings_.max_write_bytes);
+  Scope scope{
+      .reader = reader, .writer = writer, .keys = keys_, .span = span, .unfinished = unfinished_};
+  if (plan_.access != Access::kRead) DescribeTime(&scope);
   Outcome outcome{.refusal = command_->Run(&scope), .changes = writer.TakeChanges()};
   outcome.error = reader.TakeFailure();
   outcome.changes.command.expected_term = view.term();
-  if (scope.needs_newer_ts) outcome.unsynced = view.shared_region();
+  outcome.needs_newer_ts = scope.needs_newer_ts;
   if (header_.trace != nullptr && !header_.trace->refusal_unless_repeated.empty() &&
       !outcome.refusal && !outcome.changes.command.empty()) {
     outcome.refusal.emplace().set_abort(std::string(header_.trace->refusal_unless_repeated));
@@ -194,6 +235,18 @@ CommandTask::Outcome CommandTask::RunOn(const RegionView& view, ReadTurn* turn) 
   }
   unfinished_ = scope.unfinished;
   return outcome;
+}
+
+// Every read that did not wait for the hold came before the call to PD.  So one that is still above
+// the floor has a timestamp that PD never gave out, and a commit need not lie above it.
+void CommandTask::DescribeTime(Scope* scope) const {
+  scope->oracle = &storage_->oracle_;
+  scope->issued_ts = storage_->barrier_.floor();
+  scope->asked_pd = asked_ != Asked::kNo;
+  scope->stores_floors = deps_.cluster_format() >= kLockCareFormat;
+  if (!hold_) return;
+  scope->max_ts = std::max(scope->issued_ts, hold_->bound());
+  scope->overtaken = hold_->read_ts() > scope->max_ts && asked_ != Asked::kAnswered;
 }
 
 // A follower's leader may have collected garbage up to a safe point that this store has not heard
@@ -226,8 +279,9 @@ void CommandTask::OnRun(Outcome outcome) {
   if (outcome.error) return Fail(std::move(outcome.error));
   if (outcome.unsynced != nullptr) return SyncMaxTs(std::move(outcome.unsynced));
   if (outcome.unguarded) return ReadAgain(*std::move(outcome.unguarded));
+  if (outcome.needs_newer_ts) return AskPd();
   if (outcome.unconfirmed) {
-    hold_.reset();
+    DropHold();
     header_.for_write = on_caller_ = false;
     return Read();
   }
@@ -281,12 +335,27 @@ void CommandTask::Proceed() {
   sweep_from_ ? FindKeys() : command_->Finish();
 }
 
+// It keeps its latches and its hold, so that what it has found stays true.
+void CommandTask::AskPd() {
+  if (asked_ != Asked::kNo) {
+    return Fail(RegionError::MaxTimestampNotSynced(asked_ == Asked::kAnswered
+                                                       ? "a key has a timestamp ahead of PD's"
+                                                       : "cannot get a timestamp from PD"));
+  }
+  PROBE("txn: a command asks PD about another client's timestamp");
+  on_caller_ = false;
+  storage_->SyncMaxTs([this, self = shared_from_this()](const absl::StatusOr<uint64_t>& now) {
+    asked_ = now.ok() ? Asked::kAnswered : Asked::kInVain;
+    Read();
+  });
+}
+
 // Earlier leaders served reads that this store has not seen; a timestamp from now is above them.
 // They may also have collected garbage up to a safe point that this store has not heard of.
 void CommandTask::SyncMaxTs(std::shared_ptr<const RegionRange> region) {
   constexpr int kMaxSyncs = 8;
   if (++syncs_ > kMaxSyncs)
-    return Fail(RegionError::MaxTimestampNotSynced("a key has a timestamp ahead of PD's"));
+    return Fail(RegionError::MaxTimestampNotSynced("the region keeps changing"));
   Release();
   storage_->SyncMaxTs(OnTimestamp([this, region = std::move(region)](uint64_t) {
     RefreshSafePoints([this, region] {
@@ -427,8 +496,13 @@ KeySpan CommandTask::Span() const {
   return {first->encoded, last->End()};
 }
 
-void CommandTask::Release() {
+void CommandTask::DropHold() {
   hold_.reset();
+  asked_ = Asked::kNo;
+}
+
+void CommandTask::Release() {
+  DropHold();
   latches_.Release();
 }
 

@@ -1,7 +1,8 @@
 // CommandTask: the way of one command through the store.
 //
-//   Start    every store can read what it writes, and PD has given out its timestamps
+//   Start    every store can read what it writes, and its timestamps are not far ahead of PD
 //            (a stale read at a closed timestamp goes straight to Read)
+//   Seal     for a backup, a stale read or a push, new locks get a floor at or above its timestamp
 //   Begin    later commits lie above what it reads; a sweep finds its next keys
 //   Latch    a writer waits for its keys, a reader for the commits under way that it has to see
 //   Read     it runs on a snapshot
@@ -31,13 +32,19 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
     StorageError error;
     std::shared_ptr<const RegionRange> unsynced;  // It could not run, and can after SyncMaxTs.
     std::optional<RegionView> unguarded;  // Likewise, on this view, after RefreshSafePoints.
+    bool needs_newer_ts = false;          // Likewise, under the same latches, after AskPd.
     Refusal refusal;
     MvccChanges changes;
     bool unconfirmed = false;  // It wrote nothing that would prove this store to be the leader.
   };
 
+  // Whether PD was asked for a timestamp since the latches were taken and the hold was made.
+  enum class Asked : uint8_t { kNo, kAnswered, kInVain };
+
   bool IsClosed();
   void CheckTimestamps();
+  uint64_t SealedTs() const;
+  void Seal();
   void Begin();
   void FindKeys();
   Outcome FindKeysIn(const RegionView& view, ReadTurn* turn);
@@ -46,6 +53,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   void Latch(const std::vector<std::string_view>& keys);
   void Read();
   Outcome RunOn(const RegionView& view, ReadTurn* turn);
+  void DescribeTime(Scope* scope) const;
   bool IsGuarded(const RegionView& view) const;
   void CheckSafePoint(const KeySpan& span, Outcome* outcome) const;
   void OnRun(Outcome outcome);
@@ -54,6 +62,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   void OnApplied(MvccChanges changes);
   void Proceed();
 
+  void AskPd();
   void SyncMaxTs(std::shared_ptr<const RegionRange> region);
   void RefreshSafePoints(Task then);
   void ReadAgain(RegionView view);
@@ -67,6 +76,7 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   Duration Patience();
   Callback<absl::StatusOr<uint64_t>> OnTimestamp(Callback<uint64_t> then);
   KeySpan Span() const;
+  void DropHold();
   void Release();
   void Fail(StorageError error);
 
@@ -79,10 +89,12 @@ class CommandTask : public std::enable_shared_from_this<CommandTask> {
   std::vector<MemoryLock> memory_locks_;   // Copied before each snapshot.
   bool on_caller_ = true;                  // Other threads that it comes by must not read.
   std::optional<std::string> sweep_from_;  // Encoded; nothing when no batch is left.
+  bool surveying_ = false;                 // See Sweep::surveys.
   std::optional<Unfinished> unfinished_;
   MvccChanges changes_;  // While they are being replicated.
   std::optional<MonotonicTime> wait_until_;
   int syncs_ = 0;
+  Asked asked_ = Asked::kNo;
   ReadFence fence_;         // Of a replica read.
   bool refreshed_ = false;  // The safe points are newer than the view.
   Latches::Guard latches_;

@@ -18,7 +18,8 @@ Plan PlanOf(const kvrpcpb::CommitRequest& request) {
 Refusal Execute(const kvrpcpb::CommitRequest& request, Scope* scope,
                 kvrpcpb::CommitResponse* response) {
   for (const TxnKey& key : scope->keys) {
-    Refusal refusal = scope->writer.Commit(key, request.start_version(), request.commit_version());
+    Refusal refusal = scope->writer.Commit(key, request.start_version(), request.commit_version(),
+                                           MvccWriter::IfPassed::kRefuse);
     if (!refusal) continue;
     if (request.commit_role() == kvrpcpb::Secondary) {  // Which cannot fail unless there is a bug.
       kvrpcpb::MvccDebugInfo* evidence = refusal->mutable_debug_info()->add_mvcc_info();

@@ -7,7 +7,9 @@
 #include <fmt/core.h>
 
 #include "lib/base/probe.h"
+#include "protocol/timestamp.h"
 #include "server/storage/txn/command.h"
+#include "server/storage/txn/timestamp_oracle.h"
 
 namespace tikv::server {
 namespace {
@@ -23,6 +25,7 @@ std::optional<RecordType> FlushedTypeOf(kvrpcpb::Op op) {
 }
 
 Refusal CheckShape(const FlushRequest& request) {
+  if (request.start_ts() == 0) return Abort("InvalidTxnTso", "start_ts must not be 0");
   if (request.generation() == 0) {
     return Abort("InvalidRequest", "the generation of a flush must be greater than 0");
   }
@@ -40,6 +43,15 @@ Refusal CheckShape(const FlushRequest& request) {
 bool HasRollback(MvccReader* reader, const TxnKey& key, uint64_t start_ts) {
   const std::optional<WriteRecord> record = reader->WriteAt(key, start_ts);
   return record && (record->type == RecordType::kRollback || record->overlapped_rollback);
+}
+
+// A TTL counts from start_ts, but client-go sends 20 s however long ago that was, and its first
+// heartbeat 10 s later.  So up to that much counts from the flush.
+uint64_t TtlFromFlush(const FlushRequest& request, uint64_t now_ms) {
+  constexpr uint64_t kMaxMs = 20'000;
+  const uint64_t start_ms = protocol::PhysicalMs(request.start_ts());
+  const uint64_t age_ms = std::max(now_ms, start_ms) - start_ms;
+  return std::max(request.lock_ttl(), age_ms + std::min(request.lock_ttl(), kMaxMs));
 }
 
 // Writes all mutations of one request, or none.
@@ -96,6 +108,7 @@ class Flusher {
   Refusal FlushAgain(const TxnKey& key, const kvrpcpb::Mutation& mutation, const LockRecord& own) {
     // Also if a store of format version 1 has rewritten the lock and dropped its generation.
     if (own.generation == 0) return Abort("LockTypeNotMatch", key, start_ts_);
+    if (own.primary != request_.primary_key()) return StartTsInUse(key, start_ts_);
     if (own.generation > request_.generation()) PROBE("txn: a flush arrives after a later one");
     if (own.generation >= request_.generation()) return {};
     const bool written = ChangesValue(own.type);
@@ -127,11 +140,12 @@ class Flusher {
         .type = *type,
         .primary = request_.primary_key(),
         .start_ts = start_ts_,
-        .ttl_ms = std::max(request_.lock_ttl(), earlier.ttl_ms),
+        .ttl_ms = std::max(ttl_ms_, earlier.ttl_ms),
         .txn_size = UINT64_MAX,  // Unknown; makes clients resolve whole regions at once.
         .min_commit_ts = std::max({start_ts_ + 1, request_.min_commit_ts(), earlier.min_commit_ts}),
         .generation = request_.generation(),
         .txn_source = request_.context().txn_source()};
+    scope_->SetCommitFloor(earlier.commit_floor, &lock);
     if (type == RecordType::kPut) scope_->writer.PutValue(key, mutation.value(), &lock);
     scope_->writer.ReplaceLock(key, earlier, lock);
   }
@@ -140,6 +154,7 @@ class Flusher {
   Scope* const scope_;
   kvrpcpb::FlushResponse* const response_;
   const uint64_t start_ts_ = request_.start_ts();
+  const uint64_t ttl_ms_ = TtlFromFlush(request_, scope_->oracle->NowMs());
   bool committed_ = false;    // The request is a late duplicate.
   Refusal failed_assertion_;  // Reported only if no conflict or lock explains it.
 };
@@ -151,6 +166,7 @@ Plan PlanOf(const FlushRequest& request) {
           .primary = request.primary_key(),
           .keys = KeysOf(request.mutations()),
           .read_ts = request.start_ts(),
+          .own_ts = request.start_ts(),
           .history_ts = request.start_ts(),
           .written_ts = std::max(request.start_ts(), request.min_commit_ts()),
           .needs_new_format = true,

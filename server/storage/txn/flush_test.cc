@@ -98,6 +98,7 @@ TEST_F(FlushTest, HeartbeatsAndReadersPushTheCommitAndALaterFlushKeepsThat) {
   check.set_primary_key("a");
   check.set_lock_ts(10);
   check.set_caller_start_ts(40);
+  pd_time_ = 40;
   EXPECT_EQ(Call<CheckTxnStatusResponse>(check).action(), MinCommitTSPushed);
   MustFlush(FlushOf(10, 2, Put, "a", "w"));
   EXPECT_EQ(Check(10, "a").lock_ttl(), 900);

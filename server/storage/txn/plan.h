@@ -5,6 +5,7 @@
 #include <functional>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -26,6 +27,10 @@ struct Sweep {
 
   engine::Cf cf = engine::Cf::kLock;  // As for KeyCursor.
   std::function<bool(MvccReader*, const TxnKey&)> wants;
+  // `wants` may change its mind as it sees more keys, so it is shown the whole region first.
+  bool surveys = false;
+  // Sweeps of one region with the same name do the same, and run only once (see SweepJoiner).
+  std::string name;
 };
 
 // How a command waits when it is refused for a lock.
@@ -64,6 +69,10 @@ struct Plan {
   uint64_t range_rows = UINT64_MAX;  // The most that it reads of its range.
   // What it finds must stay true up to this time: see ReadBarrier.
   uint64_t read_ts = 0;
+  // Not even a client that chose its commit timestamp too early may commit at or below this.
+  uint64_t sealed_ts = 0;
+  // Set if it prewrites: the newest of the transaction's own timestamps.  It commits above that.
+  std::optional<uint64_t> own_ts;
   // It depends on the keys' history from this time on, and is refused if GC may have taken some.
   uint64_t history_ts = 0;
   // The newest timestamp that it may leave in a record.
@@ -105,17 +114,34 @@ struct Unfinished {
   std::optional<Version> last_change;  // The first put or delete that it has passed of that key.
 };
 
+class TimestampOracle;
+
 // A command at its work.
 struct Scope {
   MvccReader& reader;
   MvccWriter& writer;
   std::span<const TxnKey> keys;  // Of the plan, in its order, or one batch of the sweep.
   const KeySpan& span;           // The plan's range.
-  uint64_t max_ts = 0;           // A commit_ts that it picks must lie above.
+  const TimestampOracle* oracle = nullptr;
+  uint64_t issued_ts = 0;  // The newest timestamp that this store has from PD.
+  uint64_t max_ts = 0;     // A commit_ts that it picks must lie above.
+  // One of its keys may have been read above max_ts, so it must not pick a commit_ts.
+  bool overtaken = false;
+  bool asked_pd = false;      // Since it took its latches, with or without success.
+  bool stores_floors = true;  // The cluster format has LockRecord::commit_floor.
   // While a command leaves this set, its changes are written, and it runs on the same keys again
   // and finds it here.
   std::optional<Unfinished> unfinished;
-  bool needs_newer_ts = false;  // Set to run again, with a max_ts that is fresh from PD.
+  // Set to run again once PD was asked for a timestamp.  If it has been, the client must retry.
+  bool needs_newer_ts = false;
+
+  // Keeps a new lock from committing where observers may have passed, or at or below `own_ts`.
+  void SetCommitFloor(uint64_t own_ts, LockRecord* lock) const {
+    const uint64_t floor = std::max(issued_ts, own_ts);
+    if (stores_floors && floor > lock->start_ts && floor >= lock->min_commit_ts) {
+      lock->commit_floor = floor;
+    }
+  }
 };
 
 // The keys of a request's list of keys or of mutations.

@@ -29,6 +29,7 @@ std::optional<RecordType> LockTypeOf(kvrpcpb::Op op) {
 Refusal CheckShape(const PrewriteRequest& request) {
   const auto invalid = [](std::string_view text) { return Abort("InvalidRequest", text); };
   const bool pessimistic = request.for_update_ts() != 0;
+  if (request.start_version() == 0) return Abort("InvalidTxnTso", "start_ts must not be 0");
   // client-rust sends the actions of the whole transaction with each batch of its mutations.
   if (pessimistic && request.pessimistic_actions_size() < request.mutations_size()) {
     return invalid("a pessimistic prewrite needs one action for each mutation");
@@ -56,6 +57,19 @@ Refusal CheckShape(const PrewriteRequest& request) {
   return {};
 }
 
+// Fair locking sets for_update_ts to another transaction's commit_ts, which may lie in the future.
+// A higher min_commit_ts shows that PD has passed it since.
+bool HasBorrowedTimestamp(const PrewriteRequest& request) {
+  return !request.for_update_ts_constraints().empty() &&
+         request.min_commit_ts() <= request.for_update_ts() + 1;
+}
+
+uint64_t OwnTimestamp(const PrewriteRequest& request) {
+  if (HasBorrowedTimestamp(request)) return request.start_version();
+  const uint64_t below_commit = std::max<uint64_t>(request.min_commit_ts(), 1) - 1;
+  return std::max({request.start_version(), request.for_update_ts(), below_commit});
+}
+
 // One mutation, and what its key looks like.
 struct Target {
   const TxnKey& key;
@@ -76,6 +90,12 @@ class Prewriter {
   Refusal Run() {
     // Before any error: an acknowledgement that was lost must not turn into a failure.
     if (const uint64_t committed = Load(); committed != 0) return Answer(committed);
+    for (const Target& target : targets_) {
+      const bool same_start = target.prewritten() && target.lock->start_ts == start_ts_;
+      if (same_start && target.lock->primary != request_.primary_lock()) {
+        return StartTsInUse(target.key, start_ts_);
+      }
+    }
     if (IsRepeat()) return Answer(PickCommitTs());
     if (Refusal refusal = Check(); refusal || response_->errors_size() > 0) return refusal;
     const uint64_t commit_ts = PickCommitTs();
@@ -147,11 +167,9 @@ class Prewriter {
     if (target.lock->HeldBy(start_ts_) == nullptr) {
       if (expected) return LockLost(target);
       KeyError locked = KeyIsLocked(target.key, *target.lock);
-      // To be resolved at once: no detector would see a deadlock of this wait.
-      if (!pessimistic_) return locked;
-      locked.mutable_locked()->set_lock_ttl(0);
-      for (auto& holder : *locked.mutable_locked()->mutable_shared_lock_infos())
-        holder.set_lock_ttl(0);
+      // To be resolved at once: no detector would see a deadlock of this wait.  Those who share a
+      // key are spared, as in TiKV, and the clients' time limits end such a deadlock.
+      if (pessimistic_) locked.mutable_locked()->set_lock_ttl(0);
       return locked;
     }
     if (target.lock->shared && target.mutation.op() != kvrpcpb::SharedLock) {
@@ -239,7 +257,11 @@ class Prewriter {
     }
     // Nor may it say more than they do: a timestamp in no lock is unknown to those others.
     if (!locks_more) return std::max(promised, start_ts_ + 1);
-    if (request_.max_commit_ts() != 0 && least > request_.max_commit_ts()) return 0;
+    // Only clients that send a max_commit_ts can fall back.
+    const bool may_fall_back = request_.max_commit_ts() != 0;
+    if (scope_->overtaken && scope_->asked_pd && may_fall_back) return 0;
+    scope_->needs_newer_ts |= scope_->overtaken || request_.for_update_ts() > scope_->max_ts;
+    if (may_fall_back && least > request_.max_commit_ts()) return 0;
     return std::max(least, promised);
   }
 
@@ -273,6 +295,7 @@ class Prewriter {
       return writer.PutVersion(target.key, lock, commit_ts,
                                /*may_overlap=*/target.lock.has_value());
     }
+    scope_->SetCommitFloor(request_.for_update_ts(), &lock);
     if (lock.async_commit && lock.primary == target.key.plain) {
       lock.secondaries.assign(request_.secondaries().begin(), request_.secondaries().end());
     }
@@ -304,6 +327,7 @@ Plan PlanOf(const PrewriteRequest& request) {
           .primary = request.primary_lock(),
           .keys = KeysOf(request.mutations()),
           .read_ts = read_ts,
+          .own_ts = OwnTimestamp(request),
           .history_ts = request.start_version(),
           .written_ts = std::max(read_ts, request.min_commit_ts()),
           .picks_commit_ts = request.use_async_commit() || request.try_one_pc(),

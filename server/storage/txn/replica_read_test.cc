@@ -34,6 +34,9 @@ TEST_F(ReplicaReadTest, AFenceWaitsForCommitsOnItsKeysAndPushesLaterOnes) {
   EXPECT_EQ(*Fence(50, "b"), true);
   const auto waiting = Fence(50, "a");
   EXPECT_EQ(*waiting, std::nullopt);
+  pd_time_ = 50;
+  storage_.SyncMaxTs([](const absl::StatusOr<uint64_t>&) {});
+  scheduler_.RunReady();
   const uint64_t closed = storage_.Close(50);
   engine_.hold_writes = false;
   engine_.ApplyHeld();
@@ -59,6 +62,7 @@ TEST_F(ReplicaReadTest, AStaleReadNeedsPdOnlyAfterGarbageWasCollected) {
   safe_points_ = SafePoints{.unified = 30};
   EXPECT_EQ(Get(20, "a"), "old");
   EXPECT_TRUE(engine_.last_read.closed);
+  pd_time_ = 21;
   Get(21, "a");
   EXPECT_FALSE(engine_.last_read.closed);
   storage_.safe_points().OnCollecting(region_);
@@ -79,6 +83,10 @@ TEST_F(ReplicaReadTest, AStandbyServesOnlyReadsUpToItsPosition) {
   for (const uint64_t ts : {uint64_t{51}, kMaxTimestamp})
     EXPECT_NE(refusal(ts).find("has not reached"), std::string::npos);
   safe_points_ = absl::UnavailableError("PD is not needed for a known position");
+  pd_time_.reset();
+  stale_read_ = true;
+  EXPECT_EQ(Get(40, "a"), "v") << "nor to seal it";
+  stale_read_ = false;
   EXPECT_EQ(Call<GetResponse>(GetAt(40, "a")).value(), "v");
   EXPECT_NE(Call<PrewriteResponse>(Puts(30, {"b"})).errors(0).abort().find("standby"),
             std::string::npos);

@@ -1,4 +1,7 @@
 // The ways to give locks up.
+#include <fmt/core.h>
+
+#include "proto/extension_fields.h"
 #include "server/storage/txn/command.h"
 
 namespace tikv::server {
@@ -32,9 +35,14 @@ Refusal Execute(const kvrpcpb::BatchRollbackRequest& request, Scope* scope,
 Plan PlanOf(const kvrpcpb::PessimisticRollbackRequest& request) {
   Plan plan{.access = Access::kSettle, .keys = KeysOf(request.keys())};
   if (!plan.keys.empty()) return plan;
-  plan.sweep = {.wants = [&request](MvccReader* reader, const TxnKey& key) {
-    return GivenUpLock(request, reader, key).has_value();
-  }};
+  const uint64_t primary = PrimaryHashIn(request);
+  const auto wants = [&request, primary](MvccReader* reader, const TxnKey& key) {
+    const std::optional<LockRecord> lock = GivenUpLock(request, reader, key);
+    return lock && (primary == 0 || primary == lock->txn().primary_hash);
+  };
+  const std::string name = fmt::format("unlock {:x}/{:x}:{:x}", request.start_version(), primary,
+                                       request.for_update_ts());
+  plan.sweep = {.wants = wants, .name = name};
   return plan;
 }
 

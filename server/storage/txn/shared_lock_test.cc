@@ -52,7 +52,7 @@ class SharedLockTest : public TxnStorageTest {
   }
 };
 
-TEST_F(SharedLockTest, APessimisticPrewriteDoesNotWaitForHolders) {
+TEST_F(SharedLockTest, APessimisticPrewriteSparesTheHolders) {
   PessimisticLockRequest holder = SharedLockOf(10, "k");
   holder.set_lock_ttl(3000);
   Call<PessimisticLockResponse>(holder);
@@ -61,7 +61,7 @@ TEST_F(SharedLockTest, APessimisticPrewriteDoesNotWaitForHolders) {
   request.add_pessimistic_actions(PrewriteRequest::SKIP_PESSIMISTIC_CHECK);
   const auto response = Call<PrewriteResponse>(request);
   ASSERT_EQ(response.errors_size(), 1);
-  EXPECT_EQ(response.errors(0).locked().shared_lock_infos(0).lock_ttl(), 0u);
+  EXPECT_EQ(response.errors(0).locked().shared_lock_infos(0).lock_ttl(), 3000u);
 }
 
 TEST_F(SharedLockTest, HoldersCommitInAnyOrderAndNeverBlockReaders) {
@@ -99,7 +99,7 @@ TEST_F(SharedLockTest, SharedAndExclusiveLocksExcludeEachOther) {
   Share(10);
   Share(11);
   EXPECT_THAT(StartsOf(WithoutWaiting(LockOf(20, "k")).locked()), ElementsAre(10, 11));
-  for (const uint64_t start_ts : {0, 20}) {
+  for (const uint64_t start_ts : {1, 20}) {
     const auto response = Call<PrewriteResponse>(Puts(start_ts, {"k"}));
     ASSERT_EQ(response.errors_size(), 1);
     EXPECT_THAT(StartsOf(response.errors(0).locked()), ElementsAre(10, 11));

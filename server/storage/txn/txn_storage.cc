@@ -1,5 +1,7 @@
 #include "server/storage/txn/txn_storage.h"
 
+#include <functional>
+
 #include "lib/base/status.h"
 #include "server/storage/txn/command_task.h"
 #include "server/storage/txn/flashback_task.h"
@@ -10,7 +12,8 @@ TxnStorage::TxnStorage(TxnDependencies deps)
     : deps_(std::move(deps)),
       oracle_(deps_.timestamps, deps_.clock, deps_.strand),
       waits_(deps_.clock, deps_.strand, deps_.detector, deps_.metrics),
-      lock_replicator_(this, &memory_locks_, deps_.clock, deps_.strand) {
+      lock_replicator_(this, &memory_locks_, deps_.clock, deps_.strand),
+      sweeps_(deps_.clock, std::bind_front(&TxnStorage::StartTask, this)) {
   deps_.engine->SetHandoverCheck([this](const RegionRange& region) {
     return memory_locks_.Drain(region, deps_.clock->Now());
   });
@@ -31,6 +34,13 @@ void TxnStorage::Run(const RequestHeader& header, std::unique_ptr<Command> comma
   if (command->plan().flashback && header.flashback_ts == 0) {
     return FlashbackTask::Start(this, header, std::move(command));
   }
+  if (const auto& sweep = command->plan().sweep; sweep && !sweep->name.empty()) {
+    return sweeps_.Run(header, std::move(command));
+  }
+  StartTask(header, std::move(command));
+}
+
+void TxnStorage::StartTask(const RequestHeader& header, std::unique_ptr<Command> command) {
   std::make_shared<CommandTask>(this, header, std::move(command))->Start();
 }
 
@@ -38,7 +48,7 @@ void TxnStorage::SyncMaxTs(Callback<absl::StatusOr<uint64_t>> done) {
   oracle_.Fetch([this, asked = deps_.clock->Now(),
                  done = std::move(done)](absl::StatusOr<uint64_t> now) mutable {
     if (now.ok()) {
-      barrier_.Raise(*now);
+      barrier_.RaiseFloor(*now);
       max_ts_asked_ = std::max(max_ts_asked_.load(), asked);
     }
     std::move(done)(std::move(now));
@@ -53,7 +63,7 @@ void TxnStorage::Fence(RegionId region, ReadFence fence, Callback<bool> done) {
                                   : std::move(done)(false);
     });
   }
-  barrier_.Raise(fence.ts);
+  barrier_.NoteRead(fence.ts, region);
   // A batch may include reads of the newest data, whatever its timestamp.
   const std::vector<std::string> held =
       barrier_.Held(kMaxTimestamp, region, KeySpan{std::move(fence.lower), std::move(fence.upper)});

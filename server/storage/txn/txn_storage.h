@@ -12,6 +12,7 @@
 #include "server/storage/txn/command.h"
 #include "server/storage/txn/lock_replicator.h"
 #include "server/storage/txn/safe_points.h"
+#include "server/storage/txn/sweep_joiner.h"
 #include "server/storage/txn/timestamp_oracle.h"
 #include "server/storage/txn/txn_metrics.h"
 
@@ -57,8 +58,8 @@ class TxnStorage {
 
   // Fetches a timestamp from PD and keeps later commits above it.  `done` runs on the strand.
   void SyncMaxTs(Callback<absl::StatusOr<uint64_t>> done);
-  // The highest timestamp up to `synced`, a result of SyncMaxTs, above which all commits lie that
-  // this store times and has not applied yet.
+  // The highest timestamp up to `synced`, a result of SyncMaxTs, above which every transaction
+  // commits whose prewrite this store has not applied yet.
   uint64_t Close(uint64_t synced) { return barrier_.BelowHolds(synced); }
   // Does what the fence asks of the region's leader; false if it cannot now.  `done` runs inside
   // the call or on any thread.
@@ -67,6 +68,8 @@ class TxnStorage {
   TxnSettings& settings() { return settings_; }
   LockWaits& waits() { return waits_; }
   SafePointGuard& safe_points() { return safe_points_; }
+  PushedTransactions& pushed() { return pushed_; }
+  // The highest timestamp of a read or from PD.  Takes some microseconds.
   uint64_t max_ts() const { return barrier_.max_ts(); }
   // Commands under way, and the bytes of theirs that are being replicated.
   size_t running() const { return running_; }
@@ -77,6 +80,7 @@ class TxnStorage {
   friend class CommandTask;
   friend class FlashbackTask;
 
+  void StartTask(const RequestHeader& header, std::unique_ptr<Command> command);
   StorageError Admit(const RequestHeader& header, const Plan& plan) const;
   // Whether max_ts and the safe points cover all that the region's earlier leaders did.
   bool IsSynced(const RegionRange& region) const;
@@ -97,6 +101,8 @@ class TxnStorage {
   LockWaits waits_;
   MemoryLocks memory_locks_;
   LockReplicator lock_replicator_;
+  PushedTransactions pushed_;
+  SweepJoiner sweeps_;
 };
 
 }  // namespace tikv::server
