@@ -82,6 +82,7 @@ absl::Status ClusterLink::LearnVersions() {
   if (has_extensions_) {
     ASSIGN_OR_RETURN(const nlohmann::json format, ReadIfServed("/pd/api/v1/cluster/format"));
     is_current_ = MemberOf(format, "usable") > kLegacyFormat;
+    patrols_locks_ = MemberOf(format, "usable") >= kLockCareFormat;
   }
   absl::Status failure = FailedPrecondition("the cluster has no stores");
   for (const metapb::Store& store : stores) {
@@ -328,9 +329,11 @@ absl::StatusOr<bool> ClusterLink::ResolveLock(const kvrpcpb::LockInfo& lock, uin
       runtime->context()->resolver->Resolve({lock}, options, std::move(done));
     });
   };
-  ASSIGN_OR_RETURN(const Resolution as_writer, resolve({.whole_region = true}));
-  if (!as_writer.blocked) return false;
-  ASSIGN_OR_RETURN(const Resolution as_reader, resolve({.reader_ts = ts}));
+  ASSIGN_OR_RETURN(const Resolution as_writer, resolve({.whole_region = true, .observer = true}));
+  // PD pushes a live transaction and tells the stores, which then tell it from others of that
+  // start.
+  if (!as_writer.blocked || (has_extensions_ && patrols_locks_)) return false;
+  ASSIGN_OR_RETURN(const Resolution as_reader, resolve({.reader_ts = ts, .observer = true}));
   return !as_reader.invisible.empty();
 }
 

@@ -133,6 +133,7 @@ class ClusterLink {
   kvrpcpb::APIVersion api_ = kvrpcpb::V1;
   bool has_extensions_ = false;
   bool is_current_ = false;
+  bool patrols_locks_ = false;
   std::atomic<bool> lacks_global_barriers_{false};
   std::unique_ptr<RawClient> raw_;
   std::shared_ptr<TxnRuntime> runtime_;  // Without a keyspace.

@@ -185,7 +185,8 @@ class Collector {
       if (commits_later.value_or(false))
         request_.mutable_context()->add_resolved_locks(lock.lock_version());
       obstacle_ = commits_later.ok()
-                      ? fmt::format("transaction {} holds a lock", lock.lock_version())
+                      ? fmt::format("transaction {} holds a lock; see `tikv-ctl locks --old`",
+                                    lock.lock_version())
                       : std::string(Message(commits_later.status()));
       return absl::OkStatus();
     }

@@ -1,7 +1,7 @@
 tikv_library(NAME client_ctl COLD
   SOURCES bench_command.cc check_command.cc child.cc cluster_status.cc compact_command.cc latency.cc playground.cc raw_command.cc trace_command.cc
           command_line.cc format_command.cc gc_command.cc pd_api.cc recovery_command.cc region_command.cc store_command.cc txn_command.cc txn_load.cc
-          watch_command.cc access_api.cc access_command.cc keyspace_command.cc
+          old_locks_command.cc watch_command.cc access_api.cc access_command.cc keyspace_command.cc
   DEPS client lib_base lib_config lib_http protocol)
 
 tikv_binary(NAME tikv-ctl COLD

@@ -7,6 +7,7 @@
 #include "client/txn/errors.h"
 #include "client/txn/lock_resolver.h"
 #include "lib/base/status.h"
+#include "proto/extension_fields.h"
 
 namespace tikv::client {
 
@@ -15,8 +16,18 @@ struct AsyncSnapshot::State {
   // Tells the store which locks to read past.
   void Describe(kvrpcpb::Context* out) const {
     if (own_writes) out->add_resolved_locks(timestamp);
-    for (const uint64_t start_ts : invisible) out->add_resolved_locks(start_ts);
-    for (const uint64_t start_ts : visible) out->add_committed_locks(start_ts);
+    if (invisible.empty() && visible.empty()) return;
+    replicapb::KnownLockFields known;
+    if (own_writes) known.add_resolved_primaries(0);
+    for (const protocol::TxnId& txn : invisible) {
+      out->add_resolved_locks(txn.start_ts);
+      known.add_resolved_primaries(txn.primary_hash);
+    }
+    for (const protocol::TxnId& txn : visible) {
+      out->add_committed_locks(txn.start_ts);
+      known.add_committed_primaries(txn.primary_hash);
+    }
+    Extend(out, known);
   }
 
   void Learn(const Resolution& resolution) {
@@ -34,7 +45,7 @@ struct AsyncSnapshot::State {
   uint64_t timestamp = 0;
   ReadMode mode = ReadMode::kLeader;
   bool own_writes = false;
-  std::set<uint64_t> invisible, visible;
+  std::set<protocol::TxnId> invisible, visible;
 };
 
 namespace {

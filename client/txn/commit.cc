@@ -8,12 +8,14 @@
 #include "client/txn/lock_cleanup.h"
 #include "client/txn/prewrite.h"
 #include "lib/base/status.h"
+#include "protocol/txn_id.h"
 
 namespace tikv::client {
 namespace {
 
 Cleanup CleanupOf(TxnState* txn, Cleanup::Kind kind, uint64_t ts) {
-  return {kind, txn->start_ts, ts, txn->WhenAbandoned()};
+  return {kind, txn->start_ts, ts, txn->WhenAbandoned(),
+          protocol::TxnId::Of(txn->start_ts, txn->primary).primary_hash};
 }
 
 // Prewrite, then in two phases: a commit_ts from PD, and the commit of the primary key, which
@@ -90,7 +92,7 @@ class Committer : public std::enable_shared_from_this<Committer> {
 
   void OnPrimaryRefused(const kvrpcpb::KeyError& error) {
     if (!error.has_commit_ts_expired()) return OnPrimaryFailed(StatusOf(error, *context_->codec));
-    // A reader has pushed the lock, so no copy of the request with this commit_ts can succeed.
+    // Somebody has pushed the lock, so no copy of the request with this commit_ts can succeed.
     in_doubt_ = false;
     if (context_->driver->clock->Now() < give_up_) return FetchCommitTs();
     RollBack(MakeError(TxnError::kWriteConflict, "readers kept pushing the commit timestamp"));

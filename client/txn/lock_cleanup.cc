@@ -4,6 +4,7 @@
 
 #include "client/txn/batches.h"
 #include "client/txn/errors.h"
+#include "proto/extension_fields.h"
 
 namespace tikv::client {
 namespace {
@@ -12,6 +13,7 @@ void BuildCleanup(const Cleanup& cleanup, std::span<const std::string> keys, Sto
   const auto fill = [&](auto* request) {
     request->set_start_version(cleanup.start_ts);
     for (const std::string& key : keys) request->add_keys(key);
+    if (keys.empty()) AddPrimaryHash(request, cleanup.primary_hash);
     return request;
   };
   switch (cleanup.kind) {

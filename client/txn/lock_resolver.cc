@@ -50,7 +50,7 @@ class LockResolver::Inquiry : public std::enable_shared_from_this<Inquiry> {
         context_(resolver->context_),
         round_(std::move(round)),
         lock_(locks[0]),
-        start_ts_(lock_.lock_version()) {
+        txn_(protocol::TxnIdOf(lock_)) {
     for (LockInfo& lock : locks) {
       lock_.set_lock_ttl(std::max(lock_.lock_ttl(), lock.lock_ttl()));
       for_update_ts_ = std::max(for_update_ts_, lock.lock_for_update_ts());
@@ -59,11 +59,12 @@ class LockResolver::Inquiry : public std::enable_shared_from_this<Inquiry> {
   }
 
   void Start() {
-    if (const auto outcome = resolver_->KnownOutcome(start_ts_)) return Decided(*outcome);
+    if (const auto outcome = resolver_->KnownOutcome(txn_)) return Decided(*outcome);
     context_->timestamps->Next([self = shared_from_this()](const absl::StatusOr<uint64_t>& now) {
       if (!now.ok()) return self->round_->InquiryDone(now.status());
-      self->decision_.emplace(self->lock_,
-                              LockDecision::Caller{*now, self->round_->options.reader_ts});
+      const ResolveOptions& options = self->round_->options;
+      const uint64_t grace_ms = options.observer ? protocol::kObserverGraceMs : 0;
+      self->decision_.emplace(self->lock_, LockDecision::Caller{*now, options.reader_ts, grace_ms});
       self->Advance();
     });
   }
@@ -80,7 +81,7 @@ class LockResolver::Inquiry : public std::enable_shared_from_this<Inquiry> {
       case LockDecision::State::kStaleLock:
         return RemovePessimisticLocks();
       case LockDecision::State::kPushed:
-        round_->resolution.invisible.push_back(start_ts_);
+        round_->resolution.invisible.push_back(txn_);
         break;
       case LockDecision::State::kAlive:
         round_->resolution.blocked = true;
@@ -122,7 +123,7 @@ class LockResolver::Inquiry : public std::enable_shared_from_this<Inquiry> {
 
   // `commit_ts`: 0 after a rollback.
   void Decided(uint64_t commit_ts) {
-    resolver_->Remember(start_ts_, commit_ts);
+    resolver_->Remember(txn_, commit_ts);
     if (recovered()) {
       // Finishes the whole transaction, so that the next reader need not check every key again.
       // A pessimistic lock on a key that the commit did without stays until the caller's next try.
@@ -132,14 +133,18 @@ class LockResolver::Inquiry : public std::enable_shared_from_this<Inquiry> {
       return RemovePessimisticLocks();
     }
     const bool visible = commit_ts != 0 && commit_ts <= round_->options.reader_ts;
-    (visible ? round_->resolution.visible : round_->resolution.invisible).push_back(start_ts_);
-    Remove({.kind = Cleanup::Kind::kResolve, .start_ts = start_ts_, .ts = commit_ts});
+    (visible ? round_->resolution.visible : round_->resolution.invisible).push_back(txn_);
+    Remove({.kind = Cleanup::Kind::kResolve,
+            .start_ts = txn_.start_ts,
+            .ts = commit_ts,
+            .primary_hash = txn_.primary_hash});
   }
 
   void RemovePessimisticLocks() {
     Remove({.kind = Cleanup::Kind::kPessimisticRollback,
-            .start_ts = start_ts_,
-            .ts = for_update_ts_ != 0 ? for_update_ts_ : UINT64_MAX});
+            .start_ts = txn_.start_ts,
+            .ts = for_update_ts_ != 0 ? for_update_ts_ : UINT64_MAX,
+            .primary_hash = txn_.primary_hash});
   }
 
   void Remove(const Cleanup& cleanup) {
@@ -160,7 +165,7 @@ class LockResolver::Inquiry : public std::enable_shared_from_this<Inquiry> {
   TxnContext* const context_;
   const std::shared_ptr<Round> round_;
   LockInfo lock_;  // One of the locks, with the longest TTL of all.
-  const uint64_t start_ts_;
+  const protocol::TxnId txn_;
   std::vector<std::string> keys_;  // Whose locks are to be removed.
   uint64_t for_update_ts_ = 0;
   std::optional<LockDecision> decision_;  // None if the outcome was remembered.
@@ -186,16 +191,16 @@ void LockResolver::Resolve(std::vector<LockInfo> locks, ResolveOptions options,
   }
 }
 
-std::optional<uint64_t> LockResolver::KnownOutcome(uint64_t start_ts) const {
-  const auto it = outcomes_.find(start_ts);
+std::optional<uint64_t> LockResolver::KnownOutcome(protocol::TxnId txn) const {
+  const auto it = outcomes_.find(txn);
   if (it == outcomes_.end()) return std::nullopt;
   return it->second;
 }
 
-void LockResolver::Remember(uint64_t start_ts, uint64_t commit_ts) {
+void LockResolver::Remember(protocol::TxnId txn, uint64_t commit_ts) {
   constexpr size_t kMaxRemembered = 2048;
-  if (!outcomes_.emplace(start_ts, commit_ts).second) return;
-  remembered_.push_back(start_ts);
+  if (!outcomes_.emplace(txn, commit_ts).second) return;
+  remembered_.push_back(txn);
   if (remembered_.size() <= kMaxRemembered) return;
   outcomes_.erase(remembered_.front());
   remembered_.pop_front();

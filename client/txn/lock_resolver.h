@@ -3,12 +3,13 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <optional>
-#include <unordered_map>
 #include <vector>
 
 #include "client/txn/context.h"
 #include "proto/kvrpcpb.pb.h"
+#include "protocol/txn_id.h"
 
 namespace tikv::client {
 
@@ -19,13 +20,16 @@ struct ResolveOptions {
   uint64_t reader_ts = 0;
   // Writers only: also removes the ended transactions' other locks in the same region.
   bool whole_region = false;
+  // A feed or a backup, which leaves a transaction alone until long after its TTL.
+  bool observer = false;
 };
 
-// What the caller may do now.  Transactions are named by their start_ts.
+// What the caller may do now.
 struct Resolution {
-  std::vector<uint64_t> invisible;  // For Context.resolved_locks: not committed at reader_ts.
-  std::vector<uint64_t> visible;    // For Context.committed_locks.
-  bool blocked = false;             // The caller must wait for a live transaction.
+  std::vector<protocol::TxnId>
+      invisible;                         // For Context.resolved_locks: not committed at reader_ts.
+  std::vector<protocol::TxnId> visible;  // For Context.committed_locks.
+  bool blocked = false;                  // The caller must wait for a live transaction.
 };
 
 // Appends the lock of `error`, or each holder of a shared lock.  REQUIRES: error.has_locked().
@@ -44,12 +48,12 @@ class LockResolver {
   class Inquiry;
 
   // Of recently met transactions: the commit_ts, or 0 after a rollback.
-  std::optional<uint64_t> KnownOutcome(uint64_t start_ts) const;
-  void Remember(uint64_t start_ts, uint64_t commit_ts);
+  std::optional<uint64_t> KnownOutcome(protocol::TxnId txn) const;
+  void Remember(protocol::TxnId txn, uint64_t commit_ts);
 
   TxnContext* const context_;
-  std::unordered_map<uint64_t, uint64_t> outcomes_;
-  std::deque<uint64_t> remembered_;  // The keys of outcomes_, oldest first.
+  std::map<protocol::TxnId, uint64_t> outcomes_;
+  std::deque<protocol::TxnId> remembered_;  // The keys of outcomes_, oldest first.
 };
 
 }  // namespace tikv::client

@@ -60,11 +60,13 @@ class StoreCallTask final : public RegionTask {
     StoreRequest request;
     call_.build(*target.region, &request);
     region.set_is_retry_request(in_doubt_);
+    timeout += std::chrono::ceil<std::chrono::milliseconds>(call_.extra_time);
+    // Lets the store stop a long command once nobody waits for it.
+    if (call_.extra_time > Duration(0)) region.set_max_execution_duration_ms(timeout.count());
     ContextOf(&request)->MergeFrom(region);
     const int command = request.cmd_case();  // A response has the field number of its request.
     driver_->stores->Batched(
-        target.address, std::move(request),
-        timeout + std::chrono::ceil<std::chrono::milliseconds>(call_.extra_time),
+        target.address, std::move(request), timeout,
         [this, self = shared_from_this(), command,
          judge = std::move(judge)](absl::StatusOr<StoreResponse> response) mutable {
           // A store that cannot tell whether it wrote sends a response without a command.

@@ -58,7 +58,7 @@ absl::StatusOr<ChangeLogPage> ParseChangeLog(const absl::StatusOr<std::string>& 
   return page;
 }
 
-// Resolves as a writer, which leaves live transactions alone.
+// From cluster format 9 on, PD does this too, and also pushes the live transactions.
 void ResolveLocksIn(TxnContext* txn, const WatchRange& range, uint64_t max_ts,
                     Callback<absl::Status> done) {
   constexpr uint32_t kPage = 1024;
@@ -69,7 +69,7 @@ void ResolveLocksIn(TxnContext* txn, const WatchRange& range, uint64_t max_ts,
               const bool more = locks->size() == kPage;
               WatchRange rest{txn->codec->User(locks->back().key()) + '\0', std::move(end)};
               txn->resolver->Resolve(
-                  *std::move(locks), {.whole_region = true},
+                  *std::move(locks), {.whole_region = true, .observer = true},
                   [txn, more, rest, max_ts, done = std::move(done)](const auto& resolved) mutable {
                     if (!resolved.ok() || !more) return std::move(done)(resolved.status());
                     ResolveLocksIn(txn, rest, max_ts, std::move(done));

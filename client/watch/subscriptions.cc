@@ -314,8 +314,10 @@ std::string Subscriptions::Obstacle() const {
     for (const auto& [ids, s] : store.subscriptions) {
       if (s.span.resolved_ts != resolved_ts() || s.stalled < context_.tuning.lock_patience)
         continue;
-      return fmt::format("region {} on store {} stands still, probably for a transaction's locks",
-                         ids.first, id);
+      return fmt::format(
+          "region {} on store {} stands still; `tikv-ctl locks --old` names the transactions that "
+          "can cause that",
+          ids.first, id);
     }
   }
   return "";

@@ -117,7 +117,7 @@ const (
 	strangersRoutes = `GET /(status|ready|version|(pd/(api/v1/)?)?(health|ping)|pd/api/v2/(ready|livez).*)|POST /v3/cluster/member/list`
 	tenantsRoutes   = strangersRoutes + `|GET /pd/api/v1/(version|min-resolved-ts.*)|POST /v3/(maintenance/status|lease/leases)`
 	monitorsRoutes  = tenantsRoutes + `|GET .*`
-	adminsReads     = `pprof|recovery-info|safe-ts`
+	adminsReads     = `pprof|recovery-info|safe-ts|v1/locks`
 )
 
 func (s *sharedPD) sendEveryMethod(t *testing.T, who cluster.Identity, allowed string) {

@@ -51,7 +51,7 @@ constexpr Rule kRules[] = {
     {kAdmin, "/debugpb.Debug/", "Get ScanMvcc RaftLog GetRangeProperties CheckRegionConsistency"},
     {kAdminChange, "/debugpb.Debug/", "Compact ModifyTikvConfig"},
     {kMonitor, "/replicapb.Replicas/", "GetLeaderViews"},
-    {kAdmin, "/replicapb.Replicas/", "Check GetLockFreeRegions RefreshSafePoints"},
+    {kAdmin, "/replicapb.Replicas/", "Check GetLockFreeRegions PatrolLocks RefreshSafePoints"},
 
     // ---- Stores: the status port ----
     {kAnyone, "GET /", "status ready"},
@@ -155,12 +155,12 @@ constexpr Rule kRules[] = {
      "tso/keyspace-groups tso/keyspace-groups/{id} ms/members/{service} ms/primary/{service}"},
     {kMonitor, "GET /resource-manager/api/v1/config/",
      "controller groups group/{name} keyspace/service-limit keyspace/service-limit/{name}"},
-    {kAdmin, "GET /pd/api/v1/", "debug/pprof/{name}"},
+    {kAdmin, "GET /pd/api/v1/", "debug/pprof/{name} locks"},  // The second shows keys.
 
     // ---- PD: HTTP changes ----
     {kAdminChange, "POST /pd/api/v1/",
      "access/grants members/name/{name} leader/resign leader/transfer/{name} cluster/format/hold "
-     "config gc/lifetime gc/run gc/barriers service-middleware/config "
+     "config gc/lifetime gc/run gc/barriers locks/resolve service-middleware/config "
      "service-middleware/config/rate-limit service-middleware/config/grpc-rate-limit "
      "store/{id}/state store/{id}/label store/{id}/weight store/{id}/limit stores/limit "
      "regions/accelerate-schedule regions/accelerate-schedule/batch regions/scatter regions/split "

@@ -175,15 +175,12 @@ void GarbageCollector::ResolveForClient() {
 }
 
 void GarbageCollector::Resolve(uint32_t id, uint64_t target, Callback<absl::Status> done) {
-  LockResolverPorts ports{cluster_->host().executor, channels_, cluster_->cluster_id()};
-  ports.locate = [cluster = cluster_](const std::string& key) {
-    return cluster->Read([&](const ClusterState& s) { return RouteOf(s, key); });
-  };
-  ports.on_resolved = [counter = resolved_locks_](size_t locks) {
+  const auto count = [counter = resolved_locks_](size_t locks) {
     if (counter != nullptr) counter->Add(locks);
   };
   auto ranges = cluster_->Read([id](const ClusterState& s) { return TransactionalRanges(s, id); });
-  resolver_ = std::make_shared<LockResolver>(std::move(ports), std::move(ranges), target);
+  resolver_ = std::make_shared<LockResolver>(RegionCaller::Of(cluster_, channels_),
+                                             std::move(ranges), target, count);
   resolver_->Start([this, term = term_, done = std::move(done)](absl::Status status) mutable {
     resolver_ = nullptr;
     if (cluster_->host().meta->leader_term() != term) return;

@@ -109,7 +109,7 @@ class ScriptedStore : public rpc::Channel {
   std::string CheckSecondaries(const std::string& bytes) const {
     kvrpcpb::CheckSecondaryLocksRequest request;
     EXPECT_TRUE(request.ParseFromString(bytes));
-    EXPECT_LE(request.keys_size(), int{LockResolver::kPageLocks});
+    EXPECT_LE(request.keys_size(), int{kMaxSecondariesPerCall});
     kvrpcpb::CheckSecondaryLocksResponse response;
     for (const std::string& key : request.keys()) {
       EXPECT_TRUE(InRegion(request.context(), key)) << key;
@@ -415,8 +415,8 @@ TEST_F(CollectorTest, ScansOnlyTheRegionsThatAreNotKnownToBeLockFree) {
     region->set_id(id);
     region->set_version(id == 5 ? 1 : 0);  // That one has another range by now.
   }
-  LockResolverPorts ports{strand_.get(), this};
-  ports.locate = [](const std::string& key) {
+  RegionCaller caller{strand_.get(), this};
+  caller.locate = [](const std::string& key) {
     auto region = std::make_shared<RegionInfo>();
     region->meta.set_id(key.empty() ? 1 : std::stoull(key));
     if (region->meta.id() < kRegions)
@@ -424,9 +424,8 @@ TEST_F(CollectorTest, ScansOnlyTheRegionsThatAreNotKnownToBeLockFree) {
     return RegionRoute{region, "s1:1"};
   };
   absl::Status status = Unknown("not done");
-  std::make_shared<LockResolver>(ports, std::vector<KeyRange>(1), 9)->Start([&](absl::Status s) {
-    status = std::move(s);
-  });
+  std::make_shared<LockResolver>(caller, std::vector<KeyRange>(1), 9, [](size_t) {
+  })->Start([&](absl::Status s) { status = std::move(s); });
   sim_.RunFor(seconds(1));
   EXPECT_TRUE(status.ok()) << status;
   EXPECT_EQ(store_->calls, 2);

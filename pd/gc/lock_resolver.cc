@@ -7,43 +7,34 @@
 #include "lib/base/memcomparable.h"
 #include "lib/base/status.h"
 #include "lib/rpc/typed.h"
-#include "proto/extensions.pb.h"
+#include "proto/extension_fields.h"
 
 namespace tikv::pd {
 namespace {
 
 using protocol::LockDecision;
 
-constexpr std::chrono::seconds kStoreTimeout{20};
 // Between two pages.  It keeps a run over many idle regions from waking them all at once.
 constexpr std::chrono::milliseconds kPagePause{2};
 
-absl::Status KeyErrorStatus(const kvrpcpb::KeyError& error) {
-  const std::string text = error.abort().empty() ? error.ShortDebugString() : error.abort();
-  return Aborted("{}", text.substr(0, 256));
-}
-
+// A store of API V1TTL has only raw data, so it has no locks.
 template <class Response>
-absl::Status StatusOfResponse(const absl::StatusOr<Response>& response) {
-  if (!response.ok()) return response.status();
-  if (response->has_region_error()) return Unavailable("{}", response->region_error().message());
-  // A store of API V1TTL has only raw data, so it has no locks.
+bool HasOnlyRawData(const absl::StatusOr<Response>& response) {
   if constexpr (std::is_same_v<Response, kvrpcpb::ScanLockResponse>) {
-    if (response->error().abort().find("ApiVersionNotMatched") != std::string::npos)
-      return absl::OkStatus();
+    return response.ok() &&
+           response->error().abort().find("ApiVersionNotMatched") != std::string::npos;
   }
-  if constexpr (requires { response->errors(); }) {
-    return response->errors().empty() ? absl::OkStatus() : KeyErrorStatus(response->errors(0));
-  } else {
-    return response->has_error() ? KeyErrorStatus(response->error()) : absl::OkStatus();
-  }
+  return false;
 }
 
 }  // namespace
 
-LockResolver::LockResolver(LockResolverPorts ports, std::vector<KeyRange> ranges,
-                           uint64_t safe_point)
-    : ports_(std::move(ports)), ranges_(std::move(ranges)), safe_point_(safe_point) {
+LockResolver::LockResolver(RegionCaller caller, std::vector<KeyRange> ranges, uint64_t safe_point,
+                           std::function<void(size_t locks)> on_resolved)
+    : caller_(std::move(caller)),
+      ranges_(std::move(ranges)),
+      safe_point_(safe_point),
+      on_resolved_(std::move(on_resolved)) {
   CHECK_GT(safe_point, 0u);
 }
 
@@ -55,17 +46,14 @@ void LockResolver::Start(Callback<absl::Status> done) {
 template <class Response, class Request>
 void LockResolver::Call(const RegionRoute& route, const char* method, Request request,
                         std::function<void(const Response&)> then) {
-  *request.mutable_context() = route.Context(ports_.cluster_id);
-  rpc::CallUnary<Response>(
-      *ports_.channels->Get(route.address), fmt::format("/tikvpb.Tikv/{}", method), request,
-      {.timeout = kStoreTimeout, .runner = ports_.executor},
+  caller_.Call<Response>(
+      route, method, std::move(request),
       [self = shared_from_this(), route, method,
-       then = std::move(then)](absl::StatusOr<Response> response) {
+       then = std::move(then)](const absl::StatusOr<Response>& response) {
         if (self->done_ == nullptr) return;
         const absl::Status status = StatusOfResponse(response);
-        if (status.ok()) return then(*response);
-        self->Retry(Annotate(status, fmt::format("{} in region {} at {}", method,
-                                                 route.region->meta.id(), route.address)));
+        if (status.ok() || HasOnlyRawData(response)) return then(*response);
+        self->Retry(response.ok() ? Annotate(status, route.Describe(method)) : status);
       });
 }
 
@@ -77,7 +65,7 @@ void LockResolver::BeginRange() {
 }
 
 void LockResolver::Scan() {
-  absl::StatusOr<RegionRoute> route = ports_.locate(at_);
+  absl::StatusOr<RegionRoute> route = caller_.locate(at_);
   if (!route.ok()) return Retry(route.status());
   page_ = {.route = *std::move(route)};
   const metapb::Region& region = page_.route.region->meta;
@@ -99,11 +87,11 @@ void LockResolver::Scan() {
 // Without an answer, as from a store of 0.1.0, its regions are scanned one by one.
 void LockResolver::AskForLockFree(const std::string& address) {
   replicapb::LockFreeRequest request;
-  request.set_cluster_id(ports_.cluster_id);
+  request.set_cluster_id(caller_.cluster_id);
   request.set_ts(safe_point_);
   rpc::CallUnary<replicapb::LockFreeResponse>(
-      *ports_.channels->Get(address), "/replicapb.Replicas/GetLockFreeRegions", request,
-      {.timeout = kStoreTimeout, .runner = ports_.executor},
+      *caller_.channels->Get(address), "/replicapb.Replicas/GetLockFreeRegions", request,
+      {.timeout = caller_.timeout, .runner = caller_.executor},
       [self = shared_from_this()](absl::StatusOr<replicapb::LockFreeResponse> response) {
         if (self->done_ == nullptr) return;
         if (response.ok()) {
@@ -121,7 +109,7 @@ void LockResolver::OnScanned(const kvrpcpb::ScanLockResponse& response, uint32_t
     if (decision.state() == LockDecision::State::kStaleLock) {
       page_.pessimistic[lock.lock_version()].push_back(key);
     } else {
-      page_.undecided.try_emplace(lock.lock_version(), std::move(decision));
+      page_.undecided.try_emplace(protocol::TxnIdOf(lock), std::move(decision));
     }
   };
   for (const kvrpcpb::LockInfo& lock : response.locks()) {
@@ -152,54 +140,28 @@ void LockResolver::Unlock() {
 }
 
 void LockResolver::Check() {
-  const uint64_t start_ts = page_.undecided.begin()->first;
-  switch (decision().state()) {
-    case LockDecision::State::kCheckPrimary:
-      return CheckPrimary();
-    case LockDecision::State::kCheckSecondaries:
-      return CheckSecondaries(0);
-    case LockDecision::State::kEnded:
-      page_.decided[start_ts] = decision().commit_ts();
-      page_.undecided.erase(start_ts);
-      return NextStep();
-    default:
-      return Retry(Internal("the primary lock of transaction {} was not rolled back", start_ts));
-  }
-}
-
-void LockResolver::CheckPrimary() {
-  kvrpcpb::CheckTxnStatusRequest request = decision().PrimaryRequest();
-  const auto route = ports_.locate(EncodeMemcomparable(request.primary_key()));
-  if (!route.ok()) return Retry(route.status());
-  Call<kvrpcpb::CheckTxnStatusResponse>(
-      *route, "KvCheckTxnStatus", std::move(request), [this](const auto& response) {
-        decision().OnPrimary(response) ? Check() : Retry(KeyErrorStatus(response.error()));
-      });
-}
-
-void LockResolver::CheckSecondaries(size_t begin) {
-  const std::vector<std::string>& keys = decision().secondaries();
-  const auto route = ports_.locate(EncodeMemcomparable(keys[begin]));
-  if (!route.ok()) return Retry(route.status());
-  const size_t limit = std::min<size_t>(keys.size(), begin + kPageLocks);
-  size_t end = begin + 1;
-  while (end < limit && route->region->Contains(EncodeMemcomparable(keys[end]))) ++end;
-  Call<kvrpcpb::CheckSecondaryLocksResponse>(
-      *route, "KvCheckSecondaryLocks", decision().SecondariesRequest(begin, end),
-      [this, begin, end](const auto& response) {
-        const absl::Status status = decision().OnSecondaries(end - begin, response);
-        if (!status.ok()) return Retry(status);
-        const bool more = decision().state() == LockDecision::State::kCheckSecondaries;
-        more ? CheckSecondaries(end) : Check();
+  auto txn = page_.undecided.extract(page_.undecided.begin());
+  Decide(
+      caller_, std::move(txn.mapped()),
+      [self = shared_from_this(), id = txn.key()](const absl::StatusOr<LockDecision>& decision) {
+        if (self->done_ == nullptr) return;
+        if (!decision.ok() || decision->state() != LockDecision::State::kEnded) {
+          return self->Retry(Annotate(
+              decision.ok() ? Internal("its primary lock was not rolled back") : decision.status(),
+              fmt::format("transaction {}", id.start_ts)));
+        }
+        self->page_.decided[id] = decision->commit_ts();
+        self->NextStep();
       });
 }
 
 // With the epoch of the scan, so that it fails if a split has moved some of the locks away.
 void LockResolver::Resolve() {
   kvrpcpb::ResolveLockRequest request;
-  for (const auto& [start_ts, commit_ts] : page_.decided) {
+  for (const auto& [id, commit_ts] : page_.decided) {
     kvrpcpb::TxnInfo* txn = request.add_txn_infos();
-    txn->set_txn(start_ts);
+    txn->set_txn(id.start_ts);
+    AddPrimaryHash(txn, id.primary_hash);
     txn->set_status(commit_ts);
   }
   Call<kvrpcpb::ResolveLockResponse>(page_.route, "KvResolveLock", std::move(request),
@@ -208,7 +170,7 @@ void LockResolver::Resolve() {
 
 void LockResolver::FinishPage(Duration pause) {
   failures_ = 0;
-  if (page_.locks > 0) ports_.on_resolved(page_.locks);
+  if (page_.locks > 0) on_resolved_(page_.locks);
   if (page_.next_key.empty()) {
     at_ = page_.route.region->end();
   } else {
@@ -230,7 +192,7 @@ void LockResolver::Retry(const absl::Status& why) {
 }
 
 void LockResolver::After(Duration pause, void (LockResolver::*step)()) {
-  ports_.executor->PostAfter(pause, [self = shared_from_this(), step] {
+  caller_.executor->PostAfter(pause, [self = shared_from_this(), step] {
     if (self->done_ != nullptr) ((*self).*step)();
   });
 }

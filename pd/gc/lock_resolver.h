@@ -23,23 +23,12 @@
 #include <string>
 #include <vector>
 
-#include "lib/env/executor.h"
-#include "lib/rpc/channel.h"
 #include "pd/core/region_table.h"
-#include "pd/gc/route.h"
+#include "pd/gc/lock_inquiry.h"
 #include "proto/kvrpcpb_txn.pb.h"
 #include "protocol/lock_decision.h"
 
 namespace tikv::pd {
-
-// The pointers must outlive the resolver's calls.
-struct LockResolverPorts {
-  Executor* executor = nullptr;
-  rpc::ChannelPool* channels = nullptr;
-  uint64_t cluster_id = 0;
-  std::function<absl::StatusOr<RegionRoute>(const std::string& encoded_key)> locate;
-  std::function<void(size_t locks)> on_resolved;
-};
 
 // Not thread-safe: use it on the executor.  Its calls and timers keep it alive.
 class LockResolver : public std::enable_shared_from_this<LockResolver> {
@@ -48,24 +37,26 @@ class LockResolver : public std::enable_shared_from_this<LockResolver> {
   // Failures in a row after which it gives up.  The pauses between them add up to half a minute.
   static constexpr int kMaxFailures = 15;
 
-  // `ranges` are of plain keys.  REQUIRES: safe_point > 0.
-  LockResolver(LockResolverPorts ports, std::vector<KeyRange> ranges, uint64_t safe_point);
+  // `ranges` are of plain keys.  `on_resolved` is told the number of locks of each page.
+  // REQUIRES: safe_point > 0.
+  LockResolver(RegionCaller caller, std::vector<KeyRange> ranges, uint64_t safe_point,
+               std::function<void(size_t locks)> on_resolved);
 
   // `done` runs on the executor, never inside the call.  OK: the ranges had no older lock left when
   // they were last scanned.
   void Start(Callback<absl::Status> done);
-  // Sends nothing more, and drops `done`.
+  // Starts no further step, and drops `done`.
   void Stop() { done_ = nullptr; }
 
  private:
-  // What is left to do for one page.  Transactions are named by their start_ts.
+  // What is left to do for one page.
   struct Page {
     RegionRoute route;
     std::string next_key;  // Plain; "" if the region has no more locks.
     size_t locks = 0;
-    std::map<uint64_t, std::vector<std::string>> pessimistic;  // Their keys.
-    std::map<uint64_t, protocol::LockDecision> undecided;      // Worked off from the first.
-    std::map<uint64_t, uint64_t> decided;                      // Their commit_ts; 0: rolled back.
+    std::map<uint64_t, std::vector<std::string>> pessimistic;     // Their keys, by start_ts.
+    std::map<protocol::TxnId, protocol::LockDecision> undecided;  // Worked off from the first.
+    std::map<protocol::TxnId, uint64_t> decided;  // Their commit_ts; 0: rolled back.
   };
 
   void BeginRange();
@@ -75,9 +66,6 @@ class LockResolver : public std::enable_shared_from_this<LockResolver> {
   void NextStep();
   void Unlock();
   void Check();
-  void CheckPrimary();
-  void CheckSecondaries(size_t begin);
-  protocol::LockDecision& decision() { return page_.undecided.begin()->second; }
   void Resolve();
   void FinishPage(Duration pause);
 
@@ -88,9 +76,10 @@ class LockResolver : public std::enable_shared_from_this<LockResolver> {
   void Retry(const absl::Status& why);
   void After(Duration pause, void (LockResolver::*step)());
 
-  const LockResolverPorts ports_;
+  const RegionCaller caller_;
   const std::vector<KeyRange> ranges_;
   const uint64_t safe_point_;
+  const std::function<void(size_t locks)> on_resolved_;
   Callback<absl::Status> done_;  // Null once it has ended.
   size_t range_ = 0;
   // Raw clients split regions at keys that cannot be decoded, so there are two positions.  A store

@@ -17,6 +17,10 @@ kvrpcpb::Context RegionRoute::Context(uint64_t cluster_id) const {
   return context;
 }
 
+std::string RegionRoute::Describe(const char* method) const {
+  return fmt::format("{} in region {} at {}", method, region->meta.id(), address);
+}
+
 absl::StatusOr<RegionRoute> RouteOf(const ClusterState& s, const std::string& key) {
   const RegionPtr region = s.regions.ByKey(key);
   if (region == nullptr) return Unavailable("no region is known at key {}", Hex(key.substr(0, 64)));

@@ -16,6 +16,8 @@ struct ClusterState;
 // A region and the address of its leader.
 struct RegionRoute {
   kvrpcpb::Context Context(uint64_t cluster_id) const;
+  // For an error message about a call of `method`.
+  std::string Describe(const char* method) const;
 
   RegionPtr region;
   std::string address;

@@ -14,6 +14,7 @@
 #include "pd/cluster/region_mirror.h"
 #include "pd/gc/collector.h"
 #include "pd/gc/keyspace_purger.h"
+#include "pd/gc/lock_patrol.h"
 #include "pd/gc/range_changes.h"
 #include "pd/meta/replica/peer_transport.h"
 #include "pd/meta/store/replicated_store.h"
@@ -74,6 +75,7 @@ struct Member::Impl {
   std::unique_ptr<Cluster> cluster;
   std::unique_ptr<RegionMirror> mirror;  // Null without a region cache.
   std::unique_ptr<GarbageCollector> collector;
+  std::unique_ptr<LockPatrol> lock_patrol;
   std::unique_ptr<RangeChangeTrimmer> trimmer;
   std::unique_ptr<KeyspacePurger> purger;
   std::shared_ptr<etcd::EtcdContext> etcd_services;
@@ -179,6 +181,8 @@ void Member::Impl::CreateCluster() {
   }
   collector = std::make_unique<GarbageCollector>(cluster.get(), ports.channels);
   store->AddLeaderListener(collector.get());
+  lock_patrol = std::make_unique<LockPatrol>(cluster.get(), ports.channels, options.patrol);
+  store->AddLeaderListener(lock_patrol.get());
   trimmer = std::make_unique<RangeChangeTrimmer>(cluster.get());
   store->AddLeaderListener(trimmer.get());
   purger = std::make_unique<KeyspacePurger>(cluster.get(), ports.channels);
@@ -266,6 +270,7 @@ void Member::Stop() { impl_->transport->Stop(); }
 
 meta::ReplicatedStore& Member::store() { return *impl_->store; }
 tso::Allocator& Member::tso() { return *impl_->tso; }
+LockPatrol& Member::lock_patrol() { return *impl_->lock_patrol; }
 Cluster& Member::cluster() { return *impl_->cluster; }
 
 }  // namespace tikv::pd

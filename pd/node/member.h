@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "lib/log/logger.h"
+#include "pd/gc/old_transactions.h"
 #include "pd/meta/store/storage.h"
 #include "pd/node/config.h"
 
@@ -41,6 +42,7 @@ class ReplicatedStore;
 namespace tikv::pd {
 
 class Cluster;
+class LockPatrol;
 
 // What a member is told once.
 struct MemberOptions {
@@ -51,6 +53,7 @@ struct MemberOptions {
   std::string own_version;
   uint64_t keep_log_entries = 5'000;  // For members that lag behind.
   uint64_t seed = 0;
+  PatrolTimes patrol;
 };
 
 // The machine; all outlive the member.
@@ -100,6 +103,7 @@ class Member {
   meta::ReplicatedStore& store();
   tso::Allocator& tso();
   Cluster& cluster();
+  LockPatrol& lock_patrol();
 
  private:
   struct Impl;

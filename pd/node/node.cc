@@ -374,6 +374,7 @@ void Node::RegisterServices() {
   http_context.cluster = &member->cluster();
   http_context.client = http_client.get();
   http_context.channels = channels.get();
+  http_context.lock_patrol = &member->lock_patrol();
   http_context.registry = &registry;
   http_context.set_log_level = [this](const std::string& level) {
     if (auto parsed = log::ParseLevel(level)) log.SetLevel(*parsed);

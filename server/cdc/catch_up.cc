@@ -81,7 +81,7 @@ void CatchUp::OnDescribed(const SubscriptionPtr& s, const absl::StatusOr<RegionD
       !status.ok()) {
     return Fail(s, Busy(Message(status)));
   }
-  s->snapshot_resolved_ts = std::min(closed_ts, s->locks.oldest_ts());
+  s->snapshot_resolved_ts = std::min(closed_ts, s->locks.Limit(*deps_.pushed));
   deps_.safe_points->Refresh([this, s](const absl::Status& status) {
     deps_.strand->Post([this, s, status] { OnSafePoints(s, status); });
   });

@@ -239,7 +239,7 @@ void ChangeFeed::Round() {
     if (ts > s->closed_ts) s->closed_at = now;
     s->closed_ts = ts;
     if (auto error = CheckProgress(s.get(), now)) registry_.End(s, *std::move(error));
-    ts = std::min(ts, s->locks.oldest_ts());
+    ts = std::min(ts, s->locks.Limit(*deps_.pushed));
     needs_safe_points |= s->sent_old_values && !deps_.safe_points->KnowsCollections(s->region);
   }
   std::erase_if(resolved, [](const Resolved& r) {
@@ -261,13 +261,16 @@ std::optional<cdcpb::Error> ChangeFeed::CheckProgress(Subscription* s, Monotonic
   }
   // The replica is cut off, or its region has no leader.
   if (s->rounds_unclosed >= 8 && now - s->closed_at > 4s) return NotLeader(s->region);
-  if (s->locks.oldest_ts() >= s->closed_ts || now - s->resolved_at < 1s) return std::nullopt;
+  if (now - s->resolved_at < 1s || s->locks.Limit(*deps_.pushed) >= s->closed_ts)
+    return std::nullopt;
   // UnsafeDestroyRange removes locks past Raft, and those beyond the budget are not followed.
-  const LockSet::Lock lock = s->locks.Oldest();
+  const LockSet::Lock lock = s->locks.Limiting(*deps_.pushed);
   std::string stored;
   deps_.engine->Get(engine::Cf::kLock, lock.data_key, &stored).IgnoreError();
-  const bool missing = LockRecord::PeekPrewriteStartTs(stored) != lock.start_ts;
-  // Once may be a commit that has yet to reach the inbox.
+  const LockSummary found = LockRecord::Peek(stored).value_or(LockSummary());
+  const bool missing = !found.changes_value || found.txn.start_ts != lock.start_ts;
+  // A lock that is missing only once may have been committed by a command that is not in the inbox
+  // yet.
   if (!std::exchange(s->oldest_lock_missing, missing) || !missing) return std::nullopt;
   PROBE("cdc: a tracked lock has vanished");
   return Busy("the region's locks must be read again");

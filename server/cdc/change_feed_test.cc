@@ -160,6 +160,7 @@ class ChangeFeedTest : public testing::Test, private RegionAdmin {
       [this](auto done) { std::move(done)(SafePoints{.unified = safe_point_}); }, machine_.clock(),
       strand_.get()};
   metrics::Registry metrics_;
+  PushedTransactions pushed_;
   ChangeFeed feed_{{.cluster_id = 42,
                     .store = StoreId(1),
                     .regions = this,
@@ -170,7 +171,8 @@ class ChangeFeedTest : public testing::Test, private RegionAdmin {
                     .clock = machine_.clock(),
                     .strand = strand_.get(),
                     .scanner = strand_.get(),
-                    .metrics = &metrics_}};
+                    .metrics = &metrics_,
+                    .pushed = &pushed_}};
 };
 
 TEST_F(ChangeFeedTest, CatchesUpAndThenFollowsWithOldValues) {

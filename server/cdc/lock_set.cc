@@ -4,78 +4,95 @@
 
 #include "lib/base/check.h"
 #include "lib/base/probe.h"
-#include "server/codec/records.h"
 
 namespace tikv::server::cdc {
 namespace {
 
-constexpr size_t kLockOverheadBytes = 96;
+constexpr size_t kLockOverheadBytes = 104;
+constexpr size_t kLargeTransactionLocks = 256;
+constexpr size_t kMaxUntrackedTransactions = 4;
 
 }  // namespace
 
 absl::Status LockSet::Load(const engine::Reader& snapshot, std::string lower, std::string upper) {
   const auto it = snapshot.NewIterator(engine::Cf::kLock,
                                        {.lower = std::move(lower), .upper = std::move(upper)});
-  for (it->SeekToFirst(); it->Valid(); it->Next()) {
-    Add(it->key(), LockRecord::PeekPrewriteStartTs(it->value()));
-  }
+  for (it->SeekToFirst(); it->Valid(); it->Next()) Add(it->key(), it->value());
   return it->status();
 }
 
 void LockSet::Apply(const WriteOperation& operation) {
   CHECK(operation.cf == engine::Cf::kLock);
-  const auto first = start_ts_.lower_bound(operation.data_key);
+  const auto first = by_key_.lower_bound(operation.data_key);
   if (operation.kind == WriteOperation::kDeleteRange) {
-    return Erase(first, start_ts_.lower_bound(operation.value));
+    return Erase(first, by_key_.lower_bound(operation.value));
   }
-  if (first != start_ts_.end() && first->first == operation.data_key)
-    Erase(first, std::next(first));
-  if (operation.kind == WriteOperation::kPut) {
-    Add(operation.data_key, LockRecord::PeekPrewriteStartTs(operation.value));
-  }
+  if (first != by_key_.end() && first->first == operation.data_key) Erase(first, std::next(first));
+  if (operation.kind == WriteOperation::kPut) Add(operation.data_key, operation.value);
 }
 
-void LockSet::Add(std::string_view data_key, uint64_t start_ts) {
-  if (start_ts == 0) return;
+void LockSet::Add(std::string_view data_key, std::string_view record) {
+  const std::optional<LockSummary> lock = LockRecord::Peek(record);
+  if (!lock || !lock->changes_value) return;
+  const auto known = by_txn_.find(lock->txn);
+  const bool large = known != by_txn_.end() && known->second.tracked >= kLargeTransactionLocks;
   const size_t bytes = kLockOverheadBytes + data_key.size();
-  if (!budget_.Fits(bytes) || BUGGIFY("cdc: the budget for locks is used up")) {
+  if (!budget_.Fits(bytes + (large ? budget_.limit / 2 : 0)) ||
+      BUGGIFY("cdc: the budget for locks is used up")) {
     PROBE("cdc: a lock exceeds the budget");
-    if (untracked_ == nullptr || start_ts <= untracked_->start_ts) {
-      untracked_ = std::make_unique<Lock>(Lock{std::string(data_key), start_ts});
-    }
-    return;
+    return AddUntracked(data_key, lock->txn);
   }
-  const bool is_new = start_ts_.emplace(data_key, start_ts).second;
+  const bool is_new = by_key_.emplace(data_key, lock->txn).second;
   CHECK(is_new);
   budget_.used += bytes;
-  ++counts_[start_ts];
+  ++by_txn_[lock->txn].tracked;
+}
+
+void LockSet::AddUntracked(std::string_view data_key, TxnId txn) {
+  const auto known = by_txn_.find(txn);
+  if (known != by_txn_.end() && !known->second.untracked.empty()) return;
+  if (untracked_txns_ < kMaxUntrackedTransactions) {
+    ++untracked_txns_;
+    by_txn_[txn].untracked = data_key;
+  } else if (!rest_ || txn.start_ts <= rest_->start_ts) {
+    if (rest_) by_txn_.erase(*rest_);
+    rest_ = TxnId{txn.start_ts, 0};
+    by_txn_[*rest_].untracked = data_key;
+  }
 }
 
 void LockSet::Erase(ByKey::iterator first, ByKey::iterator last) {
-  for (; first != last; first = start_ts_.erase(first)) {
+  for (; first != last; first = by_key_.erase(first)) {
     budget_.used -= kLockOverheadBytes + first->first.size();
-    const auto count = counts_.find(first->second);
-    if (--count->second == 0) counts_.erase(count);
+    const auto txn = by_txn_.find(first->second);
+    if (--txn->second.tracked == 0 && txn->second.untracked.empty()) by_txn_.erase(txn);
   }
 }
 
 void LockSet::Clear() {
-  Erase(start_ts_.begin(), start_ts_.end());
-  untracked_ = nullptr;
+  Erase(by_key_.begin(), by_key_.end());
+  by_txn_.clear();
+  untracked_txns_ = 0;
+  rest_.reset();
 }
 
-uint64_t LockSet::oldest_ts() const {
-  return std::min(counts_.empty() ? UINT64_MAX : counts_.begin()->first,
-                  untracked_ == nullptr ? UINT64_MAX : untracked_->start_ts);
-}
-
-LockSet::Lock LockSet::Oldest() const {
-  const uint64_t ts = oldest_ts();
-  if (counts_.empty() || counts_.begin()->first != ts) {
-    CHECK(untracked_ != nullptr);
-    return *untracked_;
+std::pair<uint64_t, LockSet::ByTxn::const_iterator> LockSet::Lowest(
+    const PushedTransactions& pushed) const {
+  std::pair<uint64_t, ByTxn::const_iterator> lowest{UINT64_MAX, by_txn_.end()};
+  for (auto it = by_txn_.begin(); it != by_txn_.end() && it->first.start_ts < lowest.first; ++it) {
+    if (const uint64_t limit = pushed.Limit(it->first); limit < lowest.first) lowest = {limit, it};
   }
-  return {std::ranges::find(start_ts_, ts, &ByKey::value_type::second)->first, ts};
+  return lowest;
+}
+
+uint64_t LockSet::Limit(const PushedTransactions& pushed) const { return Lowest(pushed).first; }
+
+LockSet::Lock LockSet::Limiting(const PushedTransactions& pushed) const {
+  const auto txn = Lowest(pushed).second;
+  CHECK(txn != by_txn_.end());
+  if (txn->second.tracked == 0) return {txn->second.untracked, txn->first.start_ts};
+  return {std::ranges::find(by_key_, txn->first, &ByKey::value_type::second)->first,
+          txn->first.start_ts};
 }
 
 }  // namespace tikv::server::cdc

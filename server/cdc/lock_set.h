@@ -5,12 +5,15 @@
 
 #include <cstdint>
 #include <map>
-#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "lib/engine/engine.h"
+#include "server/codec/records.h"
 #include "server/port/write_command.h"
+#include "server/storage/mvcc/pushed_transactions.h"
 
 namespace tikv::server::cdc {
 
@@ -22,8 +25,10 @@ struct MemoryBudget {
   size_t used = 0;
 };
 
-// Of the locks that exceed the budget it keeps only the oldest, and keeps that for good: whoever
-// finds it gone must start over.  Not thread-safe.
+// Of the locks that exceed the budget it keeps one for each of a few transactions, and the oldest
+// of the rest.  It keeps those for good: whoever finds one gone must start over.  Large
+// transactions get only half of the budget, so that the others can still be followed.  Not
+// thread-safe.
 class LockSet {
  public:
   // A lock of a put or a delete.
@@ -43,21 +48,32 @@ class LockSet {
   void Apply(const WriteOperation& operation);
   void Clear();
 
-  // UINT64_MAX without locks.
-  uint64_t oldest_ts() const;
-  // REQUIRES: there is one.  May visit all.
-  Lock Oldest() const;
+  // How far the resolved timestamp may go; UINT64_MAX without locks.
+  uint64_t Limit(const PushedTransactions& pushed) const;
+  // A lock that sets the limit.  REQUIRES: there is one.  May visit all.
+  Lock Limiting(const PushedTransactions& pushed) const;
 
  private:
-  using ByKey = std::map<std::string, uint64_t, std::less<>>;
+  using ByKey = std::map<std::string, TxnId, std::less<>>;
+  // Of one transaction.
+  struct Locks {
+    size_t tracked = 0;
+    std::string untracked;  // The data key of one that did not fit, if any.
+  };
+  using ByTxn = std::map<TxnId, Locks>;
 
-  void Add(std::string_view data_key, uint64_t start_ts);
+  void Add(std::string_view data_key, std::string_view record);
+  void AddUntracked(std::string_view data_key, TxnId txn);
   void Erase(ByKey::iterator first, ByKey::iterator last);
+  // The limit, and the transaction that sets it.
+  std::pair<uint64_t, ByTxn::const_iterator> Lowest(const PushedTransactions& pushed) const;
 
   MemoryBudget& budget_;
-  ByKey start_ts_;
-  std::map<uint64_t, size_t> counts_;  // By start_ts.
-  std::unique_ptr<Lock> untracked_;
+  ByKey by_key_;
+  // The primary hash 0, which is never pushed, stands for the rest of the untracked locks.
+  ByTxn by_txn_;
+  size_t untracked_txns_ = 0;
+  std::optional<TxnId> rest_;
 };
 
 }  // namespace tikv::server::cdc

@@ -7,7 +7,9 @@
 namespace tikv::server::cdc {
 namespace {
 
-void Lock(LockSet* locks, const char* key, uint64_t ts, RecordType type = RecordType::kPut) {
+const PushedTransactions kNonePushed;
+
+void Lock(LockSet* locks, const std::string& key, uint64_t ts, RecordType type = RecordType::kPut) {
   locks->Apply({WriteOperation::kPut, engine::Cf::kLock, key,
                 LockRecord{.type = type, .start_ts = ts}.Encode()});
 }
@@ -20,13 +22,13 @@ TEST(LockSetTest, FollowsPrewritesOnlyAndGivesItsMemoryBack) {
   LockSet locks(&budget);
   Lock(&locks, "za", 5, RecordType::kPessimistic);
   Lock(&locks, "zb", 6, RecordType::kLock);
-  EXPECT_EQ(locks.oldest_ts(), UINT64_MAX);
+  EXPECT_EQ(locks.Limit(kNonePushed), UINT64_MAX);
   for (const char* key : {"za", "zc", "zc"}) Lock(&locks, key, 5);
   Lock(&locks, "zd", 9);
   Unlock(&locks, "za");
-  EXPECT_EQ(locks.Oldest().data_key, "zc");
+  EXPECT_EQ(locks.Limiting(kNonePushed).data_key, "zc");
   locks.Apply({WriteOperation::kDeleteRange, engine::Cf::kLock, "za", "zd"});
-  EXPECT_EQ(locks.oldest_ts(), 9U);
+  EXPECT_EQ(locks.Limit(kNonePushed), 9U);
   Unlock(&locks, "zd");
   EXPECT_EQ(budget.used, 0U);
 }
@@ -39,8 +41,29 @@ TEST(LockSetTest, ALockBeyondTheBudgetHoldsForGood) {
   Lock(&locks, "zc", 8);
   EXPECT_LE(budget.used, budget.limit);
   Unlock(&locks, "zb");  // "zc" may still be there.
-  EXPECT_EQ(locks.oldest_ts(), 7U);
-  EXPECT_EQ(locks.Oldest().data_key, "zb");
+  EXPECT_EQ(locks.Limit(kNonePushed), 7U);
+  EXPECT_EQ(locks.Limiting(kNonePushed).data_key, "zb");
+}
+
+TEST(LockSetTest, TheOldestOfManyTransactionsBeyondTheBudgetHolds) {
+  MemoryBudget budget;
+  LockSet locks(&budget);
+  for (uint64_t ts = 30; ts > 10; --ts) Lock(&locks, "z" + std::to_string(ts), ts);
+  EXPECT_EQ(locks.Limit(kNonePushed), 11U);
+  EXPECT_EQ(locks.Limiting(kNonePushed).data_key, "z11");
+}
+
+TEST(LockSetTest, ALargeTransactionIsPushedAndLeavesRoomForOthers) {
+  MemoryBudget budget{.limit = 100'000};
+  LockSet locks(&budget);
+  for (int i = 0; i < 2000; ++i) Lock(&locks, "z" + std::to_string(i), 10);
+  PushedTransactions pushed;
+  const std::vector<std::pair<TxnId, uint64_t>> pushes = {{TxnId::Of(10, ""), 50}};
+  for (int round = 0; round < 2; ++round) pushed.Update(pushes, {});
+  Lock(&locks, "zsmall", 20);
+  EXPECT_EQ(locks.Limit(pushed), 20U);
+  Unlock(&locks, "zsmall");
+  EXPECT_EQ(locks.Limit(pushed), 50U);
 }
 
 }  // namespace

@@ -34,6 +34,7 @@ struct FeedDependencies {
   TaskRunner* scanner = nullptr;  // Likewise, and for longer.
   metrics::Registry* metrics = nullptr;
   log::Logger log;
+  const PushedTransactions* pushed = nullptr;
 };
 
 // The GC safe point of the rows if it is above their `after_ts`, and else 0.

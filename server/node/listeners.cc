@@ -11,6 +11,7 @@
 #include "server/config/config_metrics.h"
 #include "server/config/config_service.h"
 #include "server/control/lock_free_regions.h"
+#include "server/control/lock_patrol_service.h"
 #include "server/control/recovery_info.h"
 #include "server/control/replica_service.h"
 #include "server/metrics/rpc_metrics.h"
@@ -159,6 +160,11 @@ void Listeners::RegisterGrpc() {
   RegisterLockFreeRegions(
       server_.get(), {replication_.identity.cluster, replication_.identity.store, engines_.kv.get(),
                       &apis_.transactions->resolver, &threads_.background});
+  const bool has_transactions = replication_.identity.api != ApiVersion::kV1Ttl;
+  RegisterLockPatrol(server_.get(), replication_.identity.cluster,
+                     has_transactions ? &apis_.transactions->resolver : nullptr);
+  // A false push would let feeds and backups pass a commit.
+  rpc::RestrictToMembers(server_.get(), kLockPatrolPath, process_.config.security.member_cn);
   RegisterSafePointRefresh(server_.get(), &apis_.transactions->storage.safe_points());
   replication_.regions->RegisterServices(server_.get());
   for (const std::string_view path : kStoreToStoreMethods) {

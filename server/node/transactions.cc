@@ -27,7 +27,7 @@ Transactions::Transactions(const TransactionsDependencies& deps)
                                      ? std::bind_front(&Resolver::ClosedTs, &resolver)
                                      : std::function<uint64_t(RegionId, PeerId)>(),
                                  deps.cluster_format, deps.clock, deps.feed_strand,
-                                 deps.feed_scanner, deps.metrics, deps.log}),
+                                 deps.feed_scanner, deps.metrics, deps.log, &storage.pushed()}),
       resolver(ResolverDependencies{deps.store, deps.regions, &storage, deps.engine, deps.clock,
                                     deps.resolver_strand, deps.metrics, deps.log,
                                     std::bind_front(&PdClient::ReportSafeTs, deps.pd, deps.store),

@@ -1,5 +1,5 @@
 tikv_library(NAME server_resolved_ts
-  SOURCES closed_timestamps.cc lock_tracker.cc replica_read_guard.cc resolver.cc store_link.cc
+  SOURCES closed_timestamps.cc lock_report.cc lock_tracker.cc replica_read_guard.cc resolver.cc store_link.cc
   DEPS server_storage_txn server_port server_codec lib_log lib_metrics absl::flat_hash_map
   PCH proto)
 

@@ -2,64 +2,102 @@
 
 #include <algorithm>
 #include <functional>
-#include <vector>
+#include <utility>
 
 #include "lib/base/check.h"
 #include "lib/base/status.h"
-#include "server/codec/records.h"
 
 namespace tikv::server {
 namespace {
 
-constexpr size_t kTrackedLockOverhead = 96;
+constexpr size_t kTrackedLockOverhead = 112;
+constexpr size_t kMaxLargePerShard = 16;
 
-// 0 for other locks, which change no value, and for what raw clients keep in this family.
-uint64_t PrewriteStartTs(std::string_view value) {
-  if (value.empty() || !ChangesValue(static_cast<RecordType>(value[0]))) return 0;
-  const std::optional<LockRecord> lock = LockRecord::Decode(value);
-  return lock.has_value() ? lock->start_ts : 0;
+size_t HashOfKey(std::string_view data_key) { return std::hash<std::string_view>()(data_key); }
+
+LockSummary SummaryOf(const LockRecord& lock) {
+  return {lock.PerTransaction().front().txn(), ChangesValue(lock.type)};
+}
+
+// Keeps the key with the lower hash, so that the samples spread over a transaction's regions.
+void Resample(std::string_view data_key, std::string* sample) {
+  if (sample->empty() || HashOfKey(data_key) < HashOfKey(*sample)) *sample = data_key;
 }
 
 }  // namespace
 
 LockTracker::Shard& LockTracker::ShardOf(std::string_view data_key) {
-  return shards_.Of(std::hash<std::string_view>()(data_key));
+  return shards_.Of(HashOfKey(data_key));
 }
 
 void LockTracker::OnApplied(const WriteOperation& operation) {
   CHECK(operation.cf == engine::Cf::kLock);
-  if (operation.kind == WriteOperation::kPut)
-    Add(operation.data_key, LockRecord::PeekPrewriteStartTs(operation.value));
   if (operation.kind == WriteOperation::kDelete) Remove(operation.data_key);
+  if (operation.kind != WriteOperation::kPut) return;
+  if (const auto lock = LockRecord::Peek(operation.value)) Add(operation.data_key, *lock);
 }
 
-// A scan and a write may report one key in either order.  Too old a timestamp is corrected later.
-void LockTracker::Add(std::string_view data_key, uint64_t start_ts) {
-  if (start_ts == 0) return;
+void LockTracker::Add(std::string_view data_key, const LockSummary& lock) {
   Shard& shard = ShardOf(data_key);
-  const MutexLock lock(&shard.mutex);
-  const auto it = shard.start_ts.lower_bound(data_key);
-  if (it != shard.start_ts.end() && it->first == data_key) {
-    it->second = std::min(it->second, start_ts);
+  const MutexLock guard(&shard.mutex);
+  const auto it = shard.locks.lower_bound(data_key);
+  if (it != shard.locks.end() && it->first == data_key) {
+    // A scan and a write may report one key in either order.  So the entry covers both locks, and
+    // no push applies to it until Verify has corrected it.
+    LockSummary& known = it->second;
+    if (known.txn != lock.txn) known.txn = {std::min(known.txn.start_ts, lock.txn.start_ts), 0};
+    known.changes_value |= lock.changes_value;
+    return;
+  }
+  auto& overflow = shard.overflow[lock.changes_value];
+  const bool reduces = shard.bytes >= max_shard_bytes_ && !overflow && !shard.large.contains(lock);
+  if (reduces) shard.ReduceLargest();
+  if (const auto large = shard.large.find(lock); large != shard.large.end()) {
+    Resample(data_key, &large->second);
   } else if (shard.bytes < max_shard_bytes_) {
-    shard.start_ts.emplace_hint(it, data_key, start_ts);
+    shard.locks.emplace_hint(reduces ? shard.locks.end() : it, data_key, lock);
     shard.bytes += data_key.size() + kTrackedLockOverhead;
-  } else if (!shard.overflow.has_value() || start_ts < shard.overflow->start_ts) {
-    shard.overflow = {start_ts, std::string(data_key)};
+  } else if (!overflow || lock.txn.start_ts < overflow->first.txn.start_ts) {
+    overflow.emplace(LockSummary{{lock.txn.start_ts, 0}, lock.changes_value}, data_key);
+  }
+}
+
+void LockTracker::Shard::ReduceLargest() {
+  std::map<LockSummary, size_t> counts;
+  for (const auto& [key, lock] : locks) ++counts[lock];
+  const auto largest = std::ranges::max_element(counts, {}, [](const auto& e) { return e.second; });
+  if (largest == counts.end() || largest->first.txn.primary_hash == 0 ||
+      largest->second < std::max<size_t>(locks.size() / kMaxLargePerShard, 2) ||
+      large.size() >= kMaxLargePerShard) {
+    return;
+  }
+  std::string& sample = large[largest->first];
+  for (auto it = locks.begin(); it != locks.end();) {
+    if (it->second != largest->first) {
+      ++it;
+      continue;
+    }
+    Resample(it->first, &sample);
+    bytes -= it->first.size() + kTrackedLockOverhead;
+    it = locks.erase(it);
   }
 }
 
 void LockTracker::Remove(std::string_view data_key) {
   Shard& shard = ShardOf(data_key);
-  const MutexLock lock(&shard.mutex);
-  if (const auto it = shard.start_ts.find(data_key); it != shard.start_ts.end()) {
+  const MutexLock guard(&shard.mutex);
+  if (const auto it = shard.locks.find(data_key); it != shard.locks.end()) {
     CHECK_GE(shard.bytes, data_key.size() + kTrackedLockOverhead);
     shard.bytes -= data_key.size() + kTrackedLockOverhead;
-    shard.start_ts.erase(it);
+    shard.locks.erase(it);
   }
-  if (shard.overflow.has_value() && shard.overflow->data_key == data_key) {
+  if (std::erase_if(shard.large, [&](const auto& e) { return e.second == data_key; }) > 0) {
     RequestScan();
-    shard.overflow.reset();
+  }
+  for (auto& overflow : shard.overflow) {
+    if (!overflow || overflow->second != data_key) continue;
+    RequestScan();
+    overflow.reset();
   }
 }
 
@@ -74,57 +112,91 @@ absl::StatusOr<bool> LockTracker::ScanRange(std::string lower, std::string upper
       {.lower = std::move(lower), .upper = std::move(upper), .fill_cache = false});
   it->SeekToFirst();
   const bool found = it->Valid();
-  for (; it->Valid(); it->Next()) Add(it->key(), PrewriteStartTs(it->value()));
+  for (; it->Valid(); it->Next()) {
+    // Raw clients may keep anything in this family.
+    if (const auto lock = LockRecord::Decode(it->value())) Add(it->key(), SummaryOf(*lock));
+  }
   if (it->status().ok()) return found;
   RequestScan();
   return it->status();
 }
 
-absl::StatusOr<uint64_t> LockTracker::StoredStartTs(std::string_view data_key) const {
+absl::StatusOr<std::optional<LockRecord>> LockTracker::Stored(std::string_view data_key) const {
   engine::PinnedValue value;
   ASSIGN_OR_RETURN(const bool found, engine_->Get(engine::Cf::kLock, data_key, &value));
-  return found ? PrewriteStartTs(value.view()) : 0;
+  return found ? LockRecord::Decode(value.view()) : std::nullopt;
 }
 
-absl::StatusOr<std::optional<TrackedLock>> LockTracker::Oldest(uint64_t ts) {
-  std::vector<TrackedLock> heap;
+absl::StatusOr<std::optional<LockRecord>> LockTracker::Verify(std::string_view data_key,
+                                                              const LockSummary& expected) {
+  ASSIGN_OR_RETURN(std::optional<LockRecord> stored, Stored(data_key));
+  if (stored && SummaryOf(*stored) == expected) return stored;
+  // A lock that stands for others must stay.  Removing it would only cause a scan.
+  if (stored && SummaryOf(*stored) == LockSummary{TxnId::Of(expected.txn.start_ts, stored->primary),
+                                                  expected.changes_value}) {
+    Shard& shard = ShardOf(data_key);
+    const MutexLock guard(&shard.mutex);
+    const auto& overflow = shard.overflow[expected.changes_value];
+    if (overflow && overflow->second == data_key) return stored;
+  }
+  // Looks again after the removal, which may take a lock that has just been written.
+  Remove(data_key);
+  const absl::StatusOr<std::optional<LockRecord>> current = Stored(data_key);
+  if (!current.ok()) {
+    RequestScan();
+    return current.status();
+  }
+  if (*current) Add(data_key, SummaryOf(**current));
+  return std::optional<LockRecord>();
+}
+
+LockTracker::Candidates LockTracker::StartedBefore(uint64_t ts) {
+  Candidates found;
   for (size_t i = 0; i < Sharded<Shard>::kCount; ++i) {
     Shard& shard = shards_[i];
-    const MutexLock lock(&shard.mutex);
-    for (const auto& [key, start_ts] : shard.start_ts) {
-      if (start_ts < ts) heap.push_back({start_ts, key});
-    }
-    if (shard.overflow.has_value() && shard.overflow->start_ts < ts)
-      heap.push_back(*shard.overflow);
-  }
-  std::ranges::make_heap(heap, std::greater());
-  while (!heap.empty()) {
-    std::ranges::pop_heap(heap, std::greater());
-    TrackedLock& oldest = heap.back();
-    ASSIGN_OR_RETURN(const uint64_t stored, StoredStartTs(oldest.data_key));
-    if (stored == oldest.start_ts) return std::optional(std::move(oldest));
-    // Looks again after the removal, which may take a lock that has just been written.
-    Remove(oldest.data_key);
-    const absl::StatusOr<uint64_t> current = StoredStartTs(oldest.data_key);
-    if (!current.ok()) {
-      RequestScan();
-      return current.status();
-    }
-    Add(oldest.data_key, oldest.start_ts = *current);
-    if (*current != 0 && *current < ts) {
-      std::ranges::push_heap(heap, std::greater());
-    } else {
-      heap.pop_back();
+    const MutexLock guard(&shard.mutex);
+    const auto add = [&](const LockSummary& lock, const std::string& key) {
+      if (lock.txn.start_ts < ts) found[lock].push_back(key);
+    };
+    for (const auto& [key, lock] : shard.locks) add(lock, key);
+    for (const auto& [lock, key] : shard.large) add(lock, key);
+    for (const auto& overflow : shard.overflow) {
+      if (overflow) add(overflow->first, overflow->second);
     }
   }
-  return std::optional<TrackedLock>();
+  return found;
+}
+
+// A corrected entry may belong to another old transaction, so it starts over after corrections.
+absl::StatusOr<std::optional<TrackedLock>> LockTracker::Oldest(uint64_t ts,
+                                                               const PushedTransactions& pushed) {
+  for (;;) {
+    Candidates candidates = StartedBefore(ts);
+    std::multimap<uint64_t, Candidates::pointer> by_limit;
+    for (auto& entry : candidates) {
+      const uint64_t limit = pushed.Limit(entry.first.txn);
+      if (entry.first.changes_value && limit < ts) by_limit.emplace(limit, &entry);
+    }
+    bool replaced = false;
+    for (const auto& [limit, entry] : by_limit) {
+      for (std::string& key : entry->second) {
+        ASSIGN_OR_RETURN(const auto lock, Verify(key, entry->first));
+        if (lock && !replaced) return TrackedLock{limit, lock->start_ts, std::move(key)};
+        if (lock) break;
+        ASSIGN_OR_RETURN(const auto other, Stored(key));
+        replaced |= other && ChangesValue(other->type) && other->start_ts < ts;
+      }
+      if (replaced) break;
+    }
+    if (!replaced) return std::optional<TrackedLock>();
+  }
 }
 
 size_t LockTracker::MemoryBytes() {
   size_t bytes = 0;
   for (size_t i = 0; i < Sharded<Shard>::kCount; ++i) {
     Shard& shard = shards_[i];
-    const MutexLock lock(&shard.mutex);
+    const MutexLock guard(&shard.mutex);
     bytes += shard.bytes;
   }
   return bytes;

@@ -1,24 +1,29 @@
-// LockTracker: finds the oldest prewritten lock on a store without scanning for it.
+// LockTracker: finds the old locks on a store without scanning for them.
 #pragma once
 
 #include <absl/status/statusor.h>
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/base/mutex.h"
 #include "lib/base/sharded.h"
 #include "lib/engine/engine.h"
+#include "server/codec/records.h"
 #include "server/port/write_command.h"
+#include "server/storage/mvcc/pushed_transactions.h"
 
 namespace tikv::server {
 
 // The lock of a put or a delete.
 struct TrackedLock {
+  uint64_t limit_ts = 0;  // As PushedTransactions::Limit.
   uint64_t start_ts = 0;
   std::string data_key;
 
@@ -26,10 +31,16 @@ struct TrackedLock {
 };
 
 // Mirrors the applied writes to the lock family.  Locks also vanish with ranges and replicas, so
-// each is looked up in the engine before it is reported.  Of those that exceed its memory it keeps
-// only the oldest, and needs a scan once that is gone.
+// each is looked up in the engine before it is reported.
+//
+// When memory runs out, a large transaction is reduced to a few of its locks.  If that makes no
+// room, only the oldest of the further locks is kept.  Once a lock that stands for others is gone,
+// the tracker needs a scan.
 class LockTracker {
  public:
+  // The data keys that may hold each transaction's locks.
+  using Candidates = std::map<LockSummary, std::vector<std::string>>;
+
   explicit LockTracker(const engine::Reader* engine, size_t max_bytes = 16 << 20)
       : engine_(engine), max_shard_bytes_(max_bytes / Sharded<Shard>::kCount) {}
 
@@ -39,29 +50,41 @@ class LockTracker {
   // Locks have entered this range of data keys in another way.  Reads the disk; whether it found
   // any.
   absl::StatusOr<bool> ScanRange(std::string lower, std::string upper);
-  // While true, Oldest may miss locks.  True at first.
+  // While true, locks may be missed.  True at first.
   bool needs_scan() const { return needs_scan_; }
   size_t MemoryBytes();
 
   // ---- one thread, which may wait for the disk ----
   absl::Status Scan();
-  // Among those that began below `ts`.  It counts only if needs_scan() is false afterwards.
-  absl::StatusOr<std::optional<TrackedLock>> Oldest(uint64_t ts);
+  // The lock with the lowest limit, if that is below `ts`.  It counts only if needs_scan() is false
+  // afterwards.
+  absl::StatusOr<std::optional<TrackedLock>> Oldest(uint64_t ts, const PushedTransactions& pushed);
+  // Of the transactions that began below `ts`.  Pass each key to Verify before using it.
+  Candidates StartedBefore(uint64_t ts);
+  // The key's stored lock, if it is the expected one.  If not, this corrects the tracker.
+  absl::StatusOr<std::optional<LockRecord>> Verify(std::string_view data_key,
+                                                   const LockSummary& expected);
 
  private:
   // The locks whose keys hash to it.
   struct Shard {
     Mutex mutex;
-    std::map<std::string, uint64_t, std::less<>> start_ts ABSL_GUARDED_BY(mutex);  // By data key.
+    std::map<std::string, LockSummary, std::less<>> locks ABSL_GUARDED_BY(mutex);  // By data key.
     size_t bytes ABSL_GUARDED_BY(mutex) = 0;
-    std::optional<TrackedLock> overflow ABSL_GUARDED_BY(mutex);
+    // One key for all locks of a large transaction.
+    std::map<LockSummary, std::string> large ABSL_GUARDED_BY(mutex);
+    // One for all that found no room, by changes_value.  Its primary is not known.
+    std::array<std::optional<std::pair<LockSummary, std::string>>, 2> overflow
+        ABSL_GUARDED_BY(mutex);
+
+    void ReduceLargest() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   };
 
   void RequestScan() { needs_scan_ = true; }
   Shard& ShardOf(std::string_view data_key);
-  void Add(std::string_view data_key, uint64_t start_ts);
+  void Add(std::string_view data_key, const LockSummary& lock);
   void Remove(std::string_view data_key);
-  absl::StatusOr<uint64_t> StoredStartTs(std::string_view data_key) const;
+  absl::StatusOr<std::optional<LockRecord>> Stored(std::string_view data_key) const;
 
   const engine::Reader* const engine_;
   const size_t max_shard_bytes_;

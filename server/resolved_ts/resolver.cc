@@ -57,7 +57,6 @@ uint64_t Resolver::ClosedTs(RegionId region, PeerId peer) const {
 }
 
 void Resolver::AfterApply(const CommittedCommands& applied) {
-  if (!started_) return;
   std::string_view commands = applied.encoded;
   while (const std::optional<WriteOperation> op = WriteOperation::Take(&commands)) {
     if (op->cf == engine::Cf::kLock) locks_.OnApplied(*op);
@@ -65,7 +64,6 @@ void Resolver::AfterApply(const CommittedCommands& applied) {
 }
 
 void Resolver::OnSnapshotInstalled(const metapb::Region& region) {
-  if (!started_) return;
   const std::string& end = region.end_key();
   if (locks_.ScanRange(DataKey(region.start_key()), end.empty() ? "" : DataKey(end))
           .value_or(true)) {
@@ -114,20 +112,45 @@ void Resolver::Advance(uint64_t now, uint64_t ts, const std::vector<ReplicaPosit
   deps_.regions->SendToStores(std::move(messages));
 }
 
-absl::Status Resolver::AdvanceSafeTs() {
-  if (const MonotonicTime begin = deps_.clock->Now(); locks_.needs_scan() && begin >= next_scan_) {
-    const absl::Status status = locks_.Scan();
-    const MonotonicTime end = deps_.clock->Now();
-    next_scan_ = end + kScanPauseFactor * (end - begin);
-    RETURN_IF_ERROR(status);
+absl::Status Resolver::ScanLocksIfDue() {
+  const MonotonicTime begin = deps_.clock->Now();
+  if (!locks_.needs_scan() || begin < next_scan_) return absl::OkStatus();
+  absl::Status status = locks_.Scan();
+  const MonotonicTime end = deps_.clock->Now();
+  next_scan_ = end + kScanPauseFactor * (end - begin);
+  return status;
+}
+
+// The pushes do not wait for the strand, which may be scanning.
+void Resolver::Patrol(const replicapb::PatrolRequest& request,
+                      Callback<absl::StatusOr<replicapb::PatrolResponse>> done) {
+  std::vector<std::pair<TxnId, uint64_t>> pushes;
+  pushes.reserve(request.pushed_size());
+  for (const auto& txn : request.pushed()) {
+    pushes.emplace_back(TxnId{txn.start_ts(), txn.primary_hash()}, txn.ts());
   }
+  deps_.storage->pushed().Update(pushes, deps_.clock->Now());
+  if (patrolling_.exchange(true)) {
+    return std::move(done)(ResourceExhausted("another such request is running"));
+  }
+  deps_.strand->Post([this, ts = request.started_before(), done = std::move(done)]() mutable {
+    const absl::Status scanned = ScanLocksIfDue();
+    absl::StatusOr<replicapb::PatrolResponse> report =
+        scanned.ok() ? reporter_.Report(ts) : scanned;
+    patrolling_ = false;
+    std::move(done)(std::move(report));
+  });
+}
+
+absl::Status Resolver::AdvanceSafeTs() {
+  RETURN_IF_ERROR(ScanLocksIfDue());
   const bool may_fall = locks_arrived_.exchange(false);
-  ASSIGN_OR_RETURN(oldest_lock_, locks_.Oldest(closed_.lowest()));
+  ASSIGN_OR_RETURN(oldest_lock_, locks_.Oldest(closed_.lowest(), deps_.storage->pushed()));
   if (locks_.needs_scan()) {
     if (may_fall) locks_arrived_ = true;
     return Unavailable("the locks have to be scanned again");
   }
-  uint64_t safe_ts = oldest_lock_.has_value() ? oldest_lock_->start_ts : closed_.lowest();
+  uint64_t safe_ts = oldest_lock_.has_value() ? oldest_lock_->limit_ts : closed_.lowest();
   // A transaction that prewrites after a timestamp was closed commits above it, however old it is.
   if (!may_fall) safe_ts = std::max(safe_ts, safe_ts_.load());
   if (safe_ts_.exchange(safe_ts) != safe_ts) advanced_ = deps_.clock->Now();

@@ -11,6 +11,7 @@
 #include "lib/log/logger.h"
 #include "lib/metrics/metrics.h"
 #include "server/resolved_ts/closed_timestamps.h"
+#include "server/resolved_ts/lock_report.h"
 #include "server/resolved_ts/lock_tracker.h"
 #include "server/storage/txn/txn_storage.h"
 
@@ -58,11 +59,15 @@ class Resolver final : private RegionObserver {
   ResolverSettings& settings() { return settings_; }
 
   uint64_t ClosedTs(RegionId region, PeerId peer) const;
-  // The lowest closed timestamp, or the start of an older prewritten lock; 0 if unknown.  It falls
+  // The lowest closed timestamp, or the limit of an older prewritten lock; 0 if unknown.  It falls
   // only when a snapshot brings locks here.
   uint64_t safe_ts() const { return safe_ts_; }
   // `done` runs on the strand.
   void Explain(Callback<SafeTsStatus> done);
+  // Takes PD's pushes, and reports the old locks.  It works without Start.  `done` runs on the
+  // strand.
+  void Patrol(const replicapb::PatrolRequest& request,
+              Callback<absl::StatusOr<replicapb::PatrolResponse>> done);
   // For a scrape.  Visits all replicas.
   void Collect(metrics::Samples* samples);
 
@@ -76,6 +81,7 @@ class Resolver final : private RegionObserver {
 
   void BeginRound();
   void Advance(uint64_t now, uint64_t ts, const std::vector<ReplicaPosition>& positions);
+  absl::Status ScanLocksIfDue();
   absl::Status AdvanceSafeTs();
   void EndRound(absl::Status result);
   void AwaitNextRound(MonotonicTime round_ended);
@@ -89,6 +95,7 @@ class Resolver final : private RegionObserver {
   std::atomic<bool> started_{false};
   std::atomic<uint64_t> safe_ts_{0};
   std::atomic<bool> reporting_{false};
+  std::atomic<bool> patrolling_{false};
   std::atomic<bool> locks_arrived_{false};  // With a snapshot, since the last safe timestamp.
   LockTracker locks_;
 
@@ -107,6 +114,7 @@ class Resolver final : private RegionObserver {
   MonotonicTime next_warning_;
   absl::Status last_result_;
   std::optional<TrackedLock> oldest_lock_;
+  LockReporter reporter_{&locks_};
 };
 
 }  // namespace tikv::server

@@ -15,6 +15,7 @@
 #include "server/backup/range_change_items.h"
 #include "server/control/identity.h"
 #include "server/control/lock_free_regions.h"
+#include "server/control/lock_patrol_service.h"
 #include "server/control/recovery_info.h"
 #include "server/control/store_reporter.h"
 #include "server/importer/importer.h"
@@ -300,6 +301,7 @@ absl::Status StoreNode::Process::Serve() {
   transactions->deadlocks.Register(server.get());
   server::RegisterLockFreeRegions(server.get(), {pd->cluster_id(), id, engine.get(),
                                                  &transactions->resolver, background.get()});
+  server::RegisterLockPatrol(server.get(), pd->cluster_id(), &transactions->resolver);
   server::RegisterChangeData(server.get(), &transactions->feed);
   RegisterImport();
   regions->RegisterServices(server.get());

@@ -24,6 +24,8 @@ namespace tikv::pd {
 
 using Json = nlohmann::ordered_json;
 
+class LockPatrol;
+
 // What the routes use; everything must outlive the router.
 struct HttpContext {
   Cluster* cluster = nullptr;
@@ -32,6 +34,7 @@ struct HttpContext {
   // Applies a log level ("debug" ... "fatal"); empty: the level cannot change.
   std::function<void(const std::string& level)> set_log_level;
   rpc::ChannelPool* channels = nullptr;  // Reaches the stores.
+  LockPatrol* lock_patrol = nullptr;     // Null: its routes answer with an error.
 };
 
 // Indented as the original does; bytes that are no UTF-8 are replaced.
@@ -164,6 +167,7 @@ void RegisterRecoveryRoutes(Api& api);
 void RegisterStopRoutes(Api& api);
 void RegisterFormatRoutes(Api& api);
 void RegisterGcRoutes(Api& api);
+void RegisterLockRoutes(Api& api);
 void RegisterBackupRoutes(Api& api);  // And their gauges.
 void RegisterProbeRoutes(Api& api);
 void RegisterKeyspaceRoutes(Api& api);

@@ -27,6 +27,7 @@ std::unique_ptr<Api> RegisterHttpRoutes(const HttpContext& context, http::Router
   RegisterFormatRoutes(*routes);
   RegisterStopRoutes(*routes);
   RegisterGcRoutes(*routes);
+  RegisterLockRoutes(*routes);
   RegisterBackupRoutes(*routes);
   RegisterProbeRoutes(*routes);
   RegisterKeyspaceRoutes(*routes);

@@ -1,0 +1,112 @@
+#include "pd/gc/old_transactions.h"
+
+#include <gtest/gtest.h>
+
+#include "proto/extension_fields.h"
+#include "protocol/timestamp.h"
+
+namespace tikv::pd {
+namespace {
+
+using Reported = replicapb::PatrolResponse::Lock;
+
+constexpr uint64_t TsAt(uint64_t second) { return (second * 1000) << protocol::kLogicalBits; }
+
+class OldTransactionsTest : public testing::Test {
+ protected:
+  void Lock(uint64_t start_ts, const std::string& primary, Reported::Kind kind = Reported::WRITE) {
+    Reported* lock = report_.add_locks();
+    lock->set_key(primary + "/key");
+    lock->set_primary(primary);
+    lock->set_start_ts(start_ts);
+    lock->set_ttl_ms(3'000);
+    lock->set_kind(kind);
+  }
+  // A second passes.  Returns the visit that is due.
+  std::optional<OldTransactions::Visit> Round(bool complete = true) {
+    ++second_;
+    request_ = known_.BeginRound(TsAt(second_));
+    known_.Add(report_, now());
+    known_.EndRound(complete, now());
+    return known_.NextVisit(TsAt(second_), now());
+  }
+  MonotonicTime now() const { return MonotonicTime() + std::chrono::seconds(second_); }
+
+  OldTransactions known_{PatrolTimes()};
+  replicapb::PatrolResponse report_;
+  replicapb::PatrolRequest request_;
+  uint64_t second_ = 1000;
+};
+
+TEST_F(OldTransactionsTest, ALiveTransactionIsPushedEachRoundAndTheStoresAreTold) {
+  Lock(TsAt(998), "p");
+  EXPECT_FALSE(Round());
+  const auto visit = Round();
+  ASSERT_TRUE(visit);
+  const auto push = ExtensionOf<replicapb::PushFields>(visit->decision.PrimaryRequest());
+  EXPECT_EQ(push.push_ts(), TsAt(second_ - 1));
+  EXPECT_EQ(push.cautious_push_ts(), TsAt(second_ - 10));
+  EXPECT_FALSE(Round()) << "one visit at a time";
+  EXPECT_EQ(request_.pushed_size(), 0);
+  known_.OnVisited(visit->key, {.pushed_ts = push.push_ts()}, now());
+  EXPECT_FALSE(known_.NextVisit(TsAt(second_), now())) << "one visit in a round";
+  EXPECT_TRUE(Round());
+  ASSERT_EQ(request_.pushed_size(), 1);
+  EXPECT_EQ(request_.pushed(0).ts(), push.push_ts());
+  EXPECT_EQ(request_.pushed(0).primary_hash(), protocol::TxnId::Of(0, "p").primary_hash);
+}
+
+TEST_F(OldTransactionsTest, NothingExpiresBeforeItWasWatchedForTwoHeartbeats) {
+  Lock(TsAt(1), "p");
+  Round();
+  for (int seconds = 1; seconds <= 20; ++seconds) {
+    const auto visit = Round().value();
+    EXPECT_EQ(visit.decision.PrimaryRequest().current_ts(), seconds < 20 ? 0 : TsAt(second_ - 45));
+    known_.OnVisited(visit.key, {}, now());
+  }
+}
+
+TEST_F(OldTransactionsTest, APessimisticLockIsLeftAloneUntilItHasLongExpired) {
+  Lock(TsAt(1000), "p", Reported::PESSIMISTIC);
+  while (second_ < 1048) EXPECT_FALSE(Round());
+  const auto request = Round().value().decision.PrimaryRequest();
+  EXPECT_TRUE(request.resolving_pessimistic_lock());
+  EXPECT_EQ(ExtensionOf<replicapb::PushFields>(request).push_ts(), 0u);
+}
+
+TEST_F(OldTransactionsTest, LocksThatStayOnAStaleReplicaAreSweptLessAndLessOften) {
+  Lock(TsAt(1), "p");
+  int visits = 0;
+  for (int seconds = 0; seconds < 70; ++seconds) {
+    const auto visit = Round();
+    if (visit) known_.OnVisited(visit->key, {.ended = true}, now());
+    visits += visit.has_value();
+  }
+  EXPECT_LT(visits, 15);
+}
+
+TEST_F(OldTransactionsTest, ATransactionIsForgottenOnceAllStoresHaveAnsweredWithoutIt) {
+  Lock(TsAt(1), "p");
+  Round();
+  report_.Clear();
+  Round(/*complete=*/false);
+  EXPECT_EQ(known_.size(), 1u);
+  Round();
+  EXPECT_EQ(known_.size(), 0u);
+}
+
+TEST_F(OldTransactionsTest, OnlyTheNamedOneOfTwoWithOneStartIsDoomed) {
+  Lock(7, "a");
+  Lock(7, "b", Reported::PESSIMISTIC);
+  Round();
+  EXPECT_TRUE(absl::IsNotFound(known_.Doom(8, std::nullopt)));
+  EXPECT_TRUE(absl::IsInvalidArgument(known_.Doom(7, std::nullopt)));
+  ASSERT_TRUE(known_.Doom(7, "b").ok());
+  const auto request = known_.NextVisit(TsAt(second_), now()).value().decision.PrimaryRequest();
+  EXPECT_EQ(request.primary_key(), "b");
+  EXPECT_EQ(request.current_ts(), UINT64_MAX);
+  EXPECT_FALSE(known_.NextVisit(TsAt(second_), now()));
+}
+
+}  // namespace
+}  // namespace tikv::pd
