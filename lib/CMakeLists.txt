@@ -1,4 +1,4 @@
-foreach(folder IN ITEMS base env sim rpc http engine raft raftlog config log metrics pdchannel diagnostics encryption objstore access)
+foreach(folder IN ITEMS base env sim tls rpc http engine raft raftlog config log metrics pdchannel diagnostics encryption objstore access)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)
     add_subdirectory(${folder})
   endif()

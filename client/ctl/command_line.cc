@@ -43,6 +43,15 @@ std::vector<std::string> Common::Urls() const {
   return urls;
 }
 
+http::ClientOptions Common::Http() const {
+  const auto report = [](const absl::Status& s) {
+    if (s.ok()) return;
+    fmt::print(stderr, "tikv-ctl: cannot load the new TLS files, keeping the old ones: {}\n",
+               Message(s));
+  };
+  return {.ca_path = ca, .cert_path = cert, .key_path = key, .on_tls_reload = report};
+}
+
 ClientOptions Common::ForRaw(const std::string& keyspace) const {
   return {.pd_endpoints = Endpoints(),
           .api_version = api(),

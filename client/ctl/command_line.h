@@ -29,7 +29,7 @@ struct Common {
   std::vector<std::string> Endpoints() const;
   // The endpoints as URLs, which they may be already.
   std::vector<std::string> Urls() const;
-  http::ClientOptions Http() const { return {.ca_path = ca, .cert_path = cert, .key_path = key}; }
+  http::ClientOptions Http() const;
 
   ClientOptions ForRaw(const std::string& keyspace) const;
   // `keyspace`: as typed.  Empty means none in API V1, and the default one in V2.

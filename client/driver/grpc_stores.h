@@ -12,11 +12,14 @@
 
 namespace tikv::client {
 
-// One pool for each connection to a store.  `options`: ClientOptions or TxnClientOptions.
+// `options`, here and below: ClientOptions or TxnClientOptions.
+tls::Files TlsFilesOf(const auto& options) {
+  return {options.ca_path, options.cert_path, options.key_path};
+}
+
+// One pool for each connection to a store.
 std::vector<std::unique_ptr<rpc::ChannelPool>> OpenPools(const auto& options) {
-  const rpc::ChannelPoolOptions pool{.tls = {.ca_path = options.ca_path,
-                                             .cert_path = options.cert_path,
-                                             .key_path = options.key_path}};
+  const rpc::ChannelPoolOptions pool{.tls = TlsFilesOf(options)};
   std::vector<std::unique_ptr<rpc::ChannelPool>> pools(std::max(1, options.connections_per_store));
   for (auto& each : pools) each = std::make_unique<rpc::GrpcChannelPool>(pool);
   return pools;

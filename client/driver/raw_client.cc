@@ -6,6 +6,7 @@
 #include "lib/base/await.h"
 #include "lib/env/posix/clock.h"
 #include "lib/env/posix/thread_executor.h"
+#include "lib/tls/source.h"
 
 namespace tikv::client {
 namespace {
@@ -170,6 +171,7 @@ absl::StatusOr<std::unique_ptr<RawClient>> RawClient::Connect(ClientOptions opti
   if (!options.keyspace.empty() && options.api_version == ApiVersion::kV1Ttl) {
     return InvalidArgument("a keyspace needs API version 2");
   }
+  RETURN_IF_ERROR(tls::CheckFiles(TlsFilesOf(options), tls::Side::kClient));
   auto impl = std::make_unique<Impl>(std::move(options));
   const absl::Status found = Await<absl::Status>([&](auto done) {
     impl->driver.pd().WaitForLeader(impl->options.connect_timeout, std::move(done));

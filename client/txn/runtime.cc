@@ -2,6 +2,7 @@
 
 #include "client/driver/grpc_stores.h"
 #include "lib/base/status.h"
+#include "lib/tls/source.h"
 
 namespace tikv::client {
 namespace {
@@ -25,6 +26,7 @@ absl::Status CheckClientOptions(const TxnClientOptions& options) {
 absl::StatusOr<std::shared_ptr<TxnRuntime>> TxnRuntime::Connect(const TxnClientOptions& options,
                                                                 const TxnTuning& tuning) {
   RETURN_IF_ERROR(CheckClientOptions(options));
+  RETURN_IF_ERROR(tls::CheckFiles(TlsFilesOf(options), tls::Side::kClient));
   auto runtime = std::make_shared<TxnRuntime>(options, tuning);
   RETURN_IF_ERROR(runtime->Wait<absl::Status>(
       [driver = &runtime->driver_](auto done) { driver->Connect(std::move(done)); }));

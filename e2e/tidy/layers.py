@@ -9,7 +9,7 @@ LAYERS = {
     "shared": """
         lib/base
         proto
-        lib/env protocol
+        lib/env lib/tls protocol
         lib/env/posix lib/config lib/engine lib/log lib/metrics lib/raft lib/sim
         lib/encryption lib/engine/mem lib/http lib/raft/scripts
         lib/engine/rocks lib/objstore lib/raftlog lib/rpc

@@ -43,7 +43,7 @@ EDGES = ("lib/env/posix/", "lib/engine/conformance/", "lib/engine/rocks/nonblock
          "lib/http/c", "lib/http/deadline.h", "lib/http/server.cc",
          "lib/log/logger.cc", "lib/log/output.cc", "lib/metrics/process.cc", "lib/rpc/channel", "lib/rpc/client_unary.cc",
          "lib/rpc/listener.cc", "lib/rpc/loop.", "lib/rpc/mailbox.cc", "lib/rpc/resolver.cc",
-         "lib/rpc/server.cc", "lib/rpc/stream_c", "lib/rpc/transport.cc",
+         "lib/rpc/server.cc", "lib/rpc/stream_c", "lib/rpc/transport.cc", "lib/tls/peer.cc", "lib/tls/source.cc",
          "client/ctl/", "server/process/cpu_profiler.cc", "pd/node/join.cc", "lib/raft/scripts/", "e2e/",
          "e2e/sim/main.cc", "e2e/sim/runner/child.cc")
 NO_EDGES = ("e2e/sim/",)  # But for what is named more exactly above.

@@ -53,6 +53,18 @@ void Authorizer::SetTable(const AccessTable& table) {
   const std::shared_ptr<const Policy> before = policy_.Get();
   policy_.Set(table.mode() == AccessTable::OFF ? nullptr : std::make_shared<Policy>(table));
   EndStreams([&](const Caller& caller) { return LosesRights(before.get(), caller); });
+  if (before != nullptr && table.mode() == AccessTable::ENFORCE) DisconnectRevoked(before);
+}
+
+// The client may connect again, and is then told why it is refused.
+void Authorizer::DisconnectRevoked(std::shared_ptr<const Policy> before) {
+  const rpc::NameFilter revoked = [before = std::move(before), now = policy_.Get(),
+                                   members = member_names_](std::string_view name) {
+    return before->Find(name) != nullptr && now->Find(name) == nullptr &&
+           std::ranges::count(members, name) == 0;
+  };
+  const MutexLock lock(&mutex_);
+  for (const rpc::Disconnector& disconnect : servers_) disconnect(revoked);
 }
 
 void Authorizer::EndStreams(absl::FunctionRef<bool(const Caller&)> loses_rights) {
@@ -68,11 +80,11 @@ bool Authorizer::IsMember(std::string_view name) const {
 }
 
 Caller Authorizer::Identify(const rpc::CallContext& call) const {
-  return CallerOf(call.common_name(), call.Find(kCallerHeader), call.peer());
+  return CallerOf(call.certificate_name(), call.Find(kCallerHeader), call.peer());
 }
 
 Caller Authorizer::Identify(const http::Request& request) const {
-  return CallerOf(request.common_name, request.Header(kCallerHeader), request.peer);
+  return CallerOf(request.certificate_name, request.Header(kCallerHeader), request.peer);
 }
 
 Caller Authorizer::CallerOf(std::string_view name, std::optional<std::string_view> header,
@@ -140,6 +152,8 @@ void Authorizer::Guard(rpc::Server* server) {
       *unary = Guarded(audience, std::move(*unary));
     }
   });
+  const MutexLock lock(&mutex_);
+  servers_.push_back(rpc::DisconnectorOf(*server));
 }
 
 rpc::UnaryHandler Authorizer::Guarded(Audience audience, rpc::UnaryHandler handler) {
@@ -158,7 +172,8 @@ rpc::UnaryHandler Authorizer::Guarded(Audience audience, rpc::UnaryHandler handl
 rpc::StreamFactory Authorizer::Guarded(Audience audience, rpc::StreamFactory factory) {
   return [this, audience, factory = std::move(factory)](const rpc::ServerStream& stream,
                                                         const rpc::CallContext& call) {
-    if (IsMember(call.common_name()) && !call.Find(kCallerHeader)) return factory(stream, call);
+    if (IsMember(call.certificate_name()) && !call.Find(kCallerHeader))
+      return factory(stream, call);
     // Listed before it is checked, so that no change of the table falls in between.
     return streams_->Track(stream, [&]() -> std::unique_ptr<rpc::StreamHandler> {
       const Caller caller = Identify(call);

@@ -15,7 +15,9 @@
 #include "lib/access/policy.h"
 #include "lib/access/published.h"
 #include "lib/access/rules.h"
+#include "lib/base/mutex.h"
 #include "lib/http/router.h"
+#include "lib/rpc/disconnect.h"
 #include "lib/rpc/server.h"
 
 namespace tikv::access {
@@ -35,7 +37,7 @@ class Authorizer {
              std::function<void(std::string_view)> on_refusal = nullptr);
 
   // Applies to all later requests.  Streams of callers who lose a right end with UNAVAILABLE,
-  // unless anyone may open them.  One thread at a time.
+  // unless anyone may open them, and gRPC connections end with their grant.  One thread at a time.
   void SetTable(const protocol::AccessTable& table);
   // Ends streams in the same way, for a right that is lost by other means.
   void EndStreams(absl::FunctionRef<bool(const Caller&)> loses_rights);
@@ -59,6 +61,7 @@ class Authorizer {
 
  private:
   bool IsMember(std::string_view name) const;
+  void DisconnectRevoked(std::shared_ptr<const Policy> before);
   Caller CallerOf(std::string_view name, std::optional<std::string_view> header,
                   std::string_view address) const;
   Audience Classify(std::string_view action) const;
@@ -71,6 +74,8 @@ class Authorizer {
   const std::shared_ptr<OpenStreams> streams_;
   AuditLog audit_;
   Published<Policy> policy_;  // Null while access control is off.
+  Mutex mutex_;
+  std::vector<rpc::Disconnector> servers_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace tikv::access

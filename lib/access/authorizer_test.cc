@@ -27,7 +27,7 @@ class AuthorizerTest : public ::testing::Test {
   }
   int Get(const char* path, const char* name, const http::Headers& headers = {}) {
     int status = 0;
-    router_.Route({.method = "GET", .target = path, .headers = headers, .common_name = name},
+    router_.Route({.method = "GET", .target = path, .headers = headers, .certificate_name = name},
                   http::Responder([&](const http::Response& reply) { status = reply.status; }));
     return status;
   }

@@ -1,6 +1,6 @@
 tikv_library(NAME lib_http COLD
   SOURCES admission.cc client.cc message.cc probe_server.cc rate_limit.cc router.cc server.cc session.cc
-  DEPS lib_base lib_env absl::strings OpenSSL::SSL Threads::Threads)
+  DEPS lib_base lib_env lib_tls absl::strings OpenSSL::SSL Threads::Threads)
 
 tikv_test(NAME lib_http_test
   SOURCES admission_test.cc http_test.cc mutation_test.cc rate_limit_test.cc

@@ -16,8 +16,9 @@
 
 #include "lib/base/await.h"
 #include "lib/base/status.h"
+#include "lib/http/asio_tls.h"
 #include "lib/http/bounded_parse.h"
-#include "lib/http/changed_files.h"
+#include "lib/tls/source.h"
 
 namespace tikv::http {
 namespace {
@@ -77,9 +78,7 @@ class RoundTrip {
 struct Core {
   ClientOptions options;
   asio::io_context io{1};
-  std::unique_ptr<asio::ssl::context> tls;
-  absl::Status tls_status;  // Of the last attempt to load `tls`.
-  std::optional<ChangedFiles> tls_files;
+  std::optional<tls::Source> tls;
   std::unordered_set<RoundTrip*> live;  // On the I/O thread.
   bool closing = false;                 // Likewise.
 };
@@ -238,64 +237,12 @@ class Fetcher final : public RoundTrip, public std::enable_shared_from_this<Fetc
   Stream stream_;
 };
 
-// Whom to trust.
-Error Trust(const ClientOptions& options, asio::ssl::context* context) {
-  Error error;
-  if (!options.ca.empty()) {
-    context->add_certificate_authority(asio::buffer(options.ca), error);
-  } else if (!options.ca_path.empty()) {
-    context->load_verify_file(options.ca_path, error);
-  } else {
-    context->set_default_verify_paths(error);
-  }
-  return error;
-}
-
-// Who we are, if anybody.
-Error Identify(const ClientOptions& options, asio::ssl::context* context) {
-  Error error;
-  if (!options.cert.empty()) {
-    context->use_certificate_chain(asio::buffer(options.cert), error);
-  } else if (!options.cert_path.empty()) {
-    context->use_certificate_chain_file(options.cert_path, error);
-  }
-  if (error) return error;
-  if (!options.key.empty()) {
-    context->use_private_key(asio::buffer(options.key), asio::ssl::context::pem, error);
-  } else if (!options.key_path.empty()) {
-    context->use_private_key_file(options.key_path, asio::ssl::context::pem, error);
-  }
-  return error;
-}
-
-void LoadTls(Core* core) {
-  const ClientOptions& options = core->options;
-  auto context = std::make_unique<asio::ssl::context>(asio::ssl::context::tls_client);
-  if (const Error error = Trust(options, context.get())) {
-    core->tls_status = InvalidArgument("CA certificate {}: {}", options.ca_path, error.message());
-    return;
-  }
-  if (const Error error = Identify(options, context.get())) {
-    core->tls_status = InvalidArgument("certificate {} with key {}: {}", options.cert_path,
-                                       options.key_path, error.message());
-    return;
-  }
-  Error error;
-  context->set_verify_mode(asio::ssl::verify_peer, error);
-  core->tls = std::move(context);
-}
-
-// Loads the files at the first use, which takes a while, and again when they were replaced. If the
-// new ones are unusable, the old ones stay.
-void RefreshClientTls(Core* core) {
-  const ClientOptions& options = core->options;
-  if (!core->tls_files) {
-    core->tls_files.emplace(
-        std::vector<std::string>{options.ca_path, options.cert_path, options.key_path});
-    return LoadTls(core);
-  }
-  const std::chrono::nanoseconds now = std::chrono::steady_clock::now().time_since_epoch();
-  if (core->tls_files->Check(now.count())) LoadTls(core);
+tls::Source& TlsOf(Core* core) {
+  const ClientOptions& o = core->options;
+  if (core->tls) return *core->tls;
+  return core->tls.emplace(tls::SourceOptions{.files = {o.ca_path, o.cert_path, o.key_path},
+                                              .texts = {o.ca, o.cert, o.key},
+                                              .on_reload = o.on_tls_reload});
 }
 
 }  // namespace
@@ -317,7 +264,9 @@ struct Client::Impl {
 };
 
 Client::Client(ClientOptions options) : impl_(std::make_shared<Impl>()) {
-  impl_->core->options = std::move(options);
+  const ClientOptions& kept = impl_->core->options = std::move(options);
+  // Files may be unusable by the first request.  The system's authorities take long, so they wait.
+  if (!kept.ca_path.empty() || !kept.cert_path.empty()) TlsOf(impl_->core.get());
 }
 
 Client::~Client() {
@@ -342,14 +291,12 @@ void Client::FetchAsync(ClientRequest request, Callback<absl::StatusOr<Response>
           ->Start();
       return;
     }
-    RefreshClientTls(core.get());
-    if (core->tls == nullptr) {
-      std::move(done)(core->tls_status);
-    } else {
-      std::make_shared<Fetcher<asio::ssl::stream<beast::tcp_stream>>>(
-          core, *url, std::move(request), std::move(done), *core->tls)
-          ->Start();
-    }
+    const auto current = TlsOf(core.get()).Current();
+    if (!current.ok()) return std::move(done)(current.status());
+    asio::ssl::context context = AsioContextOf(**current);
+    std::make_shared<Fetcher<asio::ssl::stream<beast::tcp_stream>>>(core, *url, std::move(request),
+                                                                    std::move(done), context)
+        ->Start();
   });
 }
 

@@ -6,6 +6,7 @@
 #include <absl/status/statusor.h>
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -21,6 +22,8 @@ struct ClientOptions {
   std::string key_path;
   std::string ca, cert, key;  // The same as PEM texts, in place of files.
   size_t max_body_bytes = 256 << 20;
+  // Told, on the I/O thread, when replaced files were taken up, or why the old ones stay.
+  std::function<void(const absl::Status&)> on_tls_reload;
 };
 
 // One request; a plain value.

@@ -3,7 +3,6 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/ssl/context.hpp>
 #include <list>
 #include <memory>
 #include <optional>
@@ -11,9 +10,9 @@
 #include <unordered_set>
 
 #include "lib/http/admission.h"
-#include "lib/http/changed_files.h"
 #include "lib/http/rate_limit.h"
 #include "lib/http/server.h"
+#include "lib/tls/source.h"
 
 namespace tikv::http {
 
@@ -36,8 +35,7 @@ struct ServerCore {
   const ServerOptions options;
   const Router* const router;
   boost::asio::io_context io{1};
-  std::unique_ptr<boost::asio::ssl::context> tls;  // On the I/O thread, as the next.
-  std::optional<ChangedFiles> tls_files;
+  std::optional<tls::Source> tls;
   // On the I/O thread, as all that follows.
   std::unordered_set<SessionBase*> sessions;
   std::list<SessionBase*> waiting;  // Those whose client has yet to say all, the longest first.
@@ -51,11 +49,8 @@ struct ServerCore {
 // to be served.
 void AwaitTurn(ServerCore& core, std::string_view target, Callback<bool> decided);
 
-// Takes up TLS files that were replaced, if they can be used.
-void RefreshTls(ServerCore& core);
-
 // Begins to serve `socket`; `bytes` were read from it already.
 void StartSession(std::shared_ptr<ServerCore> core, Socket socket, std::string bytes,
-                  std::string peer, bool tls, std::shared_ptr<SSL> session = nullptr);
+                  std::string peer, bool tls, std::shared_ptr<ssl_st> session = nullptr);
 
 }  // namespace tikv::http

@@ -23,8 +23,9 @@ struct Request {
   std::vector<std::pair<std::string, std::string>> query;  // Percent-decoded, in order.
   Headers headers;
   std::string body;
-  std::string peer;         // "127.0.0.1:4711"
-  std::string common_name;  // Of the certificate that the client showed; "" without one.
+  std::string peer;              // "127.0.0.1:4711"
+  std::string certificate_name;  // In the client's certificate (lib/tls/peer.h); "" without one.
+  std::vector<std::string> alt_names;  // Its subject alternative names.
 
   // The first value of a query parameter.
   std::optional<std::string_view> Query(std::string_view name) const;

@@ -7,13 +7,13 @@
 #include <mutex>
 
 #include "lib/base/status.h"
+#include "lib/tls/source.h"
 
 namespace tikv::http {
 namespace {
 
 namespace rest = web::http;
 namespace ssl = boost::asio::ssl;
-using Error = boost::system::error_code;
 
 constexpr size_t kThreads = 2;  // They only move bytes.
 constexpr size_t kPieceBytes = 16 << 10;
@@ -28,46 +28,6 @@ void StartThreads() {
       // Somebody was first: the library's default number then.
     }
   });
-}
-
-// --- TLS.
-
-Error Trust(const Pem& ca, ssl::context& context) {
-  Error error;
-  if (ca.empty()) return error;
-  // In place of the system's authorities, which the library has loaded.
-  SSL_CTX_set_cert_store(context.native_handle(), X509_STORE_new());
-  ca.text.empty() ? context.load_verify_file(ca.path, error)
-                  : context.add_certificate_authority(boost::asio::buffer(ca.text), error);
-  return error;
-}
-
-Error Show(const Pem& cert, ssl::context& context) {
-  Error error;
-  if (cert.empty()) return error;
-  cert.text.empty() ? context.use_certificate_chain_file(cert.path, error)
-                    : context.use_certificate_chain(boost::asio::buffer(cert.text), error);
-  return error;
-}
-
-Error Sign(const Pem& key, ssl::context& context) {
-  Error error;
-  if (key.empty()) return error;
-  key.text.empty()
-      ? context.use_private_key_file(key.path, ssl::context::pem, error)
-      : context.use_private_key(boost::asio::buffer(key.text), ssl::context::pem, error);
-  return error;
-}
-
-absl::Status SetUpTls(const RestClientOptions& options, ssl::context& context) {
-  auto explain = [](const char* what, const Pem& pem, const Error& error) {
-    return InvalidArgument("{}{}{}: {}", what, pem.path.empty() ? "" : " ", pem.path,
-                           error.message());
-  };
-  if (Error e = Trust(options.ca, context)) return explain("certificate authority", options.ca, e);
-  if (Error e = Show(options.cert, context)) return explain("client certificate", options.cert, e);
-  if (Error e = Sign(options.key, context)) return explain("private key", options.key, e);
-  return absl::OkStatus();
 }
 
 // --- Errors.
@@ -205,18 +165,19 @@ class CppRestClient final : public RestClient {
 
 absl::StatusOr<std::unique_ptr<RestClient>> NewRestClient(RestClientOptions options) {
   StartThreads();
-  ssl::context trial(ssl::context::tls_client);
-  RETURN_IF_ERROR(SetUpTls(options, trial));
+  const auto source = std::make_shared<tls::Source>(
+      tls::SourceOptions{.files = {options.ca.path, options.cert.path, options.key.path},
+                         .texts = {options.ca.text, options.cert.text, options.key.text},
+                         .on_reload = options.on_tls_reload});
+  RETURN_IF_ERROR(source->Current().status());
   try {
     rest::client::http_client_config config;
     config.set_timeout(options.timeout);
     config.set_max_redirects(0);  // A token must not follow them.
     config.set_validate_certificates(options.verify);
     if (!options.proxy_url.empty()) config.set_proxy(web::web_proxy(options.proxy_url));
-    config.set_ssl_context_callback([options](ssl::context& context) {
-      // Files that cannot be read just now fail the handshake, which says so.
-      SetUpTls(options, context).IgnoreError();
-    });
+    config.set_ssl_context_callback(
+        [source](ssl::context& context) { (*source->Current())->CopyTo(context.native_handle()); });
     rest::client::http_client_config streams = config;
     streams.set_timeout(kNever);
     return std::make_unique<CppRestClient>(options, config, streams);

@@ -5,6 +5,7 @@
 #include <absl/status/statusor.h>
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -12,8 +13,7 @@
 
 namespace tikv::http {
 
-// PEM text, or the file that has it.  Files are read anew for every connection, so that replaced
-// ones are taken up.
+// PEM text, or the file that has it.  New connections take up replaced files, if they are usable.
 struct Pem {
   std::string text;
   std::string path;
@@ -31,6 +31,8 @@ struct RestClientOptions {
   // Of a call on whose connection nothing moves.  How long a stream may be silent is for its reader
   // to say.
   std::chrono::seconds timeout{30};
+  // Told when replaced files were taken up, or why the old ones stay.  From any thread.
+  std::function<void(const absl::Status&)> on_tls_reload;
 };
 
 // One call; a plain value.

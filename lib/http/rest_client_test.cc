@@ -144,7 +144,7 @@ class RestClientTlsTest : public ::testing::Test {
   void SetUp() override {
     certificates_.Replace("one");
     router_.Handle("GET", "/", [](Request q, Responder r) {
-      r.Send(Response::Text(200, "hello " + q.common_name));
+      r.Send(Response::Text(200, "hello " + q.certificate_name));
     });
     ServerOptions options;
     options.tls = {

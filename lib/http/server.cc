@@ -20,8 +20,6 @@ using asio::ip::tcp;
 using Error = boost::system::error_code;
 using ListeningSocket = asio::basic_socket_acceptor<tcp, Socket::executor_type>;
 
-// No SHA-1 signatures, no RSA keys below 2048 bits.
-constexpr int kSecurityLevel = 2;
 // Out of file descriptors: try again a little later.
 constexpr std::chrono::milliseconds kAcceptRetry{100};
 // Handlers run one after the other for so long, however much there is to accept and to read.
@@ -82,22 +80,6 @@ class Acceptor : public std::enable_shared_from_this<Acceptor> {
   ListeningSocket socket_;
   asio::steady_timer retry_;
 };
-
-absl::StatusOr<std::unique_ptr<asio::ssl::context>> LoadTls(const TlsFiles& files) {
-  auto context = std::make_unique<asio::ssl::context>(asio::ssl::context::tls_server);
-  Error error;
-  context->set_options(asio::ssl::context::no_tlsv1 | asio::ssl::context::no_tlsv1_1, error);
-  SSL_CTX_set_security_level(context->native_handle(), kSecurityLevel);
-  context->use_certificate_chain_file(files.cert_path, error);
-  if (error) return InvalidArgument("certificate {}: {}", files.cert_path, error.message());
-  context->use_private_key_file(files.key_path, asio::ssl::context::pem, error);
-  if (error) return InvalidArgument("private key {}: {}", files.key_path, error.message());
-  if (files.ca_path.empty()) return context;
-  context->load_verify_file(files.ca_path, error);
-  if (error) return InvalidArgument("CA certificate {}: {}", files.ca_path, error.message());
-  context->set_verify_mode(asio::ssl::verify_peer | asio::ssl::verify_fail_if_no_peer_cert, error);
-  return context;
-}
 
 absl::StatusOr<tcp::endpoint> Resolve(asio::io_context& io, const std::string& address) {
   size_t colon = address.rfind(':');
@@ -167,19 +149,11 @@ void AwaitTurn(ServerCore& core, std::string_view target, Callback<bool> decided
   });
 }
 
-void RefreshTls(ServerCore& core) {
-  const int64_t now_ns =
-      std::chrono::nanoseconds(std::chrono::steady_clock::now().time_since_epoch()).count();
-  if (!core.tls_files || !core.tls_files->Check(now_ns)) return;
-  if (auto loaded = LoadTls(core.options.tls); loaded.ok()) core.tls = *std::move(loaded);
-}
-
 struct Server::Impl {
   std::shared_ptr<ServerCore> core;
   asio::executor_work_guard<asio::io_context::executor_type> work;
   std::thread thread;
   std::vector<std::shared_ptr<Acceptor>> acceptors;  // On the I/O thread.
-  absl::Status tls_status;
 
   explicit Impl(std::shared_ptr<ServerCore> c)
       : core(std::move(c)), work(core->io.get_executor()) {}
@@ -187,16 +161,8 @@ struct Server::Impl {
 
 Server::Server(ServerOptions options, const Router* router)
     : impl_(std::make_shared<Impl>(std::make_shared<ServerCore>(std::move(options), router))) {
-  if (impl_->core->options.tls.enabled()) {
-    const TlsFiles& files = impl_->core->options.tls;
-    impl_->core->tls_files.emplace(
-        std::vector<std::string>{files.ca_path, files.cert_path, files.key_path});
-    auto tls = LoadTls(impl_->core->options.tls);
-    if (tls.ok()) {
-      impl_->core->tls = *std::move(tls);
-    } else {
-      impl_->tls_status = tls.status();
-    }
+  if (const TlsFiles& files = impl_->core->options.tls; files.enabled()) {
+    impl_->core->tls.emplace(tls::SourceOptions{.files = files, .side = tls::Side::kServer});
   }
   impl_->thread = std::thread([core = impl_->core] {
     pthread_setname_np(pthread_self(), core->options.thread_name.substr(0, 15).c_str());
@@ -207,7 +173,7 @@ Server::Server(ServerOptions options, const Router* router)
 Server::~Server() { Stop(); }
 
 absl::StatusOr<int> Server::Listen(const std::string& address) {
-  RETURN_IF_ERROR(impl_->tls_status);
+  if (impl_->core->tls) RETURN_IF_ERROR(impl_->core->tls->Current().status());
   ASSIGN_OR_RETURN(ListeningSocket socket, Bind(impl_->core->io, address));
   int port = socket.local_endpoint().port();
   auto acceptor = std::make_shared<Acceptor>(impl_->core, std::move(socket));
@@ -219,7 +185,7 @@ absl::StatusOr<int> Server::Listen(const std::string& address) {
 }
 
 void Server::Adopt(int fd, std::string bytes, std::string peer, bool tls,
-                   std::shared_ptr<SSL> session) {
+                   std::shared_ptr<ssl_st> session) {
   auto socket = std::make_shared<Socket>(impl_->core->io);
   Error error;
   socket->assign(peer.starts_with('[') ? tcp::v6() : tcp::v4(), fd, error);

@@ -12,9 +12,11 @@
 
 #include "lib/base/socket.h"
 #include "lib/http/adopted_tls.h"
+#include "lib/http/asio_tls.h"
 #include "lib/http/bounded_parse.h"
 #include "lib/http/core.h"
 #include "lib/http/deadline.h"
+#include "lib/tls/peer.h"
 
 namespace tikv::http {
 namespace {
@@ -40,21 +42,6 @@ std::string Head(int status, const Headers& headers) {
                                  View(bhttp::obsolete_reason(static_cast<bhttp::status>(status))));
   for (const auto& [name, value] : headers) AppendHeader(name, value, &head);
   return head;
-}
-
-std::string PeerCommonName(SSL* ssl) {
-  X509* peer = SSL_get1_peer_certificate(ssl);
-  if (peer == nullptr) return {};
-  std::string name;
-  X509_NAME* subject = X509_get_subject_name(peer);
-  if (int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1); at >= 0) {
-    // With its length: a NUL inside must not cut the name short.
-    const ASN1_STRING* value = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at));
-    name.assign(reinterpret_cast<const char*>(ASN1_STRING_get0_data(value)),
-                static_cast<size_t>(ASN1_STRING_length(value)));
-  }
-  X509_free(peer);
-  return name;
 }
 
 // Stream: Socket, or TLS over it.  Keeps itself alive through its pending operations and
@@ -121,14 +108,12 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
     Enqueue(std::move(out));
   }
 
-  bool PeerAllowed() const {
-    const std::vector<std::string>& allowed = core_->options.tls.allowed_names;
-    return allowed.empty() || std::ranges::find(allowed, common_name_) != allowed.end();
-  }
-
   void AfterHandshake() {
-    common_name_ = PeerCommonName(stream_.native_handle());
-    PeerAllowed() ? AwaitRequest() : Close();
+    absl::StatusOr<tls::Peer> client =
+        tls::AdmitClient(stream_.native_handle(), core_->options.tls);
+    if (!client.ok()) return Close();
+    client_ = *std::move(client);
+    AwaitRequest();
   }
 
   Socket& socket() { return beast::get_lowest_layer(stream_); }
@@ -246,6 +231,7 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
   void ForgetBody() { core_->unfinished_bytes -= std::exchange(body_bytes_, 0); }
 
   void OnRequest() {
+    if (client_.SecondsLeft() <= 0) return Close();
     SetWaiting(false);
     deadline_.Clear();
     const auto& message = parser_->get();
@@ -276,7 +262,8 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
     }
     request.body = std::move(message.body());
     request.peer = peer_;
-    request.common_name = common_name_;
+    request.certificate_name = client_.name;
+    request.alt_names = client_.alt_names;
     self_ = this->shared_from_this();
     // The handler may answer on any thread, and after the connection has gone.
     auto send = [core = core_, weak = this->weak_from_this()](Response response) {
@@ -333,7 +320,7 @@ class Session final : public SessionBase, public std::enable_shared_from_this<Se
 
   std::shared_ptr<ServerCore> core_;
   const std::string peer_;
-  std::string common_name_;
+  tls::Peer client_;
   Stream stream_;
   Deadline deadline_{core_->io, [this] { this->shared_from_this()->Close(); }};
   beast::flat_buffer buffer_;
@@ -373,10 +360,11 @@ void StartSession(std::shared_ptr<ServerCore> core, Socket socket, std::string b
         ->Start(std::move(bytes));
     return;
   }
-  RefreshTls(*core);
-  if (core->tls != nullptr) {
+  if (!core->tls) return;
+  if (const auto current = core->tls->Current(); current.ok()) {
+    asio::ssl::context context = AsioContextOf(**current);
     std::make_shared<Session<asio::ssl::stream<Socket>>>(core, std::move(peer), std::move(socket),
-                                                         *core->tls)
+                                                         context)
         ->Start(std::move(bytes));
   }
 }

@@ -1,10 +1,10 @@
 tikv_library(NAME lib_rpc
-  SOURCES call.cc certificate_validity.cc channel.cc client_stream.cc client_unary.cc connection.cc flow_control.cc gzip.cc
+  SOURCES call.cc channel.cc client_stream.cc client_unary.cc connection.cc flow_control.cc gzip.cc
           listener.cc loop.cc mailbox.cc members_only.cc message_reader.cc request_dispatcher.cc
-          divert.cc request_rules.cc resolver.cc
+          disconnect.cc divert.cc request_rules.cc resolver.cc
           response_writer.cc server.cc session.cc stream_client.cc stream_connection.cc stream_output.cc
-          stream_session.cc timeouts.cc tls_source.cc transport.cc typed.cc wire.cc
-  DEPS lib_base absl::strings gRPC::grpc++ protobuf::libprotobuf PkgConfig::NGHTTP2 OpenSSL::SSL
+          stream_session.cc timeouts.cc transport.cc typed.cc wire.cc
+  DEPS lib_base lib_tls absl::strings gRPC::grpc++ protobuf::libprotobuf PkgConfig::NGHTTP2 OpenSSL::SSL
        ZLIB::ZLIB Threads::Threads)
 
 # Apart, because the driver's CMake package has lib_rpc and no metrics.

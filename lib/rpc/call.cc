@@ -119,7 +119,7 @@ CallRef::~CallRef() {
 
 std::string_view CallContext::path() const { return call_->path; }
 std::string_view CallContext::peer() const { return call_->caller->address; }
-std::string_view CallContext::common_name() const { return call_->caller->common_name; }
+std::string_view CallContext::certificate_name() const { return call_->caller->certificate_name; }
 const std::atomic<size_t>& CallContext::unread() const { return call_->caller->unread; }
 std::optional<std::string_view> CallContext::Find(std::string_view key) const {
   return call_->metadata.Find(key);

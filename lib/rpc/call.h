@@ -28,7 +28,7 @@ struct ServerState;
 struct Caller {
   explicit Caller(std::string address) : address(std::move(address)) {}
   std::string address;
-  std::string common_name;        // Set by the TLS handshake, before any call.
+  std::string certificate_name;   // Set by the TLS handshake, before any call.
   std::atomic<size_t> unread{0};  // OutputBudget::shared_bytes().
 };
 

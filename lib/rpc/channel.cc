@@ -1,12 +1,13 @@
 #include "lib/rpc/channel.h"
 
+#include <grpc/support/log.h>
 #include <grpcpp/grpcpp.h>
-#include <grpcpp/security/tls_certificate_provider.h>
-#include <grpcpp/security/tls_credentials_options.h>
 #include <openssl/crypto.h>
 
 #include "lib/base/await.h"
 #include "lib/base/cluster_format.h"
+#include "lib/base/mutex.h"
+#include "lib/base/status.h"
 #include "lib/rpc/channel_state.h"
 #include "lib/rpc/tsan.h"
 
@@ -23,7 +24,6 @@ namespace {
 
 constexpr int kWindowBytes = 2 << 20;
 constexpr std::chrono::milliseconds kResolveInterval{1'000};
-constexpr unsigned kCertificateRefreshSeconds = 1;
 
 // OpenSSL would free all it has when main returns, and gRPC's threads, which go on until the
 // process is gone, crash in it.  Who uses it first decides, hence before all other initialisers.
@@ -31,16 +31,22 @@ constexpr unsigned kCertificateRefreshSeconds = 1;
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 }
 
-// Certificates are read again when they change: new connections use what is there by then.
-std::shared_ptr<grpc::ChannelCredentials> Credentials(const TlsFiles& tls) {
-  namespace experimental = grpc::experimental;
-  if (tls.ca_path.empty() && !tls.enabled()) return grpc::InsecureChannelCredentials();
-  experimental::TlsChannelCredentialsOptions options;
-  options.set_certificate_provider(std::make_shared<experimental::FileWatcherCertificateProvider>(
-      tls.key_path, tls.cert_path, tls.ca_path, kCertificateRefreshSeconds));
-  if (!tls.ca_path.empty()) options.watch_root_certs();
-  if (tls.enabled()) options.watch_identity_key_cert_pairs();
-  return experimental::TlsCredentials(options);
+// gRPC's log is a server's own (library_log.h), and standard error in a client.
+void LogUnusableFiles(const absl::Status& status) {
+  if (status.ok()) return;
+  gpr_log(GPR_ERROR, "cannot load the new TLS files, keeping the old ones: %s",
+          std::string(Message(status)).c_str());
+}
+
+std::unique_ptr<tls::Source> SourceForChannels(const TlsFiles& files) {
+  if (files.empty()) return nullptr;
+  return std::make_unique<tls::Source>(
+      tls::SourceOptions{.files = files, .on_reload = LogUnusableFiles});
+}
+
+std::shared_ptr<grpc::ChannelCredentials> CredentialsOf(const tls::Pem& pem) {
+  return grpc::SslCredentials(
+      {.pem_root_certs = pem.ca, .pem_private_key = pem.key, .pem_cert_chain = pem.cert});
 }
 
 grpc::ChannelArguments Arguments(const ChannelPoolOptions& o) {
@@ -71,26 +77,49 @@ grpc::ChannelArguments Arguments(const ChannelPoolOptions& o) {
 class GrpcChannel final : public Channel {
  public:
   GrpcChannel(const std::shared_ptr<ChannelState>& state, std::string address)
-      : Channel(std::move(address)),
-        state_(state),
-        channel_(grpc::CreateCustomChannel(this->address(), state->credentials,
-                                           Arguments(state->options))) {}
+      : Channel(std::move(address)), state_(state) {}
 
   std::shared_ptr<ClientCall> Unary(std::string_view path, std::string request, CallOptions options,
                                     Callback<absl::StatusOr<std::string>> done) override {
-    return StartUnary(state_.lock(), channel_, path, std::move(request), std::move(options),
+    const std::shared_ptr<ChannelState> state = state_.lock();
+    return StartUnary(state, Current(state.get()), path, std::move(request), std::move(options),
                       std::move(done));
   }
   std::shared_ptr<ClientStream> OpenStream(std::string_view path, CallOptions options,
                                            std::unique_ptr<ClientStreamHandler> handler,
                                            StreamOptions stream_options) override {
-    return StartStream(state_.lock(), channel_, path, std::move(options), std::move(handler),
+    const std::shared_ptr<ChannelState> state = state_.lock();
+    return StartStream(state, Current(state.get()), path, std::move(options), std::move(handler),
                        stream_options);
   }
 
  private:
+  // A channel of gRPC keeps its certificates, so new ones need a new channel.  That waits until the
+  // old one has no connection: the server may not trust them yet.
+  absl::StatusOr<std::shared_ptr<grpc::Channel>> Current(const ChannelState* state) {
+    if (state == nullptr) return Cancelled("the channel pool is being closed");
+    const MutexLock lock(&mutex_);
+    std::shared_ptr<const tls::Context> context;
+    if (state->tls != nullptr) {
+      auto loaded = state->tls->Current();
+      if (!loaded.ok()) return Unavailable("{}", Message(loaded.status()));
+      context = *std::move(loaded);
+    }
+    if (channel_ != nullptr &&
+        (context == context_ || channel_->GetState(false) == GRPC_CHANNEL_READY)) {
+      return channel_;
+    }
+    context_ = std::move(context);
+    channel_ = grpc::CreateCustomChannel(
+        address(), context_ ? CredentialsOf(context_->pem()) : grpc::InsecureChannelCredentials(),
+        Arguments(state->options));
+    return channel_;
+  }
+
   const std::weak_ptr<ChannelState> state_;
-  const std::shared_ptr<grpc::Channel> channel_;
+  Mutex mutex_;
+  std::shared_ptr<grpc::Channel> channel_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<const tls::Context> context_ ABSL_GUARDED_BY(mutex_);  // That it was made with.
 };
 
 }  // namespace
@@ -106,7 +135,7 @@ std::string WithoutScheme(std::string_view address) {
 // --- The pool.
 
 ChannelState::ChannelState(ChannelPoolOptions o)
-    : options(std::move(o)), credentials(Credentials(options.tls)) {}
+    : options(std::move(o)), tls(SourceForChannels(options.tls)) {}
 
 void ChannelState::Run() {
   pthread_setname_np(pthread_self(), options.thread_name.substr(0, 15).c_str());

@@ -11,6 +11,7 @@
 #include <thread>
 
 #include "lib/rpc/channel.h"
+#include "lib/tls/source.h"
 
 namespace tikv::rpc {
 
@@ -31,7 +32,7 @@ struct ChannelState {
   void Unregister(ClientCall* call);
 
   const ChannelPoolOptions options;
-  const std::shared_ptr<grpc::ChannelCredentials> credentials;
+  const std::unique_ptr<tls::Source> tls;  // Null: plain text.
   grpc::CompletionQueue queue;
   std::thread thread;
 
@@ -49,13 +50,14 @@ grpc::ByteBuffer ToBuffer(std::string bytes);
 std::string FromBuffer(const grpc::ByteBuffer& buffer);
 void RunOn(TaskRunner* runner, Task task);
 
+// Without a channel, the call ends with the reason.
 std::shared_ptr<ClientCall> StartUnary(std::shared_ptr<ChannelState> state,
-                                       std::shared_ptr<grpc::Channel> channel,
+                                       absl::StatusOr<std::shared_ptr<grpc::Channel>> channel,
                                        std::string_view path, std::string request,
                                        CallOptions options,
                                        Callback<absl::StatusOr<std::string>> done);
 std::shared_ptr<ClientStream> StartStream(std::shared_ptr<ChannelState> state,
-                                          std::shared_ptr<grpc::Channel> channel,
+                                          absl::StatusOr<std::shared_ptr<grpc::Channel>> channel,
                                           std::string_view path, CallOptions options,
                                           std::unique_ptr<ClientStreamHandler> handler,
                                           StreamOptions stream_options);

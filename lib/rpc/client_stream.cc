@@ -34,11 +34,10 @@ class StreamCall final : public ClientStream,
     stream_->StartCall(&on_start_);
   }
 
-  void Refuse() {
+  void Refuse(absl::Status why) {
     closed_ = true;
-    RunOn(runner_, [self = shared_from_this()] {
-      self->handler_->OnClosed(Cancelled("the channel pool is being closed"));
-    });
+    RunOn(runner_,
+          [self = shared_from_this(), why = std::move(why)] { self->handler_->OnClosed(why); });
   }
 
   bool Send(std::string message) override {
@@ -212,14 +211,14 @@ class StreamCall final : public ClientStream,
 }  // namespace
 
 std::shared_ptr<ClientStream> StartStream(std::shared_ptr<ChannelState> state,
-                                          std::shared_ptr<grpc::Channel> channel,
+                                          absl::StatusOr<std::shared_ptr<grpc::Channel>> channel,
                                           std::string_view path, CallOptions options,
                                           std::unique_ptr<ClientStreamHandler> handler,
                                           StreamOptions stream_options) {
-  auto call = std::make_shared<StreamCall>(state, std::move(channel), std::move(options),
+  auto call = std::make_shared<StreamCall>(state, channel.value_or(nullptr), std::move(options),
                                            std::move(handler), stream_options);
-  if (state == nullptr || !state->Register(call.get())) {
-    call->Refuse();
+  if (!channel.ok() || !state->Register(call.get())) {
+    call->Refuse(channel.ok() ? Cancelled("the channel pool is being closed") : channel.status());
   } else {
     call->Start(path);
   }

@@ -70,9 +70,9 @@ class UnaryClientCall final : public ClientCall,
     reader_->Finish(&response_, &status_, static_cast<CompletionTag*>(this));
   }
 
-  void Refuse() {
-    RunOn(runner_, [done = std::move(done_)]() mutable {
-      std::move(done)(Cancelled("the channel pool is being closed"));
+  void Refuse(absl::Status why) {
+    RunOn(runner_, [done = std::move(done_), why = std::move(why)]() mutable {
+      std::move(done)(std::move(why));
     });
   }
 
@@ -103,14 +103,14 @@ class UnaryClientCall final : public ClientCall,
 }  // namespace
 
 std::shared_ptr<ClientCall> StartUnary(std::shared_ptr<ChannelState> state,
-                                       std::shared_ptr<grpc::Channel> channel,
+                                       absl::StatusOr<std::shared_ptr<grpc::Channel>> channel,
                                        std::string_view path, std::string request,
                                        CallOptions options,
                                        Callback<absl::StatusOr<std::string>> done) {
-  auto call = std::make_shared<UnaryClientCall>(state, std::move(channel), std::move(options),
-                                                std::move(done));
-  if (state == nullptr || !state->Register(call.get())) {
-    call->Refuse();
+  auto call = std::make_shared<UnaryClientCall>(state, channel.value_or(nullptr),
+                                                std::move(options), std::move(done));
+  if (!channel.ok() || !state->Register(call.get())) {
+    call->Refuse(channel.ok() ? Cancelled("the channel pool is being closed") : channel.status());
     return call;
   }
   call->Start(path, std::move(request));

@@ -2,6 +2,7 @@
 
 #include <sys/epoll.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "lib/base/bytes.h"
@@ -19,6 +20,13 @@ constexpr int64_t kSuspectDelayNs = 20'000'000;
 constexpr int64_t kLingerNs = 1'000'000'000;
 constexpr size_t kLingerBytes = 1 << 20;
 constexpr size_t kLastWordsBytes = 64 << 10;
+// How long calls under way may take once their certificate is of no more use.
+constexpr int64_t kDismissalGraceNs = 1'000'000'000;
+
+// At most a minute, because the system's clock may be set.
+int64_t UntilExpiryCheckNs(const tls::Peer& peer) {
+  return std::clamp<int64_t>(peer.SecondsLeft(), 0, 60) * 1'000'000'000;
+}
 
 }  // namespace
 
@@ -38,7 +46,7 @@ Connection::Connection(std::shared_ptr<ServerState> server, Loop* loop, int fd, 
 void Connection::Start() {
   // Without an HTTP side there is nothing to choose: TLS begins at once.
   if (server_->tls != nullptr && !server_->http_handler) {
-    transport_.StartTls(server_->tls->Current(loop_->now_ns()));
+    transport_.StartTls(*server_->CurrentTls(), &server_->options.tls);
   }
   peek_later_ = server_->tls != nullptr && server_->http_handler != nullptr;
   loop_->Watch(transport_.fd(), held_ ? 0U : uint32_t{EPOLLIN}, this);
@@ -112,7 +120,7 @@ bool Connection::SniffTls() {
       peek_later_ = false;
       // Most clients that offer both want HTTP, and must be told to speak HTTP/1.1.  But TiDB's
       // etcd client offers both too, and speaks gRPC whatever it is told.  The first bytes decide.
-      transport_.StartTls(server_->tls->Current(loop_->now_ns()),
+      transport_.StartTls(*server_->CurrentTls(), &server_->options.tls,
                           ClientHelloOffers(bytes, "http/1.1") == AlpnOffer::kYes);
       return true;
   }
@@ -127,7 +135,8 @@ void Connection::Sniff(std::string_view bytes) {
   }
   if (n < kPreface.size()) return;
   state_ = State::kOpen;
-  caller_->common_name = transport_.PeerCommonName();
+  caller_->certificate_name = transport_.peer().name;
+  if (transport_.tls()) ScheduleTick(UntilExpiryCheckNs(transport_.peer()));
   if (!session_.Open(kPreface)) return Close();
   const std::string first = std::exchange(sniffed_, std::string());
   Receive(std::string_view(first).substr(kPreface.size()));
@@ -263,6 +272,7 @@ ServerStats::Counter* Connection::CheckTimeouts(Tick& tick) {
   if (state_ == State::kSniffing) {
     return timeouts_.HandshakeExpired(tick) ? &stats_.handshake_timeouts : nullptr;
   }
+  if (DismissalDue(tick)) return &stats_.certificate_ended;
   const Timeouts::Load load{.idle = idle(),
                             .socket_full = !leftover_.empty(),
                             .output_bytes = session_.responses().budget().bytes()};
@@ -276,6 +286,24 @@ ServerStats::Counter* Connection::CheckTimeouts(Tick& tick) {
   if (step == Timeouts::DrainStep::kBegin) BeginDrain();
   if (step == Timeouts::DrainStep::kFinish) FinishDrain();
   return nullptr;
+}
+
+bool Connection::DismissalDue(Tick& tick) {
+  if (!transport_.tls()) return false;
+  if (dismissed_by_ns_ == INT64_MAX) {
+    const int64_t left_ns = UntilExpiryCheckNs(transport_.peer());
+    left_ns == 0 ? Dismiss() : tick.RepeatBy(tick.now_ns + left_ns);
+  }
+  tick.RepeatBy(dismissed_by_ns_);
+  return tick.now_ns >= dismissed_by_ns_;
+}
+
+void Connection::Dismiss() {
+  if (state_ != State::kOpen || dismissed_by_ns_ != INT64_MAX) return;
+  dismissed_by_ns_ = loop_->now_ns() + kDismissalGraceNs;
+  draining_ = true;
+  FinishDrain();
+  ScheduleTick(kDismissalGraceNs);
 }
 
 void Connection::EndSession(State state) {

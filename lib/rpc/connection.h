@@ -35,6 +35,9 @@ class Connection final : public EventSource, public Timer {
   void FinishDrain();
   // Ends an idle connection so that its client knows that nothing was lost.
   void GoAway();
+  // For a client whose certificate has expired or lost its rights.  Accepts no more calls, and
+  // closes in a second if some are still open then.
+  void Dismiss();
   bool idle() const { return session_.idle(); }
   bool lingering() const { return state_ == State::kLingering; }
   int64_t last_activity_ns() const { return timeouts_.last_read_ns(); }
@@ -68,6 +71,7 @@ class Connection final : public EventSource, public Timer {
   bool WriteLeftover();
   void UpdateInterest();
   ServerStats::Counter* CheckTimeouts(Tick& tick);
+  bool DismissalDue(Tick& tick);
   void Linger();
   void DiscardInput();
   void EndSession(State state);
@@ -96,6 +100,7 @@ class Connection final : public EventSource, public Timer {
   size_t leftover_at_ = 0;
   size_t discarded_bytes_ = 0;  // While lingering.
   int64_t tick_due_ns_ = INT64_MAX;
+  int64_t dismissed_by_ns_ = INT64_MAX;
 
   Timeouts timeouts_;
   Session session_;

@@ -28,22 +28,21 @@ void CheckRequestsOfOthers(Server* server, const std::string& path,
   found->second.check_others = std::move(check);
 }
 
-absl::Status CheckMember(const std::vector<std::string>& member_names, std::string_view common_name,
-                         std::string_view method) {
-  if (member_names.empty() || std::ranges::count(member_names, common_name) > 0) {
+absl::Status CheckMember(const std::vector<std::string>& member_names,
+                         std::string_view certificate_name, std::string_view method) {
+  if (member_names.empty() || std::ranges::count(member_names, certificate_name) > 0) {
     return absl::OkStatus();
   }
-  return absl::PermissionDeniedError(fmt::format(
-      "only cluster members may call {}: the certificate's common name \"{}\" is not in "
-      "security.member-cn",
-      method, common_name.substr(0, 64)));
+  return absl::PermissionDeniedError(
+      fmt::format("only cluster members may call {}: the certificate's name \"{}\" is not in "
+                  "security.member-cn",
+                  method, certificate_name.substr(0, 255)));
 }
 
-std::vector<std::string> AdmittedNames(std::vector<std::string> allowed_names,
-                                       const std::vector<std::string>& member_names) {
-  if (allowed_names.empty()) return allowed_names;
-  allowed_names.insert(allowed_names.end(), member_names.begin(), member_names.end());
-  return allowed_names;
+tls::Files AdmittingMembers(tls::Files files, const std::vector<std::string>& member_names) {
+  if (files.allowed_names.empty() && files.allowed_alt_names.empty()) return files;
+  files.allowed_names.insert(files.allowed_names.end(), member_names.begin(), member_names.end());
+  return files;
 }
 
 }  // namespace tikv::rpc

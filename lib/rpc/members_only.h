@@ -1,5 +1,5 @@
-// Methods that only the cluster's own servers may call, told apart from clients by the common name
-// of their certificate (security.member-cn).
+// Methods that only the cluster's own servers may call, told apart from clients by the name in
+// their certificate (security.member-cn).
 #pragma once
 
 #include <absl/status/status.h>
@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "lib/tls/files.h"
 
 namespace tikv::rpc {
 
@@ -27,13 +29,11 @@ using RequestCheck = std::function<absl::Status(std::string_view request)>;
 void CheckRequestsOfOthers(Server* server, const std::string& path,
                            const std::vector<std::string>& member_names, RequestCheck check);
 
-// PermissionDenied unless `member_names` is empty or has `common_name`.
-absl::Status CheckMember(const std::vector<std::string>& member_names, std::string_view common_name,
-                         std::string_view method);
+// PermissionDenied unless `member_names` is empty or has `certificate_name`.
+absl::Status CheckMember(const std::vector<std::string>& member_names,
+                         std::string_view certificate_name, std::string_view method);
 
-// The names that may connect at all: members need not be listed twice. Empty, which admits
-// everybody, when `allowed_names` is.
-std::vector<std::string> AdmittedNames(std::vector<std::string> allowed_names,
-                                       const std::vector<std::string>& member_names);
+// `files` with the members among its allowed names, unless it allows everybody.
+tls::Files AdmittingMembers(tls::Files files, const std::vector<std::string>& member_names);
 
 }  // namespace tikv::rpc

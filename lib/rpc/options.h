@@ -9,20 +9,13 @@
 #include <cstdint>
 #include <functional>
 #include <string>
-#include <vector>
+
+#include "lib/tls/files.h"
 
 namespace tikv::rpc {
 
-// PEM files; empty paths mean plain text.  With a CA file, peers must present a certificate that
-// it signed and, when `allowed_names` is not empty, whose common name is in the list.
-struct TlsFiles {
-  std::string ca_path;
-  std::string cert_path;
-  std::string key_path;
-  std::vector<std::string> allowed_names;
-
-  bool enabled() const { return !cert_path.empty(); }
-};
+// Empty paths mean plain text.
+using TlsFiles = tls::Files;
 
 // Bounds on what peers can make the server hold or do.  Each one that strikes is counted in
 // ServerStats.
@@ -116,6 +109,7 @@ struct ServerStats {
   Counter evicted_idle{0};         // Oldest idle closed to make room.
   Counter unknown_protocol{0};
   Counter tls_errors{0};
+  Counter certificate_ended{0};  // Cut with calls open: expired, or lost its rights.
   Counter tls_reloads{0};
   Counter tls_reload_errors{0};  // Replaced files that cannot be used.
   Counter protocol_errors{0};

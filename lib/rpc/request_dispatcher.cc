@@ -66,7 +66,7 @@ void RequestDispatcher::StartCall(Call& call) {
   }
   if (call.method->observer != nullptr) call.method->observer->OnBegin();
   if (const auto& members = call.method->member_names; !members.empty()) {
-    absl::Status allowed = CheckMember(members, call.caller->common_name, call.path);
+    absl::Status allowed = CheckMember(members, call.caller->certificate_name, call.path);
     call.needs_check = !allowed.ok() && call.method->check_others != nullptr;
     if (!allowed.ok() && !call.needs_check) return Refuse(call, std::move(allowed));
   }

@@ -59,6 +59,7 @@ struct Server::Impl {
   explicit Impl(ServerOptions options)
       : shared(std::make_shared<ServerState>(std::move(options))) {}
 
+  absl::Status LoadTls();
   void StartLoops();
   void OnAccept(int fd, std::string peer, std::string ip);
   void EvictEverywhere(const std::string& ip);  // On loop 0, as the next two.
@@ -122,23 +123,34 @@ void ObserveMethods(Server* server,
   }
 }
 
+absl::Status Server::Impl::LoadTls() {
+  const auto on_reload = [state = shared.get()](const absl::Status& status) {
+    ++(status.ok() ? state->stats.tls_reloads : state->stats.tls_reload_errors);
+    if (state->options.on_tls_reload) state->options.on_tls_reload(status);
+  };
+  auto source = std::make_unique<tls::Source>(tls::SourceOptions{.files = shared->options.tls,
+                                                                 .side = tls::Side::kServer,
+                                                                 .prepare = PrepareForTransport,
+                                                                 .on_reload = on_reload});
+  RETURN_IF_ERROR(source->Current().status());
+  shared->tls = std::move(source);
+  return absl::OkStatus();
+}
+
 void Server::Impl::StartLoops() {
   for (int i = 0; i < shared->options.loops; ++i) {
     loops.push_back(std::make_unique<Loop>(fmt::format("{}-{}", shared->options.thread_name, i),
                                            shared->options.spin));
     loops.back()->Start();
+    std::lock_guard lock(shared->mutex);
+    shared->loops.emplace_back(loops.back()->mailbox(), loops.back().get());
   }
 }
 
 absl::StatusOr<int> Server::Listen(const std::string& address) {
   std::lock_guard lock(impl_->mutex);
   if (impl_->stopped) return FailedPrecondition("the server was stopped");
-  if (!impl_->started) {
-    if (impl_->shared->options.tls.enabled()) {
-      ASSIGN_OR_RETURN(impl_->shared->tls,
-                       TlsSource::Open(impl_->shared->options, &impl_->shared->stats));
-    }
-  }
+  if (!impl_->started && impl_->shared->options.tls.enabled()) RETURN_IF_ERROR(impl_->LoadTls());
   ASSIGN_OR_RETURN(int fd, ListenOn(address));
   int port = BoundPort(fd);
   if (!impl_->started) impl_->StartLoops();

@@ -63,8 +63,8 @@ class CallContext {
   std::string_view path() const;
   // "127.0.0.1:4711".
   std::string_view peer() const;
-  // Of the certificate that the client has shown; "" without one.
-  std::string_view common_name() const;
+  // The name in the client's certificate (lib/tls/peer.h); "" without one.
+  std::string_view certificate_name() const;
   // Bytes of answers on the call's connection that its client has yet to take, without those of
   // streams that have their own budget.  Valid as long as this handle or a responder of the call.
   const std::atomic<size_t>& unread() const;

@@ -1,6 +1,5 @@
 #include "lib/rpc/server_metrics.h"
 
-#include "lib/rpc/loop.h"
 #include "lib/rpc/server.h"
 #include "lib/rpc/server_state.h"
 
@@ -26,6 +25,7 @@ constexpr NamedStat kEvents[] = {
     {"gave_up", &ServerStats::gave_up},
     {"http_handed_over", &ServerStats::http_handed_over},
     {"sent_away", &ServerStats::sent_away},
+    {"certificate_ended", &ServerStats::certificate_ended},
     {"tls_reloads", &ServerStats::tls_reloads},
     {"deadline_exceeded", &ServerStats::deadline_exceeded},
     {"cancelled", &ServerStats::cancelled},
@@ -74,7 +74,7 @@ void Collect(const ServerStats& stats, const std::string& prefix, const metrics:
   for (const NamedStat& n : kRefusals) add_event(n);
 }
 
-void CollectValidity(const ValidityPeriod& period, const std::string& prefix, const char* type,
+void CollectValidity(const tls::ValidityPeriod& period, const std::string& prefix, const char* type,
                      metrics::Samples* out) {
   out->AddGauge(prefix + "_certificate_start_timestamp_seconds",
                 "Unix time from which the certificate in use is valid.", {{"type", type}},
@@ -104,7 +104,7 @@ void ExportCertificates(const Server& server, const std::string& prefix,
   registry->AddCollector([weak = std::weak_ptr(server.state()), prefix](metrics::Samples* out) {
     const std::shared_ptr<ServerState> state = weak.lock();
     if (state == nullptr || state->tls == nullptr) return;
-    const CertificateValidity validity = state->tls->Current(Loop::SteadyNanos())->validity();
+    const tls::CertificateValidity validity = state->CurrentTls()->validity();
     CollectValidity(validity.certificate, prefix, "cert", out);
     if (validity.authority) CollectValidity(*validity.authority, prefix, "ca", out);
   });

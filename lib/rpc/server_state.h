@@ -6,11 +6,13 @@
 #include <mutex>
 #include <string>
 #include <unordered_map>
+#include <utility>
+#include <vector>
 
 #include "lib/rpc/call.h"
 #include "lib/rpc/flooders.h"
 #include "lib/rpc/server.h"
-#include "lib/rpc/tls_source.h"
+#include "lib/tls/source.h"
 
 namespace tikv::rpc {
 
@@ -33,12 +35,16 @@ struct ServerState {
   // Fixed before Listen.
   std::unordered_map<std::string, Method, StringHash, std::equal_to<>> methods;
   std::function<void(HandedOver)> http_handler;
-  std::unique_ptr<TlsSource> tls;  // Null: plain text.
+  std::unique_ptr<tls::Source> tls;  // Null: plain text.  Its files have been usable.
 
   Flooders flooders;
 
   std::mutex mutex;
   std::unordered_map<std::string, size_t> connections_by_peer;  // Guarded by mutex; by IP.
+  // Guarded by mutex.  A loop exists for as long as its mailbox runs tasks.
+  std::vector<std::pair<std::shared_ptr<Mailbox>, Loop*>> loops;
+
+  std::shared_ptr<const tls::Context> CurrentTls() const { return *tls->Current(); }
 
   // One client in 10 ms: each comes back with a handshake.
   bool MayShed(int64_t now_ns) {

@@ -6,27 +6,26 @@
 #include "lib/base/status.h"
 #include "lib/rpc/stream_client_state.h"
 #include "lib/rpc/stream_connection.h"
+#include "lib/rpc/transport.h"
 
 namespace tikv::rpc {
 namespace {
 
 constexpr std::chrono::minutes kSlowestKeepalive{10};
 
+std::unique_ptr<tls::Source> SourceForStreams(const TlsFiles& files) {
+  if (files.empty()) return nullptr;
+  return std::make_unique<tls::Source>(
+      tls::SourceOptions{.files = files, .prepare = PrepareForTransport});
+}
+
 }  // namespace
 
 // The thread has little to do and nobody waits for it: it does not poll.
 StreamClientState::StreamClientState(StreamClientOptions o)
     : options(std::move(o)),
-      loop(options.thread_name, std::chrono::microseconds(0)),
-      changed_({options.tls.ca_path, options.tls.cert_path, options.tls.key_path}) {}
-
-absl::StatusOr<std::shared_ptr<TlsContext>> StreamClientState::Tls() {
-  if (!changed_.Check(loop.now_ns()) && tls_ != nullptr) return tls_;
-  absl::StatusOr<std::shared_ptr<TlsContext>> loaded = TlsContext::LoadForClient(options.tls);
-  if (!loaded.ok() && tls_ == nullptr) return loaded.status();
-  if (loaded.ok()) tls_ = *std::move(loaded);
-  return tls_;
-}
+      tls(SourceForStreams(options.tls)),
+      loop(options.thread_name, std::chrono::microseconds(0)) {}
 
 std::chrono::milliseconds StreamClientState::KeepaliveInterval(const std::string& address) const {
   const auto it = slower_.find(address);

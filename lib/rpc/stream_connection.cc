@@ -169,10 +169,10 @@ void StreamConnection::OnConnected() {
     return ConnectNext();
   }
   client_->loop.Rewatch(transport_->fd(), EPOLLIN, this);
-  if (!client_->secure()) return OpenSession();
-  absl::StatusOr<std::shared_ptr<TlsContext>> tls = client_->Tls();
-  if (!tls.ok()) return Finish(Unavailable("{}", Message(tls.status())));
-  transport_->StartClientTls(*std::move(tls), where_.host);
+  if (client_->tls == nullptr) return OpenSession();
+  const auto context = client_->tls->Current();
+  if (!context.ok()) return Finish(Unavailable("{}", Message(context.status())));
+  transport_->StartClientTls(**context, where_.host);
   state_ = State::kHandshaking;
   Handshake();
 }
@@ -193,7 +193,7 @@ void StreamConnection::ReadSome() {
       return Finish(Unavailable("{}{}{}", address_, kTlsFailure, transport_->tls_error()));
     }
     // In TLS 1.3 the server checks our certificate only after our side of the handshake is done.
-    if (n < 0 && client_->secure() && transport_->handshaken() && !settled_) {
+    if (n < 0 && client_->tls != nullptr && transport_->handshaken() && !settled_) {
       return Finish(Unavailable("{}{}the peer closed the connection after the handshake", address_,
                                 kTlsFailure));
     }

@@ -111,7 +111,7 @@ void StreamConnection::FlushLocked() {
 
 void StreamConnection::WriteGathered() {
   if (!gather_.empty()) {
-    if (client_->secure()) {
+    if (client_->tls != nullptr) {
       gather_.Flatten(out_, 0, &leftover_);
       if (!WriteLeftover()) return;
     } else {

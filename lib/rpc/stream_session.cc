@@ -134,13 +134,14 @@ bool StreamConnection::SubmitRequest() {
   const std::string timeout = FormatTimeout(options_.timeout);
   std::vector<std::string> encoded;
   encoded.reserve(options_.metadata.size());  // Fields point into it.
-  std::vector<nghttp2_nv> fields = {HeaderField(":method", "POST"),
-                                    HeaderField(":scheme", client_->secure() ? "https" : "http"),
-                                    HeaderField(":path", path_),
-                                    HeaderField(":authority", address_),
-                                    HeaderField("te", "trailers"),
-                                    HeaderField("content-type", "application/grpc"),
-                                    HeaderField("user-agent", "tikv-cpp")};
+  std::vector<nghttp2_nv> fields = {
+      HeaderField(":method", "POST"),
+      HeaderField(":scheme", client_->tls != nullptr ? "https" : "http"),
+      HeaderField(":path", path_),
+      HeaderField(":authority", address_),
+      HeaderField("te", "trailers"),
+      HeaderField("content-type", "application/grpc"),
+      HeaderField("user-agent", "tikv-cpp")};
   if (options_.timeout.count() > 0) fields.push_back(HeaderField("grpc-timeout", timeout));
   for (const auto& [key, value] : options_.metadata) {
     if (key.ends_with("-bin")) encoded.push_back(Base64Encode(value));

@@ -4,9 +4,11 @@
 #include <openssl/ssl.h>
 
 #include <cstdlib>
+#include <fstream>
 #include <memory>
 
 #include "lib/http/testing/certificates.h"
+#include "lib/rpc/disconnect.h"
 #include "lib/rpc/stream_client.h"
 #include "lib/rpc/testing/fixtures.h"
 
@@ -124,6 +126,37 @@ TEST_F(TlsTest, ReplacedCertificatesAreTakenUp) {
   }
   EXPECT_EQ(last, absl::OkStatus());
   EXPECT_GE(server_->stats().tls_reloads, 1u);
+}
+
+// gRPC's own reader of the files aborted the process.
+TEST_F(TlsTest, AnEmptyKeyFileLeavesTheOldOneInUse) {
+  Replace("one");
+  Serve({.limits = {.max_age = std::chrono::milliseconds(50)}});
+  GrpcChannelPool pool({.tls = files_});
+  std::ofstream(files_.key_path).flush();
+  while (server_->stats().tls_reload_errors == 0) (void)Echo(pool);
+  pool.Remove(address_);
+  EXPECT_EQ(Echo(pool), absl::OkStatus());
+  GrpcChannelPool late({.tls = files_});
+  EXPECT_NE(Echo(late).message().find(files_.key_path), absl::string_view::npos);
+}
+
+TEST_F(TlsTest, OnlyTheConnectionsOfMatchingNamesAreEnded) {
+  Replace("one");
+  Serve({});
+  Http2StreamClient client({.tls = files_});
+  StreamLog log;
+  auto stream = client.Open(address_, "/t.T/EchoStream", {}, log.NewHandler());
+  const Disconnector disconnect = DisconnectorOf(*server_);
+  for (size_t sent = 1; sent <= 2; ++sent) {
+    stream->Send("x");
+    ASSERT_EQ(log.WaitForMessages(sent).size(), sent);
+    disconnect([sent](std::string_view name) { return name == (sent == 1 ? "other" : "tikv"); });
+  }
+  EXPECT_TRUE(absl::IsUnavailable(log.WaitClosed()));
+  EXPECT_EQ(Echo(client, address_), absl::OkStatus());
+  server_.reset();
+  disconnect([](std::string_view) { return true; });
 }
 
 TEST_F(TlsTest, StreamsShowAndWantCertificates) {

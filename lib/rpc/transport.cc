@@ -46,115 +46,13 @@ int SelectAlpn(SSL* ssl, const unsigned char** out, unsigned char* out_size,
   return SSL_TLSEXT_ERR_OK;
 }
 
-void SetCommonRules(SSL_CTX* context) {
-  SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION);
-  SSL_CTX_set_security_level(context, 2);
-  SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
-                                SSL_MODE_RELEASE_BUFFERS);
-  SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
-}
-
-absl::Status UseCertificate(SSL_CTX* context, const TlsFiles& files) {
-  if (SSL_CTX_use_certificate_chain_file(context, files.cert_path.c_str()) != 1) {
-    return InvalidArgument("certificate {}: {}", files.cert_path, TlsErrorText());
-  }
-  if (SSL_CTX_use_PrivateKey_file(context, files.key_path.c_str(), SSL_FILETYPE_PEM) != 1 ||
-      SSL_CTX_check_private_key(context) != 1) {
-    return InvalidArgument("private key {}: {}", files.key_path, TlsErrorText());
-  }
-  return absl::OkStatus();
-}
-
-absl::Status UseAuthority(SSL_CTX* context, const TlsFiles& files) {
-  if (SSL_CTX_load_verify_locations(context, files.ca_path.c_str(), nullptr) == 1) {
-    return absl::OkStatus();
-  }
-  return InvalidArgument("CA certificate {}: {}", files.ca_path, TlsErrorText());
-}
-
-std::string CommonNameOfPeer(SSL* ssl) {
-  X509* peer = SSL_get1_peer_certificate(ssl);
-  if (peer == nullptr) return "";
-  std::string name;
-  X509_NAME* subject = X509_get_subject_name(peer);
-  int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-  if (at >= 0) {
-    // With its length: a NUL inside must not cut the name short.
-    const ASN1_STRING* value = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at));
-    name.assign(reinterpret_cast<const char*>(ASN1_STRING_get0_data(value)),
-                static_cast<size_t>(ASN1_STRING_length(value)));
-  }
-  X509_free(peer);
-  return name;
-}
-
 }  // namespace
 
-absl::StatusOr<std::shared_ptr<TlsContext>> TlsContext::Load(const TlsFiles& files) {
-  SSL_CTX* raw = SSL_CTX_new(TLS_server_method());
-  if (raw == nullptr) return Internal("TLS: {}", TlsErrorText());
-  std::shared_ptr<TlsContext> context(new TlsContext(raw, files.allowed_names));
-  SetCommonRules(raw);
-  SSL_CTX_set_alpn_select_cb(raw, SelectAlpn, nullptr);
-  RETURN_IF_ERROR(UseCertificate(raw, files));
-  if (!files.ca_path.empty()) {
-    RETURN_IF_ERROR(UseAuthority(raw, files));
-    SSL_CTX_set_verify(raw, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
-  }
-  context->validity_ = ValidityOf(raw);
-  return context;
-}
-
-absl::StatusOr<std::shared_ptr<TlsContext>> TlsContext::LoadForClient(const TlsFiles& files) {
-  SSL_CTX* raw = SSL_CTX_new(TLS_client_method());
-  if (raw == nullptr) return Internal("TLS: {}", TlsErrorText());
-  std::shared_ptr<TlsContext> context(new TlsContext(raw, {}));
-  SetCommonRules(raw);
-  SSL_CTX_set_alpn_protos(raw, kAlpnH2, kAlpnH2Bytes);
-  SSL_CTX_set_verify(raw, SSL_VERIFY_PEER, nullptr);
-  if (files.enabled()) RETURN_IF_ERROR(UseCertificate(raw, files));
-  if (files.ca_path.empty()) {
-    SSL_CTX_set_default_verify_paths(raw);
-  } else {
-    RETURN_IF_ERROR(UseAuthority(raw, files));
-  }
-  return context;
-}
-
-TlsContext::~TlsContext() { SSL_CTX_free(context_); }
-
-SSL* TlsContext::NewSession(int fd) const {
-  SSL* ssl = SSL_new(context_);
-  if (ssl == nullptr) return nullptr;
-  SSL_set_fd(ssl, fd);
-  SSL_set_accept_state(ssl);
-  return ssl;
-}
-
-SSL* TlsContext::NewClientSession(int fd, const std::string& host) const {
-  SSL* ssl = SSL_new(context_);
-  if (ssl == nullptr) return nullptr;
-  SSL_set_fd(ssl, fd);
-  SSL_set_connect_state(ssl);
-  // An address has no server name to indicate, and is looked for among the certificate's addresses.
-  if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host.c_str()) != 1) {
-    SSL_set1_host(ssl, host.c_str());
-    SSL_set_tlsext_host_name(ssl, host.c_str());
-  }
-  ERR_clear_error();
-  return ssl;
-}
-
-bool TlsContext::Allows(SSL* ssl) const {
-  if (SSL_is_server(ssl) == 0) {
-    const unsigned char* chosen = nullptr;
-    unsigned size = 0;
-    SSL_get0_alpn_selected(ssl, &chosen, &size);
-    return size + 1 == kAlpnH2Bytes && std::equal(chosen, chosen + size, kAlpnH2 + 1);
-  }
-  if (allowed_names_.empty()) return true;
-  const std::string name = CommonNameOfPeer(ssl);
-  return std::find(allowed_names_.begin(), allowed_names_.end(), name) != allowed_names_.end();
+void PrepareForTransport(SSL_CTX* context) {
+  SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
+                                SSL_MODE_RELEASE_BUFFERS);
+  SSL_CTX_set_alpn_select_cb(context, SelectAlpn, nullptr);  // As a server.
+  SSL_CTX_set_alpn_protos(context, kAlpnH2, kAlpnH2Bytes);   // As a client.
 }
 
 Transport::~Transport() {
@@ -165,19 +63,43 @@ Transport::~Transport() {
   if (fd_ >= 0) close(fd_);
 }
 
-void Transport::StartTls(std::shared_ptr<TlsContext> context, bool select_http1) {
-  tls_ = std::move(context);
-  ssl_ = tls_->NewSession(fd_);
-  if (ssl_ != nullptr && select_http1)
-    SSL_set_app_data(ssl_, const_cast<unsigned char*>(kAlpnHttp1));
+void Transport::NewSession(const tls::Context& context) {
+  tls_ = true;
+  ssl_ = SSL_new(context.native());
+  if (ssl_ != nullptr) SSL_set_fd(ssl_, fd_);
 }
 
-void Transport::StartClientTls(std::shared_ptr<TlsContext> context, const std::string& host) {
-  tls_ = std::move(context);
-  ssl_ = tls_->NewClientSession(fd_, host);
+void Transport::StartTls(const tls::Context& context, const tls::Files* files, bool select_http1) {
+  server_files_ = files;
+  NewSession(context);
+  if (ssl_ == nullptr) return;
+  SSL_set_accept_state(ssl_);
+  if (select_http1) SSL_set_app_data(ssl_, const_cast<unsigned char*>(kAlpnHttp1));
 }
 
-std::string Transport::PeerCommonName() const { return handshaken_ ? CommonNameOfPeer(ssl_) : ""; }
+void Transport::StartClientTls(const tls::Context& context, const std::string& host) {
+  NewSession(context);
+  if (ssl_ == nullptr) return;
+  SSL_set_connect_state(ssl_);
+  // An address has no server name to indicate, and is looked for among the certificate's addresses.
+  if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl_), host.c_str()) != 1) {
+    SSL_set1_host(ssl_, host.c_str());
+    SSL_set_tlsext_host_name(ssl_, host.c_str());
+  }
+  ERR_clear_error();
+}
+
+absl::Status Transport::CheckPeer() {
+  if (server_files_ != nullptr) {
+    ASSIGN_OR_RETURN(peer_, tls::AdmitClient(ssl_, *server_files_));
+    return absl::OkStatus();
+  }
+  const unsigned char* chosen = nullptr;
+  unsigned size = 0;
+  SSL_get0_alpn_selected(ssl_, &chosen, &size);
+  const bool h2 = size + 1 == kAlpnH2Bytes && std::equal(chosen, chosen + size, kAlpnH2 + 1);
+  return h2 ? absl::OkStatus() : Unavailable("the peer does not speak HTTP/2");
+}
 
 int Transport::Release() { return std::exchange(fd_, -1); }
 
@@ -194,8 +116,9 @@ long Transport::Handshake() {
   int result = SSL_do_handshake(ssl_);
   if (result == 1) {
     handshaken_ = true;
-    if (tls_->Allows(ssl_)) return 0;
-    tls_error_ = "the peer's certificate is not allowed, or the peer does not speak HTTP/2";
+    const absl::Status accepted = CheckPeer();
+    if (accepted.ok()) return 0;
+    tls_error_ = Message(accepted);
     return kTlsError;
   }
   int error = SSL_get_error(ssl_, result);
@@ -214,7 +137,7 @@ long Transport::Handshake() {
 }
 
 long Transport::Read(char* buffer, size_t size) {
-  if (tls_ == nullptr) return Receive(fd_, buffer, size, 0);
+  if (!tls_) return Receive(fd_, buffer, size, 0);
   if (ssl_ == nullptr) return kTlsError;
   if (!handshaken_) {
     if (long result = Handshake(); result != 0) return result;
@@ -235,7 +158,7 @@ size_t Transport::Unread() const {
 }
 
 long Transport::Write(std::string_view data) {
-  if (tls_ == nullptr) {
+  if (!tls_) {
     ssize_t n = send(fd_, data.data(), data.size(), MSG_NOSIGNAL);
     if (n >= 0) return n;
     return errno == EAGAIN || errno == EINTR ? kAgain : kClosed;

@@ -10,40 +10,16 @@
 #include <string>
 #include <string_view>
 
-#include "lib/rpc/certificate_validity.h"
-#include "lib/rpc/options.h"
+#include "lib/tls/context.h"
+#include "lib/tls/peer.h"
 
 typedef struct ssl_st SSL;
 typedef struct ssl_ctx_st SSL_CTX;
 
 namespace tikv::rpc {
 
-// One side's certificate and rules for peers.  Immutable, shared by connections.
-class TlsContext {
- public:
-  static absl::StatusOr<std::shared_ptr<TlsContext>> Load(const TlsFiles& files);
-  // For connections that we make.  Without a CA file servers need a certificate that the machine
-  // trusts; a certificate of our own is optional.  `allowed_names` is for servers.
-  static absl::StatusOr<std::shared_ptr<TlsContext>> LoadForClient(const TlsFiles& files);
-  ~TlsContext();
-  TlsContext(const TlsContext&) = delete;
-  TlsContext& operator=(const TlsContext&) = delete;
-
-  SSL* NewSession(int fd) const;
-  // Accepts only a certificate for `host`, a name or an address.
-  SSL* NewClientSession(int fd, const std::string& host) const;
-  // Whether the peer's certificate may be served.
-  bool Allows(SSL* ssl) const;
-  // Of a context from Load.
-  const CertificateValidity& validity() const { return validity_; }
-
- private:
-  explicit TlsContext(SSL_CTX* context, std::vector<std::string> allowed_names)
-      : context_(context), allowed_names_(std::move(allowed_names)) {}
-  SSL_CTX* context_;
-  std::vector<std::string> allowed_names_;
-  CertificateValidity validity_;
-};
+// What a tls::Context needs for the sessions of a Transport.
+void PrepareForTransport(SSL_CTX* context);
 
 // Owns the socket.  Not thread-safe.
 class Transport {
@@ -54,13 +30,14 @@ class Transport {
   Transport& operator=(const Transport&) = delete;
 
   // From here on TLS.  The handshake happens in Read.  ALPN selects h2, or http/1.1 if told so.
-  void StartTls(std::shared_ptr<TlsContext> context, bool select_http1 = false);
-  // The same as a client of `host`.
-  void StartClientTls(std::shared_ptr<TlsContext> context, const std::string& host);
+  // `files` says which clients are allowed, and must outlive the handshake.
+  void StartTls(const tls::Context& context, const tls::Files* files, bool select_http1 = false);
+  // The same as a client, which accepts only a certificate for `host`, a name or an address.
+  void StartClientTls(const tls::Context& context, const std::string& host);
   // Whether bytes may be written: always without TLS.
-  bool handshaken() const { return tls_ == nullptr || handshaken_; }
-  // Of the peer's verified certificate; "" without one.
-  std::string PeerCommonName() const;
+  bool handshaken() const { return !tls_ || handshaken_; }
+  // A server's client, after the handshake.
+  const tls::Peer& peer() const { return peer_; }
   // Why the handshake failed.
   const std::string& tls_error() const { return tls_error_; }
 
@@ -74,7 +51,7 @@ class Transport {
   long Write(std::span<const iovec> pieces);
   // How many bytes are in the socket.
   size_t Unread() const;
-  bool tls() const { return tls_ != nullptr; }
+  bool tls() const { return tls_; }
   // What is in the socket, without taking it; plain only.
   long Peek(char* buffer, size_t size);
   // Says that nothing follows.  Reading goes on, but only by Discard.
@@ -91,12 +68,16 @@ class Transport {
   std::shared_ptr<SSL> ReleaseSession();  // And its TLS session; null if there is none.
 
  private:
+  void NewSession(const tls::Context& context);
   long Handshake();
+  absl::Status CheckPeer();
 
   int fd_;
   SSL* ssl_ = nullptr;
-  std::shared_ptr<TlsContext> tls_;
+  const tls::Files* server_files_ = nullptr;  // Null in a client.
+  tls::Peer peer_;
   std::string tls_error_;
+  bool tls_ = false;
   bool handshaken_ = false;
   bool write_closed_ = false;
   bool read_wants_write_ = false;

@@ -32,7 +32,7 @@ class TransportTest : public ::testing::Test {
   TransportTest() {
     certificates_.Replace("ca");
     router_.Handle("GET", "/", [](tikv::http::Request request, tikv::http::Responder responder) {
-      std::string who = request.common_name;
+      std::string who = request.certificate_name;
       for (const auto& [name, value] : request.headers) {
         if (name == "Authorization") who += value;
         if (name.starts_with("Impersonate-")) who += fmt::format(" {}={}", name.substr(12), value);

@@ -122,6 +122,10 @@ struct Operator {
 absl::Status Operator::Connect() {
   ASSIGN_OR_RETURN(kube::Config config, FindCluster(options, &fs));
   home = config.ns;
+  config.server.on_tls_reload = [log = log](const absl::Status& s) {
+    if (!s.ok())
+      LOG_ERROR(log, "cannot load the new TLS files, keeping the old ones", {"error", s});
+  };
   ASSIGN_OR_RETURN(connection, node::Connect(config, kCallTimeout, &fs, &clock, &metrics));
   // Of its own: the lease must not wait behind other calls.
   ASSIGN_OR_RETURN(lease_connection,

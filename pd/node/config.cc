@@ -49,6 +49,7 @@ void NodeConfig::Security::Visit(config::Visitor& v) {
   v.Field("cert-path", cert_path);
   v.Field("key-path", key_path);
   v.Field("cert-allowed-cn", cert_allowed_cn);
+  v.Field("cert-allowed-san", cert_allowed_san);
   v.Field("member-cn", member_cn);
   v.Field("redact-info-log", redact_info_log,
           {.one_of = {"false", "true", "marker"}, .or_bool = true});
@@ -145,16 +146,15 @@ absl::Status NodeConfig::Validate() const {
   if (security.cert_path.empty() != security.key_path.empty()) {
     return InvalidArgument("security: cert-path and key-path must be given together");
   }
-  if (!security.cert_allowed_cn.empty() &&
-      (security.cacert_path.empty() || security.cert_path.empty())) {
+  const bool mutual_tls = !security.cacert_path.empty() && !security.cert_path.empty();
+  for (const auto& [key, names] : {std::pair("cert-allowed-cn", &security.cert_allowed_cn),
+                                   {"cert-allowed-san", &security.cert_allowed_san},
+                                   {"member-cn", &security.member_cn}}) {
+    if (names->empty() || mutual_tls) continue;
     return InvalidArgument(
-        "security.cert-allowed-cn requires security.cacert-path, cert-path and key-path: client "
-        "names cannot be verified without them");
-  }
-  if (!security.member_cn.empty() && (security.cacert_path.empty() || security.cert_path.empty())) {
-    return InvalidArgument(
-        "security.member-cn requires security.cacert-path, cert-path and key-path: member names "
-        "cannot be verified without them");
+        "security.{} requires security.cacert-path, cert-path and key-path: names cannot be "
+        "verified without them",
+        key);
   }
   if (std::ranges::count(security.member_cn, std::string()) > 0) {
     return InvalidArgument("security.member-cn must not contain an empty name");

@@ -54,7 +54,7 @@ struct NodeConfig {
     std::string cacert_path;
     std::string cert_path;
     std::string key_path;
-    std::vector<std::string> cert_allowed_cn;
+    std::vector<std::string> cert_allowed_cn, cert_allowed_san;
     std::vector<std::string> member_cn;
     std::string redact_info_log = "false";
     encryption::Config encryption;

@@ -32,6 +32,7 @@
 #include "lib/rpc/method_metrics.h"
 #include "lib/rpc/server.h"
 #include "lib/rpc/server_metrics.h"
+#include "lib/tls/source.h"
 #include "pd/cluster/cluster.h"
 #include "pd/dashboard/register.h"
 #include "pd/meta/store/replicated_store.h"
@@ -154,8 +155,9 @@ struct Node {
 };
 
 rpc::TlsFiles Node::Tls() const {
-  return {config.security.cacert_path, config.security.cert_path, config.security.key_path,
-          rpc::AdmittedNames(config.security.cert_allowed_cn, config.security.member_cn)};
+  const NodeConfig::Security& s = config.security;
+  return rpc::AdmittingMembers(
+      {s.cacert_path, s.cert_path, s.key_path, s.cert_allowed_cn, s.cert_allowed_san}, s.member_cn);
 }
 
 absl::Status Node::OpenLog() {
@@ -385,8 +387,7 @@ void Node::RegisterServices() {
   http::ServerOptions http_options;
   http_options.thread_name = "pd-http";
   http_options.cores = [this] { return MachineCores(&fs); };
-  http_options.tls = {config.security.cacert_path, config.security.cert_path,
-                      config.security.key_path, Tls().allowed_names};
+  http_options.tls = Tls();
   http_server = std::make_unique<http::Server>(http_options, &router);
   client_server->SetHttpHandler([this](rpc::HandedOver h) {
     http_server->Adopt(h.fd, std::move(h.bytes), std::move(h.peer), h.tls, std::move(h.session));
@@ -460,6 +461,7 @@ void Node::Stop() {
 
 absl::Status Node::Start() {
   RETURN_IF_ERROR(OpenLog());
+  RETURN_IF_ERROR(tls::CheckFiles(Tls(), tls::Side::kServer));
   RETURN_IF_ERROR(LockDataDir());
   RETURN_IF_ERROR(AwaitDisk());
   RETURN_IF_ERROR(OpenStorage());

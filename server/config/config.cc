@@ -72,15 +72,14 @@ absl::Status CheckTls(const SecurityConfig& config) {
   if (config.cert_path.empty() != config.key_path.empty()) {
     return InvalidArgument("security.cert-path and key-path must be given together");
   }
-  if (!config.cert_allowed_cn.empty() && (config.ca_path.empty() || config.cert_path.empty())) {
+  for (const auto& [key, names] : {std::pair("cert-allowed-cn", &config.cert_allowed_cn),
+                                   {"cert-allowed-san", &config.cert_allowed_san},
+                                   {"member-cn", &config.member_cn}}) {
+    if (names->empty() || (!config.ca_path.empty() && !config.cert_path.empty())) continue;
     return InvalidArgument(
-        "security.cert-allowed-cn requires security.ca-path, cert-path and key-path: client names "
-        "cannot be verified without them");
-  }
-  if (!config.member_cn.empty() && (config.ca_path.empty() || config.cert_path.empty())) {
-    return InvalidArgument(
-        "security.member-cn requires security.ca-path, cert-path and key-path: member names "
-        "cannot be verified without them");
+        "security.{} requires security.ca-path, cert-path and key-path: names cannot be verified "
+        "without them",
+        key);
   }
   if (std::ranges::count(config.member_cn, std::string()) > 0) {
     return InvalidArgument("security.member-cn must not contain an empty name");
@@ -293,6 +292,7 @@ void SecurityConfig::Visit(config::Visitor& v) {
   v.Field("cert-path", cert_path);
   v.Field("key-path", key_path);
   v.Field("cert-allowed-cn", cert_allowed_cn);
+  v.Field("cert-allowed-san", cert_allowed_san);
   v.Field("member-cn", member_cn);
   v.Field("redact-info-log", redact_info_log,
           {.one_of = {"false", "true", "marker"},

@@ -215,7 +215,7 @@ struct RaftEngineConfig {
 // [security].
 struct SecurityConfig {
   std::string ca_path, cert_path, key_path;
-  std::vector<std::string> cert_allowed_cn;
+  std::vector<std::string> cert_allowed_cn, cert_allowed_san;
   std::vector<std::string> member_cn;
   std::string redact_info_log = "false";  // Or "true" or "marker".
   encryption::Config encryption;

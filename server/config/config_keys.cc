@@ -254,9 +254,12 @@ std::vector<KeyRule> WorkingStorageKeys() {
             "requested"),
       Works("security.cert-path", "this store's certificate; empty: no TLS"),
       Works("security.key-path", "private key of this store's certificate"),
-      Works("security.cert-allowed-cn", "certificate common names that may connect; empty: all"),
+      Works("security.cert-allowed-cn",
+            "certificate names that may connect; both this and cert-allowed-san empty: all"),
+      Works("security.cert-allowed-san",
+            "subject alternative names (URI, DNS or IP) that may connect too"),
       Works("security.member-cn",
-            "certificate common names that may send Raft messages and snapshots; empty: all"),
+            "certificate names that may send Raft messages and snapshots; empty: all"),
       Works("security.redact-info-log",
             "true: omit user keys from logs and traces; \"marker\": wrap them in ‹ and ›"),
   };
@@ -282,9 +285,6 @@ std::vector<KeyRule> WorkingPoolKeys() {
 
 std::vector<KeyRule> UnsafeKeys() {
   return {
-      Unsafe("security.cert-allowed-san",
-             "this store does not check subject alternative names; use security.cert-allowed-cn",
-             {"[]"}),
       Unsafe("rocksdb.create-if-missing", "an empty data directory always creates a new store",
              {"true"}),
   };

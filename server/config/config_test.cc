@@ -157,10 +157,11 @@ security.redact-info-log = "on"
 TEST(NodeConfigTest, PromisesThatTheStoreCannotKeepAreRefused) {
   for (const char* toml :
        {"security.encryption = {data-encryption-method = 'aes128-ctr', master-key.type = 'kms'}",
-        "security.cert-allowed-san = ['a']", "rocksdb.create-if-missing = false"}) {
+        "rocksdb.create-if-missing = false"}) {
     EXPECT_THAT(RefusalOf(toml), testing::HasSubstr("not supported")) << toml;
   }
   EXPECT_THAT(RefusalOf("security.cert-allowed-cn = ['a']"), testing::HasSubstr("requires"));
+  EXPECT_THAT(RefusalOf("security.cert-allowed-san = ['a']"), testing::HasSubstr("requires"));
 }
 
 TEST(NodeConfig, ValidatesWhatConcernsSeveralFields) {

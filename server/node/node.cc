@@ -10,6 +10,7 @@
 #include "lib/base/await.h"
 #include "lib/base/status.h"
 #include "lib/env/posix/stop_signals.h"
+#include "lib/tls/source.h"
 #include "server/metrics/store_metrics.h"
 #include "server/node/listeners.h"
 #include "server/process/start_memory.h"
@@ -58,6 +59,7 @@ class Node {
 absl::Status Node::Start(std::string arguments, const std::function<bool()>& interrupted) {
   const NodeConfig& config = process_.config;
   RETURN_IF_ERROR(process_.StartLog());
+  RETURN_IF_ERROR(tls::CheckFiles(process_.Tls(), tls::Side::kServer));
   RETURN_IF_ERROR(process_.CheckOpenFilesLimit());
   RETURN_IF_ERROR(process_.directory.CheckExpectedIdentity(
       RocksOptionsOf(config, process_.memory_limit).dir, RaftLogOptionsOf(config).dir));

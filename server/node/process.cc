@@ -115,16 +115,18 @@ void Process::SetQuota(const QuotaConfig& quota) {
 }
 
 rpc::TlsFiles Process::Tls() const {
-  return {config.security.ca_path, config.security.cert_path, config.security.key_path,
-          rpc::AdmittedNames(config.security.cert_allowed_cn, config.security.member_cn)};
+  const SecurityConfig& s = config.security;
+  return rpc::AdmittingMembers(
+      {s.ca_path, s.cert_path, s.key_path, s.cert_allowed_cn, s.cert_allowed_san}, s.member_cn);
 }
 
 std::unique_ptr<http::Server> Process::NewStatusServer(http::Router* router) {
-  if (!config.security.cert_allowed_cn.empty()) {
-    router->Intercept([this](const http::Request& request) -> std::optional<http::Response> {
-      if (CheckCommonName(request, Tls().allowed_names)) return std::nullopt;
-      return http::Response::Text(403, "certificate role error\n");
-    });
+  if (!config.security.cert_allowed_cn.empty() || !config.security.cert_allowed_san.empty()) {
+    router->Intercept(
+        [files = Tls()](const http::Request& request) -> std::optional<http::Response> {
+          if (CheckCertificate(request, files)) return std::nullopt;
+          return http::Response::Text(403, "certificate role error\n");
+        });
   }
   http::ServerOptions options;
   options.thread_name = "status-server";

@@ -41,7 +41,7 @@ std::string ForwardedHost(const rpc::CallContext& call) {
 rpc::CallOptions OnBehalfOf(const rpc::CallContext& call) {
   using std::chrono::milliseconds;
   rpc::CallOptions options;
-  options.metadata.push_back(access::CallerHeader(call.common_name()));
+  options.metadata.push_back(access::CallerHeader(call.certificate_name()));
   if (const auto left = call.time_left()) {
     // Zero would mean no deadline, and centuries would overflow the wall clock.
     options.timeout = std::clamp<milliseconds>(std::chrono::ceil<milliseconds>(*left),

@@ -10,6 +10,7 @@
 
 #include "lib/base/bytes.h"
 #include "lib/base/status.h"
+#include "lib/tls/peer.h"
 #include "server/service/call_recorder.h"
 #include "server/service/symbols.h"
 
@@ -119,8 +120,8 @@ void RegisterFixedAnswers(http::Router* router) {
 
 }  // namespace
 
-bool CheckCommonName(const Request& request, const std::vector<std::string>& allowed) {
-  if (std::ranges::count(allowed, request.common_name) > 0) return true;
+bool CheckCertificate(const Request& request, const tls::Files& files) {
+  if (tls::Allows(files, request.certificate_name, request.alt_names)) return true;
   constexpr std::string_view kOpen[] = {"/metrics", "/status", "/config", "/debug/pprof/profile"};
   const std::string path = request.target.substr(0, request.target.find('?'));
   return request.method == "GET" && std::ranges::count(kOpen, path) > 0;

@@ -13,6 +13,7 @@
 #include "lib/http/router.h"
 #include "lib/log/logger.h"
 #include "lib/metrics/metrics.h"
+#include "lib/tls/files.h"
 #include "server/port/region_admin.h"
 
 namespace tikv::server {
@@ -51,9 +52,9 @@ struct StatusDependencies {
   std::string command_line;  // Arguments separated by NUL.
 };
 
-// Whether the client's certificate has one of the `allowed` names.  Other clients may only read
-// what monitoring needs.
-bool CheckCommonName(const http::Request& request, const std::vector<std::string>& allowed);
+// Whether `files` allows a name of the client's certificate.  Other clients may only read what
+// monitoring needs.
+bool CheckCertificate(const http::Request& request, const tls::Files& files);
 
 // Fills a router.  Must outlive the HTTP server that uses it.
 class StatusService {

@@ -5,9 +5,10 @@
 namespace tikv::server {
 namespace {
 
-TEST(CheckCommonName, OtherNamesMayOnlyReadWhatMonitoringNeeds) {
+TEST(CheckCertificate, OtherNamesMayOnlyReadWhatMonitoringNeeds) {
   const auto passes = [](const char* name, const char* method, const char* target) {
-    return CheckCommonName({.method = method, .target = target, .common_name = name}, {"admin"});
+    return CheckCertificate({.method = method, .target = target, .certificate_name = name},
+                            {.allowed_names = {"admin"}});
   };
   EXPECT_TRUE(passes("admin", "POST", "/config"));
   EXPECT_TRUE(passes("other", "GET", "/config?full=true"));

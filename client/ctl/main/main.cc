@@ -2,6 +2,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cstdio>
+#include <cstdlib>
 
 #include "client/backup/commands.h"
 #include "client/ctl/bench_command.h"
@@ -14,6 +15,7 @@
 #include "client/ctl/trace_command.h"
 #include "lib/base/build_info.h"
 #include "lib/base/status.h"
+#include "lib/tls/source.h"
 
 namespace tikv::client {
 namespace {
@@ -34,7 +36,7 @@ std::string_view TlsHint(const Common& common, const absl::Status& error) {
     return "; the TLS handshake may need a client certificate: pass --cert and --key";
   }
   return "; the TLS handshake may have been refused: check that the certificates come from the "
-         "cluster's CA, have not expired, and have a common name that the server allows";
+         "cluster's CA, have not expired, and have a single name, which the server allows";
 }
 
 // An option within `range`, whose default the help shows.
@@ -297,6 +299,14 @@ int Main(int argc, char** argv) {
   AddRecovery(app, &common, &result);
   AddBench(app, &common, &result);
   AddTrace(app, &common, &result);
+  // It runs before the command, which would take the error for a cluster that does not answer.
+  app.parse_complete_callback([&] {
+    const absl::Status usable =
+        tls::CheckFiles({common.ca, common.cert, common.key}, tls::Side::kClient);
+    if (usable.ok()) return;
+    fmt::print(stderr, "tikv-ctl: {}\n", Message(usable));
+    std::exit(1);
+  });
   try {
     app.parse(argc, argv);
   } catch (const CLI::RequiredError& error) {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -63,6 +64,13 @@ func (t *TLS) SignFor(subject pkix.Name, hosts ...string) (cert, key string, err
 	return t.sign(certificate(subject), hosts...)
 }
 
+// SignWith is Sign for a certificate that change has edited; it begins without a name.
+func (t *TLS) SignWith(change func(*x509.Certificate)) (cert, key string, err error) {
+	template := certificate(pkix.Name{Organization: []string{"test"}})
+	change(template)
+	return t.sign(template, "127.0.0.1")
+}
+
 // SignValid is Sign for a given period of validity.
 func (t *TLS) SignValid(commonName string, from, until time.Time) (cert, key string, err error) {
 	template := certificate(pkix.Name{CommonName: commonName})
@@ -90,7 +98,7 @@ func (t *TLS) sign(template *x509.Certificate, hosts ...string) (cert, key strin
 	if err != nil {
 		return "", "", err
 	}
-	file := filepath.Join(t.dir, template.Subject.CommonName)
+	file := filepath.Join(t.dir, cmp.Or(template.Subject.CommonName, template.SerialNumber.String()))
 	cert, key = file+".pem", file+"-key.pem"
 	if err := writePEM(cert, "CERTIFICATE", der); err != nil {
 		return "", "", err

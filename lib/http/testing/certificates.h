@@ -9,12 +9,20 @@
 #include <filesystem>
 #include <memory>
 #include <string>
+#include <vector>
 
 namespace tikv::http {
 
 // Three PEM files in a folder of their own, which ends with the object.
 class TestCertificates {
  public:
+  // Whom the certificate is for.
+  struct Holder {
+    std::vector<std::string> common_names = {"tikv"};
+    std::string alt_names = "IP:127.0.0.1,DNS:tikv";
+    long seconds = 3600;  // Until it expires.
+  };
+
   TestCertificates() {
     char pattern[] = "/tmp/certificates-XXXXXX";
     dir_ = mkdtemp(pattern);
@@ -28,9 +36,10 @@ class TestCertificates {
   std::string key_path() const { return dir_ + "/key.pem"; }
 
   // A new authority of that name, and a certificate for "tikv" at 127.0.0.1.
-  void Replace(const char* authority) {
-    const Pair ca = Issue(authority, nullptr);
-    const Pair own = Issue("tikv", &ca);
+  void Replace(const char* authority) { Replace(authority, Holder()); }
+  void Replace(const char* authority, const Holder& holder) {
+    const Pair ca = Issue({.common_names = {authority}}, nullptr);
+    const Pair own = Issue(holder, &ca);
     Write(ca_path(), [&](BIO* b) { PEM_write_bio_X509(b, ca.certificate.get()); });
     Write(key_path(), [&](BIO* b) {
       PEM_write_bio_PrivateKey(b, own.key.get(), nullptr, nullptr, 0, nullptr, nullptr);
@@ -53,24 +62,26 @@ class TestCertificates {
   }
 
   // Signed by `issuer`, or by itself as an authority.
-  static Pair Issue(const char* name, const Pair* issuer) {
+  static Pair Issue(const Holder& holder, const Pair* issuer) {
     Pair made;
     X509* x = made.certificate.get();
     X509_set_version(x, 2);
     static long serial = 0;
     ASN1_INTEGER_set(X509_get_serialNumber(x), ++serial);
     X509_gmtime_adj(X509_getm_notBefore(x), -3600);
-    X509_gmtime_adj(X509_getm_notAfter(x), 3600);
+    X509_gmtime_adj(X509_getm_notAfter(x), holder.seconds);
     X509_set_pubkey(x, made.key.get());
     X509_NAME* subject = X509_get_subject_name(x);
-    X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC,
-                               reinterpret_cast<const unsigned char*>(name), -1, -1, 0);
+    for (const std::string& name : holder.common_names) {
+      X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC,
+                                 reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
+    }
     X509_set_issuer_name(
         x, issuer == nullptr ? subject : X509_get_subject_name(issuer->certificate.get()));
     if (issuer == nullptr) {
       Extend(x, NID_basic_constraints, "critical,CA:TRUE");
     } else {
-      Extend(x, NID_subject_alt_name, "IP:127.0.0.1,DNS:tikv");
+      Extend(x, NID_subject_alt_name, holder.alt_names.c_str());
     }
     X509_sign(x, issuer == nullptr ? made.key.get() : issuer->key.get(), EVP_sha256());
     return made;

@@ -94,9 +94,9 @@ void Serve(EtcdContext* context, const std::string& grpc_path, const std::string
   if (http_path.empty()) return;
   context->router->Handle("POST", http_path, [=](http::Request request, http::Responder responder) {
     Request message;
-    absl::Status s = rpc::CheckMember(member_names, request.common_name, http_path);
+    absl::Status s = rpc::CheckMember(member_names, request.certificate_name, http_path);
     if (s.ok()) s = JsonToMessage(request.body, &message);
-    if (s.ok() && check_http != nullptr) s = check_http(context, message, request.common_name);
+    if (s.ok() && check_http != nullptr) s = check_http(context, message, request.certificate_name);
     if (!s.ok()) return responder.Send(JsonError(s));
     Reply<Response> reply =
         [context, responder = std::move(responder)](absl::StatusOr<Response> response) mutable {

@@ -42,8 +42,8 @@ bool IsSerializable(const TxnRequest& request) {
 // For the gateway; ProtectKeys covers gRPC.
 template <class Request>
 absl::Status CheckWrite(EtcdContext* context, const Request& request,
-                        std::string_view common_name) {
-  if (rpc::CheckMember(context->member_names, common_name, "").ok()) return absl::OkStatus();
+                        std::string_view certificate_name) {
+  if (rpc::CheckMember(context->member_names, certificate_name, "").ok()) return absl::OkStatus();
   return CheckClientWrite(context->store->cluster_id(), request);
 }
 

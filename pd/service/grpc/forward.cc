@@ -26,7 +26,7 @@ bool Has(const meta::Member& m, std::string_view url) {
 
 // A forwarded call is never forwarded again, so the caller is the one who has connected here.
 rpc::CallOptions OnBehalfOf(const rpc::CallContext& call) {
-  return {.metadata = {access::CallerHeader(call.common_name())}};
+  return {.metadata = {access::CallerHeader(call.certificate_name())}};
 }
 
 // The other half of a forwarded stream: what the target sends goes to our client.

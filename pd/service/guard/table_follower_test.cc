@@ -43,7 +43,7 @@ class TableFollowerTest : public meta::MembersTest {
 
   meta::Node* const leader_ = Elect();
   meta::Node* const node_ = Other(leader_);
-  const http::Request request_{.common_name = "a"};
+  const http::Request request_{.certificate_name = "a"};
   access::Authorizer authorizer_{{"member"}, node_->machine.clock(), {}};
   const Host host_{.clock = node_->machine.clock(),
                    .authorizer = &authorizer_,

@@ -224,7 +224,7 @@ void Api::Redirect(const CallPtr& call, int attempt) {
   out.timeout = std::chrono::seconds(30);
   out.headers = HeadersToForward(call->request().headers);
   out.headers.emplace_back(kRedirector, meta().Self().name);
-  out.headers.push_back(access::CallerHeader(call->request().common_name));
+  out.headers.push_back(access::CallerHeader(call->request().certificate_name));
   context_.client->FetchAsync(
       std::move(out), [call, attempt, retry](absl::StatusOr<http::Response> r) {
         if (!r.ok()) return call->Plain(std::string(Message(r.status())), 502);

@@ -9,7 +9,7 @@
 
 namespace tikv::pd {
 
-// The common name of the client's certificate, also behind a follower; "" without one.
+// The name in the client's certificate, also behind a follower; "" without one.
 inline std::string CallerName(const Cluster& cluster, const HttpCall& call) {
   const access::Authorizer* authorizer = cluster.host().authorizer;
   return authorizer == nullptr ? "" : std::string(authorizer->Identify(call.request()).name);

@@ -77,8 +77,7 @@ int Run(int argc, char** argv) {
   ThreadExecutor timers({.name = "timers"}, &clock);
   http::Router router;
   http::ServerOptions http_options;
-  http_options.tls = {options.tls.ca_path, options.tls.cert_path, options.tls.key_path,
-                      options.tls.allowed_names};
+  http_options.tls = options.tls;
   http::Server http(http_options, &router);
   rpc::Server server(options);
   RegisterTestService(server, &timers);

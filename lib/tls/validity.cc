@@ -1,4 +1,4 @@
-#include "lib/rpc/certificate_validity.h"
+#include "lib/tls/validity.h"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -6,17 +6,12 @@
 #include <ctime>
 #include <utility>
 
-namespace tikv::rpc {
+namespace tikv::tls {
 namespace {
 
 int64_t UnixSecondsOf(const ASN1_TIME* when) {
   std::tm parts{};
   return ASN1_TIME_to_tm(when, &parts) == 1 ? timegm(&parts) : 0;
-}
-
-ValidityPeriod PeriodOf(const X509* certificate) {
-  return {UnixSecondsOf(X509_get0_notBefore(certificate)),
-          UnixSecondsOf(X509_get0_notAfter(certificate))};
 }
 
 std::optional<ValidityPeriod> PeriodOfAuthority(X509_STORE* trusted, X509* issued) {
@@ -39,6 +34,11 @@ std::optional<ValidityPeriod> PeriodOfAuthority(X509_STORE* trusted, X509* issue
 
 }  // namespace
 
+ValidityPeriod PeriodOf(const X509* certificate) {
+  return {UnixSecondsOf(X509_get0_notBefore(certificate)),
+          UnixSecondsOf(X509_get0_notAfter(certificate))};
+}
+
 CertificateValidity ValidityOf(SSL_CTX* context) {
   X509* top = SSL_CTX_get0_certificate(context);
   ValidityPeriod shortest = PeriodOf(top);
@@ -52,4 +52,4 @@ CertificateValidity ValidityOf(SSL_CTX* context) {
   return {shortest, PeriodOfAuthority(SSL_CTX_get_cert_store(context), top)};
 }
 
-}  // namespace tikv::rpc
+}  // namespace tikv::tls

@@ -4,9 +4,10 @@
 #include <cstdint>
 #include <optional>
 
-typedef struct ssl_ctx_st SSL_CTX;
+struct ssl_ctx_st;
+struct x509_st;
 
-namespace tikv::rpc {
+namespace tikv::tls {
 
 // A certificate's notBefore and notAfter, in Unix seconds.
 struct ValidityPeriod {
@@ -22,7 +23,8 @@ struct CertificateValidity {
   std::optional<ValidityPeriod> authority;
 };
 
+ValidityPeriod PeriodOf(const x509_st* certificate);
 // REQUIRES: the context has a certificate, and no other thread uses it.
-CertificateValidity ValidityOf(SSL_CTX* context);
+CertificateValidity ValidityOf(ssl_ctx_st* context);
 
-}  // namespace tikv::rpc
+}  // namespace tikv::tls

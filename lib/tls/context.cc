@@ -1,0 +1,151 @@
+#include "lib/tls/context.h"
+
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
+
+#include <string_view>
+#include <vector>
+
+#include "lib/base/status.h"
+#include "lib/tls/peer.h"
+
+namespace tikv::tls {
+namespace {
+
+constexpr int kSecurityLevel = 2;
+
+using Bio = std::unique_ptr<BIO, decltype(&BIO_free)>;
+using Certificate = std::unique_ptr<X509, decltype(&X509_free)>;
+using Key = std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)>;
+
+// Also clears the errors, or the thread's next TLS call would report them.
+absl::Status OpenSslError(std::string_view what) {
+  const char* reason = ERR_reason_error_string(ERR_peek_last_error());
+  ERR_clear_error();
+  return InvalidArgument("{} ({})", what, reason == nullptr ? "no details" : reason);
+}
+
+// OpenSSL's default would ask on the terminal, and wait.
+int NoPassword(char*, int, int, void*) { return -1; }
+
+Bio ReaderOf(const std::string& text) {
+  return {BIO_new_mem_buf(text.data(), static_cast<int>(text.size())), BIO_free};
+}
+
+template <class Write>
+std::string Written(Write write) {
+  const Bio out(BIO_new(BIO_s_mem()), BIO_free);
+  write(out.get());
+  char* data = nullptr;
+  const long size = BIO_get_mem_data(out.get(), &data);
+  return {data, static_cast<size_t>(size)};
+}
+
+// Appends them to `rewritten` too.
+absl::StatusOr<std::vector<Certificate>> ParseCertificates(const std::string& text,
+                                                           std::string* rewritten) {
+  if (text.empty()) return InvalidArgument("it is empty");
+  std::vector<Certificate> all;
+  const Bio in = ReaderOf(text);
+  while (X509* next = PEM_read_bio_X509_AUX(in.get(), nullptr, NoPassword, nullptr)) {
+    all.emplace_back(next, X509_free);
+    *rewritten += Written([next](BIO* out) { PEM_write_bio_X509(out, next); });
+  }
+  if (ERR_GET_REASON(ERR_peek_last_error()) != PEM_R_NO_START_LINE) {
+    return OpenSslError("it is damaged or incomplete");
+  }
+  ERR_clear_error();
+  if (all.empty()) return InvalidArgument("it has no certificate in PEM format");
+  return all;
+}
+
+absl::Status About(std::string_view part, const std::string& path, const absl::Status& status) {
+  return Annotate(status, fmt::format("{}{}{}", part, path.empty() ? "" : " ", path));
+}
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<const Context>> Context::Make(const Pem& pem, const Files& files,
+                                                             Side side, const Prepare& prepare) {
+  const bool has_ca = !pem.ca.empty() || !files.ca_path.empty();
+  const bool has_cert = !pem.cert.empty() || !files.cert_path.empty();
+  const bool has_key = !pem.key.empty() || !files.key_path.empty();
+  const bool server = side == Side::kServer;
+  if (has_cert != has_key || (server && !has_cert)) {
+    return has_cert
+               ? About("certificate", files.cert_path, InvalidArgument("it needs a key"))
+               : About("private key", files.key_path, InvalidArgument("it needs a certificate"));
+  }
+  ERR_clear_error();
+  SSL_CTX* native = SSL_CTX_new(server ? TLS_server_method() : TLS_client_method());
+  if (native == nullptr) return OpenSslError("cannot set up TLS");
+  const std::shared_ptr<Context> made(new Context(native));
+  SSL_CTX_set_min_proto_version(native, TLS1_2_VERSION);
+  SSL_CTX_set_security_level(native, kSecurityLevel);
+  SSL_CTX_set_options(native, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION);
+  if (has_cert) {
+    RETURN_IF_ERROR(About("certificate", files.cert_path, made->UseChain(pem.cert)));
+    RETURN_IF_ERROR(About("private key", files.key_path, made->UseKey(pem.key)));
+  }
+  if (has_ca) RETURN_IF_ERROR(About("CA certificate", files.ca_path, made->Trust(pem.ca)));
+  if (!has_ca && !server) SSL_CTX_set_default_verify_paths(native);
+  if (has_ca || !server) {
+    SSL_CTX_set_verify(native, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  }
+  if (has_ca && server) {  // It shows this certificate to the other servers, which would refuse it.
+    RETURN_IF_ERROR(
+        About("certificate", files.cert_path, Identify(SSL_CTX_get0_certificate(native)).status()));
+  }
+  if (server) made->validity_ = ValidityOf(native);
+  if (prepare) prepare(native);
+  return made;
+}
+
+Context::~Context() { SSL_CTX_free(native_); }
+
+absl::Status Context::Trust(const std::string& text) {
+  ASSIGN_OR_RETURN(const std::vector<Certificate> authorities, ParseCertificates(text, &pem_.ca));
+  for (const Certificate& authority : authorities) {
+    if (X509_STORE_add_cert(SSL_CTX_get_cert_store(native_), authority.get()) != 1) {
+      return OpenSslError("it cannot be used");
+    }
+  }
+  return absl::OkStatus();
+}
+
+absl::Status Context::UseChain(const std::string& text) {
+  ASSIGN_OR_RETURN(const std::vector<Certificate> chain, ParseCertificates(text, &pem_.cert));
+  bool usable = SSL_CTX_use_certificate(native_, chain[0].get()) == 1;
+  for (size_t i = 1; usable && i < chain.size(); ++i) {
+    usable = SSL_CTX_add1_chain_cert(native_, chain[i].get()) == 1;
+  }
+  return usable ? absl::OkStatus() : OpenSslError("it cannot be used");
+}
+
+absl::Status Context::UseKey(const std::string& text) {
+  if (text.empty()) return InvalidArgument("it is empty");
+  const Key key(PEM_read_bio_PrivateKey(ReaderOf(text).get(), nullptr, NoPassword, nullptr),
+                EVP_PKEY_free);
+  if (key == nullptr) return OpenSslError("it has no complete, unencrypted key in PEM format");
+  if (X509_check_private_key(SSL_CTX_get0_certificate(native_), key.get()) != 1 ||
+      SSL_CTX_use_PrivateKey(native_, key.get()) != 1) {
+    return OpenSslError("it does not belong to the certificate");
+  }
+  pem_.key = Written([&key](BIO* out) {
+    PEM_write_bio_PrivateKey(out, key.get(), nullptr, nullptr, 0, nullptr, nullptr);
+  });
+  ERR_clear_error();
+  return absl::OkStatus();
+}
+
+void Context::CopyTo(SSL_CTX* other) const {
+  SSL_CTX_set1_cert_store(other, SSL_CTX_get_cert_store(native_));
+  if (pem_.cert.empty()) return;
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(native_, &chain);
+  SSL_CTX_use_cert_and_key(other, SSL_CTX_get0_certificate(native_),
+                           SSL_CTX_get0_privatekey(native_), chain, /*override=*/1);
+}
+
+}  // namespace tikv::tls

@@ -1,0 +1,121 @@
+#include "lib/tls/source.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <openssl/pem.h>
+#include <openssl/ssl.h>
+#include <sys/stat.h>
+
+#include <cstdio>
+#include <fstream>
+#include <functional>
+#include <iterator>
+#include <string>
+#include <vector>
+
+#include "lib/base/status.h"
+#include "lib/http/testing/certificates.h"
+
+namespace tikv::tls {
+namespace {
+
+using ::testing::HasSubstr;
+
+std::string TextOf(const std::string& path) {
+  std::ifstream in(path);
+  return {std::istreambuf_iterator<char>(in), {}};
+}
+
+class SourceTest : public ::testing::TestWithParam<Side> {
+ protected:
+  // Whatever `spoil` does to the file, a running source keeps the old files and says why, once, and
+  // a new one fails.
+  void ExpectRefused(const std::string& path, const std::function<void()>& spoil) {
+    const std::string good = TextOf(path);
+    const auto before = *source_.Current();
+    reports_.clear();
+    spoil();
+    for (int i = 0; i < 2; ++i) EXPECT_EQ(source_.Current().value_or(nullptr), before);
+    ASSERT_EQ(reports_.size(), 1U);
+    EXPECT_THAT(reports_[0].ToString(), HasSubstr(path));
+    EXPECT_EQ(CheckFiles(files_, GetParam()), reports_[0]);
+    std::remove(path.c_str());
+    std::ofstream(path) << good;
+    EXPECT_NE(source_.Current().value_or(before), before);
+    EXPECT_EQ(reports_.back(), absl::OkStatus());
+  }
+  void ExpectRefused(const std::string& path, const std::string& text) {
+    SCOPED_TRACE(text);
+    ExpectRefused(path, [&] { std::ofstream(path) << text; });
+  }
+  SourceOptions Options() {
+    certificates_.Replace("one");
+    return {.files = files_,
+            .side = GetParam(),
+            .on_reload = [this](const absl::Status& s) { reports_.push_back(s); },
+            .interval = std::chrono::milliseconds(0)};
+  }
+
+  http::TestCertificates certificates_;
+  const Files files_{certificates_.ca_path(), certificates_.cert_path(), certificates_.key_path()};
+  std::vector<absl::Status> reports_;
+  Source source_{Options()};
+};
+
+TEST_P(SourceTest, KeepsTheOldFilesWhateverBecomesOfThem) {
+  for (const std::string& path : {files_.ca_path, files_.cert_path, files_.key_path}) {
+    const std::string good = TextOf(path);
+    ExpectRefused(path, "");
+    ExpectRefused(path, std::string("garbage\0\xff\n", 10));
+    ExpectRefused(path, good.substr(0, good.size() / 2));
+    ExpectRefused(path, good.substr(0, 40) + good.substr(60));
+    ExpectRefused(path, [&] { std::remove(path.c_str()); });
+    ExpectRefused(path, [&] { std::remove(path.c_str()), mkfifo(path.c_str(), 0600); });
+    ExpectRefused(path, [&] { std::remove(path.c_str()), mkdir(path.c_str(), 0700); });
+  }
+}
+
+TEST_P(SourceTest, RefusesABundleThatEndsInTheMiddleOfACertificate) {
+  for (const std::string& path : {files_.ca_path, files_.cert_path}) {
+    ExpectRefused(path, TextOf(path) + TextOf(path).substr(0, 200));
+  }
+}
+
+TEST_P(SourceTest, RefusesAnotherCertificatesKeyAndAnEncryptedOne) {
+  http::TestCertificates others;
+  others.Replace("two");
+  ExpectRefused(files_.key_path, TextOf(others.key_path()));
+  ExpectRefused(files_.key_path, [&] {
+    EVP_PKEY* key = SSL_CTX_get0_privatekey((*source_.Current())->native());
+    BIO* out = BIO_new_file(files_.key_path.c_str(), "w");
+    char password[] = "secret";
+    PEM_write_bio_PrivateKey(out, key, EVP_aes_128_cbc(), nullptr, 0, nullptr, password);
+    BIO_free(out);
+  });
+}
+
+TEST_P(SourceTest, TakesACertificateAndItsKeyFromOneFileWithOtherText) {
+  const std::string both =
+      "Bag Attributes\r\n" + TextOf(files_.key_path) + TextOf(files_.cert_path);
+  std::ofstream(files_.cert_path) << both;
+  EXPECT_EQ(CheckFiles({files_.ca_path, files_.cert_path, files_.cert_path}, GetParam()),
+            absl::OkStatus());
+}
+
+TEST_P(SourceTest, ACertificateAndAKeyComeTogether) {
+  EXPECT_THAT(CheckFiles({.cert_path = files_.cert_path}, GetParam()).ToString(),
+              HasSubstr("needs a key"));
+  EXPECT_THAT(CheckFiles({.key_path = files_.key_path}, GetParam()).ToString(),
+              HasSubstr("needs a certificate"));
+  EXPECT_EQ(CheckFiles({.ca_path = files_.ca_path}, GetParam()), absl::OkStatus());
+}
+
+TEST_P(SourceTest, AServerDoesNotShowACertificateThatOthersRefuse) {
+  certificates_.Replace("one", {.common_names = {"Users", "tikv"}});
+  EXPECT_EQ(CheckFiles(files_, GetParam()).ok(), GetParam() == Side::kClient);
+}
+
+INSTANTIATE_TEST_SUITE_P(BothSides, SourceTest, ::testing::Values(Side::kClient, Side::kServer));
+
+}  // namespace
+}  // namespace tikv::tls
