@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/bytes.h"
+#include "lib/base/cluster_format.h"
 #include "lib/base/memcomparable.h"
 #include "lib/base/percent.h"
 #include "lib/base/status.h"
@@ -105,6 +106,9 @@ absl::Status CheckGrant(const Grant& grant, bool api_v2) {
     return InvalidArgument("a name must have 1 to {} printable ASCII characters",
                            kMaxGrantNameBytes);
   }
+  if (grant.read_only() && (grant.role() != Grant::TENANT || grant.quota_bytes() != 0)) {
+    return InvalidArgument("a read-only grant must have the role tenant, and no storage quota");
+  }
   if (grant.role() != Grant::TENANT) {
     const bool limited = grant.rate() != 0 || grant.quota_bytes() != 0 || grant.open_scans();
     if (ItemsOf(grant) == 0 && !limited) return absl::OkStatus();
@@ -115,6 +119,12 @@ absl::Status CheckGrant(const Grant& grant, bool api_v2) {
   }
   RETURN_IF_ERROR(CheckPrefixes(grant));
   return CheckApiVersion(grant, api_v2);
+}
+
+int FormatOfGrant(const Grant& grant) {
+  constexpr size_t kMaxCommonNameBytes = 64;
+  const bool is_new = grant.read_only() || grant.name().size() > kMaxCommonNameBytes;
+  return is_new ? kGrantOptionsFormat : kAccessControlFormat;
 }
 
 absl::Status CheckTable(const AccessTable& table) {
@@ -165,6 +175,7 @@ bool Rights::Includes(const Rights& other) const {
     });
   };
   if (grant_.role() == Grant::ADMIN) return true;
+  if (grant_.read_only() && !other.grant_.read_only()) return false;
   return grant_.role() == other.grant_.role() && has_all(ranges_, other.ranges_) &&
          has_all(grant_.etcd_prefixes(), other.grant_.etcd_prefixes());
 }

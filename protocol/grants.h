@@ -20,8 +20,8 @@ inline constexpr char kTenantSyncPath[] = "/replicapb.Tenants/Sync";
 
 inline constexpr int kMaxGrants = 4096;
 inline constexpr size_t kMaxAccessTableBytes = size_t{1} << 20;
-inline constexpr size_t kMaxGrantNameBytes = 64;  // X.509's bound on a common name.
-inline constexpr int kMaxGrantItems = 64;         // Prefixes of all kinds, and keyspaces.
+inline constexpr size_t kMaxGrantNameBytes = 255;  // As long as a DNS name can be.
+inline constexpr int kMaxGrantItems = 64;          // Prefixes of all kinds, and keyspaces.
 inline constexpr size_t kMaxPrefixBytes = 256;
 
 // The keys with one prefix.  PD splits regions at both bounds, and never merges across them.
@@ -39,6 +39,8 @@ std::vector<GrantedRange> RangesOf(const Grant& grant);
 
 // InvalidArgument unless the grant makes sense by itself in a cluster of that API version.
 absl::Status CheckGrant(const Grant& grant, bool api_v2);
+// The cluster format from which all servers treat the grant alike.
+int FormatOfGrant(const Grant& grant);
 // InvalidArgument if the table is too large, or if one prefix of keys or of etcd keys contains
 // another.  Names may share a prefix, but "app" must not be given the keys of "app2" by accident.
 absl::Status CheckTable(const AccessTable& table);

@@ -4,6 +4,7 @@
 #include <google/protobuf/text_format.h>
 #include <gtest/gtest.h>
 
+#include "lib/base/cluster_format.h"
 #include "lib/base/memcomparable.h"
 
 namespace tikv::protocol {
@@ -21,6 +22,18 @@ bool FitTogether(const std::string& first, const std::string& second) {
   *table.add_grants() = GrantOf(first, "first");
   *table.add_grants() = GrantOf(second, "second");
   return CheckTable(table).ok();
+}
+
+TEST(Rights, ReadingIsLessThanWriting) {
+  const Grant writer = GrantOf("prefixes: 'a'"), reader = GrantOf("prefixes: 'a' read_only: true");
+  EXPECT_TRUE(Rights(writer).Includes(Rights(reader)));
+  EXPECT_FALSE(Rights(reader).Includes(Rights(writer)));
+  EXPECT_TRUE(CheckGrant(reader, false).ok());
+  EXPECT_FALSE(CheckGrant(GrantOf("role: ADMIN read_only: true"), false).ok());
+  EXPECT_FALSE(CheckGrant(GrantOf("prefixes: 'a' quota_bytes: 1 read_only: true"), false).ok());
+  EXPECT_EQ(FormatOfGrant(writer), kAccessControlFormat);
+  EXPECT_EQ(FormatOfGrant(reader), kGrantOptionsFormat);
+  EXPECT_EQ(FormatOfGrant(GrantOf("", std::string(65, 'n'))), kGrantOptionsFormat);
 }
 
 TEST(Rights, ARegionMustLieWhollyInOneRange) {

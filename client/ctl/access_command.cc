@@ -54,6 +54,7 @@ std::string GrantedKeysText(const json& grant) {
     }
   }
   if (MemberOf(grant, "open_scans") == true) text += " (open scans)";
+  if (MemberOf(grant, "read_only") == true) text += " (read-only)";
   return text.empty() ? "-" : text;
 }
 
@@ -129,6 +130,7 @@ absl::StatusOr<json> GrantOf(const AccessCommand& command) {
   grant["role"] = command.role;
   grant["keyspaces"] = command.keyspaces;
   grant["open_scans"] = command.open_scans;
+  if (command.read_only) grant["read_only"] = true;  // A PD of 0.2.0 refuses the key.
   ASSIGN_OR_RETURN(grant["prefixes"], EncodedPrefixes(command.prefixes));
   ASSIGN_OR_RETURN(grant["raw_prefixes"], EncodedPrefixes(command.raw_prefixes));
   ASSIGN_OR_RETURN(grant["etcd_prefixes"], EncodedPrefixes(command.etcd_prefixes));

@@ -18,6 +18,7 @@ struct AccessCommand : ChangeReport {
   std::vector<std::string> prefixes, raw_prefixes, etcd_prefixes;  // Percent-encoded.
   std::vector<std::string> keyspaces;
   bool open_scans = false;
+  bool read_only = false;
   std::string rate, quota;  // "": not given.
 };
 

@@ -30,6 +30,13 @@ absl::Status CheckNewGrant(const Grant& grant, bool api_v2) {
   return absl::OkStatus();
 }
 
+int FormatOfTable(const AccessTable& table) {
+  int format = kAccessControlFormat;
+  for (const Grant& grant : table.grants())
+    format = std::max(format, protocol::FormatOfGrant(grant));
+  return format;
+}
+
 absl::Status CheckCopyOfTable(const AccessTable& copy) {
   constexpr uint64_t kMaxVersion = uint64_t{1} << 53;
   if (copy.version() > kMaxVersion || !AccessTable::Mode_IsValid(copy.mode())) {
@@ -90,7 +97,7 @@ void AccessRegistry::Load(const LockedState&, GrantTable table) {
 
 absl::Status AccessRegistry::Adopt(const LockedState& state, const AccessTable& copy) {
   // The store offers it again, and its heartbeats raise a format that PD has forgotten.
-  if (copy.version() <= table_.version() || state->format < kAccessControlFormat) {
+  if (copy.version() <= table_.version() || state->format < FormatOfTable(copy)) {
     return absl::OkStatus();
   }
   // An outdated store must not open a rebuilt PD.  Another has the mode that the recovery found.
@@ -163,6 +170,10 @@ absl::Status AccessRegistry::CheckGrants(const LockedState& state,
     if (!grant && old == nullptr) return NotFound("{} has no grant", shown);
     if (!grant) continue;
     RETURN_IF_ERROR(Annotate(CheckNewGrant(*grant, state->api_v2()), shown));
+    if (const int needed = protocol::FormatOfGrant(*grant); needed > kAccessControlFormat) {
+      RETURN_IF_ERROR(CheckFeatureFormat("a read-only grant, or a name of more than 64 characters,",
+                                         needed, state->usable_format()));
+    }
     if (IsMember(name) && grant->role() != Grant::ADMIN) {
       return InvalidArgument("{} is in security.member-cn, so it is always an administrator", name);
     }

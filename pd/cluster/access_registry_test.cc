@@ -23,6 +23,25 @@ TEST_F(ClusterTest, GrantsAndDeletionsNeedTheNewFormatButSyncDoesNot) {
   EXPECT_EQ(meta_.revision(), revision);
 }
 
+TEST_F(ClusterTest, AReadOnlyGrantWaitsForStoresThatKnowIt) {
+  Bootstrap();
+  Grant reader;
+  reader.set_name("a");
+  reader.add_prefixes("a");
+  reader.set_read_only(true);
+  const auto grant = [&](auto done) {
+    cluster_->access().Change({.grants = {{"a", reader}}}, "", std::move(done));
+  };
+  for (const bool old : {true, false}) {
+    metapb::Store store = StoreMeta(1);
+    store.set_git_hash(old ? "format-8" : StoreAnnouncement());
+    ASSERT_TRUE(Ask([&](auto done) { cluster_->stores().Put(store, std::move(done)); }).ok());
+    sim_.RunFor(seconds(2));
+    EXPECT_THAT(AskFor<AccessChange>(grant).status().ToString(),
+                testing::HasSubstr(old ? "needs format version 9" : "OK"));
+  }
+}
+
 TEST_F(TenantsTest, AChangeIsOneTransactionAndOutlivesTheLeader) {
   AccessChange many;
   for (int i = 1000; i < 1300; ++i) many.grants[std::to_string(i)] = Tenant(std::to_string(i));

@@ -75,9 +75,10 @@ absl::Status ParseGrantItem(const std::string& key, const GrantValue& value,
   if (key == "raw_prefixes") return ParseGrantPrefixes(value, grant->mutable_raw_prefixes());
   if (key == "etcd_prefixes") return ParseGrantPrefixes(value, grant->mutable_etcd_prefixes());
   if (key == "keyspaces") return ParseGrantKeyspaces(value, find_keyspace, grant);
-  if (key == "open_scans") {
+  if (key == "open_scans" || key == "read_only") {
     if (!value.is_boolean()) return InvalidArgument("expected true or false");
-    grant->set_open_scans(value.get<bool>());
+    const bool on = value.get<bool>();
+    key == "open_scans" ? grant->set_open_scans(on) : grant->set_read_only(on);
     return absl::OkStatus();
   }
   if (key != "rate" && key != "quota_bytes") return InvalidArgument("unknown key");
@@ -116,14 +117,17 @@ GrantValue GrantJson(const Grant& grant, const std::map<uint32_t, std::string>& 
     const auto name = keyspace_names.find(id);
     keyspaces.push_back(name == keyspace_names.end() ? GrantValue(id) : GrantValue(name->second));
   }
-  return {{"role", GrantRoleName(grant.role())},
-          {"prefixes", GrantPrefixesJson(grant.prefixes())},
-          {"raw_prefixes", GrantPrefixesJson(grant.raw_prefixes())},
-          {"keyspaces", std::move(keyspaces)},
-          {"etcd_prefixes", GrantPrefixesJson(grant.etcd_prefixes())},
-          {"open_scans", grant.open_scans()},
-          {"rate", grant.rate()},
-          {"quota_bytes", grant.quota_bytes()}};
+  GrantValue json = {{"role", GrantRoleName(grant.role())},
+                     {"prefixes", GrantPrefixesJson(grant.prefixes())},
+                     {"raw_prefixes", GrantPrefixesJson(grant.raw_prefixes())},
+                     {"keyspaces", std::move(keyspaces)},
+                     {"etcd_prefixes", GrantPrefixesJson(grant.etcd_prefixes())},
+                     {"open_scans", grant.open_scans()},
+                     {"rate", grant.rate()},
+                     {"quota_bytes", grant.quota_bytes()}};
+  // Backups keep this object, and a PD of 0.2.0 refuses keys that it does not know.
+  if (grant.read_only()) json["read_only"] = true;
+  return json;
 }
 
 std::string AccessModeName(AccessTable::Mode mode) {

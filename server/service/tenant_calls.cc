@@ -44,6 +44,15 @@ RegionError FatalRegionError(std::string_view message) {
   return RegionError(std::move(error));
 }
 
+kvrpcpb::CheckTxnStatusRequest WithoutForce(kvrpcpb::CheckTxnStatusRequest request) {
+  request.set_verify_is_primary(true);
+  request.set_force_sync_commit(false);
+  request.DiscardUnknownFields();  // An observer's push fails the commits of some clients.
+  // The end of time.  Storage refuses other timestamps of the future.
+  if (request.current_ts() >= uint64_t{INT64_MAX}) request.set_current_ts(0);
+  return request;
+}
+
 Callback<kvrpcpb::PessimisticLockResponse> HideForeignKeys(
     const access::Caller& caller, Callback<kvrpcpb::PessimisticLockResponse> done) {
   return [rights = caller.rights,

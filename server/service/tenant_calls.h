@@ -25,6 +25,10 @@ TenantVerdict OverRate(CallTrace* call);
 // The one region error that clients pass to their caller at once.
 RegionError FatalRegionError(std::string_view message);
 
+// The request without the options that could roll back a key of a committed transaction, or a lock
+// that has not expired.  For callers with a read-only grant.
+kvrpcpb::CheckTxnStatusRequest WithoutForce(kvrpcpb::CheckTxnStatusRequest request);
+
 // `done`, but without the keys of others in the report of a deadlock.  Transactions are known by
 // their timestamps alone, so a tenant can join the waits of another.
 Callback<kvrpcpb::PessimisticLockResponse> HideForeignKeys(
@@ -102,8 +106,15 @@ bool AdmitTenantCall(TenantGate* gate, Clock* clock, const Request& request, Cal
   if constexpr (kIsOneOf<Request, kvrpcpb::PessimisticLockRequest>) {
     if (gate->caller().enforced()) *done = HideForeignKeys(gate->caller(), std::move(*done));
   }
+  if (call->payer != nullptr) call->charge.known = KnownUnits(call->method, request);
+  if constexpr (kIsOneOf<Request, kvrpcpb::CheckTxnStatusRequest>) {
+    if (gate->only_reads()) {
+      Request harmless = WithoutForce(request);
+      run_later(harmless, std::move(*done));
+      return false;
+    }
+  }
   if (call->payer == nullptr) return true;
-  call->charge.known = KnownUnits(call->method, request);
   if constexpr (!kSettlesLocks<Request>) {
     if (!call->payer->TryStart(&call->charge, call->stages.begin)) {
       RunWhenDue(clock, request, call, std::move(*done), run_later);

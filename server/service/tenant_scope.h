@@ -36,6 +36,18 @@ constexpr bool IsRead(Method method) {
   return kMethods[static_cast<size_t>(method)].work == MethodWork::kRead;
 }
 
+// A reader that meets a lock asks what became of its transaction.  It then names the outcome in its
+// own reads, which needs no trust; to remove the lock, the store would have to believe it.
+template <class Request>
+WhenReadOnly WhenReadOnlyOf(Method method) {
+  if (kIsOneOf<Request, kvrpcpb::ResolveLockRequest, kvrpcpb::PessimisticRollbackRequest>) {
+    return WhenReadOnly::kSkip;
+  }
+  const bool asks =
+      kIsOneOf<Request, kvrpcpb::CheckTxnStatusRequest, kvrpcpb::CheckSecondaryLocksRequest>;
+  return asks || IsRead(method) ? WhenReadOnly::kServe : WhenReadOnly::kRefuse;
+}
+
 template <class Request>
 void AddKeys(const Request& request, RequestScope* scope) {
   auto& keys = scope->keys;
@@ -114,6 +126,7 @@ RequestScope ScopeOf(Method method, const Request& request) {
   scope.action = MethodLabel(method);
   scope.region = {request.context().region_id(), request.context().region_epoch().version()};
   scope.may_commit = MayCommit(request);
+  scope.when_read_only = WhenReadOnlyOf<Request>(method);
   scope.raw = scope.action.starts_with("raw_");
   if constexpr (requires { request.cf(); }) {
     if (!IsRead(method)) scope.written_cf = request.cf();

@@ -27,6 +27,13 @@ enum class WhenClosed : uint8_t {
   kServePurge,   // Only from an administrator, while the data is being deleted.
 };
 
+// What a read-only grant does with a request.
+enum class WhenReadOnly : uint8_t {
+  kServe,
+  kRefuse,
+  kSkip,  // Answered with success, but not run: it removes locks on the caller's word.
+};
+
 // Its views point into the request, and keys are as they stand there.
 struct RequestScope {
   std::string_view action;  // For messages.
@@ -44,6 +51,7 @@ struct RequestScope {
   bool deletes = false;
   bool may_commit = false;
   WhenClosed when_closed = WhenClosed::kRefuse;
+  WhenReadOnly when_read_only = WhenReadOnly::kServe;
 };
 
 }  // namespace tikv::server

@@ -21,6 +21,7 @@ TenantGate::TenantGate(const TenantDependencies* deps, access::Caller caller)
 TenantVerdict TenantGate::Check(const RequestScope& scope) {
   TenantVerdict verdict = caller_.unrestricted ? TenantVerdict() : CheckRights(scope);
   if (!verdict.allowed()) return verdict;
+  if (scope.when_read_only == WhenReadOnly::kSkip && only_reads()) return {.empty = true};
   if (closed_ != nullptr) {
     verdict.refusal = CheckKeyspace(scope, scope.keys.empty() ? scope.lower_bound : scope.keys[0]);
   }
@@ -30,6 +31,9 @@ TenantVerdict TenantGate::Check(const RequestScope& scope) {
 
 TenantVerdict TenantGate::CheckRights(const RequestScope& scope) {
   if (caller_.rights == nullptr || scope.admin_only) return Deny(scope, "it needs the role admin");
+  if (scope.when_read_only == WhenReadOnly::kRefuse && caller_.rights->grant().read_only()) {
+    return Deny(scope, "the grant is read-only");
+  }
   // Raw writes to the others could forge locks, on which GC would act as an administrator.
   if (!scope.written_cf.empty() && scope.written_cf != "default") {
     return Deny(scope, "tenants may write only to the default column family");

@@ -34,7 +34,7 @@ struct TenantDependencies {
 struct TenantVerdict {
   absl::Status refusal;  // Final.
   RegionError stale;     // The client must look the region up again.
-  bool empty = false;    // A scan of the grant's open_scans: it finds nothing here.
+  bool empty = false;    // An open scan that finds nothing here, or WhenReadOnly::kSkip.
 
   bool allowed() const { return refusal.ok() && !stale && !empty; }
 };
@@ -52,6 +52,10 @@ class TenantGate {
   const std::shared_ptr<Throttle>& throttle() const { return tenant_.throttle; }
   // False: Check allows everything.
   bool restricts() const { return !caller_.unrestricted || closed_ != nullptr; }
+  // Whether the caller is held to a read-only grant.
+  bool only_reads() const {
+    return caller_.enforced() && caller_.rights != nullptr && caller_.rights->grant().read_only();
+  }
   TenantVerdict Check(const RequestScope& scope);
 
  private:

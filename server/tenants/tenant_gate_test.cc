@@ -29,7 +29,7 @@ class TenantGateTest : public ::testing::Test {
   }
   void SetUp() override { Use("table {mode: ENFORCE grants {name: 'app' prefixes: ['a', 'cc']}}"); }
   TenantVerdict Check(const RequestScope& scope, const std::string& name = "app") {
-    const http::Request request{.common_name = name};
+    const http::Request request{.certificate_name = name};
     return TenantGate(&deps_, authorizer_.Identify(request)).Check(scope);
   }
 
@@ -73,6 +73,18 @@ TEST_F(TenantGateTest, OpenScansFindNothingFromARegionsEdge) {
   EXPECT_FALSE(Check({.region = kForeign, .scans_from = "b1"}, "open").refusal.ok());
 }
 
+TEST_F(TenantGateTest, AReadOnlyGrantSkipsOnlyWhatItEnforces) {
+  Use("table {grants {name: 'reader' prefixes: 'a' read_only: true}}");
+  const RequestScope write{.region = kOwn, .when_read_only = WhenReadOnly::kRefuse};
+  const RequestScope resolve{.region = kOwn, .when_read_only = WhenReadOnly::kSkip};
+  EXPECT_TRUE(Check({.region = kOwn}, "reader").allowed());
+  EXPECT_TRUE(absl::IsPermissionDenied(Check(write, "reader").refusal));
+  EXPECT_TRUE(Check(resolve, "reader").empty);
+  EXPECT_TRUE(Check(write).allowed() && Check(resolve).allowed());
+  Use("table {mode: LOG}");
+  EXPECT_TRUE(Check(write, "reader").allowed() && Check(resolve, "reader").allowed());
+}
+
 TEST_F(TenantGateTest, AQuotaLeavesRoomToDelete) {
   Use("restrictions {over_quota: 'app'}");
   EXPECT_TRUE(absl::IsResourceExhausted(Check({.region = kOwn, .adds = true}).refusal));
@@ -93,7 +105,7 @@ TEST_F(TenantGateTest, EveryChangeRaisesTheStamp) {
 
 TEST_F(TenantGateTest, AKeptGateHoldsNothingOfOtherTenants) {
   Use("table {grants {name: 'other' prefixes: 'b'}}");
-  const http::Request app{.common_name = "app"}, other{.common_name = "other"};
+  const http::Request app{.certificate_name = "app"}, other{.certificate_name = "other"};
   TenantGate gate(&deps_, authorizer_.Identify(app));
   const std::weak_ptr rights = authorizer_.Identify(other).rights;
   const std::weak_ptr limits = table_.Get();

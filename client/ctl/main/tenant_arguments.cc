@@ -74,8 +74,7 @@ void RequireYes(CLI::App* verb) {
 
 void AddAccess(CLI::App& app, Common* common, absl::Status* result) {
   CLI::App* group = app.add_subcommand("access", "Show and set the rights and limits of clients");
-  const TenantVerbs<AccessCommand> v{group, "Common name of the client's certificates", common,
-                                     result};
+  const TenantVerbs<AccessCommand> v{group, "Name in the client's certificates", common, result};
   v.Add("status", "Show the mode, and each grant with its use and refusals", ShowAccess);
   v.Named(v.Add("show", "Show one grant", ShowGrant));
   v.AddChange("mode", "Turn access control on or off", SetAccessMode)
@@ -91,6 +90,7 @@ void AddAccess(CLI::App& app, Common* common, absl::Status* result) {
   AddRepeatable(grant, "--keyspace", &v.c->keyspaces, "Name of a keyspace");
   grant->add_flag("--open-scans", v.c->open_scans,
                   "Scans past the granted keys find nothing, instead of failing");
+  grant->add_flag("--read-only", v.c->read_only, "Allow only reads and watches of these keys");
   AddLimitOptions(grant, v.c.get());
   AddLimitOptions(v.Named(v.AddChange("limit", "Change only a tenant's limits", SetGrantLimits)),
                   v.c.get());

@@ -117,6 +117,13 @@ std::string_view ObjectionToData(const Rights& rights, const Needs& needs, const
   return "";
 }
 
+// A lease counts, because its end deletes keys.
+bool ChangesSomething(const Needs& needs) {
+  return !needs.writes.empty() || needs.new_lease || !needs.leases.empty() ||
+         !needs.safe_points.empty() || needs.changes_groups ||
+         (!needs.regions.empty() && !needs.only_shows);
+}
+
 }  // namespace
 
 std::vector<std::string> EtcdPrefixesOf(const protocol::Grant& grant) {
@@ -132,6 +139,7 @@ std::string_view Objection(const Rights* rights, const Needs& needs, const Facts
     const Rights none{protocol::Grant()};
     return Objection(&none, needs, facts);
   }
+  if (rights->grant().read_only() && ChangesSomething(needs)) return "the grant is read-only";
   const std::string_view objection = ObjectionToKeys(*rights, needs, facts);
   return objection.empty() ? ObjectionToData(*rights, needs, facts) : objection;
 }

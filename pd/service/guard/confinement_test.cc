@@ -70,6 +70,24 @@ TEST_F(ConfinementTest, ARangeMustEndInsideThePrefix) {
   }
 }
 
+TEST_F(ConfinementTest, AReadOnlyGrantChangesNothing) {
+  protocol::Grant grant = tenant_.grant();
+  grant.set_read_only(true);
+  const protocol::Rights reader(grant);
+  const meta::KeyRange key = meta::KeyRange::Single("a/x");
+  for (const Needs& needs :
+       {Needs{.reads = {key}}, Needs{.groups = {1}}, Needs{.regions = {1}, .only_shows = true}}) {
+    EXPECT_EQ(Objection(&reader, needs, facts_), "");
+  }
+  for (const Needs& needs :
+       {Needs{.writes = {key}}, Needs{.leases = {1}}, Needs{.safe_points = {1}},
+        Needs{.groups = {1}, .changes_groups = true}, Needs{.regions = {1}},
+        Needs{.new_lease = true}}) {
+    EXPECT_EQ(Objection(&tenant_, needs, facts_), "");
+    EXPECT_EQ(Objection(&reader, needs, facts_), "the grant is read-only");
+  }
+}
+
 TEST_F(ConfinementTest, NoPrefixCoversReservedKeys) {
   Expect("/etcdserverpb.KV/Range",
          {{"t", "key: '/px'"}, {"", "key: '/pd/1/config'"}, {"", "key: '/p' range_end: '/q'"}});
