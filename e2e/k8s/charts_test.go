@@ -113,6 +113,19 @@ func TestChartsRender(t *testing.T) {
 	}
 }
 
+func TestChartsGivePrometheusTheLeastRightsThatWork(t *testing.T) {
+	for cluster, secret := range map[string]string{
+		`{"tls": {}, "access": {"mode": "Enforce"}}`: "release-monitor",
+		`{"tls": {}}`: "release-client",
+		`{"tls": {"secretName": "keys"}, "access": {"mode": "Enforce"}}`:                                    "keys",
+		`{"tls": {}, "access": {"mode": "Log"}, "pd": {"config": "security.cert-allowed-cn = ['client']"}}`: "release-client",
+	} {
+		out := helm(t, "template", "release", charts+"tikv-cluster", "--kube-version=1.34.0", "--show-only=templates/podmonitor.yaml",
+			"--set=metrics.podMonitor.enabled=true", "--set-json=cluster="+cluster)
+		require.Contains(t, out, "keySecret: {name: "+secret+",", cluster)
+	}
+}
+
 func TestChartsTestWithTheStoresAPIVersion(t *testing.T) {
 	for config, api := range map[string]string{
 		`# storage.api-version = 2`:                     "v1",

@@ -112,7 +112,8 @@ func (k *kubernetes) otherClientsKeepWorking() {
 	k.sh(edit(`{"access": {"roles": {"client-app": "Monitor"}}}`))
 	k.awaitField("tikvcluster/basic", ".status.access.roles.client-app", "Monitor")
 	k.ctlAs("basic-client-app").denied("access revoke by-hand")
-	for _, secret := range []string{"basic-client", "basic-client-app"} {
+	k.ctlAs("basic-monitor").denied("txn get team/hand/a")
+	for _, secret := range []string{"basic-client", "basic-client-app", "basic-monitor"} {
 		scraper := http.Client{Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: k.tlsFromSecret(secret), DisableKeepAlives: true}}
 		for _, address := range []string{securePDAddress, "basic-tikv-0.default.svc:20180"} {
 			reply, err := scraper.Get("https://" + address + "/metrics")

@@ -11,6 +11,7 @@ struct TenantSpec {
   std::string prefix, raw_prefix, etcd_prefix;  // Percent-encoded.
   std::string keyspace;
   bool open_scans = false;
+  bool read_only = false;
   int64_t rate = 0;           // Request units a second; 0: no limit.
   std::string storage_quota;  // "10Gi"; empty: no limit.
   std::string deletion_policy = "Retain";
@@ -23,6 +24,7 @@ struct TenantSpec {
     f("etcdPrefix", etcd_prefix);
     f("keyspace", keyspace);
     f("openScans", open_scans);
+    f("readOnly", read_only);
     f("rate", rate);
     f("storageQuota", storage_quota);
     f("deletionPolicy", deletion_policy);

@@ -238,7 +238,7 @@ TEST_F(SharedCluster, TenantsOutliveTheOperatorAtAnyWrite) {
     EXPECT_EQ(Reason(name), "gone") << write;
     EXPECT_TRUE(pd_.keyspaces[name].deleted) << write;
   }
-  EXPECT_EQ(pd_.access.grants.size(), 1u);
+  EXPECT_EQ(pd_.access.grants.size(), 2u) << "only client and monitor are left";
 }
 
 TEST_F(SharedCluster, ADeletionWaitsOnlyForAClusterThatWillReturn) {
@@ -262,6 +262,9 @@ TEST_F(SharedCluster, RolesFollowTheSpecAndSpareOtherGrants) {
   Start(R"({"tls": {"clients": ["a", "b", "c", "d"]}, "tidb": {"image": "tidb:1", "replicas": 0},
             "access": {"roles": {"client-a": "Monitor", "other": "Admin"}}})");
   EXPECT_EQ(Role("tidb"), "admin");
+  EXPECT_EQ(Role("client"), "admin");
+  EXPECT_EQ(Role("monitor"), "monitor");
+  EXPECT_NE(world_.Get(api::kSecrets, "basic-monitor"), nullptr);
   EXPECT_EQ(Role("client-a"), "monitor");
   EXPECT_EQ(Role("client-d"), "admin");
   pd_.access.grants["client-b"].grant = {.prefixes = {"t/"}};

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,6 +19,7 @@ struct Grant {
   std::vector<std::string> prefixes, raw_prefixes, etcd_prefixes;
   std::vector<std::string> keyspaces;  // "#7" for one whose name PD has lost.
   bool open_scans = false;
+  std::optional<bool> read_only;  // True or unset: a PD of 0.2.0 refuses the key.
   uint64_t rate = 0, quota_bytes = 0;
 
   template <class F>
@@ -28,6 +30,7 @@ struct Grant {
     f("etcd_prefixes", etcd_prefixes);
     f("keyspaces", keyspaces);
     f("open_scans", open_scans);
+    f("read_only", read_only);
     f("rate", rate);
     f("quota_bytes", quota_bytes);
   }

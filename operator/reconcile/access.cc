@@ -24,13 +24,14 @@ bool HasRole(const pdapi::GrantState* actual, const std::string& role) {
                            : actual->grant.role == absl::AsciiStrToLower(role);
 }
 
-// Issued certificates stay the administrators that they are without access control.  All of it
-// comes from the user's spec: the accepted one may still have a client whose lower role is gone.
+// Issued certificates, except for the monitor's, stay the administrators that they are without
+// access control.  All of it comes from the user's spec: the accepted one may still have a client
+// whose lower role is gone.
 api::Roles WantedRoles(const Pass& pass) {
   const api::TikvCluster& wanted = pass.seen.cluster;
   api::Roles roles = wanted.spec.access.roles;
   for (const std::string& name : spec::ClientCommonNames(wanted))
-    roles.emplace(name, api::kAdminRole);
+    roles.emplace(name, name == spec::kMonitorCommonName ? api::kMonitorRole : api::kAdminRole);
   if (wanted.spec.tidb && spec::OperatorIssuesCertificates(wanted))
     roles.emplace(spec::kTidbCommonName, api::kAdminRole);
   const bool tidb_runs = std::ranges::any_of(pass.seen.pods, [](const api::Pod& pod) {

@@ -80,6 +80,7 @@ std::string TenantSecretName(const api::TikvTenant& tenant) {
 std::vector<std::string> ClientCommonNames(const api::TikvCluster& cluster) {
   if (!OperatorIssuesCertificates(cluster)) return {};
   std::vector<std::string> names = {"client"};
+  if (!cluster.spec.access.mode.empty()) names.push_back(kMonitorCommonName);
   for (const std::string& name : cluster.spec.tls->clients) names.push_back("client-" + name);
   return names;
 }
@@ -121,6 +122,7 @@ pdapi::Grant GrantOf(const api::TenantSpec& tenant) {
                      .open_scans = tenant.open_scans,
                      .rate = static_cast<uint64_t>(tenant.rate),
                      .quota_bytes = QuotaBytes(tenant.storage_quota).value_or(0)};
+  if (tenant.read_only) grant.read_only = true;
   if (!tenant.keyspace.empty()) grant.keyspaces.push_back(tenant.keyspace);
   return grant;
 }

@@ -20,6 +20,9 @@ constexpr char kTenantNamePrefix[] = "tikvtenant.";
 std::string TenantCommonName(const api::TikvCluster& cluster, const api::TikvTenant& tenant);
 std::string TenantSecretName(const api::TikvTenant& tenant);  // basic-tenant-shop
 
+// Of the certificate for Prometheus, which a cluster with spec.access.mode has.
+constexpr char kMonitorCommonName[] = "monitor";
+
 // Those of the client certificates that the operator issues.  Each is in the secret
 // <cluster>-<common name>.
 std::vector<std::string> ClientCommonNames(const api::TikvCluster& cluster);

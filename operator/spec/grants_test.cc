@@ -12,6 +12,11 @@ TEST(Grants, SpellPrefixesAsPdDoes) {
   EXPECT_EQ(grant.quota_bytes, uint64_t{3} << 29);
 }
 
+TEST(Grants, NameReadOnlyOnlyIfSet) {
+  EXPECT_EQ(api::ToJson(GrantOf({.prefix = "a", .read_only = true}))["read_only"], true);
+  EXPECT_FALSE(api::ToJson(GrantOf({.prefix = "a"})).contains("read_only"));
+}
+
 TEST(Grants, PurgeExactlyTheirPrefixes) {
   EXPECT_THAT(PurgeArgs(GrantOf({.raw_prefix = "$(A),%FD", .etcd_prefix = "e"})),
               testing::ElementsAre("access", "purge", "--yes", "--raw-prefix=%24%28A%29%2C%FD",

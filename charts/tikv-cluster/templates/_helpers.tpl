@@ -47,6 +47,16 @@
 {{- end }}
 {{- end }}
 
+{{/* The secret for Prometheus.  The operator issues one with the role Monitor if it manages access control.  A list of allowed names may lack its name. */}}
+{{- define "tikv-cluster.monitorSecret" -}}
+{{- $cluster := .Values.cluster }}
+{{- if and (kindIs "map" $cluster.tls) (not ($cluster.tls).secretName) ($cluster.access).mode (not (contains "cert-allowed-" (toJson $cluster))) }}
+{{- printf "%s-monitor" (include "tikv-cluster.name" .) }}
+{{- else }}
+{{- include "tikv-cluster.clientSecret" . }}
+{{- end }}
+{{- end }}
+
 {{/* Not empty if `helm uninstall` leaves the cluster running. */}}
 {{- define "tikv-cluster.kept" -}}
 {{- if ne (.Values.cluster.deletionPolicy | default "") "Delete" }}true{{ end }}

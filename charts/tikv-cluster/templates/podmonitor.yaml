@@ -15,7 +15,7 @@ spec:
     {{- range $component, $port := dict "pd" "client" "tikv" "status" }}
     - port: {{ $port }}
       interval: {{ $.Values.metrics.podMonitor.interval }}
-      {{- with include "tikv-cluster.clientSecret" $ }}
+      {{- with include "tikv-cluster.monitorSecret" $ }}
       scheme: https
       tlsConfig:
         serverName: {{ $name }}-pd.{{ $.Release.Namespace }}.svc

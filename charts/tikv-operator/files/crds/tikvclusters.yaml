@@ -315,7 +315,7 @@ spec:
                   properties:
                     mode: {type: string, enum: [Disabled, Log, Enforce], description: 'Log only records what Enforce would refuse. It changes without a restart.'}
                     roles:
-                      description: 'Roles by common name. The issued certificates client, client-<name> and tidb default to Admin.'
+                      description: 'Roles by common name. The issued certificates client, client-<name> and tidb default to Admin, and monitor to Monitor.'
                       type: object
                       maxProperties: 256
                       additionalProperties: {type: string, enum: [Admin, Monitor, None]}

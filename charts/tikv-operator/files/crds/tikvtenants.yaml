@@ -52,6 +52,8 @@ spec:
                   message: set either a keyspace or a key prefix
                 - rule: "!has(self.keyspace) || self.keyspace != 'DEFAULT' || self.deletionPolicy != 'Delete'"
                   message: the keyspace DEFAULT cannot be deleted
+                - rule: "!self.readOnly || (!has(self.storageQuota) && self.deletionPolicy != 'Delete')"
+                  message: a read-only tenant has no storageQuota, and its deletionPolicy must be Retain
                 - rule: >-
                     self.cluster == oldSelf.cluster &&
                     has(self.keyspace) == has(oldSelf.keyspace) && (!has(self.keyspace) || self.keyspace == oldSelf.keyspace) &&
@@ -66,6 +68,7 @@ spec:
                 etcdPrefix: {type: string, pattern: '^([^%]|%[0-9a-fA-F]{2})+$', maxLength: 768, description: "Prefix of its keys in PD's etcd API, written like prefix."}
                 keyspace: {type: string, pattern: '^[-_a-zA-Z0-9]+$', maxLength: 256, description: 'Name of its keyspace, which is created if it is missing. Needs API V2.'}
                 openScans: {type: boolean, default: false, description: 'A scan that runs past its keys finds nothing there, instead of failing.'}
+                readOnly: {type: boolean, default: false, description: 'It may only read and watch its keys. Needs version 0.3.0.'}
                 rate: {type: integer, format: int64, minimum: 1, maximum: 1000000000, description: 'Request units a second, on all stores together. No limit if unset.'}
                 storageQuota: {type: string, pattern: '^[1-9][0-9]{0,5}(\.[0-9]{1,3})?[MGT]i?$', description: 'Size of one replica of its data above which writes are refused, such as 10Gi. No limit if unset.'}
                 deletionPolicy: {type: string, enum: [Retain, Delete], default: Retain, description: Whether deleting the tenant also deletes the data that no other grant has.}
