@@ -43,17 +43,22 @@ func helmLifeCycle(t *testing.T, major int) {
 	k.stores(1)
 	k.withClient(pdAddress, putMarker)
 
-	k.leavesClusterAlone("freeing the released chart from a refused uninstall", func() {
-		k.sh("! helm uninstall basic")
-		k.sh("helm rollback basic 1")
-	})
+	if released == legacyVersion {
+		k.leavesClusterAlone("freeing the released chart from a refused uninstall", func() {
+			k.sh("! helm uninstall basic")
+			k.sh("helm rollback basic 1")
+		})
+	}
 	k.leavesClusterAlone("a failed upgrade of the operator, then a good one", func() {
 		k.failsWith("has been rolled back", upgradeOperator+"--atomic --timeout=30s --set image.tag="+nextPatch)
 		k.sh(upgradeOperator + "; helm test" + operatorRelease)
 	})
-	// The released CRD lacks backup.only.
+	// The CRDs of 0.1.0 lack backup.only, and those of 0.2.0 a tenant's readOnly.
 	k.sh(upgradeCluster + "--set cluster.backup.only=raw,cluster.version=" + released)
 	k.leavesClusterAlone("rolling the operator back and forward", func() { k.rollOperatorBack(old) })
+	if released == legacyVersion {
+		return
+	}
 
 	k.sh(upgradeCluster + "--set cluster.version=,cluster.pd.config='hold-cluster-format = true'")
 	k.awaitVersion(version)

@@ -27,10 +27,10 @@ func helmInOtherTools(t *testing.T, major int, apply string) {
 
 // installOverKeptCRDs expects an install to upgrade the CRDs that an uninstalled release has left.
 func (k *kubernetes) installOverKeptCRDs() {
-	for _, sources := range []string{k.checkOut(*releasedCommit), "."} {
+	for _, sources := range []string{k.checkOutRelease(), "."} {
 		k.sh("helm install" + operatorRelease + sources + "/charts/tikv-operator --set replicas=0; helm uninstall" + operatorRelease)
 	}
-	require.Contains(k, k.sh("kubectl get crd/tikvclusters.tikv.org -o jsonpath='{.spec}'"), "clusterFormat")
+	require.Contains(k, k.sh("kubectl get crd/tikvtenants.tikv.org -o jsonpath='{.spec}'"), "readOnly")
 }
 
 // installFromFirstRelease rolls back to a chart that lacks whole CRDs, and the fields encryption, backup and gc.
@@ -83,7 +83,7 @@ helm dependency build $PARENT`)
 func (k *kubernetes) applyRendered(apply string) {
 	const render = "helm template --kube-version=1.30.0 --skip-tests"
 	k.Setenv("OUT", k.TempDir())
-	k.sh(render + operatorRelease + k.checkOut(*releasedCommit) + "/charts/tikv-operator --set replicas=0 >$OUT/old.yaml")
+	k.sh(render + operatorRelease + k.checkOutRelease() + "/charts/tikv-operator --set replicas=0 >$OUT/old.yaml")
 	k.sh(render + operatorRelease + "charts/tikv-operator --set replicas=1 >$OUT/operator.yaml")
 	k.sh(render + " basic charts/tikv-cluster --set cluster.backup.only=raw >$OUT/cluster.yaml" + smallClusterValues)
 	k.sh(apply + " -f $OUT/old.yaml; " + apply + " -f $OUT/operator.yaml; kubectl wait crds --all --for=condition=Established")

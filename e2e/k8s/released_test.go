@@ -1,8 +1,10 @@
 package k8s
 
 import (
+	"encoding/json"
 	"flag"
 	"maps"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -15,8 +17,11 @@ import (
 
 var (
 	releasedBin    = flag.String("released-bin", "", "folder with a release's programs, tikv-operator among them")
-	releasedCommit = flag.String("released-commit", "f95588e7", "the commit of -released-bin; d3736cc is the first release")
+	releasedCommit = flag.String("released-commit", "", "the commit of -released-bin, if that is an earlier release than the last")
 )
+
+// legacyVersion is too old for its servers to be upgraded to this tree's in one step.
+const legacyVersion = "0.1.0"
 
 // TestFromRelease upgrades a release's operator, which must restart nothing and go on serving that release's
 // manifest, and then its servers.
@@ -53,10 +58,12 @@ func TestFromRelease(t *testing.T) {
 	k.expectField("tikvcluster/basic", ".status.version", released)
 	k.expectServers(released)
 
-	k.sh(edit(`{"version": "` + version + `"}`))
-	k.sh("kubectl wait tikvcluster/basic --for=jsonpath='{.status.version}'=" + version + " --timeout=10m")
-	k.stores(4)
-	k.expectServers(version)
+	if released != legacyVersion {
+		k.sh(edit(`{"version": "` + version + `"}`))
+		k.sh("kubectl wait tikvcluster/basic --for=jsonpath='{.status.version}'=" + version + " --timeout=10m")
+		k.stores(4)
+		k.expectServers(version)
+	}
 	load.stop(t)
 	watched()
 	k.withClient(pdAddress, getMarker)
@@ -71,7 +78,7 @@ func startWithRelease(t *testing.T, changes ...func(*testbed.Options)) (k *kuber
 	bin, err := filepath.Abs(*releasedBin)
 	require.NoError(t, err)
 	k = startKubernetes(t, 20*time.Minute, changes...)
-	sources = k.checkOut(*releasedCommit)
+	sources = k.checkOutRelease()
 	k.sh(sources + "/deploy/images --bin " + bin + " --out " + sources + " pd-server tikv-server tikv-operator")
 	released = strings.TrimSpace(k.sh("sed -n 's/^appVersion: //p' " + sources + "/charts/tikv-operator/Chart.yaml"))
 	require.NotEqual(t, version, released, "the release's images would replace this tree's")
@@ -79,6 +86,19 @@ func startWithRelease(t *testing.T, changes ...func(*testbed.Options)) (k *kuber
 	k.check(err)
 	k.check(k.Load(k.ctx, archives...))
 	return k, sources, released
+}
+
+// checkOutRelease is checkOut for -released-commit, or else for the last release.
+func (k *kubernetes) checkOutRelease() string {
+	k.Helper()
+	if *releasedCommit != "" {
+		return k.checkOut(*releasedCommit)
+	}
+	text, err := os.ReadFile("../released/releases.json")
+	k.check(err)
+	var releases []struct{ Commit string }
+	k.check(json.Unmarshal(text, &releases))
+	return k.checkOut(releases[len(releases)-1].Commit)
 }
 
 // checkOut returns a temporary folder with the files of a commit.

@@ -25,10 +25,10 @@ const (
 )
 
 // TestHoldAndGoBack upgrades a whole cluster under load with the format held, takes it back, upgrades
-// it again and releases the hold.  Servers of the last release must then exit with the reason.
+// it again and releases the hold.  The old servers must then exit with the reason.
 func TestHoldAndGoBack(t *testing.T) {
-	older, newer := lastRelease(t), absolute(t, *bin)
-	u := startUpgrade(t, older, lastFormat(t))
+	older, newer := oldRelease(t), absolute(t, *bin)
+	u := startUpgrade(t, older, oldFormat(t))
 	c := u.c
 	roll := func(bin string, groups ...[]*cluster.Process) {
 		for _, p := range slices.Concat(groups...) {
@@ -38,8 +38,12 @@ func TestHoldAndGoBack(t *testing.T) {
 			}
 		}
 	}
-	held := fmt.Sprintf("Cluster format: %d\n", lastFormat(t))
-	require.Contains(t, runCtl(t, c, "format", "hold"), "upgrade all PD members")
+	held := fmt.Sprintf("Cluster format: %d\n", oldFormat(t))
+	refusalOfPD := tooOld
+	if oldFormat(t) == legacyFormat {
+		require.Contains(t, runCtl(t, c, "format", "hold"), "upgrade all PD members")
+		refusalOfPD = "removed from the cluster"
+	}
 	roll(newer, c.PDs)
 	require.Contains(t, runCtl(t, c, "format", "hold"), c.Stores[2].Addrs[0])
 	roll(newer, c.Stores)
@@ -54,7 +58,7 @@ func TestHoldAndGoBack(t *testing.T) {
 	u.must(absent.Stop(time.Minute))
 	require.Contains(t, runCtl(t, c, "format", "release"), "released")
 	u.must(awaitFormat(u.ctx, c, currentFormat(t)))
-	requireRefused(t, absent, older, "removed from the cluster")
+	requireRefused(t, absent, older, refusalOfPD)
 	require.Contains(t, logsOf(t, c.PDs[1])+logsOf(t, c.PDs[2]), tooOld)
 	absent.UseBinaries(newer)
 	u.must(c.StartStopped(u.ctx))
@@ -72,28 +76,46 @@ func TestHoldAndGoBack(t *testing.T) {
 // TestHoldBySetting upgrades the store first, so that only PD's own configuration can hold the format.
 // The hold must also outlast the loss of PD.
 func TestHoldBySetting(t *testing.T) {
-	older, newer := lastRelease(t), absolute(t, *bin)
-	ctx, c := startSmall(t, older, holdSetting)
+	older, newer := oldRelease(t), absolute(t, *bin)
+	const noSetting = "# no hold yet\n" // With one, the old cluster would start below its newest format.
+	ctx, c := startSmall(t, older, noSetting)
 	pd := c.PDs[0]
+	require.NoError(t, pd.EditConfig(noSetting, holdSetting))
 	for _, p := range []*cluster.Process{c.Stores[0], pd} {
 		require.NoError(t, p.Stop(time.Minute))
 		p.UseBinaries(newer)
 		require.NoError(t, c.StartStopped(ctx))
 	}
-	require.NoError(t, awaitFormat(ctx, c, lastFormat(t)))
+	require.NoError(t, awaitFormat(ctx, c, oldFormat(t)))
 	require.Contains(t, runCtl(t, c, "format", "release"), "remove the key")
 
 	require.NoError(t, pd.EditConfig(holdSetting, ""))
 	rebuildPD(ctx, t, c)
-	require.NoError(t, awaitFormat(ctx, c, lastFormat(t)))
+	require.NoError(t, awaitFormat(ctx, c, oldFormat(t)))
 	require.Contains(t, runCtl(t, c, "format", "release"), "released")
 	require.NoError(t, awaitFormat(ctx, c, currentFormat(t)))
 	require.NoError(t, pd.Stop(time.Minute))
 	requireRefused(t, pd, older, tooOld)
 }
 
+// TestHoldFromTheStart takes a new cluster back to the last release.
+func TestHoldFromTheStart(t *testing.T) {
+	older := oldRelease(t)
+	ctx, c := startSmall(t, absolute(t, *bin), holdSetting)
+	require.NoError(t, awaitFormat(ctx, c, currentFormat(t)-1))
+	require.Contains(t, runCtl(t, c, "txn", "put", "key", "kept"), "ok")
+	require.Contains(t, runCtl(t, c, "access", "grant", "writer", "--prefix", "a/"), "Set the grant")
+	for _, p := range []*cluster.Process{c.Stores[0], c.PDs[0]} {
+		require.NoError(t, p.Stop(time.Minute))
+		p.UseBinaries(older)
+		require.NoError(t, c.StartStopped(ctx))
+	}
+	require.Contains(t, runCtl(t, c, "txn", "get", "key"), "kept")
+	require.Contains(t, runCtl(t, c, "access", "limit", "writer", "--rate", "5"), "Set the grant")
+}
+
 func TestOldServersCannotJoin(t *testing.T) {
-	older := lastRelease(t)
+	older := oldRelease(t)
 	_, c := startSmall(t, absolute(t, *bin), "")
 	address := c.PDAddrs()
 	c.Opts.Bin = older

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -37,13 +38,17 @@ func TestVersionFollowsFormats(t *testing.T) {
 	}
 }
 
-func readLastRelease(t *testing.T) release {
-	var releases []release
+func readReleases(t *testing.T) (releases []release) {
 	require.NoError(t, json.Unmarshal(readSource(t, "e2e/released/releases.json"), &releases))
 	require.NotEmpty(t, releases)
 	for _, r := range releases {
 		require.Regexp(t, "^[0-9a-f]{40}$", r.Commit)
 	}
+	return releases
+}
+
+func readLastRelease(t *testing.T) release {
+	releases := readReleases(t)
 	return releases[len(releases)-1]
 }
 
@@ -59,7 +64,19 @@ func describeTree(t *testing.T) release {
 	return tree
 }
 
-func lastFormat(t *testing.T) int { return readLastRelease(t).Format }
+// legacyFormat is that of release 0.1.0, whose servers know of no cluster format.
+const legacyFormat = 7
+
+// oldFormat is that of the programs in -old-bin.
+func oldFormat(t *testing.T) int {
+	if *oldCommit == "" {
+		return readLastRelease(t).Format
+	}
+	releases := readReleases(t)
+	at := slices.IndexFunc(releases, func(r release) bool { return strings.HasPrefix(r.Commit, *oldCommit) })
+	require.NotEqual(t, -1, at, "releases.json has no commit %s", *oldCommit)
+	return releases[at].Format
+}
 
 func currentFormat(t *testing.T) int {
 	return readConstant(t, "lib/base/cluster_format.h", "kCurrentFormat")

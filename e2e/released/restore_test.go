@@ -72,11 +72,12 @@ func TestFirstReleaseRestore(t *testing.T) {
 	require.Contains(t, ctl(target, "backup", "create"), "is complete")
 }
 
-// TestRollingUpgradeKeepsBackups follows one location through an upgrade, with both tikv-ctls.
+// TestRollingUpgradeKeepsBackups follows one location through an upgrade, with both tikv-ctls.  A new
+// backup format may start the chain anew, but it must then go on, and all backups must restore.
 func TestRollingUpgradeKeepsBackups(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	older, newer, url := lastRelease(t), absolute(t, *bin), t.TempDir()
+	older, newer, url := oldRelease(t), absolute(t, *bin), t.TempDir()
 	start := func(programs string) *cluster.Cluster {
 		c, err := cluster.Start(ctx, cluster.Options{Bin: programs, Dir: scratch(t), PDs: 1, Stores: 1,
 			StoreConfig: fmt.Sprintf("backup.allowed-locations = [%q]\n", url)})
@@ -96,15 +97,24 @@ func TestRollingUpgradeKeepsBackups(t *testing.T) {
 	}
 	backUp(older, "first")
 	backUp(older, "old")
-	require.Contains(t, backUp(newer, "anew"), "made by 0.1.0")
+	made, step := backUp(newer, "new-tool"), "complete"
+	if oldFormat(t) == legacyFormat {
+		require.Contains(t, made, "made by 0.1.0")
+		step = "complete: incremental"
+	}
+	require.Contains(t, backUp(newer, "again"), "complete: incremental")
 	for _, p := range append(source.PDs, source.Stores...) {
 		require.NoError(t, p.Stop(time.Minute))
 		p.UseBinaries(newer)
 		require.NoError(t, source.StartStopped(ctx))
-		require.Contains(t, backUp(newer, p.Name), "complete: incremental")
+		require.Contains(t, backUp(newer, p.Name), step)
 	}
+	require.NoError(t, awaitFormat(ctx, source, currentFormat(t)))
+	backUp(newer, "raised")
+	require.Contains(t, backUp(newer, "latest"), "complete: incremental")
 	for _, c := range []struct{ tool, servers, name string }{
-		{newer, newer, "old"}, {older, newer, "old"}, {newer, older, source.Stores[0].Name},
+		{newer, newer, "old"}, {older, newer, "old"}, {newer, newer, "new-tool"}, {newer, newer, "latest"},
+		{newer, older, source.Stores[0].Name},
 	} {
 		target := start(c.servers)
 		ctl(c.tool, target, "restore", url, "--name", c.name)

@@ -21,11 +21,12 @@ import (
 )
 
 var (
-	oldBin   = flag.String("old-bin", "", "folder of the programs of the last release in releases.json")
-	firstBin = flag.String("first-bin", "", "folder of the programs of the first release in releases.json")
+	oldBin    = flag.String("old-bin", "", "folder of the programs of the last release in releases.json")
+	oldCommit = flag.String("old-commit", "", "the commit of -old-bin, if that is an earlier release than the last")
+	firstBin  = flag.String("first-bin", "", "folder of the programs of the first release in releases.json")
 )
 
-func lastRelease(t *testing.T) string {
+func oldRelease(t *testing.T) string {
 	if *oldBin == "" {
 		t.Skip("NOT TESTED: needs -old-bin=FOLDER with the programs of the last release")
 	}
@@ -47,7 +48,7 @@ raftstore.pd-heartbeat-tick-interval = "1s"
 `
 
 func TestRollingUpgrade(t *testing.T) {
-	rollingUpgrade(startUpgrade(t, lastRelease(t), lastFormat(t)))
+	rollingUpgrade(startUpgrade(t, oldRelease(t), oldFormat(t)))
 }
 
 // Regions hibernate and merge only once all stores are new.

@@ -41,7 +41,7 @@ var (
 	clang   = []string{"clang", "libclang-rt-dev", "python3"}
 	words   = strings.Fields
 
-	tenantPaths = words("lib/access/ server/tenants/ server/service/ protocol/grants pd/")
+	tenantPaths = words("lib/access/ lib/tls/ server/tenants/ server/service/ protocol/grants pd/")
 )
 
 func serversAnd(targets string) []string { return slices.Concat(servers, words(targets)) }
@@ -262,6 +262,11 @@ var processGroups = []Group{{
 	Targets: servers, Prepare: []string{"e2e/setup/release last"},
 	Suites: []Suite{{Name: "upgrade", Packages: "released", Run: upgrades,
 		Args: bin + `-old-bin="$(../setup/release last)"`}},
+}, {
+	Name: "upgrade-0.1", About: "upgrading from the last 0.1.0, whose servers know of no cluster format", Minutes: 4, ColdMinutes: 11,
+	Targets: servers, Prepare: []string{"e2e/setup/release f95588e"},
+	Suites: []Suite{{Name: "upgrade", Packages: "released", Run: upgrades, Skip: "TestHoldFromTheStart",
+		Args: bin + `-old-bin="$(../setup/release f95588e)" -old-commit=f95588e`}},
 }, {
 	Name: "upgrade-first", About: "upgrading from the first release", Minutes: 2, ColdMinutes: 8,
 	Targets: servers, Prepare: []string{"e2e/setup/release first"},

@@ -61,6 +61,7 @@ var kubernetesGroups = []Group{
 	withTool("kube-router", kubernetes("k8s-production", "the production example and its network policy", 5, "Production",
 		"charts/tikv-cluster/ docs/deploy/production.md docs/deploy/network-policy.md")),
 	fromRelease(kubernetes("k8s-upgrade", "upgrading from the last release", 7, "FromRelease", "operator/api/ operator/spec/ charts/")),
+	fromLegacyRelease(kubernetes("k8s-upgrade-0.1", "upgrading the operator and the charts of the last 0.1.0", 8, "FromRelease Helm3", "")),
 }
 
 // kubernetes is a group of tests of e2e/k8s, each on a test bed of its own.
@@ -79,6 +80,14 @@ func fromRelease(g Group) Group {
 	g.Prepare = slices.Concat(g.Prepare, []string{"e2e/setup/release last"})
 	for i := range g.Suites {
 		g.Suites[i].Args = `-released-bin="$(../setup/release last)"`
+	}
+	return g
+}
+
+func fromLegacyRelease(g Group) Group {
+	g.Prepare = slices.Concat(g.Prepare, []string{"e2e/setup/release f95588e"})
+	for i := range g.Suites {
+		g.Suites[i].Args = `-released-bin="$(../setup/release f95588e)" -released-commit=f95588e`
 	}
 	return g
 }

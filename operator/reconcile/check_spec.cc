@@ -1,6 +1,5 @@
 #include <set>
 
-#include "lib/base/cluster_format.h"
 #include "lib/base/status.h"
 #include "lib/base/version.h"
 #include "operator/api/quantity.h"
@@ -8,6 +7,7 @@
 #include "operator/spec/backup_storage.h"
 #include "operator/spec/grants.h"
 #include "operator/spec/objects.h"
+#include "operator/spec/releases.h"
 #include "operator/spec/rules.h"
 #include "operator/spec/settings.h"
 
@@ -183,18 +183,21 @@ int64_t ClusterFormatOf(const Pass& pass) {
   return reported ? pass.seen.pd->cluster_format : pass.cluster.status.cluster_format;
 }
 
-// The way back to 0.1 depends on the cluster format, which may rise before status.version does.
+// The way back to the previous release depends on the cluster format, which may rise before
+// status.version does.
 absl::Status CheckVersion(const Pass& pass, const std::string& to) {
   const std::string& from = pass.cluster.status.version;
   const int64_t format = ClusterFormatOf(pass);
-  const bool back =
-      IsRelease(to, 0, 1) && (IsRelease(from, 0, 2) || IsRelease(pass.cluster.spec.version, 0, 2));
+  const auto target = tikv::Version::Parse(to);
+  const std::optional<int> understood = target.ok() ? spec::FormatOfRelease(*target) : std::nullopt;
+  const bool back = understood && (IsRelease(from, 0, target->minor + 1) ||
+                                   IsRelease(pass.cluster.spec.version, 0, target->minor + 1));
   if (!back || format == 0) return CheckUpgrade(from, to);
-  if (format <= tikv::kLegacyFormat) return CheckFormatStays(pass, to);
+  if (format <= *understood) return CheckFormatStays(pass, to);
   return tikv::InvalidArgument(
       "cannot downgrade to version {}: the cluster format has risen to {}, and that version "
       "understands at most format {}",
-      to, format, tikv::kLegacyFormat);
+      to, format, *understood);
 }
 
 absl::Status CheckSpec(const Pass& pass, const api::TikvCluster& cluster) {

@@ -286,6 +286,18 @@ TEST(Upgrade, GoesBackOnlyUntilTheFormatRises) {
               testing::HasSubstr("the cluster format has risen to 8"));
 }
 
+TEST(Upgrade, GoesBackOneReleaseIfThatUnderstandsTheFormat) {
+  for (const auto& [format, wanted, outcome] :
+       {std::tuple(8, "0.2.0", "0.2.0"), {9, "0.2.0", "0.3.0"}, {7, "0.1.0", "0.3.0"}}) {
+    World world(R"({"version": "0.3.0"})");
+    world.pd().cluster_format = format;
+    ASSERT_TRUE(world.Settle());
+    world.EditSpec(std::string(R"({"version": ")") + wanted + "\"}");
+    ASSERT_TRUE(world.Settle());
+    EXPECT_EQ(world.Look().cluster.status.version, outcome) << format;
+  }
+}
+
 TEST(Upgrade, GoingBackWhileTheLastStoreRestartsNeedsAHold) {
   World world(R"({"version": "0.2.0"})");
   world.pd().cluster_format = 7;

@@ -1,11 +1,13 @@
 #include <fmt/core.h>
 
 #include "lib/base/cluster_format.h"
+#include "lib/base/version.h"
 #include "operator/reconcile/drafts.h"
 #include "operator/reconcile/health.h"
 #include "operator/reconcile/steps.h"
 #include "operator/spec/backup_storage.h"
 #include "operator/spec/pods.h"
+#include "operator/spec/releases.h"
 #include "operator/spec/revision.h"
 
 namespace tikv_operator::reconcile {
@@ -171,8 +173,11 @@ void WatchRollout(Pass& pass) {
     if (rolled_back == pass.cluster.spec) failure.clear();
   }
   // The only store may have registered, and so raised the format, before it failed.
-  const bool locked_out =
-      !CheckVersion(pass, rolled_back.version).ok() && ClusterFormatOf(pass) > tikv::kLegacyFormat;
+  const auto old_version = tikv::Version::Parse(rolled_back.version);
+  const std::optional<int> understood =
+      old_version.ok() ? spec::FormatOfRelease(*old_version) : std::nullopt;
+  const bool locked_out = !CheckVersion(pass, rolled_back.version).ok() &&
+                          ClusterFormatOf(pass) > understood.value_or(tikv::kLegacyFormat);
   if (!failure.empty() && (rolled_back == pass.cluster.spec || locked_out)) {
     return pass.Block("ChangeFailed", failure + ". It cannot be rolled back: correct the spec");
   }

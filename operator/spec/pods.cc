@@ -10,6 +10,7 @@
 #include "operator/spec/backup_storage.h"
 #include "operator/spec/objects.h"
 #include "operator/spec/pod_template.h"
+#include "operator/spec/releases.h"
 
 namespace tikv_operator::spec {
 namespace {
@@ -284,7 +285,7 @@ bool ConflictsWithProbePort(const api::RawJson& pod_template, std::string_view c
 // waits for the cluster format to show that none is left.
 void ServeProbesWithoutTls(const PodInput& input, Program* program) {
   const auto tag = VersionOfImage(input.group.instance.image);
-  const bool supported = (tag.ok() && tag->major == 0 && tag->minor == 2) ||
+  const bool supported = (tag.ok() && FormatOfRelease(*tag) > tikv::kLegacyFormat) ||
                          input.cluster.status.cluster_format > tikv::kLegacyFormat;
   if (!input.cluster.spec.tls || !supported ||
       ConflictsWithProbePort(input.group.instance.pod, program->component))

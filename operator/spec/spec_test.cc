@@ -253,7 +253,9 @@ TEST(Tls, LeavesProbesInPlainHttpWhereTheServerAndTemplateAllow) {
         "httpGet");
   };
   EXPECT_TRUE(uses_http("tikv:0.2.0"));
-  EXPECT_FALSE(uses_http("tikv:0.3.1"));
+  EXPECT_TRUE(uses_http("tikv:0.3.1"));
+  EXPECT_FALSE(uses_http("tikv:0.1.0"));
+  EXPECT_FALSE(uses_http("tikv:1.3.1"));
   cluster.status.cluster_format = 8;
   EXPECT_TRUE(uses_http("tikv:latest"));
   EXPECT_FALSE(uses_http(

@@ -24,8 +24,7 @@ int FormatView::Next(const std::set<uint64_t>& failed_stores) const {
   int next = stores.UsableFormat(kCurrentFormat, failed_stores);
   for (const meta::Member& member : members) next = std::min(next, UnderstoodBy(member));
   if (!Held()) return std::max(format, next);
-  // Without a record, the stores have been using whatever they all understand of 0.1.0.
-  return format != 0 ? format : std::min(next, kLegacyFormat);
+  return format != 0 ? format : std::min(next, first_held_format);
 }
 
 std::vector<std::string> FormatView::Blockers() const {
@@ -68,7 +67,16 @@ absl::Status CheckStoreFormat(const StoreTable& stores, int cluster_format,
 
 void FormatTracker::Raise(const LockedState& state, int in_use) {
   if (format_ >= kCurrentFormat) return;
-  const int next = std::max(FormatView::Of(*state, leader_->host().meta->Members()).Next(), in_use);
+  RaiseTo(state, std::max(FormatView::Of(*state, leader_->host().meta->Members()).Next(), in_use));
+}
+
+void FormatTracker::RaiseAfterLoad(const LockedState& state) {
+  FormatView view = FormatView::Of(*state, leader_->host().meta->Members());
+  view.first_held_format = kLegacyFormat;
+  RaiseTo(state, view.Next());
+}
+
+void FormatTracker::RaiseTo(const LockedState& state, int next) {
   CHECK_GE(next, format_);
   if (next == format_) return;
   const int before = std::exchange(format_, next);

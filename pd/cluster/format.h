@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/base/cluster_format.h"
 #include "pd/cluster/leadership.h"
 #include "pd/meta/meta_store.h"
 
@@ -32,6 +33,8 @@ struct FormatView {
   int format = 0;
   bool hold_marker = false;
   std::vector<meta::Member> members;
+  // Where a hold keeps a cluster without a format: a new one leaves room for the previous release.
+  int first_held_format = kCurrentFormat - 1;
 };
 
 // An error for which IsServerTooOld holds if the store may not register.  It is OutOfRange, as for
@@ -49,10 +52,14 @@ class FormatTracker {
   void Load(const LockedState&, int format) { format_ = format; }
   // As far as it may rise, and in any case to `in_use`.
   void Raise(const LockedState& state, int in_use = 0);
+  // The same for a new leader, which may find a cluster of 0.1.0: that has stores but no format.
+  void RaiseAfterLoad(const LockedState& state);
   // A member that was forced to go on alone may have missed the last raise.
   void LearnFromStore(const LockedState& state, const StoreInfo& store, uint64_t reported);
 
  private:
+  void RaiseTo(const LockedState& state, int next);
+
   Leadership* const leader_;
   int format_ = 0;
 };

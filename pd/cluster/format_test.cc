@@ -42,7 +42,11 @@ TEST_F(FormatTest, WaitsForEveryServerAndNeverFalls) {
 
 TEST_F(FormatTest, AHoldKeepsWhatIsInUse) {
   view_.members[0].git_hash = MemberAnnouncement(true);
+  EXPECT_EQ(Next(), kCurrentFormat - 1);
+  stores_.Load(StoreOf(2, "format-7"));
   EXPECT_EQ(Next(), kLegacyFormat);
+  view_.format = kAccessControlFormat;
+  EXPECT_EQ(Next(), kAccessControlFormat);
   view_.members.clear();
   view_.hold_marker = true;
   view_.format = 1;

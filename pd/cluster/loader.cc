@@ -59,7 +59,7 @@ void Loader::Load(uint64_t term) {
   }
   Resume(state);
   parts_.labels.Expire(state);
-  parts_.format.Raise(state);
+  parts_.format.RaiseAfterLoad(state);
   on_serving_(term);
 }
 

@@ -34,7 +34,7 @@ spec:
         - podSelector:
             matchLabels: {tikv.org/client-of: release}
         - ipBlock:
-            cidr: 192.VERSION/24
+            cidr: 192.0.2.0/24
     - ports: [{port: 4000}]
       from:
         - podSelector:
