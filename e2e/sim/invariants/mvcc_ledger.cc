@@ -46,7 +46,7 @@ const typename Versions::value_type* LastChangeAt(const Versions& versions, uint
 // Applies a batch to the ledger's copy of the data, and notes what has changed.
 class MvccLedger::Mirror final : public engine::WriteBatch::Visitor {
  public:
-  explicit Mirror(std::map<std::string, Key>* keys) : keys_(keys) {}
+  explicit Mirror(MvccLedger* ledger) : ledger_(ledger), keys_(&ledger->keys_) {}
 
   void Put(engine::Cf cf, std::string_view key, std::string_view value) override {
     Set(cf, key, value);
@@ -68,11 +68,15 @@ class MvccLedger::Mirror final : public engine::WriteBatch::Visitor {
   }
 
   void Set(engine::Cf cf, std::string_view data_key, std::optional<std::string_view> value) {
-    if (cf == engine::Cf::kRaft) return;
+    if (cf == engine::Cf::kRaft || IsCareless(data_key)) return;  // Only raw keys show the mark.
     std::string_view rest = server::StripDataPrefix(data_key);
     const std::optional<std::string> plain = DecodeMemcomparable(&rest);
     CHECK(plain && rest.size() == (cf == engine::Cf::kLock ? 0 : server::kTimestampBytes))
         << "a store wrote a malformed key";
+    if (IsCareless(*plain)) {
+      const uint64_t ts = rest.empty() ? 0 : server::DecodeTimestamp(rest);
+      return ledger_->careless_.Apply(cf, *plain, ts, value, ledger_->closed_ts(*plain));
+    }
     if (IsImported(*plain)) {
       CHECK(value.has_value()) << "an imported key's only version is removed";
       if (cf == engine::Cf::kWrite) imported_.push_back(*plain);
@@ -97,13 +101,14 @@ class MvccLedger::Mirror final : public engine::WriteBatch::Visitor {
     }
   }
 
+  MvccLedger* const ledger_;
   std::map<std::string, Key>* const keys_;
   std::map<std::string, Change> changes_;
   std::vector<std::string> imported_;
 };
 
 void MvccLedger::Apply(const engine::WriteBatch& batch) {
-  Mirror mirror(&keys_);
+  Mirror mirror(this);
   batch.ForEach(&mirror);
   for (const std::string& key : mirror.imported()) on_import(key);
   for (const auto& [key, change] : mirror.changes()) {
@@ -393,6 +398,20 @@ void MvccLedger::ForEachChange(
       if (server::ChangesValue(it->second.type)) visit(name, it->first, it->second);
     }
   }
+}
+
+std::string MvccLedger::KeyNumber(uint64_t number) const {
+  if (keys_.empty()) return "";
+  return std::next(keys_.begin(), static_cast<ptrdiff_t>(number % keys_.size()))->first;
+}
+
+std::optional<LockRecord> MvccLedger::LockNumber(uint64_t number) const {
+  std::vector<const LockRecord*> locks;
+  for (const auto& [key, state] : keys_) {
+    if (IsPrewritten(state.lock)) locks.push_back(&*state.lock);
+  }
+  if (locks.empty()) return std::nullopt;
+  return *locks[number % locks.size()];
 }
 
 std::vector<std::string> MvccLedger::LockedKeys() const {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "e2e/sim/invariants/careless_ledger.h"
 #include "e2e/sim/invariants/violation.h"
 #include "lib/engine/write_batch.h"
 #include "server/codec/records.h"
@@ -25,6 +26,8 @@ struct KeyVersion {
 // Imports bypass transactions, so they have keys of their own, which contain this.
 inline constexpr std::string_view kImportMark = "!import/";
 inline bool IsImported(std::string_view key) { return key.find(kImportMark) != key.npos; }
+// Whether the ledger knows what reads of the key must find.
+inline bool IsLedgered(std::string_view key) { return !IsImported(key) && !IsCareless(key); }
 
 // I24, I26, I27, I28 and I33 of README.md.  It mirrors the three column families, and keeps every
 // committed version, even after GC.
@@ -73,6 +76,11 @@ class MvccLedger {
                                               const KeyVersion&)>& visit) const;
   // The keys that have a replicated lock of any type.
   std::vector<std::string> LockedKeys() const;
+  // One of all keys that were ever written; "" before the first.
+  std::string KeyNumber(uint64_t number) const;
+  // One of the prewritten locks.
+  std::optional<server::LockRecord> LockNumber(uint64_t number) const;
+  const CarelessLedger& careless() const { return careless_; }
   uint64_t collected() const { return collected_; }  // Commit records that GC has removed.
 
   // Up to which timestamp some replica would now serve a stale read of the key.
@@ -126,6 +134,7 @@ class MvccLedger {
   const Violate violate_;
   const std::function<uint64_t()> safe_point_;
   const CommitListener on_commit_;
+  CarelessLedger careless_{violate_};
   std::map<std::string, Key> keys_;
   std::map<uint64_t, Txn> txns_;           // By start_ts.
   std::map<uint64_t, Progress> progress_;  // Of the entry being applied, by start_ts.

@@ -97,9 +97,10 @@ void TxnLedger::OnScan(Reader reader, const ScanRange& range, const KeyValues& f
       if (server::ChangesValue(intent.type)) own_keys.push_back(key);
     }
   }
-  // An import may commit in the past, so a snapshot need not have its keys.
+  // An import may commit in the past, so a snapshot need not have its keys.  Nor the careless
+  // client's.
   for (const auto& [key, value] : found) {
-    if (IsImported(key) && server::InRange(key, range.start, range.end)) all[key] = value;
+    if (!IsLedgered(key) && server::InRange(key, range.start, range.end)) all[key] = value;
   }
   KeyValues expected(all.begin(), all.end());
   if (range.reverse) std::ranges::reverse(expected);

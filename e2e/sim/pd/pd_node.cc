@@ -105,6 +105,7 @@ absl::Status PdNode::Process::CreateMember() {
   member_options.reported_version = member_options.own_version = "v8.5.4";
   member_options.keep_log_entries = options.keep_log_entries;
   member_options.seed = seed;
+  member_options.patrol = options.patrol;
   pd::MemberPorts ports;
   ports.clock = machine.clock();
   ports.fs = node->disk_;

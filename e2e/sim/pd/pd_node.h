@@ -36,6 +36,7 @@ struct PdNodeOptions {
   uint64_t seed = 0;
   uint64_t keep_log_entries = 100;  // Few, so that snapshots are sent.
   uint64_t log_segment_bytes = 256 << 10;
+  pd::PatrolTimes patrol;
   PdAudit* audit = nullptr;            // These two may be null.
   raft::Observer* observer = nullptr;  // Of its replica of the metadata.
   std::shared_ptr<log::Output> log;    // Hears of starts, ends and leadership; null: nobody does.

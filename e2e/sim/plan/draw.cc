@@ -469,6 +469,7 @@ Plan DrawPlan(uint64_t seed, bool beyond_tolerance, Api api) {
   DrawReplicaReads(&plan);
   plan.options.watch = CanWatch(plan) && !Random(seed, "plan/watch").OneIn(3);
   plan.options.imports = plan.options.watch && Random(seed, "plan/imports").OneIn(2);
+  plan.options.careless = CanBeCareless(plan) && Random(seed, "plan/careless").OneIn(2);
   return plan;
 }
 

@@ -30,6 +30,9 @@ void DrawTxnOptions(Plan* plan) {
   Random resolved(plan->seed, "plan/resolved-ts");
   o.resolved_ts_interval =
       Chance(&resolved, 0.25) ? Duration(0) : LogTime(&resolved, milliseconds(50), seconds(1));
+  Random patrol(plan->seed, "plan/patrol");
+  o.patrol_interval =
+      std::clamp<Duration>(10 * write, LogTime(&patrol, milliseconds(100), seconds(1)), seconds(1));
   if (Chance(&r, 0.4)) return;
   o.gc_lifetime = std::max(LogTime(&r, milliseconds(300), seconds(10)), 50 * write);
   o.gc_interval = LogTime(&r, milliseconds(500), seconds(5));

@@ -125,6 +125,8 @@ void Options::Visit(config::Visitor& v) {
   v.Field("resolved-ts-interval", resolved_ts_interval);
   v.Field("watch", watch);
   v.Field("imports", imports);
+  v.Field("careless", careless);
+  v.Field("patrol-interval", patrol_interval, {.min = 5e7});
   v.Field("memory-locks", memory_locks);
   v.Field("gc-lifetime", gc_lifetime);
   v.Field("gc-interval", gc_interval, {.min = 1e8});

@@ -87,8 +87,11 @@ struct Options {
       std::chrono::milliseconds(400);  // 0: off, as without transactions.
   bool watch = false;                  // A client watches all keys.
   bool imports = false;                // It also imports keys.
-  bool memory_locks = true;            // Leaders keep young pessimistic locks in memory only.
-  Duration gc_lifetime = {};           // PD's gc.lifetime; 0: nothing is collected.
+  bool careless = false;               // A client misuses timestamps, locks and raw keys.
+  // Between the rounds of PD's lock patrol.  Its other times are in proportion.
+  Duration patrol_interval = std::chrono::seconds(1);
+  bool memory_locks = true;   // Leaders keep young pessimistic locks in memory only.
+  Duration gc_lifetime = {};  // PD's gc.lifetime; 0: nothing is collected.
   Duration gc_interval =
       std::chrono::seconds(10);  // Between PD's runs, and between a store's polls.
 

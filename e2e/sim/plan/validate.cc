@@ -120,8 +120,17 @@ absl::Status Validate(const Plan& plan) {
   if (o.watch && !CanWatch(plan)) {
     return InvalidArgument("watch needs transactions and resolved timestamps, and no lost data");
   }
+  if (o.careless && !CanBeCareless(plan)) {
+    return InvalidArgument("careless needs transactions, no bound on lock waits and no lost data");
+  }
   for (const Episode& e : plan.faults) RETURN_IF_ERROR(ValidateEpisode(plan, e));
   return o.beyond_tolerance ? absl::OkStatus() : CheckTolerance(plan);
+}
+
+bool CanBeCareless(const Plan& plan) {
+  const Options& o = plan.options;
+  return plan.transactional() && o.lock_wait_bound == Duration(0) && !o.beyond_tolerance &&
+         o.disaster == Disaster::kNone;
 }
 
 bool CanWatch(const Plan& plan) {

@@ -24,5 +24,7 @@ absl::Status CheckTolerance(const Plan& plan);
 
 // Whether the plan may set `watch`.
 bool CanWatch(const Plan& plan);
+// Likewise for Options::careless.
+bool CanBeCareless(const Plan& plan);
 
 }  // namespace tikv::sim

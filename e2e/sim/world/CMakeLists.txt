@@ -1,5 +1,5 @@
 tikv_library(NAME e2e_sim_world PCH proto
-  SOURCES cluster.cc host.cc importing.cc lost_pd.cc lost_stores.cc nemesis.cc nemesis_hosts.cc nemesis_network.cc orders.cc pd_regions.cc
+  SOURCES careless.cc careless_client.cc cluster.cc host.cc importing.cc lost_pd.cc lost_stores.cc nemesis.cc nemesis_hosts.cc nemesis_network.cc orders.cc pd_regions.cc
           rehearsals.cc replicas_agree.cc run.cc sessions.cc store_node.cc two_sites.cc watching.cc zone_rules.cc
   DEPS e2e_sim_plan e2e_sim_invariants e2e_sim_loads e2e_sim_pd server_node lib_rpc_sim lib_sim
        lib_engine_mem)

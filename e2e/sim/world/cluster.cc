@@ -178,6 +178,8 @@ void Cluster::AddPdHost(PdNodeOptions options) {
   options.new_engine = OpenEngine;
   options.keep_log_entries = o.pd_keep_entries;
   options.config.tso_save_interval = o.tso_save_interval;
+  const auto round = duration_cast<milliseconds>(o.patrol_interval);
+  options.patrol = {round, round, 10 * round, 45 * round, 20 * round};
   options.audit = &pd_audit_;
   options.log = LogOf(options.config.name);
   options.config_text = fmt::format(

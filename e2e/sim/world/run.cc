@@ -1,5 +1,6 @@
 #include "e2e/sim/world/run.h"
 
+#include "e2e/sim/world/careless.h"
 #include "e2e/sim/world/nemesis.h"
 #include "e2e/sim/world/pd_regions.h"
 #include "e2e/sim/world/recovery.h"
@@ -46,6 +47,8 @@ constexpr uint64_t kIdleTasksPerSave = 10;
 constexpr uint64_t kIdleTasksPerLockScan = 20;
 // A round of the resolver: a timestamp, a visit to each shard, and messages to and from each store.
 constexpr uint64_t kIdleTasksPerResolve = 80;
+// A round of PD's lock patrol: one call to each store.
+constexpr uint64_t kIdleTasksPerPatrol = 10;
 // One operation in so many has to be answered, whatever happens.
 constexpr uint64_t kLeastShare = 10;
 // A server is done with every call by then, whether it could carry it out or not.
@@ -89,6 +92,7 @@ class Run {
     zone_rules_.Begin();
     sessions_.Begin();
     watching_.Begin();
+    careless_.Begin();
     Pass(plan_.options.warm_up + plan_.options.storm);
     // 3. Everything is whole again, and soon well.
     probes_.Calm();
@@ -96,6 +100,7 @@ class Run {
     if (plan_.options.disaster == Disaster::kLostPd) SurviveLostPd();
     sessions_.End();
     watching_.StopImports();
+    careless_.Stop();
     if (plan_.options.disaster == Disaster::kLostStores) return SurviveLostStores();
     healed_ = cluster_.scheduler().Now();
     const bool survivable = !plan_.options.beyond_tolerance;
@@ -127,6 +132,10 @@ class Run {
       return Finish();
     }
     Demand("I49", Left(kRepair), [this] { return watching_.FindLag(); });
+    Demand("I50", Left(kRepair), [this] { return careless_.FindStuckGc(); });
+    Demand("I50", Left(kRepair), [this] { return careless_.FindExpiredLock(); });
+    if (plan_.options.careless) Demand("I24", Left(kRepair), [this] { return FindStuckSafeTs(); });
+    Demand("I50", Left(kRepair), [this] { return careless_.EndOtherLocks(); });
     watching_.End();
     Judge();
     Mark("reads");
@@ -342,7 +351,9 @@ class Run {
         static_cast<uint64_t>(interval == Duration(0) ? 0 : seconds(kSeconds) / interval);
     const uint64_t allowed =
         kIdleTasksPerSecond * kSeconds + kIdleTasksPerTick * plan_.options.shards * ticks +
-        kIdleTasksPerLockScan * LockScansIn(seconds(kSeconds)) + kIdleTasksPerResolve * resolves;
+        kIdleTasksPerLockScan * LockScansIn(seconds(kSeconds)) + kIdleTasksPerResolve * resolves +
+        kIdleTasksPerPatrol *
+            static_cast<uint64_t>(seconds(kSeconds) / plan_.options.patrol_interval);
     // PD saves the next bound when half of the interval is left.
     const Duration between_saves = plan_.options.tso_save_interval / 2;
     const auto saves = static_cast<uint64_t>(seconds(kSeconds) / between_saves);
@@ -448,6 +459,9 @@ class Run {
   ZoneRules zone_rules_{&cluster_};
   TwoSites two_sites_{&cluster_};
   Watching watching_{&cluster_, [this](std::string_view invariant, const std::string& what) {
+                       Violate(std::string(invariant), what);
+                     }};
+  Careless careless_{&cluster_, [this](std::string_view invariant, const std::string& what) {
                        Violate(std::string(invariant), what);
                      }};
   LostStores lost_stores_{&cluster_};

@@ -177,7 +177,7 @@ class Watching::Program {
     for (WatchRow& row : event.rows) {
       if (row.commit_ts <= position_) Fail("a row follows its position: " + DescribeRow(row));
       // A catch-up may or may not find an imported row.
-      if (!IsImported(row.key)) unconfirmed_.push_back(std::move(row));
+      if (IsLedgered(row.key)) unconfirmed_.push_back(std::move(row));
     }
   }
 
