@@ -68,9 +68,20 @@ const char* RegionSourceObstacle(const ClusterView& view, const StoreInfo& s) {
   return nullptr;
 }
 
-const char* RegionTargetObstacle(const ClusterView& view, const StoreInfo& s) {
+static const char* WhyTakesNoPeers(const ClusterView& view, const StoreInfo& s) {
   if (!s.up()) return "removing";
-  if (!view.rules.customized() && Special(s)) return "special-use";
+  return !view.rules.customized() && Special(s) ? "special-use" : nullptr;
+}
+
+const char* LastingTargetObstacle(const ClusterView& view, const StoreInfo& s) {
+  if (const char* why = WhyTakesNoPeers(view, s)) return why;
+  if (IsLost(view, s)) return "down";
+  if (s.LowSpace(view.config.schedule().low_space_ratio, view.regions.size())) return "low-space";
+  return nullptr;
+}
+
+const char* RegionTargetObstacle(const ClusterView& view, const StoreInfo& s) {
+  if (const char* why = WhyTakesNoPeers(view, s)) return why;
   if (Down(view, s)) return "down";
   if (s.disconnected(view.now_ms)) return "disconnected";
   if (s.stats.is_busy()) return "busy";
@@ -80,8 +91,7 @@ const char* RegionTargetObstacle(const ClusterView& view, const StoreInfo& s) {
   if (config.max_pending_peer_count > 0 && pending > config.max_pending_peer_count) {
     return "too-many-pending-peer";
   }
-  if (s.LowSpace(config.low_space_ratio, view.regions.size())) return "low-space";
-  return nullptr;
+  return LastingTargetObstacle(view, s);
 }
 
 bool Passes(const ClusterView& view, std::string_view scheduler, bool source,

@@ -18,6 +18,8 @@ const char* LeaderTargetObstacle(const ClusterView& view, const StoreInfo& store
 // A peer may move away from / to the store:
 const char* RegionSourceObstacle(const ClusterView& view, const StoreInfo& store);
 const char* RegionTargetObstacle(const ClusterView& view, const StoreInfo& store);
+// Only the obstacles that do not pass by themselves.  A store without one is worth waiting for.
+const char* LastingTargetObstacle(const ClusterView& view, const StoreInfo& store);
 
 // Whether the store has been silent for max-store-down-time, so that its peers are to be replaced.
 bool IsLost(const ClusterView& view, const StoreInfo& store);

@@ -8,6 +8,7 @@
 #include "pd/schedule/builder.h"
 #include "pd/schedule/checker.h"
 #include "pd/schedule/filter.h"
+#include "pd/schedule/fit.h"
 #include "pd/schedule/hot_statistics.h"
 
 namespace tikv::pd {
@@ -116,6 +117,11 @@ bool CanMoveTo(const ClusterView& view, const OperatorController& running, const
          std::ranges::all_of(target.meta.peers(), may_take);
 }
 
+// The source's data gets the target's placement, which may be waiting for a better store.
+bool KeepsIsolation(const ClusterView& view, const RegionInfo& source, const RegionInfo& target) {
+  return RegionFit(view, target).TotalIsolation() >= RegionFit(view, source).TotalIsolation();
+}
+
 RegionPtr PickMergeTarget(const ClusterView& view, const OperatorController& running,
                           const RegionInfo& source) {
   const ScheduleConfig& config = view.config.schedule();
@@ -124,7 +130,7 @@ RegionPtr PickMergeTarget(const ClusterView& view, const OperatorController& run
            !HaveFixedBoundary(view, source, *target) &&
            (config.cross_table_merge || TablePrefix(view, source) == TablePrefix(view, *target)) &&
            MergeObstacle(view, running, *target) == nullptr && FitTogether(view, source, *target) &&
-           CanMoveTo(view, running, source, *target);
+           KeepsIsolation(view, source, *target) && CanMoveTo(view, running, source, *target);
   };
   RegionPtr first = view.regions.Next(source);
   RegionPtr second = config.one_way_merge ? nullptr : view.regions.Prev(source.start());

@@ -263,5 +263,16 @@ TEST_F(MergeTest, ReservesBothRegionsOrNeither) {
   ExpectBoth(OperatorStatus::kRunning, 1);
 }
 
+TEST_F(MergeTest, NeverLowersTheIsolation) {
+  for (uint64_t id = 1; id <= 4; ++id) {
+    AddStore(id, id == 4 ? "2" : std::to_string(id))->meta.set_git_hash("format-4");
+  }
+  Set({{"location-labels", "zone"}});
+  Measure(1, 100, {1, 2, 4});
+  const std::optional<Operator> op = CheckMerge(View(), controller_, Get(2));
+  ASSERT_TRUE(op.has_value());
+  EXPECT_THAT(op->Text(), testing::HasSubstr("region 2 to 3"));
+}
+
 }  // namespace
 }  // namespace tikv::pd

@@ -1,6 +1,7 @@
 #include "pd/schedule/rule_checker.h"
 
 #include <algorithm>
+#include <tuple>
 
 #include "lib/base/check.h"
 #include "pd/schedule/builder.h"
@@ -55,7 +56,7 @@ RuleChecker::Result RuleChecker::ReplaceDamaged() const {
   if (damaged == replicas.end()) return std::nullopt;
   // A replacement keeps the old replica until the new one has read a whole copy.
   if (Result op = Replace(*damaged, "damaged")) return op;
-  if (HasSpareStore(*damaged)) return std::nullopt;  // It waits for a store limit.
+  if (HasSpareStore(*damaged)) return std::nullopt;  // It waits until that is ready.
   // Nothing has verified the other copies, and most of this one can still be read.
   if (damaged->votes && std::ranges::count_if(replicas, &Replica::votes) < 3) return std::nullopt;
   // An orphan would not come back.
@@ -98,7 +99,7 @@ RuleChecker::Result RuleChecker::AddMissing() const {
   for (const bool voters : {true, false}) {
     for (const RulePtr& rule : fit_.range().rules) {
       if (rule->votes() != voters || fit_.Assigned(rule.get()) == rule->count) continue;
-      const StoreInfo* to = FindTarget(*rule, StoreId(), [&](auto& s) { return WithinLimit(s); });
+      const StoreInfo* to = FindTarget(*rule, StoreId());
       if (Result op = to != nullptr ? Add(*rule, *to) : AddSubstitute(*rule, StoreId())) return op;
     }
   }
@@ -124,6 +125,7 @@ RuleChecker::Result RuleChecker::ShedVoter() const {
     for (const Replica& r : fit_.replicas()) {
       if (!r.votes || r.sound != sound || (sound && !rules_are_sound)) continue;
       if (r.rule == nullptr && view_.config.schedule().remove_extra) {
+        if (!sound && IsWorthAwaiting(r)) continue;
         if (Result op = Remove(r, "remove-extra-replica")) return op;
       } else if (r.rule != nullptr && !r.rule->votes()) {
         OperatorBuilder builder(view_, region_, "fix-demote-voter");
@@ -142,13 +144,12 @@ RuleChecker::Result RuleChecker::ImproveIsolation() const {
     if (worst == nullptr) continue;
     const StoreId from = worst->store_id;
     const Isolation now = fit_.IsolationAt(*rule, *worst->store, from);
-    const StoreInfo* to = FindTarget(*rule, from, [&](const StoreInfo& s) {
-      return fit_.IsolationAt(*rule, s, from) > now && WithinLimit(s);
-    });
+    const StoreInfo* to = FindTarget(
+        *rule, from, [&](const StoreInfo& s) { return fit_.IsolationAt(*rule, s, from) > now; });
     // The next fit may assign the replicas differently. Unless it agrees, moves could go in
     // circles.
     if (to == nullptr || fit_.Moved(from, *to).TotalIsolation() <= fit_.TotalIsolation()) continue;
-    return AsRepair(MovePeer(view_, region_, from, to->id(), "move-to-better-location", kOpRegion));
+    if (Result op = Move(from, *to, "move-to-better-location")) return op;
   }
   return std::nullopt;
 }
@@ -158,33 +159,31 @@ const StoreInfo* RuleChecker::FindTarget(const PlacementRule& rule, StoreId leav
   *stores_searched_ += view_.stores.all().size();
   const Isolation ideal = fit_.IdealIsolation(rule, leaving);
   const StoreInfo* best = nullptr;
-  Isolation best_isolation;
-  double best_score = 0;
+  std::tuple<Isolation, bool, double> best_rank;
   for (const auto& [id, s] : view_.stores.all()) {
-    if (region_->PeerOn(s.id()) != nullptr || RegionTargetObstacle(view_, s) != nullptr) continue;
+    if (region_->PeerOn(s.id()) != nullptr || LastingTargetObstacle(view_, s) != nullptr) continue;
     if (!RuleAccepts(view_, rule, s)) continue;
-    const double score = RegionScore(view_, s, 0);
-    if (best != nullptr && best_isolation >= ideal && score >= best_score) continue;
-    if (ReportsDamage(s, *region_) || !allowed(s)) continue;
+    const double room = -RegionScore(view_, s, 0);
+    if (best != nullptr && best_rank >= std::tuple(ideal, true, room)) continue;
+    if (ReportsDamage(s, *region_) || (allowed && !allowed(s))) continue;
     const Isolation isolation = fit_.IsolationAt(rule, s, leaving);
     if (isolation.level < 0) continue;
-    if (best == nullptr || isolation > best_isolation ||
-        (isolation == best_isolation && score < best_score)) {
+    const std::tuple rank(isolation, IsReady(s), room);
+    if (best == nullptr || rank > best_rank) {
       best = &s;
-      best_isolation = isolation;
-      best_score = score;
+      best_rank = rank;
     }
   }
   return best;
 }
 
-bool RuleChecker::WithinLimit(const StoreInfo& target) const {
-  return running_.HasLimit(view_, target.id(), true, region_->approximate_size_mib);
+bool RuleChecker::IsReady(const StoreInfo& target) const {
+  return RegionTargetObstacle(view_, target) == nullptr &&
+         running_.HasLimit(view_, target.id(), true, region_->approximate_size_mib);
 }
 
 bool RuleChecker::HasSpareStore(const Replica& replica) const {
-  return replica.rule != nullptr &&
-         FindTarget(*replica.rule, replica.store_id, [](auto&) { return true; }) != nullptr;
+  return replica.rule != nullptr && FindTarget(*replica.rule, replica.store_id) != nullptr;
 }
 
 // A breadth-first search over the rules, since the freed replica may in turn have to free another.
@@ -200,9 +199,7 @@ RuleChecker::Result RuleChecker::AddSubstitute(const PlacementRule& rule, StoreI
           fit_.IsolationAt(*vacancy.first, *r.store, vacancy.second).level < 0) {
         continue;
       }
-      const StoreInfo* to =
-          FindTarget(*r.rule, r.store_id, [&](auto& s) { return WithinLimit(s); });
-      if (to != nullptr) return Add(*r.rule, *to);
+      if (const StoreInfo* to = FindTarget(*r.rule, r.store_id)) return Add(*r.rule, *to);
       vacancies.emplace_back(r.rule, r.store_id);
     }
   }
@@ -210,9 +207,15 @@ RuleChecker::Result RuleChecker::AddSubstitute(const PlacementRule& rule, StoreI
 }
 
 RuleChecker::Result RuleChecker::Add(const PlacementRule& rule, const StoreInfo& store) const {
+  if (!IsReady(store)) return std::nullopt;
   OperatorBuilder builder(view_, region_, "make-up-replica");
   rule.votes() ? builder.AddPeer(store.id()) : builder.AddLearnerPeer(store.id());
   return AsRepair(builder.Build(kOpRegion, fmt::format("add peer: store [{}]", store.meta.id())));
+}
+
+RuleChecker::Result RuleChecker::Move(StoreId from, const StoreInfo& to, std::string desc) const {
+  if (!IsReady(to)) return std::nullopt;
+  return AsRepair(MovePeer(view_, region_, from, to.id(), std::move(desc), kOpRegion));
 }
 
 RuleChecker::Result RuleChecker::Remove(const Replica& replica, std::string desc) const {
@@ -237,12 +240,9 @@ RuleChecker::Result RuleChecker::Replace(const Replica& replica, const std::stri
   const bool must_lead =
       from.value == region_->leader.store_id() && BestLeader(view_, *region_, nullptr) == nullptr;
   const StoreInfo* to = FindTarget(*replica.rule, from, [&](const StoreInfo& s) {
-    return WithinLimit(s) && !(must_lead && view_.config.RejectsLeader(s));
+    return !(must_lead && view_.config.RejectsLeader(s));
   });
-  if (to != nullptr) {
-    return AsRepair(
-        MovePeer(view_, region_, from, to->id(), "replace-" + why + "-replica", kOpRegion));
-  }
+  if (to != nullptr) return Move(from, *to, "replace-" + why + "-replica");
   if (!replica.failed) return std::nullopt;  // The next fit would not let it go.
   if (Result op = AddSubstitute(*replica.rule, from)) return op;
   // No quorum depends on a learner, so it need not hold up the removal of its store.
@@ -255,7 +255,7 @@ RuleChecker::Result RuleChecker::ReplaceStandIn(const Replica& replica,
                                                 const std::string& why) const {
   const auto can_be_filled = [&](const RulePtr& rule) {
     return rule->votes() && fit_.Assigned(rule.get()) < rule->count &&
-           FindTarget(*rule, StoreId(), [](auto&) { return true; }) != nullptr;
+           FindTarget(*rule, StoreId()) != nullptr;
   };
   const StoreId from = replica.store_id;
   if (std::ranges::any_of(fit_.range().rules, can_be_filled) ||
@@ -264,10 +264,16 @@ RuleChecker::Result RuleChecker::ReplaceStandIn(const Replica& replica,
   }
   PlacementRule anywhere;
   anywhere.role = RuleRole::kVoter;
-  const StoreInfo* to = FindTarget(anywhere, from, [&](auto& s) { return WithinLimit(s); });
+  const StoreInfo* to = FindTarget(anywhere, from);
   if (to == nullptr || !view_.rules.customized()) return std::nullopt;
-  return AsRepair(
-      MovePeer(view_, region_, from, to->id(), "replace-" + why + "-replica", kOpRegion));
+  return Move(from, *to, "replace-" + why + "-replica");
+}
+
+bool RuleChecker::IsWorthAwaiting(const Replica& orphan) const {
+  if (orphan.failed || region_->IsDown(PeerId(region_->PeerOn(orphan.store_id)->id())))
+    return false;
+  const RegionFit caught_up = fit_.Moved(orphan.store_id, *orphan.store);
+  return caught_up.TotalIsolation() > fit_.TotalIsolation();
 }
 
 bool RuleChecker::IsDownForLong(const Replica& replica) const {

@@ -42,18 +42,24 @@ class RuleChecker {
   using Replica = RegionFit::Replica;
   using StoreFilter = std::function<bool(const StoreInfo&)>;
 
-  // Of the stores that could take a replica of the rule, the best isolated and then the emptiest.
-  // `leaving` is the store whose replica goes, or 0. May return null.
+  // Of the stores that could take a replica of the rule, the best isolated, then one that is ready,
+  // then the emptiest. If it is not ready, the caller waits: a passing condition must not decide a
+  // lasting placement. `leaving` is the store whose replica goes, or 0. May return null.
   const StoreInfo* FindTarget(const PlacementRule& rule, StoreId leaving,
-                              const StoreFilter& allowed) const;
-  bool WithinLimit(const StoreInfo& target) const;
+                              const StoreFilter& allowed = nullptr) const;
+  // Whether the store can take a replica now.
+  bool IsReady(const StoreInfo& target) const;
   bool HasSpareStore(const Replica& replica) const;
   // Adds a replica for another rule, which frees one of that rule's replicas for `rule`.
   Result AddSubstitute(const PlacementRule& rule, StoreId leaving) const;
+  // These two do nothing until the store is ready.
   Result Add(const PlacementRule& rule, const StoreInfo& store) const;
+  Result Move(StoreId from, const StoreInfo& to, std::string desc) const;
   Result Remove(const Replica& replica, std::string desc) const;
   Result Replace(const Replica& replica, const std::string& why) const;
   Result ReplaceStandIn(const Replica& replica, const std::string& why) const;
+  // Whether an orphan that lags behind would improve the isolation once it has caught up.
+  bool IsWorthAwaiting(const Replica& orphan) const;
   bool IsDownForLong(const Replica& replica) const;
   // Of the rule's replicas that could be isolated better, the worst. May return null.
   const Replica* LeastIsolated(const PlacementRule& rule) const;

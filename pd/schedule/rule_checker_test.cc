@@ -307,5 +307,83 @@ TEST_F(RulesTest, RandomRulesAreMetOrReported) {
   }
 }
 
+// Three zones of two stores, with location-labels but no isolation-level.
+class ZonesTest : public RulesTest {
+ protected:
+  static constexpr uint64_t kFullMib = 256;  // Empty regions cost no tokens.
+
+  ZonesTest() {
+    for (const uint64_t id : {41, 42}) Store(id).meta.set_state(metapb::Tombstone);
+    EXPECT_TRUE(config_.Update({{"location-labels", "zone"}}).ok());
+  }
+
+  StoreInfo& Store(uint64_t id) { return *stores_.FindMutable(StoreId(id)); }
+  void Pass(int64_t ms) {
+    now_ms_ += ms;
+    for (const uint64_t id : {11, 12, 21, 22, 31, 32}) Beat(id, now_ms_);
+  }
+  void Beat(uint64_t id, int64_t at_ms) { Store(id).meta.set_last_heartbeat(at_ms * 1'000'000); }
+};
+
+TEST_F(ZonesTest, EmptyingAStoreWaitsForTheTokensOfItsZone) {
+  for (uint64_t id = 1; id <= 24; ++id) Put(Region(id, {21, 11, 31}, kFullMib));
+  ASSERT_TRUE(stores_.Remove(StoreId(11), false, 3).ok());
+  for (int second = 0; second < 120; ++second) {
+    for (uint64_t id = 1; id <= 24; ++id) {
+      Repair(id);
+      ASSERT_EQ(Zones(id), "b ac ") << "region " << id << " after " << second << " s";
+    }
+    Pass(1'000);
+  }
+  EXPECT_EQ(regions_.OfStore(StoreId(12)).region_count(), 24u);
+}
+
+TEST_F(ZonesTest, RepairsWaitForAStoreThatIsNotReady) {
+  ASSERT_TRUE(stores_.Remove(StoreId(11), false, 3).ok());
+  const std::function<void()> conditions[] = {
+      [&] { Store(12).stats.set_is_busy(true); },
+      [&] { Store(12).stats.set_receiving_snap_count(1'000); },
+      [&] { Beat(12, now_ms_ - 60'000); }};
+  const pdpb::StoreStats idle = Store(12).stats;
+  uint64_t id = 0;
+  for (const auto& hinder : conditions) {
+    for (const std::vector<uint64_t>& stores : {std::vector<uint64_t>{21, 11, 31}, {21, 31}}) {
+      Put(Region(++id, stores, kFullMib));
+      Pass(60'000);
+      hinder();
+      EXPECT_EQ(Repair(id), Names()) << id;
+      Store(12).stats = idle;
+      Pass(1);
+      Repair(id);
+      EXPECT_EQ(StoresOf(id), (std::set<uint64_t>{12, 21, 31})) << id;
+    }
+  }
+}
+
+TEST_F(ZonesTest, AReadyStoreOfTheRightZoneGoesFirst) {
+  Put(Region(1, {21, 31}, kFullMib));
+  Store(11).stats.set_is_busy(true);
+  Repair();
+  EXPECT_TRUE(StoresOf(1).contains(12));
+}
+
+TEST_F(ZonesTest, RepairsDoNotWaitForAFullStore) {
+  Put(Region(1, {21, 11, 31}, kFullMib));
+  ASSERT_TRUE(stores_.Remove(StoreId(11), false, 3).ok());
+  Store(12).stats.set_available(1 << 20);
+  EXPECT_EQ(Repair(), Names{"replace-offline-replica"});
+  EXPECT_FALSE(StoresOf(1).contains(12));
+}
+
+TEST_F(ZonesTest, TheOnlyVoterOfAZoneIsNotShedBecauseItLags) {
+  auto region = Region(1, {21, 22, 31, 11}, kFullMib);
+  region->pending_peers.push_back(region->meta.peers(3));
+  Put(region);
+  EXPECT_EQ(Repair(), Names());
+  Put(Region(1, {21, 22, 31, 11}, kFullMib));
+  EXPECT_EQ(Repair(), Names{"remove-extra-replica"});
+  EXPECT_TRUE(StoresOf(1).contains(11));
+}
+
 }  // namespace
 }  // namespace tikv::pd
